@@ -32,4 +32,25 @@
 //	!7.2 reason         the next reply is that of Redis since 7.2, and no older one
 //	!!7.2 reason        so is every reply of the file
 //	anything else       a line of the reply, until a blank line or one of the above
+//
+// # Real clocks
+//
+// With a simulated clock every reply is compared exactly. With [Rules.WallClock]
+// the player measures its lag: the time that has passed beyond the waits in the
+// file. The lag is added to the tolerance of "~100", and a TTL reply may be lower
+// by the lag, rounded to seconds.
+//
+// If a reply depends on a short duration not having elapsed yet, write that
+// duration, and the wait that outlasts it, in braces:
+//
+//	> SET lease x PX {50ms}
+//	OK
+//	> EXISTS lease
+//	(integer) 1
+//	@ +{60ms}
+//	> EXISTS lease
+//	(integer) 0
+//
+// A file that fails while lagging is replayed with 0.25, 1, 4 and then 16 seconds
+// added to each duration in braces. One whole run must match.
 package transcript

@@ -42,6 +42,10 @@ type Step struct {
 
 	lead []string // the lines before the command or the clock, as written
 	text string   // its own line
+
+	stretchArgs []durationArg // the arguments written as {50ms}
+	stretchWait bool          // the wait is written as @ +{50ms}
+	stretchedBy int64         // the ms of Advance that File.stretch has added
 }
 
 // kind says what a line of a file is.
@@ -62,7 +66,7 @@ const (
 var (
 	commandForm = regexp.MustCompile(`^(?:\[([a-z0-9-]+)\])?(3?)> (.+)$`)
 	arrivalForm = regexp.MustCompile(`^(?:\[([a-z0-9-]+)\])?(3?)<$`)
-	clockForm   = regexp.MustCompile(`^@ \+([0-9]+)ms$`)
+	clockForm   = regexp.MustCompile(`^@ \+(?:([0-9]+)ms|\{([0-9]+)ms\})$`)
 	looseForm   = regexp.MustCompile(`^~([0-9]*)$`)
 	shapeForm   = regexp.MustCompile(`^\? .+$`)
 	purposeForm = regexp.MustCompile(`^(!!?)(7\.2)? (.+)$`)
@@ -134,8 +138,10 @@ func (s *Step) read(f *File, line string) (ends bool, err error) {
 		if m[2] != "" {
 			s.Proto = resp.RESP3
 		}
-		s.Args, err = split(m[3])
-		return true, err
+		if s.Args, err = split(m[3]); err != nil {
+			return true, err
+		}
+		return true, s.readStretchable()
 	case arrivalLine:
 		m := arrivalForm.FindStringSubmatch(line)
 		s.text, s.Receive, s.Conn, s.Proto = line, true, m[1], resp.RESP2
@@ -144,8 +150,9 @@ func (s *Step) read(f *File, line string) (ends bool, err error) {
 		}
 		return true, nil
 	case clockLine:
-		s.text = line
-		s.Advance, err = strconv.ParseInt(clockForm.FindStringSubmatch(line)[1], 10, 64)
+		m := clockForm.FindStringSubmatch(line)
+		s.text, s.stretchWait = line, m[2] != ""
+		s.Advance, err = strconv.ParseInt(m[1]+m[2], 10, 64)
 		return true, err
 	case looseLine:
 		if within := line[1:]; within == "" {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"coordd/resp"
 )
@@ -66,10 +67,12 @@ func Play(t *testing.T, p Player, path string, rules Rules) {
 // a command that got no reply.
 func (f *File) play(p Player, rules Rules, report func(difference string)) error {
 	known := names{}
+	scheduled := time.Now() // when the current step would run if commands took no time
 	for i := range f.Steps {
 		s := &f.Steps[i]
 		if s.Args == nil && !s.Receive {
 			p.Advance(s.Advance)
+			scheduled = scheduled.Add(time.Duration(s.Advance-s.stretchedBy) * time.Millisecond)
 			continue
 		}
 		reply, err := s.do(p, known)
@@ -80,6 +83,7 @@ func (f *File) play(p Player, rules Rules, report func(difference string)) error
 		want := known.want(s.Want, got)
 		switch {
 		case rules.Redis && f.Differs(s), s.agrees(got, want, rules):
+		case rules.WallClock && s.explainedByLag(got, want, time.Since(scheduled)):
 		case rules.Update:
 			s.Want = got
 		default:

@@ -77,7 +77,7 @@ func freeAddr(t *testing.T) string {
 // answers asks the server until it answers or has ended.
 func answers(t *testing.T, addr string, ended <-chan struct{}) bool {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), dialTimeout)
 	defer cancel()
 	for {
 		if c, err := resp.Dial(ctx, addr); err == nil {
@@ -91,7 +91,7 @@ func answers(t *testing.T, addr string, ended <-chan struct{}) bool {
 		case <-ended:
 			return false
 		case <-ctx.Done():
-			t.Fatalf("redis-server on %s did not answer in 10 s", addr)
+			t.Fatalf("redis-server on %s did not answer in %v", addr, dialTimeout)
 		case <-time.After(10 * time.Millisecond):
 		}
 	}

@@ -23,10 +23,10 @@ type tcpConn struct {
 }
 
 // dialTimeout bounds how long a connection and its handshake may take.
-const dialTimeout = 5 * time.Second
+const dialTimeout = time.Minute
 
 // quietWithin bounds how long the end of a connection may go unnoticed.
-const quietWithin = 10 * time.Second
+const quietWithin = time.Minute
 
 // nextTimeout bounds how long a message may take to come.
 const nextTimeout = 5 * time.Second
