@@ -22,12 +22,11 @@ import (
 // install hands raft a snapshot that the leader sends.
 func (t *transport) install(r *raft.Raft, rpc raft.RPC) {
 	req := rpc.Command.(*raft.InstallSnapshotRequest)
-	if !t.installing && req.Term >= r.CurrentTerm() && t.holds(r, req) {
+	if !t.logEndUnknown() && req.Term >= r.CurrentTerm() && t.holds(r, req) {
 		_, err := io.Copy(io.Discard, rpc.Reader) // or the connection is of no further use
 		rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: req.RPCHeader, Term: req.Term, Success: err == nil}, nil)
 		return
 	}
-	t.installing = true
 	answer, ok := t.ask(rpc)
 	if !ok {
 		return
@@ -36,6 +35,33 @@ func (t *transport) install(r *raft.Raft, rpc raft.RPC) {
 		t.installing = !t.endLog(req)
 	}
 	rpc.RespChan <- answer // which has room for it
+}
+
+// logEndUnknown reports whether raft may still count on the log that a snapshot replaced.
+// Only another install corrects that. Once raft has stored an entry it knows the end.
+func (t *transport) logEndUnknown() bool {
+	if t.installing {
+		last, err := t.logs.LastIndex()
+		t.installing = err != nil || last == 0
+	}
+	return t.installing
+}
+
+// skipCompacted rewrites a request that starts before the first entry of the local log,
+// as a retry does when the reply to the first entries after a snapshot was lost. Raft
+// looks for the previous entry in the log alone and would reject the request forever.
+// Applied entries are committed and so match those of any leader whose term raft accepts:
+// they need neither the check nor storing. TestEachLostReply covers this.
+func (t *transport) skipCompacted(r *raft.Raft, req *raft.AppendEntriesRequest) {
+	applied := r.AppliedIndex()
+	if req.PrevLogEntry > applied || req.PrevLogEntry == r.LastIndex() || t.logEndUnknown() {
+		return
+	}
+	if first, err := t.logs.FirstIndex(); err != nil || first != 0 && first <= req.PrevLogEntry {
+		return
+	}
+	req.Entries = req.Entries[min(applied-req.PrevLogEntry, uint64(len(req.Entries))):]
+	req.PrevLogEntry, req.PrevLogTerm = 0, 0 // raft checks nothing at index 0
 }
 
 // holds tells whether this node has all that a snapshot of its leader's holds.

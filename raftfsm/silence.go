@@ -78,6 +78,7 @@ func (t *transport) relay(r *raft.Raft) {
 				// It vouches for what it was compared with, and raft would commit whatever
 				// this node has behind that.
 				req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
+				t.skipCompacted(r, req)
 				t.pass(rpc)
 			case *raft.RequestPreVoteRequest, *raft.RequestVoteRequest:
 				t.vote(r, rpc)
