@@ -130,7 +130,7 @@ func (c *confirmer) gather(claims []*claim, voters []peer.Addressee, body []byte
 	answers := make(chan termsAnswer, len(voters))
 	c.ask(voters[:enough], body, answers)
 	missing, done := c.listen(claims, answers, enough, silentAfter)
-	if !done && len(voters) > enough {
+	if !done { // with two voters there is nobody else to ask, but the reply is still to come
 		c.ask(voters[enough:], body, answers)
 		c.listen(claims, answers, missing+len(voters)-enough, confirmTimeout)
 	}
