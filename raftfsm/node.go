@@ -74,6 +74,9 @@ type Node struct {
 	start     uint64 // which start of this node it is: 1, 2, ...
 	fatalOnce sync.Once
 
+	removing sync.Mutex    // held from a removal's quorum check until its tombstone is written
+	left     chan struct{} // see Left
+
 	mu      sync.RWMutex // guards groups, cluster and folder.node
 	groups  []*Group     // by id; empty until the node belongs to a cluster
 	cluster string
@@ -98,6 +101,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.caller = peer.NewCaller(n.link, n.identity)
 	n.confirmer = newConfirmer(n)
 	n.registry = newRegistry()
+	n.left = make(chan struct{})
 	n.reached = map[uint32]testimony{}
 	if n.stable, err = openStable(cfg.Dir, f.node.Founded); err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -110,6 +114,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.goFunc(n.keepMembership)
+	n.goFunc(n.watchRemoval)
 	n.goFunc(n.keepAgreement)
 	n.goFunc(n.keepVigil)
 	return n, nil

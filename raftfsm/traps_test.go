@@ -186,6 +186,7 @@ func TestALeaderThatIsRemovedGoesQuietly(t *testing.T) {
 		next := leading(nodes, 1)
 		return next >= 0 && next != leader && len(nodes[next].Group(1).voters()) == 2 && len(nodes[next].Group(0).voters()) == 2
 	})
+	requireLeft(t, gone)
 	requireSteady(t, left, "while a removed node runs,")
 	if gone.Group(1).ready.Load() != 0 {
 		t.Error("the removed node still serves as a leader")
@@ -216,6 +217,7 @@ func TestANodeRemovedWhileAwayGoesQuietly(t *testing.T) {
 		return len(left.Group(1).voters()) == 2 && len(left.Group(0).voters()) == 2
 	})
 	back := start(t, cfg)
+	requireLeft(t, back)
 	requireSteady(t, left, "while a node that was removed runs again,")
 	if back.Group(1).ready.Load() != 0 {
 		t.Error("the removed node serves as a leader")

@@ -11,19 +11,21 @@ import (
 const (
 	verbTerms     peer.Verb = 1 // confirm.go
 	verbReadIndex peer.Verb = 2 // read.go
-	verbProgress  peer.Verb = 3 // membership.go
+	verbProgress  peer.Verb = 3 // progress.go
 	verbAgree     peer.Verb = 4 // agree.go
 	verbHello     peer.Verb = 5 // founding.go, like the rest
 	verbPromise   peer.Verb = 6
 	verbForm      peer.Verb = 7
 	verbJoin      peer.Verb = 8
-	verbTransfer  peer.Verb = 9 // membership.go
+	verbTransfer  peer.Verb = 9  // transfer.go
+	verbRemove    peer.Verb = 10 // remove.go
+	verbHasLeft   peer.Verb = 11 // removed.go
 )
 
 // serveCall answers a request of another node. Nodes of no cluster may only say
 // hello and ask to found or join; those of another one may not join.
 func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond peer.Respond) {
-	ours := v < verbHello || v == verbTransfer || v == verbJoin && from.Cluster != ""
+	ours := v < verbHello || v >= verbTransfer || v == verbJoin && from.Cluster != ""
 	if ours && (from.Cluster != n.Cluster() || from.Cluster == "") {
 		respond(nil, fmt.Errorf("this node belongs to cluster %q, not %q", n.Cluster(), from.Cluster))
 		return
@@ -39,6 +41,10 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 		n.serveAgree(from.Node, body, respond)
 	case verbTransfer:
 		n.goFunc(func() { n.serveTransfer(body, respond) })
+	case verbRemove:
+		n.goFunc(func() { n.serveRemove(string(body), respond) })
+	case verbHasLeft:
+		n.goFunc(func() { n.serveHasLeft(from.Node, respond) })
 	case verbHello:
 		h := n.hello()
 		h.Reached = n.witness.of(from.Node)

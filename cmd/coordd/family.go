@@ -96,6 +96,9 @@ func (f *family) during(ctx context.Context, within time.Duration, task func(con
 			return result, err
 		case c := <-f.ended:
 			delete(f.alive, c)
+			if c.cmd.ProcessState.Success() { // it was removed from the cluster, which does not need it
+				f.spare++
+			}
 			if f.size-len(f.alive) <= f.spare && ctx.Err() == nil {
 				f.lost.Store(c.name, c.how)
 				f.report(c)

@@ -169,6 +169,8 @@ func serve(ctx context.Context, s Settings, stdout, stderr io.Writer) (err error
 	select {
 	case <-ctx.Done():
 	case err = <-served:
+	case <-srv.node.Left(): // not a failure, or a supervisor would restart the node forever
+		srv.log.Error("this node was removed from the cluster (CLUSTER FORGET) and is exiting; to add it again, start it with --join on an empty data directory")
 	}
 	srv.front.Close()
 	return err

@@ -188,6 +188,9 @@ func (srv *server) forget(id string) error {
 	if errors.Is(err, raftfsm.ErrUnknownNode) {
 		return cluster.ErrUnknownNode
 	}
+	if errors.Is(err, raftfsm.ErrQuorumLoss) {
+		return cluster.RefusedError{Reason: err.Error()}
+	}
 	return err
 }
 

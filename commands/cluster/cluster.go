@@ -23,8 +23,8 @@ type Config struct {
 	// may wait for a leader, and fails if there is none.
 	ScanSlot func(db int, slot uint16, limit int, f func(key string)) error
 	// Forget removes a node from the cluster for good. Of a node that was removed
-	// before it says nothing, of one that nobody knows ErrUnknownNode. It may wait
-	// for a leader.
+	// before it says nothing, of one that nobody knows ErrUnknownNode. It waits
+	// until the node has left, or returns a RefusedError.
 	Forget func(id string) error
 	// Started is when this node started.
 	Started time.Time

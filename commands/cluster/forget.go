@@ -8,6 +8,12 @@ import (
 	"coordd/resp"
 )
 
+// RefusedError is returned by Config.Forget for a removal that was refused and changed nothing.
+type RefusedError struct{ Reason string }
+
+// Error implements error.
+func (e RefusedError) Error() string { return e.Reason }
+
 // forget removes a node for good. As in Redis 7.2, to forget a node once more
 // is no error, so tools may send the word to every node in turn.
 func (c *cluster) forget(_ *commands.Client, args []string) resp.Reply {
@@ -20,6 +26,8 @@ func (c *cluster) forget(_ *commands.Client, args []string) resp.Reply {
 		return resp.OK
 	case errors.Is(err, ErrUnknownNode):
 		return errUnknownNode(id)
+	case errors.As(err, &RefusedError{}):
+		return resp.Error("ERR " + oneLine(err.Error()))
 	default:
 		return resp.Error("ERR the node may not have been forgotten, and the command may be repeated: " + oneLine(err.Error()))
 	}

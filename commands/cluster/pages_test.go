@@ -253,6 +253,7 @@ func TestForget(t *testing.T) {
 		{idC, nil, "OK"},
 		{idB, nil, "ERR I tried hard but I can't forget myself..."},
 		{"x\ny", ErrUnknownNode, "ERR Unknown node x y"},
+		{idC, RefusedError{"node a is down"}, "ERR node a is down"},
 		{idC, errors.New("no leader"), "ERR the node may not have been forgotten, and the command may be repeated: no leader"},
 	} {
 		asked = ""

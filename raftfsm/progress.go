@@ -1,0 +1,80 @@
+package raftfsm
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"coordd/raftfsm/peer"
+)
+
+const (
+	progressTimeout = time.Second // a node that takes longer to report its progress counts as down
+	closeEnough     = 64          // entries that a node may lack and still count as caught up
+)
+
+// progress is a node's applied index in one group, or why it gave none.
+type progress struct {
+	Member
+	applied uint64
+	err     error
+}
+
+// askProgress asks members in parallel. The channel yields one result for each within
+// progressTimeout and need not be drained.
+func (g *Group) askProgress(members ...Member) <-chan progress {
+	results := make(chan progress, len(members))
+	for _, m := range members {
+		go func() {
+			applied, err := g.appliedOn(m)
+			results <- progress{m, applied, err}
+		}()
+	}
+	return results
+}
+
+func (g *Group) appliedOn(m Member) (uint64, error) {
+	if m.ID == g.node.id {
+		return g.ownProgress()
+	}
+	b, err := g.node.caller.Call(m.addressee(), verbProgress, binary.BigEndian.AppendUint32(nil, g.ID), progressTimeout)
+	if err != nil {
+		return 0, err
+	}
+	d := decoder{b: b}
+	applied := d.uvarint()
+	if d.failed {
+		return 0, errEntry
+	}
+	return applied, nil
+}
+
+// caughtUp reports whether a node is up and close to this node's commit index.
+func (g *Group) caughtUp(m Member) bool {
+	commit := g.raft.CommitIndex()
+	applied, err := g.appliedOn(m)
+	return err == nil && applied+closeEnough >= commit
+}
+
+var errStopping = errors.New("the node is shutting down")
+
+// ownProgress fails if this node should neither take over nor be counted on for a quorum.
+func (g *Group) ownProgress() (uint64, error) {
+	switch {
+	case g.node.ctx.Err() != nil:
+		return 0, errStopping
+	case g.logs.stalled(g.trans.hang):
+		return 0, errHangs
+	}
+	return g.fsm.applied.value.Load(), nil
+}
+
+func (n *Node) serveProgress(body []byte, respond peer.Respond) {
+	g := n.groupOf(body)
+	if g == nil {
+		respond(nil, errNotLeader)
+		return
+	}
+	applied, err := g.ownProgress()
+	respond(binary.AppendUvarint(nil, applied), err)
+}

@@ -1,0 +1,260 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/peer"
+)
+
+// A removal has three steps. The leader of the meta group checks that a quorum would
+// remain and writes a tombstone to the registry. Each group's leader then drops the
+// node from its configuration. Finally the node learns that it has left (removed.go).
+
+// ErrUnknownNode says that no node of that id belongs to the cluster.
+var ErrUnknownNode = errors.New("unknown node")
+
+// ErrQuorumLoss is wrapped by the error of a removal that was refused because too few
+// live voters would remain. Nothing has changed.
+var ErrQuorumLoss = errors.New("removing the node would lose the quorum")
+
+const (
+	removalPoll = 50 * time.Millisecond
+	// quorumGrace delays a refusal, for a node that has just restarted or is about to be promoted.
+	quorumGrace = 3 * memberInterval
+)
+
+// Remove takes a node out of the cluster permanently. It returns nil once every group
+// has committed a configuration without the node, which can then be stopped. If ctx
+// ends first the removal may still complete; calling Remove again waits for it.
+func (n *Node) Remove(ctx context.Context, id string) error {
+	if _, err := n.Group(MetaGroup).ReadIndex(ctx); err != nil { // the local registry may lag
+		return err
+	}
+	_, registered := n.registry.list(nodePrefix)[id]
+	// One of the first voters may have been lost before it registered.
+	if !registered && !n.Group(MetaGroup).includes(id) && !n.hasTombstone(id) {
+		return fmt.Errorf("%w %s", ErrUnknownNode, id)
+	}
+	if id == n.id {
+		return errors.New("a node cannot remove itself; ask another one")
+	}
+	for !n.hasTombstone(id) {
+		err := n.requestRemoval(ctx, id)
+		if err == nil {
+			break
+		}
+		if errors.Is(err, ErrQuorumLoss) || !n.pauseRemoval(ctx) {
+			return err
+		}
+	}
+	for {
+		err := n.confirmLeft(ctx, id)
+		if err == nil || !n.pauseRemoval(ctx) {
+			return err
+		}
+	}
+}
+
+// pauseRemoval waits between two attempts. It returns false if there should be no more.
+func (n *Node) pauseRemoval(ctx context.Context) bool {
+	select {
+	case <-time.After(removalPoll):
+		return true
+	case <-ctx.Done():
+	case <-n.ctx.Done():
+	case <-n.left:
+	}
+	return false
+}
+
+// hasTombstone reports whether the local registry marks a node as removed.
+func (n *Node) hasTombstone(id string) bool {
+	_, found := n.registry.list(gonePrefix)[id]
+	return found
+}
+
+// includes reports whether a node is in the latest configuration, committed or not.
+func (g *Group) includes(id string) bool {
+	return slices.ContainsFunc(g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return string(s.ID) == id })
+}
+
+// inDataGroup reports whether any group but the meta group includes a node.
+func (n *Node) inDataGroup(id string) bool {
+	for group := range uint32(n.Groups()) {
+		if n.Group(group + 1).includes(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// requestRemoval runs admitRemoval on the meta group's leader, so that concurrent
+// removals see one another. If the leader is too old for that, it runs here.
+func (n *Node) requestRemoval(ctx context.Context, id string) error {
+	addr, leader := n.Group(MetaGroup).raft.LeaderWithID()
+	switch string(leader) {
+	case "":
+		return ErrUnavailable
+	case n.id:
+		return n.admitRemoval(ctx, id)
+	}
+	_, err := n.caller.Call(addresseeOf(leader, addr), verbRemove, []byte(id), changeLimit(ctx))
+	if err == nil {
+		return nil
+	}
+	if detail, refused := strings.CutPrefix(err.Error(), ErrQuorumLoss.Error()); refused {
+		return fmt.Errorf("%w%s", ErrQuorumLoss, detail)
+	}
+	if strings.Contains(err.Error(), "runs an older coordd") {
+		return n.admitRemoval(ctx, id)
+	}
+	return err
+}
+
+func (n *Node) serveRemove(id string, respond peer.Respond) {
+	if meta := n.Group(MetaGroup); meta == nil || !meta.Leads() {
+		respond(nil, errNotLeader)
+		return
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, changeTimeout)
+	defer cancel()
+	respond(nil, n.admitRemoval(ctx, id))
+}
+
+// admitRemoval writes a node's tombstone unless its removal would lose a quorum.
+func (n *Node) admitRemoval(ctx context.Context, id string) error {
+	n.removing.Lock()
+	defer n.removing.Unlock()
+	for began := time.Now(); ; {
+		if _, err := n.Group(MetaGroup).ReadIndex(ctx); err != nil || n.hasTombstone(id) {
+			return err
+		}
+		err := n.checkRemoval(id)
+		if err == nil {
+			mark := "removed"
+			return n.change(ctx, change{Name: gonePrefix + id, Value: &mark}, change{Name: nodePrefix + id})
+		}
+		if n.ctx.Err() != nil {
+			return errStopping // the probes failed for that reason; the next leader decides
+		}
+		if time.Since(began) > quorumGrace || !n.pauseRemoval(ctx) {
+			return err
+		}
+	}
+}
+
+// checkRemoval checks every group as it will be after the removals already under way.
+func (n *Node) checkRemoval(id string) error {
+	for group := range uint32(n.Groups() + 1) {
+		g := n.Group(group)
+		voters := g.stayingVoters()
+		err := g.checkQuorumWithout(id, voters)
+		if err == nil {
+			continue
+		}
+		if pending := len(g.voters()) > len(voters); !pending || len(voters) == 1 {
+			return err
+		}
+		// Pending removals may be waiting for several dead voters to be removed, one by one.
+		target := voters[slices.IndexFunc(voters, func(m Member) bool { return m.ID == id })]
+		if _, down := g.appliedOn(target); down == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stayingVoters are the voters that are not being removed.
+func (g *Group) stayingVoters() []Member {
+	return slices.DeleteFunc(g.voters(), func(m Member) bool { return g.node.hasTombstone(m.ID) })
+}
+
+// checkQuorumWithout returns ErrQuorumLoss if taking id out of voters leaves no live
+// majority. It probes the voters, because one may have died only just now.
+func (g *Group) checkQuorumWithout(id string, voters []Member) error {
+	remaining := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return m.ID == id })
+	switch len(remaining) {
+	case len(voters):
+		return nil
+	case 0:
+		return fmt.Errorf("%w: it is the last voter", ErrQuorumLoss)
+	}
+	var down []string
+	live, results := 0, g.askProgress(remaining...)
+	for range remaining {
+		if p := <-results; p.err != nil {
+			down = append(down, fmt.Sprintf("node %s (%s) is down", p.ID, p.PeerAddr))
+		} else if live++; live > len(remaining)/2 {
+			return nil
+		}
+	}
+	slices.Sort(down)
+	return fmt.Errorf("%w: %s, leaving %d of %d voters; restart or forget the nodes that are down first",
+		ErrQuorumLoss, strings.Join(down, ", "), live, len(remaining))
+}
+
+// dropRemoved takes one node with a tombstone out of the group that this node leads.
+// It checks the quorum again: a voter may have died since the tombstone was written, and
+// older versions write it unchecked. The node keeps its vote until dropping it is safe.
+func (g *Group) dropRemoved() (changed bool, err error) {
+	n := g.node
+	for _, id := range n.Removed() {
+		// The meta group goes last: a node that leads another group needs the registry to
+		// learn that it must resign.
+		if id == n.id || !g.includes(id) || g.ID == MetaGroup && n.inDataGroup(id) {
+			continue
+		}
+		if err = g.checkQuorumWithout(id, g.voters()); err == nil {
+			return true, g.await(g.raft.RemoveServer(raft.ServerID(id), 0, changeTimeout))
+		}
+		err = fmt.Errorf("node %s keeps its vote for now: %w", id, err)
+	}
+	if n.hasTombstone(n.id) {
+		err = g.resign()
+		return err == nil, err
+	}
+	return false, err
+}
+
+// confirmLeft returns nil if every group has committed a configuration without the node.
+func (n *Node) confirmLeft(ctx context.Context, id string) error {
+	for group := range uint32(n.Groups() + 1) {
+		if !n.Group(group).committedWithout(ctx, id) {
+			return fmt.Errorf("node %s has not left group %d yet; keep it running", id, group)
+		}
+	}
+	return nil
+}
+
+// committedWithout reports whether a configuration without the node is committed. Raft
+// exposes only the latest configuration, and not its index. But after ReadIndex the
+// local log is a prefix of the leader's for the rest of the term, so it is enough that
+// everything now in the log gets applied within that term.
+func (g *Group) committedWithout(ctx context.Context, id string) bool {
+	if g.includes(id) {
+		return false
+	}
+	term := g.raft.CurrentTerm()
+	if _, err := g.ReadIndex(ctx); err != nil || g.includes(id) {
+		return false
+	}
+	last, err := g.logs.LastIndex()
+	if err != nil {
+		return false
+	}
+	for g.fsm.applied.value.Load() < last && g.raft.CurrentTerm() == term {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(readRetry):
+		}
+	}
+	return g.raft.CurrentTerm() == term
+}

@@ -1,0 +1,147 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+func removeNode(t *testing.T, via *testNode, id string) error {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	return via.Remove(ctx, id)
+}
+
+func requireLeft(t *testing.T, n *testNode) {
+	t.Helper()
+	select {
+	case <-n.Left():
+	case <-time.After(patience):
+		t.Fatal("the removed node does not know that it has left")
+	}
+}
+
+// writeTombstone removes a node as older versions do, without a quorum check.
+func writeTombstone(t *testing.T, via *testNode, id string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := via.put(ctx, gonePrefix+id, "removed"); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestRemoveReturnsOnceTheNodeCanBeStopped(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, func(c *Config) { c.Groups = 2 })
+	for _, group := range []uint32{MetaGroup, 1} {
+		at := leaderOf(t, nodes, group)
+		leader := nodes[at]
+		nodes = slices.Delete(nodes, at, at+1)
+		if err := removeNode(t, nodes[0], leader.ID()); err != nil {
+			t.Fatal(err)
+		}
+		if nodes[0].Group(MetaGroup).includes(leader.ID()) || nodes[0].inDataGroup(leader.ID()) {
+			t.Fatal("Remove returned while the node was in a configuration")
+		}
+		leader.stop()
+		propose(t, nodes[0], "k w")
+	}
+}
+
+func TestRemoveRefusesToLoseTheQuorum(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, nil)
+	dead := nodes[2].ID()
+	nodes[2].stop()
+	for i := range 2 { // through the leader and through the follower
+		err := removeNode(t, nodes[i], nodes[1-i].ID())
+		if !errors.Is(err, ErrQuorumLoss) || !strings.Contains(err.Error(), dead) {
+			t.Fatalf("got %v, want a refusal that names %s", err, dead)
+		}
+	}
+	if removed := nodes[0].Removed(); len(removed) != 0 {
+		t.Fatalf("refused removals left tombstones: %v", removed)
+	}
+	if err := errors.Join(removeNode(t, nodes[0], dead), removeNode(t, nodes[0], nodes[1].ID())); err != nil {
+		t.Fatal(err)
+	}
+	propose(t, nodes[0], "k w")
+}
+
+// With one of four nodes dead, either of two removals is safe, but not both.
+func TestConcurrentRemovalsKeepTheQuorum(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 4, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
+	nodes[3].stop()
+	var errs [2]error
+	var wg sync.WaitGroup
+	for i := range errs {
+		wg.Go(func() { errs[i] = removeNode(t, nodes[2], nodes[i].ID()) })
+	}
+	wg.Wait()
+	if !slices.Contains(errs[:], nil) || !errors.Is(errors.Join(errs[:]...), ErrQuorumLoss) {
+		t.Fatalf("got %v, want one success and one refusal", errs)
+	}
+	propose(t, nodes[2], "k w")
+}
+
+func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, nil)
+	dead := nodes[2].ID()
+	nodes[2].stop()
+	writeTombstone(t, nodes[0], nodes[1].ID())
+	eventually(t, "the leader postpones the removal", func() bool {
+		g := nodes[0].Group(1)
+		_, err := g.dropRemoved()
+		return g.Leads() && errors.Is(err, ErrQuorumLoss)
+	})
+	if nodes[1].hasLeft() || nodes[1].peerConfirmsRemoval() {
+		t.Fatal("a node that the quorum needs would exit")
+	}
+	propose(t, nodes[0], "k w")
+	if err := removeNode(t, nodes[0], dead); err != nil {
+		t.Fatal(err)
+	}
+	requireLeft(t, nodes[1])
+}
+
+func TestUncommittedRemovalDoesNotCount(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
+	at := leaderOf(t, nodes, 1)
+	g, target := nodes[at].Group(1), nodes[(at+1)%3].ID()
+	// The remaining follower confirms reads but acknowledges no entry.
+	logs := nodes[(at+2)%3].Group(1).logs
+	logs.mu.Lock()
+	defer logs.mu.Unlock()
+	g.raft.RemoveServer(raft.ServerID(target), 0, patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	for ; ctx.Err() == nil; time.Sleep(readRetry) {
+		if g.committedWithout(ctx, target) {
+			t.Fatal("a configuration that only the leader has acknowledged counts as committed")
+		}
+	}
+}
+
+func TestRemovedLeaderResignsAfterAFailedTransfer(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 2, nil)
+	at := leaderOf(t, nodes, 1)
+	g, other := nodes[at].Group(1), nodes[1-at]
+	g.mu.Lock()
+	g.offered[other.ID()] = g.raft.CurrentTerm()
+	g.trans.handedOver.Store(g.raft.CurrentTerm())
+	g.mu.Unlock()
+	if err := removeNode(t, other, nodes[at].ID()); err != nil {
+		t.Fatal(err)
+	}
+}

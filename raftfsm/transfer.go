@@ -1,0 +1,164 @@
+package raftfsm
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/peer"
+)
+
+// spread hands the leadership of a group to the node whose turn it is, so that
+// the leaders of several groups sit on different nodes.
+func (g *Group) spread() bool {
+	if g.node.Groups() < 2 {
+		return false
+	}
+	voters := g.voters()
+	turn := voters[int(g.ID)%len(voters)]
+	if turn.ID == g.node.id || g.node.hasTombstone(turn.ID) || !g.mayOffer(turn.ID) || !g.caughtUp(turn) {
+		return false
+	}
+	if err := g.transfer(turn.ID, turn.PeerAddr); err != nil {
+		g.node.log.Debug("leadership stays", "group", g.ID, "error", err)
+	}
+	return true
+}
+
+// Transfer has the leader of a group, this node or another, hand its leadership
+// to a voter that has caught up. It returns when that has happened, or with an
+// error when the leader stays. With several groups the leaders are spread over
+// the nodes again before long.
+func (n *Node) Transfer(ctx context.Context, group uint32) error {
+	g := n.Group(group)
+	if g == nil {
+		return fmt.Errorf("there is no group %d", group)
+	}
+	if g.ready.Load() != 0 {
+		return g.giveUp()
+	}
+	addr, id := g.raft.LeaderWithID()
+	if id == "" || string(id) == n.id {
+		return ErrUnavailable
+	}
+	_, err := n.caller.Call(addresseeOf(id, addr), verbTransfer, binary.BigEndian.AppendUint32(nil, group), changeLimit(ctx))
+	return err
+}
+
+func (n *Node) serveTransfer(body []byte, respond peer.Respond) {
+	g := n.groupOf(body)
+	if g == nil || g.ready.Load() == 0 {
+		respond(nil, errNotLeader)
+		return
+	}
+	respond(nil, g.giveUp())
+}
+
+// giveUp hands the group's leadership to the next voter that has caught up.
+func (g *Group) giveUp() error {
+	voters := g.voters()
+	self := slices.IndexFunc(voters, func(m Member) bool { return m.ID == g.node.id })
+	for i := range voters {
+		next := voters[(self+1+i)%len(voters)]
+		if next.ID != g.node.id && !g.node.hasTombstone(next.ID) && g.mayOffer(next.ID) && g.caughtUp(next) {
+			return g.transfer(next.ID, next.PeerAddr)
+		}
+	}
+	return errors.New("no other voter has caught up")
+}
+
+// resign transfers the leadership of a node that is stopping or being removed. Raft's own
+// choice of successor goes by log index alone, which in an idle group may pick a dead node.
+func (g *Group) resign() error {
+	next, found := g.successor()
+	if !found {
+		return errors.New("no other voter is up to take over the leadership")
+	}
+	if g.mayOffer(next.ID) {
+		return g.transfer(next.ID, next.PeerAddr)
+	}
+	// A second transfer could hang raft (see mayOffer), so start the election directly.
+	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.node.id)}}
+	return g.trans.TimeoutNow(raft.ServerID(next.ID), raft.ServerAddress(next.PeerAddr), req, &raft.TimeoutNowResponse{})
+}
+
+// successorGrace is how long to wait for a better successor after a good enough one has replied.
+const successorGrace = 20 * time.Millisecond
+
+// successor picks the live voter that has applied the most.
+func (g *Group) successor() (best progress, found bool) {
+	candidates := slices.DeleteFunc(g.stayingVoters(), func(m Member) bool { return m.ID == g.node.id })
+	commit, results := g.raft.CommitIndex(), g.askProgress(candidates...)
+	var enough <-chan time.Time
+	for range candidates {
+		select {
+		case p := <-results:
+			if p.err != nil || found && p.applied <= best.applied {
+				continue
+			}
+			best, found = p, true
+			if p.applied+closeEnough >= commit {
+				enough = time.After(successorGrace)
+			}
+		case <-enough:
+			return best, true
+		}
+	}
+	return best, found
+}
+
+// mayOffer tells whether a node may be asked to take over: once in a term. Where it did
+// not, raft can wait for it at the next try for ever, and take no entries meanwhile
+// (its issue 696).
+func (g *Group) mayOffer(id string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.offered[id] != g.raft.CurrentTerm()
+}
+
+// transfer hands the group's leadership to a node.
+// There are no leases in this term from then on: a transfer does not wait for them,
+// and one that has failed may still have its effect later.
+func (g *Group) transfer(id, addr string) error {
+	term := g.raft.CurrentTerm()
+	g.trans.handedOver.Store(term)
+	g.mu.Lock()
+	g.offered[id] = term
+	g.mu.Unlock()
+	return g.await(g.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(addr)))
+}
+
+// handOver gives up all leadership before the node stops, where somebody else
+// can take it, so that clients need not wait for an election.
+func (n *Node) handOver() {
+	n.mu.RLock()
+	groups := n.groups
+	n.mu.RUnlock()
+	done := make(chan struct{}, len(groups))
+	for _, g := range groups {
+		go func() {
+			defer func() { done <- struct{}{} }()
+			if g.ready.Load() != 0 && len(g.raft.GetConfiguration().Configuration().Servers) > 1 {
+				if err := g.resign(); err != nil {
+					n.log.Debug("leadership was not handed over", "group", g.ID, "error", err)
+				}
+			}
+		}()
+	}
+	limit := time.After(handOverLimit)
+	for range groups {
+		select {
+		case <-done:
+		case <-limit:
+			return
+		}
+	}
+}
+
+// handOverLimit bounds how long a stopping node looks for successors.
+const handOverLimit = 2 * time.Second

@@ -1,0 +1,28 @@
+package raftfsm
+
+import (
+	"slices"
+	"testing"
+)
+
+// In an idle group all logs are equally long, and raft would pick the first voter.
+func TestShutdownTransfersToALiveVoter(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 5, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
+	for _, n := range nodes {
+		read(t, n, "k")
+	}
+	leader := nodes[leaderOf(t, nodes, 1)]
+	g := leader.Group(1)
+	dead := slices.DeleteFunc(g.voters(), func(m Member) bool { return m.ID == leader.ID() })[0].ID
+	nodes[slices.IndexFunc(nodes, func(n *testNode) bool { return n.ID() == dead })].stop()
+	eventually(t, "the leader has handed over", func() bool {
+		leader.handOver()
+		return !g.Leads()
+	})
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.offered[dead] != 0 {
+		t.Error("the leadership was offered to the dead node")
+	}
+}
