@@ -134,7 +134,7 @@ func (x *examination) open(id uint32) (*openedGroup, error) {
 	dir := x.folder.groupDir(id)
 	kind := logKind(filepath.Join(dir, "log"))
 	logs, snaps, err := openStorage(dir, storageConfig{
-		kind: kind, old: true, logger: hclog.NewNullLogger(), fatal: func(error) {},
+		kind: kind, old: true, inspect: true, logger: hclog.NewNullLogger(), fatal: func(error) {},
 	})
 	if err != nil {
 		return nil, err
@@ -142,7 +142,25 @@ func (x *examination) open(id uint32) (*openedGroup, error) {
 	return &openedGroup{id, dir, kind, logs, snaps}, nil
 }
 
+// notCreated reports whether the node's first start ended before it made a group's log.
+func (x *examination) notCreated(id uint32) bool {
+	dir := x.folder.groupDir(id)
+	logDir := filepath.Join(dir, "log")
+	if node := x.folder.node; node.ID == "" || node.Founded || exists(logDatabase(logDir, logKind(logDir))) {
+		return false
+	}
+	if !exists(filepath.Join(dir, watermarkName)) {
+		return true
+	}
+	mark, err := openWatermark(dir, true)
+	return err == nil && mark.index == 0
+}
+
 func (x *examination) checkGroup(id uint32, newMachine NewMachine) {
+	if x.notCreated(id) {
+		x.good(x.folder.groupDir(id), "not created yet: the first start did not finish, and the next one continues it")
+		return
+	}
 	g, err := x.open(id)
 	if err != nil {
 		x.bad(x.folder.groupDir(id), err)

@@ -12,10 +12,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	wal "github.com/hashicorp/raft-wal"
-	"github.com/hashicorp/raft-wal/fs"
-	"github.com/hashicorp/raft-wal/metadb"
-	"github.com/hashicorp/raft-wal/segment"
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
 )
@@ -45,29 +41,6 @@ func openLog(dir, kind string, logger hclog.Logger) (closingLog, error) {
 		})
 	}
 	return nil, fmt.Errorf("raft-log is %q; it must be wal or bolt", kind)
-}
-
-func openWAL(dir string, logger hclog.Logger) (log closingLog, err error) {
-	head := filepath.Join(dir, metadb.FileName)
-	if exists(head) {
-		// A killed process may have left its last change to the system's memory alone.
-		// Bolt's own logs and the votes are written, and so synced, whenever they are opened.
-		if err := errors.Join(checkBolt(head), syncPath(head)); err != nil {
-			return nil, err
-		}
-	}
-	meta := &metadb.BoltMetaDB{}
-	err = carefully(dir, func() error {
-		w, err := wal.Open(dir, wal.WithLogger(logger), wal.WithMetaStore(meta),
-			wal.WithSegmentFiler(segment.NewFiler(dir, zeroedFS{fs.New()})))
-		log = w
-		return err
-	})
-	if err != nil {
-		_ = meta.Close() // nothing was written
-		return nil, whyNotOpened(dir, err)
-	}
-	return log, nil
 }
 
 // whyNotOpened tells a disk that refuses from files that make no sense.

@@ -13,10 +13,11 @@ import (
 
 // storageConfig is how a group's files are opened.
 type storageConfig struct {
-	kind   string // of the log
-	old    bool   // the files must be there
-	logger hclog.Logger
-	fatal  func(error)
+	kind    string // of the log
+	old     bool   // the files must be there
+	inspect bool   // the log is only read, and crash recovery must not change it
+	logger  hclog.Logger
+	fatal   func(error)
 }
 
 // openStorage opens a group's log and snapshots.
@@ -25,9 +26,8 @@ func openStorage(dir string, c storageConfig) (*guardedLog, *snapshotStore, erro
 	if err := sameKind(logDir, c.kind); err != nil {
 		return nil, nil, err
 	}
-	head := map[string]string{"wal": metadb.FileName, "bolt": boltLogName}[c.kind]
-	if c.old && !exists(filepath.Join(logDir, head)) {
-		return nil, nil, damaged(filepath.Join(logDir, head), "it is missing, and with it the log")
+	if head := logDatabase(logDir, c.kind); c.old && !exists(head) {
+		return nil, nil, damaged(head, "it is missing, and with it the log")
 	}
 	if err := os.MkdirAll(logDir, 0o700); err != nil {
 		return nil, nil, err
@@ -38,7 +38,11 @@ func openStorage(dir string, c storageConfig) (*guardedLog, *snapshotStore, erro
 	}
 	var store closingLog
 	err = carefully(logDir, func() error {
-		store, err = openLog(logDir, c.kind, c.logger)
+		if c.inspect && c.kind == "wal" {
+			store, err = inspectWAL(logDir, c.logger)
+		} else {
+			store, err = openLog(logDir, c.kind, c.logger)
+		}
 		return err
 	})
 	if err != nil {
@@ -53,6 +57,11 @@ func openStorage(dir string, c storageConfig) (*guardedLog, *snapshotStore, erro
 		err = errors.Join(syncPath(logDir), syncPath(dir), syncPath(filepath.Dir(dir))) // the names of new files
 	}
 	return logs, snaps, err
+}
+
+// logDatabase is the path of the bbolt file that every log of a kind has.
+func logDatabase(logDir, kind string) string {
+	return filepath.Join(logDir, map[string]string{"wal": metadb.FileName, "bolt": boltLogName}[kind])
 }
 
 // stored is what verifyStorage has found.

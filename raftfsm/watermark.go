@@ -32,6 +32,7 @@ type watermark struct {
 }
 
 const (
+	watermarkName    = "watermark"
 	watermarkVersion = 1
 	watermarkSize    = 24 // version, index, checksum
 	watermarkPause   = 1 * time.Second
@@ -40,7 +41,7 @@ const (
 // openWatermark reads a group's mark. With old it must be there; else it is made,
 // before the first entry is written.
 func openWatermark(groupDir string, old bool) (*watermark, error) {
-	w := &watermark{path: filepath.Join(groupDir, "watermark")}
+	w := &watermark{path: filepath.Join(groupDir, watermarkName)}
 	b, err := os.ReadFile(w.path)
 	switch {
 	case errors.Is(err, os.ErrNotExist) && old:

@@ -2,6 +2,8 @@ package raftfsm
 
 import (
 	"errors"
+	"io"
+	"math"
 	"os"
 	"sync/atomic"
 
@@ -37,6 +39,11 @@ func (z zeroedFS) Create(dir, name string, size uint64) (types.WritableFile, err
 // OpenWriter implements types.VFS. What is read from the file counts as written,
 // but a process that was killed may have left it to the system's memory alone.
 func (z zeroedFS) OpenWriter(dir, name string) (types.WritableFile, error) {
+	return z.openPrefix(dir, name, math.MaxInt64)
+}
+
+// openPrefix opens a file in which reads stop at end, until the first write.
+func (z zeroedFS) openPrefix(dir, name string, end int64) (types.WritableFile, error) {
 	f, err := z.VFS.OpenWriter(dir, name)
 	if err != nil {
 		return nil, err
@@ -46,7 +53,7 @@ func (z zeroedFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	}
 	file, err := newZeroedFile(f)
 	if err == nil {
-		file.ahead.Store(&readAhead{file: f})
+		file.ahead.Store(&readAhead{file: io.NewSectionReader(f, 0, end)})
 	}
 	return file, err
 }
