@@ -42,7 +42,7 @@ func (g *Group) Snapshot() error {
 	if err := g.raft.ReloadConfig(rc); err != nil {
 		return err
 	}
-	err := g.await(g.raft.Snapshot())
+	err := g.snaps.order.takeLocal(func() error { return g.await(g.raft.Snapshot()) })
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return nil
 	}
@@ -106,6 +106,9 @@ type pacedWriter struct {
 }
 
 func newPacedWriter(sink raft.SnapshotSink, groupDir string, applied func() uint64) *pacedWriter {
+	if s, ok := sink.(*snapshotSink); ok {
+		s.local = true // raft copies the leader's snapshots into the sink itself
+	}
 	// Where raft.FileSnapshotStore keeps a snapshot that is being written.
 	f, err := os.Open(filepath.Join(groupDir, "snapshots", sink.ID()+".tmp", "state.bin"))
 	if err != nil {

@@ -31,6 +31,7 @@ type snapshotStore struct {
 	dir   string                  // of the group
 	mark  *watermark
 	hold  hold
+	order snapshotOrder
 
 	mu      sync.Mutex           // guards all below, and is held while a snapshot begins
 	writing map[string]bool      // ids of snapshots that are being written
@@ -75,7 +76,7 @@ func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 		return nil, errors.Join(withSpace(s.dir, err), s.sweep())
 	}
 	s.writing[sink.ID()] = true
-	return &snapshotSink{sink, s, index}, nil
+	return &snapshotSink{SnapshotSink: sink, store: s, index: index}, nil
 }
 
 // sweep removes what nobody writes any more; it needs s.mu.
@@ -94,10 +95,19 @@ type snapshotSink struct {
 	raft.SnapshotSink
 	store *snapshotStore
 	index uint64
+	local bool // written by this node's state machine, not received from the leader
 }
 
 // Close implements raft.SnapshotSink: the snapshot is whole and on disk, or gone.
 func (s *snapshotSink) Close() error {
+	err := s.store.order.commit(s.index, s.local, s.finish)
+	if errors.Is(err, errSuperseded) {
+		return errors.Join(err, s.Cancel())
+	}
+	return err
+}
+
+func (s *snapshotSink) finish() error {
 	err := s.SnapshotSink.Close()
 	if err == nil {
 		// Raft's own syncs the files, and the folder that the snapshot lies in, but not
