@@ -12,6 +12,8 @@ import (
 
 // Doer is what this package needs of a connection. The clients of go-redis have
 // it: *redis.Client (also one for Sentinel), *redis.ClusterClient, *redis.Ring.
+// Any other implementation, including a wrapper around one of those, must not
+// resend a command whose reply was lost.
 type Doer interface {
 	Do(ctx context.Context, args ...any) *redis.Cmd
 }
@@ -36,6 +38,9 @@ var (
 	ErrNoLeader = errors.New("client: nobody leads")
 	// ErrNoMember is of a pool that is empty, or has nobody in rotation.
 	ErrNoMember = errors.New("client: no member to pick")
+	// ErrUnknownOutcome means that a command ran once or not at all: its reply was
+	// lost, or the server answered UNKNOWN. The error also wraps that cause.
+	ErrUnknownOutcome = errors.New("client: the command may or may not have run")
 )
 
 // typed gives an error of the server that has a meaning here its own kind.

@@ -19,9 +19,13 @@
 // those: it has the server refuse a write that comes too late.
 //
 // The connection is any client of go-redis. Its ReadTimeout bounds for how long
-// a request waits at the server at a time, and is respected; a client that
-// repeats commands by itself (MaxRetries) may take two turns of Pool.Pick, or
-// reserve an item that comes back only after its lease.
+// a request waits at the server at a time, and is respected.
+//
+// The default retry options of go-redis are safe here. When a reply is lost,
+// Lock.Fence, Queue.Push, Pool.Pick and Pool.PickLeast are not sent again and
+// return ErrUnknownOutcome. Queue.Work reports a lost reservation reply to
+// OnError; that item returns after its lease and has used one try. All other
+// operations are safe to repeat and are retried.
 //
 // An Acquire that waits has a connection or two to itself, unless half of the pool
 // is in use: then it waits here and asks now and then, behind those who wait in

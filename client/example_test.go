@@ -92,7 +92,7 @@ func ExampleElection_Run() {
 
 func ExamplePool() {
 	ctx := context.Background()
-	db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1})
+	db := redis.NewClient(&redis.Options{Addr: addr})
 	pool := client.NewPool(db, "servers")
 	// In each server:
 	member, err := pool.Register(ctx, "10.0.0.1:8080", client.MemberConfig{})

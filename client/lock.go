@@ -110,7 +110,7 @@ func (l *Lock) acquire(ctx context.Context) error {
 	defer stop()
 	answers := make(chan grant)
 	ask := func(wait time.Duration) {
-		l.lease.attempts.Go(func() { l.request(ctx, listening, wait, answers) })
+		l.lease.attempts.Go(func() { l.request(listening, wait, answers) })
 	}
 	wait := waitOf(l.db)
 	pool := poolOf(l.db)
@@ -156,10 +156,11 @@ func (l *Lock) acquire(ctx context.Context) error {
 }
 
 // request asks once. What is granted when nobody listens any more is given up,
-// unless the lock is held.
-func (l *Lock) request(ctx, listening context.Context, wait time.Duration, answers chan<- grant) {
+// unless the lock is held. go-redis stops retrying when listening ends, so it
+// cannot take the lock again after Unlock.
+func (l *Lock) request(listening context.Context, wait time.Duration, answers chan<- grant) {
 	g := grant{sent: time.Now()}
-	g.token, g.err = l.lock(ctx, wait)
+	g.token, g.err = l.lock(listening, wait)
 	select {
 	case answers <- g:
 	case <-listening.Done():
@@ -180,6 +181,11 @@ func (l *Lock) isHeld() bool { return l.held.Load() && l.lease.ctx.Err() == nil 
 
 // lock is LOCK, waiting for so long at the server.
 func (l *Lock) lock(ctx context.Context, wait time.Duration) (token int64, err error) {
+	token, err = l.db.Do(ctx, l.lockArgs(wait)...).Int64()
+	return token, typed(err)
+}
+
+func (l *Lock) lockArgs(wait time.Duration) []any {
 	args := []any{"LOCK", l.name, l.cfg.Owner, millis(l.cfg.TTL)}
 	if wait > 0 {
 		args = append(args, "WAIT", millis(wait))
@@ -190,14 +196,13 @@ func (l *Lock) lock(ctx context.Context, wait time.Duration) (token int64, err e
 	if l.cfg.Permits != 0 {
 		args = append(args, "PERMITS", l.cfg.Permits)
 	}
-	token, err = l.db.Do(ctx, args...).Int64()
-	return token, typed(err)
+	return args
 }
 
 // renew keeps the lock. Another token means that it was somebody else's
-// meanwhile.
+// meanwhile. The lease does the retrying: a retry by go-redis could follow Unlock.
 func (l *Lock) renew(ctx context.Context) (held bool, err error) {
-	token, err := l.lock(ctx, 0)
+	token, err := doOnce(ctx, l.db, l.lockArgs(0)...).Int64()
 	switch {
 	case errors.Is(err, redis.Nil):
 		return false, nil
@@ -255,7 +260,8 @@ func (l *Lock) Context(ctx context.Context) context.Context { return l.lease.und
 // when anybody has taken the lock since, even if this process has not found out
 // yet. The first write of all under a name is refused as soon as the lock has
 // ended. args are those of the command, as for Do of go-redis; its keys must be of
-// the group of the lock's name.
+// the group of the lock's name. The write runs at most once: if its reply is lost,
+// the error is ErrUnknownOutcome.
 func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	all := append([]any{"FENCE", l.name, l.token}, args...)
 	if err := l.Err(); errors.Is(err, ErrLost) {
@@ -263,7 +269,7 @@ func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 		cmd.SetErr(err)
 		return cmd
 	}
-	cmd := l.db.Do(ctx, all...)
+	cmd := doOnce(ctx, l.db, all...)
 	if err := cmd.Err(); err != nil {
 		cmd.SetErr(typed(err))
 	}
@@ -284,8 +290,9 @@ func (l *Lock) Unlock() error {
 		l.returned.Store(true)
 		ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
 		defer cancel()
-		ended, err := l.db.Do(ctx, "UNLOCK", l.name, l.cfg.Owner).Int64()
-		if l.unlocked = err; err == nil && ended == 0 {
+		unlock := releaseCmd{db: l.db, args: []any{"UNLOCK", l.name, l.cfg.Owner}}
+		released, err := unlock.send(ctx)
+		if l.unlocked = err; err == nil && !released {
 			l.unlocked = ErrNotHeld
 		}
 	})

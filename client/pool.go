@@ -121,18 +121,19 @@ func (m *Member) Leave(ctx context.Context) error {
 
 // Pick answers the member whose turn it is, by weight, leaving some out: those
 // that the caller has just found unreachable, say. ErrNoMember: there is none.
+// It takes at most one turn: if the reply is lost, the error is ErrUnknownOutcome.
 func (p *Pool) Pick(ctx context.Context, except ...string) (string, error) {
-	return p.pick(ctx, nil, except)
+	return picked(doOnce(ctx, p.db, p.args(nil, except)...))
 }
 
 // PickFor answers the same member for the same subject as long as that is in the
 // pool: when another leaves, only its subjects move.
 func (p *Pool) PickFor(ctx context.Context, subject string, except ...string) (string, error) {
-	return p.pick(ctx, []any{"HASH", subject}, except)
+	return picked(p.db.Do(ctx, p.args([]any{"HASH", subject}, except)...))
 }
 
-func (p *Pool) pick(ctx context.Context, how []any, except []string) (string, error) {
-	member, err := p.db.Do(ctx, p.args(how, except)...).Text()
+func picked(cmd *redis.Cmd) (string, error) {
+	member, err := cmd.Text()
 	if errors.Is(err, redis.Nil) {
 		return "", ErrNoMember
 	}
@@ -161,13 +162,14 @@ type Load struct {
 
 // PickLeast answers the member with the fewest picks under way for its weight.
 // Done tells that this one is over; it is taken for over after most, 0 meaning
-// 30 s, so a caller that dies is no load for ever.
+// 30 s, so a caller that dies is no load for ever. The same goes for a pick whose
+// reply is lost (ErrUnknownOutcome).
 func (p *Pool) PickLeast(ctx context.Context, most time.Duration, except ...string) (*Load, error) {
 	how := []any{"LEAST"}
 	if most != 0 {
 		how = append(how, "PX", millis(most))
 	}
-	reply, err := p.db.Do(ctx, p.args(how, except)...).Slice()
+	reply, err := doOnce(ctx, p.db, p.args(how, except)...).Slice()
 	if errors.Is(err, redis.Nil) {
 		return nil, ErrNoMember
 	}

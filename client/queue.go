@@ -56,13 +56,14 @@ func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 }
 
 // Push puts items behind those that are there. When it has returned nil they are
-// kept on a majority of the servers.
+// kept on a majority of the servers. After ErrUnknownOutcome they were pushed once
+// or not at all.
 func (q *Queue) Push(ctx context.Context, items ...string) error {
 	args := []any{"LPUSH", q.list}
 	for _, item := range items {
 		args = append(args, item)
 	}
-	return q.db.Do(ctx, args...).Err()
+	return doOnce(ctx, q.db, args...).Err()
 }
 
 // Item is an item that is reserved for this worker.
@@ -134,7 +135,7 @@ func (q *Queue) reserve(ctx context.Context) (item Item, sent time.Time, err err
 		args = append(args, "MAXTRIES", q.cfg.MaxTries)
 	}
 	sent = time.Now()
-	reply, err := q.db.Do(ctx, args...).Slice()
+	reply, err := doOnce(ctx, q.db, args...).Slice()
 	if err == nil {
 		err = scan(reply, &item.ticket, &item.Value, &item.Tries)
 	}
@@ -170,10 +171,11 @@ func (q *Queue) handle(ctx context.Context, item Item, sent time.Time, handle fu
 // settle ends a reservation. Its lease may be lost by this clock and yet not be
 // over, so one attempt is made in any case.
 func (q *Queue) settle(ctx context.Context, l *lease, end []any) error {
-	for first := true; ; first = false {
-		ended, err := q.db.Do(ctx, end...).Int64()
+	cmd := releaseCmd{db: q.db, args: end}
+	for {
+		released, err := cmd.send(ctx)
 		switch {
-		case err == nil && ended == 0 && first: // later, an attempt before may have done it
+		case err == nil && !released:
 			return fmt.Errorf("%w: the reservation of an item of %s", ErrLost, q.list)
 		case err == nil || isFinal(err) || l.err() != nil:
 			return err
