@@ -2,7 +2,6 @@ package main
 
 import (
 	"net"
-	"os"
 	"slices"
 	"strings"
 )
@@ -107,7 +106,7 @@ func (s *Settings) completePassword(chosen map[string]given) error {
 	if other, both := chosen["requirepass"]; both {
 		return origin.refuse("%s gives a password too: keep one of the two", other.from)
 	}
-	content, err := os.ReadFile(s.RequirepassFile)
+	content, err := readText(s.RequirepassFile)
 	if err != nil {
 		return origin.trouble(err)
 	}

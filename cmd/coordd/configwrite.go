@@ -21,7 +21,7 @@ func (srv *server) rewriteConfig(changed map[string]string) error {
 	if path == "" {
 		return config.ErrNoFile
 	}
-	content, err := os.ReadFile(path)
+	content, err := readText(path)
 	if err != nil {
 		return err
 	}

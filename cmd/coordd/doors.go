@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 
-	"coordd/raftfsm/peer"
 	"coordd/resp"
 )
 
@@ -23,7 +22,7 @@ func (srv *server) prove() (err error) {
 	case s.TLSCluster == "yes":
 		srv.proof = srv.certs.proof()
 	case len(s.Secrets) > 0:
-		if srv.proof, err = peer.SecretProof(s.Secrets); err != nil {
+		if srv.proof, err = secretAuth(s.Secrets); err != nil {
 			return usageError{fmt.Errorf("cluster secret: %w", err)}
 		}
 	}

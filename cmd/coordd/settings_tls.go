@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net"
-	"os"
 	"strconv"
 	"strings"
 )
@@ -21,7 +20,7 @@ func (s *Settings) tlsRows() []setting {
 			"Port that clients which speak TLS are told, where tls-port is not the one they can use; 0 for tls-port."},
 		row("tls-cert-file", "FILE", "",
 			"This node's certificate, in PEM form, and after it those between it and the CA. A changed file is noticed within "+
-				"some seconds, or at once by CONFIG SET of the same value. Default: none."),
+				"some seconds, or at once on SIGHUP or CONFIG SET of the same value. Default: none."),
 		row("tls-key-file", "FILE", "",
 			"The key of tls-cert-file, in PEM form and without a password. It may be the same file. Default: none."),
 		row("tls-ca-cert-file", "FILE", "",
@@ -41,7 +40,7 @@ func (s *Settings) tlsRows() []setting {
 				"16 characters or more, at random (head -c 32 /dev/urandom | base64). Without it or tls-cluster the peer port must be " +
 				"on the loopback. To replace it, restart each node with the new one in a second line of the file, then with the " +
 				"new one first, then without the old one: the first is used, all are believed. A cluster that had none gets one by " +
-				"stopping all nodes. Default: none."},
+				"stopping all nodes. Lines that start with # are comments. Default: none."},
 		{"cluster-secret", "", "SECRET", "", field{
 			set:  func(text string) error { s.Secrets = lines([]byte(text)); return nil },
 			show: func() string { return "" },
@@ -99,11 +98,11 @@ func (s *Settings) completeSecrets(chosen map[string]given) error {
 	case inline.text != "" && file.text != "":
 		return file.refuse("%s gives a secret too: keep one of the two", inline.from)
 	case file.text != "":
-		content, err := os.ReadFile(s.SecretFile)
-		if err != nil {
+		var err error
+		if s.Secrets, err = readSecretLines(s.SecretFile); err != nil {
 			return file.trouble(err)
 		}
-		if s.Secrets = lines(content); len(s.Secrets) == 0 {
+		if len(s.Secrets) == 0 {
 			return file.refuse("%s holds no secret", s.SecretFile)
 		}
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"time"
 
 	"coordd/commands"
@@ -105,7 +104,7 @@ func (srv *server) loadUsers() (name, content string, err error) {
 	if name = srv.settings.ACLFile; name == "" {
 		return "", "", acl.ErrNoFile
 	}
-	text, err := os.ReadFile(name)
+	text, err := readText(name)
 	if err != nil {
 		return "", "", fmt.Errorf("aclfile: %w", err)
 	}

@@ -13,6 +13,15 @@ func (u *Users) Open() bool { return u.open.Load() }
 // Passwordless tells whether the user default takes any password.
 func (u *Users) Passwordless() bool { return u.passwordless.Load() }
 
+// IsDefaultPassword reports whether the default user needs a password and accepts
+// this one.
+func (u *Users) IsDefaultPassword(password string) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	user := u.users[commands.DefaultUser]
+	return !user.noPass && user.admits(password)
+}
+
 // Origin implements session.Users.
 func (u *Users) Origin() string { return u.cfg.Origin }
 

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/pbkdf2"
 	"crypto/rand"
@@ -12,6 +13,7 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -40,34 +42,37 @@ const (
 // should be random: whoever connects is shown a certificate, against which
 // secrets can be tried elsewhere, at the cost of the derivation for each try.
 // 128 random bits are out of reach, a sentence from a book is not.
+//
+// A secret with a leading byte order mark matches the same secret without it.
 func SecretProof(secrets []string) (*Proof, error) {
 	if len(secrets) == 0 || len(secrets) > maxSecrets {
 		return nil, fmt.Errorf("%d secrets: give 1 to %d", len(secrets), maxSecrets)
 	}
 	var believed []ed25519.PublicKey
-	var signer ed25519.PrivateKey
+	var signers []ed25519.PrivateKey
 	for i, secret := range secrets {
 		if len(secret) < minSecret {
 			return nil, fmt.Errorf("a secret of %d characters is too easy to guess: take %d or more, at random", len(secret), minSecret)
 		}
-		seed, err := pbkdf2.Key(sha256.New, secret, []byte(secretSalt), secretRounds, ed25519.SeedSize)
-		if err != nil {
-			return nil, err
-		}
-		key := ed25519.NewKeyFromSeed(seed)
-		believed = append(believed, key.Public().(ed25519.PublicKey))
-		if i == 0 {
-			signer = key
+		for _, form := range secretForms(secret) {
+			key, err := deriveKey(form)
+			if err != nil {
+				return nil, err
+			}
+			believed = append(believed, key.Public().(ed25519.PublicKey))
+			if i == 0 {
+				signers = append(signers, key)
+			}
 		}
 	}
-	own, err := signedLeaf(signer)
+	own, err := signedLeaf(signers...)
 	if err != nil {
 		return nil, err
 	}
 	return &Proof{
 		Certificate: func() (*tls.Certificate, error) { return own, nil },
 		Verify: func(shown []*x509.Certificate) error {
-			signed := func(key ed25519.PublicKey) bool { return signedBy(shown[0], key) }
+			signed := func(key ed25519.PublicKey) bool { return certifiedBy(shown, key) }
 			if !slices.ContainsFunc(believed, signed) {
 				return errNotProven
 			}
@@ -76,11 +81,29 @@ func SecretProof(secrets []string) (*Proof, error) {
 	}, nil
 }
 
+// secretForms returns the secret and, if it starts with a byte order mark, the
+// secret without it. The marked form comes first: older nodes derive their key
+// from it and check only the first certificate.
+func secretForms(secret string) []string {
+	if plain, marked := strings.CutPrefix(secret, "\uFEFF"); marked {
+		return []string{secret, strings.TrimSpace(plain)}
+	}
+	return []string{secret}
+}
+
+func deriveKey(secret string) (ed25519.PrivateKey, error) {
+	seed, err := pbkdf2.Key(sha256.New, secret, []byte(secretSalt), secretRounds, ed25519.SeedSize)
+	if err != nil {
+		return nil, err
+	}
+	return ed25519.NewKeyFromSeed(seed), nil
+}
+
 var errNotProven = errors.New("the other node's certificate was not made with this cluster's secret")
 
-// signedLeaf makes a key and a certificate for it. Its dates mean nothing: a
-// node whose clock is wrong is a node all the same.
-func signedLeaf(signer ed25519.PrivateKey) (*tls.Certificate, error) {
+// signedLeaf makes a key and one certificate for it per signer. The dates mean
+// nothing: a node whose clock is wrong is a node all the same.
+func signedLeaf(signers ...ed25519.PrivateKey) (*tls.Certificate, error) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return nil, err
@@ -93,12 +116,24 @@ func signedLeaf(signer ed25519.PrivateKey) (*tls.Certificate, error) {
 		SerialNumber: serial, Subject: pkix.Name{CommonName: "coordd node"},
 		NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC),
 	}
-	issuer := &x509.Certificate{Subject: pkix.Name{CommonName: "coordd cluster"}, PublicKey: signer.Public()}
-	der, err := x509.CreateCertificate(rand.Reader, leaf, issuer, public, signer)
-	if err != nil {
-		return nil, err
+	own := &tls.Certificate{PrivateKey: private}
+	for _, signer := range signers {
+		issuer := &x509.Certificate{Subject: pkix.Name{CommonName: "coordd cluster"}, PublicKey: signer.Public()}
+		der, err := x509.CreateCertificate(rand.Reader, leaf, issuer, public, signer)
+		if err != nil {
+			return nil, err
+		}
+		own.Certificate = append(own.Certificate, der)
 	}
-	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, nil
+	return own, nil
+}
+
+// certifiedBy reports whether key signed the peer's public key. The handshake
+// proves possession only for the first certificate, so a second one counts only
+// if it is for the same public key.
+func certifiedBy(shown []*x509.Certificate, key ed25519.PublicKey) bool {
+	return signedBy(shown[0], key) ||
+		len(shown) == 2 && bytes.Equal(shown[0].RawSubjectPublicKeyInfo, shown[1].RawSubjectPublicKeyInfo) && signedBy(shown[1], key)
 }
 
 func signedBy(c *x509.Certificate, key ed25519.PublicKey) bool {

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestByteOrderMarks(t *testing.T) {
+	wide := func(ascii string) string { return strings.Join(strings.Split(ascii, ""), "\x00") }
+	for encoding, encode := range map[string]func(string) string{
+		"UTF-8":    func(s string) string { return "\xef\xbb\xbf" + s },
+		"UTF-16LE": func(s string) string { return "\xff\xfe" + wide(s) + "\x00" },
+		"UTF-16BE": func(s string) string { return "\xfe\xff\x00" + wide(s) },
+	} {
+		for flag, content := range map[string]string{
+			"--config": "maxclients 5\r\nrequirepass pw\r\n", "--requirepass-file": "pw\r\n", "--aclfile": "user default on >pw\r\n",
+		} {
+			t.Run(encoding+flag, func(t *testing.T) {
+				args := []string{"--dir", t.TempDir(), flag, writeFile(t, "file", encode(content))}
+				srv, err := newServer(mustParse(t, args), func() {}, io.Discard)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if !srv.users.IsDefaultPassword("pw") {
+					t.Error("the password is not pw")
+				}
+				if flag != "--config" {
+					return
+				}
+				if err := srv.rewriteConfig(map[string]string{"maxclients": "6"}); err != nil {
+					t.Fatal(err)
+				}
+				if got := mustParse(t, args).MaxClients; got != 6 {
+					t.Errorf("maxclients is %d after CONFIG REWRITE, want 6", got)
+				}
+			})
+		}
+	}
+}
