@@ -64,6 +64,23 @@ func (c *certificates) proof() *peer.Proof {
 	}
 }
 
+// startReloading reloads the certificates on SIGHUP and when their files change,
+// until ctx ends.
+func (c *certificates) startReloading(ctx context.Context) {
+	if c.now.Load() == nil {
+		onSIGHUP(ctx, func() { c.log.Info("SIGHUP: no certificates to reload") })
+		return
+	}
+	go c.watch(ctx)
+	onSIGHUP(ctx, func() {
+		if err := c.load(); err != nil {
+			c.log.Warn("SIGHUP: cannot reload TLS certificates, keeping the current ones", "error", err)
+			return
+		}
+		c.log.Info("SIGHUP: reloaded TLS certificates")
+	})
+}
+
 // lookEveryFile is how often the files are looked at.
 const lookEveryFile = 2 * time.Second
 
@@ -112,7 +129,7 @@ func (c *certificates) prepare(values map[string]string) (done func(), refusal s
 func loadCredentials(setting func(name string) string) (*credentials, error) {
 	c := &credentials{stamp: stampFiles(setting)}
 	var err error
-	if c.own, err = tls.LoadX509KeyPair(setting("tls-cert-file"), setting("tls-key-file")); err != nil {
+	if c.own, err = loadKeyPair(setting("tls-cert-file"), setting("tls-key-file")); err != nil {
 		return nil, fmt.Errorf("tls-cert-file and tls-key-file: %w", err)
 	}
 	if c.cas, err = loadCAs(setting("tls-ca-cert-file"), setting("tls-ca-cert-dir")); err != nil {
@@ -134,6 +151,18 @@ func loadCredentials(setting func(name string) string) (*credentials, error) {
 	return c, nil
 }
 
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := readText(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := readText(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
 // loadCAs reads a file and a folder of certificates, either or both; nil where
 // neither is named.
 func loadCAs(file, dir string) (*x509.CertPool, error) {
@@ -142,7 +171,7 @@ func loadCAs(file, dir string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if file != "" {
-		text, err := os.ReadFile(file)
+		text, err := readText(file)
 		if err != nil {
 			return nil, fmt.Errorf("tls-ca-cert-file: %w", err)
 		}
@@ -157,7 +186,7 @@ func loadCAs(file, dir string) (*x509.CertPool, error) {
 			return nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
 		}
 		for _, path := range paths {
-			text, err := os.ReadFile(path)
+			text, err := readText(path)
 			if err != nil {
 				return nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
 			}

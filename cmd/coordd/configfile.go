@@ -39,7 +39,7 @@ func parseConfigFile(rows []setting, path, content string) (map[string]given, er
 		if err != nil {
 			return nil, g.refuse("%w", err)
 		}
-		g.text = value
+		g.text, g.unquoted = value, value == rest
 		found[name] = g
 	}
 	return found, nil

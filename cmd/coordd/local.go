@@ -185,6 +185,7 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return err
 	}
 	defer family.stop(o.stopWithin)
+	family.forwardSIGHUP(ctx)
 	if groups > 0 { // a cluster that has been founded goes on without one that cannot start
 		family.spare = (len(nodes) - 1) / 2
 	}

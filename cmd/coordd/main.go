@@ -20,7 +20,13 @@ const (
 )
 
 func main() {
-	if command, _ := commandOf(os.Args[1:]); command == "serve" {
+	command, _ := commandOf(os.Args[1:])
+	if command == "serve" || command == "local" {
+		// Until onSIGHUP takes over. Unlike a handler, this survives the exec in
+		// bundleTimers and is inherited by child processes.
+		signal.Ignore(syscall.SIGHUP)
+	}
+	if command == "serve" {
 		bundleTimers()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -51,13 +57,14 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	command, args := commandOf(args)
 	switch command {
 	case "serve":
-		s, err := parseSettings(args, os.Getenv)
+		s, chosen, err := resolveSettings(args, os.Getenv)
 		if errors.Is(err, errHelp) {
 			return printHelp(stdout, []string{"serve"})
 		}
 		if err != nil {
 			return err
 		}
+		warnAboutSettings(stderr, s, chosen, os.Environ())
 		return serve(ctx, s, stdout, stderr)
 	case "local":
 		return runLocal(ctx, args, stdout, stderr)

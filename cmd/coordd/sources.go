@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"strings"
 )
 
@@ -25,6 +24,8 @@ func (e usageError) Unwrap() error { return e.err }
 type given struct {
 	text string
 	from string // "--groups", "COORDD_GROUPS", "coordd.conf:3: groups", "the default of groups"
+
+	unquoted bool // written in the config file without quotes
 }
 
 // trouble puts the place where the value was written before what is wrong.
@@ -43,19 +44,25 @@ func (g given) refuse(format string, args ...any) error {
 // usageError, or that of a file that cannot be read. The files it reads are the config
 // file and those of requirepass-file and cluster-secret-file; it changes nothing.
 func parseSettings(args []string, env func(string) string) (Settings, error) {
+	s, _, err := resolveSettings(args, env)
+	return s, err
+}
+
+// resolveSettings is parseSettings that also returns where each value came from.
+func resolveSettings(args []string, env func(string) string) (Settings, map[string]given, error) {
 	var s Settings
 	rows := s.rows()
 	flags, rest, err := readFlags("serve", rows, args)
 	if err != nil {
-		return Settings{}, err
+		return Settings{}, nil, err
 	}
 	if len(rest) > 0 {
-		return Settings{}, usageError{fmt.Errorf("unexpected argument %q; see coordd help serve", rest[0])}
+		return Settings{}, nil, usageError{fmt.Errorf("unexpected argument %q; see coordd help serve", rest[0])}
 	}
 	chosen := readDefaults(rows)
 	file, err := readFileOf(rows, flags, env)
 	if err != nil {
-		return Settings{}, err
+		return Settings{}, nil, err
 	}
 	for _, source := range []map[string]given{file, readEnvironment(rows, env), flags} {
 		maps.Copy(chosen, source)
@@ -63,14 +70,14 @@ func parseSettings(args []string, env func(string) string) (Settings, error) {
 	for _, row := range rows {
 		if g, ok := chosen[row.name]; ok {
 			if err := row.set(g.text); err != nil {
-				return Settings{}, g.refuse("%w", err)
+				return Settings{}, nil, g.refuse("%w", err)
 			}
 		}
 	}
 	if err := s.complete(chosen); err != nil {
-		return Settings{}, err
+		return Settings{}, nil, err
 	}
-	return s, nil
+	return s, chosen, nil
 }
 
 // readFlags takes the flags of rows off the front of args and returns what
@@ -133,7 +140,7 @@ func readFileOf(rows []setting, flags map[string]given, env func(string) string)
 	if !ok {
 		return nil, nil
 	}
-	content, err := os.ReadFile(config.text)
+	content, err := readText(config.text)
 	if err != nil {
 		return nil, config.trouble(err)
 	}

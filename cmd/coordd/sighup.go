@@ -1,0 +1,39 @@
+package main
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+)
+
+// onSIGHUP calls f after each SIGHUP, from a goroutine that ends with ctx. The
+// signal stays subscribed afterwards, so that it cannot cut a shutdown short.
+func onSIGHUP(ctx context.Context, f func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGHUP)
+	go func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-signals:
+				f()
+			}
+		}
+	}()
+}
+
+// forwardSIGHUP passes SIGHUP on to the nodes of coordd local until ctx ends. Call
+// it after starting them: until then they inherit that the signal is ignored.
+func (f *family) forwardSIGHUP(ctx context.Context) {
+	var nodes []*os.Process
+	for c := range f.alive {
+		nodes = append(nodes, c.cmd.Process)
+	}
+	onSIGHUP(ctx, func() {
+		for _, node := range nodes {
+			_ = node.Signal(syscall.SIGHUP) // fails only for a node that has exited
+		}
+	})
+}
