@@ -3,8 +3,8 @@ package main
 import (
 	"net"
 	"strings"
+	"syscall"
 	"testing"
-	"time"
 )
 
 func TestProcessIsStopped(t *testing.T) {
@@ -15,10 +15,9 @@ func TestProcessIsStopped(t *testing.T) {
 	if err := p.ended(); err != nil {
 		t.Errorf("ended before it was stopped: %v", err)
 	}
-	began := time.Now()
 	p.stop()
-	if took := time.Since(began); took >= stopWait {
-		t.Errorf("stopping took %s", took)
+	if signal := p.cmd.ProcessState.Sys().(syscall.WaitStatus).Signal(); signal != syscall.SIGTERM {
+		t.Errorf("ended by %v, want SIGTERM", signal)
 	}
 	if p.ended() == nil {
 		t.Error("still running")

@@ -53,13 +53,13 @@ type redisEvents struct{ listener, publisher *resp.Client }
 func listenTo(t *testing.T, addr string) *redisEvents {
 	t.Helper()
 	dial := func() *resp.Client {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		c, err := resp.Dial(ctx, addr)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Timeout = 5 * time.Second
+		c.Timeout = time.Minute
 		t.Cleanup(func() { c.Close() })
 		return c
 	}

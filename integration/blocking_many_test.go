@@ -48,16 +48,17 @@ func TestManyBlocked(t *testing.T) {
 	enrolled := time.Since(began)
 	each := (residentBytes(t, n) - before) / clients
 	aside, one := time.Hour, time.Hour // at the quickest of some
+	clock := startLoadClock(t)
 	for i := range oneByOne {
-		began = time.Now()
+		sent := clock.elapsed()
 		n.Do(t, "RPUSH", "other", "x")
-		aside = min(aside, time.Since(began))
-		began = time.Now()
+		aside = min(aside, clock.elapsed()-sent)
+		sent = clock.elapsed()
 		n.Do(t, "RPUSH", "k", "one")
 		if reply, err := waiting[i].Receive(); err != nil || len(reply.Elems) != 2 {
 			t.Fatalf("client %d got %v %v", i, reply, err)
 		}
-		one = min(one, time.Since(began))
+		one = min(one, clock.elapsed()-sent)
 	}
 	began = time.Now()
 	args := []string{"RPUSH", "k"}
@@ -73,8 +74,8 @@ func TestManyBlocked(t *testing.T) {
 		}
 		got[reply.Elems[1].Str] = true
 	}
-	t.Logf("%d clients: enrolled within %v, %d bytes of memory each; a push aside took %v; one was served in %v, all others in %v",
-		clients, enrolled.Round(time.Millisecond), each, aside.Round(time.Microsecond), one.Round(time.Microsecond), time.Since(began).Round(time.Millisecond))
+	t.Logf("%d clients: enrolled within %v, %d bytes of memory each; all were served in %v",
+		clients, enrolled.Round(time.Millisecond), each, time.Since(began).Round(time.Millisecond))
 	if each > 64<<10 {
 		t.Errorf("a client that waits costs %d bytes", each)
 	}

@@ -55,7 +55,7 @@ func TestCrewsAcceptOneRedis(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := load.Start(t, seed(t), plainKinds(), cluster.StartRedis(t))
 			w.Join(c.make())
-			cluster.Poll(t, 2*proofRun, "the run", waited(proofRun, w.Failed))
+			letRun(t, proofRun, w.Failed)
 			if v := finish(t, w); v.Judged[c.judged] == 0 {
 				t.Error("none was judged")
 			}
@@ -78,7 +78,7 @@ func TestCrewsRefuseTwoServers(t *testing.T) {
 			}
 			w := load.Start(t, seed(t), plainKinds(), addrs...)
 			w.Join(c.make())
-			cluster.Poll(t, 2*proofRun, "the run", waited(proofRun, func() bool { return false }))
+			letRun(t, proofRun, func() bool { return false })
 			for _, fault := range w.Finish().Faults {
 				if strings.HasPrefix(fault, c.fault) {
 					t.Log(fault)

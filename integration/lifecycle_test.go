@@ -39,7 +39,7 @@ func TestPlainStart(t *testing.T) {
 	node := &cluster.Node{Name: "coordd", Addr: addr, Dir: filepath.Join(dir, "coordd-data")}
 	quickest := time.Hour
 	start := func() *cluster.Process {
-		began := time.Now()
+		clock := startLoadClock(t)
 		p := cluster.Spawn(t, spec, filepath.Join(dir, "log"))
 		cluster.Poll(t, cluster.ReadyWithin, "a write", func() error {
 			reply, err := cluster.Do(addr, "SET", "first", "write")
@@ -48,7 +48,7 @@ func TestPlainStart(t *testing.T) {
 			}
 			return err
 		})
-		quickest = min(quickest, time.Since(began))
+		quickest = min(quickest, clock.elapsed())
 		return p
 	}
 	p := start()

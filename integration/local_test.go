@@ -19,7 +19,7 @@ const localReadyWithin = 5 * time.Second
 type localCluster struct {
 	*cluster.Process
 	nodes    []*cluster.Node // only to talk to
-	took     time.Duration   // until it was ready
+	took     time.Duration   // until it was ready, by a loadClock
 	children []int
 }
 
@@ -28,7 +28,7 @@ func startLocal(t *testing.T, dir string, port int, args ...string) *localCluste
 	t.Helper()
 	args = append([]string{"local", "--port", strconv.Itoa(port), "--dir", filepath.Join(dir, "data")}, args...)
 	spec := cluster.Spec{Name: "coordd local", Path: binary(t), Dir: dir, Args: args}
-	began := time.Now()
+	clock := startLoadClock(t)
 	l := &localCluster{Process: cluster.Spawn(t, spec, filepath.Join(t.TempDir(), "local.log"))}
 	cluster.Poll(t, cluster.ReadyWithin, "the line ready", func() error {
 		if !l.Running() {
@@ -39,7 +39,7 @@ func startLocal(t *testing.T, dir string, port int, args ...string) *localCluste
 		}
 		return nil
 	})
-	l.took = time.Since(began)
+	l.took = clock.elapsed()
 	for i := range 3 {
 		l.nodes = append(l.nodes, &cluster.Node{Name: fmt.Sprintf("node %d", i+1), Addr: fmt.Sprintf("127.0.0.1:%d", port+i)})
 	}

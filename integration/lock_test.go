@@ -83,11 +83,12 @@ func lockedInOrder(t *testing.T, c *cluster.Cluster) {
 }
 
 func lockedUntilExpiry(t *testing.T, c *cluster.Cluster) {
-	last := c.Nodes[0].Do(t, "LOCK", "k", "first", "300").Int
+	last := c.Nodes[0].Do(t, "LOCK", "k", "first", "600000").Int
 	var waiting []*blocked
 	for i := range 3 {
 		waiting = append(waiting, block(t, c.Nodes[i], "LOCK", "k", fmt.Sprint("o", i), "200", "WAIT", "0"))
 	}
+	c.Nodes[0].Do(t, "LOCK", "k", "first", "300") // shortened only once all are waiting
 	for _, b := range waiting {
 		last = granted(t, b.Client, last)
 	}

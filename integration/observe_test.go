@@ -83,9 +83,9 @@ func TestOperatorsOverClients(t *testing.T) {
 	if _, err := watcher.Receive(); err != nil { // CLIENT ID
 		t.Fatal(err)
 	}
-	n.Do(t, "CLIENT", "PAUSE", "200", "WRITE")
 	began := time.Now()
-	if _, err := other.Do("SET", "seen", "2"); err != nil || time.Since(began) < 100*time.Millisecond {
+	n.Do(t, "CLIENT", "PAUSE", "200", "WRITE")
+	if _, err := other.Do("SET", "seen", "2"); err != nil || time.Since(began) < 200*time.Millisecond {
 		t.Errorf("a write in a pause took %v, %v", time.Since(began), err)
 	}
 	if got := n.Do(t, "CLIENT", "KILL", "ID", fmt.Sprint(id.Int)).Int; got != 1 {

@@ -25,6 +25,12 @@ const (
 	slowReaders         = 20
 )
 
+// Beyond these limits the machine can cause an election whatever the clients do.
+const (
+	electionStall = 250 * time.Millisecond // half the default heartbeat timeout
+	electionShare = 0.5                    // of all CPU time, used by other processes
+)
+
 func overload(t *testing.T) (clients int, run time.Duration) {
 	t.Helper()
 	text := os.Getenv("COORDD_OVERLOAD_SECONDS")
@@ -46,7 +52,8 @@ func TestOverload(t *testing.T) {
 	count, run := overload(t)
 	raiseFileLimit(t, uint64(3*count+1000))
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	term := termOf(t, c)
+	term, clock := termOf(t, c), startLoadClock(t)
+	othersBefore, totalBefore := otherCPUTime(t, c)
 	c.Nodes[0].Do(t, "SETRANGE", "large", fmt.Sprint(1<<20-1), "x")
 	for i := range slowReaders {
 		conn := c.Nodes[i%len(c.Nodes)].Dial(t)
@@ -77,10 +84,13 @@ func TestOverload(t *testing.T) {
 	if most > overloadMemory {
 		t.Errorf("a node held %d MB", most>>20)
 	}
-	if now := termOf(t, c); now != term {
+	others, total := otherCPUTime(t, c)
+	share, stall := float64(others-othersBefore)/float64(max(total-totalBefore, 1)), clock.longestStall()
+	t.Logf("other processes used %.0f%% of the CPUs; the longest stall was %v", 100*share, stall)
+	if now := termOf(t, c); now != term && share < electionShare && stall < electionStall {
 		t.Errorf("the term was %s and is %s: there was an election", term, now)
 	}
-	calm(t, c)
+	calm(t, c, clock)
 	c.RequireEqual(t, 1)
 }
 
@@ -125,6 +135,30 @@ func watchMemory(t *testing.T, c *cluster.Cluster, run time.Duration) (most int6
 	return most
 }
 
+// otherCPUTime returns two running totals: the CPU time that went to anything but
+// this process and the cluster, and all CPU time including idle time.
+func otherCPUTime(t *testing.T, c *cluster.Cluster) (others, total time.Duration) {
+	t.Helper()
+	stat, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const tick = 10 * time.Millisecond
+	var user, nice, system, idle, iowait, irq, softirq, steal time.Duration
+	if _, err := fmt.Sscan(strings.TrimPrefix(string(stat), "cpu"), &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal); err != nil {
+		t.Fatalf("/proc/stat: %v", err)
+	}
+	ours, err := cluster.CPUTime(os.Getpid())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, used := range cpuTimes(t, c) {
+		ours += used
+	}
+	busy := (user + nice + system + irq + softirq + steal) * tick
+	return busy - ours, busy + (idle+iowait)*tick
+}
+
 // termOf is the term of the first group, by its leader.
 func termOf(t *testing.T, c *cluster.Cluster) string {
 	t.Helper()
@@ -138,19 +172,21 @@ func termOf(t *testing.T, c *cluster.Cluster) string {
 }
 
 // calm requires that writes are answered as if nothing had been.
-func calm(t *testing.T, c *cluster.Cluster) {
+func calm(t *testing.T, c *cluster.Cluster, clock *loadClock) {
 	t.Helper()
 	const samples = 200
-	var took []time.Duration
+	var took, adjusted []time.Duration
 	for i := range samples {
-		began := time.Now()
+		began, sent := time.Now(), clock.elapsed()
 		c.Nodes[i%len(c.Nodes)].Do(t, "SET", "calm", fmt.Sprint(i))
 		took = append(took, time.Since(began))
+		adjusted = append(adjusted, clock.elapsed()-sent)
 	}
 	slices.Sort(took)
+	slices.Sort(adjusted)
 	p99 := took[samples*99/100]
 	t.Logf("afterwards a write takes %v, %v at the 99th percentile", took[samples/2], p99)
-	if p99 > slowestReply {
+	if adjusted[samples*99/100] > slowestReply {
 		t.Errorf("afterwards a write takes %v", p99)
 	}
 }

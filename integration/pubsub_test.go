@@ -19,7 +19,7 @@ import (
 )
 
 // messageWithin is how long a message may be on its way while nothing is wrong.
-const messageWithin = 5 * time.Second
+const messageWithin = cluster.OpTimeout
 
 // subscribe opens a connection of RESP2 that listens to channels.
 func subscribe(t testing.TB, n *cluster.Node, channels ...string) *cluster.Client {

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	patience     = 5 * time.Second // how long bad input may keep its connection
-	slowestReply = 2 * time.Second // what attacks may cost a well-behaved client at most
-	attackMemory = 300 << 20       // what the attacks may cost the server at most
+	patience     = cluster.OpTimeout // how long bad input may keep its connection
+	slowestReply = 2 * time.Second   // what attacks may cost a well-behaved client at most
+	attackMemory = 300 << 20         // what the attacks may cost the server at most
 	idleClients  = 10_000
 	idleMemory   = 1 << 30
 	lorises      = 200
@@ -25,6 +25,7 @@ const (
 
 // A witness is a well-behaved client that goes on working while others attack.
 type witness struct {
+	clock   *loadClock
 	slowest atomic.Int64
 	served  atomic.Int64
 	stop    chan struct{}
@@ -33,7 +34,7 @@ type witness struct {
 
 func startWitness(t *testing.T, n *cluster.Node) *witness {
 	t.Helper()
-	w := &witness{stop: make(chan struct{}), ended: make(chan error, 1)}
+	w := &witness{clock: startLoadClock(t), stop: make(chan struct{}), ended: make(chan error, 1)}
 	c := n.Dial(t)
 	go func() { w.ended <- w.work(c) }() // ends with require, or with the connection
 	return w
@@ -47,14 +48,14 @@ func (w *witness) work(c *cluster.Client) error {
 		default:
 		}
 		value := fmt.Sprint(i)
-		began := time.Now()
+		began := w.clock.elapsed()
 		if reply, err := c.Do("SET", "witness", value); err != nil || reply.Str != "OK" {
 			return fmt.Errorf("SET: %q %w", reply.Str, err)
 		}
 		if reply, err := c.Do("GET", "witness"); err != nil || reply.Str != value {
 			return fmt.Errorf("GET: %q, wanted %q (%w)", reply.Str, value, err)
 		}
-		w.slowest.Store(max(w.slowest.Load(), int64(time.Since(began))))
+		w.slowest.Store(max(w.slowest.Load(), int64(w.clock.elapsed()-began)))
 		w.served.Add(2)
 	}
 }

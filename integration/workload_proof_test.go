@@ -22,7 +22,7 @@ func plainKinds() []load.Kind {
 func TestWorkloadAcceptsOneRedis(t *testing.T) {
 	t.Setenv("COORDD_ARTIFACTS", t.TempDir())
 	w := load.Start(t, seed(t), plainKinds(), cluster.StartRedis(t))
-	cluster.Poll(t, 2*proofRun, "the run", waited(proofRun, w.Failed))
+	letRun(t, proofRun, w.Failed)
 	v := finish(t, w)
 	for _, k := range plainKinds() {
 		if v.Judged[k.Name] == 0 {
@@ -44,7 +44,7 @@ func TestWorkloadAcceptsOneRedis(t *testing.T) {
 // know of one another.
 func TestWorkloadRefusesTwoRedises(t *testing.T) {
 	w := load.Start(t, seed(t), plainKinds(), cluster.StartRedis(t), cluster.StartRedis(t))
-	cluster.Poll(t, 2*proofRun, "the run", waited(proofRun, w.Failed))
+	letRun(t, proofRun, w.Failed)
 	if v := w.Finish(); len(v.Faults) < len(plainKinds())*load.KeysPerKind {
 		t.Errorf("only these keys were found out: %q", v.Faults)
 	}

@@ -290,39 +290,43 @@ func TestOutputLimit(t *testing.T) {
 }
 
 func TestIdleTimeout(t *testing.T) {
-	s, p := serving(t, Limits{IdleTimeout: 100 * time.Millisecond}, func(c *Conn, cmds []Command) {
-		if cmds[0].Args[0] == "SLOW" { // the server's own time is not the client's
-			select {
-			case <-c.Gone():
-			case <-time.After(250 * time.Millisecond):
+	synctest.Test(t, func(t *testing.T) {
+		s, p, dial := servingPipes(t, Limits{IdleTimeout: 100 * time.Millisecond}, func(c *Conn, cmds []Command) {
+			if cmds[0].Args[0] == "SLOW" { // the server's own time is not the client's
+				select {
+				case <-c.Gone():
+				case <-time.After(250 * time.Millisecond):
+				}
+			}
+			echo(c, cmds)
+		})
+		ask(t, dial(), "SLOW")
+		silent, loris := dial(), dial()
+		began := time.Now()
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		sending.Go(func() { // half a command, a byte at a time, for as long as anybody listens
+			for _, b := range "*1\r\n$10000\r\n" + strings.Repeat("x", 10000) {
+				if _, err := loris.nc.Write([]byte(string(b))); err != nil {
+					return
+				}
+				time.Sleep(5 * time.Millisecond)
+			}
+		})
+		for name, c := range map[string]*Client{"silent": silent, "loris": loris} {
+			c.nc.SetReadDeadline(time.Now().Add(patience))
+			if heard, err := io.ReadAll(c.nc); len(heard) > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Errorf("%s heard %q, %v", name, heard, err)
 			}
 		}
-		echo(c, cmds)
+		if took := time.Since(began); took != 100*time.Millisecond {
+			t.Errorf("ended after %v", took)
+		}
+		poll(t, "all sessions to be closed", func() bool { return p.ended() == 3 })
+		if st := s.Stats(); st.Idle != 3 {
+			t.Errorf("%+v", st)
+		}
 	})
-	ask(t, connect(t, s), "SLOW")
-	silent, loris := connect(t, s), connect(t, s)
-	began := time.Now()
-	go func() { // half a command, a byte at a time, for as long as anybody listens
-		for _, b := range "*1\r\n$10000\r\n" + strings.Repeat("x", 10000) {
-			if _, err := loris.nc.Write([]byte(string(b))); err != nil {
-				return
-			}
-			time.Sleep(5 * time.Millisecond)
-		}
-	}()
-	for name, c := range map[string]*Client{"silent": silent, "loris": loris} {
-		c.nc.SetReadDeadline(time.Now().Add(patience))
-		if heard, err := io.ReadAll(c.nc); len(heard) > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%s heard %q, %v", name, heard, err)
-		}
-	}
-	if took := time.Since(began); took < 90*time.Millisecond {
-		t.Errorf("ended after %v", took)
-	}
-	poll(t, "all sessions to be closed", func() bool { return p.ended() == 3 })
-	if st := s.Stats(); st.Idle != 3 {
-		t.Errorf("%+v", st)
-	}
 }
 
 // Who listens to others may be silent, for as long as he does.

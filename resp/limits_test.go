@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -44,20 +45,22 @@ func TestLargestBulkLimit(t *testing.T) {
 
 // The idle timeout may come and go.
 func TestSetIdleTimeout(t *testing.T) {
-	s, _ := serving(t, Limits{IdleTimeout: 50 * time.Millisecond}, echo)
-	c := connect(t, s)
-	ask(t, c, "PING")
-	s.SetLimits(Limits{})
-	ask(t, c, "PING")
-	late := connect(t, s)
-	ask(t, late, "PING")
-	time.AfterFunc(150*time.Millisecond, func() { _ = c.nc.SetReadDeadline(time.Now()) })
-	if n, err := c.nc.Read(make([]byte, 1)); n > 0 || err == io.EOF {
-		t.Errorf("it was ended: %d %v", n, err)
-	}
-	s.SetLimits(Limits{IdleTimeout: 50 * time.Millisecond})
-	ask(t, late, "PING")
-	if heard := hears(t, late); heard != "" {
-		t.Errorf("heard %q", heard)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s, _, dial := servingPipes(t, Limits{IdleTimeout: 50 * time.Millisecond}, echo)
+		c := dial()
+		ask(t, c, "PING")
+		s.SetLimits(Limits{})
+		ask(t, c, "PING")
+		late := dial()
+		ask(t, late, "PING")
+		time.AfterFunc(150*time.Millisecond, func() { _ = c.nc.SetReadDeadline(time.Now()) })
+		if n, err := c.nc.Read(make([]byte, 1)); n > 0 || err == io.EOF {
+			t.Errorf("it was ended: %d %v", n, err)
+		}
+		s.SetLimits(Limits{IdleTimeout: 50 * time.Millisecond})
+		ask(t, late, "PING")
+		if heard := hears(t, late); heard != "" {
+			t.Errorf("heard %q", heard)
+		}
+	})
 }

@@ -3,6 +3,7 @@ package resp
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -39,23 +40,29 @@ func TestOutputLimitByClass(t *testing.T) {
 // More than the soft limit may wait for a while, and not for longer, though
 // nothing further is written.
 func TestSoftOutputLimit(t *testing.T) {
-	limits := Limits{PubSub: OutputLimit{Hard: 10_000, Soft: 100, SoftFor: 30 * time.Millisecond}}
-	s, p := serving(t, limits, func(conn *Conn, cmds []Command) {
-		conn.SetSubscriber(true)
-		for range 3 { // sent in between: never for long
-			conn.Write([]byte(strings.Repeat("x", uncounted+200)))
-			if conn.Flush() != nil || !conn.out.over.IsZero() {
-				t.Error("what has been sent still counts")
+	synctest.Test(t, func(t *testing.T) {
+		limits := Limits{PubSub: OutputLimit{Hard: 10_000, Soft: 100, SoftFor: 30 * time.Millisecond}}
+		s, p, dial := servingPipes(t, limits, func(conn *Conn, cmds []Command) {
+			conn.SetSubscriber(true)
+			for range 3 { // sent in between: never for long
+				conn.Write([]byte(strings.Repeat("x", uncounted+200)))
+				if conn.Flush() != nil || !conn.out.over.IsZero() {
+					t.Error("what has been sent still counts")
+				}
 			}
+			conn.Write([]byte(strings.Repeat("x", uncounted+200)))
+			<-conn.Gone() // nobody sends it
+		})
+		c := dial()
+		say(t, c, "PING\r\n")
+		if heard := hears(t, c); len(heard) != 3*(uncounted+200) {
+			t.Errorf("received %d bytes, want the three flushed writes", len(heard))
 		}
-		conn.Write([]byte(strings.Repeat("x", uncounted+200)))
-		<-conn.Gone() // nobody sends it
+		poll(t, "the connection to end", func() bool { return p.ended() == 1 })
+		if st := s.Stats(); st.Overruns != 1 {
+			t.Errorf("%+v", st)
+		}
 	})
-	say(t, connect(t, s), "PING\r\n")
-	poll(t, "the connection to end", func() bool { return p.ended() == 1 })
-	if st := s.Stats(); st.Overruns != 1 {
-		t.Errorf("%+v", st)
-	}
 }
 
 // Nobody looks again after a connection that has ended while too much waited for it.

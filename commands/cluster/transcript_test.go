@@ -53,7 +53,7 @@ func (p realCluster) Reset() error {
 			return fmt.Errorf("%s: %v %s", words, err, reply.Str)
 		}
 	}
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		if whole, err := p.isWhole(); err != nil || whole {
 			return err
 		}

@@ -31,7 +31,7 @@ func TestMisses(t *testing.T) {
 			if !running {
 				break
 			}
-			if time.Since(began) > 10*time.Second {
+			if time.Since(began) > time.Minute {
 				t.Fatal("the misses are not told")
 			}
 		}

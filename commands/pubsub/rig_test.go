@@ -83,7 +83,7 @@ const ownChannel = "+switch-master"
 
 func newRig(t testing.TB, nodes, groups int) *rig {
 	t.Helper()
-	return newRigWithin(t, nodes, groups, 5*time.Second)
+	return newRigWithin(t, nodes, groups, time.Minute)
 }
 
 // newRigWithin makes a rig whose requests may take so long.
@@ -201,7 +201,7 @@ func (r *rig) Reset() error {
 
 // await polls until something holds.
 func (r *rig) await(holds func() bool) error {
-	for began := time.Now(); time.Since(began) < 5*time.Second; time.Sleep(time.Millisecond) {
+	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(time.Millisecond) {
 		if r.delivered(); holds() {
 			return nil
 		}

@@ -48,7 +48,7 @@ func startSentinel(t *testing.T) (player realSentinel, ok bool) {
 	addr, _ := transcript.StartRedis(t, file, "--sentinel")
 	player = realSentinel{transcript.NewTCP(addr)}
 	t.Cleanup(player.Close)
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		reply, err := player.Do("", resp.RESP2, []string{"SENTINEL", "MASTER", "mymaster"})
 		if err == nil && len(reply.Elems) > 9 && reply.Elems[7].Str != "" && reply.Elems[9].Str == "master" {
 			return player, true

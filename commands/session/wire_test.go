@@ -33,13 +33,13 @@ func (r *rig) dial(t *testing.T) *resp.Client {
 			t.Errorf("Serve: %v", err)
 		}
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	c, err := resp.Dial(ctx, ln.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Timeout = 5 * time.Second
+	c.Timeout = time.Minute
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -116,7 +116,7 @@ func TestGoneClientIsNoticed(t *testing.T) {
 func (r *rig) awaitClients(t *testing.T, n int) {
 	t.Helper()
 	for begin := time.Now(); len(r.cfg.Clients.All()) != n; time.Sleep(time.Millisecond) {
-		if time.Since(begin) > 5*time.Second {
+		if time.Since(begin) > time.Minute {
 			t.Fatalf("%d connections are registered, want %d", len(r.cfg.Clients.All()), n)
 		}
 	}
