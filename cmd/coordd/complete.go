@@ -110,11 +110,14 @@ func (s *Settings) completePassword(chosen map[string]given) error {
 	if err != nil {
 		return origin.trouble(err)
 	}
-	password := strings.TrimRight(string(content), "\r\n")
-	if password == "" || strings.ContainsAny(password, "\r\n") {
+	passwords := strings.FieldsFunc(string(content), func(r rune) bool { return r == '\r' || r == '\n' })
+	if len(passwords) > 1 {
+		passwords = slices.DeleteFunc(passwords, func(line string) bool { return strings.TrimSpace(line) == "" })
+	}
+	if len(passwords) != 1 {
 		return origin.refuse("the file does not hold one line with a password")
 	}
-	s.Requirepass = password
+	s.Requirepass = passwords[0]
 	return nil
 }
 

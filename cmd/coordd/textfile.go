@@ -12,7 +12,11 @@ const utf8BOM = "\uFEFF"
 // readText reads a file that a user may have saved with any editor.
 func readText(path string) ([]byte, error) {
 	content, err := os.ReadFile(path)
-	return []byte(strings.TrimPrefix(decodeUTF16(content), utf8BOM)), err
+	text := strings.TrimPrefix(decodeUTF16(content), utf8BOM)
+	if !strings.Contains(text, "\n") { // CR line endings would make it one long line
+		text = strings.ReplaceAll(text, "\r", "\n")
+	}
+	return []byte(text), err
 }
 
 // decodeUTF16 converts content that starts with a UTF-16 byte order mark, as

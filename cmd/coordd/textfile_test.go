@@ -38,3 +38,14 @@ func TestByteOrderMarks(t *testing.T) {
 		}
 	}
 }
+
+func TestLineEndingsAndBlankLines(t *testing.T) {
+	for flag, content := range map[string]string{
+		"--config":           "# a comment\rrequirepass pw\r",
+		"--requirepass-file": "\npw\r\n  \r\n",
+	} {
+		if got := mustParse(t, []string{flag, writeFile(t, "file", content)}).Requirepass; got != "pw" {
+			t.Errorf("%s: the password is %q, want pw", flag, got)
+		}
+	}
+}
