@@ -35,3 +35,38 @@ func TestAFullPipelineIsGivenUp(t *testing.T) {
 		}
 	})
 }
+
+// replyingPipeline is a full pipeline whose replies the test supplies.
+type replyingPipeline struct {
+	fullPipeline
+	replies chan raft.AppendFuture
+}
+
+func (p *replyingPipeline) Consumer() <-chan raft.AppendFuture { return p.replies }
+
+type pipelineReply struct {
+	raft.AppendFuture
+	success bool
+}
+
+func (r pipelineReply) Request() *raft.AppendEntriesRequest { return &raft.AppendEntriesRequest{} }
+
+func (r pipelineReply) Response() *raft.AppendEntriesResponse {
+	return &raft.AppendEntriesResponse{Success: r.success}
+}
+
+func TestPipelineClosesAfterAFailedReply(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		inner := &replyingPipeline{fullPipeline{closed: make(chan struct{})}, make(chan raft.AppendFuture)}
+		p := newFailFastPipeline(inner)
+		for _, success := range []bool{true, true, false} {
+			inner.replies <- pipelineReply{success: success}
+			if got := (<-p.Consumer()).Response().Success; got != success {
+				t.Fatalf("raft saw success = %v, want %v", got, success)
+			}
+		}
+		if _, err := p.AppendEntries(nil, nil); err != raft.ErrPipelineShutdown {
+			t.Errorf("sending ended with %v", err)
+		}
+	})
+}

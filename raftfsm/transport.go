@@ -124,7 +124,7 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, addr raft.ServerAddr
 	if err != nil {
 		return nil, err
 	}
-	return pipeline{p, t}, nil
+	return pipeline{newFailFastPipeline(p), t}, nil
 }
 
 // AppendEntries implements raft.AppendPipeline.
@@ -144,9 +144,7 @@ func (p pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appen
 // entries take: longer than any answer may take.
 const fullFor = 2 * rpcTimeout
 
-// send waits while the pipeline is full, but not for ever. Raft stops reading the
-// answers when one of them shows a newer term; what still sends then would wait for
-// room that nobody makes, and with it the end of the process.
+// send bounds the wait for a full pipeline, which raft does not interrupt at shutdown.
 func (p pipeline) send(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	most := fullFor + 2*writing(req.Entries)                           // the message before may be as large
 	t := time.AfterFunc(most, func() { _ = p.AppendPipeline.Close() }) // it ends what waits, and no error can
