@@ -1,0 +1,133 @@
+package raftfsm
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/peer"
+)
+
+// replyFilter sees each reply by kind, after the request took effect. It may block to
+// delay the reply. If it returns false the reply is lost, along with its connection.
+type replyFilter func(kind string) bool
+
+// behindProxy makes a node advertise a proxy that passes all its replies through filter.
+func behindProxy(t *testing.T, cfg *Config, filter replyFilter) {
+	t.Helper()
+	link, target := peer.NewLink(nil, cfg.Log), cfg.PeerAddr
+	cfg.PeerAdvertise = freeAddr(t)
+	ln, err := peer.Listen(cfg.PeerAdvertise, link, func(in net.Conn, p peer.Preamble) error {
+		out, err := link.Dial(target, p, patience)
+		if err != nil {
+			return err
+		}
+		go func() {
+			defer in.Close()
+			defer out.Close()
+			if p.Kind == peer.Raft {
+				proxyRaft(in, out, p.Group, filter, t.Context().Done())
+			} else {
+				proxyFrames(in, out, p, filter)
+			}
+		}()
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ln.Serve()
+	t.Cleanup(func() { ln.Close() })
+}
+
+// proxyFrames relays calls or forwarded commands.
+func proxyFrames(in, out net.Conn, p peer.Preamble, filter replyFilter) {
+	client, server := peer.NewFrames(in), peer.NewFrames(out)
+	relay := func(from, to *peer.Frames, pass func([]byte) bool) {
+		defer from.Close()
+		defer to.Close()
+		for {
+			b, err := from.Receive()
+			if err != nil || !pass(b) || to.Send(func(dst []byte) []byte { return append(dst, b...) }) != nil {
+				return
+			}
+		}
+	}
+	var verbs sync.Map // by request id
+	go relay(client, server, func(b []byte) bool {
+		if p.Kind == peer.Calls {
+			verbs.Store(string(b[1:9]), b[0])
+		}
+		return true
+	})
+	relay(server, client, func(b []byte) bool {
+		if p.Kind == peer.Forward {
+			return filter(fmt.Sprintf("group%d-Forward", p.Group))
+		}
+		verb, _ := verbs.LoadAndDelete(string(b[1:9]))
+		return filter(fmt.Sprint("verb", verb))
+	})
+}
+
+// spliceLayer is a raft.StreamLayer that dials an existing connection.
+type spliceLayer struct {
+	*streamLayer
+	out net.Conn
+}
+
+func (s spliceLayer) Addr() net.Addr { return s.out.LocalAddr() }
+
+func (s spliceLayer) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) { return s.out, nil }
+
+// proxyRaft relays raft's RPCs, using raft's own transport to decode them.
+func proxyRaft(in, out net.Conn, group uint32, filter replyFilter, done <-chan struct{}) {
+	layer := spliceLayer{newStreamLayer(nil, group), out}
+	trans := raft.NewNetworkTransport(layer, 1, patience, io.Discard)
+	defer trans.Close()
+	layer.in <- in
+	for {
+		select {
+		case <-done:
+			return
+		case rpc := <-trans.Consumer():
+			kind, reply, err := repeatRPC(trans, rpc)
+			if err != nil || !filter(fmt.Sprintf("group%d-%s", group, kind)) {
+				return
+			}
+			rpc.Respond(reply, nil)
+		}
+	}
+}
+
+func repeatRPC(trans *raft.NetworkTransport, rpc raft.RPC) (kind string, reply any, err error) {
+	switch req := rpc.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		resp := new(raft.AppendEntriesResponse)
+		err := trans.AppendEntries("", "", req, resp)
+		switch {
+		case !resp.Success:
+			return "Rejection", resp, err
+		case len(req.Entries) == 0:
+			return "Heartbeat", resp, err
+		}
+		return "AppendEntries", resp, err
+	case *raft.InstallSnapshotRequest:
+		resp := new(raft.InstallSnapshotResponse)
+		return "InstallSnapshot", resp, trans.InstallSnapshot("", "", req, resp, rpc.Reader)
+	case *raft.RequestPreVoteRequest:
+		resp := new(raft.RequestPreVoteResponse)
+		return "RequestPreVote", resp, trans.RequestPreVote("", "", req, resp)
+	case *raft.RequestVoteRequest:
+		resp := new(raft.RequestVoteResponse)
+		return "RequestVote", resp, trans.RequestVote("", "", req, resp)
+	case *raft.TimeoutNowRequest:
+		resp := new(raft.TimeoutNowResponse)
+		return "TimeoutNow", resp, trans.TimeoutNow("", "", req, resp)
+	}
+	panic(fmt.Sprintf("unknown RPC %T", rpc.Command))
+}
