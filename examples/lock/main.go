@@ -39,7 +39,8 @@ func (l *ledger) write(token int64) error {
 }
 
 func run(ctx context.Context, addr string) error {
-	db := redis.NewClient(&redis.Options{Addr: addr})
+	// MaxRetries -1: a resent UNLOCK replies 0, as if the lock had expired.
+	db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1})
 	defer db.Close()
 	book := &ledger{}
 
