@@ -14,7 +14,10 @@ type expiry struct {
 	arg  string
 }
 
-// deadline is the time (ms) that e means at log time now, for commands that
+// absolute reports whether the client gave a Unix time rather than a duration.
+func (e expiry) absolute() bool { return e.word == "EXAT" || e.word == "PXAT" }
+
+// deadline is the time (ms) that e means at wall time now, for commands that
 // take only deadlines after zero. The reply is an error that names the
 // command, or of kind 0.
 func (e expiry) deadline(now int64, command string) (int64, resp.Reply) {
@@ -32,7 +35,7 @@ func (e expiry) deadline(now int64, command string) (int64, resp.Reply) {
 	if seconds {
 		ms *= 1000
 	}
-	if e.word == "EX" || e.word == "PX" {
+	if !e.absolute() {
 		if ms > math.MaxInt64-now {
 			return 0, errExpireTime(command)
 		}
@@ -60,13 +63,22 @@ func deadlineOf(command, arg string, base, unit int64) (at int64, refusal resp.R
 
 // expireAt gives a key its deadline (ms). One that has passed takes the key
 // away at once, as in Redis: it would be invisible from now on anyway.
-func expireAt(tx *store.Tx, key string, ms int64) {
+func expireAt(tx *store.Tx, key string, ms int64, absolute bool) {
 	if ms <= tx.Now() {
 		deleteKey(tx, key)
 		return
 	}
-	tx.SetDeadline(key, ms)
+	storeDeadline(tx, key, ms, absolute)
 	Notify(tx, GenericEvents, "expire", key)
+}
+
+// storeDeadline sets a key's deadline, given as a wall time (ms).
+func storeDeadline(tx *store.Tx, key string, ms int64, absolute bool) {
+	if absolute {
+		tx.SetAbsoluteDeadline(key, ms)
+	} else {
+		tx.SetDeadline(key, ms)
+	}
 }
 
 // persistKey takes a key's deadline away and tells whether it had one.

@@ -171,6 +171,16 @@ func (e *Engine) Hash() uint64 {
 // ever is.
 func (e *Engine) NextDeadline() int64 { return e.store.NextDeadline() }
 
+// AdjustClocks is store.Store.AdjustClocks; it takes effect with the next Apply.
+func (e *Engine) AdjustClocks(outage, wallOffset int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.store.AdjustClocks(outage, wallOffset)
+}
+
+// HasLeases reports whether any deadline would be extended by an outage.
+func (e *Engine) HasLeases() bool { return e.store.HasLeases() }
+
 // LogTime is the time (ms) of the last entry applied.
 func (e *Engine) LogTime() int64 {
 	e.mu.RLock()

@@ -37,7 +37,7 @@ func setDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply {
 	if !exists || !o.allow(old, at) {
 		return resp.Int(0)
 	}
-	expireAt(tx, key, at)
+	expireAt(tx, key, at, base == 0)
 	return resp.Int(1)
 }
 

@@ -20,8 +20,8 @@ import (
 
 // withMembers is a collection whose members may have deadlines.
 type withMembers interface {
-	MemberDeadline(m string) int64
-	SetMemberDeadline(m string, ms int64)
+	MemberExpiry(m string) store.Expiry
+	SetMemberExpiry(m string, e store.Expiry)
 	Remove(m string) bool
 	Len() int
 }
@@ -90,7 +90,11 @@ func setMemberDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply
 		return orNone(refusal)
 	}
 	if at > tx.Now() {
-		c.SetMemberDeadline(m, at)
+		clock := store.LeaseClock
+		if base == 0 {
+			clock = store.WallClock
+		}
+		c.SetMemberExpiry(m, tx.ExpiryAt(clock, at))
 		Notify(tx, GenericEvents, "expiremember", key)
 		return resp.Int(1)
 	}
@@ -124,16 +128,16 @@ func memberTimeLeft(tx *store.Tx, key, m string, unit int64) resp.Reply {
 	case c == nil:
 		return resp.Int(-2)
 	}
-	return resp.Int(timeLeft(c.MemberDeadline(m), tx.Now(), unit))
+	return resp.Int(timeLeft(tx.WallTime(c.MemberExpiry(m)), tx.Now(), unit))
 }
 
 // persistMember takes a member's deadline away.
 func persistMember(tx *store.Tx, key, m string) resp.Reply {
 	c, refusal := memberAt(tx, key, m, true)
-	if refusal.IsError() || c == nil || c.MemberDeadline(m) == 0 {
+	if refusal.IsError() || c == nil || c.MemberExpiry(m).At == 0 {
 		return orNone(refusal)
 	}
-	c.SetMemberDeadline(m, 0)
+	c.SetMemberExpiry(m, store.Expiry{})
 	Notify(tx, GenericEvents, "persist", key)
 	return resp.Int(1)
 }

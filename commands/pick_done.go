@@ -57,7 +57,7 @@ func orNone(refusal resp.Reply) resp.Reply {
 // or back into it. Like EXPIRE and PERSIST it answers whether there was
 // something to do.
 func pickMark(tx *store.Tx, args []string) resp.Reply {
-	mark, refusal := parseMark(args[3:], tx.Now())
+	mark, refusal := parseMark(tx, args[3:])
 	if refusal.IsError() {
 		return refusal
 	}
@@ -74,8 +74,8 @@ func pickMark(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(1)
 }
 
-// parseMark reads "DOWN [PX ms] | UP" at log time now (ms).
-func parseMark(args []string, now int64) (mark int64, refusal resp.Reply) {
+// parseMark reads "DOWN [PX ms] | UP".
+func parseMark(tx *store.Tx, args []string) (mark int64, refusal resp.Reply) {
 	switch {
 	case len(args) == 1 && isWord(args[0], "UP"):
 		return 0, refusal
@@ -86,7 +86,7 @@ func parseMark(args []string, now int64) (mark int64, refusal resp.Reply) {
 		if !ok || ms <= 0 || ms > maxPickPX {
 			return 0, errPickPX
 		}
-		return now + ms, refusal
+		return tx.ExpiryIn(store.LeaseClock, ms).At, refusal
 	}
 	return 0, errOption("PICKMARK", args[oddMark(args)])
 }
@@ -125,7 +125,7 @@ func memberInfo(tx *store.Tx, of pooled, m string, weight float64) resp.Reply {
 	case s.Mark == store.Down:
 		state, back = "down", -1
 	case s.Mark != 0:
-		state, back = "down", max(s.Mark-tx.Now(), 0)
+		state, back = "down", max(tx.WallTime(store.Expiry{Clock: store.LeaseClock, At: s.Mark})-tx.Now(), 0)
 	case !(weight > 0):
 		state = "drained"
 	}
@@ -135,6 +135,6 @@ func memberInfo(tx *store.Tx, of pooled, m string, weight float64) resp.Reply {
 		resp.Bulk("outstanding"), resp.Int(s.Out),
 		resp.Bulk("picks"), resp.Int(s.Picks),
 		resp.Bulk("up-in"), resp.Int(back),
-		resp.Bulk("ttl"), resp.Int(timeLeft(of.MemberDeadline(m), tx.Now(), 1)),
+		resp.Bulk("ttl"), resp.Int(timeLeft(tx.WallTime(of.MemberExpiry(m)), tx.Now(), 1)),
 	)
 }

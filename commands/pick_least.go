@@ -90,7 +90,7 @@ func (p *pool) take(tx *store.Tx, i int, px int64) (id uint64) {
 	s.Pass = turn
 	p.of.SetStanding(m, s)
 	id = tx.NextToken()
-	p.of.Give(store.Ticket{ID: id, Member: m, Deadline: tx.Now() + px})
+	p.of.Give(store.Ticket{ID: id, Member: m, Deadline: tx.ExpiryIn(store.LeaseClock, px).At})
 	l.seen = p.of.Loads()
 	return id
 }

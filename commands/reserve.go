@@ -121,7 +121,7 @@ func putBack(tx *store.Tx, list, ticket string, i item, event string) {
 	const again = 60_000 // ms
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + list)
 	items.Set(ticket, i.encode())
-	items.SetMemberDeadline(ticket, tx.Now()+again)
+	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, again))
 }
 
 // mostEqual is of how many equal items tries are remembered, the last that came back.

@@ -117,7 +117,7 @@ func hide(tx *store.Tx, r reservation, i item) resp.Reply {
 	ticket := strconv.FormatUint(id, 10)
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + r.list)
 	items.Set(ticket, i.encode())
-	items.SetMemberDeadline(ticket, tx.Now()+r.px)
+	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LeaseClock, r.px))
 	return resp.Array(resp.Int(int64(id)), resp.Bulk(i.value), resp.Int(int64(i.tries)))
 }
 
@@ -193,7 +193,7 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 	}
 	i.delayed = true
 	items.Set(ticket, i.encode())
-	items.SetMemberDeadline(ticket, tx.Now()+delay)
+	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, delay))
 	Notify(tx, ListEvents, "nack", list)
 	return resp.Int(1)
 }
@@ -213,7 +213,7 @@ func extend(tx *store.Tx, args []string) resp.Reply {
 	if !ok {
 		return resp.Int(0)
 	}
-	items.SetMemberDeadline(args[2], tx.Now()+px)
+	items.SetMemberExpiry(args[2], tx.ExpiryIn(store.LeaseClock, px))
 	Notify(tx, ListEvents, "extend", args[1])
 	return resp.Int(1)
 }
@@ -238,7 +238,7 @@ func queueInfo(tx *store.Tx, args []string) resp.Reply {
 		} else {
 			reserved++
 		}
-		next = min(next, items.MemberDeadline(ticket))
+		next = min(next, tx.WallTime(items.MemberExpiry(ticket)))
 		return true
 	})
 	if next == math.MaxInt64 {

@@ -83,7 +83,7 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	}
 	putValue(tx, key, &v)
 	if at != 0 {
-		tx.SetDeadline(key, at)
+		storeDeadline(tx, key, at, o.absolute)
 	}
 	Notify(tx, GenericEvents, "restore", key)
 	return resp.OK

@@ -55,6 +55,7 @@ const (
 	MayRead                                 // a Write that with some arguments only reads: see mayRead
 	Internal                                // part of the log's language only: for clients there is no such command
 	NotKeys                                 // what Keys points at are channels: they route the command, and are no keys
+	SinceV2                                 // new in feature version 2: below it, sessions refuse the command and apply does not know it
 )
 
 // Keys says which arguments are keys. The zero value means none.

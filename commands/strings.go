@@ -64,7 +64,7 @@ func getSet(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return failed(err)
 	}
-	put(tx, args[1], args[2], 0, false)
+	put(tx, args[1], args[2], 0, setOptions{})
 	return bulkOrNull(v, ok)
 }
 
@@ -129,6 +129,6 @@ func msetnx(tx *store.Tx, args []string) resp.Reply {
 
 func setPairs(tx *store.Tx, args []string) {
 	for i := 1; i < len(args); i += 2 {
-		put(tx, args[i], args[i+1], 0, false)
+		put(tx, args[i], args[i+1], 0, setOptions{})
 	}
 }

@@ -72,7 +72,7 @@ func set(tx *store.Tx, args []string) resp.Reply {
 	if (o.nx || o.xx) && (tx.Type(key) == store.NoneType) == o.xx {
 		return skipped
 	}
-	if !put(tx, key, args[2], at, o.keepTTL) {
+	if !put(tx, key, args[2], at, o) {
 		return errWrongType
 	}
 	return reply
@@ -80,8 +80,8 @@ func set(tx *store.Tx, args []string) resp.Reply {
 
 // put replaces whatever the key holds, but a lock, by a string that has a deadline
 // (ms), none (0), or the one the key has had before.
-func put(tx *store.Tx, key, value string, at int64, keepTTL bool) (ok bool) {
-	if keepTTL {
+func put(tx *store.Tx, key, value string, at int64, o setOptions) (ok bool) {
+	if o.keepTTL {
 		ok = tx.Put(key, value)
 	} else {
 		ok = tx.Set(key, value)
@@ -95,7 +95,7 @@ func put(tx *store.Tx, key, value string, at int64, keepTTL bool) (ok bool) {
 	}
 	Notify(tx, GenericEvents, "expire", key)
 	if at > tx.Now() {
-		tx.SetDeadline(key, at)
+		storeDeadline(tx, key, at, o.expiry.absolute())
 		return true
 	}
 	tx.Delete(key)
@@ -107,7 +107,7 @@ func setNX(tx *store.Tx, args []string) resp.Reply {
 	if tx.Type(args[1]) != store.NoneType {
 		return resp.Int(0)
 	}
-	put(tx, args[1], args[2], 0, false)
+	put(tx, args[1], args[2], 0, setOptions{})
 	return resp.Int(1)
 }
 
@@ -124,7 +124,7 @@ func setWithDeadline(tx *store.Tx, args []string, e expiry, command string) resp
 	if refusal.IsError() {
 		return refusal
 	}
-	if !put(tx, args[1], args[3], at, false) {
+	if !put(tx, args[1], args[3], at, setOptions{}) {
 		return errWrongType
 	}
 	return resp.OK
@@ -150,7 +150,7 @@ func getEx(tx *store.Tx, args []string) resp.Reply {
 	case o.persist:
 		persistKey(tx, args[1])
 	case at != 0:
-		expireAt(tx, args[1], at)
+		expireAt(tx, args[1], at, o.expiry.absolute())
 	}
 	return resp.Bulk(v)
 }

@@ -144,7 +144,11 @@ func (t *Table) LookupSub(container, sub string) *Spec {
 // subcommand's row, that args (at least the name) will run, and checks the
 // number of arguments. Where it finds none it returns nil and Redis's error.
 func (t *Table) Resolve(args []string) (*Spec, resp.Reply) {
-	s, refusal := t.resolve(args)
+	return t.resolvePublic(args, store.LatestFeatureVersion)
+}
+
+func (t *Table) resolvePublic(args []string, version int) (*Spec, resp.Reply) {
+	s, refusal := t.resolve(args, version)
 	if s != nil && s.Flags&Internal != 0 {
 		return nil, errUnknownCommand(args)
 	}
@@ -152,13 +156,13 @@ func (t *Table) Resolve(args []string) (*Spec, resp.Reply) {
 }
 
 // resolve knows the internal commands too.
-func (t *Table) resolve(args []string) (*Spec, resp.Reply) {
+func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 	s := t.Lookup(args[0])
-	if s == nil || strings.IndexByte(args[0], '|') >= 0 {
+	if s == nil || s.FeatureVersion() > version || strings.IndexByte(args[0], '|') >= 0 {
 		return nil, t.unknown(args)
 	}
 	if len(args) > 1 && len(t.subs) > 0 && len(t.subs[s.Name]) > 0 {
-		if s = t.LookupSub(args[0], args[1]); s == nil {
+		if s = t.LookupSub(args[0], args[1]); s == nil || s.FeatureVersion() > version {
 			return nil, t.unknownSub(args[0], args[1])
 		}
 	}
@@ -177,7 +181,7 @@ func (t *Table) resolve(args []string) (*Spec, resp.Reply) {
 // not know is answered once more; every node of one version answers alike. The
 // caller ends the command with tx.Done.
 func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
-	spec, refusal := t.resolve(args)
+	spec, refusal := t.resolve(args, tx.FeatureVersion())
 	switch {
 	case spec == nil:
 		return refusal

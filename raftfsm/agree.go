@@ -44,8 +44,7 @@ func (g *Group) checkpoint(index uint64, state Frozen) {
 // Checkpoint makes all nodes hash their whole state at one index; Status shows
 // the result on each. Only the group's leader can do it.
 func (g *Group) Checkpoint() error {
-	e := entry{kind: checkpointEntry, now: g.clock.now()}
-	return g.await(g.raft.Apply(e.append(nil), 0))
+	return g.commit(entry{kind: checkpointEntry, now: g.clock.now()})
 }
 
 func (n *Node) keepAgreement() {

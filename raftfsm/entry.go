@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// entryVersion opens every log entry. A node that meets another version stops:
-// it must not guess.
-const entryVersion = 1
+// entryVersion is the newest log entry format. Each entry starts with the version that
+// introduced its kind, and a node that meets a newer one stops.
+const entryVersion = 2
 
 // entryKind is what a log entry of ours is for.
 type entryKind byte
@@ -20,12 +20,28 @@ const (
 	startEntry      entryKind = 's' // first of a leader's term: what it must apply before it serves
 	tickEntry       entryKind = 't' // time only: keys that are due go
 	checkpointEntry entryKind = 'c' // all nodes hash their whole state here
+	featureEntry    entryKind = 'v' // raises the group's feature version to value
+	wallEntry       entryKind = 'w' // sets the offset of wall time from log time to value
 )
+
+// version returns the entry format of a kind, or 0 if the kind is unknown.
+func (k entryKind) version() byte {
+	switch k {
+	case batchEntry, startEntry, tickEntry, checkpointEntry:
+		return 1
+	case featureEntry, wallEntry:
+		return 2
+	}
+	return 0
+}
+
+func (k entryKind) hasValue() bool { return k == featureEntry || k == wallEntry }
 
 // entry is what one Raft log entry holds, without its kind's meaning.
 type entry struct {
 	kind     entryKind
-	now      int64 // log time in ms since 1970, stamped by the leader
+	now      int64 // log time in ms, stamped by the leader
+	value    int64 // see the kinds
 	sections []section
 }
 
@@ -61,8 +77,11 @@ func (s *section) size() int {
 
 // append adds the entry's bytes to dst.
 func (e *entry) append(dst []byte) []byte {
-	dst = append(dst, entryVersion, byte(e.kind))
+	dst = append(dst, e.kind.version(), byte(e.kind))
 	dst = binary.AppendUvarint(dst, uint64(e.now))
+	if e.kind.hasValue() {
+		dst = binary.AppendUvarint(dst, uint64(e.value))
+	}
 	for i := range e.sections {
 		dst = e.sections[i].append(dst)
 	}
@@ -92,17 +111,21 @@ func parseEntry(b []byte) (entry, error) {
 	if len(b) < 2 {
 		return entry{}, errEntry
 	}
-	if b[0] != entryVersion {
+	if b[0] == 0 || b[0] > entryVersion {
 		return entry{}, fmt.Errorf("%w: version %d, this binary knows %d", errEntry, b[0], entryVersion)
 	}
 	e := entry{kind: entryKind(b[1])}
-	switch e.kind {
-	case batchEntry, startEntry, tickEntry, checkpointEntry:
-	default:
+	if e.kind.version() != b[0] {
 		return entry{}, fmt.Errorf("%w: kind %q", errEntry, b[1])
 	}
 	d := decoder{b: b[2:]}
 	e.now = int64(d.uvarint())
+	if e.kind.hasValue() {
+		e.value = int64(d.uvarint())
+	}
+	if e.kind == featureEntry && e.value > LatestFeatureVersion {
+		return entry{}, fmt.Errorf("%w: feature version %d, this binary supports %d", errEntry, e.value, LatestFeatureVersion)
+	}
 	for !d.failed && len(d.b) > 0 {
 		e.sections = append(e.sections, d.section())
 	}

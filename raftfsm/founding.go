@@ -279,7 +279,7 @@ func (n *Node) join(addr string, h hello, obstacles map[string]error) (done bool
 	if slices.ContainsFunc(h.Voters, func(m Member) bool { return m.ID == n.id }) {
 		return true, n.adopt(form{h.Cluster, h.Groups, h.Voters})
 	}
-	body, err := json.Marshal(n.self())
+	body, err := json.Marshal(n.joinRequest())
 	if err != nil {
 		return false, err
 	}
@@ -308,11 +308,12 @@ const refusal = "refused: "
 // the rest (membership.go). A member that has moved is found from here on, though there may
 // be no leader to write it down: perhaps there will be one only when it is found.
 func (n *Node) serveJoin(from peer.Identity, body []byte, respond peer.Respond) {
-	var m Member
-	if err := json.Unmarshal(body, &m); err != nil {
+	req := joinRequest{FeatureVersion: featureV1}
+	if err := json.Unmarshal(body, &req); err != nil {
 		respond(nil, err)
 		return
 	}
+	m := req.Member
 	if from.Cluster != "" && from.Node == m.ID {
 		n.link.Moved(m.ID, m.PeerAddr)
 	}
@@ -327,7 +328,7 @@ func (n *Node) serveJoin(from peer.Identity, body []byte, respond peer.Respond) 
 		respond(nil, err)
 		return
 	}
-	if err := n.admissible(m); err != nil {
+	if err := cmp.Or(n.checkJoinVersion(req), n.admissible(m)); err != nil {
 		respond(nil, err)
 		return
 	}

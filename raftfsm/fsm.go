@@ -29,6 +29,20 @@ type Machine interface {
 	NextDeadline() int64
 }
 
+// VersionedMachine is a Machine that follows its group's feature version and clocks.
+type VersionedMachine interface {
+	Machine
+	// SetFeatureVersion is called with 1 on the empty machine, and before the Apply of
+	// each entry that raises the version. Snapshots of the machine must record it.
+	SetFeatureVersion(v int)
+	// AdjustClocks takes effect with the next Apply: outage ms of the log time that it
+	// advances do not count against leases, and wall time is log time plus wallOffset.
+	AdjustClocks(outage, wallOffset int64)
+	// HasLeases reports whether an outage would extend any deadline. It may be called
+	// at any time.
+	HasLeases() bool
+}
+
 // Frozen is a view of a Machine at one index.
 type Frozen interface {
 	WriteTo(w io.Writer) (int64, error)
@@ -40,8 +54,9 @@ type Frozen interface {
 // fsm fits a Machine to raft: it unpacks entries, answers what was applied
 // before from its windows, keeps the chained hash, and tells who waits.
 type fsm struct {
-	group   *Group
-	machine Machine
+	group     *Group
+	machine   Machine
+	versioned VersionedMachine // the same machine, or nil
 
 	// Only raft's goroutine for the state machine touches these.
 	windows windows
@@ -49,15 +64,30 @@ type fsm struct {
 	now     int64 // log time
 	refused error // why the snapshot at start could not be restored
 
-	marks   marks
-	applied readyIndex
-	logTime atomic.Int64
-	entries atomic.Int64 // since the last snapshot
-	bytes   atomic.Int64 // the same
+	marks      marks
+	applied    readyIndex
+	logTime    atomic.Int64
+	feature    atomic.Int64 // the group's feature version
+	wallOffset atomic.Int64 // wall time minus log time (ms)
+	entries    atomic.Int64 // since the last snapshot
+	bytes      atomic.Int64 // the same
 }
 
 func newFSM(g *Group, m Machine) *fsm {
-	return &fsm{group: g, machine: m, windows: windows{}, digest: xxhash.New()}
+	f := &fsm{group: g, machine: m, windows: windows{}, digest: xxhash.New()}
+	f.versioned, _ = m.(VersionedMachine)
+	f.raiseFeatureVersion(featureV1)
+	return f
+}
+
+func (f *fsm) raiseFeatureVersion(v int64) {
+	if v <= f.feature.Load() {
+		return
+	}
+	if f.versioned != nil {
+		f.versioned.SetFeatureVersion(int(v))
+	}
+	f.feature.Store(v)
 }
 
 // Apply implements raft.FSM; raft uses ApplyBatch instead.
@@ -93,9 +123,11 @@ func (f *fsm) applyEntry(l *raft.Log) {
 		f.group.node.fatal(err)
 		panic(err)
 	}
-	f.now = max(f.now, e.now)
-	f.logTime.Store(f.now)
-	f.group.clock.seen(f.now)
+	f.adjustClocks(&e)
+	if e.kind == featureEntry {
+		f.raiseFeatureVersion(e.value)
+	}
+	f.setLogTime(max(f.now, e.now))
 	plan, fresh := f.plan(&e)
 	replies := f.machine.Apply(l.Index, f.now, fresh)
 	f.link(l, replies)
@@ -159,8 +191,9 @@ func (f *fsm) link(l *raft.Log, replies [][]byte) {
 	f.marks.add(l.Index, f.digest.Sum64())
 }
 
-// snapshotVersion opens the part of a snapshot that is the fsm's own.
-const snapshotVersion = 1
+// snapshotVersion opens the part of a snapshot that is the fsm's own. Version 2 adds
+// the feature version and the wall offset; a group at feature version 1 writes version 1.
+const snapshotVersion = 2
 
 // snapshot is what Snapshot returns: it is written while entries are applied.
 type snapshot struct {
@@ -175,7 +208,11 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.entries.Store(0)
 	f.bytes.Store(0)
 	index, chain := f.marks.latest()
-	h := []byte{snapshotVersion}
+	h := []byte{1}
+	if feature := f.feature.Load(); feature > featureV1 {
+		h = binary.AppendUvarint([]byte{snapshotVersion}, uint64(feature))
+		h = binary.AppendUvarint(h, uint64(f.wallOffset.Load()))
+	}
 	h = binary.AppendUvarint(h, uint64(f.now))
 	h = binary.AppendUvarint(h, f.applied.value.Load())
 	h = binary.AppendUvarint(h, index)
@@ -229,10 +266,17 @@ func (f *fsm) restore(r io.ReadCloser) error {
 	if err != nil {
 		return fmt.Errorf("snapshot header: %w", err)
 	}
-	if len(header) == 0 || header[0] != snapshotVersion {
+	if len(header) == 0 || header[0] == 0 || header[0] > snapshotVersion {
 		return fmt.Errorf("snapshot header: a version this binary does not know")
 	}
 	d := decoder{b: header[1:]}
+	feature, wallOffset := uint64(featureV1), int64(0)
+	if header[0] > 1 {
+		feature, wallOffset = d.uvarint(), int64(d.uvarint())
+	}
+	if feature > LatestFeatureVersion {
+		return fmt.Errorf("snapshot header: feature version %d, this binary supports %d", feature, LatestFeatureVersion)
+	}
 	now, applied, index := int64(d.uvarint()), d.uvarint(), d.uvarint()
 	if len(d.b) < 8 {
 		return fmt.Errorf("snapshot header: %w", errEntry)
@@ -246,9 +290,10 @@ func (f *fsm) restore(r io.ReadCloser) error {
 	if err := f.machine.Restore(r); err != nil {
 		return fmt.Errorf("snapshot state: %w", err)
 	}
-	f.windows, f.now = ws, now
-	f.logTime.Store(now)
-	f.group.clock.seen(now)
+	f.windows = ws
+	f.feature.Store(int64(feature))
+	f.wallOffset.Store(wallOffset)
+	f.setLogTime(now)
 	f.marks.reset(index, chain)
 	f.applied.set(applied)
 	f.group.afterRestore(ws)

@@ -32,6 +32,7 @@ type Group struct {
 	kick      chan struct{} // capacity 1: look at raft's state again
 	committed chan struct{} // capacity 1: entries were applied that followers may not know to be committed
 	notices   chan readMark // capacity 1: what the leader has said to be committed
+	surveyed  chan struct{} // capacity 1: the node has a new survey
 	closed    chan struct{} // ends the group's goroutines
 	running   sync.WaitGroup
 	lastCheck atomic.Pointer[Checkpoint]
@@ -74,6 +75,7 @@ func (g *Group) run() {
 	g.goFunc(func() { g.trans.relay(g.raft) })
 	g.goFunc(g.standAlone)
 	g.goFunc(g.keepTime)
+	g.goFunc(g.followSurveys)
 	g.goFunc(g.keepSnapshots)
 	g.goFunc(g.keepNotified)
 	g.goFunc(g.takeNotices)
@@ -136,8 +138,7 @@ func (g *Group) begin(term uint64) {
 	g.starting = true
 	g.dropForward()
 	g.goFunc(func() {
-		e := entry{kind: startEntry, now: g.clock.now()}
-		err := g.await(g.raft.Apply(e.append(nil), 0))
+		err := g.startTerm()
 		if err != nil {
 			select { // such as a transfer of leadership under way: it ends soon
 			case <-time.After(20 * time.Millisecond):
@@ -273,38 +274,8 @@ func poke(ch chan struct{}) {
 	}
 }
 
-// keepTime lets time pass in the log: when the machine has a deadline that is
-// due and nobody writes, the leader proposes an entry of time alone.
-func (g *Group) keepTime() {
-	const idle = time.Hour
-	t := time.NewTimer(idle)
-	defer t.Stop()
-	for {
-		select {
-		case <-g.closed:
-			return
-		case <-g.deadline:
-		case <-t.C:
-		}
-		wait := idle
-		if due := g.fsm.machine.NextDeadline(); due != 0 && g.ready.Load() != 0 {
-			wait = time.Duration(min(due-g.clock.now(), idle.Milliseconds())) * time.Millisecond // due may be further away than a Duration is long
-			if wait <= 0 {
-				wait = idle // applying the tick pokes us again
-				if g.tick() != nil {
-					wait = steerInterval
-				}
-			}
-		}
-		t.Reset(wait)
-	}
-}
-
-// tick commits an entry of time alone and waits until it is applied.
-func (g *Group) tick() error {
-	e := entry{kind: tickEntry, now: g.clock.now()}
-	return g.await(g.raft.Apply(e.append(nil), 0))
-}
+// commit appends an entry without commands and waits until it is applied.
+func (g *Group) commit(e entry) error { return g.await(g.raft.Apply(e.append(nil), 0)) }
 
 // await waits for what raft makes of a request, or for the group's end: a raft that
 // shuts down forgets committed entries which its state machine had yet to take, and

@@ -96,7 +96,7 @@ func (n *Node) register() error {
 		defer cancel()
 		return n.put(ctx, nodePrefix+n.id, n.self())
 	}
-	body, err := json.Marshal(n.self())
+	body, err := json.Marshal(n.joinRequest())
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -39,6 +40,10 @@ type Config struct {
 	SnapshotEntries  int64         // log entries after which a snapshot is taken
 	SnapshotBytes    int64         // bytes of log after which a snapshot is taken
 
+	// MaxFeatureVersion keeps the cluster from raising its feature version above this
+	// value, so that nodes can return to an older binary. 0 means no limit.
+	MaxFeatureVersion int
+
 	// NewMachine makes the empty state of a group of keys (1..groups). It is told
 	// how many there are, since entries are applied before Open returns.
 	NewMachine func(group uint32, groups int) Machine
@@ -50,6 +55,7 @@ type Config struct {
 	Log *slog.Logger
 
 	breakLog func(group uint32, s closingLog) closingLog // tests of broken disks put their own in front; nil otherwise
+	clock    timeSource                                  // nil: the system's
 }
 
 // Node is this process's part in a cluster: the peer port, the stores and all groups.
@@ -59,16 +65,18 @@ type Node struct {
 	hclog hclog.Logger
 	id    string
 
-	folder    *folder
-	stable    *boltdb.BoltStore
-	link      *peer.Link
-	listener  *peer.Listener
-	caller    *peer.Caller
-	confirmer *confirmer
-	registry  *registry
-	contacts  contacts
-	witness   witness
-	reached   map[uint32]testimony // what others remember of this node, by group; while it starts
+	folder     *folder
+	stable     *boltdb.BoltStore
+	link       *peer.Link
+	listener   *peer.Listener
+	caller     *peer.Caller
+	confirmer  *confirmer
+	registry   *registry
+	contacts   contacts
+	witness    witness
+	lastSurvey atomic.Pointer[survey]
+	maxFeature atomic.Int64         // see Config.MaxFeatureVersion
+	reached    map[uint32]testimony // what others remember of this node, by group; while it starts
 
 	boot      string // made at each start
 	start     uint64 // which start of this node it is: 1, 2, ...
@@ -94,6 +102,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	if cfg.clock == nil {
+		cfg.clock = systemClock{time.Now()}
+	}
 	n := &Node{cfg: cfg, log: cfg.Log, id: f.node.ID, boot: newID(), start: f.node.Starts, folder: f, cluster: f.node.Cluster}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.hclog = newRaftLogger(cfg.Log, n.ctx.Done())
@@ -102,6 +113,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.confirmer = newConfirmer(n)
 	n.registry = newRegistry()
 	n.left = make(chan struct{})
+	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)
 	n.reached = map[uint32]testimony{}
 	if n.stable, err = openStable(cfg.Dir, f.node.Founded); err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -116,6 +128,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.goFunc(n.keepMembership)
 	n.goFunc(n.watchRemoval)
 	n.goFunc(n.keepAgreement)
+	n.goFunc(n.keepSurveying)
 	n.goFunc(n.keepVigil)
 	return n, nil
 }

@@ -56,6 +56,7 @@ func (n *Node) openGroup(id uint32, nf nodeFile) (_ *Group, err error) {
 		outbox:   newOutbox(n.id, n.start),
 		deadline: make(chan struct{}, 1), wantSnap: make(chan struct{}, 1), kick: make(chan struct{}, 1),
 		committed: make(chan struct{}, 1), notices: make(chan readMark, 1),
+		clock: clock{source: n.cfg.clock}, surveyed: make(chan struct{}, 1),
 		closed:  make(chan struct{}),
 		origins: map[string]*peer.Frames{},
 		offered: map[string]uint64{},

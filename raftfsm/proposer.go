@@ -3,7 +3,6 @@ package raftfsm
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -188,27 +187,4 @@ func (s *section) fit(bytes, count int) int {
 		n++
 	}
 	return n
-}
-
-// clock stamps entries: milliseconds that never go back, however the machine's
-// clock is set. It lives on the node and follows what the log has shown.
-type clock struct {
-	mu   sync.Mutex // guards last
-	last int64
-}
-
-// now is the time for the next entry: the wall clock, or the last stamp seen if
-// that is later.
-func (c *clock) now() int64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.last = max(c.last, time.Now().UnixMilli())
-	return c.last
-}
-
-// seen takes a stamp that was applied from the log.
-func (c *clock) seen(t int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.last = max(c.last, t)
 }

@@ -51,7 +51,7 @@ func (g *Group) Read(ctx context.Context) (now int64, err error) {
 	return g.ReadIndex(ctx)
 }
 
-// Now is this node's clock in ms since 1970. It never goes back, and follows the log's.
+// Now is this node's estimate of log time in ms. WallTime gives the time of day.
 func (g *Group) Now() int64 { return g.clock.now() }
 
 // ReadIndex returns when this node's state machine holds all that was acknowledged

@@ -20,12 +20,13 @@ const (
 	verbTransfer  peer.Verb = 9  // transfer.go
 	verbRemove    peer.Verb = 10 // remove.go
 	verbHasLeft   peer.Verb = 11 // removed.go
+	verbSurvey    peer.Verb = 12 // survey.go; open to nodes that are still bootstrapping
 )
 
 // serveCall answers a request of another node. Nodes of no cluster may only say
 // hello and ask to found or join; those of another one may not join.
 func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond peer.Respond) {
-	ours := v < verbHello || v >= verbTransfer || v == verbJoin && from.Cluster != ""
+	ours := v < verbHello || v >= verbTransfer && v != verbSurvey || v == verbJoin && from.Cluster != ""
 	if ours && (from.Cluster != n.Cluster() || from.Cluster == "") {
 		respond(nil, fmt.Errorf("this node belongs to cluster %q, not %q", n.Cluster(), from.Cluster))
 		return
@@ -45,6 +46,8 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 		n.goFunc(func() { n.serveRemove(string(body), respond) })
 	case verbHasLeft:
 		n.goFunc(func() { n.serveHasLeft(from.Node, respond) })
+	case verbSurvey:
+		respondJSON(respond, n.report())
 	case verbHello:
 		h := n.hello()
 		h.Reached = n.witness.of(from.Node)

@@ -7,12 +7,12 @@ const slotShift = 39
 type database struct {
 	number int
 	keys   trie[entry, *entry]
-	due    deadlines // of keys
-	lapses deadlines // of what is in collections: the earliest of each
+	due    [numClocks]deadlines // of keys
+	lapses [numClocks]deadlines // of what is in collections: the earliest of each
 }
 
 func newDatabase(number int) database {
-	d := database{number: number, due: newDeadlines(), lapses: newDeadlines()}
+	d := database{number: number}
 	d.keys.wide = true
 	return d
 }
@@ -21,7 +21,7 @@ func newDatabase(number int) database {
 func (d *database) insert(pos uint64, e entry) {
 	d.keys.put(pos, e.name(), e)
 	if e.deadline != 0 {
-		d.due.add(e.deadline, pos)
+		d.due[e.clock()].add(e.deadline, pos)
 	}
 	if e.obj != nil {
 		d.reindex(pos, e.obj)
@@ -31,7 +31,7 @@ func (d *database) insert(pos uint64, e entry) {
 // drop removes an entry.
 func (d *database) drop(pos uint64, e *entry) {
 	if e.deadline != 0 {
-		d.due.remove(e.deadline, pos)
+		d.due[e.clock()].remove(e.deadline, pos)
 	}
 	if e.obj != nil {
 		d.unindex(pos, e.obj)
@@ -43,13 +43,21 @@ func (d *database) drop(pos uint64, e *entry) {
 // reindex is for a collection in which something else ends first now. It tells
 // whether that is so.
 func (d *database) reindex(pos uint64, o *object) bool {
-	next := o.notes.next()
-	if o.notes == nil || next == o.notes.indexed {
+	if o.notes == nil {
+		return false
+	}
+	var next [numClocks]int64
+	for c := range numClocks {
+		next[c] = o.notes.firstOn(c).ms
+	}
+	if next == o.notes.indexed {
 		return false
 	}
 	d.unindex(pos, o)
-	if next != 0 {
-		d.lapses.add(next, pos)
+	for c, ms := range next {
+		if ms != 0 {
+			d.lapses[c].add(ms, pos)
+		}
 	}
 	o.notes.indexed = next
 	return true
@@ -57,33 +65,38 @@ func (d *database) reindex(pos uint64, o *object) bool {
 
 // unindex is for a collection that goes.
 func (d *database) unindex(pos uint64, o *object) {
-	if o.notes != nil && o.notes.indexed != 0 {
-		d.lapses.remove(o.notes.indexed, pos)
+	if o.notes == nil {
+		return
+	}
+	for c, ms := range o.notes.indexed {
+		if ms != 0 {
+			d.lapses[c].remove(ms, pos)
+		}
 	}
 }
 
 // setDeadline changes the deadline of an entry got from keys.ref.
-func (d *database) setDeadline(pos uint64, e *entry, ms int64) {
+func (d *database) setDeadline(pos uint64, e *entry, ms int64, absolute bool) {
 	if e.deadline != 0 {
-		d.due.remove(e.deadline, pos)
+		d.due[e.clock()].remove(e.deadline, pos)
 	}
+	e.deadline, e.absolute = ms, absolute
 	if ms != 0 {
-		d.due.add(ms, pos)
+		d.due[e.clock()].add(ms, pos)
 	}
-	e.deadline = ms
 }
 
-// firstDue is the entry behind the earliest deadline.
-func (d *database) firstDue() (pos uint64, e *entry) {
-	first, _ := d.due.first()
-	return first.pos, d.at(first.pos, func(e *entry) bool { return e.deadline == first.ms })
+// firstDue is the entry behind the earliest deadline on clock c.
+func (d *database) firstDue(c Clock) (pos uint64, e *entry) {
+	first := d.due[c].first()
+	return first.pos, d.at(first.pos, func(e *entry) bool { return e.expiry() == Expiry{c, first.ms} })
 }
 
-// firstLapse is the entry in whose collection something ends first.
-func (d *database) firstLapse() (pos uint64, e *entry) {
-	first, _ := d.lapses.first()
+// firstLapse is the entry in whose collection something ends first on clock c.
+func (d *database) firstLapse(c Clock) (pos uint64, e *entry) {
+	first := d.lapses[c].first()
 	return first.pos, d.at(first.pos, func(e *entry) bool {
-		return e.obj != nil && e.obj.notes != nil && e.obj.notes.indexed == first.ms
+		return e.obj != nil && e.obj.notes != nil && e.obj.notes.indexed[c] == first.ms
 	})
 }
 

@@ -16,12 +16,11 @@ type due struct {
 	n   int32
 }
 
-func newDeadlines() deadlines {
-	sooner := func(a, b due) bool { return a.ms < b.ms || a.ms == b.ms && a.pos < b.pos }
-	return deadlines{tree: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true})}
-}
-
 func (d *deadlines) add(ms int64, pos uint64) {
+	if d.tree == nil {
+		sooner := func(a, b due) bool { return a.ms < b.ms || a.ms == b.ms && a.pos < b.pos }
+		d.tree = btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true})
+	}
 	d.n++
 	if old, ok := d.tree.Set(due{ms, pos, 1}); ok {
 		d.tree.Set(due{ms, pos, old.n + 1})
@@ -35,5 +34,8 @@ func (d *deadlines) remove(ms int64, pos uint64) {
 	}
 }
 
-// first is the earliest deadline, at the lowest position.
-func (d *deadlines) first() (due, bool) { return d.tree.Min() }
+// first is the earliest deadline, at the lowest position. There must be one.
+func (d *deadlines) first() due {
+	first, _ := d.tree.Min()
+	return first
+}

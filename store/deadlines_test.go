@@ -159,7 +159,7 @@ func TestWritesDoNotSeeWhatIsDue(t *testing.T) {
 
 func TestDeadlinesAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := newDeadlines()
+		var d deadlines
 		var model []due
 		for range rapid.IntRange(0, 200).Draw(t, "steps") {
 			at := due{rapid.Int64Range(-3, 3).Draw(t, "ms"), rapid.Uint64Range(0, 3).Draw(t, "pos"), 0}
@@ -170,13 +170,13 @@ func TestDeadlinesAgainstModel(t *testing.T) {
 				model = append(model, at)
 				d.add(at.ms, at.pos)
 			}
-			first, ok := d.first()
-			if ok != (len(model) > 0) || d.n != len(model) {
+			if d.n != len(model) {
 				t.Fatalf("%d keys, want %d", d.n, len(model))
 			}
-			if !ok {
+			if d.n == 0 {
 				continue
 			}
+			first := d.first()
 			want := slices.MinFunc(model, func(a, b due) int {
 				if a.ms < b.ms || a.ms == b.ms && a.pos < b.pos {
 					return -1

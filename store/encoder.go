@@ -16,6 +16,8 @@ type encoder struct {
 	sum xxhash.Digest
 	n   int64 // bytes handed to w
 	err error
+
+	version uint64 // of the snapshot format
 }
 
 // encoderBuffer is how much is gathered before it is written.

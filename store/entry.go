@@ -10,11 +10,22 @@ import (
 // and a collection is one pointer away.
 type entry struct {
 	text     string  // the key, followed by the value if that is a string
-	deadline int64   // log time (ms) at which the key goes; 0: it stays
+	deadline int64   // when the key expires, on e.clock(); 0: never
 	version  uint64  // Store.head.changes at the last change
 	obj      *object // the collection; nil for a string
 	keyLen   uint32
+	absolute bool // the deadline is a wall time
 }
+
+// clock returns the clock of the key's deadline.
+func (e *entry) clock() Clock {
+	if e.absolute {
+		return WallClock
+	}
+	return LogClock
+}
+
+func (e *entry) expiry() Expiry { return Expiry{e.clock(), e.deadline} }
 
 func (e *entry) name() string  { return e.text[:e.keyLen] }
 func (e *entry) value() string { return e.text[e.keyLen:] }
@@ -51,7 +62,7 @@ func (e *entry) copyAs(key string, epoch uint32) entry {
 		n.obj = e.obj.self.clone()
 		n.obj.epoch = epoch
 		if n.obj.notes != nil {
-			n.obj.notes.indexed = 0
+			n.obj.notes.indexed = [numClocks]int64{}
 		}
 	}
 	return n

@@ -21,11 +21,11 @@ func (tx *Tx) find(key string) *entry {
 }
 
 // expired tells whether a key's own deadline has come.
-func (tx *Tx) expired(e *entry) bool { return e.deadline != 0 && e.deadline <= tx.s.head.now }
+func (tx *Tx) expired(e *entry) bool { return e.deadline != 0 && tx.s.head.reached(e.expiry()) }
 
 // due tells whether a key is gone by log time, deleted or not.
 func (tx *Tx) due(e *entry) bool {
-	return tx.expired(e) || e.obj != nil && e.obj.notes.memberless(tx.s.head.now, e.obj.self.Len())
+	return tx.expired(e) || e.obj != nil && e.obj.notes.memberless(&tx.s.head, e.obj.self.Len())
 }
 
 // live is find for a writer: a key that is due is deleted, and so is what is due in it. The entry may yet be
@@ -103,7 +103,7 @@ func (tx *Tx) Clear(key string) bool {
 	return true
 }
 
-// Deadline is the log time (ms) at which the key goes, 0 when it stays. That of
+// Deadline is the wall time (ms) at which the key goes, 0 when it stays. That of
 // a lock is the end of its last lease.
 func (tx *Tx) Deadline(key string) (ms int64, exists bool) {
 	e := tx.find(key)
@@ -111,31 +111,43 @@ func (tx *Tx) Deadline(key string) (ms int64, exists bool) {
 		return 0, false
 	}
 	if e.kind() == LockType {
-		return e.obj.self.(*Lock).ends(), true
+		return e.obj.self.(*Lock).ends(&tx.s.head), true
 	}
-	return e.deadline, true
+	return tx.WallTime(e.expiry()), true
 }
 
-// SetDeadline sets the log time (ms) at which the key goes; 0 lets it stay.
+// SetDeadline sets the wall time (ms) at which the key goes; 0 lets it stay.
 // False when the key is absent. A deadline that is past already makes the key
 // invisible at once; a handler that wants it deleted deletes it. Of a lock it
-// ends all leases.
+// ends all leases. The time left stays the same when the wall clock steps.
 func (tx *Tx) SetDeadline(key string, ms int64) bool {
+	return tx.setDeadline(key, tx.ExpiryAt(LogClock, ms), tx.ExpiryAt(LeaseClock, ms))
+}
+
+// SetAbsoluteDeadline is SetDeadline for a deadline that stays at its wall time through
+// clock steps and outages.
+func (tx *Tx) SetAbsoluteDeadline(key string, ms int64) bool {
+	at := tx.ExpiryAt(WallClock, ms)
+	return tx.setDeadline(key, at, at)
+}
+
+func (tx *Tx) setDeadline(key string, ofKey, ofLock Expiry) bool {
 	pos, e := tx.live(key)
 	if e == nil {
 		return false
 	}
 	if e.kind() == LockType {
 		l, _ := tx.MakeLock(key) // it is one
-		l.end(ms)
+		l.end(ofLock)
 		return true
 	}
-	if e.deadline == ms {
+	absolute := ofKey.Clock == WallClock
+	if e.deadline == ofKey.At && e.absolute == absolute {
 		return true
 	}
 	tx.turn.timed = true
 	e = tx.db.keys.ref(pos, key)
-	tx.db.setDeadline(pos, e, ms)
+	tx.db.setDeadline(pos, e, ofKey.At, absolute)
 	tx.turn.touch(tx.db, e.ownName(), false)
 	e.version = tx.nextVersion()
 	return true

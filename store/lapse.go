@@ -24,7 +24,7 @@ func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 			return h.Remove(field)
 		}
 	}
-	kinds := o.notes.lapse(tx.turn.now, most, remove)
+	kinds := o.notes.lapse(&tx.s.head, most, remove)
 	o.open, o.dirty = false, false
 	members := kinds[memberLapses]
 	for _, n := range kinds {
@@ -70,7 +70,7 @@ func (tx *Tx) own(pos uint64, e *entry) *object {
 
 // lapsing tells whether an entry's collection holds something that is due.
 func (tx *Tx) lapsing(e *entry) bool {
-	return e.obj != nil && e.obj.notes.due(tx.s.head.now)
+	return e.obj != nil && e.obj.notes.due(&tx.s.head)
 }
 
 // tidy ends a command's work on the collection's notes, and tells whether

@@ -1,7 +1,7 @@
 package store
 
 // Lock is who holds a lock, and how. Each owner's hold is a lease: it has a
-// deadline of its own (SetMemberDeadline) and goes by itself, and the key goes
+// deadline of its own (SetMemberExpiry) and goes by itself, and the key goes
 // with the last one. The key's deadline is that of its last lease, and to set it
 // is to set all of them. A nil *Lock is one that nobody holds. The methods that
 // change it are for one got from MakeLock.
@@ -119,18 +119,21 @@ func (l *Lock) Remove(owner string) bool {
 	return removed
 }
 
-// ends is the time (ms) at which the last lease ends, 0: never.
-func (l *Lock) ends() int64 {
+// ends is the wall time (ms) at which the last lease ends, 0: never.
+func (l *Lock) ends(h *head) (ms int64) {
 	if l.notes == nil || l.notes.deadlines.len() < l.Len() {
 		return 0
 	}
-	return l.notes.lapses.at(l.notes.lapses.n - 1).ms
+	for c := range numClocks {
+		ms = max(ms, h.convert(l.notes.lastOn(c).expiry(), WallClock))
+	}
+	return ms
 }
 
 // end gives all leases one deadline.
-func (l *Lock) end(ms int64) {
+func (l *Lock) end(e Expiry) {
 	l.Each(func(h Holder) bool {
-		l.SetMemberDeadline(h.Owner, ms)
+		l.SetMemberExpiry(h.Owner, e)
 		return true
 	})
 }

@@ -6,23 +6,24 @@ import "strings"
 // they go, and what PICK knows of them. They belong to the key's state. Nearly
 // all collections have none, and then none of this costs anything.
 type notes struct {
-	deadlines dict[int64]    // of members: log time (ms)
+	deadlines dict[Expiry]   // of members
 	standings dict[Standing] // of members, in PICK
 	clock     int64          // see pooled.Clock
 	tickets   seq[Ticket]    // by ID
 	holders   seq[holder]    // the same by member and ID
-	lapses    seq[lapse]     // all of these that end some day, the earliest first
+	lapses    seq[lapse]     // all of these that end some day, by clock, the earliest first
 
-	indexed int64  // the time under which the database's index has the collection, 0: it has not
-	loads   uint64 // counts changes of tickets; no part of the state
+	indexed [numClocks]int64 // the times under which the database's index has the collection, 0: it has not
+	loads   uint64           // counts changes of tickets; no part of the state
 }
 
 // lapse is something of a collection that ends at a time.
 type lapse struct {
-	ms   int64
-	what lapsing
-	name string // the member
-	id   uint64 // of the ticket
+	ms    int64
+	clock Clock
+	what  lapsing
+	name  string // the member
+	id    uint64 // of the ticket
 }
 
 // lapsing is what ends. The order counts: a member that goes takes the rest along.
@@ -34,8 +35,16 @@ const (
 	ticketLapses
 )
 
+func memberLapse(m string, e Expiry) lapse {
+	return lapse{ms: e.At, clock: e.Clock, what: memberLapses, name: m}
+}
+
+func (a lapse) expiry() Expiry { return Expiry{a.clock, a.ms} }
+
 func (a lapse) before(b lapse) bool {
 	switch {
+	case a.clock != b.clock:
+		return a.clock < b.clock
 	case a.ms != b.ms:
 		return a.ms < b.ms
 	case a.what != b.what:
@@ -68,28 +77,54 @@ func (n *notes) empty() bool {
 	return n.deadlines.len() == 0 && n.standings.len() == 0 && n.clock == 0
 }
 
-// next is the earliest time at which something of the collection ends, 0: never.
-func (n *notes) next() int64 {
-	if n == nil || n.lapses.n == 0 {
-		return 0
+// firstOn returns what expires first on clock c, or the zero value.
+func (n *notes) firstOn(c Clock) lapse {
+	if n.lapses.n == 0 {
+		return lapse{}
 	}
-	return n.lapses.parts[0].items[0].ms
+	l := n.lapses.parts[0].items[0]
+	if end := n.lapses.end(); l.clock < c && n.lapses.parts[end.part].items[end.off-1].clock >= c {
+		at := n.lapses.search(func(l lapse) bool { return l.clock < c })
+		l = n.lapses.parts[at.part].items[at.off]
+	}
+	if l.clock != c {
+		return lapse{}
+	}
+	return l
+}
+
+// lastOn returns what expires last on clock c, or the zero value.
+func (n *notes) lastOn(c Clock) lapse {
+	if n.firstOn(c).ms == 0 {
+		return lapse{}
+	}
+	return n.lapses.at(n.lapses.index(n.lapses.search(func(l lapse) bool { return l.clock <= c })) - 1)
+}
+
+// first returns what expires first on any clock, or the zero value.
+func (n *notes) first(h *head) (first lapse) {
+	for c := range numClocks {
+		l := n.firstOn(c)
+		if l.ms != 0 && (first.ms == 0 || h.convert(l.expiry(), first.clock) < first.ms) {
+			first = l
+		}
+	}
+	return first
 }
 
 // due tells whether something has ended by now that is there yet.
-func (n *notes) due(now int64) bool {
-	next := n.next()
-	return next != 0 && next <= now
+func (n *notes) due(h *head) bool {
+	return n != nil && n.lapses.n > 0 && h.reached(n.first(h).expiry())
 }
 
 // memberless tells whether the last of a collection's members has gone by now.
-func (n *notes) memberless(now int64, members int) bool {
-	if !n.due(now) || n.deadlines.len() < members {
+func (n *notes) memberless(h *head, members int) bool {
+	if !n.due(h) || n.deadlines.len() < members {
 		return false
 	}
 	gone := true
-	n.deadlines.each(func(_ string, ms int64) bool {
-		gone = ms <= now
+	n.deadlines.each(func(_ string, e Expiry) bool {
+		gone = h.reached(e)
 		return gone
 	})
 	return gone
@@ -103,22 +138,22 @@ func (n *notes) cancel(l lapse) {
 	n.lapses.remove(n.lapses.search(func(at lapse) bool { return at.before(l) }))
 }
 
-// setDeadline gives a member its deadline; 0 takes it away.
-func (n *notes) setDeadline(m string, ms int64) {
+// setDeadline gives a member its deadline; the zero value removes it.
+func (n *notes) setDeadline(m string, e Expiry) {
 	if old, ok := n.deadlines.value(m); ok {
-		n.cancel(lapse{ms: old, what: memberLapses, name: m})
+		n.cancel(memberLapse(m, old))
 		n.deadlines.forget(m)
 	}
-	if ms != 0 {
+	if e.At != 0 {
 		m = strings.Clone(m)
-		n.deadlines.setKept(m, ms)
-		n.schedule(lapse{ms: ms, what: memberLapses, name: m})
+		n.deadlines.setKept(m, e)
+		n.schedule(memberLapse(m, e))
 	}
 }
 
 // forget is for a member that has gone: all that belongs to it goes, too.
 func (n *notes) forget(m string) {
-	n.setDeadline(m, 0)
+	n.setDeadline(m, Expiry{})
 	s, ok := n.standings.value(m)
 	if !ok {
 		return
@@ -133,9 +168,9 @@ func (n *notes) forget(m string) {
 
 // lapse ends what is due, at most so many, and counts what ended, by kind;
 // remove takes a member out of the collection, which forgets it here.
-func (n *notes) lapse(now int64, most int, remove func(m string) bool) (ended [ticketLapses + 1]int) {
-	for ; most > 0 && n.due(now); most-- {
-		l := n.lapses.at(0)
+func (n *notes) lapse(h *head, most int, remove func(m string) bool) (ended [ticketLapses + 1]int) {
+	for ; most > 0 && n.due(h); most-- {
+		l := n.first(h)
 		ended[l.what]++
 		switch l.what {
 		case memberLapses:

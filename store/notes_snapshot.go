@@ -2,7 +2,7 @@ package store
 
 // The notes of a collection are a 0 where there are none, else a 1 and then
 //
-//	n, (member, deadline) * n
+//	n, (member, deadline, since version 5 its clock) * n
 //	n, (member, credit, picks, pass, mark) * n
 //	clock
 //	n, (ID, member, deadline) * n, the IDs rising
@@ -13,9 +13,12 @@ func (n *notes) encode(w *encoder) {
 	}
 	w.bool(true)
 	w.uint(uint64(n.deadlines.len()))
-	n.deadlines.each(func(m string, ms int64) bool {
+	n.deadlines.each(func(m string, e Expiry) bool {
 		w.string(m)
-		w.int(ms)
+		w.int(e.At)
+		if w.version > featureV1Snapshot {
+			w.byte(byte(e.Clock))
+		}
 		return w.err == nil
 	})
 	w.uint(uint64(n.standings.len()))
@@ -67,10 +70,14 @@ func (n *notes) decodeCredits(d *decoder, isMember func(string) bool) {
 
 func (n *notes) decode(d *decoder, isMember func(string) bool) {
 	for left := d.uint(); left > 0 && d.err == nil; left-- {
-		m, ms := d.string(), d.int()
-		d.demand(ms > 0 && isMember(m), "deadline of nobody, or of never")
-		if d.demand(n.deadlines.setKept(m, ms), "deadline twice"); d.err == nil {
-			n.schedule(lapse{ms: ms, what: memberLapses, name: m})
+		m, e := d.string(), Expiry{At: d.int()}
+		if d.version > featureV1Snapshot {
+			e.Clock = Clock(d.byte())
+			d.demand(e.Clock < numClocks, "unknown clock")
+		}
+		d.demand(e.At > 0 && isMember(m), "deadline of nobody, or of never")
+		if d.demand(n.deadlines.setKept(m, e), "deadline twice"); d.err == nil {
+			n.schedule(memberLapse(m, e))
 		}
 	}
 	for left := d.uint(); left > 0 && d.err == nil; left-- {

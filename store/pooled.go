@@ -5,15 +5,17 @@ package store
 // Unlike theirs, its methods are not for nil.
 type timed struct{ object }
 
-// MemberDeadline is the log time (ms) at which a member (of a hash, a field)
-// goes, 0 when it stays.
-func (c *timed) MemberDeadline(m string) int64 {
+// MemberExpiry returns when a member (of a hash, a field) expires.
+func (c *timed) MemberExpiry(m string) Expiry {
 	if c.notes == nil {
-		return 0
+		return Expiry{}
 	}
-	ms, _ := c.notes.deadlines.value(m)
-	return ms
+	e, _ := c.notes.deadlines.value(m)
+	return e
 }
+
+// MemberDeadline is MemberExpiry without the clock; 0 means never.
+func (c *timed) MemberDeadline(m string) int64 { return c.MemberExpiry(m).At }
 
 // MemberDeadlines counts the members that have a deadline.
 func (c *timed) MemberDeadlines() int {
@@ -23,17 +25,19 @@ func (c *timed) MemberDeadlines() int {
 	return c.notes.deadlines.len()
 }
 
-// SetMemberDeadline sets the log time (ms) at which a member, which must be
-// there, goes; 0 lets it stay. It goes with the first entry of that time or
-// later. The member takes its deadline along when it is removed.
-func (c *timed) SetMemberDeadline(m string, ms int64) {
+// SetMemberExpiry sets when a member, which must exist, expires: with the first entry
+// at or after that time. Removing the member removes its deadline.
+func (c *timed) SetMemberExpiry(m string, e Expiry) {
 	c.mustBeOpen()
-	if c.MemberDeadline(m) == ms {
+	if c.MemberExpiry(m) == e {
 		return
 	}
 	c.dirty = true
-	c.noted().setDeadline(m, ms)
+	c.noted().setDeadline(m, e)
 }
+
+// SetMemberDeadline is SetMemberExpiry on the lease clock; 0 means never.
+func (c *timed) SetMemberDeadline(m string, ms int64) { c.SetMemberExpiry(m, Expiry{LeaseClock, ms}) }
 
 // removed is for a member that has gone.
 func (c *timed) removed(m string) {

@@ -19,6 +19,7 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 		return d.n, d.err
 	}
 	s.head, s.made, s.mine = loaded.head, loaded.made, loaded.mine
+	s.nextOffsets = s.head.offsets
 	for i := range s.dbs {
 		s.dbs[i] = loaded.dbs[i]
 	}
@@ -30,9 +31,15 @@ func (s *Store) decode(d *decoder) {
 	d.demand(string(d.bytes(uint64(len(snapshotMagic)))) == snapshotMagic, "not a snapshot of coordd")
 	d.version = d.uint()
 	d.demand(1 <= d.version && d.version <= snapshotVersion, "unknown version")
-	s.head = head{index: d.uint(), now: d.int(), changes: d.uint(), tokens: d.uint()}
+	s.head = head{index: d.uint(), now: d.int(), changes: d.uint(), tokens: d.uint(), feature: FeatureV1}
 	if d.version > 2 {
 		s.decodeCreations(d)
+	}
+	if d.version > featureV1Snapshot {
+		feature := d.uint()
+		d.demand(FeatureV2 <= feature && feature <= LatestFeatureVersion, "unknown feature version")
+		s.head.feature = int(feature)
+		s.head.offsets[LeaseClock], s.head.offsets[WallClock] = d.int(), d.int()
 	}
 	least := uint64(1)
 	for d.err == nil {
@@ -78,7 +85,11 @@ func decodeEntry(d *decoder, kind Type) *entry {
 	keyLen := d.uint()
 	d.demand(keyLen <= math.MaxUint32, "key too long")
 	key := string(d.bytes(keyLen))
-	e := &entry{keyLen: uint32(keyLen), deadline: d.int(), version: d.uint()}
+	e := &entry{keyLen: uint32(keyLen), deadline: d.int()}
+	if e.deadline != 0 && d.version > featureV1Snapshot {
+		e.absolute = d.bool()
+	}
+	e.version = d.uint()
 	if kind == StringType {
 		d.buf = append(d.buf[:0], key...)
 		d.more(d.uint())

@@ -114,7 +114,7 @@ func (l *Lock) decodeSole(d *decoder, e *entry) {
 	l.holders.setKept(owner, grant{token: d.uint()})
 	if e.deadline != 0 {
 		l.notes = &notes{}
-		l.notes.setDeadline(owner, e.deadline)
+		l.notes.setDeadline(owner, Expiry{At: e.deadline})
 		e.deadline = 0
 	}
 }

@@ -5,6 +5,7 @@ package store
 //	magic, version (older ones are read as well: 1 had credits for notes, and none
 //	in hashes; 2 had no creations; in 3 a lock had one holder and the key's deadline)
 //	index, log time, changes, tokens, creations
+//	since version 5: feature version, offsets of the lease and wall clocks
 //	per database that has keys: number + 1, entries, 0
 //	0
 //	xxhash64 of all before, little endian
@@ -12,21 +13,32 @@ package store
 // An entry is type, key, deadline, version, value; a type is never 0. Numbers are
 // varints (zigzag where they may be negative), strings are length and bytes. Entries
 // stand in the order of Scan, and a collection in its own, so equal states give
-// equal bytes.
+// equal bytes. Since version 5 a key's deadline, unless 0, is followed by whether it
+// is absolute.
 const (
-	snapshotMagic   = "coordd\x00s"
-	snapshotVersion = 4
-	noMore          = 0 // in the place of a database's number, or of a type
+	snapshotMagic     = "coordd\x00s"
+	snapshotVersion   = 5
+	featureV1Snapshot = 4 // the format written at feature version 1
+	noMore            = 0 // in the place of a database's number, or of a type
 )
 
 func (f *Frozen) encode(w *encoder) {
 	w.buf = append(w.buf, snapshotMagic...)
-	w.uint(snapshotVersion)
+	w.version = snapshotVersion
+	if f.head.feature < FeatureV2 {
+		w.version = featureV1Snapshot
+	}
+	w.uint(w.version)
 	w.uint(f.head.index)
 	w.int(f.head.now)
 	w.uint(f.head.changes)
 	w.uint(f.head.tokens)
 	f.made.encode(w)
+	if w.version > featureV1Snapshot {
+		w.uint(uint64(f.head.feature))
+		w.int(f.head.offsets[LeaseClock])
+		w.int(f.head.offsets[WallClock])
+	}
 	for i := range f.keys {
 		if f.keys[i].len() == 0 {
 			continue
@@ -45,6 +57,9 @@ func (e *entry) encode(w *encoder) {
 	w.byte(byte(e.kind()))
 	w.string(e.name())
 	w.int(e.deadline)
+	if e.deadline != 0 && w.version > featureV1Snapshot {
+		w.bool(e.absolute)
+	}
 	w.uint(e.version)
 	if e.obj == nil {
 		w.string(e.value())

@@ -88,6 +88,7 @@ func TestSnapshotFormStays(t *testing.T) {
 		sample(t):            0x86388c75603c8ce5,
 		sampleWithStreams(t): 0xb87a5f9ba78b564c,
 	} {
+		s.SetFeatureVersion(FeatureV1)
 		if got := s.Hash(); got != want {
 			t.Errorf("hash is %#x, want %#x", got, want)
 		}
@@ -216,7 +217,7 @@ func TestReadFromRefusesNonsense(t *testing.T) {
 	if s := New(testSlot); s.position(first) > s.position(second) {
 		first, second = second, first
 	}
-	now := []any{u(snapshotVersion), u(5), 6, u(9), u(0), u(0), u(1)} // the head of the present version, and database 0
+	now := []any{u(featureV1Snapshot), u(5), 6, u(9), u(0), u(0), u(1)} // the head of version 4, and database 0
 	lock := func(fields ...any) []byte {
 		return body(append(append(now, key(LockType, "k", fields...)...), end...)...)
 	}

@@ -7,7 +7,7 @@ type Standing struct {
 	Credit int64 // of round robin
 	Picks  int64 // how often it has been picked
 	Pass   int64 // of LEAST: its last turn
-	Mark   int64 // 0: in rotation; Down; else the log time (ms) until which it is out
+	Mark   int64 // 0: in rotation; Down; else the LeaseClock time until which it is out
 	Out    int64 // how many tickets it has; kept by the store
 }
 
@@ -18,7 +18,7 @@ const Down = -1
 type Ticket struct {
 	ID       uint64
 	Member   string
-	Deadline int64 // log time (ms) at which it lapses
+	Deadline int64 // LeaseClock time at which it lapses
 }
 
 // holder is a ticket, found by its member.

@@ -30,13 +30,16 @@ const MaxExpirePerEntry = 1000
 
 // Store is the whole state of one group. It has no lock: the caller keeps a
 // writer (Begin ... Done, Freeze, ReadFrom) apart from everybody else; any
-// number of views may read at once. NextDeadline alone may be called any time.
+// number of views may read at once. NextDeadline and HasLeases may be called any time.
 type Store struct {
 	slotOf func(key string) uint16
 	head   head
 	dbs    [allDatabases]database
 	epoch  uint32       // raised by Freeze; a collection of an earlier one is not changed
 	next   atomic.Int64 // the earliest deadline, 0: none
+	leased atomic.Bool  // see HasLeases
+
+	nextOffsets [numClocks]int64 // head.offsets from the next Begin on
 
 	made creations
 	mine uint64 // a bit for each page of made that no Frozen sees
@@ -57,11 +60,14 @@ type head struct {
 	now     int64  // log time (ms)
 	changes uint64 // changes of keys so far: the source of versions
 	tokens  uint64 // fencing tokens drawn so far
+
+	feature int              // feature version
+	offsets [numClocks]int64 // of each clock from log time (ms)
 }
 
 // New makes an empty store; slotOf maps a key to its slot, 0..16383, and must be pure.
 func New(slotOf func(key string) uint16) *Store {
-	s := &Store{slotOf: slotOf}
+	s := &Store{slotOf: slotOf, head: head{feature: LatestFeatureVersion}}
 	s.turn.writes = true
 	for i := range s.dbs {
 		s.dbs[i] = newDatabase(i)
@@ -78,67 +84,18 @@ func New(slotOf func(key string) uint16) *Store {
 func (s *Store) Begin(index uint64, now int64) *Tx {
 	s.head.index = index
 	s.head.now = max(s.head.now, now)
+	if s.head.offsets != s.nextOffsets {
+		s.head.offsets = s.nextOffsets
+		s.deadlinesChanged()
+	}
 	s.turn.now = s.head.now
 	s.turn.forgetEffects()
 	s.expire()
 	return &s.txs[0]
 }
 
-// expire ends what is due, in the order of (deadline, database, position, key);
-// of a collection, what is due at all comes with its earliest, and a key goes
-// before what is in it.
-func (s *Store) expire() {
-	for left := MaxExpirePerEntry; left > 0; {
-		if next := s.next.Load(); next == 0 || next > s.head.now {
-			return
-		}
-		db, inside := s.earliest()
-		if inside {
-			pos, e := db.firstLapse()
-			_, ended := s.txs[db.number].lapse(pos, e, left)
-			s.txs[db.number].Done() // of what onReturn has opened
-			left -= ended
-		} else {
-			pos, e := db.firstDue()
-			s.turn.touch(db, e.ownName(), true)
-			s.lose(db, e)
-			db.drop(pos, e)
-			left--
-		}
-		s.deadlinesChanged()
-	}
-}
-
-// earliest is the first database with the earliest deadline, nil when there is
-// none; inside says that it is of something in a collection.
-func (s *Store) earliest() (found *database, inside bool) {
-	var ms int64
-	for i := range s.dbs {
-		db := &s.dbs[i]
-		if d, ok := db.due.first(); ok && (found == nil || d.ms < ms || d.ms == ms && inside) {
-			found, inside, ms = db, false, d.ms
-		}
-		if d, ok := db.lapses.first(); ok && (found == nil || d.ms < ms) {
-			found, inside, ms = db, true, d.ms
-		}
-	}
-	return found, inside
-}
-
-func (s *Store) deadlinesChanged() {
-	var ms int64
-	if db, inside := s.earliest(); inside {
-		first, _ := db.lapses.first()
-		ms = first.ms
-	} else if db != nil {
-		first, _ := db.due.first()
-		ms = first.ms
-	}
-	s.next.Store(ms)
-}
-
 // View makes a Tx for reading, for database 0 (see On). Its methods that write
-// panic. Keys are visible by the log time; Now is max(now, log time). Any number
+// panic. Keys are visible by the log time; Now follows max(now, log time). Any number
 // of views may be used at once while no writer runs.
 func (s *Store) View(now int64) *Tx {
 	v, ok := s.views.Get().(*view)
@@ -171,7 +128,7 @@ func (s *Store) Time() int64 { return s.head.now }
 // Keys counts the keys of a database, and those of them that have a deadline.
 // Keys that are due but not deleted yet are counted.
 func (s *Store) Keys(db int) (keys, expires int) {
-	return s.dbs[db].keys.len(), s.dbs[db].due.n
+	return s.dbs[db].keys.len(), s.dbs[db].due[LogClock].n + s.dbs[db].due[WallClock].n
 }
 
 // position is where a key stands in its database: by slot, then by hash.

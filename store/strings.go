@@ -59,7 +59,7 @@ func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 	e.version = tx.nextVersion()
 	tx.turn.touch(tx.db, e.ownName(), false)
 	if e.deadline != 0 && !keepDeadline {
-		tx.db.setDeadline(pos, e, 0)
+		tx.db.setDeadline(pos, e, 0, false)
 		tx.turn.timed = true
 	}
 	return true

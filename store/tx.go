@@ -60,8 +60,8 @@ func (tx *Tx) On(db int) *Tx {
 // DB is the number of the database.
 func (tx *Tx) DB() int { return tx.db.number }
 
-// Now is the time (ms) to reckon with: log time, or in a view max(its now, log time).
-func (tx *Tx) Now() int64 { return tx.turn.now }
+// Now returns the wall time (Unix ms) of the entry, or of the view.
+func (tx *Tx) Now() int64 { return tx.turn.now + tx.s.head.offsets[WallClock] }
 
 // Index is the index of the log's entry; in a view, of the last one begun.
 func (tx *Tx) Index() uint64 { return tx.s.head.index }

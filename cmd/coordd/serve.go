@@ -226,6 +226,7 @@ func (srv *server) commandTable() (*commands.Table, error) {
 		Stop: func() { srv.stop() },
 		Now:  time.Now,
 
+		WallTime:     func() time.Time { return srv.node.Group(1).WallTime() },
 		DebugCommand: func() string { return srv.live.Get("enable-debug-command") },
 	})
 	if err != nil {
@@ -310,6 +311,8 @@ func (srv *server) nodeConfig() raftfsm.Config {
 // machine fits an engine to raftfsm.
 type machine struct{ *commands.Engine }
 
+var _ raftfsm.VersionedMachine = machine{}
+
 // Freeze implements raftfsm.Machine.
 func (m machine) Freeze() raftfsm.Frozen { return m.Engine.Freeze() }
 
@@ -377,5 +380,17 @@ func (srv *server) sessionConfig() session.Config {
 		Protected:      srv.protected,
 		Full:           srv.room.Full,
 		Ready:          func() bool { return true },
+
+		RequireFeatureVersion: srv.requireFeatureVersion,
 	}
+}
+
+// requireFeatureVersion returns why the cluster has not reached a feature version, or nil.
+func (srv *server) requireFeatureVersion(v int) error {
+	if srv.node.FeatureVersion() >= v {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), srv.settings.RequestTimeout)
+	defer cancel()
+	return srv.node.RequireFeatureVersion(ctx, v)
 }

@@ -66,6 +66,7 @@ func (srv *server) nodeInfo() admin.Node {
 	info.Version, info.RunID, info.Started, info.Port = version, srv.runID, srv.started, srv.settings.mainPort()
 	info.Executable, info.ConfigFile = executable, srv.settings.Config
 	info.Ready, info.MaxClients, info.Blocked = true, int(srv.live.Int("maxclients")), srv.blocker.Blocked()
+	info.FeatureVersion = srv.node.FeatureVersion()
 	info.MaxMemory = uint64(srv.live.Int("maxmemory"))
 	for id := 1; id <= srv.node.Groups(); id++ {
 		if ms := srv.node.Group(uint32(id)).Status().Snapped; ms > info.LastSnapshot.UnixMilli() {

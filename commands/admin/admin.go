@@ -51,6 +51,8 @@ type Config struct {
 	DebugCommand func() string
 	// Now is the node's clock.
 	Now func() time.Time
+	// WallTime is the cluster's time of day, as TIME reports it. nil: Now.
+	WallTime func() time.Time
 }
 
 // Users says who may log in. It may change at any time.

@@ -4,6 +4,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"time"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -25,8 +26,15 @@ func (a *admin) generic() []commands.Spec {
 	}
 }
 
+func (a *admin) clusterTime() time.Time {
+	if a.WallTime == nil {
+		return a.Now()
+	}
+	return a.WallTime()
+}
+
 func (a *admin) time(*commands.Client, []string) resp.Reply {
-	now := a.Now()
+	now := a.clusterTime()
 	return resp.Array(
 		resp.Bulk(strconv.FormatInt(now.Unix(), 10)),
 		resp.Bulk(strconv.Itoa(now.Nanosecond()/1000)),

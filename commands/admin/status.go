@@ -58,6 +58,8 @@ type GroupStatus struct {
 
 // Node is what INFO shows of this process.
 type Node struct {
+	FeatureVersion int // lowest of the node's groups
+
 	Version    string // of coordd
 	RunID      string // 40 hexadecimal digits, new at each start
 	Started    time.Time

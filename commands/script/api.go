@@ -177,7 +177,7 @@ func apiACLCheck(c *lua.Call) {
 	}
 	r := running(c)
 	r.look(c.M, args)
-	spec, refusal := r.Table().Resolve(args)
+	spec, refusal := r.Table().ResolveAt(r.tx, args)
 	if spec == nil && !isArity(refusal) {
 		raise(c, "Invalid command passed to redis.acl_check_cmd()")
 	}

@@ -85,7 +85,7 @@ func (r *run) look(m *lua.Machine, args []string) {
 // carryOut runs one command, or says why it may not be.
 func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string) {
 	r.look(c.M, args)
-	spec, refusal := r.Table().Resolve(args)
+	spec, refusal := r.Table().ResolveAt(r.tx, args)
 	switch {
 	case spec == nil && isArity(refusal):
 		return resp.Reply{}, textArity
@@ -130,7 +130,7 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 // forbidden tells whether a command is not for programs, or is FENCE around one.
 func (r *run) forbidden(spec *commands.Spec, args []string) bool {
 	if inner := commands.Fenced(spec, args); inner != nil {
-		if spec, _ = r.Table().Resolve(inner); spec == nil {
+		if spec, _ = r.Table().ResolveAt(r.tx, inner); spec == nil {
 			return false // FENCE says what is wrong with it
 		}
 	}

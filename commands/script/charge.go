@@ -42,7 +42,7 @@ func (r *run) charge(m *lua.Machine, spec *commands.Spec, args []string) (size i
 	}
 	w := r.weigh(spec, args)
 	if inner := commands.Fenced(spec, args); inner != nil {
-		if spec, _ = r.Table().Resolve(inner); spec == nil {
+		if spec, _ = r.Table().ResolveAt(r.tx, inner); spec == nil {
 			return w.size()
 		}
 		args = inner

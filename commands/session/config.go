@@ -98,6 +98,9 @@ type Config struct {
 	Full func() bool
 	// Ready tells whether the node can serve data yet.
 	Ready func() bool
+	// RequireFeatureVersion returns why the cluster has not reached a feature version,
+	// or nil. A nil function allows every command.
+	RequireFeatureVersion func(version int) error
 }
 
 // Users says who clients are and what they may do (commands.Client.Judge). It may

@@ -26,6 +26,7 @@ var gates = [...]gate{
 	inSubscriptions,
 	room,
 	ready,
+	enabled,
 }
 
 // admit asks all gates. It returns the row to run, or nil and the refusal.
@@ -111,6 +112,17 @@ func size(args []string) int {
 }
 
 func uvarintSize(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
+
+// enabled refuses a command that some node of the cluster could not apply.
+func enabled(s *Session, spec *commands.Spec, _ []string) string {
+	if spec.FeatureVersion() == 1 || s.cfg.RequireFeatureVersion == nil {
+		return ""
+	}
+	if err := s.cfg.RequireFeatureVersion(spec.FeatureVersion()); err != nil {
+		return "ERR '" + spec.Name + "' " + err.Error()
+	}
+	return ""
+}
 
 // ready refuses commands on data while the node's state is not there yet.
 func ready(s *Session, spec *commands.Spec, _ []string) string {

@@ -1,0 +1,135 @@
+package raftfsm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A group's feature version determines what its log entries mean and which entry and
+// snapshot formats it writes. Every group starts at version 1. Its leader raises the
+// version with a log entry once every node allows it; it is never lowered.
+const (
+	featureV1 = 1 // release 0.1.0
+	featureV2 = 2
+
+	// LatestFeatureVersion is the highest feature version that this build supports.
+	LatestFeatureVersion = featureV2
+)
+
+// FeatureVersion returns the group's feature version as applied on this node.
+func (g *Group) FeatureVersion() int { return int(g.fsm.feature.Load()) }
+
+// FeatureVersion returns the lowest feature version of this node's groups.
+func (n *Node) FeatureVersion() int {
+	lowest, _ := n.featureVersions()
+	return lowest
+}
+
+func (n *Node) featureVersions() (lowest, highest int) {
+	lowest, highest = LatestFeatureVersion, featureV1
+	for _, g := range n.allGroups() {
+		v := g.FeatureVersion()
+		lowest, highest = min(lowest, v), max(highest, v)
+	}
+	return lowest, highest
+}
+
+// SetMaxFeatureVersion changes Config.MaxFeatureVersion on the running node.
+func (n *Node) SetMaxFeatureVersion(v int) { n.maxFeature.Store(int64(v)) }
+
+func (n *Node) allowedFeatureVersion() int {
+	if limit := int(n.maxFeature.Load()); limit > 0 {
+		return min(limit, LatestFeatureVersion)
+	}
+	return LatestFeatureVersion
+}
+
+// RequireFeatureVersion returns nil if every group has reached version v. Otherwise the
+// error names the nodes that hold the cluster back, and reads well after the name of the
+// feature. It is ErrUnavailable if a group has no leader to ask.
+func (n *Node) RequireFeatureVersion(ctx context.Context, v int) error {
+	for _, g := range n.allGroups() {
+		if g.FeatureVersion() >= v {
+			continue
+		}
+		if _, err := g.ReadIndex(ctx); err != nil { // this replica may lag
+			return err
+		}
+		if at := g.FeatureVersion(); at < v {
+			return fmt.Errorf("requires cluster feature version %d, but the cluster is at version %d: %s",
+				v, at, n.survey(surveyInterval, nil).obstacles(v))
+		}
+	}
+	return nil
+}
+
+// obstacles says why the cluster is not at version v yet.
+func (s survey) obstacles(v int) string {
+	var reasons []string
+	for _, a := range s {
+		var why string
+		switch {
+		case a.Supported == 0:
+			why = "does not answer"
+		case a.Supported < v:
+			why = "runs an older coordd"
+		case a.Allowed < v:
+			why = fmt.Sprintf("has max-feature-version %d", a.Allowed)
+		default:
+			continue
+		}
+		reasons = append(reasons, fmt.Sprintf("node %s (%s) %s", a.node.ID, a.node.PeerAddr, why))
+	}
+	if len(reasons) == 0 {
+		return "the version is being raised, try again"
+	}
+	slices.Sort(reasons)
+	return strings.Join(reasons, "; ")
+}
+
+// raiseFeatureVersion raises the group to the highest version that every node allowed
+// in s, or that another group has reached: from then on no node can roll back anyway.
+func (g *Group) raiseFeatureVersion(s survey) error {
+	from, to := g.FeatureVersion(), g.node.allowedFeatureVersion()
+	if from == LatestFeatureVersion {
+		return nil
+	}
+	for id := range g.node.knownNodes() { // includes nodes that joined since the survey
+		to = min(to, s[id].Allowed)
+	}
+	_, reached := g.node.featureVersions()
+	to = max(to, reached)
+	wall, ok := s.majorityWall(g.voters())
+	if to <= from || !ok {
+		return nil
+	}
+	isNew := g.fsm.logTime.Load() == 0
+	g.advanceClockTo(wall)
+	us, _ := g.clock.micros()
+	if err := g.commit(entry{kind: featureEntry, now: us / 1000, value: int64(to)}); err != nil {
+		return err
+	}
+	if !isNew {
+		g.node.log.Info("feature version raised; older binaries can no longer be used", "group", g.ID, "from", from, "to", to)
+	}
+	return g.stepWallTime(g.wallError(s)) // version 1 may have left log time in the future
+}
+
+// joinRequest is the body of verbJoin. Release 0.1.0 sends only the Member.
+type joinRequest struct {
+	Member
+	FeatureVersion int `json:"feature_version"`
+}
+
+func (n *Node) joinRequest() joinRequest { return joinRequest{n.self(), LatestFeatureVersion} }
+
+// checkJoinVersion refuses a node that could not apply the cluster's log.
+func (n *Node) checkJoinVersion(req joinRequest) error {
+	if _, v := n.featureVersions(); req.FeatureVersion < v {
+		return fmt.Errorf("%sthe cluster is at feature version %d, but this node supports only version %d; upgrade its coordd binary",
+			refusal, v, req.FeatureVersion)
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package store
+
+// expire removes what is due, ordered by deadline, database, position and key. All that
+// is due in a collection goes with its earliest deadline, and a key goes before its
+// members.
+func (s *Store) expire() {
+	for left := MaxExpirePerEntry; left > 0; {
+		if next := s.next.Load(); next == 0 || next > s.head.now {
+			return
+		}
+		first, _ := s.earliest()
+		db := first.db
+		if first.inside {
+			pos, e := db.firstLapse(first.clock)
+			_, ended := s.txs[db.number].lapse(pos, e, left)
+			s.txs[db.number].Done() // closes what onReturn opened
+			left -= ended
+		} else {
+			pos, e := db.firstDue(first.clock)
+			s.turn.touch(db, e.ownName(), true)
+			s.lose(db, e)
+			db.drop(pos, e)
+			left--
+		}
+		s.deadlinesChanged()
+	}
+}
+
+// firstDeadline locates the earliest deadline in the store.
+type firstDeadline struct {
+	ms     int64     // log time
+	db     *database // nil if there are no deadlines
+	clock  Clock
+	inside bool // it belongs to something in a collection, not to a key
+}
+
+// earliest finds the earliest deadline and reports whether any is on the lease clock.
+func (s *Store) earliest() (first firstDeadline, leased bool) {
+	consider := func(db *database, index *deadlines, c Clock, inside bool) {
+		ms := s.head.convert(Expiry{c, index.first().ms}, LogClock)
+		if first.db == nil || ms < first.ms || ms == first.ms && first.inside && !inside {
+			first = firstDeadline{ms, db, c, inside}
+		}
+	}
+	for i := range s.dbs {
+		db := &s.dbs[i]
+		if db.keys.len() == 0 {
+			continue
+		}
+		for c := range numClocks {
+			if db.due[c].n > 0 {
+				consider(db, &db.due[c], c, false)
+			}
+			if db.lapses[c].n > 0 {
+				consider(db, &db.lapses[c], c, true)
+			}
+		}
+		leased = leased || db.lapses[LeaseClock].n > 0
+	}
+	return first, leased
+}
+
+func (s *Store) deadlinesChanged() {
+	first, leased := s.earliest()
+	s.next.Store(first.ms)
+	s.leased.Store(leased)
+}

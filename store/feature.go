@@ -1,0 +1,19 @@
+package store
+
+// Feature versions. A group's log records the version in effect, so an entry keeps the
+// meaning it had when it was written. Every change to what a command does or replies,
+// and to the snapshot format, is conditional on the version.
+const (
+	FeatureV1 = 1 // release 0.1.0
+	FeatureV2 = 2
+
+	LatestFeatureVersion = FeatureV2
+)
+
+// SetFeatureVersion sets the version under which later entries run. A new Store has the
+// latest version; ReadFrom adopts the snapshot's. Only an empty store may be set to a
+// lower version. Writer only, between entries.
+func (s *Store) SetFeatureVersion(v int) { s.head.feature = v }
+
+// FeatureVersion returns the feature version in effect.
+func (tx *Tx) FeatureVersion() int { return tx.s.head.feature }
