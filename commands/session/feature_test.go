@@ -1,0 +1,27 @@
+package session
+
+import (
+	"fmt"
+	"testing"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
+	r := newRigOf(t, 1, "", commands.Group{Name: "test", Specs: []commands.Spec{{
+		Name: "novel", Arity: 1, Flags: commands.Write | commands.SinceV2, Since: "coordd", Summary: "Is new.",
+		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
+	}}})
+	r.logs[0].engine.SetFeatureVersion(store.FeatureV1)
+	r.cfg.RequireFeatureVersion = func(v int) error { return fmt.Errorf("requires version %d", v) }
+	r.expect(t, "NOVEL", "-ERR 'novel' requires version 2|")
+
+	r.cfg.RequireFeatureVersion = func(int) error { return nil } // lets it reach the log
+	r.expect(t, "NOVEL a", "-ERR wrong number of arguments for 'novel' command|")
+	r.expect(t, "NOVEL", "-ERR unknown command 'NOVEL', with args beginning with: |")
+
+	r.logs[0].engine.SetFeatureVersion(store.FeatureV2)
+	r.expect(t, "NOVEL", "+OK|")
+}

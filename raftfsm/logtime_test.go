@@ -1,0 +1,153 @@
+package raftfsm
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+const hourMillis = 3_600_000
+
+// skewedClock is the system clock with an adjustable error in its wall time.
+type skewedClock struct {
+	systemClock
+	skew atomic.Int64 // ms
+}
+
+func (c *skewedClock) wall() int64 { return c.systemClock.wall() + c.skew.Load() }
+
+func withSkewedClock(cfg *Config) { cfg.clock = &skewedClock{systemClock: systemClock{time.Now()}} }
+
+func (n *testNode) skewClock(ms int64) { n.cfg.clock.(*skewedClock).skew.Store(ms) }
+
+// hoursAhead rounds the distance of a Unix time (ms) from the true time to whole hours.
+func hoursAhead(ms int64) int { return int(time.Until(time.UnixMilli(ms)).Round(time.Hour).Hours()) }
+
+func (n *testNode) waitForClocks(t *testing.T, logHours, wallHours int) {
+	t.Helper()
+	eventually(t, fmt.Sprintf("log time is %d h ahead and wall time %d h", logHours, wallHours), func() bool {
+		propose(t, n, "k v")
+		read(t, n, "k")
+		f := n.Group(1).fsm
+		return hoursAhead(f.logTime.Load()) == logHours && hoursAhead(f.logTime.Load()+f.wallOffset.Load()) == wallHours
+	})
+}
+
+func (n *testNode) waitForSurveys(t *testing.T, count int) {
+	t.Helper()
+	for range count {
+		last := n.lastSurvey.Load()
+		eventually(t, "another survey", func() bool { return n.lastSurvey.Load() != last })
+	}
+}
+
+func TestWallTimeFollowsOnlyTheMajority(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, withSkewedClock)
+	waitForFeatureVersion(t, nodes, featureV2)
+	at := leaderOf(t, nodes, 1)
+	leader := nodes[at]
+	leader.skewClock(hourMillis)
+	leader.waitForSurveys(t, 3)
+	leader.waitForClocks(t, 0, 0)
+	nodes[(at+1)%3].skewClock(hourMillis)
+	leader.waitForClocks(t, 0, 1)
+}
+
+func TestRestartTakesTimeFromTheWallClock(t *testing.T) {
+	t.Parallel()
+	n := startCluster(t, 1, withSkewedClock)[0]
+	for _, step := range []struct{ clock, log int }{{2, 2}, {0, 2}, {1, 3}} {
+		if err := n.Group(1).Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		n.stop()
+		n.skewClock(int64(step.clock) * hourMillis)
+		n = start(t, n.cfg)
+		n.waitForClocks(t, step.log, step.clock)
+	}
+}
+
+func TestFutureLogTimeOfVersion1Heals(t *testing.T) {
+	t.Parallel()
+	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = featureV1 })[0]
+	n.skewClock(hourMillis)
+	n.waitForClocks(t, 1, 1)
+	n.skewClock(0)
+	propose(t, n, fmt.Sprint("until ", n.Group(1).Now()+100))
+	n.SetMaxFeatureVersion(0)
+	eventually(t, "the deadline passes", func() bool { return n.toys[1].NextDeadline() == 0 })
+	n.waitForClocks(t, 1, 0)
+}
+
+func TestMajorityWall(t *testing.T) {
+	for _, c := range []struct {
+		walls  []int64 // 0: no answer
+		lo, hi int64   // 0: no majority
+	}{
+		{[]int64{50}, 50, 51},
+		{[]int64{50, 90}, 50, 91},
+		{[]int64{90, 10, 50}, 50, 51},
+		{[]int64{90, 0, 50}, 50, 91},
+		{[]int64{90, 0, 0}, 0, 0},
+		{[]int64{90, 50, 0, 52, 10}, 50, 53},
+	} {
+		s, voters := survey{"non-voter": {report: report{Wall: 99}}}, []Member{}
+		for i, wall := range c.walls {
+			voters = append(voters, Member{ID: fmt.Sprint(i)})
+			s[fmt.Sprint(i)] = surveyAnswer{report: report{Wall: wall}}
+		}
+		if got, ok := s.majorityWall(voters); ok != (c.lo != 0) || got != (span{c.lo * 1000, c.hi * 1000}) {
+			t.Errorf("%v: got %v, %v; want %d to %d ms", c.walls, got, ok, c.lo, c.hi)
+		}
+	}
+}
+
+// leaseToy always has leases, and records how its clocks were adjusted.
+type leaseToy struct {
+	*toy
+	outage, wallOffset int64
+}
+
+func (*leaseToy) SetFeatureVersion(int) {}
+func (*leaseToy) HasLeases() bool       { return true }
+func (m *leaseToy) AdjustClocks(outage, wallOffset int64) {
+	m.outage, m.wallOffset = m.outage+outage, wallOffset
+}
+
+func TestGapsInTheLogAreOutages(t *testing.T) {
+	m := &leaseToy{toy: newToy()}
+	m.until = []int64{30_000, 30_000, 30_000} // more than one entry removes
+	f := offlineFSM(1, nil, m)
+	for i, step := range []struct {
+		why                string
+		entry              entry
+		outage, wallOffset int64
+	}{
+		{"version 1 has no outages", entry{kind: startEntry, now: 5000}, 0, 0},
+		{"nor before the raise", entry{kind: featureEntry, now: 10_000, value: featureV2}, 0, 0},
+		{"a regular tick", entry{kind: tickEntry, now: 10_250}, 0, 0},
+		{"an election", entry{kind: startEntry, now: 17_250}, 7000, 0},
+		{"a late stamp", entry{kind: startEntry, now: 17_000}, 0, 0},
+		{"a stalled leader", entry{kind: batchEntry, now: 30_000}, 12_250, 0},
+		{"no step back while keys await deletion", entry{kind: wallEntry, now: 30_001, value: -900}, 0, 0},
+		{"a step back", entry{kind: wallEntry, now: 30_002, value: -900}, 0, -900},
+	} {
+		m.outage = 0
+		f.applyEntry(&raft.Log{Index: uint64(i + 1), Data: step.entry.append(nil)})
+		if m.outage != step.outage || m.wallOffset != step.wallOffset {
+			t.Errorf("%s: outage %d, wall offset %d; want %d, %d", step.why, m.outage, m.wallOffset, step.outage, step.wallOffset)
+		}
+	}
+}
+
+func TestIdleLeaderTicksWhileThereAreLeases(t *testing.T) {
+	t.Parallel()
+	n := startWith(t, testConfig(t, t.TempDir(), freeAddr(t)), func(m *toy) Machine { return &leaseToy{toy: m} })
+	propose(t, n, fmt.Sprint("until ", time.Now().UnixMilli()+hourMillis))
+	applied := n.Group(1).Status().Applied
+	eventually(t, "the leader ticks", func() bool { return n.Group(1).Status().Applied >= applied+3 })
+}
