@@ -96,7 +96,7 @@ func holderFields(tx *store.Tx, held *store.Lock, h store.Holder) []resp.Reply {
 	fields := []resp.Reply{
 		resp.Bulk("owner"), resp.Bulk(h.Owner),
 		resp.Bulk("token"), resp.Int(int64(h.Token)),
-		resp.Bulk("ttl"), resp.Int(timeLeft(held.MemberDeadline(h.Owner), tx.Now(), 1)),
+		resp.Bulk("ttl"), resp.Int(timeLeft(tx.WallTime(held.MemberExpiry(h.Owner)), tx.Now(), 1)),
 	}
 	if held.Mode() == store.Permits {
 		fields = append(fields, resp.Bulk("permits"), resp.Int(int64(h.Permits)))

@@ -93,6 +93,6 @@ func (r lockRequest) take(tx *store.Tx) (token uint64) {
 	}
 	l.SetMode(r.mode)
 	l.Hold(store.Holder{Owner: r.owner, Token: h.Token, Permits: r.permits})
-	l.SetMemberDeadline(r.owner, tx.Now()+r.ttlMillis)
+	l.SetMemberExpiry(r.owner, tx.ExpiryIn(store.LeaseClock, r.ttlMillis))
 	return h.Token
 }
