@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -41,7 +42,7 @@ func runLifecycleDropping(t *testing.T, kind string, nth int) map[string]int {
 func compactedLeader(t *testing.T, store string, filter replyFilter) (leader *testNode, joiner Config, values []string) {
 	config := func() Config {
 		cfg := testConfig(t, t.TempDir(), freeAddr(t))
-		cfg.RaftLog, cfg.SnapshotEntries = store, 2*maxAppendEntries
+		cfg.RaftLog = store
 		cfg.breakLog = func(_ uint32, s closingLog) closingLog { return cutLog{s} }
 		behindProxy(t, &cfg, filter)
 		return cfg
@@ -54,8 +55,12 @@ func compactedLeader(t *testing.T, store string, filter replyFilter) (leader *te
 			propose(t, leader, "k "+values[len(values)-1])
 		}
 	}
-	write(2*maxAppendEntries + 2)
-	if err := leader.Group(1).Snapshot(); err != nil {
+	write(2)
+	// This must be the only snapshot: a later one would rescue a follower that is stuck.
+	r := leader.Group(1).raft
+	conf := r.ReloadableConfig()
+	conf.TrailingLogs = 1
+	if err := errors.Join(r.ReloadConfig(conf), r.Snapshot().Error()); err != nil {
 		t.Fatal(err)
 	}
 	write(maxAppendEntries + 1)
@@ -112,7 +117,7 @@ func TestEachLostReply(t *testing.T) {
 		}
 	}
 	// The runs mostly wait for timers, so more can overlap than t.Parallel would allow.
-	slots := make(chan struct{}, 12)
+	slots := make(chan struct{}, 8)
 	var runs sync.WaitGroup
 	for _, kind := range slices.Sorted(maps.Keys(seen)) {
 		count := min(seen[kind], 12) // extra elections on a slow machine must not multiply the runs
