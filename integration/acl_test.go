@@ -90,6 +90,7 @@ const (
 // answered, and is judged on all of them; also after all have been killed, the log
 // has been cut, and another leads.
 func TestUsersOfTheCluster(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--snapshot-entries", "50"}})
 	one := c.Nodes[0]
 	for round := range 20 {
@@ -131,6 +132,7 @@ func TestUsersOfTheCluster(t *testing.T) {
 // What is changed on one node holds for connections on the others: what they may
 // do, in transactions too, what they listen to, and whether they are anybody.
 func TestConnectionsFollowTheirUsers(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	admin, other := c.Nodes[0].Dial(t), c.Nodes[1]
 	wants(t, admin, "OK", "ACL", "SETUSER", "eve", "on", ">x", "~k*", "&news", "&n*", "+@all")
@@ -193,6 +195,7 @@ func TestConnectionsFollowTheirUsers(t *testing.T) {
 // Who was removed while a node was paused can do nothing there when it goes on, least of
 // all make itself a user again: what it has sent waits until the node knows.
 func TestTheRemovedAtANodeThatWasAway(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	admin, away := leader.Dial(t), c.Others(leader)[0]
@@ -225,6 +228,7 @@ func TestTheRemovedAtANodeThatWasAway(t *testing.T) {
 // Programs are judged by the rules of who runs them, the same on every node; the
 // node that was asked keeps note of what it refused.
 func TestProgramsAreJudged(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	c.Nodes[0].Do(t, "ACL", "SETUSER", "eve", "on", ">x", "~k*", "+eval", "+eval_ro", "+fcall", "+fence", "+get", "+set", "+multi", "+exec", "+publish", "&news")
 	c.Nodes[0].Do(t, "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('peek', function(keys) return redis.call('get', 'secret') end)")
@@ -282,6 +286,7 @@ func TestProgramsAreJudged(t *testing.T) {
 // Of a password nothing is to be found: not in what a node shows, not in its log,
 // not in its files.
 func TestPasswordsAreKeptNowhere(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--log-level", "debug", "--slowlog-log-slower-than", "0"}})
 	const secret = "open-sesame"
 	n := c.Nodes[0]

@@ -14,6 +14,7 @@ import (
 
 // What docs/CLIENTS.md shows of go-redis runs as it stands there.
 func TestGoRedisAsShown(t *testing.T) {
+	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
 		for name, show := range map[string]func(ctx context.Context, nodes []string) error{
 			"plain": showGoRedis, "failover": showGoRedisSentinel, "cluster": showGoRedisCluster,

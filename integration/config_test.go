@@ -24,6 +24,7 @@ func setting(t *testing.T, n *cluster.Node, name string) string {
 // also after all have been killed and the log has been cut; what it changes for
 // a node, that node has until it ends.
 func TestConfigOfTheCluster(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--snapshot-entries", "50"}})
 	one, other := c.Nodes[0], c.Nodes[1]
 	one.Do(t, "CONFIG", "SET", "notify-keyspace-events", "KEA", "timeout", "77")
@@ -61,6 +62,7 @@ func TestConfigOfTheCluster(t *testing.T) {
 // A password that is set while the cluster runs is asked for by every node from
 // then on, and taken away again.
 func TestPasswordOfTheCluster(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	client, err := cluster.Dial(c.Nodes[0].Addr)
 	if err != nil {

@@ -48,6 +48,7 @@ func TestCrews(t *testing.T) {
 
 // One redis-server has no fault that they find.
 func TestCrewsAcceptOneRedis(t *testing.T) {
+	t.Parallel()
 	for _, c := range crewCases {
 		if !c.plain {
 			continue

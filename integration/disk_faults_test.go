@@ -65,6 +65,7 @@ func (s sick) requireLife(t *testing.T, n *cluster.Node, j *journal) {
 // count on it after the loss of power that such a disk is near to. Clients of
 // other nodes see a pause.
 func TestAFailedFsyncEndsTheLeader(t *testing.T) {
+	t.Parallel()
 	s := startSick(t)
 	j := startJournal(t, s.Others(s.leader)[0], "j", 4, 100)
 	defer j.end()
@@ -81,6 +82,7 @@ func TestAFailedFsyncEndsTheLeader(t *testing.T) {
 
 // A vote that cannot be written is not given: the node ends.
 func TestAFailedFsyncOfAVoteEndsTheNode(t *testing.T) {
+	t.Parallel()
 	s := startSick(t)
 	j := startJournal(t, s.Others(s.leader)[0], "j", 4, 100)
 	j.waitFor(t, 100)
@@ -99,6 +101,7 @@ func TestAFailedFsyncOfAVoteEndsTheNode(t *testing.T) {
 // A snapshot whose fsync fails is none: the log is not cut behind it, writes go
 // on, and the next one is as good as any.
 func TestAFailedFsyncOfASnapshot(t *testing.T) {
+	t.Parallel()
 	s := startSick(t, often...)
 	var faults []*faultfs.Fault
 	for _, disk := range s.disks {
@@ -131,6 +134,7 @@ func TestAFailedFsyncOfASnapshot(t *testing.T) {
 // A leader whose disk hangs is followed by another one, and its own clients are
 // served by that; when the disk answers again it goes on as a follower.
 func TestALeaderWithAHangingDisk(t *testing.T) {
+	t.Parallel()
 	s := startSick(t)
 	others := s.Others(s.leader)
 	here, there := startJournal(t, s.leader, "here", 2, 100), startJournal(t, others[0], "there", 2, 100)
@@ -263,6 +267,7 @@ func TestFullDisksForAllLogs(t *testing.T) {
 // Without room for snapshots writes go on, the log grows, nothing half-written
 // is left, and with room snapshots are taken again.
 func TestFullDisksForSnapshots(t *testing.T) {
+	t.Parallel()
 	s := startSick(t, often...)
 	var faults []*faultfs.Fault
 	for _, disk := range s.disks {

@@ -49,6 +49,7 @@ func startApart(t *testing.T, args ...string) (c *cluster.Cluster, alone func(n 
 // then or later, and what the others have acknowledged meanwhile is not lost (redisraft's
 // issues 17, 28 and 44).
 func TestALeaderAloneRemovesNobody(t *testing.T) {
+	t.Parallel()
 	c, alone := startApart(t, "--request-timeout", "5s")
 	leader := c.Leader(t)
 	leader.Do(t, "RPUSH", "list", "before")

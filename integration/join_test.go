@@ -14,6 +14,7 @@ import (
 // has caught up, with one; and it holds the same data. Restarted with the same
 // command it is still the same member.
 func TestJoin(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--snapshot-entries", "200"}})
 	leader := c.Leader(t)
 	j := startJournal(t, leader, "before", 8, 1000)
@@ -80,6 +81,7 @@ func watchSuffrage(t *testing.T, leader *cluster.Node) (seen func() bool) {
 // Whoever joins as somebody that is there already, or with the folder of
 // another cluster, is refused; and the cluster is none the worse for it.
 func TestJoinRefusals(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1})
 	home := c.Nodes[0]
 	home.Do(t, "SET", "k", "v")

@@ -73,6 +73,7 @@ func TestPlainStart(t *testing.T) {
 
 // SIGTERM ends a node by itself with exit code 0, and its folder is good.
 func TestStopAndStartAgain(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	j := startJournal(t, c.Leader(t), "stop", 4, 100)
 	j.waitFor(t, 200)
@@ -89,6 +90,7 @@ func TestStopAndStartAgain(t *testing.T) {
 
 // Founders may come in any order, and none answers before a majority is there.
 func TestServeInAnyOrder(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t, cluster.Options{Binary: binary(t)})
 	alone, second, last := c.Nodes[2], c.Nodes[0], c.Nodes[1]
 	alone.Start(t)
@@ -122,6 +124,7 @@ func TestServeInAnyOrder(t *testing.T) {
 // The same command again continues the cluster, also when all nodes were
 // killed at once while they wrote.
 func TestRestartOfAll(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	var journals []*journal
 	for i, n := range c.Nodes {
@@ -140,6 +143,7 @@ func TestRestartOfAll(t *testing.T) {
 
 // However many groups there are, a node listens on two ports.
 func TestOnePeerPort(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	for _, n := range c.Nodes {
 		ports, err := cluster.ListeningPorts(n.Process().PID())

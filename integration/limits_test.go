@@ -24,6 +24,7 @@ func requireError(t *testing.T, n *cluster.Node, begins string, args ...string) 
 // maxmemory is one for the cluster. While memory is short no node takes what may
 // make it grow, all take the rest, and what a script may still do they agree on.
 func TestMaxMemory(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	one := c.Nodes[0]
 	one.Do(t, "SET", "there", "1")

@@ -134,6 +134,7 @@ func TestLocal(t *testing.T) {
 // `coordd local --tls`: the line that it shows connects a real client, on every node,
 // and who speaks no TLS gets nothing.
 func TestLocalTLS(t *testing.T) {
+	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
 	l := startLocal(t, dir, port, "--tls")
 	var line []string
@@ -165,6 +166,7 @@ func TestLocalTLS(t *testing.T) {
 // Whoever watches may kill the leader: the others go on with every
 // acknowledged write.
 func TestLocalLosesLeader(t *testing.T) {
+	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
 	l := startLocal(t, dir, port)
 	leader := cluster.LeaderOf(t, l.nodes)

@@ -37,6 +37,7 @@ func lockInfo(t *testing.T, n *cluster.Node, name, field string) string {
 
 // One cluster serves the tests that harm no node.
 func TestLocks(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	for _, test := range []struct {
 		name string
@@ -169,6 +170,7 @@ func lockedInMulti(t *testing.T, c *cluster.Cluster) {
 
 // The leader dies while fifty wait: they notice nothing, and keep their order.
 func TestLockedWhileTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	const clients = 50
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
@@ -188,6 +190,7 @@ func TestLockedWhileTheLeaderDies(t *testing.T) {
 
 // A node dies with a client that is next in line: the others go on.
 func TestLockedNodeDies(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	victim, survivor := c.Others(leader)[0], c.Others(leader)[1]

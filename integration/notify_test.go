@@ -9,6 +9,7 @@ import (
 // CONFIG SET notify-keyspace-events on one node has every node publish the
 // events of all.
 func TestNotificationsAreSwitchedOn(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	listener, err := cluster.Dial(c.Nodes[1].Addr)
 	if err != nil {
@@ -32,6 +33,7 @@ func TestNotificationsAreSwitchedOn(t *testing.T) {
 // A key that a read misses on any node is told on every node, also when the read
 // was part of the log; nobody is told while the class is off.
 func TestMissesAreTold(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	listener := c.Nodes[1].Dial(t)
 	listener.Timeout = messageWithin

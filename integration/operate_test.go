@@ -36,6 +36,7 @@ func TestSave(t *testing.T) {
 // SHUTDOWN ends a leader in order: the process ends well, somebody else leads,
 // and what was answered is there.
 func TestShutdownCommand(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	leader.Do(t, "SET", "k", "v")

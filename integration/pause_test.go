@@ -21,6 +21,7 @@ const (
 // Reads are sent before the pause, during it, after the new leader has
 // acknowledged a write, and after the old one has woken up.
 func TestPausedLeaderNeverAnswersStale(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	written := 0
 	for round := range pauseRounds {

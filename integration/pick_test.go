@@ -13,6 +13,7 @@ import (
 // Turns are exact over every window of a round, whatever nodes the picks came
 // through, across the death of a leader, snapshots and restarts of everything.
 func TestTurnsAreExactThroughFaults(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: often})
 	weights := map[string]int{"large": 5, "medium": 3, "small": 1}
 	const round = 9
@@ -56,6 +57,7 @@ func TestTurnsAreExactThroughFaults(t *testing.T) {
 // A server that registers and keeps its heart beating stays; one that falls
 // silent goes on all nodes, also when the leader dies meanwhile, and stays away.
 func TestSilentMembersLeave(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	others := c.Others(leader)

@@ -112,6 +112,7 @@ func TestPubSubOverAllNodes(t *testing.T) {
 // go-redis listens on one node to what is published on another, in RESP2 and
 // RESP3.
 func TestGoRedisPubSub(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	ctx := context.Background()
 	for _, protocol := range []int{2, 3} {
@@ -143,6 +144,7 @@ func TestGoRedisPubSub(t *testing.T) {
 // The leader dies between messages: those that were acknowledged come once and in
 // order, on every node that lives, and nothing comes twice.
 func TestPublishAcrossTheLossOfTheLeader(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	others := c.Others(leader)

@@ -115,6 +115,7 @@ func TestDamagedFolders(t *testing.T) {
 // What the refusal says to do: a node with a broken log is forgotten and comes
 // back on an empty folder, with everything, while the others go on.
 func TestReplaceADamagedNode(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	victim := c.Others(leader)[0]
@@ -149,6 +150,7 @@ func TestReplaceADamagedNode(t *testing.T) {
 // The majority is lost for good: one folder becomes a cluster of its own, takes
 // new nodes in, and shuts the old ones out.
 func TestRecover(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "2"}})
 	leader := c.Leader(t)
 	writeEntries(t, leader, "k:", 300)
@@ -187,6 +189,7 @@ func TestRecover(t *testing.T) {
 // What the cluster had decided behind the damage is lost with the rest: users and
 // settings are what the recovered state says, from the start, and can be changed.
 func TestRecoveredDecisions(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	n.Do(t, "ACL", "SETUSER", "early", "on", ">x")
 	n.Do(t, "CONFIG", "SET", "notify-keyspace-events", "gK")

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	cliWithin   = time.Minute
+	cliWithin   = 4 * time.Minute
 	benchWithin = 4 * time.Minute
 	pipeSize    = 100_000
 	scanSize    = 2000
@@ -110,14 +110,13 @@ func TestRedisCLI(t *testing.T) {
 func requireScan(t *testing.T, n *cluster.Node, cli func(string, ...string) string) {
 	t.Helper()
 	var want []string
-	c := n.Dial(t)
+	mset := []string{"MSET"}
 	for i := range scanSize {
 		key := fmt.Sprintf("scan:%05d", i)
-		if reply, err := c.Do("SET", key, "v"); err != nil || reply.IsError() {
-			t.Fatalf("SET: %v %s", err, reply.Str)
-		}
+		mset = append(mset, key, "v")
 		want = append(want, key)
 	}
+	n.Do(t, mset...)
 	got := strings.Fields(cli("", "--scan", "--pattern", "scan:*"))
 	slices.Sort(got)
 	if got = slices.Compact(got); !slices.Equal(got, want) {

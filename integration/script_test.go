@@ -15,6 +15,7 @@ import (
 // node, and still are when all nodes were killed: also what is replayed from
 // the log before a node answers runs them as it did the first time.
 func TestScriptsOutliveTheirNodes(t *testing.T) {
+	t.Parallel()
 	const groups = 2
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", fmt.Sprint(groups)}})
 	keys := keysOfGroups(groups)
@@ -55,6 +56,7 @@ func TestScriptsOutliveTheirNodes(t *testing.T) {
 // EVAL makes a script known to the group of its keys. SCRIPT EXISTS says so only
 // when EVALSHA would find it whatever key it is given.
 func TestScriptsAreKnownEverywhereOrNot(t *testing.T) {
+	t.Parallel()
 	const groups = 2
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", fmt.Sprint(groups)}})
 	n, keys := c.Nodes[0], keysOfGroups(groups)

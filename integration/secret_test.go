@@ -143,6 +143,7 @@ func TestClusterSecretIsReplaced(t *testing.T) {
 // With tls-cluster nodes prove themselves by their certificates. One of another
 // CA, and one that is for clients alone, are none of them.
 func TestTLSCluster(t *testing.T) {
+	t.Parallel()
 	c := newTLS(t, 3, "--tls-cluster", "yes")
 	c.StartAll(t)
 	waitKnown(t, c.Cluster, 1)

@@ -147,6 +147,7 @@ func TestTLSClients(t *testing.T) {
 // The message of a change of master names, to each client, a place that it can
 // dial.
 func TestSwitchMasterNamesTheRightPort(t *testing.T) {
+	t.Parallel()
 	c := startTLS(t, 3)
 	leader := c.Leader(t)
 	watcher := 0

@@ -211,6 +211,7 @@ func TestOwnChangesAsInRedis(t *testing.T) {
 
 // A client of RESP2 is told on another connection, which it names.
 func TestTrackingRedirected(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	n, writer := c.Nodes[0], c.Nodes[1]
 	listener := n.Dial(t)
@@ -272,6 +273,7 @@ func (c *cachingClient) waits(t *testing.T, n *cluster.Node, args ...string) {
 // What a client reads when it wakes it has read then: it is told of later changes,
 // and once of those that woke it.
 func TestTrackingAWaitingReader(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	c := dialCaching(t, n)
 	c.Timeout = messageWithin
