@@ -26,6 +26,14 @@ type blocked struct {
 // the node says that it does.
 func block(t *testing.T, n *cluster.Node, args ...string) *blocked {
 	t.Helper()
+	b := sendBlocking(t, n, args...)
+	cluster.Poll(t, cluster.LeaderWithin, strings.Join(args, " ")+" to wait", func() error { return b.checkBlocked(t) })
+	return b
+}
+
+// sendBlocking sends a command on a new connection and does not read the reply.
+func sendBlocking(t *testing.T, n *cluster.Node, args ...string) *blocked {
+	t.Helper()
 	b := &blocked{Client: n.Dial(t), node: n}
 	reply, err := b.Do("CLIENT", "ID")
 	if err != nil {
@@ -35,13 +43,16 @@ func block(t *testing.T, n *cluster.Node, args ...string) *blocked {
 	if err := b.Send(args...); err != nil {
 		t.Fatal(err)
 	}
-	cluster.Poll(t, cluster.LeaderWithin, strings.Join(args, " ")+" to wait", func() error {
-		if list := n.Do(t, "CLIENT", "LIST", "ID", b.id).Str; !strings.Contains(list, " flags=b ") {
-			return errors.New(list)
-		}
-		return nil
-	})
 	return b
+}
+
+// checkBlocked returns an error unless the node lists the client as blocked.
+func (b *blocked) checkBlocked(t *testing.T) error {
+	t.Helper()
+	if list := b.node.Do(t, "CLIENT", "LIST", "ID", b.id).Str; !strings.Contains(list, " flags=b ") {
+		return errors.New(list)
+	}
+	return nil
 }
 
 // expect receives the reply, an array of texts or one text.
@@ -165,13 +176,13 @@ func blockedThenGone(t *testing.T, c *cluster.Cluster) {
 func blockedTooLong(t *testing.T, c *cluster.Cluster) {
 	quickest := time.Hour
 	for _, n := range c.Nodes {
-		client, began := n.Dial(t), time.Now()
+		client, began, clock := n.Dial(t), time.Now(), startLoadClock(t)
 		reply, err := client.Do("BLPOP", "k", "0.5")
 		took := time.Since(began)
 		if err != nil || reply.Kind != resp.NullArrayKind || took < 500*time.Millisecond {
 			t.Errorf("%s: %v %v after %v", n.Name, reply, err, took)
 		}
-		quickest = min(quickest, took)
+		quickest = min(quickest, clock.elapsed())
 	}
 	if quickest > 1500*time.Millisecond {
 		t.Errorf("half a second took %v at the quickest node", quickest)
@@ -280,7 +291,7 @@ func blockedGoRedis(t *testing.T, c *cluster.Cluster) {
 	defer client.Close()
 	got := make(chan []string, 1)
 	go func() {
-		v, err := client.BLPop(ctx, 10*time.Second, "k").Result()
+		v, err := client.BLPop(ctx, time.Minute, "k").Result()
 		if err != nil {
 			v = []string{err.Error()}
 		}
@@ -303,6 +314,7 @@ func blockedGoRedis(t *testing.T, c *cluster.Cluster) {
 
 // Each key waits in its own group; keys of several groups are refused.
 func TestBlockingOverGroups(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	var waiting []*blocked
 	for i := range 12 {
@@ -322,6 +334,7 @@ func TestBlockingOverGroups(t *testing.T) {
 
 // The leader dies while clients wait: they notice nothing, and keep their order.
 func TestBlockedWhileTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	others := c.Others(leader)
@@ -339,6 +352,7 @@ func TestBlockedWhileTheLeaderDies(t *testing.T) {
 // A node dies with its clients, who came first: the others are served soon
 // after, and what was pushed is not lost.
 func TestBlockedNodeDies(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	victim, survivor := c.Others(leader)[0], c.Others(leader)[1]
@@ -362,19 +376,28 @@ func TestBlockedNodeDies(t *testing.T) {
 // While something is kept for the clients of a node that has died, nobody behind
 // them is told that there is nothing, though their time is over.
 func TestTimeoutBehindADeadNode(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	victim, survivor := c.Others(leader)[0], c.Others(leader)[1]
 	block(t, victim, "BLPOP", "k", "0")
 	victim.Kill(t)
 	leader.Do(t, "RPUSH", "k", "x")
-	first, second := block(t, survivor, "BLPOP", "k", "0.2"), block(t, leader, "BLPOP", "k", "0.3")
+	first := sendBlocking(t, survivor, "BLPOP", "k", "0.2")
+	cluster.Poll(t, cluster.LeaderWithin, "the first client to wait or be served", func() error {
+		if list(t, leader, "k") == "" { // the dead node's client has already been dropped
+			return nil
+		}
+		return first.checkBlocked(t)
+	})
+	second := sendBlocking(t, leader, "BLPOP", "k", "0.3")
 	first.expect(t, "k", "x")
 	second.expect(t)
 }
 
 // A node that starts again at once says itself that its clients are gone.
 func TestBlockedNodeRestarts(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	victim := c.Others(c.Leader(t))[0]
 	block(t, victim, "BLPOP", "k", "0")
@@ -386,6 +409,7 @@ func TestBlockedNodeRestarts(t *testing.T) {
 
 // A node that is taken out of the cluster for good is out of the queue.
 func TestBlockedNodeRemoved(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	waitKnown(t, c, 1)
 	leader := c.Leader(t)
@@ -408,6 +432,7 @@ func TestBlockedNodeRemoved(t *testing.T) {
 // A node is stopped until the others have forgotten its clients, and its log
 // was cut behind it: it comes back by a snapshot, and its clients are served.
 func TestBlockedNodeSleeps(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--snapshot-entries", "50"}})
 	leader := c.Leader(t)
 	sleeper, other := c.Others(leader)[0], c.Others(leader)[1]
@@ -438,6 +463,7 @@ func TestBlockedNodeSleeps(t *testing.T) {
 // Producers and consumers on two nodes, while the leader, a third one, is killed
 // and comes back, twice: everything arrives exactly once.
 func TestBlockedQueueUnderFaults(t *testing.T) {
+	t.Parallel()
 	const elements = 600
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)

@@ -142,9 +142,20 @@ func TestALeaderWithAHangingDisk(t *testing.T) {
 	defer there.end()
 	here.waitFor(t, 100)
 	there.waitFor(t, 100)
+	// A node that cannot apply entries stops accepting writes soon after it is
+	// deposed, so these are sent at once. Only the next leader can commit them.
+	const inFlight = 50
+	client := s.leader.Dial(t)
 	hang := s.disk.SyncHang(faultfs.Logs, 0)
+	if err := client.Write([]byte(strings.Repeat("INCR in-flight\r\n", inFlight))); err != nil {
+		t.Fatal(err)
+	}
 	cluster.LeaderOf(t, others)
-	here.waitFor(t, here.total()+50)
+	for i := range int64(inFlight) {
+		if reply, err := client.Receive(); err != nil || reply.Int != i+1 {
+			t.Fatalf("INCR %d on the hanging node: %+v, %v", i+1, reply, err)
+		}
+	}
 	there.waitFor(t, there.total()+50)
 	if hang.Waiting() == 0 {
 		t.Error("the disk did not hang")

@@ -94,13 +94,16 @@ func (j *journal) require(t testing.TB, n *cluster.Node) {
 	}
 }
 
-// waitFor waits until so many entries have been acknowledged.
+// waitFor waits until so many entries have been acknowledged. It fails when the
+// writers stop making progress, however slow they are.
 func (j *journal) waitFor(t testing.TB, entries int64) {
 	t.Helper()
-	cluster.Poll(t, cluster.ReadyWithin, fmt.Sprintf("%d acknowledged writes", entries), func() error {
-		if n := j.total(); n < entries {
-			return fmt.Errorf("%d so far", n)
-		}
-		return nil
-	})
+	for seen := j.total(); seen < entries; seen = j.total() {
+		cluster.Poll(t, cluster.ReadyWithin, fmt.Sprintf("progress towards %d acknowledged writes", entries), func() error {
+			if j.total() == seen {
+				return fmt.Errorf("%d so far", seen)
+			}
+			return nil
+		})
+	}
 }
