@@ -197,7 +197,7 @@ func TestReleaseLetsGo(t *testing.T) {
 	s := sample(t)
 	f := s.Freeze()
 	f.Release()
-	if f.Hash() != New(testSlot).Hash() {
+	if f.Hash() != new(Frozen).Hash() {
 		t.Error("a released view still holds data")
 	}
 }
