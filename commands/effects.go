@@ -60,14 +60,14 @@ func (e *Engine) Wake(w Waker) { e.waker = w }
 // wake tells of the keys touched since the first from of them were told, and
 // returns how many are told now.
 func (e *Engine) wake(root *store.Tx, from int) int {
-	for e.waker != nil && from < len(root.Touched()) {
+	for from < len(root.Touched()) {
 		touched := root.Touched()[from:]
 		from += len(touched)
-		if root.On(store.Waiting).Len() == 0 {
-			continue
+		if e.waker != nil && root.On(store.Waiting).Len() > 0 {
+			e.waker(root, touched)
+			root.Done()
 		}
-		e.waker(root, touched)
-		root.Done()
+		noteReleases(root, touched) // after the waker, which may hand a lock over
 	}
 	return from
 }

@@ -91,6 +91,7 @@ func (e *Engine) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte
 		ends[i] = len(arena)
 		woken = e.wake(root, woken)
 	}
+	e.maintainFences(root, woken)
 	e.forgetArgs()
 	from := 0
 	for i, to := range ends {

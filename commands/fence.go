@@ -1,24 +1,20 @@
 package commands
 
 import (
-	"strconv"
+	"fmt"
 
 	"coordd/resp"
 	"coordd/store"
 )
 
-// FENCE is what a fencing token is for: a write that is carried out only if
-// nobody with a newer token can have been there before. The newest token known
-// for a name is the largest that FENCE has seen, or that of who holds the lock of
-// this name now; a grant tells a name that has been fenced before, so that it
-// stays known when that lock is gone. Of a name that never was, nobody knows who
-// has held it: its first write is for who holds the lock now. Of several who hold
-// it at a time (SHARED, PERMITS) all can write.
+// FENCE runs a write only for a current holder of the lock, or for its most recent
+// grant after the lock was released. All concurrent holders (SHARED, PERMITS) can
+// write.
 //
-// Tokens are kept apart from all keys, in store.Fences: what lowers them would
-// let a late holder in again, so neither DEL, RENAME, FLUSHALL nor SWAPDB reaches
-// them, and they have no deadline. A name that was fenced once costs its bytes
-// for good.
+// The first accepted FENCE creates a record of the newest token granted under the
+// name, and each later grant updates it (fence_records.go). A name without a
+// record accepts only a current holder, so dropping the record of a released lock
+// never admits a stale writer (fence_trim.go).
 
 // fencedAt is where the command stands in the arguments of FENCE.
 const fencedAt = 3
@@ -30,6 +26,7 @@ const fencedAt = 3
 func (t *Table) fences() Group {
 	return Group{"coordination", []Spec{
 		{"fence", -fencedAt - 1, Write | Movable, Keys{1, 1, 1, t.fenceKeys}, "coordd", "name token command [arg ...]", "Carries out a write for the holder of a lock, by its token; a holder of the past is refused once another has had the lock.", t.fence, nil},
+		{Name: FenceTrimName, Arity: -1, Flags: Write | Internal | SinceV2, Since: "coordd", Syntax: "[limit]", Summary: "Trims the fence records of released locks.", Data: fenceTrim},
 	}}
 }
 
@@ -49,7 +46,7 @@ func (t *Table) fenceKeys(args []string) []int {
 	if len(args) <= fencedAt {
 		return keys
 	}
-	if spec, _ := t.fenced(args[fencedAt:]); spec != nil {
+	if spec, _ := t.fenced(args[fencedAt:], store.LatestFeatureVersion); spec != nil {
 		for i := range spec.Keys.In(args[fencedAt:]) {
 			keys = append(keys, fencedAt+i)
 		}
@@ -59,8 +56,8 @@ func (t *Table) fenceKeys(args []string) []int {
 
 // fenced finds the row of a command that FENCE is to carry out, or says why it
 // may not.
-func (t *Table) fenced(args []string) (*Spec, resp.Reply) {
-	spec, refusal := t.Resolve(args)
+func (t *Table) fenced(args []string, featureVersion int) (*Spec, resp.Reply) {
+	spec, refusal := t.resolvePublic(args, featureVersion)
 	switch {
 	case spec == nil:
 		return nil, refusal
@@ -80,15 +77,15 @@ func (t *Table) fenced(args []string) (*Spec, resp.Reply) {
 	return spec, resp.Reply{}
 }
 
-// fence answers what its command answers. That one may fail; the token was seen
-// all the same.
+// fence answers what its command answers. If that fails, the record is
+// updated all the same.
 func (t *Table) fence(tx *store.Tx, args []string) resp.Reply {
 	name := args[1]
 	n, ok := parseInt(args[2])
 	if !ok || n <= 0 {
 		return errFenceToken
 	}
-	spec, refusal := t.fenced(args[fencedAt:])
+	spec, refusal := t.fenced(args[fencedAt:], tx.FeatureVersion())
 	if spec == nil {
 		return refusal
 	}
@@ -98,63 +95,65 @@ func (t *Table) fence(tx *store.Tx, args []string) resp.Reply {
 	return spec.Data(tx, args[fencedAt:])
 }
 
-// passFence refuses a token, or takes note of the newest one.
+// passFence refuses a token, or records the use of the name.
 func passFence(tx *store.Tx, name string, token uint64) (refusal resp.Reply) {
-	seen := fenceToken(tx, name)
-	newest, holds := max(seen, token), false
+	if tx.FeatureVersion() < store.FeatureV2 {
+		return passFenceV1(tx, name, token)
+	}
+	records, key := fenceRecordsOf(tx), fenceKey(tx.DB(), name)
+	recorded := records.token(key)
+	if recorded > tx.LastToken() { // never granted: left by feature version 1
+		recorded = 0
+	}
 	held, _ := tx.Lock(name) // a key of another type is no lock
+	newest, holds := newestHolder(held, token)
+	newest = max(newest, recorded)
+	exclusive := held.Len() > 0 && held.Mode() == store.Exclusive
+	switch {
+	case token < newest && (exclusive || !holds):
+		return errFenced(token, newest, name)
+	case holds:
+	case recorded == 0:
+		return errFencedUnknown(token, name)
+	case token > newest || exclusive:
+		return errFencedForeign(token, name)
+	}
+	if held.Len() > 0 {
+		records.activate(key, newest)
+	} else {
+		records.release(key, newest)
+	}
+	return resp.Reply{}
+}
+
+// errFencedForeign is the reply to a token that is not old, but is not this lock's.
+func errFencedForeign(token uint64, name string) resp.Reply {
+	return resp.Error(fmt.Sprintf("FENCED token %d was not granted for the lock %s", token, shown(name)))
+}
+
+// newestHolder returns the largest token among the holders, and whether token is
+// one of theirs.
+func newestHolder(held *store.Lock, token uint64) (newest uint64, holds bool) {
 	held.Each(func(h store.Holder) bool {
 		newest = max(newest, h.Token)
 		holds = holds || h.Token == token
 		return true
 	})
-	beside := holds && held.Mode() != store.Exclusive // newer tokens are of those who may hold it, too
-	switch {
-	case token < newest && !beside:
-		return errFenced(token, newest, name)
-	case seen == 0 && !holds:
-		return errFencedUnknown(token, name)
-	case newest > seen:
-		setFenceToken(tx, name, newest)
-	}
-	return resp.Reply{}
+	return newest, holds
 }
 
-// noteGrant tells the fence of a name, if there is one, of a token that LOCK has
-// just granted under it.
+// noteGrant writes a token that LOCK has just granted to the name's record, if it
+// has one. No real token is larger, so this also repairs a record that feature
+// version 1 took from a client.
 func noteGrant(tx *store.Tx, name string, token uint64) {
-	if seen := fenceToken(tx, name); seen != 0 && seen < token {
-		setFenceToken(tx, name, token)
+	records := fenceRecordsOf(tx)
+	if records.empty() {
+		return
 	}
-}
-
-// fenceToken is the newest token that is kept for a name, 0 for none.
-func fenceToken(tx *store.Tx, name string) uint64 {
-	fences := tx.On(store.Fences)
-	if fences.Len() == 0 {
-		return 0
+	key := fenceKey(tx.DB(), name)
+	if tx.FeatureVersion() < store.FeatureV2 {
+		noteGrantV1(records, key, token)
+	} else if records.token(key) != 0 {
+		records.activate(key, token)
 	}
-	text, ok, err := fences.Get(fenceKey(tx, name))
-	if err != nil {
-		panic("commands: a key of store.Fences is not of its type: " + err.Error())
-	}
-	if !ok {
-		return 0
-	}
-	token, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		panic("commands: a token of store.Fences does not decode")
-	}
-	return token
-}
-
-func setFenceToken(tx *store.Tx, name string, token uint64) {
-	tx.On(store.Fences).Set(fenceKey(tx, name), strconv.FormatUint(token, 10))
-}
-
-// fenceKey is the number of the database and the name: locks of one name in two
-// databases have nothing to do with one another. It is in snapshots and never
-// changes.
-func fenceKey(tx *store.Tx, name string) string {
-	return strconv.Itoa(tx.DB()) + ":" + name
 }

@@ -20,7 +20,7 @@ func TestFenceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		log, now := newTestLog(t), int64(1_720_000_000_000)
 		locks, seen, written, latest := map[string]held{}, map[string]int64{}, map[string]int64{}, map[string]int64{}
-		granted := []int64{1, 30} // nobody checks where a token comes from
+		granted := []int64{1, 30} // and tokens that were made up
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			now += rapid.SampledFrom([]int64{0, 1, 9, 30}).Draw(t, "ms")
 			name := rapid.SampledFrom([]string{"a", "b"}).Draw(t, "name")
@@ -37,6 +37,8 @@ func TestFenceModel(t *testing.T) {
 					want = fmt.Sprintf("FENCED token %d is older than %d, the newest seen for '%s'", token, newest, name)
 				} else if seen[name] == 0 && token != locks[name].token {
 					want = fmt.Sprintf("FENCED token %d does not hold the lock '%s' now, and nobody can tell who has held it since", token, name)
+				} else if token != latest[name] {
+					want = fmt.Sprintf("FENCED token %d was not granted for the lock '%s'", token, name)
 				}
 				if reply.Str != want {
 					t.Fatalf("%q, want %q", reply.Str, want)

@@ -30,6 +30,7 @@ func (srv *server) followSettings() {
 	}
 	srv.live.Watch("maxmemory", func(string) { srv.room.SetLimit(uint64(srv.live.Int("maxmemory"))) })
 	srv.live.Watch("tracking-table-max-keys", func(string) { srv.tracker.Limit() })
+	srv.live.Watch("max-feature-version", func(string) { srv.node.SetMaxFeatureVersion(int(srv.live.Int("max-feature-version"))) })
 	srv.live.Watch("loglevel", func(word string) { srv.level.Set(srv.slogLevel(word)) })
 	srv.live.Watch("notify-keyspace-events", func(value string) {
 		classes, _ := config.Events(value) // was judged when it was set

@@ -139,6 +139,7 @@ func serve(ctx context.Context, s Settings, stdout, stderr io.Writer) (err error
 	running, end := context.WithCancel(context.Background())
 	defer end()
 	go srv.watchAbsent(running)
+	go srv.trimFences(running)
 	cfg := srv.sessionConfig()
 	if srv.handler, err = session.New(cfg); err != nil {
 		return err
@@ -243,6 +244,7 @@ func (srv *server) commandTable() (*commands.Table, error) {
 	settings, err := config.Groups(config.Config{
 		Table:    func() *commands.Table { return srv.table },
 		Settings: srv.live, Decide: srv.decide, SetPassword: srv.users.SetPassword, Still: srv.still, Prepare: srv.prepare, Rewrite: srv.rewriteConfig, ResetStats: srv.resetStats,
+		PrepareShared: srv.prepareShared,
 	})
 	if err != nil {
 		return nil, err
@@ -297,7 +299,7 @@ func (srv *server) nodeConfig() raftfsm.Config {
 	srv.engines = make([]*commands.Engine, maxGroups+1)
 	return raftfsm.Config{
 		Dir: s.Dir, PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
-		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join,
+		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: s.MaxFeatureVersion,
 		TLSPort: s.announcedTLSPort(), Proof: srv.proof,
 		RaftLog: s.RaftLog, Reads: reads,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,

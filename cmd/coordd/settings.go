@@ -2,7 +2,10 @@ package main
 
 import (
 	"math"
+	"strconv"
 	"time"
+
+	"coordd/commands"
 )
 
 // Settings is what an operator can decide about one node. parseSettings fills
@@ -20,6 +23,9 @@ type Settings struct {
 	Join            []string // peer addresses, HOST:PORT
 	Groups          int      // groups that hold keys
 	MasterName      string
+
+	FenceMaxReleased  int // fence records of released locks, over all groups
+	MaxFeatureVersion int // 0: no limit
 
 	TLSPort         int    // on the host of Addr; 0: none
 	AnnounceTLSPort int    // that clients are told; 0: TLSPort
@@ -126,6 +132,12 @@ func (s *Settings) clusterRows() []setting {
 				"the writing over more leaders, but what must be atomic over keys of two groups is then refused."},
 		{"master-name", "", "NAME", "mymaster", name(&s.MasterName),
 			"Name under which Sentinel clients ask for the master. Letters, digits, and . - _ only."},
+		{"max-feature-version", "", "N", "0", whole(&s.MaxFeatureVersion, 0, math.MaxInt32),
+			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit. " +
+				"It never lowers the version. CONFIG SET changes it on one node only."},
+		{"fence-max-released", "", "N", strconv.Itoa(commands.DefaultFenceMaxReleased), whole(&s.FenceMaxReleased, 0, math.MaxInt32),
+			"Most FENCE records kept for released locks, divided evenly among the groups; the least recently used are dropped, and 0 keeps none. " +
+				"A name without a record accepts only a current holder. The leader's value applies until CONFIG SET gives the cluster another."},
 	}
 }
 

@@ -31,6 +31,9 @@ type Config struct {
 	// it changes them or not, before anything has changed. It returns what is to be
 	// done when they have, or refuses with Redis's words.
 	Prepare func(values map[string]string) (done func(), refusal string)
+	// PrepareShared is Prepare for one cluster-wide setting. It is called before
+	// anything reaches the log, and may wait for a leader. Optional.
+	PrepareShared func(name string) (done func(), refusal string)
 	// Rewrite puts settings of this node, by Redis's names, into its config file;
 	// ErrNoFile says that there is none.
 	Rewrite func(changed map[string]string) error
@@ -45,7 +48,7 @@ var ErrNoFile = errors.New("no config file")
 type words struct{ Config }
 
 // Groups returns the commands of this package. It is an error to leave a field
-// of the Config empty.
+// of the Config empty, unless it is optional.
 func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.Table == nil || cfg.Settings == nil || cfg.Decide == nil || cfg.SetPassword == nil || cfg.Still == nil || cfg.Prepare == nil || cfg.Rewrite == nil || cfg.ResetStats == nil {
 		return nil, errors.New("config: every field of Config must be set")

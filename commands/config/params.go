@@ -1,6 +1,11 @@
 package config
 
-import "math"
+import (
+	"math"
+	"strconv"
+
+	"coordd/commands"
+)
 
 // Bounds that many settings share.
 const (
@@ -9,9 +14,15 @@ const (
 )
 
 // params lists the settings of Redis 7.2 that mean something here, or that
-// clients and their tests ask for. Settings of coordd's own come from whoever
-// makes the Settings. Aliases have no rows.
-var params = [...][]param{connections, encryption, cluster, observation, persistence, memoryUse, encodings, scripting, process, replication}
+// clients and their tests ask for. Immutable settings of coordd's own come from
+// whoever makes the Settings. Aliases have no rows.
+var params = [...][]param{connections, encryption, cluster, observation, persistence, memoryUse, encodings, scripting, process, replication, own}
+
+// own are the settings of coordd's own that CONFIG SET can change.
+var own = []param{
+	{"fence-max-released", strconv.Itoa(commands.DefaultFenceMaxReleased), number(0, maxInt), shared, ""},
+	{"max-feature-version", "0", number(0, maxInt), live, ""},
+}
 
 var connections = []param{
 	{"maxclients", "10000", number(1, math.MaxUint32), live, ""},

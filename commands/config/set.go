@@ -44,9 +44,9 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 			here[c.name] = value
 		}
 	}
-	done, wrong := w.Prepare(here)
-	if wrong != "" {
-		return failed(changes[0].asked, wrong)
+	followUps, refusal := w.prepare(changes, here)
+	if refusal.IsError() {
+		return refusal
 	}
 	if secret != nil {
 		if reply := w.SetPassword(client, args, *secret); reply.IsError() {
@@ -62,8 +62,30 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 		}
 	}
 	w.Settings.setHere(here)
-	done()
+	for _, done := range followUps {
+		done()
+	}
 	return resp.OK
+}
+
+// prepare lets the node refuse the changes before any is made, and returns what to
+// run once all are. here are the new values of the node-local settings.
+func (w *words) prepare(changes []change, here map[string]string) (followUps []func(), refusal resp.Reply) {
+	done, wrong := w.Prepare(here)
+	if wrong != "" {
+		return nil, failed(changes[0].asked, wrong)
+	}
+	followUps = append(followUps, done)
+	for _, c := range changes {
+		if c.is != shared || w.PrepareShared == nil {
+			continue
+		}
+		if done, wrong = w.PrepareShared(c.name); wrong != "" {
+			return nil, failed(c.asked, wrong)
+		}
+		followUps = append(followUps, done)
+	}
+	return followUps, resp.Reply{}
 }
 
 // name finds the settings that are named.

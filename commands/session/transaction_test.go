@@ -80,14 +80,14 @@ func TestFenceInGroups(t *testing.T) {
 	names := strings.NewReplacer("A0", keyIn(r, 0, 0), "A1", keyIn(r, 0, 1), "B0", keyIn(r, 1, 0))
 	for _, step := range []struct{ pipeline, want string }{
 		{"LOCK A0 me 60000\n FENCE A0 1 DEL A1\n UNLOCK A0 me", ":1|:0|:1|"},
-		{"FENCE A0 7 MSET A0 1 A1 2\n GET A1", "+OK|$1|2|"},
-		{"FENCE A0 7 SET B0 1\n FENCE B0 7 SET A0 1\n FENCE A0 8 MSET A1 1 B0 1\n EXISTS B0", cross + cross + cross + ":0|"},
-		{"FENCE A0 7 MULTI", "-ERR 'multi' can not be fenced: it is no command on data|"},
-		{"FENCE A0 7 SELECT 1", "-ERR 'select' can not be fenced: it is no command on data|"},
-		{"MULTI\n FENCE A0 6 SET A1 3\n SET A0 3\n FENCE A0 9 INCR A0\n EXEC", "+OK|+QUEUED|+QUEUED|+QUEUED|*3|" +
-			"-FENCED token 6 is older than 7, the newest seen for '" + keyIn(r, 0, 0) + "'|+OK|:4|"},
-		{"MULTI\n FENCE A0 9 SET B0 3\n EXEC", "+OK|+QUEUED|" + cross},
-		{"FENCE A0 8 SET A1 3", "-FENCED token 8 is older than 9, the newest seen for '" + keyIn(r, 0, 0) + "'|"},
+		{"FENCE A0 1 MSET A0 1 A1 2\n GET A1", "+OK|$1|2|"},
+		{"FENCE A0 1 SET B0 1\n FENCE B0 7 SET A0 1\n FENCE A0 8 MSET A1 1 B0 1\n EXISTS B0", cross + cross + cross + ":0|"},
+		{"FENCE A0 1 MULTI", "-ERR 'multi' can not be fenced: it is no command on data|"},
+		{"FENCE A0 1 SELECT 1", "-ERR 'select' can not be fenced: it is no command on data|"},
+		{"MULTI\n FENCE A0 6 SET A1 3\n SET A0 3\n FENCE A0 1 INCR A0\n EXEC", "+OK|+QUEUED|+QUEUED|+QUEUED|*3|" +
+			"-FENCED token 6 was not granted for the lock '" + keyIn(r, 0, 0) + "'|+OK|:4|"},
+		{"MULTI\n FENCE A0 1 SET B0 3\n EXEC", "+OK|+QUEUED|" + cross},
+		{"FENCE A0 8 SET A1 3", "-FENCED token 8 was not granted for the lock '" + keyIn(r, 0, 0) + "'|"},
 	} {
 		r.expect(t, names.Replace(step.pipeline), step.want)
 	}
