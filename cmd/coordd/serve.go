@@ -119,6 +119,8 @@ func serve(ctx context.Context, s Settings, stdout, stderr io.Writer) (err error
 	if err != nil {
 		return err
 	}
+	srv.warnAboutUsers()
+	srv.certs.startReloading(ctx)
 	if err = srv.tryPorts(); err != nil {
 		return err
 	}
@@ -158,9 +160,6 @@ func serve(ctx context.Context, s Settings, stdout, stderr io.Writer) (err error
 	srv.front = resp.NewServer(ln, srv.wireLimits(), srv.handler)
 	srv.front.Log = srv.log
 	srv.followSettings()
-	if srv.certs.now.Load() != nil {
-		go srv.certs.watch(running)
-	}
 	go srv.room.watch(running)
 	go every(running, restInterval, newRest(srv.work).look)
 	go every(running, recently/4, srv.keepAbreast)

@@ -31,7 +31,7 @@ type Settings struct {
 	AnnounceTLSPort int    // that clients are told; 0: TLSPort
 	TLSCluster      string // "yes" or "no": nodes prove themselves by certificates
 	SecretFile      string
-	Secrets         []string // of the cluster, the node's own first; already read from SecretFile
+	Secrets         []string // lines of SecretFile or cluster-secret, comments included; see secretAuth
 
 	Requirepass     string // "" where clients need no password; already read from RequirepassFile
 	RequirepassFile string

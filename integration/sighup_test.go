@@ -1,0 +1,62 @@
+package integration
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"coordd/integration/cluster"
+)
+
+// sighupUntilLogged sends SIGHUP until the process has logged text once more.
+func sighupUntilLogged(t *testing.T, p *cluster.Process, text string) {
+	t.Helper()
+	before := strings.Count(p.Output(), text)
+	cluster.Poll(t, cluster.ReadyWithin, text, func() error {
+		if strings.Count(p.Output(), text) > before {
+			return nil
+		}
+		return errors.Join(p.Signal(syscall.SIGHUP), errors.New(p.Output()))
+	})
+}
+
+func TestSIGHUPReloadsCertificates(t *testing.T) {
+	t.Parallel()
+	c := newTLS(t, 2)
+	n, config := c.Nodes[0], c.ca.Client(t, c.own)
+	n.Env = append(n.Env, "COORDD_MISSPELT=1") // its warning shows that main has begun
+	n.Start(t)
+	cluster.Poll(t, cluster.ReadyWithin, "the warning", func() error {
+		if !strings.Contains(n.Log(), "COORDD_MISSPELT") {
+			return errors.New(n.Log())
+		}
+		return nil
+	})
+	sighupUntilLogged(t, n.Process(), "reloaded TLS certificates") // while it waits for its peer
+	c.StartAll(t)
+	n.WaitReady(t)
+
+	open := c.dial(t, 0, config)
+	c.ca.Renew(t, c.own, nextHour())
+	sighupUntilLogged(t, n.Process(), "reloaded TLS certificates")
+	if c.dial(t, 0, config).ShownBy().Equal(open.ShownBy()) {
+		t.Error("the old certificate is still in use")
+	}
+	if err := os.Remove(c.own.File); err != nil {
+		t.Fatal(err)
+	}
+	sighupUntilLogged(t, n.Process(), "cannot reload")
+	requireReply(t, c.dial(t, 0, config), "PONG", "PING")
+	requireReply(t, open, "PONG", "PING")
+}
+
+func TestSIGHUPReachesLocalNodes(t *testing.T) {
+	t.Parallel()
+	l := startLocal(t, t.TempDir(), cluster.FreePorts(t, 3))
+	sighupUntilLogged(t, l.Process, "no certificates to reload")
+	for _, n := range l.nodes {
+		n.Do(t, "SET", "k", "v")
+	}
+}
