@@ -1,0 +1,76 @@
+package raftfsm
+
+import (
+	"io"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+)
+
+// pausingMachine calls pause before each snapshot is written.
+type pausingMachine struct {
+	Machine
+	pause func()
+}
+
+type pausingState struct {
+	Frozen
+	pause func()
+}
+
+func (m pausingMachine) Freeze() Frozen { return pausingState{m.Machine.Freeze(), m.pause} }
+
+func (s pausingState) WriteTo(w io.Writer) (int64, error) {
+	s.pause()
+	return s.Frozen.WriteTo(w)
+}
+
+func TestSnapshotOrderDiscardsALateLocalSnapshot(t *testing.T) {
+	first := startScripted(t, crashConfig(t, t.TempDir(), "wal")).node
+	first.stop()
+	writing, installed, result := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	p := scriptedPeers{t, startWith(t, first.cfg, func(m *toy) Machine {
+		return pausingMachine{m, func() { close(writing); <-installed }}
+	})}
+	g, log := p.node.Group(1), bootstrapLog().withWrites(2, 9)
+	p.replicate(2, log[:3], 3)
+	go func() { result <- g.Snapshot() }()
+	<-writing
+	p.installSnapshot(2, log)
+	close(installed)
+	if err := <-result; err != nil {
+		t.Error(err)
+	}
+	if got := g.raft.Stats()["last_snapshot_index"]; got != "10" {
+		t.Errorf("snapshot index %s, want 10", got)
+	}
+	if left, _ := filepath.Glob(filepath.Join(g.snaps.dir, "snapshots", "*")); len(left) != 1 {
+		t.Errorf("snapshots on disk: %v", left)
+	}
+}
+
+func TestSnapshotOrderInstallWaitsUntilALocalSnapshotIsRecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var order snapshotOrder
+		var recorded []uint64
+		record := make(chan struct{})
+		go order.takeLocal(func() error {
+			err := order.commit(3, true, func() error { return nil })
+			<-record
+			recorded = append(recorded, 3)
+			return err
+		})
+		synctest.Wait()
+		go order.commit(10, false, func() error {
+			recorded = append(recorded, 10)
+			return nil
+		})
+		synctest.Wait()
+		close(record)
+		synctest.Wait()
+		if !slices.Equal(recorded, []uint64{3, 10}) {
+			t.Errorf("recorded in the order %v", recorded)
+		}
+	})
+}
