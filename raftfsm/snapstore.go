@@ -224,7 +224,7 @@ func (s *snapshotStore) examine(f *foundSnapshot) error {
 	if _, err := io.ReadFull(r, head[:]); err != nil || binary.BigEndian.Uint32(head[:]) == 0 {
 		return damaged(f.path, "it is empty")
 	}
-	if v := head[4]; v != snapshotVersion {
+	if v := head[4]; v == 0 || v > snapshotVersion {
 		return &VersionError{f.path, fmt.Sprintf("a snapshot of version %d, this program knows %d", v, snapshotVersion)}
 	}
 	return nil
