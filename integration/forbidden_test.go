@@ -72,7 +72,7 @@ func packageVars(files []sourceFile) map[string]map[string]bool {
 			if gen, ok := decl.(*ast.GenDecl); ok && gen.Tok == token.VAR {
 				for _, spec := range gen.Specs {
 					for _, name := range spec.(*ast.ValueSpec).Names {
-						vars[f.dir()][name.Name] = true
+						vars[f.dir()][name.Name] = name.Name != "_"
 					}
 				}
 			}
