@@ -13,6 +13,9 @@ type Clock struct {
 	mu    sync.Mutex // guards all below
 	start time.Time  // of the workload
 	spans []span
+
+	failovers bool   // the cluster may be without a leader at times; never changes
+	outages   []span // in order; set by withOutages and never changed
 }
 
 // span is a time in ns since the workload began.
@@ -53,14 +56,14 @@ func (c *Clock) earliest(call, d int64) int64 {
 // latest is when something must have ended that lasts for d ns from ret on, and
 // is noticed leaseSlack later at the most.
 func (c *Clock) latest(ret, d int64) int64 {
-	end := ret + d + leaseSlack.Nanoseconds()
+	end := c.afterUptime(ret, d+leaseSlack.Nanoseconds())
 	for _, s := range c.all() {
 		switch {
 		case s.from > end || s.to < ret:
 		case s.to == math.MaxInt64:
 			return math.MaxInt64
 		default:
-			end = max(end, s.to+d+leaseSlack.Nanoseconds())
+			end = max(end, c.afterUptime(s.to, d+leaseSlack.Nanoseconds()))
 		}
 	}
 	return end

@@ -100,7 +100,7 @@ func describe(o outcome) string {
 func Kinds(clock *Clock) []Kind {
 	return []Kind{
 		Registers(), MortalRegisters(), Counters(), Lists(), Sets(), Locks(), SharedLocks(), Leases(clock),
-		Queues(), LeasedQueues(clock), Pools(),
+		Queues(), LeasedQueues(clock), Pools(), expiringKeys(clock),
 	}
 }
 

@@ -28,7 +28,7 @@ func Leases(clock *Clock) Kind {
 			return []string{"LOCK", key, owner, strconv.FormatInt(leaseTTL.Milliseconds(), 10)}
 		},
 		check: func(ops []porcupine.Operation, _ time.Duration) (porcupine.LinearizationInfo, error) {
-			return porcupine.LinearizationInfo{}, checkLeases(clock, ops)
+			return porcupine.LinearizationInfo{}, checkLeases(clock.withOutages(ops), ops)
 		},
 	}
 }

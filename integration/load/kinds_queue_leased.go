@@ -36,7 +36,7 @@ func LeasedQueues(clock *Clock) Kind {
 		},
 		learn: h.learn,
 		check: func(ops []porcupine.Operation, _ time.Duration) (porcupine.LinearizationInfo, error) {
-			return porcupine.LinearizationInfo{}, checkLeasedQueue(clock, ops)
+			return porcupine.LinearizationInfo{}, checkLeasedQueue(clock.withOutages(ops), ops)
 		},
 	}
 }

@@ -50,7 +50,7 @@ func Start(t cluster.T, seed uint64, kinds []Kind, addrs ...string) *Workload {
 // New is Start without the clients, which come with Begin. Until then the board can be
 // told what they will have to put up with from the first moment on.
 func New(t cluster.T, seed uint64, kinds []Kind, addrs ...string) *Workload {
-	start, clock := time.Now(), &Clock{}
+	start, clock := time.Now(), &Clock{failovers: true}
 	clock.begin(start)
 	if kinds == nil {
 		kinds = Kinds(clock)
