@@ -186,6 +186,27 @@ func LeaderOf(t T, nodes []*Node) *Node {
 	return leader
 }
 
+// MakeLeader transfers the leadership of a three-node cluster with one data group to n.
+func (c *Cluster) MakeLeader(t T, n *Node) {
+	t.Helper()
+	Poll(t, LeaderWithin, n.Name+" to lead", func() error {
+		leader := c.Leader(t)
+		if leader == n {
+			return nil
+		}
+		// A failover picks the follower with the longest log, so let the other one fall behind.
+		for _, other := range c.Others(leader) {
+			if other != n {
+				other.Pause(t)
+				defer other.Resume(t)
+			}
+		}
+		leader.Do(t, "DEL", "make-leader")
+		reply, err := Do(leader.Addr, "SENTINEL", "FAILOVER", "mymaster")
+		return fmt.Errorf("SENTINEL FAILOVER: %q, %v", reply.Str, err)
+	})
+}
+
 // Others lists the nodes apart from n.
 func (c *Cluster) Others(n *Node) []*Node {
 	var others []*Node

@@ -109,6 +109,7 @@ func (r *run) check() {
 		return nil
 	})
 	r.report.Checks["the members are right"]++
+	r.requireFeatureVersion()
 	r.load.Hold()
 	defer r.load.Release()
 	for g := 1; g <= r.groups; g++ {

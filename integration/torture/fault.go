@@ -24,7 +24,7 @@ type fault struct {
 // faults is the registry. Those of a sort stand in a file of their own.
 func faults() []fault {
 	var all []fault
-	for _, sort := range [][]fault{processFaults, networkFaults, clockFaults, memberFaults, diskFaults} {
+	for _, sort := range [][]fault{processFaults, networkFaults, clockFaults, memberFaults, diskFaults, upgradeFaults} {
 		all = append(all, sort...)
 	}
 	return all
@@ -32,8 +32,8 @@ func faults() []fault {
 
 // missing says why a fault cannot be made in a run, "" when it can.
 func (f *fault) missing(c *config) string {
-	if f.needsOld && c.old == "" {
-		return "it needs --old"
+	if f.needsOld && c.old == "" && !c.mixed {
+		return "it needs --mixed or --old"
 	}
 	if err := faultfs.Probe(); f.disk && err != nil {
 		return err.Error()

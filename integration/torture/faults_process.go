@@ -3,8 +3,6 @@ package main
 import (
 	"syscall"
 	"time"
-
-	"coordd/integration/cluster"
 )
 
 // Pauses and absences last longer than an election, and now and then longer than
@@ -29,9 +27,8 @@ var processFaults = []fault{
 	{name: "freeze", what: "SIGSTOP of all nodes for half a minute, as a machine does that is moved", make: (*run).freeze},
 	{name: "stutter", what: "SIGSTOP and SIGCONT of the leader, again and again, each as long as an election takes", make: (*run).stutter},
 	{name: "wake-leader", what: "SIGSTOP of the leader with reads on their way to it, and SIGCONT when another one leads", make: (*run).wake},
-	{name: "restart", what: "SIGTERM of any node, then a start", make: func(r *run) *injury { return r.restart(r.free(), nil) }},
+	{name: "restart", what: "SIGTERM of any node, then a start", make: func(r *run) *injury { return r.restart(r.free()) }},
 	{name: "rolling-restart", what: "SIGTERM and start of one node after the other", alone: true, make: (*run).rollingRestart},
-	{name: "other-binary", what: "SIGTERM of a node, then a start with the other coordd", needsOld: true, make: (*run).otherBinary},
 }
 
 // lasting draws how long something lasts.
@@ -146,17 +143,14 @@ func (r *run) stutter() *injury {
 	return in
 }
 
-// restart stops a node in good order; before is called while it is down.
-func (r *run) restart(node int, before func(*cluster.Node)) *injury {
+// restart stops a node in good order.
+func (r *run) restart(node int) *injury {
 	if node < 0 {
 		return nil
 	}
 	in := r.hold(true, node)
 	n := r.Nodes[node]
 	n.StopIn(r, stopWithin)
-	if before != nil {
-		before(n)
-	}
 	in.lasts = r.between(10*time.Millisecond, time.Second)
 	in.heal = func() { n.Start(r) }
 	return in
@@ -168,21 +162,12 @@ const stopWithin = time.Minute
 // rollingRestart is what an operator does: the next node when the last is back.
 func (r *run) rollingRestart() *injury {
 	for i := range r.nodes {
-		in := r.restart(i, nil)
-		in.heal()
-		in.heal = nil
-		r.release(in)
-		r.settle()
+		r.restartAndSettle(i)
 	}
 	return &injury{}
 }
 
-func (r *run) otherBinary() *injury {
-	return r.restart(r.free(), func(n *cluster.Node) {
-		if n.Binary == r.old {
-			n.Binary = r.binary
-		} else {
-			n.Binary = r.old
-		}
-	})
+func (r *run) restartAndSettle(node int) {
+	r.release(r.restart(node))
+	r.settle()
 }

@@ -10,6 +10,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -49,6 +50,7 @@ type config struct {
 	faults   []string // by name
 	sabotage string   // a row of sabotages, or ""
 	old      string   // another coordd, which some nodes run; or ""
+	mixed    bool     // old is built from the last release
 	record   string   // file that a line about the run is appended to; or ""
 	table    string   // such a file, to be told of in place of a run; or ""
 }
@@ -67,7 +69,8 @@ func parse(args []string) (c config, err error) {
 	f.IntVar(&c.groups, "groups", 1, "how many groups hold keys")
 	faults := f.String("faults", "", "`names` of the faults to be made, with commas (default: all)")
 	f.StringVar(&c.sabotage, "sabotage", "", "`name` of a bug that is built into the server first")
-	f.StringVar(&c.old, "old", "", "`path` of another coordd, which some nodes run")
+	f.StringVar(&c.old, "old", "", "like --mixed, with the `path` of the old binary")
+	f.BoolVar(&c.mixed, "mixed", false, "mix in the last release, upgrade and roll back nodes, and finish the upgrade after two thirds of the run")
 	out := f.String("out", "", "`folder` for histories, logs and pictures of a failure (default: a temporary one)")
 	f.StringVar(&c.record, "record", "", "`file` that a line of JSON about the run is appended to")
 	f.StringVar(&c.table, "table", "", "`file` of --record: prints what docs/TESTING.md tells of it, and runs nothing")
@@ -97,6 +100,9 @@ func parse(args []string) (c config, err error) {
 func (c *config) validate() error {
 	if c.nodes < 3 {
 		return fmt.Errorf("--nodes %d: torture needs 3 nodes or more", c.nodes)
+	}
+	if c.mixed && c.old != "" {
+		return errors.New("--mixed builds the old binary itself: leave out --old")
 	}
 	if c.sabotage != "" && sabotageNamed(c.sabotage) == nil {
 		return fmt.Errorf("--sabotage %s: the names are\n%s", c.sabotage, listSabotages())

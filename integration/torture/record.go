@@ -36,7 +36,7 @@ type report struct {
 func (rep *report) begin(c config) {
 	*rep = report{
 		Seed: c.seed, Minutes: c.limit.Minutes(), Commit: cluster.Commit(c.root), Nodes: c.nodes, Sabotage: c.sabotage,
-		Old: c.old != "", Faults: map[string]int{}, Judged: map[string]int{}, Checks: map[string]int{},
+		Old: c.old != "" || c.mixed, Faults: map[string]int{}, Judged: map[string]int{}, Checks: map[string]int{},
 	}
 	for _, name := range c.faults {
 		rep.Faults[name] = 0

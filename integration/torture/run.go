@@ -31,6 +31,12 @@ type run struct {
 	load    *load.Workload
 	ward    *ward
 
+	upgrading bool // the feature version is held back, and nodes may run the old binary
+	raised    bool // every group is known to be at the newest feature version
+
+	clockFaults     int       // in progress
+	clocksCorrected time.Time // when the last one ended
+
 	bag    []fault        // to be made before any is made again
 	active []*injury      // made and not healed
 	held   []bool         // nodes whose processes an injury has in its hands
@@ -69,6 +75,8 @@ func torture(t cluster.T, c config, rep *report) {
 		r.healDue(time.Now())
 		r.requireAlive()
 		switch now := time.Now(); {
+		case r.upgrading && r.worked(began) > c.limit*2/3:
+			r.finishUpgrade()
 		case now.After(calm):
 			r.settle()
 			r.check()
@@ -78,6 +86,9 @@ func torture(t cluster.T, c config, rep *report) {
 			next = time.Now().Add(r.between(gapLeast, gapMost))
 		}
 		r.wait(lookEvery)
+	}
+	if r.upgrading && !r.wrong() {
+		r.finishUpgrade()
 	}
 	if !r.wrong() { // more would only bury what was found
 		r.settle()
@@ -100,7 +111,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 		todo: make(chan func(), c.nodes), over: make(chan struct{}),
 	}
 	rep.begin(c)
-	r.binary = buildTortured(t, c, r.dir)
+	r.buildBinaries()
 	r.network = network.New(c.seed, r.whoDialled)
 	r.Cluster = cluster.New(t, cluster.Options{
 		Binary: r.binary, Nodes: c.nodes, Args: r.settings(),
@@ -114,6 +125,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	for i, n := range r.Nodes {
 		cluster.Poll(t, wellAfter, n.Name+" to answer", func() error { return r.answers(i) })
 	}
+	r.requireFeatureVersion()
 	r.Add(t)
 	r.equip()
 	r.mountDisks()
@@ -144,8 +156,11 @@ func (r *run) work() ([]load.Kind, []load.Crew) {
 // the other coordd.
 func (r *run) equip() {
 	for i, n := range r.Nodes {
-		n.Env = []string{clockVariable + "=" + r.clockFile(i)}
-		if r.old != "" && i%2 == 1 {
+		n.Env = []string{r.clock(i).Env()}
+		if r.upgrading {
+			n.Env = append(n.Env, holdVersion)
+		}
+		if r.upgrading && i%2 == 1 {
 			n.Binary = r.old
 		}
 	}
@@ -248,6 +263,7 @@ func (r *run) injured(f fault) bool {
 	if in == nil {
 		return false
 	}
+	r.excuseDowntime()
 	r.report.Faults[f.name]++
 	in.name, in.until = f.name, time.Now().Add(in.lasts)
 	r.Logf("%s: %s", f.name, in)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"coordd/integration/cluster"
+	"coordd/integration/internal/build"
 )
 
 // Every sabotage, and the clock, still fit the source: what they change is there
@@ -20,13 +21,12 @@ func TestSabotagesApply(t *testing.T) {
 	}
 	for _, s := range append([]sabotage{{name: "none"}}, sabotages...) {
 		t.Run(s.name, func(t *testing.T) {
-			files := maps.Clone(clockFiles)
-			maps.Copy(files, s.files)
-			overlay, err := writeOverlay(root, t.TempDir(), append(clockEdits[:1:1], s.edits...), files)
+			clock := build.Current(root).ClockPatch()
+			overlay, err := build.WriteOverlay(root, t.TempDir(), clock, s.patch())
 			if err != nil {
 				t.Fatal(err)
 			}
-			cmd := exec.Command("go", append([]string{"build", "-overlay", overlay}, changed(append(clockEdits[:1:1], s.edits...), files)...)...)
+			cmd := exec.Command("go", append([]string{"build", "-overlay", overlay}, changed(clock, s.patch())...)...)
 			cmd.Dir = root
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Errorf("%v\n%s", err, out)
@@ -36,13 +36,15 @@ func TestSabotagesApply(t *testing.T) {
 }
 
 // changed lists the packages that an overlay changes.
-func changed(edits []edit, files map[string]string) []string {
+func changed(patches ...build.Patch) []string {
 	packages := map[string]bool{}
-	for _, e := range edits {
-		packages["./"+path.Dir(e.file)] = true
-	}
-	for file := range files {
-		packages["./"+path.Dir(file)] = true
+	for _, p := range patches {
+		for _, e := range p.Edits {
+			packages["./"+path.Dir(e.File)] = true
+		}
+		for file := range p.Files {
+			packages["./"+path.Dir(file)] = true
+		}
 	}
 	return slices.Collect(maps.Keys(packages))
 }
@@ -53,12 +55,12 @@ func TestOverlayRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for what, e := range map[string]edit{
-		"holds 0 times":       {"raftfsm/proposer.go", "no such text", ""},
-		"no such file":        {"raftfsm/none.go", "x", ""},
-		"times, and not once": {"raftfsm/window.go", "return", ""},
+	for what, e := range map[string]build.Edit{
+		"has 0 matches":   {File: "go.mod", Old: "no such text"},
+		"no such file":    {File: "none.go", Old: "x"},
+		"matches, want 1": {File: "go.mod", Old: "github.com"},
 	} {
-		if _, err := writeOverlay(root, t.TempDir(), []edit{e}, nil); err == nil || !strings.Contains(err.Error(), what) {
+		if _, err := build.WriteOverlay(root, t.TempDir(), build.Patch{Edits: []build.Edit{e}}); err == nil || !strings.Contains(err.Error(), what) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

@@ -39,7 +39,7 @@ func TestTorture(t *testing.T) {
 	rep.print(t.Output())
 	kinds := []string{"register", "queue", "pool"}
 	if !rep.Lasting {
-		kinds = append(kinds, "mortal register")
+		kinds = append(kinds, "mortal register", "expiring key")
 	}
 	for _, kind := range kinds {
 		if rep.Judged[kind] == 0 {
@@ -59,6 +59,8 @@ func TestParse(t *testing.T) {
 	}{
 		{[]string{"--seed", "3", "--minutes", "0.5", "--faults", "kill-one,delay"}, true},
 		{[]string{"--old", "/bin/true", "--faults", "other-binary"}, true},
+		{[]string{"--mixed", "--faults", "other-binary,kill-other-binary"}, true},
+		{[]string{"--mixed", "--old", "/bin/true"}, false},
 		{[]string{"--faults", "other-binary"}, false},
 		{[]string{"--faults", "kill-nobody"}, false},
 		{[]string{"--sabotage", "none-such"}, false},

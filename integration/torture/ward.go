@@ -54,6 +54,12 @@ func (w *ward) members() int {
 	return n
 }
 
+func (w *ward) quorumLost() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.lost
+}
+
 func (w *ward) count() (members, well int) {
 	for i, is := range w.member {
 		if is {

@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"fmt"
+	"strconv"
+)
+
+// FeatureVersion returns the lowest feature version of the node's groups, and the
+// highest that its binary supports. A binary that reports neither is at version 1.
+func (n *Node) FeatureVersion() (active, supported int, err error) {
+	info, err := n.Info("server")
+	if err != nil {
+		return 0, 0, err
+	}
+	if info["feature_version"] == "" {
+		return 1, 1, nil
+	}
+	if active, err = strconv.Atoi(info["feature_version"]); err == nil {
+		supported, err = strconv.Atoi(info["feature_version_supported"])
+	}
+	return active, supported, err
+}
+
+// WaitUpgraded waits until every running node is at the highest feature version it
+// supports, which must be above 1.
+func (c *Cluster) WaitUpgraded(t T) {
+	t.Helper()
+	for _, n := range c.Nodes {
+		if !n.Running() {
+			continue
+		}
+		Poll(t, EqualWithin, n.Name+" to raise its feature version", func() error {
+			active, supported, err := n.FeatureVersion()
+			if err == nil && (active != supported || active == 1) {
+				err = fmt.Errorf("at version %d, supports %d", active, supported)
+			}
+			return err
+		})
+	}
+}
+
+// RequireFeatureVersion fails the test unless every running node is at version want.
+func (c *Cluster) RequireFeatureVersion(t T, want int) {
+	t.Helper()
+	for _, n := range c.Nodes {
+		if !n.Running() {
+			continue
+		}
+		if active, _, err := n.FeatureVersion(); err != nil || active != want {
+			t.Fatalf("%s: feature version %d (error: %v), want %d", n.Name, active, err, want)
+		}
+	}
+}

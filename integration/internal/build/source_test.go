@@ -1,0 +1,39 @@
+package build
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"coordd/integration/cluster"
+)
+
+func TestReleaseMissingFromHistory(t *testing.T) {
+	repository := t.TempDir()
+	if out, err := exec.Command("git", "init", repository).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	err := extractRelease(repository, filepath.Join(t.TempDir(), "source"))
+	if err == nil || !strings.Contains(err.Error(), "git fetch --unshallow") {
+		t.Fatalf("got %v, want advice for shallow clones", err)
+	}
+}
+
+func TestReleaseFromAnotherUsersCheckout(t *testing.T) {
+	t.Setenv("GIT_TEST_ASSUME_DIFFERENT_OWNER", "1")
+	root, err := cluster.ModuleRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(t.TempDir(), "source")
+	for range 2 { // the second call finds dir already created
+		if err := extractRelease(root, dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
+		t.Fatal(err)
+	}
+}
