@@ -1,0 +1,102 @@
+// Apidiff prints the incompatible changes between two source trees of a Go module,
+// and exits with status 1 if there are any.
+//
+//	apidiff OLD-DIR NEW-DIR
+//
+// Unlike golang.org/x/exp/cmd/apidiff, it follows a type that moved to another package
+// and left an alias. It is a separate module to keep its dependencies out of the server.
+package main
+
+import (
+	"fmt"
+	"go/types"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/packages"
+)
+
+func main() {
+	if len(os.Args) != 3 {
+		fmt.Fprintln(os.Stderr, "usage: apidiff OLD-DIR NEW-DIR")
+		os.Exit(2)
+	}
+	changes, err := incompatibleChanges(os.Args[1], os.Args[2])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(2)
+	}
+	if len(changes) > 0 {
+		fmt.Println(strings.Join(changes, "\n"))
+		os.Exit(1)
+	}
+}
+
+func incompatibleChanges(oldDir, newDir string) ([]string, error) {
+	before, err := load(oldDir)
+	if err != nil {
+		return nil, err
+	}
+	after, err := load(newDir)
+	if err != nil {
+		return nil, err
+	}
+	var changes, kept []string
+	for _, path := range slices.Sorted(maps.Keys(before)) {
+		if after[path] == nil {
+			changes = append(changes, path+": package removed")
+			continue
+		}
+		undoMoves(before[path], after[path])
+		kept = append(kept, path)
+	}
+	for _, path := range kept {
+		for _, c := range apidiff.Changes(before[path], after[path]).Changes {
+			if !c.Compatible {
+				changes = append(changes, path+": "+c.Message)
+			}
+		}
+	}
+	return changes, nil
+}
+
+// load returns the packages in dir that other modules can import, by import path.
+func load(dir string) (map[string]*types.Package, error) {
+	config := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes, BuildFlags: []string{"-buildvcs=false"}}
+	all, err := packages.Load(config, "./...")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	public := map[string]*types.Package{}
+	for _, p := range all {
+		if len(p.Errors) > 0 {
+			return nil, fmt.Errorf("%s: %w", dir, p.Errors[0])
+		}
+		if p.Name != "main" && !strings.Contains(p.PkgPath+"/", "/internal/") {
+			public[p.PkgPath] = p.Types
+		}
+	}
+	if len(public) == 0 {
+		return nil, fmt.Errorf("%s: no importable packages", dir)
+	}
+	return public, nil
+}
+
+// undoMoves gives each type that was replaced by an alias its old package and name.
+// apidiff identifies types of other packages by name alone: it would report every use
+// of a moved type, and would not compare its fields and methods.
+func undoMoves(before, after *types.Package) {
+	for _, name := range before.Scope().Names() {
+		defined, _ := before.Scope().Lookup(name).(*types.TypeName)
+		alias, _ := after.Scope().Lookup(name).(*types.TypeName)
+		if defined == nil || alias == nil || defined.IsAlias() || !alias.IsAlias() {
+			continue
+		}
+		if target, ok := types.Unalias(alias.Type()).(*types.Named); ok && target.Obj().Pkg() != nil {
+			*target.Obj() = *types.NewTypeName(alias.Pos(), after, name, target.Origin())
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package upgrade
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"coordd/integration/internal/build"
+)
+
+func TestGoAPI(t *testing.T) {
+	release, current := build.Sources(t)
+	apidiff := filepath.Join(t.TempDir(), "apidiff")
+	if out, err := exec.Command("go", "build", "-C", "../apidiff", "-buildvcs=false", "-o", apidiff).CombinedOutput(); err != nil {
+		t.Fatalf("building apidiff: %v\n%s", err, out)
+	}
+	t.Run("CompatibleWithRelease", func(t *testing.T) {
+		if out, err := exec.Command(apidiff, release.Root, current.Root).CombinedOutput(); err != nil {
+			t.Errorf("apidiff against %.7s: %v\n%s", build.ReleaseCommit, err, out)
+		}
+	})
+	t.Run("Checker", func(t *testing.T) { testAPIChecker(t, apidiff) })
+}
+
+func testAPIChecker(t *testing.T, apidiff string) {
+	const (
+		original = "type T struct{ A int }; func (T) M() {}; type I interface{ M() }; const C = 1"
+		aliases  = `import "m/internal/x"; type T = x.T; type I = x.I; const C = x.C`
+	)
+	module := func(public, internal string) string {
+		return writeFiles(t, map[string]string{
+			"go.mod":          "module m\ngo 1.26\n",
+			"p/p.go":          "package p; " + public,
+			"user/user.go":    `package user; import "m/p"; func F(p.I) *p.T { return nil }`,
+			"internal/x/x.go": "package x; " + internal,
+		})
+	}
+	edit := strings.ReplaceAll
+	before := module(original, "func NotPublic() {}")
+	for _, c := range []struct{ name, public, internal, want string }{
+		{"added function", original + "; func New() {}", "", ""},
+		{"moved", aliases, original, ""},
+		{"moved and renamed", edit(aliases, "x.T", "x.U"), edit(original, "T", "U"), ""},
+		{"changed constant", edit(original, "1", "2"), "", "C: value changed"},
+		{"moved without a field", aliases, edit(original, "A int", ""), "T.A: removed"},
+		{"moved with a changed method", aliases, edit(original, "M() {}", "M(int) {}"), "T.M: changed"},
+		{"moved with a new interface method", aliases, edit(original, "{ M() }", "{ M(); N() }"), "I.N: added"},
+	} {
+		out, err := exec.Command(apidiff, before, module(c.public, c.internal)).CombinedOutput()
+		if (err == nil) != (c.want == "") || !strings.Contains(string(out), c.want) {
+			t.Errorf("%s: got %q (%v), want %q", c.name, out, err, c.want)
+		}
+	}
+}

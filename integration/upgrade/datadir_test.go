@@ -1,0 +1,66 @@
+package upgrade
+
+import (
+	"testing"
+
+	"coordd/integration/cluster"
+	"coordd/integration/internal/build"
+)
+
+func (b binaries) testDataDirectory(t *testing.T) {
+	t.Parallel()
+	for _, logStore := range []string{"wal", "bolt"} {
+		options := cluster.Options{Binary: b.old, Nodes: 1, Args: []string{"--raft-log", logStore}}
+		t.Run(logStore+"/Upgrade", func(t *testing.T) {
+			c := cluster.Start(t, options)
+			n := c.Nodes[0]
+			data := writeSnapshotAndTail(t, n, "old")
+			crashAndVerify(t, n, b.new, data)
+			c.WaitUpgraded(t)
+			crashAndVerify(t, n, b.new, data) // replays the old entries, then the raise
+			do(t, n, "SAVE")
+			crashAndVerify(t, n, b.new, data)
+			for _, d := range data {
+				d.resume(t, n)
+			}
+		})
+		t.Run(logStore+"/Rollback", func(t *testing.T) {
+			c := cluster.Start(t, options)
+			n := c.Nodes[0]
+			data := writeSnapshotAndTail(t, n, "old")
+			n.Env = holdVersion
+			crashAndVerify(t, n, b.new, data)
+			data = append(data, writeSnapshotAndTail(t, n, "new")...)
+			c.RequireFeatureVersion(t, build.ReleaseFeatureVersion)
+			crashAndVerify(t, n, b.old, data)
+		})
+	}
+}
+
+// writeSnapshotAndTail leaves one dataset in a snapshot and another only in the log.
+func writeSnapshotAndTail(t *testing.T, n *cluster.Node, name string) []*dataset {
+	t.Helper()
+	saved := writeDataset(t, n, name+"_snapshot")
+	before := raftStatus(t, n).Applied
+	do(t, n, "SAVE")
+	after := raftStatus(t, n).Applied
+	tail := writeDataset(t, n, name+"_tail")
+	if index := raftStatus(t, n).Snapshot; index < before || index > after {
+		t.Fatalf("snapshot at index %d, want %d to %d", index, before, after)
+	}
+	return []*dataset{saved, tail}
+}
+
+// crashAndVerify kills the node, then checks and opens its data directory with binary.
+func crashAndVerify(t *testing.T, n *cluster.Node, binary string, data []*dataset) {
+	t.Helper()
+	n.Kill(t)
+	stdout, stderr, code, err := cluster.Run(cluster.Spec{Path: binary, Args: []string{"check", n.Dir}}, "", cluster.ReadyWithin)
+	if err != nil || code != 0 {
+		t.Errorf("coordd check: exit code %d, %v\n%s%s", code, err, stdout, stderr)
+	}
+	startWith(t, n, binary)
+	for _, d := range data {
+		d.verify(t, n)
+	}
+}

@@ -1,0 +1,144 @@
+package upgrade
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/integration/cluster"
+	"coordd/resp"
+)
+
+// samples has every kind of state, with the commands that create and read it.
+// Semicolons separate commands, and % stands for the dataset's name.
+var samples = []struct{ write, read string }{
+	{"SET %:string text; APPEND %:string more; INCRBYFLOAT %:float 1.25", "MGET %:string %:float"},
+	{"SETBIT %:bits 100 1", "GET %:bits"},
+	{"RPUSH %:list a b c; LPOP %:list", "LRANGE %:list 0 -1"},
+	{"SADD %:set a b c d e f; SPOP %:set 2", "SMISMEMBER %:set a b c d e f"},
+	{"ZADD %:zset 1.5 a -inf b", "ZRANGE %:zset 0 -1 WITHSCORES"},
+	{"HSET %:hash a 1 b 2; EXPIREMEMBER %:hash a 3600", "HMGET %:hash a b"},
+	{"PFADD %:hll a b c", "PFCOUNT %:hll"},
+	{"GEOADD %:geo 10.75 59.91 oslo", "GEOPOS %:geo oslo"},
+	{"XADD %:stream * a 1; XADD %:stream * b 2; XGROUP CREATE %:stream g 0; XREADGROUP GROUP g c COUNT 1 STREAMS %:stream >",
+		"XRANGE %:stream - +; XPENDING %:stream g; XINFO GROUPS %:stream"},
+	{"SET %:ttl v EX 3600; SET %:deadline v EXAT 4000000000", "GET %:ttl; PEXPIRETIME %:ttl; PEXPIRETIME %:deadline"},
+	{"SELECT 9; SET %:string nine", "SELECT 9; GET %:string"},
+	{"MULTI; INCR %:counter; INCR %:counter; EXEC", "GET %:counter"},
+	{"EVAL redis.call('SET',KEYS[1],redis.call('TIME')[1]..math.random(1000)) 1 %:script", "GET %:script"},
+	{"ZADD %:pool 2 a 1 b 1 c; EXPIREMEMBER %:pool a 3600; PICKMARK %:pool c DOWN; PICK %:pool; PICK %:pool LEAST PX 3600000", "PICKINFO %:pool"},
+	{"LOCK %:lock holder 3600000", "LOCKINFO %:lock"},
+	{"LOCK %:shared a 3600000 SHARED; LOCK %:shared b 3600000 SHARED", "LOCKINFO %:shared"},
+	{"LOCK %:semaphore a 3600000 PERMITS 2", "LOCKINFO %:semaphore"},
+	{"LPUSH %:queue a b c", "QUEUEINFO %:queue; LRANGE %:queue 0 -1"},
+	{"ACL SETUSER % on >password ~%:* +get", "ACL GETUSER %; AUTH % password; GET %:string"},
+}
+
+// A dataset records what a cluster at the release's feature version answered about samples.
+type dataset struct {
+	name    string
+	written time.Time               // before the first write
+	replies map[string][]resp.Reply // by the commands that read them
+
+	holderToken, staleToken, foreignToken, ticket int64
+}
+
+func writeDataset(t *testing.T, n *cluster.Node, name string) *dataset {
+	t.Helper()
+	d := &dataset{name: name, written: time.Now(), replies: map[string][]resp.Reply{}}
+	var reads []string
+	for _, s := range samples {
+		d.run(t, n, s.write)
+		reads = append(reads, s.read)
+	}
+	n.Do(t, "FUNCTION", "LOAD", fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return 7 end)", name))
+	sha := n.Do(t, "SCRIPT", "LOAD", fmt.Sprintf("return %q", name)).Str
+	d.ticket = do(t, n, "RESERVE %s:queue worker PX 3600000", name).Elems[0].Int
+
+	d.staleToken = do(t, n, "LOCK %s:fence first 3600000", name).Int
+	d.run(t, n, fmt.Sprint("FENCE %:fence ", d.staleToken, " SET %:fenced first; UNLOCK %:fence first"))
+	d.holderToken = do(t, n, "LOCK %s:fence second 3600000", name).Int
+	d.run(t, n, "UNLOCK %:fence second") // only the fence remembers the token now
+
+	// Feature version 1 accepts another lock's token. That write must survive every replay.
+	own := do(t, n, "LOCK %s:poisoned holder 3600000", name).Int
+	d.foreignToken = do(t, n, "LOCK %s:other holder 3600000", name).Int
+	for _, token := range []int64{own, d.foreignToken} {
+		do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, token)
+	}
+
+	for _, read := range append(reads, "FCALL % 0", "EVALSHA "+sha+" 0", "MGET %:fenced %:accepted") {
+		d.replies[read] = d.run(t, n, read)
+	}
+	return d
+}
+
+// run sends commands over one connection and returns the replies without countdowns.
+func (d *dataset) run(t *testing.T, n *cluster.Node, commands string) (replies []resp.Reply) {
+	t.Helper()
+	c := n.Dial(t)
+	defer c.Close()
+	for command := range strings.SplitSeq(strings.ReplaceAll(commands, "%", d.name), ";") {
+		reply, err := c.Do(strings.Fields(command)...)
+		if err != nil || reply.IsError() {
+			t.Fatalf("%s: %s: %q, %v", n.Name, command, reply.Str, err)
+		}
+		maskCountdowns(reply)
+		replies = append(replies, reply)
+	}
+	return replies
+}
+
+// maskCountdowns replaces each positive remaining time in a reply with 1.
+func maskCountdowns(r resp.Reply) {
+	for i, e := range r.Elems {
+		maskCountdowns(e)
+		if i > 0 && slices.Contains([]string{"ttl", "next-ms"}, r.Elems[i-1].Str) {
+			r.Elems[i].Int = min(e.Int, 1)
+		}
+	}
+}
+
+// verify checks that n has the dataset unchanged.
+func (d *dataset) verify(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	for read, want := range d.replies {
+		if got := d.run(t, n, read); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s, dataset %s: %s\n got %v\nwant %v", n.Name, d.name, read, got, want)
+		}
+	}
+	for _, read := range []string{"PTTL %:ttl", "PTTL %:lock", "PTTL %:pool a", "PTTL %:hash a"} {
+		left := time.Duration(d.run(t, n, read)[0].Int) * time.Millisecond
+		if left > time.Hour || left < time.Hour-time.Since(d.written)-time.Second {
+			t.Errorf("%s, dataset %s: %s is %v of one hour, after %v", n.Name, d.name, read, left, time.Since(d.written))
+		}
+	}
+	d.requireFenced(t, n, d.staleToken)
+}
+
+func (d *dataset) requireFenced(t *testing.T, n *cluster.Node, token int64) {
+	t.Helper()
+	reply, err := cluster.Do(n.Addr, "FENCE", d.name+":fence", fmt.Sprint(token), "DEL", d.name+":fenced")
+	if !strings.HasPrefix(reply.Str, "FENCED ") {
+		t.Errorf("dataset %s: FENCE with token %d: got %v (%v), want FENCED", d.name, token, reply, err)
+	}
+}
+
+// resume uses the dataset's tokens and tickets at the new feature version.
+func (d *dataset) resume(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	d.requireFenced(t, n, d.foreignToken)
+	do(t, n, "FENCE %s:fence %d SET %[1]s:fenced second", d.name, d.holderToken)
+	if got := do(t, n, "ACK %s:queue %d", d.name, d.ticket); got.Int != 1 {
+		t.Errorf("dataset %s: ACK of a ticket from before the upgrade: %v", d.name, got)
+	}
+	d.run(t, n, "UNLOCK %:poisoned holder")
+	token := do(t, n, "LOCK %s:poisoned next 3600000", d.name).Int
+	if token <= d.foreignToken {
+		t.Errorf("dataset %s: token %d granted after %d", d.name, token, d.foreignToken)
+	}
+	do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", d.name, token)
+}
