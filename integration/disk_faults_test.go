@@ -189,6 +189,9 @@ func TestADiskThatHangsForLongEndsTheNode(t *testing.T) {
 // large is a value of which 64 fill a file of raft-wal's.
 var large = strings.Repeat("x", 1<<20)
 
+// replayWithin bounds reading a full log segment back through FUSE.
+const replayWithin = 2 * time.Minute
+
 // pourLarge writes large values until one is not acknowledged, or until is
 // closed, and returns how many were.
 func pourLarge(n *cluster.Node, until <-chan struct{}) (acknowledged int, err error) {
@@ -244,7 +247,7 @@ func TestAFullDiskForTheLeadersLog(t *testing.T) {
 			}
 			fault.Heal()
 			s.leader.Start(t)
-			s.leader.WaitReady(t)
+			cluster.Poll(t, replayWithin, "the node to catch up", func() error { return answers(s.leader) })
 			requireLarge(t, s.leader, acknowledged)
 			requireEntries(t, s.leader, "then:", 100)
 			s.RequireEqual(t, 1)

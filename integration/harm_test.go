@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -32,7 +32,7 @@ func TestHarm(t *testing.T) {
 			refused := 0
 			for range harmsOfEach {
 				dir := filepath.Join(t.TempDir(), "d")
-				if err := os.CopyFS(dir, os.DirFS(whole.Dir)); err != nil {
+				if err := copySparse(dir, whole.Dir); err != nil {
 					t.Fatal(err)
 				}
 				what, err := h.Do(dir, r)
@@ -49,6 +49,15 @@ func TestHarm(t *testing.T) {
 			t.Logf("%d of %d refused", refused, harmsOfEach)
 		})
 	}
+}
+
+// copySparse copies a data directory to a new path without writing the zeros
+// that make up most of each preallocated 64 MB WAL segment.
+func copySparse(to, from string) error {
+	if out, err := exec.Command("cp", "-RT", "--sparse=always", from, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("cp: %w: %s", err, out)
+	}
+	return nil
 }
 
 // starts runs a node on a folder. It must have all entries, or refuse, and then

@@ -88,7 +88,7 @@ func TestDamagedFolders(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "d")
-			if err := os.CopyFS(dir, os.DirFS(n.Dir)); err != nil {
+			if err := copySparse(dir, n.Dir); err != nil {
 				t.Fatal(err)
 			}
 			requireWhole(t, dir)
