@@ -1,11 +1,6 @@
 package config
 
-import (
-	"math"
-	"strconv"
-
-	"coordd/commands"
-)
+import "math"
 
 // Bounds that many settings share.
 const (
@@ -14,15 +9,9 @@ const (
 )
 
 // params lists the settings of Redis 7.2 that mean something here, or that
-// clients and their tests ask for. Immutable settings of coordd's own come from
-// whoever makes the Settings. Aliases have no rows.
-var params = [...][]param{connections, encryption, cluster, observation, persistence, memoryUse, encodings, scripting, process, replication, own}
-
-// own are the settings of coordd's own that CONFIG SET can change.
-var own = []param{
-	{"fence-max-released", strconv.Itoa(commands.DefaultFenceMaxReleased), number(0, maxInt), shared, ""},
-	{"max-feature-version", "0", number(0, maxInt), live, ""},
-}
+// clients and their tests ask for. Settings of coordd's own come from whoever
+// makes the Settings. Aliases have no rows.
+var params = [...][]param{connections, encryption, cluster, observation, persistence, memoryUse, encodings, scripting, process, replication}
 
 var connections = []param{
 	{"maxclients", "10000", number(1, math.MaxUint32), live, ""},
@@ -230,4 +219,11 @@ var replication = []param{
 	{"repl-diskless-load", "disabled", oneOf("disabled", "on-empty-db", "swapdb"), kept, ""},
 	{"masterauth", "", anyText, fixed, whyRaft},
 	{"masteruser", "", anyText, fixed, whyRaft},
+}
+
+// own are the settings of coordd's own that CONFIG SET can change. Each exists only
+// if New is given a value for it.
+var own = map[string]param{
+	"fence-max-released":  {kind: number(0, maxInt), is: shared},
+	"max-feature-version": {kind: number(0, maxInt), is: live},
 }

@@ -26,7 +26,7 @@ type Settings struct {
 }
 
 // New makes the settings of a node that starts: start overrides what the list
-// of params says, and what the list does not have is immutable.
+// of params says, and what is neither there nor in own is immutable.
 func New(start map[string]string) (*Settings, error) {
 	s := &Settings{
 		now: map[string]string{}, params: map[string]param{}, watches: map[string][]func(string){},
@@ -40,7 +40,8 @@ func New(start map[string]string) (*Settings, error) {
 	for name, value := range start {
 		p, known := s.params[name]
 		if !known {
-			p = param{name: name}
+			p = own[name]
+			p.name = name
 			s.params[name] = p
 		}
 		if p.kind != nil {
