@@ -24,7 +24,7 @@ func sighupUntilLogged(t *testing.T, p *cluster.Process, text string) {
 
 func TestSIGHUPReloadsCertificates(t *testing.T) {
 	t.Parallel()
-	c := newTLS(t, 2)
+	c := newTLS(t, 2, "--log-level", "info")
 	n, config := c.Nodes[0], c.ca.Client(t, c.own)
 	n.Env = append(n.Env, "COORDD_MISSPELT=1") // its warning shows that main has begun
 	n.Start(t)
@@ -54,7 +54,7 @@ func TestSIGHUPReloadsCertificates(t *testing.T) {
 
 func TestSIGHUPReachesLocalNodes(t *testing.T) {
 	t.Parallel()
-	l := startLocal(t, t.TempDir(), cluster.FreePorts(t, 3))
+	l := startLocal(t, t.TempDir(), cluster.FreePorts(t, 3), "--", "--log-level", "info")
 	sighupUntilLogged(t, l.Process, "no certificates to reload")
 	for _, n := range l.nodes {
 		n.Do(t, "SET", "k", "v")
