@@ -28,7 +28,7 @@ REDIS_DIR = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/coordd/redis-$(REDIS_VERSION)
 export PATH := $(REDIS_DIR)/bin:$(PATH)
 
 # Modules of their own, so that what they need never enters the server's.
-OTHER_MODULES = bench/etcd integration/clients/go
+OTHER_MODULES = bench/etcd integration/apidiff integration/clients/go
 
 .PHONY: help build check docs test race fuzz fuzz-short vuln differ torture soak bench bench-quick bench-scale bench-micro run cluster redis redis-promised etcd
 
