@@ -308,14 +308,14 @@ func TestAReadWaitsForAllThatIsDue(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir(), freeAddr(t)))
 	waitReady(t, n)
 	for range 10 {
-		at := time.Now().UnixMilli() + 20
+		at := n.Group(1).Now() + 20
 		cmds := make([]string, 40)
 		for i := range cmds {
 			cmds[i] = fmt.Sprint("until ", at)
 		}
 		propose(t, n, cmds...)
 		for asked := int64(0); asked <= at; {
-			asked = time.Now().UnixMilli()
+			asked = n.Group(1).Now()
 			read(t, n, "until")
 			if next := n.toys[1].NextDeadline(); next != 0 && next <= asked {
 				t.Fatalf("read at %d, and %d is still due", asked, next)

@@ -8,7 +8,7 @@ import (
 )
 
 // version is that of the program; a release changes it together with CHANGELOG.
-const version = "0.1.0"
+const version = "0.2.0-dev"
 
 func printVersion(w io.Writer) error {
 	_, err := fmt.Fprintf(w, "coordd %s (%s, %s/%s)\n", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
