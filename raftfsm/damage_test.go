@@ -49,7 +49,7 @@ func wholeFolder(t *testing.T, kind string) Config {
 func copyOf(t *testing.T, cfg Config) Config {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(cfg.Dir)); err != nil {
+	if err := copySparse(dir, cfg.Dir); err != nil {
 		t.Fatal(err)
 	}
 	cfg.Dir = dir
