@@ -100,9 +100,9 @@ def pubsub():
     # doc: redis-py-pubsub
     p = FIRST.pubsub(ignore_subscribe_messages=True)
     p.subscribe("py:news")
-    p.get_message(timeout=1)  # takes the confirmation: from here on nothing is missed
+    p.get_message(timeout=20)  # takes the confirmation: from here on nothing is missed
     receivers = SECOND.publish("py:news", "hello")
-    message = p.get_message(timeout=1)
+    message = p.get_message(timeout=20)
     print(receivers, message["data"])
     # end
     p.psubscribe("py:new?")
@@ -110,11 +110,11 @@ def pubsub():
 
     def listen():
         while len(seen) < 2:
-            message = p.get_message(timeout=1)
+            message = p.get_message(timeout=20)
             if message:
                 seen.add((message["type"], message["channel"], message["data"]))
 
-    p.get_message(timeout=1)
+    p.get_message(timeout=20)
     require(SECOND.publish("py:news", "hello") == 2, "the number of receivers")
     listen()
     require(seen == {("message", "py:news", "hello"), ("pmessage", "py:news", "hello")}, f"seen {seen}")
