@@ -195,6 +195,7 @@ func TestConnectionsFollowTheirUsers(t *testing.T) {
 // Who was removed while a node was paused can do nothing there when it goes on, least of
 // all make itself a user again: what it has sent waits until the node knows.
 func TestTheRemovedAtANodeThatWasAway(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)

@@ -20,6 +20,7 @@ const oneByOne = 5
 // Very many clients wait for one key on one node: each costs little memory, a
 // push asks and serves one of them at once, and all are served in order.
 func TestManyBlocked(t *testing.T) {
+	slow(t)
 	clients := manyBlocked
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err == nil && limit.Cur < uint64(clients+100) {

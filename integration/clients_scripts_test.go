@@ -71,6 +71,7 @@ func runScript(t *testing.T, c *cluster.Cluster, dir string, command ...string) 
 
 // The clients for Node that know all three kinds of endpoint.
 func TestNodeClients(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")
@@ -86,6 +87,7 @@ func TestNodeClients(t *testing.T) {
 
 // The libraries on top of them, whose keys are all of one group.
 func TestNodeLibraries(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")
@@ -101,6 +103,7 @@ func TestNodeLibraries(t *testing.T) {
 
 // Debian's redis-py.
 func TestRedisPy(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	python := requirePython(t)
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
@@ -113,6 +116,7 @@ func TestRedisPy(t *testing.T) {
 // The libraries for Go that stand on a client of their own choice, built from
 // their module. Their keys are all of one group.
 func TestGoLibraries(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	build := cluster.Spec{Name: "go build", Path: "go", Args: []string{"build", "-o", dir, "./..."}, Dir: goPrograms}

@@ -289,6 +289,7 @@ func TestRedirect(t *testing.T) {
 
 // The tools of Redis Cluster take coordd for one.
 func TestClusterTools(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
 		n := c.Others(c.Leader(t))[0]

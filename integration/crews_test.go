@@ -27,6 +27,7 @@ var crewCases = []struct {
 // at all, keyspace events come to all in the order of the writes, and locks are
 // granted in turn, while the leader is killed (promises P2, P3 and P6).
 func TestCrews(t *testing.T) {
+	slow(t)
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--snapshot-entries", "500"}})
 	var addrs []string
 	for _, n := range c.Nodes {
@@ -48,6 +49,7 @@ func TestCrews(t *testing.T) {
 
 // One redis-server has no fault that they find.
 func TestCrewsAcceptOneRedis(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	for _, c := range crewCases {
 		if !c.plain {
@@ -66,6 +68,7 @@ func TestCrewsAcceptOneRedis(t *testing.T) {
 
 // Two servers that do not know of one another are found out.
 func TestCrewsRefuseTwoServers(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	for _, c := range crewCases {
 		t.Run(c.name, func(t *testing.T) {

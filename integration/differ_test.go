@@ -29,6 +29,7 @@ const differShown = 12
 // real redis-server, and leave the same keys behind. COORDD_NO_REDIS=1 leaves
 // that out, where nobody can install one.
 func TestSameAsRedis(t *testing.T) {
+	slow(t)
 	if os.Getenv("COORDD_NO_REDIS") == "1" {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
 		return

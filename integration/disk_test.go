@@ -1,3 +1,5 @@
+//go:build linux
+
 package integration
 
 import (
@@ -17,6 +19,7 @@ import (
 // on a disk of its own that can be broken, in the order of the nodes.
 func onDisks(t *testing.T, c *cluster.Cluster, o faultfs.Options) []*faultfs.FS {
 	t.Helper()
+	slow(t)
 	if err := faultfs.Probe(); err != nil {
 		t.Skipf("NOT RUN: %v", err)
 	}

@@ -32,6 +32,7 @@ func fusions(t *testing.T, dir string, packages ...string) (places []string) {
 
 // What runs in apply rounds every product.
 func TestForbiddenFusion(t *testing.T) {
+	slow(t)
 	var packages []string
 	for _, f := range sourceTree(t) {
 		if dir := "./" + f.dir(); deterministic(f) && !slices.Contains(packages, dir) {
@@ -44,6 +45,7 @@ func TestForbiddenFusion(t *testing.T) {
 }
 
 func TestForbiddenFusionLawBites(t *testing.T) {
+	slow(t)
 	for body, want := range map[string]int{
 		"return a*b + c":             1,
 		"p := a * b; return c - p":   1,

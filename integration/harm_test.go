@@ -1,3 +1,5 @@
+//go:build linux
+
 package integration
 
 import (
@@ -5,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ const harmsOfEach = 8
 // says where, or starts with all that it had; and where it does not start,
 // coordd check knows why.
 func TestHarm(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(seed(t), 0))
 	whole := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: often}).Nodes[0]
@@ -49,15 +51,6 @@ func TestHarm(t *testing.T) {
 			t.Logf("%d of %d refused", refused, harmsOfEach)
 		})
 	}
-}
-
-// copySparse copies a data directory to a new path without writing the zeros
-// that make up most of each preallocated 64 MB WAL segment.
-func copySparse(to, from string) error {
-	if out, err := exec.Command("cp", "-RT", "--sparse=always", from, to).CombinedOutput(); err != nil {
-		return fmt.Errorf("cp: %w: %s", err, out)
-	}
-	return nil
 }
 
 // starts runs a node on a folder. It must have all entries, or refuse, and then

@@ -1,3 +1,5 @@
+//go:build linux
+
 package integration
 
 import (
@@ -49,6 +51,7 @@ func startApart(t *testing.T, args ...string) (c *cluster.Cluster, alone func(n 
 // then or later, and what the others have acknowledged meanwhile is not lost (redisraft's
 // issues 17, 28 and 44).
 func TestALeaderAloneRemovesNobody(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c, alone := startApart(t, "--request-timeout", "5s")
 	leader := c.Leader(t)

@@ -19,6 +19,7 @@ import (
 // Every limit of connections has Redis's name, holds from the CONFIG SET that
 // gives it, and is gone with the next one.
 func TestLimitsOfClients(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	for _, c := range []struct {
@@ -75,6 +76,7 @@ func TestAnOutputLimitOfNothing(t *testing.T) {
 // Clients get no descriptor that the node needs for its log: it goes on in new files
 // while more clients come than there is room for.
 func TestClientsLeaveFilesToTheLog(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	const files, room = 600, 600 - 64 - 256 - 64 - 32
 	narrow := filepath.Join(t.TempDir(), "coordd")

@@ -168,6 +168,7 @@ func TestProtectedMode(t *testing.T) {
 // What no entry of the log could hold is refused, whichever way it would get there, and
 // the node starts again.
 func TestWhatNoEntryCanHold(t *testing.T) {
+	slow(t)
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	large := strings.Repeat("x", 65<<20)
 	requireError(t, n, "ERR command is larger than a log entry may be", "SUBSCRIBE", large)

@@ -62,18 +62,21 @@ var nemesisFaults = []struct {
 // while the leader is killed and paused and while all nodes are killed at once;
 // clients of nodes that were not hurt see no error (promises P1 to P8).
 func TestLinearizable(t *testing.T) {
+	slow(t)
 	hurt(t, 1, runTime(t, shortRun))
 }
 
 // The same over three groups, each with its leader on another node, so that
 // every node that is lost is a leader.
 func TestLinearizableOverGroups(t *testing.T) {
+	slow(t)
 	hurt(t, 3, runTime(t, groupsRun))
 }
 
 // The same with the settings that are not the default: reads under a lease, on
 // clocks that all run alike here, and the other log.
 func TestLinearizableWithLeases(t *testing.T) {
+	slow(t)
 	hurt(t, 1, runTime(t, groupsRun), "--reads", "lease", "--raft-log", "bolt")
 }
 

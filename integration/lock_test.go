@@ -211,6 +211,7 @@ func TestLockedNodeDies(t *testing.T) {
 // Very many clients wait for one lock: that costs no processor time, and little
 // memory; an UNLOCK serves the first at once.
 func TestManyLocked(t *testing.T) {
+	slow(t)
 	const quiet = 2 * time.Second
 	clients := 10_000
 	var limit syscall.Rlimit

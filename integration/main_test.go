@@ -3,7 +3,9 @@ package integration
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"sync"
 	"testing"
@@ -30,9 +32,21 @@ var build = sync.OnceValues(func() (string, error) {
 	return cluster.Build("..", buildDir())
 })
 
+// slow leaves a test to make test-all: it takes more than a few seconds, or needs root,
+// FUSE or software that may have to be installed.
+func slow(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow test; run make test-all")
+	}
+}
+
 // binary is the path of the server under test.
 func binary(t testing.TB) string {
 	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("the process tests need Linux's /proc")
+	}
 	path, err := build()
 	if err != nil {
 		t.Fatal(err)
@@ -53,4 +67,13 @@ func seed(t testing.TB) uint64 {
 	}
 	t.Logf("COORDD_SEED=%d", seed)
 	return seed
+}
+
+// copySparse copies a data directory to a new path without writing the zeros
+// that make up most of each preallocated 64 MB WAL segment.
+func copySparse(to, from string) error {
+	if out, err := exec.Command("cp", "-RT", "--sparse=always", from, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("cp: %w: %s", err, out)
+	}
+	return nil
 }

@@ -49,6 +49,7 @@ func overload(t *testing.T) (clients int, run time.Duration) {
 // node takes more and more memory, nobody is taken for dead, and afterwards all
 // is as before.
 func TestOverload(t *testing.T) {
+	slow(t)
 	count, run := overload(t)
 	raiseFileLimit(t, uint64(3*count+1000))
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})

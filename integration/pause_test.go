@@ -117,6 +117,7 @@ const strokes = 4
 // The same while the pauses are as long as an election takes, so that the old
 // leader wakes up in the middle of it; a counter moves on all the while.
 func TestShortPausesNeverAnswerStale(t *testing.T) {
+	slow(t)
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	leader := c.Leader(t)
 	var acknowledged counter

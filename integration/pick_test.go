@@ -13,6 +13,7 @@ import (
 // Turns are exact over every window of a round, whatever nodes the picks came
 // through, across the death of a leader, snapshots and restarts of everything.
 func TestTurnsAreExactThroughFaults(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: often})
 	weights := map[string]int{"large": 5, "medium": 3, "small": 1}

@@ -56,6 +56,7 @@ func publish(t testing.TB, n *cluster.Node, channel, payload string, receivers i
 // Subscribers of all nodes get each message once, in one order, and are counted
 // wherever one asks.
 func TestPubSubOverAllNodes(t *testing.T) {
+	slow(t)
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
 		const each, messages = 30, 40
 		var all []*cluster.Client
@@ -185,6 +186,7 @@ func TestPublishAcrossTheLossOfTheLeader(t *testing.T) {
 
 // A subscriber that does not read is cut off, and nobody else notices.
 func TestSlowSubscriber(t *testing.T) {
+	slow(t)
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	slow, quick := subscribe(t, n, "flood"), subscribe(t, n, "flood")
 	before, err := cluster.ResidentBytes(n.Process().PID())
@@ -231,6 +233,7 @@ func TestSlowSubscriber(t *testing.T) {
 
 // A thousand subscribers, and how long a message takes to reach all of them.
 func TestManySubscribers(t *testing.T) {
+	slow(t)
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	const many = 1000
 	subs := make([]*cluster.Client, many)
@@ -262,6 +265,7 @@ func TestManySubscribers(t *testing.T) {
 
 // What COMMAND says of these words is what Redis says.
 func TestPubSubRowsAreRedis(t *testing.T) {
+	slow(t)
 	theirs, ok := transcript.StartRedis(t)
 	if !ok {
 		return

@@ -62,6 +62,7 @@ func flipAt(text string, after int) func([]byte) []byte {
 // A node does not start on a folder that has lost what others count on: one
 // line says what is broken, where, and what to do, and coordd check finds the same.
 func TestDamagedFolders(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	writeEntries(t, n, "early:", 100)

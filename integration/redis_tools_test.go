@@ -64,6 +64,7 @@ func requireNoComplaint(t *testing.T, out string) {
 }
 
 func TestRedisCLI(t *testing.T) {
+	slow(t)
 	eachTopology(t, func(t *testing.T, n *cluster.Node) {
 		cli := func(stdin string, args ...string) string { return tool(t, n, cliWithin, stdin, "redis-cli", args...) }
 		t.Run("plain", func(t *testing.T) {
@@ -133,6 +134,7 @@ const benchmarkRows = 20
 // redis-benchmark's whole default list runs, one command at a time and
 // pipelined, without an error.
 func TestRedisBenchmark(t *testing.T) {
+	slow(t)
 	eachTopology(t, func(t *testing.T, n *cluster.Node) {
 		requireCommands(t, n, benchmarked)
 		for _, run := range []struct{ pipeline, requests string }{{"1", "3000"}, {"16", "10000"}} {

@@ -1,3 +1,5 @@
+//go:build linux
+
 package integration
 
 import (
@@ -12,6 +14,7 @@ import (
 // Requests between nodes that arrive twice, since their answers are lost, and such that
 // arrive behind later ones: a write is applied once, in its turn, and a read shows it.
 func TestWhatArrivesTwiceOrLate(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c, between := startBetween(t)
 	defer between.Impose(func(_, _ int) network.Effect { return network.Effect{Stray: 0.01, Unheard: 0.05} })()
@@ -38,6 +41,7 @@ func TestWhatArrivesTwiceOrLate(t *testing.T) {
 // Nodes that are far from one another, as on two continents, still forward what their
 // clients ask for, though it takes three ways there and back until they have proven who they are.
 func TestNodesFarApart(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c, between := startBetween(t, "--heartbeat-timeout", "2s", "--election-timeout", "2s", "--cluster-secret-file", writeSecret(t, firstSecret))
 	defer between.Impose(func(_, _ int) network.Effect { return network.Effect{Delay: 150 * time.Millisecond} })()

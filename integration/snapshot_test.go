@@ -42,6 +42,7 @@ func requireEntries(t *testing.T, node *cluster.Node, prefix string, n int) {
 // Snapshots are taken and the log is cut without anybody asking, after so many
 // entries or so many bytes, and what is left on disk is enough to start from.
 func TestLogIsCut(t *testing.T) {
+	slow(t)
 	for _, flags := range [][]string{often, {"--snapshot-bytes", "64kb"}} {
 		t.Run(flags[0][2:], func(t *testing.T) {
 			n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: flags}).Nodes[0]
@@ -119,6 +120,7 @@ const snapshotKills = 8
 // that was acknowledged. The values are large, so that a snapshot takes a good
 // part of the time between two.
 func TestKillDuringSnapshot(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	s := seed(t)
 	r := rand.New(rand.NewPCG(s, s))
@@ -147,6 +149,7 @@ func TestKillDuringSnapshot(t *testing.T) {
 
 // The same for a follower that is being given one.
 func TestKillDuringCatchUp(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	s := seed(t)
 	r := rand.New(rand.NewPCG(s, s))

@@ -161,6 +161,7 @@ func TestTidyNames(t *testing.T) {
 
 // go.mod holds what the source needs, no more and no less.
 func TestTidyModule(t *testing.T) {
+	slow(t)
 	cmd := exec.Command("go", "mod", "tidy", "-diff")
 	cmd.Dir = moduleRoot(t)
 	if out, err := cmd.CombinedOutput(); err != nil {

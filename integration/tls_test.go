@@ -73,6 +73,7 @@ func requireReply(t *testing.T, c *cluster.Client, want string, args ...string) 
 // redis-cli and the three kinds of client of go-redis, over TLS alone: whatever
 // address a page or a message of Sentinel tells them, it is where TLS is spoken.
 func TestTLSClients(t *testing.T) {
+	slow(t)
 	c := startTLS(t, 3)
 	config := c.ca.Client(t, c.own)
 	plain := redis.NewClient(&redis.Options{Addr: c.secure[0], TLSConfig: config})
@@ -178,6 +179,7 @@ func TestSwitchMasterNamesTheRightPort(t *testing.T) {
 
 // The clients of other languages, over TLS alone.
 func TestTLSOtherLanguages(t *testing.T) {
+	slow(t)
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")
 	if diag := nodeModules(); diag != "" {

@@ -80,6 +80,7 @@ func (c *cachingClient) catchUp() error {
 // whichever order values and invalidations are on their way; and when it reads
 // one key, what it has of others is no older.
 func TestCachesAreNeverStale(t *testing.T) {
+	slow(t)
 	for _, options := range [][]string{nil, {"BCAST"}} {
 		t.Run(fmt.Sprint(options), func(t *testing.T) { neverStale(t, options) })
 	}
@@ -186,6 +187,7 @@ func conversation(t *testing.T, addr, pipeline string) string {
 // What a client changes itself it is told behind the reply to the command, and
 // before the next one, as Redis does it.
 func TestOwnChangesAsInRedis(t *testing.T) {
+	slow(t)
 	addrs := []string{cluster.StartRedis(t), cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0].Addr}
 	for _, pipeline := range []string{
 		"SET k 1",

@@ -35,6 +35,7 @@ const (
 var wallClock = transcript.Rules{WallClock: true}
 
 func TestTranscriptsOnOneNode(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	playBoth(t, transcript.NewTCP(n.Addr), transcript.NewTCP(n.Addr), wallClock)
@@ -90,6 +91,7 @@ func TestTranscriptsOnThreeNodes(t *testing.T) {
 // The corpus itself is held against a real redis-server. COORDD_NO_REDIS=1
 // leaves that out, where nobody can install one.
 func TestTranscriptsOnRedis(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	if os.Getenv("COORDD_NO_REDIS") == "1" {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")

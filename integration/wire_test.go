@@ -216,6 +216,7 @@ func TestSlowLoris(t *testing.T) {
 
 // Ten thousand connections that do nothing harm nobody, and still work.
 func TestIdleClients(t *testing.T) {
+	slow(t)
 	raiseFileLimit(t, idleClients+2000)
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--maxclients", "20000"}}).Nodes[0]
 	w := startWitness(t, n)

@@ -20,6 +20,7 @@ func plainKinds() []load.Kind {
 // nobody hurts is linearizable. What was seen last can be kept all the same, for who has
 // found something else.
 func TestWorkloadAcceptsOneRedis(t *testing.T) {
+	slow(t)
 	t.Setenv("COORDD_ARTIFACTS", t.TempDir())
 	w := load.Start(t, seed(t), plainKinds(), cluster.StartRedis(t))
 	letRun(t, proofRun, w.Failed)
@@ -43,6 +44,7 @@ func TestWorkloadAcceptsOneRedis(t *testing.T) {
 // And it finds every fault at once where there are two servers that do not
 // know of one another.
 func TestWorkloadRefusesTwoRedises(t *testing.T) {
+	slow(t)
 	w := load.Start(t, seed(t), plainKinds(), cluster.StartRedis(t), cluster.StartRedis(t))
 	letRun(t, proofRun, w.Failed)
 	if v := w.Finish(); len(v.Faults) < len(plainKinds())*load.KeysPerKind {

@@ -32,7 +32,7 @@ const (
 // with the race detector. flags are further ones of go build.
 func Build(root, dir string, flags ...string) (string, error) {
 	binary := filepath.Join(dir, "coordd")
-	args := []string{"build", "-o", binary}
+	args := []string{"build", "-ldflags=-w", "-o", binary} // linking is faster without DWARF
 	if os.Getenv("COORDD_RACE") == "1" {
 		args = append(args, "-race")
 	}

@@ -5,7 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-
+	"testing"
 	"time"
 )
 
@@ -14,11 +14,14 @@ const installWithin = 5 * time.Minute
 
 // Require returns the path of a program, and installs its package where it is
 // missing and that can be done: as root, with apt-get. Otherwise the test
-// fails; it is never skipped.
+// fails. Under go test -short nothing is installed and the test is skipped.
 func Require(t T, program, debianPackage string) string {
 	t.Helper()
 	if path, err := exec.LookPath(program); err == nil {
 		return path
+	}
+	if test, ok := t.(testing.TB); ok && testing.Short() {
+		test.Skipf("%s is not installed (package %s)", program, debianPackage)
 	}
 	apt, err := exec.LookPath("apt-get")
 	if err != nil || os.Geteuid() != 0 {

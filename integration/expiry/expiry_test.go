@@ -24,6 +24,9 @@ const (
 type binaries struct{ old, new string }
 
 func TestExpiry(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs the last release from git history")
+	}
 	release, current := build.Sources(t)
 	b := binaries{old: release.Build(t, release.ClockPatch()), new: current.Build(t, current.ClockPatch())}
 	run := func(name string, test func(*testing.T)) {

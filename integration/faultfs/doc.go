@@ -1,3 +1,5 @@
+//go:build linux
+
 // Package faultfs is a file system for tests that forgets, fills up, errs and
 // hangs. It is mounted with FUSE on a folder, before a node is started that keeps
 // its data there; the test decides what goes wrong, for all files or for those

@@ -1,3 +1,5 @@
+//go:build linux
+
 package faultfs
 
 import (
@@ -17,6 +19,9 @@ import (
 // requireMounts says so loudly when nothing can be mounted.
 func requireMounts(t *testing.T) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("needs FUSE")
+	}
 	if err := Probe(); err != nil {
 		t.Skipf("NOT RUN: %v", err)
 	}

@@ -44,7 +44,7 @@ var measures = []measure{
 		return float64(bytes) / (1 << 20), err
 	}},
 	{"keys", tolerance{0.02, 200}, func(l *look) (float64, error) { return l.keys() }},
-	{"processor, us a turn", tolerance{0.30, 20}, func(l *look) (float64, error) {
+	{"CPU, us per operation", tolerance{0.30, 20}, func(l *look) (float64, error) {
 		return float64(l.worked.Microseconds()) / float64(max(l.turns, 1)), nil
 	}},
 }

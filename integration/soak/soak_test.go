@@ -11,6 +11,9 @@ import (
 // The short form of a run: everything is done and read. Whether something grows needs
 // longer.
 func TestSoak(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a cluster under load")
+	}
 	root, err := cluster.ModuleRoot()
 	if err != nil {
 		t.Fatal(err)
@@ -36,6 +39,9 @@ func TestSoak(t *testing.T) {
 
 // Every sort of turn and visit runs against a server without an error.
 func TestTurnsAndVisits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds its own server")
+	}
 	root, err := cluster.ModuleRoot()
 	if err != nil {
 		t.Fatal(err)

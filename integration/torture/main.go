@@ -1,3 +1,5 @@
+//go:build linux
+
 // Torture runs a cluster of real processes, has clients work on it, and hurts it in
 // all ways that it knows, for as long as it is told to. What the clients saw must
 // keep the promises of the README all the while. See docs/TESTING.md.
@@ -28,9 +30,6 @@ func program() int {
 	if err != nil {
 		return cluster.ExitCode(err)
 	}
-	if c.table != "" {
-		return cluster.ExitCode(printTable(os.Stdout, c.table))
-	}
 	p := cluster.NewProgram(fmt.Sprintf("seed-%d", c.seed))
 	rep := &report{}
 	began := time.Now()
@@ -52,7 +51,6 @@ type config struct {
 	old      string   // another coordd, which some nodes run; or ""
 	mixed    bool     // old is built from the last release
 	record   string   // file that a line about the run is appended to; or ""
-	table    string   // such a file, to be told of in place of a run; or ""
 }
 
 // parse reads the command line.
@@ -73,7 +71,6 @@ func parse(args []string) (c config, err error) {
 	f.BoolVar(&c.mixed, "mixed", false, "mix in the last release, upgrade and roll back nodes, and finish the upgrade after two thirds of the run")
 	out := f.String("out", "", "`folder` for histories, logs and pictures of a failure (default: a temporary one)")
 	f.StringVar(&c.record, "record", "", "`file` that a line of JSON about the run is appended to")
-	f.StringVar(&c.table, "table", "", "`file` of --record: prints what docs/TESTING.md tells of it, and runs nothing")
 	if err := f.Parse(args); err != nil {
 		return c, err
 	}
@@ -86,9 +83,6 @@ func parse(args []string) (c config, err error) {
 	}
 	if *out != "" {
 		os.Setenv("COORDD_ARTIFACTS", *out)
-	}
-	if c.table != "" {
-		return c, nil
 	}
 	if c.root, err = cluster.ModuleRoot(); err != nil {
 		return c, err

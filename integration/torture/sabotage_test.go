@@ -1,3 +1,5 @@
+//go:build linux
+
 package main
 
 import (
@@ -15,6 +17,9 @@ import (
 // Every sabotage, and the clock, still fit the source: what they change is there
 // once, and what comes of it compiles.
 func TestSabotagesApply(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles every sabotage")
+	}
 	root, err := cluster.ModuleRoot()
 	if err != nil {
 		t.Fatal(err)

@@ -1,10 +1,10 @@
+//go:build linux
+
 package main
 
 import (
 	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +15,9 @@ const shortRun = 40 * time.Second
 
 // The short form of a run: some of each sort of fault, over two groups.
 func TestTorture(t *testing.T) {
+	if testing.Short() {
+		t.Skip("injects faults for 40 seconds")
+	}
 	c := config{
 		seed: uint64(time.Now().UnixNano()), limit: shortRun, nodes: 3, groups: 2,
 		faults: []string{
@@ -81,33 +84,6 @@ func TestParse(t *testing.T) {
 			t.Errorf("%q is not a fault of its own", f.name)
 		}
 		names[f.name] = true
-	}
-}
-
-// What runs came to is added up, but for those with a bug built in.
-func TestTable(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "record")
-	for _, rep := range []report{
-		{Minutes: 30, Took: 3600, Faults: map[string]int{"delay": 2}, Judged: map[string]int{"list": 5, "set": 6}},
-		{Minutes: 30, Took: 900, Faults: map[string]int{"delay": 1, "loss": 0}, Violations: []string{"x"}},
-		{Minutes: 30, Took: 900, Faults: map[string]int{"delay": 1}, Sabotage: "no-dedup"},
-	} {
-		if err := cluster.AppendLine(path, &rep); err != nil {
-			t.Fatal(err)
-		}
-	}
-	var out strings.Builder
-	if err := printTable(&out, path); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		"2 runs, 0.8 hours of faults, 11 operations judged, 0 histories not judged for lack of time, 1 things wrong.",
-		"| delay | 3 | 2 | 0.8 | 11 | 0 | 1 things wrong in runs with it |",
-		"| loss | 0 | 1 | 0.2 | 0 | 0 | 1 things wrong in runs with it |",
-	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("%q is missing in\n%s", want, out.String())
-		}
 	}
 }
 

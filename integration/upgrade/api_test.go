@@ -10,6 +10,9 @@ import (
 )
 
 func TestGoAPI(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs the last release from git history")
+	}
 	release, current := build.Sources(t)
 	apidiff := filepath.Join(t.TempDir(), "apidiff")
 	if out, err := exec.Command("go", "build", "-C", "../apidiff", "-buildvcs=false", "-o", apidiff).CombinedOutput(); err != nil {

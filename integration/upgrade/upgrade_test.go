@@ -17,6 +17,9 @@ type binaries struct{ old, new string }
 var holdVersion = []string{fmt.Sprint("COORDD_MAX_FEATURE_VERSION=", build.ReleaseFeatureVersion)}
 
 func TestUpgrade(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs the last release from git history")
+	}
 	release, current := build.Sources(t)
 	b := binaries{old: release.Build(t), new: current.Build(t)}
 	t.Run("RollingUnderLoad", b.testRollingUnderLoad)

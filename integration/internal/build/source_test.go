@@ -11,6 +11,9 @@ import (
 )
 
 func TestReleaseMissingFromHistory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs git")
+	}
 	repository := t.TempDir()
 	if out, err := exec.Command("git", "init", repository).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -22,6 +25,9 @@ func TestReleaseMissingFromHistory(t *testing.T) {
 }
 
 func TestReleaseFromAnotherUsersCheckout(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs the last release from git history")
+	}
 	t.Setenv("GIT_TEST_ASSUME_DIFFERENT_OWNER", "1")
 	root, err := cluster.ModuleRoot()
 	if err != nil {
