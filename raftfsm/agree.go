@@ -37,7 +37,10 @@ const (
 func (g *Group) checkpoint(index uint64, state Frozen) {
 	g.goFunc(func() {
 		defer state.Release()
-		g.lastCheck.Store(&Checkpoint{Index: index, Hash: state.Hash()})
+		_ = g.guard(func() error { // fails only if the node has stopped
+			g.lastCheck.Store(&Checkpoint{Index: index, Hash: state.Hash()})
+			return nil
+		})
 	})
 }
 

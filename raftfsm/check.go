@@ -321,7 +321,9 @@ func (r *replayed) apply(dir string, l *raft.Log) error {
 	if err := judgeEntry(dir, l); err != nil {
 		return err
 	}
-	r.fsm.ApplyBatch([]*raft.Log{l})
+	if err := r.fsm.apply([]*raft.Log{l}); err != nil {
+		return err
+	}
 	r.fsm.group.running.Wait() // for the hash at a checkpoint
 	if l.Type == raft.LogConfiguration {
 		r.configuration = raft.DecodeConfiguration(l.Data)

@@ -100,7 +100,9 @@ func (p scriptedPeers) replicate(term uint64, l scriptedLog, commit uint64) {
 func (p scriptedPeers) installSnapshot(term uint64, l scriptedLog) {
 	p.t.Helper()
 	f := offlineFSM(1, &folder{dir: p.node.cfg.Dir}, newToy())
-	f.ApplyBatch(l)
+	if err := f.apply(l); err != nil {
+		p.t.Fatal(err)
+	}
 	state, err := f.Snapshot()
 	if err != nil {
 		p.t.Fatal(err)

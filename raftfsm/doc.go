@@ -9,8 +9,8 @@
 //     committed and applied, across changes of leader, each exactly once.
 //  3. Call Group.ReadIndex before reading the machine, then read. The read is
 //     linearizable on every node.
-//  4. End the process when Config.Fatal is called: the node can no longer keep
-//     its word, most often because its disk failed.
+//  4. Close the node, or exit, after Config.Fatal is called: it has stopped
+//     permanently, most often because its disk failed.
 //
 // DESIGN.md in this folder tells how and why: the life of a command, retries,
 // reads, time, founding and membership, and the proofs of agreement.

@@ -90,22 +90,24 @@ func (f *fsm) raiseFeatureVersion(v int64) {
 	f.feature.Store(v)
 }
 
-// Apply implements raft.FSM; raft uses ApplyBatch instead.
-func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
-
-// ApplyBatch implements raft.BatchingFSM. Unlike Apply it also sees changes of
-// configuration, so that the applied index reaches them.
-func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
+// apply applies committed entries. It also takes configuration changes, so that the
+// applied index reaches them. An error is fatal.
+func (f *fsm) apply(logs []*raft.Log) error {
 	for _, l := range logs {
+		if err := f.group.node.failure(); err != nil {
+			return err
+		}
 		if l.Type == raft.LogCommand {
-			f.applyEntry(l)
+			if err := f.applyEntry(l); err != nil {
+				return err
+			}
 		}
 		f.entries.Add(1)
 		f.bytes.Add(int64(len(l.Data)))
 	}
 	f.applied.set(logs[len(logs)-1].Index)
 	f.group.afterApply()
-	return make([]any, len(logs))
+	return nil
 }
 
 // planned is what one section of an entry comes to.
@@ -115,13 +117,10 @@ type planned struct {
 	fresh   int // how many of its commands are new
 }
 
-func (f *fsm) applyEntry(l *raft.Log) {
+func (f *fsm) applyEntry(l *raft.Log) error {
 	e, err := parseEntry(l.Data)
 	if err != nil {
-		err = fmt.Errorf("group %d, log index %d: %w; a newer coordd may have written it: "+
-			"this node stops rather than differ from the others", f.group.ID, l.Index, err)
-		f.group.node.fatal(err)
-		panic(err)
+		return fmt.Errorf("cannot apply entry %d of group %d: %w; a newer coordd may have written it", l.Index, f.group.ID, err)
 	}
 	f.adjustClocks(&e)
 	if e.kind == featureEntry {
@@ -139,6 +138,7 @@ func (f *fsm) applyEntry(l *raft.Log) {
 		replies = replies[p.fresh:]
 		f.deliver(p)
 	}
+	return nil
 }
 
 // plan finds out which commands of an entry are new, and counts them as applied.

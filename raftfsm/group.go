@@ -41,6 +41,9 @@ type Group struct {
 
 	lease lease
 
+	stopOnce    sync.Once
+	raftStopped raft.Future // set by stop
+
 	mu       sync.Mutex              // guards all below
 	proposer *proposer               // not nil while ready
 	origins  map[string]*peer.Frames // streams from nodes that forward to us
@@ -237,7 +240,7 @@ func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
 	}
 }
 
-// checkOwn ends the process when the log has commands under this node's name, numbered up to next
+// checkOwn stops the node when the log has commands under this node's name, numbered up to next
 // and of a start of it, that it has never sent. Its own would be taken for those.
 func (g *Group) checkOwn(start, next uint64) {
 	if g.outbox.foreign(start, next) {
@@ -277,27 +280,5 @@ func poke(ch chan struct{}) {
 // commit appends an entry without commands and waits until it is applied.
 func (g *Group) commit(e entry) error { return g.await(g.raft.Apply(e.append(nil), 0)) }
 
-// await waits for what raft makes of a request, or for the group's end: a raft that
-// shuts down forgets committed entries which its state machine had yet to take, and
-// answers nobody who waits for them.
-func (g *Group) await(f raft.Future) error {
-	answer := make(chan error, 1)
-	go func() { answer <- f.Error() }()
-	select {
-	case err := <-answer:
-		return err
-	case <-g.closed:
-		return raft.ErrRaftShutdown
-	}
-}
-
 // errNotLeader says that this node does not lead the group, or may not serve yet.
 var errNotLeader = errors.New("not the leader of this group")
-
-// close ends the group's goroutines and its raft.
-func (g *Group) close() error {
-	close(g.closed)
-	err := g.raft.Shutdown().Error()
-	g.running.Wait()
-	return errors.Join(err, g.trans.Close(), g.logs.Close())
-}

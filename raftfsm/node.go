@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,10 @@ type Config struct {
 	TLSPort       int    // told to clients that speak TLS, on the same host; 0: none
 	Groups        int    // Raft groups for keys, fixed when the cluster is founded; 1..64
 
+	// PeerListener, if not nil, is used instead of listening on PeerAddr. The node owns
+	// it: Close closes it, and so does an Open that fails.
+	PeerListener net.Listener
+
 	BootstrapExpect int      // nodes that found the cluster together; 1: this one alone; 0: it joins one that exists
 	Join            []string // peer addresses of nodes to found a cluster with, or to join
 
@@ -47,8 +52,10 @@ type Config struct {
 	// NewMachine makes the empty state of a group of keys (1..groups). It is told
 	// how many there are, since entries are applied before Open returns.
 	NewMachine func(group uint32, groups int) Machine
-	// Fatal ends the process: the node cannot go on without risking its word.
-	// It is called at most once and must not return to normal service.
+	// Fatal is called at most once, after an unrecoverable error has stopped the node: it
+	// no longer votes, acknowledges, applies or serves anything. Fatal may exit the
+	// process or return, but must not wait for Close. If it is called during Open, Open
+	// fails with the same error.
 	Fatal func(error)
 	// Log takes what an operator should know; raft's own log goes there too, from
 	// level Warn on.
@@ -78,9 +85,12 @@ type Node struct {
 	maxFeature atomic.Int64         // see Config.MaxFeatureVersion
 	reached    map[uint32]testimony // what others remember of this node, by group; while it starts
 
-	boot      string // made at each start
-	start     uint64 // which start of this node it is: 1, 2, ...
+	boot  string // made at each start
+	start uint64 // which start of this node it is: 1, 2, ...
+
 	fatalOnce sync.Once
+	fatalErr  atomic.Pointer[error]
+	failed    chan struct{} // closed once fatalErr is set
 
 	removing sync.Mutex    // held from a removal's quorum check until its tombstone is written
 	left     chan struct{} // see Left
@@ -100,6 +110,9 @@ type Node struct {
 func Open(ctx context.Context, cfg Config) (*Node, error) {
 	f, err := openFolder(cfg.Dir)
 	if err != nil {
+		if cfg.PeerListener != nil {
+			err = errors.Join(err, cfg.PeerListener.Close())
+		}
 		return nil, err
 	}
 	if cfg.clock == nil {
@@ -112,17 +125,20 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.caller = peer.NewCaller(n.link, n.identity)
 	n.confirmer = newConfirmer(n)
 	n.registry = newRegistry()
-	n.left = make(chan struct{})
+	n.left, n.failed = make(chan struct{}), make(chan struct{})
 	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)
 	n.reached = map[uint32]testimony{}
+	if cfg.PeerListener != nil {
+		n.listener = peer.NewListener(cfg.PeerListener, n.link, n.accept)
+	} else if n.listener, err = peer.Listen(cfg.PeerAddr, n.link, n.accept); err != nil {
+		return nil, errors.Join(fmt.Errorf("peer port: %w", err), n.Close())
+	}
 	if n.stable, err = openStable(cfg.Dir, f.node.Founded); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	if n.listener, err = peer.Listen(cfg.PeerAddr, n.link, n.accept); err != nil {
-		return nil, errors.Join(fmt.Errorf("peer port: %w", err), n.Close())
-	}
 	n.listener.Serve()
-	if err := n.enter(ctx); err != nil {
+	err = n.enter(ctx)
+	if err = cmp.Or(n.failure(), err); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.goFunc(n.keepMembership)
@@ -202,42 +218,4 @@ func (n *Node) accept(conn net.Conn, p peer.Preamble) error {
 		return nil
 	}
 	return fmt.Errorf("unknown kind of connection %q", byte(p.Kind))
-}
-
-// closeAll closes groups at the same time. One that has to wait for other nodes may take
-// seconds, and until its turn came a group that nobody took over would be led by this node,
-// which confirms no reads any more.
-func closeAll(groups []*Group) []error {
-	errs := make([]error, len(groups))
-	var closing sync.WaitGroup
-	for i, g := range groups {
-		closing.Go(func() { errs[i] = g.close() })
-	}
-	closing.Wait()
-	return errs
-}
-
-// Close stops the node in order: leadership is handed on where that is quick, a
-// snapshot is taken where that makes the next start shorter, then groups, peer
-// port and stores end.
-func (n *Node) Close() error {
-	n.cancel()
-	n.handOver()
-	n.mu.Lock()
-	groups := n.groups
-	n.mu.Unlock()
-	for _, g := range groups {
-		g.shortenStart()
-	}
-	n.confirmer.close()
-	n.caller.Close()
-	errs := closeAll(groups)
-	if n.listener != nil {
-		errs = append(errs, n.listener.Close())
-	}
-	n.wg.Wait()
-	if n.stable != nil {
-		errs = append(errs, n.stable.Close())
-	}
-	return errors.Join(append(errs, n.folder.close())...)
 }

@@ -134,7 +134,9 @@ func (g *Group) openRaft(stable groupStable, found stored, founders []Member) er
 	}
 	dir := g.node.folder.groupDir(g.ID)
 	return carefully(dir, func() (err error) {
-		g.raft, err = raft.NewRaft(conf, g.fsm, g.logs, &risingStable{groupStable: stable}, g.snaps, g.trans)
+		n := g.node
+		g.raft, err = raft.NewRaft(conf, failStopFSM{g}, failStopLog{g.logs, n},
+			failStopStable{&risingStable{groupStable: stable}, n}, failStopSnapshots{g.snaps, n}, g.trans)
 		if err != nil && g.fsm.refused != nil {
 			return fmt.Errorf("the newest snapshot in %s has the right checksum and cannot be restored: %w; "+
 				"a newer coordd may have written it", dir, g.fsm.refused)

@@ -49,6 +49,7 @@ type outbox struct {
 	mu     sync.Mutex // guards all below; held across sink.push, which does not block
 	base   uint64     // number of slots[0]; all below have their answers
 	slots  []slot
+	closed bool
 	sink   sink      // nil while no leader is known
 	handed int       // slots[:handed] are what it got
 	flying int       // bytes of those without an answer
@@ -70,7 +71,7 @@ type call struct {
 	replies [][]byte
 	left    int
 	pushed  bool          // some sink got it: from here on it may be applied
-	done    chan struct{} // closed when left is 0
+	done    chan struct{} // closed when left is 0, or with the outbox
 }
 
 func newOutbox(origin string, start uint64) *outbox {
@@ -89,6 +90,10 @@ func (o *outbox) propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	c := &call{replies: make([][]byte, len(cmds)), left: len(cmds), done: make(chan struct{})}
 	looping := ofLoops(ctx, len(cmds))
 	o.mu.Lock()
+	if o.closed {
+		o.mu.Unlock()
+		return nil, ErrUnavailable
+	}
 	first := o.base + uint64(len(o.slots))
 	for i, cmd := range cmds {
 		o.slots = append(o.slots, slot{call: c, at: int32(i), cmd: cmd})
@@ -102,7 +107,9 @@ func (o *outbox) propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	for {
 		select {
 		case <-c.done:
-			return c.replies, nil
+			if c.left == 0 {
+				return c.replies, nil
+			}
 		case <-late:
 			late = nil
 			if !o.holdsBack(c) {
@@ -140,6 +147,22 @@ func (o *outbox) giveUp(c *call, first uint64, n int) ([][]byte, error) {
 		return nil, ErrUnknownOutcome
 	}
 	return nil, ErrUnavailable
+}
+
+// close fails all pending and future calls.
+func (o *outbox) close() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.closed = true
+	var last *call // the slots of a call are adjacent
+	for i := range o.slots {
+		s := &o.slots[i]
+		if s.call != nil && s.call != last {
+			last = s.call
+			close(last.done)
+		}
+		s.cmd, s.call = nil, nil
+	}
 }
 
 // retarget turns to another sink (nil: none) and sends it all that is unanswered.

@@ -124,7 +124,7 @@ func (p *proposer) propose(e entry) {
 	p.flying.Add(1)
 	f := p.raft.Apply(e.append(make([]byte, 0, size)), 0)
 	go func() {
-		err := f.Error()
+		err := awaitFuture(f, p.quit)
 		p.flying.Add(-1)
 		p.mu.Lock()
 		p.pace.ends()

@@ -45,7 +45,7 @@ type readMark struct {
 // Read returns when this node's state machine may be read at the level that the
 // node is set to: at once with ReadStale, else as ReadIndex.
 func (g *Group) Read(ctx context.Context) (now int64, err error) {
-	if g.node.cfg.Reads == ReadStale {
+	if g.node.cfg.Reads == ReadStale && !g.isClosed() {
 		return g.Now(), nil
 	}
 	return g.ReadIndex(ctx)
@@ -58,12 +58,12 @@ func (g *Group) Now() int64 { return g.clock.now() }
 // before. now is the leader's clock in ms. Without a leader it waits until ctx ends
 // and returns ErrUnavailable.
 func (g *Group) ReadIndex(ctx context.Context) (now int64, err error) {
-	for {
+	for !g.isClosed() {
 		m, err := g.mark(ctx)
 		if err == nil {
 			err = g.reach(ctx, m)
 		}
-		if err == nil {
+		if err == nil && !g.isClosed() {
 			return m.now, nil
 		}
 		select {
@@ -72,6 +72,7 @@ func (g *Group) ReadIndex(ctx context.Context) (now int64, err error) {
 		case <-time.After(readRetry):
 		}
 	}
+	return 0, ErrUnavailable
 }
 
 // readRetry is the pause before a read that found no leader asks again.
@@ -165,6 +166,9 @@ func (g *Group) reach(ctx context.Context, m readMark) error {
 			t.Stop()
 			return ctx.Err()
 		case <-t.C:
+			if g.isClosed() {
+				return ErrUnavailable
+			}
 			pause = min(2*pause, steerInterval)
 		}
 	}

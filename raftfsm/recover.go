@@ -201,12 +201,11 @@ func (r *Recovery) build(beside func(dir string) error) error {
 	if err != nil {
 		return err
 	}
-	n := &Node{folder: &target, stable: stable, cfg: Config{Fatal: func(error) {}}}
 	for id, state := range r.states {
 		if err := r.buildGroup(&target, uint32(id), state); err != nil {
 			return errors.Join(err, stable.Close())
 		}
-		if err := n.groupStable(uint32(id)).SetUint64(keyTerm, r.term); err != nil {
+		if err := (groupStable{stable, uint32(id), stablePath(target.dir), func(error) {}}).SetUint64(keyTerm, r.term); err != nil {
 			return errors.Join(err, stable.Close())
 		}
 	}

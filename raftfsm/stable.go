@@ -94,6 +94,9 @@ func (s groupStable) key(k []byte) []byte { return append([]byte(groupPrefix(s.g
 func (s groupStable) Set(k, v []byte) error {
 	key := s.key(k)
 	sealed := binary.BigEndian.AppendUint64(append([]byte(nil), v...), stableSum(key, v))
+	defer watchStall(realTimer, func() {
+		s.fatal(fmt.Errorf("writing a term or vote to %s has hung for %v: the disk does not answer", s.path, stallLimit))
+	}).stop()
 	if err := s.store.Set(key, sealed); err != nil {
 		s.fatal(fmt.Errorf("term or vote could not be written to %s: %w", s.path, withSpace(s.path, err)))
 		return err

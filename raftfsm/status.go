@@ -83,11 +83,11 @@ func takenAt(id string) int64 {
 func (g *Group) hasLeader() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.proposer != nil || (g.forward != nil && !g.forward.broken.Load())
+	return !g.isClosed() && (g.proposer != nil || g.forward != nil && !g.forward.broken.Load())
 }
 
 // Leads tells whether this node leads the group and serves it.
-func (g *Group) Leads() bool { return g.ready.Load() != 0 }
+func (g *Group) Leads() bool { return g.ready.Load() != 0 && !g.isClosed() }
 
 // WaitReady waits until every group has a leader that this node can reach.
 func (n *Node) WaitReady(ctx context.Context) error {
@@ -96,6 +96,8 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	for !n.allReady() {
 		select {
 		case <-ctx.Done():
+			return ErrUnavailable
+		case <-n.ctx.Done():
 			return ErrUnavailable
 		case <-t.C:
 		}
@@ -110,9 +112,4 @@ func (n *Node) allReady() bool {
 		}
 	}
 	return true
-}
-
-// fatal reports the first reason for which the node cannot go on.
-func (n *Node) fatal(err error) {
-	n.fatalOnce.Do(func() { n.cfg.Fatal(err) })
 }

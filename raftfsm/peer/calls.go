@@ -151,7 +151,10 @@ func (c *Caller) run(l *line) {
 	conn, err := c.link.Dial(l.to.Addr, Preamble{Kind: Calls, From: c.self(), To: l.to.Node}, dialTimeout)
 	if err != nil {
 		l.fail(err)
-		time.Sleep(redialPause) // requests made meanwhile fail at once, and no dialling storm begins
+		select {
+		case <-time.After(redialPause): // requests fail at once meanwhile, which limits the dial rate
+		case <-c.link.ctx.Done():
+		}
 		return
 	}
 	f := NewFrames(conn)

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -27,6 +28,10 @@ type Link struct {
 	came    seldom       // and about who came
 	lobby   *lobby.Lobby // of those who come
 
+	outbound connSet
+	ctx      context.Context // cancelled by Close
+	cancel   context.CancelFunc
+
 	mu       sync.Mutex          // guards all below
 	mistrust map[string]mistrust // by address
 	moved    map[string]string   // where nodes have said that they are now, by node id
@@ -42,10 +47,17 @@ type mistrust struct {
 // does not flood, whatever strangers do.
 func NewLink(proof *Proof, log *slog.Logger) *Link {
 	l := &Link{log: log, mistrust: map[string]mistrust{}, moved: map[string]string{}, lobby: lobby.New(room, seats, stay)}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
 	if proof != nil {
 		l.secure = proof.config()
 	}
 	return l
+}
+
+// Close closes every dialed connection and makes pending and future dials fail.
+func (l *Link) Close() {
+	l.cancel()
+	l.outbound.close()
 }
 
 // mistrustPause is how long nobody is dialled again who was not believed, or
@@ -84,10 +96,14 @@ func (l *Link) dial(addr string, p Preamble, timeout time.Duration) (net.Conn, e
 	if why := l.mistrusts(addr); why != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnproven, why)
 	}
-	raw, err := net.DialTimeout("tcp", addr, timeout)
+	raw, err := (&net.Dialer{Timeout: timeout}).DialContext(l.ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
+	if !l.outbound.add(raw) {
+		return nil, net.ErrClosed
+	}
+	raw = &trackedConn{Conn: raw, key: raw, owner: &l.outbound}
 	conn, err := l.greet(raw, p, timeout)
 	if err == nil {
 		l.lobby.Trust(raw.RemoteAddr())

@@ -18,10 +18,9 @@ type Listener struct {
 	link   *Link
 	accept Accept
 
-	mu     sync.Mutex // guards conns, closed
-	conns  map[net.Conn]struct{}
-	closed bool
-	wg     sync.WaitGroup // the accept loop and the handshakes
+	conns     connSet
+	closePort func() error   // closes ln once
+	wg        sync.WaitGroup // the accept loop and the handshakes
 }
 
 // Listen opens the peer port, whose connections prove themselves as link says.
@@ -31,7 +30,12 @@ func Listen(addr string, link *Link, accept Accept) (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Listener{ln: ln, link: link, accept: accept, conns: map[net.Conn]struct{}{}}, nil
+	return NewListener(ln, link, accept), nil
+}
+
+// NewListener is like Listen for an open listener, of which it takes ownership.
+func NewListener(ln net.Listener, link *Link, accept Accept) *Listener {
+	return &Listener{ln: ln, link: link, accept: accept, closePort: sync.OnceValue(ln.Close)}
 }
 
 // Addr is the address listened on.
@@ -50,21 +54,20 @@ func (l *Listener) loop() {
 	for {
 		conn, err := l.ln.Accept()
 		switch {
-		case errors.Is(err, net.ErrClosed):
+		case errors.Is(err, net.ErrClosed), err != nil && l.conns.isClosed():
 			return
 		case err != nil: // out of file descriptors, most likely: let some go first
 			time.Sleep(50 * time.Millisecond)
 			continue
 		}
-		if !l.track(conn) {
-			conn.Close()
+		if !l.conns.add(conn) {
 			return
 		}
 		l.wg.Add(1)
 		go func() {
 			defer l.wg.Done()
 			if !l.link.lobby.Enter(conn) {
-				l.forget(conn)
+				l.conns.remove(conn)
 				return
 			}
 			defer l.link.lobby.Leave(conn)
@@ -74,7 +77,7 @@ func (l *Listener) loop() {
 }
 
 func (l *Listener) handshake(raw net.Conn) {
-	tracked := &trackedConn{Conn: raw, key: raw, owner: l}
+	tracked := &trackedConn{Conn: raw, key: raw, owner: &l.conns}
 	if raw.SetDeadline(time.Now().Add(handshakeTimeout)) != nil {
 		tracked.Close()
 		return
@@ -97,48 +100,18 @@ func (l *Listener) handshake(raw net.Conn) {
 	close(ready.open)
 }
 
-// Close stops accepting and ends every connection accepted so far.
+// Stop closes the port and every accepted connection without waiting.
+func (l *Listener) Stop() {
+	l.conns.close()
+	_ = l.closePort() // Close reports the error
+}
+
+// Close calls Stop and waits for the listener's goroutines.
 func (l *Listener) Close() error {
-	l.mu.Lock()
-	l.closed = true
-	conns := l.conns
-	l.conns = map[net.Conn]struct{}{}
-	l.mu.Unlock()
-	err := l.ln.Close()
+	l.Stop()
 	l.link.lobby.Close()
-	for c := range conns {
-		c.Close()
-	}
 	l.wg.Wait()
-	return err
-}
-
-func (l *Listener) track(c net.Conn) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed {
-		return false
-	}
-	l.conns[c] = struct{}{}
-	return true
-}
-
-func (l *Listener) forget(c net.Conn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.conns, c)
-}
-
-// trackedConn leaves its listener's list when it is closed.
-type trackedConn struct {
-	net.Conn
-	key   net.Conn // as it was accepted
-	owner *Listener
-}
-
-func (c *trackedConn) Close() error {
-	c.owner.forget(c.key)
-	return c.Conn.Close()
+	return l.closePort()
 }
 
 // gatedConn holds back its new owner until the yes of the handshake is out, so
