@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // startUnknown starts a node that was told that it may join a cluster, and that no
@@ -13,12 +15,12 @@ import (
 func startUnknown(t *testing.T, addr, cluster string) *testNode {
 	t.Helper()
 	cfg := testConfig(t, t.TempDir(), addr)
-	f, err := openFolder(cfg.Dir)
+	f, err := storage.OpenDir(cfg.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = f.update(func(nf *nodeFile) { nf.Cluster, nf.Groups = cluster, 1 })
-	if err = errors.Join(err, f.close()); err != nil {
+	err = f.Update(func(nf *storage.NodeFile) { nf.Cluster, nf.Groups = cluster, 1 })
+	if err = errors.Join(err, f.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return start(t, cfg)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/peer"
 )
 
@@ -116,7 +117,7 @@ func (g *Group) judge(differ, voters int) {
 	switch {
 	case differ == 0:
 	case differ > voters/2:
-		g.node.fatal(damaged(g.node.folder.dir, "the state of group %d on this node differs from that of the majority", g.ID))
+		g.node.fatal(storage.Damaged(g.node.folder.Path, "the state of group %d on this node differs from that of the majority", g.ID))
 	default:
 		g.node.log.Error("replicas disagree: another node will stop if a majority is against it", "group", g.ID, "nodes", differ)
 	}

@@ -1,6 +1,10 @@
 package raftfsm
 
-import "github.com/hashicorp/raft"
+import (
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/transport"
+)
 
 // standAlone has a node that is the only voter of a group elect itself at once,
 // where it would wait for the word of a leader that cannot be: half a second to a
@@ -12,9 +16,9 @@ func (g *Group) standAlone() {
 	}
 	self := raft.ServerID(g.node.id)
 	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self)}}
-	g.trans.handedOver.Store(g.raft.CurrentTerm())
+	g.trans.SetTransferTerm(g.raft.CurrentTerm())
 	// If it gets lost the election comes in its own time.
-	_ = g.trans.TimeoutNow(self, selfAddress, req, &raft.TimeoutNowResponse{})
+	_ = g.trans.TimeoutNow(self, transport.SelfAddress, req, &raft.TimeoutNowResponse{})
 }
 
 // alone tells whether this node is the only voter of the group.

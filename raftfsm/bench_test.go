@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 )
@@ -50,16 +49,7 @@ func BenchmarkAppend(b *testing.B) {
 		}
 		data := e.append(nil)
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			dir := b.TempDir()
-			store, err := openLog(dir, "wal", hclog.NewNullLogger())
-			if err != nil {
-				b.Fatal(err)
-			}
-			mark, err := openWatermark(dir, false)
-			if err != nil {
-				b.Fatal(err)
-			}
-			logs := newGuardedLog(store, dir, mark, func(err error) { b.Error(err) })
+			logs := openTestLog(b, b.TempDir())
 			defer logs.Close()
 			b.ReportAllocs()
 			took := make([]time.Duration, 0, 1<<16)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // Finding is one thing that Check has looked at.
@@ -52,7 +54,7 @@ func Startable(findings []Finding) bool {
 
 // examination is a look at a data folder while nobody runs on it.
 type examination struct {
-	folder   folder
+	folder   storage.Dir
 	groups   int // of keys
 	findings []Finding
 }
@@ -63,17 +65,17 @@ func examine(dir string) (*examination, error) {
 		return nil, err
 	}
 	if held, _ := filepath.Glob(filepath.Join(dir, "group-*")); len(held) == 0 &&
-		!exists(filepath.Join(dir, nodeFileName)) && !exists(filepath.Join(dir, recoveringDir)) {
+		!storage.Exists(filepath.Join(dir, storage.NodeFileName)) && !storage.Exists(filepath.Join(dir, storage.RecoveringDir)) {
 		return nil, fmt.Errorf("%s is no data folder of coordd", dir)
 	}
-	lock, err := lockFolder(dir)
+	f, err := storage.LockDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	return &examination{folder: folder{dir: dir, lock: lock}}, nil
+	return &examination{folder: *f}, nil
 }
 
-func (x *examination) close() { _ = x.folder.close() }
+func (x *examination) close() { _ = x.folder.Close() }
 
 func (x *examination) good(path, text string, args ...any) {
 	x.findings = append(x.findings, Finding{Path: x.short(path), Text: fmt.Sprintf(text, args...)})
@@ -90,7 +92,7 @@ func (x *examination) bad(path string, err error) {
 }
 
 func (x *examination) short(path string) string {
-	if rel, err := filepath.Rel(x.folder.dir, path); err == nil && !strings.HasPrefix(rel, "..") {
+	if rel, err := filepath.Rel(x.folder.Path, path); err == nil && !strings.HasPrefix(rel, "..") {
 		return rel
 	}
 	return path
@@ -99,13 +101,13 @@ func (x *examination) short(path string) string {
 // checkNode looks at what is the node's and not a group's. Without node.json
 // the groups are counted by their folders.
 func (x *examination) checkNode() {
-	path := filepath.Join(x.folder.dir, nodeFileName)
-	node, err := readNodeFile(x.folder.dir)
-	x.folder.node, x.groups = node, node.Groups
+	path := filepath.Join(x.folder.Path, storage.NodeFileName)
+	node, err := storage.ReadNodeFile(x.folder.Path)
+	x.folder.Node, x.groups = node, node.Groups
 	if err != nil {
 		x.bad(path, err)
-		held, _ := filepath.Glob(filepath.Join(x.folder.dir, "group-*"))
-		x.folder.node, x.groups = nodeFile{}, max(len(held)-1, 0)
+		held, _ := filepath.Glob(filepath.Join(x.folder.Path, "group-*"))
+		x.folder.Node, x.groups = storage.NodeFile{}, max(len(held)-1, 0)
 		return
 	}
 	cluster := node.Cluster
@@ -126,15 +128,15 @@ type openedGroup struct {
 	id    uint32
 	dir   string
 	kind  string
-	logs  *guardedLog
-	snaps *snapshotStore
+	logs  *storage.Log
+	snaps *storage.SnapshotStore
 }
 
 func (x *examination) open(id uint32) (*openedGroup, error) {
-	dir := x.folder.groupDir(id)
-	kind := logKind(filepath.Join(dir, "log"))
-	logs, snaps, err := openStorage(dir, storageConfig{
-		kind: kind, old: true, inspect: true, logger: hclog.NewNullLogger(), fatal: func(error) {},
+	dir := x.folder.GroupPath(id)
+	kind := storage.LogKind(filepath.Join(dir, "log"))
+	logs, snaps, err := storage.Open(dir, storage.Config{
+		Kind: kind, MustExist: true, ReadOnly: true, Logger: hclog.NewNullLogger(), Fatal: func(error) {},
 	})
 	if err != nil {
 		return nil, err
@@ -144,51 +146,43 @@ func (x *examination) open(id uint32) (*openedGroup, error) {
 
 // notCreated reports whether the node's first start ended before it made a group's log.
 func (x *examination) notCreated(id uint32) bool {
-	dir := x.folder.groupDir(id)
-	logDir := filepath.Join(dir, "log")
-	if node := x.folder.node; node.ID == "" || node.Founded || exists(logDatabase(logDir, logKind(logDir))) {
-		return false
-	}
-	if !exists(filepath.Join(dir, watermarkName)) {
-		return true
-	}
-	mark, err := openWatermark(dir, true)
-	return err == nil && mark.index == 0
+	node := x.folder.Node
+	return node.ID != "" && !node.Founded && storage.LogNeverCreated(x.folder.GroupPath(id))
 }
 
 func (x *examination) checkGroup(id uint32, newMachine NewMachine) {
 	if x.notCreated(id) {
-		x.good(x.folder.groupDir(id), "not created yet: the first start did not finish, and the next one continues it")
+		x.good(x.folder.GroupPath(id), "not created yet: the first start did not finish, and the next one continues it")
 		return
 	}
 	g, err := x.open(id)
 	if err != nil {
-		x.bad(x.folder.groupDir(id), err)
+		x.bad(x.folder.GroupPath(id), err)
 		return
 	}
 	defer g.logs.Close()
 	x.checkSnapshots(g)
-	n, err := x.stableNode()
+	stable, err := storage.OpenStable(x.folder.Path, true)
 	if err != nil {
-		x.bad(stablePath(x.folder.dir), err)
+		x.bad(storage.StablePath(x.folder.Path), err)
 		return
 	}
-	defer n.stable.Close()
-	found, err := verifyStorage(g.logs, g.snaps, n.groupStable(id))
+	defer stable.Close()
+	found, err := storage.Verify(g.logs, g.snaps, stable.Group(id, func(error) {}), validateEntry)
 	if err != nil {
 		x.bad(g.dir, err)
 		return
 	}
-	for _, b := range found.broken {
-		x.harmless(b.path, "the log has all that it held, and the next start sets it aside")
+	for _, b := range found.Broken {
+		x.harmless(b.Path, "the log has all that it held, and the next start sets it aside")
 	}
-	if found.last == 0 {
-		x.good(g.logs.dir, "%s, no entries behind the snapshot", g.kind)
+	if found.Last == 0 {
+		x.good(g.logs.Dir(), "%s, no entries behind the snapshot", g.kind)
 	} else {
-		x.good(g.logs.dir, "%s, entries %d to %d, known to have reached %d", g.kind, found.first, found.last, g.logs.mark.index)
+		x.good(g.logs.Dir(), "%s, entries %d to %d, known to have reached %d", g.kind, found.First, found.Last, g.logs.Watermark())
 	}
-	x.good(stablePath(x.folder.dir), "group %d is in term %d", id, found.term)
-	newest, err := x.replay(g, found.snapshot, newMachine)
+	x.good(storage.StablePath(x.folder.Path), "group %d is in term %d", id, found.Term)
+	newest, err := x.replay(g, found.Snapshot, newMachine)
 	if err == nil {
 		err = newest.lost
 	}
@@ -209,34 +203,27 @@ func (x *examination) harmless(path, why string) {
 	}
 }
 
-// stableNode is a node with nothing but its stable store.
-func (x *examination) stableNode() (n *Node, err error) {
-	n = &Node{folder: &x.folder, cfg: Config{Fatal: func(error) {}}}
-	n.stable, err = openStable(x.folder.dir, true)
-	return n, err
-}
-
 func (x *examination) checkSnapshots(g *openedGroup) {
-	found, err := g.snaps.find()
+	found, err := g.snaps.Scan()
 	if err != nil {
 		x.bad(filepath.Join(g.dir, "snapshots"), err)
 		return
 	}
 	whole := false
 	for _, f := range found { // the newest first
-		err := g.snaps.examine(&f)
+		err := g.snaps.Check(&f)
 		switch {
 		case err == nil:
 			whole = true
-			x.good(f.path, "up to entry %d of term %d, %d bytes", f.Index, f.Term, f.Size)
-		case f.unfinished():
-			x.good(f.path, "one that a crash has cut short before anything relied on it; the next start removes it")
-		case whole && f.remains():
-			x.good(f.path, "an older one whose removal a crash has cut short; the next start removes the rest")
+			x.good(f.Path, "up to entry %d of term %d, %d bytes", f.Index, f.Term, f.Size)
+		case f.Unfinished():
+			x.good(f.Path, "one that a crash has cut short before anything relied on it; the next start removes it")
+		case whole && f.MissingFiles():
+			x.good(f.Path, "an older one whose removal a crash has cut short; the next start removes the rest")
 		default:
-			x.bad(f.path, err)
+			x.bad(f.Path, err)
 			if whole {
-				x.harmless(f.path, "a newer one is whole")
+				x.harmless(f.Path, "a newer one is whole")
 			}
 		}
 	}
@@ -251,8 +238,8 @@ type replayed struct {
 }
 
 // offlineFSM applies entries of a group that does not run.
-func offlineFSM(id uint32, f *folder, m Machine) *fsm {
-	g := &Group{ID: id, node: &Node{folder: f}}
+func offlineFSM(id uint32, m Machine) *fsm {
+	g := &Group{ID: id, node: &Node{}}
 	g.fsm = newFSM(g, m)
 	return g.fsm
 }
@@ -262,12 +249,12 @@ func offlineFSM(id uint32, f *folder, m Machine) *fsm {
 // cannot be read.
 func (x *examination) replay(g *openedGroup, snapshot uint64, newMachine NewMachine) (r *replayed, err error) {
 	r = &replayed{}
-	err = carefully(g.dir, func() error {
+	err = storage.CatchPanic(g.dir, func() error {
 		var machine Machine = newRegistry()
 		if g.id != MetaGroup {
 			machine = newMachine(g.id, x.groups)
 		}
-		r.fsm = offlineFSM(g.id, &x.folder, machine)
+		r.fsm = offlineFSM(g.id, machine)
 		if snapshot > 0 {
 			if err := r.restore(g.snaps, snapshot); err != nil {
 				return err
@@ -281,13 +268,13 @@ func (x *examination) replay(g *openedGroup, snapshot uint64, newMachine NewMach
 			return err
 		}
 		var end raft.Log
-		if g.logs.read(snapshot, &end) == nil && end.Term != r.term {
+		if g.logs.ReadFromDisk(snapshot, &end) == nil && end.Term != r.term {
 			return nil // the snapshot has overruled the log, which the next start removes
 		}
 		for i := snapshot + 1; i <= last && r.lost == nil; i++ {
 			var l raft.Log
-			if r.lost = g.logs.read(i, &l); r.lost == nil {
-				r.lost = r.apply(g.logs.dir, &l)
+			if r.lost = g.logs.ReadFromDisk(i, &l); r.lost == nil {
+				r.lost = r.apply(g.logs.Dir(), &l)
 			}
 		}
 		return nil
@@ -295,30 +282,30 @@ func (x *examination) replay(g *openedGroup, snapshot uint64, newMachine NewMach
 	return r, err
 }
 
-func (r *replayed) restore(snaps *snapshotStore, index uint64) error {
-	found, err := snaps.find()
+func (r *replayed) restore(snaps *storage.SnapshotStore, index uint64) error {
+	found, err := snaps.Scan()
 	if err != nil {
 		return err
 	}
 	for _, f := range found {
-		if f.Index != index || snaps.examine(&f) != nil {
+		if f.Index != index || snaps.Check(&f) != nil {
 			continue
 		}
-		_, state, err := snaps.FileSnapshotStore.Open(f.ID)
+		_, state, err := snaps.Open(f.ID)
 		if err != nil {
 			return err
 		}
 		if err := r.fsm.Restore(state); err != nil {
-			return damaged(f.path, "%v", err)
+			return storage.Damaged(f.Path, "%v", err)
 		}
 		r.index, r.term, r.configuration = f.Index, f.Term, f.Configuration
 		return nil
 	}
-	return fmt.Errorf("no snapshot up to entry %d in %s", index, snaps.dir)
+	return fmt.Errorf("no valid snapshot at index %d", index)
 }
 
 func (r *replayed) apply(dir string, l *raft.Log) error {
-	if err := judgeEntry(dir, l); err != nil {
+	if err := validateEntry(dir, l); err != nil {
 		return err
 	}
 	if err := r.fsm.apply([]*raft.Log{l}); err != nil {

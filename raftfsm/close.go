@@ -54,7 +54,7 @@ func (n *Node) shutdown() error {
 	if n.stable != nil {
 		errs = append(errs, n.stable.Close())
 	}
-	return errors.Join(append(errs, n.folder.close())...)
+	return errors.Join(append(errs, n.folder.Close())...)
 }
 
 // disconnect closes all peer connections and tells all groups to stop, without waiting.
@@ -93,9 +93,7 @@ func (g *Group) close() error {
 	g.stop()
 	err := g.raftStopped.Error()
 	g.running.Wait()
-	err = errors.Join(err, g.trans.Close())
-	g.trans.CloseStreams() // raft's Close leaves pooled connections open
-	return errors.Join(err, g.logs.Close())
+	return errors.Join(err, g.trans.Close(), g.logs.Close())
 }
 
 // await waits for a raft request, or until the group stops.

@@ -28,7 +28,7 @@ func TestOthersAreAskedWhenOneIsSilent(t *testing.T) {
 		c := newConfirmer(nodes[at].Node)
 		for _, n := range nodes {
 			if n != silent {
-				c.silent[n.self().addressee()] = 1 // so that the silent one is asked first
+				c.silent[memberAddressee(n.self())] = 1 // so that the silent one is asked first
 			}
 		}
 		var err error

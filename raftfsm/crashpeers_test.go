@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
+	"coordd/raftfsm/internal/transport"
 )
 
 // scriptedPeers plays the other members of group 1 to one real node, which never starts
@@ -38,10 +41,10 @@ func scriptedMembers(ids string) (members []Member) {
 // startScripted starts the node; in a new directory, as one of the first voters a, b and f.
 func startScripted(t *testing.T, cfg Config) scriptedPeers {
 	t.Helper()
-	f := folder{dir: cfg.Dir}
-	err := f.load()
-	if err == nil && f.node.Cluster == "" {
-		err = f.update(func(n *nodeFile) { n.ID, n.Cluster, n.Groups, n.Voters = "f", "cc", 1, scriptedMembers("abf") })
+	f := storage.Dir{Path: cfg.Dir}
+	err := f.Load()
+	if err == nil && f.Node.Cluster == "" {
+		err = f.Update(func(n *storage.NodeFile) { n.ID, n.Cluster, n.Groups, n.Voters = "f", "cc", 1, scriptedMembers("abf") })
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +57,7 @@ func startScripted(t *testing.T, cfg Config) scriptedPeers {
 func (p scriptedPeers) requestVote(from raft.RPCHeader, term uint64, l scriptedLog) (granted bool) {
 	p.t.Helper()
 	var resp raft.RequestVoteResponse
-	err := p.node.Group(1).trans.RequestVote("f", selfAddress, &raft.RequestVoteRequest{
+	err := p.node.Group(1).trans.RequestVote("f", transport.SelfAddress, &raft.RequestVoteRequest{
 		RPCHeader: from, Term: term, LastLogIndex: l.last().Index, LastLogTerm: l.last().Term, LeadershipTransfer: true,
 	}, &resp)
 	if err != nil {
@@ -67,7 +70,7 @@ func (p scriptedPeers) requestVote(from raft.RPCHeader, term uint64, l scriptedL
 func (p scriptedPeers) appendEntries(term uint64, l scriptedLog, prev, commit uint64) (accepted bool) {
 	p.t.Helper()
 	var resp raft.AppendEntriesResponse
-	err := p.node.Group(1).trans.AppendEntries("f", selfAddress, &raft.AppendEntriesRequest{
+	err := p.node.Group(1).trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
 		RPCHeader: scriptedHeader("a"), Term: term, LeaderCommitIndex: commit,
 		PrevLogEntry: prev, PrevLogTerm: l[:prev].last().Term, Entries: l[prev:],
 	}, &resp)
@@ -99,7 +102,7 @@ func (p scriptedPeers) replicate(term uint64, l scriptedLog, commit uint64) {
 // installSnapshot sends a snapshot of all of l.
 func (p scriptedPeers) installSnapshot(term uint64, l scriptedLog) {
 	p.t.Helper()
-	f := offlineFSM(1, &folder{dir: p.node.cfg.Dir}, newToy())
+	f := offlineFSM(1, newToy())
 	if err := f.apply(l); err != nil {
 		p.t.Fatal(err)
 	}
@@ -111,7 +114,7 @@ func (p scriptedPeers) installSnapshot(term uint64, l scriptedLog) {
 	var data bytes.Buffer
 	err = state.Persist(&writerSink{to: &data})
 	var resp raft.InstallSnapshotResponse
-	err = errors.Join(err, p.node.Group(1).trans.InstallSnapshot("f", selfAddress, &raft.InstallSnapshotRequest{
+	err = errors.Join(err, p.node.Group(1).trans.InstallSnapshot("f", transport.SelfAddress, &raft.InstallSnapshotRequest{
 		RPCHeader: scriptedHeader("a"), SnapshotVersion: raft.SnapshotVersionMax, Term: term,
 		LastLogIndex: l.last().Index, LastLogTerm: l.last().Term, Size: int64(data.Len()),
 		Configuration: l.configuration().Data, ConfigurationIndex: l.configuration().Index,

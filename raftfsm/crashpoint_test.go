@@ -12,8 +12,10 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	wal "github.com/hashicorp/raft-wal"
 
 	"coordd/raftfsm/internal/crashpoint"
+	"coordd/raftfsm/internal/storage"
 )
 
 // crashDirEnv is set in the child process that runs a workload, to its data directory.
@@ -38,7 +40,9 @@ func crashConfig(t *testing.T, dir, kind string) Config {
 // forEachCrashPoint runs workload in a child process, once for each log store, and calls
 // restart on every state that a crash could leave. Progress counts the calls of ack.
 func forEachCrashPoint(t *testing.T, workload func(t *testing.T, cfg Config, ack func()), restart func(t *testing.T, cfg Config, progress int)) {
-	useTinySegments(t)
+	segmentSize := wal.DefaultSegmentSize // a global, so the test must not be parallel
+	wal.DefaultSegmentSize = 2048
+	t.Cleanup(func() { wal.DefaultSegmentSize = segmentSize })
 	for _, kind := range []string{"wal", "bolt"} {
 		t.Run(kind, func(t *testing.T) {
 			if dir := os.Getenv(crashDirEnv); dir != "" {
@@ -58,7 +62,7 @@ func forEachCrashPoint(t *testing.T, workload func(t *testing.T, cfg Config, ack
 					if err := image.Restore(cfg.Dir); err != nil {
 						t.Fatal(err)
 					}
-					if exists(filepath.Join(cfg.Dir, nodeFileName)) {
+					if storage.Exists(filepath.Join(cfg.Dir, storage.NodeFileName)) {
 						requireHealthyDir(t, cfg.Dir)
 					}
 					restart(t, cfg, image.Progress)
@@ -219,7 +223,7 @@ func TestCrashPointsOfAFollower(t *testing.T) {
 }
 
 func requireVotesKept(p scriptedPeers, done []followerStep) {
-	term, stable := p.node.Group(1).raft.CurrentTerm(), p.node.groupStable(1)
+	term, stable := p.node.Group(1).raft.CurrentTerm(), p.node.stable.Group(1, p.node.fatal)
 	voteTerm, termErr := stable.GetUint64(keyVoteTerm)
 	candidate, err := stable.Get(keyVoteFor)
 	if err = errors.Join(err, termErr); err != nil {

@@ -15,6 +15,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // wordsInFolder is how many words the list k of a test's folder has.
@@ -153,10 +155,10 @@ func tornWrite(t *testing.T, dir string) {
 }
 
 // withStorage works on the files of group 1 as a running node would.
-func withStorage(t *testing.T, dir, kind string, work func(*guardedLog, *snapshotStore)) {
+func withStorage(t *testing.T, dir, kind string, work func(*storage.Log, *storage.SnapshotStore)) {
 	t.Helper()
-	logs, snaps, err := openStorage(filepath.Join(dir, "group-1"), storageConfig{
-		kind: kind, old: true, logger: hclog.NewNullLogger(), fatal: func(err error) { t.Error(err) },
+	logs, snaps, err := storage.Open(filepath.Join(dir, "group-1"), storage.Config{
+		Kind: kind, MustExist: true, Logger: hclog.NewNullLogger(), Fatal: func(err error) { t.Error(err) },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -169,7 +171,7 @@ func withStorage(t *testing.T, dir, kind string, work func(*guardedLog, *snapsho
 
 // futureEntry adds an entry that only a newer program can read.
 func futureEntry(t *testing.T, dir string) {
-	withStorage(t, dir, logKind(filepath.Join(dir, "group-1", "log")), func(logs *guardedLog, _ *snapshotStore) {
+	withStorage(t, dir, storage.LogKind(filepath.Join(dir, "group-1", "log")), func(logs *storage.Log, _ *storage.SnapshotStore) {
 		last, _ := logs.LastIndex()
 		var l raft.Log
 		if err := errors.Join(logs.GetLog(last, &l), logs.StoreLog(&raft.Log{
@@ -182,7 +184,7 @@ func futureEntry(t *testing.T, dir string) {
 
 // futureSnapshot adds a snapshot that only a newer program can read.
 func futureSnapshot(t *testing.T, dir string) {
-	withStorage(t, dir, "wal", func(logs *guardedLog, snaps *snapshotStore) {
+	withStorage(t, dir, "wal", func(logs *storage.Log, snaps *storage.SnapshotStore) {
 		last, _ := logs.LastIndex()
 		_, trans := raft.NewInmemTransport("")
 		sink, err := snaps.Create(1, last, 9, raft.Configuration{}, 1, trans)
@@ -198,7 +200,7 @@ func futureSnapshot(t *testing.T, dir string) {
 
 // futureNode is of another format, with another checksum.
 func futureNode(t *testing.T, dir string) {
-	edit(nodeFileName, func(b []byte) []byte {
+	edit(storage.NodeFileName, func(b []byte) []byte {
 		sum := []byte(`"checksum": "`)
 		b = bytes.Replace(b, []byte(`"format": 2`), []byte(`"format": 3`), 1)
 		return bytes.Replace(b, sum, append(sum, '0'), 1)
@@ -207,7 +209,7 @@ func futureNode(t *testing.T, dir string) {
 
 func futureWatermark(t *testing.T, dir string) {
 	edit("group-1/watermark", func(b []byte) []byte {
-		binary.BigEndian.PutUint64(b, watermarkVersion+1)
+		binary.BigEndian.PutUint64(b, 2)
 		return binary.BigEndian.AppendUint64(b[:16], xxhash.Sum64(b[:16]))
 	})(t, dir)
 }
@@ -215,7 +217,7 @@ func futureWatermark(t *testing.T, dir string) {
 const (
 	logFile  = "group-1/log/*.wal"
 	walMeta  = "group-1/log/" + metadb.FileName
-	boltLog  = "group-1/log/" + boltLogName
+	boltLog  = "group-1/log/log.db"
 	stableDB = "stable/stable.db"
 	newest   = "group-1/snapshots/*"
 )
@@ -235,7 +237,12 @@ func flipMiddle(pattern string) func(*testing.T, string) {
 func freeList(pattern string, way int) func(*testing.T, string) {
 	return edit(pattern, func(b []byte) []byte {
 		size := os.Getpagesize()
-		meta := newestMeta(b)
+		const boltMetaRoot, boltMetaList, boltMetaTx = 16, 32, 48 // offsets in a meta page, after its header
+		const boltPageFlags, boltPageCount, boltPageHead = 8, 10, 16
+		meta := b[boltPageHead:]
+		if binary.NativeEndian.Uint64(meta[size+boltMetaTx:]) > binary.NativeEndian.Uint64(meta[boltMetaTx:]) {
+			meta = meta[size:]
+		}
 		list := b[binary.NativeEndian.Uint64(meta[boltMetaList:])*uint64(size):]
 		first, count := list[boltPageHead:], list[boltPageCount:]
 		switch way {
@@ -318,7 +325,7 @@ var harms = []harm{
 		return bytes.Replace(b, []byte(`"CRC"`), []byte(`"CRD"`), 1)
 	})},
 	{what: "newest snapshot with a bit of a member's name flipped", does: flipAfter(newest+"/meta.json", `"ID":"`, 3)},
-	{what: "newest snapshot without its description's checksum", does: remove(newest + "/" + descriptionSum)},
+	{what: "newest snapshot without its description's checksum", does: remove(newest + "/meta.sum")},
 	{what: "newest snapshot missing", does: remove(newest)},
 	{what: "newest snapshot with a bit flipped", kind: "bolt", does: flip(newest+"/state.bin", -20)},
 	{what: "older snapshot with a bit flipped", does: olderSnapshot(flipMiddle, "state.bin")},
@@ -424,12 +431,13 @@ func TestAFirstStartMayBeCutShort(t *testing.T) {
 // and of which group 1 has got no entry.
 func cutShort(t *testing.T, dir string, terms map[uint32]uint64) {
 	t.Helper()
-	f := folder{dir: dir}
-	err := errors.Join(f.load(), os.RemoveAll(filepath.Join(dir, "stable")))
+	f := storage.Dir{Path: dir}
+	mark := []byte{7: 1, 15: 0} // version 1, index 0
+	err := errors.Join(f.Load(), os.RemoveAll(filepath.Join(dir, "stable")))
 	if err == nil {
 		err = errors.Join(
-			f.update(func(n *nodeFile) { n.Founded = false }),
-			os.WriteFile(filepath.Join(dir, "group-1", "watermark"), new(watermark).encode(), 0o600))
+			f.Update(func(n *storage.NodeFile) { n.Founded = false }),
+			os.WriteFile(filepath.Join(dir, "group-1", "watermark"), binary.BigEndian.AppendUint64(mark, xxhash.Sum64(mark)), 0o600))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -437,12 +445,12 @@ func cutShort(t *testing.T, dir string, terms map[uint32]uint64) {
 	if terms == nil {
 		return
 	}
-	store, err := openStable(dir, false)
+	store, err := storage.OpenStable(dir, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for group, term := range terms {
-		err = errors.Join(err, groupStable{store, group, dir, func(err error) { t.Error(err) }}.SetUint64(keyTerm, term))
+		err = errors.Join(err, store.Group(group, func(err error) { t.Error(err) }).SetUint64(keyTerm, term))
 	}
 	if err = errors.Join(err, store.Close()); err != nil {
 		t.Fatal(err)
@@ -477,8 +485,8 @@ func TestARemovalMayBeCutShort(t *testing.T) {
 // the entry after the snapshot.
 func TestALogThatEndsBeforeTheSnapshotIsRemoved(t *testing.T) {
 	cfg := wholeFolder(t, "wal")
-	withStorage(t, cfg.Dir, "wal", func(logs *guardedLog, snaps *snapshotStore) {
-		found, err := snaps.find()
+	withStorage(t, cfg.Dir, "wal", func(logs *storage.Log, snaps *storage.SnapshotStore) {
+		found, err := snaps.Scan()
 		if err != nil {
 			t.Fatal(err)
 		}

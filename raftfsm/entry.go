@@ -5,6 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // entryVersion is the newest log entry format. Each entry starts with the version that
@@ -177,4 +181,24 @@ func (d *decoder) section() section {
 		s.cmds[i] = d.bytes()
 	}
 	return s
+}
+
+// MaxEntryBytes is the largest command that Propose takes. raft-wal writes larger
+// entries than it reads again, which are 64 MiB; what is left is for small commands
+// that are packed into the same entry (entryBytes), and for the envelope.
+const MaxEntryBytes = 62 << 20
+
+// validateEntry checks that this binary can apply an entry whose checksum is valid.
+func validateEntry(dir string, l *raft.Log) error {
+	if l.Type != raft.LogCommand {
+		return nil
+	}
+	_, err := parseEntry(l.Data)
+	if err != nil && len(l.Data) > 0 && l.Data[0] > entryVersion {
+		return &VersionError{File: dir, What: fmt.Sprintf("entry %d is of version %d, this program knows %d", l.Index, l.Data[0], entryVersion)}
+	}
+	if err != nil {
+		return storage.Damaged(dir, "entry %d: %v", l.Index, err)
+	}
+	return nil
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // The largest entry is one command that just fits, behind as many others as are
@@ -26,22 +28,20 @@ func TestTheLargestEntryCanBeRead(t *testing.T) {
 		t.Fatalf("the entry has %d bytes: the large command is not in it", len(data))
 	}
 	dir := t.TempDir()
-	log, err := openLog(dir, "wal", hclog.NewNullLogger())
-	if err != nil {
+	log := openTestLog(t, dir)
+	if err := errors.Join(log.StoreLog(&raft.Log{Index: 1, Term: 1, Data: data}), log.Close()); err != nil {
 		t.Fatal(err)
 	}
-	err = errors.Join(log.StoreLogs(seal([]*raft.Log{{Index: 1, Term: 1, Data: data}})), log.Close())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if log, err = openLog(dir, "wal", hclog.NewNullLogger()); err != nil {
-		t.Fatal(err)
-	}
-	var got raft.Log
-	if err := log.GetLog(1, &got); err != nil || !unseal(&got) {
+	log = openTestLog(t, dir)
+	if err := errors.Join(log.GetLog(1, &raft.Log{}), log.Close()); err != nil {
 		t.Errorf("the entry cannot be read: %v", err)
 	}
-	if err := log.Close(); err != nil {
-		t.Error(err)
+}
+
+func openTestLog(t testing.TB, dir string) *storage.Log {
+	log, _, err := storage.Open(dir, storage.Config{Kind: "wal", Logger: hclog.NewNullLogger(), Fatal: func(err error) { t.Error(err) }})
+	if err != nil {
+		t.Fatal(err)
 	}
+	return log
 }

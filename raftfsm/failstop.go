@@ -1,18 +1,30 @@
 package raftfsm
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"runtime/debug"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
-// fatal stops the node permanently and reports the first cause to Config.Fatal. When it
-// returns, on any goroutine, nothing can leave the node any more. It waits for no
-// goroutine, because raft's own call it.
+// fatal halts the node and reports the first cause to Config.Fatal.
 func (n *Node) fatal(err error) {
-	first := false
+	if n.halt(err) && n.cfg.Fatal != nil {
+		n.cfg.Fatal(err)
+	}
+}
+
+// Abort stops the node abruptly, as a fatal error does, but without calling Config.Fatal.
+// The Close that must follow neither transfers leadership nor takes a snapshot.
+func (n *Node) Abort() { n.halt(errors.New("the node was aborted")) }
+
+// halt stops the node permanently. When it returns, on any goroutine, nothing can leave
+// the node any more. It waits for no goroutine, because raft's own call it.
+func (n *Node) halt(err error) (first bool) {
 	n.fatalOnce.Do(func() {
 		first = true
 		n.cancel()
@@ -20,9 +32,7 @@ func (n *Node) fatal(err error) {
 		n.fatalErr.Store(&err) // only now: the wrappers below rely on the disconnect
 		close(n.failed)
 	})
-	if first && n.cfg.Fatal != nil {
-		n.cfg.Fatal(err)
-	}
+	return first
 }
 
 // failure returns the fatal error that stopped the node, if any.
@@ -52,7 +62,7 @@ func (g *Group) guard(f func() error) (err error) {
 // away from the disk and the state machine, and hide the errors on which raft panics.
 
 type failStopLog struct {
-	*guardedLog
+	*storage.Log
 	node *Node
 }
 
@@ -62,20 +72,20 @@ func (l failStopLog) StoreLogs(logs []*raft.Log) error {
 	if err := l.node.failure(); err != nil {
 		return err
 	}
-	return l.guardedLog.StoreLogs(logs)
+	return l.Log.StoreLogs(logs)
 }
 
 func (l failStopLog) DeleteRange(from, to uint64) error {
 	if err := l.node.failure(); err != nil {
 		return err
 	}
-	return l.guardedLog.DeleteRange(from, to)
+	return l.Log.DeleteRange(from, to)
 }
 
 // GetLog substitutes a no-op for an unreadable entry, on which raft's processLogs would
 // panic. A failed node neither sends nor applies it.
 func (l failStopLog) GetLog(index uint64, log *raft.Log) error {
-	err := l.guardedLog.GetLog(index, log)
+	err := l.Log.GetLog(index, log)
 	if err != nil && l.node.failure() != nil {
 		*log = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil

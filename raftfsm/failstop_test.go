@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
+	"coordd/raftfsm/internal/transport"
 )
 
 // panickingMachine panics in the method that in names.
@@ -101,7 +104,7 @@ func TestFailStopOnTermWriteError(t *testing.T) {
 		t.Fatal(err)
 	}
 	var resp raft.AppendEntriesResponse
-	_ = n.Group(1).trans.AppendEntries("f", selfAddress, &raft.AppendEntriesRequest{
+	_ = n.Group(1).trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
 		RPCHeader: scriptedHeader("a"), Term: 2, Entries: bootstrapLog().withWrites(2, 1),
 	}, &resp)
 	if resp.Success {
@@ -112,7 +115,7 @@ func TestFailStopOnTermWriteError(t *testing.T) {
 	requireHealthyDir(t, cfg.Dir)
 }
 
-type unreadableLog struct{ closingLog }
+type unreadableLog struct{ storage.Backend }
 
 func (unreadableLog) GetLog(uint64, *raft.Log) error { return errors.New("bad sector") }
 
@@ -123,8 +126,8 @@ func TestFailStopOnLogReadError(t *testing.T) {
 	p.node.stop() // empties the log cache
 	n := startScripted(t, cfg).node
 	g := n.Group(1)
-	g.logs.closingLog = unreadableLog{g.logs.closingLog}
-	_ = g.trans.AppendEntries("f", selfAddress, &raft.AppendEntriesRequest{
+	g.logs.Backend = unreadableLog{g.logs.Backend}
+	_ = g.trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
 		RPCHeader: scriptedHeader("a"), Term: 2, PrevLogEntry: 3, PrevLogTerm: 2, LeaderCommitIndex: 3,
 	}, &raft.AppendEntriesResponse{})
 	requireStopped(n, "bad sector")
@@ -136,8 +139,8 @@ func TestFailStopWithAStuckWrite(t *testing.T) {
 	}
 	cfg, requireStopped := failingConfig(t)
 	var logs [2]brokenLog
-	cfg.breakLog = func(group uint32, s closingLog) closingLog {
-		logs[group].closingLog = s
+	cfg.breakLog = func(group uint32, s storage.Backend) storage.Backend {
+		logs[group].Backend = s
 		return &logs[group]
 	}
 	n := start(t, cfg)
@@ -165,4 +168,15 @@ func TestFailStopWithAStuckWrite(t *testing.T) {
 	}
 	close(gate)
 	eventually(t, "the directory is unlocked", unlocked)
+}
+
+func TestAbortedLeaderIsReplaced(t *testing.T) {
+	requireNoLeaks(t)
+	nodes := startCluster(t, 3, nil)
+	at := leaderOf(t, nodes, 1)
+	nodes[at].Abort()
+	propose(t, nodes[(at+1)%3], "k v")
+	if got := nodes[at].toys[1].list("k"); len(got) > 0 {
+		t.Errorf("the aborted node applied %v", got)
+	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 func waitForFeatureVersion(t *testing.T, nodes []*testNode, v int) {
@@ -47,12 +49,12 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 		t.Error(err)
 	}
 
-	oldJoin, err := json.Marshal(Member{ID: newID(), PeerAddr: freeAddr(t)})
+	oldJoin, err := json.Marshal(Member{ID: storage.NewID(), PeerAddr: freeAddr(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "a version 1 node is refused", func() bool {
-		_, err := nodes[0].caller.Call(last.addressee(), verbJoin, oldJoin, patience)
+		_, err := nodes[0].caller.Call(memberAddressee(last), verbJoin, oldJoin, patience)
 		return strings.HasPrefix(fmt.Sprint(err), refusal+"the cluster is at feature version 2")
 	})
 }

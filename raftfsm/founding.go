@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/peer"
 )
 
@@ -49,7 +50,7 @@ func (n *Node) self() Member {
 func (n *Node) hello() hello {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	nf := n.folder.node
+	nf := n.folder.Node
 	h := hello{Member: n.self(), Boot: n.boot, Cluster: nf.Cluster, Groups: nf.Groups, Voters: nf.Voters}
 	if h.Cluster == "" {
 		h.Groups = n.cfg.Groups
@@ -74,30 +75,30 @@ func (n *Node) enter(ctx context.Context) error {
 		}
 	}
 	n.mu.RLock()
-	nf := n.folder.node
+	nf := n.folder.Node
 	n.mu.RUnlock()
 	n.caller.Redial() // as a member from here on
 	if err := n.openGroups(nf); err != nil {
 		return err
 	}
-	return n.updateFolder(func(f *nodeFile) { f.Founded = true })
+	return n.updateFolder(func(f *storage.NodeFile) { f.Founded = true })
 }
 
-func (n *Node) updateFolder(change func(*nodeFile)) error {
+func (n *Node) updateFolder(change func(*storage.NodeFile)) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	err := n.folder.update(change)
-	n.cluster = n.folder.node.Cluster
+	err := n.folder.Update(change)
+	n.cluster = n.folder.Node.Cluster
 	return err
 }
 
 // found writes down that the cluster exists, with these first voters.
 func (n *Node) found(voters []Member) error {
-	return n.adopt(form{Cluster: newID(), Groups: n.cfg.Groups, Voters: voters})
+	return n.adopt(form{Cluster: storage.NewID(), Groups: n.cfg.Groups, Voters: voters})
 }
 
 func (n *Node) adopt(f form) error {
-	return n.updateFolder(func(nf *nodeFile) {
+	return n.updateFolder(func(nf *storage.NodeFile) {
 		if nf.Cluster == "" {
 			nf.Cluster, nf.Groups, nf.Voters = f.Cluster, f.Groups, f.Voters
 		}
@@ -211,7 +212,7 @@ func (n *Node) foundWith(voters []Member, obstacles map[string]error) (done bool
 		return false, nil
 	}
 	for _, m := range voters[1:] {
-		if _, err := n.caller.Call(m.addressee(), verbPromise, nil, time.Second); err != nil {
+		if _, err := n.caller.Call(memberAddressee(m), verbPromise, nil, time.Second); err != nil {
 			obstacles[m.PeerAddr] = err
 			return false, nil
 		}
@@ -224,7 +225,7 @@ func (n *Node) foundWith(voters []Member, obstacles map[string]error) (done bool
 		return false, err
 	}
 	for _, m := range voters[1:] {
-		if _, err := n.caller.Call(m.addressee(), verbForm, body, time.Second); err != nil {
+		if _, err := n.caller.Call(memberAddressee(m), verbForm, body, time.Second); err != nil {
 			n.log.Info("a founder will ask for the cluster itself", "node", m.PeerAddr, "error", err)
 		}
 	}
@@ -235,11 +236,11 @@ func (n *Node) foundWith(voters []Member, obstacles map[string]error) (done bool
 func (n *Node) promise(founder string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	nf := n.folder.node
+	nf := n.folder.Node
 	if nf.Cluster != "" || (nf.Promise != "" && nf.Promise != founder) {
 		return false
 	}
-	return nf.Promise == founder || n.folder.update(func(f *nodeFile) { f.Promise = founder }) == nil
+	return nf.Promise == founder || n.folder.Update(func(f *storage.NodeFile) { f.Promise = founder }) == nil
 }
 
 func (n *Node) servePromise(founder string, respond peer.Respond) {
@@ -248,7 +249,7 @@ func (n *Node) servePromise(founder string, respond peer.Respond) {
 		return
 	}
 	n.mu.RLock()
-	given, cluster := n.folder.node.Promise, n.folder.node.Cluster
+	given, cluster := n.folder.Node.Promise, n.folder.Node.Cluster
 	n.mu.RUnlock()
 	if cluster != "" {
 		respond(nil, errors.New("in a cluster already"))
@@ -264,7 +265,7 @@ func (n *Node) serveForm(founder string, body []byte, respond peer.Respond) {
 		return
 	}
 	n.mu.RLock()
-	promised := n.folder.node.Promise
+	promised := n.folder.Node.Promise
 	n.mu.RUnlock()
 	if promised != founder {
 		respond(nil, errors.New("not promised to this founder"))

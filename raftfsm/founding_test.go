@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/peer"
 )
 
@@ -17,7 +18,7 @@ func TestAFounderRepeatsItself(t *testing.T) {
 	founder := peer.NewCaller(peer.NewLink(nil, cfg.Log), func() peer.Identity { return peer.Identity{} })
 	defer founder.Close()
 	var speaking sync.WaitGroup
-	cfg.breakLog = func(_ uint32, log closingLog) closingLog { // which is called for each group
+	cfg.breakLog = func(_ uint32, log storage.Backend) storage.Backend { // which is called for each group
 		speaking.Go(func() {
 			_, _ = founder.Call(peer.Addressee{Addr: cfg.PeerAddr}, verbForm, []byte(`{"cluster":"another"}`), time.Second)
 		})
@@ -35,11 +36,11 @@ func TestAFounderRepeatsItself(t *testing.T) {
 func TestAPromiseIsKept(t *testing.T) {
 	dir := t.TempDir()
 	ask := func(founder string) (refusal error) {
-		f, err := openFolder(dir)
+		f, err := storage.OpenDir(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer f.lock.Close()
+		defer f.Close()
 		(&Node{folder: f}).servePromise(founder, func(_ []byte, err error) { refusal = err })
 		return refusal
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // Machine is the state behind the log of one group. Apply and Restore are never
@@ -193,13 +195,12 @@ func (f *fsm) link(l *raft.Log, replies [][]byte) {
 
 // snapshotVersion opens the part of a snapshot that is the fsm's own. Version 2 adds
 // the feature version and the wall offset; a group at feature version 1 writes version 1.
-const snapshotVersion = 2
+const snapshotVersion = storage.SnapshotVersion
 
 // snapshot is what Snapshot returns: it is written while entries are applied.
 type snapshot struct {
 	header  []byte
 	state   Frozen
-	dir     string // the group's folder
 	applied func() uint64
 }
 
@@ -218,13 +219,13 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	h = binary.AppendUvarint(h, index)
 	h = binary.BigEndian.AppendUint64(h, chain)
 	h = f.windows.append(h)
-	return &snapshot{header: h, state: f.machine.Freeze(), dir: f.group.node.folder.groupDir(f.group.ID), applied: f.applied.value.Load}, nil
+	return &snapshot{header: h, state: f.machine.Freeze(), applied: f.applied.value.Load}, nil
 }
 
 // Persist implements raft.FSMSnapshot.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	w := newPacedWriter(sink, s.dir, s.applied)
-	defer w.close()
+	w := storage.NewSnapshotWriter(sink, s.applied)
+	defer w.Close()
 	size, err := headerSize(uint64(len(s.header)))
 	if err != nil {
 		return err

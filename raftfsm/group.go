@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/storage"
+	"coordd/raftfsm/internal/transport"
 	"coordd/raftfsm/peer"
 )
 
@@ -18,10 +20,9 @@ type Group struct {
 
 	node   *Node
 	raft   *raft.Raft
-	trans  *transport
-	layer  *streamLayer
-	logs   *guardedLog
-	snaps  *snapshotStore
+	trans  *transport.Transport
+	logs   *storage.Log
+	snaps  *storage.SnapshotStore
 	fsm    *fsm
 	clock  clock
 	outbox *outbox
@@ -75,7 +76,7 @@ func (g *Group) run() {
 		defer g.raft.DeregisterObserver(watch)
 		g.steer(changes)
 	})
-	g.goFunc(func() { g.trans.relay(g.raft) })
+	g.goFunc(func() { g.trans.Serve(g.raft) })
 	g.goFunc(g.standAlone)
 	g.goFunc(g.keepTime)
 	g.goFunc(g.followSurveys)

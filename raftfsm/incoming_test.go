@@ -1,49 +1,12 @@
 package raftfsm
 
 import (
-	"errors"
 	"io"
-	"net"
-	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
-
-func TestARequestThatHasBegunMustGoOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		theirs, ours := net.Pipe()
-		conn := &incoming{Conn: ours}
-		go func() {
-			for range 3 { // requests in two parts, long after one another
-				time.Sleep(time.Hour)
-				_, _ = theirs.Write([]byte("a"))
-				time.Sleep(midwayFor - 1)
-				_, _ = theirs.Write([]byte("b"))
-				_, _ = io.ReadFull(theirs, make([]byte, 1))
-			}
-			_, _ = theirs.Write([]byte("a"))
-		}()
-		two := make([]byte, 2)
-		for range 3 {
-			if _, err := io.ReadFull(conn, two); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := conn.Write([]byte("c")); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if n, err := io.ReadFull(conn, two); n != 1 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("after half a request: %d, %v", n, err)
-		}
-		if _, err := conn.Read(two); !errors.Is(err, io.ErrClosedPipe) {
-			t.Errorf("after that: %v", err)
-		}
-	})
-}
 
 // TestALeaderThatVanishesMidwayIsReplaced: of three nodes one is lost while another waits
 // for a snapshot that it sends; that one's vote is needed.

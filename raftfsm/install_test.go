@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // restores counts how often a machine was given a snapshot.
@@ -28,13 +30,13 @@ func (r restores) Restore(from io.Reader) error {
 
 // cutLog is a log that gives nothing from before its beginning, as raft-wal does only
 // once it has let go of a whole file.
-type cutLog struct{ closingLog }
+type cutLog struct{ storage.Backend }
 
 func (c cutLog) GetLog(index uint64, l *raft.Log) error {
 	if first, err := c.FirstIndex(); err != nil || index < first {
 		return cmp.Or(err, raft.ErrLogNotFound)
 	}
-	return c.closingLog.GetLog(index, l)
+	return c.Backend.GetLog(index, l)
 }
 
 // diverged is a cluster of three, one of which has stopped. Its log ends with entries of
@@ -68,7 +70,7 @@ func divergedCluster(t *testing.T, kind string, beyond uint64) diverged {
 	}
 	for _, cfg := range cfgs[:2] {
 		cfg.SnapshotEntries = 10
-		cfg.breakLog = func(_ uint32, s closingLog) closingLog { return cutLog{s} }
+		cfg.breakLog = func(_ uint32, s storage.Backend) storage.Backend { return cutLog{s} }
 		d.others = append(d.others, start(t, cfg))
 	}
 	for i := range 50 {
@@ -84,7 +86,7 @@ func divergedCluster(t *testing.T, kind string, beyond uint64) diverged {
 		}
 		d.snapshot = g.Status().Snapshot
 	}
-	withStorage(t, d.cfg.Dir, kind, func(logs *guardedLog, _ *snapshotStore) {
+	withStorage(t, d.cfg.Dir, kind, func(logs *storage.Log, _ *storage.SnapshotStore) {
 		d.common, _ = logs.LastIndex()
 		for i := d.common + 1; i <= d.snapshot+beyond; i++ {
 			if err := logs.StoreLog(&raft.Log{Index: i, Term: d.term, Type: raft.LogCommand, Data: (&entry{kind: tickEntry, now: 1}).append(nil)}); err != nil {
@@ -103,11 +105,11 @@ func divergedCluster(t *testing.T, kind string, beyond uint64) diverged {
 // storedTerm sets the term of group 1 in a data folder, unless it is 0, and returns what it was.
 func storedTerm(t *testing.T, dir string, set uint64) uint64 {
 	t.Helper()
-	store, err := openStable(dir, true)
+	store, err := storage.OpenStable(dir, true)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := groupStable{store, 1, dir, func(err error) { t.Error(err) }}
+	s := store.Group(1, func(err error) { t.Error(err) })
 	was, err := s.GetUint64(keyTerm)
 	if err == nil && set != 0 {
 		err = s.SetUint64(keyTerm, set)

@@ -34,7 +34,7 @@ type lease struct {
 // bootTime is the time since the machine was started, sleep included.
 func bootTime() time.Duration {
 	var ts unix.Timespec
-	if unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts) != nil {
+	if unix.ClockGettime(bootClock, &ts) != nil {
 		return 0 // no lease ever holds: every read asks the majority
 	}
 	return time.Duration(ts.Nano())
@@ -65,5 +65,5 @@ func (g *Group) leased() (readMark, bool) {
 		return readMark{}, false
 	}
 	now := bootTime()
-	return m, now != 0 && int64(now) < g.lease.until.Load() && g.trans.handedOver.Load() != term
+	return m, now != 0 && int64(now) < g.lease.until.Load() && g.trans.TransferTerm() != term
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"coordd/raftfsm/internal/transport"
 )
 
 // logPause is how long the same message of raft's is kept quiet after it was
@@ -49,7 +51,7 @@ func (w *slogWriter) Write(b []byte) (int, error) {
 		line, level = text, slog.LevelError
 	}
 	line = strings.TrimSpace(strings.TrimPrefix(line, "[WARN]"))
-	usual := strings.Contains(line, firstElection) || strings.Contains(line, errBehind.Error())
+	usual := strings.Contains(line, firstElection) || strings.Contains(line, transport.ErrBehind.Error())
 	if !usual && w.fresh(line) {
 		w.log.Log(context.Background(), level, line, "from", "raft")
 	}

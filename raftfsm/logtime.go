@@ -4,6 +4,8 @@ import (
 	"errors"
 	"math"
 	"time"
+
+	"coordd/raftfsm/internal/transport"
 )
 
 // Leases must not run out while nobody can renew them. While a group has leases its
@@ -81,7 +83,7 @@ func (g *Group) outageStart() int64 {
 // resumeTime starts a term on a node that has lost track of log time by restarting. It
 // takes the time from a peer that kept running, or else from the majority's wall clocks.
 func (g *Group) resumeTime() error {
-	s := g.node.survey(rpcTimeout, g)
+	s := g.node.survey(transport.RPCTimeout, g)
 	wall, ok := s.majorityWall(g.voters())
 	if !ok {
 		return errNoClocks

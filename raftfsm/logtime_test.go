@@ -121,7 +121,7 @@ func (m *leaseToy) AdjustClocks(outage, wallOffset int64) {
 func TestGapsInTheLogAreOutages(t *testing.T) {
 	m := &leaseToy{toy: newToy()}
 	m.until = []int64{30_000, 30_000, 30_000} // more than one entry removes
-	f := offlineFSM(1, nil, m)
+	f := offlineFSM(1, m)
 	for i, step := range []struct {
 		why                string
 		entry              entry

@@ -10,6 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"coordd/raftfsm/internal/storage"
+	"coordd/raftfsm/internal/transport"
 )
 
 // replyCounter counts replies by kind and drops the nth of one kind.
@@ -43,7 +46,7 @@ func compactedLeader(t *testing.T, store string, filter replyFilter) (leader *te
 	config := func() Config {
 		cfg := testConfig(t, t.TempDir(), freeAddr(t))
 		cfg.RaftLog = store
-		cfg.breakLog = func(_ uint32, s closingLog) closingLog { return cutLog{s} }
+		cfg.breakLog = func(_ uint32, s storage.Backend) storage.Backend { return cutLog{s} }
 		behindProxy(t, &cfg, filter)
 		return cfg
 	}
@@ -63,7 +66,7 @@ func compactedLeader(t *testing.T, store string, filter replyFilter) (leader *te
 	if err := errors.Join(r.ReloadConfig(conf), r.Snapshot().Error()); err != nil {
 		t.Fatal(err)
 	}
-	write(maxAppendEntries + 1)
+	write(transport.MaxAppendEntries + 1)
 	return leader, joiner, values
 }
 

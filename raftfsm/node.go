@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	boltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/peer"
 )
 
@@ -61,8 +61,8 @@ type Config struct {
 	// level Warn on.
 	Log *slog.Logger
 
-	breakLog func(group uint32, s closingLog) closingLog // tests of broken disks put their own in front; nil otherwise
-	clock    timeSource                                  // nil: the system's
+	breakLog func(group uint32, s storage.Backend) storage.Backend // tests of broken disks put their own in front; nil otherwise
+	clock    timeSource                                            // nil: the system's
 }
 
 // Node is this process's part in a cluster: the peer port, the stores and all groups.
@@ -72,8 +72,8 @@ type Node struct {
 	hclog hclog.Logger
 	id    string
 
-	folder     *folder
-	stable     *boltdb.BoltStore
+	folder     *storage.Dir
+	stable     *storage.StableDB
 	link       *peer.Link
 	listener   *peer.Listener
 	caller     *peer.Caller
@@ -108,7 +108,7 @@ type Node struct {
 // groups run, which on a fresh folder with Join may mean waiting for others
 // until ctx ends. It does not wait for a leader (WaitReady does).
 func Open(ctx context.Context, cfg Config) (*Node, error) {
-	f, err := openFolder(cfg.Dir)
+	f, err := storage.OpenDir(cfg.Dir)
 	if err != nil {
 		if cfg.PeerListener != nil {
 			err = errors.Join(err, cfg.PeerListener.Close())
@@ -118,7 +118,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if cfg.clock == nil {
 		cfg.clock = systemClock{time.Now()}
 	}
-	n := &Node{cfg: cfg, log: cfg.Log, id: f.node.ID, boot: newID(), start: f.node.Starts, folder: f, cluster: f.node.Cluster}
+	n := &Node{cfg: cfg, log: cfg.Log, id: f.Node.ID, boot: storage.NewID(), start: f.Node.Starts, folder: f, cluster: f.Node.Cluster}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.hclog = newRaftLogger(cfg.Log, n.ctx.Done())
 	n.link = peer.NewLink(cfg.Proof, cfg.Log)
@@ -133,7 +133,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	} else if n.listener, err = peer.Listen(cfg.PeerAddr, n.link, n.accept); err != nil {
 		return nil, errors.Join(fmt.Errorf("peer port: %w", err), n.Close())
 	}
-	if n.stable, err = openStable(cfg.Dir, f.node.Founded); err != nil {
+	if n.stable, err = storage.OpenStable(cfg.Dir, f.Node.Founded); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.listener.Serve()
@@ -212,7 +212,7 @@ func (n *Node) accept(conn net.Conn, p peer.Preamble) error {
 	case g == nil:
 		return fmt.Errorf("this node has no group %d yet", p.Group)
 	case p.Kind == peer.Raft:
-		return g.layer.take(conn)
+		return g.trans.Accept(conn)
 	case p.Kind == peer.Forward:
 		n.goFunc(func() { g.serveForward(conn, p.From.Node) })
 		return nil

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // somebody is a user other than root, whether the system has a name for it or not.
@@ -47,7 +49,7 @@ func asSomebody(f func()) {
 // What belongs to another user is no damage, and who is told that it is throws good data away.
 func TestAForeignFileIsNoDamage(t *testing.T) {
 	whole := wholeFolder(t, "wal")
-	for _, locked := range []string{".", nodeFileName, "group-1", "group-1/log/wal-meta.db", "stable/stable.db"} {
+	for _, locked := range []string{".", storage.NodeFileName, "group-1", "group-1/log/wal-meta.db", "stable/stable.db"} {
 		t.Run(locked, func(t *testing.T) {
 			cfg := copyOf(t, whole)
 			givenAway(t, cfg.Dir)
@@ -57,7 +59,7 @@ func TestAForeignFileIsNoDamage(t *testing.T) {
 			}
 			asSomebody(func() {
 				_, checked := Check(cfg.Dir, func(uint32, int) Machine { return newToy() })
-				_, started := openFolder(cfg.Dir)
+				_, started := storage.OpenDir(cfg.Dir)
 				for _, err := range []error{checked, started} {
 					if err == nil || !strings.Contains(err.Error(), path+": permission denied; it and all that is in it must belong to the user") {
 						t.Errorf("the error is %v", err)
@@ -110,23 +112,5 @@ func TestRecoveryKeepsTheOwner(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
-	}
-}
-
-// A folder that is none is said to be none.
-func TestWhatIsNoFolder(t *testing.T) {
-	dir := t.TempDir()
-	file, link := filepath.Join(dir, "file"), filepath.Join(dir, "link")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(filepath.Join(dir, "unmounted"), link); err != nil {
-		t.Fatal(err)
-	}
-	for path, says := range map[string]string{file: "is a file, and no folder", link: "is a link that leads nowhere", dir + "/new": ""} {
-		err := Accessible(path)
-		if says == "" && err != nil || says != "" && (err == nil || !strings.Contains(err.Error(), says)) {
-			t.Errorf("%s: %v", path, err)
-		}
 	}
 }

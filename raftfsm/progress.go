@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"coordd/raftfsm/internal/transport"
 	"coordd/raftfsm/peer"
 )
 
@@ -37,7 +38,7 @@ func (g *Group) appliedOn(m Member) (uint64, error) {
 	if m.ID == g.node.id {
 		return g.ownProgress()
 	}
-	b, err := g.node.caller.Call(m.addressee(), verbProgress, binary.BigEndian.AppendUint32(nil, g.ID), progressTimeout)
+	b, err := g.node.caller.Call(memberAddressee(m), verbProgress, binary.BigEndian.AppendUint32(nil, g.ID), progressTimeout)
 	if err != nil {
 		return 0, err
 	}
@@ -63,8 +64,8 @@ func (g *Group) ownProgress() (uint64, error) {
 	switch {
 	case g.node.ctx.Err() != nil:
 		return 0, errStopping
-	case g.logs.stalled(g.trans.hang):
-		return 0, errHangs
+	case g.trans.DiskStalled():
+		return 0, transport.ErrDiskStalled
 	}
 	return g.fsm.applied.value.Load(), nil
 }

@@ -2,14 +2,15 @@ package raftfsm
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/transport"
 	"coordd/raftfsm/peer"
 )
 
@@ -74,22 +75,16 @@ func proxyFrames(in, out net.Conn, p peer.Preamble, filter replyFilter) {
 	})
 }
 
-// spliceLayer is a raft.StreamLayer that dials an existing connection.
-type spliceLayer struct {
-	*streamLayer
-	out net.Conn
-}
-
-func (s spliceLayer) Addr() net.Addr { return s.out.LocalAddr() }
-
-func (s spliceLayer) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) { return s.out, nil }
-
 // proxyRaft relays raft's RPCs, using raft's own transport to decode them.
 func proxyRaft(in, out net.Conn, group uint32, filter replyFilter, done <-chan struct{}) {
-	layer := spliceLayer{newStreamLayer(nil, group), out}
-	trans := raft.NewNetworkTransport(layer, 1, patience, io.Discard)
+	wrapper := transport.New(transport.Config{
+		Dial: func(string, string, time.Duration) (net.Conn, error) { return out, nil }, Logger: hclog.NewNullLogger(),
+	})
+	trans := wrapper.NetworkTransport
 	defer trans.Close()
-	layer.in <- in
+	if wrapper.Accept(in) != nil {
+		return
+	}
 	for {
 		select {
 		case <-done:

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/transport"
 )
 
 // ReadLevel is how sure a read is that nobody knows better.
@@ -193,7 +195,7 @@ func (g *Group) nudge(m readMark) {
 		Term: m.term, PrevLogEntry: m.index, PrevLogTerm: m.term, LeaderCommitIndex: m.index,
 	}
 	// Its result does not matter: the caller waits for the state machine.
-	_ = g.trans.AppendEntries(self, selfAddress, req, &raft.AppendEntriesResponse{})
+	_ = g.trans.AppendEntries(self, transport.SelfAddress, req, &raft.AppendEntriesResponse{})
 }
 
 // askLeaderFor answers the reads of a follower: one question to the leader does for all.

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
+	"coordd/raftfsm/internal/transport"
 )
 
 // Recovery is a data folder that may be made the beginning of a new cluster,
@@ -21,19 +23,15 @@ type Recovery struct {
 	newMachine NewMachine
 	states     []*replayed // by group
 	term       uint64
-	node       nodeFile // of the new folder
+	node       storage.NodeFile // of the new folder
 	self       Member
 
 	interrupted bool                        // an earlier recovery has made all of this
 	rename      func(from, to string) error // os.Rename but in tests
 }
 
-// The folders that a recovery makes within the data folder. The first is
-// complete when it has a node.json; the second is the backup.
-const (
-	recoveringDir = "recovering"
-	backupPrefix  = "before-recovery-"
-)
+// backupPrefix starts the name of the subdirectory that keeps the old files.
+const backupPrefix = "before-recovery-"
 
 // OpenRecovery reads the newest state that a data folder gives. Findings tell what
 // it is; those that are Bad tell what is lost in it. An error means that
@@ -58,21 +56,21 @@ func (r *Recovery) Findings() []Finding { return r.findings }
 func (r *Recovery) Close() { r.examination.close() }
 
 func (r *Recovery) gather() error {
-	if exists(r.path(recoveringDir, nodeFileName)) && !exists(r.path(nodeFileName)) {
+	if storage.Exists(r.path(storage.RecoveringDir, storage.NodeFileName)) && !storage.Exists(r.path(storage.NodeFileName)) {
 		return r.finishEarlier()
 	}
-	if err := os.RemoveAll(r.path(recoveringDir)); err != nil { // one that was never complete
+	if err := os.RemoveAll(r.path(storage.RecoveringDir)); err != nil { // one that was never complete
 		return err
 	}
 	r.checkNode()
-	if _, err := readNodeFile(r.folder.dir); err != nil {
+	if _, err := storage.ReadNodeFile(r.folder.Path); err != nil {
 		var newer *VersionError
 		if errors.As(err, &newer) {
 			return err
 		}
 	}
 	if r.groups == 0 {
-		return fmt.Errorf("%s holds no group of keys: there is nothing to recover", r.folder.dir)
+		return fmt.Errorf("%s holds no group of keys: there is nothing to recover", r.folder.Path)
 	}
 	for id := range uint32(r.groups + 1) {
 		state, err := r.newestState(id)
@@ -88,33 +86,33 @@ func (r *Recovery) gather() error {
 }
 
 func (r *Recovery) path(parts ...string) string {
-	return filepath.Join(append([]string{r.folder.dir}, parts...)...)
+	return filepath.Join(append([]string{r.folder.Path}, parts...)...)
 }
 
 // newestState reads what can be read of a group: the newest snapshot that is
 // whole, and entries up to the first that is not.
 func (r *Recovery) newestState(id uint32) (*replayed, error) {
-	dir := r.folder.groupDir(id)
-	empty := &replayed{fsm: offlineFSM(id, &r.folder, newRegistry())}
+	dir := r.folder.GroupPath(id)
+	empty := &replayed{fsm: offlineFSM(id, newRegistry())}
 	g, err := r.open(id)
 	if err != nil {
 		r.bad(dir, err)
-		files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, hclog.NewNullLogger())
+		snaps, err := storage.InspectSnapshots(dir)
 		if err != nil {
 			return empty, err
 		}
-		g = &openedGroup{id: id, dir: dir, snaps: &snapshotStore{FileSnapshotStore: files, quiet: files, dir: dir}}
+		g = &openedGroup{id: id, dir: dir, snaps: snaps}
 	} else {
 		defer g.logs.Close()
 	}
-	found, err := g.snaps.find()
+	found, err := g.snaps.Scan()
 	if err != nil {
 		return empty, err
 	}
 	var snapshot uint64
 	for _, f := range found {
-		if err := g.snaps.examine(&f); err != nil {
-			r.bad(f.path, err)
+		if err := g.snaps.Check(&f); err != nil {
+			r.bad(f.Path, err)
 			continue
 		}
 		snapshot = f.Index
@@ -122,7 +120,7 @@ func (r *Recovery) newestState(id uint32) (*replayed, error) {
 	}
 	state, err := r.replay(g, snapshot, r.newMachine)
 	if err == nil && state.index == 0 {
-		err = damaged(dir, "there is neither a snapshot nor a log that can be read")
+		err = storage.Damaged(dir, "there is neither a snapshot nor a log that can be read")
 	}
 	if err != nil {
 		r.bad(dir, err)
@@ -131,8 +129,8 @@ func (r *Recovery) newestState(id uint32) (*replayed, error) {
 	if state.lost != nil {
 		r.bad(dir, state.lost)
 	}
-	if g.logs != nil && g.logs.mark.index > state.index {
-		r.bad(dir, fmt.Errorf("entries %d to %d had been written and are lost", state.index+1, g.logs.mark.index))
+	if g.logs != nil && g.logs.Watermark() > state.index {
+		r.bad(dir, fmt.Errorf("entries %d to %d had been written and are lost", state.index+1, g.logs.Watermark()))
 	}
 	r.good(dir, "state hash %016x at entry %d of term %d", state.hash(), state.index, state.term)
 	return state, nil
@@ -140,14 +138,14 @@ func (r *Recovery) newestState(id uint32) (*replayed, error) {
 
 // lastTerm is the highest term in the stable store, as far as it can be read.
 func (r *Recovery) lastTerm() (term uint64) {
-	n, err := r.stableNode()
+	stable, err := storage.OpenStable(r.folder.Path, true)
 	if err != nil {
-		r.bad(stablePath(r.folder.dir), err)
+		r.bad(storage.StablePath(r.folder.Path), err)
 		return 0
 	}
-	defer n.stable.Close()
+	defer stable.Close()
 	for id := range uint32(r.groups + 1) {
-		if t, err := n.groupStable(id).verify(0); err == nil {
+		if t, err := stable.Group(id, func(error) {}).Verify(0); err == nil {
 			term = max(term, t)
 		}
 	}
@@ -156,14 +154,14 @@ func (r *Recovery) lastTerm() (term uint64) {
 
 // nameNode makes the node and the cluster that the new folder will be.
 func (r *Recovery) nameNode() {
-	old := r.folder.node
-	r.self = Member{ID: newID(), PeerAddr: string(selfAddress)} // mended at the first start
+	old := r.folder.Node
+	r.self = Member{ID: storage.NewID(), PeerAddr: string(transport.SelfAddress)} // mended at the first start
 	if m, known := r.states[MetaGroup].member(old.ID); known {
 		r.self.PeerAddr, r.self.ClientAddr = m.PeerAddr, m.ClientAddr
 	}
-	r.node = nodeFile{
-		Format: folderFormat, ID: r.self.ID, Cluster: newID(), Groups: r.groups, Founded: true,
-		Recovered: &recovered{Cluster: old.Cluster, Node: old.ID, At: time.Now().UTC().Format(time.RFC3339)},
+	r.node = storage.NodeFile{
+		Format: storage.DirFormat, ID: r.self.ID, Cluster: storage.NewID(), Groups: r.groups, Founded: true,
+		Recovered: &storage.RecoveryInfo{Cluster: old.Cluster, Node: old.ID, At: time.Now().UTC().Format(time.RFC3339)},
 	}
 	names := r.states[MetaGroup].fsm.machine.(*registry)
 	for name := range names.values {
@@ -186,18 +184,18 @@ func (r *Recovery) Commit(beside func(dir string) error) (backup string, err err
 		return r.install()
 	}
 	if err := r.build(beside); err != nil {
-		return "", errors.Join(withSpace(r.folder.dir, err), os.RemoveAll(r.path(recoveringDir)))
+		return "", errors.Join(storage.ExplainDiskFull(r.folder.Path, err), os.RemoveAll(r.path(storage.RecoveringDir)))
 	}
 	return r.install()
 }
 
 // build writes the new folder within the old one; node.json comes last.
 func (r *Recovery) build(beside func(dir string) error) error {
-	target := folder{dir: r.path(recoveringDir)}
-	if err := os.MkdirAll(target.dir, 0o700); err != nil {
+	target := storage.Dir{Path: r.path(storage.RecoveringDir)}
+	if err := os.MkdirAll(target.Path, 0o700); err != nil {
 		return err
 	}
-	stable, err := openStable(target.dir, false)
+	stable, err := storage.OpenStable(target.Path, false)
 	if err != nil {
 		return err
 	}
@@ -205,27 +203,26 @@ func (r *Recovery) build(beside func(dir string) error) error {
 		if err := r.buildGroup(&target, uint32(id), state); err != nil {
 			return errors.Join(err, stable.Close())
 		}
-		if err := (groupStable{stable, uint32(id), stablePath(target.dir), func(error) {}}).SetUint64(keyTerm, r.term); err != nil {
+		if err := stable.Group(uint32(id), func(error) {}).SetTerm(r.term); err != nil {
 			return errors.Join(err, stable.Close())
 		}
 	}
-	if err := errors.Join(stable.Close(), beside(target.dir), syncPath(filepath.Dir(stablePath(target.dir))), syncPath(target.dir)); err != nil {
+	if err := errors.Join(stable.Close(), beside(target.Path), storage.SyncPath(filepath.Dir(storage.StablePath(target.Path))), storage.SyncPath(target.Path)); err != nil {
 		return err
 	}
-	return target.update(func(n *nodeFile) { *n = r.node })
+	return target.Update(func(n *storage.NodeFile) { *n = r.node })
 }
 
 // buildGroup writes a group: an empty log, and a snapshot in which the node is
 // the only member.
-func (r *Recovery) buildGroup(target *folder, id uint32, state *replayed) error {
-	dir := target.groupDir(id)
-	logs, snaps, err := openStorage(dir, storageConfig{
-		kind: logKind(filepath.Join(r.folder.groupDir(id), "log")), logger: hclog.NewNullLogger(), fatal: func(error) {},
+func (r *Recovery) buildGroup(target *storage.Dir, id uint32, state *replayed) error {
+	dir := target.GroupPath(id)
+	logs, snaps, err := storage.Open(dir, storage.Config{
+		Kind: storage.LogKind(filepath.Join(r.folder.GroupPath(id), "log")), Logger: hclog.NewNullLogger(), Fatal: func(error) {},
 	})
 	if err != nil {
 		return err
 	}
-	state.fsm.group.node.folder = target
 	if state.index == 0 { // a registry that was lost
 		state.fsm.applied.set(1)
 	}
@@ -244,56 +241,25 @@ func (r *Recovery) buildGroup(target *folder, id uint32, state *replayed) error 
 	if err != nil {
 		return errors.Join(err, sink.Cancel(), logs.Close())
 	}
-	return errors.Join(sink.Close(), logs.Close(), syncPath(filepath.Join(dir, "snapshots")), syncPath(dir))
+	return errors.Join(sink.Close(), logs.Close(), storage.SyncPath(filepath.Join(dir, "snapshots")), storage.SyncPath(dir))
 }
 
-// install puts the new files in the place of the old ones, which go to the
-// backup. It can be repeated at any point: without node.json no node starts, and
-// that goes first and comes last.
+// install replaces the old files. The backup has the same name on every attempt.
 func (r *Recovery) install() (backup string, err error) {
-	// Its name is the same however often this is repeated.
 	backup = r.path(backupPrefix + strings.ReplaceAll(r.node.Recovered.At, ":", ""))
-	if err := os.MkdirAll(backup, 0o700); err != nil {
+	if err := r.folder.InstallRecovered(backup, r.rename); err != nil {
 		return "", err
 	}
-	if err := keepOwner(r.folder.dir, filepath.Base(backup), recoveringDir); err != nil {
-		return "", err
-	}
-	fresh, err := os.ReadDir(r.path(recoveringDir)) // what is not in its place already
-	if err != nil {
-		return "", err
-	}
-	names := []string{nodeFileName}
-	for _, entry := range fresh {
-		if entry.Name() != nodeFileName {
-			names = append(names, entry.Name())
-		}
-	}
-	for _, name := range names {
-		if old := r.path(name); exists(old) {
-			if err := r.rename(old, filepath.Join(backup, name)); err != nil {
-				return "", err
-			}
-		}
-	}
-	if err := errors.Join(syncPath(backup), syncPath(r.folder.dir)); err != nil {
-		return "", err
-	}
-	for _, name := range slices.Backward(names) {
-		if err := r.rename(r.path(recoveringDir, name), r.path(name)); err != nil {
-			return "", err
-		}
-	}
-	return backup, errors.Join(os.Remove(r.path(recoveringDir)), syncPath(r.folder.dir))
+	return backup, nil
 }
 
 // finishEarlier reads what an interrupted recovery has written.
 func (r *Recovery) finishEarlier() error {
-	node, err := readNodeFile(r.path(recoveringDir))
+	node, err := storage.ReadNodeFile(r.path(storage.RecoveringDir))
 	if err != nil {
 		return err
 	}
 	r.node, r.interrupted = node, true
-	r.good(r.path(recoveringDir), "an earlier recovery was interrupted; it made node %s of cluster %s and is finished now", node.ID, node.Cluster)
+	r.good(r.path(storage.RecoveringDir), "an earlier recovery was interrupted; it made node %s of cluster %s and is finished now", node.ID, node.Cluster)
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 func toyMachine(uint32, int) Machine { return newToy() }
@@ -115,7 +117,7 @@ func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
 			}
 			cfg := nodes[0].cfg
 			backup, findings := commitRecovery(t, cfg.Dir)
-			if !Healthy(findings) || !exists(filepath.Join(backup, "group-1", "log")) {
+			if !Healthy(findings) || !storage.Exists(filepath.Join(backup, "group-1", "log")) {
 				t.Errorf("findings %v, backup %s", findings, backup)
 			}
 			requireHealthy(t, cfg.Dir)
@@ -181,7 +183,7 @@ func TestRecoverSavesWhatCanBeRead(t *testing.T) {
 		if _, err := OpenRecovery(cfg.Dir, toyMachine); err == nil {
 			t.Error("something was made of nothing")
 		}
-		if left, _ := filepath.Glob(filepath.Join(cfg.Dir, recoveringDir)); left != nil {
+		if left, _ := filepath.Glob(filepath.Join(cfg.Dir, storage.RecoveringDir)); left != nil {
 			t.Errorf("left behind: %v", left)
 		}
 	})

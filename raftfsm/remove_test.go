@@ -115,13 +115,13 @@ func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
 
 func TestUncommittedRemovalDoesNotCount(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 3, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
+	nodes, logOf := startBreakable(t, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
 	at := leaderOf(t, nodes, 1)
 	g, target := nodes[at].Group(1), nodes[(at+1)%3].ID()
 	// The remaining follower confirms reads but acknowledges no entry.
-	logs := nodes[(at+2)%3].Group(1).logs
-	logs.mu.Lock()
-	defer logs.mu.Unlock()
+	gate := make(chan struct{})
+	logOf(nodes[(at+2)%3]).hang.Store(&gate)
+	defer close(gate)
 	g.raft.RemoveServer(raft.ServerID(target), 0, patience)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
@@ -139,7 +139,7 @@ func TestRemovedLeaderResignsAfterAFailedTransfer(t *testing.T) {
 	g, other := nodes[at].Group(1), nodes[1-at]
 	g.mu.Lock()
 	g.offered[other.ID()] = g.raft.CurrentTerm()
-	g.trans.handedOver.Store(g.raft.CurrentTerm())
+	g.trans.SetTransferTerm(g.raft.CurrentTerm())
 	g.mu.Unlock()
 	if err := removeNode(t, other, nodes[at].ID()); err != nil {
 		t.Fatal(err)

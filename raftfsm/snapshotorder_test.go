@@ -3,9 +3,7 @@ package raftfsm
 import (
 	"io"
 	"path/filepath"
-	"slices"
 	"testing"
-	"testing/synctest"
 )
 
 // pausingMachine calls pause before each snapshot is written.
@@ -45,32 +43,7 @@ func TestSnapshotOrderDiscardsALateLocalSnapshot(t *testing.T) {
 	if got := g.raft.Stats()["last_snapshot_index"]; got != "10" {
 		t.Errorf("snapshot index %s, want 10", got)
 	}
-	if left, _ := filepath.Glob(filepath.Join(g.snaps.dir, "snapshots", "*")); len(left) != 1 {
+	if left, _ := filepath.Glob(filepath.Join(p.node.folder.GroupPath(1), "snapshots", "*")); len(left) != 1 {
 		t.Errorf("snapshots on disk: %v", left)
 	}
-}
-
-func TestSnapshotOrderInstallWaitsUntilALocalSnapshotIsRecorded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var order snapshotOrder
-		var recorded []uint64
-		record := make(chan struct{})
-		go order.takeLocal(func() error {
-			err := order.commit(3, true, func() error { return nil })
-			<-record
-			recorded = append(recorded, 3)
-			return err
-		})
-		synctest.Wait()
-		go order.commit(10, false, func() error {
-			recorded = append(recorded, 10)
-			return nil
-		})
-		synctest.Wait()
-		close(record)
-		synctest.Wait()
-		if !slices.Equal(recorded, []uint64{3, 10}) {
-			t.Errorf("recorded in the order %v", recorded)
-		}
-	})
 }

@@ -2,12 +2,9 @@ package raftfsm
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/sys/unix"
 )
 
 // snapshotRetry is the pause after a snapshot that could not be taken, such as
@@ -42,7 +39,7 @@ func (g *Group) Snapshot() error {
 	if err := g.raft.ReloadConfig(rc); err != nil {
 		return err
 	}
-	err := g.snaps.order.takeLocal(func() error { return g.await(g.raft.Snapshot()) })
+	err := g.snaps.TakeLocal(func() error { return g.await(g.raft.Snapshot()) })
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return nil
 	}
@@ -78,72 +75,4 @@ func (g *Group) trailing() uint64 {
 		keep = min(keep, g.node.cfg.SnapshotBytes/(b/n+1))
 	}
 	return uint64(max(keep, 1))
-}
-
-// syncEvery is how many bytes of a snapshot may wait to reach the disk.
-const syncEvery = 1 << 20
-
-// While entries are applied, a snapshot is written for stint at a time, and rests
-// for restTimes as long: on a machine of few processors those who write would
-// notice more.
-const (
-	stint     = time.Millisecond
-	restTimes = 7
-)
-
-// pacedWriter writes a snapshot without getting into the way of those who are
-// served meanwhile: it takes an eighth of a processor's time, and has the file synced
-// as it grows. Left to the end, the flush of a large file would hold up the log's
-// own syncs for as long as it takes: file systems order the one behind the other.
-type pacedWriter struct {
-	sink    raft.SnapshotSink
-	file    *os.File // the sink's file, opened once more; nil where that failed
-	pending int      // bytes since the last sync
-
-	applied func() uint64 // the group's applied index
-	seen    uint64        // that index when the stint began
-	began   time.Time     // when it did
-}
-
-func newPacedWriter(sink raft.SnapshotSink, groupDir string, applied func() uint64) *pacedWriter {
-	if s, ok := sink.(*snapshotSink); ok {
-		s.local = true // raft copies the leader's snapshots into the sink itself
-	}
-	// Where raft.FileSnapshotStore keeps a snapshot that is being written.
-	f, err := os.Open(filepath.Join(groupDir, "snapshots", sink.ID()+".tmp", "state.bin"))
-	if err != nil {
-		f = nil // the sink syncs at its end in any case
-	}
-	return &pacedWriter{sink: sink, file: f, applied: applied, seen: applied(), began: time.Now()}
-}
-
-// Write implements io.Writer.
-func (w *pacedWriter) Write(b []byte) (int, error) {
-	w.rest()
-	n, err := w.sink.Write(b)
-	w.pending += n
-	if err == nil && w.pending >= syncEvery && w.file != nil {
-		w.pending = 0
-		err = unix.Fdatasync(int(w.file.Fd()))
-	}
-	return n, err
-}
-
-// rest ends a stint that has lasted long enough.
-func (w *pacedWriter) rest() {
-	worked := time.Since(w.began)
-	if worked < stint {
-		return
-	}
-	if now := w.applied(); now != w.seen {
-		time.Sleep(restTimes * min(worked, 4*stint)) // more was waiting, for the disk or a processor
-		w.seen = now
-	}
-	w.began = time.Now()
-}
-
-func (w *pacedWriter) close() {
-	if w.file != nil {
-		_ = w.file.Close() // was only read from and synced
-	}
 }

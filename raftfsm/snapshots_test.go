@@ -32,9 +32,9 @@ func TestStopLeavesASnapshot(t *testing.T) {
 		for i := range step.megabytes {
 			propose(t, n, fmt.Sprintf("k %d%s", i, megabyte))
 		}
-		group := n.folder.groupDir(1)
+		group := n.folder.GroupPath(1)
 		n.stop()
-		store, err := raft.NewFileSnapshotStoreWithLogger(group, snapshotsKept, hclog.NewNullLogger())
+		store, err := raft.NewFileSnapshotStoreWithLogger(group, 1, hclog.NewNullLogger())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -114,7 +114,7 @@ const unknownVerbText = "this node runs an older coordd"
 
 func (n *Node) askForReport(m Member, answers chan<- surveyAnswer) {
 	a := surveyAnswer{node: m, sent: n.cfg.clock.monotonic()}
-	n.caller.Go(m.addressee(), verbSurvey, nil, func(b []byte, err error) {
+	n.caller.Go(memberAddressee(m), verbSurvey, nil, func(b []byte, err error) {
 		a.received = n.cfg.clock.monotonic()
 		var r report
 		if err == nil && json.Unmarshal(b, &r) == nil {

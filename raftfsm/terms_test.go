@@ -11,7 +11,7 @@ func tell(t *testing.T, from, to *testNode, req *raft.AppendEntriesRequest) {
 	t.Helper()
 	req.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from.id), Addr: []byte(from.cfg.PeerAddr)}
 	id, addr := raft.ServerID(to.id), raft.ServerAddress(to.cfg.PeerAddr)
-	if err := from.Group(1).trans.NetworkTransport.AppendEntries(id, addressee(id, addr), req, &raft.AppendEntriesResponse{}); err != nil {
+	if err := from.Group(1).trans.AppendEntries(id, addr, req, &raft.AppendEntriesResponse{}); err != nil {
 		t.Fatal(err)
 	}
 }

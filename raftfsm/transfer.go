@@ -126,7 +126,7 @@ func (g *Group) mayOffer(id string) bool {
 // and one that has failed may still have its effect later.
 func (g *Group) transfer(id, addr string) error {
 	term := g.raft.CurrentTerm()
-	g.trans.handedOver.Store(term)
+	g.trans.SetTransferTerm(term)
 	g.mu.Lock()
 	g.offered[id] = term
 	g.mu.Unlock()

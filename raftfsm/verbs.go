@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/hashicorp/raft"
+
 	"coordd/raftfsm/peer"
 )
 
@@ -66,4 +68,13 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 func respondJSON(respond peer.Respond, v any) {
 	b, err := json.Marshal(v)
 	respond(b, err)
+}
+
+// memberAddressee addresses calls to a member. Any other node at its address refuses them,
+// so that no node's answer counts as another's.
+func memberAddressee(m Member) peer.Addressee { return peer.Addressee{Addr: m.PeerAddr, Node: m.ID} }
+
+// addresseeOf is memberAddressee for a server of a group.
+func addresseeOf(id raft.ServerID, addr raft.ServerAddress) peer.Addressee {
+	return peer.Addressee{Addr: string(addr), Node: string(id)}
 }

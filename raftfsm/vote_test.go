@@ -5,6 +5,9 @@ import (
 	"testing"
 )
 
+// Raft's keys in the stable store.
+var keyTerm, keyVoteTerm, keyVoteFor = []byte("CurrentTerm"), []byte("LastVoteTerm"), []byte("LastVoteCand")
+
 func TestVoteDoesNotFollowAnAddressToAnotherNode(t *testing.T) {
 	p := startScripted(t, crashConfig(t, t.TempDir(), "wal"))
 	a, b := scriptedHeader("a"), scriptedHeader("b")
@@ -28,7 +31,7 @@ func TestVoteThatWasHalfStoredIsNotGranted(t *testing.T) {
 		t.Fatal("the first candidate gets no vote")
 	}
 	p.replicate(2, bootstrapLog().withWrites(2, 1), 2)
-	stable := p.node.groupStable(1)
+	stable := p.node.stable.Group(1, p.node.fatal)
 	if err := errors.Join(stable.SetUint64(keyTerm, 3), stable.SetUint64(keyVoteTerm, 3)); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // An old copy of a data folder, such as a backup that was put back, is whole, and yet its
@@ -55,8 +57,8 @@ type testimony struct {
 }
 
 // checkReached refuses a group's files that hold less than this node had applied.
-func (n *Node) checkReached(group uint32, s stored) error {
-	t, reaches := n.reached[group], max(s.last, s.snapshot)
+func (n *Node) checkReached(group uint32, s storage.State) error {
+	t, reaches := n.reached[group], max(s.Last, s.Snapshot)
 	if t.index <= reaches {
 		return nil
 	}
@@ -67,8 +69,8 @@ func (n *Node) checkReached(group uint32, s stored) error {
 // outdated is the error of a folder that is an old copy. It is written down there: at the
 // next start there may be nobody left who remembers.
 func (n *Node) outdated(why string, args ...any) error {
-	err := damaged(n.folder.dir, why, args...)
-	return errors.Join(err, n.updateFolder(func(f *nodeFile) { f.Outdated = fmt.Sprintf(why, args...) }))
+	err := storage.Damaged(n.folder.Path, why, args...)
+	return errors.Join(err, n.updateFolder(func(f *storage.NodeFile) { f.Outdated = fmt.Sprintf(why, args...) }))
 }
 
 // others are the addresses at which the members of a configuration are, but for those in known.

@@ -27,21 +27,21 @@ var sabotages = []sabotage{
 		New: "\t\tfor _, cl := range claims {\n\t\t\tcl.need = 0\n\t\t}\n\t\t_ = body\n",
 	}}},
 	{name: "reply-before-fsync", what: "the log says that entries are on the disk some time before they are", edits: []build.Edit{{
-		File: "raftfsm/storage.go", Old: "\terr := l.closingLog.StoreLogs(seal(logs))\n\tif err == nil {\n\t\terr = l.mark.raise(logs[len(logs)-1].Index)\n\t}\n",
-		New: "\tvar err error\n\tlater(l, 300*time.Millisecond, func() {\n\t\tif err := l.closingLog.StoreLogs(seal(logs)); err != nil {\n\t\t\tl.fatal(err)\n\t\t}\n" +
+		File: "raftfsm/internal/storage/log.go", Old: "\terr := l.Backend.StoreLogs(withChecksums(logs))\n\tif err == nil {\n\t\terr = l.mark.raise(logs[len(logs)-1].Index)\n\t}\n",
+		New: "\tvar err error\n\tlater(l, 300*time.Millisecond, func() {\n\t\tif err := l.Backend.StoreLogs(withChecksums(logs)); err != nil {\n\t\t\tl.fatal(err)\n\t\t}\n" +
 			"\t\t_ = l.mark.raise(logs[len(logs)-1].Index)\n\t})\n",
 	}, {
-		File: "raftfsm/storage.go", Old: "\tl.mu.Lock()\n\tl.tail, l.bytes = nil, 0\n", New: "\tdrain(l)\n\tl.mu.Lock()\n\tl.tail, l.bytes = nil, 0\n",
+		File: "raftfsm/internal/storage/log.go", Old: "\tl.mu.Lock()\n\tl.tail, l.bytes = nil, 0\n", New: "\tdrain(l)\n\tl.mu.Lock()\n\tl.tail, l.bytes = nil, 0\n",
 	}, {
-		File: "raftfsm/storage.go", Old: "\terr := l.read(index, log)\n", New: "\tdrain(l)\n\terr := l.read(index, log)\n",
-	}}, files: map[string]string{"raftfsm/later.go": laterFile, "raftfsm/laterlog.go": laterLogFile}},
+		File: "raftfsm/internal/storage/log.go", Old: "\terr := l.ReadFromDisk(index, log)\n", New: "\tdrain(l)\n\terr := l.ReadFromDisk(index, log)\n",
+	}}, files: map[string]string{"raftfsm/internal/storage/later.go": laterFile, "raftfsm/internal/storage/laterlog.go": laterLogFile}},
 	{name: "vote-unsynced", what: "a node says that its vote is on the disk some time before it is", edits: []build.Edit{{
-		File: "raftfsm/stable.go", Old: "\tif err := s.store.Set(key, sealed); err != nil {\n",
-		New: "\tvotes.Store(string(key), sealed)\n\tlater(s.store, 3*time.Second, func() { _ = s.store.Set(key, sealed) })\n\tif err := error(nil); err != nil {\n",
+		File: "raftfsm/internal/storage/stable.go", Old: "\tif err := s.store.Set(key, record); err != nil {\n",
+		New: "\tvotes.Store(string(key), record)\n\tlater(s.store, 3*time.Second, func() { _ = s.store.Set(key, record) })\n\tif err := error(nil); err != nil {\n",
 	}, {
-		File: "raftfsm/stable.go", Old: "\tb, err := s.store.Get(key)\n",
+		File: "raftfsm/internal/storage/stable.go", Old: "\tb, err := s.store.Get(key)\n",
 		New: "\tb, err := s.store.Get(key)\n\tif v, ok := votes.Load(string(key)); ok {\n\t\tb, err = v.([]byte), nil\n\t}\n",
-	}}, files: map[string]string{"raftfsm/later.go": laterFile}},
+	}}, files: map[string]string{"raftfsm/internal/storage/later.go": laterFile}},
 	{name: "no-dedup", what: "what is sent again after a change of leader is applied again", edits: []build.Edit{{
 		File: "raftfsm/fsm.go", Old: "\tfresh   int // how many of its commands are new\n", New: "\tfresh   int\n\tagain   int\n",
 	}, {
@@ -63,7 +63,7 @@ var sabotages = []sabotage{
 }
 
 // laterFile does things in their order, each some time after it was asked for.
-const laterFile = `package raftfsm
+const laterFile = `package storage
 
 import (
 	"sync"
@@ -103,9 +103,9 @@ func drain(of any) {
 `
 
 // laterLogFile has a log say that it goes as far as it was told to.
-const laterLogFile = `package raftfsm
+const laterLogFile = `package storage
 
-func (l *guardedLog) LastIndex() (uint64, error) {
+func (l *Log) LastIndex() (uint64, error) {
 	l.mu.RLock()
 	n, first := uint64(len(l.tail)), l.first
 	l.mu.RUnlock()
@@ -113,7 +113,7 @@ func (l *guardedLog) LastIndex() (uint64, error) {
 		return first + n - 1, nil
 	}
 	drain(l)
-	return l.closingLog.LastIndex()
+	return l.Backend.LastIndex()
 }
 `
 

@@ -13,6 +13,7 @@ package crashpoint
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -158,4 +159,13 @@ func tear(before, after string) []string {
 		return nil
 	}
 	return []string{torn[0], torn[len(torn)/2], torn[len(torn)-1]}
+}
+
+// ErrUnsupported means that this system does not let a process trace its child.
+var ErrUnsupported = errors.New("ptrace with PTRACE_GET_SYSCALL_INFO (Linux 5.3) is not available")
+
+// operation is a system call that changes or syncs a file.
+type operation struct {
+	name string
+	file string // empty for calls that take a path
 }

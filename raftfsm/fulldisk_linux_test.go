@@ -1,0 +1,134 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// mountSmall makes a folder a disk of its own of so many bytes.
+func mountSmall(t *testing.T, dir string, size int) {
+	t.Helper()
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", size)); err != nil {
+		t.Skipf("a small disk cannot be mounted here (%v); root may", err)
+	}
+	t.Cleanup(func() {
+		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// fill takes all room of a disk until free is called.
+func fill(t *testing.T, dir string) (free func()) {
+	t.Helper()
+	path := filepath.Join(dir, "filler")
+	f, err := os.Create(path)
+	for chunk := make([]byte, 1<<16); err == nil && len(chunk) > 0; {
+		if _, err = f.Write(chunk); err != nil && len(chunk) > 1 {
+			chunk, err = chunk[:len(chunk)/2], nil
+		}
+	}
+	if err = f.Close(); err != nil && !errors.Is(err, unix.ENOSPC) {
+		t.Fatal(err)
+	}
+	return func() {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// TestAFullDiskForTheLog: the node stops and says why; nothing acknowledged is
+// lost; with room it goes on.
+func TestAFullDiskForTheLog(t *testing.T) {
+	for _, kind := range []string{"wal", "bolt"} {
+		t.Run(kind, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "disk")
+			mountSmall(t, dir, 140<<20)
+			told := make(chan error, 1)
+			cfg := testConfig(t, filepath.Join(dir, "data"), freeAddr(t))
+			cfg.RaftLog, cfg.SnapshotBytes = kind, 1<<30
+			cfg.Fatal = func(err error) { told <- err }
+			n := start(t, cfg)
+			waitReady(t, n)
+			free := fill(t, dir)
+			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			defer cancel()
+			acknowledged, large := 0, strings.Repeat("x", 1<<20)
+			stopped := make(chan struct{})
+			go func() { // ends with the node
+				defer close(stopped)
+				for {
+					if _, err := n.Group(1).Propose(ctx, [][]byte{[]byte("k " + large)}); err != nil {
+						return
+					}
+					acknowledged++
+				}
+			}()
+			select {
+			case err := <-told:
+				if !strings.Contains(err.Error(), "the disk is full") {
+					t.Errorf("the node stops with %v", err)
+				}
+			case <-time.After(patience):
+				t.Fatal("the node goes on on a full disk")
+			}
+			cancel()
+			<-stopped
+			n.stop()
+			free()
+			cfg.Fatal = func(err error) { t.Error(err) }
+			n = start(t, cfg)
+			if got := len(read(t, n, "k")); got < acknowledged || got > acknowledged+1 {
+				t.Errorf("%d words of %d acknowledged", got, acknowledged)
+			}
+			propose(t, n, "k after")
+		})
+	}
+}
+
+// TestAFullDiskForSnapshots: writes and reads go on, what could not be written
+// leaves no rubbish, and snapshots are taken again when there is room.
+func TestAFullDiskForSnapshots(t *testing.T) {
+	cfg := testConfig(t, t.TempDir(), freeAddr(t))
+	disk := filepath.Join(cfg.Dir, "group-1", "snapshots")
+	mountSmall(t, disk, 4<<20)
+	cfg.SnapshotEntries, cfg.SnapshotBytes = 20, 1<<30
+	n := start(t, cfg)
+	waitReady(t, n)
+	free := fill(t, disk)
+	word := strings.Repeat("x", 30_000)
+	for range 60 {
+		propose(t, n, "k "+word)
+	}
+	if err := n.Group(1).Snapshot(); err == nil || !strings.Contains(err.Error(), "no space left") {
+		t.Errorf("a snapshot on a full disk: %v", err)
+	}
+	if got := len(read(t, n, "k")); got != 60 {
+		t.Errorf("%d words", got)
+	}
+	if s := n.Group(1).Status(); s.Snapshot != 0 || s.FirstLog != 1 {
+		t.Errorf("the log was cut without a snapshot: %+v", s)
+	}
+	eventually(t, "no rubbish", func() bool {
+		left, _ := filepath.Glob(filepath.Join(disk, "*.tmp"))
+		return len(left) == 0
+	})
+	free()
+	eventually(t, "a snapshot with room again", func() bool { return n.Group(1).Status().Snapshot != 0 })
+	n.stop()
+	if got := len(read(t, start(t, cfg), "k")); got != 60 {
+		t.Errorf("%d words after a restart", got)
+	}
+}

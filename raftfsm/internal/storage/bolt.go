@@ -1,0 +1,105 @@
+package storage
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/fnv"
+	"os"
+	"time"
+
+	boltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+)
+
+// openBolt opens a bbolt file of raft-boltdb's, after a look at its head, or makes one.
+func openBolt(path string, o bbolt.Options) (*boltdb.BoltStore, error) {
+	if !Exists(path) {
+		if err := createBolt(path); err != nil {
+			return nil, fmt.Errorf("%s cannot be made: %w", path, ExplainDiskFull(path, err))
+		}
+	}
+	if err := checkBolt(path); err != nil {
+		return nil, err
+	}
+	o.Timeout = 1 * time.Second
+	store, err := boltdb.New(boltdb.Options{Path: path, BoltOptions: &o})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, ExplainDiskFull(path, err))
+	}
+	return store, nil
+}
+
+// createBolt makes an empty bbolt file, which gets its name when it is on the disk. What a
+// crash leaves of one that was begun, or an fsync that fails, would be taken for damage.
+func createBolt(path string) error {
+	tmp := path + ".tmp"
+	if err := os.RemoveAll(tmp); err != nil {
+		return err
+	}
+	db, err := bbolt.Open(tmp, 0o600, nil)
+	if err != nil {
+		return err
+	}
+	if err := db.Close(); err != nil {
+		return err
+	}
+	return commitTemp(path)
+}
+
+// boltMeta is where the parts of a meta page of bbolt are: every file of it
+// begins with two, which are written in turn.
+const (
+	boltMetaAt       = 16 // behind the head of the page
+	boltMetaRoot     = 16 // in it: the page that the tree begins with
+	boltMetaFreelist = 32 // the list of free pages
+	boltMetaEnd      = 40 // the number of pages
+	boltMetaTx       = 48 // of the change after which it was written
+	boltMetaSum      = 56 // bytes that the checksum behind them covers
+	boltMagic        = 0xED0CDAED
+)
+
+// checkBolt looks at both meta pages of a bbolt file, and at the use of its pages. With one
+// meta page broken bbolt goes on with the state before the last change, which may have been a
+// vote. A crash does not break one: it is smaller than what a disk writes at once.
+func checkBolt(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	page := int64(os.Getpagesize())
+	var first [boltMetaAt + boltMetaSum + 8]byte
+	if _, err := f.ReadAt(first[:], 0); err != nil {
+		return Damaged(path, "it is shorter than its head")
+	}
+	if size := binary.NativeEndian.Uint32(first[boltMetaAt+8:]); validMeta(first[boltMetaAt:]) && size > 0 {
+		page = int64(size)
+	}
+	var newest []byte
+	for i := range int64(2) {
+		var b [boltMetaSum + 8]byte
+		if _, err := f.ReadAt(b[:], i*page+boltMetaAt); err != nil {
+			return Damaged(path, "it is shorter than its head")
+		}
+		if !validMeta(b[:]) {
+			return Damaged(path, "the checksum of head %d does not match; the last change, such as a vote, may be lost", i)
+		}
+		if end := binary.NativeEndian.Uint64(b[boltMetaEnd:]); uint64(info.Size()) < end*uint64(page) {
+			return Damaged(path, "it has %d bytes of %d", info.Size(), end*uint64(page))
+		}
+		if newest == nil || binary.NativeEndian.Uint64(b[boltMetaTx:]) > binary.NativeEndian.Uint64(newest[boltMetaTx:]) {
+			newest = b[:]
+		}
+	}
+	return checkPages(path, newest, uint64(page))
+}
+
+func validMeta(b []byte) bool {
+	sum := fnv.New64a()
+	_, _ = sum.Write(b[:boltMetaSum])
+	return binary.NativeEndian.Uint32(b) == boltMagic && sum.Sum64() == binary.NativeEndian.Uint64(b[boltMetaSum:])
+}

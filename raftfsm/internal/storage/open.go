@@ -1,0 +1,136 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft-wal/metadb"
+	"go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
+)
+
+// Config is how a group's files are opened.
+type Config struct {
+	Kind      string // of the log
+	MustExist bool   // the files must be there
+	ReadOnly  bool   // the log is only read, and crash recovery must not change it
+	Logger    hclog.Logger
+	Fatal     func(error) // called when a write fails or hangs, or an entry is corrupt
+
+	SnapshotEntries uint64 // entries between snapshots; scales how many are retained for a follower
+}
+
+// Open opens a group's log and snapshots.
+func Open(dir string, c Config) (*Log, *SnapshotStore, error) {
+	logDir := filepath.Join(dir, "log")
+	if err := checkKind(logDir, c.Kind); err != nil {
+		return nil, nil, err
+	}
+	if head := logDatabase(logDir, c.Kind); c.MustExist && !Exists(head) {
+		return nil, nil, Damaged(head, "it is missing, and with it the log")
+	}
+	if err := os.MkdirAll(logDir, 0o700); err != nil {
+		return nil, nil, err
+	}
+	mark, err := openWatermark(dir, c.MustExist)
+	if err != nil {
+		return nil, nil, err
+	}
+	var store Backend
+	err = CatchPanic(logDir, func() error {
+		if c.ReadOnly && c.Kind == "wal" {
+			store, err = inspectWAL(logDir, c.Logger)
+		} else {
+			store, err = openLog(logDir, c.Kind, c.Logger)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	logs := newLog(store, logDir, mark, c.Fatal)
+	snaps, err := openSnapshots(dir, mark, c.Logger)
+	if err == nil && !c.MustExist {
+		err = errors.Join(SyncPath(logDir), SyncPath(dir), SyncPath(filepath.Dir(dir))) // the new directory entries
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, logs.Close())
+	}
+	logs.retention, logs.maxRetained = &snaps.retention, maxRetainedIntervals*c.SnapshotEntries
+	return logs, snaps, nil
+}
+
+// logDatabase is the path of the bbolt file that every log of a kind has.
+func logDatabase(logDir, kind string) string {
+	return filepath.Join(logDir, map[string]string{"wal": metadb.FileName, "bolt": boltLogName}[kind])
+}
+
+// openLog opens a group's log with the store named kind: "wal" or "bolt".
+func openLog(dir, kind string, logger hclog.Logger) (Backend, error) {
+	if err := checkKind(dir, kind); err != nil {
+		return nil, err
+	}
+	switch kind {
+	case "wal":
+		return openWAL(dir, logger)
+	case "bolt":
+		return openBolt(filepath.Join(dir, boltLogName), bbolt.Options{
+			NoFreelistSync: true, FreelistType: bbolt.FreelistMapType,
+		})
+	}
+	return nil, fmt.Errorf("raft-log is %q; it must be wal or bolt", kind)
+}
+
+// classifyOpenError tells a disk that refuses from files that make no sense.
+func classifyOpenError(dir string, err error) error {
+	var broken *DamageError
+	var number unix.Errno
+	switch {
+	case errors.As(err, &broken):
+		return err
+	case errors.As(err, &number) && number != unix.ENOENT:
+		return fmt.Errorf("the log in %s cannot be opened: %w", dir, ExplainDiskFull(dir, err))
+	}
+	return Damaged(dir, "%v", err)
+}
+
+// boltLogName is the file of a log of kind bolt.
+const boltLogName = "log.db"
+
+// LogKind tells which kind of log a folder holds.
+func LogKind(dir string) string {
+	if Exists(filepath.Join(dir, boltLogName)) {
+		return "bolt"
+	}
+	return "wal"
+}
+
+// checkKind refuses to open a folder with another store than wrote it: its
+// entries would seem to be gone.
+func checkKind(dir, kind string) error {
+	isBolt := LogKind(dir) == "bolt"
+	segments, _ := filepath.Glob(filepath.Join(dir, "*.wal"))
+	switch {
+	case kind == "wal" && isBolt:
+		return fmt.Errorf("%s holds a log written with --raft-log bolt: start with that setting", dir)
+	case kind == "bolt" && len(segments) > 0:
+		return fmt.Errorf("%s holds a log written with --raft-log wal: start with that setting", dir)
+	}
+	return nil
+}
+
+// LogNeverCreated reports whether a group has no log and no sign of ever having had one.
+func LogNeverCreated(dir string) bool {
+	logDir := filepath.Join(dir, "log")
+	if Exists(logDatabase(logDir, LogKind(logDir))) {
+		return false
+	}
+	if !Exists(filepath.Join(dir, watermarkName)) {
+		return true
+	}
+	mark, err := openWatermark(dir, true)
+	return err == nil && mark.index == 0
+}

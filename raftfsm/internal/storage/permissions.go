@@ -1,0 +1,107 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// ours are the names in a data folder that coordd makes. Others may lie there too, such as
+// lost+found, and are nobody's business.
+var ownedNames = []string{"lock", "*.json", "stable", "group-*", RecoveringDir}
+
+// Accessible tells why this process cannot use a data folder: it is none, or something in it
+// may not be read and written. That is no damage, and must not be taken for it. A folder that
+// is not there yet is no error.
+func Accessible(dir string) error {
+	info, err := os.Stat(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(dir); err == nil {
+			return fmt.Errorf("data folder %s is a link that leads nowhere: is the disk mounted?", dir)
+		}
+		return nil
+	}
+	if err == nil && !info.IsDir() {
+		return fmt.Errorf("data folder %s is a file, and no folder", dir)
+	}
+	if err == nil {
+		err = firstInaccessible(dir)
+	}
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("data folder %s cannot be used: %w; it and all that is in it must belong to the user that coordd runs as, and that is user %d here; this is no damage", dir, err, os.Geteuid())
+	case errors.Is(err, unix.EROFS):
+		return fmt.Errorf("data folder %s is not writable: %w; to look at it, copy it to where one can write", dir, err)
+	case err != nil:
+		return fmt.Errorf("data folder %s cannot be used: %w", dir, err)
+	}
+	return nil
+}
+
+func firstInaccessible(dir string) error {
+	if err := accessible(dir, false); err != nil {
+		return err
+	}
+	for _, pattern := range ownedNames {
+		found, _ := filepath.Glob(filepath.Join(dir, pattern))
+		for _, path := range found {
+			if err := accessible(path, true); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// accessible is the first error of a file, or with all of anything below a folder.
+func accessible(path string, all bool) error {
+	return filepath.WalkDir(path, func(path string, entry fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) { // it has just been removed
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		mode := uint32(unix.R_OK | unix.W_OK)
+		if entry.IsDir() {
+			mode |= unix.X_OK
+		}
+		if err := unix.Faccessat(unix.AT_FDCWD, path, mode, unix.AT_EACCESS); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return &fs.PathError{Op: "access", Path: path, Err: err}
+		}
+		if !all {
+			return filepath.SkipAll
+		}
+		return nil
+	})
+}
+
+// keepOwner gives what root has made in a data folder, and all below it, to whom the folder
+// belongs: who checks or recovers it may be another user than the one who runs it. That one
+// could put links there meanwhile, which must not lead out of the folder.
+func keepOwner(dir string, made ...string) error {
+	info, err := os.Stat(dir)
+	if err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	owner, known := info.Sys().(*syscall.Stat_t)
+	if !known {
+		return nil
+	}
+	within, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer within.Close()
+	for _, name := range made {
+		err = errors.Join(err, fs.WalkDir(within.FS(), name, func(name string, _ fs.DirEntry, err error) error {
+			return errors.Join(err, within.Lchown(name, int(owner.Uid), int(owner.Gid)))
+		}))
+	}
+	return err
+}

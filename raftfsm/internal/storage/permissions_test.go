@@ -1,0 +1,26 @@
+package storage
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// A folder that is none is said to be none.
+func TestWhatIsNoFolder(t *testing.T) {
+	dir := t.TempDir()
+	file, link := filepath.Join(dir, "file"), filepath.Join(dir, "link")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(filepath.Join(dir, "unmounted"), link); err != nil {
+		t.Fatal(err)
+	}
+	for path, says := range map[string]string{file: "is a file, and no folder", link: "is a link that leads nowhere", dir + "/new": ""} {
+		err := Accessible(path)
+		if says == "" && err != nil || says != "" && (err == nil || !strings.Contains(err.Error(), says)) {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+}

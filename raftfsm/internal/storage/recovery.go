@@ -1,0 +1,52 @@
+package storage
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// RecoveringDir is the subdirectory in which a recovery builds the new data directory. It
+// is complete once it has a node.json.
+const RecoveringDir = "recovering"
+
+// InstallRecovered moves the current files to the subdirectory at path backup and those of
+// RecoveringDir into their place. It can be repeated after a crash at any point: no node
+// starts without node.json, which leaves first and arrives last.
+func (d *Dir) InstallRecovered(backup string, rename func(from, to string) error) error {
+	if err := os.MkdirAll(backup, 0o700); err != nil {
+		return err
+	}
+	if err := keepOwner(d.Path, filepath.Base(backup), RecoveringDir); err != nil {
+		return err
+	}
+	fresh, err := os.ReadDir(d.join(RecoveringDir)) // whatever is not installed yet
+	if err != nil {
+		return err
+	}
+	names := []string{NodeFileName}
+	for _, entry := range fresh {
+		if entry.Name() != NodeFileName {
+			names = append(names, entry.Name())
+		}
+	}
+	for _, name := range names {
+		if old := d.join(name); Exists(old) {
+			if err := rename(old, filepath.Join(backup, name)); err != nil {
+				return err
+			}
+		}
+	}
+	if err := errors.Join(SyncPath(backup), SyncPath(d.Path)); err != nil {
+		return err
+	}
+	for _, name := range slices.Backward(names) {
+		if err := rename(d.join(RecoveringDir, name), d.join(name)); err != nil {
+			return err
+		}
+	}
+	return errors.Join(os.Remove(d.join(RecoveringDir)), SyncPath(d.Path))
+}
+
+func (d *Dir) join(parts ...string) string { return filepath.Join(d.Path, filepath.Join(parts...)) }

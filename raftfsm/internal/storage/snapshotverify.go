@@ -1,0 +1,201 @@
+package storage
+
+import (
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/hashicorp/raft"
+)
+
+// SnapshotVersion is the newest snapshot format. A snapshot starts with the four-byte length
+// of its header, whose first byte is the version.
+const SnapshotVersion = 2
+
+// SnapshotInfo is a snapshot on disk, whole or not: before examine it has no
+// more than what its name tells.
+type SnapshotInfo struct {
+	raft.SnapshotMeta
+	Path string
+}
+
+// find lists the finished snapshots, the newest first, by their names.
+func (s *SnapshotStore) Scan() ([]SnapshotInfo, error) {
+	entries, err := os.ReadDir(filepath.Join(s.dir, "snapshots"))
+	if err != nil {
+		return nil, err
+	}
+	var found []SnapshotInfo
+	for _, e := range entries {
+		f := SnapshotInfo{Path: filepath.Join(s.dir, "snapshots", e.Name())}
+		f.ID = e.Name()
+		if _, err := fmt.Sscanf(f.ID, "%d-%d-", &f.Term, &f.Index); err == nil && e.IsDir() && !strings.HasSuffix(f.ID, ".tmp") {
+			found = append(found, f)
+		}
+	}
+	slices.SortFunc(found, func(a, b SnapshotInfo) int {
+		return cmp.Or(-cmp.Compare(a.Term, b.Term), -cmp.Compare(a.Index, b.Index), -cmp.Compare(a.ID, b.ID))
+	})
+	return found, nil
+}
+
+// remains tells whether the snapshot lacks a file, as one does whose removal a
+// crash has cut short. One that was finished has had both.
+func (f SnapshotInfo) MissingFiles() bool {
+	return !Exists(filepath.Join(f.Path, "meta.json")) || !Exists(filepath.Join(f.Path, "state.bin"))
+}
+
+// unfinished tells whether a crash came before the names of the snapshot's files were on the
+// disk. The checksum is written last, and who has no word of that counts on nothing.
+func (f SnapshotInfo) Unfinished() bool {
+	return f.MissingFiles() && !Exists(filepath.Join(f.Path, metaChecksumName))
+}
+
+// A snapshot's description tells who has a vote, and raft gives it no checksum, so
+// there is one beside it. A crash may come before it is written.
+const metaChecksumName = "meta.sum"
+
+func writeMetaChecksum(snapshot string) error {
+	b, err := os.ReadFile(filepath.Join(snapshot, "meta.json"))
+	if err != nil {
+		return err
+	}
+	return writeFileSynced(filepath.Join(snapshot, metaChecksumName), binary.BigEndian.AppendUint64(nil, xxhash.Sum64(b)))
+}
+
+// verifyMetaChecksum holds what meta.json holds against its checksum.
+func verifyMetaChecksum(snapshot string, b []byte) error {
+	sum, err := os.ReadFile(filepath.Join(snapshot, metaChecksumName))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil || len(sum) != 8 || binary.BigEndian.Uint64(sum) != xxhash.Sum64(b) {
+		return Damaged(snapshot, "its description does not match its checksum")
+	}
+	return nil
+}
+
+// examine reads one snapshot: its description, its checksum, its version.
+func (s *SnapshotStore) Check(f *SnapshotInfo) error {
+	b, err := os.ReadFile(filepath.Join(f.Path, "meta.json"))
+	if err != nil {
+		return Damaged(f.Path, "its description cannot be read: %v", err)
+	}
+	var meta raft.SnapshotMeta
+	if err := json.Unmarshal(b, &meta); err != nil {
+		return Damaged(f.Path, "its description cannot be read: %v", err)
+	}
+	if err := verifyMetaChecksum(f.Path, b); err != nil {
+		return err
+	}
+	if meta.Version > raft.SnapshotVersionMax {
+		return &VersionError{f.Path, fmt.Sprintf("a snapshot of version %d, this program knows %d", meta.Version, raft.SnapshotVersionMax)}
+	}
+	if meta.ID != f.ID || meta.Index != f.Index || meta.Term != f.Term {
+		return Damaged(f.Path, "its description is that of another snapshot")
+	}
+	f.SnapshotMeta = meta
+	_, r, err := s.quiet.Open(f.ID)
+	if err != nil {
+		return Damaged(f.Path, "%v", err)
+	}
+	defer r.Close()
+	var head [5]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil || binary.BigEndian.Uint32(head[:]) == 0 {
+		return Damaged(f.Path, "it is empty")
+	}
+	if v := head[4]; v == 0 || v > SnapshotVersion {
+		return &VersionError{f.Path, fmt.Sprintf("a snapshot of version %d, this program knows %d", v, SnapshotVersion)}
+	}
+	return nil
+}
+
+// BrokenSnapshot is a snapshot that cannot be used, though the log has what it held.
+type BrokenSnapshot struct {
+	Path string
+	err  error
+}
+
+// why says what is wrong with the snapshot, and not what to do: nothing.
+func (b BrokenSnapshot) Reason() string {
+	var broken *DamageError
+	if errors.As(b.err, &broken) {
+		return broken.What
+	}
+	return b.err.Error()
+}
+
+// verify finds the newest snapshot that is whole, and those that are newer and
+// broken, if the log holds all that they held; first is the log's first index, 0
+// if it is empty. It is nothing if there is no snapshot.
+func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken []BrokenSnapshot, err error) {
+	found, err := s.Scan()
+	if err != nil {
+		return newest, nil, err
+	}
+	for _, f := range found {
+		if f.Unfinished() {
+			continue
+		}
+		err := s.Check(&f)
+		var newer *VersionError
+		if errors.As(err, &newer) {
+			return newest, nil, err
+		}
+		if err == nil {
+			// The names of a node that was killed may be in the system's memory alone.
+			if err := errors.Join(SyncPath(f.Path), SyncPath(filepath.Dir(f.Path))); err != nil {
+				return newest, nil, err
+			}
+			newest = f.SnapshotMeta
+			break
+		}
+		broken = append(broken, BrokenSnapshot{f.Path, err})
+	}
+	if len(broken) > 0 && (first == 0 || first > newest.Index+1) {
+		return newest, nil, broken[0].err
+	}
+	if first > newest.Index+1 {
+		return newest, nil, Damaged(filepath.Join(s.dir, "snapshots"), "the log begins with entry %d, and no snapshot reaches up to it", first)
+	}
+	return newest, broken, nil
+}
+
+// tidy clears away what a crash in the middle of a snapshot, or of the removal of
+// one before the newest, has left, and keeps broken ones for who wants to look at
+// them, where neither raft nor a follower finds them.
+func (s *SnapshotStore) cleanUp(newest uint64, broken []BrokenSnapshot) error {
+	s.mu.Lock()
+	err := s.removeAbandoned()
+	s.mu.Unlock()
+	found, findErr := s.Scan()
+	for _, f := range found {
+		if f.Unfinished() || f.Index < newest && f.MissingFiles() {
+			err = errors.Join(err, os.RemoveAll(f.Path))
+		}
+	}
+	if err = errors.Join(err, findErr); err != nil {
+		return err
+	}
+	if len(broken) == 0 {
+		return nil
+	}
+	aside := filepath.Join(s.dir, "damaged")
+	if err := os.MkdirAll(aside, 0o700); err != nil {
+		return err
+	}
+	for _, b := range broken {
+		if err := os.Rename(b.Path, filepath.Join(aside, filepath.Base(b.Path))); err != nil {
+			return err
+		}
+	}
+	return errors.Join(SyncPath(aside), SyncPath(filepath.Join(s.dir, "snapshots")))
+}

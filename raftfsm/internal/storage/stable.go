@@ -1,0 +1,156 @@
+package storage
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/cespare/xxhash/v2"
+	boltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+)
+
+// StablePath returns the stable store's file in a data directory.
+func StablePath(dir string) string { return filepath.Join(dir, "stable", "stable.db") }
+
+// StableDB holds the terms and votes of all groups of a node. Every write is synced,
+// because a forgotten vote can elect two leaders.
+type StableDB struct {
+	store *boltdb.BoltStore
+	path  string
+}
+
+// OpenStable opens the store of terms and votes, shared by all groups of a
+// node. Every write is synced: a vote that is forgotten can elect two leaders.
+// With old the file must be there.
+func OpenStable(dir string, mustExist bool) (*StableDB, error) {
+	path := StablePath(dir)
+	if mustExist && !Exists(path) {
+		return nil, Damaged(path, "it is missing, and with it the terms and votes of this node")
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return nil, err
+	}
+	db := &StableDB{path: path}
+	err := CatchPanic(path, func() (err error) {
+		db.store, err = openBolt(path, bbolt.Options{})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return db, nil
+}
+
+// Close implements io.Closer.
+func (db *StableDB) Close() error { return db.store.Close() }
+
+// The names under which raft keeps a group's term and vote.
+var (
+	keyTerm     = []byte("CurrentTerm")
+	keyVoteTerm = []byte("LastVoteTerm")
+	keyVoteFor  = []byte("LastVoteCand")
+)
+
+// Stable is one group's part of the stable store. Each value carries a
+// checksum, since bbolt has none for what it keeps.
+type Stable struct {
+	store *boltdb.BoltStore
+	group uint32
+	path  string
+	fatal func(error)
+}
+
+// Group returns one group's part of the store. fatal is called when a write fails or hangs.
+func (db *StableDB) Group(id uint32, fatal func(error)) Stable {
+	return Stable{db.store, id, db.path, fatal}
+}
+
+// SetTerm overwrites the current term.
+func (s Stable) SetTerm(term uint64) error { return s.SetUint64(keyTerm, term) }
+
+func (s Stable) key(k []byte) []byte { return fmt.Appendf(nil, "group-%d/%s", s.group, k) }
+
+// Set implements raft.StableStore. A write that fails ends the process: a second
+// try could report as safe what the first has lost.
+func (s Stable) Set(k, v []byte) error {
+	key := s.key(k)
+	record := binary.BigEndian.AppendUint64(append([]byte(nil), v...), stableSum(key, v))
+	defer startWatchdog(realTimer, func() {
+		s.fatal(fmt.Errorf("writing a term or vote to %s has hung for %v: the disk does not answer", s.path, stallLimit))
+	}).stop()
+	if err := s.store.Set(key, record); err != nil {
+		s.fatal(fmt.Errorf("term or vote could not be written to %s: %w", s.path, ExplainDiskFull(s.path, err)))
+		return err
+	}
+	return nil
+}
+
+func stableSum(key, v []byte) uint64 {
+	d := xxhash.New()
+	_, _ = d.Write(key)
+	_, _ = d.Write([]byte{0})
+	_, _ = d.Write(v)
+	return d.Sum64()
+}
+
+// SetUint64 implements raft.StableStore.
+func (s Stable) SetUint64(k []byte, v uint64) error {
+	return s.Set(k, binary.BigEndian.AppendUint64(nil, v))
+}
+
+// Get implements raft.StableStore: an absent key is no bytes, as raft expects.
+func (s Stable) Get(k []byte) ([]byte, error) {
+	key := s.key(k)
+	b, err := s.store.Get(key)
+	if errors.Is(err, boltdb.ErrKeyNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	at := len(b) - 8
+	if at < 0 || binary.BigEndian.Uint64(b[at:]) != stableSum(key, b[:at]) {
+		return nil, Damaged(s.path, "%s of group %d does not match its checksum", k, s.group)
+	}
+	return b[:at:at], nil
+}
+
+// GetUint64 implements raft.StableStore: an absent key is 0.
+func (s Stable) GetUint64(k []byte) (uint64, error) {
+	v, err := s.Get(k)
+	switch {
+	case err != nil || v == nil:
+		return 0, err
+	case len(v) != 8:
+		return 0, Damaged(s.path, "%s of group %d is no number", k, s.group)
+	}
+	return binary.BigEndian.Uint64(v), nil
+}
+
+// verify holds term and vote against the last entry that is known to have been
+// on disk, of which lastTerm is 0 if there never was one.
+func (s Stable) Verify(lastTerm uint64) (term uint64, err error) {
+	err = CatchPanic(s.path, func() (err error) {
+		if term, err = s.GetUint64(keyTerm); err != nil {
+			return err
+		}
+		voted, err := s.GetUint64(keyVoteTerm)
+		if err != nil {
+			return err
+		}
+		_, err = s.Get(keyVoteFor)
+		switch {
+		case err != nil:
+			return err
+		case term < lastTerm:
+			return Damaged(s.path, "group %d has entries of term %d, but its term is %d: terms and votes were lost", s.group, lastTerm, term)
+		case voted > term:
+			return Damaged(s.path, "group %d voted in term %d, but its term is %d: a term was lost", s.group, voted, term)
+		}
+		return nil
+	})
+	return term, err
+}

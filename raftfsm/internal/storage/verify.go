@@ -1,0 +1,106 @@
+package storage
+
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+)
+
+// EntryValidator checks the contents of an entry of the log in dir.
+type EntryValidator func(dir string, l *raft.Log) error
+
+// stored is what Verify has found.
+type State struct {
+	First, Last uint64 // the log's indexes; 0 if it is empty
+	Snapshot    uint64 // index of the newest snapshot; 0 if there is none
+	Term        uint64
+	conflicts   bool // the snapshot ends with another entry than the log has there
+	Broken      []BrokenSnapshot
+	Members     []raft.Server // as the newest configuration has them
+}
+
+// Verify holds a group's files against one another and reads all
+// entries, before raft relies on them. It changes nothing.
+func Verify(logs *Log, snaps *SnapshotStore, stable Stable, validate EntryValidator) (s State, err error) {
+	err = CatchPanic(logs.dir, func() error {
+		if s.First, err = logs.FirstIndex(); err == nil {
+			s.Last, err = logs.LastIndex()
+		}
+		return err
+	})
+	if err != nil {
+		return s, err
+	}
+	newest, broken, err := snaps.verify(s.First)
+	if err != nil {
+		return s, err
+	}
+	s.Snapshot, s.Members, s.Broken = newest.Index, newest.Configuration.Servers, broken
+	if had, reaches := logs.mark.index, max(s.Last, s.Snapshot); had > reaches {
+		return s, Damaged(logs.dir, "it ends with entry %d, and entry %d had been written: its end was lost", reaches, had)
+	}
+	lastTerm, err := s.readEntries(logs, newest.Term, validate)
+	if err != nil {
+		return s, err
+	}
+	s.Term, err = stable.Verify(max(lastTerm, newest.Term))
+	return s, err
+}
+
+// mend puts right what a crash has left, and sets broken snapshots aside that
+// the log makes up for.
+func (s *State) Repair(logs *Log, snaps *SnapshotStore) error {
+	if s.Last > 0 && s.Last < s.Snapshot || s.conflicts {
+		// Raft was kept from removing the log when it was given the snapshot. Raft-wal
+		// would not take the entry after that, and what was overruled must not be sent
+		// to others.
+		if err := logs.DeleteRange(s.First, s.Last); err != nil {
+			return err
+		}
+		s.First, s.Last = 0, 0
+	}
+	return errors.Join(snaps.cleanUp(s.Snapshot, s.Broken), logs.mark.raise(s.Last), logs.mark.snapshot(s.Snapshot))
+}
+
+// unbegin undoes the first half of founding a group: raft stores a term before
+// the first entry, and after a crash between the two it would neither found the
+// group nor ever elect. Nobody has heard of that term.
+func (s *State) UndoPartialBootstrap(stable Stable) error {
+	voted, err := stable.GetUint64(keyVoteTerm)
+	if err != nil || voted != 0 || s.Last != 0 || s.Snapshot != 0 || s.Term != 1 {
+		return err
+	}
+	return stable.SetUint64(keyTerm, 0)
+}
+
+// readEntries reads the log from one end to the other and returns the last
+// entry's term. It may lack entries that the snapshot holds.
+func (s *State) readEntries(logs *Log, snapshotTerm uint64, validate EntryValidator) (term uint64, err error) {
+	return term, CatchPanic(logs.dir, func() error {
+		for i := s.First; i <= s.Last && i > 0; i++ {
+			var l raft.Log
+			err := logs.ReadFromDisk(i, &l)
+			if errors.Is(err, raft.ErrLogNotFound) && i <= s.Snapshot {
+				continue
+			}
+			if errors.Is(err, raft.ErrLogNotFound) {
+				return Damaged(logs.dir, "entry %d is missing, between %d and %d", i, s.First, s.Last)
+			}
+			if err != nil {
+				return err
+			}
+			if l.Term < term {
+				return Damaged(logs.dir, "entry %d is of term %d, and the one before of term %d", i, l.Term, term)
+			}
+			term = l.Term
+			s.conflicts = s.conflicts || i == s.Snapshot && term != snapshotTerm
+			if err := validate(logs.dir, &l); err != nil {
+				return err
+			}
+			if l.Type == raft.LogConfiguration && i > s.Snapshot {
+				s.Members = raft.DecodeConfiguration(l.Data).Servers
+			}
+		}
+		return nil
+	})
+}

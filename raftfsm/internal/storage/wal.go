@@ -1,0 +1,119 @@
+package storage
+
+import (
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+	wal "github.com/hashicorp/raft-wal"
+	"github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/metadb"
+	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
+)
+
+// openWAL opens or creates a raft-wal log and recovers it from a crash.
+func openWAL(dir string, logger hclog.Logger) (Backend, error) {
+	return openWALOn(dir, fs.New(), &metadb.BoltMetaDB{}, logger)
+}
+
+// inspectWAL opens a log for reading. It runs the same recovery as openWAL but
+// keeps the result in memory.
+func inspectWAL(dir string, logger hclog.Logger) (Backend, error) {
+	return openWALOn(dir, dryRunFS{fs.New()}, &dryRunMeta{MetaStore: &metadb.BoltMetaDB{}}, logger)
+}
+
+func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.Logger) (Backend, error) {
+	head := filepath.Join(dir, metadb.FileName)
+	if Exists(head) {
+		// A killed process may have left its last change in the page cache only.
+		// The other bbolt files are written, and so synced, whenever they are opened.
+		if err := errors.Join(checkBolt(head), SyncPath(head)); err != nil {
+			return nil, err
+		}
+	}
+	log := &walLog{}
+	err := CatchPanic(dir, func() error {
+		recovered, err := recoverSeal(dir, zeroFillFS{files}, meta)
+		if err != nil {
+			return err
+		}
+		log.WAL, err = wal.Open(dir, wal.WithLogger(logger), wal.WithMetaStore(meta),
+			wal.WithSegmentFiler(segment.NewFiler(dir, recovered)))
+		return err
+	})
+	if err != nil {
+		_ = meta.Close() // every commit is already synced
+		return nil, classifyOpenError(dir, err)
+	}
+	return log, nil
+}
+
+// walLog works around two races in raft-wal v0.4.2.
+type walLog struct {
+	*wal.WAL
+	deleting sync.RWMutex // write-locked while segments may be deleted
+}
+
+// GetLog implements raft.LogStore. raft-wal's reference counts (acquireState) do not
+// always stop a truncation from closing a segment under a reader. Such a read is
+// repeated, so that it is not reported as a damaged log.
+func (w *walLog) GetLog(index uint64, log *raft.Log) error {
+	err := w.WAL.GetLog(index, log)
+	if !errors.Is(err, os.ErrClosed) {
+		return err
+	}
+	w.deleting.RLock()
+	defer w.deleting.RUnlock()
+	return w.WAL.GetLog(index, log)
+}
+
+// DeleteRange implements raft.LogStore.
+func (w *walLog) DeleteRange(from, to uint64) error {
+	w.deleting.Lock()
+	defer w.deleting.Unlock()
+	return w.WAL.DeleteRange(from, to)
+}
+
+// Close implements io.Closer. raft-wal abandons a pending rotation when it closes, which
+// leaves a log that releases without recoverSeal cannot append to. Deleting a range
+// past the end waits for the rotation and changes nothing.
+func (w *walLog) Close() error {
+	_ = w.DeleteRange(math.MaxUint64, math.MaxUint64) // fails only if already closed
+	return w.WAL.Close()
+}
+
+// dryRunFS neither creates nor deletes segment files.
+type dryRunFS struct{ types.VFS }
+
+// Create implements types.VFS with an empty file that rejects writes.
+func (dryRunFS) Create(string, string, uint64) (types.WritableFile, error) {
+	return os.Open(os.DevNull)
+}
+
+// Delete implements types.VFS.
+func (dryRunFS) Delete(string, string) error { return nil }
+
+// dryRunMeta keeps changes to the segment list in memory.
+type dryRunMeta struct {
+	types.MetaStore
+	committed *types.PersistentState // nil until the first change
+}
+
+// Load implements types.MetaStore.
+func (m *dryRunMeta) Load(dir string) (types.PersistentState, error) {
+	if m.committed != nil {
+		return *m.committed, nil
+	}
+	return m.MetaStore.Load(dir)
+}
+
+// CommitState implements types.MetaStore.
+func (m *dryRunMeta) CommitState(state types.PersistentState) error {
+	m.committed = &state
+	return nil
+}

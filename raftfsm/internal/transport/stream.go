@@ -1,0 +1,74 @@
+package transport
+
+import (
+	"net"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// SelfAddress is how a node's raft calls itself: a connection that never leaves
+// the process.
+const SelfAddress raft.ServerAddress = "self"
+
+// streamLayer gives the raft transport of one group its share of the peer port.
+type streamLayer struct {
+	addr string
+	dial DialFunc
+	in   chan net.Conn
+	done chan struct{} // closed by Close
+	once sync.Once
+}
+
+// take hands an accepted connection to raft.
+func (s *streamLayer) enqueue(conn net.Conn) error {
+	select {
+	case s.in <- &inboundConn{Conn: conn}:
+		return nil
+	case <-s.done:
+		return net.ErrClosed
+	}
+}
+
+// Accept implements net.Listener.
+func (s *streamLayer) Accept() (net.Conn, error) {
+	select {
+	case conn := <-s.in:
+		return conn, nil
+	case <-s.done:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (s *streamLayer) Close() error {
+	s.once.Do(func() { close(s.done) })
+	return nil
+}
+
+// Addr implements net.Listener: the address that other nodes dial.
+func (s *streamLayer) Addr() net.Addr { return advertisedAddr(s.addr) }
+
+// Dial implements raft.StreamLayer.
+func (s *streamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	id, addr := splitTarget(to)
+	if addr == SelfAddress {
+		ours, theirs := net.Pipe()
+		if err := s.enqueue(theirs); err != nil {
+			return nil, err
+		}
+		return ours, nil
+	}
+	conn, err := s.dial(id, string(addr), timeout)
+	if err != nil {
+		return nil, unreachableError{err}
+	}
+	return &outboundConn{Conn: conn}, nil
+}
+
+// advertised is a net.Addr of any text: a host name is resolved when dialled.
+type advertisedAddr string
+
+func (a advertisedAddr) Network() string { return "tcp" }
+func (a advertisedAddr) String() string  { return string(a) }

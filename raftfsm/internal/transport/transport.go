@@ -1,0 +1,155 @@
+package transport
+
+import (
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// MaxAppendEntries is the number of entries in one request; each may be large.
+	MaxAppendEntries = 16
+	// RPCTimeout applies to one request, and to each 256 KB of a snapshot.
+	RPCTimeout = 5 * time.Second
+
+	maxPool = 3 // idle connections kept to each node
+)
+
+// Log is the transport's view of the local log; see storage.Log.
+type Log interface {
+	FirstIndex() (uint64, error)
+	LastIndex() (uint64, error)
+	GetLog(index uint64, log *raft.Log) error
+	Stalled(limit time.Duration) bool
+	SetPlaceholder(index uint64)
+}
+
+// DialFunc connects to a node. It must fail if another node answers at addr.
+type DialFunc func(id, addr string, timeout time.Duration) (net.Conn, error)
+
+// Config configures the transport of one group.
+type Config struct {
+	Addr             string // advertised to other nodes
+	Dial             DialFunc
+	Log              Log
+	HeartbeatTimeout time.Duration   // the same as raft's
+	OnReply          func(id string) // called when a node answers AppendEntries
+	Closed           <-chan struct{} // ends Serve and all waits
+	Logger           hclog.Logger
+}
+
+// Transport is the raft.Transport of one group.
+type Transport struct {
+	*raft.NetworkTransport
+	cfg    Config
+	stream *streamLayer
+
+	inbox        chan raft.RPC             // inbound requests for raft
+	voting       sync.RWMutex              // excludes heartbeats during a vote against a silent leader
+	served       atomic.Pointer[raft.Raft] // nil until Serve runs
+	transferTerm atomic.Uint64             // see SetTransferTerm
+	installing   bool                      // see logEndUnknown; used by Serve's goroutine only
+}
+
+// New returns a transport. Raft receives requests once Serve runs.
+func New(cfg Config) *Transport {
+	stream := &streamLayer{addr: cfg.Addr, dial: cfg.Dial, in: make(chan net.Conn), done: make(chan struct{})}
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: stream, MaxPool: maxPool, Timeout: RPCTimeout, Logger: cfg.Logger,
+	})
+	return &Transport{NetworkTransport: network, cfg: cfg, stream: stream, inbox: make(chan raft.RPC)}
+}
+
+// Accept takes ownership of an inbound connection, unless it returns an error.
+func (t *Transport) Accept(conn net.Conn) error { return t.stream.enqueue(conn) }
+
+// Close implements raft.WithClose. It also closes pooled connections, which raft leaves open.
+func (t *Transport) Close() error {
+	defer t.CloseStreams()
+	return t.NetworkTransport.Close()
+}
+
+// DiskStalled reports whether a log write has been stuck for so long that the transport
+// withholds AppendEntries, which lets the other nodes elect a new leader.
+func (t *Transport) DiskStalled() bool { return t.cfg.Log.Stalled(2 * t.cfg.HeartbeatTimeout) }
+
+// ErrDiskStalled keeps messages back, and has raft leave the pipeline.
+var ErrDiskStalled = errors.New("the disk of this node does not answer")
+
+// unreachableError says that no connection to a node could be made.
+type unreachableError struct{ error }
+
+func (e unreachableError) Unwrap() error { return e.error }
+
+// AppendEntries implements raft.Transport. That a message leaves late does no
+// harm: its term tells who may heed it.
+func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	return retryUnreachable(t.cfg.Closed, func() error {
+		if t.DiskStalled() {
+			return unreachableError{ErrDiskStalled}
+		}
+		limitSize(req)
+		err := t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp)
+		switch {
+		case err == nil:
+			t.cfg.OnReply(string(id))
+		case t.moved(id, addr):
+			return errMoved
+		}
+		return err
+	})
+}
+
+// errMoved has raft look for the node's address again.
+var errMoved = errors.New("the node has another address now, or has left")
+
+// moved tells whether the configuration no longer has a node at an address.
+func (t *Transport) moved(id raft.ServerID, addr raft.ServerAddress) bool {
+	r := t.served.Load()
+	return r != nil && !slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
+		return s.ID == id && s.Address == addr
+	})
+}
+
+const (
+	minRetryDelay = 10 * time.Millisecond  // between the first two attempts; then twice as long each time
+	maxRetryDelay = 250 * time.Millisecond // between two attempts at most
+	retryTimeout  = 30 * time.Second       // and then raft counts a failure
+)
+
+// retryUnreachable repeats send while the node cannot be reached, for a while.
+func retryUnreachable(closed <-chan struct{}, send func() error) error {
+	deadline := time.Now().Add(retryTimeout)
+	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
+		err := send()
+		if !errors.As(err, &unreachableError{}) || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-closed:
+			return err
+		case <-time.After(pause):
+		}
+	}
+}
+
+// maxRequestBytes is how much one message to a follower holds, unless one entry alone has more.
+const maxRequestBytes = 4 << 20
+
+// shorten leaves out the last entries of a message that would be too large. Raft goes on
+// from the last one that is there.
+func limitSize(req *raft.AppendEntriesRequest) {
+	bytes := 0
+	for i, e := range req.Entries {
+		if bytes += len(e.Data); bytes > maxRequestBytes && i > 0 {
+			req.Entries = req.Entries[:i]
+			return
+		}
+	}
+}
