@@ -240,7 +240,7 @@ func TestAFullDiskForTheLeadersLog(t *testing.T) {
 			if err != nil {
 				t.Fatalf("after %d writes: %v", acknowledged, err)
 			}
-			requireFailure(t, s.leader, "the disk is full", "make room and start the node again")
+			requireFailure(t, s.leader, "the disk is full", "free disk space and restart the node")
 			writeEntries(t, other, "then:", 100)
 			s.leader.Start(t)
 			requireFailure(t, s.leader, "the disk is full")
@@ -322,7 +322,7 @@ func TestFullDisksForSnapshots(t *testing.T) {
 	}
 	fault := s.disk.Full(faultfs.Snapshots)
 	s.leader.Start(t)
-	requireFailure(t, s.leader, "the disk is full", "make room and start the node again")
+	requireFailure(t, s.leader, "the disk is full", "free disk space and restart the node")
 	fault.Heal()
 	s.StartAll(t)
 	requireEntries(t, s.leader, "k:", 500)

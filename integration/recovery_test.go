@@ -83,7 +83,7 @@ func TestDamagedFolders(t *testing.T) {
 		{"version", "node.json", func(b []byte) []byte {
 			sum := []byte(`"checksum": "`)
 			return bytes.Replace(bytes.Replace(b, []byte(`"format": 2`), []byte(`"format": 9`), 1), sum, append(sum, '0'), 1)
-		}, "start this folder with the coordd that wrote it, or a newer one"},
+		}, "use the coordd version that wrote it, or a newer one"},
 		{"settings", "settings.json", func(b []byte) []byte { return b[:len(b)/2] }, "settings.json does not hold what the cluster has decided"},
 		{"users", "users.json", func(b []byte) []byte { return b[:len(b)/2] }, "users.json does not hold what the cluster has decided"},
 	} {

@@ -76,10 +76,10 @@ func TestClusterSecret(t *testing.T) {
 
 	wrong := c.Add(t)
 	wrong.Args = append(wrong.Args, "--cluster-secret-file", writeSecret(t, secondSecret))
-	requireKeptOut(t, c, wrong, "not made with this cluster's secret", "does not believe this one")
+	requireKeptOut(t, c, wrong, "not signed with this cluster's secret", "rejected this node's certificate")
 	none := c.Add(t)
 	none.Args = []string{"--join", c.Nodes[0].PeerAddr}
-	requireKeptOut(t, c, none, "without a cluster secret", "offers no proof")
+	requireKeptOut(t, c, none, "without a cluster secret", "did not authenticate")
 
 	for _, text := range []string{"coordd\x00\x01C\x00\x00\x00\x00\x00\x00", "*1\r\n$4\r\nPING\r\n", "GET / HTTP/1.0\r\n\r\n"} {
 		conn, err := net.Dial("tcp", c.Nodes[0].PeerAddr)
@@ -138,7 +138,7 @@ func TestClusterSecretIsReplaced(t *testing.T) {
 	c.RequireEqual(t, 1)
 	late := c.Add(t)
 	late.Args = append(late.Args, "--cluster-secret-file", writeSecret(t, firstSecret))
-	requireKeptOut(t, c, late, "not made with this cluster's secret", "does not believe this one")
+	requireKeptOut(t, c, late, "not signed with this cluster's secret", "rejected this node's certificate")
 }
 
 // With tls-cluster nodes prove themselves by their certificates. One of another
@@ -157,7 +157,7 @@ func TestTLSCluster(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			stranger := c.Add(t)
 			stranger.Args = append(stranger.Args, "--tls-cert-file", cert.File, "--tls-key-file", cert.KeyFile)
-			requireKeptOut(t, c.Cluster, stranger, "does not believe this one", "a connection to the peer port was refused")
+			requireKeptOut(t, c.Cluster, stranger, "rejected this node's certificate", "a connection to the peer port was refused")
 		})
 	}
 	// New certificates are taken up between nodes, too.

@@ -30,6 +30,7 @@ func startUnknown(t *testing.T, addr, cluster string) *testNode {
 // of them is lost for good, and a new node runs at its address before the others'
 // configurations know of it. With the third, which was away, it must not make a majority.
 func TestANewNodeDoesNotVoteForTheOldOne(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	propose(t, nodes[0], "k before")

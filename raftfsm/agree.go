@@ -119,7 +119,7 @@ func (g *Group) judge(differ, voters int) {
 	case differ > voters/2:
 		g.node.fatal(storage.Damaged(g.node.folder.Path, "the state of group %d on this node differs from that of the majority", g.ID))
 	default:
-		g.node.log.Error("replicas disagree: another node will stop if a majority is against it", "group", g.ID, "nodes", differ)
+		g.node.log.Error("replicas disagree; a node that differs from the majority will stop", "group", g.ID, "nodes", differ)
 	}
 }
 

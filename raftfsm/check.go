@@ -66,7 +66,7 @@ func examine(dir string) (*examination, error) {
 	}
 	if held, _ := filepath.Glob(filepath.Join(dir, "group-*")); len(held) == 0 &&
 		!storage.Exists(filepath.Join(dir, storage.NodeFileName)) && !storage.Exists(filepath.Join(dir, storage.RecoveringDir)) {
-		return nil, fmt.Errorf("%s is no data folder of coordd", dir)
+		return nil, fmt.Errorf("%s is not a coordd data directory", dir)
 	}
 	f, err := storage.LockDir(dir)
 	if err != nil {
@@ -114,7 +114,7 @@ func (x *examination) checkNode() {
 	if cluster == "" {
 		cluster = "none yet"
 	}
-	x.good(path, "node %s, cluster %s, %d groups of keys, started %d times", node.ID, cluster, node.Groups, node.Starts)
+	x.good(path, "node %s, cluster %s, %d key groups, started %d times", node.ID, cluster, node.Groups, node.Starts)
 	if node.Outdated != "" {
 		x.bad(path, errors.New(node.Outdated))
 	}
@@ -174,10 +174,10 @@ func (x *examination) checkGroup(id uint32, newMachine NewMachine) {
 		return
 	}
 	for _, b := range found.Broken {
-		x.harmless(b.Path, "the log has all that it held, and the next start sets it aside")
+		x.harmless(b.Path, "the log covers its contents, and the next start moves it aside")
 	}
 	if found.Last == 0 {
-		x.good(g.logs.Dir(), "%s, no entries behind the snapshot", g.kind)
+		x.good(g.logs.Dir(), "%s, no entries after the snapshot", g.kind)
 	} else {
 		x.good(g.logs.Dir(), "%s, entries %d to %d, known to have reached %d", g.kind, found.First, found.Last, g.logs.Watermark())
 	}
@@ -217,13 +217,13 @@ func (x *examination) checkSnapshots(g *openedGroup) {
 			whole = true
 			x.good(f.Path, "up to entry %d of term %d, %d bytes", f.Index, f.Term, f.Size)
 		case f.Unfinished():
-			x.good(f.Path, "one that a crash has cut short before anything relied on it; the next start removes it")
+			x.good(f.Path, "incomplete after a crash and never used; the next start removes it")
 		case whole && f.MissingFiles():
-			x.good(f.Path, "an older one whose removal a crash has cut short; the next start removes the rest")
+			x.good(f.Path, "old snapshot, partly deleted before a crash; the next start removes the rest")
 		default:
 			x.bad(f.Path, err)
 			if whole {
-				x.harmless(f.Path, "a newer one is whole")
+				x.harmless(f.Path, "a newer snapshot is intact")
 			}
 		}
 	}
@@ -330,7 +330,7 @@ func (r *replayed) members() []string {
 	for _, s := range r.configuration.Servers {
 		text := fmt.Sprintf("%s at %s", s.ID, s.Address)
 		if s.Suffrage != raft.Voter {
-			text += " (no vote)"
+			text += " (non-voter)"
 		}
 		out = append(out, text)
 	}

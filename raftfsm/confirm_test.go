@@ -55,6 +55,7 @@ func TestOnlyVotersConfirm(t *testing.T) {
 // A leader whose connections to the others are led back to itself is no majority. What
 // connections raft makes are refused there, so it leads on until it notices.
 func TestALeaderDoesNotConfirmItself(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t, 3, func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 5*time.Second, 5*time.Second })
 	at := leaderOf(t, nodes, 1)
 	for i, n := range nodes {

@@ -115,6 +115,7 @@ func snapshotAndCompact(t *testing.T, n *testNode) {
 
 // A single node bootstraps, elects itself, writes, takes a snapshot and stops.
 func TestCrashPointsOfALeader(t *testing.T) {
+	skipIfShort(t)
 	var values []string
 	for i := range uint64(7) {
 		values = append(values, paddedValue(i, 0))
@@ -194,6 +195,7 @@ func (s followerStep) run(p scriptedPeers) {
 }
 
 func TestCrashPointsOfAFollower(t *testing.T) {
+	skipIfShort(t)
 	script := followerScript()
 	forEachCrashPoint(t, func(t *testing.T, cfg Config, ack func()) {
 		p := startScripted(t, cfg)

@@ -270,7 +270,7 @@ var harms = []harm{
 	{what: "node.json with a bit of its format flipped", does: edit("node.json", func(b []byte) []byte {
 		return bytes.Replace(b, []byte(`"format": 2`), []byte(`"format": 3`), 1)
 	}), says: "node.json is damaged: its format 3 does not match its checksum, and 2 does"},
-	{what: "node.json from the future", does: futureNode, says: "the folder has format 3, this program knows 2", newer: true},
+	{what: "node.json from the future", does: futureNode, says: "the directory has format 3, this binary supports 2", newer: true},
 
 	{what: "votes missing", does: remove(stableDB), says: "stable.db is damaged: it is missing"},
 	{what: "votes empty", does: empty(stableDB), says: "stable.db is damaged"},
@@ -278,13 +278,13 @@ var harms = []harm{
 	{what: "a term with a bit flipped", does: flipAfter(stableDB, "group-1/CurrentTerm", 7), says: "CurrentTerm of group 1 does not match its checksum"},
 	{what: "a vote with a bit flipped", does: flipAfter(stableDB, "group-1/LastVoteTerm", 7), says: "LastVoteTerm of group 1 does not match its checksum"},
 	{what: "the name of a term with a bit flipped", does: flipAfter(stableDB, "group-1/CurrentTer", 0), says: "terms and votes were lost"},
-	{what: "votes with a bit of head 0 flipped", does: flip(stableDB, 16+40), says: "the checksum of head 0 does not match"},
-	{what: "votes with a bit of head 1 flipped", does: flip(stableDB, os.Getpagesize()+16+40), says: "the checksum of head 1 does not match"},
+	{what: "votes with a bit of head 0 flipped", does: flip(stableDB, 16+40), says: "the checksum of meta page 0 does not match"},
+	{what: "votes with a bit of head 1 flipped", does: flip(stableDB, os.Getpagesize()+16+40), says: "the checksum of meta page 1 does not match"},
 
-	{what: "votes with a free page that is in use", does: freeList(stableDB, 0), says: "its list of free pages names page"},
-	{what: "votes with a free page forgotten", does: freeList(stableDB, 1), says: "is neither in use nor on the list of free pages"},
-	{what: "votes with a free page beyond the end", does: freeList(stableDB, 2), says: "its list of free pages names page"},
-	{what: "votes with the kind of the list of free pages flipped", does: freeList(stableDB, 3), says: "is not the list of free pages"},
+	{what: "votes with a free page that is in use", does: freeList(stableDB, 0), says: "its freelist contains page"},
+	{what: "votes with a free page forgotten", does: freeList(stableDB, 1), says: "is neither in use nor on the freelist"},
+	{what: "votes with a free page beyond the end", does: freeList(stableDB, 2), says: "its freelist contains page"},
+	{what: "votes with the kind of the freelist flipped", does: freeList(stableDB, 3), says: "is not the freelist"},
 
 	{what: "a write torn by a crash", does: tornWrite},
 	{what: "log with a bit of an entry flipped", does: flipAfter(logFile, "k word-299", -2), says: "group-1/log is damaged"},
@@ -299,22 +299,22 @@ var harms = []harm{
 	{what: "log's newest file cut in the middle", does: edit(logFile, func(b []byte) []byte {
 		return b[:bytes.Index(b, []byte("k word-290"))]
 	}), says: "its end was lost"},
-	{what: "log's list of files missing", does: remove(walMeta), says: "it is missing, and with it the log"},
+	{what: "log's list of files missing", does: remove(walMeta), says: "it is missing, so the log is lost"},
 	{what: "log's list of files empty", does: empty(walMeta), says: walMeta + " is damaged"},
 	{what: "log's list of files torn", does: half(walMeta), says: "group-1/log"},
-	{what: "log's list of files with a bit flipped", does: flip(walMeta, 16+40), says: "the checksum of head 0"},
+	{what: "log's list of files with a bit flipped", does: flip(walMeta, 16+40), says: "the checksum of meta page 0"},
 	{what: "log's list of files with a bit of a kind flipped", does: flipAfter(walMeta, `"Codec":`, 0), says: "group-1/log is damaged"},
-	{what: "log's list of files with a free page that is in use", does: freeList(walMeta, 0), says: "its list of free pages names page"},
-	{what: "log's folder missing", does: remove("group-1/log"), says: "it is missing, and with it the log"},
-	{what: "group's folder missing", does: remove("group-1"), says: "it is missing, and with it the log"},
-	{what: "an entry from the future", does: futureEntry, says: "is of version 3, this program knows 2", newer: true},
+	{what: "log's list of files with a free page that is in use", does: freeList(walMeta, 0), says: "its freelist contains page"},
+	{what: "log's directory missing", does: remove("group-1/log"), says: "it is missing, so the log is lost"},
+	{what: "group's directory missing", does: remove("group-1"), says: "it is missing, so the log is lost"},
+	{what: "an entry from the future", does: futureEntry, says: "has version 3, this binary supports 2", newer: true},
 
 	{what: "log with a bit of an entry flipped", kind: "bolt", does: flipAfter(boltLog, "k word-255", -2), says: "does not match its checksum"},
-	{what: "log with a bit of its head flipped", kind: "bolt", does: flip(boltLog, 16+40), says: "the checksum of head 0"},
-	{what: "log missing", kind: "bolt", does: remove(boltLog), says: "it is missing, and with it the log"},
+	{what: "log with a bit of its head flipped", kind: "bolt", does: flip(boltLog, 16+40), says: "the checksum of meta page 0"},
+	{what: "log missing", kind: "bolt", does: remove(boltLog), says: "it is missing, so the log is lost"},
 	{what: "log empty", kind: "bolt", does: empty(boltLog), says: "log.db is damaged"},
 	{what: "log torn", kind: "bolt", does: half(boltLog), says: "is damaged"},
-	{what: "an entry from the future", kind: "bolt", does: futureEntry, says: "is of version 3, this program knows 2", newer: true},
+	{what: "an entry from the future", kind: "bolt", does: futureEntry, says: "has version 3, this binary supports 2", newer: true},
 
 	{what: "newest snapshot with a bit flipped", does: flip(newest+"/state.bin", -20)},
 	{what: "newest snapshot empty", does: empty(newest + "/state.bin")},
@@ -330,21 +330,24 @@ var harms = []harm{
 	{what: "newest snapshot with a bit flipped", kind: "bolt", does: flip(newest+"/state.bin", -20)},
 	{what: "older snapshot with a bit flipped", does: olderSnapshot(flipMiddle, "state.bin")},
 	{what: "both snapshots with a bit flipped", does: both(flip(newest+"/state.bin", -20), olderSnapshot(flipMiddle, "state.bin")), says: "CRC mismatch"},
-	{what: "both snapshots with a bit of a member's address flipped", does: both(flipAfter(newest+"/meta.json", `"Address":"`, 3), olderSnapshot(func(pattern string) func(*testing.T, string) { return flipAfter(pattern, `"Address":"`, 3) }, "meta.json")), says: "its description does not match its checksum"},
-	{what: "both snapshots without a description", does: both(remove(newest+"/meta.json"), olderSnapshot(remove, "meta.json")), says: "its description cannot be read"},
-	{what: "all snapshots missing", does: remove("group-1/snapshots"), says: "no snapshot reaches up to it"},
-	{what: "a snapshot from the future", does: futureSnapshot, says: "a snapshot of version 3, this program knows 2", newer: true},
+	{what: "both snapshots with a bit of a member's address flipped", does: both(flipAfter(newest+"/meta.json", `"Address":"`, 3), olderSnapshot(func(pattern string) func(*testing.T, string) { return flipAfter(pattern, `"Address":"`, 3) }, "meta.json")), says: "its metadata does not match its checksum"},
+	{what: "both snapshots without a description", does: both(remove(newest+"/meta.json"), olderSnapshot(remove, "meta.json")), says: "its metadata cannot be read"},
+	{what: "all snapshots missing", does: remove("group-1/snapshots"), says: "no snapshot covers the entries before it"},
+	{what: "a snapshot from the future", does: futureSnapshot, says: "a snapshot of version 3, this binary supports 2", newer: true},
 
 	{what: "watermark missing", does: remove("group-1/watermark"), says: "watermark is damaged: it is missing"},
 	{what: "watermark empty", does: empty("group-1/watermark"), says: "watermark is damaged: it does not match its checksum"},
 	{what: "watermark with a bit flipped", does: flip("group-1/watermark", 12), says: "watermark is damaged: it does not match its checksum"},
-	{what: "watermark from the future", does: futureWatermark, says: "version 2, this program knows 1", newer: true},
+	{what: "watermark from the future", does: futureWatermark, says: "version 2, this binary supports 1", newer: true},
 }
 
 // onEachHarm runs f on a folder to which each harm was done.
 func onEachHarm(t *testing.T, f func(t *testing.T, h harm, cfg Config)) {
 	folders := map[string]Config{"wal": wholeFolder(t, "wal"), "bolt": wholeFolder(t, "bolt")}
-	for _, h := range harms {
+	for i, h := range harms {
+		if testing.Short() && i%8 != 0 {
+			continue
+		}
 		if h.kind == "" {
 			h.kind = "wal"
 		}
@@ -389,7 +392,7 @@ func requireDamage(t *testing.T, err error, h harm, dir string) {
 	case !strings.Contains(err.Error(), h.says):
 		t.Errorf("says nothing of %q: %v", h.says, err)
 	case !strings.Contains(err.Error(), dir):
-		t.Errorf("does not say which folder: %v", err)
+		t.Errorf("does not say which directory: %v", err)
 	case strings.Contains(err.Error(), "\n"):
 		t.Errorf("says it in several lines: %v", err)
 	}
@@ -460,6 +463,7 @@ func cutShort(t *testing.T, dir string, terms map[uint32]uint64) {
 // TestARemovalMayBeCutShort: a crash while an old snapshot is removed leaves a part
 // of it. Nothing is damaged, and the next start removes the rest.
 func TestARemovalMayBeCutShort(t *testing.T) {
+	skipIfShort(t)
 	whole := wholeFolder(t, "wal")
 	for _, file := range []string{"meta.json", "state.bin"} {
 		t.Run(file, func(t *testing.T) {

@@ -116,7 +116,7 @@ func parseEntry(b []byte) (entry, error) {
 		return entry{}, errEntry
 	}
 	if b[0] == 0 || b[0] > entryVersion {
-		return entry{}, fmt.Errorf("%w: version %d, this binary knows %d", errEntry, b[0], entryVersion)
+		return entry{}, fmt.Errorf("%w: version %d, this binary supports %d", errEntry, b[0], entryVersion)
 	}
 	e := entry{kind: entryKind(b[1])}
 	if e.kind.version() != b[0] {
@@ -195,7 +195,7 @@ func validateEntry(dir string, l *raft.Log) error {
 	}
 	_, err := parseEntry(l.Data)
 	if err != nil && len(l.Data) > 0 && l.Data[0] > entryVersion {
-		return &VersionError{File: dir, What: fmt.Sprintf("entry %d is of version %d, this program knows %d", l.Index, l.Data[0], entryVersion)}
+		return &VersionError{File: dir, What: fmt.Sprintf("entry %d has version %d, this binary supports %d", l.Index, l.Data[0], entryVersion)}
 	}
 	if err != nil {
 		return storage.Damaged(dir, "entry %d: %v", l.Index, err)

@@ -13,6 +13,7 @@ import (
 // The largest entry is one command that just fits, behind as many others as are
 // packed with it. The log must give it back.
 func TestTheLargestEntryCanBeRead(t *testing.T) {
+	skipIfShort(t)
 	p := testProposer()
 	s := sec("origin", 1)
 	for range entryCount - 1 {

@@ -134,9 +134,7 @@ func TestFailStopOnLogReadError(t *testing.T) {
 }
 
 func TestFailStopWithAStuckWrite(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for Close to give up")
-	}
+	skipIfShort(t)
 	cfg, requireStopped := failingConfig(t)
 	var logs [2]brokenLog
 	cfg.breakLog = func(group uint32, s storage.Backend) storage.Backend {

@@ -74,6 +74,7 @@ func startBreakable(t *testing.T, change func(*Config)) ([]*testNode, func(*test
 // waits for the disk; the others must get another leader all the same, and
 // clients of the hanging node too.
 func TestALeaderWhoseDiskHangsIsDeposed(t *testing.T) {
+	skipIfShort(t)
 	nodes, logOf := startBreakable(t, nil)
 	propose(t, nodes[0], "k before")
 	sick := nodes[leaderOf(t, nodes, 1)]
@@ -167,6 +168,7 @@ func (s *slowToy) Restore(r io.Reader) error {
 // others write more than the log keeps behind one. It must not be given another
 // snapshot then, and another, without end.
 func TestAFollowerCatchesUpUnderLoad(t *testing.T) {
+	skipIfShort(t)
 	var slow atomic.Pointer[slowToy]
 	nodes := startCluster(t, 3, func(c *Config) {
 		// A log of bolt's lets go of what it is told to at once; raft-wal only of whole files.

@@ -142,10 +142,10 @@ func (n *Node) checkFolder(addrs []string, ours bool) error {
 	hellos, _ := n.greetAll(addrs)
 	for addr, h := range hellos {
 		if h.ID == n.id && h.Boot != n.boot {
-			return fmt.Errorf("the node at %s runs with the id of this data folder (%s): one is a copy of the other; start this node on an empty folder", addr, n.cfg.Dir)
+			return fmt.Errorf("the node at %s is running with the node ID of this data directory (%s): one is a copy of the other; start this node on an empty directory", addr, n.cfg.Dir)
 		}
 		if ours && h.Cluster != "" && h.Cluster != n.Cluster() {
-			return fmt.Errorf("data folder %s belongs to cluster %s, but the node at %s to cluster %s: join with an empty folder", n.cfg.Dir, n.Cluster(), addr, h.Cluster)
+			return fmt.Errorf("data directory %s belongs to cluster %s, but the node at %s belongs to cluster %s: join with an empty directory", n.cfg.Dir, n.Cluster(), addr, h.Cluster)
 		}
 		n.learn(addr, h)
 	}
@@ -166,7 +166,7 @@ func (n *Node) meet(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("no cluster could be founded or joined through %s: %w", strings.Join(n.cfg.Join, ","), ctx.Err())
+			return fmt.Errorf("could not bootstrap or join a cluster through %s: %w", strings.Join(n.cfg.Join, ","), ctx.Err())
 		case <-time.After(helloPause):
 		}
 	}
@@ -185,7 +185,7 @@ func (n *Node) meetOnce(hellos map[string]hello, obstacles map[string]error) (do
 		case h.Cluster != "":
 			return n.join(addr, h, obstacles)
 		case n.cfg.BootstrapExpect == 0:
-			obstacles[addr] = errors.New("it belongs to no cluster yet")
+			obstacles[addr] = errors.New("it is not in a cluster yet")
 		case h.Groups != n.cfg.Groups && n.cfg.BootstrapExpect > 1:
 			return false, fmt.Errorf("this node was started with --groups %d, the one at %s with --groups %d: they must be the same", n.cfg.Groups, addr, h.Groups)
 		}
@@ -226,7 +226,7 @@ func (n *Node) foundWith(voters []Member, obstacles map[string]error) (done bool
 	}
 	for _, m := range voters[1:] {
 		if _, err := n.caller.Call(memberAddressee(m), verbForm, body, time.Second); err != nil {
-			n.log.Info("a founder will ask for the cluster itself", "node", m.PeerAddr, "error", err)
+			n.log.Info("could not notify an initial voter of the bootstrap; it will find out by polling", "node", m.PeerAddr, "error", err)
 		}
 	}
 	return true, nil
@@ -252,10 +252,10 @@ func (n *Node) servePromise(founder string, respond peer.Respond) {
 	given, cluster := n.folder.Node.Promise, n.folder.Node.Cluster
 	n.mu.RUnlock()
 	if cluster != "" {
-		respond(nil, errors.New("in a cluster already"))
+		respond(nil, errors.New("already in a cluster"))
 		return
 	}
-	respond(nil, fmt.Errorf("promised to found a cluster with node %.8s, and keeps its word; if that node has a new data folder, give this one a new one, too", given))
+	respond(nil, fmt.Errorf("already committed to bootstrapping with node %.8s, so it cannot switch; if that node has a new data directory, reset this node's too", given))
 }
 
 func (n *Node) serveForm(founder string, body []byte, respond peer.Respond) {
@@ -268,7 +268,7 @@ func (n *Node) serveForm(founder string, body []byte, respond peer.Respond) {
 	promised := n.folder.Node.Promise
 	n.mu.RUnlock()
 	if promised != founder {
-		respond(nil, errors.New("not promised to this founder"))
+		respond(nil, errors.New("not committed to bootstrapping with this node"))
 		return
 	}
 	respond(nil, n.adopt(f))
@@ -322,7 +322,7 @@ func (n *Node) serveJoin(from peer.Identity, body []byte, respond peer.Respond) 
 	defer cancel()
 	meta := n.Group(MetaGroup)
 	if meta == nil {
-		respond(nil, errors.New("this node is only starting"))
+		respond(nil, errors.New("this node is still starting"))
 		return
 	}
 	if _, err := meta.ReadIndex(ctx); err != nil {
@@ -345,7 +345,7 @@ func (n *Node) serveJoin(from peer.Identity, body []byte, respond peer.Respond) 
 func (n *Node) admissible(m Member) error {
 	gone := n.registry.list(gonePrefix)
 	if _, gone := gone[m.ID]; gone {
-		return fmt.Errorf("%snode %s was removed from this cluster; it can come back on an empty folder", refusal, m.ID)
+		return fmt.Errorf("%snode %s was removed from this cluster; it can rejoin with an empty directory", refusal, m.ID)
 	}
 	taken, known := map[string]string{}, n.registry.list(nodePrefix) // by address, by id
 	for _, member := range n.Members() {
@@ -358,7 +358,7 @@ func (n *Node) admissible(m Member) error {
 		}
 	}
 	if id := taken[m.PeerAddr]; id != "" && id != m.ID {
-		return fmt.Errorf("%s%s is already the address of node %s; start that node with its own data folder, or remove it first with CLUSTER FORGET %s",
+		return fmt.Errorf("%s%s is already the address of node %s; start that node with its own data directory, or remove it first with CLUSTER FORGET %s",
 			refusal, m.PeerAddr, id, id)
 	}
 	return nil

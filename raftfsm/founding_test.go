@@ -49,7 +49,7 @@ func TestAPromiseIsKept(t *testing.T) {
 			t.Errorf("the founder is refused: %v", err)
 		}
 	}
-	if err := ask("3333333344"); err == nil || !strings.Contains(err.Error(), "with node 11111111, ") || !strings.Contains(err.Error(), "new data folder") {
+	if err := ask("3333333344"); err == nil || !strings.Contains(err.Error(), "with node 11111111, ") || !strings.Contains(err.Error(), "new data directory") {
 		t.Errorf("another one is told %v", err)
 	}
 }

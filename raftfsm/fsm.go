@@ -243,7 +243,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 // headerSize is what stands before the header of a snapshot.
 func headerSize(n uint64) ([]byte, error) {
 	if n > math.MaxUint32 {
-		return nil, fmt.Errorf("replies that wait for their nodes make the header %d bytes long, more than a snapshot can say", n)
+		return nil, fmt.Errorf("unacknowledged replies make the snapshot header %d bytes long, which exceeds the 4 GiB limit", n)
 	}
 	return binary.BigEndian.AppendUint32(nil, uint32(n)), nil
 }
@@ -268,7 +268,7 @@ func (f *fsm) restore(r io.ReadCloser) error {
 		return fmt.Errorf("snapshot header: %w", err)
 	}
 	if len(header) == 0 || header[0] == 0 || header[0] > snapshotVersion {
-		return fmt.Errorf("snapshot header: a version this binary does not know")
+		return fmt.Errorf("snapshot header: unsupported version")
 	}
 	d := decoder{b: header[1:]}
 	feature, wallOffset := uint64(featureV1), int64(0)

@@ -52,6 +52,7 @@ func fill(t *testing.T, dir string) (free func()) {
 // TestAFullDiskForTheLog: the node stops and says why; nothing acknowledged is
 // lost; with room it goes on.
 func TestAFullDiskForTheLog(t *testing.T) {
+	skipIfShort(t)
 	for _, kind := range []string{"wal", "bolt"} {
 		t.Run(kind, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "disk")
@@ -101,6 +102,7 @@ func TestAFullDiskForTheLog(t *testing.T) {
 // TestAFullDiskForSnapshots: writes and reads go on, what could not be written
 // leaves no rubbish, and snapshots are taken again when there is room.
 func TestAFullDiskForSnapshots(t *testing.T) {
+	skipIfShort(t)
 	cfg := testConfig(t, t.TempDir(), freeAddr(t))
 	disk := filepath.Join(cfg.Dir, "group-1", "snapshots")
 	mountSmall(t, disk, 4<<20)

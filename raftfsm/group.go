@@ -245,8 +245,8 @@ func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
 // and of a start of it, that it has never sent. Its own would be taken for those.
 func (g *Group) checkOwn(start, next uint64) {
 	if g.outbox.foreign(start, next) {
-		g.node.fatal(g.node.outdated("the log of group %d has what this node has sent later than this folder knows: "+
-			"an old copy of the folder was put back, or another copy has run", g.ID))
+		g.node.fatal(g.node.outdated("the log of group %d contains commands from this node that are newer than this directory: "+
+			"an old copy of the directory was restored, or another copy has run", g.ID))
 	}
 }
 

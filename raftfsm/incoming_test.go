@@ -11,6 +11,7 @@ import (
 // TestALeaderThatVanishesMidwayIsReplaced: of three nodes one is lost while another waits
 // for a snapshot that it sends; that one's vote is needed.
 func TestALeaderThatVanishesMidwayIsReplaced(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	at := leaderOf(t, nodes, 1)

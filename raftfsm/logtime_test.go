@@ -45,6 +45,7 @@ func (n *testNode) waitForSurveys(t *testing.T, count int) {
 }
 
 func TestWallTimeFollowsOnlyTheMajority(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, withSkewedClock)
 	waitForFeatureVersion(t, nodes, featureV2)
@@ -72,6 +73,7 @@ func TestRestartTakesTimeFromTheWallClock(t *testing.T) {
 }
 
 func TestFutureLogTimeOfVersion1Heals(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = featureV1 })[0]
 	n.skewClock(hourMillis)

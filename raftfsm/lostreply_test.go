@@ -113,6 +113,7 @@ func runLifecycle(t *testing.T, filter replyFilter) {
 
 // TestEachLostReply records the replies of one run, then repeats the run without each in turn.
 func TestEachLostReply(t *testing.T) {
+	skipIfShort(t)
 	seen := runLifecycleDropping(t, "", 0)
 	for _, kind := range []string{"AppendEntries", "InstallSnapshot", "RequestPreVote", "RequestVote", "Forward"} {
 		if seen["group1-"+kind] == 0 {
@@ -163,6 +164,7 @@ func TestLostReplyAfterSnapshotAndRestart(t *testing.T) {
 }
 
 func TestTwoVotersOnASlowLink(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	runLifecycle(t, func(string) bool {
 		time.Sleep(2 * silentAfter)

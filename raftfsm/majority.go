@@ -67,7 +67,7 @@ func (n *Node) lacks() string {
 	hellos, missing := n.greetAll(addrs)
 	for addr, h := range hellos {
 		if h.Cluster != n.Cluster() || !voters[h.ID] {
-			missing[addr] = errors.New("another node is there")
+			missing[addr] = errors.New("a different node is at this address")
 		}
 	}
 	there := len(voters) - len(missing)
@@ -79,5 +79,5 @@ func (n *Node) lacks() string {
 		reasons = append(reasons, addr+": "+inShort(missing[addr]))
 	}
 	return fmt.Sprintf("no majority: %d of %d nodes can be reached, and clients get CLUSTERDOWN until more are (%s); "+
-		"start the others; where too many are lost for good, see coordd help recover", there, len(voters), strings.Join(reasons, "; "))
+		"start the other nodes; if too many are permanently lost, see coordd help recover", there, len(voters), strings.Join(reasons, "; "))
 }

@@ -28,6 +28,7 @@ func (j *journal) String() string {
 
 // Who has lost the majority is told so, who is missing, and where to read on.
 func TestTheLossOfTheMajorityIsSaid(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	var log journal
 	nodes := startCluster(t, 3, func(cfg *Config) { cfg.Log = slog.New(slog.NewTextHandler(&log, nil)) })

@@ -66,6 +66,7 @@ func TestRemoveIsForGoodAndTwiceIsNoError(t *testing.T) {
 }
 
 func TestASilentNodeIsNoticed(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	propose(t, nodes[0], "k w")
@@ -86,6 +87,7 @@ func TestASilentNodeIsNoticed(t *testing.T) {
 // A founder that was lost before it registered is a voter all the same: its address
 // is taken, and it can be removed.
 func TestAFounderThatNeverRegistered(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t, 3, nil)
 	leader := leaderOf(t, nodes, MetaGroup)
 	n, lost := nodes[leader], nodes[(leader+1)%3]
@@ -128,6 +130,7 @@ func TestWhoRegistersWhileItIsRemovedIsGone(t *testing.T) {
 // A node that comes back at another address knows no leader, and the leader looks for it
 // at the old one: the others are told by it.
 func TestANodeComesBackAtAnotherAddress(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t, 3, nil)
 	eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	at := leaderOf(t, nodes, 1)
@@ -190,6 +193,7 @@ func TestAMajorityMoves(t *testing.T) {
 
 // Two nodes that come back at each other's addresses, or on each other's folders, are found.
 func TestTwoNodesChangePlaces(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })

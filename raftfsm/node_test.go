@@ -25,6 +25,13 @@ type testNode struct {
 // patience bounds every wait of these tests.
 const patience = 20 * time.Second
 
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("waits for real timeouts or sweeps many cases")
+	}
+}
+
 // freeAddr finds an address for a node, below the ports that systems take for
 // outgoing connections. A UDP socket marks it as taken until the test ends.
 func freeAddr(t *testing.T) string {
@@ -257,6 +264,7 @@ func TestAFollowerReadDoesNotWaitForTheNextAppend(t *testing.T) {
 // TestFollowersHearOfCommits: a lone write is applied on a follower long before
 // raft's CommitTimeout tells it of the commit, though nobody reads there.
 func TestFollowersHearOfCommits(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t, 3, nil)
 	leader := leaderOf(t, nodes, 1)
 	follower := nodes[(leader+1)%3].Group(1)
@@ -281,6 +289,7 @@ func TestFollowersHearOfCommits(t *testing.T) {
 // TestStaleReadsAskNobody: only Read may be content with less than all that was
 // acknowledged; a node's own decisions (who may log in, what is set) use ReadIndex.
 func TestStaleReadsAskNobody(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t, 3, func(c *Config) { c.Reads = ReadStale })
 	leader := leaderOf(t, nodes, 1)
 	follower := nodes[(leader+1)%3]
@@ -425,7 +434,7 @@ func TestAnEmptyFolderCannotTakeAMembersPlace(t *testing.T) {
 	again.BootstrapExpect, again.Join = 0, []string{nodes[0].cfg.PeerAddr}
 	nodes[2].stop()
 	if _, err := tryStart(t, again); err == nil || !strings.Contains(err.Error(), "is already the address of node") {
-		t.Fatalf("joining with a member's address and an empty folder: %v", err)
+		t.Fatalf("joining with a member's address and an empty directory: %v", err)
 	}
 }
 
@@ -435,7 +444,7 @@ func TestAUsedFolderCannotJoinAnotherCluster(t *testing.T) {
 	start(t, cfg).stop()
 	cfg.BootstrapExpect, cfg.Join = 0, []string{one.cfg.PeerAddr}
 	if _, err := tryStart(t, cfg); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {
-		t.Fatalf("a used folder joined another cluster: %v", err)
+		t.Fatalf("a used directory joined another cluster: %v", err)
 	}
 }
 
@@ -444,11 +453,12 @@ func TestAFolderIsHeldByOneProcess(t *testing.T) {
 	start(t, cfg)
 	cfg.PeerAddr = freeAddr(t)
 	if _, err := tryStart(t, cfg); err == nil || !strings.Contains(err.Error(), "is in use by another coordd") {
-		t.Fatalf("the folder was opened twice: %v", err)
+		t.Fatalf("the directory was opened twice: %v", err)
 	}
 }
 
 func TestLeadersOfSeveralGroupsSpread(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, func(c *Config) { c.Groups = 3 })
 	eventually(t, "three leaders on three nodes", func() bool {
@@ -550,6 +560,7 @@ func TestNoLeaseAfterATransfer(t *testing.T) {
 // TestReplayIsAnsweredFromTheRecord: what was applied once is not applied again,
 // though a leader that knows nothing of it proposes it once more.
 func TestReplayIsAnsweredFromTheRecord(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t, 3, func(c *Config) { c.SnapshotEntries = 20 })
 	origin := nodes[(leaderOf(t, nodes, 1)+1)%3]
 	for i := range 60 {

@@ -97,7 +97,7 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 		return nil, err
 	}
 	for _, b := range found.Broken {
-		n.log.Warn("a damaged snapshot was set aside; the log holds what it held", "snapshot", b.Path, "error", b.Reason())
+		n.log.Warn("moved a damaged snapshot aside; the log covers its contents", "snapshot", b.Path, "error", b.Reason())
 	}
 	g.trans = g.newTransport()
 	founders := nf.Voters
@@ -128,7 +128,7 @@ func (g *Group) openRaft(stable storage.Stable, found storage.State, founders []
 		g.raft, err = raft.NewRaft(conf, failStopFSM{g}, failStopLog{g.logs, n},
 			failStopStable{stable.ForRaft(), n}, failStopSnapshots{g.snaps, n}, g.trans)
 		if err != nil && g.fsm.refused != nil {
-			return fmt.Errorf("the newest snapshot in %s has the right checksum and cannot be restored: %w; "+
+			return fmt.Errorf("the newest snapshot in %s has a valid checksum but cannot be restored: %w; "+
 				"a newer coordd may have written it", dir, g.fsm.refused)
 		}
 		return err

@@ -48,6 +48,7 @@ func asSomebody(f func()) {
 
 // What belongs to another user is no damage, and who is told that it is throws good data away.
 func TestAForeignFileIsNoDamage(t *testing.T) {
+	skipIfShort(t)
 	whole := wholeFolder(t, "wal")
 	for _, locked := range []string{".", storage.NodeFileName, "group-1", "group-1/log/wal-meta.db", "stable/stable.db"} {
 		t.Run(locked, func(t *testing.T) {
@@ -61,7 +62,7 @@ func TestAForeignFileIsNoDamage(t *testing.T) {
 				_, checked := Check(cfg.Dir, func(uint32, int) Machine { return newToy() })
 				_, started := storage.OpenDir(cfg.Dir)
 				for _, err := range []error{checked, started} {
-					if err == nil || !strings.Contains(err.Error(), path+": permission denied; it and all that is in it must belong to the user") {
+					if err == nil || !strings.Contains(err.Error(), path+": permission denied; the directory and its contents must belong to the user") {
 						t.Errorf("the error is %v", err)
 					}
 				}

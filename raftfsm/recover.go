@@ -70,7 +70,7 @@ func (r *Recovery) gather() error {
 		}
 	}
 	if r.groups == 0 {
-		return fmt.Errorf("%s holds no group of keys: there is nothing to recover", r.folder.Path)
+		return fmt.Errorf("%s has no key groups: there is nothing to recover", r.folder.Path)
 	}
 	for id := range uint32(r.groups + 1) {
 		state, err := r.newestState(id)

@@ -64,7 +64,7 @@ func TestCheckFindsAllDamage(t *testing.T) {
 		whole := h.says == "" && !strings.Contains(h.what, "snapshot with") && !strings.Contains(h.what, "newest snapshot")
 		switch {
 		case whole && !Healthy(findings):
-			t.Errorf("a folder that is whole: %s", text.String())
+			t.Errorf("a directory that is whole: %s", text.String())
 		case h.says != "" && !strings.Contains(text.String(), h.says):
 			t.Errorf("says nothing of %q: %s", h.says, text.String())
 		case Startable(findings) != (h.says == ""):
@@ -77,7 +77,7 @@ func TestCheckSaysWhatThereIs(t *testing.T) {
 	cfg := wholeFolder(t, "wal")
 	n := start(t, cfg)
 	if _, err := Check(cfg.Dir, toyMachine); err == nil || !strings.Contains(err.Error(), "is in use by another coordd") {
-		t.Errorf("a folder in use: %v", err)
+		t.Errorf("a directory in use: %v", err)
 	}
 	read(t, n, "k")
 	state := n.toys[1].Freeze().Hash()
@@ -92,14 +92,15 @@ func TestCheckSaysWhatThereIs(t *testing.T) {
 			t.Errorf("says nothing of %q:\n%s", want, all.String())
 		}
 	}
-	if _, err := Check(t.TempDir(), toyMachine); err == nil || !strings.Contains(err.Error(), "is no data folder") {
-		t.Errorf("an empty folder: %v", err)
+	if _, err := Check(t.TempDir(), toyMachine); err == nil || !strings.Contains(err.Error(), "is not a coordd data directory") {
+		t.Errorf("an empty directory: %v", err)
 	}
 }
 
 // TestRecoverAfterTheMajorityIsLost: one folder of three goes on as a cluster
 // of its own, takes new nodes in, and knows the old ones no more.
 func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	for _, kind := range []string{"wal", "bolt"} {
 		t.Run(kind, func(t *testing.T) {
@@ -190,7 +191,7 @@ func TestRecoverSavesWhatCanBeRead(t *testing.T) {
 	t.Run("a newer version", func(t *testing.T) {
 		cfg := copyOf(t, whole)
 		futureNode(t, cfg.Dir)
-		if _, err := OpenRecovery(cfg.Dir, toyMachine); err == nil || !strings.Contains(err.Error(), "this program knows") {
+		if _, err := OpenRecovery(cfg.Dir, toyMachine); err == nil || !strings.Contains(err.Error(), "this binary supports") {
 			t.Errorf("recovered from the future: %v", err)
 		}
 	})
@@ -199,6 +200,7 @@ func TestRecoverSavesWhatCanBeRead(t *testing.T) {
 // TestRecoveryMayBeInterrupted: after a crash at any point of a recovery the
 // folder starts as it was, or refuses to start until recovery has been repeated.
 func TestRecoveryMayBeInterrupted(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	whole := wholeFolder(t, "wal")
 	for steps := 0; ; steps++ {

@@ -52,7 +52,7 @@ func (r *registry) Apply(index uint64, _ int64, cmds [][]byte) [][]byte {
 		}
 		var c change
 		if err := json.Unmarshal(cmd, &c); err != nil {
-			panic(fmt.Sprintf("log index %d of the meta group cannot be understood: %v", index, err))
+			panic(fmt.Sprintf("log index %d of the meta group cannot be decoded: %v", index, err))
 		}
 		if c.Value == nil {
 			delete(r.values, c.Name)

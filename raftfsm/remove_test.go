@@ -38,6 +38,7 @@ func writeTombstone(t *testing.T, via *testNode, id string) {
 }
 
 func TestRemoveReturnsOnceTheNodeCanBeStopped(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, func(c *Config) { c.Groups = 2 })
 	for _, group := range []uint32{MetaGroup, 1} {
@@ -56,6 +57,7 @@ func TestRemoveReturnsOnceTheNodeCanBeStopped(t *testing.T) {
 }
 
 func TestRemoveRefusesToLoseTheQuorum(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	dead := nodes[2].ID()
@@ -77,6 +79,7 @@ func TestRemoveRefusesToLoseTheQuorum(t *testing.T) {
 
 // With one of four nodes dead, either of two removals is safe, but not both.
 func TestConcurrentRemovalsKeepTheQuorum(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 4, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
 	nodes[3].stop()
@@ -93,6 +96,7 @@ func TestConcurrentRemovalsKeepTheQuorum(t *testing.T) {
 }
 
 func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	dead := nodes[2].ID()
@@ -114,6 +118,7 @@ func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
 }
 
 func TestUncommittedRemovalDoesNotCount(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes, logOf := startBreakable(t, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
 	at := leaderOf(t, nodes, 1)
@@ -133,6 +138,7 @@ func TestUncommittedRemovalDoesNotCount(t *testing.T) {
 }
 
 func TestRemovedLeaderResignsAfterAFailedTransfer(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 2, nil)
 	at := leaderOf(t, nodes, 1)

@@ -9,6 +9,7 @@ import (
 // as its leader has been silent for the heartbeat timeout. In raft alone the two
 // that are left would wait for that timer.
 func TestVoteAgainstASilentLeader(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t, 3, nil)
 	at := (leaderOf(t, nodes, 1) + 1) % 3
 	patient := nodes[at]

@@ -54,6 +54,7 @@ func TestOnlyWhatWasComparedIsCommitted(t *testing.T) {
 
 // Leadership is not handed to a node whose disk hangs, nor twice to the same one.
 func TestWhoMayTakeOver(t *testing.T) {
+	skipIfShort(t)
 	nodes, logOf := startBreakable(t, nil)
 	l := leaderOf(t, nodes, 1)
 	lead, sick := nodes[l], nodes[(l+1)%3]

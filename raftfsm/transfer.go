@@ -25,7 +25,7 @@ func (g *Group) spread() bool {
 		return false
 	}
 	if err := g.transfer(turn.ID, turn.PeerAddr); err != nil {
-		g.node.log.Debug("leadership stays", "group", g.ID, "error", err)
+		g.node.log.Debug("leadership transfer failed", "group", g.ID, "error", err)
 	}
 	return true
 }

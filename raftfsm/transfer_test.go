@@ -7,6 +7,7 @@ import (
 
 // In an idle group all logs are equally long, and raft would pick the first voter.
 func TestShutdownTransfersToALiveVoter(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 5, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
 	for _, n := range nodes {

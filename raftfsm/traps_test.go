@@ -137,6 +137,7 @@ func standstill(f func()) (longest time.Duration) {
 // TestANodeThatHearsNothingDoesNotDisturb: without pre-votes it would raise the
 // term again and again, and depose the leader each time the others hear of it.
 func TestANodeThatHearsNothingDoesNotDisturb(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	gates := map[string]*gate{}
 	var mu sync.Mutex // guards gates
@@ -170,6 +171,7 @@ func TestANodeThatHearsNothingDoesNotDisturb(t *testing.T) {
 // TestALeaderThatIsRemovedGoesQuietly: it hands on, is no voter any more, and
 // does not disturb the others while it still runs.
 func TestALeaderThatIsRemovedGoesQuietly(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, func(c *Config) {
 		c.HeartbeatTimeout, c.ElectionTimeout = quietHeartbeat, quietHeartbeat
@@ -199,6 +201,7 @@ func TestALeaderThatIsRemovedGoesQuietly(t *testing.T) {
 // TestANodeRemovedWhileAwayGoesQuietly: it comes back with a configuration in which it
 // has a vote, and nobody has told it otherwise.
 func TestANodeRemovedWhileAwayGoesQuietly(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, func(c *Config) {
 		c.HeartbeatTimeout, c.ElectionTimeout = quietHeartbeat, quietHeartbeat

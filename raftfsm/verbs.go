@@ -61,7 +61,7 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 	case verbJoin:
 		n.goFunc(func() { n.serveJoin(from, body, respond) })
 	default:
-		respond(nil, fmt.Errorf("request %d is not known here: this node runs an older coordd", v))
+		respond(nil, fmt.Errorf("unknown request %d: this node runs an older coordd", v))
 	}
 }
 

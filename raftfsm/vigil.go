@@ -41,11 +41,11 @@ func (n *Node) waitsFor(hellos map[string]hello, obstacles map[string]error) str
 	for _, h := range hellos {
 		present[h.ID] = true
 	}
-	line := "waiting for the others to found the cluster"
+	line := "waiting for the others to bootstrap the cluster"
 	if expected := n.cfg.BootstrapExpect; expected == 0 {
 		line = "waiting for a cluster to join"
 	} else if missing := expected - len(present); missing > 0 {
-		line = fmt.Sprintf("waiting for %d more of %d nodes to found the cluster", missing, expected)
+		line = fmt.Sprintf("waiting for %d more of %d nodes to bootstrap the cluster", missing, expected)
 	}
 	var reasons []string
 	for _, addr := range slices.Sorted(maps.Keys(obstacles)) {

@@ -32,8 +32,8 @@ func TestWaitsFor(t *testing.T) {
 	obstacles := map[string]error{"c:1": fmt.Errorf("%w: c:1 did not answer", peer.ErrLost), "b:1": errors.New("busy")}
 	for expected, want := range map[int]string{
 		0: "waiting for a cluster to join (b:1: busy; c:1: no answer)",
-		2: "waiting for the others to found the cluster (b:1: busy; c:1: no answer)",
-		3: "waiting for 1 more of 3 nodes to found the cluster (b:1: busy; c:1: no answer)",
+		2: "waiting for the others to bootstrap the cluster (b:1: busy; c:1: no answer)",
+		3: "waiting for 1 more of 3 nodes to bootstrap the cluster (b:1: busy; c:1: no answer)",
 	} {
 		n := &Node{id: "a", cfg: Config{BootstrapExpect: expected}}
 		if line := n.waitsFor(fresh, obstacles); line != want {

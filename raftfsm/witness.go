@@ -62,8 +62,8 @@ func (n *Node) checkReached(group uint32, s storage.State) error {
 	if t.index <= reaches {
 		return nil
 	}
-	return n.outdated("the log of group %d ends with entry %d, and the node at %s remembers that this one had applied entry %d: "+
-		"an old copy of the folder was put back, or the end of the log was lost", group, reaches, t.addr, t.index)
+	return n.outdated("the log of group %d ends with entry %d, and the node at %s reports that this node had applied entry %d: "+
+		"an old copy of the directory was restored, or the end of the log was lost", group, reaches, t.addr, t.index)
 }
 
 // outdated is the error of a folder that is an old copy. It is written down there: at the

@@ -30,6 +30,7 @@ func goesOn(t *testing.T, n *testNode) (old Config, again *testNode) {
 // An old copy of a folder has forgotten what others count on. Nothing in it shows that, but
 // the others remember how far the node had come.
 func TestAnOldCopyOfAFolder(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	old, again := goesOn(t, nodes[0])
@@ -40,12 +41,12 @@ func TestAnOldCopyOfAFolder(t *testing.T) {
 	again.stop()
 	for _, join := range [][]string{old.Join, nil} {
 		old.Join, old.BootstrapExpect = join, 0
-		requireOld(t, func() error { _, err := tryStart(t, old); return err }(), "remembers that this one had applied entry")
+		requireOld(t, func() error { _, err := tryStart(t, old); return err }(), "reports that this node had applied entry")
 	}
 	propose(t, start(t, nodes[0].cfg), "k last")
 
 	nodes[1].stop() // and nobody is asked any more
-	requireOld(t, func() error { _, err := tryStart(t, old); return err }(), "remembers that this one had applied entry")
+	requireOld(t, func() error { _, err := tryStart(t, old); return err }(), "reports that this node had applied entry")
 	found, err := Check(old.Dir, func(uint32, int) Machine { return newToy() })
 	if err != nil || Healthy(found) {
 		t.Errorf("the check finds nothing wrong: %v, %v", found, err)
@@ -55,6 +56,7 @@ func TestAnOldCopyOfAFolder(t *testing.T) {
 // Where nobody remembers, the log does: it has commands under the node's name that this
 // folder knows nothing of, and whose answers would be given to others.
 func TestAnOldCopyThatNobodyRemembers(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	old, again := goesOn(t, nodes[0])
@@ -70,7 +72,7 @@ func TestAnOldCopyThatNobodyRemembers(t *testing.T) {
 	start(t, old)
 	select {
 	case err := <-ended:
-		requireOld(t, err, "has what this node has sent later than this folder knows")
+		requireOld(t, err, "contains commands from this node that are newer than this directory")
 	case <-time.After(patience):
 		t.Error("it goes on")
 	}
@@ -79,7 +81,7 @@ func TestAnOldCopyThatNobodyRemembers(t *testing.T) {
 func requireOld(t *testing.T, err error, says string) {
 	t.Helper()
 	var broken *DamageError
-	if !errors.As(err, &broken) || !strings.Contains(broken.What, says) || !strings.Contains(broken.What, "an old copy of the folder was put back") {
+	if !errors.As(err, &broken) || !strings.Contains(broken.What, says) || !strings.Contains(broken.What, "an old copy of the directory was restored") {
 		t.Errorf("an old copy: %v", err)
 	}
 }

@@ -54,7 +54,7 @@ func Named(name string) (Harm, bool) {
 // Refused tells whether the last line of a node's log is one that a damaged folder
 // deserves: it is damaged, or, where a bit of a version was hit, from the future.
 func Refused(line string) bool {
-	return strings.Contains(line, "is damaged: ") || strings.Contains(line, "start this folder with the coordd that wrote it")
+	return strings.Contains(line, "is damaged: ") || strings.Contains(line, "use the coordd version that wrote it")
 }
 
 // one draws a file that matches one of the patterns.

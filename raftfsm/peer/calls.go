@@ -75,7 +75,7 @@ const (
 )
 
 // errBusy is the answer to a request beyond maxWaiting.
-var errBusy = fmt.Errorf("%w: too many requests are waiting for it", ErrLost)
+var errBusy = fmt.Errorf("%w: too many pending requests", ErrLost)
 
 // Call asks a node and waits for its answer, at most timeout (0: 5 s).
 func (c *Caller) Call(to Addressee, v Verb, body []byte, timeout time.Duration) ([]byte, error) {
@@ -172,7 +172,7 @@ func (l *line) receive(f *Frames) {
 	for {
 		b, err := f.Receive()
 		if err == nil && len(b) < 9 {
-			err = errors.New("malformed answer")
+			err = errors.New("malformed response")
 		}
 		if err != nil {
 			l.fail(fmt.Errorf("%w: %w", ErrLost, err))

@@ -17,7 +17,7 @@ import (
 // the largest size and some others must fit, or it would ask for them for ever.
 const maxUnsent = MaxFrame + MaxFrame/2
 
-var errUnsent = errors.New("the other side does not read what it is sent")
+var errUnsent = errors.New("send buffer is full: the peer is not reading")
 
 // MaxFrame bounds one frame's body in bytes. Commands are far smaller (a log
 // entry's worth); the reply to one of them may be large.

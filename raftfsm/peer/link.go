@@ -113,7 +113,7 @@ func (l *Link) dial(addr string, p Preamble, timeout time.Duration) (net.Conn, e
 	if why := unproven(err); why != nil {
 		l.note(addr, why)
 		if unsaid, now := l.dialled.take(time.Now()); now {
-			l.log.Warn("no connection to another node", "error", why, "to", addr, "unsaid", unsaid)
+			l.log.Warn("cannot connect to peer", "error", why, "to", addr, "suppressed", unsaid)
 		}
 		return nil, fmt.Errorf("%w: %w", ErrUnproven, why)
 	}
@@ -191,7 +191,7 @@ func (l *Link) refused(raw net.Conn, why error) {
 		_, _ = raw.Write(refusal) // it may have gone
 	}
 	if unsaid, now := l.came.take(time.Now()); now {
-		l.log.Warn("a connection to the peer port was refused", "error", why, "from", raw.RemoteAddr(), "unsaid", unsaid)
+		l.log.Warn("a connection to the peer port was refused", "error", why, "from", raw.RemoteAddr(), "suppressed", unsaid)
 	}
 }
 

@@ -44,17 +44,17 @@ func (p *Proof) config() *tls.Config {
 
 // ErrUnproven says that one side of a connection did not believe the other, or
 // that only one of them asks for proof.
-var ErrUnproven = errors.New("no trust between the two nodes")
+var ErrUnproven = errors.New("peer authentication failed")
 
 // doubt is why one side does not believe the other.
 type doubt struct{ error }
 
 var (
-	errNotTrusted = doubt{errors.New("the other node does not believe this one: it has not the same cluster secret or CA, or none")}
-	errWantsProof = doubt{errors.New("the other node asks for proof, and this one was started without a cluster secret or tls-cluster")}
-	errHasNone    = doubt{errors.New("the other side offers no proof: it has no cluster secret or tls-cluster, or is no coordd at all")}
-	errOffersTLS  = doubt{errors.New("the other side offers proof, and this node was started without a cluster secret or tls-cluster to judge it by")}
-	errNotCoordd  = doubt{errors.New("the other side is no coordd peer of this version")}
+	errNotTrusted = doubt{errors.New("the peer rejected this node's certificate: its cluster secret or CA is different or missing")}
+	errWantsProof = doubt{errors.New("the peer requires authentication, but this node was started without a cluster secret or tls-cluster")}
+	errHasNone    = doubt{errors.New("the peer did not authenticate: it has no cluster secret or tls-cluster, or is not a coordd node")}
+	errOffersTLS  = doubt{errors.New("the peer tried to authenticate, but this node was started without a cluster secret or tls-cluster")}
+	errNotCoordd  = doubt{errors.New("the peer does not speak this version of the coordd peer protocol")}
 )
 
 // unproven tells what a failed handshake says of the trust between both sides;

@@ -110,10 +110,10 @@ func TestProof(t *testing.T) {
 		{"one secret", one, one, "", ""},
 		{"none", nil, nil, "", ""},
 		{"the next secret, while both count", both, both, "", ""},
-		{"another secret", two, one, "not made with this cluster", "does not believe this one"},
-		{"a rotation that began with the second step, seen from here", both, one, "does not believe this one", "not made with this cluster"},
-		{"no proof where it is asked for", nil, one, "without a cluster secret", "offers no proof"},
-		{"proof where none is asked for", one, nil, "does not believe this one", "without a cluster secret"},
+		{"another secret", two, one, "not signed with this cluster", "rejected this node's certificate"},
+		{"a rotation that began with the second step, seen from here", both, one, "rejected this node's certificate", "not signed with this cluster"},
+		{"no proof where it is asked for", nil, one, "without a cluster secret", "did not authenticate"},
+		{"proof where none is asked for", one, nil, "rejected this node's certificate", "without a cluster secret"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			var here, there page

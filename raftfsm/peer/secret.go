@@ -46,13 +46,13 @@ const (
 // A secret with a leading byte order mark matches the same secret without it.
 func SecretProof(secrets []string) (*Proof, error) {
 	if len(secrets) == 0 || len(secrets) > maxSecrets {
-		return nil, fmt.Errorf("%d secrets: give 1 to %d", len(secrets), maxSecrets)
+		return nil, fmt.Errorf("%d secrets: expected 1 to %d", len(secrets), maxSecrets)
 	}
 	var believed []ed25519.PublicKey
 	var signers []ed25519.PrivateKey
 	for i, secret := range secrets {
 		if len(secret) < minSecret {
-			return nil, fmt.Errorf("a secret of %d characters is too easy to guess: take %d or more, at random", len(secret), minSecret)
+			return nil, fmt.Errorf("a secret of %d characters is too easy to guess: use at least %d random characters", len(secret), minSecret)
 		}
 		for _, form := range secretForms(secret) {
 			key, err := deriveKey(form)
@@ -99,7 +99,7 @@ func deriveKey(secret string) (ed25519.PrivateKey, error) {
 	return ed25519.NewKeyFromSeed(seed), nil
 }
 
-var errNotProven = errors.New("the other node's certificate was not made with this cluster's secret")
+var errNotProven = errors.New("the peer's certificate was not signed with this cluster's secret")
 
 // signedLeaf makes a key and one certificate for it per signer. The dates mean
 // nothing: a node whose clock is wrong is a node all the same.

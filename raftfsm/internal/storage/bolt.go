@@ -15,7 +15,7 @@ import (
 func openBolt(path string, o bbolt.Options) (*boltdb.BoltStore, error) {
 	if !Exists(path) {
 		if err := createBolt(path); err != nil {
-			return nil, fmt.Errorf("%s cannot be made: %w", path, ExplainDiskFull(path, err))
+			return nil, fmt.Errorf("%s cannot be created: %w", path, ExplainDiskFull(path, err))
 		}
 	}
 	if err := checkBolt(path); err != nil {
@@ -74,7 +74,7 @@ func checkBolt(path string) error {
 	page := int64(os.Getpagesize())
 	var first [boltMetaAt + boltMetaSum + 8]byte
 	if _, err := f.ReadAt(first[:], 0); err != nil {
-		return Damaged(path, "it is shorter than its head")
+		return Damaged(path, "its meta pages are truncated")
 	}
 	if size := binary.NativeEndian.Uint32(first[boltMetaAt+8:]); validMeta(first[boltMetaAt:]) && size > 0 {
 		page = int64(size)
@@ -83,13 +83,13 @@ func checkBolt(path string) error {
 	for i := range int64(2) {
 		var b [boltMetaSum + 8]byte
 		if _, err := f.ReadAt(b[:], i*page+boltMetaAt); err != nil {
-			return Damaged(path, "it is shorter than its head")
+			return Damaged(path, "its meta pages are truncated")
 		}
 		if !validMeta(b[:]) {
-			return Damaged(path, "the checksum of head %d does not match; the last change, such as a vote, may be lost", i)
+			return Damaged(path, "the checksum of meta page %d does not match; the last change, such as a vote, may be lost", i)
 		}
 		if end := binary.NativeEndian.Uint64(b[boltMetaEnd:]); uint64(info.Size()) < end*uint64(page) {
-			return Damaged(path, "it has %d bytes of %d", info.Size(), end*uint64(page))
+			return Damaged(path, "it has %d bytes, expected %d", info.Size(), end*uint64(page))
 		}
 		if newest == nil || binary.NativeEndian.Uint64(b[boltMetaTx:]) > binary.NativeEndian.Uint64(newest[boltMetaTx:]) {
 			newest = b[:]

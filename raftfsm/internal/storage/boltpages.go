@@ -48,7 +48,7 @@ func checkPages(path string, meta []byte, size uint64) error {
 		}
 		end := binary.NativeEndian.Uint64(meta[boltMetaEnd:])
 		p := boltPages{path: path, file: b, size: size, end: end, use: make([]string, end)}
-		p.use[0], p.use[1] = "a head", "a head"
+		p.use[0], p.use[1] = "a meta page", "a meta page"
 		if err := p.tree(binary.NativeEndian.Uint64(meta[boltMetaRoot:])); err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func checkPages(path string, meta []byte, size uint64) error {
 		}
 		for id, use := range p.use {
 			if use == "" {
-				return Damaged(path, "page %d is neither in use nor on the list of free pages", id)
+				return Damaged(path, "page %d is neither in use nor on the freelist", id)
 			}
 		}
 		return nil
@@ -74,7 +74,7 @@ func (p *boltPages) uint64At(at uint64) uint64 { return binary.NativeEndian.Uint
 func (p *boltPages) take(id uint64, use string) (kind, count uint64, err error) {
 	at := id * p.size
 	if itself := p.uint64At(at); itself != id {
-		return 0, 0, Damaged(p.path, "page %d says that it is page %d", id, itself)
+		return 0, 0, Damaged(p.path, "page %d has the header of page %d", id, itself)
 	}
 	for i := id; i <= id+p.uint32At(at+boltPageOverflow); i++ {
 		if p.use[i] != "" {
@@ -93,7 +93,7 @@ func (p *boltPages) tree(id uint64) error {
 		return err
 	}
 	if kind != boltBranch && kind != boltLeaf {
-		return Damaged(p.path, "page %d is of an unknown kind", id)
+		return Damaged(p.path, "page %d has an unknown type", id)
 	}
 	_, err = p.elements(id, id*p.size, kind, count)
 	return err
@@ -140,19 +140,19 @@ func (p *boltPages) bucket(id, begin, end uint64) (root uint64, err error) {
 		last, err = p.elements(id, inner, boltLeaf, uint64(binary.NativeEndian.Uint16(p.file[inner+boltPageCount:])))
 	}
 	if err == nil && last != end {
-		err = Damaged(p.path, "a bucket in page %d is of %d bytes and should have %d", id, end-begin, last-begin)
+		err = Damaged(p.path, "a bucket in page %d has %d bytes, expected %d", id, end-begin, last-begin)
 	}
 	return root, err
 }
 
 // free goes through the list of free pages.
 func (p *boltPages) free(list uint64) error {
-	kind, count, err := p.take(list, "the list of free pages")
+	kind, count, err := p.take(list, "the freelist")
 	if err != nil {
 		return err
 	}
 	if kind != boltFreelist {
-		return Damaged(p.path, "page %d is not the list of free pages", list)
+		return Damaged(p.path, "page %d is not the freelist", list)
 	}
 	at := list*p.size + boltPageHeader
 	if count == 0xFFFF { // then it stands before the list
@@ -161,7 +161,7 @@ func (p *boltPages) free(list uint64) error {
 	for i := range count {
 		id := p.uint64At(at + 8*i)
 		if id >= p.end || p.use[id] != "" {
-			return Damaged(p.path, "its list of free pages names page %d, which is not free", id)
+			return Damaged(p.path, "its freelist contains page %d, which is not free", id)
 		}
 		p.use[id] = "free"
 	}

@@ -71,7 +71,7 @@ type Dir struct {
 // OpenDir makes or opens a data folder, takes its lock and counts the start.
 func OpenDir(dir string) (*Dir, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("data folder %s cannot be made: %w", dir, err)
+		return nil, fmt.Errorf("data directory %s cannot be created: %w", dir, err)
 	}
 	d, err := LockDir(dir)
 	if err != nil {
@@ -98,12 +98,12 @@ func LockDir(dir string) (*Dir, error) {
 	path := filepath.Join(dir, "lock")
 	lock, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("data folder %s is not writable: %w", dir, err)
+		return nil, fmt.Errorf("data directory %s is not writable: %w", dir, err)
 	}
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		pid, _ := os.ReadFile(path)
 		lock.Close()
-		return nil, fmt.Errorf("data folder %s is in use by another coordd (process %s)", dir, strings.TrimSpace(string(pid)))
+		return nil, fmt.Errorf("data directory %s is in use by another coordd (process %s)", dir, strings.TrimSpace(string(pid)))
 	}
 	err = errors.Join(keepOwner(dir, "lock"), lock.Truncate(0))
 	if err == nil {
@@ -111,7 +111,7 @@ func LockDir(dir string) (*Dir, error) {
 	}
 	if err != nil {
 		lock.Close()
-		return nil, fmt.Errorf("data folder %s is not writable: %w", dir, err)
+		return nil, fmt.Errorf("data directory %s is not writable: %w", dir, err)
 	}
 	return &Dir{Path: dir, lock: lock}, nil
 }
@@ -135,15 +135,15 @@ func ReadNodeFile(dir string) (n NodeFile, err error) {
 	b, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		if Exists(filepath.Join(dir, RecoveringDir)) {
-			return n, fmt.Errorf("the recovery of data folder %s was interrupted: repeat coordd recover %s", dir, dir)
+			return n, fmt.Errorf("the recovery of data directory %s was interrupted: rerun coordd recover %s", dir, dir)
 		}
 		if others, _ := filepath.Glob(filepath.Join(dir, "group-*", "*", "*")); len(others) > 0 || Exists(StablePath(dir)) {
-			return n, Damaged(path, "it is missing, and nobody knows whose data the folder holds")
+			return n, Damaged(path, "it is missing, so the node's identity is unknown")
 		}
 		return n, err
 	}
 	if err != nil {
-		return n, fmt.Errorf("data folder %s: %w", dir, err)
+		return n, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	if err := json.Unmarshal(b, &n); err != nil {
 		return n, Damaged(path, "it cannot be read: %v", err)
@@ -152,7 +152,7 @@ func ReadNodeFile(dir string) (n NodeFile, err error) {
 		if flipped.Format = DirFormat; flipped.Checksum == flipped.sum() {
 			return n, Damaged(path, "its format %d does not match its checksum, and %d does", n.Format, DirFormat)
 		}
-		return n, &VersionError{path, fmt.Sprintf("the folder has format %d, this program knows %d", n.Format, DirFormat)}
+		return n, &VersionError{path, fmt.Sprintf("the directory has format %d, this binary supports %d", n.Format, DirFormat)}
 	}
 	if n.Checksum != n.sum() {
 		return n, Damaged(path, "it does not match its checksum")
@@ -170,7 +170,7 @@ func (d *Dir) Update(change func(*NodeFile)) error {
 		return err
 	}
 	if err := writeFileSynced(filepath.Join(d.Path, NodeFileName), append(b, '\n')); err != nil {
-		return fmt.Errorf("data folder %s is not writable: %w", d.Path, err)
+		return fmt.Errorf("data directory %s is not writable: %w", d.Path, err)
 	}
 	d.Node = next
 	return nil

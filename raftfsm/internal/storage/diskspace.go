@@ -20,7 +20,7 @@ func ExplainDiskFull(path string, err error) error {
 	}
 	free, known := freeBytes(path)
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) || known && free < lowSpace {
-		return fmt.Errorf("%w (the disk is full: %d MB are free; make room and start the node again)", err, free>>20)
+		return fmt.Errorf("%w (the disk is full: %d MB are free; free disk space and restart the node)", err, free>>20)
 	}
 	return err
 }

@@ -15,9 +15,9 @@ type DamageError struct {
 
 // Error implements error: one line, of what is broken and what to do.
 func (e *DamageError) Error() string {
-	return fmt.Sprintf("%s is damaged: %s; this node must not go on with what is left, since others may count on what it has lost: "+
-		"keep the folder, have the others forget this node (CLUSTER FORGET) and start it on an empty folder with --join; "+
-		"where no majority of others is left, see coordd help recover", e.File, e.What)
+	return fmt.Sprintf("%s is damaged: %s; this node cannot continue safely because it may have lost acknowledged data: "+
+		"keep the directory, remove this node with CLUSTER FORGET and restart it on an empty directory with --join; "+
+		"if no majority remains, see coordd help recover", e.File, e.What)
 }
 
 func Damaged(file, what string, args ...any) error {
@@ -32,7 +32,7 @@ type VersionError struct {
 
 // Error implements error.
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("%s: %s: start this folder with the coordd that wrote it, or a newer one", e.File, e.What)
+	return fmt.Sprintf("%s: %s: use the coordd version that wrote it, or a newer one", e.File, e.What)
 }
 
 // carefully runs what reads a file whose reader may panic, or reach for memory

@@ -90,7 +90,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 		return nil
 	}
 	watch := startWatchdog(realTimer, func() {
-		l.fatal(fmt.Errorf("writing the log in %s has hung for %v: the disk does not answer", l.dir, stallLimit))
+		l.fatal(fmt.Errorf("writing the log in %s has hung for %v: the disk is not responding", l.dir, stallLimit))
 	})
 	l.writing.Store(time.Now().Add(WriteTime(DataSize(logs))).UnixNano())
 	err := l.Backend.StoreLogs(withChecksums(logs))
@@ -163,7 +163,7 @@ func (l *Log) DeleteRange(from, to uint64) error {
 		err = l.Backend.DeleteRange(from, to)
 	}
 	if err != nil && (newest || !errors.Is(err, unix.ENOSPC)) {
-		l.fatal(fmt.Errorf("the log in %s could not be cut: %w", l.dir, ExplainDiskFull(l.dir, err)))
+		l.fatal(fmt.Errorf("the log in %s could not be truncated: %w", l.dir, ExplainDiskFull(l.dir, err)))
 	}
 	return err
 }

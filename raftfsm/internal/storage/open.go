@@ -30,7 +30,7 @@ func Open(dir string, c Config) (*Log, *SnapshotStore, error) {
 		return nil, nil, err
 	}
 	if head := logDatabase(logDir, c.Kind); c.MustExist && !Exists(head) {
-		return nil, nil, Damaged(head, "it is missing, and with it the log")
+		return nil, nil, Damaged(head, "it is missing, so the log is lost")
 	}
 	if err := os.MkdirAll(logDir, 0o700); err != nil {
 		return nil, nil, err

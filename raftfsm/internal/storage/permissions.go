@@ -22,23 +22,23 @@ func Accessible(dir string) error {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Lstat(dir); err == nil {
-			return fmt.Errorf("data folder %s is a link that leads nowhere: is the disk mounted?", dir)
+			return fmt.Errorf("data directory %s is a dangling symlink: is the disk mounted?", dir)
 		}
 		return nil
 	}
 	if err == nil && !info.IsDir() {
-		return fmt.Errorf("data folder %s is a file, and no folder", dir)
+		return fmt.Errorf("data directory %s is not a directory", dir)
 	}
 	if err == nil {
 		err = firstInaccessible(dir)
 	}
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("data folder %s cannot be used: %w; it and all that is in it must belong to the user that coordd runs as, and that is user %d here; this is no damage", dir, err, os.Geteuid())
+		return fmt.Errorf("data directory %s cannot be used: %w; the directory and its contents must belong to the user that coordd runs as (uid %d); this does not indicate corruption", dir, err, os.Geteuid())
 	case errors.Is(err, unix.EROFS):
-		return fmt.Errorf("data folder %s is not writable: %w; to look at it, copy it to where one can write", dir, err)
+		return fmt.Errorf("data directory %s is not writable: %w; to inspect it, copy it to a writable location", dir, err)
 	case err != nil:
-		return fmt.Errorf("data folder %s cannot be used: %w", dir, err)
+		return fmt.Errorf("data directory %s cannot be used: %w", dir, err)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ func TestWhatIsNoFolder(t *testing.T) {
 	if err := os.Symlink(filepath.Join(dir, "unmounted"), link); err != nil {
 		t.Fatal(err)
 	}
-	for path, says := range map[string]string{file: "is a file, and no folder", link: "is a link that leads nowhere", dir + "/new": ""} {
+	for path, says := range map[string]string{file: "is not a directory", link: "is a dangling symlink", dir + "/new": ""} {
 		err := Accessible(path)
 		if says == "" && err != nil || says != "" && (err == nil || !strings.Contains(err.Error(), says)) {
 			t.Errorf("%s: %v", path, err)

@@ -78,7 +78,7 @@ func verifyMetaChecksum(snapshot string, b []byte) error {
 		return nil
 	}
 	if err != nil || len(sum) != 8 || binary.BigEndian.Uint64(sum) != xxhash.Sum64(b) {
-		return Damaged(snapshot, "its description does not match its checksum")
+		return Damaged(snapshot, "its metadata does not match its checksum")
 	}
 	return nil
 }
@@ -87,20 +87,20 @@ func verifyMetaChecksum(snapshot string, b []byte) error {
 func (s *SnapshotStore) Check(f *SnapshotInfo) error {
 	b, err := os.ReadFile(filepath.Join(f.Path, "meta.json"))
 	if err != nil {
-		return Damaged(f.Path, "its description cannot be read: %v", err)
+		return Damaged(f.Path, "its metadata cannot be read: %v", err)
 	}
 	var meta raft.SnapshotMeta
 	if err := json.Unmarshal(b, &meta); err != nil {
-		return Damaged(f.Path, "its description cannot be read: %v", err)
+		return Damaged(f.Path, "its metadata cannot be read: %v", err)
 	}
 	if err := verifyMetaChecksum(f.Path, b); err != nil {
 		return err
 	}
 	if meta.Version > raft.SnapshotVersionMax {
-		return &VersionError{f.Path, fmt.Sprintf("a snapshot of version %d, this program knows %d", meta.Version, raft.SnapshotVersionMax)}
+		return &VersionError{f.Path, fmt.Sprintf("a snapshot of version %d, this binary supports %d", meta.Version, raft.SnapshotVersionMax)}
 	}
 	if meta.ID != f.ID || meta.Index != f.Index || meta.Term != f.Term {
-		return Damaged(f.Path, "its description is that of another snapshot")
+		return Damaged(f.Path, "its metadata belongs to another snapshot")
 	}
 	f.SnapshotMeta = meta
 	_, r, err := s.quiet.Open(f.ID)
@@ -113,7 +113,7 @@ func (s *SnapshotStore) Check(f *SnapshotInfo) error {
 		return Damaged(f.Path, "it is empty")
 	}
 	if v := head[4]; v == 0 || v > SnapshotVersion {
-		return &VersionError{f.Path, fmt.Sprintf("a snapshot of version %d, this program knows %d", v, SnapshotVersion)}
+		return &VersionError{f.Path, fmt.Sprintf("a snapshot of version %d, this binary supports %d", v, SnapshotVersion)}
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken [
 		return newest, nil, broken[0].err
 	}
 	if first > newest.Index+1 {
-		return newest, nil, Damaged(filepath.Join(s.dir, "snapshots"), "the log begins with entry %d, and no snapshot reaches up to it", first)
+		return newest, nil, Damaged(filepath.Join(s.dir, "snapshots"), "the log begins with entry %d, and no snapshot covers the entries before it", first)
 	}
 	return newest, broken, nil
 }

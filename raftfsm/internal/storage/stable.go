@@ -28,7 +28,7 @@ type StableDB struct {
 func OpenStable(dir string, mustExist bool) (*StableDB, error) {
 	path := StablePath(dir)
 	if mustExist && !Exists(path) {
-		return nil, Damaged(path, "it is missing, and with it the terms and votes of this node")
+		return nil, Damaged(path, "it is missing, so this node's terms and votes are lost")
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (s Stable) Set(k, v []byte) error {
 	key := s.key(k)
 	record := binary.BigEndian.AppendUint64(append([]byte(nil), v...), stableSum(key, v))
 	defer startWatchdog(realTimer, func() {
-		s.fatal(fmt.Errorf("writing a term or vote to %s has hung for %v: the disk does not answer", s.path, stallLimit))
+		s.fatal(fmt.Errorf("writing a term or vote to %s has hung for %v: the disk is not responding", s.path, stallLimit))
 	}).stop()
 	if err := s.store.Set(key, record); err != nil {
 		s.fatal(fmt.Errorf("term or vote could not be written to %s: %w", s.path, ExplainDiskFull(s.path, err)))
@@ -125,7 +125,7 @@ func (s Stable) GetUint64(k []byte) (uint64, error) {
 	case err != nil || v == nil:
 		return 0, err
 	case len(v) != 8:
-		return 0, Damaged(s.path, "%s of group %d is no number", k, s.group)
+		return 0, Damaged(s.path, "%s of group %d is not a number", k, s.group)
 	}
 	return binary.BigEndian.Uint64(v), nil
 }

@@ -37,7 +37,7 @@ func Verify(logs *Log, snaps *SnapshotStore, stable Stable, validate EntryValida
 	}
 	s.Snapshot, s.Members, s.Broken = newest.Index, newest.Configuration.Servers, broken
 	if had, reaches := logs.mark.index, max(s.Last, s.Snapshot); had > reaches {
-		return s, Damaged(logs.dir, "it ends with entry %d, and entry %d had been written: its end was lost", reaches, had)
+		return s, Damaged(logs.dir, "it ends with entry %d, but entry %d had been written: its end was lost", reaches, had)
 	}
 	lastTerm, err := s.readEntries(logs, newest.Term, validate)
 	if err != nil {
@@ -90,7 +90,7 @@ func (s *State) readEntries(logs *Log, snapshotTerm uint64, validate EntryValida
 				return err
 			}
 			if l.Term < term {
-				return Damaged(logs.dir, "entry %d is of term %d, and the one before of term %d", i, l.Term, term)
+				return Damaged(logs.dir, "entry %d has term %d, but the previous entry has term %d", i, l.Term, term)
 			}
 			term = l.Term
 			s.conflicts = s.conflicts || i == s.Snapshot && term != snapshotTerm

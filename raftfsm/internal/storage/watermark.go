@@ -45,7 +45,7 @@ func openWatermark(groupDir string, mustExist bool) (*watermark, error) {
 	b, err := os.ReadFile(w.path)
 	switch {
 	case errors.Is(err, os.ErrNotExist) && mustExist:
-		return nil, Damaged(w.path, "it is missing, so nobody knows how far the log should reach")
+		return nil, Damaged(w.path, "it is missing, so the log cannot be checked for lost entries")
 	case errors.Is(err, os.ErrNotExist):
 		b = w.encode()
 		err = writeFileSynced(w.path, b)
@@ -54,10 +54,10 @@ func openWatermark(groupDir string, mustExist bool) (*watermark, error) {
 		return nil, err
 	}
 	if len(b) != watermarkSize || binary.BigEndian.Uint64(b[16:]) != xxhash.Sum64(b[:16]) {
-		return nil, Damaged(w.path, "it does not match its checksum, so nobody knows how far the log should reach")
+		return nil, Damaged(w.path, "it does not match its checksum, so the log cannot be checked for lost entries")
 	}
 	if v := binary.BigEndian.Uint64(b); v != watermarkVersion {
-		return nil, &VersionError{w.path, fmt.Sprintf("version %d, this program knows %d", v, watermarkVersion)}
+		return nil, &VersionError{w.path, fmt.Sprintf("version %d, this binary supports %d", v, watermarkVersion)}
 	}
 	w.index = binary.BigEndian.Uint64(b[8:])
 	w.written = w.index

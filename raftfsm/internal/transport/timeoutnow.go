@@ -14,7 +14,7 @@ import (
 // is, which nobody reads, and a node of a newer term does not obey.
 
 // errStaleTransfer answers who led once.
-var errStaleTransfer = errors.New("a later leader has been elected since")
+var errStaleTransfer = errors.New("stale leadership transfer: a newer leader has been elected")
 
 // SetTransferTerm records the term in which this node starts a leadership transfer.
 func (t *Transport) SetTransferTerm(term uint64) { t.transferTerm.Store(term) }

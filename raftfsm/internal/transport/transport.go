@@ -80,7 +80,7 @@ func (t *Transport) Close() error {
 func (t *Transport) DiskStalled() bool { return t.cfg.Log.Stalled(2 * t.cfg.HeartbeatTimeout) }
 
 // ErrDiskStalled keeps messages back, and has raft leave the pipeline.
-var ErrDiskStalled = errors.New("the disk of this node does not answer")
+var ErrDiskStalled = errors.New("this node's disk is not responding")
 
 // unreachableError says that no connection to a node could be made.
 type unreachableError struct{ error }
@@ -107,7 +107,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 }
 
 // errMoved has raft look for the node's address again.
-var errMoved = errors.New("the node has another address now, or has left")
+var errMoved = errors.New("the node has changed its address or left")
 
 // moved tells whether the configuration no longer has a node at an address.
 func (t *Transport) moved(id raft.ServerID, addr raft.ServerAddress) bool {
