@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// openBolt opens a bbolt file of raft-boltdb's, after a look at its head, or makes one.
+// openBolt verifies and opens a raft-boltdb file, creating it if needed.
 func openBolt(path string, o bbolt.Options) (*boltdb.BoltStore, error) {
 	if !Exists(path) {
 		if err := createBolt(path); err != nil {
@@ -29,8 +29,8 @@ func openBolt(path string, o bbolt.Options) (*boltdb.BoltStore, error) {
 	return store, nil
 }
 
-// createBolt makes an empty bbolt file, which gets its name when it is on the disk. What a
-// crash leaves of one that was begun, or an fsync that fails, would be taken for damage.
+// createBolt creates an empty bbolt file atomically. A partial file left by a crash or a
+// failed fsync would look like corruption.
 func createBolt(path string) error {
 	tmp := path + ".tmp"
 	if err := os.RemoveAll(tmp); err != nil {
@@ -46,21 +46,20 @@ func createBolt(path string) error {
 	return commitTemp(path)
 }
 
-// boltMeta is where the parts of a meta page of bbolt are: every file of it
-// begins with two, which are written in turn.
+// Offsets in a bbolt meta page. A file starts with two, which are written alternately.
 const (
-	boltMetaAt       = 16 // behind the head of the page
-	boltMetaRoot     = 16 // in it: the page that the tree begins with
-	boltMetaFreelist = 32 // the list of free pages
+	boltMetaAt       = 16 // after the page header; the others are relative to this
+	boltMetaRoot     = 16 // root page
+	boltMetaFreelist = 32 // freelist page
 	boltMetaEnd      = 40 // the number of pages
-	boltMetaTx       = 48 // of the change after which it was written
-	boltMetaSum      = 56 // bytes that the checksum behind them covers
+	boltMetaTx       = 48 // transaction ID
+	boltMetaSum      = 56 // checksum of the preceding bytes
 	boltMagic        = 0xED0CDAED
 )
 
-// checkBolt looks at both meta pages of a bbolt file, and at the use of its pages. With one
-// meta page broken bbolt goes on with the state before the last change, which may have been a
-// vote. A crash does not break one: it is smaller than what a disk writes at once.
+// checkBolt verifies both meta pages and the page allocation. With one corrupt meta page bbolt
+// silently reverts the last transaction, which may have been a vote. A crash cannot tear one,
+// because its contents fit in a sector.
 func checkBolt(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -5,25 +5,25 @@ import (
 	"os"
 )
 
-// What bbolt keeps in the head of a page, and where.
+// The layout of a bbolt page.
 const (
 	boltPageHeader   = 16 // bytes
 	boltPageFlags    = 8
 	boltPageCount    = 10 // of elements
-	boltPageOverflow = 12 // how many pages follow that belong to this one
+	boltPageOverflow = 12 // number of overflow pages
 
 	boltBranch   = 0x01
 	boltLeaf     = 0x02
 	boltFreelist = 0x10
 
-	boltElement    = 16 // bytes of an element's description, behind the head
+	boltElement    = 16 // size of an element header
 	boltIsBucket   = 0x01
-	boltNoFreelist = ^uint64(0) // where the list of free pages would be: there is none
+	boltNoFreelist = ^uint64(0) // the freelist is not stored
 
-	boltBucketHeader = 16 // bytes before what a bucket holds itself
+	boltBucketHeader = 16 // precedes an inline bucket's page
 )
 
-// boltPages goes through the pages of a bbolt file.
+// boltPages walks the pages of a bbolt file.
 type boltPages struct {
 	path string
 	file []byte
@@ -32,10 +32,9 @@ type boltPages struct {
 	use  []string // of each page, once that is known
 }
 
-// checkPages says whether every page of a bbolt file is either part of its tree or on
-// its list of free pages. bbolt itself believes the list, and would write the next
-// change over what a broken one calls free. A file whose meta page says that there is
-// no list is not looked at: bbolt makes one when it opens it.
+// checkPages verifies that every page is either in the tree or on the freelist. bbolt trusts
+// the freelist, so a corrupt one makes it overwrite live data. Files without a stored freelist
+// are skipped: bbolt rebuilds it on open.
 func checkPages(path string, meta []byte, size uint64) error {
 	list := binary.NativeEndian.Uint64(meta[boltMetaFreelist:])
 	if list == boltNoFreelist {
@@ -69,8 +68,7 @@ func (p *boltPages) uint32At(at uint64) uint64 {
 }
 func (p *boltPages) uint64At(at uint64) uint64 { return binary.NativeEndian.Uint64(p.file[at:]) }
 
-// take marks a page, and those that belong to it, as in use, and returns its kind and
-// the number of its elements.
+// take marks a page and its overflow pages as used, and returns its type and element count.
 func (p *boltPages) take(id uint64, use string) (kind, count uint64, err error) {
 	at := id * p.size
 	if itself := p.uint64At(at); itself != id {
@@ -86,7 +84,7 @@ func (p *boltPages) take(id uint64, use string) (kind, count uint64, err error) 
 	return kind, uint64(binary.NativeEndian.Uint16(p.file[at+boltPageCount:])), nil
 }
 
-// tree goes through the pages below one.
+// tree walks the subtree at a page.
 func (p *boltPages) tree(id uint64) error {
 	kind, count, err := p.take(id, "in use")
 	if err != nil {
@@ -99,9 +97,8 @@ func (p *boltPages) tree(id uint64) error {
 	return err
 }
 
-// elements goes through those of a page, which may lie within another, and through what is
-// below them. bbolt writes their keys and values without a gap: what they say of their
-// sizes must agree. It returns where the last one ends.
+// elements walks the elements of a page, which may be inline, and their subtrees. It checks
+// that keys and values are contiguous, as bbolt writes them, and returns where they end.
 func (p *boltPages) elements(id, page, kind, count uint64) (end uint64, err error) {
 	end = page + boltPageHeader + count*boltElement
 	for i := range count {
@@ -131,8 +128,7 @@ func (p *boltPages) elements(id, page, kind, count uint64) (end uint64, err erro
 	return end, nil
 }
 
-// bucket looks at the value of an element that is a bucket: the page that its tree begins
-// with, which it returns, or 0 and all that it holds.
+// bucket checks a bucket value and returns its root page, or 0 if it is inline.
 func (p *boltPages) bucket(id, begin, end uint64) (root uint64, err error) {
 	inner := begin + boltBucketHeader
 	last := inner
@@ -145,7 +141,7 @@ func (p *boltPages) bucket(id, begin, end uint64) (root uint64, err error) {
 	return root, err
 }
 
-// free goes through the list of free pages.
+// free walks the freelist.
 func (p *boltPages) free(list uint64) error {
 	kind, count, err := p.take(list, "the freelist")
 	if err != nil {
@@ -155,7 +151,7 @@ func (p *boltPages) free(list uint64) error {
 		return Damaged(p.path, "page %d is not the freelist", list)
 	}
 	at := list*p.size + boltPageHeader
-	if count == 0xFFFF { // then it stands before the list
+	if count == 0xFFFF { // the real count precedes the list
 		count, at = p.uint64At(at), at+8
 	}
 	for i := range count {

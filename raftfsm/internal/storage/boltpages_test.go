@@ -10,8 +10,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 )
 
-// Whatever bit of the list of free pages is flipped: the file is refused, or the next
-// change is written and spoils nothing.
+// Each bit flip in the freelist is either detected or harmless.
 func TestEveryBitOfTheListOfFreePages(t *testing.T) {
 	dir := t.TempDir()
 	for vote := range uint64(8) {
@@ -47,8 +46,7 @@ func TestEveryBitOfTheListOfFreePages(t *testing.T) {
 	}
 }
 
-// No bit of the places and sizes of what the first page holds can flip unnoticed: the next
-// change would write on with them, and spoil the file for good.
+// Each bit flip in the root page's offsets and sizes is detected.
 func TestEveryBitOfTheFirstPage(t *testing.T) {
 	dir := t.TempDir()
 	log, err := openLog(dir, "wal", hclog.NewNullLogger())
@@ -90,7 +88,7 @@ func newestMeta(b []byte) []byte {
 	return first
 }
 
-// requireVote holds what the store has against was, 0 for nothing, and stores another.
+// requireVote checks the stored vote term (0 if none) and replaces it.
 func requireVote(t *testing.T, dir string, was, next uint64) {
 	t.Helper()
 	store, err := OpenStable(dir, false)

@@ -8,14 +8,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Each entry of a log carries a checksum of its own on disk, behind what raft
-// itself keeps in Extensions: raft-wal checks the last write alone, and only at
-// start, and raft-boltdb checks nothing. An entry that has changed on the disk of
-// a leader would otherwise reach the followers, and their states.
+// On disk each entry has a checksum appended to its Extensions. raft-wal checks only the last
+// write, at startup, and raft-boltdb checks nothing, so corruption on a leader's disk would
+// otherwise be replicated.
 
 const checksumSize = 8
 
-// seal returns copies of logs with checksums; others hold on to logs themselves.
+// withChecksums returns copies, because raft still uses the originals.
 func withChecksums(logs []*raft.Log) []*raft.Log {
 	copies, out := make([]raft.Log, len(logs)), make([]*raft.Log, len(logs))
 	for i, l := range logs {
@@ -26,7 +25,7 @@ func withChecksums(logs []*raft.Log) []*raft.Log {
 	return out
 }
 
-// unseal checks an entry that was read and takes its checksum off.
+// stripChecksum removes an entry's checksum and reports whether it matched.
 func stripChecksum(l *raft.Log) bool {
 	at := len(l.Extensions) - checksumSize
 	if at < 0 {

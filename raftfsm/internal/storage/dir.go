@@ -15,39 +15,39 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DirFormat is the version of the data folder's layout.
+// DirFormat is the version of the data directory's layout.
 const DirFormat = 2
 
-// NodeFile is node.json: what a node knows of itself before any log is read.
+// NodeFile is node.json: the node's identity and bootstrap state.
 type NodeFile struct {
 	Format  int      `json:"format"`
 	ID      string   `json:"id"`
 	Starts  uint64   `json:"starts"`            // how often the node has been started
 	Cluster string   `json:"cluster,omitempty"` // empty until it belongs to one
 	Groups  int      `json:"groups,omitempty"`
-	Voters  []Member `json:"voters,omitempty"`  // the first voters, where the node is one of them
+	Voters  []Member `json:"voters,omitempty"`  // the initial voters, if this node is one
 	Founded bool     `json:"founded,omitempty"` // its groups have been opened once
-	Promise string   `json:"promise,omitempty"` // the founder it has promised to follow
+	Promise string   `json:"promise,omitempty"` // the node whose bootstrap it has committed to
 
-	Outdated  string        `json:"outdated,omitempty"`  // why the folder is an old copy, once that was noticed
-	Recovered *RecoveryInfo `json:"recovered,omitempty"` // where the folder was made by Recover
+	Outdated  string        `json:"outdated,omitempty"`  // set once the directory is known to be a stale copy
+	Recovered *RecoveryInfo `json:"recovered,omitempty"` // set if a recovery created the directory
 
 	Checksum string `json:"checksum"` // of all above
 }
 
-// recovered says where a recovered folder comes from.
+// RecoveryInfo records the origin of a recovered directory.
 type RecoveryInfo struct {
-	Cluster string `json:"cluster"` // of the folder that was recovered
+	Cluster string `json:"cluster"` // before the recovery
 	Node    string `json:"node"`
 	At      string `json:"at"`
 }
 
-// sum is what Checksum has to be.
+// sum computes Checksum.
 func (n NodeFile) sum() string {
 	n.Checksum = ""
 	b, err := json.Marshal(n)
 	if err != nil {
-		panic(err) // texts and numbers only
+		panic(err) // strings and numbers always marshal
 	}
 	return fmt.Sprintf("%016x", xxhash.Sum64(b))
 }
@@ -60,7 +60,7 @@ type Member struct {
 	TLSPort    int    `json:"tls,omitempty"` // for clients, on the host of ClientAddr; 0: none
 }
 
-// folder is a data folder that this process has to itself.
+// Dir is a data directory. It is not safe for concurrent use.
 type Dir struct {
 	Path string
 	Node NodeFile
@@ -68,7 +68,7 @@ type Dir struct {
 	lock *os.File
 }
 
-// OpenDir makes or opens a data folder, takes its lock and counts the start.
+// OpenDir creates or opens a data directory, locks it and increments its start counter.
 func OpenDir(dir string) (*Dir, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory %s cannot be created: %w", dir, err)
@@ -90,7 +90,8 @@ func OpenDir(dir string) (*Dir, error) {
 	return d, nil
 }
 
-// lockFolder takes the lock that ends with the process, however that ends.
+// LockDir locks an existing data directory until Close or process exit. It does not load
+// node.json.
 func LockDir(dir string) (*Dir, error) {
 	if err := Accessible(dir); err != nil {
 		return nil, err
@@ -116,10 +117,10 @@ func LockDir(dir string) (*Dir, error) {
 	return &Dir{Path: dir, lock: lock}, nil
 }
 
-// NodeFileName is the file that says whose folder it is.
+// NodeFileName is the file that holds the NodeFile.
 const NodeFileName = "node.json"
 
-// load reads node.json, or makes one on an empty folder.
+// Load reads node.json. In an empty directory it generates a new identity.
 func (d *Dir) Load() error {
 	node, err := ReadNodeFile(d.Path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -129,7 +130,7 @@ func (d *Dir) Load() error {
 	return err
 }
 
-// ReadNodeFile reads node.json of a data folder and checks it.
+// ReadNodeFile reads and verifies the node.json of a data directory.
 func ReadNodeFile(dir string) (n NodeFile, err error) {
 	path := filepath.Join(dir, NodeFileName)
 	b, err := os.ReadFile(path)
@@ -160,7 +161,7 @@ func ReadNodeFile(dir string) (n NodeFile, err error) {
 	return n, nil
 }
 
-// update changes node.json; the change is on disk when it returns.
+// Update changes node.json durably.
 func (d *Dir) Update(change func(*NodeFile)) error {
 	next := d.Node
 	change(&next)
@@ -176,7 +177,7 @@ func (d *Dir) Update(change func(*NodeFile)) error {
 	return nil
 }
 
-// GroupPath is where a group keeps its log and snapshots.
+// GroupPath returns the directory of a group's log and snapshots.
 func (d *Dir) GroupPath(id uint32) string {
 	return filepath.Join(d.Path, fmt.Sprintf("group-%d", id))
 }
@@ -184,8 +185,7 @@ func (d *Dir) GroupPath(id uint32) string {
 // Close releases the lock.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// NewID makes a name that no other node or cluster has: 40 hexadecimal digits,
-// the form of Redis Cluster's node ids.
+// NewID returns a random node or cluster ID in Redis Cluster's format: 40 hexadecimal digits.
 func NewID() string {
 	var b [20]byte
 	_, _ = rand.Read(b[:]) // never fails

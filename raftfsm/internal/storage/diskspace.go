@@ -8,12 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// scarce is how little room on a disk is worth a word beside an error: less
-// than a new file of raft-wal's takes.
+// lowSpace is the size of a raft-wal segment. A disk with less free space counts as full.
 const lowSpace = 64 << 20
 
-// ExplainDiskFull adds to an error of writing near path that the disk is full, if it
-// is. Libraries do not always pass the reason on.
+// ExplainDiskFull adds a hint to err if the disk that holds path is full. Libraries do not
+// always preserve ENOSPC.
 func ExplainDiskFull(path string, err error) error {
 	if err == nil {
 		return nil
@@ -25,7 +24,7 @@ func ExplainDiskFull(path string, err error) error {
 	return err
 }
 
-// freeBytes is how much an ordinary user may still write beside path.
+// freeBytes returns the space available to an unprivileged user.
 func freeBytes(path string) (free uint64, known bool) {
 	var stat unix.Statfs_t
 	if unix.Statfs(path, &stat) != nil && unix.Statfs(filepath.Dir(path), &stat) != nil {

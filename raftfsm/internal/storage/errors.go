@@ -5,29 +5,29 @@ import (
 	"runtime/debug"
 )
 
-// DamageError says that a file of a data folder is not as this node has
-// written it. A node that has lost entries or a vote must not go on under its
-// name: others count on what it has promised.
+// DamageError reports a corrupt or missing file in a data directory. A node that has lost
+// entries or a vote must not continue under its ID, because other nodes rely on them.
 type DamageError struct {
-	File string // the file or folder
-	What string // what is wrong with it, and what that may have cost
+	File string // file or directory
+	What string // the problem and its consequence
 }
 
-// Error implements error: one line, of what is broken and what to do.
+// Error implements error. It gives the problem and the remedy in one line.
 func (e *DamageError) Error() string {
 	return fmt.Sprintf("%s is damaged: %s; this node cannot continue safely because it may have lost acknowledged data: "+
 		"keep the directory, remove this node with CLUSTER FORGET and restart it on an empty directory with --join; "+
 		"if no majority remains, see coordd help recover", e.File, e.What)
 }
 
+// Damaged returns a DamageError with a formatted description.
 func Damaged(file, what string, args ...any) error {
 	return &DamageError{file, fmt.Sprintf(what, args...)}
 }
 
-// VersionError says that a newer coordd has written a file.
+// VersionError reports a file written by a newer coordd.
 type VersionError struct {
-	File string // the file or folder
-	What string // which version it has, and which this program knows
+	File string // file or directory
+	What string // its version and the supported one
 }
 
 // Error implements error.
@@ -35,8 +35,7 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("%s: %s: use the coordd version that wrote it, or a newer one", e.File, e.What)
 }
 
-// carefully runs what reads a file whose reader may panic, or reach for memory
-// that is not there, when the file is damaged.
+// CatchPanic runs read, and reports a panic or memory fault in it as damage to file.
 func CatchPanic(file string, read func() error) (err error) {
 	before := debug.SetPanicOnFault(true)
 	defer debug.SetPanicOnFault(before)

@@ -23,7 +23,7 @@ func writeFileSynced(path string, b []byte) error {
 	return commitTemp(path)
 }
 
-// commitTemp gives path its name, when path.tmp is whole and on the disk.
+// commitTemp durably renames path.tmp, which must be synced, to path.
 func commitTemp(path string) error {
 	if err := os.Rename(path+".tmp", path); err != nil {
 		return err
@@ -31,7 +31,7 @@ func commitTemp(path string) error {
 	return SyncPath(filepath.Dir(path))
 }
 
-// SyncPath puts a file, or the names in a folder, on the disk.
+// SyncPath syncs a file or a directory.
 func SyncPath(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -13,38 +13,36 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Backend is a log store that can be closed.
+// Backend is an underlying log store: raft-wal or raft-boltdb.
 type Backend interface {
 	raft.LogStore
 	io.Closer
 }
 
-// tailBytes bounds what a Log keeps in memory of the newest entries.
+// Limits of the in-memory cache of recent entries.
 const (
 	tailBytes   = 32 << 20
 	tailEntries = 8192
 )
 
-// stallLimit is how long one write to the log may take (stall.go). A disk that hangs
-// longer is as bad as one that fails. Long before, a leader that waits on it has
-// fallen silent (transport.go), and another one leads.
+// stallLimit is how long a write may take before it is a fatal error. The transport makes a
+// stalled leader lose its leadership much earlier.
 const stallLimit = 20 * time.Second
 
-// Log keeps the newest entries in memory, so that replication and apply
-// do not read the disk, gives each a checksum (seal.go), and ends the process
-// when the log cannot be written: after a failed fsync nobody knows what is on
-// the disk, and trying again could report as safe what is lost.
+// Log is a group's raft.LogStore. It checksums entries and caches recent ones for replication
+// and apply. A failed write is fatal: after a failed fsync the disk's contents are unknown,
+// and a retry could report lost data as durable.
 type Log struct {
 	Backend
 	dir   string // for messages
 	mark  *watermark
 	fatal func(error)
 
-	retention   *retention // what must not be cut yet; nil: nothing
-	maxRetained uint64     // entries that it may keep
+	retention   *retention // may be nil
+	maxRetained uint64     // entries
 
-	writing     atomic.Int64  // when the write under way began, or a slow disk would have written what is large (ns since 1970); 0: none is
-	placeholder atomic.Uint64 // where raft is being told that the log ends (install.go); 0: it is not
+	writing     atomic.Int64  // start of the current write plus its WriteTime, in Unix ns; 0 when idle
+	placeholder atomic.Uint64 // see SetPlaceholder
 
 	mu    sync.RWMutex // guards all below
 	first uint64       // index of tail[0]
@@ -70,15 +68,15 @@ func (l *Log) Watermark() uint64 {
 // it, until it is called with 0. The transport uses it to reset raft's last index.
 func (l *Log) SetPlaceholder(index uint64) { l.placeholder.Store(index) }
 
-// stalled tells whether a write has been under way for longer than limit.
+// Stalled reports whether the current write is more than limit overdue.
 func (l *Log) Stalled(limit time.Duration) bool {
 	since := l.writing.Load()
 	return since != 0 && time.Since(time.Unix(0, since)) > limit
 }
 
-// IsMonotonic implements raft.MonotonicLogStore: with a snapshot of the leader's the whole
-// log goes. raft-wal takes no gaps; and of a log that does, entries which the snapshot has
-// overruled would stay, and be sent to others one day.
+// IsMonotonic implements raft.MonotonicLogStore, so that raft deletes the whole log when it
+// installs a snapshot. raft-wal allows no gaps, and bolt would keep conflicting entries that
+// could be replicated later.
 func (l *Log) IsMonotonic() bool { return true }
 
 // StoreLog implements raft.LogStore.
@@ -89,9 +87,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	if logs[0].Index == l.placeholder.Load() {
 		return nil
 	}
-	watch := startWatchdog(realTimer, func() {
-		l.fatal(fmt.Errorf("writing the log in %s has hung for %v: the disk is not responding", l.dir, stallLimit))
-	})
+	watch := l.watchWrite()
 	l.writing.Store(time.Now().Add(WriteTime(DataSize(logs))).UnixNano())
 	err := l.Backend.StoreLogs(withChecksums(logs))
 	if err == nil {
@@ -107,10 +103,16 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
+func (l *Log) watchWrite() *watchdog {
+	return startWatchdog(realTimer, func() {
+		l.fatal(fmt.Errorf("writing the log in %s has hung for %v: the disk is not responding", l.dir, stallLimit))
+	})
+}
+
 // GetLog implements raft.LogStore.
 func (l *Log) GetLog(index uint64, log *raft.Log) error {
 	if index == l.placeholder.Load() && index > 0 {
-		*log = raft.Log{Index: index} // of no term, so that raft forgets what it believes to be there
+		*log = raft.Log{Index: index} // term 0 conflicts, so raft discards its cached last entry
 		return nil
 	}
 	l.mu.RLock()
@@ -123,12 +125,13 @@ func (l *Log) GetLog(index uint64, log *raft.Log) error {
 	err := l.ReadFromDisk(index, log)
 	var broken *DamageError
 	if errors.As(err, &broken) {
-		l.fatal(err) // rather than hand it to followers or to the state
+		l.fatal(err) // it must not be replicated or applied
 	}
 	return err
 }
 
-// read reads an entry from the disk and checks it.
+// ReadFromDisk reads and verifies an entry. It bypasses the cache and never calls
+// Config.Fatal.
 func (l *Log) ReadFromDisk(index uint64, log *raft.Log) error {
 	err := l.Backend.GetLog(index, log)
 	switch {
@@ -142,17 +145,17 @@ func (l *Log) ReadFromDisk(index uint64, log *raft.Log) error {
 	return Damaged(l.dir, "entry %d cannot be read: %v", index, err)
 }
 
-// DeleteRange implements raft.LogStore. A full disk may keep old entries from being
-// removed, which raft tries again; who cannot remove new ones, in favour of the
-// leader's, does not know what his log holds.
+// DeleteRange implements raft.LogStore. Compaction may fail on a full disk, and raft retries
+// it. Any other failure is fatal, because it leaves the log's contents unknown.
 func (l *Log) DeleteRange(from, to uint64) error {
 	l.mu.Lock()
 	l.tail, l.bytes = nil, 0
 	l.mu.Unlock()
 	last, err := l.LastIndex()
 	if err == nil && last == 0 {
-		return nil // after a snapshot of the leader's: raft counts with entries that went then
+		return nil // an installed snapshot has already emptied the log
 	}
+	defer l.watchWrite().stop()
 	newest := to >= last
 	if err == nil && newest {
 		err = l.mark.lower(from - 1)

@@ -59,7 +59,7 @@ func logsFrom(first, n uint64, size int) (out []*raft.Log) {
 	return out
 }
 
-func TestAFailedLogWriteEndsTheProcess(t *testing.T) {
+func TestFailedLogWriteIsFatal(t *testing.T) {
 	store := newMemLog()
 	store.fail = errors.New("input/output error")
 	var reason error
@@ -72,8 +72,8 @@ func TestAFailedLogWriteEndsTheProcess(t *testing.T) {
 	}
 }
 
-// A full disk may keep old entries, and nothing else may fail when a log is cut.
-func TestAFailedCutEndsTheProcess(t *testing.T) {
+// Only compaction on a full disk may fail without a fatal error.
+func TestFailedTruncationIsFatal(t *testing.T) {
 	for _, c := range []struct {
 		fail     error
 		from, to uint64

@@ -12,11 +12,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Config is how a group's files are opened.
+// Config configures a group's storage.
 type Config struct {
-	Kind      string // of the log
-	MustExist bool   // the files must be there
-	ReadOnly  bool   // the log is only read, and crash recovery must not change it
+	Kind      string // log backend: "wal" or "bolt"
+	MustExist bool   // missing files are damage
+	ReadOnly  bool   // crash recovery must not change the log
 	Logger    hclog.Logger
 	Fatal     func(error) // called when a write fails or hangs, or an entry is corrupt
 
@@ -84,7 +84,7 @@ func openLog(dir, kind string, logger hclog.Logger) (Backend, error) {
 	return nil, fmt.Errorf("raft-log is %q; it must be wal or bolt", kind)
 }
 
-// classifyOpenError tells a disk that refuses from files that make no sense.
+// classifyOpenError distinguishes I/O errors from corruption.
 func classifyOpenError(dir string, err error) error {
 	var broken *DamageError
 	var number unix.Errno
@@ -100,7 +100,7 @@ func classifyOpenError(dir string, err error) error {
 // boltLogName is the file of a log of kind bolt.
 const boltLogName = "log.db"
 
-// LogKind tells which kind of log a folder holds.
+// LogKind returns the backend of the log in dir.
 func LogKind(dir string) string {
 	if Exists(filepath.Join(dir, boltLogName)) {
 		return "bolt"
@@ -108,8 +108,7 @@ func LogKind(dir string) string {
 	return "wal"
 }
 
-// checkKind refuses to open a folder with another store than wrote it: its
-// entries would seem to be gone.
+// checkKind rejects a backend other than the one that wrote the log, which would look empty.
 func checkKind(dir, kind string) error {
 	isBolt := LogKind(dir) == "bolt"
 	segments, _ := filepath.Glob(filepath.Join(dir, "*.wal"))

@@ -11,13 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ours are the names in a data folder that coordd makes. Others may lie there too, such as
-// lost+found, and are nobody's business.
+// ownedNames match what coordd creates in a data directory. Others, such as lost+found, are
+// ignored.
 var ownedNames = []string{"lock", "*.json", "stable", "group-*", RecoveringDir}
 
-// Accessible tells why this process cannot use a data folder: it is none, or something in it
-// may not be read and written. That is no damage, and must not be taken for it. A folder that
-// is not there yet is no error.
+// Accessible returns an error if dir is not a directory or coordd's files in it are not
+// readable and writable, so that this is not mistaken for corruption. dir need not exist.
 func Accessible(dir string) error {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -58,7 +57,7 @@ func firstInaccessible(dir string) error {
 	return nil
 }
 
-// accessible is the first error of a file, or with all of anything below a folder.
+// accessible checks path and, if all is set, everything below it.
 func accessible(path string, all bool) error {
 	return filepath.WalkDir(path, func(path string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) { // it has just been removed
@@ -81,9 +80,9 @@ func accessible(path string, all bool) error {
 	})
 }
 
-// keepOwner gives what root has made in a data folder, and all below it, to whom the folder
-// belongs: who checks or recovers it may be another user than the one who runs it. That one
-// could put links there meanwhile, which must not lead out of the folder.
+// keepOwner gives files that root created, recursively, to the data directory's owner, so that
+// the service user can start after a check or recovery. os.Root keeps symlinks from
+// redirecting it outside the directory.
 func keepOwner(dir string, made ...string) error {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A folder that is none is said to be none.
-func TestWhatIsNoFolder(t *testing.T) {
+// Files and dangling symlinks are rejected; a missing directory is not.
+func TestAccessibleRejectsNonDirectories(t *testing.T) {
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "file"), filepath.Join(dir, "link")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {

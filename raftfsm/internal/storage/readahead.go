@@ -5,17 +5,16 @@ import (
 	"sync"
 )
 
-// readAheadSize is how much a readAhead takes from the disk at once.
+// readAheadSize is the size of the buffer.
 const readAheadSize = 256 << 10
 
-// readAhead reads a file that does not change, mostly from its beginning to its end. When
-// raft-wal opens a log it looks at each entry with a read of eight bytes, and there may be
-// hundreds of thousands.
+// readAhead buffers mostly sequential reads of an unchanging file. On open, raft-wal issues an
+// eight-byte read for every entry of its last segment.
 type readAhead struct {
 	file io.ReaderAt
 
 	mu sync.Mutex // guards all below
-	at int64      // where in the file b is from
+	at int64      // file offset of b
 	b  []byte
 }
 

@@ -8,20 +8,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// hold keeps in the log what goes with a snapshot that is being sent. A follower
-// that is given a snapshot needs the entries after it next. Where the log is cut
-// meanwhile, as it is under heavy writing, it would need a newer snapshot, and
-// never come to an end.
+// retention keeps the entries that follow a snapshot while it is sent. If they were compacted
+// meanwhile, as happens under heavy writes, the follower would need another snapshot and might
+// never catch up.
 type retention struct {
 	mu      sync.Mutex // guards all below
-	index   uint64     // of the oldest snapshot that is being sent, or was lately
+	index   uint64     // of the oldest snapshot in transfer or recently sent
 	sending int
-	until   time.Time // when sending is 0: up to here it still counts
+	until   time.Time // end of the grace period after the last transfer
 }
 
 const (
-	retentionGrace       = 10 * time.Second // for a follower to take the entries behind its snapshot
-	maxRetainedIntervals = 16               // snapshots' worth of entries that a hold may keep in the log at most
+	retentionGrace       = 10 * time.Second // for the follower to fetch the entries after its snapshot
+	maxRetainedIntervals = 16               // limit on retained entries, in snapshot intervals
 )
 
 func (r *retention) begin(index uint64) {
@@ -40,8 +39,8 @@ func (r *retention) end() {
 	r.until = time.Now().Add(retentionGrace)
 }
 
-// limit is the last index that may be cut off the beginning of a log which ends
-// with last: to, or less; most is how many entries a hold may keep.
+// limit lowers to, the end of a compaction, unless that would retain more than maxEntries of a
+// log that ends at last.
 func (r *retention) limit(to, last, maxEntries uint64) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()

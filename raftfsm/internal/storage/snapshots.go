@@ -15,13 +15,11 @@ import (
 // snapshotsKept is how many snapshots of a group stay on disk.
 const snapshotsKept = 2
 
-// SnapshotStore keeps a group's snapshots in files of raft's. It adds what raft's
-// own store lets happen: that a snapshot which could not be written to the end
-// stays behind and takes the room of the next one, and that raft goes back to an
-// older snapshot in silence when the newest cannot be read.
+// SnapshotStore wraps raft.FileSnapshotStore, which leaves failed snapshots on disk and
+// silently falls back to an older snapshot when the newest is unreadable.
 type SnapshotStore struct {
 	*raft.FileSnapshotStore
-	quiet     *raft.FileSnapshotStore // the same, for a look that need not be logged
+	quiet     *raft.FileSnapshotStore // the same files, without logging
 	dir       string                  // of the group
 	mark      *watermark
 	retention retention
@@ -29,7 +27,7 @@ type SnapshotStore struct {
 
 	mu      sync.Mutex           // guards all below, and is held while a snapshot begins
 	writing map[string]bool      // ids of snapshots that are being written
-	newest  []*raft.SnapshotMeta // what List has found; nil: it has to look
+	newest  []*raft.SnapshotMeta // List's cache; nil when invalid
 }
 
 // openSnapshots opens a group's snapshots.
@@ -54,9 +52,8 @@ func InspectSnapshots(dir string) (*SnapshotStore, error) {
 // with snapshots that arrive from the leader.
 func (s *SnapshotStore) TakeLocal(take func() error) error { return s.order.takeLocal(take) }
 
-// List implements raft.SnapshotStore: the newest snapshot alone. verify has
-// found it whole; if the state machine refuses it, an older one is no answer. The
-// disk is asked only when a snapshot has been written since.
+// List implements raft.SnapshotStore. It returns only the newest snapshot, so that raft cannot
+// fall back to an older one.
 func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,7 +79,7 @@ func (s *SnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 	return &snapshotSink{SnapshotSink: sink, store: s, index: index}, nil
 }
 
-// sweep removes what nobody writes any more; it needs s.mu.
+// removeAbandoned deletes temporary snapshots that have no writer. The caller holds s.mu.
 func (s *SnapshotStore) removeAbandoned() (err error) {
 	unfinished, _ := filepath.Glob(filepath.Join(s.dir, "snapshots", "*.tmp"))
 	for _, path := range unfinished {
@@ -101,7 +98,7 @@ type snapshotSink struct {
 	local bool // written by this node's state machine, not received from the leader
 }
 
-// Close implements raft.SnapshotSink: the snapshot is whole and on disk, or gone.
+// Close implements raft.SnapshotSink. It makes the snapshot durable or discards it.
 func (s *snapshotSink) Close() error {
 	err := s.store.order.commit(s.index, s.local, s.finish)
 	if errors.Is(err, errSuperseded) {
@@ -113,8 +110,7 @@ func (s *snapshotSink) Close() error {
 func (s *snapshotSink) finish() error {
 	err := s.SnapshotSink.Close()
 	if err == nil {
-		// Raft's own syncs the files, and the folder that the snapshot lies in, but not
-		// the names of the files, which POSIX asks for. This does.
+		// This also syncs the snapshot's own directory, which raft omits.
 		err = writeMetaChecksum(filepath.Join(s.store.dir, "snapshots", s.ID()))
 	}
 	if err == nil {
@@ -123,8 +119,7 @@ func (s *snapshotSink) finish() error {
 	return errors.Join(ExplainDiskFull(s.store.dir, err), s.end())
 }
 
-// Cancel implements raft.SnapshotSink. Raft's own leaves a snapshot behind that it
-// cannot write to the end, as on a full disk.
+// Cancel implements raft.SnapshotSink. It also cleans up when raft cannot, as on a full disk.
 func (s *snapshotSink) Cancel() error { return errors.Join(s.SnapshotSink.Cancel(), s.end()) }
 
 func (s *snapshotSink) end() error {

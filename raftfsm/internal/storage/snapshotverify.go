@@ -20,14 +20,14 @@ import (
 // of its header, whose first byte is the version.
 const SnapshotVersion = 2
 
-// SnapshotInfo is a snapshot on disk, whole or not: before examine it has no
-// more than what its name tells.
+// SnapshotInfo is a snapshot on disk, which may be corrupt. Until Check succeeds it has only
+// what the directory name gives: ID, term and index.
 type SnapshotInfo struct {
 	raft.SnapshotMeta
 	Path string
 }
 
-// find lists the finished snapshots, the newest first, by their names.
+// Scan lists all snapshots but temporary ones, newest first.
 func (s *SnapshotStore) Scan() ([]SnapshotInfo, error) {
 	entries, err := os.ReadDir(filepath.Join(s.dir, "snapshots"))
 	if err != nil {
@@ -47,20 +47,19 @@ func (s *SnapshotStore) Scan() ([]SnapshotInfo, error) {
 	return found, nil
 }
 
-// remains tells whether the snapshot lacks a file, as one does whose removal a
-// crash has cut short. One that was finished has had both.
+// MissingFiles reports whether the snapshot lacks a file, as after an interrupted deletion.
 func (f SnapshotInfo) MissingFiles() bool {
 	return !Exists(filepath.Join(f.Path, "meta.json")) || !Exists(filepath.Join(f.Path, "state.bin"))
 }
 
-// unfinished tells whether a crash came before the names of the snapshot's files were on the
-// disk. The checksum is written last, and who has no word of that counts on nothing.
+// Unfinished reports whether a crash interrupted the snapshot's creation. The checksum file is
+// written last, and nothing relies on the snapshot before that.
 func (f SnapshotInfo) Unfinished() bool {
 	return f.MissingFiles() && !Exists(filepath.Join(f.Path, metaChecksumName))
 }
 
-// A snapshot's description tells who has a vote, and raft gives it no checksum, so
-// there is one beside it. A crash may come before it is written.
+// metaChecksumName holds the checksum of meta.json, which lists the voters and which raft does
+// not protect. It may be missing after a crash.
 const metaChecksumName = "meta.sum"
 
 func writeMetaChecksum(snapshot string) error {
@@ -71,7 +70,7 @@ func writeMetaChecksum(snapshot string) error {
 	return writeFileSynced(filepath.Join(snapshot, metaChecksumName), binary.BigEndian.AppendUint64(nil, xxhash.Sum64(b)))
 }
 
-// verifyMetaChecksum holds what meta.json holds against its checksum.
+// verifyMetaChecksum checks b, the contents of meta.json.
 func verifyMetaChecksum(snapshot string, b []byte) error {
 	sum, err := os.ReadFile(filepath.Join(snapshot, metaChecksumName))
 	if errors.Is(err, os.ErrNotExist) {
@@ -83,7 +82,7 @@ func verifyMetaChecksum(snapshot string, b []byte) error {
 	return nil
 }
 
-// examine reads one snapshot: its description, its checksum, its version.
+// Check verifies a snapshot's metadata, checksum and version, and completes f.
 func (s *SnapshotStore) Check(f *SnapshotInfo) error {
 	b, err := os.ReadFile(filepath.Join(f.Path, "meta.json"))
 	if err != nil {
@@ -118,13 +117,13 @@ func (s *SnapshotStore) Check(f *SnapshotInfo) error {
 	return nil
 }
 
-// BrokenSnapshot is a snapshot that cannot be used, though the log has what it held.
+// BrokenSnapshot is a corrupt snapshot whose contents the log still covers.
 type BrokenSnapshot struct {
 	Path string
 	err  error
 }
 
-// why says what is wrong with the snapshot, and not what to do: nothing.
+// Reason describes the corruption, without recovery advice.
 func (b BrokenSnapshot) Reason() string {
 	var broken *DamageError
 	if errors.As(b.err, &broken) {
@@ -133,9 +132,8 @@ func (b BrokenSnapshot) Reason() string {
 	return b.err.Error()
 }
 
-// verify finds the newest snapshot that is whole, and those that are newer and
-// broken, if the log holds all that they held; first is the log's first index, 0
-// if it is empty. It is nothing if there is no snapshot.
+// verify returns the newest intact snapshot, if any, and the corrupt ones that are newer. It
+// fails unless the log, which starts at first (0 if empty), covers the latter.
 func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken []BrokenSnapshot, err error) {
 	found, err := s.Scan()
 	if err != nil {
@@ -151,7 +149,7 @@ func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken [
 			return newest, nil, err
 		}
 		if err == nil {
-			// The names of a node that was killed may be in the system's memory alone.
+			// A killed process may have left these directory entries unsynced.
 			if err := errors.Join(SyncPath(f.Path), SyncPath(filepath.Dir(f.Path))); err != nil {
 				return newest, nil, err
 			}
@@ -169,9 +167,8 @@ func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken [
 	return newest, broken, nil
 }
 
-// tidy clears away what a crash in the middle of a snapshot, or of the removal of
-// one before the newest, has left, and keeps broken ones for who wants to look at
-// them, where neither raft nor a follower finds them.
+// cleanUp deletes partly written and partly deleted snapshots, and moves corrupt ones to the
+// "damaged" directory, where raft does not look.
 func (s *SnapshotStore) cleanUp(newest uint64, broken []BrokenSnapshot) error {
 	s.mu.Lock()
 	err := s.removeAbandoned()

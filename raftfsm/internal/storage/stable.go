@@ -22,9 +22,7 @@ type StableDB struct {
 	path  string
 }
 
-// OpenStable opens the store of terms and votes, shared by all groups of a
-// node. Every write is synced: a vote that is forgotten can elect two leaders.
-// With old the file must be there.
+// OpenStable opens the stable store of a data directory, creating it unless mustExist is set.
 func OpenStable(dir string, mustExist bool) (*StableDB, error) {
 	path := StablePath(dir)
 	if mustExist && !Exists(path) {
@@ -47,15 +45,14 @@ func OpenStable(dir string, mustExist bool) (*StableDB, error) {
 // Close implements io.Closer.
 func (db *StableDB) Close() error { return db.store.Close() }
 
-// The names under which raft keeps a group's term and vote.
+// Raft's keys for a group's term and vote.
 var (
 	keyTerm     = []byte("CurrentTerm")
 	keyVoteTerm = []byte("LastVoteTerm")
 	keyVoteFor  = []byte("LastVoteCand")
 )
 
-// Stable is one group's part of the stable store. Each value carries a
-// checksum, since bbolt has none for what it keeps.
+// Stable is one group's raft.StableStore. Each value has a checksum, because bbolt has none.
 type Stable struct {
 	store *boltdb.BoltStore
 	group uint32
@@ -73,8 +70,8 @@ func (s Stable) SetTerm(term uint64) error { return s.SetUint64(keyTerm, term) }
 
 func (s Stable) key(k []byte) []byte { return fmt.Appendf(nil, "group-%d/%s", s.group, k) }
 
-// Set implements raft.StableStore. A write that fails ends the process: a second
-// try could report as safe what the first has lost.
+// Set implements raft.StableStore. A failure is fatal: a retry could report lost data as
+// durable.
 func (s Stable) Set(k, v []byte) error {
 	key := s.key(k)
 	record := binary.BigEndian.AppendUint64(append([]byte(nil), v...), stableSum(key, v))
@@ -101,7 +98,7 @@ func (s Stable) SetUint64(k []byte, v uint64) error {
 	return s.Set(k, binary.BigEndian.AppendUint64(nil, v))
 }
 
-// Get implements raft.StableStore: an absent key is no bytes, as raft expects.
+// Get implements raft.StableStore. A missing key yields nil, as raft expects.
 func (s Stable) Get(k []byte) ([]byte, error) {
 	key := s.key(k)
 	b, err := s.store.Get(key)
@@ -130,8 +127,8 @@ func (s Stable) GetUint64(k []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(v), nil
 }
 
-// verify holds term and vote against the last entry that is known to have been
-// on disk, of which lastTerm is 0 if there never was one.
+// Verify checks the stored term and vote against lastTerm, the term of the last entry (0 if
+// there is none), and returns the stored term.
 func (s Stable) Verify(lastTerm uint64) (term uint64, err error) {
 	err = CatchPanic(s.path, func() (err error) {
 		if term, err = s.GetUint64(keyTerm); err != nil {

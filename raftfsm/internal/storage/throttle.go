@@ -9,29 +9,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// syncEvery is how many bytes of a snapshot may wait to reach the disk.
+// syncEvery limits the unsynced bytes of a snapshot.
 const syncEvery = 1 << 20
 
-// While entries are applied, a snapshot is written for stint at a time, and rests
-// for sleepFactor as long: on a machine of few processors those who write would
-// notice more.
+// While entries are being applied, a snapshot works for workSlice and then sleeps sleepFactor
+// times as long, which protects write latency on machines with few cores.
 const (
 	workSlice   = time.Millisecond
 	sleepFactor = 7
 )
 
-// throttledWriter writes a snapshot without getting into the way of those who are
-// served meanwhile: it takes an eighth of a processor's time, and has the file synced
-// as it grows. Left to the end, the flush of a large file would hold up the log's
-// own syncs for as long as it takes: file systems order the one behind the other.
+// throttledWriter limits a snapshot to an eighth of a core and syncs it as it grows. One large
+// flush at the end would block the log's syncs, which file systems queue behind it.
 type throttledWriter struct {
 	sink    raft.SnapshotSink
-	file    *os.File // the sink's file, opened once more; nil where that failed
+	file    *os.File // a second descriptor for the sink's file, or nil
 	pending int      // bytes since the last sync
 
 	applied func() uint64 // the group's applied index
-	seen    uint64        // that index when the stint began
-	began   time.Time     // when it did
+	seen    uint64        // its value at the start of the work slice
+	began   time.Time     // start of the work slice
 }
 
 // NewSnapshotWriter returns the writer for a snapshot of the local state. applied returns
@@ -58,14 +55,14 @@ func (w *throttledWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// rest ends a stint that has lasted long enough.
+// throttle sleeps if the work slice is used up and the group is busy.
 func (w *throttledWriter) throttle() {
 	worked := time.Since(w.began)
 	if worked < workSlice {
 		return
 	}
 	if now := w.applied(); now != w.seen {
-		time.Sleep(sleepFactor * min(worked, 4*workSlice)) // more was waiting, for the disk or a processor
+		time.Sleep(sleepFactor * min(worked, 4*workSlice)) // anything longer was I/O or scheduling delay
 		w.seen = now
 	}
 	w.began = time.Now()

@@ -9,18 +9,17 @@ import (
 // EntryValidator checks the contents of an entry of the log in dir.
 type EntryValidator func(dir string, l *raft.Log) error
 
-// stored is what Verify has found.
+// State is what Verify found on disk.
 type State struct {
 	First, Last uint64 // the log's indexes; 0 if it is empty
 	Snapshot    uint64 // index of the newest snapshot; 0 if there is none
 	Term        uint64
-	conflicts   bool // the snapshot ends with another entry than the log has there
+	conflicts   bool // the log has a different term at the snapshot's index
 	Broken      []BrokenSnapshot
-	Members     []raft.Server // as the newest configuration has them
+	Members     []raft.Server // from the latest configuration
 }
 
-// Verify holds a group's files against one another and reads all
-// entries, before raft relies on them. It changes nothing.
+// Verify reads every entry and cross-checks a group's files. It changes nothing.
 func Verify(logs *Log, snaps *SnapshotStore, stable Stable, validate EntryValidator) (s State, err error) {
 	err = CatchPanic(logs.dir, func() error {
 		if s.First, err = logs.FirstIndex(); err == nil {
@@ -47,13 +46,11 @@ func Verify(logs *Log, snaps *SnapshotStore, stable Stable, validate EntryValida
 	return s, err
 }
 
-// mend puts right what a crash has left, and sets broken snapshots aside that
-// the log makes up for.
+// Repair cleans up after a crash and moves aside corrupt snapshots that the log covers.
 func (s *State) Repair(logs *Log, snaps *SnapshotStore) error {
 	if s.Last > 0 && s.Last < s.Snapshot || s.conflicts {
-		// Raft was kept from removing the log when it was given the snapshot. Raft-wal
-		// would not take the entry after that, and what was overruled must not be sent
-		// to others.
+		// A snapshot install was interrupted before it deleted the log. raft-wal would reject the next
+		// entry, and conflicting entries must not be replicated.
 		if err := logs.DeleteRange(s.First, s.Last); err != nil {
 			return err
 		}
@@ -62,9 +59,9 @@ func (s *State) Repair(logs *Log, snaps *SnapshotStore) error {
 	return errors.Join(snaps.cleanUp(s.Snapshot, s.Broken), logs.mark.raise(s.Last), logs.mark.snapshot(s.Snapshot))
 }
 
-// unbegin undoes the first half of founding a group: raft stores a term before
-// the first entry, and after a crash between the two it would neither found the
-// group nor ever elect. Nobody has heard of that term.
+// UndoPartialBootstrap resets the term if a crash came between raft's write of term 1 and of
+// the first entry. Raft would otherwise neither bootstrap nor elect. No peer has seen that
+// term.
 func (s *State) UndoPartialBootstrap(stable Stable) error {
 	voted, err := stable.GetUint64(keyVoteTerm)
 	if err != nil || voted != 0 || s.Last != 0 || s.Snapshot != 0 || s.Term != 1 {
@@ -73,8 +70,8 @@ func (s *State) UndoPartialBootstrap(stable Stable) error {
 	return stable.SetUint64(keyTerm, 0)
 }
 
-// readEntries reads the log from one end to the other and returns the last
-// entry's term. It may lack entries that the snapshot holds.
+// readEntries verifies every entry and returns the last one's term. Entries that the snapshot
+// covers may be missing.
 func (s *State) readEntries(logs *Log, snapshotTerm uint64, validate EntryValidator) (term uint64, err error) {
 	return term, CatchPanic(logs.dir, func() error {
 		for i := s.First; i <= s.Last && i > 0; i++ {

@@ -7,11 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// voteStore keeps a term on disk from going back. Raft takes heartbeats beside its other
-// work: when one tells of a newer term while the node stands for election in an older, both
-// are stored, in either order, and what is on disk may be less than what raft goes by.
-//
-// It also makes votes atomic (Set) and keeps raft from granting one twice (Get).
+// voteStore keeps the stored term from decreasing. Raft handles heartbeats concurrently with
+// elections, so two terms can be written in either order. It also makes votes atomic (Set) and
+// keeps raft from granting one twice (Get).
 type voteStore struct {
 	Stable
 

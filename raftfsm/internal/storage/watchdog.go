@@ -7,18 +7,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// watchdog notices that something takes longer than stallLimit. It waits for that in
-// many steps: when this process, or the whole machine, was stopped for long and goes on,
-// one timer is over at once, and that is no proof against a disk that has not had its
-// chance yet. It may be stopped again soon.
+// watchdog detects an operation that exceeds stallLimit. It counts many short timers, because
+// a single one would fire as soon as a paused process or machine resumes, before the disk has
+// had a chance to respond.
 type watchdog struct {
 	start timerFunc
 	hung  func()
 
 	mu   sync.Mutex // guards all below
-	left int        // steps after the one that runs
+	left int        // steps after the current one
 	over bool
-	end  func() bool // stops the timer that runs
+	end  func() bool // stops the current timer
 }
 
 const stallSteps = 20
@@ -35,7 +34,7 @@ func startWatchdog(start timerFunc, hung func()) *watchdog {
 	return w
 }
 
-// step begins the next step. When the last one is over, something has hung.
+// step starts the next timer. The last one calls hung.
 func (w *watchdog) step() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

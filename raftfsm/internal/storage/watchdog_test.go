@@ -7,7 +7,7 @@ import (
 )
 
 // A write that takes as long as the limit has hung; one that ends before has not.
-func TestStallWatch(t *testing.T) {
+func TestWatchdog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hung := make(chan time.Time, 2)
 		began := time.Now()
@@ -27,7 +27,7 @@ func TestStallWatch(t *testing.T) {
 
 // A process that was stopped for a minute in the middle of a write finds its timer
 // over when it goes on, and may be stopped again before the disk has had its chance.
-func TestStallWatchOutlivesPauses(t *testing.T) {
+func TestWatchdogToleratesPauses(t *testing.T) {
 	var pending []func()
 	stopped := 0
 	late := func(_ time.Duration, f func()) func() bool {

@@ -12,21 +12,19 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// watermark remembers in a file of its own up to which index a group's log and
-// snapshots have been on disk. A log can lose its end without a trace: the
-// newest file may be gone or empty, and what does not match its checksum at the
-// end of a log is taken for a write that a crash has torn, and cut off. What
-// lies above the mark may go that way; what lies below had been there.
+// watermark records, in its own file, the highest index that has been durable. A log can lose
+// its tail unnoticed: raft-wal recreates a missing last segment and treats a corrupt tail as a
+// torn write. Only entries above the watermark may disappear that way.
 //
-// The mark follows at most watermarkInterval behind the log, and is on disk only
-// when the system gets round to it: it costs no sync, and never says too much.
+// It is written at most once per watermarkInterval and usually not synced, so it may be too
+// low but never too high.
 type watermark struct {
 	path string
 
 	mu      sync.Mutex // guards all below
-	file    *os.File   // nil until there is something to remember
-	index   uint64     // what the mark should say
-	written uint64     // what the file says
+	file    *os.File   // nil until the first write
+	index   uint64     // current value
+	written uint64     // value in the file
 	floor   uint64     // index of the newest snapshot
 	at      time.Time  // of the last write
 }
@@ -38,8 +36,7 @@ const (
 	watermarkInterval = 1 * time.Second
 )
 
-// openWatermark reads a group's mark. With old it must be there; else it is made,
-// before the first entry is written.
+// openWatermark reads a group's watermark, creating it unless mustExist is set.
 func openWatermark(groupDir string, mustExist bool) (*watermark, error) {
 	w := &watermark{path: filepath.Join(groupDir, watermarkName)}
 	b, err := os.ReadFile(w.path)
@@ -64,7 +61,7 @@ func openWatermark(groupDir string, mustExist bool) (*watermark, error) {
 	return w, nil
 }
 
-// raise says that everything up to index is on disk.
+// raise records that everything up to index is durable.
 func (w *watermark) raise(index uint64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -79,7 +76,7 @@ func (w *watermark) raise(index uint64) error {
 	return w.write(first)
 }
 
-// snapshot says that a snapshot up to index is on disk.
+// snapshot records a durable snapshot at index.
 func (w *watermark) snapshot(index uint64) error {
 	w.mu.Lock()
 	w.floor = max(w.floor, index)
@@ -87,7 +84,7 @@ func (w *watermark) snapshot(index uint64) error {
 	return w.raise(index)
 }
 
-// lower says, before it happens, that all after index goes from the log on purpose.
+// lower must be called before the entries after index are deleted.
 func (w *watermark) lower(index uint64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -98,7 +95,7 @@ func (w *watermark) lower(index uint64) error {
 	return w.write(true)
 }
 
-// write needs w.mu. It overwrites less than a disk writes at once.
+// write requires w.mu. The record fits in a sector, so the overwrite is atomic.
 func (w *watermark) write(sync bool) (err error) {
 	if w.file == nil {
 		if w.file, err = os.OpenFile(w.path, os.O_WRONLY, 0); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// zeroStep is how much of a log's file is filled with zeros at once. Large appends
-// would pay more for it than they save: they fill only the page that they end in.
+// zeroStep is how much of a segment is zero-filled at once. Large appends would not gain from
+// it and fill only their last page.
 const (
 	zeroStep = 256 << 10
 	zeroPage = 4 << 10
@@ -19,11 +19,9 @@ const (
 
 var zeros [zeroStep]byte
 
-// zeroFillFS makes appends to raft-wal's files cheaper. They are born with their
-// full size, but where nothing was written yet a file system has to note, and to
-// sync, that something is now. So an append that gets beyond the zeros fills the
-// next step with them; those after it change bytes that are on the disk already,
-// and nothing else.
+// zeroFillFS makes appends cheaper. Segments are preallocated, but the first write to each
+// block still changes file system metadata that must be synced. So an append that passes the
+// zero-filled region extends it, and later appends need only a data sync.
 type zeroFillFS struct{ types.VFS }
 
 // Create implements types.VFS.
@@ -35,8 +33,8 @@ func (z zeroFillFS) Create(dir, name string, size uint64) (types.WritableFile, e
 	return newZeroFillFile(f)
 }
 
-// OpenWriter implements types.VFS. What is read from the file counts as written,
-// but a process that was killed may have left it to the system's memory alone.
+// OpenWriter implements types.VFS. It syncs the file first: what is read from it counts as
+// durable, but a killed process may have left it in the page cache.
 func (z zeroFillFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	return z.openPrefix(dir, name, math.MaxInt64)
 }
@@ -57,7 +55,7 @@ func (z zeroFillFS) openPrefix(dir, name string, end int64) (types.WritableFile,
 	return file, err
 }
 
-// diskFile is what raft-wal's own file system makes.
+// diskFile is a file from raft-wal's VFS.
 type diskFile interface {
 	types.WritableFile
 	Stat() (os.FileInfo, error)
@@ -67,9 +65,9 @@ type diskFile interface {
 // zeroFillFile is a file that one goroutine at a time appends to.
 type zeroFillFile struct {
 	diskFile
-	size   int64 // with which it was born
-	filled int64 // up to where there are entries or zeros of this process
-	synced int64 // up to where those are on the disk
+	size   int64 // preallocated size
+	filled int64 // end of the entries or zeros that this process wrote
+	synced int64 // value of filled at the last full sync
 
 	ahead atomic.Pointer[readAhead] // until the first write; else nil
 }
@@ -91,8 +89,8 @@ func (f *zeroFillFile) ReadAt(b []byte, at int64) (int, error) {
 	return f.diskFile.ReadAt(b, at)
 }
 
-// WriteAt implements io.WriterAt. Behind b nothing is left of a write that a
-// crash has torn: there are zeros, by which raft-wal knows the end.
+// WriteAt implements io.WriterAt. The zeros after b overwrite any torn write and mark the end
+// of the log for raft-wal.
 func (f *zeroFillFile) WriteAt(b []byte, at int64) (int, error) {
 	f.ahead.Store(nil)
 	n, err := f.diskFile.WriteAt(b, at)

@@ -44,13 +44,13 @@ func (f *countingFile) Sync() error {
 	return f.diskFile.Sync()
 }
 
-const bornWith = 7 * zeroStep / 2
+const preallocated = 7 * zeroStep / 2
 
 // aFile makes a file as raft-wal does and appends "first" to it.
 func aFile(t *testing.T) (disk *countingFS, dir string, f types.WritableFile) {
 	t.Helper()
 	disk, dir = &countingFS{}, t.TempDir()
-	f, err := zeroFillFS{disk}.Create(dir, "f", bornWith)
+	f, err := zeroFillFS{disk}.Create(dir, "f", preallocated)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,15 +76,15 @@ func TestOnlyAnAppendBeyondTheZerosIsSyncedWithItsFile(t *testing.T) {
 		size  int64 // of the file, afterwards
 		syncs int
 	}{
-		{5, 5, bornWith, 1},
-		{zeroStep - 5, 5, bornWith, 2}, // it would have no zeros behind it
-		{zeroStep, 5, bornWith, 2},
-		{2*zeroStep - 3, 5, bornWith, 3},
-		{2*zeroStep + 2, zeroStep, bornWith, 4}, // a large one
-		{3*zeroStep + 2, 5, bornWith, 4},
-		{3*zeroStep + zeroPage, 5, bornWith, 5},
-		{bornWith - 5, 5, bornWith, 5},
-		{bornWith, 5, bornWith + 5, 6},
+		{5, 5, preallocated, 1},
+		{zeroStep - 5, 5, preallocated, 2}, // it would have no zeros behind it
+		{zeroStep, 5, preallocated, 2},
+		{2*zeroStep - 3, 5, preallocated, 3},
+		{2*zeroStep + 2, zeroStep, preallocated, 4}, // a large one
+		{3*zeroStep + 2, 5, preallocated, 4},
+		{3*zeroStep + zeroPage, 5, preallocated, 5},
+		{preallocated - 5, 5, preallocated, 5},
+		{preallocated, 5, preallocated + 5, 6},
 	} {
 		appendTo(t, f, c.at, strings.Repeat("x", int(c.n)))
 		info, err := os.Stat(filepath.Join(dir, "f"))

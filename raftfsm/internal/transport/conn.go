@@ -8,21 +8,19 @@ import (
 	"coordd/raftfsm/internal/storage"
 )
 
-// incoming is a connection on which another node's raft asks something of this one.
-// Raft takes a snapshot as it arrives, and meanwhile nothing else: it does not even vote.
-// Of a leader that has gone midway the system may tell only after minutes, and of one that
-// was stopped never. So a request that has begun must go on to come; between two of them
-// there may be any time.
+// inboundConn times out a request that stops arriving. Raft does nothing else, not even vote,
+// while it receives a snapshot, and TCP may never report that the sender is gone. Idle time
+// between requests is unlimited.
 type inboundConn struct {
 	net.Conn
-	inRequest bool // something has come since the last answer
+	inRequest bool // bytes have arrived since the last response
 }
 
-// requestIdleTimeout is how long nothing may come of a request that has begun.
+// requestIdleTimeout is the longest pause within a request.
 const requestIdleTimeout = RPCTimeout
 
-// Read implements net.Conn. An error is the end, or raft would go on to wait for what
-// is left of the snapshot.
+// Read implements net.Conn. It closes the connection on error, or raft would wait to drain the
+// rest of the snapshot.
 func (c *inboundConn) Read(b []byte) (int, error) {
 	var err error
 	if c.inRequest {
@@ -39,7 +37,7 @@ func (c *inboundConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write implements net.Conn: an answer ends a request.
+// Write implements net.Conn. A response ends the request.
 func (c *inboundConn) Write(b []byte) (int, error) {
 	c.inRequest = false
 	if err := c.SetReadDeadline(time.Time{}); err != nil {
@@ -48,16 +46,16 @@ func (c *inboundConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// outgoing is a connection on which this node's raft asks something of another one's. Its
-// deadlines are later by what the other may need for writing large entries.
+// outboundConn extends its deadlines by the time the peer's disk may need for large entries,
+// so that a request is not retried while it is still being written.
 type outboundConn struct {
 	net.Conn
-	busy atomic.Int64 // until when the other may be writing, ns since 1970
+	busy atomic.Int64 // Unix ns until which the peer may be writing
 }
 
 // Write implements net.Conn.
 func (c *outboundConn) Write(b []byte) (int, error) {
-	const large = 1 << 20 // less makes no difference; and snapshots, which come in pieces of 256 KB, have a deadline by their size
+	const large = 1 << 20 // above the 256 KB chunks of a snapshot, which has its own deadline
 	if len(b) >= large {
 		now := time.Now()
 		c.busy.Store(max(c.busy.Load(), now.UnixNano()) + int64(storage.WriteTime(len(b))))

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What is left out of a message is the end of it, and never all.
+// A request keeps a non-empty prefix of its entries.
 func TestLargeEntriesGoOneByOne(t *testing.T) {
 	for _, c := range []struct {
 		entries     uint64
@@ -27,8 +27,7 @@ func TestLargeEntriesGoOneByOne(t *testing.T) {
 	}
 }
 
-// Who was sent 64 MB at once has 8 s more for the answer, and who was sent little has not.
-// A snapshot comes in pieces, and raft has set a deadline for all of it.
+// A 64 MB write extends the deadline by 8 s. Small writes and snapshot chunks do not.
 func TestLargeMessagesHaveTime(t *testing.T) {
 	for _, c := range []struct {
 		piece, pieces int

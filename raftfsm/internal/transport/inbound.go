@@ -6,20 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A follower that has heard nothing from its leader for the time after which it
-// would stand for election itself may vote for another (D. Ongaro, "Consensus:
-// Bridging Theory and Practice", 4.2.3). Raft's own refuses until the follower's
-// own timer has run out too, which is up to twice as late: so a lost leader was
-// replaced when the slowest of the others had noticed, and not the fastest. Here
-// such a request says what raft accepts from any candidate. That a leader which is
-// heard is not deposed, and all that leases rely on, stays as it was.
+// A follower may vote once its leader has been silent for the minimum election timeout
+// (Ongaro's dissertation, 4.2.3). Raft refuses until its own randomized timer fires, so
+// failover waits for the slowest follower. vote rewrites such requests so that raft considers
+// them. Live leaders and their leases are not affected.
 
 // Consumer implements raft.Transport.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.inbox }
 
-// SetHeartbeatHandler implements raft.Transport. Raft takes heartbeats beside its
-// other work, but here not between the look at a leader's silence and the vote, and
-// only where they are signs of life and no more.
+// SetHeartbeatHandler implements raft.Transport. Raft's concurrent fast path is used only for
+// heartbeats that change no state, and never during a vote against a silent leader.
 func (t *Transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		t.voting.RLock()
@@ -30,18 +26,17 @@ func (t *Transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	})
 }
 
-// changesState tells whether a heartbeat changes raft's term or state.
+// changesState reports whether a heartbeat would change raft's term or state.
 func (t *Transport) changesState(rpc raft.RPC) bool {
 	r := t.served.Load()
 	beat, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	return ok && r != nil && (beat.Term > r.CurrentTerm() || r.State() != raft.Follower)
 }
 
-// handleOnMainLoop has raft take a heartbeat between its other work. Beside it, the term would
-// change under a leader that is about to store an entry, and this would go to the log as
-// one of the newer term: the new leader has another in its place, and no node could tell
-// the two apart (raft's issue 695). It is false when a disk that hangs holds up the other
-// work: then a heartbeat is all that tells a leader that there is a new one.
+// handleOnMainLoop serializes a heartbeat with raft's other work. On the fast path it could
+// raise the term while a leader is appending, giving two different entries the same index and
+// term (hashicorp/raft#695). It returns false if a stalled disk blocks the main loop: the fast
+// path is then the only way to learn of a new leader.
 func (t *Transport) handleOnMainLoop(rpc raft.RPC) bool {
 	answers := make(chan raft.RPCResponse, 1)
 	own := rpc
@@ -51,7 +46,7 @@ func (t *Transport) handleOnMainLoop(rpc raft.RPC) bool {
 		case t.inbox <- own:
 			select {
 			case answer := <-answers:
-				rpc.RespChan <- answer // which has room for it
+				rpc.RespChan <- answer // buffered
 			case <-t.cfg.Closed:
 			}
 			return true
@@ -65,7 +60,7 @@ func (t *Transport) handleOnMainLoop(rpc raft.RPC) bool {
 	}
 }
 
-// relay hands raft what others ask of it, until the group ends.
+// Serve passes inbound requests to r until Config.Closed is closed.
 func (t *Transport) Serve(r *raft.Raft) {
 	t.served.Store(r)
 	for {
@@ -75,8 +70,7 @@ func (t *Transport) Serve(r *raft.Raft) {
 		case rpc := <-t.NetworkTransport.Consumer():
 			switch req := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:
-				// It vouches for what it was compared with, and raft would commit whatever
-				// this node has behind that.
+				// Raft would also commit local entries beyond those that this request has matched.
 				req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
 				t.skipCompacted(r, req)
 				t.deliver(rpc)
@@ -104,9 +98,8 @@ func (t *Transport) deliver(rpc raft.RPC) {
 	}
 }
 
-// vote passes on a request for a vote. If the leader is silent, raft answers it before
-// it hears of the leader again: what a leader was told by a heartbeat it builds its
-// lease on.
+// vote handles a vote or pre-vote request. If the leader is silent, heartbeats wait until raft
+// has answered, because a heartbeat reply extends the leader's lease.
 func (t *Transport) vote(r *raft.Raft, rpc raft.RPC) {
 	t.voting.Lock()
 	leader, silent := t.silentLeader(r)
@@ -118,16 +111,16 @@ func (t *Transport) vote(r *raft.Raft, rpc raft.RPC) {
 	defer t.voting.Unlock()
 	switch req := rpc.Command.(type) {
 	case *raft.RequestPreVoteRequest:
-		req.Addr = t.EncodePeer("", leader) // which is only looked at for this
+		req.Addr = t.EncodePeer("", leader) // bypasses raft's check for a known leader
 	case *raft.RequestVoteRequest:
-		req.LeadershipTransfer = true // the same
+		req.LeadershipTransfer = true // likewise
 	}
 	if answer, ok := t.call(rpc); ok {
-		rpc.RespChan <- answer // which has room for it
+		rpc.RespChan <- answer // buffered
 	}
 }
 
-// ask passes on a request and waits for the answer, until the group ends.
+// call delivers a request and waits for the response, or for shutdown.
 func (t *Transport) call(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 	answers := make(chan raft.RPCResponse, 1)
 	rpc.RespChan = answers
@@ -140,7 +133,7 @@ func (t *Transport) call(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 	}
 }
 
-// silentLeader is the leader that this node follows and has not heard of for too long.
+// silentLeader returns the leader and whether it has been silent for the heartbeat timeout.
 func (t *Transport) silentLeader(r *raft.Raft) (leader raft.ServerAddress, silent bool) {
 	leader, _ = r.LeaderWithID()
 	return leader, leader != "" && r.State() == raft.Follower && time.Since(r.LastContact()) >= t.cfg.HeartbeatTimeout

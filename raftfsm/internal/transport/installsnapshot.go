@@ -6,24 +6,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A snapshot that the leader sends replaces the state and, since it may have come to
-// that by entries which no other node kept, the log. Two things are put right here
-// that raft leaves as they were.
+// An installed snapshot replaces the state and the log. Raft has two faults here.
 //
-// It goes on comparing what the leader sends with the log as it was (raft's issue 697): where
-// that was not shorter than the snapshot, it refuses each message, and is sent the same
-// snapshot again, for ever. So it is told where its log ends now.
+// It keeps its cached last log entry (hashicorp/raft#697). If the old log was at least as long
+// as the snapshot, it rejects every AppendEntries and receives the snapshot forever.
 //
-// And a request that comes a second time, as one does that waited while this process was
-// stopped, would take the state back and remove entries that this node has acknowledged.
-// What the node has anyway it does not take (D. Ongaro and J. Ousterhout, "In Search of an
-// Understandable Consensus Algorithm", figure 13, rule 6).
+// It also installs a delayed duplicate, which rolls back the state and deletes acknowledged
+// entries. Such a snapshot must be ignored (Raft paper, figure 13, rule 6).
 
-// install hands raft a snapshot that the leader sends.
+// install handles an InstallSnapshot request.
 func (t *Transport) install(r *raft.Raft, rpc raft.RPC) {
 	req := rpc.Command.(*raft.InstallSnapshotRequest)
 	if !t.logEndUnknown() && req.Term >= r.CurrentTerm() && t.hasEntriesOf(r, req) {
-		_, err := io.Copy(io.Discard, rpc.Reader) // or the connection is of no further use
+		_, err := io.Copy(io.Discard, rpc.Reader) // keeps the connection usable
 		rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: req.RPCHeader, Term: req.Term, Success: err == nil}, nil)
 		return
 	}
@@ -34,7 +29,7 @@ func (t *Transport) install(r *raft.Raft, rpc raft.RPC) {
 	if resp, is := answer.Response.(*raft.InstallSnapshotResponse); is && resp.Success {
 		t.installing = !t.resetLastIndex(req)
 	}
-	rpc.RespChan <- answer // which has room for it
+	rpc.RespChan <- answer // buffered
 }
 
 // logEndUnknown reports whether raft may still count on the log that a snapshot replaced.
@@ -64,7 +59,7 @@ func (t *Transport) skipCompacted(r *raft.Raft, req *raft.AppendEntriesRequest) 
 	req.PrevLogEntry, req.PrevLogTerm = 0, 0 // raft checks nothing at index 0
 }
 
-// holds tells whether this node has all that a snapshot of its leader's holds.
+// hasEntriesOf reports whether this node already has everything in the snapshot.
 func (t *Transport) hasEntriesOf(r *raft.Raft, req *raft.InstallSnapshotRequest) bool {
 	if r.AppliedIndex() >= req.LastLogIndex {
 		return true
@@ -73,9 +68,8 @@ func (t *Transport) hasEntriesOf(r *raft.Raft, req *raft.InstallSnapshotRequest)
 	return t.cfg.Log.GetLog(req.LastLogIndex, &l) == nil && l.Term == req.LastLogTerm
 }
 
-// resetLastIndex tells raft that its log, which is empty by now, ends where a snapshot does:
-// by the entry that the snapshot ends with, which nobody stores, since what was in it is
-// known to the snapshot alone.
+// resetLastIndex sets raft's cached last entry to the snapshot's, by appending a placeholder
+// that the log does not store.
 func (t *Transport) resetLastIndex(req *raft.InstallSnapshotRequest) bool {
 	t.cfg.Log.SetPlaceholder(req.LastLogIndex)
 	defer t.cfg.Log.SetPlaceholder(0)

@@ -55,14 +55,14 @@ func (p *failFastPipeline) Close() error {
 	return p.AppendPipeline.Close()
 }
 
-// behind is how many entries a pipeline may leave unsent: some messages' worth, as
-// there are while entries come faster than they are sent.
+// maxPipelineLag is how many entries a pipeline may leave unsent.
 const maxPipelineLag = 4 * MaxAppendEntries
 
-// ErrBehind has raft leave the pipeline.
+// ErrBehind makes raft fall back from pipelining. It is routine and not worth logging.
 var ErrBehind = errors.New("the node is too far behind for a pipeline")
 
-// pipeline is a pipeline of raft's for a node that keeps up.
+// pipeline refuses to serve a lagging follower. In an idle group raft's pipeline sends only
+// one request per CommitTimeout, whereas its fallback sends them back to back.
 type pipeline struct {
 	raft.AppendPipeline
 	t *Transport
@@ -90,14 +90,13 @@ func (p pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appen
 	return p.send(req, resp)
 }
 
-// fullPipelineTimeout is how long a pipeline may be full before it is given up, beside what large
-// entries take: longer than any answer may take.
+// fullPipelineTimeout, plus the write time of large entries, exceeds any response time.
 const fullPipelineTimeout = 2 * RPCTimeout
 
 // send bounds the wait for a full pipeline, which raft does not interrupt at shutdown.
 func (p pipeline) send(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	timeout := fullPipelineTimeout + 2*storage.WriteTime(storage.DataSize(req.Entries)) // the message before may be as large
-	t := time.AfterFunc(timeout, func() { _ = p.AppendPipeline.Close() })               // it ends what waits, and no error can
+	timeout := fullPipelineTimeout + 2*storage.WriteTime(storage.DataSize(req.Entries)) // the previous request may be as large
+	t := time.AfterFunc(timeout, func() { _ = p.AppendPipeline.Close() })               // unblocks the send
 	defer t.Stop()
 	return p.AppendPipeline.AppendEntries(req, resp)
 }

@@ -8,8 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// fullPipeline has room for nothing until it is closed, as raft's is when nobody
-// reads the answers any more.
+// fullPipeline blocks until closed, like raft's when responses are no longer read.
 type fullPipeline struct {
 	raft.AppendPipeline
 	closed chan struct{}
@@ -26,7 +25,7 @@ func (p *fullPipeline) Close() error {
 	return nil
 }
 
-// Who sends into a pipeline whose answers nobody reads does not wait for ever.
+// A send into a full pipeline times out.
 func TestAFullPipelineIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := pipeline{AppendPipeline: &fullPipeline{closed: make(chan struct{})}}

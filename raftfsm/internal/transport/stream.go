@@ -8,11 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// SelfAddress is how a node's raft calls itself: a connection that never leaves
-// the process.
+// SelfAddress reaches this node's own raft through an in-process connection.
 const SelfAddress raft.ServerAddress = "self"
 
-// streamLayer gives the raft transport of one group its share of the peer port.
+// streamLayer is one group's raft.StreamLayer on the shared peer port.
 type streamLayer struct {
 	addr string
 	dial DialFunc
@@ -21,7 +20,7 @@ type streamLayer struct {
 	once sync.Once
 }
 
-// take hands an accepted connection to raft.
+// enqueue passes an accepted connection to raft.
 func (s *streamLayer) enqueue(conn net.Conn) error {
 	select {
 	case s.in <- &inboundConn{Conn: conn}:
@@ -67,7 +66,7 @@ func (s *streamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Co
 	return &outboundConn{Conn: conn}, nil
 }
 
-// advertised is a net.Addr of any text: a host name is resolved when dialled.
+// advertisedAddr is a net.Addr whose host name is resolved at each dial.
 type advertisedAddr string
 
 func (a advertisedAddr) Network() string { return "tcp" }

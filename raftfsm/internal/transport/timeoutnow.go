@@ -7,13 +7,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader that hands over tells another node to have itself elected at once
-// (TimeoutNow; Ongaro's dissertation, 3.10), and the others then vote though they hear
-// their leader. Raft's message carries no term. One that came late, under another leader,
-// would end a lease that this one relies on. So the term stands where the sender's address
-// is, which nobody reads, and a node of a newer term does not obey.
+// TimeoutNow starts an election in which nodes vote even though they have a leader (Ongaro's
+// dissertation, 3.10). Raft's request has no term, so a delayed one could break a later
+// leader's lease. The term therefore travels in the unused sender address, and stale requests
+// are rejected.
 
-// errStaleTransfer answers who led once.
+// errStaleTransfer is the reply to a former leader.
 var errStaleTransfer = errors.New("stale leadership transfer: a newer leader has been elected")
 
 // SetTransferTerm records the term in which this node starts a leadership transfer.
@@ -28,7 +27,7 @@ func (t *Transport) TimeoutNow(id raft.ServerID, addr raft.ServerAddress, req *r
 	return t.NetworkTransport.TimeoutNow(id, joinTarget(id, addr), req, resp)
 }
 
-// isStale tells whether another leader may have been elected since the request was made.
+// isStale reports whether the request was made before term.
 func isStale(req *raft.TimeoutNowRequest, term uint64) bool {
 	made, err := strconv.ParseUint(string(req.Addr), 10, 64)
 	return err == nil && made < term

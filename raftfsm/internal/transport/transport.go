@@ -79,16 +79,17 @@ func (t *Transport) Close() error {
 // withholds AppendEntries, which lets the other nodes elect a new leader.
 func (t *Transport) DiskStalled() bool { return t.cfg.Log.Stalled(2 * t.cfg.HeartbeatTimeout) }
 
-// ErrDiskStalled keeps messages back, and has raft leave the pipeline.
+// ErrDiskStalled is the error for requests withheld while DiskStalled is true.
 var ErrDiskStalled = errors.New("this node's disk is not responding")
 
-// unreachableError says that no connection to a node could be made.
+// unreachableError marks a request that was not sent.
 type unreachableError struct{ error }
 
 func (e unreachableError) Unwrap() error { return e.error }
 
-// AppendEntries implements raft.Transport. That a message leaves late does no
-// harm: its term tells who may heed it.
+// AppendEntries implements raft.Transport. It retries an unreachable node itself, because
+// raft's backoff grows to 10 s and cannot be interrupted. The term makes a late request
+// harmless.
 func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	return retryUnreachable(t.cfg.Closed, func() error {
 		if t.DiskStalled() {
@@ -106,10 +107,10 @@ func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 	})
 }
 
-// errMoved has raft look for the node's address again.
+// errMoved makes raft look up the node's address again.
 var errMoved = errors.New("the node has changed its address or left")
 
-// moved tells whether the configuration no longer has a node at an address.
+// moved reports whether the configuration no longer has the node at addr.
 func (t *Transport) moved(id raft.ServerID, addr raft.ServerAddress) bool {
 	r := t.served.Load()
 	return r != nil && !slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
@@ -118,12 +119,12 @@ func (t *Transport) moved(id raft.ServerID, addr raft.ServerAddress) bool {
 }
 
 const (
-	minRetryDelay = 10 * time.Millisecond  // between the first two attempts; then twice as long each time
-	maxRetryDelay = 250 * time.Millisecond // between two attempts at most
-	retryTimeout  = 30 * time.Second       // and then raft counts a failure
+	minRetryDelay = 10 * time.Millisecond // doubles with each attempt
+	maxRetryDelay = 250 * time.Millisecond
+	retryTimeout  = 30 * time.Second // then raft sees the failure
 )
 
-// retryUnreachable repeats send while the node cannot be reached, for a while.
+// retryUnreachable repeats send while the node is unreachable, for up to retryTimeout.
 func retryUnreachable(closed <-chan struct{}, send func() error) error {
 	deadline := time.Now().Add(retryTimeout)
 	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
@@ -139,11 +140,10 @@ func retryUnreachable(closed <-chan struct{}, send func() error) error {
 	}
 }
 
-// maxRequestBytes is how much one message to a follower holds, unless one entry alone has more.
+// maxRequestBytes limits an AppendEntries request with more than one entry.
 const maxRequestBytes = 4 << 20
 
-// shorten leaves out the last entries of a message that would be too large. Raft goes on
-// from the last one that is there.
+// limitSize drops the last entries of an oversized request. Raft continues after those sent.
 func limitSize(req *raft.AppendEntriesRequest) {
 	bytes := 0
 	for i, e := range req.Entries {

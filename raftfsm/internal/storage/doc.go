@@ -1,0 +1,14 @@
+// Package storage owns a node's data directory and implements raft's three stores on it.
+// It treats entries and snapshots as opaque, apart from their format version.
+//
+//	lock                 Dir: held by the process that uses the directory
+//	node.json            NodeFile: identity and bootstrap state
+//	stable/stable.db     StableDB: terms and votes of all groups
+//	group-N/log/         Log: raft-wal segments or a bbolt file
+//	group-N/watermark    highest index known to have been durable
+//	group-N/snapshots/   SnapshotStore
+//
+// A node calls OpenDir and OpenStable, and then for each group Open, Verify and
+// State.Repair, before it starts raft. Corruption is reported as a DamageError, and a newer
+// format as a VersionError.
+package storage

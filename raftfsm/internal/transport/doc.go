@@ -1,0 +1,20 @@
+// Package transport wraps hashicorp/raft's NetworkTransport for one group. Because it sees
+// every request, it also holds the workarounds for these behaviors of raft v1.7.3:
+//
+//   - Nodes are identified by address (address.go, TestANewNodeDoesNotVoteForTheOldOne).
+//   - Retries back off for up to 10 s (transport.go, TestAMessageWaitsForANodeThatCannotBeReached).
+//   - A leader with a stalled disk keeps leading (transport.go, TestALeaderWhoseDiskHangsIsDeposed).
+//   - Deadlines ignore entry sizes (conn.go, TestLargeMessagesHaveTime).
+//   - A partial snapshot blocks the receiver (conn.go, TestALeaderThatVanishesMidwayIsReplaced).
+//   - Pipelines catch up slowly (pipeline.go, TestAPipelineIsForThoseWhoKeepUp).
+//   - Pipelines block after a failed reply (pipeline.go, TestPipelineClosesAfterAFailedReply).
+//   - Votes wait for the voter's own timer (inbound.go, TestVoteAgainstASilentLeader).
+//   - Heartbeats race with appends, and unmatched entries can be committed (inbound.go,
+//     raftfsm/terms_test.go).
+//   - The last index is stale after a snapshot (installsnapshot.go, TestASnapshotOverALogThatDiverged).
+//   - Duplicate snapshots are installed (installsnapshot.go, TestASnapshotThatComesAgain).
+//   - Retries that start before the log are rejected (installsnapshot.go, TestEachLostReply).
+//   - TimeoutNow has no term (timeoutnow.go, TestALateHandoverIsNotObeyed).
+//
+// The tests that need a cluster are in package raftfsm.
+package transport
