@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -36,9 +37,9 @@ func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.L
 			return nil, err
 		}
 	}
-	log := &walLog{}
+	log, tracked := &walLog{}, &trackingFS{VFS: files}
 	err := CatchPanic(dir, func() error {
-		recovered, err := recoverSeal(dir, zeroFillFS{files}, meta)
+		recovered, err := recoverSeal(dir, zeroFillFS{tracked}, meta)
 		if err != nil {
 			return err
 		}
@@ -47,10 +48,39 @@ func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.L
 		return err
 	})
 	if err != nil {
+		for _, f := range tracked.opened {
+			_ = f.Close() // some are already closed
+		}
 		_ = meta.Close() // every commit is already synced
 		return nil, classifyOpenError(dir, err)
 	}
+	tracked.opened = nil
 	return log, nil
+}
+
+// trackingFS records the existing segments that are opened, which wal.Open leaks if it
+// fails. raft-wal opens none after that.
+type trackingFS struct {
+	types.VFS
+	opened []io.Closer
+}
+
+// OpenReader implements types.VFS.
+func (t *trackingFS) OpenReader(dir, name string) (types.ReadableFile, error) {
+	f, err := t.VFS.OpenReader(dir, name)
+	if err == nil {
+		t.opened = append(t.opened, f)
+	}
+	return f, err
+}
+
+// OpenWriter implements types.VFS.
+func (t *trackingFS) OpenWriter(dir, name string) (types.WritableFile, error) {
+	f, err := t.VFS.OpenWriter(dir, name)
+	if err == nil {
+		t.opened = append(t.opened, f)
+	}
+	return f, err
 }
 
 // walLog works around two races in raft-wal v0.4.2.

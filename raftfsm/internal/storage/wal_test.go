@@ -166,3 +166,21 @@ func TestWALReadDuringSegmentDeletionIsNotDamage(t *testing.T) {
 		t.Errorf("got %v, want %v", err, raft.ErrLogNotFound)
 	}
 }
+
+func TestFailedWALOpenClosesItsSegments(t *testing.T) {
+	useTinySegments(t)
+	dir := t.TempDir()
+	useWAL(t, openWAL, dir, 0, logsFrom(1, 2, 1024))
+	useWAL(t, openWAL, dir, 2, logsFrom(3, 2, 1024))
+	segments, _ := filepath.Glob(filepath.Join(dir, "*.wal"))
+	if err := os.Truncate(segments[1], 0); err != nil {
+		t.Fatal(err)
+	}
+	before, _ := filepath.Glob("/dev/fd/*")
+	if _, err := openWAL(dir, hclog.NewNullLogger()); err == nil {
+		t.Fatal("a log with an empty sealed segment opens")
+	}
+	if after, _ := filepath.Glob("/dev/fd/*"); len(after) > len(before) {
+		t.Errorf("%d descriptors leaked", len(after)-len(before))
+	}
+}
