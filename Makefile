@@ -82,7 +82,7 @@ platforms:
 
 ### docs        generate docs/COMPATIBILITY.md from the command table
 docs:
-	@go test -count=1 -run '^Test(CompatibilityPage|NoCommandIsForgotten)$$' ./cmd/coordd -update
+	@go test -count=1 -run '^Test(CompatibilityPage|NoCommandIsForgotten)$$' ./server/internal/node -update
 
 ### test        run the quick tests (go test -short); needs only Go
 test:
@@ -120,7 +120,7 @@ vuln: LIST = $$(go mod download -json golang.org/x/vulndb@$(VULNDB) | sed -n 's/
 # it (401, 505), non-cryptographic randomness (404), slice bounds (602).
 vuln: EXCLUDED = G101,G103,G104,G115,G118,G204,G304,G401,G404,G505,G602,G702
 vuln:
-	@GOTOOLCHAIN=$(TOOLCHAIN) go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./client/...
+	@GOTOOLCHAIN=$(TOOLCHAIN) go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
 	@go run github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -quiet -exclude $(EXCLUDED) \
 	  -exclude-dir bench -exclude-dir integration -exclude-dir examples -exclude-dir commands/transcript ./...
 

@@ -43,7 +43,7 @@ var mayImport = map[string][]string{
 	"commands":         {"resp", "store"},
 	"commands/session": {"commands", "resp", "ring"},
 	"client":           nil,
-	"examples":         {"client"},
+	"examples":         {"client", "server"},
 }
 
 // ownImport judges an import of one of our packages; "" means it is lawful.
@@ -60,6 +60,9 @@ func ownImport(from, to string, test bool) string {
 			return ""
 		}
 		return "programs and proofs are never imported"
+	}
+	if a == "server" && b != "client" && b != "examples" {
+		return ""
 	}
 	allowed, named := mayImport[a]
 	if !named && within(a, "commands") {
@@ -91,6 +94,7 @@ var owners = []struct {
 	{"github.com/cespare/xxhash", []string{"ring", "store", "raftfsm"}, "hashes that nodes must agree on are made in three places"},
 	{"github.com/redis/go-redis", append(slices.Clone(proofs), "client"), "a client library is for programs and proofs, not for the server"},
 	{"github.com/anishathalye/porcupine", []string{"integration/load"}, "how histories are judged is the secret of the workload"},
+	{"github.com/spf13", []string{"cmd"}, "a program that embeds the server has its own command line"},
 	{"pgregory.net/rapid", proofs, "a generator is for proofs"},
 	{"github.com/hanwen/go-fuse", []string{"integration/faultfs"}, "one package knows how a file system is made"},
 	{"go.etcd.io/etcd", []string{"bench/etcd"}, "etcd's client stays in a module of its own"},
@@ -168,6 +172,10 @@ func TestImportsLawBites(t *testing.T) {
 		{"commands/admin", "coordd/commands/block", true, false},
 		{"raftfsm", "coordd/commands", false, false},
 		{"cmd/coordd", "coordd/commands/session", false, true},
+		{"server/internal/node", "coordd/raftfsm", false, true},
+		{"server", "coordd/client", false, false},
+		{"server", "github.com/spf13/cobra", false, false},
+		{"commands/admin", "coordd/server", false, false},
 		{"ring", "coordd/integration/cluster", true, false},
 		{"examples/counter", "coordd/integration/cluster", true, true},
 		{"examples/counter", "coordd/integration/cluster", false, false},

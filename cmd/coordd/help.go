@@ -1,153 +1,108 @@
 package main
 
 import (
-	"fmt"
-	"io"
-	"runtime"
 	"strings"
+
+	"github.com/spf13/cobra"
+
+	"coordd/server/standalone"
 )
 
-// version is that of the program; a release changes it together with CHANGELOG.
-const version = "0.2.0-dev"
+const rootHelp = `coordd is a coordination server that speaks the Redis protocol and replicates
+with Raft. Without a command it runs a node; "coordd help serve" lists the settings.
 
-func printVersion(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "coordd %s (%s, %s/%s)\n", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-	return err
-}
+Exit status: 0 after a requested stop, 2 for an invalid command line or setting,
+1 for any other error.`
 
-// printHelp writes the help page that topic, what follows the word help, asks
-// for: none for the overview, or one of the words.
-func printHelp(w io.Writer, topic []string) error {
-	page := helpOverview
-	if len(topic) > 0 {
-		switch strings.Join(topic, " ") {
-		case "serve":
-			page = serveHelp()
-		case "local":
-			page = localHelp()
-		case "check":
-			page = helpCheck
-		case "recover":
-			page = helpRecover
-		case "help", "version":
-		default:
-			return usageError{fmt.Errorf("no help on %q; coordd help lists the pages", strings.Join(topic, " "))}
-		}
-	}
-	_, err := io.WriteString(w, page)
-	return err
-}
-
-const helpOverview = `coordd is a coordination server: Redis clients in front, Raft behind.
-
-  coordd [serve] [SETTINGS]   run a node; without settings it is a whole cluster of one
-  coordd local [FLAGS]        run a cluster of several nodes on this machine, to try it out
-  coordd check DIR            verify a data folder on which no node runs
-  coordd recover DIR          the last resort, when the majority of a cluster is lost for good
-  coordd help serve           every setting, as flag, variable and line of a config file
-  coordd help local           the flags of coordd local
-  coordd help check           what is looked at
-  coordd help recover         what to do with a damaged folder, and what recovering may lose
-  coordd version              the version of this program
-
-One node, and a first command:
-
+const rootExample = `  # A single node
   coordd
   redis-cli SET greeting hello
 
-Three machines a, b and c, the same on each but for its own name, and the same
-two files on each: a secret of the nodes (head -c 32 /dev/urandom | base64), and
-the password of clients:
-
+  # Host a of a cluster on hosts a, b and c. All three share the client password
+  # and the cluster secret (head -c 32 /dev/urandom | base64).
   coordd serve --addr 0.0.0.0:6379 --advertise a:6379 --peer-advertise a:16379 \
       --bootstrap-expect 3 --join a:16379,b:16379,c:16379 \
       --cluster-secret-file /etc/coordd/secret \
       --requirepass-file /etc/coordd/password
-  redis-cli --askpass -h a SET greeting hello
+  redis-cli --askpass -h a SET greeting hello`
 
-The exit code is 0 after a stop that was asked for, 2 when the command line or a
-setting is wrong, and 1 when anything else fails; the reason is one line on
-standard error.
+const settingsHelp = `
+Each setting can be given in three ways, in order of precedence:
+
+  1. flag                   --request-timeout 5s
+  2. environment variable   COORDD_REQUEST_TIMEOUT=5s  (empty counts as unset)
+  3. config file            request-timeout 5s
+
+CONFIG GET uses the Redis name of a setting if there is one.
 `
 
-const helpCheck = `coordd check DIR
+const localHelp = `Run a cluster on this machine, one process per node, until Ctrl-C.
 
-Verifies the data folder of a node that does not run, and changes nothing: the
-checksums of all files and of each entry of the log, that the log has no gap and
-ends where it should, that terms and votes are there and fit it, that every
-snapshot and entry can be read by this version. It applies what it has read and
-prints the hash of each group's state, the entry it is of, and the members.
+Once every node responds, a table of the nodes and the line "ready" are printed
+to standard output. Node logs go to standard error. If a node exits, the others
+keep running. Running the command again on the same directory resumes the cluster.
 
-One line for each thing, "ok" or "BAD". The exit code is 0 when the folder is
-whole, and 1 when it is not, is in use, or cannot be looked at.
-`
+Settings after -- are passed to every node:
 
-const helpRecover = `coordd recover DIR [--yes]
+  coordd local --nodes 5 -- --reads lease`
 
-When a majority of the cluster runs, or can be started, there is nothing to
-recover: a node whose disk is lost or damaged comes back as a new one.
+const checkHelp = `Verify the data directory of a stopped node without changing it.
 
-  1. on a node that runs:  redis-cli CLUSTER FORGET ID   (ID: coordd check DIR, or
-                           CLUSTER NODES)
-  2. the damaged folder aside, and the node again with --join, on an empty one
+Checks file and log entry checksums, that the log is complete, that terms and
+votes match it, and that this version can read every snapshot and entry. Then
+replays the log and prints each group's state hash, last index and members.
 
-When the majority is lost for good, coordd recover DIR makes the newest state of
-this one folder a cluster of its own. Choose the folder with the highest entry
-(coordd check on each). It says what is lost, asks for the word recover (--yes
-answers beforehand), and keeps the old files within DIR. Acknowledged writes that
-this node had not got are lost. Node and cluster get new ids; old folders cannot
-join. Then start the node, and new ones on empty folders with --join.
+Each line starts with "ok" or "BAD". The exit status is 0 if the directory is
+healthy, and 1 if it is damaged, in use or unreadable.`
 
-A folder that a newer version has written is only for that version, or a newer one.
-`
+const recoverHelp = `Turn one node's data directory into a new single-node cluster.
 
-func serveHelp() string {
-	var page strings.Builder
-	page.WriteString(`coordd [serve] [--SETTING VALUE ...]
+Use this only when a majority of the nodes is permanently lost. Otherwise replace
+the damaged node:
 
-Each setting can be given in three places; the first that has it counts:
+  1. On a running node: redis-cli CLUSTER FORGET ID (find the ID with
+     CLUSTER NODES or coordd check DIR).
+  2. Start the node with --join on an empty data directory.
 
-  1. as a flag:                      --request-timeout 5s
-  2. as an environment variable:     COORDD_REQUEST_TIMEOUT=5s  (empty counts as unset)
-  3. as a line of the config file:   request-timeout 5s
+To recover, run coordd check on each surviving directory and choose the one with
+the highest log index. Acknowledged writes that this node did not receive are
+lost. The old files are kept inside DIR. The node and the cluster get new IDs, so
+other nodes must --join with empty data directories.
 
-CONFIG GET shows them under Redis's names, where Redis has one.
-`)
-	for _, part := range new(Settings).sections() {
-		fmt.Fprintf(&page, "\n%s\n", part.title)
-		for _, row := range part.rows {
-			fmt.Fprintf(&page, "\n  --%s %s   [%s]%s\n", row.name, row.form, envName(row.name), row.standardNote())
-			page.WriteString(wrap(row.doc, "      "))
+A directory written by a newer version of coordd needs that version or later.`
+
+// helpWithSettings extends cobra's help to list the settings by section, with their
+// environment variables. "coordd help" leaves them out.
+func helpWithSettings(defaultHelp func(*cobra.Command, []string)) func(*cobra.Command, []string) {
+	return func(cmd *cobra.Command, args []string) {
+		if cmd.HasParent() && cmd.Name() != "serve" {
+			defaultHelp(cmd, args)
+			return
+		}
+		for _, s := range standalone.Settings() {
+			cmd.Flags().Lookup(s.Name).Hidden = true
+		}
+		defaultHelp(cmd, args)
+		if cmd.HasParent() || cmd.Flags().Changed("help") {
+			printSettings(cmd)
 		}
 	}
-	return page.String()
 }
 
-func localHelp() string {
-	var page strings.Builder
-	page.WriteString(`coordd local [FLAGS] [-- SETTINGS]
-
-Runs a cluster on this machine, each node a process of its own, and keeps it
-running until Ctrl-C. When every node answers, a table of them and then the line
-"ready" appear on standard output; what the nodes say goes to standard error.
-The data stays: the same command on the same folder continues the cluster.
-A node that dies is reported, and the others go on.
-
-What stands after -- is given to every node, as any setting of coordd serve that
-is not a node's own: coordd local --nodes 5 -- --reads lease
-`)
-	for _, row := range new(localOptions).rows() {
-		fmt.Fprintf(&page, "\n  --%s%s\n", strings.TrimSpace(row.name+" "+row.form), row.standardNote())
-		page.WriteString(wrap(row.doc, "      "))
+func printSettings(cmd *cobra.Command) {
+	cmd.Print(settingsHelp)
+	section := ""
+	for _, s := range standalone.Settings() {
+		if s.Section != section {
+			section = s.Section
+			cmd.Printf("\n%s:\n", section)
+		}
+		cmd.Printf("\n  --%s %s   [%s]", s.Name, s.Syntax, s.Variable)
+		if s.Default != "" {
+			cmd.Print("   default ", s.Default)
+		}
+		cmd.Print("\n", wrap(s.Doc, "      "))
 	}
-	return page.String()
-}
-
-func (row setting) standardNote() string {
-	if row.standard == "" {
-		return ""
-	}
-	return "   default " + row.standard
 }
 
 // wrap breaks text into lines of at most 80 columns that begin with indent.

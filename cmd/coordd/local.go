@@ -1,12 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -15,7 +14,11 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"coordd/resp"
+	"coordd/ring"
+	"coordd/server/standalone"
 )
 
 // localOptions are the flags of `coordd local`.
@@ -29,21 +32,6 @@ type localOptions struct {
 
 	readyWithin time.Duration // from the start of the nodes to their first leaders
 	stopWithin  time.Duration // from SIGTERM to SIGKILL
-}
-
-func (o *localOptions) rows() []setting {
-	return []setting{
-		{"nodes", "", "N", "3", whole(&o.nodes, 1, maxVoters),
-			"Number of nodes, 1 to 9. A cluster goes on while more than half of them run."},
-		{"groups", "", "N", "1", whole(&o.groups, 1, maxGroups),
-			"Number of Raft groups that share the keys, 1 to 64; decided when the folder is first used, and not heeded after that."},
-		{"port", "", "PORT", "7001", whole(&o.port, 1, 65535-peerPortOffset),
-			"Client port of the first node, the next has the next; peer ports lie 10000 above. All on 127.0.0.1."},
-		{"dir", "", "DIR", "./coordd-local", text(&o.dir),
-			"Folder that holds one data folder for each node. Removing it removes the cluster."},
-		{"tls", "", "", "", flagged(&o.tls),
-			"Clients speak TLS, and nothing else is served. The certificate is made at each start; how to connect is shown then."},
-	}
 }
 
 // ownSettings are those that coordd local decides for each node.
@@ -60,71 +48,67 @@ type localNode struct {
 	dir        string
 }
 
-// runLocal runs `coordd local` with the arguments that follow the word local,
-// until ctx ends, and then stops the nodes and returns nil. It returns a
-// usageError where the arguments are wrong, and another error when the cluster
-// could not be started or none of its nodes is left. When it returns, no process
-// that it started runs any more.
-func runLocal(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	o, err := parseLocal(args)
-	if errors.Is(err, errHelp) {
-		return printHelp(stdout, []string{"local"})
+func localCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "local [flags] [-- SETTINGS]", Short: "Run a multi-node cluster on this machine", Long: localHelp,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			o, err := parseLocal(cmd)
+			if err != nil {
+				return err
+			}
+			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
 	}
-	if err != nil {
-		return err
-	}
-	return o.run(ctx, stdout, stderr)
+	// Numbers are strings here because pflag would read a leading zero as octal.
+	flags := cmd.Flags()
+	flags.String("nodes", "3", "run `N` nodes, 1 to 9")
+	flags.String("groups", "1", "shard a new cluster over `N` Raft groups, 1 to 64")
+	flags.String("port", "7001", "first client `PORT` on 127.0.0.1; peer ports are 10000 higher")
+	flags.String("dir", "./coordd-local", "keep the nodes' data directories in `DIR`")
+	flags.Bool("tls", false, "serve clients over TLS only, with a new self-signed certificate")
+	return cmd
 }
 
-func parseLocal(args []string) (localOptions, error) {
-	o := localOptions{readyWithin: 60 * time.Second, stopWithin: 10 * time.Second}
-	if end := slices.Index(args, "--"); end >= 0 {
-		args, o.extra = args[:end], args[end+1:]
+// parseLocal validates the parsed flags and arguments of coordd local.
+func parseLocal(cmd *cobra.Command) (localOptions, error) {
+	const maxPort = 65535 - standalone.PeerPortOffset
+	value := func(name string) string { return cmd.Flag(name).Value.String() }
+	o := localOptions{dir: value("dir"), tls: value("tls") == "true", readyWithin: 60 * time.Second, stopWithin: 10 * time.Second}
+	args := cmd.Flags().Args()
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		args, o.extra = args[:dash], args[dash:]
 	}
-	rows := o.rows()
-	flags, rest, err := readFlags("local", rows, args)
+	number := func(name string, p *int, limit int) (err error) {
+		if *p, err = strconv.Atoi(value(name)); err != nil || *p < 1 || *p > limit {
+			return usageError{fmt.Errorf("--%s: %q is not a whole number from 1 to %d", name, value(name), limit)}
+		}
+		return nil
+	}
+	err := cmp.Or(noArguments(cmd, args), number("nodes", &o.nodes, standalone.MaxVoters),
+		number("groups", &o.groups, ring.MaxGroups), number("port", &o.port, maxPort))
 	if err != nil {
 		return o, err
 	}
-	if len(rest) > 0 {
-		return o, usageError{fmt.Errorf("unexpected argument %q; see coordd help local", rest[0])}
-	}
-	chosen := readDefaults(rows)
-	for _, row := range rows {
-		g, given := flags[row.name]
-		if !given {
-			g, given = chosen[row.name]
-		}
-		if !given {
-			continue
-		}
-		if err := row.set(g.text); err != nil {
-			return o, g.refuse("%w", err)
-		}
-	}
-	if o.port+o.nodes-1 > 65535-peerPortOffset {
+	if o.port+o.nodes-1 > maxPort {
 		return o, usageError{fmt.Errorf("--port: %d leaves no room for %d nodes and their peer ports", o.port, o.nodes)}
 	}
-	own, _, err := readFlags("serve", new(Settings).rows(), o.extra)
-	if err != nil {
-		return o, err
-	}
+	extra, err := parseServeFlags(o.extra)
 	for _, name := range ownSettings {
-		if _, given := own[name]; given {
-			return o, usageError{fmt.Errorf("--%s: coordd local decides it for each node; see coordd help local", name)}
+		if _, given := extra[name]; given {
+			return o, usagef(cmd, "--%s: coordd local decides it for each node", name)
 		}
 	}
-	return o, nil
+	return o, err
 }
 
-func (o localOptions) places() []localNode {
+func (o localOptions) layout() []localNode {
 	nodes := make([]localNode, o.nodes)
 	for i := range nodes {
 		name := nodePrefix + strconv.Itoa(i+1)
 		nodes[i] = localNode{
 			name:       name,
 			clientAddr: net.JoinHostPort("127.0.0.1", strconv.Itoa(o.port+i)),
-			peerAddr:   net.JoinHostPort("127.0.0.1", strconv.Itoa(o.port+i+peerPortOffset)),
+			peerAddr:   net.JoinHostPort("127.0.0.1", strconv.Itoa(o.port+i+standalone.PeerPortOffset)),
 			dir:        filepath.Join(o.dir, name),
 		}
 	}
@@ -153,23 +137,23 @@ func (o localOptions) serveArgs(node localNode, all []localNode) []string {
 }
 
 func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
-	nodes := o.places()
+	nodes := o.layout()
 	// One line here is better than the same line from every node.
-	settings, err := parseSettings(o.serveArgs(nodes[0], nodes)[1:], os.Getenv)
+	cfg, err := loadConfig(o.serveArgs(nodes[0], nodes)[1:])
 	if err != nil {
 		return err
 	}
-	groups, err := founded(nodes)
+	groups, err := existingGroups(nodes)
 	if err != nil {
 		return err
 	}
 	if groups > 0 {
 		o.groups = groups
 	}
-	if err := o.checkPlaces(nodes); err != nil {
+	if err := o.preflight(nodes); err != nil {
 		return err
 	}
-	watch := clusterWatch{nodes: nodes, groups: o.groups, password: settings.Requirepass, dial: resp.Dial}
+	watch := clusterWatch{nodes: nodes, groups: o.groups, password: cfg.Get("requirepass"), dial: resp.Dial}
 	if o.tls {
 		if err := o.certificate().renew(); err != nil {
 			return err
@@ -180,18 +164,18 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	// it: keep that thread until no child is left.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	family, err := startFamily(nodes, func(n localNode) []string { return o.serveArgs(n, nodes) }, stderr)
+	supervisor, err := startSupervisor(nodes, func(n localNode) []string { return o.serveArgs(n, nodes) }, stderr)
 	if err != nil {
 		return err
 	}
-	defer family.stop(o.stopWithin)
-	family.forwardSIGHUP(ctx)
+	defer supervisor.stop(o.stopWithin)
+	supervisor.forwardSIGHUP(ctx)
 	if groups > 0 { // a cluster that has been founded goes on without one that cannot start
-		family.spare = (len(nodes) - 1) / 2
+		supervisor.spare = (len(nodes) - 1) / 2
 	}
-	watch.lost = func(name string) bool { _, lost := family.lost.Load(name); return lost }
+	watch.lost = func(name string) bool { _, lost := supervisor.lost.Load(name); return lost }
 
-	roles, err := family.during(ctx, o.readyWithin, watch.awaitReady)
+	roles, err := supervisor.during(ctx, o.readyWithin, watch.awaitReady)
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -201,7 +185,7 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if err := o.printTable(stdout, nodes, roles); err != nil {
 		return err
 	}
-	return family.watch(ctx)
+	return supervisor.watch(ctx)
 }
 
 func (o localOptions) printTable(w io.Writer, nodes []localNode, roles []string) error {

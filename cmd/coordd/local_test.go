@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"coordd/resp"
+	"coordd/server/standalone"
 )
 
 // tape is a writer that can be read while it is written.
@@ -58,7 +58,7 @@ func freePort(t *testing.T, n int) int {
 	for i := range count / n {
 		port := first + (os.Getpid()*37+i*n)%count
 		o := localOptions{nodes: n, port: port, dir: t.TempDir()}
-		if o.checkPlaces(o.places()) == nil {
+		if o.preflight(o.layout()) == nil {
 			return port
 		}
 	}
@@ -80,7 +80,11 @@ func startLocal(t *testing.T, behaviour string, nodes int, change func(*localOpt
 	t.Setenv(stubVariable, behaviour)
 	t.Setenv("GORACE", "atexit_sleep_ms=0") // else each stub needs a second to end under -race
 	args = append([]string{"--nodes", strconv.Itoa(nodes), "--port", strconv.Itoa(freePort(t, nodes)), "--dir", t.TempDir()}, args...)
-	o, err := parseLocal(args)
+	cmd := localCommand()
+	if err := cmd.ParseFlags(args); err != nil {
+		t.Fatal(err)
+	}
+	o, err := parseLocal(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +101,7 @@ func startLocal(t *testing.T, behaviour string, nodes int, change func(*localOpt
 	t.Cleanup(func() {
 		cancel()
 		<-ended
-		for _, n := range o.places() {
+		for _, n := range o.layout() {
 			if err := checkFree(n.clientAddr); err != nil {
 				t.Errorf("%s was left behind: %v", n.name, err)
 			}
@@ -141,7 +145,7 @@ func pidOf(t *testing.T, n localNode) int {
 func TestLocalCluster(t *testing.T) {
 	r := startLocal(t, "plain", 3, nil)
 	r.awaitReady(t)
-	nodes := r.options.places()
+	nodes := r.options.layout()
 	want := [][]string{{"node", "role", "clients", "peers", "data"}}
 	for i, role := range []string{"leader", "follower", "follower"} {
 		want = append(want, []string{nodes[i].name, role, nodes[i].clientAddr, nodes[i].peerAddr, nodes[i].dir})
@@ -215,7 +219,7 @@ func TestLocalWithoutThePassword(t *testing.T) {
 func TestLocalReportsANodeThatDies(t *testing.T) {
 	r := startLocal(t, "plain", 3, nil)
 	r.awaitReady(t)
-	nodes := r.options.places()
+	nodes := r.options.layout()
 	for i, report := range []string{
 		"coordd local: node-1 ended: signal: killed; 2 of 3 nodes run\n",
 		"coordd local: node-2 ended: signal: killed; 1 of 3 nodes run\n",
@@ -378,7 +382,7 @@ func TestChildrenDieWithTheirParent(t *testing.T) {
 		parent.Wait()
 	})
 	eventually(t, "the line ready", func() bool { return strings.HasSuffix(stdout.String(), "\nready\n") })
-	for _, n := range o.places() {
+	for _, n := range o.layout() {
 		t.Cleanup(func() { endStub(n) })
 		// Ctrl-C on a terminal goes to the group that is in the foreground.
 		if group, err := syscall.Getpgid(pidOf(t, n)); err != nil || group == syscall.Getpgrp() {
@@ -388,7 +392,7 @@ func TestChildrenDieWithTheirParent(t *testing.T) {
 	if err := parent.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range o.places() {
+	for _, n := range o.layout() {
 		eventually(t, "the end of "+n.name, func() bool { return checkFree(n.clientAddr) == nil })
 	}
 }
@@ -405,7 +409,7 @@ func endStub(n localNode) {
 func TestLocalExplainsItself(t *testing.T) {
 	for _, args := range [][]string{{"--help"}, {"--nodes", "2", "-h"}, {"--", "--help"}} {
 		var page strings.Builder
-		if err := runLocal(context.Background(), args, &page, io.Discard); err != nil || page.String() != localHelp() {
+		if err := run(t.Context(), append([]string{"local"}, args...), &page, io.Discard); err != nil || !strings.HasPrefix(page.String(), localHelp) {
 			t.Errorf("%q: %v, %q", args, err, page.String())
 		}
 	}
@@ -428,25 +432,25 @@ func TestLocalRefusesToStart(t *testing.T) {
 	}{
 		{[]string{"--port", strconv.Itoa(port), "--dir", t.TempDir()},
 			fmt.Sprintf("the client port of node-2: 127.0.0.1:%d is taken by another process; --port chooses others", port+1), false},
-		{[]string{"--port", strconv.Itoa(port + 1 - peerPortOffset), "--nodes", "1", "--dir", t.TempDir()},
+		{[]string{"--port", strconv.Itoa(port + 1 - standalone.PeerPortOffset), "--nodes", "1", "--dir", t.TempDir()},
 			fmt.Sprintf("the peer port of node-1: 127.0.0.1:%d is taken by another process; --port chooses others", port+1), false},
 		{[]string{"--port", free, "--dir", file}, "the data folder of node-1: mkdir " + file + ": not a directory", false},
 		{[]string{"--nodes", "10"}, `--nodes: "10" is not a whole number from 1 to 9`, true},
 		{[]string{"--groups", "65"}, `--groups: "65" is not a whole number from 1 to 64`, true},
 		{[]string{"--port", "55534"}, "--port: 55534 leaves no room for 3 nodes and their peer ports", true},
-		{[]string{"--reads", "lease"}, "flag provided but not defined: -reads; see coordd help local", true},
-		{[]string{"--tls=maybe"}, `--tls: "maybe" is neither true nor false`, true},
+		{[]string{"--reads", "lease"}, "unknown flag: --reads; see coordd help local", true},
+		{[]string{"--tls=maybe"}, `invalid argument "maybe" for "--tls" flag: strconv.ParseBool: parsing "maybe": invalid syntax; see coordd help local`, true},
 		{[]string{"node"}, `unexpected argument "node"; see coordd help local`, true},
 		{[]string{"--", "--addr", "a:1"}, "--addr: coordd local decides it for each node; see coordd help local", true},
 		{[]string{"--", "--reads", "fast"}, `--reads: "fast" is none of quorum, lease, stale`, true},
 		{[]string{"--", "more"}, `unexpected argument "more"; see coordd help serve`, true},
 	} {
 		t.Run(strings.Join(c.args, " "), func(t *testing.T) {
-			err := runLocal(context.Background(), c.args, io.Discard, io.Discard)
+			err := run(t.Context(), append([]string{"local"}, c.args...), io.Discard, io.Discard)
 			if err == nil || err.Error() != c.want {
 				t.Fatalf("error is\n%v, want\n%s", err, c.want)
 			}
-			if usage := errors.As(err, new(usageError)); usage != c.usage {
+			if usage := isUsageError(err); usage != c.usage {
 				t.Errorf("is a usage error: %v", usage)
 			}
 		})

@@ -68,11 +68,13 @@ func (c localCertificate) renew() error {
 
 // dial connects as a client that believes the certificate.
 func (c localCertificate) dial(ctx context.Context, addr string) (*resp.Client, error) {
-	believed, err := loadCAs(c.file, "")
+	cert, err := os.ReadFile(c.file)
 	if err != nil {
 		return nil, err
 	}
-	d := tls.Dialer{Config: &tls.Config{RootCAs: believed}}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(cert)
+	d := tls.Dialer{Config: &tls.Config{RootCAs: roots}}
 	nc, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err

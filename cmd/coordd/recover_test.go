@@ -16,7 +16,7 @@ func TestCheckTellsWhatANodeCanDoWithout(t *testing.T) {
 	dir, port := filepath.Join(t.TempDir(), "d"), freePort(t, 1)
 	s := startServe(t, "--addr", fmt.Sprintf("127.0.0.1:%d", port), "--dir", dir)
 	eventually(t, "a node", func() bool { return strings.Contains(s.stdout.String(), "next: ") })
-	c, err := resp.Dial(context.Background(), s.settings.Addr)
+	c, err := resp.Dial(context.Background(), s.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,13 +31,13 @@ func TestCheckTellsWhatANodeCanDoWithout(t *testing.T) {
 	spoil(t, dir, "group-1/snapshots/*/state.bin")
 	requireCheck(t, dir, "a node can start on it")
 	spoil(t, dir, "group-1/watermark")
-	requireCheck(t, dir, "coordd help recover tells what to do")
+	requireCheck(t, dir, "see coordd help recover")
 }
 
 func requireCheck(t *testing.T, dir, says string) {
 	t.Helper()
 	var out strings.Builder
-	err := runCheck([]string{dir}, &out)
+	err := runCheck(dir, &out)
 	if says == "" && err != nil || says != "" && (err == nil || !strings.Contains(err.Error(), says)) {
 		t.Errorf("the check ends with %v\n%s", err, out.String())
 	}

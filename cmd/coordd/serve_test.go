@@ -6,17 +6,22 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"coordd/resp"
+	"coordd/server"
+	"coordd/server/standalone"
 )
 
 // serving is a coordd serve in this process.
 type serving struct {
-	settings       Settings
+	addr           string
 	stdout, stderr tape
 	stop           func()
 }
@@ -25,9 +30,9 @@ type serving struct {
 func startServe(t *testing.T, args ...string) *serving {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &serving{settings: mustParse(t, args)}
+	s := &serving{addr: args[slices.Index(args, "--addr")+1]}
 	ended := make(chan error, 1)
-	go func() { ended <- serve(ctx, s.settings, &s.stdout, &s.stderr) }()
+	go func() { ended <- run(ctx, args, &s.stdout, &s.stderr) }()
 	s.stop = func() {
 		t.Helper()
 		if ctx.Err() != nil {
@@ -46,7 +51,7 @@ func startServe(t *testing.T, args ...string) *serving {
 func founders(t *testing.T) (args [3][]string, peers [3]string) {
 	t.Helper()
 	o := localOptions{nodes: 3, port: freePort(t, 3), dir: t.TempDir()}
-	for i, n := range o.places() {
+	for i, n := range o.layout() {
 		peers[i] = n.peerAddr
 		args[i] = []string{"--addr", n.clientAddr, "--peer-addr", n.peerAddr, "--dir", n.dir, "--bootstrap-expect", "3"}
 	}
@@ -71,7 +76,7 @@ func TestWaitingIsTold(t *testing.T) {
 	} {
 		eventually(t, want, func() bool { return strings.Contains(first.stderr.String(), want) })
 	}
-	conn, err := net.DialTimeout("tcp", first.settings.Addr, time.Second)
+	conn, err := net.DialTimeout("tcp", first.addr, time.Second)
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("a client gets %v, %v", conn, err)
 	}
@@ -93,7 +98,7 @@ func TestNodesAfterAnOutage(t *testing.T) {
 	}
 	first := startServe(t, args[0]...)
 	eventually(t, "it serves again", func() bool { return strings.Contains(first.stdout.String(), "next: ") })
-	c, err := resp.Dial(context.Background(), first.settings.Addr)
+	c, err := resp.Dial(context.Background(), first.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,8 +128,8 @@ func TestWhatIsNext(t *testing.T) {
 	} {
 		port := freePort(t, 1)
 		args := []string{
-			"--addr", fmt.Sprintf("127.0.0.1:%d", port), "--peer-addr", fmt.Sprintf("127.0.0.1:%d", port+peerPortOffset),
-			"--peer-advertise", fmt.Sprintf("127.0.0.1:%d", port+peerPortOffset), "--dir", filepath.Join(t.TempDir(), "data"),
+			"--addr", fmt.Sprintf("127.0.0.1:%d", port), "--peer-addr", fmt.Sprintf("127.0.0.1:%d", port+standalone.PeerPortOffset),
+			"--peer-advertise", fmt.Sprintf("127.0.0.1:%d", port+standalone.PeerPortOffset), "--dir", filepath.Join(t.TempDir(), "data"),
 		}
 		n := startServe(t, append(args, strings.Fields(c.args)...)...)
 		eventually(t, "what is next", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
@@ -132,5 +137,28 @@ func TestWhatIsNext(t *testing.T) {
 			t.Errorf("%s: it says\n%s, want\n%s", c.args, "next: "+next, c.want)
 		}
 		n.stop()
+	}
+}
+
+// An embedded node and coordd serve can each join the other.
+func TestEmbeddedAndStandaloneNodes(t *testing.T) {
+	port := freePort(t, 2)
+	addr := func(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
+	startServe(t, "--addr", addr(port), "--dir", t.TempDir())
+	embedded, err := server.Start(t.Context(), server.Config{
+		Dir: t.TempDir(), Addr: addr(0), Join: []string{addr(port + standalone.PeerPortOffset)},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer embedded.Close()
+	last := startServe(t, "--addr", addr(port+1), "--dir", t.TempDir(), "--join", embedded.PeerAddr())
+	eventually(t, "the third node", func() bool { return strings.Contains(last.stdout.String(), "next: ") })
+	for i, addr := range []string{addr(port), embedded.Addr(), last.addr} {
+		db := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})
+		if got, err := db.Incr(t.Context(), "k").Result(); got != int64(i+1) {
+			t.Errorf("INCR at %s: %d, %v", addr, got, err)
+		}
+		db.Close()
 	}
 }

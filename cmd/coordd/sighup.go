@@ -26,9 +26,9 @@ func onSIGHUP(ctx context.Context, f func()) {
 
 // forwardSIGHUP passes SIGHUP on to the nodes of coordd local until ctx ends. Call
 // it after starting them: until then they inherit that the signal is ignored.
-func (f *family) forwardSIGHUP(ctx context.Context) {
+func (s *supervisor) forwardSIGHUP(ctx context.Context) {
 	var nodes []*os.Process
-	for c := range f.alive {
+	for c := range s.alive {
 		nodes = append(nodes, c.cmd.Process)
 	}
 	onSIGHUP(ctx, func() {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"coordd/server/standalone"
 )
 
 // The tests of coordd local run this test binary in place of coordd: as the
@@ -26,14 +28,12 @@ func TestMain(m *testing.M) {
 	switch {
 	case behaviour == "":
 		os.Exit(m.Run())
-	case os.Args[1] == "timers":
-		showTimers()
 	case os.Args[1] == "serve":
 		os.Exit(stubNode(os.Args[2:], behaviour))
 	case os.Args[1] == "local":
 		ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 		defer cancel()
-		if err := runLocal(ctx, os.Args[2:], os.Stdout, os.Stderr); err != nil {
+		if err := run(ctx, os.Args[1:], os.Stdout, os.Stderr); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -50,12 +50,13 @@ func TestMain(m *testing.M) {
 //	orphan    knows no leader
 //	locked    asks for a password that it was not started with
 func stubNode(args []string, behaviour string) int {
-	s, err := parseSettings(args, os.Getenv)
+	cfg, err := loadConfig(args)
 	if err != nil {
 		fmt.Println(err)
 		return 2
 	}
-	node := filepath.Base(s.Dir)
+	password := cfg.Get("requirepass")
+	node := filepath.Base(cfg.Get("dir"))
 	does := func(word string) bool {
 		for _, b := range strings.Fields(behaviour) {
 			if b == word || b == word+"@"+node {
@@ -65,7 +66,7 @@ func stubNode(args []string, behaviour string) int {
 		return false
 	}
 	if does("locked") {
-		s.Requirepass = "of later"
+		password = "of later"
 	}
 	fmt.Printf("serving with %s\n", strings.Join(args, " "))
 	if does("dies") {
@@ -73,12 +74,12 @@ func stubNode(args []string, behaviour string) int {
 	}
 	terms := make(chan os.Signal, 1)
 	signal.Notify(terms, syscall.SIGTERM)
-	ln, err := net.Listen("tcp", s.Addr)
+	ln, err := net.Listen("tcp", cfg.Get("addr"))
 	if err != nil {
 		fmt.Println(err)
 		return 1
 	}
-	if err := os.WriteFile(filepath.Join(s.Dir, "pid"), []byte(strconv.Itoa(os.Getpid())), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(cfg.Get("dir"), "pid"), []byte(strconv.Itoa(os.Getpid())), 0o600); err != nil {
 		fmt.Println(err)
 		return 1
 	}
@@ -89,7 +90,7 @@ func stubNode(args []string, behaviour string) int {
 				return
 			}
 			if !does("mute") {
-				go stubAnswers(conn, s, node, does("orphan"))
+				go stubAnswers(conn, cfg, password, node, does("orphan"))
 			}
 		}
 	}()
@@ -104,11 +105,12 @@ func stubNode(args []string, behaviour string) int {
 
 // stubAnswers knows AUTH, ROLE and INFO; node N leads every group whose number
 // leaves the same rest as N when it is divided by the number of nodes.
-func stubAnswers(conn net.Conn, s Settings, node string, orphan bool) {
+func stubAnswers(conn net.Conn, cfg *standalone.Config, password, node string, orphan bool) {
 	defer conn.Close()
 	number, _ := strconv.Atoi(strings.TrimPrefix(node, nodePrefix))
-	nodes := max(1, len(s.Join))
-	open := s.Requirepass == ""
+	nodes := strings.Count(cfg.Get("join"), ",") + 1
+	groups, _ := strconv.Atoi(cfg.Get("groups"))
+	open := password == ""
 	in := bufio.NewReader(conn)
 	for {
 		args, err := readStubCommand(in)
@@ -117,7 +119,7 @@ func stubAnswers(conn net.Conn, s Settings, node string, orphan bool) {
 		}
 		var answer string
 		switch {
-		case args[0] == "AUTH" && args[1] == s.Requirepass:
+		case args[0] == "AUTH" && args[1] == password:
 			open, answer = true, "+OK\r\n"
 		case !open:
 			answer = "-NOAUTH Authentication required.\r\n"
@@ -125,7 +127,7 @@ func stubAnswers(conn net.Conn, s Settings, node string, orphan bool) {
 			answer = "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n"
 		case args[0] == "INFO":
 			info := "# Raft\r\n"
-			for group := 1; group <= s.Groups; group++ {
+			for group := 1; group <= groups; group++ {
 				role, leader := "follower", "somebody:1"
 				if group%nodes == number%nodes {
 					role = "leader"

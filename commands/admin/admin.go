@@ -53,6 +53,9 @@ type Config struct {
 	Now func() time.Time
 	// WallTime is the cluster's time of day, as TIME reports it. nil: Now.
 	WallTime func() time.Time
+
+	// SharedProcess is set for an embedded node, where MEMORY PURGE must not force a GC.
+	SharedProcess bool
 }
 
 // Users says who may log in. It may change at any time.

@@ -16,7 +16,7 @@ func (a *admin) memory() []commands.Spec {
 		{Name: "memory|doctor", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Says whether this node's memory looks healthy.", Conn: a.memoryDoctor},
 		{Name: "memory|help", Arity: 2, Flags: always, Since: "4.0.0", Summary: "Lists the subcommands.", Conn: a.help("memory")},
 		{Name: "memory|malloc-stats", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Lists the figures of the Go runtime's memory.", Conn: mallocStats},
-		{Name: "memory|purge", Arity: 2, Flags: commands.AllShards | commands.AllSucceeded, Since: "4.0.0", Summary: "Gives memory that is not in use back to the system.", Conn: memoryPurge},
+		{Name: "memory|purge", Arity: 2, Flags: commands.AllShards | commands.AllSucceeded, Since: "4.0.0", Summary: "Gives memory that is not in use back to the system.", Conn: a.memoryPurge},
 		{Name: "memory|stats", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Tells what this node's memory is used for.", Conn: a.memoryStats},
 	}
 }
@@ -112,8 +112,10 @@ func (a *admin) memoryDoctor(*commands.Client, []string) resp.Reply {
 	return resp.Verbatim(strings.Join(advice, "\n") + "\n")
 }
 
-func memoryPurge(*commands.Client, []string) resp.Reply {
-	debug.FreeOSMemory()
+func (a *admin) memoryPurge(*commands.Client, []string) resp.Reply {
+	if !a.SharedProcess {
+		debug.FreeOSMemory()
+	}
 	return resp.OK
 }
 

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"coordd/server/standalone"
+)
+
+// run executes a command line.
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
+	root := rootCommand(stdout, stderr)
+	args = withCommand(args)
+	cmd, _, _ := root.Find(args[:1]) // root for an unknown command, which Execute reports
+	root.SetArgs(normalizeFlags(cmd.Flags(), args))
+	return root.ExecuteContext(ctx)
+}
+
+func rootCommand(stdout, stderr io.Writer) *cobra.Command {
+	version := fmt.Sprintf("coordd %s (%s, %s/%s)\n", standalone.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	root := &cobra.Command{
+		Use: "coordd", Long: rootHelp, Example: rootExample, Version: standalone.Version(),
+		Args: noSubcommand, RunE: runServe,
+		SilenceErrors: true, SilenceUsage: true,
+	}
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	root.SetVersionTemplate(version)
+	root.SetFlagErrorFunc(flagError)
+	addSettingFlags(root)
+	root.AddCommand(serveCommand(), localCommand(), checkCommand(), recoverCommand(), &cobra.Command{
+		Use: "version", Short: "Print the version", DisableFlagParsing: true,
+		Run: func(cmd *cobra.Command, _ []string) { cmd.Print(version) },
+	})
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	// By default these two succeed on an unknown argument.
+	help, _, _ := root.Find([]string{"help"})
+	help.Args = func(_ *cobra.Command, args []string) error {
+		topic, rest, _ := root.Find(args)
+		return noSubcommand(topic, rest)
+	}
+	completion, _, _ := root.Find([]string{"completion"})
+	completion.Args, completion.Run = noSubcommand, root.HelpFunc()
+	root.SetHelpFunc(helpWithSettings(root.HelpFunc()))
+	return root
+}
+
+// withCommand inserts the default command, serve, if args name none.
+func withCommand(args []string) []string {
+	if len(args) > 0 {
+		if name := strings.TrimLeft(args[0], "-"); name == args[0] || slices.Contains([]string{"h", "help", "v", "version"}, name) {
+			return args
+		}
+	}
+	return append([]string{"serve"}, args...)
+}
+
+// normalizeFlags translates the syntax of Go's flag package for pflag: a long flag may
+// have a single dash, and whatever follows a help flag is ignored.
+func normalizeFlags(flags *pflag.FlagSet, args []string) []string {
+	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
+		return args
+	}
+	args = slices.Clone(args)
+	for i := 0; i < len(args) && args[i] != "--"; i++ {
+		arg, isFlag := strings.CutPrefix(args[i], "-")
+		if !isFlag {
+			continue
+		}
+		arg = strings.TrimPrefix(arg, "-")
+		name, _, hasValue := strings.Cut(arg, "=")
+		if name == "h" || name == "help" {
+			return append(args[:i], "--help")
+		}
+		if len(name) > 1 {
+			args[i] = "--" + arg
+		}
+		if f := flags.Lookup(name); f != nil && f.NoOptDefVal == "" && !hasValue {
+			i++ // the value may start with a dash
+		}
+	}
+	return args
+}
+
+func noSubcommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	return usagef(cmd, "unknown command %q%s", args[0], suggest(cmd, args[0]))
+}
+
+func noArguments(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	return usagef(cmd, "unexpected argument %q", args[0])
+}
+
+func flagError(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return usagef(cmd, "%v", err)
+	}
+	if !cmd.HasParent() && cmd.Flags().NArg() > 0 {
+		return noSubcommand(cmd, cmd.Flags().Args())
+	}
+	// cobra only suggests commands, so present the flags to it as commands.
+	var flags cobra.Command
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { flags.AddCommand(&cobra.Command{Use: "--" + f.Name, RunE: noArguments}) })
+	return usagef(cmd, "%v%s", err, suggest(&flags, "--"+unknown.GetSpecifiedName()))
+}
+
+// suggest names the subcommands of cmd that resemble typed.
+func suggest(cmd *cobra.Command, typed string) string {
+	cmd.SuggestionsMinimumDistance = 2
+	if similar := cmd.SuggestionsFor(typed); len(similar) > 0 {
+		return " (did you mean " + strings.Join(similar, " or ") + "?)"
+	}
+	return ""
+}
+
+// usagef returns a one-line usageError that points to the help of cmd.
+func usagef(cmd *cobra.Command, format string, args ...any) error {
+	help := "coordd help"
+	if cmd.Name() != "coordd" {
+		help += " " + cmd.Name()
+	}
+	return usageError{fmt.Errorf("%s; see %s", fmt.Sprintf(format, args...), help)}
+}

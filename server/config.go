@@ -1,0 +1,154 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"net"
+	"strconv"
+	"strings"
+
+	"coordd/server/internal/settings"
+)
+
+// Config configures an embedded node. The zero value is a single-node cluster with the
+// defaults of the coordd command. Environment variables are ignored.
+type Config struct {
+	// Dir is the data directory, created if missing. Default: ./coordd-data.
+	Dir string
+	// Addr is the HOST:PORT to serve clients on. Port 0 picks a free port.
+	// Default: 127.0.0.1:6379.
+	Addr string
+	// PeerAddr is the HOST:PORT to serve other nodes on. Port 0 picks a free port and
+	// prefers the same one after a restart. Default: the client port plus 10000, or
+	// port 0 if Addr has port 0 or Listener is set.
+	PeerAddr string
+	// Advertise and PeerAdvertise are the addresses that clients and peers are told to
+	// dial. They are required with a wildcard host. Port 0 stands for the picked port.
+	Advertise, PeerAdvertise string
+
+	// BootstrapExpect is the number of nodes that form a new cluster together. Leave it
+	// 0 for a single node, or to join an existing cluster.
+	BootstrapExpect int
+	// Join lists peer addresses of the cluster. It may include this node's own.
+	Join []string
+	// Groups is the number of Raft groups that a new cluster shards keys over. Default: 1.
+	Groups int
+
+	// Password is the password of the default user (requirepass).
+	Password string
+	// ClusterSecret authenticates and encrypts peer connections. A peer port that is not
+	// on loopback needs it, or peer TLS.
+	ClusterSecret string
+
+	// Settings holds any setting of "coordd help serve", by flag name and with its
+	// command-line meaning: {"request-timeout": "2s"}. Fields and Settings override a
+	// file named by "config". Giving a setting both as a field and here is an error.
+	Settings map[string]string
+
+	// Listener and PeerListener replace Addr and PeerAddr, and must have HOST:PORT
+	// addresses. The server closes them, even if Start fails.
+	Listener, PeerListener net.Listener
+	// TLSConfig makes the client port serve TLS only. If the tls-port setting is given,
+	// it applies to that port instead and the client port stays plain.
+	TLSConfig *tls.Config
+	// PeerTLSConfig enables mutual TLS 1.3 between nodes, like tls-cluster. It needs RootCAs,
+	// and Certificates or GetCertificate. Any server certificate signed by RootCAs is
+	// accepted, whatever its name, unless VerifyPeerCertificate or VerifyConnection
+	// rejects it. Other fields are ignored.
+	PeerTLSConfig *tls.Config
+
+	// Logger receives the log, at the levels it enables unless log-level is set.
+	// Default: warnings and errors go to slog.Default().
+	Logger *slog.Logger
+}
+
+// values merges the fields, Settings and the config file.
+func (c *Config) values() (settings.Values, error) {
+	values := settings.Values{}
+	for name, text := range c.Settings {
+		values[name] = settings.Value{Text: text, From: fmt.Sprintf("Config.Settings[%q]", name)}
+	}
+	peerTLS := ""
+	if c.PeerTLSConfig != nil {
+		peerTLS = "yes"
+	}
+	for _, f := range []struct{ field, name, text string }{
+		{"Dir", "dir", c.Dir},
+		{"Addr", "addr", c.Addr},
+		{"Listener", "addr", addrOf(c.Listener)},
+		{"PeerAddr", "peer-addr", c.PeerAddr},
+		{"PeerListener", "peer-addr", addrOf(c.PeerListener)},
+		{"Advertise", "advertise", c.Advertise},
+		{"PeerAdvertise", "peer-advertise", c.PeerAdvertise},
+		{"BootstrapExpect", "bootstrap-expect", nonZero(c.BootstrapExpect)},
+		{"Join", "join", strings.Join(c.Join, ",")},
+		{"Groups", "groups", nonZero(c.Groups)},
+		{"Password", "requirepass", c.Password},
+		{"ClusterSecret", "cluster-secret", c.ClusterSecret},
+		{"PeerTLSConfig", "tls-cluster", peerTLS},
+	} {
+		if f.text == "" {
+			continue
+		}
+		if other, ok := values[f.name]; ok {
+			return nil, settings.Invalidf("Config.%s conflicts with %s: set only one", f.field, other.From)
+		}
+		values[f.name] = settings.Value{Text: f.text, From: "Config." + f.field}
+	}
+	return values.WithConfigFile()
+}
+
+func addrOf(ln net.Listener) string {
+	if ln == nil {
+		return ""
+	}
+	return ln.Addr().String()
+}
+
+func nonZero(n int) string {
+	if n == 0 {
+		return ""
+	}
+	return strconv.Itoa(n)
+}
+
+// logHandler returns where the log goes, and defaults log-level to the level of Logger.
+func (c *Config) logHandler(ctx context.Context, values settings.Values) slog.Handler {
+	if c.Logger == nil {
+		return slog.Default().Handler()
+	}
+	for _, level := range []slog.Level{slog.LevelDebug, slog.LevelInfo} {
+		if _, set := values["log-level"]; !set && c.Logger.Enabled(ctx, level) {
+			values["log-level"] = settings.Value{Text: strings.ToLower(level.String())}
+		}
+	}
+	return c.Logger.Handler()
+}
+
+// applyClientTLS turns the client port into the TLS port, unless tls-port names another.
+func (c *Config) applyClientTLS(values settings.Values) error {
+	t := c.TLSConfig
+	if t == nil {
+		return nil
+	}
+	if len(t.Certificates) == 0 && t.GetCertificate == nil && t.GetConfigForClient == nil {
+		return settings.Invalidf("Config.TLSConfig has no certificate")
+	}
+	if port, err := strconv.Atoi(cmp.Or(values["tls-port"].Text, "0")); port != 0 || err != nil {
+		return nil
+	}
+	addr := values["addr"]
+	host, port, err := net.SplitHostPort(cmp.Or(addr.Text, settings.DefaultAddr))
+	if err != nil {
+		return settings.Invalidf("%s: %w", addr.From, err)
+	}
+	values["addr"] = settings.Value{Text: net.JoinHostPort(host, "0"), From: addr.From}
+	values["tls-port"] = settings.Value{Text: port, From: addr.From}
+	if _, announced, err := net.SplitHostPort(values["advertise"].Text); err == nil {
+		values["cluster-announce-tls-port"] = cmp.Or(values["cluster-announce-tls-port"], settings.Value{Text: announced})
+	}
+	return nil
+}

@@ -1,0 +1,206 @@
+// Package certs loads TLS certificates and sets up peer authentication.
+package certs
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"coordd/commands/config"
+	"coordd/server/internal/textfile"
+)
+
+// Files are what this node shows and whom it believes, as the settings
+// and the files that they name are now. Safe for many goroutines.
+type Files struct {
+	setting  func(name string) string // its value in effect
+	forPeers bool                     // the files also authenticate peers
+	log      *slog.Logger
+	current  atomic.Pointer[credentials] // nil until Load
+	rejected string                      // stamp of the last unusable files; used only by ReloadIfChanged
+}
+
+// credentials are certificates as they were at one moment. They never change.
+type credentials struct {
+	own     tls.Certificate
+	cas     *x509.CertPool // nil: nobody is believed
+	clients *tls.Config
+	stamp   string // of the settings and files that they come from
+}
+
+// NewFiles returns Files that have not been loaded yet.
+func NewFiles(setting func(name string) string, forPeers bool, log *slog.Logger) *Files {
+	return &Files{setting: setting, forPeers: forPeers, log: log}
+}
+
+// ReloadIfChanged reloads the files if any has changed. Unusable files are logged once.
+// It must not be called concurrently with itself.
+func (c *Files) ReloadIfChanged() {
+	stamp := stampFiles(c.setting)
+	if stamp == c.current.Load().stamp || stamp == c.rejected {
+		return
+	}
+	c.rejected = ""
+	if err := c.Load(); err != nil {
+		c.log.Warn("the changed TLS files cannot be used, keeping the current certificates", "error", err)
+		c.rejected = stamp
+	}
+}
+
+// Load reads all files and uses them from now on.
+func (c *Files) Load() error {
+	loaded, err := loadCredentials(c.forPeers, c.setting)
+	if err == nil {
+		c.current.Store(loaded)
+	}
+	return err
+}
+
+// ClientConfig is the configuration for the next client's connection.
+func (c *Files) ClientConfig() *tls.Config { return c.current.Load().clients }
+
+// Prepare answers a CONFIG SET of some settings: if it is about TLS, the files
+// that are named then must be fit for use.
+func (c *Files) Prepare(values map[string]string) (done func(), refusal string) {
+	affectsTLS := false
+	for name := range values {
+		affectsTLS = affectsTLS || strings.HasPrefix(name, "tls-")
+	}
+	if !affectsTLS || c.current.Load() == nil {
+		return func() {}, ""
+	}
+	loaded, err := loadCredentials(c.forPeers, func(name string) string {
+		if value, changes := values[name]; changes {
+			return value
+		}
+		return c.setting(name)
+	})
+	if err != nil {
+		c.log.Warn("CONFIG SET names TLS files that cannot be used", "error", err)
+		return nil, "Unable to update TLS configuration. Check server logs."
+	}
+	return func() { c.current.Store(loaded) }, ""
+}
+
+// loadCredentials reads the files that settings name. The stamp is taken first:
+// what changes meanwhile is seen as a change later.
+func loadCredentials(forPeers bool, setting func(name string) string) (*credentials, error) {
+	c := &credentials{stamp: stampFiles(setting)}
+	var err error
+	if c.own, err = loadKeyPair(setting("tls-cert-file"), setting("tls-key-file")); err != nil {
+		return nil, fmt.Errorf("tls-cert-file and tls-key-file: %w", err)
+	}
+	if c.cas, err = loadCAs(setting("tls-ca-cert-file"), setting("tls-ca-cert-dir")); err != nil {
+		return nil, err
+	}
+	// A configuration of its own for each set of files also means keys of its own
+	// for resumed sessions: who was believed under the one is asked again.
+	c.clients = &tls.Config{Certificates: []tls.Certificate{c.own}, ClientCAs: c.cas}
+	c.clients.MinVersion, c.clients.MaxVersion = config.TLSVersions(setting("tls-protocols"))
+	switch setting("tls-auth-clients") {
+	case "yes":
+		c.clients.ClientAuth = tls.RequireAndVerifyClientCert
+	case "optional":
+		c.clients.ClientAuth = tls.VerifyClientCertIfGiven
+	}
+	if c.cas == nil && (c.clients.ClientAuth != tls.NoClientCert || forPeers) {
+		return nil, errors.New("without tls-ca-cert-file or tls-ca-cert-dir nobody's certificate can be judged")
+	}
+	return c, nil
+}
+
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := textfile.Read(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.Read(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+// loadCAs reads a file and a folder of certificates, either or both; nil where
+// neither is named.
+func loadCAs(file, dir string) (*x509.CertPool, error) {
+	if file == "" && dir == "" {
+		return nil, nil
+	}
+	pool := x509.NewCertPool()
+	if file != "" {
+		text, err := textfile.Read(file)
+		if err != nil {
+			return nil, fmt.Errorf("tls-ca-cert-file: %w", err)
+		}
+		if !pool.AppendCertsFromPEM(text) {
+			return nil, fmt.Errorf("tls-ca-cert-file: %s holds no certificate", file)
+		}
+	}
+	if dir != "" {
+		found := false
+		paths, err := filesIn(dir)
+		if err != nil {
+			return nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
+		}
+		for _, path := range paths {
+			text, err := textfile.Read(path)
+			if err != nil {
+				return nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
+			}
+			found = pool.AppendCertsFromPEM(text) || found
+		}
+		if !found {
+			return nil, fmt.Errorf("tls-ca-cert-dir: no file of %s holds a certificate", dir)
+		}
+	}
+	return pool, nil
+}
+
+func filesIn(dir string) (paths []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if !e.IsDir() {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths, err
+}
+
+// tlsSettings are those that credentials come from.
+var tlsSettings = []string{"tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-ca-cert-dir", "tls-auth-clients", "tls-protocols"}
+
+// stampFiles is a text that is another one when a setting, or a file that one
+// names, is.
+func stampFiles(setting func(name string) string) string {
+	var stamp strings.Builder
+	note := func(path string) {
+		info, err := os.Stat(path)
+		if err != nil {
+			fmt.Fprintln(&stamp, path, err)
+			return
+		}
+		fmt.Fprintln(&stamp, path, info.Size(), info.ModTime().UnixNano())
+	}
+	for _, name := range tlsSettings {
+		value := setting(name)
+		fmt.Fprintln(&stamp, name, value)
+		switch {
+		case value == "":
+		case name == "tls-ca-cert-dir":
+			paths, _ := filesIn(value) // an error shows when it is loaded
+			for _, path := range paths {
+				note(path)
+			}
+		case strings.HasSuffix(name, "-file"):
+			note(value)
+		}
+	}
+	return stamp.String()
+}

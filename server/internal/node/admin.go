@@ -1,0 +1,43 @@
+package node
+
+import (
+	"errors"
+	"math/rand/v2"
+
+	"coordd/commands/session"
+	"coordd/resp"
+	"coordd/ring"
+)
+
+// saveAll takes a snapshot of every group on this node, one after another, and
+// returns when all are on disk. Raft's own log tells why one failed.
+func (n *Node) saveAll() (err error) {
+	for id := range uint32(n.raft.Groups() + 1) {
+		err = errors.Join(err, n.raft.Group(id).Snapshot())
+	}
+	return err
+}
+
+// readKey carries out a read of one key as a session would.
+func (n *Node) readKey(db int, args []string) resp.Reply {
+	spec, refusal := n.table.Resolve(args)
+	if spec == nil {
+		return refusal
+	}
+	id := firstGroup
+	for i := range spec.Keys.In(args) {
+		id = n.ring.Owner(ring.SlotOf(args[i]))
+	}
+	ctx, cancel := n.requestContext()
+	defer cancel()
+	now, err := n.raft.Group(uint32(id)).Read(ctx)
+	if err != nil {
+		return n.noLeader()
+	}
+	return n.engines[id].View(now, rand.Uint64(), db, spec, args)
+}
+
+// noLeader is the answer when nobody could be reached in time.
+func (n *Node) noLeader() resp.Reply {
+	return resp.Error(session.NoLeader(n.settings.RequestTimeout))
+}

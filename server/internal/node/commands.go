@@ -1,0 +1,69 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/admin"
+	"coordd/commands/config"
+	"coordd/commands/script"
+	"coordd/commands/session"
+)
+
+// commandTable joins the commands of all packages.
+func (n *Node) commandTable() (*commands.Table, error) {
+	own, err := admin.Groups(admin.Config{
+		Table:   func() *commands.Table { return n.table },
+		Clients: n.clients.All,
+		Unblock: n.blocker.Unblock,
+		Users:   n.users,
+		Cluster: clusterView{n},
+		Node:    n.nodeInfo,
+		Keys:    n.keys,
+		Read:    n.readKey,
+		Pauses:  n.pauses, Statistics: n.observed,
+		Save: n.saveAll,
+		Stop: func() { n.stop(ErrShutdown) },
+		Now:  time.Now,
+
+		SharedProcess: n.opts.GC == nil,
+		WallTime:      func() time.Time { return n.raft.Group(1).WallTime() },
+		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },
+	})
+	if err != nil {
+		return nil, err
+	}
+	discoveryCommands, err := n.discoveryCommands()
+	if err != nil {
+		return nil, err
+	}
+	scripting, err := n.scripting()
+	if err != nil {
+		return nil, err
+	}
+	settings, err := config.Groups(config.Config{
+		Table:    func() *commands.Table { return n.table },
+		Settings: n.live, Decide: n.proposeShared, SetPassword: n.users.SetPassword, Still: n.reauthorize, Prepare: n.prepare, Rewrite: n.settings.Rewrite, ResetStats: n.resetStats,
+		PrepareShared: n.prepareShared,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, n.observed.Groups())...), nil
+}
+
+// scripting are the commands that run clients' programs.
+func (n *Node) scripting() ([]commands.Group, error) {
+	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
+	return script.Groups(script.Config{
+		Table:  func() *commands.Table { return n.table },
+		Owner:  n.owner,
+		Groups: func() int { return n.groups },
+		Log: func(level int, message string) {
+			n.log.Log(context.Background(), levels[level], message, "from", "script")
+		},
+	})
+}

@@ -1,0 +1,174 @@
+package node
+
+import (
+	"errors"
+	"log/slog"
+	"math"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/acl"
+	"coordd/commands/admin"
+	"coordd/commands/config"
+	"coordd/commands/observe"
+	"coordd/raftfsm"
+	"coordd/resp"
+)
+
+// firstGroup is the group whose state holds what concerns the whole cluster.
+const firstGroup = 1
+
+// watchSettings has the parts of the node follow what CONFIG SET changes.
+func (n *Node) watchSettings() {
+	for _, name := range []string{
+		"maxclients", "timeout", "tcp-keepalive", "proto-max-bulk-len", "client-query-buffer-limit", "client-output-buffer-limit",
+	} {
+		n.live.Watch(name, func(string) { n.wire.SetLimits(n.wireLimits()) })
+	}
+	for _, name := range observe.Settings {
+		n.live.Watch(name, func(value string) { n.observed.Set(name, value) })
+	}
+	n.live.Watch("maxmemory", func(string) { n.memory.SetLimit(uint64(n.live.Int("maxmemory"))) })
+	n.live.Watch("tracking-table-max-keys", func(string) { n.tracker.Limit() })
+	n.live.Watch("max-feature-version", func(string) { n.raft.SetMaxFeatureVersion(int(n.live.Int("max-feature-version"))) })
+	n.live.Watch("loglevel", func(word string) { n.level.Set(n.slogLevel(word)) })
+	n.live.Watch("notify-keyspace-events", func(value string) {
+		classes, _ := config.Events(value) // was judged when it was set
+		if classes&(commands.EventsByKey|commands.EventsByName) == 0 {
+			classes = 0 // nobody could hear them
+		}
+		for _, e := range n.engines[1:] {
+			e.Listen(classes)
+		}
+		n.hub.SetEvents(classes)
+	})
+}
+
+func (n *Node) wireLimits() resp.Limits {
+	keepAlive := time.Duration(n.live.Int("tcp-keepalive")) * time.Second
+	if keepAlive == 0 {
+		keepAlive = -1 // resp's word for never
+	}
+	output := config.OutputLimits(n.live.Get("client-output-buffer-limit"))
+	return resp.Limits{
+		Normal: outputLimit(output["normal"]), PubSub: outputLimit(output["pubsub"]),
+		MaxClients: int(n.live.Int("maxclients")),
+		MaxBulk:    int(n.live.Int("proto-max-bulk-len")), MaxQuery: int(n.live.Int("client-query-buffer-limit")),
+		IdleTimeout: time.Duration(n.live.Int("timeout")) * time.Second, KeepAlive: keepAlive,
+	}
+}
+
+func outputLimit(l config.OutputLimit) resp.OutputLimit {
+	return resp.OutputLimit{Hard: int(l.Hard), Soft: int(l.Soft), SoftFor: time.Duration(min(l.SoftSeconds, math.MaxInt32)) * time.Second}
+}
+
+// slogLevel is the level for Redis's word. As long as the word is the one that
+// the node started with, its own setting says it better.
+func (n *Node) slogLevel(word string) slog.Level {
+	if word == n.settings.RedisConfig()["loglevel"] {
+		return n.settings.Level()
+	}
+	switch word {
+	case "debug":
+		return slog.LevelDebug
+	case "warning":
+		return slog.LevelWarn
+	case "nothing":
+		return slog.LevelError // which tells why a node has ended
+	}
+	return slog.LevelInfo
+}
+
+// observe takes what an entry of a group did beside its replies.
+// group counts from 0.
+func (n *Node) observe(group int, done *commands.Effects) {
+	if done.Restored && group == firstGroup-1 {
+		settings, users := n.stored()
+		n.applySettings(settings)
+		n.applyUsers(users)
+	}
+	for _, effect := range done.Emitted {
+		switch d := effect.(type) {
+		case config.Decided:
+			n.applySettings(d)
+		case acl.Decided:
+			n.applyUsers(d)
+		}
+	}
+}
+
+// stored is what the cluster has decided, as the state of the first group has it.
+func (n *Node) stored() (config.Decided, acl.Decided) {
+	read := func(name string) resp.Reply {
+		return n.engines[firstGroup].View(0, 0, 0, n.table.Lookup(name), []string{name})
+	}
+	return config.Stored(read(config.GetName)), acl.Stored(read(acl.GetName))
+}
+
+// applySettings takes over settings of the cluster and has them remembered.
+func (n *Node) applySettings(d config.Decided) {
+	n.live.SetShared(d)
+	n.settingsCache.put(d)
+}
+
+// proposeShared has the log of the first group carry out a command about the cluster as
+// a whole. When it returns, this node has applied it.
+func (n *Node) proposeShared(args []string) resp.Reply {
+	ctx, cancel := n.requestContext()
+	defer cancel()
+	group := n.raft.Group(firstGroup)
+	replies, err := group.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
+	switch {
+	case errors.Is(err, raftfsm.ErrUnavailable):
+		return n.noLeader()
+	case errors.Is(err, raftfsm.ErrTooLarge): // such as the rules of a user, which grow with each ACL SETUSER
+		return resp.Error("ERR " + err.Error())
+	case err != nil:
+		return resp.Error("UNKNOWN the outcome is not known: the leader was lost, or too slow, while committing it; it was applied once or not at all")
+	}
+	reply, _, err := resp.Parse(replies[0])
+	if err != nil {
+		panic("a reply of the log does not parse: " + err.Error())
+	}
+	if !reply.IsError() {
+		// It is decided in any case: a node that cannot reach the others now will
+		// follow when it can.
+		_, _ = group.ReadIndex(ctx)
+	}
+	return reply
+}
+
+// resetStats is CONFIG RESETSTAT: from now on INFO counts anew.
+func (n *Node) resetStats() {
+	counters := n.counters()
+	n.statsBase.Store(&counters)
+	n.observed.Reset()
+}
+
+// counters are the fields of admin.Node that count from the start of the process.
+func (n *Node) counters() (stats admin.Node) {
+	wire, done := n.wire.Stats(), n.handler.Stats()
+	stats.Connections, stats.Rejected = wire.Total+wire.Rejected, wire.Rejected+wire.TurnedAway
+	stats.BytesIn, stats.BytesOut = wire.BytesIn, wire.BytesOut
+	stats.Commands, stats.Errors = done.Commands, done.Errors
+	stats.Denied = admin.Denied(n.users.Stats())
+	return stats
+}
+
+// countersSinceReset are those since the last CONFIG RESETSTAT.
+func (n *Node) countersSinceReset() admin.Node {
+	stats := n.counters()
+	if was := n.statsBase.Load(); was != nil {
+		stats.Connections -= was.Connections
+		stats.Rejected -= was.Rejected
+		stats.BytesIn -= was.BytesIn
+		stats.BytesOut -= was.BytesOut
+		stats.Commands -= was.Commands
+		stats.Errors -= was.Errors
+		stats.Denied.Auth -= was.Denied.Auth
+		stats.Denied.Command -= was.Denied.Command
+		stats.Denied.Key -= was.Denied.Key
+		stats.Denied.Channel -= was.Denied.Channel
+	}
+	return stats
+}

@@ -1,0 +1,58 @@
+package node
+
+import (
+	"coordd/commands"
+	"coordd/commands/pubsub"
+	"coordd/commands/sentinel"
+	"coordd/commands/session"
+	"coordd/commands/tracking"
+	"coordd/ring"
+)
+
+// outlet hands the effects of a group's entries to all who live on them, each in
+// its turn. group counts from 0.
+func (n *Node) outlet(group int) commands.Outlet {
+	listeners := []func(group int, e *commands.Effects){
+		n.observe,
+		func(_ int, e *commands.Effects) { n.users.Effects(e) },
+		n.tracker.Effects, // first: it tells before anybody is answered
+		n.hub.Effects,
+		n.blocker.Observe,
+	}
+	return func(e *commands.Effects) {
+		for _, listen := range listeners {
+			listen(group, e)
+		}
+	}
+}
+
+// pubsubCluster is the cluster as publish and subscribe want to see it.
+func (n *Node) pubsubCluster(cfg session.Config) pubsub.Cluster {
+	c := pubsub.Cluster{
+		Origin: n.raft.ID(), Start: n.raft.Start(),
+		Owner: func(channel string) int { return n.ring.Owner(ring.SlotOf(channel)) - 1 },
+	}
+	for _, g := range cfg.Groups {
+		c.Logs = append(c.Logs, g.Log)
+	}
+	return c
+}
+
+func (n *Node) trackingConfig() tracking.Config {
+	return tracking.Config{
+		Find:    n.clients.Find,
+		MaxKeys: func() int { return int(n.live.Int("tracking-table-max-keys")) },
+	}
+}
+
+// leave ends what a connection holds.
+func (n *Node) leave(c *commands.Client, ended bool) {
+	n.tracker.Leave(c)
+	n.hub.Leave(c, ended)
+}
+
+// isOwnChannel tells which channels a node publishes on for itself alone: what it
+// sees of the cluster, and what its clients must not cache any longer.
+func isOwnChannel(channel string) bool {
+	return sentinel.IsChannel(channel) || channel == tracking.Channel
+}

@@ -1,0 +1,159 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands/session"
+	"coordd/raftfsm"
+	"coordd/resp"
+)
+
+// Reasons for which a healthy node stops by itself.
+var (
+	ErrShutdown = errors.New("stopped by the SHUTDOWN command")
+	ErrRemoved  = errors.New("removed from the cluster")
+)
+
+// lifecycle is the state of a node between Start and Close.
+type lifecycle struct {
+	running context.Context // ends when the node should stop
+	stop    context.CancelCauseFunc
+	tasks   sync.WaitGroup // background goroutines; all end after Close
+	fatal   atomic.Pointer[error]
+}
+
+// Start opens the data directory, bootstraps or joins a cluster, and starts serving.
+// ctx bounds only the start. The client ports open last, so that clients of a node
+// that is waiting for peers are refused and try another node.
+func (n *Node) Start(ctx context.Context) (err error) {
+	n.running, n.stop = context.WithCancelCause(context.Background())
+	detach := context.AfterFunc(ctx, func() { n.stop(ctx.Err()) })
+	defer func() {
+		if !detach() {
+			err = ctx.Err()
+		}
+		if err = cmp.Or(n.fatalError(), err); err != nil {
+			err = errors.Join(err, n.Close())
+			n.Wait()
+		}
+	}()
+	n.warnAboutUsers()
+	if n.settings.UsesTLSFiles() {
+		n.tasks.Go(func() { every(n.running, certCheckInterval, n.certs.ReloadIfChanged) })
+	}
+	if err = n.checkPorts(); err != nil {
+		return err
+	}
+	if n.raft, err = raftfsm.Open(n.running, n.nodeConfig()); err != nil {
+		return err
+	}
+	n.tasks.Go(func() { n.settingsCache.writeLoop(n.log) })
+	return n.serve()
+}
+
+// serve starts everything that sits on top of Raft.
+func (n *Node) serve() (err error) {
+	n.blocker.Start(n.blockerConfig())
+	cfg := n.sessionConfig()
+	if n.handler, err = session.New(cfg); err != nil {
+		return err
+	}
+	n.hub.Start(n.pubsubCluster(cfg))
+	if err = n.limitClients(); err != nil {
+		return err
+	}
+	ln, err := n.listen()
+	if err != nil {
+		return err
+	}
+	if n.opts.WrapListener != nil {
+		ln = n.opts.WrapListener(ln)
+	}
+	n.wire = resp.NewServer(ln, n.wireLimits(), n.handler)
+	n.wire.Log = n.log
+	n.watchSettings()
+	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.publishSentinelEvents, n.memory.Run, n.watchRemoval} {
+		n.tasks.Go(func() { task(n.running) })
+	}
+	n.tasks.Go(func() { every(n.running, maxACLStaleness/4, n.stayCaughtUp) })
+	n.tasks.Go(func() {
+		if err := n.wire.Serve(); err != nil {
+			n.stop(fmt.Errorf("client port: %w", err))
+		}
+	})
+	return nil
+}
+
+func (n *Node) watchRemoval(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-n.raft.Left():
+		n.log.Error("this node was removed from the cluster (CLUSTER FORGET) and is exiting; to add it again, start it with --join on an empty data directory")
+		n.stop(ErrRemoved)
+	}
+}
+
+// fail handles an error after which Raft acknowledges nothing more.
+func (n *Node) fail(err error) {
+	n.fatal.Store(&err)
+	if n.opts.OnFatal != nil {
+		n.opts.OnFatal(err)
+	}
+	n.log.Error("fatal error, stopping the node", "error", err)
+	n.stop(err)
+}
+
+func (n *Node) fatalError() error {
+	if err := n.fatal.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Raft returns the Raft layer of a started node.
+func (n *Node) Raft() *raftfsm.Node { return n.raft }
+
+// AwaitStop blocks until ctx ends, and returns nil, or until the node has to stop, and
+// returns why. The caller then calls Close.
+func (n *Node) AwaitStop(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+	case <-n.running.Done():
+	}
+	return context.Cause(n.running)
+}
+
+// Close disconnects the clients and releases the ports and the data directory. Call it once.
+func (n *Node) Close() error {
+	n.stop(nil)
+	if n.wire != nil {
+		n.wire.Close()
+	}
+	if n.raft == nil {
+		return nil
+	}
+	n.hub.Close()
+	n.blocker.Close()
+	defer n.settingsCache.flush()
+	return n.raft.Close()
+}
+
+// Wait waits for the commands and background tasks that were running at Close.
+func (n *Node) Wait() { n.tasks.Wait() }
+
+// every calls f after each interval until ctx ends.
+func every(ctx context.Context, interval time.Duration, f func()) {
+	for tick := time.Tick(interval); ; f() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package node
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"coordd/resp"
+	"coordd/server/internal/certs"
+	"coordd/server/internal/settings"
+)
+
+// certCheckInterval is how often the certificate files are checked for changes.
+const certCheckInterval = 2 * time.Second
+
+// setUpTLS loads the certificates and chooses how peers authenticate.
+func (n *Node) setUpTLS() (err error) {
+	s := n.settings
+	n.certs = certs.NewFiles(n.live.Get, s.TLSCluster == "yes" && n.opts.PeerTLS == nil, n.log)
+	if s.UsesTLSFiles() {
+		if err = n.certs.Load(); err != nil {
+			return err
+		}
+	}
+	switch {
+	case n.opts.PeerTLS != nil:
+		if n.peerAuth, err = certs.ConfigAuth(n.opts.PeerTLS); err != nil {
+			return settings.Invalidf("Config.PeerTLSConfig: %w", err)
+		}
+	case s.TLSCluster == "yes":
+		n.peerAuth = n.certs.PeerAuth()
+	case len(s.Secrets) > 0:
+		if n.peerAuth, err = certs.SecretAuth(s.Secrets); err != nil {
+			return settings.Invalidf("cluster secret: %w", err)
+		}
+	}
+	return nil
+}
+
+// ReloadCertificates rereads the certificate files and logs the outcome after trigger.
+func (n *Node) ReloadCertificates(trigger string) {
+	if !n.settings.UsesTLSFiles() {
+		n.log.Info(trigger + ": no certificates to reload")
+	} else if err := n.certs.Load(); err != nil {
+		n.log.Warn(trigger+": cannot reload TLS certificates, keeping the current ones", "error", err)
+	} else {
+		n.log.Info(trigger + ": reloaded TLS certificates")
+	}
+}
+
+// checkPorts fails early if a client port is in use.
+func (n *Node) checkPorts() error {
+	if n.opts.Listener != nil || n.opts.TLSListener != nil {
+		return nil
+	}
+	ln, err := n.listen()
+	if err != nil {
+		return err
+	}
+	return ln.Close()
+}
+
+// listen opens the client ports as one listener.
+func (n *Node) listen() (_ net.Listener, err error) {
+	s, plain, secure := n.settings, n.opts.Listener, n.opts.TLSListener
+	if plain == nil && s.PlainPort() > 0 {
+		if plain, err = net.Listen("tcp", s.Addr); err != nil {
+			return nil, fmt.Errorf("client port: %w", err)
+		}
+	}
+	if s.TLSPort == 0 {
+		return plain, nil
+	}
+	if secure == nil {
+		if secure, err = net.Listen("tcp", s.ClientAddress(s.TLSPort)); err != nil {
+			if plain != nil {
+				err = errors.Join(err, plain.Close())
+			}
+			return nil, fmt.Errorf("client port for TLS: %w", err)
+		}
+	}
+	return resp.WithTLS(plain, secure, n.fdBudget.handshakes, n.clientTLS, n.log), nil
+}
+
+func (n *Node) clientTLS() *tls.Config {
+	if n.opts.ClientTLS != nil {
+		return n.opts.ClientTLS
+	}
+	return n.certs.ClientConfig()
+}

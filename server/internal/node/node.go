@@ -1,0 +1,233 @@
+// Package node wires the protocol, command, storage and Raft packages into one running
+// node. Packages server and standalone both build on it.
+package node
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/acl"
+	"coordd/commands/admin"
+	"coordd/commands/block"
+	"coordd/commands/config"
+	"coordd/commands/observe"
+	"coordd/commands/pubsub"
+	"coordd/commands/session"
+	"coordd/commands/tracking"
+	"coordd/raftfsm"
+	"coordd/raftfsm/peer"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/server/internal/certs"
+	"coordd/server/internal/memory"
+	"coordd/server/internal/settings"
+	"coordd/store"
+)
+
+// Node is one node, put together.
+type Node struct {
+	settings settings.Settings
+	opts     Options
+	log      *slog.Logger
+	started  time.Time
+	runID    string
+
+	lifecycle
+
+	table    *commands.Table
+	engines  []*commands.Engine // by group; [0] is nil, since group 0 holds no keys
+	clients  *session.Clients
+	blocker  *block.Blocker
+	pauses   *session.Pauses
+	observed *observe.Recorder
+	memory   *memory.Limiter
+	raft     *raftfsm.Node
+	groups   int // of keys; 0 until the node opens
+	ring     ring.Ring
+	handler  *session.Handler
+	wire     *resp.Server
+	hub      *pubsub.Hub
+	tracker  *tracking.Tracker
+
+	topology topology
+
+	certs    *certs.Files
+	peerAuth *peer.Proof // to other nodes; nil: none
+
+	users         *acl.Users
+	settingsCache stateFile[config.Decided]  // settings of the cluster
+	usersCache    stateFile[acl.Decided]     // its users
+	lastSync      atomic.Pointer[time.Time]  // when this node last made sure that it knows them
+	live          *config.Settings           // what CONFIG shows and changes
+	level         slog.LevelVar              // of log
+	statsBase     atomic.Pointer[admin.Node] // the counters at the last CONFIG RESETSTAT; nil: nothing
+
+	fdBudget fdBudget // how many the system allows, and to whom
+}
+
+// New makes a node with all its parts, of which none runs yet. stop has it
+// end in order.
+func New(s settings.Settings, opts Options) (n *Node, err error) {
+	if err := raftfsm.Accessible(s.Dir); err != nil {
+		return nil, err
+	}
+	n = &Node{
+		settings: s, opts: opts, started: time.Now(), runID: newRunID(), clients: session.NewClients(), pauses: session.NewPauses(),
+		settingsCache: newStateFile[config.Decided](s.Dir, settingsFile), usersCache: newStateFile[acl.Decided](s.Dir, usersFile),
+	}
+	n.log = slog.New(levelFilter{cmp.Or(opts.LogHandler, slog.DiscardHandler), &n.level})
+	n.level.Set(s.Level())
+	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
+	shown := s.RedisConfig()
+	shown["requirepass"] = "" // it is the users' now
+	if n.live, err = config.New(shown); err != nil {
+		return nil, err
+	}
+	if n.users, err = acl.New(n.aclConfig()); err != nil {
+		return nil, err
+	}
+	if err = n.setUpTLS(); err != nil {
+		return nil, err
+	}
+	n.observed = observe.New(func() *commands.Table { return n.table }, time.Now)
+	if n.hub, err = pubsub.NewHub(pubsub.Config{Own: isOwnChannel, RequestTimeout: s.RequestTimeout}); err != nil {
+		return nil, err
+	}
+	if n.tracker, err = tracking.New(n.trackingConfig()); err != nil {
+		return nil, err
+	}
+	n.blocker = block.New(func() *commands.Table { return n.table })
+	if n.table, err = n.commandTable(); err != nil {
+		return nil, err
+	}
+	return n, n.loadStateFiles()
+}
+
+// owner is the group of a slot, counted from 0.
+func (n *Node) owner(slot uint16) int { return n.ring.Owner(slot) - 1 }
+
+// protected tells whether only clients of this machine are let in.
+func (n *Node) protected() bool {
+	return n.live.Get("protected-mode") == "yes" && n.users.Passwordless()
+}
+
+// Activity counts the entries that this node has applied and the commands of its clients.
+func (n *Node) Activity() (total uint64) {
+	for group := range n.engines {
+		total += n.raft.Group(uint32(group)).Status().Applied
+	}
+	return total + uint64(n.handler.Stats().Commands)
+}
+
+// keys counts the keys of a database over all groups, and those with a deadline.
+func (n *Node) keys(db int) (keys, expires int) {
+	for _, e := range n.engines[1:] {
+		k, x := e.Keys(db)
+		keys, expires = keys+k, expires+x
+	}
+	return keys, expires
+}
+
+func (n *Node) nodeConfig() raftfsm.Config {
+	s := n.settings
+	reads, err := raftfsm.ParseReadLevel(s.Reads)
+	if err != nil {
+		panic(err) // the settings have been checked
+	}
+	return raftfsm.Config{
+		Dir: s.Dir, PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
+		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: s.MaxFeatureVersion,
+		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
+		RaftLog: s.RaftLog, Reads: reads,
+		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
+		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes,
+		NewMachine: n.newMachine,
+		Fatal:      n.fail,
+		Log:        n.log,
+	}
+}
+
+// machine fits an engine to raftfsm.
+type machine struct{ *commands.Engine }
+
+var _ raftfsm.VersionedMachine = machine{}
+
+// Freeze implements raftfsm.Machine.
+func (m machine) Freeze() raftfsm.Frozen { return m.Engine.Freeze() }
+
+// newMachine is first called before any entry is applied, and the ring is there
+// from then on: scripts ask it where keys belong.
+func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
+	if n.groups == 0 {
+		n.groups, n.ring = groups, ring.New(groups)
+		n.engines = make([]*commands.Engine, groups+1)
+	}
+	e := commands.NewEngine(n.table, store.New(ring.SlotOf))
+	e.Wake(n.blocker.Wake)
+	e.Observe(n.outlet(int(group) - 1))
+	e.OnMiss(func(missed []any) { n.hub.Missed(int(group)-1, missed) })
+	n.engines[group] = e
+	return machine{e}
+}
+
+// blockerConfig is what the blocker needs of the node.
+func (n *Node) blockerConfig() block.Node {
+	groups := make([]block.Group, n.raft.Groups())
+	for i := range groups {
+		groups[i] = block.Group{Log: n.raft.Group(uint32(i + 1)), Engine: n.engines[i+1]}
+	}
+	return block.Node{
+		ID: n.raft.ID(), Start: n.raft.Start(), Groups: groups, RequestTimeout: n.settings.RequestTimeout,
+		Unavailable: raftfsm.ErrUnavailable,
+	}
+}
+
+// maxCommand is the largest command that clients may send. The log takes some more:
+// there it may have words before it, and a name that SUBSCRIBE has given is told in
+// one registration with others.
+const maxCommand = raftfsm.MaxEntryBytes - 2<<20
+
+func (n *Node) sessionConfig() session.Config {
+	s := n.settings
+	groups := make([]session.Group, n.groups)
+	for i := range groups {
+		groups[i] = session.Group{Log: n.raft.Group(uint32(i + 1)), Engine: n.engines[i+1]}
+	}
+	return session.Config{
+		Redirect: n.redirect(),
+		Table:    n.table, Clients: n.clients, Groups: groups,
+		Owner:          n.owner,
+		Leave:          n.leave,
+		Tracker:        n.tracker,
+		Ahead:          n.hub.Ahead,
+		Delivered:      n.hub.Delivered,
+		Blocker:        n.blocker,
+		Observer:       n.observed,
+		Pauses:         n.pauses,
+		Looping:        raftfsm.Looping,
+		Unavailable:    raftfsm.ErrUnavailable,
+		RequestTimeout: s.RequestTimeout,
+		MaxCommand:     maxCommand,
+		Users:          n.users,
+		Abreast:        n.ensureCaughtUp,
+		Protected:      n.protected,
+		Full:           n.memory.Full,
+		Ready:          func() bool { return true },
+
+		RequireFeatureVersion: n.requireFeatureVersion,
+	}
+}
+
+// requireFeatureVersion returns why the cluster has not reached a feature version, or nil.
+func (n *Node) requireFeatureVersion(v int) error {
+	if n.raft.FeatureVersion() >= v {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), n.settings.RequestTimeout)
+	defer cancel()
+	return n.raft.RequireFeatureVersion(ctx, v)
+}

@@ -1,0 +1,139 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/acl"
+	"coordd/resp"
+	"coordd/server/internal/textfile"
+)
+
+// maxACLStaleness is how old what this node knows of users may be when a client writes.
+const maxACLStaleness = time.Second
+
+// refreshTimeout bounds how long a login that would be refused waits to hear of
+// changes made on other nodes.
+const refreshTimeout = time.Second
+
+func (n *Node) aclConfig() acl.Config {
+	return acl.Config{
+		Table:       func() *commands.Table { return n.table },
+		Clients:     n.clients.All,
+		Find:        n.clients.Find,
+		Topics:      func(c *commands.Client) (channels, patterns []string) { return n.hub.Topics(c) },
+		Reconsider:  func(c *commands.Client) (commands.Denial, bool) { return n.blocker.Reconsider(c) },
+		Decide:      n.proposeShared,
+		Refresh:     n.refresh,
+		Changed:     n.showPassword,
+		Origin:      n.runID,
+		Password:    n.settings.Requirepass,
+		AllChannels: func() bool { return n.live.Get("acl-pubsub-default") == "allchannels" },
+		LogLength:   func() int { return int(n.live.Int("acllog-max-len")) },
+		Load:        n.loadUsers,
+		Save:        n.saveUsers,
+		Now:         time.Now,
+	}
+}
+
+// applyUsers takes over the users of the cluster. They are in the file before they
+// count: a node that has asked for a password once does so after any crash. Users
+// seldom change, so the entry may take the time of writing a file.
+func (n *Node) applyUsers(d acl.Decided) {
+	if d.Index > n.users.Index() {
+		n.usersCache.save(d, n.log)
+	}
+	n.users.Adopt(d)
+}
+
+// refresh returns when this node has applied what had been decided before.
+func (n *Node) refresh() {
+	ctx, cancel := context.WithTimeout(context.Background(), min(refreshTimeout, n.settings.RequestTimeout))
+	defer cancel()
+	_, _ = n.raft.Group(firstGroup).ReadIndex(ctx) // without a leader, what is known has to do
+}
+
+// ensureCaughtUp returns when this node has applied what had been decided until a moment ago. Only
+// one that was paused or cut off has to ask for that: others have (stayCaughtUp).
+func (n *Node) ensureCaughtUp(ctx context.Context) error {
+	if last := n.lastSync.Load(); last != nil && time.Since(*last) < maxACLStaleness {
+		return nil
+	}
+	return n.catchUp(ctx)
+}
+
+// stayCaughtUp is done a few times in the time that counts as recently.
+func (n *Node) stayCaughtUp() {
+	ctx, cancel := context.WithTimeout(n.running, maxACLStaleness)
+	defer cancel()
+	_ = n.catchUp(ctx) // without a leader, who writes asks again
+}
+
+func (n *Node) catchUp(ctx context.Context) error {
+	now := time.Now()
+	if _, err := n.raft.Group(firstGroup).ReadIndex(ctx); err != nil {
+		return err
+	}
+	n.lastSync.Store(&now)
+	return nil
+}
+
+// reauthorize refuses a client that may not send its command any more.
+func (n *Node) reauthorize(c *commands.Client, args []string) (refusal resp.Reply) {
+	ctx, cancel := n.requestContext()
+	defer cancel()
+	if err := n.ensureCaughtUp(ctx); err != nil {
+		return n.noLeader()
+	}
+	return n.users.Still(c, args)
+}
+
+// showPassword lets CONFIG GET tell whether there is a password. Which, nobody
+// knows: it is kept as a hash.
+func (n *Node) showPassword() {
+	shown := "(redacted)"
+	if n.users.Passwordless() {
+		shown = ""
+	}
+	n.live.Reflect("requirepass", shown)
+}
+
+// loadUsers reads the aclfile.
+func (n *Node) loadUsers() (name, content string, err error) {
+	if name = n.settings.ACLFile; name == "" {
+		return "", "", acl.ErrNoFile
+	}
+	text, err := textfile.Read(name)
+	if err != nil {
+		return "", "", fmt.Errorf("aclfile: %w", err)
+	}
+	return name, string(text), nil
+}
+
+// saveUsers replaces the aclfile.
+func (n *Node) saveUsers(content string) error {
+	if n.settings.ACLFile == "" {
+		return acl.ErrNoFile
+	}
+	return textfile.Replace(n.settings.ACLFile, content)
+}
+
+// warnAboutUsers logs passwords that do not protect the node. The users must have
+// been loaded.
+func (n *Node) warnAboutUsers() {
+	s, open := n.settings, n.users.Open()
+	ignored := s.Requirepass != "" && !n.users.IsDefaultPassword(s.Requirepass)
+	stored := n.users.Index() > 0
+	switch {
+	case ignored && stored:
+		n.log.Warn("requirepass has no effect: the users stored in the cluster take precedence; use CONFIG SET requirepass", "password_required", !open)
+	case ignored:
+		n.log.Warn("requirepass has no effect: aclfile takes precedence; set the password in a 'user default' line there", "file", s.ACLFile, "password_required", !open)
+	case s.ACLFile != "" && open && stored:
+		n.log.Warn("clients need no password: the users stored in the cluster take precedence over aclfile; give 'user default' a password there and run ACL LOAD", "file", s.ACLFile)
+	case s.ACLFile != "" && open:
+		n.log.Warn("clients need no password: aclfile has no 'user default' line that sets one or turns that user off", "file", s.ACLFile)
+	}
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"coordd/commands/acl"
+)
+
+func TestStartupWarnings(t *testing.T) {
+	const password = "COORDD_REQUIREPASS=hunter2"
+	for _, c := range []struct{ flag, file, env, stored, want string }{
+		{env: password},
+		{env: "COORDD_REQUIRE_PASS=hunter2", want: "variable=COORDD_REQUIRE_PASS"},
+		{env: "coordd_requirepass=hunter2", want: "variable=coordd_requirepass"},
+		{env: "COORDD_REQUIREPASS=", want: "empty environment variable"},
+		{env: "COORDD_PORT=7000", want: "variable=COORDD_PORT"},
+		{env: "COORDD_PORT=tcp://x:1 COORDD_SERVICE_HOST=x COORDD_PORT_1_TCP_ADDR=x HOME=/"},
+		{flag: "--config", file: "requirepass hunter2 # prod", want: "file:1: requirepass"},
+		{flag: "--config", file: `requirepass "hunter2 # prod"`},
+		{flag: "--config", file: "requirepass hunter2#"},
+		{flag: "--requirepass-file", file: "hunter2 \n", want: "surrounding spaces"},
+		{flag: "--aclfile", file: "user app on >hunter2", want: "clients need no password"},
+		{flag: "--aclfile", file: "user app on >x", env: password, want: "aclfile takes precedence"},
+		{flag: "--aclfile", file: "user default on >x", env: password, want: "aclfile takes precedence"},
+		{flag: "--aclfile", file: "user default on >hunter2", env: password},
+		{flag: "--aclfile", file: "user default off"},
+		{flag: "--aclfile", file: "user default on >hunter2", stored: "on nopass", want: "ACL LOAD"},
+		{env: password, stored: "on nopass", want: "CONFIG SET requirepass"},
+		{flag: "--cluster-secret-file", file: "# a comment\nhunter2\nhunter3"},
+		{flag: "--cluster-secret-file", file: "#hunter2", want: "starts with '#'"},
+		{flag: "--cluster-secret-file", file: "hunter2 # prod", want: "the whole line"},
+		{flag: "--cluster-secret-file", file: "Our secret:\nhunter2", want: "every line"},
+	} {
+		args, environ := []string{"--dir", t.TempDir()}, strings.Fields(c.env)
+		if c.flag != "" {
+			args = append(args, c.flag, writeFile(t, "file", c.file))
+		}
+		s, values := resolve(t, args, environ)
+		var log strings.Builder
+		handler := slog.NewTextHandler(&log, nil)
+		s.Warn(slog.New(handler), values, environ)
+		s.Secrets = nil // deriving keys is slow
+		n, err := New(s, Options{LogHandler: handler})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.stored != "" {
+			n.users.Adopt(acl.Decided{Index: 1, Users: map[string]string{"default": c.stored}})
+		}
+		n.warnAboutUsers()
+		if got := log.String(); !strings.Contains(got, c.want) || c.want == "" && got != "" || strings.Contains(got, "hunter2") {
+			t.Errorf("%+v: logged %q", c, got)
+		}
+	}
+}

@@ -1,0 +1,184 @@
+// Package server embeds a coordd node in a Go program.
+//
+// An embedded node is the same server as the coordd command and can form a cluster with
+// standalone nodes. A process can run several. The package never exits, handles signals,
+// reads the environment or tunes the Go runtime. See docs/EMBEDDING.md for a guide, and
+// package servertest for tests.
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"path/filepath"
+
+	"coordd/server/internal/inproc"
+	"coordd/server/internal/node"
+	"coordd/server/internal/settings"
+	"coordd/server/internal/textfile"
+)
+
+var (
+	// ErrInvalidConfig matches the errors that Start returns for a mistake in the Config.
+	ErrInvalidConfig = settings.ErrInvalid
+	// ErrShutdown is returned by Err after a client sent SHUTDOWN.
+	ErrShutdown = node.ErrShutdown
+	// ErrRemoved is returned by Err after CLUSTER FORGET removed the node.
+	ErrRemoved = node.ErrRemoved
+)
+
+// Server is a running node. It is safe for concurrent use.
+type Server struct {
+	node     *node.Node
+	settings settings.Settings
+	listener *inproc.Listener
+
+	stop     context.CancelFunc
+	done     chan struct{} // closed once err is set
+	err      error
+	released chan struct{} // closed once closeErr is set
+	closeErr error
+}
+
+// Start starts a node and returns when it serves clients. ctx bounds only the start;
+// the node runs until Close.
+//
+// On an empty directory Start waits until the node has bootstrapped or joined a cluster,
+// so the nodes of a new cluster must be started concurrently. It does not wait for an
+// election: commands do, for up to request-timeout. See also [Server.WaitReady].
+func Start(ctx context.Context, cfg Config) (*Server, error) {
+	s := &Server{done: make(chan struct{}), released: make(chan struct{})}
+	if err := s.start(ctx, &cfg); err != nil {
+		cfg.closeListeners()
+		return nil, fmt.Errorf("coordd: %w", err)
+	}
+	ctx, s.stop = context.WithCancel(context.Background())
+	go s.run(ctx)
+	return s, nil
+}
+
+func (s *Server) start(ctx context.Context, cfg *Config) error {
+	values, err := cfg.values()
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return err
+	}
+	newPeerPort, err := cfg.pickPorts(values)
+	if err != nil {
+		return err
+	}
+	if err = cfg.applyClientTLS(values); err != nil {
+		return err
+	}
+	opts := node.Options{
+		LogHandler: cfg.logHandler(ctx, values),
+		Listener:   cfg.Listener, PeerListener: cfg.PeerListener,
+		ClientTLS: cfg.TLSConfig, PeerTLS: cfg.PeerTLSConfig,
+		WrapListener: func(ln net.Listener) net.Listener {
+			s.listener = inproc.Wrap(ln)
+			return s.listener
+		},
+	}
+	if s.settings, err = values.Parse(settings.ExternalTLS{Clients: opts.ClientTLS != nil, Peers: opts.PeerTLS != nil}); err != nil {
+		return err
+	}
+	if s.settings.Dir == "" {
+		return settings.Invalidf("%s is empty", values["dir"].From)
+	}
+	if s.settings.Dir, err = filepath.Abs(s.settings.Dir); err != nil { // the program may change directory
+		return err
+	}
+	if s.settings.PlainPort() == 0 {
+		opts.Listener, opts.TLSListener = nil, cfg.Listener
+	}
+	if s.node, err = node.New(s.settings, opts); err != nil {
+		return err
+	}
+	s.settings.Warn(s.node.Log(), values, nil)
+	if err = s.node.Start(ctx); err != nil {
+		return err
+	}
+	if newPeerPort != "" {
+		if err := textfile.Replace(filepath.Join(s.settings.Dir, peerPortFile), newPeerPort); err != nil {
+			s.node.Log().Warn("cannot record the peer port, the next start will pick another", "error", err)
+		}
+	}
+	return nil
+}
+
+// run shuts the node down when ctx ends or the node stops by itself. It reports the
+// reason first, because closing files can hang on a failed disk.
+func (s *Server) run(ctx context.Context) {
+	s.err = s.node.AwaitStop(ctx)
+	close(s.done)
+	s.closeErr = s.node.Close()
+	s.node.Wait()
+	close(s.released)
+}
+
+// Addr returns the advertised HOST:PORT for clients.
+func (s *Server) Addr() string { return s.settings.Advertise }
+
+// PeerAddr returns the advertised HOST:PORT for other nodes' Join lists.
+func (s *Server) PeerAddr() string { return s.settings.PeerAdvertise }
+
+// ID returns the node ID, as in CLUSTER MYID.
+func (s *Server) ID() string { return s.node.Raft().ID() }
+
+// IsLeader reports whether this node believes that it is the Raft leader of the first data
+// group. It gives no mutual exclusion: elect an application leader with client.Election.
+func (s *Server) IsLeader() bool { return !s.stopped() && s.node.Raft().Group(1).Leads() }
+
+// WaitReady waits until every Raft group has a leader and this node has caught up with it.
+func (s *Server) WaitReady(ctx context.Context) error {
+	raft := s.node.Raft()
+	for id := range uint32(raft.Groups() + 1) {
+		if _, err := raft.Group(id).ReadIndex(ctx); err != nil {
+			return fmt.Errorf("coordd: waiting for group %d: %w", id, cmp.Or(s.Err(), ctx.Err(), err))
+		}
+	}
+	return nil
+}
+
+// Dial connects to this node in process, without TCP or TLS. Passwords and ACLs apply.
+// It ignores network and addr, which make it fit the Dialer option of Redis clients.
+func (s *Server) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	return s.listener.Dial(ctx)
+}
+
+// Done is closed when the node stops, for any reason. A stopped node never resumes.
+// Call Close before reusing its directory or ports.
+func (s *Server) Done() <-chan struct{} { return s.done }
+
+// Err returns why the node stopped by itself: ErrShutdown, ErrRemoved, or a fatal error
+// such as a failed disk write. It is nil while the node runs and if the caller stopped it.
+func (s *Server) Err() error {
+	if !s.stopped() {
+		return nil
+	}
+	return s.err
+}
+
+func (s *Server) stopped() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// Close disconnects clients, hands over leadership, and releases the node's ports, files
+// and goroutines. The node remains a cluster member. Close may be called more than once.
+func (s *Server) Close() error {
+	s.stop()
+	<-s.released
+	return s.closeErr
+}
+
+// Kill is Close without the leadership handover and final snapshot. To the other nodes
+// it looks like a crash.
+func (s *Server) Kill() error {
+	s.node.Raft().Abort()
+	return s.Close()
+}

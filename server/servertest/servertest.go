@@ -1,0 +1,199 @@
+// Package servertest runs real coordd nodes inside a test process, on free loopback
+// ports and in temporary directories. They are closed when the test ends.
+//
+// Everything here fails the test on error, so call it from the test's goroutine.
+package servertest
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"coordd/server"
+)
+
+// timeout bounds every wait. It is generous because test machines are often overloaded.
+const timeout = time.Minute
+
+const pollInterval = 5 * time.Millisecond
+
+// An Option changes each node's configuration before its first start. The directory,
+// addresses and cluster membership are set afterwards. Settings is never nil.
+type Option func(*server.Config)
+
+// WithSetting sets any setting of "coordd help serve".
+func WithSetting(name, value string) Option {
+	return func(cfg *server.Config) { cfg.Settings[name] = value }
+}
+
+// Node is a node that keeps its addresses and data across restarts.
+type Node struct {
+	t       testing.TB
+	cfg     server.Config
+	current atomic.Pointer[server.Server]
+}
+
+// Start starts a single node and waits until it is ready.
+func Start(t testing.TB, opts ...Option) *Node {
+	t.Helper()
+	return StartCluster(t, 1, opts...).Nodes[0]
+}
+
+// Server returns the server of the latest start.
+func (n *Node) Server() *server.Server { return n.current.Load() }
+
+// Addr returns the client address.
+func (n *Node) Addr() string { return n.Server().Addr() }
+
+// Dir returns the data directory.
+func (n *Node) Dir() string { return n.cfg.Dir }
+
+// Dial is [server.Server.Dial] that keeps working after a restart.
+func (n *Node) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	return n.Server().Dial(ctx, network, addr)
+}
+
+// Stop shuts the node down gracefully, if it is running.
+func (n *Node) Stop() {
+	n.t.Helper()
+	if srv := n.Server(); srv != nil {
+		check(n.t, srv.Close())
+	}
+}
+
+// Kill stops the node without handing over leadership, as a crash would.
+func (n *Node) Kill() {
+	n.t.Helper()
+	check(n.t, n.Server().Kill())
+}
+
+// Restart starts the node again, stopping it first if it is running.
+func (n *Node) Restart() {
+	n.t.Helper()
+	n.Stop()
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	n.cfg.Listener, n.cfg.PeerListener = listen(n.t, n.Addr()), listen(n.t, n.Server().PeerAddr())
+	check(n.t, n.start(ctx))
+}
+
+func (n *Node) start(ctx context.Context) error {
+	srv, err := server.Start(ctx, n.cfg)
+	if err == nil {
+		n.current.Store(srv)
+	}
+	return err
+}
+
+// Cluster is a set of nodes that were bootstrapped together.
+type Cluster struct {
+	Nodes []*Node // including stopped ones
+	t     testing.TB
+}
+
+// StartCluster starts size nodes and waits until all are ready. Their warnings go to the test log.
+func StartCluster(t testing.TB, size int, opts ...Option) *Cluster {
+	t.Helper()
+	if size < 1 {
+		t.Fatalf("servertest: a cluster needs at least one node, got %d", size)
+	}
+	c, log := &Cluster{t: t}, testLogger(t)
+	var peers []string
+	for i := range size {
+		cfg := server.Config{Settings: map[string]string{}, Logger: log.With("node", i)}
+		for _, opt := range opts {
+			opt(&cfg)
+		}
+		cfg.Dir, cfg.Listener, cfg.PeerListener = t.TempDir(), listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
+		peers = append(peers, cfg.PeerListener.Addr().String())
+		c.Nodes = append(c.Nodes, &Node{t: t, cfg: cfg})
+	}
+	t.Cleanup(c.kill)
+	ctx, fail := context.WithCancelCause(context.Background())
+	defer fail(nil)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, n := range c.Nodes {
+		n.cfg.BootstrapExpect, n.cfg.Join = size, peers
+		wg.Go(func() {
+			err := n.start(ctx)
+			if err == nil {
+				err = n.Server().WaitReady(ctx)
+			}
+			if err != nil {
+				fail(err)
+			}
+		})
+	}
+	wg.Wait()
+	check(t, context.Cause(ctx))
+	return c
+}
+
+// kill ends all nodes. Handing over leadership would only slow the test down.
+func (c *Cluster) kill() {
+	for _, n := range c.Nodes {
+		if srv := n.Server(); srv != nil {
+			if err := srv.Kill(); err != nil {
+				c.t.Errorf("servertest: %v", err)
+			}
+		}
+	}
+}
+
+// Addrs returns the client addresses of all nodes.
+func (c *Cluster) Addrs() []string {
+	addrs := make([]string, len(c.Nodes))
+	for i, n := range c.Nodes {
+		addrs[i] = n.Addr()
+	}
+	return addrs
+}
+
+// Leader waits for a Raft leader of the first data group and returns it.
+func (c *Cluster) Leader() *Node {
+	c.t.Helper()
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(pollInterval) {
+		for _, n := range c.Nodes {
+			if n.Server().IsLeader() {
+				return n
+			}
+		}
+	}
+	c.t.Fatalf("servertest: no leader after %v; is a majority of the nodes running?", timeout)
+	return nil
+}
+
+// KillLeader kills the leader and returns it, without waiting for the next election.
+func (c *Cluster) KillLeader() *Node {
+	c.t.Helper()
+	n := c.Leader()
+	n.Kill()
+	return n
+}
+
+// listen retries while addr is in use: the system may have lent the port of a stopped
+// node to another socket.
+func listen(t testing.TB, addr string) net.Listener {
+	t.Helper()
+	for deadline := time.Now().Add(timeout); ; time.Sleep(pollInterval) {
+		ln, err := net.Listen("tcp", addr)
+		if !errors.Is(err, syscall.EADDRINUSE) || time.Now().After(deadline) {
+			check(t, err)
+			return ln
+		}
+	}
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("servertest: %v", err)
+	}
+}

@@ -1,0 +1,55 @@
+package servertest_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"go.uber.org/goleak"
+
+	"coordd/server"
+	"coordd/server/servertest"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestFailover(t *testing.T) {
+	cluster := servertest.StartCluster(t, 3, servertest.WithSetting("request-timeout", "1m"))
+	for want := int64(1); want <= 2; want++ {
+		killed := cluster.KillLeader()
+		db := redis.NewClient(&redis.Options{Addr: cluster.Leader().Addr(), ReadTimeout: time.Minute})
+		defer db.Close()
+		if got, err := db.Incr(t.Context(), "failovers").Result(); got != want {
+			t.Fatalf("got %d, %v, want %d", got, err, want)
+		}
+		killed.Restart()
+	}
+}
+
+func TestRestartKeepsAddressAndData(t *testing.T) {
+	n := servertest.Start(t, func(cfg *server.Config) { cfg.Password = "pw" })
+	addr := n.Addr()
+	db := redis.NewClient(&redis.Options{Dialer: n.Dial, Password: "pw", ReadTimeout: time.Minute})
+	defer db.Close()
+	for i, stop := range []func(){n.Stop, n.Kill, func() {}} {
+		stop()
+		n.Restart()
+		if got, err := db.Incr(t.Context(), "k").Result(); got != int64(i+1) || n.Addr() != addr {
+			t.Fatalf("restart %d: got %d, %v at %s", i, got, err, n.Addr())
+		}
+	}
+}
+
+func TestWholeClusterRestartsOneByOne(t *testing.T) {
+	cluster := servertest.StartCluster(t, 3)
+	for _, n := range cluster.Nodes {
+		n.Kill()
+	}
+	for _, n := range cluster.Nodes {
+		n.Restart()
+	}
+	if addr := cluster.Leader().Addr(); !slices.Contains(cluster.Addrs(), addr) {
+		t.Errorf("leader %s is not in %v", addr, cluster.Addrs())
+	}
+}
