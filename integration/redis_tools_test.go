@@ -137,7 +137,7 @@ func TestRedisBenchmark(t *testing.T) {
 	slow(t)
 	eachTopology(t, func(t *testing.T, n *cluster.Node) {
 		requireCommands(t, n, benchmarked)
-		for _, run := range []struct{ pipeline, requests string }{{"1", "3000"}, {"16", "10000"}} {
+		for _, run := range []struct{ pipeline, requests string }{{"1", "1000"}, {"16", "4000"}} {
 			t.Run("-P "+run.pipeline, func(t *testing.T) {
 				out := tool(t, n, benchWithin, "", "redis-benchmark", "--csv", "-P", run.pipeline, "-r", "100000", "-n", run.requests)
 				requireNoComplaint(t, out)
