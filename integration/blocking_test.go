@@ -432,6 +432,7 @@ func TestBlockedNodeRemoved(t *testing.T) {
 // A node is stopped until the others have forgotten its clients, and its log
 // was cut behind it: it comes back by a snapshot, and its clients are served.
 func TestBlockedNodeSleeps(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--snapshot-entries", "50"}})
 	leader := c.Leader(t)
@@ -463,6 +464,7 @@ func TestBlockedNodeSleeps(t *testing.T) {
 // Producers and consumers on two nodes, while the leader, a third one, is killed
 // and comes back, twice: everything arrives exactly once.
 func TestBlockedQueueUnderFaults(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	const elements = 600
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})

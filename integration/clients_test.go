@@ -122,6 +122,7 @@ func requireWritesSeen(t *testing.T, writer, reader goClient) {
 }
 
 func TestGoRedis(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
 		all := addrs(c)
@@ -247,6 +248,7 @@ func requirePython(t *testing.T) string {
 // With --redirect a node sends clients to the leader of their keys, under the
 // name that the leader announces.
 func TestRedirect(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3", "--redirect", "yes"}})
 	for _, n := range c.Nodes {
@@ -392,6 +394,7 @@ func masterByPage(n *cluster.Node) (map[string]string, error) {
 // SENTINEL, ROLE, INFO and CLUSTER agree, before and after SENTINEL FAILOVER and
 // the death of the master.
 func TestPagesAgreeOnTheMaster(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	waitKnown(t, c, 1)

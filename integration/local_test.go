@@ -166,6 +166,7 @@ func TestLocalTLS(t *testing.T) {
 // Whoever watches may kill the leader: the others go on with every
 // acknowledged write.
 func TestLocalLosesLeader(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
 	l := startLocal(t, dir, port)
@@ -206,6 +207,7 @@ func TestLocalLosesLeader(t *testing.T) {
 // Three groups have three leaders on three nodes, and every node still takes
 // every command.
 func TestLocalGroups(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
 	l := startLocal(t, dir, port, "--groups", "3")

@@ -69,6 +69,7 @@ func requireKeptOut(t *testing.T, c *cluster.Cluster, stranger *cluster.Node, sa
 // Nodes that share a secret are a cluster; a node with another secret or with
 // none stays outside, and a stranger on the peer port hears an alert at most.
 func TestClusterSecret(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--cluster-secret-file", writeSecret(t, firstSecret)}})
 	waitKnown(t, c, 1)
