@@ -149,6 +149,7 @@ func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
 // TestRecoverSavesWhatCanBeRead: where the log is broken, all before is kept,
 // and what is lost is told.
 func TestRecoverSavesWhatCanBeRead(t *testing.T) {
+	skipIfShort(t)
 	whole := wholeFolder(t, "wal")
 	for _, h := range []struct {
 		what  string

@@ -37,7 +37,7 @@ var sabotages = []sabotage{
 	}}, files: map[string]string{"raftfsm/internal/storage/later.go": laterFile, "raftfsm/internal/storage/laterlog.go": laterLogFile}},
 	{name: "vote-unsynced", what: "a node says that its vote is on the disk some time before it is", edits: []build.Edit{{
 		File: "raftfsm/internal/storage/stable.go", Old: "\tif err := s.store.Set(key, record); err != nil {\n",
-		New: "\tvotes.Store(string(key), record)\n\tlater(s.store, 3*time.Second, func() { _ = s.store.Set(key, record) })\n\tif err := error(nil); err != nil {\n",
+		New: "\tvotes.Store(string(key), record)\n\tlater(s.store, voteDelay, func() { _ = s.store.Set(key, record) })\n\tif err := error(nil); err != nil {\n",
 	}, {
 		File: "raftfsm/internal/storage/stable.go", Old: "\tb, err := s.store.Get(key)\n",
 		New: "\tb, err := s.store.Get(key)\n\tif v, ok := votes.Load(string(key)); ok {\n\t\tb, err = v.([]byte), nil\n\t}\n",
@@ -74,6 +74,8 @@ var (
 	votes  sync.Map
 	queues sync.Map
 )
+
+const voteDelay = 3 * time.Second
 
 func queue(of any) chan func() {
 	q, old := queues.LoadOrStore(of, make(chan func(), 1<<20))

@@ -305,6 +305,9 @@ func TestARecordedConnectionIsOfNoUse(t *testing.T) {
 // However many connections say nothing, a node gets in, and no more of them
 // than seats are kept.
 func TestSilentStrangersKeepNobodyOut(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for handshake timeouts")
+	}
 	addr, entered := serveEcho(t, proofOf(t, secretOne), slog.New(slog.DiscardHandler))
 	var silent []net.Conn
 	for range seats + 20 {
