@@ -1,9 +1,6 @@
 package commands
 
 import (
-	"strconv"
-	"strings"
-
 	"coordd/resp"
 	"coordd/store"
 )
@@ -26,34 +23,12 @@ func Unsigned(args []string) []string {
 	return args
 }
 
-// Author is the name in the log of a command of the client: the session counts
-// them from 1.
-func (c *Client) Author(number uint64) string {
-	return c.origin + "/" + strconv.FormatUint(c.id, 10) + "/" + strconv.FormatUint(number, 10)
-}
-
-// Wrote tells which command of the client an author is, if that is under way, or
-// else 0.
-func (c *Client) Wrote(author string) (number uint64) {
-	if author == "" || c.origin == "" || !strings.HasPrefix(author, c.origin) {
-		return 0
-	}
-	id, command, _ := strings.Cut(strings.TrimPrefix(author[len(c.origin):], "/"), "/")
-	if n, err := strconv.ParseUint(id, 10, 64); err != nil || n != c.id {
-		return 0
-	}
-	number, _ = strconv.ParseUint(command, 10, 64)
-	c.pushes.mu.Lock()
-	defer c.pushes.mu.Unlock()
-	if number <= c.pushes.answered {
-		return 0 // nobody knew any more that it would be carried out
-	}
-	return number
-}
-
 func (t *Table) authors() Group {
-	return Group{"authors", []Spec{
-		{ByName, -3, Write | Internal, Keys{}, "coordd", "", "Carries out a command under its author's name.", t.by, nil},
+	return Group{Name: "authors", Specs: []Spec{
+		{
+			Name: ByName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.by,
+			Summary: "Runs a command under its author's name.",
+		},
 	}}
 }
 

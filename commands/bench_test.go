@@ -1,28 +1,30 @@
-package commands
+package commands_test
 
 import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
 
+	"coordd/commands"
+	"coordd/commands/internal/enginetest"
 	"coordd/store"
 )
 
 // BenchmarkEncodeCommand is the log form of one command, made and read.
 func BenchmarkEncodeCommand(b *testing.B) {
 	args := []string{"SET", "key:000000012345", "value-of-16-byte"}
-	encoded := EncodeCommand(nil, 0, args)
+	encoded := commands.EncodeCommand(nil, 0, args)
 	b.Run("encode", func(b *testing.B) {
 		var buf []byte
 		b.ReportAllocs()
 		for b.Loop() {
-			buf = EncodeCommand(buf[:0], 0, args)
+			buf = commands.EncodeCommand(buf[:0], 0, args)
 		}
 	})
 	b.Run("decode", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			if _, _, err := DecodeCommand(encoded); err != nil {
+			if _, _, err := commands.DecodeCommand(encoded); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -34,11 +36,11 @@ func BenchmarkEncodeCommand(b *testing.B) {
 func BenchmarkApplyEntry(b *testing.B) {
 	for _, keys := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint(keys), func(b *testing.B) {
-			e := NewEngine(NewTable(Strings), store.New(testSlot))
+			e := commands.NewEngine(commands.NewTable(commands.Strings), store.New(enginetest.Slot))
 			cmds := make([][]byte, 512)
 			fill := func(next func(i int) int) {
 				for i := range cmds {
-					cmds[i] = EncodeCommand(nil, 0, []string{"SET", fmt.Sprintf("key:%012d", next(i)), "value-of-16-byte"})
+					cmds[i] = commands.EncodeCommand(nil, 0, []string{"SET", fmt.Sprintf("key:%012d", next(i)), "value-of-16-byte"})
 				}
 			}
 			index := uint64(0)

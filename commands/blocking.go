@@ -2,9 +2,12 @@ package commands
 
 import (
 	"math"
-	"math/big"
 	"time"
 
+	"coordd/commands/internal/coordination/lock"
+	"coordd/commands/internal/coordination/queue"
+	"coordd/commands/internal/datatype/streams"
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -21,19 +24,13 @@ func BlockTimeout(spec *Spec, args []string) (limit time.Duration, waits bool) {
 	var refusal resp.Reply
 	switch spec.Name {
 	case "reserve":
-		var r reservation
-		r, refusal = parseReserve(args, 0)
-		ms, waits = r.block, r.blocks
+		ms, waits, refusal = queue.BlockTimeout(args)
 	case "lock":
-		var r lockRequest
-		r, refusal = parseLock(args, 0)
-		ms, waits = r.waitMillis, r.waits
+		ms, waits, refusal = lock.BlockTimeout(args)
 	case "xread", "xreadgroup":
-		var o xreadOptions
-		o, refusal = parseXRead(args, 0)
-		ms, waits = o.blockMillis, o.blocks && (spec.Name == "xread" || !o.asksHistory())
+		ms, waits, refusal = streams.BlockTimeout(spec.Name, args)
 	default:
-		ms, refusal = parseBlockTimeout(args[timeoutAt(spec.Name, args)])
+		ms, refusal = handler.ParseBlockTimeout(args[timeoutAt(spec.Name, args)])
 		waits = true
 	}
 	const most = int64(math.MaxInt64 / time.Millisecond) // some 292 years
@@ -63,7 +60,7 @@ func TurnsOf(spec *Spec) (t Turns, inTurn bool) {
 	if spec.Name != "lock" {
 		return Turns{}, false
 	}
-	return Turns{Enter: enterLine, Leave: leaveLine}, true
+	return Turns{Enter: lock.Enqueue, Leave: lock.Dequeue}, true
 }
 
 // timeoutAt is the position of the timeout: before numkeys where there is one,
@@ -73,46 +70,4 @@ func timeoutAt(name string, args []string) int {
 		return 1
 	}
 	return len(args) - 1
-}
-
-// latestBlock keeps the sum of a timeout and the time of day (ms), which Redis
-// computes, within 64 bits. Redis's own bound moves with its clock; this one
-// leaves room for a clock that shows the year 2248.
-const latestBlock = math.MaxInt64 - 1<<43
-
-// parseBlockTimeout reads a timeout in seconds, which may have a fraction, as
-// milliseconds, rounded up: the shortest wait must not become one without end.
-func parseBlockTimeout(arg string) (ms int64, refusal resp.Reply) {
-	seconds, ok := parseLongDouble(arg)
-	if !ok {
-		return 0, errTimeoutNotFloat
-	}
-	if seconds.IsInf() {
-		if seconds.Sign() < 0 {
-			return 0, errTimeoutNegative
-		}
-		return 0, errTimeoutRange
-	}
-	scaled := new(big.Float).SetPrec(longDoubleBits).Mul(seconds, big.NewFloat(1000))
-	whole, exact := scaled.Int(nil)
-	if exact == big.Below { // cut towards zero, and zero lies below
-		whole.Add(whole, big.NewInt(1))
-	}
-	switch {
-	case whole.Sign() < 0:
-		return 0, errTimeoutNegative
-	case whole.Cmp(big.NewInt(latestBlock)) > 0:
-		return 0, errTimeoutRange
-	}
-	return whole.Int64(), resp.Reply{}
-}
-
-// firstHeld is the first of several keys that is there.
-func firstHeld(tx *store.Tx, keys []string) (key string, ok bool) {
-	for _, key := range keys {
-		if tx.Type(key) != store.NoneType {
-			return key, true
-		}
-	}
-	return "", false
 }

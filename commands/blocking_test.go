@@ -1,15 +1,17 @@
-package commands
+package commands_test
 
 import (
 	"math"
 	"testing"
 	"time"
+
+	"coordd/commands"
 )
 
 // How long a command waits stands where Redis has it, and is rounded up to a
 // millisecond; what the attempt refuses does not wait.
 func TestBlockTimeout(t *testing.T) {
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	for _, c := range []struct {
 		args  []string
 		limit time.Duration
@@ -43,7 +45,7 @@ func TestBlockTimeout(t *testing.T) {
 		{[]string{"BLPOP", "a", "-1"}, 0, false},
 		{[]string{"BLPOP", "a", "x"}, 0, false},
 	} {
-		limit, waits := BlockTimeout(table.Lookup(c.args[0]), c.args)
+		limit, waits := commands.BlockTimeout(table.Lookup(c.args[0]), c.args)
 		if limit != c.limit || waits != c.waits {
 			t.Errorf("%q: %v, %v; want %v, %v", c.args, limit, waits, c.limit, c.waits)
 		}

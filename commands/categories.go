@@ -35,15 +35,6 @@ var typesByHand = map[string][]string{
 	"expiremember": {"keyspace"}, "expirememberat": {"keyspace"}, "pexpiremember": {"keyspace"}, "pexpirememberat": {"keyspace"},
 }
 
-// Shown are a command's flags as clients should see them: what is published goes
-// through the log as a write does, but changes no data.
-func (s *Spec) Shown() Flags {
-	if s.Flags&PubSub != 0 {
-		return s.Flags &^ (Write | Read)
-	}
-	return s.Flags
-}
-
 // Categories are a command's ACL categories, in the order of ACLCategories.
 func (t *Table) Categories(s *Spec) []string {
 	container, _, _ := strings.Cut(s.Name, "|")

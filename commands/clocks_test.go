@@ -1,9 +1,11 @@
-package commands
+package commands_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"coordd/commands/internal/enginetest"
 )
 
 // Each deadline is set at log time 100 s and wall time 150 s, and lasts 60 s. Ten seconds
@@ -32,18 +34,18 @@ func TestEachDeadlineUsesItsClock(t *testing.T) {
 		{"LPUSH k job; RESERVE k w PX 1; EXTEND k 1 PX 60000", "QUEUEINFO k", lease},
 		{"LPUSH k job; RESERVE k w PX 1; NACK k 1 DELAY 60000", "QUEUEINFO k", relative},
 	} {
-		e := newTestEngine()
+		e := enginetest.NewEngine()
 		e.AdjustClocks(3000, 50_000)
-		replies := apply(e, 100, strings.Split(c.setup, "; ")...)
+		replies := enginetest.Apply(e, 100, strings.Split(c.setup, "; ")...)
 		e.AdjustClocks(7000, 70_000)
-		apply(e, 110)
+		enginetest.Apply(e, 110)
 		if left := e.NextDeadline() - 110_000; left != c.left {
 			t.Errorf("%s (%q): due in %d ms, want %d", c.setup, replies, left, c.left)
 		}
 		if c.query == "" {
 			continue
 		}
-		if got := apply(e, 110, c.query)[0]; !strings.Contains(got, fmt.Sprintf(":%d\r\n", c.left)) {
+		if got := enginetest.Apply(e, 110, c.query)[0]; !strings.Contains(got, fmt.Sprintf(":%d\r\n", c.left)) {
 			t.Errorf("%s: %s answers %q, want %d in it", c.setup, c.query, got, c.left)
 		}
 	}

@@ -1,35 +1,29 @@
-// Package commands knows what every command means.
+// Package commands is the command table and the engine that applies log entries
+// to a store.
 //
-// A command is one row of a table (Spec in spec.go) and one function. COMMAND,
-// the gates of a session, the spreading over groups and the page of what is
-// supported are all derived from the row; there is no second list.
+// A command is one row of the [Table] (a [Spec]) and one handler. COMMAND, ACL
+// categories, routing and the compatibility page are derived from the row.
 //
-// Read in this order:
+// This package holds the table, the [Engine] and the commands that wrap other
+// commands, such as transactions and FENCE. The rest is under internal:
 //
-//   - spec.go, table.go: the row, and all rows together.
-//   - strings.go and, beside it, one file for each page of Redis's
-//     documentation: the rows of the page, then the handlers.
-//   - args.go, replies.go, errors.go: what handlers share. The texts of errors
-//     are part of the protocol and stand in errors.go only.
-//   - encode.go, engine.go: a command as it lies in the log, and the machine
-//     that applies entries of the log to a store.
-//   - client.go: what local commands see of a connection.
+//   - core, errs: Spec, connection state, events, log encoding and error replies.
+//   - handler, glob: helpers for handlers.
+//   - datatype: one package for each of Redis's data types, and keyspace.
+//   - coordination: lock, fence, pick and queue.
 //
-// Whoever writes a data handler, func(tx, args) Reply, promises:
+// A data handler, func(tx, args) Reply, must follow these rules:
 //
-//  1. The same store and arguments give the same reply and the same store, on
-//     every node and in every year: no clock but tx.Now, no chance but tx.Intn,
-//     no order of a Go map that can be seen, no goroutine, nothing remembered
+//  1. It is deterministic across nodes and versions. It gets time and randomness
+//     only from tx, exposes no map order, starts no goroutine and keeps no state
 //     outside the store.
-//  2. Nothing is changed before all arguments are known to be good. There is
-//     no way back.
-//  3. A Read changes nothing. It runs beside other reads, but may also come
-//     from the log, between writes that shared its pipeline.
-//  4. The arguments alias the log's bytes. The store clones what it keeps; a
-//     handler keeps nothing.
+//  2. It validates all arguments before changing anything. There is no rollback.
+//  3. A Read changes nothing. It may run concurrently with other reads, or in
+//     apply between the writes of its pipeline.
+//  4. It does not retain its arguments, which alias the log entry. The store
+//     clones what it keeps.
 //
-// A new command needs its row, its function, and a transcript in
-// testdata/<name>.txt, which is played to the engine, to a real Redis and, by
-// the integration tests, to coordd over TCP. The property tests take it up by
-// themselves.
+// A new command needs a row, a handler and a transcript in testdata/<name>.txt.
+// Transcripts run against the engine, a real Redis and, in the integration tests,
+// coordd over TCP. The property tests pick up new rows automatically.
 package commands

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"coordd/commands/internal/coordination/fence"
 	"coordd/store"
 )
 
@@ -67,7 +68,7 @@ func (e *Engine) wake(root *store.Tx, from int) int {
 			e.waker(root, touched)
 			root.Done()
 		}
-		noteReleases(root, touched) // after the waker, which may hand a lock over
+		fence.NoteReleases(root, touched) // after the waker, which may hand a lock over
 	}
 	return from
 }

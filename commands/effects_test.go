@@ -1,8 +1,7 @@
-package commands
+package commands_test
 
 import (
 	"bytes"
-	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -10,33 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"coordd/commands"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/store"
 )
-
-// seenEffects is an outlet that keeps what it is shown.
-type seenEffects struct {
-	touched  []string
-	emitted  []any
-	restored int
-}
-
-func (s *seenEffects) take(e *Effects) {
-	for _, t := range e.Touched {
-		line := fmt.Sprintf("%d:%s", t.DB, t.Key)
-		if t.Expired {
-			line += " expired"
-		}
-		if t.All {
-			line += " all"
-		}
-		s.touched = append(s.touched, line)
-	}
-	s.emitted = append(s.emitted, e.Emitted...)
-	if e.Restored {
-		s.restored++
-	}
-}
 
 // Every change of a key is told, once the entry is applied; a command that
 // changes nothing touches nothing.
@@ -54,26 +32,26 @@ func TestEffectsTellTouchedKeys(t *testing.T) {
 		{[]string{"SET a 1", "COPY a b DB 3"}, []string{"0:a", "3:b"}},
 		{[]string{"SET a 1", "FLUSHDB"}, []string{"0:a", "0: all"}},
 	} {
-		var seen seenEffects
-		e := newTestEngine()
-		e.Observe(seen.take)
-		apply(e, 1, c.lines...)
-		if !slices.Equal(seen.touched, c.want) {
-			t.Errorf("%q touched %q, want %q", c.lines, seen.touched, c.want)
+		var seen enginetest.Recorder
+		e := enginetest.NewEngine()
+		e.Observe(seen.Record)
+		enginetest.Apply(e, 1, c.lines...)
+		if !slices.Equal(seen.Touched, c.want) {
+			t.Errorf("%q touched %q, want %q", c.lines, seen.Touched, c.want)
 		}
 	}
 }
 
 // A key that goes because its time has come says so, whoever notices.
 func TestEffectsTellExpiredKeys(t *testing.T) {
-	var seen seenEffects
-	e := newTestEngine()
-	e.Observe(seen.take)
-	apply(e, 1, "PSETEX a 1 x")
-	seen.touched = nil
+	var seen enginetest.Recorder
+	e := enginetest.NewEngine()
+	e.Observe(seen.Record)
+	enginetest.Apply(e, 1, "PSETEX a 1 x")
+	seen.Touched = nil
 	e.Apply(2, e.LogTime()+10, nil)
-	if want := []string{"0:a expired"}; !slices.Equal(seen.touched, want) {
-		t.Errorf("touched %q, want %q", seen.touched, want)
+	if want := []string{"0:a expired"}; !slices.Equal(seen.Touched, want) {
+		t.Errorf("touched %q, want %q", seen.Touched, want)
 	}
 }
 
@@ -82,29 +60,29 @@ func TestEffectsTellExpiredKeys(t *testing.T) {
 func TestEffectsTellOfMembersAndPools(t *testing.T) {
 	for _, c := range []struct {
 		lines  []string // and then time passes
-		wanted EventClass
+		wanted commands.EventClass
 		want   []string
 	}{
-		{[]string{"SADD s x y z", "PEXPIREMEMBER s x 5", "PEXPIREMEMBER s y 6"}, SetEvents, []string{"sadd", "srem"}},
-		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 5"}, ZSetEvents | GenericEvents, []string{"zadd", "expiremember", "zrem", "del"}},
-		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 5"}, HashEvents | GenericEvents, []string{"hset", "expiremember", "hexpired", "del"}},
-		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 5"}, StringEvents, nil},
-		{[]string{"SADD s x y", "PEXPIREMEMBER s x 0", "PEXPIREMEMBER s y -1"}, SetEvents | GenericEvents, []string{"sadd", "srem", "srem", "del"}},
-		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 0", "PEXPIREMEMBER h x 0"}, HashEvents, []string{"hset", "hdel"}},
-		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 500", "PERSIST z x", "PERSIST z x"}, GenericEvents, []string{"expiremember", "persist"}},
-		{[]string{"SADD s x", "PICK s", "PICK s LEAST", "PICK s RANDOM", "PICK nosuch"}, GenericEvents, []string{"pick", "pick"}},
-		{[]string{"SADD s x", "PICK s LEAST", "PICKDONE s 1", "PICKDONE s 1"}, GenericEvents, []string{"pick", "pickdone"}},
-		{[]string{"SADD s x", "PICKMARK s x DOWN", "PICKMARK s y DOWN", "PICKMARK s x UP", "PICKMARK s x UP"}, GenericEvents, []string{"pickmark", "pickmark"}},
+		{[]string{"SADD s x y z", "PEXPIREMEMBER s x 5", "PEXPIREMEMBER s y 6"}, commands.SetEvents, []string{"sadd", "srem"}},
+		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 5"}, commands.ZSetEvents | commands.GenericEvents, []string{"zadd", "expiremember", "zrem", "del"}},
+		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 5"}, commands.HashEvents | commands.GenericEvents, []string{"hset", "expiremember", "hexpired", "del"}},
+		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 5"}, commands.StringEvents, nil},
+		{[]string{"SADD s x y", "PEXPIREMEMBER s x 0", "PEXPIREMEMBER s y -1"}, commands.SetEvents | commands.GenericEvents, []string{"sadd", "srem", "srem", "del"}},
+		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 0", "PEXPIREMEMBER h x 0"}, commands.HashEvents, []string{"hset", "hdel"}},
+		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 500", "PERSIST z x", "PERSIST z x"}, commands.GenericEvents, []string{"expiremember", "persist"}},
+		{[]string{"SADD s x", "PICK s", "PICK s LEAST", "PICK s RANDOM", "PICK nosuch"}, commands.GenericEvents, []string{"pick", "pick"}},
+		{[]string{"SADD s x", "PICK s LEAST", "PICKDONE s 1", "PICKDONE s 1"}, commands.GenericEvents, []string{"pick", "pickdone"}},
+		{[]string{"SADD s x", "PICKMARK s x DOWN", "PICKMARK s y DOWN", "PICKMARK s x UP", "PICKMARK s x UP"}, commands.GenericEvents, []string{"pickmark", "pickmark"}},
 	} {
-		var seen seenEffects
-		e := newTestEngine()
-		e.Observe(seen.take)
+		var seen enginetest.Recorder
+		e := enginetest.NewEngine()
+		e.Observe(seen.Record)
 		e.Listen(c.wanted)
-		apply(e, 1, c.lines...)
+		enginetest.Apply(e, 1, c.lines...)
 		e.Apply(2, e.LogTime()+10, nil)
 		var names []string
-		for _, effect := range seen.emitted {
-			names = append(names, effect.(Event).Name)
+		for _, effect := range seen.Emitted {
+			names = append(names, effect.(commands.Event).Name)
 		}
 		if !slices.Equal(names, c.want) {
 			t.Errorf("%q told %q, want %q", c.lines, names, c.want)
@@ -115,16 +93,16 @@ func TestEffectsTellOfMembersAndPools(t *testing.T) {
 // What an entry does is told whole, also behind a member that lapses with it and
 // takes its key along.
 func TestNothingIsLostBehindALapse(t *testing.T) {
-	var seen seenEffects
-	e := newTestEngine()
-	e.Observe(seen.take)
-	e.Listen(SetEvents | StringEvents | GenericEvents)
-	apply(e, 1, "SADD s x", "PEXPIREMEMBER s x 5")
-	seen.emitted = nil
-	apply(e, 2, "SET a 1", "SET b 1", "SET c 1") // a second later
+	var seen enginetest.Recorder
+	e := enginetest.NewEngine()
+	e.Observe(seen.Record)
+	e.Listen(commands.SetEvents | commands.StringEvents | commands.GenericEvents)
+	enginetest.Apply(e, 1, "SADD s x", "PEXPIREMEMBER s x 5")
+	seen.Emitted = nil
+	enginetest.Apply(e, 2, "SET a 1", "SET b 1", "SET c 1") // a second later
 	var told []string
-	for _, effect := range seen.emitted {
-		told = append(told, effect.(Event).Name+" "+effect.(Event).Key)
+	for _, effect := range seen.Emitted {
+		told = append(told, effect.(commands.Event).Name+" "+effect.(commands.Event).Key)
 	}
 	if want := []string{"srem s", "del s", "set a", "set b", "set c"}; !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
@@ -134,30 +112,30 @@ func TestNothingIsLostBehindALapse(t *testing.T) {
 // What belongs to the state but to no client's keyspace touches nothing, and
 // no command on whole databases reaches it.
 func TestHiddenDatabases(t *testing.T) {
-	var seen seenEffects
-	keep := Spec{"keep", 2, Write, oneKey, "coordd", "", "Writes to the hidden databases.", nil, nil}
+	var seen enginetest.Recorder
+	keep := commands.Spec{Name: "keep", Arity: 2, Flags: commands.Write, Keys: core.OneKey, Since: "coordd", Summary: "Writes to the hidden databases."}
 	keep.Data = func(tx *store.Tx, args []string) resp.Reply {
 		tx.On(store.System).Set(args[1], "kept")
 		return resp.OK
 	}
-	e := NewEngine(NewTable(append(DataGroups(), Group{"test", []Spec{keep}})...), store.New(testSlot))
-	e.Observe(seen.take)
-	apply(e, 1, "keep k", "FLUSHALL")
-	seen.touched = nil
-	apply(e, 2, "keep k")
-	if len(seen.touched) != 0 {
-		t.Errorf("touched %q", seen.touched)
+	e := commands.NewEngine(commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{keep}})...), store.New(enginetest.Slot))
+	e.Observe(seen.Record)
+	enginetest.Apply(e, 1, "keep k", "FLUSHALL")
+	seen.Touched = nil
+	enginetest.Apply(e, 2, "keep k")
+	if len(seen.Touched) != 0 {
+		t.Errorf("touched %q", seen.Touched)
 	}
-	restored := NewEngine(NewTable(DataGroups()...), store.New(testSlot))
+	restored := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(enginetest.Slot))
 	var buf bytes.Buffer
 	if _, err := e.Freeze().WriteTo(&buf); err != nil {
 		t.Fatal(err)
 	}
-	restored.Observe(seen.take)
-	if err := restored.Restore(&buf); err != nil || seen.restored != 1 {
-		t.Fatalf("restore: %v, told %d times", err, seen.restored)
+	restored.Observe(seen.Record)
+	if err := restored.Restore(&buf); err != nil || seen.Restored != 1 {
+		t.Fatalf("restore: %v, told %d times", err, seen.Restored)
 	}
-	if v, _, _ := restored.store.View(0).On(store.System).Get("k"); v != "kept" {
+	if v, _, _ := restored.Store().View(0).On(store.System).Get("k"); v != "kept" {
 		t.Errorf("the hidden database holds %q after a restore", v)
 	}
 	if restored.Hash() != e.Hash() {
@@ -167,21 +145,21 @@ func TestHiddenDatabases(t *testing.T) {
 
 // Events are recorded only while somebody wants their class.
 func TestNotifyOnlyWhatIsWanted(t *testing.T) {
-	var seen seenEffects
-	say := Spec{"say", 2, Write, oneKey, "coordd", "", "Notifies.", nil, nil}
+	var seen enginetest.Recorder
+	say := commands.Spec{Name: "say", Arity: 2, Flags: commands.Write, Keys: core.OneKey, Since: "coordd", Summary: "Notifies."}
 	say.Data = func(tx *store.Tx, args []string) resp.Reply {
-		Notify(tx, StringEvents, "said", args[1])
+		commands.Notify(tx, commands.StringEvents, "said", args[1])
 		return resp.OK
 	}
-	e := NewEngine(NewTable(Group{"test", []Spec{say}}), store.New(testSlot))
-	e.Observe(seen.take)
-	apply(e, 1, "say a")
-	e.Listen(ListEvents)
-	apply(e, 2, "say b")
-	e.Listen(StringEvents | EventsByKey)
-	apply(e, 3, "say c")
-	if want := []any{Event{Class: StringEvents, Name: "said", Key: "c"}}; !reflect.DeepEqual(seen.emitted, want) {
-		t.Errorf("emitted %v, want %v", seen.emitted, want)
+	e := commands.NewEngine(commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{say}}), store.New(enginetest.Slot))
+	e.Observe(seen.Record)
+	enginetest.Apply(e, 1, "say a")
+	e.Listen(commands.ListEvents)
+	enginetest.Apply(e, 2, "say b")
+	e.Listen(commands.StringEvents | commands.EventsByKey)
+	enginetest.Apply(e, 3, "say c")
+	if want := []any{commands.Event{Class: commands.StringEvents, Name: "said", Key: "c"}}; !reflect.DeepEqual(seen.Emitted, want) {
+		t.Errorf("emitted %v, want %v", seen.Emitted, want)
 	}
 }
 
@@ -189,12 +167,12 @@ func TestNotifyOnlyWhatIsWanted(t *testing.T) {
 // touches itself.
 func TestWaker(t *testing.T) {
 	var told []string
-	enroll := Spec{"enroll", 1, Write, Keys{}, "coordd", "", "Puts somebody among the waiting.", nil, nil}
+	enroll := commands.Spec{Name: "enroll", Arity: 1, Flags: commands.Write, Since: "coordd", Summary: "Puts somebody among the waiting."}
 	enroll.Data = func(tx *store.Tx, _ []string) resp.Reply {
 		tx.On(store.Waiting).Set("somebody", "x")
 		return resp.OK
 	}
-	e := NewEngine(NewTable(append(DataGroups(), Group{"test", []Spec{enroll}})...), store.New(testSlot))
+	e := commands.NewEngine(commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{enroll}})...), store.New(enginetest.Slot))
 	e.Wake(func(tx *store.Tx, touched []store.Touch) {
 		for _, touch := range touched {
 			told = append(told, touch.Key)
@@ -203,11 +181,11 @@ func TestWaker(t *testing.T) {
 			}
 		}
 	})
-	apply(e, 1, "SET a 1")
+	enginetest.Apply(e, 1, "SET a 1")
 	if told != nil {
 		t.Fatalf("told of %q though nobody waits", told)
 	}
-	apply(e, 2, "enroll", "SET a 2", "GET a")
+	enginetest.Apply(e, 2, "enroll", "SET a 2", "GET a")
 	if want := []string{"a", "b"}; !slices.Equal(told, want) {
 		t.Errorf("told of %q, want %q", told, want)
 	}
@@ -215,38 +193,40 @@ func TestWaker(t *testing.T) {
 
 // A read that panics leaves no lock behind, whether misses are wanted or not.
 func TestPanicsInViewsKeepNoLock(t *testing.T) {
-	broken := &Spec{Name: "broken", Flags: Read, Data: func(*store.Tx, []string) resp.Reply { panic("on purpose") }}
-	e := NewEngine(NewTable(DataGroups()...), store.New(testSlot))
-	for _, wanted := range []EventClass{0, MissEvents} {
+	broken := &commands.Spec{Name: "broken", Flags: commands.Read, Data: func(*store.Tx, []string) resp.Reply { panic("on purpose") }}
+	e := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(enginetest.Slot))
+	for _, wanted := range []commands.EventClass{0, commands.MissEvents} {
 		e.Listen(wanted)
 		func() {
 			defer func() { _ = recover() }()
 			e.View(1, 1, 0, broken, []string{"BROKEN"})
 		}()
-		if !e.mu.TryLock() {
+		if !e.StoreMutex().TryLock() {
 			t.Fatalf("with %d wanted the store stays locked", wanted)
 		}
-		e.mu.Unlock()
+		e.StoreMutex().Unlock()
 	}
 }
 
 // A view tells of the keys that it misses while somebody wants to know.
 func TestViewsTellOfMisses(t *testing.T) {
-	e := NewEngine(NewTable(DataGroups()...), store.New(testSlot))
+	e := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(enginetest.Slot))
 	var told []any
 	e.OnMiss(func(missed []any) { told = append(told, missed...) })
 	view := func(line string) {
 		args := strings.Fields(line)
-		e.View(1, 1, 3, e.table.Lookup(args[0]), args)
+		e.View(1, 1, 3, e.Table().Lookup(args[0]), args)
 	}
 	view("GET a")
-	e.Listen(StringEvents)
+	e.Listen(commands.StringEvents)
 	view("GET a")
-	e.Listen(MissEvents)
-	apply(e, 1, "SET there 1")
+	e.Listen(commands.MissEvents)
+	enginetest.Apply(e, 1, "SET there 1")
 	view("EXISTS a b a")
 	view("DBSIZE")
-	miss := func(key string) any { return Event{Class: MissEvents, Name: "keymiss", DB: 3, Key: key} }
+	miss := func(key string) any {
+		return commands.Event{Class: commands.MissEvents, Name: "keymiss", DB: 3, Key: key}
+	}
 	if want := []any{miss("a"), miss("b"), miss("a")}; !reflect.DeepEqual(told, want) {
 		t.Errorf("told of %v, want %v", told, want)
 	}
@@ -254,16 +234,16 @@ func TestViewsTellOfMisses(t *testing.T) {
 
 // A command may miss very many keys.
 func TestManyMissesAreToldSoon(t *testing.T) {
-	e := NewEngine(NewTable(DataGroups()...), store.New(testSlot))
+	e := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(enginetest.Slot))
 	told := 0
 	e.OnMiss(func(missed []any) { told += len(missed) })
-	e.Listen(MissEvents)
-	apply(e, 1, "SET there 1")
+	e.Listen(commands.MissEvents)
+	enginetest.Apply(e, 1, "SET there 1")
 	args := []string{"MGET"}
 	for i := range 300_000 {
 		args = append(args, strconv.Itoa(i))
 	}
-	requireCheap(t, 5*time.Second, func() { e.View(1, 1, 3, e.table.Lookup("MGET"), args) })
+	enginetest.RequireCPUTime(t, 5*time.Second, func() { e.View(1, 1, 3, e.Table().Lookup("MGET"), args) })
 	if told != len(args)-1 {
 		t.Errorf("told of %d misses", told)
 	}

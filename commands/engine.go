@@ -6,6 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"coordd/commands/internal/coordination/fence"
+	"coordd/commands/internal/coordination/queue"
+	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -39,8 +42,8 @@ type Engine struct {
 // NewEngine joins a table and a store; the store must be used through the
 // engine from then on.
 func NewEngine(t *Table, s *store.Store) *Engine {
-	s.OnReturn(returnReserved)
-	s.OnLoss(forgetTries)
+	s.OnReturn(queue.OnExpiry)
+	s.OnLoss(queue.ClearTries)
 	return &Engine{table: t, store: s}
 }
 
@@ -79,26 +82,28 @@ func (e *Engine) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte
 			ends[i] = len(arena)
 			continue
 		}
-		db, args, err := decodeCommand(e.args, cmd)
+		db, args, err := core.DecodeCommandInto(e.args, cmd)
 		if err != nil {
 			panic(fmt.Sprintf("entry %d, command %d: %v", index, i, err))
 		}
 		e.args = args
 		tx := root.On(db)
-		tx.Seed(mix(index, uint64(i)))
+		tx.Seed(core.Seed(index, uint64(i)))
 		arena = e.table.Run(tx, args).Append(arena, resp.Wire)
 		tx.Done()
 		ends[i] = len(arena)
 		woken = e.wake(root, woken)
 	}
-	e.maintainFences(root, woken)
+	if fence.Maintain(root) {
+		e.wake(root, woken) // looking a lock up expires its overdue leases
+	}
 	e.forgetArgs()
 	from := 0
 	for i, to := range ends {
 		replies[i] = arena[from:to:to]
 		from = to
 	}
-	return replies, Effects{Index: index, Now: root.Now(), Touched: root.Touched(), Emitted: told(root.Emitted(), EventClass(root.Wanted()))}
+	return replies, Effects{Index: index, Now: root.Now(), Touched: root.Touched(), Emitted: core.ExpiryEvents(root.Emitted(), EventClass(root.Wanted()))}
 }
 
 // forgetArgs lets go of the last arguments, which alias their entry, and of
@@ -119,7 +124,7 @@ func (e *Engine) View(now int64, seed uint64, db int, spec *Spec, args []string)
 		panic("commands: View of " + spec.Name + ", which is no read of data")
 	}
 	if wanted := EventClass(e.wanted.Load()); wanted&MissEvents != 0 {
-		return e.viewTelling(wanted, now, seed, db, spec, args)
+		return e.viewWithMisses(wanted, now, seed, db, spec, args)
 	}
 	e.mu.RLock()
 	defer e.mu.RUnlock()
@@ -206,18 +211,4 @@ func (e *Engine) Keys(db int) (keys, expires int) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	return e.store.Keys(db)
-}
-
-// mix makes the seed of command i of an entry. Neighbours must get streams
-// that have nothing in common, so both numbers go through the finalizer of
-// splitmix64 (Steele, Lea, Flood 2014).
-func mix(index, i uint64) uint64 {
-	return finalize(finalize(index) + i)
-}
-
-func finalize(x uint64) uint64 {
-	x += 0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
 }

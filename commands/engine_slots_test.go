@@ -1,17 +1,20 @@
-package commands
+package commands_test
 
 import (
 	"fmt"
 	"slices"
 	"testing"
 
+	"coordd/commands"
 	"coordd/store"
 )
 
 func TestScanSlotSeesOneSlotOfOneDatabase(t *testing.T) {
 	slotOf := func(key string) uint16 { return uint16(key[0] - 'a') }
-	e := NewEngine(NewTable(DataGroups()...), store.New(slotOf))
-	set := func(db int, args ...string) []byte { return EncodeCommand(nil, db, append([]string{"SET"}, args...)) }
+	e := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(slotOf))
+	set := func(db int, args ...string) []byte {
+		return commands.EncodeCommand(nil, db, append([]string{"SET"}, args...))
+	}
 	var cmds [][]byte
 	for i := range 5 {
 		cmds = append(cmds, set(0, fmt.Sprint("a", i), "v"), set(0, fmt.Sprint("b", i), "v"))

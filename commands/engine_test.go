@@ -1,4 +1,4 @@
-package commands
+package commands_test
 
 import (
 	"bytes"
@@ -8,21 +8,13 @@ import (
 	"sync"
 	"testing"
 
+	"coordd/commands"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/enginetest"
+	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
 )
-
-func apply(e *Engine, index uint64, lines ...string) []string {
-	var cmds [][]byte
-	for _, line := range lines {
-		cmds = append(cmds, EncodeCommand(nil, 0, strings.Split(line, " ")))
-	}
-	var replies []string
-	for _, r := range e.Apply(index, int64(index)*1000, cmds) {
-		replies = append(replies, string(r))
-	}
-	return replies
-}
 
 func mustPanic(t *testing.T, what string, f func()) {
 	t.Helper()
@@ -35,8 +27,8 @@ func mustPanic(t *testing.T, what string, f func()) {
 }
 
 func TestApplyAnswersInOrder(t *testing.T) {
-	e := newTestEngine()
-	got := apply(e, 1, "SET k "+strings.Repeat("v", 100), "INCR n", "GET k", "NONSENSE a b", "GET", "OBJECT what", "GET n", "GET missing")
+	e := enginetest.NewEngine()
+	got := enginetest.Apply(e, 1, "SET k "+strings.Repeat("v", 100), "INCR n", "GET k", "NONSENSE a b", "GET", "OBJECT what", "GET n", "GET missing")
 	want := []string{
 		"+OK\r\n", ":1\r\n", "$100\r\n" + strings.Repeat("v", 100) + "\r\n",
 		"-ERR unknown command 'NONSENSE', with args beginning with: 'a' 'b' \r\n",
@@ -56,8 +48,8 @@ func TestApplyAnswersInOrder(t *testing.T) {
 
 // A reply must stay whole when a neighbour's owner appends to his.
 func TestRepliesDoNotOverlap(t *testing.T) {
-	e := newTestEngine()
-	replies := e.Apply(1, 1000, [][]byte{EncodeCommand(nil, 0, []string{"INCR", "n"}), EncodeCommand(nil, 0, []string{"INCR", "n"})})
+	e := enginetest.NewEngine()
+	replies := e.Apply(1, 1000, [][]byte{commands.EncodeCommand(nil, 0, []string{"INCR", "n"}), commands.EncodeCommand(nil, 0, []string{"INCR", "n"})})
 	_ = append(replies[0], "xxxx"...)
 	if string(replies[1]) != ":2\r\n" {
 		t.Errorf("the second reply became %q", replies[1])
@@ -66,12 +58,12 @@ func TestRepliesDoNotOverlap(t *testing.T) {
 
 // What the store keeps must not be the log's bytes.
 func TestStateOutlivesTheEntry(t *testing.T) {
-	for _, spec := range dataSpecs(newTestEngine().table) {
-		if spec.Flags&Write == 0 {
+	for _, spec := range dataSpecs(enginetest.NewEngine().Table()) {
+		if spec.Flags&commands.Write == 0 {
 			continue
 		}
-		e := newTestEngine()
-		apply(e, 1, "SET s 1", "SADD set a b", "ZADD zset 1 a 2 b", "RPUSH list a b c")
+		e := enginetest.NewEngine()
+		enginetest.Apply(e, 1, "SET s 1", "SADD set a b", "ZADD zset 1 a 2 b", "RPUSH list a b c")
 		for i, key := range []string{"s", "set", "zset", "list", "new"} {
 			args := []string{}
 			name, sub, isSub := strings.Cut(spec.Name, "|")
@@ -84,7 +76,7 @@ func TestStateOutlivesTheEntry(t *testing.T) {
 			for at := range spec.Keys.In(args) {
 				args[at] = key
 			}
-			cmd := EncodeCommand(nil, 0, args)
+			cmd := commands.EncodeCommand(nil, 0, args)
 			e.Apply(uint64(i)+2, 3000, [][]byte{cmd})
 			before := e.Hash()
 			clear(cmd)
@@ -96,44 +88,44 @@ func TestStateOutlivesTheEntry(t *testing.T) {
 }
 
 func TestUndecodableCommandPanics(t *testing.T) {
-	e := newTestEngine()
+	e := enginetest.NewEngine()
 	mustPanic(t, "an undecodable command", func() { e.Apply(1, 1000, [][]byte{{0, 9}}) })
 }
 
 func TestHandlersPanicIsNotSwallowed(t *testing.T) {
-	boom := row("boom", func(s *Spec) { s.Data = func(*store.Tx, []string) resp.Reply { panic("boom") } })
-	e := NewEngine(NewTable(Group{"test", []Spec{boom}}), store.New(testSlot))
-	mustPanic(t, "a handler that panics", func() { apply(e, 1, "BOOM") })
+	boom := row("boom", func(s *commands.Spec) { s.Data = func(*store.Tx, []string) resp.Reply { panic("boom") } })
+	e := commands.NewEngine(commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{boom}}), store.New(enginetest.Slot))
+	mustPanic(t, "a handler that panics", func() { enginetest.Apply(e, 1, "BOOM") })
 }
 
 // A session command in the log, from another version perhaps, is refused.
 func TestLocalCommandIsUnknownInTheLog(t *testing.T) {
-	local := row("local", func(s *Spec) {
+	local := row("local", func(s *commands.Spec) {
 		s.Data, s.Flags = nil, 0
-		s.Conn = func(*Client, []string) resp.Reply { return resp.OK }
+		s.Conn = func(*commands.Client, []string) resp.Reply { return resp.OK }
 	})
-	e := NewEngine(NewTable(Group{"test", []Spec{local}}), store.New(testSlot))
-	if got := apply(e, 1, "LOCAL")[0]; !strings.HasPrefix(got, "-ERR unknown command 'LOCAL'") {
+	e := commands.NewEngine(commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{local}}), store.New(enginetest.Slot))
+	if got := enginetest.Apply(e, 1, "LOCAL")[0]; !strings.HasPrefix(got, "-ERR unknown command 'LOCAL'") {
 		t.Error(got)
 	}
-	mustPanic(t, "View of a local command", func() { e.View(0, 0, 0, e.table.Lookup("local"), []string{"local"}) })
+	mustPanic(t, "View of a local command", func() { e.View(0, 0, 0, e.Table().Lookup("local"), []string{"local"}) })
 }
 
 func TestViewRefusesWrites(t *testing.T) {
-	e := newTestEngine()
-	mustPanic(t, "View of SET", func() { e.View(0, 0, 0, e.table.Lookup("set"), []string{"SET", "a", "b"}) })
+	e := enginetest.NewEngine()
+	mustPanic(t, "View of SET", func() { e.View(0, 0, 0, e.Table().Lookup("set"), []string{"SET", "a", "b"}) })
 }
 
 func TestStoreErrorsThatAreNotTheClients(t *testing.T) {
-	if r := failed(store.ErrWrongType); r.Str != errWrongType.Str {
+	if r := errs.FromStore(store.ErrWrongType); r.Str != errs.WrongType.Str {
 		t.Error(r)
 	}
-	mustPanic(t, "an unknown error of the store", func() { failed(fmt.Errorf("disk on fire")) })
+	mustPanic(t, "an unknown error of the store", func() { errs.FromStore(fmt.Errorf("disk on fire")) })
 }
 
 func TestBadSnapshotChangesNothing(t *testing.T) {
-	e := newTestEngine()
-	apply(e, 1, "SET k v")
+	e := enginetest.NewEngine()
+	enginetest.Apply(e, 1, "SET k v")
 	before := e.Hash()
 	if err := e.Restore(strings.NewReader("not a snapshot")); err == nil {
 		t.Error("restored")
@@ -144,15 +136,15 @@ func TestBadSnapshotChangesNothing(t *testing.T) {
 }
 
 func TestEngineCountsAndClock(t *testing.T) {
-	e := newTestEngine()
-	apply(e, 5, "SET a 1", "SET b 1 PX 700", "SET c 1 PX 300")
+	e := enginetest.NewEngine()
+	enginetest.Apply(e, 5, "SET a 1", "SET b 1 PX 700", "SET c 1 PX 300")
 	if keys, expires := e.Keys(0); keys != 3 || expires != 2 {
 		t.Errorf("%d keys, %d with a deadline", keys, expires)
 	}
 	if e.LogTime() != 5000 || e.NextDeadline() != 5300 {
 		t.Errorf("log time %d, next deadline %d", e.LogTime(), e.NextDeadline())
 	}
-	apply(e, 6)
+	enginetest.Apply(e, 6)
 	if keys, expires := e.Keys(0); keys != 1 || expires != 0 {
 		t.Errorf("after the deadlines: %d keys, %d with a deadline", keys, expires)
 	}
@@ -166,7 +158,7 @@ func TestSeeds(t *testing.T) {
 	seen := make(map[uint64]bool)
 	for index := range uint64(200) {
 		for i := range uint64(200) {
-			seen[mix(index, i)>>20] = true
+			seen[core.Seed(index, i)>>20] = true
 		}
 	}
 	if len(seen) != 200*200 {
@@ -176,13 +168,13 @@ func TestSeeds(t *testing.T) {
 
 // Views, freezes and entries side by side; the race detector watches.
 func TestEngineConcurrently(t *testing.T) {
-	e := newTestEngine()
-	apply(e, 1, "SET n 0")
+	e := enginetest.NewEngine()
+	enginetest.Apply(e, 1, "SET n 0")
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	for range 2 {
 		wg.Go(func() {
-			get, keys := e.table.Lookup("get"), e.table.Lookup("keys")
+			get, keys := e.Table().Lookup("get"), e.Table().Lookup("keys")
 			for {
 				select {
 				case <-done:
@@ -208,11 +200,11 @@ func TestEngineConcurrently(t *testing.T) {
 		}
 	})
 	for i := range uint64(500) {
-		apply(e, i+2, "INCR n", "SET k"+strconv.Itoa(int(i%50))+" v PX 100")
+		enginetest.Apply(e, i+2, "INCR n", "SET k"+strconv.Itoa(int(i%50))+" v PX 100")
 	}
 	close(done)
 	wg.Wait()
-	if got := apply(e, 502, "GET n")[0]; got != "$3\r\n500\r\n" {
+	if got := enginetest.Apply(e, 502, "GET n")[0]; got != "$3\r\n500\r\n" {
 		t.Error(got)
 	}
 }
@@ -223,13 +215,13 @@ func BenchmarkApply(b *testing.B) {
 		{"LPUSH", "LPUSH key:%d v"}, {"SADD", "SADD key:%d v"}, {"MSET", "MSET key:%d a b c d e"},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			e := newTestEngine()
+			e := enginetest.NewEngine()
 			const batch, keys = 100, 10_000
 			entries := make([][][]byte, keys/batch)
 			for i := range entries {
 				for k := range batch {
 					line := fmt.Sprintf(c.line, i*batch+k)
-					entries[i] = append(entries[i], EncodeCommand(nil, 0, strings.Split(line, " ")))
+					entries[i] = append(entries[i], commands.EncodeCommand(nil, 0, strings.Split(line, " ")))
 				}
 				e.Apply(uint64(i+1), 1, entries[i])
 			}
@@ -243,9 +235,9 @@ func BenchmarkApply(b *testing.B) {
 }
 
 func BenchmarkView(b *testing.B) {
-	e := newTestEngine()
-	apply(e, 1, "SET k value-of-some-length")
-	get, args := e.table.Lookup("get"), []string{"GET", "k"}
+	e := enginetest.NewEngine()
+	enginetest.Apply(e, 1, "SET k value-of-some-length")
+	get, args := e.Table().Lookup("get"), []string{"GET", "k"}
 	b.ReportAllocs()
 	b.ResetTimer()
 	for range b.N {

@@ -1,4 +1,4 @@
-package commands
+package commands_test
 
 import (
 	"context"
@@ -8,13 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"coordd/commands"
+	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
 	"coordd/resp"
 )
-
-// allClasses are the classes of "KAnm", but for expired.
-const allClasses = EventsByKey | GenericEvents | StringEvents | ListEvents | SetEvents | HashEvents | ZSetEvents | StreamEvents |
-	NewKeyEvents | MissEvents
 
 // elsewhen are events that a Redis publishes at other times: a key is deleted
 // by chance some time after its deadline, and since 7.2 a consumer is made even
@@ -23,16 +21,16 @@ var elsewhen = map[string]bool{"expired": true, "xgroup-createconsumer": true}
 
 // eventPlayer plays to an Engine and writes down its keyspace events.
 type eventPlayer struct {
-	enginePlayer
+	enginetest.Player
 	events []string
 }
 
 func (p *eventPlayer) Reset() error {
-	err := p.enginePlayer.Reset()
-	p.engine.Listen(allClasses)
-	p.engine.Observe(func(e *Effects) {
+	err := p.Player.Reset()
+	p.Engine.Listen(enginetest.AllClasses)
+	p.Engine.Observe(func(e *commands.Effects) {
 		for _, effect := range e.Emitted {
-			if event, ok := effect.(Event); ok && !elsewhen[event.Name] {
+			if event, ok := effect.(commands.Event); ok && !elsewhen[event.Name] {
 				p.events = append(p.events, fmt.Sprintf("%d %s %s", event.DB, event.Name, event.Key))
 			}
 		}
@@ -97,13 +95,16 @@ func (e *redisEvents) taken(t *testing.T) []string {
 // Every command of the transcripts causes the same keyspace events here as in a
 // real Redis, in the same order, as far as Redis knows the commands.
 func TestEventsAreRedis(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: replays every transcript on a real Redis")
+	}
 	addr, ok := transcript.StartRedis(t, "--notify-keyspace-events", "KEAnm")
 	if !ok {
 		return
 	}
 	redis, events := transcript.NewTCP(addr), listenTo(t, addr)
 	t.Cleanup(redis.Close)
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	for _, path := range dataTranscripts(t, table) {
 		t.Run(fileName(path), func(t *testing.T) {
 			file := parse(t, path)
@@ -120,7 +121,7 @@ func TestEventsAreRedis(t *testing.T) {
 }
 
 // compareEvents plays a file to the engine and to a Redis that have nothing yet.
-func compareEvents(t *testing.T, table *Table, file *transcript.File, redis *transcript.TCP, events *redisEvents, report func(difference string)) {
+func compareEvents(t *testing.T, table *commands.Table, file *transcript.File, redis *transcript.TCP, events *redisEvents, report func(difference string)) {
 	t.Helper()
 	engine := &eventPlayer{}
 	if err := engine.Reset(); err != nil {
@@ -190,25 +191,25 @@ func TestEventClasses(t *testing.T) {
 		}
 	}
 	for _, c := range []struct {
-		classes EventClass
+		classes commands.EventClass
 		line    string
 		want    string
 	}{
-		{StringEvents, "SET k v PX 1000", "0 set k"},
-		{GenericEvents, "SET k v PX 1000", "0 expire k"},
-		{ListEvents, "DEL k", ""},
+		{commands.StringEvents, "SET k v PX 1000", "0 set k"},
+		{commands.GenericEvents, "SET k v PX 1000", "0 expire k"},
+		{commands.ListEvents, "DEL k", ""},
 		{0, "SET k v", ""},
-		{GenericEvents, "GETDEL k", "0 del k"},
-		{HashEvents, "HSET k a b", "0 hset k"},
-		{HashEvents, "HDEL k a", "0 hdel k"},
-		{NewKeyEvents, "SET n v", "0 new n"},
-		{NewKeyEvents, "SET n w", ""},
-		{NewKeyEvents, "RPUSH l a", "0 new l"},
-		{NewKeyEvents, "RPUSH l b", ""},
-		{NewKeyEvents | GenericEvents, "RENAME l m", "0 new m,0 rename_from l,0 rename_to m"},
-		{NewKeyEvents | StringEvents, "COPY n o", "0 new o"},
+		{commands.GenericEvents, "GETDEL k", "0 del k"},
+		{commands.HashEvents, "HSET k a b", "0 hset k"},
+		{commands.HashEvents, "HDEL k a", "0 hdel k"},
+		{commands.NewKeyEvents, "SET n v", "0 new n"},
+		{commands.NewKeyEvents, "SET n w", ""},
+		{commands.NewKeyEvents, "RPUSH l a", "0 new l"},
+		{commands.NewKeyEvents, "RPUSH l b", ""},
+		{commands.NewKeyEvents | commands.GenericEvents, "RENAME l m", "0 new m,0 rename_from l,0 rename_to m"},
+		{commands.NewKeyEvents | commands.StringEvents, "COPY n o", "0 new o"},
 	} {
-		p.engine.Listen(c.classes)
+		p.Engine.Listen(c.classes)
 		do(c.line)
 		if got := strings.Join(p.taken(), ","); got != c.want {
 			t.Errorf("%s with classes %b: %q, want %q", c.line, c.classes, got, c.want)

@@ -1,4 +1,4 @@
-package commands
+package commands_test
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/commands"
+	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -18,7 +20,7 @@ import (
 func TestFenceModel(t *testing.T) {
 	type held struct{ token, until int64 }
 	rapid.Check(t, func(t *rapid.T) {
-		log, now := newTestLog(t), int64(1_720_000_000_000)
+		log, now := enginetest.NewLog(t), int64(1_720_000_000_000)
 		locks, seen, written, latest := map[string]held{}, map[string]int64{}, map[string]int64{}, map[string]int64{}
 		granted := []int64{1, 30} // and tokens that were made up
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
@@ -31,7 +33,7 @@ func TestFenceModel(t *testing.T) {
 			switch rapid.SampledFrom([]string{"fence", "fence", "fence", "lock", "lock", "unlock", "del", "flush", "swap", "restore"}).Draw(t, "what") {
 			case "fence":
 				token := rapid.SampledFrom(granted).Draw(t, "token")
-				reply := log.do(now, "FENCE", name, strconv.FormatInt(token, 10), "SET", "guarded:"+name, strconv.FormatInt(token, 10))
+				reply := log.Do(now, "FENCE", name, strconv.FormatInt(token, 10), "SET", "guarded:"+name, strconv.FormatInt(token, 10))
 				newest, want := max(seen[name], locks[name].token), "OK"
 				if token < newest {
 					want = fmt.Sprintf("FENCED token %d is older than %d, the newest seen for '%s'", token, newest, name)
@@ -52,7 +54,7 @@ func TestFenceModel(t *testing.T) {
 				seen[name], written[name] = token, token
 			case "lock":
 				ttl := rapid.Int64Range(1, 40).Draw(t, "ttl")
-				reply := log.do(now, "LOCK", name, owner, strconv.FormatInt(ttl, 10))
+				reply := log.Do(now, "LOCK", name, owner, strconv.FormatInt(ttl, 10))
 				if reply.Int == 0 { // another has it
 					break
 				}
@@ -62,23 +64,23 @@ func TestFenceModel(t *testing.T) {
 				locks[name], latest[name] = held{reply.Int, now + ttl}, reply.Int
 				granted = append(granted, reply.Int)
 			case "unlock":
-				if log.do(now, "UNLOCK", name, owner).Int == 1 {
+				if log.Do(now, "UNLOCK", name, owner).Int == 1 {
 					delete(locks, name)
 				}
 			case "del":
-				log.do(now, "DEL", name)
+				log.Do(now, "DEL", name)
 				delete(locks, name)
 			case "flush":
-				log.do(now, "FLUSHALL")
+				log.Do(now, "FLUSHALL")
 				clear(locks)
 			case "swap":
-				log.do(now, "SWAPDB", "0", "1")
-				log.do(now, "FLUSHDB") // what was in the other database is none of this model's
+				log.Do(now, "SWAPDB", "0", "1")
+				log.Do(now, "FLUSHDB") // what was in the other database is none of this model's
 				clear(locks)
 			case "restore":
-				log = log.restored()
+				log = log.Restored()
 			}
-			if value := log.do(now, "GET", "guarded:"+name).Str; value != "" && value != strconv.FormatInt(written[name], 10) {
+			if value := log.Do(now, "GET", "guarded:"+name).Str; value != "" && value != strconv.FormatInt(written[name], 10) {
 				t.Fatalf("%q is written, want %d", value, written[name])
 			}
 		}
@@ -87,30 +89,32 @@ func TestFenceModel(t *testing.T) {
 
 // What FENCE carries out does and answers as it does alone, in the same state.
 func TestFenceCarriesOut(t *testing.T) {
-	table := NewTable(DataGroups()...)
-	writes := slices.DeleteFunc(dataSpecs(table), func(s *Spec) bool { return s.Flags&Write == 0 || s.Flags&AllShards != 0 || s.Name == "fence" })
+	table := commands.NewTable(commands.DataGroups()...)
+	writes := slices.DeleteFunc(dataSpecs(table), func(s *commands.Spec) bool {
+		return s.Flags&commands.Write == 0 || s.Flags&commands.AllShards != 0 || s.Name == "fence"
+	})
 	rapid.Check(t, func(t *rapid.T) {
-		alone, fenced := newTestLog(t), newTestLog(t)
+		alone, fenced := enginetest.NewLog(t), enginetest.NewLog(t)
 		now := int64(1_720_000_000_000)
-		for _, log := range []*testLog{alone, fenced} { // the fence itself is part of the state
-			log.do(now, "LOCK", "the fence", "me", "1")
-			log.do(now, "FENCE", "the fence", "1", "DEL", "nothing")
+		for _, log := range []*enginetest.Log{alone, fenced} { // the fence itself is part of the state
+			log.Do(now, "LOCK", "the fence", "me", "1")
+			log.Do(now, "FENCE", "the fence", "1", "DEL", "nothing")
 		}
 		for range rapid.IntRange(1, 40).Draw(t, "commands") {
 			now += rapid.SampledFrom([]int64{0, 1, 400}).Draw(t, "ms")
-			spec := oneOf(t, writes)
+			spec := enginetest.OneOf(t, writes)
 			args := drawArgs(t, table, spec)
-			if spec.Flags&Blocking != 0 {
-				if _, waits := BlockTimeout(spec, args); waits {
+			if spec.Flags&commands.Blocking != 0 {
+				if _, waits := commands.BlockTimeout(spec, args); waits {
 					continue
 				}
 			}
-			a := alone.do(now, args...)
-			b := fenced.do(now, append([]string{"FENCE", "the fence", "1"}, args...)...)
+			a := alone.Do(now, args...)
+			b := fenced.Do(now, append([]string{"FENCE", "the fence", "1"}, args...)...)
 			if x, y := string(a.Append(nil, resp.Wire)), string(b.Append(nil, resp.Wire)); x != y {
 				t.Fatalf("%q answers %q, fenced %q", args, x, y)
 			}
-			if alone.engine.Hash() != fenced.engine.Hash() {
+			if alone.Engine.Hash() != fenced.Engine.Hash() {
 				t.Fatalf("%q leaves another state when it is fenced", args)
 			}
 		}
@@ -119,7 +123,7 @@ func TestFenceCarriesOut(t *testing.T) {
 
 // The keys are the name's and those of the command, wherever it has them.
 func TestFenceKeys(t *testing.T) {
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	spec := table.Lookup("fence")
 	for line, want := range map[string][]int{
 		"FENCE n 1 SET a b":                          {1, 4},
@@ -140,19 +144,19 @@ func TestFenceKeys(t *testing.T) {
 
 // Nothing is kept for a lock that nobody has fenced with.
 func TestFencesCostNothingUnused(t *testing.T) {
-	log := newTestLog(t)
+	log := enginetest.NewLog(t)
 	for i := range 100 {
-		log.do(1, "LOCK", strconv.Itoa(i), "me", "10")
+		log.Do(1, "LOCK", strconv.Itoa(i), "me", "10")
 	}
-	if n := log.engine.store.View(1).On(store.Fences).Len(); n != 0 {
+	if n := log.Store.View(1).On(store.Fences).Len(); n != 0 {
 		t.Errorf("%d names are kept", n)
 	}
-	log.do(2, "FENCE", "7", "1000000", "SET", "k", "v") // of nobody who holds it
-	if n := log.engine.store.View(2).On(store.Fences).Len(); n != 0 {
+	log.Do(2, "FENCE", "7", "1000000", "SET", "k", "v") // of nobody who holds it
+	if n := log.Store.View(2).On(store.Fences).Len(); n != 0 {
 		t.Errorf("%d names are kept after a refusal", n)
 	}
-	log.do(2, "FENCE", "7", "8", "SET", "k", "v")
-	if n := log.engine.store.View(2).On(store.Fences).Len(); n != 1 {
+	log.Do(2, "FENCE", "7", "8", "SET", "k", "v")
+	if n := log.Store.View(2).On(store.Fences).Len(); n != 1 {
 		t.Errorf("%d names are kept, want 1", n)
 	}
 }

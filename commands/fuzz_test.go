@@ -1,10 +1,12 @@
-package commands
+package commands_test
 
 import (
 	"bytes"
 	"strings"
 	"testing"
 
+	"coordd/commands"
+	"coordd/commands/internal/enginetest"
 	"coordd/store"
 )
 
@@ -35,7 +37,7 @@ func FuzzApply(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var cmds [][]byte
 		for line := range bytes.Lines(text) {
@@ -49,9 +51,9 @@ func FuzzApply(f *testing.F) {
 			if isLarge(words) {
 				continue
 			}
-			cmds = append(cmds, EncodeCommand(nil, 0, words))
+			cmds = append(cmds, commands.EncodeCommand(nil, 0, words))
 		}
-		one, other := NewEngine(table, store.New(testSlot)), NewEngine(table, store.New(testSlot))
+		one, other := commands.NewEngine(table, store.New(enginetest.Slot)), commands.NewEngine(table, store.New(enginetest.Slot))
 		const now = 1_720_000_000_000
 		for i, cmd := range cmds {
 			e := [][]byte{cmd}

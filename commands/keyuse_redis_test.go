@@ -1,4 +1,4 @@
-package commands
+package commands_test
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/commands"
+	"coordd/commands/internal/core"
 	"coordd/commands/transcript"
 	"coordd/resp"
 )
@@ -17,7 +19,7 @@ func TestKeyUsesAgainstRedis(t *testing.T) {
 	if !ok {
 		return
 	}
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	compared := map[string]bool{}
 	for _, path := range dataTranscripts(t, table) {
 		for _, step := range parse(t, path).Steps {
@@ -38,21 +40,21 @@ func TestKeyUsesAgainstRedis(t *testing.T) {
 			}
 		}
 	}
-	for name := range keyUses {
+	for name := range core.KeyUses {
 		if spec := table.Lookup(name); spec != nil && spec.Since != "coordd" && !compared[name] {
 			t.Errorf("%s was never compared", name)
 		}
 	}
 }
 
-func resolveStep(table *Table, args []string) (*Spec, resp.Reply) {
+func resolveStep(table *commands.Table, args []string) (*commands.Spec, resp.Reply) {
 	if len(args) == 0 {
 		return nil, resp.Reply{}
 	}
 	return table.Resolve(args)
 }
 
-func usesHere(spec *Spec, args []string) string {
+func usesHere(spec *commands.Spec, args []string) string {
 	var uses []string
 	for _, use := range spec.KeyUses(args) {
 		uses = append(uses, fmt.Sprintf("%q:%d", args[use.At], use.Access))
@@ -64,13 +66,13 @@ func usesHere(spec *Spec, args []string) string {
 func usesThere(reply resp.Reply) string {
 	var uses []string
 	for _, key := range reply.Elems {
-		access := Access(0)
+		access := commands.Access(0)
 		for _, flag := range key.Elems[1].Elems {
 			switch flag.Str {
 			case "access":
-				access |= AccessRead
+				access |= commands.AccessRead
 			case "insert", "update", "delete":
-				access |= AccessWrite
+				access |= commands.AccessWrite
 			}
 		}
 		uses = append(uses, fmt.Sprintf("%q:%d", key.Elems[0].Str, access))

@@ -1,4 +1,4 @@
-package commands
+package commands_test
 
 import (
 	"bytes"
@@ -11,6 +11,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/commands"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/enginetest"
 	"coordd/store"
 	"coordd/store/rdb"
 )
@@ -73,15 +76,15 @@ var (
 )
 
 // drawArgs makes one command out of a row.
-func drawArgs(t *rapid.T, table *Table, spec *Spec) []string {
+func drawArgs(t *rapid.T, table *commands.Table, spec *commands.Spec) []string {
 	name, sub, isSub := strings.Cut(spec.Name, "|")
 	start := []string{name}
 	if isSub {
 		start = append(start, sub)
 	}
 	if spec.Name == "fence" { // the command in it must make sense, too
-		inner := oneOf(t, dataSpecs(table))
-		return append([]string{name, oneOf(t, []string{fenced, fenced, drawKey(t, "coordination")}), oneOf(t, someNumbers)}, drawArgs(t, table, inner)...)
+		inner := enginetest.OneOf(t, dataSpecs(table))
+		return append([]string{name, enginetest.OneOf(t, []string{fenced, fenced, drawKey(t, "coordination")}), enginetest.OneOf(t, someNumbers)}, drawArgs(t, table, inner)...)
 	}
 	kinds := [][]string{someNumbers, someNumbers, someValues}
 	if bounds.MatchString(spec.Syntax) {
@@ -96,7 +99,7 @@ func drawArgs(t *rapid.T, table *Table, spec *Spec) []string {
 		kinds = append(kinds, own, own)
 	}
 	for tries := 0; ; tries++ {
-		if oneOf(t, []bool{true, true, false}) {
+		if enginetest.OneOf(t, []bool{true, true, false}) {
 			written, _ := drawSyntax(t, syntaxWords(spec.Syntax))
 			args := append(slices.Clone(start), written...)
 			for i := range spec.Keys.In(args) {
@@ -106,7 +109,7 @@ func drawArgs(t *rapid.T, table *Table, spec *Spec) []string {
 		}
 		size := spec.Arity
 		if size < 0 {
-			size = -size + oneOf(t, []int{0, 0, 0, 0, 0, 0, 1, 1, 1, 2, 2, 3, 4, 200})
+			size = -size + enginetest.OneOf(t, []int{0, 0, 0, 0, 0, 0, 1, 1, 1, 2, 2, 3, 4, 200})
 		}
 		args := slices.Clone(start)
 		for len(args) < size {
@@ -114,7 +117,7 @@ func drawArgs(t *rapid.T, table *Table, spec *Spec) []string {
 				args = append(args, strconv.Itoa(len(args)))
 				continue
 			}
-			args = append(args, oneOf(t, oneOf(t, kinds)))
+			args = append(args, enginetest.OneOf(t, enginetest.OneOf(t, kinds)))
 		}
 		found := spec.Keys.Find == nil
 		for i := range spec.Keys.In(args) {
@@ -141,11 +144,11 @@ func drawSyntax(t *rapid.T, words []string) (args, rest []string) {
 		last := &choices[len(choices)-1]
 		switch {
 		case word == "]" || word == ">":
-			return oneOf(t, choices), words
+			return enginetest.OneOf(t, choices), words
 		case word == "|":
 			choices = append(choices, nil)
 		case word == "[":
-			if inner, words = drawSyntax(t, words); oneOf(t, []bool{true, false, false}) {
+			if inner, words = drawSyntax(t, words); enginetest.OneOf(t, []bool{true, false, false}) {
 				*last = append(*last, inner...)
 			}
 		case word == "<":
@@ -158,7 +161,7 @@ func drawSyntax(t *rapid.T, words []string) (args, rest []string) {
 			*last = append(*last, word)
 		}
 	}
-	return oneOf(t, choices), nil
+	return enginetest.OneOf(t, choices), nil
 }
 
 // drawValue draws what a word in lower case stands for.
@@ -172,36 +175,22 @@ func drawValue(t *rapid.T, word string) string {
 	case slices.Contains(someAmounts, word):
 		kinds = [][]string{someNumbers}
 	}
-	return oneOf(t, oneOf(t, kinds))
-}
-
-// oneOf draws evenly. SampledFrom prefers what comes first in a list, so that
-// of a hundred commands many would hardly ever be drawn.
-func oneOf[T any](t *rapid.T, list []T) T {
-	const bits = 10 // no list is near as long
-	at := 0
-	for _, bit := range rapid.SliceOfN(rapid.Bool(), bits, bits).Draw(t, "which") {
-		at *= 2
-		if bit {
-			at++
-		}
-	}
-	return list[at*len(list)>>bits]
+	return enginetest.OneOf(t, enginetest.OneOf(t, kinds))
 }
 
 func drawKey(t *rapid.T, group string) string {
 	liked := slices.DeleteFunc(slices.Clone(someKeys), func(key string) bool { return !strings.HasPrefix(key, group) })
-	if len(liked) > 0 && oneOf(t, []bool{true, true, true, false}) {
-		return oneOf(t, liked)
+	if len(liked) > 0 && enginetest.OneOf(t, []bool{true, true, true, false}) {
+		return enginetest.OneOf(t, liked)
 	}
-	return oneOf(t, someKeys)
+	return enginetest.OneOf(t, someKeys)
 }
 
 // fenced is a lock with token 1, so that some writes pass its fence.
 const fenced = "fenced"
 
-func dataSpecs(table *Table) []*Spec {
-	var specs []*Spec
+func dataSpecs(table *commands.Table) []*commands.Spec {
+	var specs []*commands.Spec
 	for _, s := range table.All() {
 		for _, sub := range append(table.Subs(s.Name), s) {
 			if sub.Data != nil {
@@ -215,27 +204,27 @@ func dataSpecs(table *Table) []*Spec {
 // drawEntries makes a log. Half of its commands are of one group, so that some
 // meet what others have made; FLUSHALL and FLUSHDB are rare, or nothing would ever
 // grow.
-func drawEntries(t *rapid.T, table *Table, atLeast int) []anEntry {
+func drawEntries(t *rapid.T, table *commands.Table, atLeast int) []anEntry {
 	specs := dataSpecs(table)
-	keeps := slices.DeleteFunc(slices.Clone(specs), func(s *Spec) bool { return strings.HasPrefix(s.Name, "flush") })
-	liked := table.GroupOf(oneOf(t, keeps))
-	home := slices.DeleteFunc(slices.Clone(keeps), func(s *Spec) bool { return table.GroupOf(s) != liked })
+	keeps := slices.DeleteFunc(slices.Clone(specs), func(s *commands.Spec) bool { return strings.HasPrefix(s.Name, "flush") })
+	liked := table.GroupOf(enginetest.OneOf(t, keeps))
+	home := slices.DeleteFunc(slices.Clone(keeps), func(s *commands.Spec) bool { return table.GroupOf(s) != liked })
 	entries := make([]anEntry, rapid.IntRange(atLeast, 60).Draw(t, "entries"))
 	now := int64(1_720_000_000_000)
 	for i := range entries {
-		now += oneOf(t, []int64{0, 0, 1, 10, 400, -50})
+		now += enginetest.OneOf(t, []int64{0, 0, 1, 10, 400, -50})
 		e := anEntry{index: uint64(i) + 1, now: now}
 		if i == 0 {
-			e.cmds = append(e.cmds, EncodeCommand(nil, 0, []string{"LOCK", fenced, "x", "100000000"}))
+			e.cmds = append(e.cmds, commands.EncodeCommand(nil, 0, []string{"LOCK", fenced, "x", "100000000"}))
 		}
 		for range rapid.IntRange(1, 5).Draw(t, "commands") {
-			from := oneOf(t, [][]*Spec{keeps, home})
+			from := enginetest.OneOf(t, [][]*commands.Spec{keeps, home})
 			if i%40 == 39 {
 				from = specs
 			}
-			args := drawArgs(t, table, oneOf(t, from))
-			db := oneOf(t, []int{0, 0, 0, 1})
-			e.cmds = append(e.cmds, EncodeCommand(nil, db, args))
+			args := drawArgs(t, table, enginetest.OneOf(t, from))
+			db := enginetest.OneOf(t, []int{0, 0, 0, 1})
+			e.cmds = append(e.cmds, commands.EncodeCommand(nil, db, args))
 			e.text += fmt.Sprintf("%d: %q\n", db, args)
 		}
 		entries[i] = e
@@ -243,29 +232,15 @@ func drawEntries(t *rapid.T, table *Table, atLeast int) []anEntry {
 	return entries
 }
 
-func frozenSnapshot(t *rapid.T, e *Engine) []byte {
-	frozen := e.Freeze()
-	defer frozen.Release()
-	return frozenBytes(t, frozen)
-}
-
-func frozenBytes(t *rapid.T, frozen *store.Frozen) []byte {
-	var b bytes.Buffer
-	if _, err := frozen.WriteTo(&b); err != nil {
-		t.Fatal(err)
-	}
-	return b.Bytes()
-}
-
 // The same log applied twice, and one that is restored from a snapshot after
 // any entry and goes on from there, answer the same and end in the same state.
 func TestEnginesAgree(t *testing.T) {
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	rapid.Check(t, func(t *rapid.T) {
 		entries := drawEntries(t, table, 1)
 		restoreAt := rapid.IntRange(0, len(entries)-1).Draw(t, "restore at")
-		first, second := NewEngine(table, store.New(testSlot)), NewEngine(table, store.New(testSlot))
-		restored := NewEngine(table, store.New(testSlot))
+		first, second := commands.NewEngine(table, store.New(enginetest.Slot)), commands.NewEngine(table, store.New(enginetest.Slot))
+		restored := commands.NewEngine(table, store.New(enginetest.Slot))
 		for i, e := range entries {
 			replies := first.Apply(e.index, e.now, e.cmds)
 			compare(t, e, replies, second.Apply(e.index, e.now, e.cmds), "applied again")
@@ -273,7 +248,7 @@ func TestEnginesAgree(t *testing.T) {
 				compare(t, e, replies, restored.Apply(e.index, e.now, e.cmds), "restored")
 			}
 			if i == restoreAt {
-				if err := restored.Restore(bytes.NewReader(frozenSnapshot(t, first))); err != nil {
+				if err := restored.Restore(bytes.NewReader(enginetest.FrozenSnapshot(t, first))); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -284,7 +259,7 @@ func TestEnginesAgree(t *testing.T) {
 				t.Fatalf("after entry %d the states differ; its commands:\n%s", e.index, e.text)
 			}
 		}
-		if a, b := frozenSnapshot(t, first), frozenSnapshot(t, restored); !bytes.Equal(a, b) {
+		if a, b := enginetest.FrozenSnapshot(t, first), enginetest.FrozenSnapshot(t, restored); !bytes.Equal(a, b) {
 			t.Fatal("snapshots of equal states differ")
 		}
 		if first.NextDeadline() != restored.NextDeadline() || first.LogTime() != restored.LogTime() {
@@ -303,21 +278,21 @@ func compare(t *rapid.T, e anEntry, want, got [][]byte, how string) {
 
 // A frozen view stays what it was while the log goes on.
 func TestFrozenStays(t *testing.T) {
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	rapid.Check(t, func(t *rapid.T) {
 		entries := drawEntries(t, table, 2)
 		freezeAt := rapid.IntRange(0, len(entries)-2).Draw(t, "freeze at")
-		engine := NewEngine(table, store.New(testSlot))
+		engine := commands.NewEngine(table, store.New(enginetest.Slot))
 		var frozen *store.Frozen
 		var before []byte
 		for i, e := range entries {
 			engine.Apply(e.index, e.now, e.cmds)
 			if i == freezeAt {
-				before = frozenSnapshot(t, engine)
+				before = enginetest.FrozenSnapshot(t, engine)
 				frozen = engine.Freeze()
 			}
 		}
-		if !bytes.Equal(before, frozenBytes(t, frozen)) {
+		if !bytes.Equal(before, enginetest.FrozenBytes(t, frozen)) {
 			t.Fatal("the frozen view has changed")
 		}
 		frozen.Release()
@@ -326,10 +301,10 @@ func TestFrozenStays(t *testing.T) {
 
 // A read changes nothing and answers the same on a view as in the log.
 func TestReadsOnlyRead(t *testing.T) {
-	table := NewTable(DataGroups()...)
-	reads := slices.DeleteFunc(dataSpecs(table), func(s *Spec) bool { return s.Flags&Read == 0 })
+	table := commands.NewTable(commands.DataGroups()...)
+	reads := slices.DeleteFunc(dataSpecs(table), func(s *commands.Spec) bool { return s.Flags&commands.Read == 0 })
 	rapid.Check(t, func(t *rapid.T) {
-		engine := NewEngine(table, store.New(testSlot))
+		engine := commands.NewEngine(table, store.New(enginetest.Slot))
 		last := anEntry{}
 		for _, e := range drawEntries(t, table, 1) {
 			engine.Apply(e.index, e.now, e.cmds)
@@ -337,14 +312,14 @@ func TestReadsOnlyRead(t *testing.T) {
 		}
 		now := engine.LogTime()
 		for range 20 {
-			spec := oneOf(t, reads)
+			spec := enginetest.OneOf(t, reads)
 			args := drawArgs(t, table, spec)
 			before := engine.Hash()
-			view := engine.View(now, mix(last.index, 0), 0, spec, args).Append(nil, 0)
+			view := engine.View(now, core.Seed(last.index, 0), 0, spec, args).Append(nil, 0)
 			if engine.Hash() != before {
 				t.Fatalf("%q changed the state", args)
 			}
-			wire := engine.Apply(last.index, now, [][]byte{EncodeCommand(nil, 0, args)})[0]
+			wire := engine.Apply(last.index, now, [][]byte{commands.EncodeCommand(nil, 0, args)})[0]
 			if !bytes.Equal(view, wire) {
 				t.Fatalf("%q answers %q on a view, %q in the log", args, view, wire)
 			}
@@ -355,18 +330,21 @@ func TestReadsOnlyRead(t *testing.T) {
 // The generator is worth something only if it gets past the parsers: over a
 // fixed number of commands each row must have answered more than errors.
 func TestGeneratorReachesEveryRow(t *testing.T) {
-	table := NewTable(DataGroups()...)
+	if testing.Short() {
+		t.Skip("slow: generates commands until all are covered")
+	}
+	table := commands.NewTable(commands.DataGroups()...)
 	specs := dataSpecs(table)
 	good := make(map[string]int)
 	entries := rapid.Custom(func(t *rapid.T) []anEntry { return drawEntries(t, table, 60) })
 	for seed := range 600 {
-		engine := NewEngine(table, store.New(testSlot))
+		engine := commands.NewEngine(table, store.New(enginetest.Slot))
 		for _, e := range entries.Example(seed + 1) {
 			for i, reply := range engine.Apply(e.index, e.now, e.cmds) {
 				if reply[0] == '-' {
 					continue
 				}
-				_, args, err := DecodeCommand(e.cmds[i])
+				_, args, err := commands.DecodeCommand(e.cmds[i])
 				if err != nil {
 					t.Fatal(err)
 				}

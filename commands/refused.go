@@ -3,6 +3,7 @@ package commands
 import (
 	"strings"
 
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 )
 
@@ -60,7 +61,7 @@ func (t *Table) refusal(name string) (reply resp.Reply, ok bool) {
 	if len(name) > len(folded) {
 		return resp.Reply{}, false
 	}
-	reply, ok = t.refused[string(appendLower(folded[:0], name))]
+	reply, ok = t.refused[string(handler.AppendLower(folded[:0], name))]
 	return reply, ok
 }
 

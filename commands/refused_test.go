@@ -1,16 +1,18 @@
-package commands
+package commands_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/commands"
 )
 
 // What is refused is told so, with the reason and the way out, and is no
 // command in any other respect.
 func TestRefusals(t *testing.T) {
-	box := func(s *Spec) { s.Data = nil; s.Flags = 0; s.Arity = -2 }
-	table := NewTable(Group{"test", []Spec{row("module", box), row("module|list", func(s *Spec) { s.Arity = 2 })}})
+	box := func(s *commands.Spec) { s.Data = nil; s.Flags = 0; s.Arity = -2 }
+	table := commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{row("module", box), row("module|list", func(s *commands.Spec) { s.Arity = 2 })}})
 	for line, want := range map[string]string{
 		"PSYNC ? -1":            "ERR PSYNC is not offered: coordd replicates through Raft; add a node with coordd serve --join",
 		"psync":                 "ERR PSYNC is not offered: coordd replicates through Raft; add a node with coordd serve --join",
@@ -32,14 +34,14 @@ func TestRefusals(t *testing.T) {
 
 // The list is short sentences without a full stop, in order, each name once.
 func TestRefusalsAreWellFormed(t *testing.T) {
-	if !slices.IsSortedFunc(Refusals, func(a, b Refusal) int { return strings.Compare(a.Name, b.Name) }) {
+	if !slices.IsSortedFunc(commands.Refusals, func(a, b commands.Refusal) int { return strings.Compare(a.Name, b.Name) }) {
 		t.Error("they are not sorted by name")
 	}
-	for i, r := range Refusals {
+	for i, r := range commands.Refusals {
 		if r.Why == "" || r.Instead == "" || r.Name != strings.ToLower(r.Name) || strings.HasSuffix(r.Reason(), ".") || strings.ContainsAny(r.Reason(), "\r\n") {
 			t.Errorf("%+v", r)
 		}
-		if i > 0 && r.Name == Refusals[i-1].Name {
+		if i > 0 && r.Name == commands.Refusals[i-1].Name {
 			t.Errorf("%s: twice", r.Name)
 		}
 	}
@@ -52,5 +54,5 @@ func TestARefusedRowPanics(t *testing.T) {
 			t.Error("NewTable took it")
 		}
 	}()
-	NewTable(Group{"test", []Spec{row("psync", nil)}})
+	commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{row("psync", nil)}})
 }

@@ -5,6 +5,11 @@ import (
 	"sort"
 	"strings"
 
+	"coordd/commands/internal/coordination/pick"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/datatype/geospatial"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -34,7 +39,7 @@ func NewTable(groups ...Group) *Table {
 		reads:   make(map[*Spec]*Spec),
 		refused: make(map[string]resp.Reply),
 	}
-	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.verdicts(), t.fences()) {
+	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences()) {
 		for i := range g.Specs {
 			t.add(&g.Specs[i], g.Name)
 		}
@@ -63,9 +68,9 @@ func NewTable(groups ...Group) *Table {
 // mayRead tells of a row that may read whether it does with these arguments;
 // they have passed the arity gate. Then it runs on a view, as any Read.
 var mayRead = map[string]func(args []string) bool{
-	"pick":              picksOnly,
-	"georadius":         func(args []string) bool { return len(geoRadiusKeys(args)) == 1 },
-	"georadiusbymember": func(args []string) bool { return len(geoMemberKeys(args)) == 1 },
+	"pick":              pick.IsReadOnly,
+	"georadius":         func(args []string) bool { return len(geospatial.RadiusKeys(args)) == 1 },
+	"georadiusbymember": func(args []string) bool { return len(geospatial.RadiusByMemberKeys(args)) == 1 },
 }
 
 func (t *Table) add(s *Spec, group string) {
@@ -127,7 +132,7 @@ func (t *Table) Lookup(name string) *Spec {
 	if len(name) > len(folded) {
 		return nil
 	}
-	return t.byName[string(appendLower(folded[:0], name))]
+	return t.byName[string(handler.AppendLower(folded[:0], name))]
 }
 
 // LookupSub finds a container's subcommand, both in any case, or nil.
@@ -136,8 +141,8 @@ func (t *Table) LookupSub(container, sub string) *Spec {
 	if len(container)+1+len(sub) > len(folded) {
 		return nil
 	}
-	b := append(appendLower(folded[:0], container), '|')
-	return t.byName[string(appendLower(b, sub))]
+	b := append(handler.AppendLower(folded[:0], container), '|')
+	return t.byName[string(handler.AppendLower(b, sub))]
 }
 
 // Resolve is the first gate of every command: it finds the row, or the
@@ -167,7 +172,7 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 		}
 	}
 	if s.Arity > 0 && len(args) != s.Arity || len(args) < -s.Arity {
-		return nil, errArity(s.Name)
+		return nil, errs.Arity(s.Name)
 	}
 	if s.Flags&MayRead != 0 && mayRead[s.Name](args) {
 		s = t.reads[s]
@@ -190,7 +195,7 @@ func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
 	case t.Overgrown(tx, spec, args):
 		return ErrOOM
 	}
-	return spec.runWithin(tx, args)
+	return core.RunLimited(spec, tx, args)
 }
 
 // All returns every command but the subcommands, sorted by name. The caller
@@ -203,15 +208,3 @@ func (t *Table) Subs(container string) []*Spec { return t.subs[container] }
 
 // GroupOf returns the name of the group a row of this table came with.
 func (t *Table) GroupOf(s *Spec) string { return t.group[s] }
-
-// appendLower appends s with the letters A to Z made small.
-func appendLower(dst []byte, s string) []byte {
-	for i := range len(s) {
-		c := s[i]
-		if 'A' <= c && c <= 'Z' {
-			c += 'a' - 'A'
-		}
-		dst = append(dst, c)
-	}
-	return dst
-}

@@ -1,17 +1,19 @@
-package commands
+package commands_test
 
 import (
 	"strings"
 	"testing"
 
+	"coordd/commands"
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
 
 func nothing(*store.Tx, []string) resp.Reply { return resp.OK }
 
-func row(name string, change func(s *Spec)) Spec {
-	s := Spec{Name: name, Arity: 1, Flags: Read, Since: "1.0.0", Summary: "Does nothing.", Data: nothing}
+func row(name string, change func(s *commands.Spec)) commands.Spec {
+	s := commands.Spec{Name: name, Arity: 1, Flags: commands.Read, Since: "1.0.0", Summary: "Does nothing.", Data: nothing}
 	if change != nil {
 		change(&s)
 	}
@@ -19,24 +21,24 @@ func row(name string, change func(s *Spec)) Spec {
 }
 
 func TestIncompleteRowsPanic(t *testing.T) {
-	for name, specs := range map[string][]Spec{
+	for name, specs := range map[string][]commands.Spec{
 		"duplicate":          {row("a", nil), row("a", nil)},
 		"no name":            {row("", nil)},
 		"upper case":         {row("A", nil)},
-		"long name":          {row(strings.Repeat("a", maxName), nil)},
-		"no arity":           {row("a", func(s *Spec) { s.Arity = 0 })},
-		"no since":           {row("a", func(s *Spec) { s.Since = "" })},
-		"no summary":         {row("a", func(s *Spec) { s.Summary = "" })},
-		"no handler":         {row("a", func(s *Spec) { s.Data = nil })},
-		"two handlers":       {row("a", func(s *Spec) { s.Conn = func(*Client, []string) resp.Reply { return resp.OK } })},
-		"read and write":     {row("a", func(s *Spec) { s.Flags = Read | Write })},
-		"neither":            {row("a", func(s *Spec) { s.Flags = Fast })},
-		"keys without step":  {row("a", func(s *Spec) { s.Keys = Keys{First: 1, Last: 1} })},
-		"keys without first": {row("a", func(s *Spec) { s.Keys = Keys{Last: 1, Step: 1} })},
-		"find, not movable":  {row("a", func(s *Spec) { s.Keys.Find = countedKeys(1) })},
-		"movable, no find":   {row("a", func(s *Spec) { s.Flags |= Movable })},
-		"may read, unruled":  {row("a", func(s *Spec) { s.Flags = Write | MayRead })},
-		"may read, a read":   {row("pick", func(s *Spec) { s.Flags = Read | MayRead })},
+		"long name":          {row(strings.Repeat("a", commands.MaxName), nil)},
+		"no arity":           {row("a", func(s *commands.Spec) { s.Arity = 0 })},
+		"no since":           {row("a", func(s *commands.Spec) { s.Since = "" })},
+		"no summary":         {row("a", func(s *commands.Spec) { s.Summary = "" })},
+		"no handler":         {row("a", func(s *commands.Spec) { s.Data = nil })},
+		"two handlers":       {row("a", func(s *commands.Spec) { s.Conn = func(*commands.Client, []string) resp.Reply { return resp.OK } })},
+		"read and write":     {row("a", func(s *commands.Spec) { s.Flags = commands.Read | commands.Write })},
+		"neither":            {row("a", func(s *commands.Spec) { s.Flags = commands.Fast })},
+		"keys without step":  {row("a", func(s *commands.Spec) { s.Keys = commands.Keys{First: 1, Last: 1} })},
+		"keys without first": {row("a", func(s *commands.Spec) { s.Keys = commands.Keys{Last: 1, Step: 1} })},
+		"find, not movable":  {row("a", func(s *commands.Spec) { s.Keys.Find = handler.CountedKeys(1) })},
+		"movable, no find":   {row("a", func(s *commands.Spec) { s.Flags |= commands.Movable })},
+		"may read, unruled":  {row("a", func(s *commands.Spec) { s.Flags = commands.Write | commands.MayRead })},
+		"may read, a read":   {row("pick", func(s *commands.Spec) { s.Flags = commands.Read | commands.MayRead })},
 		"sub alone":          {row("a|b", nil)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -45,7 +47,7 @@ func TestIncompleteRowsPanic(t *testing.T) {
 					t.Error("NewTable took it")
 				}
 			}()
-			NewTable(Group{"test", specs})
+			commands.NewTable(commands.Group{Name: "test", Specs: specs})
 		})
 	}
 }
@@ -56,13 +58,13 @@ func TestGroupNeedsAName(t *testing.T) {
 			t.Error("NewTable took it")
 		}
 	}()
-	NewTable(Group{"", []Spec{row("a", nil)}})
+	commands.NewTable(commands.Group{Name: "", Specs: []commands.Spec{row("a", nil)}})
 }
 
 func TestLookup(t *testing.T) {
-	table := NewTable(
-		Group{"one", []Spec{row("beta", nil), row("box|b", nil), row("alpha", nil)}},
-		Group{"two", []Spec{row("box", func(s *Spec) { s.Data = nil; s.Flags = 0 }), row("box|a", nil)}},
+	table := commands.NewTable(
+		commands.Group{Name: "one", Specs: []commands.Spec{row("beta", nil), row("box|b", nil), row("alpha", nil)}},
+		commands.Group{Name: "two", Specs: []commands.Spec{row("box", func(s *commands.Spec) { s.Data = nil; s.Flags = 0 }), row("box|a", nil)}},
 	)
 	for _, name := range []string{"beta", "BETA", "bEtA"} {
 		if s := table.Lookup(name); s == nil || s.Name != "beta" {
@@ -94,34 +96,34 @@ func TestLookup(t *testing.T) {
 
 // PICK is a write, but for the forms that leave the pool as it is.
 func TestResolveTellsReads(t *testing.T) {
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	for line, read := range map[string]bool{
 		"PICK pool": false, "PICK pool RR COUNT 2": false, "PICK pool LEAST": false, "PICK pool HASH s BOUND 125": false,
 		"pick pool RANDOM": true, "PICK pool HASH s": true, "PICK pool COUNT 2 EXCLUDE 1 a RANDOM": true,
 		"PICK pool HASH s BOUND 5": true, "PICK pool what": true,
 	} {
 		spec, _ := table.Resolve(strings.Fields(line))
-		want := Write
+		want := commands.Write
 		if read {
-			want = Read
+			want = commands.Read
 		}
-		if spec == nil || spec.Name != "pick" || spec.Flags&(Read|Write) != want || table.GroupOf(spec) != "coordination" {
+		if spec == nil || spec.Name != "pick" || spec.Flags&(commands.Read|commands.Write) != want || table.GroupOf(spec) != "coordination" {
 			t.Errorf("%s: %+v", line, spec)
 		}
 	}
-	if spec := table.Lookup("pick"); spec.Flags&(Read|Write) != Write {
+	if spec := table.Lookup("pick"); spec.Flags&(commands.Read|commands.Write) != commands.Write {
 		t.Errorf("PICK is shown with flags %b", spec.Flags)
 	}
 }
 
 func TestResolve(t *testing.T) {
-	table := NewTable(Group{"test", []Spec{
-		row("one", func(s *Spec) { s.Arity = 2 }),
-		row("many", func(s *Spec) { s.Arity = -2 }),
-		row("box", func(s *Spec) { s.Data = nil; s.Flags = 0; s.Arity = -2 }),
-		row("box|sub", func(s *Spec) { s.Arity = 3 }),
-		row("both", func(s *Spec) { s.Arity = -1 }),
-		row("both|sub", func(s *Spec) { s.Arity = 2 }),
+	table := commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{
+		row("one", func(s *commands.Spec) { s.Arity = 2 }),
+		row("many", func(s *commands.Spec) { s.Arity = -2 }),
+		row("box", func(s *commands.Spec) { s.Data = nil; s.Flags = 0; s.Arity = -2 }),
+		row("box|sub", func(s *commands.Spec) { s.Arity = 3 }),
+		row("both", func(s *commands.Spec) { s.Arity = -1 }),
+		row("both|sub", func(s *commands.Spec) { s.Arity = 2 }),
 	}})
 	long := strings.Repeat("x", 200)
 	for _, c := range []struct{ line, want string }{

@@ -3,6 +3,7 @@ package commands
 import (
 	"strconv"
 
+	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -58,7 +59,7 @@ func (t *Transaction) Encode(readOnly bool) []string {
 
 // parseTransaction reads what Encode wrote behind the name.
 func parseTransaction(args []string) (t Transaction, ok bool) {
-	p := words{args: args}
+	p := argReader{args: args}
 	for range p.number(len(args) / 3) {
 		w := Watched{DB: p.number(store.Databases - 1), Key: p.next()}
 		w.Version, _ = strconv.ParseUint(p.next(), 10, 64)
@@ -76,13 +77,13 @@ func parseTransaction(args []string) (t Transaction, ok bool) {
 	return t, !p.bad
 }
 
-// words takes one word after another; bad says that one was missing or wrong.
-type words struct {
+// argReader takes one word after another; bad says that one was missing or wrong.
+type argReader struct {
 	args []string
 	bad  bool
 }
 
-func (p *words) next() string {
+func (p *argReader) next() string {
 	if len(p.args) == 0 {
 		p.bad = true
 		return ""
@@ -93,7 +94,7 @@ func (p *words) next() string {
 }
 
 // number takes a number from 0 to most.
-func (p *words) number(most int) int {
+func (p *argReader) number(most int) int {
 	n, err := strconv.Atoi(p.next())
 	if err != nil || n < 0 || n > most {
 		p.bad = true
@@ -104,9 +105,15 @@ func (p *words) number(most int) int {
 
 // transactions are the rows that carry out transactions through a table.
 func (t *Table) transactions() Group {
-	return Group{"transactions", []Spec{
-		{ExecName, -2, Write | Internal, Keys{}, "coordd", "", "Carries out a transaction.", t.transact, nil},
-		{ViewName, -2, Read | Internal, Keys{}, "coordd", "", "Carries out a transaction that only reads.", t.transact, nil},
+	return Group{Name: "transactions", Specs: []Spec{
+		{
+			Name: ExecName, Arity: -2, Flags: Write | Internal, Since: "coordd", Data: t.transact,
+			Summary: "Runs a transaction.",
+		},
+		{
+			Name: ViewName, Arity: -2, Flags: Read | Internal, Since: "coordd", Data: t.transact,
+			Summary: "Runs a transaction that only reads.",
+		},
 	}}
 }
 
@@ -123,7 +130,7 @@ func (t *Table) transact(tx *store.Tx, args []string) resp.Reply {
 		}
 	}
 	replies := make([]resp.Reply, len(work.Calls))
-	room := mostReply - shortReply*len(work.Calls)
+	room := core.MaxReplyBytes - core.ShortReplyBytes*len(work.Calls)
 	for i, c := range work.Calls {
 		before, _ := tx.Answered(0)
 		on := tx.On(c.DB)
@@ -131,9 +138,9 @@ func (t *Table) transact(tx *store.Tx, args []string) resp.Reply {
 		on.Done()
 		after, _ := tx.Answered(0)
 		switch size := after - before; {
-		case size <= shortReply: // there is room for it
+		case size <= core.ShortReplyBytes: // there is room for it
 		case size > room:
-			replies[i] = inShort(replies[i])
+			replies[i] = core.TruncateReply(replies[i])
 		default:
 			room -= size
 		}

@@ -1,4 +1,4 @@
-package commands
+package commands_test
 
 import (
 	"flag"
@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/commands"
+	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
 )
 
@@ -16,7 +18,7 @@ var update = flag.Bool("update", false, "write the replies into testdata; read t
 // dataTranscripts are the files named after a row of the table. They use
 // nothing but data commands and SELECT; the others need a session and are
 // played by the integration tests.
-func dataTranscripts(t *testing.T, table *Table) []string {
+func dataTranscripts(t *testing.T, table *commands.Table) []string {
 	t.Helper()
 	var paths []string
 	for _, path := range transcript.Files(t, "testdata") {
@@ -39,22 +41,25 @@ func parse(t *testing.T, path string) *transcript.File {
 }
 
 func TestTranscriptsInProcess(t *testing.T) {
-	player := &enginePlayer{}
-	table := NewTable(DataGroups()...)
+	player := &enginetest.Player{}
+	table := commands.NewTable(commands.DataGroups()...)
 	for _, path := range dataTranscripts(t, table) {
 		t.Run(fileName(path), func(t *testing.T) {
 			transcript.Play(t, player, path, transcript.Rules{Update: *update})
-			player.checkRestore(t)
+			player.CheckRestore(t)
 		})
 	}
 }
 
 func TestTranscriptsAgainstRedis(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: waits for expiry on a real Redis")
+	}
 	player, ok := transcript.RedisPlayer(t)
 	if !ok {
 		return
 	}
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	for _, path := range dataTranscripts(t, table) {
 		t.Run(fileName(path), func(t *testing.T) {
 			transcript.Play(t, player, path, transcript.Rules{Redis: true, WallClock: true, Update: *update})
@@ -65,7 +70,7 @@ func TestTranscriptsAgainstRedis(t *testing.T) {
 // Every row has a transcript named after it (or after its container) in which
 // it is called.
 func TestEveryRowHasATranscript(t *testing.T) {
-	table := NewTable(DataGroups()...)
+	table := commands.NewTable(commands.DataGroups()...)
 	called := make(map[string]bool)
 	for _, path := range transcript.Files(t, "testdata") {
 		name := fileName(path)

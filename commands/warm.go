@@ -1,6 +1,9 @@
 package commands
 
-import "coordd/store"
+import (
+	"coordd/commands/internal/core"
+	"coordd/store"
+)
 
 // WarmAtOnce is how many commands are looked ahead at a time.
 const WarmAtOnce = store.WarmAtOnce
@@ -22,31 +25,10 @@ func (e *Engine) lookAhead(cmds [][]byte) {
 	var keys [WarmAtOnce]string
 	n, on := 0, 0
 	for _, cmd := range cmds[:min(len(cmds), WarmAtOnce)] {
-		if db, key, ok := firstArgument(cmd); ok && (n == 0 || db == on) {
+		if db, key, ok := core.FirstArgument(cmd); ok && (n == 0 || db == on) {
 			keys[n], on = key, db
 			n++
 		}
 	}
 	e.store.Warm(on, keys[:n])
-}
-
-// firstArgument is what follows the name in an encoded command.
-func firstArgument(cmd []byte) (db int, arg string, ok bool) {
-	head, b, ok := cutUvarint(cmd)
-	if !ok || head >= store.Databases {
-		return 0, "", false
-	}
-	count, b, ok := cutUvarint(b)
-	if !ok || count < 2 {
-		return 0, "", false
-	}
-	for range 2 {
-		var size uint64
-		size, b, ok = cutUvarint(b)
-		if !ok || size > uint64(len(b)) {
-			return 0, "", false
-		}
-		arg, b = alias(b[:size]), b[size:]
-	}
-	return int(head), arg, true
 }

@@ -10,10 +10,14 @@ import (
 )
 
 // deterministic tells whether a file holds code that runs in apply, where two
-// nodes must do the same: all of store, the handlers in commands itself, and
-// what runs clients' programs.
+// nodes must do the same: all of store, the engine, its command handlers and
+// scripting.
 func deterministic(f sourceFile) bool {
-	return !f.isTest() && (within(f.dir(), "store") || f.dir() == "commands" || within(f.dir(), "commands/script"))
+	dir := f.dir()
+	if f.isTest() || dir == "commands/internal/enginetest" {
+		return false
+	}
+	return within(dir, "store") || dir == "commands" || within(dir, "commands/internal") || within(dir, "commands/script")
 }
 
 // judgeCode finds what the house forbids in any file: init functions, leaving
@@ -196,6 +200,8 @@ func TestForbiddenLawBites(t *testing.T) {
 		{"store/a.go", `package store; import "time"; func f() int64 { return time.Now().Unix() }`, 1},
 		{"raftfsm/a.go", `package raftfsm; import "time"; func f() int64 { return time.Now().Unix() }`, 0},
 		{"commands/a.go", `package commands; import _ "math/rand/v2"`, 1},
+		{"commands/internal/datatype/sets/a.go", `package sets; import _ "math/rand/v2"`, 1},
+		{"commands/internal/coordination/lock/a.go", "package lock; func f() { go f() }", 1},
 		{"commands/admin/a.go", `package admin; import _ "math/rand/v2"`, 0},
 		{"commands/a.go", "package commands; func f() { go f() }", 1},
 		{"ring/a.go", "package ring; var n int; func f() { n++ }", 1},

@@ -127,6 +127,9 @@ func outsideImport(from, library string, test bool) string {
 
 // judgeImport is the whole law of STYLE.md 3.1.
 func judgeImport(from, imported string, test bool) string {
+	if why, decided := commandsInternalImport(from, imported, test); decided {
+		return why
+	}
 	if within(imported, module) {
 		return ownImport(from, strings.TrimPrefix(imported, module+"/"), test)
 	}

@@ -1,0 +1,52 @@
+package commands
+
+import (
+	"coordd/resp"
+	"coordd/store"
+)
+
+// The internal command "coordd.as user rules origin client command arg..." runs a
+// command for a restricted user, so that a script's calls are authorized by the
+// rules in force when it was sent. origin and client say where denials are logged.
+// AsViewName is the read-only form.
+const (
+	AsName     = "coordd.as"
+	AsViewName = "coordd.as-view"
+)
+
+// AsHead is the number of arguments before the inner command.
+const AsHead = 5
+
+// As wraps a command to run as a user; name is AsName or AsViewName.
+func As(name string, j Judge, origin, client string, args []string) []string {
+	return append([]string{name, j.Name(), j.Rules(), origin, client}, args...)
+}
+
+// RunsProgram reports whether a command runs a script, whose calls need
+// authorization.
+func (t *Table) RunsProgram(spec *Spec, args []string) bool {
+	if inner := Fenced(spec, args); inner != nil {
+		if spec, _ = t.Resolve(inner); spec == nil {
+			return false
+		}
+	}
+	switch spec.Name {
+	case "eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro":
+		return true
+	}
+	return false
+}
+
+// Caller is the user that a script runs as (store.Tx.Caller).
+type Caller interface {
+	Judge
+	// Refused records that a call of the script was denied.
+	Refused(tx *store.Tx, why Denial)
+}
+
+// RunAs runs a command in the name of a caller.
+func (t *Table) RunAs(tx *store.Tx, caller Caller, args []string) resp.Reply {
+	tx.CalledBy(caller)
+	defer tx.CalledBy(nil)
+	return t.Run(tx, args)
+}

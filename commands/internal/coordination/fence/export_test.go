@@ -1,0 +1,4 @@
+package fence
+
+const ReleasedFencesKey = releasedFencesKey
+const FenceBatch = fenceBatch

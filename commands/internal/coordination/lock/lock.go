@@ -1,0 +1,126 @@
+package lock
+
+import (
+	"cmp"
+	"slices"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Specs are the lock commands. LOCK is not DenyOOM, because a holder must be
+// able to renew when memory is short.
+var Specs = []core.Spec{
+	{
+		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Keys: core.OneKey, Since: "coordd", Data: lock,
+		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n]",
+		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout).",
+	},
+	{
+		Name: "lockinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "coordd", Data: lockInfo,
+		Syntax:  "name",
+		Summary: "Returns a lock's holders, with their tokens and TTLs, and its waiters.",
+	},
+	{
+		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: unlock,
+		Syntax:  "name owner",
+		Summary: "Releases a lock.",
+	},
+}
+
+// lock grants or renews a lock. Each grant has a larger token than all earlier ones,
+// so a service can reject an expired holder. New requests do not overtake waiters,
+// or readers could starve a writer. A holder may, because they wait for it.
+//
+// lock never blocks; for WAIT see commands.Turns.
+func lock(tx *store.Tx, args []string) resp.Reply {
+	r, refusal := parseLock(args, tx.Now())
+	if refusal.IsError() {
+		return refusal
+	}
+	held, err := tx.Lock(r.name)
+	switch {
+	case err != nil:
+		return errs.FromStore(err)
+	case !r.fits(held), !isTurn(tx, r, held):
+		return resp.Null
+	}
+	return resp.Int(int64(r.take(tx)))
+}
+
+// isTurn reports whether no other owner is ahead in the wait queue.
+func isTurn(tx *store.Tx, r lockRequest, held *store.Lock) bool {
+	q := waitQueuesOf(tx)
+	if _, holds := held.Holder(r.owner); holds || q.empty() {
+		return true
+	}
+	first := q.first(lockID{tx.DB(), r.name})
+	return first == "" || first == r.owner
+}
+
+func unlock(tx *store.Tx, args []string) resp.Reply {
+	name, owner := args[1], args[2]
+	l, err := tx.Lock(name)
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if _, holds := l.Holder(owner); !holds {
+		return resp.Int(0)
+	}
+	l, _ = tx.MakeLock(name)
+	l.Remove(owner)
+	core.Notify(tx, core.GenericEvents, "unlock", name)
+	if l.Len() == 0 {
+		core.Notify(tx, core.GenericEvents, "del", name)
+	}
+	return resp.Int(1)
+}
+
+// lockInfo replies null for a free lock, which has no waiters either.
+func lockInfo(tx *store.Tx, args []string) resp.Reply {
+	held, err := tx.Lock(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if held == nil {
+		return resp.Null
+	}
+	q, lock := waitQueuesOf(tx), lockID{tx.DB(), args[1]}
+	next := q.first(lock)
+	var holders []store.Holder
+	held.Each(func(h store.Holder) bool {
+		holders = append(holders, h)
+		return true
+	})
+	slices.SortFunc(holders, func(a, b store.Holder) int { return cmp.Compare(a.Token, b.Token) })
+	var fields, all []resp.Reply
+	for _, h := range holders {
+		its := holderFields(tx, held, h)
+		if held.Mode() == store.Exclusive {
+			fields = its // kept at the top level for compatibility
+		}
+		all = append(all, resp.Map(its...))
+	}
+	return resp.Map(append(fields,
+		resp.Bulk("mode"), resp.Bulk(held.Mode().String()),
+		resp.Bulk("holders"), resp.Array(all...),
+		resp.Bulk("waiting"), resp.Int(int64(q.read(queuePrefix+lock.text()).Len())),
+		resp.Bulk("next"), handler.BulkOrNull(next, next != ""),
+	)...)
+}
+
+// holderFields describes a holder. The ttl is -1 after PERSIST.
+func holderFields(tx *store.Tx, held *store.Lock, h store.Holder) []resp.Reply {
+	fields := []resp.Reply{
+		resp.Bulk("owner"), resp.Bulk(h.Owner),
+		resp.Bulk("token"), resp.Int(int64(h.Token)),
+		resp.Bulk("ttl"), resp.Int(handler.TimeLeft(tx.WallTime(held.MemberExpiry(h.Owner)), tx.Now(), 1)),
+	}
+	if held.Mode() == store.Permits {
+		fields = append(fields, resp.Bulk("permits"), resp.Int(int64(h.Permits)))
+	}
+	return fields
+}

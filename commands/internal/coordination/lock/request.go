@@ -1,0 +1,107 @@
+package lock
+
+import (
+	"math"
+
+	"coordd/commands/internal/coordination/fence"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// lockRequest holds the arguments of LOCK.
+type lockRequest struct {
+	name, owner string
+	ttlMillis   int64
+	mode        store.LockMode
+	permits     uint64 // maximum number of holders in mode Permits, otherwise 0
+	waits       bool
+	waitMillis  int64 // 0: forever
+}
+
+// parseLock reads LOCK's arguments at log time now (ms).
+func parseLock(args []string, now int64) (r lockRequest, refusal resp.Reply) {
+	r = lockRequest{name: args[1], owner: args[2]}
+	if r.owner == "" {
+		return r, errLockOwner
+	}
+	var ok bool
+	r.ttlMillis, ok = handler.ParseInt(args[3])
+	if !ok || r.ttlMillis <= 0 || r.ttlMillis > math.MaxInt64-now {
+		return r, errLockTTL
+	}
+	for i := 4; i < len(args); i++ {
+		word, value := args[i], ""
+		if i+1 < len(args) {
+			value = args[i+1]
+		}
+		switch {
+		case handler.IsKeyword(word, "WAIT") && i+1 < len(args) && !r.waits:
+			i++
+			r.waitMillis, r.waits = handler.ParseInt(value)
+			if !r.waits || r.waitMillis < 0 {
+				return r, errLockWait
+			}
+		case handler.IsKeyword(word, "SHARED"):
+			refusal = r.setMode(store.Shared)
+		case handler.IsKeyword(word, "PERMITS") && i+1 < len(args):
+			i++
+			n, ok := handler.ParseInt(value)
+			if !ok || n <= 0 {
+				return r, errLockPermits
+			}
+			r.permits = uint64(n)
+			refusal = r.setMode(store.Permits)
+		default:
+			return r, errs.Option("LOCK", word)
+		}
+		if refusal.IsError() {
+			return r, refusal
+		}
+	}
+	return r, resp.Reply{}
+}
+
+func (r *lockRequest) setMode(m store.LockMode) (refusal resp.Reply) {
+	if r.mode != store.Exclusive {
+		return errLockMode
+	}
+	r.mode = m
+	return resp.Reply{}
+}
+
+// fits reports whether the request is compatible with the other holders.
+func (r lockRequest) fits(held *store.Lock) bool {
+	others := held.Len()
+	_, holds := held.Holder(r.owner)
+	if holds {
+		others--
+	}
+	renews := holds && r.mode == held.Mode()
+	return renews || r.sharing().fits(held.Mode(), others)
+}
+
+// take grants a compatible request. A renewal or a downgrade from exclusive keeps
+// its token. Any other mode change gets a new one, because other owners may have
+// been granted the lock in between.
+func (r lockRequest) take(tx *store.Tx) (token uint64) {
+	l, _ := tx.MakeLock(r.name) // the type was checked
+	h, holds := l.Holder(r.owner)
+	if !holds || l.Mode() != r.mode && l.Mode() != store.Exclusive {
+		h.Token = tx.NextToken()
+		fence.NoteGrant(tx, r.name, h.Token)
+		core.Notify(tx, core.GenericEvents, "lock", r.name)
+	}
+	l.SetMode(r.mode)
+	l.Hold(store.Holder{Owner: r.owner, Token: h.Token, Permits: r.permits})
+	l.SetMemberExpiry(r.owner, tx.ExpiryIn(store.LeaseClock, r.ttlMillis))
+	return h.Token
+}
+
+// BlockTimeout reports whether a LOCK blocks, and for how long.
+func BlockTimeout(args []string) (ms int64, waits bool, refusal resp.Reply) {
+	r, refusal := parseLock(args, 0)
+	return r.waitMillis, r.waits, refusal
+}

@@ -1,0 +1,10 @@
+package pick
+
+const MaxClock = maxClock
+const MaxTickets = maxTickets
+
+var ErrTickets = errTickets
+
+const DefaultPX = defaultPX
+
+var ErrPickSize = errPickSize

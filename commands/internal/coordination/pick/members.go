@@ -1,0 +1,134 @@
+package pick
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// pickDone releases tickets and replies with the number that were outstanding.
+func pickDone(tx *store.Tx, args []string) resp.Reply {
+	ids := make([]uint64, 0, len(args)-2)
+	for _, arg := range args[2:] {
+		id, ok := handler.ParseInt(arg)
+		if !ok || id < 0 {
+			return errs.Ticket
+		}
+		ids = append(ids, uint64(id))
+	}
+	of, refusal := handler.CollectionAt(tx, args[1], true)
+	if refusal.IsError() || of == nil {
+		return handler.ErrorOrZero(refusal)
+	}
+	done := int64(0)
+	for _, id := range ids {
+		if releaseTicket(of, id) {
+			done++
+		}
+	}
+	if done > 0 {
+		core.Notify(tx, core.GenericEvents, "pickdone", args[1])
+	}
+	return resp.Int(done)
+}
+
+// releaseTicket releases a ticket and keeps cached loads valid.
+func releaseTicket(of handler.Collection, id uint64) bool {
+	p, _ := of.Derived().(*pool)
+	knew := p != nil && p.loads != nil && p.loads.seen == of.Loads()
+	m, ok := of.GiveBack(id)
+	if ok && knew {
+		if i, picked := p.loads.at[m]; picked {
+			p.loads.out[i]--
+		}
+		p.loads.seen = of.Loads()
+	}
+	return ok
+}
+
+// pickMark marks a member DOWN, optionally with a timeout, or UP. Like EXPIRE and
+// PERSIST it replies whether it had an effect.
+func pickMark(tx *store.Tx, args []string) resp.Reply {
+	mark, refusal := parseMark(tx, args[3:])
+	if refusal.IsError() {
+		return refusal
+	}
+	of, refusal := handler.CollectionAt(tx, args[1], true)
+	if refusal.IsError() || of == nil {
+		return handler.ErrorOrZero(refusal)
+	}
+	m := args[2]
+	if _, found := of.Weight(m); !found || mark == 0 && of.Standing(m).Mark == 0 {
+		return resp.Int(0)
+	}
+	of.SetMark(m, mark)
+	core.Notify(tx, core.GenericEvents, "pickmark", args[1])
+	return resp.Int(1)
+}
+
+// parseMark reads "DOWN [PX ms] | UP".
+func parseMark(tx *store.Tx, args []string) (mark int64, refusal resp.Reply) {
+	switch {
+	case len(args) == 1 && handler.IsKeyword(args[0], "UP"):
+		return 0, refusal
+	case len(args) == 1 && handler.IsKeyword(args[0], "DOWN"):
+		return store.Down, refusal
+	case len(args) == 3 && handler.IsKeyword(args[0], "DOWN") && handler.IsKeyword(args[1], "PX"):
+		ms, ok := handler.ParseInt(args[2])
+		if !ok || ms <= 0 || ms > maxPickPX {
+			return 0, errPickPX
+		}
+		return tx.ExpiryIn(store.LeaseClock, ms).At, refusal
+	}
+	return 0, errs.Option("PICKMARK", args[oddMark(args)])
+}
+
+// oddMark returns the first invalid argument after the member.
+func oddMark(args []string) int {
+	switch down := handler.IsKeyword(args[0], "DOWN"); {
+	case len(args) == 1 || !down && !handler.IsKeyword(args[0], "UP"):
+		return 0
+	case down && len(args) > 3 && handler.IsKeyword(args[1], "PX"):
+		return 3
+	}
+	return 1
+}
+
+// pickInfo describes every member of a pool.
+func pickInfo(tx *store.Tx, args []string) resp.Reply {
+	of, refusal := handler.CollectionAt(tx, args[1], false)
+	if refusal.IsError() {
+		return refusal
+	}
+	var members []resp.Reply
+	if of != nil {
+		of.EachWeighted(func(m string, weight float64) {
+			members = append(members, resp.Bulk(m), memberInfo(tx, of, m, weight))
+		})
+	}
+	return resp.Map(members...)
+}
+
+// memberInfo is one member's PICKINFO entry. Times are in ms, -1 for never.
+func memberInfo(tx *store.Tx, of handler.Collection, m string, weight float64) resp.Reply {
+	s := of.Standing(m)
+	state, back := "up", int64(0)
+	switch {
+	case s.Mark == store.Down:
+		state, back = "down", -1
+	case s.Mark != 0:
+		state, back = "down", max(tx.WallTime(store.Expiry{Clock: store.LeaseClock, At: s.Mark})-tx.Now(), 0)
+	case !(weight > 0):
+		state = "drained"
+	}
+	return resp.Map(
+		resp.Bulk("weight"), resp.Double(weight),
+		resp.Bulk("state"), resp.Bulk(state),
+		resp.Bulk("outstanding"), resp.Int(s.Out),
+		resp.Bulk("picks"), resp.Int(s.Picks),
+		resp.Bulk("up-in"), resp.Int(back),
+		resp.Bulk("ttl"), resp.Int(handler.TimeLeft(tx.WallTime(of.MemberExpiry(m)), tx.Now(), 1)),
+	)
+}

@@ -1,0 +1,140 @@
+package pick
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Specs are the load-balancing commands.
+var Specs = []core.Spec{
+	{
+		Name: "pick", Arity: -2, Flags: core.Write | core.NonDeterministic | core.MayRead, Keys: core.OneKey, Since: "coordd", Data: pick,
+		Syntax:  "pool [RR | RANDOM | LEAST [PX ms] | HASH subject [BOUND percent [PX ms]]] [COUNT n] [EXCLUDE n member [member ...]]",
+		Summary: "Picks members of a set or sorted set by weight. LEAST and BOUND also return tickets for PICKDONE, which expire after PX (default 30000 ms).",
+	},
+	{
+		Name: "pickdone", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: pickDone,
+		Syntax:  "pool ticket [ticket ...]",
+		Summary: "Releases tickets issued by PICK LEAST or BOUND.",
+	},
+	{
+		Name: "pickinfo", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "coordd", Data: pickInfo,
+		Syntax:  "pool",
+		Summary: "Returns each pool member's weight, state, outstanding tickets, pick count and timeouts.",
+	},
+	{
+		Name: "pickmark", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: pickMark,
+		Syntax:  "pool member DOWN [PX ms] | UP",
+		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
+	},
+}
+
+// chooser chooses a member. out, if not nil, marks the excluded ones; at least one
+// is eligible.
+type chooser func(out []bool) int
+
+// pick returns one member, or up to COUNT different ones, which are picked one after
+// the other.
+func pick(tx *store.Tx, args []string) resp.Reply {
+	o, refusal := parsePick(args[2:])
+	if refusal.IsError() {
+		return refusal
+	}
+	p, refusal := poolAt(tx, args[1], !o.reads())
+	if refusal.IsError() {
+		return refusal
+	}
+	out, able := p.without(o.exclude)
+	n := int(min(o.count, int64(able)))
+	if n > 1 && n*len(p.names) > maxPickSteps {
+		return errPickSize
+	}
+	if n > 0 && o.tickets() && p.state.Tickets()+n > maxTickets {
+		return errTickets
+	}
+	picked := p.pick(tx, o, n, out)
+	if n > 0 && !o.reads() {
+		core.Notify(tx, core.GenericEvents, "pick", args[1])
+	}
+	if o.counted {
+		return resp.Array(picked...)
+	}
+	if n == 0 {
+		return resp.Null
+	}
+	return picked[0]
+}
+
+// maxPickSteps bounds the work of one PICK with COUNT, which checks every member for
+// every pick: about 50 ms, in which nothing else is applied.
+const maxPickSteps = 1 << 24
+
+// maxTickets limits a pool's outstanding tickets, of about 200 bytes each.
+const maxTickets = 1 << 20
+
+// pick picks n members one after the other, which must be there: each is a
+// name, or a name and a ticket.
+func (p *pool) pick(tx *store.Tx, o pickOptions, n int, out []bool) []resp.Reply {
+	if n == 0 {
+		return nil
+	}
+	choose := p.chooser(tx, o)
+	if n > 1 && out == nil {
+		out = make([]bool, len(p.names))
+		if o.rule == roundRobin {
+			choose = p.rotation().together()
+		}
+	}
+	picked := make([]resp.Reply, n)
+	for i := range picked {
+		at := choose(out)
+		picked[i] = resp.Bulk(p.names[at])
+		if o.tickets() {
+			id := p.take(tx, at, o.px)
+			picked[i] = resp.Array(picked[i], resp.Int(int64(id)))
+		}
+		if out != nil {
+			out[at] = true
+		}
+	}
+	if o.rule == roundRobin {
+		p.rotation().keep(out)
+	}
+	return picked
+}
+
+func (p *pool) chooser(tx *store.Tx, o pickOptions) chooser {
+	switch o.rule {
+	case random:
+		return func(out []bool) int { return p.atRandom(tx, out) }
+	case least:
+		return p.leastLoaded
+	case hashed:
+		if o.bound != 0 {
+			return p.bounded(o.subject, o.bound)
+		}
+		return p.rendezvous(o.subject)
+	}
+	return p.rotation().next
+}
+
+// atRandom chooses by weight.
+func (p *pool) atRandom(tx *store.Tx, out []bool) int {
+	total := p.total
+	for i := range out {
+		if out[i] {
+			total -= p.shares[i]
+		}
+	}
+	left := int64(tx.Intn(int(total)))
+	for i, share := range p.shares {
+		if out != nil && out[i] {
+			continue
+		}
+		if left -= share; left < 0 {
+			return i
+		}
+	}
+	panic("commands: shares of a pool do not add up")
+}

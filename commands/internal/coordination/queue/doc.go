@@ -1,0 +1,3 @@
+// Package queue implements reliable queues on lists: RESERVE, ACK, NACK, EXTEND and
+// QUEUEINFO.
+package queue

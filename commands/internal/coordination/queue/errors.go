@@ -1,0 +1,15 @@
+package queue
+
+import "coordd/resp"
+
+// Error replies. Clients match on these texts, and all nodes must agree on them.
+var (
+	errWorker      = resp.Error("ERR worker must not be empty")
+	errReserve     = resp.Error("ERR PX must be given: how many ms the items are reserved for")
+	errReserveTry  = resp.Error("ERR MAXTRIES is not a positive integer or out of range")
+	errReserveMost = resp.Error("ERR COUNT is not an integer from 1 to 10000")
+	errDeadName    = resp.Error("ERR a queue with MAXTRIES needs a name without '}', or with a hash tag: its dead items go to a list of the same slot")
+	errDelay       = resp.Error("ERR DELAY is not a positive integer or out of range")
+	errBlockMillis = resp.Error("ERR BLOCK is not an integer, or negative")
+	errPX          = resp.Error("ERR PX is not a positive integer or out of range")
+)

@@ -1,0 +1,171 @@
+package queue
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/handler"
+	"coordd/store"
+)
+
+// A queue is an ordinary list that producers LPUSH to. RESERVE pops from the right
+// and hides the item until ACK, NACK or expiry. Requeued items go to the right end.
+// Reservations live in a companion database (store.Tx.Reserved), so they survive DEL
+// and RENAME of the list, but not FLUSHDB.
+//
+// Lists hold plain strings, so the delivery counts of requeued items are stored
+// separately, by value. RPOP or LREM leaves a count behind, and an equal item pushed
+// later may inherit it. Counts are dropped when the list is deleted or renamed.
+// Counts of equal items are used last in, first out.
+
+// Key prefixes in the companion database. They are part of the snapshot format.
+const (
+	itemsPrefix = "i" // hash of ticket to item
+	triesPrefix = "t" // hash of requeued value to delivery counts, latest first
+)
+
+// item is a stored reservation.
+type item struct {
+	tries    uint64 // deliveries, including this one
+	maxTries uint64 // 0: no limit
+	delayed  bool   // not held by a worker; requeued after the NACK delay
+	worker   string
+	value    string
+}
+
+func (i item) encode() string {
+	b := binary.AppendUvarint(nil, i.tries)
+	b = binary.AppendUvarint(b, i.maxTries)
+	state := byte('r')
+	if i.delayed {
+		state = 'd'
+	}
+	b = append(b, state)
+	b = binary.AppendUvarint(b, uint64(len(i.worker)))
+	b = append(b, i.worker...)
+	return string(append(b, i.value...))
+}
+
+// parseItem is the inverse of encode.
+func parseItem(text string) (i item) {
+	var n uint64
+	i.tries, text = handler.MustCutUvarint(text)
+	i.maxTries, text = handler.MustCutUvarint(text)
+	i.delayed, text = text[0] == 'd', text[1:]
+	n, text = handler.MustCutUvarint(text)
+	i.worker, i.value = text[:n], text[n:]
+	return i
+}
+
+// OnExpiry requeues an item whose reservation or delay has expired.
+func OnExpiry(hidden *store.Tx, key, ticket, text string) {
+	list, ours := strings.CutPrefix(key, itemsPrefix)
+	if !ours {
+		return
+	}
+	i := parseItem(text)
+	event := "lapse"
+	if i.delayed {
+		event = "delayed"
+	}
+	requeue(hidden.Visible(), list, ticket, i, event)
+}
+
+// requeue returns an unacknowledged item to the right end of its list. An item with
+// MAXTRIES goes to the dead-letter list if its tries are used up or the list's key
+// has another type. If no list can take the item, it stays hidden and requeue is
+// retried later.
+func requeue(tx *store.Tx, list, ticket string, i item, event string) {
+	dead := i.maxTries != 0 && i.tries >= i.maxTries && !i.delayed
+	if !dead {
+		if l, err := tx.MakeList(list); err == nil {
+			l.PushBack(i.value)
+			saveTries(tx, list, i, l)
+			core.Notify(tx, core.ListEvents, event, list)
+			return
+		}
+	}
+	if i.maxTries != 0 {
+		name, _ := core.DeadLetterKey(list)
+		if l, err := tx.MakeList(name); err == nil {
+			l.PushFront(i.value)
+			core.Notify(tx, core.ListEvents, "dead", list)
+			return
+		}
+	}
+	const again = 60_000 // ms
+	items, _ := tx.Reserved().MakeHash(itemsPrefix + list)
+	items.Set(ticket, i.encode())
+	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, again))
+}
+
+// maxEqualItems limits the delivery counts kept per value; the latest are kept.
+const maxEqualItems = 64
+
+// saveTries records the delivery count of a requeued item.
+func saveTries(tx *store.Tx, list string, i item, l *store.List) {
+	known, _ := tx.Reserved().MakeHash(triesPrefix + list)
+	before, _ := known.Get(i.value)
+	known.Put(i.value, firstUvarints(string(binary.AppendUvarint(nil, i.tries))+before, maxEqualItems))
+	const slack = 64 // avoids scanning short lists every time
+	if known.Len() > 2*l.Len()+slack {
+		pruneTries(known, l)
+	}
+}
+
+// pruneTries drops the counts of items that have left the list. The full scan is
+// amortized over as many requeues.
+func pruneTries(known *store.Hash, l *store.List) {
+	there := make(map[string]int, l.Len())
+	for at := range l.Len() {
+		there[l.At(at)]++
+	}
+	var values []string // in deterministic order
+	known.Each(func(value, _ string) bool {
+		values = append(values, value)
+		return true
+	})
+	for _, value := range values {
+		tries, _ := known.Get(value)
+		putTries(known, value, firstUvarints(tries, there[value]))
+	}
+}
+
+// firstUvarints truncates a sequence of uvarints to at most n.
+func firstUvarints(text string, n int) string {
+	rest := text
+	for ; n > 0 && rest != ""; n-- {
+		_, rest = handler.MustCutUvarint(rest)
+	}
+	return text[:len(text)-len(rest)]
+}
+
+// takeTries removes and returns the delivery count of an item that was just popped.
+func takeTries(tx *store.Tx, list, value string) uint64 {
+	found, _ := tx.Reserved().Hash(triesPrefix + list)
+	if found == nil {
+		return 0
+	}
+	all, ok := found.Get(value)
+	if !ok {
+		return 0
+	}
+	known, _ := tx.Reserved().MakeHash(triesPrefix + list)
+	tries, rest := handler.MustCutUvarint(all)
+	putTries(known, value, rest)
+	return tries
+}
+
+func putTries(known *store.Hash, value, tries string) {
+	if tries == "" {
+		known.Remove(value)
+	} else {
+		known.Put(value, tries)
+	}
+}
+
+// ClearTries drops the delivery counts of a deleted list.
+func ClearTries(tx *store.Tx, list string) {
+	tx.Reserved().Delete(triesPrefix + list)
+}

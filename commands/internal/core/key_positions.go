@@ -1,0 +1,30 @@
+package core
+
+import "iter"
+
+// In yields the positions of the keys in args, whose arity must have been checked.
+// It yields none if Find cannot parse them; the handler reports the error.
+func (k Keys) In(args []string) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if k.Find != nil {
+			for _, i := range k.Find(args) {
+				if !yield(i) {
+					return
+				}
+			}
+			return
+		}
+		if k.First == 0 {
+			return
+		}
+		last := k.Last
+		if last < 0 {
+			last += len(args)
+		}
+		for i := k.First; i <= last && i < len(args); i += k.Step {
+			if !yield(i) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package core
+
+import (
+	"slices"
+	"strings"
+
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Reading a missing key emits a keymiss event, if the class is enabled. In apply it
+// is one of the entry's effects. Views have none, so the engine passes their misses
+// to the OnMiss callback.
+
+// missReportingWrites are the writes that report misses in Redis, with the argument
+// positions of their source keys; -1 is the last argument.
+var missReportingWrites = map[string]struct{ from, to int }{
+	"bitfield": {1, 1}, "bitop": {3, -1}, "copy": {1, 1}, "getdel": {1, 1}, "getex": {1, 1}, "getset": {1, 1}, "set": {1, 1}, "sort": {1, 1},
+	"georadius": {1, 1}, "georadiusbymember": {1, 1}, "geosearchstore": {2, 2}, "pfmerge": {1, -1},
+	"sdiffstore": {2, -1}, "sinterstore": {2, -1}, "sunionstore": {2, -1},
+	"xack": {1, 1}, "xautoclaim": {1, 1}, "xclaim": {1, 1}, "xreadgroup": {1, -1},
+	"zdiffstore": {2, -1}, "zinterstore": {2, -1}, "zrangestore": {2, 2}, "zunionstore": {2, -1},
+}
+
+// silentReads report no misses: they read metadata or run other commands.
+var silentReads = map[string]bool{
+	"eval_ro": true, "evalsha_ro": true, "fcall_ro": true, "memory|usage": true,
+	"object|encoding": true, "object|freq": true, "object|idletime": true, "object|refcount": true,
+}
+
+// reportsMisses reports whether a command emits keymiss events.
+func (s *Spec) reportsMisses(args []string) bool {
+	switch {
+	case s.Flags&Internal != 0:
+		return false
+	case s.Flags&Read != 0:
+		return !silentReads[s.Name]
+	case s.Name == "set":
+		return hasKeyword(args[min(3, len(args)):], "get")
+	case s.Name == "bitfield":
+		return !hasKeyword(args, "set") && !hasKeyword(args, "incrby")
+	}
+	_, looks := missReportingWrites[s.Name]
+	return looks
+}
+
+func hasKeyword(args []string, word string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool { return strings.EqualFold(arg, word) })
+}
+
+// Run calls Data, and emits keymiss events ahead of the command's other events.
+func (s *Spec) Run(tx *store.Tx, args []string) resp.Reply {
+	if tx.Wanted()&uint32(MissEvents) == 0 || !s.reportsMisses(args) {
+		return s.Data(tx, args)
+	}
+	var missed []Event
+	tx.Misses(func(db int, key string) {
+		missed = append(missed, Event{Class: MissEvents, Name: "keymiss", DB: db, Key: key})
+	})
+	before := len(tx.Emitted())
+	reply := s.Data(tx, args)
+	tx.Misses(nil)
+	if len(missed) > 0 {
+		tx.EmitAt(before, s.dedupeMisses(tx.DB(), missed, args))
+	}
+	return reply
+}
+
+// dedupeMisses returns one miss per key argument, in order, and one for each other
+// key. Handlers may look a key up several times.
+func (s *Spec) dedupeMisses(db int, missed []Event, args []string) (once []any) {
+	told, first := map[string]bool{}, map[string]int{}
+	for i, e := range slices.Backward(missed) {
+		if e.DB == db {
+			first[e.Key] = i
+		}
+	}
+	sources, some := missReportingWrites[s.Name]
+	for i := range s.Keys.In(args) {
+		told[args[i]] = true
+		if some && (i < sources.from || i > sources.to && sources.to >= 0) {
+			continue
+		}
+		if at, is := first[args[i]]; is {
+			once = append(once, missed[at])
+		}
+	}
+	for _, e := range missed {
+		if !told[e.Key] {
+			told[e.Key] = true
+			once = append(once, e)
+		}
+	}
+	return once
+}

@@ -1,0 +1,100 @@
+package core
+
+import (
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Spec describes one command. COMMAND, routing, session checks and the compatibility
+// page are all derived from it.
+type Spec struct {
+	Name    string // lower case; a subcommand is "client|id"
+	Arity   int    // with the name; -n means at least n
+	Flags   Flags
+	Keys    Keys
+	Since   string // the Redis version that added it, or "coordd"
+	Syntax  string // its arguments, as Redis's documentation writes them
+	Summary string // one sentence
+
+	// Exactly one of Data and Conn is set, except for InSession commands and containers
+	// such as CLIENT. Data runs in apply (Write) or on a view (Read) and must be
+	// deterministic: no clock, no randomness except from tx, no map order.
+	Data func(tx *store.Tx, args []string) resp.Reply
+	// Conn runs on the node that the client is connected to.
+	Conn func(c *Client, args []string) resp.Reply
+}
+
+// Flags are the properties of a command, as COMMAND shows them, and how a
+// command is spread over groups (Redis's request and response policies).
+type Flags uint32
+
+// The flags.
+const (
+	Write                 Flags = 1 << iota // changes data: goes through the log
+	Read                                    // reads data: runs on a view
+	DenyOOM                                 // may grow memory
+	Fast                                    // O(1) or O(log n)
+	Admin                                   // @admin @dangerous
+	NoScript                                // not from scripts
+	NoAuth                                  // allowed before AUTH
+	NoMulti                                 // not inside MULTI
+	Loading                                 // allowed while the node is not ready
+	Stale                                   // allowed while no leader is known
+	Movable                                 // Keys.Find must be asked (movablekeys)
+	Dangerous                               // @dangerous, as KEYS and FLUSHALL
+	PubSub                                  // a pub/sub command
+	Blocking                                // may block
+	MultiShard                              // split by key over groups (request_policy:multi_shard)
+	AllShards                               // runs in every group (request_policy:all_shards)
+	AggSum                                  // integer replies are added (response_policy:agg_sum)
+	AggLogicalAnd                           // arrays of 0 and 1: 1 where all groups say so (response_policy:agg_logical_and)
+	AllSucceeded                            // first error wins, else OK (response_policy:all_succeeded)
+	NonDeterministicOrder                   // nondeterministic_output_order
+	NonDeterministic                        // nondeterministic_output
+	InSession                               // run by the session itself (MULTI, EXEC): neither Data nor Conn
+	MayRead                                 // a Write that is read-only with some arguments
+	Internal                                // appears only in the log; unknown to clients
+	NotKeys                                 // Keys locates channels, which are used only for routing
+	SinceV2                                 // new in feature version 2: below it, sessions refuse the command and apply does not know it
+)
+
+// Keys says which arguments are keys. The zero value means none.
+type Keys struct {
+	First, Last, Step int                       // as COMMAND: 1-based, Last may be negative
+	Find              func(args []string) []int // positions; overrides the triple where set
+}
+
+// Common key positions.
+var (
+	OneKey  = Keys{First: 1, Last: 1, Step: 1}
+	TwoKeys = Keys{First: 1, Last: 2, Step: 1}
+	AllKeys = Keys{First: 1, Last: -1, Step: 1}
+
+	KeysThenTimeout = Keys{First: 1, Last: -2, Step: 1}
+)
+
+// Group is a family of commands, as in Redis's documentation.
+type Group struct {
+	Name  string // "string", "bitmap", "hash", "list", "set", "sorted-set", "geo", "hyperloglog", "stream", "generic", "connection", "server", "coordination"
+	Specs []Spec
+}
+
+// Shown returns the flags that clients see. Publishing goes through the log like a
+// write, but changes no data.
+func (s *Spec) Shown() Flags {
+	if s.Flags&PubSub != 0 {
+		return s.Flags &^ (Write | Read)
+	}
+	return s.Flags
+}
+
+// FeatureVersion returns the feature version that introduced the command.
+func (s *Spec) FeatureVersion() int {
+	if s.Flags&SinceV2 != 0 {
+		return store.FeatureV2
+	}
+	return store.FeatureV1
+}
+
+// SecondKey locates the key that follows a subcommand.
+var SecondKey = Keys{First: 2, Last: 2, Step: 1}

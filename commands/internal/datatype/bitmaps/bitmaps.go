@@ -1,0 +1,140 @@
+package bitmaps
+
+import (
+	"math"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Group holds the bitmap commands. Bit 0 is the highest bit of the first byte, and
+// bits past the end are 0.
+var Group = core.Group{Name: "bitmap", Specs: []core.Spec{
+	{
+		Name: "bitcount", Arity: -2, Flags: core.Read, Keys: core.OneKey, Since: "2.6.0", Data: bitCount,
+		Syntax:  "key [start end [BYTE | BIT]]",
+		Summary: "Counts the bits of a string that are 1.",
+	},
+	{
+		Name: "bitfield", Arity: -2, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "3.2.0", Data: bitField,
+		Syntax:  "key [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY encoding offset increment> [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY encoding offset increment> ...]]",
+		Summary: "Reads, sets and adds to integers of any width in a string.",
+	},
+	{
+		Name: "bitfield_ro", Arity: -2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "6.0.0", Data: bitFieldRO,
+		Syntax:  "key [GET encoding offset [GET encoding offset ...]]",
+		Summary: "Reads integers of any width in a string.",
+	},
+	{
+		Name: "bitop", Arity: -4, Flags: core.Write | core.DenyOOM, Keys: core.Keys{First: 2, Last: -1, Step: 1}, Since: "2.6.0", Data: bitOp,
+		Syntax:  "<AND | OR | XOR | NOT> destkey key [key ...]",
+		Summary: "Combines strings bit by bit and stores the result.",
+	},
+	{
+		Name: "bitpos", Arity: -3, Flags: core.Read, Keys: core.OneKey, Since: "2.8.7", Data: bitPos,
+		Syntax:  "key bit [start [end [BYTE | BIT]]]",
+		Summary: "Finds the first bit of a string that is 1, or 0.",
+	},
+	{
+		Name: "getbit", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.2.0", Data: getBit,
+		Syntax:  "key offset",
+		Summary: "Returns a bit of a string.",
+	},
+	{
+		Name: "setbit", Arity: 4, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "2.2.0", Data: setBit,
+		Syntax:  "key offset value",
+		Summary: "Sets a bit of a string, creating it if needed.",
+	},
+}}
+
+func getBit(tx *store.Tx, args []string) resp.Reply {
+	offset, ok := parseBitOffset(args[2])
+	if !ok {
+		return errBitOffset
+	}
+	v, _, err := tx.Get(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return resp.Int(int64(bitAt(v, offset)))
+}
+
+func setBit(tx *store.Tx, args []string) resp.Reply {
+	offset, ok := parseBitOffset(args[2])
+	if !ok {
+		return errBitOffset
+	}
+	bit, ok := handler.ParseInt(args[3])
+	if !ok || bit != 0 && bit != 1 {
+		return errBitValue
+	}
+	v, _, err := tx.Get(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	old := bitAt(v, offset)
+	if offset/8 < len(v) && old == uint64(bit) {
+		return resp.Int(bit) // no change, so WATCH is not triggered
+	}
+	text, b := handler.ZeroExtend(args[1], v, offset/8+1)
+	setBits(b, offset, 1, uint64(bit))
+	tx.PutText(core.UnsafeString(text), len(args[1]))
+	core.Notify(tx, core.StringEvents, "setbit", args[1])
+	return resp.Int(int64(old))
+}
+
+// parseBitOffset parses a bit offset within the maximum string size.
+func parseBitOffset(arg string) (int, bool) {
+	n, ok := handler.ParseInt(arg)
+	return int(n), ok && n >= 0 && n/8 < handler.MaxString
+}
+
+// parseFieldOffset also accepts "#n", the offset of the nth integer of the given
+// width.
+func parseFieldOffset(arg string, width int) (int, bool) {
+	if arg == "" || arg[0] != '#' {
+		return parseBitOffset(arg)
+	}
+	n, ok := handler.ParseInt(arg[1:])
+	if !ok || n < 0 || n > math.MaxInt64/int64(width) {
+		return 0, false
+	}
+	n *= int64(width)
+	return int(n), n/8 < handler.MaxString
+}
+
+// bitAt is 0 or 1.
+func bitAt[S string | []byte](s S, offset int) uint64 {
+	if offset/8 >= len(s) {
+		return 0
+	}
+	return uint64(s[offset/8]>>(7-offset%8)) & 1
+}
+
+// bitsAt reads width bits, at most 64, as a number.
+func bitsAt[S string | []byte](s S, offset, width int) uint64 {
+	n := uint64(0)
+	for i := range width {
+		n = n<<1 | bitAt(s, offset+i)
+	}
+	return n
+}
+
+// setBits writes the lowest width bits of n; b must be long enough.
+func setBits(b []byte, offset, width int, n uint64) {
+	for i := offset + width - 1; i >= offset; i-- {
+		shift := 7 - i%8
+		b[i/8] = b[i/8]&^(1<<shift) | byte(n&1)<<shift
+		n >>= 1
+	}
+}
+
+// wordAt reads eight bytes, the first one as the highest.
+func wordAt(s string, i int) uint64 {
+	w := s[i : i+8]
+	return uint64(w[0])<<56 | uint64(w[1])<<48 | uint64(w[2])<<40 | uint64(w[3])<<32 |
+		uint64(w[4])<<24 | uint64(w[5])<<16 | uint64(w[6])<<8 | uint64(w[7])
+}

@@ -1,0 +1,2 @@
+// Package bitmaps implements Redis's bitmap and bitfield commands.
+package bitmaps

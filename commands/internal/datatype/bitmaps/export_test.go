@@ -1,0 +1,3 @@
+package bitmaps
+
+var ErrBitOffset = errBitOffset

@@ -1,0 +1,160 @@
+package bitmaps
+
+import (
+	"math/bits"
+
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// bitCount checks its arguments only where the key has a string, and at the unit
+// only where the range may hold something, as Redis 7 does.
+func bitCount(tx *store.Tx, args []string) resp.Reply {
+	v, exists, err := tx.Get(args[1])
+	switch {
+	case err != nil:
+		return errs.FromStore(err)
+	case !exists:
+		return resp.Int(0)
+	case len(args) == 2:
+		return resp.Int(int64(onesIn(v, 0, 8*len(v))))
+	case len(args) == 3 || len(args) > 5:
+		return errs.Syntax
+	}
+	start, ok1 := handler.ParseInt(args[2])
+	end, ok2 := handler.ParseInt(args[3])
+	if !ok1 || !ok2 {
+		return errs.NotInteger
+	}
+	if start < 0 && end < 0 && start > end {
+		return resp.Int(0)
+	}
+	unit, ok := parseUnit(args[4:])
+	if !ok {
+		return errs.Syntax
+	}
+	from, to := unit.span(start, end, v)
+	return resp.Int(int64(onesIn(v, from, to)))
+}
+
+// bitPos checks a range only where the key has a string.
+func bitPos(tx *store.Tx, args []string) resp.Reply {
+	bit, ok := handler.ParseInt(args[2])
+	if !ok {
+		return errs.NotInteger
+	}
+	if bit != 0 && bit != 1 {
+		return errBitSought
+	}
+	v, exists, err := tx.Get(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if !exists {
+		return resp.Int(-bit) // a missing key is all zeros
+	}
+	start, end, unit, refusal := parseBitPosRange(args[3:])
+	if refusal.IsError() {
+		return refusal
+	}
+	from, to := unit.span(start, end, v)
+	at := firstBit(v, from, to, bit)
+	if at < 0 && bit == 0 && from < to && len(args) < 5 {
+		at = to // without an explicit end, zeros follow the string
+	}
+	return resp.Int(int64(at))
+}
+
+// parseBitPosRange reads [start [end [BYTE | BIT]]], in Redis's order.
+func parseBitPosRange(args []string) (start, end int64, unit bitUnit, refusal resp.Reply) {
+	unit, end = bytewise, -1
+	if len(args) > 3 {
+		return 0, 0, unit, errs.Syntax
+	}
+	ok := true
+	if len(args) > 0 {
+		if start, ok = handler.ParseInt(args[0]); !ok {
+			return 0, 0, unit, errs.NotInteger
+		}
+	}
+	if len(args) > 2 {
+		if unit, ok = parseUnit(args[2:]); !ok {
+			return 0, 0, unit, errs.Syntax
+		}
+	}
+	if len(args) > 1 {
+		if end, ok = handler.ParseInt(args[1]); !ok {
+			return 0, 0, unit, errs.NotInteger
+		}
+	}
+	return start, end, unit, resp.Reply{}
+}
+
+// bitUnit is how many bits the numbers of a range count by.
+type bitUnit int
+
+const (
+	bitwise  bitUnit = 1
+	bytewise bitUnit = 8
+)
+
+// parseUnit reads [BYTE | BIT].
+func parseUnit(args []string) (bitUnit, bool) {
+	switch {
+	case len(args) == 0 || handler.IsKeyword(args[0], "BYTE"):
+		return bytewise, true
+	case handler.IsKeyword(args[0], "BIT"):
+		return bitwise, true
+	}
+	return bytewise, false
+}
+
+// span is the bits from <= i < to of v that an inclusive range means.
+func (u bitUnit) span(start, end int64, v string) (from, to int) {
+	size := 8 * len(v) / int(u)
+	if end < -int64(size) {
+		end = 0 // before the first means the first, as in GETRANGE
+	}
+	from, to = handler.ClampRange(start, end, size)
+	return from * int(u), to * int(u)
+}
+
+// onesIn counts the bits from <= i < to of v that are 1.
+func onesIn(v string, from, to int) int {
+	if from == to {
+		return 0
+	}
+	whole := v[from/8 : (to+7)/8]
+	n := 0
+	i := 0
+	for ; i+8 <= len(whole); i += 8 {
+		n += bits.OnesCount64(wordAt(whole, i))
+	}
+	for ; i < len(whole); i++ {
+		n += bits.OnesCount8(whole[i])
+	}
+	// Bits of the first and last byte that are outside the range.
+	n -= bits.OnesCount8(whole[0] &^ (0xff >> (from % 8)))
+	if over := to % 8; over != 0 {
+		n -= bits.OnesCount8(whole[len(whole)-1] & (0xff >> over))
+	}
+	return n
+}
+
+// firstBit finds the first bit of v, from <= i < to, that is bit, or -1.
+func firstBit(v string, from, to int, bit int64) int {
+	none := uint64(bit) - 1 // a word without such a bit: all 0, or all 1
+	for i := from; i < to; {
+		if i%8 == 0 && i/8+8 <= len(v) && wordAt(v, i/8) == none {
+			i += 64
+			continue
+		}
+		if bitAt(v, i) == uint64(bit) {
+			return i
+		}
+		i++
+	}
+	return -1
+}

@@ -1,0 +1,2 @@
+// Package hashes implements Redis's hash commands.
+package hashes

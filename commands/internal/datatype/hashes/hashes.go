@@ -1,0 +1,203 @@
+package hashes
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Group holds the commands on hashes.
+var Group = core.Group{Name: "hash", Specs: []core.Spec{
+	{
+		Name: "hdel", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hdel,
+		Syntax:  "key field [field ...]",
+		Summary: "Removes fields from a hash.",
+	},
+	{
+		Name: "hexists", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hexists,
+		Syntax:  "key field",
+		Summary: "Checks whether a hash has a field.",
+	},
+	{
+		Name: "hget", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hget,
+		Syntax:  "key field",
+		Summary: "Returns the value of a field.",
+	},
+	{
+		Name: "hgetall", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "2.0.0", Data: hgetAll,
+		Syntax:  "key",
+		Summary: "Returns all fields of a hash with their values.",
+	},
+	{
+		Name: "hincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hincrBy,
+		Syntax:  "key field increment",
+		Summary: "Adds a number to the integer in a field.",
+	},
+	{
+		Name: "hincrbyfloat", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.6.0", Data: hincrByFloat,
+		Syntax:  "key field increment",
+		Summary: "Adds a number to the floating-point number in a field.",
+	},
+	{
+		Name: "hkeys", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "2.0.0", Data: hkeys,
+		Syntax:  "key",
+		Summary: "Returns the names of all fields of a hash.",
+	},
+	{
+		Name: "hlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hlen,
+		Syntax:  "key",
+		Summary: "Returns the number of fields of a hash.",
+	},
+	{
+		Name: "hmget", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hmget,
+		Syntax:  "key field [field ...]",
+		Summary: "Returns the values of several fields.",
+	},
+	{
+		Name: "hmset", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hmset,
+		Syntax:  "key field value [field value ...]",
+		Summary: "Sets fields of a hash; the old name of HSET.",
+	},
+	{
+		Name: "hrandfield", Arity: -2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "6.2.0", Data: hrandField,
+		Syntax:  "key [count [WITHVALUES]]",
+		Summary: "Returns fields of a hash at random.",
+	},
+	{
+		Name: "hscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "2.8.0", Data: hscan,
+		Syntax:  "key cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over the fields and values of a hash with a cursor.",
+	},
+	{
+		Name: "hset", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hset,
+		Syntax:  "key field value [field value ...]",
+		Summary: "Sets fields of a hash, creating it if needed.",
+	},
+	{
+		Name: "hsetnx", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hsetNX,
+		Syntax:  "key field value",
+		Summary: "Sets a field if the hash does not have it.",
+	},
+	{
+		Name: "hstrlen", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "3.2.0", Data: hstrLen,
+		Syntax:  "key field",
+		Summary: "Returns the length of the value of a field.",
+	},
+	{
+		Name: "hvals", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "2.0.0", Data: hvals,
+		Syntax:  "key",
+		Summary: "Returns the values of all fields of a hash.",
+	},
+}}
+
+func hset(tx *store.Tx, args []string) resp.Reply { return setFields(tx, args, "hset") }
+
+func hmset(tx *store.Tx, args []string) resp.Reply {
+	reply := setFields(tx, args, "hmset")
+	if reply.IsError() {
+		return reply
+	}
+	return resp.OK
+}
+
+// setFields sets pairs of field and value and returns how many are new.
+func setFields(tx *store.Tx, args []string, name string) resp.Reply {
+	if len(args)%2 != 0 {
+		return errs.Arity(name)
+	}
+	h, err := tx.MakeHash(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	added := int64(0)
+	for i := 2; i < len(args); i += 2 {
+		if h.Set(args[i], args[i+1]) {
+			added++
+		}
+	}
+	core.Notify(tx, core.HashEvents, "hset", args[1])
+	return resp.Int(added)
+}
+
+func hsetNX(tx *store.Tx, args []string) resp.Reply {
+	h, err := tx.Hash(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if _, exists := h.Get(args[2]); exists {
+		return resp.Int(0)
+	}
+	h, _ = tx.MakeHash(args[1]) // it is a hash, or absent
+	h.Put(args[2], args[3])
+	core.Notify(tx, core.HashEvents, "hset", args[1])
+	return resp.Int(1)
+}
+
+func hdel(tx *store.Tx, args []string) resp.Reply {
+	if tx.Type(args[1]) == store.NoneType {
+		return resp.Int(0)
+	}
+	h, err := tx.MakeHash(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	removed := int64(0)
+	for _, field := range args[2:] {
+		if h.Remove(field) {
+			removed++
+		}
+	}
+	if removed > 0 {
+		core.Notify(tx, core.HashEvents, "hdel", args[1])
+		core.NotifyIfEmpty(tx, args[1], h.Len())
+	}
+	return resp.Int(removed)
+}
+
+func hget(tx *store.Tx, args []string) resp.Reply {
+	h, err := tx.Hash(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return handler.BulkOrNull(h.Get(args[2]))
+}
+
+func hmget(tx *store.Tx, args []string) resp.Reply {
+	h, err := tx.Hash(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	values := make([]resp.Reply, 0, len(args)-2)
+	for _, field := range args[2:] {
+		values = append(values, handler.BulkOrNull(h.Get(field)))
+	}
+	return resp.Array(values...)
+}
+
+func hexists(tx *store.Tx, args []string) resp.Reply {
+	h, err := tx.Hash(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	_, exists := h.Get(args[2])
+	return handler.OneOrZero(exists)
+}
+
+func hlen(tx *store.Tx, args []string) resp.Reply {
+	h, err := tx.Hash(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return resp.Int(int64(h.Len()))
+}
+
+func hstrLen(tx *store.Tx, args []string) resp.Reply {
+	h, err := tx.Hash(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	v, _ := h.Get(args[2])
+	return resp.Int(int64(len(v)))
+}

@@ -1,0 +1,2 @@
+// Package hyperloglog implements Redis's HyperLogLog commands.
+package hyperloglog

@@ -1,0 +1,186 @@
+package hyperloglog
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+	"coordd/store/hll"
+)
+
+// Group holds the HyperLogLog commands. The values are strings (store/hll).
+var Group = core.Group{Name: "hyperloglog", Specs: []core.Spec{
+	{
+		Name: "pfadd", Arity: -2, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.8.9", Data: pfAdd,
+		Syntax:  "key [element [element ...]]",
+		Summary: "Adds elements to a HyperLogLog, creating it if needed.",
+	},
+	{
+		Name: "pfcount", Arity: -2, Flags: core.Read, Keys: core.AllKeys, Since: "2.8.9", Data: pfCount,
+		Syntax:  "key [key ...]",
+		Summary: "Estimates the number of distinct elements in the union of HyperLogLogs.",
+	},
+	{
+		Name: "pfdebug", Arity: 3, Flags: core.Write | core.DenyOOM | core.Admin, Keys: core.Keys{First: 2, Last: 2, Step: 1}, Since: "2.8.9", Data: pfDebug,
+		Syntax:  "<GETREG | DECODE | ENCODING | TODENSE> key",
+		Summary: "Inspects a HyperLogLog or converts it to the dense encoding.",
+	},
+	{
+		Name: "pfmerge", Arity: -2, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "2.8.9", Data: pfMerge,
+		Syntax:  "destkey [sourcekey [sourcekey ...]]",
+		Summary: "Stores the union of several HyperLogLogs.",
+	},
+}}
+
+// sketchAt is the HyperLogLog at a key, not ok if there is none.
+func sketchAt(tx *store.Tx, key string) (v string, ok bool, refusal resp.Reply) {
+	v, ok, err := tx.Get(key)
+	if err != nil {
+		return "", false, errs.FromStore(err)
+	}
+	if ok && !hll.Is(v) {
+		return "", false, errNotSketch
+	}
+	return v, ok, resp.Reply{}
+}
+
+func pfAdd(tx *store.Tx, args []string) resp.Reply {
+	v, ok, refusal := sketchAt(tx, args[1])
+	if refusal.IsError() {
+		return refusal
+	}
+	sketch := hll.New()
+	if ok {
+		sketch = hll.Of(v)
+	}
+	changed := !ok
+	for _, element := range args[2:] {
+		raised, err := sketch.Add(element)
+		if err != nil {
+			return errSketchCorrupt
+		}
+		changed = changed || raised
+	}
+	if changed {
+		sketch.Outdate()
+		putSketch(tx, args[1], sketch)
+	}
+	return handler.OneOrZero(changed)
+}
+
+func putSketch(tx *store.Tx, key string, sketch *hll.Sketch) {
+	tx.Put(key, core.UnsafeString(sketch.Bytes()))
+	core.Notify(tx, core.StringEvents, "pfadd", key)
+}
+
+// pfCount is read-only. Redis caches the count in the value, which would need a log
+// entry here.
+func pfCount(tx *store.Tx, args []string) resp.Reply {
+	if len(args) == 2 {
+		v, ok, refusal := sketchAt(tx, args[1])
+		if refusal.IsError() {
+			return refusal
+		}
+		if !ok {
+			return resp.Int(0)
+		}
+		n, err := hll.Count(v)
+		if err != nil {
+			return errSketchCorrupt
+		}
+		return resp.Int(int64(n))
+	}
+	all, refusal := mergedSketches(tx, args[1:])
+	if refusal.IsError() {
+		return refusal
+	}
+	return resp.Int(int64(all.Count()))
+}
+
+// mergedSketches merges the existing keys, each once however often it is named.
+func mergedSketches(tx *store.Tx, keys []string) (*hll.Max, resp.Reply) {
+	all, merged := new(hll.Max), make(map[string]bool)
+	for _, key := range keys {
+		if merged[key] {
+			continue
+		}
+		merged[key] = true
+		v, ok, refusal := sketchAt(tx, key)
+		if refusal.IsError() {
+			return nil, refusal
+		}
+		if ok && all.Merge(v) != nil {
+			return nil, errSketchCorrupt
+		}
+	}
+	return all, resp.Reply{}
+}
+
+func pfMerge(tx *store.Tx, args []string) resp.Reply {
+	all, refusal := mergedSketches(tx, args[1:])
+	if refusal.IsError() {
+		return refusal
+	}
+	sketch := hll.New()
+	if v, ok, _ := sketchAt(tx, args[1]); ok {
+		sketch = hll.Of(v)
+	}
+	if all.Into(sketch) != nil {
+		return errSketchCorrupt
+	}
+	putSketch(tx, args[1], sketch)
+	return resp.OK
+}
+
+// pfDebug looks for the key first, as Redis does. GETREG makes the value dense,
+// too.
+func pfDebug(tx *store.Tx, args []string) resp.Reply {
+	key := args[2]
+	v, ok, refusal := sketchAt(tx, key)
+	switch word := args[1]; {
+	case refusal.IsError():
+		return refusal
+	case !ok:
+		return errNoKeySpecified
+	case handler.IsKeyword(word, "GETREG"):
+		values, err := hll.Registers(v)
+		if err != nil {
+			return errSketchCorrupt
+		}
+		if !hll.IsDense(v) {
+			expandSketch(tx, key, v)
+		}
+		found := make([]resp.Reply, 0, len(values))
+		for _, value := range values {
+			found = append(found, resp.Int(int64(value)))
+		}
+		return resp.Array(found...)
+	case handler.IsKeyword(word, "DECODE"):
+		if hll.IsDense(v) {
+			return errNotSparse
+		}
+		return resp.Bulk(hll.Runs(v))
+	case handler.IsKeyword(word, "ENCODING"):
+		if hll.IsDense(v) {
+			return resp.Simple("dense")
+		}
+		return resp.Simple("sparse")
+	case handler.IsKeyword(word, "TODENSE"):
+		if hll.IsDense(v) {
+			return resp.Int(0)
+		}
+		return expandSketch(tx, key, v)
+	}
+	return errPFDebugSubcommand(args[1])
+}
+
+// expandSketch makes a sparse value dense, and returns 1.
+func expandSketch(tx *store.Tx, key, v string) resp.Reply {
+	sketch := hll.Of(v)
+	if sketch.Expand() != nil {
+		return errSketchCorrupt
+	}
+	tx.Put(key, core.UnsafeString(sketch.Bytes()))
+	return resp.Int(1)
+}

@@ -1,0 +1,194 @@
+package keyspace
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// GenericGroup holds the commands on keys of any type.
+var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
+	{
+		Name: "copy", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.TwoKeys, Since: "6.2.0", Data: copyKey,
+		Syntax:  "source destination [DB destination-db] [REPLACE]",
+		Summary: "Copies a key.",
+	},
+	{
+		Name: "del", Arity: -2, Flags: core.Write | core.MultiShard | core.AggSum, Keys: core.AllKeys, Since: "1.0.0", Data: del,
+		Syntax:  "key [key ...]",
+		Summary: "Deletes keys.",
+	},
+	{
+		Name: "dump", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "2.6.0", Data: dump,
+		Syntax:  "key",
+		Summary: "Serializes a value in Redis's RDB format.",
+	},
+	{
+		Name: "exists", Arity: -2, Flags: core.Read | core.Fast | core.MultiShard | core.AggSum, Keys: core.AllKeys, Since: "1.0.0", Data: exists,
+		Syntax:  "key [key ...]",
+		Summary: "Counts how many of the keys exist.",
+	},
+	{
+		Name: "expire", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: expire,
+		Syntax:  "key seconds [NX | XX | GT | LT]",
+		Summary: "Sets a key's TTL in seconds.",
+	},
+	{
+		Name: "expireat", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: expireAtSeconds,
+		Syntax:  "key unix-time-seconds [NX | XX | GT | LT]",
+		Summary: "Sets a key's expiry as a Unix time in seconds.",
+	},
+	{
+		Name: "expiretime", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "7.0.0", Data: expireTime,
+		Syntax:  "key",
+		Summary: "Returns a key's expiry as a Unix time in seconds.",
+	},
+	{
+		Name: "keys", Arity: 2, Flags: core.Read | core.Dangerous | core.AllShards | core.NonDeterministicOrder, Since: "1.0.0", Data: listKeys,
+		Syntax:  "pattern",
+		Summary: "Lists the keys that match a pattern.",
+	},
+	{
+		Name: "move", Arity: 3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: moveKey,
+		Syntax:  "key db",
+		Summary: "Moves a key to another database.",
+	},
+	{
+		Name: "object", Arity: -2, Since: "2.2.3",
+		Summary: "Inspects how a value is stored.",
+	},
+	{
+		Name: "object|encoding", Arity: 3, Flags: core.Read | core.NonDeterministic, Keys: core.SecondKey, Since: "2.2.3", Data: objectEncoding,
+		Syntax:  "key",
+		Summary: "Returns the encoding of a value.",
+	},
+	{
+		Name: "object|freq", Arity: 3, Flags: core.Read | core.NonDeterministic, Keys: core.SecondKey, Since: "4.0.0", Data: objectFreq,
+		Syntax:  "key",
+		Summary: "Returns a key's access frequency; not tracked by coordd.",
+	},
+	{
+		Name: "object|help", Arity: 2, Flags: core.Read | core.Loading | core.Stale, Since: "6.2.0", Data: objectHelp,
+		Summary: "Lists the subcommands.",
+	},
+	{
+		Name: "object|idletime", Arity: 3, Flags: core.Read | core.NonDeterministic, Keys: core.SecondKey, Since: "2.2.3", Data: objectIdleTime,
+		Syntax:  "key",
+		Summary: "Returns a key's idle time; always 0 in coordd.",
+	},
+	{
+		Name: "object|refcount", Arity: 3, Flags: core.Read | core.NonDeterministic, Keys: core.SecondKey, Since: "2.2.3", Data: objectRefCount,
+		Syntax:  "key",
+		Summary: "Returns a value's reference count; always 1 in coordd.",
+	},
+	{
+		Name: "persist", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "2.2.0", Data: persist,
+		Syntax:  "key [member]",
+		Summary: "Removes the TTL of a key or member.",
+	},
+	{
+		Name: "pexpire", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "2.6.0", Data: pexpire,
+		Syntax:  "key milliseconds [NX | XX | GT | LT]",
+		Summary: "Sets a key's TTL in milliseconds.",
+	},
+	{
+		Name: "pexpireat", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "2.6.0", Data: pexpireAt,
+		Syntax:  "key unix-time-milliseconds [NX | XX | GT | LT]",
+		Summary: "Sets a key's expiry as a Unix time in milliseconds.",
+	},
+	{
+		Name: "pexpiretime", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "7.0.0", Data: pexpireTime,
+		Syntax:  "key",
+		Summary: "Returns a key's expiry as a Unix time in milliseconds.",
+	},
+	{
+		Name: "pttl", Arity: -2, Flags: core.Read | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "2.6.0", Data: pttl,
+		Syntax:  "key [member]",
+		Summary: "Returns the TTL of a key or member in milliseconds.",
+	},
+	{
+		Name: "randomkey", Arity: 1, Flags: core.Read | core.AllShards | core.NonDeterministic, Since: "1.0.0", Data: randomKey,
+		Summary: "Returns a random key.",
+	},
+	{
+		Name: "rename", Arity: 3, Flags: core.Write, Keys: core.TwoKeys, Since: "1.0.0", Data: rename,
+		Syntax:  "key newkey",
+		Summary: "Renames a key, replacing any key with the new name.",
+	},
+	{
+		Name: "renamenx", Arity: 3, Flags: core.Write | core.Fast, Keys: core.TwoKeys, Since: "1.0.0", Data: renameNX,
+		Syntax:  "key newkey",
+		Summary: "Renames a key if the new name is free.",
+	},
+	{
+		Name: "restore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Dangerous, Keys: core.OneKey, Since: "2.6.0", Data: restore,
+		Syntax:  "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+		Summary: "Creates a key from a DUMP payload.",
+	},
+	{
+		Name: "scan", Arity: -2, Flags: core.Read | core.NonDeterministic, Since: "2.8.0", Data: scan,
+		Syntax:  "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+		Summary: "Iterates over the keys with a cursor.",
+	},
+	{
+		Name: "sort", Arity: -2, Flags: core.Write | core.DenyOOM | core.Dangerous | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: sortKeys}, Since: "1.0.0", Data: sortKey,
+		Syntax:  "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] [STORE destination]",
+		Summary: "Sorts a list, a set or a sorted set, and may store the result.",
+	},
+	{
+		Name: "sort_ro", Arity: -2, Flags: core.Read | core.Dangerous | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: sortROKeys}, Since: "7.0.0", Data: sortRO,
+		Syntax:  "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]",
+		Summary: "Sorts a list, a set or a sorted set.",
+	},
+	{
+		Name: "touch", Arity: -2, Flags: core.Read | core.Fast | core.MultiShard | core.AggSum, Keys: core.AllKeys, Since: "3.2.1", Data: exists,
+		Syntax:  "key [key ...]",
+		Summary: "Counts how many of the keys exist; access times are not tracked.",
+	},
+	{
+		Name: "ttl", Arity: -2, Flags: core.Read | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "1.0.0", Data: ttl,
+		Syntax:  "key [member]",
+		Summary: "Returns the TTL of a key or member in seconds.",
+	},
+	{
+		Name: "type", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: keyType,
+		Syntax:  "key",
+		Summary: "Returns the type of a key.",
+	},
+	{
+		Name: "unlink", Arity: -2, Flags: core.Write | core.Fast | core.MultiShard | core.AggSum, Keys: core.AllKeys, Since: "4.0.0", Data: del,
+		Syntax:  "key [key ...]",
+		Summary: "Deletes keys.",
+	},
+}}
+
+func del(tx *store.Tx, args []string) resp.Reply {
+	n := int64(0)
+	for _, key := range args[1:] {
+		if handler.DeleteKey(tx, key) {
+			n++
+		}
+	}
+	return resp.Int(n)
+}
+
+// exists counts a key as often as it is named.
+func exists(tx *store.Tx, args []string) resp.Reply {
+	n := int64(0)
+	for _, key := range args[1:] {
+		if tx.Type(key) != store.NoneType {
+			n++
+		}
+	}
+	return resp.Int(n)
+}
+
+func keyType(tx *store.Tx, args []string) resp.Reply {
+	return resp.Simple(tx.Type(args[1]).String())
+}
+
+func randomKey(tx *store.Tx, _ []string) resp.Reply {
+	key, ok := tx.RandomKey()
+	return handler.BulkOrNull(key, ok)
+}

@@ -1,0 +1,145 @@
+package keyspace
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// MemberExpirySpecs are KeyDB's commands that set the TTL of a member
+// (https://docs.keydb.dev/docs/commands/#expiremember). Repeating one is a
+// heartbeat.
+//
+// SADD, ZADD and ZINCRBY keep an existing member's TTL, because a new weight is not
+// a heartbeat. Removing the member drops it. HSET clears a field's TTL and HINCRBY
+// keeps it, as in Redis 7.4. RENAME, COPY and MOVE keep TTLs; SUNIONSTORE, SMOVE and
+// the like do not.
+var MemberExpirySpecs = []core.Spec{
+	{
+		Name: "expiremember", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: expireMember,
+		Syntax:  "key member delay [S | MS]",
+		Summary: "Sets or renews the TTL of a set, sorted set or hash member, in seconds by default.",
+	},
+	{
+		Name: "expirememberat", Arity: 4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: expireMemberAt,
+		Syntax:  "key member unix-time-seconds",
+		Summary: "Sets a member's expiry as a Unix time in seconds.",
+	},
+	{
+		Name: "pexpiremember", Arity: 4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: pexpireMember,
+		Syntax:  "key member milliseconds",
+		Summary: "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
+	},
+	{
+		Name: "pexpirememberat", Arity: 4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: pexpireMemberAt,
+		Syntax:  "key member unix-time-milliseconds",
+		Summary: "Sets a member's expiry as a Unix time in milliseconds.",
+	},
+}
+
+// memberAt returns the collection at key if m is a member, and nil otherwise. Set
+// changing to open it for writing. The reply is zero on success.
+func memberAt(tx *store.Tx, key, m string, changing bool) (c handler.ExpiringMembers, refusal resp.Reply) {
+	switch tx.Type(key) {
+	case store.NoneType:
+		return nil, refusal
+	case store.HashType:
+		h, _ := tx.Hash(key)
+		if _, found := h.Get(m); !found {
+			return nil, refusal
+		}
+		if changing {
+			h, _ = tx.MakeHash(key)
+		}
+		return h, refusal
+	}
+	of, refusal := handler.CollectionAt(tx, key, changing)
+	if refusal.IsError() {
+		return nil, refusal
+	}
+	if _, found := of.Weight(m); !found {
+		return nil, refusal
+	}
+	return of, refusal
+}
+
+func expireMember(tx *store.Tx, args []string) resp.Reply {
+	unit := int64(1000)
+	switch {
+	case len(args) > 5:
+		return errs.Arity("expiremember")
+	case len(args) == 5 && handler.IsKeyword(args[4], "MS"):
+		unit = 1
+	case len(args) == 5 && !handler.IsKeyword(args[4], "S"):
+		return errUnit
+	}
+	return setMemberDeadline(tx, args, tx.Now(), unit)
+}
+
+func pexpireMember(tx *store.Tx, args []string) resp.Reply {
+	return setMemberDeadline(tx, args, tx.Now(), 1)
+}
+
+func expireMemberAt(tx *store.Tx, args []string) resp.Reply {
+	return setMemberDeadline(tx, args, 0, 1000)
+}
+
+func pexpireMemberAt(tx *store.Tx, args []string) resp.Reply {
+	return setMemberDeadline(tx, args, 0, 1)
+}
+
+// setMemberDeadline is EXPIREMEMBER and related commands: args[3] counts units (in
+// ms) from base. A deadline that has passed takes the member out at once.
+func setMemberDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply {
+	at, refusal := handler.DeadlineOf(args[0], args[3], base, unit)
+	if refusal.IsError() {
+		return refusal
+	}
+	key, m := args[1], args[2]
+	c, refusal := memberAt(tx, key, m, true)
+	if refusal.IsError() || c == nil {
+		return handler.ErrorOrZero(refusal)
+	}
+	if at > tx.Now() {
+		clock := store.LeaseClock
+		if base == 0 {
+			clock = store.WallClock
+		}
+		c.SetMemberExpiry(m, tx.ExpiryAt(clock, at))
+		core.Notify(tx, core.GenericEvents, "expiremember", key)
+		return resp.Int(1)
+	}
+	class, event := core.RemovalEvent(tx.Type(key))
+	c.Remove(m)
+	core.Notify(tx, class, event, key)
+	if c.Len() == 0 {
+		core.Notify(tx, core.GenericEvents, "del", key)
+	}
+	return resp.Int(1)
+}
+
+// memberTimeLeft is what TTL returns of a member: -1 if it has no deadline, -2 if it
+// is not there.
+func memberTimeLeft(tx *store.Tx, key, m string, unit int64) resp.Reply {
+	c, refusal := memberAt(tx, key, m, false)
+	switch {
+	case refusal.IsError():
+		return refusal
+	case c == nil:
+		return resp.Int(-2)
+	}
+	return resp.Int(handler.TimeLeft(tx.WallTime(c.MemberExpiry(m)), tx.Now(), unit))
+}
+
+// persistMember takes a member's deadline away.
+func persistMember(tx *store.Tx, key, m string) resp.Reply {
+	c, refusal := memberAt(tx, key, m, true)
+	if refusal.IsError() || c == nil || c.MemberExpiry(m).At == 0 {
+		return handler.ErrorOrZero(refusal)
+	}
+	c.SetMemberExpiry(m, store.Expiry{})
+	core.Notify(tx, core.GenericEvents, "persist", key)
+	return resp.Int(1)
+}

@@ -1,0 +1,94 @@
+package keyspace
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+func rename(tx *store.Tx, args []string) resp.Reply {
+	from, to := args[1], args[2]
+	t := tx.Type(from)
+	if refusal := refuseMove(t, tx.Type(to)); refusal.IsError() {
+		return refusal
+	}
+	if from != to {
+		renameKey(tx, from, to)
+	}
+	return resp.OK
+}
+
+func renameNX(tx *store.Tx, args []string) resp.Reply {
+	from, to := args[1], args[2]
+	t, taken := tx.Type(from), tx.Type(to)
+	if refusal := refuseMove(t, store.NoneType); refusal.IsError() {
+		return refusal
+	}
+	if taken != store.NoneType {
+		return resp.Int(0)
+	}
+	renameKey(tx, from, to)
+	return resp.Int(1)
+}
+
+func renameKey(tx *store.Tx, from, to string) {
+	tx.Rename(from, to)
+	core.Notify(tx, core.GenericEvents, "rename_from", from)
+	core.Notify(tx, core.GenericEvents, "rename_to", to)
+}
+
+// refuseMove returns an error if the source or destination is a lock. A renamed lock
+// would have a token that its service has never seen, and an overwritten one would
+// be released without UNLOCK or DEL.
+func refuseMove(from, over store.Type) resp.Reply {
+	switch {
+	case from == store.NoneType:
+		return errs.NoSuchKey
+	case from == store.LockType || over == store.LockType:
+		return errLockMove
+	}
+	return resp.Reply{}
+}
+
+func copyKey(tx *store.Tx, args []string) resp.Reply {
+	from, to := args[1], args[2]
+	dst, replace := tx, false
+	for i := 3; i < len(args); i++ {
+		switch {
+		case handler.IsKeyword(args[i], "REPLACE"):
+			replace = true
+		case handler.IsKeyword(args[i], "DB") && i+1 < len(args):
+			i++
+			db, refusal := handler.ParseDB(args[i])
+			if refusal.IsError() {
+				return refusal
+			}
+			dst = tx.On(db)
+		default:
+			return errs.Syntax
+		}
+	}
+	if from == to && dst == tx { // On gives one Tx for each database
+		return errSameObject
+	}
+	return copyTo(tx, dst, from, to, replace)
+}
+
+func copyTo(tx, dst *store.Tx, from, to string, replace bool) resp.Reply {
+	t := tx.Type(from)
+	if t == store.NoneType {
+		return resp.Int(0)
+	}
+	over := dst.Type(to)
+	if over != store.NoneType && !replace {
+		return resp.Int(0)
+	}
+	if refusal := refuseMove(t, over); refusal.IsError() {
+		return refusal
+	}
+	tx.CopyTo(dst, from, to)
+	core.Notify(dst, core.GenericEvents, "copy_to", to)
+	return resp.Int(1)
+}

@@ -1,0 +1,155 @@
+package keyspace
+
+import (
+	"math"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/datatype/streams"
+	"coordd/commands/internal/datatype/zsets"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+	"coordd/store/rdb"
+)
+
+// restoreOptions are the options of RESTORE. IDLETIME and FREQ are validated and
+// ignored.
+type restoreOptions struct{ replace, absolute, idle, freq bool }
+
+func parseRestore(args []string) (o restoreOptions, refusal resp.Reply) {
+	for i := 0; i < len(args); i++ {
+		more := i+1 < len(args)
+		switch word := args[i]; {
+		case handler.IsKeyword(word, "REPLACE"):
+			o.replace = true
+		case handler.IsKeyword(word, "ABSTTL"):
+			o.absolute = true
+		case handler.IsKeyword(word, "IDLETIME") && more && !o.freq:
+			i++
+			o.idle = true
+			if n, ok := handler.ParseInt(args[i]); !ok {
+				return o, errs.NotInteger
+			} else if n < 0 {
+				return o, errIdleTime
+			}
+		case handler.IsKeyword(word, "FREQ") && more && !o.idle:
+			i++
+			o.freq = true
+			if n, ok := handler.ParseInt(args[i]); !ok {
+				return o, errs.NotInteger
+			} else if n < 0 || n > math.MaxUint8 {
+				return o, errFreq
+			}
+		default:
+			return o, errs.Syntax
+		}
+	}
+	return o, resp.Reply{}
+}
+
+// restore creates a key from a DUMP payload of coordd or Redis.
+func restore(tx *store.Tx, args []string) resp.Reply {
+	key, payload := args[1], args[3]
+	o, refusal := parseRestore(args[4:])
+	if refusal.IsError() {
+		return refusal
+	}
+	over := tx.Type(key)
+	if over != store.NoneType && !o.replace {
+		return errBusyKey
+	}
+	if over == store.LockType { // ended by UNLOCK, DEL or its deadline only
+		return errs.WrongType
+	}
+	at, ok := handler.ParseInt(args[2])
+	if !ok {
+		return errs.NotInteger
+	}
+	if at < 0 {
+		return errRestoreTTL
+	}
+	v, err := rdb.Decode(payload, handler.MaxString)
+	if err == rdb.ErrFooter {
+		return errDumpFooter
+	}
+	if err != nil || !validValue(&v) {
+		return errs.DumpFormat
+	}
+	deleted := tx.Delete(key)
+	if at != 0 && !o.absolute {
+		at += min(tx.Now(), math.MaxInt64-at)
+	}
+	if at != 0 && at <= tx.Now() { // it would be invisible from the start
+		if deleted {
+			core.Notify(tx, core.GenericEvents, "del", key)
+		}
+		return resp.OK
+	}
+	putValue(tx, key, &v)
+	if at != 0 {
+		handler.StoreDeadline(tx, key, at, o.absolute)
+	}
+	core.Notify(tx, core.GenericEvents, "restore", key)
+	return resp.OK
+}
+
+// validValue reports whether a decoded value can be built: nothing is empty, no
+// member or field comes twice, and scores are numbers.
+func validValue(v *rdb.Value) bool {
+	step := 1
+	switch v.Kind {
+	case rdb.String:
+		return true
+	case rdb.List:
+		return len(v.Elems) > 0
+	case rdb.StreamKind:
+		return streams.Valid(v.Stream)
+	case rdb.Hash:
+		step = 2
+	}
+	for _, score := range v.Scores {
+		if math.IsNaN(score) {
+			return false
+		}
+	}
+	seen := make(map[string]struct{}, len(v.Elems)/step)
+	for i := 0; i < len(v.Elems); i += step {
+		seen[v.Elems[i]] = struct{}{}
+	}
+	return len(v.Elems) > 0 && len(seen) == len(v.Elems)/step
+}
+
+// putValue stores a validated value at a key that does not exist.
+func putValue(tx *store.Tx, key string, v *rdb.Value) {
+	for _, elem := range v.Elems { // they may come compressed
+		tx.Grown(len(elem) + core.ElementBytes)
+	}
+	switch v.Kind {
+	case rdb.String:
+		tx.Set(key, v.Text)
+	case rdb.List:
+		l, _ := tx.MakeList(key)
+		for _, elem := range v.Elems {
+			l.PushBack(elem)
+		}
+	case rdb.Set:
+		s, _ := tx.MakeSet(key)
+		for _, m := range v.Elems {
+			s.Add(m)
+		}
+	case rdb.Hash:
+		h, _ := tx.MakeHash(key)
+		for i := 0; i < len(v.Elems); i += 2 {
+			h.Put(v.Elems[i], v.Elems[i+1])
+		}
+	case rdb.ZSet:
+		z, _ := tx.MakeZSet(key)
+		for i, m := range v.Elems {
+			z.Put(m, zsets.NormalizeZero(v.Scores[i]))
+		}
+	case rdb.StreamKind:
+		s, _ := tx.MakeStream(key)
+		streams.Restore(s, v.Stream)
+	}
+}

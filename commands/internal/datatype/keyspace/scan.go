@@ -1,0 +1,43 @@
+package keyspace
+
+import (
+	"coordd/commands/internal/glob"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+func listKeys(tx *store.Tx, args []string) resp.Reply {
+	pattern := glob.NewMatcher(tx, args[1])
+	found := []resp.Reply{}
+	tx.Each(func(key string, _ store.Type) bool {
+		if pattern.Fits(key) {
+			found = append(found, resp.Bulk(key))
+		}
+		return !glob.Exhausted(&pattern)
+	})
+	return pattern.Reply(resp.Array(found...))
+}
+
+// scanEnd is after every position that a cursor can stand at.
+const scanEnd = 1 << 53
+
+// scan walks the keys of one group. The cursor is the store's: a position,
+// which needs no memory of the walk on any node.
+func scan(tx *store.Tx, args []string) resp.Reply {
+	o, refusal := handler.ParseScan(args)
+	if refusal.IsError() {
+		return refusal
+	}
+	if o.Cursor >= scanEnd {
+		return handler.ScanReply(0, nil)
+	}
+	var found []resp.Reply
+	pattern := glob.NewMatcher(tx, o.Pattern)
+	next := tx.Scan(o.Cursor, o.Count, func(key string, t store.Type) {
+		if (!o.HasType || o.Type == t.String()) && pattern.Fits(key) {
+			found = append(found, resp.Bulk(key))
+		}
+	})
+	return pattern.Reply(handler.ScanReply(next, found))
+}

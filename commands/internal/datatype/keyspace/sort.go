@@ -1,0 +1,199 @@
+package keyspace
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// SORT may read keys that it does not name: BY and GET make them out of
+// patterns. With one group that is exact. With several it sees those of them
+// that live in the group of the key that is sorted, and takes the others to be
+// absent; a hash tag in the pattern that is the key's keeps them together.
+// (Redis Cluster refuses such patterns altogether.)
+
+// maxSortValues is how many values several GETs may make: there may be as many of them as
+// elements.
+const maxSortValues = 1 << 24
+
+func sortKey(tx *store.Tx, args []string) resp.Reply { return sortReply(tx, args, true) }
+
+func sortRO(tx *store.Tx, args []string) resp.Reply { return sortReply(tx, args, false) }
+
+func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
+	o, refusal := parseSort(args[2:], stores)
+	if refusal.IsError() {
+		return refusal
+	}
+	elems, t, ok := sortable(tx, args[1])
+	if !ok {
+		return errs.WrongType
+	}
+	if o.stores && tx.Type(o.destination) == store.LockType {
+		return errs.WrongType
+	}
+	if o.unsorted && t == store.SetType && o.stores {
+		o.unsorted, o.by, o.alpha = false, sortPattern{}, true // the stored result must not depend on set order
+	}
+	if o.unsorted {
+		if o.descending && t != store.SetType {
+			slices.Reverse(elems)
+		}
+	} else if elems, ok = o.sort(tx, elems); !ok {
+		return errSortScores
+	}
+	elems = o.within(elems)
+	if len(o.get) > 1 && len(elems) > maxSortValues/len(o.get) {
+		return errs.SortValues
+	}
+	if o.stores {
+		return o.store(tx, elems)
+	}
+	return resp.Array(o.output(tx, elems)...)
+}
+
+// sortable is what a key holds that can be sorted, in its own order.
+func sortable(tx *store.Tx, key string) (elems []string, t store.Type, ok bool) {
+	keep := func(v string) bool {
+		elems = append(elems, v)
+		return true
+	}
+	t = tx.Type(key)
+	switch t {
+	case store.ListType:
+		l, _ := tx.List(key)
+		l.Range(0, l.Len(), keep)
+	case store.SetType:
+		s, _ := tx.SetOf(key)
+		s.Each(keep)
+	case store.ZSetType:
+		z, _ := tx.ZSet(key)
+		z.Range(0, z.Len(), func(m string, _ float64) bool { return keep(m) })
+	case store.NoneType:
+	default:
+		return nil, t, false
+	}
+	return elems, t, true
+}
+
+// weighted is an element with what it is sorted by.
+type weighted struct {
+	elem   string
+	text   string
+	known  bool // there is a text
+	number float64
+}
+
+// sort puts elements into order; false if one of them should have been a
+// number.
+func (o *sortOptions) sort(tx *store.Tx, elems []string) ([]string, bool) {
+	const atOnce = 32 // bytes that are compared in a step
+	size := 0
+	all := make([]weighted, len(elems))
+	for i, elem := range elems {
+		w := weighted{elem: elem, text: elem, known: true}
+		if o.by.given {
+			w.text, w.known = o.by.lookup(tx, elem)
+		}
+		if !o.alpha && w.known {
+			var ok bool
+			if w.number, ok = sortNumber(w.text); !ok {
+				return nil, false
+			}
+		}
+		all[i] = w
+		size += len(elem) + len(w.text)
+	}
+	tx.Toil().Steps += size * bits.Len(uint(len(all))) / atOnce
+	slices.SortStableFunc(all, func(a, b weighted) int {
+		order := o.compare(a, b)
+		if o.descending {
+			return -order
+		}
+		return order
+	})
+	for i := range all {
+		elems[i] = all[i].elem
+	}
+	return elems, true
+}
+
+// compare orders strings bytewise, as in the C locale, with missing values first.
+// Equal numbers are ordered by element; equal strings compare as equal.
+func (o *sortOptions) compare(a, b weighted) int {
+	if !o.alpha {
+		return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.elem, b.elem))
+	}
+	if !a.known || !b.known {
+		return cmp.Compare(handler.OneOrZero(a.known).Int, handler.OneOrZero(b.known).Int)
+	}
+	return cmp.Compare(a.text, b.text)
+}
+
+// sortNumber reads a number as strtod does in C: spaces may come before it, it ends
+// at a NUL, and nothing at all is 0.
+func sortNumber(text string) (float64, bool) {
+	text, _, _ = strings.Cut(text, "\x00")
+	if text == "" {
+		return 0, true
+	}
+	return handler.ParseFloat(strings.TrimLeft(text, " \t\n\v\f\r"))
+}
+
+// within cuts the elements down to LIMIT.
+func (o *sortOptions) within(elems []string) []string {
+	size := int64(len(elems))
+	start := min(max(o.offset, 0), size)
+	left := size - start
+	if o.count >= 0 {
+		left = min(left, o.count)
+	}
+	return elems[start : start+left]
+}
+
+// output is the elements, or what GET makes of each.
+func (o *sortOptions) output(tx *store.Tx, elems []string) []resp.Reply {
+	found := []resp.Reply{}
+	for _, elem := range elems {
+		if len(o.get) == 0 {
+			found = append(found, resp.Bulk(elem))
+		}
+		for _, pattern := range o.get {
+			found = append(found, handler.BulkOrNull(pattern.lookup(tx, elem)))
+		}
+	}
+	return found
+}
+
+// store keeps the output as a list; what is missing is an empty text.
+func (o *sortOptions) store(tx *store.Tx, elems []string) resp.Reply {
+	found := o.output(tx, elems)
+	size := 0
+	for _, v := range found { // GET may have found one long text many times
+		size += len(v.Str) + core.ElementBytes
+	}
+	if size > core.MaxEntryGrowth {
+		return errs.OOM
+	}
+	tx.Grown(size)
+	deleted := tx.Clear(o.destination)
+	if len(found) == 0 {
+		if deleted {
+			core.Notify(tx, core.GenericEvents, "del", o.destination)
+		}
+		return resp.Int(0)
+	}
+	l, _ := tx.MakeList(o.destination) // there is nothing now
+	for _, v := range found {
+		l.PushBack(v.Str)
+	}
+	core.Notify(tx, core.ListEvents, "sortstore", o.destination)
+	return resp.Int(int64(len(found)))
+}

@@ -1,0 +1,2 @@
+// Package lists implements Redis's list commands.
+package lists

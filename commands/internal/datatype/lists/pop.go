@@ -1,0 +1,165 @@
+package lists
+
+import (
+	"slices"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+func lpop(tx *store.Tx, args []string) resp.Reply { return pop(tx, args, "lpop", left) }
+
+func rpop(tx *store.Tx, args []string) resp.Reply { return pop(tx, args, "rpop", right) }
+
+// pop is LPOP and RPOP: one element, or up to a count of them as an array.
+func pop(tx *store.Tx, args []string, name string, end listEnd) resp.Reply {
+	if len(args) > 3 {
+		return errs.Arity(name)
+	}
+	counted, n := len(args) == 3, int64(1)
+	if counted {
+		var ok bool
+		if n, ok = handler.ParseInt(args[2]); !ok || n < 0 {
+			return errs.NotPositive
+		}
+	}
+	l, err := tx.List(args[1])
+	switch {
+	case err != nil:
+		return errs.FromStore(err)
+	case l == nil && counted:
+		return resp.NullArray
+	case l == nil:
+		return resp.Null
+	}
+	l, _ = tx.MakeList(args[1]) // it is a list
+	var reply resp.Reply
+	if counted {
+		reply = end.popUpTo(l, n)
+	} else {
+		reply = resp.Bulk(end.pop(l))
+	}
+	if n > 0 {
+		notifyListPop(tx, args[1], l, end)
+	}
+	return reply
+}
+
+// lmpopOptions holds the arguments of LMPOP.
+type lmpopOptions struct {
+	keys  []string
+	end   listEnd
+	count int64
+}
+
+// parseLMPop reads everything after the command's name.
+func parseLMPop(args []string) (o lmpopOptions, refusal resp.Reply) {
+	n, ok := handler.ParseInt(args[0])
+	if !ok || n <= 0 {
+		return o, errs.NumKeys
+	}
+	if n >= int64(len(args)-1) { // LEFT or RIGHT is missing
+		return o, errs.Syntax
+	}
+	o.keys = args[1 : 1+n]
+	if o.end, ok = parseEnd(args[1+n]); !ok {
+		return o, errs.Syntax
+	}
+	o.count, refusal = handler.ParsePopCount(args[2+n:])
+	return o, refusal
+}
+
+func lmpop(tx *store.Tx, args []string) resp.Reply {
+	o, refusal := parseLMPop(args[1:])
+	if refusal.IsError() {
+		return refusal
+	}
+	return o.pop(tx)
+}
+
+// pop stops at the first key that is a list, or that is something else.
+func (o lmpopOptions) pop(tx *store.Tx) resp.Reply {
+	key, ok := handler.FirstExisting(tx, o.keys)
+	if !ok {
+		return resp.NullArray
+	}
+	l, err := tx.MakeList(key)
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	popped := o.end.popUpTo(l, o.count)
+	notifyListPop(tx, key, l, o.end)
+	return resp.Array(resp.Bulk(key), popped)
+}
+
+func ltrim(tx *store.Tx, args []string) resp.Reply {
+	start, ok1 := handler.ParseInt(args[2])
+	stop, ok2 := handler.ParseInt(args[3])
+	if !ok1 || !ok2 {
+		return errs.NotInteger
+	}
+	l, err := tx.List(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if l != nil {
+		l, _ = tx.MakeList(args[1]) // it is a list
+		l.Trim(handler.ClampRange(start, stop, l.Len()))
+		core.Notify(tx, core.ListEvents, "ltrim", args[1])
+		core.NotifyIfEmpty(tx, args[1], l.Len())
+	}
+	return resp.OK
+}
+
+func lrem(tx *store.Tx, args []string) resp.Reply {
+	count, ok := handler.ParseInt(args[2])
+	if !ok {
+		return errs.NotInteger
+	}
+	l, err := tx.List(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	found := matches(l, args[3], listSearch{fromEnd: count < 0, limit: magnitude(count)})
+	if len(found) == 0 {
+		return resp.Int(0)
+	}
+	l, _ = tx.MakeList(args[1]) // it is a list
+	if count >= 0 {
+		slices.Reverse(found) // so that the indexes still to come stay right
+	}
+	removeAll(l, found)
+	core.Notify(tx, core.ListEvents, "lrem", args[1])
+	core.NotifyIfEmpty(tx, args[1], l.Len())
+	return resp.Int(int64(len(found)))
+}
+
+// removeAll removes the elements at descending indexes. Each removal scans the
+// list's chunks, so for many it rebuilds the list.
+func removeAll(l *store.List, falling []int) {
+	const many = 1000
+	if len(falling) <= many {
+		for _, i := range falling {
+			l.Remove(i)
+		}
+		return
+	}
+	kept := make([]string, 0, l.Len()-len(falling))
+	i, next := 0, len(falling)-1
+	l.Range(0, l.Len(), func(v string) bool {
+		if next >= 0 && falling[next] == i {
+			next--
+		} else {
+			kept = append(kept, v)
+		}
+		i++
+		return true
+	})
+	l.Trim(0, 0)
+	for _, v := range kept {
+		l.PushBack(v)
+	}
+}

@@ -1,0 +1,2 @@
+// Package sets implements Redis's set commands.
+package sets

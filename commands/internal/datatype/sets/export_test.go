@@ -1,0 +1,3 @@
+package sets
+
+const MaxCombined = maxCombined

@@ -1,0 +1,105 @@
+package sets
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+func spop(tx *store.Tx, args []string) resp.Reply {
+	if len(args) > 3 {
+		return errs.Syntax
+	}
+	if len(args) == 3 {
+		return spopCount(tx, args)
+	}
+	if tx.Type(args[1]) == store.NoneType {
+		return resp.Null
+	}
+	s, err := tx.MakeSet(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	m := s.At(tx.Intn(s.Len()))
+	s.Remove(m)
+	notifySPop(tx, args[1], s.Len())
+	return resp.Bulk(m)
+}
+
+func spopCount(tx *store.Tx, args []string) resp.Reply {
+	count, ok := handler.ParseInt(args[2])
+	if !ok || count < 0 {
+		return errs.NotPositive
+	}
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	switch {
+	case count == 0 || s == nil:
+		return memberSet(nil)
+	case count >= int64(s.Len()):
+		all := memberSet(members(s))
+		tx.Delete(args[1])
+		notifySPop(tx, args[1], 0)
+		return all
+	}
+	s, _ = tx.MakeSet(args[1]) // it is a set
+	popped := make([]string, count)
+	for i := range popped {
+		popped[i] = s.At(tx.Intn(s.Len()))
+		s.Remove(popped[i])
+	}
+	notifySPop(tx, args[1], s.Len())
+	return memberSet(popped)
+}
+
+func notifySPop(tx *store.Tx, key string, left int) {
+	core.Notify(tx, core.SetEvents, "spop", key)
+	core.NotifyIfEmpty(tx, key, left)
+}
+
+func srandMember(tx *store.Tx, args []string) resp.Reply {
+	if len(args) > 3 {
+		return errs.Syntax
+	}
+	if len(args) == 3 {
+		return srandMembers(tx, args)
+	}
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if s == nil {
+		return resp.Null
+	}
+	return resp.Bulk(s.At(tx.Intn(s.Len())))
+}
+
+func srandMembers(tx *store.Tx, args []string) resp.Reply {
+	count, refusal := handler.ParseSampleCount(args[2])
+	if refusal.IsError() {
+		return refusal
+	}
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	switch {
+	case s == nil:
+		return resp.Array()
+	case count >= int64(s.Len()):
+		return resp.Array(bulks(members(s))...)
+	}
+	drawn, refusal := handler.Draw(tx, s.Len(), count, func(i int) int { return len(s.At(i)) })
+	if refusal.IsError() {
+		return refusal
+	}
+	replies := make([]resp.Reply, len(drawn))
+	for i, at := range drawn {
+		replies[i] = resp.Bulk(s.At(at))
+	}
+	return resp.Array(replies...)
+}

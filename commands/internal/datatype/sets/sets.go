@@ -1,0 +1,246 @@
+package sets
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/glob"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Group holds the commands on sets.
+var Group = core.Group{Name: "set", Specs: []core.Spec{
+	{
+		Name: "sadd", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: sadd,
+		Syntax:  "key member [member ...]",
+		Summary: "Adds members to a set, creating it if needed.",
+	},
+	{
+		Name: "scard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: scard,
+		Syntax:  "key",
+		Summary: "Returns the number of members of a set.",
+	},
+	{
+		Name: "sdiff", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.AllKeys, Since: "1.0.0", Data: sdiff,
+		Syntax:  "key [key ...]",
+		Summary: "Returns the difference between a set and other sets.",
+	},
+	{
+		Name: "sdiffstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sdiffStore,
+		Syntax:  "destination key [key ...]",
+		Summary: "Stores the difference between a set and other sets.",
+	},
+	{
+		Name: "sinter", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.AllKeys, Since: "1.0.0", Data: sinter,
+		Syntax:  "key [key ...]",
+		Summary: "Returns the intersection of sets.",
+	},
+	{
+		Name: "sintercard", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: sinterCard,
+		Syntax:  "numkeys key [key ...] [LIMIT limit]",
+		Summary: "Counts the members in the intersection of sets.",
+	},
+	{
+		Name: "sinterstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sinterStore,
+		Syntax:  "destination key [key ...]",
+		Summary: "Stores the intersection of sets.",
+	},
+	{
+		Name: "sismember", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: sisMember,
+		Syntax:  "key member",
+		Summary: "Checks whether a set has a member.",
+	},
+	{
+		Name: "smembers", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "1.0.0", Data: smembers,
+		Syntax:  "key",
+		Summary: "Returns all members of a set.",
+	},
+	{
+		Name: "smismember", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "6.2.0", Data: smisMember,
+		Syntax:  "key member [member ...]",
+		Summary: "Checks whether each of several members is in a set.",
+	},
+	{
+		Name: "smove", Arity: 4, Flags: core.Write | core.Fast, Keys: core.TwoKeys, Since: "1.0.0", Data: smove,
+		Syntax:  "source destination member",
+		Summary: "Moves a member from one set to another.",
+	},
+	{
+		Name: "spop", Arity: -2, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "1.0.0", Data: spop,
+		Syntax:  "key [count]",
+		Summary: "Pops random members from a set.",
+	},
+	{
+		Name: "srandmember", Arity: -2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "1.0.0", Data: srandMember,
+		Syntax:  "key [count]",
+		Summary: "Returns members of a set at random.",
+	},
+	{
+		Name: "srem", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: srem,
+		Syntax:  "key member [member ...]",
+		Summary: "Removes members from a set.",
+	},
+	{
+		Name: "sscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "2.8.0", Data: sscan,
+		Syntax:  "key cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over the members of a set with a cursor.",
+	},
+	{
+		Name: "sunion", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.AllKeys, Since: "1.0.0", Data: sunion,
+		Syntax:  "key [key ...]",
+		Summary: "Returns the union of sets.",
+	},
+	{
+		Name: "sunionstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sunionStore,
+		Syntax:  "destination key [key ...]",
+		Summary: "Stores the union of sets.",
+	},
+}}
+
+func sadd(tx *store.Tx, args []string) resp.Reply {
+	s, err := tx.MakeSet(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	added := int64(0)
+	for _, m := range args[2:] {
+		if s.Add(m) {
+			added++
+		}
+	}
+	if added > 0 {
+		core.Notify(tx, core.SetEvents, "sadd", args[1])
+	}
+	return resp.Int(added)
+}
+
+func srem(tx *store.Tx, args []string) resp.Reply {
+	if tx.Type(args[1]) == store.NoneType {
+		return resp.Int(0)
+	}
+	s, err := tx.MakeSet(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	removed := int64(0)
+	for _, m := range args[2:] {
+		if s.Remove(m) {
+			removed++
+		}
+	}
+	if removed > 0 {
+		core.Notify(tx, core.SetEvents, "srem", args[1])
+		core.NotifyIfEmpty(tx, args[1], s.Len())
+	}
+	return resp.Int(removed)
+}
+
+func scard(tx *store.Tx, args []string) resp.Reply {
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return resp.Int(int64(s.Len()))
+}
+
+func sisMember(tx *store.Tx, args []string) resp.Reply {
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return handler.OneOrZero(s.Has(args[2]))
+}
+
+func smisMember(tx *store.Tx, args []string) resp.Reply {
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	has := make([]resp.Reply, 0, len(args)-2)
+	for _, m := range args[2:] {
+		has = append(has, handler.OneOrZero(s.Has(m)))
+	}
+	return resp.Array(has...)
+}
+
+func smembers(tx *store.Tx, args []string) resp.Reply {
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return memberSet(members(s))
+}
+
+// members lists a set.
+func members(s *store.Set) []string {
+	list := make([]string, 0, s.Len())
+	s.Each(func(m string) bool {
+		list = append(list, m)
+		return true
+	})
+	return list
+}
+
+// memberSet is the reply that shows members in no order that means anything.
+func memberSet(list []string) resp.Reply { return resp.Set(bulks(list)...) }
+
+func bulks(list []string) []resp.Reply {
+	replies := make([]resp.Reply, len(list))
+	for i, v := range list {
+		replies[i] = resp.Bulk(v)
+	}
+	return replies
+}
+
+func smove(tx *store.Tx, args []string) resp.Reply {
+	source, destination, m := args[1], args[2], args[3]
+	from, err := tx.SetOf(source)
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if from == nil { // the destination may then be of any type
+		return resp.Int(0)
+	}
+	if _, err := tx.SetOf(destination); err != nil {
+		return errs.FromStore(err)
+	}
+	if !from.Has(m) || source == destination {
+		return handler.OneOrZero(from.Has(m))
+	}
+	from, _ = tx.MakeSet(source) // both are sets, or absent
+	from.Remove(m)
+	core.Notify(tx, core.SetEvents, "srem", source)
+	core.NotifyIfEmpty(tx, source, from.Len())
+	to, _ := tx.MakeSet(destination)
+	if to.Add(m) {
+		core.Notify(tx, core.SetEvents, "sadd", destination)
+	}
+	return resp.Int(1)
+}
+
+// sscan checks in Redis's order: cursor, key, options.
+func sscan(tx *store.Tx, args []string) resp.Reply {
+	if _, ok := handler.ParseCursor(args[2]); !ok {
+		return errs.InvalidCursor
+	}
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if s == nil {
+		return handler.ScanReply(0, nil)
+	}
+	o, refusal := handler.ParseMemberScan(args)
+	if refusal.IsError() {
+		return refusal
+	}
+	var found []resp.Reply
+	pattern := glob.NewMatcher(tx, o.Pattern)
+	next := s.Scan(o.Cursor, o.Count, func(m string) {
+		if pattern.Fits(m) {
+			found = append(found, resp.Bulk(m))
+		}
+	})
+	return pattern.Reply(handler.ScanReply(next, found))
+}

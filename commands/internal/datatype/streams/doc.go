@@ -1,0 +1,2 @@
+// Package streams implements Redis's streams and consumer groups.
+package streams

@@ -1,0 +1,219 @@
+package streams
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Group holds the stream commands.
+//
+// The handlers of XREAD and XREADGROUP validate BLOCK but never wait; they reply
+// NullArray if there is no data. A caller that retries must first replace XREAD's
+// "$" with the stream's last ID ("0-0" if there is no stream), or it would never see
+// an entry. XREADGROUP's ">" stays as it is. Any other XREADGROUP ID reads pending
+// entries and never blocks.
+var Group = core.Group{Name: "stream", Specs: []core.Spec{
+	{
+		Name: "xack", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xack,
+		Syntax:  "key group id [id ...]",
+		Summary: "Acknowledges entries delivered to a consumer group.",
+	},
+	{
+		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xadd,
+		Syntax:  "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
+		Summary: "Adds an entry to a stream, creating it if needed.",
+	},
+	{
+		Name: "xautoclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "6.2.0", Data: xautoClaim,
+		Syntax:  "key group consumer min-idle-time start [COUNT count] [JUSTID]",
+		Summary: "Scans for idle pending entries and transfers them to a consumer.",
+	},
+	{
+		Name: "xclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xclaim,
+		Syntax:  "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
+		Summary: "Transfers the given pending entries to a consumer.",
+	},
+	{
+		Name: "xdel", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xdel,
+		Syntax:  "key id [id ...]",
+		Summary: "Removes entries from a stream.",
+	},
+	{
+		Name: "xgroup", Arity: -2, Since: "5.0.0",
+		Summary: "Manages consumer groups.",
+	},
+	{
+		Name: "xgroup|create", Arity: -5, Flags: core.Write | core.DenyOOM, Keys: core.SecondKey, Since: "5.0.0", Data: xgroupCreate,
+		Syntax:  "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]",
+		Summary: "Creates a consumer group.",
+	},
+	{
+		Name: "xgroup|createconsumer", Arity: 5, Flags: core.Write | core.DenyOOM, Keys: core.SecondKey, Since: "6.2.0", Data: xgroupCreateConsumer,
+		Syntax:  "key group consumer",
+		Summary: "Creates a consumer in a group.",
+	},
+	{
+		Name: "xgroup|delconsumer", Arity: 5, Flags: core.Write, Keys: core.SecondKey, Since: "5.0.0", Data: xgroupDelConsumer,
+		Syntax:  "key group consumer",
+		Summary: "Removes a consumer and its pending entries.",
+	},
+	{
+		Name: "xgroup|destroy", Arity: 4, Flags: core.Write, Keys: core.SecondKey, Since: "5.0.0", Data: xgroupDestroy,
+		Syntax:  "key group",
+		Summary: "Removes a group.",
+	},
+	{
+		Name: "xgroup|help", Arity: 2, Flags: core.Read | core.Loading | core.Stale, Since: "5.0.0", Data: xgroupHelp,
+		Summary: "Lists the subcommands.",
+	},
+	{
+		Name: "xgroup|setid", Arity: -5, Flags: core.Write, Keys: core.SecondKey, Since: "5.0.0", Data: xgroupSetID,
+		Syntax:  "key group <id | $> [ENTRIESREAD entries-read]",
+		Summary: "Sets a group's last delivered ID.",
+	},
+	{
+		Name: "xinfo", Arity: -2, Since: "5.0.0",
+		Summary: "Inspects streams and consumer groups.",
+	},
+	{
+		Name: "xinfo|consumers", Arity: 4, Flags: core.Read | core.NonDeterministic, Keys: core.SecondKey, Since: "5.0.0", Data: xinfoConsumers,
+		Syntax:  "key group",
+		Summary: "Lists the consumers of a group.",
+	},
+	{
+		Name: "xinfo|groups", Arity: 3, Flags: core.Read, Keys: core.SecondKey, Since: "5.0.0", Data: xinfoGroups,
+		Syntax:  "key",
+		Summary: "Lists the groups of a stream.",
+	},
+	{
+		Name: "xinfo|help", Arity: 2, Flags: core.Read | core.Loading | core.Stale, Since: "5.0.0", Data: xinfoHelp,
+		Summary: "Lists the subcommands.",
+	},
+	{
+		Name: "xinfo|stream", Arity: -3, Flags: core.Read, Keys: core.SecondKey, Since: "5.0.0", Data: xinfoStream,
+		Syntax:  "key [FULL [COUNT count]]",
+		Summary: "Describes a stream.",
+	},
+	{
+		Name: "xlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xlen,
+		Syntax:  "key",
+		Summary: "Returns the number of entries of a stream.",
+	},
+	{
+		Name: "xpending", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xpending,
+		Syntax:  "key group [[IDLE min-idle-time] start end count [consumer]]",
+		Summary: "Lists or summarizes a group's pending entries.",
+	},
+	{
+		Name: "xrange", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "5.0.0", Data: xrange,
+		Syntax:  "key start end [COUNT count]",
+		Summary: "Returns the entries in a range of IDs.",
+	},
+	{
+		Name: "xread", Arity: -4, Flags: core.Read | core.Blocking | core.Movable, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xread,
+		Syntax:  "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+		Summary: "Reads the entries after the given IDs from streams; can block.",
+	},
+	{
+		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
+		Syntax:  "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
+		Summary: "Reads new or pending entries as a consumer in a group; can block.",
+	},
+	{
+		Name: "xrevrange", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "5.0.0", Data: xrevRange,
+		Syntax:  "key end start [COUNT count]",
+		Summary: "Returns the entries in a range of IDs, in reverse order.",
+	},
+	{
+		Name: "xsetid", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xsetID,
+		Syntax:  "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
+		Summary: "Sets the last ID of a stream.",
+	},
+	{
+		Name: "xtrim", Arity: -4, Flags: core.Write | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xtrim,
+		Syntax:  "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]",
+		Summary: "Removes the oldest entries of a stream.",
+	},
+}}
+
+func xlen(tx *store.Tx, args []string) resp.Reply {
+	s, err := tx.Stream(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return resp.Int(int64(s.Len()))
+}
+
+// entryReply formats an entry as its ID followed by its fields and values.
+func entryReply(id store.StreamID, fields []string) resp.Reply {
+	words := make([]resp.Reply, len(fields))
+	for i, word := range fields {
+		words[i] = resp.Bulk(word)
+	}
+	return resp.Array(idReply(id), resp.Array(words...))
+}
+
+// entryAt is the entry of an id, which must be there.
+func entryAt(s *store.Stream, id store.StreamID) (reply resp.Reply) {
+	s.Range(id, id, func(id store.StreamID, fields []string) bool {
+		reply = entryReply(id, fields)
+		return false
+	})
+	return reply
+}
+
+// entryCollector gathers entries until there are count of them; 0 is no limit.
+type entryCollector struct {
+	count int64
+	taken []resp.Reply
+}
+
+func (t *entryCollector) take(id store.StreamID, fields []string) bool {
+	t.taken = append(t.taken, entryReply(id, fields))
+	return t.count == 0 || int64(len(t.taken)) < t.count
+}
+
+func xrange(tx *store.Tx, args []string) resp.Reply {
+	return streamRange(tx, args, args[2], args[3], (*store.Stream).Range)
+}
+
+func xrevRange(tx *store.Tx, args []string) resp.Reply {
+	return streamRange(tx, args, args[3], args[2], (*store.Stream).RangeBack)
+}
+
+func streamRange(tx *store.Tx, args []string, start, stop string,
+	visit func(s *store.Stream, from, to store.StreamID, f func(store.StreamID, []string) bool)) resp.Reply {
+	from, refusal := parseStart(start)
+	if refusal.IsError() {
+		return refusal
+	}
+	to, refusal := parseStop(stop)
+	if refusal.IsError() {
+		return refusal
+	}
+	t, none := entryCollector{}, false
+	for i := 4; i < len(args); i += 2 {
+		if !handler.IsKeyword(args[i], "COUNT") || i+1 == len(args) {
+			return errs.Syntax
+		}
+		n, ok := handler.ParseInt(args[i+1])
+		if !ok {
+			return errs.NotInteger
+		}
+		t.count, none = max(n, 0), n <= 0
+	}
+	s, err := tx.Stream(args[1])
+	switch {
+	case err != nil:
+		return errs.FromStore(err)
+	case s == nil:
+		return resp.Array()
+	case none:
+		return resp.NullArray
+	}
+	visit(s, from, to, t.take)
+	return resp.Array(t.taken...)
+}

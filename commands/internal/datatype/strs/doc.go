@@ -1,0 +1,2 @@
+// Package strs implements Redis's string commands.
+package strs

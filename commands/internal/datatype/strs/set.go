@@ -1,0 +1,160 @@
+package strs
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// setOptions are the options of SET and GETEX.
+type setOptions struct {
+	nx, xx, get, keepTTL, persist bool
+	expiry                        handler.Expiry
+}
+
+// parseSetOptions reads the options of SET, or those of GETEX, which have no
+// condition but PERSIST. The same deadline option twice is not an error: the last
+// one counts, as in Redis.
+func parseSetOptions(args []string, getEx bool) (o setOptions, ok bool) {
+	for i := 0; i < len(args); i++ {
+		word := args[i]
+		switch {
+		case handler.IsKeyword(word, "NX") && !getEx && !o.xx:
+			o.nx = true
+		case handler.IsKeyword(word, "XX") && !getEx && !o.nx:
+			o.xx = true
+		case handler.IsKeyword(word, "GET") && !getEx:
+			o.get = true
+		case handler.IsKeyword(word, "KEEPTTL") && !getEx && o.expiry.Option == "":
+			o.keepTTL = true
+		case handler.IsKeyword(word, "PERSIST") && getEx && o.expiry.Option == "":
+			o.persist = true
+		default:
+			unit := expiryKeyword(word)
+			again := o.expiry.Option == "" || o.expiry.Option == unit
+			if unit == "" || !again || o.keepTTL || o.persist || i+1 == len(args) {
+				return setOptions{}, false
+			}
+			i++
+			o.expiry = handler.Expiry{Option: unit, Arg: args[i]}
+		}
+	}
+	return o, true
+}
+
+// expiryKeyword returns arg in upper case if it is an expiry option, and ""
+// otherwise.
+func expiryKeyword(arg string) string {
+	for _, word := range [...]string{"EX", "PX", "EXAT", "PXAT"} {
+		if handler.IsKeyword(arg, word) {
+			return word
+		}
+	}
+	return ""
+}
+
+func set(tx *store.Tx, args []string) resp.Reply {
+	o, ok := parseSetOptions(args[3:], false)
+	if !ok {
+		return errs.Syntax
+	}
+	at, refusal := o.expiry.Deadline(tx.Now(), "set")
+	if refusal.IsError() {
+		return refusal
+	}
+	key, reply, skipped := args[1], resp.OK, resp.Null
+	if o.get {
+		old, ok, err := tx.Get(key)
+		if err != nil {
+			return errs.FromStore(err)
+		}
+		reply = handler.BulkOrNull(old, ok)
+		skipped = reply
+	}
+	if (o.nx || o.xx) && (tx.Type(key) == store.NoneType) == o.xx {
+		return skipped
+	}
+	if !put(tx, key, args[2], at, o) {
+		return errs.WrongType
+	}
+	return reply
+}
+
+// put overwrites anything except a lock with a string. It sets the expiry time (ms,
+// 0 for none) or keeps the old one.
+func put(tx *store.Tx, key, value string, at int64, o setOptions) (ok bool) {
+	if o.keepTTL {
+		ok = tx.Put(key, value)
+	} else {
+		ok = tx.Set(key, value)
+	}
+	if !ok {
+		return false
+	}
+	core.Notify(tx, core.StringEvents, "set", key)
+	if at == 0 {
+		return true
+	}
+	core.Notify(tx, core.GenericEvents, "expire", key)
+	if at > tx.Now() {
+		handler.StoreDeadline(tx, key, at, o.expiry.Absolute())
+		return true
+	}
+	tx.Delete(key)
+	core.Notify(tx, core.ExpiredEvents, "expired", key)
+	return true
+}
+
+func setNX(tx *store.Tx, args []string) resp.Reply {
+	if tx.Type(args[1]) != store.NoneType {
+		return resp.Int(0)
+	}
+	put(tx, args[1], args[2], 0, setOptions{})
+	return resp.Int(1)
+}
+
+func setEx(tx *store.Tx, args []string) resp.Reply {
+	return setWithDeadline(tx, args, handler.Expiry{Option: "EX", Arg: args[2]}, "setex")
+}
+
+func psetEx(tx *store.Tx, args []string) resp.Reply {
+	return setWithDeadline(tx, args, handler.Expiry{Option: "PX", Arg: args[2]}, "psetex")
+}
+
+func setWithDeadline(tx *store.Tx, args []string, e handler.Expiry, command string) resp.Reply {
+	at, refusal := e.Deadline(tx.Now(), command)
+	if refusal.IsError() {
+		return refusal
+	}
+	if !put(tx, args[1], args[3], at, setOptions{}) {
+		return errs.WrongType
+	}
+	return resp.OK
+}
+
+func getEx(tx *store.Tx, args []string) resp.Reply {
+	o, ok := parseSetOptions(args[2:], true)
+	if !ok {
+		return errs.Syntax
+	}
+	v, exists, err := tx.Get(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	if !exists {
+		return resp.Null
+	}
+	at, refusal := o.expiry.Deadline(tx.Now(), "getex")
+	if refusal.IsError() {
+		return refusal
+	}
+	switch {
+	case o.persist:
+		handler.PersistKey(tx, args[1])
+	case at != 0:
+		handler.ExpireAt(tx, args[1], at, o.expiry.Absolute())
+	}
+	return resp.Bulk(v)
+}

@@ -1,0 +1,2 @@
+// Package zsets implements Redis's sorted set commands.
+package zsets

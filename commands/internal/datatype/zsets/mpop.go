@@ -1,0 +1,76 @@
+package zsets
+
+import (
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// zmpopOptions holds the arguments of ZMPOP.
+type zmpopOptions struct {
+	keys    []string
+	highest bool
+	count   int64
+}
+
+// parseZMPop reads from numkeys on.
+func parseZMPop(args []string) (o zmpopOptions, refusal resp.Reply) {
+	n, ok := handler.ParseInt(args[0])
+	if !ok || n <= 0 {
+		return o, errs.NumKeys
+	}
+	if n >= int64(len(args)-1) { // MIN or MAX is missing
+		return o, errs.Syntax
+	}
+	o.keys = args[1 : 1+n]
+	o.highest = handler.IsKeyword(args[1+n], "MAX")
+	if !o.highest && !handler.IsKeyword(args[1+n], "MIN") {
+		return o, errs.Syntax
+	}
+	o.count, refusal = handler.ParsePopCount(args[2+n:])
+	return o, refusal
+}
+
+func zmpop(tx *store.Tx, args []string) resp.Reply {
+	o, refusal := parseZMPop(args[1:])
+	if refusal.IsError() {
+		return refusal
+	}
+	return o.pop(tx)
+}
+
+// pop stops at the first key that is a sorted set, or that is something else.
+// Its pairs are arrays in both protocols.
+func (o zmpopOptions) pop(tx *store.Tx) resp.Reply {
+	key, ok := handler.FirstExisting(tx, o.keys)
+	if !ok {
+		return resp.NullArray
+	}
+	z, err := tx.MakeZSet(key)
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	popped := popRanks(z, o.highest, o.count)
+	pairs := make([]resp.Reply, len(popped))
+	for i, at := range popped {
+		pairs[i] = resp.Array(resp.Bulk(at.Member), resp.Double(at.Score))
+	}
+	notifyZPop(tx, key, z, o.highest)
+	return resp.Array(resp.Bulk(key), resp.Array(pairs...))
+}
+
+// popRanks takes members from one end, at most count.
+func popRanks(z *store.ZSet, highest bool, count int64) []Scored {
+	popped := make([]Scored, min(count, int64(z.Len())))
+	for i := range popped {
+		rank := 0
+		if highest {
+			rank = z.Len() - 1
+		}
+		m, score := z.At(rank)
+		z.Remove(m)
+		popped[i] = Scored{m, score}
+	}
+	return popped
+}

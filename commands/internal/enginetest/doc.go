@@ -1,0 +1,2 @@
+// Package enginetest lets tests drive an engine without Raft or a network.
+package enginetest

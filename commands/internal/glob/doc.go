@@ -1,0 +1,2 @@
+// Package glob matches Redis's glob patterns with bounded work.
+package glob

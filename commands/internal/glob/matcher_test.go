@@ -1,0 +1,31 @@
+package glob_test
+
+import (
+	"strings"
+	"testing"
+
+	"coordd/commands/internal/enginetest"
+	"coordd/commands/internal/glob"
+)
+
+// A pattern that fits a long name nearly everywhere ends in an error. Others of the same
+// entry go on if they are quick.
+func TestAPatternThatTakesTooLong(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: exhausts the pattern budget five times")
+	}
+	e := enginetest.NewEngine()
+	long, pattern := strings.Repeat("a", 60_000), "*"+strings.Repeat("a", 30_000)+"b"
+	enginetest.Apply(e, 1, "SADD s "+long, "HSET h "+long+" v", "ZADD z 1 "+long, "SET "+long+" v", "SADD few member "+long[:1000])
+	hard := "SSCAN few 0 MATCH *" + long[:500] + "b"
+	refused := "-" + glob.ErrLongMatch.Str + "\r\n"
+	for _, command := range []string{"SSCAN s 0 MATCH ", "HSCAN h 0 MATCH ", "ZSCAN z 0 MATCH ", "KEYS ", "SCAN 0 COUNT 100 MATCH "} {
+		got := enginetest.Apply(e, 2, command+pattern, "SSCAN few 0 MATCH m*[a-z]er", hard)
+		if got[0] != refused || !strings.Contains(got[1], "member") || got[2] != refused {
+			t.Errorf("%.20s answers %.80q, and then %q", command, got[0], got[1:])
+		}
+	}
+	if got := enginetest.Apply(e, 3, hard); got[0] == refused {
+		t.Error("what is not too much by itself is refused in the next entry")
+	}
+}

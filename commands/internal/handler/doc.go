@@ -1,0 +1,3 @@
+// Package handler has what command handlers share: argument parsing, expiry,
+// scanning, sampling and common replies.
+package handler

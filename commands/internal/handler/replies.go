@@ -1,0 +1,38 @@
+package handler
+
+import "coordd/resp"
+
+// BulkOrNull is the reply of a value that may be missing.
+func BulkOrNull(v string, ok bool) resp.Reply {
+	if !ok {
+		return resp.Null
+	}
+	return resp.Bulk(v)
+}
+
+// OneOrZero is the integer that commands answer for yes or no.
+func OneOrZero(yes bool) resp.Reply {
+	if yes {
+		return resp.Int(1)
+	}
+	return resp.Int(0)
+}
+
+// HelpReply is the reply of a container's HELP: pairs of a subcommand and what it
+// does.
+func HelpReply(container string, pairs ...string) resp.Reply {
+	lines := []resp.Reply{resp.Simple(container + " <subcommand> [<arg> ...]. Subcommands are:")}
+	for i := 0; i < len(pairs); i += 2 {
+		lines = append(lines, resp.Simple(pairs[i]), resp.Simple("    "+pairs[i+1]))
+	}
+	lines = append(lines, resp.Simple("HELP"), resp.Simple("    Print this list."))
+	return resp.Array(lines...)
+}
+
+// ErrorOrZero returns refusal if it is an error, and the integer 0 otherwise.
+func ErrorOrZero(refusal resp.Reply) resp.Reply {
+	if refusal.IsError() {
+		return refusal
+	}
+	return resp.Int(0)
+}

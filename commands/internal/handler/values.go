@@ -1,0 +1,40 @@
+package handler
+
+import (
+	"encoding/binary"
+
+	"coordd/commands/internal/core"
+	"coordd/store"
+)
+
+// ZeroExtend returns a copy of a key's value, padded with zero bytes, and the buffer
+// for PutText that ends with it.
+func ZeroExtend(key, v string, size int) (text, value []byte) {
+	text = make([]byte, len(key)+max(len(v), size))
+	value = text[copy(text, key):]
+	copy(value, v)
+	return text, value
+}
+
+// DeleteKey deletes a key and reports whether it was there.
+func DeleteKey(tx *store.Tx, key string) bool {
+	if !tx.Delete(key) {
+		return false
+	}
+	core.Notify(tx, core.GenericEvents, "del", key)
+	return true
+}
+
+// MustCutUvarint splits a leading uvarint off stored state, and panics if there is
+// none.
+func MustCutUvarint(text string) (n uint64, rest string) {
+	n, size := binary.Uvarint([]byte(text[:min(len(text), binary.MaxVarintLen64)]))
+	if size <= 0 {
+		panic("commands: corrupt varint in stored state")
+	}
+	return n, text[size:]
+}
+
+// MaxString is the size in bytes that no string may grow beyond (Redis's
+// proto-max-bulk-len). It is a constant because all nodes must agree on it.
+const MaxString = 512 << 20
