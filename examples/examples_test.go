@@ -104,7 +104,7 @@ func folders(t *testing.T) []string {
 	}
 	var names []string
 	for _, entry := range entries {
-		if entry.IsDir() {
+		if entry.IsDir() && entry.Name() != "embedded" { // it needs no server and has its own test
 			names = append(names, entry.Name())
 		}
 	}
@@ -115,7 +115,7 @@ func folders(t *testing.T) []string {
 func buildAll(t *testing.T) string {
 	t.Helper()
 	bin := t.TempDir()
-	build := exec.Command("go", "build", "-o", bin+string(os.PathSeparator), "./cmd/coordd", "./examples/...")
+	build := exec.Command("go", "build", "-ldflags=-w", "-o", bin+string(os.PathSeparator), "./cmd/coordd", "./examples/...")
 	build.Dir = ".."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

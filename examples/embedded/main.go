@@ -1,0 +1,94 @@
+// Embedded needs no separate server. Each of three copies embeds a coordd node; together
+// they elect a leader that produces jobs, and share the queue. Run in three terminals:
+//
+//	go run ./examples/embedded -id 1
+//	go run ./examples/embedded -id 2
+//	go run ./examples/embedded -id 3
+//
+// Stop the leader and another copy takes over.
+package main
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/client"
+	"coordd/server"
+)
+
+func main() {
+	id := flag.Int("id", 0, "position of this copy in -peers, from 1")
+	list := flag.String("peers", "127.0.0.1:17101,127.0.0.1:17102,127.0.0.1:17103", "peer addresses of all copies")
+	dir := flag.String("dir", "coordd-local/embedded", "parent of the data directories")
+	flag.Parse()
+	peers := strings.Split(*list, ",")
+	if *id < 1 || *id > len(peers) {
+		log.Fatalf("-id must be from 1 to %d", len(peers))
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	name := fmt.Sprint("copy-", *id)
+	cfg := server.Config{
+		Dir: filepath.Join(*dir, name), Addr: "127.0.0.1:0",
+		PeerAddr: peers[*id-1], BootstrapExpect: len(peers), Join: peers,
+	}
+	if err := run(ctx, name, cfg); err != nil && ctx.Err() == nil {
+		log.Fatal(err)
+	}
+}
+
+func run(ctx context.Context, name string, cfg server.Config) error {
+	srv, err := server.Start(ctx, cfg) // the first start waits for the other copies
+	if err != nil {
+		return err
+	}
+	defer srv.Close()
+	db := redis.NewClient(&redis.Options{Dialer: srv.Dial})
+	defer db.Close()
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		<-srv.Done()
+		cancel()
+	}()
+	errs := make(chan error)
+	go func() {
+		errs <- client.NewElection(db, "producer", client.ElectionConfig{ID: name, TTL: 3 * time.Second}).Run(ctx, produce)
+	}()
+	go func() {
+		errs <- client.NewQueue(db, "jobs", client.QueueConfig{}).Work(ctx, 1, func(_ context.Context, job client.Item) error {
+			fmt.Println(name, "handled job", job.Value)
+			return nil
+		})
+	}()
+	err = <-errs
+	cancel()
+	<-errs
+	return cmp.Or(srv.Err(), err)
+}
+
+// produce queues jobs while this copy leads. Fencing rejects the writes of a deposed leader.
+func produce(ctx context.Context, term *client.Lock) error {
+	fmt.Println("elected leader with token", term.Token())
+	for n := 1; ; n++ {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(200 * time.Millisecond):
+		}
+		if err := term.Fence(ctx, "RPUSH", "jobs", fmt.Sprintf("%d.%d", term.Token(), n)).Err(); err != nil {
+			log.Print("queueing a job: ", err)
+		}
+	}
+}
