@@ -28,7 +28,7 @@ func onFolder(t *testing.T, stdin string, args ...string) (out, diag string, cod
 func requireWhole(t *testing.T, dir string) string {
 	t.Helper()
 	out, diag, code := onFolder(t, "", "check", dir)
-	if code != 0 || strings.Contains(out, "BAD") || !strings.HasSuffix(out, "the folder is whole\n") {
+	if code != 0 || strings.Contains(out, "BAD") || !strings.HasSuffix(out, "the data directory is healthy\n") {
 		t.Errorf("check of %s: exit code %d\n%s%s", dir, code, out, diag)
 	}
 	return out

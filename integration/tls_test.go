@@ -297,7 +297,7 @@ func TestTLSReload(t *testing.T) {
 		}
 	}
 	cluster.Poll(t, cluster.ReadyWithin, "a spoiled file to be told of", func() error {
-		if !strings.Contains(n.Log(), "cannot be used, and those from before stay in use") {
+		if !strings.Contains(n.Log(), "cannot be used, keeping the current certificates") {
 			return errors.New(n.Log())
 		}
 		return nil

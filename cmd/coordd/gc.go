@@ -7,21 +7,20 @@ import (
 	"time"
 )
 
-// idleGC gives memory back to the system when the work is done. Go's collector lets
-// garbage grow to the size of what is in use before it looks, and keeps the room for
-// minutes after it: a node that was filled holds twice what it needs until then.
+// idleGC returns memory to the OS when a busy node goes idle. Otherwise Go keeps about
+// twice the live heap for minutes after a bulk load.
 type idleGC struct {
 	activity    func() uint64 // the commands that were applied or read so far
 	reclaimable func() uint64 // bytes that could be given back
 	release     func()
 
-	seen    uint64 // entries at the last look
+	seen    uint64 // activity at the last check
 	pending bool   // there was work since the last release
 }
 
 const (
 	idleInterval   = time.Second
-	busyThreshold  = 200      // commands between two looks: with more, the node is at work
+	busyThreshold  = 200      // commands per interval
 	minReclaimable = 16 << 20 // bytes that are not worth a collection
 )
 
@@ -38,7 +37,7 @@ func (g *idleGC) run(ctx context.Context) {
 	}
 }
 
-// check releases memory when there has been work, there is none now, and it is worth it.
+// check releases memory once after each busy period, if enough is reclaimable.
 func (g *idleGC) check() {
 	now := g.activity()
 	busy := now-g.seen > busyThreshold
@@ -52,7 +51,8 @@ func (g *idleGC) check() {
 	}
 }
 
-// reclaimableMemory is the garbage of the heap, and what was garbage and is still kept.
+// reclaimableMemory returns the bytes of garbage and of free pages not yet returned to the
+// OS.
 func reclaimableMemory() uint64 {
 	s := []metrics.Sample{{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	metrics.Read(s)

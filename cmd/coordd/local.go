@@ -80,7 +80,7 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 	}
 	number := func(name string, p *int, limit int) (err error) {
 		if *p, err = strconv.Atoi(value(name)); err != nil || *p < 1 || *p > limit {
-			return usageError{fmt.Errorf("--%s: %q is not a whole number from 1 to %d", name, value(name), limit)}
+			return usageError{fmt.Errorf("--%s: %q is not an integer from 1 to %d", name, value(name), limit)}
 		}
 		return nil
 	}
@@ -90,12 +90,12 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 		return o, err
 	}
 	if o.port+o.nodes-1 > maxPort {
-		return o, usageError{fmt.Errorf("--port: %d leaves no room for %d nodes and their peer ports", o.port, o.nodes)}
+		return o, usageError{fmt.Errorf("--port: %d is too high for %d nodes and their peer ports", o.port, o.nodes)}
 	}
 	extra, err := parseServeFlags(o.extra)
 	for _, name := range ownSettings {
 		if _, given := extra[name]; given {
-			return o, usagef(cmd, "--%s: coordd local decides it for each node", name)
+			return o, usagef(cmd, "--%s: coordd local sets this for each node", name)
 		}
 	}
 	return o, err

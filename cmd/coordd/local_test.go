@@ -221,8 +221,8 @@ func TestLocalReportsANodeThatDies(t *testing.T) {
 	r.awaitReady(t)
 	nodes := r.options.layout()
 	for i, report := range []string{
-		"coordd local: node-1 ended: signal: killed; 2 of 3 nodes run\n",
-		"coordd local: node-2 ended: signal: killed; 1 of 3 nodes run\n",
+		"coordd local: node-1 ended: signal: killed; 2 of 3 nodes running\n",
+		"coordd local: node-2 ended: signal: killed; 1 of 3 nodes running\n",
 	} {
 		if err := syscall.Kill(pidOf(t, nodes[i]), syscall.SIGKILL); err != nil {
 			t.Fatal(err)
@@ -235,14 +235,14 @@ func TestLocalReportsANodeThatDies(t *testing.T) {
 	if err := syscall.Kill(pidOf(t, nodes[2]), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.wait(t); err == nil || err.Error() != "no node is left" {
+	if err := r.wait(t); err == nil || err.Error() != "all nodes have exited" {
 		t.Errorf("without nodes: %v", err)
 	}
 }
 
 func TestLocalStopsWhenANodeCannotStart(t *testing.T) {
 	r := startLocal(t, "dies@node-2", 3, nil)
-	if err := r.wait(t); err == nil || err.Error() != "node-2 ended before the cluster was ready: exit status 3" {
+	if err := r.wait(t); err == nil || err.Error() != "node-2 exited before the cluster was ready: exit status 3" {
 		t.Errorf("error is %v", err)
 	}
 	if r.stdout.String() != "" {
@@ -309,7 +309,7 @@ func TestLocalContinuesOnItsFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	fewer := startLocal(t, "plain", 1, func(o *localOptions) { o.dir = first.options.dir })
-	want := first.options.dir + " holds 3 nodes, so --nodes must not be 1; another --dir makes another cluster"
+	want := first.options.dir + " holds 3 nodes, so --nodes must not be 1; use another --dir for a new cluster"
 	if err := fewer.wait(t); err == nil || err.Error() != want {
 		t.Errorf("error is %v", err)
 	}
@@ -328,7 +328,7 @@ func TestLocalGoesOnWithoutADamagedNode(t *testing.T) {
 	if got := r.stdout.String(); !strings.Contains(got, "node-2  ended") {
 		t.Errorf("the table is\n%s", got)
 	}
-	if got := r.stderr.String(); !strings.Contains(got, "coordd local: node-2 ended: exit status 3; 2 of 3 nodes run\n") {
+	if got := r.stderr.String(); !strings.Contains(got, "coordd local: node-2 ended: exit status 3; 2 of 3 nodes running\n") {
 		t.Errorf("it says\n%s", got)
 	}
 	r.cancel()
@@ -336,7 +336,7 @@ func TestLocalGoesOnWithoutADamagedNode(t *testing.T) {
 		t.Error(err)
 	}
 	few := startLocal(t, "dies@node-2 dies@node-3", 3, within)
-	if err := few.wait(t); err == nil || !strings.Contains(err.Error(), " ended before the cluster was ready: exit status 3") {
+	if err := few.wait(t); err == nil || !strings.Contains(err.Error(), " exited before the cluster was ready: exit status 3") {
 		t.Errorf("without a majority: %v", err)
 	}
 }
@@ -431,18 +431,18 @@ func TestLocalRefusesToStart(t *testing.T) {
 		usage bool
 	}{
 		{[]string{"--port", strconv.Itoa(port), "--dir", t.TempDir()},
-			fmt.Sprintf("the client port of node-2: 127.0.0.1:%d is taken by another process; --port chooses others", port+1), false},
+			fmt.Sprintf("the client port of node-2: 127.0.0.1:%d is already in use; choose another --port", port+1), false},
 		{[]string{"--port", strconv.Itoa(port + 1 - standalone.PeerPortOffset), "--nodes", "1", "--dir", t.TempDir()},
-			fmt.Sprintf("the peer port of node-1: 127.0.0.1:%d is taken by another process; --port chooses others", port+1), false},
-		{[]string{"--port", free, "--dir", file}, "the data folder of node-1: mkdir " + file + ": not a directory", false},
-		{[]string{"--nodes", "10"}, `--nodes: "10" is not a whole number from 1 to 9`, true},
-		{[]string{"--groups", "65"}, `--groups: "65" is not a whole number from 1 to 64`, true},
-		{[]string{"--port", "55534"}, "--port: 55534 leaves no room for 3 nodes and their peer ports", true},
+			fmt.Sprintf("the peer port of node-1: 127.0.0.1:%d is already in use; choose another --port", port+1), false},
+		{[]string{"--port", free, "--dir", file}, "the data directory of node-1: mkdir " + file + ": not a directory", false},
+		{[]string{"--nodes", "10"}, `--nodes: "10" is not an integer from 1 to 9`, true},
+		{[]string{"--groups", "65"}, `--groups: "65" is not an integer from 1 to 64`, true},
+		{[]string{"--port", "55534"}, "--port: 55534 is too high for 3 nodes and their peer ports", true},
 		{[]string{"--reads", "lease"}, "unknown flag: --reads; see coordd help local", true},
 		{[]string{"--tls=maybe"}, `invalid argument "maybe" for "--tls" flag: strconv.ParseBool: parsing "maybe": invalid syntax; see coordd help local`, true},
 		{[]string{"node"}, `unexpected argument "node"; see coordd help local`, true},
-		{[]string{"--", "--addr", "a:1"}, "--addr: coordd local decides it for each node; see coordd help local", true},
-		{[]string{"--", "--reads", "fast"}, `--reads: "fast" is none of quorum, lease, stale`, true},
+		{[]string{"--", "--addr", "a:1"}, "--addr: coordd local sets this for each node; see coordd help local", true},
+		{[]string{"--", "--reads", "fast"}, `--reads: "fast" is not one of quorum, lease, stale`, true},
 		{[]string{"--", "more"}, `unexpected argument "more"; see coordd help serve`, true},
 	} {
 		t.Run(strings.Join(c.args, " "), func(t *testing.T) {
@@ -470,8 +470,8 @@ func TestRoleIn(t *testing.T) {
 		{"one group", "# Raft\r\nraft_nodes:3\r\n" + leads, 1, "leader", ""},
 		{"one group and meta", meta + "\r\n" + strings.Replace(leads, "leader,", "follower,", 1), 1, "follower", ""},
 		{"two groups", leads + "\r\n" + follows + "\r\n", 2, "leader of 1", ""},
-		{"group missing", leads, 2, "", "1 of 2 groups are there"},
-		{"nothing", "", 1, "", "0 of 1 groups are there"},
+		{"group missing", leads, 2, "", "1 of 2 groups have started"},
+		{"nothing", "", 1, "", "0 of 1 groups have started"},
 		{"no leader", leads + "\r\n" + lost, 2, "", "group 2 has no leader yet"},
 		{"meta has no leader", strings.Replace(lost, "group_2", "group_0", 1) + "\r\n" + leads, 1, "", "group 0 has no leader yet"},
 	} {

@@ -11,36 +11,34 @@ import (
 	"coordd/raftfsm"
 )
 
-// preflight finds out before any node is started what would keep one from
-// starting, and makes the data folders. What it finds free can be taken the
-// next moment; then the node itself says so.
+// preflight checks the ports and creates the data directories before any node starts.
 func (o localOptions) preflight(nodes []localNode) error {
 	if err := o.checkComplete(); err != nil {
 		return err
 	}
 	for _, n := range nodes {
 		if err := checkFree(n.clientAddr); err != nil {
-			return fmt.Errorf("the client port of %s: %w; --port chooses others", n.name, err)
+			return fmt.Errorf("the client port of %s: %w; choose another --port", n.name, err)
 		}
 		if err := checkFree(n.peerAddr); err != nil {
-			return fmt.Errorf("the peer port of %s: %w; --port chooses others", n.name, err)
+			return fmt.Errorf("the peer port of %s: %w; choose another --port", n.name, err)
 		}
 	}
 	for _, n := range nodes {
 		if err := checkWritable(n.dir); err != nil {
-			return fmt.Errorf("the data folder of %s: %w", n.name, err)
+			return fmt.Errorf("the data directory of %s: %w", n.name, err)
 		}
 	}
 	return nil
 }
 
-// existingGroups looks into the folders before anything is made in them, and tells how many groups
-// there are: that was decided when the cluster was founded. 0: there is none yet.
+// existingGroups returns the group count of the cluster in the data directories, or 0 if
+// there is none.
 func existingGroups(nodes []localNode) (groups int, err error) {
 	for _, n := range nodes {
 		found, err := raftfsm.Founded(n.dir)
 		var broken *raftfsm.DamageError
-		if errors.As(err, &broken) { // which that node says itself, and the others can do without it
+		if errors.As(err, &broken) { // that node reports it, and the others can start
 			continue
 		}
 		if err != nil {
@@ -51,8 +49,8 @@ func existingGroups(nodes []localNode) (groups int, err error) {
 	return groups, nil
 }
 
-// checkComplete refuses a folder of more nodes than are to run: those that are
-// missing count for the majority, and there may never be one.
+// checkComplete refuses to run fewer nodes than the directory holds, as they might not
+// reach a quorum.
 func (o localOptions) checkComplete() error {
 	entries, err := os.ReadDir(o.dir)
 	if err != nil {
@@ -65,7 +63,7 @@ func (o localOptions) checkComplete() error {
 		}
 	}
 	if present > o.nodes {
-		return fmt.Errorf("%s holds %d nodes, so --nodes must not be %d; another --dir makes another cluster", o.dir, present, o.nodes)
+		return fmt.Errorf("%s holds %d nodes, so --nodes must not be %d; use another --dir for a new cluster", o.dir, present, o.nodes)
 	}
 	return nil
 }
@@ -73,7 +71,7 @@ func (o localOptions) checkComplete() error {
 func checkFree(addr string) error {
 	ln, err := net.Listen("tcp", addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%s is taken by another process", addr)
+		return fmt.Errorf("%s is already in use", addr)
 	}
 	if err != nil {
 		return err

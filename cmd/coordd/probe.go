@@ -53,7 +53,7 @@ func (w clusterWatch) awaitReady(ctx context.Context) ([]string, error) {
 
 // errRefused is of a node that answers, but not who gives the password that it was
 // started with: clients have changed its users since.
-var errRefused = errors.New("the node asks for another password")
+var errRefused = errors.New("the node rejected the password")
 
 // roles asks every node once; a node that is not ready is an error.
 func (w clusterWatch) roles(ctx context.Context) ([]string, error) {
@@ -148,7 +148,7 @@ func roleIn(info string, groups int) (string, error) {
 	}
 	switch {
 	case known < groups:
-		return "", fmt.Errorf("%d of %d groups are there", known, groups)
+		return "", fmt.Errorf("%d of %d groups have started", known, groups)
 	case len(leads) == 0:
 		return "follower", nil
 	case groups == 1:

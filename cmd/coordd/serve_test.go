@@ -72,7 +72,7 @@ func TestWaitingIsTold(t *testing.T) {
 	first := startServe(t, args[0]...)
 	startServe(t, args[1]...)
 	for _, want := range []string{
-		"waiting for 2 more of 3 nodes to found the cluster", peers[1] + ": no trust", peers[2] + ": connect: connection refused",
+		"waiting for 2 more of 3 nodes to bootstrap the cluster", peers[1] + ": peer authentication failed", peers[2] + ": connect: connection refused",
 	} {
 		eventually(t, want, func() bool { return strings.Contains(first.stderr.String(), want) })
 	}
@@ -123,8 +123,8 @@ func TestWhatIsNext(t *testing.T) {
 		{"--advertise localhost:7001", "next: redis-cli -h localhost -p 7001 SET greeting hello\n"},
 		{"--advertise 192.0.2.2:7001 --protected-mode no", "next: redis-cli -h 192.0.2.2 -p 7001 SET greeting hello\n"},
 		{"--advertise 192.0.2.2:7001 --requirepass-file " + password, "next: redis-cli --askpass -h 192.0.2.2 -p 7001 SET greeting hello\n"},
-		{"--advertise 192.0.2.2:7001", "next: a password for clients (requirepass-file), or --protected-mode no: " +
-			"until then they are let in over the loopback interface alone\n"},
+		{"--advertise 192.0.2.2:7001", "next: set a client password (requirepass-file) or --protected-mode no: " +
+			"until then only loopback clients are accepted\n"},
 	} {
 		port := freePort(t, 1)
 		args := []string{

@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// supervisor is the child processes of coordd local. All of it but the processes
-// themselves belongs to the goroutine that started them.
+// supervisor runs the child processes of coordd local. Only the goroutine that started it
+// may use it.
 type supervisor struct {
 	alive   map[*child]struct{}
 	size    int
-	ended   chan *child // each child once; it has room for all
+	ended   chan *child // buffered for all children
 	spare   int         // how many may end before the cluster is ready
-	lost    sync.Map    // the names of those that have; for all goroutines
+	lost    sync.Map    // names of those that did; safe for concurrent use
 	console *console
 }
 
@@ -27,16 +27,15 @@ type supervisor struct {
 type child struct {
 	name   string
 	cmd    *exec.Cmd
-	status string // how it ended; set before it is sent on family.ended
+	status string // exit status; set before the child is sent on ended
 }
 
 // outputDelay bounds the wait for output that a process which has ended may
 // have left in its pipe.
 const outputDelay = time.Second
 
-// startSupervisor starts this same program once for each node, with the arguments
-// that args names. What the processes write goes to stderr, line by line, behind
-// the node's name. The calling goroutine must keep its thread while they run.
+// startSupervisor runs this executable once per node and copies the output to stderr,
+// prefixed with the node name. The caller must stay locked to its OS thread.
 func startSupervisor(nodes []localNode, args func(localNode) []string, stderr io.Writer) (*supervisor, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -69,8 +68,7 @@ func (s *supervisor) start(name, program string, args []string) error {
 	}
 	s.alive[c] = struct{}{}
 	go func() {
-		// The error tells of the exit code or signal, or of output that was cut
-		// off: the state says the former better.
+		// ProcessState describes the exit better than the error does.
 		_ = c.cmd.Wait()
 		output.end()
 		c.status = c.cmd.ProcessState.String()
@@ -79,9 +77,8 @@ func (s *supervisor) start(name, program string, args []string) error {
 	return nil
 }
 
-// during runs task beside the children, for at most within, and returns what it
-// answers. When more children end meanwhile than can be spared, that is an error. The task
-// must return soon after its context has ended.
+// during runs task with a timeout, and fails if too many children exit meanwhile. task
+// must return soon after its context ends.
 func (s *supervisor) during(ctx context.Context, within time.Duration, task func(context.Context) ([]string, error)) (result []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -106,13 +103,13 @@ func (s *supervisor) during(ctx context.Context, within time.Duration, task func
 			}
 			cancel()
 			<-done
-			return nil, fmt.Errorf("%s ended before the cluster was ready: %s", c.name, c.status)
+			return nil, fmt.Errorf("%s exited before the cluster was ready: %s", c.name, c.status)
 		}
 	}
 }
 
 func (s *supervisor) report(c *child) {
-	s.console.line("coordd local", fmt.Sprintf("%s ended: %s; %d of %d nodes run", c.name, c.status, len(s.alive), s.size))
+	s.console.line("coordd local", fmt.Sprintf("%s ended: %s; %d of %d nodes running", c.name, c.status, len(s.alive), s.size))
 }
 
 // watch reports children that end, until ctx ends or none is left.
@@ -126,11 +123,10 @@ func (s *supervisor) watch(ctx context.Context) error {
 			s.report(c)
 		}
 	}
-	return errors.New("no node is left")
+	return errors.New("all nodes have exited")
 }
 
-// stop asks every child to end, kills those that have not done so within the
-// time given, and returns when none runs any more.
+// stop sends SIGTERM, then SIGKILL after the grace period, and waits for all children.
 func (s *supervisor) stop(within time.Duration) {
 	for c := range s.alive {
 		// An error means that the process has ended already.

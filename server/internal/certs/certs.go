@@ -16,22 +16,22 @@ import (
 	"coordd/server/internal/textfile"
 )
 
-// Files are what this node shows and whom it believes, as the settings
-// and the files that they name are now. Safe for many goroutines.
+// Files holds the certificates that the tls-* settings name. It is safe for concurrent
+// use.
 type Files struct {
-	setting  func(name string) string // its value in effect
+	setting  func(name string) string // returns the current value
 	forPeers bool                     // the files also authenticate peers
 	log      *slog.Logger
 	current  atomic.Pointer[credentials] // nil until Load
 	rejected string                      // stamp of the last unusable files; used only by ReloadIfChanged
 }
 
-// credentials are certificates as they were at one moment. They never change.
+// credentials is an immutable set of loaded certificates.
 type credentials struct {
 	own     tls.Certificate
-	cas     *x509.CertPool // nil: nobody is believed
+	cas     *x509.CertPool // nil: no CA is configured
 	clients *tls.Config
-	stamp   string // of the settings and files that they come from
+	stamp   string // see stampFiles
 }
 
 // NewFiles returns Files that have not been loaded yet.
@@ -65,8 +65,7 @@ func (c *Files) Load() error {
 // ClientConfig is the configuration for the next client's connection.
 func (c *Files) ClientConfig() *tls.Config { return c.current.Load().clients }
 
-// Prepare answers a CONFIG SET of some settings: if it is about TLS, the files
-// that are named then must be fit for use.
+// Prepare validates the TLS settings of a CONFIG SET. done puts them into effect.
 func (c *Files) Prepare(values map[string]string) (done func(), refusal string) {
 	affectsTLS := false
 	for name := range values {
@@ -88,8 +87,8 @@ func (c *Files) Prepare(values map[string]string) (done func(), refusal string) 
 	return func() { c.current.Store(loaded) }, ""
 }
 
-// loadCredentials reads the files that settings name. The stamp is taken first:
-// what changes meanwhile is seen as a change later.
+// loadCredentials takes the stamp before reading, so that a concurrent change triggers
+// another reload.
 func loadCredentials(forPeers bool, setting func(name string) string) (*credentials, error) {
 	c := &credentials{stamp: stampFiles(setting)}
 	var err error
@@ -99,8 +98,8 @@ func loadCredentials(forPeers bool, setting func(name string) string) (*credenti
 	if c.cas, err = loadCAs(setting("tls-ca-cert-file"), setting("tls-ca-cert-dir")); err != nil {
 		return nil, err
 	}
-	// A configuration of its own for each set of files also means keys of its own
-	// for resumed sessions: who was believed under the one is asked again.
+	// A new tls.Config has new session ticket keys, so clients are verified again after a
+	// reload.
 	c.clients = &tls.Config{Certificates: []tls.Certificate{c.own}, ClientCAs: c.cas}
 	c.clients.MinVersion, c.clients.MaxVersion = config.TLSVersions(setting("tls-protocols"))
 	switch setting("tls-auth-clients") {
@@ -110,7 +109,7 @@ func loadCredentials(forPeers bool, setting func(name string) string) (*credenti
 		c.clients.ClientAuth = tls.VerifyClientCertIfGiven
 	}
 	if c.cas == nil && (c.clients.ClientAuth != tls.NoClientCert || forPeers) {
-		return nil, errors.New("without tls-ca-cert-file or tls-ca-cert-dir nobody's certificate can be judged")
+		return nil, errors.New("verifying certificates requires tls-ca-cert-file or tls-ca-cert-dir")
 	}
 	return c, nil
 }
@@ -127,8 +126,7 @@ func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair(cert, key)
 }
 
-// loadCAs reads a file and a folder of certificates, either or both; nil where
-// neither is named.
+// loadCAs reads a CA file and directory. It returns nil if both names are empty.
 func loadCAs(file, dir string) (*x509.CertPool, error) {
 	if file == "" && dir == "" {
 		return nil, nil
@@ -157,7 +155,7 @@ func loadCAs(file, dir string) (*x509.CertPool, error) {
 			found = pool.AppendCertsFromPEM(text) || found
 		}
 		if !found {
-			return nil, fmt.Errorf("tls-ca-cert-dir: no file of %s holds a certificate", dir)
+			return nil, fmt.Errorf("tls-ca-cert-dir: no file in %s contains a certificate", dir)
 		}
 	}
 	return pool, nil
@@ -176,8 +174,7 @@ func filesIn(dir string) (paths []string, err error) {
 // tlsSettings are those that credentials come from.
 var tlsSettings = []string{"tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-ca-cert-dir", "tls-auth-clients", "tls-protocols"}
 
-// stampFiles is a text that is another one when a setting, or a file that one
-// names, is.
+// stampFiles returns a string that changes whenever a TLS setting or file does.
 func stampFiles(setting func(name string) string) string {
 	var stamp strings.Builder
 	note := func(path string) {

@@ -11,46 +11,38 @@ import (
 	"time"
 )
 
-// Limiter tells whether this process uses more memory than maxmemory allows.
+// Limiter reports whether the live heap of the process exceeds maxmemory.
 //
-// What counts is the memory of the process, all of it, and not the bytes of the
-// keys: it is the machine that runs out, and buffers of clients, the log's
-// entries in memory and snapshots on their way take as much of it as keys do.
-// All nodes hold the same keys, so they come to the same verdict about the same
-// time; that they may differ for moments is no harm, since each judges the
-// commands of its own clients before the log.
+// Client buffers, log entries and snapshots count as well as keys. Nodes may disagree,
+// which is safe because each rejects commands before they reach the log.
 //
-// What is no longer in use but not yet collected does not count. How much that
-// is nobody knows without collecting, so a collection is made when all together
-// is more than the limit, at most a tenth of the time. Left to itself, Go would
-// let garbage grow to the size of what is in use, and keep the room for it, so
-// that the process took twice the limit: it is told to collect earlier.
+// Garbage does not count. A node that owns its process forces a GC when the total heap is
+// over the limit, for at most a tenth of the time, and sets the runtime's soft memory
+// limit so that garbage cannot double the footprint.
 type Limiter struct {
 	log  *slog.Logger
 	full atomic.Bool
 
-	changed chan struct{} // capacity 1: there is another limit
+	changed chan struct{} // signals a new limit
 
 	mu      sync.Mutex // guards the rest
 	limit   uint64     // bytes; 0: none
 	next    time.Time  // no collection before this
-	gcLimit int64      // what the runtime was last told to stay below
+	gcLimit int64      // last value passed to setGCLimit
 
 	read       func() heap
 	collect    func()
-	setGCLimit func(bytes int64) // has the runtime stay below so much if it can
+	setGCLimit func(bytes int64)
 	now        func() time.Time
 }
 
-// heap is what the Go runtime says of its objects, in bytes.
+// heap holds runtime memory statistics, in bytes.
 type heap struct {
 	live     uint64 // in use, as of the last collection
-	all      uint64 // now, with those that nobody uses any more
-	overhead uint64 // what is no object: stacks of goroutines, the runtime's own
+	all      uint64 // including garbage
+	overhead uint64 // stacks and runtime metadata
 }
 
-// checkInterval is how often memory is looked at while there is a limit, and
-// minGCInterval the shortest time between two collections.
 const (
 	checkInterval = 100 * time.Millisecond
 	minGCInterval = time.Second
@@ -65,11 +57,10 @@ func NewLimiter(log *slog.Logger, collect func(), setGCLimit func(bytes int64)) 
 	}
 }
 
-// Full is asked by every connection.
+// Full reports whether the limit is exceeded.
 func (l *Limiter) Full() bool { return l.full.Load() }
 
-// SetLimit puts another limit in place, 0 for none. It does not wait: what the
-// last collection has found decides until there is another.
+// SetLimit sets the limit, 0 for none, and compares it with the result of the last GC.
 func (l *Limiter) SetLimit(bytes uint64) {
 	l.mu.Lock()
 	l.limit, l.next = bytes, time.Time{}
@@ -86,7 +77,7 @@ func (l *Limiter) SetLimit(bytes uint64) {
 	}
 }
 
-// Run looks at the memory until ctx ends.
+// Run checks memory use until ctx ends.
 func (l *Limiter) Run(ctx context.Context) {
 	for {
 		var tick <-chan time.Time
@@ -102,8 +93,7 @@ func (l *Limiter) Run(ctx context.Context) {
 	}
 }
 
-// check judges anew; again says that there is a limit, so that it must be called
-// again.
+// check updates Full and reports whether a limit is set.
 func (l *Limiter) check() (again bool) {
 	l.mu.Lock()
 	limit, h := l.limit, l.read()
@@ -131,9 +121,8 @@ func (l *Limiter) check() (again bool) {
 	return again
 }
 
-// updateGCLimit tells the runtime what to stay below: a quarter more than the limit, or
-// than what is in use if that is more, since below that it would do nothing but
-// collect. mu is held.
+// updateGCLimit sets the soft limit to 125% of maxmemory, or of the live heap if that is
+// larger, to avoid continuous GC. mu must be held.
 func (l *Limiter) updateGCLimit(h heap) {
 	if l.setGCLimit == nil {
 		return
@@ -142,21 +131,21 @@ func (l *Limiter) updateGCLimit(h heap) {
 	if l.limit > 0 && l.limit < math.MaxInt64/2 {
 		gcLimit = int64(max(l.limit, h.live)/4*5 + h.overhead)
 	}
-	if change := gcLimit - l.gcLimit; max(change, -change) > l.gcLimit/16 { // it halts the process for a moment
+	if change := gcLimit - l.gcLimit; max(change, -change) > l.gcLimit/16 { // setting it stops the world
 		l.gcLimit = gcLimit
 		l.setGCLimit(gcLimit)
 	}
 }
 
-// setFull notes the verdict, and tells the operator of a new one; mu is held.
+// setFull records the state and logs changes. mu must be held.
 func (l *Limiter) setFull(full bool, h heap) {
 	if l.full.Swap(full) == full {
 		return
 	}
 	if full {
-		l.log.Warn("memory is short: writes that may make it grow are refused", "used", h.live, "maxmemory", l.limit)
+		l.log.Warn("maxmemory exceeded, rejecting writes that use more memory", "used", h.live, "maxmemory", l.limit)
 	} else {
-		l.log.Warn("there is memory again: all writes are taken", "used", h.live, "maxmemory", l.limit)
+		l.log.Warn("memory use is below maxmemory, accepting all writes", "used", h.live, "maxmemory", l.limit)
 	}
 }
 

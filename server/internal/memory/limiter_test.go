@@ -73,7 +73,7 @@ func TestLimiterCountsWhatIsInUse(t *testing.T) {
 }
 
 // When data is deleted the room is there again as soon as it is collected.
-func TestLimiterComesBack(t *testing.T) {
+func TestLimiterRecovers(t *testing.T) {
 	l, h := fakeLimiter()
 	h.heap = heap{live: 110, all: 115}
 	l.SetLimit(100)
@@ -97,7 +97,7 @@ func TestLimiterComesBack(t *testing.T) {
 
 // The runtime is told to stay near the limit, but never below what is in use, and
 // not at every look.
-func TestLimiterConfinesTheRuntime(t *testing.T) {
+func TestLimiterSetsGCLimit(t *testing.T) {
 	l, h := fakeLimiter()
 	h.heap = heap{live: 100, all: 150, overhead: 20}
 	l.check()

@@ -9,8 +9,7 @@ import (
 	"coordd/ring"
 )
 
-// saveAll takes a snapshot of every group on this node, one after another, and
-// returns when all are on disk. Raft's own log tells why one failed.
+// saveAll snapshots every group in turn and returns when all are on disk.
 func (n *Node) saveAll() (err error) {
 	for id := range uint32(n.raft.Groups() + 1) {
 		err = errors.Join(err, n.raft.Group(id).Snapshot())
@@ -18,7 +17,7 @@ func (n *Node) saveAll() (err error) {
 	return err
 }
 
-// readKey carries out a read of one key as a session would.
+// readKey runs a single-key read with the usual consistency.
 func (n *Node) readKey(db int, args []string) resp.Reply {
 	spec, refusal := n.table.Resolve(args)
 	if spec == nil {
@@ -37,7 +36,7 @@ func (n *Node) readKey(db int, args []string) resp.Reply {
 	return n.engines[id].View(now, rand.Uint64(), db, spec, args)
 }
 
-// noLeader is the answer when nobody could be reached in time.
+// noLeader is the error reply for a request that timed out without a leader.
 func (n *Node) noLeader() resp.Reply {
 	return resp.Error(session.NoLeader(n.settings.RequestTimeout))
 }

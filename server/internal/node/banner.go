@@ -8,7 +8,7 @@ import (
 	"coordd/server/internal/settings"
 )
 
-// PrintBanner says where the node is and what to type next.
+// PrintBanner prints the node's addresses and a command to try.
 func (n *Node) PrintBanner(w io.Writer) {
 	s := n.settings
 	clients := s.Addr
@@ -26,11 +26,11 @@ func (n *Node) PrintBanner(w io.Writer) {
 		Version, n.raft.ID()[:8], clients, s.PeerAddr, s.Dir, n.nextStep())
 }
 
-// nextStep is a command that works, or what has to be done before one does.
+// nextStep returns a working redis-cli command, or what must be configured first.
 func (n *Node) nextStep() string {
 	host, port, _ := net.SplitHostPort(n.settings.Advertise)
 	if n.protected() && !settings.IsLoopback(host) {
-		return "a password for clients (requirepass-file), or --protected-mode no: until then they are let in over the loopback interface alone"
+		return "set a client password (requirepass-file) or --protected-mode no: until then only loopback clients are accepted"
 	}
 	flags := ""
 	if n.settings.PlainPort() == 0 {

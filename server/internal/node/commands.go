@@ -55,7 +55,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, n.observed.Groups())...), nil
 }
 
-// scripting are the commands that run clients' programs.
+// scripting returns the script and function commands.
 func (n *Node) scripting() ([]commands.Group, error) {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
 	return script.Groups(script.Config{

@@ -66,7 +66,7 @@ func TestNoCommandIsForgotten(t *testing.T) {
 }
 
 // What is said of commands is said of commands that exist.
-func TestNothingIsSaidOfNothing(t *testing.T) {
+func TestNotesReferToExistingCommands(t *testing.T) {
 	for _, what := range compat.Stray(fullTable(t)) {
 		t.Errorf("%s: there is no such command", what)
 	}

@@ -15,10 +15,10 @@ import (
 	"coordd/resp"
 )
 
-// firstGroup is the group whose state holds what concerns the whole cluster.
+// firstGroup stores the cluster-wide settings and users.
 const firstGroup = 1
 
-// watchSettings has the parts of the node follow what CONFIG SET changes.
+// watchSettings applies CONFIG SET changes to the node's components.
 func (n *Node) watchSettings() {
 	for _, name := range []string{
 		"maxclients", "timeout", "tcp-keepalive", "proto-max-bulk-len", "client-query-buffer-limit", "client-output-buffer-limit",
@@ -33,9 +33,9 @@ func (n *Node) watchSettings() {
 	n.live.Watch("max-feature-version", func(string) { n.raft.SetMaxFeatureVersion(int(n.live.Int("max-feature-version"))) })
 	n.live.Watch("loglevel", func(word string) { n.level.Set(n.slogLevel(word)) })
 	n.live.Watch("notify-keyspace-events", func(value string) {
-		classes, _ := config.Events(value) // was judged when it was set
+		classes, _ := config.Events(value) // already validated
 		if classes&(commands.EventsByKey|commands.EventsByName) == 0 {
-			classes = 0 // nobody could hear them
+			classes = 0 // neither K nor E, so nothing is published
 		}
 		for _, e := range n.engines[1:] {
 			e.Listen(classes)
@@ -47,7 +47,7 @@ func (n *Node) watchSettings() {
 func (n *Node) wireLimits() resp.Limits {
 	keepAlive := time.Duration(n.live.Int("tcp-keepalive")) * time.Second
 	if keepAlive == 0 {
-		keepAlive = -1 // resp's word for never
+		keepAlive = -1 // disabled
 	}
 	output := config.OutputLimits(n.live.Get("client-output-buffer-limit"))
 	return resp.Limits{
@@ -62,8 +62,7 @@ func outputLimit(l config.OutputLimit) resp.OutputLimit {
 	return resp.OutputLimit{Hard: int(l.Hard), Soft: int(l.Soft), SoftFor: time.Duration(min(l.SoftSeconds, math.MaxInt32)) * time.Second}
 }
 
-// slogLevel is the level for Redis's word. As long as the word is the one that
-// the node started with, its own setting says it better.
+// slogLevel converts a Redis log level.
 func (n *Node) slogLevel(word string) slog.Level {
 	if word == n.settings.RedisConfig()["loglevel"] {
 		return n.settings.Level()
@@ -74,13 +73,12 @@ func (n *Node) slogLevel(word string) slog.Level {
 	case "warning":
 		return slog.LevelWarn
 	case "nothing":
-		return slog.LevelError // which tells why a node has ended
+		return slog.LevelError // fatal errors are always logged
 	}
 	return slog.LevelInfo
 }
 
-// observe takes what an entry of a group did beside its replies.
-// group counts from 0.
+// observe picks settings and ACL changes out of an entry's effects. group counts from 0.
 func (n *Node) observe(group int, done *commands.Effects) {
 	if done.Restored && group == firstGroup-1 {
 		settings, users := n.stored()
@@ -97,7 +95,7 @@ func (n *Node) observe(group int, done *commands.Effects) {
 	}
 }
 
-// stored is what the cluster has decided, as the state of the first group has it.
+// stored reads the cluster-wide settings and users from the first group.
 func (n *Node) stored() (config.Decided, acl.Decided) {
 	read := func(name string) resp.Reply {
 		return n.engines[firstGroup].View(0, 0, 0, n.table.Lookup(name), []string{name})
@@ -105,14 +103,14 @@ func (n *Node) stored() (config.Decided, acl.Decided) {
 	return config.Stored(read(config.GetName)), acl.Stored(read(acl.GetName))
 }
 
-// applySettings takes over settings of the cluster and has them remembered.
+// applySettings puts cluster-wide settings into effect and caches them on disk.
 func (n *Node) applySettings(d config.Decided) {
 	n.live.SetShared(d)
 	n.settingsCache.put(d)
 }
 
-// proposeShared has the log of the first group carry out a command about the cluster as
-// a whole. When it returns, this node has applied it.
+// proposeShared commits a command in the first group and waits until this node has applied
+// it.
 func (n *Node) proposeShared(args []string) resp.Reply {
 	ctx, cancel := n.requestContext()
 	defer cancel()
@@ -128,24 +126,23 @@ func (n *Node) proposeShared(args []string) resp.Reply {
 	}
 	reply, _, err := resp.Parse(replies[0])
 	if err != nil {
-		panic("a reply of the log does not parse: " + err.Error())
+		panic("cannot parse a reply from the log: " + err.Error())
 	}
 	if !reply.IsError() {
-		// It is decided in any case: a node that cannot reach the others now will
-		// follow when it can.
+		// The command is committed even if this wait fails.
 		_, _ = group.ReadIndex(ctx)
 	}
 	return reply
 }
 
-// resetStats is CONFIG RESETSTAT: from now on INFO counts anew.
+// resetStats implements CONFIG RESETSTAT.
 func (n *Node) resetStats() {
 	counters := n.counters()
 	n.statsBase.Store(&counters)
 	n.observed.Reset()
 }
 
-// counters are the fields of admin.Node that count from the start of the process.
+// counters returns the INFO counters since the node started.
 func (n *Node) counters() (stats admin.Node) {
 	wire, done := n.wire.Stats(), n.handler.Stats()
 	stats.Connections, stats.Rejected = wire.Total+wire.Rejected, wire.Rejected+wire.TurnedAway

@@ -6,24 +6,23 @@ import (
 	"syscall"
 )
 
-// Descriptors that clients never get. The log goes on in a new file now and then, and a
-// snapshot makes some: a node that gets none for them must end, so clients could end it
-// by doing no more than connecting.
+// File descriptors withheld from clients. Failing to open a log segment is fatal, so
+// without a reserve clients could stop a node just by connecting.
 const (
-	ownDescriptors   = 64 + 256 + 64 // the process's own; strangers at the peer port; clients that make room for others
-	groupDescriptors = 32            // of each group: its files, and connections with eight others
-	maxHandshakes    = 4096          // of clients that come at once, as they do when a node was lost
+	reservedDescriptors = 64 + 256 + 64 // the process, unauthenticated peers, clients being evicted
+	groupDescriptors    = 32            // per group: files and connections to eight peers
+	maxHandshakes       = 4096          // enough for the reconnects after a node fails
 )
 
-// fdBudget is how the files that the process may open are shared out.
+// fdBudget divides up the open file limit.
 type fdBudget struct {
-	handshakes int   // connections that do not speak TLS yet
-	clients    int64 // the largest maxclients that there can be
+	handshakes int   // concurrent TLS handshakes
+	clients    int64 // upper bound for maxclients
 }
 
 func newFDBudget(limit uint64, groups int, tls bool) fdBudget {
-	const enough = 1 << 33 // for as many as maxclients can be
-	f := fdBudget{clients: int64(min(limit, enough)) - ownDescriptors - groupDescriptors*int64(groups)}
+	const enough = 1 << 33 // above the largest maxclients
+	f := fdBudget{clients: int64(min(limit, enough)) - reservedDescriptors - groupDescriptors*int64(groups)}
 	if tls {
 		f.handshakes = int(min(limit/4, maxHandshakes))
 		f.clients -= int64(f.handshakes)
@@ -35,22 +34,22 @@ func newFDBudget(limit uint64, groups int, tls bool) fdBudget {
 func (n *Node) limitClients() error {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return fmt.Errorf("the limit of open files: %w", err)
+		return fmt.Errorf("reading the open file limit: %w", err)
 	}
 	n.fdBudget = newFDBudget(limit.Cur, n.groups, n.settings.TLSPort > 0)
 	allowed := n.fdBudget.clients
 	if allowed < 1 {
-		return fmt.Errorf("the process may open %d files (ulimit -n): that is too few for a node, allow it 1024 or more", limit.Cur)
+		return fmt.Errorf("the open file limit of %d (ulimit -n) is too low: raise it to at least 1024", limit.Cur)
 	}
 	if requested := n.live.Int("maxclients"); requested > allowed {
-		n.log.Warn("maxclients is lowered, since the process may not open more files (ulimit -n)",
+		n.log.Warn("maxclients is lowered to fit the open file limit (ulimit -n)",
 			"asked", requested, "maxclients", allowed, "files", limit.Cur)
 		n.live.Reflect("maxclients", strconv.FormatInt(allowed, 10))
 	}
 	return nil
 }
 
-// prepare judges what a CONFIG SET is to change on this node, with Redis's words.
+// prepare validates the node-local part of a CONFIG SET.
 func (n *Node) prepare(values map[string]string) (done func(), refusal string) {
 	if requested, err := strconv.ParseInt(values["maxclients"], 10, 64); err == nil && requested > n.fdBudget.clients {
 		return nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", n.fdBudget.clients)

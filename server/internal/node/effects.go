@@ -9,13 +9,12 @@ import (
 	"coordd/ring"
 )
 
-// outlet hands the effects of a group's entries to all who live on them, each in
-// its turn. group counts from 0.
+// outlet passes a group's effects to each consumer in order. group counts from 0.
 func (n *Node) outlet(group int) commands.Outlet {
 	listeners := []func(group int, e *commands.Effects){
 		n.observe,
 		func(_ int, e *commands.Effects) { n.users.Effects(e) },
-		n.tracker.Effects, // first: it tells before anybody is answered
+		n.tracker.Effects, // invalidations must precede replies
 		n.hub.Effects,
 		n.blocker.Observe,
 	}
@@ -26,7 +25,6 @@ func (n *Node) outlet(group int) commands.Outlet {
 	}
 }
 
-// pubsubCluster is the cluster as publish and subscribe want to see it.
 func (n *Node) pubsubCluster(cfg session.Config) pubsub.Cluster {
 	c := pubsub.Cluster{
 		Origin: n.raft.ID(), Start: n.raft.Start(),
@@ -45,14 +43,14 @@ func (n *Node) trackingConfig() tracking.Config {
 	}
 }
 
-// leave ends what a connection holds.
+// leave drops a connection's tracking state and subscriptions.
 func (n *Node) leave(c *commands.Client, ended bool) {
 	n.tracker.Leave(c)
 	n.hub.Leave(c, ended)
 }
 
-// isOwnChannel tells which channels a node publishes on for itself alone: what it
-// sees of the cluster, and what its clients must not cache any longer.
+// isOwnChannel reports whether a channel is node-local: Sentinel events and cache
+// invalidations.
 func isOwnChannel(channel string) bool {
 	return sentinel.IsChannel(channel) || channel == tracking.Channel
 }

@@ -10,22 +10,21 @@ import (
 )
 
 const (
-	failureTimeout       = 3 * time.Second        // without a word, a node is taken for absent
-	failureCheckInterval = 500 * time.Millisecond // between two looks
+	failureTimeout       = 3 * time.Second // silence after which a node counts as failed
+	failureCheckInterval = 500 * time.Millisecond
 )
 
-// failedNode is what a group is to be told of a node.
+// failedNode is a node whose clients a group should drop.
 type failedNode struct {
 	group   uint32
 	node    string
-	removed bool // for good; else it is silent
+	removed bool // removed from the cluster, not just unreachable
 }
 
-// cleanup are the internal commands by which a group forgets what the node's clients
-// had there. A node that was only cut off sees them in the log, and comes back
-// with what its clients want.
+// cleanup returns the commands that drop the node's blocked clients and subscribers. A
+// node that was only partitioned sees them in the log and registers its clients again.
 func (a failedNode) cleanup() [][]string {
-	const every = "18446744073709551615" // start of the node
+	const every = "18446744073709551615" // matches every start of the node
 	starts := "0"
 	if a.removed {
 		starts = every
@@ -33,10 +32,9 @@ func (a failedNode) cleanup() [][]string {
 	return [][]string{{block.ForgetName, a.node, starts}, {pubsub.ForgetName, a.node, every}}
 }
 
-// cleanUpFailedNodes has the groups that this node leads forget the clients of nodes
-// that are not there, until ctx ends. It goes by what the groups know, not by what
-// they were told: a node may be silent, heard of, with clients again, and silent, all
-// between two looks.
+// cleanUpFailedNodes drops the clients of failed nodes from the groups that this node
+// leads, until ctx ends. It checks the groups' state each time, because a node can return
+// and fail again between checks.
 func (n *Node) cleanUpFailedNodes(ctx context.Context) {
 	every(ctx, failureCheckInterval, func() {
 		for _, a := range n.failedNodes() {
@@ -47,7 +45,7 @@ func (n *Node) cleanUpFailedNodes(ctx context.Context) {
 	})
 }
 
-// failedNodes are all that the groups which this node leads should know.
+// failedNodes lists the failed nodes once for each group that this node leads.
 func (n *Node) failedNodes() []failedNode {
 	var found []failedNode
 	for group := uint32(1); group <= uint32(n.raft.Groups()); group++ {
@@ -64,8 +62,7 @@ func (n *Node) failedNodes() []failedNode {
 	return found
 }
 
-// proposeCleanup proposes the words. What another leader would hear of them later may not be
-// true any more: after the time between two looks they are given up.
+// proposeCleanup gives up after one check interval, by when the node may be back.
 func (n *Node) proposeCleanup(ctx context.Context, a failedNode) {
 	var cmds [][]byte
 	for _, cleanup := range a.cleanup() {

@@ -28,7 +28,7 @@ import (
 	"coordd/store"
 )
 
-// Node is one node, put together.
+// Node is one coordd node.
 type Node struct {
 	settings settings.Settings
 	opts     Options
@@ -46,7 +46,7 @@ type Node struct {
 	observed *observe.Recorder
 	memory   *memory.Limiter
 	raft     *raftfsm.Node
-	groups   int // of keys; 0 until the node opens
+	groups   int // data groups; 0 until Raft opens
 	ring     ring.Ring
 	handler  *session.Handler
 	wire     *resp.Server
@@ -56,21 +56,20 @@ type Node struct {
 	topology topology
 
 	certs    *certs.Files
-	peerAuth *peer.Proof // to other nodes; nil: none
+	peerAuth *peer.Proof // nil: peers are not authenticated
 
 	users         *acl.Users
-	settingsCache stateFile[config.Decided]  // settings of the cluster
-	usersCache    stateFile[acl.Decided]     // its users
-	lastSync      atomic.Pointer[time.Time]  // when this node last made sure that it knows them
-	live          *config.Settings           // what CONFIG shows and changes
-	level         slog.LevelVar              // of log
-	statsBase     atomic.Pointer[admin.Node] // the counters at the last CONFIG RESETSTAT; nil: nothing
+	settingsCache stateFile[config.Decided]
+	usersCache    stateFile[acl.Decided]
+	lastSync      atomic.Pointer[time.Time] // when this node last caught up with the first group
+	live          *config.Settings          // what CONFIG shows and changes
+	level         slog.LevelVar
+	statsBase     atomic.Pointer[admin.Node] // counters at the last CONFIG RESETSTAT, if any
 
-	fdBudget fdBudget // how many the system allows, and to whom
+	fdBudget fdBudget
 }
 
-// New makes a node with all its parts, of which none runs yet. stop has it
-// end in order.
+// New builds a node without starting anything.
 func New(s settings.Settings, opts Options) (n *Node, err error) {
 	if err := raftfsm.Accessible(s.Dir); err != nil {
 		return nil, err
@@ -83,7 +82,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.level.Set(s.Level())
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
 	shown := s.RedisConfig()
-	shown["requirepass"] = "" // it is the users' now
+	shown["requirepass"] = "" // see showPassword
 	if n.live, err = config.New(shown); err != nil {
 		return nil, err
 	}
@@ -110,7 +109,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 // owner is the group of a slot, counted from 0.
 func (n *Node) owner(slot uint16) int { return n.ring.Owner(slot) - 1 }
 
-// protected tells whether only clients of this machine are let in.
+// protected reports whether protected mode rejects remote clients.
 func (n *Node) protected() bool {
 	return n.live.Get("protected-mode") == "yes" && n.users.Passwordless()
 }
@@ -151,7 +150,7 @@ func (n *Node) nodeConfig() raftfsm.Config {
 	}
 }
 
-// machine fits an engine to raftfsm.
+// machine adapts an engine to raftfsm.
 type machine struct{ *commands.Engine }
 
 var _ raftfsm.VersionedMachine = machine{}
@@ -159,8 +158,8 @@ var _ raftfsm.VersionedMachine = machine{}
 // Freeze implements raftfsm.Machine.
 func (m machine) Freeze() raftfsm.Frozen { return m.Engine.Freeze() }
 
-// newMachine is first called before any entry is applied, and the ring is there
-// from then on: scripts ask it where keys belong.
+// newMachine also builds the ring on its first call, because scripts need it during log
+// replay.
 func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
 	if n.groups == 0 {
 		n.groups, n.ring = groups, ring.New(groups)
@@ -174,7 +173,6 @@ func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
 	return machine{e}
 }
 
-// blockerConfig is what the blocker needs of the node.
 func (n *Node) blockerConfig() block.Node {
 	groups := make([]block.Group, n.raft.Groups())
 	for i := range groups {
@@ -186,9 +184,8 @@ func (n *Node) blockerConfig() block.Node {
 	}
 }
 
-// maxCommand is the largest command that clients may send. The log takes some more:
-// there it may have words before it, and a name that SUBSCRIBE has given is told in
-// one registration with others.
+// maxCommand is the largest client command. The margin is for what a log entry adds:
+// wrapper arguments and batched subscriptions.
 const maxCommand = raftfsm.MaxEntryBytes - 2<<20
 
 func (n *Node) sessionConfig() session.Config {

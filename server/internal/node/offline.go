@@ -14,10 +14,10 @@ import (
 	"coordd/store"
 )
 
-// checkStateFiles looks at the files of what the cluster has decided, if they are there.
+// checkStateFiles verifies the cached settings and users, if present.
 func checkStateFiles(dir string) []raftfsm.Finding {
-	return append(checkFile[config.Decided](dir, settingsFile, "the cluster's settings, as last decided"),
-		checkFile[acl.Decided](dir, usersFile, "the cluster's users, as last decided")...)
+	return append(checkFile[config.Decided](dir, settingsFile, "cached cluster settings"),
+		checkFile[acl.Decided](dir, usersFile, "cached ACL users")...)
 }
 
 func checkFile[T any](dir, file, what string) []raftfsm.Finding {
@@ -30,7 +30,7 @@ func checkFile[T any](dir, file, what string) []raftfsm.Finding {
 	return []raftfsm.Finding{{Path: file, Text: what}}
 }
 
-// offlineMachine is newMachine where nobody hears of what entries do.
+// offlineMachine is newMachine without consumers of effects.
 func (n *Node) offlineMachine(group uint32, groups int) raftfsm.Machine {
 	n.groups, n.ring = groups, ring.New(groups)
 	e := commands.NewEngine(n.table, store.New(ring.SlotOf))
@@ -39,9 +39,8 @@ func (n *Node) offlineMachine(group uint32, groups int) raftfsm.Machine {
 	return machine{e}
 }
 
-// writeStateFiles writes what the cluster has decided, as the state of the first group
-// has it. A folder that kept more would take no change of it any more, and one that
-// kept nothing would let clients in without their password until its log is read.
+// writeStateFiles rewrites the caches from the recovered state. A newer cache would hide
+// later changes, and a missing one would admit clients without a password during replay.
 func (n *Node) writeStateFiles(dir string) error {
 	settings, users := n.stored()
 	return errors.Join(newStateFile[config.Decided](dir, settingsFile).write(settings), newStateFile[acl.Decided](dir, usersFile).write(users))

@@ -12,25 +12,22 @@ import (
 	"coordd/server/internal/textfile"
 )
 
-// A node that starts knows what the cluster has decided only when it has read
-// its log, which it may do no earlier than a leader says how far that counts. In
-// between it must not let in clients without the passwords that it asked for
-// before. So the settings and the users of the cluster are kept in files too. The
-// log counts where they differ: what it says later replaces them.
+// A restarted node cannot replay its log until a leader supplies the commit index, but
+// must enforce passwords from the start. So cluster-wide settings and users are cached in
+// files. Later log entries override them.
 
-// Beside the log, in the data folder.
+// File names in the data directory.
 const (
 	settingsFile = "settings.json"
 	usersFile    = "users.json"
 )
 
-// stateFile is what the cluster has decided about something, and the file that
-// has it for the next start.
+// stateFile caches replicated state as JSON for the next start.
 type stateFile[T any] struct {
 	path    string
-	pending chan T        // capacity 1: what keep has to write
+	pending chan T        // capacity 1: the next value to write
 	stop    chan struct{} // closed by flush
-	done    chan struct{} // closed when keep has ended
+	done    chan struct{} // closed when writeLoop returns
 }
 
 func newStateFile[T any](dir, file string) stateFile[T] {
@@ -38,8 +35,8 @@ func newStateFile[T any](dir, file string) stateFile[T] {
 }
 
 // read reads the file; ok is false where there is none.
-func (r stateFile[T]) read() (d T, ok bool, err error) {
-	content, err := os.ReadFile(r.path)
+func (f stateFile[T]) read() (d T, ok bool, err error) {
+	content, err := os.ReadFile(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return d, false, nil
 	}
@@ -47,57 +44,56 @@ func (r stateFile[T]) read() (d T, ok bool, err error) {
 		return d, false, err
 	}
 	if err := json.Unmarshal(content, &d); err != nil {
-		return d, false, fmt.Errorf("%s does not hold what the cluster has decided: %w; put it aside and start the node: it is made anew from the log, and until then no password is asked for", r.path, err)
+		return d, false, fmt.Errorf("%s is corrupt: %w; move it away and restart to rebuild it from the log (stored passwords are not enforced until then)", f.path, err)
 	}
 	return d, true, nil
 }
 
-// put has d written. It does not wait, and is called by one goroutine: the one
-// that applies the first group.
-func (r stateFile[T]) put(d T) {
+// put queues d without blocking. Only the first group's apply goroutine calls it.
+func (f stateFile[T]) put(d T) {
 	select {
-	case <-r.pending: // what was to be remembered is out of date
+	case <-f.pending: // superseded
 	default:
 	}
-	r.pending <- d
+	f.pending <- d
 }
 
-// writeLoop writes the file whenever the cluster decides something, until finish.
-func (r stateFile[T]) writeLoop(log *slog.Logger) {
-	defer close(r.done)
+// writeLoop writes queued values until flush.
+func (f stateFile[T]) writeLoop(log *slog.Logger) {
+	defer close(f.done)
 	for {
 		select {
-		case d := <-r.pending:
-			r.save(d, log)
-		case <-r.stop:
-			if len(r.pending) == 0 {
+		case d := <-f.pending:
+			f.save(d, log)
+		case <-f.stop:
+			if len(f.pending) == 0 {
 				return
 			}
 		}
 	}
 }
 
-// flush returns when the file has the last decision. Nobody puts any more.
-func (r stateFile[T]) flush() {
-	close(r.stop)
-	<-r.done
+// flush waits for the queued value to be written and stops writeLoop.
+func (f stateFile[T]) flush() {
+	close(f.stop)
+	<-f.done
 }
 
-func (r stateFile[T]) save(d T, log *slog.Logger) {
-	if err := r.write(d); err != nil {
-		log.Warn("what the cluster has decided could not be kept for the next start", "file", r.path, "error", err)
+func (f stateFile[T]) save(d T, log *slog.Logger) {
+	if err := f.write(d); err != nil {
+		log.Warn("cannot cache cluster state for the next start", "file", f.path, "error", err)
 	}
 }
 
-func (r stateFile[T]) write(d T) error {
+func (f stateFile[T]) write(d T) error {
 	content, err := json.MarshalIndent(d, "", "  ")
 	if err != nil {
 		return err
 	}
-	return textfile.Replace(r.path, string(content)+"\n")
+	return textfile.Replace(f.path, string(content)+"\n")
 }
 
-// loadStateFiles puts in place what the node knows before it has read its log.
+// loadStateFiles loads the cached settings and users.
 func (n *Node) loadStateFiles() error {
 	settings, ok, err := n.settingsCache.read()
 	if err != nil {

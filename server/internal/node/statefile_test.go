@@ -20,7 +20,7 @@ func newOnDir(t *testing.T, dir string) (*Node, error) {
 
 // What the cluster has decided is known at the next start, before the log is
 // read, and is not replaced by what was decided before it.
-func TestDecidedIsRemembered(t *testing.T) {
+func TestStateFilesSurviveRestart(t *testing.T) {
 	dir := t.TempDir()
 	n, err := newOnDir(t, dir)
 	if err != nil {
@@ -55,7 +55,7 @@ func TestDecidedIsRemembered(t *testing.T) {
 }
 
 // Names and rules may be of any bytes, also those that JSON has not.
-func TestAnyTextIsRemembered(t *testing.T) {
+func TestStateFileKeepsArbitraryBytes(t *testing.T) {
 	users := map[string]string{
 		"\xff": "on ~\xfe\x00* +get", "\xfe": "off", `"a"`: `on ~"b"`, `"`: "on", "é<\ufffd": `off ~\x41 &'c'`, "": "`x`",
 	}
@@ -77,7 +77,7 @@ func holds(t *testing.T, path, want string) {
 
 // A file that cannot be trusted ends the start: to pass over it would be to ask
 // for no password.
-func TestBrokenDecidedFile(t *testing.T) {
+func TestCorruptStateFile(t *testing.T) {
 	for _, file := range []string{"settings.json", "users.json"} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, file), []byte("{"), 0o600); err != nil {

@@ -11,7 +11,7 @@ import (
 	"coordd/raftfsm"
 )
 
-// clusterView shows raftfsm's status in the form that admin's pages want.
+// clusterView adapts the Raft status for INFO and ROLE.
 type clusterView struct{ *Node }
 
 // Status implements admin.Cluster.
@@ -60,7 +60,7 @@ func groupRow(s raftfsm.Status, addrs map[string]string) admin.GroupStatus {
 
 // nodeInfo is what INFO shows of this process.
 func (n *Node) nodeInfo() admin.Node {
-	executable, _ := os.Executable() // "" where the system does not tell
+	executable, _ := os.Executable() // empty if unknown
 	info := n.countersSinceReset()
 	info.Version, info.RunID, info.Started, info.Port = Version, n.runID, n.started, n.settings.MainPort()
 	info.Executable, info.ConfigFile = executable, n.settings.Config

@@ -16,18 +16,17 @@ import (
 	"coordd/ring"
 )
 
-// topologyAge is how long a topology is shown to all who ask. When a leader is
-// lost, every client asks at once, and to look into every group costs some time.
+// topologyAge is how long a topology is cached. After a failover all clients ask at once.
 const topologyAge = 20 * time.Millisecond
 
-// topology keeps the newest ring.Topology that was made.
+// topology caches a ring.Topology.
 type topology struct {
 	mu    sync.Mutex // guards all below
 	value ring.Topology
 	until time.Time
 }
 
-// currentTopology is the cluster as this node sees it, topologyAge old at the most.
+// currentTopology returns this node's view of the cluster, at most topologyAge old.
 func (n *Node) currentTopology() ring.Topology {
 	t := &n.topology
 	t.mu.Lock()
@@ -38,9 +37,8 @@ func (n *Node) currentTopology() ring.Topology {
 	return t.value
 }
 
-// buildTopology makes a topology of what raftfsm knows. Terms and the index of the
-// meta group only grow, so their sum is an epoch: it grows when anybody is
-// elected and when anybody joins or leaves.
+// buildTopology computes the epoch as the sum of all terms and the meta group's index, so
+// that it grows with every election and membership change.
 func (n *Node) buildTopology() ring.Topology {
 	out := n.sentinelTopology()
 	out.Ring, out.Epoch, out.Groups = n.ring, 0, nil
@@ -55,10 +53,9 @@ func (n *Node) buildTopology() ring.Topology {
 	return out
 }
 
-// clusterTopology is for CLUSTER: while no leader is known it has the nodes, too, that the
-// registry does not name. After an outage that is empty until a majority is back, and the
-// first node must not pass for the whole cluster. Where their clients connect is not known
-// then, so others, who would dial them, are not told.
+// clusterTopology is the view for CLUSTER commands. After a full outage the registry is
+// empty until a quorum returns, so without a leader it adds the nodes of the Raft
+// configuration. Their client ports are unknown, which is why other views omit them.
 func (n *Node) clusterTopology() ring.Topology {
 	t := n.currentTopology()
 	if t.Group(raftfsm.MetaGroup).LeaderID != "" {
@@ -81,9 +78,7 @@ func (n *Node) clusterTopology() ring.Topology {
 
 func byID(a, b ring.Node) int { return cmp.Compare(a.ID, b.ID) }
 
-// sentinelTopology is what Sentinel's events are about: the nodes, and who leads the first
-// group of keys. It is cheaper than to look at all groups; its epoch is that
-// group's.
+// sentinelTopology is a cheaper view that has only the nodes and the first data group.
 func (n *Node) sentinelTopology() ring.Topology {
 	out := ring.Topology{Self: n.raft.ID()}
 	for _, m := range n.raft.Members() {
@@ -113,12 +108,11 @@ func (n *Node) groupInfo(id int) (ring.GroupInfo, raftfsm.Status) {
 	return group, status
 }
 
-// sentinelInterval is how often a node looks whether there is something that clients of
-// Sentinel should be told.
+// sentinelInterval is how often the topology is checked for Sentinel events.
 const sentinelInterval = 100 * time.Millisecond
 
-// publishSentinelEvents publishes Sentinel's events, until ctx ends: to each
-// client with the addresses that are for its kind of connection.
+// publishSentinelEvents runs until ctx ends. Plain and TLS clients each get their own
+// ports.
 func (n *Node) publishSentinelEvents(ctx context.Context) {
 	plain, secure := sentinel.NewWatcher(n.settings.MasterName), sentinel.NewWatcher(n.settings.MasterName)
 	speaksPlain := func(c *commands.Client) bool { return !c.TLS() }
@@ -140,8 +134,7 @@ func (n *Node) publishSentinelEvents(ctx context.Context) {
 	}
 }
 
-// discoveryCommands are the commands by which clients of Redis Cluster and Redis Sentinel
-// find their way.
+// discoveryCommands returns the CLUSTER and SENTINEL commands.
 func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	offset := func() uint64 { return n.raft.Group(1).Status().Applied }
 	forCluster, err := cluster.Groups(cluster.Config{
@@ -169,7 +162,7 @@ func (n *Node) requestContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), n.settings.RequestTimeout)
 }
 
-// scanSlot looks at the keys of a slot, as recent as any other read.
+// scanSlot visits the keys of a slot with the usual read consistency.
 func (n *Node) scanSlot(db int, slot uint16, limit int, f func(key string)) error {
 	ctx, cancel := n.requestContext()
 	defer cancel()
@@ -200,7 +193,8 @@ func (n *Node) failover() error {
 	return n.raft.Transfer(ctx, 1)
 }
 
-// redirect says who leads a slot, nil where clients are never sent elsewhere.
+// redirect returns the function that finds a slot's MOVED target, or nil if redirects are
+// off.
 func (n *Node) redirect() func(slot uint16, tls bool) string {
 	if n.settings.Redirect == "no" {
 		return nil

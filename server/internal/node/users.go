@@ -11,11 +11,10 @@ import (
 	"coordd/server/internal/textfile"
 )
 
-// maxACLStaleness is how old what this node knows of users may be when a client writes.
+// maxACLStaleness bounds the age of the ACLs that authorize a write.
 const maxACLStaleness = time.Second
 
-// refreshTimeout bounds how long a login that would be refused waits to hear of
-// changes made on other nodes.
+// refreshTimeout bounds how long a failing login waits for ACL changes from other nodes.
 const refreshTimeout = time.Second
 
 func (n *Node) aclConfig() acl.Config {
@@ -38,9 +37,8 @@ func (n *Node) aclConfig() acl.Config {
 	}
 }
 
-// applyUsers takes over the users of the cluster. They are in the file before they
-// count: a node that has asked for a password once does so after any crash. Users
-// seldom change, so the entry may take the time of writing a file.
+// applyUsers saves the users before applying them, so that a password stays required after
+// a crash. Changes are rare enough to write the file during apply.
 func (n *Node) applyUsers(d acl.Decided) {
 	if d.Index > n.users.Index() {
 		n.usersCache.save(d, n.log)
@@ -48,15 +46,15 @@ func (n *Node) applyUsers(d acl.Decided) {
 	n.users.Adopt(d)
 }
 
-// refresh returns when this node has applied what had been decided before.
+// refresh waits until this node has applied all committed ACL changes.
 func (n *Node) refresh() {
 	ctx, cancel := context.WithTimeout(context.Background(), min(refreshTimeout, n.settings.RequestTimeout))
 	defer cancel()
-	_, _ = n.raft.Group(firstGroup).ReadIndex(ctx) // without a leader, what is known has to do
+	_, _ = n.raft.Group(firstGroup).ReadIndex(ctx) // without a leader, use the local state
 }
 
-// ensureCaughtUp returns when this node has applied what had been decided until a moment ago. Only
-// one that was paused or cut off has to ask for that: others have (stayCaughtUp).
+// ensureCaughtUp waits until the ACLs are within maxACLStaleness. It only blocks after a
+// pause or partition.
 func (n *Node) ensureCaughtUp(ctx context.Context) error {
 	if last := n.lastSync.Load(); last != nil && time.Since(*last) < maxACLStaleness {
 		return nil
@@ -64,11 +62,11 @@ func (n *Node) ensureCaughtUp(ctx context.Context) error {
 	return n.catchUp(ctx)
 }
 
-// stayCaughtUp is done a few times in the time that counts as recently.
+// stayCaughtUp runs periodically so that ensureCaughtUp need not block.
 func (n *Node) stayCaughtUp() {
 	ctx, cancel := context.WithTimeout(n.running, maxACLStaleness)
 	defer cancel()
-	_ = n.catchUp(ctx) // without a leader, who writes asks again
+	_ = n.catchUp(ctx) // on failure the next write retries
 }
 
 func (n *Node) catchUp(ctx context.Context) error {
@@ -80,7 +78,7 @@ func (n *Node) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// reauthorize refuses a client that may not send its command any more.
+// reauthorize checks a command against the latest ACLs.
 func (n *Node) reauthorize(c *commands.Client, args []string) (refusal resp.Reply) {
 	ctx, cancel := n.requestContext()
 	defer cancel()
@@ -90,8 +88,7 @@ func (n *Node) reauthorize(c *commands.Client, args []string) (refusal resp.Repl
 	return n.users.Still(c, args)
 }
 
-// showPassword lets CONFIG GET tell whether there is a password. Which, nobody
-// knows: it is kept as a hash.
+// showPassword makes CONFIG GET show whether a password is set. Only its hash is stored.
 func (n *Node) showPassword() {
 	shown := "(redacted)"
 	if n.users.Passwordless() {

@@ -7,10 +7,8 @@ import (
 	"strings"
 )
 
-// parseConfigFile reads lines of a setting's name and its value. A line that
-// begins with # is a comment, as in redis.conf: a # further on belongs to the
-// value. A value in double quotes may hold the escapes of a Go string; one in
-// single quotes is taken as it stands. path is what errors call the file.
+// parseConfigFile parses "name value" lines. As in redis.conf, # starts a comment only at
+// the beginning of a line. Double quotes allow Go escapes; single quotes are literal.
 func parseConfigFile(rows []setting, path, content string) (Values, error) {
 	known := map[string]bool{}
 	for _, row := range rows {
@@ -23,15 +21,15 @@ func parseConfigFile(rows []setting, path, content string) (Values, error) {
 			continue
 		}
 		name, rest := cutWord(line)
-		if word, _, joined := strings.Cut(name, "="); joined { // the value, maybe a password, is not to be shown
-			return nil, invalidError{fmt.Errorf("%s:%d: %s: a blank belongs before the value, and no =", path, i+1, word)}
+		if word, _, joined := strings.Cut(name, "="); joined { // omit the value, which may be a password
+			return nil, invalidError{fmt.Errorf("%s:%d: %s: separate the name and value with a space, not =", path, i+1, word)}
 		}
 		g := Value{From: fmt.Sprintf("%s:%d: %s", path, i+1, name)}
 		switch earlier, twice := found[name]; {
 		case !known[name]:
 			return nil, invalidError{fmt.Errorf("%s:%d: unknown setting %q; see coordd help serve", path, i+1, name)}
 		case name == "config":
-			return nil, g.invalid("a config file cannot name another one")
+			return nil, g.invalid("a config file cannot include another")
 		case twice:
 			return nil, g.invalid("set twice: first at %s", earlier.From)
 		}
@@ -58,16 +56,16 @@ func cutWord(line string) (word, rest string) {
 func unquote(value string) (string, error) {
 	switch {
 	case value == "":
-		return "", errors.New(`has no value; an empty one is written ""`)
+		return "", errors.New(`missing value; write an empty value as ""`)
 	case value[0] == '"':
 		plain, err := strconv.Unquote(value)
 		if err != nil {
-			return "", errors.New("the value is not one text in double quotes")
+			return "", errors.New("the value is not a valid double-quoted string")
 		}
 		return plain, nil
 	case value[0] == '\'':
 		if len(value) < 2 || strings.IndexByte(value[1:], '\'') != len(value)-2 {
-			return "", errors.New("the value is not one text in single quotes")
+			return "", errors.New("the value is not a valid single-quoted string")
 		}
 		return value[1 : len(value)-1], nil
 	default:

@@ -7,8 +7,7 @@ import (
 	"strconv"
 )
 
-// RedisConfig returns what CONFIG GET shows of the settings: each under
-// Redis's name, or under its own where Redis has none. The map is the caller's own.
+// RedisConfig returns a new map of the settings under their CONFIG GET names.
 func (s Settings) RedisConfig() map[string]string {
 	config := map[string]string{}
 	for _, row := range s.rows() {
@@ -16,7 +15,7 @@ func (s Settings) RedisConfig() map[string]string {
 	}
 	for _, row := range s.redisRows() {
 		if _, ok := s.Redis[row.name]; !ok {
-			delete(config, row.name) // it is what Redis has
+			delete(config, row.name) // use the Redis default
 		}
 	}
 	config["bind"], config["port"] = redisBind(s.Addr)
@@ -27,10 +26,9 @@ func (s Settings) RedisConfig() map[string]string {
 	return config
 }
 
-// announced is the address that others are told, as Redis's settings of that. Tools
-// read it there, or set it, which is fine as long as it is the same.
+// announced returns the advertised addresses as Redis's cluster-announce settings.
 func (s *Settings) announced() map[string]string {
-	host, port, _ := net.SplitHostPort(s.Advertise) // was checked when it was set
+	host, port, _ := net.SplitHostPort(s.Advertise) // already validated
 	_, busPort, _ := net.SplitHostPort(s.PeerAdvertise)
 	if s.PlainPort() == 0 {
 		port = "0"
@@ -55,7 +53,7 @@ func (row setting) redisName() string {
 
 // redisBind writes a listen address as Redis's bind and port.
 func redisBind(addr string) (bind, port string) {
-	bind, port, _ = net.SplitHostPort(addr) // was checked when it was set
+	bind, port, _ = net.SplitHostPort(addr) // already validated
 	if bind == "" {
 		bind = "* -::*"
 	}

@@ -13,9 +13,8 @@ import (
 // MaxVoters is the largest initial cluster. More voters slow every write for little gain.
 const MaxVoters = 9
 
-// field ties one setting to a variable of its own type. set takes the text of
-// a value, and refuses it with a phrase that needs no name in front; show gives
-// the value back as CONFIG GET prints it.
+// field binds a setting to a typed variable. set parses a value; show formats it for
+// CONFIG GET.
 type field struct {
 	set  func(text string) error
 	show func() string
@@ -33,7 +32,7 @@ func integer(p *int, lo, hi int) field {
 		set: func(text string) error {
 			n, err := strconv.Atoi(text)
 			if err != nil || n < lo || n > hi {
-				return fmt.Errorf("%q is not a whole number from %d to %d", text, lo, hi)
+				return fmt.Errorf("%q is not an integer from %d to %d", text, lo, hi)
 			}
 			*p = n
 			return nil
@@ -46,7 +45,7 @@ func oneOf(p *string, words ...string) field {
 	return field{
 		set: func(text string) error {
 			if !slices.Contains(words, text) {
-				return fmt.Errorf("%q is none of %s", text, strings.Join(words, ", "))
+				return fmt.Errorf("%q is not one of %s", text, strings.Join(words, ", "))
 			}
 			*p = text
 			return nil
@@ -55,7 +54,7 @@ func oneOf(p *string, words ...string) field {
 	}
 }
 
-// logLevel is a word of ours that CONFIG GET shows as Redis's nearest.
+// logLevel is shown by CONFIG GET as the closest Redis level.
 func logLevel(p *string) field {
 	f := oneOf(p, "debug", "info", "warn", "error")
 	f.show = func() string {
@@ -67,7 +66,7 @@ func logLevel(p *string) field {
 		case "warn":
 			return "warning"
 		default:
-			return "nothing" // Redis has no other word for less
+			return "nothing" // the only Redis level above warning
 		}
 	}
 	return f
@@ -95,7 +94,7 @@ func duration(p *time.Duration, lo, hi time.Duration) field {
 		set: func(text string) error {
 			d, err := time.ParseDuration(text)
 			if err != nil {
-				return fmt.Errorf("%q is not a duration with a unit, as 10s or 500ms", text)
+				return fmt.Errorf("%q is not a duration with a unit, such as 10s or 500ms", text)
 			}
 			if d < lo || d > hi {
 				return fmt.Errorf("%q is not between %v and %v", text, lo, hi)
@@ -151,7 +150,7 @@ func parseSize(text string) (int64, error) {
 	unit, known := units[strings.ToLower(text[len(digits):])]
 	n, err := strconv.ParseUint(digits, 10, 63)
 	if err != nil || !known {
-		return 0, fmt.Errorf("%q is not a size, as 1048576, 512mb or 1gb", text)
+		return 0, fmt.Errorf("%q is not a size, such as 1048576, 512mb or 1gb", text)
 	}
 	if int64(n) > math.MaxInt64/unit {
 		return 0, fmt.Errorf("%q is too large", text)
@@ -159,8 +158,7 @@ func parseSize(text string) (int64, error) {
 	return int64(n) * unit, nil
 }
 
-// Whether an address may stand for every address of the machine: one to listen
-// on may, one that others are to dial must not.
+// Listen addresses may be wildcards; advertised addresses may not.
 const (
 	mayBeWildcard  = true
 	mustBeDialable = false
@@ -174,7 +172,7 @@ func address(p *string, wildcardAllowed bool) field {
 				return err
 			}
 			if isWildcard(host) && !wildcardAllowed {
-				return fmt.Errorf("%q means every address of a machine, which nobody can dial: name one host", text)
+				return fmt.Errorf("%q is a wildcard address and cannot be dialed: use a specific host", text)
 			}
 			*p = text
 			return nil

@@ -6,44 +6,41 @@ import (
 	"coordd/commands/config"
 )
 
-// redisRows are settings of Redis that have no meaning to main: package config
-// knows what they may be, and those whom they concern watch them there.
+// redisRows are the Redis settings that package config validates and stores.
 func (s *Settings) redisRows() []setting {
 	row := func(name, syntax, defaultValue, doc string) setting {
 		return setting{name, "", syntax, defaultValue, s.redisField(name), doc}
 	}
 	return []setting{
 		row("slowlog-log-slower-than", "MICROSECONDS", "10000",
-			"Time of a command from which on SLOWLOG keeps it; 0 keeps every command, -1 none."),
+			"Record commands that take at least this long in SLOWLOG; 0 records all, -1 none."),
 		row("slowlog-max-len", "N", "128",
-			"Most commands that SLOWLOG keeps; the oldest go first."),
+			"Maximum number of SLOWLOG entries; the oldest are dropped."),
 		row("latency-monitor-threshold", "MILLISECONDS", "0",
-			"Time of an event from which on LATENCY keeps it; 0 keeps none."),
+			"Record events that take at least this long for LATENCY; 0 disables it."),
 		row("latency-tracking", "yes|no", "yes",
-			"Whether LATENCY HISTOGRAM and INFO latencystats count how long each command takes."),
+			"Track per-command latency for LATENCY HISTOGRAM and INFO latencystats."),
 		row("latency-tracking-info-percentiles", "LIST", "",
-			"Percentiles that INFO latencystats shows, from 0 to 100, with blanks between them. Default: 50 99 99.9."),
+			"Space-separated percentiles for INFO latencystats. Default: 50 99 99.9."),
 		row("notify-keyspace-events", "LETTERS", "",
-			"Classes of keyspace events that are published, in Redis's letters, until CONFIG SET gives the cluster others. Default: none."),
+			"Keyspace event classes to publish, as in Redis. CONFIG SET overrides it cluster-wide. Default: none."),
 		row("client-output-buffer-limit", "LIST", "",
-			"Most bytes of replies that may wait for a client that does not read, as in pubsub 32mb 8mb 60: class, hard limit, soft limit, "+
-				"and for how many seconds the soft one may be exceeded; until CONFIG SET gives the cluster others. Default: Redis's."),
+			"Output limits for slow clients: class, hard limit, soft limit and soft seconds, such as pubsub 32mb 8mb 60. CONFIG SET "+
+				"overrides it cluster-wide. Default: as in Redis."),
 		row("protected-mode", "yes|no", "yes",
-			"With yes, and as long as no password is set (requirepass), clients on other machines are turned away. "+
-				"With no, everybody who can reach addr can read and write."),
+			"Reject remote clients while no password is set. With no and no password, anyone who can reach addr can read and write."),
 		row("maxmemory", "SIZE", "0",
-			"Most memory that the process may use, in bytes or with kb, mb, gb, until CONFIG SET gives the cluster another; 0 for no limit. "+
-				"Above it writes that may make it grow are refused (OOM), while reads and deletes go on; nothing is ever evicted. "+
-				"Leave the machine half as much again: what is no longer in use is collected only now and then."),
+			"Limit on the live heap of the process, in bytes or with kb, mb or gb; 0 for none. Above it, writes that can use more "+
+				"memory fail with OOM. Keys are never evicted. Leave 50% headroom for garbage collection. CONFIG SET overrides it "+
+				"cluster-wide."),
 		row("tracking-table-max-keys", "N", "1000000",
-			"Most keys that are remembered for CLIENT TRACKING; above it one is invalidated for another. 0 for any number."),
+			"Maximum number of keys tracked for CLIENT TRACKING; 0 for no limit. Excess keys are invalidated."),
 		row("acllog-max-len", "N", "128",
-			"Most refusals that ACL LOG keeps; the oldest go first."),
+			"Maximum number of ACL LOG entries; the oldest are dropped."),
 		row("acl-pubsub-default", "WORD", "resetchannels",
-			"Channels that a new user may use, as long as no rule names any: all (allchannels) or none (resetchannels). "+
-				"What counts is the setting of the node on which the user is made."),
+			"Channel permissions of users created on this node: allchannels or resetchannels (none)."),
 		row("enable-debug-command", "yes|no|local", "no",
-			"Whether DEBUG may be called; local: from this machine only. Its words hold up the node and are for tests."),
+			"Allow the DEBUG command; local allows it over loopback only. It can stall the node and is meant for tests."),
 	}
 }
 

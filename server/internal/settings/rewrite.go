@@ -11,9 +11,7 @@ import (
 	"coordd/server/internal/textfile"
 )
 
-// Rewrite puts settings, by Redis's names, into the config file: in place
-// of the lines that have them, or at its end. Everything else in the file stays
-// as it is. A flag or a variable still wins over the file at the next start.
+// Rewrite implements CONFIG REWRITE. changed is keyed by CONFIG GET name.
 func (s Settings) Rewrite(changed map[string]string) error {
 	path := s.Config
 	if path == "" {
@@ -31,12 +29,12 @@ func (s Settings) Rewrite(changed map[string]string) error {
 		}
 	}
 	if len(left) > 0 {
-		return fmt.Errorf("no line can set %s", strings.Join(slices.Sorted(maps.Keys(left)), ", "))
+		return fmt.Errorf("the config file does not support %s", strings.Join(slices.Sorted(maps.Keys(left)), ", "))
 	}
 	return textfile.Replace(path, rewriteLines(string(content), values))
 }
 
-// fileValue is what a setting calls a value that CONFIG has another word for.
+// fileValue converts a CONFIG value to its config file spelling.
 func fileValue(name, value string) string {
 	if name != "log-level" {
 		return value
@@ -44,7 +42,7 @@ func fileValue(name, value string) string {
 	return map[string]string{"debug": "debug", "verbose": "info", "notice": "info", "warning": "warn", "nothing": "error"}[value]
 }
 
-// rewriteLines gives a config file other values. A setting stands in it once.
+// rewriteLines replaces or appends the lines for values and keeps all others.
 func rewriteLines(content string, values map[string]string) string {
 	var out strings.Builder
 	left := maps.Clone(values)

@@ -60,7 +60,7 @@ func TestRewriteConfig(t *testing.T) {
 	if again.LogLevel != "info" || again.Redis["slowlog-max-len"] != "7" {
 		t.Errorf("the next start reads %+v", again)
 	}
-	if err := s.Rewrite(map[string]string{"timeout": "5", "nosuch": "1"}); err == nil || err.Error() != "no line can set nosuch" {
+	if err := s.Rewrite(map[string]string{"timeout": "5", "nosuch": "1"}); err == nil || err.Error() != "the config file does not support nosuch" {
 		t.Errorf("a setting that the file cannot have: %v", err)
 	}
 	s.Config = filepath.Join(path, "below")

@@ -18,15 +18,14 @@ const (
 	DefaultDir  = "./coordd-data"
 )
 
-// Settings is what an operator can decide about one node. parseSettings fills
-// and checks it; after that it is a plain value that nobody changes. What each
-// field means to an operator stands in the row of its setting, below.
+// Settings is the validated configuration of a node, made by Values.Parse. The table below
+// documents each field.
 type Settings struct {
 	Addr          string // HOST:PORT to listen on for clients
 	PeerAddr      string // HOST:PORT to listen on for other nodes
 	Advertise     string // HOST:PORT that clients are told; never a wildcard
 	PeerAdvertise string // HOST:PORT that other nodes are told; never a wildcard
-	Dir           string // the data folder, as given
+	Dir           string // data directory
 	Config        string // the config file that was read, or ""
 
 	BootstrapExpect int      // voters of a new cluster; 0: join one that exists
@@ -38,11 +37,11 @@ type Settings struct {
 	MaxFeatureVersion int // 0: no limit
 
 	TLSPort         int    // on the host of Addr; 0: none
-	AnnounceTLSPort int    // that clients are told; 0: TLSPort
-	TLSCluster      string // "yes" or "no": nodes prove themselves by certificates
+	AnnounceTLSPort int    // advertised to clients; 0: TLSPort
+	TLSCluster      string // "yes" or "no": peers authenticate with certificates
 	ExternalTLS     ExternalTLS
 	SecretFile      string
-	Secrets         []string // lines of SecretFile or cluster-secret, comments included; see secretAuth
+	Secrets         []string // lines of SecretFile or cluster-secret; see WithoutComments
 
 	Requirepass     string // "" where clients need no password; already read from RequirepassFile
 	RequirepassFile string
@@ -63,18 +62,18 @@ type Settings struct {
 	ElectionTimeout  time.Duration
 	LogLevel         string // "debug", "info", "warn" or "error"
 
-	Redis map[string]string // settings of Redis that only CONFIG knows, as it shows them
+	Redis map[string]string // settings validated by package config
 }
 
 // setting is one row of the table from which flags, variables, config-file
 // keys, help and CONFIG GET are all derived.
 type setting struct {
 	name         string // the flag is --name, the config-file key name, the variable envName(name)
-	redis        string // what CONFIG GET calls it, where that is not name; "" also where Redis lacks it
+	redis        string // CONFIG GET name, if different
 	syntax       string // what a value looks like, for help
-	defaultValue string // the value where none is given; "" where doc tells what happens then
+	defaultValue string // if empty, doc describes the default
 	field
-	doc string // unit, effect, danger
+	doc string
 }
 
 // section is a heading of the help page and the rows under it.
@@ -89,9 +88,9 @@ func (s *Settings) sections() []section {
 		{"Addresses and data", s.addressRows()},
 		{"Cluster", s.clusterRows()},
 		{"Clients", s.clientRows()},
-		{"TLS and proof", s.tlsRows()},
+		{"TLS and peer authentication", s.tlsRows()},
 		{"Log, snapshots and elections", s.raftRows()},
-		{"What Redis has too", s.redisRows()},
+		{"Other Redis settings", s.redisRows()},
 	}
 }
 
@@ -107,42 +106,40 @@ func (s *Settings) rows() []setting {
 func (s *Settings) addressRows() []setting {
 	return []setting{
 		{"addr", "", "HOST:PORT", DefaultAddr, listenAddress(&s.Addr),
-			"Where clients are served. Clients on other machines are let in only when a password is set (requirepass), or with " +
-				"protected-mode no, which lets in everybody who can reach the address. 0.0.0.0, [::] or an empty host listen on every address; " +
-				"advertise and peer-advertise must then be set too. Port 0 serves clients at tls-port alone."},
+			"Address to serve clients on. Remote clients need a password (requirepass) or protected-mode no. A wildcard host " +
+				"(0.0.0.0, [::] or empty) requires advertise and peer-advertise. Port 0 disables the plain port, leaving only tls-port."},
 		{"dir", "", "DIR", DefaultDir, text(&s.Dir),
-			"Folder of the log, the snapshots and the node's identity; made where it is missing, and used by one process " +
-				"at a time. Removing it removes the node's vote and data for good: to a cluster it then is a new node."},
+			"Data directory for the log, snapshots and node identity. It is created if missing and used by one node at a time. A node " +
+				"that loses it must rejoin as a new node."},
 		{"peer-addr", "", "HOST:PORT", "", address(&s.PeerAddr, mayBeWildcard),
-			"Where the other nodes reach this one: log, forwarded commands and membership share this one port. " +
-				"Default: the host of addr, and its port (or tls-port) + 10000. On another host than " +
-				"the loopback the nodes must prove themselves: set cluster-secret-file or tls-cluster."},
+			"Address to serve other nodes on. A non-loopback address requires cluster-secret-file or tls-cluster. Default: the host " +
+				"of addr, with its port (or tls-port) plus 10000."},
 		{"advertise", "", "HOST:PORT", "", address(&s.Advertise, mustBeDialable),
-			"Address that clients are told to dial, where addr is not the one they can use. Default: addr, with tls-port where its port is 0. " +
-				"Host names are looked up at each dial; 0.0.0.0 and [::] are refused."},
+			"Address that clients are told to connect to. It may be a host name but not a wildcard. Default: addr, with tls-port if " +
+				"its port is 0."},
 		{"peer-advertise", "", "HOST:PORT", "", address(&s.PeerAdvertise, mustBeDialable),
-			"Address that other nodes are told to dial. Default: peer-addr. " +
-				"Host names are looked up at each dial; 0.0.0.0 and [::] are refused."},
+			"Address that other nodes are told to connect to. A host name is resolved on every dial; wildcards are rejected. Default: " +
+				"peer-addr."},
 		{"config", "", "FILE", "", text(&s.Config),
-			"Config file: lines of a setting's name and its value, # for comments, as in redis.conf. " +
-				"It cannot name a further config file. Default: none."},
+			"Config file with one setting name and value per line, as in redis.conf. Lines that start with # are comments. It cannot " +
+				"include other files. Default: none."},
 	}
 }
 
 func (s *Settings) clusterRows() []setting {
 	return []setting{
 		{"bootstrap-expect", "", "N", "", integer(&s.BootstrapExpect, 1, MaxVoters),
-			"Number of nodes that found a new cluster together, 1 to 9; with more than 1, each is given the same join list. " +
-				"Heeded on an empty folder only. Default: 1 without join, else none: the node waits to be let into a " +
-				"cluster that exists. Different numbers on different nodes of one new cluster can found two clusters."},
+			"Number of nodes that bootstrap a new cluster together, 1 to 9. Give all of them the same value and join list, or they " +
+				"may form separate clusters. Used only with an empty data directory. Default: 1 without join; with join, the node joins " +
+				"an existing cluster."},
 		{"join", "", "HOST:PEERPORT,...", "", addressList(&s.Join),
-			"Peer addresses of other nodes, separated by commas; the node's own may be among them. " +
-				"Heeded on an empty folder only: a node that belongs to a cluster remembers its members. Default: none."},
+			"Comma-separated peer addresses of the cluster, which may include this node's own. Needed only with an empty data " +
+				"directory. Default: none."},
 		{"groups", "", "N", "1", integer(&s.Groups, 1, ring.MaxGroups),
-			"Number of Raft groups that share the keys, 1 to 64; decided when the cluster is founded. More groups spread " +
-				"the writing over more leaders, but what must be atomic over keys of two groups is then refused."},
+			"Number of Raft groups to shard keys over, 1 to 64, fixed at bootstrap. More groups spread writes over more leaders, but " +
+				"atomic operations cannot span groups."},
 		{"master-name", "", "NAME", "mymaster", name(&s.MasterName),
-			"Name under which Sentinel clients ask for the master. Letters, digits, and . - _ only."},
+			"Master name for Sentinel clients. It may contain letters, digits, dots, hyphens and underscores."},
 		{"max-feature-version", "", "N", "0", integer(&s.MaxFeatureVersion, 0, math.MaxInt32),
 			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit. " +
 				"It never lowers the version. CONFIG SET changes it on one node only."},
@@ -155,59 +152,54 @@ func (s *Settings) clusterRows() []setting {
 func (s *Settings) clientRows() []setting {
 	return []setting{
 		{"requirepass", "", "PASSWORD", "", text(&s.Requirepass),
-			"Password that clients must give with AUTH, until CONFIG SET or ACL SETUSER gives the user default another one. Default: none, everybody is let in. On the command line other users " +
-				"of the machine can read it: prefer the config file, the variable or requirepass-file."},
+			"Password of the default user, until CONFIG SET or ACL SETUSER changes it. Other local users can read the command line, " +
+				"so prefer requirepass-file, the config file or the environment. Default: no password."},
 		{"requirepass-file", "", "FILE", "", text(&s.RequirepassFile),
-			"File that holds the password of requirepass, and nothing else but a line's end. Read once, at the start. Default: none."},
+			"File with the requirepass password on a single line, read at startup. Default: none."},
 		{"aclfile", "", "FILE", "", text(&s.ACLFile),
-			"File of users, as ACL LIST shows them: read at the start, where it counts until the cluster has users of its own, and by ACL LOAD, " +
-				"and written by ACL SAVE. Passwords stand in it as hashes, or in clear behind >. Default: none."},
+			"File of users in ACL LIST format, for ACL LOAD and ACL SAVE. It also applies at startup unless the cluster has stored " +
+				"users. Default: none."},
 		{"maxclients", "", "N", "10000", integer(&s.MaxClients, 1, math.MaxUint32),
-			"Most client connections at a time; more are turned away with an error. Each needs a file descriptor: " +
-				"a node that may not open so many files (ulimit -n) lowers this at its start."},
+			"Maximum number of client connections. It is lowered at startup to fit the open file limit (ulimit -n)."},
 		{"timeout", "", "SECONDS", "0", seconds(&s.Timeout),
-			"Seconds of silence after which a client's connection is closed, unless it subscribes or monitors; 0 for never. " +
-				"Pools of idle connections break if it is short."},
+			"Close a connection after this many idle seconds; 0 disables it. Subscribers and monitors are exempt. A short timeout " +
+				"breaks idle connection pools."},
 		{"tcp-keepalive", "", "SECONDS", "300", seconds(&s.TCPKeepAlive),
-			"Seconds between probes of a silent client connection; 0 turns them off, and clients that vanished stay connected."},
+			"Seconds before TCP keepalive probes an idle client. With 0, dead connections are not detected."},
 		{"request-timeout", "", "DURATION", "10s", duration(&s.RequestTimeout, 100*time.Millisecond, 10*time.Minute),
-			"Longest wait for a leader or a majority, as 10s or 500ms, 100ms to 10m. Then a command is answered with an error. " +
-				"Below the time of an election, clients see errors whenever a leader is lost."},
+			"How long a command waits for a leader or quorum before it fails, 100ms to 10m. If it is shorter than an election, " +
+				"clients see errors during failover."},
 		{"reads", "", "quorum|lease|stale", "quorum", oneOf(&s.Reads, "quorum", "lease", "stale"),
-			"How fresh a read is. quorum asks a majority and is always right. lease trusts the leader's clock for less than an " +
-				"election timeout and saves that question; it can be wrong on a machine whose clock runs wildly. " +
-				"stale answers what the node has, however old."},
+			"Read consistency. quorum confirms reads with a majority and is linearizable. lease saves that round trip but assumes " +
+				"bounded clock drift. stale reads local state, however old."},
 		{"redirect", "", "yes|no", "no", oneOf(&s.Redirect, "yes", "no"),
-			"With yes, a command whose keys another node leads is answered with MOVED, as by a Redis Cluster: clients of that " +
-				"kind then save a hop, and plain ones break. With no, every node takes every command."},
+			"Reply with MOVED when another node leads a key's group, as Redis Cluster does. This saves cluster clients a hop and " +
+				"breaks other clients. With no, every node accepts every command."},
 		{"proto-max-bulk-len", "", "SIZE", "512mb", size(&s.ProtoMaxBulkLen, 1<<20),
-			"Largest single argument of a command, in bytes or with kb, mb, gb; at least 1mb. A client may make the node " +
-				"hold this much per argument."},
+			"Maximum size of one command argument, in bytes or with kb, mb or gb; at least 1mb."},
 		{"client-query-buffer-limit", "", "SIZE", "1gb", size(&s.QueryBuffer, 1<<20),
-			"Most bytes of commands that one connection may have waiting, in bytes or with kb, mb, gb; at least 1mb. " +
-				"A connection that exceeds it is closed."},
+			"Maximum size of a connection's pending commands; at least 1mb. A connection that exceeds it is closed."},
 	}
 }
 
 func (s *Settings) raftRows() []setting {
 	return []setting{
 		{"raft-log", "", "wal|bolt", "wal", oneOf(&s.RaftLog, "wal", "bolt"),
-			"Kind of file that holds the log. wal is the faster one. Decided when the folder is made: " +
-				"a folder made with one cannot be opened with the other."},
+			"Storage format of the Raft log. wal is faster. It cannot be changed for an existing data directory."},
 		{"snapshot-entries", "", "N", "16384", integer(&s.SnapshotEntries, 1, 1<<30),
-			"Log entries of a group after which it takes a snapshot and cuts its log. " +
-				"Larger: fewer snapshots, more disk, and a longer start."},
+			"Snapshot a group and compact its log after this many entries. Larger values mean fewer snapshots, more disk use and " +
+				"slower restarts."},
 		{"snapshot-bytes", "", "SIZE", "64mb", size(&s.SnapshotBytes, 1<<10),
-			"Bytes of log of a group after which it takes a snapshot and cuts its log, in bytes or with kb, mb, gb; at least 1kb. " +
-				"Larger: fewer snapshots, more disk, and a longer start."},
+			"Snapshot a group and compact its log after this many bytes; at least 1kb. Larger values mean fewer snapshots, more disk " +
+				"use and slower restarts."},
 		{"heartbeat-timeout", "", "DURATION", "500ms", duration(&s.HeartbeatTimeout, 10*time.Millisecond, time.Minute),
-			"Silence of a leader, as 500ms or 2s, 10ms to 1m, after which a node stands for election. Shorter: a lost leader is " +
-				"replaced sooner, but a slow disk or network costs leaders that are well. The same on all nodes."},
+			"Time without contact from the leader before a follower starts an election, 10ms to 1m. Lower values fail over faster but " +
+				"cause needless elections on slow disks or networks. Use the same value on all nodes."},
 		{"election-timeout", "", "DURATION", "500ms", duration(&s.ElectionTimeout, 10*time.Millisecond, time.Minute),
-			"Longest time for one election, as 500ms or 2s, 10ms to 1m, before another is held; at least heartbeat-timeout. " +
-				"Shorter than a few round trips and fsyncs, elections fail. The same on all nodes."},
+			"Time before a candidate retries an election, from heartbeat-timeout to 1m. It must cover a few round trips and fsyncs. " +
+				"Use the same value on all nodes."},
 		{"log-level", "loglevel", "debug|info|warn|error", "warn", logLevel(&s.LogLevel),
-			"Least severe messages that are written to standard error. debug writes a lot on every election."},
+			"Minimum severity of the messages logged to standard error."},
 	}
 }
 

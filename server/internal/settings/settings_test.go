@@ -217,67 +217,67 @@ func TestEveryFieldHasASetting(t *testing.T) {
 
 func TestBadValues(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
-		{"--groups 0", `--groups: "0" is not a whole number from 1 to 64`},
-		{"--groups 65", `--groups: "65" is not a whole number from 1 to 64`},
-		{"--groups x\ny", `--groups: "x\ny" is not a whole number from 1 to 64`},
+		{"--groups 0", `--groups: "0" is not an integer from 1 to 64`},
+		{"--groups 65", `--groups: "65" is not an integer from 1 to 64`},
+		{"--groups x\ny", `--groups: "x\ny" is not an integer from 1 to 64`},
 		{"--addr localhost", `--addr: "localhost" is not HOST:PORT`},
 		{"--addr ::1:6379", `--addr: "::1:6379" is not HOST:PORT`},
-		{"--addr localhost:0", `--addr: with port 0 clients are served at tls-port alone: set it`},
+		{"--addr localhost:0", `--addr: port 0 disables the plain port, so tls-port is required`},
 		{"--addr ::1:0", `--addr: "::1:0" is not HOST:PORT`},
-		{"--tls-port 7000", `--tls-port: there is no TLS without a certificate: set tls-cert-file`},
-		{"--tls-port 7000 --tls-cert-file a", `--tls-port: there is no TLS without a certificate: set tls-key-file`},
-		{"--tls-port 7000 --tls-cert-file a --tls-key-file a", `--tls-port: clients' certificates cannot be judged without a CA: set tls-ca-cert-file or tls-ca-cert-dir, or tls-auth-clients no`},
-		{"--tls-cluster yes", `--tls-cluster: there is no TLS without a certificate: set tls-cert-file`},
-		{"--tls-cluster yes --tls-cert-file a --tls-key-file a --tls-auth-clients no", `--tls-cluster: nodes cannot be told from strangers without a CA: set tls-ca-cert-file or tls-ca-cert-dir`},
-		{"--tls-port 6379 --tls-cert-file a --tls-key-file a --tls-auth-clients no", `--tls-port: 6379 is the plain port already`},
-		{"--tls-port 16379 --tls-cert-file a --tls-key-file a --tls-auth-clients no", `--tls-port: 16379 is the peer port already`},
+		{"--tls-port 7000", `--tls-port: TLS requires a certificate and key: set tls-cert-file`},
+		{"--tls-port 7000 --tls-cert-file a", `--tls-port: TLS requires a certificate and key: set tls-key-file`},
+		{"--tls-port 7000 --tls-cert-file a --tls-key-file a", `--tls-port: verifying client certificates requires a CA: set tls-ca-cert-file or tls-ca-cert-dir, or tls-auth-clients no`},
+		{"--tls-cluster yes", `--tls-cluster: TLS requires a certificate and key: set tls-cert-file`},
+		{"--tls-cluster yes --tls-cert-file a --tls-key-file a --tls-auth-clients no", `--tls-cluster: verifying peer certificates requires a CA: set tls-ca-cert-file or tls-ca-cert-dir`},
+		{"--tls-port 6379 --tls-cert-file a --tls-key-file a --tls-auth-clients no", `--tls-port: 6379 is already the plain port`},
+		{"--tls-port 16379 --tls-cert-file a --tls-key-file a --tls-auth-clients no", `--tls-port: 16379 is already the peer port`},
 		{"--tls-port 7000 --tls-protocols TLSv1.1", `--tls-protocols: "TLSv1.1": argument must be TLSv1.2, TLSv1.3 or both: older versions can be broken, and are not offered`},
 		{"--tls-auth-clients maybe", `--tls-auth-clients: "maybe": argument(s) must be one of the following: no, yes, optional`},
-		{"--cluster-secret abcdefghijklmnop", `--cluster-secret: other users of the machine can read the command line: put the secret into a file and name it with cluster-secret-file, or into the variable COORDD_CLUSTER_SECRET`},
+		{"--cluster-secret abcdefghijklmnop", `--cluster-secret: other users of the machine can read the command line: use cluster-secret-file or the environment variable COORDD_CLUSTER_SECRET`},
 		{"--cluster-secret-file /nowhere/secret", `--cluster-secret-file: open /nowhere/secret: no such file or directory`},
-		{"--addr 10.1.2.3:6379", `--addr: ` + unproven("10.1.2.3:16379")},
-		{"--addr 10.1.2.3:6379 --peer-addr 10.1.2.3:7", `--peer-addr: ` + unproven("10.1.2.3:7")},
-		{"--addr host.example:6379", `--addr: ` + unproven("host.example:16379")},
+		{"--addr 10.1.2.3:6379", `--addr: ` + openPeerPortError("10.1.2.3:16379")},
+		{"--addr 10.1.2.3:6379 --peer-addr 10.1.2.3:7", `--peer-addr: ` + openPeerPortError("10.1.2.3:7")},
+		{"--addr host.example:6379", `--addr: ` + openPeerPortError("host.example:16379")},
 		{"--addr localhost:65536", `--addr: "localhost:65536" has no port from 1 to 65535`},
 		{"--addr localhost:redis", `--addr: "localhost:redis" has no port from 1 to 65535`},
-		{"--addr localhost:60000", `--addr: localhost:60000 leaves no room for a peer port 10000 above it: set peer-addr too`},
-		{"--peer-addr 127.0.0.1:6379", `--peer-addr: 127.0.0.1:6379 is the client address already`},
-		{"--advertise 0.0.0.0:6379", `--advertise: "0.0.0.0:6379" means every address of a machine, which nobody can dial: name one host`},
-		{"--advertise [::]:6379", `--advertise: "[::]:6379" means every address of a machine, which nobody can dial: name one host`},
-		{"--advertise :6379", `--advertise: ":6379" means every address of a machine, which nobody can dial: name one host`},
-		{"--peer-advertise 0.0.0.0:1", `--peer-advertise: "0.0.0.0:1" means every address of a machine, which nobody can dial: name one host`},
-		{"--addr 0.0.0.0:6379", `--addr: a node can listen on every address of its machine, but others must be told one to dial: set advertise and peer-advertise to HOST:PORT`},
-		{"--addr [::]:6379 --advertise a:1", `--addr: a node can listen on every address of its machine, but others must be told one to dial: set peer-advertise to HOST:PORT`},
-		{"--addr :6379 --peer-advertise a:1", `--addr: a node can listen on every address of its machine, but others must be told one to dial: set advertise to HOST:PORT`},
-		{"--peer-addr 0.0.0.0:7", `--peer-addr: a node can listen on every address of its machine, but others must be told one to dial: set peer-advertise to HOST:PORT`},
+		{"--addr localhost:60000", `--addr: localhost:60000 is too high for a peer port 10000 above it: set peer-addr too`},
+		{"--peer-addr 127.0.0.1:6379", `--peer-addr: 127.0.0.1:6379 is already the client address`},
+		{"--advertise 0.0.0.0:6379", `--advertise: "0.0.0.0:6379" is a wildcard address and cannot be dialed: use a specific host`},
+		{"--advertise [::]:6379", `--advertise: "[::]:6379" is a wildcard address and cannot be dialed: use a specific host`},
+		{"--advertise :6379", `--advertise: ":6379" is a wildcard address and cannot be dialed: use a specific host`},
+		{"--peer-advertise 0.0.0.0:1", `--peer-advertise: "0.0.0.0:1" is a wildcard address and cannot be dialed: use a specific host`},
+		{"--addr 0.0.0.0:6379", `--addr: a wildcard address cannot be advertised: set advertise and peer-advertise to HOST:PORT`},
+		{"--addr [::]:6379 --advertise a:1", `--addr: a wildcard address cannot be advertised: set peer-advertise to HOST:PORT`},
+		{"--addr :6379 --peer-advertise a:1", `--addr: a wildcard address cannot be advertised: set advertise to HOST:PORT`},
+		{"--peer-addr 0.0.0.0:7", `--peer-addr: a wildcard address cannot be advertised: set peer-advertise to HOST:PORT`},
 		{"--join a", `--join: "a" is not HOST:PORT`},
 		{"--join a:1,", `--join: "" is not HOST:PORT`},
 		{"--join a:1,a:1", `--join: "a:1" is listed twice`},
-		{"--join 0.0.0.0:1", `--join: "0.0.0.0:1" means every address of a machine, which nobody can dial: name one host`},
+		{"--join 0.0.0.0:1", `--join: "0.0.0.0:1" is a wildcard address and cannot be dialed: use a specific host`},
 		{"--join 127.0.0.1:16379", `--join: 127.0.0.1:16379 is this node itself: name another node of the cluster`},
 		{"--bootstrap-expect 3", `--bootstrap-expect: 3 nodes cannot find one another: set join to their peer addresses`},
 		{"--bootstrap-expect 3 --join 127.0.0.1:16379", `--bootstrap-expect: 3 nodes cannot find one another: set join to their peer addresses`},
-		{"--bootstrap-expect 1 --join a:1", `--bootstrap-expect: a node that founds a cluster alone cannot join another: leave out bootstrap-expect or join`},
-		{"--bootstrap-expect 0", `--bootstrap-expect: "0" is not a whole number from 1 to 9`},
-		{"--request-timeout 10", `--request-timeout: "10" is not a duration with a unit, as 10s or 500ms`},
+		{"--bootstrap-expect 1 --join a:1", `--bootstrap-expect: a node cannot both bootstrap alone and join a cluster: remove bootstrap-expect or join`},
+		{"--bootstrap-expect 0", `--bootstrap-expect: "0" is not an integer from 1 to 9`},
+		{"--request-timeout 10", `--request-timeout: "10" is not a duration with a unit, such as 10s or 500ms`},
 		{"--request-timeout 1ms", `--request-timeout: "1ms" is not between 100ms and 10m0s`},
 		{"--timeout 10s", `--timeout: "10s" is not a whole number of seconds, 0 or more`},
 		{"--timeout -1", `--timeout: "-1" is not a whole number of seconds, 0 or more`},
 		{"--proto-max-bulk-len 1k", `--proto-max-bulk-len: "1k" is less than 1048576 bytes`},
-		{"--proto-max-bulk-len 1tb", `--proto-max-bulk-len: "1tb" is not a size, as 1048576, 512mb or 1gb`},
+		{"--proto-max-bulk-len 1tb", `--proto-max-bulk-len: "1tb" is not a size, such as 1048576, 512mb or 1gb`},
 		{"--proto-max-bulk-len 9999999999gb", `--proto-max-bulk-len: "9999999999gb" is too large`},
-		{"--snapshot-bytes -1", `--snapshot-bytes: "-1" is not a size, as 1048576, 512mb or 1gb`},
-		{"--reads fast", `--reads: "fast" is none of quorum, lease, stale`},
-		{"--raft-log file", `--raft-log: "file" is none of wal, bolt`},
+		{"--snapshot-bytes -1", `--snapshot-bytes: "-1" is not a size, such as 1048576, 512mb or 1gb`},
+		{"--reads fast", `--reads: "fast" is not one of quorum, lease, stale`},
+		{"--raft-log file", `--raft-log: "file" is not one of wal, bolt`},
 		{"--slowlog-max-len -1", `--slowlog-max-len: "-1": argument must be between 0 and 9223372036854775807 inclusive`},
 		{"--enable-debug-command maybe", `--enable-debug-command: "maybe": argument(s) must be one of the following: no, yes, local`},
 		{"--notify-keyspace-events Q", `--notify-keyspace-events: "Q": Invalid event class character. Use 'Ag$lshzxeKEtmdn'.`},
-		{"--log-level loud", `--log-level: "loud" is none of debug, info, warn, error`},
+		{"--log-level loud", `--log-level: "loud" is not one of debug, info, warn, error`},
 		{"--master-name a b", `--master-name: "a b" is not a name of letters, digits, and . - _`},
 		{"--heartbeat-timeout 2s", `the default of election-timeout: 500ms is less than heartbeat-timeout, which is 2s`},
 		{"--election-timeout 100ms", `--election-timeout: 100ms is less than heartbeat-timeout, which is 500ms`},
 		{"--requirepass-file /nowhere/password", `--requirepass-file: open /nowhere/password: no such file or directory`},
-		{"--requirepass a --requirepass-file b", `--requirepass-file: --requirepass gives a password too: keep one of the two`},
+		{"--requirepass a --requirepass-file b", `--requirepass-file: --requirepass also sets a password: use only one`},
 		{"--config /nowhere/coordd.conf", `--config: open /nowhere/coordd.conf: no such file or directory`},
 	} {
 		t.Run(c.args, func(t *testing.T) {
@@ -312,19 +312,19 @@ func TestBadValuesElsewhere(t *testing.T) {
 	for _, c := range []struct {
 		name, file, env, want string // FILE in want stands for the path
 	}{
-		{"variable", "", "COORDD_GROUPS=no", `COORDD_GROUPS: "no" is not a whole number from 1 to 64`},
-		{"file's value", "\n# x\ngroups no", "", `FILE:3: groups: "no" is not a whole number from 1 to 64`},
+		{"variable", "", "COORDD_GROUPS=no", `COORDD_GROUPS: "no" is not an integer from 1 to 64`},
+		{"file's value", "\n# x\ngroups no", "", `FILE:3: groups: "no" is not an integer from 1 to 64`},
 		{"file's name", "grops 1", "", `FILE:1: unknown setting "grops"; see coordd help serve`},
-		{"file without a value", "groups", "", `FILE:1: groups: has no value; an empty one is written ""`},
+		{"file without a value", "groups", "", `FILE:1: groups: missing value; write an empty value as ""`},
 		{"file says it twice", "groups 1\ngroups 1", "", `FILE:2: groups: set twice: first at FILE:1: groups`},
-		{"file names a file", "config x", "", `FILE:1: config: a config file cannot name another one`},
-		{"an equals sign", "requirepass=a", "", `FILE:1: requirepass: a blank belongs before the value, and no =`},
-		{"open double quote", `requirepass "a`, "", `FILE:1: requirepass: the value is not one text in double quotes`},
-		{"more after the quote", `requirepass "a" b`, "", `FILE:1: requirepass: the value is not one text in double quotes`},
-		{"open single quote", `requirepass 'a`, "", `FILE:1: requirepass: the value is not one text in single quotes`},
-		{"more after the single quote", `requirepass 'a' b'`, "", `FILE:1: requirepass: the value is not one text in single quotes`},
+		{"file names a file", "config x", "", `FILE:1: config: a config file cannot include another`},
+		{"an equals sign", "requirepass=a", "", `FILE:1: requirepass: separate the name and value with a space, not =`},
+		{"open double quote", `requirepass "a`, "", `FILE:1: requirepass: the value is not a valid double-quoted string`},
+		{"more after the quote", `requirepass "a" b`, "", `FILE:1: requirepass: the value is not a valid double-quoted string`},
+		{"open single quote", `requirepass 'a`, "", `FILE:1: requirepass: the value is not a valid single-quoted string`},
+		{"more after the single quote", `requirepass 'a' b'`, "", `FILE:1: requirepass: the value is not a valid single-quoted string`},
 		{"wildcard", "addr 0.0.0.0:1\nadvertise a:1", "",
-			`FILE:1: addr: a node can listen on every address of its machine, but others must be told one to dial: set peer-advertise to HOST:PORT`},
+			`FILE:1: addr: a wildcard address cannot be advertised: set peer-advertise to HOST:PORT`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			env := []string{c.env}
@@ -361,11 +361,11 @@ func TestDerivedSettings(t *testing.T) {
 // secret is a variable that a node on another host than the loopback needs.
 const secret = "COORDD_CLUSTER_SECRET=sixteen letters.\n"
 
-// unproven is how a peer port is refused that strangers can reach.
-func unproven(addr string) string {
-	return "other machines can reach the peer port " + addr + ", and whoever does could take part in the cluster: " +
+// openPeerPortError is how a peer port is refused that strangers can reach.
+func openPeerPortError(addr string) string {
+	return "other machines can reach the peer port " + addr + " and join without authentication: " +
 		"set cluster-secret-file to a file with 16 random characters or more, the same on all nodes, or tls-cluster; " +
-		"a node that needs no others can have peer-addr on 127.0.0.1"
+		"for a single node, put peer-addr on 127.0.0.1"
 }
 
 // The cluster's secrets come from a file or a variable, one a line, and are
@@ -388,8 +388,8 @@ func TestClusterSecrets(t *testing.T) {
 	}
 	empty := writeFile(t, "empty", "\n \n")
 	for _, c := range []struct{ args, want string }{
-		{"--cluster-secret-file " + file, "--cluster-secret-file: COORDD_CLUSTER_SECRET gives a secret too: keep one of the two"},
-		{"--tls-cluster yes --tls-cert-file a --tls-key-file a --tls-ca-cert-file a", "--tls-cluster: nodes prove themselves by their certificates or by a secret: keep one of tls-cluster and cluster-secret"},
+		{"--cluster-secret-file " + file, "--cluster-secret-file: COORDD_CLUSTER_SECRET also sets a secret: use only one"},
+		{"--tls-cluster yes --tls-cert-file a --tls-key-file a --tls-ca-cert-file a", "--tls-cluster: cannot be combined with a cluster secret: use only one"},
 	} {
 		if _, err := parseSettings(strings.Fields(c.args), secret); err == nil || err.Error() != c.want {
 			t.Errorf("%s: %v", c.args, err)
@@ -437,7 +437,7 @@ func TestPasswordFile(t *testing.T) {
 	for _, content := range []string{"", "\n", "two\nlines\n"} {
 		path := writeFile(t, "password", content)
 		_, err := parseSettings(nil, "COORDD_REQUIREPASS_FILE="+path)
-		want := "COORDD_REQUIREPASS_FILE: the file does not hold one line with a password"
+		want := "COORDD_REQUIREPASS_FILE: the file must contain the password on a single line"
 		if err == nil || err.Error() != want {
 			t.Errorf("%q: error is %v", content, err)
 		}

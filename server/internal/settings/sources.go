@@ -18,10 +18,10 @@ type Value struct {
 	unquoted bool // written in the config file without quotes
 }
 
-// wrap puts the place where the value was written before what is wrong.
+// wrap prefixes err with the value's source.
 func (g Value) wrap(err error) error { return fmt.Errorf("%s: %w", g.From, err) }
 
-// invalid says what is wrong with the value itself.
+// invalid returns an ErrInvalid prefixed with the value's source.
 func (g Value) invalid(format string, args ...any) error {
 	return invalidError{g.wrap(fmt.Errorf(format, args...))}
 }

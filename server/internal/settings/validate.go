@@ -8,12 +8,11 @@ import (
 	"coordd/server/internal/textfile"
 )
 
-// PeerPortOffset lies between the client port and the peer port where the
-// latter is not given: Redis Cluster's convention for its bus.
+// PeerPortOffset is the default distance from client port to peer port, as in Redis
+// Cluster.
 const PeerPortOffset = 10000
 
-// complete works out the settings that follow from others, and refuses those
-// that contradict one another. chosen tells where each value came from.
+// complete fills in derived settings and rejects conflicting ones.
 func (s *Settings) complete(values Values) error {
 	for _, step := range []func(Values) error{
 		s.completeAddr,
@@ -34,7 +33,7 @@ func (s *Settings) complete(values Values) error {
 
 func (s *Settings) completeAddr(values Values) error {
 	if s.MainPort() == 0 {
-		return values["addr"].invalid("with port 0 clients are served at tls-port alone: set it")
+		return values["addr"].invalid("port 0 disables the plain port, so tls-port is required")
 	}
 	return nil
 }
@@ -43,12 +42,12 @@ func (s *Settings) completePeerAddr(values Values) error {
 	if s.PeerAddr == "" {
 		main := s.ClientAddress(s.MainPort())
 		if s.MainPort()+PeerPortOffset > 65535 {
-			return values["addr"].invalid("%s leaves no room for a peer port %d above it: set peer-addr too", main, PeerPortOffset)
+			return values["addr"].invalid("%s is too high for a peer port %d above it: set peer-addr too", main, PeerPortOffset)
 		}
 		s.PeerAddr = s.ClientAddress(s.MainPort() + PeerPortOffset)
 	}
 	if s.PeerAddr == s.Addr {
-		return values["peer-addr"].invalid("%s is the client address already", s.PeerAddr)
+		return values["peer-addr"].invalid("%s is already the client address", s.PeerAddr)
 	}
 	return nil
 }
@@ -72,7 +71,7 @@ func (s *Settings) completeAdvertise(values Values) error {
 		s.PeerAdvertise = s.PeerAddr
 	}
 	if len(missing) > 0 {
-		return from.invalid("a node can listen on every address of its machine, but others must be told one to dial: set %s to HOST:PORT",
+		return from.invalid("a wildcard address cannot be advertised: set %s to HOST:PORT",
 			strings.Join(missing, " and "))
 	}
 	return nil
@@ -89,7 +88,7 @@ func (s *Settings) completeBootstrap(values Values) error {
 	case s.BootstrapExpect > 1 && !others:
 		return values["bootstrap-expect"].invalid("%d nodes cannot find one another: set join to their peer addresses", s.BootstrapExpect)
 	case s.BootstrapExpect == 1 && others:
-		return values["bootstrap-expect"].invalid("a node that founds a cluster alone cannot join another: leave out bootstrap-expect or join")
+		return values["bootstrap-expect"].invalid("a node cannot both bootstrap alone and join a cluster: remove bootstrap-expect or join")
 	case s.BootstrapExpect == 0 && len(s.Join) == 0:
 		s.BootstrapExpect = 1
 	case s.BootstrapExpect == 0 && !others:
@@ -98,15 +97,14 @@ func (s *Settings) completeBootstrap(values Values) error {
 	return nil
 }
 
-// completePassword reads the password file. The two ways to give a password
-// exclude one another, so that nobody believes in the wrong one.
+// completePassword reads requirepass-file, which cannot be combined with requirepass.
 func (s *Settings) completePassword(values Values) error {
 	if s.RequirepassFile == "" {
 		return nil
 	}
 	origin := values["requirepass-file"]
 	if other, both := values["requirepass"]; both {
-		return origin.invalid("%s gives a password too: keep one of the two", other.From)
+		return origin.invalid("%s also sets a password: use only one", other.From)
 	}
 	content, err := textfile.Read(s.RequirepassFile)
 	if err != nil {
@@ -117,7 +115,7 @@ func (s *Settings) completePassword(values Values) error {
 		passwords = slices.DeleteFunc(passwords, func(line string) bool { return strings.TrimSpace(line) == "" })
 	}
 	if len(passwords) != 1 {
-		return origin.invalid("the file does not hold one line with a password")
+		return origin.invalid("the file must contain the password on a single line")
 	}
 	s.Requirepass = passwords[0]
 	return nil

@@ -40,8 +40,7 @@ func DecodeUTF16(content []byte) string {
 	return string(content)
 }
 
-// Replace puts a new content in place of a file as one step: after a power
-// loss there is the old one or the new one, whole.
+// Replace replaces a file's content atomically and durably.
 func Replace(path, content string) (err error) {
 	mode := fs.FileMode(0o600)
 	if info, err := os.Stat(path); err == nil {
@@ -71,7 +70,7 @@ func Replace(path, content string) (err error) {
 	return nil
 }
 
-// syncDir makes a renaming in it durable.
+// syncDir makes a rename in the directory durable.
 func syncDir(path string) error {
 	dir, err := os.Open(path)
 	if err != nil {
@@ -81,7 +80,7 @@ func syncDir(path string) error {
 	return dir.Sync()
 }
 
-// Lines are the lines of a text that are not empty.
+// Lines returns the trimmed, non-empty lines of text.
 func Lines(text []byte) []string {
 	var all []string
 	for line := range bytes.Lines(text) {
