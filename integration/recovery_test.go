@@ -84,8 +84,8 @@ func TestDamagedFolders(t *testing.T) {
 			sum := []byte(`"checksum": "`)
 			return bytes.Replace(bytes.Replace(b, []byte(`"format": 2`), []byte(`"format": 9`), 1), sum, append(sum, '0'), 1)
 		}, "use the coordd version that wrote it, or a newer one"},
-		{"settings", "settings.json", func(b []byte) []byte { return b[:len(b)/2] }, "settings.json does not hold what the cluster has decided"},
-		{"users", "users.json", func(b []byte) []byte { return b[:len(b)/2] }, "users.json does not hold what the cluster has decided"},
+		{"settings", "settings.json", func(b []byte) []byte { return b[:len(b)/2] }, "settings.json is corrupt"},
+		{"users", "users.json", func(b []byte) []byte { return b[:len(b)/2] }, "users.json is corrupt"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "d")
