@@ -20,9 +20,9 @@ type picture struct {
 
 // pictures are all of them, in the order of the page.
 var pictures = []picture{
-	{"throughput-p1.svg", "Requests a second, 50 clients, -P 1", func(r *report, title string) []byte { return r.drawRates(title, 1) }},
-	{"throughput-p16.svg", "Requests a second, 50 clients, -P 16", func(r *report, title string) []byte { return r.drawRates(title, 16) }},
-	{"latency.svg", "Latency of SET, one value a request, 50 clients", (*report).drawLatency},
+	{"throughput-p1.svg", "Requests per second, 50 clients, -P 1", func(r *report, title string) []byte { return r.drawRates(title, 1) }},
+	{"throughput-p16.svg", "Requests per second, 50 clients, -P 16", func(r *report, title string) []byte { return r.drawRates(title, 16) }},
+	{"latency.svg", "Latency of SET, one value per request, 50 clients", (*report).drawLatency},
 }
 
 // chartsDir is the folder of the pictures, as the page names it.
@@ -51,7 +51,7 @@ func (r *report) writeCharts(dir string) error {
 var chartRows = []string{"SET", "GET", "INCR", "LPUSH", "RPOP", "SADD"}
 
 func (r *report) drawRates(title string, depth int) []byte {
-	bars := chart.Bars{Title: title, XLabel: "requests a second", Groups: chartRows}
+	bars := chart.Bars{Title: title, XLabel: "requests per second", Groups: chartRows}
 	for _, column := range columns {
 		series := chart.Series{Name: column}
 		for _, row := range chartRows {
@@ -67,7 +67,7 @@ func (r *report) drawRates(title string, depth int) []byte {
 // mark of the axis stands for ten times fewer operations than the one before.
 func (r *report) drawLatency(title string) []byte {
 	lines := chart.Lines{Title: title, XLabel: "part of all operations", YLabel: "ms, at most", LogX: true, LogY: true}
-	const row = "SET, one value a request"
+	const row = "SET, one value per request"
 	for _, column := range jobColumns {
 		id := cell{row, 1, column}
 		if r.results.samples[id] == nil {

@@ -126,8 +126,8 @@ func (t turn) measureCost(ctx context.Context, to target, w workload, requests i
 }
 
 func (r *report) renderCosts(b *bytes.Buffer) {
-	fmt.Fprintf(b, "## Processor time\n\nMicroseconds of processor time for one request, user and system: of the node that the load is sent to, and of each other\n"+
-		"node; in brackets, how many requests one entry of the log held.\n\n| | %s |\n| --- |%s\n",
+	fmt.Fprintf(b, "## CPU time\n\nUser and system CPU microseconds per request, on the node that receives the load and on each other node.\n"+
+		"Requests per log entry are in parentheses.\n\n| | %s |\n| --- |%s\n",
 		strings.Join(costColumns, " | "), strings.Repeat(" ---: |", len(costColumns)))
 	for _, depth := range depths {
 		for _, row := range costRows {

@@ -50,7 +50,7 @@ func goals() []goal {
 	all = append(all,
 		rateGoal("SET", 1, coorddThree, uhahaThree, 2),
 		rateGoal("SET", 16, coorddThree, uhahaThree, 2),
-		rateGoal("SET, one value a request", 1, coorddThree, etcdThree, 5),
+		rateGoal("SET, one value per request", 1, coorddThree, etcdThree, 5),
 		rateGoal("GET", 1, coorddThree, baseline, 0.8),
 		rateGoal("GET", 16, coorddThree, baseline, 1),
 		rateGoal(leaseGet, 1, coorddThree, baseline, 0.95),
@@ -84,7 +84,7 @@ func latencyGoals() []goal {
 		{"SET -P 1, 50 clients, during snapshots of 1,000,000 keys", "p99.9", 20, true, asMillis, func(r *report) []float64 {
 			return r.whileSaving(slices.Index(quantiles[:], 0.999))
 		}},
-		{"SET, a lone client, to two fdatasync and one round trip", "p50 / their medians", 3, true, asRatio, func(r *report) []float64 {
+		{"SET, a single client, to two fdatasync and one round trip", "p50 / their medians", 3, true, asRatio, func(r *report) []float64 {
 			least := r.leastWrite()
 			return r.results.column(cell{loneClient, 1, coorddThree}, func(s sample) float64 { return s.p50Millis / least })
 		}},
@@ -147,9 +147,9 @@ func failoverGoals() []goal {
 
 // renderGoals writes the table of what is wanted and what was reached.
 func (r *report) renderGoals(b *bytes.Buffer) {
-	fmt.Fprintf(b, "## Goals\n\nOf coordd with three nodes, its leader asked, where nothing else is said. Measured is the median over the rounds,\n"+
-		"each compared with itself; in brackets, how far the rounds lie apart. Under load were %s in all.\n\n"+
-		"| | figure | wanted | measured | |\n| --- | --- | ---: | ---: | --- |\n", r.results.loaded.Round(time.Second))
+	fmt.Fprintf(b, "## Goals\n\nRequests go to the leader of three nodes unless noted. Values are medians of per-round results, with the spread\n"+
+		"between rounds in parentheses. Load ran for %s in all.\n\n"+
+		"| | metric | target | measured | |\n| --- | --- | ---: | ---: | --- |\n", r.results.loaded.Round(time.Second))
 	for _, g := range goals() {
 		values := g.values(r)
 		value := median(values)

@@ -31,14 +31,14 @@ type growth struct {
 const pointTime = 2 * time.Second
 
 var growths = []growth{
-	{"clients", "Clients", "SET and GET at the leader of three nodes, one request of each client at a time.", 3 * time.Minute, growClients},
+	{"clients", "Clients", "SET and GET at the leader of three nodes, without pipelining.", 3 * time.Minute, growClients},
 	{"values", "Size of values", "SET and GET of 100 keys at the leader of three nodes, 50 clients.", 3 * time.Minute, growValues},
-	{"keys", "Keys", "SET by 50 clients at the leader of three nodes that hold so many keys of 16 bytes with values of 16, and the same while\n" +
-		"all three take snapshots. Memory is what the leader has grown by.", 10 * time.Minute, growKeys},
-	{"groups", "Groups", "SET and GET at one of three nodes that share so many groups and lead about as many each, 50 clients.", 3 * time.Minute, growGroups},
+	{"keys", "Keys", "SET by 50 clients at the leader of three nodes, by number of keys (16-byte keys and values), without and\n" +
+		"with snapshots. Memory is the leader's growth.", 10 * time.Minute, growKeys},
+	{"groups", "Groups", "SET and GET at one of three nodes by number of groups, with leaders spread evenly, 50 clients.", 3 * time.Minute, growGroups},
 	{"nodes", "Nodes", "SET and GET at the leader, 50 clients.", 3 * time.Minute, growNodes},
-	{"blocked", "Blocked clients", "So many clients wait in BLPOP at the leader of three nodes, each for a list of its own. SET by 50 other clients meanwhile,\n" +
-		"and how long it takes from an LPUSH until the client that waits has the element.", 4 * time.Minute, growBlocked},
+	{"blocked", "Blocked clients", "Clients block in BLPOP on separate lists at the leader of three nodes, while 50 others send SET. Wake latency\n" +
+		"runs from an LPUSH until the blocked client has the element.", 4 * time.Minute, growBlocked},
 }
 
 // names of all series.
@@ -69,9 +69,9 @@ func chosenGrowths(names string) ([]growth, error) {
 // is told of with what it has.
 func measureGrowth(ctx context.Context, chosen []growth, page *report, dir, binary, chartDir string) ([]byte, error) {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "# How cost grows\n\nMeasured by `make bench-scale` on %s.\n\n"+
-		"All servers and the load share one machine, and the load is a loop of bench's own. Every point is measured once, for\n"+
-		"%s: a step between two neighbours may be chance, a bend over several is not.\n\n", page.date.Format(time.DateOnly), pointTime)
+	fmt.Fprintf(&b, "# Scaling results\n\nMeasured by `make bench-scale` on %s.\n\n"+
+		"All servers and the load share one machine, and the load generator is bench's own. Every point is measured once, for\n"+
+		"%s: trust trends over several points, not single steps.\n\n", page.date.Format(time.DateOnly), pointTime)
 	page.renderMachine(&b)
 	var failed []error
 	for _, g := range chosen {
@@ -140,7 +140,7 @@ func (c *curves) run(ctx context.Context, p *curvePoint, name, addr string, clie
 }
 
 // costExtras are the columns of runCosted: the constants of docs/SCALE.md.
-var costExtras = []extra{{"processor of the node asked", "us a SET", "%.1f"}, {"processor of each other node", "us a SET", "%.1f"}, {"SETs", "an entry", "%.1f"}}
+var costExtras = []extra{{"CPU of the receiving node", "us per SET", "%.1f"}, {"CPU of each other node", "us per SET", "%.1f"}, {"SETs", "per entry", "%.1f"}}
 
 // runCosted is run, and keeps what it has cost the nodes.
 func (c *curves) runCosted(ctx context.Context, p *curvePoint, name string, to target, clients, depth int, steps []step) error {
@@ -174,7 +174,7 @@ func (c *curves) keep(p *curvePoint, name string, s sample) {
 func (c *curves) render(b *bytes.Buffer, text string, failed error) {
 	fmt.Fprintf(b, "## %s\n\n%s\n\n| |", c.title, text)
 	for _, name := range c.loads {
-		fmt.Fprintf(b, " %s a second | p50, ms | p99, ms | p99.9, ms |", name)
+		fmt.Fprintf(b, " %s per second | p50, ms | p99, ms | p99.9, ms |", name)
 	}
 	for _, e := range c.extras {
 		fmt.Fprintf(b, " %s, %s |", e.name, e.unit)
@@ -225,7 +225,7 @@ type curvePicture struct {
 // pictures are those of the rates, of the latencies, and one for each extra.
 func (c *curves) pictures() []curvePicture {
 	axis := strings.ToLower(c.title)
-	rates := chart.Lines{Title: c.title + ": operations a second", XLabel: axis, YLabel: "a second", LogX: true, XTicks: c.ticks()}
+	rates := chart.Lines{Title: c.title + ": operations per second", XLabel: axis, YLabel: "per second", LogX: true, XTicks: c.ticks()}
 	latency := chart.Lines{Title: c.title + ": latency", XLabel: axis, YLabel: "ms", LogX: true, LogY: true, XTicks: c.ticks()}
 	for _, name := range c.loads {
 		rates.Series = append(rates.Series, c.line(name, func(p curvePoint) float64 { return p.sampleOr(name).perSecond }))

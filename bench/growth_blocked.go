@@ -18,7 +18,7 @@ const (
 
 // growBlocked keeps the clients of a point for the next, which has more.
 func growBlocked(ctx context.Context, c *curves, dir, binary string) error {
-	c.extras = []extra{{"wake, p50", "ms", "%.2f"}, {"wake, p99", "ms", "%.2f"}, {"resident", "kB a client", "%.1f"}}
+	c.extras = []extra{{"wake, p50", "ms", "%.2f"}, {"wake, p99", "ms", "%.2f"}, {"resident", "kB per client", "%.1f"}}
 	return withCluster(ctx, dir, binary, 3, func(sys *system, leader int) error {
 		node := sys.nodes[leader]
 		var waiting []*resp.Client

@@ -60,7 +60,7 @@ func growClients(ctx context.Context, c *curves, dir, binary string) error {
 const valueKeys = 100
 
 func growValues(ctx context.Context, c *curves, dir, binary string) error {
-	c.extras = []extra{{"SET", "MB a second", "%.1f"}, {"GET", "MB a second", "%.1f"}}
+	c.extras = []extra{{"SET", "MB per second", "%.1f"}, {"GET", "MB per second", "%.1f"}}
 	return withCluster(ctx, dir, binary, 3, func(sys *system, leader int) error {
 		addr := sys.nodes[leader].addr
 		for _, size := range []int{16, 128, 1 << 10, 8 << 10, 64 << 10, 256 << 10, 1 << 20} {
@@ -109,7 +109,7 @@ const (
 )
 
 func growKeys(ctx context.Context, c *curves, dir, binary string) error {
-	c.extras = []extra{{"resident", "bytes a key", "%.0f"}, {"counted by itself", "bytes a key", "%.0f"}, {"snapshot", "s", "%.2f"}}
+	c.extras = []extra{{"resident", "bytes per key", "%.0f"}, {"self-reported", "bytes per key", "%.0f"}, {"snapshot", "s", "%.2f"}}
 	return withCluster(ctx, dir, binary, 3, func(sys *system, leader int) error {
 		addr := sys.nodes[leader].addr
 		emptyResident, emptyUsed, err := memoryAtRest(ctx, sys.nodes[leader])
@@ -131,7 +131,7 @@ func growKeys(ctx context.Context, c *curves, dir, binary string) error {
 			}
 			p := c.add(float64(n), countName(n))
 			if n >= weighableKeys {
-				p.extras["resident"], p.extras["counted by itself"] = (resident-emptyResident)/float64(n), (used-emptyUsed)/float64(n)
+				p.extras["resident"], p.extras["self-reported"] = (resident-emptyResident)/float64(n), (used-emptyUsed)/float64(n)
 			}
 			if err := c.run(ctx, p, "SET", addr, clients, 1, set); err != nil {
 				return err

@@ -53,7 +53,7 @@ func TestGrowthIsWritten(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	for _, want := range []string{
-		"## Good things\n\nAs many as there are.\n\n| | SET a second | p50, ms | p99, ms | p99.9, ms | weight, kg |\n| ---: | ---: | ---: | ---: | ---: | ---: |\n",
+		"## Good things\n\nAs many as there are.\n\n| | SET per second | p50, ms | p99, ms | p99.9, ms | weight, kg |\n| ---: | ---: | ---: | ---: | ---: | ---: |\n",
 		"| 0 B | 0 | 1.00 | 2.00 | 0.00 | - |\n| 10 B | 10000 | 1.00 | 2.00 | 0.00 | 5.0 |\n",
 		"![Good things: weight](charts/scale-good-1.svg)\n",
 		"| 1 | 7 | 0.00 | 0.00 | 0.00 |\n\nFailed: the server has ended\n",

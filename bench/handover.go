@@ -33,7 +33,7 @@ type lockWay struct {
 
 var lockWays = []lockWay{
 	{
-		name: "Redis, 2 replicas: SET NX PX, asked again every 5 ms", system: redisReplicas, acquire: pollSetNX,
+		name: "Redis, 2 replicas: SET NX PX, polled every 5 ms", system: redisReplicas, acquire: pollSetNX,
 		release: func(owner string) []string {
 			return []string{"EVALSHA", compareAndDelete.sha, "1", handoverKey, owner}
 		},

@@ -30,13 +30,13 @@ const (
 )
 
 // loneClient is the job whose latency is held against the disk and the network.
-const loneClient = "SET, a lone client"
+const loneClient = "SET, a single client"
 
 var jobs = []job{
 	{name: "LOCK + UNLOCK", clients: clients, depths: depths, share: 5, redis: setNX, coordd: lockAndUnlock, etcd: "lock"},
 	{name: "RESERVE + ACK", clients: clients, depths: depths, share: 5, redis: moveAndRemove, coordd: reserveAndAck, fill: fillQueue},
 	{name: "EVAL compare-and-delete", clients: clients, depths: depths, share: 5, redis: evalDelete, coordd: evalDelete, fill: fillLeases},
-	{name: "SET, one value a request", clients: clients, depths: depths[:1], share: 2, redis: set, coordd: set, etcd: "set"},
+	{name: "SET, one value per request", clients: clients, depths: depths[:1], share: 2, redis: set, coordd: set, etcd: "set"},
 	{name: loneClient, clients: 1, depths: depths[:1], share: 20, redis: set, coordd: set, etcd: "set"},
 }
 

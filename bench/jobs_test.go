@@ -21,7 +21,7 @@ func TestJobs(t *testing.T) {
 		}
 	}
 	if !names[loneClient] {
-		t.Error("the lone client is not measured")
+		t.Error("the single client is not measured")
 	}
 	for _, way := range lockWays {
 		if !slices.Contains(columns, way.system) {

@@ -177,7 +177,7 @@ func (r *report) measurePhases(ctx context.Context, dir, binary string) {
 		}},
 		{"1,000,000 keys", func(dir string) (err error) { r.large, err = measureLarge(ctx, dir, binary); return err }},
 		{"snapshots and 50 clients", func(dir string) (err error) { r.crowd, err = measureCrowd(ctx, dir, binary); return err }},
-		{"snapshots and a lone client", func(dir string) (err error) { r.pauses, err = measurePauses(ctx, dir, binary); return err }},
+		{"snapshots and a single client", func(dir string) (err error) { r.pauses, err = measurePauses(ctx, dir, binary); return err }},
 	} {
 		began, phaseDir := time.Now(), filepath.Join(dir, "phase")
 		if err := phase.run(phaseDir); err != nil {

@@ -13,31 +13,20 @@ var reasons = map[string]string{
 	"INCR -P 16, to " + baseline:  manyPerTrip + "; INCR looks its key up twice",
 	"LPUSH -P 16, to " + baseline: manyPerTrip,
 	"RPOP -P 16, to " + baseline:  manyPerTrip,
-	"SADD -P 16, to " + baseline: manyPerTrip + "; most members are there already, which Redis neither logs nor sends on, and coordd finds out " +
-		"when it applies what is in the log",
+	"SADD -P 16, to " + baseline:  manyPerTrip + "; coordd also logs additions of existing members",
 
-	"SET -P 1, to " + uhahaThree: "both have their entries from hashicorp/raft and pack what waits into one, so both pay for the same chain of syncs, messages and " +
-		"goroutines, which is most of a SET here, on the same two cores",
+	"SET -P 1, to " + uhahaThree:  "both batch into hashicorp/raft, whose per-entry cost dominates",
 	"SET -P 16, to " + uhahaThree: manyPerTrip,
 
-	"SET -P 1, 50 clients, during snapshots of 1,000,000 keys": "a part of it is there without snapshots (below); the rest comes of three nodes that write theirs " +
-		"at the same time, to the disk and on the cores that the log and the load need, too",
+	"SET -P 1, 50 clients, during snapshots of 1,000,000 keys": "three simultaneous snapshots share the disk and cores with the load",
 
-	"SET, a lone client, to two fdatasync and one round trip": "one SET wakes some forty threads on three nodes, one after another, and on two processors " +
-		"that takes longer than such quick disks; it is within the goal when the machine's other guests are quiet (0.7 ms, 2.0 to 2.5 times)",
+	"SET, a single client, to two fdatasync and one round trip": "a SET wakes about forty threads in sequence, which is slow on a busy host",
 
-	"SET, one value a request -P 1, to " + etcdThree: "the processors bound coordd here as in SET -P 1, and etcd hardly: its clients wait for its disks. " +
-		"What would lift SET -P 1 would lift this",
+	"SET, one value per request -P 1, to " + etcdThree: "coordd is CPU-bound here, while etcd mostly waits for its disks",
 
-	"GET -P 1, to " + baseline: "nothing is answered before a majority was asked, with one small message for all that wait, while Redis answers at once. That, and two " +
-		"hand-overs between goroutines for each GET, take 1.6 times Redis's processor time on the leader, and some on the others. " +
-		"redcon alone, with the same answer to everybody, reaches 0.74 of Redis (NOTES.md)",
-	"GET -P 16, to " + baseline: "processor time of the leader, twice Redis's: beside the round of confirmation each GET is checked before it is parsed, " +
-		"passes the gates, finds its slot and its group, and reads under a lock in a tree of keys where Redis has a hash table. redcon alone, with the same answer to " +
-		"everybody, reaches 0.67 of Redis (NOTES.md)",
-	leaseGet + " -P 1, to " + baseline: "nobody is asked here. What is left is a goroutine for each client, which the scheduler wakes for each request; Redis has one " +
-		"loop for all. Go's network poller and scheduler are a quarter of the leader's time. In a longer comparison redcon alone had 0.74 of Redis, and this " +
-		"row 0.75 (NOTES.md)",
+	"GET -P 1, to " + baseline:         "a quorum check per batch and two goroutine handoffs per GET, on top of redcon's cost",
+	"GET -P 16, to " + baseline:        "a quorum check, validation, routing and a trie lookup, on top of redcon's cost",
+	leaseGet + " -P 1, to " + baseline: "a goroutine per client: Go's poller and scheduler take a quarter of the leader's time",
 
 	pickRow + " -P 1, to " + baseline:              onePerTrip + ". The recipe is a script on the master alone; PICK runs on three nodes",
 	"LOCK + UNLOCK -P 1, to " + baseline:           onePerTrip + ". The recipe is a script on the master alone; LOCK and UNLOCK run on three nodes",
@@ -45,29 +34,21 @@ var reasons = map[string]string{
 }
 
 const (
-	onePerTrip = "two cores carry three nodes, the load, and what the host does for the disk. For one request coordd's three nodes together take 1.7 times the " +
-		"processor time that Redis and its replicas take (\"Processor time\"). A third of it belongs to the entry of the log that some 45 requests share: it is " +
-		"written and synced on every node, and passed along some ten goroutines on its way"
-	manyPerTrip = "entries hold some 600 commands, so what belongs to an entry counts little; but each node decodes and applies every command, at two thirds " +
-		"of what a whole replica of Redis costs, and the leader checks, queues and packs it before (\"Processor time\"). Two cores carry all of them"
+	onePerTrip  = "per-entry CPU cost on shared cores ([notes](NOTES.md#what-limits-throughput))"
+	manyPerTrip = "all three nodes decode and apply every command on shared cores"
 )
 
 // knees explain, by the name of a series of growth, where its lines bend and why.
 var knees = map[string]string{
-	"clients": "Up to some 20 clients the chain of an entry decides, and every client more makes entries larger and each SET cheaper. From 50 on the\n" +
-		"two cores are full, and the rate grows as long as a SET gets cheaper still. With 100 most clients are in each entry, as they are back\n" +
-		"within the 2 ms for which it waits for clients in a loop; 200 are not, so half of them are in one entry and half in the next, and a\n" +
-		"SET costs more again. Beyond that each client has a goroutine, buffers and a socket of its own, which no longer fit into the\n" +
-		"processors' caches, at the leader and in the load alike. Rounds of confirmation, and so GETs, go the same way.",
-	"values": "From 8 kB on bytes decide, and requests no longer: the leader takes in each MB once and sends it twice, and three nodes write it\n" +
-		"to one disk. A value of a MB is new memory each time, in the nodes and in the load alike, and the system clears its pages first:\n" +
-		"perf shows most of the time there. A load that reads into one buffer (redis-benchmark) gets 1,000 such GETs a second.",
-	"keys": "Nothing bends but the time of a snapshot, which takes an eighth of a processor while others write, and goes by the number of keys.\n" +
-		"With 10^5 keys, what a process needs in any case is shared by few. With 10^7 the collector has a GB to go through on each node, beside\n" +
-		"the load: that is the most likely reason for the p99.9 during snapshots.",
-	"groups": "With G groups the same clients fill entries a G-th as large, and what an entry costs all nodes (bench/NOTES.md) is paid G times\n" +
-		"as often. On machines that share their cores groups can only cost.",
-	"nodes": "All nodes share two cores, so each one more takes its part of them: at -P 16, where a follower's work goes by commands. At -P 1 it goes by\n" +
-		"entries, which get larger, since each is under way for longer; one node alone has them back before half of the clients have come.",
-	"blocked": "Nothing bends: who waits costs memory and nothing else. The first point has the servers' first seconds in it.",
+	"clients": "Up to about 20 clients, entry latency is the limit and more clients make larger batches. From 50, both cores are busy.\n" +
+		"At 200, clients no longer return within the batch delay and split across two entries. Beyond that, per-connection\n" +
+		"state outgrows the CPU caches. Read batches behave the same way.",
+	"values": "From 8 kB, bandwidth is the limit: the leader sends each value twice and three nodes write to one disk. At 1 MB, perf\n" +
+		"shows mostly page clearing, in the load generator too; redis-benchmark reuses its buffer and reaches 1,000 GET/s.",
+	"keys": "Only snapshot time grows with the number of keys; snapshots are throttled under load. At 10^5 keys, fixed overhead\n" +
+		"inflates the memory per key. At 10^7, GC of a 1 GB heap is the likely cause of the p99.9 during snapshots.",
+	"groups": "With G groups, entries are G times smaller and their fixed cost is paid G times as often. On shared cores, more groups\n" +
+		"are always slower.",
+	"nodes":   "Each added node takes a share of the two cores. Its cost is mostly per command at -P 16 and per entry at -P 1.",
+	"blocked": "Blocked clients cost only memory. The first point includes server warm-up.",
 }

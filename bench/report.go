@@ -29,9 +29,9 @@ var columns = []string{redisAlone, redisReplicas, coorddOne, coorddThree, coordd
 // render writes the page as Markdown.
 func (r *report) render() []byte {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "# Figures\n\n")
+	fmt.Fprintf(&b, "# Benchmark results\n\n")
 	fmt.Fprintf(&b, "Measured by `make bench` on %s.\n\n", r.date.Format(time.DateOnly))
-	fmt.Fprintf(&b, "All servers and the load share one machine. %d clients, %d random keys, %d requests a measurement at\n"+
+	fmt.Fprintf(&b, "All servers and the load share one machine. %d clients, %d random keys, %d requests per measurement at\n"+
 		"-P 1 and %d at -P 16, %s, systems in turn; a figure is the median over the rounds.\n"+
 		"Every Redis has `appendfsync always`. Its replicas are asynchronous: a failover can lose what was acknowledged.\n"+
 		"coordd with three nodes acknowledges a write when two of them have it on disk, and its reads are linearizable.\n"+
@@ -73,18 +73,18 @@ func (r *report) renderMachine(b *bytes.Buffer) {
 		disk += " (in memory: nothing here was written to a disk)"
 	}
 	fmt.Fprintf(b, "| file system of the data | %s |\n", disk)
-	fmt.Fprintf(b, "| fdatasync of 512 bytes | median %s, 99 of 100 within %s |\n",
+	fmt.Fprintf(b, "| fdatasync of 512 bytes | median %s, p99 %s |\n",
 		micros(percentile(r.results.syncs, 0.5)), micros(percentile(r.results.syncs, 0.99)))
 	fmt.Fprintf(b, "| coordd | %s |\n| Redis | %s |\n| etcd | %s |\n| uhaha | %s |\n| Go | %s |\n\n", m.coordd, m.redis, m.etcd, m.uhaha, m.goVersion)
 }
 
 func (r *report) renderDepth(b *bytes.Buffer, depth int) {
-	fmt.Fprintf(b, "## -P %d\n\nRequests a second; in brackets, how far the rounds lie apart.\n\n", depth)
+	fmt.Fprintf(b, "## -P %d\n\nRequests per second; the spread between rounds is in parentheses.\n\n", depth)
 	all, shared := workloadNames()
 	r.renderTable(b, depth, columns, all, r.rate)
 	fmt.Fprintf(b, "Ratio to %s in the same round.\n\n", baseline)
 	r.renderTable(b, depth, columns, shared, func(id cell) string { return figure(r.results.ratio(id, baseline), "%.2f") })
-	fmt.Fprintf(b, "Latency in ms: half of the requests within, 99 of 100 within.\n\n")
+	fmt.Fprintf(b, "Latency in ms: p50, p99.\n\n")
 	r.renderTable(b, depth, columns, all, r.latency)
 }
 
@@ -125,7 +125,7 @@ func (r *report) renderTable(b *bytes.Buffer, depth int, columns, rows []string,
 }
 
 func (r *report) renderMemory(b *bytes.Buffer) {
-	fmt.Fprintf(b, "## Memory\n\nThe most that a process had resident during the run.\n\n| process | MB |\n| --- | ---: |\n")
+	fmt.Fprintf(b, "## Memory\n\nPeak RSS during the run.\n\n| process | MB |\n| --- | ---: |\n")
 	for _, row := range r.memory {
 		peak := math.NaN()
 		if row.bytes > 0 {

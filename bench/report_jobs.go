@@ -33,13 +33,13 @@ func etcdJobs() (names []string) {
 
 func (r *report) renderJobs(b *bytes.Buffer) {
 	fmt.Fprintf(b, "## Whole jobs\n\n"+
-		"Sent by a loop of bench's own, the same for coordd and Redis; an operation is the whole job. Redis does LOCK + UNLOCK\n"+
+		"One load generator drives coordd and Redis; an operation is the whole job. Redis does LOCK + UNLOCK\n"+
 		"by SET NX PX and a compare-and-delete by EVALSHA, RESERVE + ACK by BLMOVE and LREM; every EVAL compare-and-delete\n"+
 		"finds its key and deletes it. etcd has its default settings and is driven by its own Go client, clientv3, with a\n"+
 		"connection per client, to the leader; it does LOCK + UNLOCK by concurrency.Mutex.\n\n")
 	for _, depth := range depths {
 		names := jobsAt(depth)
-		fmt.Fprintf(b, "Operations a second at -P %d; in brackets, how far the rounds lie apart.\n\n", depth)
+		fmt.Fprintf(b, "Operations per second at -P %d; the spread between rounds is in parentheses.\n\n", depth)
 		r.renderTable(b, depth, jobColumns, names, r.rate)
 		fmt.Fprintf(b, "Ratio to %s in the same round.\n\n", baseline)
 		r.renderTable(b, depth, jobColumns, names, func(id cell) string { return figure(r.results.ratio(id, baseline), "%.2f") })
@@ -47,7 +47,7 @@ func (r *report) renderJobs(b *bytes.Buffer) {
 			fmt.Fprintf(b, "Ratio to %s in the same round.\n\n", etcdThree)
 			r.renderTable(b, depth, jobColumns, etcdJobs(), func(id cell) string { return figure(r.results.ratio(id, etcdThree), "%.2f") })
 		}
-		fmt.Fprintf(b, "Latency in ms: half of the operations within, 99 of 100 within.\n\n")
+		fmt.Fprintf(b, "Latency in ms: p50, p99.\n\n")
 		r.renderTable(b, depth, jobColumns, names, r.latency)
 	}
 	r.renderLone(b)
@@ -57,19 +57,19 @@ func (r *report) renderJobs(b *bytes.Buffer) {
 // renderLone holds one client's write against what it has to wait for.
 func (r *report) renderLone(b *bytes.Buffer) {
 	sync, trip, least := millis(percentile(r.results.syncs, 0.5)), millis(percentile(r.results.trips, 0.5)), r.leastWrite()
-	fmt.Fprintf(b, "Half of the fdatasync calls took less than %.3f ms, half of the loopback round trips less than %.3f ms. A write on three\n"+
-		"nodes has to wait for two and one of them: %.3f ms.", sync, trip, least)
+	fmt.Fprintf(b, "The median fdatasync took %.3f ms and the median loopback round trip %.3f ms. A write on three\n"+
+		"nodes needs two syncs and one round trip: %.3f ms.", sync, trip, least)
 	p50 := median(r.results.column(cell{loneClient, 1, coorddThree}, func(s sample) float64 { return s.p50Millis }))
 	if ratio := p50 / least; !math.IsNaN(ratio) && !math.IsInf(ratio, 0) {
-		fmt.Fprintf(b, " A lone client's SET on %s takes %.1f times that.", coorddThree, ratio)
+		fmt.Fprintf(b, " A single client's SET on %s takes %.1f times that.", coorddThree, ratio)
 	}
 	fmt.Fprintf(b, "\n\n")
 }
 
 func (r *report) renderHandover(b *bytes.Buffer) {
-	fmt.Fprintf(b, "## Hand-over of a lock\n\n%d clients want one lock, and each wants it again as soon as it has released it. Timed is\n"+
-		"from one client's release until the next knows that it has the lock; hand-overs a second are one by the mean of it.\n\n"+
-		"| | hand-overs a second | p50, ms | p99, ms |\n| --- | ---: | ---: | ---: |\n", handoverWaiters)
+	fmt.Fprintf(b, "## Lock handoff\n\n%d clients contend for one lock in a loop. Latency runs from one client's release until the next\n"+
+		"client learns of its grant; the rate is the inverse of the mean.\n\n"+
+		"| | handoffs per second | p50, ms | p99, ms |\n| --- | ---: | ---: | ---: |\n", handoverWaiters)
 	for _, name := range handoverRows() {
 		id := cell{handover, 1, name}
 		p50 := r.results.column(id, func(s sample) float64 { return s.p50Millis })

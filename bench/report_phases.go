@@ -14,9 +14,9 @@ func (r *report) renderFailovers(b *bytes.Buffer) {
 	if r.failovers == nil {
 		return
 	}
-	fmt.Fprintf(b, "## The leader is killed\n\nkill -9 of the leader of three nodes with default settings, while one client writes through another node. Timed is from\n"+
-		"the kill until a write that was sent after it is acknowledged. The kernel closes what a killed process had open, so the\n"+
-		"others hear of it sooner than of a machine that loses power.\n\n| trial | s |\n| --- | ---: |\n")
+	fmt.Fprintf(b, "## Failover\n\nkill -9 of the leader of three nodes with default settings, while one client writes through another node. Time runs from\n"+
+		"the kill until a later write is acknowledged. The kernel closes a killed process's sockets, so peers notice this\n"+
+		"sooner than a power loss.\n\n| trial | s |\n| --- | ---: |\n")
 	for i, d := range r.failovers {
 		fmt.Fprintf(b, "| %d | %.2f |\n", i+1, d.Seconds())
 	}
@@ -28,10 +28,9 @@ func (r *report) renderLarge(b *bytes.Buffer) {
 	if r.large == nil {
 		return
 	}
-	fmt.Fprintf(b, "## %d small strings\n\nKeys and values of 16 bytes, set one by one. Memory is what the process has grown by, a while after the last write;\n"+
-		"in brackets, what the server counts itself; that of coordd has garbage in it, as Go has between two collections. A restart is from the start of the process until it answers that it has\n"+
-		"all keys; it was stopped in order before. Redis loads its append-only file, which it had rewritten by itself as often\n"+
-		"as it does by default.\n\n| | bytes a key | restart, s |\n| --- | ---: | ---: |\n", largeKeys)
+	fmt.Fprintf(b, "## %d small strings\n\nKeys and values of 16 bytes, set one by one. Memory is RSS growth shortly after the last write. The server's own\n"+
+		"count is in parentheses; coordd's includes uncollected garbage. Restart time runs from process start, after a clean\n"+
+		"shutdown, until all keys are served. Redis loads its AOF, with default rewrite settings.\n\n| | bytes per key | restart, s |\n| --- | ---: | ---: |\n", largeKeys)
 	for _, row := range r.large {
 		fmt.Fprintf(b, "| %s | %.0f (%.0f) | %s |\n", row.name, row.resident, row.used,
 			figure(median(row.restarts), "%.2f")+ifKnown(spread(row.restarts)*100, " (%.0f %%)"))
@@ -47,8 +46,8 @@ func (r *report) renderCrowd(b *bytes.Buffer) {
 	for _, q := range quantiles[2:] {
 		heads = append(heads, quantileName(q))
 	}
-	fmt.Fprintf(b, "## 50 clients while snapshots are taken\n\nSET at the leader of three nodes that hold %d keys, for %s; in turn while they take no snapshots and while all\n"+
-		"three take one after another. Latency in ms.\n\n| snapshots | each took, s | SET a second | %s |\n| ---: | ---: | ---: |%s\n",
+	fmt.Fprintf(b, "## 50 clients while snapshots are taken\n\nSET at the leader of three nodes that hold %d keys, for %s; alternately without snapshots and with\n"+
+		"continuous snapshots on all three. Latency in ms.\n\n| snapshots | each took, s | SET per second | %s |\n| ---: | ---: | ---: |%s\n",
 		pauseSize, crowdTime, strings.Join(heads, " | "), strings.Repeat(" ---: |", len(heads)))
 	for _, row := range r.crowd {
 		fmt.Fprintf(b, "| %d | %s | %.0f |", len(row.saves), figure(median(row.saves), "%.2f"), row.perSecond)

@@ -33,12 +33,12 @@ func testReport() *report {
 func TestRender(t *testing.T) {
 	page := string(testReport().render())
 	for _, want := range []string{
-		"# Figures\n",
+		"# Benchmark results\n",
 		"Measured by `make bench` on 2026-11-21.",
-		"1000 requests a measurement at\n-P 1 and 10000 at -P 16, 2 rounds,",
+		"1000 requests per measurement at\n-P 1 and 10000 at -P 16, 2 rounds,",
 		"| CPU | Some CPU, 2 cores |\n",
 		"| file system of the data | ext4 |\n",
-		"| fdatasync of 512 bytes | median 200 us, 99 of 100 within 300 us |\n",
+		"| fdatasync of 512 bytes | median 200 us, p99 300 us |\n",
 		"| | Redis | Redis, 2 replicas | coordd, 1 node | coordd, 3 nodes | coordd, 3 nodes, through a follower | uhaha kvdb, 3 nodes |\n",
 		"| SET | - | 150000 (67 %) | - | 37500 (67 %) | - | - |\n",
 		"| SET | - | 1.00 | - | 0.25 | - | - |\n",
@@ -48,12 +48,12 @@ func TestRender(t *testing.T) {
 		"| LOCK + UNLOCK | - | 1.00 | - | 0.50 | - | 0.10 |\n",
 		"| LOCK + UNLOCK | - | 10.00 | - | 5.00 | - | 1.00 |\n",
 		"| Redis | 7.0.15 |\n| etcd | 3.4.23 |\n",
-		"nodes has to wait for two and one of them: 0.450 ms. A lone client's SET on coordd, 3 nodes takes 2.0 times that.\n",
+		"nodes needs two syncs and one round trip: 0.450 ms. A single client's SET on coordd, 3 nodes takes 2.0 times that.\n",
 		"| etcd, 3 nodes: concurrency.Mutex | 200 (0 %) | 4.00 | 9.00 |\n",
 		"| coordd, 1 node | 50 |\n| Redis | - |\n",
 		"| SET -P 1, to Redis, 2 replicas | rate / rate | >= 1.00 | 0.25 (0 %) | not reached: ",
-		"| SET, one value a request -P 1, to etcd, 3 nodes | rate / rate | >= 5.00 | - | not measured |\n",
-		"| SET, a lone client, to two fdatasync and one round trip | p50 / their medians | <= 3.00 | 2.00 (0 %) | reached |\n",
+		"| SET, one value per request -P 1, to etcd, 3 nodes | rate / rate | >= 5.00 | - | not measured |\n",
+		"| SET, a single client, to two fdatasync and one round trip | p50 / their medians | <= 3.00 | 2.00 (0 %) | reached |\n",
 		"| false elections under load | elections in a round | <= 0 | 0 | reached |\n",
 		"Under load were 1m30s in all.",
 	} {

@@ -48,7 +48,7 @@ var workloads = []workload{
 	{name: "LPUSH", test: "lpush"},
 	{name: "RPOP", test: "rpop"},
 	{name: "SADD", test: "sadd"},
-	{name: "LMOVE, a list turned on itself", args: []string{"LMOVE", ringKey, ringKey, "LEFT", "RIGHT"}},
+	{name: "LMOVE, rotating one list", args: []string{"LMOVE", ringKey, ringKey, "LEFT", "RIGHT"}},
 	{name: pickRow, args: []string{"PICK", poolKey}, recipe: []string{"EVALSHA", nextTurn.sha, "2", ringKey, turnKey}},
 	{name: "LOCK", args: []string{"LOCK", "lock:__rand_int__", "bench", "30000"}, own: true},
 	{name: "UNLOCK", args: []string{"UNLOCK", "lock:__rand_int__", "bench"}, own: true},
