@@ -43,22 +43,22 @@ func (c *Conn) explain(why error) {
 	switch fault, ok := why.(protocolError); {
 	case ok:
 		s.stat.protocolErrors.Add(1)
-		s.Log.Info("connection ended", "error", why, "client", c.id, "addr", c.RemoteAddr())
+		s.Log.Info("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 		c.Write(Error("ERR "+fault.Error()).Append(nil, RESP2))
 		_ = c.Flush() // it may have gone
 	case errors.Is(why, errWebRequest):
 		s.stat.protocolErrors.Add(1)
-		s.Log.Warn("connection ended", "error", why, "client", c.id, "addr", c.RemoteAddr())
+		s.Log.Warn("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 	case errors.Is(why, errQueryOverrun):
 		s.stat.overruns.Add(1)
-		s.Log.Warn("connection ended", "error", why, "client", c.id, "addr", c.RemoteAddr())
+		s.Log.Warn("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 	case errors.Is(why, errOutOfStep):
-		s.Log.Error("connection ended", "error", why, "client", c.id, "addr", c.RemoteAddr())
+		s.Log.Error("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 	case errors.Is(why, os.ErrDeadlineExceeded):
 		s.stat.idle.Add(1)
 	case why == nil || errors.Is(why, io.EOF):
 	default:
-		s.Log.Debug("connection ended", "error", why, "client", c.id)
+		s.Log.Debug("connection closed", "error", why, "client", c.id)
 	}
 }
 
@@ -78,7 +78,7 @@ func (c *Conn) closeSession() {
 // panicked ends this connection, and only this, after a panic on its goroutine.
 func (c *Conn) panicked(v any) {
 	c.server.stat.panics.Add(1)
-	c.server.Log.Error("panic while serving a client: its connection is ended",
+	c.server.Log.Error("panic while serving a client: connection closed",
 		"panic", v, "client", c.id, "addr", c.RemoteAddr(), "stack", string(debug.Stack()))
 	c.Kill()
 	c.watch.setServing(false)

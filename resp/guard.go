@@ -38,8 +38,8 @@ type guard struct {
 }
 
 var (
-	errQueryOverrun = errors.New("query buffer over its limit")
-	errOutOfStep    = errors.New("redcon did not deliver what it was given")
+	errQueryOverrun = errors.New("query buffer limit exceeded")
+	errOutOfStep    = errors.New("parser out of sync with validated input")
 )
 
 // filler makes redcon give memory back. Its buffer doubles until a batch fits,

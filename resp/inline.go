@@ -25,7 +25,7 @@ func appendInline(dst, line []byte) ([]byte, error) {
 
 // errWebRequest is about a request that somebody's page may have had a browser send to
 // this machine, with commands in its body.
-var errWebRequest = errors.New("HTTP request: what it carries may be commands from a web page")
+var errWebRequest = errors.New("HTTP request: possible cross-protocol attack")
 
 // isWebRequest knows a line of HTTP by its first word. Redis ends a connection at the
 // same two.

@@ -38,7 +38,7 @@ func (l *listener) backOff(err error) bool {
 	const least, most = 5 * time.Millisecond, time.Second
 	l.pause = min(max(2*l.pause, least), most)
 	l.server.stat.acceptErrors.Add(1)
-	l.server.Log.Warn("a connection could not be accepted", "error", err, "pause", l.pause)
+	l.server.Log.Warn("accept failed", "error", err, "pause", l.pause)
 	timer := time.NewTimer(l.pause)
 	defer timer.Stop()
 	select {

@@ -50,7 +50,7 @@ func (c *Conn) Write(p []byte) {
 // overrun ends the connection of a client that does not read what it gets.
 func (c *Conn) overrun() {
 	c.server.stat.overruns.Add(1)
-	c.server.Log.Warn("client does not read what it is sent: connection ended", "client", c.id, "addr", c.RemoteAddr())
+	c.server.Log.Warn("connection closed: client output buffer limit exceeded", "client", c.id, "addr", c.RemoteAddr())
 	c.Kill()
 }
 
