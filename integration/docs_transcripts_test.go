@@ -1,0 +1,54 @@
+package integration
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/commands"
+	"coordd/integration/cluster"
+)
+
+var (
+	// docTranscript is a fenced block of "> command" lines and redis-cli's output.
+	docTranscript = regexp.MustCompile("(?ms)^```redis\n(.*?)^```$")
+	// remainingTime is a reply field whose value depends on how fast the test runs.
+	remainingTime = regexp.MustCompile(`("(?:ttl|up-in|next-ms)"\n *\d+\) \(integer\) )[1-9]\d*`)
+)
+
+// Each transcript gets a new server, so its tokens and tickets are reproducible.
+// Transcripts must use TTLs of minutes, which a slow machine does not outlast.
+func TestDocsTranscripts(t *testing.T) {
+	t.Parallel()
+	for name, text := range markdownPages(t) {
+		for _, block := range docTranscript.FindAllStringSubmatch(text, -1) {
+			t.Run(name, func(t *testing.T) { replayDocTranscript(t, block[1]) })
+		}
+	}
+}
+
+func replayDocTranscript(t *testing.T, want string) {
+	node := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	var got strings.Builder
+	for line := range strings.Lines(want) {
+		if command, ok := strings.CutPrefix(line, "> "); ok {
+			got.WriteString(line)
+			got.WriteString(tool(t, node, time.Minute, "", "redis-cli", strings.Fields("--no-raw "+command)...))
+		}
+	}
+	if remainingTime.ReplaceAllString(got.String(), "$1") != remainingTime.ReplaceAllString(want, "$1") {
+		t.Errorf("redis-cli printed:\n%s\nthe page shows:\n%s", &got, want)
+	}
+}
+
+func TestDocsCoverCoordinationCommands(t *testing.T) {
+	page := markdownPages(t)["docs/COMMANDS.md"]
+	examples := strings.Join(docTranscript.FindAllString(page, -1), "")
+	for _, spec := range commands.Coordination.Specs {
+		name := strings.ToUpper(spec.Name)
+		if !strings.Contains(page, "\n"+name+" ") || !strings.Contains(examples, "\n> "+name+" ") {
+			t.Errorf("docs/COMMANDS.md needs the syntax and an example of %s", name)
+		}
+	}
+}
