@@ -53,7 +53,7 @@ func TestHandoverCountsEachChange(t *testing.T) {
 		if n := grants.Load(); n < handoverWaiters+requests || n > 2*handoverWaiters+requests {
 			t.Errorf("%s: %d grants", way.name, n)
 		}
-		if polls := refused.Load() > 0; polls != strings.Contains(way.name, "again") {
+		if polls := refused.Load() > 0; polls != strings.Contains(way.name, "polled") {
 			t.Errorf("%s: %d times refused", way.name, refused.Load())
 		}
 	}

@@ -55,7 +55,7 @@ func TestRender(t *testing.T) {
 		"| SET, one value per request -P 1, to etcd, 3 nodes | rate / rate | >= 5.00 | - | not measured |\n",
 		"| SET, a single client, to two fdatasync and one round trip | p50 / their medians | <= 3.00 | 2.00 (0 %) | reached |\n",
 		"| false elections under load | elections in a round | <= 0 | 0 | reached |\n",
-		"Under load were 1m30s in all.",
+		"Load ran for 1m30s in all.",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)

@@ -46,6 +46,7 @@ var seenTable = regexp.MustCompile(`(?m)^<!-- seen: (\S+) -->\n((?:\|.*\n)*)`)
 
 // COORDD_NO_REDIS=1 leaves it out.
 func TestWhy(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	if os.Getenv("COORDD_NO_REDIS") == "1" {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
