@@ -137,9 +137,11 @@ func (h *Hub) await(changes []*change) {
 	defer late.Stop()
 	select {
 	case <-all:
+		return
 	case <-late.C:
-		for _, one := range changes {
-			one.part.force(one)
-		}
+	case <-changes[0].part.ctx.Done(): // the hub is closed, so nothing more is counted
+	}
+	for _, one := range changes {
+		one.part.force(one)
 	}
 }

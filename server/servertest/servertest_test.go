@@ -53,3 +53,24 @@ func TestWholeClusterRestartsOneByOne(t *testing.T) {
 		t.Errorf("leader %s is not in %v", addr, cluster.Addrs())
 	}
 }
+
+func TestKillEndsCommandsThatWaitForALeader(t *testing.T) {
+	cluster := servertest.StartCluster(t, 2, servertest.WithSetting("request-timeout", "2m"))
+	cluster.Nodes[1].Kill()
+	for _, command := range []string{"SUBSCRIBE news", "BLPOP list 0", "SET k v", "GET k"} {
+		conn, err := cluster.Nodes[0].Dial(t.Context(), "", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		if _, err := conn.Write([]byte(command + "\r\n")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	time.Sleep(200 * time.Millisecond) // lets the commands start; the test passes either way
+	began := time.Now()
+	cluster.Nodes[0].Kill()
+	if time.Since(began) > time.Minute {
+		t.Error("Kill waited for request-timeout")
+	}
+}
