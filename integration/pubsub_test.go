@@ -313,6 +313,12 @@ func TestSentinelEvents(t *testing.T) {
 			}
 			return nil
 		})
+		cluster.Poll(t, cluster.LeaderWithin, n.Name+" to know both replicas", func() error {
+			if reply, err := cluster.Do(n.Addr, "SENTINEL", "REPLICAS", masterName); err != nil || len(reply.Elems) != 2 {
+				return fmt.Errorf("%+v %v", reply, err)
+			}
+			return nil
+		})
 		subs = append(subs, subscribe(t, n, "+switch-master", "+slave"))
 	}
 	old.Kill(t)
@@ -321,6 +327,10 @@ func TestSentinelEvents(t *testing.T) {
 	for i, sub := range subs {
 		sub.Timeout = cluster.LeaderWithin
 		m, err := sub.Receive()
+		// Events lag the topology, so the old master's replicas may still be announced.
+		for err == nil && m.Elems[1].Str == "+slave" && strings.HasSuffix(m.Elems[2].Str, " @ "+masterName+" "+words(old)) {
+			m, err = sub.Receive()
+		}
 		if want := masterName + " " + words(old) + " " + words(master); err != nil || m.Elems[1].Str != "+switch-master" || m.Elems[2].Str != want {
 			t.Fatalf("subscriber %d: %+v %v, want +switch-master %s", i, m, err, want)
 		}
