@@ -29,19 +29,19 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd integration/apidiff integration/clients/go
 
-# Packages that start server processes. They run one at a time because some measure time,
-# and uncached because go test cannot see that the server's source has changed.
+# Packages that start server processes. They run uncached because go test cannot see that
+# the server's source has changed.
 PROCESS_PACKAGES = ./integration/... ./examples/... ./client/...
 UNIT_PACKAGES = $$(comm -23 <(go list ./... | sort) <(go list $(PROCESS_PACKAGES) | sort))
 
 # Parallel tests mostly wait, so four fit on two cores. "make check" runs vet.
 GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 
-# $(call run-tests,FLAGS) tests both sets of packages, even if the first fails.
-run-tests = passed=true; \
-	$(GO_TEST) $(1) $(UNIT_PACKAGES) || passed=false; \
-	$(GO_TEST) $(1) -p 1 -count=1 $(PROCESS_PACKAGES) || passed=false; \
-	$$passed
+# $(call run-tests,FLAGS) tests both sets of packages at once: one mostly computes while
+# the other mostly waits.
+run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
+	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
+	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
 .PHONY: bench bench-quick bench-scale bench-micro test-deps redis redis-conda etcd
