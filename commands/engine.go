@@ -103,7 +103,7 @@ func (e *Engine) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte
 		replies[i] = arena[from:to:to]
 		from = to
 	}
-	return replies, Effects{Index: index, Now: root.Now(), Touched: root.Touched(), Emitted: core.ExpiryEvents(root.Emitted(), EventClass(root.Wanted()))}
+	return replies, Effects{Index: index, Now: e.store.Time(), Touched: root.Touched(), Emitted: core.ExpiryEvents(root.Emitted(), EventClass(root.Wanted()))}
 }
 
 // forgetArgs lets go of the last arguments, which alias their entry, and of

@@ -77,7 +77,7 @@ func failingConfig(t *testing.T) (Config, func(n *testNode, cause string)) {
 
 func TestFailStopOnStateMachineErrors(t *testing.T) {
 	for cause, trigger := range map[string]func(*Group) error{
-		"Apply":               (*Group).tick,
+		"Apply":               func(g *Group) error { return g.commit(entry{kind: tickEntry}) },
 		"Freeze":              (*Group).Snapshot,
 		"WriteTo":             (*Group).Snapshot,
 		"Hash":                (*Group).Checkpoint,

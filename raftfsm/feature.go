@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A group's feature version determines what its log entries mean and which entry and
@@ -114,7 +115,12 @@ func (g *Group) raiseFeatureVersion(s survey) error {
 	if !isNew {
 		g.node.log.Info("feature version raised; older binaries can no longer be used", "group", g.ID, "from", from, "to", to)
 	}
-	return g.stepWallTime(g.wallError(s)) // version 1 may have left log time in the future
+	step := g.wallError(s)
+	if step <= -skewWarning {
+		g.node.log.Warn("log time was in the future before the upgrade; existing deadlines keep their TTL, so set absolute ones again",
+			"group", g.ID, "ahead", time.Duration(-step)*time.Millisecond)
+	}
+	return g.stepWallTime(step)
 }
 
 // joinRequest is the body of verbJoin. Release 0.1.0 sends only the Member.

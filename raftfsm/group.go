@@ -40,7 +40,8 @@ type Group struct {
 	questions *rounds[func(readMark, error)] // a follower's reads, which the leader confirms
 	answers   allowance                      // of the leader, in these rounds
 
-	lease lease
+	lease   lease
+	ticking sync.Mutex // held while a tick is in flight
 
 	stopOnce    sync.Once
 	raftStopped raft.Future // set by stop

@@ -89,6 +89,9 @@ func (g *Group) resumeTime() error {
 		return errNoClocks
 	}
 	if !g.syncClock(s) {
+		if spread := time.Duration(wall.hi-wall.lo) * time.Microsecond; spread > transport.RPCTimeout { // more than a slow answer explains
+			g.node.log.Warn("the reachable nodes' clocks disagree, so key TTLs resume from the earliest; check NTP", "group", g.ID, "spread", spread)
+		}
 		g.advanceClockTo(wall)
 	}
 	if err := g.commit(entry{kind: startEntry, now: g.clock.now()}); err != nil {
@@ -116,14 +119,11 @@ func (g *Group) keepTime() {
 		case <-t.C:
 		}
 		wait := idle
-		if due := g.fsm.machine.NextDeadline(); due != 0 && g.ready.Load() != 0 {
-			if g.fsm.hasLeases() {
-				due = min(due, g.fsm.logTime.Load()+leaseTick)
-			}
+		if due := g.nextTick(); due != 0 && g.ready.Load() != 0 {
 			wait = time.Duration(min(due-g.clock.now(), idle.Milliseconds())) * time.Millisecond // min keeps the Duration from overflowing
 			if wait <= 0 {
 				wait = idle // applying the tick signals g.deadline
-				if g.tick() != nil {
+				if g.tickWhile(func() bool { return g.nextTick() == due }) != nil {
 					wait = steerInterval
 				}
 			}
@@ -132,5 +132,24 @@ func (g *Group) keepTime() {
 	}
 }
 
-// tick commits an entry that only advances time.
-func (g *Group) tick() error { return g.commit(entry{kind: tickEntry, now: g.clock.now()}) }
+// tickWhile commits entries that only advance time for as long as needed returns true.
+// Only one is in flight: ticks queued during a stall would fill the gap that reveals it.
+func (g *Group) tickWhile(needed func() bool) error {
+	g.ticking.Lock()
+	defer g.ticking.Unlock()
+	for needed() {
+		if err := g.commit(entry{kind: tickEntry, now: g.clock.now()}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nextTick returns the log time at which the group needs an entry, or 0 for never.
+func (g *Group) nextTick() int64 {
+	due := g.fsm.machine.NextDeadline()
+	if g.fsm.hasLeases() {
+		return min(due, g.fsm.logTime.Load()+leaseTick)
+	}
+	return due
+}

@@ -2,11 +2,14 @@ package raftfsm
 
 import (
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 const hourMillis = 3_600_000
@@ -152,4 +155,34 @@ func TestIdleLeaderTicksWhileThereAreLeases(t *testing.T) {
 	propose(t, n, fmt.Sprint("until ", time.Now().UnixMilli()+hourMillis))
 	applied := n.Group(1).Status().Applied
 	eventually(t, "the leader ticks", func() bool { return n.Group(1).Status().Applied >= applied+3 })
+}
+
+// A tick for each waiting read would fill the gap by which a stall is recognized.
+func TestReadsDuringAStallShareOneTick(t *testing.T) {
+	t.Parallel()
+	cfg := testConfig(t, t.TempDir(), freeAddr(t))
+	var logs [2]brokenLog
+	cfg.breakLog = func(group uint32, s storage.Backend) storage.Backend {
+		logs[group].Backend = s
+		return &logs[group]
+	}
+	n := start(t, cfg)
+	propose(t, n, "k v")
+	g, gate := n.Group(1), make(chan struct{})
+	before := g.raft.LastIndex()
+	logs[1].hang.Store(&gate)
+	n.toys[1].Apply(0, 0, [][]byte{[]byte("until 1")}) // overdue
+
+	const reads = 50
+	var answered sync.WaitGroup
+	answered.Add(reads)
+	for range reads {
+		g.confirm(0, func(readMark, error) { answered.Done() })
+	}
+	eventually(t, "a tick is stuck", func() bool { return logs[1].waits.Load() > 0 })
+	close(gate)
+	answered.Wait()
+	if ticks := g.raft.LastIndex() - before; ticks != 1 {
+		t.Errorf("%d reads caused %d ticks", reads, ticks)
+	}
 }

@@ -118,11 +118,9 @@ func (g *Group) confirm(looping int, done func(readMark, error)) {
 	// Something has expired that no entry has said yet: let the log say it first.
 	// One entry may not be enough, for the machine bounds what it does in each.
 	g.goFunc(func() {
-		for g.due(now) {
-			if err := g.tick(); err != nil {
-				done(readMark{}, errNotLeader)
-				return
-			}
+		if err := g.tickWhile(func() bool { return g.due(now) }); err != nil {
+			done(readMark{}, errNotLeader)
+			return
 		}
 		g.ask(looping, done)
 	})

@@ -24,7 +24,7 @@ func TestADeposedLeaderWritesNoEntryOfTheNextTerm(t *testing.T) {
 	old := nodes[l].Group(1)
 	term, last := old.raft.CurrentTerm(), old.raft.LastIndex()
 	tell(t, nodes[(l+1)%3], nodes[l], &raft.AppendEntriesRequest{Term: term + 1})
-	_ = old.tick()
+	_ = old.commit(entry{kind: tickEntry, now: old.Now()})
 	var e raft.Log
 	if old.logs.GetLog(last+1, &e) == nil && e.Term == term+1 && old.raft.CurrentTerm() == term+1 {
 		t.Errorf("it led in term %d and wrote entry %d of term %d", term, e.Index, e.Term)
