@@ -119,9 +119,10 @@ vuln: LIST = $$(go mod download -json golang.org/x/vulndb@$(VULNDB) | sed -n 's/
 # that outlive a call (118), operator-supplied paths (204, 304, 702), SHA-1 where Redis uses
 # it (401, 505), non-cryptographic randomness (404), slice bounds (602).
 vuln: EXCLUDED = G101,G103,G104,G115,G118,G204,G304,G401,G404,G505,G602,G702
+# gosec is built unoptimized because it takes much longer to compile than to run.
 vuln:
-	@GOTOOLCHAIN=$(TOOLCHAIN) go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
-	@go run github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -quiet -exclude $(EXCLUDED) \
+	@go run -exec "env GOTOOLCHAIN=$(TOOLCHAIN)" golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
+	@go run -gcflags='github.com/...=-N -l -dwarf=false' github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -quiet -exclude $(EXCLUDED) \
 	  -exclude-dir bench -exclude-dir integration -exclude-dir examples -exclude-dir commands/transcript ./...
 
 ### differ      compare coordd with Redis on 100,000 new random command sequences
