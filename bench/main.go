@@ -38,7 +38,7 @@ func main() {
 	flag.DurationVar(&cfg.timeout, "timeout", time.Minute, "limit of one measurement")
 	flag.DurationVar(&cfg.budget, "budget", 25*time.Minute, "limit of all rounds; none begins that would take longer")
 	flag.DurationVar(&cfg.limit, "limit", time.Hour, "limit of the whole run")
-	flag.StringVar(&cfg.dir, "dir", "", "folder for the servers' data, on the disk to be measured (default bench/tmp)")
+	flag.StringVar(&cfg.dir, "dir", "", "directory for the servers' data, on the disk to be measured (default bench/tmp)")
 	flag.StringVar(&cfg.out, "out", "", "the page to write, - for standard output (default bench/RESULTS.md, or - with -quick)")
 	flag.Parse()
 	if cfg.quick {

@@ -1,10 +1,12 @@
 package commands
 
 import (
+	"cmp"
 	"strings"
 
 	"coordd/commands/internal/handler"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // NotOffered begins the summary of a row that is there only to say why the
@@ -26,8 +28,8 @@ type Refusal struct {
 // one that has a row as well.
 var Refusals = []Refusal{
 	{"failover", "leaders are elected by Raft", "SENTINEL FAILOVER with the master's name hands the first group to another node"},
-	{"latency|graph", "it draws with letters what another word tells in figures", "LATENCY HISTORY"},
-	{"migrate", "keys do not wander between servers one by one", "DUMP here and RESTORE there"},
+	{"latency|graph", "ASCII graphs are not supported", "LATENCY HISTORY"},
+	{"migrate", "individual keys cannot be migrated", "DUMP here and RESTORE there"},
 	{"module|load", whyModule, useScripts},
 	{"module|loadex", whyModule, useScripts},
 	{"module|unload", whyModule, useScripts},
@@ -35,7 +37,7 @@ var Refusals = []Refusal{
 	{"replconf", whyRaft, howToJoin},
 	{"replicaof", whyRaft, howToJoin},
 	{"restore-asking", "no slot is ever on its way from one node to another", "RESTORE"},
-	{"script|debug", "a program runs as a part of the log, which cannot stop for a debugger", "redis.log writes to the log of the node"},
+	{"script|debug", "scripts run inside the Raft log, which cannot pause for a debugger", "redis.log writes to the log of the node"},
 	{"slaveof", whyRaft, howToJoin},
 	{"sync", whyRaft, howToJoin},
 }
@@ -56,27 +58,33 @@ func (r Refusal) Error() resp.Reply {
 func (r Refusal) Reason() string { return r.Why + "; " + r.Instead }
 
 // refusal is what Refusals say of a name in any case of letters, if anything.
-func (t *Table) refusal(name string) (reply resp.Reply, ok bool) {
+func (t *Table) refusal(name string, version int) (reply resp.Reply, ok bool) {
 	var folded [maxName]byte
 	if len(name) > len(folded) {
 		return resp.Reply{}, false
 	}
-	reply, ok = t.refused[string(handler.AppendLower(folded[:0], name))]
-	return reply, ok
+	r, ok := t.refused[string(handler.AppendLower(folded[:0], name))]
+	if !ok {
+		return resp.Reply{}, false
+	}
+	if version < store.FeatureV2 {
+		r.Why = cmp.Or(refusalsV1[r.Name], r.Why)
+	}
+	return r.Error(), true
 }
 
 // unknown is the answer to a command without a row: that it is refused, and
 // why, or that nobody knows it.
-func (t *Table) unknown(args []string) resp.Reply {
-	if reply, ok := t.refusal(args[0]); ok && strings.IndexByte(args[0], '|') < 0 {
+func (t *Table) unknown(args []string, version int) resp.Reply {
+	if reply, ok := t.refusal(args[0], version); ok && strings.IndexByte(args[0], '|') < 0 {
 		return reply
 	}
 	return errUnknownCommand(args)
 }
 
 // unknownSub is the same for a container's subcommand.
-func (t *Table) unknownSub(container, sub string) resp.Reply {
-	if reply, ok := t.refusal(container + "|" + sub); ok {
+func (t *Table) unknownSub(container, sub string, version int) resp.Reply {
+	if reply, ok := t.refusal(container+"|"+sub, version); ok {
 		return reply
 	}
 	return errUnknownSubcommand(container, sub)

@@ -24,9 +24,9 @@ type Table struct {
 	byName  map[string]*Spec   // lower case; a subcommand under "container|sub"
 	subs    map[string][]*Spec // of a container, sorted by name
 	group   map[*Spec]string
-	sorted  []*Spec               // without subcommands
-	reads   map[*Spec]*Spec       // of a row that may read: the same as a Read
-	refused map[string]resp.Reply // what Refusals say, by name
+	sorted  []*Spec            // without subcommands
+	reads   map[*Spec]*Spec    // of a row that may read: the same as a Read
+	refused map[string]Refusal // what Refusals say, by name
 }
 
 // NewTable builds the table. A duplicate or incomplete row is a fault of the
@@ -37,7 +37,7 @@ func NewTable(groups ...Group) *Table {
 		subs:    make(map[string][]*Spec),
 		group:   make(map[*Spec]string),
 		reads:   make(map[*Spec]*Spec),
-		refused: make(map[string]resp.Reply),
+		refused: make(map[string]Refusal),
 	}
 	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences()) {
 		for i := range g.Specs {
@@ -53,7 +53,7 @@ func NewTable(groups ...Group) *Table {
 		if t.byName[r.Name] != nil {
 			panic(fmt.Sprintf("commands: %q has a row and is refused", r.Name))
 		}
-		t.refused[r.Name] = r.Error()
+		t.refused[r.Name] = r
 	}
 	byName := func(list []*Spec) func(i, j int) bool {
 		return func(i, j int) bool { return list[i].Name < list[j].Name }
@@ -164,11 +164,11 @@ func (t *Table) resolvePublic(args []string, version int) (*Spec, resp.Reply) {
 func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 	s := t.Lookup(args[0])
 	if s == nil || s.FeatureVersion() > version || strings.IndexByte(args[0], '|') >= 0 {
-		return nil, t.unknown(args)
+		return nil, t.unknown(args, version)
 	}
 	if len(args) > 1 && len(t.subs) > 0 && len(t.subs[s.Name]) > 0 {
 		if s = t.LookupSub(args[0], args[1]); s == nil || s.FeatureVersion() > version {
-			return nil, t.unknownSub(args[0], args[1])
+			return nil, t.unknownSub(args[0], args[1], version)
 		}
 	}
 	if s.Arity > 0 && len(args) != s.Arity || len(args) < -s.Arity {

@@ -13,7 +13,7 @@ import (
 // debug is one row, as in Redis: its words are no subcommands.
 func (a *admin) debug() []commands.Spec {
 	return []commands.Spec{
-		{Name: "debug", Arity: -2, Flags: hidden, Since: "1.0.0", Syntax: "word [arg [arg ...]]", Summary: "Words for tests of clients, behind enable-debug-command.", Conn: a.debugCommand},
+		{Name: "debug", Arity: -2, Flags: hidden, Since: "1.0.0", Syntax: "word [arg [arg ...]]", Summary: "Subcommands for testing clients, behind enable-debug-command.", Conn: a.debugCommand},
 	}
 }
 

@@ -12,9 +12,9 @@ const (
 	whySlots    = "every slot has an owner at all times, by a fixed rule: see CLUSTER SLOTS; --groups of a new cluster says among how many leaders they are shared"
 	whyEpoch    = "epochs follow from Raft's terms"
 	whyFailover = "leaders are elected by Raft: SENTINEL FAILOVER with the master's name hands the first group to another node"
-	whyMeet     = "start the new node on an empty folder with --join and the peer address of a member"
+	whyMeet     = "start the new node on an empty data directory with --join and the peer address of a member"
 	whyReplica  = "every node is a replica of every group that it does not lead"
-	whyReset    = "send CLUSTER FORGET with this node's id to another node, then stop this one and remove its data folder"
+	whyReset    = "send CLUSTER FORGET with this node's id to another node, then stop this one and remove its data directory"
 	whySave     = "there is nothing to save: the configuration is in the log, on disk on every node"
 )
 

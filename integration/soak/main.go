@@ -68,7 +68,7 @@ func parse(args []string) (c config, err error) {
 	f.Uint64Var(&c.seed, "seed", uint64(time.Now().UnixNano()), "`number` that all random choices come from")
 	minutes := f.Float64("minutes", 120, "how long the load runs at half of capacity")
 	f.IntVar(&c.groups, "groups", 1, "how many groups hold keys")
-	f.StringVar(&c.out, "out", "", "`folder` for all readings, and for the logs of a failure (default: none, and a temporary one)")
+	f.StringVar(&c.out, "out", "", "`directory` for all readings, and for the logs of a failure (default: none, and a temporary one)")
 	f.StringVar(&c.record, "record", "", "`file` that a line of JSON about the run is appended to")
 	if err := f.Parse(args); err != nil {
 		return c, err

@@ -69,7 +69,7 @@ func parse(args []string) (c config, err error) {
 	f.StringVar(&c.sabotage, "sabotage", "", "`name` of a bug that is built into the server first")
 	f.StringVar(&c.old, "old", "", "like --mixed, with the `path` of the old binary")
 	f.BoolVar(&c.mixed, "mixed", false, "mix in the last release, upgrade and roll back nodes, and finish the upgrade after two thirds of the run")
-	out := f.String("out", "", "`folder` for histories, logs and pictures of a failure (default: a temporary one)")
+	out := f.String("out", "", "`directory` for histories, logs and pictures of a failure (default: a temporary one)")
 	f.StringVar(&c.record, "record", "", "`file` that a line of JSON about the run is appended to")
 	if err := f.Parse(args); err != nil {
 		return c, err

@@ -19,17 +19,17 @@ func Page(t *commands.Table) string {
 		count[s]++
 	}
 	var w strings.Builder
-	w.WriteString("<!-- Written by `make docs`; a test fails when it is stale. Do not edit. -->\n\n# What coordd has of Redis 7.2\n\n")
-	fmt.Fprintf(&w, "Of the %d commands and subcommands that COMMAND LIST of Redis 7.2 names, coordd offers %d; %d of these differ in "+
-		"something, which is said here. %d are refused, with an error that says why and what to use instead.",
+	w.WriteString("<!-- Written by `make docs`; a test fails when it is stale. Do not edit. -->\n\n# Compatibility with Redis 7.2\n\n")
+	fmt.Fprintf(&w, "Of the %d commands and subcommands in Redis 7.2, coordd supports %d; %d of these differ "+
+		"as noted below. %d are refused, with an error that says why and what to use instead.",
 		len(all), count[offered]+count[differs], count[differs], count[refused])
 	if n := count[missing]; n > 0 {
 		fmt.Fprintf(&w, " %d are still to come.", n)
 	}
-	w.WriteString("\n\nErrors have Redis's texts. What every command has in common - that writes are agreed on by a majority, " +
-		"that time is the log's, what happens when a leader is lost - stands in README.md and DIFFERENCES.md.\n")
+	w.WriteString("\n\nError messages match those of Redis. " +
+		"[DIFFERENCES.md](DIFFERENCES.md) covers the differences that apply to all commands.\n")
 	for _, group := range groups(all) {
-		fmt.Fprintf(&w, "\n## %s\n\n| command | offered | |\n|---|---|---|\n", group)
+		fmt.Fprintf(&w, "\n## %s\n\n| command | supported | notes |\n|---|---|---|\n", group)
 		for _, c := range all {
 			if c.group == group {
 				s, note := b.judge(c.name)
@@ -43,10 +43,10 @@ func Page(t *commands.Table) string {
 
 var statusWords = map[status]string{offered: "yes", differs: "differs", refused: "no", missing: "not yet"}
 
-// writeOwn is the section of the words that Redis 7.2 does not have.
+// writeOwn writes the section on commands that Redis 7.2 does not have.
 func (b *book) writeOwn(w *strings.Builder) {
-	w.WriteString("\n## Words that Redis 7.2 does not have\n\n" +
-		"Those of a Sentinel are there for clients that ask one; a plain Redis server has them not.\n\n| command | arguments | |\n|---|---|---|\n")
+	w.WriteString("\n## Commands not in Redis 7.2\n\n" +
+		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands. The SENTINEL commands serve Sentinel clients.\n\n| command | arguments | summary |\n|---|---|---|\n")
 	own := b.own()
 	for _, group := range slices.Sorted(maps.Keys(own)) {
 		for _, s := range own[group] {
