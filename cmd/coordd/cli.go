@@ -19,7 +19,10 @@ import (
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	root := rootCommand(stdout, stderr)
 	args = withCommand(args)
-	cmd, _, _ := root.Find(args[:1]) // root for an unknown command, which Execute reports
+	cmd, _, _ := root.Find(args[:1])
+	if cmd == root && !strings.HasPrefix(args[0], "-") && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
+		return noSubcommand(root, args) // cobra would let a later --help or --version succeed
+	}
 	root.SetArgs(normalizeFlags(cmd.Flags(), args))
 	return root.ExecuteContext(ctx)
 }
@@ -38,7 +41,10 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	addSettingFlags(root)
 	root.AddCommand(serveCommand(), localCommand(), checkCommand(), recoverCommand(), &cobra.Command{
 		Use: "version", Short: "Print the version", DisableFlagParsing: true,
-		Run: func(cmd *cobra.Command, _ []string) { cmd.Print(version) },
+		RunE: func(*cobra.Command, []string) error {
+			_, err := io.WriteString(stdout, version)
+			return err
+		},
 	})
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
@@ -109,9 +115,6 @@ func flagError(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
 		return usagef(cmd, "%v", err)
-	}
-	if !cmd.HasParent() && cmd.Flags().NArg() > 0 {
-		return noSubcommand(cmd, cmd.Flags().Args())
 	}
 	// cobra only suggests commands, so present the flags to it as commands.
 	var flags cobra.Command

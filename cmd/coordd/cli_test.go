@@ -79,6 +79,7 @@ func TestHelpVersionAndCompletion(t *testing.T) {
 func TestUsageErrors(t *testing.T) {
 	for line, want := range map[string]string{
 		"serv":               "did you mean serve?",
+		"recovr --help":      "did you mean recover?",
 		"locl --nodes 3":     "did you mean local?",
 		"-gruops 3":          "did you mean --groups?",
 		"--groups":           "needs an argument",

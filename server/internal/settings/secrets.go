@@ -29,7 +29,8 @@ var commentLine = regexp.MustCompile(`^\x{FEFF}?[\s\pZ]*($|#|(;|//).*\s|-----(BE
 // word that is the whole file is a secret even if it starts with "#", because
 // password generators produce those.
 func WithoutComments(lines []string) []string {
-	if len(lines) == 1 && !strings.ContainsFunc(lines[0], unicode.IsSpace) && strings.ContainsFunc(lines[0], unicode.IsLetter) {
+	alphanumeric := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+	if len(lines) == 1 && !strings.ContainsFunc(lines[0], unicode.IsSpace) && strings.ContainsFunc(lines[0], alphanumeric) {
 		return lines
 	}
 	return slices.DeleteFunc(slices.Clone(lines), commentLine.MatchString)

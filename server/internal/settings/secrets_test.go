@@ -13,6 +13,7 @@ func TestCommentsAreNotSecrets(t *testing.T) {
 		"; a note\n// a note\n//Qx\n;Qx":        {"//Qx", ";Qx"},
 		"-----BEGIN X-----\nk\n-----END X-----": {"k"},
 		"\xff\xfe#\x00\n\x00k\x00\n\x00":        {"k"},
+		"#1234567\n":                            {"#1234567"},
 		"#generated!7\n":                        {"#generated!7"},
 		"# put the secret here\n":               nil,
 		"####################\n":                nil,
