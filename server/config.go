@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -52,7 +53,8 @@ type Config struct {
 	// addresses. The server closes them, even if Start fails.
 	Listener, PeerListener net.Listener
 	// TLSConfig makes the client port serve TLS only. If the tls-port setting is given,
-	// it applies to that port instead and the client port stays plain.
+	// it applies to that port instead and the client port stays plain. It replaces the
+	// settings tls-auth-clients and tls-protocols.
 	TLSConfig *tls.Config
 	// PeerTLSConfig enables mutual TLS 1.3 between nodes, like tls-cluster. It needs RootCAs,
 	// and Certificates or GetCertificate. Any server certificate signed by RootCAs is
@@ -98,7 +100,28 @@ func (c *Config) values() (settings.Values, error) {
 		}
 		values[f.name] = settings.Value{Text: f.text, From: "Config." + f.field}
 	}
-	return values.WithConfigFile()
+	values, err := values.WithConfigFile()
+	if err != nil {
+		return nil, err
+	}
+	return values, makePathsAbsolute(values)
+}
+
+// makePathsAbsolute resolves the files that a running node uses, because the program may
+// change its working directory.
+func makePathsAbsolute(values settings.Values) error {
+	for _, name := range []string{"config", "aclfile", "tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-ca-cert-dir"} {
+		v := values[name]
+		if v.Text == "" {
+			continue
+		}
+		var err error
+		if v.Text, err = filepath.Abs(v.Text); err != nil {
+			return err
+		}
+		values[name] = v
+	}
+	return nil
 }
 
 func addrOf(ln net.Listener) string {
@@ -137,6 +160,12 @@ func (c *Config) applyClientTLS(values settings.Values) error {
 	if len(t.Certificates) == 0 && t.GetCertificate == nil && t.GetConfigForClient == nil {
 		return settings.Invalidf("Config.TLSConfig has no certificate")
 	}
+	for _, name := range settings.ClientTLSPolicy() {
+		if v, set := values[name]; set {
+			return settings.Invalidf("Config.TLSConfig conflicts with %s: use the fields of the tls.Config instead of %s", v.From, name)
+		}
+	}
+	values["tls-auth-clients"] = settings.Value{Text: authClientsSetting(t.ClientAuth), From: "Config.TLSConfig"}
 	if port, err := strconv.Atoi(cmp.Or(values["tls-port"].Text, "0")); port != 0 || err != nil {
 		return nil
 	}
@@ -151,4 +180,15 @@ func (c *Config) applyClientTLS(values settings.Values) error {
 		values["cluster-announce-tls-port"] = cmp.Or(values["cluster-announce-tls-port"], settings.Value{Text: announced})
 	}
 	return nil
+}
+
+// authClientsSetting returns the value of tls-auth-clients that CONFIG GET reports.
+func authClientsSetting(auth tls.ClientAuthType) string {
+	switch auth {
+	case tls.NoClientCert:
+		return "no"
+	case tls.RequireAnyClientCert, tls.RequireAndVerifyClientCert:
+		return "yes"
+	}
+	return "optional"
 }

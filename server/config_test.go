@@ -29,6 +29,7 @@ func TestInvalidConfig(t *testing.T) {
 		"Config.BootstrapExpect":                     {BootstrapExpect: 3},
 		"Config.TLSConfig":                           {TLSConfig: &tls.Config{}},
 		"Config.PeerTLSConfig":                       {PeerTLSConfig: &tls.Config{}},
+		"Config.TLSConfig conflicts":                 {TLSConfig: loopbackTLS(), Settings: map[string]string{"tls-auth-clients": "yes"}},
 		"cluster secret":                             {ClusterSecret: "short"},
 	} {
 		cfg.Dir, cfg.Addr = t.TempDir(), anyPort
@@ -57,6 +58,19 @@ func TestListenersAndLogger(t *testing.T) {
 	}
 }
 
+func TestConfigFileSurvivesChdir(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	must(t, os.WriteFile("coordd.conf", nil, 0o600))
+	db := dial(t, start(t, server.Config{Settings: map[string]string{"config": "coordd.conf"}}))
+	t.Chdir(t.TempDir())
+	must(t, db.ConfigSet(t.Context(), "timeout", "777").Err())
+	must(t, db.ConfigRewrite(t.Context()).Err())
+	if got, err := os.ReadFile(filepath.Join(dir, "coordd.conf")); !bytes.Contains(got, []byte("timeout 777")) {
+		t.Errorf("the file has %q, %v", got, err)
+	}
+}
+
 // loopbackTLS borrows the self-signed certificate of net/http/httptest.
 func loopbackTLS() *tls.Config {
 	https := httptest.NewTLSServer(nil)
@@ -72,6 +86,13 @@ func TestTLSConfigs(t *testing.T) {
 	must(t, connect(t, redis.Options{Addr: first.Addr(), TLSConfig: cfg}).Set(t.Context(), "k", "v", 0).Err())
 	if connect(t, redis.Options{Addr: first.Addr()}).Ping(t.Context()).Err() == nil {
 		t.Error("the TLS port serves a plain client")
+	}
+	db := dial(t, first)
+	if err := db.ConfigSet(t.Context(), "tls-auth-clients", "yes").Err(); err == nil || !strings.Contains(err.Error(), "embedding program") {
+		t.Errorf("CONFIG SET tls-auth-clients: %v", err)
+	}
+	if got := db.ConfigGet(t.Context(), "tls-auth-clients").Val(); got["tls-auth-clients"] != "no" {
+		t.Errorf("CONFIG GET: %v", got)
 	}
 	join := []string{first.PeerAddr()}
 	second := start(t, server.Config{TLSConfig: cfg, PeerTLSConfig: cfg, Join: join})

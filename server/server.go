@@ -9,6 +9,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -113,6 +114,9 @@ func (s *Server) run(ctx context.Context) {
 	close(s.done)
 	s.closeErr = s.node.Close()
 	s.node.Wait()
+	if fatal := s.node.FatalError(); !errors.Is(s.err, fatal) { // it happened while closing
+		s.closeErr = errors.Join(fatal, s.closeErr)
+	}
 	close(s.released)
 }
 

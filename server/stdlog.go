@@ -8,7 +8,7 @@ import (
 
 // raft-wal indirectly imports coreos/pkg/capnslog, whose init redirects the standard
 // logger, and with it slog's default, to its own format or to journald. Undo that before
-// main runs, so that importing this package does not change a program's logging.
+// main runs by restoring the defaults. What an earlier init function had set is lost.
 func init() {
 	if fmt.Sprintf("%T", log.Writer()) != "capnslog.packageWriter" {
 		return

@@ -23,7 +23,7 @@ const timeout = time.Minute
 const pollInterval = 5 * time.Millisecond
 
 // An Option changes each node's configuration before its first start. The directory,
-// addresses and cluster membership are set afterwards. Settings is never nil.
+// listen addresses and cluster membership are set afterwards. Settings is never nil.
 type Option func(*server.Config)
 
 // WithSetting sets any setting of "coordd help serve".
@@ -78,7 +78,7 @@ func (n *Node) Restart() {
 	n.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	n.cfg.Listener, n.cfg.PeerListener = listen(n.t, n.Addr()), listen(n.t, n.Server().PeerAddr())
+	n.cfg.Listener, n.cfg.PeerListener = listen(n.t, n.cfg.Listener.Addr().String()), listen(n.t, n.cfg.PeerListener.Addr().String())
 	check(n.t, n.start(ctx))
 }
 
@@ -109,6 +109,7 @@ func StartCluster(t testing.TB, size int, opts ...Option) *Cluster {
 		for _, opt := range opts {
 			opt(&cfg)
 		}
+		cfg.Addr, cfg.PeerAddr = "", ""
 		cfg.Dir, cfg.Listener, cfg.PeerListener = t.TempDir(), listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
 		peers = append(peers, cfg.PeerListener.Addr().String())
 		c.Nodes = append(c.Nodes, &Node{t: t, cfg: cfg})

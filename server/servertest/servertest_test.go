@@ -28,7 +28,7 @@ func TestFailover(t *testing.T) {
 }
 
 func TestRestartKeepsAddressAndData(t *testing.T) {
-	n := servertest.Start(t, func(cfg *server.Config) { cfg.Password = "pw" })
+	n := servertest.Start(t, func(cfg *server.Config) { cfg.Password, cfg.Addr = "pw", "127.0.0.1:6379" })
 	addr := n.Addr()
 	db := redis.NewClient(&redis.Options{Dialer: n.Dial, Password: "pw", ReadTimeout: time.Minute})
 	defer db.Close()

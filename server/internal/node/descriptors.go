@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"syscall"
+
+	"coordd/server/internal/settings"
 )
 
 // File descriptors withheld from clients. Failing to open a log segment is fatal, so
@@ -53,6 +55,11 @@ func (n *Node) limitClients() error {
 func (n *Node) prepare(values map[string]string) (done func(), refusal string) {
 	if requested, err := strconv.ParseInt(values["maxclients"], 10, 64); err == nil && requested > n.fdBudget.clients {
 		return nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", n.fdBudget.clients)
+	}
+	for _, name := range settings.ClientTLSPolicy() {
+		if _, set := values[name]; set && n.opts.ClientTLS != nil {
+			return nil, name + " is determined by the TLS config of the embedding program"
+		}
 	}
 	return n.certs.Prepare(values)
 }

@@ -38,7 +38,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		if !detach() {
 			err = ctx.Err()
 		}
-		if err = cmp.Or(n.fatalError(), err); err != nil {
+		if err = cmp.Or(n.FatalError(), err); err != nil {
 			err = errors.Join(err, n.Close())
 			n.Wait()
 		}
@@ -109,7 +109,8 @@ func (n *Node) fail(err error) {
 	n.stop(err)
 }
 
-func (n *Node) fatalError() error {
+// FatalError returns the error that made the node fail, or nil.
+func (n *Node) FatalError() error {
 	if err := n.fatal.Load(); err != nil {
 		return *err
 	}

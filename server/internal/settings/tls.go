@@ -169,3 +169,6 @@ type ExternalTLS struct{ Clients, Peers bool }
 func (s *Settings) UsesTLSFiles() bool {
 	return s.TLSPort > 0 && !s.ExternalTLS.Clients || s.TLSCluster == "yes" && !s.ExternalTLS.Peers
 }
+
+// ClientTLSPolicy names the settings that an embedding program's client TLS config replaces.
+func ClientTLSPolicy() []string { return []string{"tls-auth-clients", "tls-protocols"} }
