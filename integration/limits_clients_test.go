@@ -263,14 +263,14 @@ func keepAliveTimer(conn *net.TCPConn) (seconds int, err error) {
 // read it.
 func feelsOutputLimit(t *testing.T, n *cluster.Node, within time.Duration) error {
 	n.Do(t, "SETRANGE", "large", fmt.Sprint(32<<20-1), "x")
-	conn, connected := greeted(t, n)
+	conn := greeted(t, n)
 	defer conn.Close()
 	io.WriteString(conn, "GET large\r\n")
-	return leaves(t, n, connected, within)
+	return leaves(t, n, conn, within)
 }
 
 func feelsPubSubLimit(t *testing.T, n *cluster.Node, within time.Duration) error {
-	conn, connected := greeted(t, n)
+	conn := greeted(t, n)
 	defer conn.Close()
 	channel := conn.LocalAddr().String()
 	io.WriteString(conn, "SUBSCRIBE "+channel+"\r\n")
@@ -284,12 +284,11 @@ func feelsPubSubLimit(t *testing.T, n *cluster.Node, within time.Duration) error
 	for range 24 {
 		n.Do(t, "PUBLISH", channel, message)
 	}
-	return leaves(t, n, connected, within)
+	return leaves(t, n, conn, within)
 }
 
-// greeted is a connection that the server knows, and how many clients there are
-// with it. It takes little unread.
-func greeted(t *testing.T, n *cluster.Node) (conn *net.TCPConn, connected int) {
+// greeted is a connection that the server knows. It takes little unread.
+func greeted(t *testing.T, n *cluster.Node) (conn *net.TCPConn) {
 	t.Helper()
 	conn = dialRaw(t, n)
 	conn.SetReadBuffer(64 << 10)
@@ -297,25 +296,14 @@ func greeted(t *testing.T, n *cluster.Node) (conn *net.TCPConn, connected int) {
 	if _, err := io.ReadFull(conn, make([]byte, 7)); err != nil {
 		t.Fatal(err)
 	}
-	return conn, clients(t, n)
+	return conn
 }
 
-func clients(t *testing.T, n *cluster.Node) int {
-	t.Helper()
-	count := 0
-	for line := range strings.Lines(n.Do(t, "CLIENT", "LIST").Str) {
-		if !strings.Contains(line, " cmd=client|list ") {
-			count++
-		}
-	}
-	return count
-}
-
-// leaves waits until there is a client less than there was.
-func leaves(t *testing.T, n *cluster.Node, connected int, within time.Duration) error {
+// leaves waits until the server no longer lists conn.
+func leaves(t *testing.T, n *cluster.Node, conn net.Conn, within time.Duration) error {
 	t.Helper()
 	for deadline := time.Now().Add(within); ; time.Sleep(cluster.PollEvery) {
-		if clients(t, n) < connected {
+		if !strings.Contains(n.Do(t, "CLIENT", "LIST").Str, " addr="+conn.LocalAddr().String()+" ") {
 			return nil
 		}
 		if time.Now().After(deadline) {
