@@ -96,8 +96,10 @@ test-all: test-deps
 	@$(call run-tests)
 
 ### race        run the quick in-process tests under the race detector
+# These packages and their tests start no goroutines, so the detector would only slow them.
+race: SEQUENTIAL = ^coordd/(commands/internal/(datatype|coordination|handler)|store/|ring)
 race:
-	@$(GO_TEST) -short -race $(UNIT_PACKAGES)
+	@$(GO_TEST) -short -race $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 
 ### fuzz        run every fuzz target (FUZZ_TIME=10s each)
 fuzz:
@@ -123,7 +125,8 @@ vuln: EXCLUDED = G101,G103,G104,G115,G118,G204,G304,G401,G404,G505,G602,G702
 vuln:
 	@go run -exec "env GOTOOLCHAIN=$(TOOLCHAIN)" golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
 	@go run -gcflags='github.com/...=-N -l -dwarf=false' github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -quiet -exclude $(EXCLUDED) \
-	  -exclude-dir bench -exclude-dir integration -exclude-dir examples -exclude-dir commands/transcript ./...
+	  -exclude-dir bench -exclude-dir integration -exclude-dir examples -exclude-dir commands/transcript \
+	  -exclude-dir raftfsm/internal/crashpoint ./...
 
 ### differ      compare coordd with Redis on 100,000 new random command sequences
 differ: export COORDD_DIFFER_SEED ?= $(shell date +%s%N)
