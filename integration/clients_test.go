@@ -73,9 +73,30 @@ func waitNodes(t *testing.T, c *cluster.Cluster, masters int, name func(n *clust
 			if !strings.Contains(info.Str, "cluster_state:ok\r\n") || !strings.Contains(info.Str, fmt.Sprintf("cluster_size:%d\r\n", masters)) {
 				return fmt.Errorf("%s: %s", n.Name, info.Str)
 			}
+			if masters > 1 {
+				if err := leadersPlaced(n, masters); err != nil {
+					return err
+				}
+			}
 		}
 		return nil
 	})
+}
+
+// leadersPlaced checks that n sees each group led by its preferred voter. The first
+// elections can yield distinct leaders by chance, and those still move seconds later.
+func leadersPlaced(n *cluster.Node, groups int) error {
+	for g := 1; g <= groups; g++ {
+		raft, err := n.Raft(g)
+		if err != nil {
+			return err
+		}
+		slices.Sort(raft.Voters)
+		if len(raft.Voters) == 0 || raft.Leader != raft.Voters[g%len(raft.Voters)] {
+			return fmt.Errorf("%s: group %d is not led by its preferred voter: %+v", n.Name, g, raft)
+		}
+	}
+	return nil
 }
 
 func addrs(c *cluster.Cluster) []string {

@@ -52,6 +52,7 @@ func fields(text, between, inside string) map[string]string {
 // Raft is what a node says of one Raft group in INFO raft.
 type Raft struct {
 	Role      string // "leader", "follower", "candidate" or "nonvoter"
+	Leader    string // node ID
 	Applied   uint64 // index that the state machine has reached
 	FirstLog  uint64 // oldest entry still in the log
 	Snapshot  uint64 // index of the newest snapshot; 0: none
@@ -68,7 +69,7 @@ func (n *Node) Raft(g int) (Raft, error) {
 	}
 	f := fields(info[fmt.Sprintf("raft_group_%d", g)], ",", "=")
 	r := Raft{
-		Role: f["role"], StateHash: f["state_hash"],
+		Role: f["role"], Leader: f["leader"], StateHash: f["state_hash"],
 		Voters: list(f["voters"]), Nonvoters: list(f["nonvoters"]),
 	}
 	for name, into := range map[string]*uint64{"applied": &r.Applied, "first_log": &r.FirstLog, "snapshot": &r.Snapshot} {
