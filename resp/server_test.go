@@ -477,6 +477,8 @@ func TestServerClose(t *testing.T) {
 	busy, idle := connect(t, s), connect(t, s)
 	say(t, busy, "PING\r\n")
 	<-entered
+	// The kernel resets a connection that is still in the accept queue.
+	poll(t, "both connections to be accepted", func() bool { return s.Stats().Connections == 2 })
 	s.Close()
 	s.Close()
 	if heard := hears(t, idle); heard != "" {
