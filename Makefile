@@ -19,7 +19,8 @@ export RAPID_SEED ?= 1
 
 # The Redis version that replies are compared with, and where "make redis" installs it.
 REDIS_VERSION = 7.2
-REDIS_DIR = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/coordd/redis-$(REDIS_VERSION)
+CACHE_DIR = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/coordd
+REDIS_DIR = $(CACHE_DIR)/redis-$(REDIS_VERSION)
 
 # Tools, nested modules and the builds that tests start all use one toolchain and one
 # set of flags, so that they share the build cache.
@@ -126,7 +127,7 @@ vuln:
 	@go run -exec "env GOTOOLCHAIN=$(TOOLCHAIN)" golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
 	@go run -gcflags='github.com/...=-N -l -dwarf=false' github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -quiet -exclude $(EXCLUDED) \
 	  -exclude-dir bench -exclude-dir integration -exclude-dir examples -exclude-dir commands/transcript \
-	  -exclude-dir raftfsm/internal/crashpoint ./...
+	  -exclude-dir raftfsm/internal/crashpoint -exclude-dir internal/redistest ./...
 
 ### differ      compare coordd with Redis on 100,000 new random command sequences
 differ: export COORDD_DIFFER_SEED ?= $(shell date +%s%N)
@@ -172,19 +173,23 @@ test-deps: redis integration/clients/node/node_modules/.package-lock.json
 integration/clients/node/node_modules/.package-lock.json: integration/clients/node/package.json
 	-@cd $(<D) && npm install --no-save --ignore-scripts --no-audit --no-fund
 
-# Installs Redis 7.2 from conda-forge if micromamba is available. The fallback is apt's
-# Redis; if that is older, the replies that changed in 7.2 are not compared.
-redis-conda:
-	@if command -v micromamba >/dev/null && ! "$(REDIS_DIR)/bin/redis-server" --version >/dev/null 2>&1; then \
-	  echo "installing Redis $(REDIS_VERSION) into $(REDIS_DIR)"; \
-	  rm -rf "$(REDIS_DIR)"; \
-	  if ! micromamba create -y -q -p "$(REDIS_DIR)" --override-channels -c conda-forge redis-server=$(REDIS_VERSION) >/dev/null; then \
-	    rm -rf "$(REDIS_DIR)"; \
-	    echo "Redis $(REDIS_VERSION) could not be installed from conda-forge; using the system's Redis" >&2; \
-	  fi; \
+# $(call conda-install,DIRECTORY,PROGRAM,PACKAGE) installs from conda-forge if micromamba is available.
+conda-install = dir="$(CACHE_DIR)/$(1)"; \
+	if command -v micromamba >/dev/null && [ ! -x "$$dir/bin/$(2)" ]; then \
+	  echo "installing $(3) into $$dir"; \
+	  rm -rf "$$dir"; \
+	  micromamba create -y -q -p "$$dir" --override-channels -c conda-forge $(3) >/dev/null || \
+	    { rm -rf "$$dir"; echo "$(3) could not be installed from conda-forge" >&2; }; \
 	fi
 
-### redis       install Redis for the comparison tests and benchmarks
+# The fallback for Redis 7.2 is apt's Redis; if that is older, the replies that changed in
+# 7.2 are not compared. Package internal/redistest finds the other two.
+redis-conda:
+	@$(call conda-install,redis-$(REDIS_VERSION),redis-server,redis-server=$(REDIS_VERSION))
+	@$(call conda-install,redis-8.8,redis-server,redis-server=8.8)
+	@$(call conda-install,valkey-9,valkey-server,valkey-server=9.1)
+
+### redis       install Redis and Valkey for the comparison tests and benchmarks
 # Only the benchmarks use etcd. A failed install is just a warning here. The Debian packages
 # start a service on the default port, which is disabled to keep that port free.
 redis: PROGRAMS = redis-server redis-cli redis-benchmark

@@ -43,6 +43,7 @@ var mayImport = map[string][]string{
 	"commands":         {"resp", "store"},
 	"commands/session": {"commands", "resp", "ring"},
 	"client":           nil,
+	"internal":         {"resp"},
 	"examples":         {"client", "server"},
 }
 
@@ -127,6 +128,9 @@ func outsideImport(from, library string, test bool) string {
 
 // judgeImport is the whole law of STYLE.md 3.1.
 func judgeImport(from, imported string, test bool) string {
+	if imported == module+"/internal/redistest" && (test || from == "commands/transcript") {
+		return ""
+	}
 	if why, decided := commandsInternalImport(from, imported, test); decided {
 		return why
 	}
