@@ -64,6 +64,7 @@ func (e *Engine) wake(root *store.Tx, from int) int {
 	for from < len(root.Touched()) {
 		touched := root.Touched()[from:]
 		from += len(touched)
+		e.notifyWatcher(root, touched)
 		if e.waker != nil && root.On(store.Waiting).Len() > 0 {
 			e.waker(root, touched)
 			root.Done()

@@ -37,6 +37,8 @@ type Engine struct {
 	outlet Outlet      // nil: nobody looks
 	missed func([]any) // nil: nobody looks; see OnMiss
 	wanted atomic.Uint32
+
+	watcher Watcher // guarded by mu; may be nil
 }
 
 // NewEngine joins a table and a store; the store must be used through the
