@@ -28,6 +28,9 @@ type Client struct {
 	push      func(p []byte)
 	kill      func()
 
+	scope      Scope
+	usedGroups atomic.Uint64 // a GroupSet
+
 	seen    atomic.Int64 // when it last sent something, in ms since 1970
 	running atomic.Pointer[Spec]
 	ended   atomic.Bool
@@ -57,6 +60,8 @@ type ClientConfig struct {
 	Kill func()
 	// Authenticated says that no password is asked for.
 	Authenticated bool
+	// Scope is nil for a connection that sees the whole cluster.
+	Scope Scope
 }
 
 // StaleAfter is how long a READONLY client waits for a leader before it reads local,
@@ -126,7 +131,7 @@ const (
 func NewClient(c ClientConfig) *Client {
 	client := &Client{
 		id: c.ID, addr: c.Addr, localAddr: c.LocalAddr, tls: c.TLS, created: c.Created, origin: c.Origin,
-		buffers: c.Buffers, push: c.Push, kill: c.Kill,
+		buffers: c.Buffers, push: c.Push, kill: c.Kill, scope: c.Scope,
 		state: ClientState{User: DefaultUser, Authenticated: c.Authenticated, Proto: resp.RESP2},
 	}
 	client.seen.Store(c.Created.UnixMilli())
