@@ -12,7 +12,7 @@ type entry struct {
 	text     string  // the key, followed by the value if that is a string
 	deadline int64   // when the key expires, on e.clock(); 0: never
 	version  uint64  // Store.head.changes at the last change
-	obj      *object // the collection; nil for a string
+	obj      *object // the collection; nil for a string, unless it is paged
 	keyLen   uint32
 	absolute bool // the deadline is a wall time
 }
@@ -108,7 +108,7 @@ type object struct {
 	gone  bool // and deleted or replaced since
 
 	notes   *notes              // of members; nil when there are none
-	derived atomic.Pointer[any] // see pooled.Derive; no part of the state
+	derived atomic.Pointer[any] // see timed.Derive; no part of the state
 }
 
 // mustBeOpen guards frozen views and views against a handler that changes what

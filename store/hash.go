@@ -30,6 +30,7 @@ func (h *Hash) kind() Type { return HashType }
 func (h *Hash) clone() *object {
 	c := &Hash{large: h.large, list: slices.Clone(h.list), table: h.table.clone()}
 	c.self, c.notes = c, h.notes.clone()
+	c.takeIndex(&h.object)
 	return &c.object
 }
 

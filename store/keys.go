@@ -160,7 +160,7 @@ func (tx *Tx) Rename(from, to string) {
 	if e == nil || from == to {
 		return
 	}
-	moved := e.copyAs(to, tx.s.epoch)
+	moved := e.asPaged(tx.s.epoch).copyAs(to, tx.s.epoch)
 	tx.drop(tx.db, pos, e)
 	tx.replace(to, moved)
 }
@@ -173,7 +173,7 @@ func (tx *Tx) CopyTo(dst *Tx, from, to string) {
 	if e == nil || from == to && tx.db == dst.db {
 		return
 	}
-	copied := e.copyAs(to, tx.s.epoch)
+	copied := e.asFlat().copyAs(to, tx.s.epoch)
 	tx.turn.grown += len(copied.text) // a collection is shared until one of the two is changed
 	dst.replace(to, copied)
 }

@@ -24,14 +24,12 @@ func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 			return h.Remove(field)
 		}
 	}
+	o.announceExpiries(&tx.s.head, most)
 	kinds := o.notes.lapse(&tx.s.head, most, remove)
 	o.open, o.dirty = false, false
 	members := kinds[memberLapses]
 	for _, n := range kinds {
 		ended += n
-	}
-	if kinds[markLapses] > 0 {
-		o.derived.Store(nil)
 	}
 	tx.turn.timed = true
 	e = tx.db.keys.ref(pos, e.name())

@@ -9,6 +9,7 @@ type notes struct {
 	deadlines dict[Expiry]   // of members
 	standings dict[Standing] // of members, in PICK
 	clock     int64          // see pooled.Clock
+	rotation  string         // see pooled.Rotation
 	tickets   seq[Ticket]    // by ID
 	holders   seq[holder]    // the same by member and ID
 	lapses    seq[lapse]     // all of these that end some day, by clock, the earliest first
@@ -65,6 +66,7 @@ func (n *notes) clone() *notes {
 		deadlines: n.deadlines.clone(),
 		standings: n.standings.clone(),
 		clock:     n.clock,
+		rotation:  n.rotation,
 		tickets:   n.tickets.clone(),
 		holders:   n.holders.clone(),
 		lapses:    n.lapses.clone(),
@@ -74,7 +76,7 @@ func (n *notes) clone() *notes {
 }
 
 func (n *notes) empty() bool {
-	return n.deadlines.len() == 0 && n.standings.len() == 0 && n.clock == 0
+	return n.deadlines.len() == 0 && n.standings.len() == 0 && n.clock == 0 && n.rotation == ""
 }
 
 // firstOn returns what expires first on clock c, or the zero value.

@@ -4,7 +4,7 @@ package store
 //
 //	n, (member, deadline, since version 5 its clock) * n
 //	n, (member, credit, picks, pass, mark) * n
-//	clock
+//	clock, and since version 5 the rotation
 //	n, (ID, member, deadline) * n, the IDs rising
 func (n *notes) encode(w *encoder) {
 	if n == nil || n.empty() {
@@ -31,6 +31,9 @@ func (n *notes) encode(w *encoder) {
 		return w.err == nil
 	})
 	w.int(n.clock)
+	if w.version > featureV1Snapshot {
+		w.string(n.rotation)
+	}
 	w.uint(uint64(n.tickets.n))
 	n.tickets.each(0, n.tickets.n, func(t Ticket) bool {
 		w.uint(t.ID)
@@ -51,7 +54,7 @@ func decodeNotes(d *decoder, kind Type, isMember func(string) bool) *notes {
 		n.decode(d, isMember)
 		d.demand(!n.empty(), "notes of nothing")
 		isPool := kind == SetType || kind == ZSetType
-		d.demand(isPool || n.standings.len() == 0 && n.clock == 0, "pool of what is none")
+		d.demand(isPool || n.standings.len() == 0 && n.clock == 0 && n.rotation == "", "pool of what is none")
 	}
 	if n.empty() {
 		return nil
@@ -89,6 +92,9 @@ func (n *notes) decode(d *decoder, isMember func(string) bool) {
 		}
 	}
 	n.clock = d.int()
+	if d.version > featureV1Snapshot {
+		n.rotation = d.string()
+	}
 	last := uint64(0)
 	for left := d.uint(); left > 0 && d.err == nil; left-- {
 		t := Ticket{ID: d.uint(), Member: d.string(), Deadline: d.int()}

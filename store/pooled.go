@@ -42,7 +42,7 @@ func (c *timed) SetMemberDeadline(m string, ms int64) { c.SetMemberExpiry(m, Exp
 // removed is for a member that has gone.
 func (c *timed) removed(m string) {
 	c.dirty = true
-	c.derived.Store(nil)
+	c.memberChanged(m)
 	if c.notes != nil {
 		c.notes.forget(m)
 	}
@@ -78,7 +78,7 @@ func (c *pooled) SetStanding(m string, s Standing) { c.noted().setStanding(m, s)
 
 // SetMark takes a member, which must be there, out of rotation, or back into it.
 func (c *pooled) SetMark(m string, mark int64) {
-	c.derived.Store(nil)
+	c.memberChanged(m)
 	c.noted().setMark(m, mark)
 }
 
@@ -134,17 +134,13 @@ func (c *pooled) Clock() int64 {
 // SetClock stores what Clock tells.
 func (c *pooled) SetClock(v int64) { c.noted().clock = v }
 
-// Derive keeps something that has been computed from the members, an index
-// say, until a member comes or goes, or a score or a mark changes. It is no part
-// of the state: no snapshot, hash or copy has it, so whoever uses it must get the
-// same without it. Views may call it side by side, so what it keeps may be read by
-// several of them.
-func (c *pooled) Derive(v any) { c.derived.Store(&v) }
-
-// Derived is what Derive was given, nil when it has been dropped.
-func (c *pooled) Derived() any {
-	if v := c.derived.Load(); v != nil {
-		return *v
+// Rotation is the round-robin position of a large pool, in PICK's own encoding.
+func (c *pooled) Rotation() string {
+	if c.notes == nil {
+		return ""
 	}
-	return nil
+	return c.notes.rotation
 }
+
+// SetRotation stores the value of Rotation without copying it. It requires FeatureV2.
+func (c *pooled) SetRotation(v string) { c.noted().rotation = v }

@@ -49,6 +49,7 @@ func (s *Set) kind() Type { return SetType }
 func (s *Set) clone() *object {
 	c := &Set{form: s.form, ints: slices.Clone(s.ints), list: slices.Clone(s.list), table: s.table.clone()}
 	c.self, c.notes = c, s.notes.clone()
+	c.takeIndex(&s.object)
 	return &c.object
 }
 
@@ -99,7 +100,7 @@ func (s *Set) Add(m string) bool {
 	added := s.add(m)
 	if added {
 		s.dirty = true
-		s.derived.Store(nil)
+		s.memberChanged(m)
 	}
 	return added
 }

@@ -66,6 +66,8 @@ func (e *entry) encode(w *encoder) {
 		return
 	}
 	switch c := e.obj.self.(type) {
+	case *pagedString:
+		c.encode(w)
 	case *List:
 		c.encode(w)
 	case *Set:

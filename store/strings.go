@@ -6,10 +6,12 @@ func (tx *Tx) Get(key string) (v string, ok bool, err error) {
 	switch {
 	case e == nil:
 		return "", false, nil
-	case e.obj != nil:
+	case e.obj == nil:
+		return e.value(), true, nil
+	case e.kind() != StringType:
 		return "", false, ErrWrongType
 	}
-	return e.value(), true, nil
+	return e.stringValue().String(), true, nil
 }
 
 // Set makes key a string, whatever it was, without a deadline. False where it is a
@@ -54,7 +56,7 @@ func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 		tx.db.unindex(pos, e.obj)
 	}
 	e.forsake()
-	tx.turn.grown += max(0, len(text)-len(e.text))
+	tx.turn.grown += max(0, len(text)-e.textLen())
 	e.text, e.obj = text, nil
 	e.version = tx.nextVersion()
 	tx.turn.touch(tx.db, e.ownName(), false)

@@ -34,6 +34,7 @@ func (z *ZSet) kind() Type { return ZSetType }
 func (z *ZSet) clone() *object {
 	c := &ZSet{ranks: z.ranks.clone(), large: z.large, scores: z.scores.clone()}
 	c.self, c.notes = c, z.notes.clone()
+	c.takeIndex(&z.object)
 	return &c.object
 }
 
@@ -83,7 +84,7 @@ func (z *ZSet) Put(m string, score float64) bool {
 		return false
 	}
 	z.dirty = true
-	z.derived.Store(nil)
+	z.memberChanged(m)
 	kept := ranked{score, m}
 	if found {
 		kept.m = z.ranks.remove(z.find(ranked{old, m})).m

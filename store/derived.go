@@ -1,0 +1,71 @@
+package store
+
+// MemberIndex is a derived value (see Set.Derive) that is updated instead of dropped when
+// the collection changes. When the collection is copied, the index moves to the copy.
+type MemberIndex interface {
+	// MemberChanged reports that a member was removed or, in a set or sorted set, that it
+	// was added, its score or mark changed or one of its tickets expired. The change may
+	// still be in progress, so the method must not read the collection.
+	MemberChanged(m string)
+}
+
+// Derive caches a value computed from the members until one of them changes, or longer
+// if it is a MemberIndex. The value is not replicated and can be dropped at any time, so
+// results must be the same without it. Concurrent views may call Derive and share the value.
+func (c *timed) Derive(v any) { c.derived.Store(&v) }
+
+// Derived returns the value given to Derive, or nil if it has been dropped.
+func (c *timed) Derived() any {
+	if v := c.derived.Load(); v != nil {
+		return *v
+	}
+	return nil
+}
+
+func (o *object) memberIndex() (index MemberIndex) {
+	if v := o.derived.Load(); v != nil {
+		index, _ = (*v).(MemberIndex)
+	}
+	return index
+}
+
+// memberChanged updates or drops the derived value.
+func (o *object) memberChanged(m string) {
+	if index := o.memberIndex(); index != nil {
+		index.MemberChanged(m)
+	} else {
+		o.derived.Store(nil)
+	}
+}
+
+// takeIndex moves a MemberIndex to a clone, which is the one that is written next.
+func (o *object) takeIndex(from *object) {
+	if from.memberIndex() != nil {
+		o.derived.Store(from.derived.Swap(nil))
+	}
+}
+
+// announceExpiries updates the derived value for the marks and tickets that are due, up
+// to a limit. Both are on the lease clock, which sorts first.
+func (o *object) announceExpiries(h *head, limit int) {
+	n, index := o.notes, o.memberIndex()
+	n.lapses.each(0, min(limit, n.lapses.n), func(l lapse) bool {
+		switch {
+		case !h.reached(l.expiry()):
+			return false
+		case l.what == markLapses:
+			o.memberChanged(l.name)
+		case l.what == ticketLapses && index != nil:
+			at, _ := n.find(l.id)
+			index.MemberChanged(n.tickets.parts[at.part].items[at.off].Member)
+		}
+		return true
+	})
+}
+
+// HashtableBefore reports whether Set.Each visits member a before b in a set with the
+// hashtable encoding.
+func HashtableBefore(a, b string) bool {
+	x, y := hash53(a), hash53(b)
+	return x < y || x == y && a < b
+}
