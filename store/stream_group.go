@@ -13,7 +13,8 @@ type Group struct {
 	name      string
 	last      StreamID
 	read      int64
-	pending   seq[Pending] // by id
+	pending   seq[pendingEntry] // by id
+	byTime    seq[delivery]     // the same entries, by delivery time
 	consumers seq[*Consumer]
 }
 
@@ -94,7 +95,7 @@ func (s *Stream) OpenGroup(name string) *Group {
 }
 
 func (g *Group) copyFor(own *token) *Group {
-	return &Group{own: own, name: g.name, last: g.last, read: g.read, pending: g.pending.clone(), consumers: g.consumers.clone()}
+	return &Group{own: own, name: g.name, last: g.last, read: g.read, pending: g.pending.clone(), byTime: g.byTime.clone(), consumers: g.consumers.clone()}
 }
 
 // MakeGroup makes a group, which has read up to an id, the read-th (or Unknown)

@@ -61,7 +61,8 @@ func (g *Group) RemoveConsumer(name string) {
 	g.by.mustBeOpen()
 	at, c := g.findConsumer(name)
 	c.pending.each(0, c.pending.n, func(id StreamID) bool {
-		at, _, _ := g.findPending(id)
+		at, p, _ := g.findPending(id)
+		g.unindexDelivery(p)
 		g.pending.remove(at)
 		return true
 	})
@@ -108,18 +109,18 @@ func (g *Group) Pending() int { return g.pending.n }
 
 // NextPending is what is pending under the first id that is not before from.
 func (g *Group) NextPending(from StreamID) (p Pending, ok bool) {
-	at := g.pending.search(func(p Pending) bool { return p.ID.Before(from) })
+	at := g.pending.search(func(p pendingEntry) bool { return p.ID.Before(from) })
 	if at == g.pending.end() {
 		return p, false
 	}
-	return g.pending.parts[at.part].items[at.off], true
+	return g.pending.parts[at.part].items[at.off].Pending, true
 }
 
 // EachPending visits what is pending from one id to another, both included, until
 // f returns false. f must not change the group.
 func (g *Group) EachPending(from, to StreamID, f func(p Pending) bool) {
 	at, _, _ := g.findPending(from)
-	g.pending.each(g.pending.index(at), g.pending.n, func(p Pending) bool { return !to.Before(p.ID) && f(p) })
+	g.pending.each(g.pending.index(at), g.pending.n, func(p pendingEntry) bool { return !to.Before(p.ID) && f(p.Pending) })
 }
 
 // EachPendingOf is EachPending for one consumer, who must be of this group.
@@ -127,7 +128,7 @@ func (g *Group) EachPendingOf(c *Consumer, from, to StreamID, f func(p Pending) 
 	at := c.findPending(from)
 	c.pending.each(c.pending.index(at), c.pending.n, func(id StreamID) bool {
 		_, p, _ := g.findPending(id)
-		return !to.Before(id) && f(p)
+		return !to.Before(id) && f(p.Pending)
 	})
 }
 
@@ -141,13 +142,13 @@ func (g *Group) LastPending() (id StreamID) {
 
 // FindPending is what is pending under an id.
 func (g *Group) FindPending(id StreamID) (p Pending, ok bool) {
-	_, p, ok = g.findPending(id)
-	return p, ok
+	_, e, ok := g.findPending(id)
+	return e.Pending, ok
 }
 
 // findPending is the place of an id, or the one it would have.
-func (g *Group) findPending(id StreamID) (at place, p Pending, ok bool) {
-	at = g.pending.search(func(p Pending) bool { return p.ID.Before(id) })
+func (g *Group) findPending(id StreamID) (at place, p pendingEntry, ok bool) {
+	at = g.pending.search(func(p pendingEntry) bool { return p.ID.Before(id) })
 	if at == g.pending.end() {
 		return at, p, false
 	}
@@ -157,18 +158,20 @@ func (g *Group) findPending(id StreamID) (at place, p Pending, ok bool) {
 
 // Assign makes something pending for a consumer, which must be there, in the
 // place of whatever is pending under its id.
-func (g *Group) Assign(p Pending) {
+func (g *Group) Assign(p Pending) { g.put(pendingEntry{Pending: p}) }
+
+func (g *Group) put(p pendingEntry) {
+	g.by.mustBeOpen()
 	at, old, found := g.findPending(p.ID)
-	if !found || old.Consumer != p.Consumer {
-		if found {
-			g.openConsumer(old.Consumer).release(p.ID)
-		}
+	if found {
+		g.detach(old)
+	}
+	if !p.unowned {
 		c := g.openConsumer(p.Consumer)
 		c.pending.insert(c.findPending(p.ID), p.ID)
 		p.Consumer = c.name
-	} else {
-		p.Consumer = old.Consumer
 	}
+	g.indexDelivery(p)
 	if found {
 		g.pending.replace(at, p)
 	} else {
@@ -176,11 +179,20 @@ func (g *Group) Assign(p Pending) {
 	}
 }
 
+// detach removes a pending entry from its owner and from the index by time.
+func (g *Group) detach(p pendingEntry) {
+	g.by.mustBeOpen()
+	if !p.unowned {
+		g.openConsumer(p.Consumer).release(p.ID)
+	}
+	g.unindexDelivery(p)
+}
+
 // Release ends that an id is pending, and tells whether it was.
 func (g *Group) Release(id StreamID) bool {
 	at, p, found := g.findPending(id)
 	if found {
-		g.openConsumer(p.Consumer).release(id)
+		g.detach(p)
 		g.pending.remove(at)
 	}
 	return found

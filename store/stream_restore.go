@@ -84,18 +84,24 @@ func decodeGroup(d *decoder) *Group {
 		g.consumers.insert(g.consumers.end(), c)
 	}
 	for n := d.uint(); n > 0 && d.err == nil; n-- {
-		p := Pending{ID: d.id()}
+		p := pendingEntry{Pending: Pending{ID: d.id()}}
 		consumer := d.uint()
 		p.At, p.Deliveries = d.int(), d.int()
-		d.demand(consumer < uint64(g.consumers.n), "pending for nobody")
+		if d.version > featureV1Snapshot {
+			p.order, p.unowned = d.uint(), consumer == uint64(g.consumers.n)
+		}
+		d.demand(p.unowned || consumer < uint64(g.consumers.n), "pending for nobody")
 		d.demand(g.pending.n == 0 || g.pending.at(g.pending.n-1).ID.Before(p.ID), "pending entries out of order")
 		if d.err != nil {
 			break
 		}
-		c := g.consumers.at(int(consumer))
-		p.Consumer = c.name
+		if !p.unowned {
+			c := g.consumers.at(int(consumer))
+			p.Consumer = c.name
+			c.pending.insert(c.pending.end(), p.ID)
+		}
 		g.pending.insert(g.pending.end(), p)
-		c.pending.insert(c.pending.end(), p.ID)
+		g.indexDelivery(p)
 	}
 	return g
 }

@@ -7,7 +7,8 @@ package store
 //	count, groups: name, last id, entries read; consumers; what is pending
 //
 // Lists have their length first. An id of an entry is the ms since the node's
-// first id, and its number; a pending entry names its consumer by rank.
+// first id, and its number; a pending entry names its consumer by rank. Since
+// version 5 the rank after the last means unowned, and the delivery order follows.
 func (s *Stream) encode(w *encoder) {
 	w.id(s.last)
 	w.id(s.deleted)
@@ -53,12 +54,19 @@ func (g *Group) encode(w *encoder) {
 		w.int(c.active)
 	})
 	w.uint(uint64(g.pending.n))
-	g.pending.each(0, g.pending.n, func(p Pending) bool {
-		at, _ := g.findConsumer(p.Consumer)
+	g.pending.each(0, g.pending.n, func(p pendingEntry) bool {
+		rank := g.consumers.n
+		if !p.unowned {
+			at, _ := g.findConsumer(p.Consumer)
+			rank = g.consumers.index(at)
+		}
 		w.id(p.ID)
-		w.uint(uint64(g.consumers.index(at)))
+		w.uint(uint64(rank))
 		w.int(p.At)
 		w.int(p.Deliveries)
+		if w.version > featureV1Snapshot {
+			w.uint(p.order)
+		}
 		return w.err == nil
 	})
 }

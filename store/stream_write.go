@@ -64,17 +64,21 @@ type StreamTrim struct {
 	MaxLen int      // without
 	About  bool     // only whole nodes: some that should go may stay
 	Limit  int      // with About: go no further than so many entries; 0 is no limit
+	Refs   RefPolicy
 }
 
 // Trim takes entries away from the front and tells how many.
 func (s *Stream) Trim(t StreamTrim) (removed int) {
 	s.mustBeOpen()
+	if t.Refs != KeepRefs {
+		return s.trimEntries(t)
+	}
 	for len(s.nodes) > 0 && (t.ByID || s.n > t.MaxLen) {
 		live := len(s.nodes[0].entries)
 		if t.Limit > 0 && removed+live > t.Limit {
 			break
 		}
-		if !t.whole(s) {
+		if !t.whole(s, s.nodes[0]) {
 			if !t.About {
 				removed += s.trimFirst(t)
 			}
@@ -89,13 +93,13 @@ func (s *Stream) Trim(t StreamTrim) (removed int) {
 	return removed
 }
 
-// whole tells whether all of the first node is to go. Of a node that ends with an
+// whole tells whether all of a node is to go. Of a node that ends with an
 // entry removed since, that entry's id counts, as in Redis.
-func (t *StreamTrim) whole(s *Stream) bool {
+func (t *StreamTrim) whole(s *Stream, n *streamNode) bool {
 	if t.ByID {
-		return s.nodes[0].last.Before(t.MinID)
+		return n.last.Before(t.MinID)
 	}
-	return s.n-len(s.nodes[0].entries) >= t.MaxLen
+	return s.n-len(n.entries) >= t.MaxLen
 }
 
 // trimFirst takes away the head of the first node.

@@ -1,0 +1,83 @@
+package store
+
+import "cmp"
+
+// pendingEntry is a Pending as its group stores it.
+type pendingEntry struct {
+	Pending
+	order   uint64 // among the deliveries of one millisecond
+	unowned bool
+}
+
+// delivery is a pending entry's key in the group's index by delivery time.
+type delivery struct {
+	at    int64 // Unknown if the entry is unowned, which sorts it first
+	order uint64
+	id    StreamID
+}
+
+func (p pendingEntry) delivery() delivery {
+	if p.unowned {
+		return delivery{Unknown, p.order, p.ID}
+	}
+	return delivery{max(p.At, 0), p.order, p.ID}
+}
+
+func (g *Group) findDelivery(d delivery) place {
+	return g.byTime.search(func(e delivery) bool {
+		if e.at != d.at {
+			return e.at < d.at
+		}
+		return cmp.Or(cmp.Compare(e.order, d.order), e.id.Compare(d.id)) < 0
+	})
+}
+
+func (g *Group) indexDelivery(p pendingEntry) {
+	d := p.delivery()
+	g.byTime.insert(g.findDelivery(d), d)
+}
+
+func (g *Group) unindexDelivery(p pendingEntry) { g.byTime.remove(g.findDelivery(p.delivery())) }
+
+// Deliver is Assign, except that the entry sorts after all others with the same
+// delivery time instead of by ID. It requires FeatureV2.
+func (g *Group) Deliver(p Pending) { g.putLast(pendingEntry{Pending: p}) }
+
+func (g *Group) putLast(p pendingEntry) {
+	at := p.delivery().at
+	next := g.byTime.search(func(d delivery) bool { return d.at <= at })
+	if next.off == 0 && next.part > 0 {
+		next = place{next.part - 1, len(g.byTime.parts[next.part-1].items)}
+	}
+	if next.off > 0 {
+		if last := g.byTime.parts[next.part].items[next.off-1]; last.at == at {
+			p.order = last.order + 1
+		}
+	}
+	g.put(p)
+}
+
+// Nack makes an entry pending without an owner, after the other unowned entries. It
+// requires FeatureV2.
+func (g *Group) Nack(id StreamID, deliveries int64) {
+	g.putLast(pendingEntry{Pending: Pending{ID: id, Deliveries: deliveries}, unowned: true})
+}
+
+// Unowned reports whether a pending entry was released by Nack. Its Consumer and At are
+// then zero.
+func (g *Group) Unowned(p Pending) bool {
+	if p.Consumer != "" {
+		return false
+	}
+	_, e, found := g.findPending(p.ID)
+	return found && e.unowned
+}
+
+// EachPendingByTime visits the unowned entries in the order of Nack, then the others
+// from the oldest delivery on, until f returns false. f must not change the group.
+func (g *Group) EachPendingByTime(f func(p Pending) bool) {
+	g.byTime.each(0, g.byTime.n, func(d delivery) bool {
+		p, _ := g.FindPending(d.id)
+		return f(p)
+	})
+}
