@@ -15,10 +15,10 @@ import (
 // missReportingWrites are the writes that report misses in Redis, with the argument
 // positions of their source keys; -1 is the last argument.
 var missReportingWrites = map[string]struct{ from, to int }{
-	"bitfield": {1, 1}, "bitop": {3, -1}, "copy": {1, 1}, "getdel": {1, 1}, "getex": {1, 1}, "getset": {1, 1}, "set": {1, 1}, "sort": {1, 1},
+	"bitfield": {1, 1}, "bitop": {3, -1}, "copy": {1, 1}, "delex": {1, 1}, "getdel": {1, 1}, "getex": {1, 1}, "getset": {1, 1}, "set": {1, 1}, "sort": {1, 1},
 	"georadius": {1, 1}, "georadiusbymember": {1, 1}, "geosearchstore": {2, 2}, "pfmerge": {1, -1},
 	"sdiffstore": {2, -1}, "sinterstore": {2, -1}, "sunionstore": {2, -1},
-	"xack": {1, 1}, "xautoclaim": {1, 1}, "xclaim": {1, 1}, "xreadgroup": {1, -1},
+	"xack": {1, 1}, "xackdel": {1, 1}, "xautoclaim": {1, 1}, "xclaim": {1, 1}, "xreadgroup": {1, -1},
 	"zdiffstore": {2, -1}, "zinterstore": {2, -1}, "zrangestore": {2, 2}, "zunionstore": {2, -1},
 }
 
@@ -37,6 +37,8 @@ func (s *Spec) reportsMisses(args []string) bool {
 		return !silentReads[s.Name]
 	case s.Name == "set":
 		return hasKeyword(args[min(3, len(args)):], "get")
+	case s.Name == "delex":
+		return len(args) > 2
 	case s.Name == "bitfield":
 		return !hasKeyword(args, "set") && !hasKeyword(args, "incrby")
 	}

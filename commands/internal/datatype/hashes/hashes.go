@@ -21,6 +21,21 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Checks whether a hash has a field.",
 	},
 	{
+		Name: "hexpire", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpire("EX"),
+		Syntax:  "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+		Summary: "Sets the TTL of fields in seconds.",
+	},
+	{
+		Name: "hexpireat", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpire("EXAT"),
+		Syntax:  "key unix-time-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+		Summary: "Sets the expiry of fields as a Unix time in seconds.",
+	},
+	{
+		Name: "hexpiretime", Arity: -5, Flags: core.Read | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpireTime,
+		Syntax:  "key FIELDS numfields field [field ...]",
+		Summary: "Returns the expiry of fields as a Unix time in seconds.",
+	},
+	{
 		Name: "hget", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hget,
 		Syntax:  "key field",
 		Summary: "Returns the value of a field.",
@@ -29,6 +44,16 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Name: "hgetall", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "2.0.0", Data: hgetAll,
 		Syntax:  "key",
 		Summary: "Returns all fields of a hash with their values.",
+	},
+	{
+		Name: "hgetdel", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.0.0", Data: hgetDel,
+		Syntax:  "key FIELDS numfields field [field ...]",
+		Summary: "Returns the values of fields and removes the fields.",
+	},
+	{
+		Name: "hgetex", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.0.0", Data: hgetEx,
+		Syntax:  "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
+		Summary: "Returns the values of fields and changes their TTL.",
 	},
 	{
 		Name: "hincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hincrBy,
@@ -61,6 +86,31 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Sets fields of a hash; the old name of HSET.",
 	},
 	{
+		Name: "hpersist", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hpersist,
+		Syntax:  "key FIELDS numfields field [field ...]",
+		Summary: "Removes the TTL of fields.",
+	},
+	{
+		Name: "hpexpire", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpire("PX"),
+		Syntax:  "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+		Summary: "Sets the TTL of fields in milliseconds.",
+	},
+	{
+		Name: "hpexpireat", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpire("PXAT"),
+		Syntax:  "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+		Summary: "Sets the expiry of fields as a Unix time in milliseconds.",
+	},
+	{
+		Name: "hpexpiretime", Arity: -5, Flags: core.Read | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hpexpireTime,
+		Syntax:  "key FIELDS numfields field [field ...]",
+		Summary: "Returns the expiry of fields as a Unix time in milliseconds.",
+	},
+	{
+		Name: "hpttl", Arity: -5, Flags: core.Read | core.Fast | core.NonDeterministic | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hpttl,
+		Syntax:  "key FIELDS numfields field [field ...]",
+		Summary: "Returns the TTL of fields in milliseconds.",
+	},
+	{
 		Name: "hrandfield", Arity: -2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "6.2.0", Data: hrandField,
 		Syntax:  "key [count [WITHVALUES]]",
 		Summary: "Returns fields of a hash at random.",
@@ -76,6 +126,11 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Sets fields of a hash, creating it if needed.",
 	},
 	{
+		Name: "hsetex", Arity: -6, Flags: core.Write | core.DenyOOM | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.0.0", Data: hsetEx,
+		Syntax:  "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
+		Summary: "Sets fields of a hash together with their TTL.",
+	},
+	{
 		Name: "hsetnx", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hsetNX,
 		Syntax:  "key field value",
 		Summary: "Sets a field if the hash does not have it.",
@@ -84,6 +139,11 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Name: "hstrlen", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "3.2.0", Data: hstrLen,
 		Syntax:  "key field",
 		Summary: "Returns the length of the value of a field.",
+	},
+	{
+		Name: "httl", Arity: -5, Flags: core.Read | core.Fast | core.NonDeterministic | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: httl,
+		Syntax:  "key FIELDS numfields field [field ...]",
+		Summary: "Returns the TTL of fields in seconds.",
 	},
 	{
 		Name: "hvals", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "2.0.0", Data: hvals,

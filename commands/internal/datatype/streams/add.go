@@ -23,13 +23,16 @@ type addOptions struct {
 }
 
 // parseAddOptions reads the options of XADD (add) or XTRIM.
-func parseAddOptions(args []string, add bool) (o addOptions, refusal resp.Reply) {
+func parseAddOptions(args []string, add bool, version int) (o addOptions, refusal resp.Reply) {
 	limit, limited := int64(0), false
+	takesPolicy := version >= store.FeatureV2
 	i := 2
 options:
 	for ; i < len(args); i++ {
 		more := i+1 < len(args)
-		switch {
+		switch policy, isPolicy := parseRefPolicy(args[i]); {
+		case isPolicy && takesPolicy:
+			o.trim.Refs, takesPolicy = policy, false
 		case add && args[i] == "*":
 			break options
 		case (handler.IsKeyword(args[i], "MAXLEN") || handler.IsKeyword(args[i], "MINID")) && more:
@@ -136,7 +139,7 @@ func (o *addOptions) next(last store.StreamID, now int64) (id store.StreamID, ok
 }
 
 func xadd(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := parseAddOptions(args, true)
+	o, refusal := parseAddOptions(args, true, tx.FeatureVersion())
 	if refusal.IsError() {
 		return refusal
 	}
@@ -169,7 +172,7 @@ func xadd(tx *store.Tx, args []string) resp.Reply {
 }
 
 func xtrim(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := parseAddOptions(args, false)
+	o, refusal := parseAddOptions(args, false, tx.FeatureVersion())
 	if refusal.IsError() {
 		return refusal
 	}

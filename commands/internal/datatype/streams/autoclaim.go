@@ -69,8 +69,8 @@ func xautoClaim(tx *store.Tx, args []string) resp.Reply {
 			c.g.Release(p.ID)
 			gone = append(gone, idReply(p.ID))
 			o.count--
-		case o.minIdle <= 0 || now-p.At >= o.minIdle:
-			c.take(p)
+		case o.minIdle <= 0 || now-p.At >= o.minIdle || c.g.Unowned(p):
+			c.take(tx, p)
 			o.count--
 		}
 		if next, ok := p.ID.Next(); ok {

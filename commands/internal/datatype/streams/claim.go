@@ -51,14 +51,14 @@ func (c *claim) open(tx *store.Tx, key, group string) {
 }
 
 // take makes an entry that is in the stream pending for the consumer.
-func (c *claim) take(p store.Pending) {
+func (c *claim) take(tx *store.Tx, p store.Pending) {
 	p.Consumer, p.At = c.consumer, c.at
 	if c.retryCount != store.Unknown {
 		p.Deliveries = c.retryCount
 	} else if !c.justID {
-		p.Deliveries++
+		p.Deliveries = nextDelivery(tx, p.Deliveries)
 	}
-	c.g.Assign(p)
+	deliver(tx, c.g, p)
 	if c.justID {
 		c.taken = append(c.taken, idReply(p.ID))
 	} else {
@@ -124,7 +124,7 @@ func parseClaim(args []string, now int64) (o claimOptions, refusal resp.Reply) {
 				return o, errStreamID
 			}
 		default:
-			return o, errClaimOption(word)
+			return o, errOption("XCLAIM", word)
 		}
 	}
 	return o, resp.Reply{}
@@ -160,10 +160,10 @@ func xclaim(tx *store.Tx, args []string) resp.Reply {
 		switch {
 		case !c.s.Has(id): // there is nothing left to deliver
 			c.g.Release(id)
-		case pending && (minIdle <= 0 || now-p.At >= minIdle):
-			c.take(p)
+		case pending && (minIdle <= 0 || now-p.At >= minIdle || c.g.Unowned(p)):
+			c.take(tx, p)
 		case !pending && o.force:
-			c.take(store.Pending{ID: id, Deliveries: 1})
+			c.take(tx, store.Pending{ID: id, Deliveries: 1})
 		}
 	}
 	c.close(now)

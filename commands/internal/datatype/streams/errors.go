@@ -40,6 +40,19 @@ var (
 	errClaimTime       = resp.Error("ERR Invalid TIME option argument for XCLAIM")
 	errClaimRetryCount = resp.Error("ERR Invalid RETRYCOUNT option argument for XCLAIM")
 	errAutoClaimIdle   = resp.Error("ERR Invalid min-idle-time argument for XAUTOCLAIM")
+
+	errIDCount         = resp.Error("ERR Number of IDs must be a positive integer")
+	errIDsMatch        = resp.Error("ERR The `numids` parameter must match the number of arguments")
+	errIDsMissing      = resp.Error("ERR IDS option is required")
+	errNackMode        = resp.Error("ERR mode must be SILENT, FAIL, or FATAL")
+	errNackIDCount     = resp.Error("ERR numids must be a positive integer")
+	errNackIDsMatch    = resp.Error("ERR number of IDs doesn't match numids")
+	errNackIDsMissing  = resp.Error("ERR syntax error, expected IDS keyword")
+	errNackRetryCount  = resp.Error("ERR Invalid RETRYCOUNT value, must be >= 0")
+	errReadClaim       = resp.Error("ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.")
+	errReadTop         = resp.Error(strings.ReplaceAll(errReadLast.Str, "$", "+"))
+	errMinIdle         = resp.Error("ERR min-idle-time is not an integer or out of range")
+	errMinIdleNegative = resp.Error("ERR min-idle-time must be a positive integer")
 )
 
 // errNoGroup is the reply when a consumer group or its stream does not exist.
@@ -58,9 +71,9 @@ func errUnbalanced(name, id string) resp.Reply {
 	return resp.Error("ERR Unbalanced '" + name + "' list of streams: for each stream key an ID or '" + id + "' must be specified.")
 }
 
-// errClaimOption is XCLAIM's reply to an option that it does not know.
-func errClaimOption(word string) resp.Reply {
-	return resp.Error(errs.OneLine("ERR Unrecognized XCLAIM option '" + errs.CText(word, len(word)) + "'"))
+// errOption is a command's reply to an option that it does not know.
+func errOption(command, word string) resp.Reply {
+	return resp.Error(errs.OneLine("ERR Unrecognized " + command + " option '" + errs.CText(word, len(word)) + "'"))
 }
 
 // errSubcommandSyntax is the reply to a subcommand whose options make no sense.

@@ -90,8 +90,12 @@ func (o *pendingOptions) list(tx *store.Tx, g *store.Group) resp.Reply {
 	var rows []resp.Reply
 	add := func(p store.Pending) bool {
 		toil.Steps += perEntry
-		if o.minIdle == 0 || now-p.At >= o.minIdle {
-			rows = append(rows, resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(max(now-p.At, 0)), resp.Int(p.Deliveries)))
+		idle := max(now-p.At, 0)
+		if g.Unowned(p) {
+			idle = store.Unknown
+		}
+		if o.minIdle == 0 || now-p.At >= o.minIdle || idle == store.Unknown {
+			rows = append(rows, resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(idle), resp.Int(p.Deliveries)))
 		}
 		return int64(len(rows)) < o.count
 	}

@@ -13,6 +13,8 @@ import (
 type xreadOptions struct {
 	group, consumer string // XREADGROUP
 	noAck           bool
+	claims          bool     // CLAIM was given
+	minIdle         int64    // of the entries to claim, in ms
 	count           int64    // of entries of each stream; 0 is all
 	blocks          bool     // it may wait
 	blockMillis     int64    // how long at most; 0 is forever
@@ -21,7 +23,7 @@ type xreadOptions struct {
 
 // parseXRead parses XREAD or XREADGROUP at log time now (ms). It does not check the
 // IDs, because an error for a key precedes one for its ID.
-func parseXRead(args []string, now int64) (o xreadOptions, refusal resp.Reply) {
+func parseXRead(args []string, now int64, version int) (o xreadOptions, refusal resp.Reply) {
 	inGroup, grouped := handler.IsKeyword(args[0], "XREADGROUP"), false
 	for i := 1; i < len(args); i++ {
 		more := len(args) - i - 1
@@ -39,6 +41,16 @@ func parseXRead(args []string, now int64) (o xreadOptions, refusal resp.Reply) {
 				return o, errs.NotInteger
 			}
 			o.count = max(o.count, 0)
+		case handler.IsKeyword(args[i], "CLAIM") && more > 0 && version >= store.FeatureV2:
+			i++
+			switch o.minIdle, o.claims = handler.ParseInt(args[i]); {
+			case !inGroup:
+				return o, errReadClaim
+			case !o.claims:
+				return o, errMinIdle
+			case o.minIdle < 0:
+				return o, errMinIdleNegative
+			}
 		case handler.IsKeyword(args[i], "STREAMS") && more > 0:
 			if more%2 != 0 && inGroup {
 				return o, errUnbalanced("xreadgroup", ">")
@@ -111,7 +123,7 @@ func HasBlock(args []string) bool {
 func xreadKeys(args []string) []int {
 	for i := 1; i < len(args); i++ {
 		switch {
-		case handler.IsKeyword(args[i], "BLOCK"), handler.IsKeyword(args[i], "COUNT"):
+		case handler.IsKeyword(args[i], "BLOCK"), handler.IsKeyword(args[i], "COUNT"), handler.IsKeyword(args[i], "CLAIM"):
 			i++
 		case handler.IsKeyword(args[i], "GROUP"):
 			i += 2
@@ -130,7 +142,7 @@ func xreadKeys(args []string) []int {
 }
 
 func xread(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := parseXRead(args, tx.Now())
+	o, refusal := parseXRead(args, tx.Now(), tx.FeatureVersion())
 	if refusal.IsError() {
 		return refusal
 	}
@@ -143,6 +155,13 @@ func xread(tx *store.Tx, args []string) resp.Reply {
 		switch o.ids[i] {
 		case "$":
 			behind[i] = s.Last()
+		case "+":
+			if tx.FeatureVersion() < store.FeatureV2 {
+				return errStreamID
+			}
+			if s.Len() > 0 {
+				behind[i], _ = s.Top().Previous()
+			}
 		case ">":
 			return errReadNew
 		default:
@@ -172,6 +191,6 @@ func xread(tx *store.Tx, args []string) resp.Reply {
 // BlockTimeout reports whether an XREAD or XREADGROUP blocks, and for how long.
 // name is the command in lower case.
 func BlockTimeout(name string, args []string) (ms int64, waits bool, refusal resp.Reply) {
-	o, refusal := parseXRead(args, 0)
+	o, refusal := parseXRead(args, 0, store.LatestFeatureVersion)
 	return o.blockMillis, o.blocks && (name == "xread" || !o.asksHistory()), refusal
 }

@@ -11,7 +11,7 @@ import (
 
 // xreadGroup validates all arguments before it delivers anything.
 func xreadGroup(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := parseXRead(args, tx.Now())
+	o, refusal := parseXRead(args, tx.Now(), tx.FeatureVersion())
 	if refusal.IsError() {
 		return refusal
 	}
@@ -29,6 +29,11 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 			behind[i] = store.MaxStreamID // Redis takes the last id of all for it, too
 		case "$":
 			return errReadLast
+		case "+":
+			if tx.FeatureVersion() < store.FeatureV2 {
+				return errStreamID
+			}
+			return errReadTop
 		default:
 			var ok bool
 			if behind[i], ok = parseID(o.ids[i], 0); !ok {
@@ -66,22 +71,29 @@ func (o *xreadOptions) readAsConsumer(tx *store.Tx, key string, behind store.Str
 	makeConsumer(tx, key, g, o.consumer)
 	g.SawConsumer(o.consumer, tx.Now(), false)
 	if behind != store.MaxStreamID {
-		return o.pendingEntries(tx.Now(), s, g, behind), true
+		return o.pendingEntries(tx, s, g, behind), true
 	}
-	if !g.Last().Before(s.Top()) {
-		return nil, false
+	if o.claims {
+		entries = o.claimIdle(tx, s, g)
+	}
+	claimed := len(entries)
+	if !g.Last().Before(s.Top()) || claimed > 0 && int64(claimed) == o.count {
+		return entries, claimed > 0
 	}
 	from, _ := g.Last().Next()
-	t := entryCollector{count: o.count}
+	t := entryCollector{count: o.count, taken: entries}
 	s.Range(from, store.MaxStreamID, func(id store.StreamID, fields []string) bool {
 		g.SetLast(id, readUpTo(s, g, id))
 		if !o.noAck {
-			g.Assign(store.Pending{ID: id, Consumer: o.consumer, At: tx.Now(), Deliveries: 1})
+			deliver(tx, g, store.Pending{ID: id, Consumer: o.consumer, At: tx.Now(), Deliveries: 1})
 		}
 		return t.take(id, fields)
 	})
 	if !o.noAck {
 		g.SawConsumer(o.consumer, tx.Now(), true)
+	}
+	for i := claimed; o.claims && i < len(t.taken); i++ {
+		t.taken[i] = withDelivery(t.taken[i], 0, 0)
 	}
 	return t.taken, true
 }
@@ -98,7 +110,7 @@ func makeConsumer(tx *store.Tx, key string, g *store.Group, name string) bool {
 
 // pendingEntries redelivers the consumer's pending entries after an ID. For deleted
 // entries it returns only the ID.
-func (o *xreadOptions) pendingEntries(now int64, s *store.Stream, g *store.Group, behind store.StreamID) []resp.Reply {
+func (o *xreadOptions) pendingEntries(tx *store.Tx, s *store.Stream, g *store.Group, behind store.StreamID) []resp.Reply {
 	var entries []resp.Reply
 	from, _ := behind.Next() // it is not the last of all
 	for o.count == 0 || int64(len(entries)) < o.count {
@@ -108,8 +120,8 @@ func (o *xreadOptions) pendingEntries(now int64, s *store.Stream, g *store.Group
 		}
 		if s.Has(id) {
 			p, _ := g.FindPending(id)
-			p.At, p.Deliveries = now, p.Deliveries+1
-			g.Assign(p)
+			p.At, p.Deliveries = tx.Now(), nextDelivery(tx, p.Deliveries)
+			deliver(tx, g, p)
 			entries = append(entries, entryAt(s, id))
 		} else {
 			entries = append(entries, resp.Array(idReply(id), resp.NullArray))

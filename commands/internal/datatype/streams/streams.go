@@ -22,8 +22,13 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Acknowledges entries delivered to a consumer group.",
 	},
 	{
+		Name: "xackdel", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.2.0", Data: xackDel,
+		Syntax:  "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
+		Summary: "Acknowledges entries and removes them from the stream.",
+	},
+	{
 		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xadd,
-		Syntax:  "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
+		Syntax:  "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
 		Summary: "Adds an entry to a stream, creating it if needed.",
 	},
 	{
@@ -40,6 +45,11 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Name: "xdel", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xdel,
 		Syntax:  "key id [id ...]",
 		Summary: "Removes entries from a stream.",
+	},
+	{
+		Name: "xdelex", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.2.0", Data: xdelEx,
+		Syntax:  "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
+		Summary: "Removes entries, with a policy for the groups that refer to them.",
 	},
 	{
 		Name: "xgroup", Arity: -2, Since: "5.0.0",
@@ -103,6 +113,11 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Returns the number of entries of a stream.",
 	},
 	{
+		Name: "xnack", Arity: -7, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.8.0", Data: xnack,
+		Syntax:  "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]",
+		Summary: "Releases pending entries, so that any consumer can claim them at once.",
+	},
+	{
 		Name: "xpending", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xpending,
 		Syntax:  "key group [[IDLE min-idle-time] start end count [consumer]]",
 		Summary: "Lists or summarizes a group's pending entries.",
@@ -119,7 +134,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 	},
 	{
 		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
-		Syntax:  "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
+		Syntax:  "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
 		Summary: "Reads new or pending entries as a consumer in a group; can block.",
 	},
 	{
@@ -134,7 +149,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 	},
 	{
 		Name: "xtrim", Arity: -4, Flags: core.Write | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xtrim,
-		Syntax:  "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]",
+		Syntax:  "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
 		Summary: "Removes the oldest entries of a stream.",
 	},
 }}

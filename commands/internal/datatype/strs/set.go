@@ -8,10 +8,11 @@ import (
 	"coordd/store"
 )
 
-// setOptions are the options of SET and GETEX.
+// setOptions are the options of SET, MSETEX and GETEX.
 type setOptions struct {
 	nx, xx, get, keepTTL, persist bool
 	expiry                        handler.Expiry
+	condition                     condition
 }
 
 // parseSetOptions reads the options of SET, or those of GETEX, which have no
@@ -31,6 +32,12 @@ func parseSetOptions(args []string, getEx bool) (o setOptions, ok bool) {
 			o.keepTTL = true
 		case handler.IsKeyword(word, "PERSIST") && getEx && o.expiry.Option == "":
 			o.persist = true
+		case conditionKeyword(word) != "" && !getEx && !o.nx && !o.xx && i+1 < len(args):
+			if o.condition.option != "" && !handler.IsKeyword(word, o.condition.option) {
+				return setOptions{}, false
+			}
+			i++
+			o.condition = condition{conditionKeyword(word), args[i]}
 		default:
 			unit := expiryKeyword(word)
 			again := o.expiry.Option == "" || o.expiry.Option == unit
@@ -47,17 +54,12 @@ func parseSetOptions(args []string, getEx bool) (o setOptions, ok bool) {
 // expiryKeyword returns arg in upper case if it is an expiry option, and ""
 // otherwise.
 func expiryKeyword(arg string) string {
-	for _, word := range [...]string{"EX", "PX", "EXAT", "PXAT"} {
-		if handler.IsKeyword(arg, word) {
-			return word
-		}
-	}
-	return ""
+	return handler.Keyword(arg, "EX", "PX", "EXAT", "PXAT")
 }
 
 func set(tx *store.Tx, args []string) resp.Reply {
 	o, ok := parseSetOptions(args[3:], false)
-	if !ok {
+	if !ok || o.condition.option != "" && tx.FeatureVersion() < store.FeatureV2 {
 		return errs.Syntax
 	}
 	at, refusal := o.expiry.Deadline(tx.Now(), "set")
@@ -75,6 +77,17 @@ func set(tx *store.Tx, args []string) resp.Reply {
 	}
 	if (o.nx || o.xx) && (tx.Type(key) == store.NoneType) == o.xx {
 		return skipped
+	}
+	if o.condition.option != "" {
+		switch ok, refusal := o.condition.holds(tx, key); {
+		case refusal.IsError():
+			return refusal
+		case !ok:
+			return skipped
+		case at != 0 && at <= tx.Now():
+			handler.DeleteKey(tx, key)
+			return reply
+		}
 	}
 	if !put(tx, key, args[2], at, o) {
 		return errs.WrongType
@@ -98,13 +111,18 @@ func put(tx *store.Tx, key, value string, at int64, o setOptions) (ok bool) {
 		return true
 	}
 	core.Notify(tx, core.GenericEvents, "expire", key)
+	setDeadline(tx, key, at, o.expiry)
+	return true
+}
+
+// setDeadline sets the expiry time (ms) of a new value, or expires it at once.
+func setDeadline(tx *store.Tx, key string, at int64, e handler.Expiry) {
 	if at > tx.Now() {
-		handler.StoreDeadline(tx, key, at, o.expiry.Absolute())
-		return true
+		handler.StoreDeadline(tx, key, at, e.Absolute())
+		return
 	}
 	tx.Delete(key)
 	core.Notify(tx, core.ExpiredEvents, "expired", key)
-	return true
 }
 
 func setNX(tx *store.Tx, args []string) resp.Reply {

@@ -10,8 +10,8 @@ import (
 
 var pairedKeys = core.Keys{First: 1, Last: -1, Step: 2}
 
-// Group holds the string commands. MSET is atomic, so it is never split across Raft
-// groups, although Redis's command tips allow that.
+// Group holds the string commands. MSET and MSETEX are atomic, so they are never split
+// across Raft groups, although Redis's command tips allow that.
 var Group = core.Group{Name: "string", Specs: []core.Spec{
 	{
 		Name: "append", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: appendString,
@@ -27,6 +27,21 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Name: "decrby", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: decrBy,
 		Syntax:  "key decrement",
 		Summary: "Subtracts a number from an integer.",
+	},
+	{
+		Name: "delex", Arity: -2, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.4.0", Data: delEx,
+		Syntax:  "key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
+		Summary: "Deletes a key, optionally depending on its value or digest.",
+	},
+	{
+		Name: "delifeq", Arity: 3, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "9.0.0", Data: delIfEq,
+		Syntax:  "key value",
+		Summary: "Deletes a string if it has the given value.",
+	},
+	{
+		Name: "digest", Arity: 2, Flags: core.Read | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.4.0", Data: digest,
+		Syntax:  "key",
+		Summary: "Returns the XXH3 hash of a string.",
 	},
 	{
 		Name: "get", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: get,
@@ -69,6 +84,11 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Adds a number to a floating-point number.",
 	},
 	{
+		Name: "increx", Arity: -2, Flags: core.Write | core.DenyOOM | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.8.0", Data: increx,
+		Syntax:  "key [BYFLOAT float | BYINT integer] [SATURATE] [LBOUND lowerbound] [UBOUND upperbound] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]",
+		Summary: "Adds to a number within bounds and changes its TTL.",
+	},
+	{
 		Name: "lcs", Arity: -3, Flags: core.Read, Keys: core.TwoKeys, Since: "7.0.0", Data: lcs,
 		Syntax:  "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
 		Summary: "Finds the longest common subsequence of two strings.",
@@ -84,6 +104,11 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Sets several strings at once.",
 	},
 	{
+		Name: "msetex", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable | core.SinceV2, Keys: core.Keys{Find: msetExKeys}, Since: "8.4.0", Data: msetEx,
+		Syntax:  "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+		Summary: "Sets several strings at once, with one TTL.",
+	},
+	{
 		Name: "msetnx", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: pairedKeys, Since: "1.0.1", Data: msetnx,
 		Syntax:  "key value [key value ...]",
 		Summary: "Sets several strings at once, if none of the keys exists.",
@@ -95,7 +120,7 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 	},
 	{
 		Name: "set", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "1.0.0", Data: set,
-		Syntax:  "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+		Syntax:  "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 		Summary: "Sets a string, whatever the key held before.",
 	},
 	{
