@@ -17,3 +17,6 @@ func (s *Store) SetFeatureVersion(v int) { s.head.feature = v }
 
 // FeatureVersion returns the feature version in effect.
 func (tx *Tx) FeatureVersion() int { return tx.s.head.feature }
+
+// FeatureVersion returns the feature version under which the next entry runs.
+func (s *Store) FeatureVersion() int { return s.head.feature }

@@ -46,6 +46,7 @@ type Store struct {
 
 	onReturn func(tx *Tx, key, field, value string)
 	onLoss   func(tx *Tx, list string)
+	attached any // see Attach
 
 	// The writer's transaction, kept for the next one.
 	turn turn

@@ -1,0 +1,71 @@
+package store
+
+import "slices"
+
+// Savepoint is an earlier state that a store can return to, once. Like a Frozen it is
+// taken in O(1), and later writes copy what they change.
+type Savepoint struct {
+	head        head
+	nextOffsets [numClocks]int64
+	made        creations
+	dbs         [allDatabases]database
+	turn        turn // without its slices
+
+	touched, emitted int
+}
+
+// Savepoint records the state and how many effects the entry has had. Writer only,
+// between commands.
+func (s *Store) Savepoint() *Savepoint {
+	p := &Savepoint{
+		head: s.head, nextOffsets: s.nextOffsets, made: s.made, turn: s.turn,
+		touched: len(s.turn.touched), emitted: len(s.turn.emitted),
+	}
+	p.turn.opened, p.turn.touched, p.turn.emitted = nil, nil, nil
+	for i := range s.dbs {
+		p.dbs[i] = s.dbs[i].clone()
+	}
+	s.mine = 0
+	s.epoch++
+	return p
+}
+
+// Rollback returns to p and discards the effects since. If p was taken before the
+// current entry, the next call must be Begin. Writer only, between commands.
+func (s *Store) Rollback(p *Savepoint) {
+	s.head, s.nextOffsets, s.made, s.dbs = p.head, p.nextOffsets, p.made, p.dbs
+	s.mine = 0
+	touched, emitted := s.turn.touched, s.turn.emitted
+	s.turn = p.turn
+	s.turn.touched = slices.Delete(touched, min(p.touched, len(touched)), len(touched))
+	s.turn.emitted = slices.Delete(emitted, min(p.emitted, len(emitted)), len(emitted))
+	s.deadlinesChanged()
+}
+
+// Attach stores a value for Tx.Attached. It must be called before the first entry.
+func (s *Store) Attach(v any) { s.attached = v }
+
+// Attached returns the value given to Store.Attach, or nil in a view.
+func (tx *Tx) Attached() any {
+	if !tx.turn.writes {
+		return nil
+	}
+	return tx.s.attached
+}
+
+func (d *database) clone() database {
+	c := *d
+	c.keys = d.keys.clone()
+	for clock := range numClocks {
+		c.due[clock], c.lapses[clock] = d.due[clock].clone(), d.lapses[clock].clone()
+	}
+	return c
+}
+
+func (d *deadlines) clone() deadlines {
+	c := *d
+	if d.tree != nil {
+		c.tree = d.tree.Copy()
+	}
+	return c
+}
