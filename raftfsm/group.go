@@ -227,6 +227,13 @@ func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	return g.outbox.propose(ctx, cmds)
 }
 
+// ProposeNotify is Propose, and calls queued before it starts to wait. Nothing that this
+// node proposes to the group from then on is applied before cmds. queued is not called if
+// the commands are refused at once.
+func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	return g.outbox.proposeNotify(ctx, cmds, queued)
+}
+
 // deliver takes replies from the state machine to the node that waits for them.
 func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
 	if origin == g.node.id {

@@ -82,6 +82,11 @@ func newOutbox(origin string, start uint64) *outbox {
 // replies. When ctx ends first it gives up with ErrUnavailable or
 // ErrUnknownOutcome. The commands' bytes belong to the outbox from here on.
 func (o *outbox) propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+	return o.proposeNotify(ctx, cmds, func() {})
+}
+
+// proposeNotify is propose, and calls queued once the commands are numbered.
+func (o *outbox) proposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
 	for _, cmd := range cmds {
 		if len(cmd) > MaxEntryBytes {
 			return nil, ErrTooLarge
@@ -104,6 +109,7 @@ func (o *outbox) propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 		late = time.After(time.Until(end) / 4 * 3)
 	}
 	o.mu.Unlock()
+	queued()
 	for {
 		select {
 		case <-c.done:

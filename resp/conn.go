@@ -49,6 +49,10 @@ func (c *Conn) RemoteAddr() string { return c.nc.RemoteAddr().String() }
 // LocalAddr is the address that the client has connected to, host:port.
 func (c *Conn) LocalAddr() string { return c.nc.LocalAddr().String() }
 
+// NetConn returns the connection as the listener accepted it. The caller must not read
+// from it or write to it.
+func (c *Conn) NetConn() net.Conn { return c.nc }
+
 // CreatedAt is when the connection was accepted.
 func (c *Conn) CreatedAt() time.Time { return c.created }
 

@@ -78,11 +78,16 @@ func (s *Server) newConn(nc net.Conn) net.Conn {
 	return c.guard
 }
 
+// keepAliver is a *net.TCPConn or a type that embeds one.
+type keepAliver interface {
+	SetKeepAliveConfig(net.KeepAliveConfig) error
+}
+
 func (s *Server) setKeepAlive(nc net.Conn) {
 	if inner, ok := nc.(interface{ NetConn() net.Conn }); ok {
 		nc = inner.NetConn()
 	}
-	if tcp, ok := nc.(*net.TCPConn); ok {
+	if tcp, ok := nc.(keepAliver); ok {
 		idle := s.limits.Load().KeepAlive
 		// A connection that is closed already shows that when it is read.
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: idle > 0, Idle: idle, Interval: idle / 3, Count: 3})

@@ -22,11 +22,19 @@ type source interface {
 	release()
 }
 
+// fdReader is a connection that needs to see every read of its descriptor.
+type fdReader interface {
+	ReadFD(fd int, p []byte) (int, error)
+}
+
 // newSource makes the source that suits the connection.
 func newSource(nc net.Conn, pool *sync.Pool) source {
 	if sc, ok := nc.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
-			p := &polledSource{raw: raw, pool: pool}
+			p := &polledSource{raw: raw, pool: pool, readFD: unix.Read}
+			if r, ok := nc.(fdReader); ok {
+				p.readFD = r.ReadFD
+			}
 			p.attempt = p.try
 			return p
 		}
@@ -43,6 +51,7 @@ type polledSource struct {
 	raw     syscall.RawConn
 	pool    *sync.Pool            // of *readBuffer
 	attempt func(fd uintptr) bool // try, made once
+	readFD  func(fd int, p []byte) (int, error)
 	buf     *readBuffer
 	most    int // for try
 	n       int
@@ -65,7 +74,7 @@ func (p *polledSource) read(most int) ([]byte, error) {
 func (p *polledSource) try(fd uintptr) bool {
 	p.buf = p.pool.Get().(*readBuffer)
 	for {
-		p.n, p.err = unix.Read(int(fd), p.buf[:min(p.most, readSize)])
+		p.n, p.err = p.readFD(int(fd), p.buf[:min(p.most, readSize)])
 		if p.err != unix.EINTR {
 			break
 		}

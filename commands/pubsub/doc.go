@@ -10,7 +10,8 @@
 // Who subscribes is known to the state too, as a count for each channel and
 // pattern and node (census.go). So PUBLISH answers how many clients will get the
 // message, over all nodes, and PUBSUB speaks of the whole cluster. A node tells
-// its counts in batches, one under way at a time for each group (registrar.go).
+// its counts in batches (registrar.go). A publisher first queues the batch that is
+// still being collected, so its message follows earlier changes (order.go).
 // SUBSCRIBE is answered when its count is committed, and delivery begins at that
 // very entry of the log: what is published after the reply is delivered, what
 // was published before is not, not even when a node that restarts goes through

@@ -28,5 +28,6 @@ func (p *part) deliverEvent(e commands.Event) {
 
 // deliverOne delivers a message of this node's own making to all who listen.
 func (p *part) deliverOne(channel, payload, author string) {
-	p.deliver(channel, false, []item{{what: commands.Message{Payload: payload, Author: author}}}, nil)
+	covers := func(c *commands.Client) bool { return c.Covers(p.group) }
+	p.deliver(channel, false, []item{{what: commands.Message{Payload: payload, Author: author}}}, covers)
 }

@@ -62,6 +62,12 @@ type subscriber struct {
 
 	exec  string      // its last EXEC for which Ahead was asked
 	ahead []topicName // that it was to join by that
+
+	deferred  bool          // between Defer and Finish
+	begun     []*change     // changes that finish waits for
+	local     []*change     // changes that need no group, which finish makes
+	unsettled atomic.Int64  // begun changes that have not taken effect
+	settled   chan struct{} // signalled when unsettled reaches 0
 }
 
 // NewHub makes a Hub to which clients cannot subscribe before Start.
@@ -184,11 +190,12 @@ func (h *Hub) Leave(c *commands.Client, ended bool) {
 	if s == nil {
 		return
 	}
+	h.finish(s) // a panic may have ended the connection before Finish
 	p := h.place.Load()
 	for k, topics := range s.topics {
 		names := slices.Collect(maps.Keys(topics))
 		if !ended {
-			h.change(p, c, kind(k), names, false)
+			h.change(p, c, s, kind(k), names, false)
 			continue
 		}
 		for _, text := range names {
@@ -212,7 +219,7 @@ func (h *Hub) of(c *commands.Client) *subscriber {
 	defer h.mu.Unlock()
 	s := h.clients[c]
 	if s == nil {
-		s = &subscriber{}
+		s = &subscriber{settled: make(chan struct{}, 1)}
 		for k := range s.topics {
 			s.topics[k] = map[string]struct{}{}
 		}

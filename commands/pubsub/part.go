@@ -54,7 +54,7 @@ func newPart(h *Hub, p *place, group int) *part {
 	return &part{
 		hub: h, place: p, group: group, queue: newQueue(),
 		topics: map[topicName]*topic{}, patterns: map[string]*topic{},
-		registrar: registrar{dirty: map[topicName]struct{}{}, ctx: ctx, end: end},
+		registrar: registrar{dirty: map[topicName]struct{}{}, inFlight: map[chan struct{}]struct{}{}, ctx: ctx, end: end},
 	}
 }
 

@@ -3,6 +3,8 @@ package pubsub
 import (
 	"context"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"coordd/commands"
@@ -19,6 +21,13 @@ type registrar struct {
 	again   bool                   // a registration is wanted, though nothing is dirty
 	ctx     context.Context        // ends with close
 	end     context.CancelFunc
+
+	// unqueued is set while a change may not be queued for the log. Written under part.mu.
+	unqueued atomic.Bool
+	// submitMu keeps registrations in order: it is held from gathering one until it is
+	// queued. It guards inFlight and is taken before part.mu.
+	submitMu sync.Mutex
+	inFlight map[chan struct{}]struct{} // each is closed when its proposal ends
 }
 
 const (
@@ -35,6 +44,7 @@ func (p *part) mark(name topicName) {
 
 // wake starts telling, unless it is under way; part.mu is held.
 func (p *part) wake() {
+	p.unqueued.Store(true)
 	if !p.running {
 		p.running = true
 		go p.register() // ends when nothing is left to tell, or with close
@@ -67,46 +77,74 @@ func (p *part) close() {
 	p.queue.close()
 }
 
-// register tells the group of all that is dirty, one registration after another.
+// register flushes until nothing is dirty. Changes made while it waits for a commit share
+// the next registration, unless a publisher flushes them first.
 func (p *part) register() {
-	for {
-		args, names := p.gather()
-		if args == nil {
-			return
-		}
-		if p.propose(args) {
-			continue
-		}
-		p.untold(names)
-		select {
-		case <-time.After(retryAfter):
-		case <-p.ctx.Done():
-			return
-		}
+	for running := true; running && p.ctx.Err() == nil; {
+		p.flush()
+		p.awaitProposals(p.ctx)
+		p.mu.Lock()
+		running = p.unqueued.Load()
+		p.running = running
+		p.mu.Unlock()
 	}
 }
 
-// untold takes back that the last registration has told of topics.
-func (p *part) untold(names []topicName) {
+// flush returns when all dirty topics are queued for the log.
+func (p *part) flush() {
+	if !p.unqueued.Load() {
+		return
+	}
+	p.submitMu.Lock()
+	defer p.submitMu.Unlock()
+	for args, names := p.gather(); args != nil; args, names = p.gather() {
+		p.submit(p.batch, args, names)
+	}
+}
+
+// submit returns when a registration is queued. If it then fails, its topics become dirty
+// again. submitMu is held.
+func (p *part) submit(batch uint64, args []string, names []topicName) {
+	queued, done := make(chan struct{}), make(chan struct{})
+	p.inFlight[done] = struct{}{}
+	go func() { // ends after the request timeout, or with close
+		if !p.propose(args, sync.OnceFunc(func() { close(queued) })) {
+			select {
+			case <-time.After(retryAfter):
+				p.untold(batch, names)
+			case <-p.ctx.Done():
+			}
+		}
+		close(done)
+		p.submitMu.Lock()
+		defer p.submitMu.Unlock()
+		delete(p.inFlight, done)
+	}()
+	<-queued
+}
+
+// untold takes back that a failed registration has told of topics.
+func (p *part) untold(batch uint64, names []topicName) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, name := range names {
 		p.dirty[name] = struct{}{}
 	}
 	for _, c := range p.pending {
-		if c.batch == p.batch {
+		if c.batch == batch {
 			c.batch = 0
 		}
 	}
 	p.again = true
+	p.wake()
 }
 
-// gather makes a registration of what is dirty, nil if nothing is.
+// gather makes a registration of what is dirty, nil if nothing is. submitMu is held.
 func (p *part) gather() (args []string, names []topicName) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.dirty) == 0 && !p.again {
-		p.running = false
+		p.unqueued.Store(false)
 		return nil, nil
 	}
 	p.again = false
@@ -148,13 +186,27 @@ func (t *topic) count() int {
 	return len(t.clients) + t.joining - t.leaving
 }
 
+// notifyingLog is a Log that reports when a proposal has its position. With any other Log,
+// a registration counts as queued once it has committed.
+type notifyingLog interface {
+	ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error)
+}
+
 // propose commits a registration and tells whether that was done. On this node
 // it takes effect when its entry is applied here, which the read index hastens.
-func (p *part) propose(args []string) bool {
+// It calls queued at least once.
+func (p *part) propose(args []string, queued func()) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 	defer cancel()
-	log := p.place.Logs[p.group]
-	if _, err := log.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)}); err != nil {
+	log, cmds := p.place.Logs[p.group], [][]byte{commands.EncodeCommand(nil, 0, args)}
+	var err error
+	if notifying, ok := log.(notifyingLog); ok {
+		_, err = notifying.ProposeNotify(ctx, cmds, queued)
+	} else {
+		_, err = log.Propose(ctx, cmds)
+	}
+	queued()
+	if err != nil {
 		return false
 	}
 	_, _ = log.ReadIndex(ctx) // without it the entry comes a little later

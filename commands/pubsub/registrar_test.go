@@ -44,7 +44,7 @@ func TestNotCountedWithAnother(t *testing.T) {
 	}
 	joinMany("a")
 	_, names := p.gather()
-	p.untold(names)
+	p.untold(1, names)
 	joinMany("b")
 	_, names = p.gather()
 	p.counted(2)

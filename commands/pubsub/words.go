@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"coordd/commands"
@@ -52,7 +51,10 @@ func (h *Hub) subscribe(k kind) func(*commands.Client, []string) resp.Reply {
 			}
 			replies = append(replies, resp.Push(resp.Bulk(joined[k]), resp.Bulk(name), resp.Int(s.count(k))))
 		}
-		h.change(p, c, k, fresh, true)
+		if state := c.State(); state.Proto == resp.RESP2 && !state.Subscribed() {
+			c.Hold() // redirected invalidations must follow the confirmation
+		}
+		h.change(p, c, s, k, fresh, true)
 		s.show(c, s.topics)
 		return resp.Several(replies...)
 	}
@@ -81,7 +83,7 @@ func (h *Hub) unsubscribe(k kind) func(*commands.Client, []string) resp.Reply {
 		if len(names) == 0 {
 			replies = append(replies, resp.Push(resp.Bulk(left[k]), resp.Null, resp.Int(s.count(k))))
 		}
-		h.change(p, c, k, gone, false)
+		h.change(p, c, s, k, gone, false)
 		s.show(c, s.topics)
 		return resp.Several(replies...)
 	}
@@ -95,53 +97,65 @@ func (s *subscriber) count(k kind) int64 {
 	return int64(len(s.topics[channels]) + len(s.topics[patterns]))
 }
 
-// change has a client join or leave topics, and returns when every group has
-// counted it, or when time is up: then it takes place all the same. What needs
-// no group comes last, so that it begins with the reply, too.
-func (h *Hub) change(p *place, c *commands.Client, k kind, names []string, joins bool) {
-	var counted, here []*change
+// change has a client join or leave topics. Unless the client is deferred, it returns when
+// that has taken effect.
+func (h *Hub) change(p *place, c *commands.Client, s *subscriber, k kind, names []string, joins bool) {
 	for _, text := range names {
 		name := topicName{k, text}
 		for _, part := range p.partsOf(h, name) {
 			one := &change{part: part, name: name, client: c, joins: joins, done: func() {}}
 			if part == p.here {
-				here = append(here, one)
-			} else {
-				counted = append(counted, one)
+				s.local = append(s.local, one)
+				continue
 			}
+			one.done = s.settle
+			s.unsettled.Add(1)
+			s.begun = append(s.begun, one)
+			part.begin(one)
 		}
 	}
-	h.await(counted)
-	for _, one := range here {
-		one.part.begin(one)
+	if !s.deferred {
+		h.finish(s)
 	}
 }
 
-// await begins changes and returns when all have taken place.
-func (h *Hub) await(changes []*change) {
-	if len(changes) == 0 {
-		return
-	}
-	var open atomic.Int64
-	open.Store(int64(len(changes)))
-	all := make(chan struct{})
-	for _, one := range changes {
-		one.done = func() {
-			if open.Add(-1) == 0 {
-				close(all)
-			}
+// settle records that one of the begun changes has taken effect.
+func (s *subscriber) settle() {
+	if s.unsettled.Add(-1) == 0 {
+		select {
+		case s.settled <- struct{}{}:
+		default:
 		}
+	}
+}
+
+// finish returns when every group has counted a client's changes. After the request
+// timeout they take effect regardless. Changes that need no group come last, so that they
+// too begin with the reply.
+func (h *Hub) finish(s *subscriber) {
+	if !h.await(s) {
+		for _, one := range s.begun {
+			one.part.force(one)
+		}
+	}
+	for _, one := range s.local {
 		one.part.begin(one)
 	}
+	s.begun, s.local = nil, nil
+}
+
+// await reports whether all begun changes were counted in time.
+func (h *Hub) await(s *subscriber) bool {
 	late := time.NewTimer(h.cfg.RequestTimeout)
 	defer late.Stop()
-	select {
-	case <-all:
-		return
-	case <-late.C:
-	case <-changes[0].part.ctx.Done(): // the hub is closed, so nothing more is counted
+	for s.unsettled.Load() > 0 {
+		select {
+		case <-s.settled:
+		case <-late.C:
+			return false
+		case <-s.begun[0].part.ctx.Done(): // the hub is closed
+			return false
+		}
 	}
-	for _, one := range changes {
-		one.part.force(one)
-	}
+	return true
 }

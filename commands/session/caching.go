@@ -84,6 +84,7 @@ func (s *Session) tracks() bool { return s.state.Tracking.On && s.cfg.Tracker !=
 
 // sendAll passes all replies to the connection, so that what was read is sent.
 func (s *Session) sendAll(r *run) {
+	s.finishSubscriptions(r)
 	s.send(r)
 	if s.tracks() {
 		s.cfg.Tracker.Sent(s.client)

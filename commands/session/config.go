@@ -63,6 +63,9 @@ type Config struct {
 	// Delivered returns when what this node has applied so far has been pushed to
 	// its subscribers. nil: there are none.
 	Delivered func()
+	// Subscriptions orders subscription changes across connections. If it is nil, only a
+	// reply establishes order.
+	Subscriptions Subscriptions
 
 	// Tracker is client-side caching; nil means that no client tracks.
 	Tracker Tracker

@@ -12,7 +12,8 @@ import (
 // before the table of commands, since CLIENT PAUSE changes it. Safe for many
 // goroutines; nil never pauses.
 type Pauses struct {
-	on atomic.Bool // there may be a pause: so much is looked at for every command
+	on      atomic.Bool  // there may be a pause: so much is looked at for every command
+	waiting atomic.Int64 // clients whose command is postponed
 
 	mu      sync.Mutex // guards all below
 	until   time.Time
@@ -44,6 +45,9 @@ func (p *Pauses) Unpause() {
 	p.on.Store(false)
 	p.change()
 }
+
+// Waiting returns how many clients wait for the pause to end.
+func (p *Pauses) Waiting() int { return int(p.waiting.Load()) }
 
 func (p *Pauses) change() {
 	close(p.changed)
@@ -81,6 +85,8 @@ func (s *Session) pause(r *run, spec *commands.Spec) (waited bool) {
 			s.carryOut(r)
 			s.sendAll(r)
 			_ = s.wire.Flush() // an error has ended the connection, which Gone tells
+			s.order.Release()
+			s.setPaused(true)
 		}
 		over := time.NewTimer(left)
 		select {
@@ -92,7 +98,20 @@ func (s *Session) pause(r *run, spec *commands.Spec) (waited bool) {
 		over.Stop()
 		r.began = time.Now() // to wait is not to work
 	}
+	if waited {
+		s.setPaused(false)
+	}
 	return waited
+}
+
+// setPaused shows a paused client as blocked in INFO and CLIENT LIST.
+func (s *Session) setPaused(paused bool) {
+	s.client.Change(func(state *commands.ClientState) { state.Blocked = paused })
+	if paused {
+		s.cfg.Pauses.waiting.Add(1)
+	} else {
+		s.cfg.Pauses.waiting.Add(-1)
+	}
 }
 
 // mayWriteByHand are commands that are no writes by their flags and may change

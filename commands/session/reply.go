@@ -89,7 +89,20 @@ func (s *Session) write(r *run, spec *commands.Spec, reply resp.Reply) {
 	}
 	if s.state.Quiet != commands.Loud {
 		s.hush(r, from)
+		r.out = appendPushes(r.out, reply, s.state.Proto)
 	}
+}
+
+// appendPushes appends the subscription confirmations in a reply, or in EXEC's array.
+// CLIENT REPLY does not suppress them.
+func appendPushes(out []byte, reply resp.Reply, proto resp.Proto) []byte {
+	if reply.Kind == resp.PushKind {
+		return reply.Append(out, proto)
+	}
+	for _, elem := range reply.Elems {
+		out = appendPushes(out, elem, proto)
+	}
+	return out
 }
 
 // hush takes back the reply that begins at from: the client has said CLIENT

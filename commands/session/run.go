@@ -148,6 +148,7 @@ func (s *Session) carryOut(r *run) {
 	if len(r.steps) == 0 {
 		return
 	}
+	s.passTurnWhenQueued(r)
 	s.handOver(r)
 	for i := range r.steps {
 		s.follow(r, r.steps[i].number-1)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/arrival"
 	"coordd/resp"
 )
 
@@ -14,6 +15,8 @@ type Handler struct {
 	cfg  Config
 	runs sync.Pool // of *run: an idle connection holds none
 	stat counters
+
+	order *arrival.Order
 
 	requests patience // of who waits for the log
 	reads    patience // of who reads, until somebody looks whether he is there
@@ -33,7 +36,7 @@ func New(cfg Config) (*Handler, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	h := &Handler{cfg: cfg}
+	h := &Handler{cfg: cfg, order: arrival.New(maxOrderWait)}
 	h.requests.lasts, h.reads.lasts = cfg.RequestTimeout, min(watchAfter, cfg.RequestTimeout)
 	h.requests.looping, h.reads.looping = cfg.Looping, cfg.Looping
 	h.runs.New = func() any { return newRun(len(cfg.Groups)) }
@@ -58,7 +61,9 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		Origin:        h.cfg.Users.Origin(),
 		Authenticated: h.cfg.Users.Open(),
 	})
-	return h.open(c, client)
+	s := h.open(c, client)
+	s.order.Conn = h.order.Conn(c.NetConn())
+	return s
 }
 
 // wire is what a session needs of its connection; *resp.Conn has it.
@@ -84,18 +89,21 @@ type Session struct {
 	reads  []reading      // for announce
 	judge  commands.Judge // which has let the present command pass
 	loop   loop
+	order  ordering
 }
 
 func (h *Handler) open(w wire, client *commands.Client) *Session {
 	h.cfg.Clients.add(client)
 	h.cfg.Users.Enter(client) // it is registered by now, so no change of users misses it
 	s := &Session{cfg: &h.cfg, h: h, wire: w, client: client, state: client.State()}
+	s.order.Conn = h.order.Conn(nil)
 	w.SetAuthenticated(s.state.Authenticated)
 	return s
 }
 
 // Close implements resp.Session.
 func (s *Session) Close() {
+	defer s.order.Close()
 	s.client.End()
 	s.leave(true)
 	s.cfg.Clients.remove(s.client)
@@ -113,6 +121,7 @@ func (s *Session) leave(ended bool) {
 // the run before it. What follows a command that ends the connection is not
 // looked at.
 func (s *Session) Serve(cmds []resp.Command) {
+	s.awaitTurn(cmds)
 	now := time.Now()
 	s.client.Seen(now)
 	r := s.h.runs.Get().(*run)
@@ -123,12 +132,14 @@ func (s *Session) Serve(cmds []resp.Command) {
 		if s.state.Closing {
 			break
 		}
+		s.passTurn(r)
 	}
 	s.carryOut(r)
 	if len(r.noted) > 0 {
 		s.fold(r)
 	}
 	s.sendAll(r)
+	s.endTurn()
 	if s.state.Closing {
 		s.wire.CloseAfterFlush()
 	}
@@ -148,6 +159,11 @@ func (s *Session) take(r *run, args []string) {
 		s.carryOut(r)
 	}
 	spec, refusal := s.admit(args)
+	if s.interruptsDeferred(spec) {
+		if s.sendAll(r); s.state.Closing {
+			return
+		}
+	}
 	if spec != nil && s.paused() && s.pause(r, spec) {
 		if s.state.Closing {
 			return
@@ -171,6 +187,8 @@ func (s *Session) take(r *run, args []string) {
 		s.queue(r, spec, args)
 	case spec.Flags&commands.InSession != 0:
 		s.own(r, spec, args)
+	case s.defers(spec):
+		s.deferSubscription(r, spec, args)
 	case spec.Conn != nil:
 		s.carryOut(r)
 		s.note(r, spec, args)
@@ -184,6 +202,7 @@ func (s *Session) take(r *run, args []string) {
 		}
 	case s.blocks(spec, args):
 		s.carryOut(r)
+		s.order.Release()
 		s.block(r, spec, args)
 	default:
 		s.join(r, spec, args)

@@ -1,7 +1,9 @@
 package tracking
 
 import (
+	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -164,7 +166,7 @@ func (t *Tracker) Unsent(c *commands.Client) {
 
 // Effects tells the clients of what an entry has changed. It is called by the
 // goroutines that apply logs.
-func (t *Tracker) Effects(_ int, e *commands.Effects) {
+func (t *Tracker) Effects(group int, e *commands.Effects) {
 	if t.active.Load() == 0 || len(e.Touched) == 0 && !e.Restored {
 		return
 	}
@@ -176,12 +178,13 @@ func (t *Tracker) Effects(_ int, e *commands.Effects) {
 		switch {
 		case !touch.All:
 			t.tellReaders(touch.Key, touch.Author)
-			t.collect(news, touch.Key, touch.Author)
+			t.collect(news, group, touch.Key, touch.Author)
 		case i == 0 || !e.Touched[i-1].All || e.Touched[i-1].Author != touch.Author: // once for all databases
 			t.flush(touch.Author)
 		}
 	}
-	for to, keys := range news {
+	for _, to := range slices.SortedFunc(maps.Keys(news), recipient.compare) {
+		keys := news[to]
 		slices.Sort(keys)
 		t.tell(t.clients[to.client], slices.Compact(keys), to.author)
 	}
@@ -238,17 +241,27 @@ type broadcast map[recipient][]string
 type recipient struct {
 	client uint64
 	author string
+	prefix string // each prefix gets a message of its own
+}
+
+// compare orders a client's messages by prefix, as Redis does.
+func (r recipient) compare(other recipient) int {
+	return cmp.Or(cmp.Compare(r.author, other.author), cmp.Compare(r.prefix, other.prefix))
 }
 
 // collect notes a key for all whose prefixes it has.
-func (t *Tracker) collect(news broadcast, key, author string) {
+func (t *Tracker) collect(news broadcast, group int, key, author string) {
 	for prefix, who := range t.prefixes {
 		if !strings.HasPrefix(key, prefix) {
 			continue
 		}
 		for id := range who {
-			to := recipient{client: id}
-			if c := t.clients[id].client; c.Wrote(author) > 0 {
+			c := t.clients[id].client
+			if !c.MayCache(group) {
+				continue
+			}
+			to := recipient{client: id, prefix: prefix}
+			if c.Wrote(author) > 0 {
 				if c.State().Tracking.NoLoop {
 					continue
 				}

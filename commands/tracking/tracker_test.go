@@ -201,7 +201,7 @@ func TestBroadcastIsGathered(t *testing.T) {
 	r := newRig(t)
 	c := r.on(t, "c", "BCAST PREFIX a PREFIX b")
 	r.write("", "MSET a1 x b1 y c1 z")
-	requireReceived(t, c, `1>> "invalidate" 2>> 1) "a1"     2) "b1"`)
+	requireReceived(t, c, `1>> "invalidate" 2>> 1) "a1"; 1>> "invalidate" 2>> 1) "b1"`)
 	r.write("", "SET a1 x PX 5")
 	requireReceived(t, c, `1>> "invalidate" 2>> 1) "a1"`)
 }

@@ -202,6 +202,7 @@ func (n *Node) sessionConfig() session.Config {
 		Tracker:        n.tracker,
 		Ahead:          n.hub.Ahead,
 		Delivered:      n.hub.Delivered,
+		Subscriptions:  n.hub,
 		Blocker:        n.blocker,
 		Observer:       n.observed,
 		Pauses:         n.pauses,

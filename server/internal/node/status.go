@@ -64,7 +64,7 @@ func (n *Node) nodeInfo() admin.Node {
 	info := n.countersSinceReset()
 	info.Version, info.RunID, info.Started, info.Port = Version, n.runID, n.started, n.settings.MainPort()
 	info.Executable, info.ConfigFile = executable, n.settings.Config
-	info.Ready, info.MaxClients, info.Blocked = true, int(n.live.Int("maxclients")), n.blocker.Blocked()
+	info.Ready, info.MaxClients, info.Blocked = true, int(n.live.Int("maxclients")), n.blocker.Blocked()+n.pauses.Waiting()
 	info.FeatureVersion = n.raft.FeatureVersion()
 	info.MaxMemory = uint64(n.live.Int("maxmemory"))
 	for id := 1; id <= n.raft.Groups(); id++ {
