@@ -41,7 +41,7 @@ var mayImport = map[string][]string{
 	"ring":             nil,
 	"raftfsm":          {"resp/lobby"},
 	"commands":         {"resp", "store"},
-	"commands/session": {"commands", "resp", "ring"},
+	"commands/session": {"commands", "resp", "ring", "internal"},
 	"client":           nil,
 	"internal":         {"resp"},
 	"examples":         {"client", "server"},

@@ -10,6 +10,9 @@
 // and commands.Differences lists what differs on purpose, with allowed.go
 // recognizing it. Anything else is a Mismatch, which Shrink makes small.
 //
+// A Scenario (scenario*.go) does the same for several connections at once: blocked
+// clients, subscribers, tracking, WATCH and CLIENT PAUSE.
+//
 // A new command needs nothing here as long as the names of its arguments are
 // known; where one is not, the generator says so when it is made.
 package differ

@@ -1,5 +1,7 @@
 package differ
 
+import "strings"
+
 // family is how the commands of one group of the table are called: with which
 // keys, which arguments, and what goes before.
 type family struct {
@@ -49,8 +51,14 @@ func (f *family) syntax(name, ofRow string) string {
 	if form, ok := f.forms[name]; ok {
 		return form
 	}
-	return ofRow
+	return newerOptions.Replace(ofRow)
 }
+
+// newerOptions removes the options that Redis 7.2 does not have from a syntax.
+var newerOptions = strings.NewReplacer(
+	" | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest", "",
+	" [KEEPREF | DELREF | ACKED]", "", " | DIFF | DIFF1 | ANDOR | ONE", "", " [NOVALUES]", "", " [NOSCORES]", "",
+)
 
 // value finds what makes an argument, or nil.
 func (f *family) value(command, name string) func(*maker) string {

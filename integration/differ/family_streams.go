@@ -64,6 +64,18 @@ func streamFamily() *family {
 	}
 }
 
+// avoidLastEntryID replaces the ID "+" in XREAD and XREADGROUP, also inside a script's
+// arguments. Redis 7.2 does not have it.
+func avoidLastEntryID(args []string) {
+	reads := false
+	for i, arg := range args {
+		reads = reads || strings.EqualFold(arg, "xread") || strings.EqualFold(arg, "xreadgroup")
+		if reads && arg == "+" {
+			args[i] = "-"
+		}
+	}
+}
+
 // together makes one step of several commands.
 func together(commands ...[]string) Step { return Step{Commands: commands} }
 

@@ -110,6 +110,11 @@ func (g *Generator) Sequence(seed, number uint64) Sequence {
 		}
 		seq.Steps = append(seq.Steps, m.step(g, from)...)
 	}
+	for _, step := range seq.Steps {
+		for _, args := range step.Commands {
+			avoidLastEntryID(args)
+		}
+	}
 	for key, kinds := range m.keys {
 		seq.Keys = append(seq.Keys, Key{key, kinds})
 	}
