@@ -17,15 +17,18 @@ func newDatabase(number int) database {
 	return d
 }
 
-// insert adds an entry under a key that is not there.
+// insert adds an expanded entry under a key that is not there, and compacts it.
 func (d *database) insert(pos uint64, e entry) {
-	d.keys.put(pos, e.name(), e)
 	if e.deadline != 0 {
 		d.due[e.clock()].add(e.deadline, pos)
 	}
 	if e.obj != nil {
 		d.reindex(pos, e.obj)
 	}
+	if text, ok := e.compactText(); ok {
+		e.text, e.obj = text, &markers[e.kind()]
+	}
+	d.keys.put(pos, e.name(), e)
 }
 
 // drop removes an entry.
@@ -33,7 +36,9 @@ func (d *database) drop(pos uint64, e *entry) {
 	if e.deadline != 0 {
 		d.due[e.clock()].remove(e.deadline, pos)
 	}
-	if e.obj != nil {
+	if lease := e.compactLease(); lease.At != 0 {
+		d.lapses[lease.Clock].remove(lease.At, pos)
+	} else if e.obj != nil {
 		d.unindex(pos, e.obj)
 	}
 	e.forsake()
@@ -96,7 +101,8 @@ func (d *database) firstDue(c Clock) (pos uint64, e *entry) {
 func (d *database) firstLapse(c Clock) (pos uint64, e *entry) {
 	first := d.lapses[c].first()
 	return first.pos, d.at(first.pos, func(e *entry) bool {
-		return e.obj != nil && e.obj.notes != nil && e.obj.notes.indexed[c] == first.ms
+		return e.compactLease() == Expiry{c, first.ms} ||
+			e.obj != nil && e.obj.notes != nil && e.obj.notes.indexed[c] == first.ms
 	})
 }
 

@@ -9,10 +9,10 @@ import (
 // lean because there are millions: key and string value share one allocation,
 // and a collection is one pointer away.
 type entry struct {
-	text     string  // the key, followed by the value if that is a string
+	text     string  // the key, followed by the value if that is a string or compact
 	deadline int64   // when the key expires, on e.clock(); 0: never
 	version  uint64  // Store.head.changes at the last change
-	obj      *object // the collection; nil for a string, unless it is paged
+	obj      *object // the collection or its marker; nil for a string, unless it is paged
 	keyLen   uint32
 	absolute bool // the deadline is a wall time
 }
@@ -51,7 +51,7 @@ func (e *entry) encoding() string {
 	if e.obj == nil {
 		return stringEncoding(e.value())
 	}
-	return e.obj.self.Encoding()
+	return e.collection().self.Encoding()
 }
 
 // copyAs copies the entry for another key, of the given epoch.
@@ -106,6 +106,8 @@ type object struct {
 	open  bool // got from Make... in the command that is running
 	dirty bool // and changed since
 	gone  bool // and deleted or replaced since
+
+	marker bool // one of markers; self is a nil pointer
 
 	notes   *notes              // of members; nil when there are none
 	derived atomic.Pointer[any] // see timed.Derive; no part of the state

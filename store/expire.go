@@ -12,6 +12,7 @@ func (s *Store) expire() {
 		db := first.db
 		if first.inside {
 			pos, e := db.firstLapse(first.clock)
+			e = s.txs[db.number].expand(pos, e)
 			_, ended := s.txs[db.number].lapse(pos, e, left)
 			s.txs[db.number].Done() // closes what onReturn opened
 			left -= ended

@@ -5,11 +5,13 @@ import "math"
 // find is the entry of a key for reading, nil when it is absent or due. In an
 // entry of the log nothing is left in it that is due. A view cannot remove that,
 // so whoever reads sees to it that nothing is due (NextDeadline).
-func (tx *Tx) find(key string) *entry {
-	pos := tx.s.position(key)
+func (tx *Tx) find(key string) *entry { return tx.findAt(tx.s.position(key), key) }
+
+// findAt is find for a key whose position is known.
+func (tx *Tx) findAt(pos uint64, key string) *entry {
 	e := tx.db.keys.get(pos, key)
-	if tx.turn.writes && e != nil && tx.lapsing(e) && !tx.expired(e) {
-		e, _ = tx.lapse(pos, e, math.MaxInt)
+	if tx.turn.writes && e != nil && (tx.lapsing(e) || tx.leaseExpired(e)) && !tx.expired(e) {
+		e, _ = tx.lapse(pos, tx.expand(pos, e), math.MaxInt)
 	}
 	if e == nil || tx.due(e) {
 		if tx.turn.missed != nil && tx.db.number < Databases {
@@ -23,17 +25,22 @@ func (tx *Tx) find(key string) *entry {
 // expired tells whether a key's own deadline has come.
 func (tx *Tx) expired(e *entry) bool { return e.deadline != 0 && tx.s.head.reached(e.expiry()) }
 
+// leaseExpired reports whether e is a compact lock whose lease has expired.
+func (tx *Tx) leaseExpired(e *entry) bool {
+	return e.compact() && tx.s.head.reached(e.compactLease())
+}
+
 // due tells whether a key is gone by log time, deleted or not.
 func (tx *Tx) due(e *entry) bool {
-	return tx.expired(e) || e.obj != nil && e.obj.notes.memberless(&tx.s.head, e.obj.self.Len())
+	return tx.expired(e) || tx.leaseExpired(e) || e.obj != nil && e.obj.notes.memberless(&tx.s.head, e.obj.self.Len())
 }
 
 // live is find for a writer: a key that is due is deleted, and so is what is due in it. The entry may yet be
-// seen by a Frozen; what changes it takes keys.ref.
+// seen by a Frozen; what changes it takes keys.ref. It is never compact.
 func (tx *Tx) live(key string) (pos uint64, e *entry) {
 	tx.mustWrite()
 	pos = tx.s.position(key)
-	e = tx.db.keys.get(pos, key)
+	e = tx.expand(pos, tx.db.keys.get(pos, key))
 	switch {
 	case e == nil:
 	case tx.expired(e):
@@ -111,7 +118,7 @@ func (tx *Tx) Deadline(key string) (ms int64, exists bool) {
 		return 0, false
 	}
 	if e.kind() == LockType {
-		return e.obj.self.(*Lock).ends(&tx.s.head), true
+		return e.collection().self.(*Lock).ends(&tx.s.head), true
 	}
 	return tx.WallTime(e.expiry()), true
 }

@@ -57,7 +57,7 @@ func storeAgainstModel(t *rapid.T) {
 		"string": m.stringWords, "key": m.keyWords, "deadline": m.deadline,
 		"list": m.listWords, "set": m.setWords, "hash": m.hashWords, "zset": m.zsetWords,
 		"stream": m.streamWords, "group": m.groupWords, "lock": m.lockWords, "members": m.memberDeadlines, "tickets": m.tickets,
-		"copy": m.copyKey, "flush": m.flush, "scan": m.scan,
+		"copy": m.copyKey, "flush": m.flush, "scan": m.scan, "compact": m.compact,
 	})
 }
 

@@ -26,11 +26,26 @@ func (tx *Tx) Memory(key string, samples int) int64 {
 	if e == nil {
 		return 0
 	}
-	bytes := int64(slack(entryBytes) + textBytes(len(e.text)))
-	if e.deadline != 0 {
+	// Replicas must agree, so a key counts as compact whenever it could be, and never at
+	// feature version 1.
+	c := entry{text: e.text, keyLen: e.keyLen, deadline: e.deadline, obj: e.obj}
+	if tx.FeatureVersion() >= FeatureV2 {
+		if text, ok := e.compactText(); ok {
+			c.text, c.obj = text, &markers[e.kind()]
+		}
+	} else if e.compact() {
+		c.text, c.obj = e.name(), e.collection()
+	}
+	return c.memory(tx.FeatureVersion(), samples)
+}
+
+// memory estimates the bytes of e in its current form, which differs between replicas.
+func (e *entry) memory(feature, samples int) int64 {
+	bytes := int64(slack(entryBytes) + textBytes(max(len(e.text), e.textLen())))
+	if e.deadline != 0 || e.compactLease().At != 0 {
 		bytes += 4 * wordBytes // in the index of deadlines
 	}
-	if e.obj == nil {
+	if e.kind() == StringType || e.compact() {
 		return bytes
 	}
 	bytes += objectBytes
@@ -54,7 +69,7 @@ func (tx *Tx) Memory(key string, samples int) int64 {
 		}
 		c.Range(0, c.Len(), func(m string, _ float64) bool { return n.add(per + textBytes(len(m))) })
 	case *Stream:
-		bytes += c.memory(&n)
+		bytes += c.memory(feature, &n)
 	case *Lock:
 		c.Each(func(h Holder) bool { return n.add(slack(headBytes+3*wordBytes) + textBytes(len(h.Owner))) })
 	}
@@ -75,12 +90,15 @@ func (f setForm) sample(s *Set, n *sampling) int64 {
 }
 
 // memory looks at entries; what it returns is what nodes and groups take.
-func (s *Stream) memory(n *sampling) int64 {
+func (s *Stream) memory(feature int, n *sampling) int64 {
 	const (
 		nodeBytes        = 16 * wordBytes
 		streamEntryBytes = 4 * wordBytes
-		pendingBytes     = 8 * wordBytes // in the group and with its consumer
 	)
+	pendingBytes := 8 * wordBytes // in the group and with its consumer
+	if feature >= FeatureV2 {
+		pendingBytes += 6 * wordBytes // in the index by delivery time
+	}
 look:
 	for _, node := range s.nodes {
 		for i := range node.entries {

@@ -56,8 +56,8 @@ func TestMemoryIsNearTheTruth(t *testing.T) {
 		s := New(testSlot)
 		s.remadeAll(1) // takes room for good
 		before := heap()
-		tx = s.Begin(1, 1)
 		for i := range keys {
+			tx = s.Begin(1, 1)
 			fill(tx, "key"+strconv.Itoa(i))
 			tx.Done()
 		}

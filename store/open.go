@@ -41,17 +41,18 @@ func (tx *Tx) MakeStream(key string) (*Stream, error) { return open[*Stream](tx,
 func (tx *Tx) MakeLock(key string) (*Lock, error) { return open[*Lock](tx, key, newLock) }
 
 func read[C collection](tx *Tx, key string) (c C, err error) {
-	e := tx.find(key)
+	pos := tx.s.position(key)
+	e := tx.findAt(pos, key)
 	if e == nil {
 		return c, nil
 	}
-	return as[C](e)
+	return as[C](tx.s.compactor.read(pos, e))
 }
 
 // as is the collection of an entry if it is a C.
-func as[C collection](e *entry) (c C, err error) {
-	if e.obj != nil {
-		if c, ok := e.obj.self.(C); ok {
+func as[C collection](o *object) (c C, err error) {
+	if o != nil {
+		if c, ok := o.self.(C); ok {
 			return c, nil
 		}
 	}
@@ -70,7 +71,7 @@ func open[C collection](tx *Tx, key string, fresh func() *object) (c C, err erro
 		tx.db.keys.put(pos, key, entry{text: key, keyLen: uint32(len(key)), obj: o})
 		tx.turn.makes(tx.db, key)
 	} else {
-		if c, err = as[C](e); err != nil {
+		if c, err = as[C](e.obj); err != nil {
 			return c, err
 		}
 		key, o = e.name(), tx.own(pos, e)
@@ -78,6 +79,7 @@ func open[C collection](tx *Tx, key string, fresh func() *object) (c C, err erro
 	if !o.open {
 		o.open = true
 		tx.turn.opened = append(tx.turn.opened, opened{tx.db, pos, key, o})
+		tx.s.compactor.track(tx.db, pos, key)
 	}
 	return o.self.(C), nil
 }

@@ -65,6 +65,10 @@ func (e *entry) encode(w *encoder) {
 		w.string(e.value())
 		return
 	}
+	if e.compact() {
+		e.encodeCompact(w)
+		return
+	}
 	switch c := e.obj.self.(type) {
 	case *pagedString:
 		c.encode(w)

@@ -44,6 +44,8 @@ type Store struct {
 	made creations
 	mine uint64 // a bit for each page of made that no Frozen sees
 
+	compactor compactor
+
 	onReturn func(tx *Tx, key, field, value string)
 	onLoss   func(tx *Tx, list string)
 	attached any // see Attach

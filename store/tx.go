@@ -111,6 +111,9 @@ func (tx *Tx) Done() {
 		}
 		t.timed = o.obj.tidy(o.db, o.pos) || t.timed
 	}
+	if t.writes {
+		tx.s.compactor.commandDone()
+	}
 	clear(t.opened)
 	t.opened, t.cleared = t.opened[:0], ""
 	if t.timed {

@@ -1,0 +1,131 @@
+package store
+
+import (
+	"math"
+	"math/bits"
+)
+
+// compactReader reads what compactWriter wrote. The strings it returns share text's memory.
+type compactReader struct {
+	text string
+	off  int
+}
+
+func (r *compactReader) uint() (u uint64) {
+	for shift := uint(0); ; shift += 7 {
+		b := r.text[r.off]
+		r.off++
+		u |= uint64(b&0x7f) << shift
+		if b < 0x80 {
+			return u
+		}
+	}
+}
+
+func (r *compactReader) int() int64 {
+	u := r.uint()
+	return int64(u>>1) ^ -int64(u&1)
+}
+
+func (r *compactReader) float() float64 { return math.Float64frombits(bits.ReverseBytes64(r.uint())) }
+
+func (r *compactReader) string() string {
+	n := int(r.uint())
+	r.off += n
+	return r.text[r.off-n : r.off]
+}
+
+func (r *compactReader) strings() []string {
+	all := make([]string, r.uint())
+	for i := range all {
+		all[i] = r.string()
+	}
+	return all
+}
+
+func (r *compactReader) expiry() Expiry { return Expiry{Clock(r.uint()), r.int()} }
+
+// compactLease returns the lease of a compact lock, and the zero value for other entries.
+func (e *entry) compactLease() Expiry {
+	if e.obj != &markers[LockType] {
+		return Expiry{}
+	}
+	r := compactReader{text: e.value()}
+	return r.expiry()
+}
+
+// decodeCompact builds a new collection from a compact value.
+func decodeCompact(kind Type, value string) *object {
+	r := compactReader{text: value}
+	switch kind {
+	case ListType:
+		return r.list()
+	case SetType:
+		return r.set()
+	case HashType:
+		return r.hash()
+	case ZSetType:
+		return r.zset()
+	}
+	return r.lock()
+}
+
+// seqOf takes ownership of between 1 and partMax items.
+func seqOf[T any](items []T) seq[T] { return seq[T]{parts: []part[T]{{items: items}}, n: len(items)} }
+
+func (r *compactReader) list() *object {
+	items := r.strings()
+	l := &List{items: seqOf(items), packed: packedHeader}
+	l.self = l
+	for _, v := range items {
+		l.packed += packedLen(v)
+	}
+	return &l.object
+}
+
+func (r *compactReader) set() *object {
+	s := &Set{form: setForm(r.uint())}
+	s.self = s
+	if s.form == listForm {
+		s.list = r.strings()
+		return &s.object
+	}
+	s.ints = make([]int64, r.uint())
+	for i := range s.ints {
+		s.ints[i] = r.int()
+	}
+	return &s.object
+}
+
+func (r *compactReader) hash() *object {
+	h := &Hash{list: make([]field, r.uint())}
+	h.self = h
+	for i := range h.list {
+		h.list[i] = field{r.string(), r.string()}
+	}
+	return &h.object
+}
+
+func (r *compactReader) zset() *object {
+	ranks := make([]ranked, r.uint())
+	for i := range ranks {
+		ranks[i] = ranked{m: r.string(), score: r.float()}
+	}
+	z := &ZSet{ranks: seqOf(ranks)}
+	z.self = z
+	return &z.object
+}
+
+func (r *compactReader) lock() *object {
+	lease := r.expiry()
+	l := &Lock{mode: LockMode(r.uint())}
+	l.self = l
+	owner := r.string()
+	l.holders.setKept(owner, grant{r.uint(), r.uint()})
+	if lease.At != 0 {
+		l.notes = &notes{}
+		l.notes.setDeadline(owner, lease)
+		l.notes.indexed[lease.Clock] = lease.At // compaction leaves the index alone
+	}
+	return &l.object
+}
