@@ -7,10 +7,12 @@ import (
 
 // Append writes a payload with the value behind dst, which must be empty, and
 // returns it: each type in its plainest form, which Redis turns into the form
-// that it likes best when it loads it. A stream with a consumer that asked in vain
-// after it had last got something has a form that Redis 7.0 does not know.
-func Append(dst []byte, v *Value) []byte {
-	w, version := writer{dst}, uint16(usualVersion)
+// that it likes best when it loads it. The payload has the lowest RDB version, from
+// Redis 7.0's up, that can hold the value.
+func Append(dst []byte, v *Value) []byte { return (&writer{buf: dst}).payload(v) }
+
+func (w *writer) payload(v *Value) []byte {
+	w.require(usualVersion)
 	switch v.Kind {
 	case String:
 		w.byte(stringForm)
@@ -20,6 +22,10 @@ func Append(dst []byte, v *Value) []byte {
 		w.length(uint64(len(v.Elems)))
 		w.strings(v.Elems)
 	case Hash:
+		if len(v.Deadlines) > 0 {
+			w.expiringHash(v)
+			break
+		}
 		w.byte(hashForm)
 		w.length(uint64(len(v.Elems) / 2))
 		w.strings(v.Elems)
@@ -31,18 +37,22 @@ func Append(dst []byte, v *Value) []byte {
 			w.fixed(math.Float64bits(v.Scores[i]))
 		}
 	case StreamKind:
-		form := byte(stream2Form)
-		if v.Stream.tellsActive() {
-			form, version = stream3Form, activeVersion
-		}
+		form, version := v.Stream.form()
+		w.require(version)
 		w.byte(form)
 		w.stream(v.Stream, form)
 	}
-	return appendVersion(w.buf, version)
+	return appendVersion(w.buf, w.version)
 }
 
 // writer appends the primitives of a value.
-type writer struct{ buf []byte }
+type writer struct {
+	buf     []byte
+	version uint16 // the lowest RDB version whose readers understand buf
+	v1      bool   // see AppendV1
+}
+
+func (w *writer) require(version uint16) { w.version = max(w.version, version) }
 
 func (w *writer) byte(b byte) { w.buf = append(w.buf, b) }
 

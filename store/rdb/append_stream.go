@@ -10,17 +10,23 @@ import (
 // default (stream-node-max-entries).
 const nodeEntries = 100
 
-// tellsActive tells whether the form before the newest, in which a consumer was
-// active when it was seen last, would lose something.
-func (s *Stream) tellsActive() bool {
-	for i := range s.Groups {
-		for j := range s.Groups[i].Consumers {
-			if c := &s.Groups[i].Consumers[j]; c.Active != c.Seen {
-				return true
+// Redis's defaults for stream-idmp-duration and stream-idmp-maxsize.
+const idmpSeconds, idmpSize = 100, 100
+
+// form returns the oldest RDB type that loses nothing of the stream, and its version.
+func (s *Stream) form() (form byte, version uint16) {
+	form, version = stream2Form, usualVersion
+	for _, g := range s.Groups {
+		if len(g.Released) > 0 {
+			return stream5Form, newestVersion
+		}
+		for _, c := range g.Consumers {
+			if c.Active != c.Seen {
+				form, version = stream3Form, activeVersion
 			}
 		}
 	}
-	return false
+	return form, version
 }
 
 func (w *writer) stream(s *Stream, form byte) {
@@ -42,6 +48,11 @@ func (w *writer) stream(s *Stream, form byte) {
 	for i := range s.Groups {
 		w.group(&s.Groups[i], form)
 	}
+	if form >= stream4Form {
+		for _, n := range []uint64{idmpSeconds, idmpSize, 0, 0, 0} { // see skipProducers
+			w.length(n)
+		}
+	}
 }
 
 // node writes entries with a master entry without fields, so that each has its
@@ -51,6 +62,7 @@ func (w *writer) node(entries []Entry) {
 	w.length(idBytes)
 	w.id(base)
 	p := newListpack()
+	p.padded = w.v1
 	for _, n := range []int64{int64(len(entries)), 0, 0, 0} {
 		p.int(n)
 	}
@@ -63,6 +75,10 @@ func (w *writer) node(entries []Entry) {
 			p.string(f)
 		}
 		p.int(int64(len(e.Fields) + 4))
+	}
+	if p.ambiguous && !p.padded {
+		// No encoding suits all servers, so make those that could crash refuse the payload.
+		w.require(newestVersion)
 	}
 	w.string(string(p.done()))
 }
@@ -82,20 +98,29 @@ func (w *writer) group(g *Group, form byte) {
 		c := &g.Consumers[i]
 		w.string(c.Name)
 		w.fixed(uint64(c.Seen))
-		if form == stream3Form {
+		if form >= stream3Form {
 			w.fixed(uint64(c.Active))
 		}
-		w.length(uint64(len(c.Pending)))
-		for _, id := range c.Pending {
-			w.id(id)
-		}
+		w.ids(c.Pending)
+	}
+	if form >= stream5Form {
+		w.ids(g.Released)
+	}
+}
+
+func (w *writer) ids(ids []ID) {
+	w.length(uint64(len(ids)))
+	for _, id := range ids {
+		w.id(id)
 	}
 }
 
 // listpack is a listpack that is being written.
 type listpack struct {
-	buf   []byte
-	count int
+	buf       []byte
+	count     int
+	padded    bool // write back-lengths as Redis 7 does
+	ambiguous bool // an element has an ambiguousSize
 }
 
 const listpackHeader = 6
@@ -133,9 +158,16 @@ func (p *listpack) string(s string) {
 // highest first, all but the first marked.
 func (p *listpack) end(buf []byte) {
 	size := len(buf) - len(p.buf)
-	for left := backBytes(size) - 1; left >= 0; left-- {
+	width := backBytes(size)
+	if ambiguousSize(size) {
+		p.ambiguous = true
+		if p.padded {
+			width++
+		}
+	}
+	for left := width - 1; left >= 0; left-- {
 		b := byte(size>>(7*left)) & 0x7f
-		if left != backBytes(size)-1 {
+		if left != width-1 {
 			b |= 0x80
 		}
 		buf = append(buf, b)

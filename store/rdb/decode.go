@@ -2,7 +2,7 @@ package rdb
 
 import "strconv"
 
-// The forms of values that Redis 6 and 7 write, by their number in the format.
+// The forms of values that Redis and Valkey write, by their number in the format.
 const (
 	stringForm         = 0
 	listForm           = 1
@@ -22,6 +22,11 @@ const (
 	stream2Form        = 19
 	listpackSetForm    = 20
 	stream3Form        = 21
+	valkeyHashForm     = 22
+	expiringHashForm   = 24
+	expiringPackForm   = 25
+	stream4Form        = 26 // adds idempotent producers
+	stream5Form        = 27 // adds entries released by XNACK
 	plainNode          = 1
 	packedNode         = 2
 	smallestString     = 1 // bytes that a string takes at least
@@ -35,12 +40,15 @@ const (
 // What collections hold is not checked for repetition, nor scores for what is
 // not a number: whoever builds them has to, and sees to it that none is empty.
 // Of a stream all is checked.
-func Decode(payload string, limit int) (v Value, err error) {
-	body, ok := cutFooter(payload)
-	if !ok {
+func Decode(payload string, limit int) (v Value, err error) { return decode(payload, limit, false) }
+
+func decode(payload string, limit int, v1 bool) (v Value, err error) {
+	body, version, ok := cutFooter(payload)
+	if !ok || v1 && version > fieldExpiryVersion {
 		return Value{}, ErrFooter
 	}
 	r := &reader{rest: body, room: limit, spare: limit/sparePart + sparePerByte*len(body)}
+	r.valkey, r.v1 = version == valkeyVersion, v1
 	v.read(r, r.byte())
 	if r.fault {
 		return Value{}, ErrFormat
@@ -49,6 +57,9 @@ func Decode(payload string, limit int) (v Value, err error) {
 }
 
 func (v *Value) read(r *reader, form byte) {
+	if form > stream3Form {
+		r.demand(!r.v1 && r.valkey == (form == valkeyHashForm))
+	}
 	switch form {
 	case stringForm:
 		v.Kind, v.Text = String, r.string()
@@ -70,6 +81,15 @@ func (v *Value) read(r *reader, form byte) {
 		v.Kind, v.Elems = Hash, r.ziplist()
 	case listpackHashForm:
 		v.Kind, v.Elems = Hash, r.listpack()
+	case valkeyHashForm:
+		v.Kind = Hash
+		v.readValkeyHash(r)
+	case expiringHashForm:
+		v.Kind = Hash
+		v.readExpiringHash(r)
+	case expiringPackForm:
+		v.Kind = Hash
+		v.readExpiringListpack(r)
 	case zsetForm, textZSetForm:
 		v.Kind = ZSet
 		v.readScored(r, form == textZSetForm)
@@ -79,7 +99,7 @@ func (v *Value) read(r *reader, form byte) {
 	case listpackZSetForm:
 		v.Kind = ZSet
 		v.split(r, r.listpack())
-	case stream1Form, stream2Form, stream3Form:
+	case stream1Form, stream2Form, stream3Form, stream4Form, stream5Form:
 		v.Kind, v.Stream = StreamKind, r.stream(form)
 	default:
 		r.fail()

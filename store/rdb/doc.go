@@ -4,8 +4,8 @@
 //
 //	type (1 byte), value, version of the format (2 bytes), CRC64 of all before (8 bytes)
 //
-// Decode reads every form in which Redis 6 and 7 write the types that coordd
-// has; Append writes the plainest form of each, in a version that Redis 7.0
+// Decode reads every form in which Redis 5 to 8.8 and Valkey write the types that
+// coordd has; Append writes the plainest form of each, in a version that Redis 7.0
 // takes wherever that loses nothing. The format has no specification but its source (rdb.c, listpack.c,
 // ziplist.c, intset.c, lzf_d.c of Redis).
 //

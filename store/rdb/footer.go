@@ -18,9 +18,11 @@ const (
 	versionBytes = 2
 	footerBytes  = versionBytes + 8
 
-	usualVersion  = 10 // that of Redis 7.0
-	activeVersion = 11 // that of Redis 7.2
-	newestVersion = 12 // that of Redis 7.4; its new types are refused one by one
+	usualVersion       = 10 // that of Redis 7.0
+	activeVersion      = 11 // that of Redis 7.2
+	fieldExpiryVersion = 12 // Redis 7.4
+	newestVersion      = 14 // Redis 8.8
+	valkeyVersion      = 80 // Valkey 9, whose types from 22 on differ from Redis's
 )
 
 // jones is the polynomial of Redis's checksum (Jones), its bits reversed.
@@ -39,13 +41,14 @@ func appendVersion(dst []byte, version uint16) []byte {
 }
 
 // cutFooter is the type and the value of a payload whose footer is right.
-func cutFooter(payload string) (body string, ok bool) {
+func cutFooter(payload string) (body string, version uint16, ok bool) {
 	if len(payload) < footerBytes {
-		return "", false
+		return "", 0, false
 	}
 	split := len(payload) - footerBytes
 	sum := len(payload) - 8
-	version := binary.LittleEndian.Uint16([]byte(payload[split:sum]))
+	version = binary.LittleEndian.Uint16([]byte(payload[split:sum]))
 	want := binary.LittleEndian.Uint64([]byte(payload[sum:]))
-	return payload[:split], version <= newestVersion && checksum([]byte(payload[:sum])) == want
+	known := version <= newestVersion || version == valkeyVersion
+	return payload[:split], version, known && checksum([]byte(payload[:sum])) == want
 }

@@ -6,7 +6,7 @@ const functionForm = 245
 // AppendFunctions writes a payload with the texts of libraries behind dst, which
 // must be empty, and returns it.
 func AppendFunctions(dst []byte, texts []string) []byte {
-	w := writer{dst}
+	w := writer{buf: dst}
 	for _, text := range texts {
 		w.byte(functionForm)
 		w.string(text)
@@ -18,7 +18,7 @@ func AppendFunctions(dst []byte, texts []string) []byte {
 // limit bytes are made by decompression, all in all. The error is ErrFooter or
 // ErrFormat.
 func DecodeFunctions(payload string, limit int) (texts []string, err error) {
-	body, ok := cutFooter(payload)
+	body, _, ok := cutFooter(payload)
 	if !ok {
 		return nil, ErrFooter
 	}

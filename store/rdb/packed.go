@@ -2,7 +2,9 @@ package rdb
 
 import (
 	"math"
+	"math/bits"
 	"strconv"
+	"strings"
 )
 
 // The small forms of collections are one string each, with a header that
@@ -12,7 +14,7 @@ import (
 const listEnd = 0xff
 
 // unpack is a reader of a small form within the value.
-func (r *reader) unpack() *reader { return &reader{rest: r.string(), fault: r.fault} }
+func (r *reader) unpack() *reader { return &reader{rest: r.string(), fault: r.fault, v1: r.v1} }
 
 // into ends the reading of a small form.
 func (p *reader) into(r *reader) { r.demand(!p.fault && p.rest == "") }
@@ -53,26 +55,21 @@ func (p *reader) listpackElement() (v string) {
 	default:
 		p.fail()
 	}
-	p.cut(uint64(backBytes(before - len(p.rest))))
+	size := before - len(p.rest)
+	if ambiguousSize(size) && (p.v1 || strings.HasPrefix(p.rest, "\x00")) {
+		p.cut(1)
+	}
+	p.cut(uint64(backBytes(size)))
 	return v
 }
 
-// backBytes is how many bytes the length of an element takes that stands behind
-// it in a listpack, seven bits in each. Redis goes one byte up already at the
-// largest number that would fit.
-func backBytes(size int) int {
-	switch {
-	case size <= 127:
-		return 1
-	case size < 16383:
-		return 2
-	case size < 2097151:
-		return 3
-	case size < 268435455:
-		return 4
-	}
-	return 5
-}
+// backBytes is the size of an element's back-length, which holds seven bits per byte.
+func backBytes(size int) int { return (bits.Len(uint(size)) + 6) / 7 }
+
+// ambiguousSize reports whether servers disagree on the back-length of an element. Redis 7
+// pads it with a leading zero at these sizes; Redis 8.8 and Valkey 9 do not. Each restores
+// the other's form without complaint and aborts when it reaches the element.
+func ambiguousSize(size int) bool { return size == 1<<14-1 || size == 1<<21-1 || size == 1<<28-1 }
 
 // ziplist is the elements of a ziplist, the listpack of Redis 6.
 func (r *reader) ziplist() (elems []string) {

@@ -9,10 +9,12 @@ import (
 // reader reads the primitives of a value. The first fault stays: what is read
 // after it is zero.
 type reader struct {
-	rest  string
-	room  int // bytes that may yet be made by decompression
-	spare int // bytes that may yet be made of elements: see afford
-	fault bool
+	rest   string
+	room   int // bytes that may yet be made by decompression
+	spare  int // bytes that may yet be made of elements: see afford
+	fault  bool
+	valkey bool // types are numbered as in Valkey 9
+	v1     bool // see DecodeV1
 }
 
 // stringHeader is what a string takes beside its text, in bytes.

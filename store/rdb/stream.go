@@ -52,7 +52,26 @@ func (r *reader) stream(form byte) *Stream {
 		names[g.Name] = true
 		s.Groups = append(s.Groups, g)
 	}
+	if form >= stream4Form {
+		r.skipProducers()
+	}
 	return s
+}
+
+// skipProducers skips the deduplication window of XADD IDMP, which coordd does not have.
+func (r *reader) skipProducers() {
+	r.length() // duration
+	r.length() // size limit
+	for producers := r.length(); producers > 0 && !r.fault; producers-- {
+		r.string()
+		for messages := r.length(); messages > 0 && !r.fault; messages-- {
+			r.string()
+			r.length() // the entry ID's two parts
+			r.length()
+		}
+	}
+	r.length() // messages added
+	r.length() // duplicates seen
 }
 
 // id reads an id that is a key.
@@ -170,6 +189,9 @@ func (r *reader) group(form byte) Group {
 		names[c.Name] = true
 		g.Consumers = append(g.Consumers, c)
 	}
+	if form >= stream5Form {
+		g.Released = r.pendingIDs(owned)
+	}
 	for _, has := range owned {
 		r.demand(has)
 	}
@@ -179,18 +201,24 @@ func (r *reader) group(form byte) Group {
 func (r *reader) consumer(form byte, owned map[ID]bool) Consumer {
 	c := Consumer{Name: r.string(), Seen: r.signed(timeBytes)}
 	c.Active = c.Seen
-	if form == stream3Form {
+	if form >= stream3Form {
 		c.Active = r.signed(timeBytes)
 	}
+	c.Pending = r.pendingIDs(owned)
+	return c
+}
+
+// pendingIDs reads IDs that must be pending and not yet listed, and marks them in owned.
+func (r *reader) pendingIDs(owned map[ID]bool) (ids []ID) {
 	for range r.count(idBytes) {
 		if r.fault {
-			return c
+			return nil
 		}
 		id := r.id()
 		has, known := owned[id]
 		r.demand(known && !has)
 		owned[id] = true
-		c.Pending = append(c.Pending, id)
+		ids = append(ids, id)
 	}
-	return c
+	return ids
 }

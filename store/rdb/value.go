@@ -20,6 +20,10 @@ type Value struct {
 	Elems  []string  // of a List; members of a Set or ZSet; field, value ... of a Hash
 	Scores []float64 // of a ZSet, one for each member
 	Stream *Stream   // of a stream
+
+	// Deadlines is empty, or has the expiry of each field of a Hash in Unix
+	// milliseconds, 0 for a field that does not expire.
+	Deadlines []int64
 }
 
 // Stream is the value of a stream.
@@ -52,10 +56,11 @@ type Group struct {
 	Read      int64 // entries read; -1 when that is not known
 	Pending   []Pending
 	Consumers []Consumer
+	Released  []ID // pending entries that XNACK released, in redelivery order
 }
 
-// Pending is an entry that was delivered and not acknowledged. The Consumers
-// name the ids that are theirs: each pending one belongs to exactly one of them.
+// Pending is an entry that was delivered and not acknowledged. Its ID is listed
+// exactly once, by a Consumer or in Group.Released.
 type Pending struct {
 	ID        ID
 	Delivered int64 // ms since 1970

@@ -9,9 +9,9 @@ import (
 	"coordd/store/rdb"
 )
 
-// dump serializes a value in Redis's format. The format cannot hold member TTLs or
-// DOWN marks, so those are an error: a dead server would otherwise stay in its pool
-// forever. PICK's rotation and tickets are omitted.
+// dump serializes a value in Redis's format. The format cannot hold the TTLs or DOWN
+// marks of pool members, so those are an error: a dead server would otherwise stay in
+// its pool forever. PICK's rotation and tickets are omitted.
 func dump(tx *store.Tx, args []string) resp.Reply {
 	key := args[1]
 	v, ok := valueAt(tx, key)
@@ -23,14 +23,17 @@ func dump(tx *store.Tx, args []string) resp.Reply {
 	case isTransient(tx, key):
 		return errDumpMembers
 	}
-	return resp.Bulk(core.UnsafeString(rdb.Append(nil, &v)))
+	payload, ok := encodePayload(tx, &v)
+	if !ok {
+		return errDumpMembers
+	}
+	return resp.Bulk(core.UnsafeString(payload))
 }
 
-// isTransient reports whether any member has a TTL or is marked DOWN.
+// isTransient reports whether any pool member has a TTL or is marked DOWN.
 func isTransient(tx *store.Tx, key string) bool {
 	if tx.Type(key) == store.HashType {
-		h, _ := tx.Hash(key)
-		return h.MemberDeadlines() > 0
+		return false
 	}
 	of, refusal := handler.CollectionAt(tx, key, false)
 	return !refusal.IsError() && (of.MemberDeadlines() > 0 || of.Marked())
@@ -59,6 +62,9 @@ func valueAt(tx *store.Tx, key string) (v rdb.Value, ok bool) {
 		v.Kind = rdb.Hash
 		h, _ := tx.Hash(key)
 		h.Each(func(field, value string) bool { return keep(field) && keep(value) })
+		for i := 0; h.MemberDeadlines() > 0 && i < len(v.Elems); i += 2 {
+			v.Deadlines = append(v.Deadlines, tx.WallTime(h.MemberExpiry(v.Elems[i])))
+		}
 	case store.ZSetType:
 		v.Kind = rdb.ZSet
 		z, _ := tx.ZSet(key)

@@ -69,7 +69,7 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	if at < 0 {
 		return errRestoreTTL
 	}
-	v, err := rdb.Decode(payload, handler.MaxString)
+	v, err := decodePayload(tx, payload)
 	if err == rdb.ErrFooter {
 		return errDumpFooter
 	}
@@ -80,7 +80,7 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	if at != 0 && !o.absolute {
 		at += min(tx.Now(), math.MaxInt64-at)
 	}
-	if at != 0 && at <= tx.Now() { // it would be invisible from the start
+	if at != 0 && at <= tx.Now() || !dropExpiredFields(&v, tx.Now()) { // it would be invisible from the start
 		if deleted {
 			core.Notify(tx, core.GenericEvents, "del", key)
 		}
@@ -92,6 +92,22 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	}
 	core.Notify(tx, core.GenericEvents, "restore", key)
 	return resp.OK
+}
+
+// dropExpiredFields removes the hash fields that are due, and reports whether anything
+// is left of the value.
+func dropExpiredFields(v *rdb.Value, now int64) bool {
+	if len(v.Deadlines) == 0 {
+		return true
+	}
+	elems, deadlines := v.Elems[:0], v.Deadlines[:0]
+	for i, at := range v.Deadlines {
+		if at == 0 || at > now {
+			elems, deadlines = append(elems, v.Elems[2*i], v.Elems[2*i+1]), append(deadlines, at)
+		}
+	}
+	v.Elems, v.Deadlines = elems, deadlines
+	return len(elems) > 0
 }
 
 // validValue reports whether a decoded value can be built: nothing is empty, no
@@ -142,6 +158,11 @@ func putValue(tx *store.Tx, key string, v *rdb.Value) {
 		h, _ := tx.MakeHash(key)
 		for i := 0; i < len(v.Elems); i += 2 {
 			h.Put(v.Elems[i], v.Elems[i+1])
+		}
+		for i, at := range v.Deadlines {
+			if at != 0 {
+				h.SetMemberExpiry(v.Elems[2*i], tx.ExpiryAt(store.WallClock, at))
+			}
 		}
 	case rdb.ZSet:
 		z, _ := tx.MakeZSet(key)

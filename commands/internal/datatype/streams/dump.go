@@ -22,6 +22,13 @@ func groupValue(g *store.Group) rdb.Group {
 		v.Pending = append(v.Pending, rdb.Pending{ID: rdb.ID(p.ID), Delivered: p.At, Times: uint64(p.Deliveries)})
 		return true
 	})
+	g.EachPendingByTime(func(p store.Pending) bool {
+		if !g.Unowned(p) {
+			return false
+		}
+		v.Released = append(v.Released, rdb.ID(p.ID))
+		return true
+	})
 	g.EachConsumer(func(c *store.Consumer) {
 		reader := rdb.Consumer{Name: c.Name(), Seen: c.Seen(), Active: c.Active()}
 		g.EachPendingOf(c, store.StreamID{}, store.MaxStreamID, func(p store.Pending) bool {
@@ -62,6 +69,9 @@ func putGroup(g *store.Group, v *rdb.Group) {
 	pending := make(map[rdb.ID]rdb.Pending, len(v.Pending)) // for look-up only
 	for _, p := range v.Pending {
 		pending[p.ID] = p
+	}
+	for _, id := range v.Released {
+		g.Nack(store.StreamID(id), int64(pending[id].Times))
 	}
 	for _, c := range v.Consumers {
 		g.MakeConsumer(c.Name, c.Seen)
