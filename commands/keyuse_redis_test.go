@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
 	"coordd/commands/transcript"
 	"coordd/resp"
 )
@@ -40,9 +39,9 @@ func TestKeyUsesAgainstRedis(t *testing.T) {
 			}
 		}
 	}
-	for name := range core.KeyUses {
-		if spec := table.Lookup(name); spec != nil && spec.Since != "coordd" && !compared[name] {
-			t.Errorf("%s was never compared", name)
+	for _, spec := range table.All() {
+		if len(spec.KeySpecs()) > 0 && spec.Since != "coordd" && spec.FeatureVersion() == 1 && !compared[spec.Name] {
+			t.Errorf("%s was never compared", spec.Name)
 		}
 	}
 }

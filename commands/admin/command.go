@@ -119,7 +119,8 @@ func (a *admin) keysOf(args []string) (s *commands.Spec, keys []string, refusal 
 	for i := range s.Keys.In(args) {
 		keys = append(keys, args[i])
 	}
-	if len(keys) == 0 {
+	optional := strings.HasPrefix(s.Name, "eval") || strings.HasPrefix(s.Name, "fcall")
+	if len(keys) == 0 && !optional {
 		return nil, nil, errCommandArgs
 	}
 	return s, keys, resp.Reply{}
@@ -140,9 +141,19 @@ func (a *admin) commandGetKeysAndFlags(_ *commands.Client, args []string) resp.R
 	}
 	rows := bulks(keys)
 	for i := range rows {
-		rows[i] = resp.Array(rows[i], resp.Set(simples(keyFlags(s))...))
+		rows[i] = resp.Array(rows[i], keyFlags(a.flagsOfKey(s, args[2:], i)))
 	}
 	return resp.Array(rows...)
+}
+
+// flagsOfKey is Spec.KeyFlags that also sees into the command of a FENCE.
+func (a *admin) flagsOfKey(s *commands.Spec, args []string, nth int) string {
+	if inner := commands.Fenced(s, args); inner != nil && nth > 0 {
+		if spec, _ := a.Table().Resolve(inner); spec != nil {
+			return spec.KeyFlags(inner, nth-1)
+		}
+	}
+	return s.KeyFlags(args, nth)
 }
 
 func bulks(texts []string) []resp.Reply {

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"strings"
+
 	"coordd/commands"
 	"coordd/resp"
 )
@@ -93,56 +95,27 @@ func row(t *commands.Table, s *commands.Spec) resp.Reply {
 // triple is first, last and step as COMMAND shows them.
 func triple(k commands.Keys) (first, last, step int) { return k.First, k.Last, k.Step }
 
-// keyFlags says what a command does with its keys. A Spec does not tell reads
-// of a value from reads of its size, or updates from deletions, so the wider is said.
-func keyFlags(s *commands.Spec) []string {
-	if s.Flags&commands.NotKeys != 0 {
-		return []string{"not_key"}
-	}
-	if s.Flags&commands.Write != 0 {
-		return []string{"RW", "access", "update"}
-	}
-	return []string{"RO", "access"}
-}
+func keyFlags(flags string) resp.Reply { return resp.Set(simples(strings.Fields(flags))...) }
 
-// keySpecs renders the positions of keys in the form of Redis 7.
+// keySpecs renders the key specifications of a command.
 func keySpecs(s *commands.Spec) []resp.Reply {
-	k := s.Keys
-	if k.Find != nil && s.Flags&commands.NotKeys != 0 {
-		return nil // Redis has no word for channels of this kind
+	step := func(kind string, spec ...resp.Reply) resp.Reply {
+		return resp.Map(resp.Bulk("type"), resp.Bulk(kind), resp.Bulk("spec"), resp.Map(spec...))
 	}
 	var specs []resp.Reply
-	if k.First != 0 {
-		specs = append(specs, keyRange(s))
-	}
-	if k.Find != nil {
-		unknown := resp.Map(resp.Bulk("type"), resp.Bulk("unknown"), resp.Bulk("spec"), resp.Map())
-		specs = append(specs, resp.Map(
-			resp.Bulk("flags"), resp.Set(simples(append(keyFlags(s), "incomplete"))...),
-			resp.Bulk("begin_search"), unknown,
-			resp.Bulk("find_keys"), unknown,
-		))
+	for _, k := range s.KeySpecs() {
+		index, keyStep := resp.Int(int64(k.Index)), resp.Int(int64(k.Step))
+		begin := step("index", resp.Bulk("index"), index)
+		find := step("range", resp.Bulk("lastkey"), resp.Int(int64(k.Last)), resp.Bulk("keystep"), keyStep, resp.Bulk("limit"), resp.Int(int64(k.Limit)))
+		switch {
+		case k.Index == 0:
+			begin, find = step("unknown"), step("unknown")
+		case k.Keyword != "":
+			begin = step("keyword", resp.Bulk("keyword"), resp.Bulk(k.Keyword), resp.Bulk("startfrom"), index)
+		case k.Counted:
+			find = step("keynum", resp.Bulk("keynumidx"), resp.Int(0), resp.Bulk("firstkey"), resp.Int(1), resp.Bulk("keystep"), keyStep)
+		}
+		specs = append(specs, resp.Map(resp.Bulk("flags"), keyFlags(k.Flags), resp.Bulk("begin_search"), begin, resp.Bulk("find_keys"), find))
 	}
 	return specs
-}
-
-// keyRange renders first, last and step.
-func keyRange(s *commands.Spec) resp.Reply {
-	k := s.Keys
-	last := k.Last
-	if last > 0 {
-		last -= k.First
-	}
-	return resp.Map(
-		resp.Bulk("flags"), resp.Set(simples(keyFlags(s))...),
-		resp.Bulk("begin_search"), resp.Map(
-			resp.Bulk("type"), resp.Bulk("index"),
-			resp.Bulk("spec"), resp.Map(resp.Bulk("index"), resp.Int(int64(k.First)))),
-		resp.Bulk("find_keys"), resp.Map(
-			resp.Bulk("type"), resp.Bulk("range"),
-			resp.Bulk("spec"), resp.Map(
-				resp.Bulk("lastkey"), resp.Int(int64(last)),
-				resp.Bulk("keystep"), resp.Int(int64(k.Step)),
-				resp.Bulk("limit"), resp.Int(0))),
-	)
 }

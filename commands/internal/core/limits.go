@@ -51,7 +51,7 @@ func (s *Spec) onlyWrites(args []string) bool {
 	case "fence", "xautoclaim", "xclaim":
 		return false
 	}
-	return s.keyUse(args) == useW
+	return s.keyAccess(args, 0)|s.keyAccess(args, 1) == AccessWrite
 }
 
 // TruncateReply replaces a reply that exceeds a transaction's limit.
