@@ -49,6 +49,9 @@ type Config struct {
 	// value, so that nodes can return to an older binary. 0 means no limit.
 	MaxFeatureVersion int
 
+	// Queries are the handlers for other nodes' QueryPeers calls, by name.
+	Queries map[string]QueryHandler
+
 	// NewMachine makes the empty state of a group of keys (1..groups). It is told
 	// how many there are, since entries are applied before Open returns.
 	NewMachine func(group uint32, groups int) Machine

@@ -23,6 +23,7 @@ const (
 	verbRemove    peer.Verb = 10 // remove.go
 	verbHasLeft   peer.Verb = 11 // removed.go
 	verbSurvey    peer.Verb = 12 // survey.go; open to nodes that are still bootstrapping
+	verbQuery     peer.Verb = 13 // query.go
 )
 
 // serveCall answers a request of another node. Nodes of no cluster may only say
@@ -50,6 +51,8 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 		n.goFunc(func() { n.serveHasLeft(from.Node, respond) })
 	case verbSurvey:
 		respondJSON(respond, n.report())
+	case verbQuery:
+		n.serveQuery(from.Node, body, respond)
 	case verbHello:
 		h := n.hello()
 		h.Reached = n.witness.of(from.Node)

@@ -52,6 +52,10 @@ type Config struct {
 	// Listener and PeerListener replace Addr and PeerAddr, and must have HOST:PORT
 	// addresses. The server closes them, even if Start fails.
 	Listener, PeerListener net.Listener
+	// ClusterListener replaces the cluster-port setting, which Redis Cluster clients need
+	// if there are several groups. It must be on the same host as the client port, and is
+	// closed like Listener.
+	ClusterListener net.Listener
 	// TLSConfig makes the client port serve TLS only. If the tls-port setting is given,
 	// it applies to that port instead and the client port stays plain. It replaces the
 	// settings tls-auth-clients and tls-protocols.
@@ -83,6 +87,7 @@ func (c *Config) values() (settings.Values, error) {
 		{"Listener", "addr", addrOf(c.Listener)},
 		{"PeerAddr", "peer-addr", c.PeerAddr},
 		{"PeerListener", "peer-addr", addrOf(c.PeerListener)},
+		{"ClusterListener", "cluster-port", cmp.Or(portOf(c.ClusterListener), addrOf(c.ClusterListener))},
 		{"Advertise", "advertise", c.Advertise},
 		{"PeerAdvertise", "peer-advertise", c.PeerAdvertise},
 		{"BootstrapExpect", "bootstrap-expect", nonZero(c.BootstrapExpect)},

@@ -69,12 +69,12 @@ func fillPort(values settings.Values, ln net.Listener, names ...string) {
 }
 
 func portOf(ln net.Listener) string {
-	_, port, _ := net.SplitHostPort(ln.Addr().String()) // the settings reject a bad address
+	_, port, _ := net.SplitHostPort(addrOf(ln)) // the settings reject a bad address
 	return port
 }
 
 func (c *Config) closeListeners() {
-	for _, ln := range []net.Listener{c.Listener, c.PeerListener} {
+	for _, ln := range []net.Listener{c.Listener, c.ClusterListener, c.PeerListener} {
 		if ln != nil {
 			_ = ln.Close() // the node may have closed it already
 		}

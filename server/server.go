@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strconv"
 
 	"coordd/server/internal/inproc"
 	"coordd/server/internal/node"
@@ -73,7 +74,7 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 	}
 	opts := node.Options{
 		LogHandler: cfg.logHandler(ctx, values),
-		Listener:   cfg.Listener, PeerListener: cfg.PeerListener,
+		Listener:   cfg.Listener, PeerListener: cfg.PeerListener, ClusterListener: cfg.ClusterListener,
 		ClientTLS: cfg.TLSConfig, PeerTLS: cfg.PeerTLSConfig,
 		WrapListener: func(ln net.Listener) net.Listener {
 			s.listener = inproc.Wrap(ln)
@@ -122,6 +123,17 @@ func (s *Server) run(ctx context.Context) {
 
 // Addr returns the advertised HOST:PORT for clients.
 func (s *Server) Addr() string { return s.settings.Advertise }
+
+// ClusterAddr returns the HOST:PORT advertised to Redis Cluster clients: that of the
+// cluster port, or Addr if there is none.
+func (s *Server) ClusterAddr() string {
+	port, _ := s.settings.AdvertisedClusterPorts()
+	if port == 0 {
+		return s.Addr()
+	}
+	host, _, _ := net.SplitHostPort(s.Addr()) // already validated
+	return net.JoinHostPort(host, strconv.Itoa(port))
+}
 
 // PeerAddr returns the advertised HOST:PORT for other nodes' Join lists.
 func (s *Server) PeerAddr() string { return s.settings.PeerAdvertise }

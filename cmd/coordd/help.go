@@ -42,6 +42,9 @@ Once every node responds, a table of the nodes and the line "ready" are printed
 to standard output. Node logs go to standard error. If a node exits, the others
 keep running. Running the command again on the same directory resumes the cluster.
 
+With several groups each node also gets a cluster-port for Redis Cluster clients:
+20000 above its client port, or any free port if that one is unavailable.
+
 Settings after -- are passed to every node:
 
   coordd local --nodes 5 -- --reads lease`

@@ -35,7 +35,8 @@ type localOptions struct {
 }
 
 // ownSettings are those that coordd local decides for each node.
-var ownSettings = []string{"addr", "peer-addr", "advertise", "peer-advertise", "dir", "bootstrap-expect", "join", "groups", "tls-port", "cluster-announce-tls-port"}
+var ownSettings = []string{"addr", "peer-addr", "advertise", "peer-advertise", "dir", "bootstrap-expect", "join", "groups", "tls-port", "cluster-announce-tls-port",
+	"cluster-port", "cluster-tls-port", "advertise-cluster-port", "advertise-cluster-tls-port"}
 
 // nodePrefix begins the name of every local node, and of its folder.
 const nodePrefix = "node-"
@@ -46,6 +47,8 @@ type localNode struct {
 	clientAddr string
 	peerAddr   string
 	dir        string
+
+	clusterPort int // 0: none
 }
 
 func localCommand() *cobra.Command {
@@ -130,6 +133,9 @@ func (o localOptions) serveArgs(node localNode, all []localNode) []string {
 		"--bootstrap-expect", strconv.Itoa(len(all)),
 		"--groups", strconv.Itoa(o.groups),
 	})
+	if node.clusterPort > 0 {
+		args = append(args, "--cluster-port", strconv.Itoa(node.clusterPort))
+	}
 	if len(all) > 1 {
 		args = append(args, "--join", strings.Join(peers, ","))
 	}
@@ -151,6 +157,9 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 		o.groups = groups
 	}
 	if err := o.preflight(nodes); err != nil {
+		return err
+	}
+	if err := o.assignClusterPorts(nodes); err != nil {
 		return err
 	}
 	watch := clusterWatch{nodes: nodes, groups: o.groups, password: cfg.Get("requirepass"), dial: resp.Dial}

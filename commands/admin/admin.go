@@ -54,6 +54,12 @@ type Config struct {
 	// WallTime is the cluster's time of day, as TIME reports it. nil: Now.
 	WallTime func() time.Time
 
+	// Scoped, if not nil, replaces Cluster and Keys for connections with a scope.
+	Scoped ScopedView
+	// RemoteClients, if not nil, returns the lines that other nodes add to CLIENT LIST
+	// with these arguments. It may wait for them.
+	RemoteClients func(filter []string) string
+
 	// SharedProcess is set for an embedded node, where MEMORY PURGE must not force a GC.
 	SharedProcess bool
 }

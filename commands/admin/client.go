@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -16,7 +17,7 @@ func (a *admin) client() []commands.Spec {
 		{Name: "client|help", Arity: 2, Flags: always, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: a.help("client")},
 		{Name: "client|id", Arity: 2, Flags: local, Since: "5.0.0", Summary: "Returns the connection's number.", Conn: clientID},
 		{Name: "client|info", Arity: 2, Flags: local | commands.NonDeterministic, Since: "6.2.0", Summary: "Describes this connection.", Conn: a.clientInfo},
-		{Name: "client|list", Arity: -2, Flags: hidden | commands.NonDeterministic, Since: "2.4.0", Syntax: "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]", Summary: "Describes the connections of this node.", Conn: a.clientList},
+		{Name: "client|list", Arity: -2, Flags: hidden | commands.NonDeterministic, Since: "2.4.0", Syntax: "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]", Summary: "Describes the connections of this node, or of all nodes (client-list-scope).", Conn: a.clientList},
 		{Name: "client|no-evict", Arity: 3, Flags: hidden, Since: "7.0.0", Syntax: "<ON | OFF>", Summary: "Accepted and shown; connections are never evicted here.", Conn: clientSwitch(func(s *commands.ClientState, on bool) { s.NoEvict = on })},
 		{Name: "client|no-touch", Arity: 3, Flags: local, Since: "7.2.0", Syntax: "<ON | OFF>", Summary: "Accepted and shown; no time of use is kept here.", Conn: clientSwitch(func(s *commands.ClientState, on bool) { s.NoTouch = on })},
 		{Name: "client|setinfo", Arity: 4, Flags: local, Since: "7.2.0", Syntax: "<LIB-NAME libname | LIB-VER libver>", Summary: "Names the client's library.", Conn: clientSetInfo},
@@ -99,16 +100,26 @@ func (a *admin) clientInfo(c *commands.Client, _ []string) resp.Reply {
 	return resp.Verbatim(c.Line(a.Now()) + "\n")
 }
 
-func (a *admin) clientList(_ *commands.Client, args []string) resp.Reply {
-	listed := a.Clients()
-	if len(args) > 2 {
+func (a *admin) clientList(c *commands.Client, args []string) resp.Reply {
+	filter := args[2:]
+	reply := ListClients(a.Clients(), filter, a.Now())
+	byID := len(filter) > 0 && strings.EqualFold(filter[0], "ID") // IDs are per node
+	if !reply.IsError() && !byID && c.Scope() == nil && a.RemoteClients != nil {
+		reply.Str += a.RemoteClients(filter)
+	}
+	return reply
+}
+
+// ListClients is the reply of CLIENT LIST for connections ordered by ID. filter holds the
+// arguments after LIST. It may overwrite listed.
+func ListClients(listed []*commands.Client, filter []string, now time.Time) resp.Reply {
+	if len(filter) > 0 {
 		var refusal resp.Reply
-		if listed, refusal = filterClients(listed, args[2:]); refusal.IsError() {
+		if listed, refusal = filterClients(listed, filter); refusal.IsError() {
 			return refusal
 		}
 	}
 	var b strings.Builder
-	now := a.Now()
 	for _, c := range listed {
 		b.WriteString(c.Line(now) + "\n")
 	}

@@ -87,7 +87,7 @@ func (a *admin) hello(c *commands.Client, args []string) resp.Reply {
 
 func (a *admin) welcome(c *commands.Client) resp.Reply {
 	role := "replica"
-	if a.Cluster.Status(c.TLS()).Leads {
+	if a.statusFor(c).Leads {
 		role = "master"
 	}
 	return resp.Map(

@@ -11,7 +11,7 @@ import (
 // page is an INFO being written.
 type page struct {
 	strings.Builder
-	tls bool // for a client that speaks TLS
+	client *commands.Client // who asked
 }
 
 // line writes one field.
@@ -56,7 +56,7 @@ func (a *admin) info(c *commands.Client, args []string) resp.Reply {
 			named[word] = true
 		}
 	}
-	p := page{tls: c.TLS()}
+	p := page{client: c}
 	for _, s := range sections {
 		if !all && (!normal || s.asked) && !named[strings.ToLower(s.name)] {
 			continue
@@ -78,14 +78,14 @@ func (a *admin) infoCluster(p *page) {
 
 func (a *admin) infoKeyspace(p *page) {
 	for db := range databases {
-		if keys, expires := a.Keys(db); keys > 0 {
+		if keys, expires := a.keysFor(p.client, db); keys > 0 {
 			fmt.Fprintf(p, "db%d:keys=%d,expires=%d,avg_ttl=0\r\n", db, keys, expires)
 		}
 	}
 }
 
 func (a *admin) infoRaft(p *page) {
-	st := a.Cluster.Status(p.tls)
+	st := a.statusFor(p.client)
 	p.line("raft_node_id", st.NodeID)
 	p.line("raft_groups", len(st.Groups))
 	for _, g := range st.Groups {
@@ -96,7 +96,7 @@ func (a *admin) infoRaft(p *page) {
 }
 
 func (a *admin) infoReplication(p *page) {
-	st := a.Cluster.Status(p.tls)
+	st := a.statusFor(p.client)
 	if st.Leads {
 		p.line("role", "master")
 	} else {

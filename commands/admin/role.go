@@ -44,7 +44,7 @@ func (a *admin) time(*commands.Client, []string) resp.Reply {
 // role answers in the form for a master on the leader of the first group of
 // keys, and in that for a replica elsewhere.
 func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
-	st := a.Cluster.Status(c.TLS())
+	st := a.statusFor(c)
 	offset := int64(st.Offset)
 	if !st.Leads {
 		link := "connected"

@@ -30,6 +30,8 @@ type Config struct {
 	Started time.Time
 	// Now is the node's clock.
 	Now func() time.Time
+	// OnDiscovery, which may be nil, is called for CLUSTER SLOTS and CLUSTER SHARDS.
+	OnDiscovery func(tls bool)
 }
 
 // ErrUnknownNode is Config.Forget's answer to an id that no node has.
@@ -38,7 +40,7 @@ var ErrUnknownNode = errors.New("unknown node")
 // cluster is the receiver of the handlers.
 type cluster struct{ Config }
 
-// Groups returns the commands of this package. It is an error to leave a field
+// Groups returns the commands of this package. It is an error to leave a required field
 // of the Config empty.
 func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.Topology == nil || cfg.Offset == nil || cfg.ScanSlot == nil || cfg.Forget == nil || cfg.Started.IsZero() || cfg.Now == nil {

@@ -224,6 +224,7 @@ var replication = []param{
 // own are the settings of coordd's own that CONFIG SET can change. Each exists only
 // if New is given a value for it.
 var own = map[string]param{
+	"client-list-scope":   {kind: oneOf("node", "cluster"), is: live},
 	"fence-max-released":  {kind: number(0, maxInt), is: shared},
 	"max-feature-version": {kind: number(0, maxInt), is: live},
 }

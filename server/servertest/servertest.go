@@ -5,6 +5,7 @@
 package servertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -79,6 +80,9 @@ func (n *Node) Restart() {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	n.cfg.Listener, n.cfg.PeerListener = listen(n.t, n.cfg.Listener.Addr().String()), listen(n.t, n.cfg.PeerListener.Addr().String())
+	if ln := n.cfg.ClusterListener; ln != nil {
+		n.cfg.ClusterListener = listen(n.t, ln.Addr().String())
+	}
 	check(n.t, n.start(ctx))
 }
 
@@ -97,6 +101,7 @@ type Cluster struct {
 }
 
 // StartCluster starts size nodes and waits until all are ready. Their warnings go to the test log.
+// With several groups each node gets a cluster port, unless cluster-port is set to 0.
 func StartCluster(t testing.TB, size int, opts ...Option) *Cluster {
 	t.Helper()
 	if size < 1 {
@@ -111,6 +116,10 @@ func StartCluster(t testing.TB, size int, opts ...Option) *Cluster {
 		}
 		cfg.Addr, cfg.PeerAddr = "", ""
 		cfg.Dir, cfg.Listener, cfg.PeerListener = t.TempDir(), listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
+		sharded := cfg.Groups > 1 || cmp.Or(cfg.Settings["groups"], "1") != "1"
+		if sharded && cfg.ClusterListener == nil && cfg.Settings["cluster-port"] == "" {
+			cfg.ClusterListener = listen(t, "127.0.0.1:0")
+		}
 		peers = append(peers, cfg.PeerListener.Addr().String())
 		c.Nodes = append(c.Nodes, &Node{t: t, cfg: cfg})
 	}

@@ -18,6 +18,9 @@ func (n *Node) PrintBanner(w io.Writer) {
 	case s.TLSPort > 0:
 		clients += fmt.Sprintf(", with TLS port %d", s.TLSPort)
 	}
+	if s.ClusterPort > 0 {
+		clients += fmt.Sprintf(", cluster port %d", s.ClusterPort)
+	}
 	fmt.Fprintf(w, "coordd %s, node %s\n"+
 		"  clients  %s\n"+
 		"  peers    %s\n"+

@@ -29,6 +29,8 @@ func (n *Node) commandTable() (*commands.Table, error) {
 		Stop: func() { n.stop(ErrShutdown) },
 		Now:  time.Now,
 
+		Scoped:        scopedView{n},
+		RemoteClients: n.remoteClients,
 		SharedProcess: n.opts.GC == nil,
 		WallTime:      func() time.Time { return n.raft.Group(1).WallTime() },
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },

@@ -68,6 +68,8 @@ func (n *Node) serve() (err error) {
 	if err = n.limitClients(); err != nil {
 		return err
 	}
+	n.exchangeClusterPorts()
+	n.tasks.Go(func() { every(n.running, portExchangeInterval, n.exchangeClusterPorts) })
 	ln, err := n.listen()
 	if err != nil {
 		return err

@@ -52,7 +52,7 @@ func (n *Node) ReloadCertificates(trigger string) {
 
 // checkPorts fails early if a client port is in use.
 func (n *Node) checkPorts() error {
-	if n.opts.Listener != nil || n.opts.TLSListener != nil {
+	if n.opts.Listener != nil || n.opts.TLSListener != nil || n.opts.ClusterListener != nil {
 		return nil
 	}
 	ln, err := n.listen()
@@ -64,22 +64,35 @@ func (n *Node) checkPorts() error {
 
 // listen opens the client ports as one listener.
 func (n *Node) listen() (_ net.Listener, err error) {
-	s, plain, secure := n.settings, n.opts.Listener, n.opts.TLSListener
-	if plain == nil && s.PlainPort() > 0 {
-		if plain, err = net.Listen("tcp", s.Addr); err != nil {
-			return nil, fmt.Errorf("client port: %w", err)
-		}
+	s := n.settings
+	var plain, secure net.Listener
+	main := &plain
+	if s.PlainPort() == 0 {
+		main = &secure
 	}
-	if s.TLSPort == 0 {
-		return plain, nil
+	for _, p := range []struct {
+		name string
+		port int
+		ln   net.Listener
+		into *net.Listener
+	}{
+		{"client port", s.PlainPort(), n.opts.Listener, &plain},
+		{"client port for TLS", s.TLSPort, n.opts.TLSListener, &secure},
+		{"cluster port", s.ClusterPort, n.opts.ClusterListener, main},
+		{"cluster port for TLS", s.ClusterTLSPort, nil, &secure},
+	} {
+		if p.ln == nil && p.port > 0 {
+			if p.ln, err = net.Listen("tcp", s.ClientAddress(p.port)); err != nil {
+				if opened := mergeListeners(plain, secure); opened != nil {
+					err = errors.Join(err, opened.Close())
+				}
+				return nil, fmt.Errorf("%s: %w", p.name, err)
+			}
+		}
+		*p.into = mergeListeners(*p.into, p.ln)
 	}
 	if secure == nil {
-		if secure, err = net.Listen("tcp", s.ClientAddress(s.TLSPort)); err != nil {
-			if plain != nil {
-				err = errors.Join(err, plain.Close())
-			}
-			return nil, fmt.Errorf("client port for TLS: %w", err)
-		}
+		return plain, nil
 	}
 	return resp.WithTLS(plain, secure, n.fdBudget.handshakes, n.clientTLS, n.log), nil
 }

@@ -57,7 +57,7 @@ func (n *Node) buildTopology() ring.Topology {
 // empty until a quorum returns, so without a leader it adds the nodes of the Raft
 // configuration. Their client ports are unknown, which is why other views omit them.
 func (n *Node) clusterTopology() ring.Topology {
-	t := n.currentTopology()
+	t := n.withClusterPorts(n.currentTopology())
 	if t.Group(raftfsm.MetaGroup).LeaderID != "" {
 		return t
 	}
@@ -140,7 +140,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	forCluster, err := cluster.Groups(cluster.Config{
 		Topology: n.clusterTopology, Offset: offset,
 		ScanSlot: n.scanSlot, Forget: n.forget,
-		Started: n.started, Now: time.Now,
+		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort,
 	})
 	if err != nil {
 		return nil, err
@@ -199,11 +199,5 @@ func (n *Node) redirect() func(slot uint16, tls bool) string {
 	if n.settings.Redirect == "no" {
 		return nil
 	}
-	return func(slot uint16, tls bool) string {
-		t := n.currentTopology().For(tls)
-		if leader, known := t.Leader(t.Ring.Owner(slot)); known && leader.ID != t.Self {
-			return leader.ClientAddr
-		}
-		return ""
-	}
+	return func(slot uint16, tls bool) string { return n.remoteLeader(n.owner(slot), tls) }
 }

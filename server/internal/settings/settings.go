@@ -28,6 +28,9 @@ type Settings struct {
 	Dir           string // data directory
 	Config        string // the config file that was read, or ""
 
+	ClusterPorts
+	ClientListScope string // "node" or "cluster"
+
 	BootstrapExpect int      // voters of a new cluster; 0: join one that exists
 	Join            []string // peer addresses, HOST:PORT
 	Groups          int      // groups that hold keys
@@ -88,6 +91,7 @@ func (s *Settings) sections() []section {
 		{"Addresses and data", s.addressRows()},
 		{"Cluster", s.clusterRows()},
 		{"Clients", s.clientRows()},
+		{"Redis Cluster clients", s.clusterPortRows()},
 		{"TLS and peer authentication", s.tlsRows()},
 		{"Log, snapshots and elections", s.raftRows()},
 		{"Other Redis settings", s.redisRows()},
@@ -174,7 +178,10 @@ func (s *Settings) clientRows() []setting {
 				"bounded clock drift. stale reads local state, however old."},
 		{"redirect", "", "yes|no", "no", oneOf(&s.Redirect, "yes", "no"),
 			"Reply with MOVED when another node leads a key's group, as Redis Cluster does. This saves cluster clients a hop and " +
-				"breaks other clients. With no, every node accepts every command."},
+				"breaks other clients. With several groups, all client ports then act as cluster-port. With no, every node accepts every command."},
+		{"client-list-scope", "", "node|cluster", "node", oneOf(&s.ClientListScope, "node", "cluster"),
+			"Connections that CLIENT LIST shows: this node's, or those of all reachable nodes, which BullMQ needs to find its " +
+				"workers. CONFIG SET changes it on one node only."},
 		{"proto-max-bulk-len", "", "SIZE", "512mb", size(&s.ProtoMaxBulkLen, 1<<20),
 			"Maximum size of one command argument, in bytes or with kb, mb or gb; at least 1mb."},
 		{"client-query-buffer-limit", "", "SIZE", "1gb", size(&s.QueryBuffer, 1<<20),

@@ -141,6 +141,12 @@ func valueOf(t *testing.T, row setting) string {
 		"election-timeout":          "2s",
 		"log-level":                 "debug",
 
+		"cluster-port":               "7100",
+		"cluster-tls-port":           "7543",
+		"advertise-cluster-port":     "100",
+		"advertise-cluster-tls-port": "543",
+		"client-list-scope":          "cluster",
+
 		"slowlog-log-slower-than":           "-1",
 		"slowlog-max-len":                   "12",
 		"latency-monitor-threshold":         "100",

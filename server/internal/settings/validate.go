@@ -18,6 +18,7 @@ func (s *Settings) complete(values Values) error {
 		s.completeAddr,
 		s.completePeerAddr,
 		s.completeTLS,
+		s.checkClusterPorts,
 		s.completeAdvertise,
 		s.completeBootstrap,
 		s.completePassword,

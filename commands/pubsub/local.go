@@ -1,0 +1,68 @@
+package pubsub
+
+import (
+	"maps"
+	"slices"
+
+	"coordd/commands"
+	"coordd/resp"
+)
+
+// LocalReply answers a PUBSUB subcommand from this node's subscribers alone, as a node of
+// a Redis Cluster does. The hub must have been started.
+func (h *Hub) LocalReply(spec *commands.Spec, args []string) resp.Reply {
+	switch spec.Name {
+	case "pubsub|channels":
+		return h.localChannels(channels, args)
+	case "pubsub|shardchannels":
+		return h.localChannels(shards, args)
+	case "pubsub|numsub":
+		return h.localCounts(channels, args[2:])
+	case "pubsub|shardnumsub":
+		return h.localCounts(shards, args[2:])
+	}
+	return resp.Int(int64(len(h.localTopics(patterns))))
+}
+
+func (h *Hub) localChannels(k kind, args []string) resp.Reply {
+	if len(args) > 3 {
+		return errSubcommand(args[1])
+	}
+	list := []resp.Reply{}
+	for _, name := range h.localTopics(k) {
+		if len(args) == 2 || commands.Match(args[2], name) {
+			list = append(list, resp.Bulk(name))
+		}
+	}
+	return resp.Array(list...)
+}
+
+// localTopics returns the sorted topics of a kind that have subscribers here.
+func (h *Hub) localTopics(k kind) []string {
+	found := map[string]bool{}
+	for _, p := range h.place.Load().parts {
+		p.mu.Lock()
+		for name, t := range p.topics {
+			if name.kind == k && len(t.clients) > 0 {
+				found[name.text] = true
+			}
+		}
+		p.mu.Unlock()
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+func (h *Hub) localCounts(k kind, names []string) resp.Reply {
+	list := []resp.Reply{}
+	for _, text := range names {
+		name, count := topicName{k, text}, 0
+		p := h.place.Load().partsOf(h, name)[0]
+		p.mu.Lock()
+		if t := p.topics[name]; t != nil {
+			count = len(t.clients)
+		}
+		p.mu.Unlock()
+		list = append(list, resp.Bulk(text), resp.Int(int64(count)))
+	}
+	return resp.Array(list...)
+}

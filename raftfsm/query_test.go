@@ -1,0 +1,30 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"testing"
+)
+
+func TestQueryPeers(t *testing.T) {
+	hung, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	nodes := startCluster(t, 3, func(cfg *Config) {
+		cfg.Queries = map[string]QueryHandler{
+			"echo": func(from string, request []byte) ([]byte, error) { return append(request, from...), nil },
+			"hang": func(string, []byte) ([]byte, error) { giveUp(); <-t.Context().Done(); return nil, nil },
+		}
+	})
+	n := nodes[0]
+	eventually(t, "a reply from the node that is not skipped", func() bool {
+		r := n.QueryPeers(t.Context(), "echo", []byte("a\nb"), func(id string) bool { return id == nodes[1].ID() })
+		return len(r) == 1 && r[0].Node.ID == nodes[2].ID() && string(r[0].Reply) == "a\nb"+n.ID()
+	})
+	eventually(t, "ErrUnknownQuery", func() bool {
+		return errors.Is(n.QueryPeers(t.Context(), "newer", nil, nil)[0].Err, ErrUnknownQuery)
+	})
+	nodes[1].stop()
+	if r := n.QueryPeers(hung, "hang", nil, nil); len(r) != 2 || r[0].Err == nil || r[1].Err == nil {
+		t.Errorf("a stopped and a hung node gave %+v", r)
+	}
+}
