@@ -48,6 +48,10 @@ type Config struct {
 	// keys of a slot, "" if that is this one, and where it speaks TLS if the client
 	// does. nil: clients are never sent elsewhere.
 	Redirect func(slot uint16, tls bool) string
+	// Scope returns the scope of a new connection, or nil for the whole cluster. It is
+	// optional, and requires LocalPubSub, which answers PUBSUB for scoped connections.
+	Scope       func(localAddr string, tls bool) commands.Scope
+	LocalPubSub func(spec *commands.Spec, args []string) resp.Reply
 
 	// Blocker carries out commands that may wait for keys; nil means that none
 	// ever waits.
@@ -151,6 +155,8 @@ func (c *Config) Validate() error {
 		return errors.New("session: there must be a group")
 	case len(c.Groups) > 1 && c.Owner == nil:
 		return errors.New("session: several groups need an Owner")
+	case c.Scope != nil && c.LocalPubSub == nil:
+		return errors.New("session: Scope requires LocalPubSub")
 	case c.Unavailable == nil:
 		return errors.New("session: Unavailable must be set")
 	case c.RequestTimeout <= 0:

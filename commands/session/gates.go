@@ -56,15 +56,17 @@ func authenticated(s *Session, spec *commands.Spec, _ []string) string {
 // connection that has said READONLY reads here, and so does whoever names keys of
 // several groups: no node leads them all.
 func ours(s *Session, spec *commands.Spec, args []string) string {
-	if s.cfg.Redirect == nil || spec.Conn != nil || spec.Flags&commands.NotKeys != 0 || s.state.ReadOnly && spec.Flags&commands.Read != 0 {
+	if s.cfg.Redirect == nil && s.client.Scope() == nil || spec.Conn != nil || spec.Flags&commands.NotKeys != 0 {
 		return ""
 	}
-	if _, one := s.groupOf(spec, args); !one {
+	s.noteCachedGroups(spec, args)
+	group, one := s.groupOf(spec, args)
+	if !one || s.state.ReadOnly && spec.Flags&commands.Read != 0 {
 		return ""
 	}
 	for i := range spec.Keys.In(args) {
 		slot := ring.SlotOf(args[i])
-		if addr := s.cfg.Redirect(slot, s.client.TLS()); addr != "" {
+		if addr := s.redirectTarget(slot, group); addr != "" {
 			return "MOVED " + strconv.Itoa(int(slot)) + " " + addr
 		}
 	}

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"strings"
+
 	"coordd/commands"
 	"coordd/ring"
 )
@@ -10,6 +12,10 @@ const crossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
 // route puts a command into the run: to the group of its keys or, where it may
 // be answered by several, to those.
 func (s *Session) route(r *run, spec *commands.Spec, args []string) {
+	if s.client.Scope() != nil && strings.HasPrefix(spec.Name, "pubsub|") {
+		r.put(step{spec: spec, args: args, many: &localPubSub{spec, args}})
+		return
+	}
 	if len(s.cfg.Groups) == 1 {
 		s.single(r, 0, spec, args)
 		return
@@ -42,8 +48,7 @@ func (s *Session) single(r *run, group int, spec *commands.Spec, args []string) 
 }
 
 // groupOf finds the group that owns all keys of a command; one is false when
-// there are several. A command without keys goes to the first group: what it
-// answers does not depend on data.
+// there are several.
 func (s *Session) groupOf(spec *commands.Spec, args []string) (group int, one bool) {
 	group = -1
 	for i := range spec.Keys.In(args) {
@@ -53,7 +58,9 @@ func (s *Session) groupOf(spec *commands.Spec, args []string) (group int, one bo
 		}
 		group = g
 	}
-	group = max(group, 0)
+	if group < 0 {
+		group = s.keylessGroup(spec)
+	}
 	return group, s.finds(group, spec, args)
 }
 

@@ -17,6 +17,7 @@ type Handler struct {
 	stat counters
 
 	order *arrival.Order
+	scans scanScopes
 
 	requests patience // of who waits for the log
 	reads    patience // of who reads, until somebody looks whether he is there
@@ -60,6 +61,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		Push:    c.Push, Kill: c.Kill,
 		Origin:        h.cfg.Users.Origin(),
 		Authenticated: h.cfg.Users.Open(),
+		Scope:         h.scopeOf(c),
 	})
 	s := h.open(c, client)
 	s.order.Conn = h.order.Conn(c.NetConn())

@@ -45,7 +45,7 @@ func (s *Session) split(r *run, spec *commands.Spec, args []string) {
 	r.put(step{spec: spec, args: args, many: p})
 }
 
-// everywhere has all groups carry out a command on whole databases.
+// everywhere has all groups of the connection's scope carry out a command on whole databases.
 func (s *Session) everywhere(r *run, spec *commands.Spec, args []string) {
 	p := &parted{spec: spec, fold: joined}
 	switch {
@@ -56,8 +56,11 @@ func (s *Session) everywhere(r *run, spec *commands.Spec, args []string) {
 	case spec.Flags&commands.AllSucceeded != 0:
 		p.fold = first
 	}
+	groups := s.scopedGroups(spec)
 	for g := range s.cfg.Groups {
-		p.parts = append(p.parts, part{group: g, call: r.add(g, spec, args)})
+		if groups.Has(g) {
+			p.parts = append(p.parts, part{group: g, call: r.add(g, spec, args)})
+		}
 	}
 	r.put(step{spec: spec, args: args, many: p})
 }

@@ -89,7 +89,7 @@ func (n *Node) listen() (_ net.Listener, err error) {
 				return nil, fmt.Errorf("%s: %w", p.name, err)
 			}
 		}
-		*p.into = mergeListeners(*p.into, p.ln)
+		*p.into = mergeListeners(*p.into, n.ordered(p.ln, p.into == &secure))
 	}
 	if secure == nil {
 		return plain, nil

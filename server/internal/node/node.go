@@ -54,6 +54,7 @@ type Node struct {
 	tracker  *tracking.Tracker
 
 	topology topology
+	ports    portDirectory
 
 	certs    *certs.Files
 	peerAuth *peer.Proof // nil: peers are not authenticated
@@ -145,6 +146,7 @@ func (n *Node) nodeConfig() raftfsm.Config {
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes,
 		NewMachine: n.newMachine,
+		Queries:    n.peerQueries(),
 		Fatal:      n.fail,
 		Log:        n.log,
 	}
@@ -195,8 +197,8 @@ func (n *Node) sessionConfig() session.Config {
 		groups[i] = session.Group{Log: n.raft.Group(uint32(i + 1)), Engine: n.engines[i+1]}
 	}
 	return session.Config{
-		Redirect: n.redirect(),
-		Table:    n.table, Clients: n.clients, Groups: groups,
+		Redirect: n.redirect(), Scope: n.scopeFor, LocalPubSub: n.hub.LocalReply,
+		Table: n.table, Clients: n.clients, Groups: groups,
 		Owner:          n.owner,
 		Leave:          n.leave,
 		Tracker:        n.tracker,

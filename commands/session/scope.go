@@ -1,0 +1,72 @@
+package session
+
+import (
+	"math/bits"
+	"strings"
+
+	"coordd/commands"
+	"coordd/resp"
+)
+
+func (h *Handler) scopeOf(c *resp.Conn) commands.Scope {
+	if h.cfg.Scope == nil {
+		return nil
+	}
+	return h.cfg.Scope(c.LocalAddr(), c.Encrypted())
+}
+
+// scopedGroups returns the groups that a keyspace-wide command of this connection covers.
+func (s *Session) scopedGroups(spec *commands.Spec) commands.GroupSet {
+	scope := s.client.Scope()
+	// A script must be there whichever node leads next, and clients send SWAPDB only once.
+	if scope == nil || spec.Name == "script|load" || spec.Name == "swapdb" {
+		return commands.AllGroups
+	}
+	if !s.state.ReadOnly {
+		scope.AwaitLeaders()
+	}
+	return scope.Groups()
+}
+
+// keylessGroup returns the group for a command without keys. A scoped connection must find
+// the functions that it has loaded, which the first group may not have.
+func (s *Session) keylessGroup(spec *commands.Spec) int {
+	scope := s.client.Scope()
+	if scope == nil || !strings.HasPrefix(spec.Name, "function|") && !strings.HasPrefix(spec.Name, "fcall") {
+		return 0
+	}
+	return bits.TrailingZeros64(uint64(scope.Groups()))
+}
+
+// redirectTarget returns the address for a MOVED reply, or "".
+//
+// Even with redirects off, a scoped connection is redirected after a leader change: most
+// clients reload the topology only then, and until they do they skip the new master's keys
+// in a SCAN. go-redis reloads before every fan-out, and cannot follow MOVED when its
+// retries are off.
+func (s *Session) redirectTarget(slot uint16, group int) string {
+	if s.cfg.Redirect != nil {
+		return s.cfg.Redirect(slot, s.client.TLS())
+	}
+	if scope := s.client.Scope(); scope.Moved(group) && !strings.HasPrefix(s.state.LibName, "go-redis") {
+		return scope.Leader(group)
+	}
+	return ""
+}
+
+// localPubSub is a PUBSUB subcommand that counts only this node's subscribers.
+type localPubSub struct {
+	spec *commands.Spec
+	args []string
+}
+
+func (l *localPubSub) gather(s *Session, _ *run) resp.Reply { return s.cfg.LocalPubSub(l.spec, l.args) }
+
+// noteCachedGroups makes sure that broadcast invalidations cover the keys of a command.
+func (s *Session) noteCachedGroups(spec *commands.Spec, args []string) {
+	if s.state.Tracking.BCast {
+		for i := range spec.Keys.In(args) {
+			s.client.UseGroup(s.owner(args[i]))
+		}
+	}
+}
