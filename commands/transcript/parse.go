@@ -19,6 +19,8 @@ type File struct {
 	OnPurpose string
 	// Changed is why nothing is with one before 7.2 ("!!7.2"), or "".
 	Changed string
+	// Server is "redis8" or "valkey9" if the file needs that server, or "".
+	Server string
 
 	tail []string // lines after the last step
 }
@@ -61,6 +63,7 @@ const (
 	looseLine   // ~
 	shapeLine   // ?
 	purposeLine // ! and !!, !7.2 and !!7.2
+	serverLine  // !!redis8 and !!valkey9
 )
 
 var (
@@ -69,6 +72,7 @@ var (
 	clockForm   = regexp.MustCompile(`^@ \+(?:([0-9]+)ms|\{([0-9]+)ms\})$`)
 	looseForm   = regexp.MustCompile(`^~([0-9]*)$`)
 	shapeForm   = regexp.MustCompile(`^\? .+$`)
+	serverForm  = regexp.MustCompile(`^!!(redis8|valkey9) .+$`)
 	purposeForm = regexp.MustCompile(`^(!!?)(7\.2)? (.+)$`)
 )
 
@@ -88,6 +92,8 @@ func lineKind(line string) kind {
 		return looseLine
 	case shapeForm.MatchString(line):
 		return shapeLine
+	case serverForm.MatchString(line):
+		return serverLine
 	case purposeForm.MatchString(line):
 		return purposeLine
 	}
@@ -162,6 +168,8 @@ func (s *Step) read(f *File, line string) (ends bool, err error) {
 		}
 	case shapeLine:
 		s.Shape = true
+	case serverLine:
+		f.Server = serverForm.FindStringSubmatch(line)[1]
 	case purposeLine:
 		onPurpose, changed := &s.OnPurpose, &s.Changed
 		m := purposeForm.FindStringSubmatch(line)

@@ -96,7 +96,7 @@ func (f *File) play(p Player, rules Rules, report func(difference string)) error
 // Differs tells whether the redis-server on the PATH is said to answer a step
 // otherwise.
 func (f *File) Differs(s *Step) bool {
-	return s.OnPurpose != "" || f.OnPurpose != "" || OldRedis() && (s.Changed != "" || f.Changed != "")
+	return s.OnPurpose != "" || f.OnPurpose != "" || f.Server != "" || OldRedis() && (s.Changed != "" || f.Changed != "")
 }
 
 // do sends the step's command, or only receives.
