@@ -30,7 +30,7 @@ var Group = core.Group{Name: "bitmap", Specs: []core.Spec{
 	},
 	{
 		Name: "bitop", Arity: -4, Flags: core.Write | core.DenyOOM, Keys: core.Keys{First: 2, Last: -1, Step: 1}, Since: "2.6.0", Data: bitOp,
-		Syntax:  "<AND | OR | XOR | NOT> destkey key [key ...]",
+		Syntax:  "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
 		Summary: "Combines strings bit by bit and stores the result.",
 	},
 	{

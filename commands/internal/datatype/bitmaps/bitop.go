@@ -60,8 +60,12 @@ func bitSources(tx *store.Tx, keys []string) ([]bitSource, error) {
 func bitOp(tx *store.Tx, args []string) resp.Reply {
 	destination, keys := args[2], args[3:]
 	op, ok := parseBitOperation(args[1])
-	if !ok {
+	comparison := handler.Keyword(args[1], "DIFF", "DIFF1", "ANDOR", "ONE")
+	if !ok && (comparison == "" || tx.FeatureVersion() < store.FeatureV2) {
 		return errs.Syntax
+	}
+	if comparison != "" && comparison != "ONE" && len(keys) < 2 {
+		return resp.Error("ERR BITOP " + comparison + " must be called with at least two source keys.")
 	}
 	if handler.IsKeyword(args[1], "NOT") && len(keys) > 1 {
 		return errBitOpNot
@@ -81,7 +85,11 @@ func bitOp(tx *store.Tx, args []string) resp.Reply {
 		handler.DeleteKey(tx, destination)
 		return resp.Int(0)
 	}
-	tx.Set(destination, core.UnsafeString(op.of(sources, size)))
+	if comparison != "" {
+		tx.Set(destination, core.UnsafeString(compareBits(comparison, sources, size)))
+	} else {
+		tx.Set(destination, core.UnsafeString(op.of(sources, size)))
+	}
 	core.Notify(tx, core.StringEvents, "set", destination)
 	return resp.Int(int64(size))
 }

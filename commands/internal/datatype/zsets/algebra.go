@@ -111,7 +111,7 @@ func zunite(o zcombineOptions) []Scored {
 	at := make(map[string]int)
 	for _, src := range sourcesBySize(o.sources) {
 		src.each(func(m string, score float64) bool {
-			score = orZero(score * src.weight)
+			score = orZero(o.weighted(src, score))
 			if i, again := at[m]; again {
 				members[i].Score = o.aggregate(members[i].Score, score)
 			} else {
@@ -138,13 +138,13 @@ func zintersect(o zcombineOptions) []Scored {
 func (o zcombineOptions) eachInAll(f func(at Scored) bool) {
 	sources := sourcesBySize(o.sources)
 	sources[0].each(func(m string, score float64) bool {
-		total := orZero(score * sources[0].weight)
+		total := orZero(o.weighted(sources[0], score))
 		for _, src := range sources[1:] {
 			score, ok := src.score(m)
 			if !ok {
 				return true
 			}
-			total = o.aggregate(total, score*src.weight)
+			total = o.aggregate(total, o.weighted(src, score))
 		}
 		return f(Scored{m, total})
 	})

@@ -81,8 +81,17 @@ func higherScore(a, b float64) float64 {
 type zcombineOptions struct {
 	sources    []zsource
 	aggregate  func(a, b float64) float64
+	unitScores bool // AGGREGATE COUNT: every score is taken as 1
 	withScores bool
 	limit      int64 // of ZINTERCARD; 0 is none
+}
+
+// weighted returns what a member's score in a source contributes to the aggregate.
+func (o zcombineOptions) weighted(src zsource, score float64) float64 {
+	if o.unitScores {
+		return src.weight
+	}
+	return score * src.weight
 }
 
 // zcombineForm says which options a command takes.
@@ -115,7 +124,7 @@ func parseZCombine(tx *store.Tx, args []string, name string, form zcombineForm) 
 		return o, errs.ManyCombined
 	}
 	for rest := args[1+n:]; len(rest) > 0; {
-		used, refusal := o.readOption(rest, form)
+		used, refusal := o.readOption(rest, form, tx.FeatureVersion())
 		if refusal.IsError() {
 			return o, refusal
 		}
@@ -126,7 +135,7 @@ func parseZCombine(tx *store.Tx, args []string, name string, form zcombineForm) 
 
 // readOption reads the option that rest begins with, and returns how many arguments
 // it consumed.
-func (o *zcombineOptions) readOption(rest []string, form zcombineForm) (used int, refusal resp.Reply) {
+func (o *zcombineOptions) readOption(rest []string, form zcombineForm, version int) (used int, refusal resp.Reply) {
 	switch word := rest[0]; {
 	case form.aggregates && handler.IsKeyword(word, "WEIGHTS") && len(rest) > len(o.sources):
 		for i := range o.sources {
@@ -137,8 +146,9 @@ func (o *zcombineOptions) readOption(rest []string, form zcombineForm) (used int
 		}
 		return 1 + len(o.sources), resp.Reply{}
 	case form.aggregates && handler.IsKeyword(word, "AGGREGATE") && len(rest) > 1:
+		o.unitScores = handler.IsKeyword(rest[1], "COUNT") && version >= store.FeatureV2
 		switch {
-		case handler.IsKeyword(rest[1], "SUM"):
+		case handler.IsKeyword(rest[1], "SUM"), o.unitScores:
 			o.aggregate = sumOfScores
 		case handler.IsKeyword(rest[1], "MIN"):
 			o.aggregate = lowerScore
