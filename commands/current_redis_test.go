@@ -80,6 +80,10 @@ var workloads = []workload{
 		"XREADGROUP GROUP g (c|d) (|COUNT 1|COUNT 3) (|CLAIM 0|CLAIM 100000000|CLAIM (0|-1|x)) (|||NOACK) STREAMS k (>|>|>|>|0|+)",
 		"(XCLAIM|XAUTOCLAIM) k g (c|d) (0|100000000) 1-(1|3|6) (|JUSTID)", "XPENDING $key g (|(|IDLE 100000000) - + 100 (||c))",
 	}},
+	{"combinations", redistest.Redis8, []string{"ZADD y 5 a 7 b", "ZADD z 2 b inf c", "SADD s b c"}, []string{
+		"SET (a|b|c) (x|7Q|0123456789|The_quick_brown_fox)", "BITOP (DIFF|diff1|ANDOR|ONE) k (a|b|c) (|a|b|$key) (|b|c)", "GET k",
+		"(ZUNION|ZINTER) 2 (y|z) (z|s) (|WEIGHTS (2|0) (-3|inf)) AGGREGATE COUNT (||AGGREGATE MAX) WITHSCORES",
+	}},
 	{"valkey", redistest.Valkey9, nil, []string{
 		"SET k (v|w) (|IFEQ v) (|GET)", "DELIFEQ $key (v|w)", "HSETEX other (|NX|XX) (|FNX|FXX) FIELDS 1 (a|b) 1", "DEL other",
 	}},

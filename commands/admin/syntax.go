@@ -9,7 +9,7 @@ import (
 type argument struct {
 	name  string
 	token string // the word that the client writes before it, or alone
-	kind  string // "key", "pattern", "string", "pure-token", "oneof" or "block"
+	kind  string // "key", "pattern", "string", "integer", "double", "unix-time", "pure-token", "oneof" or "block"
 
 	optional, multiple bool
 	parts              []argument // of a oneof or a block
@@ -133,6 +133,13 @@ func addOptional(list []argument, a argument) []argument {
 		repeated = slices.Clone(a.parts)
 	}
 	n := len(repeated)
+	if last := len(list) - 1; last >= 0 && n > 0 && repeated[n-1].multiple && list[last].kind == "block" {
+		// In "FIELDS numfields field [field ...]" the end of a block repeats.
+		if parts := list[last].parts; len(parts) > n && sameNames(parts[len(parts)-n:], repeated) {
+			list[last].parts = addOptional(parts, a)
+			return list
+		}
+	}
 	if n == 0 || !repeated[n-1].multiple || len(list) < n || !sameNames(list[len(list)-n:], repeated) {
 		a.optional = true
 		return append(list, a)
@@ -160,6 +167,12 @@ func kindOf(name string) string {
 		return "pattern"
 	case "key", "key1", "key2", "newkey", "source", "destination", "pool", "lock", "list":
 		return "key"
+	case "count", "integer", "seconds", "milliseconds", "numfields", "numids", "numkeys", "ifdeq-digest", "ifdne-digest":
+		return "integer"
+	case "float":
+		return "double"
+	case "unix-time-seconds", "unix-time-milliseconds":
+		return "unix-time"
 	}
 	return "string"
 }

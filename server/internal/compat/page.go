@@ -46,7 +46,8 @@ var statusWords = map[status]string{offered: "yes", differs: "differs", refused:
 // writeOwn writes the section on commands that Redis 7.2 does not have.
 func (b *book) writeOwn(w *strings.Builder) {
 	w.WriteString("\n## Commands not in Redis 7.2\n\n" +
-		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands. The SENTINEL commands serve Sentinel clients.\n\n| command | arguments | summary |\n|---|---|---|\n")
+		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands, and [NEWER-COMMANDS.md](NEWER-COMMANDS.md) those from " +
+		"Redis 8 and Valkey 9. The SENTINEL commands serve Sentinel clients.\n\n| command | arguments | summary |\n|---|---|---|\n")
 	own := b.own()
 	for _, group := range slices.Sorted(maps.Keys(own)) {
 		for _, s := range own[group] {

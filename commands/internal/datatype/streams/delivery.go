@@ -2,6 +2,8 @@ package streams
 
 import (
 	"math"
+	"slices"
+	"strings"
 
 	"coordd/resp"
 	"coordd/store"
@@ -25,20 +27,48 @@ func nextDelivery(tx *store.Tx, deliveries int64) int64 {
 	return deliveries + 1
 }
 
-// claimIdle gives the consumer the entries that XREADGROUP's CLAIM selects, longest idle
-// first. Deleted entries stay pending.
-func (o *xreadOptions) claimIdle(tx *store.Tx, s *store.Stream, g *store.Group) (entries []resp.Reply) {
-	now := tx.Now()
-	var idle []store.Pending
+// ClaimProbe returns a read-only check of whether an XREADGROUP would claim an entry, or
+// nil if it has no CLAIM option.
+func ClaimProbe(args []string) func(*store.Tx) bool {
+	o, _ := parseXRead(args, 0, store.LatestFeatureVersion)
+	if !o.claims {
+		return nil
+	}
+	// The check may outlive the buffer that args point into.
+	probe := xreadOptions{group: strings.Clone(o.group), minIdle: o.minIdle, count: 1}
+	for _, key := range o.keys {
+		probe.keys = append(probe.keys, strings.Clone(key))
+	}
+	return func(tx *store.Tx) bool {
+		return slices.ContainsFunc(probe.keys, func(key string) bool {
+			s, _ := tx.Stream(key) // nil for another type
+			g := s.Group(probe.group)
+			return g != nil && len(probe.idleEntries(tx, s, g)) > 0
+		})
+	}
+}
+
+// idleEntries returns the entries that CLAIM selects, longest idle first. It skips
+// deleted entries, which stay pending.
+func (o *xreadOptions) idleEntries(tx *store.Tx, s *store.Stream, g *store.Group) (idle []store.Pending) {
+	const stepsPerEntry = 16
+	now, toil := tx.Now(), tx.Toil()
 	g.EachPendingByTime(func(p store.Pending) bool {
 		if max(now-p.At, 0) < o.minIdle {
 			return false
 		}
+		toil.Steps += stepsPerEntry
 		if s.Has(p.ID) {
 			idle = append(idle, p)
 		}
 		return o.count == 0 || int64(len(idle)) < o.count
 	})
+	return idle
+}
+
+// claimIdle delivers the idle entries to the consumer.
+func (o *xreadOptions) claimIdle(tx *store.Tx, s *store.Stream, g *store.Group) (entries []resp.Reply) {
+	now, idle := tx.Now(), o.idleEntries(tx, s, g)
 	for _, p := range idle {
 		entries = append(entries, withDelivery(entryAt(s, p.ID), max(now-p.At, 0), p.Deliveries))
 		g.Deliver(store.Pending{ID: p.ID, Consumer: o.consumer, At: now, Deliveries: nextDelivery(tx, p.Deliveries)})
