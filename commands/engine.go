@@ -9,6 +9,7 @@ import (
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/rollback"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -29,6 +30,9 @@ type Engine struct {
 	store *store.Store
 	args  []string // of the command being applied; kept for its room
 
+	journal *rollback.Journal // guarded by mu
+	version atomic.Int64      // the store's feature version
+
 	// handing is held while an entry is applied and its effects are handed out; it
 	// is taken before mu.
 	handing sync.RWMutex
@@ -46,7 +50,9 @@ type Engine struct {
 func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnReturn(queue.OnExpiry)
 	s.OnLoss(queue.ClearTries)
-	return &Engine{table: t, store: s}
+	e := &Engine{table: t, store: s, journal: rollback.New(s)}
+	e.storeChanged()
+	return e
 }
 
 // Apply runs the commands of entry index in order, at log time now (ms since
@@ -58,7 +64,7 @@ func NewEngine(t *Table, s *store.Store) *Engine {
 func (e *Engine) Apply(index uint64, now int64, cmds [][]byte) [][]byte {
 	e.handing.Lock()
 	defer e.handing.Unlock()
-	replies, done := e.apply(index, now, cmds)
+	replies, done := e.applyJournaled(index, now, cmds)
 	if e.outlet != nil {
 		e.outlet(&done)
 	}
@@ -71,8 +77,6 @@ func (e *Engine) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte
 	replies = make([][]byte, len(cmds))
 	ends := make([]int, len(cmds)) // the arena may move while it grows
 
-	e.mu.Lock()
-	defer e.mu.Unlock()
 	e.listen()
 	root := e.store.Begin(index, now)
 	woken := e.wake(root, 0)
@@ -163,6 +167,7 @@ func (e *Engine) restore(r io.Reader) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	_, err := e.store.ReadFrom(r)
+	e.storeChanged()
 	return err
 }
 
@@ -184,6 +189,7 @@ func (e *Engine) AdjustClocks(outage, wallOffset int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.store.AdjustClocks(outage, wallOffset)
+	e.storeChanged()
 }
 
 // HasLeases reports whether any deadline would be extended by an outage.

@@ -21,7 +21,7 @@ func (e *Engine) SetWatcher(w Watcher) {
 }
 
 func (e *Engine) notifyWatcher(root *store.Tx, touched []store.Touch) {
-	if e.watcher == nil || !e.watcher.Watching() {
+	if e.watcher == nil || e.journal.Replaying() || !e.watcher.Watching() {
 		return
 	}
 	view := e.store.View(0)

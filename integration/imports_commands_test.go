@@ -12,6 +12,7 @@ var commandLayers = map[string][]string{
 	"core":         {"errs"},
 	"glob":         nil,
 	"handler":      {"errs", "core"},
+	"rollback":     {"core"},
 	"datatype":     {"errs", "core", "glob", "handler", "datatype"},
 	"coordination": {"errs", "core", "glob", "handler", "coordination"},
 }

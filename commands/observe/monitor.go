@@ -43,13 +43,17 @@ func (r *Recorder) monitor(c *commands.Client, _ []string) resp.Reply {
 	return resp.OK
 }
 
-// tell shows a command to all who monitor. Words of operators are not shown, as
-// in Redis: they may hold secrets.
 func (m *monitors) tell(c *commands.Client, db int, spec *commands.Spec, args []string) {
+	m.broadcast(c.Addr(), db, spec, args)
+}
+
+// broadcast shows a command to all who monitor. Words of operators are not shown, as
+// in Redis: they may hold secrets.
+func (m *monitors) broadcast(source string, db int, spec *commands.Spec, args []string) {
 	if spec.Flags&commands.Admin != 0 {
 		return
 	}
-	line := resp.Simple(monitorLine(m.now(), c, db, redacted(spec, args)))
+	line := resp.Simple(monitorLine(m.now(), source, db, redacted(spec, args)))
 	for _, to := range m.present() {
 		to.Push(line)
 	}
@@ -64,9 +68,9 @@ func (m *monitors) present() []*commands.Client {
 	return slices.Clone(m.list)
 }
 
-func monitorLine(now time.Time, c *commands.Client, db int, args []string) string {
+func monitorLine(now time.Time, source string, db int, args []string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, c.Addr())
+	fmt.Fprintf(&b, "%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, source)
 	for _, arg := range args {
 		b.WriteString(" " + quoted(arg))
 	}

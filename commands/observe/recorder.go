@@ -2,6 +2,7 @@ package observe
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,8 +15,9 @@ import (
 
 // Recorder counts what the sessions of a node do; it fits session.Observer.
 type Recorder struct {
-	table func() *commands.Table
-	now   func() time.Time
+	table  func() *commands.Table
+	now    func() time.Time
+	origin string
 
 	once  sync.Once // guards the making of stats
 	stats map[*commands.Spec]*stat
@@ -39,7 +41,7 @@ type stat struct {
 // New makes a Recorder that knows the settings' standard values. table returns
 // the node's table of commands, now is its clock.
 func New(table func() *commands.Table, now func() time.Time) *Recorder {
-	r := &Recorder{table: table, now: now}
+	r := &Recorder{table: table, now: now, origin: strconv.FormatUint(rand.Uint64(), 36)}
 	for _, name := range Settings {
 		r.Set(name, standard[name])
 	}

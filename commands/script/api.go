@@ -36,6 +36,8 @@ const (
 
 	longestLine  = 1024 // bytes, as in Redis
 	stepsPerLine = 1000 // a log on a disk is slower than a program
+
+	stepsPerDigest = 200
 )
 
 var apiValues = map[string]lua.Value{
@@ -114,6 +116,9 @@ func apiSHA1(c *lua.Call) {
 	}
 	s, _ := lua.ToString(c.Args[0])
 	c.M.Step(len(s) / 16)
+	if c.M.V2 {
+		c.M.Spend(stepsPerDigest + len(s))
+	}
 	c.Return(digest(s))
 }
 
@@ -137,7 +142,7 @@ func apiLog(c *lua.Call) {
 			words = append(words, s)
 		}
 	}
-	if r := running(c); r.Log != nil {
+	if r := running(c); r.Log != nil && !commands.Replaying(r.tx) {
 		line := strings.Join(words, " ")
 		r.Log(int(level), line[:min(len(line), longestLine)])
 	}

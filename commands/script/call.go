@@ -24,6 +24,9 @@ func command(c *lua.Call, raises bool) {
 		if reply, why = r.carryOut(c, args); why == "" {
 			failed = reply.IsError()
 			v = r.fromReply(c.M, reply)
+			if failed && (commands.IsLimitError(reply) || !r.full && reply.Str == commands.ErrOOM.Str) {
+				r.refusal = v
+			}
 		}
 	}
 	if why != "" {
@@ -73,9 +76,13 @@ func numberArg(f float64) string {
 // look counts what it takes to look at a command, and to judge it by the rules of the
 // program's user: each key may be compared with each pattern.
 func (r *run) look(m *lua.Machine, args []string) {
-	const perCall, bytesPerStep = 20, 64 // a small command takes about as many steps
-	m.Step(perCall)
-	m.Alloc(size(args))
+	const bytesPerStep = 64
+	if m.V2 {
+		m.Spend(stepsPerCall + stepsPerArgument*len(args) + size(args)/copiedPerStep)
+	} else {
+		m.Step(stepsPerCallV1)
+		m.Alloc(size(args))
+	}
 	if caller, restricted := r.tx.Caller().(commands.Caller); restricted {
 		rules := 1 + strings.Count(caller.Rules(), " ")
 		m.Step(rules * size(args) / bytesPerStep)
@@ -91,7 +98,21 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 		return resp.Reply{}, textArity
 	case spec == nil:
 		return resp.Reply{}, textUnknown
-	case r.forbidden(spec, args):
+	}
+	reply, why = r.dispatch(c.M, spec, args)
+	switch {
+	case !r.observed():
+	case why != "" || reply.IsError() && reply.Str == commands.ErrOOM.Str:
+		r.Observer.Rejected(spec)
+	default:
+		r.Observer.ScriptCalled(r.tx.DB(), spec, args, reply.IsError())
+	}
+	return reply, why
+}
+
+// dispatch runs a known command if the program may use it.
+func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (reply resp.Reply, why string) {
+	if r.forbidden(spec, args) {
 		return resp.Reply{}, textNotAllowed
 	}
 	if why := r.denied(spec, args); why != "" {
@@ -112,19 +133,23 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 		return commands.ErrOOM, ""
 	}
 	if spec.Flags&commands.Write != 0 {
-		r.tx.Grown(size(args)) // the program may have made them
-		r.full = false         // it cannot be stopped half way
+		r.full, r.wrote = false, true // it cannot be stopped half way
 	}
-	size, toil := r.charge(c.M, spec, args), r.tx.Toil().Steps
+	if !m.V2 {
+		return r.meteredV1(m, spec, args), ""
+	}
+	return r.metered(m, spec, args), ""
+}
+
+// execute runs a data command and counts the work that it reports.
+func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.Reply {
+	toil := r.tx.Toil().Steps
 	r.inCommand = true
-	reply = spec.Run(r.tx, args)
+	reply := spec.Run(r.tx, args)
 	r.tx.Done()
 	r.inCommand = false
-	c.M.Step((r.tx.Toil().Steps - toil) / toilPerStep)
-	if spec.Flags&commands.Write != 0 {
-		c.M.Alloc(max(0, r.weigh(spec, args).size()-size))
-	}
-	return reply, ""
+	m.Step((r.tx.Toil().Steps - toil) / toilPerStep)
+	return reply
 }
 
 // forbidden tells whether a command is not for programs, or is FENCE around one.
@@ -211,6 +236,14 @@ func (r *run) local(spec *commands.Spec, args []string) (reply resp.Reply, why s
 		return resp.Array(resp.Bulk(strconv.FormatInt(now/milli, 10)), resp.Bulk(strconv.FormatInt(now%milli*milli, 10))), ""
 	case "select":
 		return r.choose(args[1]), ""
+	case "info":
+		if isV2(r.tx) {
+			return r.info(args[1:]), ""
+		}
+	case "wait":
+		if isV2(r.tx) {
+			return wait(args), ""
+		}
 	}
 	return resp.Reply{}, textNotAllowed
 }

@@ -159,26 +159,33 @@ func counted(args []string) int {
 // weigh estimates what the values of a command's keys take.
 func (r *run) weigh(spec *commands.Spec, args []string) (w weight) {
 	for i := range spec.Keys.In(args) {
-		switch key := args[i]; r.tx.Type(key) {
-		case store.StringType:
-			v, _, _ := r.tx.Get(key)
-			w.bytes += len(v)
-		case store.ListType:
-			l, _ := r.tx.List(key)
-			w.elements += l.Len()
-		case store.SetType:
-			s, _ := r.tx.SetOf(key)
-			w.elements += s.Len()
-		case store.HashType:
-			h, _ := r.tx.Hash(key)
-			w.elements += h.Len()
-		case store.ZSetType:
-			z, _ := r.tx.ZSet(key)
-			w.elements += z.Len()
-		case store.StreamType:
-			s, _ := r.tx.Stream(key)
-			w.elements += s.Len()
-		}
+		one := r.weighKey(args[i])
+		w.bytes += one.bytes
+		w.elements += one.elements
+	}
+	return w
+}
+
+func (r *run) weighKey(key string) (w weight) {
+	switch r.tx.Type(key) {
+	case store.StringType:
+		v, _, _ := r.tx.StringValue(key)
+		w.bytes += v.Len()
+	case store.ListType:
+		l, _ := r.tx.List(key)
+		w.elements += l.Len()
+	case store.SetType:
+		s, _ := r.tx.SetOf(key)
+		w.elements += s.Len()
+	case store.HashType:
+		h, _ := r.tx.Hash(key)
+		w.elements += h.Len()
+	case store.ZSetType:
+		z, _ := r.tx.ZSet(key)
+		w.elements += z.Len()
+	case store.StreamType:
+		s, _ := r.tx.Stream(key)
+		w.elements += s.Len()
 	}
 	return w
 }

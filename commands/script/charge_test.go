@@ -22,8 +22,8 @@ func TestLongCommandsAreCounted(t *testing.T) {
 		redis.call('xgroup', 'create', 'stream', 'g', 0) redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'stream', '>')
 		redis.call('xtrim', 'stream', 'maxlen', 0)
 		return 'made'`, `"made"`)
-	const steps = 4000
-	lower(t, steps, limits.Bytes)
+	const steps = 16_000
+	r.lower(steps, DefaultMaxMemory)
 	for call, counted := range map[string]bool{
 		"'keys', 'x'": true,
 		"'scan', 0, 'match', 'x', 'count', 20000":                           true,
@@ -67,7 +67,7 @@ func TestLongCommandsAreCounted(t *testing.T) {
 // Library functions count what they read, though it comes to nothing.
 func TestLongArgumentsAreCounted(t *testing.T) {
 	r := newRig(t)
-	lower(t, 50_000, limits.Bytes)
+	r.lower(200_000, DefaultMaxMemory)
 	for name, script := range map[string]string{
 		"digits": "local s = 'i' .. string.rep('0', 100000) .. '1' for i = 1, 100 do struct.size(s) end",
 		"rights": "local s = string.rep('x', 100000) for i = 1, 100 do redis.acl_check_cmd('get', s) end",

@@ -41,8 +41,8 @@ func newScript(p *lua.Program, f flags, text string) *script {
 
 // compile finds or makes the program of a text, or returns nil and what is
 // wrong with the text.
-func (h *host) compile(sha, body string) (*script, resp.Reply) {
-	if s := h.compiled.get(sha); s != nil {
+func (h *host) compile(sha, body string, maxSize int) (*script, resp.Reply) {
+	if s := h.compiled.get(sha); s != nil && s.program.Size() <= maxSize {
 		return s, resp.Reply{}
 	}
 	body = strings.Clone(body) // the program refers to it; the entry's bytes are not ours
@@ -50,7 +50,7 @@ func (h *host) compile(sha, body string) (*script, resp.Reply) {
 	if why != "" {
 		return nil, failure("ERR " + why)
 	}
-	program, err := lua.Compile(code, sourceName)
+	program, err := lua.CompileWithin(code, sourceName, maxSize)
 	if err != nil {
 		return nil, failure("ERR Error compiling script (new function): " + err.Error())
 	}

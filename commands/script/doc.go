@@ -8,7 +8,8 @@
 // steps and bytes (package lua), and it reaches nothing but data. The forms
 // that end in _RO run on a view, where nothing can be written.
 //
-// What was written before an error stays written, as in Redis.
+// What was written before an error stays written, as in Redis. A program that
+// exceeds a limit of coordd's own is undone (commands.RunUndoable).
 //
 // Sources live in the hidden database store.System, and so survive restart and
 // failover: "scripts" are those of SCRIPT LOAD; "evaluated" are those that EVAL

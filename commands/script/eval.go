@@ -38,7 +38,7 @@ func (h *host) evalText(tx *store.Tx, args []string, readOnly bool) resp.Reply {
 		return refusal
 	}
 	sha := digest(args[1])
-	s, refusal := h.compile(sha, args[1])
+	s, refusal := h.compile(sha, args[1], maxSizeAt(tx))
 	if s == nil {
 		return refusal
 	}
@@ -58,7 +58,7 @@ func (h *host) evalKnown(tx *store.Tx, args []string, readOnly bool) resp.Reply 
 	if refusal.IsError() {
 		return refusal
 	}
-	s, refusal := h.compile(sha, body)
+	s, refusal := h.compile(sha, body, maxSizeAt(tx))
 	if s == nil {
 		return refusal
 	}
@@ -69,15 +69,15 @@ func (h *host) runScript(tx *store.Tx, s *script, sha string, keys, rest []strin
 	if refusal := h.permit(s.flags, readOnly, tx.Full()); refusal.IsError() {
 		return refusal
 	}
-	r := run{host: h, tx: tx, limits: limits, name: sha, readOnly: readOnly || s.flags.noWrites, full: tx.Full() && !s.flags.allowOOM, group: h.groupOf(keys)}
+	r := run{host: h, tx: tx, limits: limitsAt(tx), name: sha, readOnly: readOnly || s.flags.noWrites, full: tx.Full() && !s.flags.allowOOM, group: h.groupOf(keys)}
 	return r.script(s, keys, rest)
 }
 
 // cutKeys parts what follows the script, "numkeys key ... arg ...".
 func cutKeys(args []string) (keys, rest []string, refusal resp.Reply) {
-	n, err := strconv.ParseInt(args[2], 10, 64)
+	n, ok := integer(args[2])
 	switch {
-	case err != nil || strconv.FormatInt(n, 10) != args[2]:
+	case !ok:
 		return nil, nil, errNotInteger
 	case n > int64(len(args)-3):
 		return nil, nil, errKeysTooMany
@@ -85,6 +85,12 @@ func cutKeys(args []string) (keys, rest []string, refusal resp.Reply) {
 		return nil, nil, errKeysNegative
 	}
 	return args[3 : 3+n], args[3+n:], resp.Reply{}
+}
+
+// integer parses an argument as strictly as Redis does.
+func integer(arg string) (int64, bool) {
+	n, err := strconv.ParseInt(arg, 10, 64)
+	return n, err == nil && strconv.FormatInt(n, 10) == arg
 }
 
 // keysAfterCount finds the keys for routing.
@@ -107,7 +113,7 @@ func digest(s string) string {
 
 func (h *host) scriptLoad(tx *store.Tx, args []string) resp.Reply {
 	sha := digest(args[2])
-	if s, refusal := h.compile(sha, args[2]); s == nil {
+	if s, refusal := h.compile(sha, args[2], maxSizeAt(tx)); s == nil {
 		return refusal
 	}
 	keepForGood(tx.On(store.System), sha, args[2])

@@ -60,11 +60,11 @@ func (h *host) callFunction(tx *store.Tx, args []string, readOnly bool) resp.Rep
 		return refusal
 	}
 	text, _ := field(system, functionsKey, f.library)
-	s, refusal := h.compileLibrary(text)
+	s, refusal := h.compileLibrary(text, maxSizeAt(tx))
 	if s == nil {
 		return refusal
 	}
-	r := run{host: h, tx: tx, limits: limits, name: f.name, readOnly: readOnly || f.flags.noWrites, full: tx.Full() && !f.flags.allowOOM, group: h.groupOf(keys)}
+	r := run{host: h, tx: tx, limits: limitsAt(tx), name: f.name, readOnly: readOnly || f.flags.noWrites, full: tx.Full() && !f.flags.allowOOM, group: h.groupOf(keys)}
 	return r.with(func(m *lua.Machine) lua.Value {
 		callback := r.load(m, s).find(f.name).callback
 		return first(m.Call(callback, array(m, keys), array(m, rest)))
@@ -88,7 +88,7 @@ func (h *host) functionLoad(tx *store.Tx, args []string) resp.Reply {
 	if _, ok := field(system, functionsKey, name); ok && !replace {
 		return failure("ERR Library '" + name + "' already exists")
 	}
-	budget := loadLimits
+	budget := loadLimitsAt(tx)
 	l, refusal := h.inspect(tx, text, &budget)
 	if l == nil {
 		return refusal
@@ -222,7 +222,11 @@ func (h *host) functionRestore(tx *store.Tx, args []string) resp.Reply {
 	if !slices.Contains([]string{"append", "replace", "flush"}, policy) {
 		return failure("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 	}
-	texts, err := rdb.DecodeFunctions(args[2], mostUnpacked)
+	decode := rdb.DecodeFunctions
+	if !isV2(tx) {
+		decode = rdb.DecodeFunctionsV1
+	}
+	texts, err := decode(args[2], mostUnpacked)
 	switch {
 	case err == rdb.ErrFooter:
 		return errFooter

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/commands/script/lua"
 	"coordd/resp"
 )
 
@@ -52,7 +53,7 @@ var hostile = []struct{ name, script, want string }{
 	{"arguments kept", "local function f(...) return ... end local t = {} for i = 1, 7000 do t[i] = i end while true do f(f(f(unpack(t)))) end", "more"},
 	{"pattern that backtracks", "return string.find(string.rep('a', 30), string.rep('a?', 30) .. string.rep('a', 30) .. 'b')", "more steps"},
 	{"pattern of stars", "return string.find(string.rep('a', 200), '.*.*.*.*.*.*.*b')", "more steps"},
-	{"pattern that is long", "return string.find(string.rep('a', 1e5), string.rep('a?', 1e5) .. 'b')", "too complex"},
+	{"pattern that is long", "return string.find(string.rep('a', 3e5), string.rep('a?', 3e5) .. 'b')", "too complex"},
 	{"pattern of a set", "return string.find(string.rep('a', 1e5), '[' .. string.rep('b', 1e5) .. ']')", "more steps"},
 	{"balanced", "return string.find(string.rep('(', 1e5), '%b()')", "more steps"},
 	{"plain search", "local s = string.rep('a', 1e6) while true do s:find('b', 1, true) end", "more steps"},
@@ -94,20 +95,25 @@ var hostile = []struct{ name, script, want string }{
 func text(r resp.Reply) string { return string(r.Append(nil, resp.RESP3)) }
 
 // lower the limits for a test, which then takes less time.
-func lower(t testing.TB, steps, bytes int) {
-	t.Helper()
-	full := limits
-	limits.Steps, limits.Bytes = steps, bytes
-	t.Cleanup(func() { limits = full })
+func (r *rig) lower(steps, bytes int) {
+	r.t.Helper()
+	r.limits = SetLimits(lua.Limits{Steps: steps, Bytes: bytes})
+	if _, err := r.apply(0, r.limits); err != nil {
+		r.t.Fatal(err)
+	}
 }
 
 func TestHostileScriptsEnd(t *testing.T) {
-	lower(t, limits.Steps/10, limits.Bytes/8)
 	r := newRig(t)
 	before := runtime.NumGoroutine()
 	for _, c := range hostile {
 		t.Run(strings.ReplaceAll(c.name, " ", "_"), func(t *testing.T) {
 			r.t = t
+			if c.want == "more steps" || c.want == "more" {
+				r.lower(3_000_000, 16<<20)
+			} else {
+				r.lower(50_000_000, 16<<20)
+			}
 			begin := time.Now()
 			got := text(r.do("EVAL", c.script, "0"))
 			if !strings.Contains(got, c.want) {
@@ -131,8 +137,8 @@ func TestHostileScriptsEnd(t *testing.T) {
 // What goes through much counts as much, also where it finds nothing: here are
 // 2,000 keys, and as many elements in each value.
 func TestLongWalksAreCounted(t *testing.T) {
-	lower(t, 400_000, limits.Bytes)
 	r := newRig(t)
+	r.lower(2_000_000, DefaultMaxMemory)
 	fill := "for i = %d, %d do redis.call('SET', 'k' .. i, 'v') redis.call('RPUSH', 'l', i) redis.call('SADD', 's', i) " +
 		"redis.call('ZADD', 'z', i, i) redis.call('HSET', 'h', i, 'v') end return 'filled'"
 	for i := range 20 {
@@ -164,7 +170,7 @@ func FuzzScript(f *testing.F) {
 	f.Add("redis.setresp(3) return redis.call('hgetall', KEYS[1])")
 	f.Add("for k, v in pairs({a = 1, 2, [3.5] = 'x'}) do redis.log(1, k, v) end return struct.unpack('>i4', 'abcd')")
 	r := newRig(f)
-	lower(f, 100_000, 2<<20) // many inputs matter more than long ones
+	r.lower(400_000, 2<<20) // many inputs matter more than long ones
 	f.Fuzz(func(t *testing.T, script string) {
 		r.t = t
 		if err := r.Reset(); err != nil {

@@ -80,8 +80,8 @@ func parseMetadata(text string) (name, code, why string) {
 }
 
 // compileLibrary finds or makes the program of a library's text.
-func (h *host) compileLibrary(text string) (*script, resp.Reply) {
-	if s := h.libraries.get(text); s != nil {
+func (h *host) compileLibrary(text string, maxSize int) (*script, resp.Reply) {
+	if s := h.libraries.get(text); s != nil && s.program.Size() <= maxSize {
 		return s, resp.Reply{}
 	}
 	text = strings.Clone(text)
@@ -89,7 +89,7 @@ func (h *host) compileLibrary(text string) (*script, resp.Reply) {
 	if why != "" {
 		return nil, failure("ERR " + why)
 	}
-	program, err := lua.Compile(code, librarySource)
+	program, err := lua.CompileWithin(code, librarySource, maxSize)
 	if err != nil {
 		return nil, failure("ERR Error compiling function: " + err.Error())
 	}
@@ -120,14 +120,10 @@ func (r *run) load(m *lua.Machine, s *script) *loading {
 	return done
 }
 
-// loadLimits are what it may take to load libraries that arrive with one
-// command; Redis gives half a second. As limits they are part of the log's format.
-var loadLimits = lua.Limits{Steps: 2_000_000, Bytes: 32 << 20}
-
 // inspect loads a library to see what it registers, and takes what that costs
 // from the budget.
 func (h *host) inspect(tx *store.Tx, text string, budget *lua.Limits) (*loading, resp.Reply) {
-	s, refusal := h.compileLibrary(text)
+	s, refusal := h.compileLibrary(text, maxSizeAt(tx))
 	if s == nil {
 		return nil, refusal
 	}

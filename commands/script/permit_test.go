@@ -60,6 +60,7 @@ func TestProgramsAreJudged(t *testing.T) {
 			t.Errorf("%s\n got %s\nwant %s", c.script, got.Str, c.want)
 		}
 	}
+	r.lower(20_000_000, DefaultMaxMemory)
 	const long = "for i = 1, 1000 do redis.call('get', string.rep('k', 6400)) end" // each is compared with all rules
 	if got := r.do(commands.AsName, "EVAL", long, "0"); !strings.Contains(got.Str, "more steps") {
 		t.Errorf("judging costs a program nothing: %.100v", got)

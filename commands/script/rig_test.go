@@ -27,6 +27,7 @@ type rig struct {
 	now    int64
 	groups int
 	logged []string
+	limits []string       // the command that sets them, if they are not the default
 	dbs    map[string]int // by connection
 }
 
@@ -58,6 +59,7 @@ var connection = commands.Group{Name: "connection", Specs: []commands.Spec{
 	{Name: "time", Arity: 1, Since: "1.0.0", Summary: "Answers.", Conn: silent},
 	{Name: "select", Arity: 2, Since: "1.0.0", Summary: "Answers.", Conn: silent},
 	{Name: "info", Arity: -1, Since: "1.0.0", Summary: "Answers.", Conn: silent},
+	{Name: "wait", Arity: 3, Since: "1.0.0", Summary: "Answers.", Conn: silent},
 	{Name: "auth", Arity: -2, Flags: commands.NoScript, Since: "1.0.0", Summary: "Answers.", Conn: silent},
 	{Name: "client", Arity: -2, Since: "1.0.0", Summary: "Answers."},
 	{Name: "client|id", Arity: 2, Flags: commands.NoScript, Since: "1.0.0", Summary: "Answers.", Conn: silent},
@@ -81,7 +83,11 @@ func (r *rig) Reset() error {
 		r.twins[i] = commands.NewEngine(r.table, store.New(ring.SlotOf))
 	}
 	r.now, r.dbs, r.logged = summer2024, map[string]int{}, nil
-	return nil
+	if r.limits == nil {
+		return nil
+	}
+	_, err := r.apply(0, r.limits)
+	return err
 }
 
 // Advance implements transcript.Player.

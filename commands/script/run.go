@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"coordd/commands"
 	"coordd/commands/script/lua"
 	"coordd/resp"
 	"coordd/ring"
@@ -24,6 +25,9 @@ type run struct {
 	library  *loading // whose text is being run, if that is so
 	// inCommand is set while a command of the table is at work.
 	inCommand bool
+	wrote     bool      // it has called a write command
+	stored    int       // bytes by which it has made the data grow
+	refusal   lua.Value // the last error of a command that exceeded a limit of coordd
 }
 
 // noGroup is the group of a script that declares no keys, where there are
@@ -52,13 +56,18 @@ func (r *run) script(s *script, keys, args []string) resp.Reply {
 }
 
 // with runs f on a machine and makes a reply of what it returns, or of its
-// error.
-func (r *run) with(f func(m *lua.Machine) lua.Value) (reply resp.Reply) {
+// error. If it exceeds a limit, its writes are undone.
+func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
+	return commands.RunUndoable(r.tx, func() (resp.Reply, bool) { return r.attempt(f) })
+}
+
+func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo bool) {
 	err := r.on(func(m *lua.Machine) { reply = r.toReply(m, f(m), 0) })
-	if err != nil {
-		return r.failure(err)
+	if err == nil {
+		return reply, false
 	}
-	return reply
+	err.Limit = err.Limit || r.refusal != nil && err.Value == r.refusal
+	return r.failure(err), err.Limit && r.wrote
 }
 
 // on runs f on a machine, which is empty before and after.
@@ -86,7 +95,7 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 	if r.inCommand {
 		panic(fault)
 	}
-	*err = &lua.Error{Value: "the script met a fault of the interpreter", Source: "=?", Line: -1}
+	*err = &lua.Error{Value: "the script met a fault of the interpreter", Source: "=?", Line: -1, Limit: true}
 	defer func() {
 		if recover() != nil {
 			return // what is left of the machine is left to the garbage collector
@@ -96,6 +105,7 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 }
 
 func (r *run) begin(m *lua.Machine) {
+	m.V2 = isV2(r.tx)
 	m.Reset(r.limits)
 	m.Host = r
 	m.Rand = func() int { return r.tx.Intn(1 << 31) }
@@ -113,6 +123,9 @@ func (r *run) end(m *lua.Machine) {
 // failure is the reply to a program that has stopped with an error.
 func (r *run) failure(e *lua.Error) resp.Reply {
 	text, _, _ := strings.Cut(errorText(e.Value), "\x00") // which ends there, in Redis
+	if e.Limit && isV2(r.tx) {
+		text += limitAdvice(e)
+	}
 	return failure(fmt.Sprintf("%s script: %s, on %s:%d.", text, r.name, e.Source, e.Line))
 }
 

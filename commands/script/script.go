@@ -3,16 +3,13 @@ package script
 import (
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 
 	"coordd/commands"
 	"coordd/commands/script/codec"
 	"coordd/commands/script/lua"
 )
-
-// limits are what one run may take, some second of a core at worst. They are
-// part of the log's format: nodes that did not agree on them would diverge.
-var limits = lua.Limits{Steps: 20_000_000, Bytes: 128 << 20}
 
 // Config is what the commands of this package need.
 type Config struct {
@@ -26,6 +23,8 @@ type Config struct {
 	// Log takes what redis.log() says, on every node that runs the program. level
 	// is one of Redis's, 0 (debug) to 3 (warning). It must not wait; nil ignores it.
 	Log func(level int, message string)
+	// Observer is told of the commands that programs call; it may be nil.
+	Observer Observer
 }
 
 // host runs programs.
@@ -44,7 +43,7 @@ func Groups(cfg Config) ([]commands.Group, error) {
 	}
 	h := &host{Config: cfg, views: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
 	h.machines.New = func() any { return newMachine() }
-	return []commands.Group{{Name: "scripting", Specs: append(h.specs(), h.functionSpecs()...)}}, nil
+	return []commands.Group{{Name: "scripting", Specs: slices.Concat(h.specs(), h.functionSpecs(), h.internalSpecs())}}, nil
 }
 
 // newMachine makes a machine that no program can tell from one that was used.
@@ -63,6 +62,14 @@ const (
 )
 
 var afterCount = commands.Keys{Find: keysAfterCount}
+
+func (h *host) internalSpecs() []commands.Spec {
+	const internal = commands.Internal | commands.SinceV2
+	return []commands.Spec{
+		{Name: commands.FromName, Arity: -3, Flags: commands.Write | internal, Since: "coordd", Summary: "Runs a command for the process that proposed it.", Data: h.from},
+		{Name: setLimitsName, Arity: 3, Flags: commands.Write | internal, Since: "coordd", Summary: "Sets the limits of a group's scripts.", Data: setLimits},
+	}
+}
 
 func (h *host) specs() []commands.Spec {
 	return []commands.Spec{

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/script/lua"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -194,7 +195,7 @@ func TestCompiledProgramsAreForgotten(t *testing.T) {
 	body := "return 1" + strings.Repeat("+1", 20_000)
 	for i := range 20 {
 		sha := strconv.Itoa(i)
-		if s, refusal := h.compile(sha, body+"+"+sha); s == nil {
+		if s, refusal := h.compile(sha, body+"+"+sha, lua.MaxSizeV2); s == nil {
 			t.Fatal(refusal.Str)
 		}
 	}
@@ -202,7 +203,7 @@ func TestCompiledProgramsAreForgotten(t *testing.T) {
 		t.Errorf("size %d, %d programs, %d names", h.compiled.size, h.compiled.order.Len(), len(h.compiled.bySHA))
 	}
 	for i := range 2 * maxPrograms / 8 { // programs of nothing cost too
-		h.compile("empty "+strconv.Itoa(i), "")
+		h.compile("empty "+strconv.Itoa(i), "", lua.MaxSizeV2)
 	}
 	if h.compiled.order.Len() > maxPrograms/8 {
 		t.Errorf("%d empty programs are kept", h.compiled.order.Len())
@@ -214,7 +215,7 @@ func TestTheLeastUsedProgramGoes(t *testing.T) {
 	h := &host{}
 	body := "return 1" + strings.Repeat("+1", 60_000)
 	for i := range 4 {
-		h.compile(strconv.Itoa(i), body+"+"+strconv.Itoa(i))
+		h.compile(strconv.Itoa(i), body+"+"+strconv.Itoa(i), lua.MaxSizeV2)
 		h.compiled.get("0")
 	}
 	if h.compiled.get("3") == nil || h.compiled.get("0") == nil || h.compiled.get("1") != nil {
@@ -312,6 +313,8 @@ func TestSeveralGroups(t *testing.T) {
 // What loads at once is bounded as one.
 func TestLibrariesThatTakeLong(t *testing.T) {
 	r := newRig(t)
+	defer func(steps int) { loadLimits.Steps = steps }(loadLimits.Steps)
+	loadLimits.Steps = 4_000_000
 	slow := func(name string) string {
 		return "#!lua name=" + name + "\nfor i = 1, 300000 do end redis.register_function('" + name + "', function() return 1 end)"
 	}

@@ -26,7 +26,7 @@ func (s *Session) propose(g *Group, sh *share) {
 	if sh.err = s.abreast(ctx, sh.calls); sh.err != nil {
 		return
 	}
-	sh.replies, sh.err = s.submit(ctx, g.Log, encode(s.state.DB, s.withVerdict(s.signed(sh.calls))))
+	sh.replies, sh.err = s.submit(ctx, g.Log, s.withOrigin(g, encode(s.state.DB, s.withVerdict(s.signed(sh.calls)))))
 	if sh.err == nil && len(sh.replies) != len(sh.calls) {
 		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(sh.replies), len(sh.calls)))
 	}

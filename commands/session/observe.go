@@ -165,3 +165,12 @@ func (s *Session) show(spec *commands.Spec, args []string) {
 	}
 	show(s.client, s.state.DB, spec, args)
 }
+
+// withOrigin marks the scripts among encoded commands, so that this node reports their
+// calls when it applies them.
+func (s *Session) withOrigin(g *Group, cmds [][]byte) [][]byte {
+	if observer, ok := s.cfg.Observer.(interface{ Origin() string }); ok {
+		g.Engine.MarkScripts(cmds, observer.Origin())
+	}
+	return cmds
+}

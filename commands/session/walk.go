@@ -35,7 +35,7 @@ func (s *Session) look(r *run, group int, spec *commands.Spec, args []string) re
 	return s.cfg.Groups[group].Engine.View(r.shares[group].now, rand.Uint64(), s.state.DB, spec, args)
 }
 
-// scanWalk is a SCAN over several groups. The cursor is a position in the
+// scanWalk is a SCAN over several groups. The cursor stands for a position in the
 // space of (slot, hash of key), the same for every group (store.Tx.Scan), so
 // its slot tells which group it belongs to, and no node must remember
 // anything. All of one group is walked before the next; groups come in the
@@ -45,7 +45,7 @@ type scanWalk struct {
 	args []string
 }
 
-// slotShift is how far up in a cursor the slot stands.
+// slotShift is how far up in a position the slot stands.
 const slotShift = 39
 
 func (s *Session) scan(r *run, spec *commands.Spec, args []string) {
@@ -54,6 +54,8 @@ func (s *Session) scan(r *run, spec *commands.Spec, args []string) {
 
 func (w *scanWalk) gather(s *Session, r *run) resp.Reply {
 	cursor, err := strconv.ParseUint(w.args[1], 10, 64)
+	first := s.cfg.Groups[s.cfg.Owner(0)].Engine // decides the form of the client's cursors
+	cursor = first.ScanPosition(cursor)
 	if err != nil || cursor>>slotShift >= ring.Slots {
 		return s.look(r, 0, w.spec, w.args) // which says that it is wrong, or at an end
 	}
@@ -63,14 +65,15 @@ func (w *scanWalk) gather(s *Session, r *run) resp.Reply {
 		if text := s.failure(r.shares[group].err, false); text != "" {
 			return resp.Error(text)
 		}
-		args[1] = strconv.FormatUint(cursor, 10)
+		args[1] = strconv.FormatUint(s.cfg.Groups[group].Engine.ScanCursor(cursor), 10)
 		page := s.look(r, group, w.spec, args)
 		if page.IsError() {
 			return page
 		}
 		cursor, _ = strconv.ParseUint(page.Elems[0].Str, 10, 64)
+		cursor = s.cfg.Groups[group].Engine.ScanPosition(cursor)
 		if cursor = s.cursorAfter(group, cursor); cursor == 0 || len(page.Elems[1].Elems) > 0 {
-			page.Elems[0] = resp.Bulk(strconv.FormatUint(cursor, 10))
+			page.Elems[0] = resp.Bulk(strconv.FormatUint(first.ScanCursor(cursor), 10))
 			return page
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands/internal/errs"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // ParseMemberScan reads "key cursor [MATCH pattern] [COUNT count]", the arguments of
@@ -18,6 +19,44 @@ func ParseMemberScan(args []string) (ScanOptions, resp.Reply) {
 		}
 	}
 	return ParseScan(args)
+}
+
+// CutNoValues removes the option NOVALUES from the arguments of HSCAN.
+func CutNoValues(tx *store.Tx, args []string) (rest []string, found bool) {
+	if tx.FeatureVersion() < store.FeatureV2 {
+		return args, false
+	}
+	rest = append(make([]string, 0, len(args)), args[:3]...)
+	for options := args[3:]; len(options) > 0; {
+		if IsKeyword(options[0], "NOVALUES") {
+			options, found = options[1:], true
+			continue
+		}
+		n := min(2, len(options))
+		rest, options = append(rest, options[:n]...), options[n:]
+	}
+	return rest, found
+}
+
+// ScanPage visits one page with a Scan method of the store and returns the client's next
+// cursor. Items that share a cursor go on the same page, so the cursor always advances.
+func ScanPage[F any](tx *store.Tx, o ScanOptions, scan func(from uint64, count int, visit F) uint64, visit F) uint64 {
+	version := tx.FeatureVersion()
+	if version < store.FeatureV2 {
+		return scan(o.Cursor, o.Count, visit)
+	}
+	next := store.PositionOf(o.Cursor, version)
+	if o.Count > 1 { // finds the position of the page's last item
+		if next = scan(next, o.Count-1, visit); next == 0 {
+			return 0
+		}
+	}
+	for last := store.CursorOf(next, version); ; {
+		next = scan(next, 1, visit)
+		if cursor := store.CursorOf(next, version); next == 0 || cursor != last {
+			return cursor
+		}
+	}
 }
 
 // ScanReply is a cursor and what was found up to it.

@@ -28,6 +28,7 @@ func (e *jsonEncoder) fail(v lua.Value, why string) {
 }
 
 func (e *jsonEncoder) value(v lua.Value, level int) {
+	e.c.M.Formatted(v)
 	e.c.M.Alloc(8)
 	switch v := v.(type) {
 	case nil:

@@ -3,6 +3,7 @@ package codec
 import (
 	"encoding/binary"
 	"math"
+	"strings"
 
 	"coordd/commands/script/lua"
 )
@@ -18,9 +19,9 @@ var cmsgpackLibrary = lua.Library(map[string]func(c *lua.Call){
 const sizeValue = 16
 
 const (
-	maxPacked   = 16   // levels; what is deeper is packed as nil
-	maxUnpacked = 2000 // levels
-	maxResults  = 7990 // of one call
+	maxPacked     = 16   // levels; what is deeper is packed as nil
+	maxUnpacked   = 3999 // levels
+	maxUnpackedV1 = 2000
 )
 
 // packer writes MessagePack.
@@ -157,7 +158,11 @@ func (p *packer) table(t *lua.Table, level int) {
 }
 
 func msgUnpackAll(c *lua.Call) {
-	values, _ := unpack(c, maxResults, 0)
+	limit := math.MaxInt
+	if !c.M.V2 { // drops the values that are too many
+		limit = c.MaxResults()
+	}
+	values, _ := unpack(c, limit, 0)
 	c.Return(values...)
 }
 
@@ -187,8 +192,12 @@ func unpack(c *lua.Call, limit, offset int) (values []lua.Value, next lua.Value)
 	}
 	u := unpacker{c: c, s: s[offset:]}
 	for len(u.s) > 0 && len(values) < limit {
-		if len(values) == maxResults {
-			c.Errorf("too many return values at once; use unpack_one or unpack_limit instead.")
+		if len(values) >= c.MaxResults() {
+			const text = "too many return values at once; use unpack_one or unpack_limit instead."
+			if c.M.V2 {
+				c.Errorf("stack overflow (%s)", text)
+			}
+			c.Errorf(text)
 		}
 		values = append(values, u.value(0))
 	}
@@ -224,6 +233,9 @@ func (u *unpacker) unsigned(size int) (n uint64) {
 
 func (u *unpacker) value(level int) lua.Value {
 	if level > maxUnpacked {
+		u.c.Errorf("stack overflow (in function mp_decode_to_lua_array)")
+	}
+	if level > maxUnpackedV1 && !u.c.M.V2 {
 		u.c.Errorf("stack overflow (in function mp_decode_to_lua_type)")
 	}
 	u.c.M.Alloc(sizeValue)
@@ -278,7 +290,7 @@ func (u *unpacker) coded(code byte, level int) lua.Value {
 func (u *unpacker) text(n uint64) lua.Value {
 	s := u.take(n)
 	u.c.M.Alloc(len(s))
-	return s
+	return strings.Clone(s) // or it would keep the whole message in memory
 }
 
 func (u *unpacker) table(n uint64, pairs bool, level int) lua.Value {

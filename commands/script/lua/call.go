@@ -16,6 +16,11 @@ type Call struct {
 	slots []Value
 	done  bool // Return was called
 
+	// For the memory account.
+	base     int     // where its part of the stack begins
+	building int     // bytes that a library function has allocated
+	pinned   []Value // see pin
+
 	// What to call instead of returning (tails).
 	tailFn   Value
 	tailBase int
@@ -30,27 +35,27 @@ type site struct {
 }
 
 // newCall takes one that is done, or makes one.
-func (m *Machine) newCall(fn *Function, at *site) *Call {
+func (m *Machine) newCall(fn *Function, base int, at *site) *Call {
 	c := m.free
 	if c == nil {
 		c = &Call{}
 	} else {
 		m.free = c.prev
 	}
-	c.M, c.fn, c.at, c.prev = m, fn, at, m.top
+	c.M, c.fn, c.base, c.at, c.prev = m, fn, base, at, m.top
 	m.top = c
 	return c
 }
 
 func (m *Machine) endCall(c *Call) {
 	m.top = c.prev
-	*c = Call{prev: m.free}
+	*c = Call{prev: m.free, pinned: c.pinned}
 	m.free = c
 }
 
 // call calls from Go. The results are valid until the next call.
 func (m *Machine) call(fn Value, args []Value, at *site) []Value {
-	if m.natives++; m.below.natives+m.natives > maxNatives {
+	if m.natives++; m.below.natives+m.natives > m.nativeLimit {
 		m.natives-- // so that the error can be handled
 		m.raisef("C stack overflow")
 	}
@@ -82,8 +87,8 @@ func (m *Machine) callAt(fn Value, base int, at *site) []Value {
 	if f.native == nil {
 		return m.runProto(f, base, at)
 	}
-	m.Step(1)
-	c := m.newCall(f, at)
+	m.Spend(m.nativeSteps)
+	c := m.newCall(f, base, at)
 	c.Args = m.stack[base:len(m.stack):len(m.stack)]
 	f.native(c)
 	if !c.done {
@@ -111,7 +116,7 @@ func (m *Machine) notCallable(fn Value, at *site) {
 func (m *Machine) runProto(f *Function, base int, at *site) []Value {
 	m.admit(f.proto)
 	entered := m.depth
-	c := m.newCall(f, at)
+	c := m.newCall(f, base, at)
 	m.calls++
 	for {
 		m.depth = entered + perCall + f.proto.depth
@@ -125,6 +130,7 @@ func (m *Machine) runProto(f *Function, base int, at *site) []Value {
 			break
 		}
 		m.stack = m.stack[:base+copy(m.stack[base:], m.stack[c.tailBase:])]
+		c.slots = nil
 		next, ok := c.tailFn.(*Function)
 		if !ok || next.native != nil {
 			m.callAt(c.tailFn, base, c.tailSite)
@@ -149,9 +155,13 @@ const perCall = 8
 // admit refuses a call that would go too deep.
 func (m *Machine) admit(p *proto) {
 	depth := m.depth + perCall + p.depth
-	if m.below.calls+m.calls >= maxCalls || m.below.depth+depth > maxDepth {
+	if m.below.calls+m.calls >= m.callLimit {
 		m.raisef("stack overflow")
 	}
+	if m.below.depth+depth > m.depthLimit {
+		m.overflow()
+	}
+	m.steps -= m.callSteps
 	m.stretch(depth + len(m.stack)/8)
 }
 
@@ -164,8 +174,8 @@ func (m *Machine) arrive(c *Call, p *proto, base int) {
 		c.Args = append([]Value(nil), m.stack[base+params:]...)
 	}
 	end := base + p.slots
-	if end > maxStack {
-		m.raisef("stack overflow")
+	if end > m.stackLimit {
+		m.overflow()
 	}
 	if end > cap(m.stack) {
 		grown := make([]Value, len(m.stack), 2*end)
@@ -174,10 +184,8 @@ func (m *Machine) arrive(c *Call, p *proto, base int) {
 	}
 	m.stack = m.stack[:end]
 	c.slots = m.stack[base:end:end]
+	clear(c.slots[min(given, params):])
 	for i, l := range p.params {
-		if i >= given {
-			c.slots[i] = nil
-		}
 		if l.captured {
 			c.declare(l, c.slots[i])
 		}
@@ -201,7 +209,7 @@ func (c *Call) argTable() *Table {
 func (c *Call) declare(l *local, v Value) {
 	if l.captured {
 		c.M.Alloc(sizeCell)
-		v = &cell{v}
+		v = &cell{v: v}
 	}
 	c.slots[l.slot] = v
 }
@@ -217,7 +225,6 @@ func (c *Call) store(l *local, v Value) {
 
 // closure makes a function, with the variables that it captures.
 func (c *Call) closure(p *proto) *Function {
-	const sizeFunction = 96
 	c.M.Alloc(sizeFunction + 8*len(p.ups))
 	f := &Function{proto: p}
 	if len(p.ups) > 0 {

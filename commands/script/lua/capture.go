@@ -9,7 +9,7 @@ func (m *matcher) captures(whole *string) []Value {
 		if whole == nil {
 			return nil
 		}
-		return []Value{*whole}
+		return []Value{m.c.M.Substring(m.src, *whole)}
 	}
 	values := make([]Value, m.level)
 	for i := range values {
@@ -26,7 +26,7 @@ func (m *matcher) captured(i int) Value {
 	case onPosition:
 		return number(float64(k.from + 1))
 	}
-	return m.src[k.from : k.from+k.size]
+	return m.c.M.Substring(m.src, m.src[k.from:k.from+k.size])
 }
 
 // replacement is what gsub puts in place of a match.

@@ -43,7 +43,7 @@ func (c *Call) newThread() *Thread {
 	if fn.native != nil {
 		c.ArgError(1, "Lua function expected")
 	}
-	m.Alloc(sizeThread)
+	m.allocStack(sizeThread)
 	t := &Thread{fn: fn, status: "suspended"}
 	m.threads = append(m.threads, t)
 	return t
@@ -91,13 +91,24 @@ func (m *Machine) switchTo(t *Thread, args []Value) ([]Value, *Error) {
 	t.by, m.thread = m.thread, t
 	stack, top, own, below := m.stack, m.top, m.depths, m.below
 	m.stack, m.top, m.depths = t.stack, t.top, t.own
-	m.below = depths{below.calls + own.calls, below.natives + own.natives + 1, below.depth + own.depth}
+	m.below = depths{below.calls + own.calls, below.natives + own.natives + m.resumeLevels, below.depth + own.depth}
+	if m.V2 && t.by == nil {
+		m.below.natives-- // Lua lets coroutines nest one level deeper than other calls
+	}
 	t.in, t.status = args, "running"
 	if t.resume == nil {
 		m.start(t)
 	}
+	m.steps -= 2 * m.callSteps
+	m.resumers = append(m.resumers, frames{stack, top})
 	t.resume()
+	m.resumers = slices.Delete(m.resumers, len(m.resumers)-1, len(m.resumers))
 	t.stack, t.top = m.stack, m.top
+	out := t.out
+	t.in, t.out = nil, nil
+	if t.status == "dead" {
+		t.fn, t.stack, t.top = nil, nil, nil
+	}
 	fallen := m.depth
 	m.stack, m.top, m.depths, m.below = stack, top, own, below
 	if m.thread = t.by; m.thread != nil {
@@ -111,7 +122,7 @@ func (m *Machine) switchTo(t *Thread, args []Value) ([]Value, *Error) {
 		m.unwound(fallen)
 		return nil, err
 	}
-	return t.out, nil
+	return out, nil
 }
 
 // setAside notes what the running coroutine, if it is one, has under way.
@@ -132,9 +143,21 @@ func (m *Machine) stretch(depth int) {
 		return
 	}
 	depth = max(depth, 2*t.deepest) // stacks double
-	const perDepth = 256            // bytes
-	m.Alloc(perDepth * (depth - t.deepest))
+	m.allocStack(sizeDepth * (depth - t.deepest))
 	t.deepest = depth
+}
+
+// allocStack is Alloc for a coroutine's stacks, which the memory account finds by itself.
+func (m *Machine) allocStack(n int) {
+	if !m.V2 {
+		m.Alloc(n)
+		return
+	}
+	if m.bytes -= n; m.bytes < 0 {
+		m.collect(n)
+	}
+	const bytesPerStep = 32
+	m.Spend(n / bytesPerStep)
 }
 
 // Deep counts the stack of a library function that goes so many of Go's calls

@@ -19,6 +19,12 @@ func (e *Error) Error() string {
 	return "(error object is a " + TypeName(e.Value) + " value)"
 }
 
+// OutOfSteps reports whether the program exceeded Limits.Steps.
+func (e *Error) OutOfSteps() bool { return e.Limit && e.Value == stepLimitText }
+
+// OutOfMemory reports whether the program exceeded Limits.Bytes.
+func (e *Error) OutOfMemory() bool { return e.Limit && e.Value == byteLimitText }
+
 // Texts of the limits.
 const (
 	stepLimitText = "Script takes more steps than a script may"
@@ -32,9 +38,9 @@ func (m *Machine) Throw(v Value) {
 	panic(e)
 }
 
-// stop ends the program for good.
-func (m *Machine) stop(text string) {
-	e := &Error{Value: text, Limit: true}
+// Abort ends the program because it has exceeded a limit. Nothing can catch that.
+func (m *Machine) Abort(v Value) {
+	e := &Error{Value: v, Limit: true}
 	e.Source, e.Line = m.position()
 	panic(e)
 }

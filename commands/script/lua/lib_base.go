@@ -209,7 +209,7 @@ func baseUnpack(c *Call) {
 		return
 	}
 	n := j - i + 1
-	if n > maxResults {
+	if n > c.MaxResults() {
 		c.Errorf("too many results to unpack")
 	}
 	c.M.Alloc(sizeValue * n)
@@ -264,7 +264,7 @@ func baseXpcall(c *Call) {
 
 func baseLoadString(c *Call) {
 	src := c.Str(1)
-	c.M.Alloc(sizePerByte * len(src))
+	c.M.allocProgram(src)
 	c.load(src, c.OptStr(2, src))
 }
 
@@ -283,7 +283,7 @@ func baseLoad(c *Call) {
 			c.load(b.String(), name)
 			return
 		}
-		c.M.Alloc(sizePerByte * len(s))
+		c.M.allocProgram(s)
 		b.WriteString(s)
 	}
 }
@@ -291,9 +291,19 @@ func baseLoad(c *Call) {
 // sizePerByte is what a program takes for each byte of its source.
 const sizePerByte = 100
 
+// allocProgram counts what compiling src takes.
+func (m *Machine) allocProgram(src string) {
+	if !m.V2 {
+		m.Alloc(sizePerByte * len(src))
+		return
+	}
+	m.Hold(sizePerByte * len(src))
+	m.Step(8 * len(src))
+}
+
 // load compiles a source, whose program is counted.
 func (c *Call) load(src, name string) {
-	p, err := Compile(src, name)
+	p, err := CompileWithin(src, name, c.M.sizeLimit)
 	if err != nil {
 		c.Return(nil, err.Error())
 		return

@@ -35,6 +35,7 @@ func stringFormat(c *Call) {
 		var v verb
 		v, i = c.verb(format, i)
 		s := c.formatted(v, arg)
+		c.M.steps -= c.M.formatSteps / 2
 		c.M.Alloc(len(s))
 		b.WriteString(s)
 	}

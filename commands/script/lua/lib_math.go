@@ -138,7 +138,5 @@ func mathRandomSeed(c *Call) {
 // osLibrary has the one harmless function. Time passes with steps, since a
 // clock would be another one on every node.
 var osLibrary = Library(map[string]func(c *Call){
-	"clock": func(c *Call) { c.Return(float64(c.M.Used().Steps) / stepsPerSecond) },
+	"clock": func(c *Call) { c.Return(float64(c.M.Used().Steps) / c.M.stepsPerSecond) },
 }, nil)
-
-const stepsPerSecond = 1e8

@@ -32,7 +32,7 @@ func stringSub(c *Call) {
 		c.Return("")
 		return
 	}
-	c.Return(s[i-1 : j]) // shares the bytes
+	c.Return(c.M.Substring(s, s[i-1:j]))
 }
 
 func stringByte(c *Call) {
@@ -45,7 +45,10 @@ func stringByte(c *Call) {
 		c.Return()
 		return
 	}
-	if j-i >= maxResults {
+	if j-i >= c.MaxResults() {
+		if c.M.V2 {
+			c.Errorf("stack overflow (string slice too long)")
+		}
 		c.Errorf("string slice too long")
 	}
 	c.M.Alloc(sizeValue * (j - i + 1))
@@ -119,8 +122,7 @@ func (c *Call) search(find bool) {
 	init := min(max(position(c.OptInt(3, 1), len(s)), 1)-1, len(s))
 	c.M.Step(len(pattern) / 16)
 	if find && (Truth(c.Arg(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
-		c.M.Step((len(s) - init) / 16)
-		if at := strings.Index(s[init:], pattern); at >= 0 {
+		if at := c.M.findPlain(s[init:], pattern); at >= 0 {
 			c.Return(number(float64(init+at+1)), number(float64(init+at+len(pattern))))
 			return
 		}
@@ -151,6 +153,22 @@ func (c *Call) search(find bool) {
 	c.Return(nil)
 }
 
+// findPlain is strings.Index. Version 2 counts only the bytes up to the match.
+func (m *Machine) findPlain(s, text string) int {
+	at := strings.Index(s, text)
+	switch {
+	case !m.V2:
+		m.Step(len(s) / 16)
+	case len(text) == 1 && at < 0:
+		m.Spend(len(s) / 64)
+	case at < 0:
+		m.Spend(len(s) / 8)
+	default:
+		m.Spend(at / 8)
+	}
+	return at
+}
+
 func stringGfind(c *Call) {
 	c.Errorf("'string.gfind' was renamed to 'string.gmatch'")
 }
@@ -159,7 +177,7 @@ func stringGmatch(c *Call) {
 	s, pattern := c.Str(1), c.Str(2)
 	c.M.Alloc(sizeTable)
 	from := 0
-	c.Return(Native(func(c *Call) {
+	next := Native(func(c *Call) {
 		m := matcher{c: c, src: s, pattern: pattern}
 		for ; from <= len(s); from++ {
 			m.level = 0
@@ -175,7 +193,9 @@ func stringGmatch(c *Call) {
 			return
 		}
 		c.Return(nil)
-	}))
+	})
+	next.up = []*cell{{v: s}, {v: pattern}} // for the memory account
+	c.Return(next)
 }
 
 func stringGsub(c *Call) {

@@ -30,6 +30,7 @@ func tableConcat(c *Call) {
 		if !ok {
 			c.Errorf("invalid value (%s) at index %d in table for 'concat'", TypeName(t.GetInt(k)), k)
 		}
+		c.M.Formatted(t.GetInt(k))
 		c.M.Step(1)
 		c.M.Alloc(len(s) + len(sep))
 		size += len(s) + len(sep)

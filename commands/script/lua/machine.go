@@ -6,17 +6,14 @@ type Limits struct {
 	// Steps counts statements and the parts of expressions, and what library
 	// functions do in proportion to their arguments.
 	Steps int
-	// Bytes counts what is made, in total, whether or not it is still in use.
+	// Bytes counts what is in use. Without Machine.V2 it counts all that is made.
 	Bytes int
 }
 
 // How deep functions may call one another, as in Lua 5.1.
 const (
-	maxCalls   = 20000   // functions of the program
-	maxNatives = 200     // library functions that call back, metamethods, coroutines
-	maxDepth   = 300000  // of calls and nested expressions, against Go's stack
-	maxStack   = 1 << 20 // values: arguments and variables of all calls
-	maxResults = 7990    // of unpack and its like
+	maxCalls   = 20000 // functions of the program
+	maxNatives = 200   // library functions that call back, metamethods, coroutines
 )
 
 // Machine runs programs, one at a time. After Reset nothing of a program is
@@ -31,7 +28,11 @@ type Machine struct {
 	Host any
 	// Kept is what libraries keep during a run of a program.
 	Kept map[string]any
+	// V2 selects the rules of feature version 2 from the next Reset on.
+	V2 bool
 
+	rules
+	heap
 	strings *Table // metatable of strings
 	steps   int
 	bytes   int
@@ -52,7 +53,7 @@ type Machine struct {
 
 // NewMachine makes a machine with Lua's own libraries.
 func NewMachine() *Machine {
-	m := &Machine{steps: 1 << 30, bytes: 1 << 30}
+	m := &Machine{rules: rulesV1, steps: 1 << 30, bytes: 1 << 30}
 	m.openBase()
 	return m
 }
@@ -76,12 +77,20 @@ func (m *Machine) Reset(limits Limits) {
 	m.limits, m.steps, m.bytes = limits, limits.Steps, limits.Bytes
 	m.threads, m.thread, m.top, m.seed, m.Kept = nil, nil, nil, nil, nil
 	m.depths, m.below, m.serials = depths{}, depths{}, 0
+	m.rules, m.heap = rulesV1, heap{}
+	if m.V2 {
+		m.rules = rulesV2
+	}
 }
 
-// Step counts n steps, and ends the program when it has taken too many.
-func (m *Machine) Step(n int) {
+// Step counts n units of a library's work, such as comparisons or tokens, and ends the
+// program when it has taken too many steps.
+func (m *Machine) Step(n int) { m.Spend(n * m.unitSteps) }
+
+// Spend counts n steps, and ends the program when it has taken too many.
+func (m *Machine) Spend(n int) {
 	if m.steps -= n; m.steps < 0 {
-		m.stop(stepLimitText)
+		m.Abort(stepLimitText)
 	}
 }
 
@@ -91,9 +100,14 @@ func (m *Machine) copied(values int) { m.Step(values / 4) }
 // Alloc counts n bytes before they are made, and ends the program when they
 // are too many. Making them takes time as well.
 func (m *Machine) Alloc(n int) {
+	if m.V2 {
+		m.reserve(n)
+		m.Spend(allocSteps + n/allocBytesPerStep)
+		return
+	}
 	if m.bytes -= n; m.bytes < 0 || n < 0 {
 		m.bytes = min(m.bytes, -1)
-		m.stop(byteLimitText)
+		m.Abort(byteLimitText)
 	}
 	const perStep = 64
 	m.Step(n / perStep)

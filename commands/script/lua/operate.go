@@ -125,7 +125,7 @@ func (m *Machine) SetRaw(t *Table, key, value Value) {
 			m.raisef("table index is NaN")
 		}
 	}
-	m.Step(reading(key))
+	m.lookUp(key)
 	m.Set(t, key, value)
 }
 
@@ -134,6 +134,7 @@ func (m *Machine) SetRaw(t *Table, key, value Value) {
 func (c *Call) construct(items []item, line int) Value {
 	m := c.M
 	t := m.NewTable(0)
+	c.pin(t)
 	base := len(m.stack)
 	for i, it := range items {
 		switch {
@@ -164,6 +165,7 @@ func (c *Call) construct(items []item, line int) Value {
 		}
 	}
 	m.stack = m.stack[:base]
+	c.unpin()
 	return t
 }
 

@@ -17,7 +17,7 @@ func (p *parser) whileStatement(line int) func(c *Call) signal {
 	p.expectMatch(tokenEndWord, tokenWhile, line)
 	return func(c *Call) signal {
 		for Truth(holds(c)) {
-			c.M.Step(weight)
+			c.M.Spend(weight - 1 + c.M.unitSteps)
 			if sig := run(body, c); sig == breaks {
 				break
 			} else if sig != normal {
@@ -46,7 +46,7 @@ func (p *parser) repeatStatement(line int) func(c *Call) signal {
 			} else if sig != normal {
 				return sig
 			}
-			c.M.Step(weight)
+			c.M.Spend(weight - 1 + c.M.unitSteps)
 			if Truth(until(c)) {
 				return normal
 			}
@@ -135,6 +135,12 @@ func (p *parser) genericFor(name string, line int) func(c *Call) signal {
 		c.evaluate(list, 3)
 		w := walk{fn: m.stack[base], over: m.stack[base+1], key: m.stack[base+2]}
 		m.stack = m.stack[:base]
+		c.pin(w.fn)
+		c.pin(w.over)
+		defer func() {
+			c.unpin()
+			c.unpin()
+		}()
 		for {
 			m.Step(1)
 			c.line = at

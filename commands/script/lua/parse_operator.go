@@ -120,6 +120,7 @@ func (c *Call) concat(parts []*expr, line int) Value {
 	base := len(m.stack)
 	for _, e := range parts {
 		v := e.get(c)
+		m.Formatted(v)
 		m.stack = append(m.stack, v)
 	}
 	c.line = line

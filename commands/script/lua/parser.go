@@ -4,10 +4,9 @@ import "fmt"
 
 // Limits of Lua's own compiler, which bound what a source can make us do.
 const (
-	maxLevels   = 200     // of syntax
-	maxLocals   = 200     // of a function
-	maxUpvalues = 60      // of a function
-	maxNodes    = 200_000 // expressions and statements, of a program
+	maxLevels   = 200 // of syntax
+	maxLocals   = 200 // of a function
+	maxUpvalues = 60  // of a function
 )
 
 // proto is a function as it was written. It is not changed once it is there,
@@ -58,10 +57,11 @@ type statement struct {
 // parser turns a source into protos.
 type parser struct {
 	scanner
-	fn     *function
-	weight int // of the statement at hand
-	level  int
-	nodes  int // expressions and statements so far
+	fn       *function
+	weight   int // of the statement at hand
+	level    int
+	nodes    int // expressions and statements so far
+	maxNodes int
 
 	// named counts the variables of each name that can be seen, in all functions
 	// around: most names are global, and need not be looked for in each.
@@ -80,7 +80,12 @@ type function struct {
 // Compile reads a program. source is its name, "@" before that of a file. An
 // error is a *SyntaxError.
 func Compile(src, source string) (p *Program, err error) {
-	ps := &parser{scanner: scanner{src: src, source: source, line: 1}, named: map[string]int{}}
+	return CompileWithin(src, source, MaxSizeV1)
+}
+
+// CompileWithin is Compile for a program whose Size may be up to maxSize.
+func CompileWithin(src, source string, maxSize int) (p *Program, err error) {
+	ps := &parser{maxNodes: maxSize, scanner: scanner{src: src, source: source, line: 1}, named: map[string]int{}}
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
@@ -145,7 +150,7 @@ func (p *parser) leave() { p.level-- }
 
 // grow counts a part of the program.
 func (p *parser) grow() {
-	if p.nodes++; p.nodes > maxNodes {
+	if p.nodes++; p.nodes > p.maxNodes {
 		p.fail("function or expression too complex", "")
 	}
 }
@@ -290,7 +295,7 @@ func run(block []statement, c *Call) signal {
 	for i := range block {
 		s := &block[i]
 		if c.M.steps -= s.weight; c.M.steps < 0 {
-			c.M.stop(stepLimitText)
+			c.M.Abort(stepLimitText)
 		}
 		if sig := s.run(c); sig != normal {
 			return sig

@@ -15,7 +15,6 @@ type matcher struct {
 
 const (
 	maxCaptures = 32
-	maxMatching = 20000 // nested matches, against Go's stack
 )
 
 // Sizes of captures that are none yet.
@@ -27,7 +26,10 @@ const (
 // match matches src from s on with the pattern from p on. It returns where the
 // match ends, or -1.
 func (m *matcher) match(s, p int) int {
-	if m.depth++; m.depth > maxMatching {
+	if m.depth++; m.depth > m.c.M.matchLimit {
+		if m.c.M.V2 {
+			m.c.M.Abort("pattern too complex")
+		}
 		m.c.Errorf("pattern too complex")
 	}
 	if m.depth%512 == 0 {
@@ -226,7 +228,7 @@ func inClass(c, class byte) bool {
 func (m *matcher) longest(least, p, end int) int {
 	s := least
 	for s < len(m.src) && m.single(m.src[s], p, end) {
-		m.c.M.Step(1)
+		m.c.M.Spend(1)
 		s++
 	}
 	for ; s >= least; s-- {

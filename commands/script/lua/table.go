@@ -14,6 +14,7 @@ type Table struct {
 	index    map[Value]int32 // into entries; nil while they are few
 	meta     *Table
 	readonly bool
+	mark     uint32 // see heapWalk
 	serial   int
 }
 
@@ -28,11 +29,19 @@ const (
 	sizeValue = 16
 	sizeEntry = 96 // with its place in the index
 	sizeCell  = 32
+
+	sizeBareTable = 80 // not rounded up
+	sizeFunction  = 96
+	sizeDepth     = 256 // of a level of a coroutine's stacks
 )
 
 // NewTable makes an empty table with room for so many list elements.
 func (m *Machine) NewTable(room int) *Table {
-	m.Alloc(sizeTable + sizeValue*room)
+	size := sizeTable
+	if m.V2 {
+		size = sizeBareTable
+	}
+	m.Alloc(size + sizeValue*room)
 	t := &Table{}
 	if room > 0 {
 		t.list = make([]Value, 0, room)
@@ -58,8 +67,17 @@ func (t *Table) Get(key Value) Value {
 
 // get is Get for a program: to find a long text takes steps.
 func (m *Machine) get(t *Table, key Value) Value {
-	m.Step(reading(key))
+	m.lookUp(key)
 	return t.Get(key)
+}
+
+// lookUp counts the work of finding a key.
+func (m *Machine) lookUp(key Value) {
+	steps := 0
+	if s, ok := key.(string); ok {
+		steps = m.lookupSteps + len(s)/64*m.unitSteps
+	}
+	m.Spend(steps)
 }
 
 // reading is how many steps it takes to go through a value once, as looking for
@@ -195,7 +213,11 @@ func (m *Machine) growEntries(t *Table) {
 	room := cap(t.entries)
 	if live > room/2 || room == 0 {
 		room = max(4, 2*room)
-		m.Alloc(sizeEntry * room)
+		if m.V2 {
+			m.Alloc(sizeOfEntries(room))
+		} else {
+			m.Alloc(sizeEntry * room)
+		}
 	}
 	entries := make([]entry, 0, room)
 	for _, e := range t.entries {
@@ -246,7 +268,8 @@ const placesPerStep = 16
 // Next is the step of a walk: what follows key, which is nil at the start. At
 // the end the key that it returns is nil; ok is false if there is no such key.
 func (m *Machine) Next(t *Table, key Value) (k, v Value, ok bool) {
-	m.Step(reading(key))
+	m.steps -= m.callSteps
+	m.lookUp(key)
 	from, ok := t.place(key)
 	if !ok {
 		return nil, nil, false

@@ -13,14 +13,18 @@ type Value = any
 type Light struct{ Name string }
 
 // cell holds a variable that an inner function has captured.
-type cell struct{ v Value }
+type cell struct {
+	v    Value
+	mark uint32 // see heapWalk
+}
 
 // Function is a function of a program, or of a library.
 type Function struct {
 	proto  *proto
 	up     []*cell
 	native func(c *Call)
-	serial int // what tostring shows, 0 until it does
+	serial int    // what tostring shows, 0 until it does
+	mark   uint32 // see heapWalk
 }
 
 // Native makes a function of the host's.
@@ -116,6 +120,7 @@ func (m *Machine) Tostring(v Value) string {
 		}
 		return s
 	}
+	m.Formatted(v)
 	switch v := v.(type) {
 	case nil:
 		return "nil"

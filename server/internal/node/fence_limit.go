@@ -17,10 +17,16 @@ const (
 	fenceTrimInterval = 100 * time.Millisecond
 )
 
-// prepareShared refuses CONFIG SET of the limit until every node supports it, and
+// prepareShared refuses CONFIG SET of a limit until every node supports it, and
 // otherwise passes the new limit to all groups before the client is answered.
 func (n *Node) prepareShared(name string) (done func(), refusal string) {
-	if name != fenceLimitSetting {
+	var propose func(ctx context.Context, group int) error
+	switch name {
+	case fenceLimitSetting:
+		propose = n.proposeFenceLimit
+	case scriptStepsSetting, scriptMemorySetting:
+		propose = n.proposeScriptLimits
+	default:
 		return func() {}, ""
 	}
 	if err := n.requireFeatureVersion(store.FeatureV2); err != nil {
@@ -30,7 +36,7 @@ func (n *Node) prepareShared(name string) (done func(), refusal string) {
 		ctx, cancel := n.requestContext()
 		defer cancel()
 		for group := firstGroup; group <= n.groups; group++ {
-			_ = n.proposeFenceLimit(ctx, group) // on failure the group's leader does it
+			_ = propose(ctx, group) // on failure the group's leader does it
 		}
 	}, ""
 }

@@ -117,7 +117,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 	},
 	{
 		Name: "hscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "2.8.0", Data: hscan,
-		Syntax:  "key cursor [MATCH pattern] [COUNT count]",
+		Syntax:  "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
 		Summary: "Iterates over the fields and values of a hash with a cursor.",
 	},
 	{

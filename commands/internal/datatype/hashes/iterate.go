@@ -134,14 +134,19 @@ func hscan(tx *store.Tx, args []string) resp.Reply {
 	if h == nil {
 		return handler.ScanReply(0, nil)
 	}
+	args, noValues := handler.CutNoValues(tx, args)
 	o, refusal := handler.ParseMemberScan(args)
 	if refusal.IsError() {
 		return refusal
 	}
 	var found []resp.Reply
 	pattern := glob.NewMatcher(tx, o.Pattern)
-	next := h.Scan(o.Cursor, o.Count, func(field, value string) {
-		if pattern.Fits(field) {
+	next := handler.ScanPage(tx, o, h.Scan, func(field, value string) {
+		switch {
+		case !pattern.Fits(field):
+		case noValues:
+			found = append(found, resp.Bulk(field))
+		default:
 			found = append(found, resp.Bulk(field), resp.Bulk(value))
 		}
 	})

@@ -34,7 +34,7 @@ func scan(tx *store.Tx, args []string) resp.Reply {
 	}
 	var found []resp.Reply
 	pattern := glob.NewMatcher(tx, o.Pattern)
-	next := tx.Scan(o.Cursor, o.Count, func(key string, t store.Type) {
+	next := handler.ScanPage(tx, o, tx.Scan, func(key string, t store.Type) {
 		if (!o.HasType || o.Type == t.String()) && pattern.Fits(key) {
 			found = append(found, resp.Bulk(key))
 		}

@@ -237,7 +237,7 @@ func sscan(tx *store.Tx, args []string) resp.Reply {
 	}
 	var found []resp.Reply
 	pattern := glob.NewMatcher(tx, o.Pattern)
-	next := s.Scan(o.Cursor, o.Count, func(m string) {
+	next := handler.ScanPage(tx, o, s.Scan, func(m string) {
 		if pattern.Fits(m) {
 			found = append(found, resp.Bulk(m))
 		}

@@ -296,7 +296,7 @@ func zscan(tx *store.Tx, args []string) resp.Reply {
 	}
 	var found []resp.Reply
 	pattern := glob.NewMatcher(tx, o.Pattern)
-	next := z.Scan(o.Cursor, o.Count, func(m string, score float64) {
+	next := handler.ScanPage(tx, o, z.Scan, func(m string, score float64) {
 		if pattern.Fits(m) {
 			found = append(found, resp.Bulk(m), resp.Bulk(resp.FormatDouble(score)))
 		}

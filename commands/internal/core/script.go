@@ -1,0 +1,54 @@
+package core
+
+import (
+	"encoding/binary"
+	"strings"
+)
+
+// FromName is the internal command "coordd.from origin command arg...".
+const FromName = "coordd.from"
+
+// MayRunScript reports whether an encoded command is a script or wraps one. Inside a
+// wrapper, a key or value that is named like a script command also counts.
+func MayRunScript(cmd []byte) bool {
+	_, cmd, _ = cutUvarint(cmd) // database
+	_, cmd, _ = cutUvarint(cmd) // number of arguments
+	for first := true; ; first = false {
+		size, rest, ok := cutUvarint(cmd)
+		if !ok || size > uint64(len(rest)) {
+			return false
+		}
+		arg := UnsafeString(rest[:size])
+		if isScriptCommand(arg) {
+			return true
+		}
+		if first && !strings.HasPrefix(arg, "coordd.") && !strings.EqualFold(arg, "fence") {
+			return false
+		}
+		cmd = rest[size:]
+	}
+}
+
+func isScriptCommand(name string) bool {
+	if name == "" || name[0]|0x20 != 'e' && name[0]|0x20 != 'f' {
+		return false
+	}
+	for _, script := range [...]string{"evalsha", "eval", "fcall", "evalsha_ro", "eval_ro", "fcall_ro"} {
+		if strings.EqualFold(name, script) {
+			return true
+		}
+	}
+	return false
+}
+
+// WithOrigin wraps an encoded command in FromName.
+func WithOrigin(cmd []byte, origin string) []byte {
+	db, rest, _ := cutUvarint(cmd)
+	count, rest, _ := cutUvarint(rest)
+	out := make([]byte, 0, len(cmd)+len(FromName)+len(origin)+binary.MaxVarintLen32)
+	out = binary.AppendUvarint(binary.AppendUvarint(out, db), count+2)
+	for _, arg := range [...]string{FromName, origin} {
+		out = append(binary.AppendUvarint(out, uint64(len(arg))), arg...)
+	}
+	return append(out, rest...)
+}

@@ -1,0 +1,89 @@
+package script
+
+import (
+	"strconv"
+	"strings"
+
+	"coordd/commands"
+	"coordd/commands/script/lua"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// The limits of a group whose log has not set others. They are part of the log's format.
+const (
+	DefaultMaxSteps  = 1_000_000_000
+	DefaultMaxMemory = 512 << 20
+)
+
+const (
+	setLimitsName = "coordd.script-limits"
+	limitsKey     = "script limits" // in store.System: steps and bytes
+)
+
+// SetLimits returns the log command that sets the limits of a group's scripts.
+func SetLimits(l lua.Limits) []string {
+	return []string{setLimitsName, strconv.Itoa(l.Steps), strconv.Itoa(l.Bytes)}
+}
+
+func setLimits(tx *store.Tx, args []string) resp.Reply {
+	tx.On(store.System).Set(limitsKey, args[1]+" "+args[2])
+	return resp.OK
+}
+
+// LimitsOf returns the limits in effect in a group, and whether its feature version
+// allows changing them.
+func LimitsOf(e *commands.Engine) (l lua.Limits, settable bool) {
+	read := commands.Spec{Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
+		l, settable = limitsAt(tx), isV2(tx)
+		return resp.OK
+	}}
+	e.View(0, 0, 0, &read, []string{setLimitsName})
+	return l, settable
+}
+
+func isV2(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV2 }
+
+func limitsAt(tx *store.Tx) lua.Limits {
+	if !isV2(tx) {
+		return limitsV1
+	}
+	l := lua.Limits{Steps: DefaultMaxSteps, Bytes: DefaultMaxMemory}
+	if text, ok, _ := tx.On(store.System).Get(limitsKey); ok {
+		steps, bytes, _ := strings.Cut(text, " ")
+		l.Steps, _ = strconv.Atoi(steps) // written by SetLimits
+		l.Bytes, _ = strconv.Atoi(bytes)
+	}
+	return l
+}
+
+// loadLimitsAt returns what loading the libraries of one command may take. Redis gives
+// it half a second. All groups must agree on the outcome, so the settings, which reach
+// them at different times, do not apply.
+func loadLimitsAt(tx *store.Tx) lua.Limits {
+	if !isV2(tx) {
+		return loadLimitsV1
+	}
+	return loadLimits
+}
+
+var loadLimits = lua.Limits{Steps: DefaultMaxSteps / 2, Bytes: DefaultMaxMemory / 2}
+
+// maxSizeAt returns the largest lua.Program.Size that compiles.
+func maxSizeAt(tx *store.Tx) int {
+	if !isV2(tx) {
+		return lua.MaxSizeV1
+	}
+	return lua.MaxSizeV2
+}
+
+// limitAdvice is appended to the error of a script that exceeded a limit.
+func limitAdvice(e *lua.Error) string {
+	switch {
+	case e.OutOfSteps():
+		return " (script-max-steps); nothing was changed"
+	case e.OutOfMemory():
+		return " (script-max-memory); nothing was changed"
+	}
+	return " (a limit of coordd); nothing was changed"
+}

@@ -1,0 +1,106 @@
+package script
+
+import (
+	"math"
+	"strings"
+
+	"coordd/commands"
+	"coordd/commands/script/lua"
+	"coordd/resp"
+)
+
+// What calling a command costs, in steps.
+const (
+	stepsPerCall     = 200
+	stepsPerWrite    = 100
+	stepsPerArgument = 20
+	stepsPerElement  = 20 // that it adds or removes
+	copiedPerStep    = 8  // bytes
+)
+
+// metered runs a data command and counts its work and the data that it adds.
+func (r *run) metered(m *lua.Machine, spec *commands.Spec, args []string) resp.Reply {
+	const fastRead = commands.Read | commands.Fast
+	if spec.Flags&fastRead == fastRead {
+		return r.execute(m, spec, args)
+	}
+	before := r.weigh(spec, args)
+	m.Step(r.estimate(spec, args, before))
+	if spec.Flags&commands.Write == 0 {
+		return r.execute(m, spec, args)
+	}
+	if size(args) > r.limits.Bytes { // many arguments may be one long string
+		m.Hold(size(args))
+	}
+	grown := r.tx.Grown(0)
+	reply := r.execute(m, spec, args)
+	after := r.weigh(spec, args)
+	m.Spend(stepsPerWrite + min(r.tx.Grown(0)-grown, after.bytes)/copiedPerStep)
+	if !freesAtOnce(spec) {
+		m.Spend(stepsPerElement * max(after.elements-before.elements, before.elements-after.elements))
+	}
+	added := after.size() - before.size()
+	if after.bytes == 0 { // the store counts the bytes of strings only
+		r.tx.Grown(size(args))
+		if after.elements > before.elements || spec.Flags&commands.PubSub != 0 {
+			added += size(args)
+		}
+	}
+	// Data from before the script stays in memory in case it is undone.
+	added = max(added, -r.stored)
+	r.stored += added
+	m.Hold(added)
+	return reply
+}
+
+// freesAtOnce reports whether a command removes a collection in constant time.
+func freesAtOnce(spec *commands.Spec) bool { return spec.Name == "del" || spec.Name == "unlink" }
+
+// estimate returns the work of a command whose keys hold w, in units of lua.Machine.Step.
+// Arguments and the reply are counted elsewhere.
+func (r *run) estimate(spec *commands.Spec, args []string, w weight) int {
+	if inner := commands.Fenced(spec, args); inner != nil {
+		if spec, _ = r.Table().ResolveAt(r.tx, inner); spec == nil {
+			return 0
+		}
+		args = inner
+	}
+	const perLookup, skippedPerUnit = 4, 4096
+	switch spec.Name {
+	case "set", "setex", "psetex", "setnx", "mset", "msetnx", "getset", "getex", "getdel", "del", "unlink",
+		"append", "setrange", "getrange", "substr", "setbit", "bitfield",
+		"expire", "pexpire", "expireat", "pexpireat", "persist":
+		return 0
+	case "sinter", "sintercard", "sinterstore", "zinter", "zintercard", "zinterstore":
+		if least := r.smallestSource(spec, args); least*len(args) < w.elements/perLookup {
+			return perLookup * least * len(args)
+		}
+	case "keys", "scan", "hscan", "sscan", "zscan":
+		return perLookup * r.work(spec, args, w)
+	case "lcs":
+		return 2 * r.work(spec, args, w)
+	case "zrangestore", "pick":
+		return w.elements / skippedPerUnit
+	case "linsert", "lpos", "lrem", "memory|usage", "dump", "rename", "renamenx", "move":
+		return r.work(spec, args, w)
+	}
+	if slow[spec.Name] > 0 {
+		return perLookup*r.work(spec, args, w) + r.texts(spec, args)/textPerStep
+	}
+	units := r.work(spec, args, weight{bytes: w.bytes})
+	if spec.Flags&commands.Fast == 0 {
+		units += w.elements / skippedPerUnit
+	}
+	return units
+}
+
+// smallestSource returns the number of elements in the smallest set of an intersection.
+func (r *run) smallestSource(spec *commands.Spec, args []string) int {
+	least := math.MaxInt32
+	for i := range spec.Keys.In(args) {
+		if i > 1 || !strings.HasSuffix(spec.Name, "store") {
+			least = min(least, r.weighKey(args[i]).elements)
+		}
+	}
+	return least
+}

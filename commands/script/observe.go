@@ -1,0 +1,25 @@
+package script
+
+import (
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Observer is told of the commands called by the scripts of this node's clients. Its
+// methods run during apply, must not block and must not keep the arguments.
+type Observer interface {
+	// Origin identifies this process in the commands that it proposes.
+	Origin() string
+	// ScriptCalled reports a command that ran.
+	ScriptCalled(db int, spec *commands.Spec, args []string, failed bool)
+	// Rejected reports a command that was not allowed to run.
+	Rejected(spec *commands.Spec)
+}
+
+func (h *host) from(tx *store.Tx, args []string) resp.Reply { return h.Table().RunFrom(tx, args) }
+
+// observed reports whether the Observer is to be told of this run.
+func (r *run) observed() bool {
+	return r.Observer != nil && commands.SentBy(r.tx, r.Observer.Origin()) && !commands.Replaying(r.tx)
+}

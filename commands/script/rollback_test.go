@@ -1,0 +1,172 @@
+package script
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// In these, # stands for a small number and % for a larger one.
+var writes = []string{
+	"set s# %", "set s# % px %", "append s# %", "setrange big# %00 x%", "del s# l#", "pexpire h# %", "persist s#",
+	"rpush l# a% b% c%", "lpop l#", "hset h# f% %", "hpexpire h# % fields 1 f%", "sadd p# % m%", "spop p#",
+	"zadd z# % m#", "zpopmin z#", "expiremember z# m# % ms", "pick z#", "xadd x# * f %", "xgroup create x# g 0",
+	"xreadgroup group g c streams x# >", "lock k# o# %", "unlock k# o#", "fence k# % set s# %", "reserve l# w px %",
+	"rename h# h#", "copy z# z# replace", "move s# 1", "swapdb 0 1",
+}
+
+func randomWrite(rng *rand.Rand) string {
+	var b strings.Builder
+	for _, c := range writes[rng.IntN(len(writes))] {
+		switch c {
+		case '#':
+			fmt.Fprint(&b, rng.IntN(2))
+		case '%':
+			fmt.Fprint(&b, 1+rng.IntN(900))
+		default:
+			b.WriteRune(c)
+		}
+	}
+	return b.String()
+}
+
+const runArguments = `for i = 2, #ARGV do
+	local words = {} for w in ARGV[i]:gmatch('%S+') do words[#words+1] = w end redis.pcall(unpack(words))
+end
+if ARGV[1] == 'steps' then while true do type(1) end elseif ARGV[1] == 'memory' then string.rep('x', 1e9) end`
+
+// randomCommand returns a command, and the same without the writes that must be undone.
+func randomCommand(rng *rand.Rand) (full, reference []string) {
+	if rng.IntN(2) == 0 {
+		full = strings.Fields(randomWrite(rng))
+		return full, full
+	}
+	ending := []string{"steps", "memory", ""}[min(rng.IntN(8), 2)]
+	full = []string{"EVAL", runArguments, "0", ending}
+	for range 1 + rng.IntN(6) {
+		full = append(full, randomWrite(rng))
+	}
+	if ending == "" {
+		return full, full
+	}
+	if rng.IntN(4) == 0 {
+		full = append(full, "flushall")
+	}
+	return full, full[:4]
+}
+
+// randomEntry returns an entry in the two forms of randomCommand.
+func randomEntry(rng *rand.Rand) (entry [2][][]byte) {
+	for range 1 + rng.IntN(4) {
+		var multi [2]commands.Transaction
+		for range 1 + rng.IntN(3) {
+			full, reference := randomCommand(rng)
+			multi[0].Calls = append(multi[0].Calls, commands.Call{Args: full})
+			multi[1].Calls = append(multi[1].Calls, commands.Call{Args: reference})
+		}
+		for i, m := range multi {
+			args := m.Calls[0].Args
+			if len(m.Calls) > 1 {
+				args = m.Encode(false)
+			}
+			entry[i] = append(entry[i], commands.EncodeCommand(nil, 0, args))
+		}
+	}
+	return entry
+}
+
+// recorder describes everything that an engine tells its node.
+type recorder struct{ strings.Builder }
+
+func (*recorder) Watching() bool { return true }
+
+func (r *recorder) Changed(_ *store.Tx, touched []store.Touch, _ []any) { fmt.Fprintln(r, touched) }
+
+func TestScriptOverLimitChangesNothing(t *testing.T) {
+	r := newRig(t)
+	r.lower(150_000, 1<<20)
+	var seen [2]recorder
+	for i, e := range r.twins {
+		e.Listen(^commands.EventClass(0))
+		e.SetWatcher(&seen[i])
+		e.Observe(func(done *commands.Effects) { fmt.Fprintln(&seen[i], *done) })
+	}
+	rng := rand.New(rand.NewPCG(1, 2))
+	for range 600 {
+		r.index++
+		r.Advance(rng.Int64N(100))
+		entry := randomEntry(rng)
+		for i, e := range r.twins {
+			seen[i].Reset()
+			if r.index%17 == 0 {
+				e.AdjustClocks(5, int64(r.index))
+			}
+			fmt.Fprintf(&seen[i], "%q %d\n", e.Apply(r.index, r.now, entry[i]), e.NextDeadline())
+			if r.index%10 == 0 { // rarely, because it makes later writes copy as a savepoint does
+				fmt.Fprintln(&seen[i], e.Hash())
+			}
+		}
+		if got, want := seen[0].String(), seen[1].String(); got != want {
+			t.Fatalf("entry %d: %q\n got %s\nwant %s", r.index, entry[0], got, want)
+		}
+	}
+}
+
+func TestWhichFailuresAreUndone(t *testing.T) {
+	for ending, undone := range map[string]bool{
+		"while true do end":                                true,
+		"pcall(string.rep, 'x', 1e9)":                      true,
+		"redis.call('swell') redis.call('set', 'b', 1)":    true,
+		"local t = {} t[1] = t t[2] = t return t":          true,
+		"error('mine')":                                    false,
+		"redis.call('lpush', 'a', 1)":                      false,
+		"local function f() return 1 + f() end return f()": false,
+	} {
+		r := newRig(t)
+		r.lower(1_000_000, 4<<20)
+		body := "redis.call('set', 'a', 1) " + ending
+		r.do("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() "+body+" end)")
+		for _, args := range [][]string{{"EVAL", body, "0"}, {"FCALL", "f", "0"}} {
+			reply := r.do(args...)
+			if kept := r.do("DEL", "a").Int == 1; kept == undone || strings.Contains(reply.Str, "nothing was changed") != undone {
+				t.Errorf("%s of %s: write kept: %t, reply %q", args[0], ending, kept, reply.Str)
+			}
+		}
+	}
+}
+
+func TestUndoDoesNotRepeatLogLines(t *testing.T) {
+	r := newRig(t)
+	r.lower(100_000, 1<<20)
+	for _, script := range []string{"redis.log(2, 'first')", "redis.log(2, 'second') redis.call('set', 'a', 1) while true do end"} {
+		r.do("EVAL", script, "0")
+	}
+	if want := []string{"2 first", "2 first", "2 second", "2 second"}; !slices.Equal(r.logged, want) {
+		t.Errorf("two engines logged %q, want %q", r.logged, want)
+	}
+}
+
+func TestVersion1KeepsItsRules(t *testing.T) {
+	r := newRig(t)
+	for _, e := range r.twins {
+		e.SetFeatureVersion(store.FeatureV1)
+	}
+	for script, want := range map[string]string{
+		"redis.call('set', 'a', 1) string.rep('x', 2e8)":                        "ERR Script takes more memory than a script may script: ",
+		"unpack({}, 1, 7991)":                                                   "too many results",
+		"redis.call('info', 'server')":                                          textNotAllowed,
+		"redis.call('wait', 0, 0)":                                              textNotAllowed,
+		"redis.call('hset', 'h', 1, 1) redis.call('hscan', 'h', 0, 'novalues')": "syntax error",
+	} {
+		if got := r.do("EVAL", script, "0"); got.Kind != resp.ErrorKind || !strings.Contains(got.Str, want) {
+			t.Errorf("%s: got %q, want %q", script, got.Str, want)
+		}
+	}
+	r.expect("return redis.call('get', 'a')", `"1"`)
+}
