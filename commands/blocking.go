@@ -71,3 +71,15 @@ func timeoutAt(name string, args []string) int {
 	}
 	return len(args) - 1
 }
+
+// RenewReserved restarts the timeout of the tickets that a RESERVE with args handed
+// out. They last for its PX, or for atLeast ms if that is longer.
+func RenewReserved(tx *store.Tx, args, tickets []string, atLeast int64) {
+	queue.Renew(tx, args, tickets, atLeast)
+}
+
+// Unreserve reverts a RESERVE whose reply was never sent, and reports whether any item
+// returned to the list.
+func Unreserve(tx *store.Tx, list string, tickets []string) bool {
+	return queue.Unreserve(tx, list, tickets)
+}

@@ -60,6 +60,7 @@ func (b *Blocker) Start(n Node) {
 	groups := make([]*group, len(n.Groups))
 	for i := range groups {
 		groups[i] = newGroup(n.ID, n.Start, n.Groups[i])
+		groups[i].Engine.SetWatcher(groups[i].readers)
 	}
 	b.groups.Store(&groups)
 	for _, g := range groups {
@@ -110,26 +111,36 @@ func (b *Blocker) Block(c *commands.Client, group, db int, spec *commands.Spec, 
 	}
 	s := b.fallAsleep(c, spec, args, limit, began)
 	defer b.wakeUp(c, s)
+	return b.await(g, w, s, gone)
+}
+
+// await returns the outcome of an enrolled client. The client counts as blocked until
+// the log has removed it, even if it has disconnected.
+func (b *Blocker) await(g *group, w *local, s *sleeper, gone func() <-chan struct{}) (resp.Reply, error) {
 	why := s.sleep(w.done, gone)
-	if why == timedOut {
+	ended := why
+	// A connected client keeps what was popped for it before its wait ended.
+	if why == timedOut || (why == unblocked || why == unblockedWithError) && g.hasV2() {
 		g.late(w)
-		s.timer.Reset(b.node.RequestTimeout)
-		why = s.sleep(w.done, gone)
-	}
-	if why != answered {
-		g.leave(w)
-		if why == left {
-			return resp.Reply{}, errLeft
+		s.setAlarm(b.node.RequestTimeout)
+		if ended = s.sleep(w.done, gone); why == timedOut {
+			why = ended
 		}
+	}
+	if ended != answered {
+		g.leave(w)
 		select { // it may have been served before the log heard that it has left
 		case <-w.done:
-		case <-gone():
 		case <-b.closed:
 		case <-time.After(b.node.RequestTimeout): // this node may be cut off
+		}
+		if ended == left {
+			return resp.Reply{}, errLeft
 		}
 	}
 	switch served, heard := g.outcome(w); {
 	case served:
+		s.served = true
 		return w.reply, nil
 	case !heard:
 		return resp.Reply{}, errLeft

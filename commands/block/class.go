@@ -27,24 +27,25 @@ func classOf(table *commands.Table, spec *commands.Spec, args []string) string {
 	case "lock":
 		return lockClass
 	case "xreadgroup":
-		return streamClass + " " + strconv.Quote(consumerGroup(args))
+		group, _ := groupOption(args)
+		return streamClass + " " + strconv.Quote(group)
 	}
 	return table.GroupOf(spec)
 }
 
-// consumerGroup finds the group in the options of XREADGROUP.
-func consumerGroup(args []string) string {
-	for i := 1; i+1 < len(args); i++ {
+// groupOption finds the group and the consumer in the options of XREADGROUP.
+func groupOption(args []string) (group, consumer string) {
+	for i := 1; i+2 < len(args); i++ {
 		switch strings.ToUpper(args[i]) {
 		case "GROUP":
-			return args[i+1]
-		case "COUNT", "BLOCK":
+			return args[i+1], args[i+2]
+		case "COUNT", "BLOCK", "CLAIM":
 			i++
 		case "STREAMS":
-			return ""
+			return "", ""
 		}
 	}
-	return ""
+	return "", ""
 }
 
 // group is the group of consumers of a class, if it has one.

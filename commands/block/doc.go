@@ -2,8 +2,8 @@
 // come, first served over all nodes, nothing taken for a client that has gone,
 // nothing lost when a leader or a node is.
 //
-// Reading order: waiter.go and queue.go (the replicated state), serve.go (who
-// gets what), rows.go (the words of the log), then the side of the node:
+// Reading order: waiter.go and queue.go (the replicated state), serve.go, escrow.go
+// and undo.go (who gets what), rows.go (the words of the log), then the side of the node:
 // block.go (a client that waits), group.go (what a node tells the log),
 // outlet.go (what the log tells a node), read.go (waiting without a queue).
 //
@@ -18,25 +18,18 @@
 // readers in two groups of a stream) waits in another queue of the same key: its
 // class. So a queue whose first has got nothing has nothing for anybody in it.
 //
-// # Taking needs a client that is there
+// # Escrow
 //
-// Nothing is taken for a client by guess. When a key is touched (Engine.Wake)
-// and holds something, the first in its queue are asked: the effect ready. The
-// nodes at which they wait, if they are still there, answer coordd.claim; only
-// then is the queue served from its head, within the entry: the element
-// leaves its key, the client leaves the queue, the effect served carries the
-// reply to the node. A head that has not answered is waited for.
+// After each command, transaction or script that gives a key data (Engine.Wake), the
+// commands of its waiters run in order, as in Redis. Their replies go into escrow,
+// each with an undo record, and the effect ready asks their nodes whether the clients
+// are still connected. A node answers coordd.claim, and the effect served delivers.
 //
-// A claim counts for what was there when it was asked for, and for nothing that
-// was pushed after its client had gone. A queue therefore notes since which entry
-// there has been enough for all who were asked (its mark), and a claim bears the
-// entry that it answers. When others have taken something from under them the
-// mark is made anew, older claims are stale, and their clients are asked again.
-// The mark also notes up to which place clients have been asked, so no touch asks
-// twice, and one push to a key with ten thousand clients asks one.
+// The escrows of a key are delivered in order. If a client has gone, its command and
+// all undelivered ones that depend on it are reverted, newest first, and the remaining
+// waiters run again. So elements keep their order, and a chain of BLMOVEs unwinds.
 //
-// A command over several keys is only served at the queue of the key that it would
-// take from: nobody is overtaken there.
+// For feature version 1, see serve_v1.go.
 //
 // # In turn
 //
@@ -48,10 +41,12 @@
 //
 // # Going away
 //
-// A closed connection and CLIENT UNBLOCK are coordd.unwait. It answers what the
-// client was served, if it was, before: the race that Redis has too.
+// A closed connection is coordd.unwait. It reverts the client's command even after
+// delivery, so a node hands over no reply once it has decided to send it. If the
+// command cannot be reverted, unwait answers what the client was served.
 //
-// A timeout is coordd.late. It says that there was nothing, which must be true: while
+// A timeout or CLIENT UNBLOCK is coordd.late.
+// It says that there was nothing, which must be true: while
 // something is kept for clients before this one, it is not known yet for whom it
 // is, and the client goes on waiting until they have answered or were forgotten.
 //
@@ -72,6 +67,6 @@
 // # Not in the queue
 //
 // XREAD takes nothing, so any number may be served and none has a place: it
-// waits on its node, looking again whenever this node's state of its keys
-// changes.
+// waits on its node, which reads for it after each command that touches one of its
+// keys (readers.go). Only "$" is resolved in the log, by coordd.position.
 package block

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"coordd/commands"
@@ -36,6 +37,8 @@ type group struct {
 	Group
 	origin string
 	start  uint64
+	last   atomic.Uint64 // number given
+	v2     atomic.Bool   // see hasV2
 
 	ctx    context.Context // ends when nothing can be told any more
 	cancel context.CancelFunc
@@ -43,12 +46,11 @@ type group struct {
 	ended  chan struct{} // run has ended
 
 	mu      sync.Mutex // guards all below
-	last    uint64     // number given
 	waiting map[uint64]*local
 	news    news
 	closing bool
 
-	readers readers
+	readers *readers
 }
 
 // news is what the log has yet to be told.
@@ -72,7 +74,7 @@ func newGroup(origin string, start uint64, g Group) *group {
 	out := &group{
 		Group: g, origin: origin, start: start,
 		wake: make(chan struct{}, 1), ended: make(chan struct{}),
-		waiting: map[uint64]*local{}, readers: readers{byKey: map[keyRef]map[*reader]struct{}{}},
+		waiting: map[uint64]*local{}, readers: newReaders(),
 	}
 	out.ctx, out.cancel = context.WithCancel(context.Background())
 	out.news.arrived = true
@@ -87,18 +89,21 @@ func (g *group) poke() {
 	}
 }
 
+func (g *group) nextID() waiterID { return waiterID{g.origin, g.start, g.last.Add(1)} }
+
 // enroll makes the first attempt. Where that yields nothing the client waits:
 // it is returned. The bytes of args are kept.
 func (g *group) enroll(ctx context.Context, db int, args []string) (*local, resp.Reply, error) {
-	w := &local{db: db, args: slices.Clone(args), done: make(chan struct{})}
+	w := &local{number: g.nextID().number, db: db, args: slices.Clone(args), done: make(chan struct{})}
 	g.mu.Lock()
-	g.last++
-	w.number = g.last
 	g.waiting[w.number] = w
 	g.mu.Unlock()
 	replies, err := g.Log.Propose(ctx, [][]byte{g.command(waitName, w)})
 	if err != nil {
 		g.leave(w) // it may have been enrolled, or may yet be
+		if served, _ := g.outcome(w); served {
+			return nil, w.reply, nil
+		}
 		return nil, resp.Reply{}, err
 	}
 	reply := parseReply(string(replies[0]))

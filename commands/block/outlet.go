@@ -11,10 +11,10 @@ func (b *Blocker) Observe(group int, done *commands.Effects) {
 	}
 	g := (*groups)[group]
 	if done.Restored {
+		g.view(g.readers.readAll)
 		g.restored()
-		return
 	}
-	g.readers.touched(done.Touched)
+	g.readers.finishEntry(done)
 	for _, effect := range done.Emitted {
 		switch effect := effect.(type) {
 		case ready:
@@ -55,11 +55,11 @@ func (g *group) ask(w *local, index uint64) {
 	g.poke()
 }
 
-// deliver hands a client its reply.
+// deliver hands a client its reply, unless coordd.unwait is about to take it back.
 func (g *group) deliver(s served) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if w := g.mine(s.id); w != nil {
+	if w := g.mine(s.id); w != nil && !w.leaving {
 		g.serve(w, parseReply(s.wire))
 	}
 }
@@ -86,7 +86,6 @@ func (g *group) taken(origin string) {
 // restored has run look what the snapshot says; of those who are about to wait
 // that can be told when their enrollment is answered.
 func (g *group) restored() {
-	g.readers.restored()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, w := range g.waiting {

@@ -2,6 +2,7 @@ package block
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -25,9 +26,10 @@ type story struct {
 	popped  map[string]bool      // by LPOP
 
 	// Guarded by the world's mu: what the log says.
-	names    map[waiterID]string // the client's own word, which is a key nobody pushes to
-	keys     map[waiterID][]string
-	servedTo map[string]string // element: client
+	names     map[waiterID]string // the client's own word, which is a key nobody pushes to
+	keys      map[waiterID][]string
+	servedTo  map[string]string // element: client
+	unchecked []served
 }
 
 // told is a client, and what has become of it.
@@ -53,7 +55,10 @@ func TestStories(t *testing.T) {
 	for seed := range uint64(seeds) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStory(t, seed)
-			for range 120 {
+			for step := range 120 {
+				if seed%3 == 0 || seed%3 == 1 && step == 60 { // the rest stay at version 1
+					s.w.raise()
+				}
 				s.step()
 			}
 			s.end()
@@ -69,7 +74,7 @@ func TestStories(t *testing.T) {
 
 func newStory(t *testing.T, seed uint64) *story {
 	s := &story{
-		t: t, w: newWorld(t, seed, 3), rng: rand.New(rand.NewPCG(seed, 2)),
+		t: t, w: newWorldAt(t, seed, 3, store.FeatureV1), rng: rand.New(rand.NewPCG(seed, 2)),
 		pushed: map[string]time.Time{}, popped: map[string]bool{},
 		names: map[waiterID]string{}, keys: map[waiterID][]string{}, servedTo: map[string]string{},
 	}
@@ -90,7 +95,8 @@ func (s *story) step() {
 	case p < 72:
 		s.leave()
 	case p < 75:
-		n.blocker.Unblock(1+s.rng.Uint64N(20), s.rng.IntN(2) == 0)
+		b, client, withError := n.blocker, 1+s.rng.Uint64N(20), s.rng.IntN(2) == 0
+		s.w.wg.Go(func() { b.Unblock(client, withError) })
 	case p < 78:
 		s.pop()
 	case p < 83:
@@ -169,6 +175,10 @@ func (s *story) listen(cmd, reply []byte) {
 	if err == nil && args[0] == lateName {
 		s.timeOuts(args, parseReply(string(reply)).Elems)
 	}
+	if err == nil && args[0] == unwaitName {
+		s.takenBack(args, parseReply(string(reply)).Elems)
+	}
+	defer s.checkServed() // the entry may have served the client that it enrolled
 	if err != nil || args[0] != waitName && args[0] != rejoinName {
 		return
 	}
@@ -196,7 +206,23 @@ func (s *story) timeOuts(args []string, outcomes []resp.Reply) {
 func (s *story) observe(done *commands.Effects) {
 	for _, e := range done.Emitted {
 		if e, ok := e.(served); ok {
-			s.serve(s.names[e.id], parseReply(e.wire), s.placeOf(e.id))
+			s.unchecked = append(s.unchecked, e)
+		}
+	}
+}
+
+func (s *story) checkServed() {
+	for _, e := range s.unchecked {
+		s.serve(s.names[e.id], parseReply(e.wire), s.placeOf(e.id))
+	}
+	s.unchecked = nil
+}
+
+// takenBack forgets what was served to clients whose commands were reverted.
+func (s *story) takenBack(args []string, outcomes []resp.Reply) {
+	for i, outcome := range outcomes {
+		if name := s.names[idOf(args, args[3+i])]; outcome.Kind == resp.NullKind {
+			maps.DeleteFunc(s.servedTo, func(_, to string) bool { return to == name })
 		}
 	}
 }

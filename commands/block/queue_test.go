@@ -30,7 +30,8 @@ func newTestEngine(more ...commands.Group) *commands.Engine {
 // script runs the language of the log on one engine, one command an entry, and
 // writes down what is answered and emitted. A line is a command, with a client
 // "a", "b", ... for origin, start and number: "a wait BLPOP k 0" is a's command
-// coordd.wait. "+50" lets 50 ms pass, in an entry of its own.
+// coordd.wait. "+50" lets 50 ms pass, in an entry of its own. "?GET k" writes
+// down the reply of an ordinary command.
 type script struct {
 	t      *testing.T
 	engine *commands.Engine
@@ -43,6 +44,12 @@ type script struct {
 func newScript(t *testing.T, more ...commands.Group) *script {
 	s := &script{t: t, engine: newTestEngine(more...), asked: map[string]uint64{}}
 	s.engine.Observe(s.observe)
+	return s
+}
+
+func newScriptV1(t *testing.T) *script {
+	s := newScript(t)
+	s.engine.SetFeatureVersion(store.FeatureV1)
 	return s
 }
 
@@ -60,11 +67,15 @@ func (s *script) observe(done *commands.Effects) {
 			s.out = append(s.out, "ask "+strings.Join(names, ","))
 		case served:
 			s.out = append(s.out, clientName(e.id)+" gets "+show(e.wire))
+		case commands.Event:
+			s.out = append(s.out, e.Name+" "+e.Key)
 		case absent:
 			s.out = append(s.out, e.origin+" is absent")
 		}
 	}
 }
+
+func flatten(wire string) string { return "[" + lines(parseReply(wire)) + "]" }
 
 func show(wire string) string {
 	return strings.TrimRight(strings.NewReplacer("\r\n", " ", "$-1", "nil").Replace(wire), " ")
@@ -76,6 +87,7 @@ func (s *script) run(lines ...string) string {
 	s.t.Helper()
 	s.out = nil
 	for _, line := range lines {
+		line, shown := strings.CutPrefix(line, "?")
 		args := strings.Fields(line)
 		verb := ""
 		if ms, passes := strings.CutPrefix(line, "+"); passes {
@@ -96,7 +108,9 @@ func (s *script) run(lines ...string) string {
 		}
 		s.index++
 		wire := string(s.engine.Apply(s.index, logTime+s.passed, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
-		if verb == "wait" || verb == "late" || verb == "unwait" || strings.HasPrefix(wire, "-") {
+		if shown {
+			s.out = append(s.out, flatten(wire))
+		} else if verb == "wait" || verb == "late" || verb == "unwait" || strings.HasPrefix(wire, "-") {
 			name, _, _ := strings.Cut(line, " ")
 			switch reply := show(wire); reply {
 			case ">0":
@@ -117,7 +131,7 @@ func (s *script) expect(want string, lines ...string) {
 	}
 }
 
-func TestQueue(t *testing.T) {
+func TestQueueV1(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		steps [][2]string // lines, what they give
@@ -297,7 +311,7 @@ func TestQueue(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			newScript(t).play(c.steps)
+			newScriptV1(t).play(c.steps)
 		})
 	}
 }
@@ -336,7 +350,7 @@ func (s *script) checkEmpty() {
 
 // A push to a key with very many clients asks one, and looks at few.
 func TestOnePushAsksOne(t *testing.T) {
-	s := newScript(t)
+	s := newScriptV1(t)
 	const clients = 10_000
 	for n := range clients {
 		s.index++

@@ -1,7 +1,9 @@
 package block
 
 import (
+	"maps"
 	"math"
+	"slices"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -18,13 +20,15 @@ import (
 //	coordd.heard   origin start number...            their replies have arrived
 //	coordd.forget  origin start                      0: who waits at that node leaves the queue
 //	                                                 else: its earlier starts are over
+//	coordd.position origin start number command...   resolves the "$" of an XREAD
 const (
-	waitName   = "coordd.wait"
-	rejoinName = "coordd.rejoin"
-	claimName  = "coordd.claim"
-	lateName   = "coordd.late"
-	unwaitName = "coordd.unwait"
-	heardName  = "coordd.heard"
+	waitName     = "coordd.wait"
+	rejoinName   = "coordd.rejoin"
+	claimName    = "coordd.claim"
+	lateName     = "coordd.late"
+	unwaitName   = "coordd.unwait"
+	heardName    = "coordd.heard"
+	positionName = "coordd.position"
 	// ForgetName is said of a node: by itself when it starts, or by a leader that
 	// has not heard of it.
 	ForgetName = "coordd.forget"
@@ -47,6 +51,10 @@ func (b *Blocker) Groups() []commands.Group {
 		row(unwaitName, -4, "Ends the waiting of clients.", b.unwait),
 		row(heardName, -4, "Says that replies have arrived.", b.heard),
 		row(ForgetName, 3, "Ends the waiting of a node's clients.", b.forget),
+		{
+			Name: positionName, Arity: -5, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.position,
+			Summary: "Resolves the starting position of a blocking XREAD.",
+		},
 	}}}
 }
 
@@ -69,6 +77,13 @@ func (b *Blocker) Wake(tx *store.Tx, touched []store.Touch) {
 func (b *Blocker) wait(tx *store.Tx, args []string) resp.Reply {
 	s := newServing(b.table(), tx)
 	w := newcomer(tx, args)
+	if qs := queuesOf(s.table, w.db, w.args); len(qs) > 0 && s.usesEscrow(qs[0]) {
+		s.look(qs...) // version 1 may have left data for earlier waiters
+		s.run()
+		if s.escrows.anyAt(qs, tx.Index()) {
+			return s.waitBehindEscrow(w)
+		}
+	}
 	if _, behind := s.source(w.db, w.args); !behind {
 		reply, got := s.attempt(w)
 		if got || len(queuesOf(s.table, w.db, w.args)) == 0 {
@@ -131,9 +146,17 @@ func (b *Blocker) claim(tx *store.Tx, args []string) resp.Reply {
 		if w == nil {
 			continue
 		}
-		w.claimed = max(w.claimed, parseDecimal(args[i+1]))
-		s.put(w)
-		s.look(queuesOf(s.table, w.db, w.args)...)
+		index := parseDecimal(args[i+1])
+		if e := s.escrows.get(w.place); e != nil {
+			s.confirm(e, index)
+			continue
+		}
+		qs := queuesOf(s.table, w.db, w.args)
+		if !slices.ContainsFunc(qs, s.usesEscrow) {
+			w.claimed = max(w.claimed, index)
+			s.put(w)
+		}
+		s.look(qs...)
 	}
 	s.run()
 	return resp.OK
@@ -147,11 +170,12 @@ var undecided = resp.Simple("WAIT")
 // kept for who came earlier, neither would be true: it goes on waiting, and so
 // does who was taken out of the queue and is about to enroll again.
 func (b *Blocker) late(tx *store.Tx, args []string) resp.Reply {
-	return b.outcomes(tx, args, func(s *serving, w *waiter) resp.Reply {
+	s := newServing(b.table(), tx)
+	return s.outcomes(args, func(w *waiter) resp.Reply {
 		if w == nil {
 			return undecided
 		}
-		if _, kept := s.source(w.db, w.args); kept {
+		if _, kept := s.source(w.db, w.args); kept || s.mayInherit(w) {
 			return undecided
 		}
 		s.end(w)
@@ -159,9 +183,21 @@ func (b *Blocker) late(tx *store.Tx, args []string) resp.Reply {
 	})
 }
 
-// unwait answers for each client the reply that it was served, or null.
+// unwait reverts the commands of clients and answers null for each, or the reply if
+// its command cannot be reverted.
 func (b *Blocker) unwait(tx *store.Tx, args []string) resp.Reply {
-	return b.outcomes(tx, args, func(s *serving, w *waiter) resp.Reply {
+	s := newServing(b.table(), tx)
+	ids := map[string]waiterID{}
+	for _, n := range args[3:] {
+		id := idOf(args, n)
+		ids[s.find(id)] = id
+	}
+	places := slices.Sorted(maps.Keys(ids))
+	s.revoke(places)
+	for _, place := range slices.Backward(places) {
+		s.takeBack(ids[place], place)
+	}
+	return s.outcomes(args, func(w *waiter) resp.Reply {
 		if w != nil {
 			s.end(w)
 		}
@@ -172,15 +208,14 @@ func (b *Blocker) unwait(tx *store.Tx, args []string) resp.Reply {
 // outcomes answers for each client the reply that it was served, or what waiting
 // makes of one that was not: of nil, if it is not known. The reply is kept even so:
 // this answer may get lost on its way as any other.
-func (b *Blocker) outcomes(tx *store.Tx, args []string, waiting func(s *serving, w *waiter) resp.Reply) resp.Reply {
-	s := newServing(b.table(), tx)
+func (s *serving) outcomes(args []string, waiting func(w *waiter) resp.Reply) resp.Reply {
 	outcomes := make([]resp.Reply, 0, len(args)-3)
 	for _, n := range args[3:] {
 		place := s.find(idOf(args, n))
 		if wire, ok := s.served(place); ok {
 			outcomes = append(outcomes, resp.Bulk(wire))
 		} else {
-			outcomes = append(outcomes, waiting(s, s.waiting(place)))
+			outcomes = append(outcomes, waiting(s.waiting(place)))
 		}
 	}
 	s.run()
@@ -208,7 +243,13 @@ func (b *Blocker) forget(tx *store.Tx, args []string) resp.Reply {
 	if start == 0 {
 		before = math.MaxUint64
 	}
-	for _, member := range members(s.of(origin), before) {
+	clients := members(s.of(origin), before)
+	places := make([]string, len(clients))
+	for i, member := range clients {
+		places[i] = member[16:]
+	}
+	s.revoke(places)
+	for _, member := range clients {
 		id, place := waiterID{origin, parseNumber(member), parseNumber(member[8:])}, member[16:]
 		w := s.waiting(place)
 		if w != nil {

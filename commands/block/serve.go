@@ -6,11 +6,6 @@ import (
 	"coordd/store"
 )
 
-// mostAsked is how many clients of one queue are asked at a time, however much
-// there is: it bounds what one entry does, and the others are asked as soon as
-// these are served.
-const mostAsked = 256
-
 // The effects of the queue.
 
 // ready asks clients whether they are still there.
@@ -33,6 +28,10 @@ type serving struct {
 	root  *store.Tx
 	places
 	queues
+	escrows escrows
+
+	recreated []keyRef         // by an undo, in order
+	deadlines map[keyRef]int64 // that they get back
 
 	work []queue
 	due  map[queue]bool // what is in work
@@ -43,7 +42,7 @@ type serving struct {
 
 func newServing(table *commands.Table, root *store.Tx) *serving {
 	hidden := root.On(store.Waiting)
-	return &serving{table: table, root: root, places: places{hidden}, queues: queues{hidden}, due: map[queue]bool{}}
+	return &serving{table: table, root: root, places: places{hidden}, queues: queues{hidden}, escrows: escrows{hidden}, due: map[queue]bool{}}
 }
 
 func (s *serving) look(qs ...queue) {
@@ -63,47 +62,18 @@ func (s *serving) run() {
 		s.settle(q)
 		s.look(s.takeLater(q)...)
 	}
+	s.restoreDeadlines()
 }
 
-// settle serves a queue from its head: as long as there is something, its first
-// has said that it is there, and its attempt yields something. If the first has
-// not said so, it is asked. If it would take at another of its keys, its turn
-// comes there, or here when there is nothing any more.
+// settle serves a queue from its head.
 func (s *serving) settle(q queue) {
-	if q.class == lockClass {
+	switch {
+	case q.class == lockClass:
 		s.settleInTurn(q)
-		return
-	}
-	for {
-		place := s.first(q)
-		if place == "" {
-			return
-		}
-		n := holds(s.root, q)
-		if n == 0 {
-			s.dry(q)
-			return
-		}
-		m := s.mark(q)
-		if m.since == 0 || s.asked(q, m) > n { // somebody else has taken what they were asked for
-			m = mark{since: s.root.Index()}
-			s.setMark(q, m)
-		}
-		w := s.waiting(place)
-		if w.claimed < m.since {
-			s.ask(q, m, n)
-			return
-		}
-		if from, _ := s.source(w.db, w.args); from != q {
-			s.later(from, q)
-			return
-		}
-		reply, got := s.attempt(w)
-		if !got {
-			s.dry(q)
-			return
-		}
-		s.serve(w, reply)
+	case s.usesEscrow(q):
+		s.settleWithEscrow(q)
+	default:
+		s.settleClaimed(q)
 	}
 }
 
@@ -118,34 +88,6 @@ func (s *serving) settleInTurn(q queue) {
 	if reply, got := s.attempt(w); got {
 		s.serve(w, reply) // which has the queue looked at again
 	}
-}
-
-// ask asks as many clients as there may be something for, but for those who
-// were asked since there has been something.
-func (s *serving) ask(q queue, m mark, n int) {
-	var ids []waiterID
-	asked := m.asked
-	s.next(q, m.asked, min(n, mostAsked), func(place string) {
-		ids = append(ids, s.waiting(place).id)
-		asked = place
-	})
-	if ids != nil {
-		s.setMark(q, mark{m.since, asked})
-		s.root.Emit(ready{ids})
-	}
-}
-
-// source is the queue of the key from which a command's attempt would take: the
-// first that holds something, of those where anybody waits.
-func (s *serving) source(db int, args []string) (q queue, ok bool) {
-	for _, q := range queuesOf(s.table, db, args) {
-		switch {
-		case s.first(q) == "":
-		case q.isExact() && holds(s.root, q) > 0, !q.isExact() && s.mark(q).since != 0:
-			return q, true
-		}
-	}
-	return queue{}, false
 }
 
 // attempt runs a client's command; got is false when there is nothing for it.
@@ -212,7 +154,10 @@ func (s *serving) serve(w *waiter, reply resp.Reply) {
 
 // tell has a client's node told its reply, which is kept until it has it.
 func (s *serving) tell(w *waiter, reply resp.Reply) {
-	wire := string(reply.Append(nil, resp.Wire))
+	s.tellWire(w, string(reply.Append(nil, resp.Wire)))
+}
+
+func (s *serving) tellWire(w *waiter, wire string) {
 	s.keep(w, wire)
 	s.root.Emit(served{w.id, wire})
 }

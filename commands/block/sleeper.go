@@ -16,6 +16,9 @@ type sleeper struct {
 	spec    *commands.Spec // what it waits with
 	args    []string
 	refusal string // written before forbidden is sent
+
+	awake  chan struct{} // closed when the client is no longer blocked
+	served bool          // written before awake is closed
 }
 
 // cause is why a client no longer sleeps.
@@ -32,10 +35,9 @@ const (
 
 // fallAsleep shows a client as waiting. limit counts from began; 0 is for ever.
 func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, args []string, limit time.Duration, began time.Time) *sleeper {
-	s := &sleeper{unblock: make(chan cause, 1), closed: b.closed, spec: spec, args: args}
+	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, spec: spec, args: args}
 	if limit > 0 {
-		s.timer = time.NewTimer(limit - time.Since(began))
-		s.alarm = s.timer.C
+		s.setAlarm(limit - time.Since(began))
 	}
 	b.mu.Lock()
 	b.sleeping[c.ID()] = s
@@ -43,6 +45,11 @@ func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, args []str
 	c.Change(func(state *commands.ClientState) { state.Blocked = true })
 	b.Reconsider(c) // the rules may have changed since it was let in
 	return s
+}
+
+func (s *sleeper) setAlarm(after time.Duration) {
+	s.timer = time.NewTimer(after)
+	s.alarm = s.timer.C
 }
 
 func (b *Blocker) wakeUp(c *commands.Client, s *sleeper) {
@@ -53,6 +60,7 @@ func (b *Blocker) wakeUp(c *commands.Client, s *sleeper) {
 	b.mu.Lock()
 	delete(b.sleeping, c.ID())
 	b.mu.Unlock()
+	close(s.awake)
 }
 
 // sleep waits until there is news, or for another end of waiting.
@@ -84,19 +92,26 @@ func (b *Blocker) Blocked() int {
 }
 
 // Unblock ends the waiting of a client as if its time were over, or with an
-// error, and tells whether it was waiting.
+// error, and tells whether it was waiting. It returns once the log has removed the
+// client, so that a later push is not popped for it, or after the request timeout.
 func (b *Blocker) Unblock(client uint64, withError bool) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.sleeping[client]
-	if s == nil {
-		return false
-	}
 	why := unblocked
 	if withError {
 		why = unblockedWithError
 	}
-	return s.end(why)
+	b.mu.Lock()
+	s := b.sleeping[client]
+	waiting := s != nil && s.end(why)
+	b.mu.Unlock()
+	if !waiting {
+		return false
+	}
+	select {
+	case <-s.awake:
+		return !s.served
+	case <-time.After(b.node.RequestTimeout):
+		return true
+	}
 }
 
 // Reconsider ends the waiting of a client that may not do any more what it waits

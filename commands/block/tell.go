@@ -1,6 +1,7 @@
 package block
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -89,6 +90,7 @@ func (g *group) report() report {
 	if len(claim) > 3 {
 		add(claim)
 	}
+	slices.SortFunc(n.again, func(a, b *local) int { return cmp.Compare(a.number, b.number) })
 	for _, w := range n.again {
 		if !w.leaving && !w.settled {
 			r.cmds = append(r.cmds, g.command(rejoinName, w))
@@ -132,10 +134,10 @@ func (g *group) hear(r report, replies [][]byte) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(r.leaves) > 0 {
-		g.outcomes(r.leaves, replies[0])
+		g.outcomes(r.leaves, replies[0], true)
 	}
 	if len(r.late) > 0 {
-		g.outcomes(r.late, replies[len(replies)-1])
+		g.outcomes(r.late, replies[len(replies)-1], false)
 	}
 }
 
@@ -143,10 +145,14 @@ func (g *group) hear(r report, replies [][]byte) {
 // whose time is over.
 const lateAgain = 50 * time.Millisecond
 
-// outcomes takes what has become of clients; g.mu is held.
-func (g *group) outcomes(clients []*local, wire []byte) {
+// outcomes takes what has become of clients; g.mu is held. Once a client is leaving,
+// only the reply to coordd.unwait counts, since that may revert its command.
+func (g *group) outcomes(clients []*local, wire []byte, unwait bool) {
 	for i, outcome := range parseReply(string(wire)).Elems {
 		w := clients[i]
+		if w.leaving && !unwait && outcome.Kind == resp.BulkKind {
+			continue
+		}
 		switch outcome.Kind {
 		case resp.BulkKind:
 			g.serve(w, parseReply(outcome.Str))
@@ -180,7 +186,7 @@ func (g *group) compare() {
 	for _, w := range g.waiting {
 		outcome, known := found[w.number]
 		switch {
-		case known && outcome.Kind == resp.BulkKind:
+		case known && outcome.Kind == resp.BulkKind && !w.leaving:
 			g.serve(w, parseReply(outcome.Str))
 		case !w.inQueue || w.leaving:
 			// The answer to what is on its way will tell.

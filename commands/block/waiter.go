@@ -20,7 +20,7 @@ type waiterID struct {
 type waiter struct {
 	id      waiterID
 	place   string // 8 bytes or, by commands.Turns, more; lower ones come first
-	claimed uint64 // the entry whose question its node has answered last; 0: none
+	claimed uint64 // the entry last claimed or, with escrow, in which it timed out; 0: none
 	db      int
 	args    []string
 }
@@ -131,6 +131,7 @@ func (p places) keep(w *waiter, wire string) {
 func (p places) drop(id waiterID, place string) {
 	p.tx.Delete(waiterPrefix + place)
 	p.tx.Delete(replyPrefix + place)
+	dropUndo(p.tx, place)
 	opened(p.tx, originPrefix+id.origin).Remove(number(id.start) + number(id.number) + place)
 }
 

@@ -23,12 +23,13 @@ import (
 // applies at once, and nodes that follow it at their own pace. It runs in
 // synctest's time.
 type world struct {
-	t    *testing.T
-	rng  *rand.Rand
-	mu   sync.Mutex // guards all below, and rng
-	lead *commands.Engine
-	log  []entry
-	over bool
+	t       *testing.T
+	rng     *rand.Rand
+	mu      sync.Mutex // guards all below, and rng
+	lead    *commands.Engine
+	log     []entry
+	over    bool
+	feature int
 	// began is when log time was logTime.
 	began time.Time
 	// listen sees every command and its reply.
@@ -39,8 +40,9 @@ type world struct {
 }
 
 type entry struct {
-	now  int64
-	cmds [][]byte
+	feature int
+	now     int64
+	cmds    [][]byte
 }
 
 // node is one of them. What it proposes is committed in its order.
@@ -68,7 +70,18 @@ var (
 )
 
 func newWorld(t *testing.T, seed uint64, nodes int) *world {
-	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 1)), began: time.Now()}
+	return newWorldAt(t, seed, nodes, store.LatestFeatureVersion)
+}
+
+// raise moves later entries to feature version 2.
+func (w *world) raise() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.feature = store.FeatureV2
+}
+
+func newWorldAt(t *testing.T, seed uint64, nodes, feature int) *world {
+	w := &world{feature: feature, t: t, rng: rand.New(rand.NewPCG(seed, 1)), began: time.Now()}
 	_, w.lead = newNodeEngine()
 	for i := range nodes {
 		n := &node{w: w, id: fmt.Sprint("n", i+1)}
@@ -184,7 +197,8 @@ func (w *world) commit() {
 
 // append is called with mu held.
 func (w *world) append(cmds [][]byte) [][]byte {
-	e := entry{w.now(), cmds}
+	e := entry{w.feature, w.now(), cmds}
+	w.lead.SetFeatureVersion(e.feature)
 	w.log = append(w.log, e)
 	replies := w.lead.Apply(uint64(len(w.log)), e.now, cmds)
 	for i := range replies {
@@ -217,6 +231,7 @@ func (n *node) follow() {
 			for range min(behind, 1+w.rng.IntN(5)) {
 				n.applied++
 				e := w.log[n.applied-1]
+				n.engine.SetFeatureVersion(e.feature)
 				n.engine.Apply(uint64(n.applied), e.now, e.cmds)
 			}
 		}

@@ -1,0 +1,192 @@
+package block
+
+import (
+	"slices"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// escrowLease is the minimum timeout (ms) of a reservation in escrow. It outlasts the
+// detection of a failed node, so an item that nobody has seen does not use up a try.
+const escrowLease = 60_000
+
+// usesEscrow reports whether the waiters of a queue run as soon as there is data.
+func (s *serving) usesEscrow(q queue) bool {
+	return s.root.FeatureVersion() >= store.FeatureV2 && q.isExact()
+}
+
+// settleWithEscrow runs the commands of a queue's waiters while there is data.
+func (s *serving) settleWithEscrow(q queue) {
+	s.releaseConfirmed(q)
+	for place := s.first(q); place != "" && holds(s.root, q) > 0; place = s.first(q) {
+		if !s.runWaiter(s.waiting(place)) {
+			return
+		}
+	}
+}
+
+// runWaiter runs the command of a queued waiter, and reports whether it had a result.
+// The waiter has then left its queues.
+func (s *serving) runWaiter(w *waiter) bool {
+	tx, args, qs := s.root.On(w.db), commands.Unsigned(w.args), queuesOf(s.table, w.db, w.args)
+	finish := prepareUndo(tx, args, qs)
+	reply, got := s.attempt(w)
+	if !got {
+		return false
+	}
+	var u *undo
+	if !reply.IsError() {
+		u = finish(reply)
+	}
+	if u == nil {
+		s.serve(w, reply)
+		return true
+	}
+	s.leave(w)
+	if u.deadline == 0 {
+		u.deadline = s.deadlines[keyRef{w.db, u.keys[0]}]
+	}
+	if u.kind == undoReserve {
+		commands.RenewReserved(tx, args, u.data, escrowLease)
+	}
+	tx.Reserved().Set(undoPrefix+w.place, u.encode())
+	e := &escrow{place: w.place, sequence: number(tx.NextToken()), index: tx.Index(), confirmed: w.place == s.self}
+	for _, key := range u.keys {
+		e.queues = append(e.queues, queue{w.db, key, qs[0].class})
+	}
+	s.escrows.add(e, string(reply.Append(nil, resp.Wire)))
+	if !e.confirmed {
+		s.root.Emit(ready{[]waiterID{w.id}})
+	}
+	return true
+}
+
+// waitBehindEscrow enrolls a newcomer at keys that have escrows. What it takes is
+// delivered after them, but needs no confirmation.
+func (s *serving) waitBehindEscrow(w *waiter) resp.Reply {
+	w.claimed = 0
+	s.enter(w) // only LOCK refuses
+	s.self, s.answer = w.place, enrolled
+	s.runWaiter(w)
+	s.run()
+	return s.answer
+}
+
+// confirm notes that a client was connected after entry index.
+func (s *serving) confirm(e *escrow, index uint64) {
+	if index >= e.index {
+		e.confirmed = true
+		s.escrows.put(e)
+		s.look(e.queues...)
+	}
+}
+
+// releaseConfirmed delivers the confirmed escrows of a queue that depend on no other.
+func (s *serving) releaseConfirmed(q queue) {
+	for e := s.escrows.oldest(q); e != nil && e.confirmed; e = s.escrows.oldest(q) {
+		behind := func(other queue) bool { return other != q && s.escrows.oldest(other).place != e.place }
+		if slices.ContainsFunc(e.queues, behind) {
+			return
+		}
+		s.release(e)
+	}
+}
+
+// release delivers an escrow. The timeout of a reservation starts here.
+func (s *serving) release(e *escrow) {
+	w := s.waiting(e.place)
+	if args := commands.Unsigned(w.args); s.table.Lookup(args[0]).Name == "reserve" {
+		if tx, text := findUndo(s.root, e.place); tx != nil {
+			commands.RenewReserved(tx, args, parseUndo(text).data, 0)
+		}
+	}
+	s.tellWire(w, s.escrows.remove(e))
+	s.look(e.queues...)
+}
+
+// revoke reverts the escrows of departing waiters, if they have any, and those that
+// depend on them. These waiters all return to their places in the queues. A departing
+// waiter whose command cannot be reverted counts as served.
+func (s *serving) revoke(places []string) {
+	var roots []*escrow
+	departing := map[string]bool{}
+	for _, place := range places {
+		if e := s.escrows.get(place); e != nil && !departing[place] {
+			roots, departing[place] = append(roots, e), true
+		}
+	}
+	for _, e := range s.escrows.withDependents(roots) {
+		w := s.waiting(e.place)
+		tx, text := findUndo(s.root, e.place)
+		// After SWAPDB, a waiter that stays would not find the element again.
+		if tx != nil && (departing[e.place] || tx.DB() == w.db) && s.revert(tx, e.place, parseUndo(text)) {
+			s.escrows.remove(e)
+			s.look(e.queues...)
+			for _, q := range queuesOf(s.table, w.db, w.args) {
+				s.push(q, w.place)
+				s.look(q)
+			}
+		} else if departing[e.place] {
+			s.release(e)
+		}
+	}
+}
+
+// takeBack reverts the command of a client that left while its reply was on the way to
+// its node.
+func (s *serving) takeBack(id waiterID, place string) {
+	tx, text := findUndo(s.root, place)
+	if tx == nil {
+		return
+	}
+	tx.Reserved().Delete(undoPrefix + place) // a repeated unwait must have the same outcome
+	if s.revert(tx, place, parseUndo(text)) {
+		s.drop(id, place)
+	}
+}
+
+// revert applies an undo and, if that succeeds, deletes it.
+func (s *serving) revert(tx *store.Tx, place string, u *undo) bool {
+	recreates := tx.Type(u.keys[0]) == store.NoneType
+	if !u.apply(tx) {
+		return false
+	}
+	tx.Reserved().Delete(undoPrefix + place)
+	for _, key := range u.keys {
+		s.look(s.at(tx.DB(), key)...)
+	}
+	if recreates && u.deadline != 0 {
+		if s.deadlines == nil {
+			s.deadlines = map[keyRef]int64{}
+		}
+		source := keyRef{tx.DB(), u.keys[0]}
+		s.recreated, s.deadlines[source] = append(s.recreated, source), u.deadline
+	}
+	return true
+}
+
+// restoreDeadlines gives recreated keys their TTLs back. It runs after the waiters,
+// who are entitled to an element even if its key would have expired by now.
+func (s *serving) restoreDeadlines() {
+	for _, ref := range s.recreated {
+		s.root.On(ref.db).SetDeadline(ref.key, s.deadlines[ref])
+	}
+	s.recreated, s.deadlines = nil, nil
+}
+
+// mayInherit reports whether a waiter whose timeout has passed may still get a result
+// from an escrow. Those made after the timeout do not count, except for its own, so
+// steady traffic cannot keep it waiting.
+func (s *serving) mayInherit(w *waiter) bool {
+	qs := queuesOf(s.table, w.db, w.args)
+	if len(qs) == 0 || !s.usesEscrow(qs[0]) {
+		return false
+	}
+	if w.claimed == 0 {
+		w.claimed = s.root.Index()
+		s.put(w)
+	}
+	return s.escrows.get(w.place) != nil || s.escrows.anyAt(qs, w.claimed)
+}

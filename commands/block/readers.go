@@ -1,0 +1,162 @@
+package block
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// keyRef names a key in a database.
+type keyRef struct {
+	db  int
+	key string
+}
+
+// reader is a client blocked in XREAD.
+type reader struct {
+	id    waiterID
+	db    int
+	keys  []string
+	spec  *commands.Spec
+	again func()        // tells client-side caching that the reply is current
+	done  chan struct{} // closed when reply may be used
+
+	// Guarded by readers.mu.
+	args     []string // with "$" resolved; nil until the starting position is known
+	found    bool     // reply is set
+	outdated bool     // a key has changed since
+	reply    resp.Reply
+}
+
+// readers are this node's readers in one group. It implements commands.Watcher.
+type readers struct {
+	count atomic.Int64 // len(byID)
+
+	mu      sync.Mutex // guards all below
+	byID    map[waiterID]*reader
+	byKey   map[keyRef]map[*reader]struct{}
+	found   []*reader // got a reply in the current entry
+	scanned int       // effects of the current entry that were searched for positions
+	applied uint64    // the last finished entry
+}
+
+func newReaders() *readers {
+	return &readers{byID: map[waiterID]*reader{}, byKey: map[keyRef]map[*reader]struct{}{}}
+}
+
+func (rs *readers) add(r *reader) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.count.Add(1)
+	rs.byID[r.id] = r
+	for _, key := range r.keys {
+		at := keyRef{r.db, key}
+		if rs.byKey[at] == nil {
+			rs.byKey[at] = map[*reader]struct{}{}
+		}
+		rs.byKey[at][r] = struct{}{}
+	}
+}
+
+func (rs *readers) remove(r *reader) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.count.Add(-1)
+	delete(rs.byID, r.id)
+	for _, key := range r.keys {
+		at := keyRef{r.db, key}
+		delete(rs.byKey[at], r)
+		if len(rs.byKey[at]) == 0 {
+			delete(rs.byKey, at)
+		}
+	}
+}
+
+// start sets a reader's arguments unless the log has done so, and returns those in use.
+func (rs *readers) start(r *reader, args []string) []string {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if r.args == nil {
+		r.args = args
+	}
+	return r.args
+}
+
+// startPositioned starts the readers whose positions are among the effects of the
+// current entry; mu is held.
+func (rs *readers) startPositioned(emitted []any) {
+	for ; rs.scanned < len(emitted); rs.scanned++ {
+		if p, ok := emitted[rs.scanned].(positioned); ok {
+			if r := rs.byID[p.id]; r != nil && r.args == nil {
+				r.args = p.args
+			}
+		}
+	}
+}
+
+// Watching implements commands.Watcher.
+func (rs *readers) Watching() bool { return rs.count.Load() > 0 }
+
+// Changed implements commands.Watcher.
+func (rs *readers) Changed(view *store.Tx, touched []store.Touch, emitted []any) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if view.Index() <= rs.applied { // replayed to roll a script back
+		return
+	}
+	rs.startPositioned(emitted)
+	for _, t := range touched {
+		if !t.All {
+			for r := range rs.byKey[keyRef{t.DB, t.Key}] {
+				rs.read(view, r)
+			}
+			continue
+		}
+		for _, r := range rs.byID {
+			if r.db == t.DB {
+				rs.read(view, r)
+			}
+		}
+	}
+}
+
+// read runs a reader's command; mu is held. As in Redis, a key of another type leaves
+// it blocked.
+func (rs *readers) read(view *store.Tx, r *reader) {
+	if r.outdated = r.found; r.found || r.args == nil {
+		return
+	}
+	if reply := r.spec.Data(view.On(r.db), r.args); !isNothing(reply) && !reply.IsError() {
+		r.found, r.reply = true, reply
+		rs.found = append(rs.found, r)
+	}
+}
+
+// readAll runs the command of every reader, after a snapshot was installed.
+func (rs *readers) readAll(view *store.Tx) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, r := range rs.byID {
+		rs.read(view, r)
+	}
+}
+
+// finishEntry wakes the readers that got a reply. The entry's cache invalidations have
+// been sent by now; that of an outdated reply is repeated after it.
+func (rs *readers) finishEntry(done *commands.Effects) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if len(rs.byID) > 0 {
+		rs.startPositioned(done.Emitted)
+	}
+	for _, r := range rs.found {
+		if rs.byID[r.id] == r && !r.outdated {
+			r.again()
+		}
+		close(r.done)
+	}
+	rs.found, rs.scanned, rs.applied = nil, 0, done.Index
+}
