@@ -111,6 +111,7 @@ func TestBlocking(t *testing.T) {
 	}{
 		{"first come, first served over all nodes", blockedInOrder},
 		{"a client that has gone takes nothing", blockedThenGone},
+		{"the pop precedes the next command", blockedThenDeleted},
 		{"time is over", blockedTooLong},
 		{"CLIENT UNBLOCK", blockedThenUnblocked},
 		{"what follows in a pipeline waits", blockedPipeline},
@@ -160,8 +161,9 @@ func blockedThenGone(t *testing.T, c *cluster.Cluster) {
 		if err := b.Close(); err != nil {
 			t.Fatal(err)
 		}
-		// The node hears of it from the kernel, and is asked only after that.
+		// The push may overtake the disconnect. The element then returns from escrow.
 		c.Nodes[(round/3)%3].Do(t, "RPUSH", key, "x")
+		waitNobodyBlocked(t, b.node)
 		if got := list(t, c.Nodes[(round+1)%3], key); got != "x" {
 			t.Errorf("round %d: the list holds %q", round, got)
 		}
@@ -171,6 +173,24 @@ func blockedThenGone(t *testing.T, c *cluster.Cluster) {
 	gone.Close()
 	c.Nodes[2].Do(t, "RPUSH", "k", "x")
 	next.expect(t, "k", "x")
+}
+
+func blockedThenDeleted(t *testing.T, c *cluster.Cluster) {
+	for _, n := range c.Nodes {
+		waiter, writer := block(t, n, "BLPOP", "k", "0"), n.Dial(t)
+		var pipeline []byte
+		for _, line := range []string{
+			"MULTI", "RPUSH k unseen", "DEL k", "EXEC",
+			"EVAL redis.call('rpush','k','unseen');redis.call('del','k') 1 k",
+			"RPUSH k x", "DEL k",
+		} {
+			pipeline = cluster.AppendCommand(pipeline, strings.Fields(line)...)
+		}
+		if err := writer.Write(pipeline); err != nil {
+			t.Fatal(err)
+		}
+		waiter.expect(t, "k", "x")
+	}
 }
 
 func blockedTooLong(t *testing.T, c *cluster.Cluster) {
@@ -383,16 +403,8 @@ func TestTimeoutBehindADeadNode(t *testing.T) {
 	block(t, victim, "BLPOP", "k", "0")
 	victim.Kill(t)
 	leader.Do(t, "RPUSH", "k", "x")
-	first := sendBlocking(t, survivor, "BLPOP", "k", "0.2")
-	cluster.Poll(t, cluster.LeaderWithin, "the first client to wait or be served", func() error {
-		if list(t, leader, "k") == "" { // the dead node's client has already been dropped
-			return nil
-		}
-		return first.checkBlocked(t)
-	})
-	second := sendBlocking(t, leader, "BLPOP", "k", "0.3")
-	first.expect(t, "k", "x")
-	second.expect(t)
+	sendBlocking(t, survivor, "BLPOP", "k", "0.2").expect(t, "k", "x")
+	sendBlocking(t, leader, "BLPOP", "k", "0.3").expect(t)
 }
 
 // A node that starts again at once says itself that its clients are gone.

@@ -18,6 +18,8 @@ import (
 type outcome struct {
 	unknown bool
 	reply   resp.Reply
+	refused bool // a blocking RESERVE that took nothing, but may have had items in escrow
+	escrow  int  // how many items may have been in escrow for others meanwhile
 }
 
 // is tells whether the outcome may be this reply.

@@ -6,8 +6,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"coordd/resp"
+
+	"github.com/anishathalye/porcupine"
 )
 
 const (
@@ -58,13 +61,15 @@ type queueState struct {
 	dead  string // values from the left, each followed by a comma
 	lost  int    // reserved too, under tickets that nobody was told
 	max   int64  // the largest ticket surely given so far
+
+	finished int // of the lost items, those of blocking RESERVEs, which no longer use escrow
 }
 
 // Queues are lists whose items are reserved for much longer than a run lasts;
 // leased queues are where time does.
 func Queues() Kind {
 	h := newHands()
-	k := linearizable("queue", "QUEUEINFO", queueState{}, stepQueue, func(r *rand.Rand, key, owner, unique string) []string {
+	k := linearizable("queue", "QUEUEINFO", queueStates{}, stepQueueWithEscrow, func(r *rand.Rand, key, owner, unique string) []string {
 		switch n := r.IntN(20); {
 		case n < 4:
 			return []string{"LPUSH", key, unique}
@@ -80,6 +85,9 @@ func Queues() Kind {
 		return args
 	})
 	k.learn = h.learn
+	k.check = func(ops []porcupine.Operation, limit time.Duration) (porcupine.LinearizationInfo, error) {
+		return judge(k.model, withEscrow(ops), limit)
+	}
 	return k
 }
 

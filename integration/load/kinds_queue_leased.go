@@ -36,6 +36,7 @@ func LeasedQueues(clock *Clock) Kind {
 		},
 		learn: h.learn,
 		check: func(ops []porcupine.Operation, _ time.Duration) (porcupine.LinearizationInfo, error) {
+			ops = withEscrow(ops)
 			return porcupine.LinearizationInfo{}, checkLeasedQueue(clock.withOutages(ops), ops)
 		},
 	}
@@ -47,6 +48,7 @@ func millis(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(),
 type delivery struct {
 	reservation
 	call, ret int64 // of its RESERVE
+	overtakes bool  // earlier items may have been in escrow
 
 	over       bool // it surely ended
 	acked      bool
@@ -128,13 +130,15 @@ func (log *queueLog) reserved(op porcupine.Operation, byTicket map[string]*deliv
 		if byTicket[ticket] != nil || r.ticket <= look.last {
 			return fmt.Errorf("ticket %s was given for %s, after %d", ticket, r.value, look.last)
 		}
-		byTicket[ticket] = &delivery{reservation: r, call: op.Call, ret: op.Return,
+		byTicket[ticket] = &delivery{reservation: r, call: op.Call, ret: op.Return, overtakes: out.escrow > 0,
 			from: log.clock.earliest(op.Call, queueLease.Nanoseconds()), to: log.clock.latest(op.Return, queueLease.Nanoseconds())}
 		log.deliveries = append(log.deliveries, byTicket[ticket])
 		look.last = r.ticket
 		look.fresh = look.fresh || r.tries == 1
 	}
-	log.looks = append(log.looks, look)
+	if out.escrow == 0 {
+		log.looks = append(log.looks, look)
+	}
 	return nil
 }
 
@@ -241,7 +245,7 @@ func (log *queueLog) checkItems(missing *int64) error {
 func (log *queueLog) checkOrder(missing *int64) error {
 	ended, newest := int64(math.MaxInt64), int64(0)
 	for _, d := range slices.Backward(log.deliveries) {
-		if d.tries > 1 {
+		if d.tries > 1 || d.overtakes {
 			continue
 		}
 		push := log.pushes[d.value]

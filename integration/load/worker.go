@@ -104,7 +104,9 @@ func (c *worker) operate() {
 		c.done[c.node].Add(1)
 	case touched && err == nil && nothingChanged(reply):
 		c.book.refused.Add(1)
-		done = false
+		if done = isBlockingReserve(args); done {
+			out = outcome{refused: true}
+		}
 	case touched && (err != nil || strings.HasPrefix(reply.Str, "UNKNOWN ")):
 		c.book.unknown.Add(1)
 		c.id = int(c.nextID.Add(1))
