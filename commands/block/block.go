@@ -96,16 +96,22 @@ func (b *Blocker) Blocks(spec *commands.Spec, args []string) bool {
 
 // Block implements session.Blocker.
 func (b *Blocker) Block(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again func()) (resp.Reply, error) {
+	return b.BlockNotify(c, group, db, spec, args, gone, again, func() {})
+}
+
+// BlockNotify is Block, and calls queued at least once before it waits. Writes that this
+// node proposes from then on are applied after the client has blocked.
+func (b *Blocker) BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error) {
 	g := (*b.groups.Load())[group]
 	signed, args := args, commands.Unsigned(args) // whenever it is served, what it takes is its client's doing
 	limit, _ := commands.BlockTimeout(spec, args)
 	began := time.Now()
 	if spec.Flags&commands.Write == 0 {
-		return b.watch(c, g, db, spec, args, limit, gone, again)
+		return b.watch(c, g, db, spec, args, limit, gone, again, queued)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
-	w, reply, err := g.enroll(ctx, db, signed)
+	w, reply, err := g.enroll(ctx, db, signed, queued)
 	if w == nil {
 		return reply, err
 	}

@@ -93,12 +93,12 @@ func (g *group) nextID() waiterID { return waiterID{g.origin, g.start, g.last.Ad
 
 // enroll makes the first attempt. Where that yields nothing the client waits:
 // it is returned. The bytes of args are kept.
-func (g *group) enroll(ctx context.Context, db int, args []string) (*local, resp.Reply, error) {
+func (g *group) enroll(ctx context.Context, db int, args []string, queued func()) (*local, resp.Reply, error) {
 	w := &local{number: g.nextID().number, db: db, args: slices.Clone(args), done: make(chan struct{})}
 	g.mu.Lock()
 	g.waiting[w.number] = w
 	g.mu.Unlock()
-	replies, err := g.Log.Propose(ctx, [][]byte{g.command(waitName, w)})
+	replies, err := g.propose(ctx, g.command(waitName, w), queued)
 	if err != nil {
 		g.leave(w) // it may have been enrolled, or may yet be
 		if served, _ := g.outcome(w); served {
@@ -119,6 +119,17 @@ func (g *group) enroll(ctx context.Context, db int, args []string) (*local, resp
 		g.poke()
 	}
 	return w, resp.Reply{}, nil
+}
+
+// propose calls queued once cmd has its position or, if the log cannot tell, just before.
+func (g *group) propose(ctx context.Context, cmd []byte, queued func()) ([][]byte, error) {
+	if log, ok := g.Log.(interface {
+		ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error)
+	}); ok {
+		return log.ProposeNotify(ctx, [][]byte{cmd}, queued)
+	}
+	queued()
+	return g.Log.Propose(ctx, [][]byte{cmd})
 }
 
 // command is a client's own command behind a word of the log.

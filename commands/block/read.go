@@ -13,7 +13,7 @@ import (
 // watch carries out a read that may wait. The reader is started before its first look,
 // so nothing is missed; that look is as recent as any other read, and what this node
 // applies later is more so.
-func (b *Blocker) watch(c *commands.Client, g *group, db int, spec *commands.Spec, args []string, limit time.Duration, gone func() <-chan struct{}, again func()) (resp.Reply, error) {
+func (b *Blocker) watch(c *commands.Client, g *group, db int, spec *commands.Spec, args []string, limit time.Duration, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error) {
 	began := time.Now()
 	r := &reader{id: g.nextID(), db: db, spec: spec, again: again, done: make(chan struct{})}
 	for i := range spec.Keys.In(args) {
@@ -22,8 +22,9 @@ func (b *Blocker) watch(c *commands.Client, g *group, db int, spec *commands.Spe
 	g.readers.add(r)
 	defer g.readers.remove(r)
 	if slices.Contains(args[len(args)-len(r.keys):], "$") && !c.State().ReadOnly {
-		args = g.logPosition(r, args)
+		args = g.logPosition(r, args, queued)
 	}
+	queued()
 	if err := b.confirm(c, g); err != nil {
 		return resp.Reply{}, err
 	}
@@ -53,14 +54,14 @@ const positionTimeout = 500 * time.Millisecond
 
 // logPosition resolves "$" in the log, ahead of every write that this node receives
 // later. If the log cannot, args is returned unchanged.
-func (g *group) logPosition(r *reader, args []string) []string {
+func (g *group) logPosition(r *reader, args []string, queued func()) []string {
 	if !g.hasV2() {
 		return args
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), positionTimeout)
 	defer cancel()
 	cmd := commands.EncodeCommand(nil, r.db, append(g.words(positionName, r.id.number), args...))
-	replies, err := g.Log.Propose(ctx, [][]byte{cmd})
+	replies, err := g.propose(ctx, cmd, queued)
 	if err != nil {
 		return args
 	}

@@ -153,7 +153,7 @@ func TestLeavingIsNotEnrolledAgain(t *testing.T) {
 	g := newGroup("n1", 1, Group{Log: &scriptedLog{answer: func(_ *scriptedLog, args []string) (resp.Reply, error) {
 		return usually(args), nil
 	}}})
-	w, _, err := g.enroll(context.Background(), 0, []string{"BLPOP", "k", "0"})
+	w, _, err := g.enroll(context.Background(), 0, []string{"BLPOP", "k", "0"}, func() {})
 	if err != nil {
 		t.Fatal(err)
 	}
