@@ -85,7 +85,8 @@ func (d *database) setDeadline(pos uint64, e *entry, ms int64, absolute bool) {
 	if e.deadline != 0 {
 		d.due[e.clock()].remove(e.deadline, pos)
 	}
-	e.deadline, e.absolute = ms, absolute
+	e.deadline = ms
+	e.setAbsolute(absolute)
 	if ms != 0 {
 		d.due[e.clock()].add(ms, pos)
 	}

@@ -14,12 +14,12 @@ type entry struct {
 	version  uint64  // Store.head.changes at the last change
 	obj      *object // the collection or its marker; nil for a string, unless it is paged
 	keyLen   uint32
-	absolute bool // the deadline is a wall time
+	meta     uint32 // absoluteBit and a Stamp; views write it, so access is atomic
 }
 
 // clock returns the clock of the key's deadline.
 func (e *entry) clock() Clock {
-	if e.absolute {
+	if e.absolute() {
 		return WallClock
 	}
 	return LogClock

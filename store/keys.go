@@ -17,8 +17,9 @@ func (tx *Tx) findAt(pos uint64, key string) *entry {
 		if tx.turn.missed != nil && tx.db.number < Databases {
 			tx.turn.missed(tx.db.number, key)
 		}
-		return nil
+		e = nil
 	}
+	tx.lookedUp(pos, e)
 	return e
 }
 
@@ -149,7 +150,7 @@ func (tx *Tx) setDeadline(key string, ofKey, ofLock Expiry) bool {
 		return true
 	}
 	absolute := ofKey.Clock == WallClock
-	if e.deadline == ofKey.At && e.absolute == absolute {
+	if e.deadline == ofKey.At && e.absolute() == absolute {
 		return true
 	}
 	tx.turn.timed = true

@@ -20,6 +20,7 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 	}
 	s.head, s.made, s.mine = loaded.head, loaded.made, loaded.mine
 	s.nextOffsets = s.head.offsets
+	s.access.loaded = s.head
 	for i := range s.dbs {
 		s.dbs[i] = loaded.dbs[i]
 	}
@@ -87,7 +88,7 @@ func decodeEntry(d *decoder, kind Type) *entry {
 	key := string(d.bytes(keyLen))
 	e := &entry{keyLen: uint32(keyLen), deadline: d.int()}
 	if e.deadline != 0 && d.version > featureV1Snapshot {
-		e.absolute = d.bool()
+		e.setAbsolute(d.bool())
 	}
 	e.version = d.uint()
 	if kind == StringType {

@@ -58,7 +58,7 @@ func (e *entry) encode(w *encoder) {
 	w.string(e.name())
 	w.int(e.deadline)
 	if e.deadline != 0 && w.version > featureV1Snapshot {
-		w.bool(e.absolute)
+		w.bool(e.absolute())
 	}
 	w.uint(e.version)
 	if e.obj == nil {

@@ -54,6 +54,8 @@ type Store struct {
 	turn turn
 	txs  [allDatabases]Tx
 
+	access accessState
+
 	views sync.Pool // of *view, that Release has taken back
 }
 
@@ -72,6 +74,7 @@ type head struct {
 func New(slotOf func(key string) uint16) *Store {
 	s := &Store{slotOf: slotOf, head: head{feature: LatestFeatureVersion}}
 	s.turn.writes = true
+	s.Track(Tracking{})
 	for i := range s.dbs {
 		s.dbs[i] = newDatabase(i)
 		s.txs[i] = Tx{s: s, db: &s.dbs[i], turn: &s.turn}

@@ -55,7 +55,8 @@ type item[V any] struct {
 // same token may change it.
 type node[V any, P named[V]] struct {
 	own   *token
-	count int // items below
+	count int32   // items below
+	bytes float32 // their size, cached by Meter; 0: unknown
 	items []item[V]
 	kids  []*node[V, P]
 }
@@ -71,7 +72,7 @@ func (t *trie[V, P]) len() int {
 	if t.root == nil {
 		return 0
 	}
-	return t.root.count
+	return int(t.root.count)
 }
 
 // get finds an item for reading, nil when there is none. The pointer holds
@@ -103,11 +104,11 @@ func (t *trie[V, P]) at(rank int) *V {
 			if k == nil {
 				continue
 			}
-			if rank < k.count {
+			if rank < int(k.count) {
 				n = k
 				break
 			}
-			rank -= k.count
+			rank -= int(k.count)
 		}
 	}
 	return &n.items[rank].v

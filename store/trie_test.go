@@ -153,7 +153,7 @@ func checkTrie(t *rapid.T, m *marked) {
 func checkNode(t *rapid.T, n *node[mark, *mark]) {
 	if n.kids == nil {
 		last := len(n.items) - 1
-		if n.count != last+1 || last < 0 || last >= leafMax && n.items[0].pos != n.items[last].pos {
+		if int(n.count) != last+1 || last < 0 || last >= leafMax && n.items[0].pos != n.items[last].pos {
 			t.Fatalf("leaf of %d items counts %d", last+1, n.count)
 		}
 		return
@@ -162,10 +162,10 @@ func checkNode(t *rapid.T, n *node[mark, *mark]) {
 	for _, k := range n.kids {
 		if k != nil {
 			checkNode(t, k)
-			sum += k.count
+			sum += int(k.count)
 		}
 	}
-	if n.count != sum || sum <= leafMin {
+	if int(n.count) != sum || sum <= leafMin {
 		t.Fatalf("branch of %d items counts %d", sum, n.count)
 	}
 }

@@ -50,7 +50,7 @@ func (t *trie[V, P]) split(n *node[V, P], shift uint) {
 		for to <= last && n.kid(n.items[to].pos<<shift) == k {
 			to++
 		}
-		kid := &node[V, P]{own: t.own, count: to - from, items: withRoom(n.items[from:to])}
+		kid := &node[V, P]{own: t.own, count: int32(to - from), items: withRoom(n.items[from:to])}
 		t.split(kid, shift+n.bits())
 		n.kids[k] = kid
 		from = to
@@ -89,7 +89,7 @@ func (t *trie[V, P]) removeIn(at **node[V, P], shift uint, pos uint64, name stri
 	default:
 		t.removeIn(&n.kids[n.kid(pos<<shift)], shift+n.bits(), pos, name)
 		if n.count <= leafMin {
-			n.items = n.gather(make([]item[V], 0, roomFor(n.count)))
+			n.items = n.gather(make([]item[V], 0, roomFor(int(n.count))))
 			n.kids = nil
 		}
 	}
@@ -111,6 +111,8 @@ func (t *trie[V, P]) mutable(at **node[V, P]) *node[V, P] {
 		*at = &node[V, P]{own: t.own}
 	case n.own != t.own:
 		*at = n.copyFor(t.own)
+	default:
+		n.bytes = 0
 	}
 	return *at
 }

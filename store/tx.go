@@ -33,6 +33,7 @@ type turn struct {
 	replies int                      // see Answered
 	grown   int                      // see Grown
 	toil    Toil
+	access  commandAccess
 
 	view *view // that it is of, nil for a writer's
 }

@@ -53,14 +53,14 @@ func hasKeyword(args []string, word string) bool {
 // Run calls Data, and emits keymiss events ahead of the command's other events.
 func (s *Spec) Run(tx *store.Tx, args []string) resp.Reply {
 	if tx.Wanted()&uint32(MissEvents) == 0 || !s.reportsMisses(args) {
-		return s.Data(tx, args)
+		return s.runTracked(tx, args)
 	}
 	var missed []Event
 	tx.Misses(func(db int, key string) {
 		missed = append(missed, Event{Class: MissEvents, Name: "keymiss", DB: db, Key: key})
 	})
 	before := len(tx.Emitted())
-	reply := s.Data(tx, args)
+	reply := s.runTracked(tx, args)
 	tx.Misses(nil)
 	if len(missed) > 0 {
 		tx.EmitAt(before, s.dedupeMisses(tx.DB(), missed, args))

@@ -53,6 +53,9 @@ func (p *Player) Do(conn string, proto resp.Proto, args []string) (resp.Reply, e
 	wire := p.Engine.Apply(p.index, p.now, [][]byte{core.EncodeCommand(nil, db, args)})[0]
 	if spec, _ := p.table.Resolve(args); spec != nil && spec.Flags&core.Read != 0 {
 		view := p.Engine.View(p.now, core.Seed(p.index, 0), db, spec, args).Append(nil, resp.Wire)
+		if spec.Name == "object|idletime" { // node-local, and never logged on its own
+			wire = view
+		}
 		if !bytes.Equal(view, wire) {
 			return resp.Reply{}, fmt.Errorf("applied, it answers %q; on a view %q", wire, view)
 		}

@@ -30,6 +30,7 @@ type Limiter struct {
 	next    time.Time  // no collection before this
 	gcLimit int64      // last value passed to setGCLimit
 
+	evicting   func() bool // see YieldTo
 	read       func() heap
 	collect    func()
 	setGCLimit func(bytes int64)
@@ -46,6 +47,8 @@ type heap struct {
 const (
 	checkInterval = 100 * time.Millisecond
 	minGCInterval = time.Second
+	// cacheGarbage keeps a small cache, which is always full, from collecting continuously.
+	cacheGarbage = 16 << 20
 )
 
 // NewLimiter returns a Limiter without a limit. collect forces a GC and setGCLimit sets
@@ -54,8 +57,13 @@ func NewLimiter(log *slog.Logger, collect func(), setGCLimit func(bytes int64)) 
 	return &Limiter{
 		log: log, changed: make(chan struct{}, 1), gcLimit: math.MaxInt64,
 		read: readHeap, collect: collect, setGCLimit: setGCLimit, now: time.Now,
+		evicting: func() bool { return false },
 	}
 }
+
+// YieldTo suspends the Limiter while evicting returns true: it is never full and forces no
+// GC, but still bounds garbage. Call it before any other method.
+func (l *Limiter) YieldTo(evicting func() bool) { l.evicting = evicting }
 
 // Full reports whether the limit is exceeded.
 func (l *Limiter) Full() bool { return l.full.Load() }
@@ -68,7 +76,7 @@ func (l *Limiter) SetLimit(bytes uint64) {
 	if h.live == 0 {
 		h.live = h.all // nothing was ever collected
 	}
-	l.setFull(bytes > 0 && h.all > bytes && h.live > bytes, h)
+	l.setFull(bytes > 0 && h.all > bytes && h.live > bytes && !l.evicting(), h)
 	l.updateGCLimit(h)
 	l.mu.Unlock()
 	select {
@@ -99,7 +107,7 @@ func (l *Limiter) check() (again bool) {
 	limit, h := l.limit, l.read()
 	due := !l.now().Before(l.next)
 	switch {
-	case limit == 0 || h.all <= limit:
+	case limit == 0 || h.all <= limit || l.evicting():
 		l.setFull(false, h)
 	case h.live > limit && !l.full.Load():
 		l.setFull(true, h)
@@ -130,6 +138,9 @@ func (l *Limiter) updateGCLimit(h heap) {
 	gcLimit := int64(math.MaxInt64)
 	if l.limit > 0 && l.limit < math.MaxInt64/2 {
 		gcLimit = int64(max(l.limit, h.live)/4*5 + h.overhead)
+		if l.evicting() {
+			gcLimit += cacheGarbage
+		}
 	}
 	if change := gcLimit - l.gcLimit; max(change, -change) > l.gcLimit/16 { // setting it stops the world
 		l.gcLimit = gcLimit

@@ -13,11 +13,14 @@ import (
 	"coordd/store/rdb"
 )
 
-// restoreOptions are the options of RESTORE. IDLETIME and FREQ are validated and
-// ignored.
-type restoreOptions struct{ replace, absolute, idle, freq bool }
+// restoreOptions are the options of RESTORE.
+type restoreOptions struct {
+	replace, absolute, idle, freq bool
+	idleSeconds, frequency        int64 // frequency is -1 without FREQ
+}
 
 func parseRestore(args []string) (o restoreOptions, refusal resp.Reply) {
+	o.frequency = -1
 	for i := 0; i < len(args); i++ {
 		more := i+1 < len(args)
 		switch word := args[i]; {
@@ -33,6 +36,7 @@ func parseRestore(args []string) (o restoreOptions, refusal resp.Reply) {
 			} else if n < 0 {
 				return o, errIdleTime
 			}
+			o.idleSeconds, _ = handler.ParseInt(args[i])
 		case handler.IsKeyword(word, "FREQ") && more && !o.idle:
 			i++
 			o.freq = true
@@ -41,6 +45,7 @@ func parseRestore(args []string) (o restoreOptions, refusal resp.Reply) {
 			} else if n < 0 || n > math.MaxUint8 {
 				return o, errFreq
 			}
+			o.frequency, _ = handler.ParseInt(args[i])
 		default:
 			return o, errs.Syntax
 		}
@@ -90,6 +95,7 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	if at != 0 {
 		handler.StoreDeadline(tx, key, at, o.absolute)
 	}
+	tx.SetUsage(key, o.idleSeconds, o.frequency)
 	core.Notify(tx, core.GenericEvents, "restore", key)
 	return resp.OK
 }

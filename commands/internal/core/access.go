@@ -1,0 +1,55 @@
+package core
+
+import (
+	"coordd/resp"
+	"coordd/store"
+)
+
+// runTracked calls Data, counts keyspace hits and misses, and records the use of each key
+// once, however often the handler looks it up.
+func (s *Spec) runTracked(tx *store.Tx, args []string) resp.Reply {
+	if s.Flags&(Internal|NotKeys) != 0 || s.Keys.First == 0 && s.Keys.Find == nil {
+		return s.Data(tx, args)
+	}
+	touch := true
+	switch s.Name {
+	case "eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro", // their commands are tracked
+		"memory|usage", "restore":
+		return s.Data(tx, args)
+	case "exists", "type", "ttl", "pttl", "expiretime", "pexpiretime",
+		"object|encoding", "object|freq", "object|idletime", "object|refcount":
+		touch = false
+	case "touch": // overrides CLIENT NO-TOUCH
+		defer tx.SetNoTouch(tx.SetNoTouch(false))
+	}
+	switch {
+	case s.Flags&Write != 0:
+		return s.runTrackedWrite(tx, args)
+	case s.Keys.Find == nil && s.Keys.First == s.Keys.Last:
+		tx.ExpectRead(true, touch)
+		reply := s.Data(tx, args)
+		tx.ExpectRead(false, false)
+		return reply
+	}
+	for i := range s.Keys.In(args) {
+		tx.NoteRead(args[i], touch)
+	}
+	return s.Data(tx, args)
+}
+
+func (s *Spec) runTrackedWrite(tx *store.Tx, args []string) resp.Reply {
+	if s.reportsMisses(args) {
+		sources := missReportingWrites[s.Name]
+		for i := range s.Keys.In(args) {
+			if i >= sources.from && (i <= sources.to || sources.to < 0) {
+				tx.NoteRead(args[i], false)
+			}
+		}
+	}
+	before := tx.Changes()
+	reply := s.Data(tx, args)
+	for i := range s.Keys.In(args) {
+		tx.NoteWrite(args[i], before)
+	}
+	return reply
+}

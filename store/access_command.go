@@ -1,0 +1,139 @@
+package store
+
+import "maps"
+
+// commandAccess is the access bookkeeping of the running command.
+type commandAccess struct {
+	noTouch bool
+	pending bool // the next lookup is the command's read; see ExpectRead
+	touch   bool // and updates the stamp
+	draws   uint64
+	assumed *AssumedUsage
+}
+
+// DBKey names a key in a database.
+type DBKey struct {
+	DB  int
+	Key string
+}
+
+// AssumedUsage is key usage as the proposer of a command saw it. Other keys count as new.
+type AssumedUsage struct {
+	LFU, WritesOnly bool
+	Keys            map[DBKey]Usage // not nil
+
+	epoch uint32 // of the store when Keys was last copied
+}
+
+func (a *AssumedUsage) of(tx *Tx, key string) Usage {
+	u, ok := a.Keys[DBKey{tx.db.number, key}]
+	if !ok {
+		u.Freq = initialFreq
+	}
+	u.LFU = a.LFU
+	return u
+}
+
+// AssumeUsage sets what Usage returns in a log entry, until AssumeUsage(nil).
+func (tx *Tx) AssumeUsage(a *AssumedUsage) { tx.turn.access.assumed = a }
+
+// assumeUsed resets a key's assumed idle time.
+func (tx *Tx) assumeUsed(key string, modified bool) {
+	if a := tx.turn.access.assumed; a != nil && !tx.turn.access.noTouch && (modified || !a.WritesOnly) {
+		if u := a.of(tx, key); u.Idle != 0 {
+			tx.assume(key, Usage{Freq: u.Freq})
+		}
+	}
+}
+
+// assume changes a key's assumed usage, in a copy if a Savepoint may share the original.
+func (tx *Tx) assume(key string, u Usage) {
+	if a := *tx.turn.access.assumed; a.epoch != tx.s.epoch {
+		a.Keys, a.epoch = maps.Clone(a.Keys), tx.s.epoch
+		tx.turn.access.assumed = &a
+	}
+	tx.turn.access.assumed.Keys[DBKey{tx.db.number, key}] = u
+}
+
+// SetNoTouch sets whether commands leave stamps alone, and returns the previous setting.
+func (tx *Tx) SetNoTouch(on bool) (was bool) {
+	was, tx.turn.access.noTouch = tx.turn.access.noTouch, on
+	return was
+}
+
+// peek is find without side effects.
+func (tx *Tx) peek(key string) (pos uint64, e *entry) {
+	pos = tx.s.position(key)
+	if e = tx.db.keys.get(pos, key); e != nil && tx.expired(e) {
+		return pos, nil
+	}
+	return pos, e
+}
+
+// NoteRead counts a hit or a miss and, if touch is set, updates the key's stamp.
+func (tx *Tx) NoteRead(key string, touch bool) {
+	pos, e := tx.peek(key)
+	tx.noteRead(pos, e, touch)
+}
+
+// ExpectRead sets whether the next lookup in a client's database also does the work of
+// NoteRead, which saves a command with one key a second lookup.
+func (tx *Tx) ExpectRead(expect, touch bool) {
+	tx.turn.access.pending, tx.turn.access.touch = expect, touch
+}
+
+// lookedUp completes ExpectRead. e is nil for a miss.
+func (tx *Tx) lookedUp(pos uint64, e *entry) {
+	if tx.turn.access.pending && tx.db.number < Databases {
+		tx.turn.access.pending = false
+		tx.noteRead(pos, e, tx.turn.access.touch)
+	}
+}
+
+func (tx *Tx) noteRead(pos uint64, e *entry, touch bool) {
+	if e == nil {
+		tx.s.access.misses.Add(tx.countable())
+		return
+	}
+	tx.s.access.hits.Add(tx.countable())
+	if touch {
+		tx.use(pos, e, false)
+		tx.assumeUsed(e.name(), false)
+	}
+}
+
+// Changes returns the number of key modifications so far, for NoteWrite.
+func (tx *Tx) Changes() uint64 { return tx.s.head.changes }
+
+// NoteWrite updates the stamp of a key that a write command named. before is what Changes
+// returned when the command began.
+func (tx *Tx) NoteWrite(key string, before uint64) {
+	if pos, e := tx.peek(key); e != nil {
+		modified := e.version > before || e.obj != nil && e.obj.open && e.obj.dirty
+		tx.use(pos, e, modified)
+		tx.assumeUsed(key, modified)
+	}
+}
+
+// CacheStats are node-local counters of key lookups and evictions.
+type CacheStats struct{ Hits, Misses, Evicted uint64 }
+
+// CacheStats may be called at any time from any goroutine.
+func (s *Store) CacheStats() CacheStats {
+	return CacheStats{s.access.hits.Load(), s.access.misses.Load(), s.access.evicted.Load()}
+}
+
+// CountFrom keeps entries older than a wall time (ms) out of CacheStats, so that log replay
+// is not counted. Writer only.
+func (s *Store) CountFrom(ms int64) { s.access.countFrom = ms }
+
+// countable is 0 in an entry that is being replayed, and 1 otherwise.
+func (tx *Tx) countable() uint64 {
+	if a := &tx.s.access; tx.turn.writes {
+		if tx.Now() < a.countFrom || tx.Index() < a.counted {
+			return 0
+		}
+		a.counted = tx.Index()
+	}
+	return 1
+}

@@ -1,0 +1,108 @@
+package store
+
+// Meter estimates the bytes that a store's keys and values occupy. Each trie node caches
+// the size of its subtree until it is modified, so a measurement costs time in proportion
+// to the changes since the last one, and writes pay nothing for it.
+//
+// The result is node-local. A store has at most one Meter, used in one view at a time.
+// The zero value is ready to use.
+type Meter struct {
+	sizes  map[location]collectionSize // of collections too long to walk each time
+	pruned int                         // len(sizes) after the last prune
+	budget int                         // keys and elements that this call may still visit
+}
+
+type location struct {
+	db  int
+	pos uint64
+}
+
+// collectionSize is the result of walking a collection.
+type collectionSize struct {
+	bytes, at int64 // at is log time
+	version   uint64
+	len       int
+	credit    int // elements paid for by changes since the walk
+}
+
+const (
+	measureBudget   = 1 << 16
+	shortCollection = 8       // elements
+	walkCredit      = 256     // elements per change
+	longestWalk     = 1 << 17 // elements; the rest is extrapolated
+	maxSizeAge      = 1000    // ms
+)
+
+// Measure returns the size of all databases, hidden ones included. It does a bounded
+// amount of work; if complete is false, the size is too low and the next call continues.
+func (m *Meter) Measure(tx *Tx) (bytes int64, complete bool) {
+	m.budget = measureBudget
+	for db := range tx.s.dbs {
+		if root := tx.s.dbs[db].keys.root; root != nil {
+			bytes += int64(m.subtree(tx.On(db), root))
+		}
+	}
+	if len(m.sizes) > 2*m.pruned {
+		m.prune(tx.s)
+	}
+	return bytes, m.budget > 0
+}
+
+func (m *Meter) subtree(tx *Tx, n *node[entry, *entry]) float32 {
+	if n.bytes != 0 || m.budget <= 0 {
+		return n.bytes
+	}
+	var sum float64
+	for i := range n.items {
+		sum += float64(m.entry(tx, n.items[i].pos, &n.items[i].v))
+	}
+	m.budget -= len(n.items)
+	for _, kid := range n.kids {
+		if kid != nil {
+			sum += float64(m.subtree(tx, kid))
+		}
+	}
+	if n.kids == nil || m.budget > 0 {
+		n.bytes = float32(sum)
+	}
+	return float32(sum)
+}
+
+// entry returns the size of one key. A long collection is walked again once its changes
+// have paid for that, and scaled by its length in between.
+func (m *Meter) entry(tx *Tx, pos uint64, e *entry) int64 {
+	if e.kind() == StringType || e.compact() || e.obj.self.Len() <= shortCollection {
+		return e.memory(LatestFeatureVersion, shortCollection)
+	}
+	where, n := location{tx.db.number, pos}, e.obj.self.Len()
+	size := m.sizes[where]
+	if size.version != e.version {
+		size.version = e.version
+		size.credit += walkCredit
+		walk := min(n, longestWalk)
+		if size.credit >= walk || max(n-size.len, size.len-n) > n/8 || tx.s.head.now-size.at > maxSizeAge {
+			size = collectionSize{bytes: e.memory(LatestFeatureVersion, walk), at: tx.s.head.now, version: e.version, len: n}
+			m.budget -= walk
+		}
+		if m.sizes == nil {
+			m.sizes = map[location]collectionSize{}
+		}
+		m.sizes[where] = size
+	}
+	return int64(float64(size.bytes) / float64(size.len) * float64(n))
+}
+
+// prune forgets the sizes of deleted collections.
+func (m *Meter) prune(s *Store) {
+	for where := range m.sizes {
+		exists := false
+		s.dbs[where.db].keys.ascend(where.pos, func(pos uint64, _ *entry) bool {
+			exists = pos == where.pos
+			return false
+		})
+		if !exists {
+			delete(m.sizes, where)
+		}
+	}
+	m.pruned = len(m.sizes)
+}
