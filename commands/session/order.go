@@ -80,9 +80,10 @@ func roleOf(name string) role {
 // ordering is a session's position among the node's connections.
 type ordering struct {
 	*arrival.Conn
-	last     uint64       // number of the pipeline's last command with a role; 0 if none
-	lastRole role         // of that command
-	unqueued atomic.Int32 // shares of that command's run that are not queued yet
+	last      uint64       // number of the pipeline's last command with a role; 0 if none
+	lastRole  role         // of that command
+	anonymous bool         // the pipeline began before authentication and is not ordered yet
+	unqueued  atomic.Int32 // shares of that command's run that are not queued yet
 
 	deferred     []queued // adjacent subscription commands that commit together
 	deferredRole role
@@ -113,6 +114,10 @@ func (s *Session) awaitTurn(cmds []resp.Command) {
 func (s *Session) classify(cmds []resp.Command) (roles role) {
 	s.order.last = 0
 	if s.cfg.Subscriptions == nil {
+		return 0
+	}
+	// An unauthenticated client must not be able to delay others.
+	if s.order.anonymous = !s.state.Authenticated && !s.cfg.Users.Open(); s.order.anonymous {
 		return 0
 	}
 	events := s.cfg.Subscriptions.EventsEnabled()
@@ -146,7 +151,11 @@ func (s *Session) role(args []string, events bool) role {
 }
 
 // passTurn lets other connections continue if the last command with a role has started.
-func (s *Session) passTurn(r *run) {
+// After AUTH it orders the rest of the pipeline.
+func (s *Session) passTurn(r *run, rest []resp.Command) {
+	if s.order.anonymous && s.state.Authenticated {
+		s.awaitTurn(rest)
+	}
 	if last := s.order.last; last != 0 && last <= s.number && (len(r.steps) == 0 || r.steps[0].number > last) {
 		s.order.last = 0
 		s.order.Queued()

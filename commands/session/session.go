@@ -134,7 +134,7 @@ func (s *Session) Serve(cmds []resp.Command) {
 		if s.state.Closing {
 			break
 		}
-		s.passTurn(r)
+		s.passTurn(r, cmds[i+1:])
 	}
 	s.carryOut(r)
 	if len(r.noted) > 0 {

@@ -19,6 +19,7 @@ type socket struct {
 	raw      syscall.RawConn
 	fd       int32
 	reader   reader
+	records  recordReader // used with TLS only
 	// handshake is set until the first write of a TLS handshake. Sweeps skip the socket
 	// until then, because handshakes may wait for admission.
 	handshake atomic.Bool
@@ -54,7 +55,14 @@ func (s *socket) ReadFD(fd int, p []byte) (int, error) {
 }
 
 // Read implements net.Conn.
-func (s *socket) Read(p []byte) (n int, err error) {
+func (s *socket) Read(p []byte) (int, error) {
+	if s.listener.secure {
+		return s.records.read(p, s.read)
+	}
+	return s.read(p)
+}
+
+func (s *socket) read(p []byte) (n int, err error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
@@ -89,6 +97,9 @@ func (s *socket) Close() error {
 }
 
 func (s *socket) peek() (timestamp int64) {
+	if s.records.buffered.Load() {
+		return earliest
+	}
 	_ = s.raw.Control(func(fd uintptr) { // fails only after Close
 		var first [1]byte
 		if _, at, err := receive(int(fd), first[:], unix.MSG_PEEK); err != unix.EAGAIN {
