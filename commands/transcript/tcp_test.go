@@ -60,7 +60,7 @@ func TestTCP(t *testing.T) {
 }
 
 func TestNobodyListens(t *testing.T) {
-	p := NewTCP(freeAddr(t))
+	p := NewTCP("127.0.0.1:0") // nothing can listen on port 0
 	if err := p.Reset(); err == nil {
 		t.Error("Reset says nothing")
 	}
