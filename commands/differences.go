@@ -20,7 +20,7 @@ var Differences = []Difference{
 	{"bgsave", "snapshots every Raft group on this node, in coordd's format", "acknowledged writes are already on disk; snapshots compact the log", ""},
 	{"bitfield", "rejects an offset that does not fit in 64 bits", "Redis truncates it", ""},
 	{"blpop", "any blocked command fails as soon as an ACL change forbids it; Redis checks when it would be served", "blocked clients are served during log apply, which does not check their permissions", ""},
-	{"blpop", "a client blocked on several keys is served from the first that is non-empty at that moment; Redis uses the key that was written first", "a client is served only after its node confirms that it is still connected", ""},
+	{"blpop", "an element popped for a blocked client that has disconnected goes to the next waiter or back to its key", "the node that applies a push cannot know whether a client of another node is still connected", ""},
 	{"client|list", "lists only this node's connections unless client-list-scope is cluster; memory figures count only their buffers", "connections are local to a node", ""},
 	{"client|no-evict", "sets the flag but has no effect", "connections are never evicted", ""},
 	{"client|no-touch", "sets the flag but has no effect", "access times are not tracked", ""},
