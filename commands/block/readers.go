@@ -40,7 +40,6 @@ type readers struct {
 	byKey   map[keyRef]map[*reader]struct{}
 	found   []*reader // got a reply in the current entry
 	scanned int       // effects of the current entry that were searched for positions
-	applied uint64    // the last finished entry
 }
 
 func newReaders() *readers {
@@ -104,9 +103,6 @@ func (rs *readers) Watching() bool { return rs.count.Load() > 0 }
 func (rs *readers) Changed(view *store.Tx, touched []store.Touch, emitted []any) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	if view.Index() <= rs.applied { // replayed to roll a script back
-		return
-	}
 	rs.startPositioned(emitted)
 	for _, t := range touched {
 		if !t.All {
@@ -158,5 +154,5 @@ func (rs *readers) finishEntry(done *commands.Effects) {
 		}
 		close(r.done)
 	}
-	rs.found, rs.scanned, rs.applied = nil, 0, done.Index
+	rs.found, rs.scanned = nil, 0
 }

@@ -57,7 +57,7 @@ func (s *Session) attempt(group int, spec *commands.Spec, args []string, gone fu
 			return reply, err
 		}
 	}
-	reply, err = s.cfg.Blocker.Block(s.client, group, s.state.DB, spec, s.sign(s.number, spec, args), gone, again)
+	reply, err = s.blockInTurn(group, spec, s.sign(s.number, spec, args), gone, again)
 	if err == nil && !reply.IsError() && spec.Flags&commands.Write == 0 {
 		err = s.sameRules(judge, calls)
 	}

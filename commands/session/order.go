@@ -99,6 +99,9 @@ func (s *Session) awaitTurn(cmds []resp.Command) {
 	if roles&(publishes|counts) != 0 {
 		kind |= arrival.Observes
 	}
+	if s.startsBlocking(cmds) { // ordered with pushes and with other blocking commands
+		kind = arrival.Changes | arrival.Observes
+	}
 	s.order.Begin(kind)
 	switch {
 	case roles&counts != 0: // a read does not queue behind proposals
@@ -139,9 +142,13 @@ func (s *Session) classify(cmds []resp.Command) (roles role) {
 	return roles
 }
 
-// role is roleOf, except that every write publishes if keyspace events are enabled.
+// role is roleOf, except that every write publishes if keyspace events are enabled,
+// and that a push is ordered like a publish.
 func (s *Session) role(args []string, events bool) role {
 	r := roleOf(args[0])
+	if r == 0 && s.isOrderedPush(args[0]) {
+		return publishes
+	}
 	if r == 0 && events {
 		if spec, _ := s.cfg.Table.Resolve(args); spec != nil && spec.Flags&commands.Write != 0 {
 			return publishes

@@ -16,8 +16,9 @@ type Handler struct {
 	runs sync.Pool // of *run: an idle connection holds none
 	stat counters
 
-	order *arrival.Order
-	scans scanScopes
+	order  *arrival.Order
+	pushes atomic.Int64 // since the last blocking command; see orderedPushes
+	scans  scanScopes
 
 	requests patience // of who waits for the log
 	reads    patience // of who reads, until somebody looks whether he is there
@@ -204,7 +205,6 @@ func (s *Session) take(r *run, args []string) {
 		}
 	case s.blocks(spec, args):
 		s.carryOut(r)
-		s.order.Release()
 		s.block(r, spec, args)
 	default:
 		s.join(r, spec, args)
