@@ -9,5 +9,6 @@
 // and one that leads nothing is a replica of the first group's leader.
 //
 // Clients may use all this to save a hop. They need not: every node takes every
-// command, and nothing here redirects anybody.
+// command, and nothing here redirects anybody. Nodes that have a cluster port are
+// shown with it, so that clients find the per-master view (commands.Scope).
 package cluster

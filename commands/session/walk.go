@@ -22,10 +22,10 @@ var walks = map[string]func(s *Session, r *run, spec *commands.Spec, args []stri
 	"pubsub|shardnumsub": (*Session).perChannel,
 }
 
-// walk is a gatherer that asks all groups for a recent state.
-func (r *run) walk(spec *commands.Spec, args []string, g gatherer) {
+// walk is a gatherer that asks groups for a recent state.
+func (r *run) walk(spec *commands.Spec, args []string, groups commands.GroupSet, g gatherer) {
 	for i := range r.shares {
-		r.shares[i].asked = true
+		r.shares[i].asked = r.shares[i].asked || groups.Has(i)
 	}
 	r.put(step{spec: spec, args: args, many: g})
 }
@@ -40,7 +40,14 @@ func (s *Session) look(r *run, group int, spec *commands.Spec, args []string) re
 // its slot tells which group it belongs to, and no node must remember
 // anything. All of one group is walked before the next; groups come in the
 // order of their first slots.
+//
+// On a scoped connection the cursor is the full position, with a tag in its lowest bits
+// (see scanScopes).
 type scanWalk struct {
+	groups  commands.GroupSet
+	from    uint64 // position
+	invalid bool   // the cursor is no position
+
 	spec *commands.Spec
 	args []string
 }
@@ -49,32 +56,55 @@ type scanWalk struct {
 const slotShift = 39
 
 func (s *Session) scan(r *run, spec *commands.Spec, args []string) {
-	r.walk(spec, args, &scanWalk{spec, args})
+	cursor, err := strconv.ParseUint(args[1], 10, 64)
+	w := &scanWalk{groups: commands.AllGroups, from: cursor, spec: spec, args: args}
+	switch {
+	case err != nil || cursor>>slotShift >= ring.Slots:
+		w.invalid = true
+	case cursor == 0:
+		w.groups = s.scopedGroups(spec)
+	case s.client.Scope() != nil:
+		w.groups, w.from = s.h.scans.groups(cursor%scanTags), cursor-cursor%scanTags
+	default:
+		w.from = s.cursorEngine().ScanPosition(cursor)
+	}
+	r.walk(spec, args, w.groups, w)
 }
 
+// cursorEngine decides the form of an unscoped client's cursors.
+func (s *Session) cursorEngine() *commands.Engine { return s.cfg.Groups[s.cfg.Owner(0)].Engine }
+
 func (w *scanWalk) gather(s *Session, r *run) resp.Reply {
-	cursor, err := strconv.ParseUint(w.args[1], 10, 64)
-	first := s.cfg.Groups[s.cfg.Owner(0)].Engine // decides the form of the client's cursors
-	cursor = first.ScanPosition(cursor)
-	if err != nil || cursor>>slotShift >= ring.Slots {
+	if w.invalid {
 		return s.look(r, 0, w.spec, w.args) // which says that it is wrong, or at an end
 	}
-	args := slices.Clone(w.args)
-	for {
-		group := s.cfg.Owner(uint16(cursor >> slotShift))
-		if text := s.failure(r.shares[group].err, false); text != "" {
-			return resp.Error(text)
+	args, keys, scoped := slices.Clone(w.args), []resp.Reply{}, s.client.Scope() != nil
+	for position := w.from; ; {
+		group, next := s.cfg.Owner(uint16(position>>slotShift)), uint64(0)
+		if w.groups.Has(group) {
+			if text := s.failure(r.shares[group].err, false); text != "" {
+				return resp.Error(text)
+			}
+			engine := s.cfg.Groups[group].Engine
+			args[1] = strconv.FormatUint(engine.ScanCursor(position), 10)
+			page := s.look(r, group, w.spec, args)
+			if page.IsError() {
+				return page
+			}
+			next, _ = strconv.ParseUint(page.Elems[0].Str, 10, 64)
+			next, keys = engine.ScanPosition(next), append(keys, page.Elems[1].Elems...)
 		}
-		args[1] = strconv.FormatUint(s.cfg.Groups[group].Engine.ScanCursor(cursor), 10)
-		page := s.look(r, group, w.spec, args)
-		if page.IsError() {
-			return page
+		position = s.cursorAfter(group, next)
+		cursor := s.cursorEngine().ScanCursor(position)
+		if position != 0 && scoped {
+			cursor = position - position%scanTags
+			if cursor == w.from || !w.groups.Has(s.cfg.Owner(uint16(position>>slotShift))) {
+				continue
+			}
+			cursor += s.h.scans.tag(w.groups)
 		}
-		cursor, _ = strconv.ParseUint(page.Elems[0].Str, 10, 64)
-		cursor = s.cfg.Groups[group].Engine.ScanPosition(cursor)
-		if cursor = s.cursorAfter(group, cursor); cursor == 0 || len(page.Elems[1].Elems) > 0 {
-			page.Elems[0] = resp.Bulk(strconv.FormatUint(first.ScanCursor(cursor), 10))
-			return page
+		if position == 0 || len(keys) > 0 {
+			return resp.Array(resp.Bulk(strconv.FormatUint(cursor, 10)), resp.Array(keys...))
 		}
 	}
 }
@@ -107,17 +137,22 @@ func (s *Session) cursorAfter(group int, next uint64) uint64 {
 // anyKey is a RANDOMKEY over several groups: a group is drawn with the odds
 // that its number of keys gives it, so that all keys are equally likely.
 type anyKey struct {
-	spec *commands.Spec
-	args []string
+	groups commands.GroupSet
+	spec   *commands.Spec
+	args   []string
 }
 
 func (s *Session) randomKey(r *run, spec *commands.Spec, args []string) {
-	r.walk(spec, args, &anyKey{spec, args})
+	groups := s.scopedGroups(spec)
+	r.walk(spec, args, groups, &anyKey{groups, spec, args})
 }
 
 func (a *anyKey) gather(s *Session, r *run) resp.Reply {
 	keys, total := make([]int, len(s.cfg.Groups)), 0
 	for g := range s.cfg.Groups {
+		if !a.groups.Has(g) {
+			continue
+		}
 		if text := s.failure(r.shares[g].err, false); text != "" {
 			return resp.Error(text)
 		}
@@ -145,7 +180,7 @@ type eachChannel struct {
 }
 
 func (s *Session) perChannel(r *run, spec *commands.Spec, args []string) {
-	r.walk(spec, args, &eachChannel{spec, args})
+	r.walk(spec, args, commands.AllGroups, &eachChannel{spec, args})
 }
 
 func (e *eachChannel) gather(s *Session, r *run) resp.Reply {
