@@ -117,6 +117,9 @@ func (b *Blocker) BlockNotify(c *commands.Client, group, db int, spec *commands.
 	}
 	s := b.fallAsleep(c, spec, args, limit, began)
 	defer b.wakeUp(c, s)
+	if claimable := commands.ClaimProbe(spec, args); claimable != nil {
+		go b.pollIdleEntries(g, w, claimable, s.awake)
+	}
 	return b.await(g, w, s, gone)
 }
 

@@ -21,6 +21,7 @@ import (
 //	coordd.forget  origin start                      0: who waits at that node leaves the queue
 //	                                                 else: its earlier starts are over
 //	coordd.position origin start number command...   resolves the "$" of an XREAD
+//	coordd.retry   origin start number               runs a waiting XREADGROUP CLAIM again
 const (
 	waitName     = "coordd.wait"
 	rejoinName   = "coordd.rejoin"
@@ -29,6 +30,7 @@ const (
 	unwaitName   = "coordd.unwait"
 	heardName    = "coordd.heard"
 	positionName = "coordd.position"
+	retryName    = "coordd.retry"
 	// ForgetName is said of a node: by itself when it starts, or by a leader that
 	// has not heard of it.
 	ForgetName = "coordd.forget"
@@ -54,6 +56,10 @@ func (b *Blocker) Groups() []commands.Group {
 		{
 			Name: positionName, Arity: -5, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.position,
 			Summary: "Resolves the starting position of a blocking XREAD.",
+		},
+		{
+			Name: retryName, Arity: 4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.retry,
+			Summary: "Runs the command of a blocked client again.",
 		},
 	}}}
 }

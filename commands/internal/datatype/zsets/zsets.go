@@ -58,7 +58,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zinter", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zinter,
-		Syntax:  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+		Syntax:  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
 		Summary: "Returns the intersection of sorted sets.",
 	},
 	{
@@ -68,7 +68,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zinterstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zinterStore,
-		Syntax:  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
+		Syntax:  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
 		Summary: "Stores the intersection of sorted sets.",
 	},
 	{
@@ -178,12 +178,12 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zunion", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zunion,
-		Syntax:  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+		Syntax:  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
 		Summary: "Returns the union of sorted sets.",
 	},
 	{
 		Name: "zunionstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zunionStore,
-		Syntax:  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
+		Syntax:  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
 		Summary: "Stores the union of sorted sets.",
 	},
 }}
