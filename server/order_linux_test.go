@@ -1,0 +1,95 @@
+package server_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/resp"
+	"coordd/server/servertest"
+)
+
+// orderCases are scripts for a subscriber "s" and a publisher "p". ">" sends a pipeline
+// without waiting, "<" reads until a reply contains the text, and "=" checks the next
+// reply. "#" is a new name in each round. The subscriber is a new connection.
+var orderCases = map[string][]string{
+	"new connection":   {"s> SUBSCRIBE #", "p> PUBLISH # m", "p= :1", "s< message"},
+	"channel":          {"s> PING", "s< PONG", "s> SUBSCRIBE #", "p> PUBLISH # m", "p= :1", "s< message"},
+	"pattern":          {"s> PSUBSCRIBE #*", "p> PUBLISH # m", "p= :1", "s< pmessage"},
+	"shard":            {"s> SSUBSCRIBE #", "p> SPUBLISH # m", "p= :1", "s< smessage"},
+	"several writes":   {"s> SUBSCRIBE a#", "s> PSUBSCRIBE b#", "s> SUBSCRIBE #", "p> PUBLISH # m", "p= :1"},
+	"after a write":    {"s> SET # v; SUBSCRIBE #", "p> PUBLISH # m", "p= :1"},
+	"queued subscribe": {"s> MULTI; SUBSCRIBE #", "s< QUEUED", "s> EXEC", "p> PUBLISH # m", "p= :1"},
+	"queued publish":   {"p> MULTI; PUBLISH # m", "p< QUEUED", "s> SUBSCRIBE #", "p> EXEC", "p= :1"},
+	"script":           {"s> SUBSCRIBE #", "p> EVAL return(redis.call('PUBLISH',KEYS[1],1)) 1 #", "p= :1"},
+	"numsub":           {"s> SUBSCRIBE #", "p> PUBSUB NUMSUB #", "p= :1"},
+	"keyspace event":   {"s> SUBSCRIBE __keyspace@0__:#", "p> SADD # v", "p= :1", "s< subscribe", "p> SREM # v", "p= :1", "s= sadd"},
+	"unsubscribe":      {"s> SUBSCRIBE #", "s< :1", "s> UNSUBSCRIBE", "p> PUBLISH # m", "p= :0", "s= unsubscribe"},
+	"reset":            {"s> SUBSCRIBE #; PSUBSCRIBE #", "s< :2", "s> RESET", "p> PUBLISH # m", "p= :0"},
+	"quit":             {"s> SUBSCRIBE #", "s< :1", "s> QUIT", "p> PUBLISH # m", "p= :0"},
+	"disconnect":       {"s> SUBSCRIBE #", "s< :1", "s. close", "p> PUBLISH # m", "p= :0"},
+	"early disconnect": {"s> SUBSCRIBE #", "s. close", "p> PUBLISH # m", "p= :0"},
+	"late subscribe":   {"p> PUBLISH # m", "s> SUBSCRIBE #", "p= :0"},
+	"late unsubscribe": {"s> SUBSCRIBE #", "s< :1", "p> PUBLISH # m", "s> UNSUBSCRIBE", "p= :1", "s= message"},
+}
+
+func TestSubscriptionChangesKeepArrivalOrder(t *testing.T) {
+	const (
+		rounds = 10
+		// A node stops waiting for a stalled connection, so a slow round proves nothing.
+		stalled = 400 * time.Millisecond
+	)
+	c := servertest.StartCluster(t, 3, servertest.WithSetting("groups", "2"), servertest.WithSetting("notify-keyspace-events", "Ks"))
+	var misses []string
+	names := 0
+	for name, script := range orderCases {
+		for round := range rounds {
+			names++
+			began := time.Now()
+			failed := playOrderCase(t, c.Nodes[round%len(c.Nodes)].Addr(), script, strconv.Itoa(names)+".")
+			if failed != "" && time.Since(began) < stalled {
+				misses = append(misses, name+": "+failed)
+			}
+		}
+	}
+	if len(misses) > names/100 { // the kernel itself may reorder two connections
+		t.Errorf("%d of %d rounds were out of order", len(misses), names)
+	}
+	for _, miss := range misses {
+		t.Log(miss)
+	}
+}
+
+// playOrderCase describes the first check that fails, or returns "".
+func playOrderCase(t *testing.T, addr string, script []string, name string) string {
+	conns := map[byte]*resp.Client{}
+	for _, who := range []byte("ps") {
+		c, err := resp.Dial(t.Context(), addr)
+		must(t, err)
+		defer c.Close()
+		c.Timeout, conns[who] = time.Minute, c
+	}
+	for _, line := range script {
+		c, text := conns[line[0]], strings.ReplaceAll(line[3:], "#", name)
+		switch line[1] {
+		case '.':
+			must(t, c.Close())
+		case '>':
+			for command := range strings.SplitSeq(text, ";") {
+				must(t, c.Send(strings.Fields(command)...))
+			}
+			must(t, c.Flush())
+		default:
+			for found := false; !found; {
+				reply, err := c.Receive()
+				must(t, err)
+				got := string(reply.Append(nil, resp.RESP2))
+				if found = strings.Contains(got, text); !found && line[1] == '=' {
+					return line + ": got " + strconv.Quote(got)
+				}
+			}
+		}
+	}
+	return ""
+}
