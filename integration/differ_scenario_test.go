@@ -1,0 +1,50 @@
+package integration
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"coordd/integration/cluster"
+	"coordd/integration/differ"
+)
+
+// sequencesPerScenario scales COORDD_DIFFER_SEQUENCES, since a scenario cannot be pipelined.
+const sequencesPerScenario = 600
+
+const scenarioTimeout = 30 * time.Second
+
+// fixedScenario covers cases that a few generated scenarios may miss.
+var fixedScenario = differ.Scenario{
+	{Conn: 0, Pipeline: "HELLO 3 ; CLIENT TRACKING ON BCAST PREFIX a PREFIX b"},
+	{Conn: 0, Pipeline: "CLIENT REPLY OFF ; SUBSCRIBE c ; PUBLISH c m ; MULTI ; UNSUBSCRIBE c ; EXEC ; CLIENT REPLY ON"},
+	{Conn: 1, Pipeline: "CLIENT REPLY SKIP ; SUBSCRIBE c d"},
+	{Conn: 2, Pipeline: "CLIENT PAUSE 600000 WRITE"},
+	{Conn: 3, Pipeline: "MSET a1 v a2 v b1 v"},
+	{Conn: 2, Pipeline: "CLIENT UNPAUSE"},
+}
+
+func TestSameAsRedisAcrossConnections(t *testing.T) {
+	slow(t)
+	if os.Getenv("COORDD_NO_REDIS") == "1" {
+		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
+		return
+	}
+	seed, first := numberSetting(t, "COORDD_DIFFER_SEED", differSeed), numberSetting(t, "COORDD_DIFFER_FIRST", 0)
+	count := max(1, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)/sequencesPerScenario)
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 3})
+	c.WaitUpgraded(t)
+	leader, redis := c.Leader(t), cluster.StartRedis(t)
+	for role, node := range map[string]*cluster.Node{"leader": leader, "follower": c.Others(leader)[0]} {
+		t.Run(role, func(t *testing.T) {
+			if err := fixedScenario.Run(redis, node.Addr, scenarioTimeout); err != nil {
+				t.Fatal(err)
+			}
+			for n := first; n < first+count; n++ {
+				if err := differ.NewScenario(seed, n).Run(redis, node.Addr, scenarioTimeout); err != nil {
+					t.Fatalf("COORDD_DIFFER_SEED=%d COORDD_DIFFER_FIRST=%d:\n%v", seed, n, err)
+				}
+			}
+		})
+	}
+}
