@@ -133,7 +133,7 @@ vuln:
 differ: export COORDD_DIFFER_SEED ?= $(shell date +%s%N)
 differ: export COORDD_DIFFER_SEQUENCES ?= 100000
 differ: redis
-	@go test -count=1 -v -timeout 60m -run '^TestSameAsRedis$$' ./integration
+	@go test -count=1 -v -timeout 60m -run '^TestSameAsRedis(AcrossConnections)?$$' ./integration
 
 ### torture     run a cluster under random faults (TORTURE="--seed 7 --minutes 10")
 torture: TORTURE ?= --minutes 10
