@@ -72,6 +72,16 @@ func (s *Sketch) Add(element string) (changed bool, err error) {
 	return s.raise(int(h&(registers-1)), rank(h>>registerBits))
 }
 
+// MayChange reports whether adding an element could change a HyperLogLog, without
+// copying it. It is exact for the dense encoding, and always true for the sparse one.
+func MayChange(v, element string) bool {
+	if !IsDense(v) {
+		return true
+	}
+	h := hash(element)
+	return denseAt(v[headerSize:], int(h&(registers-1))) < rank(h>>registerBits)
+}
+
 // raise makes a register at least so high.
 func (s *Sketch) raise(register int, value byte) (changed bool, err error) {
 	if !s.isDense() {
@@ -166,7 +176,7 @@ func Registers(v string) ([]byte, error) {
 // eachRun visits registers of the same value that stand together.
 func eachRun(v string, f func(value byte, times int)) error {
 	if IsDense(v) {
-		r := []byte(v[headerSize:])
+		r := v[headerSize:]
 		for i := range registers {
 			f(denseAt(r, i), 1)
 		}
@@ -194,6 +204,10 @@ func Count(v string) (uint64, error) {
 		return n, nil
 	}
 	var h histogram
+	if IsDense(v) {
+		h.addDense(v[headerSize:])
+		return h.estimate(), nil
+	}
 	err := eachRun(v, func(value byte, times int) { h[value] += times })
 	return h.estimate(), err
 }

@@ -96,7 +96,7 @@ func requeue(tx *store.Tx, list, ticket string, i item, event string) {
 	}
 	const again = 60_000 // ms
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + list)
-	items.Set(ticket, i.encode())
+	putItem(items, ticket, i)
 	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, again))
 }
 

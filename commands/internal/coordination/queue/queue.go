@@ -146,7 +146,7 @@ func reserveItem(tx *store.Tx, r reservation, i item) resp.Reply {
 	id := tx.NextToken()
 	ticket := strconv.FormatUint(id, 10)
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + r.list)
-	items.Set(ticket, i.encode())
+	putItem(items, ticket, i)
 	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LeaseClock, r.px))
 	return resp.Array(resp.Int(int64(id)), resp.Bulk(i.value), resp.Int(int64(i.tries)))
 }
@@ -221,7 +221,7 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(1)
 	}
 	i.delayed = true
-	items.Set(ticket, i.encode())
+	putItem(items, ticket, i)
 	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, delay))
 	core.Notify(tx, core.ListEvents, "nack", list)
 	return resp.Int(1)
@@ -260,17 +260,9 @@ func queueInfo(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		dead = nil
 	}
-	reserved, delayed, next := int64(0), int64(0), int64(math.MaxInt64)
-	items.Each(func(ticket, text string) bool {
-		if parseItem(text).delayed {
-			delayed++
-		} else {
-			reserved++
-		}
-		next = min(next, tx.WallTime(items.MemberExpiry(ticket)))
-		return true
-	})
-	if next == math.MaxInt64 {
+	delayed := int64(len(delayedIn(items)))
+	reserved, next := int64(items.Len())-delayed, tx.NextFieldExpiry(items)
+	if next == 0 || next == math.MaxInt64 {
 		next = -1
 	} else {
 		next = max(0, next-tx.Now())

@@ -42,7 +42,7 @@ func bitField(tx *store.Tx, args []string) resp.Reply {
 	if size > handler.MaxString {
 		return errBitOffset
 	}
-	v, _, err := tx.Get(args[1])
+	v, _, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
 	}
@@ -50,18 +50,18 @@ func bitField(tx *store.Tx, args []string) resp.Reply {
 		return readFields(v, steps)
 	}
 	// As in Redis, the string grows even if every step fails by its overflow.
-	text, b := handler.ZeroExtend(args[1], v, size)
-	grown := size > len(v)
+	edit := newFieldEdit(v, steps, size)
+	grown := size > v.Len()
 	changed, told := grown, false
 	replies := make([]resp.Reply, len(steps))
 	for i, s := range steps {
 		var wrote bool
-		replies[i], wrote = s.run(b)
+		replies[i], wrote = s.run(edit.bytesOf(s))
 		changed = changed || wrote
 		told = told || wrote || grown && s.word != fieldGet && replies[i].Kind != resp.NullKind
 	}
 	if changed {
-		tx.PutText(core.UnsafeString(text), len(args[1]))
+		tx.PatchString(args[1], edit.patches()...)
 	}
 	if told {
 		core.Notify(tx, core.StringEvents, "setbit", args[1])
@@ -79,24 +79,24 @@ func bitFieldRO(tx *store.Tx, args []string) resp.Reply {
 			return errBitFieldRO
 		}
 	}
-	v, _, err := tx.Get(args[1])
+	v, _, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
 	}
 	return readFields(v, steps)
 }
 
-func readFields(v string, steps []fieldStep) resp.Reply {
+func readFields(v store.StringValue, steps []fieldStep) resp.Reply {
 	replies := make([]resp.Reply, len(steps))
 	for i, s := range steps {
-		replies[i] = resp.Int(s.typ.decode(bitsAt(v, s.offset, s.typ.width)))
+		replies[i] = resp.Int(s.typ.decode(readBits(v, s.offset, s.typ.width)))
 	}
 	return resp.Array(replies...)
 }
 
-// run does one step on a string that is long enough.
+// run does one step on the bytes from its first one on.
 func (s fieldStep) run(b []byte) (reply resp.Reply, wrote bool) {
-	old := s.typ.decode(bitsAt(b, s.offset, s.typ.width))
+	old := s.typ.decode(bitsAt(b, s.offset%8, s.typ.width))
 	n, fits, reply := old, true, resp.Int(old)
 	switch s.word {
 	case fieldGet:
@@ -110,7 +110,7 @@ func (s fieldStep) run(b []byte) (reply resp.Reply, wrote bool) {
 	if !fits {
 		return resp.Null, false
 	}
-	setBits(b, s.offset, s.typ.width, uint64(n))
+	setBits(b, s.offset%8, s.typ.width, uint64(n))
 	return reply, n != old
 }
 

@@ -55,11 +55,11 @@ func getBit(tx *store.Tx, args []string) resp.Reply {
 	if !ok {
 		return errBitOffset
 	}
-	v, _, err := tx.Get(args[1])
+	v, _, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	return resp.Int(int64(bitAt(v, offset)))
+	return resp.Int(int64(readBits(v, offset, 1)))
 }
 
 func setBit(tx *store.Tx, args []string) resp.Reply {
@@ -71,17 +71,18 @@ func setBit(tx *store.Tx, args []string) resp.Reply {
 	if !ok || bit != 0 && bit != 1 {
 		return errBitValue
 	}
-	v, _, err := tx.Get(args[1])
+	v, _, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	old := bitAt(v, offset)
-	if offset/8 < len(v) && old == uint64(bit) {
+	old := readBits(v, offset, 1)
+	if offset/8 < v.Len() && old == uint64(bit) {
 		return resp.Int(bit) // no change, so WATCH is not triggered
 	}
-	text, b := handler.ZeroExtend(args[1], v, offset/8+1)
-	setBits(b, offset, 1, uint64(bit))
-	tx.PutText(core.UnsafeString(text), len(args[1]))
+	var b [1]byte
+	copy(b[:], v.Slice(offset/8, offset/8+1))
+	setBits(b[:], offset%8, 1, uint64(bit))
+	tx.PatchString(args[1], store.Patch{Offset: offset / 8, Data: string(b[:])})
 	core.Notify(tx, core.StringEvents, "setbit", args[1])
 	return resp.Int(int64(old))
 }
@@ -104,6 +105,11 @@ func parseFieldOffset(arg string, width int) (int, bool) {
 	}
 	n *= int64(width)
 	return int(n), n/8 < handler.MaxString
+}
+
+// readBits is bitsAt for a stored string.
+func readBits(v store.StringValue, offset, width int) uint64 {
+	return bitsAt(v.Slice(offset/8, (offset+width+7)/8), offset%8, width)
 }
 
 // bitAt is 0 or 1.

@@ -12,14 +12,14 @@ import (
 // bitCount checks its arguments only where the key has a string, and at the unit
 // only where the range may hold something, as Redis 7 does.
 func bitCount(tx *store.Tx, args []string) resp.Reply {
-	v, exists, err := tx.Get(args[1])
+	v, exists, err := tx.StringValue(args[1])
 	switch {
 	case err != nil:
 		return errs.FromStore(err)
 	case !exists:
 		return resp.Int(0)
 	case len(args) == 2:
-		return resp.Int(int64(onesIn(v, 0, 8*len(v))))
+		return resp.Int(int64(countOnes(v, 0, 8*v.Len())))
 	case len(args) == 3 || len(args) > 5:
 		return errs.Syntax
 	}
@@ -36,7 +36,7 @@ func bitCount(tx *store.Tx, args []string) resp.Reply {
 		return errs.Syntax
 	}
 	from, to := unit.span(start, end, v)
-	return resp.Int(int64(onesIn(v, from, to)))
+	return resp.Int(int64(countOnes(v, from, to)))
 }
 
 // bitPos checks a range only where the key has a string.
@@ -48,7 +48,7 @@ func bitPos(tx *store.Tx, args []string) resp.Reply {
 	if bit != 0 && bit != 1 {
 		return errBitSought
 	}
-	v, exists, err := tx.Get(args[1])
+	v, exists, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
 	}
@@ -60,7 +60,7 @@ func bitPos(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	}
 	from, to := unit.span(start, end, v)
-	at := firstBit(v, from, to, bit)
+	at := findBit(v, from, to, bit)
 	if at < 0 && bit == 0 && from < to && len(args) < 5 {
 		at = to // without an explicit end, zeros follow the string
 	}
@@ -112,13 +112,35 @@ func parseUnit(args []string) (bitUnit, bool) {
 }
 
 // span is the bits from <= i < to of v that an inclusive range means.
-func (u bitUnit) span(start, end int64, v string) (from, to int) {
-	size := 8 * len(v) / int(u)
+func (u bitUnit) span(start, end int64, v store.StringValue) (from, to int) {
+	size := 8 * v.Len() / int(u)
 	if end < -int64(size) {
 		end = 0 // before the first means the first, as in GETRANGE
 	}
 	from, to = handler.ClampRange(start, end, size)
 	return from * int(u), to * int(u)
+}
+
+// countOnes is onesIn for a stored string.
+func countOnes(v store.StringValue, from, to int) (n int) {
+	at := from - from%8
+	for chunk := range v.Chunks(from/8, (to+7)/8) {
+		n += onesIn(chunk, max(from-at, 0), min(to-at, 8*len(chunk)))
+		at += 8 * len(chunk)
+	}
+	return n
+}
+
+// findBit is firstBit for a stored string.
+func findBit(v store.StringValue, from, to int, bit int64) int {
+	at := from - from%8
+	for chunk := range v.Chunks(from/8, (to+7)/8) {
+		if i := firstBit(chunk, max(from-at, 0), min(to-at, 8*len(chunk)), bit); i >= 0 {
+			return at + i
+		}
+		at += 8 * len(chunk)
+	}
+	return -1
 }
 
 // onesIn counts the bits from <= i < to of v that are 1.

@@ -1,6 +1,8 @@
 package hyperloglog
 
 import (
+	"slices"
+
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -49,6 +51,9 @@ func pfAdd(tx *store.Tx, args []string) resp.Reply {
 	v, ok, refusal := sketchAt(tx, args[1])
 	if refusal.IsError() {
 		return refusal
+	}
+	if ok && !slices.ContainsFunc(args[2:], func(element string) bool { return hll.MayChange(v, element) }) {
+		return resp.Int(0)
 	}
 	sketch := hll.New()
 	if ok {

@@ -14,7 +14,7 @@ func getRange(tx *store.Tx, args []string) resp.Reply {
 	if !ok1 || !ok2 {
 		return errs.NotInteger
 	}
-	v, _, err := tx.Get(args[1])
+	v, _, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
 	}
@@ -23,11 +23,11 @@ func getRange(tx *store.Tx, args []string) resp.Reply {
 	}
 	// Unlike in a list's range, an end before the first byte means the first byte:
 	// GETRANGE key 0 -100 returns one byte of any string.
-	if size := int64(len(v)); end < -size {
+	if size := int64(v.Len()); end < -size {
 		end = 0
 	}
-	from, to := handler.ClampRange(start, end, len(v))
-	return resp.Bulk(v[from:to])
+	from, to := handler.ClampRange(start, end, v.Len())
+	return resp.Bulk(v.Slice(from, to))
 }
 
 func setRange(tx *store.Tx, args []string) resp.Reply {
@@ -38,21 +38,41 @@ func setRange(tx *store.Tx, args []string) resp.Reply {
 	if offset < 0 {
 		return errOffsetRange
 	}
-	v, _, err := tx.Get(args[1])
+	v, _, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
 	}
 	part := args[3]
 	if part == "" {
-		return resp.Int(int64(len(v)))
+		return resp.Int(int64(v.Len()))
 	}
 	if offset > handler.MaxString-int64(len(part)) {
 		return errStringSize
 	}
-	at := int(offset)
-	text, b := handler.ZeroExtend(args[1], v, at+len(part)) // what lies between is zero bytes
-	copy(b[at:], part)
-	tx.PutText(core.UnsafeString(text), len(args[1]))
+	size := max(v.Len(), int(offset)+len(part))
+	tx.PatchString(args[1], store.Patch{Offset: int(offset), Data: part})
 	core.Notify(tx, core.StringEvents, "setrange", args[1])
-	return resp.Int(int64(len(b)))
+	return resp.Int(int64(size))
+}
+
+func stringLength(tx *store.Tx, args []string) resp.Reply {
+	v, _, err := tx.StringValue(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return resp.Int(int64(v.Len()))
+}
+
+func appendValue(tx *store.Tx, args []string) resp.Reply {
+	v, _, err := tx.StringValue(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	size := v.Len() + len(args[2])
+	if size > handler.MaxString {
+		return errStringSize
+	}
+	tx.PatchString(args[1], store.Patch{Offset: v.Len(), Data: args[2]})
+	core.Notify(tx, core.StringEvents, "append", args[1])
+	return resp.Int(int64(size))
 }

@@ -1,0 +1,43 @@
+package queue
+
+import (
+	"strings"
+
+	"coordd/store"
+)
+
+// delayedTickets is the set of a queue's delayed items, cached with the hash of its hidden
+// items so that QUEUEINFO need not scan them.
+type delayedTickets map[string]struct{}
+
+// MemberChanged implements store.MemberIndex. A hash reports only removals.
+func (d delayedTickets) MemberChanged(ticket string) { delete(d, ticket) }
+
+// delayedIn returns the cached set, and rebuilds it if it was lost, as by a restore.
+func delayedIn(items *store.Hash) delayedTickets {
+	if items == nil {
+		return nil
+	}
+	if d, ok := items.Derived().(delayedTickets); ok {
+		return d
+	}
+	d := delayedTickets{}
+	items.Each(func(ticket, text string) bool {
+		if parseItem(text).delayed {
+			d[ticket] = struct{}{}
+		}
+		return true
+	})
+	items.Derive(d)
+	return d
+}
+
+// putItem stores a hidden item, without a deadline.
+func putItem(items *store.Hash, ticket string, i item) {
+	if d := delayedIn(items); i.delayed {
+		d[strings.Clone(ticket)] = struct{}{}
+	} else {
+		delete(d, ticket)
+	}
+	items.Set(ticket, i.encode())
+}
