@@ -20,6 +20,7 @@ type Collection interface {
 	ExpiringMembers
 	SetMark(m string, mark int64)
 	Marked() bool
+	Encoding() string
 	MemberDeadlines() int
 	// Weight returns the weight of a member, if it exists.
 	Weight(m string) (w float64, found bool)
@@ -36,7 +37,8 @@ type PoolState interface {
 	Give(t store.Ticket)
 	GiveBack(id uint64) (m string, ok bool)
 	Tickets() int
-	Loads() uint64
+	Rotation() string
+	SetRotation(v string)
 	Derived() any
 	Derive(v any)
 }

@@ -1,6 +1,7 @@
 package pick
 
 import (
+	"math"
 	"math/bits"
 
 	"coordd/commands/internal/core"
@@ -15,23 +16,29 @@ import (
 // All nodes and versions must agree, so the computation must never change. It uses
 // integers except for one division, which IEEE 754 rounds deterministically.
 func (p *pool) rendezvous(subject string) chooser {
-	seed := core.SplitMix64(hashName(subject))
-	waits := make([]float64, len(p.names))
-	for i, h := range p.hashes {
-		waits[i] = float64(minusLog2(core.SplitMix64(h^seed))) / p.weights[i]
-	}
+	seed := subjectSeed(subject)
 	return func(out []bool) int {
-		best := -1
-		for i, wait := range waits {
-			if out != nil && out[i] {
-				continue
-			}
-			if best < 0 || wait < waits[best] || wait == waits[best] && p.names[i] < p.names[best] {
-				best = i
-			}
-		}
-		return best
+		return p.lowestScore(seed, func(i int) bool { return out != nil && out[i] })
 	}
+}
+
+func subjectSeed(subject string) uint64 { return core.SplitMix64(hashName(subject)) }
+
+// lowestScore returns the winner among the members that are not skipped.
+func (p *pool) lowestScore(seed uint64, skip func(i int) bool) int {
+	best, lowest := -1, math.Inf(1)
+	for i, weight := range p.weights {
+		h := core.SplitMix64(p.hashes[i] ^ seed)
+		// -log2(x) > 1.44 * (1-x), which rules out most members with room for rounding.
+		if float64(int64(^h>>(64-logBits))) > lowest*weight || skip(i) {
+			continue
+		}
+		score := float64(minusLog2(h)) / weight
+		if best < 0 || score < lowest || score == lowest && p.names[i] < p.names[best] {
+			best, lowest = i, score
+		}
+	}
+	return best
 }
 
 // hashName is FNV-1a (Fowler, Noll, Vo), finished with the finalizer of

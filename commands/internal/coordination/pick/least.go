@@ -2,42 +2,38 @@ package pick
 
 import (
 	"math/bits"
-	"slices"
 
 	"coordd/store"
 )
 
-// loads caches the members' ticket counts. It is reloaded when they change
-// elsewhere, as when a ticket expires.
+// loads caches the members' ticket counts and virtual times.
 type loads struct {
-	seen    uint64 // store's count of changes when they were read
 	out     []int64
 	passes  []int64
 	strides []int64
-	at      map[string]int // index of a name
 }
 
-// current returns up-to-date loads.
+// current returns the loads, which are read on first use.
 func (p *pool) current() *loads {
-	l := p.loads
-	if l == nil {
+	if p.loads == nil {
 		n := len(p.names)
-		l = &loads{out: make([]int64, n), passes: make([]int64, n), strides: make([]int64, n), at: make(map[string]int, n)}
-		for i, m := range p.names {
-			l.strides[i] = min(strideUnit/p.shares[i], maxStride)
-			l.at[m] = i
+		p.loads = &loads{out: make([]int64, n), passes: make([]int64, n), strides: make([]int64, n)}
+		for i := range n {
+			p.readLoad(i)
 		}
-		p.loads = l
-	} else if l.seen == p.state.Loads() {
-		return l
 	}
-	for i, m := range p.names {
-		s := p.state.Standing(m)
-		l.out[i], l.passes[i] = s.Out, s.Pass
-	}
-	l.seen = p.state.Loads()
-	return l
+	return p.loads
 }
+
+// readLoad updates one member's load, if loads are cached.
+func (p *pool) readLoad(i int) {
+	if l := p.loads; l != nil {
+		s := p.state.Standing(p.names[i])
+		l.out[i], l.passes[i], l.strides[i] = s.Out, s.Pass, strideOf(p.shares[i])
+	}
+}
+
+func strideOf(share int64) int64 { return min(strideUnit/share, maxStride) }
 
 // leastLoaded chooses the member with the fewest tickets per weight. Ties, which are
 // common under light load, are broken by start-time fair queueing (Goyal, Vin, Cheng
@@ -90,20 +86,19 @@ func (p *pool) take(tx *store.Tx, i int, px int64) (id uint64) {
 	p.state.SetStanding(m, s)
 	id = tx.NextToken()
 	p.state.Give(store.Ticket{ID: id, Member: m, Deadline: tx.ExpiryIn(store.LeaseClock, px).At})
-	l.seen = p.state.Loads()
 	return id
 }
 
 // rewind sets the clock back to 0, and the turns of all members with it, long
 // before it would overflow.
 func (p *pool) rewind(clock int64) {
-	for _, m := range slices.Concat(p.names, p.drained) {
+	p.state.EachWeighted(func(m string, _ float64) {
 		s := p.state.Standing(m)
 		s.Pass = max(s.Pass-clock, 0)
 		p.state.SetStanding(m, s)
-		if i, here := p.loads.at[m]; here {
-			p.loads.passes[i] = s.Pass
-		}
+	})
+	for i := range p.names {
+		p.readLoad(i)
 	}
 	p.state.SetClock(0)
 }
@@ -114,20 +109,17 @@ func (p *pool) rewind(clock int64) {
 // including the new one. The limits exceed the outstanding tickets in total, so some
 // member always qualifies.
 func (p *pool) bounded(subject string, percent int64) chooser {
-	choose := p.rendezvous(subject)
-	full := make([]bool, len(p.names))
+	seed := subjectSeed(subject)
 	return func(out []bool) int {
-		l, tickets, total := p.current(), int64(1), int64(0)
-		for i := range p.names {
-			if full[i] = out != nil && out[i]; !full[i] {
-				tickets += l.out[i]
-				total += p.shares[i]
+		l, tickets, total := p.current(), int64(1), p.totalWithout(out)
+		for i, n := range l.out {
+			if out == nil || !out[i] {
+				tickets += n
 			}
 		}
-		for i, share := range p.shares {
-			full[i] = full[i] || l.out[i] >= loadLimit(percent*tickets, share, 100*total)
-		}
-		return choose(full)
+		return p.lowestScore(seed, func(i int) bool {
+			return out != nil && out[i] || l.out[i] >= loadLimit(percent*tickets, p.shares[i], 100*total)
+		})
 	}
 }
 

@@ -37,13 +37,11 @@ func pickDone(tx *store.Tx, args []string) resp.Reply {
 // releaseTicket releases a ticket and keeps cached loads valid.
 func releaseTicket(of handler.Collection, id uint64) bool {
 	p, _ := of.Derived().(*pool)
-	knew := p != nil && p.loads != nil && p.loads.seen == of.Loads()
 	m, ok := of.GiveBack(id)
-	if ok && knew {
-		if i, picked := p.loads.at[m]; picked {
+	if ok && p != nil && p.loads != nil {
+		if i := p.find(of, m); i >= 0 {
 			p.loads.out[i]--
 		}
-		p.loads.seen = of.Loads()
 	}
 	return ok
 }

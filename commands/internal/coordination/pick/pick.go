@@ -79,12 +79,23 @@ func (p *pool) pick(tx *store.Tx, o pickOptions, n int, out []bool) []resp.Reply
 	if n == 0 {
 		return nil
 	}
-	choose := p.chooser(tx, o)
+	var choose chooser
+	switch {
+	case o.rule != roundRobin:
+		choose = p.chooser(tx, o)
+	case tx.FeatureVersion() >= store.FeatureV2 && p.state.Len() > maxSmooth:
+		s := p.schedule()
+		defer s.save()
+		choose = s.chooser(n, out != nil)
+	default:
+		r := p.rotation()
+		defer func() { r.keep(out) }()
+		if choose = r.next; n > 1 && out == nil {
+			choose = r.together()
+		}
+	}
 	if n > 1 && out == nil {
 		out = make([]bool, len(p.names))
-		if o.rule == roundRobin {
-			choose = p.rotation().together()
-		}
 	}
 	picked := make([]resp.Reply, n)
 	for i := range picked {
@@ -98,36 +109,35 @@ func (p *pool) pick(tx *store.Tx, o pickOptions, n int, out []bool) []resp.Reply
 			out[at] = true
 		}
 	}
-	if o.rule == roundRobin {
-		p.rotation().keep(out)
-	}
 	return picked
 }
 
+// chooser is for every rule but round robin.
 func (p *pool) chooser(tx *store.Tx, o pickOptions) chooser {
-	switch o.rule {
-	case random:
-		return func(out []bool) int { return p.atRandom(tx, out) }
-	case least:
+	switch {
+	case o.rule == random:
+		return func(out []bool) int { return p.atShare(int64(tx.Intn(int(p.totalWithout(out)))), out) }
+	case o.rule == least:
 		return p.leastLoaded
-	case hashed:
-		if o.bound != 0 {
-			return p.bounded(o.subject, o.bound)
-		}
-		return p.rendezvous(o.subject)
+	case o.bound != 0:
+		return p.bounded(o.subject, o.bound)
 	}
-	return p.rotation().next
+	return p.rendezvous(o.subject)
 }
 
-// atRandom chooses by weight.
-func (p *pool) atRandom(tx *store.Tx, out []bool) int {
+// totalWithout sums the shares of the members that are not out.
+func (p *pool) totalWithout(out []bool) int64 {
 	total := p.total
 	for i := range out {
 		if out[i] {
 			total -= p.shares[i]
 		}
 	}
-	left := int64(tx.Intn(int(total)))
+	return total
+}
+
+// atShare returns the member at an offset into the shares of those that are not out.
+func (p *pool) atShare(left int64, out []bool) int {
 	for i, share := range p.shares {
 		if out != nil && out[i] {
 			continue

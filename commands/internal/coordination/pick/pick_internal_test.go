@@ -82,7 +82,8 @@ func TestRoundRobinStandingsStayBounded(t *testing.T) {
 }
 
 // noPoolState stands in for a collection that nobody else has picked from.
-type noPoolState struct{ handler.PoolState }
+type noPoolState struct{ handler.Collection }
 
+func (noPoolState) Len() int                           { return 0 }
 func (noPoolState) Standing(string) (s store.Standing) { return s }
 func (noPoolState) SetStanding(string, store.Standing) {}

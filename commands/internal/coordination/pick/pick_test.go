@@ -60,8 +60,7 @@ func (p *picker) plain() string {
 }
 
 // agree fails, if it looks, unless both nodes are in the same state. Now and then
-// the fresh one is restored from a snapshot. (To look at a node's hash freezes
-// it, and what it then changes it has to copy, without what was derived from it.)
+// the fresh one is restored from a snapshot.
 func (p *picker) agree(t *rapid.T) {
 	t.Helper()
 	switch rapid.SampledFrom([]string{"go on", "go on", "go on", "look", "restore"}).Draw(t, "node") {

@@ -3,17 +3,23 @@ package pick
 import (
 	"math"
 	"slices"
+	"sync"
 
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// pool is PICK's view of a set or sorted set. It is cached with the collection until
-// a member, weight or mark changes, so a pick scans a slice and does no lookups. A
+// pool is PICK's view of a set or sorted set. It is cached with the collection and
+// follows its changes (index.go), so a pick scans a slice and does no lookups. A
 // restored node rebuilds it and must make the same picks.
 type pool struct {
-	state handler.PoolState
+	state  handler.Collection
+	before func(a, b string) bool // see orderOf
+
+	mu      sync.Mutex // lets only the first of several concurrent views run catchUp
+	pending []string   // members changed since then
+	stale   bool       // the pool must be rebuilt
 
 	// Of the members that may be picked, in the collection's order.
 	names   []string
@@ -22,8 +28,8 @@ type pool struct {
 	total   int64     // of the shares
 	hashes  []uint64  // of the names
 
-	drained  []string // members whose weight is not > 0, or that are marked down
-	infinite bool     // a weight is +inf
+	shift    int      // a share is weight * 2^shift
+	infinite []string // members whose weight is +inf
 
 	turns *rotation // nil until the first round robin
 	loads *loads    // nil until the first pick with a ticket
@@ -40,33 +46,10 @@ func poolAt(tx *store.Tx, key string, changing bool) (*pool, resp.Reply) {
 		return &pool{}, resp.Reply{}
 	}
 	p := poolOf(of)
-	if p.infinite {
+	if len(p.infinite) > 0 {
 		return nil, errPickWeights
 	}
 	return p, resp.Reply{}
-}
-
-// poolOf is the pool that is kept with a collection, or a new one.
-func poolOf(of handler.Collection) *pool {
-	if p, ok := of.Derived().(*pool); ok {
-		return p
-	}
-	p := &pool{state: of}
-	of.EachWeighted(func(m string, weight float64) {
-		switch {
-		case weight > math.MaxFloat64:
-			p.infinite = true
-		case weight > 0 && of.Standing(m).Mark == 0:
-			p.names = append(p.names, m)
-			p.weights = append(p.weights, weight)
-			p.hashes = append(p.hashes, hashName(m))
-		default:
-			p.drained = append(p.drained, m)
-		}
-	})
-	p.scale()
-	of.Derive(p)
-	return p
 }
 
 // shareBits bounds the sum of a pool's shares. Credits need the bits above
@@ -79,21 +62,51 @@ const shareBits = 36
 // share.
 func (p *pool) scale() {
 	largest := 0.0
-	for _, w := range p.weights {
-		largest = max(largest, w)
+	if p.before != nil && len(p.weights) > 0 {
+		largest = p.weights[len(p.weights)-1]
+	} else if len(p.weights) > 0 {
+		largest = slices.Max(p.weights)
 	}
 	_, exponent := math.Frexp(largest)
-	sum := 0.0 // normalized to avoid overflow
-	for _, w := range p.weights {
-		sum += math.Ldexp(w, -exponent)
+	_, more := math.Frexp(scaledSum(p.weights, -exponent)) // normalized to avoid overflow
+	shift := shareBits - exponent - more
+	if p.shares == nil {
+		p.shares = make([]int64, len(p.weights))
+	} else if shift == p.shift {
+		return
 	}
-	_, more := math.Frexp(sum)
-	p.shares = make([]int64, len(p.weights))
-	p.total = 0
+	p.shift, p.total = shift, 0
+	var share, stride int64
 	for i, w := range p.weights {
-		p.shares[i] = max(1, int64(math.Round(math.Ldexp(w, shareBits-exponent-more))))
-		p.total += p.shares[i]
+		if i == 0 || w != p.weights[i-1] {
+			share = shareOf(w, shift)
+			stride = strideOf(share)
+		}
+		p.shares[i] = share
+		p.total += share
+		if p.loads != nil {
+			p.loads.strides[i] = stride
+		}
 	}
+}
+
+// scaledSum adds up weight * 2^exponent, in order.
+func scaledSum(weights []float64, exponent int) (sum float64) {
+	factor := math.Ldexp(1, exponent)
+	if math.IsInf(factor, 0) {
+		for _, w := range weights {
+			sum += math.Ldexp(w, exponent)
+		}
+		return sum
+	}
+	for _, w := range weights {
+		sum += float64(w * factor) // the conversion prevents a fused multiply-add
+	}
+	return sum
+}
+
+func shareOf(weight float64, shift int) int64 {
+	return max(1, int64(math.Round(math.Ldexp(weight, shift))))
 }
 
 // isEven reports whether all weights are equal.
@@ -104,15 +117,9 @@ func (p *pool) isEven() bool {
 // without marks the excluded members (nil if none) and counts the others.
 func (p *pool) without(excluded []string) (out []bool, able int) {
 	able = len(p.names)
-	if len(excluded) == 0 {
-		return nil, able
-	}
-	named := make(map[string]bool, len(excluded))
 	for _, m := range excluded {
-		named[m] = true
-	}
-	for i, m := range p.names {
-		if !named[m] {
+		i := p.find(p.state, m)
+		if i < 0 || out != nil && out[i] {
 			continue
 		}
 		if out == nil {

@@ -66,16 +66,23 @@ func (p *pool) rotation() *rotation {
 	r.turn = -sum / p.total
 	if !same || r.turn*p.total != -sum || r.turn < 0 || r.turn >= r.every {
 		r.turn = 0
-		for _, m := range p.drained {
-			if s := p.state.Standing(m); s.Credit != 0 {
-				s.Credit = 0
-				p.state.SetStanding(m, s)
-			}
+		if p.state.Len() > n {
+			p.clearDrained()
 		}
 		r.settle()
 	}
 	p.turns = r
 	return r
+}
+
+// clearDrained drops the credits of members that are out of rotation.
+func (p *pool) clearDrained() {
+	p.state.EachWeighted(func(m string, weight float64) {
+		if s := p.state.Standing(m); s.Credit != 0 && !p.eligible(m, weight) {
+			s.Credit = 0
+			p.state.SetStanding(m, s)
+		}
+	})
 }
 
 // mark is a fingerprint of the members and weights. On a collision, about once in
