@@ -8,15 +8,19 @@ import (
 // partMax is the number of items in a part of a seq.
 const partMax = 128
 
+// blockParts is the number of parts that a search by rank skips at once.
+const blockParts = 64
+
 // seq is a sequence in parts of at most partMax items: the elements of a list,
-// the ranks of a sorted set. Ends are O(1); a rank costs a walk over the table
-// of parts (8000 rows for a million items, some microseconds), a copy costs that
-// table. How items are spread over parts depends on history, and nothing that
+// the ranks of a sorted set. Ends are O(1); a rank costs a walk over the blocks
+// (about 120 for a million items) and the parts of one, a copy costs the table of
+// parts. How items are spread over parts depends on history, and nothing that
 // can be observed depends on it. The zero value is empty.
 type seq[T any] struct {
-	parts []part[T] // none is empty
-	n     int
-	own   *token
+	parts  []part[T] // none is empty
+	blocks []int     // item counts of each full run of blockParts parts
+	n      int
+	own    *token
 }
 
 // part is changed only by the seq with the same token.
@@ -31,40 +35,43 @@ type place struct{ part, off int }
 
 // clone copies the table: from now on neither may change the parts that exist.
 func (q *seq[T]) clone() seq[T] {
-	c := seq[T]{parts: slices.Clone(q.parts), n: q.n, own: new(token)}
+	c := seq[T]{parts: slices.Clone(q.parts), blocks: slices.Clone(q.blocks), n: q.n, own: new(token)}
 	q.own = new(token)
 	return c
 }
 
-// place finds an index in [0, n], walking from the nearer end.
+// place finds an index in [0, n].
 func (q *seq[T]) place(i int) place {
-	if i <= q.n/2 {
-		for p := range q.parts {
-			if size := len(q.parts[p].items); i < size {
-				return place{p, i}
-			} else {
-				i -= size
-			}
-		}
-		return place{}
+	if end := q.end(); q.n-i <= end.off {
+		return place{end.part, end.off - (q.n - i)}
 	}
-	back := q.n - i
-	for p := len(q.parts) - 1; ; p-- {
-		size := len(q.parts[p].items)
-		if back <= size {
-			return place{p, size - back}
+	p := 0
+	for _, size := range q.blocks {
+		if i < size {
+			break
 		}
-		back -= size
+		i, p = i-size, p+blockParts
 	}
+	for ; i >= len(q.parts[p].items); p++ {
+		i -= len(q.parts[p].items)
+	}
+	return place{p, i}
 }
 
 // index is the inverse of place.
 func (q *seq[T]) index(at place) int {
-	i := at.off
-	for p := range at.part {
-		i += len(q.parts[p].items)
+	i, block := at.off, at.part/blockParts
+	for _, size := range q.blocks[:block] {
+		i += size
 	}
-	return i
+	return i + itemsIn(q.parts[block*blockParts:at.part])
+}
+
+func itemsIn[T any](parts []part[T]) (n int) {
+	for p := range parts {
+		n += len(parts[p].items)
+	}
+	return n
 }
 
 func (q *seq[T]) at(i int) T {

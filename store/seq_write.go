@@ -24,7 +24,23 @@ func (q *seq[T]) insert(at place, v T) {
 	at = q.makeRoom(at)
 	pt := q.mutable(at.part)
 	pt.items = slices.Insert(pt.items, at.off, v)
-	q.n++
+	q.resized(at.part, 1)
+}
+
+// resized accounts for items added to or removed from a part.
+func (q *seq[T]) resized(p, by int) {
+	q.n += by
+	if b := p / blockParts; b < len(q.blocks) {
+		q.blocks[b] += by
+	}
+}
+
+// recount rebuilds the blocks after parts from p on were added, removed or moved.
+func (q *seq[T]) recount(p int) {
+	q.blocks = q.blocks[:p/blockParts]
+	for p -= p % blockParts; p+blockParts <= len(q.parts); p += blockParts {
+		q.blocks = append(q.blocks, itemsIn(q.parts[p:p+blockParts]))
+	}
 }
 
 // makeRoom sees to it that the part of a place can take one more item, and
@@ -37,17 +53,26 @@ func (q *seq[T]) makeRoom(at place) place {
 	case len(q.parts[at.part].items) < partMax:
 	case at.off == partMax && at.part == len(q.parts)-1:
 		q.addPart(at.part+1, nil)
+		q.recount(at.part)
 		return place{at.part + 1, 0}
-	case at.off == 0 && at.part == 0:
-		q.addPart(0, nil)
+	case at == place{} && len(q.parts) > 1 && len(q.parts[1].items) < partMax:
+		first, second := q.mutable(0), q.mutable(1)
+		cut := len(second.items) // what lies behind it fills the second part
+		second.items = slices.Insert(second.items, 0, first.items[cut:]...)
+		first.items = slices.Delete(first.items, cut, partMax)
 	default:
 		left := q.mutable(at.part)
-		half := partMax / 2
-		q.addPart(at.part+1, left.items[half:])
+		cut := partMax / 2
+		if at == (place{}) {
+			// Not 0, or alternating pushes and pops would shift the whole table each time.
+			cut = partMax / 16
+		}
+		q.addPart(at.part+1, left.items[cut:])
 		left = &q.parts[at.part] // the table may have moved
-		left.items = slices.Delete(left.items, half, partMax)
-		if at.off > half {
-			return place{at.part + 1, at.off - half}
+		left.items = slices.Delete(left.items, cut, partMax)
+		q.recount(at.part)
+		if at.off > cut {
+			return place{at.part + 1, at.off - cut}
 		}
 	}
 	return at
@@ -65,9 +90,10 @@ func (q *seq[T]) remove(at place) T {
 	pt := q.mutable(at.part)
 	v := pt.items[at.off]
 	pt.items = slices.Delete(pt.items, at.off, at.off+1)
-	q.n--
+	q.resized(at.part, -1)
 	if len(pt.items) == 0 {
 		q.parts = slices.Delete(q.parts, at.part, at.part+1)
+		q.recount(at.part)
 		return v
 	}
 	first := max(0, at.part-1)
@@ -77,6 +103,7 @@ func (q *seq[T]) remove(at place) T {
 			pt := q.mutable(p)
 			pt.items = append(pt.items, next...)
 			q.parts = slices.Delete(q.parts, p+1, p+2)
+			q.recount(p)
 			break
 		}
 	}
@@ -86,7 +113,7 @@ func (q *seq[T]) remove(at place) T {
 // keep drops everything but [from, to).
 func (q *seq[T]) keep(from, to int) {
 	if from >= to {
-		q.parts, q.n = nil, 0
+		q.parts, q.blocks, q.n = nil, nil, 0
 		return
 	}
 	first, last := q.place(from), q.place(to-1)
@@ -96,5 +123,11 @@ func (q *seq[T]) keep(from, to int) {
 	start.items = slices.Delete(start.items, 0, first.off)
 	q.parts = slices.Delete(q.parts, last.part+1, len(q.parts))
 	q.parts = slices.Delete(q.parts, 0, first.part)
+	if first.part > 0 {
+		q.recount(0)
+	} else {
+		q.resized(0, -first.off)
+		q.recount(last.part)
+	}
 	q.n = to - from
 }

@@ -11,16 +11,38 @@ func denseAt[S string | []byte](r S, register int) byte {
 	return byte(v & (1<<valueBits - 1))
 }
 
-// addDense counts dense registers, four in every three bytes.
-func (h *histogram) addDense(r string) {
+// unpack returns the four registers in three bytes.
+func unpack(x, y, z byte) (a, b, c, d byte) {
 	const mask = 1<<valueBits - 1
+	return x & mask, (x>>6 | y<<2) & mask, (y>>4 | z<<4) & mask, z >> 2
+}
+
+func (m *Max) mergeDense(r string) {
+	for v := m.values[:]; len(r) >= 3 && len(v) >= 4; r, v = r[3:], v[4:] {
+		a, b, c, d := unpack(r[0], r[1], r[2])
+		v[0], v[1], v[2], v[3] = higher(v[0], a), higher(v[1], b), higher(v[2], c), higher(v[3], d)
+	}
+}
+
+func (m *Max) raiseDense(r []byte) {
+	for v := m.values[:]; len(r) >= 3 && len(v) >= 4; r, v = r[3:], v[4:] {
+		a, b, c, d := unpack(r[0], r[1], r[2])
+		a, b, c, d = higher(v[0], a), higher(v[1], b), higher(v[2], c), higher(v[3], d)
+		r[0], r[1], r[2] = a|b<<6, b>>2|c<<4, c>>4|d<<2
+	}
+}
+
+// higher is max without a branch: amd64 has no conditional move for bytes.
+func higher(a, b byte) byte { return byte(max(uint32(a), uint32(b))) }
+
+func (h *histogram) addDense(r string) {
 	var lanes [4]histogram // equal neighbours would otherwise wait for one counter
 	for ; len(r) >= 3; r = r[3:] {
-		v := uint(r[0]) | uint(r[1])<<8 | uint(r[2])<<16
-		lanes[0][v&mask]++
-		lanes[1][v>>valueBits&mask]++
-		lanes[2][v>>(2*valueBits)&mask]++
-		lanes[3][v>>(3*valueBits)&mask]++
+		a, b, c, d := unpack(r[0], r[1], r[2])
+		lanes[0][a]++
+		lanes[1][b]++
+		lanes[2][c]++
+		lanes[3][d]++
 	}
 	for value := range h {
 		h[value] += lanes[0][value] + lanes[1][value] + lanes[2][value] + lanes[3][value]

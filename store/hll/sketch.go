@@ -72,16 +72,6 @@ func (s *Sketch) Add(element string) (changed bool, err error) {
 	return s.raise(int(h&(registers-1)), rank(h>>registerBits))
 }
 
-// MayChange reports whether adding an element could change a HyperLogLog, without
-// copying it. It is exact for the dense encoding, and always true for the sparse one.
-func MayChange(v, element string) bool {
-	if !IsDense(v) {
-		return true
-	}
-	h := hash(element)
-	return denseAt(v[headerSize:], int(h&(registers-1))) < rank(h>>registerBits)
-}
-
 // raise makes a register at least so high.
 func (s *Sketch) raise(register int, value byte) (changed bool, err error) {
 	if !s.isDense() {
@@ -132,7 +122,11 @@ type Max struct {
 
 // Merge takes in the registers of one that Is.
 func (m *Max) Merge(v string) error {
-	m.dense = m.dense || IsDense(v)
+	if IsDense(v) {
+		m.dense = true
+		m.mergeDense(v[headerSize:])
+		return nil
+	}
 	at := 0
 	return eachRun(v, func(value byte, times int) {
 		for range times {
@@ -149,6 +143,11 @@ func (m *Max) Into(s *Sketch) error {
 		if err := s.Expand(); err != nil {
 			return err
 		}
+	}
+	if s.isDense() {
+		m.raiseDense(s.b[headerSize:])
+		s.Outdate()
+		return nil
 	}
 	for register, value := range m.values {
 		if value == 0 {

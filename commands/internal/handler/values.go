@@ -7,15 +7,6 @@ import (
 	"coordd/store"
 )
 
-// ZeroExtend returns a copy of a key's value, padded with zero bytes, and the buffer
-// for PutText that ends with it.
-func ZeroExtend(key, v string, size int) (text, value []byte) {
-	text = make([]byte, len(key)+max(len(v), size))
-	value = text[copy(text, key):]
-	copy(value, v)
-	return text, value
-}
-
 // DeleteKey deletes a key and reports whether it was there.
 func DeleteKey(tx *store.Tx, key string) bool {
 	if !tx.Delete(key) {

@@ -148,11 +148,9 @@ func (p *pool) find(of handler.Collection, m string) int {
 
 // scanFor is find for a member whose cached weight is unknown.
 func (p *pool) scanFor(m string) int {
-	hash := hashName(m)
-	for i, h := range p.hashes {
-		if h == hash && p.names[i] == m {
-			return i
-		}
+	i := slices.Index(p.hashes, hashName(m))
+	if i >= 0 && p.names[i] != m { // a hash collision
+		return slices.Index(p.names, m)
 	}
-	return -1
+	return i
 }

@@ -42,12 +42,17 @@ func strideOf(share int64) int64 { return min(strideUnit/share, maxStride) }
 // to the pool's clock, the time of the last pick, so missed turns do not accumulate.
 func (p *pool) leastLoaded(out []bool) int {
 	l, clock := p.current(), p.state.Clock()
+	n := len(p.weights)
+	tickets, passes, strides := l.out[:n], l.passes[:n], l.strides[:n]
 	best, load, first := -1, 0.0, int64(0)
 	for i, weight := range p.weights {
 		if out != nil && out[i] {
 			continue
 		}
-		ratio, turn := float64(l.out[i])/weight, l.turn(i, clock)
+		ratio, turn := 0.0, max(passes[i]+strides[i], clock)
+		if tickets[i] != 0 {
+			ratio = float64(tickets[i]) / weight
+		}
 		if best < 0 || ratio < load || ratio == load && turn < first {
 			best, load, first = i, ratio, turn
 		}

@@ -61,11 +61,15 @@ const shareBits = 36
 // weights keep exact proportions up to a sum of 2^35. A negligible weight gets one
 // share.
 func (p *pool) scale() {
+	// Each share is off by at most 1, so a total well within range proves the shift right.
+	if margin := 2 * int64(len(p.weights)); p.total > 1<<(shareBits-1)+margin && p.total < 1<<shareBits-margin {
+		return
+	}
 	largest := 0.0
-	if p.before != nil && len(p.weights) > 0 {
-		largest = p.weights[len(p.weights)-1]
-	} else if len(p.weights) > 0 {
-		largest = slices.Max(p.weights)
+	for _, w := range p.weights {
+		if w > largest {
+			largest = w
+		}
 	}
 	_, exponent := math.Frexp(largest)
 	_, more := math.Frexp(scaledSum(p.weights, -exponent)) // normalized to avoid overflow
@@ -105,8 +109,9 @@ func scaledSum(weights []float64, exponent int) (sum float64) {
 	return sum
 }
 
+// shareOf saturates for a new weight that is too large for the shift, until scale runs.
 func shareOf(weight float64, shift int) int64 {
-	return max(1, int64(math.Round(math.Ldexp(weight, shift))))
+	return max(1, int64(math.Round(min(math.Ldexp(weight, shift), 2<<shareBits))))
 }
 
 // isEven reports whether all weights are equal.

@@ -111,11 +111,8 @@ func (s *schedule) wait(i int) uint64 {
 // over are deferred.
 func (s *schedule) next(out []bool) int {
 	p, best, soonest := s.pool, -1, uint64(math.MaxUint64)
-	for i, hash := range p.hashes {
-		share := uint64(p.shares[i])
-		left := hash - s.time*share
-		// Rule out most members without dividing.
-		if high, low := bits.Mul64(soonest, share); high == 0 && left > low && left-low >= share || out != nil && out[i] {
+	for i := 0; i < len(p.names); i = s.nextWithin(soonest, i+1) {
+		if out != nil && out[i] {
 			continue
 		}
 		if wait := s.wait(i); best < 0 || wait < soonest || wait == soonest && p.names[i] < p.names[best] {
@@ -130,6 +127,18 @@ func (s *schedule) next(out []bool) int {
 	}
 	s.time, s.last = s.time+soonest, p.names[best]
 	return best
+}
+
+// nextWithin skips, without dividing, the members from i on whose wait exceeds a limit.
+func (s *schedule) nextWithin(limit uint64, i int) int {
+	hashes, shares, time := s.pool.hashes, s.pool.shares, s.time
+	for ; i < len(hashes) && limit < math.MaxUint64; i++ {
+		share := uint64(shares[i])
+		if high, low := bits.Mul64(limit+1, share); high != 0 || hashes[i]-time*share < low {
+			break
+		}
+	}
+	return i
 }
 
 // together is for a command that picks several distinct members. It serves deferred turns first.

@@ -1,8 +1,6 @@
 package hyperloglog
 
 import (
-	"slices"
-
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -48,12 +46,31 @@ func sketchAt(tx *store.Tx, key string) (v string, ok bool, refusal resp.Reply) 
 }
 
 func pfAdd(tx *store.Tx, args []string) resp.Reply {
+	v, _, err := tx.StringValue(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	edits, ok := hll.DenseEdits(v, args[2:])
+	switch {
+	case !ok:
+		return addToCopy(tx, args)
+	case len(edits) == 0:
+		return resp.Int(0)
+	}
+	patches := make([]store.Patch, len(edits))
+	for i, e := range edits {
+		patches[i] = store.Patch{Offset: e.Offset, Data: string(e.Bytes[:])}
+	}
+	tx.PatchString(args[1], patches...)
+	core.Notify(tx, core.StringEvents, "pfadd", args[1])
+	return resp.Int(1)
+}
+
+// addToCopy is PFADD for any encoding and number of elements.
+func addToCopy(tx *store.Tx, args []string) resp.Reply {
 	v, ok, refusal := sketchAt(tx, args[1])
 	if refusal.IsError() {
 		return refusal
-	}
-	if ok && !slices.ContainsFunc(args[2:], func(element string) bool { return hll.MayChange(v, element) }) {
-		return resp.Int(0)
 	}
 	sketch := hll.New()
 	if ok {

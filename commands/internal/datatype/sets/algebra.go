@@ -158,18 +158,29 @@ func union(sets []*store.Set) []string {
 }
 
 func difference(sets []*store.Set) []string {
+	var large []*store.Set
+	merged := map[string]bool{}
+	for _, s := range sets[1:] {
+		if WorthMerging(s.Len(), sets[0].Len()) {
+			s.Each(func(m string) bool { merged[m] = true; return true })
+		} else {
+			large = append(large, s)
+		}
+	}
 	var result []string
 	sets[0].Each(func(m string) bool {
-		for _, s := range sets[1:] {
-			if s.Has(m) {
-				return true
-			}
+		if !merged[m] && !slices.ContainsFunc(large, func(s *store.Set) bool { return s.Has(m) }) {
+			result = append(result, m)
 		}
-		result = append(result, m)
 		return true
 	})
 	return result
 }
+
+// WorthMerging reports whether a difference should copy a subtracted set into a common
+// table, instead of looking each member of the first set up in it. This keeps the cost
+// linear in the total size when many small sets are subtracted from a large one.
+func WorthMerging(size, firstSize int) bool { return size < firstSize/4 }
 
 // subtracts reports whether Redis's SDIFFSTORE copies the first set and takes the
 // others' members out of it, where it would cost more to look up each member of the

@@ -55,7 +55,7 @@ func setRange(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(int64(size))
 }
 
-func stringLength(tx *store.Tx, args []string) resp.Reply {
+func strLen(tx *store.Tx, args []string) resp.Reply {
 	v, _, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
@@ -63,7 +63,7 @@ func stringLength(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(int64(v.Len()))
 }
 
-func appendValue(tx *store.Tx, args []string) resp.Reply {
+func appendString(tx *store.Tx, args []string) resp.Reply {
 	v, _, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)

@@ -178,29 +178,6 @@ func getSet(tx *store.Tx, args []string) resp.Reply {
 	return handler.BulkOrNull(v, ok)
 }
 
-func strLen(tx *store.Tx, args []string) resp.Reply {
-	v, _, err := tx.Get(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
-	return resp.Int(int64(len(v)))
-}
-
-func appendString(tx *store.Tx, args []string) resp.Reply {
-	v, _, err := tx.Get(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
-	if len(v)+len(args[2]) > handler.MaxString {
-		return errStringSize
-	}
-	text, b := handler.ZeroExtend(args[1], v, len(v)+len(args[2]))
-	copy(b[len(v):], args[2])
-	tx.PutText(core.UnsafeString(text), len(args[1]))
-	core.Notify(tx, core.StringEvents, "append", args[1])
-	return resp.Int(int64(len(v) + len(args[2])))
-}
-
 // mget replies null for keys of other types.
 func mget(tx *store.Tx, args []string) resp.Reply {
 	values := make([]resp.Reply, len(args)-1)
