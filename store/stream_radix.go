@@ -9,12 +9,28 @@ func (s *Stream) RadixTree() (keys, nodes int) {
 	if s == nil || len(s.nodes) == 0 {
 		return 0, 1
 	}
+	last := s.nodes[len(s.nodes)-1]
+	if v := s.derived.Load(); v != nil {
+		if c := (*v).(radixCount); c.last == last && c.keys == len(s.nodes) {
+			return c.keys, c.nodes
+		}
+	}
 	ids := make([][16]byte, len(s.nodes))
 	for i, n := range s.nodes {
 		binary.BigEndian.PutUint64(ids[i][:], n.first.Millis)
 		binary.BigEndian.PutUint64(ids[i][8:], n.first.Seq)
 	}
-	return len(ids), radixNodes(ids, 0)
+	nodes = radixNodes(ids, 0)
+	var count any = radixCount{last, len(ids), nodes}
+	s.derived.Store(&count)
+	return len(ids), nodes
+}
+
+// radixCount caches RadixTree. Nodes are added only at the end, so it is valid while the
+// last node and the number of nodes are the same.
+type radixCount struct {
+	last        *streamNode
+	keys, nodes int
 }
 
 // radixNodes counts the nodes below which are the sorted ids, all of which have

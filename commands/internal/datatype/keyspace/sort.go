@@ -32,7 +32,7 @@ func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	elems, t, ok := sortable(tx, args[1])
+	elems, t, ok := o.sortable(tx, args[1])
 	if !ok {
 		return errs.WrongType
 	}
@@ -43,13 +43,15 @@ func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
 		o.unsorted, o.by, o.alpha = false, sortPattern{}, true // the stored result must not depend on set order
 	}
 	if o.unsorted {
-		if o.descending && t != store.SetType {
+		if t == store.SetType {
+			from, to := o.window(len(elems))
+			elems = elems[from:to]
+		} else if o.descending {
 			slices.Reverse(elems)
 		}
 	} else if elems, ok = o.sort(tx, elems); !ok {
 		return errSortScores
 	}
-	elems = o.within(elems)
 	if len(o.get) > 1 && len(elems) > maxSortValues/len(o.get) {
 		return errs.SortValues
 	}
@@ -59,8 +61,9 @@ func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
 	return resp.Array(o.output(tx, elems)...)
 }
 
-// sortable is what a key holds that can be sorted, in its own order.
-func sortable(tx *store.Tx, key string) (elems []string, t store.Type, ok bool) {
+// sortable is what a key holds that can be sorted, in its own order. Of a list or sorted
+// set that stays unsorted, it is only the part within LIMIT.
+func (o *sortOptions) sortable(tx *store.Tx, key string) (elems []string, t store.Type, ok bool) {
 	keep := func(v string) bool {
 		elems = append(elems, v)
 		return true
@@ -69,13 +72,15 @@ func sortable(tx *store.Tx, key string) (elems []string, t store.Type, ok bool) 
 	switch t {
 	case store.ListType:
 		l, _ := tx.List(key)
-		l.Range(0, l.Len(), keep)
+		from, to := o.needed(l.Len())
+		l.Range(from, to, keep)
 	case store.SetType:
 		s, _ := tx.SetOf(key)
 		s.Each(keep)
 	case store.ZSetType:
 		z, _ := tx.ZSet(key)
-		z.Range(0, z.Len(), func(m string, _ float64) bool { return keep(m) })
+		from, to := o.needed(z.Len())
+		z.Range(from, to, func(m string, _ float64) bool { return keep(m) })
 	case store.NoneType:
 	default:
 		return nil, t, false
@@ -85,20 +90,21 @@ func sortable(tx *store.Tx, key string) (elems []string, t store.Type, ok bool) 
 
 // weighted is an element with what it is sorted by.
 type weighted struct {
-	elem   string
-	text   string
-	known  bool // there is a text
-	number float64
+	elem     string
+	text     string
+	known    bool // there is a text
+	number   float64
+	position int // in the input; breaks ties
 }
 
-// sort puts elements into order; false if one of them should have been a
+// sort returns the elements within LIMIT, in order; false if one of them should have been a
 // number.
 func (o *sortOptions) sort(tx *store.Tx, elems []string) ([]string, bool) {
 	const atOnce = 32 // bytes that are compared in a step
 	size := 0
 	all := make([]weighted, len(elems))
 	for i, elem := range elems {
-		w := weighted{elem: elem, text: elem, known: true}
+		w := weighted{elem: elem, text: elem, known: true, position: i}
 		if o.by.given {
 			w.text, w.known = o.by.lookup(tx, elem)
 		}
@@ -112,17 +118,37 @@ func (o *sortOptions) sort(tx *store.Tx, elems []string) ([]string, bool) {
 		size += len(elem) + len(w.text)
 	}
 	tx.Toil().Steps += size * bits.Len(uint(len(all))) / atOnce
-	slices.SortStableFunc(all, func(a, b weighted) int {
+	from, to := o.window(len(all))
+	all = smallest(all, to, func(a, b weighted) int {
 		order := o.compare(a, b)
 		if o.descending {
-			return -order
+			order = -order
 		}
-		return order
+		return cmp.Or(order, a.position-b.position)
 	})
 	for i := range all {
 		elems[i] = all[i].elem
 	}
-	return elems, true
+	return elems[from:to], true
+}
+
+// smallest returns the k smallest items in order, in O(n log k). It overwrites all.
+func smallest(all []weighted, k int, compare func(a, b weighted) int) []weighted {
+	if k == 0 {
+		return nil
+	}
+	kept, cut := all[:0], false
+	for _, w := range all {
+		if cut && compare(w, kept[k-1]) > 0 {
+			continue
+		}
+		if kept = append(kept, w); len(kept) == 2*k {
+			slices.SortFunc(kept, compare)
+			kept, cut = kept[:k], true
+		}
+	}
+	slices.SortFunc(kept, compare)
+	return kept[:k]
 }
 
 // compare orders strings bytewise, as in the C locale, with missing values first.
@@ -147,15 +173,26 @@ func sortNumber(text string) (float64, bool) {
 	return handler.ParseFloat(strings.TrimLeft(text, " \t\n\v\f\r"))
 }
 
-// within cuts the elements down to LIMIT.
-func (o *sortOptions) within(elems []string) []string {
-	size := int64(len(elems))
+// needed returns the ranks to read from an ordered collection of n elements.
+func (o *sortOptions) needed(n int) (from, to int) {
+	if !o.unsorted {
+		return 0, n
+	}
+	if from, to = o.window(n); o.descending {
+		return n - to, n - from
+	}
+	return from, to
+}
+
+// window returns the part of n results that LIMIT selects.
+func (o *sortOptions) window(n int) (from, to int) {
+	size := int64(n)
 	start := min(max(o.offset, 0), size)
 	left := size - start
 	if o.count >= 0 {
 		left = min(left, o.count)
 	}
-	return elems[start : start+left]
+	return int(start), int(start + left)
 }
 
 // output is the elements, or what GET makes of each.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/datatype/sets"
 	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
@@ -151,9 +152,21 @@ func (o zcombineOptions) eachInAll(f func(at Scored) bool) {
 }
 
 func zsubtract(o zcombineOptions) []Scored {
+	var large []zsource
+	merged := map[string]bool{}
+	for _, src := range o.sources[1:] {
+		if sets.WorthMerging(src.len(), o.sources[0].len()) {
+			src.each(func(m string, _ float64) bool { merged[m] = true; return true })
+		} else {
+			large = append(large, src)
+		}
+	}
 	var members []Scored
 	o.sources[0].each(func(m string, score float64) bool {
-		for _, src := range o.sources[1:] {
+		if merged[m] {
+			return true
+		}
+		for _, src := range large {
 			if _, ok := src.score(m); ok {
 				return true
 			}
