@@ -168,9 +168,21 @@ func (tx *Tx) Rename(from, to string) {
 	if e == nil || from == to {
 		return
 	}
-	moved := e.asPaged(tx.s.epoch).copyAs(to, tx.s.epoch)
+	moved := e.moveAs(to, tx.s.epoch)
 	tx.drop(tx.db, pos, e)
 	tx.replace(to, moved)
+}
+
+// moveAs is copyAs for an entry that is dropped next. It reuses the value, unless the
+// running command or the expiry index knows it under the old key.
+func (e *entry) moveAs(key string, epoch uint32) entry {
+	e = e.asPaged(epoch)
+	if e.obj == nil || e.obj.open || e.obj.notes != nil {
+		return e.copyAs(key, epoch)
+	}
+	moved := *e
+	moved.text, moved.keyLen = join(key, ""), uint32(len(key))
+	return moved
 }
 
 // CopyTo copies a key with its deadline to a key of dst's database (dst is tx or

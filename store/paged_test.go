@@ -39,7 +39,7 @@ func TestPatchStringMatchesPut(t *testing.T) {
 				tx.Rename("k", "other")
 				tx.CopyTo(tx, "other", "k")
 			case 49:
-				want = want[:len(want)/4]
+				want = want[:min(len(want), 9000)]
 				tx.Set("k", string(want))
 			}
 			tx.Done()
