@@ -7,7 +7,7 @@ import (
 
 // BenchmarkSmallCollections accesses one hot key, and more keys than stay decoded.
 func BenchmarkSmallCollections(b *testing.B) {
-	names := keysOf16(32)
+	names := keysOf16(compactMaxElements)
 	lock := func(tx *Tx, key, _ string) {
 		tx.Lock(key)
 		l, _ := tx.MakeLock(key)
@@ -20,7 +20,11 @@ func BenchmarkSmallCollections(b *testing.B) {
 		name      string
 		elements  int
 		fill, run func(tx *Tx, key, m string)
-	}{{"HGET", 5, hset, hget}, {"HSET", 5, hset, hset}, {"HGET", 16, hset, hget}, {"HSET", 16, hset, hset}, {"HGET", 32, hset, hget}, {"HSET", 32, hset, hset}, {"LOCK", 1, lock, lock}} {
+	}{
+		{"HGET", 5, hset, hget}, {"HGET", compactMaxElements, hset, hget},
+		{"HSET", 5, hset, hset}, {"HSET", compactMaxElements, hset, hset},
+		{"LOCK", 1, lock, lock},
+	} {
 		for _, n := range []int{1, 100_000} {
 			b.Run(fmt.Sprintf("%s/elements=%d/keys=%d", c.name, c.elements, n), func(b *testing.B) {
 				s, keys := New(testSlot), keysOf16(n)

@@ -18,7 +18,7 @@ import (
 // Lists, sets and hashes use the same bytes as in a snapshot. The limits bound the work
 // that a command spends on decoding.
 const (
-	compactMaxElements = 32
+	compactMaxElements = 16
 	compactMaxBytes    = 1024 // including the key
 )
 

@@ -20,6 +20,12 @@
 //  3. Strings that are given may alias a buffer that is reused after the call;
 //     strings that are returned are immutable and may be kept.
 //
+// # Compact entries
+//
+// An idle collection of at most 16 elements and 1 KB, or a lock with one holder, is
+// serialized into the allocation of its key (compact.go). Collections with member
+// deadlines or PICK state are not. The form is invisible to callers and snapshots.
+//
 // # Copy on write
 //
 // Freeze copies nothing: it hands out the roots. Whatever existed at that time
