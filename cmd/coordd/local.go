@@ -184,7 +184,7 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	}
 	watch.lost = func(name string) bool { _, lost := supervisor.lost.Load(name); return lost }
 
-	roles, err := supervisor.during(ctx, o.readyWithin, watch.awaitReady)
+	roles, err := supervisor.during(ctx, o.readyWithin, watch.awaitMasters)
 	if ctx.Err() != nil {
 		return nil
 	}

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
+	"strings"
+	"time"
 )
 
 // clusterPortOffset is the preferred distance from a local node's client port to its cluster port.
@@ -27,4 +31,23 @@ func (o localOptions) assignClusterPorts(nodes []localNode) error {
 		nodes[i].clusterPort = ln.Addr().(*net.TCPAddr).Port
 	}
 	return nil
+}
+
+// spreadTimeout is how long a ready cluster may take to spread its leaders.
+const spreadTimeout = 10 * time.Second
+
+// awaitMasters is awaitReady that also waits while one node leads several groups and another
+// none. A Cluster client that connected before then would not know all masters.
+func (w clusterWatch) awaitMasters(ctx context.Context) ([]string, error) {
+	roles, err := w.awaitReady(ctx)
+	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
+	defer cancel()
+	leadsSeveral := func(role string) bool { return strings.Contains(role, ",") }
+	for ctx.Err() == nil && slices.Contains(roles, "follower") && slices.ContainsFunc(roles, leadsSeveral) {
+		time.Sleep(probePause)
+		if now, err := w.roles(ctx); err == nil {
+			roles = now
+		}
+	}
+	return roles, err
 }

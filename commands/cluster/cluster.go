@@ -30,6 +30,8 @@ type Config struct {
 	Started time.Time
 	// Now is the node's clock.
 	Now func() time.Time
+	// PerMaster says that the advertised ports answer only for the groups that a node leads.
+	PerMaster bool
 	// OnDiscovery, which may be nil, is called for CLUSTER SLOTS and CLUSTER SHARDS.
 	OnDiscovery func(tls bool)
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
+	"slices"
 
 	"coordd/commands"
 	"coordd/ring"
@@ -48,6 +49,11 @@ func rolesIn(t ring.Topology) roles {
 
 // isMaster tells whether a node leads any group.
 func (r roles) isMaster(id string) bool { return r.shard[id] != 0 }
+
+// leadsBesides reports whether a node leads a data group other than group.
+func (r roles) leadsBesides(id string, group int) bool {
+	return slices.ContainsFunc(r.Groups, func(g ring.GroupInfo) bool { return g.ID != 0 && g.ID != group && g.LeaderID == id })
+}
 
 // masterOf is the id of the master that a node belongs to: its own, if it is one.
 func (r roles) masterOf(id string) string {

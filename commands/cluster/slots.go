@@ -16,6 +16,11 @@ func (c *cluster) slots(client *commands.Client, _ []string) resp.Reply {
 	for g := 1; g < len(servers); g++ {
 		leader, _ := r.Leader(g)
 		servers[g] = []resp.Reply{endpoint(leader)}
+		// redis-py takes a MOVED to a listed replica for a failover and stops asking the old
+		// master, which would hide the keys of its other groups.
+		if c.PerMaster && r.leadsBesides(leader.ID, g) {
+			continue
+		}
 		group := r.Group(g)
 		for _, n := range r.Nodes {
 			if !r.isMaster(n.ID) && group.IsVoter(n.ID) && !n.Down() {

@@ -141,6 +141,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 		Topology: n.clusterTopology, Offset: offset,
 		ScanSlot: n.scanSlot, Forget: n.forget,
 		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort,
+		PerMaster: n.ownClusterPorts() != clusterPorts{} || n.settings.Redirect == "yes",
 	})
 	if err != nil {
 		return nil, err

@@ -1,0 +1,22 @@
+package cluster
+
+import (
+	"testing"
+
+	"coordd/commands"
+	"coordd/ring"
+)
+
+func TestMasterOfSeveralGroupsHasNoReplicasInSlots(t *testing.T) {
+	topology := ring.Topology{Self: "a", Ring: ring.New(3), Nodes: []ring.Node{{ID: "a"}, {ID: "b"}, {ID: "c"}}}
+	for id, leader := range []string{"b", "a", "a", "b"} {
+		topology.Groups = append(topology.Groups, ring.GroupInfo{ID: id, LeaderID: leader, Voters: []string{"a", "b", "c"}})
+	}
+	c := &cluster{Config{PerMaster: true, Topology: func() ring.Topology { return topology }}}
+	for _, row := range c.slots(commands.NewClient(commands.ClientConfig{}), nil).Elems {
+		master, replicas := row.Elems[2].Elems[2].Str, len(row.Elems[3:])
+		if want := map[string]int{"a": 0, "b": 1}[master]; replicas != want {
+			t.Fatalf("master %s has %d replicas, want %d", master, replicas, want)
+		}
+	}
+}
