@@ -225,6 +225,8 @@ var replication = []param{
 // if New is given a value for it.
 var own = map[string]param{
 	"client-list-scope":   {kind: oneOf("node", "cluster"), is: live},
+	"script-max-steps":    {kind: number(1000, maxLong/2), is: shared},
+	"script-max-memory":   {kind: memory(1<<16, maxLong), is: shared},
 	"fence-max-released":  {kind: number(0, maxInt), is: shared},
 	"max-feature-version": {kind: number(0, maxInt), is: live},
 }

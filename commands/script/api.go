@@ -32,6 +32,7 @@ var apiFunctions = map[string]func(c *lua.Call){
 // Levels of redis.log(), as Redis numbers them.
 const (
 	logDebug   = 0
+	logNotice  = 2
 	logWarning = 3
 
 	longestLine  = 1024 // bytes, as in Redis
@@ -116,9 +117,7 @@ func apiSHA1(c *lua.Call) {
 	}
 	s, _ := lua.ToString(c.Args[0])
 	c.M.Step(len(s) / 16)
-	if c.M.V2 {
-		c.M.Spend(stepsPerDigest + len(s))
-	}
+	c.M.Surcharge(stepsPerDigest + len(s))
 	c.Return(digest(s))
 }
 
@@ -134,7 +133,9 @@ func apiLog(c *lua.Call) {
 	if level < logDebug || level > logWarning {
 		raise(c, "Invalid debug level.")
 	}
-	c.M.Step(stepsPerLine)
+	if level >= logNotice || !c.M.V2 { // lower levels are not usually written
+		c.M.Step(stepsPerLine)
+	}
 	var words []string
 	for _, v := range c.Args[1:] {
 		if s, ok := lua.ToString(v); ok {

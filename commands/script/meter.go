@@ -11,11 +11,11 @@ import (
 
 // What calling a command costs, in steps.
 const (
-	stepsPerCall     = 200
+	stepsPerCall     = 140
 	stepsPerWrite    = 100
 	stepsPerArgument = 20
 	stepsPerElement  = 20 // that it adds or removes
-	copiedPerStep    = 8  // bytes
+	copiedPerStep    = 12 // bytes
 )
 
 // metered runs a data command and counts its work and the data that it adds.
@@ -79,9 +79,10 @@ func (r *run) estimate(spec *commands.Spec, args []string, w weight) int {
 		return perLookup * r.work(spec, args, w)
 	case "lcs":
 		return 2 * r.work(spec, args, w)
-	case "zrangestore", "pick":
+	case "zrangestore", "pick", "linsert", "lpos", "lrem", "geosearch", "geosearchstore",
+		"georadius", "georadius_ro", "georadiusbymember", "georadiusbymember_ro":
 		return w.elements / skippedPerUnit
-	case "linsert", "lpos", "lrem", "memory|usage", "dump", "rename", "renamenx", "move":
+	case "memory|usage", "dump", "rename", "renamenx", "move":
 		return r.work(spec, args, w)
 	}
 	if slow[spec.Name] > 0 {

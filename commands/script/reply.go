@@ -11,6 +11,7 @@ import (
 // they ask for RESP3's.
 func (r *run) fromReply(m *lua.Machine, reply resp.Reply) lua.Value {
 	m.Alloc(len(reply.Str) + 16)
+	m.Surcharge(2 * stepsPerElement)
 	switch reply.Kind {
 	case resp.IntKind:
 		return float64(reply.Int)

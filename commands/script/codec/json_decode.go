@@ -214,6 +214,7 @@ func (d *jsonDecoder) readText() {
 		d.text = string(b)
 	}
 	d.c.M.Alloc(len(d.text))
+	d.c.M.Surcharge(stepsPerValue + len(d.text))
 	d.pos++
 }
 

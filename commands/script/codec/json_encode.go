@@ -78,6 +78,7 @@ var escapes = map[byte]string{
 func (e *jsonEncoder) text(s string) {
 	const worst = 6 // "\u0000"
 	e.c.M.Alloc(len(s))
+	e.c.M.Surcharge(len(s))
 	e.b = append(e.b, '"')
 	for i := range len(s) {
 		c := s[i]

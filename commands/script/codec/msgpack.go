@@ -24,6 +24,9 @@ const (
 	maxUnpackedV1 = 2000
 )
 
+// stepsPerValue is the cost of encoding or decoding a value, beside its bytes.
+const stepsPerValue = 16
+
 // packer writes MessagePack.
 type packer struct {
 	c *lua.Call
@@ -43,6 +46,7 @@ func msgPack(c *lua.Call) {
 
 func (p *packer) value(v lua.Value, level int) {
 	p.c.M.Alloc(9)
+	p.c.M.Surcharge(stepsPerValue)
 	switch v := v.(type) {
 	case string:
 		p.text(v)
@@ -239,6 +243,7 @@ func (u *unpacker) value(level int) lua.Value {
 		u.c.Errorf("stack overflow (in function mp_decode_to_lua_type)")
 	}
 	u.c.M.Alloc(sizeValue)
+	u.c.M.Surcharge(stepsPerValue)
 	switch code := byte(u.unsigned(1)); {
 	case code <= 0x7f:
 		return float64(code)

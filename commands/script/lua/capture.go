@@ -5,6 +5,7 @@ import "strings"
 // captures are the values of all captures; where there are none, that of the
 // whole match, if it is given.
 func (m *matcher) captures(whole *string) []Value {
+	m.c.M.Surcharge(captureSteps)
 	if m.level == 0 {
 		if whole == nil {
 			return nil

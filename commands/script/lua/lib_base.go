@@ -212,7 +212,11 @@ func baseUnpack(c *Call) {
 	if n > c.MaxResults() {
 		c.Errorf("too many results to unpack")
 	}
-	c.M.Alloc(sizeValue * n)
+	if c.M.V2 { // the results are counted where they are kept
+		c.M.Step(n)
+	} else {
+		c.M.Alloc(sizeValue * n)
+	}
 	values := make([]Value, n)
 	for k := range values {
 		values[k] = t.GetInt(i + k)
@@ -240,6 +244,7 @@ func basePcall(c *Call) {
 }
 
 func (c *Call) try(fn Value, args []Value) (results []Value, err *Error) {
+	c.M.Surcharge(trySteps)
 	err = c.M.Try(func() { results = slices.Clone(c.Call(fn, args...)) })
 	return results, err
 }

@@ -9,16 +9,24 @@ import (
 // mathLibrary is C's, with the same bits on every machine, and random numbers
 // from the host.
 var mathLibrary = Library(map[string]func(c *Call){
-	"abs": unaryMath(math.Abs), "acos": unaryMath(elementary.Acos), "asin": unaryMath(elementary.Asin), "atan": unaryMath(elementary.Atan),
-	"ceil": unaryMath(math.Ceil), "cos": trigonometry(elementary.Cos), "cosh": unaryMath(elementary.Cosh), "exp": unaryMath(elementary.Exp),
-	"floor": unaryMath(math.Floor), "log": unaryMath(elementary.Log), "log10": unaryMath(elementary.Log10), "sin": trigonometry(elementary.Sin),
-	"sinh": unaryMath(elementary.Sinh), "sqrt": unaryMath(math.Sqrt), "tan": trigonometry(elementary.Tan), "tanh": unaryMath(elementary.Tanh),
+	"abs": unaryMath(math.Abs), "acos": costly(unaryMath(elementary.Acos)), "asin": costly(unaryMath(elementary.Asin)), "atan": costly(unaryMath(elementary.Atan)),
+	"ceil": unaryMath(math.Ceil), "cos": costly(trigonometry(elementary.Cos)), "cosh": costly(unaryMath(elementary.Cosh)), "exp": costly(unaryMath(elementary.Exp)),
+	"floor": unaryMath(math.Floor), "log": costly(unaryMath(elementary.Log)), "log10": costly(unaryMath(elementary.Log10)), "sin": costly(trigonometry(elementary.Sin)),
+	"sinh": costly(unaryMath(elementary.Sinh)), "sqrt": unaryMath(math.Sqrt), "tan": costly(trigonometry(elementary.Tan)), "tanh": costly(unaryMath(elementary.Tanh)),
 	"deg":   unaryMath(func(x float64) float64 { return x / (math.Pi / 180) }),
 	"rad":   unaryMath(func(x float64) float64 { return x * (math.Pi / 180) }),
-	"atan2": binaryMath(elementary.Atan2), "fmod": mathFmod, "mod": mathFmod, "pow": binaryMath(elementary.Pow),
+	"atan2": costly(binaryMath(elementary.Atan2)), "fmod": mathFmod, "mod": mathFmod, "pow": costly(binaryMath(elementary.Pow)),
 	"frexp": mathFrexp, "ldexp": mathLdexp, "modf": mathModf, "max": mathMax, "min": mathMin,
 	"random": mathRandom, "randomseed": mathRandomSeed,
 }, map[string]Value{"pi": math.Pi, "huge": math.Inf(1)})
+
+// costly adds the cost of an elementary function.
+func costly(f func(c *Call)) func(c *Call) {
+	return func(c *Call) {
+		c.M.Surcharge(elementarySteps)
+		f(c)
+	}
+}
 
 // trigonometry takes far longer where pi is needed to many digits.
 func trigonometry(f func(float64) float64) func(c *Call) {

@@ -14,12 +14,13 @@ const (
 
 // expr is a compiled expression.
 type expr struct {
-	kind  exprKind
-	get   func(c *Call) Value // its (first) value
-	all   func(c *Call)       // of a call and of "...": pushes all its values
-	call  func(c *Call) (fn Value, base int, at *site)
-	depth int
-	line  int
+	kind    exprKind
+	get     func(c *Call) Value // its (first) value
+	all     func(c *Call)       // of a call and of "...": pushes all its values
+	call    func(c *Call) (fn Value, base int, at *site)
+	unboxed operand // of arithmetic; nil otherwise
+	depth   int
+	line    int
 
 	local    *local  // isLocal
 	up       int     // isUpvalue
@@ -181,7 +182,7 @@ func (p *parser) primary() *expr {
 		p.next()
 		inner := p.expression()
 		p.expectMatch(')', '(', line)
-		return p.node(&expr{get: inner.get}, inner) // one value, and no variable
+		return p.node(&expr{get: inner.get, unboxed: inner.unboxed}, inner) // one value, and no variable
 	}
 	p.failHere("unexpected symbol")
 	return nil
@@ -194,6 +195,7 @@ func (p *parser) variable(name string) *expr {
 	}
 	if l := p.fn.find(name); l != nil {
 		slot := l.slot
+		l.used = true
 		return p.node(&expr{kind: isLocal, local: l, name: name, get: func(c *Call) Value {
 			if l.captured {
 				return c.slots[slot].(*cell).v

@@ -17,7 +17,7 @@ func (p *parser) whileStatement(line int) func(c *Call) signal {
 	p.expectMatch(tokenEndWord, tokenWhile, line)
 	return func(c *Call) signal {
 		for Truth(holds(c)) {
-			c.M.Spend(weight - 1 + c.M.unitSteps)
+			c.M.Spend(weight - 1 + c.M.loopSteps)
 			if sig := run(body, c); sig == breaks {
 				break
 			} else if sig != normal {
@@ -46,7 +46,7 @@ func (p *parser) repeatStatement(line int) func(c *Call) signal {
 			} else if sig != normal {
 				return sig
 			}
-			c.M.Spend(weight - 1 + c.M.unitSteps)
+			c.M.Spend(weight - 1 + c.M.loopSteps)
 			if Truth(until(c)) {
 				return normal
 			}
@@ -85,8 +85,10 @@ func (p *parser) numericFor(name string, line int) func(c *Call) signal {
 	return func(c *Call) signal {
 		i, limit, step := c.forBounds(from(c), to(c), by(c), line)
 		for ; step > 0 && i <= limit || step <= 0 && i >= limit; i += step {
-			c.M.Step(1)
-			c.declare(v, number(i))
+			c.M.Spend(c.M.loopSteps)
+			if v.used || v.captured { // boxing a number allocates
+				c.declare(v, number(i))
+			}
 			if sig := run(body, c); sig == breaks {
 				break
 			} else if sig != normal {

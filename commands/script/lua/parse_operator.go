@@ -97,21 +97,49 @@ func (p *parser) comparison(op token, e *expr, left, right func(c *Call) Value) 
 	}
 }
 
+// operand evaluates an expression to a number, which it need not allocate, or else to v.
+type operand func(c *Call) (n float64, v Value, isNumber bool)
+
+func (e *expr) operand() operand {
+	if e.unboxed != nil {
+		return e.unboxed
+	}
+	if n, ok := e.constant.(float64); ok {
+		return func(*Call) (float64, Value, bool) { return n, nil, true }
+	}
+	get := e.get
+	return func(c *Call) (float64, Value, bool) { return unbox(get(c)) }
+}
+
+func unbox(v Value) (float64, Value, bool) {
+	n, ok := v.(float64)
+	return n, v, ok
+}
+
+func box(n float64, v Value, isNumber bool) Value {
+	if isNumber {
+		return number(n)
+	}
+	return v
+}
+
 func (p *parser) arithmetic(op token, e, l, r *expr) func(c *Call) Value {
-	left, right := l.get, r.get
+	left, right := l.operand(), r.operand()
 	if op == '^' {
 		p.weight += 8 // it takes as long as that many others
 	}
-	return func(c *Call) Value {
-		a := left(c)
-		b := right(c)
-		if x, ok := a.(float64); ok {
-			if y, ok := b.(float64); ok {
-				return number(compute(op, x, y))
-			}
+	e.unboxed = func(c *Call) (float64, Value, bool) {
+		x, a, xOK := left(c)
+		y, b, yOK := right(c)
+		if !xOK || !yOK {
+			return unbox(c.arithmetic(op, box(x, a, xOK), box(y, b, yOK), l, r, e.line))
 		}
-		return c.arithmetic(op, a, b, l, r, e.line)
+		if op == '^' {
+			c.M.Surcharge(elementarySteps)
+		}
+		return compute(op, x, y), nil, true
 	}
+	return func(c *Call) Value { return box(e.unboxed(c)) }
 }
 
 // concat joins from the right, as many texts at a time as follow one another.

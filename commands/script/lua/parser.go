@@ -29,6 +29,7 @@ type local struct {
 	name     string
 	slot     int
 	captured bool // lives in a cell
+	used     bool // its own function refers to it
 }
 
 // capture says where a new closure finds one of its variables.

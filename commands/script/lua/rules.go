@@ -12,6 +12,7 @@ type rules struct {
 	matchLimit   int // nested matches of a pattern, which protects Go's stack
 
 	unitSteps      int // for a unit of Machine.Step
+	loopSteps      int // for an iteration
 	nativeSteps    int // for calling a library function
 	callSteps      int // for calling a function of the program
 	lookupSteps    int // for using a string as a table key
@@ -22,7 +23,7 @@ type rules struct {
 var rulesV1 = rules{
 	callLimit: maxCalls, nativeLimit: maxNatives, resumeLevels: 1,
 	depthLimit: 300_000, stackLimit: 1 << 20, sizeLimit: MaxSizeV1, matchLimit: 20_000,
-	unitSteps: 1, nativeSteps: 1, stepsPerSecond: 1e8,
+	unitSteps: 1, loopSteps: 1, nativeSteps: 1, stepsPerSecond: 1e8,
 }
 
 // In version 2 a step is work that takes Redis at least about a nanosecond, so that one
@@ -30,7 +31,7 @@ var rulesV1 = rules{
 var rulesV2 = rules{
 	callLimit: maxCalls - 1, nativeLimit: maxNatives - 1,
 	depthLimit: 1 << 20, stackLimit: 250 * maxCalls, sizeLimit: MaxSizeV2, matchLimit: 200_000,
-	unitSteps: 4, nativeSteps: 14, callSteps: 14, lookupSteps: 3, formatSteps: 80, stepsPerSecond: 1e9,
+	unitSteps: 4, loopSteps: 3, nativeSteps: 14, callSteps: 20, lookupSteps: 5, formatSteps: 140, stepsPerSecond: 1e9,
 }
 
 // What Alloc costs in version 2. This also bounds the total that a program allocates.
@@ -60,6 +61,20 @@ func (m *Machine) overflow() {
 		m.Abort("stack overflow")
 	}
 	m.raisef("stack overflow")
+}
+
+// Surcharges, in steps.
+const (
+	elementarySteps = 50 // for a power, logarithm, sine and the like
+	captureSteps    = 60 // for returning a match
+	trySteps        = 30 // for a protected call
+)
+
+// Surcharge counts n steps in version 2 only.
+func (m *Machine) Surcharge(n int) {
+	if m.V2 {
+		m.Spend(n)
+	}
 }
 
 // Formatted counts the work of converting v to a string.

@@ -106,6 +106,14 @@ func (t *Table) find(key Value) int {
 		}
 		return -1
 	}
+	if name, ok := key.(string); ok { // faster than comparing interfaces
+		for i := range t.entries {
+			if s, ok := t.entries[i].key.(string); ok && s == name {
+				return i
+			}
+		}
+		return -1
+	}
 	for i := range t.entries {
 		if t.entries[i].key == key {
 			return i

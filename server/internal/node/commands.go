@@ -61,9 +61,10 @@ func (n *Node) commandTable() (*commands.Table, error) {
 func (n *Node) scripting() ([]commands.Group, error) {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
 	return script.Groups(script.Config{
-		Table:  func() *commands.Table { return n.table },
-		Owner:  n.owner,
-		Groups: func() int { return n.groups },
+		Observer: n.observed,
+		Table:    func() *commands.Table { return n.table },
+		Owner:    n.owner,
+		Groups:   func() int { return n.groups },
 		Log: func(level int, message string) {
 			n.log.Log(context.Background(), levels[level], message, "from", "script")
 		},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/script"
 	"coordd/ring"
 )
 
@@ -36,7 +37,10 @@ type Settings struct {
 	Groups          int      // groups that hold keys
 	MasterName      string
 
-	FenceMaxReleased  int // fence records of released locks, over all groups
+	FenceMaxReleased int // fence records of released locks, over all groups
+
+	ScriptMaxSteps    int
+	ScriptMaxMemory   int64
 	MaxFeatureVersion int // 0: no limit
 
 	TLSPort         int    // on the host of Addr; 0: none
@@ -147,6 +151,12 @@ func (s *Settings) clusterRows() []setting {
 		{"max-feature-version", "", "N", "0", integer(&s.MaxFeatureVersion, 0, math.MaxInt32),
 			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit. " +
 				"It never lowers the version. CONFIG SET changes it on one node only."},
+		{"script-max-steps", "", "N", strconv.Itoa(script.DefaultMaxSteps), integer(&s.ScriptMaxSteps, 1000, math.MaxInt/2),
+			"Most work that one script or function may do before it fails and is undone. A step takes Redis a nanosecond or more. " +
+				"The leader's value applies until CONFIG SET gives the cluster another."},
+		{"script-max-memory", "", "SIZE", strconv.Itoa(script.DefaultMaxMemory>>20) + "mb", size(&s.ScriptMaxMemory, 1<<16),
+			"Most memory that one script or function may use, including the data it adds, before it fails and is undone. " +
+				"The leader's value applies until CONFIG SET gives the cluster another."},
 		{"fence-max-released", "", "N", strconv.Itoa(commands.DefaultFenceMaxReleased), integer(&s.FenceMaxReleased, 0, math.MaxInt32),
 			"Most FENCE records kept for released locks, divided evenly among the groups; the least recently used are dropped, and 0 keeps none. " +
 				"A name without a record accepts only a current holder. The leader's value applies until CONFIG SET gives the cluster another."},

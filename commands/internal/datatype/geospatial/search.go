@@ -3,6 +3,7 @@ package geospatial
 import (
 	"slices"
 
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/datatype/zsets"
 	"coordd/commands/internal/errs"
 	"coordd/resp"
@@ -57,7 +58,7 @@ func searchMembers(tx *store.Tx, args []string, form geoForm) resp.Reply {
 	if o.stores && tx.Type(o.destination) == store.LockType {
 		return errs.WrongType
 	}
-	found := o.within(o.sorted(o.collect(z)))
+	found := o.within(o.sorted(o.collect(tx, z)))
 	if o.stores {
 		return o.store(tx, found, form)
 	}
@@ -69,7 +70,7 @@ func searchMembers(tx *store.Tx, args []string, form geoForm) resp.Reply {
 }
 
 // collect finds the results in the shape: with ANY no more than are wanted.
-func (o *geoOptions) collect(z *store.ZSet) (found []geoFound) {
+func (o *geoOptions) collect(tx *store.Tx, z *store.ZSet) (found []geoFound) {
 	if z.Len() == 0 {
 		return nil
 	}
@@ -80,6 +81,8 @@ func (o *geoOptions) collect(z *store.ZSet) (found []geoFound) {
 		}
 		from, to := z.SeekScore(scores.From, false), z.SeekScore(scores.To, false)
 		z.Range(from, max(from, to), func(m string, score float64) bool {
+			const distanceSteps = 256
+			core.Searched(tx, 1, distanceSteps)
 			at := geo.At(score)
 			if metres, ok := o.shape.Has(at); ok {
 				found = append(found, geoFound{zsets.Scored{Member: m, Score: score}, at, metres})

@@ -54,6 +54,7 @@ func linsert(tx *store.Tx, args []string) resp.Reply {
 		at++
 		return true
 	})
+	compared(tx, at, pivot)
 	if at == l.Len() {
 		return resp.Int(-1)
 	}

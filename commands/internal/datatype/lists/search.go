@@ -3,6 +3,7 @@ package lists
 import (
 	"math"
 
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
@@ -18,7 +19,7 @@ type listSearch struct {
 }
 
 // matches returns the indexes of the elements equal to v, in the order found.
-func matches(l *store.List, v string, s listSearch) []int {
+func matches(tx *store.Tx, l *store.List, v string, s listSearch) []int {
 	var found []int
 	i, step, visit := 0, 1, l.Range
 	if s.fromEnd {
@@ -37,7 +38,14 @@ func matches(l *store.List, v string, s listSearch) []int {
 		looked++
 		return looked != s.look && (s.limit == 0 || int64(len(found)) < s.limit)
 	})
+	compared(tx, int(looked), v)
 	return found
+}
+
+// compared reports the work of comparing n elements with v.
+func compared(tx *store.Tx, n int, v string) {
+	const perElement, bytesPerStep = 16, 16
+	core.Searched(tx, n, perElement+len(v)/bytesPerStep)
 }
 
 // magnitude is |n|; that of the lowest number is cut by one to fit.
@@ -102,7 +110,7 @@ func lpos(tx *store.Tx, args []string) resp.Reply {
 	if !o.counted {
 		search.limit = 1
 	}
-	found := matches(l, args[2], search)
+	found := matches(tx, l, args[2], search)
 	if !o.counted {
 		if len(found) == 0 {
 			return resp.Null
