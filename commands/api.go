@@ -136,7 +136,7 @@ const (
 	HashEvents    = core.HashEvents    // h
 	ZSetEvents    = core.ZSetEvents    // z
 	ExpiredEvents = core.ExpiredEvents // x
-	EvictedEvents = core.EvictedEvents // e; nothing is ever evicted here
+	EvictedEvents = core.EvictedEvents // e
 	StreamEvents  = core.StreamEvents  // t
 	MissEvents    = core.MissEvents    // m: a read of a key that is absent
 	NewKeyEvents  = core.NewKeyEvents  // n

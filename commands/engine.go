@@ -136,7 +136,7 @@ func (e *Engine) View(now int64, seed uint64, db int, spec *Spec, args []string)
 	defer e.mu.RUnlock()
 	tx := e.store.View(now).On(db)
 	tx.Seed(seed)
-	reply := spec.Data(tx, args)
+	reply := spec.Run(tx, args)
 	tx.Release()
 	return reply
 }

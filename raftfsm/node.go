@@ -84,6 +84,7 @@ type Node struct {
 	registry   *registry
 	contacts   contacts
 	witness    witness
+	broadcasts broadcasts
 	lastSurvey atomic.Pointer[survey]
 	maxFeature atomic.Int64         // see Config.MaxFeatureVersion
 	reached    map[uint32]testimony // what others remember of this node, by group; while it starts

@@ -24,6 +24,7 @@ const (
 	verbHasLeft   peer.Verb = 11 // removed.go
 	verbSurvey    peer.Verb = 12 // survey.go; open to nodes that are still bootstrapping
 	verbQuery     peer.Verb = 13 // query.go
+	verbBroadcast peer.Verb = 15 // broadcast.go
 )
 
 // serveCall answers a request of another node. Nodes of no cluster may only say
@@ -53,6 +54,8 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 		respondJSON(respond, n.report())
 	case verbQuery:
 		n.serveQuery(from.Node, body, respond)
+	case verbBroadcast:
+		n.serveBroadcast(body, respond)
 	case verbHello:
 		h := n.hello()
 		h.Reached = n.witness.of(from.Node)

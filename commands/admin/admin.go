@@ -62,6 +62,8 @@ type Config struct {
 
 	// SharedProcess is set for an embedded node, where MEMORY PURGE must not force a GC.
 	SharedProcess bool
+	// CachedBytes, if set and ok, is shown as used_memory: the size that eviction limits.
+	CachedBytes func() (bytes uint64, ok bool)
 }
 
 // Users says who may log in. It may change at any time.

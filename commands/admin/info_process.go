@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"runtime"
@@ -75,10 +76,11 @@ func (a *admin) infoMemory(p *page) {
 	p.line("used_memory_peak_human", human(peak))
 	p.line("used_memory_peak_perc", fmt.Sprintf("%.2f%%", percent(m.used, peak)))
 	p.line("used_memory_lua", 0)
-	limit := a.Node().MaxMemory
+	node := a.Node()
+	limit := node.MaxMemory
 	p.line("maxmemory", limit)
 	p.line("maxmemory_human", human(limit))
-	p.line("maxmemory_policy", "noeviction")
+	p.line("maxmemory_policy", cmp.Or(node.MaxMemoryPolicy, "noeviction"))
 	p.line("mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(m.mapped)/float64(max(m.used, 1))))
 	p.line("mem_allocator", "go")
 }
@@ -133,7 +135,9 @@ func (a *admin) infoStats(p *page) {
 	p.line("instantaneous_output_kbps", fmt.Sprintf("%.2f", out/(1<<10)))
 	p.line("rejected_connections", n.Rejected)
 	p.line("expired_keys", n.Expired)
-	p.line("evicted_keys", 0)
+	p.line("evicted_keys", n.Evicted)
+	p.line("keyspace_hits", n.Hits)
+	p.line("keyspace_misses", n.Misses)
 	p.line("pubsub_channels", n.Audience.Channels)
 	p.line("pubsub_patterns", n.Audience.Patterns)
 	p.line("pubsubshard_channels", n.Audience.ShardChannels)

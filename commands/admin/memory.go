@@ -24,6 +24,11 @@ func (a *admin) memory() []commands.Spec {
 // seeMemory is readMemory, remembering the most that was in use.
 func (a *admin) seeMemory() (now memory, peak uint64) {
 	now = readMemory()
+	if a.CachedBytes != nil {
+		if bytes, ok := a.CachedBytes(); ok {
+			now.used = bytes
+		}
+	}
 	for {
 		peak = a.peak.Load()
 		if now.used <= peak || a.peak.CompareAndSwap(peak, now.used) {

@@ -79,6 +79,10 @@ type Node struct {
 	BytesOut    uint64
 	Expired     uint64 // keys deleted because they were due
 
+	MaxMemoryPolicy string // "" is shown as noeviction
+	Hits, Misses    uint64 // key lookups
+	Evicted         uint64 // keys
+
 	Audience Audience
 	Denied   Denied
 

@@ -37,6 +37,8 @@ type Config struct {
 	// Rewrite puts settings of this node, by Redis's names, into its config file;
 	// ErrNoFile says that there is none.
 	Rewrite func(changed map[string]string) error
+	// PrepareValue is PrepareShared for decisions that depend on the new value. Optional.
+	PrepareValue func(name, value string) (done func(), refusal string)
 	// ResetStats sets the statistics of INFO back to nothing.
 	ResetStats func()
 }

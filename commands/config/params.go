@@ -102,10 +102,7 @@ var observation = []param{
 	{"enable-protected-configs", "no", nil, immutable, ""},
 }
 
-const (
-	whySynced = "every write is on the disks of a majority before it is answered"
-	whyKeeps  = "nothing is ever evicted here"
-)
+const whySynced = "every write is on the disks of a majority before it is answered"
 
 var persistence = []param{
 	{"appendonly", "yes", yesNo, fixed, whySynced},
@@ -133,16 +130,16 @@ var persistence = []param{
 	{"shutdown-on-sigterm", "default", anyText, kept, ""},
 }
 
-var policies = oneOf("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
-	"allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction")
+var policies = oneOf("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "volatile-lrm",
+	"allkeys-lru", "allkeys-lfu", "allkeys-random", "allkeys-lrm", "noeviction")
 
 var memoryUse = []param{
 	{"maxmemory", "0", memory(0, maxLong), shared, ""},
-	{"maxmemory-policy", "noeviction", policies, fixed, whyKeeps},
-	{"maxmemory-samples", "5", number(1, maxInt), kept, ""},
+	{"maxmemory-policy", "noeviction", policies, shared, ""},
+	{"maxmemory-samples", "5", number(1, maxInt), shared, ""},
 	{"maxmemory-eviction-tenacity", "10", number(0, 100), kept, ""},
-	{"lfu-log-factor", "10", number(0, maxInt), kept, ""},
-	{"lfu-decay-time", "1", number(0, maxInt), kept, ""},
+	{"lfu-log-factor", "10", number(0, maxInt), shared, ""},
+	{"lfu-decay-time", "1", number(0, maxInt), shared, ""},
 	{"active-expire-effort", "1", number(1, 10), kept, ""},
 	{"lazyfree-lazy-eviction", "no", yesNo, kept, ""},
 	{"lazyfree-lazy-expire", "no", yesNo, kept, ""},

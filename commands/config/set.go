@@ -44,7 +44,7 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 			here[c.name] = value
 		}
 	}
-	followUps, refusal := w.prepare(changes, here)
+	followUps, refusal := w.prepare(changes, here, everywhere)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -69,14 +69,20 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 }
 
 // prepare lets the node refuse the changes before any is made, and returns what to
-// run once all are. here are the new values of the node-local settings.
-func (w *words) prepare(changes []change, here map[string]string) (followUps []func(), refusal resp.Reply) {
+// run once all are. here and everywhere are the new node-local and cluster-wide values.
+func (w *words) prepare(changes []change, here, everywhere map[string]string) (followUps []func(), refusal resp.Reply) {
 	done, wrong := w.Prepare(here)
 	if wrong != "" {
 		return nil, failed(changes[0].asked, wrong)
 	}
 	followUps = append(followUps, done)
 	for _, c := range changes {
+		if c.is == shared && w.PrepareValue != nil {
+			if done, wrong = w.PrepareValue(c.name, everywhere[c.name]); wrong != "" {
+				return nil, failed(c.asked, wrong)
+			}
+			followUps = append(followUps, done)
+		}
 		if c.is != shared || w.PrepareShared == nil {
 			continue
 		}

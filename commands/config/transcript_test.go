@@ -91,7 +91,8 @@ func TestValuesAgainstRedis(t *testing.T) {
 	// What ends the connection, the process or the test; and what Redis takes
 	// without saying what it takes. What has one value here is left out, too.
 	passedOver := []string{"requirepass", "maxclients", "timeout", "repl-backlog-size", "maxmemory", "protected-mode",
-		"hz", "shutdown-on-sigint", "shutdown-on-sigterm", "cluster-link-sendbuf-limit", "tls-protocols"}
+		"hz", "shutdown-on-sigint", "shutdown-on-sigterm", "cluster-link-sendbuf-limit", "tls-protocols",
+		"maxmemory-policy"} // the LRM policies are newer than Redis 7
 	if transcript.OldRedis() {
 		passedOver = slices.Concat(passedOver, newer, []string{"loglevel"}) // 7.2 has a word more
 	}

@@ -103,6 +103,8 @@ type Config struct {
 	// Full tells whether memory is short, so that what makes it grow is refused. It
 	// is asked for every command that might. nil: it never is.
 	Full func() bool
+	// Evictor is key eviction; nil means that there is none.
+	Evictor Evictor
 	// Ready tells whether the node can serve data yet.
 	Ready func() bool
 	// RequireFeatureVersion returns why the cluster has not reached a feature version,

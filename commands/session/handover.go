@@ -21,12 +21,13 @@ func (s *Session) do(g *Group, sh *share) {
 // propose hands the share to the log as one. It waits on when the client
 // goes: what was proposed will be carried out.
 func (s *Session) propose(g *Group, sh *share) {
+	s.throttle(sh.calls)
 	s.announce()
 	ctx := s.h.requests.from(time.Now(), s.loop.on())
 	if sh.err = s.abreast(ctx, sh.calls); sh.err != nil {
 		return
 	}
-	sh.replies, sh.err = s.submit(ctx, g.Log, s.withOrigin(g, encode(s.state.DB, s.withVerdict(s.signed(sh.calls)))))
+	sh.replies, sh.err = s.submit(ctx, g.Log, s.withOrigin(g, encode(s.state.DB, s.withVerdict(s.annotated(g, s.signed(sh.calls))))))
 	if sh.err == nil && len(sh.replies) != len(sh.calls) {
 		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(sh.replies), len(sh.calls)))
 	}
@@ -60,7 +61,7 @@ func (s *Session) view(g *Group, sh *share) {
 			s.lookAhead(g, sh.calls[i:])
 		}
 		c := &sh.calls[i]
-		sh.views = append(sh.views, g.Engine.View(sh.now, rand.Uint64(), s.state.DB, c.spec, c.args))
+		sh.views = append(sh.views, g.Engine.View(sh.now, rand.Uint64(), s.state.DB, s.viewSpec(c.spec), c.args))
 	}
 	if s.state.Tracking.On {
 		g.Engine.Settle() // what led to these values is invalidated before they are sent

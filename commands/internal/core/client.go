@@ -79,7 +79,7 @@ type ClientState struct {
 	DB            int
 	Proto         resp.Proto // RESP2 or RESP3
 	NoEvict       bool       // CLIENT NO-EVICT, remembered only
-	NoTouch       bool       // CLIENT NO-TOUCH, remembered only
+	NoTouch       bool       // CLIENT NO-TOUCH
 	ReadOnly      bool       // READONLY: reads may be stale where no leader returns
 	InMulti       bool       // between MULTI and EXEC
 	Queued        int        // commands that wait for EXEC

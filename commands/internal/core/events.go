@@ -21,7 +21,7 @@ const (
 	HashEvents                           // h
 	ZSetEvents                           // z
 	ExpiredEvents                        // x
-	EvictedEvents                        // e; nothing is ever evicted here
+	EvictedEvents                        // e
 	StreamEvents                         // t
 	MissEvents                           // m: a read of a key that is absent
 	NewKeyEvents                         // n

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -43,6 +44,7 @@ type Log struct {
 
 	writing     atomic.Int64  // start of the current write plus its WriteTime, in Unix ns; 0 when idle
 	placeholder atomic.Uint64 // see SetPlaceholder
+	cacheLimit  atomic.Int64  // see LimitCache
 
 	mu    sync.RWMutex // guards all below
 	first uint64       // index of tail[0]
@@ -174,6 +176,9 @@ func (l *Log) DeleteRange(from, to uint64) error {
 // Close implements io.Closer.
 func (l *Log) Close() error { return errors.Join(l.Backend.Close(), l.mark.close()) }
 
+// LimitCache lowers the size of the cache of recent entries. 0 restores the default.
+func (l *Log) LimitCache(bytes int64) { l.cacheLimit.Store(min(bytes, tailBytes/2)) }
+
 func (l *Log) cache(logs []*raft.Log) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -184,8 +189,8 @@ func (l *Log) cache(logs []*raft.Log) {
 		l.tail = append(l.tail, *log)
 		l.bytes += len(log.Data)
 	}
-	drop := 0
-	for l.bytes > tailBytes/2 && drop < len(l.tail)-1 || len(l.tail)-drop > tailEntries {
+	drop, limit := 0, cmp.Or(int(l.cacheLimit.Load()), tailBytes/2)
+	for l.bytes > limit && drop < len(l.tail)-1 || len(l.tail)-drop > tailEntries {
 		l.bytes -= len(l.tail[drop].Data)
 		drop++
 	}

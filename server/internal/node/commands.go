@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/admin"
 	"coordd/commands/config"
+	"coordd/commands/evict"
 	"coordd/commands/script"
 	"coordd/commands/session"
 )
@@ -31,6 +32,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 
 		Scoped:        scopedView{n},
 		RemoteClients: n.remoteClients,
+		CachedBytes:   n.cachedBytes,
 		SharedProcess: n.opts.GC == nil,
 		WallTime:      func() time.Time { return n.raft.Group(1).WallTime() },
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },
@@ -49,12 +51,13 @@ func (n *Node) commandTable() (*commands.Table, error) {
 	settings, err := config.Groups(config.Config{
 		Table:    func() *commands.Table { return n.table },
 		Settings: n.live, Decide: n.proposeShared, SetPassword: n.users.SetPassword, Still: n.reauthorize, Prepare: n.prepare, Rewrite: n.settings.Rewrite, ResetStats: n.resetStats,
-		PrepareShared: n.prepareShared,
+		PrepareShared: n.prepareShared, PrepareValue: n.prepareEviction,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, n.observed.Groups())...), nil
+	eviction := evict.Groups(func() *commands.Table { return n.table })
+	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, eviction, n.observed.Groups())...), nil
 }
 
 // scripting returns the script and function commands.

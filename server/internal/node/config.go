@@ -28,7 +28,6 @@ func (n *Node) watchSettings() {
 	for _, name := range observe.Settings {
 		n.live.Watch(name, func(value string) { n.observed.Set(name, value) })
 	}
-	n.live.Watch("maxmemory", func(string) { n.memory.SetLimit(uint64(n.live.Int("maxmemory"))) })
 	n.live.Watch("tracking-table-max-keys", func(string) { n.tracker.Limit() })
 	n.live.Watch("max-feature-version", func(string) { n.raft.SetMaxFeatureVersion(int(n.live.Int("max-feature-version"))) })
 	n.live.Watch("loglevel", func(word string) { n.level.Set(n.slogLevel(word)) })
@@ -148,6 +147,8 @@ func (n *Node) counters() (stats admin.Node) {
 	stats.Connections, stats.Rejected = wire.Total+wire.Rejected, wire.Rejected+wire.TurnedAway
 	stats.BytesIn, stats.BytesOut = wire.BytesIn, wire.BytesOut
 	stats.Commands, stats.Errors = done.Commands, done.Errors
+	cache := n.evictor.Stats()
+	stats.Hits, stats.Misses, stats.Evicted, stats.Expired = cache.Hits, cache.Misses, cache.Evicted, n.expired.Load()
 	stats.Denied = admin.Denied(n.users.Stats())
 	return stats
 }
@@ -162,6 +163,10 @@ func (n *Node) countersSinceReset() admin.Node {
 		stats.BytesOut -= was.BytesOut
 		stats.Commands -= was.Commands
 		stats.Errors -= was.Errors
+		stats.Hits -= was.Hits
+		stats.Misses -= was.Misses
+		stats.Evicted -= was.Evicted
+		stats.Expired -= was.Expired
 		stats.Denied.Auth -= was.Denied.Auth
 		stats.Denied.Command -= was.Denied.Command
 		stats.Denied.Key -= was.Denied.Key

@@ -17,6 +17,7 @@ func (n *Node) outlet(group int) commands.Outlet {
 		n.tracker.Effects, // invalidations must precede replies
 		n.hub.Effects,
 		n.blocker.Observe,
+		n.noteApplied,
 	}
 	return func(e *commands.Effects) {
 		for _, listen := range listeners {

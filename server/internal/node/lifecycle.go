@@ -60,6 +60,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 // serve starts everything that sits on top of Raft.
 func (n *Node) serve() (err error) {
 	n.blocker.Start(n.blockerConfig())
+	n.startEviction()
 	cfg := n.sessionConfig()
 	if n.handler, err = session.New(cfg); err != nil {
 		return err

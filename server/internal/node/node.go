@@ -14,6 +14,7 @@ import (
 	"coordd/commands/admin"
 	"coordd/commands/block"
 	"coordd/commands/config"
+	"coordd/commands/evict"
 	"coordd/commands/observe"
 	"coordd/commands/pubsub"
 	"coordd/commands/session"
@@ -53,6 +54,10 @@ type Node struct {
 	hub      *pubsub.Hub
 	tracker  *tracking.Tracker
 
+	evictor *evict.Evictor
+	applied chan struct{} // wakes the evictor
+	expired atomic.Uint64 // keys
+
 	topology topology
 	ports    portDirectory
 
@@ -81,6 +86,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	}
 	n.log = slog.New(levelFilter{cmp.Or(opts.LogHandler, slog.DiscardHandler), &n.level})
 	n.level.Set(s.Level())
+	n.applied = make(chan struct{}, 1)
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
 	shown := s.RedisConfig()
 	shown["requirepass"] = "" // see showPassword
@@ -167,7 +173,9 @@ func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
 		n.groups, n.ring = groups, ring.New(groups)
 		n.engines = make([]*commands.Engine, groups+1)
 	}
-	e := commands.NewEngine(n.table, store.New(ring.SlotOf))
+	s := store.New(ring.SlotOf)
+	s.CountFrom(n.started.UnixMilli())
+	e := commands.NewEngine(n.table, s)
 	e.Wake(n.blocker.Wake)
 	e.Observe(n.outlet(int(group) - 1))
 	e.OnMiss(func(missed []any) { n.hub.Missed(int(group)-1, missed) })
@@ -215,7 +223,8 @@ func (n *Node) sessionConfig() session.Config {
 		Users:          n.users,
 		Abreast:        n.ensureCaughtUp,
 		Protected:      n.protected,
-		Full:           n.memory.Full,
+		Full:           n.memoryFull,
+		Evictor:        n.evictor,
 		Ready:          func() bool { return true },
 
 		RequireFeatureVersion: n.requireFeatureVersion,

@@ -66,6 +66,7 @@ func (n *Node) nodeInfo() admin.Node {
 	info.Executable, info.ConfigFile = executable, n.settings.Config
 	info.Ready, info.MaxClients, info.Blocked = true, int(n.live.Int("maxclients")), n.blocker.Blocked()+n.pauses.Waiting()
 	info.FeatureVersion = n.raft.FeatureVersion()
+	info.MaxMemoryPolicy = n.live.Get(policySetting)
 	info.MaxMemory = uint64(n.live.Int("maxmemory"))
 	for id := 1; id <= n.raft.Groups(); id++ {
 		if ms := n.raft.Group(uint32(id)).Status().Snapped; ms > info.LastSnapshot.UnixMilli() {

@@ -30,9 +30,18 @@ func (s *Settings) redisRows() []setting {
 		row("protected-mode", "yes|no", "yes",
 			"Reject remote clients while no password is set. With no and no password, anyone who can reach addr can read and write."),
 		row("maxmemory", "SIZE", "0",
-			"Limit on the live heap of the process, in bytes or with kb, mb or gb; 0 for none. Above it, writes that can use more "+
-				"memory fail with OOM. Keys are never evicted. Leave 50% headroom for garbage collection. CONFIG SET overrides it "+
-				"cluster-wide."),
+			"Memory limit, in bytes or with kb, mb or gb; 0 for none. With noeviction it limits the live heap, and growing writes "+
+				"fail with OOM above it. Otherwise it limits the data. Leave 50% headroom for garbage collection. CONFIG SET "+
+				"overrides it cluster-wide."),
+		row("maxmemory-policy", "WORD", "noeviction",
+			"What to evict above maxmemory: noeviction, volatile-ttl, or allkeys- or volatile- followed by lru, lfu, lrm or random. "+
+				"Use the same value on all nodes. CONFIG SET overrides it cluster-wide."),
+		row("maxmemory-samples", "N", "5",
+			"Keys examined for each evicted key. CONFIG SET overrides it cluster-wide."),
+		row("lfu-log-factor", "N", "10",
+			"How slowly LFU counters grow, as in Redis. CONFIG SET overrides it cluster-wide."),
+		row("lfu-decay-time", "MINUTES", "1",
+			"Idle time that lowers an LFU counter by one; 0 for no decay. CONFIG SET overrides it cluster-wide."),
 		row("tracking-table-max-keys", "N", "1000000",
 			"Maximum number of keys tracked for CLIENT TRACKING; 0 for no limit. Excess keys are invalidated."),
 		row("acllog-max-len", "N", "128",

@@ -50,6 +50,7 @@ func TestDefaults(t *testing.T) {
 		Redis: map[string]string{
 			"slowlog-log-slower-than": "10000", "slowlog-max-len": "128", "latency-monitor-threshold": "0",
 			"latency-tracking": "yes", "enable-debug-command": "no", "maxmemory": "0", "protected-mode": "yes",
+			"maxmemory-policy": "noeviction", "maxmemory-samples": "5", "lfu-log-factor": "10", "lfu-decay-time": "1",
 			"tls-auth-clients": "yes", "tracking-table-max-keys": "1000000", "acllog-max-len": "128", "acl-pubsub-default": "resetchannels",
 		},
 	}
@@ -162,6 +163,10 @@ func valueOf(t *testing.T, row setting) string {
 		"acl-pubsub-default":                "allchannels",
 		"enable-debug-command":              "local",
 		"maxmemory":                         "104857600",
+		"maxmemory-policy":                  "allkeys-lfu",
+		"maxmemory-samples":                 "9",
+		"lfu-log-factor":                    "3",
+		"lfu-decay-time":                    "2",
 		"protected-mode":                    "no",
 	}
 	value, ok := values[row.name]

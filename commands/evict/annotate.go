@@ -1,0 +1,160 @@
+package evict
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Key usage differs between nodes, so a transaction or script that may call OBJECT IDLETIME
+// or FREQ carries the proposer's values into the log:
+//
+//	coordd.usage algorithm n (db key idle freq)... command arg...
+//	coordd.notouch command arg...
+const (
+	usageName   = "coordd.usage"
+	noTouchName = "coordd.notouch"
+
+	usageFields   = 4
+	maxUsageBytes = 256 << 10 // fits in the margin between a command and a log entry
+)
+
+// Annotate wraps a command for the log with what apply cannot know: CLIENT NO-TOUCH, and
+// the usage of the keys that it may ask about. Most commands are returned unchanged.
+func (e *Evictor) Annotate(engine *commands.Engine, db int, noTouch bool, args []string) []string {
+	if !e.supported() {
+		return args
+	}
+	if keys, asks := e.askedKeys(engine, db, commands.Unsigned(args)); asks {
+		args = e.withUsage(engine, keys, args)
+	}
+	if noTouch {
+		args = append([]string{noTouchName}, args...)
+	}
+	return args
+}
+
+// askedKeys reports whether a command may ask for key usage, and of which keys.
+func (e *Evictor) askedKeys(engine *commands.Engine, db int, args []string) (keys []store.DBKey, asks bool) {
+	switch args[0] {
+	case commands.AsName, commands.AsViewName:
+		return e.askedKeys(engine, db, args[commands.AsHead:])
+	case commands.ExecName, commands.ViewName:
+		for _, c := range commands.TransactionCalls(args) {
+			more, also := e.askedKeys(engine, c.DB, c.Args)
+			keys, asks = append(keys, more...), asks || also
+		}
+		return keys, asks
+	}
+	spec, _ := e.cfg.Table.Resolve(args)
+	if spec == nil {
+		return nil, false
+	}
+	if inner := commands.Fenced(spec, args); inner != nil {
+		return e.askedKeys(engine, db, inner)
+	}
+	asks = spec.Name == "object|idletime" || spec.Name == "object|freq" ||
+		e.cfg.Table.RunsProgram(spec, args) && e.scriptAsks(engine, spec, args)
+	if asks {
+		for i := range spec.Keys.In(args) {
+			keys = append(keys, store.DBKey{DB: db, Key: args[i]})
+		}
+	}
+	return keys, asks
+}
+
+func isUsageWord(word string) bool {
+	return strings.EqualFold(word, "idletime") || strings.EqualFold(word, "freq")
+}
+
+func mentionsUsage(source string) bool {
+	return slices.ContainsFunc([]string{"idletime", "IDLETIME", "freq", "FREQ"}, func(word string) bool {
+		return strings.Contains(source, word)
+	})
+}
+
+// scriptCache remembers mentionsUsage by script digest.
+type scriptCache struct {
+	mu   sync.RWMutex // guards asks
+	asks map[string]bool
+}
+
+func (c *scriptCache) get(sha string) (asks, ok bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	asks, ok = c.asks[sha]
+	return asks, ok
+}
+
+func (c *scriptCache) put(sha string, asks bool) {
+	const maxScripts = 4096
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.asks == nil || len(c.asks) >= maxScripts {
+		c.asks = map[string]bool{}
+	}
+	c.asks[strings.Clone(sha)] = asks
+}
+
+// scriptAsks reports whether a script's source or arguments mention IDLETIME or FREQ. It
+// assumes so of a script that has not reached this node yet.
+func (e *Evictor) scriptAsks(engine *commands.Engine, spec *commands.Spec, args []string) bool {
+	function := strings.HasPrefix(spec.Name, "fcall")
+	switch {
+	case slices.ContainsFunc(args[2:], isUsageWord):
+		return true
+	case spec.Name == "eval" || spec.Name == "eval_ro":
+		return mentionsUsage(args[1])
+	}
+	if asks, ok := e.scripts.get(args[1]); ok && !function {
+		return asks
+	}
+	var source string
+	var known bool
+	engine.Inspect(0, func(tx *store.Tx) { source, known = e.cfg.ScriptSource(tx, args[1], function) })
+	asks := !known || mentionsUsage(source)
+	if known && !function { // a function can be replaced
+		e.scripts.put(args[1], asks)
+	}
+	return asks
+}
+
+func (e *Evictor) withUsage(engine *commands.Engine, keys []store.DBKey, args []string) []string {
+	const numberBytes = 24
+	var fields []string
+	g := e.groups[slices.IndexFunc(e.groups, func(g *group) bool { return g.Engine == engine })]
+	engine.Inspect(g.Log.Now(), func(tx *store.Tx) {
+		room := maxUsageBytes
+		for _, k := range keys {
+			if room -= len(k.Key) + numberBytes; room < 0 {
+				return
+			}
+			u := tx.On(k.DB).Usage(k.Key)
+			fields = append(fields, strconv.Itoa(k.DB), k.Key, strconv.FormatInt(u.Idle, 10), strconv.Itoa(int(u.Freq)))
+		}
+	})
+	return slices.Concat([]string{usageName, e.settings.Load().algorithm(), strconv.Itoa(len(fields) / usageFields)}, fields, args)
+}
+
+func runWithUsage(table *commands.Table, tx *store.Tx, args []string) resp.Reply {
+	n, err := strconv.Atoi(args[2])
+	rest := args[3:]
+	if err != nil || n < 0 || n > (len(rest)-1)/usageFields {
+		return resp.Error("ERR malformed key usage in the log")
+	}
+	assumed := store.AssumedUsage{LFU: args[1] == "lfu", WritesOnly: args[1] == "lrm", Keys: map[store.DBKey]store.Usage{}}
+	for f := range slices.Chunk(rest[:n*usageFields], usageFields) {
+		db, _ := strconv.Atoi(f[0])
+		idle, _ := strconv.ParseInt(f[2], 10, 64)
+		freq, _ := strconv.Atoi(f[3])
+		assumed.Keys[store.DBKey{DB: db, Key: f[1]}] = store.Usage{Idle: idle, Freq: uint8(freq)}
+	}
+	tx.AssumeUsage(&assumed)
+	defer tx.AssumeUsage(nil)
+	return table.Run(tx, rest[n*usageFields:])
+}

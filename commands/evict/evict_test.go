@@ -1,0 +1,187 @@
+package evict
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"coordd/commands"
+	"coordd/store"
+)
+
+func TestPolicies(t *testing.T) {
+	for policy, keep := range map[string]string{
+		"allkeys-lru": "GET keep%d", "volatile-lru": "TOUCH keep%d",
+		"allkeys-lfu": "GET keep%d", "volatile-lfu": "MGET keep%d",
+		"allkeys-lrm": "APPEND keep%d x", "volatile-lrm": "APPEND keep%d x",
+		"volatile-ttl": "EXPIRE keep%d 9000", "volatile-random": "PERSIST keep%d", "allkeys-random": "",
+	} {
+		t.Run(policy, func(t *testing.T) {
+			r := newRig(t, policy, 1)
+			r.each(500, "SET keep%d v EX 1000")
+			r.each(2500, "SET drop%d v EX 1000")
+			r.now += 1000
+			if keep != "" {
+				r.each(500, keep)
+			}
+			if r.now += 1000; strings.HasSuffix(policy, "lrm") {
+				r.each(2500, "GET drop%d")
+			}
+			for _, percent := range []int64{99, 99, 50} { // by sampling, then by a sweep
+				limit := r.leader.Used() * percent / 100
+				r.limit(limit)
+				if used := r.follower.Used(); used > limit || used < limit*99/100 || r.follower.Full() {
+					t.Fatalf("%d bytes used of %d, full: %v", used, limit, r.follower.Full())
+				}
+			}
+			if kept := r.each(500, "EXISTS keep%d"); (kept == 500) != (keep != "") {
+				t.Errorf("%d of 500 preferred keys are left", kept)
+			}
+			r.want(3000-int64(r.follower.Stats().Evicted), "DBSIZE")
+		})
+	}
+}
+
+func TestProtectedKeys(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 1)
+	for _, command := range []string{
+		"LOCK lock me 60000", "LPUSH queue a b", "RESERVE queue worker PX 60000", "SADD pool a", "EXPIREMEMBER pool a 60",
+		"ZADD weighted 1 a", "EXPIREMEMBERAT weighted a 1900000000", "SET plain v", "LPUSH list a", "SADD set a",
+	} {
+		r.do("%s", command)
+	}
+	r.want(0, "coordd.evict allkeys lock queue pool weighted absent")
+	r.want(0, "coordd.evict volatile plain")
+	r.limit(1)
+	r.want(4, "EXISTS lock queue pool weighted")
+	r.want(4, "DBSIZE")
+	if !r.leader.Full() || !r.follower.Full() {
+		t.Error("not full although nothing is evictable")
+	}
+}
+
+func TestRareVolatileKeyIsFound(t *testing.T) {
+	r := newRig(t, "volatile-lru", 1)
+	r.each(2*sweepRun, "SET k%d v")
+	r.do("SET rare v EX 100")
+	r.limit(r.leader.Used() / 2)
+	r.want(2*sweepRun, "DBSIZE")
+	full := r.follower.Full()
+	if r.do("FLUSHALL"); !full || r.follower.Full() {
+		t.Errorf("full before and after the flush: %v, %v", full, r.follower.Full())
+	}
+}
+
+func TestColdGroupYieldsToHotGroup(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 2)
+	for i := range 500 {
+		r.propose(1, "SET", fmt.Sprint("cold", i), "v")
+	}
+	r.now += 1000
+	r.each(500, "SET hot%d v")
+	r.limit(r.leader.Used() * 2 / 3)
+	r.want(500, "DBSIZE")
+}
+
+func TestNoEvictionBeforeUpgrade(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 1)
+	r.leader.cfg.FeatureVersion = func() int { return store.FeatureV1 }
+	r.follower.cfg.FeatureVersion = r.leader.cfg.FeatureVersion
+	r.do("SET k v")
+	r.limit(1)
+	r.want(1, "DBSIZE")
+	if args := r.leader.Annotate(r.logs[0].replicas[0], 0, true, []string{"GET", "k"}); len(args) != 2 {
+		t.Errorf("an old node cannot apply %q", args)
+	}
+}
+
+func TestUsedFollowsChanges(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 1)
+	engine, kilobyte := r.logs[0].replicas[0], strings.Repeat("x", 1000)
+	for _, step := range []struct {
+		command   string
+		kilobytes int64
+	}{
+		{"SET k%d " + kilobyte, 300}, {"HSET h f%d " + kilobyte, 600}, {"APPEND s %d" + kilobyte, 900},
+		{"RPUSH l %d" + kilobyte, 1200}, {"DEL k%d", 900}, {"HSET h f%d short", 600},
+	} {
+		frozen := engine.Freeze()
+		for i := range 300 {
+			r.do(step.command, i)
+			r.leader.Used()
+		}
+		if used := r.leader.Used() / 1000; used < step.kilobytes || used > step.kilobytes*5/4 {
+			t.Errorf("after %.12s: %d kB used, want about %d", step.command, used, step.kilobytes)
+		}
+		frozen.Release()
+	}
+}
+
+func TestOldestWritesGoFirstAfterSnapshotRestore(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 1)
+	r.each(200, "SET old%d v")
+	r.each(200, "SET new%d v")
+	var snapshot bytes.Buffer
+	if _, err := r.logs[0].replicas[1].Freeze().WriteTo(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.logs[0].replicas[0].Restore(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	r.now += 1000
+	r.do("GET old0")
+	r.limit(r.leader.Used() * 2 / 3)
+	if kept := r.each(200, "EXISTS new%d") + r.do("EXISTS old0").Int; kept != 201 {
+		t.Errorf("%d of 201 recent keys are left", kept)
+	}
+}
+
+func TestIdleTime(t *testing.T) {
+	r := newRig(t, NoEviction, 1)
+	r.do("SET k v EXAT 1900000000")
+	r.now += 8000
+	for _, command := range []string{"EXISTS k", "TYPE k", "TTL k", "MEMORY USAGE k", "coordd.notouch GET k"} {
+		r.do("%s", command)
+		r.want(8, "OBJECT IDLETIME k")
+	}
+	r.do("GET k") // the leader does not see this
+	r.now += 4000
+	idle := commands.Call{Args: []string{"OBJECT", "IDLETIME", "k"}}
+	exec := commands.Transaction{Calls: []commands.Call{idle, {Args: []string{"APPEND", "k", "w"}}, idle}}
+	got := r.propose(0, r.follower.Annotate(r.logs[0].replicas[1], 0, false, exec.Encode(false))...)
+	if got.Elems[0].Int != 4 || got.Elems[2].Int != 0 {
+		t.Errorf("in a transaction: got %v, want 4 and 0", got)
+	}
+	r.now += 4000
+	r.do("coordd.notouch TOUCH k")
+	r.want(0, "OBJECT IDLETIME k")
+	r.propose(0, "RESTORE", "copy", "0", r.do("DUMP k").Str, "IDLETIME", "1001")
+	r.want(1001, "OBJECT IDLETIME copy")
+}
+
+func TestFrequency(t *testing.T) {
+	r := newRig(t, "allkeys-lfu", 1) // with a log factor of 0, every access counts
+	r.do("HSET h f v")
+	r.want(5, "OBJECT FREQ h")
+	r.each(10, "HGET h %d")
+	r.each(3, "HSET h %d v")
+	r.want(18, "OBJECT FREQ h")
+	r.now += 3 * 60_000
+	r.want(15, "OBJECT FREQ h")
+	r.each(300, "HGET h %d")
+	r.want(255, "OBJECT FREQ h")
+	r.propose(0, "RESTORE", "copy", "0", r.do("DUMP h").Str, "FREQ", "100")
+	r.want(100, "OBJECT FREQ copy")
+	if got := r.do("OBJECT IDLETIME h"); !got.IsError() {
+		t.Errorf("IDLETIME under LFU: %v", got)
+	}
+}
+
+func TestMalformedReadsAreIgnored(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 1)
+	r.do("SET k v")
+	for valid := range recordBytes {
+		r.leader.Receive(append(make([]byte, valid), bytes.Repeat([]byte{0xff}, recordBytes)...))
+	}
+}

@@ -1,0 +1,81 @@
+package evict
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+	"sync"
+	"time"
+
+	"coordd/store"
+)
+
+// Reads bypass the log, so each node sends the stamps that its reads changed to the others.
+// A message is a list of records: group (1 byte), database (1), position (8) and stamp (4),
+// little-endian. A lost message only makes eviction less accurate.
+const (
+	recordBytes   = 14
+	maxRecords    = 1 << 15 // per message; further reads are dropped
+	mergeRun      = 256     // records per view
+	shareInterval = 10 * time.Millisecond
+)
+
+// readBuffer holds the next message.
+type readBuffer struct {
+	ready   chan struct{} // signals the first record
+	mu      sync.Mutex    // guards message
+	message []byte
+}
+
+func (b *readBuffer) add(group int, a store.Access) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.message) == 0 {
+		signal(b.ready)
+	}
+	if len(b.message) < maxRecords*recordBytes {
+		b.message = binary.LittleEndian.AppendUint64(append(b.message, byte(group), a.DB), a.Position)
+		b.message = binary.LittleEndian.AppendUint32(b.message, uint32(a.Stamp))
+	}
+}
+
+func (b *readBuffer) take() (message []byte) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	message, b.message = b.message, make([]byte, 0, len(b.message))
+	return message
+}
+
+// ShareReads broadcasts this node's reads until ctx ends.
+func (e *Evictor) ShareReads(ctx context.Context) {
+	for sleep(ctx, shareInterval) {
+		select {
+		case <-ctx.Done():
+		case <-e.reads.ready:
+			if message := e.reads.take(); e.supported() {
+				e.cfg.Broadcast(message)
+			}
+		}
+	}
+}
+
+// Receive merges the reads that another node has broadcast. Malformed records are ignored.
+func (e *Evictor) Receive(message []byte) {
+	byGroup := make([][]store.Access, len(e.groups))
+	for r := range slices.Chunk(message, recordBytes) {
+		if len(r) == recordBytes && int(r[0]) < len(byGroup) {
+			byGroup[r[0]] = append(byGroup[r[0]], store.Access{
+				DB: r[1], Position: binary.LittleEndian.Uint64(r[2:]), Stamp: store.Stamp(binary.LittleEndian.Uint32(r[10:])),
+			})
+		}
+	}
+	for i, g := range e.groups {
+		for run := range slices.Chunk(byGroup[i], mergeRun) {
+			g.Engine.Inspect(g.Log.Now(), func(tx *store.Tx) {
+				for _, a := range run {
+					tx.MergeAccess(a)
+				}
+			})
+		}
+	}
+}

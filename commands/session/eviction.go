@@ -1,0 +1,58 @@
+package session
+
+import (
+	"slices"
+
+	"coordd/commands"
+)
+
+// Evictor is the part of key eviction that sessions take part in.
+type Evictor interface {
+	// Behind reports whether writers are outpacing eviction.
+	Behind() bool
+	// Throttle waits, for a bounded time, while Behind holds.
+	Throttle()
+	// Annotate wraps a command for a group's log with node-local facts about key usage.
+	Annotate(group *commands.Engine, db int, noTouch bool, args []string) []string
+}
+
+// throttle delays a batch that may grow the data while eviction is behind.
+func (s *Session) throttle(calls []call) {
+	grows := func(c call) bool { return s.runsOthers(c) || s.cfg.Table.Grows(c.spec, c.args) }
+	if s.cfg.Evictor != nil && s.cfg.Evictor.Behind() && slices.ContainsFunc(calls, grows) {
+		s.cfg.Evictor.Throttle()
+	}
+}
+
+// runsOthers reports whether a call is a transaction or a script.
+func (s *Session) runsOthers(c call) bool {
+	return c.spec.Flags&commands.Internal != 0 || s.cfg.Table.RunsProgram(c.spec, commands.Unsigned(c.args))
+}
+
+// annotated returns calls after Evictor.Annotate, without modifying the original.
+func (s *Session) annotated(g *Group, calls []call) []call {
+	if s.cfg.Evictor == nil {
+		return calls
+	}
+	copied := false
+	for i, c := range calls {
+		if !s.state.NoTouch && !s.runsOthers(c) {
+			continue
+		}
+		if args := s.cfg.Evictor.Annotate(g.Engine, s.state.DB, s.state.NoTouch, c.args); len(args) != len(c.args) {
+			if !copied {
+				calls, copied = slices.Clone(calls), true
+			}
+			calls[i].args = args
+		}
+	}
+	return calls
+}
+
+// viewSpec applies CLIENT NO-TOUCH to a read.
+func (s *Session) viewSpec(spec *commands.Spec) *commands.Spec {
+	if s.state.NoTouch {
+		return commands.WithoutTouch(spec)
+	}
+	return spec
+}
