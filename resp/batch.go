@@ -72,6 +72,7 @@ func (c *Conn) serve() {
 	c.watch.setServing(true)
 	served := len(b.cmds)
 	c.session.Serve(b.cmds)
+	c.watch.setServed()
 	c.server.recycle(b)
 	// An error has ended the connection, which is seen at the next read.
 	_ = c.Flush()

@@ -13,6 +13,7 @@ import (
 type watch struct {
 	mu      sync.Mutex // guards all below
 	serving bool       // Session.Serve is running
+	served  bool       // it has returned, and its replies are being flushed
 	reading bool       // a goroutine reads ahead; nobody else may read
 	ahead   []byte     // what it has read
 	err     error      // why it has ended
@@ -61,7 +62,7 @@ func (w *watch) add(b []byte, err error, src source, most int) bool {
 	w.ahead = append(w.ahead, b...)
 	src.release()
 	w.err = err
-	w.reading = err == nil && w.serving && len(w.ahead) < most
+	w.reading = err == nil && w.serving && !w.served && len(w.ahead) < most
 	w.news.Broadcast()
 	return w.reading
 }
@@ -98,7 +99,16 @@ func (w *watch) wait() {
 func (w *watch) setServing(on bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.serving = on
+	w.serving, w.served = on, false
+}
+
+// setServed ends reading ahead after the current read. Another read would make the
+// socket look idle while its next command is buffered, and other connections could
+// overtake that command.
+func (w *watch) setServed() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.served = true
 }
 
 func (w *watch) busy() bool {
