@@ -97,7 +97,10 @@ func text(r resp.Reply) string { return string(r.Append(nil, resp.RESP3)) }
 // lower the limits for a test, which then takes less time.
 func (r *rig) lower(steps, bytes int) {
 	r.t.Helper()
-	r.limits = SetLimits(lua.Limits{Steps: steps, Bytes: bytes})
+	full := loadLimits
+	r.t.Cleanup(func() { loadLimits = full })
+	loadLimits = lua.Limits{Steps: steps, Bytes: bytes}
+	r.limits = SetLimits(loadLimits)
 	if _, err := r.apply(0, r.limits); err != nil {
 		r.t.Fatal(err)
 	}
