@@ -32,7 +32,7 @@ func TestDefaults(t *testing.T) {
 		Groups:          1,
 		MasterName:      "mymaster",
 		ScriptMaxSteps:  1e9, ScriptMaxMemory: 512 << 20,
-		FenceMaxReleased: 100000,
+		FenceMaxReleased: 100000, ClientListScope: "node",
 		TLSCluster:       "no",
 		MaxClients:       10000,
 		TCPKeepAlive:     300 * time.Second,
