@@ -98,7 +98,7 @@ func fill(run system, set dataSet, n int, rng *rand.Rand) error {
 
 // timeCase returns the microseconds per iteration in the median of several batches.
 func timeCase(run system, c timedCase, n int, rng *rand.Rand) (float64, error) {
-	const batches, maxBatch, batchMicros = 7, 200, 1000
+	const batches, maxBatch, batchMicros = 7, 500, 5000
 	var micros []float64
 	for from, count := 1, 1; len(micros) < batches; {
 		took, err := run(expand(c.commands, n, from, from+count, rng))
