@@ -13,7 +13,7 @@ import (
 type watch struct {
 	mu      sync.Mutex // guards all below
 	serving bool       // Session.Serve is running
-	served  bool       // it has returned, and its replies are being flushed
+	served  bool       // it has returned, and Gone has not been called since
 	reading bool       // a goroutine reads ahead; nobody else may read
 	ahead   []byte     // what it has read
 	err     error      // why it has ended
@@ -29,6 +29,7 @@ func (c *Conn) Gone() <-chan struct{} {
 	w := &c.watch
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.served = false // a stalled flush needs reading ahead to continue
 	if w.serving && !w.reading && w.err == nil && len(w.ahead) < c.maxAhead() {
 		w.reading = true
 		// A deadline there may be was for the client's next command. The guard sets a
