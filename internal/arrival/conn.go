@@ -15,6 +15,8 @@ type Conn struct {
 	order *Order
 	// peek returns the timestamp of unread input, or 0 if there is none.
 	peek func() int64
+	// congested reports whether the send buffer is full. It is nil if that is unknown.
+	congested func() bool
 
 	mu         sync.Mutex    // guards all below
 	received   int64         // timestamp of the last read; 0 if unknown
@@ -141,15 +143,42 @@ func (c *Conn) Closing() {
 func (c *Conn) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.ticket, c.closed = c.order.replace(c.ticket, 0, 0), true
+	c.order.replace(c.ticket, nil)
+	c.ticket, c.closed = nil, true
 	c.finishSweep()
 }
 
 // setTicket replaces the ticket. c.mu is held.
 func (c *Conn) setTicket(kind Kind, arrived int64) {
-	if !c.closed {
-		c.ticket = c.order.replace(c.ticket, kind, arrived)
+	if c.closed {
+		return
 	}
+	var next *ticket
+	if kind != 0 {
+		next = &ticket{conn: c, kind: kind, arrived: arrived, expires: time.Now().Add(c.order.maxWait)}
+	}
+	c.order.replace(c.ticket, next)
+	c.ticket = next
+}
+
+// congestionCheck is how long a wait lasts before its first check for a full send buffer.
+const congestionCheck = 2 * time.Millisecond
+
+// await waits for the connection's goroutine to close done. It returns false after limit,
+// or once that goroutine may be stuck writing to a client that does not read.
+func (c *Conn) await(done <-chan struct{}, limit time.Duration) bool {
+	deadline := time.Now().Add(limit)
+	for pause := congestionCheck; limit > 0; pause, limit = 2*pause, time.Until(deadline) {
+		select {
+		case <-done:
+			return true
+		case <-time.After(min(pause, limit)):
+		}
+		if c.congested != nil && c.congested() {
+			break
+		}
+	}
+	return false
 }
 
 // finishSweep lets a waiting sweep continue. c.mu is held.

@@ -11,11 +11,14 @@
 //  3. It waits for earlier tickets of the opposite kind. A ticket is released when
 //     its commands are queued for the log, not when they commit.
 //
-// Other pipelines never wait. Step 2 and kernel timestamps need TCP on Linux; other
+// Other pipelines never wait, and nobody waits for a client that is not reading its replies.
+// Step 2 and kernel timestamps need TCP on Linux; other
 // connections are ordered by the time they were read.
 package arrival
 
 import (
+	"slices"
+	"sort"
 	"sync"
 	"time"
 )
@@ -34,12 +37,13 @@ type Order struct {
 	maxWait time.Duration
 	sweeper sweeper
 
-	mu                 sync.Mutex // guards the sets; taken after Conn.mu
-	changes, observers map[*ticket]struct{}
+	mu                 sync.Mutex // guards the lists; taken after Conn.mu
+	changes, observers tickets
 }
 
 // ticket is a pipeline that later ones of the opposite kind wait for.
 type ticket struct {
+	conn     *Conn
 	kind     Kind
 	arrived  int64 // Unix nanoseconds
 	expires  time.Time
@@ -48,70 +52,88 @@ type ticket struct {
 
 // New returns an Order in which a stalled pipeline delays others by at most maxWait.
 func New(maxWait time.Duration) *Order {
-	return &Order{maxWait: maxWait, changes: map[*ticket]struct{}{}, observers: map[*ticket]struct{}{}}
+	return &Order{maxWait: maxWait}
 }
 
-// replace atomically releases old, which may be nil, and registers a new ticket unless
-// kind is 0.
-func (o *Order) replace(old *ticket, kind Kind, arrived int64) *ticket {
-	if old == nil && kind == 0 {
-		return nil
+// tickets is sorted by arrival.
+type tickets []*ticket
+
+// before returns the tickets that arrived strictly earlier than a time.
+func (ts tickets) before(arrived int64) tickets {
+	return ts[:sort.Search(len(ts), func(i int) bool { return ts[i].arrived >= arrived })]
+}
+
+func (ts tickets) with(t *ticket) tickets { return slices.Insert(ts, len(ts.before(t.arrived+1)), t) }
+
+func (ts tickets) without(t *ticket) tickets {
+	for i := len(ts.before(t.arrived)); i < len(ts) && ts[i].arrived == t.arrived; i++ {
+		if ts[i] == t {
+			return slices.Delete(ts, i, i+1)
+		}
+	}
+	return ts
+}
+
+// replace atomically releases old and registers next. Either may be nil, and old may
+// have been released already.
+func (o *Order) replace(old, next *ticket) {
+	if old == nil && next == nil {
+		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if old != nil {
-		delete(o.changes, old)
-		delete(o.observers, old)
+		o.changes, o.observers = o.changes.without(old), o.observers.without(old)
 		if old.released != nil {
 			close(old.released)
+			old.released = nil
 		}
 	}
-	if kind == 0 {
-		return nil
+	if next != nil && next.kind&Changes != 0 {
+		o.changes = o.changes.with(next)
 	}
-	t := &ticket{kind: kind, arrived: arrived, expires: time.Now().Add(o.maxWait)}
-	if kind&Changes != 0 {
-		o.changes[t] = struct{}{}
+	if next != nil && next.kind&Observes != 0 {
+		o.observers = o.observers.with(next)
 	}
-	if kind&Observes != 0 {
-		o.observers[t] = struct{}{}
-	}
-	return t
 }
 
 // await returns when t may run. It waits only for strictly earlier tickets, so waits
 // cannot form a cycle.
 func (o *Order) await(t *ticket) {
 	o.sweeper.sweep(t.arrived, o.maxWait)
-	for first := o.predecessor(t); first != nil && time.Now().Before(t.expires); first = o.predecessor(t) {
-		select {
-		case <-first.released:
-		case <-time.After(min(time.Until(first.expires), time.Until(t.expires))):
+	for {
+		earlier, released := o.predecessor(t)
+		if earlier == nil {
+			return
 		}
+		if earlier.conn.await(released, min(time.Until(earlier.expires), time.Until(t.expires))) {
+			continue
+		}
+		if !time.Now().Before(t.expires) {
+			return
+		}
+		o.replace(earlier, nil)
 	}
 }
 
-// predecessor returns a ticket that t must wait for, or nil.
-func (o *Order) predecessor(t *ticket) (first *ticket) {
+// predecessor returns a ticket that t must wait for, or nil. It picks the latest, so
+// that a release wakes few waiters in vain.
+func (o *Order) predecessor(t *ticket) (earlier *ticket, released <-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	var candidates tickets
 	if t.kind&Observes != 0 {
-		first = anyBefore(o.changes, t.arrived)
+		candidates = o.changes.before(t.arrived)
 	}
-	if first == nil && t.kind&Changes != 0 {
-		first = anyBefore(o.observers, t.arrived)
+	if len(candidates) == 0 && t.kind&Changes != 0 {
+		candidates = o.observers.before(t.arrived)
 	}
-	if first != nil && first.released == nil {
-		first.released = make(chan struct{})
+	if len(candidates) == 0 {
+		return nil, nil
 	}
-	return first
-}
-
-func anyBefore(tickets map[*ticket]struct{}, arrived int64) *ticket {
-	for t := range tickets {
-		if t.arrived < arrived && time.Now().Before(t.expires) {
-			return t
-		}
+	earlier = candidates[len(candidates)-1]
+	if earlier.released == nil {
+		earlier.released = make(chan struct{})
 	}
-	return nil
+	return earlier, earlier.released
 }

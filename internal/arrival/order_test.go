@@ -44,3 +44,19 @@ func TestWaitForEarlierPipeline(t *testing.T) {
 		})
 	}
 }
+
+// A burst of blocking commands, each of which waits for all earlier ones.
+func BenchmarkBurst(b *testing.B) {
+	for b.Loop() {
+		o, tickets := New(time.Hour), make([]*ticket, 10_000)
+		conns := make([]*Conn, len(tickets))
+		for i := range conns {
+			conns[i] = o.Conn(nil)
+			tickets[i] = conns[i].register(Changes | Observes)
+		}
+		for i, c := range conns {
+			o.await(tickets[i])
+			c.End()
+		}
+	}
+}

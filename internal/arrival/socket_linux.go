@@ -32,6 +32,7 @@ func newSocket(l *listener, tcp *net.TCPConn) (*socket, error) {
 	}
 	s := &socket{TCPConn: tcp, listener: l, raw: raw}
 	s.reader.order, s.reader.peek, s.reader.serving = l.acceptor.order, s.peek, l.secure
+	s.reader.congested = s.congested
 	s.handshake.Store(l.secure)
 	if err := raw.Control(func(fd uintptr) { s.fd = int32(fd) }); err != nil {
 		return nil, err
@@ -107,6 +108,14 @@ func (s *socket) peek() (timestamp int64) {
 		}
 	})
 	return timestamp
+}
+
+func (s *socket) congested() (full bool) {
+	_ = s.raw.Control(func(fd uintptr) { // fails only after Close
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, 0)
+		full = n == 0 && err == nil
+	})
+	return full
 }
 
 // receive reads without blocking. The timestamp is 0 if the kernel reports none.

@@ -72,7 +72,7 @@ const maxReads = 16
 type reader struct {
 	Conn
 	parked  bool // it found no input and waits for more
-	stalled bool // a sweep timed out on it, and it has not parked since
+	stalled bool // a sweep gave up on it, and it has not parked since
 	reads   int  // since the current sweep began to wait
 }
 
@@ -111,12 +111,7 @@ func (r *reader) park() {
 // pipeline that is being served. readable is false if all input is known to be read.
 func (r *reader) awaitInput(readable bool, deadline time.Time) {
 	swept := r.beginSweep(readable)
-	if swept == nil {
-		return
-	}
-	select {
-	case <-swept:
-	case <-time.After(time.Until(deadline)):
+	if swept != nil && !r.await(swept, time.Until(deadline)) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.stalled, r.swept = r.swept != nil, nil
