@@ -68,5 +68,6 @@
 //
 // XREAD takes nothing, so any number may be served and none has a place: it
 // waits on its node, which reads for it after each command that touches one of its
-// keys (readers.go). Only "$" is resolved in the log, by coordd.position.
+// keys (readers.go). Its start goes through the log (coordd.position) only for "$", or
+// when its node proposes a push before its first read has finished.
 package block

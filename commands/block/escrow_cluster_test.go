@@ -77,3 +77,26 @@ func TestReaderPosition(t *testing.T) {
 		})
 	}
 }
+
+// A reader on a lagging node sees what is written after a flush, but nothing deleted before.
+func TestFlushStartsReaders(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.nodes[0]
+		w.holdProposals(n)
+		w.set(n, func(*node) { w.append(encodeLines("coordd.position n2 1 99", "XADD s 1-1 f old", "DEL s")) })
+		b := w.block(n, "XREAD BLOCK 0 STREAMS s 0")
+		synctest.Wait()
+		n.blocker.Flush()
+		n.blocker.Flush()
+		synctest.Wait()
+		w.set(n, func(n *node) {
+			if len(n.queue) != 2 {
+				t.Fatalf("%d proposals, want the read and one position", len(n.queue))
+			}
+			p := n.queue[1]
+			n.queue, n.cut = n.queue[:1], false
+			p.done <- w.append(append(p.cmds, encodeLines("XADD s 2-1 f new", "DEL s")...))[:1]
+		})
+		b.expect(t, "s 2-1 f new")
+	})
+}

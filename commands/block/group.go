@@ -51,6 +51,7 @@ type group struct {
 	closing bool
 
 	readers *readers
+	flushMu sync.Mutex // held until the proposal of flushReaders is queued
 }
 
 // news is what the log has yet to be told.

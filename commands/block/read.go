@@ -3,6 +3,7 @@ package block
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"coordd/commands"
@@ -21,8 +22,12 @@ func (b *Blocker) watch(c *commands.Client, g *group, db int, spec *commands.Spe
 	}
 	g.readers.add(r)
 	defer g.readers.remove(r)
-	if slices.Contains(args[len(args)-len(r.keys):], "$") && !c.State().ReadOnly {
+	switch {
+	case c.State().ReadOnly || !g.hasV2():
+	case slices.Contains(args[len(args)-len(r.keys):], "$"):
 		args = g.logPosition(r, args, queued)
+	default:
+		g.readers.expect(r, slices.Clone(args))
 	}
 	queued()
 	if err := b.confirm(c, g); err != nil {
@@ -55,9 +60,6 @@ const positionTimeout = 500 * time.Millisecond
 // logPosition resolves "$" in the log, ahead of every write that this node receives
 // later. If the log cannot, args is returned unchanged.
 func (g *group) logPosition(r *reader, args []string, queued func()) []string {
-	if !g.hasV2() {
-		return args
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), positionTimeout)
 	defer cancel()
 	cmd := commands.EncodeCommand(nil, r.db, append(g.words(positionName, r.id.number), args...))
@@ -69,6 +71,37 @@ func (g *group) logPosition(r *reader, args []string, queued func()) []string {
 		return parseRecord(reply.Str)
 	}
 	return args
+}
+
+// Flush makes every blocking XREAD that has begun see each write that this node proposes
+// from now on. It does not wait for a commit.
+func (b *Blocker) Flush() {
+	if groups := b.groups.Load(); groups != nil {
+		for _, g := range *groups {
+			if g.readers.Watching() {
+				g.flushReaders()
+			}
+		}
+	}
+}
+
+// flushReaders queues one position for all readers that are waiting for their first read.
+// They cannot just start at once: a lagging node would show them deleted entries.
+func (g *group) flushReaders() {
+	g.flushMu.Lock()
+	defer g.flushMu.Unlock()
+	if !g.readers.unflushed.Swap(false) {
+		return
+	}
+	cmd, queued := commands.EncodeCommand(nil, 0, g.words(positionName, g.nextID().number)), make(chan struct{})
+	go func() {
+		notify := sync.OnceFunc(func() { close(queued) })
+		defer notify()
+		ctx, cancel := context.WithTimeout(g.ctx, positionTimeout)
+		defer cancel()
+		_, _ = g.propose(ctx, cmd, notify) // after an error they start with their first read
+	}()
+	<-queued
 }
 
 // hasV2 reports whether the group has reached feature version 2. From then on it does
@@ -86,8 +119,15 @@ type positioned struct {
 	args []string
 }
 
+// flushed is the effect that starts a node's expected readers with lower numbers.
+type flushed waiterID
+
 // position also replies with the resolved command, since a snapshot may skip the effect.
 func (b *Blocker) position(tx *store.Tx, args []string) resp.Reply {
+	if len(args) == 4 {
+		tx.Emit(flushed(idOf(args, args[3])))
+		return resp.OK
+	}
 	resolved := encodeRecord(pinned(tx, b.table().Lookup(args[4]), args[4:]))
 	tx.Emit(positioned{idOf(args, args[3]), parseRecord(resolved)})
 	return resp.Bulk(resolved)

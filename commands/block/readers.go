@@ -33,17 +33,19 @@ type reader struct {
 
 // readers are this node's readers in one group. It implements commands.Watcher.
 type readers struct {
-	count atomic.Int64 // len(byID)
+	count     atomic.Int64 // len(byID)
+	unflushed atomic.Bool  // an expected reader has no position queued
 
-	mu      sync.Mutex // guards all below
-	byID    map[waiterID]*reader
-	byKey   map[keyRef]map[*reader]struct{}
-	found   []*reader // got a reply in the current entry
-	scanned int       // effects of the current entry that were searched for positions
+	mu       sync.Mutex // guards all below
+	byID     map[waiterID]*reader
+	byKey    map[keyRef]map[*reader]struct{}
+	expected map[*reader][]string // arguments of readers with explicit IDs that have not started
+	found    []*reader            // got a reply in the current entry
+	scanned  int                  // effects of the current entry that were searched for positions
 }
 
 func newReaders() *readers {
-	return &readers{byID: map[waiterID]*reader{}, byKey: map[keyRef]map[*reader]struct{}{}}
+	return &readers{byID: map[waiterID]*reader{}, byKey: map[keyRef]map[*reader]struct{}{}, expected: map[*reader][]string{}}
 }
 
 func (rs *readers) add(r *reader) {
@@ -65,12 +67,33 @@ func (rs *readers) remove(r *reader) {
 	defer rs.mu.Unlock()
 	rs.count.Add(-1)
 	delete(rs.byID, r.id)
+	rs.dropExpected(r)
+	rs.unwatch(r)
+}
+
+// unwatch stops looking at a reader's keys; mu is held.
+func (rs *readers) unwatch(r *reader) {
 	for _, key := range r.keys {
 		at := keyRef{r.db, key}
 		delete(rs.byKey[at], r)
 		if len(rs.byKey[at]) == 0 {
 			delete(rs.byKey, at)
 		}
+	}
+}
+
+// expect lets the next flush start a reader.
+func (rs *readers) expect(r *reader, args []string) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.expected[r] = args
+	rs.unflushed.Store(true)
+}
+
+// dropExpected undoes expect; mu is held.
+func (rs *readers) dropExpected(r *reader) {
+	if delete(rs.expected, r); len(rs.expected) == 0 {
+		rs.unflushed.Store(false)
 	}
 }
 
@@ -81,6 +104,7 @@ func (rs *readers) start(r *reader, args []string) []string {
 	if r.args == nil {
 		r.args = args
 	}
+	rs.dropExpected(r)
 	return r.args
 }
 
@@ -88,9 +112,17 @@ func (rs *readers) start(r *reader, args []string) []string {
 // current entry; mu is held.
 func (rs *readers) startPositioned(emitted []any) {
 	for ; rs.scanned < len(emitted); rs.scanned++ {
-		if p, ok := emitted[rs.scanned].(positioned); ok {
+		switch p := emitted[rs.scanned].(type) {
+		case positioned:
 			if r := rs.byID[p.id]; r != nil && r.args == nil {
 				r.args = p.args
+			}
+		case flushed:
+			for r, args := range rs.expected {
+				if r.id.origin == p.origin && r.id.start == p.start && r.id.number < p.number {
+					r.args = args
+					rs.dropExpected(r)
+				}
 			}
 		}
 	}
@@ -122,7 +154,11 @@ func (rs *readers) Changed(view *store.Tx, touched []store.Touch, emitted []any)
 // read runs a reader's command; mu is held. As in Redis, a key of another type leaves
 // it blocked.
 func (rs *readers) read(view *store.Tx, r *reader) {
-	if r.outdated = r.found; r.found || r.args == nil {
+	if r.found {
+		r.outdated = true
+		rs.unwatch(r) // or each further command of a pipeline would visit it
+	}
+	if r.found || r.args == nil {
 		return
 	}
 	if reply := r.spec.Data(view.On(r.db), r.args); !isNothing(reply) && !reply.IsError() {

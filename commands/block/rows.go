@@ -20,7 +20,8 @@ import (
 //	coordd.heard   origin start number...            their replies have arrived
 //	coordd.forget  origin start                      0: who waits at that node leaves the queue
 //	                                                 else: its earlier starts are over
-//	coordd.position origin start number command...   resolves the "$" of an XREAD
+//	coordd.position origin start number command...   resolves the "$" of an XREAD; without a command,
+//	                                                 starts the readers with lower numbers
 //	coordd.retry   origin start number               runs a waiting XREADGROUP CLAIM again
 const (
 	waitName     = "coordd.wait"
@@ -54,7 +55,7 @@ func (b *Blocker) Groups() []commands.Group {
 		row(heardName, -4, "Says that replies have arrived.", b.heard),
 		row(ForgetName, 3, "Ends the waiting of a node's clients.", b.forget),
 		{
-			Name: positionName, Arity: -5, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.position,
+			Name: positionName, Arity: -4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.position,
 			Summary: "Resolves the starting position of a blocking XREAD.",
 		},
 		{

@@ -65,7 +65,7 @@ func (g *group) report() report {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n := g.news
-	g.news = news{}
+	g.news = news{compare: n.compare}
 	var r report
 	add := func(args []string) { r.cmds = append(r.cmds, commands.EncodeCommand(nil, 0, args)) }
 	if len(n.leaves) > 0 {

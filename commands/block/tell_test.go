@@ -169,3 +169,12 @@ func TestLeavingIsNotEnrolledAgain(t *testing.T) {
 		t.Errorf("%d leave, %d commands", len(r.leaves), len(r.cmds))
 	}
 }
+
+// A snapshot may be installed between takeCompare and report.
+func TestReportKeepsPendingCompare(t *testing.T) {
+	g := newGroup("n1", 1, Group{})
+	g.restored()
+	if g.report(); !g.takeCompare() {
+		t.Error("the waiters would never be compared with the snapshot")
+	}
+}

@@ -62,6 +62,8 @@ func dataRoleOf(name string) dataRole {
 // notifyingBlocker is a Blocker that reports when a command has its position in the log.
 type notifyingBlocker interface {
 	BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error)
+	// Flush puts the blocking reads that have begun ahead of later proposals.
+	Flush()
 }
 
 // blockInTurn runs a blocking command, and lets other connections continue once it is queued.

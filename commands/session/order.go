@@ -103,6 +103,9 @@ func (s *Session) awaitTurn(cmds []resp.Command) {
 		kind = arrival.Changes | arrival.Observes
 	}
 	s.order.Begin(kind)
+	if b, ok := s.cfg.Blocker.(notifyingBlocker); ok && roles&publishes != 0 {
+		b.Flush()
+	}
 	switch {
 	case roles&counts != 0: // a read does not queue behind proposals
 		ctx, cancel := context.WithTimeout(context.Background(), maxOrderWait)
