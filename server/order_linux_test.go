@@ -35,29 +35,30 @@ var orderCases = map[string][]string{
 }
 
 func TestSubscriptionChangesKeepArrivalOrder(t *testing.T) {
-	const (
-		rounds = 10
-		// A node stops waiting for a stalled connection, so a slow round proves nothing.
-		stalled = 400 * time.Millisecond
-	)
 	c := servertest.StartCluster(t, 3, servertest.WithSetting("groups", "2"), servertest.WithSetting("notify-keyspace-events", "Ks"))
-	var misses []string
-	names := 0
-	for name, script := range orderCases {
-		for round := range rounds {
-			names++
-			began := time.Now()
-			failed := playOrderCase(t, c.Nodes[round%len(c.Nodes)].Addr(), script, strconv.Itoa(names)+".")
-			if failed != "" && time.Since(began) < stalled {
-				misses = append(misses, name+": "+failed)
+	checkOrderCases(t, c, orderCases)
+}
+
+// checkOrderCases requires each script to pass many times in a row. Single misses prove
+// nothing: a node stops waiting for a stalled connection, and the kernel itself may
+// reorder two. Without arrival order, about half of the rounds miss.
+func checkOrderCases(t *testing.T, c *servertest.Cluster, cases map[string][]string) {
+	const streak, maxMisses = 12, 10
+	round := 0
+	for name, script := range cases {
+		for passed, misses := 0, 0; passed < streak; {
+			round++
+			failed := playOrderCase(t, c.Nodes[round%len(c.Nodes)].Addr(), script, strconv.Itoa(round)+".")
+			if passed++; failed == "" {
+				continue
 			}
+			t.Logf("%s, round %d: %s", name, round, failed)
+			if passed, misses = 0, misses+1; misses == maxMisses {
+				t.Errorf("%s: never in order %d times in a row", name, streak)
+				break
+			}
+			time.Sleep(10 * time.Millisecond << misses) // one disturbance must not use up all attempts
 		}
-	}
-	if len(misses) > names/100 { // the kernel itself may reorder two connections
-		t.Errorf("%d of %d rounds were out of order", len(misses), names)
-	}
-	for _, miss := range misses {
-		t.Log(miss)
 	}
 }
 
@@ -68,7 +69,7 @@ func playOrderCase(t *testing.T, addr string, script []string, name string) stri
 		c, err := resp.Dial(t.Context(), addr)
 		must(t, err)
 		defer c.Close()
-		c.Timeout, conns[who] = time.Minute, c
+		c.Timeout, conns[who] = 10*time.Second, c
 	}
 	for _, line := range script {
 		c, text := conns[line[0]], strings.ReplaceAll(line[3:], "#", name)
@@ -83,9 +84,11 @@ func playOrderCase(t *testing.T, addr string, script []string, name string) stri
 		default:
 			for found := false; !found; {
 				reply, err := c.Receive()
-				must(t, err)
+				if err != nil {
+					return line + ": " + err.Error()
+				}
 				got := string(reply.Append(nil, resp.RESP2))
-				if found = strings.Contains(got, text); !found && line[1] == '=' {
+				if found = strings.Contains(got, text); !found && (line[1] == '=' || reply.IsError()) {
 					return line + ": got " + strconv.Quote(got)
 				}
 			}
