@@ -100,3 +100,15 @@ func TestFlushStartsReaders(t *testing.T) {
 		b.expect(t, "s 2-1 f new")
 	})
 }
+
+// The entry commits before the timeout, but the reader's node applies it after.
+func TestReaderCatchesUpAtTimeout(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		b, pastTimeout := w.block(w.nodes[0], "XREAD BLOCK 1000 STREAMS s $"), time.After(1001*time.Millisecond)
+		w.holdProposals(b.n)
+		w.do("XADD", "s", "1-1", "f", "v")
+		<-pastTimeout
+		w.set(b.n, func(n *node) { n.cut = false })
+		b.expect(t, "s 1-1 f v")
+	})
+}

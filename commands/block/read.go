@@ -35,22 +35,39 @@ func (b *Blocker) watch(c *commands.Client, g *group, db int, spec *commands.Spe
 	}
 	g.view(func(tx *store.Tx) { args = g.readers.start(r, pinned(tx.On(db), spec, args)) })
 	reply := g.Engine.View(0, seed(), db, spec, args)
-	g.Engine.Settle()
-	select {
-	case <-r.done:
+	if g.hasReply(r) {
 		return r.reply, nil
-	default:
 	}
 	if !isNothing(reply) {
 		return reply, nil
 	}
 	s := b.fallAsleep(c, spec, args, limit, began)
 	defer b.wakeUp(c, s)
-	if why := s.sleep(r.done, gone); why != answered {
+	if why := s.sleep(r.done, gone); why != answered && (why != timedOut || !g.catchUp(r)) {
 		return b.nothing(s, why), nil
 	}
 	s.served = true
 	return r.reply, nil
+}
+
+// catchUp reports whether a reader that has timed out gets a reply from writes that have
+// committed but were not applied here yet. Its next "$" would skip them.
+func (g *group) catchUp(r *reader) bool {
+	ctx, cancel := context.WithTimeout(g.ctx, commands.StaleAfter)
+	defer cancel()
+	_, _ = g.Log.Read(ctx) // without a leader, the timeout stands
+	return g.hasReply(r)
+}
+
+// hasReply reports whether an entry that this node has applied gave a reader its reply.
+func (g *group) hasReply(r *reader) bool {
+	g.Engine.Settle()
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // positionTimeout bounds the wait for coordd.position. A node that is configured for
