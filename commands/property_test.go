@@ -216,6 +216,9 @@ func drawEntries(t *rapid.T, table *commands.Table, atLeast int) []anEntry {
 		e := anEntry{index: uint64(i) + 1, now: now}
 		if i == 0 {
 			e.cmds = append(e.cmds, commands.EncodeCommand(nil, 0, []string{"LOCK", fenced, "x", "100000000"}))
+			if liked == "stream" { // few random logs create a consumer group
+				e.cmds = append(e.cmds, commands.EncodeCommand(nil, 0, []string{"XGROUP", "CREATE", "stream1", "x", "0", "MKSTREAM"}))
+			}
 		}
 		for range rapid.IntRange(1, 5).Draw(t, "commands") {
 			from := enginetest.OneOf(t, [][]*commands.Spec{keeps, home})
@@ -320,7 +323,8 @@ func TestReadsOnlyRead(t *testing.T) {
 				t.Fatalf("%q changed the state", args)
 			}
 			wire := engine.Apply(last.index, now, [][]byte{commands.EncodeCommand(nil, 0, args)})[0]
-			if !bytes.Equal(view, wire) {
+			// Access times are node-local: only a session attaches them to a logged command.
+			if spec.Name != "object|idletime" && !bytes.Equal(view, wire) {
 				t.Fatalf("%q answers %q on a view, %q in the log", args, view, wire)
 			}
 		}
