@@ -53,8 +53,8 @@ type accessState struct {
 	tracking atomic.Pointer[Tracking]
 	loaded   head // as of the last snapshot read, whose keys have no stamps
 
-	counted      uint64 // index of the newest entry counted
-	countFrom    int64  // see CountFrom
+	replaying    bool  // see SetReplaying
+	countFrom    int64 // see CountFrom
 	hits, misses atomic.Uint64
 	evicted      atomic.Uint64
 }

@@ -127,13 +127,14 @@ func (s *Store) CacheStats() CacheStats {
 // is not counted. Writer only.
 func (s *Store) CountFrom(ms int64) { s.access.countFrom = ms }
 
+// SetReplaying keeps commands that have run before, or will be discarded, out of
+// CacheStats. Writer only.
+func (s *Store) SetReplaying(on bool) { s.access.replaying = on }
+
 // countable is 0 in an entry that is being replayed, and 1 otherwise.
 func (tx *Tx) countable() uint64 {
-	if a := &tx.s.access; tx.turn.writes {
-		if tx.Now() < a.countFrom || tx.Index() < a.counted {
-			return 0
-		}
-		a.counted = tx.Index()
+	if a := &tx.s.access; tx.turn.writes && (a.replaying || tx.Now() < a.countFrom) {
+		return 0
 	}
 	return 1
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -19,6 +20,8 @@ var writes = []string{
 	"zadd z# % m#", "zpopmin z#", "expiremember z# m# % ms", "pick z#", "xadd x# * f %", "xgroup create x# g 0",
 	"xreadgroup group g c streams x# >", "lock k# o# %", "unlock k# o#", "fence k# % set s# %", "reserve l# w px %",
 	"rename h# h#", "copy z# z# replace", "move s# 1", "swapdb 0 1",
+	"hset c% f# %", "lock c% o# %", "rename big# big#", "getex big# px %", "memory usage c%", "pickmark z# m# down px %",
+	"zadd z# % " + strings.Repeat("long", 20) + "%", "pick z# least px %", "pick z# hash % bound 120",
 }
 
 func randomWrite(rng *rand.Rand) string {
@@ -88,6 +91,20 @@ func (*recorder) Watching() bool { return true }
 
 func (r *recorder) Changed(_ *store.Tx, touched []store.Touch, _ []any) { fmt.Fprintln(r, touched) }
 
+// restore installs a snapshot of one engine in another.
+func restore(t *testing.T, to, from *commands.Engine) {
+	t.Helper()
+	frozen := from.Freeze()
+	defer frozen.Release()
+	var snapshot bytes.Buffer
+	if _, err := frozen.WriteTo(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	if err := to.Restore(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestScriptOverLimitChangesNothing(t *testing.T) {
 	r := newRig(t)
 	r.lower(150_000, 1<<20)
@@ -102,6 +119,9 @@ func TestScriptOverLimitChangesNothing(t *testing.T) {
 		r.index++
 		r.Advance(rng.Int64N(100))
 		entry := randomEntry(rng)
+		if r.index%41 == 0 {
+			restore(t, r.twins[0], r.twins[1])
+		}
 		for i, e := range r.twins {
 			seen[i].Reset()
 			if r.index%17 == 0 {
@@ -169,4 +189,18 @@ func TestVersion1KeepsItsRules(t *testing.T) {
 		}
 	}
 	r.expect("return redis.call('get', 'a')", `"1"`)
+}
+
+func TestUndoDoesNotRepeatStatistics(t *testing.T) {
+	r := newRig(t)
+	r.lower(100_000, 1<<20)
+	e := r.twins[0]
+	r.do("SET", "k", "v")
+	encode := func(args ...string) []byte { return commands.EncodeCommand(nil, 0, args) }
+	get, fail := encode("GET", "k"), encode("EVAL", "redis.call('set', 'a', 1) while true do end", "0")
+	e.Apply(r.index+1, r.now, [][]byte{get, encode("EVAL", "", "0")})
+	e.Apply(r.index+2, r.now, [][]byte{get, fail, get, fail, get})
+	if got := e.CacheStats().Hits; got != 4 {
+		t.Errorf("%d hits, want 4", got)
+	}
 }

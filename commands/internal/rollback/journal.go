@@ -148,6 +148,7 @@ func (j *Journal) Run(tx *store.Tx, script func() (reply resp.Reply, undo bool))
 		return j.failure
 	case j.phase == retrying && j.scripts == j.failed:
 		j.phase = exact // however many more fail, the entry runs only twice
+		j.store.SetReplaying(false)
 		return j.failure
 	case j.phase == exact:
 		before = j.store.Savepoint()
@@ -159,6 +160,7 @@ func (j *Journal) Run(tx *store.Tx, script func() (reply resp.Reply, undo bool))
 		j.store.Rollback(before)
 	case j.phase == optimistic:
 		j.phase, j.failed, j.failure = abandoned, j.scripts, reply
+		j.store.SetReplaying(true)
 	default:
 		panic("rollback: a script failed only when it was replayed")
 	}
