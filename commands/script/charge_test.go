@@ -20,6 +20,7 @@ func TestLongCommandsAreCounted(t *testing.T) {
 		redis.call('hset', 'near', string.rep('a', 2000), 1) redis.call('sadd', 'one', 1)
 		for i = 1, 5000 do redis.call('xadd', 'stream', i, 'f', 'v') end
 		redis.call('xgroup', 'create', 'stream', 'g', 0) redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'stream', '>')
+		redis.call('setbit', 'bits', 8e6, 1) redis.call('zrangestore', 'part', 'zset', 0, 499)
 		redis.call('xtrim', 'stream', 'maxlen', 0)
 		return 'made'`, `"made"`)
 	const steps = 16_000
@@ -56,6 +57,14 @@ func TestLongCommandsAreCounted(t *testing.T) {
 		"'hscan', 'near', 0, 'match', '*' .. string.rep('a', 1000) .. 'b'":      true,
 		"'xpending', 'stream', 'g', 'idle', 10000, '-', '+', 1":                 true,
 		"'xpending', 'stream', 'g'":                                             false,
+		"'zrangestore', 'part', 'zset', 0, 499":                                 true,
+		"'zrangestore', 'small', 'zset', 0, 9":                                  false,
+		"'pick', 'zset', 'hash', 'x'":                                           true,
+		"'bitcount', 'bits'":                                                    true,
+		"'bitcount', 'bits', 0, 9":                                              false,
+		"'bitpos', 'bits', 1":                                                   true,
+		"'bitpos', 'bits', 0":                                                   false,
+		"'rename', 'bits', 'bits'":                                              false,
 		"'rpush', 'list', 1":                                                    false,
 		"'hset', 'hash', 1, 1":                                                  false,
 	} {

@@ -24,7 +24,7 @@ func (r *run) metered(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	if spec.Flags&fastRead == fastRead {
 		return r.execute(m, spec, args)
 	}
-	before := r.weigh(spec, args)
+	before := r.weighData(spec, args)
 	m.Step(r.estimate(spec, args, before))
 	if spec.Flags&commands.Write == 0 {
 		return r.execute(m, spec, args)
@@ -34,7 +34,7 @@ func (r *run) metered(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	}
 	grown := r.tx.Grown(0)
 	reply := r.execute(m, spec, args)
-	after := r.weigh(spec, args)
+	after := r.weighData(spec, args)
 	m.Spend(stepsPerWrite + min(r.tx.Grown(0)-grown, after.bytes)/copiedPerStep)
 	if !freesAtOnce(spec) {
 		m.Spend(stepsPerElement * max(after.elements-before.elements, before.elements-after.elements))
@@ -53,6 +53,14 @@ func (r *run) metered(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	return reply
 }
 
+// weighData is weigh without channels, which are routed like keys.
+func (r *run) weighData(spec *commands.Spec, args []string) weight {
+	if spec.Flags&commands.PubSub != 0 {
+		return weight{}
+	}
+	return r.weigh(spec, args)
+}
+
 // freesAtOnce reports whether a command removes a collection in constant time.
 func freesAtOnce(spec *commands.Spec) bool { return spec.Name == "del" || spec.Name == "unlink" }
 
@@ -66,9 +74,10 @@ func (r *run) estimate(spec *commands.Spec, args []string, w weight) int {
 		args = inner
 	}
 	const perLookup, skippedPerUnit = 4, 4096
+	const sparseBytes, perFloat, perSwap = 12 << 10, 100, 1000
 	switch spec.Name {
 	case "set", "setex", "psetex", "setnx", "mset", "msetnx", "getset", "getex", "getdel", "del", "unlink",
-		"append", "setrange", "getrange", "substr", "setbit", "bitfield",
+		"append", "setrange", "getrange", "substr", "setbit", "bitfield", "bitcount", "bitpos",
 		"expire", "pexpire", "expireat", "pexpireat", "persist":
 		return 0
 	case "sinter", "sintercard", "sinterstore", "zinter", "zintercard", "zinterstore":
@@ -79,11 +88,21 @@ func (r *run) estimate(spec *commands.Spec, args []string, w weight) int {
 		return perLookup * r.work(spec, args, w)
 	case "lcs":
 		return 2 * r.work(spec, args, w)
-	case "zrangestore", "pick", "linsert", "lpos", "lrem", "geosearch", "geosearchstore",
+	case "rename", "renamenx", "zrangestore", "pick", "linsert", "lpos", "lrem", "geosearch", "geosearchstore",
 		"georadius", "georadius_ro", "georadiusbymember", "georadiusbymember_ro":
 		return w.elements / skippedPerUnit
-	case "memory|usage", "dump", "rename", "renamenx", "move":
+	case "memory|usage", "move":
 		return r.work(spec, args, w)
+	case "dump":
+		return r.work(spec, args, w) + perLookup*w.elements
+	case "pfadd":
+		if w.bytes > sparseBytes { // a dense sketch is edited in place
+			return 0
+		}
+	case "incrbyfloat", "hincrbyfloat":
+		return perFloat
+	case "swapdb":
+		return perSwap
 	}
 	if slow[spec.Name] > 0 {
 		return perLookup*r.work(spec, args, w) + r.texts(spec, args)/textPerStep

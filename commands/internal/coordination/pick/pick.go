@@ -53,6 +53,8 @@ func pick(tx *store.Tx, args []string) resp.Reply {
 	if n > 0 && o.tickets() && p.state.Tickets()+n > maxTickets {
 		return errTickets
 	}
+	const stepsPerMember = 4
+	core.Searched(tx, n*len(p.names), stepsPerMember)
 	picked := p.pick(tx, o, n, out)
 	if n > 0 && !o.reads() {
 		core.Notify(tx, core.GenericEvents, "pick", args[1])

@@ -3,6 +3,7 @@ package bitmaps
 import (
 	"math/bits"
 
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
@@ -19,6 +20,7 @@ func bitCount(tx *store.Tx, args []string) resp.Reply {
 	case !exists:
 		return resp.Int(0)
 	case len(args) == 2:
+		searched(tx, 8*v.Len())
 		return resp.Int(int64(countOnes(v, 0, 8*v.Len())))
 	case len(args) == 3 || len(args) > 5:
 		return errs.Syntax
@@ -36,6 +38,7 @@ func bitCount(tx *store.Tx, args []string) resp.Reply {
 		return errs.Syntax
 	}
 	from, to := unit.span(start, end, v)
+	searched(tx, to-from)
 	return resp.Int(int64(countOnes(v, from, to)))
 }
 
@@ -61,10 +64,21 @@ func bitPos(tx *store.Tx, args []string) resp.Reply {
 	}
 	from, to := unit.span(start, end, v)
 	at := findBit(v, from, to, bit)
+	if at < 0 {
+		searched(tx, to-from)
+	} else {
+		searched(tx, at-from)
+	}
 	if at < 0 && bit == 0 && from < to && len(args) < 5 {
 		at = to // without an explicit end, zeros follow the string
 	}
 	return resp.Int(int64(at))
+}
+
+// searched reports that a command examined n bits.
+func searched(tx *store.Tx, n int) {
+	const bitsPerStep = 32
+	core.Searched(tx, n/bitsPerStep, 1)
 }
 
 // parseBitPosRange reads [start [end [BYTE | BIT]]], in Redis's order.

@@ -76,6 +76,8 @@ func Replace(tx *store.Tx, key, event string, members []Scored) resp.Reply {
 		}
 		return resp.Int(0)
 	}
+	const stepsPerMember = 256
+	core.Searched(tx, len(members), stepsPerMember)
 	z, _ := tx.MakeZSet(key) // there is nothing now
 	for _, at := range members {
 		z.Put(at.Member, NormalizeZero(at.Score))
