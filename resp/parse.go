@@ -17,6 +17,13 @@ func Parse(b []byte) (r Reply, n int, err error) {
 	return parseDepth(b, maxDepth)
 }
 
+// ParseDeep is Parse for a trusted source. It accepts the deepest reply that a script can
+// return, where Parse stops at 128 levels.
+func ParseDeep(b []byte) (r Reply, n int, err error) {
+	const luaStack = 8000
+	return parseDepth(b, luaStack+maxDepth)
+}
+
 func parseDepth(b []byte, depth int) (Reply, int, error) {
 	t, err := nextToken(b)
 	if err != nil {

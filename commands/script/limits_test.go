@@ -39,6 +39,15 @@ func TestReachableValuesCountAsMemory(t *testing.T) {
 		"local u = {a = big(), b = f()}",
 		"for _ in pairs({1, big()}) do f() break end",
 		"select(1, big(), f())",
+		"return big() == f()",
+		"return big() < (f() and '' or '')",
+		"return setmetatable({big()}, {__add = type}) + f()",
+		"return ({big()})[f()]",
+		"t[big()] = f()",
+		"({big()})[f() or 1] = 1",
+		"({big()})[1] = f()",
+		"local u = {[big()] = f()}",
+		"big():gmatch('x')(f())",
 		"redis.call('rpush', 'l', big()) f()",
 	} {
 		script := "local t, n = {}, 0 local function big() return string.rep('x', 1e4) end " +
@@ -91,4 +100,22 @@ func TestInfoAndWait(t *testing.T) {
 	r.expect("return redis.call('wait', 5, 0)", "(integer) 0")
 	r.expect("return redis.pcall('wait', 1, -1)", "(error) ERR timeout is negative")
 	r.expect("return redis.pcall('wait', 'x', 0)", "(error) "+errNotInteger.Str)
+}
+
+// The numbers were measured on Redis 7.2.
+func TestReplyNestingEqualsRedis(t *testing.T) {
+	r := newRig(t)
+	for cycle, want := range map[string]int{"t[1] = t": 7995, "t.map = {t}": 2665, "t.set = {[t] = 1}": 2665} {
+		reply, levels := r.do("EVAL", "local t = {} "+cycle+" return t", "0"), 0
+		for ; len(reply.Elems) > 0; levels++ {
+			reply = reply.Elems[len(reply.Elems)-1]
+		}
+		if levels != want || !reply.IsError() {
+			t.Errorf("%s: %q after %d levels, want an error after %d", cycle, text(reply), levels, want)
+		}
+	}
+}
+
+func TestClockReachesOneSecond(t *testing.T) {
+	newRig(t).expect("redis.call('set', 'k', string.rep('x', 1e6)) while os.clock() < 1 do redis.call('get', 'k') end return 'done'", `"done"`)
 }

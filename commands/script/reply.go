@@ -87,13 +87,23 @@ func (r *run) fromElements(m *lua.Machine, reply resp.Reply) lua.Value {
 	return t
 }
 
-// maxNesting is how deep a program's reply may be nested.
-const maxNesting = 100
+// How deeply a program's reply may be nested. In Redis it is bounded by Lua's stack, of
+// which an array takes one slot and a map or set takes three.
+const (
+	maxNesting   = 7995
+	mapNesting   = 3
+	maxNestingV1 = 100
+)
+
+var errNesting = resp.Error("ERR reached lua stack limit")
 
 // toReply makes a reply of what a program has returned.
 func (r *run) toReply(m *lua.Machine, v lua.Value, level int) resp.Reply {
 	m.Step(1)
 	m.Alloc(sizeReply)
+	if level >= maxNesting {
+		return errNesting
+	}
 	switch v := v.(type) {
 	case string:
 		m.Alloc(len(v))
@@ -109,8 +119,8 @@ func (r *run) toReply(m *lua.Machine, v lua.Value, level int) resp.Reply {
 	case float64:
 		return resp.Int(lua.ToInt64(v))
 	case *lua.Table:
-		if level > maxNesting {
-			return resp.Error("ERR reached lua stack limit")
+		if !m.V2 && level > maxNestingV1 {
+			return errNesting
 		}
 		return r.tableReply(m, v, level)
 	}
@@ -142,7 +152,11 @@ func (r *run) tableReply(m *lua.Machine, t *lua.Table, level int) resp.Reply {
 		}
 	}
 	var elems []resp.Reply
-	add := func(v lua.Value) { elems = append(elems, r.toReply(m, v, level+1)) }
+	inner := level + 1
+	if m.V2 {
+		inner = level + mapNesting
+	}
+	add := func(v lua.Value) { elems = append(elems, r.toReply(m, v, inner)) }
 	if pairs, ok := t.Get("map").(*lua.Table); ok {
 		m.Each(pairs, func(k, v lua.Value) bool {
 			add(k)
@@ -163,6 +177,6 @@ func (r *run) tableReply(m *lua.Machine, t *lua.Table, level int) resp.Reply {
 		if v == nil {
 			return resp.Array(elems...)
 		}
-		add(v)
+		elems = append(elems, r.toReply(m, v, level+1))
 	}
 }

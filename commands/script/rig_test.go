@@ -118,7 +118,7 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 			return resp.Reply{}, fmt.Errorf("applied, it answers %q; on a view %q", wire, seen)
 		}
 	}
-	reply, n, err := resp.Parse(resp.Transcode(nil, wire, proto))
+	reply, n, err := resp.ParseDeep(resp.Transcode(nil, wire, proto))
 	if err != nil || n == 0 {
 		return reply, fmt.Errorf("the reply %q does not parse: %v", wire, err)
 	}

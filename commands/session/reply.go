@@ -128,7 +128,7 @@ func (r *run) answer(group, call int) resp.Reply {
 	if !sh.writes {
 		return sh.views[call]
 	}
-	reply, _, err := resp.Parse(sh.replies[call])
+	reply, _, err := resp.ParseDeep(sh.replies[call])
 	if err != nil {
 		panic("session: a reply of the log does not parse: " + err.Error())
 	}

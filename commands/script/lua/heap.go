@@ -7,8 +7,7 @@ import (
 
 // heap is the memory account of version 2. Go's collector runs at different times on each
 // node, so the machine measures what a program can still reach whenever its allocations
-// add up to the limit. Operands of an unfinished expression are missed; the step limit
-// bounds those.
+// add up to the limit.
 type heap struct {
 	held     int      // bytes outside the program's values; see Hold
 	mark     uint32   // number of the last measurement
@@ -179,6 +178,26 @@ func (c *Call) pin(v Value) { c.pinned = append(c.pinned, v) }
 func (c *Call) unpin() {
 	last := len(c.pinned) - 1
 	c.pinned[last], c.pinned = nil, c.pinned[:last]
+}
+
+// computed reports whether e is more than a constant or a variable.
+func (e *expr) computed() bool { return e.kind == isValue || e.kind == isField }
+
+// needsPin reports whether e may yield the only reference to a value, while a later
+// operand may allocate.
+func (e *expr) needsPin(later ...*expr) bool {
+	return e.computed() && slices.ContainsFunc(later, (*expr).computed)
+}
+
+// getAfter evaluates an operand. If pin is set, the earlier one is counted meanwhile.
+func (c *Call) getAfter(earlier Value, pin bool, get func(c *Call) Value) Value {
+	if !pin {
+		return get(c)
+	}
+	c.pin(earlier)
+	v := get(c)
+	c.unpin()
+	return v
 }
 
 // Substring returns part, which is a slice of whole. A small part of a long string is

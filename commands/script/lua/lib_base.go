@@ -133,6 +133,7 @@ func baseNext(c *Call) {
 func baseIpairs(c *Call) { c.Return(ipairsStep, c.Table(1), 0.0) }
 
 func baseIpairsStep(c *Call) {
+	c.M.Surcharge(ipairsSteps)
 	t := c.Table(1)
 	i := c.Int(2) + 1
 	if v := t.GetInt(i); v != nil {

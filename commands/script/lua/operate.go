@@ -140,7 +140,7 @@ func (c *Call) construct(items []item, line int) Value {
 		switch {
 		case it.key != nil:
 			key := it.key.get(c)
-			value := it.value.get(c)
+			value := c.getAfter(key, it.key.computed(), it.value.get)
 			c.line = line
 			m.SetRaw(t, key, value)
 		case i == len(items)-1 && it.value.all != nil:

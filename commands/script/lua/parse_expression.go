@@ -230,10 +230,10 @@ func (p *parser) index(obj, key *expr) *expr {
 	if s, ok := key.constant.(string); ok {
 		e.name = s
 	}
-	o, k := obj.get, key.get
+	o, k, pin := obj.get, key.get, obj.needsPin(key)
 	e.get = func(c *Call) Value {
 		value := o(c)
-		key := k(c)
+		key := c.getAfter(value, pin, k)
 		if t, ok := value.(*Table); ok {
 			if v := c.M.get(t, key); v != nil || t.meta == nil {
 				return v
@@ -351,7 +351,7 @@ func (p *parser) invocation(fn *expr, method string, list []*expr, line int) *ex
 		at.name = method
 	}
 	var key Value = method
-	e := &expr{}
+	e, pin := &expr{}, fn.needsPin(list...)
 	e.call = func(c *Call) (Value, int, *site) {
 		m := c.M
 		f := fn.get(c)
@@ -360,7 +360,13 @@ func (p *parser) invocation(fn *expr, method string, list []*expr, line int) *ex
 			m.stack = append(m.stack, f)
 			f = c.index(f, key, fn, line)
 		}
+		if pin {
+			c.pin(f)
+		}
 		c.evaluate(list, -1)
+		if pin {
+			c.unpin()
+		}
 		c.line = line
 		return f, base, at
 	}

@@ -46,10 +46,10 @@ func (p *parser) binary(op token, l, r *expr) *expr {
 			return right(c)
 		}
 	case tokenEq, tokenNe:
-		same := op == tokenEq
+		same, pin := op == tokenEq, l.needsPin(r)
 		e.get = func(c *Call) Value {
 			a := left(c)
-			b := right(c)
+			b := c.getAfter(a, pin, right)
 			if s, ok := a.(string); ok {
 				c.M.steps -= len(s) / 64
 			}
@@ -62,7 +62,7 @@ func (p *parser) binary(op token, l, r *expr) *expr {
 		}
 		e.get = func(c *Call) Value { return c.concat(e.parts, e.line) }
 	case '<', '>', tokenLe, tokenGe:
-		e.get = p.comparison(op, e, left, right)
+		e.get = p.comparison(op, e, l, r)
 	default:
 		e.get = p.arithmetic(op, e, l, r)
 	}
@@ -80,12 +80,13 @@ func (c *Call) equal(a, b Value, line int) bool {
 	return c.M.Equal(a, b)
 }
 
-func (p *parser) comparison(op token, e *expr, left, right func(c *Call) Value) func(c *Call) Value {
+func (p *parser) comparison(op token, e, l, r *expr) func(c *Call) Value {
+	left, right, pin := l.get, r.get, l.needsPin(r)
 	less := op == '<' || op == '>'
 	swapped := op == '>' || op == tokenGe
 	return func(c *Call) Value {
 		a := left(c)
-		b := right(c)
+		b := c.getAfter(a, pin, right)
 		if swapped {
 			a, b = b, a
 		}
@@ -130,9 +131,12 @@ func (p *parser) arithmetic(op token, e, l, r *expr) func(c *Call) Value {
 	}
 	e.unboxed = func(c *Call) (float64, Value, bool) {
 		x, a, xOK := left(c)
+		if !xOK {
+			return unbox(c.arithmetic(op, a, c.getAfter(a, true, r.get), l, r, e.line))
+		}
 		y, b, yOK := right(c)
-		if !xOK || !yOK {
-			return unbox(c.arithmetic(op, box(x, a, xOK), box(y, b, yOK), l, r, e.line))
+		if !yOK {
+			return unbox(c.arithmetic(op, number(x), b, l, r, e.line))
 		}
 		if op == '^' {
 			c.M.Surcharge(elementarySteps)

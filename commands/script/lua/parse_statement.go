@@ -204,6 +204,16 @@ func (p *parser) assign(target *expr, value func(c *Call) Value) func(c *Call) s
 		}
 	}
 	obj, key := target.obj.get, target.key.get
+	if target.obj.computed() || target.key.computed() {
+		return func(c *Call) signal {
+			o := obj(c)
+			c.pin(o)
+			k := key(c)
+			c.write(target, o, k, c.getAfter(k, true, value))
+			c.unpin()
+			return normal
+		}
+	}
 	return func(c *Call) signal {
 		o := obj(c)
 		k := key(c)

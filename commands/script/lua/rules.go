@@ -27,11 +27,11 @@ var rulesV1 = rules{
 }
 
 // In version 2 a step is work that takes Redis at least about a nanosecond, so that one
-// limit admits a second of any kind of work.
+// limit admits a second of any kind of work. os.clock follows this slower interpreter.
 var rulesV2 = rules{
 	callLimit: maxCalls - 1, nativeLimit: maxNatives - 1,
 	depthLimit: 1 << 20, stackLimit: 250 * maxCalls, sizeLimit: MaxSizeV2, matchLimit: 200_000,
-	unitSteps: 4, loopSteps: 3, nativeSteps: 14, callSteps: 20, lookupSteps: 5, formatSteps: 140, stepsPerSecond: 1e9,
+	unitSteps: 4, loopSteps: 3, nativeSteps: 14, callSteps: 20, lookupSteps: 5, formatSteps: 140, stepsPerSecond: 2.5e8,
 }
 
 // What Alloc costs in version 2. This also bounds the total that a program allocates.
@@ -67,6 +67,8 @@ func (m *Machine) overflow() {
 const (
 	elementarySteps = 50 // for a power, logarithm, sine and the like
 	captureSteps    = 60 // for returning a match
+	parseSteps      = 40 // for converting a string to a number
+	ipairsSteps     = 10 // for an iteration of ipairs
 	trySteps        = 30 // for a protected call
 )
 

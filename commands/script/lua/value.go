@@ -88,6 +88,7 @@ func (m *Machine) ToNumber(v Value) (float64, bool) {
 func (m *Machine) ParseNumber(s string) (float64, bool) {
 	s = m.digits(s)
 	m.Step(effort(s))
+	m.Surcharge(parseSteps)
 	return ParseNumber(s)
 }
 
