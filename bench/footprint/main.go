@@ -1,6 +1,6 @@
 // Footprint compares the memory per key of coordd and Redis for small collections and
 // held locks. Each case runs in new server processes, and is measured once the keys are
-// written and saved, and again after a restart from that snapshot. It requires Linux.
+// written, and again after a restart from a snapshot. It requires Linux.
 //
 //	go run ./bench/footprint -coordd ./coordd -redis redis-server
 package main
@@ -61,7 +61,7 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
-	fmt.Printf("Bytes per key after MEMORY PURGE and log truncation, with %d keys and %d elements per collection.\n\n", *keys, *elements)
+	fmt.Printf("Bytes per key after MEMORY PURGE, with %d keys and %d elements per collection.\n\n", *keys, *elements)
 	fmt.Println("| case | state | coordd used_memory | Redis used_memory | ratio | coordd RSS | Redis RSS | ratio |")
 	fmt.Println("| --- | --- | ---: | ---: | ---: | ---: | ---: | ---: |")
 	for _, w := range workloads(*elements) {
@@ -73,7 +73,7 @@ func run() error {
 		if err != nil {
 			return fmt.Errorf("%s on Redis: %w", w.name, err)
 		}
-		for i, state := range []string{"after SAVE", "restored"} {
+		for i, state := range []string{"written", "restored"} {
 			a, b := ours[i], theirs[i]
 			fmt.Printf("| %s | %s | %.0f | %.0f | %.2f | %.0f | %.0f | %.2f |\n",
 				w.name, state, a.used, b.used, a.used/b.used, a.rss, b.rss, a.rss/b.rss)

@@ -29,13 +29,8 @@ type server struct {
 // usage is memory in bytes, as the server and the kernel report it.
 type usage struct{ used, rss float64 }
 
-// coorddArgs keeps few entries behind a snapshot, so that SAVE truncates the log. That
-// empties the cache of recent entries, which takes up to 16 MB whatever the number of keys.
 func coorddArgs(s *server) []string {
-	return []string{
-		"serve", "--dir", s.dir, "--snapshot-entries", "64",
-		"--addr", "127.0.0.1:" + s.ports[0], "--peer-addr", "127.0.0.1:" + s.ports[1],
-	}
+	return []string{"serve", "--dir", s.dir, "--addr", "127.0.0.1:" + s.ports[0], "--peer-addr", "127.0.0.1:" + s.ports[1]}
 }
 
 func redisArgs(s *server) []string {
@@ -91,7 +86,7 @@ func (s *server) stop() {
 	}
 }
 
-// fill creates the keys and saves a snapshot.
+// fill creates the keys and lets the server become idle.
 func (s *server) fill(ctx context.Context, c command, keys int) error {
 	const batch = 1000
 	for from := 0; from < keys; from += batch {
@@ -103,10 +98,14 @@ func (s *server) fill(ctx context.Context, c command, keys int) error {
 			return err
 		}
 	}
-	return s.db.Save(ctx).Err()
+	time.Sleep(time.Second)
+	return nil
 }
 
 func (s *server) restart(ctx context.Context, keys int) error {
+	if err := s.db.Save(ctx).Err(); err != nil {
+		return err
+	}
 	s.stop()
 	return s.start(ctx, keys)
 }

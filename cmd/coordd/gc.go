@@ -20,8 +20,8 @@ type idleGC struct {
 
 const (
 	idleInterval   = time.Second
-	busyThreshold  = 200      // commands per interval
-	minReclaimable = 16 << 20 // bytes that are not worth a collection
+	busyThreshold  = 200     // commands per interval
+	minReclaimable = 2 << 20 // bytes that are not worth a collection
 )
 
 func newIdleGC(activity func() uint64) *idleGC {
@@ -52,10 +52,14 @@ func (g *idleGC) check() {
 }
 
 // reclaimableMemory returns the bytes of garbage and of free pages not yet returned to the
-// OS.
+// OS, or 0 if they are too few to pay for marking the live heap.
 func reclaimableMemory() uint64 {
 	s := []metrics.Sample{{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	metrics.Read(s)
 	free, objects, live := s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64()
-	return free + objects - min(objects, live)
+	reclaimable := free + objects - min(objects, live)
+	if reclaimable < min(live/16, 16<<20) {
+		return 0
+	}
+	return reclaimable
 }

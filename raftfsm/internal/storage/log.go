@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,9 @@ type Backend interface {
 const (
 	tailBytes   = 32 << 20
 	tailEntries = 8192
+	// An idle log's entries have been replicated and applied, so it keeps few of them.
+	idleTailBytes = 64 << 10
+	idleAfter     = 500 * time.Millisecond
 )
 
 // stallLimit is how long a write may take before it is a fatal error. The transport makes a
@@ -50,6 +54,7 @@ type Log struct {
 	first uint64       // index of tail[0]
 	tail  []raft.Log
 	bytes int
+	idle  *time.Timer // shrinks tail; nil before the first write
 }
 
 func newLog(store Backend, dir string, mark *watermark, fatal func(error)) *Log {
@@ -174,7 +179,14 @@ func (l *Log) DeleteRange(from, to uint64) error {
 }
 
 // Close implements io.Closer.
-func (l *Log) Close() error { return errors.Join(l.Backend.Close(), l.mark.close()) }
+func (l *Log) Close() error {
+	l.mu.Lock()
+	if l.idle != nil {
+		l.idle.Stop()
+	}
+	l.mu.Unlock()
+	return errors.Join(l.Backend.Close(), l.mark.close())
+}
 
 // LimitCache lowers the size of the cache of recent entries. 0 restores the default.
 func (l *Log) LimitCache(bytes int64) { l.cacheLimit.Store(min(bytes, tailBytes/2)) }
@@ -189,7 +201,24 @@ func (l *Log) cache(logs []*raft.Log) {
 		l.tail = append(l.tail, *log)
 		l.bytes += len(log.Data)
 	}
-	drop, limit := 0, cmp.Or(int(l.cacheLimit.Load()), tailBytes/2)
+	l.trimCache(cmp.Or(int(l.cacheLimit.Load()), tailBytes/2))
+	if l.idle == nil {
+		l.idle = time.AfterFunc(idleAfter, l.shrinkCache)
+	} else {
+		l.idle.Reset(idleAfter)
+	}
+}
+
+func (l *Log) shrinkCache() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.trimCache(idleTailBytes)
+	l.tail = slices.Clone(l.tail)
+}
+
+// trimCache drops the oldest entries beyond limit bytes. The caller holds l.mu.
+func (l *Log) trimCache(limit int) {
+	drop := 0
 	for l.bytes > limit && drop < len(l.tail)-1 || len(l.tail)-drop > tailEntries {
 		l.bytes -= len(l.tail[drop].Data)
 		drop++
