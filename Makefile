@@ -45,7 +45,7 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-micro test-deps redis redis-conda etcd
+.PHONY: bench bench-quick bench-scale bench-costs bench-micro test-deps redis redis-conda etcd
 
 ### help        list the targets
 help:
@@ -161,6 +161,13 @@ bench-quick: redis etcd
 bench-scale: SCALE ?= all
 bench-scale:
 	@go run ./bench -scale $(SCALE)
+
+### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8
+bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server
+bench-costs: redis build
+	@go run ./bench/complexity -redis "$(REDIS)"
+	@go run ./bench/footprint -redis "$(REDIS)"
+	@go run ./bench/cache
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)
