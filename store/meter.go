@@ -10,6 +10,9 @@ type Meter struct {
 	sizes  map[location]collectionSize // of collections too long to walk each time
 	pruned int                         // len(sizes) after the last prune
 	budget int                         // keys and elements that this call may still visit
+
+	scaled    map[location]struct{} // collections changed since their last walk
+	revisitAt int64                 // log time at which those are walked again
 }
 
 type location struct {
@@ -19,10 +22,10 @@ type location struct {
 
 // collectionSize is the result of walking a collection.
 type collectionSize struct {
-	bytes, at int64 // at is log time
-	version   uint64
-	len       int
-	credit    int // elements paid for by changes since the walk
+	bytes   int64
+	version uint64
+	len     int
+	credit  int // elements paid for by changes since the walk
 }
 
 const (
@@ -37,6 +40,10 @@ const (
 // amount of work; if complete is false, the size is too low and the next call continues.
 func (m *Meter) Measure(tx *Tx) (bytes int64, complete bool) {
 	m.budget = measureBudget
+	if tx.turn.now >= m.revisitAt {
+		m.revisit(tx.s)
+		m.revisitAt = tx.turn.now + maxSizeAge
+	}
 	for db := range tx.s.dbs {
 		if root := tx.s.dbs[db].keys.root; root != nil {
 			bytes += int64(m.subtree(tx.On(db), root))
@@ -46,6 +53,20 @@ func (m *Meter) Measure(tx *Tx) (bytes int64, complete bool) {
 		m.prune(tx.s)
 	}
 	return bytes, m.budget > 0
+}
+
+// revisit drops the cached sizes that rest on scaling. Scaling misses an element of unusual
+// size, and the collection may never be written again.
+func (m *Meter) revisit(s *Store) {
+	for where := range m.scaled {
+		delete(m.sizes, where)
+		for n, p := s.dbs[where.db].keys.root, where.pos<<rootShift; n != nil; n, p = n.kids[n.kid(p)], p<<n.bits() {
+			if n.bytes = 0; n.kids == nil {
+				break
+			}
+		}
+	}
+	clear(m.scaled)
 }
 
 func (m *Meter) subtree(tx *Tx, n *node[entry, *entry]) float32 {
@@ -77,15 +98,18 @@ func (m *Meter) entry(tx *Tx, pos uint64, e *entry) int64 {
 	where, n := location{tx.db.number, pos}, e.obj.self.Len()
 	size := m.sizes[where]
 	if size.version != e.version {
+		if m.sizes == nil {
+			m.sizes, m.scaled = map[location]collectionSize{}, map[location]struct{}{}
+		}
 		size.version = e.version
 		size.credit += walkCredit
 		walk := min(n, longestWalk)
-		if size.credit >= walk || max(n-size.len, size.len-n) > n/8 || tx.s.head.now-size.at > maxSizeAge {
-			size = collectionSize{bytes: e.memory(LatestFeatureVersion, walk), at: tx.s.head.now, version: e.version, len: n}
+		if size.credit >= walk || max(n-size.len, size.len-n) > n/8 {
+			size = collectionSize{bytes: e.memory(LatestFeatureVersion, walk), version: e.version, len: n}
 			m.budget -= walk
-		}
-		if m.sizes == nil {
-			m.sizes = map[location]collectionSize{}
+			delete(m.scaled, where)
+		} else {
+			m.scaled[where] = struct{}{}
 		}
 		m.sizes[where] = size
 	}
