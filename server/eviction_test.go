@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/internal/redistest"
+	"coordd/resp"
 	"coordd/server/servertest"
 )
 
@@ -35,6 +36,15 @@ func awaitCache(t *testing.T, what string, done func() bool) {
 	}
 }
 
+func writeMegabyte(t *testing.T, db *redis.Client, prefix int) error {
+	batch := db.Pipeline()
+	for i := range 1000 {
+		batch.Set(t.Context(), fmt.Sprint(prefix, ":", i), strings.Repeat("x", 1000), 0)
+	}
+	_, err := batch.Exec(t.Context())
+	return err
+}
+
 func TestCacheAcceptsWritesOnEveryNode(t *testing.T) {
 	const limit = 1 << 20
 	ctx := t.Context()
@@ -50,18 +60,72 @@ func TestCacheAcceptsWritesOnEveryNode(t *testing.T) {
 		awaitCache(t, "reads to be shared", func() bool { return nodes[0].Get(ctx, "hot").Err() == nil && db.ObjectFreq(ctx, "hot").Val() > 10 })
 	}
 	for node, db := range nodes {
-		batch := db.Pipeline()
-		for i := range 1000 {
-			batch.Set(ctx, fmt.Sprint(node, ":", i), strings.Repeat("x", 1000), 0)
-		}
-		_, err := batch.Exec(ctx)
-		must(t, err)
+		must(t, writeMegabyte(t, db, node))
 	}
 	for _, db := range nodes {
 		awaitCache(t, "eviction", func() bool {
 			return cacheStat(t, db, "Memory", "used_memory") <= limit && cacheStat(t, db, "Stats", "evicted_keys") > 1500
 		})
 		must(t, db.Get(ctx, "hot").Err())
+	}
+}
+
+func TestEvictionContinuesAfterLeaderKill(t *testing.T) {
+	const limit = 512 << 10
+	ctx := t.Context()
+	c := servertest.StartCluster(t, 3, servertest.WithSetting("request-timeout", "30s"))
+	db := cacheClient(t, c.Leader().Addr())
+	for _, command := range []string{
+		"RESERVE queue worker PX 1000", "LPUSH queue a", "LOCK lock me 600000", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 512kb",
+	} {
+		if err := db.Do(ctx, commandArgs(command)...).Err(); err != redis.Nil {
+			must(t, err)
+		}
+	}
+	must(t, writeMegabyte(t, db, 0))
+	killed := c.KillLeader()
+	db = cacheClient(t, c.Leader().Addr())
+	awaitCache(t, "writes", func() bool { return writeMegabyte(t, db, 1) == nil })
+	awaitCache(t, "eviction by the new leader", func() bool { return cacheStat(t, db, "Memory", "used_memory") <= limit })
+	killed.Restart()
+	restarted := cacheClient(t, killed.Addr())
+	awaitCache(t, "equal replicas with the protected keys", func() bool {
+		keys := restarted.DBSize(ctx).Val()
+		return keys > 300 && keys == db.DBSize(ctx).Val() && restarted.Exists(ctx, "queue", "lock").Val() == 2
+	})
+}
+
+func TestEvictionInvalidatesTrackedKeys(t *testing.T) {
+	addr := servertest.Start(t).Addr()
+	conn, err := resp.Dial(t.Context(), addr)
+	must(t, err)
+	defer conn.Close()
+	conn.Timeout = time.Minute
+	for _, command := range []string{"HELLO 3", "SET k v", "CLIENT TRACKING on", "GET k"} {
+		_, err := conn.Do(strings.Fields(command)...)
+		must(t, err)
+	}
+	must(t, cacheClient(t, addr).Do(t.Context(), "CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1").Err())
+	push, err := conn.Receive()
+	must(t, err)
+	if got := string(push.Append(nil, resp.RESP3)); got != ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestExpiredKeysAreCounted(t *testing.T) {
+	ctx := t.Context()
+	db := cacheClient(t, servertest.Start(t).Addr())
+	for _, command := range []string{"SET deleted v EX 1000", "DEL deleted", "SET a v PX 1", "SADD b m", "PEXPIRE b 1"} {
+		must(t, db.Do(ctx, commandArgs(command)...).Err())
+	}
+	awaitCache(t, "expiry", func() bool { return db.DBSize(ctx).Val() == 0 })
+	must(t, db.Set(ctx, "later", "v", 0).Err()) // earlier entries have been counted after this
+	for _, want := range []int{2, 0} {
+		if got := cacheStat(t, db, "Stats", "expired_keys"); got != want {
+			t.Errorf("expired_keys is %d, want %d", got, want)
+		}
+		must(t, db.ConfigResetStat(ctx).Err())
 	}
 }
 

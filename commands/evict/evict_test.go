@@ -185,3 +185,54 @@ func TestMalformedReadsAreIgnored(t *testing.T) {
 		r.leader.Receive(append(make([]byte, valid), bytes.Repeat([]byte{0xff}, recordBytes)...))
 	}
 }
+
+func TestQueueIsProtectedBetweenReservations(t *testing.T) {
+	const day = 24 * 3600_000
+	for queue, dead := range map[string]string{"q": "{q}:dead", "{q}": "{q}:dead", "a{q}b": "a{q}b:dead"} {
+		r := newRig(t, "allkeys-lru", 1)
+		r.do("LPUSH %s a", queue)
+		r.do("NACK %s %d", queue, r.do("RESERVE %s worker PX 1000 MAXTRIES 1", queue).Elems[0].Int)
+		for _, change := range []string{"DEL " + queue, "LPUSH " + queue + " b", "DEL " + dead} {
+			r.do("%s", change)
+			r.now += day
+			keys := r.do("DBSIZE").Int
+			r.want(0, "coordd.evict allkeys "+queue+" "+dead)
+			r.limit(1)
+			r.want(keys, "DBSIZE")
+		}
+		r.do("DEL %s", queue)
+		r.now += day
+		r.do("LPUSH %s c", queue)
+		r.want(1, "coordd.evict allkeys "+queue)
+		if used := r.leader.Used(); used != 0 {
+			t.Errorf("an abandoned queue leaves %d bytes behind", used)
+		}
+	}
+}
+
+func TestPollingProtectsAnEmptyQueue(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 1)
+	for range 10 {
+		r.do("RESERVE q worker PX 1000")
+		r.now += 9 * 60_000
+		r.do("LPUSH q a")
+		r.want(0, "coordd.evict allkeys q")
+		r.do("DEL q")
+	}
+}
+
+func TestUsedCatchesUpWithOneLargeElement(t *testing.T) {
+	const large = 1 << 20
+	r := newRig(t, "allkeys-lru", 1)
+	r.each(200, "SET k%d v")
+	r.each(2000, "HSET h f%d v")
+	r.leader.Used()
+	for _, size := range []int{large, 1} {
+		r.do("HSET h f0 %s", strings.Repeat("x", size))
+		r.leader.Used()
+		r.now += 3000
+		if used := r.leader.Used(); (used > large) != (size == large) {
+			t.Errorf("%d bytes used with a field of %d", used, size)
+		}
+	}
+}

@@ -58,8 +58,13 @@ func parseItem(text string) (i item) {
 	return i
 }
 
-// OnExpiry requeues an item whose reservation or delay has expired.
-func OnExpiry(hidden *store.Tx, key, ticket, text string) {
+// OnExpiry requeues an item whose reservation or delay has expired, or reviews an
+// expired entry of the queue registry.
+func OnExpiry(hidden *store.Tx, key, field, text string) {
+	if key == registryKey {
+		registrationExpired(hidden.Visible(), field)
+		return
+	}
 	list, ours := strings.CutPrefix(key, itemsPrefix)
 	if !ours {
 		return
@@ -69,7 +74,7 @@ func OnExpiry(hidden *store.Tx, key, ticket, text string) {
 	if i.delayed {
 		event = "delayed"
 	}
-	requeue(hidden.Visible(), list, ticket, i, event)
+	requeue(hidden.Visible(), list, field, i, event)
 }
 
 // requeue returns an unacknowledged item to the right end of its list. An item with

@@ -102,6 +102,7 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
+	register(tx, r.list)
 	// Requeue expired items before taking any.
 	if _, err := tx.Reserved().Hash(itemsPrefix + r.list); err != nil {
 		return errs.FromStore(err)
