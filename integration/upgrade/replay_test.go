@@ -1,0 +1,78 @@
+package upgrade
+
+import (
+	"bytes"
+	"encoding/gob"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"coordd/integration/internal/build"
+)
+
+// TestReplay applies the same logs to several state machines, and compares the reply and
+// the state hash after every entry.
+func TestReplay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs the last release from git history")
+	}
+	release, current := build.Sources(t)
+	b := binaries{old: buildReplay(t, release), new: buildReplay(t, current)}
+	logs := replayLogs(t, current.Root)
+	t.Run("ReleaseAndVersion1", func(t *testing.T) {
+		t.Parallel()
+		want := replay(t, logs, b.old)
+		compareReplays(t, logs, replay(t, logs, b.new), want)
+		compareReplays(t, logs, replay(t, logs, b.new, "-restore=5"), want)
+	})
+	t.Run("RestoredAtVersion2", func(t *testing.T) {
+		t.Parallel()
+		compareReplays(t, logs, replay(t, logs, b.new, "-feature=2", "-restore=3"), replay(t, logs, b.new, "-feature=2"))
+	})
+}
+
+func buildReplay(t *testing.T, source build.Source) string {
+	t.Helper()
+	program, err := filepath.Abs("testdata/replay/main.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	binary := filepath.Join(t.TempDir(), "replay")
+	cmd := exec.Command("go", "build", "-C", source.Root, "-buildvcs=false", "-o", binary, program)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return binary
+}
+
+// replay returns one line for each entry.
+func replay(t *testing.T, logs [][]logEntry, binary string, flags ...string) []string {
+	t.Helper()
+	var input bytes.Buffer
+	if err := gob.NewEncoder(&input).Encode(logs); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), binary, flags...)
+	cmd.Stdin, cmd.Stderr = &input, os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Split(string(out), "\n")
+}
+
+// compareReplays reports the first difference in each log.
+func compareReplays(t *testing.T, logs [][]logEntry, got, want []string) {
+	t.Helper()
+	for n, entries := range logs {
+		for i, e := range entries {
+			if got[i] != want[i] {
+				t.Errorf("log %d, entry %d: %.40q\n got %s\nwant %s", n, i, e.Args, got[i], want[i])
+				break
+			}
+		}
+		got, want = got[len(entries):], want[len(entries):]
+	}
+}
