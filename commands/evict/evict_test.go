@@ -24,8 +24,10 @@ func TestPolicies(t *testing.T) {
 			r.now += 1000
 			if keep != "" {
 				r.each(500, keep)
+				r.each(500, keep)
 			}
-			if r.now += 1000; strings.HasSuffix(policy, "lrm") {
+			// Under LRM and LFU, the most recent read does not save a key.
+			if r.now += 10_000; strings.HasSuffix(policy, "lrm") || strings.HasSuffix(policy, "lfu") {
 				r.each(2500, "GET drop%d")
 			}
 			for _, percent := range []int64{99, 99, 50} { // by sampling, then by a sweep

@@ -43,6 +43,9 @@ func main() {
 		for i, e := range entries {
 			now += e.Advance
 			reply := engine.Apply(uint64(i+1), now, [][]byte{commands.EncodeCommand(nil, 0, e.Args)})[0]
+			if spec, _ := table.Resolve(e.Args); spec != nil && !bytes.HasPrefix(reply, []byte("-ERR unknown")) {
+				fmt.Fprintf(out, "permissions %.200q, ", fmt.Sprint(spec.KeyUses(e.Args))) // scripts check them in apply
+			}
 			fmt.Fprintf(out, "work %d %v, state %x, reply %x %.200q\n", tx.Grown(0), *tx.Toil(), s.Hash(), crc32.ChecksumIEEE(reply), reply)
 			if *restore == 0 {
 				continue
