@@ -41,11 +41,15 @@ func Fenced(spec *Spec, args []string) []string {
 // fenceKeys are the name and the keys of the command. Channels of PUBLISH are
 // among them: they have to be of the same group.
 func (t *Table) fenceKeys(args []string) []int {
+	return t.fenceKeysAt(args, store.LatestFeatureVersion)
+}
+
+func (t *Table) fenceKeysAt(args []string, featureVersion int) []int {
 	keys := []int{1}
 	if len(args) <= fencedAt {
 		return keys
 	}
-	if spec, _ := t.fenced(args[fencedAt:], store.LatestFeatureVersion); spec != nil {
+	if spec, _ := t.fenced(args[fencedAt:], featureVersion); spec != nil {
 		for i := range spec.Keys.In(args[fencedAt:]) {
 			keys = append(keys, fencedAt+i)
 		}
@@ -68,6 +72,7 @@ func (t *Table) fenced(args []string, featureVersion int) (*Spec, resp.Reply) {
 		return nil, errNotFenced(spec.Name, "it only reads")
 	case spec.Flags&AllShards != 0:
 		return nil, errNotFenced(spec.Name, "it concerns all groups of keys")
+	case featureVersion < store.FeatureV2 && hasClaimOption(spec, args): // fails instead of waiting
 	case spec.Flags&Blocking != 0:
 		if _, waits := BlockTimeout(spec, args); waits {
 			return nil, errNotFenced(spec.Name, "it would wait")

@@ -26,7 +26,7 @@ func WhenFull(args []string) []string {
 // Grows reports whether a command, or the command inside a FENCE, is DenyOOM.
 func (t *Table) Grows(spec *Spec, args []string) bool {
 	if inner := Fenced(spec, args); inner != nil {
-		if spec, _ = t.Resolve(inner); spec == nil {
+		if spec = t.ResolveFenced(spec, inner); spec == nil {
 			return false // FENCE reports the error
 		}
 	}

@@ -26,6 +26,7 @@ type Table struct {
 	group   map[*Spec]string
 	sorted  []*Spec            // without subcommands
 	reads   map[*Spec]*Spec    // of a row that may read: the same as a Read
+	v1      map[*Spec]*Spec    // replacements at feature version 1; see addV1
 	refused map[string]Refusal // what Refusals say, by name
 }
 
@@ -37,6 +38,7 @@ func NewTable(groups ...Group) *Table {
 		subs:    make(map[string][]*Spec),
 		group:   make(map[*Spec]string),
 		reads:   make(map[*Spec]*Spec),
+		v1:      make(map[*Spec]*Spec),
 		refused: make(map[string]Refusal),
 	}
 	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences()) {
@@ -79,6 +81,7 @@ func (t *Table) add(s *Spec, group string) {
 	}
 	t.byName[s.Name] = s
 	t.group[s] = group
+	t.addV1(s)
 	if s.Flags&MayRead != 0 {
 		reading := *s
 		reading.Flags = s.Flags&^Write | Read
@@ -176,6 +179,9 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 	}
 	if s.Flags&MayRead != 0 && mayRead[s.Name](args) {
 		s = t.reads[s]
+	}
+	if version < store.FeatureV2 && s.Keys.Find != nil && t.v1[s] != nil {
+		s = t.v1[s]
 	}
 	return s, resp.Reply{}
 }

@@ -29,7 +29,7 @@ func (j *judge) Judge(spec *commands.Spec, args []string) (why commands.Denial, 
 		return why, false
 	}
 	if inner := commands.Fenced(spec, args); inner != nil {
-		if spec, _ := j.table.Resolve(inner); spec != nil { // else FENCE says what is wrong
+		if spec := j.table.ResolveFenced(spec, inner); spec != nil { // else FENCE says what is wrong
 			return j.Judge(spec, inner)
 		}
 	}

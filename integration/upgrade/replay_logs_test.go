@@ -33,6 +33,9 @@ func replayLogs(t *testing.T, root string) [][]logEntry {
 	}
 	transcripts := transcriptLogs(t, root)
 	logs := slices.Clone(transcripts)
+	for _, newer := range []string{"DELEX k", "SET k v IFEQ w", "XREADGROUP GROUP g c BLOCK 1 CLAIM 1 STREAMS x >"} {
+		logs = append(logs, []logEntry{{0, strings.Fields("LOCK l me 1000")}, {0, strings.Fields("FENCE l 1 " + newer)}})
+	}
 	for round := range *replayRounds {
 		rng := rand.New(rand.NewPCG(round, 0))
 		for _, entries := range transcripts {

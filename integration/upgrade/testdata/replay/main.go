@@ -13,6 +13,7 @@ import (
 	"os"
 
 	"coordd/commands"
+	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -43,7 +44,7 @@ func main() {
 		for i, e := range entries {
 			now += e.Advance
 			reply := engine.Apply(uint64(i+1), now, [][]byte{commands.EncodeCommand(nil, 0, e.Args)})[0]
-			if spec, _ := table.Resolve(e.Args); spec != nil && !bytes.HasPrefix(reply, []byte("-ERR unknown")) {
+			if spec, _ := resolve(table, tx, e.Args); spec != nil {
 				fmt.Fprintf(out, "permissions %.200q, ", fmt.Sprint(spec.KeyUses(e.Args))) // scripts check them in apply
 			}
 			fmt.Fprintf(out, "work %d %v, state %x, reply %x %.200q\n", tx.Grown(0), *tx.Toil(), s.Hash(), crc32.ChecksumIEEE(reply), reply)
@@ -59,6 +60,16 @@ func main() {
 		}
 	}
 	check(out.Flush())
+}
+
+// resolve finds a command as a script does.
+func resolve(table *commands.Table, tx *store.Tx, args []string) (*commands.Spec, resp.Reply) {
+	if t, ok := any(table).(interface {
+		ResolveAt(*store.Tx, []string) (*commands.Spec, resp.Reply)
+	}); ok {
+		return t.ResolveAt(tx, args)
+	}
+	return table.Resolve(args)
 }
 
 func check(err error) {

@@ -1,0 +1,61 @@
+package commands
+
+import (
+	"strings"
+
+	"coordd/store"
+)
+
+// Scripts check the permissions and the group of a command's keys during apply. At feature
+// version 1 they must therefore find no keys in syntax that an older node cannot parse.
+
+// addV1 derives the version 1 row of a command whose key positions depend on the version.
+func (t *Table) addV1(s *Spec) {
+	old := *s
+	switch s.Name {
+	case "fence":
+		old.Keys.Find = func(args []string) []int { return t.fenceKeysAt(args, store.FeatureV1) }
+	case "xread", "xreadgroup":
+		old.Keys.Find = func(args []string) []int {
+			if hasClaimOption(s, args) {
+				return nil
+			}
+			return s.Keys.Find(args)
+		}
+	default:
+		return
+	}
+	t.v1[s], t.group[&old] = &old, t.group[s]
+}
+
+// ResolveFenced resolves the command inside FENCE at the feature version at which fence
+// itself was resolved. It returns nil if that fails.
+func (t *Table) ResolveFenced(fence *Spec, inner []string) *Spec {
+	version := store.LatestFeatureVersion
+	if fence == t.v1[t.byName["fence"]] {
+		version = store.FeatureV1
+	}
+	spec, _ := t.resolvePublic(inner, version)
+	return spec
+}
+
+// hasClaimOption reports whether a command is a stream read with CLAIM, which is a syntax
+// error at version 1.
+func hasClaimOption(s *Spec, args []string) bool {
+	if s.Name != "xread" && s.Name != "xreadgroup" {
+		return false
+	}
+	for i := 1; i < len(args); i++ {
+		switch strings.ToUpper(args[i]) {
+		case "CLAIM":
+			return true
+		case "BLOCK", "COUNT":
+			i++
+		case "GROUP":
+			i += 2
+		case "STREAMS":
+			return false
+		}
+	}
+	return false
+}
