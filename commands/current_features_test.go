@@ -28,6 +28,7 @@ func TestNewOptionsNeedFeatureVersion2(t *testing.T) {
 	l := enginetest.NewLog(t)
 	l.Engine.SetFeatureVersion(store.FeatureV1)
 	expectReply(l, 1, "XGROUP CREATE s g 0 MKSTREAM", "OK")
+	expectReply(l, 1, "ZADD z 1 a", "(integer) 1")
 	for line, want := range map[string]string{
 		"SET k v IFNE w":                           syntax,
 		"XADD s ACKED * f v":                       badID,
@@ -35,6 +36,7 @@ func TestNewOptionsNeedFeatureVersion2(t *testing.T) {
 		"XREAD STREAMS s +":                        badID,
 		"XREADGROUP GROUP g c STREAMS s +":         badID,
 		"XREADGROUP GROUP g c CLAIM 0 STREAMS s >": syntax,
+		"ZSCAN z 0 NOSCORES":                       syntax,
 		"BITOP ONE a b":                            syntax,
 		"ZUNION 1 z AGGREGATE COUNT":               syntax,
 	} {

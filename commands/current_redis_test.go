@@ -86,6 +86,7 @@ var workloads = []workload{
 	}},
 	{"valkey", redistest.Valkey9, nil, []string{
 		"SET k (v|w) (|IFEQ v) (|GET)", "DELIFEQ $key (v|w)", "HSETEX other (|NX|XX) (|FNX|FXX) FIELDS 1 (a|b) 1", "DEL other",
+		"ZADD z (1|2.5) noscores", "?ZSCAN (z|z|list) 0 (|NOSCORES) (|MATCH (noscores|x)) (|COUNT 5) (|noscores)",
 	}},
 }
 

@@ -21,14 +21,15 @@ func ParseMemberScan(args []string) (ScanOptions, resp.Reply) {
 	return ParseScan(args)
 }
 
-// CutNoValues removes the option NOVALUES from the arguments of HSCAN.
-func CutNoValues(tx *store.Tx, args []string) (rest []string, found bool) {
+// CutScanFlag removes an option without a value from the arguments of HSCAN or ZSCAN.
+// Feature version 1 has no such options.
+func CutScanFlag(tx *store.Tx, args []string, flag string) (rest []string, found bool) {
 	if tx.FeatureVersion() < store.FeatureV2 {
 		return args, false
 	}
 	rest = append(make([]string, 0, len(args)), args[:3]...)
 	for options := args[3:]; len(options) > 0; {
-		if IsKeyword(options[0], "NOVALUES") {
+		if IsKeyword(options[0], flag) {
 			options, found = options[1:], true
 			continue
 		}

@@ -134,7 +134,7 @@ func hscan(tx *store.Tx, args []string) resp.Reply {
 	if h == nil {
 		return handler.ScanReply(0, nil)
 	}
-	args, noValues := handler.CutNoValues(tx, args)
+	args, noValues := handler.CutScanFlag(tx, args, "NOVALUES")
 	o, refusal := handler.ParseMemberScan(args)
 	if refusal.IsError() {
 		return refusal

@@ -168,7 +168,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "2.8.0", Data: zscan,
-		Syntax:  "key cursor [MATCH pattern] [COUNT count]",
+		Syntax:  "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
 		Summary: "Iterates over the members and scores of a sorted set with a cursor.",
 	},
 	{
@@ -290,6 +290,7 @@ func zscan(tx *store.Tx, args []string) resp.Reply {
 	if z == nil {
 		return handler.ScanReply(0, nil)
 	}
+	args, noScores := handler.CutScanFlag(tx, args, "NOSCORES")
 	o, refusal := handler.ParseMemberScan(args)
 	if refusal.IsError() {
 		return refusal
@@ -297,7 +298,11 @@ func zscan(tx *store.Tx, args []string) resp.Reply {
 	var found []resp.Reply
 	pattern := glob.NewMatcher(tx, o.Pattern)
 	next := handler.ScanPage(tx, o, z.Scan, func(m string, score float64) {
-		if pattern.Fits(m) {
+		switch {
+		case !pattern.Fits(m):
+		case noScores:
+			found = append(found, resp.Bulk(m))
+		default:
 			found = append(found, resp.Bulk(m), resp.Bulk(resp.FormatDouble(score)))
 		}
 	})
