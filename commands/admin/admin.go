@@ -62,6 +62,9 @@ type Config struct {
 
 	// SharedProcess is set for an embedded node, where MEMORY PURGE must not force a GC.
 	SharedProcess bool
+	// BlockingKeys counts the keys that clients are blocked on, and those whose deletion
+	// unblocks one. It is optional.
+	BlockingKeys func() (total, onDeletion int)
 	// CachedBytes, if set and ok, is shown as used_memory: the size that eviction limits.
 	CachedBytes func() (bytes uint64, ok bool)
 }

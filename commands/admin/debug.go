@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -93,7 +94,11 @@ func (a *admin) debugObject(c *commands.Client, args []string) resp.Reply {
 	case encoding.Kind != resp.BulkKind:
 		return errNoSuchKey
 	}
-	return resp.Simple("Value at:0x0 refcount:1 encoding:" + encoding.Str + " serializedlength:1 lru:0 lru_seconds_idle:0")
+	const lruClockMask = 1<<24 - 1 // Redis keeps 24 bits of Unix seconds
+
+	idle := a.Read(c.State().DB, []string{"OBJECT", "IDLETIME", args[0]}).Int // 0 under an LFU policy
+	return resp.Simple(fmt.Sprintf("Value at:0x0 refcount:1 encoding:%s serializedlength:1 lru:%d lru_seconds_idle:%d",
+		encoding.Str, (a.Now().Unix()-idle)&lruClockMask, idle))
 }
 
 // longestSleep bounds what DEBUG SLEEP can hold up the end of the node.

@@ -41,6 +41,11 @@ func (a *admin) infoClients(p *page) {
 	p.line("maxclients", n.MaxClients)
 	p.line("blocked_clients", n.Blocked)
 	p.line("tracking_clients", n.Audience.Tracking)
+	if a.BlockingKeys != nil {
+		total, onDeletion := a.BlockingKeys()
+		p.line("total_blocking_keys", total)
+		p.line("total_blocking_keys_on_nokey", onDeletion)
+	}
 }
 
 // memory is what the Go runtime says of the process's memory, in bytes.

@@ -15,6 +15,7 @@ type sleeper struct {
 
 	spec    *commands.Spec // what it waits with
 	args    []string
+	db      int
 	refusal string // written before forbidden is sent
 
 	awake  chan struct{} // closed when the client is no longer blocked
@@ -35,7 +36,7 @@ const (
 
 // fallAsleep shows a client as waiting. limit counts from began; 0 is for ever.
 func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, args []string, limit time.Duration, began time.Time) *sleeper {
-	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, spec: spec, args: args}
+	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, spec: spec, args: args, db: c.State().DB}
 	if limit > 0 {
 		s.setAlarm(limit - time.Since(began))
 	}

@@ -32,6 +32,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 
 		Scoped:        scopedView{n},
 		RemoteClients: n.remoteClients,
+		BlockingKeys:  n.blocker.BlockingKeys,
 		CachedBytes:   n.cachedBytes,
 		SharedProcess: n.opts.GC == nil,
 		WallTime:      func() time.Time { return n.raft.Group(1).WallTime() },
