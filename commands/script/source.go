@@ -6,6 +6,20 @@ import (
 	"coordd/store"
 )
 
+// NoWrites reports whether the target of a command has the no-writes flag. command is
+// "eval", "evalsha" or "fcall", and target is its first argument.
+func NoWrites(tx *store.Tx, command, target string) bool {
+	switch command {
+	case "fcall":
+		f, ok := functionOf(tx.On(store.System), target)
+		return ok && f.flags.noWrites
+	case "evalsha":
+		target, _ = Source(tx, target, false)
+	}
+	f, _, _ := parseShebang(target)
+	return f.noWrites
+}
+
 // Source returns the source of a stored script by its digest or, if function is set, that
 // of the library that defines a function.
 func Source(tx *store.Tx, name string, function bool) (source string, ok bool) {

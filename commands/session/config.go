@@ -77,6 +77,9 @@ type Config struct {
 	Observer Observer
 	// Pauses is CLIENT PAUSE; nil means that there is none.
 	Pauses *Pauses
+	// ReadOnlyScript reports whether an EVAL, EVALSHA or FCALL has the no-writes flag and
+	// so runs during CLIENT PAUSE WRITE. It is optional.
+	ReadOnlyScript func(spec *commands.Spec, args []string) bool
 
 	// Looping marks a context of what a client in a loop asks: the log may answer it
 	// together with what others like it ask. nil: it makes no difference.

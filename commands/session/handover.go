@@ -31,7 +31,10 @@ func (s *Session) propose(g *Group, sh *share) {
 	if sh.err == nil && len(sh.replies) != len(sh.calls) {
 		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(sh.replies), len(sh.calls)))
 	}
-	if s.state.Told() {
+	if sh.err == nil {
+		s.h.acknowledged.Add(1)
+	}
+	if s.state.Told() || s.monitorsScripts(sh.calls) {
 		s.awaitMessages(ctx, g)
 	}
 }

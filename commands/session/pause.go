@@ -74,8 +74,8 @@ func (s *Session) paused() bool { return s.cfg.Pauses != nil && s.cfg.Pauses.on.
 // pause waits while the node is paused for this command, and tells whether it had
 // to. What was answered before it is sent first. When the client goes meanwhile,
 // nothing more of it is carried out.
-func (s *Session) pause(r *run, spec *commands.Spec) (waited bool) {
-	writes := s.mayWrite(spec)
+func (s *Session) pause(r *run, spec *commands.Spec, args []string) (waited bool) {
+	writes := s.mayWrite(spec, args)
 	for ; !s.state.Closing; waited = true {
 		left, changed := s.cfg.Pauses.left(writes)
 		if left <= 0 {
@@ -117,14 +117,19 @@ func (s *Session) setPaused(paused bool) {
 // mayWriteByHand are commands that are no writes by their flags and may change
 // data or reach other clients.
 var mayWriteByHand = map[string]bool{
-	"publish": true, "spublish": true, "pfcount": true, "eval": true, "evalsha": true, "fcall": true,
+	"publish": true, "spublish": true, "pfcount": true,
 }
 
 // mayWrite tells whether a command waits in a pause of writes.
-func (s *Session) mayWrite(spec *commands.Spec) bool {
-	if spec.Name == "exec" {
+func (s *Session) mayWrite(spec *commands.Spec, args []string) bool {
+	switch spec.Name {
+	case "script|load", "script|flush": // replicated, but they change no data
+		return false
+	case "eval", "evalsha", "fcall":
+		return s.cfg.ReadOnlyScript == nil || !s.cfg.ReadOnlyScript(spec, args)
+	case "exec":
 		for _, q := range s.tx.queue {
-			if s.mayWrite(q.spec) {
+			if s.mayWrite(q.spec, q.args) {
 				return true
 			}
 		}

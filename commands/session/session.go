@@ -20,6 +20,9 @@ type Handler struct {
 	pushes atomic.Int64 // since the last blocking command; see orderedPushes
 	scans  scanScopes
 
+	acknowledged atomic.Uint64 // successful proposals
+	caughtUp     atomic.Uint64 // how many of them catchUp has waited for
+
 	requests patience // of who waits for the log
 	reads    patience // of who reads, until somebody looks whether he is there
 }
@@ -167,7 +170,7 @@ func (s *Session) take(r *run, args []string) {
 			return
 		}
 	}
-	if spec != nil && s.paused() && s.pause(r, spec) {
+	if spec != nil && s.paused() && s.pause(r, spec, args) {
 		if s.state.Closing {
 			return
 		}
@@ -228,6 +231,7 @@ func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 		s.tx = transaction{}
 		s.leave(false) // first: messages are in the protocol that was spoken when they came
 	}
+	s.catchUpFor(spec)
 	reply := spec.Conn(s.client, args)
 	s.learn()
 	return reply

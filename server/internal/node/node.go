@@ -216,6 +216,7 @@ func (n *Node) sessionConfig() session.Config {
 		Blocker:        n.blocker,
 		Observer:       n.observed,
 		Pauses:         n.pauses,
+		ReadOnlyScript: n.readOnlyScript,
 		Looping:        raftfsm.Looping,
 		Unavailable:    raftfsm.ErrUnavailable,
 		RequestTimeout: s.RequestTimeout,
