@@ -146,7 +146,7 @@ func names(k kind) func(tx *store.Tx, args []string) resp.Reply {
 		switch {
 		case len(args) > 3:
 			return errSubcommand(args[1])
-		case len(args) == 3 && args[2] != "":
+		case len(args) == 3 && (args[2] != "" || tx.FeatureVersion() >= store.FeatureV2): // version 1 reads "" as "*"
 			pattern = commands.NewMatcher(tx, args[2])
 		}
 		list := []resp.Reply{}
