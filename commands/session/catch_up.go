@@ -15,10 +15,10 @@ import (
 const catchUpTimeout = 250 * time.Millisecond
 
 // catchUpFor prepares for a local command that reveals what has been applied: statistics
-// cover earlier writes, and PONG follows their messages and invalidations.
+// cover earlier writes, tracking starts after them, and PONG follows their pushes.
 func (s *Session) catchUpFor(spec *commands.Spec) {
 	switch {
-	case spec.Name == "info", spec.Name == "config|resetstat":
+	case spec.Name == "info", spec.Name == "config|resetstat", spec.Name == "client|tracking":
 		s.h.catchUp()
 	case spec.Name == "ping" && s.state.Told():
 		s.h.catchUp()

@@ -47,3 +47,16 @@ func TestInfoSeesOwnWrites(t *testing.T) {
 		}
 	})
 }
+
+func TestTrackingStartsAfterEarlierWrites(t *testing.T) {
+	r := newRig(t, 1)
+	log := &laggingLog{Log: r.logs[0]}
+	r.cfg.Groups[0].Log = log
+	r.serve("FLUSHALL")
+	r.local(&commands.Spec{Name: "client|tracking", Conn: func(*commands.Client, []string) resp.Reply {
+		if log.unapplied > 0 {
+			t.Error("the client would get an invalidation for the earlier FLUSHALL")
+		}
+		return resp.OK
+	}}, nil)
+}
