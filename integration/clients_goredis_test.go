@@ -15,7 +15,7 @@ import (
 // What docs/CLIENTS.md shows of go-redis runs as it stands there.
 func TestGoRedisAsShown(t *testing.T) {
 	t.Parallel()
-	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
+	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
 		for name, show := range map[string]func(ctx context.Context, nodes []string) error{
 			"plain": showGoRedis, "failover": showGoRedisSentinel, "cluster": showGoRedisCluster,
 			"transaction": showGoRedisTransaction, "script": showGoRedisScript, "pub/sub": showGoRedisPubSub,

@@ -78,8 +78,9 @@ func TestNodeClients(t *testing.T) {
 	if diag := nodeModules(); diag != "" {
 		t.Fatal(diag)
 	}
-	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
+	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, groups int) {
 		for _, program := range []string{"ioredis.mjs", "noderedis.mjs"} {
+			waitKnown(t, c, groups) // leaders move back after a program has killed one
 			t.Run(program, func(t *testing.T) { runScript(t, c, nodePrograms, node, program) })
 		}
 	})
@@ -106,8 +107,9 @@ func TestRedisPy(t *testing.T) {
 	slow(t)
 	t.Parallel()
 	python := requirePython(t)
-	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
+	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, groups int) {
 		for _, program := range []string{"modes.py", "recipes.py", "election.py"} {
+			waitKnown(t, c, groups) // leaders move back after a program has killed one
 			t.Run(program, func(t *testing.T) { runScript(t, c, pythonPrograms, python, program) })
 		}
 	})

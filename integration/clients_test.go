@@ -27,12 +27,12 @@ const (
 const masterName = "mymaster"
 
 // eachGrouping runs a test on three nodes with one group of keys, and with three.
-func eachGrouping(t *testing.T, test func(t *testing.T, c *cluster.Cluster)) {
+func eachGrouping(t *testing.T, test func(t *testing.T, c *cluster.Cluster, groups int)) {
 	for _, groups := range []int{1, 3} {
 		t.Run(fmt.Sprint(groups, " groups"), func(t *testing.T) {
 			c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", fmt.Sprint(groups)}})
 			waitKnown(t, c, groups)
-			test(t, c)
+			test(t, c, groups)
 		})
 	}
 }
@@ -145,7 +145,7 @@ func requireWritesSeen(t *testing.T, writer, reader goClient) {
 func TestGoRedis(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
+	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
 		all := addrs(c)
 		plain := redis.NewClient(&redis.Options{Addr: all[0]})
 		defer plain.Close()
@@ -207,7 +207,7 @@ func requireRole(t *testing.T, client goClient, want string) {
 // nobody redirects it.
 func TestGoRedisLosesTheMaster(t *testing.T) {
 	t.Parallel()
-	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
+	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
 		all := addrs(c)
 		clients := map[string]goClient{
 			"failover": redis.NewFailoverClient(&redis.FailoverOptions{MasterName: masterName, SentinelAddrs: all}),
@@ -314,7 +314,7 @@ func TestRedirect(t *testing.T) {
 func TestClusterTools(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	eachGrouping(t, func(t *testing.T, c *cluster.Cluster) {
+	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
 		n := c.Others(c.Leader(t))[0]
 		if got := tool(t, n, cliWithin, "SET k v\nGET k\n", "redis-cli", "-c"); got != "OK\nv\n" {
 			t.Errorf("redis-cli -c printed %q", got)
