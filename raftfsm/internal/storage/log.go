@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
+	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,9 +25,10 @@ type Backend interface {
 const (
 	tailBytes   = 32 << 20
 	tailEntries = 8192
-	// An idle log's entries have been replicated and applied, so it keeps few of them.
-	idleTailBytes = 64 << 10
-	idleAfter     = 500 * time.Millisecond
+	// Entries older than tailAge have normally been replicated and applied. They stay
+	// cached only within oldTailBytes.
+	tailAge      = 400 * time.Millisecond
+	oldTailBytes = 64 << 10
 )
 
 // stallLimit is how long a write may take before it is a fatal error. The transport makes a
@@ -54,7 +55,7 @@ type Log struct {
 	first uint64       // index of tail[0]
 	tail  []raft.Log
 	bytes int
-	idle  *time.Timer // shrinks tail; nil before the first write
+	aging *time.Timer // nil unless a removal of old entries is scheduled
 }
 
 func newLog(store Backend, dir string, mark *watermark, fatal func(error)) *Log {
@@ -181,8 +182,8 @@ func (l *Log) DeleteRange(from, to uint64) error {
 // Close implements io.Closer.
 func (l *Log) Close() error {
 	l.mu.Lock()
-	if l.idle != nil {
-		l.idle.Stop()
+	if l.aging != nil {
+		l.aging.Stop()
 	}
 	l.mu.Unlock()
 	return errors.Join(l.Backend.Close(), l.mark.close())
@@ -201,25 +202,30 @@ func (l *Log) cache(logs []*raft.Log) {
 		l.tail = append(l.tail, *log)
 		l.bytes += len(log.Data)
 	}
-	l.trimCache(cmp.Or(int(l.cacheLimit.Load()), tailBytes/2))
-	if l.idle == nil {
-		l.idle = time.AfterFunc(idleAfter, l.shrinkCache)
-	} else {
-		l.idle.Reset(idleAfter)
+	l.trimCache(cmp.Or(int(l.cacheLimit.Load()), tailBytes/2), math.MaxUint64)
+	l.scheduleAging()
+}
+
+// scheduleAging drops the entries that are cached now after tailAge. The caller holds l.mu.
+func (l *Log) scheduleAging() {
+	if l.aging != nil || l.bytes <= oldTailBytes || len(l.tail) < 2 {
+		return
 	}
+	end := l.first + uint64(len(l.tail))
+	l.aging = time.AfterFunc(tailAge, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.aging = nil
+		l.trimCache(oldTailBytes, end)
+		l.scheduleAging()
+	})
 }
 
-func (l *Log) shrinkCache() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.trimCache(idleTailBytes)
-	l.tail = slices.Clone(l.tail)
-}
-
-// trimCache drops the oldest entries beyond limit bytes. The caller holds l.mu.
-func (l *Log) trimCache(limit int) {
+// trimCache drops entries before index end until limit bytes remain, but keeps the
+// newest. The caller holds l.mu.
+func (l *Log) trimCache(limit int, end uint64) {
 	drop := 0
-	for l.bytes > limit && drop < len(l.tail)-1 || len(l.tail)-drop > tailEntries {
+	for l.bytes > limit && drop < len(l.tail)-1 && l.tail[drop].Index < end || len(l.tail)-drop > tailEntries {
 		l.bytes -= len(l.tail[drop].Data)
 		drop++
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestIdleLogShrinksItsCache(t *testing.T) {
+func TestLogCacheDropsOldEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l Log
 		check := func(first uint64, entries int) {
@@ -20,11 +20,14 @@ func TestIdleLogShrinksItsCache(t *testing.T) {
 			}
 		}
 		for index := range uint64(10) {
-			l.cache([]*raft.Log{{Index: index + 1, Data: make([]byte, idleTailBytes/2)}})
-			time.Sleep(idleAfter / 2)
+			l.cache([]*raft.Log{{Index: index + 1, Data: make([]byte, oldTailBytes/2)}})
 		}
+		time.Sleep(tailAge / 2)
 		check(1, 10)
-		time.Sleep(idleAfter)
-		check(9, 2)
+		for index := range uint64(6) { // a group with leases is never idle
+			l.cache([]*raft.Log{{Index: index + 11}})
+			time.Sleep(tailAge / 3)
+		}
+		check(9, 8)
 	})
 }
