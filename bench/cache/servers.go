@@ -29,7 +29,7 @@ func startCoordd(ctx context.Context, dir string, groups int) (db *redis.Client,
 		}
 	}
 	for i := range 3 {
-		cfg := server.Config{Dir: filepath.Join(dir, strconv.Itoa(i)), Addr: "127.0.0.1:0", Groups: groups}
+		cfg := server.Config{Dir: filepath.Join(dir, strconv.Itoa(i)), Addr: "127.0.0.1:0", Groups: groups, Logger: slog.New(slog.DiscardHandler)}
 		cfg.Settings = map[string]string{"log-level": "error"}
 		if i > 0 {
 			cfg.Join = []string{nodes[0].PeerAddr()}
