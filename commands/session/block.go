@@ -29,7 +29,8 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	waited := false // who was not looked at has not been seen to go
 	gone := func() <-chan struct{} { waited = true; return s.wire.Gone() }
 	reply, err := s.attempt(group, spec, args, gone, again)
-	if waited && isClosed(s.wire.Gone()) {
+	left := waited && isClosed(s.wire.Gone())
+	if left {
 		s.end() // it may have counted on what it was waiting for
 	}
 	if text := s.failure(err, spec.Flags&commands.Write != 0); text != "" {
@@ -42,6 +43,9 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	}
 	r.began = time.Now() // to wait is not to work
 	s.note(r, spec, args)
+	if left && err != nil {
+		return // as in Redis, a client that stops waiting gets no reply
+	}
 	s.write(r, spec, reply)
 	s.follow(r, s.number)
 }

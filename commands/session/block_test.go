@@ -67,6 +67,14 @@ func TestGoneWhileBlocked(t *testing.T) {
 	}
 }
 
+// ioredis half-closes a blocked connection and would report any reply as an error.
+func TestHalfCloseWhileBlockedGetsNoReply(t *testing.T) {
+	r, b := newBlockingRig(t, 1)
+	b.waits, b.err = true, errLost
+	close(r.wire.gone)
+	r.expect(t, "SET a 1\n WAITFOR k", "+OK|")
+}
+
 // Who was answered at once is served on: of him nothing is known but that he has closed
 // his sending side, if that.
 func TestGoneButNotBlocked(t *testing.T) {
