@@ -194,6 +194,7 @@ func TestClusterPortIsAdvertisedOverTLS(t *testing.T) {
 	cfg, ln := loopbackTLS(), listen(t, anyPort)
 	srv := start(t, server.Config{TLSConfig: cfg, ClusterListener: ln, Advertise: "localhost:0", Settings: map[string]string{"advertise-cluster-port": "443"}})
 	for _, addr := range []string{"127.0.0.1:" + port(srv.Addr()), ln.Addr().String()} {
+		//lint:ignore SA1019 Cluster clients still send CLUSTER SLOTS.
 		slots, err := connect(t, redis.Options{Addr: addr, TLSConfig: cfg}).ClusterSlots(t.Context()).Result()
 		must(t, err)
 		if got := slots[0].Nodes[0].Addr; got != "localhost:443" || got != srv.ClusterAddr() {
