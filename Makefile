@@ -97,8 +97,9 @@ test-all: test-deps
 	@$(call run-tests)
 
 ### race        run the quick in-process tests under the race detector
-# These packages and their tests start no goroutines, so the detector would only slow them.
-race: SEQUENTIAL = ^coordd/(commands/internal/(datatype|coordination|handler)|store/|ring)
+# These packages and their tests start no goroutines, or only drive other processes, so the
+# detector would only slow them.
+race: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/script/codec|store/|ring)
 race:
 	@$(GO_TEST) -short -race $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 

@@ -107,6 +107,9 @@ func (r *rig) lower(steps, bytes int) {
 }
 
 func TestHostileScriptsEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: CPU-bound")
+	}
 	r := newRig(t)
 	before := runtime.NumGoroutine()
 	for _, c := range hostile {
