@@ -173,7 +173,7 @@ func (e *Evictor) Run(ctx context.Context) {
 		switch {
 		case err != nil:
 			pause = retryInterval
-		case e.stuck.Load(): // each round examines every key in vain
+		case e.stuck.Load(): // each round scans all keys and finds no victim
 			pause += min(9*time.Since(began), time.Second)
 		}
 		if !sleep(ctx, pause) {

@@ -117,7 +117,7 @@ func (o *Order) await(t *ticket) {
 }
 
 // predecessor returns a ticket that t must wait for, or nil. It picks the latest, so
-// that a release wakes few waiters in vain.
+// that a release causes few spurious wake-ups.
 func (o *Order) predecessor(t *ticket) (earlier *ticket, released <-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
