@@ -29,6 +29,9 @@ type Config struct {
 	// Advertise and PeerAdvertise are the addresses that clients and peers are told to
 	// dial. They are required with a wildcard host. Port 0 stands for the picked port.
 	Advertise, PeerAdvertise string
+	// HTTPAddr is the HOST:PORT to serve the dashboard, metrics and probes on. Port 0 picks
+	// a free port. With the setting http-tls it uses TLSConfig, if set. Default: none.
+	HTTPAddr string
 
 	// BootstrapExpect is the number of nodes that form a new cluster together. Leave it
 	// 0 for a single node, or to join an existing cluster.
@@ -90,6 +93,7 @@ func (c *Config) values() (settings.Values, error) {
 		{"ClusterListener", "cluster-port", cmp.Or(portOf(c.ClusterListener), addrOf(c.ClusterListener))},
 		{"Advertise", "advertise", c.Advertise},
 		{"PeerAdvertise", "peer-advertise", c.PeerAdvertise},
+		{"HTTPAddr", "http-addr", c.HTTPAddr},
 		{"BootstrapExpect", "bootstrap-expect", nonZero(c.BootstrapExpect)},
 		{"Join", "join", strings.Join(c.Join, ",")},
 		{"Groups", "groups", nonZero(c.Groups)},

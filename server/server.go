@@ -138,6 +138,9 @@ func (s *Server) ClusterAddr() string {
 // PeerAddr returns the advertised HOST:PORT for other nodes' Join lists.
 func (s *Server) PeerAddr() string { return s.settings.PeerAdvertise }
 
+// HTTPAddr returns the HOST:PORT of the dashboard, metrics and probes, or "" if they are off.
+func (s *Server) HTTPAddr() string { return s.node.HTTPAddr() }
+
 // ID returns the node ID, as in CLUSTER MYID.
 func (s *Server) ID() string { return s.node.Raft().ID() }
 

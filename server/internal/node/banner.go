@@ -21,12 +21,18 @@ func (n *Node) PrintBanner(w io.Writer) {
 	if s.ClusterPort > 0 {
 		clients += fmt.Sprintf(", cluster port %d", s.ClusterPort)
 	}
+	web := ""
+	if s.HTTPTLS == "yes" {
+		web = "  http     https://" + n.HTTPAddr() + "/\n"
+	} else if s.HTTPAddr != "" {
+		web = "  http     http://" + n.HTTPAddr() + "/\n"
+	}
 	fmt.Fprintf(w, "coordd %s, node %s\n"+
 		"  clients  %s\n"+
-		"  peers    %s\n"+
+		"  peers    %s\n%s"+
 		"  data     %s\n"+
 		"next: %s\n",
-		Version, n.raft.ID()[:8], clients, s.PeerAddr, s.Dir, n.nextStep())
+		Version, n.raft.ID()[:8], clients, s.PeerAddr, web, s.Dir, n.nextStep())
 }
 
 // nextStep returns a working redis-cli command, or what must be configured first.

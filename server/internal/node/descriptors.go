@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"coordd/server/internal/httpd"
 	"coordd/server/internal/settings"
 )
 
@@ -39,6 +40,9 @@ func (n *Node) limitClients() error {
 		return fmt.Errorf("reading the open file limit: %w", err)
 	}
 	n.fdBudget = newFDBudget(limit.Cur, n.groups, n.settings.TLSPort > 0)
+	if n.settings.HTTPAddr != "" {
+		n.fdBudget.clients -= httpd.MaxConns
+	}
 	allowed := n.fdBudget.clients
 	if allowed < 1 {
 		return fmt.Errorf("the open file limit of %d (ulimit -n) is too low: raise it to at least 1024", limit.Cur)

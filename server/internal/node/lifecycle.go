@@ -26,6 +26,7 @@ type lifecycle struct {
 	stop    context.CancelCauseFunc
 	tasks   sync.WaitGroup // background goroutines; all end after Close
 	fatal   atomic.Pointer[error]
+	http    httpPort
 }
 
 // Start opens the data directory, bootstraps or joins a cluster, and starts serving.
@@ -46,6 +47,9 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.warnAboutUsers()
 	if n.settings.UsesTLSFiles() {
 		n.tasks.Go(func() { every(n.running, certCheckInterval, n.certs.ReloadIfChanged) })
+	}
+	if err = n.listenHTTP(); err != nil {
+		return err
 	}
 	if err = n.checkPorts(); err != nil {
 		return err
@@ -90,6 +94,7 @@ func (n *Node) serve() (err error) {
 			n.stop(fmt.Errorf("client port: %w", err))
 		}
 	})
+	n.mountHTTP()
 	return nil
 }
 
@@ -136,6 +141,7 @@ func (n *Node) AwaitStop(ctx context.Context) error {
 // Close disconnects the clients and releases the ports and the data directory. Call it once.
 func (n *Node) Close() error {
 	n.stop(nil)
+	defer n.closeHTTP()
 	if n.wire != nil {
 		n.wire.Close()
 	}

@@ -29,6 +29,7 @@ type Settings struct {
 	Dir           string // data directory
 	Config        string // the config file that was read, or ""
 
+	HTTP
 	ClusterPorts
 	ClientListScope string // "node" or "cluster"
 
@@ -97,6 +98,7 @@ func (s *Settings) sections() []section {
 		{"Clients", s.clientRows()},
 		{"Redis Cluster clients", s.clusterPortRows()},
 		{"TLS and peer authentication", s.tlsRows()},
+		{"Monitoring", s.httpRows()},
 		{"Log, snapshots and elections", s.raftRows()},
 		{"Other Redis settings", s.redisRows()},
 	}

@@ -54,6 +54,9 @@ func (s *Settings) completeTLS(values Values) error {
 	origin := values["tls-port"]
 	if s.TLSPort == 0 {
 		origin = values["tls-cluster"]
+		if s.HTTPTLS == "yes" {
+			origin = values["http-tls"]
+		}
 	}
 	for _, name := range []string{"tls-cert-file", "tls-key-file"} {
 		if usesTLS && s.Redis[name] == "" {
@@ -167,7 +170,7 @@ type ExternalTLS struct{ Clients, Peers bool }
 
 // UsesTLSFiles reports whether a port takes its certificate from tls-cert-file.
 func (s *Settings) UsesTLSFiles() bool {
-	return s.TLSPort > 0 && !s.ExternalTLS.Clients || s.TLSCluster == "yes" && !s.ExternalTLS.Peers
+	return (s.TLSPort > 0 || s.HTTPTLS == "yes") && !s.ExternalTLS.Clients || s.TLSCluster == "yes" && !s.ExternalTLS.Peers
 }
 
 // ClientTLSPolicy names the settings that an embedding program's client TLS config replaces.

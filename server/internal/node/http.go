@@ -1,0 +1,95 @@
+package node
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"coordd/server/internal/httpd"
+)
+
+// httpPort is the state of http-addr.
+type httpPort struct {
+	server  *httpd.Server // nil if there is no HTTP port
+	serving atomic.Bool   // Start has finished, so handlers may use the whole node
+}
+
+// listenHTTP opens the HTTP port ahead of everything slow, so that probes get answers.
+func (n *Node) listenHTTP() (err error) {
+	s := n.settings
+	if s.HTTPAddr == "" {
+		return nil
+	}
+	cfg := httpd.Config{
+		Addr: s.HTTPAddr, Hosts: slices.Clone(s.HTTPHosts), Auth: n.httpAuth(),
+		Serving: n.checkServing, Ready: n.checkReadable, Log: n.log,
+	}
+	for _, addr := range []string{s.HTTPAddr, s.Advertise, s.PeerAdvertise} {
+		if host, _, _ := net.SplitHostPort(addr); host != "" {
+			cfg.Hosts = append(cfg.Hosts, host)
+		}
+	}
+	if s.HTTPTLS == "yes" {
+		cfg.TLS = n.httpTLS
+	}
+	if n.http.server, err = httpd.Listen(n.running, cfg); err != nil {
+		return fmt.Errorf("HTTP port: %w", err)
+	}
+	host, _, _ := net.SplitHostPort(s.HTTPAddr) // already validated
+	n.live.Reflect("http-addr", net.JoinHostPort(host, strconv.Itoa(n.http.server.Port())))
+	n.tasks.Go(func() {
+		if err := n.http.server.Serve(); err != nil {
+			n.stop(fmt.Errorf("HTTP port: %w", err))
+		}
+	})
+	return nil
+}
+
+// mountHTTP adds the handlers that need a started node.
+func (n *Node) mountHTTP() {
+	if n.http.server == nil {
+		return
+	}
+	n.http.serving.Store(true)
+}
+
+func (n *Node) closeHTTP() {
+	if n.http.server != nil {
+		n.http.server.Close()
+	}
+}
+
+func (n *Node) httpAuth() httpd.Auth {
+	// Plain HTTP must not bypass the certificates that a TLS-only node asks of all clients.
+	usesTLS := n.settings.HTTPTLS == "yes" || n.settings.PlainPort() == 0
+	return httpd.Auth{
+		Users: n.users, Protected: n.protected,
+		RequireCert: func() bool { return usesTLS && n.live.Get("tls-auth-clients") == "yes" },
+	}
+}
+
+// httpTLS leaves it to httpAuth to demand a client certificate, because probes have none.
+// An embedding program's configuration is used as it is.
+func (n *Node) httpTLS() *tls.Config {
+	cfg := n.clientTLS()
+	if n.opts.ClientTLS == nil && cfg.ClientAuth == tls.RequireAndVerifyClientCert {
+		cfg = cfg.Clone()
+		cfg.ClientAuth = tls.VerifyClientCertIfGiven
+	}
+	return cfg
+}
+
+// HTTPAddr returns a HOST:PORT that reaches the HTTP port, or "" if there is none.
+func (n *Node) HTTPAddr() string {
+	if n.http.server == nil {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(n.settings.HTTPAddr) // already validated
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host, _, _ = net.SplitHostPort(n.settings.Advertise)
+	}
+	return net.JoinHostPort(host, strconv.Itoa(n.http.server.Port()))
+}
