@@ -192,6 +192,7 @@ const (
 	Internal              = core.Internal              // appears only in the log; unknown to clients
 	NotKeys               = core.NotKeys               // Keys locates channels, which are used only for routing
 	SinceV2               = core.SinceV2               // new in feature version 2: below it, sessions refuse the command and apply does not know it
+	Exports               = core.Exports               // streams the whole data set (Client.Stream): needs read access to all keys; sessions run it at any feature version
 )
 
 // Keys says which arguments are keys. The zero value means none.

@@ -127,9 +127,12 @@ func channelsOf(spec *commands.Spec, args []string) (from, to int, literal bool)
 	return 0, 0, false
 }
 
-// patterns refuses BY and GET of SORT, which reach keys that the command does not
-// name, to who may not read all keys.
+// patterns requires read access to all keys for exports and for BY and GET of SORT, which
+// read keys that the command does not name.
 func (j *judge) patterns(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
+	if spec.Flags&commands.Exports != 0 && !j.readsAll(spec, args) {
+		return commands.Denial{Reason: commands.DeniedKey, Command: spec.Name, Object: "*"}, false
+	}
 	if spec.Name != "sort" && spec.Name != "sort_ro" || j.readsAll(spec, args) {
 		return commands.Denial{}, true
 	}

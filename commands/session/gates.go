@@ -117,7 +117,7 @@ func uvarintSize(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
 
 // enabled refuses a command that some node of the cluster could not apply.
 func enabled(s *Session, spec *commands.Spec, _ []string) string {
-	if spec.FeatureVersion() == 1 || s.cfg.RequireFeatureVersion == nil {
+	if spec.FeatureVersion() == 1 || spec.Flags&commands.Exports != 0 || s.cfg.RequireFeatureVersion == nil {
 		return ""
 	}
 	if err := s.cfg.RequireFeatureVersion(spec.FeatureVersion()); err != nil {

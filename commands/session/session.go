@@ -62,7 +62,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 	client := commands.NewClient(commands.ClientConfig{
 		ID: c.ID(), Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), TLS: c.Encrypted(), Created: c.CreatedAt(),
 		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
-		Push:    c.Push, Kill: c.Kill,
+		Push:    c.Push, Kill: c.Kill, Stream: streamWriter{c},
 		Origin:        h.cfg.Users.Origin(),
 		Authenticated: h.cfg.Users.Open(),
 		Scope:         h.scopeOf(c),
@@ -195,6 +195,8 @@ func (s *Session) take(r *run, args []string) {
 		s.own(r, spec, args)
 	case s.defers(spec):
 		s.deferSubscription(r, spec, args)
+	case spec.Flags&commands.Exports != 0:
+		s.export(r, spec, args)
 	case spec.Conn != nil:
 		s.carryOut(r)
 		s.note(r, spec, args)

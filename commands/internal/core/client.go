@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,6 +28,7 @@ type Client struct {
 	buffers   func() (query, output int)
 	push      func(p []byte)
 	kill      func()
+	stream    io.Writer
 
 	scope      Scope
 	usedGroups atomic.Uint64 // a GroupSet
@@ -58,6 +60,8 @@ type ClientConfig struct {
 	// nothing.
 	Push func(p []byte)
 	Kill func()
+	// Stream is what Client.Stream returns.
+	Stream io.Writer
 	// Authenticated says that no password is asked for.
 	Authenticated bool
 	// Scope is nil for a connection that sees the whole cluster.
@@ -131,7 +135,7 @@ const (
 func NewClient(c ClientConfig) *Client {
 	client := &Client{
 		id: c.ID, addr: c.Addr, localAddr: c.LocalAddr, tls: c.TLS, created: c.Created, origin: c.Origin,
-		buffers: c.Buffers, push: c.Push, kill: c.Kill, scope: c.Scope,
+		buffers: c.Buffers, push: c.Push, kill: c.Kill, stream: c.Stream, scope: c.Scope,
 		state: ClientState{User: DefaultUser, Authenticated: c.Authenticated, Proto: resp.RESP2},
 	}
 	client.seen.Store(c.Created.UnixMilli())
@@ -217,6 +221,11 @@ func (c *Client) Kill() {
 		c.kill()
 	}
 }
+
+// Stream returns the writer through which an Exports command sends raw bytes ahead of its
+// reply; resp.Several() is an empty reply. Writes wait for the client, and fail once it has
+// stalled or disconnected.
+func (c *Client) Stream() io.Writer { return c.stream }
 
 // End marks the connection as closed.
 func (c *Client) End() { c.ended.Store(true) }

@@ -73,6 +73,9 @@ type Node struct {
 	statsBase     atomic.Pointer[admin.Node] // counters at the last CONFIG RESETSTAT, if any
 
 	fdBudget fdBudget
+
+	exports atomic.Int32 // running backups and exports
+	backups backupState
 }
 
 // New builds a node without starting anything.
