@@ -86,6 +86,47 @@ func (c *Client) Receive() (Reply, error) {
 	return r, err
 }
 
+// Pipeline sends commands and returns their replies. It reads while it writes, so a large
+// pipeline cannot deadlock on full socket buffers. An error closes the connection.
+func (c *Client) Pipeline(commands [][]string) ([]Reply, error) {
+	sent := make(chan struct{})
+	go func() {
+		defer close(sent)
+		for _, args := range commands {
+			if c.Send(args...) != nil {
+				return
+			}
+		}
+		_ = c.Flush() // a failed write shows as a missing reply
+	}()
+	replies := make([]Reply, len(commands))
+	for i := range replies {
+		raw, err := c.next()
+		if err == nil {
+			replies[i], _, err = Parse(raw)
+		}
+		if err != nil {
+			c.nc.Close()
+			<-sent
+			return nil, err
+		}
+	}
+	<-sent
+	return replies, nil
+}
+
+// Read reads the raw bytes that follow the last reply, for streams such as SYNC's. It
+// does not flush, and one other goroutine may call Send, Write and Flush meanwhile.
+func (c *Client) Read(p []byte) (int, error) {
+	if c.at < len(c.in) {
+		n := copy(p, c.in[c.at:])
+		c.at += n
+		return n, nil
+	}
+	c.nc.SetReadDeadline(c.deadline())
+	return c.nc.Read(p)
+}
+
 // Close ends the connection.
 func (c *Client) Close() error { return c.nc.Close() }
 
@@ -103,6 +144,11 @@ func (c *Client) receive() ([]byte, error) {
 			return nil, err
 		}
 	}
+	return c.next()
+}
+
+// next is receive without the flush.
+func (c *Client) next() ([]byte, error) {
 	c.nc.SetReadDeadline(c.deadline())
 	var e extent
 	for {

@@ -23,7 +23,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if cmd == root && !strings.HasPrefix(args[0], "-") && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		return noSubcommand(root, args) // cobra would let a later --help or --version succeed
 	}
-	root.SetArgs(normalizeFlags(cmd.Flags(), args))
+	root.SetArgs(normalizeFlags(flagsBelow(cmd), args))
 	return root.ExecuteContext(ctx)
 }
 
@@ -70,6 +70,18 @@ func withCommand(args []string) []string {
 	return append([]string{"serve"}, args...)
 }
 
+// flagsBelow returns the flags of cmd and of its nested subcommands.
+func flagsBelow(cmd *cobra.Command) *pflag.FlagSet {
+	flags := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
+	flags.AddFlagSet(cmd.LocalFlags())
+	if cmd.HasParent() {
+		for _, sub := range cmd.Commands() {
+			flags.AddFlagSet(flagsBelow(sub))
+		}
+	}
+	return flags
+}
+
 // normalizeFlags translates the syntax of Go's flag package for pflag: a long flag may
 // have a single dash, and whatever follows a help flag is ignored.
 func normalizeFlags(flags *pflag.FlagSet, args []string) []string {
@@ -90,7 +102,11 @@ func normalizeFlags(flags *pflag.FlagSet, args []string) []string {
 		if len(name) > 1 {
 			args[i] = "--" + arg
 		}
-		if f := flags.Lookup(name); f != nil && f.NoOptDefVal == "" && !hasValue {
+		f := flags.Lookup(name)
+		if len(name) == 1 {
+			f = flags.ShorthandLookup(name)
+		}
+		if f != nil && f.NoOptDefVal == "" && !hasValue {
 			i++ // the value may start with a dash
 		}
 	}
@@ -133,9 +149,6 @@ func suggest(cmd *cobra.Command, typed string) string {
 
 // usagef returns a one-line usageError that points to the help of cmd.
 func usagef(cmd *cobra.Command, format string, args ...any) error {
-	help := "coordd help"
-	if cmd.Name() != "coordd" {
-		help += " " + cmd.Name()
-	}
+	help := strings.TrimSpace("coordd help " + strings.TrimSpace(strings.TrimPrefix(cmd.CommandPath(), "coordd")))
 	return usageError{fmt.Errorf("%s; see %s", fmt.Sprintf(format, args...), help)}
 }

@@ -1,0 +1,149 @@
+package remote
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"coordd/resp"
+)
+
+// nextAddrDelay is how long an address may stay silent before the next is tried as well.
+// A frozen process still accepts connections.
+const nextAddrDelay = 500 * time.Millisecond
+
+// Dial logs in to the first coordd node that answers. The connection is closed when ctx
+// ends, which interrupts any call.
+func (o *Options) Dial(ctx context.Context) (*Conn, error) {
+	c, err := o.DialRedis(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if version := c.Info["redis_version"]; version != "" && c.Info["coordd_version"] == "" {
+		c.Close()
+		return nil, fmt.Errorf("%s is not coordd: it reports Redis %s", c.Addr, Printable(version))
+	}
+	return c, nil
+}
+
+// DialRedis is Dial for any server that speaks the Redis protocol.
+func (o *Options) DialRedis(ctx context.Context) (*Conn, error) {
+	endpoints, err := o.endpoints()
+	if err != nil {
+		return nil, err
+	}
+	type result struct {
+		conn *Conn
+		err  error
+	}
+	results := make(chan result)
+	attempts, cancel := context.WithCancel(ctx)
+	defer cancel()
+	attempt := func(e endpoint) {
+		c, err := e.dial(attempts)
+		select {
+		case results <- result{c, err}:
+		case <-attempts.Done():
+			if err == nil {
+				c.Close()
+			}
+		}
+	}
+	var errs []error
+	for next := 0; len(errs) < len(endpoints); next++ {
+		if next < len(endpoints) {
+			go attempt(endpoints[next])
+		}
+		select {
+		case r := <-results:
+			if r.err == nil {
+				r.conn.stopWatching()
+				r.conn.closeWith(ctx)
+				return r.conn, nil
+			}
+			errs = append(errs, r.err)
+		case <-time.After(nextAddrDelay):
+		case <-ctx.Done():
+			return nil, interrupted(ctx)
+		}
+	}
+	return nil, errors.Join(errs...)
+}
+
+func (e endpoint) dial(ctx context.Context) (*Conn, error) {
+	nc, err := e.connect(ctx)
+	if ctx.Err() != nil && err != nil {
+		return nil, interrupted(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c := &Conn{Client: resp.NewClient(nc), Addr: e.addr, endpoint: e, others: map[string]*Conn{}}
+	c.Timeout = e.timeout
+	c.closeWith(ctx)
+	if err := c.login(); err != nil {
+		c.Close()
+		return nil, e.withTLSHint(err)
+	}
+	return c, nil
+}
+
+func (e endpoint) connect(ctx context.Context) (net.Conn, error) {
+	if e.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, e.timeout)
+		defer cancel()
+	}
+	nc, err := new(net.Dialer).DialContext(ctx, "tcp", e.addr)
+	if err != nil {
+		return nil, fmt.Errorf("cannot connect to %s: %w", e.addr, rootCause(err))
+	}
+	if e.tls == nil {
+		return nc, nil
+	}
+	config := e.tls.Clone()
+	if config.ServerName == "" {
+		config.ServerName, _, _ = net.SplitHostPort(e.addr)
+	}
+	secure := tls.Client(nc, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		nc.Close()
+		return nil, fmt.Errorf("TLS handshake with %s failed: %w (%s)", e.addr, rootCause(err), handshakeHint(err))
+	}
+	return secure, nil
+}
+
+// login authenticates and fills c.Info.
+func (c *Conn) login() error {
+	var err error
+	if e := c.endpoint; e.user != "" {
+		_, err = c.Call("AUTH", e.user, e.password)
+	} else if e.password != "" {
+		_, err = c.Call("AUTH", e.password)
+	}
+	// Like redis-cli, carry on if the server needs no password.
+	if err != nil && !strings.Contains(err.Error(), "without any password configured") {
+		return err
+	}
+	reply, err := c.Call("INFO", "server")
+	if code := Code(err); code == "NOPERM" || code == "LOADING" || isUnknownCommand(reply) {
+		return nil
+	}
+	c.Info = ParseInfo(reply.Str)
+	return err
+}
+
+// ParseInfo returns the fields of an INFO reply.
+func ParseInfo(text string) map[string]string {
+	fields := map[string]string{}
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			fields[name] = value
+		}
+	}
+	return fields
+}

@@ -1,0 +1,173 @@
+// Package remote connects subcommands to a running cluster. It holds their shared flags,
+// the connection, and helpers for terminal and JSON output.
+package remote
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+)
+
+const (
+	defaultPort = "6379"
+	// defaultTimeout exceeds the server's default request timeout, whose error says more.
+	defaultTimeout = 30 * time.Second
+)
+
+// ErrInvalid matches errors about the options themselves.
+var ErrInvalid = errors.New("invalid connection options")
+
+// Options say how to reach a server.
+type Options struct {
+	Addr string // comma-separated HOST:PORT or redis[s]:// URLs, tried in order
+
+	User, Password, PasswordFile string // override the credentials in a URL
+
+	TLS                    bool // implied by the other TLS options
+	CACert, Cert, Key, SNI string
+	Insecure               bool
+
+	Timeout time.Duration // for each read and write; 0 means no limit
+	JSON    bool
+
+	// Only AddFlags reads the environment, so that the cluster's password is not sent to
+	// another server, such as the source of an import.
+	envAddr, envPassword string
+}
+
+// AddFlags binds o to the shared flags and environment variables.
+func (o *Options) AddFlags(flags *pflag.FlagSet) {
+	o.envAddr = os.Getenv("COORDD_ADDR")
+	o.envPassword = cmp.Or(os.Getenv("COORDD_PASSWORD"), os.Getenv("REDISCLI_AUTH"))
+	flags.StringVar(&o.Addr, "addr", "", "a node as `HOST:PORT` or a redis:// or rediss:// URL; a comma-separated list is tried in order (default $COORDD_ADDR or 127.0.0.1:6379)")
+	flags.StringVar(&o.User, "user", "", "ACL user `NAME`")
+	flags.StringVarP(&o.Password, "password", "a", "", "`PASSWORD` to log in with (default $COORDD_PASSWORD or $REDISCLI_AUTH)")
+	flags.StringVar(&o.Password, "pass", "", "same as --password")
+	flags.Lookup("pass").Hidden = true
+	flags.StringVar(&o.PasswordFile, "password-file", "", "read the password from `FILE`")
+	flags.BoolVar(&o.TLS, "tls", false, "connect with TLS")
+	flags.StringVar(&o.CACert, "cacert", "", "CA certificate `FILE` to verify the server with (default: the system's CAs)")
+	flags.StringVar(&o.Cert, "cert", "", "client certificate `FILE`")
+	flags.StringVar(&o.Key, "key", "", "private key `FILE` of the client certificate")
+	flags.StringVar(&o.SNI, "sni", "", "server `NAME` to request and verify")
+	flags.BoolVar(&o.Insecure, "insecure", false, "do not verify the server's certificate")
+	flags.DurationVar(&o.Timeout, "timeout", cmp.Or(o.Timeout, defaultTimeout), "how long to wait for each reply; 0 means no limit")
+	flags.BoolVar(&o.JSON, "json", false, "print the result as JSON")
+}
+
+// endpoint is one server, with everything needed to log in.
+type endpoint struct {
+	addr, user, password string
+	tls                  *tls.Config // nil for plain TCP
+	timeout              time.Duration
+}
+
+func (o *Options) endpoints() ([]endpoint, error) {
+	if o.Timeout < 0 {
+		return nil, fmt.Errorf("%w: --timeout must not be negative", ErrInvalid)
+	}
+	password, err := o.password()
+	if err != nil {
+		return nil, err
+	}
+	config, err := o.tlsConfig()
+	if err != nil {
+		return nil, err
+	}
+	var list []endpoint
+	for text := range strings.SplitSeq(cmp.Or(o.Addr, o.envAddr, "127.0.0.1"), ",") {
+		u, err := parseAddr(strings.TrimSpace(text))
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+		}
+		user := u.User.Username()
+		inURL, hasColon := u.User.Password()
+		if !hasColon && password == "" {
+			user, inURL = "", user // redis://PASSWORD@HOST, as in redis-cli
+		}
+		e := endpoint{
+			addr: net.JoinHostPort(cmp.Or(u.Hostname(), "127.0.0.1"), cmp.Or(u.Port(), defaultPort)),
+			user: cmp.Or(o.User, user), password: cmp.Or(password, inURL, o.envPassword), timeout: o.Timeout,
+		}
+		if u.Scheme == "rediss" || o.TLS || o.Insecure || o.CACert+o.Cert+o.SNI != "" {
+			e.tls = config
+		}
+		list = append(list, e)
+	}
+	return list, nil
+}
+
+// parseAddr never quotes a URL in an error, because it may hold a password.
+func parseAddr(text string) (*url.URL, error) {
+	what := "the URL"
+	if !strings.Contains(text, "://") {
+		if !strings.Contains(text, "@") {
+			what = fmt.Sprintf("address %q", text)
+		}
+		text = "redis://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || strings.Trim(u.Host, "0123456789") == "" || u.Scheme != "redis" && u.Scheme != "rediss" {
+		return nil, fmt.Errorf("%s must have the form HOST:PORT or redis[s]://[USER:PASSWORD@]HOST:PORT", what)
+	}
+	if port, err := strconv.ParseUint(cmp.Or(u.Port(), defaultPort), 10, 16); err != nil || port == 0 {
+		return nil, fmt.Errorf("%s needs a port from 1 to 65535", what)
+	}
+	if db := strings.TrimPrefix(u.Path, "/"); db != "" && db != "0" || u.RawQuery != "" || u.Fragment != "" {
+		return nil, fmt.Errorf("%s must not have a database or parameters: the command covers all databases", what)
+	}
+	return u, nil
+}
+
+func (o *Options) password() (string, error) {
+	if o.PasswordFile == "" {
+		return o.Password, nil
+	}
+	if o.Password != "" {
+		return "", fmt.Errorf("%w: give either --password or --password-file", ErrInvalid)
+	}
+	content, err := os.ReadFile(o.PasswordFile)
+	if err != nil {
+		return "", fmt.Errorf("password file: %w", err)
+	}
+	password := strings.TrimRight(string(content), "\r\n")
+	if password == "" {
+		return "", fmt.Errorf("password file %s is empty", o.PasswordFile)
+	}
+	return password, nil
+}
+
+func (o *Options) tlsConfig() (*tls.Config, error) {
+	config := &tls.Config{ServerName: o.SNI, InsecureSkipVerify: o.Insecure}
+	if o.CACert != "" {
+		pem, err := os.ReadFile(o.CACert)
+		if err != nil {
+			return nil, fmt.Errorf("CA certificate: %w", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("CA certificate: %s holds no PEM certificate", o.CACert)
+		}
+	}
+	if (o.Cert == "") != (o.Key == "") {
+		return nil, fmt.Errorf("%w: a client certificate and its key must be given together", ErrInvalid)
+	}
+	if o.Cert != "" {
+		pair, err := tls.LoadX509KeyPair(o.Cert, o.Key)
+		if err != nil {
+			return nil, fmt.Errorf("client certificate %s: %w", o.Cert, err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}

@@ -1,0 +1,90 @@
+package remote
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/bits"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+)
+
+// Printable returns s, quoted if it holds anything that a terminal would not show as text.
+func Printable(s string) string {
+	if utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return s
+	}
+	return strconv.Quote(s)
+}
+
+// WriteJSON prints the result of a subcommand for --json.
+func WriteJSON(w io.Writer, v any) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(v)
+}
+
+// Bytes formats a size, as in "1.5 MiB".
+func Bytes(n int64) string {
+	if n < 1<<10 {
+		return fmt.Sprintf("%d B", n)
+	}
+	power := (bits.Len64(uint64(n)) - 1) / 10
+	return fmt.Sprintf("%.1f %ciB", float64(n)/float64(int64(1)<<(10*power)), "KMGTPE"[power-1])
+}
+
+const (
+	redrawInterval = 100 * time.Millisecond
+	eraseLine      = "\r\x1b[K"
+)
+
+// Progress is a status line that is redrawn in place. It is safe for concurrent use.
+type Progress struct {
+	terminal *os.File // nil if the line is not shown
+
+	mu    sync.Mutex // guards drawn and writes to terminal
+	drawn time.Time  // zero while the line is empty
+}
+
+// NewProgress returns a progress line that is shown only if stderr is a terminal.
+func NewProgress(stderr io.Writer) *Progress {
+	if f, ok := stderr.(*os.File); ok && term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb" {
+		return &Progress{terminal: f}
+	}
+	return &Progress{}
+}
+
+// Update replaces the line, at most ten times a second.
+func (p *Progress) Update(format string, args ...any) {
+	if p.terminal == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.drawn) < redrawInterval {
+		return
+	}
+	p.drawn = time.Now()
+	line := []rune(Printable(fmt.Sprintf(format, args...)))
+	if width, _, err := term.GetSize(int(p.terminal.Fd())); err == nil && width > 0 {
+		line = line[:min(len(line), width-1)] // a wrapped line could not be erased
+	}
+	fmt.Fprint(p.terminal, eraseLine, string(line))
+}
+
+// Clear erases the line. Call it before printing anything else.
+func (p *Progress) Clear() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.drawn.IsZero() {
+		p.drawn = time.Time{}
+		fmt.Fprint(p.terminal, eraseLine)
+	}
+}
