@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -63,7 +64,8 @@ func (g *Group) guard(f func() error) (err error) {
 
 type failStopLog struct {
 	*storage.Log
-	node *Node
+	node  *Node
+	stats *groupStats
 }
 
 func (l failStopLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
@@ -72,7 +74,12 @@ func (l failStopLog) StoreLogs(logs []*raft.Log) error {
 	if err := l.node.failure(); err != nil {
 		return err
 	}
-	return l.Log.StoreLogs(logs)
+	began := time.Now()
+	if err := l.Log.StoreLogs(logs); err != nil {
+		return err
+	}
+	l.stats.timed(OpFsync, began)
+	return nil
 }
 
 func (l failStopLog) DeleteRange(from, to uint64) error {

@@ -26,6 +26,7 @@ type Group struct {
 	fsm    *fsm
 	clock  clock
 	outbox *outbox
+	stats  groupStats
 
 	ready     atomic.Uint64 // the term in which this node leads and may serve; 0: it may not
 	deadline  chan struct{} // capacity 1: the machine's next deadline may have changed
@@ -68,6 +69,7 @@ func (g *Group) run() {
 	watch := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.LeaderObservation, raft.RaftState:
+			g.stats.count(o)
 			return true
 		}
 		return false
@@ -165,6 +167,7 @@ func (g *Group) begun(term uint64, ok bool) {
 	}
 	var p *proposer
 	p = newProposer(g.raft, g.clock.now, func() { g.lost(p) })
+	p.stats = &g.stats
 	g.proposer = p
 	g.ready.Store(term)
 	g.goFunc(p.run)

@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -20,6 +21,7 @@ type proposer struct {
 	raft   *raft.Raft
 	stamp  func() int64 // log time for the next entry
 	failed func()       // called once when an entry was refused or lost
+	stats  *groupStats  // set before run
 
 	mu     sync.Mutex // guards all below
 	queue  []section
@@ -122,6 +124,7 @@ func (p *proposer) propose(e entry) {
 		size += e.sections[i].size()
 	}
 	p.flying.Add(1)
+	began := time.Now()
 	f := p.raft.Apply(e.append(make([]byte, 0, size)), 0)
 	go func() {
 		err := awaitFuture(f, p.quit)
@@ -133,7 +136,9 @@ func (p *proposer) propose(e entry) {
 		if err != nil {
 			p.end()
 			p.failed()
+			return
 		}
+		p.stats.timed(OpCommit, began)
 	}()
 }
 

@@ -39,14 +39,18 @@ func (g *Group) Snapshot() error {
 	if err := g.raft.ReloadConfig(rc); err != nil {
 		return err
 	}
+	began := time.Now()
 	err := g.snaps.TakeLocal(func() error { return g.await(g.raft.Snapshot()) })
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return nil
 	}
 	if err != nil {
 		g.node.log.Warn("snapshot failed; the log grows until one succeeds", "group", g.ID, "error", err)
+		g.stats.snapshotFailures.Add(1)
+		return err
 	}
-	return err
+	g.stats.timed(OpSnapshot, began)
+	return nil
 }
 
 // worthSparing is how many bytes of log a node goes through at its start without

@@ -67,12 +67,11 @@ func (g *Group) stepWallTime(ms int64) error {
 // logClockSkew logs when this node's clock starts or stops disagreeing with the
 // majority, and returns whether it disagrees now.
 func (n *Node) logClockSkew(s survey, skewed bool) bool {
-	wall, ok := s.majorityWall(n.Group(MetaGroup).voters())
+	offset, ok := n.clockOffset(s)
 	if !ok {
 		return skewed
 	}
-	own := s[n.id].wall()
-	ms := (max(0, own.lo-wall.hi) + min(0, own.hi-wall.lo)) / 1000
+	ms := offset.Milliseconds()
 	switch {
 	case !skewed && abs(ms) >= skewWarning:
 		n.log.Warn("this node's clock disagrees with the majority; check NTP", "offset", time.Duration(ms)*time.Millisecond)
