@@ -65,6 +65,9 @@ func ownImport(from, to string, test bool) string {
 	if a == "server" && b != "client" && b != "examples" {
 		return ""
 	}
+	if from == "store/rdb" && to == "internal/rdb" { // its implementation
+		return ""
+	}
 	allowed, named := mayImport[a]
 	if !named && within(a, "commands") {
 		allowed = []string{"commands", "resp", "store", "ring"}

@@ -78,14 +78,14 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	if err == rdb.ErrFooter {
 		return errDumpFooter
 	}
-	if err != nil || !validValue(&v) {
+	if err != nil || !v.Valid() {
 		return errs.DumpFormat
 	}
 	deleted := tx.Delete(key)
 	if at != 0 && !o.absolute {
 		at += min(tx.Now(), math.MaxInt64-at)
 	}
-	if at != 0 && at <= tx.Now() || !dropExpiredFields(&v, tx.Now()) { // it would be invisible from the start
+	if at != 0 && at <= tx.Now() || !v.DropExpiredFields(tx.Now()) { // it would be invisible from the start
 		if deleted {
 			core.Notify(tx, core.GenericEvents, "del", key)
 		}
@@ -98,48 +98,6 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	tx.SetUsage(key, o.idleSeconds, o.frequency)
 	core.Notify(tx, core.GenericEvents, "restore", key)
 	return resp.OK
-}
-
-// dropExpiredFields removes the hash fields that are due, and reports whether anything
-// is left of the value.
-func dropExpiredFields(v *rdb.Value, now int64) bool {
-	if len(v.Deadlines) == 0 {
-		return true
-	}
-	elems, deadlines := v.Elems[:0], v.Deadlines[:0]
-	for i, at := range v.Deadlines {
-		if at == 0 || at > now {
-			elems, deadlines = append(elems, v.Elems[2*i], v.Elems[2*i+1]), append(deadlines, at)
-		}
-	}
-	v.Elems, v.Deadlines = elems, deadlines
-	return len(elems) > 0
-}
-
-// validValue reports whether a decoded value can be built: nothing is empty, no
-// member or field comes twice, and scores are numbers.
-func validValue(v *rdb.Value) bool {
-	step := 1
-	switch v.Kind {
-	case rdb.String:
-		return true
-	case rdb.List:
-		return len(v.Elems) > 0
-	case rdb.StreamKind:
-		return streams.Valid(v.Stream)
-	case rdb.Hash:
-		step = 2
-	}
-	for _, score := range v.Scores {
-		if math.IsNaN(score) {
-			return false
-		}
-	}
-	seen := make(map[string]struct{}, len(v.Elems)/step)
-	for i := 0; i < len(v.Elems); i += step {
-		seen[v.Elems[i]] = struct{}{}
-	}
-	return len(v.Elems) > 0 && len(seen) == len(v.Elems)/step
 }
 
 // putValue stores a validated value at a key that does not exist.

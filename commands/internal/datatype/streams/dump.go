@@ -40,18 +40,7 @@ func groupValue(g *store.Group) rdb.Group {
 	return v
 }
 
-// Valid reports whether a decoded stream can be built: all that Decode does not
-// check. Every entry has a field, and an id that XADD could have given.
-func Valid(v *rdb.Stream) bool {
-	for _, e := range v.Entries {
-		if len(e.Fields) == 0 || e.ID == (rdb.ID{}) {
-			return false
-		}
-	}
-	return true
-}
-
-// Restore fills a new stream from a value that passed Valid.
+// Restore fills a new stream from a value that passed rdb.Value.Valid.
 func Restore(s *store.Stream, v *rdb.Stream) {
 	for _, e := range v.Entries {
 		s.Append(store.StreamID(e.ID), e.Fields)

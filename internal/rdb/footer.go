@@ -30,7 +30,9 @@ var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
 
 // checksum is Redis's CRC64, which starts with 0 and ends without inversion;
 // that of the standard library does the opposite of both.
-func checksum(b []byte) uint64 { return ^crc64.Update(^uint64(0), jones, b) }
+func checksum(b []byte) uint64 { return extendChecksum(0, b) }
+
+func extendChecksum(sum uint64, b []byte) uint64 { return ^crc64.Update(^sum, jones, b) }
 
 // appendFooter ends a payload of the usual version, which is all of dst.
 func appendFooter(dst []byte) []byte { return appendVersion(dst, usualVersion) }

@@ -10,8 +10,9 @@ import (
 // after it is zero.
 type reader struct {
 	rest   string
-	room   int // bytes that may yet be made by decompression
-	spare  int // bytes that may yet be made of elements: see afford
+	src    *source // refills rest; nil if rest is the whole input
+	room   int     // bytes that may yet be made by decompression
+	spare  int     // bytes that may yet be made of elements: see afford
 	fault  bool
 	valkey bool // types are numbered as in Valkey 9
 	v1     bool // see DecodeV1
@@ -50,7 +51,7 @@ func (r *reader) demand(holds bool) {
 
 // cut takes n bytes.
 func (r *reader) cut(n uint64) string {
-	if n > uint64(len(r.rest)) {
+	if n > uint64(len(r.rest)) && !r.refill(n) {
 		r.fail()
 		return ""
 	}
@@ -126,10 +127,10 @@ func (r *reader) length() uint64 {
 }
 
 // count is the length of something whose elements take at least size bytes
-// each: more cannot follow.
+// each: more cannot follow. A file's size is unknown, so never allocate by it.
 func (r *reader) count(size int) int {
 	n := r.length()
-	if n > uint64(len(r.rest)/size) {
+	if n > math.MaxInt/uint64(size) || r.src == nil && n > uint64(len(r.rest)/size) {
 		r.fail()
 		return 0
 	}
@@ -163,7 +164,7 @@ func (r *reader) compressed() string {
 	from, to := r.length(), r.length()
 	packed := r.cut(from)
 	// The longest reference stands for 264 bytes and takes 3.
-	if to > uint64(r.room) || to > uint64(len(packed))*264 {
+	if to > uint64(r.room) || to > uint64(len(packed))*(264/3) {
 		r.fail()
 		return ""
 	}

@@ -1,5 +1,10 @@
 package rdb
 
+import (
+	"math"
+	"slices"
+)
+
 // Kind is the type of a value.
 type Kind uint8
 
@@ -24,6 +29,43 @@ type Value struct {
 	// Deadlines is empty, or has the expiry of each field of a Hash in Unix
 	// milliseconds, 0 for a field that does not expire.
 	Deadlines []int64
+}
+
+// Valid reports whether a decoded value can be stored: no collection is empty, no member
+// or field comes twice, scores are numbers, and XADD could have added each stream entry.
+func (v *Value) Valid() bool {
+	step := 1
+	switch v.Kind {
+	case String:
+		return true
+	case List:
+		return len(v.Elems) > 0
+	case StreamKind:
+		return !slices.ContainsFunc(v.Stream.Entries, func(e Entry) bool { return len(e.Fields) == 0 || e.ID == ID{} })
+	case Hash:
+		step = 2
+	}
+	seen := make(map[string]struct{}, len(v.Elems)/step)
+	for i := 0; i < len(v.Elems); i += step {
+		seen[v.Elems[i]] = struct{}{}
+	}
+	return len(v.Elems) > 0 && len(seen) == len(v.Elems)/step && !slices.ContainsFunc(v.Scores, math.IsNaN)
+}
+
+// DropExpiredFields removes the hash fields that are due, and reports whether anything
+// is left of the value.
+func (v *Value) DropExpiredFields(now int64) bool {
+	if len(v.Deadlines) == 0 {
+		return true
+	}
+	elems, deadlines := v.Elems[:0], v.Deadlines[:0]
+	for i, at := range v.Deadlines {
+		if at == 0 || at > now {
+			elems, deadlines = append(elems, v.Elems[2*i], v.Elems[2*i+1]), append(deadlines, at)
+		}
+	}
+	v.Elems, v.Deadlines = elems, deadlines
+	return len(elems) > 0
 }
 
 // Stream is the value of a stream.

@@ -10,6 +10,8 @@ const (
 	textZSetForm       = 3
 	hashForm           = 4
 	zsetForm           = 5
+	moduleForm         = 7
+	zipmapForm         = 9
 	ziplistForm        = 10
 	intsetForm         = 11
 	ziplistZSetForm    = 12
@@ -23,10 +25,13 @@ const (
 	listpackSetForm    = 20
 	stream3Form        = 21
 	valkeyHashForm     = 22
+	rcHashForm         = 22 // Redis 7.4 release candidates
+	rcPackForm         = 23
 	expiringHashForm   = 24
 	expiringPackForm   = 25
 	stream4Form        = 26 // adds idempotent producers
 	stream5Form        = 27 // adds entries released by XNACK
+	arrayForm          = 28
 	plainNode          = 1
 	packedNode         = 2
 	smallestString     = 1 // bytes that a string takes at least
@@ -57,8 +62,8 @@ func decode(payload string, limit int, v1 bool) (v Value, err error) {
 }
 
 func (v *Value) read(r *reader, form byte) {
-	if form > stream3Form {
-		r.demand(!r.v1 && r.valkey == (form == valkeyHashForm))
+	if form > stream3Form || form == zipmapForm {
+		r.demand(!r.v1 && (!r.valkey || form <= valkeyHashForm))
 	}
 	switch form {
 	case stringForm:
@@ -81,15 +86,11 @@ func (v *Value) read(r *reader, form byte) {
 		v.Kind, v.Elems = Hash, r.ziplist()
 	case listpackHashForm:
 		v.Kind, v.Elems = Hash, r.listpack()
-	case valkeyHashForm:
+	case zipmapForm:
+		v.Kind, v.Elems = Hash, r.zipmap()
+	case rcHashForm, rcPackForm, expiringHashForm, expiringPackForm:
 		v.Kind = Hash
-		v.readValkeyHash(r)
-	case expiringHashForm:
-		v.Kind = Hash
-		v.readExpiringHash(r)
-	case expiringPackForm:
-		v.Kind = Hash
-		v.readExpiringListpack(r)
+		v.readHashWithDeadlines(r, form)
 	case zsetForm, textZSetForm:
 		v.Kind = ZSet
 		v.readScored(r, form == textZSetForm)

@@ -48,6 +48,9 @@ func (r *reader) stream(form byte) *Stream {
 			break
 		}
 		g := r.group(form)
+		if form == stream1Form && !r.v1 {
+			g.Read = s.entriesUpTo(g.Last)
+		}
 		r.demand(!names[g.Name])
 		names[g.Name] = true
 		s.Groups = append(s.Groups, g)
@@ -56,6 +59,20 @@ func (r *reader) stream(form byte) *Stream {
 		r.skipProducers()
 	}
 	return s
+}
+
+// entriesUpTo estimates entries-read for a group from before Redis 7, which did not store
+// it. As in Redis, it is known only at the ends of the stream and -1 elsewhere.
+func (s *Stream) entriesUpTo(id ID) int64 {
+	switch {
+	case len(s.Entries) == 0 || id.Less(s.Entries[0].ID):
+		return 0
+	case id == s.Last:
+		return int64(len(s.Entries))
+	case id == s.Entries[0].ID:
+		return 1
+	}
+	return -1
 }
 
 // skipProducers skips the deduplication window of XADD IDMP, which coordd does not have.

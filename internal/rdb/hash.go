@@ -2,8 +2,8 @@ package rdb
 
 import "strconv"
 
-// maxFieldDeadline is the latest field expiry that Redis loads, in Unix milliseconds.
-const maxFieldDeadline = 1<<46 - 1
+// MaxFieldDeadline is the latest field expiry that Redis loads, in Unix milliseconds.
+const MaxFieldDeadline = 1<<46 - 1
 
 func (v *Value) addField(r *reader, field, value string, deadline int64) {
 	r.demand(deadline >= 0)
@@ -11,10 +11,25 @@ func (v *Value) addField(r *reader, field, value string, deadline int64) {
 	v.Deadlines = append(v.Deadlines, deadline)
 }
 
-// readExpiringHash reads the earliest deadline, then each field preceded by its distance
-// from that deadline plus one, or by 0 if it does not expire.
-func (v *Value) readExpiringHash(r *reader) {
-	earliest := r.signed(timeBytes)
+func (v *Value) readHashWithDeadlines(r *reader, form byte) {
+	switch {
+	case r.valkey:
+		v.readValkeyHash(r)
+	case form == rcHashForm:
+		v.readExpiringHash(r, 1) // the deadlines are absolute
+	case form == expiringHashForm:
+		v.readExpiringHash(r, r.signed(timeBytes))
+	case form == expiringPackForm:
+		r.cut(timeBytes) // the earliest deadline
+		fallthrough
+	default:
+		v.readExpiringListpack(r)
+	}
+}
+
+// readExpiringHash reads each field preceded by its distance from the earliest deadline
+// plus one, or by 0 if it does not expire.
+func (v *Value) readExpiringHash(r *reader, earliest int64) {
 	for n := r.count(1 + 2*smallestString); n > 0 && !r.fault; n-- {
 		var deadline int64
 		if offset := int64(r.length()); offset != 0 {
@@ -24,9 +39,8 @@ func (v *Value) readExpiringHash(r *reader) {
 	}
 }
 
-// readExpiringListpack reads the earliest deadline, then triples of field, value and deadline.
+// readExpiringListpack reads triples of field, value and deadline.
 func (v *Value) readExpiringListpack(r *reader) {
-	r.cut(timeBytes)
 	elems := r.listpack()
 	r.demand(len(elems)%3 == 0)
 	for ; len(elems) >= 3; elems = elems[3:] {
@@ -49,7 +63,7 @@ func (v *Value) readValkeyHash(r *reader) {
 
 // expiringHash writes what readExpiringHash reads.
 func (w *writer) expiringHash(v *Value) {
-	earliest := int64(maxFieldDeadline)
+	earliest := int64(MaxFieldDeadline)
 	for _, deadline := range v.Deadlines {
 		if deadline != 0 {
 			earliest = min(earliest, deadline)
@@ -62,7 +76,7 @@ func (w *writer) expiringHash(v *Value) {
 	for i, deadline := range v.Deadlines {
 		var offset int64
 		if deadline != 0 {
-			offset = min(deadline, maxFieldDeadline) - earliest + 1
+			offset = min(deadline, MaxFieldDeadline) - earliest + 1
 		}
 		w.length(uint64(offset))
 		w.strings(v.Elems[2*i : 2*i+2])

@@ -1,6 +1,5 @@
-// Package rdb reads and writes single values in the format of Redis's dumps:
-// what DUMP answers and RESTORE takes, and FUNCTION DUMP and RESTORE with the
-// texts of libraries. It knows neither the store nor the log.
+// Package rdb reads and writes Redis's RDB format: whole files, and the payloads of DUMP
+// and FUNCTION DUMP, which store/rdb makes public. A payload is:
 //
 //	type (1 byte), value, version of the format (2 bytes), CRC64 of all before (8 bytes)
 //
@@ -15,5 +14,5 @@
 // refused.
 //
 // Reading order: value.go, footer.go, reader.go (the primitives), decode.go, packed.go
-// (the small forms), stream.go, append.go.
+// (the small forms), stream.go, append.go, then file_*.go.
 package rdb

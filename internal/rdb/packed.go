@@ -133,3 +133,25 @@ func (r *reader) intset() (members []string) {
 	p.into(r)
 	return members
 }
+
+// zipmap reads the fields and values of a small hash from before Redis 2.6.
+func (r *reader) zipmap() (elems []string) {
+	const escape = 254 // a count that is unknown, or a length in the next four bytes
+	p := r.unpack()
+	length := func() uint64 {
+		if n := p.byte(); n < escape {
+			return uint64(n)
+		}
+		return p.fixed(4)
+	}
+	count := int(p.byte())
+	for !p.fault && p.rest != "" && p.rest[0] != listEnd {
+		p.demand(r.afford(2 * stringHeader))
+		field, size, unused := p.cut(length()), length(), p.byte()
+		elems = append(elems, field, p.cut(size))
+		p.cut(uint64(unused))
+	}
+	p.demand(p.byte() == listEnd && (count >= escape || 2*count == len(elems)))
+	p.into(r)
+	return elems
+}
