@@ -46,6 +46,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 			return err
 		},
 	})
+	root.AddCommand(importCommand())
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	// By default these two succeed on an unknown argument.

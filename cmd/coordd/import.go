@@ -1,0 +1,155 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"coordd/cmd/coordd/internal/migrate"
+	"coordd/cmd/coordd/internal/remote"
+)
+
+const importHelp = `Copy the keys and functions of a Redis or Valkey RDB file into a running cluster.
+FILE may be - for standard input.
+
+The whole file is checked first. Nothing is written if it is damaged, holds a value
+that coordd cannot store or a key that already exists, or if a permission is missing.`
+
+// importFlags are the options of coordd import.
+type importFlags struct {
+	cluster remote.Options
+	migrate.Options
+	dryRun bool
+}
+
+func importCommand() *cobra.Command {
+	var f importFlags
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "Copy data from Redis into a cluster", Long: importHelp,
+		Example: "  coordd import --addr 127.0.0.1:7001 dump.rdb", Args: oneRDBFile,
+	}
+	flags := cmd.Flags()
+	f.cluster.AddFlags(flags)
+	flags.BoolVar(&f.Replace, "replace", false, "overwrite keys and function libraries that already exist")
+	flags.BoolVar(&f.SkipExisting, "skip-existing", false, "keep keys and function libraries that already exist")
+	flags.BoolVar(&f.SkipUnsupported, "skip-unsupported", false, "leave out what coordd cannot store, such as module types")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "check and report, but write nothing")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if f.Replace && f.SkipExisting {
+			return usagef(cmd, "give either --replace or --skip-existing")
+		}
+		return f.importFile(cmd, args[0])
+	}
+	return cmd
+}
+
+func oneRDBFile(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 || args[0] == "" {
+		return usagef(cmd, "%s needs the name of an RDB file", cmd.CommandPath())
+	}
+	return noArguments(cmd, args[1:])
+}
+
+func (f *importFlags) importFile(cmd *cobra.Command, path string) error {
+	file, size, err := openRereadable(cmd.Context(), path, cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	progress := remote.NewProgress(cmd.ErrOrStderr())
+	read := func(verb string) io.Reader {
+		return io.TeeReader(io.NewSectionReader(file, 0, size), &transferMeter{show: func(done int64) {
+			progress.Update("%s: %s of %s", verb, remote.Bytes(done), remote.Bytes(size))
+		}})
+	}
+	report, err := migrate.Check(cmd.Context(), f.cluster.Dial, read("checking"), f.Options)
+	write := err == nil && !f.dryRun
+	if err != nil {
+		err = fmt.Errorf("%s: %w\nnothing was written", path, err)
+	} else if write {
+		if report, err = migrate.Load(cmd.Context(), f.cluster.Dial, read("importing"), f.Options); err != nil {
+			err = fmt.Errorf("%s: %w\nat least %d keys were written; to finish, run again with --skip-existing or --replace", path, err, report.Keys)
+		}
+	}
+	progress.Clear()
+	return f.printReport(cmd.OutOrStdout(), report, write, err)
+}
+
+// printReport prints the outcome of an import and returns failure.
+func (f *importFlags) printReport(w io.Writer, report *migrate.Report, written bool, failure error) error {
+	if f.cluster.JSON {
+		result := struct {
+			*migrate.Report
+			OK      bool `json:"ok"`
+			Written bool `json:"written"`
+		}{report, failure == nil, written}
+		if err := remote.WriteJSON(w, result); failure == nil {
+			return err
+		}
+	}
+	if failure != nil {
+		return failure
+	}
+	for _, warning := range report.Warnings {
+		fmt.Fprintln(w, warning)
+	}
+	verb := "would import"
+	if written {
+		verb = "imported"
+	}
+	_, err := fmt.Fprintf(w, "%s %d keys and %d function libraries (%d expired, %d skipped)\n", verb, report.Keys, report.Functions, report.Expired, report.Skipped)
+	return err
+}
+
+// openRereadable opens a file for two passes. A pipe is first copied to a temporary file.
+func openRereadable(ctx context.Context, path string, in io.Reader) (*os.File, int64, error) {
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, 0, err
+		}
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			return file, info.Size(), nil
+		}
+		defer file.Close()
+		in = file
+	}
+	spool, err := os.CreateTemp("", "coordd-import-")
+	if err != nil {
+		return nil, 0, err
+	}
+	os.Remove(spool.Name())
+	var size int64
+	copied := make(chan error, 1)
+	go func() { // a read of standard input cannot be interrupted
+		var err error
+		size, err = io.Copy(struct{ io.Writer }{spool}, in) // without ReadFrom, whose errors blame the spool
+		copied <- err
+	}()
+	select {
+	case err = <-copied:
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		spool.Close()
+		return nil, 0, err
+	}
+	return spool, size, nil
+}
+
+// transferMeter reports how many bytes have been written to it.
+type transferMeter struct {
+	done int64
+	show func(done int64)
+}
+
+// Write implements io.Writer.
+func (m *transferMeter) Write(b []byte) (int, error) {
+	m.done += int64(len(b))
+	m.show(m.done)
+	return len(b), nil
+}
