@@ -28,6 +28,9 @@ type Status struct {
 	ChainIndex uint64
 	Checkpoint Checkpoint // the newest; zero if there was none
 	Servers    []Server
+
+	LastContact time.Time // when a leader last reached this follower; zero if none has
+	Installing  bool      // it is receiving a snapshot
 }
 
 // Server is a node in a group's configuration.
@@ -44,7 +47,7 @@ func (g *Group) Status() Status {
 		Group: g.ID, Role: "follower", Term: g.raft.CurrentTerm(),
 		Leader: string(id), LeaderAddr: string(addr),
 		Commit: g.raft.CommitIndex(), Applied: g.fsm.applied.value.Load(), LastLog: g.raft.LastIndex(),
-		LogTime: g.fsm.logTime.Load(),
+		LogTime: g.fsm.logTime.Load(), LastContact: g.raft.LastContact(), Installing: g.trans.ReceivingSnapshot(),
 	}
 	s.FirstLog, _ = g.logs.FirstIndex()
 	if list, err := g.snaps.List(); err == nil && len(list) > 0 {

@@ -34,5 +34,7 @@ func (t *Transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, re
 
 // InstallSnapshot implements raft.Transport.
 func (t *Transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	t.followers.setInstalling(id, req.Term, true)
+	defer t.followers.setInstalling(id, req.Term, false)
 	return t.NetworkTransport.InstallSnapshot(id, joinTarget(id, addr), req, resp, data)
 }

@@ -22,6 +22,8 @@ func (t *Transport) install(r *raft.Raft, rpc raft.RPC) {
 		rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: req.RPCHeader, Term: req.Term, Success: err == nil}, nil)
 		return
 	}
+	t.receiving.Store(true)
+	defer t.receiving.Store(false)
 	answer, ok := t.call(rpc)
 	if !ok {
 		return

@@ -19,20 +19,23 @@ type failFastPipeline struct {
 	stop    context.CancelFunc // ends relay
 }
 
-func newFailFastPipeline(inner raft.AppendPipeline) *failFastPipeline {
+func newFailFastPipeline(inner raft.AppendPipeline, onSuccess func(raft.AppendFuture)) *failFastPipeline {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &failFastPipeline{inner, make(chan raft.AppendFuture), stop}
-	go p.relay(ctx.Done())
+	go p.relay(ctx.Done(), onSuccess)
 	return p
 }
 
-func (p *failFastPipeline) relay(closed <-chan struct{}) {
+func (p *failFastPipeline) relay(closed <-chan struct{}, onSuccess func(raft.AppendFuture)) {
 	for {
 		var reply raft.AppendFuture
 		select {
 		case reply = <-p.AppendPipeline.Consumer():
 		case <-closed:
 			return
+		}
+		if reply.Response().Success {
+			onSuccess(reply)
 		}
 		select {
 		case p.replies <- reply:
@@ -74,7 +77,8 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, addr raft.ServerAddr
 	if err != nil {
 		return nil, err
 	}
-	return pipeline{newFailFastPipeline(p), t}, nil
+	record := func(f raft.AppendFuture) { t.followers.replied(id, f.Request(), f.Response()) }
+	return pipeline{newFailFastPipeline(p, record), t}, nil
 }
 
 // AppendEntries implements raft.AppendPipeline.

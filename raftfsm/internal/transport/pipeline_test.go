@@ -57,7 +57,7 @@ func (r pipelineReply) Response() *raft.AppendEntriesResponse {
 func TestPipelineClosesAfterAFailedReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner := &replyingPipeline{fullPipeline{closed: make(chan struct{})}, make(chan raft.AppendFuture)}
-		p := newFailFastPipeline(inner)
+		p := newFailFastPipeline(inner, func(raft.AppendFuture) {})
 		for _, success := range []bool{true, true, false} {
 			inner.replies <- pipelineReply{success: success}
 			if got := (<-p.Consumer()).Response().Success; got != success {

@@ -55,6 +55,9 @@ type Transport struct {
 	served       atomic.Pointer[raft.Raft] // nil until Serve runs
 	transferTerm atomic.Uint64             // see SetTransferTerm
 	installing   bool                      // see logEndUnknown; used by Serve's goroutine only
+
+	followers followers
+	receiving atomic.Bool // a snapshot
 }
 
 // New returns a transport. Raft receives requests once Serve runs.
@@ -99,6 +102,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 		err := t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp)
 		switch {
 		case err == nil:
+			t.followers.replied(id, req, resp)
 			t.cfg.OnReply(string(id))
 		case t.moved(id, addr):
 			return errMoved

@@ -15,6 +15,7 @@ import (
 const (
 	clusterPortsQuery = "cluster-ports"
 	clientListQuery   = "client-list"
+	healthQuery       = "health"
 )
 
 // clientListTimeout is how long CLIENT LIST waits for a node that is not yet known to be down.
@@ -24,6 +25,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 	return map[string]raftfsm.QueryHandler{
 		clusterPortsQuery: n.serveClusterPorts,
 		clientListQuery:   n.serveClientList,
+		healthQuery:       n.serveHealth,
 	}
 }
 

@@ -1,0 +1,64 @@
+package transport
+
+import (
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Follower is what a leader has learned from one node's replies in one term. Raft tracks
+// the same but does not expose it.
+type Follower struct {
+	Match      uint64    // the last entry that it acknowledged
+	LastReply  time.Time // zero if there was none
+	Installing bool      // a snapshot is being sent to it
+}
+
+type followers struct {
+	mu   sync.Mutex // guards all below
+	term uint64
+	byID map[raft.ServerID]Follower
+}
+
+// Follower returns a node's progress while this node led the given term.
+func (t *Transport) Follower(id raft.ServerID, term uint64) Follower {
+	t.followers.mu.Lock()
+	defer t.followers.mu.Unlock()
+	if term != t.followers.term {
+		return Follower{}
+	}
+	return t.followers.byID[id]
+}
+
+// update discards earlier terms, whose uncommitted entries may have been overwritten.
+func (fs *followers) update(id raft.ServerID, term uint64, change func(Follower) Follower) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if term > fs.term || fs.byID == nil {
+		fs.term, fs.byID = term, map[raft.ServerID]Follower{}
+	}
+	if term == fs.term {
+		fs.byID[id] = change(fs.byID[id])
+	}
+}
+
+func (fs *followers) replied(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
+	fs.update(id, req.Term, func(f Follower) Follower {
+		f.LastReply = time.Now()
+		if resp.Success {
+			f.Match = max(f.Match, req.PrevLogEntry+uint64(len(req.Entries))) // 0 in a heartbeat
+		}
+		return f
+	})
+}
+
+func (fs *followers) setInstalling(id raft.ServerID, term uint64, installing bool) {
+	fs.update(id, term, func(f Follower) Follower {
+		f.Installing = installing
+		return f
+	})
+}
+
+// ReceivingSnapshot reports whether this node is installing a snapshot from the leader.
+func (t *Transport) ReceivingSnapshot() bool { return t.receiving.Load() }
