@@ -6,10 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
-
-	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
 
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
@@ -155,13 +151,10 @@ func (r *Recovery) lastTerm() (term uint64) {
 // nameNode makes the node and the cluster that the new folder will be.
 func (r *Recovery) nameNode() {
 	old := r.folder.Node
-	r.self = Member{ID: storage.NewID(), PeerAddr: string(transport.SelfAddress)} // mended at the first start
+	r.node = newIdentity(r.groups, old.Cluster, old.ID)
+	r.self = Member{ID: r.node.ID, PeerAddr: string(transport.SelfAddress)} // mended at the first start
 	if m, known := r.states[MetaGroup].member(old.ID); known {
 		r.self.PeerAddr, r.self.ClientAddr = m.PeerAddr, m.ClientAddr
-	}
-	r.node = storage.NodeFile{
-		Format: storage.DirFormat, ID: r.self.ID, Cluster: storage.NewID(), Groups: r.groups, Founded: true,
-		Recovered: &storage.RecoveryInfo{Cluster: old.Cluster, Node: old.ID, At: time.Now().UTC().Format(time.RFC3339)},
 	}
 	names := r.states[MetaGroup].fsm.machine.(*registry)
 	for name := range names.values {
@@ -195,58 +188,26 @@ func (r *Recovery) build(beside func(dir string) error) error {
 	if err := os.MkdirAll(target.Path, 0o700); err != nil {
 		return err
 	}
-	stable, err := storage.OpenStable(target.Path, false)
-	if err != nil {
-		return err
-	}
 	for id, state := range r.states {
-		if err := r.buildGroup(&target, uint32(id), state); err != nil {
-			return errors.Join(err, stable.Close())
+		if state.index == 0 { // a registry that was lost
+			state.fsm.applied.set(1)
 		}
-		if err := stable.Group(uint32(id), func(error) {}).SetTerm(r.term); err != nil {
-			return errors.Join(err, stable.Close())
+		kind := storage.LogKind(filepath.Join(r.folder.GroupPath(uint32(id)), "log"))
+		logs, err := createGroup(target.GroupPath(uint32(id)), kind, r.self, state)
+		if err != nil {
+			return err
+		}
+		if err := logs.Close(); err != nil {
+			return err
 		}
 	}
-	if err := errors.Join(stable.Close(), beside(target.Path), storage.SyncPath(filepath.Dir(storage.StablePath(target.Path))), storage.SyncPath(target.Path)); err != nil {
-		return err
-	}
-	return target.Update(func(n *storage.NodeFile) { *n = r.node })
+	return completeDir(&target, r.node, r.term, beside)
 }
 
-// buildGroup writes a group: an empty log, and a snapshot in which the node is
-// the only member.
-func (r *Recovery) buildGroup(target *storage.Dir, id uint32, state *replayed) error {
-	dir := target.GroupPath(id)
-	logs, snaps, err := storage.Open(dir, storage.Config{
-		Kind: storage.LogKind(filepath.Join(r.folder.GroupPath(id), "log")), Logger: hclog.NewNullLogger(), Fatal: func(error) {},
-	})
-	if err != nil {
-		return err
-	}
-	if state.index == 0 { // a registry that was lost
-		state.fsm.applied.set(1)
-	}
-	index, term := max(state.index, 1), max(state.term, 1)
-	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(r.self.ID), Address: raft.ServerAddress(r.self.PeerAddr)}}}
-	_, trans := raft.NewInmemTransport("")
-	sink, err := snaps.Create(raft.SnapshotVersionMax, index, term, only, 1, trans)
-	if err != nil {
-		return errors.Join(err, logs.Close())
-	}
-	snapshot, err := state.fsm.Snapshot()
-	if err == nil {
-		err = snapshot.Persist(sink)
-		snapshot.Release()
-	}
-	if err != nil {
-		return errors.Join(err, sink.Cancel(), logs.Close())
-	}
-	return errors.Join(sink.Close(), logs.Close(), storage.SyncPath(filepath.Join(dir, "snapshots")), storage.SyncPath(dir))
-}
-
-// install replaces the old files. The backup has the same name on every attempt.
+// install replaces the old files. The backup has the same name on every attempt, and the
+// new node ID tells it from another recovery's in the same second.
 func (r *Recovery) install() (backup string, err error) {
-	backup = r.path(backupPrefix + strings.ReplaceAll(r.node.Recovered.At, ":", ""))
+	backup = r.path(fmt.Sprintf("%s%s-%.8s", backupPrefix, strings.ReplaceAll(r.node.Recovered.At, ":", ""), r.node.ID))
 	if err := r.folder.InstallRecovered(backup, r.rename); err != nil {
 		return "", err
 	}

@@ -28,7 +28,8 @@ type decoder struct {
 	buf     []byte // the last string
 	n       int64
 	err     error
-	version uint64 // of the snapshot's form
+	version uint64   // of the snapshot's form
+	copy    *encoder // if set, receives what is hashed
 }
 
 const decoderPiece = 64 << 10
@@ -139,8 +140,9 @@ func (d *decoder) more(n uint64) {
 			d.fail(err)
 			return
 		}
-		d.settle()
-		d.sum.Write(d.buf[start:])
+		if d.pending = append(d.pending, d.buf[start:]...); len(d.pending) >= decoderPiece {
+			d.settle()
+		}
 		n -= uint64(got)
 	}
 }
@@ -156,6 +158,12 @@ func (d *decoder) string() string {
 // settle hashes what is pending.
 func (d *decoder) settle() {
 	d.sum.Write(d.pending)
+	if d.copy != nil {
+		d.copy.buf = append(d.copy.buf, d.pending...)
+		if d.copy.room(); d.copy.err != nil {
+			d.fail(d.copy.err)
+		}
+	}
 	d.pending = d.pending[:0]
 }
 

@@ -14,7 +14,9 @@ import (
 func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 	d := newDecoder(r)
 	loaded := New(s.slotOf)
-	loaded.decode(d)
+	loaded.decodeHead(d)
+	loaded.decodeDatabases(d, func(int) bool { return true })
+	d.trailer()
 	if d.err != nil {
 		return d.n, d.err
 	}
@@ -28,7 +30,7 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 	return d.n, nil
 }
 
-func (s *Store) decode(d *decoder) {
+func (s *Store) decodeHead(d *decoder) {
 	d.demand(string(d.bytes(uint64(len(snapshotMagic)))) == snapshotMagic, "not a snapshot of coordd")
 	d.version = d.uint()
 	d.demand(1 <= d.version && d.version <= snapshotVersion, "unknown version")
@@ -42,6 +44,10 @@ func (s *Store) decode(d *decoder) {
 		s.head.feature = int(feature)
 		s.head.offsets[LeaseClock], s.head.offsets[WallClock] = d.int(), d.int()
 	}
+}
+
+// decodeDatabases verifies all databases and loads those that keep selects.
+func (s *Store) decodeDatabases(d *decoder, keep func(db int) bool) {
 	least := uint64(1)
 	for d.err == nil {
 		n := d.uint()
@@ -53,14 +59,17 @@ func (s *Store) decode(d *decoder) {
 			return
 		}
 		least = n + 1
-		s.dbs[n-1].decode(d, s)
+		s.dbs[n-1].decode(d, s, keep(int(n-1)))
 	}
+}
+
+func (d *decoder) trailer() {
 	sum := d.hash()
 	trailer := d.bytes(8)
 	d.demand(d.err != nil || binary.LittleEndian.Uint64(trailer) == sum, "checksum is wrong")
 }
 
-func (db *database) decode(d *decoder, s *Store) {
+func (db *database) decode(d *decoder, s *Store, keep bool) {
 	var lastPos uint64
 	var last *entry
 	for d.err == nil {
@@ -78,7 +87,9 @@ func (db *database) decode(d *decoder, s *Store) {
 		d.demand(inOrder, "keys out of order")
 		d.demand(e.version <= s.head.changes, "version out of range")
 		lastPos, last = pos, e
-		db.insert(pos, *e)
+		if keep {
+			db.insert(pos, *e)
+		}
 	}
 }
 

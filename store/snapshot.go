@@ -23,22 +23,11 @@ const (
 )
 
 func (f *Frozen) encode(w *encoder) {
-	w.buf = append(w.buf, snapshotMagic...)
 	w.version = snapshotVersion
 	if f.head.feature < FeatureV2 {
 		w.version = featureV1Snapshot
 	}
-	w.uint(w.version)
-	w.uint(f.head.index)
-	w.int(f.head.now)
-	w.uint(f.head.changes)
-	w.uint(f.head.tokens)
-	f.made.encode(w)
-	if w.version > featureV1Snapshot {
-		w.uint(uint64(f.head.feature))
-		w.int(f.head.offsets[LeaseClock])
-		w.int(f.head.offsets[WallClock])
-	}
+	f.encodeHead(w)
 	for i := range f.keys {
 		if f.keys[i].len() == 0 {
 			continue
@@ -51,6 +40,21 @@ func (f *Frozen) encode(w *encoder) {
 		w.byte(noMore)
 	}
 	w.uint(noMore)
+}
+
+func (f *Frozen) encodeHead(w *encoder) {
+	w.buf = append(w.buf, snapshotMagic...)
+	w.uint(w.version)
+	w.uint(f.head.index)
+	w.int(f.head.now)
+	w.uint(f.head.changes)
+	w.uint(f.head.tokens)
+	f.made.encode(w)
+	if w.version > featureV1Snapshot {
+		w.uint(uint64(f.head.feature))
+		w.int(f.head.offsets[LeaseClock])
+		w.int(f.head.offsets[WallClock])
+	}
 }
 
 func (e *entry) encode(w *encoder) {

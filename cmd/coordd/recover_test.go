@@ -37,7 +37,7 @@ func TestCheckTellsWhatANodeCanDoWithout(t *testing.T) {
 func requireCheck(t *testing.T, dir, says string) {
 	t.Helper()
 	var out strings.Builder
-	err := runCheck(dir, &out)
+	err := checkDirectory(&out, dir, false)
 	if says == "" && err != nil || says != "" && (err == nil || !strings.Contains(err.Error(), says)) {
 		t.Errorf("the check ends with %v\n%s", err, out.String())
 	}

@@ -138,6 +138,9 @@ func ReadNodeFile(dir string) (n NodeFile, err error) {
 		if Exists(filepath.Join(dir, RecoveringDir)) {
 			return n, fmt.Errorf("the recovery of data directory %s was interrupted: rerun coordd recover %s", dir, dir)
 		}
+		if Exists(filepath.Join(dir, restoringDir)) {
+			return n, fmt.Errorf("the restore into data directory %s was interrupted: rerun coordd restore", dir)
+		}
 		if others, _ := filepath.Glob(filepath.Join(dir, "group-*", "*", "*")); len(others) > 0 || Exists(StablePath(dir)) {
 			return n, Damaged(path, "it is missing, so the node's identity is unknown")
 		}

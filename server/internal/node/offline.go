@@ -90,7 +90,11 @@ func Recover(dir string, confirm func([]raftfsm.Finding) error) (backup string, 
 		return "", err
 	}
 	defer r.Close()
-	if err := confirm(r.Findings()); err != nil {
+	warnings, err := n.detachRecovered()
+	if err != nil {
+		return "", err
+	}
+	if err := confirm(append(r.Findings(), warnings...)); err != nil {
 		return "", err
 	}
 	if backup, err = r.Commit(n.writeStateFiles); err != nil {

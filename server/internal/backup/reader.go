@@ -1,0 +1,127 @@
+package backup
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/klauspost/compress/zstd"
+
+	"coordd/ring"
+	"coordd/store"
+)
+
+// Reader reads a backup in one pass: Next and Copy for each group, then Finish.
+type Reader struct {
+	Header Header
+
+	frames   *frameReader
+	data     *bufio.Reader // decompressed
+	snapshot *store.SnapshotReader
+}
+
+// NewReader reads the header of a backup that this binary can restore.
+func NewReader(r io.Reader) (*Reader, error) {
+	h, frames, err := readHeader(r)
+	if err != nil {
+		return nil, err
+	}
+	if h.FeatureVersion > store.LatestFeatureVersion {
+		return nil, fmt.Errorf("%w: it has feature version %d, and this binary supports %d", ErrVersion, h.FeatureVersion, store.LatestFeatureVersion)
+	}
+	if len(h.Groups) == 0 || len(h.Groups) > ring.MaxGroups {
+		return nil, fmt.Errorf("%w: it lists %d groups", ErrCorrupt, len(h.Groups))
+	}
+	owners := ring.New(len(h.Groups))
+	for i, g := range h.Groups {
+		if g.ID != i+1 || !slices.Equal(g.Slots, Slots(owners, g.ID)) {
+			return nil, fmt.Errorf("%w: group %d has an unsupported slot assignment", ErrVersion, g.ID)
+		}
+	}
+	// With this concurrency the decoder has no goroutines and needs no Close.
+	z, err := zstd.NewReader(frames, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(window), zstd.WithDecoderLowmem(false))
+	if err != nil {
+		return nil, err
+	}
+	return &Reader{Header: h, frames: frames, data: bufio.NewReaderSize(z, 64<<10)}, nil
+}
+
+func readHeader(r io.Reader) (h Header, frames *frameReader, err error) {
+	if frames, err = newFrameReader(r); err != nil {
+		return h, nil, err
+	}
+	payload, err := frames.next()
+	if err != nil && err != io.EOF {
+		return h, nil, err
+	}
+	if err := json.Unmarshal(payload, &h); err != nil {
+		return h, nil, fmt.Errorf("%w: header: %w", ErrCorrupt, err)
+	}
+	return h, frames, nil
+}
+
+// Next advances to the next group.
+func (r *Reader) Next() (at store.Position, err error) {
+	if r.snapshot, err = store.NewSnapshotReader(r.data, ring.SlotOf); err != nil {
+		return at, r.explain(err)
+	}
+	return r.snapshot.Position(), nil
+}
+
+// Copy is store.SnapshotReader.CopyTo for the current group.
+func (r *Reader) Copy(w io.Writer, lastToken uint64) (*store.Store, error) {
+	s, err := r.snapshot.CopyTo(w, lastToken)
+	if errors.Is(err, store.ErrBadSnapshot) {
+		err = r.explain(err)
+	}
+	return s, err
+}
+
+// Finish verifies that the file ends after the last group.
+func (r *Reader) Finish() error {
+	if _, err := r.data.ReadByte(); err != io.EOF || r.frames.err != io.EOF {
+		return r.explain(errors.New("data follows the last group"))
+	}
+	return nil
+}
+
+// explain prefers an error of the file to the decoding error that it caused.
+func (r *Reader) explain(err error) error {
+	if r.frames.err != nil && r.frames.err != io.EOF {
+		return r.frames.err
+	}
+	return fmt.Errorf("%w: %w", ErrCorrupt, err)
+}
+
+// Check verifies a backup's checksums and decodes every key.
+func Check(src io.Reader) (Header, error) {
+	r, err := NewReader(src)
+	if err != nil {
+		return Header{}, err
+	}
+	for range r.Header.Groups {
+		if _, err := r.Next(); err != nil {
+			return r.Header, err
+		}
+		if _, err := r.Copy(io.Discard, 0); err != nil {
+			return r.Header, err
+		}
+	}
+	return r.Header, r.Finish()
+}
+
+// Copy copies a backup, verifying its checksums and that it is complete.
+func Copy(w io.Writer, r io.Reader) (Header, error) {
+	out := bufio.NewWriter(w)
+	h, frames, err := readHeader(io.TeeReader(r, out))
+	if err != nil {
+		return h, err
+	}
+	if _, err := io.Copy(io.Discard, frames); err != nil {
+		return h, err
+	}
+	return h, out.Flush()
+}

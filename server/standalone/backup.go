@@ -1,0 +1,35 @@
+package standalone
+
+import (
+	"io"
+
+	"coordd/server/internal/backup"
+	"coordd/server/internal/node"
+)
+
+// BackupInfo describes a backup.
+type BackupInfo = backup.Header
+
+// Restored describes a data directory made from a backup.
+type Restored = node.Restored
+
+// CopyBackup copies a backup, verifying its checksums and that it is complete.
+func CopyBackup(w io.Writer, r io.Reader) (BackupInfo, error) { return backup.Copy(w, r) }
+
+// SaveBackup is CopyBackup to a file, which is created or replaced only on success.
+func SaveBackup(path string, r io.Reader) (info BackupInfo, err error) {
+	err = backup.WriteFile(path, func(w io.Writer) (err error) {
+		info, err = backup.Copy(w, r)
+		return err
+	})
+	return info, err
+}
+
+// CheckBackup verifies a backup's checksums and decodes every key.
+func CheckBackup(r io.Reader) (BackupInfo, error) { return backup.Check(r) }
+
+// Restore makes dir, which must be empty or missing, the first node of a new cluster. raftLog
+// is the node's raft-log setting. After an error nothing has changed.
+func Restore(dir, raftLog string, r io.Reader) (*Restored, error) {
+	return node.Restore(dir, raftLog, r)
+}
