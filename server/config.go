@@ -119,7 +119,7 @@ func (c *Config) values() (settings.Values, error) {
 // makePathsAbsolute resolves the files that a running node uses, because the program may
 // change its working directory.
 func makePathsAbsolute(values settings.Values) error {
-	for _, name := range []string{"config", "aclfile", "tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-ca-cert-dir"} {
+	for _, name := range []string{"config", "aclfile", "backup-dir", "tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-ca-cert-dir"} {
 		v := values[name]
 		if v.Text == "" {
 			continue

@@ -58,7 +58,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 		return nil, err
 	}
 	eviction := evict.Groups(func() *commands.Table { return n.table })
-	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, eviction, n.observed.Groups())...), nil
+	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, eviction, n.observed.Groups())...), nil
 }
 
 // scripting returns the script and function commands.

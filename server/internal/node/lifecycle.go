@@ -85,7 +85,7 @@ func (n *Node) serve() (err error) {
 	n.wire = resp.NewServer(ln, n.wireLimits(), n.handler)
 	n.wire.Log = n.log
 	n.watchSettings()
-	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.publishSentinelEvents, n.memory.Run, n.watchRemoval} {
+	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.publishSentinelEvents, n.memory.Run, n.scheduleBackups, n.watchRemoval} {
 		n.tasks.Go(func() { task(n.running) })
 	}
 	n.tasks.Go(func() { every(n.running, maxACLStaleness/4, n.stayCaughtUp) })

@@ -70,6 +70,8 @@ type Settings struct {
 	ElectionTimeout  time.Duration
 	LogLevel         string // "debug", "info", "warn" or "error"
 
+	Backups Backups
+
 	Redis map[string]string // settings validated by package config
 }
 
@@ -100,6 +102,7 @@ func (s *Settings) sections() []section {
 		{"TLS and peer authentication", s.tlsRows()},
 		{"Monitoring", s.httpRows()},
 		{"Log, snapshots and elections", s.raftRows()},
+		{"Backups", s.backupRows()},
 		{"Other Redis settings", s.redisRows()},
 	}
 }

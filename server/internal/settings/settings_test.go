@@ -145,6 +145,10 @@ func valueOf(t *testing.T, row setting) string {
 		"election-timeout":          "2s",
 		"log-level":                 "debug",
 
+		"backup-dir":      "/var/backups",
+		"backup-interval": "5m0s",
+		"backup-keep":     "3",
+
 		"cluster-port":               "7100",
 		"cluster-tls-port":           "7543",
 		"advertise-cluster-port":     "100",
