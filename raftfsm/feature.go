@@ -112,8 +112,8 @@ func (g *Group) raiseFeatureVersion(s survey) error {
 	if err := g.commit(entry{kind: featureEntry, now: us / 1000, value: int64(to)}); err != nil {
 		return err
 	}
-	if !isNew {
-		g.node.log.Info("feature version raised; older binaries can no longer be used", "group", g.ID, "from", from, "to", to)
+	if !isNew && g.ID == MetaGroup+1 { // all groups are raised together, so one speaks for them
+		g.node.log.Info("feature version raised; older binaries can no longer be used", "from", from, "to", to)
 	}
 	step := g.wallError(s)
 	if step <= -skewWarning {

@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"context"
 	"log/slog"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -16,9 +17,21 @@ import (
 // logged: raft repeats itself at every attempt to reach a node that is down.
 const logPause = 10 * time.Second
 
-// firstElection marks the line about an election that no leader was lost for:
-// that of a node which has only started.
-const firstElection = "last-leader-addr= "
+// routineMessage matches the warnings and errors that raft logs for each group during
+// ordinary elections, catch-up and snapshots, or at each attempt to reach a node that is
+// down. They are logged at debug level; eventLog and keepVigil report the outcome once.
+var routineMessage = regexp.MustCompile("^(" + strings.Join([]string{
+	"heartbeat timeout reached", "Election timeout reached", "no known peers", "not part of stable configuration",
+	"rejecting (pre-)?vote request", "duplicate requestVote", "new leader elected", "peer has newer term",
+
+	"failed to get previous log.*log not found", "failed to get log:.*log not found", "previous log term mis-match",
+	"clearing log suffix", "appendEntries rejected", "skipping application of old log",
+
+	"found temporary snapshot", "failed to read metadata.*no such file", "failed to take snapshot", // keepSnapshots reports real failures
+
+	"failed to (contact|heartbeat|appendEntries|pipeline|start pipeline|make requestVote|send snapshot)",
+	"failed to install snapshot: peer=", "failed to decode incoming command", "failed to flush response",
+}, "|") + ")")
 
 // newRaftLogger sends raft's warnings and errors to the node's log, until
 // closing: a raft that is shut down complains of every connection it loses.
@@ -51,8 +64,10 @@ func (w *slogWriter) Write(b []byte) (int, error) {
 		line, level = text, slog.LevelError
 	}
 	line = strings.TrimSpace(strings.TrimPrefix(line, "[WARN]"))
-	usual := strings.Contains(line, firstElection) || strings.Contains(line, transport.ErrBehind.Error())
-	if !usual && w.fresh(line) {
+	if routineMessage.MatchString(line) || strings.Contains(line, transport.ErrBehind.Error()) {
+		level = slog.LevelDebug
+	}
+	if w.log.Enabled(context.Background(), level) && w.fresh(level.String()+line) {
 		w.log.Log(context.Background(), level, line, "from", "raft")
 	}
 	return len(b), nil

@@ -12,32 +12,41 @@ import (
 )
 
 const (
-	leaderlessFor = 5 * time.Second // an ordinary election is over by then
-	leaderlessSay = time.Minute     // between two lines: the last one is to be found among raft's own
+	quorumInterval = 500 * time.Millisecond
+	startupGrace   = 5 * time.Second // the nodes of a cluster do not all start at the same moment
+	stuckElections = 15              // heartbeat plus election timeouts without a leader that deserve a warning
 )
 
-// keepVigil tells the operator when the node waits for a majority, and for whom: what raft
-// logs then is about votes and connections.
+// keepVigil logs once when the node loses its quorum, naming the missing nodes, and once
+// when every group has a leader again.
 func (n *Node) keepVigil() {
-	t := time.NewTicker(time.Second)
-	defer t.Stop()
-	led, said := time.Now(), time.Time{}
-	for {
+	led, grace := time.Now(), startupGrace
+	var lost, stuck bool
+	for tick := time.Tick(quorumInterval); ; {
 		select {
 		case <-n.ctx.Done():
 			return
-		case <-t.C:
+		case <-tick:
 		}
+		outage := time.Since(led).Round(time.Millisecond)
 		if n.led() {
-			led, said = time.Now(), time.Time{}
+			if lost || stuck {
+				n.log.Info("quorum restored", "outage", outage.String())
+			}
+			led, grace, lost, stuck = time.Now(), quorumInterval*3/2, false, false
 			continue
 		}
-		if time.Since(led) < leaderlessFor || time.Since(said) < leaderlessSay {
+		if lost || outage < grace {
 			continue
 		}
-		if line := n.lacks(); line != "" {
-			n.log.Warn(line)
-			said = time.Now()
+		switch missing := n.lacks(); {
+		case n.ctx.Err() != nil || n.led():
+		case missing != "":
+			n.log.Warn("quorum lost, " + missing)
+			lost = true
+		case !stuck && outage > stuckElections*(n.cfg.HeartbeatTimeout+n.cfg.ElectionTimeout):
+			n.log.Warn("no leader is known; check that the other nodes can reach this one, and their disk and network latency")
+			stuck = true
 		}
 	}
 }
@@ -71,7 +80,7 @@ func (n *Node) lacks() string {
 		}
 	}
 	there := len(voters) - len(missing)
-	if there > len(voters)/2 {
+	if there > len(voters)/2 || len(voters) == 0 { // a joining node has no configuration yet
 		return ""
 	}
 	var reasons []string

@@ -150,6 +150,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.goFunc(n.keepAgreement)
 	n.goFunc(n.keepSurveying)
 	n.goFunc(n.keepVigil)
+	n.goFunc(n.logEvents)
 	return n, nil
 }
 

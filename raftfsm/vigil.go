@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net"
 	"slices"
@@ -15,16 +16,31 @@ import (
 const (
 	vigilQuiet = 2 * time.Second  // an ordinary start is over by then
 	vigilPause = 10 * time.Second // between two lines at least
+	vigilWarn  = 30 * time.Second // a longer wait is no longer a staggered start
 )
 
 // vigil decides when a node that waits for others says so: not at once, and again only
 // when there is something new.
 type vigil struct {
-	next time.Time
-	said string
+	next   time.Time
+	said   string
+	warnAt time.Time
 }
 
-func newVigil(now time.Time) vigil { return vigil{next: now.Add(vigilQuiet)} }
+func newVigil(now time.Time) vigil {
+	return vigil{next: now.Add(vigilQuiet), warnAt: now.Add(vigilWarn)}
+}
+
+// report logs what the node waits for, as a warning once the wait is long.
+func (v *vigil) report(log *slog.Logger, now time.Time, line string) {
+	write := log.Info
+	if now.After(v.warnAt) {
+		write, line = log.Warn, "still "+line
+	}
+	if v.take(now, line) {
+		write(line)
+	}
+}
 
 // take tells whether to say a line now.
 func (v *vigil) take(now time.Time, line string) bool {

@@ -87,7 +87,7 @@ const turnAwayWithin = time.Second
 // and tells why.
 func (c *Conn) TurnAway(why Reply) {
 	c.server.stat.turnedAway.Add(1)
-	c.server.Log.Info("connection rejected", "client", c.id, "addr", c.RemoteAddr())
+	c.server.Log.Debug("connection rejected", "client", c.id, "addr", c.RemoteAddr())
 	// A connection that does not take a deadline is closed already.
 	_ = c.nc.SetDeadline(time.Now().Add(turnAwayWithin))
 	c.Write(why.Append(nil, RESP2))

@@ -43,7 +43,7 @@ func (c *Conn) explain(why error) {
 	switch fault, ok := why.(protocolError); {
 	case ok:
 		s.stat.protocolErrors.Add(1)
-		s.Log.Info("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
+		s.Log.Debug("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 		c.Write(Error("ERR "+fault.Error()).Append(nil, RESP2))
 		_ = c.Flush() // it may have gone
 	case errors.Is(why, errWebRequest):

@@ -110,7 +110,7 @@ func (s *strangers) makeRoom() bool {
 	for deadline := time.Now().Add(roomWithin); ; time.Sleep(roomLook) {
 		c, soon := s.oldest()
 		if c != nil {
-			c.server.Log.Info("unauthenticated connection closed: maxclients reached", "client", c.id, "addr", c.RemoteAddr())
+			c.server.Log.Debug("unauthenticated connection closed: maxclients reached", "client", c.id, "addr", c.RemoteAddr())
 			c.Kill()
 			return true
 		}

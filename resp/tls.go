@@ -122,7 +122,7 @@ func (d *doors) handshake(raw net.Conn) {
 	err := t.Handshake()
 	d.lobby.Leave(raw)
 	if err != nil {
-		d.log.Info("TLS handshake failed", "error", err, "addr", raw.RemoteAddr())
+		d.log.Debug("TLS handshake failed", "error", err, "addr", raw.RemoteAddr())
 		_ = raw.Close()
 		return
 	}

@@ -87,7 +87,7 @@ func TestTLSAndPlainSideBySide(t *testing.T) {
 // client.
 func TestPlainSpeechWhereTLSIsSpoken(t *testing.T) {
 	var log syncBuffer
-	s, p, addr := servingTLS(t, Limits{}, slog.New(slog.NewTextHandler(&log, nil)), authenticated)
+	s, p, addr := servingTLS(t, Limits{}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})), authenticated)
 	other := dialTLS(t, addr)
 	ask(t, other, "ECHO", "before")
 	for _, text := range []string{"PING\r\n", "*1\r\n$4\r\nPING\r\n", strings.Repeat("\xff", 1<<16)} {

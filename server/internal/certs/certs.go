@@ -50,7 +50,9 @@ func (c *Files) ReloadIfChanged() {
 	if err := c.Load(); err != nil {
 		c.log.Warn("the changed TLS files cannot be used, keeping the current certificates", "error", err)
 		c.rejected = stamp
+		return
 	}
+	c.log.Info("TLS files changed: certificates reloaded")
 }
 
 // Load reads all files and uses them from now on.
