@@ -4,6 +4,8 @@ go 1.26.0
 
 toolchain go1.26.12
 
+ignore node_modules
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/cespare/xxhash/v2 v2.3.0
