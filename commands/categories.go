@@ -32,6 +32,7 @@ var typesByHand = map[string][]string{
 	"pick": {"set", "sortedset"}, "pickdone": {"set", "sortedset"}, "pickinfo": {"set", "sortedset"}, "pickmark": {"set", "sortedset"},
 	"reserve": {"list"}, "ack": {"list"}, "nack": {"list"}, "extend": {"list"}, "queueinfo": {"list"},
 	"lock": {"keyspace"}, "unlock": {"keyspace"}, "lockinfo": {"keyspace"},
+	"lockscan": {"keyspace"}, "poolscan": {"set", "sortedset"}, "queuescan": {"list"}, "reservedscan": {"list"},
 	"expiremember": {"keyspace"}, "expirememberat": {"keyspace"}, "pexpiremember": {"keyspace"}, "pexpirememberat": {"keyspace"},
 }
 

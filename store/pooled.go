@@ -63,6 +63,9 @@ func (c *timed) noted() *notes {
 // that is removed takes all of it along.
 type pooled struct{ timed }
 
+// HasMemberState reports whether any member has a deadline, a mark or a pick count.
+func (c *pooled) HasMemberState() bool { return c.notes != nil && !c.notes.empty() }
+
 // Standing is what is kept of a member, zero when that is nothing.
 func (c *pooled) Standing(m string) Standing {
 	if c.notes == nil {

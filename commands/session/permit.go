@@ -66,14 +66,19 @@ func (s *Session) whyNotNow(q *queued) string {
 // runs a program, under the name and the rules of its user. A view has another
 // form of that than the log.
 func (s *Session) judged(spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
-	if s.judge == nil || !s.cfg.Table.RunsProgram(spec, args) {
+	return s.asUser(s.judge, spec, args, view)
+}
+
+// asUser wraps a script or a listing in the rules of a restricted user.
+func (s *Session) asUser(user commands.Judge, spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
+	if user == nil || !s.cfg.Table.RunsProgram(spec, args) && !isListing(spec) {
 		return spec, args
 	}
 	name := commands.AsName
 	if view {
 		name = commands.AsViewName
 	}
-	args = commands.As(name, s.judge, s.cfg.Users.Origin(), strconv.FormatUint(s.client.ID(), 10), args)
+	args = commands.As(name, user, s.cfg.Users.Origin(), strconv.FormatUint(s.client.ID(), 10), args)
 	return s.cfg.Table.Lookup(name), args
 }
 

@@ -17,6 +17,9 @@ import (
 var walks = map[string]func(s *Session, r *run, spec *commands.Spec, args []string){
 	"scan":      (*Session).scan,
 	"randomkey": (*Session).randomKey,
+	"lockscan":  (*Session).listing,
+	"poolscan":  (*Session).listing,
+	"queuescan": (*Session).listing,
 
 	"pubsub|numsub":      (*Session).perChannel,
 	"pubsub|shardnumsub": (*Session).perChannel,

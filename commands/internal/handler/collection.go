@@ -20,6 +20,7 @@ type Collection interface {
 	ExpiringMembers
 	SetMark(m string, mark int64)
 	Marked() bool
+	HasMemberState() bool
 	Encoding() string
 	MemberDeadlines() int
 	// Weight returns the weight of a member, if it exists.

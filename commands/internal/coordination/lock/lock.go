@@ -1,9 +1,6 @@
 package lock
 
 import (
-	"cmp"
-	"slices"
-
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -23,6 +20,11 @@ var Specs = []core.Spec{
 		Name: "lockinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "coordd", Data: lockInfo,
 		Syntax:  "name",
 		Summary: "Returns a lock's holders, with their tokens and TTLs, and its waiters.",
+	},
+	{
+		Name: "lockscan", Arity: -2, Flags: handler.ListingFlags, Since: "coordd", Data: lockScan.Run,
+		Syntax:  "cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over the held locks, with their holders and waiters.",
 	},
 	{
 		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: unlock,
@@ -90,14 +92,8 @@ func lockInfo(tx *store.Tx, args []string) resp.Reply {
 	}
 	q, lock := waitQueuesOf(tx), lockID{tx.DB(), args[1]}
 	next := q.first(lock)
-	var holders []store.Holder
-	held.Each(func(h store.Holder) bool {
-		holders = append(holders, h)
-		return true
-	})
-	slices.SortFunc(holders, func(a, b store.Holder) int { return cmp.Compare(a.Token, b.Token) })
 	var fields, all []resp.Reply
-	for _, h := range holders {
+	for _, h := range holdersByToken(held, held.Len()) {
 		its := holderFields(tx, held, h)
 		if held.Mode() == store.Exclusive {
 			fields = its // kept at the top level for compatibility

@@ -2,6 +2,7 @@ package pick
 
 import (
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -27,6 +28,11 @@ var Specs = []core.Spec{
 		Name: "pickmark", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: pickMark,
 		Syntax:  "pool member DOWN [PX ms] | UP",
 		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
+	},
+	{
+		Name: "poolscan", Arity: -2, Flags: handler.ListingFlags, Since: "coordd", Data: poolScan.Run,
+		Syntax:  "cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over the sets and sorted sets that are used as pools.",
 	},
 }
 

@@ -34,9 +34,19 @@ var Specs = []core.Spec{
 		Summary: "Counts a queue's ready, reserved, delayed and dead-lettered items.",
 	},
 	{
+		Name: "queuescan", Arity: -2, Flags: handler.ListingFlags, Since: "coordd", Data: queueScan.Run,
+		Syntax:  "cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over the queues, with their item counts.",
+	},
+	{
 		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Keys: core.OneKey, Since: "coordd", Data: reserve,
 		Syntax:  "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n]",
 		Summary: "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",
+	},
+	{
+		Name: "reservedscan", Arity: -3, Flags: handler.ListingFlags, Keys: core.OneKey, Since: "coordd", Data: reservedScan,
+		Syntax:  "list cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over a queue's reserved and delayed items, with their workers.",
 	},
 }
 
@@ -256,7 +266,11 @@ func queueInfo(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	name, _ := core.DeadLetterKey(args[1])
+	return resp.Map(queueCounts(tx, args[1], items, ready)...)
+}
+
+func queueCounts(tx *store.Tx, list string, items *store.Hash, ready *store.List) []resp.Reply {
+	name, _ := core.DeadLetterKey(list)
 	dead, err := tx.List(name)
 	if err != nil {
 		dead = nil
@@ -268,14 +282,14 @@ func queueInfo(tx *store.Tx, args []string) resp.Reply {
 	} else {
 		next = max(0, next-tx.Now())
 	}
-	return resp.Map(
+	return []resp.Reply{
 		resp.Bulk("ready"), resp.Int(int64(ready.Len())),
 		resp.Bulk("reserved"), resp.Int(reserved),
 		resp.Bulk("delayed"), resp.Int(delayed),
 		resp.Bulk("dead"), resp.Int(int64(dead.Len())),
 		resp.Bulk("dead-list"), resp.Bulk(name),
 		resp.Bulk("next-ms"), resp.Int(next),
-	)
+	}
 }
 
 // BlockTimeout reports whether a RESERVE blocks, and for how long.

@@ -1,0 +1,49 @@
+package lock
+
+import (
+	"cmp"
+	"slices"
+
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// maxListedOwners bounds the holders and the waiters that LOCKSCAN names for one lock.
+const maxListedOwners = 16
+
+var lockScan = handler.Listing{Command: "lockscan", Names: handler.KeysOfType(store.LockType), Describe: describeLock}
+
+func describeLock(tx *store.Tx, name string) []resp.Reply {
+	held, _ := tx.Lock(name)
+	if held == nil {
+		return nil
+	}
+	var holders, waiters []resp.Reply
+	for _, h := range holdersByToken(held, maxListedOwners) {
+		holders = append(holders, resp.Map(holderFields(tx, held, h)...))
+	}
+	queue := waitQueuesOf(tx).read(queuePrefix + lockID{tx.DB(), name}.text())
+	for i := range min(queue.Len(), maxListedOwners) {
+		member, _ := queue.At(i)
+		_, owner := cutPosition(member)
+		waiters = append(waiters, resp.Bulk(owner))
+	}
+	return []resp.Reply{
+		resp.Bulk("mode"), resp.Bulk(held.Mode().String()),
+		resp.Bulk("holding"), resp.Int(int64(held.Len())),
+		resp.Bulk("holders"), resp.Array(holders...),
+		resp.Bulk("waiting"), resp.Int(int64(queue.Len())),
+		resp.Bulk("waiters"), resp.Array(waiters...),
+	}
+}
+
+// holdersByToken takes up to limit holders and sorts them.
+func holdersByToken(held *store.Lock, limit int) (holders []store.Holder) {
+	held.Each(func(h store.Holder) bool {
+		holders = append(holders, h)
+		return len(holders) < limit
+	})
+	slices.SortFunc(holders, func(a, b store.Holder) int { return cmp.Compare(a.Token, b.Token) })
+	return holders
+}

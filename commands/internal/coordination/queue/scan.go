@@ -1,0 +1,59 @@
+package queue
+
+import (
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/glob"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// queueScan walks the registry, since a queue whose items are all reserved has no key.
+var queueScan = handler.Listing{Command: "queuescan", Names: registeredQueues, Describe: describeQueue}
+
+func registeredQueues(tx *store.Tx, o handler.ScanOptions, visit func(string)) uint64 {
+	names, _ := tx.Reserved().Hash(registryKey)
+	return handler.ScanPage(tx, o, names.Scan, func(name, _ string) { visit(name) })
+}
+
+func describeQueue(tx *store.Tx, list string) []resp.Reply {
+	items, _ := tx.Reserved().Hash(itemsPrefix + list)
+	ready, _ := tx.List(list) // nil if the key has another type
+	return queueCounts(tx, list, items, ready)
+}
+
+// reservedScan lists a queue's reserved and delayed items. MATCH applies to the worker.
+func reservedScan(tx *store.Tx, args []string) resp.Reply {
+	o, refusal := handler.ParseListing(args[1:])
+	if refusal.IsError() {
+		return refusal
+	}
+	items, _ := tx.Reserved().Hash(itemsPrefix + args[1])
+	if items == nil { // reservations outlive their list, whatever replaces it
+		if _, err := tx.List(args[1]); err != nil {
+			return errs.FromStore(err)
+		}
+	}
+	workers := glob.NewMatcher(tx, o.Pattern)
+	var found []resp.Reply
+	next := handler.ScanPage(tx, o, items.Scan, func(ticket, text string) {
+		i := parseItem(text)
+		if !workers.Fits(i.worker) {
+			return
+		}
+		id, _ := handler.ParseInt(ticket)
+		state := "reserved"
+		if i.delayed {
+			state = "delayed"
+		}
+		found = append(found, resp.Map(
+			resp.Bulk("ticket"), resp.Int(id),
+			resp.Bulk("state"), resp.Bulk(state),
+			resp.Bulk("worker"), resp.Bulk(i.worker),
+			resp.Bulk("item"), resp.Bulk(i.value),
+			resp.Bulk("tries"), resp.Int(int64(i.tries)),
+			resp.Bulk("ttl"), resp.Int(handler.TimeLeft(tx.WallTime(items.MemberExpiry(ticket)), tx.Now(), 1)),
+		))
+	})
+	return workers.Reply(handler.ScanReply(next, found))
+}
