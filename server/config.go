@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
+	"coordd/server/internal/logging"
 	"coordd/server/internal/settings"
 )
 
@@ -70,7 +72,7 @@ type Config struct {
 	PeerTLSConfig *tls.Config
 
 	// Logger receives the log, at the levels it enables unless log-level is set.
-	// Default: warnings and errors go to slog.Default().
+	// Default: warnings and errors go to slog.Default(), or as logfile and log-format say.
 	Logger *slog.Logger
 }
 
@@ -109,10 +111,15 @@ func (c *Config) values() (settings.Values, error) {
 		}
 		values[f.name] = settings.Value{Text: f.text, From: "Config." + f.field}
 	}
+	if other := cmp.Or(values["bind"].From, values["port"].From); other != "" && (c.Addr != "" || c.Listener != nil) {
+		return nil, settings.Invalidf("%s conflicts with %s: set only one", values["addr"].From, other)
+	}
 	values, err := values.WithConfigFile()
 	if err != nil {
 		return nil, err
 	}
+	delete(values, "daemonize") // the process belongs to the embedding program
+	delete(values, "pidfile")
 	return values, makePathsAbsolute(values)
 }
 
@@ -147,17 +154,23 @@ func nonZero(n int) string {
 	return strconv.Itoa(n)
 }
 
-// logHandler returns where the log goes, and defaults log-level to the level of Logger.
-func (c *Config) logHandler(ctx context.Context, values settings.Values) slog.Handler {
-	if c.Logger == nil {
-		return slog.Default().Handler()
-	}
-	for _, level := range []slog.Level{slog.LevelDebug, slog.LevelInfo} {
-		if _, set := values["log-level"]; !set && c.Logger.Enabled(ctx, level) {
-			values["log-level"] = settings.Value{Text: strings.ToLower(level.String())}
+// defaultLogLevel sets log-level, unless it is given, to the level of Logger.
+func (c *Config) defaultLogLevel(ctx context.Context, values settings.Values) {
+	lowest := slog.LevelWarn
+	for _, level := range []slog.Level{slog.LevelInfo, slog.LevelDebug} {
+		if c.Logger != nil && c.Logger.Enabled(ctx, level) {
+			lowest = level
 		}
 	}
-	return c.Logger.Handler()
+	values["log-level"] = cmp.Or(values["log-level"], settings.Value{Text: strings.ToLower(lowest.String())})
+}
+
+// logHandler returns where the log goes.
+func (c *Config) logHandler(s *settings.Settings) (slog.Handler, error) {
+	if c.Logger == nil && (s.LogFile != "" || s.LogFormat == "json") {
+		return logging.NewHandler(s, os.Stderr)
+	}
+	return cmp.Or(c.Logger, slog.Default()).Handler(), nil
 }
 
 // applyClientTLS turns the client port into the TLS port, unless tls-port names another.

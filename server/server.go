@@ -72,9 +72,9 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 	if err = cfg.applyClientTLS(values); err != nil {
 		return err
 	}
+	cfg.defaultLogLevel(ctx, values)
 	opts := node.Options{
-		LogHandler: cfg.logHandler(ctx, values),
-		Listener:   cfg.Listener, PeerListener: cfg.PeerListener, ClusterListener: cfg.ClusterListener,
+		Listener: cfg.Listener, PeerListener: cfg.PeerListener, ClusterListener: cfg.ClusterListener,
 		ClientTLS: cfg.TLSConfig, PeerTLS: cfg.PeerTLSConfig,
 		WrapListener: func(ln net.Listener) net.Listener {
 			s.listener = inproc.Wrap(ln)
@@ -92,6 +92,9 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 	}
 	if s.settings.PlainPort() == 0 {
 		opts.Listener, opts.TLSListener = nil, cfg.Listener
+	}
+	if opts.LogHandler, err = cfg.logHandler(&s.settings); err != nil {
+		return err
 	}
 	if s.node, err = node.New(s.settings, opts); err != nil {
 		return err

@@ -23,6 +23,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if cmd == root && !strings.HasPrefix(args[0], "-") && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		return noSubcommand(root, args) // cobra would let a later --help or --version succeed
 	}
+	if cmd.Name() == "serve" {
+		args = joinRedisArgs(cmd.Flags(), args)
+	}
 	root.SetArgs(normalizeFlags(flagsBelow(cmd), args))
 	return root.ExecuteContext(ctx)
 }
@@ -64,7 +67,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 
 // withCommand inserts the default command, serve, if args name none.
 func withCommand(args []string) []string {
-	if len(args) > 0 {
+	if len(args) > 0 && !isConfigPath(args[0]) {
 		if name := strings.TrimLeft(args[0], "-"); name == args[0] || slices.Contains([]string{"h", "help", "v", "version"}, name) {
 			return args
 		}

@@ -2,14 +2,18 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
+	"fmt"
 	"io"
+	"strings"
 	"sync"
 )
 
 // console is a writer that several processes share line by line.
 type console struct {
-	mu  sync.Mutex // held for each line, so that lines stay whole
-	out io.Writer
+	mu   sync.Mutex // held for each line, so that lines stay whole
+	out  io.Writer
+	json bool // log-format json
 }
 
 // line writes one line. That nobody reads standard error any more is no reason
@@ -17,7 +21,14 @@ type console struct {
 func (c *console) line(name, text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, _ = io.WriteString(c.out, name+": "+text+"\n")
+	switch {
+	case !c.json:
+		_, _ = io.WriteString(c.out, name+": "+text+"\n")
+	case strings.HasPrefix(text, `{"`) && json.Valid([]byte(text)):
+		_, _ = fmt.Fprintf(c.out, "{\"process\":%q,%s\n", name, text[1:])
+	default:
+		jsonLogger(c.out).Warn(text, "process", name)
+	}
 }
 
 // prefixed is the output of one process on its way to a console: each line

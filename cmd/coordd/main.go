@@ -5,11 +5,11 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
 
+	"coordd/cmd/coordd/internal/remote"
 	"coordd/server/standalone"
 )
 
@@ -38,7 +38,7 @@ func main() {
 
 // exit ends the process at once: an orderly shutdown could hang on a failed disk.
 func exit(err error) {
-	fmt.Fprintln(os.Stderr, "coordd:", err)
+	printError(os.Stderr, os.Args[1:], err)
 	if isUsageError(err) {
 		os.Exit(exitUsage)
 	}
@@ -49,5 +49,5 @@ func exit(err error) {
 type usageError struct{ error }
 
 func isUsageError(err error) bool {
-	return errors.As(err, new(usageError)) || errors.Is(err, standalone.ErrInvalidConfig)
+	return errors.As(err, new(usageError)) || errors.Is(err, standalone.ErrInvalidConfig) || errors.Is(err, remote.ErrInvalid)
 }

@@ -3,9 +3,12 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,10 +19,14 @@ import (
 
 func serveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "serve [--SETTING VALUE ...]", Short: "Run a node (the default command)", Args: noArguments, RunE: runServe,
-		DisableFlagsInUseLine: true, ValidArgsFunction: cobra.NoFileCompletions,
+		Use: "serve [CONFIG-FILE] [-] [--SETTING VALUE ...]", Short: "Run a node (the default command)", Args: cobra.ArbitraryArgs, RunE: runServe,
+		DisableFlagsInUseLine: true,
 	}
 	addSettingFlags(cmd)
+	for _, name := range standalone.RedisDirectives() {
+		cmd.Flags().String(name, "", "")
+		cmd.Flag(name).Hidden = true
+	}
 	return cmd
 }
 
@@ -34,22 +41,25 @@ func addSettingFlags(cmd *cobra.Command) {
 	}
 }
 
-// changedFlags returns the flags that were given, by name.
-func changedFlags(cmd *cobra.Command) map[string]string {
+// givenSettings returns the flags that were given, by name. A file in args counts as --config.
+func givenSettings(cmd *cobra.Command, args []string) (map[string]string, error) {
 	flags := map[string]string{}
 	cmd.Flags().Visit(func(f *pflag.Flag) { flags[f.Name] = f.Value.String() })
-	return flags
+	if _, named := flags["config"]; !named && len(args) > 0 && isConfigPath(args[0]) {
+		flags["config"], args = args[0], args[1:]
+	}
+	return flags, noArguments(cmd, args)
 }
 
 // parseServeFlags parses the arguments of coordd serve without running it.
 func parseServeFlags(args []string) (map[string]string, error) {
 	cmd := serveCommand()
-	if err := cmd.ParseFlags(normalizeFlags(cmd.Flags(), args)); errors.Is(err, pflag.ErrHelp) {
+	if err := cmd.ParseFlags(normalizeFlags(cmd.Flags(), joinRedisArgs(cmd.Flags(), args))); errors.Is(err, pflag.ErrHelp) {
 		return nil, err
 	} else if err != nil {
 		return nil, flagError(cmd, err)
 	}
-	return changedFlags(cmd), noArguments(cmd, cmd.Flags().Args())
+	return givenSettings(cmd, cmd.Flags().Args())
 }
 
 // loadConfig returns the settings that coordd serve would run with.
@@ -61,10 +71,24 @@ func loadConfig(args []string) (*standalone.Config, error) {
 	return standalone.Load(flags, os.Environ())
 }
 
-func runServe(cmd *cobra.Command, _ []string) error {
-	cfg, err := standalone.Load(changedFlags(cmd), os.Environ())
+func runServe(cmd *cobra.Command, args []string) error {
+	readsInput := slices.Contains(args, stdinArg)
+	flags, err := givenSettings(cmd, slices.DeleteFunc(args, func(arg string) bool { return arg == stdinArg }))
 	if err != nil {
 		return err
+	}
+	var input string
+	if readsInput {
+		if input, err = readInput(cmd); err != nil {
+			return fmt.Errorf("reading settings from standard input: %w", err)
+		}
+	}
+	cfg, err := standalone.LoadWithInput(flags, os.Environ(), input)
+	if err != nil {
+		return err
+	}
+	if wantsDaemon(cfg) {
+		return cfg.FormatError(daemonize(cmd.Context(), cfg, input))
 	}
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
@@ -75,4 +99,20 @@ func runServe(cmd *cobra.Command, _ []string) error {
 		OnSIGHUP:       func(f func()) { onSIGHUP(ctx, f) },
 		Started:        func(activity func() uint64) { go newIdleGC(activity).run(ctx) },
 	})
+}
+
+// readInput reads standard input to its end, unless the command is interrupted first.
+func readInput(cmd *cobra.Command) (string, error) {
+	var input strings.Builder
+	done := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(&input, cmd.InOrStdin())
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return input.String(), err
+	case <-cmd.Context().Done():
+		return "", context.Cause(cmd.Context())
+	}
 }

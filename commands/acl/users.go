@@ -65,7 +65,7 @@ type Users struct {
 	log    log
 	parsed parsed
 
-	own   map[string]string // rules of this node's users, as long as the cluster has none; not changed after Start
+	own   map[string]string // rules of this node's users, as long as the cluster has none; set by Start and Declare
 	filed bool              // they come from a file
 
 	open         atomic.Bool // clients are let in without a password

@@ -66,7 +66,7 @@ func (a *admin) mayDebug(c *commands.Client) bool {
 		return true
 	case "local":
 		addr, err := netip.ParseAddrPort(c.Addr())
-		return err == nil && addr.Addr().Unmap().IsLoopback()
+		return err == nil && addr.Addr().Unmap().IsLoopback() || strings.HasPrefix(c.Addr(), "/") // a Unix socket
 	}
 	return false
 }

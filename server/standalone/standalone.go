@@ -8,8 +8,10 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"os"
 
 	"coordd/raftfsm"
+	"coordd/server/internal/logging"
 	"coordd/server/internal/node"
 	"coordd/server/internal/settings"
 )
@@ -32,6 +34,16 @@ type Setting = settings.Description
 // Settings lists all settings, grouped by section.
 func Settings() []Setting { return settings.Describe() }
 
+// RedisDirectives lists the Redis and Valkey directives that Load knows besides Settings.
+func RedisDirectives() []string { return settings.RedisDirectives() }
+
+// TakesList reports whether a setting's value is a space-separated list.
+func TakesList(name string) bool { return settings.TakesList(name) }
+
+// Accumulates reports whether a setting may be repeated, with one line of its value for
+// each occurrence.
+func Accumulates(name string) bool { return settings.Accumulates(name) }
+
 // Config is a validated set of settings.
 type Config struct {
 	settings settings.Settings
@@ -42,19 +54,27 @@ type Config struct {
 // Load merges flags (by setting name), environ (as from os.Environ), the config file
 // and the defaults, in that order of precedence.
 func Load(flags map[string]string, environ []string) (*Config, error) {
-	values, err := settings.FromCommandLine(flags, environ)
-	if err != nil {
-		return nil, err
+	return LoadWithInput(flags, environ, "")
+}
+
+// LoadWithInput is Load with more lines of configuration, which follow the config file.
+func LoadWithInput(flags map[string]string, environ []string, input string) (*Config, error) {
+	var s settings.Settings
+	values, err := settings.FromProcess(flags, environ, input)
+	if err == nil {
+		s, err = values.Parse(settings.ExternalTLS{})
 	}
-	s, err := values.Parse(settings.ExternalTLS{})
 	if err != nil {
-		return nil, err
+		return nil, inFormat(values["log-format"].Text, err)
 	}
 	return &Config{s, values, environ}, nil
 }
 
 // Get returns a setting by its CONFIG GET name. The password is not redacted.
 func (c *Config) Get(name string) string { return c.settings.RedisConfig()[name] }
+
+// FormatError wraps a non-nil err in JSONError if log-format is json.
+func (c *Config) FormatError(err error) error { return inFormat(c.settings.LogFormat, err) }
 
 // Process holds the process-wide operations that main provides. All are required.
 type Process struct {
@@ -70,16 +90,24 @@ type Process struct {
 
 // Run runs a node until ctx ends or the node stops. SHUTDOWN and removal from the cluster
 // are not errors, or a supervisor would restart the node.
-func Run(ctx context.Context, c *Config, p Process) error {
+func Run(ctx context.Context, c *Config, p Process) (err error) {
+	svc := service{c, slog.New(slog.DiscardHandler)}
+	defer func() { err = svc.ended(err) }()
+	handler, err := logging.NewHandler(&c.settings, p.Stderr)
+	if err != nil {
+		return err
+	}
+	svc.log = slog.New(handler)
 	n, err := node.New(c.settings, node.Options{
-		LogHandler: slog.NewTextHandler(p.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}),
-		OnFatal:    p.Exit, GC: p.GC, SetMemoryLimit: p.SetMemoryLimit,
+		LogHandler: handler,
+		OnFatal:    func(err error) { p.Exit(svc.fatal(err)) }, GC: p.GC, SetMemoryLimit: p.SetMemoryLimit,
 	})
 	if err != nil {
 		return err
 	}
 	c.settings.Warn(n.Log(), c.values, c.environ)
 	p.OnSIGHUP(func() { n.ReloadCertificates("SIGHUP") })
+	_ = svc.writePIDFile(os.O_EXCL) // for a node that waits for peers; ready replaces another's file and reports errors
 	if err := n.Start(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -87,8 +115,9 @@ func Run(ctx context.Context, c *Config, p Process) error {
 		return err
 	}
 	p.Started(n.Activity)
-	n.PrintBanner(p.Stdout)
+	svc.ready(n, p.Stdout)
 	err = n.AwaitStop(ctx)
+	svc.notify("STOPPING=1")
 	if errors.Is(err, node.ErrShutdown) || errors.Is(err, node.ErrRemoved) {
 		err = nil
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -81,15 +80,20 @@ func (n *Node) listen() (_ net.Listener, err error) {
 		{"cluster port", s.ClusterPort, n.opts.ClusterListener, main},
 		{"cluster port for TLS", s.ClusterTLSPort, nil, &secure},
 	} {
-		if p.ln == nil && p.port > 0 {
-			if p.ln, err = net.Listen("tcp", s.ClientAddress(p.port)); err != nil {
-				if opened := mergeListeners(plain, secure); opened != nil {
-					err = errors.Join(err, opened.Close())
-				}
-				return nil, fmt.Errorf("%s: %w", p.name, err)
+		ln := n.ordered(p.ln, p.into == &secure)
+		if ln == nil && p.port > 0 {
+			if ln, err = n.listenTCP(p.port, p.into == &secure); err != nil {
+				return nil, closeAfter(fmt.Errorf("%s: %w", p.name, err), plain, secure)
 			}
 		}
-		*p.into = mergeListeners(*p.into, n.ordered(p.ln, p.into == &secure))
+		*p.into = mergeListeners(*p.into, ln)
+	}
+	if s.UnixSocket != "" && n.raft != nil { // until Raft opens, the data directory may not exist
+		ln, err := n.listenUnix()
+		if err != nil {
+			return nil, closeAfter(fmt.Errorf("unixsocket: %w", err), plain, secure)
+		}
+		plain = mergeListeners(plain, ln)
 	}
 	if secure == nil {
 		return plain, nil

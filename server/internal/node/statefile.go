@@ -109,6 +109,9 @@ func (n *Node) loadStateFiles() error {
 	if err := n.users.Start(); err != nil {
 		return err
 	}
+	if err := n.declareUsers(); err != nil {
+		return err
+	}
 	if ok {
 		n.users.Adopt(users)
 	}

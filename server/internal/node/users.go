@@ -8,6 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/resp"
+	"coordd/server/internal/settings"
 	"coordd/server/internal/textfile"
 )
 
@@ -97,6 +98,14 @@ func (n *Node) showPassword() {
 	n.live.Reflect("requirepass", shown)
 }
 
+// declareUsers applies the user directives of the configuration.
+func (n *Node) declareUsers() error {
+	if err := n.users.Declare(n.settings.Users); err != nil {
+		return settings.Invalidf("%w", err)
+	}
+	return nil
+}
+
 // loadUsers reads the aclfile.
 func (n *Node) loadUsers() (name, content string, err error) {
 	if name = n.settings.ACLFile; name == "" {
@@ -126,6 +135,10 @@ func (n *Node) warnAboutUsers() {
 	switch {
 	case ignored && stored:
 		n.log.Warn("requirepass has no effect: the users stored in the cluster take precedence; use CONFIG SET requirepass", "password_required", !open)
+	case len(s.Users) > 0 && stored:
+		n.log.Warn("user directives have no effect: the users stored in the cluster take precedence; use ACL SETUSER", "password_required", !open)
+	case ignored && len(s.Users) > 0:
+		n.log.Warn("requirepass has no effect: the 'user default' directive takes precedence; set the password there", "password_required", !open)
 	case ignored:
 		n.log.Warn("requirepass has no effect: aclfile takes precedence; set the password in a 'user default' line there", "file", s.ACLFile, "password_required", !open)
 	case s.ACLFile != "" && open && stored:

@@ -56,7 +56,11 @@ func (s *Settings) redisRows() []setting {
 func (s *Settings) redisField(name string) field {
 	return field{
 		set: func(text string) error {
-			value, err := config.Check(name, text)
+			all := text
+			if earlier, ok := s.Redis[name]; ok && Accumulates(name) {
+				all = earlier + " " + text
+			}
+			value, err := config.Check(name, all)
 			if err != nil {
 				return fmt.Errorf("%q: %w", text, err)
 			}

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,7 +25,7 @@ func (s Settings) Rewrite(changed map[string]string) error {
 	values, left := map[string]string{}, maps.Clone(changed)
 	for _, row := range s.rows() {
 		if value, ok := changed[row.redisName()]; ok {
-			values[row.name] = fileValue(row.name, value)
+			values[row.name] = value
 			delete(left, row.redisName())
 		}
 	}
@@ -34,38 +35,44 @@ func (s Settings) Rewrite(changed map[string]string) error {
 	return textfile.Replace(path, rewriteLines(string(content), values))
 }
 
-// fileValue converts a CONFIG value to its config file spelling.
-func fileValue(name, value string) string {
-	if name != "log-level" {
-		return value
-	}
-	return map[string]string{"debug": "debug", "verbose": "info", "notice": "info", "warning": "warn", "nothing": "error"}[value]
-}
-
-// rewriteLines replaces or appends the lines for values and keeps all others.
+// rewriteLines sets values, which are spelled as in CONFIG GET, and keeps all other lines.
+// A setting stays on its last line unless a later include could override it.
 func rewriteLines(content string, values map[string]string) string {
-	var out strings.Builder
-	left := maps.Clone(values)
-	for line := range strings.Lines(content) {
-		name, _ := cutWord(strings.TrimSpace(line))
-		if value, ok := left[name]; ok {
-			delete(left, name)
-			line = name + " " + quoted(value) + "\n"
-		}
-		out.WriteString(line)
+	ending := "\n"
+	if strings.Contains(content, "\r\n") {
+		ending = "\r\n"
 	}
-	if out.Len() > 0 && !strings.HasSuffix(out.String(), "\n") {
-		out.WriteString("\n")
+	format := func(name, value string) string {
+		return name + " " + quoted(cmp.Or(redisWords[name][value], value)) + ending
+	}
+	lines, left := configLine.FindAllString(content, -1), maps.Clone(values)
+	spelling, includeFollows := map[string]string{}, false
+	for i, line := range slices.Backward(lines) {
+		written, _ := cutName(line)
+		name := canonicalName(written)
+		includeFollows = includeFollows || name == "include"
+		if _, changed := values[name]; !changed {
+			continue
+		}
+		lines[i], spelling[name] = "", written
+		if value, ok := left[name]; ok && !includeFollows {
+			lines[i] = format(written, value)
+			delete(left, name)
+		}
+	}
+	out := strings.Join(lines, "")
+	if out != "" && !strings.HasSuffix(out, "\n") {
+		out += ending
 	}
 	for _, name := range slices.Sorted(maps.Keys(left)) {
-		out.WriteString(name + " " + quoted(left[name]) + "\n")
+		out += format(cmp.Or(spelling[name], name), left[name])
 	}
-	return out.String()
+	return out
 }
 
-// quoted writes a value so that parseConfigFile reads the same.
+// quoted writes a value so that parseValue reads the same.
 func quoted(value string) string {
-	plain := value != "" && strings.TrimSpace(value) == value && !strings.ContainsAny(value, "\r\n") && !strings.ContainsAny(value[:1], `"'`)
+	plain := value != "" && strings.TrimSpace(value) == value && !strings.ContainsAny(value, " \t\r\n\"'")
 	if plain {
 		return value
 	}

@@ -27,7 +27,7 @@ func TestRewriteLines(t *testing.T) {
 func TestWrittenValuesAreRead(t *testing.T) {
 	for _, value := range []string{"", " ", "x", "a b", "# no comment", `"quoted"`, `'single'`, `back\slash`, "line\nbreak", "tab\tinside", "\x00\xff", "x #"} {
 		content := rewriteLines("", map[string]string{"requirepass": value})
-		got, err := parseConfigFile(new(Settings).rows(), "f", content)
+		got, err := FromProcess(nil, nil, content)
 		if err != nil || got["requirepass"].Text != value {
 			t.Errorf("%q is written as %q and read as %q, %v", value, content, got["requirepass"].Text, err)
 		}

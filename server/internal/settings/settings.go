@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/acl"
 	"coordd/commands/script"
 	"coordd/ring"
 )
@@ -54,6 +55,7 @@ type Settings struct {
 	Requirepass     string // "" where clients need no password; already read from RequirepassFile
 	RequirepassFile string
 	ACLFile         string
+	Users           []acl.Declaration // from user directives
 	MaxClients      int
 	Timeout         time.Duration // idle clients are closed; 0: never
 	TCPKeepAlive    time.Duration // 0: off
@@ -71,6 +73,8 @@ type Settings struct {
 	LogLevel         string // "debug", "info", "warn" or "error"
 
 	Backups Backups
+	Sockets
+	Process
 
 	Redis map[string]string // settings validated by package config
 }
@@ -95,7 +99,7 @@ type section struct {
 // sections lists every setting there is, tied to the fields of s.
 func (s *Settings) sections() []section {
 	return []section{
-		{"Addresses and data", s.addressRows()},
+		{"Addresses and data", append(s.addressRows(), s.socketRows()...)},
 		{"Cluster", s.clusterRows()},
 		{"Clients", s.clientRows()},
 		{"Redis Cluster clients", s.clusterPortRows()},
@@ -103,6 +107,7 @@ func (s *Settings) sections() []section {
 		{"Monitoring", s.httpRows()},
 		{"Log, snapshots and elections", s.raftRows()},
 		{"Backups", s.backupRows()},
+		{"Logging and process", s.processRows()},
 		{"Other Redis settings", s.redisRows()},
 	}
 }
@@ -134,8 +139,8 @@ func (s *Settings) addressRows() []setting {
 			"Address that other nodes are told to connect to. A host name is resolved on every dial; wildcards are rejected. Default: " +
 				"peer-addr."},
 		{"config", "", "FILE", "", text(&s.Config),
-			"Config file with one setting name and value per line, as in redis.conf. Lines that start with # are comments. It cannot " +
-				"include other files. Default: none."},
+			"Config file in redis.conf syntax, which may also be given as the first argument; the argument - reads standard input. " +
+				"Redis directives are accepted in it and as flags (see docs/CONFIGURATION.md). Default: none."},
 	}
 }
 
@@ -220,8 +225,6 @@ func (s *Settings) raftRows() []setting {
 		{"election-timeout", "", "DURATION", "500ms", duration(&s.ElectionTimeout, 10*time.Millisecond, time.Minute),
 			"Time before a candidate retries an election, from heartbeat-timeout to 1m. It must cover a few round trips and fsyncs. " +
 				"Use the same value on all nodes."},
-		{"log-level", "loglevel", "debug|info|warn|error", "warn", logLevel(&s.LogLevel),
-			"Minimum severity of the messages logged to standard error."},
 	}
 }
 

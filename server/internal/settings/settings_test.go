@@ -46,7 +46,8 @@ func TestDefaults(t *testing.T) {
 		SnapshotBytes:    64 << 20,
 		HeartbeatTimeout: 500 * time.Millisecond,
 		ElectionTimeout:  500 * time.Millisecond,
-		LogLevel:         "warn",
+		LogLevel:         "info",
+		Process:          Process{LogFormat: "text", Daemonize: "no"},
 		Redis: map[string]string{
 			"slowlog-log-slower-than": "10000", "slowlog-max-len": "128", "latency-monitor-threshold": "0",
 			"latency-tracking": "yes", "enable-debug-command": "no", "maxmemory": "0", "protected-mode": "yes",
@@ -145,6 +146,9 @@ func valueOf(t *testing.T, row setting) string {
 		"election-timeout":          "2s",
 		"log-level":                 "debug",
 
+		"port": "7000", "bind": "127.0.0.2", "unixsocket": "/run/coordd.sock", "unixsocketperm": "770",
+		"log-format": "json", "logfile": "/var/log/coordd.log", "pidfile": "/run/coordd.pid", "daemonize": "yes",
+
 		"backup-dir":      "/var/backups",
 		"backup-interval": "5m0s",
 		"backup-keep":     "3",
@@ -226,7 +230,7 @@ func TestEveryFieldHasASetting(t *testing.T) {
 	changed, defaultValue := reflect.ValueOf(mustParse(t, args)), reflect.ValueOf(mustParse(t, nil))
 	for i := range changed.NumField() {
 		field := changed.Type().Field(i).Name
-		if !slices.Contains([]string{"Config", "ExternalTLS", "RequirepassFile", "SecretFile", "Secrets"}, field) &&
+		if !slices.Contains([]string{"Config", "ExternalTLS", "RequirepassFile", "SecretFile", "Secrets", "Users"}, field) &&
 			reflect.DeepEqual(changed.Field(i).Interface(), defaultValue.Field(i).Interface()) {
 			t.Errorf("no setting changes the field %s", field)
 		}
@@ -332,10 +336,9 @@ func TestBadValuesElsewhere(t *testing.T) {
 	}{
 		{"variable", "", "COORDD_GROUPS=no", `COORDD_GROUPS: "no" is not an integer from 1 to 64`},
 		{"file's value", "\n# x\ngroups no", "", `FILE:3: groups: "no" is not an integer from 1 to 64`},
-		{"file's name", "grops 1", "", `FILE:1: unknown setting "grops"; see coordd help serve`},
+		{"file's name", "grops 1", "", `FILE:1: unknown setting "grops" (did you mean groups?); see coordd help serve`},
 		{"file without a value", "groups", "", `FILE:1: groups: missing value; write an empty value as ""`},
-		{"file says it twice", "groups 1\ngroups 1", "", `FILE:2: groups: set twice: first at FILE:1: groups`},
-		{"file names a file", "config x", "", `FILE:1: config: a config file cannot include another`},
+		{"file names a file", "config x", "", `FILE:1: config: use include to read another file`},
 		{"an equals sign", "requirepass=a", "", `FILE:1: requirepass: separate the name and value with a space, not =`},
 		{"open double quote", `requirepass "a`, "", `FILE:1: requirepass: the value is not a valid double-quoted string`},
 		{"more after the quote", `requirepass "a" b`, "", `FILE:1: requirepass: the value is not a valid double-quoted string`},

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,7 +16,17 @@ type Value struct {
 	Text string
 	From string // "--groups", "COORDD_GROUPS", "coordd.conf:3: groups", "the default of groups"
 
-	unquoted bool // written in the config file without quotes
+	unquoted bool   // written in the config file without quotes
+	earlier  *Value // the previous occurrence of a directive that accumulates
+}
+
+// occurrences returns the earlier values and g, in the order written.
+func (g Value) occurrences() (all []Value) {
+	for p := &g; p != nil; p = p.earlier {
+		all = append(all, *p)
+	}
+	slices.Reverse(all)
+	return all
 }
 
 // wrap prefixes err with the value's source.
@@ -54,63 +65,118 @@ func Invalidf(format string, args ...any) error { return invalidError{fmt.Errorf
 // Values holds unparsed settings by name.
 type Values map[string]Value
 
+// add records one more occurrence of a setting. The last one wins unless it accumulates.
+func (v Values) add(name string, g Value) {
+	name = canonicalName(name)
+	switch earlier, repeated := v[name]; {
+	case name == "addr":
+		delete(v, "bind")
+		delete(v, "port")
+	case repeated && Accumulates(name):
+		g.earlier = &earlier
+	}
+	v[name] = g
+}
+
+// overlay adds the values of a source with higher precedence. Those of a directive that
+// accumulates have one line for each occurrence.
+func (v Values) overlay(top Values) {
+	for _, name := range slices.Sorted(maps.Keys(top)) { // addr comes before bind and port
+		switch g := top[name]; {
+		case name == "client-output-buffer-limit": // a setting like any other across sources
+			v[name] = g
+		case Accumulates(name):
+			for line := range strings.SplitSeq(g.Text, "\n") {
+				v.add(name, Value{Text: line, From: g.From})
+			}
+		default:
+			v.add(name, g)
+		}
+	}
+}
+
 // FromCommandLine merges flags, environment variables and the config file, in that
 // order of precedence. An empty variable counts as unset.
 func FromCommandLine(flags map[string]string, environ []string) (Values, error) {
-	values := Values{}
+	return FromProcess(flags, environ, "")
+}
+
+// FromProcess is FromCommandLine with lines from standard input, which follow the config
+// file. With an error it still returns the values that it could read.
+func FromProcess(flags map[string]string, environ []string, input string) (Values, error) {
+	variables, given := Values{}, Values{}
 	for _, row := range new(Settings).rows() {
 		variable := envName(row.name)
 		for _, pair := range environ {
-			if text, ok := strings.CutPrefix(pair, variable+"="); ok && text != "" {
-				values[row.name] = Value{Text: text, From: variable}
+			if text, ok := strings.CutPrefix(pair, variable+"="); ok && text != "" && !serviceLink.MatchString(pair) {
+				variables[row.name] = Value{Text: text, From: variable}
 				break
 			}
 		}
 	}
 	for name, text := range flags {
-		values[name] = Value{Text: text, From: "--" + name}
+		given[name] = Value{Text: text, From: "--" + name}
 	}
-	return values.WithConfigFile()
+	return merge(input, variables, given)
 }
 
 // WithConfigFile returns v laid over the config file that v names, if any.
-func (v Values) WithConfigFile() (Values, error) {
-	file, ok := v["config"]
-	if !ok {
-		return v, nil
+func (v Values) WithConfigFile() (Values, error) { return merge("", nil, v) }
+
+func merge(input string, variables, given Values) (Values, error) {
+	r := newConfigReader()
+	if file := cmp.Or(given["config"], variables["config"]); file != (Value{}) {
+		r.readFile(file.Text, file)
 	}
-	content, err := textfile.Read(file.Text)
-	if err != nil {
-		return nil, file.wrap(err)
+	r.readText("stdin", textfile.Decode([]byte(input)))
+	for _, pattern := range textfile.Lines([]byte(given["include"].Text)) {
+		r.include(Value{Text: pattern, From: given["include"].From}, ".")
 	}
-	merged, err := parseConfigFile(new(Settings).rows(), file.Text, string(content))
-	if err != nil {
-		return nil, err
+	r.values.overlay(variables)
+	r.values.overlay(given)
+	delete(r.values, "include")
+	r.values.foldAddress()
+	if len(r.problems) > 0 {
+		r.problems = append(r.problems, new(Settings).set(r.values)...) // what Parse would report next
 	}
-	maps.Copy(merged, v)
-	return merged, nil
+	return r.values, joinProblems(r.problems)
+}
+
+func joinProblems(problems []error) error {
+	if len(problems) > 1 {
+		return fmt.Errorf("%d problems in the configuration:\n%w", len(problems), errors.Join(problems...))
+	}
+	return errors.Join(problems...)
 }
 
 // Parse applies defaults and validates the result. It reads the password and secret files.
 func (v Values) Parse(external ExternalTLS) (Settings, error) {
 	s := Settings{ExternalTLS: external}
-	rows := s.rows()
-	for _, name := range slices.Sorted(maps.Keys(v)) {
-		if !slices.ContainsFunc(rows, func(row setting) bool { return row.name == name }) {
-			return Settings{}, v[name].invalid("unknown setting; see coordd help serve")
-		}
-	}
-	values := readDefaults(rows)
+	values := readDefaults(s.rows())
 	maps.Copy(values, v)
-	for _, row := range rows {
-		if value, ok := values[row.name]; ok {
-			if err := row.set(value.Text); err != nil {
-				return Settings{}, value.invalid("%w", err)
-			}
-		}
+	if err := joinProblems(s.set(values)); err != nil {
+		return Settings{}, err
 	}
-	if err := s.complete(values); err != nil {
+	s.defaultRedisPeerAddr(values)
+	if err := cmp.Or(s.complete(values), s.completeUsers(values)); err != nil {
 		return Settings{}, err
 	}
 	return s, nil
+}
+
+// set stores values in s, and returns an error for each that is invalid on its own.
+func (s *Settings) set(values Values) []error {
+	problems := values.checkNames()
+	for _, row := range s.rows() {
+		last, ok := values[row.name]
+		if !ok {
+			continue
+		}
+		for _, g := range last.occurrences() {
+			if err := row.set(row.canonicalValue(g.Text)); err != nil {
+				problems = append(problems, g.invalid("%w", err))
+			}
+		}
+	}
+	return problems
 }

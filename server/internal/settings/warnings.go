@@ -11,8 +11,8 @@ import (
 var credentialSettings = []string{"requirepass", "requirepass-file", "aclfile", "cluster-secret", "cluster-secret-file"}
 
 var (
-	// serviceLink matches what Kubernetes sets in every pod for a Service named coordd.
-	serviceLink     = regexp.MustCompile(`^\w*(_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)|_PORT=(tcp|udp)://)`)
+	// serviceLink matches what Kubernetes sets in every pod for a Service whose name starts with coordd.
+	serviceLink     = regexp.MustCompile(`^\w*(_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP|SCTP)|_PORT=(tcp|udp|sctp)://)`)
 	trailingComment = regexp.MustCompile(`\s#`)
 )
 
@@ -20,6 +20,9 @@ var (
 // meant. It never logs a value.
 func (s Settings) Warn(log *slog.Logger, values Values, environ []string) {
 	warnAboutEnvironment(log, s.rows(), environ)
+	if names := values.ignored(s.rows()); len(names) > 0 {
+		log.Info("ignoring Redis settings that have no effect in coordd; every write is persisted and replicated through Raft", "settings", strings.Join(names, " "))
+	}
 	for _, row := range s.rows() {
 		if g := values[row.name]; g.unquoted && trailingComment.MatchString(g.Text) {
 			log.Warn("the unquoted value contains ' #', which does not start a comment: move the comment to its own line, or quote the value", "setting", g.From)

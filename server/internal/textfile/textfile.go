@@ -17,11 +17,16 @@ const utf8BOM = "\uFEFF"
 // Read reads a file that a user may have saved with any editor.
 func Read(path string) ([]byte, error) {
 	content, err := os.ReadFile(path)
+	return []byte(Decode(content)), err
+}
+
+// Decode returns content as UTF-8 without a byte order mark.
+func Decode(content []byte) string {
 	text := strings.TrimPrefix(DecodeUTF16(content), utf8BOM)
 	if !strings.Contains(text, "\n") { // CR line endings would make it one long line
 		text = strings.ReplaceAll(text, "\r", "\n")
 	}
-	return []byte(text), err
+	return text
 }
 
 // DecodeUTF16 converts content that starts with a UTF-16 byte order mark, as

@@ -1,0 +1,34 @@
+package acl
+
+import "fmt"
+
+// Declaration is a user directive of a config file.
+type Declaration struct {
+	Source string // where it is written, for errors
+	Name   string
+	Rules  []string
+}
+
+// Declare adds to the users that apply until the cluster stores its own. A declaration
+// replaces any earlier user of that name. Call it after Start, before clients connect.
+func (u *Users) Declare(users []Declaration) error {
+	g := u.grammar()
+	for _, d := range users {
+		if hasBlank(d.Name) {
+			return fmt.Errorf("%s: a user name cannot contain spaces or null characters", d.Source)
+		}
+		rules, unmatched := joinSelectors(d.Rules)
+		if unmatched != "" {
+			return fmt.Errorf("%s: unmatched parenthesis in a selector", d.Source)
+		}
+		user := newUser(d.Name, g.allChannels)
+		for i, rule := range rules {
+			if why := g.apply(user, rule); why != "" {
+				return fmt.Errorf("%s: rule %d: %s", d.Source, i+1, why) // the rule may hold a password
+			}
+		}
+		u.own[d.Name], u.filed = user.String(), true
+	}
+	u.Adopt(Decided{})
+	return nil
+}

@@ -1,0 +1,56 @@
+// Package logging builds the log handler that the log-format and logfile settings describe.
+package logging
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"coordd/server/internal/settings"
+)
+
+// NewHandler returns a handler for all levels. It writes to out unless logfile is set.
+func NewHandler(s *settings.Settings, out io.Writer) (slog.Handler, error) {
+	if s.LogFile != "" {
+		path, err := s.InDir(s.LogFile)
+		if err == nil {
+			out, err = logFile(path), os.MkdirAll(filepath.Dir(path), 0o700)
+		}
+		if err == nil {
+			_, err = out.Write(nil)
+		}
+		if err != nil {
+			return nil, fmt.Errorf(`logfile: %w; use --logfile "" to log to standard error`, err)
+		}
+	}
+	options := &slog.HandlerOptions{Level: slog.LevelDebug}
+	if s.LogFormat == "json" {
+		options.ReplaceAttr = readable
+		return slog.NewJSONHandler(out, options), nil
+	}
+	return slog.NewTextHandler(out, options), nil
+}
+
+// readable writes durations and addresses as text instead of nanoseconds and structs.
+func readable(_ []string, a slog.Attr) slog.Attr {
+	if v, ok := a.Value.Any().(fmt.Stringer); ok && a.Value.Kind() != slog.KindTime {
+		return slog.String(a.Key, fmt.Sprint(v))
+	}
+	return a
+}
+
+// logFile is opened for each line, so that logrotate rules written for Redis, which send
+// no signal, keep working.
+type logFile string
+
+func (path logFile) Write(line []byte) (int, error) {
+	f, err := os.OpenFile(string(path), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	if err != nil {
+		return 0, err
+	}
+	n, err := f.Write(line)
+	return n, errors.Join(err, f.Close())
+}

@@ -1,0 +1,135 @@
+package standalone
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"coordd/server/internal/node"
+)
+
+// notifyTimeout keeps a service manager that reads nothing from blocking the node.
+const notifyTimeout = 5 * time.Second
+
+// JSONError marks an error of Load or Run that log-format asks to have printed as JSON.
+type JSONError struct{ Err error }
+
+func (e JSONError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e JSONError) Unwrap() error { return e.Err }
+
+func inFormat(format string, err error) error {
+	if err != nil && strings.EqualFold(format, "json") {
+		return JSONError{err}
+	}
+	return err
+}
+
+// service reports a node's state to whatever runs the process.
+type service struct {
+	*Config
+	log *slog.Logger // not filtered by log-level
+}
+
+// notify sends a message of the sd_notify protocol if NOTIFY_SOCKET is set.
+func (s service) notify(state string) {
+	for _, pair := range s.environ {
+		path, ok := strings.CutPrefix(pair, "NOTIFY_SOCKET=")
+		if !ok || path == "" {
+			continue
+		}
+		conn, err := net.Dial("unixgram", path)
+		if err == nil {
+			_ = conn.SetDeadline(time.Now().Add(notifyTimeout)) // fails only after Close
+			_, err = io.WriteString(conn, state)
+			_ = conn.Close() // nothing is buffered
+		}
+		if err != nil && s.settings.Daemonize == "no" { // a daemon outlives the parent that listened
+			s.log.Warn("cannot notify the service manager", "error", err)
+		}
+	}
+}
+
+// ready announces that n serves clients.
+func (s service) ready(n *node.Node, stdout io.Writer) {
+	if err := s.writePIDFile(os.O_TRUNC); err != nil {
+		n.Log().Warn("cannot write pidfile", "error", err)
+	}
+	isJSON := s.settings.LogFormat == "json"
+	if isJSON || n.Log().Enabled(context.Background(), slog.LevelInfo) {
+		attrs := []any{"version", node.Version, "node", n.Raft().ID()}
+		for _, name := range []string{"addr", "tls-port", "cluster-port", "unixsocket", "peer-addr", "http-addr", "dir"} {
+			if value := s.Get(name); value != "" && value != "0" {
+				attrs = append(attrs, strings.ReplaceAll(name, "-", "_"), value)
+			}
+		}
+		s.log.Info("Ready to accept connections", attrs...) // test fixtures for Redis wait for these words
+	}
+	if !isJSON {
+		n.PrintBanner(stdout)
+	}
+	s.notify("READY=1")
+}
+
+// ended cleans up before the process exits with err, which may be nil, and returns the
+// error for main to print.
+func (s service) ended(err error) error {
+	s.removePIDFile()
+	if err != nil {
+		if s.settings.LogFile != "" {
+			s.log.Error(err.Error())
+		}
+		s.notify("STATUS=" + strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	return s.FormatError(err)
+}
+
+// fatal is ended with a time limit, because logfile and pidfile may be on a disk that hangs.
+func (s service) fatal(err error) error {
+	done := make(chan error, 1)
+	go func() { done <- s.ended(err) }()
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(time.Second):
+		return s.FormatError(err)
+	}
+}
+
+func pidLine() string { return strconv.Itoa(os.Getpid()) + "\n" }
+
+// writePIDFile writes pidfile, if it is set. ifExists is os.O_EXCL or os.O_TRUNC.
+func (s service) writePIDFile(ifExists int) error {
+	path, err := s.settings.InDir(s.settings.PIDFile)
+	if s.settings.PIDFile == "" || err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|ifExists, 0o644)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = f.WriteString(pidLine())
+	return err
+}
+
+// removePIDFile removes pidfile unless it belongs to another process.
+func (s service) removePIDFile() {
+	path, err := s.settings.InDir(s.settings.PIDFile)
+	if s.settings.PIDFile == "" || err != nil {
+		return
+	}
+	if content, _ := os.ReadFile(path); string(content) == pidLine() {
+		_ = os.Remove(path) // the next start replaces a stale file
+	}
+}
