@@ -66,7 +66,7 @@ func TestStartRefusals(t *testing.T) {
 		{"wildcard advertised", serve("--advertise", "0.0.0.0:7000"), "", 2, "advertise"},
 		{"wildcard advertised, version 6", serve("--advertise", "[::]:7000"), "", 2, "advertise"},
 		{"wildcard advertised to peers", serve("--peer-advertise", "0.0.0.0:7000"), "", 2, "peer-advertise"},
-		{"wildcard listened on, nothing advertised", []string{"serve", "--addr", "0.0.0.0:" + fmt.Sprint(port), "--dir", filepath.Join(t.TempDir(), "d")}, "", 2, "advertise"},
+		{"wildcard listened on, nothing advertised", []string{"serve", "--join", peer, "--addr", "0.0.0.0:" + fmt.Sprint(port), "--dir", filepath.Join(t.TempDir(), "d")}, "", 2, "advertise"},
 		{"peer port that others can reach, without proof", serve("--peer-addr", "0.0.0.0:"+fmt.Sprint(port+cluster.PeerOffset), "--peer-advertise", peer), "", 2, "cluster-secret-file"},
 		{"secret that is too short", serve(), "COORDD_CLUSTER_SECRET=fifteen letters", 2, "16"},
 		{"secret on the command line", serve("--cluster-secret", "sixteen letters."), "", 2, "cluster-secret-file"},

@@ -65,7 +65,7 @@ func (n *Node) enter(ctx context.Context) error {
 		if err := n.checkFolder(n.cfg.Join, true); err != nil {
 			return err
 		}
-	case n.cfg.BootstrapExpect == 1:
+	case n.cfg.BootstrapExpect == 1 && !n.cfg.SelfRepair:
 		if err := n.found([]Member{n.self()}); err != nil {
 			return err
 		}
@@ -154,15 +154,25 @@ func (n *Node) checkFolder(addrs []string, ours bool) error {
 
 // meet waits until the node has been taken into a cluster or has helped to found one.
 func (n *Node) meet(ctx context.Context) error {
+	defer context.AfterFunc(ctx, n.caller.Redial)() // interrupts a request to join
 	v := newVigil(time.Now())
-	for {
-		hellos, obstacles := n.greetAll(n.cfg.Join)
-		done, err := n.meetOnce(hellos, obstacles)
+	for round := 0; ; round++ {
+		_, addrs := n.discovered()
+		hellos, obstacles := n.greetAll(addrs)
+		for _, h := range hellos {
+			n.noteCluster(h.Cluster, "")
+		}
+		hold := n.bootstrapHold(round, obstacles)
+		done, err := n.meetOnce(hellos, obstacles, hold == "")
 		if done || err != nil {
 			return err
 		}
-		if line := n.waitsFor(hellos, obstacles); v.take(time.Now(), line) {
-			n.log.Warn(line)
+		line := n.waitsFor(hellos, obstacles)
+		if hold != "" {
+			line = hold + listObstacles(obstacles)
+		}
+		if hold != listeningForCluster && ctx.Err() == nil {
+			v.report(n.log, time.Now(), line)
 		}
 		select {
 		case <-ctx.Done():
@@ -173,7 +183,7 @@ func (n *Node) meet(ctx context.Context) error {
 }
 
 // meetOnce goes by one round of hellos. What keeps a node from helping it adds to obstacles.
-func (n *Node) meetOnce(hellos map[string]hello, obstacles map[string]error) (done bool, err error) {
+func (n *Node) meetOnce(hellos map[string]hello, obstacles map[string]error, mayBootstrap bool) (done bool, err error) {
 	if n.Cluster() != "" { // the founder has told us
 		return true, nil
 	}
@@ -191,7 +201,7 @@ func (n *Node) meetOnce(hellos map[string]hello, obstacles map[string]error) (do
 		}
 		fresh[h.ID] = h.Member
 	}
-	if n.cfg.BootstrapExpect == 0 || len(fresh) < n.cfg.BootstrapExpect {
+	if !mayBootstrap || n.cfg.BootstrapExpect == 0 || len(fresh) < n.cfg.BootstrapExpect {
 		return false, nil
 	}
 	voters := make([]Member, 0, len(fresh))
@@ -244,6 +254,10 @@ func (n *Node) promise(founder string) bool {
 }
 
 func (n *Node) servePromise(founder string, respond peer.Respond) {
+	if cluster, _ := n.discovered(); cluster != "" {
+		respond(nil, fmt.Errorf("waiting to rejoin cluster %s; if that is gone for good, restart the node", cluster))
+		return
+	}
 	if n.promise(founder) {
 		respond(nil, nil)
 		return
@@ -272,94 +286,4 @@ func (n *Node) serveForm(founder string, body []byte, respond peer.Respond) {
 		return
 	}
 	respond(nil, n.adopt(f))
-}
-
-// join asks a node of an existing cluster to take this one in; a first voter
-// that missed the founder's word is in already.
-func (n *Node) join(addr string, h hello, obstacles map[string]error) (done bool, err error) {
-	if slices.ContainsFunc(h.Voters, func(m Member) bool { return m.ID == n.id }) {
-		return true, n.adopt(form{h.Cluster, h.Groups, h.Voters})
-	}
-	body, err := json.Marshal(n.joinRequest())
-	if err != nil {
-		return false, err
-	}
-	b, err := n.caller.Call(peer.Addressee{Addr: addr, Node: h.ID}, verbJoin, body, joinTimeout)
-	if err != nil {
-		if text, refused := strings.CutPrefix(err.Error(), refusal); refused {
-			return false, fmt.Errorf("the cluster of %s refuses this node: %s", addr, text)
-		}
-		obstacles[addr] = err
-		return false, nil
-	}
-	var f form
-	if err := json.Unmarshal(b, &f); err != nil {
-		return false, err
-	}
-	return true, n.adopt(f)
-}
-
-// joinTimeout bounds one request to join; it needs a leader of the meta group.
-const joinTimeout = 5 * time.Second
-
-// refusal opens an error that asking again will not mend.
-const refusal = "refused: "
-
-// serveJoin takes a newcomer into the registry. The leaders of the groups do
-// the rest (membership.go). A member that has moved is found from here on, though there may
-// be no leader to write it down: perhaps there will be one only when it is found.
-func (n *Node) serveJoin(from peer.Identity, body []byte, respond peer.Respond) {
-	req := joinRequest{FeatureVersion: featureV1}
-	if err := json.Unmarshal(body, &req); err != nil {
-		respond(nil, err)
-		return
-	}
-	m := req.Member
-	if from.Cluster != "" && from.Node == m.ID {
-		n.link.Moved(m.ID, m.PeerAddr)
-	}
-	ctx, cancel := context.WithTimeout(n.ctx, joinTimeout)
-	defer cancel()
-	meta := n.Group(MetaGroup)
-	if meta == nil {
-		respond(nil, errors.New("this node is still starting"))
-		return
-	}
-	if _, err := meta.ReadIndex(ctx); err != nil {
-		respond(nil, err)
-		return
-	}
-	if err := cmp.Or(n.checkJoinVersion(req), n.admissible(m)); err != nil {
-		respond(nil, err)
-		return
-	}
-	if err := n.put(ctx, nodePrefix+m.ID, m); err != nil {
-		respond(nil, err)
-		return
-	}
-	respondJSON(respond, form{Cluster: n.Cluster(), Groups: n.Groups()})
-}
-
-// admissible refuses a newcomer that would take another node's place. A founder that
-// has only just started is not yet in the registry, but it is a voter.
-func (n *Node) admissible(m Member) error {
-	gone := n.registry.list(gonePrefix)
-	if _, gone := gone[m.ID]; gone {
-		return fmt.Errorf("%snode %s was removed from this cluster; it can rejoin with an empty directory", refusal, m.ID)
-	}
-	taken, known := map[string]string{}, n.registry.list(nodePrefix) // by address, by id
-	for _, member := range n.Members() {
-		taken[member.PeerAddr] = member.ID
-	}
-	for _, s := range n.Group(MetaGroup).raft.GetConfiguration().Configuration().Servers {
-		_, registered := known[string(s.ID)]
-		if _, gone := gone[string(s.ID)]; !registered && !gone {
-			taken[string(s.Address)] = string(s.ID)
-		}
-	}
-	if id := taken[m.PeerAddr]; id != "" && id != m.ID {
-		return fmt.Errorf("%s%s is already the address of node %s; start that node with its own data directory, or remove it first with CLUSTER FORGET %s",
-			refusal, m.PeerAddr, id, id)
-	}
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -133,7 +134,7 @@ func (g *Group) keepMembers() {
 			changed, err = g.reconcile()
 			err = cmp.Or(err, postponed)
 		}
-		if err != nil && time.Since(warned) > changeTimeout {
+		if err != nil && !leaderChanged(err) && time.Since(warned) > changeTimeout {
 			g.node.log.Warn("membership could not be changed", "group", g.ID, "error", err)
 			warned = time.Now()
 		}
@@ -141,6 +142,12 @@ func (g *Group) keepMembers() {
 			moved = time.Now()
 		}
 	}
+}
+
+// leaderChanged reports whether err only means that the next leader has to make the change.
+func leaderChanged(err error) bool {
+	return errors.Is(err, raft.ErrLeadershipTransferInProgress) || errors.Is(err, raft.ErrLeadershipLost) ||
+		errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrRaftShutdown)
 }
 
 // reconcile adds, promotes or moves at most one member.

@@ -33,6 +33,10 @@ type Config struct {
 	BootstrapExpect int      // nodes that found the cluster together; 1: this one alone; 0: it joins one that exists
 	Join            []string // peer addresses of nodes to found a cluster with, or to join
 
+	// SelfRepair lets a node on an empty directory replace the member at its peer address,
+	// once that member is gone and every group has a quorum without it.
+	SelfRepair bool
+
 	// Proof is how nodes prove to one another that they belong together; nil: they
 	// do not, and whoever reaches the peer port may do everything.
 	Proof *peer.Proof
@@ -84,6 +88,8 @@ type Node struct {
 	registry   *registry
 	contacts   contacts
 	witness    witness
+	discovery  discovery
+	drainFile  drainFile
 	broadcasts broadcasts
 	lastSurvey atomic.Pointer[survey]
 	maxFeature atomic.Int64         // see Config.MaxFeatureVersion
@@ -96,8 +102,8 @@ type Node struct {
 	fatalErr  atomic.Pointer[error]
 	failed    chan struct{} // closed once fatalErr is set
 
-	removing sync.Mutex    // held from a removal's quorum check until its tombstone is written
-	left     chan struct{} // see Left
+	admitting sync.Mutex    // held from the check of a removal or drain until it is in the registry
+	left      chan struct{} // see Left
 
 	mu      sync.RWMutex // guards groups, cluster and folder.node
 	groups  []*Group     // by id; empty until the node belongs to a cluster
@@ -129,6 +135,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.caller = peer.NewCaller(n.link, n.identity)
 	n.confirmer = newConfirmer(n)
 	n.registry = newRegistry()
+	n.loadDrainFile()
 	n.left, n.failed = make(chan struct{}), make(chan struct{})
 	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)
 	n.reached = map[uint32]testimony{}
@@ -147,6 +154,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n.goFunc(n.keepMembership)
 	n.goFunc(n.watchRemoval)
+	n.goFunc(n.enforceDrain)
 	n.goFunc(n.keepAgreement)
 	n.goFunc(n.keepSurveying)
 	n.goFunc(n.keepVigil)
@@ -198,6 +206,7 @@ func (n *Node) identity() peer.Identity {
 
 // accept takes a connection on the peer port.
 func (n *Node) accept(conn net.Conn, p peer.Preamble) error {
+	n.noteCluster(p.From.Cluster, "")
 	other := fmt.Errorf("this is node %q, not %q", n.id, p.To)
 	if p.Kind == peer.Calls {
 		if p.To != "" && p.To != n.id {

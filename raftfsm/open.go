@@ -126,7 +126,7 @@ func (g *Group) openRaft(stable storage.Stable, found storage.State, founders []
 	return storage.CatchPanic(dir, func() (err error) {
 		n := g.node
 		g.raft, err = raft.NewRaft(conf, failStopFSM{g}, failStopLog{g.logs, n, &g.stats},
-			failStopStable{stable.ForRaft(), n}, failStopSnapshots{g.snaps, n}, g.trans)
+			failStopStable{stable.ForRaft(), n}, failStopSnapshots{g.snaps, n}, &yieldingTransport{Transport: g.trans, group: g})
 		if err != nil && g.fsm.refused != nil {
 			return fmt.Errorf("the newest snapshot in %s has a valid checksum but cannot be restored: %w; "+
 				"a newer coordd may have written it", dir, g.fsm.refused)

@@ -26,8 +26,9 @@ const MetaGroup = 0
 
 // Names in the registry. They are in snapshots and never change.
 const (
-	nodePrefix = "node/" // + node id: a Member
-	gonePrefix = "gone/" // + node id: the node has been removed and must not come back
+	nodePrefix  = "node/"  // + node id: a Member
+	gonePrefix  = "gone/"  // + node id: the node has been removed and must not come back
+	drainPrefix = "drain/" // + node id: the node should not lead; from feature version 2
 )
 
 // change is a command of the registry.
@@ -78,6 +79,13 @@ func (r *registry) list(prefix string) map[string]string {
 		}
 	}
 	return out
+}
+
+func (r *registry) has(name string) bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	_, found := r.values[name]
+	return found
 }
 
 // frozenRegistry is a copy: the registry is small.

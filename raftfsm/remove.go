@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"coordd/raftfsm/peer"
 )
 
 // A removal has three steps. The leader of the meta group checks that a quorum would
@@ -24,15 +22,10 @@ var ErrUnknownNode = errors.New("unknown node")
 // live voters would remain. Nothing has changed.
 var ErrQuorumLoss = errors.New("removing the node would lose the quorum")
 
-const (
-	removalPoll = 50 * time.Millisecond
-	// quorumGrace delays a refusal, for a node that has just restarted or is about to be promoted.
-	quorumGrace = 3 * memberInterval
-)
-
 // Remove takes a node out of the cluster permanently. It returns nil once every group
 // has committed a configuration without the node, which can then be stopped. If ctx
-// ends first the removal may still complete; calling Remove again waits for it.
+// ends first the removal may still complete; calling Remove again waits for it. To remove
+// this node, use Leave.
 func (n *Node) Remove(ctx context.Context, id string) error {
 	if _, err := n.Group(MetaGroup).ReadIndex(ctx); err != nil { // the local registry may lag
 		return err
@@ -45,40 +38,29 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 	if id == n.id {
 		return errors.New("a node cannot remove itself; ask another one")
 	}
-	for !n.hasTombstone(id) {
-		err := n.requestRemoval(ctx, id)
-		if err == nil {
-			break
-		}
-		if errors.Is(err, ErrQuorumLoss) || !n.pauseRemoval(ctx) {
-			return err
-		}
+	if err := n.requestRemoval(ctx, id); err != nil {
+		return err
 	}
-	for {
-		err := n.confirmLeft(ctx, id)
-		if err == nil || !n.pauseRemoval(ctx) {
-			return err
-		}
-	}
+	return n.retry(ctx, func() error { return n.confirmLeft(ctx, id) })
 }
 
-// pauseRemoval waits between two attempts. It returns false if there should be no more.
-func (n *Node) pauseRemoval(ctx context.Context) bool {
-	select {
-	case <-time.After(removalPoll):
-		return true
-	case <-ctx.Done():
-	case <-n.ctx.Done():
-	case <-n.left:
+// Leave is Remove for this node. It returns nil once no group needs the node's vote.
+func (n *Node) Leave(ctx context.Context) error {
+	if err := n.requestRemoval(ctx, n.id); err != nil {
+		return err
 	}
-	return false
+	select {
+	case <-n.left:
+		return nil
+	case <-n.ctx.Done():
+		return errStopping
+	case <-ctx.Done():
+		return fmt.Errorf("node %s has not left all groups yet; keep it running", n.id)
+	}
 }
 
 // hasTombstone reports whether the local registry marks a node as removed.
-func (n *Node) hasTombstone(id string) bool {
-	_, found := n.registry.list(gonePrefix)[id]
-	return found
-}
+func (n *Node) hasTombstone(id string) bool { return n.registry.has(gonePrefix + id) }
 
 // includes reports whether a node is in the latest configuration, committed or not.
 func (g *Group) includes(id string) bool {
@@ -95,59 +77,29 @@ func (n *Node) inDataGroup(id string) bool {
 	return false
 }
 
-// requestRemoval runs admitRemoval on the meta group's leader, so that concurrent
-// removals see one another. If the leader is too old for that, it runs here.
+// requestRemoval has the meta group's leader write a node's tombstone.
 func (n *Node) requestRemoval(ctx context.Context, id string) error {
-	addr, leader := n.Group(MetaGroup).raft.LeaderWithID()
-	switch string(leader) {
-	case "":
-		return ErrUnavailable
-	case n.id:
-		return n.admitRemoval(ctx, id)
-	}
-	_, err := n.caller.Call(addresseeOf(leader, addr), verbRemove, []byte(id), changeLimit(ctx))
-	if err == nil {
-		return nil
-	}
-	if detail, refused := strings.CutPrefix(err.Error(), ErrQuorumLoss.Error()); refused {
-		return fmt.Errorf("%w%s", ErrQuorumLoss, detail)
-	}
-	if strings.Contains(err.Error(), "runs an older coordd") {
-		return n.admitRemoval(ctx, id)
-	}
-	return err
+	return n.retry(ctx, func() error {
+		if n.hasTombstone(id) {
+			return nil
+		}
+		return n.onMetaLeader(ctx, verbRemove, id, n.admitRemoval)
+	})
 }
 
-func (n *Node) serveRemove(id string, respond peer.Respond) {
-	if meta := n.Group(MetaGroup); meta == nil || !meta.Leads() {
-		respond(nil, errNotLeader)
-		return
-	}
-	ctx, cancel := context.WithTimeout(n.ctx, changeTimeout)
-	defer cancel()
-	respond(nil, n.admitRemoval(ctx, id))
-}
-
-// admitRemoval writes a node's tombstone unless its removal would lose a quorum.
+// admitRemoval writes a node's tombstone unless its removal would lose a quorum, or make
+// a drained node lead.
 func (n *Node) admitRemoval(ctx context.Context, id string) error {
-	n.removing.Lock()
-	defer n.removing.Unlock()
-	for began := time.Now(); ; {
-		if _, err := n.Group(MetaGroup).ReadIndex(ctx); err != nil || n.hasTombstone(id) {
+	check := func() error {
+		if err := n.checkRemoval(id); err != nil || n.IsDrained(id) || len(n.registry.list(drainPrefix)) == 0 {
 			return err
 		}
-		err := n.checkRemoval(id)
-		if err == nil {
-			mark := "removed"
-			return n.change(ctx, change{Name: gonePrefix + id, Value: &mark}, change{Name: nodePrefix + id})
+		if alive, _ := n.reaches(ctx, id); !alive {
+			return nil
 		}
-		if n.ctx.Err() != nil {
-			return errStopping // the probes failed for that reason; the next leader decides
-		}
-		if time.Since(began) > quorumGrace || !n.pauseRemoval(ctx) {
-			return err
-		}
+		return n.checkOtherLeader(id)
 	}
+	return n.admit(ctx, gonePrefix+id, check, change{Name: nodePrefix + id}, change{Name: drainPrefix + id})
 }
 
 // checkRemoval checks every group as it will be after the removals already under way.
@@ -179,7 +131,7 @@ func (g *Group) stayingVoters() []Member {
 // checkQuorumWithout returns ErrQuorumLoss if taking id out of voters leaves no live
 // majority. It probes the voters, because one may have died only just now.
 func (g *Group) checkQuorumWithout(id string, voters []Member) error {
-	remaining := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return m.ID == id })
+	remaining := without(voters, id)
 	switch len(remaining) {
 	case len(voters):
 		return nil

@@ -139,6 +139,7 @@ func (n *Node) keepSurveying() {
 		s := n.survey(surveyInterval, nil)
 		skewed = n.logClockSkew(s, skewed)
 		n.lastSurvey.Store(&s)
+		n.introduce(s)
 		for _, g := range n.allGroups() {
 			poke(g.surveyed)
 		}

@@ -21,7 +21,10 @@ func (g *Group) spread() bool {
 	}
 	voters := g.voters()
 	turn := voters[int(g.ID)%len(voters)]
-	if turn.ID == g.node.id || g.node.hasTombstone(turn.ID) || !g.mayOffer(turn.ID) || !g.caughtUp(turn) {
+	if eligible := g.eligibleVoters(); g.node.IsDrained(turn.ID) && len(eligible) > 0 {
+		turn = eligible[int(g.ID)/len(voters)%len(eligible)] // the other nodes keep their own groups
+	}
+	if !g.canTakeOver(turn) {
 		return false
 	}
 	if err := g.transfer(turn.ID, turn.PeerAddr); err != nil {
@@ -30,8 +33,15 @@ func (g *Group) spread() bool {
 	return true
 }
 
+// canTakeOver reports whether leadership may be transferred to a voter now. Eligibility is
+// checked again after the probe, during which the voter may have been drained.
+func (g *Group) canTakeOver(m Member) bool {
+	n := g.node
+	return m.ID != n.id && n.eligible(m.ID) && g.mayOffer(m.ID) && g.caughtUp(m) && n.eligible(m.ID)
+}
+
 // Transfer has the leader of a group, this node or another, hand its leadership
-// to a voter that has caught up. It returns when that has happened, or with an
+// to a voter that has caught up and is not drained. It returns when that has happened, or with an
 // error when the leader stays. With several groups the leaders are spread over
 // the nodes again before long.
 func (n *Node) Transfer(ctx context.Context, group uint32) error {
@@ -65,9 +75,12 @@ func (g *Group) giveUp() error {
 	self := slices.IndexFunc(voters, func(m Member) bool { return m.ID == g.node.id })
 	for i := range voters {
 		next := voters[(self+1+i)%len(voters)]
-		if next.ID != g.node.id && !g.node.hasTombstone(next.ID) && g.mayOffer(next.ID) && g.caughtUp(next) {
+		if g.canTakeOver(next) {
 			return g.transfer(next.ID, next.PeerAddr)
 		}
+	}
+	if slices.ContainsFunc(without(voters, g.node.id), func(m Member) bool { return g.node.IsDrained(m.ID) }) {
+		return errors.New("every other voter is drained or has not caught up")
 	}
 	return errors.New("no other voter has caught up")
 }
@@ -75,10 +88,18 @@ func (g *Group) giveUp() error {
 // resign transfers the leadership of a node that is stopping or being removed. Raft's own
 // choice of successor goes by log index alone, which in an idle group may pick a dead node.
 func (g *Group) resign() error {
-	next, found := g.successor()
+	next, found := g.successor(g.eligibleVoters())
+	if !found { // a drained node would be elected anyway, after an outage
+		next, found = g.successor(slices.DeleteFunc(g.stayingVoters(), func(m Member) bool { return !g.node.IsDrained(m.ID) }))
+	}
 	if !found {
 		return errors.New("no other voter is up to take over the leadership")
 	}
+	return g.handTo(next.Member)
+}
+
+// handTo transfers leadership to a voter, even if that has failed before in this term.
+func (g *Group) handTo(next Member) error {
 	if g.mayOffer(next.ID) {
 		return g.transfer(next.ID, next.PeerAddr)
 	}
@@ -90,9 +111,9 @@ func (g *Group) resign() error {
 // successorGrace is how long to wait for a better successor after a good enough one has replied.
 const successorGrace = 20 * time.Millisecond
 
-// successor picks the live voter that has applied the most.
-func (g *Group) successor() (best progress, found bool) {
-	candidates := slices.DeleteFunc(g.stayingVoters(), func(m Member) bool { return m.ID == g.node.id })
+// successor picks the live node among voters, other than this one, that has applied the most.
+func (g *Group) successor(voters []Member) (best progress, found bool) {
+	candidates := without(voters, g.node.id)
 	commit, results := g.raft.CommitIndex(), g.askProgress(candidates...)
 	var enough <-chan time.Time
 	for range candidates {

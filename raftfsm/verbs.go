@@ -25,6 +25,9 @@ const (
 	verbSurvey    peer.Verb = 12 // survey.go; open to nodes that are still bootstrapping
 	verbQuery     peer.Verb = 13 // query.go
 	verbBroadcast peer.Verb = 15 // broadcast.go
+	verbDrain     peer.Verb = 16 // drain.go
+	verbSyncDrain peer.Verb = 17 // drain.go
+	verbReaches   peer.Verb = 18 // repair.go
 )
 
 // serveCall answers a request of another node. Nodes of no cluster may only say
@@ -47,7 +50,13 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 	case verbTransfer:
 		n.goFunc(func() { n.serveTransfer(body, respond) })
 	case verbRemove:
-		n.goFunc(func() { n.serveRemove(string(body), respond) })
+		n.goFunc(func() { n.serveAdmission(string(body), n.admitRemoval, respond) })
+	case verbDrain:
+		n.goFunc(func() { n.serveAdmission(string(body), n.admitDrain, respond) })
+	case verbSyncDrain:
+		n.goFunc(func() { n.serveQuestion(string(body), n.syncDrain, respond) })
+	case verbReaches:
+		n.goFunc(func() { n.serveQuestion(string(body), n.reaches, respond) })
 	case verbHasLeft:
 		n.goFunc(func() { n.serveHasLeft(from.Node, respond) })
 	case verbSurvey:
@@ -57,6 +66,7 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 	case verbBroadcast:
 		n.serveBroadcast(body, respond)
 	case verbHello:
+		n.noteCluster(from.Cluster, string(body))
 		h := n.hello()
 		h.Reached = n.witness.of(from.Node)
 		respondJSON(respond, h)

@@ -63,14 +63,24 @@ func (n *Node) waitsFor(hellos map[string]hello, obstacles map[string]error) str
 	} else if missing := expected - len(present); missing > 0 {
 		line = fmt.Sprintf("waiting for %d more of %d nodes to bootstrap the cluster", missing, expected)
 	}
+	for _, h := range hellos {
+		if h.Cluster != "" {
+			line = "waiting for a cluster to join"
+		}
+	}
+	return line + listObstacles(obstacles)
+}
+
+// listObstacles formats obstacles as the end of a log line.
+func listObstacles(obstacles map[string]error) string {
+	if len(obstacles) == 0 {
+		return ""
+	}
 	var reasons []string
 	for _, addr := range slices.Sorted(maps.Keys(obstacles)) {
 		reasons = append(reasons, addr+": "+inShort(obstacles[addr]))
 	}
-	if len(reasons) > 0 {
-		line += " (" + strings.Join(reasons, "; ") + ")"
-	}
-	return line
+	return " (" + strings.Join(reasons, "; ") + ")"
 }
 
 // inShort is why an address does not help, in the same words each time, and without the
@@ -79,6 +89,8 @@ func inShort(err error) string {
 	var dial *net.OpError
 	var slow net.Error
 	switch {
+	case errors.As(err, new(*net.DNSError)):
+		return "the name does not resolve yet"
 	case errors.Is(err, peer.ErrLost), errors.As(err, &slow) && slow.Timeout():
 		return "no answer"
 	case errors.As(err, &dial):

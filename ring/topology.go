@@ -2,6 +2,7 @@ package ring
 
 import (
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -16,6 +17,9 @@ type Topology struct {
 	Nodes  []Node // in the order of their ids
 	Groups []GroupInfo
 	Ring   Ring
+
+	// AnyHost says that Self listens on all interfaces and has no advertised host; see ReachedAt.
+	AnyHost bool
 }
 
 // Node is one member of the cluster.
@@ -74,6 +78,22 @@ func (t Topology) For(tls bool) Topology {
 	for i, n := range t.Nodes {
 		if host, _ := n.Client(); n.TLSPort != 0 {
 			t.Nodes[i].ClientAddr = net.JoinHostPort(host, strconv.Itoa(n.TLSPort))
+		}
+	}
+	return t
+}
+
+// ReachedAt is the topology for a client that connected to the local address addr. With
+// AnyHost, the host of addr becomes that of Self.
+func (t Topology) ReachedAt(addr string) Topology {
+	host, _ := partAddr(addr)
+	if _, err := netip.ParseAddr(host); !t.AnyHost || err != nil { // a Unix socket has no IP address
+		return t
+	}
+	t.Nodes = slices.Clone(t.Nodes)
+	for i, n := range t.Nodes {
+		if _, port := n.Client(); n.ID == t.Self {
+			t.Nodes[i].ClientAddr = net.JoinHostPort(host, strconv.Itoa(port))
 		}
 	}
 	return t

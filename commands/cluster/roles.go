@@ -21,7 +21,7 @@ type roles struct {
 
 // rolesFor is the cluster with the addresses that a client should be told.
 func (c *cluster) rolesFor(client *commands.Client) roles {
-	return rolesIn(c.Topology().For(client.TLS()))
+	return rolesIn(c.Topology().ReachedAt(client.LocalAddr()).For(client.TLS()))
 }
 
 func rolesIn(t ring.Topology) roles {

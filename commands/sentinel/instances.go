@@ -17,7 +17,7 @@ type view struct {
 
 // viewFor is the cluster with the addresses that a client should be told.
 func (s *sentinel) viewFor(client *commands.Client) view {
-	v := view{Topology: s.Topology().For(client.TLS())}
+	v := view{Topology: s.Topology().ReachedAt(client.LocalAddr()).For(client.TLS())}
 	v.master, v.known = v.Leader(1)
 	return v
 }

@@ -51,6 +51,9 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	if err = n.listenHTTP(); err != nil {
 		return err
 	}
+	if err = n.awaitListenNames(); err != nil {
+		return err
+	}
 	if err = n.checkPorts(); err != nil {
 		return err
 	}

@@ -1,0 +1,116 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+func boundedContext(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// drainNode repeats the request, which is refused while the other nodes are slow to answer.
+func drainNode(t *testing.T, via *testNode, id string) {
+	t.Helper()
+	eventually(t, "the node is drained", func() bool { return via.Drain(boundedContext(t), id) == nil })
+}
+
+func leadsAll(n *testNode) bool {
+	return !slices.ContainsFunc(n.allGroups(), func(g *Group) bool { return !g.Leads() })
+}
+
+func TestDrainLeavesOneEligibleNode(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes := startCluster(t, 3, func(c *Config) { c.Groups = 2 })
+	drainNode(t, nodes[0], nodes[0].ID())
+	var racing sync.WaitGroup
+	for _, n := range nodes[1:] {
+		racing.Go(func() { _ = n.Drain(boundedContext(t), n.ID()) })
+	}
+	racing.Wait()
+	second, last := nodes[1], nodes[2]
+	if last.IsDrained(last.ID()) {
+		second, last = last, second
+	}
+	drainNode(t, last, second.ID())
+	eventually(t, "the last node leads every group", func() bool { return leadsAll(last) })
+
+	if err := second.Drain(boundedContext(t), last.ID()); !errors.Is(err, ErrNoEligibleLeader) {
+		t.Fatalf("draining the last node: %v", err)
+	}
+	eventually(t, "removal is refused", func() bool { return errors.Is(last.Leave(boundedContext(t)), ErrNoEligibleLeader) })
+	for _, g := range last.allGroups() {
+		if g.spread() || g.giveUp() == nil {
+			t.Fatalf("group %d was offered to a drained node", g.ID)
+		}
+	}
+
+	last.Abort()
+	last.stop()
+	propose(t, second, "k only-drained-nodes-are-up")
+	last = start(t, last.cfg)
+	eventually(t, "the drained nodes hand over", func() bool { return leadsAll(last) })
+
+	if err := last.Undrain(boundedContext(t), second.ID()); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the undrained node leads", func() bool { return second.Group(1).Leads() || last.Transfer(boundedContext(t), 1) == nil })
+}
+
+func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes := startCluster(t, 3, nil)
+	drainNode(t, nodes[1], nodes[0].ID())
+	eventually(t, "the drain is on disk", nodes[0].drainFile.present.Load)
+	nodes[2].stop()
+	propose(t, nodes[1], "k w")
+	nodes[0].stop()
+	nodes[1].stop()
+
+	if !start(t, nodes[0].cfg).selfDrained() {
+		t.Fatal("the node does not know before the first election that it is drained")
+	}
+	behind := start(t, nodes[2].cfg)
+	eventually(t, "the other node takes over", func() bool { return leadsAll(behind) })
+	if got := read(t, behind, "k"); !slices.Equal(got, []string{"w"}) {
+		t.Fatalf("got %q", got)
+	}
+}
+
+func TestDrainedNodeLosesPreVotesAgainstAnEqualLog(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes := startCluster(t, 2, nil)
+	voter := nodes[1].Group(1)
+	drainNode(t, nodes[0], nodes[0].ID())
+	eventually(t, "only the understated pre-vote is refused", func() bool {
+		g := nodes[0].Group(1)
+		id, addr := raft.ServerID(nodes[1].ID()), raft.ServerAddress(nodes[1].cfg.PeerAddr)
+		term := voter.raft.CurrentTerm()
+		req := &raft.RequestPreVoteRequest{ // with the leader's address, or it is refused because there is a leader
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(nodes[0].ID()), Addr: []byte(addr)},
+			Term:      term + 1, LastLogTerm: term, LastLogIndex: voter.raft.LastIndex(),
+		}
+		var drained, plain raft.RequestPreVoteResponse
+		yielding := &yieldingTransport{Transport: g.trans, group: g}
+		err := errors.Join(yielding.RequestPreVote(id, addr, req, &drained), g.trans.RequestPreVote(id, addr, req, &plain))
+		return err == nil && !drained.Granted && plain.Granted
+	})
+}
+
+func TestDrainRequiresFeatureVersion2(t *testing.T) {
+	n := startCluster(t, 1, func(c *Config) { c.MaxFeatureVersion = 1 })[0]
+	if err := n.Drain(boundedContext(t), n.ID()); err == nil || !strings.Contains(err.Error(), "feature version 2") {
+		t.Fatal(err)
+	}
+}

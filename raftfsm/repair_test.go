@@ -1,0 +1,133 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+// loseVolume stops a node and returns its configuration with self-repair and an empty directory.
+func loseVolume(t *testing.T, n *testNode) Config {
+	n.stop()
+	cfg := n.cfg
+	cfg.Dir, cfg.SelfRepair = t.TempDir(), true
+	return cfg
+}
+
+func awaitVoter(t *testing.T, n *testNode, voters int) {
+	t.Helper()
+	eventually(t, "the node votes in every group", func() bool {
+		return !slices.ContainsFunc(n.allGroups(), func(g *Group) bool {
+			all := g.voters()
+			return len(all) != voters || len(without(all, n.ID())) == voters
+		})
+	})
+}
+
+func TestSelfRepair(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes := startCluster(t, 3, nil)
+	propose(t, nodes[0], "k w")
+	old := nodes[0].ID()
+	drainNode(t, nodes[1], old)
+	cfg := loseVolume(t, nodes[0])
+
+	plain := cfg
+	plain.SelfRepair = false
+	if _, err := tryStart(t, plain); err == nil || !strings.Contains(err.Error(), "--self-repair yes") {
+		t.Fatalf("without self-repair: %v", err)
+	}
+	n := start(t, cfg)
+	awaitVoter(t, n, 3)
+	eventually(t, "the new node has inherited the drain", func() bool { return n.hasTombstone(old) && n.IsDrained(n.ID()) })
+	if got := read(t, n, "k"); !slices.Equal(got, []string{"w"}) {
+		t.Fatalf("got %q", got)
+	}
+}
+
+func TestSelfRepairWithoutJoinList(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes := startCluster(t, 3, nil)
+	cfg := loseVolume(t, nodes[0])
+	cfg.BootstrapExpect, cfg.Join = 1, nil
+	if n := start(t, cfg); n.Cluster() != nodes[1].Cluster() {
+		t.Fatal("the node bootstrapped a second cluster")
+	}
+}
+
+// logWatch notes whether a line with some text was logged.
+type logWatch struct {
+	text string
+	seen atomic.Bool
+}
+
+func (w *logWatch) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), w.text) {
+		w.seen.Store(true)
+	}
+	return len(line), nil
+}
+
+// startWaiting opens a node that must still be waiting when the test ends.
+func startWaiting(t *testing.T, cfg Config, reason string) (logged func() bool) {
+	watch, done := &logWatch{text: reason}, make(chan struct{})
+	cfg.Log = slog.New(slog.NewTextHandler(watch, nil))
+	cfg.NewMachine = func(uint32, int) Machine { return newToy() }
+	go func() {
+		defer close(done)
+		n, err := Open(t.Context(), cfg)
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("the node did not wait: %v", err)
+		}
+		if err == nil {
+			_ = n.Close()
+		}
+	}()
+	t.Cleanup(func() { <-done })
+	return watch.seen.Load
+}
+
+func TestSelfRepairWaitsWithoutQuorum(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes := startCluster(t, 3, nil)
+	a, b := loseVolume(t, nodes[0]), loseVolume(t, nodes[1])
+	first, second := startWaiting(t, a, "no quorum"), startWaiting(t, b, "no quorum")
+	eventually(t, "the reason is logged", func() bool { return first() || second() })
+}
+
+func TestSelfRepairKeepsALiveMember(t *testing.T) {
+	nodes := startCluster(t, 3, nil)
+	for _, live := range nodes[:2] {
+		duplicate := Member{ID: strings.Repeat("0", 40), PeerAddr: live.cfg.PeerAdvertise}
+		eventually(t, "the replacement is refused", func() bool {
+			err := nodes[0].admitJoin(newcomerRequest{joinRequest{duplicate, LatestFeatureVersion}, true})
+			return err != nil && strings.Contains(err.Error(), "still running")
+		})
+	}
+}
+
+func TestBootstrapHold(t *testing.T) {
+	n := &Node{cfg: Config{SelfRepair: true, PeerAdvertise: "a:1"}}
+	unresolved := &net.OpError{Op: "dial", Err: &net.DNSError{IsNotFound: true}}
+	if hold := n.bootstrapHold(discoveryRounds, map[string]error{"a:1": unresolved}); hold != "" {
+		t.Errorf("all other nodes are empty: %s", hold)
+	}
+	silent := map[string]error{"b:1": unresolved}
+	if n.bootstrapHold(0, nil) == "" || n.bootstrapHold(discoveryRounds, silent) == "" {
+		t.Error("the node bootstraps before it has heard from the others")
+	}
+	if got := listObstacles(silent); got != " (b:1: the name does not resolve yet)" {
+		t.Error(got)
+	}
+	if n.noteCluster("c", ""); n.bootstrapHold(discoveryRounds, nil) == "" {
+		t.Error("the node bootstraps beside a cluster that it has seen")
+	}
+}
