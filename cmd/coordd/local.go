@@ -30,13 +30,15 @@ type localOptions struct {
 	tls    bool
 	extra  []string // settings for every node, as flags of coordd serve
 
+	httpPort int // first one to try; 0: no HTTP
+
 	readyWithin time.Duration // from the start of the nodes to their first leaders
 	stopWithin  time.Duration // from SIGTERM to SIGKILL
 }
 
 // ownSettings are those that coordd local decides for each node.
 var ownSettings = []string{"addr", "peer-addr", "advertise", "peer-advertise", "dir", "bootstrap-expect", "join", "groups", "tls-port", "cluster-announce-tls-port",
-	"cluster-port", "cluster-tls-port", "advertise-cluster-port", "advertise-cluster-tls-port"}
+	"cluster-port", "cluster-tls-port", "advertise-cluster-port", "advertise-cluster-tls-port", "http-addr"}
 
 // nodePrefix begins the name of every local node, and of its folder.
 const nodePrefix = "node-"
@@ -48,7 +50,8 @@ type localNode struct {
 	peerAddr   string
 	dir        string
 
-	clusterPort int // 0: none
+	clusterPort int    // 0: none
+	httpAddr    string // "": none
 }
 
 func localCommand() *cobra.Command {
@@ -67,6 +70,7 @@ func localCommand() *cobra.Command {
 	flags.String("nodes", "3", "run `N` nodes, 1 to 9")
 	flags.String("groups", "1", "shard a new cluster over `N` Raft groups, 1 to 64")
 	flags.String("port", "7001", "first client `PORT` on 127.0.0.1; peer ports are 10000 higher")
+	flags.String("http-port", "9379", "serve dashboards and metrics on free ports from `PORT` on; 0 for none")
 	flags.String("dir", "./coordd-local", "keep the nodes' data directories in `DIR`")
 	flags.Bool("tls", false, "serve clients over TLS only, with a new self-signed certificate")
 	return cmd
@@ -89,6 +93,9 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 	}
 	err := cmp.Or(noArguments(cmd, args), number("nodes", &o.nodes, standalone.MaxVoters),
 		number("groups", &o.groups, ring.MaxGroups), number("port", &o.port, maxPort))
+	if value("http-port") != "0" {
+		err = cmp.Or(err, number("http-port", &o.httpPort, 65535))
+	}
 	if err != nil {
 		return o, err
 	}
@@ -139,16 +146,11 @@ func (o localOptions) serveArgs(node localNode, all []localNode) []string {
 	if len(all) > 1 {
 		args = append(args, "--join", strings.Join(peers, ","))
 	}
-	return append(args, o.extra...)
+	return slices.Concat(args, o.httpArgs(node), o.extra)
 }
 
 func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	nodes := o.layout()
-	// One line here is better than the same line from every node.
-	cfg, err := loadConfig(o.serveArgs(nodes[0], nodes)[1:])
-	if err != nil {
-		return err
-	}
 	groups, err := existingGroups(nodes)
 	if err != nil {
 		return err
@@ -156,10 +158,20 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if groups > 0 {
 		o.groups = groups
 	}
-	if err := o.preflight(nodes); err != nil {
+	if err := o.assignClusterPorts(nodes); err != nil {
 		return err
 	}
-	if err := o.assignClusterPorts(nodes); err != nil {
+	release, err := o.assignHTTPPorts(nodes)
+	if err != nil {
+		return err
+	}
+	defer release()
+	// One line here is better than the same line from every node.
+	cfg, err := loadConfig(o.serveArgs(nodes[0], nodes)[1:])
+	if err != nil {
+		return err
+	}
+	if err := o.preflight(nodes); err != nil {
 		return err
 	}
 	watch := clusterWatch{nodes: nodes, groups: o.groups, password: cfg.Get("requirepass"), dial: resp.Dial}
@@ -191,13 +203,13 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := o.printTable(stdout, nodes, roles); err != nil {
+	if err := o.printTable(stdout, nodes, roles, dashboardURLs(nodes, cfg.Get("http-tls") == "yes")); err != nil {
 		return err
 	}
 	return supervisor.watch(ctx)
 }
 
-func (o localOptions) printTable(w io.Writer, nodes []localNode, roles []string) error {
+func (o localOptions) printTable(w io.Writer, nodes []localNode, roles, urls []string) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "node\trole\tclients\tpeers\tdata")
 	for i, n := range nodes {
@@ -205,6 +217,9 @@ func (o localOptions) printTable(w io.Writer, nodes []localNode, roles []string)
 	}
 	if o.tls {
 		fmt.Fprintf(table, "redis-cli --tls --cacert %s -p %d\n", o.certificate().file, o.port)
+	}
+	if len(urls) > 0 {
+		fmt.Fprintln(table, "dashboard:", strings.Join(urls, " "))
 	}
 	fmt.Fprintln(table, "ready")
 	return table.Flush()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -150,7 +151,11 @@ func TestLocalCluster(t *testing.T) {
 	for i, role := range []string{"leader", "follower", "follower"} {
 		want = append(want, []string{nodes[i].name, role, nodes[i].clientAddr, nodes[i].peerAddr, nodes[i].dir})
 	}
-	want = append(want, []string{"ready"})
+	urls := regexp.MustCompile(`http://(127\.0\.0\.1:\d+)/`).FindAllStringSubmatch(r.stdout.String(), -1)
+	if len(urls) != len(nodes) {
+		t.Fatalf("dashboard URLs: %q", urls)
+	}
+	want = append(want, []string{"dashboard:", urls[0][0], urls[1][0], urls[2][0]}, []string{"ready"})
 	if got := r.stdout.String(); fmt.Sprint(table(got)) != fmt.Sprint(want) {
 		t.Errorf("the table is\n%s", got)
 	}
@@ -160,9 +165,9 @@ func TestLocalCluster(t *testing.T) {
 		t.Errorf("a stop that was asked for is an error: %v", err)
 	}
 	peers := nodes[0].peerAddr + "," + nodes[1].peerAddr + "," + nodes[2].peerAddr
-	for _, n := range nodes {
-		line := fmt.Sprintf("%s: serving with --addr %s --peer-addr %s --advertise %s --peer-advertise %s --dir %s --bootstrap-expect 3 --groups 1 --join %s\n",
-			n.name, n.clientAddr, n.peerAddr, n.clientAddr, n.peerAddr, n.dir, peers)
+	for i, n := range nodes {
+		line := fmt.Sprintf("%s: serving with --addr %s --peer-addr %s --advertise %s --peer-advertise %s --dir %s --bootstrap-expect 3 --groups 1 --join %s --http-addr %s\n",
+			n.name, n.clientAddr, n.peerAddr, n.clientAddr, n.peerAddr, n.dir, peers, urls[i][1])
 		if !strings.Contains(r.stderr.String(), line) {
 			t.Errorf("standard error lacks %q", line)
 		}
