@@ -16,6 +16,7 @@ type notes struct {
 
 	indexed [numClocks]int64 // the times under which the database's index has the collection, 0: it has not
 	loads   uint64           // counts changes of tickets; no part of the state
+	marked  int              // standings with a Mark
 }
 
 // lapse is something of a collection that ends at a time.
@@ -72,6 +73,7 @@ func (n *notes) clone() *notes {
 		lapses:    n.lapses.clone(),
 		indexed:   n.indexed,
 		loads:     n.loads,
+		marked:    n.marked,
 	}
 }
 

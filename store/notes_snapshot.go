@@ -87,6 +87,9 @@ func (n *notes) decode(d *decoder, isMember func(string) bool) {
 		m := d.string()
 		s := Standing{Credit: d.int(), Picks: d.int(), Pass: d.int(), Mark: d.int()}
 		d.demand(isMember(m) && s.Mark >= Down, "standing of nobody, or with an unknown mark")
+		if s.Mark != 0 {
+			n.marked++
+		}
 		if d.demand(n.standings.setKept(m, s), "standing twice"); d.err == nil && s.Mark > 0 {
 			n.schedule(lapse{ms: s.Mark, what: markLapses, name: m})
 		}

@@ -54,6 +54,12 @@ func (n *notes) setMark(m string, mark int64) {
 	if mark > 0 {
 		n.schedule(lapse{ms: mark, what: markLapses, name: strings.Clone(m)})
 	}
+	if s.Mark != 0 {
+		n.marked--
+	}
+	if mark != 0 {
+		n.marked++
+	}
 	s.Mark = mark
 	n.keep(m, s)
 }

@@ -1,0 +1,46 @@
+package commands
+
+import (
+	"coordd/commands/internal/coordination/lock"
+	"coordd/commands/internal/coordination/queue"
+	"coordd/store"
+)
+
+// Totals summarize the state of a group over all databases.
+type Totals struct {
+	store.Totals
+	Keys, ExpiringKeys int
+	LockWaiters        int
+	Queue              QueueTotals
+}
+
+// QueueTotals are sums of what QUEUEINFO reports.
+type QueueTotals = queue.Totals
+
+// totalsPage is the number of keys that Totals visits while apply waits.
+const totalsPage = 256
+
+// Totals scans the local state. It releases the engine lock after each page, so like SCAN it
+// sees no single moment. It calls proceed between pages and gives up if that returns false.
+func (e *Engine) Totals(proceed func() bool) (t Totals, complete bool) {
+	walk := func(db int, page func(tx *store.Tx, cursor uint64, count int) uint64) bool {
+		for cursor := uint64(0); ; {
+			e.Inspect(0, func(tx *store.Tx) { cursor = page(tx.On(db), cursor, totalsPage) })
+			if cursor == 0 || !proceed() {
+				return cursor == 0
+			}
+		}
+	}
+	addKeys := func(tx *store.Tx, cursor uint64, count int) uint64 { return tx.AddTotals(&t.Totals, cursor, count) }
+	for db := range store.Databases {
+		keys, expiring := e.Keys(db)
+		t.Keys, t.ExpiringKeys = t.Keys+keys, t.ExpiringKeys+expiring
+		if !walk(db, addKeys) || !walk(db, t.Queue.AddRegistered) || !walk(db, t.Queue.AddUnregistered) {
+			return t, false
+		}
+	}
+	complete = walk(0, func(tx *store.Tx, cursor uint64, count int) uint64 {
+		return lock.AddWaiters(tx, &t.LockWaiters, cursor, count)
+	})
+	return t, complete
+}
