@@ -61,6 +61,8 @@ type Evictor struct {
 	backlog atomic.Bool // far above the limit
 	stuck   atomic.Bool // above the limit, and eviction cannot help
 
+	lastUsed atomic.Int64
+
 	// Used by Run only.
 	evicted      uint64    // keys, as of the last round
 	stalledSince time.Time // start of a backlog without evictions; zero if there is none
@@ -132,8 +134,13 @@ func (e *Evictor) Used() (total int64) {
 		}
 		total += bytes
 	}
+	e.lastUsed.Store(total)
 	return total
 }
+
+// LastUsed returns the latest result of Used without taking a lock. Run keeps it current
+// while there is a limit and an evicting policy.
+func (e *Evictor) LastUsed() int64 { return e.lastUsed.Load() }
 
 // excess returns the bytes above the limit, or 0 if eviction is off.
 func (e *Evictor) excess(s *Settings) int64 {

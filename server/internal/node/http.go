@@ -9,12 +9,14 @@ import (
 	"sync/atomic"
 
 	"coordd/server/internal/httpd"
+	"coordd/server/internal/metrics"
 )
 
 // httpPort is the state of http-addr.
 type httpPort struct {
 	server  *httpd.Server // nil if there is no HTTP port
 	serving atomic.Bool   // Start has finished, so handlers may use the whole node
+	metrics *metrics.Registry
 }
 
 // listenHTTP opens the HTTP port ahead of everything slow, so that probes get answers.
@@ -40,6 +42,7 @@ func (n *Node) listenHTTP() (err error) {
 	}
 	host, _, _ := net.SplitHostPort(s.HTTPAddr) // already validated
 	n.live.Reflect("http-addr", net.JoinHostPort(host, strconv.Itoa(n.http.server.Port())))
+	n.mountMetrics()
 	n.tasks.Go(func() {
 		if err := n.http.server.Serve(); err != nil {
 			n.stop(fmt.Errorf("HTTP port: %w", err))
@@ -52,6 +55,10 @@ func (n *Node) listenHTTP() (err error) {
 func (n *Node) mountHTTP() {
 	if n.http.server == nil {
 		return
+	}
+	n.addNodeMetrics()
+	if s := n.http.server; n.settings.Pprof == "yes" {
+		s.Handle("/debug/pprof/", s.Require(httpd.Profiles(), "CONFIG", "SET", "pprof", "yes"))
 	}
 	n.http.serving.Store(true)
 }

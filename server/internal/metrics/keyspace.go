@@ -1,0 +1,114 @@
+package metrics
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"time"
+
+	"coordd/commands"
+)
+
+const (
+	countWait   = 100 * time.Millisecond // after which a scrape settles for the previous count
+	restPerPage = 8 * time.Millisecond   // between counts: about 30 s for each million keys
+)
+
+// CountFunc is commands.Engine.Totals.
+type CountFunc func(proceed func() bool) (totals commands.Totals, complete bool)
+
+// Keyspace exports the totals of keys, locks, queues and pools. Run counts them when a scrape
+// asks, and then rests in proportion to the work done, so frequent scrapes add no load.
+type Keyspace struct {
+	groups map[uint32]CountFunc
+	wanted chan struct{} // capacity 1
+
+	mu        sync.Mutex    // guards all below
+	pending   chan struct{} // closed when the requested count ends; nil if there is none
+	totals    map[uint32]commands.Totals
+	counted   time.Time
+	restUntil time.Time
+}
+
+// NewKeyspace returns a Keyspace over the given groups.
+func NewKeyspace(groups map[uint32]CountFunc) *Keyspace {
+	return &Keyspace{groups: groups, wanted: make(chan struct{}, 1)}
+}
+
+// Run counts on request until ctx ends.
+func (k *Keyspace) Run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-k.wanted:
+			k.count(ctx)
+		}
+	}
+}
+
+func (k *Keyspace) count(ctx context.Context) {
+	var rest time.Duration
+	totals := map[uint32]commands.Totals{}
+	for id, count := range k.groups {
+		t, complete := count(func() bool {
+			rest += restPerPage
+			runtime.Gosched()
+			return ctx.Err() == nil
+		})
+		if !complete {
+			return
+		}
+		totals[id] = t
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	close(k.pending)
+	now := time.Now()
+	k.pending, k.totals, k.counted, k.restUntil = nil, totals, now, now.Add(rest)
+}
+
+// latest requests a count if one is due, and returns the newest that is complete.
+func (k *Keyspace) latest() (totals map[uint32]commands.Totals, counted time.Time) {
+	k.mu.Lock()
+	if k.pending == nil && !time.Now().Before(k.restUntil) {
+		k.pending = make(chan struct{})
+		k.wanted <- struct{}{}
+	}
+	pending := k.pending
+	k.mu.Unlock()
+	if pending != nil {
+		select {
+		case <-pending:
+		case <-time.After(countWait):
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.totals, k.counted
+}
+
+// Collect adds the totals to a scrape.
+func (k *Keyspace) Collect(s *Scrape) {
+	totals, counted := k.latest()
+	s.Timestamp("keyspace_count_timestamp_seconds", "When keys, locks, queues and pools were last counted, or 0.", counted)
+	for id, t := range totals {
+		gauge := func(name, help string, n int, labels ...string) {
+			s.Gauge(name, help, float64(n), append(groupLabel(id), labels...)...)
+		}
+		gauge("keys", "Keys in all databases.", t.Keys)
+		gauge("keys_expiring", "Keys with a TTL.", t.ExpiringKeys)
+		gauge("locks", "Locks that are held.", t.Locks)
+		gauge("lock_holders", "Holders, summed over all locks.", t.LockHolders)
+		gauge("lock_waiters", "Waiting owners, summed over all locks.", t.LockWaiters)
+		gauge("queues", "Lists that RESERVE uses.", t.Queue.Queues)
+		for state, n := range map[string]int{"ready": t.Queue.Ready, "reserved": t.Queue.Reserved, "delayed": t.Queue.Delayed, "dead": t.Queue.Dead} {
+			gauge("queue_items", "Items in all queues.", n, "state", state)
+		}
+		gauge("pools", "Sets and sorted sets with PICK state or member deadlines.", t.Pools)
+		for state, n := range map[string]int{"up": t.PoolMembers - t.PoolMembersDown, "down": t.PoolMembersDown} {
+			gauge("pool_members", "Members of all pools.", n, "state", state)
+		}
+		gauge("pool_tickets", "Picks that await PICKDONE.", t.PoolTickets)
+	}
+}

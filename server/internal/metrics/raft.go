@@ -1,0 +1,80 @@
+package metrics
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"coordd/raftfsm"
+	"coordd/ring"
+)
+
+// AddRaft exports this node's view of the cluster and of the given groups.
+func (r *Registry) AddRaft(node *raftfsm.Node, groups []*raftfsm.Group) {
+	for _, g := range groups {
+		r.addTimings(g)
+	}
+	r.Add(func(s *Scrape) {
+		s.Gauge("feature_version", "Cluster feature version.", float64(node.FeatureVersion()))
+		if offset, ok := node.ClockOffset(); ok {
+			s.Gauge("clock_offset_seconds", "How far this node's clock is ahead of the majority's.", offset.Seconds())
+		}
+		for _, g := range groups {
+			collectGroup(s, g)
+			collectFollowers(s, g)
+		}
+	})
+}
+
+func groupLabel(id uint32) []string { return []string{"group", strconv.Itoa(int(id))} }
+
+func (r *Registry) addTimings(g *raftfsm.Group) {
+	histogram := func(name, help string, buckets []float64) prometheus.Histogram {
+		h := prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: prefix + name, Help: help, Buckets: buckets, ConstLabels: prometheus.Labels{"group": strconv.Itoa(int(g.ID))},
+		})
+		r.registry.MustRegister(h)
+		return h
+	}
+	short, long := prometheus.ExponentialBuckets(0.000125, 2, 17), prometheus.ExponentialBuckets(0.01, 4, 8)
+	timings := [...]prometheus.Histogram{
+		raftfsm.OpCommit:   histogram("raft_commit_duration_seconds", "Time on the leader from proposing an entry until it is applied.", short),
+		raftfsm.OpFsync:    histogram("raft_fsync_duration_seconds", "Time to append to the log and sync it.", short),
+		raftfsm.OpSnapshot: histogram("raft_snapshot_duration_seconds", "Time to write a snapshot and compact the log.", long),
+	}
+	g.ObserveTimings(func(op raftfsm.Operation, took time.Duration) { timings[op].Observe(took.Seconds()) })
+}
+
+func collectGroup(s *Scrape, g *raftfsm.Group) {
+	status, counters, label := g.Status(), g.Counters(), groupLabel(g.ID)
+	voters := 0
+	for _, server := range status.Servers {
+		if server.Voter {
+			voters++
+		}
+	}
+	s.Flag("raft_is_leader", "Whether this node leads the group.", status.Role == "leader", label...)
+	s.Flag("raft_has_leader", "Whether this node is the leader or is connected to it.", status.Ready && status.Leader != "", label...)
+	s.Gauge("raft_voters", "Voting members.", float64(voters), label...)
+	s.Gauge("raft_term", "Current term.", float64(status.Term), label...)
+	s.Gauge("raft_last_log_index", "Last entry in the local log.", float64(status.LastLog), label...)
+	s.Gauge("raft_commit_index", "Last entry known to be committed.", float64(status.Commit), label...)
+	s.Gauge("raft_applied_index", "Last entry applied.", float64(status.Applied), label...)
+	s.Gauge("raft_snapshot_index", "Last entry in the newest snapshot.", float64(status.Snapshot), label...)
+	s.Timestamp("raft_snapshot_timestamp_seconds", "Time of the newest snapshot, or 0.", time.UnixMilli(status.Snapped), label...)
+	s.Counter("raft_snapshot_failures_total", "Snapshots that failed.", counters.SnapshotFailures, label...)
+	s.Counter("raft_leader_changes_total", "Newly elected leaders that this node has seen.", counters.LeaderChanges, label...)
+	s.Counter("raft_elections_total", "Times that this node became a candidate.", counters.Elections, label...)
+}
+
+func collectFollowers(s *Scrape, g *raftfsm.Group) {
+	commit := g.Status().Commit
+	for _, f := range g.Followers() {
+		labels := append(groupLabel(g.ID), "follower", f.ID, "peer_addr", f.PeerAddr)
+		s.Flag("raft_follower_up", "Whether a follower answers this leader.", time.Since(f.LastReply) < ring.DownAfter, labels...)
+		if f.Match > 0 { // otherwise unknown
+			s.Gauge("raft_follower_lag_entries", "Committed entries that a follower lacks.", float64(commit-min(commit, f.Match)), labels...)
+		}
+	}
+}
