@@ -29,7 +29,8 @@ type Config struct {
 	// port 0 if Addr has port 0 or Listener is set.
 	PeerAddr string
 	// Advertise and PeerAdvertise are the addresses that clients and peers are told to
-	// dial. They are required with a wildcard host. Port 0 stands for the picked port.
+	// dial. They are required with a wildcard host, except on a single node.
+	// Port 0 stands for the picked port.
 	Advertise, PeerAdvertise string
 	// HTTPAddr is the HOST:PORT to serve the dashboard, metrics and probes on. Port 0 picks
 	// a free port. With the setting http-tls it uses TLSConfig, if set. Default: none.

@@ -31,7 +31,7 @@ func (c *Config) pickPorts(values settings.Values) (newPeerPort string, err erro
 			return "", settings.Invalidf("%s: %q is not HOST:PORT", addr.From, addr.Text)
 		}
 		if _, set := values["peer-addr"]; !set {
-			c.PeerAddr = net.JoinHostPort(host, "0")
+			c.PeerAddr = net.JoinHostPort(values.DefaultPeerHost(host), "0")
 			values["peer-addr"] = settings.Value{Text: c.PeerAddr, From: addr.From}
 		}
 	}

@@ -31,6 +31,8 @@ type Settings struct {
 	Config        string // the config file that was read, or ""
 
 	HTTP
+	AdvertiseLocal bool // each client is told the host that it connected to, not that of Advertise
+
 	ClusterPorts
 	ClientListScope string // "node" or "cluster"
 
@@ -38,6 +40,7 @@ type Settings struct {
 	Join            []string // peer addresses, HOST:PORT
 	Groups          int      // groups that hold keys
 	MasterName      string
+	SelfRepair      string // "yes" or "no"
 
 	FenceMaxReleased int // fence records of released locks, over all groups
 
@@ -125,16 +128,17 @@ func (s *Settings) addressRows() []setting {
 	return []setting{
 		{"addr", "", "HOST:PORT", DefaultAddr, listenAddress(&s.Addr),
 			"Address to serve clients on. Remote clients need a password (requirepass) or protected-mode no. A wildcard host " +
-				"(0.0.0.0, [::] or empty) requires advertise and peer-advertise. Port 0 disables the plain port, leaving only tls-port."},
+				"(0.0.0.0, [::] or empty) requires advertise and peer-advertise, except on a single node. A host name is waited for " +
+				"until it resolves to this machine. Port 0 disables the plain port, leaving only tls-port."},
 		{"dir", "", "DIR", DefaultDir, text(&s.Dir),
 			"Data directory for the log, snapshots and node identity. It is created if missing and used by one node at a time. A node " +
 				"that loses it must rejoin as a new node."},
 		{"peer-addr", "", "HOST:PORT", "", address(&s.PeerAddr, mayBeWildcard),
 			"Address to serve other nodes on. A non-loopback address requires cluster-secret-file or tls-cluster. Default: the host " +
-				"of addr, with its port (or tls-port) plus 10000."},
+				"of addr, with its port (or tls-port) plus 10000; 127.0.0.1 for a single node on a wildcard host."},
 		{"advertise", "", "HOST:PORT", "", address(&s.Advertise, mustBeDialable),
 			"Address that clients are told to connect to. It may be a host name but not a wildcard. Default: addr, with tls-port if " +
-				"its port is 0."},
+				"its port is 0; for a single node on a wildcard host, the address that each client connected to."},
 		{"peer-advertise", "", "HOST:PORT", "", address(&s.PeerAdvertise, mustBeDialable),
 			"Address that other nodes are told to connect to. A host name is resolved on every dial; wildcards are rejected. Default: " +
 				"peer-addr."},
@@ -153,6 +157,10 @@ func (s *Settings) clusterRows() []setting {
 		{"join", "", "HOST:PEERPORT,...", "", addressList(&s.Join),
 			"Comma-separated peer addresses of the cluster, which may include this node's own. Needed only with an empty data " +
 				"directory. Default: none."},
+		{"self-repair", "", "yes|no", "no", oneOf(&s.SelfRepair, "yes", "no"),
+			"Rejoin under a new id after losing the data directory. The member with this node's peer address is replaced once it is " +
+				"gone and the others have a quorum; until then the node waits. A new cluster is bootstrapped only if every node in join " +
+				"is up and empty."},
 		{"groups", "", "N", "1", integer(&s.Groups, 1, ring.MaxGroups),
 			"Number of Raft groups to shard keys over, 1 to 64, fixed at bootstrap. More groups spread writes over more leaders, but " +
 				"atomic operations cannot span groups."},

@@ -268,8 +268,8 @@ func TestBadValues(t *testing.T) {
 		{"--advertise [::]:6379", `--advertise: "[::]:6379" is a wildcard address and cannot be dialed: use a specific host`},
 		{"--advertise :6379", `--advertise: ":6379" is a wildcard address and cannot be dialed: use a specific host`},
 		{"--peer-advertise 0.0.0.0:1", `--peer-advertise: "0.0.0.0:1" is a wildcard address and cannot be dialed: use a specific host`},
-		{"--addr 0.0.0.0:6379", `--addr: a wildcard address cannot be advertised: set advertise and peer-advertise to HOST:PORT`},
-		{"--addr [::]:6379 --advertise a:1", `--addr: a wildcard address cannot be advertised: set peer-advertise to HOST:PORT`},
+		{"--addr 0.0.0.0:6379 --join b:1", `--addr: a wildcard address cannot be advertised: set advertise and peer-advertise to HOST:PORT`},
+		{"--addr [::]:6379 --advertise a:1 --join b:1", `--addr: a wildcard address cannot be advertised: set peer-advertise to HOST:PORT`},
 		{"--addr :6379 --peer-advertise a:1", `--addr: a wildcard address cannot be advertised: set advertise to HOST:PORT`},
 		{"--peer-addr 0.0.0.0:7", `--peer-addr: a wildcard address cannot be advertised: set peer-advertise to HOST:PORT`},
 		{"--join a", `--join: "a" is not HOST:PORT`},
@@ -344,7 +344,7 @@ func TestBadValuesElsewhere(t *testing.T) {
 		{"more after the quote", `requirepass "a" b`, "", `FILE:1: requirepass: the value is not a valid double-quoted string`},
 		{"open single quote", `requirepass 'a`, "", `FILE:1: requirepass: the value is not a valid single-quoted string`},
 		{"more after the single quote", `requirepass 'a' b'`, "", `FILE:1: requirepass: the value is not a valid single-quoted string`},
-		{"wildcard", "addr 0.0.0.0:1\nadvertise a:1", "",
+		{"wildcard", "addr 0.0.0.0:1\nadvertise a:1\njoin b:1", "",
 			`FILE:1: addr: a wildcard address cannot be advertised: set peer-advertise to HOST:PORT`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -3,6 +3,7 @@ package settings
 import (
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"coordd/server/internal/textfile"
@@ -17,6 +18,7 @@ func (s *Settings) complete(values Values) error {
 	for _, step := range []func(Values) error{
 		s.completeAddr,
 		s.completePeerAddr,
+		s.checkHTTP,
 		s.completeTLS,
 		s.checkClusterPorts,
 		s.completeAdvertise,
@@ -45,7 +47,8 @@ func (s *Settings) completePeerAddr(values Values) error {
 		if s.MainPort()+PeerPortOffset > 65535 {
 			return values["addr"].invalid("%s is too high for a peer port %d above it: set peer-addr too", main, PeerPortOffset)
 		}
-		s.PeerAddr = s.ClientAddress(s.MainPort() + PeerPortOffset)
+		host, _, _ := net.SplitHostPort(s.Addr) // already validated
+		s.PeerAddr = net.JoinHostPort(values.DefaultPeerHost(host), strconv.Itoa(s.MainPort()+PeerPortOffset))
 	}
 	if s.PeerAddr == s.Addr {
 		return values["peer-addr"].invalid("%s is already the client address", s.PeerAddr)
@@ -56,6 +59,9 @@ func (s *Settings) completePeerAddr(values Values) error {
 func (s *Settings) completeAdvertise(values Values) error {
 	var missing []string
 	from := values["addr"]
+	if s.Advertise == "" && listensEverywhere(s.Addr) && values.single() {
+		s.Advertise, s.AdvertiseLocal = net.JoinHostPort(loopbackHost, strconv.Itoa(s.MainPort())), true
+	}
 	if s.Advertise == "" {
 		if listensEverywhere(s.Addr) {
 			missing = append(missing, "advertise")
