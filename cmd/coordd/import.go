@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"coordd/cmd/coordd/internal/follow"
 	"coordd/cmd/coordd/internal/migrate"
 	"coordd/cmd/coordd/internal/remote"
 )
@@ -23,13 +24,16 @@ type importFlags struct {
 	cluster remote.Options
 	migrate.Options
 	dryRun bool
+	source follow.Source
+	follow bool
 }
 
 func importCommand() *cobra.Command {
 	var f importFlags
 	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Copy data from Redis into a cluster", Long: importHelp,
-		Example: "  coordd import --addr 127.0.0.1:7001 dump.rdb", Args: oneRDBFile,
+		Use: "import {FILE | --from URL}", Short: "Copy data from Redis into a cluster", Long: importHelp + importFromHelp,
+		Example: "  coordd import --addr 127.0.0.1:7001 dump.rdb\n  coordd import --addr 127.0.0.1:7001 --from redis://127.0.0.1:6379 --follow",
+		Args:    f.checkArguments,
 	}
 	flags := cmd.Flags()
 	f.cluster.AddFlags(flags)
@@ -37,9 +41,13 @@ func importCommand() *cobra.Command {
 	flags.BoolVar(&f.SkipExisting, "skip-existing", false, "keep keys and function libraries that already exist")
 	flags.BoolVar(&f.SkipUnsupported, "skip-unsupported", false, "leave out what coordd cannot store, such as module types")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check and report, but write nothing")
+	f.addSourceFlags(flags)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if f.Replace && f.SkipExisting {
 			return usagef(cmd, "give either --replace or --skip-existing")
+		}
+		if f.source.Addr != "" {
+			return f.importFrom(cmd)
 		}
 		return f.importFile(cmd, args[0])
 	}

@@ -1,0 +1,111 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/rdb"
+	"coordd/resp"
+)
+
+// dump is a key as one server holds it.
+type dump struct {
+	key
+	kind     string // reply to TYPE
+	payload  string // empty if the key is absent or DUMP refuses it
+	deadline int64  // Unix ms; 0 for none
+}
+
+func (d dump) exists() bool { return d.kind != "none" }
+
+func (d dump) decode() (rdb.Value, error) { return rdb.Decode(d.payload, math.MaxInt32) }
+
+// sample is the state of some keys at one point of the source's history.
+type sample struct {
+	dumps    []dump
+	id       string
+	offset   int64
+	now      int64 // Unix ms
+	detached bool  // the source is a replica that has lost its master
+}
+
+// requestDumps adds three commands per key and returns a parser for their replies.
+// ttlCommand is PEXPIRETIME or PTTL.
+func requestDumps(req *request, keys []key, ttlCommand string) func(replies []resp.Reply, now int64) []dump {
+	first := make([]int, len(keys))
+	for i, k := range keys {
+		first[i] = req.add(k.db, ttlCommand, k.name)
+		req.add(k.db, "DUMP", k.name)
+		req.add(k.db, "TYPE", k.name) // last, in case the key expires in between
+	}
+	return func(replies []resp.Reply, now int64) []dump {
+		dumps := make([]dump, len(keys))
+		for i, k := range keys {
+			ttl, payload, kind := replies[first[i]], replies[first[i]+1], replies[first[i]+2]
+			d := dump{key: k, kind: kind.Str, deadline: max(ttl.Int, 0)}
+			if d.exists() && !payload.IsError() {
+				d.payload = payload.Str
+			}
+			if ttlCommand == "PTTL" && ttl.Int >= 0 {
+				d.deadline += now
+			}
+			dumps[i] = d
+		}
+		return dumps
+	}
+}
+
+// sampleSource reads keys and the replication offset in one transaction.
+func (f *follower) sampleSource(ctx context.Context, keys []key) (*sample, error) {
+	var req request
+	clock := req.add(0, "TIME")
+	parse := requestDumps(&req, keys, f.ttlCommand)
+	position := req.add(req.db, "INFO", "replication")
+	replies, err := f.source.all(ctx, req.transaction()...)
+	if err != nil {
+		return nil, fmt.Errorf("source: %w", err)
+	}
+	if replies = replies[len(replies)-1].Elems; len(replies) != len(req.commands) {
+		return nil, fmt.Errorf("%w: wrong number of replies to EXEC", errProtocol)
+	}
+	info, now := remote.ParseInfo(replies[position].Str), unixMillis(replies[clock])
+	s := &sample{
+		dumps: parse(replies, now), id: info["master_replid"], offset: integer(info["master_repl_offset"]),
+		now: now, detached: info["master_link_status"] == "down",
+	}
+	if f.history != nil && (s.id != f.history.id.Load() || s.offset < f.applied) {
+		// One of the two connections predates a failover.
+		f.source.close()
+		if f.link.current.Load() == f.history {
+			f.link.reconnect()
+		}
+		return nil, networkError{errors.New("its replication ID has changed")}
+	}
+	return s, nil
+}
+
+// dumpTarget reads keys from coordd and returns them with its time.
+func (f *follower) dumpTarget(ctx context.Context, keys []key) (dumps []dump, now int64, err error) {
+	var req request
+	parse := requestDumps(&req, keys, "PEXPIRETIME")
+	clock := req.add(req.db, "TIME")
+	err = f.retry(ctx, "coordd", func() error {
+		replies, err := f.target.pipeline(ctx, req.commands)
+		if err != nil {
+			return err
+		}
+		for i, r := range replies {
+			// DUMP refuses locks and the like, which then count as different.
+			if err := (replyError{req.commands[i][0], r.Str}); r.IsError() && (err.command != "DUMP" || temporary(err)) {
+				return err
+			}
+		}
+		now = unixMillis(replies[clock])
+		dumps = parse(replies, now)
+		return nil
+	})
+	return dumps, now, err
+}

@@ -1,0 +1,71 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+)
+
+// listLibraries returns the code of each function library, by name.
+func listLibraries(ctx context.Context, c *conn) (map[string]string, error) {
+	r, err := c.do(ctx, "FUNCTION", "LIST", "WITHCODE")
+	if reply, ok := errors.AsType[replyError](err); ok && strings.HasPrefix(reply.text, "ERR unknown command") {
+		return nil, nil // before Redis 7
+	}
+	libraries := map[string]string{}
+	for _, library := range r.Elems {
+		fields := map[string]string{}
+		for i := 0; i+1 < len(library.Elems); i += 2 {
+			fields[library.Elems[i].Str] = library.Elems[i+1].Str
+		}
+		libraries[fields["library_name"]] = fields["library_code"]
+	}
+	return libraries, err
+}
+
+func (f *follower) bothLibraries(ctx context.Context) (source, target map[string]string, err error) {
+	if source, err = listLibraries(ctx, &f.source); err == nil {
+		target, err = listLibraries(ctx, &f.target)
+	}
+	return source, target, err
+}
+
+// copyFunctions makes the imported libraries equal to the source's. The stream holds
+// only the effects of functions, so this need not happen at a particular offset.
+func (f *follower) copyFunctions(ctx context.Context) error {
+	source, target, err := f.bothLibraries(ctx)
+	if err != nil {
+		return err
+	}
+	if f.redirected && len(f.writers) > 1 && !maps.Equal(source, target) {
+		return errors.New("the source's functions have changed, which cannot be copied to several groups with \"redirect yes\"")
+	}
+	// Deleting first lets a function move from one library to another.
+	for name := range f.libraries {
+		if code, exists := target[name]; exists && code != source[name] {
+			if _, err := f.target.do(ctx, "FUNCTION", "DELETE", name); err != nil {
+				return err
+			}
+		}
+		if source[name] == "" {
+			delete(f.libraries, name)
+		}
+	}
+	for name, code := range source {
+		existing, exists := target[name]
+		if existing == code {
+			continue
+		}
+		if exists && !f.libraries[name] && !f.cfg.Options.Replace {
+			return fmt.Errorf("the source loaded function library %q, which already exists in coordd; --replace overwrites it", name)
+		}
+		f.libraries[name] = true
+		if _, err := f.ask(ctx, &f.target, []string{"FUNCTION", "LOAD", "REPLACE", code}); err != nil {
+			return fmt.Errorf("function library %q: %w", name, err)
+		}
+	}
+	f.functionsStale = false
+	return nil
+}

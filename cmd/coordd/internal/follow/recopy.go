@@ -1,0 +1,164 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"coordd/cmd/coordd/internal/migrate"
+	"coordd/internal/rdb"
+)
+
+const (
+	sampleKeys = 2048 // per transaction at the source
+	// sampleRest times the duration of a sample passes before the next, which limits
+	// the load on the source.
+	sampleRest = 3
+)
+
+// recopy writes the pending sample once the stream has reached it, or takes the next.
+func (f *follower) recopy(ctx context.Context) error {
+	if f.pending != nil && f.pending.id != f.history.id.Load() {
+		f.pending = nil // a failover may have discarded writes that it shows
+	}
+	if f.pending == nil && (len(f.stale) > 0 || f.functionsStale) && time.Now().After(f.nextSample) {
+		if err := f.sampleStale(ctx); temporary(err) {
+			f.nextSample = time.Now().Add(retryDelay)
+			return f.waitingFor("the source", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	if f.pending == nil || f.applied < f.pending.offset {
+		return nil
+	}
+	dumps := f.pending.dumps
+	f.pending = nil
+	return f.writeDumps(ctx, dumps)
+}
+
+func (f *follower) sampleStale(ctx context.Context) (err error) {
+	if f.functionsStale {
+		if err := f.copyFunctions(ctx); err != nil {
+			return err
+		}
+	}
+	var keys []key
+	for k := range f.stale {
+		f.stale[k] = false
+		if keys = append(keys, k); len(keys) == sampleKeys {
+			break
+		}
+	}
+	began := time.Now()
+	f.pending, err = f.sampleSource(ctx, keys)
+	f.nextSample = time.Now().Add(min(sampleRest*time.Since(began), time.Second))
+	return err
+}
+
+// replacement is the new state of a key. A nil value deletes it.
+type replacement struct {
+	dump
+	value *rdb.Value
+}
+
+func (f *follower) writeDumps(ctx context.Context, dumps []dump) error {
+	keys := make([]key, len(dumps))
+	for i, d := range dumps {
+		keys[i] = d.key
+	}
+	foreign, err := f.foreignKeys(ctx, keys)
+	if err != nil {
+		return err
+	}
+	byGroup := map[int][]replacement{}
+	for _, d := range dumps {
+		value, err := f.importable(d)
+		switch {
+		case err != nil:
+			return err
+		case value == nil && !f.owns(d.key):
+			f.copied(replacement{dump: d})
+			continue
+		case foreign[d.key] && !f.cfg.Options.Replace:
+			return fmt.Errorf("the source wrote %v, which already exists in coordd; --replace overwrites such keys", d.key)
+		case value != nil:
+			f.owned[d.key] = expiry{d.deadline, earliest(value.Deadlines...)}
+		}
+		group := f.layout.group(d.name)
+		byGroup[group] = append(byGroup[group], replacement{d, value})
+	}
+	for group, list := range byGroup {
+		if err := f.replace(ctx, group, list); err != nil && !errors.Is(err, errUncertain) {
+			return err
+		}
+	}
+	return nil
+}
+
+// importable returns the value of d, or nil if it is absent or to be skipped.
+func (f *follower) importable(d dump) (*rdb.Value, error) {
+	delete(f.skipped, d.key)
+	if !d.exists() {
+		return nil, nil
+	}
+	if v, err := d.decode(); err == nil && d.inRange() {
+		return &v, nil
+	}
+	if !f.cfg.Options.SkipUnsupported {
+		return nil, fmt.Errorf("the source wrote %v (type %s), which coordd cannot hold; --skip-unsupported leaves such keys out", d.key, d.kind)
+	}
+	f.skipped[d.key] = true
+	f.noticeOnce("skip "+d.kind, fmt.Sprintf("skipping %v (type %s) and others like it", d.key, d.kind))
+	return nil, nil
+}
+
+// replace writes keys of one group. After errUncertain the unwritten ones are still stale.
+func (f *follower) replace(ctx context.Context, group int, list []replacement) error {
+	for len(list) > 0 {
+		var req request
+		var results []int
+		for size := 0; len(results) < len(list); {
+			r := list[len(results)]
+			args := []string{"DEL", r.name}
+			if r.value != nil {
+				payload := string(rdb.Append(nil, r.value))
+				args = []string{"RESTORE", r.name, strconv.FormatInt(r.deadline, 10), payload, "REPLACE", "ABSTTL"}
+				size += len(payload)
+			}
+			if size > batchBytes && len(results) > 0 {
+				break
+			}
+			results = append(results, req.add(r.db, args...))
+		}
+		replies, refusal := f.transact(ctx, group, &req)
+		if refusal != nil && !errors.As(refusal, new(replyError)) {
+			return refusal
+		}
+		for i, r := range list[:len(results)] {
+			err := refusal
+			if r.value != nil && (refusal != nil || replies[results[i]].IsError()) {
+				// The loader writes a large value in pieces, or fails with the reason.
+				err = migrate.Store(ctx, f.cfg.Target, r.db, r.name, r.value, r.deadline)
+			}
+			if err != nil {
+				return fmt.Errorf("writing %v: %w", r.key, err)
+			}
+			f.copied(r)
+		}
+		list = list[len(results):]
+	}
+	return nil
+}
+
+func (f *follower) copied(r replacement) {
+	if r.value == nil {
+		delete(f.owned, r.key)
+	}
+	if again := f.stale[r.key]; !again {
+		delete(f.stale, r.key)
+	}
+	f.monitor.update(func(s *Status) { s.RecopiedKeys++ })
+}

@@ -1,0 +1,143 @@
+package follow
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/commands"
+)
+
+const (
+	verifyKeys  = 256 // per transaction at the source
+	maxExamples = 20
+	// relativeTTLTolerance applies, in ms, to a source that has no PEXPIRETIME.
+	relativeTTLTolerance = 1000
+)
+
+// Verification is the result of comparing both sides at cut-over.
+type Verification struct {
+	Equal        bool     `json:"equal"` // no differences and no source writes
+	Keys         int64    `json:"keys"`
+	Functions    int      `json:"functions"`
+	Differences  int64    `json:"differences"`
+	Examples     []string `json:"examples,omitempty"`
+	SourceWrites int64    `json:"source_writes"` // since the cut-over began
+	SkippedKeys  int      `json:"skipped_keys"`
+	OtherKeys    int64    `json:"other_keys"` // in coordd, but not from this import
+}
+
+func (v *Verification) differs(subject any, how string) {
+	if v.Differences++; len(v.Examples) < maxExamples {
+		v.Examples = append(v.Examples, fmt.Sprintf("%v: %s", subject, how))
+	}
+}
+
+// verify compares every imported key, every key of the source and the function libraries.
+func (f *follower) verify(ctx context.Context) (*Verification, error) {
+	v := &Verification{SkippedKeys: len(f.skipped)}
+	r, err := f.source.do(ctx, "INFO", "keyspace")
+	if err != nil {
+		return nil, err
+	}
+	missed := map[key]bool{}
+	for name := range remote.ParseInfo(r.Str) {
+		err := scan(ctx, &f.source, int(integer(strings.TrimPrefix(name, "db"))), func(k key) {
+			if f.owns(k) || f.skipped[k] {
+				return
+			}
+			if k.inRange() {
+				missed[k] = true
+			} else {
+				v.differs(k, "missing in coordd")
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	for keys := range slices.Chunk(slices.AppendSeq(slices.Collect(maps.Keys(f.owned)), maps.Keys(missed)), verifyKeys) {
+		if err := f.compareKeys(ctx, v, keys); err != nil {
+			return nil, err
+		}
+	}
+	for db := range commands.Databases {
+		err := scan(ctx, &f.target, db, func(k key) {
+			if !f.owns(k) && !missed[k] {
+				v.OtherKeys++
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return v, f.compareFunctions(ctx, v)
+}
+
+func (f *follower) compareKeys(ctx context.Context, v *Verification, keys []key) error {
+	source, err := f.sampleSource(ctx, keys)
+	if err != nil {
+		return err
+	}
+	target, now, err := f.dumpTarget(ctx, keys)
+	if err != nil {
+		return err
+	}
+	var tolerance int64
+	if f.ttlCommand == "PTTL" {
+		tolerance = relativeTTLTolerance
+	}
+	for i, d := range source.dumps {
+		if d.exists() {
+			v.Keys++
+		}
+		if how := difference(d, target[i], max(now, source.now), tolerance); how != "" {
+			v.differs(d.key, how)
+		}
+	}
+	f.outageBegan = time.Time{}
+	f.monitor.update(func(s *Status) { s.VerifiedKeys = v.Keys })
+	return nil
+}
+
+func (f *follower) compareFunctions(ctx context.Context, v *Verification) error {
+	source, target, err := f.bothLibraries(ctx)
+	if err != nil {
+		return err
+	}
+	v.Functions = len(source)
+	names := maps.Clone(f.libraries)
+	for name := range source {
+		names[name] = true
+	}
+	for name := range names {
+		if source[name] != target[name] {
+			v.differs("function library "+strconv.Quote(name), "code differs")
+		}
+	}
+	return nil
+}
+
+func scan(ctx context.Context, c *conn, db int, visit func(key)) error {
+	for cursor := "0"; ; {
+		replies, err := c.all(ctx, []string{"SELECT", strconv.Itoa(db)}, []string{"SCAN", cursor, "COUNT", "1000"})
+		if err != nil {
+			return err
+		}
+		page := replies[1].Elems
+		if len(page) != 2 {
+			return replyError{"SCAN", "malformed reply"}
+		}
+		for _, name := range page[1].Elems {
+			visit(key{db, name.Str})
+		}
+		if cursor = page[0].Str; cursor == "0" {
+			return nil
+		}
+	}
+}
