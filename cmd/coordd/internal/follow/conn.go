@@ -33,7 +33,7 @@ func temporary(err error) bool {
 		code, _, _ := strings.Cut(reply.text, " ")
 		return slices.Contains([]string{"UNKNOWN", "CLUSTERDOWN", "MOVED", "TRYAGAIN", "LOADING", "BUSY", "MASTERDOWN", "NOMASTERLINK"}, code)
 	}
-	return errors.As(err, new(networkError))
+	return errors.As(err, new(networkError)) && !errors.Is(err, context.Canceled)
 }
 
 // conn is a connection that is dialed on demand, and again after a failure.

@@ -11,6 +11,12 @@ import (
 	"coordd/resp"
 )
 
+// The limits of one transaction at the source.
+const (
+	sampleKeys  = 2048
+	sampleBytes = 16 << 20
+)
+
 // dump is a key as one server holds it.
 type dump struct {
 	key
@@ -58,6 +64,27 @@ func requestDumps(req *request, keys []key, ttlCommand string) func(replies []re
 	}
 }
 
+// fitSample returns as many of keys as one sample can hold, at least one. The source
+// blocks for a sample and buffers all of it.
+func (f *follower) fitSample(ctx context.Context, keys []key) ([]key, error) {
+	var req request
+	sizes := make([]int, len(keys))
+	for i, k := range keys {
+		sizes[i] = req.add(k.db, "MEMORY", "USAGE", k.name)
+	}
+	replies, err := f.source.pipeline(ctx, req.commands) // a refusal counts as size 0
+	if err != nil {
+		return nil, err
+	}
+	var total int64
+	for i, reply := range sizes {
+		if total += replies[reply].Int; total > sampleBytes && i > 0 {
+			return keys[:i], nil
+		}
+	}
+	return keys, nil
+}
+
 // sampleSource reads keys and the replication offset in one transaction.
 func (f *follower) sampleSource(ctx context.Context, keys []key) (*sample, error) {
 	var req request
@@ -66,7 +93,7 @@ func (f *follower) sampleSource(ctx context.Context, keys []key) (*sample, error
 	position := req.add(req.db, "INFO", "replication")
 	replies, err := f.source.all(ctx, req.transaction()...)
 	if err != nil {
-		return nil, fmt.Errorf("source: %w", err)
+		return nil, err
 	}
 	if replies = replies[len(replies)-1].Elems; len(replies) != len(req.commands) {
 		return nil, fmt.Errorf("%w: wrong number of replies to EXEC", errProtocol)

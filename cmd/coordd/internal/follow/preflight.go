@@ -32,7 +32,7 @@ func (f *follower) preflight(ctx context.Context) error {
 	began := time.Now()
 	source, err := f.sampleSource(ctx, probe)
 	if err != nil {
-		return err
+		return fmt.Errorf("source: %w", err)
 	}
 	_, now, err := f.dumpTarget(ctx, probe)
 	if skew := time.Duration(now-source.now) * time.Millisecond; err == nil && skew.Abs() > time.Since(began)+time.Second {

@@ -91,3 +91,17 @@ func FuzzReplicationStream(f *testing.F) {
 		}
 	})
 }
+
+func TestSamplesAreBounded(t *testing.T) {
+	redis := startRedis(t)
+	redis.do("SETRANGE big 20000000 x; SET small x")
+	var source Source
+	source.Addr = redis.addr
+	f := &follower{source: conn{dial: source.dial}}
+	big, small := key{0, "big"}, key{0, "small"}
+	for want, keys := range map[int][]key{1: {big, small}, 2: {small, small, big}, 3: {small, {1, "big"}, small}} {
+		if got, err := f.fitSample(t.Context(), keys); err != nil || len(got) != want {
+			t.Errorf("%v: got %v, %v", keys, got, err)
+		}
+	}
+}

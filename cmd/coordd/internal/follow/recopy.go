@@ -11,12 +11,9 @@ import (
 	"coordd/internal/rdb"
 )
 
-const (
-	sampleKeys = 2048 // per transaction at the source
-	// sampleRest times the duration of a sample passes before the next, which limits
-	// the load on the source.
-	sampleRest = 3
-)
+// sampleRest times the duration of a sample passes before the next, which limits
+// the load on the source.
+const sampleRest = 3
 
 // recopy writes the pending sample once the stream has reached it, or takes the next.
 func (f *follower) recopy(ctx context.Context) error {
@@ -28,7 +25,7 @@ func (f *follower) recopy(ctx context.Context) error {
 			f.nextSample = time.Now().Add(retryDelay)
 			return f.waitingFor("the source", err)
 		} else if err != nil {
-			return err
+			return fmt.Errorf("copying from the source: %w", err)
 		}
 	}
 	if f.pending == nil || f.applied < f.pending.offset {
@@ -47,10 +44,15 @@ func (f *follower) sampleStale(ctx context.Context) (err error) {
 	}
 	var keys []key
 	for k := range f.stale {
-		f.stale[k] = false
 		if keys = append(keys, k); len(keys) == sampleKeys {
 			break
 		}
+	}
+	if keys, err = f.fitSample(ctx, keys); err != nil {
+		return err
+	}
+	for _, k := range keys {
+		f.stale[k] = false
 	}
 	began := time.Now()
 	f.pending, err = f.sampleSource(ctx, keys)

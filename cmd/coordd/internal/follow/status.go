@@ -3,6 +3,7 @@ package follow
 import (
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 )
@@ -39,10 +40,10 @@ type monitor struct {
 	onStatus func(Status)
 	onNotice func(string)
 
-	mu         sync.Mutex // guards the rest
-	status     Status
-	lastNotice string
-	arrivals   []arrival // one per report, from the last that is fully applied
+	mu       sync.Mutex // guards the rest
+	status   Status
+	recent   [2]string // notices; during an outage the link and the follower take turns
+	arrivals []arrival // one per report, from the last that is fully applied
 }
 
 type arrival struct {
@@ -56,12 +57,12 @@ func (m *monitor) update(change func(*Status)) {
 	change(&m.status)
 }
 
-// notice reports an event, unless it repeats the previous one.
+// notice reports an event, unless it repeats a recent one.
 func (m *monitor) notice(format string, args ...any) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if text := fmt.Sprintf(format, args...); text != m.lastNotice {
-		m.lastNotice = text
+	if text := fmt.Sprintf(format, args...); !slices.Contains(m.recent[:], text) {
+		m.recent = [2]string{text, m.recent[0]}
 		m.onNotice(text)
 	}
 }

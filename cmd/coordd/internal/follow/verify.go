@@ -14,7 +14,6 @@ import (
 )
 
 const (
-	verifyKeys  = 256 // per transaction at the source
 	maxExamples = 20
 	// relativeTTLTolerance applies, in ms, to a source that has no PEXPIRETIME.
 	relativeTTLTolerance = 1000
@@ -61,7 +60,12 @@ func (f *follower) verify(ctx context.Context) (*Verification, error) {
 			return nil, err
 		}
 	}
-	for keys := range slices.Chunk(slices.AppendSeq(slices.Collect(maps.Keys(f.owned)), maps.Keys(missed)), verifyKeys) {
+	for rest := slices.AppendSeq(slices.Collect(maps.Keys(f.owned)), maps.Keys(missed)); len(rest) > 0; {
+		keys, err := f.fitSample(ctx, rest[:min(len(rest), sampleKeys)])
+		if err != nil {
+			return nil, err
+		}
+		rest = rest[len(keys):]
 		if err := f.compareKeys(ctx, v, keys); err != nil {
 			return nil, err
 		}
