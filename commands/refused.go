@@ -34,12 +34,10 @@ var Refusals = []Refusal{
 	{"module|loadex", whyModule, useScripts},
 	{"module|unload", whyModule, useScripts},
 	{"psync", whyRaft, howToJoin},
-	{"replconf", whyRaft, howToJoin},
 	{"replicaof", whyRaft, howToJoin},
 	{"restore-asking", "no slot is ever on its way from one node to another", "RESTORE"},
 	{"script|debug", "scripts run inside the Raft log, which cannot pause for a debugger", "redis.log writes to the log of the node"},
 	{"slaveof", whyRaft, howToJoin},
-	{"sync", whyRaft, howToJoin},
 }
 
 const (
@@ -64,6 +62,9 @@ func (t *Table) refusal(name string, version int) (reply resp.Reply, ok bool) {
 		return resp.Reply{}, false
 	}
 	r, ok := t.refused[string(handler.AppendLower(folded[:0], name))]
+	if !ok && version < store.FeatureV2 {
+		r, ok = refusedOnlyInV1[string(folded[:len(name)])]
+	}
 	if !ok {
 		return resp.Reply{}, false
 	}

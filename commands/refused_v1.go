@@ -7,3 +7,9 @@ var refusalsV1 = map[string]string{
 	"migrate":       "keys do not wander between servers one by one",
 	"script|debug":  "a program runs as a part of the log, which cannot stop for a debugger",
 }
+
+// refusedOnlyInV1 has the commands that have a row from feature version 2 on.
+var refusedOnlyInV1 = map[string]Refusal{
+	"replconf": {"replconf", whyRaft, howToJoin},
+	"sync":     {"sync", whyRaft, howToJoin},
+}

@@ -13,12 +13,17 @@ func Append(dst []byte, v *Value) []byte { return (&writer{buf: dst}).payload(v)
 
 func (w *writer) payload(v *Value) []byte {
 	w.require(usualVersion)
+	w.value(v)
+	return appendVersion(w.buf, w.version)
+}
+
+func (w *writer) value(v *Value) {
 	switch v.Kind {
 	case String:
-		w.byte(stringForm)
+		w.begin(stringForm)
 		w.string(v.Text)
 	case List, Set:
-		w.byte(map[Kind]byte{List: listForm, Set: setForm}[v.Kind])
+		w.begin(map[Kind]byte{List: listForm, Set: setForm}[v.Kind])
 		w.length(uint64(len(v.Elems)))
 		w.strings(v.Elems)
 	case Hash:
@@ -26,11 +31,11 @@ func (w *writer) payload(v *Value) []byte {
 			w.expiringHash(v)
 			break
 		}
-		w.byte(hashForm)
+		w.begin(hashForm)
 		w.length(uint64(len(v.Elems) / 2))
 		w.strings(v.Elems)
 	case ZSet:
-		w.byte(zsetForm)
+		w.begin(zsetForm)
 		w.length(uint64(len(v.Elems)))
 		for i, m := range v.Elems {
 			w.string(m)
@@ -39,17 +44,25 @@ func (w *writer) payload(v *Value) []byte {
 	case StreamKind:
 		form, version := v.Stream.form()
 		w.require(version)
-		w.byte(form)
+		w.begin(form)
 		w.stream(v.Stream, form)
 	}
-	return appendVersion(w.buf, w.version)
+}
+
+// begin writes the type of a value and, in a file, its key.
+func (w *writer) begin(form byte) {
+	w.byte(form)
+	if w.file != nil {
+		w.string(w.file.key)
+	}
 }
 
 // writer appends the primitives of a value.
 type writer struct {
-	buf     []byte
-	version uint16 // the lowest RDB version whose readers understand buf
-	v1      bool   // see AppendV1
+	buf        []byte
+	version    uint16 // the lowest RDB version whose readers understand buf
+	backLength backLength
+	file       *FileWriter // drains buf; nil for a payload
 }
 
 func (w *writer) require(version uint16) { w.version = max(w.version, version) }
@@ -73,6 +86,11 @@ func (w *writer) length(n uint64) {
 
 func (w *writer) string(s string) {
 	w.length(uint64(len(s)))
+	for w.file != nil && len(w.buf)+len(s) > fileBuffer {
+		n := max(0, fileBuffer-len(w.buf))
+		w.buf, s = append(w.buf, s[:n]...), s[n:]
+		w.file.flush()
+	}
 	w.buf = append(w.buf, s...)
 }
 

@@ -41,9 +41,11 @@ func (w *writer) stream(s *Stream, form byte) {
 	if len(s.Entries) > 0 {
 		first = s.Entries[0].ID
 	}
-	w.lengths(first)
-	w.lengths(s.Deleted)
-	w.length(s.Added)
+	if form != stream1Form {
+		w.lengths(first)
+		w.lengths(s.Deleted)
+		w.length(s.Added)
+	}
 	w.length(uint64(len(s.Groups)))
 	for i := range s.Groups {
 		w.group(&s.Groups[i], form)
@@ -62,7 +64,7 @@ func (w *writer) node(entries []Entry) {
 	w.length(idBytes)
 	w.id(base)
 	p := newListpack()
-	p.padded = w.v1
+	p.padded = w.backLength == paddedBackLength
 	for _, n := range []int64{int64(len(entries)), 0, 0, 0} {
 		p.int(n)
 	}
@@ -76,7 +78,7 @@ func (w *writer) node(entries []Entry) {
 		}
 		p.int(int64(len(e.Fields) + 4))
 	}
-	if p.ambiguous && !p.padded {
+	if p.ambiguous && w.backLength == unknownReader {
 		// No encoding suits all servers, so make those that could crash refuse the payload.
 		w.require(newestVersion)
 	}
@@ -86,7 +88,9 @@ func (w *writer) node(entries []Entry) {
 func (w *writer) group(g *Group, form byte) {
 	w.string(g.Name)
 	w.lengths(g.Last)
-	w.length(uint64(g.Read))
+	if form != stream1Form {
+		w.length(uint64(g.Read))
+	}
 	w.length(uint64(len(g.Pending)))
 	for _, p := range g.Pending {
 		w.id(p.ID)

@@ -33,10 +33,13 @@ func (r *reader) refill(n uint64) bool {
 			buf = slices.Grow(buf, fileBuffer+int(min(uint64(len(buf)), n-uint64(len(buf)))))
 		}
 		var got int
-		got, s.err = io.ReadAtLeast(s.in, buf[len(buf):cap(buf)], 1)
+		got, s.err = s.in.Read(buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+got]
 	}
 	s.window, r.rest = buf, unsafe.String(unsafe.SliceData(buf), len(buf))
+	if s.err == io.EOF && uint64(len(buf)) >= n {
+		s.err = nil // it came with the last bytes
+	}
 	return s.err == nil
 }
 

@@ -18,6 +18,7 @@ const (
 	versionBytes = 2
 	footerBytes  = versionBytes + 8
 
+	oldestFileVersion  = 9  // Redis 5 and 6
 	usualVersion       = 10 // that of Redis 7.0
 	activeVersion      = 11 // that of Redis 7.2
 	fieldExpiryVersion = 12 // Redis 7.4

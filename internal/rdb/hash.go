@@ -1,6 +1,9 @@
 package rdb
 
-import "strconv"
+import (
+	"cmp"
+	"strconv"
+)
 
 // MaxFieldDeadline is the latest field expiry that Redis loads, in Unix milliseconds.
 const MaxFieldDeadline = 1<<46 - 1
@@ -70,7 +73,7 @@ func (w *writer) expiringHash(v *Value) {
 		}
 	}
 	w.require(fieldExpiryVersion)
-	w.byte(expiringHashForm)
+	w.begin(expiringHashForm)
 	w.fixed(uint64(earliest))
 	w.length(uint64(len(v.Deadlines)))
 	for i, deadline := range v.Deadlines {
@@ -80,5 +83,16 @@ func (w *writer) expiringHash(v *Value) {
 		}
 		w.length(uint64(offset))
 		w.strings(v.Elems[2*i : 2*i+2])
+	}
+}
+
+// valkeyHash writes what readValkeyHash reads.
+func (w *writer) valkeyHash(v *Value) {
+	w.require(valkeyVersion)
+	w.begin(valkeyHashForm)
+	w.length(uint64(len(v.Deadlines)))
+	for i, deadline := range v.Deadlines {
+		w.strings(v.Elems[2*i : 2*i+2])
+		w.fixed(uint64(cmp.Or(deadline, -1)))
 	}
 }

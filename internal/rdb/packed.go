@@ -67,7 +67,7 @@ func (p *reader) listpackElement() (v string) {
 func backBytes(size int) int { return (bits.Len(uint(size)) + 6) / 7 }
 
 // ambiguousSize reports whether servers disagree on the back-length of an element. Redis 7
-// pads it with a leading zero at these sizes; Redis 8.8 and Valkey 9 do not. Each restores
+// pads it with a leading zero at these sizes; Redis 8.8 and Valkey 9.1 do not. Each restores
 // the other's form without complaint and aborts when it reaches the element.
 func ambiguousSize(size int) bool { return size == 1<<14-1 || size == 1<<21-1 || size == 1<<28-1 }
 

@@ -13,4 +13,6 @@ func DecodeFunctionsV1(payload string, limit int) ([]string, error) {
 }
 
 // AppendV1 is Append at cluster feature version 1: it writes the long back-length.
-func AppendV1(dst []byte, v *Value) []byte { return (&writer{buf: dst, v1: true}).payload(v) }
+func AppendV1(dst []byte, v *Value) []byte {
+	return (&writer{buf: dst, backLength: paddedBackLength}).payload(v)
+}

@@ -94,6 +94,7 @@ type ClientState struct {
 
 	Channels, Patterns, Shards int // that it is subscribed to (SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE)
 	Tracking                   Tracking
+	Sync                       SyncOptions
 }
 
 // Tracking is what a client has asked for with CLIENT TRACKING.

@@ -57,6 +57,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 	if err != nil {
 		return nil, err
 	}
+	own = append(own, n.syncCommands()...)
 	eviction := evict.Groups(func() *commands.Table { return n.table })
 	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, eviction, n.observed.Groups())...), nil
 }

@@ -62,12 +62,12 @@ func (p *checkPass) classify(rec *rdb.Record, existing resp.Reply, queued []resp
 		p.note(&p.report.Problems, existing.Str, keyLabel(rec))
 	case existing.IsError():
 		return fmt.Errorf("key %s: %s", keyLabel(rec), existing.Str)
+	case denied >= 0:
+		p.note(&p.report.Problems, queued[denied].Str, keyLabel(rec))
 	case existing.Str != "none" && !p.replaces(rec.DB, rec.Key):
 		p.conflict(keyLabel(rec))
 	case existing.Str == "lock":
 		p.note(&p.report.Problems, "is a held lock, which --replace does not overwrite", keyLabel(rec))
-	case denied >= 0:
-		p.note(&p.report.Problems, queued[denied].Str, keyLabel(rec))
 	default:
 		p.count(&p.report.Keys)
 	}

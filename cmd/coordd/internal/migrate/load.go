@@ -92,6 +92,14 @@ func (p *loadPass) large(ctx context.Context, rec *rdb.Record) error {
 	staging := stagingKey(rec.Key)
 	discard := []string{"DEL", staging}
 	err := p.conn.inDatabase(ctx, rec.DB, func(repeated bool) error {
+		existing, err := p.conn.execute(discard, []string{"TYPE", rec.Key})
+		if err != nil {
+			return err
+		}
+		if existing.Str != "none" && !p.replaces(rec.DB, rec.Key) {
+			p.written(rec, true, repeated)
+			return nil
+		}
 		if err := p.stage(staging, rec); err != nil {
 			p.conn.pipeline(discard) // best effort: the next attempt or import also deletes it
 			return err

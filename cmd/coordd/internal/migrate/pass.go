@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -173,10 +172,10 @@ func (p *filePass) count(counter *int64) {
 	*counter++
 }
 
-func (p *filePass) note(list *Findings, reason, example string) {
+func (p *filePass) note(list *rdb.Findings, reason, example string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	list.add(reason, example)
+	list.Add(reason, example)
 }
 
 func (p *filePass) unsupported(reason, label string) {
@@ -197,9 +196,4 @@ func (p *filePass) conflict(label string) {
 	p.note(&p.report.Warnings, "skipped, already exists", label)
 }
 
-func keyLabel(rec *rdb.Record) string {
-	if rec.DB == 0 {
-		return fmt.Sprintf("%.100q", rec.Key)
-	}
-	return fmt.Sprintf("%.100q (db %d)", rec.Key, rec.DB)
-}
+func keyLabel(rec *rdb.Record) string { return rdb.KeyLabel(rec.DB, rec.Key) }

@@ -14,13 +14,13 @@ import (
 // its pool forever. PICK's rotation and tickets are omitted.
 func dump(tx *store.Tx, args []string) resp.Reply {
 	key := args[1]
-	v, ok := valueAt(tx, key)
+	v, ok := ValueAt(tx, key)
 	switch {
 	case tx.Type(key) == store.NoneType:
 		return resp.Null
 	case !ok:
 		return errLockMove
-	case isTransient(tx, key):
+	case HasMemberState(tx, key):
 		return errDumpMembers
 	}
 	payload, ok := encodePayload(tx, &v)
@@ -30,8 +30,8 @@ func dump(tx *store.Tx, args []string) resp.Reply {
 	return resp.Bulk(core.UnsafeString(payload))
 }
 
-// isTransient reports whether any pool member has a TTL or is marked DOWN.
-func isTransient(tx *store.Tx, key string) bool {
+// HasMemberState reports whether any pool member has a TTL or is marked DOWN.
+func HasMemberState(tx *store.Tx, key string) bool {
 	if tx.Type(key) == store.HashType {
 		return false
 	}
@@ -39,9 +39,9 @@ func isTransient(tx *store.Tx, key string) bool {
 	return !refusal.IsError() && (of.MemberDeadlines() > 0 || of.Marked())
 }
 
-// valueAt is the value of a key; false if there is none, or none that Redis
+// ValueAt is the value of a key; false if there is none, or none that Redis
 // knows.
-func valueAt(tx *store.Tx, key string) (v rdb.Value, ok bool) {
+func ValueAt(tx *store.Tx, key string) (v rdb.Value, ok bool) {
 	keep := func(elem string) bool {
 		v.Elems = append(v.Elems, elem)
 		return true

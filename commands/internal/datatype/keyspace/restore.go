@@ -91,7 +91,7 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 		}
 		return resp.OK
 	}
-	putValue(tx, key, &v)
+	PutValue(tx, key, &v)
 	if at != 0 {
 		handler.StoreDeadline(tx, key, at, o.absolute)
 	}
@@ -100,8 +100,8 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	return resp.OK
 }
 
-// putValue stores a validated value at a key that does not exist.
-func putValue(tx *store.Tx, key string, v *rdb.Value) {
+// PutValue stores a validated value at a key that does not exist.
+func PutValue(tx *store.Tx, key string, v *rdb.Value) {
 	for _, elem := range v.Elems { // they may come compressed
 		tx.Grown(len(elem) + core.ElementBytes)
 	}

@@ -1,0 +1,76 @@
+package migrate
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/rdb"
+	"coordd/resp"
+)
+
+// Export copies the cluster's data to out as an RDB file, which it verifies on the way.
+// target is a name that rdb.ParseTarget accepts. The connection cannot be used afterwards.
+func Export(conn *remote.Conn, target string, out io.Writer) (*rdb.Summary, error) {
+	body, err := requestRDB(conn, target)
+	if err != nil {
+		return nil, err
+	}
+	summary := new(rdb.Summary)
+	file, err := rdb.NewFileReader(io.TeeReader(body, out))
+	for err == nil {
+		var rec *rdb.Record
+		if rec, err = file.Next(); err == nil && rec.Type == rdb.AuxRecord && rec.Key == rdb.SummaryField {
+			err = json.Unmarshal([]byte(rec.Text), summary)
+		}
+	}
+	if err != io.EOF {
+		return nil, fmt.Errorf("export from %s: %w", conn.Addr, err)
+	}
+	return summary, nil
+}
+
+func requestRDB(conn *remote.Conn, target string) (io.Reader, error) {
+	if reply, err := conn.Call("REPLCONF", "rdb-only", "1", "rdb-target", target); refusedWith(reply, "ERR REPLCONF is not offered") {
+		return nil, fmt.Errorf("coordd at %s is too old to export; upgrade this node first", conn.Addr)
+	} else if err != nil {
+		return nil, err
+	}
+	err := conn.Send("SYNC")
+	if err == nil {
+		err = conn.Flush()
+	}
+	in, line := bufio.NewReader(conn), ""
+	for line == "" && err == nil { // empty lines keep the connection alive
+		var raw []byte
+		raw, err = in.ReadSlice('\n')
+		line = strings.TrimSpace(string(raw))
+	}
+	if err != nil {
+		return nil, conn.Explain(err)
+	}
+	if line[0] == '-' {
+		return nil, conn.Check(resp.Error(line[1:]))
+	}
+	size, err := strconv.ParseInt(strings.TrimPrefix(line, "$"), 10, 64)
+	if err != nil {
+		return nil, fmt.Errorf("%s: unexpected reply to SYNC: %.60q", conn.Addr, line)
+	}
+	return io.LimitReader(explainedReader{in, conn}, size), nil
+}
+
+// explainedReader names the cause when a connection ends early.
+type explainedReader struct {
+	in   io.Reader
+	conn *remote.Conn
+}
+
+// Read implements io.Reader.
+func (r explainedReader) Read(p []byte) (int, error) {
+	n, err := r.in.Read(p)
+	return n, r.conn.Explain(err)
+}

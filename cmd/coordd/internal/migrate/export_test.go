@@ -1,0 +1,82 @@
+package migrate
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/server/servertest"
+)
+
+func TestExportReturnsItemsAndReportsLosses(t *testing.T) {
+	redis, cluster := startRedis(t, ""), connect(t, servertest.Start(t).Addr())
+	const hold = " me PX 600000"
+	cluster.run("LPUSH jobs a b c d e f g h i j k l", "RESERVE jobs"+hold+" COUNT 11", "LPUSH later x")
+	ticket, _, _ := strings.Cut(cluster.run("RESERVE later"+hold), " ")
+	cluster.run("NACK later "+ticket+" DELAY 600000", "LPUSH retyped x", "RESERVE retyped"+hold, "SET retyped 1",
+		"FENCE lock "+cluster.run("LOCK lock me 600000")+" SADD pool m", "EXPIREMEMBER pool m 600", "ACL SETUSER alice", "SCRIPT LOAD return")
+	for _, step := range [][]string{
+		{"REDIS0009"},
+		{"REDIS0010", "XADD s 1 f v", "XGROUP CREATE s g 0"},
+		{"REDIS0011", "XGROUP CREATECONSUMER s g idle"},
+		{"REDIS0012", "HSET h f v", "HEXPIRE h 600 FIELDS 1 f"},
+		{"REDIS0014", "XREADGROUP GROUP g c STREAMS s >", "XNACK s g FAIL IDS 1 1-0"},
+	} {
+		cluster.run(step[1:]...)
+		file, _ := cluster.export("")
+		expectText(t, string(file[:9]), step[0])
+	}
+	for target, version := range map[string]int{"redis-6": 9, "redis-7.0": 10} {
+		file, summary := cluster.export(target)
+		expectText(t, summary.Omitted, `locks: "lock"`, "fence records", `"pool"`, `"retyped"`, `"alice"`, "SCRIPT LOAD", "field TTLs", "XNACK", "active times")
+		if summary.Version != version || summary.Requeued != 12 || summary.Keys != 6 {
+			t.Errorf("%s: %+v", target, summary)
+		}
+		redis.reload(file)
+		redis.expect("RPOP jobs 99", "a b c d e f g h i j k l")
+		redis.expect("RPOP later 9", "x")
+		redis.expect("HGETALL h", "f v")
+		redis.expect("XPENDING s g", "1 1-0 1-0 coordd-released 1")
+	}
+	cluster.expect("LLEN jobs", "1")
+}
+
+func TestRedisCLIDownloadsRDB(t *testing.T) {
+	redis, cluster := startRedis(t, ""), connect(t, servertest.Start(t, servertest.WithSetting("max-feature-version", "1")).Addr())
+	must(cluster.conn.Call("FUNCTION", "LOAD", library(7)))
+	cluster.run("SET k v")
+	_, err := cluster.conn.Call("FENCE", "lock", "1", "SYNC")
+	expectText(t, err, "SYNC is not offered") // as older replicas reply
+	for flag, keys := range map[string]string{"--rdb": "k", "--functions-rdb": ""} {
+		path := filepath.Join(t.TempDir(), "out.rdb")
+		if out, err := exec.Command(onPath(t, "redis-cli"), "-u", "redis://"+cluster.Addr, flag, path).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		redis.reload(must(os.ReadFile(path)))
+		redis.expect("KEYS *", keys)
+		redis.expect("FCALL f 0", "7")
+	}
+}
+
+func TestSyncRefusals(t *testing.T) {
+	cluster := connect(t, servertest.Start(t).Addr())
+	for _, rules := range []string{"+@all ~app:*", "+@all -@admin ~*", "+@all -sync ~*"} {
+		cluster.run("ACL SETUSER u reset on >pw " + rules)
+		_, err := Export(connect(t, "redis://u:pw@"+cluster.Addr).conn, "", io.Discard)
+		expectText(t, err, "NOPERM")
+	}
+	log := filepath.Join(t.TempDir(), "redis.log")
+	redis := startRedis(t, "", "--logfile", log)
+	redis.run("SET own data", "REPLICAOF "+strings.Replace(cluster.Addr, ":", " ", 1))
+	const refusal = "aborted replication with an error: ERR Redis cannot be a replica of coordd"
+	for start := time.Now(); !strings.Contains(string(must(os.ReadFile(log))), refusal); time.Sleep(20 * time.Millisecond) {
+		if time.Since(start) > time.Minute {
+			t.Fatalf("no refusal in:\n%s", must(os.ReadFile(log)))
+		}
+	}
+	redis.expect("GET own", "data")
+}

@@ -1,0 +1,8 @@
+package core
+
+// SyncOptions is what a client has set with REPLCONF.
+type SyncOptions struct {
+	Replica       bool // it introduced itself as a replica, so SYNC is refused
+	FunctionsOnly bool
+	Target        string // the server that the RDB file is for
+}

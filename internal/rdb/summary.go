@@ -1,0 +1,71 @@
+package rdb
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// SummaryField is the aux field in which coordd stores a Summary as JSON. Redis logs
+// fields that start with % when it loads the file.
+const SummaryField = "%coordd-export"
+
+// Summary describes a file that coordd exported.
+type Summary struct {
+	Version   int      `json:"rdb_version"`
+	Keys      int64    `json:"keys"`
+	Functions int64    `json:"function_libraries"`
+	Requeued  int64    `json:"requeued_items"`
+	Omitted   Findings `json:"omitted,omitempty"`
+}
+
+// KeyLabel names a key in a Finding.
+func KeyLabel(db int, key string) string {
+	if db == 0 {
+		return fmt.Sprintf("%.100q", key)
+	}
+	return fmt.Sprintf("%.100q (db %d)", key, db)
+}
+
+const maxFindings, maxExamples = 100, 5
+
+// Finding counts the keys or libraries to which one reason applies.
+type Finding struct {
+	Reason   string   `json:"reason"`
+	Count    int64    `json:"count"`
+	Examples []string `json:"examples,omitempty"`
+}
+
+// Findings has one Finding for each reason.
+type Findings []Finding
+
+// Add counts one occurrence. The example may be empty.
+func (all *Findings) Add(reason, example string) {
+	if len(*all) >= maxFindings {
+		reason = "other reasons"
+	}
+	i := slices.IndexFunc(*all, func(f Finding) bool { return f.Reason == reason })
+	if i < 0 {
+		i, *all = len(*all), append(*all, Finding{Reason: reason})
+	}
+	f := &(*all)[i]
+	f.Count++
+	if example != "" && len(f.Examples) < maxExamples {
+		f.Examples = append(f.Examples, example)
+	}
+}
+
+// String describes the finding in one line.
+func (f Finding) String() string {
+	if len(f.Examples) == 0 && f.Count > 1 {
+		return fmt.Sprintf("%s (%d)", f.Reason, f.Count)
+	}
+	if len(f.Examples) == 0 {
+		return f.Reason
+	}
+	line := f.Reason + ": " + strings.Join(f.Examples, ", ")
+	if more := f.Count - int64(len(f.Examples)); more > 0 {
+		line += fmt.Sprintf(" and %d more", more)
+	}
+	return line
+}

@@ -1,0 +1,137 @@
+// Package export writes frozen views of a cluster's groups as an RDB file for Redis.
+package export
+
+import (
+	"encoding/json"
+	"io"
+	"maps"
+	"slices"
+
+	"coordd/commands"
+	"coordd/commands/block"
+	"coordd/commands/script"
+	"coordd/internal/rdb"
+	"coordd/ring"
+	"coordd/store"
+)
+
+// Source is what to export.
+type Source struct {
+	Groups        []*store.Frozen
+	Users         []string // ACL users, which are only reported
+	Target        rdb.Target
+	FunctionsOnly bool
+}
+
+// Write writes the file with the given RDB version in its header. The summary has the
+// version that the data needs. Every call writes the same number of bytes.
+func (s *Source) Write(w io.Writer, version int) (*rdb.Summary, error) {
+	e := &exporter{file: rdb.NewFileWriter(w, s.Target, version)}
+	var views []*store.Tx
+	for _, g := range s.Groups {
+		views = append(views, g.View(ring.SlotOf))
+	}
+	libraries, scripts := script.Stored(views[0]) // every group has them all
+	for _, source := range libraries {
+		if e.file.Function(source) {
+			e.Functions++
+		} else {
+			e.Omitted.Add("function libraries", "")
+		}
+	}
+	if !s.FunctionsOnly {
+		for db := range store.Databases {
+			for _, view := range views {
+				if e.database(view.On(db)); e.err != nil {
+					return nil, e.err
+				}
+			}
+		}
+		e.noteInternalState(views, scripts, s.Users)
+	}
+	e.Version = e.file.Version()
+	summary, err := json.Marshal(e.Summary)
+	if err != nil {
+		return nil, err
+	}
+	e.file.Aux(rdb.SummaryField, string(summary))
+	return &e.Summary, e.file.Close()
+}
+
+type exporter struct {
+	rdb.Summary
+	file *rdb.FileWriter
+	err  error
+}
+
+func (e *exporter) noteInternalState(views []*store.Tx, scripts int, users []string) {
+	for _, view := range views {
+		for range commands.FenceRecordCount(view) {
+			e.Omitted.Add("fence records", "")
+		}
+	}
+	for range scripts {
+		e.Omitted.Add("scripts cached by SCRIPT LOAD", "")
+	}
+	for _, name := range users {
+		e.Omitted.Add("ACL users and passwords", rdb.KeyLabel(0, name))
+	}
+}
+
+// database writes one group's part of a database, with undelivered and unacknowledged
+// items back in their keys.
+func (e *exporter) database(view *store.Tx) {
+	if view.Len()+view.Reserved().Len() == 0 {
+		return
+	}
+	scratch := store.New(ring.SlotOf).Begin(1, 0).On(view.DB())
+	reverted, failed := block.RevertEscrows(view, scratch)
+	for _, key := range failed {
+		e.omit("replies on their way to blocked clients", view, key)
+	}
+	hidden := commands.HiddenItems(view)
+	view.Each(func(key string, t store.Type) bool {
+		if (t == store.SetType || t == store.ZSetType) && commands.HasMemberState(view, key) {
+			e.omit("member TTLs and DOWN marks (the members are kept and will not expire)", view, key)
+		}
+		if t == store.LockType {
+			e.omit("locks", view, key)
+		} else if !reverted[key] {
+			e.key(view, key, hidden)
+		}
+		return e.err == nil
+	})
+	for _, key := range slices.Sorted(maps.Keys(reverted)) {
+		e.key(scratch, key, hidden)
+	}
+	for _, key := range slices.Sorted(maps.Keys(hidden)) { // queues with no visible item
+		e.key(scratch, key, hidden)
+	}
+}
+
+// key writes a key together with its hidden items, which it removes from the map.
+func (e *exporter) key(tx *store.Tx, key string, hidden map[string][]string) {
+	v, exists := commands.ValueAt(tx, key)
+	if items := hidden[key]; items != nil {
+		delete(hidden, key)
+		if exists && v.Kind != rdb.List {
+			e.omit("reserved and delayed items of queues whose key has another type now", tx, key)
+		} else {
+			v.Kind, v.Elems = rdb.List, append(v.Elems, items...)
+			e.Requeued += int64(len(items))
+		}
+	} else if !exists {
+		return
+	}
+	deadline, _ := tx.Deadline(key)
+	var lost []string
+	lost, e.err = e.file.Key(tx.DB(), key, &v, deadline)
+	for _, what := range lost {
+		e.omit(what, tx, key)
+	}
+	e.Keys++
+}
+
+func (e *exporter) omit(what string, tx *store.Tx, key string) {
+	e.Omitted.Add(what, rdb.KeyLabel(tx.DB(), key))
+}

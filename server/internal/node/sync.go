@@ -1,0 +1,116 @@
+package node
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"coordd/commands"
+	"coordd/internal/rdb"
+	"coordd/resp"
+	"coordd/server/internal/export"
+)
+
+const noReplicas = "ERR Redis cannot be a replica of coordd, which replicates through Raft; for a one-time copy use coordd export or redis-cli --rdb"
+
+// syncCommands returns the part of Redis's replication protocol that redis-cli --rdb uses.
+func (n *Node) syncCommands() []commands.Group {
+	const flags = commands.Exports | commands.SinceV2 | commands.Admin | commands.NoScript | commands.NoMulti
+	return []commands.Group{{Name: "server", Specs: []commands.Spec{
+		{
+			Name: "replconf", Arity: -1, Flags: flags, Since: "3.0.0", Conn: replconf,
+			Syntax: "[option value [option value ...]]", Summary: "Sets the options of the next SYNC.",
+		},
+		{
+			Name: "sync", Arity: 1, Flags: flags, Since: "1.0.0", Conn: n.sendRDB,
+			Summary: "Sends the data of the whole cluster as an RDB file.",
+		},
+	}}}
+}
+
+func replconf(c *commands.Client, args []string) resp.Reply {
+	if len(args)%2 == 0 {
+		return resp.Error("ERR syntax error")
+	}
+	for pair := range slices.Chunk(args[1:], 2) {
+		switch value := pair[1]; strings.ToLower(pair[0]) {
+		case "capa", "rdb-only", "rdb-no-compress", "rdb-no-checksum", "version":
+		case "ack", "getack":
+			return resp.Several() // these never get a reply
+		case "listening-port", "ip-address":
+			// A replica ignores this error and PSYNC's, and falls back to SYNC.
+			c.Change(func(s *commands.ClientState) { s.Sync.Replica = true })
+			return resp.Error(noReplicas)
+		case "rdb-filter-only":
+			if !strings.EqualFold(value, "functions") {
+				return resp.Error(fmt.Sprintf("ERR Unsupported rdb-filter-only option: %.100s", value))
+			}
+			c.Change(func(s *commands.ClientState) { s.Sync.FunctionsOnly = true })
+		case "rdb-target":
+			if _, err := rdb.ParseTarget(value); err != nil {
+				return resp.Error("ERR " + err.Error())
+			}
+			c.Change(func(s *commands.ClientState) { s.Sync.Target = strings.Clone(value) })
+		default:
+			return resp.Error(fmt.Sprintf("ERR Unrecognized REPLCONF option: %.100s", pair[0]))
+		}
+	}
+	return resp.OK
+}
+
+// sendRDB implements SYNC.
+func (n *Node) sendRDB(c *commands.Client, _ []string) resp.Reply {
+	options := c.State().Sync
+	if options.Replica {
+		return resp.Error(noReplicas)
+	}
+	groups, release, err := n.freezeGroups(n.running)
+	if err != nil {
+		return resp.Error(err.Error())
+	}
+	defer release()
+	source := &export.Source{FunctionsOnly: options.FunctionsOnly, Users: n.users.Configured()}
+	source.Target, _ = rdb.ParseTarget(options.Target) // checked by REPLCONF
+	for _, g := range groups {
+		source.Groups = append(source.Groups, g.view)
+	}
+	if summary, err := n.streamRDB(c.Stream(), source); err != nil {
+		n.log.Info("RDB export interrupted", "client", c.Addr(), "error", err)
+	} else {
+		n.log.Info("exported an RDB file", "client", c.Addr(), "keys", summary.Keys, "rdb_version", summary.Version, "omitted", summary.Omitted)
+	}
+	c.End() // no writes follow, and an open connection would suggest that they do
+	return resp.Several()
+}
+
+// streamRDB encodes the data twice, because the size and the RDB version are sent first.
+func (n *Node) streamRDB(client io.Writer, source *export.Source) (*rdb.Summary, error) {
+	sizer := &rdbSizer{client: client, pinged: time.Now()}
+	summary, err := source.Write(n.paced(sizer), 0)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := fmt.Fprintf(client, "$%d\r\n", sizer.size); err != nil {
+		return nil, err
+	}
+	return source.Write(n.paced(client), summary.Version)
+}
+
+// rdbSizer counts bytes. Like Redis, it sends the waiting client a newline every second.
+type rdbSizer struct {
+	client io.Writer
+	pinged time.Time
+	size   int64
+}
+
+// Write implements io.Writer.
+func (s *rdbSizer) Write(b []byte) (n int, err error) {
+	s.size += int64(len(b))
+	if time.Since(s.pinged) >= time.Second {
+		s.pinged = time.Now()
+		_, err = io.WriteString(s.client, "\n")
+	}
+	return len(b), err
+}

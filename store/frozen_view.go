@@ -1,0 +1,12 @@
+package store
+
+// View returns a read-only Tx for database 0, at the log time of Freeze. slotOf is the
+// function that the store was made with. The Tx is valid until f is released.
+func (f *Frozen) View(slotOf func(key string) uint16) *Tx {
+	s := New(slotOf)
+	s.head, s.made = f.head, f.made
+	for i := range s.dbs {
+		s.dbs[i].keys = f.keys[i]
+	}
+	return s.View(0)
+}
