@@ -24,17 +24,19 @@ const scriptWithin = 3 * time.Minute
 
 // nodeModules installs what the programs for Node need, once per run of the
 // tests, as the lock file says.
-var nodeModules = sync.OnceValue(func() (diag string) {
-	if _, err := os.Stat(filepath.Join(nodePrograms, "node_modules", ".package-lock.json")); err == nil {
+var nodeModules = sync.OnceValue(func() string { return installNodeModules(nodePrograms) })
+
+func installNodeModules(dir string) (diag string) {
+	if _, err := os.Stat(filepath.Join(dir, "node_modules", ".package-lock.json")); err == nil {
 		return ""
 	}
-	npm := cluster.Spec{Name: "npm", Path: "npm", Args: []string{"install", "--no-save", "--ignore-scripts", "--no-audit", "--no-fund"}, Dir: nodePrograms}
+	npm := cluster.Spec{Name: "npm", Path: "npm", Args: []string{"install", "--no-save", "--ignore-scripts", "--no-audit", "--no-fund"}, Dir: dir}
 	out, diag, code, err := cluster.Run(npm, "", 5*time.Minute)
 	if err != nil || code != 0 {
 		return "npm install failed: " + out + diag
 	}
 	return ""
-})
+}
 
 // runScript has a program drive three nodes. It is given the leader last, and
 // may ask for its death; the node is started again when the program has ended.

@@ -73,7 +73,7 @@ func (s *Server) Authenticated(next http.Handler) http.Handler {
 		case nil:
 			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), clientKey{}, c)))
 		case errNoAuth, errWrongPass:
-			challenge(w, err.Error())
+			Challenge(w, err.Error())
 		default:
 			http.Error(w, err.Error(), http.StatusForbidden)
 		}
@@ -90,12 +90,13 @@ func (s *Server) Require(next http.Handler, args ...string) http.Handler {
 		case loggedIn:
 			http.Error(w, refusal, http.StatusForbidden)
 		default: // lets a browser log in where the default user is open but restricted
-			challenge(w, refusal)
+			Challenge(w, refusal)
 		}
 	})
 }
 
-func challenge(w http.ResponseWriter, message string) {
+// Challenge answers 401, which makes a browser ask for credentials.
+func Challenge(w http.ResponseWriter, message string) {
 	w.Header().Set("WWW-Authenticate", `Basic realm="coordd", charset="UTF-8"`)
 	http.Error(w, message, http.StatusUnauthorized)
 }

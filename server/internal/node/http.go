@@ -60,6 +60,7 @@ func (n *Node) mountHTTP() {
 	if s := n.http.server; n.settings.Pprof == "yes" {
 		s.Handle("/debug/pprof/", s.Require(httpd.Profiles(), "CONFIG", "SET", "pprof", "yes"))
 	}
+	n.http.server.Handle("/", n.dashboard())
 	n.http.serving.Store(true)
 }
 

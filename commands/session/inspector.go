@@ -1,0 +1,100 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands"
+	"coordd/resp"
+)
+
+// Inspector opens sessions without a connection, for a user interface that polls. They are
+// authenticated and authorized like any other, but stay out of the command statistics, the
+// slow log and MONITOR, do not count towards maxclients, and are never redirected.
+type Inspector struct {
+	handler *Handler
+	opened  atomic.Uint64
+	active  atomic.Int64
+}
+
+// firstInspectionID keeps client IDs apart from those of connections.
+const firstInspectionID = 1 << 52
+
+// ErrProtected is returned by Inspector.Open when protected mode refuses the address.
+var ErrProtected = errors.New("protected mode admits only loopback clients while the default user has no password")
+
+// Inspector returns an Inspector for the same node. Call it once.
+func (h *Handler) Inspector() *Inspector {
+	cfg := h.cfg
+	cfg.Observer, cfg.Redirect = nil, nil
+	unobserved, _ := New(cfg) // validated for h, and both fields are optional
+	return &Inspector{handler: unobserved}
+}
+
+// Active counts the open sessions. They are registered as clients, so that ACL changes
+// reach them.
+func (i *Inspector) Active() int64 { return i.active.Load() }
+
+// Inspection is a session of an Inspector. It is not safe for concurrent use.
+type Inspection struct {
+	owner   *Inspector
+	session *Session
+	wire    *memoryWire
+}
+
+// Open starts a session for the client at remote (host:port), as if it had sent HELLO 3,
+// SELECT db, READONLY and CLIENT NO-TOUCH ON. db must be valid.
+func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspection, error) {
+	h := i.handler
+	if h.protects(remote) {
+		return nil, ErrProtected
+	}
+	w := &memoryWire{}
+	w.ctx, w.cancel = context.WithCancel(ctx)
+	client := commands.NewClient(commands.ClientConfig{
+		ID: firstInspectionID + i.opened.Add(1), Addr: remote, Created: time.Now(),
+		Kill: w.cancel, Origin: h.cfg.Users.Origin(),
+	})
+	client.Change(func(s *commands.ClientState) {
+		s.Proto, s.DB, s.ReadOnly, s.NoTouch = resp.RESP3, db, true, true
+	})
+	i.active.Add(1)
+	return &Inspection{i, h.open(w, client), w}, nil
+}
+
+// Do runs a command. An error means that the context ended or the client was killed.
+func (i *Inspection) Do(args ...string) (resp.Reply, error) {
+	i.wire.out = nil
+	if i.wire.ctx.Err() == nil {
+		i.session.Serve([]resp.Command{{Args: args}})
+	}
+	if err := i.wire.ctx.Err(); err != nil {
+		return resp.Reply{}, err
+	}
+	reply, _, err := resp.Parse(i.wire.out)
+	return reply, err
+}
+
+// Close ends the session.
+func (i *Inspection) Close() {
+	i.wire.cancel()
+	i.session.Close()
+	i.owner.active.Add(-1)
+}
+
+// memoryWire collects the reply to one command.
+type memoryWire struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+	out    []byte
+}
+
+func (w *memoryWire) Write(p []byte)        { w.out = append(w.out, p...) }
+func (w *memoryWire) Flush() error          { return w.ctx.Err() }
+func (w *memoryWire) CloseAfterFlush()      { w.cancel() }
+func (w *memoryWire) Gone() <-chan struct{} { return w.ctx.Done() }
+func (*memoryWire) SetAuthenticated(bool)   {}
+func (*memoryWire) SetSubscriber(bool)      {}
+func (*memoryWire) SetListener(bool)        {}

@@ -1,0 +1,140 @@
+// Package dashboard serves the read-only web interface and the JSON that it polls.
+// Each request runs ordinary commands as its user, so permissions are those of RESP.
+package dashboard
+
+import (
+	"cmp"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"coordd/commands"
+	"coordd/commands/observe"
+	"coordd/commands/session"
+	"coordd/resp"
+	"coordd/server/internal/httpd"
+)
+
+//go:embed web/index.html web/assets
+var files embed.FS
+
+// Trusted Types make the browser refuse to parse any string as HTML.
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
+
+// Config connects a dashboard to its node.
+type Config struct {
+	Sessions *session.Inspector
+	// Latency is shown to users who may run INFO.
+	Latency func() []observe.TimeCount
+}
+
+// New returns the handler for "/". The caller checks the Host header.
+func New(cfg Config) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFileFS(w, r, files, "web/index.html")
+	})
+	mux.HandleFunc("GET /assets/", func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/") {
+			http.NotFound(w, r)
+			return
+		}
+		http.ServeFileFS(w, r, files, "web"+r.URL.Path)
+	})
+	for name, e := range map[string]endpoint{
+		"cluster":  clusterReport,
+		"stats":    cfg.stats,
+		"locks":    listing("LOCKSCAN"),
+		"pools":    listing("POOLSCAN"),
+		"queues":   listing("QUEUESCAN"),
+		"members":  poolMembers,
+		"reserved": reservedItems,
+		"dead":     deadItems,
+	} {
+		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) {
+			result, err := cfg.run(e, r)
+			if err != nil {
+				writeError(w, r, err)
+				return
+			}
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(result) // fails if the browser has gone
+		})
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
+		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
+		w.Header().Set("Referrer-Policy", "no-referrer")
+		mux.ServeHTTP(w, r)
+	})
+}
+
+// An endpoint returns the value to send as JSON.
+type endpoint func(request) (any, error)
+
+// request is an API request with its user's session.
+type request struct {
+	*http.Request
+	session *session.Inspection
+}
+
+func (cfg Config) run(e endpoint, r *http.Request) (any, error) {
+	db, err := intParam(r, "db", 0, 0, commands.Databases-1)
+	if err != nil {
+		return nil, err
+	}
+	s, err := cfg.Sessions.Open(r.Context(), r.RemoteAddr, db)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	req := request{r, s}
+	if user, password, ok := r.BasicAuth(); ok {
+		if _, err := req.do("AUTH", cmp.Or(user, commands.DefaultUser), password); err != nil {
+			return nil, err
+		}
+	}
+	return e(req)
+}
+
+// do runs a command and turns an error reply into an error.
+func (r request) do(args ...string) (resp.Reply, error) {
+	reply, err := r.session.Do(args...)
+	if err == nil && reply.IsError() {
+		err = errors.New(reply.Str)
+	}
+	return reply, err
+}
+
+func intParam(r *http.Request, name string, fallback, least, most int) (int, error) {
+	text := r.FormValue(name)
+	if text == "" {
+		return fallback, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < least || n > most {
+		return 0, fmt.Errorf("ERR %s must be an integer from %d to %d", name, least, most)
+	}
+	return n, nil
+}
+
+// writeError chooses the status by the error's RESP prefix.
+func writeError(w http.ResponseWriter, r *http.Request, err error) {
+	status := http.StatusServiceUnavailable
+	_, _, loggedIn := r.BasicAuth()
+	switch code, _, _ := strings.Cut(err.Error(), " "); {
+	case code == "NOPERM" && loggedIn, errors.Is(err, session.ErrProtected):
+		status = http.StatusForbidden
+	case code == "NOPERM", code == "NOAUTH", code == "WRONGPASS":
+		httpd.Challenge(w, err.Error())
+		return
+	case code == "ERR", code == "WRONGTYPE":
+		status = http.StatusBadRequest
+	}
+	http.Error(w, err.Error(), status)
+}

@@ -1,0 +1,248 @@
+package dashboard_test
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/server/servertest"
+)
+
+type rig struct {
+	*testing.T
+	node *servertest.Node
+	db   *redis.Client
+	user string // "name:password@", or ""
+}
+
+func start(t *testing.T, groups string) *rig {
+	t.Parallel()
+	r := &rig{T: t, node: servertest.Start(t,
+		servertest.WithSetting("http-addr", "127.0.0.1:0"), servertest.WithSetting("groups", groups), servertest.WithSetting("request-timeout", "1m"),
+	)}
+	r.db = r.connect("", "")
+	return r
+}
+
+func (r *rig) connect(user, password string) *redis.Client {
+	db := redis.NewClient(&redis.Options{Addr: r.node.Addr(), Username: user, Password: password, ReadTimeout: time.Minute, PoolSize: 1})
+	r.Cleanup(func() { db.Close() })
+	return db
+}
+
+// run pipelines commands whose arguments are separated by spaces.
+func (r *rig) run(lines ...string) {
+	r.Helper()
+	pipe := r.db.Pipeline()
+	for _, line := range lines {
+		var args []any
+		for arg := range strings.SplitSeq(line, " ") {
+			args = append(args, arg)
+		}
+		pipe.Do(r.Context(), args...)
+	}
+	if _, err := pipe.Exec(r.Context()); err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r *rig) get(path string, status int) string {
+	r.Helper()
+	res, err := http.Get("http://" + r.user + r.node.Server().HTTPAddr() + path)
+	if err != nil {
+		r.Fatal(err)
+	}
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	if err != nil || res.StatusCode != status {
+		r.Fatalf("%s: status %d, want %d: %s (%v)", path, res.StatusCode, status, body, err)
+	}
+	return string(body)
+}
+
+func (r *rig) expect(path string, status int, parts ...string) {
+	r.Helper()
+	body := r.get(path, status)
+	for _, part := range parts {
+		if !strings.Contains(body, part) {
+			r.Errorf("%s: no %s in %s", path, part, body)
+		}
+	}
+}
+
+// expectAll pages through a list and compares the names or items on all pages.
+func (r *rig) expectAll(path string, limit int, want ...string) {
+	r.Helper()
+	var got []string
+	for cursor := ""; cursor != "0"; {
+		var page struct {
+			Items  []struct{ Name, Item string }
+			Cursor string
+		}
+		if err := json.Unmarshal([]byte(r.get(fmt.Sprintf("%s&limit=%d&cursor=%s", path, limit, cursor), 200)), &page); err != nil {
+			r.Fatal(err)
+		}
+		if len(page.Items) > 2*limit {
+			r.Fatalf("%s: a page of %d for limit %d", path, len(page.Items), limit)
+		}
+		for _, item := range page.Items {
+			got = append(got, item.Name+item.Item)
+		}
+		cursor = page.Cursor
+	}
+	slices.Sort(got)
+	if slices.Sort(want); !slices.Equal(got, want) {
+		r.Errorf("%s: got %d entries, want %d; the first are %q", path, len(got), len(want), got[:min(len(got), 10)])
+	}
+}
+
+func numbered(format string, n int) (lines []string) {
+	for i := range n {
+		lines = append(lines, fmt.Sprintf(format, i))
+	}
+	return lines
+}
+
+func id(key string) string { return "id=" + base64.RawURLEncoding.EncodeToString([]byte(key)) }
+
+func TestPagingThrough100000Locks(t *testing.T) {
+	r := start(t, "3")
+	for batch := range slices.Chunk(numbered("LOCK job:%d w 3600000", 100_000), 5000) {
+		r.run(batch...)
+	}
+	r.expectAll("/api/locks?", 1000, numbered("job:%d", 100_000)...)
+	r.expectAll("/api/locks?match=job:9999?", 50, numbered("job:9999%d", 10)...)
+	r.expectAll("/api/locks?db=1", 50)
+
+	// Matches are rare overall, but dense in one slot.
+	r.run(numbered("LOCK {tag}%d w 3600000", 500)...)
+	r.expectAll("/api/locks?match={tag}*", 50, numbered("{tag}%d", 500)...)
+
+	page, err := r.db.Do(t.Context(), "LOCKSCAN", 0, "MATCH", "none", "COUNT", 1<<40).Slice()
+	if err != nil || page[0] == "0" {
+		t.Errorf("one call must not examine every key: %v, %v", page, err)
+	}
+}
+
+func TestPoolsAndQueues(t *testing.T) {
+	r := start(t, "3")
+	r.run(slices.Concat(numbered("LPUSH q%d x", 2000), numbered("RESERVE q%d w PX 3600000", 2000))...)
+	r.expectAll("/api/queues?", 100, numbered("q%d", 2000)...)
+	r.run(append(numbered("LPUSH big %d", 1000), "RESERVE big w PX 3600000 COUNT 1000")...)
+	r.expectAll("/api/reserved?"+id("big"), 100, numbered("%d", 1000)...)
+	r.run("LPUSH {big}:dead a b c")
+	r.expect("/api/dead?limit=2&"+id("big"), 200, `["c","b"],"cursor":"2"`)
+	r.expect("/api/dead?limit=2&cursor=2&"+id("big"), 200, `["a"],"cursor":"0"`)
+
+	r.run("SADD plain a", "ZADD web 3 a 1 b 4 c", "PICKMARK web c DOWN", "PICK web")
+	r.expectAll("/api/pools?", 50, "web")
+	r.expect("/api/members?limit=1&"+id("web"), 200, `"actual":1,"name":"a"`, `"target":0.75`)
+	r.run("ZADD web inf a")
+	r.expectAll("/api/members?"+id("web"), 1, "a", "b", "c")
+
+	r.run(numbered("LOCK shared w%d 3600000 SHARED", 100)...)
+	if body := r.get("/api/locks", 200); strings.Count(body, `"owner"`) != 16 || !strings.Contains(body, `"holding":100`) {
+		t.Errorf("want 16 of 100 holders: %s", body)
+	}
+}
+
+func TestPermissions(t *testing.T) {
+	for _, groups := range []string{"1", "3"} {
+		t.Run("groups="+groups, func(t *testing.T) {
+			r := start(t, groups)
+			for _, p := range []string{"mine", "secret", "writable"} {
+				r.run("LOCK "+p+":l w 3600000", "SADD "+p+":p a", "PICK "+p+":p", "LPUSH "+p+":q a", "RESERVE "+p+":q w PX 3600000")
+			}
+			r.run("LPUSH {mine:q}:dead x", "ACL SETUSER app on >pw +@read %R~mine:* %W~writable:* (+get ~secret:*)", "ACL SETUSER default >root")
+			r.get("/", 401)
+			r.get("/api/locks", 401)
+			r.user = "app:wrong@"
+			r.get("/api/locks", 401)
+
+			r.user = "app:pw@"
+			r.expectAll("/api/locks?", 50, "mine:l")
+			r.expectAll("/api/pools?", 50, "mine:p")
+			r.expectAll("/api/queues?", 50, "mine:q")
+			r.expectAll("/api/reserved?"+id("mine:q"), 50, "a")
+			for _, path := range []string{"stats", "cluster", "members?" + id("secret:p"), "reserved?" + id("writable:q"), "dead?" + id("mine:q")} {
+				r.expect("/api/"+path, 403, "NOPERM")
+			}
+			r.run("ACL SETUSER app -lockscan")
+			r.get("/api/locks", 403)
+		})
+	}
+}
+
+func TestListingsAreFilteredInTransactions(t *testing.T) {
+	r := start(t, "1")
+	r.run("LOCK mine w 3600000", "LOCK secret w 3600000", "ACL SETUSER app on >pw +@all ~mine*")
+	for _, other := range []string{"EXISTS", "INCR"} { // on a view, and through the log
+		tx := r.connect("app", "pw").TxPipeline()
+		tx.Do(t.Context(), other, "mine:n")
+		scan := tx.Do(t.Context(), "LOCKSCAN", 0)
+		_, err := tx.Exec(t.Context())
+		if got := fmt.Sprint(scan.Val()); err != nil || !strings.Contains(got, "mine") || strings.Contains(got, "secret") {
+			t.Errorf("after %s: %s, %v", other, got, err)
+		}
+	}
+}
+
+func TestPollingIsNotCountedAsUse(t *testing.T) {
+	r := start(t, "1")
+	r.run("CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 0 lfu-decay-time 0", "SADD web a", "PICK web")
+	before := r.db.ObjectFreq(t.Context(), "web").Val()
+	for range 200 {
+		r.get("/api/members?"+id("web"), 200)
+	}
+	if after, err := r.db.ObjectFreq(t.Context(), "web").Result(); err != nil || after != before {
+		t.Errorf("access frequency went from %d to %d (%v)", before, after, err)
+	}
+	if info := r.db.Info(t.Context(), "commandstats").Val(); strings.Contains(info, "pickinfo") {
+		t.Errorf("polling is in the statistics:\n%s", info)
+	}
+	var stats struct{ Commands, Clients, Keys int }
+	if err := json.Unmarshal([]byte(r.get("/api/stats", 200)), &stats); err != nil || stats.Commands == 0 || stats.Commands >= 200 || stats.Keys != 1 {
+		t.Errorf("stats: %+v, %v", stats, err)
+	}
+}
+
+func TestNamesAreReadable(t *testing.T) {
+	r := start(t, "1")
+	var want []string
+	for name, shown := range map[string]string{
+		"":                           "",
+		"\x00\xff\n":                 `\x00\xff\n`,
+		`"a\"`:                       `"a\\"`,
+		"größe\u202e":                `größe\u202e`,
+		strings.Repeat("€", 100_000): strings.Repeat("€", 66) + "… (300000 bytes)",
+	} {
+		r.run("LPUSH "+name+" item", "RESERVE "+name+" w PX 3600000")
+		want = append(want, shown)
+	}
+	r.expectAll("/api/queues?", 50, want...)
+	r.expect("/api/queues", 200, `"id":"AP8K"`)
+	r.expectAll("/api/reserved?id=AP8K", 50, "item")
+}
+
+func TestBadRequests(t *testing.T) {
+	r := start(t, "3")
+	r.run("SET text v")
+	for path, cause := range map[string]string{
+		"locks?db=16": "db must", "locks?limit=0": "limit must", "locks?cursor=x": "invalid cursor",
+		"reserved": "id must", "dead?id=!": "id must", "dead?id=&cursor=-1": "cursor must", "members?" + id("text"): "WRONGTYPE",
+	} {
+		r.expect("/api/"+path, 400, cause)
+	}
+	r.get("/api/queues?cursor=18446744073709551615", 200)
+	for _, path := range []string{"/missing", "/assets/", "/package.json", "/api/missing"} {
+		r.get(path, 404)
+	}
+}

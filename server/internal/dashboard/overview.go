@@ -1,0 +1,50 @@
+package dashboard
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+
+	"coordd/commands/observe"
+)
+
+func clusterReport(r request) (any, error) {
+	reply, err := r.do("CLUSTER", "STATUS")
+	return json.RawMessage(reply.Str), err
+}
+
+// sample holds this node's counters. The browser derives rates from consecutive samples.
+type sample struct {
+	Time     int64               `json:"time"` // Unix ms
+	Commands int64               `json:"commands"`
+	Errors   int64               `json:"errors"`
+	Clients  int64               `json:"clients"`
+	Blocked  int64               `json:"blocked"`
+	Keys     int64               `json:"keys"`
+	Memory   int64               `json:"memory"`
+	Latency  []observe.TimeCount `json:"latency"`
+}
+
+func (cfg Config) stats(r request) (any, error) {
+	reply, err := r.do("INFO", "stats", "clients", "memory", "keyspace")
+	if err != nil {
+		return nil, err
+	}
+	info := map[string]int64{}
+	for line := range strings.SplitSeq(reply.Str, "\r\n") {
+		name, value, _ := strings.Cut(line, ":")
+		if counts, ok := strings.CutPrefix(value, "keys="); ok { // one line per database
+			name = "keys"
+			value, _, _ = strings.Cut(counts, ",")
+		}
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+			info[name] += n
+		}
+	}
+	return sample{
+		Time: time.Now().UnixMilli(), Commands: info["total_commands_processed"], Errors: info["total_error_replies"],
+		Clients: max(0, info["connected_clients"]-cfg.Sessions.Active()), Blocked: info["blocked_clients"],
+		Keys: info["keys"], Memory: info["used_memory"], Latency: cfg.Latency(),
+	}, nil
+}

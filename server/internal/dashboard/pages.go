@@ -1,0 +1,155 @@
+package dashboard
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+
+	"coordd/resp"
+)
+
+const (
+	defaultPageSize = 50
+	maxPageSize     = 1000
+	maxScanCount    = 10_000
+	maxScanCalls    = 64 // per request; the page is then returned short, with a cursor
+)
+
+// page is a part of a list. Cursor is "0" on the last one.
+type page struct {
+	Items  []any  `json:"items"`
+	Cursor string `json:"cursor"`
+}
+
+func (r request) pageSize() (int, error) {
+	return intParam(r.Request, "limit", defaultPageSize, 1, maxPageSize)
+}
+
+func listing(command string) endpoint {
+	return func(r request) (any, error) { return r.scan(command) }
+}
+
+func reservedItems(r request) (any, error) {
+	queue, err := r.key()
+	if err != nil {
+		return nil, err
+	}
+	return r.scan("RESERVEDSCAN", queue)
+}
+
+// scan repeats a cursor command until it has about a page of results. COUNT grows while
+// matches are rare, and a call that then finds far too many is repeated with a smaller one.
+func (r request) scan(command ...string) (any, error) {
+	size, err := r.pageSize()
+	if err != nil {
+		return nil, err
+	}
+	cursor, match, count := cmp.Or(r.FormValue("cursor"), "0"), cmp.Or(r.FormValue("match"), "*"), size
+	var found []resp.Reply
+	for range maxScanCalls {
+		reply, err := r.do(slices.Concat(command, []string{cursor, "MATCH", match, "COUNT", strconv.Itoa(count)})...)
+		if err != nil {
+			return nil, err
+		}
+		more := reply.Elems[1].Elems
+		if len(more) > size && count > size {
+			count = max(size, count/8)
+			continue
+		}
+		cursor, found = reply.Elems[0].Str, append(found, more...)
+		if cursor == "0" || len(found) >= size {
+			break
+		}
+		count = min(count*4, maxScanCount)
+	}
+	slices.SortFunc(found, func(a, b resp.Reply) int {
+		return cmp.Or(cmp.Compare(field(a, "name").Str, field(b, "name").Str), cmp.Compare(field(a, "ticket").Int, field(b, "ticket").Int))
+	})
+	return page{toList(found), cursor}, nil
+}
+
+// window returns the bounds of a page whose cursor is an offset.
+func (r request) window() (from, to int, err error) {
+	if from, err = intParam(r.Request, "cursor", 0, 0, math.MaxInt32-maxPageSize); err != nil {
+		return 0, 0, err
+	}
+	size, err := r.pageSize()
+	return from, from + size, err
+}
+
+func offsetCursor(next, total int) string {
+	if next >= total {
+		return "0"
+	}
+	return strconv.Itoa(next)
+}
+
+// deadItems pages through a queue's dead-letter list, newest first.
+func deadItems(r request) (any, error) {
+	queue, err := r.key()
+	if err != nil {
+		return nil, err
+	}
+	from, to, err := r.window()
+	if err != nil {
+		return nil, err
+	}
+	info, err := r.do("QUEUEINFO", queue)
+	if err != nil {
+		return nil, err
+	}
+	var items resp.Reply
+	total := int(field(info, "dead").Int)
+	if total > 0 {
+		items, err = r.do("LRANGE", field(info, "dead-list").Str, strconv.Itoa(from), strconv.Itoa(to-1))
+	}
+	return page{toList(items.Elems), offsetCursor(to, total)}, err
+}
+
+// poolMembers pages through a pool by name. A member's target is its share of the eligible
+// weight, and actual its share of the picks.
+func poolMembers(r request) (any, error) {
+	pool, err := r.key()
+	if err != nil {
+		return nil, err
+	}
+	from, to, err := r.window()
+	if err != nil {
+		return nil, err
+	}
+	info, err := r.do("PICKINFO", pool)
+	if err != nil {
+		return nil, err
+	}
+	members := slices.SortedFunc(slices.Chunk(info.Elems, 2), func(a, b []resp.Reply) int { return cmp.Compare(a[0].Str, b[0].Str) })
+	var weights, picks float64
+	for _, m := range members {
+		weights += eligibleWeight(m[1])
+		picks += float64(field(m[1], "picks").Int)
+	}
+	p := page{[]any{}, offsetCursor(to, len(members))}
+	for _, m := range members[min(from, len(members)):min(to, len(members))] {
+		item := toObject(m[1])
+		item["name"] = display(m[0].Str)
+		item["target"] = fraction(eligibleWeight(m[1]), weights)
+		item["actual"] = fraction(float64(field(m[1], "picks").Int), picks)
+		p.Items = append(p.Items, item)
+	}
+	return p, nil
+}
+
+func eligibleWeight(member resp.Reply) float64 {
+	if field(member, "state").Str != "up" {
+		return 0
+	}
+	return field(member, "weight").Float
+}
+
+// fraction avoids NaN, which JSON cannot hold.
+func fraction(part, total float64) float64 {
+	if total == 0 || math.IsInf(total, 0) {
+		return 0
+	}
+	return part / total
+}

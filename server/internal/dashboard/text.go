@@ -1,0 +1,91 @@
+package dashboard
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"coordd/resp"
+)
+
+const (
+	maxShownBytes = 200
+	maxIDBytes    = 4096 // longer names do not fit in a URL
+	maxExactInt   = 1<<53 - 1
+)
+
+// display makes any bytes readable: it escapes what is invalid, invisible or changes the
+// text direction, and truncates long values.
+func display(s string) string {
+	suffix := ""
+	if len(s) > maxShownBytes {
+		end := maxShownBytes
+		for end > maxShownBytes-utf8.UTFMax && !utf8.RuneStart(s[end]) {
+			end--
+		}
+		s, suffix = s[:end], fmt.Sprintf("… (%d bytes)", len(s))
+	}
+	quoted := strconv.Quote(s)
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`) + suffix
+}
+
+// toJSON converts a reply for display. Doubles and integers that JavaScript would round
+// become strings. A map with a name also gets an id, by which requests refer to that key.
+func toJSON(r resp.Reply) any {
+	switch r.Kind {
+	case resp.IntKind:
+		if r.Int > maxExactInt {
+			return strconv.FormatInt(r.Int, 10)
+		}
+		return r.Int
+	case resp.DoubleKind:
+		return r.Digits()
+	case resp.ArrayKind:
+		return toList(r.Elems)
+	case resp.MapKind:
+		return toObject(r)
+	}
+	return display(r.Str)
+}
+
+func toList(replies []resp.Reply) []any {
+	list := make([]any, len(replies))
+	for i, r := range replies {
+		list[i] = toJSON(r)
+	}
+	return list
+}
+
+func toObject(m resp.Reply) map[string]any {
+	object := map[string]any{}
+	for i := 0; i < len(m.Elems); i += 2 {
+		name, value := m.Elems[i].Str, m.Elems[i+1]
+		object[name] = toJSON(value)
+		if name == "name" && len(value.Str) <= maxIDBytes {
+			object["id"] = base64.RawURLEncoding.EncodeToString([]byte(value.Str))
+		}
+	}
+	return object
+}
+
+// field returns a value of a map reply, or the zero Reply.
+func field(m resp.Reply, name string) resp.Reply {
+	for i := 0; i+1 < len(m.Elems); i += 2 {
+		if m.Elems[i].Str == name {
+			return m.Elems[i+1]
+		}
+	}
+	return resp.Reply{}
+}
+
+// key returns the key that the id parameter names.
+func (r request) key() (string, error) {
+	key, err := base64.RawURLEncoding.DecodeString(r.FormValue("id"))
+	if err != nil || !r.Form.Has("id") {
+		return "", errors.New("ERR id must be a key in unpadded base64url")
+	}
+	return string(key), nil
+}

@@ -1,0 +1,73 @@
+import { badge, byId, el, small, table, update } from "./dom.js";
+import { count, duration, plural } from "./format.js";
+import { poll } from "./poll.js";
+import { groupColour, slotCount, slotRing } from "./ring.js";
+
+const states = { healthy: ["good", "Healthy"], degraded: ["warn", "Degraded"], unavailable: ["bad", "Unavailable"] };
+
+/** @type {(tone: string, title: string, text: string, problems?: string[]) => void} */
+function showBanner(tone, title, text, problems = []) {
+  const list = problems.length > 0 ? el("ul", {}, ...problems.map((problem) => el("li", {}, problem))) : "";
+  byId("banner").className = `banner ${tone}`;
+  update(byId("banner"), el("strong", {}, title), " ", text, list);
+  document.title = `${title} · coordd`;
+}
+
+/** @param {ClusterReport} report */
+function summary({ state, nodes, failure_tolerance: tolerance }) {
+  const up = `${nodes.filter((node) => node.up).length} of ${plural(nodes.length, "node")} up.`;
+  if (state === "unavailable") return `${up} Locks, pools and queues show this node's copy, which may be out of date.`;
+  return `${up} The cluster ${tolerance > 0 ? `tolerates ${plural(tolerance, "node failure")}` : "cannot tolerate a node failure"}.`;
+}
+
+/** @type {(report: ClusterReport) => Column<ClusterNode>[]} */
+const nodeColumns = (report) => [
+  { title: "Address", cell: (n) => [n.addr || "unknown", " ", small(n.id === report.reported_by ? "this node" : "")] },
+  { title: "State", cell: (n) => [n.up ? badge("up", "good") : badge("down", "bad"), " ", n.drained ? badge("drained", "warn") : ""] },
+  { title: "Role", cell: (n) => badge(n.role, n.role === "leader" ? "accent" : "") },
+  { title: "Leads groups", cell: (n) => n.leads.join(", ") || "–" },
+  { title: "ID", cell: (n) => el("span", { title: n.id }, n.id.slice(0, 8)) },
+  { title: "Version", cell: (n) => n.version ?? "–" },
+  { title: "Lag (entries)", number: true, cell: (n) => (n.lag === null ? "–" : count(n.lag)) },
+  { title: "Uptime", number: true, cell: (n) => (n.uptime_seconds === null ? "–" : duration(n.uptime_seconds * 1000)) },
+];
+
+/** @param {RaftGroup} group */
+function groupName(group) {
+  const swatch = el("span", { class: "swatch" });
+  swatch.style.setProperty("--tone", group.id === 0 ? "var(--line)" : groupColour(group));
+  return [swatch, `${group.id} `, small(group.id === 0 ? "node registry" : "")];
+}
+
+/** @type {(report: ClusterReport) => Column<RaftGroup>[]} */
+const groupColumns = ({ nodes }) => [
+  { title: "Group", cell: groupName },
+  { title: "Leader", cell: (g) => nodes.find((n) => n.id === g.leader)?.addr || g.leader || badge("no leader", "bad") },
+  { title: "Healthy voters", cell: (g) => badge(`${g.healthy_voters} of ${g.voters}`, g.healthy_voters < g.voters ? "warn" : "good") },
+  { title: "Slots", number: true, cell: (g) => count(slotCount(g)) },
+  { title: "Term", number: true, cell: (g) => count(g.term) },
+  { title: "Commit index", number: true, cell: (g) => count(g.commit) },
+];
+
+/** Keeps the banner, the nodes and the groups up to date. */
+export function watchCluster() {
+  let lastUpdate = "";
+
+  /** @param {ClusterReport} report */
+  function show(report) {
+    const [tone, title] = states[report.state];
+    lastUpdate = `Last updated at ${new Date().toLocaleTimeString()}.`;
+    showBanner(tone, title, summary(report), report.problems);
+    update(byId("nodes"), table(nodeColumns(report), report.nodes));
+    update(byId("groups"), table(groupColumns(report), report.groups));
+    update(byId("ring"), slotRing(report.groups));
+    byId("cluster").classList.remove("stale");
+  }
+
+  poll("cluster", 1000, show, ({ message, denied }) => {
+    if (denied) showBanner("", "Health unknown", message);
+    else showBanner("bad", "Disconnected", `${message} Retrying. ${lastUpdate}`);
+    byId("cluster").classList.add("stale");
+    byId("cluster").hidden = denied;
+  });
+}

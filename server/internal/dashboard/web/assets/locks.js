@@ -1,0 +1,37 @@
+import { badge, code, el, small } from "./dom.js";
+import { count, timeLeft } from "./format.js";
+import { PagedList } from "./list.js";
+
+/** @type {(shown: Content[][], total: number) => Content[]} */
+function lines(shown, total) {
+  const rest = total > shown.length ? [small(`and ${count(total - shown.length)} more`)] : [];
+  return [...shown.map((line) => el("div", {}, ...line)), ...rest];
+}
+
+/** @param {HeldLock} lock */
+function mode({ mode, holding, holders }) {
+  if (mode === "permits") return badge(`${holding} of ${holders.at(-1)?.permits} permits`, "good");
+  return badge(mode, mode === "shared" ? "good" : "accent");
+}
+
+/** @type {Column<HeldLock>[]} */
+const columns = [
+  { title: "Name", cell: (lock) => code(lock.name) },
+  { title: "Mode", cell: mode },
+  {
+    title: "Holders",
+    cell: ({ holders, holding }) =>
+      lines(holders.map((h) => [code(h.owner), " ", small(`token ${h.token} · ${timeLeft(h.ttl)}`)]), holding),
+  },
+  {
+    title: "Wait queue",
+    cell: ({ waiters, waiting }) =>
+      waiting === 0 ? small("–") : lines(waiters.map((owner, i) => [small(`${i + 1}. `), code(owner)]), waiting),
+  },
+];
+
+/** @param {Query} query */
+export function locks(query) {
+  const empty = query.match ? "No locks match this filter." : "No locks are held in this database.";
+  return new PagedList({ title: "Locks", path: "locks", query, columns, empty });
+}

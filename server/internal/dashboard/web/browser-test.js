@@ -1,0 +1,127 @@
+// Run by TestDashboardInBrowser in integration/, which owns the cluster and its data.
+// Usage: node browser-test.js CHROMIUM URL PASSWORD [SCREENSHOT-DIRECTORY]
+
+import assert from "node:assert/strict";
+import { createInterface } from "node:readline";
+import { chromium } from "playwright-core";
+
+const [executablePath, url, password, screenshots] = process.argv.slice(2);
+const input = createInterface({ input: process.stdin });
+const answers = input[Symbol.asyncIterator]();
+const browser = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic"] });
+const desktop = { width: 1280, height: 800 };
+const page = await browser.newPage({ viewport: desktop, httpCredentials: { username: "viewer", password } });
+page.setDefaultTimeout(60_000);
+
+/** @type {string[]} */
+const problems = [];
+page.on("pageerror", (error) => problems.push(String(error.stack)));
+page.on("request", (request) => request.url().startsWith(url) || problems.push(`request to ${request.url()}`));
+page.on("console", (message) => message.text().includes("Content Security Policy") && problems.push(message.text()));
+
+/** @param {string} request an action for the Go test */
+async function ask(request) {
+  console.log(`@${request}`);
+  return String((await answers.next()).value);
+}
+
+/** @type {(selector: string, hasText: string | RegExp) => Promise<void>} */
+const see = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+
+/** @param {string} name */
+const open = (name) => page.getByRole("link", { name }).press("Enter");
+
+/** @param {string} name */
+async function screenshot(name) {
+  if (screenshots) await page.screenshot({ path: `${screenshots}/${name}.png`, fullPage: true });
+}
+
+async function overview() {
+  const response = await page.goto(url);
+  assert.match(response?.headers()["content-security-policy"] ?? "", /default-src 'none'/);
+  await see("#banner", /Healthy 3 of 3 nodes up.*tolerates 1 node failure/);
+  await see("#ring", "16,384");
+  await see("#throughput .u-series", /Commands[1-9]/);
+  await see("#latency .u-series", /p99\d/);
+  if (screenshots) await page.waitForTimeout(30_000); // fills the charts
+  await screenshot("overview");
+}
+
+async function locks() {
+  await open("Locks");
+  await see("#lists tr", /invoices.*exclusive.*billing-1.*token \d+.*1\. billing-2/);
+  await see("#lists code", String.raw`<img src=x>\xff`);
+  assert.equal(await page.locator("#lists img").count(), 0);
+  await screenshot("locks");
+
+  await page.getByLabel("Database").selectOption("1");
+  await see(".pager", "Page 1");
+  await see("#lists code", "order:");
+  const firstRow = page.locator("#lists td").first();
+  const first = await firstRow.textContent();
+  await page.getByRole("button", { name: "Next" }).press("Enter");
+  await see(".pager", "Page 2");
+  assert.notEqual(await firstRow.textContent(), first);
+  await page.getByRole("button", { name: "Previous" }).press("Enter");
+  await see(".pager", "Page 1");
+  assert.equal(await firstRow.textContent(), first);
+
+  await page.keyboard.type("/er:299");
+  await see("#lists tbody tr:only-child", "order:299");
+  await page.getByLabel("Database").selectOption("0");
+  await see(".empty", "No locks match");
+}
+
+async function poolsAndQueues() {
+  await open("Pools");
+  await see("#lists tr", /10\.0\.0\.1:80.*75\.0%75\.0%/);
+  await screenshot("pools");
+  await page.locator("#theme").click();
+  await page.locator("html[data-theme=dark]").waitFor();
+  await open("Queues");
+  await page.getByRole("button", { name: "mail" }).press("Enter");
+  await see("[aria-label='In flight'] tr", /welcome:ann.*mailer-1/);
+  await see("[aria-label='Dead letters']", "bad-address");
+  await screenshot("queues");
+}
+
+async function narrowScreen() {
+  await page.setViewportSize({ width: 375, height: 700 });
+  await screenshot("narrow-queues");
+  await open("Overview");
+  await see("#nodes", "this node");
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+  await screenshot("narrow-overview");
+  await page.setViewportSize(desktop);
+}
+
+async function failures() {
+  const leader = await ask("kill");
+  await see("#nodes tr", new RegExp(`${leader} down`));
+  await see("#banner", "Degraded 2 of 3 nodes up");
+  await see("#ring", "16,384");
+  await page.locator("#groups", { hasNotText: leader }).waitFor();
+  await screenshot("failover");
+
+  await ask("kill");
+  await see("#banner", "Unavailable 1 of 3 nodes up");
+  await open("Locks");
+  await see("#lists tr", "billing-1");
+  await screenshot("no-quorum");
+
+  await ask("kill");
+  await see("#banner", "Disconnected");
+  await see("#lists .stale", "billing-1");
+  await screenshot("disconnected");
+}
+
+try {
+  for (const step of [overview, locks, poolsAndQueues, narrowScreen, failures]) await step();
+  assert.deepEqual(problems, []);
+} catch (error) {
+  console.log(problems, await page.locator("body").innerText());
+  throw error;
+} finally {
+  input.close();
+  await browser.close();
+}

@@ -1,0 +1,81 @@
+// The replies of /api/*, and the types that modules share.
+
+/** A string if a number would be rounded. */
+type Int64 = number | string;
+type Page<T> = { items: T[]; cursor: string };
+/** id is absent if the name is too long for a URL. */
+type Named = { name: string; id?: string };
+
+type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64 };
+type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[] };
+type Pool = Named & { members: number; outstanding: number };
+type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number };
+type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64 };
+
+interface PoolMember {
+  name: string;
+  state: "up" | "down" | "drained";
+  weight: string;
+  outstanding: number;
+  picks: number;
+  ttl: Int64;
+  target: number;
+  actual: number;
+}
+
+interface Stats extends Record<"time" | "commands" | "errors" | "clients" | "blocked" | "keys" | "memory", number> {
+  latency: { nanos: number; count: number }[];
+}
+
+interface ClusterReport {
+  state: "healthy" | "degraded" | "unavailable";
+  reported_by: string;
+  failure_tolerance: number;
+  problems: string[];
+  nodes: ClusterNode[];
+  groups: RaftGroup[];
+}
+
+interface ClusterNode {
+  id: string;
+  addr: string;
+  up: boolean;
+  drained: boolean;
+  version?: string;
+  uptime_seconds: number | null;
+  role: string;
+  leads: number[];
+  lag: number | null;
+}
+
+interface RaftGroup {
+  id: number;
+  slots: [number, number][];
+  leader: string;
+  term: number;
+  commit: number;
+  voters: number;
+  healthy_voters: number;
+}
+
+type Content = Node | string;
+type Query = Record<string, string>;
+type Failure = { message: string; denied: boolean };
+type View = { element: HTMLElement; stop(): void };
+type Column<T> = { title: string; number?: boolean; cell: (row: T) => Content | Content[] };
+
+interface ListOptions<T> {
+  title: string;
+  subtitle?: string;
+  path: string;
+  query: Query;
+  columns: Column<T>[];
+  /** Shown if there are no rows. */
+  empty: string;
+  /** Called before each page is drawn. */
+  onItems?: (items: T[]) => void;
+}
+
+interface Window {
+  uPlot: typeof import("uplot");
+}
