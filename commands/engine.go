@@ -220,3 +220,10 @@ func (e *Engine) Keys(db int) (keys, expires int) {
 	defer e.mu.RUnlock()
 	return e.store.Keys(db)
 }
+
+// TotalTTL is store.Store.TotalTTL.
+func (e *Engine) TotalTTL(db int, now int64) float64 {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	return e.store.TotalTTL(db, now)
+}

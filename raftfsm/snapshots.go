@@ -39,11 +39,14 @@ func (g *Group) Snapshot() error {
 	if err := g.raft.ReloadConfig(rc); err != nil {
 		return err
 	}
+	g.stats.snapshotting.Add(1)
+	defer g.stats.snapshotting.Add(-1)
 	began := time.Now()
 	err := g.snaps.TakeLocal(func() error { return g.await(g.raft.Snapshot()) })
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return nil
 	}
+	g.stats.snapshotFailed.Store(err != nil)
 	if err != nil {
 		g.node.log.Warn("snapshot failed; the log grows until one succeeds", "group", g.ID, "error", err)
 		g.stats.snapshotFailures.Add(1)

@@ -27,6 +27,9 @@ type Counters struct {
 type groupStats struct {
 	leaderChanges, elections, snapshotFailures atomic.Uint64
 
+	snapshotting   atomic.Int32 // running calls of Snapshot
+	snapshotFailed atomic.Bool  // the last one
+
 	leaderTerm atomic.Uint64 // the last term counted in leaderChanges
 	observer   atomic.Pointer[func(Operation, time.Duration)]
 }

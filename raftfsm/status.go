@@ -31,6 +31,9 @@ type Status struct {
 
 	LastContact time.Time // when a leader last reached this follower; zero if none has
 	Installing  bool      // it is receiving a snapshot
+
+	Snapshotting   bool // it is taking a snapshot
+	SnapshotFailed bool // its last attempt failed
 }
 
 // Server is a node in a group's configuration.
@@ -48,6 +51,7 @@ func (g *Group) Status() Status {
 		Leader: string(id), LeaderAddr: string(addr),
 		Commit: g.raft.CommitIndex(), Applied: g.fsm.applied.value.Load(), LastLog: g.raft.LastIndex(),
 		LogTime: g.fsm.logTime.Load(), LastContact: g.raft.LastContact(), Installing: g.trans.ReceivingSnapshot(),
+		Snapshotting: g.stats.snapshotting.Load() > 0, SnapshotFailed: g.stats.snapshotFailed.Load(),
 	}
 	s.FirstLog, _ = g.logs.FirstIndex()
 	if list, err := g.snaps.List(); err == nil && len(list) > 0 {

@@ -9,6 +9,8 @@ type Touch struct {
 	Expired bool   // it went because its deadline had come
 	Author  string // By; "" for most changes
 	All     bool   // the whole database was emptied or replaced; Key is ""
+
+	ExpiredMembers int32 // hash fields or members whose deadline had come
 }
 
 // Touched are the keys that the entry has changed up to here, in the order of

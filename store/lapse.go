@@ -37,6 +37,7 @@ func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 	if members > 0 && tx.turn.classes != 0 && tx.db.number < Databases {
 		tx.Emit(Lapsed{tx.db.number, key, e.kind(), gone})
 	}
+	counted := members > 0 && tx.db.number < Databases && e.kind() != LockType
 	if gone {
 		tx.turn.touch(tx.db, key, e.kind() == LockType) // a lock lives as long as its leases
 		tx.db.drop(pos, e)
@@ -46,6 +47,9 @@ func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 			e.version = tx.nextVersion()
 		}
 		o.tidy(tx.db, pos)
+	}
+	if counted {
+		tx.turn.touched[len(tx.turn.touched)-1].ExpiredMembers = int32(members)
 	}
 	tx.giveBack(key, back) // may make keys, which moves entries, and this one anew
 	return tx.db.keys.get(pos, key), ended

@@ -42,7 +42,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.SetVersionTemplate(version)
 	root.SetFlagErrorFunc(flagError)
 	addSettingFlags(root)
-	root.AddCommand(serveCommand(), localCommand(), checkCommand(), recoverCommand(), &cobra.Command{
+	root.AddCommand(serveCommand(), localCommand(), statusCommand(), checkCommand(), recoverCommand(), &cobra.Command{
 		Use: "version", Short: "Print the version", DisableFlagParsing: true,
 		RunE: func(*cobra.Command, []string) error {
 			_, err := io.WriteString(stdout, version)

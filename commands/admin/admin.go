@@ -67,6 +67,11 @@ type Config struct {
 	BlockingKeys func() (total, onDeletion int)
 	// CachedBytes, if set and ok, is shown as used_memory: the size that eviction limits.
 	CachedBytes func() (bytes uint64, ok bool)
+	// TotalTTL, if set, returns the sum of the key TTLs in a database, in milliseconds.
+	TotalTTL func(db int, groups commands.GroupSet) float64
+	// SetSampler, if set, receives a function to call about twice a second. Otherwise
+	// rates and the memory peak are sampled only when a client asks for them.
+	SetSampler func(sample func(counters Node))
 }
 
 // Users says who may log in. It may change at any time.
@@ -103,6 +108,9 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		return nil, errors.New("admin: every field of Config must be set")
 	}
 	a := &admin{Config: cfg, begun: readMemory().used}
+	if cfg.SetSampler != nil {
+		cfg.SetSampler(a.sample)
+	}
 	return []commands.Group{
 		{Name: "connection", Specs: slices.Concat(a.connection(), a.client(), a.clientControl())},
 		{Name: "server", Specs: slices.Concat(a.server(), a.command(), a.module(), a.memory(), a.persistence(), a.debug())},

@@ -17,6 +17,14 @@ type page struct {
 // line writes one field.
 func (p *page) line(field string, value any) { fmt.Fprintf(p, "%s:%v\r\n", field, value) }
 
+// either picks the value of a field that has two.
+func either[T any](condition bool, yes, no T) T {
+	if condition {
+		return yes
+	}
+	return no
+}
+
 // section is one part of INFO.
 type section struct {
 	name  string
@@ -79,9 +87,21 @@ func (a *admin) infoCluster(p *page) {
 func (a *admin) infoKeyspace(p *page) {
 	for db := range databases {
 		if keys, expires := a.keysFor(p.client, db); keys > 0 {
-			fmt.Fprintf(p, "db%d:keys=%d,expires=%d,avg_ttl=0\r\n", db, keys, expires)
+			fmt.Fprintf(p, "db%d:keys=%d,expires=%d,avg_ttl=%d\r\n", db, keys, expires, a.averageTTL(p.client, db, expires))
 		}
 	}
+}
+
+func (a *admin) averageTTL(c *commands.Client, db, expires int) int64 {
+	if expires == 0 || a.TotalTTL == nil {
+		return 0
+	}
+	groups := commands.AllGroups
+	if c.Scope() != nil {
+		groups = c.Scope().Groups()
+	}
+	const largest = 1<<63 - 1<<10 // the largest float64 that fits
+	return int64(min(a.TotalTTL(db, groups)/float64(expires), largest))
 }
 
 func (a *admin) infoRaft(p *page) {
@@ -93,38 +113,12 @@ func (a *admin) infoRaft(p *page) {
 			g.ID, g.Role, g.Term, g.Leader, g.LeaderAddr, g.Applied, g.Commit, g.FirstLog, g.LastLog, g.Snapshot, g.LogTime, g.StateHash,
 			strings.Join(g.Voters, "|"), strings.Join(g.NonVoters, "|"))
 	}
-}
-
-func (a *admin) infoReplication(p *page) {
-	st := a.statusFor(p.client)
-	if st.Leads {
-		p.line("role", "master")
-	} else {
-		p.line("role", "slave")
-		link := "up"
-		if st.LeaderAddr == "" {
-			link = "down"
-		}
-		host, port := splitAddr(st.LeaderAddr)
-		p.line("master_host", host)
-		p.line("master_port", port)
-		p.line("master_link_status", link)
-		p.line("master_last_io_seconds_ago", 0)
-		p.line("master_sync_in_progress", 0)
-		p.line("slave_read_repl_offset", st.Offset)
-		p.line("slave_repl_offset", st.Offset)
-		p.line("slave_priority", 100)
-		p.line("slave_read_only", 0) // every node takes writes
-	}
-	replicas := st.Replicas
-	if !st.Leads {
-		replicas = nil
-	}
-	p.line("connected_slaves", len(replicas))
-	for i, r := range replicas {
-		host, port := splitAddr(r.Addr)
-		fmt.Fprintf(p, "slave%d:ip=%s,port=%d,state=online,offset=%d,lag=0\r\n", i, host, port, r.Offset)
-	}
-	p.line("master_failover_state", "no-failover")
-	p.line("master_repl_offset", st.Offset)
+	// Not a raft_group_0 line: programs take each of those lines for a data group.
+	g := st.Registry
+	p.line("raft_registry_role", g.Role)
+	p.line("raft_registry_term", g.Term)
+	p.line("raft_registry_leader", g.Leader)
+	p.line("raft_registry_applied", g.Applied)
+	p.line("raft_registry_commit", g.Commit)
+	p.line("raft_registry_voters", strings.Join(g.Voters, "|"))
 }

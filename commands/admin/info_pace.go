@@ -5,8 +5,19 @@ import (
 	"time"
 )
 
-// pace is how much there was a second of late: between two looks at the counters, as no
-// clock ticks for it.
+// sample takes the counters as an argument because Config.Node walks all subscriptions
+// and tracked keys.
+func (a *admin) sample(counters Node) {
+	a.seeMemory()
+	a.rates(counters)
+}
+
+// rates returns commands and bytes per second.
+func (a *admin) rates(n Node) (commands, in, out float64) {
+	return a.pace.look(traffic{a.Now(), n.Commands, n.BytesIn, n.BytesOut}, n.Started)
+}
+
+// pace derives rates from the last two samples of the counters.
 type pace struct {
 	mu           sync.Mutex // guards what follows
 	before, last traffic

@@ -70,23 +70,34 @@ func readMemory() memory {
 	}
 }
 
+// resident returns the resident set size or, without /proc, what the runtime has mapped.
+func (m memory) resident() uint64 {
+	var size, pages uint64
+	statm, _ := os.ReadFile("/proc/self/statm")
+	if _, err := fmt.Sscan(string(statm), &size, &pages); err != nil {
+		return m.mapped
+	}
+	return pages * uint64(os.Getpagesize())
+}
+
 func (a *admin) infoMemory(p *page) {
 	m, peak := a.seeMemory()
 	p.line("used_memory", m.used)
 	p.line("used_memory_human", human(m.used))
 	p.line("used_memory_live", m.live)
-	p.line("used_memory_rss", m.mapped)
-	p.line("used_memory_rss_human", human(m.mapped))
+	rss := m.resident()
+	p.line("used_memory_rss", rss)
+	p.line("used_memory_rss_human", human(rss))
 	p.line("used_memory_peak", peak)
 	p.line("used_memory_peak_human", human(peak))
 	p.line("used_memory_peak_perc", fmt.Sprintf("%.2f%%", percent(m.used, peak)))
-	p.line("used_memory_lua", 0)
+	p.line("used_memory_lua", 0) // no interpreter outlives a script
 	node := a.Node()
 	limit := node.MaxMemory
 	p.line("maxmemory", limit)
 	p.line("maxmemory_human", human(limit))
 	p.line("maxmemory_policy", cmp.Or(node.MaxMemoryPolicy, "noeviction"))
-	p.line("mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(m.mapped)/float64(max(m.used, 1))))
+	p.line("mem_fragmentation_ratio", fmt.Sprintf("%.2f", ratio(rss, m.used)))
 	p.line("mem_allocator", "go")
 }
 
@@ -104,41 +115,36 @@ func human(n uint64) string {
 
 func (a *admin) infoPersistence(p *page) {
 	n := a.Node()
-	loading := 0
-	if !n.Ready {
-		loading = 1
-	}
 	running, failed, _ := a.saves.state()
-	saving, status := 0, "ok"
-	if running {
-		saving = 1
-	}
-	if failed {
-		status = "err"
-	}
-	p.line("loading", loading)
-	p.line("rdb_changes_since_last_save", 0) // every answered write is on disk
-	p.line("rdb_bgsave_in_progress", saving)
+	status := either(failed || n.SnapshotFailed, "err", "ok")
+	p.line("loading", either(n.Ready, 0, 1))
+	p.line("rdb_changes_since_last_save", n.UnsavedEntries)
+	p.line("rdb_bgsave_in_progress", either(running || n.Snapshotting, 1, 0))
 	p.line("rdb_last_save_time", a.savedAt().Unix())
 	p.line("rdb_last_bgsave_status", status)
-	p.line("aof_enabled", 1) // the log is what Redis calls appendfsync always
-	p.line("aof_rewrite_in_progress", 0)
+	p.line("aof_enabled", 1)                                                   // the log is what Redis calls appendfsync always
+	p.line("aof_rewrite_in_progress", either(running || n.Snapshotting, 1, 0)) // a snapshot also compacts the log
 	p.line("aof_rewrite_scheduled", 0)
-	p.line("aof_last_bgrewrite_status", "ok")
-	p.line("aof_last_write_status", "ok")
+	p.line("aof_last_bgrewrite_status", status)
+	p.line("aof_last_write_status", "ok") // a failed log write stops the node
+	p.line("backup_last_success_time", max(n.Backups.LastSuccess.Unix(), 0))
+	p.line("backup_last_status", either(n.Backups.LastFailed, "err", "ok"))
+	p.line("backups_completed", n.Backups.Completed)
+	p.line("backups_failed", n.Backups.Failed)
 }
 
 func (a *admin) infoStats(p *page) {
 	n := a.Node()
 	p.line("total_connections_received", n.Connections)
 	p.line("total_commands_processed", n.Commands)
-	perSecond, in, out := a.pace.look(traffic{a.Now(), n.Commands, n.BytesIn, n.BytesOut}, n.Started)
+	perSecond, in, out := a.rates(n)
 	p.line("instantaneous_ops_per_sec", int64(perSecond))
 	p.line("total_net_input_bytes", n.BytesIn)
 	p.line("total_net_output_bytes", n.BytesOut)
 	p.line("instantaneous_input_kbps", fmt.Sprintf("%.2f", in/(1<<10)))
 	p.line("instantaneous_output_kbps", fmt.Sprintf("%.2f", out/(1<<10)))
 	p.line("rejected_connections", n.Rejected)
+	p.line("expired_subkeys", n.ExpiredMembers)
 	p.line("expired_keys", n.Expired)
 	p.line("evicted_keys", n.Evicted)
 	p.line("keyspace_hits", n.Hits)

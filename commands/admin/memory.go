@@ -84,10 +84,11 @@ func (a *admin) memoryStats(*commands.Client, []string) resp.Reply {
 	add("allocator-fragmentation.bytes", resp.Int(int64(m.mapped)-int64(m.used)))
 	add("allocator-rss.ratio", resp.Double(1))
 	count("allocator-rss.bytes", 0)
-	add("rss-overhead.ratio", resp.Double(1))
-	count("rss-overhead.bytes", 0)
-	add("fragmentation", resp.Double(ratio(m.mapped, m.used)))
-	add("fragmentation.bytes", resp.Int(int64(m.mapped)-int64(m.used)))
+	rss := m.resident()
+	add("rss-overhead.ratio", resp.Double(ratio(rss, m.mapped)))
+	add("rss-overhead.bytes", resp.Int(int64(rss)-int64(m.mapped)))
+	add("fragmentation", resp.Double(ratio(rss, m.used)))
+	add("fragmentation.bytes", resp.Int(int64(rss)-int64(m.used)))
 	return resp.Map(fields...)
 }
 

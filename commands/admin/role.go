@@ -50,6 +50,8 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 		link := "connected"
 		if st.LeaderAddr == "" {
 			link = "connect"
+		} else if st.LeaderLink.Syncing {
+			link = "sync"
 		}
 		host, port := splitAddr(st.LeaderAddr)
 		return resp.Array(resp.Bulk("slave"), resp.Bulk(host), resp.Int(int64(port)), resp.Bulk(link), resp.Int(offset))

@@ -30,6 +30,21 @@ type Status struct {
 	Offset uint64
 	// Groups are all groups that this node takes part in.
 	Groups []GroupStatus
+	// Registry is the group that lists the nodes and holds no keys.
+	Registry GroupStatus
+
+	// Links holds a leader's link to each of Replicas, by address.
+	Links map[string]Link
+	// LeaderLink is a follower's link to its current or last leader.
+	LeaderLink Link
+	// Ineligible says that this node is drained or has no vote, and so will not lead.
+	Ineligible bool
+}
+
+// Link is the state of replication between a leader and a follower.
+type Link struct {
+	Idle    time.Duration // since the other side was last heard from
+	Syncing bool          // a snapshot is being transferred
 }
 
 // Replica is another node of the first group of keys.
@@ -87,6 +102,19 @@ type Node struct {
 	Denied   Denied
 
 	LastSnapshot time.Time // of any group; zero if there was none
+
+	Snapshotting   bool   // in any group, whether requested or automatic
+	SnapshotFailed bool   // the last one of any group
+	UnsavedEntries uint64 // log entries of data groups since their last snapshots
+	ExpiredMembers uint64 // hash fields and members of sets and sorted sets
+	Backups        Backups
+}
+
+// Backups describes the backups that this node has written.
+type Backups struct {
+	LastSuccess       time.Time // zero if there was none
+	LastFailed        bool
+	Completed, Failed uint64
 }
 
 // Denied counts what was not permitted, by what was missing.

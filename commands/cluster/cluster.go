@@ -34,6 +34,11 @@ type Config struct {
 	PerMaster bool
 	// OnDiscovery, which may be nil, is called for CLUSTER SLOTS and CLUSTER SHARDS.
 	OnDiscovery func(tls bool)
+	// NodeOffset is Offset for any node, as far as it is known here. If nil, Offset is used.
+	NodeOffset func(id string) uint64
+	// Status returns the JSON reply of CLUSTER STATUS, which exists only if this is set.
+	// It may wait for other nodes.
+	Status func() ([]byte, error)
 }
 
 // ErrUnknownNode is Config.Forget's answer to an id that no node has.
@@ -48,6 +53,9 @@ func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.Topology == nil || cfg.Offset == nil || cfg.ScanSlot == nil || cfg.Forget == nil || cfg.Started.IsZero() || cfg.Now == nil {
 		return nil, errors.New("cluster: every field of Config must be set")
 	}
+	if cfg.NodeOffset == nil {
+		cfg.NodeOffset = func(string) uint64 { return cfg.Offset() }
+	}
 	c := &cluster{cfg}
 	return []commands.Group{{Name: "cluster", Specs: append(c.offered(), refused()...)}}, nil
 }
@@ -60,7 +68,7 @@ const (
 )
 
 func (c *cluster) offered() []commands.Spec {
-	return []commands.Spec{
+	specs := []commands.Spec{
 		{Name: "asking", Arity: 1, Flags: commands.Fast, Since: "3.0.0", Summary: "Accepted, and without effect: no slot is ever on its way from one node to another.", Conn: asking},
 		{Name: "cluster", Arity: -2, Since: "3.0.0", Summary: "Concerns the nodes and their slots, as Redis Cluster sees them."},
 		{Name: "cluster|count-failure-reports", Arity: 3, Flags: hidden | commands.NonDeterministic, Since: "3.0.0", Syntax: "node-id", Summary: "Counts the other nodes that report a node as failed: always 0, since nodes do not vote on that.", Conn: c.failureReports},
@@ -79,6 +87,18 @@ func (c *cluster) offered() []commands.Spec {
 		{Name: "cluster|slaves", Arity: 3, Flags: hidden | commands.NonDeterministic, Since: "3.0.0", Syntax: "node-id", Summary: "The old name of CLUSTER REPLICAS.", Conn: c.replicas},
 		{Name: "cluster|slots", Arity: 2, Flags: varying | commands.Loading, Since: "3.0.0", Summary: "Lists all slots with the nodes that serve them.", Conn: c.slots},
 	}
+	if c.Status != nil {
+		specs = append(specs, commands.Spec{Name: "cluster|status", Arity: 2, Flags: varying | commands.Dangerous | commands.NoScript | commands.SinceV2, Since: "coordd", Summary: "Reports the health of all nodes and Raft groups as JSON.", Conn: c.status})
+	}
+	return specs
+}
+
+func (c *cluster) status(*commands.Client, []string) resp.Reply {
+	report, err := c.Status()
+	if err != nil {
+		return resp.Error("ERR " + err.Error())
+	}
+	return resp.Verbatim(string(report))
 }
 
 func asking(*commands.Client, []string) resp.Reply { return resp.OK }

@@ -104,6 +104,6 @@ func (c *cluster) member(r roles, n ring.Node) resp.Reply {
 	}
 	return resp.Map(append(fields,
 		resp.Bulk("role"), resp.Bulk(role),
-		resp.Bulk("replication-offset"), resp.Int(int64(c.Offset())),
+		resp.Bulk("replication-offset"), resp.Int(int64(c.NodeOffset(n.ID))),
 		resp.Bulk("health"), resp.Bulk(health))...)
 }

@@ -50,8 +50,9 @@ func (i *instance) number(field string, n int64) { i.add(field, strconv.FormatIn
 // common. flags stand behind those that tell whether it is down.
 func describe(name string, n ring.Node, flags string) *instance {
 	host, port := n.Client()
-	silent := n.Silent.Milliseconds()
+	silent, unanswered := n.Silent.Milliseconds(), int64(0)
 	if n.Down() {
+		unanswered = silent
 		flags = "s_down," + flags + ",disconnected"
 	}
 	i := &instance{}
@@ -62,7 +63,7 @@ func describe(name string, n ring.Node, flags string) *instance {
 	i.add("flags", flags)
 	i.number("link-pending-commands", 0)
 	i.number("link-refcount", 1)
-	i.number("last-ping-sent", 0)
+	i.number("last-ping-sent", unanswered)
 	i.number("last-ok-ping-reply", silent)
 	i.number("last-ping-reply", silent)
 	if n.Down() {
@@ -101,20 +102,23 @@ func (s *sentinel) masters(client *commands.Client, _ []string) resp.Reply {
 
 func (s *sentinel) replicas(v view) resp.Reply {
 	masterHost, masterPort := v.master.Client()
-	link := "ok"
-	if !v.known {
-		link = "err"
-	}
 	list := []resp.Reply{}
 	for _, n := range v.others(v.master.ID) {
 		i := describe(n.ClientAddr, n, "slave")
 		i.role(n, "slave")
-		i.number("master-link-down-time", 0)
+		link, downFor, priority := "ok", int64(0), int64(100)
+		if !v.known || n.Down() {
+			link, downFor = "err", n.Silent.Milliseconds()
+		}
+		if !v.Group(1).IsVoter(n.ID) || s.Drained != nil && s.Drained(n.ID) {
+			priority = 0
+		}
+		i.number("master-link-down-time", downFor)
 		i.add("master-link-status", link)
 		i.add("master-host", masterHost)
 		i.number("master-port", int64(masterPort))
-		i.number("slave-priority", 100)
-		i.number("slave-repl-offset", int64(s.Offset()))
+		i.number("slave-priority", priority)
+		i.number("slave-repl-offset", int64(s.NodeOffset(n.ID)))
 		i.number("replica-announced", 1)
 		list = append(list, resp.Map(*i...))
 	}

@@ -21,6 +21,10 @@ type Config struct {
 	// Offset is the index of the last entry of the first group that was applied
 	// here. It must not wait.
 	Offset func() uint64
+	// NodeOffset is Offset for any node, as far as it is known here. If nil, Offset is used.
+	NodeOffset func(id string) uint64
+	// Drained, if set, reports whether a node is kept from leading.
+	Drained func(id string) bool
 	// Info is this node's INFO for a client.
 	Info func(*commands.Client) string
 	// Failover hands the leadership of the first group to another node and returns
@@ -38,6 +42,9 @@ type sentinel struct{ Config }
 func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.MasterName == "" || cfg.Topology == nil || cfg.Offset == nil || cfg.Info == nil || cfg.Failover == nil || cfg.FailoverTimeout == 0 {
 		return nil, errors.New("sentinel: every field of Config must be set")
+	}
+	if cfg.NodeOffset == nil {
+		cfg.NodeOffset = func(string) uint64 { return cfg.Offset() }
 	}
 	s := &sentinel{cfg}
 	return []commands.Group{{Name: "sentinel", Specs: append(s.offered(), refused()...)}}, nil

@@ -117,7 +117,9 @@ func uvarintSize(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
 
 // enabled refuses a command that some node of the cluster could not apply.
 func enabled(s *Session, spec *commands.Spec, _ []string) string {
-	if spec.FeatureVersion() == 1 || spec.Flags&commands.Exports != 0 || s.cfg.RequireFeatureVersion == nil {
+	// coordd's own operator commands never reach the log, and are needed during an upgrade.
+	operator := spec.Since == "coordd" && spec.Conn != nil && spec.Flags&commands.NoScript != 0
+	if spec.FeatureVersion() == 1 || spec.Flags&commands.Exports != 0 || operator || s.cfg.RequireFeatureVersion == nil {
 		return ""
 	}
 	if err := s.cfg.RequireFeatureVersion(spec.FeatureVersion()); err != nil {

@@ -327,7 +327,7 @@ func (s *Session) endTransaction() {
 // showTransaction lets CLIENT LIST see how far the transaction is.
 func (s *Session) showTransaction() {
 	s.client.Change(func(state *commands.ClientState) {
-		state.InMulti, state.Queued = s.tx.open, len(s.tx.queue)
+		state.InMulti, state.Queued, state.QueuedBytes = s.tx.open, len(s.tx.queue), s.tx.bytes
 	})
 	s.state = s.client.State()
 }

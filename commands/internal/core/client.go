@@ -26,6 +26,7 @@ type Client struct {
 	created   time.Time
 	origin    string
 	buffers   func() (query, output int)
+	fd        func() int
 	push      func(p []byte)
 	kill      func()
 	stream    io.Writer
@@ -55,6 +56,8 @@ type ClientConfig struct {
 	// Buffers reports how many bytes wait in the connection's buffers. It is called by
 	// other connections; nil means nothing is known.
 	Buffers func() (query, output int)
+	// FD returns the file descriptor of the socket; nil means that there is none.
+	FD func() int
 	// Push sends bytes that the client has not asked for, and does not wait. Kill
 	// ends the connection at once. Both are called from any goroutine; nil does
 	// nothing.
@@ -87,6 +90,7 @@ type ClientState struct {
 	ReadOnly      bool       // READONLY: reads may be stale where no leader returns
 	InMulti       bool       // between MULTI and EXEC
 	Queued        int        // commands that wait for EXEC
+	QueuedBytes   int        // their size
 	Blocked       bool       // a command of it waits (BLPOP ...)
 	Closing       bool       // the connection ends after the reply in progress
 	Quiet         Quiet      // CLIENT REPLY
@@ -136,7 +140,7 @@ const (
 func NewClient(c ClientConfig) *Client {
 	client := &Client{
 		id: c.ID, addr: c.Addr, localAddr: c.LocalAddr, tls: c.TLS, created: c.Created, origin: c.Origin,
-		buffers: c.Buffers, push: c.Push, kill: c.Kill, stream: c.Stream, scope: c.Scope,
+		buffers: c.Buffers, fd: c.FD, push: c.Push, kill: c.Kill, stream: c.Stream, scope: c.Scope,
 		state: ClientState{User: DefaultUser, Authenticated: c.Authenticated, Proto: resp.RESP2},
 	}
 	client.seen.Store(c.Created.UnixMilli())
@@ -256,12 +260,22 @@ func (c *Client) Line(now time.Time) string {
 	if s.Tracking.On {
 		redirect = s.Tracking.Redirect
 	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d"+
-		" qbuf=%d qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=%d oll=0 omem=0 tot-mem=%d"+
-		" events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
-		c.id, c.addr, c.localAddr, s.Name, int(now.Sub(c.created).Seconds()), (now.UnixMilli()-c.seen.Load())/1000,
-		s.flags(), s.DB, s.Channels, s.Patterns, s.Shards, multi, query, output, query+output, cmd, s.User, redirect,
-		s.Proto, s.LibName, s.LibVer)
+	// As in Redis, omem is the output beyond the first block: what output limits count.
+	const replyBlock = 16 << 10
+	fd, events, backlog := -1, "r", max(output-replyBlock, 0)
+	if c.fd != nil {
+		fd = c.fd()
+	}
+	if backlog > 0 {
+		events = "rw"
+	}
+	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d"+
+		" qbuf=%d qbuf-free=0 argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=%d oll=%d omem=%d tot-mem=%d"+
+		" events=%s cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
+		c.id, c.addr, c.localAddr, fd, s.Name, int(now.Sub(c.created).Seconds()), (now.UnixMilli()-c.seen.Load())/1000,
+		s.flags(), s.DB, s.Channels, s.Patterns, s.Shards, multi, query, s.QueuedBytes,
+		output-backlog, (backlog+replyBlock-1)/replyBlock, backlog, query+output+s.QueuedBytes,
+		events, cmd, s.User, redirect, s.Proto, s.LibName, s.LibVer)
 }
 
 // flags are the letters of CLIENT LIST, in Redis's order.

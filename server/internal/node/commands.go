@@ -34,6 +34,8 @@ func (n *Node) commandTable() (*commands.Table, error) {
 		RemoteClients: n.remoteClients,
 		BlockingKeys:  n.blocker.BlockingKeys,
 		CachedBytes:   n.cachedBytes,
+		TotalTTL:      n.totalTTL,
+		SetSampler:    func(sample func(admin.Node)) { n.info.sample = sample },
 		SharedProcess: n.opts.GC == nil,
 		WallTime:      func() time.Time { return n.raft.Group(1).WallTime() },
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },

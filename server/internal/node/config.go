@@ -149,6 +149,7 @@ func (n *Node) counters() (stats admin.Node) {
 	stats.Commands, stats.Errors = done.Commands, done.Errors
 	cache := n.evictor.Stats()
 	stats.Hits, stats.Misses, stats.Evicted, stats.Expired = cache.Hits, cache.Misses, cache.Evicted, n.expired.Load()
+	stats.ExpiredMembers = n.info.expiredMembers.Load()
 	stats.Denied = admin.Denied(n.users.Stats())
 	return stats
 }
@@ -167,6 +168,7 @@ func (n *Node) countersSinceReset() admin.Node {
 		stats.Misses -= was.Misses
 		stats.Evicted -= was.Evicted
 		stats.Expired -= was.Expired
+		stats.ExpiredMembers -= was.ExpiredMembers
 		stats.Denied.Auth -= was.Denied.Auth
 		stats.Denied.Command -= was.Denied.Command
 		stats.Denied.Key -= was.Denied.Key

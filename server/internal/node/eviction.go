@@ -63,6 +63,9 @@ func (n *Node) noteApplied(_ int, e *commands.Effects) {
 		if e.Touched[i].Expired && e.Now >= n.started.UnixMilli() {
 			n.expired.Add(1)
 		}
+		if members := e.Touched[i].ExpiredMembers; members > 0 && e.Now >= n.started.UnixMilli() {
+			n.info.expiredMembers.Add(uint64(members))
+		}
 	}
 	select {
 	case n.applied <- struct{}{}:

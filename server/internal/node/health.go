@@ -46,7 +46,7 @@ func (n *Node) Health(ctx context.Context) health.Report {
 		defer mu.Unlock()
 		views[m.ID] = h.Groups
 		r.Nodes = append(r.Nodes, health.Node{
-			ID: m.ID, Addr: cmp.Or(h.Addr, m.ClientAddr), PeerAddr: m.PeerAddr, Up: failure == "", Error: failure,
+			ID: m.ID, Addr: cmp.Or(h.Addr, m.ClientAddr), PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: n.raft.IsDrained(m.ID),
 			Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds,
 		})
 	}
@@ -84,8 +84,10 @@ func (n *Node) groupSlots() []health.Group {
 	return groups
 }
 
+func (n *Node) healthJSON() ([]byte, error) { return json.Marshal(n.Health(n.running)) }
+
 func (n *Node) serveHealth(string, []byte) ([]byte, error) {
-	return json.Marshal(n.ownHealth(n.http.serving.Load()))
+	return json.Marshal(n.ownHealth(n.info.started.Load()))
 }
 
 func (n *Node) ownHealth(started bool) nodeHealth {

@@ -88,6 +88,7 @@ func (n *Node) serve() (err error) {
 	n.wire = resp.NewServer(ln, n.wireLimits(), n.handler)
 	n.wire.Log = n.log
 	n.watchSettings()
+	n.startReporting()
 	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.publishSentinelEvents, n.memory.Run, n.scheduleBackups, n.watchRemoval} {
 		n.tasks.Go(func() { task(n.running) })
 	}

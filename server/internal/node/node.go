@@ -58,6 +58,7 @@ type Node struct {
 	applied chan struct{} // wakes the evictor
 	expired atomic.Uint64 // keys
 
+	info     infoState
 	topology topology
 	ports    portDirectory
 

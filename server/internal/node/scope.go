@@ -100,12 +100,8 @@ func (v scopedView) Status(tls bool) admin.Status {
 		return slices.ContainsFunc(t.Groups[1:], func(g ring.GroupInfo) bool { return g.LeaderID == id })
 	}
 	first, _ := t.Node(t.Group(firstGroup).LeaderID)
-	status.Leads, status.LeaderAddr, status.Replicas = isMaster(t.Self), first.ClientAddr, nil
-	for _, node := range t.Nodes {
-		if first.ID == t.Self && !isMaster(node.ID) && !node.Down() {
-			status.Replicas = append(status.Replicas, admin.Replica{Addr: node.ClientAddr, Offset: status.Offset})
-		}
-	}
+	status.Leads, status.LeaderAddr = isMaster(t.Self), first.ClientAddr
+	v.setReplicas(&status, slices.DeleteFunc(slices.Clone(t.Nodes), func(n ring.Node) bool { return isMaster(n.ID) }))
 	return status
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands/admin"
 	"coordd/raftfsm"
+	"coordd/ring"
 )
 
 // clusterView adapts the Raft status for INFO and ROLE.
@@ -19,11 +20,11 @@ func (v clusterView) Status(tls bool) admin.Status {
 	if v.raft == nil {
 		return admin.Status{}
 	}
-	addrs, answers := map[string]string{}, map[string]bool{}
-	for _, member := range v.currentTopology().For(tls).Nodes {
-		addrs[member.ID], answers[member.ID] = member.ClientAddr, !member.Down()
+	nodes, addrs := v.currentTopology().For(tls).Nodes, map[string]string{}
+	for _, member := range nodes {
+		addrs[member.ID] = member.ClientAddr
 	}
-	out := admin.Status{NodeID: v.raft.ID()}
+	out := admin.Status{NodeID: v.raft.ID(), Registry: groupRow(v.raft.Group(raftfsm.MetaGroup).Status(), addrs)}
 	for id := 1; id <= v.raft.Groups(); id++ {
 		out.Groups = append(out.Groups, groupRow(v.raft.Group(uint32(id)).Status(), addrs))
 	}
@@ -35,11 +36,30 @@ func (v clusterView) Status(tls bool) admin.Status {
 		if s.Voter {
 			out.Voters++
 		}
-		if s.ID != first.Leader && answers[s.ID] {
-			out.Replicas = append(out.Replicas, admin.Replica{Addr: addrs[s.ID], Offset: first.Commit})
-		}
 	}
+	out.Ineligible = first.Role == "nonvoter" || v.raft.IsDrained(out.NodeID)
+	out.LeaderLink = admin.Link{Idle: min(time.Since(first.LastContact), time.Since(v.started)), Syncing: first.Installing}
+	v.setReplicas(&out, nodes)
 	return out
+}
+
+// setReplicas lists those of nodes that are up and follow this node in the first group.
+func (n *Node) setReplicas(status *admin.Status, nodes []ring.Node) {
+	status.Replicas, status.Links = nil, map[string]admin.Link{}
+	for _, f := range n.raft.Group(firstGroup).Followers() {
+		node, listed := ring.Topology{Nodes: nodes}.Node(f.ID)
+		if !listed || node.Down() {
+			continue
+		}
+		link := admin.Link{Idle: node.Silent, Syncing: f.Installing}
+		if !f.LastReply.IsZero() {
+			link.Idle = time.Since(f.LastReply)
+		}
+		// A follower stores entries before the leader applies them, but tools subtract
+		// its offset from the leader's.
+		status.Replicas = append(status.Replicas, admin.Replica{Addr: node.ClientAddr, Offset: min(f.Match, status.Offset)})
+		status.Links[node.ClientAddr] = link
+	}
 }
 
 func groupRow(s raftfsm.Status, addrs map[string]string) admin.GroupStatus {
@@ -69,10 +89,16 @@ func (n *Node) nodeInfo() admin.Node {
 	info.MaxMemoryPolicy = n.live.Get(policySetting)
 	info.MaxMemory = uint64(n.live.Int("maxmemory"))
 	for id := 1; id <= n.raft.Groups(); id++ {
-		if ms := n.raft.Group(uint32(id)).Status().Snapped; ms > info.LastSnapshot.UnixMilli() {
-			info.LastSnapshot = time.UnixMilli(ms)
+		s := n.raft.Group(uint32(id)).Status()
+		if s.Snapped > info.LastSnapshot.UnixMilli() {
+			info.LastSnapshot = time.UnixMilli(s.Snapped)
 		}
+		info.UnsavedEntries += s.Applied - min(s.Snapshot, s.Applied)
+		info.Snapshotting = info.Snapshotting || s.Snapshotting
+		info.SnapshotFailed = info.SnapshotFailed || s.SnapshotFailed
 	}
+	backups := n.BackupStats()
+	info.Backups = admin.Backups{LastSuccess: backups.LastSuccess, LastFailed: backups.LastFailed, Completed: backups.Completed, Failed: backups.Failed}
 	heard, tracked := n.hub.Stats(), n.tracker.Stats()
 	info.Audience = admin.Audience{
 		Channels: heard.Channels, Patterns: heard.Patterns, ShardChannels: heard.Shards,

@@ -138,7 +138,7 @@ func (n *Node) publishSentinelEvents(ctx context.Context) {
 func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	offset := func() uint64 { return n.raft.Group(1).Status().Applied }
 	forCluster, err := cluster.Groups(cluster.Config{
-		Topology: n.clusterTopology, Offset: offset,
+		Topology: n.clusterTopology, Offset: offset, NodeOffset: n.nodeOffset, Status: n.healthJSON,
 		ScanSlot: n.scanSlot, Forget: n.forget,
 		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort,
 		PerMaster: n.ownClusterPorts() != clusterPorts{} || n.settings.Redirect == "yes",
@@ -149,6 +149,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	forSentinel, err := sentinel.Groups(sentinel.Config{
 		MasterName: n.settings.MasterName,
 		Topology:   n.currentTopology, Offset: offset, Info: n.infoPage,
+		NodeOffset: n.nodeOffset, Drained: func(id string) bool { return n.raft.IsDrained(id) },
 		Failover: n.failover, FailoverTimeout: n.settings.RequestTimeout,
 	})
 	return append(forCluster, forSentinel...), err

@@ -124,10 +124,7 @@ func redirected(commands [][]string, replies []resp.Reply, db string) []*redirec
 func movedTo(replies []resp.Reply) string {
 	for _, r := range replies {
 		if r.IsError() && strings.HasPrefix(r.Str, "MOVED ") {
-			addr := r.Str[strings.LastIndexByte(r.Str, ' ')+1:]
-			if colon := strings.LastIndexByte(addr, ':'); colon > 0 { // IPv6 may come without brackets
-				return net.JoinHostPort(strings.Trim(addr[:colon], "[]"), addr[colon+1:])
-			}
+			return r.Str[strings.LastIndexByte(r.Str, ' ')+1:]
 		}
 	}
 	return ""
@@ -157,6 +154,9 @@ func (c *Conn) resend(b *redirect, commands [][]string, replies []resp.Reply) er
 
 // Node returns a connection to another node with the same credentials. It belongs to c.
 func (c *Conn) Node(addr string) (*Conn, error) {
+	if colon := strings.LastIndexByte(addr, ':'); colon > 0 { // Cluster replies omit IPv6 brackets
+		addr = net.JoinHostPort(strings.Trim(addr[:colon], "[]"), addr[colon+1:])
+	}
 	if c.others[addr] == nil {
 		e := c.endpoint
 		e.addr = addr

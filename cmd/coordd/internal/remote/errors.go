@@ -15,6 +15,9 @@ import (
 	"coordd/resp"
 )
 
+// ErrUnknownCommand matches the ReplyError of a server that lacks a command.
+var ErrUnknownCommand = errors.New("unknown command")
+
 // ReplyError is an error reply from a server.
 type ReplyError struct {
 	Addr  string
@@ -28,6 +31,11 @@ func (e *ReplyError) Error() string {
 		return e.Addr + ": " + Printable(e.Reply)
 	}
 	return fmt.Sprintf("%s: %s (%s)", e.Addr, e.cause, Printable(strings.TrimSpace(e.Reply)))
+}
+
+// Is supports ErrUnknownCommand.
+func (e *ReplyError) Is(target error) bool {
+	return target == ErrUnknownCommand && isUnknownCommand(resp.Error(e.Reply))
 }
 
 // Code returns the code of a ReplyError, such as NOPERM, and "" for other errors.

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/health"
+)
+
+const statusHelp = `Show the nodes and Raft groups of a running cluster, and how many more node failures it
+tolerates. Any node can answer, even without a quorum. Lag is counted in log entries.
+
+The exit status is 0 while every group has a leader and a quorum, and 1 otherwise.
+An ACL user needs the permission +cluster|status.`
+
+const (
+	statusTimeout = 5 * time.Second
+	electionWait  = 3 * time.Second // how long a group with a quorum gets to elect a leader
+)
+
+func statusCommand() *cobra.Command {
+	opts := remote.Options{Timeout: statusTimeout}
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show the health of a running cluster", Long: statusHelp, Args: noArguments,
+		Example: "  coordd status --addr db1:6379,db2:6379\n  coordd status --json | jq .failure_tolerance",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runStatus(cmd.Context(), &opts, cmd.OutOrStdout()) },
+	}
+	opts.AddFlags(cmd.Flags())
+	return cmd
+}
+
+func runStatus(ctx context.Context, opts *remote.Options, stdout io.Writer) error {
+	conn, err := opts.Dial(ctx)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return fmt.Errorf("%w (the node is not running, or is still waiting to form or join a cluster)", err)
+	}
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	report, err := fetchStatus(conn)
+	if errors.Is(err, remote.ErrUnknownCommand) {
+		if newer := upgradedNode(conn); newer != nil {
+			conn = newer
+			report, err = fetchStatus(conn)
+		}
+	}
+	for start := time.Now(); err == nil && slices.ContainsFunc(report.Groups, electing) && time.Since(start) < electionWait; {
+		time.Sleep(100 * time.Millisecond)
+		report, err = fetchStatus(conn)
+	}
+	if err != nil {
+		return err
+	}
+	if opts.JSON {
+		err = remote.WriteJSON(stdout, report)
+	} else {
+		err = printStatus(stdout, report)
+	}
+	if err == nil && report.State == health.Unavailable {
+		return fmt.Errorf("the cluster is unavailable: %s", remote.Printable(strings.Join(report.Problems, "; ")))
+	}
+	return err
+}
+
+func electing(g health.Group) bool { return !g.Available && g.HealthyVoters >= g.Quorum }
+
+func fetchStatus(conn *remote.Conn) (report health.Report, err error) {
+	reply, err := conn.Call("CLUSTER", "STATUS")
+	if err != nil {
+		return report, err
+	}
+	if err := json.Unmarshal([]byte(reply.Str), &report); err != nil {
+		return report, fmt.Errorf("%s sent an invalid status report: %w", conn.Addr, err)
+	}
+	return report, nil
+}
+
+// upgradedNode returns a member that runs another version than conn's node, or nil.
+func upgradedNode(conn *remote.Conn) *remote.Conn {
+	reply, err := conn.Call("CLUSTER", "NODES")
+	if err != nil {
+		return nil
+	}
+	for line := range strings.Lines(reply.Str) {
+		fields := strings.Fields(line) // ID HOST:PORT@PEER-PORT FLAGS ...
+		if len(fields) < 3 || strings.Contains(fields[2], "fail") {
+			continue
+		}
+		addr, _, _ := strings.Cut(fields[1], "@")
+		if other, err := conn.Node(addr); err == nil && other.Info["coordd_version"] != conn.Info["coordd_version"] {
+			return other
+		}
+	}
+	return nil
+}
+
+func printStatus(stdout io.Writer, r health.Report) error {
+	w := tabwriter.NewWriter(stdout, 0, 0, 2, ' ', 0)
+	row := func(cells ...any) {
+		texts := make([]string, len(cells))
+		for i, cell := range cells {
+			texts[i] = cmp.Or(remote.Printable(fmt.Sprint(cell)), "-")
+		}
+		fmt.Fprintln(w, strings.Join(texts, "\t"))
+	}
+	row("Cluster:", r.ClusterID)
+	row("State:", r.State+toleranceText(r))
+	row("Feature version:", r.FeatureVersion)
+	for _, problem := range r.Problems {
+		row("Problem:", problem)
+	}
+	row()
+	row("NODE", "ADDRESS", "STATE", "ROLE", "LEADS", "LAG", "VERSION", "UPTIME")
+	for _, n := range r.Nodes {
+		state, role, lag, uptime := "down", "", "", ""
+		if n.Up {
+			state, role = "up", n.Role
+		}
+		if n.Drained {
+			state += ",drained"
+		}
+		if n.Lag != nil {
+			lag = strconv.FormatUint(*n.Lag, 10)
+		}
+		if n.UptimeSeconds != nil {
+			uptime = (time.Duration(*n.UptimeSeconds) * time.Second).String()
+		}
+		row(n.ID, n.Addr, state, role, health.FormatIDs(n.Leads), lag, n.Version, uptime)
+	}
+	row()
+	row("GROUP", "SLOTS", "LEADER", "TERM", "COMMIT", "VOTERS", "TOLERATES")
+	for _, g := range r.Groups {
+		slots, leader := strconv.Itoa(g.SlotCount()), ""
+		if g.ID == 0 {
+			slots = "(registry)"
+		}
+		if n := r.Node(g.Leader); n != nil {
+			leader = n.Name()
+		}
+		row(g.ID, slots, leader, g.Term, g.Commit, fmt.Sprintf("%d/%d", g.HealthyVoters, g.Voters), g.FailureTolerance)
+	}
+	return w.Flush()
+}
+
+func toleranceText(r health.Report) string {
+	switch {
+	case r.State == health.Unavailable:
+		return ""
+	case r.FailureTolerance == 1:
+		return ", tolerates 1 more failure"
+	}
+	return fmt.Sprintf(", tolerates %d more failures", r.FailureTolerance)
+}

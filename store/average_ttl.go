@@ -1,0 +1,23 @@
+package store
+
+// ttlSamples bounds the work of TotalTTL, which is exact up to this many deadlines.
+const ttlSamples = 128
+
+// TotalTTL estimates the sum of a database's key TTLs at log time now, in milliseconds,
+// from evenly spaced deadlines.
+func (s *Store) TotalTTL(db int, now int64) (total float64) {
+	for _, c := range []Clock{LogClock, WallClock} {
+		index := &s.dbs[db].due[c]
+		if index.n == 0 {
+			continue
+		}
+		size := index.tree.Len()
+		samples, sum := min(size, ttlSamples), 0.0
+		for i := range samples {
+			d, _ := index.tree.GetAt((2*i + 1) * size / (2 * samples))
+			sum += float64(max(s.head.convert(Expiry{c, d.ms}, LogClock)-now, 0))
+		}
+		total += sum / float64(samples) * float64(index.n)
+	}
+	return total
+}
