@@ -1,0 +1,131 @@
+# Alerts for coordd. Each cluster needs its own job label, which can have any value.
+groups:
+  - name: coordd
+    rules:
+      - alert: CoorddNodeDown
+        expr: (up and on (job, instance) last_over_time(coordd_build_info[1d])) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped."
+          description: Check the process and its log.
+
+      - alert: CoorddNodeNotServing
+        expr: coordd_serving == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not finished starting."
+          description: Its log says what it is waiting for.
+
+      - alert: CoorddNoLeader
+        expr: max by (job, group) (coordd_raft_has_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has no leader."
+          description: Bring back a majority of the nodes.
+
+      - alert: CoorddFollowerUnreachable
+        expr: min by (job, peer_addr) (coordd_raft_follower_up) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer_addr }} does not answer its leader."
+          description: coordd status shows how many more failures the cluster tolerates.
+
+      - alert: CoorddFollowerLagging
+        expr: max by (job, peer_addr) (coordd_raft_follower_lag_entries) > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer_addr }} is over 1000 entries behind."
+          description: Check its disk and network.
+
+      - alert: CoorddFrequentLeaderChanges
+        expr: max by (job, group) (increase(coordd_raft_leader_changes_total[10m])) > 3
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} keeps changing leader."
+          description: Check disks, CPU and network, or raise heartbeat-timeout and election-timeout.
+
+      - alert: CoorddSlowFsync
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(coordd_raft_fsync_duration_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "p99 fsync latency on {{ $labels.instance }} is over 100 ms."
+          description: Give the data directory a faster or dedicated disk.
+
+      - alert: CoorddSlowCommits
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(coordd_raft_commit_duration_seconds_bucket[5m]))) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "p99 commit latency on {{ $labels.instance }} is over 250 ms."
+          description: Check fsync latency, the network and SLOWLOG.
+
+      - alert: CoorddSnapshotFailing
+        expr: increase(coordd_raft_snapshot_failures_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot snapshot group {{ $labels.group }}."
+          description: The log grows meanwhile. Check disk space.
+
+      - alert: CoorddRequestsFailing
+        expr: sum by (job, code) (rate(coordd_error_replies_total{code=~"CLUSTERDOWN|UNKNOWN|OOM"}[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients of {{ $labels.job }} get {{ $labels.code }} errors."
+          description: Check quorum, load and maxmemory.
+
+      - alert: CoorddMemoryNearLimit
+        expr: (coordd_memory_used_bytes / (coordd_memory_max_bytes > 0) unless coordd_memory_eviction_enabled == 1) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90% of maxmemory."
+          description: Raise maxmemory or delete data before writes are refused.
+
+      - alert: CoorddClientsNearLimit
+        expr: coordd_clients_connected / coordd_clients_max > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90% of maxclients."
+          description: Look for leaked connections in CLIENT LIST.
+
+      - alert: CoorddClockOffset
+        expr: abs(coordd_clock_offset_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is off by over a second."
+          description: Check NTP.
+
+      - alert: CoorddBackupTooOld
+        expr: min by (job) (coordd_backup_age_seconds) / 3600 > 25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest backup of {{ $labels.job }} is over 25 hours old."
+          description: Check the backup schedule.
+
+      - alert: CoorddBackupFailed
+        expr: increase(coordd_backup_failures_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup failed on {{ $labels.instance }}."
+          description: Its log names the cause.
+
+      - alert: CoorddDeadLettersGrowing
+        expr: max by (job) (delta(coordd_queue_items{state="dead"}[15m])) > 0
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "Queue items of {{ $labels.job }} are exhausting MAXTRIES."
+          description: The web dashboard shows which queue.

@@ -1,0 +1,196 @@
+# Run with: promtool test rules alerts_test.yml
+# Each input is healthy for 30 minutes and then fails.
+rule_files: [alerts.yml]
+evaluation_interval: 5m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="c",instance="a"}', values: 1x30 0x30}
+      - {series: 'coordd_build_info{job="c",instance="a"}', values: 1x30}
+      - {series: 'up{job="other",instance="a"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: CoorddNodeDown, eval_time: 30m}
+      - alertname: CoorddNodeDown
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "a cannot be scraped.", description: "Check the process and its log."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_serving{job="c",instance="a"}', values: 1x30 0x30}
+    alert_rule_test:
+      - {alertname: CoorddNodeNotServing, eval_time: 30m}
+      - alertname: CoorddNodeNotServing
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "a has not finished starting.", description: "Its log says what it is waiting for."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_raft_has_leader{job="c",instance="a",group="1"}', values: 1x30 0x30}
+      - {series: 'coordd_raft_has_leader{job="c",instance="b",group="1"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: CoorddNoLeader, eval_time: 30m}
+      - alertname: CoorddNoLeader
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "c", group: "1"}
+            exp_annotations: {summary: "Group 1 of c has no leader.", description: "Bring back a majority of the nodes."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_raft_follower_up{job="c",instance="a",peer_addr="b:1"}', values: 1x30 0x30}
+    alert_rule_test:
+      - {alertname: CoorddFollowerUnreachable, eval_time: 30m}
+      - alertname: CoorddFollowerUnreachable
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", peer_addr: "b:1"}
+            exp_annotations: {summary: "b:1 does not answer its leader.", description: "coordd status shows how many more failures the cluster tolerates."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_raft_follower_lag_entries{job="c",instance="a",peer_addr="b:1"}', values: 10x30 5000x30}
+    alert_rule_test:
+      - {alertname: CoorddFollowerLagging, eval_time: 30m}
+      - alertname: CoorddFollowerLagging
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", peer_addr: "b:1"}
+            exp_annotations: {summary: "b:1 is over 1000 entries behind.", description: "Check its disk and network."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_raft_leader_changes_total{job="c",instance="a",group="1"}', values: 0x30 1+1x30}
+    alert_rule_test:
+      - {alertname: CoorddFrequentLeaderChanges, eval_time: 30m}
+      - alertname: CoorddFrequentLeaderChanges
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", group: "1"}
+            exp_annotations: {summary: "Group 1 of c keeps changing leader.", description: "Check disks, CPU and network, or raise heartbeat-timeout and election-timeout."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_raft_fsync_duration_seconds_bucket{job="c",instance="a",le="0.01"}', values: 0+60x30 1800x30}
+      - {series: 'coordd_raft_fsync_duration_seconds_bucket{job="c",instance="a",le="2"}', values: 0+60x61}
+      - {series: 'coordd_raft_fsync_duration_seconds_bucket{job="c",instance="a",le="+Inf"}', values: 0+60x61}
+    alert_rule_test:
+      - {alertname: CoorddSlowFsync, eval_time: 30m}
+      - alertname: CoorddSlowFsync
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "p99 fsync latency on a is over 100 ms.", description: "Give the data directory a faster or dedicated disk."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_raft_commit_duration_seconds_bucket{job="c",instance="a",le="0.01"}', values: 0+60x30 1800x30}
+      - {series: 'coordd_raft_commit_duration_seconds_bucket{job="c",instance="a",le="2"}', values: 0+60x61}
+      - {series: 'coordd_raft_commit_duration_seconds_bucket{job="c",instance="a",le="+Inf"}', values: 0+60x61}
+    alert_rule_test:
+      - {alertname: CoorddSlowCommits, eval_time: 30m}
+      - alertname: CoorddSlowCommits
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "p99 commit latency on a is over 250 ms.", description: "Check fsync latency, the network and SLOWLOG."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_raft_snapshot_failures_total{job="c",instance="a",group="1"}', values: 0x30 1+1x30}
+    alert_rule_test:
+      - {alertname: CoorddSnapshotFailing, eval_time: 30m}
+      - alertname: CoorddSnapshotFailing
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a", group: "1"}
+            exp_annotations: {summary: "a cannot snapshot group 1.", description: "The log grows meanwhile. Check disk space."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_error_replies_total{job="c",instance="a",code="OOM"}', values: 0x30 1+1x30}
+      - {series: 'coordd_error_replies_total{job="c",instance="a",code="ERR"}', values: 0+1x60}
+    alert_rule_test:
+      - {alertname: CoorddRequestsFailing, eval_time: 30m}
+      - alertname: CoorddRequestsFailing
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "c", code: "OOM"}
+            exp_annotations: {summary: "Clients of c get OOM errors.", description: "Check quorum, load and maxmemory."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_memory_used_bytes{job="c",instance="a"}', values: 50x30 95x30}
+      - {series: 'coordd_memory_max_bytes{job="c",instance="a"}', values: 100x60}
+      - {series: 'coordd_memory_used_bytes{job="cache",instance="a"}', values: 99x60}
+      - {series: 'coordd_memory_max_bytes{job="cache",instance="a"}', values: 100x60}
+      - {series: 'coordd_memory_eviction_enabled{job="cache",instance="a"}', values: 1x60}
+      - {series: 'coordd_memory_used_bytes{job="unlimited",instance="a"}', values: 99x60}
+      - {series: 'coordd_memory_max_bytes{job="unlimited",instance="a"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: CoorddMemoryNearLimit, eval_time: 30m}
+      - alertname: CoorddMemoryNearLimit
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "a uses over 90% of maxmemory.", description: "Raise maxmemory or delete data before writes are refused."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_clients_connected{job="c",instance="a"}', values: 50x30 95x30}
+      - {series: 'coordd_clients_max{job="c",instance="a"}', values: 100x60}
+    alert_rule_test:
+      - {alertname: CoorddClientsNearLimit, eval_time: 30m}
+      - alertname: CoorddClientsNearLimit
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "a uses over 90% of maxclients.", description: "Look for leaked connections in CLIENT LIST."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_clock_offset_seconds{job="c",instance="a"}', values: 0x30 -2x30}
+    alert_rule_test:
+      - {alertname: CoorddClockOffset, eval_time: 30m}
+      - alertname: CoorddClockOffset
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "The clock of a is off by over a second.", description: "Check NTP."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_backup_age_seconds{job="c",instance="a"}', values: 88000+60x60}
+      - {series: 'coordd_backup_age_seconds{job="c",instance="b"}', values: 999999x60}
+    alert_rule_test:
+      - {alertname: CoorddBackupTooOld, eval_time: 30m}
+      - alertname: CoorddBackupTooOld
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c"}
+            exp_annotations: {summary: "The newest backup of c is over 25 hours old.", description: "Check the backup schedule."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_backup_failures_total{job="c",instance="a"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: CoorddBackupFailed, eval_time: 30m}
+      - alertname: CoorddBackupFailed
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "A backup failed on a.", description: "Its log names the cause."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_queue_items{job="c",instance="a",state="dead"}', values: 0x30 1+1x30}
+    alert_rule_test:
+      - {alertname: CoorddDeadLettersGrowing, eval_time: 30m}
+      - alertname: CoorddDeadLettersGrowing
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: info, job: "c"}
+            exp_annotations: {summary: "Queue items of c are exhausting MAXTRIES.", description: "The web dashboard shows which queue."}

@@ -1,0 +1,69 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"coordd/server"
+)
+
+func TestMetricsValues(t *testing.T) {
+	cfg := server.Config{HTTPAddr: anyPort, Dir: t.TempDir()}
+	srv := start(t, cfg)
+	db := dial(t, srv)
+	for _, line := range []string{
+		"LOCK secret a 3600000 SHARED", "LOCK secret b 3600000 SHARED", "SADD secret-set a", "LPUSH secret-list a",
+		"ZADD secret-pool 1 a 1 b 1 c 1 d", "PICKMARK secret-pool a DOWN", "PICKMARK secret-pool a DOWN PX 3600000",
+		"PICKMARK secret-pool b DOWN", "PICKMARK secret-pool b UP", "PICKMARK secret-pool c DOWN", "ZREM secret-pool c",
+		"PICK secret-pool LEAST PX 3600000",
+		"LPUSH secret-jobs 1 2 3 4 5 6", "RESERVE secret-jobs w PX 1 MAXTRIES 1", "RESERVE secret-jobs w PX 3600000 COUNT 2",
+	} {
+		must(t, runLine(db, line).Err())
+	}
+	pipe := db.Pipeline()
+	for i := range 1000 { // several pages, mostly in compact form
+		pipe.Do(t.Context(), "LOCK", fmt.Sprint("secret", i), "a", 3600000)
+	}
+	_, err := pipe.Exec(t.Context())
+	must(t, err)
+	runLine(db, "INCR secret")
+	runLine(db, "secret")
+	db.Eval(t.Context(), `return redis.error_reply("secret\255 text")`, nil)
+	go runLine(db, "LOCK secret c 1000 WAIT 3600000")
+
+	expect := func(lines ...string) {
+		t.Helper()
+		for _, line := range lines {
+			awaitPage(t, srv, "/metrics", "\ncoordd_"+line+"\n")
+		}
+	}
+	stored := []string{
+		`locks{group="1"} 1001`, `lock_holders{group="1"} 1002`, `queues{group="1"} 1`, `queue_items{group="1",state="ready"} 3`,
+		`queue_items{group="1",state="reserved"} 2`, `queue_items{group="1",state="dead"} 1`, `pools{group="1"} 1`,
+		`pool_members{group="1",state="down"} 1`, `pool_members{group="1",state="up"} 2`, `pool_tickets{group="1"} 1`,
+	}
+	expect(stored...)
+	expect(`lock_waiters{group="1"} 1`, `clients_blocked 1`, `raft_is_leader{group="1"} 1`, `commands_total{command="pickmark"} 5`,
+		`command_errors_total{command="incr"} 1`, `command_duration_seconds_bucket{command="pickmark",le="17.179869184"} 5`,
+		`error_replies_total{code="WRONGTYPE"} 1`, `error_replies_total{code="other"} 1`, `backup_last_success_timestamp_seconds 0`)
+	must(t, runLine(db, "SAVE").Err())
+	page := httpCall{url: "http://" + srv.HTTPAddr() + "/metrics"}.do()
+	for _, unwanted := range []string{"secret", `_duration_seconds_count{group="1"} 0`} {
+		if strings.Contains(page, unwanted) {
+			t.Errorf("the metrics contain %q", unwanted)
+		}
+	}
+
+	must(t, srv.Close())
+	srv = start(t, cfg)
+	expect(stored...)
+}
+
+func TestMetricsCountQueuesAtFeatureVersion1(t *testing.T) {
+	srv := start(t, server.Config{HTTPAddr: anyPort, Settings: map[string]string{"max-feature-version": "1"}})
+	db := dial(t, srv)
+	must(t, runLine(db, "LPUSH jobs a").Err())
+	must(t, runLine(db, "RESERVE jobs w PX 3600000").Err())
+	awaitPage(t, srv, "/metrics", `coordd_queue_items{group="1",state="reserved"} 1`)
+}
