@@ -39,6 +39,9 @@ func TestDefaults(t *testing.T) {
 		RequestTimeout:   10 * time.Second,
 		Reads:            "quorum",
 		Redirect:         "no",
+		SelfRepair:       "no",
+		Backups:          Backups{Interval: time.Hour, Keep: 24},
+		HTTP:             HTTP{HTTPTLS: "no", MetricsAuth: "no", Pprof: "no"},
 		ProtoMaxBulkLen:  512 << 20,
 		QueryBuffer:      1 << 30,
 		RaftLog:          "wal",
@@ -158,6 +161,12 @@ func valueOf(t *testing.T, row setting) string {
 		"advertise-cluster-port":     "100",
 		"advertise-cluster-tls-port": "543",
 		"client-list-scope":          "cluster",
+		"self-repair":                "yes",
+		"http-addr":                  "127.0.0.1:9121",
+		"http-tls":                   "yes",
+		"http-hosts":                 "a.example",
+		"metrics-auth":               "yes",
+		"pprof":                      "yes",
 
 		"slowlog-log-slower-than":           "-1",
 		"slowlog-max-len":                   "12",
@@ -230,7 +239,7 @@ func TestEveryFieldHasASetting(t *testing.T) {
 	changed, defaultValue := reflect.ValueOf(mustParse(t, args)), reflect.ValueOf(mustParse(t, nil))
 	for i := range changed.NumField() {
 		field := changed.Type().Field(i).Name
-		if !slices.Contains([]string{"Config", "ExternalTLS", "RequirepassFile", "SecretFile", "Secrets", "Users"}, field) &&
+		if !slices.Contains([]string{"AdvertiseLocal", "Config", "ExternalTLS", "RequirepassFile", "SecretFile", "Secrets", "Users"}, field) &&
 			reflect.DeepEqual(changed.Field(i).Interface(), defaultValue.Field(i).Interface()) {
 			t.Errorf("no setting changes the field %s", field)
 		}
