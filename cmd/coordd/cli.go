@@ -51,6 +51,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	})
 	root.AddCommand(importCommand())
 	root.AddCommand(backupCommand(), restoreCommand())
+	root.AddCommand(clusterCommand())
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	// By default these two succeed on an unknown argument.

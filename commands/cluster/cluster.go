@@ -34,6 +34,8 @@ type Config struct {
 	PerMaster bool
 	// OnDiscovery, which may be nil, is called for CLUSTER SLOTS and CLUSTER SHARDS.
 	OnDiscovery func(tls bool)
+	// Maintainer, if not nil, enables CLUSTER DRAIN, UNDRAIN and REMOVE.
+	Maintainer Maintainer
 	// NodeOffset is Offset for any node, as far as it is known here. If nil, Offset is used.
 	NodeOffset func(id string) uint64
 	// Status returns the JSON reply of CLUSTER STATUS, which exists only if this is set.
@@ -90,7 +92,7 @@ func (c *cluster) offered() []commands.Spec {
 	if c.Status != nil {
 		specs = append(specs, commands.Spec{Name: "cluster|status", Arity: 2, Flags: varying | commands.Dangerous | commands.NoScript | commands.SinceV2, Since: "coordd", Summary: "Reports the health of all nodes and Raft groups as JSON.", Conn: c.status})
 	}
-	return specs
+	return append(specs, c.maintenance()...)
 }
 
 func (c *cluster) status(*commands.Client, []string) resp.Reply {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/commands"
 	"coordd/commands/session"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -26,6 +27,7 @@ type lifecycle struct {
 	stop    context.CancelCauseFunc
 	tasks   sync.WaitGroup // background goroutines; all end after Close
 	fatal   atomic.Pointer[error]
+	remover atomic.Pointer[commands.Client] // who asked this node to remove itself
 	http    httpPort
 }
 
@@ -107,6 +109,7 @@ func (n *Node) watchRemoval(ctx context.Context) {
 	case <-ctx.Done():
 	case <-n.raft.Left():
 		n.log.Error("this node was removed from the cluster (CLUSTER FORGET) and is stopping; to add it again, start it with --join on an empty data directory")
+		n.awaitRemover(ctx)
 		n.stop(ErrRemoved)
 	}
 }

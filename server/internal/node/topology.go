@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -80,7 +79,7 @@ func byID(a, b ring.Node) int { return cmp.Compare(a.ID, b.ID) }
 
 // sentinelTopology is a cheaper view that has only the nodes and the first data group.
 func (n *Node) sentinelTopology() ring.Topology {
-	out := ring.Topology{Self: n.raft.ID()}
+	out := ring.Topology{Self: n.raft.ID(), AnyHost: n.settings.AdvertiseLocal}
 	for _, m := range n.raft.Members() {
 		if m.ID != out.Self { // the registry may not know it yet, or by an old address
 			out.Nodes = append(out.Nodes, ring.Node{
@@ -139,7 +138,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	offset := func() uint64 { return n.raft.Group(1).Status().Applied }
 	forCluster, err := cluster.Groups(cluster.Config{
 		Topology: n.clusterTopology, Offset: offset, NodeOffset: n.nodeOffset, Status: n.healthJSON,
-		ScanSlot: n.scanSlot, Forget: n.forget,
+		ScanSlot: n.scanSlot, Forget: n.forget, Maintainer: maintainer{n},
 		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort,
 		PerMaster: n.ownClusterPorts() != clusterPorts{} || n.settings.Redirect == "yes",
 	})
@@ -179,14 +178,7 @@ func (n *Node) scanSlot(db int, slot uint16, limit int, f func(key string)) erro
 func (n *Node) forget(id string) error {
 	ctx, cancel := n.requestContext()
 	defer cancel()
-	err := n.raft.Remove(ctx, id)
-	if errors.Is(err, raftfsm.ErrUnknownNode) {
-		return cluster.ErrUnknownNode
-	}
-	if errors.Is(err, raftfsm.ErrQuorumLoss) {
-		return cluster.RefusedError{Reason: err.Error()}
-	}
-	return err
+	return membershipError(n.raft.Remove(ctx, id))
 }
 
 func (n *Node) failover() error {

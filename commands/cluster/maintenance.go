@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"errors"
+	"strings"
+
+	"coordd/commands"
+	"coordd/resp"
+)
+
+// Maintainer carries out CLUSTER DRAIN, UNDRAIN and REMOVE. Its methods may wait. They
+// return ErrUnknownNode or a RefusedError if nothing has changed.
+type Maintainer interface {
+	// Find returns the ID of the node with that ID, ID prefix or address.
+	Find(name string) (id string, err error)
+	Drain(id string) error
+	Undrain(id string) error
+	// Remove also accepts this node, which must keep running until caller has the reply.
+	Remove(caller *commands.Client, id string) error
+}
+
+// maintenance returns the commands that need Config.Maintainer.
+func (c *cluster) maintenance() []commands.Spec {
+	m := c.Maintainer
+	if m == nil {
+		return nil
+	}
+	row := func(name, summary string, act func(*commands.Client, string) error) commands.Spec {
+		return commands.Spec{
+			Name: "cluster|" + name, Arity: 3, Flags: hidden | commands.NoScript | commands.SinceV2, Since: "coordd", Syntax: "node", Summary: summary,
+			Conn: func(client *commands.Client, args []string) resp.Reply { return c.maintain(client, args[2], act) },
+		}
+	}
+	return []commands.Spec{
+		row("drain", "Moves all leadership off a node, given by id, id prefix or address, and returns its id.",
+			func(_ *commands.Client, id string) error { return m.Drain(id) }),
+		row("undrain", "Lets a drained node lead again, and returns its id.",
+			func(_ *commands.Client, id string) error { return m.Undrain(id) }),
+		row("remove", "Removes a node permanently, which may be this one, and returns its id.", m.Remove),
+	}
+}
+
+func (c *cluster) maintain(client *commands.Client, name string, act func(*commands.Client, string) error) resp.Reply {
+	id, err := c.Maintainer.Find(strings.Clone(name))
+	if err == nil {
+		err = act(client, id)
+	}
+	switch {
+	case err == nil:
+		return resp.Bulk(id)
+	case errors.Is(err, ErrUnknownNode):
+		return errUnknownNode(name)
+	case errors.As(err, &RefusedError{}):
+		return resp.Error("ERR " + oneLine(err.Error()))
+	}
+	return resp.Error("ERR the change is not confirmed, and the command may be repeated: " + oneLine(err.Error()))
+}
