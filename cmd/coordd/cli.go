@@ -49,7 +49,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 			return err
 		},
 	})
-	root.AddCommand(importCommand())
+	root.AddCommand(importCommand(), exportCommand())
 	root.AddCommand(backupCommand(), restoreCommand())
 	root.AddCommand(clusterCommand())
 	root.InitDefaultHelpCmd()

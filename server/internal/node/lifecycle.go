@@ -63,6 +63,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		return err
 	}
 	n.tasks.Go(func() { n.settingsCache.writeLoop(n.log) })
+	n.warnAboutRedisFiles()
 	return n.serve()
 }
 
