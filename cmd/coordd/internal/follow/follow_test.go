@@ -152,7 +152,7 @@ func TestRedirectingCluster(t *testing.T) {
 	leader := cluster.Leader().Addr()
 	followers := slices.DeleteFunc(cluster.Addrs(), func(addr string) bool { return addr == leader })
 	stop := source.load("INCR n; SELECT 1; RPUSH list #")
-	j := start(t, source.addr, followers[0]).await("it replays", func(s *Status) bool { return s.Commands > 20 })
+	j := start(t, source.addr, strings.Join(followers, ",")).await("it replays", func(s *Status) bool { return s.Commands > 20 })
 	cluster.KillLeader()
 	cluster.Leader()
 	stop()
