@@ -1,0 +1,131 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/resp"
+	"coordd/server"
+)
+
+// backupClient is a connection that renders replies as text.
+type backupClient struct {
+	t *testing.T
+	*resp.Client
+}
+
+func dialBackupClient(t *testing.T, addr string) backupClient {
+	t.Helper()
+	c, err := resp.Dial(t.Context(), addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Timeout = time.Minute
+	t.Cleanup(func() { c.Close() })
+	return backupClient{t, c}
+}
+
+// do sends the words of line followed by more.
+func (c backupClient) do(line string, more ...string) resp.Reply {
+	c.t.Helper()
+	reply, err := c.Do(append(strings.Fields(line), more...)...)
+	if err != nil {
+		c.t.Fatalf("%s: %v", line, err)
+	}
+	return reply
+}
+
+func (c backupClient) text(line string, more ...string) string {
+	c.t.Helper()
+	return strings.ReplaceAll(string(c.do(line, more...).Append(nil, resp.RESP2)), "\r\n", " ")
+}
+
+// expect checks that the reply contains want.
+func (c backupClient) expect(want, line string, more ...string) {
+	c.t.Helper()
+	if got := c.text(line, more...); !strings.Contains(got, want) {
+		c.t.Errorf("%s: got %q, want %q", line, got, want)
+	}
+}
+
+func (c backupClient) await(want, line string) {
+	c.t.Helper()
+	eventually(c.t, line+" shows "+want, func() bool { return strings.Contains(c.text(line), want) })
+}
+
+// startOnDir starts a node on free ports.
+func startOnDir(t *testing.T, cfg server.Config) (*server.Server, backupClient) {
+	t.Helper()
+	cfg.Addr = "127.0.0.1:0"
+	s, err := server.Start(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Kill() })
+	return s, dialBackupClient(t, s.Addr())
+}
+
+func takeBackup(t *testing.T, addr string, flags ...string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "b.backup")
+	output(t, append([]string{"backup", "--addr", addr, file}, flags...)...)
+	return file
+}
+
+func restoreToNewDir(t *testing.T, file string, flags ...string) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "new", "data")
+	output(t, append([]string{"restore", "--dir", dir, file}, flags...)...)
+	return dir
+}
+
+func requireRunError(t *testing.T, want string, args ...string) {
+	t.Helper()
+	if err := run(t.Context(), args, io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("%q: got %v, want an error with %q", args, err, want)
+	}
+}
+
+// fillForBackup creates every kind of state, and leaves a waiter and a subscriber connected.
+// The fixtures hold its result.
+func fillForBackup(t *testing.T, addr string) {
+	c := dialBackupClient(t, addr)
+	token := c.do("LOCK held first 3600000").Int
+	for _, line := range []string{
+		fmt.Sprint("FENCE held ", token, " SET {held}guarded 1"), "SET string v", "SET expiring v EXAT 99999999999",
+		"HSET hash f v", "SADD set m", "ZADD zset 2 m", "XADD stream 1-1 f v", "LPUSH jobs a b", "RESERVE jobs worker PX 3600000",
+		"CONFIG SET notify-keyspace-events KEA", "SELECT 3", "SET other db", "SELECT 0", "ACL SETUSER app on >apppw ~string +get",
+	} {
+		if reply := c.do(line); reply.IsError() {
+			t.Fatalf("%s: %s", line, reply.Str)
+		}
+	}
+	c.expect("lib", "FUNCTION LOAD", "#!lua name=lib\nredis.register_function('answer', function() return 42 end)")
+	dialBackupClient(t, addr).do("SUBSCRIBE news")
+	waiter := dialBackupClient(t, addr)
+	_ = waiter.Send("LOCK", "held", "second", "3600000", "WAIT", "3600000")
+	_ = waiter.Flush() // a failure shows in the next step
+	c.await("second", "LOCKINFO held")
+	c.expect("+OK", "CONFIG SET requirepass secret")
+}
+
+// verifyFilled checks a new cluster that was made from the state of fillForBackup.
+func verifyFilled(c backupClient) {
+	for _, step := range [][2]string{
+		{"GET string", "-NOAUTH"}, {"AUTH app apppw", "+OK"}, {"GET string", "$1 v"}, {"GET hash", "-NOPERM"}, {"AUTH secret", "+OK"},
+		{"EXPIRETIME expiring", ":99999999999"}, {"HGET hash f", "$1 v"}, {"SMEMBERS set", "$1 m"}, {"ZSCORE zset m", "$1 2"},
+		{"XLEN stream", ":1"}, {"LRANGE jobs 0 -1", "*1 $1 b"}, {"FCALL answer 0", ":42"}, {"CONFIG GET notify-keyspace-events", "AKE"},
+		{"PUBLISH news hello", ":0"}, {"LOCK held third 3600000", "$-1"}, {"UNLOCK held first", ":1"},
+		{"FENCE held 1 SET {held}guarded 2", "+OK"}, {"LOCK held third 3600000", ":"}, {"FENCE held 1 SET {held}guarded 3", "-FENCED"},
+		{"SELECT 3", "+OK"}, {"GET other", "db"}, {"SELECT 0", "+OK"},
+	} {
+		c.expect(step[1], step[0])
+	}
+	if acked := c.do("ACK jobs 1").Int + c.do("ACK jobs 2").Int; acked != 1 { // the ticket depends on the groups
+		c.t.Errorf("%d reservations survived, want 1", acked)
+	}
+}
