@@ -71,11 +71,11 @@ func (d *decoder) trailer() {
 
 func (db *database) decode(d *decoder, s *Store, keep bool) {
 	var lastPos uint64
-	var last *entry
-	for d.err == nil {
+	var last string
+	for first := true; d.err == nil; first = false {
 		kind := Type(d.byte())
 		if kind == noMore {
-			d.demand(last != nil, "database without keys")
+			d.demand(!first, "database without keys")
 			return
 		}
 		e := decodeEntry(d, kind)
@@ -83,32 +83,31 @@ func (db *database) decode(d *decoder, s *Store, keep bool) {
 			return
 		}
 		pos := s.position(e.name())
-		inOrder := last == nil || pos > lastPos || pos == lastPos && e.name() > last.name()
+		inOrder := first || pos > lastPos || pos == lastPos && e.name() > last
 		d.demand(inOrder, "keys out of order")
 		d.demand(e.version <= s.head.changes, "version out of range")
-		lastPos, last = pos, e
+		lastPos, last = pos, e.name()
 		if keep {
-			db.insert(pos, *e)
+			db.insert(pos, e)
 		}
 	}
 }
 
-func decodeEntry(d *decoder, kind Type) *entry {
+func decodeEntry(d *decoder, kind Type) entry {
 	keyLen := d.uint()
 	d.demand(keyLen <= math.MaxUint32, "key too long")
-	key := string(d.bytes(keyLen))
-	e := &entry{keyLen: uint32(keyLen), deadline: d.int()}
+	d.bytes(keyLen) // stays in d.buf, where a string's value joins it
+	e := entry{keyLen: uint32(keyLen), deadline: d.int()}
 	if e.deadline != 0 && d.version > featureV1Snapshot {
 		e.setAbsolute(d.bool())
 	}
 	e.version = d.uint()
 	if kind == StringType {
-		d.buf = append(d.buf[:0], key...)
 		d.more(d.uint())
 		e.text = string(d.buf)
 		return e
 	}
-	e.text = key
+	e.text = string(d.buf)
 	switch kind {
 	case ListType:
 		e.obj = decodeList(d)
@@ -121,7 +120,7 @@ func decodeEntry(d *decoder, kind Type) *entry {
 	case StreamType:
 		e.obj = decodeStream(d)
 	case LockType:
-		e.obj = decodeLock(d, e)
+		e.obj = decodeLock(d, &e)
 	default:
 		d.demand(false, "unknown type")
 	}
