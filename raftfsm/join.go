@@ -80,13 +80,15 @@ func (n *Node) serveJoin(from peer.Identity, body []byte, respond peer.Respond) 
 }
 
 func (n *Node) admitJoin(req newcomerRequest) error {
-	ctx, cancel := context.WithTimeout(n.ctx, joinTimeout-time.Second) // the reason must arrive in time
+	ctx, cancel := context.WithTimeout(n.ctx, joinTimeout)
 	defer cancel()
 	meta := n.Group(MetaGroup)
 	if meta == nil {
 		return errStarting
 	}
-	if _, err := meta.ReadIndex(ctx); err != nil {
+	read, cancelRead := context.WithTimeout(ctx, joinTimeout/2) // the reason must reach the caller in time
+	defer cancelRead()
+	if _, err := meta.ReadIndex(read); err != nil {
 		return errors.New("its cluster has no quorum; if a majority of the nodes is lost for good, see coordd help recover")
 	}
 	if err := n.checkJoinVersion(req.joinRequest); err != nil {
