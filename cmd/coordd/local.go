@@ -38,7 +38,7 @@ type localOptions struct {
 
 // ownSettings are those that coordd local decides for each node.
 var ownSettings = []string{"addr", "peer-addr", "advertise", "peer-advertise", "dir", "bootstrap-expect", "join", "groups", "tls-port", "cluster-announce-tls-port",
-	"cluster-port", "cluster-tls-port", "advertise-cluster-port", "advertise-cluster-tls-port", "http-addr"}
+	"cluster-port", "cluster-tls-port", "advertise-cluster-port", "advertise-cluster-tls-port", "http-addr", "bind", "port", "daemonize", "pidfile", "unixsocket"}
 
 // nodePrefix begins the name of every local node, and of its folder.
 const nodePrefix = "node-"
@@ -72,6 +72,7 @@ func localCommand() *cobra.Command {
 	flags.String("port", "7001", "first client `PORT` on 127.0.0.1; peer ports are 10000 higher")
 	flags.String("http-port", "9379", "serve dashboards and metrics on free ports from `PORT` on; 0 for none")
 	flags.String("dir", "./coordd-local", "keep the nodes' data directories in `DIR`")
+	flags.String("log-format", "text", "write all output in `FORMAT`, text or json")
 	flags.Bool("tls", false, "serve clients over TLS only, with a new self-signed certificate")
 	return cmd
 }
@@ -101,6 +102,9 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 	}
 	if o.port+o.nodes-1 > maxPort {
 		return o, usageError{fmt.Errorf("--port: %d is too high for %d nodes and their peer ports", o.port, o.nodes)}
+	}
+	if cmd.Flags().Changed("log-format") {
+		o.extra = append([]string{"--log-format", value("log-format")}, o.extra...)
 	}
 	extra, err := parseServeFlags(o.extra)
 	for _, name := range ownSettings {
@@ -171,6 +175,14 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if cfg.Get("daemonize") == "yes" || cfg.Get("pidfile") != "" || cfg.Get("unixsocket") != "" { // from a file written for one server
+		o.extra = append([]string{"--daemonize=no", "--pidfile=", "--unixsocket="}, o.extra...)
+	}
+	return cfg.FormatError(o.supervise(ctx, cfg, nodes, groups > 0, stdout, stderr))
+}
+
+// supervise runs the nodes until ctx ends. resumed says that their cluster already exists.
+func (o localOptions) supervise(ctx context.Context, cfg *standalone.Config, nodes []localNode, resumed bool, stdout, stderr io.Writer) error {
 	if err := o.preflight(nodes); err != nil {
 		return err
 	}
@@ -185,13 +197,14 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	// it: keep that thread until no child is left.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	supervisor, err := startSupervisor(nodes, func(n localNode) []string { return o.serveArgs(n, nodes) }, stderr)
+	out := &console{out: stderr, json: cfg.Get("log-format") == "json"}
+	supervisor, err := startSupervisor(nodes, func(n localNode) []string { return o.serveArgs(n, nodes) }, out)
 	if err != nil {
 		return err
 	}
 	defer supervisor.stop(o.stopWithin)
 	supervisor.forwardSIGHUP(ctx)
-	if groups > 0 { // a cluster that has been founded goes on without one that cannot start
+	if resumed { // a cluster that has been founded goes on without one that cannot start
 		supervisor.spare = (len(nodes) - 1) / 2
 	}
 	watch.lost = func(name string) bool { _, lost := supervisor.lost.Load(name); return lost }
@@ -203,7 +216,10 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := o.printTable(stdout, nodes, roles, dashboardURLs(nodes, cfg.Get("http-tls") == "yes")); err != nil {
+	urls := dashboardURLs(nodes, cfg.Get("http-tls") == "yes")
+	if out.json {
+		o.logReady(stdout, nodes, roles, urls)
+	} else if err := o.printTable(stdout, nodes, roles, urls); err != nil {
 		return err
 	}
 	return supervisor.watch(ctx)

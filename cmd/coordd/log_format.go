@@ -34,3 +34,16 @@ func asksForJSON(args []string) bool {
 }
 
 func jsonLogger(w io.Writer) *slog.Logger { return slog.New(slog.NewJSONHandler(w, nil)) }
+
+// logReady is printTable as one JSON record.
+func (o localOptions) logReady(w io.Writer, nodes []localNode, roles, urls []string) {
+	rows := make([]map[string]string, len(nodes))
+	for i, n := range nodes {
+		rows[i] = map[string]string{"name": n.name, "role": roles[i], "addr": n.clientAddr, "peer_addr": n.peerAddr, "dir": n.dir}
+	}
+	attrs := []any{"process", "coordd local", "nodes", rows, "dashboards", urls}
+	if o.tls {
+		attrs = append(attrs, "cacert", o.certificate().file)
+	}
+	jsonLogger(w).Info("ready", attrs...)
+}

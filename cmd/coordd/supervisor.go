@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"sync"
@@ -34,9 +33,9 @@ type child struct {
 // have left in its pipe.
 const outputDelay = time.Second
 
-// startSupervisor runs this executable once per node and copies the output to stderr,
+// startSupervisor runs this executable once per node and copies the output to out,
 // prefixed with the node name. The caller must stay locked to its OS thread.
-func startSupervisor(nodes []localNode, args func(localNode) []string, stderr io.Writer) (*supervisor, error) {
+func startSupervisor(nodes []localNode, args func(localNode) []string, out *console) (*supervisor, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -45,7 +44,7 @@ func startSupervisor(nodes []localNode, args func(localNode) []string, stderr io
 		alive:   map[*child]struct{}{},
 		size:    len(nodes),
 		ended:   make(chan *child, len(nodes)),
-		console: &console{out: stderr},
+		console: out,
 	}
 	for _, n := range nodes {
 		if err := s.start(n.name, program, args(n)); err != nil {

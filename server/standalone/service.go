@@ -65,10 +65,13 @@ func (s service) ready(n *node.Node, stdout io.Writer) {
 	isJSON := s.settings.LogFormat == "json"
 	if isJSON || n.Log().Enabled(context.Background(), slog.LevelInfo) {
 		attrs := []any{"version", node.Version, "node", n.Raft().ID()}
-		for _, name := range []string{"addr", "tls-port", "cluster-port", "unixsocket", "peer-addr", "http-addr", "dir"} {
+		for _, name := range []string{"addr", "tls-port", "cluster-port", "unixsocket", "peer-addr", "dir"} {
 			if value := s.Get(name); value != "" && value != "0" {
 				attrs = append(attrs, strings.ReplaceAll(name, "-", "_"), value)
 			}
+		}
+		if addr := n.HTTPAddr(); addr != "" {
+			attrs = append(attrs, "http_addr", addr)
 		}
 		s.log.Info("Ready to accept connections", attrs...) // test fixtures for Redis wait for these words
 	}
