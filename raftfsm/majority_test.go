@@ -48,4 +48,8 @@ func TestTheLossOfTheMajorityIsSaid(t *testing.T) {
 			t.Errorf("it says %s", line)
 		}
 	}
+	const recovery = "quorum restored"
+	before := strings.Count(log.String(), recovery)
+	start(t, nodes[1].cfg)
+	eventually(t, recovery, func() bool { return strings.Count(log.String(), recovery) > before })
 }

@@ -76,9 +76,19 @@ func parseBind(text string) (hosts []BindHost, err error) {
 	if len(hosts) == 0 {
 		return nil, errors.New("at least one address is required")
 	}
-	rank := func(h BindHost) int { return slices.Index([]bool{h.Optional, IsLoopback(h.Host), true}, true) }
-	slices.SortStableFunc(hosts, func(a, b BindHost) int { return rank(b) - rank(a) })
+	slices.SortStableFunc(hosts, func(a, b BindHost) int { return a.rank() - b.rank() })
 	return hosts, nil
+}
+
+// rank is lower for a host that more clients can rely on.
+func (h BindHost) rank() int {
+	switch {
+	case h.Optional:
+		return 2
+	case IsLoopback(h.Host):
+		return 1
+	}
+	return 0
 }
 
 // BindHosts returns the addresses on which each client port listens.

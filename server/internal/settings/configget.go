@@ -19,6 +19,9 @@ func (s Settings) RedisConfig() map[string]string {
 		}
 	}
 	config["bind"], config["port"] = redisBind(s.Addr)
+	if s.Bind != "" {
+		config["bind"] = s.Bind
+	}
 	if dir, err := filepath.Abs(s.Dir); err == nil {
 		config["dir"] = dir // Redis shows the whole path
 	}
