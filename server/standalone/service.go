@@ -20,6 +20,7 @@ const notifyTimeout = 5 * time.Second
 // JSONError marks an error of Load or Run that log-format asks to have printed as JSON.
 type JSONError struct{ Err error }
 
+// Error returns the message of Err.
 func (e JSONError) Error() string { return e.Err.Error() }
 
 // Unwrap returns Err.
