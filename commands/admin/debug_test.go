@@ -19,7 +19,7 @@ func TestDebugIsGuarded(t *testing.T) {
 	}{
 		{"no", "127.0.0.1:1", false}, {"", "127.0.0.1:1", false}, {"yes", "10.0.0.1:1", true},
 		{"local", "127.0.0.1:1", true}, {"local", "[::1]:1", true}, {"local", "[::ffff:127.0.0.1]:1", true},
-		{"local", "10.0.0.1:1", false}, {"local", "/tmp/socket", false},
+		{"local", "10.0.0.1:1", false}, {"local", "unparsable", false}, {"local", "/tmp/socket:0", true},
 	} {
 		r := newRig(t)
 		r.debug = c.setting
