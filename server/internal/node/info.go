@@ -49,4 +49,10 @@ func (n *Node) totalTTL(db int, groups commands.GroupSet) (total float64) {
 }
 
 // nodeOffset is the replication offset of any node, as far as this one knows.
-func (n *Node) nodeOffset(id string) uint64 { return n.raft.Group(firstGroup).KnownIndex(id) }
+func (n *Node) nodeOffset(id string) uint64 {
+	g := n.raft.Group(firstGroup)
+	if leader, _ := g.Leader(); id == leader { // it has all that this node has applied
+		return max(g.KnownIndex(id), g.KnownIndex(n.raft.ID()))
+	}
+	return g.KnownIndex(id)
+}
