@@ -8,6 +8,7 @@ import (
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/internal/health"
 )
 
 // raiseDelay is long enough for a cluster to raise its version if it were going to.
@@ -19,6 +20,9 @@ func (b binaries) testStoppedOldNodeHoldsVersion(t *testing.T) {
 	// The others saw this node on the new binary before it was rolled back.
 	straggler := c.Nodes[0]
 	restartWith(t, c.Nodes[1], b.new)
+	c.Nodes[2].AwaitStatus(t, b.new, func(r health.Report) bool {
+		return r.State == health.Healthy && r.FailureTolerance == 1 && r.FeatureVersion == build.ReleaseFeatureVersion
+	})
 	restartWith(t, straggler, b.new)
 	time.Sleep(raiseDelay)
 	straggler.Stop(t)

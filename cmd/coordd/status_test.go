@@ -1,0 +1,34 @@
+package main
+
+import (
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/server/servertest"
+)
+
+func TestStatusObeysACLs(t *testing.T) {
+	addr := servertest.Start(t).Addr()
+	conn, err := (&remote.Options{Addr: addr}).Dial(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for _, rules := range []string{"monitor on >-secret +cluster|status", "app on nopass +@all -@dangerous"} {
+		if _, err := conn.Call(strings.Fields("ACL SETUSER " + rules)...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	table := output(t, "status", "-addr", addr, "--user", "monitor", "-a", "-secret")
+	for _, want := range []string{`healthy, tolerates 0 more failures`, addr + ` +up +leader +0-1 `, `\n1 +16384 +` + addr} {
+		if !regexp.MustCompile(want).MatchString(table) {
+			t.Errorf("no match for %s in:\n%s", want, table)
+		}
+	}
+	if err := run(t.Context(), []string{"status", "--addr", addr, "--user", "app"}, io.Discard, io.Discard); remote.Code(err) != "NOPERM" {
+		t.Errorf("without the permission: %v", err)
+	}
+}
