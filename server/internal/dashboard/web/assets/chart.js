@@ -43,7 +43,7 @@ export function liveChart(parent, lines, format) {
       y: { range: (_plot, _min, max) => [0, max * 1.15 || 1] },
     },
     axes: [
-      { ...axis, size: 28, space: 80, values: (_plot, ticks) => ticks.map(clock) },
+      { ...axis, size: 28, gap: 8, space: 80, values: (_plot, ticks) => ticks.map(clock) },
       { ...axis, size: 60, values: (_plot, ticks) => ticks.map((tick) => format(tick)) },
     ],
     series: [{ label: "Time", value: hoveredOrLatest(clock) }, ...series],

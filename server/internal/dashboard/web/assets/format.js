@@ -16,7 +16,12 @@ function scaled(value, units) {
 }
 
 /** @param {number} ms */
-export const duration = (ms) => (ms === 0 ? "0" : scaled(ms, { µs: 1e-3, ms: 1, s: 1e3, min: 60e3, h: 3600e3, d: 86400e3 }));
+export function duration(ms) {
+  if (ms < 60e3) return ms === 0 ? "0" : scaled(ms, { µs: 1e-3, ms: 1, s: 1e3 });
+  const [seconds, minutes, hours, days] = [1e3, 60e3, 3600e3, 86400e3].map((unit) => Math.floor(ms / unit));
+  if (days > 0) return `${count(days)}d ${hours % 24}h`;
+  return hours > 0 ? `${hours}h ${minutes % 60}m` : `${minutes}m ${seconds % 60}s`;
+}
 
 /** @param {number} n */
 export const bytes = (n) => scaled(n, { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 });

@@ -43,7 +43,9 @@ function route() {
 }
 
 function search() {
-  location.replace(`${sectionOf(location.hash)}?${new URLSearchParams({ db: db.value, q: filter.value })}`);
+  // Waiting for hashchange would lose the keys typed in between.
+  history.replaceState(null, "", `${sectionOf(location.hash)}?${new URLSearchParams({ db: db.value, q: filter.value })}`);
+  route();
 }
 
 for (let n = 0; n < databases; n++) db.add(new Option(`Database ${n}`, String(n)));

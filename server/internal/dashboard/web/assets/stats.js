@@ -52,7 +52,7 @@ export function watchStats() {
     addLatency([p50, p99]);
     update(
       byId("tiles"),
-      tile("Commands per second", commands, count),
+      tile("Commands/s", commands, count),
       tile("Latency, p99", p99, duration),
       tile("Clients on this node", stats.clients, count),
       tile("Blocked clients", stats.blocked, count),

@@ -1,0 +1,93 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"coordd/integration/cluster"
+)
+
+const dashboardWeb = "../server/internal/dashboard/web"
+
+// Chromium watches one node while a leader, then the quorum, then that node is lost.
+// COORDD_SCREENSHOTS names an absolute directory for pictures of each step.
+func TestDashboardInBrowser(t *testing.T) {
+	slow(t)
+	node, chromium := cluster.Require(t, "node", "nodejs"), cluster.Require(t, "chromium", "chromium")
+	cluster.Require(t, "npm", "npm")
+	t.Parallel()
+	if diag := installNodeModules(dashboardWeb); diag != "" {
+		t.Fatal(diag)
+	}
+	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	addr := fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1))
+	watched := c.Nodes[2]
+	watched.Args = append(watched.Args, "--http-addr", addr)
+	c.StartAll(t)
+	waitKnown(t, c, 3) // every node leads a group
+
+	admin, waiter := watched.Dial(t), watched.Dial(t)
+	if _, err := waiter.Do("PING"); err != nil { // logged in before a password is set
+		t.Fatal(err)
+	}
+	seedDashboard(t, admin)
+	if err := waiter.Send("LOCK", "invoices", "billing-2", "3600000", "WAIT", "0"); err != nil {
+		t.Fatal(err)
+	}
+	var traffic sync.WaitGroup
+	t.Cleanup(traffic.Wait)
+	traffic.Go(func() {
+		for tick := time.Tick(10 * time.Millisecond); t.Context().Err() == nil; <-tick {
+			if _, err := admin.Do("INCR", "visits"); err != nil {
+				return
+			}
+		}
+	})
+
+	args := []string{"browser-test.js", chromium, "http://" + addr + "/", "viewer-password", os.Getenv("COORDD_SCREENSHOTS")}
+	alive := c.Nodes
+	cluster.Converse(t, cluster.Spec{Name: "browser", Path: node, Args: args, Dir: dashboardWeb}, scriptWithin, func(string) string {
+		victim := alive[0]
+		alive = alive[1:]
+		victim.Kill(t)
+		return victim.Addr
+	})
+}
+
+func seedDashboard(t *testing.T, c *cluster.Client) {
+	t.Helper()
+	cmds := [][]string{{"LOCK", "<img src=x>\xff", "worker-7", "3600000"}, {"LOCK", strings.Repeat("long", 5000), "worker-8", "3600000"}}
+	for line := range strings.Lines(`LOCK invoices billing-1 3600000
+		LOCK catalog web-1 3600000 SHARED
+		LOCK catalog web-2 3600000 SHARED
+		LOCK exports batch-1 3600000 PERMITS 4
+		ZADD backends 3 10.0.0.1:80 1 10.0.0.2:80 2 10.0.0.3:80
+		PICKMARK backends 10.0.0.3:80 DOWN
+		EXPIREMEMBER backends 10.0.0.2:80 3600
+		RESERVE images resizer-1 PX 3600000
+		LPUSH mail welcome:ann receipt:bob reset:cy
+		RESERVE mail mailer-1 PX 3600000 COUNT 2
+		LPUSH {mail}:dead bad-address
+		ACL SETUSER viewer on >viewer-password %R~* +@read +info +cluster|status
+		ACL SETUSER default >admin-password
+		` + strings.Repeat("PICK backends\n", 40) + "SELECT 1") {
+		cmds = append(cmds, strings.Fields(line))
+	}
+	for i := range 300 {
+		cmds = append(cmds, []string{"LOCK", fmt.Sprint("order:", i), "shop", "3600000"})
+	}
+	for _, args := range cmds {
+		if err := c.Send(args...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, args := range cmds {
+		if reply, err := c.Receive(); err != nil || reply.IsError() {
+			t.Fatalf("%s: %s %v", args[0], reply.Str, err)
+		}
+	}
+}
