@@ -41,7 +41,7 @@ func (i *Inspector) Active() int64 { return i.active.Load() }
 type Inspection struct {
 	owner   *Inspector
 	session *Session
-	wire    *memoryWire
+	wire    *replyBuffer
 }
 
 // Open starts a session for the client at remote (host:port), as if it had sent HELLO 3,
@@ -51,7 +51,7 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 	if h.protects(remote) {
 		return nil, ErrProtected
 	}
-	w := &memoryWire{}
+	w := &replyBuffer{}
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	client := commands.NewClient(commands.ClientConfig{
 		ID: firstInspectionID + i.opened.Add(1), Addr: remote, Created: time.Now(),
@@ -84,17 +84,17 @@ func (i *Inspection) Close() {
 	i.owner.active.Add(-1)
 }
 
-// memoryWire collects the reply to one command.
-type memoryWire struct {
+// replyBuffer collects the reply to one command.
+type replyBuffer struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	out    []byte
 }
 
-func (w *memoryWire) Write(p []byte)        { w.out = append(w.out, p...) }
-func (w *memoryWire) Flush() error          { return w.ctx.Err() }
-func (w *memoryWire) CloseAfterFlush()      { w.cancel() }
-func (w *memoryWire) Gone() <-chan struct{} { return w.ctx.Done() }
-func (*memoryWire) SetAuthenticated(bool)   {}
-func (*memoryWire) SetSubscriber(bool)      {}
-func (*memoryWire) SetListener(bool)        {}
+func (w *replyBuffer) Write(p []byte)        { w.out = append(w.out, p...) }
+func (w *replyBuffer) Flush() error          { return w.ctx.Err() }
+func (w *replyBuffer) CloseAfterFlush()      { w.cancel() }
+func (w *replyBuffer) Gone() <-chan struct{} { return w.ctx.Done() }
+func (*replyBuffer) SetAuthenticated(bool)   {}
+func (*replyBuffer) SetSubscriber(bool)      {}
+func (*replyBuffer) SetListener(bool)        {}
