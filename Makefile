@@ -24,7 +24,7 @@ REDIS_DIR = $(CACHE_DIR)/redis-$(REDIS_VERSION)
 
 # Tools, nested modules and the builds that tests start all use one toolchain and one
 # set of flags, so that they share the build cache.
-export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH)
+export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/deploy-tools/bin
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
@@ -45,7 +45,7 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-costs bench-micro test-deps redis redis-conda etcd
+.PHONY: bench bench-quick bench-scale bench-costs bench-micro test-deps redis redis-conda etcd dist deploy-tools
 
 ### help        list the targets
 help:
@@ -54,6 +54,12 @@ help:
 ### build       build the server as ./coordd
 build:
 	@go build -o coordd ./cmd/coordd
+
+### dist        build archives and .deb packages into dist/ (PLATFORMS=linux/amd64 for one); needs goreleaser or micromamba
+dist: deploy-tools
+	@command -v goreleaser >/dev/null || { echo 'make dist needs goreleaser 2.11 or later, or micromamba to install it' >&2; exit 1; }
+	@VERSION=$$(sed -n 's/^const Version = "\(.*\)"/\1/p' server/internal/node/options.go) PLATFORMS='$(PLATFORMS)' \
+	  goreleaser release --snapshot --clean
 
 ### run         run one node on 127.0.0.1:6379, with data in ./coordd-data
 run:
@@ -175,7 +181,7 @@ bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand
 bench-micro:
 	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./raftfsm/... ./ring ./store
 
-test-deps: redis integration/clients/node/node_modules/.package-lock.json
+test-deps: redis deploy-tools integration/clients/node/node_modules/.package-lock.json
 
 # A failure is left for the tests that need these modules to report.
 integration/clients/node/node_modules/.package-lock.json: integration/clients/node/package.json
@@ -189,6 +195,9 @@ conda-install = dir="$(CACHE_DIR)/$(1)"; \
 	  micromamba create -y -q -p "$$dir" --override-channels -c conda-forge $(3) >/dev/null || \
 	    { rm -rf "$$dir"; echo "$(3) could not be installed from conda-forge" >&2; }; \
 	fi
+
+deploy-tools:
+	@$(call conda-install,deploy-tools,helm,goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
 
 # The fallback for Redis 7.2 is apt's Redis; if that is older, the replies that changed in
 # 7.2 are not compared. Package internal/redistest finds the other two.

@@ -1,0 +1,26 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "coordd.name" . }}
+  {{- include "coordd.metadata" . | nindent 2 }}
+spec:
+  selector:
+    {{- include "coordd.selector" . | nindent 4 }}
+  ports:
+    - {name: redis, port: 6379, targetPort: redis}
+    - {name: http, port: 9379, targetPort: http}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "coordd.name" . }}-headless
+  {{- include "coordd.metadata" . | nindent 2 }}
+spec:
+  clusterIP: None
+  # Pods must find each other before they can be ready.
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "coordd.selector" . | nindent 4 }}
+  ports:
+    - {name: redis, port: 6379, targetPort: redis}
+    - {name: peer, port: 16379, targetPort: peer}

@@ -1,0 +1,146 @@
+{{- $name := include "coordd.name" . }}
+{{- $domain := include "coordd.podDomain" . }}
+{{- $service := print $name "." .Release.Namespace }}
+{{- $tls := .Values.tls.existingSecret }}
+{{- $scheme := empty $tls | ternary "HTTP" "HTTPS" }}
+{{- $peers := list }}
+{{- range until (int .Values.replicaCount) }}
+{{- $peers = append $peers (printf "%s-%d.%s:16379" $name . $domain) }}
+{{- end }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  {{- include "coordd.metadata" . | nindent 2 }}
+spec:
+  serviceName: {{ $name }}-headless
+  replicas: {{ .Values.replicaCount }}
+  # No pod is ready until a majority runs.
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  selector:
+    matchLabels:
+      {{- include "coordd.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "coordd.selector" . | nindent 8 }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+      securityContext: {{ toJson .Values.podSecurityContext }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
+      affinity:
+        {{- if .Values.affinity }}
+        {{- toYaml .Values.affinity | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector:
+                  matchLabels:
+                    {{- include "coordd.selector" $ | nindent 20 }}
+            {{- end }}
+        {{- end }}
+      containers:
+        - name: coordd
+          image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args:
+            - serve
+            - --dir=/data/node
+            {{- if $tls }}
+            - --addr=0.0.0.0:0
+            - --tls-port=6379
+            - --tls-cert-file=/etc/coordd/tls/tls.crt
+            - --tls-key-file=/etc/coordd/tls/tls.key
+            - --tls-auth-clients=no
+            - --http-tls=yes
+            {{- else }}
+            - --addr=0.0.0.0:6379
+            {{- end }}
+            - --advertise=$(POD_NAME).{{ $domain }}:6379
+            - --peer-addr=0.0.0.0:16379
+            - --peer-advertise=$(POD_NAME).{{ $domain }}:16379
+            - --http-addr=0.0.0.0:9379
+            - --http-hosts={{ $name }},{{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Values.clusterDomain }}
+            - --bootstrap-expect={{ .Values.replicaCount }}
+            - --join={{ join "," $peers }}
+            - --groups={{ .Values.groups }}
+            {{- if gt (int .Values.groups) 1 }}
+            - --cluster-port=6380
+            {{- end }}
+            - --self-repair={{ .Values.selfRepair | ternary "yes" "no" }}
+            - --cluster-secret-file=/etc/coordd/auth/cluster-secret
+            - --requirepass-file=/etc/coordd/auth/password
+            - --log-format=json
+            {{- if .Values.backup.existingClaim }}
+            - --backup-dir=/backups
+            - {{ print "--backup-interval=" .Values.backup.interval | quote }}
+            - --backup-keep={{ int .Values.backup.keep }}
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: peer, containerPort: 16379}
+            - {name: http, containerPort: 9379}
+            {{- if gt (int .Values.groups) 1 }}
+            - {name: cluster, containerPort: 6380}
+            {{- end }}
+          # /livez answers during bootstrap and log replay, so no startup probe is needed.
+          livenessProbe:
+            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 3
+            timeoutSeconds: 3
+          resources: {{ toJson .Values.resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: auth, mountPath: /etc/coordd/auth, readOnly: true}
+            {{- if $tls }}
+            - {name: tls, mountPath: /etc/coordd/tls, readOnly: true}
+            {{- end }}
+            {{- if .Values.backup.existingClaim }}
+            - {name: backups, mountPath: /backups}
+            {{- end }}
+      volumes:
+        - name: auth
+          secret: {secretName: {{ include "coordd.secretName" . | quote }}}
+        {{- with $tls }}
+        - name: tls
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
+        {{- with .Values.backup.existingClaim }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.persistence.size | quote }}

@@ -1,0 +1,63 @@
+image:
+  # Build deploy/Dockerfile and push it to your registry.
+  repository: coordd
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Nodes, 1 to 9. Before lowering it, run "coordd cluster remove" for the highest-numbered pods.
+replicaCount: 3
+# Raft groups at bootstrap.
+groups: 1
+# Lets a pod that lost its volume rejoin while the others have a quorum.
+selfRepair: true
+clusterDomain: cluster.local
+
+auth:
+  # A Secret with the keys "password" and "cluster-secret". If empty, the chart generates one.
+  # Set it if you deploy the output of "helm template", which would generate new values each time.
+  existingSecret: ""
+  # Client password for the generated Secret; random if empty.
+  password: ""
+
+tls:
+  # A kubernetes.io/tls Secret. If set, the client and HTTP ports serve only TLS.
+  existingSecret: ""
+
+persistence:
+  size: 8Gi
+  storageClass: ""
+
+backup:
+  # A ReadWriteMany claim. If set, scheduled backups go there.
+  existingClaim: ""
+  interval: 1h
+  keep: 24
+
+# Creates a PodMonitor for the Prometheus Operator.
+podMonitor:
+  enabled: false
+  labels: {}
+  tlsConfig: {}
+
+# Further settings, such as --maxmemory=1gb.
+extraArgs: []
+
+resources:
+  requests:
+    cpu: 250m
+    memory: 256Mi
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+# If empty, pods prefer different machines and zones.
+affinity: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault

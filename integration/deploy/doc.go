@@ -1,0 +1,3 @@
+// Package deploy tests the release packages and the files in deploy/ by running their
+// command lines as local processes.
+package deploy

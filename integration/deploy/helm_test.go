@@ -1,0 +1,186 @@
+package deploy
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"coordd/integration/cluster"
+	"coordd/server/standalone"
+)
+
+const chart = "deploy/helm/coordd"
+
+// object has the fields that the tests use, of any kind of Kubernetes object.
+type object struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
+		ServiceName string `yaml:"serviceName"`
+		Template    struct {
+			Spec struct{ Containers []container }
+		}
+	}
+}
+
+type container struct {
+	Image string
+	Args  []string
+	Ports []struct {
+		Name   string
+		Number string `yaml:"containerPort"`
+	}
+	Mounts []struct {
+		Name string
+		Path string `yaml:"mountPath"`
+	} `yaml:"volumeMounts"`
+	Liveness  probe `yaml:"livenessProbe"`
+	Readiness probe `yaml:"readinessProbe"`
+}
+
+type probe struct {
+	Get struct{ Path, Port, Scheme string } `yaml:"httpGet"`
+}
+
+// release is a rendered chart.
+type release struct {
+	container
+	hosts   []string                     // of the first three pods
+	volumes map[string]map[string]string // file contents, by volume and file name
+}
+
+func render(t *testing.T, values string) release {
+	run(t, "helm", "lint", "--strict", chart, "--set", values)
+	manifests := run(t, "helm", "template", "shop", chart, "--namespace", "prod", "--set", values, "--set-literal", "auth.password="+password)
+	r := release{volumes: map[string]map[string]string{"auth": {}}}
+	for decoder := yaml.NewDecoder(strings.NewReader(manifests)); ; {
+		var o object
+		err := decoder.Decode(&o)
+		if errors.Is(err, io.EOF) {
+			return r
+		}
+		must(t, err)
+		switch o.Kind {
+		case "Secret":
+			for name, encoded := range o.Data {
+				content, err := base64.StdEncoding.DecodeString(encoded)
+				must(t, err)
+				r.volumes["auth"][name] = string(content)
+			}
+		case "StatefulSet":
+			r.container = o.Spec.Template.Spec.Containers[0]
+			for i := range 3 {
+				r.hosts = append(r.hosts, fmt.Sprintf("%s-%d.%s.prod.svc.cluster.local", o.Metadata.Name, i, o.Spec.ServiceName))
+			}
+		}
+	}
+}
+
+func (r release) startPod(m *machines, host, binary string) *cluster.Process {
+	for _, mount := range r.Mounts {
+		for name, content := range r.volumes[mount.Name] {
+			write(m.t, filepath.Join(m.root(host), mount.Path, name), content)
+		}
+	}
+	pod, _, _ := strings.Cut(host, ".")
+	var args []string
+	for _, arg := range r.Args {
+		args = append(args, strings.ReplaceAll(arg, "$(POD_NAME)", pod))
+	}
+	return m.start(host, binary, args, imageEnv(m.t))
+}
+
+func (r release) url(m *machines, host string, p probe) string {
+	for _, port := range r.Ports {
+		if port.Name == p.Get.Port {
+			return p.Get.Scheme + "://" + m.addr(host, port.Number) + p.Get.Path
+		}
+	}
+	m.t.Fatalf("the container has no port %q", p.Get.Port)
+	return ""
+}
+
+func TestChartBootstrapsAndRepairs(t *testing.T) {
+	requireTool(t, "helm")
+	t.Parallel()
+	r := render(t, "")
+	if want := "coordd:" + standalone.Version(); r.Image != want {
+		t.Errorf("the image is %s, want %s", r.Image, want)
+	}
+	m, binary, first := newMachines(t, r.hosts...), build(t), r.hosts[0]
+	pod := r.startPod(m, first, binary)
+	requireHealthy(t, http.DefaultClient, r.url(m, first, r.Liveness))
+	for _, host := range r.hosts[1:] {
+		r.startPod(m, host, binary)
+	}
+	m.requireCluster(r.hosts)
+	m.expect(first, "OK", "SET", "old", "kept")
+
+	pod.Kill()
+	must(t, os.RemoveAll(m.root(first)))
+	r.startPod(m, first, binary)
+	requireHealthy(t, http.DefaultClient, r.url(m, first, r.Readiness))
+	m.expect(first, "kept", "GET", "old")
+	m.requireCluster(r.hosts)
+}
+
+func TestChartScalesUp(t *testing.T) {
+	requireTool(t, "helm")
+	t.Parallel()
+	one, three := render(t, "replicaCount=1"), render(t, "replicaCount=3")
+	three.volumes = one.volumes // an upgrade looks the Secret up
+	m, binary := newMachines(t, three.hosts...), build(t)
+	one.startPod(m, m.hosts[0], binary)
+	m.requireCluster(m.hosts[:1])
+	for _, host := range m.hosts[1:] {
+		three.startPod(m, host, binary)
+	}
+	m.requireCluster(m.hosts)
+}
+
+func TestChartOptions(t *testing.T) {
+	requireTool(t, "helm")
+	t.Parallel()
+	r := render(t, "replicaCount=1,groups=2,tls.existingSecret=cert,backup.existingClaim=nfs,backup.interval=1s,"+
+		"podMonitor.enabled=true,podMonitor.labels.team=a,extraArgs={--maxmemory=1gb}")
+	ca := cluster.NewCA(t)
+	cert := ca.Issue(t, time.Now().Add(time.Hour))
+	r.volumes["tls"] = map[string]string{"tls.crt": read(t, cert.File), "tls.key": read(t, cert.KeyFile)}
+	host := r.hosts[0]
+	m := newMachines(t, host)
+	r.startPod(m, host, build(t))
+	requireHealthy(t, &http.Client{Transport: &http.Transport{TLSClientConfig: ca.Client(t)}}, r.url(m, host, r.Readiness))
+	c, err := cluster.DialTLS(m.addr(host, "6379"), ca.Client(t))
+	must(t, err)
+	defer c.Close()
+	if reply, err := c.Do("AUTH", password); reply.Str != "OK" {
+		t.Errorf("AUTH over TLS: %q, %v", reply.Str, err)
+	}
+	cluster.Poll(t, time.Minute, "a scheduled backup", func() error {
+		if files, err := os.ReadDir(m.root(host) + "/backups"); len(files) == 0 {
+			return fmt.Errorf("no files: %v", err)
+		}
+		return nil
+	})
+}
+
+func TestChartRejectsBadValues(t *testing.T) {
+	requireTool(t, "helm")
+	for name, value := range map[string]string{"replicaCount": "0", "groups": "many", "selfrepair": "false"} {
+		out, err := exec.Command("helm", "template", "../../"+chart, "--set", name+"="+value).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), name) {
+			t.Errorf("%s=%s: got %v, want an error that names it\n%s", name, value, err, out)
+		}
+	}
+}
