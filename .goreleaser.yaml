@@ -33,7 +33,8 @@ archives:
       - LICENSE
       - "*.md"
       - docs
-      - deploy
+      - deploy/[a-zA-Z]*
+      - {src: server/internal/dashboard/web/assets/uplot/LICENSE, dst: LICENSE.uplot}
       - {src: .completions/coordd.*, dst: completions, strip_parent: true}
 
 nfpms:
@@ -58,6 +59,7 @@ nfpms:
       - {src: .completions/coordd.zsh, dst: /usr/share/zsh/vendor-completions/_coordd}
       - {src: .completions/coordd.fish, dst: /usr/share/fish/vendor_completions.d/coordd.fish}
       - {src: LICENSE, dst: /usr/share/doc/coordd/copyright}
+      - {src: server/internal/dashboard/web/assets/uplot/LICENSE, dst: /usr/share/doc/coordd/LICENSE.uplot}
       - {src: "*.md", dst: /usr/share/doc/coordd/}
       - {src: docs, dst: /usr/share/doc/coordd/docs, type: tree}
 

@@ -35,6 +35,8 @@ MODULES = . bench/etcd integration/apidiff integration/clients/go
 PROCESS_PACKAGES = ./integration/... ./examples/... ./client/...
 UNIT_PACKAGES = $$(comm -23 <(go list ./... | sort) <(go list $(PROCESS_PACKAGES) | sort))
 
+WEB = server/internal/dashboard/web
+
 # Parallel tests mostly wait, so four fit on two cores. "make check" runs vet.
 GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 
@@ -44,8 +46,8 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
-.PHONY: help build run cluster check platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-costs bench-micro test-deps redis redis-conda etcd dist deploy-tools
+.PHONY: help build run cluster check lint-web platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
+.PHONY: bench bench-quick bench-scale bench-costs bench-backup bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
 
 ### help        list the targets
 help:
@@ -71,12 +73,16 @@ cluster:
 
 ### check       run gofmt, vet, staticcheck and the source rules; do this before a commit
 check:
-	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "gofmt would change:"; echo "$$unformatted"; exit 1; fi
+	@unformatted=$$(gofmt -l . | grep -v /node_modules/); if [ -n "$$unformatted" ]; then echo "gofmt would change:"; echo "$$unformatted"; exit 1; fi
 	@go tool staticcheck -version
 	@staticcheck=$$(go tool -n staticcheck); passed=true; for module in $(MODULES); do \
 	  (cd $$module && go vet ./... && "$$staticcheck" ./...) || { echo "check failed in module $$module"; passed=false; }; \
 	done; $$passed
 	@$(GO_TEST) -run '^Test(Imports|Tidy|Forbidden)' ./integration
+
+### lint-web    type-check and lint the dashboard; needs Node.js
+lint-web: $(WEB)/node_modules/.package-lock.json
+	@cd $(WEB) && npm run --silent lint
 
 ### platforms   build and vet for linux/amd64, linux/arm64 and darwin/arm64
 platforms:
@@ -176,15 +182,19 @@ bench-costs: redis build
 	@go run ./bench/footprint -redis "$(REDIS)"
 	@go run ./bench/cache
 
+### bench-backup time backup and restore beside Redis 8.8's save and load
+bench-backup: redis build
+	@go run ./bench/backup -coordd ./coordd -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
+
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)
 bench-micro:
 	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./raftfsm/... ./ring ./store
 
-test-deps: redis deploy-tools integration/clients/node/node_modules/.package-lock.json
+test-deps: redis deploy-tools monitoring-tools $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
 
 # A failure is left for the tests that need these modules to report.
-integration/clients/node/node_modules/.package-lock.json: integration/clients/node/package.json
+%/node_modules/.package-lock.json: %/package.json
 	-@cd $(<D) && npm install --no-save --ignore-scripts --no-audit --no-fund
 
 # $(call conda-install,DIRECTORY,PROGRAM,PACKAGE) installs from conda-forge if micromamba is available.
@@ -216,7 +226,10 @@ redis: redis-conda
 etcd: PROGRAMS = etcd
 etcd: PACKAGES = etcd-server
 etcd: SERVICE = etcd
-redis etcd:
+monitoring-tools: PROGRAMS = prometheus promtool chromium
+monitoring-tools: PACKAGES = prometheus chromium
+monitoring-tools: SERVICE = prometheus
+redis etcd monitoring-tools:
 	@missing=; for program in $(PROGRAMS); do \
 	  command -v $$program >/dev/null || missing="$$missing $$program"; \
 	done; \
@@ -224,7 +237,7 @@ redis etcd:
 	sudo=; if [ "$$(id -u)" != 0 ]; then sudo="sudo -n"; fi; \
 	echo "installing $(PACKAGES)"; \
 	if command -v apt-get >/dev/null && $$sudo apt-get update -qq >/dev/null && \
-	  $$sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq $(PACKAGES) >/dev/null; then \
+	  $$sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $(PACKAGES) >/dev/null; then \
 	  if [ -d /run/systemd/system ]; then $$sudo systemctl disable --now $(SERVICE) >/dev/null 2>&1 || true; fi; \
 	else \
 	  echo "could not install$$missing (packages $(PACKAGES)); tests and benchmarks that need them will fail" >&2; \
