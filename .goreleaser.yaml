@@ -33,7 +33,7 @@ archives:
       - LICENSE
       - "*.md"
       - docs
-      - deploy/[a-zA-Z]*
+      - deploy/[!.]* # not Compose's .env
       - {src: server/internal/dashboard/web/assets/uplot/LICENSE, dst: LICENSE.uplot}
       - {src: .completions/coordd.*, dst: completions, strip_parent: true}
 
