@@ -17,7 +17,7 @@ func (s *Store) TotalTTL(db int, now int64) (total float64) {
 			d, _ := index.tree.GetAt((2*i + 1) * size / (2 * samples))
 			sum += float64(max(s.head.convert(Expiry{c, d.ms}, LogClock)-now, 0))
 		}
-		total += sum / float64(samples) * float64(index.n)
+		total += sum * float64(index.n) / float64(samples)
 	}
 	return total
 }
