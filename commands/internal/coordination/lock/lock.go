@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -22,7 +23,7 @@ var Specs = []core.Spec{
 		Summary: "Returns a lock's holders, with their tokens and TTLs, and its waiters.",
 	},
 	{
-		Name: "lockscan", Arity: -2, Flags: handler.ListingFlags, Since: "coordd", Data: lockScan.Run,
+		Name: "lockscan", Arity: -2, Flags: listing.Flags, Since: "coordd", Data: lockScan.Run,
 		Syntax:  "cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the held locks, with their holders and waiters.",
 	},

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"coordd/commands/internal/handler"
+	"coordd/commands/internal/coordination/listing"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -12,7 +12,7 @@ import (
 // maxListedOwners bounds the holders and the waiters that LOCKSCAN names for one lock.
 const maxListedOwners = 16
 
-var lockScan = handler.Listing{Command: "lockscan", Names: handler.KeysOfType(store.LockType), Describe: describeLock}
+var lockScan = listing.Keys{Command: "lockscan", Names: listing.KeysOfType(store.LockType), Describe: describeLock}
 
 func describeLock(tx *store.Tx, name string) []resp.Reply {
 	held, _ := tx.Lock(name)

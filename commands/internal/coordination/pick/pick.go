@@ -1,8 +1,8 @@
 package pick
 
 import (
+	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/core"
-	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -30,7 +30,7 @@ var Specs = []core.Spec{
 		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{
-		Name: "poolscan", Arity: -2, Flags: handler.ListingFlags, Since: "coordd", Data: poolScan.Run,
+		Name: "poolscan", Arity: -2, Flags: listing.Flags, Since: "coordd", Data: poolScan.Run,
 		Syntax:  "cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the sets and sorted sets that are used as pools.",
 	},

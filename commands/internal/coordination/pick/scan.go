@@ -1,12 +1,13 @@
 package pick
 
 import (
+	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
 
-var poolScan = handler.Listing{Command: "poolscan", Names: handler.KeysOfType(store.SetType, store.ZSetType), Describe: describePool}
+var poolScan = listing.Keys{Command: "poolscan", Names: listing.KeysOfType(store.SetType, store.ZSetType), Describe: describePool}
 
 // describePool omits collections that show no sign of being used as a pool.
 func describePool(tx *store.Tx, name string) []resp.Reply {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -34,7 +35,7 @@ var Specs = []core.Spec{
 		Summary: "Counts a queue's ready, reserved, delayed and dead-lettered items.",
 	},
 	{
-		Name: "queuescan", Arity: -2, Flags: handler.ListingFlags, Since: "coordd", Data: queueScan.Run,
+		Name: "queuescan", Arity: -2, Flags: listing.Flags, Since: "coordd", Data: queueScan.Run,
 		Syntax:  "cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the queues, with their item counts.",
 	},
@@ -44,7 +45,7 @@ var Specs = []core.Spec{
 		Summary: "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",
 	},
 	{
-		Name: "reservedscan", Arity: -3, Flags: handler.ListingFlags, Keys: core.OneKey, Since: "coordd", Data: reservedScan,
+		Name: "reservedscan", Arity: -3, Flags: listing.Flags, Keys: core.OneKey, Since: "coordd", Data: reservedScan,
 		Syntax:  "list cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over a queue's reserved and delayed items, with their workers.",
 	},

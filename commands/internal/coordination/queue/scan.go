@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
@@ -9,7 +10,7 @@ import (
 )
 
 // queueScan walks the registry, since a queue whose items are all reserved has no key.
-var queueScan = handler.Listing{Command: "queuescan", Names: registeredQueues, Describe: describeQueue}
+var queueScan = listing.Keys{Command: "queuescan", Names: registeredQueues, Describe: describeQueue}
 
 func registeredQueues(tx *store.Tx, o handler.ScanOptions, visit func(string)) uint64 {
 	names, _ := tx.Reserved().Hash(registryKey)
@@ -24,7 +25,7 @@ func describeQueue(tx *store.Tx, list string) []resp.Reply {
 
 // reservedScan lists a queue's reserved and delayed items. MATCH applies to the worker.
 func reservedScan(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := handler.ParseListing(args[1:])
+	o, refusal := listing.Parse(args[1:])
 	if refusal.IsError() {
 		return refusal
 	}

@@ -1,4 +1,5 @@
-package handler
+// Package listing holds what the cursor commands for locks, pools and queues share.
+package listing
 
 import (
 	"slices"
@@ -6,40 +7,41 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// ListingFlags are the flags of the cursor commands for locks, pools and queues.
-const ListingFlags = core.Read | core.NonDeterministic | core.NoScript | core.SinceV2
+// Flags are the flags of the cursor commands for locks, pools and queues.
+const Flags = core.Read | core.NonDeterministic | core.NoScript | core.SinceV2
 
-// maxListingCount caps COUNT, and so the work of one call.
-const maxListingCount = 10_000
+// maxCount caps COUNT, and so the work of one call.
+const maxCount = 10_000
 
-// ParseListing reads "cursor [MATCH pattern] [COUNT count]" from args[1] on.
-func ParseListing(args []string) (ScanOptions, resp.Reply) {
-	o, refusal := ParseScan(args)
+// Parse reads "cursor [MATCH pattern] [COUNT count]" from args[1] on.
+func Parse(args []string) (handler.ScanOptions, resp.Reply) {
+	o, refusal := handler.ParseScan(args)
 	if o.HasType {
 		return o, errs.Syntax
 	}
-	o.Count = min(o.Count, maxListingCount)
+	o.Count = min(o.Count, maxCount)
 	return o, refusal
 }
 
-// Listing is a cursor command that describes keys. Unlike SCAN it reveals their contents,
+// Keys is a cursor command that describes keys. Unlike SCAN it reveals their contents,
 // so it omits those that the user may not read.
-type Listing struct {
+type Keys struct {
 	// Command is the name in the command table.
 	Command string
 	// Names visits one page of candidates and returns the next cursor.
-	Names func(tx *store.Tx, o ScanOptions, visit func(name string)) uint64
+	Names func(tx *store.Tx, o handler.ScanOptions, visit func(name string)) uint64
 	// Describe returns the field names and values of a candidate, or nil to omit it.
 	Describe func(tx *store.Tx, name string) []resp.Reply
 }
 
 // Run is the command's handler.
-func (l Listing) Run(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := ParseListing(args)
+func (l Keys) Run(tx *store.Tx, args []string) resp.Reply {
+	o, refusal := Parse(args)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -63,13 +65,13 @@ func (l Listing) Run(tx *store.Tx, args []string) resp.Reply {
 			found = append(found, resp.Map(append([]resp.Reply{resp.Bulk("name"), resp.Bulk(name)}, fields...)...))
 		}
 	}
-	return pattern.Reply(ScanReply(next, found))
+	return pattern.Reply(handler.ScanReply(next, found))
 }
 
-// KeysOfType returns a Listing.Names that scans the keyspace.
-func KeysOfType(types ...store.Type) func(*store.Tx, ScanOptions, func(string)) uint64 {
-	return func(tx *store.Tx, o ScanOptions, visit func(string)) uint64 {
-		return ScanPage(tx, o, tx.Scan, func(key string, t store.Type) {
+// KeysOfType returns a Keys.Names that scans the keyspace.
+func KeysOfType(types ...store.Type) func(*store.Tx, handler.ScanOptions, func(string)) uint64 {
+	return func(tx *store.Tx, o handler.ScanOptions, visit func(string)) uint64 {
+		return handler.ScanPage(tx, o, tx.Scan, func(key string, t store.Type) {
 			if slices.Contains(types, t) {
 				visit(key)
 			}
