@@ -130,7 +130,7 @@ func (a *admin) infoPersistence(p *page) {
 	p.line("backup_last_success_time", max(n.Backups.LastSuccess.Unix(), 0))
 	p.line("backup_last_status", either(n.Backups.LastFailed, "err", "ok"))
 	p.line("backups_completed", n.Backups.Completed)
-	p.line("backups_failed", n.Backups.Failed)
+	p.line("backup_failures", n.Backups.Failed)
 }
 
 func (a *admin) infoStats(p *page) {

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"coordd/commands"
@@ -92,7 +94,9 @@ func (c *cluster) offered() []commands.Spec {
 	if c.Status != nil {
 		specs = append(specs, commands.Spec{Name: "cluster|status", Arity: 2, Flags: varying | commands.Dangerous | commands.NoScript | commands.SinceV2, Since: "coordd", Summary: "Reports the health of all nodes and Raft groups as JSON.", Conn: c.status})
 	}
-	return append(specs, c.maintenance()...)
+	specs = append(specs, c.maintenance()...)
+	slices.SortFunc(specs, func(a, b commands.Spec) int { return strings.Compare(a.Name, b.Name) })
+	return specs
 }
 
 func (c *cluster) status(*commands.Client, []string) resp.Reply {

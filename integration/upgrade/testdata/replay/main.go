@@ -37,7 +37,11 @@ func main() {
 		engine.Listen(^commands.EventClass(0))
 		engine.Observe(func(e *commands.Effects) {
 			if !e.Restored {
-				fmt.Fprintf(out, "effects %.400q, ", fmt.Sprint(e.Touched, e.Emitted))
+				var touched []any // the fields that both versions have
+				for _, t := range e.Touched {
+					touched = append(touched, []any{t.DB, t.Key, t.Expired, t.Author, t.All})
+				}
+				fmt.Fprintf(out, "effects %.400q, ", fmt.Sprint(touched, e.Emitted))
 			}
 		})
 		tx := s.Begin(0, now) // the store reuses it for every entry
