@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Target is the server that a file is written for. The zero value loses no data, and
-// leaves it to the data which servers load the file.
+// Target is the server that a file is written for. The zero value leaves it to the data
+// which servers load the file. It drops only the active times of stream consumers, which
+// are informational and would exclude Redis 7.0 for almost any consumer group.
 type Target struct {
 	name       string
 	version    uint16 // the newest that it loads
@@ -95,9 +96,9 @@ func (t Target) fit(v *Value) (lost []string) {
 			lost = append(lost, "XNACK state (the entries are pending for consumer "+releasedConsumer+")")
 		}
 		for j, c := range g.Consumers {
-			if c.Active != c.Seen && t.lacks(activeVersion) {
+			if c.Active != c.Seen && t.version < activeVersion {
 				g.Consumers[j].Active = c.Seen
-				lost = append(lost, "active times of stream consumers")
+				lost = append(lost, "active times of stream consumers (targets from redis-7.2 on keep them)")
 			}
 		}
 	}

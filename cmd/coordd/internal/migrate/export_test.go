@@ -22,13 +22,16 @@ func TestExportReturnsItemsAndReportsLosses(t *testing.T) {
 	for _, step := range [][]string{
 		{"REDIS0009"},
 		{"REDIS0010", "XADD s 1 f v", "XGROUP CREATE s g 0"},
-		{"REDIS0011", "XGROUP CREATECONSUMER s g idle"},
+		{"REDIS0010", "XGROUP CREATECONSUMER s g idle"},
 		{"REDIS0012", "HSET h f v", "HEXPIRE h 600 FIELDS 1 f"},
 		{"REDIS0014", "XREADGROUP GROUP g c STREAMS s >", "XNACK s g FAIL IDS 1 1-0"},
 	} {
 		cluster.run(step[1:]...)
 		file, _ := cluster.export("")
 		expectText(t, string(file[:9]), step[0])
+	}
+	if _, summary := cluster.export("redis-7.2"); summary.Version != 11 {
+		t.Errorf("active times need RDB 11: %+v", summary)
 	}
 	for target, version := range map[string]int{"redis-6": 9, "redis-7.0": 10} {
 		file, summary := cluster.export(target)
