@@ -61,10 +61,13 @@ func replconf(c *commands.Client, args []string) resp.Reply {
 }
 
 // sendRDB implements SYNC.
-func (n *Node) sendRDB(c *commands.Client, _ []string) resp.Reply {
+func (n *Node) sendRDB(c *commands.Client, args []string) resp.Reply {
 	options := c.State().Sync
 	if options.Replica {
 		return resp.Error(noReplicas)
+	}
+	if refusal := n.reauthorize(c, args); refusal.IsError() {
+		return refusal
 	}
 	groups, release, err := n.freezeGroups(n.running)
 	if err != nil {
