@@ -120,6 +120,7 @@ func answers(ctx context.Context, addr string) bool {
 		return false
 	}
 	defer c.Close()
+	c.Timeout = time.Second // a listener that took the port may never reply
 	r, err := c.Do("PING")
 	return err == nil && r.Str == "PONG"
 }

@@ -138,6 +138,7 @@ func TestWriteWithUnknownOutcomeAppliesOnce(t *testing.T) {
 		source.do("INCR n")
 		j.await("it recovers", func(s *Status) bool { return s.RecopiedKeys > i })
 	}
+	eventually(t, "the second write is held back", func() bool { return len(late) > 0 })
 	(<-late)()
 	target.await("GET delivered", "1")
 	source.do("INCR n")

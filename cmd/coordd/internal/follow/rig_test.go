@@ -105,7 +105,7 @@ func (n node) load(script string) (stop func()) {
 				n.t.Error(err)
 				return
 			}
-			time.Sleep(5 * time.Millisecond)
+			time.Sleep(time.Duration(max(5, i/2)) * time.Millisecond) // bounds the backlog of a slow import
 		}
 	})
 	stop = func() { stopped.Store(true); writer.Wait() }
