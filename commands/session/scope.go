@@ -15,9 +15,18 @@ func (h *Handler) scopeOf(c *resp.Conn) commands.Scope {
 	return h.cfg.Scope(c.LocalAddr(), c.Encrypted())
 }
 
+// keylessScope returns the scope of commands without keys. An import has none: loading a
+// library at one master after another would miss a group whose leader changes meanwhile.
+func (s *Session) keylessScope() commands.Scope {
+	if s.state.Name == commands.ImportClientName {
+		return nil
+	}
+	return s.client.Scope()
+}
+
 // scopedGroups returns the groups that a keyspace-wide command of this connection covers.
 func (s *Session) scopedGroups(spec *commands.Spec) commands.GroupSet {
-	scope := s.client.Scope()
+	scope := s.keylessScope()
 	// A script must be there whichever node leads next, and clients send SWAPDB only once.
 	if scope == nil || spec.Name == "script|load" || spec.Name == "swapdb" {
 		return commands.AllGroups
@@ -31,7 +40,7 @@ func (s *Session) scopedGroups(spec *commands.Spec) commands.GroupSet {
 // keylessGroup returns the group for a command without keys. A scoped connection must find
 // the functions that it has loaded, which the first group may not have.
 func (s *Session) keylessGroup(spec *commands.Spec) int {
-	scope := s.client.Scope()
+	scope := s.keylessScope()
 	if scope == nil || !strings.HasPrefix(spec.Name, "function|") && !strings.HasPrefix(spec.Name, "fcall") {
 		return 0
 	}

@@ -37,7 +37,6 @@ type follower struct {
 	cfg            Config
 	source, target conn
 	writers        map[int]*conn // by group
-	redirected     bool          // coordd has replied MOVED
 	link           *link
 	monitor        *monitor
 	table          *commands.Table
@@ -96,7 +95,7 @@ func run(ctx context.Context, cfg Config, once bool, work func(context.Context, 
 	ctx, fail := context.WithCancelCause(ctx)
 	m := &monitor{onStatus: cfg.Status, onNotice: cfg.Notice, status: Status{Phase: Receiving}}
 	f := &follower{
-		cfg: cfg, source: conn{dial: cfg.Source.dial}, target: conn{dial: cfg.Target}, monitor: m, fail: fail,
+		cfg: cfg, source: conn{dial: cfg.Source.dial}, target: conn{dial: cfg.Target.Open}, monitor: m, fail: fail,
 		link:  &link{source: cfg.Source, once: once, monitor: m, histories: make(chan *history, 1)},
 		table: commands.NewTable(commands.DataGroups()...), stopDecoder: func() {},
 		writers: map[int]*conn{}, keyset: newKeyset(), libraries: map[string]bool{}, noticed: map[string]bool{},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"strings"
 )
 
@@ -39,13 +38,10 @@ func (f *follower) copyFunctions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if f.redirected && len(f.writers) > 1 && !maps.Equal(source, target) {
-		return errors.New("the source's functions have changed, which cannot be copied to several groups with \"redirect yes\"")
-	}
 	// Deleting first lets a function move from one library to another.
 	for name := range f.libraries {
 		if code, exists := target[name]; exists && code != source[name] {
-			if _, err := f.target.do(ctx, "FUNCTION", "DELETE", name); err != nil {
+			if err := f.deleteLibrary(ctx, name); err != nil {
 				return err
 			}
 		}
@@ -68,4 +64,16 @@ func (f *follower) copyFunctions(ctx context.Context) error {
 	}
 	f.functionsStale = false
 	return nil
+}
+
+// deleteLibrary retries until every group has answered. FUNCTION LIST shows only one group,
+// so it cannot tell whether an interrupted deletion reached the others.
+func (f *follower) deleteLibrary(ctx context.Context, name string) error {
+	return f.retry(ctx, "coordd", func() error {
+		_, err := f.target.do(ctx, "FUNCTION", "DELETE", name)
+		if reply, ok := errors.AsType[replyError](err); ok && strings.HasPrefix(reply.text, "ERR Library not found") {
+			return nil
+		}
+		return err
+	})
 }

@@ -60,7 +60,6 @@ func (f *follower) newWriter(guard string) *conn {
 		}
 		r, _ := c.Do("EXISTS", guard) // a broken connection fails again in use
 		if words := strings.Fields(r.Str); len(words) == 3 && words[0] == "MOVED" {
-			f.redirected = true
 			return moveTo(c, words[2])
 		}
 		return c, nil

@@ -58,7 +58,7 @@ type passActions interface {
 // connect does not retry, so that a wrong address or password fails at once.
 func (p *filePass) connect(ctx context.Context, dial Dialer) (err error) {
 	p.conn.dial = dial
-	if p.conn.client, err = dial(ctx); err != nil {
+	if p.conn.client, err = dial.Open(ctx); err != nil {
 		return err
 	}
 	info := p.conn.client.Info

@@ -10,12 +10,27 @@ import (
 	"time"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/commands"
 	"coordd/resp"
 )
 
 // Dialer opens an authenticated connection. It is called concurrently, and again after a
 // connection fails.
 type Dialer func(context.Context) (*remote.Conn, error)
+
+// Open dials a connection whose FUNCTION commands reach all groups. It is named with HELLO,
+// which needs no permission.
+func (d Dialer) Open(ctx context.Context) (*remote.Conn, error) {
+	c, err := d(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.Call("HELLO", "2", "SETNAME", commands.ImportClientName); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
 
 const (
 	outageLimit = time.Minute // how long a failing operation is retried
@@ -55,7 +70,7 @@ func (c *clusterConn) retry(ctx context.Context, op func(repeated bool) error) e
 
 func (c *clusterConn) attempt(ctx context.Context, op func() error) (err error) {
 	if c.client == nil {
-		if c.client, err = c.dial(ctx); err != nil {
+		if c.client, err = c.dial.Open(ctx); err != nil {
 			return fmt.Errorf("%w: %w", errUnavailable, err)
 		}
 	}
