@@ -30,7 +30,9 @@ func (n *Node) currentTopology() ring.Topology {
 	t := &n.topology
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if now := time.Now(); now.After(t.until) {
+	// A client whose write just succeeded must not be told that there is no leader.
+	leaderless := slices.ContainsFunc(t.value.Groups, func(g ring.GroupInfo) bool { return g.LeaderID == "" })
+	if now := time.Now(); leaderless || now.After(t.until) {
 		t.value, t.until = n.buildTopology(), now.Add(topologyAge)
 	}
 	return t.value
