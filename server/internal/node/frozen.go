@@ -52,7 +52,7 @@ func (n *Node) freezeGroups(ctx context.Context) (groups []frozenGroup, release 
 // times as long, which protects client latency on machines with few cores.
 const (
 	exportSlice       = 250 * time.Microsecond
-	exportSleepFactor = 7
+	exportSleepFactor = 15
 )
 
 // pacedWriter slows the goroutine that writes to it while the node has other work, and
