@@ -116,6 +116,19 @@ func TestServiceLinksAreNotSettings(t *testing.T) {
 	}
 }
 
+func TestPortAndBindVariablesYieldToAddr(t *testing.T) {
+	for _, c := range []struct{ file, variable, want string }{
+		{"addr 127.0.0.1:1", "", "127.0.0.1:1"},
+		{"", "127.0.0.1:1", "127.0.0.1:1"},
+		{"port 1", "", "0.0.0.0:2"},
+	} {
+		values, err := FromProcess(nil, []string{"COORDD_BIND=0.0.0.0", "COORDD_PORT=2", "COORDD_ADDR=" + c.variable}, c.file)
+		if got := values["addr"].Text; err != nil || got != c.want {
+			t.Errorf("%+v: addr is %q, %v", c, got, err)
+		}
+	}
+}
+
 // Every directive of a real server is accepted with the value that it has there.
 func TestEveryRedisDirectiveIsKnown(t *testing.T) {
 	if names := slices.Sorted(slices.Values(knownNames())); len(slices.Compact(names)) != len(names) {

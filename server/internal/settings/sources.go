@@ -132,6 +132,11 @@ func merge(input string, variables, given Values) (Values, error) {
 	for _, pattern := range textfile.Lines([]byte(given["include"].Text)) {
 		r.include(Value{Text: pattern, From: given["include"].From}, ".")
 	}
+	if cmp.Or(variables["addr"].Text, r.values["addr"].Text) != "" {
+		// A deployment that sets addr may use these names for itself, say for a published port.
+		delete(variables, "bind")
+		delete(variables, "port")
+	}
 	r.values.overlay(variables)
 	r.values.overlay(given)
 	delete(r.values, "include")

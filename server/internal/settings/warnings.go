@@ -19,7 +19,7 @@ var (
 // Warn logs settings that are valid but unlikely to do what was
 // meant. It never logs a value.
 func (s Settings) Warn(log *slog.Logger, values Values, environ []string) {
-	warnAboutEnvironment(log, s.rows(), environ)
+	s.warnAboutEnvironment(log, values, environ)
 	if names := values.ignored(s.rows()); len(names) > 0 {
 		log.Info("ignoring Redis settings that have no effect in coordd; every write is persisted and replicated through Raft", "settings", strings.Join(names, " "))
 	}
@@ -41,15 +41,22 @@ func (s Settings) Warn(log *slog.Logger, values Values, environ []string) {
 	}
 }
 
-func warnAboutEnvironment(log *slog.Logger, rows []setting, environ []string) {
+func (s Settings) warnAboutEnvironment(log *slog.Logger, values Values, environ []string) {
+	rows := s.rows()
 	for _, pair := range environ {
 		variable, value, _ := strings.Cut(pair, "=")
 		if !strings.HasPrefix(strings.ToUpper(variable), envName("")) || serviceLink.MatchString(pair) {
 			continue
 		}
 		switch i := slices.IndexFunc(rows, func(row setting) bool { return envName(row.name) == variable }); {
+		case variable == "COORDD_PASSWORD":
+			if s.Requirepass == "" && s.ACLFile == "" && len(s.Users) == 0 {
+				log.Warn("only client subcommands read this environment variable; set COORDD_REQUIREPASS to require a password", "variable", variable)
+			}
 		case i < 0:
 			log.Warn("unknown environment variable has no effect; see coordd help serve", "variable", variable)
+		case value != "" && (rows[i].name == "bind" || rows[i].name == "port") && values[rows[i].name].Text == "":
+			log.Warn("environment variable has no effect because addr is set", "variable", variable)
 		case value == "" && slices.Contains(credentialSettings, rows[i].name):
 			log.Warn("empty environment variable has no effect", "variable", variable)
 		}
