@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"net"
 	"os"
 	"strconv"
@@ -57,16 +58,46 @@ func (n *Node) listenUnix() (net.Listener, error) {
 			_ = os.Remove(path) // likewise if this fails
 		}
 	}
-	ln, err := net.Listen("unix", path)
+	ln, err := listenUnixMode(path, s.UnixSocketPerm)
+	if err != nil {
+		return nil, fmt.Errorf("listen unix %s: %w", path, err)
+	}
+	return unixListener{ln, &net.UnixAddr{Net: "unix", Name: path + ":0"}}, nil
+}
+
+// listenUnixMode applies a non-zero mode between bind and listen, which package net cannot.
+// Any later, a user whom the mode excludes could already have connected.
+func listenUnixMode(path string, mode fs.FileMode) (*net.UnixListener, error) {
+	syscall.ForkLock.RLock() // macOS has no SOCK_CLOEXEC
+	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err == nil {
+		syscall.CloseOnExec(fd)
+	}
+	syscall.ForkLock.RUnlock()
 	if err != nil {
 		return nil, err
 	}
-	if s.UnixSocketPerm != 0 {
-		if err := os.Chmod(path, s.UnixSocketPerm); err != nil {
-			return nil, closeAfter(err, ln)
-		}
+	socket := os.NewFile(uintptr(fd), path)
+	defer socket.Close() // FileListener duplicates it
+	if err := syscall.Bind(fd, &syscall.SockaddrUnix{Name: path}); err != nil {
+		return nil, err
 	}
-	return unixListener{ln.(*net.UnixListener), &net.UnixAddr{Net: "unix", Name: path + ":0"}}, nil
+	if mode != 0 {
+		err = os.Chmod(path, mode)
+	}
+	if err == nil {
+		err = syscall.Listen(fd, math.MaxInt16) // the kernel caps the backlog at somaxconn
+	}
+	var ln net.Listener
+	if err == nil {
+		ln, err = net.FileListener(socket)
+	}
+	if err != nil {
+		return nil, errors.Join(err, os.Remove(path))
+	}
+	unix := ln.(*net.UnixListener)
+	unix.SetUnlinkOnClose(true)
+	return unix, nil
 }
 
 // unixListener gives both ends of its connections the address that Redis shows, PATH:0.
