@@ -68,19 +68,15 @@ func (n *Node) logEvents() {
 // leaders logs one line for each node that has taken over groups. It waits for concurrent
 // elections to end, so that a failover of many groups takes few lines.
 func (e *eventLog) leaders(now time.Time, current []leadership) {
-	settled := len(current) == 1 || slices.Equal(current, e.seen) && !slices.Contains(current, leadership{})
-	e.seen = current
-	var winners []string
-	won := map[string][]int{}
-	for i, l := range current {
-		if l.id != "" && l != e.logged[i] {
-			if won[l.id] = append(won[l.id], i); len(won[l.id]) == 1 {
-				winners = append(winners, l.id)
-			}
+	for i, l := range e.seen {
+		if l.id != "" && l != e.logged[i] && l != current[i] { // deposed before its line was due
+			e.flushLeaders()
 		}
 	}
+	settled := len(current) == 1 || slices.Equal(current, e.seen) && !slices.Contains(current, leadership{})
+	e.seen = current
+	winners, _ := e.pendingLeaders()
 	if len(winners) == 0 {
-		e.pendingSince = time.Time{}
 		return
 	}
 	if e.pendingSince.IsZero() {
@@ -88,15 +84,33 @@ func (e *eventLog) leaders(now time.Time, current []leadership) {
 	}
 	nodes := e.nodes()
 	unregistered := slices.ContainsFunc(winners, func(id string) bool { return nodes[id].ClientAddr == "" })
-	if (!settled || unregistered) && now.Sub(e.pendingSince) < leaderBatchLimit {
-		return
+	if settled && !unregistered || now.Sub(e.pendingSince) >= leaderBatchLimit {
+		e.flushLeaders()
 	}
+}
+
+// pendingLeaders returns the leaders that were seen but not logged, and their indexes in seen.
+func (e *eventLog) pendingLeaders() (winners []string, won map[string][]int) {
+	won = map[string][]int{}
+	for i, l := range e.seen {
+		if l.id != "" && l != e.logged[i] {
+			if won[l.id] = append(won[l.id], i); len(won[l.id]) == 1 {
+				winners = append(winners, l.id)
+			}
+		}
+	}
+	return winners, won
+}
+
+func (e *eventLog) flushLeaders() {
 	e.pendingSince = time.Time{}
+	nodes := e.nodes()
+	winners, won := e.pendingLeaders()
 	for _, id := range winners {
 		var groups, terms []string
 		for _, i := range won[id] {
-			e.logged[i] = current[i]
-			groups, terms = append(groups, strconv.Itoa(i+1)), append(terms, strconv.FormatUint(current[i].term, 10))
+			e.logged[i] = e.seen[i]
+			groups, terms = append(groups, strconv.Itoa(i+1)), append(terms, strconv.FormatUint(e.seen[i].term, 10))
 		}
 		e.log.Info("new leader elected", "leader", id, "addr", nodes[id].ClientAddr, "peer_addr", nodes[id].PeerAddr,
 			"self", id == e.self, "groups", strings.Join(groups, ","), "terms", strings.Join(terms, ","))

@@ -42,6 +42,9 @@ func TestLogLeaderChanges(t *testing.T) {
 	expect()
 	hold(time.Minute, a, b, none)
 	expect("leader=b addr=b:1 peer_addr=b:2 self=false groups=2 terms=3")
+	hold(time.Second, b, b, none)
+	hold(time.Minute, leadership{"a", 4}, b, none)
+	expect("self=false groups=1 terms=3", "self=true groups=1 terms=4")
 }
 
 func TestLogMembershipChanges(t *testing.T) {
