@@ -43,8 +43,9 @@ func freezeUntilInfoShowsLag(t *testing.T, c *cluster.Cluster) (frozen *cluster.
 		leader := c.Leader(t)
 		frozen = c.Others(leader)[0]
 		frozen.Pause(t)
-		time.Sleep(1100 * time.Millisecond)                     // lag is in whole seconds
-		leader.Do(t, "CONFIG", "SET", "maxmemory-samples", "6") // a write to the first group
+		time.Sleep(1100 * time.Millisecond) // lag is in whole seconds
+		// A write to the first group. If an election makes it fail, so does this attempt.
+		_, _ = cluster.Do(leader.Addr, "CONFIG", "SET", "maxmemory-samples", "6")
 		info, err := leader.Info("replication")
 		if m := regexp.MustCompile(`offset=(\d+),lag=[1-9]`).FindStringSubmatch(info["slave0"] + info["slave1"]); m != nil {
 			behind, _ := strconv.Atoi(m[1])
