@@ -14,7 +14,7 @@ import (
 // printError writes the error that ends the command line args.
 func printError(w io.Writer, args []string, err error) {
 	if errors.As(err, new(standalone.JSONError)) || asksForJSON(withCommand(args)) {
-		jsonLogger(w).Error(err.Error())
+		jsonLogger(w).Error(err.Error()) // #nosec G706 -- JSON escapes it
 	} else {
 		fmt.Fprintln(w, "coordd:", err)
 	}

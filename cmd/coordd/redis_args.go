@@ -18,7 +18,7 @@ func isConfigPath(arg string) bool {
 	if strings.ContainsAny(arg, "./") {
 		return true
 	}
-	if info, err := os.Stat(arg); err != nil || info.IsDir() {
+	if info, err := os.Stat(arg); err != nil || info.IsDir() { // #nosec G703 -- the operator's own path
 		return false
 	}
 	cmd, _, _ := rootCommand(nil, nil).Find([]string{arg})

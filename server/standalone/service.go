@@ -118,7 +118,7 @@ func (s service) writePIDFile(ifExists int) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|ifExists, 0o644)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|ifExists, 0o644) // #nosec G302 -- supervisors read the pid
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func New(cfg Config) http.Handler {
 			http.NotFound(w, r)
 			return
 		}
-		http.ServeFileFS(w, r, files, "web"+r.URL.Path)
+		http.ServeFileFS(w, r, files, "web"+r.URL.Path) // #nosec G703 -- only embedded files are reachable
 	})
 	for name, e := range map[string]endpoint{
 		"cluster":  clusterReport,

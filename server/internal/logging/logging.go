@@ -47,7 +47,7 @@ func readable(_ []string, a slog.Attr) slog.Attr {
 type logFile string
 
 func (path logFile) Write(line []byte) (int, error) {
-	f, err := os.OpenFile(string(path), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	f, err := os.OpenFile(string(path), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640) // #nosec G302 -- log collectors read through the group
 	if err != nil {
 		return 0, err
 	}

@@ -148,7 +148,7 @@ func (o *Options) password() (string, error) {
 }
 
 func (o *Options) tlsConfig() (*tls.Config, error) {
-	config := &tls.Config{ServerName: o.SNI, InsecureSkipVerify: o.Insecure}
+	config := &tls.Config{ServerName: o.SNI, InsecureSkipVerify: o.Insecure} // #nosec G402 -- only with --insecure
 	if o.CACert != "" {
 		pem, err := os.ReadFile(o.CACert)
 		if err != nil {
