@@ -131,6 +131,9 @@ func outsideImport(from, library string, test bool) string {
 
 // judgeImport is the whole law of STYLE.md 3.1.
 func judgeImport(from, imported string, test bool) string {
+	if imported == module+"/internal/slots" || imported == module+"/commands/shard" && strings.HasPrefix(from, "commands/") {
+		return ""
+	}
 	if imported == module+"/internal/redistest" && (test || from == "commands/transcript") {
 		return ""
 	}

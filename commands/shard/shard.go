@@ -1,0 +1,60 @@
+// Package shard is how the command layer reaches the data groups, whether or not this node
+// holds a replica of them. Groups are indexed from 0, one below their Raft group ID.
+package shard
+
+import (
+	"context"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/ring"
+)
+
+// Group is one data group. It stays valid while replicas move, and is safe for concurrent use.
+type Group interface {
+	// Propose applies cmds exactly once and in order; see session.Log.
+	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
+	// ProposeNotify is Propose, and calls queued once the order of cmds is fixed.
+	ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) (replies [][]byte, err error)
+	// ReadIndex returns the leader's log time once this node has received the effects of
+	// every write acknowledged before the call.
+	ReadIndex(ctx context.Context) (nowMillis int64, err error)
+	// Read is ReadIndex at the configured read consistency.
+	Read(ctx context.Context) (nowMillis int64, err error)
+	// Now estimates the group's log time.
+	Now() int64
+	// Engine returns the local replica, or nil. It is never behind the effects that this
+	// node has received, so call it after Read or ReadIndex, and do not keep it.
+	Engine() *commands.Engine
+	// View runs read-only commands (commands.EncodeCommand) linearizably on some replica.
+	// It also finds internal commands. The effects of writes that it saw may arrive later.
+	View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error)
+	// WantTouched makes the group's effects include Touched until release is called, from
+	// the next ReadIndex on. A node without a replica otherwise receives only Emitted.
+	WantTouched() (release func())
+}
+
+// Map is an immutable slot map.
+type Map struct {
+	Epoch uint64 // 0 until the first slot moves
+	Ring  ring.Ring
+	// Groups counts all groups that exist, including those without slots. It never shrinks.
+	Groups int
+	// Replaced is closed when Cluster.Map has a newer value.
+	Replaced <-chan struct{}
+}
+
+// Owner returns the index of the group that owns a slot.
+func (m *Map) Owner(slot uint16) int { return m.Ring.Owner(slot) - 1 }
+
+// Cluster is the set of data groups. It is safe for concurrent use.
+type Cluster interface {
+	// Map returns the newest map that this node knows, with one atomic load. It may be
+	// stale: only a group's own log decides which slots it serves.
+	Map() *Map
+	// Group returns a group whose index is below Map().Groups.
+	Group(index int) Group
+	// AwaitMap is called after a group refused a command routed by stale. It returns when
+	// there is a newer map, or after a short wait; the caller then tries again.
+	AwaitMap(ctx context.Context, stale *Map) error
+}
