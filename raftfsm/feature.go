@@ -52,16 +52,23 @@ func (n *Node) allowedFeatureVersion() int {
 // feature. It is ErrUnavailable if a group has no leader to ask.
 func (n *Node) RequireFeatureVersion(ctx context.Context, v int) error {
 	for _, g := range n.allGroups() {
-		if g.FeatureVersion() >= v {
-			continue
-		}
-		if _, err := g.ReadIndex(ctx); err != nil { // this replica may lag
+		if err := g.requireFeatureVersion(ctx, v); err != nil {
 			return err
 		}
-		if at := g.FeatureVersion(); at < v {
-			return fmt.Errorf("requires cluster feature version %d, but the cluster is at version %d: %s",
-				v, at, n.survey(surveyInterval, nil).obstacles(v))
-		}
+	}
+	return nil
+}
+
+func (g *Group) requireFeatureVersion(ctx context.Context, v int) error {
+	if g.FeatureVersion() >= v {
+		return nil
+	}
+	if _, err := g.ReadIndex(ctx); err != nil { // this replica may lag
+		return err
+	}
+	if at := g.FeatureVersion(); at < v {
+		return fmt.Errorf("requires cluster feature version %d, but the cluster is at version %d: %s",
+			v, at, g.node.survey(surveyInterval, nil).obstacles(v))
 	}
 	return nil
 }
@@ -126,10 +133,13 @@ func (g *Group) raiseFeatureVersion(s survey) error {
 // joinRequest is the body of verbJoin. Release 0.1.0 sends only the Member.
 type joinRequest struct {
 	Member
-	FeatureVersion int `json:"feature_version"`
+	FeatureVersion int    `json:"feature_version"`
+	Zone           string `json:"zone,omitempty"`
 }
 
-func (n *Node) joinRequest() joinRequest { return joinRequest{n.self(), LatestFeatureVersion} }
+func (n *Node) joinRequest() joinRequest {
+	return joinRequest{n.self(), LatestFeatureVersion, n.cfg.Zone}
+}
 
 // checkJoinVersion refuses a node that could not apply the cluster's log.
 func (n *Node) checkJoinVersion(req joinRequest) error {

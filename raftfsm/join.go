@@ -102,7 +102,7 @@ func (n *Node) admitJoin(req newcomerRequest) error {
 	if err := n.admissible(req.Member); err != nil {
 		return err
 	}
-	return n.put(ctx, nodePrefix+req.ID, req.Member)
+	return n.registerMember(ctx, req.joinRequest)
 }
 
 // admissible refuses a newcomer that would take another node's place.

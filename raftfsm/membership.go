@@ -77,7 +77,7 @@ func (n *Node) keepMembership() {
 			return
 		case <-t.C:
 		}
-		known := slices.Contains(n.Members(), n.self())
+		known := slices.Contains(n.Members(), n.self()) && n.Zone(n.id) == n.cfg.Zone
 		if _, gone := n.registry.list(gonePrefix)[n.id]; known || gone {
 			continue
 		}
@@ -95,7 +95,7 @@ func (n *Node) register() error {
 	if _, leader := meta.LeaderWithID(); leader != "" {
 		ctx, cancel := context.WithTimeout(n.ctx, changeTimeout)
 		defer cancel()
-		return n.put(ctx, nodePrefix+n.id, n.self())
+		return n.registerMember(ctx, n.joinRequest())
 	}
 	body, err := json.Marshal(n.joinRequest())
 	if err != nil {

@@ -24,7 +24,8 @@ type Config struct {
 	PeerAdvertise string // HOST:PORT at which other nodes reach it; resolved at each dial
 	ClientAddr    string // HOST:PORT told to clients
 	TLSPort       int    // told to clients that speak TLS, on the same host; 0: none
-	Groups        int    // Raft groups for keys, fixed when the cluster is founded; 1..64
+	Groups        int    // Raft groups for keys, when the cluster is bootstrapped; 1..64
+	Zone          string // the failure domain of this node; may be empty
 
 	// PeerListener, if not nil, is used instead of listening on PeerAddr. The node owns
 	// it: Close closes it, and so does an Open that fails.
@@ -56,8 +57,18 @@ type Config struct {
 	// Queries are the handlers for other nodes' QueryPeers calls, by name.
 	Queries map[string]QueryHandler
 
-	// NewMachine makes the empty state of a group of keys (1..groups). It is told
-	// how many there are, since entries are applied before Open returns.
+	// GroupCalls are the handlers for Route.Call, by name.
+	GroupCalls map[string]GroupCall
+
+	// OnMeta, if not nil, is called after a value of Node.Meta has changed ("" if it was
+	// removed), and for every name after a snapshot is restored. It runs in the meta group's
+	// apply, possibly before Open returns, and must not wait for that group.
+	OnMeta func(name, value string)
+
+	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed.
+	DropMachine func(group uint32)
+	// NewMachine makes the empty state for each replica of a data group that is opened. It is
+	// told Node.InitialGroups, since entries are applied before Open returns.
 	NewMachine func(group uint32, groups int) Machine
 	// Fatal is called at most once, after an unrecoverable error has stopped the node: it
 	// no longer votes, acknowledges, applies or serves anything. Fatal may exit the
@@ -79,21 +90,22 @@ type Node struct {
 	hclog hclog.Logger
 	id    string
 
-	folder     *storage.Dir
-	stable     *storage.StableDB
-	link       *peer.Link
-	listener   *peer.Listener
-	caller     *peer.Caller
-	confirmer  *confirmer
-	registry   *registry
-	contacts   contacts
-	witness    witness
-	discovery  discovery
-	drainFile  drainFile
-	broadcasts broadcasts
-	lastSurvey atomic.Pointer[survey]
-	maxFeature atomic.Int64         // see Config.MaxFeatureVersion
-	reached    map[uint32]testimony // what others remember of this node, by group; while it starts
+	folder        *storage.Dir
+	stable        *storage.StableDB
+	link          *peer.Link
+	listener      *peer.Listener
+	caller        *peer.Caller
+	confirmer     *confirmer
+	registry      *registry
+	contacts      contacts
+	witness       witness
+	discovery     discovery
+	drainFile     drainFile
+	broadcasts    broadcasts
+	lastSurvey    atomic.Pointer[survey]
+	lastPlacement atomic.Pointer[parsedPlacement]
+	maxFeature    atomic.Int64         // see Config.MaxFeatureVersion
+	reached       map[uint32]testimony // what others remember of this node, by group; while it starts
 
 	boot  string // made at each start
 	start uint64 // which start of this node it is: 1, 2, ...
@@ -135,6 +147,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.caller = peer.NewCaller(n.link, n.identity)
 	n.confirmer = newConfirmer(n)
 	n.registry = newRegistry()
+	n.registry.changed = n.registryChanged
 	n.loadDrainFile()
 	n.left, n.failed = make(chan struct{}), make(chan struct{})
 	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)

@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,9 +33,11 @@ type proposer struct {
 
 	flying atomic.Int32 // entries with raft
 
-	wake   chan struct{} // capacity 1: queue is not empty
-	tokens chan struct{} // one for each entry in flight
-	quit   chan struct{} // closed by end
+	wake   chan struct{}   // capacity 1: queue is not empty
+	tokens chan struct{}   // one for each entry in flight
+	quit   chan struct{}   // closed by end
+	ctx    context.Context // cancelled by end
+	cancel context.CancelFunc
 }
 
 func newProposer(r *raft.Raft, stamp func() int64, failed func()) *proposer {
@@ -45,6 +48,7 @@ func newProposer(r *raft.Raft, stamp func() int64, failed func()) *proposer {
 		tokens: make(chan struct{}, inFlight),
 		quit:   make(chan struct{}),
 	}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.pace = newPace(&p.mu, entryCount)
 	return p
 }
@@ -91,6 +95,7 @@ func (p *proposer) end() {
 	if !p.ended {
 		p.ended, p.queue, p.queued = true, nil, 0
 		close(p.quit)
+		p.cancel()
 	}
 }
 

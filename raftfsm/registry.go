@@ -19,6 +19,8 @@ import (
 type registry struct {
 	mu     sync.RWMutex // guards values
 	values map[string]string
+
+	changed func(name, value string) // called after each change, without mu
 }
 
 // MetaGroup is the id of the group that holds the registry, and no user keys.
@@ -29,23 +31,28 @@ const (
 	nodePrefix  = "node/"  // + node id: a Member
 	gonePrefix  = "gone/"  // + node id: the node has been removed and must not come back
 	drainPrefix = "drain/" // + node id: the node should not lead; from feature version 2
+	zonePrefix  = "zone/"  // + node id: its zone
+	metaPrefix  = "meta/"  // + name: a value of Node.Meta
+
+	placementName = "placement" // a placementRecord
 )
 
 // change is a command of the registry.
 type change struct {
 	Name  string  `json:"name"`
 	Value *string `json:"value,omitempty"` // nil: remove
+	Old   *string `json:"old,omitempty"`   // if set, the value must equal it; from feature version 2
 }
 
-// registryOK is the reply to every command of the registry.
-var registryOK = []byte("ok")
+// The replies of the registry.
+var registryOK, registryConflict = []byte("ok"), []byte("conflict")
 
-func newRegistry() *registry { return &registry{values: map[string]string{}} }
+func newRegistry() *registry {
+	return &registry{values: map[string]string{}, changed: func(_, _ string) {}}
+}
 
 // Apply implements Machine.
 func (r *registry) Apply(index uint64, _ int64, cmds [][]byte) [][]byte {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	replies := make([][]byte, len(cmds))
 	for i, cmd := range cmds {
 		if len(cmd) == 0 {
@@ -55,14 +62,31 @@ func (r *registry) Apply(index uint64, _ int64, cmds [][]byte) [][]byte {
 		if err := json.Unmarshal(cmd, &c); err != nil {
 			panic(fmt.Sprintf("log index %d of the meta group cannot be decoded: %v", index, err))
 		}
-		if c.Value == nil {
-			delete(r.values, c.Name)
-		} else {
-			r.values[c.Name] = *c.Value
-		}
-		replies[i] = registryOK
+		replies[i] = r.applyChange(c)
 	}
 	return replies
+}
+
+func (r *registry) applyChange(c change) []byte {
+	if current, _ := r.get(c.Name); c.Old != nil && *c.Old != current {
+		return registryConflict
+	}
+	r.mu.Lock()
+	if c.Value == nil {
+		delete(r.values, c.Name)
+	} else {
+		r.values[c.Name] = *c.Value
+	}
+	value := r.values[c.Name]
+	r.mu.Unlock()
+	r.changed(c.Name, value)
+	return registryOK
+}
+
+func (n *Node) registryChanged(name, value string) {
+	if rest, ok := strings.CutPrefix(name, metaPrefix); ok && n.cfg.OnMeta != nil {
+		n.cfg.OnMeta(rest, value)
+	}
 }
 
 // NextDeadline implements Machine: time changes nothing here.
@@ -81,10 +105,15 @@ func (r *registry) list(prefix string) map[string]string {
 	return out
 }
 
-func (r *registry) has(name string) bool {
+func (r *registry) get(name string) (string, bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	_, found := r.values[name]
+	value, found := r.values[name]
+	return value, found
+}
+
+func (r *registry) has(name string) bool {
+	_, found := r.get(name)
 	return found
 }
 
@@ -141,7 +170,13 @@ func (r *registry) Restore(src io.Reader) error {
 		return fmt.Errorf("registry: %w", errEntry)
 	}
 	r.mu.Lock()
+	names := r.values // those that disappear are reported too
 	r.values = values
 	r.mu.Unlock()
+	maps.Copy(names, values)
+	r.changed(placementName, values[placementName]) // first, as other values may refer to its groups
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		r.changed(name, values[name])
+	}
 	return nil
 }

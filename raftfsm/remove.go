@@ -99,7 +99,7 @@ func (n *Node) admitRemoval(ctx context.Context, id string) error {
 		}
 		return n.checkOtherLeader(id)
 	}
-	return n.admit(ctx, gonePrefix+id, check, change{Name: nodePrefix + id}, change{Name: drainPrefix + id})
+	return n.admit(ctx, gonePrefix+id, check, change{Name: nodePrefix + id}, change{Name: drainPrefix + id}, change{Name: zonePrefix + id})
 }
 
 // checkRemoval checks every group as it will be after the removals already under way.

@@ -28,6 +28,7 @@ const (
 	verbDrain     peer.Verb = 16 // drain.go
 	verbSyncDrain peer.Verb = 17 // drain.go
 	verbReaches   peer.Verb = 18 // repair.go
+	verbGroupCall peer.Verb = 19 // groupcall.go
 )
 
 // serveCall answers a request of another node. Nodes of no cluster may only say
@@ -61,6 +62,8 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 		n.goFunc(func() { n.serveHasLeft(from.Node, respond) })
 	case verbSurvey:
 		respondJSON(respond, n.report())
+	case verbGroupCall:
+		n.goFunc(func() { n.serveGroupCall(from.Node, body, respond) })
 	case verbQuery:
 		n.serveQuery(from.Node, body, respond)
 	case verbBroadcast:

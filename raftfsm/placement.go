@@ -1,0 +1,125 @@
+package raftfsm
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// maxGroups is the highest id of a data group.
+const maxGroups = 1024
+
+// Placement says which groups exist and where they should run. Each group's leader moves
+// its Raft configuration toward it; Route.Servers shows how far it has come.
+type Placement struct {
+	Groups   int                 // data groups; never decreases
+	Replicas map[uint32][]string // node IDs by group; no entry means every node. For group 0, its voters.
+	Leaders  map[uint32]string   // the preferred leader by group
+}
+
+// placementRecord is a Placement as the registry stores it.
+type placementRecord struct {
+	Placement
+	Founders map[uint32]string // the one node that bootstraps each group created at run time
+}
+
+// assigns reports whether a node should vote in a group.
+func (p Placement) assigns(group uint32, id string) bool {
+	ids, placed := p.Replicas[group]
+	return !placed || slices.Contains(ids, id)
+}
+
+func (p Placement) equal(q Placement) bool {
+	return p.Groups == q.Groups && maps.EqualFunc(p.Replicas, q.Replicas, slices.Equal) && maps.Equal(p.Leaders, q.Leaders)
+}
+
+// Placement returns a copy of the placement in this node's registry. Its maps are not nil.
+func (n *Node) Placement() Placement {
+	stored := n.placement()
+	p := Placement{stored.Groups, map[uint32][]string{}, map[uint32]string{}}
+	for id, nodes := range stored.Replicas {
+		p.Replicas[id] = slices.Clone(nodes)
+	}
+	maps.Copy(p.Leaders, stored.Leaders)
+	return p
+}
+
+// parsedPlacement is a record and the text it was decoded from. It is shared and read-only.
+type parsedPlacement struct {
+	placementRecord
+	text string // "" if no placement was ever set
+}
+
+func (n *Node) placement() *parsedPlacement {
+	text, _ := n.registry.get(placementName)
+	p := n.lastPlacement.Load()
+	if p == nil || p.text != text || p.Groups == 0 {
+		p = &parsedPlacement{text: text}
+		if json.Unmarshal([]byte(text), &p.placementRecord) != nil {
+			p.Groups = n.InitialGroups()
+		}
+		n.lastPlacement.Store(p)
+	}
+	return p
+}
+
+// InitialGroups returns the number of data groups that the cluster was bootstrapped with.
+func (n *Node) InitialGroups() int {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.folder.Node.Groups
+}
+
+// SetPlacement replaces the placement if it equals old, and reports whether it did. It
+// does not wait for replicas to move. It requires feature version 2.
+func (n *Node) SetPlacement(ctx context.Context, old, next Placement) (bool, error) {
+	if err := n.RequireFeatureVersion(ctx, featureV2); err != nil {
+		return false, fmt.Errorf("placement: %w", err)
+	}
+	if _, err := n.Group(MetaGroup).ReadIndex(ctx); err != nil {
+		return false, err
+	}
+	current := n.placement()
+	if !current.equal(old) {
+		return false, nil
+	}
+	if err := n.checkPlacement(old, next); err != nil {
+		return false, err
+	}
+	record := placementRecord{next, map[uint32]string{}}
+	maps.Copy(record.Founders, current.Founders)
+	for id := uint32(old.Groups + 1); id <= uint32(next.Groups); id++ {
+		record.Founders[id] = n.id // known to be up; it hands the group over if it is not to keep it
+	}
+	text, err := json.Marshal(record)
+	if err != nil {
+		return false, err
+	}
+	return n.swap(ctx, placementName, current.text, string(text))
+}
+
+func (n *Node) checkPlacement(old, next Placement) error {
+	if next.Groups < old.Groups || next.Groups > maxGroups {
+		return fmt.Errorf("placement: the number of groups must be between %d and %d, got %d", old.Groups, maxGroups, next.Groups)
+	}
+	known := n.knownNodes()
+	for group, ids := range next.Replicas {
+		if group > uint32(next.Groups) {
+			return fmt.Errorf("placement: there is no group %d", group)
+		}
+		if len(ids) == 0 {
+			return fmt.Errorf("placement: group %d has no replicas", group)
+		}
+		for i, id := range ids {
+			if _, ok := known[id]; !ok && !n.hasTombstone(id) {
+				return fmt.Errorf("placement: group %d: %w %s", group, ErrUnknownNode, id)
+			}
+			if slices.Contains(ids[:i], id) {
+				return fmt.Errorf("placement: group %d lists node %s twice", group, id)
+			}
+		}
+	}
+	return nil
+}
