@@ -60,8 +60,10 @@ func (n *Node) keepAgreement() {
 			return
 		case <-t.C:
 		}
-		for id := range uint32(n.Groups() + 1) {
-			n.Group(id).compare()
+		for _, g := range n.allGroups() {
+			if !g.standby.Load() { // its configuration may list nodes that are long gone
+				g.compare()
+			}
 		}
 	}
 }

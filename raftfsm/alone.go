@@ -11,7 +11,7 @@ import (
 // second at each start. It tells its own raft what a leader that hands over would
 // say (TimeoutNow; Ongaro's dissertation, 3.10).
 func (g *Group) standAlone() {
-	if !g.alone() {
+	if g.abstains.Load() || !g.alone() {
 		return
 	}
 	self := raft.ServerID(g.node.id)

@@ -36,7 +36,12 @@ func Check(dir string, newMachine NewMachine) ([]Finding, error) {
 	}
 	defer x.close()
 	x.checkNode()
-	for id := range uint32(x.groups + 1) {
+	node := x.folder.Node
+	for id := range uint32(max(x.groups, node.AllGroups()) + 1) {
+		if node.PlacedGroups > 0 && !node.Hosts(id) {
+			x.good(x.folder.GroupPath(id), "not hosted on this node")
+			continue
+		}
 		x.checkGroup(id, newMachine)
 	}
 	return x.findings, nil
@@ -114,7 +119,7 @@ func (x *examination) checkNode() {
 	if cluster == "" {
 		cluster = "none yet"
 	}
-	x.good(path, "node %s, cluster %s, %d key groups, started %d times", node.ID, cluster, node.Groups, node.Starts)
+	x.good(path, "node %s, cluster %s, %d key groups, started %d times", node.ID, cluster, node.AllGroups(), node.Starts)
 	if node.Outdated != "" {
 		x.bad(path, errors.New(node.Outdated))
 	}

@@ -37,16 +37,19 @@ func (n *Node) Close() error {
 
 func (n *Node) shutdown() error {
 	n.cancel()
+	n.hosting.Lock() // waits for a replica that is being created or deleted
+	groups := n.allGroups()
+	n.hosting.Unlock()
 	if n.failure() == nil {
 		n.handOver()
-		for _, g := range n.allGroups() {
+		for _, g := range groups {
 			g.shortenStart()
 		}
 	}
 	n.disconnect()
 	n.confirmer.close()
 	n.caller.Close()
-	errs := closeAll(n.allGroups())
+	errs := closeAll(groups)
 	if n.listener != nil {
 		errs = append(errs, n.listener.Close())
 	}
@@ -60,6 +63,7 @@ func (n *Node) shutdown() error {
 // disconnect closes all peer connections and tells all groups to stop, without waiting.
 func (n *Node) disconnect() {
 	n.link.Close()
+	n.closeRoutes()
 	if n.listener != nil {
 		n.listener.Stop()
 	}
@@ -79,11 +83,10 @@ func closeAll(groups []*Group) []error {
 	return errs
 }
 
-// stop fails pending requests and tells the group's goroutines and raft to exit.
+// stop fails pending reads and tells the group's goroutines and raft to exit.
 func (g *Group) stop() {
 	g.stopOnce.Do(func() {
 		close(g.closed)
-		g.outbox.close()
 		g.raftStopped = g.raft.Shutdown()
 	})
 }

@@ -122,11 +122,8 @@ type termsAnswer struct {
 // for a moment: an answer that nobody needs costs three nodes as much as one that
 // counts. Who was silent is asked last from then on.
 func (c *confirmer) gather(claims []*claim, voters []peer.Addressee, body []byte) {
-	enough := 0
-	for _, cl := range claims {
-		enough = max(enough, cl.need)
-	}
 	slices.SortStableFunc(voters, func(a, b peer.Addressee) int { return c.silent[a] - c.silent[b] })
+	enough := frontQuorums(claims, voters)
 	answers := make(chan termsAnswer, len(voters))
 	c.ask(voters[:enough], body, answers)
 	missing, done := c.listen(claims, answers, enough, silentAfter)
@@ -134,6 +131,25 @@ func (c *confirmer) gather(claims []*claim, voters []peer.Addressee, body []byte
 		c.ask(voters[enough:], body, answers)
 		c.listen(claims, answers, missing+len(voters)-enough, confirmTimeout)
 	}
+}
+
+// frontQuorums moves enough voters for every claim to the front, preferring earlier ones,
+// and returns their number. Groups need not have the same voters.
+func frontQuorums(claims []*claim, voters []peer.Addressee) (front int) {
+	for _, cl := range claims {
+		for i, need := 0, cl.need; i < len(voters) && need > 0; i++ {
+			v := voters[i]
+			if !slices.Contains(cl.voters, v) {
+				continue
+			}
+			if need--; i >= front {
+				copy(voters[front+1:], voters[front:i])
+				voters[front] = v
+				front++
+			}
+		}
+	}
+	return front
 }
 
 func (c *confirmer) ask(voters []peer.Addressee, body []byte, answers chan<- termsAnswer) {
@@ -232,5 +248,5 @@ func (n *Node) groupOf(body []byte) *Group {
 	if len(body) < 4 {
 		return nil
 	}
-	return n.Group(binary.BigEndian.Uint32(body))
+	return n.replica(binary.BigEndian.Uint32(body))
 }

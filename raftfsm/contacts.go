@@ -52,7 +52,7 @@ func (c *contacts) heard(id string) {
 }
 
 // Silent tells for how long another node has not answered this one; 0 for itself
-// and for nodes that are not asked, such as those that have no vote yet.
+// and for nodes that are not asked, which without a placement are those that have no vote yet.
 func (n *Node) Silent(id string) time.Duration {
 	n.contacts.mu.Lock()
 	defer n.contacts.mu.Unlock()

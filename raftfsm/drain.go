@@ -70,24 +70,27 @@ func (n *Node) admitDrain(ctx context.Context, id string) error {
 // checkOtherLeader returns ErrNoEligibleLeader unless every group has a live voter other
 // than id that is not drained.
 func (n *Node) checkOtherLeader(id string) error {
-	for _, g := range n.allGroups() {
-		if err := g.checkOtherLeader(id); err != nil {
+	for _, r := range n.allRoutes() {
+		if err := r.checkOtherLeader(id); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (g *Group) checkOtherLeader(id string) error {
-	voters := without(g.stayingVoters(), id)
+func (r *Route) checkOtherLeader(id string) error {
+	if r.node.placed.Load() && !hasServer(r.Servers(), id) {
+		return nil
+	}
+	voters := without(r.stayingVoters(), id)
 	if len(voters) == 0 {
 		return fmt.Errorf("%w: it is the only voter", ErrNoEligibleLeader)
 	}
 	var reasons []string
-	results := g.askProgress(voters...)
+	results := r.askProgress(voters...)
 	for range voters {
 		p, state := <-results, "down"
-		if g.node.IsDrained(p.ID) {
+		if r.node.IsDrained(p.ID) {
 			state = "drained"
 		} else if p.err == nil {
 			return nil
@@ -111,12 +114,15 @@ func without(members []Member, id string) []Member {
 
 // confirmLeadsNothing returns nil if every group has a working leader other than id.
 func (n *Node) confirmLeadsNothing(ctx context.Context, id string) error {
-	for _, g := range n.allGroups() {
-		if _, err := g.ReadIndex(ctx); err != nil {
+	for _, r := range n.allRoutes() {
+		if servers := r.Servers(); len(servers) > 0 && !hasServer(servers, id) {
+			continue
+		}
+		if err := r.confirmQuorum(ctx); err != nil {
 			return err
 		}
-		if leader, _ := g.Leader(); leader == id || leader == "" {
-			return fmt.Errorf("node %s is marked as drained, but has not handed over group %d yet", id, g.ID)
+		if leader, _ := r.Leader(); leader == id || leader == "" {
+			return fmt.Errorf("node %s is marked as drained, but has not handed over group %d yet", id, r.ID)
 		}
 	}
 	return n.syncDrainFile(ctx)
@@ -128,8 +134,8 @@ func (n *Node) syncDrain(ctx context.Context, id string) (leads bool, err error)
 	if err := n.syncDrainFile(ctx); err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(n.allGroups(), func(g *Group) bool {
-		leader, _ := g.Leader()
+	return slices.ContainsFunc(n.allRoutes(), func(r *Route) bool {
+		leader, _ := r.Leader()
 		return leader == id
 	}), nil
 }

@@ -128,7 +128,7 @@ func (t *yieldingTransport) RequestPreVote(id raft.ServerID, addr raft.ServerAdd
 
 // addRefusals adds to a peer's refusals since the last contact with a leader, and returns the sum.
 func (t *yieldingTransport) addRefusals(id raft.ServerID, more int) int {
-	if t.group.node.Group(t.group.ID) == nil { // still opening: group.raft may not be set
+	if t.group.route.replica.Load() != t.group { // still opening: group.raft may not be set
 		return 0
 	}
 	t.mu.Lock()

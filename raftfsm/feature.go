@@ -34,6 +34,9 @@ func (n *Node) featureVersions() (lowest, highest int) {
 		v := g.FeatureVersion()
 		lowest, highest = min(lowest, v), max(highest, v)
 	}
+	if n.placed.Load() { // all groups had version 2 by then, though a new replica starts at 1
+		return max(lowest, featureV2), max(highest, featureV2)
+	}
 	return lowest, highest
 }
 
@@ -51,6 +54,9 @@ func (n *Node) allowedFeatureVersion() int {
 // error names the nodes that hold the cluster back, and reads well after the name of the
 // feature. It is ErrUnavailable if a group has no leader to ask.
 func (n *Node) RequireFeatureVersion(ctx context.Context, v int) error {
+	if n.FeatureVersion() >= v {
+		return nil
+	}
 	for _, g := range n.allGroups() {
 		if err := g.requireFeatureVersion(ctx, v); err != nil {
 			return err

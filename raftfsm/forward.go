@@ -48,36 +48,40 @@ func (d *decoder) request() section {
 	return s
 }
 
-// follow turns the outbox to the node that leads the group; "" is none.
-func (g *Group) follow(leader, addr string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if old := g.forward; old != nil && old.leader == leader && !old.broken.Load() {
+// follow turns the outbox to the node that leads the group; the zero Member is none.
+func (r *Route) follow(to Member) {
+	leader, addr := to.ID, to.PeerAddr
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.leading || r.closed {
 		return
 	}
-	if leader != "" && leader == g.dialling {
+	if old := r.forward; old != nil && old.leader == leader && !old.broken.Load() {
 		return
 	}
-	g.dropForward()
-	if leader == "" || leader == g.node.id {
+	if leader != "" && leader == r.dialling {
 		return
 	}
-	g.dialling = leader
-	within := g.dials.next()
-	g.goFunc(func() { g.dial(leader, addr, within) })
+	r.dropForward()
+	if leader == "" || leader == r.node.id {
+		return
+	}
+	r.dialling = leader
+	within := r.dials.next()
+	r.node.goFunc(func() { r.dial(leader, addr, within) })
 }
 
 // dial makes the stream to a leader, if that is still wanted when it stands.
-func (g *Group) dial(leader, addr string, within time.Duration) {
+func (r *Route) dial(leader, addr string, within time.Duration) {
 	began := time.Now()
-	p := peer.Preamble{Kind: peer.Forward, Group: g.ID, From: g.node.identity(), To: leader}
-	conn, err := g.node.link.Dial(addr, p, within)
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.dials.took(began)
-	wanted := g.dialling == leader && !g.isClosed()
+	p := peer.Preamble{Kind: peer.Forward, Group: r.ID, From: r.node.identity(), To: leader}
+	conn, err := r.node.link.Dial(addr, p, within)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.dials.took(began)
+	wanted := r.dialling == leader && !r.closed
 	if wanted {
-		g.dialling = ""
+		r.dialling = ""
 	}
 	if err != nil {
 		return // steer comes by again soon
@@ -87,24 +91,24 @@ func (g *Group) dial(leader, addr string, within time.Duration) {
 		return
 	}
 	f := &forwardSink{leader: leader, frames: peer.NewFrames(conn)}
-	g.goFunc(func() { g.receiveReplies(f) })
-	g.forward = f
-	g.outbox.retarget(f)
+	r.node.goFunc(func() { r.receiveReplies(f) })
+	r.forward = f
+	r.outbox.retarget(f)
 }
 
-// dropForward ends the stream to another leader, if there is one or will be; g.mu is held.
-func (g *Group) dropForward() {
-	g.dialling = ""
-	if g.forward != nil {
-		g.outbox.retarget(nil)
-		g.forward.frames.Close()
-		g.forward = nil
+// dropForward ends the stream to another leader, if there is one or will be; r.mu is held.
+func (r *Route) dropForward() {
+	r.dialling = ""
+	if r.forward != nil {
+		r.outbox.retarget(nil)
+		r.forward.frames.Close()
+		r.forward = nil
 	}
 }
 
 // receiveReplies ends when the stream does.
-func (g *Group) receiveReplies(f *forwardSink) {
-	defer g.lookAgain()
+func (r *Route) receiveReplies(f *forwardSink) {
+	defer r.lookAgain()
 	defer f.broken.Store(true)
 	defer f.frames.Close()
 	for {
@@ -118,11 +122,22 @@ func (g *Group) receiveReplies(f *forwardSink) {
 			return
 		}
 		if s.start == noticeStart {
-			g.noticed(readMark{term: s.acked, index: s.first})
+			if g := r.replica.Load(); g != nil {
+				g.noticed(readMark{term: s.acked, index: s.first})
+			}
 			continue
 		}
-		g.outbox.resolve(s.start, s.first, s.cmds)
+		r.outbox.resolve(s.start, s.first, s.cmds)
 	}
+}
+
+// lookAgain has the route's leader checked soon.
+func (r *Route) lookAgain() {
+	if g := r.replica.Load(); g != nil {
+		g.lookAgain()
+		return
+	}
+	time.AfterFunc(readRetry, func() { poke(r.node.rerouted) }) // the delay limits redials of a former leader
 }
 
 // sendReplies sends replies to their origin in the form of a section.

@@ -41,6 +41,8 @@ type form struct {
 	Cluster string   `json:"cluster"`
 	Groups  int      `json:"groups"`
 	Voters  []Member `json:"voters"`
+
+	PlacedGroups int `json:"placed_groups,omitempty"` // if set, a newcomer hosts no data group until assigned
 }
 
 func (n *Node) self() Member {
@@ -74,9 +76,7 @@ func (n *Node) enter(ctx context.Context) error {
 			return err
 		}
 	}
-	n.mu.RLock()
-	nf := n.folder.Node
-	n.mu.RUnlock()
+	nf := n.nodeFile()
 	n.caller.Redial() // as a member from here on
 	if err := n.openGroups(nf); err != nil {
 		return err
@@ -101,6 +101,7 @@ func (n *Node) adopt(f form) error {
 	return n.updateFolder(func(nf *storage.NodeFile) {
 		if nf.Cluster == "" {
 			nf.Cluster, nf.Groups, nf.Voters = f.Cluster, f.Groups, f.Voters
+			nf.PlacedGroups = f.PlacedGroups
 		}
 	})
 }
@@ -230,7 +231,7 @@ func (n *Node) foundWith(voters []Member, obstacles map[string]error) (done bool
 	if err := n.found(voters); err != nil {
 		return false, err
 	}
-	body, err := json.Marshal(form{n.Cluster(), n.cfg.Groups, voters})
+	body, err := json.Marshal(form{Cluster: n.Cluster(), Groups: n.cfg.Groups, Voters: voters})
 	if err != nil {
 		return false, err
 	}

@@ -18,15 +18,15 @@ import (
 type Group struct {
 	ID uint32
 
-	node   *Node
-	raft   *raft.Raft
-	trans  *transport.Transport
-	logs   *storage.Log
-	snaps  *storage.SnapshotStore
-	fsm    *fsm
-	clock  clock
-	outbox *outbox
-	stats  groupStats
+	node  *Node
+	raft  *raft.Raft
+	trans *transport.Transport
+	logs  *storage.Log
+	snaps *storage.SnapshotStore
+	fsm   *fsm
+	clock clock
+	route *Route
+	stats groupStats
 
 	ready     atomic.Uint64 // the term in which this node leads and may serve; 0: it may not
 	deadline  chan struct{} // capacity 1: the machine's next deadline may have changed
@@ -41,6 +41,12 @@ type Group struct {
 	questions *rounds[func(readMark, error)] // a follower's reads, which the leader confirms
 	answers   allowance                      // of the leader, in these rounds
 
+	standby   atomic.Bool // see standby.go
+	abstains  atomic.Bool // likewise
+	floor     uint64      // the log index at which it stops abstaining
+	retiring  atomic.Bool // see retire
+	reloading sync.Mutex  // held while raft's settings are changed
+
 	lease   lease
 	ticking sync.Mutex // held while a tick is in flight
 
@@ -50,9 +56,6 @@ type Group struct {
 	mu       sync.Mutex              // guards all below
 	proposer *proposer               // not nil while ready
 	origins  map[string]*peer.Frames // streams from nodes that forward to us
-	forward  *forwardSink            // where outbox sends while another node leads
-	dialling string                  // the leader to which forward is being made; "" is none
-	dials    allowance               // of the leader that is dialled
 	starting bool                    // a start entry is on its way
 	offered  map[string]uint64       // by node: the last term in which it was to take over
 }
@@ -108,18 +111,16 @@ func (g *Group) steer(changes <-chan raft.Observation) {
 		case <-changes:
 		case <-g.kick:
 		case <-t.C:
-			g.outbox.resendAfter(resendAge)
+			g.route.outbox.resendAfter(resendAge)
 		case <-g.closed:
 			g.stepDown()
-			g.mu.Lock()
-			g.dropForward()
-			g.mu.Unlock()
 			return
 		}
 	}
 }
 
 func (g *Group) look() {
+	g.updateStandby()
 	leads, term := g.raft.State() == raft.Leader, g.raft.CurrentTerm()
 	if r := g.ready.Load(); r != 0 && (!leads || r != term) {
 		g.stepDown()
@@ -130,8 +131,7 @@ func (g *Group) look() {
 		}
 		return
 	}
-	addr, id := g.raft.LeaderWithID()
-	g.follow(string(id), string(addr))
+	g.route.follow(g.route.leader())
 }
 
 // begin commits the first entry of a term that this node leads. Once it is
@@ -143,7 +143,7 @@ func (g *Group) begin(term uint64) {
 		return
 	}
 	g.starting = true
-	g.dropForward()
+	g.route.follow(Member{})
 	g.goFunc(func() {
 		err := g.startTerm()
 		if err != nil {
@@ -168,10 +168,11 @@ func (g *Group) begun(term uint64, ok bool) {
 	var p *proposer
 	p = newProposer(g.raft, g.clock.now, func() { g.lost(p) })
 	p.stats = &g.stats
+	g.standby.Store(false)
 	g.proposer = p
 	g.ready.Store(term)
 	g.goFunc(p.run)
-	g.outbox.retarget(p)
+	g.route.lead(p)
 	poke(g.deadline) // of the leader before
 }
 
@@ -213,7 +214,7 @@ func (g *Group) stepDown() {
 	}
 	g.proposer.end()
 	g.proposer = nil
-	g.outbox.retarget(nil)
+	g.route.lead(nil)
 	for node, f := range g.origins {
 		f.Close()
 		delete(g.origins, node)
@@ -227,21 +228,21 @@ func (g *Group) stepDown() {
 // ErrTooLarge, and nothing is applied, when one of them fits no entry. The bytes of
 // cmds must not be changed afterwards.
 func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	return g.outbox.propose(ctx, cmds)
+	return g.route.outbox.propose(ctx, cmds)
 }
 
 // ProposeNotify is Propose, and calls queued before it starts to wait. Nothing that this
 // node proposes to the group from then on is applied before cmds. queued is not called if
 // the commands are refused at once.
 func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	return g.outbox.proposeNotify(ctx, cmds, queued)
+	return g.route.outbox.proposeNotify(ctx, cmds, queued)
 }
 
 // deliver takes replies from the state machine to the node that waits for them.
 func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
 	if origin == g.node.id {
 		g.checkOwn(start, first+uint64(len(replies)))
-		g.outbox.resolve(start, first, replies)
+		g.route.outbox.resolve(start, first, replies)
 		return
 	}
 	g.mu.Lock()
@@ -255,7 +256,7 @@ func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
 // checkOwn stops the node when the log has commands under this node's name, numbered up to next
 // and of a start of it, that it has never sent. Its own would be taken for those.
 func (g *Group) checkOwn(start, next uint64) {
-	if g.outbox.foreign(start, next) {
+	if g.route.outbox.foreign(start, next) {
 		g.node.fatal(g.node.outdated("the log of group %d contains commands from this node that are newer than this directory: "+
 			"an old copy of the directory was restored, or another copy has run", g.ID))
 	}
@@ -274,9 +275,9 @@ func (g *Group) afterApply() {
 
 // afterRestore answers what the state restored from a snapshot had answered.
 func (g *Group) afterRestore(ws windows) {
-	if w := ws[g.node.id]; w != nil && g.outbox != nil {
+	if w := ws[g.node.id]; w != nil && g.route != nil {
 		g.checkOwn(w.start, w.next)
-		g.outbox.resolve(w.start, w.acked, w.replies)
+		g.route.outbox.resolve(w.start, w.acked, w.replies)
 	}
 	poke(g.deadline)
 }

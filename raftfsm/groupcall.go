@@ -108,8 +108,27 @@ func (n *Node) serveGroupCall(from string, request []byte, respond peer.Respond)
 	}
 }
 
+// The group calls of this package.
+const (
+	callQuorum = "raftfsm.quorum" // Route.confirmQuorum
+	callLeftAt = "raftfsm.left"   // Route.leftAt
+)
+
+func (n *Node) groupCall(name string) GroupCall {
+	switch name {
+	case callQuorum:
+		return func(ctx context.Context, g *Group, _ string, _ []byte) ([]byte, error) {
+			_, err := g.ReadIndex(ctx)
+			return nil, err
+		}
+	case callLeftAt:
+		return serveLeftAt
+	}
+	return n.cfg.GroupCalls[name]
+}
+
 func (n *Node) runGroupCall(ctx context.Context, group uint32, name, from string, body []byte) ([]byte, error) {
-	g := n.Group(group)
+	g := n.replica(group)
 	if g == nil {
 		return nil, errNotLeader
 	}
@@ -119,7 +138,7 @@ func (n *Node) runGroupCall(ctx context.Context, group uint32, name, from string
 	if p == nil {
 		return nil, errNotLeader
 	}
-	handler := n.cfg.GroupCalls[name]
+	handler := n.groupCall(name)
 	if handler == nil {
 		return nil, fmt.Errorf("unknown group call %q", name)
 	}

@@ -16,7 +16,7 @@ import (
 // that missed the founder's word is in already.
 func (n *Node) join(addr string, h hello, obstacles map[string]error) (done bool, err error) {
 	if slices.ContainsFunc(h.Voters, func(m Member) bool { return m.ID == n.id }) {
-		return true, n.adopt(form{h.Cluster, h.Groups, h.Voters})
+		return true, n.adopt(form{Cluster: h.Cluster, Groups: h.Groups, Voters: h.Voters})
 	}
 	body, err := json.Marshal(newcomerRequest{n.joinRequest(), n.cfg.SelfRepair})
 	if err != nil {
@@ -76,7 +76,11 @@ func (n *Node) serveJoin(from peer.Identity, body []byte, respond peer.Respond) 
 		respond(nil, err)
 		return
 	}
-	respondJSON(respond, form{Cluster: n.Cluster(), Groups: n.Groups()})
+	f := form{Cluster: n.Cluster(), Groups: n.InitialGroups()}
+	if n.placed.Load() {
+		f.PlacedGroups = n.Groups()
+	}
+	respondJSON(respond, f)
 }
 
 func (n *Node) admitJoin(req newcomerRequest) error {

@@ -63,6 +63,9 @@ func (g *Group) startTerm() error {
 		if err := g.raiseFeatureVersion(g.node.survey(wait, nil)); err != nil {
 			return err
 		}
+		if g.FeatureVersion() == featureV1 && g.node.placed.Load() { // a group added at run time never serves at version 1
+			return errNoClocks
+		}
 	} else if !synced {
 		return g.resumeTime()
 	}

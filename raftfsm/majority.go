@@ -1,14 +1,13 @@
 package raftfsm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 const (
@@ -52,25 +51,25 @@ func (n *Node) keepVigil() {
 }
 
 // led tells whether every group has a leader, as far as this node knows.
-func (n *Node) led() bool {
-	for id := range uint32(n.Groups() + 1) {
-		if _, leader := n.Group(id).raft.LeaderWithID(); leader == "" {
-			return false
+func (n *Node) led() bool { return n.leaderless() == nil }
+
+// leaderless returns the first route without a known leader, or nil.
+func (n *Node) leaderless() *Route {
+	for _, r := range n.allRoutes() {
+		if r.leader().ID == "" {
+			return r
 		}
 	}
-	return true
+	return nil
 }
 
-// lacks says who is missing for a majority; "" where nobody is.
+// lacks says who is missing for a majority of the first leaderless group; "" where nobody is.
 func (n *Node) lacks() string {
 	var addrs []string
 	voters := map[string]bool{}
-	for _, s := range n.Group(MetaGroup).raft.GetConfiguration().Configuration().Servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		if voters[string(s.ID)] = true; string(s.ID) != n.id {
-			addrs = append(addrs, string(s.Address))
+	for _, m := range votersOf(cmp.Or(n.leaderless(), n.Route(MetaGroup)).Servers()) {
+		if voters[m.ID] = true; m.ID != n.id {
+			addrs = append(addrs, m.PeerAddr)
 		}
 	}
 	hellos, missing := n.greetAll(addrs)

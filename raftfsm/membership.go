@@ -17,8 +17,8 @@ import (
 // Who belongs to the cluster stands in the registry; each group's leader brings
 // its group's Raft configuration to that, one change at a time: a newcomer is
 // first a non-voter, then, once it has caught up, a voter. A node that is
-// removed leaves a mark, and only that mark removes it from a configuration:
-// a registry that lags can never do so.
+// removed leaves a mark, and only that mark or an up-to-date placement removes it
+// from a configuration: a registry that lags can never do so.
 
 const (
 	memberInterval = 300 * time.Millisecond // between two looks at the membership
@@ -134,6 +134,9 @@ func (g *Group) keepMembers() {
 			changed, err = g.reconcile()
 			err = cmp.Or(err, postponed)
 		}
+		if g.ID == MetaGroup {
+			err = cmp.Or(err, g.node.reassignRemoved())
+		}
 		if err != nil && !leaderChanged(err) && time.Since(warned) > changeTimeout {
 			g.node.log.Warn("membership could not be changed", "group", g.ID, "error", err)
 			warned = time.Now()
@@ -150,22 +153,16 @@ func leaderChanged(err error) bool {
 		errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrRaftShutdown)
 }
 
-// reconcile adds, promotes or moves at most one member.
-func (g *Group) reconcile() (changed bool, err error) {
+// updateAddress changes the address of at most one member.
+func (g *Group) updateAddress() (changed bool, err error) {
 	current := map[string]raft.Server{}
 	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
 		current[string(s.ID)] = s
 	}
 	members := g.node.Members()
 	for _, m := range members {
-		id, addr := raft.ServerID(m.ID), raft.ServerAddress(m.PeerAddr)
-		s, in := current[m.ID]
-		switch {
-		case !in:
-			return true, g.await(g.raft.AddNonvoter(id, addr, 0, changeTimeout))
-		case s.Suffrage == raft.Nonvoter && g.caughtUp(m):
-			return true, g.await(g.raft.AddVoter(id, addr, 0, changeTimeout))
-		case s.Address != addr:
+		addr := raft.ServerAddress(m.PeerAddr)
+		if s, in := current[m.ID]; in && s.Address != addr {
 			if other, found := displaced(current, members, addr); found {
 				return true, g.move(other, nowhere+addr)
 			}
@@ -201,11 +198,13 @@ func (g *Group) move(s raft.Server, addr raft.ServerAddress) error {
 
 // voters are the nodes that vote in the group, by id; their client addresses
 // are not filled in.
-func (g *Group) voters() []Member {
+func (g *Group) voters() []Member { return votersOf(g.servers()) }
+
+func votersOf(servers []Server) []Member {
 	var voters []Member
-	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
-		if s.Suffrage == raft.Voter {
-			voters = append(voters, Member{ID: string(s.ID), PeerAddr: string(s.Address)})
+	for _, s := range servers {
+		if s.Voter {
+			voters = append(voters, Member{ID: s.ID, PeerAddr: s.PeerAddr})
 		}
 	}
 	slices.SortFunc(voters, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })

@@ -117,8 +117,14 @@ type Node struct {
 	admitting sync.Mutex    // held from the check of a removal or drain until it is in the registry
 	left      chan struct{} // see Left
 
-	mu      sync.RWMutex // guards groups, cluster and folder.node
-	groups  []*Group     // by id; empty until the node belongs to a cluster
+	routes   atomic.Pointer[[]*Route] // by group; nil until the node belongs to a cluster
+	growing  sync.Mutex               // held while routes are added or closed
+	hosting  sync.Mutex               // held while a replica is created or deleted
+	placed   atomic.Bool              // the cluster is known to have a placement
+	rehost   chan struct{}            // capacity 1: a replica may have to be created or deleted
+	rerouted chan struct{}            // capacity 1: a route may have lost its leader
+
+	mu      sync.RWMutex // guards cluster and folder.Node
 	cluster string
 
 	ctx    context.Context // ends with Close
@@ -150,6 +156,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.registry.changed = n.registryChanged
 	n.loadDrainFile()
 	n.left, n.failed = make(chan struct{}), make(chan struct{})
+	n.rehost, n.rerouted = make(chan struct{}, 1), make(chan struct{}, 1)
 	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)
 	n.reached = map[uint32]testimony{}
 	if cfg.PeerListener != nil {
@@ -166,12 +173,13 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.goFunc(n.keepMembership)
+	n.goFunc(n.keepReplicas)
 	n.goFunc(n.watchRemoval)
 	n.goFunc(n.enforceDrain)
 	n.goFunc(n.keepAgreement)
 	n.goFunc(n.keepSurveying)
 	n.goFunc(n.keepVigil)
-	n.goFunc(n.logEvents)
+	n.goFunc(n.watchEvents)
 	return n, nil
 }
 
@@ -196,22 +204,18 @@ func (n *Node) Cluster() string {
 	return n.cluster
 }
 
-// Group is the group with that id, or nil.
+// Group returns this node's replica of a group, or nil if it has none. With a placement, a
+// replica appears once it has caught up, and its reads fail with ErrUnavailable once it has
+// moved elsewhere. Every node hosts the meta group.
 func (n *Node) Group(id uint32) *Group {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	if int64(id) >= int64(len(n.groups)) {
-		return nil
+	if r := n.Route(id); r != nil {
+		return r.local()
 	}
-	return n.groups[id]
+	return nil
 }
 
-// Groups is how many groups hold keys: their ids are 1..Groups.
-func (n *Node) Groups() int {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return len(n.groups) - 1
-}
+// Groups is how many groups hold keys, on any node: their ids are 1..Groups. It never decreases.
+func (n *Node) Groups() int { return len(n.allRoutes()) - 1 }
 
 func (n *Node) identity() peer.Identity {
 	return peer.Identity{Cluster: n.Cluster(), Node: n.id}
@@ -234,7 +238,7 @@ func (n *Node) accept(conn net.Conn, p peer.Preamble) error {
 	if p.To != n.id {
 		return other
 	}
-	g := n.Group(p.Group)
+	g := n.replica(p.Group)
 	switch {
 	case g == nil:
 		return fmt.Errorf("this node has no group %d yet", p.Group)

@@ -18,9 +18,10 @@ import (
 const (
 	commitTimeout = 50 * time.Millisecond // how long followers may not know of a commit when nothing follows; reads do not wait for it (read.go, nudge)
 	never         = 24 * time.Hour        // raft's own snapshot timer: ours decide (snapshots.go)
+	noElection    = 10000 * never         // the election timeout of a replica that abstains (standby.go)
 )
 
-// openGroups starts raft for group 0 and all groups of keys, as node.json stood when it
+// openGroups starts raft for group 0 and the hosted data groups, as node.json stood when it
 // began: a founder may repeat itself meanwhile. Of new groups a first voter writes the
 // first configuration.
 func (n *Node) openGroups(nf storage.NodeFile) error {
@@ -28,30 +29,35 @@ func (n *Node) openGroups(nf storage.NodeFile) error {
 		// A lease may rest on a word from this node that it has forgotten.
 		time.Sleep(n.cfg.HeartbeatTimeout)
 	}
+	n.growRoutes(nf.Groups)
+	if nf.PlacedGroups > 0 {
+		n.notePlacement(nf.PlacedGroups)
+	}
 	var opened []*Group
-	for id := range uint32(nf.Groups + 1) {
+	for id := range uint32(nf.AllGroups() + 1) {
+		if !nf.Hosts(id) {
+			continue
+		}
 		g, err := n.openGroup(id, nf)
 		if err != nil {
-			for _, g := range opened {
-				err = errors.Join(err, g.close())
-			}
-			return err
+			return errors.Join(append([]error{err}, closeAll(opened)...)...)
 		}
+		g.standby.Store(id != MetaGroup && nf.PlacedGroups > 0 && !g.votes())
 		opened = append(opened, g)
 	}
-	n.mu.Lock()
-	n.groups = opened
-	n.mu.Unlock()
+	for _, g := range slices.Backward(opened) { // the meta group last: it shows that the node has started
+		g.route.replica.Store(g)
+	}
 	for _, g := range opened {
 		g.run()
 	}
 	return nil
 }
 
-func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
+func (n *Node) newGroup(id uint32, nf storage.NodeFile) *Group {
 	g := &Group{
 		ID: id, node: n,
-		outbox:   newOutbox(n.id, n.start),
+		route: n.Route(id), floor: nf.Replicas[id].Floor,
 		deadline: make(chan struct{}, 1), wantSnap: make(chan struct{}, 1), kick: make(chan struct{}, 1),
 		committed: make(chan struct{}, 1), notices: make(chan readMark, 1),
 		clock: clock{source: n.cfg.clock}, surveyed: make(chan struct{}, 1),
@@ -65,10 +71,19 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 		machine = n.cfg.NewMachine(id, nf.Groups)
 	}
 	g.fsm = newFSM(g, machine)
-	stable := n.stable.Group(id, n.fatal)
-	logs, snaps, err := storage.Open(n.folder.GroupPath(id), storage.Config{
-		Kind: n.cfg.RaftLog, MustExist: nf.Founded, Logger: n.hclog, Fatal: n.fatal, SnapshotEntries: uint64(n.cfg.SnapshotEntries),
+	return g
+}
+
+func (n *Node) openStorage(id uint32, mustExist bool) (*storage.Log, *storage.SnapshotStore, error) {
+	return storage.Open(n.folder.GroupPath(id), storage.Config{
+		Kind: n.cfg.RaftLog, MustExist: mustExist, Logger: n.hclog, Fatal: n.fatal, SnapshotEntries: uint64(n.cfg.SnapshotEntries),
 	})
+}
+
+func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
+	g := n.newGroup(id, nf)
+	stable := n.stable.Group(id, n.fatal)
+	logs, snaps, err := n.openStorage(id, nf.Founded)
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +102,9 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 	}
 	if id == MetaGroup { // before raft says a word for this node
 		if err := n.checkFolder(others(found.Members, append(slices.Clone(n.cfg.Join), n.cfg.PeerAdvertise)), false); err != nil {
+			return nil, err
+		}
+		if err := n.cleanUnhosted(nf); err != nil {
 			return nil, err
 		}
 	}
@@ -113,6 +131,10 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 // openRaft starts the group's raft on what was found on disk.
 func (g *Group) openRaft(stable storage.Stable, found storage.State, founders []Member) error {
 	conf := g.node.raftConfig()
+	if max(found.Last, found.Snapshot) < g.floor {
+		g.abstains.Store(true)
+		conf.HeartbeatTimeout, conf.ElectionTimeout = noElection, noElection
+	}
 	if len(founders) > 0 {
 		if err := found.UndoPartialBootstrap(stable); err != nil {
 			return err
@@ -164,7 +186,7 @@ func (g *Group) newTransport() *transport.Transport {
 	n := g.node
 	return transport.New(transport.Config{
 		Addr: n.cfg.PeerAdvertise, Log: g.logs, HeartbeatTimeout: n.cfg.HeartbeatTimeout,
-		OnReply: n.contacts.heard, Closed: g.closed, Logger: n.hclog,
+		OnReply: n.contacts.heard, Abstains: g.abstains.Load, Closed: g.closed, Logger: n.hclog,
 		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
 			return n.link.Dial(addr, peer.Preamble{Kind: peer.Raft, Group: g.ID, From: n.identity(), To: id}, timeout)
 		},

@@ -22,7 +22,7 @@ type Placement struct {
 // placementRecord is a Placement as the registry stores it.
 type placementRecord struct {
 	Placement
-	Founders map[uint32]string // the one node that bootstraps each group created at run time
+	Founders map[uint32][]Member // the initial voters of each group created at run time
 }
 
 // assigns reports whether a node should vote in a group.
@@ -66,11 +66,7 @@ func (n *Node) placement() *parsedPlacement {
 }
 
 // InitialGroups returns the number of data groups that the cluster was bootstrapped with.
-func (n *Node) InitialGroups() int {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.folder.Node.Groups
-}
+func (n *Node) InitialGroups() int { return n.nodeFile().Groups }
 
 // SetPlacement replaces the placement if it equals old, and reports whether it did. It
 // does not wait for replicas to move. It requires feature version 2.
@@ -88,16 +84,25 @@ func (n *Node) SetPlacement(ctx context.Context, old, next Placement) (bool, err
 	if err := n.checkPlacement(old, next); err != nil {
 		return false, err
 	}
-	record := placementRecord{next, map[uint32]string{}}
+	record := placementRecord{next, map[uint32][]Member{}}
 	maps.Copy(record.Founders, current.Founders)
 	for id := uint32(old.Groups + 1); id <= uint32(next.Groups); id++ {
-		record.Founders[id] = n.id // known to be up; it hands the group over if it is not to keep it
+		record.Founders[id] = n.chooseFounders(next, id)
 	}
 	text, err := json.Marshal(record)
 	if err != nil {
 		return false, err
 	}
 	return n.swap(ctx, placementName, current.text, string(text))
+}
+
+// chooseFounders returns the live nodes assigned to a new group, or else this node.
+func (n *Node) chooseFounders(p Placement, group uint32) []Member {
+	founders := slices.DeleteFunc(n.liveMembers(), func(m Member) bool { return !p.assigns(group, m.ID) })
+	if len(founders) == 0 {
+		return []Member{n.self()}
+	}
+	return founders
 }
 
 func (n *Node) checkPlacement(old, next Placement) error {

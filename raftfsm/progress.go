@@ -23,22 +23,25 @@ type progress struct {
 
 // askProgress asks members in parallel. The channel yields one result for each within
 // progressTimeout and need not be drained.
-func (g *Group) askProgress(members ...Member) <-chan progress {
+func (r *Route) askProgress(members ...Member) <-chan progress {
 	results := make(chan progress, len(members))
 	for _, m := range members {
 		go func() {
-			applied, err := g.appliedOn(m)
+			applied, err := r.appliedOn(m)
 			results <- progress{m, applied, err}
 		}()
 	}
 	return results
 }
 
-func (g *Group) appliedOn(m Member) (uint64, error) {
-	if m.ID == g.node.id {
-		return g.ownProgress()
+func (r *Route) appliedOn(m Member) (uint64, error) {
+	if m.ID == r.node.id {
+		if g := r.replica.Load(); g != nil {
+			return g.ownProgress()
+		}
+		return 0, errNoReplica
 	}
-	b, err := g.node.caller.Call(memberAddressee(m), verbProgress, binary.BigEndian.AppendUint32(nil, g.ID), progressTimeout)
+	b, err := r.node.caller.Call(memberAddressee(m), verbProgress, binary.BigEndian.AppendUint32(nil, r.ID), progressTimeout)
 	if err != nil {
 		return 0, err
 	}
@@ -50,20 +53,33 @@ func (g *Group) appliedOn(m Member) (uint64, error) {
 	return applied, nil
 }
 
+// responds reports whether a node is up and has a replica of the group.
+func (r *Route) responds(m Member) bool {
+	_, err := r.appliedOn(m)
+	return err == nil
+}
+
 // caughtUp reports whether a node is up and close to this node's commit index.
 func (g *Group) caughtUp(m Member) bool {
 	commit := g.raft.CommitIndex()
-	applied, err := g.appliedOn(m)
-	return err == nil && applied+closeEnough >= commit
+	applied, err := g.route.appliedOn(m)
+	return err == nil && applied > 0 && applied+closeEnough >= commit
 }
 
-var errStopping = errors.New("the node is shutting down")
+var (
+	errStopping  = errors.New("the node is shutting down")
+	errNoReplica = errors.New("the node does not host this group")
+)
 
 // ownProgress fails if this node should neither take over nor be counted on for a quorum.
 func (g *Group) ownProgress() (uint64, error) {
 	switch {
 	case g.node.ctx.Err() != nil:
 		return 0, errStopping
+	case g.retiring.Load():
+		return 0, errNoReplica
+	case g.abstains.Load():
+		return 0, nil
 	case g.trans.DiskStalled():
 		return 0, transport.ErrDiskStalled
 	}

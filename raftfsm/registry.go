@@ -84,6 +84,9 @@ func (r *registry) applyChange(c change) []byte {
 }
 
 func (n *Node) registryChanged(name, value string) {
+	if name == placementName && value != "" {
+		n.notePlacement(n.placement().Groups)
+	}
 	if rest, ok := strings.CutPrefix(name, metaPrefix); ok && n.cfg.OnMeta != nil {
 		n.cfg.OnMeta(rest, value)
 	}

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -67,10 +68,10 @@ func (g *Group) includes(id string) bool {
 	return slices.ContainsFunc(g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return string(s.ID) == id })
 }
 
-// inDataGroup reports whether any group but the meta group includes a node.
+// inDataGroup reports whether any group but the meta group may include a node.
 func (n *Node) inDataGroup(id string) bool {
-	for group := range uint32(n.Groups()) {
-		if n.Group(group + 1).includes(id) {
+	for _, r := range n.allRoutes()[1:] {
+		if servers := r.Servers(); hasServer(servers, id) || len(servers) == 0 && r.local() == nil {
 			return true
 		}
 	}
@@ -97,26 +98,33 @@ func (n *Node) admitRemoval(ctx context.Context, id string) error {
 		if alive, _ := n.reaches(ctx, id); !alive {
 			return nil
 		}
-		return n.checkOtherLeader(id)
+		for _, r := range n.allRoutes() {
+			if err := r.checkOtherLeader(id); err != nil && !r.canHandOver(id, r.stayingVoters()) {
+				return err
+			}
+		}
+		return nil
 	}
 	return n.admit(ctx, gonePrefix+id, check, change{Name: nodePrefix + id}, change{Name: drainPrefix + id}, change{Name: zonePrefix + id})
 }
 
 // checkRemoval checks every group as it will be after the removals already under way.
 func (n *Node) checkRemoval(id string) error {
-	for group := range uint32(n.Groups() + 1) {
-		g := n.Group(group)
-		voters := g.stayingVoters()
-		err := g.checkQuorumWithout(id, voters)
-		if err == nil {
+	for _, r := range n.allRoutes() {
+		if len(r.Servers()) == 0 {
+			return fmt.Errorf("group %d: %w", r.ID, ErrUnavailable)
+		}
+		voters := r.stayingVoters()
+		err := r.checkQuorumWithout(id, voters)
+		if err == nil || r.canHandOver(id, voters) {
 			continue
 		}
-		if pending := len(g.voters()) > len(voters); !pending || len(voters) == 1 {
+		if pending := len(votersOf(r.Servers())) > len(voters); !pending || len(voters) == 1 {
 			return err
 		}
 		// Pending removals may be waiting for several dead voters to be removed, one by one.
 		target := voters[slices.IndexFunc(voters, func(m Member) bool { return m.ID == id })]
-		if _, down := g.appliedOn(target); down == nil {
+		if r.responds(target) {
 			return err
 		}
 	}
@@ -124,13 +132,13 @@ func (n *Node) checkRemoval(id string) error {
 }
 
 // stayingVoters are the voters that are not being removed.
-func (g *Group) stayingVoters() []Member {
-	return slices.DeleteFunc(g.voters(), func(m Member) bool { return g.node.hasTombstone(m.ID) })
+func (r *Route) stayingVoters() []Member {
+	return slices.DeleteFunc(votersOf(r.Servers()), func(m Member) bool { return r.node.hasTombstone(m.ID) })
 }
 
 // checkQuorumWithout returns ErrQuorumLoss if taking id out of voters leaves no live
 // majority. It probes the voters, because one may have died only just now.
-func (g *Group) checkQuorumWithout(id string, voters []Member) error {
+func (r *Route) checkQuorumWithout(id string, voters []Member) error {
 	remaining := without(voters, id)
 	switch len(remaining) {
 	case len(voters):
@@ -139,7 +147,7 @@ func (g *Group) checkQuorumWithout(id string, voters []Member) error {
 		return fmt.Errorf("%w: it is the last voter", ErrQuorumLoss)
 	}
 	var down []string
-	live, results := 0, g.askProgress(remaining...)
+	live, results := 0, r.askProgress(remaining...)
 	for range remaining {
 		if p := <-results; p.err != nil {
 			down = append(down, fmt.Sprintf("node %s (%s) is down", p.ID, p.PeerAddr))
@@ -160,15 +168,15 @@ func (g *Group) dropRemoved() (changed bool, err error) {
 	for _, id := range n.Removed() {
 		// The meta group goes last: a node that leads another group needs the registry to
 		// learn that it must resign.
-		if id == n.id || !g.includes(id) || g.ID == MetaGroup && n.inDataGroup(id) {
+		if id == n.id || !g.includes(id) || g.ID == MetaGroup && n.inDataGroup(id) || g.awaitsHandover(id) {
 			continue
 		}
-		if err = g.checkQuorumWithout(id, g.voters()); err == nil {
+		if err = g.route.checkQuorumWithout(id, g.voters()); err == nil {
 			return true, g.await(g.raft.RemoveServer(raft.ServerID(id), 0, changeTimeout))
 		}
 		err = fmt.Errorf("node %s keeps its vote for now: %w", id, err)
 	}
-	if n.hasTombstone(n.id) {
+	if n.hasTombstone(n.id) && !g.awaitsHandover(n.id) {
 		err = g.resign()
 		return err == nil, err
 	}
@@ -177,12 +185,34 @@ func (g *Group) dropRemoved() (changed bool, err error) {
 
 // confirmLeft returns nil if every group has committed a configuration without the node.
 func (n *Node) confirmLeft(ctx context.Context, id string) error {
-	for group := range uint32(n.Groups() + 1) {
-		if !n.Group(group).committedWithout(ctx, id) {
-			return fmt.Errorf("node %s has not left group %d yet; keep it running", id, group)
+	for _, r := range n.allRoutes() {
+		if !r.committedWithout(ctx, id) {
+			return fmt.Errorf("node %s has not left group %d yet; keep it running", id, r.ID)
 		}
 	}
 	return nil
+}
+
+func (r *Route) committedWithout(ctx context.Context, id string) bool {
+	if g := r.local(); g != nil {
+		return g.committedWithout(ctx, id)
+	}
+	_, left := r.leftAt(ctx, id)
+	return left
+}
+
+// leftAt asks the leader for a committed index at which a node is not in the group.
+func (r *Route) leftAt(ctx context.Context, id string) (index uint64, left bool) {
+	reply, err := r.Call(ctx, callLeftAt, []byte(id))
+	index, size := binary.Uvarint(reply)
+	return index, err == nil && size > 0
+}
+
+func serveLeftAt(ctx context.Context, g *Group, _ string, id []byte) ([]byte, error) {
+	if !g.committedWithout(ctx, string(id)) {
+		return nil, nil
+	}
+	return binary.AppendUvarint(nil, g.fsm.applied.value.Load()), nil
 }
 
 // committedWithout reports whether a configuration without the node is committed. Raft

@@ -108,7 +108,7 @@ func TestSelfRepairKeepsALiveMember(t *testing.T) {
 	for _, live := range nodes[:2] {
 		duplicate := Member{ID: strings.Repeat("0", 40), PeerAddr: live.cfg.PeerAdvertise}
 		eventually(t, "the replacement is refused", func() bool {
-			err := nodes[0].admitJoin(newcomerRequest{joinRequest{duplicate, LatestFeatureVersion}, true})
+			err := nodes[0].admitJoin(newcomerRequest{joinRequest{Member: duplicate, FeatureVersion: LatestFeatureVersion}, true})
 			return err != nil && strings.Contains(err.Error(), "still running")
 		})
 	}

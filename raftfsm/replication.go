@@ -41,4 +41,4 @@ func (g *Group) KnownIndex(id string) uint64 {
 
 // AskApplied asks a node, which may be this one or run an older release, for its applied
 // index. It fails within a second if the node is down, stopping or has a stalled disk.
-func (g *Group) AskApplied(m Member) (uint64, error) { return g.appliedOn(m) }
+func (g *Group) AskApplied(m Member) (uint64, error) { return g.route.appliedOn(m) }

@@ -34,15 +34,18 @@ func (g *Group) keepSnapshots() {
 // Snapshot takes a snapshot of the group on this node and truncates its log. It
 // returns when the snapshot is on disk; writes go on meanwhile.
 func (g *Group) Snapshot() error {
+	g.reloading.Lock()
 	rc := g.raft.ReloadableConfig()
 	rc.TrailingLogs = g.trailing()
-	if err := g.raft.ReloadConfig(rc); err != nil {
+	err := g.raft.ReloadConfig(rc)
+	g.reloading.Unlock()
+	if err != nil {
 		return err
 	}
 	g.stats.snapshotting.Add(1)
 	defer g.stats.snapshotting.Add(-1)
 	began := time.Now()
-	err := g.snaps.TakeLocal(func() error { return g.await(g.raft.Snapshot()) })
+	err = g.snaps.TakeLocal(func() error { return g.await(g.raft.Snapshot()) })
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return nil
 	}

@@ -61,14 +61,9 @@ func (g *Group) Status() Status {
 	if c := g.lastCheck.Load(); c != nil {
 		s.Checkpoint = *c
 	}
-	votes := false
-	for _, server := range g.raft.GetConfiguration().Configuration().Servers {
-		voter := server.Suffrage == raft.Voter
-		s.Servers = append(s.Servers, Server{string(server.ID), string(server.Address), voter})
-		votes = votes || voter && string(server.ID) == g.node.id
-	}
+	s.Servers = g.servers()
 	switch state := g.raft.State(); {
-	case !votes:
+	case !hasVoter(s.Servers, g.node.id):
 		s.Role = "nonvoter"
 	case state == raft.Leader:
 		s.Role = "leader"
@@ -87,10 +82,15 @@ func takenAt(id string) int64 {
 }
 
 // hasLeader tells whether commands would reach a leader now.
-func (g *Group) hasLeader() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return !g.isClosed() && (g.proposer != nil || g.forward != nil && !g.forward.broken.Load())
+func (g *Group) hasLeader() bool { return !g.isClosed() && g.route.Ready() }
+
+// servers returns the latest configuration, committed or not.
+func (g *Group) servers() []Server {
+	var list []Server
+	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
+		list = append(list, Server{string(s.ID), string(s.Address), s.Suffrage == raft.Voter})
+	}
+	return list
 }
 
 // Leads tells whether this node leads the group and serves it.
@@ -98,6 +98,11 @@ func (g *Group) Leads() bool { return g.ready.Load() != 0 && !g.isClosed() }
 
 // WaitReady waits until every group has a leader that this node can reach.
 func (n *Node) WaitReady(ctx context.Context) error {
+	if n.placed.Load() { // the registry may have more groups
+		if _, err := n.Group(MetaGroup).ReadIndex(ctx); err != nil {
+			return err
+		}
+	}
 	t := time.NewTicker(5 * time.Millisecond)
 	defer t.Stop()
 	for !n.allReady() {
@@ -113,8 +118,8 @@ func (n *Node) WaitReady(ctx context.Context) error {
 }
 
 func (n *Node) allReady() bool {
-	for id := range uint32(n.Groups() + 1) {
-		if !n.Group(id).hasLeader() {
+	for _, r := range n.allRoutes() {
+		if !r.Ready() {
 			return false
 		}
 	}

@@ -55,16 +55,13 @@ func (n *Node) report() report {
 	return r
 }
 
-func (n *Node) allGroups() []*Group {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.groups
-}
-
 // knownNodes returns the nodes in the registry or in any group's configuration, by id.
 func (n *Node) knownNodes() map[string]Member {
 	nodes := map[string]Member{}
 	for _, g := range n.allGroups() {
+		if g.standby.Load() { // its configuration may be ancient
+			continue
+		}
 		for _, s := range g.raft.GetConfiguration().Configuration().Servers {
 			nodes[string(s.ID)] = Member{ID: string(s.ID), PeerAddr: string(s.Address)}
 		}
@@ -114,11 +111,15 @@ const unknownVerbText = "this node runs an older coordd"
 
 func (n *Node) askForReport(m Member, answers chan<- surveyAnswer) {
 	a := surveyAnswer{node: m, sent: n.cfg.clock.monotonic()}
+	if n.placed.Load() { // state hashes are exchanged only with fellow voters
+		n.contacts.asked(m.ID)
+	}
 	n.caller.Go(memberAddressee(m), verbSurvey, nil, func(b []byte, err error) {
 		a.received = n.cfg.clock.monotonic()
 		var r report
 		if err == nil && json.Unmarshal(b, &r) == nil {
 			a.report = r
+			n.contacts.heard(m.ID)
 		} else if err != nil && strings.HasSuffix(err.Error(), unknownVerbText) {
 			a.report = report{Supported: featureV1, Allowed: featureV1}
 		}

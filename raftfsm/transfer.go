@@ -16,21 +16,27 @@ import (
 // spread hands the leadership of a group to the node whose turn it is, so that
 // the leaders of several groups sit on different nodes.
 func (g *Group) spread() bool {
-	if g.node.Groups() < 2 {
-		return false
+	turn, ok := g.preferredLeader()
+	if !ok {
+		turn, ok = g.defaultLeader()
 	}
-	voters := g.voters()
-	turn := voters[int(g.ID)%len(voters)]
-	if eligible := g.eligibleVoters(); g.node.IsDrained(turn.ID) && len(eligible) > 0 {
-		turn = eligible[int(g.ID)/len(voters)%len(eligible)] // the other nodes keep their own groups
-	}
-	if !g.canTakeOver(turn) {
+	if !ok || !g.canTakeOver(turn) {
 		return false
 	}
 	if err := g.transfer(turn.ID, turn.PeerAddr); err != nil {
 		g.node.log.Debug("leadership transfer failed", "group", g.ID, "error", err)
 	}
 	return true
+}
+
+// defaultLeader returns the voter that should lead if the placement prefers none.
+func (g *Group) defaultLeader() (Member, bool) {
+	voters := g.voters()
+	turn := voters[int(g.ID)%len(voters)]
+	if eligible := g.eligibleVoters(); g.node.IsDrained(turn.ID) && len(eligible) > 0 {
+		turn = eligible[int(g.ID)/len(voters)%len(eligible)] // the other nodes keep their own groups
+	}
+	return turn, g.node.Groups() > 1 && g.node.placement().assigns(g.ID, turn.ID)
 }
 
 // canTakeOver reports whether leadership may be transferred to a voter now. Eligibility is
@@ -45,18 +51,18 @@ func (g *Group) canTakeOver(m Member) bool {
 // error when the leader stays. With several groups the leaders are spread over
 // the nodes again before long.
 func (n *Node) Transfer(ctx context.Context, group uint32) error {
-	g := n.Group(group)
-	if g == nil {
+	r := n.Route(group)
+	if r == nil {
 		return fmt.Errorf("there is no group %d", group)
 	}
-	if g.ready.Load() != 0 {
+	if g := r.local(); g != nil && g.ready.Load() != 0 {
 		return g.giveUp()
 	}
-	addr, id := g.raft.LeaderWithID()
-	if id == "" || string(id) == n.id {
+	leader := r.leader()
+	if leader.ID == "" || leader.ID == n.id {
 		return ErrUnavailable
 	}
-	_, err := n.caller.Call(addresseeOf(id, addr), verbTransfer, binary.BigEndian.AppendUint32(nil, group), changeLimit(ctx))
+	_, err := n.caller.Call(memberAddressee(leader), verbTransfer, binary.BigEndian.AppendUint32(nil, group), changeLimit(ctx))
 	return err
 }
 
@@ -90,7 +96,7 @@ func (g *Group) giveUp() error {
 func (g *Group) resign() error {
 	next, found := g.successor(g.eligibleVoters())
 	if !found { // a drained node would be elected anyway, after an outage
-		next, found = g.successor(slices.DeleteFunc(g.stayingVoters(), func(m Member) bool { return !g.node.IsDrained(m.ID) }))
+		next, found = g.successor(slices.DeleteFunc(g.route.stayingVoters(), func(m Member) bool { return !g.node.IsDrained(m.ID) }))
 	}
 	if !found {
 		return errors.New("no other voter is up to take over the leadership")
@@ -114,7 +120,7 @@ const successorGrace = 20 * time.Millisecond
 // successor picks the live node among voters, other than this one, that has applied the most.
 func (g *Group) successor(voters []Member) (best progress, found bool) {
 	candidates := without(voters, g.node.id)
-	commit, results := g.raft.CommitIndex(), g.askProgress(candidates...)
+	commit, results := g.raft.CommitIndex(), g.route.askProgress(candidates...)
 	var enough <-chan time.Time
 	for range candidates {
 		select {
@@ -157,9 +163,7 @@ func (g *Group) transfer(id, addr string) error {
 // handOver gives up all leadership before the node stops, where somebody else
 // can take it, so that clients need not wait for an election.
 func (n *Node) handOver() {
-	n.mu.RLock()
-	groups := n.groups
-	n.mu.RUnlock()
+	groups := n.allGroups()
 	done := make(chan struct{}, len(groups))
 	for _, g := range groups {
 		go func() {

@@ -29,6 +29,7 @@ const (
 	verbSyncDrain peer.Verb = 17 // drain.go
 	verbReaches   peer.Verb = 18 // repair.go
 	verbGroupCall peer.Verb = 19 // groupcall.go
+	verbLeads     peer.Verb = 20 // locate.go
 )
 
 // serveCall answers a request of another node. Nodes of no cluster may only say
@@ -64,6 +65,8 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 		respondJSON(respond, n.report())
 	case verbGroupCall:
 		n.goFunc(func() { n.serveGroupCall(from.Node, body, respond) })
+	case verbLeads:
+		respondJSON(respond, n.ledGroups())
 	case verbQuery:
 		n.serveQuery(from.Node, body, respond)
 	case verbBroadcast:

@@ -59,7 +59,7 @@ type testimony struct {
 // checkReached refuses a group's files that hold less than this node had applied.
 func (n *Node) checkReached(group uint32, s storage.State) error {
 	t, reaches := n.reached[group], max(s.Last, s.Snapshot)
-	if t.index <= reaches {
+	if t.index <= max(reaches, n.nodeFile().Replicas[group].Floor) { // peers also remember a deleted replica
 		return nil
 	}
 	return n.outdated("the log of group %d ends with entry %d, and the node at %s reports that this node had applied entry %d: "+

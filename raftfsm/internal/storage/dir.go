@@ -29,6 +29,10 @@ type NodeFile struct {
 	Founded bool     `json:"founded,omitempty"` // its groups have been opened once
 	Promise string   `json:"promise,omitempty"` // the node whose bootstrap it has committed to
 
+	// Both are absent until the cluster has a placement, which requires feature version 2.
+	PlacedGroups int                `json:"placed_groups,omitempty"` // data groups, including those added to Groups
+	Replicas     map[uint32]Replica `json:"replicas,omitempty"`
+
 	Outdated  string        `json:"outdated,omitempty"`  // set once the directory is known to be a stale copy
 	Recovered *RecoveryInfo `json:"recovered,omitempty"` // set if a recovery created the directory
 

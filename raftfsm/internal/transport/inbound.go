@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -98,9 +99,15 @@ func (t *Transport) deliver(rpc raft.RPC) {
 	}
 }
 
+var errAbstains = errors.New("this replica does not vote until it has caught up")
+
 // vote handles a vote or pre-vote request. If the leader is silent, heartbeats wait until raft
 // has answered, because a heartbeat reply extends the leader's lease.
 func (t *Transport) vote(r *raft.Raft, rpc raft.RPC) {
+	if t.cfg.Abstains != nil && t.cfg.Abstains() {
+		rpc.Respond(nil, errAbstains)
+		return
+	}
 	t.voting.Lock()
 	leader, silent := t.silentLeader(r)
 	if !silent {

@@ -35,6 +35,9 @@ type DialFunc func(id, addr string, timeout time.Duration) (net.Conn, error)
 
 // Config configures the transport of one group.
 type Config struct {
+	// Abstains, if not nil, reports whether votes and pre-votes must be refused.
+	Abstains func() bool
+
 	Addr             string // advertised to other nodes
 	Dial             DialFunc
 	Log              Log

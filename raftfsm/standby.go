@@ -1,0 +1,47 @@
+package raftfsm
+
+// A replica is on standby while it catches up and after it has left its group. Node.Group
+// hides it then, so that reads go to the leader instead of waiting for it.
+//
+// A node that hosts a group for the second time has forgotten entries that it once
+// acknowledged, and replays old configurations in which it was a voter, perhaps the only
+// one. Such a replica abstains: it neither votes nor campaigns until its log has reached the
+// index at which it had left.
+
+// updateStandby is called by the goroutine that steers the group.
+func (g *Group) updateStandby() {
+	n := g.node
+	if g.ID == MetaGroup || !n.placed.Load() {
+		return
+	}
+	if g.abstains.Load() && g.raft.LastIndex() >= g.floor {
+		g.stopAbstaining()
+	}
+	leader, term := g.Leader()
+	v := g.route.view.Load()
+	missedRemoval := leader == "" && v.Term >= term && v.newerThan(leaderPoll) && !hasServer(v.Servers, n.id)
+	switch {
+	case missedRemoval || !g.votes():
+		if !g.standby.Swap(true) {
+			poke(n.rehost)
+			poke(n.rerouted)
+		}
+	case leader != "" && g.FeatureVersion() >= featureV2:
+		g.standby.Store(false)
+	}
+}
+
+func (g *Group) votes() bool { return !g.abstains.Load() && hasVoter(g.servers(), g.node.id) }
+
+// stopAbstaining starts the election timer.
+func (g *Group) stopAbstaining() {
+	g.reloading.Lock()
+	defer g.reloading.Unlock()
+	normal, c := g.node.raftConfig(), g.raft.ReloadableConfig()
+	c.HeartbeatTimeout, c.ElectionTimeout = normal.HeartbeatTimeout, normal.ElectionTimeout
+	if err := g.raft.ReloadConfig(c); err != nil {
+		g.node.fatal(err)
+		return
+	}
+	g.abstains.Store(false)
+}
