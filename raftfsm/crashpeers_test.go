@@ -57,7 +57,7 @@ func startScripted(t *testing.T, cfg Config) scriptedPeers {
 func (p scriptedPeers) requestVote(from raft.RPCHeader, term uint64, l scriptedLog) (granted bool) {
 	p.t.Helper()
 	var resp raft.RequestVoteResponse
-	err := p.node.Group(1).trans.RequestVote("f", transport.SelfAddress, &raft.RequestVoteRequest{
+	err := p.node.replica(1).trans.RequestVote("f", transport.SelfAddress, &raft.RequestVoteRequest{
 		RPCHeader: from, Term: term, LastLogIndex: l.last().Index, LastLogTerm: l.last().Term, LeadershipTransfer: true,
 	}, &resp)
 	if err != nil {
@@ -70,7 +70,7 @@ func (p scriptedPeers) requestVote(from raft.RPCHeader, term uint64, l scriptedL
 func (p scriptedPeers) appendEntries(term uint64, l scriptedLog, prev, commit uint64) (accepted bool) {
 	p.t.Helper()
 	var resp raft.AppendEntriesResponse
-	err := p.node.Group(1).trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
+	err := p.node.replica(1).trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
 		RPCHeader: scriptedHeader("a"), Term: term, LeaderCommitIndex: commit,
 		PrevLogEntry: prev, PrevLogTerm: l[:prev].last().Term, Entries: l[prev:],
 	}, &resp)
@@ -84,7 +84,7 @@ func (p scriptedPeers) appendEntries(term uint64, l scriptedLog, prev, commit ui
 // until it has applied the entries up to commit.
 func (p scriptedPeers) replicate(term uint64, l scriptedLog, commit uint64) {
 	p.t.Helper()
-	g := p.node.Group(1)
+	g := p.node.replica(1)
 	for prev := min(g.raft.LastIndex(), l.last().Index); !p.appendEntries(term, l, prev, commit); prev-- {
 		if prev == 0 {
 			p.t.Fatalf("the node accepts no entries: %+v", g.Status())
@@ -114,7 +114,7 @@ func (p scriptedPeers) installSnapshot(term uint64, l scriptedLog) {
 	var data bytes.Buffer
 	err = state.Persist(&writerSink{to: &data})
 	var resp raft.InstallSnapshotResponse
-	err = errors.Join(err, p.node.Group(1).trans.InstallSnapshot("f", transport.SelfAddress, &raft.InstallSnapshotRequest{
+	err = errors.Join(err, p.node.replica(1).trans.InstallSnapshot("f", transport.SelfAddress, &raft.InstallSnapshotRequest{
 		RPCHeader: scriptedHeader("a"), SnapshotVersion: raft.SnapshotVersionMax, Term: term,
 		LastLogIndex: l.last().Index, LastLogTerm: l.last().Term, Size: int64(data.Len()),
 		Configuration: l.configuration().Data, ConfigurationIndex: l.configuration().Index,
