@@ -49,6 +49,7 @@ func (n *Node) shutdown() error {
 	n.disconnect()
 	n.confirmer.close()
 	n.caller.Close()
+	n.groupCaller.Close()
 	errs := closeAll(groups)
 	if n.listener != nil {
 		errs = append(errs, n.listener.Close())

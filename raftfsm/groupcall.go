@@ -16,7 +16,7 @@ import (
 // or when this node stops leading. The call is repeated after ErrUnavailable.
 type GroupCall = func(ctx context.Context, g *Group, from string, body []byte) ([]byte, error)
 
-// groupCallLimit bounds one attempt, so that the handler of a caller that is gone ends.
+// groupCallLimit bounds an attempt without a deadline, so that the handler of a caller that is gone ends.
 const groupCallLimit = time.Minute
 
 // The last byte of a reply to verbGroupCall says what precedes it.
@@ -58,13 +58,13 @@ func (r *Route) callOnce(ctx context.Context, name string, body []byte) ([]byte,
 	request = binary.AppendUvarint(binary.AppendUvarint(request, uint64(limit)), uint64(len(name)))
 	request = append(append(request, name...), body...)
 	replies := make(chan []byte, 1)
-	n.caller.Go(memberAddressee(leader), verbGroupCall, request, func(b []byte, err error) {
+	n.groupCaller.Go(memberAddressee(leader), verbGroupCall, request, func(b []byte, err error) {
 		if err != nil {
 			b = nil
 		}
 		replies <- b
 	})
-	for tick := time.Tick(leaderGlance); ; {
+	for tick, pinged := time.Tick(leaderGlance), time.Now(); ; {
 		select {
 		case b := <-replies:
 			return parseCallReply(b)
@@ -73,6 +73,10 @@ func (r *Route) callOnce(ctx context.Context, name string, body []byte) ([]byte,
 		case <-tick:
 			if now := r.leader().ID; now != leader.ID && now != "" {
 				return nil, errNotLeader
+			}
+			if time.Since(pinged) > progressTimeout { // a connection without any reply is dropped
+				n.groupCaller.Go(memberAddressee(leader), verbTerms, nil, func([]byte, error) {})
+				pinged = time.Now()
 			}
 		}
 	}

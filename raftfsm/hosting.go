@@ -87,7 +87,9 @@ func (n *Node) adjustReplicas() (err error) {
 		}
 	}
 	for _, g := range n.allGroups() {
-		if g.standby.Load() && !n.placement().assigns(g.ID, n.id) && g.route.leader().ID != "" {
+		v := g.route.view.Load()
+		left := v.newerThan(n.viewLifetime()) && !hasServer(v.Servers, n.id)
+		if left && g.standby.Load() && !n.placement().assigns(g.ID, n.id) {
 			err = errors.Join(err, g.retire())
 		}
 	}

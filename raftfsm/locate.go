@@ -127,6 +127,9 @@ func (l *locator) learn(a leadsAnswer) {
 			v.leader, v.at = a.from, time.Now()
 			r.view.Store(v)
 			r.follow(r.leader())
+			if r.replica.Load() != nil && !hasServer(v.Servers, l.node.id) {
+				poke(l.node.rehost)
+			}
 		case old.leader.ID == a.from.ID:
 			r.view.Store(&leaderView{Term: old.Term, Servers: old.Servers})
 		}

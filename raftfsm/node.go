@@ -95,6 +95,7 @@ type Node struct {
 	link          *peer.Link
 	listener      *peer.Listener
 	caller        *peer.Caller
+	groupCaller   *peer.Caller // for Route.Call, whose volume must not delay read confirmation
 	confirmer     *confirmer
 	registry      *registry
 	contacts      contacts
@@ -151,6 +152,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.hclog = newRaftLogger(cfg.Log, n.ctx.Done())
 	n.link = peer.NewLink(cfg.Proof, cfg.Log)
 	n.caller = peer.NewCaller(n.link, n.identity)
+	n.groupCaller = peer.NewCaller(n.link, n.identity)
 	n.confirmer = newConfirmer(n)
 	n.registry = newRegistry()
 	n.registry.changed = n.registryChanged

@@ -9,12 +9,15 @@ import (
 // reconcile makes at most one change toward the registry's members and placement.
 func (g *Group) reconcile() (changed bool, err error) {
 	n, term := g.node, g.ready.Load()
-	if changed, err := g.updateAddress(); changed || g.settled() {
-		return changed, err
+	if g.settled() {
+		return false, nil
 	}
 	// A lagging registry would undo the changes of an earlier leader.
 	if g.ID != MetaGroup && g.FeatureVersion() >= featureV2 && n.syncRegistry() != nil {
 		return false, nil
+	}
+	if changed, err = g.updateAddress(); changed {
+		return true, err
 	}
 	p := n.placement().Placement
 	if changed, err = g.addReplica(p, term); changed {
@@ -27,7 +30,8 @@ func (g *Group) reconcile() (changed bool, err error) {
 func (g *Group) settled() bool {
 	p, current := g.node.placement(), g.servers()
 	for _, m := range g.node.Members() {
-		if p.assigns(g.ID, m.ID) && !hasVoter(current, m.ID) || g.ID == MetaGroup && !hasServer(current, m.ID) {
+		moved := slices.ContainsFunc(current, func(s Server) bool { return s.ID == m.ID && s.PeerAddr != m.PeerAddr })
+		if moved || p.assigns(g.ID, m.ID) && !hasVoter(current, m.ID) || g.ID == MetaGroup && !hasServer(current, m.ID) {
 			return false
 		}
 	}
@@ -48,7 +52,7 @@ func (g *Group) addReplica(p Placement, term uint64) (changed bool, err error) {
 		id, addr := raft.ServerID(m.ID), raft.ServerAddress(m.PeerAddr)
 		switch assigned := p.assigns(g.ID, m.ID); {
 		case !hasServer(current, m.ID):
-			// Raft would back off from a node that has not opened its replica yet.
+			// With a placement, the node first has to create its replica.
 			if g.ID == MetaGroup || assigned && (!g.node.placed.Load() || g.route.responds(m)) {
 				return true, g.await(g.raft.AddNonvoter(id, addr, 0, changeTimeout))
 			}

@@ -1,6 +1,6 @@
 package raftfsm
 
-// A replica is on standby while it catches up and after it has left its group. Node.Group
+// A replica is on standby while it catches up and once it has been replaced. Node.Group
 // hides it then, so that reads go to the leader instead of waiting for it.
 //
 // A node that hosts a group for the second time has forgotten entries that it once
@@ -20,8 +20,10 @@ func (g *Group) updateStandby() {
 	leader, term := g.Leader()
 	v := g.route.view.Load()
 	missedRemoval := leader == "" && v.Term >= term && v.newerThan(leaderPoll) && !hasServer(v.Servers, n.id)
+	p := n.placement().Placement
+	replaced := leader != n.id && !p.assigns(g.ID, n.id) && g.assignedVote(p)
 	switch {
-	case missedRemoval || !g.votes():
+	case replaced || missedRemoval || !g.votes():
 		if !g.standby.Swap(true) {
 			poke(n.rehost)
 			poke(n.rerouted)

@@ -24,8 +24,9 @@ type report struct {
 }
 
 type groupClock struct {
-	LogTime int64 `json:"time"` // µs
-	Leader  bool  `json:"leader,omitempty"`
+	LogTime int64  `json:"time"` // µs
+	Leader  bool   `json:"leader,omitempty"`
+	Applied uint64 `json:"applied,omitempty"` // for witness.go
 }
 
 // surveyAnswer is what a survey learned of one node. The report is zero if the node did
@@ -49,7 +50,7 @@ func (n *Node) report() report {
 	r := report{Supported: LatestFeatureVersion, Allowed: n.allowedFeatureVersion(), Wall: n.cfg.clock.wall(), Groups: map[uint32]groupClock{}}
 	for _, g := range n.allGroups() {
 		if us, synced := g.clock.micros(); synced {
-			r.Groups[g.ID] = groupClock{us, g.Leads()}
+			r.Groups[g.ID] = groupClock{us, g.Leads(), g.fsm.applied.value.Load()}
 		}
 	}
 	return r
@@ -119,12 +120,24 @@ func (n *Node) askForReport(m Member, answers chan<- surveyAnswer) {
 		var r report
 		if err == nil && json.Unmarshal(b, &r) == nil {
 			a.report = r
-			n.contacts.heard(m.ID)
+			n.noteReport(m.ID, r)
 		} else if err != nil && strings.HasSuffix(err.Error(), unknownVerbText) {
 			a.report = report{Supported: featureV1, Allowed: featureV1}
 		}
 		answers <- a
 	})
+}
+
+// noteReport records that a node is up and how far it has applied. With a placement, it may
+// share no group with this one.
+func (n *Node) noteReport(id string, r report) {
+	if !n.placed.Load() {
+		return
+	}
+	n.contacts.heard(id)
+	for group, g := range r.Groups {
+		n.witness.note(id, group, g.Applied)
+	}
 }
 
 // keepSurveying hands a new survey to every group each surveyInterval until the node closes.

@@ -1,0 +1,91 @@
+package raftfsm
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"coordd/raftfsm/peer"
+)
+
+func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	var frozen, proxied atomic.Bool
+	nodes := startCluster(t, 3, func(c *Config) {
+		if proxied.Swap(true) {
+			return
+		}
+		behindProxy(t, c, func(kind string) bool {
+			if frozen.Load() && slices.Contains([]string{"group2-Forward", fmt.Sprint("verb", verbLeads), fmt.Sprint("verb", verbGroupCall)}, kind) {
+				<-t.Context().Done() // the connection stays open
+			}
+			return true
+		})
+	})
+	outsider := nodes[2]
+	placeOn(t, outsider, 2, nodes[0])
+	awaitHosts(t, nodes, 2, nodes[0])
+	appendVia(t, outsider, 2, "k")
+	frozen.Store(true)
+	placeOn(t, nodes[0], 2, nodes[1])
+	length := make(chan int)
+	go func() { length <- appendVia(t, outsider, 2, "k") }()
+	err := outsider.Route(2).confirmQuorum(patientContext(t))
+	if got := <-length; err != nil || got != 2 {
+		t.Errorf("the second write was applied as number %d; call: %v", got, err)
+	}
+}
+
+func TestVoterStaysWhileItsReplacementIsDown(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, nil)
+	placeOn(t, nodes[0], 2, nodes[:2]...)
+	awaitHosts(t, nodes, 2, nodes[:2]...)
+	nodes[2].Abort()
+	leader := nodes[leaderOf(t, nodes[:2], 2)]
+	p := Placement{Replicas: map[uint32][]string{2: {leader.ID(), nodes[2].ID()}}}
+	if changed, err := leader.Group(2).dropReplica(p); changed || err != nil {
+		t.Errorf("dropReplica: %v, %v", changed, err)
+	}
+}
+
+func TestDrainAndSelfRepairWithPartialHosting(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes := startCluster(t, 4, nil)
+	outsider, lost := nodes[3], nodes[0].ID()
+	placeOn(t, outsider, 1, nodes[:3]...)
+	placeOn(t, outsider, MetaGroup, outsider, nodes[1])
+	awaitHosts(t, nodes, 1, nodes[:3]...)
+	appendVia(t, outsider, 1, "k")
+	drainNode(t, outsider, lost)
+	cfg := loseVolume(t, nodes[0])
+	eventually(t, "the non-voter is seen to be down", func() bool { return slices.Contains(outsider.SilentFor(replaceAfter), lost) })
+	nodes[0] = start(t, cfg)
+	waitReady(t, nodes[0])
+	if got := appendVia(t, nodes[0], 1, "k"); got != 2 {
+		t.Errorf("the second write was applied as number %d", got)
+	}
+}
+
+func TestOnlyReplicaHasAWitness(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes := startCluster(t, 2, nil)
+	placeOn(t, nodes[0], 1, nodes[0])
+	awaitHosts(t, nodes, 1, nodes[0])
+	_, again := goesOn(t, nodes[0])
+	applied := again.Group(1).KnownIndex(again.ID())
+	eventually(t, "a node without the group knows how far it has come", func() bool { return nodes[1].witness.of(again.ID())[1] >= applied })
+}
+
+func TestFirstReadRoundCoversEveryGroup(t *testing.T) {
+	v := []peer.Addressee{{Node: "a"}, {Node: "b"}, {Node: "c"}, {Node: "d"}}
+	order := slices.Clone(v)
+	front := frontQuorums([]*claim{{need: 1, voters: v[:2]}, {need: 1, voters: v[2:]}, {need: 1, voters: v[1:3]}}, order)
+	if front != 2 || !slices.Equal(order, []peer.Addressee{v[0], v[2], v[1], v[3]}) {
+		t.Errorf("asks the first %d of %v", front, order)
+	}
+}
