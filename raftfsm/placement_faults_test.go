@@ -26,6 +26,8 @@ func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
 	})
 	outsider := nodes[2]
 	placeOn(t, outsider, 2, nodes[0])
+	placeOn(t, outsider, MetaGroup, nodes[1])
+	awaitHosts(t, nodes, MetaGroup, nodes[1])
 	awaitHosts(t, nodes, 2, nodes[0])
 	appendVia(t, outsider, 2, "k")
 	frozen.Store(true)
