@@ -25,11 +25,18 @@ func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
 		})
 	})
 	outsider := nodes[2]
-	placeOn(t, outsider, 2, nodes[0])
+	placeOn(t, outsider, 2, nodes[:2]...)
 	placeOn(t, outsider, MetaGroup, nodes[1])
 	awaitHosts(t, nodes, MetaGroup, nodes[1])
-	awaitHosts(t, nodes, 2, nodes[0])
+	awaitHosts(t, nodes, 2, nodes[:2]...)
 	appendVia(t, outsider, 2, "k")
+	eventually(t, "the first node leads, and its successor will not need its clock", func() bool {
+		_, synced := nodes[1].replica(2).clock.micros()
+		if nodes[1].replica(2).Leads() {
+			_ = nodes[1].replica(2).resign() // repeated until it works
+		}
+		return synced && outsider.Route(2).leader().ID == nodes[0].ID()
+	})
 	frozen.Store(true)
 	placeOn(t, nodes[0], 2, nodes[1])
 	length := make(chan int)
