@@ -44,27 +44,6 @@ func newEventLog(log *slog.Logger, self string, groups int, nodes func() map[str
 	}
 }
 
-// logEvents logs changes of leaders, members and their reachability until the node closes.
-func (n *Node) logEvents() {
-	events := newEventLog(n.log, n.id, n.Groups(), n.knownNodes)
-	for tick := time.Tick(eventInterval); ; {
-		select {
-		case <-n.ctx.Done():
-			return
-		case <-tick:
-		}
-		now, leaders := time.Now(), make([]leadership, n.Groups())
-		for i := range leaders {
-			if id, term := n.Group(uint32(i + 1)).Leader(); id != "" {
-				leaders[i] = leadership{id, term}
-			}
-		}
-		events.members(now, n.Group(MetaGroup).raft.GetConfiguration().Configuration().Servers)
-		events.health(now, n.Silent)
-		events.leaders(now, leaders)
-	}
-}
-
 // leaders logs one line for each node that has taken over groups. It waits for concurrent
 // elections to end, so that a failover of many groups takes few lines.
 func (e *eventLog) leaders(now time.Time, current []leadership) {
