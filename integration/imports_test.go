@@ -134,6 +134,9 @@ func judgeImport(from, imported string, test bool) string {
 	if imported == module+"/internal/slots" || imported == module+"/commands/shard" && strings.HasPrefix(from, "commands/") {
 		return ""
 	}
+	if imported == module+"/commands/shard/shardtest" && test {
+		return ""
+	}
 	if imported == module+"/internal/redistest" && (test || from == "commands/transcript") {
 		return ""
 	}

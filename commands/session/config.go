@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 )
 
@@ -38,7 +39,14 @@ type Config struct {
 	Table   *commands.Table
 	Clients *Clients
 
-	// Groups are the groups of keys, at least one.
+	// Cluster is the data groups and the slot map. If it is set, Groups and Owner are
+	// ignored, and every group index refers to it.
+	Cluster shard.Cluster
+	// HasLeader reports whether a group has a leader. It is optional, and lets commands
+	// without keys avoid a group that stays down.
+	HasLeader func(group int) bool
+
+	// Groups are the groups of keys, at least one, if there is no Cluster.
 	Groups []Group
 	// Owner maps a slot (0..16383) to an index into Groups. It must be pure and
 	// is not asked when there is but one group.
@@ -156,9 +164,9 @@ func (c *Config) Validate() error {
 	switch {
 	case c.Table == nil || c.Clients == nil || c.Users == nil || c.Ready == nil:
 		return errors.New("session: Table, Clients, Users and Ready must be set")
-	case len(c.Groups) == 0:
+	case c.Cluster == nil && len(c.Groups) == 0:
 		return errors.New("session: there must be a group")
-	case len(c.Groups) > 1 && c.Owner == nil:
+	case c.Cluster == nil && len(c.Groups) > 1 && c.Owner == nil:
 		return errors.New("session: several groups need an Owner")
 	case c.Scope != nil && c.LocalPubSub == nil:
 		return errors.New("session: Scope requires LocalPubSub")
