@@ -43,6 +43,11 @@ type Config struct {
 	Join []string
 	// Groups is the number of Raft groups that a new cluster shards keys over. Default: 1.
 	Groups int
+	// Replicas is the number of nodes that hold each group, unless the cluster already has
+	// a value. Default: every node.
+	Replicas int
+	// Zone is this node's failure domain. A group's replicas are spread over zones.
+	Zone string
 
 	// Password is the password of the default user (requirepass).
 	Password string
@@ -100,6 +105,8 @@ func (c *Config) values() (settings.Values, error) {
 		{"BootstrapExpect", "bootstrap-expect", nonZero(c.BootstrapExpect)},
 		{"Join", "join", strings.Join(c.Join, ",")},
 		{"Groups", "groups", nonZero(c.Groups)},
+		{"Replicas", "replicas", nonZero(c.Replicas)},
+		{"Zone", "zone", c.Zone},
 		{"Password", "requirepass", c.Password},
 		{"ClusterSecret", "cluster-secret", c.ClusterSecret},
 		{"PeerTLSConfig", "tls-cluster", peerTLS},

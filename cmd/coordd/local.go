@@ -69,6 +69,7 @@ func localCommand() *cobra.Command {
 	flags := cmd.Flags()
 	flags.String("nodes", "3", "run `N` nodes, 1 to 9")
 	flags.String("groups", "1", "shard a new cluster over `N` Raft groups, 1 to 64")
+	flags.String("replicas", "all", "keep each group of a new cluster on `N` nodes")
 	flags.String("port", "7001", "first client `PORT` on 127.0.0.1; peer ports are 10000 higher")
 	flags.String("http-port", "9379", "serve dashboards and metrics on free ports from `PORT` on; 0 for none")
 	flags.String("dir", "./coordd-local", "keep the nodes' data directories in `DIR`")
@@ -103,8 +104,10 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 	if o.port+o.nodes-1 > maxPort {
 		return o, usageError{fmt.Errorf("--port: %d is too high for %d nodes and their peer ports", o.port, o.nodes)}
 	}
-	if cmd.Flags().Changed("log-format") {
-		o.extra = append([]string{"--log-format", value("log-format")}, o.extra...)
+	for _, name := range []string{"log-format", "replicas"} {
+		if cmd.Flags().Changed(name) {
+			o.extra = append([]string{"--" + name, value(name)}, o.extra...)
+		}
 	}
 	extra, err := parseServeFlags(o.extra)
 	for _, name := range ownSettings {

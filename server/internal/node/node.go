@@ -152,7 +152,7 @@ func (n *Node) nodeConfig() raftfsm.Config {
 		Dir: s.Dir, PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
 		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: s.MaxFeatureVersion,
 		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
-		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes",
+		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", Zone: s.Zone,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes,
 		NewMachine: n.newMachine,

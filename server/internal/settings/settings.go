@@ -42,6 +42,8 @@ type Settings struct {
 	MasterName      string
 	SelfRepair      string // "yes" or "no"
 
+	Placement
+
 	FenceMaxReleased int // fence records of released locks, over all groups
 
 	ScriptMaxSteps    int
@@ -104,6 +106,7 @@ func (s *Settings) sections() []section {
 	return []section{
 		{"Addresses and data", append(s.addressRows(), s.socketRows()...)},
 		{"Cluster", s.clusterRows()},
+		{"Replica placement", s.placementRows()},
 		{"Clients", s.clientRows()},
 		{"Redis Cluster clients", s.clusterPortRows()},
 		{"TLS and peer authentication", s.tlsRows()},
@@ -162,8 +165,8 @@ func (s *Settings) clusterRows() []setting {
 				"gone and the others have a quorum; until then the node waits. A new cluster is bootstrapped only if every node in join " +
 				"is up and empty."},
 		{"groups", "", "N", "1", integer(&s.Groups, 1, ring.MaxGroups),
-			"Number of Raft groups to shard keys over, 1 to 64, fixed at bootstrap. More groups spread writes over more leaders, but " +
-				"atomic operations cannot span groups."},
+			"Number of Raft groups that a new cluster shards keys over, 1 to 64; change it later with coordd cluster reshard. More " +
+				"groups spread data and writes over more nodes, but atomic operations cannot span groups."},
 		{"master-name", "", "NAME", "mymaster", name(&s.MasterName),
 			"Master name for Sentinel clients. It may contain letters, digits, dots, hyphens and underscores."},
 		{"max-feature-version", "", "N", "0", integer(&s.MaxFeatureVersion, 0, math.MaxInt32),
