@@ -44,6 +44,9 @@ func (n *Node) allGroups() []*Group {
 // notePlacement is called when the node learns of a placement of so many data groups.
 func (n *Node) notePlacement(groups int) {
 	n.growRoutes(groups)
+	if n.cfg.OnPlacement != nil {
+		n.cfg.OnPlacement(groups)
+	}
 	n.placed.Store(true)
 	poke(n.rehost)
 }

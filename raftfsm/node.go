@@ -65,6 +65,10 @@ type Config struct {
 	// apply, possibly before Open returns, and must not wait for that group.
 	OnMeta func(name, value string)
 
+	// OnPlacement, if not nil, is called like OnMeta when the node learns of a placement of
+	// so many data groups. Their routes exist by then.
+	OnPlacement func(groups int)
+
 	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed.
 	DropMachine func(group uint32)
 	// NewMachine makes the empty state for each replica of a data group that is opened. It is

@@ -149,15 +149,15 @@ func (s *Server) ID() string { return s.node.Raft().ID() }
 
 // IsLeader reports whether this node believes that it is the Raft leader of the first data
 // group. It gives no mutual exclusion: elect an application leader with client.Election.
-func (s *Server) IsLeader() bool { return !s.stopped() && s.node.Raft().Group(1).Leads() }
+func (s *Server) IsLeader() bool {
+	first := s.node.Raft().Group(1)
+	return !s.stopped() && first != nil && first.Leads()
+}
 
-// WaitReady waits until every Raft group has a leader and this node has caught up with it.
+// WaitReady waits until every Raft group in use has a leader and this node has caught up with it.
 func (s *Server) WaitReady(ctx context.Context) error {
-	raft := s.node.Raft()
-	for id := range uint32(raft.Groups() + 1) {
-		if _, err := raft.Group(id).ReadIndex(ctx); err != nil {
-			return fmt.Errorf("coordd: waiting for group %d: %w", id, cmp.Or(s.Err(), ctx.Err(), err))
-		}
+	if group, err := s.node.WaitReady(ctx); err != nil {
+		return fmt.Errorf("coordd: waiting for group %d: %w", group, cmp.Or(s.Err(), ctx.Err(), err))
 	}
 	return nil
 }

@@ -1,18 +1,21 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 
+	"coordd/commands"
 	"coordd/commands/session"
+	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/ring"
 )
 
-// saveAll snapshots every group in turn and returns when all are on disk.
+// saveAll snapshots every local replica in turn and returns when all are on disk.
 func (n *Node) saveAll() (err error) {
-	for id := range uint32(n.raft.Groups() + 1) {
-		err = errors.Join(err, n.raft.Group(id).Snapshot())
+	for _, g := range n.monitoredGroups() {
+		err = errors.Join(err, g.Snapshot())
 	}
 	return err
 }
@@ -23,17 +26,46 @@ func (n *Node) readKey(db int, args []string) resp.Reply {
 	if spec == nil {
 		return refusal
 	}
-	id := firstGroup
+	return n.viewSlot(slotOfKeys(spec, args), db, args)
+}
+
+// slotOfKeys returns the slot of a command's first key, or 0.
+func slotOfKeys(spec *commands.Spec, args []string) uint16 {
 	for i := range spec.Keys.In(args) {
-		id = n.ring.Owner(ring.SlotOf(args[i]))
+		return ring.SlotOf(args[i])
 	}
+	return 0
+}
+
+// viewSlot runs a read in the group that serves a slot, and waits while the slot moves.
+func (n *Node) viewSlot(slot uint16, db int, args []string) resp.Reply {
 	ctx, cancel := n.requestContext()
 	defer cancel()
-	now, err := n.raft.Group(uint32(id)).Read(ctx)
-	if err != nil {
-		return n.noLeader()
+	cmds := [][]byte{commands.EncodeCommand(nil, db, args)}
+	for {
+		m := n.shards.Map()
+		replies, err := readGroup(ctx, n.shards.Group(m.Owner(slot)), cmds)
+		if err == nil && !commands.IsWrongGroup(replies[0]) {
+			return replies[0]
+		}
+		if err != nil || n.shards.AwaitMap(ctx, m) != nil {
+			return n.noLeader()
+		}
 	}
-	return n.engines[id].View(now, rand.Uint64(), db, spec, args)
+}
+
+// readGroup is Group.View at the configured read consistency.
+func readGroup(ctx context.Context, g shard.Group, cmds [][]byte) ([]resp.Reply, error) {
+	if g.Engine() != nil {
+		now, err := g.Read(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if e := g.Engine(); e != nil {
+			return e.ViewEncoded(now, rand.Uint64(), cmds)
+		}
+	}
+	return g.View(ctx, cmds)
 }
 
 // noLeader is the error reply for a request that timed out without a leader.

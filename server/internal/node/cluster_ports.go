@@ -100,7 +100,7 @@ func (n *Node) hintClusterPort(tls bool) {
 	if tls && n.settings.PlainPort() > 0 {
 		setting, port = "cluster-tls-port", n.settings.ClusterTLSPort
 	}
-	if port > 0 || n.groups == 1 || n.settings.Redirect == "yes" {
+	if port > 0 || n.shards.Map().Ring.Groups() == 1 || n.settings.Redirect == "yes" {
 		return
 	}
 	n.ports.hint.Do(func() {

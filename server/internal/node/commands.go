@@ -37,7 +37,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 		TotalTTL:      n.totalTTL,
 		SetSampler:    func(sample func(admin.Node)) { n.info.sample = sample },
 		SharedProcess: n.opts.GC == nil,
-		WallTime:      func() time.Time { return n.raft.Group(1).WallTime() },
+		WallTime:      n.wallTime,
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },
 	})
 	if err != nil {
@@ -60,6 +60,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 		return nil, err
 	}
 	own = append(own, n.syncCommands()...)
+	own = append(own, scriptFlagCommands())
 	eviction := evict.Groups(func() *commands.Table { return n.table })
 	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, eviction, n.observed.Groups())...), nil
 }
@@ -70,8 +71,8 @@ func (n *Node) scripting() ([]commands.Group, error) {
 	return script.Groups(script.Config{
 		Observer: n.observed,
 		Table:    func() *commands.Table { return n.table },
-		Owner:    n.owner,
-		Groups:   func() int { return n.groups },
+		Owner:    func(slot uint16) int { return n.shards.InitialRing().Owner(slot) - 1 },
+		Groups:   func() int { return n.shards.InitialRing().Groups() },
 		Log: func(level int, message string) {
 			n.log.Log(context.Background(), levels[level], message, "from", "script")
 		},

@@ -36,9 +36,7 @@ func (n *Node) watchSettings() {
 		if classes&(commands.EventsByKey|commands.EventsByName) == 0 {
 			classes = 0 // neither K nor E, so nothing is published
 		}
-		for _, e := range n.engines[1:] {
-			e.Listen(classes)
-		}
+		n.shards.Listen(classes)
 		n.hub.SetEvents(classes)
 	})
 }

@@ -39,7 +39,7 @@ func (n *Node) limitClients() error {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return fmt.Errorf("reading the open file limit: %w", err)
 	}
-	n.fdBudget = newFDBudget(limit.Cur, n.groups, n.settings.TLSPort > 0)
+	n.fdBudget = newFDBudget(limit.Cur, n.shards.Map().Groups, n.settings.TLSPort > 0)
 	if n.settings.HTTPAddr != "" {
 		n.fdBudget.clients -= httpd.MaxConns
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // outlet passes a group's effects to each consumer in order. group counts from 0.
-func (n *Node) outlet(group int) commands.Outlet {
+func (n *Node) outlet() func(group int, e *commands.Effects) {
 	listeners := []func(group int, e *commands.Effects){
 		n.observe,
 		func(_ int, e *commands.Effects) { n.users.Effects(e) },
@@ -19,7 +19,7 @@ func (n *Node) outlet(group int) commands.Outlet {
 		n.blocker.Observe,
 		n.noteApplied,
 	}
-	return func(e *commands.Effects) {
+	return func(group int, e *commands.Effects) {
 		for _, listen := range listeners {
 			listen(group, e)
 		}
@@ -29,7 +29,7 @@ func (n *Node) outlet(group int) commands.Outlet {
 func (n *Node) pubsubCluster(cfg session.Config) pubsub.Cluster {
 	c := pubsub.Cluster{
 		Origin: n.raft.ID(), Start: n.raft.Start(),
-		Owner: func(channel string) int { return n.ring.Owner(ring.SlotOf(channel)) - 1 },
+		Owner: func(channel string) int { return n.owner(ring.SlotOf(channel)) },
 	}
 	for _, g := range cfg.Groups {
 		c.Logs = append(c.Logs, g.Log)

@@ -7,6 +7,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/block"
 	"coordd/commands/pubsub"
+	"coordd/server/internal/shards"
 )
 
 const (
@@ -16,7 +17,7 @@ const (
 
 // failedNode is a node whose clients a group should drop.
 type failedNode struct {
-	group   uint32
+	group   shards.Replica
 	node    string
 	removed bool // removed from the cluster, not just unreachable
 }
@@ -38,7 +39,7 @@ func (a failedNode) cleanup() [][]string {
 func (n *Node) cleanUpFailedNodes(ctx context.Context) {
 	every(ctx, failureCheckInterval, func() {
 		for _, a := range n.failedNodes() {
-			if e := n.engines[a.group]; block.Knows(e, a.node, a.removed) || pubsub.Knows(e, a.node) {
+			if e := a.group.Engine; block.Knows(e, a.node, a.removed) || pubsub.Knows(e, a.node) {
 				n.proposeCleanup(ctx, a)
 			}
 		}
@@ -48,10 +49,7 @@ func (n *Node) cleanUpFailedNodes(ctx context.Context) {
 // failedNodes lists the failed nodes once for each group that this node leads.
 func (n *Node) failedNodes() []failedNode {
 	var found []failedNode
-	for group := uint32(1); group <= uint32(n.raft.Groups()); group++ {
-		if !n.raft.Group(group).Leads() {
-			continue
-		}
+	for group := range n.led() {
 		for _, id := range n.raft.SilentFor(failureTimeout) {
 			found = append(found, failedNode{group, id, false})
 		}
@@ -70,5 +68,5 @@ func (n *Node) proposeCleanup(ctx context.Context, a failedNode) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, failureCheckInterval)
 	defer cancel()
-	_, _ = n.raft.Group(a.group).Propose(ctx, cmds)
+	_, _ = a.group.Raft.Propose(ctx, cmds)
 }

@@ -2,10 +2,13 @@ package node
 
 import (
 	"context"
+	"errors"
 	"strconv"
+	"sync"
 	"time"
 
 	"coordd/commands"
+	"coordd/server/internal/shards"
 	"coordd/store"
 )
 
@@ -35,10 +38,17 @@ func (n *Node) prepareShared(name string) (done func(), refusal string) {
 	return func() {
 		ctx, cancel := n.requestContext()
 		defer cancel()
-		for group := firstGroup; group <= n.groups; group++ {
-			_ = propose(ctx, group) // on failure the group's leader does it
+		var proposals sync.WaitGroup
+		for _, group := range shards.Active(n.shards.Map()) {
+			proposals.Go(func() { _ = propose(ctx, group) }) // on failure the group's leader does it
 		}
+		proposals.Wait()
 	}, ""
+}
+
+// syncGroupSettings logs the current limits in a group that is about to receive slots.
+func (n *Node) syncGroupSettings(ctx context.Context, group int) error {
+	return errors.Join(n.proposeFenceLimit(ctx, group), n.proposeScriptLimits(ctx, group))
 }
 
 // trimFences keeps the groups that this node leads within the limit, until ctx ends.
@@ -46,8 +56,8 @@ func (n *Node) trimFences(ctx context.Context) {
 	trim := func() {
 		for busy := true; busy && ctx.Err() == nil; {
 			busy = false
-			for group := firstGroup; group <= n.groups; group++ {
-				busy = n.trimFencesOnce(ctx, group) || busy
+			for r := range n.led() {
+				busy = n.trimFencesOnce(ctx, r) || busy
 			}
 		}
 	}
@@ -57,11 +67,9 @@ func (n *Node) trimFences(ctx context.Context) {
 
 // trimFencesOnce proposes an entry if the group has an outdated limit or a backlog,
 // and reports whether it made progress on a backlog.
-func (n *Node) trimFencesOnce(ctx context.Context, group int) bool {
-	if !n.raft.Group(uint32(group)).Leads() {
-		return false
-	}
-	status, ok := n.engines[group].FenceStatus()
+func (n *Node) trimFencesOnce(ctx context.Context, r shards.Replica) bool {
+	group := r.ID
+	status, ok := r.Engine.FenceStatus()
 	outdated := status.Limit != n.fenceShare(group)
 	if !ok || !outdated && !status.Backlog {
 		return false
@@ -84,11 +92,12 @@ func (n *Node) proposeFenceLimit(ctx context.Context, group int) error {
 
 func (n *Node) proposeFenceTrim(ctx context.Context, group int, args ...string) error {
 	cmd := commands.EncodeCommand(nil, 0, append([]string{commands.FenceTrimName}, args...))
-	_, err := n.raft.Group(uint32(group)).Propose(ctx, [][]byte{cmd})
+	_, err := n.shard(group).Propose(ctx, [][]byte{cmd})
 	return err
 }
 
-// fenceShare is a group's part of the limit. The parts add up to the limit.
+// fenceShare is a group's part of the limit. Those of the groups with slots add up to it.
 func (n *Node) fenceShare(group int) int {
-	return (int(n.live.Int(fenceLimitSetting)) + n.groups - group) / n.groups
+	groups := max(group, n.shards.Map().Ring.Groups())
+	return (int(n.live.Int(fenceLimitSetting)) + groups - group) / groups
 }

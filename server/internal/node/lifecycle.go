@@ -29,6 +29,7 @@ type lifecycle struct {
 	fatal   atomic.Pointer[error]
 	remover atomic.Pointer[commands.Client] // who asked this node to remove itself
 	http    httpPort
+	wired   atomic.Bool // every component exists
 }
 
 // Start opens the data directory, bootstraps or joins a cluster, and starts serving.
@@ -62,6 +63,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	if n.raft, err = raftfsm.Open(n.running, n.nodeConfig()); err != nil {
 		return err
 	}
+	n.shards.Attach(n.raft)
 	n.tasks.Go(func() { n.settingsCache.writeLoop(n.log) })
 	n.warnAboutRedisFiles()
 	return n.serve()
@@ -92,6 +94,10 @@ func (n *Node) serve() (err error) {
 	n.wire.Log = n.log
 	n.watchSettings()
 	n.startReporting()
+	n.wired.Store(true)
+	for _, loop := range n.hooks.loops {
+		n.tasks.Go(func() { loop(n.running) })
+	}
 	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.publishSentinelEvents, n.memory.Run, n.scheduleBackups, n.watchRemoval} {
 		n.tasks.Go(func() { task(n.running) })
 	}

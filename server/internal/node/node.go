@@ -26,6 +26,7 @@ import (
 	"coordd/server/internal/certs"
 	"coordd/server/internal/memory"
 	"coordd/server/internal/settings"
+	"coordd/server/internal/shards"
 	"coordd/store"
 )
 
@@ -38,6 +39,8 @@ type Node struct {
 	runID    string
 
 	lifecycle
+	hooks  hooks
+	shards *shards.Cluster
 
 	table    *commands.Table
 	engines  []*commands.Engine // by group; [0] is nil, since group 0 holds no keys
@@ -90,6 +93,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	}
 	n.log = slog.New(levelFilter{cmp.Or(opts.LogHandler, slog.DiscardHandler), &n.level})
 	n.level.Set(s.Level())
+	n.shards = shards.New()
 	n.applied = make(chan struct{}, 1)
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
 	shown := s.RedisConfig()
@@ -114,11 +118,12 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	if n.table, err = n.commandTable(); err != nil {
 		return nil, err
 	}
+	n.wireFeatures()
 	return n, n.loadStateFiles()
 }
 
 // owner is the group of a slot, counted from 0.
-func (n *Node) owner(slot uint16) int { return n.ring.Owner(slot) - 1 }
+func (n *Node) owner(slot uint16) int { return n.shards.Map().Owner(slot) }
 
 // protected reports whether protected mode rejects remote clients.
 func (n *Node) protected() bool {
@@ -127,8 +132,8 @@ func (n *Node) protected() bool {
 
 // Activity counts the entries that this node has applied and the commands of its clients.
 func (n *Node) Activity() (total uint64) {
-	for group := range n.engines {
-		total += n.raft.Group(uint32(group)).Status().Applied
+	for _, g := range n.monitoredGroups() {
+		total += g.Status().Applied
 	}
 	return total + uint64(n.handler.Stats().Commands)
 }
@@ -155,10 +160,11 @@ func (n *Node) nodeConfig() raftfsm.Config {
 		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", Zone: s.Zone,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes,
-		NewMachine: n.newMachine,
-		Queries:    n.peerQueries(),
-		Fatal:      n.fail,
-		Log:        n.log,
+		NewMachine:  n.newMachine,
+		DropMachine: n.shards.Drop, OnPlacement: n.shards.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.hooks.calls,
+		Queries: n.peerQueries(),
+		Fatal:   n.fail,
+		Log:     n.log,
 	}
 }
 
@@ -177,13 +183,19 @@ func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
 		n.groups, n.ring = groups, ring.New(groups)
 		n.engines = make([]*commands.Engine, groups+1)
 	}
+	n.shards.SetInitialGroups(groups)
 	s := store.New(ring.SlotOf)
 	s.CountFrom(n.started.UnixMilli())
 	e := commands.NewEngine(n.table, s)
 	e.Wake(n.blocker.Wake)
-	e.Observe(n.outlet(int(group) - 1))
 	e.OnMiss(func(missed []any) { n.hub.Missed(int(group)-1, missed) })
-	n.engines[group] = e
+	for _, prepare := range n.hooks.engines {
+		prepare(int(group), e)
+	}
+	n.shards.Open(group, e)
+	if int(group) <= groups {
+		n.engines[group] = e
+	}
 	return machine{e}
 }
 

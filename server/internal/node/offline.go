@@ -32,6 +32,7 @@ func checkFile[T any](dir, file, what string) []raftfsm.Finding {
 
 // offlineMachine is newMachine without consumers of effects.
 func (n *Node) offlineMachine(group uint32, groups int) raftfsm.Machine {
+	n.shards.SetInitialGroups(groups)
 	n.groups, n.ring = groups, ring.New(groups)
 	e := commands.NewEngine(n.table, store.New(ring.SlotOf))
 	e.Wake(n.blocker.Wake)

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"coordd/raftfsm"
+	"coordd/server/internal/shards"
 )
 
 // readyTimeout lets /readyz answer within Kubernetes' default probe timeout of one second.
@@ -24,22 +26,51 @@ func (n *Node) checkServing() error {
 
 // monitoredGroups returns the Raft groups on this node, including the node registry.
 func (n *Node) monitoredGroups() []*raftfsm.Group {
-	groups := make([]*raftfsm.Group, n.groups+1)
-	for id := range groups {
-		groups[id] = n.raft.Group(uint32(id))
+	groups := []*raftfsm.Group{n.raft.Group(raftfsm.MetaGroup)}
+	for r := range n.hosted() {
+		groups = append(groups, r.Raft)
 	}
 	return groups
 }
 
-// checkReadable does a linearizable read in every group and explains each failure.
+// readIndex does a linearizable read in a data group or in the registry.
+func (n *Node) readIndex(ctx context.Context, id int) (err error) {
+	if id == raftfsm.MetaGroup {
+		_, err = n.raft.Group(raftfsm.MetaGroup).ReadIndex(ctx)
+	} else {
+		_, err = n.shard(id).ReadIndex(ctx)
+	}
+	return err
+}
+
+// WaitReady waits until this node can read the registry and every group that owns slots.
+// On failure it returns the group that it was waiting for.
+func (n *Node) WaitReady(ctx context.Context) (group int, err error) {
+	if err := n.readIndex(ctx, raftfsm.MetaGroup); err != nil {
+		return raftfsm.MetaGroup, err
+	}
+	for _, id := range shards.Active(n.shards.Map()) {
+		if err := n.readIndex(ctx, id); err != nil {
+			return id, err
+		}
+	}
+	return 0, nil
+}
+
+// checkReadable does a linearizable read in the registry and in each hosted group that owns
+// slots, and explains each failure. Other groups do not count, or the loss of one would take
+// every node out of service.
 func (n *Node) checkReadable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	groups := n.monitoredGroups()
+	active := shards.Active(n.shards.Map())
+	groups := slices.DeleteFunc(n.monitoredGroups(), func(g *raftfsm.Group) bool {
+		return g.ID != raftfsm.MetaGroup && !slices.Contains(active, int(g.ID))
+	})
 	succeeded := make(chan int, len(groups))
 	for i, g := range groups {
 		n.tasks.Go(func() { // can outlast ctx if the disk stalls
-			if _, err := g.ReadIndex(ctx); err == nil {
+			if n.readIndex(ctx, int(g.ID)) == nil {
 				succeeded <- i
 			}
 		})

@@ -3,22 +3,26 @@ package node
 import (
 	"coordd/commands"
 	"coordd/commands/script"
-	"coordd/ring"
+	"coordd/resp"
 	"coordd/store"
 )
 
+// noWritesName is the internal read "coordd.no-writes command script".
+const noWritesName = "coordd.no-writes"
+
+func scriptFlagCommands() commands.Group {
+	return commands.Group{Name: "script flags", Specs: []commands.Spec{{
+		Name: noWritesName, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd",
+		Summary: "Reports whether a script or function declares no-writes.",
+		Data:    func(tx *store.Tx, args []string) resp.Reply { return resp.Bool(script.NoWrites(tx, args[1], args[2])) },
+	}}}
+}
+
 // readOnlyScript implements session.Config.ReadOnlyScript.
-func (n *Node) readOnlyScript(spec *commands.Spec, args []string) (readOnly bool) {
-	id := firstGroup
-	for i := range spec.Keys.In(args) {
-		id = n.ring.Owner(ring.SlotOf(args[i]))
-	}
+func (n *Node) readOnlyScript(spec *commands.Spec, args []string) bool {
 	ctx, cancel := n.requestContext()
 	defer cancel()
-	now, err := n.raft.Group(uint32(id)).ReadIndex(ctx) // the script may just have been loaded
-	if err != nil {
-		return false
-	}
-	n.engines[id].Inspect(now, func(tx *store.Tx) { readOnly = script.NoWrites(tx, spec.Name, args[1]) })
-	return readOnly
+	cmd := commands.EncodeCommand(nil, 0, []string{noWritesName, spec.Name, args[1]})
+	replies, err := n.shards.Group(n.owner(slotOfKeys(spec, args))).View(ctx, [][]byte{cmd})
+	return err == nil && replies[0].Int == 1
 }

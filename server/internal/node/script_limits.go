@@ -22,13 +22,10 @@ func (n *Node) scriptLimits() lua.Limits {
 // syncScriptLimits updates the limits of the groups that this node leads, until ctx ends.
 func (n *Node) syncScriptLimits(ctx context.Context) {
 	update := func() {
-		for group := firstGroup; group <= n.groups; group++ {
-			if !n.raft.Group(uint32(group)).Leads() {
-				continue
-			}
-			if limits, settable := script.LimitsOf(n.engines[group]); settable && limits != n.scriptLimits() {
+		for r := range n.led() {
+			if limits, settable := script.LimitsOf(r.Engine); settable && limits != n.scriptLimits() {
 				ctx, cancel := context.WithTimeout(ctx, n.settings.RequestTimeout)
-				_ = n.proposeScriptLimits(ctx, group) // retried in the next round
+				_ = n.proposeScriptLimits(ctx, r.ID) // retried in the next round
 				cancel()
 			}
 		}
@@ -43,6 +40,6 @@ func (n *Node) proposeScriptLimits(ctx context.Context, group int) error {
 		return err
 	}
 	cmd := commands.EncodeCommand(nil, 0, script.SetLimits(n.scriptLimits()))
-	_, err := n.raft.Group(uint32(group)).Propose(ctx, [][]byte{cmd})
+	_, err := n.shard(group).Propose(ctx, [][]byte{cmd})
 	return err
 }

@@ -1,0 +1,16 @@
+package node
+
+import (
+	"maps"
+
+	"coordd/server/internal/shards"
+)
+
+// effectDecoders covers every emitted value that travels to nodes without a replica.
+func effectDecoders() shards.Decoders {
+	all := shards.Decoders{}
+	for _, decoders := range []shards.Decoders{} {
+		maps.Copy(all, decoders)
+	}
+	return all
+}

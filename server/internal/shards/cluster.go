@@ -1,0 +1,160 @@
+// Package shards gives a node access to every data group, through its own replica if it has
+// one and through the group's leader otherwise. It implements the interfaces of package shard.
+//
+// The node receives each group's effects once and in log order. Every replica of a placed
+// group keeps a short history of them, which other nodes poll by log index.
+package shards
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/shard"
+	"coordd/raftfsm"
+	"coordd/ring"
+)
+
+// Config connects a Cluster to its node.
+type Config struct {
+	// Deliver consumes the effects of the group with an index. Calls for one group never overlap.
+	Deliver func(index int, e *commands.Effects)
+	// EngineChanged is called when Group.Engine has a new value. It must not block.
+	EngineChanged func(index int)
+	Decoders      Decoders
+	StaleReads    bool
+	Log           *slog.Logger
+}
+
+// Cluster implements shard.Cluster. Its methods take Raft group IDs, except for Group.
+type Cluster struct {
+	cfg     Config
+	raft    atomic.Pointer[raftfsm.Node] // nil until Attach
+	started time.Time
+	self    string // the node ID
+	groups  [ring.MaxGroups]group
+	parked  parkedReplies
+
+	placed atomic.Bool   // some nodes may lack replicas
+	events atomic.Uint32 // the enabled keyspace events
+
+	mu       sync.Mutex // held while the map or the enabled events change
+	current  atomic.Pointer[shard.Map]
+	initial  atomic.Pointer[ring.Ring]
+	replaced chan struct{}
+}
+
+// New returns a Cluster without groups. Call Configure before Raft opens.
+func New() *Cluster {
+	c := &Cluster{replaced: make(chan struct{})}
+	c.current.Store(&shard.Map{Replaced: c.replaced})
+	for i := range c.groups {
+		g := &c.groups[i]
+		g.cluster, g.id = c, uint32(i+1)
+		g.views.send, g.marks.send = g.sendViews, g.sendMarks
+	}
+	return c
+}
+
+// Configure is separate from New because the consumers of effects refer to the Cluster.
+func (c *Cluster) Configure(cfg Config) { c.cfg = cfg }
+
+// Attach makes the groups usable once Raft has opened.
+func (c *Cluster) Attach(raft *raftfsm.Node) {
+	c.started, c.self = time.Now(), raft.ID()
+	c.SetInitialGroups(raft.InitialGroups())
+	c.raft.Store(raft)
+}
+
+// Run streams the effects of groups without a local replica until ctx ends.
+func (c *Cluster) Run(ctx context.Context) {
+	var streams sync.WaitGroup
+	defer streams.Wait()
+	for running := 0; ; {
+		m := c.Map()
+		for ; c.placed.Load() && running < m.Groups; running++ {
+			g := &c.groups[running]
+			streams.Go(func() { g.stream(ctx) })
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.Replaced:
+		}
+	}
+}
+
+// Group implements shard.Cluster.
+func (c *Cluster) Group(index int) shard.Group { return &c.groups[index] }
+
+// Open registers the engine of a new replica, before its first entry.
+func (c *Cluster) Open(id uint32, e *commands.Engine) {
+	if int(id) > c.Map().Groups {
+		c.SetPlaced(int(id))
+	}
+	g, r := &c.groups[id-1], &replica{engine: e}
+	e.Observe(func(done *commands.Effects) { g.applied(r, done) })
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.Listen(commands.EventClass(c.events.Load()))
+	g.replica.Store(r)
+	if c.raft.Load() == nil {
+		g.source.Store(r)
+	}
+}
+
+// Drop forgets the engine of a replica that has closed.
+func (c *Cluster) Drop(id uint32) {
+	g := &c.groups[id-1]
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.replica.Store(nil)
+	g.detach()
+}
+
+// Listen enables keyspace events in all present and future replicas.
+func (c *Cluster) Listen(classes commands.EventClass) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.events.Store(uint32(classes))
+	for i := range c.groups {
+		if r := c.groups[i].replica.Load(); r != nil {
+			r.engine.Listen(classes)
+		}
+	}
+}
+
+// Replica is this node's copy of a data group. Keeping it keeps the data in memory after the
+// replica has moved.
+type Replica struct {
+	ID     int
+	Raft   *raftfsm.Group
+	Engine *commands.Engine
+}
+
+// Replica returns the local replica of a data group, unless it is still catching up.
+func (c *Cluster) Replica(id int) (Replica, bool) {
+	if id < 1 || id > len(c.groups) {
+		return Replica{}, false
+	}
+	r, log := c.groups[id-1].local()
+	if r == nil {
+		return Replica{}, false
+	}
+	return Replica{id, log, r.engine}, true
+}
+
+// Hosted yields what Replica returns, in order of ID.
+func (c *Cluster) Hosted() iter.Seq[Replica] {
+	return func(yield func(Replica) bool) {
+		for id := 1; id <= c.Map().Groups; id++ {
+			if r, ok := c.Replica(id); ok && !yield(r) {
+				return
+			}
+		}
+	}
+}

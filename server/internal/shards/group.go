@@ -1,0 +1,136 @@
+package shards
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands"
+	"coordd/raftfsm"
+	"coordd/resp"
+)
+
+// retryPause separates attempts while a replica opens or closes.
+const retryPause = 2 * time.Millisecond
+
+// group implements shard.Group.
+type group struct {
+	cluster *Cluster
+	id      uint32
+
+	replica atomic.Pointer[replica] // nil unless one is open
+	source  atomic.Pointer[replica] // the replica while it supplies the effects; changed under mu
+	clock   atomic.Int64            // log time (ms) at cluster.started, as of the leader's last answer
+	wanted  atomic.Int32            // holders of WantTouched
+
+	views batcher[views, []resp.Reply]
+	marks batcher[struct{}, mark]
+
+	mu        sync.Mutex // guards all below; held while effects are delivered
+	delivered uint64     // the log index up to which the node has received effects
+	touching  bool       // streamed effects must include Touched
+	repoll    func()     // abandons the current poll; may be nil
+	gapSince  time.Time  // see awaitsReplica
+}
+
+type replica struct {
+	engine  *commands.Engine
+	history history
+}
+
+func (g *group) route() *raftfsm.Route { return g.cluster.raft.Load().Route(g.id) }
+
+// local returns the replica and its log if they can serve reads, or else nil.
+func (g *group) local() (*replica, *raftfsm.Group) {
+	r, raft := g.replica.Load(), g.cluster.raft.Load()
+	if r != nil && raft != nil {
+		if log := raft.Group(g.id); log != nil && g.replica.Load() == r {
+			return r, log
+		}
+	}
+	return nil, nil
+}
+
+func (g *group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+	return g.route().Propose(ctx, cmds)
+}
+
+func (g *group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	return g.route().ProposeNotify(ctx, cmds, queued)
+}
+
+func (g *group) Engine() *commands.Engine {
+	if r := g.source.Load(); r != nil {
+		return r.engine
+	}
+	return nil
+}
+
+func (g *group) Now() int64 {
+	if _, log := g.local(); log != nil {
+		return log.Now()
+	}
+	if base := g.clock.Load(); base != 0 {
+		return base + time.Since(g.cluster.started).Milliseconds()
+	}
+	return time.Now().UnixMilli()
+}
+
+func (g *group) WantTouched() (release func()) {
+	g.wanted.Add(1)
+	return sync.OnceFunc(func() { g.wanted.Add(-1) })
+}
+
+func (g *group) Read(ctx context.Context) (int64, error) {
+	if g.cluster.cfg.StaleReads {
+		if r, log := g.local(); r != nil && g.source.Load() == r {
+			if now, err := log.Read(ctx); err == nil {
+				return now, nil
+			}
+		}
+	}
+	return g.ReadIndex(ctx)
+}
+
+func (g *group) ReadIndex(ctx context.Context) (int64, error) {
+	for {
+		r, now, err := g.readLocally(ctx)
+		if err != nil || r != nil && (g.source.Load() == r || g.adopt(r)) {
+			return now, err
+		}
+		m, err := g.marks.do(ctx, struct{}{}, 0)
+		if err != nil || m.reached {
+			return m.now, err
+		}
+		if !sleep(ctx, retryPause) {
+			return 0, raftfsm.ErrUnavailable
+		}
+	}
+}
+
+// readLocally brings the local replica up to date. It returns nil if there is none, or if
+// it moved away meanwhile.
+func (g *group) readLocally(ctx context.Context) (r *replica, now int64, err error) {
+	r, log := g.local()
+	if r == nil {
+		return nil, 0, nil
+	}
+	now, err = log.ReadIndex(ctx)
+	if err != nil && ctx.Err() == nil {
+		if _, current := g.local(); current != log {
+			return nil, 0, nil
+		}
+	}
+	return r, now, err
+}
+
+// sleep returns false if ctx ended first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,75 @@
+package shards
+
+import (
+	"coordd/commands"
+)
+
+// cursor asks for the effects after a log index.
+type cursor struct {
+	after   uint64
+	touched bool
+}
+
+func (c cursor) encode() []byte { return appendNumbers(nil, c.after, bit(c.touched)) }
+
+func decodeCursor(b []byte) (cursor, error) {
+	in := reader{rest: b}
+	c := cursor{in.number(), in.flag()}
+	return c, in.err
+}
+
+// bounds places a page in the log.
+type bounds struct {
+	through           uint64 // where the page ends
+	last              uint64 // where the history ends
+	lost, lostTouched uint64 // see records.lost
+}
+
+// page is the answer to a cursor. Entries without effects for the node are left out.
+type page struct {
+	bounds
+	now     int64 // the leader's log time
+	entries []commands.Effects
+}
+
+// encodePage merges the two kinds of records by index.
+func encodePage(b bounds, node string, emitted, touched []record) []byte {
+	out := appendNumbers(nil, b.through, b.last, b.lost, b.lostTouched)
+	var items []byte
+	for len(emitted)+len(touched) > 0 {
+		var next record
+		var keys []byte
+		items = items[:0]
+		if len(emitted) > 0 && (len(touched) == 0 || emitted[0].index <= touched[0].index) {
+			next, emitted = emitted[0], emitted[1:]
+			items = appendItemsFor(items, next.data, node)
+		}
+		if len(touched) > 0 && (next.data == nil || next.index == touched[0].index) {
+			next, touched = touched[0], touched[1:]
+			keys = next.data
+		}
+		if next.index > b.through {
+			break
+		}
+		if len(keys)+len(items) > 0 {
+			out = appendFields(appendNumbers(out, next.index, uint64(next.now)), keys, items)
+		}
+	}
+	return out
+}
+
+func (d Decoders) page(b []byte) (p page, err error) {
+	in := reader{rest: b}
+	p.bounds = bounds{in.number(), in.number(), in.number(), in.number()}
+	for in.more() {
+		e := commands.Effects{Index: in.number(), Now: int64(in.number())}
+		if e.Touched, err = decodeTouched(in.field()); err != nil {
+			return p, err
+		}
+		if err = d.decodeItems(&e, in.field()); err != nil {
+			return p, err
+		}
+		p.entries = append(p.entries, e)
+	}
+	return p, in.err
+}

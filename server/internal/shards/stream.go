@@ -1,0 +1,120 @@
+package shards
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"coordd/raftfsm"
+)
+
+const (
+	pollWait     = 2 * time.Second // how long a leader holds a poll for which it has nothing
+	pageBytes    = 1 << 20
+	replicaCheck = 50 * time.Millisecond // between checks whether a replica still serves
+)
+
+// stream keeps effects coming whenever the local replica does not supply them, until ctx ends.
+func (g *group) stream(ctx context.Context) {
+	for ctx.Err() == nil {
+		var err error
+		switch r, _ := g.local(); {
+		case r == nil:
+			err = g.poll(ctx)
+		case g.source.Load() != r:
+			_, err = g.ReadIndex(ctx) // adopts the replica
+		default:
+			r.history.expire()
+			sleep(ctx, replicaCheck)
+		}
+		if errors.Is(err, raftfsm.ErrUnavailable) {
+			sleep(ctx, retryPause)
+		} else if err != nil {
+			g.cluster.cfg.Log.Warn("cannot receive a group's messages", "group", g.id, "error", err)
+			sleep(ctx, pollWait)
+		}
+	}
+}
+
+// poll waits for the next page and delivers it.
+func (g *group) poll(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	g.mu.Lock()
+	g.repoll = cancel
+	g.mu.Unlock()
+	_, used, err := g.fetch(ctx, pollCall)
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err == nil && !used {
+		return raftfsm.ErrUnavailable
+	}
+	return err
+}
+
+// fetch asks the leader for a page and passes it to receive.
+func (g *group) fetch(ctx context.Context, call string) (p page, used bool, err error) {
+	from := g.position()
+	reply, err := g.call(ctx, call, from.encode())
+	if err != nil {
+		return p, false, err
+	}
+	in := reader{rest: reply}
+	now := int64(in.number())
+	if p, err = g.cluster.cfg.Decoders.page(in.rest); err != nil {
+		return p, false, err
+	}
+	p.now = now
+	g.clock.Store(now - time.Since(g.cluster.started).Milliseconds())
+	return p, g.receive(p, from), nil
+}
+
+// mark is the outcome of a read index at the leader.
+type mark struct {
+	now     int64
+	reached bool // false: the source of effects changed, so ask again
+}
+
+// sendMarks does one read index for all waiting callers.
+func (g *group) sendMarks(ctx context.Context, waiting []struct{}) ([]mark, error) {
+	p, used, err := g.fetch(ctx, readIndexCall)
+	for target := p.last; used && p.through < target; {
+		p, used, err = g.fetch(ctx, readIndexCall)
+	}
+	if used {
+		g.startTouching()
+	}
+	return slices.Repeat([]mark{{p.now, used}}, len(waiting)), err
+}
+
+func servePoll(ctx context.Context, r request) ([]byte, error) {
+	from, err := decodeCursor(r.body)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-r.history.watch(r.from, from):
+	case <-time.After(pollWait):
+	case <-ctx.Done():
+	}
+	return r.page(r.log.Now(), from), nil
+}
+
+func serveReadIndex(ctx context.Context, r request) ([]byte, error) {
+	from, err := decodeCursor(r.body)
+	if err != nil {
+		return nil, err
+	}
+	now, err := r.log.ReadIndex(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r.page(now, from), nil
+}
+
+func (r request) page(now int64, from cursor) []byte {
+	return append(binary.AppendUvarint(nil, uint64(now)), r.history.read(r.from, from, pageBytes)...)
+}

@@ -1,0 +1,81 @@
+package shards
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"runtime/debug"
+
+	"coordd/commands"
+	"coordd/resp"
+)
+
+func (g *group) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
+	r, now, err := g.readLocally(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if r == nil {
+		body := appendFields(nil, cmds...)
+		return g.views.do(ctx, views{body, len(cmds)}, len(body))
+	}
+	return r.engine.ViewEncoded(now, rand.Uint64(), cmds)
+}
+
+// views is a copy of one caller's commands, since the caller may give up before they are sent.
+type views struct {
+	body  []byte
+	count int
+}
+
+func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply, error) {
+	body := requests[0].body
+	for _, r := range requests[1:] {
+		body = append(body, r.body...)
+	}
+	wire, err := g.call(ctx, viewCall, body)
+	if err != nil {
+		return nil, err
+	}
+	answers := make([][]resp.Reply, len(requests))
+	for i, r := range requests {
+		answers[i] = make([]resp.Reply, r.count)
+		for j := range r.count {
+			reply, n, err := resp.ParseDeep(wire)
+			if err != nil {
+				return nil, fmt.Errorf("reply from the leader of group %d: %w", g.id, err)
+			}
+			answers[i][j], wire = reply, wire[n:]
+		}
+	}
+	return answers, nil
+}
+
+func (c *Cluster) serveView(ctx context.Context, r request) (wire []byte, err error) {
+	now, err := r.log.ReadIndex(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for in := (reader{rest: r.body}); in.more(); {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		wire = c.view(r.engine, now, in.field()).Append(wire, resp.Wire)
+	}
+	return wire, nil
+}
+
+// view runs one encoded read. Its failure spares the rest of the batch, and the node.
+func (c *Cluster) view(e *commands.Engine, now int64, cmd []byte) (reply resp.Reply) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			c.cfg.Log.Error("a forwarded read panicked", "panic", cause, "stack", string(debug.Stack()))
+			reply = resp.Error("ERR internal error, see the log of the group's leader")
+		}
+	}()
+	replies, err := e.ViewEncoded(now, rand.Uint64(), [][]byte{cmd})
+	if err != nil {
+		return resp.Error("ERR " + err.Error())
+	}
+	return replies[0]
+}
