@@ -20,18 +20,37 @@ func (n *Node) MetaList(prefix string) map[string]string { return n.registry.lis
 // stands for an absent value. Unless there is an error, this node's registry then reflects
 // the outcome. It requires feature version 2 and UTF-8 text.
 func (n *Node) SwapMeta(ctx context.Context, name, old, value string) (bool, error) {
-	if !utf8.ValidString(name) || !utf8.ValidString(old) || !utf8.ValidString(value) {
-		return false, errors.New("registry names and values must be valid UTF-8")
-	}
-	return n.swap(ctx, metaPrefix+name, old, value)
+	return n.SwapMetaWith(ctx, name, old, value, nil)
 }
 
-func (n *Node) swap(ctx context.Context, name, old, value string) (bool, error) {
+// SwapMetaWith is SwapMeta, and atomically sets other values too if it succeeds.
+// Config.OnMeta receives those first, ordered by name.
+func (n *Node) SwapMetaWith(ctx context.Context, name, old, value string, others map[string]string) (bool, error) {
+	valid := utf8.ValidString(name) && utf8.ValidString(old) && utf8.ValidString(value)
+	for name, value := range others {
+		valid = valid && utf8.ValidString(name) && utf8.ValidString(value)
+	}
+	if !valid {
+		return false, errors.New("registry names and values must be valid UTF-8")
+	}
+	return n.swap(ctx, metaPrefix+name, old, value, withMetaPrefix(others))
+}
+
+// withMetaPrefix returns application values under their names in the registry.
+func withMetaPrefix(values map[string]string) map[string]string {
+	prefixed := make(map[string]string, len(values))
+	for name, value := range values {
+		prefixed[metaPrefix+name] = value
+	}
+	return prefixed
+}
+
+func (n *Node) swap(ctx context.Context, name, old, value string, with map[string]string) (bool, error) {
 	meta := n.Group(MetaGroup)
 	if err := meta.requireFeatureVersion(ctx, featureV2); err != nil {
 		return false, err
 	}
-	c := change{Name: name, Old: &old}
+	c := change{Name: name, Old: &old, With: with}
 	if value != "" {
 		c.Value = &value
 	}

@@ -93,7 +93,7 @@ func (n *Node) SetPlacement(ctx context.Context, old, next Placement) (bool, err
 	if err != nil {
 		return false, err
 	}
-	return n.swap(ctx, placementName, current.text, string(text))
+	return n.swap(ctx, placementName, current.text, string(text), nil)
 }
 
 // chooseFounders returns the live nodes assigned to a new group, or else this node.

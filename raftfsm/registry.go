@@ -42,6 +42,9 @@ type change struct {
 	Name  string  `json:"name"`
 	Value *string `json:"value,omitempty"` // nil: remove
 	Old   *string `json:"old,omitempty"`   // if set, the value must equal it; from feature version 2
+	// With holds more values to set, before Name and under its condition; "" removes one.
+	// From feature version 2.
+	With map[string]string `json:"with,omitempty"`
 }
 
 // The replies of the registry.
@@ -77,8 +80,16 @@ func (r *registry) applyChange(c change) []byte {
 	} else {
 		r.values[c.Name] = *c.Value
 	}
+	for name, value := range c.With {
+		if r.values[name] = value; value == "" {
+			delete(r.values, name)
+		}
+	}
 	value := r.values[c.Name]
 	r.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(c.With)) {
+		r.changed(name, c.With[name])
+	}
 	r.changed(c.Name, value)
 	return registryOK
 }

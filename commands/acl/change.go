@@ -36,7 +36,7 @@ func (u *Users) change(c *commands.Client, args []string, f func(users map[strin
 			maps.Copy(own, rules)
 			rules = own
 		}
-		args := []string{putName, strconv.FormatUint(index, 10)}
+		args := []string{PutName, strconv.FormatUint(index, 10)}
 		for _, name := range slices.Sorted(maps.Keys(rules)) {
 			args = append(args, name, rules[name])
 		}

@@ -12,12 +12,12 @@ import (
 	"coordd/store"
 )
 
-// The users of the cluster are a hash in the hidden database of the first group.
-// Clients cannot reach it; these words of the log do.
+// Until a server moves them to its registry, the users are a hash in the first group's
+// system database, which only these log commands reach.
 const (
-	// putName index (name rules)...: changes users if the last change was that of
+	// PutName index (name rules)...: changes users if the last change was that of
 	// the entry index. No rules: the user is removed.
-	putName = "coordd.acl.put"
+	PutName = "coordd.acl.put"
 	// GetName reads all users that the cluster has decided, as Stored parses them.
 	GetName = "coordd.acl.get"
 )
@@ -73,7 +73,7 @@ func unquoted(text string) string {
 func (u *Users) internal() []commands.Spec {
 	const write, read = commands.Write | commands.Internal, commands.Read | commands.Internal
 	return []commands.Spec{
-		{Name: putName, Arity: -4, Flags: write, Since: "coordd", Summary: "Changes users.", Data: put},
+		{Name: PutName, Arity: -4, Flags: write, Since: "coordd", Summary: "Changes users.", Data: put},
 		{Name: GetName, Arity: 1, Flags: read, Since: "coordd", Summary: "Reads the users.", Data: decisions.Reply},
 		{Name: commands.AsName, Arity: -commands.AsHead - 1, Flags: write, Since: "coordd", Summary: "Carries out a command for a user.", Data: u.as(false)},
 		{Name: commands.AsViewName, Arity: -commands.AsHead - 1, Flags: read, Since: "coordd", Summary: "Carries out a read for a user.", Data: u.as(true)},

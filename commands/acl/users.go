@@ -27,7 +27,7 @@ type Config struct {
 	// Reconsider ends the waiting of a client (BLPOP ...) whose present judge does
 	// not permit it, and returns why.
 	Reconsider func(c *commands.Client) (why commands.Denial, denied bool)
-	// Decide has a command of Internal carried out by the log of the first group
+	// Decide has a command of Internal carried out by the cluster
 	// and returns its reply once Adopt was given the outcome, or an error. It may
 	// wait for a leader.
 	Decide func(args []string) resp.Reply

@@ -233,7 +233,7 @@ func TestUsersAreState(t *testing.T) {
 // An entry that no session makes is answered, not obeyed.
 func TestBrokenEntries(t *testing.T) {
 	r := newRig(t)
-	for _, args := range [][]string{{putName, "0", "x", "on", "y"}, {putName, "x", "eve", "on"}, {putName, "7", "eve", "on"}} {
+	for _, args := range [][]string{{PutName, "0", "x", "on", "y"}, {PutName, "x", "eve", "on"}, {PutName, "7", "eve", "on"}} {
 		if got := r.apply(0, args); got.Int != 0 || r.users.Has("eve") {
 			t.Errorf("%q: %v", args, got)
 		}

@@ -6,10 +6,11 @@ import (
 	"coordd/store"
 )
 
-// The settings of the cluster are a hash in the hidden database of the first
-// group. Clients cannot reach it; these two words of the log do.
+// Until a server moves them to its registry, the cluster settings are a hash in the first
+// group's system database, which only these log commands reach.
 const (
-	setName = "coordd.config.set" // name value [name value ...]
+	// SetName takes pairs of name and value.
+	SetName = "coordd.config.set"
 	// GetName reads all settings that the cluster has decided, as Stored parses
 	// them.
 	GetName = "coordd.config.get"
@@ -26,7 +27,7 @@ type Decided struct {
 
 func internal() []commands.Spec {
 	return []commands.Spec{
-		{Name: setName, Arity: -3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Sets settings of the cluster.", Data: decide},
+		{Name: SetName, Arity: -3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Sets settings of the cluster.", Data: decide},
 		{Name: GetName, Arity: 1, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Reads the settings of the cluster.", Data: decisions.Reply},
 	}
 }

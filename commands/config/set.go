@@ -130,7 +130,7 @@ func (s *Settings) setHere(values map[string]string) {
 
 // decision is the command of the log that sets settings of the cluster.
 func decision(values map[string]string) []string {
-	args := []string{setName}
+	args := []string{SetName}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		args = append(args, name, values[name])
 	}

@@ -12,6 +12,7 @@ import (
 	"coordd/commands/evict"
 	"coordd/commands/script"
 	"coordd/commands/session"
+	"coordd/server/internal/shared"
 )
 
 // commandTable joins the commands of all packages.
@@ -59,10 +60,11 @@ func (n *Node) commandTable() (*commands.Table, error) {
 	if err != nil {
 		return nil, err
 	}
+	own = append(own, shared.Commands(func() *commands.Table { return n.table }))
 	own = append(own, n.syncCommands()...)
 	own = append(own, scriptFlagCommands())
 	eviction := evict.Groups(func() *commands.Table { return n.table })
-	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), n.users.Groups(), own, discoveryCommands, scripting, settings, eviction, n.observed.Groups())...), nil
+	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own, discoveryCommands, scripting, shared.Guard(settings), eviction, n.observed.Groups())...), nil
 }
 
 // scripting returns the script and function commands.

@@ -1,22 +1,16 @@
 package node
 
 import (
-	"errors"
 	"log/slog"
 	"math"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/acl"
 	"coordd/commands/admin"
 	"coordd/commands/config"
 	"coordd/commands/observe"
-	"coordd/raftfsm"
 	"coordd/resp"
 )
-
-// firstGroup stores the cluster-wide settings and users.
-const firstGroup = 1
 
 // watchSettings applies CONFIG SET changes to the node's components.
 func (n *Node) watchSettings() {
@@ -73,63 +67,6 @@ func (n *Node) slogLevel(word string) slog.Level {
 		return slog.LevelError // fatal errors are always logged
 	}
 	return slog.LevelInfo
-}
-
-// observe picks settings and ACL changes out of an entry's effects. group counts from 0.
-func (n *Node) observe(group int, done *commands.Effects) {
-	if done.Restored && group == firstGroup-1 {
-		settings, users := n.stored()
-		n.applySettings(settings)
-		n.applyUsers(users)
-	}
-	for _, effect := range done.Emitted {
-		switch d := effect.(type) {
-		case config.Decided:
-			n.applySettings(d)
-		case acl.Decided:
-			n.applyUsers(d)
-		}
-	}
-}
-
-// stored reads the cluster-wide settings and users from the first group.
-func (n *Node) stored() (config.Decided, acl.Decided) {
-	read := func(name string) resp.Reply {
-		return n.engines[firstGroup].View(0, 0, 0, n.table.Lookup(name), []string{name})
-	}
-	return config.Stored(read(config.GetName)), acl.Stored(read(acl.GetName))
-}
-
-// applySettings puts cluster-wide settings into effect and caches them on disk.
-func (n *Node) applySettings(d config.Decided) {
-	n.live.SetShared(d)
-	n.settingsCache.put(d)
-}
-
-// proposeShared commits a command in the first group and waits until this node has applied
-// it.
-func (n *Node) proposeShared(args []string) resp.Reply {
-	ctx, cancel := n.requestContext()
-	defer cancel()
-	group := n.raft.Group(firstGroup)
-	replies, err := group.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
-	switch {
-	case errors.Is(err, raftfsm.ErrUnavailable):
-		return n.noLeader()
-	case errors.Is(err, raftfsm.ErrTooLarge): // such as the rules of a user, which grow with each ACL SETUSER
-		return resp.Error("ERR " + err.Error())
-	case err != nil:
-		return resp.Error("UNKNOWN the outcome is not known: the leader was lost, or too slow, while committing it; it was applied once or not at all")
-	}
-	reply, _, err := resp.Parse(replies[0])
-	if err != nil {
-		panic("cannot parse a reply from the log: " + err.Error())
-	}
-	if !reply.IsError() {
-		// The command is committed even if this wait fails.
-		_, _ = group.ReadIndex(ctx)
-	}
-	return reply
 }
 
 // resetStats implements CONFIG RESETSTAT.

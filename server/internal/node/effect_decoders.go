@@ -3,13 +3,16 @@ package node
 import (
 	"maps"
 
+	"coordd/commands/acl"
 	"coordd/server/internal/shards"
 )
 
 // effectDecoders covers every emitted value that travels to nodes without a replica.
 func effectDecoders() shards.Decoders {
 	all := shards.Decoders{}
-	for _, decoders := range []shards.Decoders{} {
+	for _, decoders := range []shards.Decoders{
+		acl.EffectDecoders(),
+	} {
 		maps.Copy(all, decoders)
 	}
 	return all

@@ -83,8 +83,8 @@ func (n *Node) trimFencesOnce(ctx context.Context, r shards.Replica) bool {
 }
 
 func (n *Node) proposeFenceLimit(ctx context.Context, group int) error {
-	// A node that lags in the first group would propose a superseded limit.
-	if _, err := n.raft.Group(firstGroup).ReadIndex(ctx); err != nil {
+	// A node that lags would propose a superseded limit.
+	if err := n.syncSettings(ctx); err != nil {
 		return err
 	}
 	return n.proposeFenceTrim(ctx, group, strconv.Itoa(n.fenceShare(group)))

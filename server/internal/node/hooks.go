@@ -20,6 +20,7 @@ type hooks struct {
 func (n *Node) wireFeatures() {
 	n.hooks.calls = map[string]raftfsm.GroupCall{}
 	n.wireShards()
+	n.wireShared()
 }
 
 // onMeta calls f with the full name of each changed registry value that begins with prefix.

@@ -66,6 +66,9 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.shards.Attach(n.raft)
 	n.tasks.Go(func() { n.settingsCache.writeLoop(n.log) })
 	n.warnAboutRedisFiles()
+	if err = n.awaitRegistry(); err != nil {
+		return err
+	}
 	return n.serve()
 }
 

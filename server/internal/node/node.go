@@ -69,9 +69,10 @@ type Node struct {
 	peerAuth *peer.Proof // nil: peers are not authenticated
 
 	users         *acl.Users
+	shared        sharedState
 	settingsCache stateFile[config.Decided]
 	usersCache    stateFile[acl.Decided]
-	lastSync      atomic.Pointer[time.Time] // when this node last caught up with the first group
+	lastSync      atomic.Pointer[time.Time] // when this node last confirmed its users and settings
 	live          *config.Settings          // what CONFIG shows and changes
 	level         slog.LevelVar
 	statsBase     atomic.Pointer[admin.Node] // counters at the last CONFIG RESETSTAT, if any

@@ -43,7 +43,7 @@ func (n *Node) offlineMachine(group uint32, groups int) raftfsm.Machine {
 // writeStateFiles rewrites the caches from the recovered state. A newer cache would hide
 // later changes, and a missing one would admit clients without a password during replay.
 func (n *Node) writeStateFiles(dir string) error {
-	settings, users := n.stored()
+	settings, users, _ := n.storedIn(n.engines[firstGroup])
 	return errors.Join(newStateFile[config.Decided](dir, settingsFile).write(settings), newStateFile[acl.Decided](dir, usersFile).write(users))
 }
 

@@ -25,6 +25,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 	return map[string]raftfsm.QueryHandler{
 		clusterPortsQuery: n.serveClusterPorts,
 		clientListQuery:   n.serveClientList,
+		syncQuery:         n.serveSync,
 		healthQuery:       n.serveHealth,
 	}
 }

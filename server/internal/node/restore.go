@@ -59,7 +59,7 @@ func Restore(dir, raftLog string, src io.Reader) (*Restored, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, users := n.stored(); r.Header.AuthRequired && users.Users[commands.DefaultUser] == "" {
+	if _, users, _ := n.storedIn(n.engines[firstGroup]); r.Header.AuthRequired && users.Users[commands.DefaultUser] == "" {
 		result.warn(authWarning)
 	}
 	return result, nil

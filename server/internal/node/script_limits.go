@@ -35,8 +35,8 @@ func (n *Node) syncScriptLimits(ctx context.Context) {
 }
 
 func (n *Node) proposeScriptLimits(ctx context.Context, group int) error {
-	// A node that lags in the first group would propose superseded limits.
-	if _, err := n.raft.Group(firstGroup).ReadIndex(ctx); err != nil {
+	// A node that lags would propose superseded limits.
+	if err := n.syncSettings(ctx); err != nil {
 		return err
 	}
 	cmd := commands.EncodeCommand(nil, 0, script.SetLimits(n.scriptLimits()))

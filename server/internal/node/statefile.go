@@ -49,7 +49,7 @@ func (f stateFile[T]) read() (d T, ok bool, err error) {
 	return d, true, nil
 }
 
-// put queues d without blocking. Only the first group's apply goroutine calls it.
+// put queues d without blocking. Calls must not overlap.
 func (f stateFile[T]) put(d T) {
 	select {
 	case <-f.pending: // superseded
@@ -101,6 +101,7 @@ func (n *Node) loadStateFiles() error {
 	}
 	if ok {
 		n.live.SetShared(settings)
+		n.shared.settingsIndex = settings.Index
 	}
 	users, ok, err := n.usersCache.read()
 	if err != nil {

@@ -12,9 +12,6 @@ import (
 	"coordd/server/internal/textfile"
 )
 
-// maxACLStaleness bounds the age of the ACLs that authorize a write.
-const maxACLStaleness = time.Second
-
 // refreshTimeout bounds how long a failing login waits for ACL changes from other nodes.
 const refreshTimeout = time.Second
 
@@ -38,45 +35,11 @@ func (n *Node) aclConfig() acl.Config {
 	}
 }
 
-// applyUsers saves the users before applying them, so that a password stays required after
-// a crash. Changes are rare enough to write the file during apply.
-func (n *Node) applyUsers(d acl.Decided) {
-	if d.Index > n.users.Index() {
-		n.usersCache.save(d, n.log)
-	}
-	n.users.Adopt(d)
-}
-
 // refresh waits until this node has applied all committed ACL changes.
 func (n *Node) refresh() {
 	ctx, cancel := context.WithTimeout(context.Background(), min(refreshTimeout, n.settings.RequestTimeout))
 	defer cancel()
-	_, _ = n.raft.Group(firstGroup).ReadIndex(ctx) // without a leader, use the local state
-}
-
-// ensureCaughtUp waits until the ACLs are within maxACLStaleness. It only blocks after a
-// pause or partition.
-func (n *Node) ensureCaughtUp(ctx context.Context) error {
-	if last := n.lastSync.Load(); last != nil && time.Since(*last) < maxACLStaleness {
-		return nil
-	}
-	return n.catchUp(ctx)
-}
-
-// stayCaughtUp runs periodically so that ensureCaughtUp need not block.
-func (n *Node) stayCaughtUp() {
-	ctx, cancel := context.WithTimeout(n.running, maxACLStaleness)
-	defer cancel()
-	_ = n.catchUp(ctx) // on failure the next write retries
-}
-
-func (n *Node) catchUp(ctx context.Context) error {
-	now := time.Now()
-	if _, err := n.raft.Group(firstGroup).ReadIndex(ctx); err != nil {
-		return err
-	}
-	n.lastSync.Store(&now)
-	return nil
+	_ = n.syncSettings(ctx) // without a leader, use the local state
 }
 
 // reauthorize checks a command against the latest ACLs.
