@@ -8,7 +8,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -94,10 +98,13 @@ func (n *Node) start(ctx context.Context) error {
 	return err
 }
 
-// Cluster is a set of nodes that were bootstrapped together.
+// Cluster is the nodes of one cluster.
 type Cluster struct {
 	Nodes []*Node // including stopped ones
 	t     testing.TB
+	opts  []Option
+	dir   string
+	log   *slog.Logger
 }
 
 // StartCluster starts size nodes and waits until all are ready. Their warnings go to the test log.
@@ -107,22 +114,11 @@ func StartCluster(t testing.TB, size int, opts ...Option) *Cluster {
 	if size < 1 {
 		t.Fatalf("servertest: a cluster needs at least one node, got %d", size)
 	}
-	c, log := &Cluster{t: t}, testLogger(t)
-	var peers []string
-	for i := range size {
-		cfg := server.Config{Settings: map[string]string{}, Logger: log.With("node", i)}
-		for _, opt := range opts {
-			opt(&cfg)
-		}
-		cfg.Addr, cfg.PeerAddr = "", ""
-		cfg.Dir, cfg.Listener, cfg.PeerListener = t.TempDir(), listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
-		sharded := cfg.Groups > 1 || cmp.Or(cfg.Settings["groups"], "1") != "1"
-		if sharded && cfg.ClusterListener == nil && cfg.Settings["cluster-port"] == "" {
-			cfg.ClusterListener = listen(t, "127.0.0.1:0")
-		}
-		peers = append(peers, cfg.PeerListener.Addr().String())
-		c.Nodes = append(c.Nodes, &Node{t: t, cfg: cfg})
+	c := &Cluster{t: t, opts: opts, dir: t.TempDir(), log: testLogger(t)}
+	for range size {
+		c.Nodes = append(c.Nodes, c.newNode(nil))
 	}
+	peers := c.peerAddrs()
 	t.Cleanup(c.kill)
 	ctx, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
@@ -144,6 +140,43 @@ func StartCluster(t testing.TB, size int, opts ...Option) *Cluster {
 	wg.Wait()
 	check(t, context.Cause(ctx))
 	return c
+}
+
+func (c *Cluster) newNode(extra []Option) *Node {
+	t, i := c.t, len(c.Nodes)
+	t.Helper()
+	cfg := server.Config{Settings: map[string]string{}, Logger: c.log.With("node", i)}
+	for _, opt := range slices.Concat(c.opts, extra) {
+		opt(&cfg)
+	}
+	cfg.Addr, cfg.PeerAddr = "", ""
+	cfg.Dir, cfg.Listener, cfg.PeerListener = filepath.Join(c.dir, strconv.Itoa(i)), listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
+	sharded := cfg.Groups > 1 || cmp.Or(cfg.Settings["groups"], "1") != "1"
+	if sharded && cfg.ClusterListener == nil && cfg.Settings["cluster-port"] == "" {
+		cfg.ClusterListener = listen(t, "127.0.0.1:0")
+	}
+	return &Node{t: t, cfg: cfg}
+}
+
+func (c *Cluster) peerAddrs() (addrs []string) {
+	for _, n := range c.Nodes {
+		addrs = append(addrs, n.cfg.PeerListener.Addr().String())
+	}
+	return addrs
+}
+
+// AddNode joins a new node with the cluster's options followed by opts, and waits until it
+// is ready. Replicas move to it in the background.
+func (c *Cluster) AddNode(opts ...Option) *Node {
+	c.t.Helper()
+	n := c.newNode(opts)
+	n.cfg.BootstrapExpect, n.cfg.Join = 0, c.peerAddrs()
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	check(c.t, n.start(ctx))
+	c.Nodes = append(c.Nodes, n)
+	check(c.t, n.Server().WaitReady(ctx))
+	return n
 }
 
 // kill ends all nodes. Handing over leadership would only slow the test down.

@@ -25,6 +25,9 @@ func (n *Node) wireShards() {
 	n.background(n.shards.Run)
 }
 
+// Shards returns the data groups of a started node.
+func (n *Node) Shards() *shards.Cluster { return n.shards }
+
 // shard returns the data group with a Raft group ID, hosted or not.
 func (n *Node) shard(id int) shard.Group { return n.shards.Group(id - 1) }
 
