@@ -42,3 +42,14 @@ func (g *Group) KnownIndex(id string) uint64 {
 // AskApplied asks a node, which may be this one or run an older release, for its applied
 // index. It fails within a second if the node is down, stopping or has a stalled disk.
 func (g *Group) AskApplied(m Member) (uint64, error) { return g.route.appliedOn(m) }
+
+// AskApplied is Group.AskApplied. It also reaches a replica that is still catching up.
+func (r *Route) AskApplied(m Member) (uint64, error) { return r.appliedOn(m) }
+
+// KnownIndex is Group.KnownIndex. Without a local replica it is up to a second old.
+func (r *Route) KnownIndex(id string) uint64 {
+	if g := r.replica.Load(); g != nil {
+		return g.KnownIndex(id)
+	}
+	return r.node.witness.of(id)[r.ID]
+}

@@ -29,14 +29,14 @@ func (g *Group) spread() bool {
 	return true
 }
 
-// defaultLeader returns the voter that should lead a group that is on every node.
+// defaultLeader returns the voter that should lead while the cluster has no placement.
 func (g *Group) defaultLeader() (Member, bool) {
 	voters := g.voters()
 	turn := voters[int(g.ID)%len(voters)]
 	if eligible := g.eligibleVoters(); g.node.IsDrained(turn.ID) && len(eligible) > 0 {
 		turn = eligible[int(g.ID)/len(voters)%len(eligible)] // the other nodes keep their own groups
 	}
-	return turn, g.node.Groups() > 1 && g.node.placement().Replicas[g.ID] == nil
+	return turn, g.node.Groups() > 1 && !g.node.placed.Load()
 }
 
 // canTakeOver reports whether leadership may be transferred to a voter now. Eligibility is

@@ -41,10 +41,10 @@ running node then exits. A removal that would lose the quorum is refused.`,
 func clusterCommand() *cobra.Command {
 	var opts remote.Options
 	cmd := &cobra.Command{
-		Use: "cluster", Short: "Drain, undrain or remove a node", Args: noSubcommand,
+		Use: "cluster", Short: "Manage nodes, replicas and groups", Args: noSubcommand,
 		Example: "  coordd cluster drain --addr a:6379 b:6379",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return usagef(cmd, "expected drain, undrain or remove")
+			return usagef(cmd, "expected drain, undrain, remove or replicas")
 		},
 	}
 	opts.AddFlags(cmd.PersistentFlags())
@@ -62,6 +62,7 @@ func clusterCommand() *cobra.Command {
 			},
 		})
 	}
+	cmd.AddCommand(replicasCommand(&opts))
 	return cmd
 }
 

@@ -132,6 +132,9 @@ func roleIn(info string, groups int) (string, error) {
 	var leads []string
 	known := 0
 	for line := range strings.Lines(info) {
+		if count, ok := strings.CutPrefix(strings.TrimSpace(line), "raft_groups:"); ok && count != "0" {
+			groups, _ = strconv.Atoi(count) // the cluster may have been resharded
+		}
 		group, fields, ok := groupLine(strings.TrimSpace(line))
 		if !ok {
 			continue

@@ -120,11 +120,15 @@ func printStatus(stdout io.Writer, r health.Report) error {
 	row("Cluster:", r.ClusterID)
 	row("State:", r.State+toleranceText(r))
 	row("Feature version:", r.FeatureVersion)
+	row("Replicas:", replicasText(r))
+	if r.Reshard != nil {
+		row("Resharding:", reshardSummary(*r.Reshard))
+	}
 	for _, problem := range r.Problems {
 		row("Problem:", problem)
 	}
 	row()
-	row("NODE", "ADDRESS", "STATE", "ROLE", "LEADS", "LAG", "VERSION", "UPTIME")
+	row("NODE", "ADDRESS", "STATE", "ROLE", "LEADS", "LAG", "VERSION", "UPTIME", "ZONE", "HOSTS")
 	for _, n := range r.Nodes {
 		state, role, lag, uptime := "down", "", "", ""
 		if n.Up {
@@ -139,10 +143,10 @@ func printStatus(stdout io.Writer, r health.Report) error {
 		if n.UptimeSeconds != nil {
 			uptime = (time.Duration(*n.UptimeSeconds) * time.Second).String()
 		}
-		row(n.ID, n.Addr, state, role, health.FormatIDs(n.Leads), lag, n.Version, uptime)
+		row(n.ID, n.Addr, state, role, health.FormatIDs(n.Leads), lag, n.Version, uptime, n.Zone, health.FormatIDs(n.Hosts))
 	}
 	row()
-	row("GROUP", "SLOTS", "LEADER", "TERM", "COMMIT", "VOTERS", "TOLERATES")
+	row("GROUP", "SLOTS", "LEADER", "TERM", "COMMIT", "VOTERS", "TOLERATES", "NODES")
 	for _, g := range r.Groups {
 		slots, leader := strconv.Itoa(g.SlotCount()), ""
 		if g.ID == 0 {
@@ -151,9 +155,36 @@ func printStatus(stdout io.Writer, r health.Report) error {
 		if n := r.Node(g.Leader); n != nil {
 			leader = n.Name()
 		}
-		row(g.ID, slots, leader, g.Term, g.Commit, fmt.Sprintf("%d/%d", g.HealthyVoters, g.Voters), g.FailureTolerance)
+		row(g.ID, slots, leader, g.Term, g.Commit, fmt.Sprintf("%d/%d", g.HealthyVoters, g.Voters), g.FailureTolerance, votersText(r, g))
 	}
 	return w.Flush()
+}
+
+// votersText lists a group's voters, with + before future ones and - before those that leave.
+func votersText(r health.Report, g health.Group) string {
+	if len(g.Assigned)+len(g.Adding) == 0 {
+		return "all"
+	}
+	var names []string
+	for _, n := range r.Nodes {
+		switch {
+		case slices.Contains(g.Adding, n.ID):
+			names = append(names, "+"+n.Name())
+		case slices.Contains(g.Removing, n.ID):
+			names = append(names, "-"+n.Name())
+		case g.Assigned == nil || slices.Contains(g.Assigned, n.ID):
+			names = append(names, n.Name())
+		}
+	}
+	return strings.Join(names, ",")
+}
+
+func reshardSummary(p health.Reshard) string {
+	text := fmt.Sprintf("%d of %d slots moved, now from group %d to %d; target group count %d", p.MovedSlots, p.TotalSlots, p.From, p.To, p.Groups)
+	if p.Cancelled {
+		text += ", cancelling"
+	}
+	return text
 }
 
 func toleranceText(r health.Report) string {

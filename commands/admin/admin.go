@@ -54,7 +54,7 @@ type Config struct {
 	// WallTime is the cluster's time of day, as TIME reports it. nil: Now.
 	WallTime func() time.Time
 
-	// Scoped, if not nil, replaces Cluster and Keys for connections with a scope.
+	// Scoped, if not nil, replaces Cluster for connections with a scope.
 	Scoped ScopedView
 	// RemoteClients, if not nil, returns the lines that other nodes add to CLIENT LIST
 	// with these arguments. It may wait for them.
@@ -67,8 +67,8 @@ type Config struct {
 	BlockingKeys func() (total, onDeletion int)
 	// CachedBytes, if set and ok, is shown as used_memory: the size that eviction limits.
 	CachedBytes func() (bytes uint64, ok bool)
-	// TotalTTL, if set, returns the sum of the key TTLs in a database, in milliseconds.
-	TotalTTL func(db int, groups commands.GroupSet) float64
+	// KeyCounts, if set, replaces Keys in INFO. It may wait briefly for other nodes.
+	KeyCounts func(groups commands.GroupSet) KeyCounts
 	// SetSampler, if set, receives a function to call about twice a second. Otherwise
 	// rates and the memory peak are sampled only when a client asks for them.
 	SetSampler func(sample func(counters Node))

@@ -85,23 +85,13 @@ func (a *admin) infoCluster(p *page) {
 }
 
 func (a *admin) infoKeyspace(p *page) {
-	for db := range databases {
-		if keys, expires := a.keysFor(p.client, db); keys > 0 {
-			fmt.Fprintf(p, "db%d:keys=%d,expires=%d,avg_ttl=%d\r\n", db, keys, expires, a.averageTTL(p.client, db, expires))
+	const largest = 1<<63 - 1<<10 // the largest float64 that fits
+	for db, c := range a.keysFor(p.client) {
+		if c.Keys > 0 {
+			average := int64(min(c.TotalTTL/float64(max(c.Expires, 1)), largest))
+			fmt.Fprintf(p, "db%d:keys=%d,expires=%d,avg_ttl=%d\r\n", db, c.Keys, c.Expires, average)
 		}
 	}
-}
-
-func (a *admin) averageTTL(c *commands.Client, db, expires int) int64 {
-	if expires == 0 || a.TotalTTL == nil {
-		return 0
-	}
-	groups := commands.AllGroups
-	if c.Scope() != nil {
-		groups = c.Scope().Groups()
-	}
-	const largest = 1<<63 - 1<<10 // the largest float64 that fits
-	return int64(min(a.TotalTTL(db, groups)/float64(expires), largest))
 }
 
 func (a *admin) infoRaft(p *page) {

@@ -6,8 +6,6 @@ import "coordd/commands"
 type ScopedView interface {
 	// Status is Cluster.Status with the roles and addresses of CLUSTER NODES.
 	Status(tls bool) Status
-	// Keys is Config.Keys for some groups.
-	Keys(db int, groups commands.GroupSet) (keys, expires int)
 }
 
 func (a *admin) statusFor(c *commands.Client) Status {
@@ -17,9 +15,21 @@ func (a *admin) statusFor(c *commands.Client) Status {
 	return a.Cluster.Status(c.TLS())
 }
 
-func (a *admin) keysFor(c *commands.Client, db int) (keys, expires int) {
-	if a.Scoped != nil && c.Scope() != nil {
-		return a.Scoped.Keys(db, c.Scope().Groups())
+// KeyCounts describes the keys of each database.
+type KeyCounts [databases]struct {
+	Keys, Expires int
+	TotalTTL      float64 // milliseconds
+}
+
+func (a *admin) keysFor(c *commands.Client) (counts KeyCounts) {
+	switch {
+	case a.KeyCounts == nil:
+		for db := range counts {
+			counts[db].Keys, counts[db].Expires = a.Keys(db)
+		}
+		return counts
+	case c.Scope() != nil:
+		return a.KeyCounts(c.Scope().Groups())
 	}
-	return a.Keys(db)
+	return a.KeyCounts(commands.AllGroups)
 }

@@ -28,7 +28,7 @@ type Status struct {
 	Voters int
 	// Offset is the index of the last entry of that group applied here.
 	Offset uint64
-	// Groups are all groups that this node takes part in.
+	// Groups are the data groups in use.
 	Groups []GroupStatus
 	// Registry is the group that lists the nodes and holds no keys.
 	Registry GroupStatus
@@ -56,7 +56,7 @@ type Replica struct {
 // GroupStatus is one row of INFO's raft section.
 type GroupStatus struct {
 	ID         int
-	Role       string // "leader", "follower", "candidate", "nonvoter"
+	Role       string // "leader", "follower", "candidate", "nonvoter", or "none" without a replica
 	Term       uint64
 	Leader     string // node id, "" while none is known
 	LeaderAddr string // its client address

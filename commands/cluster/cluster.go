@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +16,7 @@ import (
 // by many connections at once.
 type Config struct {
 	// Topology is the cluster as it is known now, with this node in Nodes. It
-	// must not wait.
+	// may wait briefly for an election.
 	Topology func() ring.Topology
 	// Offset is the index of the last entry of the first group that was applied
 	// here. It must not wait.
@@ -38,6 +39,10 @@ type Config struct {
 	OnDiscovery func(tls bool)
 	// Maintainer, if not nil, enables CLUSTER DRAIN, UNDRAIN and REMOVE.
 	Maintainer Maintainer
+	// Placer, if not nil, enables CLUSTER REPLICATION-FACTOR.
+	Placer Placer
+	// CountSlot counts the keys that ScanSlot would visit. If nil, ScanSlot is used.
+	CountSlot func(db int, slot uint16) (int, error)
 	// NodeOffset is Offset for any node, as far as it is known here. If nil, Offset is used.
 	NodeOffset func(id string) uint64
 	// Status returns the JSON reply of CLUSTER STATUS, which exists only if this is set.
@@ -60,6 +65,12 @@ func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.NodeOffset == nil {
 		cfg.NodeOffset = func(string) uint64 { return cfg.Offset() }
 	}
+	if cfg.CountSlot == nil {
+		cfg.CountSlot = func(db int, slot uint16) (count int, err error) {
+			err = cfg.ScanSlot(db, slot, math.MaxInt, func(string) { count++ })
+			return count, err
+		}
+	}
 	c := &cluster{cfg}
 	return []commands.Group{{Name: "cluster", Specs: append(c.offered(), refused()...)}}, nil
 }
@@ -73,7 +84,7 @@ const (
 
 func (c *cluster) offered() []commands.Spec {
 	specs := []commands.Spec{
-		{Name: "asking", Arity: 1, Flags: commands.Fast, Since: "3.0.0", Summary: "Accepted, and without effect: no slot is ever on its way from one node to another.", Conn: asking},
+		{Name: "asking", Arity: 1, Flags: commands.Fast, Since: "3.0.0", Summary: "Accepted, and without effect: slots move without ASK redirects.", Conn: asking},
 		{Name: "cluster", Arity: -2, Since: "3.0.0", Summary: "Concerns the nodes and their slots, as Redis Cluster sees them."},
 		{Name: "cluster|count-failure-reports", Arity: 3, Flags: hidden | commands.NonDeterministic, Since: "3.0.0", Syntax: "node-id", Summary: "Counts the other nodes that report a node as failed: always 0, since nodes do not vote on that.", Conn: c.failureReports},
 		{Name: "cluster|countkeysinslot", Arity: 3, Flags: stale, Since: "3.0.0", Syntax: "slot", Summary: "Counts the keys of a slot in the connection's database.", Conn: c.countKeys},
@@ -94,7 +105,7 @@ func (c *cluster) offered() []commands.Spec {
 	if c.Status != nil {
 		specs = append(specs, commands.Spec{Name: "cluster|status", Arity: 2, Flags: varying | commands.Dangerous | commands.NoScript | commands.SinceV2, Since: "coordd", Summary: "Reports the health of all nodes and Raft groups as JSON.", Conn: c.status})
 	}
-	specs = append(specs, c.maintenance()...)
+	specs = slices.Concat(specs, c.maintenance(), c.placement())
 	slices.SortFunc(specs, func(a, b commands.Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
 }

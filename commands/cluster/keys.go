@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"math"
 	"strconv"
 
 	"coordd/commands"
@@ -25,12 +24,11 @@ func (c *cluster) countKeys(client *commands.Client, args []string) resp.Reply {
 	case slot < 0 || slot >= ring.Slots:
 		return errSlot
 	}
-	n := int64(0)
-	err := c.ScanSlot(client.State().DB, uint16(slot), math.MaxInt, func(string) { n++ })
+	n, err := c.CountSlot(client.State().DB, uint16(slot))
 	if err != nil {
 		return errNoLeader
 	}
-	return resp.Int(n)
+	return resp.Int(int64(n))
 }
 
 func (c *cluster) getKeys(client *commands.Client, args []string) resp.Reply {

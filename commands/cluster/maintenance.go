@@ -50,7 +50,12 @@ func (c *cluster) maintain(client *commands.Client, name string, act func(*comma
 		return resp.Bulk(id)
 	case errors.Is(err, ErrUnknownNode):
 		return errUnknownNode(name)
-	case errors.As(err, &RefusedError{}):
+	}
+	return changeFailed(err)
+}
+
+func changeFailed(err error) resp.Reply {
+	if errors.As(err, &RefusedError{}) {
 		return resp.Error("ERR " + oneLine(err.Error()))
 	}
 	return resp.Error("ERR the change is not confirmed, and the command may be repeated: " + oneLine(err.Error()))

@@ -9,11 +9,11 @@ import (
 
 // Why some words of Redis Cluster are not offered, and what to do instead.
 const (
-	whySlots    = "every slot has an owner at all times, by a fixed rule: see CLUSTER SLOTS; --groups of a new cluster says among how many leaders they are shared"
+	whySlots    = "every slot has an owner at all times, by a fixed rule: see CLUSTER SLOTS; coordd cluster reshard changes the number of groups that share them"
 	whyEpoch    = "epochs follow from Raft's terms"
 	whyFailover = "leaders are elected by Raft: SENTINEL FAILOVER with the master's name hands the first group to another node"
 	whyMeet     = "start the new node on an empty data directory with --join and the peer address of a member"
-	whyReplica  = "every node is a replica of every group that it does not lead"
+	whyReplica  = "replicas are placed automatically: see coordd cluster replicas"
 	whyReset    = "send CLUSTER FORGET with this node's id to another node, then stop this one and remove its data directory"
 	whySave     = "there is nothing to save: the configuration is in the log, on disk on every node"
 )

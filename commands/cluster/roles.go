@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
@@ -14,9 +15,9 @@ import (
 // master with slots or a replica of one.
 type roles struct {
 	ring.Topology
-	slots map[string][]ring.Range // by master; neighbouring ranges are joined
-	shard map[string]int          // by master: the first of the groups that it leads
-	first string                  // the first group's leader, of which all that are no masters are replicas
+	slots   map[string][]ring.Range // by master; neighbouring ranges are joined
+	shard   map[string]int          // by master: the first of the groups that it leads
+	masters []string                // by group; "" if it has no slots
 }
 
 // rolesFor is the cluster with the addresses that a client should be told.
@@ -30,13 +31,11 @@ func rolesIn(t ring.Topology) roles {
 	for g := 1; g < len(leaders); g++ {
 		leader, _ := r.Leader(g)
 		leaders[g] = leader.ID
-		if r.shard[leader.ID] == 0 {
-			r.shard[leader.ID] = g
-		}
 	}
-	r.first = leaders[1]
+	r.masters = make([]string, len(leaders))
 	for _, x := range r.Ring.Ranges() {
 		id := leaders[x.Group]
+		r.masters[x.Group], r.shard[id] = id, min(cmp.Or(r.shard[id], x.Group), x.Group)
 		its := r.slots[id]
 		if last := len(its) - 1; last >= 0 && its[last].To+1 == x.From {
 			its[last].To = x.To
@@ -55,15 +54,21 @@ func (r roles) leadsBesides(id string, group int) bool {
 	return slices.ContainsFunc(r.Groups, func(g ring.GroupInfo) bool { return g.ID != 0 && g.ID != group && g.LeaderID == id })
 }
 
-// masterOf is the id of the master that a node belongs to: its own, if it is one.
+// masterOf is the id of the master that a node belongs to: its own, or that of the first
+// group that it holds, or that of the first group.
 func (r roles) masterOf(id string) string {
 	if r.isMaster(id) {
 		return id
 	}
-	return r.first
+	for group, master := range r.masters {
+		if master != "" && r.Group(group).IsVoter(id) {
+			return master
+		}
+	}
+	return cmp.Or(r.masters...)
 }
 
-// replicasOf are the nodes that lead nothing, if id is the first group's leader.
+// replicasOf are the nodes that lead nothing and belong to a master.
 func (r roles) replicasOf(id string) []ring.Node {
 	var replicas []ring.Node
 	for _, n := range r.Nodes {

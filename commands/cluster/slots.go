@@ -84,7 +84,7 @@ func (c *cluster) member(r roles, n ring.Node) resp.Reply {
 	switch {
 	case n.Down():
 		health = "fail"
-	case role == "replica" && !r.Group(1).IsVoter(n.ID):
+	case role == "replica" && c.fullyReplicated() && !r.Group(1).IsVoter(n.ID):
 		health = "loading" // it has just joined and gets its vote when it has caught up
 	}
 	fields := []resp.Reply{

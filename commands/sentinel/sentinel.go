@@ -16,7 +16,7 @@ type Config struct {
 	// MasterName is the name that clients ask for.
 	MasterName string
 	// Topology is the cluster as it is known now, with this node in Nodes. It
-	// must not wait.
+	// may wait briefly for an election.
 	Topology func() ring.Topology
 	// Offset is the index of the last entry of the first group that was applied
 	// here. It must not wait.

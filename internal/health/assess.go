@@ -39,7 +39,7 @@ func (r *Report) Assess(views Views) {
 	slices.SortFunc(r.Nodes, func(a, b Node) int { return cmp.Or(cmp.Compare(a.Addr, b.Addr), cmp.Compare(a.ID, b.ID)) })
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
-		n.Role, n.Leads = "nonvoter", []int{}
+		n.Role, n.Leads, n.Hosts = "nonvoter", []int{}, []int{}
 	}
 	var found problems
 	r.State, r.FailureTolerance = Healthy, len(r.Nodes)
@@ -87,6 +87,8 @@ func (r *Report) assessGroup(g *Group, views Views, found *problems) {
 			found.add(g.ID, "node "+r.Nodes[i].Name()+" "+problem)
 		}
 	}
+	wanted := min(r.Replicas, len(r.Nodes))
+	g.UnderReplicated = g.ID != 0 && g.HealthyVoters < wanted
 	g.Quorum = g.Voters/2 + 1
 	g.FailureTolerance = max(g.HealthyVoters-g.Quorum, 0)
 	switch {
@@ -96,6 +98,9 @@ func (r *Report) assessGroup(g *Group, views Views, found *problems) {
 		found.add(g.ID, "no reachable leader")
 	default:
 		g.Available, g.Leader = true, from
+		if g.UnderReplicated {
+			found.add(g.ID, fmt.Sprintf("under-replicated: %d of %d replicas healthy", g.HealthyVoters, wanted))
+		}
 		leader := r.Node(from)
 		leader.Leads = append(leader.Leads, g.ID)
 		if len(g.Slots) > 0 {
@@ -126,6 +131,8 @@ func (g *Group) addReplica(n *Node, best View, views Views) (problem string) {
 		problem = "is starting"
 	case own.Fault != "":
 		problem = "cannot store entries: " + own.Fault
+	case !peer.Voter && g.Assigned != nil: // a planned move, or a node that only follows the registry
+		replica.Healthy = !peer.Silent && !peer.Installing
 	case peer.Silent:
 		problem = "does not answer the leader"
 	case peer.Installing:
@@ -142,6 +149,9 @@ func (g *Group) addReplica(n *Node, best View, views Views) (problem string) {
 	}
 	if peer.Voter && n.Role != "leader" {
 		n.Role = "follower"
+	}
+	if g.ID != 0 {
+		n.Hosts = append(n.Hosts, g.ID)
 	}
 	g.Replicas = append(g.Replicas, replica)
 	return problem

@@ -20,6 +20,20 @@ type Report struct {
 	Problems         []string `json:"problems"`
 	Nodes            []Node   `json:"nodes"`  // by address
 	Groups           []Group  `json:"groups"` // by ID; group 0 is the node registry
+
+	Replicas    int      `json:"replicas"`          // per group; 0 means every node
+	Rebalancing bool     `json:"rebalancing"`       // replicas are moving or about to
+	Reshard     *Reshard `json:"reshard,omitempty"` // nil unless one is running
+}
+
+// Reshard is the progress of a change in the number of groups.
+type Reshard struct {
+	Groups     int  `json:"groups"` // the target
+	TotalSlots int  `json:"total_slots"`
+	MovedSlots int  `json:"moved_slots"`
+	From       int  `json:"from"` // the groups of the current move
+	To         int  `json:"to"`
+	Cancelled  bool `json:"cancelled"`
 }
 
 // Node is a member of the cluster.
@@ -30,6 +44,7 @@ type Node struct {
 	Up       bool   `json:"up"`              // it answered
 	Error    string `json:"error,omitempty"` // why it did not
 	Drained  bool   `json:"drained"`
+	Zone     string `json:"zone,omitempty"`
 
 	Version           string `json:"version,omitempty"`
 	MaxFeatureVersion int    `json:"max_feature_version,omitempty"` // the highest that it allows
@@ -37,6 +52,7 @@ type Node struct {
 
 	Role  string  `json:"role"`  // "leader" of any data group, "follower", "nonvoter", or "unknown" while down
 	Leads []int   `json:"leads"` // group IDs
+	Hosts []int   `json:"hosts"` // the data groups of which it has a replica
 	Lag   *uint64 `json:"lag"`   // the highest of its replicas; nil if unknown
 }
 
@@ -62,6 +78,13 @@ type Group struct {
 	Quorum           int       `json:"quorum"`
 	FailureTolerance int       `json:"failure_tolerance"`
 	Replicas         []Replica `json:"replicas"` // in the order of Report.Nodes
+
+	// UnderReplicated means fewer healthy voters than Report.Replicas, or than nodes if those are fewer.
+	UnderReplicated bool `json:"under_replicated"`
+	// Node IDs: those that should vote (nil means all), that have yet to, and that are to stop.
+	Assigned []string `json:"assigned,omitempty"`
+	Adding   []string `json:"adding,omitempty"`
+	Removing []string `json:"removing,omitempty"`
 }
 
 // SlotCount returns how many slots the group owns.

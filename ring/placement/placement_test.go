@@ -75,9 +75,12 @@ func TestConvergesAfterRandomEvents(t *testing.T) {
 func TestJoinCopiesTheMinimum(t *testing.T) {
 	forRandomClusters(t, 1, func(s *simulation, r *rand.Rand) {
 		s.join(s.Replicas + r.IntN(2))
-		want := s.fewestCopies()
+		want, master := s.fewestCopies(), s.Groups[masterGroup].Leader
 		if copies, _ := s.settle(); copies != want {
 			s.t.Errorf("%d copies, want %d", copies, want)
+		}
+		if s.Groups[masterGroup].Leader != master {
+			s.t.Error("the Sentinel master changed")
 		}
 		s.checkBalance()
 	})

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -70,7 +71,10 @@ func (s *simulation) step(done func() bool) {
 		if done() {
 			s.copies += min(id, 1) * len(receivers)
 			if g.Voters = slices.Concat(g.Voters, receivers); s.quorum(a.Nodes) && len(minus(a.Nodes, g.Voters)) == 0 {
-				g.Voters, g.Leader = a.Nodes, a.Preferred
+				g.Voters = a.Nodes
+			}
+			if g.Leader = cmp.Or(a.Preferred, g.Leader); !slices.Contains(s.live(g.Voters), g.Leader) {
+				g.Leader = s.live(g.Voters)[0]
 			}
 		}
 	}
@@ -99,7 +103,7 @@ func (s *simulation) load() (replicas, leaders []int) {
 			if !g.Idle && slices.Contains(g.Voters, id) {
 				holds++
 			}
-			if g.Preferred == id {
+			if !g.Idle && g.Leader == id {
 				leads++
 			}
 		}

@@ -4,12 +4,17 @@ import "slices"
 
 // Each cost outweighs any sum of the lower ones along a chain of moves.
 const (
-	costDataFactor = 4 // moving a group with data, relative to an empty one
+	costDataFactor = 4      // moving a group with data, relative to an empty one
+	costMaster     = 1 << 8 // moving masterGroup off its leader
 	costLoad       = 1 << 14
 	costDrained    = 1 << 26
 	costSameZone   = 1 << 36
 	costNotUp      = 1 << 50
 )
+
+// masterGroup is the group whose leader Sentinel clients use as the master. They drop their
+// connections when it changes, so the other groups are balanced around it.
+const masterGroup = 1
 
 // maxRegistryVoters keeps the registry's quorum small in a large cluster.
 const maxRegistryVoters = 5
@@ -35,6 +40,9 @@ func (p planner) targets() [][]string {
 				if n.Health == Up || slices.Contains(g.Voters, n.ID) {
 					d.costs[n.ID] = p.replicaCost(g, n, d.count)
 				}
+			}
+			if id == masterGroup && p.up[g.Leader] {
+				d.costs[g.Leader] -= costMaster
 			}
 		}
 		demands[id] = d
@@ -80,19 +88,18 @@ func (p planner) replicaCost(g Group, n Node, count int) (cost int64) {
 	return cost
 }
 
-// chooseLeaders spreads leaders evenly with the fewest transfers. A single group has no
-// preference, so that it stays where a failover puts it.
+// chooseLeaders spreads leaders evenly with the fewest transfers.
 func (p planner) chooseLeaders(next []Assignment) {
 	var ids []int
 	var demands []demand
 	for id, g := range p.Groups {
-		if !p.isLoad(id) || next[id].Nodes == nil {
+		if !p.isLoad(id) {
 			continue
 		}
 		costs := map[string]int64{}
 		for _, n := range p.Nodes {
 			switch {
-			case n.Health != Up || n.Drained || !slices.Contains(next[id].Nodes, n.ID):
+			case n.Health != Up || n.Drained || !slices.Contains(p.expand(next[id].Nodes), n.ID):
 			case n.ID == g.Preferred:
 				costs[n.ID] = 0
 			case n.ID == g.Leader:
@@ -101,10 +108,13 @@ func (p planner) chooseLeaders(next []Assignment) {
 				costs[n.ID] = 2
 			}
 		}
+		if _, stays := costs[g.Leader]; stays && id == masterGroup {
+			costs = map[string]int64{g.Leader: 0}
+		}
 		ids, demands = append(ids, id), append(demands, demand{count: 1, isLoad: true, costs: costs})
 	}
 	for i, chosen := range assign(p.Nodes, demands) {
-		if len(ids) > 1 && len(chosen) > 0 {
+		if ids[i] != masterGroup && len(chosen) > 0 {
 			next[ids[i]].Preferred = chosen[0]
 		}
 	}

@@ -20,7 +20,7 @@ type CountFunc func(proceed func() bool) (totals commands.Totals, complete bool)
 // Keyspace exports the totals of keys, locks, queues and pools. Run counts them when a scrape
 // asks, and then rests in proportion to the work done, so frequent scrapes add no load.
 type Keyspace struct {
-	groups map[uint32]CountFunc
+	groups func() map[uint32]CountFunc
 	wanted chan struct{} // capacity 1
 
 	mu        sync.Mutex    // guards all below
@@ -30,8 +30,8 @@ type Keyspace struct {
 	restUntil time.Time
 }
 
-// NewKeyspace returns a Keyspace over the given groups.
-func NewKeyspace(groups map[uint32]CountFunc) *Keyspace {
+// NewKeyspace returns a Keyspace over the groups that are hosted at each count.
+func NewKeyspace(groups func() map[uint32]CountFunc) *Keyspace {
 	return &Keyspace{groups: groups, wanted: make(chan struct{}, 1)}
 }
 
@@ -50,7 +50,7 @@ func (k *Keyspace) Run(ctx context.Context) {
 func (k *Keyspace) count(ctx context.Context) {
 	var rest time.Duration
 	totals := map[uint32]commands.Totals{}
-	for id, count := range k.groups {
+	for id, count := range k.groups() {
 		t, complete := count(func() bool {
 			rest += restPerPage
 			runtime.Gosched()

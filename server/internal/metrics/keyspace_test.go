@@ -11,14 +11,15 @@ import (
 func TestSlowCountNeitherBlocksScrapesNorRepeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counts := 0
-		k := NewKeyspace(map[uint32]CountFunc{1: func(proceed func() bool) (commands.Totals, bool) {
+		groups := map[uint32]CountFunc{1: func(proceed func() bool) (commands.Totals, bool) {
 			for range 1000 { // takes 1 s and earns 8 s of rest
 				time.Sleep(time.Millisecond)
 				proceed()
 			}
 			counts++
 			return commands.Totals{Keys: counts}, true
-		}})
+		}}
+		k := NewKeyspace(func() map[uint32]CountFunc { return groups })
 		go k.Run(t.Context())
 		for i, want := range []int{0, 1, 1, 1, 1, 1, 2} {
 			began := time.Now()

@@ -10,29 +10,46 @@ import (
 	"coordd/ring"
 )
 
-// AddRaft exports this node's view of the cluster and of the given groups.
-func (r *Registry) AddRaft(node *raftfsm.Node, groups []*raftfsm.Group) {
-	for _, g := range groups {
-		r.addTimings(g)
-	}
+// AddRaft exports this node's view of the cluster, and of the groups up to highest().
+func (r *Registry) AddRaft(node *raftfsm.Node, highest func() int) {
 	r.Add(func(s *Scrape) {
 		s.Gauge("feature_version", "Cluster feature version.", float64(node.FeatureVersion()))
 		if offset, ok := node.ClockOffset(); ok {
 			s.Gauge("clock_offset_seconds", "How far this node's clock is ahead of the majority's.", offset.Seconds())
 		}
-		for _, g := range groups {
-			collectGroup(s, g)
-			collectFollowers(s, g)
+		for id := range uint32(highest() + 1) {
+			// Nodes without a replica report this too, since all that have one may be down.
+			leader, _ := node.Route(id).Leader()
+			s.Flag("raft_has_leader", "Whether this node is the leader or is connected to it.", leader != "" && node.Route(id).Ready(), groupLabel(id)...)
+			if g := node.Group(id); g != nil {
+				collectGroup(s, g)
+				collectFollowers(s, g)
+			}
 		}
 	})
 }
 
 func groupLabel(id uint32) []string { return []string{"group", strconv.Itoa(int(id))} }
 
-func (r *Registry) addTimings(g *raftfsm.Group) {
+// ObserveReplicas times the operations of the node's current replicas. Call it again, from
+// one goroutine at a time, when they may have changed.
+func (r *Registry) ObserveReplicas(node *raftfsm.Node) {
+	for id := range uint32(node.Groups() + 1) {
+		if g := node.Group(id); g != nil {
+			if r.timings[id] == nil {
+				r.timings[id] = r.addTimings(id)
+			}
+			g.ObserveTimings(r.timings[id])
+		}
+	}
+}
+
+type timingObserver func(raftfsm.Operation, time.Duration)
+
+func (r *Registry) addTimings(group uint32) timingObserver {
 	histogram := func(name, help string, buckets []float64) prometheus.Histogram {
 		h := prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: prefix + name, Help: help, Buckets: buckets, ConstLabels: prometheus.Labels{"group": strconv.Itoa(int(g.ID))},
+			Name: prefix + name, Help: help, Buckets: buckets, ConstLabels: prometheus.Labels{"group": strconv.Itoa(int(group))},
 		})
 		r.registry.MustRegister(h)
 		return h
@@ -43,7 +60,7 @@ func (r *Registry) addTimings(g *raftfsm.Group) {
 		raftfsm.OpFsync:    histogram("raft_fsync_duration_seconds", "Time to append to the log and sync it.", short),
 		raftfsm.OpSnapshot: histogram("raft_snapshot_duration_seconds", "Time to write a snapshot and compact the log.", long),
 	}
-	g.ObserveTimings(func(op raftfsm.Operation, took time.Duration) { timings[op].Observe(took.Seconds()) })
+	return func(op raftfsm.Operation, took time.Duration) { timings[op].Observe(took.Seconds()) }
 }
 
 func collectGroup(s *Scrape, g *raftfsm.Group) {
@@ -55,7 +72,6 @@ func collectGroup(s *Scrape, g *raftfsm.Group) {
 		}
 	}
 	s.Flag("raft_is_leader", "Whether this node leads the group.", status.Role == "leader", label...)
-	s.Flag("raft_has_leader", "Whether this node is the leader or is connected to it.", status.Ready && status.Leader != "", label...)
 	s.Gauge("raft_voters", "Voting members.", float64(voters), label...)
 	s.Gauge("raft_term", "Current term.", float64(status.Term), label...)
 	s.Gauge("raft_last_log_index", "Last entry in the local log.", float64(status.LastLog), label...)

@@ -47,7 +47,7 @@ func (n *Node) Health(ctx context.Context) health.Report {
 		views[m.ID] = h.Groups
 		r.Nodes = append(r.Nodes, health.Node{
 			ID: m.ID, Addr: cmp.Or(h.Addr, m.ClientAddr), PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: n.raft.IsDrained(m.ID),
-			Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds,
+			Zone: n.raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds,
 		})
 	}
 	own := n.ownHealth(true)
@@ -68,17 +68,24 @@ func (n *Node) Health(ctx context.Context) health.Report {
 		})
 	}
 	wg.Wait()
+	n.describePlacement(&r)
+	for _, g := range r.Groups {
+		if _, hosted := own.Groups[g.ID]; !hosted { // in case none of its hosts answered
+			own.Groups[g.ID] = n.outsideView(g.ID, g.Assigned)
+		}
+	}
 	r.Assess(views)
 	return r
 }
 
-// groupSlots lists all groups with the slots that they own.
+// groupSlots lists the groups in use with the slots that they own.
 func (n *Node) groupSlots() []health.Group {
-	groups := make([]health.Group, n.groups+1)
+	owners := n.shards.Map().Ring
+	groups := make([]health.Group, max(n.activeGroups(), owners.Groups())+1)
 	for id := range groups {
 		groups[id] = health.Group{ID: id, Slots: [][2]int{}}
 	}
-	for _, r := range n.ring.Ranges() {
+	for _, r := range owners.Ranges() {
 		groups[r.Group].Slots = append(groups[r.Group].Slots, [2]int{int(r.From), int(r.To)})
 	}
 	return groups
@@ -97,11 +104,30 @@ func (n *Node) ownHealth(started bool) nodeHealth {
 		Groups:            map[int]health.View{},
 	}
 	if started {
-		for id := range n.groups + 1 {
-			h.Groups[id] = n.groupView(n.raft.Group(uint32(id)))
+		for id := range n.raft.Groups() + 1 {
+			if g := n.raft.Group(uint32(id)); g != nil {
+				h.Groups[id] = n.groupView(g)
+			} else if applied, err := n.raft.Route(uint32(id)).AskApplied(raftfsm.Member{ID: n.raft.ID()}); err == nil {
+				v := n.outsideView(id, nil) // the replica is arriving or leaving
+				v.Applied = applied
+				h.Groups[id] = v
+			}
 		}
 	}
 	return h
+}
+
+// outsideView lists a group's last known voters, or else those assigned. Its term is 0, so
+// any replica's view takes precedence.
+func (n *Node) outsideView(group int, assigned []string) health.View {
+	v, voters := health.View{Members: map[string]health.Peer{}}, n.groupInfo(group).Voters
+	if len(voters) == 0 {
+		voters = assigned
+	}
+	for _, id := range voters {
+		v.Members[id] = health.Peer{Voter: true}
+	}
+	return v
 }
 
 func (n *Node) groupView(g *raftfsm.Group) health.View {
@@ -147,7 +173,7 @@ func (n *Node) oldPeerHealth(m raftfsm.Member, own nodeHealth) nodeHealth {
 	var wg sync.WaitGroup
 	for id, local := range own.Groups {
 		wg.Go(func() {
-			g := n.raft.Group(uint32(id))
+			g := n.raft.Route(uint32(id))
 			applied, err := g.AskApplied(m)
 			v := health.View{Applied: applied}
 			if err != nil {

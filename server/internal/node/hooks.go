@@ -20,6 +20,8 @@ type hooks struct {
 func (n *Node) wireFeatures() {
 	n.hooks.calls = map[string]raftfsm.GroupCall{}
 	n.wireShards()
+	n.wirePlacement()
+	n.wireKeyCounts()
 	n.wireShared()
 }
 

@@ -2,12 +2,10 @@ package node
 
 import (
 	"os"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
 	"coordd/commands/admin"
 )
 
@@ -24,7 +22,7 @@ type infoState struct {
 // startReporting runs before the first client is served. It replaces the values in
 // CONFIG GET that the cluster or the kernel decides.
 func (n *Node) startReporting() {
-	n.live.Reflect("groups", strconv.Itoa(n.groups))
+	n.reflectSharding()
 	if limit, err := os.ReadFile("/proc/sys/net/core/somaxconn"); err == nil { // Go listens with the maximum
 		n.live.Reflect("tcp-backlog", strings.TrimSpace(string(limit)))
 	}
@@ -38,21 +36,13 @@ func (n *Node) sampleInfo() {
 	n.info.sample(counters)
 }
 
-// totalTTL implements admin.Config.TotalTTL.
-func (n *Node) totalTTL(db int, groups commands.GroupSet) (total float64) {
-	for group, e := range n.engines[1:] {
-		if groups.Has(group) {
-			total += e.TotalTTL(db, n.raft.Group(uint32(group+1)).Now())
-		}
-	}
-	return total
-}
-
-// nodeOffset is the replication offset of any node, as far as this one knows.
+// nodeOffset is the replication offset of any node, as far as this one knows. A node that
+// is not meant to hold the first group reads from its leader, and so has that offset.
 func (n *Node) nodeOffset(id string) uint64 {
-	g := n.raft.Group(firstGroup)
-	if leader, _ := g.Leader(); id == leader { // it has all that this node has applied
-		return max(g.KnownIndex(id), g.KnownIndex(n.raft.ID()))
+	r := n.raft.Route(firstGroup)
+	leader, _ := r.Leader()
+	if replicas, _ := n.replicas(); id == leader || replicas > 0 && !n.groupInfo(firstGroup).IsVoter(id) {
+		return max(r.KnownIndex(leader), r.KnownIndex(n.raft.ID())) // the leader has all that this node has applied
 	}
-	return g.KnownIndex(id)
+	return r.KnownIndex(id)
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"time"
 
-	"coordd/raftfsm"
 	"coordd/server/internal/memory"
 	"coordd/server/internal/metrics"
 )
@@ -24,17 +23,20 @@ func (n *Node) mountMetrics() {
 
 // addNodeMetrics adds the metrics that need a started node.
 func (n *Node) addNodeMetrics() {
-	r, groups := n.http.metrics, n.monitoredGroups()
-	counters := map[uint32]metrics.CountFunc{}
-	for _, g := range groups {
-		if g.ID != raftfsm.MetaGroup {
-			counters[g.ID] = n.engines[g.ID].Totals
+	r := n.http.metrics
+	keyspace := metrics.NewKeyspace(func() map[uint32]metrics.CountFunc {
+		counters := map[uint32]metrics.CountFunc{}
+		for replica := range n.hosted() {
+			counters[uint32(replica.ID)] = replica.Engine.Totals
 		}
-	}
-	keyspace := metrics.NewKeyspace(counters)
+		return counters
+	})
 	n.tasks.Go(func() { keyspace.Run(n.running) })
 	r.Add(keyspace.Collect)
-	r.AddRaft(n.raft, groups)
+	r.AddRaft(n.raft, n.activeGroups)
+	r.ObserveReplicas(n.raft)
+	n.tasks.Go(func() { every(n.running, sampleInterval, func() { r.ObserveReplicas(n.raft) }) })
+	r.Add(n.collectPlacement)
 	r.AddCommands(n.observed)
 	r.Add(n.collectClients)
 	r.Add(n.collectMemory)
@@ -43,7 +45,7 @@ func (n *Node) addNodeMetrics() {
 
 func (n *Node) collectClients(s *metrics.Scrape) {
 	c := n.counters()
-	s.Gauge("node_info", "Always 1; the labels give the node ID and client address.", 1, "id", n.raft.ID(), "addr", n.settings.Advertise)
+	s.Gauge("node_info", "Always 1; the labels give the node ID, client address and zone.", 1, "id", n.raft.ID(), "addr", n.settings.Advertise, "zone", n.settings.Zone)
 	s.Gauge("clients_connected", "Open client connections.", float64(n.wire.Stats().Connections))
 	s.Gauge("clients_blocked", "Clients waiting in a blocking command.", float64(n.blocker.Blocked()+n.pauses.Waiting()))
 	s.Gauge("clients_max", "The maxclients setting.", float64(n.live.Int("maxclients")))

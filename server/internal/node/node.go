@@ -139,10 +139,10 @@ func (n *Node) Activity() (total uint64) {
 	return total + uint64(n.handler.Stats().Commands)
 }
 
-// keys counts the keys of a database over all groups, and those with a deadline.
+// keys counts the keys of a database in this node's replicas, and those with a deadline.
 func (n *Node) keys(db int) (keys, expires int) {
-	for _, e := range n.engines[1:] {
-		k, x := e.Keys(db)
+	for r := range n.hosted() {
+		k, x := r.Engine.Keys(db)
 		keys, expires = keys+k, expires+x
 	}
 	return keys, expires

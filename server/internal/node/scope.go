@@ -9,23 +9,25 @@ import (
 	"coordd/commands"
 	"coordd/commands/admin"
 	"coordd/ring"
+	"coordd/server/internal/shards"
 )
 
 // masterScope implements commands.Scope for one connection.
 type masterScope struct {
 	node  *Node
 	tls   bool
+	epoch uint64   // of the slot map when the connection opened
 	terms []uint64 // by group, when the connection opened; 0 if it had no leader
 }
 
 // scopeFor returns the scope of a new connection, or nil if it sees the whole cluster.
 func (n *Node) scopeFor(localAddr string, tls bool) commands.Scope {
-	s := &n.settings
+	s, m := &n.settings, n.shards.Map()
 	on := func(port int) bool { return port > 0 && strings.HasSuffix(localAddr, ":"+strconv.Itoa(port)) }
-	if !on(s.ClusterPort) && !on(s.ClusterTLSPort) && (s.Redirect == "no" || n.groups == 1) {
+	if !on(s.ClusterPort) && !on(s.ClusterTLSPort) && (s.Redirect == "no" || m.Ring.Groups() == 1) {
 		return nil
 	}
-	scope := &masterScope{node: n, tls: tls, terms: make([]uint64, n.groups)}
+	scope := &masterScope{node: n, tls: tls, epoch: m.Epoch, terms: make([]uint64, m.Groups)}
 	for group := range scope.terms {
 		if leader, term := n.leaderOf(group); leader != "" {
 			scope.terms[group] = term
@@ -36,12 +38,28 @@ func (n *Node) scopeFor(localAddr string, tls bool) commands.Scope {
 
 // leaderOf takes a group counted from 0.
 func (n *Node) leaderOf(group int) (id string, term uint64) {
-	return n.raft.Group(uint32(group + 1)).Leader()
+	return n.raft.Route(uint32(group + 1)).Leader()
 }
 
-// leadership returns the groups that this node leads and those without a known leader.
+// slotOwners caches shards.Active.
+type slotOwners struct {
+	ring   ring.Ring
+	groups []int
+}
+
+func (n *Node) groupsWithSlots() []int {
+	m, owners := n.shards.Map(), n.topology.owners.Load()
+	if owners == nil || owners.ring != m.Ring {
+		owners = &slotOwners{m.Ring, shards.Active(m)}
+		n.topology.owners.Store(owners)
+	}
+	return owners.groups
+}
+
+// leadership returns the groups with slots that this node leads, and those without a known leader.
 func (n *Node) leadership() (led, leaderless commands.GroupSet) {
-	for group := range n.groups {
+	for _, id := range n.groupsWithSlots() {
+		group := id - 1
 		switch leader, _ := n.leaderOf(group); leader {
 		case n.raft.ID():
 			led |= 1 << group
@@ -73,7 +91,11 @@ func (s *masterScope) AwaitLeaders() {
 	}
 }
 
+// Moved is also true once slots have moved, which outdates a client's topology as an election does.
 func (s *masterScope) Moved(group int) bool {
+	if group >= len(s.terms) || s.node.shards.Map().Epoch != s.epoch {
+		return true
+	}
 	_, term := s.node.leaderOf(group)
 	return term != s.terms[group]
 }
@@ -87,6 +109,10 @@ func (n *Node) remoteLeader(group int, tls bool) string {
 	if id == n.raft.ID() {
 		return ""
 	}
+	// Nodes learn of a slot's new owner at different times, and would redirect to each other.
+	if plan, running := n.runningReshard(); running && plan.Move.From == group+1 {
+		return ""
+	}
 	leader, _ := n.withClusterPorts(n.currentTopology()).For(tls).Node(id)
 	return leader.ClientAddr
 }
@@ -96,21 +122,22 @@ type scopedView struct{ *Node }
 
 func (v scopedView) Status(tls bool) admin.Status {
 	status, t := clusterView(v).Status(tls), v.withClusterPorts(v.currentTopology()).For(tls)
-	isMaster := func(id string) bool {
-		return slices.ContainsFunc(t.Groups[1:], func(g ring.GroupInfo) bool { return g.LeaderID == id })
-	}
-	first, _ := t.Node(t.Group(firstGroup).LeaderID)
-	status.Leads, status.LeaderAddr = isMaster(t.Self), first.ClientAddr
-	v.setReplicas(&status, slices.DeleteFunc(slices.Clone(t.Nodes), func(n ring.Node) bool { return isMaster(n.ID) }))
+	own := v.shardOf(t, t.Self)
+	master, _ := t.Node(t.Group(own).LeaderID)
+	status.Leads, status.LeaderAddr = master.ID == t.Self, master.ClientAddr
+	v.setReplicas(&status, own, slices.DeleteFunc(slices.Clone(t.Nodes), func(n ring.Node) bool { return t.Group(v.shardOf(t, n.ID)).LeaderID != t.Self }))
 	return status
 }
 
-func (v scopedView) Keys(db int, groups commands.GroupSet) (keys, expires int) {
-	for group, e := range v.engines[1:] {
-		if groups.Has(group) {
-			k, x := e.Keys(db)
-			keys, expires = keys+k, expires+x
+// shardOf returns the group under which CLUSTER NODES lists a node: the first that it leads,
+// or else holds.
+func (n *Node) shardOf(t ring.Topology, id string) (shard int) {
+	for _, group := range n.groupsWithSlots() {
+		if g := t.Group(group); g.LeaderID == id {
+			return g.ID
+		} else if shard == 0 && g.IsVoter(id) {
+			shard = g.ID
 		}
 	}
-	return keys, expires
+	return max(shard, firstGroup)
 }

@@ -25,28 +25,48 @@ func (v clusterView) Status(tls bool) admin.Status {
 		addrs[member.ID] = member.ClientAddr
 	}
 	out := admin.Status{NodeID: v.raft.ID(), Registry: groupRow(v.raft.Group(raftfsm.MetaGroup).Status(), addrs)}
-	for id := 1; id <= v.raft.Groups(); id++ {
-		out.Groups = append(out.Groups, groupRow(v.raft.Group(uint32(id)).Status(), addrs))
+	for id := 1; id <= v.shards.Map().Ring.Groups(); id++ {
+		out.Groups = append(out.Groups, groupRow(v.groupStatus(uint32(id)), addrs))
 	}
-	first := v.raft.Group(1).Status()
+	first := v.groupStatus(firstGroup)
 	out.Leads = first.Role == "leader"
 	out.LeaderAddr = addrs[first.Leader]
-	out.Offset = first.Applied
+	out.Offset = v.nodeOffset(out.NodeID)
 	for _, s := range first.Servers {
 		if s.Voter {
 			out.Voters++
 		}
 	}
-	out.Ineligible = first.Role == "nonvoter" || v.raft.IsDrained(out.NodeID)
+	out.Ineligible = first.Role == "nonvoter" || first.Role == noReplica || v.raft.IsDrained(out.NodeID)
 	out.LeaderLink = admin.Link{Idle: min(time.Since(first.LastContact), time.Since(v.started)), Syncing: first.Installing}
-	v.setReplicas(&out, nodes)
+	v.setReplicas(&out, firstGroup, nodes)
 	return out
 }
 
-// setReplicas lists those of nodes that are up and follow this node in the first group.
-func (n *Node) setReplicas(status *admin.Status, nodes []ring.Node) {
+// noReplica is a node's role in a group that it does not host.
+const noReplica = "none"
+
+// groupStatus has no log indexes for a group without a local replica.
+func (n *Node) groupStatus(id uint32) raftfsm.Status {
+	if g := n.raft.Group(id); g != nil {
+		return g.Status()
+	}
+	route := n.raft.Route(id)
+	s := raftfsm.Status{Group: id, Role: noReplica, Servers: route.Servers()}
+	if s.Leader, s.Term = route.Leader(); s.Leader != "" {
+		s.LastContact = time.Now().Add(-n.raft.Silent(s.Leader))
+	}
+	return s
+}
+
+// setReplicas lists those of nodes that are up and follow this node in a group.
+func (n *Node) setReplicas(status *admin.Status, group int, nodes []ring.Node) {
 	status.Replicas, status.Links = nil, map[string]admin.Link{}
-	for _, f := range n.raft.Group(firstGroup).Followers() {
+	g := n.raft.Group(uint32(group))
+	if g == nil {
+		return
+	}
+	for _, f := range g.Followers() {
 		node, listed := ring.Topology{Nodes: nodes}.Node(f.ID)
 		if !listed || node.Down() {
 			continue
@@ -57,7 +77,7 @@ func (n *Node) setReplicas(status *admin.Status, nodes []ring.Node) {
 		}
 		// A follower stores entries before the leader applies them, but tools subtract
 		// its offset from the leader's.
-		status.Replicas = append(status.Replicas, admin.Replica{Addr: node.ClientAddr, Offset: min(f.Match, status.Offset)})
+		status.Replicas = append(status.Replicas, admin.Replica{Addr: node.ClientAddr, Offset: min(n.nodeOffset(f.ID), status.Offset)})
 		status.Links[node.ClientAddr] = link
 	}
 }
@@ -88,8 +108,8 @@ func (n *Node) nodeInfo() admin.Node {
 	info.FeatureVersion = n.raft.FeatureVersion()
 	info.MaxMemoryPolicy = n.live.Get(policySetting)
 	info.MaxMemory = uint64(n.live.Int("maxmemory"))
-	for id := 1; id <= n.raft.Groups(); id++ {
-		s := n.raft.Group(uint32(id)).Status()
+	for r := range n.hosted() {
+		s := r.Raft.Status()
 		if s.Snapped > info.LastSnapshot.UnixMilli() {
 			info.LastSnapshot = time.UnixMilli(s.Snapped)
 		}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"coordd/commands"
@@ -13,13 +14,17 @@ import (
 	"coordd/commands/sentinel"
 	"coordd/raftfsm"
 	"coordd/ring"
+	"coordd/server/internal/reshard"
 )
 
 // topologyAge is how long a topology is cached. After a failover all clients ask at once.
 const topologyAge = 20 * time.Millisecond
 
-// topology caches a ring.Topology.
+// topology caches a ring.Topology and values derived from the registry.
 type topology struct {
+	owners  atomic.Pointer[slotOwners]
+	reshard atomic.Pointer[reshard.Plan] // nil if there never was one
+
 	mu    sync.Mutex // guards all below
 	value ring.Topology
 	until time.Time
@@ -32,23 +37,37 @@ func (n *Node) currentTopology() ring.Topology {
 	defer t.mu.Unlock()
 	// A client whose write just succeeded must not be told that there is no leader.
 	leaderless := slices.ContainsFunc(t.value.Groups, func(g ring.GroupInfo) bool { return g.LeaderID == "" })
-	if now := time.Now(); leaderless || now.After(t.until) {
+	if now := time.Now(); leaderless || now.After(t.until) || t.value.Ring != n.shards.Map().Ring {
 		t.value, t.until = n.buildTopology(), now.Add(topologyAge)
 	}
 	return t.value
 }
 
+// handoverWait is how long discovery waits for a leadership transfer.
+const handoverWait = 500 * time.Millisecond
+
+// electedTopology is currentTopology after a short wait for the leaders of the data groups up
+// to highest. Clients would take a transfer by the rebalancer for an outage.
+func (n *Node) electedTopology(highest int) ring.Topology {
+	electing := func(g ring.GroupInfo) bool { return g.LeaderID == "" && g.ID <= highest && n.expectsLeader(g.ID) }
+	for began := time.Now(); ; time.Sleep(topologyAge) {
+		t := n.currentTopology()
+		if !slices.ContainsFunc(t.Groups[firstGroup:], electing) || !n.rebalances() || time.Since(began) > handoverWait {
+			return t
+		}
+	}
+}
+
 // buildTopology computes the epoch as the sum of all terms and the meta group's index, so
-// that it grows with every election and membership change.
+// that it grows with every election, membership change and slot move.
 func (n *Node) buildTopology() ring.Topology {
 	out := n.sentinelTopology()
-	out.Ring, out.Epoch, out.Groups = n.ring, 0, nil
+	out.Ring, out.Groups = n.shards.Map().Ring, nil
+	out.Epoch = n.raft.Group(raftfsm.MetaGroup).KnownIndex(out.Self)
 	for id := 0; id <= n.raft.Groups(); id++ {
-		group, status := n.groupInfo(id)
-		out.Groups = append(out.Groups, group)
-		out.Epoch += status.Term
-		if id == raftfsm.MetaGroup {
-			out.Epoch += status.Applied
+		_, term := n.raft.Route(uint32(id)).Leader()
+		if out.Epoch += term; id <= out.Ring.Groups() {
+			out.Groups = append(out.Groups, n.groupInfo(id))
 		}
 	}
 	return out
@@ -58,7 +77,7 @@ func (n *Node) buildTopology() ring.Topology {
 // empty until a quorum returns, so without a leader it adds the nodes of the Raft
 // configuration. Their client ports are unknown, which is why other views omit them.
 func (n *Node) clusterTopology() ring.Topology {
-	t := n.withClusterPorts(n.currentTopology())
+	t := n.withClusterPorts(n.electedTopology(ring.MaxGroups))
 	if t.Group(raftfsm.MetaGroup).LeaderID != "" {
 		return t
 	}
@@ -93,20 +112,24 @@ func (n *Node) sentinelTopology() ring.Topology {
 		ID: out.Self, ClientAddr: n.settings.Advertise, TLSPort: n.settings.AnnouncedTLSPort(), PeerAddr: n.settings.PeerAdvertise,
 	})
 	slices.SortFunc(out.Nodes, byID)
-	first, status := n.groupInfo(1)
-	out.Groups, out.Epoch = []ring.GroupInfo{first}, status.Term
+	out.Groups = []ring.GroupInfo{n.groupInfo(firstGroup)}
+	_, out.Epoch = n.raft.Route(firstGroup).Leader()
 	return out
 }
 
-func (n *Node) groupInfo(id int) (ring.GroupInfo, raftfsm.Status) {
-	status := n.raft.Group(uint32(id)).Status()
-	group := ring.GroupInfo{ID: id, LeaderID: status.Leader}
-	for _, s := range status.Servers {
+// groupInfo describes a group, which need not be hosted or even exist.
+func (n *Node) groupInfo(id int) ring.GroupInfo {
+	group, route := ring.GroupInfo{ID: id}, n.raft.Route(uint32(id))
+	if route == nil {
+		return group
+	}
+	group.LeaderID, _ = route.Leader()
+	for _, s := range route.Servers() {
 		if s.Voter {
 			group.Voters = append(group.Voters, s.ID)
 		}
 	}
-	return group, status
+	return group
 }
 
 // sentinelInterval is how often the topology is checked for Sentinel events.
@@ -137,10 +160,10 @@ func (n *Node) publishSentinelEvents(ctx context.Context) {
 
 // discoveryCommands returns the CLUSTER and SENTINEL commands.
 func (n *Node) discoveryCommands() ([]commands.Group, error) {
-	offset := func() uint64 { return n.raft.Group(1).Status().Applied }
+	offset := func() uint64 { return n.nodeOffset(n.raft.ID()) }
 	forCluster, err := cluster.Groups(cluster.Config{
 		Topology: n.clusterTopology, Offset: offset, NodeOffset: n.nodeOffset, Status: n.healthJSON,
-		ScanSlot: n.scanSlot, Forget: n.forget, Maintainer: maintainer{n},
+		ScanSlot: n.scanSlot, CountSlot: n.countSlot, Forget: n.forget, Maintainer: maintainer{n}, Placer: placer{n},
 		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort,
 		PerMaster: n.ownClusterPorts() != clusterPorts{} || n.settings.Redirect == "yes",
 	})
@@ -149,7 +172,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	}
 	forSentinel, err := sentinel.Groups(sentinel.Config{
 		MasterName: n.settings.MasterName,
-		Topology:   n.currentTopology, Offset: offset, Info: n.infoPage,
+		Topology:   func() ring.Topology { return n.electedTopology(firstGroup) }, Offset: offset, Info: n.infoPage,
 		NodeOffset: n.nodeOffset, Drained: func(id string) bool { return n.raft.IsDrained(id) },
 		Failover: n.failover, FailoverTimeout: n.settings.RequestTimeout,
 	})
@@ -163,18 +186,6 @@ func (n *Node) infoPage(c *commands.Client) string {
 // requestContext is a context for a command that waits for a leader.
 func (n *Node) requestContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), n.settings.RequestTimeout)
-}
-
-// scanSlot visits the keys of a slot with the usual read consistency.
-func (n *Node) scanSlot(db int, slot uint16, limit int, f func(key string)) error {
-	ctx, cancel := n.requestContext()
-	defer cancel()
-	group := n.ring.Owner(slot)
-	if _, err := n.raft.Group(uint32(group)).Read(ctx); err != nil {
-		return err
-	}
-	n.engines[group].ScanSlot(db, slot, limit, f)
-	return nil
 }
 
 func (n *Node) forget(id string) error {
@@ -195,5 +206,5 @@ func (n *Node) redirect() func(slot uint16, tls bool) string {
 	if n.settings.Redirect == "no" {
 		return nil
 	}
-	return func(slot uint16, tls bool) string { return n.remoteLeader(n.owner(slot), tls) }
+	return func(slot uint16, tls bool) string { return n.remoteLeader(n.shards.Map().Owner(slot), tls) }
 }

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/health"
+)
+
+const replicasHelp = `Sets the number of nodes that hold each group, including its leader, and returns
+when the replicas have moved. N is 1 to 9, or "all" for every node. 3 tolerates
+one failure and 5 tolerates two. Without N, it shows the current number.
+
+The cluster moves the replicas by itself, so interrupting this command does not
+stop them. The value overrides the --replicas setting of every node.`
+
+const (
+	replicasPoll = 200 * time.Millisecond
+	outageLimit  = 30 * time.Second // after which the command stops waiting for an unavailable cluster
+)
+
+func replicasCommand(opts *remote.Options) *cobra.Command {
+	return &cobra.Command{
+		Use: "replicas [N|all]", Short: "Show or set the number of nodes that hold each group", Long: replicasHelp,
+		Example: "  coordd cluster replicas --addr a:6379 3", ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return usagef(cmd.Parent(), "replicas takes one number, or all")
+			}
+			conn, err := opts.Dial(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			report, err := fetchStatus(conn) // also checks the permission before anything changes
+			if err == nil && len(args) == 1 {
+				report, err = setReplicas(conn, args[0], remote.NewProgress(cmd.ErrOrStderr()))
+			}
+			if err != nil {
+				return err
+			}
+			for _, problem := range report.Problems {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", remote.Printable(problem))
+			}
+			if opts.JSON {
+				return remote.WriteJSON(cmd.OutOrStdout(), map[string]any{"replicas": report.Replicas, "rebalancing": report.Rebalancing})
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "replicas: %s\ncluster: %s\n", replicasText(report), remote.Printable(report.State)+toleranceText(report))
+			return err
+		},
+	}
+}
+
+// setReplicas returns the first report in which nothing is left to move.
+func setReplicas(conn *remote.Conn, count string, progress *remote.Progress) (health.Report, error) {
+	defer progress.Clear()
+	if _, err := conn.Call("CLUSTER", "REPLICATION-FACTOR", count); err != nil {
+		return health.Report{}, err
+	}
+	for available := time.Now(); ; time.Sleep(replicasPoll) {
+		report, err := fetchStatus(conn)
+		if err == nil && report.State != health.Unavailable {
+			if available = time.Now(); !report.Rebalancing {
+				return report, nil
+			}
+		} else if err != nil || time.Since(available) > outageLimit {
+			err = cmp.Or(err, errors.New(remote.Printable(strings.Join(report.Problems, "; "))))
+			return report, fmt.Errorf("the number is set, but replicas may still have to move: %w", err)
+		}
+		progress.Update("replicas: %s", replicasText(report))
+	}
+}
+
+func replicasText(r health.Report) string {
+	text := "every group on all nodes"
+	if r.Replicas > 0 {
+		text = fmt.Sprintf("%d per group", r.Replicas)
+	}
+	if r.Replicas > len(r.Nodes) {
+		text += fmt.Sprintf(" (%d until more nodes join)", len(r.Nodes))
+	}
+	var moving []int
+	for _, g := range r.Groups {
+		if len(g.Adding)+len(g.Removing) > 0 {
+			moving = append(moving, g.ID)
+		}
+	}
+	if r.Rebalancing {
+		text += ", rebalancing"
+	}
+	if len(moving) > 0 {
+		text += " (groups: " + health.FormatIDs(moving) + ")"
+	}
+	return text
+}

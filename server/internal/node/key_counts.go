@@ -1,0 +1,163 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"sync"
+
+	"coordd/commands"
+	"coordd/commands/admin"
+	"coordd/raftfsm"
+	"coordd/ring"
+	"coordd/server/internal/shards"
+	"coordd/store"
+)
+
+// Names of group calls. They are on the wire and never change.
+const (
+	keyCountsCall = "key-counts"
+	slotKeysCall  = "slot-keys"
+)
+
+func (n *Node) wireKeyCounts() {
+	n.onCall(keyCountsCall, serveJSON(n, countKeys))
+	n.onCall(slotKeysCall, serveJSON(n, readSlot))
+}
+
+// replicaQuery computes an answer from a replica.
+type replicaQuery[Q, A any] func(context.Context, shards.Replica, Q) (A, error)
+
+// askReplica runs query on the local replica of a group, or else as the named call on its leader.
+func askReplica[Q, A any](ctx context.Context, n *Node, group int, call string, query replicaQuery[Q, A], q Q) (answer A, err error) {
+	if r, ok := n.replica(group); ok {
+		if answer, err = query(ctx, r, q); err == nil || ctx.Err() != nil { // otherwise the replica has closed
+			return answer, err
+		}
+	}
+	body, err := json.Marshal(q)
+	if err == nil {
+		body, err = n.raft.Route(uint32(group)).Call(ctx, call, body)
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &answer)
+	}
+	return answer, err
+}
+
+// serveJSON is the leader's side of askReplica.
+func serveJSON[Q, A any](n *Node, query replicaQuery[Q, A]) raftfsm.GroupCall {
+	return func(ctx context.Context, g *raftfsm.Group, _ string, body []byte) ([]byte, error) {
+		r, ok := n.replica(int(g.ID))
+		if !ok {
+			return nil, raftfsm.ErrUnavailable
+		}
+		var q Q
+		if err := json.Unmarshal(body, &q); err != nil {
+			return nil, err
+		}
+		answer, err := query(ctx, r, q)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(answer)
+	}
+}
+
+func countKeys(_ context.Context, r shards.Replica, _ struct{}) (counts admin.KeyCounts, _ error) {
+	for db := range counts {
+		c := &counts[db]
+		if c.Keys, c.Expires = r.Engine.Keys(db); c.Expires > 0 {
+			c.TotalTTL = r.Engine.TotalTTL(db, r.Raft.Now())
+		}
+	}
+	return counts, nil
+}
+
+// keyCounts implements admin.Config.KeyCounts. INFO must work during an outage, so groups
+// without a local replica or a reachable leader are left out.
+func (n *Node) keyCounts(groups commands.GroupSet) (total admin.KeyCounts) {
+	ctx, cancel := context.WithTimeout(n.running, healthTimeout)
+	defer cancel()
+	parts := make([]admin.KeyCounts, n.activeGroups())
+	var wg sync.WaitGroup
+	for i := range parts {
+		count := func() { parts[i], _ = askReplica(ctx, n, i+1, keyCountsCall, countKeys, struct{}{}) }
+		switch _, hosted := n.replica(i + 1); {
+		case !groups.Has(i):
+		case hosted:
+			count()
+		case n.raft.Route(uint32(i+1)).Ready() || n.expectsLeader(i+1):
+			wg.Go(count)
+		}
+	}
+	wg.Wait()
+	for _, part := range parts {
+		for db, c := range part {
+			total[db].Keys += c.Keys
+			total[db].Expires += c.Expires
+			total[db].TotalTTL += c.TotalTTL
+		}
+	}
+	return total
+}
+
+type slotQuery struct {
+	DB    int
+	Slot  uint16
+	Limit int
+	Names bool // otherwise the keys are only counted
+}
+
+type slotAnswer struct {
+	Served bool
+	Count  int
+	Names  [][]byte // JSON strings are not binary-safe
+}
+
+func readSlot(ctx context.Context, r shards.Replica, q slotQuery) (a slotAnswer, err error) {
+	if _, err := r.Raft.Read(ctx); err != nil {
+		return a, err
+	}
+	r.Engine.Inspect(0, func(tx *store.Tx) {
+		served, restricted := new(ring.SlotSet), false
+		if a.Served = !restricted || served.Has(q.Slot); !a.Served {
+			return
+		}
+		tx.On(q.DB).ScanSlots(q.Slot, q.Slot, 0, q.Limit, func(key string, _ store.Type) {
+			if a.Count++; q.Names {
+				a.Names = append(a.Names, []byte(key))
+			}
+		})
+	})
+	return a, nil
+}
+
+// querySlot reads a slot with the usual consistency, following it if it moves.
+func (n *Node) querySlot(q slotQuery) (slotAnswer, error) {
+	ctx, cancel := n.requestContext()
+	defer cancel()
+	for {
+		m := n.shards.Map()
+		a, err := askReplica(ctx, n, m.Ring.Owner(q.Slot), slotKeysCall, readSlot, q)
+		if err != nil || a.Served {
+			return a, err
+		}
+		if err := n.shards.AwaitMap(ctx, m); err != nil {
+			return a, err
+		}
+	}
+}
+
+func (n *Node) scanSlot(db int, slot uint16, limit int, f func(key string)) error {
+	a, err := n.querySlot(slotQuery{DB: db, Slot: slot, Limit: limit, Names: true})
+	for _, name := range a.Names {
+		f(string(name))
+	}
+	return err
+}
+
+func (n *Node) countSlot(db int, slot uint16) (int, error) {
+	a, err := n.querySlot(slotQuery{DB: db, Slot: slot, Limit: math.MaxInt})
+	return a.Count, err
+}
