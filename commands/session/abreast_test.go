@@ -24,7 +24,7 @@ func TestRulesFromBeforeTheNodeWasAway(t *testing.T) {
 	r.expect(t, "SET my 1", "+OK|")
 	old, now := &guest{[]string{"get", "set", "mget", "multi", "exec"}}, &guest{[]string{"mget", "set", "exec"}}
 	learns := func() { r.client.SetJudge(now) }
-	r.handler.cfg.Groups[0].Log = laterLog{r.logs[0], func() { learns() }}
+	r.setLog(0, laterLog{r.logs[0], func() { learns() }})
 	r.handler.cfg.Abreast = func(context.Context) error { learns(); return nil }
 	for _, c := range []struct{ name, commands, want string }{
 		{"a read", "GET my", changed},

@@ -29,7 +29,7 @@ func benchmarkPipeline(b *testing.B, groups, n int, command func(i int) []string
 	r := newRig(b, groups)
 	r.serve("SET key:1 some-value")
 	for g := range r.cfg.Groups {
-		r.cfg.Groups[g].Log = &okLog{}
+		r.setLog(g, &okLog{})
 	}
 	cmds := make([]resp.Command, n)
 	for i := range cmds {
@@ -66,7 +66,7 @@ func TestAllocationsOfAPipeline(t *testing.T) {
 	} {
 		r := newRig(t, 1)
 		r.serve("SET key:1 some-value")
-		r.cfg.Groups[0] = Group{Log: &okLog{}, Engine: r.cfg.Groups[0].Engine}
+		r.setLog(0, &okLog{})
 		var cmds []resp.Command
 		for i := range n {
 			cmds = append(cmds, resp.Command{Args: c.command(i)})

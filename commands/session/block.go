@@ -21,6 +21,7 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 		s.write(r, spec, resp.Error(crossSlot))
 		return
 	}
+	s.h.crossSlot.command(spec, args)
 	s.sendAll(r)
 	_ = s.wire.Flush() // an error has ended the connection, which gone tells
 	s.client.Running(spec)
@@ -29,6 +30,17 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	waited := false // who was not looked at has not been seen to go
 	gone := func() <-chan struct{} { waited = true; return s.wire.Gone() }
 	reply, err := s.attempt(group, spec, args, gone, again)
+	for wait := (moveWait{}); err == nil && commands.IsWrongGroup(reply); {
+		if err = s.awaitMove(&wait); err != nil {
+			break
+		}
+		if group, one = s.groupOf(spec, args); !one {
+			reply = resp.Error(crossSlot)
+			break
+		}
+		again()
+		reply, err = s.attempt(group, spec, args, gone, again)
+	}
 	left := waited && isClosed(s.wire.Gone())
 	if left {
 		s.end() // it may have counted on what it was waiting for
@@ -38,7 +50,14 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	}
 	if s.state.Told() {
 		ctx, cancel := context.WithTimeout(context.Background(), s.cfg.RequestTimeout)
-		s.awaitMessages(ctx, &s.cfg.Groups[group])
+		s.layout = s.h.currentLayout() // the keys may have moved during the wait
+		var owners commands.GroupSet
+		for i := range spec.Keys.In(args) {
+			if g := s.owner(args[i]); !owners.Has(g) {
+				owners |= 1 << g
+				s.awaitMessages(ctx, s.cfg.Cluster.Group(g))
+			}
+		}
 		cancel()
 	}
 	r.began = time.Now() // to wait is not to work

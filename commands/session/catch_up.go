@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"coordd/commands"
@@ -37,9 +38,14 @@ func (h *Handler) catchUp() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), catchUpTimeout)
 	defer cancel()
-	for _, g := range h.cfg.Groups {
-		_, _ = g.Log.ReadIndex(ctx) // a stale reply is better than none
+	var groups sync.WaitGroup
+	l := h.currentLayout()
+	for g := range l.Groups {
+		if l.active.Has(g) {
+			groups.Go(func() { _, _ = h.cfg.Cluster.Group(g).ReadIndex(ctx) }) // a stale reply is better than none
+		}
 	}
+	groups.Wait()
 	h.caughtUp.Store(acknowledged) // a lost update only costs another wait
 }
 

@@ -36,7 +36,8 @@ func TestInfoSeesOwnWrites(t *testing.T) {
 			Name: "info", Arity: 1, Since: "1.0.0", Summary: "Counts unapplied writes.",
 			Conn: func(*commands.Client, []string) resp.Reply { return resp.Int(log.unapplied) },
 		}}})
-		log.Log, r.cfg.Groups[0].Log = r.logs[0], log
+		log.Log = r.logs[0]
+		r.setLog(0, log)
 		if got := r.serve("SET k 1\nINFO\nSET k 2"); got != "+OK|:0|+OK|" {
 			t.Errorf("INFO after a write: %s", got)
 		}
@@ -51,7 +52,7 @@ func TestInfoSeesOwnWrites(t *testing.T) {
 func TestTrackingStartsAfterEarlierWrites(t *testing.T) {
 	r := newRig(t, 1)
 	log := &laggingLog{Log: r.logs[0]}
-	r.cfg.Groups[0].Log = log
+	r.setLog(0, log)
 	r.serve("FLUSHALL")
 	r.local(&commands.Spec{Name: "client|tracking", Conn: func(*commands.Client, []string) resp.Reply {
 		if log.unapplied > 0 {

@@ -114,6 +114,9 @@ type Config struct {
 	// Full tells whether memory is short, so that what makes it grow is refused. It
 	// is asked for every command that might. nil: it never is.
 	Full func() bool
+	// GroupFull is Full for the nodes that host one group. If it is set, Full decides only
+	// for commands without keys.
+	GroupFull func(group int) bool
 	// Evictor is key eviction; nil means that there is none.
 	Evictor Evictor
 	// Ready tells whether the node can serve data yet.

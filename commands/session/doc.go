@@ -5,7 +5,8 @@
 //
 // Reading order: config.go (what a session is given), session.go (a pipeline),
 // gates.go (what may pass), run.go (what is handed over together), route.go
-// (where to), split.go and walk.go (commands that several groups answer),
+// (where to), split.go, keyspace.go and scan.go (commands that several groups
+// answer), reroute.go (slots that move),
 // reply.go (what the client sees), caching.go (what it may keep).
 //
 // # Promises
@@ -13,7 +14,8 @@
 // Replies are in pipeline order, always one for each command. Commands of one
 // pipeline on one group are carried out in their order. Commands of one run on
 // different groups are carried out side by side: their order among each other
-// is not promised, just as it is not between two connections.
+// is not promised, just as it is not between two connections. A slot that
+// moves counts as being in a different group from those that stay.
 //
 // A write that was handed to the log goes on when its client goes; a read does
 // not. A write that failed is told apart into "nothing was changed" and "not

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 )
 
 // Evictor is the part of key eviction that sessions take part in.
@@ -13,6 +14,7 @@ type Evictor interface {
 	// Throttle waits, for a bounded time, while Behind holds.
 	Throttle()
 	// Annotate wraps a command for a group's log with node-local facts about key usage.
+	// group is nil if this node has no replica.
 	Annotate(group *commands.Engine, db int, noTouch bool, args []string) []string
 }
 
@@ -30,7 +32,7 @@ func (s *Session) runsOthers(c call) bool {
 }
 
 // annotated returns calls after Evictor.Annotate, without modifying the original.
-func (s *Session) annotated(g *Group, calls []call) []call {
+func (s *Session) annotated(g shard.Group, calls []call) []call {
 	if s.cfg.Evictor == nil {
 		return calls
 	}
@@ -39,7 +41,7 @@ func (s *Session) annotated(g *Group, calls []call) []call {
 		if !s.state.NoTouch && !s.runsOthers(c) {
 			continue
 		}
-		if args := s.cfg.Evictor.Annotate(g.Engine, s.state.DB, s.state.NoTouch, c.args); len(args) != len(c.args) {
+		if args := s.cfg.Evictor.Annotate(g.Engine(), s.state.DB, s.state.NoTouch, c.args); len(args) != len(c.args) {
 			if !copied {
 				calls, copied = slices.Clone(calls), true
 			}

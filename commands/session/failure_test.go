@@ -134,6 +134,7 @@ func TestGroupsSideBySide(t *testing.T) {
 // The Config is checked before anything is served.
 func TestConfigIsChecked(t *testing.T) {
 	good := newRig(t, 3).handler.cfg
+	good.Cluster = nil
 	if err := good.Validate(); err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +166,7 @@ func (faultyLog) Read(context.Context) (int64, error) { panic("fault of group 1"
 // asked beside it; there the server ends the connection alone.
 func TestPanicOfAGroup(t *testing.T) {
 	r := newRig(t, 3)
-	r.cfg.Groups[1].Log = faultyLog{}
+	r.setLog(1, faultyLog{})
 	defer func() {
 		if got := recover(); got != "fault of group 1" {
 			t.Errorf("the panic came out as %v", got)

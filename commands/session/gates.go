@@ -60,7 +60,7 @@ func ours(s *Session, spec *commands.Spec, args []string) string {
 		return ""
 	}
 	s.noteCachedGroups(spec, args)
-	group, one := s.groupOf(spec, args)
+	group, one := s.groupOfKeys(noGroup, spec, args)
 	if !one || s.state.ReadOnly && spec.Flags&commands.Read != 0 {
 		return ""
 	}

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 )
 
 // do carries out one group's share of a run.
-func (s *Session) do(g *Group, sh *share) {
+func (s *Session) do(sh *share) {
+	g := s.cfg.Cluster.Group(sh.group)
 	if sh.writes {
 		s.propose(g, sh)
 	} else {
@@ -20,14 +22,15 @@ func (s *Session) do(g *Group, sh *share) {
 
 // propose hands the share to the log as one. It waits on when the client
 // goes: what was proposed will be carried out.
-func (s *Session) propose(g *Group, sh *share) {
+func (s *Session) propose(g shard.Group, sh *share) {
 	s.throttle(sh.calls)
 	s.announce()
 	ctx := s.h.requests.from(time.Now(), s.loop.on())
 	if sh.err = s.abreast(ctx, sh.calls); sh.err != nil {
 		return
 	}
-	sh.replies, sh.err = s.submit(ctx, g.Log, s.withOrigin(g, encode(s.state.DB, s.withVerdict(s.annotated(g, s.signed(sh.calls))))))
+	sh.v1 = s.isV1(sh.group)
+	sh.replies, sh.err = s.submit(ctx, g, s.withOrigin(g, encode(s.state.DB, s.withVerdict(sh.group, s.annotated(g, s.signed(sh.calls))))))
 	if sh.err == nil && len(sh.replies) != len(sh.calls) {
 		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(sh.replies), len(sh.calls)))
 	}
@@ -42,37 +45,60 @@ func (s *Session) propose(g *Group, sh *share) {
 // awaitMessages returns when the messages and invalidations that came before a
 // reply are on their way, since the client may count on their order. On a node
 // that does not lead, the reply can be quicker than the entry.
-func (s *Session) awaitMessages(ctx context.Context, g *Group) {
-	if _, err := g.Log.ReadIndex(ctx); err == nil && s.cfg.Delivered != nil {
+func (s *Session) awaitMessages(ctx context.Context, g shard.Group) {
+	if _, err := g.ReadIndex(ctx); err == nil && s.cfg.Delivered != nil {
 		s.cfg.Delivered()
 	}
 }
 
-// view answers the share from this node's state: one that is recent enough or,
-// after READONLY, the one there is.
-func (s *Session) view(g *Group, sh *share) {
+// view answers the share from this node's replica: one that is recent enough or,
+// after READONLY, the one there is. Without a replica it asks another node.
+func (s *Session) view(g shard.Group, sh *share) {
 	judge := s.client.Judge()
-	if sh.now, sh.err = s.confirm(g); sh.err != nil {
-		return
+	if !sh.confirmed && (g.Engine() != nil || s.tracks()) {
+		if sh.now, sh.err = s.confirm(g); sh.err != nil {
+			return
+		}
+		sh.confirmed = true
 	}
 	if sh.err = s.sameRules(judge, sh.calls); sh.err != nil {
 		return
 	}
 	s.announce()
+	if e := g.Engine(); e != nil && sh.confirmed {
+		s.viewLocal(e, sh)
+	} else if sh.views, sh.err = s.viewRemote(g, sh.calls); sh.err == nil {
+		sh.err = s.sameRules(judge, sh.calls)
+	}
+	if s.tracks() {
+		if t, ok := s.cfg.Tracker.(interface{ AwaitMoves() }); ok {
+			t.AwaitMoves() // for the invalidations from a slot's previous owner
+		}
+	}
+	// The reads after a refused one are repeated with it, so that they are not older.
+	for i := 1; i < len(sh.views) && !sh.v1; i++ {
+		if commands.IsWrongGroup(sh.views[i-1]) {
+			sh.views[i] = sh.views[i-1]
+		}
+	}
+}
+
+func (s *Session) viewLocal(e *commands.Engine, sh *share) {
+	sh.v1 = e.FeatureVersion() == 1
 	for i := range sh.calls {
 		if i%commands.WarmAtOnce == 0 {
-			s.lookAhead(g, sh.calls[i:])
+			s.lookAhead(e, sh.calls[i:])
 		}
 		c := &sh.calls[i]
-		sh.views = append(sh.views, g.Engine.View(sh.now, rand.Uint64(), s.state.DB, s.viewSpec(c.spec), c.args))
+		sh.views = append(sh.views, e.View(sh.now, rand.Uint64(), s.state.DB, s.viewSpec(c.spec), c.args))
 	}
 	if s.state.Tracking.On {
-		g.Engine.Settle() // what led to these values is invalidated before they are sent
+		e.Settle() // what led to these values is invalidated before they are sent
 	}
 }
 
 // lookAhead prepares the engine for the next reads of a pipeline.
-func (s *Session) lookAhead(g *Group, calls []call) {
+func (s *Session) lookAhead(e *commands.Engine, calls []call) {
 	if len(calls) < 2 {
 		return
 	}
@@ -84,21 +110,21 @@ func (s *Session) lookAhead(g *Group, calls []call) {
 			n++
 		}
 	}
-	g.Engine.Warm(s.state.DB, keys[:n])
+	e.Warm(s.state.DB, keys[:n])
 }
 
 // confirm returns when this node's state of the group is recent enough for the
 // client to read, with the time to reckon with.
-func (s *Session) confirm(g *Group) (nowMillis int64, err error) {
-	if now, err := g.Log.Read(s.h.reads.from(time.Now(), s.loop.on())); err == nil {
+func (s *Session) confirm(g shard.Group) (nowMillis int64, err error) {
+	if now, err := g.Read(s.h.reads.from(time.Now(), s.loop.on())); err == nil {
 		return now, nil
 	}
 	if s.state.ReadOnly { // rather what is here than nothing, as a replica of Redis answers
-		return g.Log.Now(), nil
+		return g.Now(), nil
 	}
 	ctx, cancel := s.whileWanted()
 	defer cancel()
-	return g.Log.Read(ctx)
+	return g.Read(ctx)
 }
 
 // watchAfter is how long a read waits before anybody looks whether its client

@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands"
 	"coordd/resp"
+	"coordd/ring"
 )
 
 // isListing reports whether a command finds its keys as it runs, and so needs the user's
@@ -14,42 +15,57 @@ func isListing(spec *commands.Spec) bool {
 	return spec.Name == "lockscan" || spec.Name == "poolscan" || spec.Name == "queuescan"
 }
 
-// listingWalk runs a listing over all groups, one after another. The client's cursor is
-// the group's own cursor times the number of groups, plus the group. It ignores the
+// listingWalk runs a listing over all groups, one after another. It ignores the
 // connection's scope, because Cluster clients do not send these commands to every master.
+//
+// From its lowest bits up, the client's cursor holds the group's own cursor, the group, and
+// the epoch of the slot map. A listing starts again after a move, so that it misses nothing.
 type listingWalk struct {
 	spec *commands.Spec
 	args []string
 }
 
-func (s *Session) listing(r *run, spec *commands.Spec, args []string) {
-	r.walk(spec, args, commands.AllGroups, &listingWalk{spec, args})
-}
+const (
+	listingEpochUnit = shortEnd * ring.MaxGroups
+	listingEpochs    = scanEnd / listingEpochUnit
+)
 
 // gather reads at most one page of each group, and stops at the first result.
 func (w *listingWalk) gather(s *Session, r *run) resp.Reply {
 	cursor, err := strconv.ParseUint(w.args[1], 10, 64)
 	if err != nil {
-		return resp.Error("ERR invalid cursor")
+		return errInvalidCursor
 	}
-	groups, args := uint64(len(s.cfg.Groups)), slices.Clone(w.args)
-	for {
-		group := cursor % groups
-		if text := s.failure(r.shares[group].err, false); text != "" {
-			return resp.Error(text)
+	var wait moveWait
+	for args := slices.Clone(w.args); cursor < scanEnd; {
+		start := s.layout.Epoch % listingEpochs * listingEpochUnit
+		group := int(cursor / shortEnd % ring.MaxGroups)
+		if cursor-cursor%listingEpochUnit != start || !s.layout.active.Has(group) {
+			group, cursor = s.layout.first, 0
 		}
-		args[1] = strconv.FormatUint(cursor/groups, 10)
+		args[1] = strconv.FormatUint(cursor%shortEnd, 10)
 		spec, wrapped := s.asUser(s.client.Judge(), w.spec, args, true)
-		page := s.look(r, int(group), spec, wrapped)
+		covered, page := s.lookAtSlots(r, group, spec, wrapped)
+		if s.layout.owned[group].Minus(covered).Len() > 0 {
+			if err := s.awaitMove(&wait); err != nil {
+				return resp.Error(s.failure(err, false))
+			}
+			r.nextRound()
+			continue
+		}
 		if page.IsError() {
 			return page
 		}
+		found := page.Elems[1].Elems
 		next, _ := strconv.ParseUint(page.Elems[0].Str, 10, 64)
-		if cursor = next*groups + group; next == 0 {
-			cursor = (group + 1) % groups
+		if next == 0 {
+			if group = lowest(s.layout.active & (commands.AllGroups << (group + 1))); group >= s.layout.Groups {
+				return scanReply(0, found)
+			}
 		}
-		if found := page.Elems[1]; next != 0 || cursor == 0 || len(found.Elems) > 0 {
-			return resp.Array(resp.Bulk(strconv.FormatUint(cursor, 10)), found)
+		if cursor = start + uint64(group)*shortEnd + next; next != 0 || len(found) > 0 {
+			return scanReply(cursor, found)
 		}
 	}
+	return scanReply(0, nil)
 }

@@ -33,7 +33,7 @@ func TestLoopingClients(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, 1)
 			log := &heedfulLog{Log: r.logs[0]}
-			r.handler.cfg.Groups[0].Log = log
+			r.setLog(0, log)
 			mark := func(ctx context.Context) context.Context { return context.WithValue(ctx, marked{}, true) }
 			r.handler.requests.looping, r.handler.reads.looping = mark, mark
 			for _, pause := range []time.Duration{0, 0, 0, atOnce, 0, 0, atOnce + 1, 0} {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 )
 
@@ -168,9 +169,11 @@ func (s *Session) show(spec *commands.Spec, args []string) {
 
 // withOrigin marks the scripts among encoded commands, so that this node reports their
 // calls when it applies them.
-func (s *Session) withOrigin(g *Group, cmds [][]byte) [][]byte {
+func (s *Session) withOrigin(g shard.Group, cmds [][]byte) [][]byte {
 	if observer, ok := s.cfg.Observer.(interface{ Origin() string }); ok {
-		g.Engine.MarkScripts(cmds, observer.Origin())
+		if e := g.Engine(); e == nil || e.FeatureVersion() > 1 {
+			commands.MarkScripts(cmds, observer.Origin())
+		}
 	}
 	return cmds
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/internal/arrival"
 	"coordd/resp"
 )
@@ -186,18 +187,12 @@ func (s *Session) passTurnWhenQueued(r *run) {
 	s.order.unqueued.Store(shares)
 }
 
-// notifyingLog is a Log that reports when a proposal has its position.
-type notifyingLog interface {
-	ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error)
-}
-
 // submit proposes one share of a run.
-func (s *Session) submit(ctx context.Context, log Log, cmds [][]byte) ([][]byte, error) {
-	notifying, ok := log.(notifyingLog)
-	if !ok || s.order.unqueued.Load() == 0 {
-		return log.Propose(ctx, cmds)
+func (s *Session) submit(ctx context.Context, g shard.Group, cmds [][]byte) ([][]byte, error) {
+	if s.order.unqueued.Load() == 0 {
+		return g.Propose(ctx, cmds)
 	}
-	return notifying.ProposeNotify(ctx, cmds, func() {
+	return g.ProposeNotify(ctx, cmds, func() {
 		if s.order.unqueued.Add(-1) == 0 {
 			s.order.Queued()
 		}

@@ -27,6 +27,8 @@ func (s *Session) failure(err error, write bool) string {
 		return ""
 	case errors.Is(err, errOtherRules):
 		return otherRules
+	case errors.Is(err, errMoving):
+		return stillMoving
 	case write && s.isUnknown(err):
 		return unknownOutcome
 	}
@@ -40,7 +42,7 @@ func NoLeader(waited time.Duration) string {
 }
 
 func (s *Session) isUnknown(err error) bool {
-	return !errors.Is(err, s.cfg.Unavailable) && !errors.Is(err, errOtherRules)
+	return !errors.Is(err, s.cfg.Unavailable) && !errors.Is(err, errOtherRules) && !errors.Is(err, errMoving)
 }
 
 // reply appends the reply of one step, in the client's protocol.
@@ -53,7 +55,7 @@ func (s *Session) reply(r *run, st *step) {
 		s.write(r, st.spec, st.many.gather(s, r))
 		return
 	}
-	sh := &r.shares[st.group]
+	sh := &r.shares[st.share]
 	if text := s.failure(sh.err, st.spec.Flags&commands.Write != 0); text != "" {
 		s.write(r, st.spec, resp.Error(text))
 		return
@@ -71,7 +73,7 @@ func (s *Session) reply(r *run, st *step) {
 		s.wrong(r, st.spec, string(wire[1:]))
 	}
 	if len(st.queue) > 0 && bytes.Contains(wire, []byte("\r\n-")) {
-		s.wrongInside(r, st.queue, r.answer(st.group, st.call).Elems)
+		s.wrongInside(r, st.queue, r.answer(st.callRef).Elems)
 	}
 	if s.state.Quiet != commands.Loud {
 		s.hush(r, from)
@@ -123,12 +125,16 @@ func (s *Session) hush(r *run, from int) {
 }
 
 // answer is the reply to one call, whichever way the group has given it.
-func (r *run) answer(group, call int) resp.Reply {
-	sh := &r.shares[group]
+func (r *run) answer(ref callRef) resp.Reply {
+	sh := &r.shares[ref.share]
 	if !sh.writes {
-		return sh.views[call]
+		return sh.views[ref.call]
 	}
-	reply, _, err := resp.ParseDeep(sh.replies[call])
+	return parseLogReply(sh.replies[ref.call])
+}
+
+func parseLogReply(wire []byte) resp.Reply {
+	reply, _, err := resp.ParseDeep(wire)
 	if err != nil {
 		panic("session: a reply of the log does not parse: " + err.Error())
 	}

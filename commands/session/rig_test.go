@@ -176,6 +176,12 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 	return r
 }
 
+// setLog replaces the log of a group.
+func (r *rig) setLog(group int, log Log) {
+	r.cfg.Groups[group].Log, r.cfg.Cluster = log, nil
+	r.cfg.Cluster = r.cfg.cluster()
+}
+
 // rigUsers are the users of a rig: there is one, with a password or without.
 type rigUsers rig
 

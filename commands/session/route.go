@@ -9,78 +9,99 @@ import (
 
 const crossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
 
-// route puts a command into the run: to the group of its keys or, where it may
-// be answered by several, to those.
+// noGroup is the group of a command without keys.
+const noGroup = -1
+
+// route puts a command into the run.
 func (s *Session) route(r *run, spec *commands.Spec, args []string) {
-	if s.client.Scope() != nil && strings.HasPrefix(spec.Name, "pubsub|") {
-		r.put(step{spec: spec, args: args, many: &localPubSub{spec, args}})
+	st := step{spec: spec, args: args}
+	asks, words := s.judged(spec, args, spec.Flags&commands.Read != 0) // reads that run programs are slow: they never ride the log
+	if !s.place(r, &st, asks, words) {
+		s.turnedAway(args)
+		r.refuse(crossSlot)
 		return
 	}
-	if len(s.cfg.Groups) == 1 {
-		s.single(r, 0, spec, args)
-		return
-	}
-	if w := walks[spec.Name]; w != nil {
-		w(s, r, spec, args)
-		return
-	}
-	if spec.Flags&commands.AllShards != 0 {
-		s.everywhere(r, spec, args)
-		return
+	s.h.crossSlot.command(spec, args)
+	r.put(st)
+}
+
+// place assigns a step to the groups that answer it, or reports that its keys must be in
+// one group and are not. A single group is sent asks and words.
+func (s *Session) place(r *run, st *step, asks *commands.Spec, words []string) bool {
+	spec, args := st.spec, st.args
+	if st.many = s.fanOut(r, spec, args); st.many != nil {
+		return true
 	}
 	group, one := s.groupOf(spec, args)
 	switch {
 	case one:
-		s.single(r, group, spec, args)
-	case spec.Flags&commands.MultiShard != 0:
-		s.split(r, spec, args)
+		st.callRef = r.add(group, asks, words)
+	case spec.Flags&commands.MultiShard != 0, countsSubscribers(spec):
+		st.many = s.split(r, spec, args)
 	default:
-		s.turnedAway(args)
-		r.refuse(crossSlot)
-	}
-}
-
-// single has one group answer the command.
-func (s *Session) single(r *run, group int, spec *commands.Spec, args []string) {
-	asks, words := s.judged(spec, args, spec.Flags&commands.Read != 0) // reads that run programs are slow: they never ride the log
-	call := r.add(group, asks, words)
-	r.put(step{spec: spec, args: args, group: group, call: call})
-}
-
-// groupOf finds the group that owns all keys of a command; one is false when
-// there are several.
-func (s *Session) groupOf(spec *commands.Spec, args []string) (group int, one bool) {
-	group = -1
-	for i := range spec.Keys.In(args) {
-		g := s.owner(args[i])
-		if group >= 0 && g != group {
-			return 0, false
-		}
-		group = g
-	}
-	if group < 0 {
-		group = s.keylessGroup(spec)
-	}
-	return group, s.finds(group, spec, args)
-}
-
-// finds tells whether all keys that a SORT looks up belong to a group.
-func (s *Session) finds(group int, spec *commands.Spec, args []string) bool {
-	if len(s.cfg.Groups) == 1 {
-		return true
-	}
-	for _, p := range commands.SortPatterns(spec, args) {
-		if slot, one := ring.SlotOfPattern(p); !one || s.cfg.Owner(slot) != group {
-			return false
-		}
+		return false
 	}
 	return true
 }
 
-// owner is the group of a key.
-func (s *Session) owner(key string) int {
-	if len(s.cfg.Groups) == 1 {
-		return 0
+// fanOut starts a command that is not routed by keys, or returns nil.
+func (s *Session) fanOut(r *run, spec *commands.Spec, args []string) gatherer {
+	wide := spec.Flags&commands.AllShards != 0
+	switch {
+	case s.client.Scope() != nil && strings.HasPrefix(spec.Name, "pubsub|"):
+		return &localPubSub{spec, args}
+	case wide && spec.Flags&commands.Write != 0:
+		return s.everywhere(r, spec, args)
+	case s.layout.Groups == 1:
+		r.slow = r.slow || wide // it may be refused as a whole, so no write may overtake it
+		return nil
+	case spec.Name == "scan":
+		return s.scan(spec, args)
+	case isListing(spec):
+		return &listingWalk{spec, args}
+	case spec.Name == "randomkey":
+		return s.randomKey(r, spec, args)
+	case wide:
+		return s.everywhere(r, spec, args)
 	}
-	return s.cfg.Owner(ring.SlotOf(key))
+	return nil
+}
+
+// spansGroups reports whether a command can be part of a transaction only while one group
+// owns every slot.
+func spansGroups(spec *commands.Spec) bool {
+	return spec.Data != nil && (spec.Flags&commands.AllShards != 0 || spec.Name == "scan" || isListing(spec) || countsSubscribers(spec))
+}
+
+func countsSubscribers(spec *commands.Spec) bool {
+	return spec.Name == "pubsub|numsub" || spec.Name == "pubsub|shardnumsub"
+}
+
+// groupOf finds the group that runs a command; one is false when its keys are in several.
+func (s *Session) groupOf(spec *commands.Spec, args []string) (group int, one bool) {
+	if group, one = s.groupOfKeys(noGroup, spec, args); group == noGroup {
+		group = s.keylessGroup(spec)
+	}
+	return group, one
+}
+
+// groupOfKeys finds the group that owns all keys of a command, including those that SORT
+// looks up. They must be in group, unless that is noGroup.
+func (s *Session) groupOfKeys(group int, spec *commands.Spec, args []string) (_ int, one bool) {
+	if s.layout.sole {
+		return s.layout.first, true
+	}
+	for i := range spec.Keys.In(args) {
+		g := s.owner(args[i])
+		if group != noGroup && g != group {
+			return 0, false
+		}
+		group = g
+	}
+	for _, p := range commands.SortPatterns(spec, args) {
+		if slot, one := ring.SlotOfPattern(p); !one || s.layout.Owner(slot) != group {
+			return 0, false
+		}
+	}
+	return group, true
 }

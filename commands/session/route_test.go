@@ -10,7 +10,10 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/shard"
+	"coordd/internal/slots"
 	"coordd/resp"
+	"coordd/ring"
 )
 
 func newClient(id uint64) *commands.Client {
@@ -178,38 +181,13 @@ func TestScanBesideWrites(t *testing.T) {
 	})
 }
 
-// Groups follow one another in the order of their first slots. A cursor behind
-// the last key of a group's slot, in a slot of another, is not taken for that
-// other group's.
-func TestCursorAfter(t *testing.T) {
-	r := newRig(t, 3)
-	r.cfg.Owner = func(slot uint16) int {
-		switch {
-		case slot < 10, 20 <= slot && slot < 30:
-			return 0
-		case slot < 20:
-			return 1
-		}
-		return 2
-	}
-	const shift = slotShift
-	for _, c := range []struct {
-		group      int
-		next, want uint64
-	}{
-		{0, 5<<shift + 7, 5<<shift + 7},
-		{0, 10 << shift, 20 << shift},
-		{0, 10<<shift + 7, 20 << shift},
-		{0, 30 << shift, 10 << shift},
-		{0, 0, 10 << shift},
-		{1, 20 << shift, 30 << shift},
-		{1, 0, 30 << shift},
-		{2, 16383<<shift + 7, 16383<<shift + 7},
-		{2, 16384 << shift, 0},
-		{2, 0, 0},
-	} {
-		if got := r.cursorAfter(c.group, c.next); got != c.want {
-			t.Errorf("group %d returned %x: the walk goes on at %x, want %x", c.group, c.next, got, c.want)
+// Older nodes continue the same scan, so the order at feature version 1 is fixed.
+func TestScanOrderV1(t *testing.T) {
+	owners := ring.New(1).Assign(slots.Range(10, 19), 3).Assign(slots.Range(30, ring.Slots-1), 2)
+	l := layout{Map: &shard.Map{Ring: owners, Groups: 3}}
+	for slot, want := range map[uint16]uint16{5: 6, 9: 20, 29: 10, 19: 30, ring.Slots - 1: ring.Slots} {
+		if got := l.nextSlotV1(slot); got != want {
+			t.Errorf("slot %d is followed by %d, want %d", slot, got, want)
 		}
 	}
 }

@@ -25,7 +25,9 @@ const (
 type run struct {
 	number uint64 // of the client's command that is being taken in
 	steps  []step
-	shares []share // by group
+	shares []share // by round, then by group
+	round  int     // where the current round begins in shares
+	lookup share   // reused by look
 	writes bool
 	slow   bool // has a read that must not ride the log
 	bytes  int
@@ -40,15 +42,18 @@ type run struct {
 
 // step is one command of a run: where its reply comes from.
 type step struct {
-	number uint64   // of the client's command
-	said   string   // not "": this line, which needed no group
-	many   gatherer // not nil: several groups answer it
-	spec   *commands.Spec
-	args   []string
-	group  int // else: this call of this group
-	call   int
-	queue  []queued // of EXEC: what the call consists of
+	number  uint64   // of the client's command
+	said    string   // not "": this line, which needed no group
+	many    gatherer // not nil: several groups answer it
+	spec    *commands.Spec
+	args    []string
+	callRef                    // else: this call
+	queue   []queued           // of EXEC: what the call consists of
+	watched []commands.Watched // of EXEC
 }
+
+// callRef locates a call in a run.
+type callRef struct{ share, call int }
 
 // gatherer makes the reply to a command that several groups answer, once all
 // shares of the run have been carried out.
@@ -58,15 +63,17 @@ type gatherer interface {
 
 // share is what one group does for a run.
 type share struct {
+	group  int
 	calls  []call
 	writes bool
-	asked  bool // wanted, though it has no calls: a walk will look at its engine
 
 	// Filled in by carrying it out.
-	err     error
-	now     int64
-	replies [][]byte     // of a share that writes
-	views   []resp.Reply // of one that only reads
+	err       error
+	v1        bool // the group refuses nothing, but a script can imitate a refusal
+	confirmed bool // the local replica is recent enough
+	now       int64
+	replies   [][]byte     // of a share that writes
+	views     []resp.Reply // of one that only reads
 }
 
 // call is a command, or the part of one, that one group carries out.
@@ -76,7 +83,16 @@ type call struct {
 	args   []string
 }
 
-func newRun(groups int) *run { return &run{shares: make([]share, groups)} }
+// shareOf returns a group's share of the current round. It is valid until the next call.
+func (r *run) shareOf(group int) *share {
+	for len(r.shares) <= r.round+group {
+		r.shares = append(r.shares, share{group: len(r.shares) - r.round})
+	}
+	return &r.shares[r.round+group]
+}
+
+// nextRound gives every group a new share. Earlier ones keep their replies.
+func (r *run) nextRound() { r.round = len(r.shares) }
 
 // fits tells whether the run may take this command as well; if not, it must be
 // carried out first. An empty run takes anything.
@@ -133,13 +149,12 @@ func (r *run) answerWith(spec *commands.Spec, args []string, reply resp.Reply) {
 	st.spec, st.args = spec, args
 }
 
-// add has one group carry out a command, or the part of one, and returns which
-// of the group's calls it is.
-func (r *run) add(group int, spec *commands.Spec, args []string) int {
-	sh := &r.shares[group]
+// add has one group carry out a command, or the part of one.
+func (r *run) add(group int, spec *commands.Spec, args []string) callRef {
+	sh := r.shareOf(group)
 	sh.calls = append(sh.calls, call{r.number, spec, args})
 	sh.writes = sh.writes || spec.Flags&commands.Write != 0
-	return len(sh.calls) - 1
+	return callRef{r.round + group, len(sh.calls) - 1}
 }
 
 // carryOut does what is in the run, all groups side by side, and writes the
@@ -150,6 +165,7 @@ func (s *Session) carryOut(r *run) {
 	}
 	s.passTurnWhenQueued(r)
 	s.handOver(r)
+	s.finish(r)
 	for i := range r.steps {
 		s.follow(r, r.steps[i].number-1)
 		r.tallyStep(&r.steps[i])
@@ -169,8 +185,8 @@ func (s *Session) carryOut(r *run) {
 // handOver has every group do its share, on this goroutine if it is only one.
 func (s *Session) handOver(r *run) {
 	busy, last := 0, 0
-	for g := range r.shares {
-		if len(r.shares[g].calls) > 0 || r.shares[g].asked {
+	for g := r.round; g < len(r.shares); g++ {
+		if len(r.shares[g].calls) > 0 {
 			busy++
 			last = g
 		}
@@ -178,7 +194,7 @@ func (s *Session) handOver(r *run) {
 	switch busy {
 	case 0: // all commands were refused
 	case 1:
-		s.do(&s.cfg.Groups[last], &r.shares[last])
+		s.do(&r.shares[last])
 	default:
 		s.announce() // all at once, before each goes its own way
 		s.sideBySide(r)
@@ -191,9 +207,9 @@ func (s *Session) handOver(r *run) {
 func (s *Session) sideBySide(r *run) {
 	var groups sync.WaitGroup
 	faults := make(chan any, len(r.shares))
-	for g := range r.shares {
+	for g := r.round; g < len(r.shares); g++ {
 		sh := &r.shares[g]
-		if len(sh.calls) == 0 && !sh.asked {
+		if len(sh.calls) == 0 {
 			continue
 		}
 		groups.Go(func() {
@@ -202,7 +218,7 @@ func (s *Session) sideBySide(r *run) {
 					faults <- fault
 				}
 			}()
-			s.do(&s.cfg.Groups[g], sh)
+			s.do(sh)
 		})
 	}
 	groups.Wait()
@@ -216,11 +232,14 @@ func (s *Session) sideBySide(r *run) {
 func (r *run) reset() {
 	clear(r.steps)
 	r.steps = trimmed(r.steps)
+	if r.round > 0 {
+		r.shares, r.round = nil, 0
+	}
 	for g := range r.shares {
 		sh := &r.shares[g]
 		clear(sh.calls)
 		clear(sh.views)
-		*sh = share{calls: trimmed(sh.calls), views: trimmed(sh.views)}
+		*sh = share{group: g, calls: trimmed(sh.calls), views: trimmed(sh.views)}
 	}
 	r.writes, r.slow, r.bytes = false, false, 0
 }

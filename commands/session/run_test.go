@@ -71,10 +71,10 @@ func TestRunsAreBounded(t *testing.T) {
 // What a session keeps between pipelines must be small: there may be many
 // thousands of idle connections.
 func TestIdleSessionIsSmall(t *testing.T) {
-	r := newRun(1)
+	r := new(run)
 	r.out = make([]byte, 0, keepOut+1)
 	r.steps = make([]step, 1, keepCalls+1)
-	r.shares[0].calls = make([]call, 1, keepCalls+1)
+	r.shareOf(0).calls = make([]call, 1, keepCalls+1)
 	r.shares[0].views = make([]resp.Reply, 1, keepCalls+1)
 	s := newRig(t, 1).Session
 	s.send(r)

@@ -1,7 +1,7 @@
 package session
 
 import (
-	"math/bits"
+	"cmp"
 	"strings"
 
 	"coordd/commands"
@@ -28,23 +28,19 @@ func (s *Session) keylessScope() commands.Scope {
 func (s *Session) scopedGroups(spec *commands.Spec) commands.GroupSet {
 	scope := s.keylessScope()
 	// A script must be there whichever node leads next, and clients send SWAPDB only once.
-	if scope == nil || spec.Name == "script|load" || spec.Name == "swapdb" {
+	if scope == nil || s.layout.sole || spec.Name == "script|load" || spec.Name == "swapdb" {
 		return commands.AllGroups
 	}
 	if !s.state.ReadOnly {
 		scope.AwaitLeaders()
 	}
-	return scope.Groups()
+	return s.activeIn(scope)
 }
 
-// keylessGroup returns the group for a command without keys. A scoped connection must find
-// the functions that it has loaded, which the first group may not have.
-func (s *Session) keylessGroup(spec *commands.Spec) int {
-	scope := s.keylessScope()
-	if scope == nil || !strings.HasPrefix(spec.Name, "function|") && !strings.HasPrefix(spec.Name, "fcall") {
-		return 0
-	}
-	return bits.TrailingZeros64(uint64(scope.Groups()))
+// activeIn returns the groups of a scope that own slots. A node that is the master of no
+// slot answers for all.
+func (s *Session) activeIn(scope commands.Scope) commands.GroupSet {
+	return cmp.Or(scope.Groups()&s.layout.active, s.layout.active)
 }
 
 // redirectTarget returns the address for a MOVED reply, or "".
@@ -54,6 +50,9 @@ func (s *Session) keylessGroup(spec *commands.Spec) int {
 // in a SCAN. go-redis reloads before every fan-out, and cannot follow MOVED when its
 // retries are off.
 func (s *Session) redirectTarget(slot uint16, group int) string {
+	if s.layout.Epoch > 0 && len(s.tx.queue)+len(s.tx.watched) > 0 {
+		return "" // a move must not abort a transaction that has begun here
+	}
 	if s.cfg.Redirect != nil {
 		return s.cfg.Redirect(slot, s.client.TLS())
 	}

@@ -20,6 +20,10 @@ type Handler struct {
 	pushes atomic.Int64 // since the last blocking command; see orderedPushes
 	scans  scanScopes
 
+	layout       atomic.Pointer[layout]    // see currentLayout
+	lastFallback atomic.Pointer[time.Time] // see availableGroup
+	crossSlot    crossSlotCounters
+
 	acknowledged atomic.Uint64 // successful proposals
 	caughtUp     atomic.Uint64 // how many of them catchUp has waited for
 
@@ -41,10 +45,11 @@ func New(cfg Config) (*Handler, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	h := &Handler{cfg: cfg, order: arrival.New(maxOrderWait)}
+	cfg.Cluster = cfg.cluster()
+	h := &Handler{cfg: cfg, order: arrival.New(maxOrderWait), crossSlot: newCrossSlotCounters(cfg.Table)}
 	h.requests.lasts, h.reads.lasts = cfg.RequestTimeout, min(watchAfter, cfg.RequestTimeout)
 	h.requests.looping, h.reads.looping = cfg.Looping, cfg.Looping
-	h.runs.New = func() any { return newRun(len(cfg.Groups)) }
+	h.runs.New = func() any { return new(run) }
 	return h, nil
 }
 
@@ -96,6 +101,9 @@ type Session struct {
 	judge  commands.Judge // which has let the present command pass
 	loop   loop
 	order  ordering
+
+	layout    *layout // changes only between the rounds of a run
+	scanEpoch uint64  // of the slot map when the connection opened or last began a SCAN
 }
 
 func (h *Handler) open(w wire, client *commands.Client) *Session {
@@ -103,6 +111,8 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	h.cfg.Users.Enter(client) // it is registered by now, so no change of users misses it
 	s := &Session{cfg: &h.cfg, h: h, wire: w, client: client, state: client.State()}
 	s.order.Conn = h.order.Conn(nil)
+	s.layout = h.currentLayout()
+	s.scanEpoch = s.layout.Epoch
 	w.SetAuthenticated(s.state.Authenticated)
 	return s
 }
@@ -164,6 +174,9 @@ func (s *Session) take(r *run, args []string) {
 	if len(r.steps) >= runCommands { // refusals count, too
 		s.carryOut(r)
 	}
+	if len(r.steps) == 0 {
+		s.layout = s.h.currentLayout()
+	}
 	spec, refusal := s.admit(args)
 	if s.interruptsDeferred(spec) {
 		if s.sendAll(r); s.state.Closing {
@@ -218,12 +231,16 @@ func (s *Session) take(r *run, args []string) {
 
 // join puts a command on data into the run.
 func (s *Session) join(r *run, spec *commands.Spec, args []string) {
-	if !r.fits(spec, args) {
+	alone := changesPrograms(spec)
+	if alone || !r.fits(spec, args) {
 		s.carryOut(r)
 	}
 	r.count(spec, args)
 	s.client.Running(spec)
 	s.route(r, spec, args)
+	if alone {
+		s.carryOut(r)
+	}
 }
 
 // local carries out a command on the connection or the node.

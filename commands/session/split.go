@@ -4,147 +4,163 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/slots"
 	"coordd/resp"
+	"coordd/ring"
 )
 
 // parted is a command that several groups answer for their part.
 type parted struct {
-	spec  *commands.Spec
-	parts []part
-	fold  func(p *parted, replies []resp.Reply) resp.Reply
+	spec *commands.Spec
+	args []string
+	sent []part // in the current round
+	done []part // answered or failed
 }
 
-// part is one group's call, and which keys of the command it has, counted from 0.
+// part is one group's call.
 type part struct {
-	group, call int
-	keys        []int
+	callRef
+	keys  []int      // of a byKey: positions in the command's arguments
+	slots *slots.Set // of a bySlot
+	reply resp.Reply
 }
 
-// split parts a command by its keys (MGET, DEL, EXISTS, ...). All its
-// arguments are keys; each group gets its own in their order.
-func (s *Session) split(r *run, spec *commands.Spec, args []string) {
-	p := &parted{spec: spec, fold: inOrder}
-	if spec.Flags&commands.AggSum != 0 {
-		p.fold = sum
-	}
-	argsOf := make([][]string, len(s.cfg.Groups))
-	keysOf := make([][]int, len(s.cfg.Groups))
-	for key, arg := range args[1:] {
-		g := s.owner(arg)
-		if argsOf[g] == nil {
-			argsOf[g] = args[:1:1]
-		}
-		argsOf[g] = append(argsOf[g], arg)
-		keysOf[g] = append(keysOf[g], key)
-	}
-	for g, its := range argsOf {
-		if its != nil {
-			p.parts = append(p.parts, part{g, r.add(g, spec, its), keysOf[g]})
-		}
-	}
-	r.put(step{spec: spec, args: args, many: p})
+// byKey is a command that is split by its keys (MGET, DEL, EXISTS, PUBSUB NUMSUB, ...).
+type byKey struct {
+	parted
+	head int   // arguments before the keys
+	left []int // positions of the keys that are still to be sent
 }
 
-// everywhere has all groups of the connection's scope carry out a command on whole databases.
-func (s *Session) everywhere(r *run, spec *commands.Spec, args []string) {
-	p := &parted{spec: spec, fold: joined}
-	switch {
-	case spec.Flags&commands.AggSum != 0:
-		p.fold = sum
-	case spec.Flags&commands.AggLogicalAnd != 0:
-		p.fold = allSay
-	case spec.Flags&commands.AllSucceeded != 0:
-		p.fold = first
+func newByKey(spec *commands.Spec, args []string) *byKey {
+	p := &byKey{parted: parted{spec: spec, args: args}, head: 1, left: make([]int, 0, len(args))}
+	if countsSubscribers(spec) {
+		p.head = 2
 	}
-	groups := s.scopedGroups(spec)
-	for g := range s.cfg.Groups {
-		if groups.Has(g) {
-			p.parts = append(p.parts, part{group: g, call: r.add(g, spec, args)})
-		}
+	for i := p.head; i < len(args); i++ {
+		p.left = append(p.left, i)
 	}
-	r.put(step{spec: spec, args: args, many: p})
+	return p
 }
 
-// gather folds the groups' replies into one; the first error is the reply.
-func (p *parted) gather(s *Session, r *run) resp.Reply {
-	if text := s.failureOf(r, p); text != "" {
+func (s *Session) split(r *run, spec *commands.Spec, args []string) *byKey {
+	p := newByKey(spec, args)
+	p.reroute(s, r)
+	return p
+}
+
+// reroute sends each group its keys, in their order.
+func (p *byKey) reroute(s *Session, r *run) {
+	keysOf := make([][]int, s.layout.Groups)
+	for _, i := range p.left {
+		g := s.owner(p.args[i])
+		keysOf[g] = append(keysOf[g], i)
+	}
+	p.left, p.sent = nil, make([]part, 0, min(len(p.left), len(keysOf)))
+	for g, keys := range keysOf {
+		if keys == nil {
+			continue
+		}
+		args := append(make([]string, 0, p.head+len(keys)), p.args[:p.head]...)
+		for _, i := range keys {
+			args = append(args, p.args[i])
+		}
+		p.sent = append(p.sent, part{callRef: r.add(g, p.spec, args), keys: keys})
+	}
+}
+
+func (p *byKey) collect(r *run) bool {
+	p.done = slices.Grow(p.done, len(p.sent))
+	for _, sent := range p.sent {
+		switch {
+		case r.shares[sent.share].err != nil:
+		case r.partlyRefused(sent.callRef):
+			covered, reply := unwrap(r.answer(sent.callRef))
+			keys := sent.keys
+			sent.keys, sent.reply = nil, reply
+			for _, i := range keys {
+				if covered.Has(ring.SlotOf(p.args[i])) {
+					sent.keys = append(sent.keys, i)
+				} else {
+					p.left = append(p.left, i)
+				}
+			}
+		case r.refused(sent.callRef):
+			p.left = append(p.left, sent.keys...)
+			continue
+		default:
+			sent.reply = r.answer(sent.callRef)
+		}
+		p.done = append(p.done, sent)
+	}
+	p.sent = nil
+	return len(p.left) > 0
+}
+
+// gather adds counts, or puts each key's elements in the order of the command's keys.
+func (p *byKey) gather(s *Session, r *run) resp.Reply {
+	if text := p.failure(s, r); text != "" {
 		return resp.Error(text)
 	}
-	replies := make([]resp.Reply, len(p.parts))
-	for i := range p.parts {
-		replies[i] = r.answer(p.parts[i].group, p.parts[i].call)
-		if replies[i].IsError() {
-			return replies[i]
+	if p.spec.Flags&commands.AggSum != 0 {
+		return p.sum()
+	}
+	width := len(p.done[0].reply.Elems) / len(p.done[0].keys)
+	all := make([]resp.Reply, width*(len(p.args)-p.head))
+	for _, done := range p.done {
+		for j, i := range done.keys {
+			copy(all[width*(i-p.head):], done.reply.Elems[width*j:][:width])
 		}
 	}
-	return p.fold(p, replies)
+	return resp.Array(all...)
 }
 
-// failureOf is the error for a command of which some group's share failed, "" if
-// none did. A write that went through elsewhere must not be called unchanged.
-func (s *Session) failureOf(r *run, p *parted) string {
+// failure is the error of a command of which some part failed, or "". A write that went
+// through elsewhere must not be called unchanged.
+func (p *parted) failure(s *Session, r *run) string {
 	var failed error
-	unknown, done := false, false
-	for i := range p.parts {
-		switch err := r.shares[p.parts[i].group].err; {
+	applied, text := false, ""
+	for _, done := range p.done {
+		switch err := r.shares[done.share].err; {
 		case err == nil:
-			done = true
+			applied = true
 		case failed == nil || s.isUnknown(err):
 			failed = err
-			unknown = unknown || s.isUnknown(err)
+		}
+		if text == "" && done.reply.IsError() {
+			text = done.reply.Str
 		}
 	}
 	write := p.spec.Flags&commands.Write != 0
-	if failed != nil && write && done && !unknown {
+	switch {
+	case failed == nil:
+		return text
+	case write && applied && !s.isUnknown(failed):
 		return partlyDone
 	}
 	return s.failure(failed, write)
 }
 
-// sum adds integers: how many keys of all groups.
-func sum(_ *parted, replies []resp.Reply) resp.Reply {
+func (p *parted) sum() resp.Reply {
 	total := int64(0)
-	for _, r := range replies {
-		total += r.Int
+	for _, done := range p.done {
+		total += done.reply.Int
 	}
 	return resp.Int(total)
 }
 
-// allSay has a 1 where all groups have one, and a 0 elsewhere.
-func allSay(_ *parted, replies []resp.Reply) resp.Reply {
-	all := slices.Clone(replies[0].Elems)
-	for _, r := range replies[1:] {
-		for i := range all {
-			all[i].Int = min(all[i].Int, r.Elems[i].Int)
+// ranInRound returns the slots on which the command ran in the last round.
+func (p *parted) ranInRound(r *run) (ran slots.Set) {
+	for _, done := range p.done {
+		if done.share < r.round {
+			continue
+		}
+		if done.slots != nil {
+			ran = ran.Union(*done.slots)
+		}
+		for _, i := range done.keys {
+			ran.Add(ring.SlotOf(p.args[i]))
 		}
 	}
-	return resp.Array(all...)
-}
-
-// first is for groups that all say OK.
-func first(_ *parted, replies []resp.Reply) resp.Reply { return replies[0] }
-
-// joined puts arrays behind one another.
-func joined(_ *parted, replies []resp.Reply) resp.Reply {
-	all := []resp.Reply{}
-	for _, r := range replies {
-		all = append(all, r.Elems...)
-	}
-	return resp.Array(all...)
-}
-
-// inOrder gives every key's element its place in the order of the command's
-// keys.
-func inOrder(p *parted, replies []resp.Reply) resp.Reply {
-	n := 0
-	for i := range p.parts {
-		n += len(p.parts[i].keys)
-	}
-	all := make([]resp.Reply, n)
-	for i := range p.parts {
-		for j, key := range p.parts[i].keys {
-			all[key] = replies[i].Elems[j]
-		}
-	}
-	return resp.Array(all...)
+	return ran
 }

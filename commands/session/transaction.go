@@ -15,7 +15,7 @@ type transaction struct {
 	spoiled bool // a command was refused: EXEC will be too
 	queue   []queued
 	bytes   int
-	watched []watched // also outside of MULTI
+	watched []commands.Watched // also outside of MULTI
 }
 
 // queued is a command that waits for EXEC.
@@ -25,12 +25,6 @@ type queued struct {
 	judge  commands.Judge // which has let it pass
 	denied string         // why it is not permitted any more, "" if it is
 	ahead  bool           // a local one that has a word in the log, too
-}
-
-// watched is a key under WATCH, as it was then.
-type watched struct {
-	commands.Watched
-	group int
 }
 
 // spoil notes that a command was refused. It changes nothing outside of MULTI.
@@ -113,17 +107,17 @@ func (s *Session) watch(r *run, args []string) resp.Reply {
 		return resp.Error("ERR WATCH inside MULTI is not allowed")
 	}
 	s.carryOut(r)
+	defer r.reset()
 	for _, key := range args[1:] {
-		group := s.owner(key)
-		has := func(w watched) bool { return w.Key == key && w.DB == s.state.DB }
+		has := func(w commands.Watched) bool { return w.Key == key && w.DB == s.state.DB }
 		if slices.ContainsFunc(s.tx.watched, has) {
 			continue
 		}
-		if _, err := s.confirm(&s.cfg.Groups[group]); err != nil {
-			return resp.Error(s.failure(err, false))
+		version := s.lookAtKey(r, commands.KeyVersion, key)
+		if version.IsError() {
+			return version
 		}
-		version := s.cfg.Groups[group].Engine.Versions(s.state.DB, []string{key})[0]
-		s.tx.watched = append(s.tx.watched, watched{commands.Watched{DB: s.state.DB, Key: key, Version: version}, group})
+		s.tx.watched = append(s.tx.watched, commands.Watched{DB: s.state.DB, Key: key, Version: uint64(version.Int)})
 	}
 	return resp.OK
 }
@@ -136,7 +130,7 @@ func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
 		s.tx.spoil()
 		s.turnedAway(args)
 		r.refuse("ERR " + s.tooLarge())
-	case len(s.cfg.Groups) > 1 && spec.Data != nil && (spec.Flags&commands.AllShards != 0 || walks[spec.Name] != nil):
+	case !s.layout.sole && spansGroups(spec):
 		s.tx.spoil()
 		s.turnedAway(args)
 		r.refuse("CROSSSLOT '" + spec.Name + "' concerns all groups of keys, which no transaction spans")
@@ -165,28 +159,39 @@ func (s *Session) exec(r *run) resp.Reply {
 	if t.spoiled {
 		return resp.Error("EXECABORT Transaction discarded because of previous errors.")
 	}
-	group, one := s.groupOfTransaction(&t)
+	local := false
+	for i := range t.queue {
+		q := &t.queue[i]
+		q.denied = s.whyNotNow(q)
+		local = local || q.spec.Data == nil || q.denied != ""
+	}
+	if local {
+		s.carryOut(r)
+	}
+	group, one := s.groupOfTransaction(t.queue, t.watched)
 	if !one {
 		return resp.Error(crossSlot)
 	}
-	work, readOnly := s.plan(&t, group)
-	args := work.Encode(readOnly)
-	if !readOnly && size(args) > s.cfg.MaxCommand { // with what is watched, and the rules for programs
+	spec, args := s.plan(&t, group)
+	if spec.Flags&commands.Write != 0 && size(args) > s.cfg.MaxCommand { // with what is watched, and the rules for programs
 		return resp.Error("EXECABORT Transaction discarded because of: " + s.tooLarge())
 	}
-	spec := s.cfg.Table.Lookup(args[0])
-	local := slices.ContainsFunc(t.queue, func(q queued) bool { return q.spec.Data == nil || q.denied != "" })
-	if local || !r.fits(spec, args) {
-		s.carryOut(r)
+	if routed := s.layout; !r.fits(spec, args) {
+		if s.carryOut(r); s.layout != routed {
+			if group, one = s.groupOfTransaction(t.queue, t.watched); !one {
+				return resp.Error(crossSlot)
+			}
+		}
 	}
+	s.h.crossSlot.transaction(&t)
 	s.noteExec(r, t.queue)
 	r.count(spec, args)
+	ref := r.add(group, spec, args)
 	if !local {
-		s.single(r, group, spec, args)
-		r.steps[len(r.steps)-1].queue = t.queue
+		r.put(step{spec: spec, args: args, callRef: ref, queue: t.queue, watched: t.watched})
 		return resp.OK
 	}
-	r.put(step{spec: spec, many: &mixed{t.queue, group, r.add(group, spec, args)}})
+	r.put(step{spec: spec, many: &mixed{transaction: t, callRef: ref}})
 	s.carryOut(r)
 	return resp.OK
 }
@@ -204,14 +209,9 @@ func (s *Session) noteExec(r *run, queue []queued) {
 
 // plan is the transaction for the log of a group: the commands on data, each with
 // the database that is selected when its turn comes.
-func (s *Session) plan(t *transaction, group int) (work commands.Transaction, readOnly bool) {
-	readOnly = true
-	for _, w := range t.watched {
-		work.Watched = append(work.Watched, w.Watched)
-	}
-	for i := range t.queue {
-		q := &t.queue[i]
-		q.denied = s.whyNotNow(q)
+func (s *Session) plan(t *transaction, group int) (*commands.Spec, []string) {
+	work, readOnly := commands.Transaction{Watched: t.watched}, true
+	for _, q := range t.queue {
 		readOnly = readOnly && (q.denied != "" || q.spec.Data == nil || q.spec.Flags&commands.Write == 0)
 	}
 	db := s.state.DB
@@ -231,12 +231,13 @@ func (s *Session) plan(t *transaction, group int) (work commands.Transaction, re
 		if readOnly {
 			continue
 		}
-		if word := s.ahead(t, group, q); word != nil {
+		word := s.ahead(t, group, q)
+		if q.ahead = word != nil; q.ahead {
 			work.Calls = append(work.Calls, commands.Call{Args: word})
-			q.ahead = true
 		}
 	}
-	return work, readOnly
+	args := work.Encode(readOnly)
+	return s.cfg.Table.Lookup(args[0]), args
 }
 
 // ahead is the word of the log for a SUBSCRIBE that is queued. Where the transaction
@@ -250,47 +251,59 @@ func (s *Session) ahead(t *transaction, group int, q *queued) []string {
 }
 
 // groupOfTransaction finds the group of all keys that are watched or queued.
-func (s *Session) groupOfTransaction(t *transaction) (group int, one bool) {
-	group = -1
-	if len(s.cfg.Groups) == 1 {
-		return 0, true
+func (s *Session) groupOfTransaction(queue []queued, watched []commands.Watched) (group int, one bool) {
+	if s.layout.sole {
+		return s.layout.first, true
 	}
-	for _, w := range t.watched {
-		if group >= 0 && w.group != group {
+	group = noGroup
+	for _, w := range watched {
+		g := s.owner(w.Key)
+		if group != noGroup && g != group {
 			return 0, false
 		}
-		group = w.group
+		group = g
 	}
-	for _, q := range t.queue {
-		for i := range q.spec.Keys.In(q.args) {
-			g := s.owner(q.args[i])
-			if group >= 0 && g != group {
-				return 0, false
-			}
-			group = g
-		}
-		if !s.finds(group, q.spec, q.args) {
+	for _, q := range queue {
+		if group, one = s.groupOfKeys(group, q.spec, q.args); !one || spansGroups(q.spec) {
 			return 0, false
 		}
 	}
-	return max(group, 0), true
+	if group == noGroup {
+		group = s.availableGroup(s.layout.active)
+	}
+	return group, true
 }
 
 // mixed makes the reply of a transaction with local commands in it, and carries
 // those out, in their order.
 type mixed struct {
-	queue       []queued
-	group, call int
+	transaction
+	callRef
+	separated bool // a move has put its keys into several groups
+}
+
+func (m *mixed) collect(r *run) bool { return !m.separated && r.refused(m.callRef) }
+
+// reroute relies on the transaction being the only step of its run.
+func (m *mixed) reroute(s *Session, r *run) {
+	group, one := s.groupOfTransaction(m.queue, m.watched)
+	if m.separated = !one; one {
+		spec, args := s.plan(&m.transaction, group)
+		m.callRef = r.add(group, spec, args)
+	}
 }
 
 func (m *mixed) gather(s *Session, r *run) resp.Reply {
-	if err := r.shares[m.group].err; err != nil {
+	if m.separated {
+		return resp.Error(crossSlot)
+	}
+	if err := r.shares[m.share].err; err != nil {
 		if s.isUnknown(err) && slices.ContainsFunc(m.queue, func(q queued) bool { return q.ahead }) {
 			s.end() // nor is it known what it listens to
 		}
-		return resp.Error(s.failure(err, r.shares[m.group].writes))
+		return resp.Error(s.failure(err, r.shares[m.share].writes))
 	}
-	reply := r.answer(m.group, m.call)
+	reply := r.answer(m.callRef)
 	if reply.Kind != resp.ArrayKind { // a watched key has changed
 		return reply
 	}

@@ -217,14 +217,10 @@ const maxCommand = raftfsm.MaxEntryBytes - 2<<20
 
 func (n *Node) sessionConfig() session.Config {
 	s := n.settings
-	groups := make([]session.Group, n.groups)
-	for i := range groups {
-		groups[i] = session.Group{Log: n.raft.Group(uint32(i + 1)), Engine: n.engines[i+1]}
-	}
 	return session.Config{
 		Redirect: n.redirect(), Scope: n.scopeFor, LocalPubSub: n.hub.LocalReply,
-		Table: n.table, Clients: n.clients, Groups: groups,
-		Owner:          n.owner,
+		Table: n.table, Clients: n.clients, Cluster: n.shards,
+		HasLeader:      func(group int) bool { return n.raft.Route(uint32(group + 1)).Ready() },
 		Leave:          n.leave,
 		Tracker:        n.tracker,
 		Ahead:          n.hub.Ahead,

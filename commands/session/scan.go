@@ -1,0 +1,140 @@
+package session
+
+import (
+	"slices"
+	"strconv"
+
+	"coordd/commands"
+	"coordd/internal/slots"
+	"coordd/resp"
+	"coordd/ring"
+)
+
+// remotePages bounds the round trips of a SCAN call that finds no matching key.
+const remotePages = 16
+
+// scanWalk is one SCAN call over several groups. A key's position is its slot and hash
+// (store.Tx.Scan). The walk goes through the positions in order, whichever group has them,
+// so a cursor means the same on every node and under every slot map.
+type scanWalk struct {
+	scanScope
+	from uint64 // position
+
+	spec *commands.Spec
+	args []string
+}
+
+// scanPage is what is left of a group's reply. It may reach across other groups' slots.
+type scanPage struct {
+	keys    []resp.Reply
+	slot    uint16 // no key is in an earlier one
+	next    uint64 // position; scanEnd if the group has no more
+	covered slots.Set
+}
+
+func (s *Session) scan(spec *commands.Spec, args []string) gatherer {
+	w := &scanWalk{spec: spec, args: slices.Clone(args)}
+	w.scanScope, w.from = s.decodeCursor(spec, args[1])
+	return w
+}
+
+func (w *scanWalk) gather(s *Session, r *run) resp.Reply {
+	if w.from >= scanEnd {
+		return w.invalid(s, r)
+	}
+	var (
+		pages  [ring.MaxGroups]*scanPage
+		keys   []resp.Reply
+		wait   moveWait
+		remote int
+	)
+	for position := w.from; position < scanEnd; {
+		slot := uint16(position >> slotShift)
+		group := s.layout.Owner(slot)
+		switch page := pages[group]; {
+		case !w.slots.Has(slot):
+			position = w.after(s.layout, slot)
+		case page != nil && !page.covered.Has(slot):
+			if err := s.awaitMove(&wait); err != nil {
+				return resp.Error(s.failure(err, false))
+			}
+			clear(pages[:])
+			r.nextRound()
+		case page != nil && position < page.next:
+			keys = page.take(keys, slot)
+			if position = page.next; position>>slotShift > uint64(slot) {
+				position = w.after(s.layout, slot)
+			}
+		case page != nil && (len(keys) > 0 || remote >= remotePages) && position>>cursorShift != w.from>>cursorShift:
+			return scanReply(s.encodeCursor(&w.scanScope, position), keys)
+		default:
+			var failure resp.Reply
+			if pages[group], failure = w.fetch(s, r, group, position); failure.IsError() {
+				return failure
+			}
+			if s.cfg.Cluster.Group(group).Engine() == nil {
+				remote++
+			}
+		}
+	}
+	return scanReply(0, keys)
+}
+
+// invalid answers a cursor that is not a position: it is malformed, or past the end.
+func (w *scanWalk) invalid(s *Session, r *run) resp.Reply {
+	if covered, reply := s.lookAtSlots(r, s.layout.first, w.spec, w.args); covered.Len() > 0 {
+		return reply
+	}
+	return errInvalidCursor
+}
+
+var errInvalidCursor = resp.Error("ERR invalid cursor")
+
+func scanReply(cursor uint64, found []resp.Reply) resp.Reply {
+	return resp.Array(resp.Bulk(strconv.FormatUint(cursor, 10)), resp.Array(found...))
+}
+
+// fetch reads a group's page from a position on.
+func (w *scanWalk) fetch(s *Session, r *run, group int, position uint64) (page *scanPage, failure resp.Reply) {
+	v1, shift := s.isV1(group), cursorShift
+	if v1 {
+		shift = 0
+	}
+	w.args[1] = strconv.FormatUint(position>>shift, 10)
+	covered, reply := s.lookAtSlots(r, group, w.spec, w.args)
+	page = &scanPage{covered: covered, next: scanEnd}
+	switch {
+	case v1 != s.isV1(group): // the form of its cursors has changed meanwhile
+		return w.fetch(s, r, group, position)
+	case covered.Len() == 0:
+		return page, failure
+	case reply.IsError():
+		return nil, reply
+	}
+	if next, _ := strconv.ParseUint(reply.Elems[0].Str, 10, 64); next != 0 {
+		page.next = next << shift
+	}
+	page.keys = reply.Elems[1].Elems
+	return page, failure
+}
+
+// take appends the keys of a slot, and drops those of earlier ones.
+func (p *scanPage) take(keys []resp.Reply, slot uint16) []resp.Reply {
+	for ; len(p.keys) > 0 && p.slot <= slot; p.keys = p.keys[1:] {
+		switch p.slot = ring.SlotOf(p.keys[0].Str); {
+		case p.slot > slot:
+			return keys
+		case p.slot == slot:
+			keys = append(keys, p.keys[0])
+		}
+	}
+	return keys
+}
+
+// after returns the first position of the slot that the walk visits after slot.
+func (w *scanWalk) after(l *layout, slot uint16) uint64 {
+	if w.v1 {
+		return uint64(l.nextSlotV1(slot)) << slotShift
+	}
+	return uint64(slot+1) << slotShift
+}
