@@ -61,7 +61,8 @@ func (c *placedCluster) client(node int) *redis.Client {
 	return db
 }
 
-// place moves a group to nodes, or creates it there without slots, and waits.
+// place moves a group to nodes and waits. The rebalancer undoes that once replicas is set
+// or the cluster has been resharded.
 func (c *placedCluster) place(group int, nodes ...int) {
 	c.t.Helper()
 	c.assign(group, nodes)

@@ -16,7 +16,14 @@ import (
 //
 //	coordd.usage algorithm n (db key idle freq)... command arg...
 //	coordd.notouch command arg...
+//
+// A proposer without a replica reads them from the leader:
+//
+//	coordd.usage-of (db key)...
+//	coordd.asks-usage script is-function
 const (
+	usageOfName = "coordd.usage-of"
+	asksName    = "coordd.asks-usage"
 	usageName   = "coordd.usage"
 	noTouchName = "coordd.notouch"
 
@@ -25,7 +32,8 @@ const (
 )
 
 // Annotate wraps a command for the log with what apply cannot know: CLIENT NO-TOUCH, and
-// the usage of the keys that it may ask about. Most commands are returned unchanged.
+// the usage of the keys that it may ask about. Most commands are returned unchanged. engine is
+// nil if the group is not hosted.
 func (e *Evictor) Annotate(engine *commands.Engine, db int, noTouch bool, args []string) []string {
 	if !e.supported() {
 		return args
@@ -114,31 +122,65 @@ func (e *Evictor) scriptAsks(engine *commands.Engine, spec *commands.Spec, args 
 	if asks, ok := e.scripts.get(args[1]); ok && !function {
 		return asks
 	}
-	var source string
-	var known bool
-	engine.Inspect(0, func(tx *store.Tx) { source, known = e.cfg.ScriptSource(tx, args[1], function) })
-	asks := !known || mentionsUsage(source)
+	var reply resp.Reply
+	query := []string{asksName, args[1], strconv.FormatBool(function)}
+	if engine != nil {
+		engine.Inspect(0, func(tx *store.Tx) { reply = e.cfg.ScriptSource.asks(tx, query) })
+	} else {
+		for i := range spec.Keys.In(args) {
+			reply = e.cfg.View(args[i], query)
+			break
+		}
+	}
+	known := reply.Kind == resp.BoolKind
+	asks := !known || reply.Int == 1
 	if known && !function { // a function can be replaced
 		e.scripts.put(args[1], asks)
 	}
 	return asks
 }
 
+// asks replies null for an unknown script.
+func (s ScriptSource) asks(tx *store.Tx, args []string) resp.Reply {
+	source, known := s(tx, args[1], args[2] == "true")
+	if !known {
+		return resp.Null
+	}
+	return resp.Bool(mentionsUsage(source))
+}
+
 func (e *Evictor) withUsage(engine *commands.Engine, keys []store.DBKey, args []string) []string {
 	const numberBytes = 24
-	var fields []string
-	g := e.groups[slices.IndexFunc(e.groups, func(g *group) bool { return g.Engine == engine })]
-	engine.Inspect(g.Log.Now(), func(tx *store.Tx) {
-		room := maxUsageBytes
-		for _, k := range keys {
-			if room -= len(k.Key) + numberBytes; room < 0 {
-				return
-			}
-			u := tx.On(k.DB).Usage(k.Key)
-			fields = append(fields, strconv.Itoa(k.DB), k.Key, strconv.FormatInt(u.Idle, 10), strconv.Itoa(int(u.Freq)))
+	query, room := []string{usageOfName}, maxUsageBytes
+	for _, k := range keys {
+		if room -= len(k.Key) + numberBytes; room >= 0 {
+			query = append(query, strconv.Itoa(k.DB), k.Key)
 		}
-	})
-	return slices.Concat([]string{usageName, e.settings.Load().algorithm(), strconv.Itoa(len(fields) / usageFields)}, fields, args)
+	}
+	var usage resp.Reply
+	groups := e.hosted()
+	if i := slices.IndexFunc(groups, func(g *group) bool { return g.Engine == engine }); i >= 0 {
+		engine.Inspect(groups[i].Log.Now(), func(tx *store.Tx) { usage = usageOf(tx, query) })
+	} else if len(query) > 1 {
+		usage = e.cfg.View(keys[0].Key, query)
+	}
+	wrapped := []string{usageName, e.settings.Load().algorithm(), strconv.Itoa(len(usage.Elems) / usageFields)}
+	for _, field := range usage.Elems {
+		wrapped = append(wrapped, field.Str)
+	}
+	return append(wrapped, args...)
+}
+
+// usageOf replies with the fields of coordd.usage.
+func usageOf(tx *store.Tx, args []string) resp.Reply {
+	var fields []resp.Reply
+	for _, k := range parseKeys(args[1:]) {
+		u := tx.On(k.DB).Usage(k.Key)
+		for _, field := range []string{strconv.Itoa(k.DB), k.Key, strconv.FormatInt(u.Idle, 10), strconv.Itoa(int(u.Freq))} {
+			fields = append(fields, resp.Bulk(field))
+		}
+	}
+	return resp.Array(fields...)
 }
 
 func runWithUsage(table *commands.Table, tx *store.Tx, args []string) resp.Reply {

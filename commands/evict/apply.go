@@ -1,25 +1,30 @@
 package evict
 
 import (
+	"strconv"
+
 	"coordd/commands"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// The internal command "coordd.evict allkeys|volatile key..." deletes the keys that are
-// still evictable, and returns their number.
+// The internal command "coordd.evict round allkeys|volatile (db key)..." deletes the keys that
+// are still evictable, and returns their number. Several replicas may propose victims for the
+// same excess, so only the first command of a round takes effect.
 const (
 	evictName     = "coordd.evict"
 	scopeAll      = "allkeys"
 	scopeVolatile = "volatile"
+	roundKey      = "eviction round" // in store.System
 )
 
 // Groups returns the internal commands of this package. table returns the table that they
 // become part of.
-func Groups(table func() *commands.Table) []commands.Group {
+func Groups(table func() *commands.Table, source ScriptSource) []commands.Group {
 	const flags = commands.Write | commands.Internal | commands.SinceV2
+	const read = commands.Read | commands.Internal | commands.SinceV2
 	return []commands.Group{{Name: "eviction", Specs: []commands.Spec{
-		{Name: evictName, Arity: -3, Flags: flags, Since: "coordd", Summary: "Evicts keys.", Data: applyEviction},
+		{Name: evictName, Arity: -5, Flags: flags, Since: "coordd", Summary: "Evicts keys.", Data: applyEviction},
 		{
 			Name: noTouchName, Arity: -2, Flags: flags, Since: "coordd", Summary: "Runs a command under CLIENT NO-TOUCH.",
 			Data: func(tx *store.Tx, args []string) resp.Reply {
@@ -31,43 +36,66 @@ func Groups(table func() *commands.Table) []commands.Group {
 			Name: usageName, Arity: -4, Flags: flags, Since: "coordd", Summary: "Runs a command with its proposer's key usage.",
 			Data: func(tx *store.Tx, args []string) resp.Reply { return runWithUsage(table(), tx, args) },
 		},
+		{Name: usageOfName, Arity: -3, Flags: read, Since: "coordd", Summary: "Returns the usage of keys.", Data: usageOf},
+		{Name: asksName, Arity: 3, Flags: read, Since: "coordd", Summary: "Reports whether a script may ask for key usage.", Data: source.asks},
 	}}}
 }
 
 // applyEviction checks each key again, since it may have become a lock, a queue, a pool
-// or persistent after the leader chose it.
+// or persistent after it was chosen.
 func applyEviction(tx *store.Tx, args []string) resp.Reply {
+	round := roundOf(tx)
+	if args[1] != strconv.FormatUint(round, 10) {
+		return resp.Int(0)
+	}
+	tx.On(store.System).Set(roundKey, strconv.FormatUint(round+1, 10))
 	var evicted int64
-	for _, key := range args[2:] {
-		if commands.QueueInUse(tx, key) && tx.Type(key) == store.ListType {
+	for _, k := range parseKeys(args[3:]) {
+		db := tx.On(k.DB)
+		if commands.QueueInUse(db, k.Key) && db.Type(k.Key) == store.ListType {
 			continue
 		}
-		if tx.Evict(key, args[1] == scopeVolatile) {
-			commands.Notify(tx, commands.EvictedEvents, "evicted", key)
+		if db.Evict(k.Key, args[2] == scopeVolatile) {
+			commands.Notify(db, commands.EvictedEvents, "evicted", k.Key)
 			evicted++
 		}
 	}
 	return resp.Int(evicted)
 }
 
-// encodeEvictions returns the log commands for each group. It leaves out the last victims
-// if the keys are very long.
-func encodeEvictions(victims []candidate, groups int, volatileOnly bool) [][][]byte {
+func roundOf(tx *store.Tx) uint64 {
+	text, _, _ := tx.On(store.System).Get(roundKey)
+	round, _ := strconv.ParseUint(text, 10, 64) // 0 if absent
+	return round
+}
+
+// parseKeys reads pairs of database and key, and skips malformed ones.
+func parseKeys(args []string) (keys []store.DBKey) {
+	for ; len(args) > 1; args = args[2:] {
+		if db, err := strconv.Atoi(args[0]); err == nil && db >= 0 && db < commands.Databases {
+			keys = append(keys, store.DBKey{DB: db, Key: args[1]})
+		}
+	}
+	return keys
+}
+
+// encodeEviction returns the log command for a group's victims, or nil if it has none. It
+// leaves out the last ones if the keys are very long.
+func encodeEviction(victims []candidate, g *group, round uint64, volatileOnly bool) []byte {
 	scope := scopeAll
 	if volatileOnly {
 		scope = scopeVolatile
 	}
-	keys, room := map[keyspace][]string{}, 1<<20
+	var keys []string
+	room := 1 << 20
 	for _, v := range victims {
-		keys[v.keyspace] = append(keys[v.keyspace], v.Key)
-		if room -= len(v.Key); room < 0 {
-			break
+		if v.group == g && room >= 0 {
+			keys = append(keys, strconv.Itoa(v.db), v.Key)
+			room -= len(v.Key)
 		}
 	}
-	cmds := make([][][]byte, groups)
-	for space, names := range keys {
-		cmd := commands.EncodeCommand(nil, space.db, append([]string{evictName, scope}, names...))
-		cmds[space.group] = append(cmds[space.group], cmd)
+	if keys == nil {
+		return nil
 	}
-	return cmds
+	return commands.EncodeCommand(nil, 0, append([]string{evictName, strconv.FormatUint(round, 10), scope}, keys...))
 }

@@ -53,8 +53,8 @@ func TestProtectedKeys(t *testing.T) {
 	} {
 		r.do("%s", command)
 	}
-	r.want(0, "coordd.evict allkeys lock queue pool weighted absent")
-	r.want(0, "coordd.evict volatile plain")
+	r.want(0, r.eviction("allkeys", "lock", "queue", "pool", "weighted", "absent"))
+	r.want(0, r.eviction("volatile", "plain"))
 	r.limit(1)
 	r.want(4, "EXISTS lock queue pool weighted")
 	r.want(4, "DBSIZE")
@@ -84,6 +84,28 @@ func TestColdGroupYieldsToHotGroup(t *testing.T) {
 	r.each(500, "SET hot%d v")
 	r.limit(r.leader.Used() * 2 / 3)
 	r.want(500, "DBSIZE")
+}
+
+func TestFollowerWithMoreGroupsEvicts(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 2)
+	r.placed = true
+	r.leader.Drop(1)
+	r.each(500, "SET a%d v")
+	for i := range 500 {
+		r.propose(1, "SET", fmt.Sprint("b", i), "v")
+	}
+	limit := r.leader.Used() * 3 / 2
+	if r.limit(limit); r.follower.Used() > limit {
+		t.Errorf("the follower holds %d bytes, above the limit of %d", r.follower.Used(), limit)
+	}
+}
+
+func TestOneEvictionPerRound(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 1)
+	r.do("MSET a v b v")
+	r.want(1, "coordd.evict 0 allkeys 0 a")
+	r.want(0, "coordd.evict 0 allkeys 0 b")
+	r.want(1, "coordd.evict 1 allkeys 0 b")
 }
 
 func TestNoEvictionBeforeUpgrade(t *testing.T) {
@@ -198,14 +220,14 @@ func TestQueueIsProtectedBetweenReservations(t *testing.T) {
 			r.do("%s", change)
 			r.now += day
 			keys := r.do("DBSIZE").Int
-			r.want(0, "coordd.evict allkeys "+queue+" "+dead)
+			r.want(0, r.eviction("allkeys", queue, dead))
 			r.limit(1)
 			r.want(keys, "DBSIZE")
 		}
 		r.do("DEL %s", queue)
 		r.now += day
 		r.do("LPUSH %s c", queue)
-		r.want(1, "coordd.evict allkeys "+queue)
+		r.want(1, r.eviction("allkeys", queue))
 		if used := r.leader.Used(); used != 0 {
 			t.Errorf("an abandoned queue leaves %d bytes behind", used)
 		}
@@ -218,7 +240,7 @@ func TestPollingProtectsAnEmptyQueue(t *testing.T) {
 		r.do("RESERVE q worker PX 1000")
 		r.now += 9 * 60_000
 		r.do("LPUSH q a")
-		r.want(0, "coordd.evict allkeys q")
+		r.want(0, r.eviction("allkeys", "q"))
 		r.do("DEL q")
 	}
 }

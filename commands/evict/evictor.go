@@ -9,37 +9,33 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/resp"
 	"coordd/store"
 )
 
-// Log is a group's Raft log, as in package session.
-type Log interface {
-	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
-	ReadIndex(ctx context.Context) (nowMillis int64, err error)
-	Now() int64
-	Leads() bool
-}
-
-// Group is a data group's log and this node's replica.
-type Group struct {
-	Log    Log
-	Engine *commands.Engine
-}
-
 // Config connects an Evictor to its node. Every field is required.
 type Config struct {
-	Groups         []Group
 	Table          *commands.Table
 	RequestTimeout time.Duration
 	FeatureVersion func() int
+	// Placed reports whether nodes may host different groups.
+	Placed func() bool
+	// PeerLagging reports whether a node with other groups is Lagging.
+	PeerLagging func() bool
+	// SyncSettings tries to bring the settings up to date.
+	SyncSettings func(context.Context)
+	// View runs a read in the group of a key, wherever it is hosted.
+	View func(key string, args []string) resp.Reply
 	// Applied is signalled when a group has applied an entry.
 	Applied <-chan struct{}
 	// Broadcast passes a message to Receive on the other nodes. It must not block, and may
 	// lose messages.
-	Broadcast func(message []byte)
-	// ScriptSource returns the source of a stored script or of a function's library.
-	ScriptSource func(tx *store.Tx, name string, function bool) (source string, ok bool)
+	Broadcast    func(message []byte)
+	ScriptSource ScriptSource
 }
+
+// ScriptSource returns the source of a stored script or of a function's library.
+type ScriptSource func(tx *store.Tx, name string, function bool) (source string, ok bool)
 
 const (
 	roundInterval = 2 * time.Millisecond
@@ -53,7 +49,6 @@ const (
 // Evictor keeps a node's data within maxmemory. It is safe for concurrent use.
 type Evictor struct {
 	cfg      Config
-	groups   []*group
 	settings atomic.Pointer[Settings]
 	changed  chan struct{} // signals new settings
 	upgraded atomic.Bool   // the cluster is known to be at feature version 2
@@ -63,6 +58,10 @@ type Evictor struct {
 
 	lastUsed atomic.Int64
 
+	mu      sync.Mutex // guards both
+	groups  []*group
+	dropped store.CacheStats // of former replicas
+
 	// Used by Run only.
 	evicted      uint64    // keys, as of the last round
 	stalledSince time.Time // start of a backlog without evictions; zero if there is none
@@ -71,37 +70,20 @@ type Evictor struct {
 	scripts scriptCache
 }
 
-type group struct {
-	Group
-	mu    sync.Mutex // guards meter; taken before the engine's lock
-	meter store.Meter
-}
-
-func (g *group) withMeter(f func(*store.Meter, *store.Tx)) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.Engine.Inspect(g.Log.Now(), func(tx *store.Tx) { f(&g.meter, tx) })
-}
-
-// New returns an Evictor with the noeviction policy.
+// New returns an Evictor with no replicas and the noeviction policy.
 func New(cfg Config) *Evictor {
 	e := &Evictor{cfg: cfg, changed: make(chan struct{}, 1)}
 	e.reads.ready = make(chan struct{}, 1)
-	for _, g := range cfg.Groups {
-		e.groups = append(e.groups, &group{Group: g})
-	}
 	e.settings.Store(&Settings{Policy: NoEviction})
 	return e
 }
 
-// Configure puts settings into effect without blocking. Calls must not overlap.
+// Configure puts settings into effect without blocking.
 func (e *Evictor) Configure(s Settings) {
-	for i, g := range e.groups {
-		t := s.tracking()
-		if s.Policy != NoEviction {
-			t.OnRead = func(a store.Access) { e.reads.add(i, a) }
-		}
-		g.Engine.Track(t)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, g := range e.groups {
+		e.track(g.Group, &s)
 	}
 	e.settings.Store(&s)
 	e.stuck.Store(false)
@@ -127,7 +109,7 @@ func (e *Evictor) supported() bool {
 
 // Used returns the estimated size of the data in bytes.
 func (e *Evictor) Used() (total int64) {
-	for _, g := range e.groups {
+	for _, g := range e.hosted() {
 		var bytes int64
 		for complete := false; !complete; {
 			g.withMeter(func(m *store.Meter, tx *store.Tx) { bytes, complete = m.Measure(tx) })
@@ -154,8 +136,11 @@ func (e *Evictor) excess(s *Settings) int64 {
 // and nothing can be evicted.
 func (e *Evictor) Full() bool { return e.stuck.Load() && e.excess(e.settings.Load()) > 0 }
 
-// Behind reports whether writers are outpacing eviction.
-func (e *Evictor) Behind() bool { return e.backlog.Load() && !e.stuck.Load() }
+// Lagging reports whether writers are outpacing eviction on this node.
+func (e *Evictor) Lagging() bool { return e.backlog.Load() && !e.stuck.Load() }
+
+// Behind reports whether this node or another is Lagging.
+func (e *Evictor) Behind() bool { return e.Lagging() || e.cfg.PeerLagging() }
 
 // Throttle delays a writer briefly while Behind holds.
 func (e *Evictor) Throttle() { waitWhile(e.Behind) }
@@ -234,54 +219,52 @@ func (e *Evictor) round(ctx context.Context) (again bool, err error) {
 		e.stalledSince = time.Now()
 	}
 	e.stuck.Store(time.Since(e.stalledSince) > maxStall)
-	if !slices.ContainsFunc(e.groups, func(g *group) bool { return g.Log.Leads() }) {
+	groups := slices.DeleteFunc(e.hosted(), func(g *group) bool { return !g.Log.HasLeader() })
+	if !slices.ContainsFunc(groups, e.proposes) {
 		return true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.RequestTimeout)
 	defer cancel()
-	return true, e.evictBatch(ctx)
+	return true, e.evictBatch(ctx, groups)
 }
 
-// evictBatch chooses victims in all groups, so that a group of hot keys may grow at the
-// expense of others, and proposes those in the groups that this node leads.
-func (e *Evictor) evictBatch(ctx context.Context) error {
-	// A lagging replica would act on old settings, or free the same excess twice.
-	if err := e.eachGroup(func(_ int, log Log) error { _, err := log.ReadIndex(ctx); return err }); err != nil {
+// proposes reports whether this node evicts from a group. With placement the leader may hold
+// less data than this node, and so see no need to.
+func (e *Evictor) proposes(g *group) bool { return e.cfg.Placed() || g.Log.Leads() }
+
+// evictBatch chooses victims in all the groups, so that a group of hot keys may grow at the
+// expense of others.
+func (e *Evictor) evictBatch(ctx context.Context, groups []*group) error {
+	// A lagging node would act on old settings, or free the same excess twice.
+	e.cfg.SyncSettings(ctx)
+	rounds := make([]uint64, len(groups))
+	err := eachGroup(groups, func(i int, g *group) error {
+		_, err := g.Log.ReadIndex(ctx)
+		g.Engine.Inspect(0, func(tx *store.Tx) { rounds[i] = roundOf(tx) })
 		return err
-	}
+	})
 	s := e.settings.Load()
 	excess := e.excess(s)
-	if excess == 0 {
-		return nil
+	if err != nil || excess == 0 {
+		return err
 	}
 	headroom := min(s.MaxMemory/256, 256<<10) // spreads the cost of an entry over many writes
-	cmds := encodeEvictions(e.chooseVictims(s, excess+headroom), len(e.groups), s.volatileOnly())
-	return e.eachGroup(func(group int, log Log) (err error) {
-		if len(cmds[group]) > 0 && log.Leads() && e.settings.Load() == s {
-			_, err = log.Propose(ctx, cmds[group])
+	victims := chooseVictims(groups, s, excess+headroom)
+	return eachGroup(groups, func(i int, g *group) (err error) {
+		if cmd := encodeEviction(victims, g, rounds[i], s.volatileOnly()); cmd != nil && e.proposes(g) && e.settings.Load() == s {
+			_, err = g.Log.Propose(ctx, [][]byte{cmd})
 		}
 		return err
 	})
 }
 
-// eachGroup calls f for all groups concurrently.
-func (e *Evictor) eachGroup(f func(group int, log Log) error) error {
+// eachGroup calls f for the groups concurrently.
+func eachGroup(groups []*group, f func(i int, g *group) error) error {
 	var calls sync.WaitGroup
-	errs := make([]error, len(e.groups))
-	for i, g := range e.groups {
-		calls.Go(func() { errs[i] = f(i, g.Log) })
+	errs := make([]error, len(groups))
+	for i, g := range groups {
+		calls.Go(func() { errs[i] = f(i, g) })
 	}
 	calls.Wait()
 	return errors.Join(errs...)
-}
-
-// Stats returns the counters of all groups together.
-func (e *Evictor) Stats() (sum store.CacheStats) {
-	for _, g := range e.groups {
-		s := g.Engine.CacheStats()
-		sum.Hits += s.Hits
-		sum.Misses += s.Misses
-		sum.Evicted += s.Evicted
-	}
-	return sum
 }

@@ -61,16 +61,16 @@ func (e *Evictor) ShareReads(ctx context.Context) {
 
 // Receive merges the reads that another node has broadcast. Malformed records are ignored.
 func (e *Evictor) Receive(message []byte) {
-	byGroup := make([][]store.Access, len(e.groups))
+	byGroup := map[byte][]store.Access{}
 	for r := range slices.Chunk(message, recordBytes) {
-		if len(r) == recordBytes && int(r[0]) < len(byGroup) {
+		if len(r) == recordBytes {
 			byGroup[r[0]] = append(byGroup[r[0]], store.Access{
 				DB: r[1], Position: binary.LittleEndian.Uint64(r[2:]), Stamp: store.Stamp(binary.LittleEndian.Uint32(r[10:])),
 			})
 		}
 	}
-	for i, g := range e.groups {
-		for run := range slices.Chunk(byGroup[i], mergeRun) {
+	for _, g := range e.hosted() {
+		for run := range slices.Chunk(byGroup[byte(g.Index)], mergeRun) {
 			g.Engine.Inspect(g.Log.Now(), func(tx *store.Tx) {
 				for _, a := range run {
 					tx.MergeAccess(a)

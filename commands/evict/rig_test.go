@@ -19,6 +19,7 @@ import (
 type rig struct {
 	t                *testing.T
 	table            *commands.Table
+	placed           bool
 	now              int64
 	logs             []*testLog
 	leader, follower *Evictor
@@ -36,6 +37,8 @@ type nodeLog struct {
 }
 
 func (l nodeLog) Leads() bool                               { return l.leads }
+func (l *testLog) Serves() bool                             { return true }
+func (l *testLog) HasLeader() bool                          { return true }
 func (l *testLog) Now() int64                               { return l.rig.now }
 func (l *testLog) ReadIndex(context.Context) (int64, error) { return l.rig.now, nil }
 
@@ -50,17 +53,18 @@ func (l *testLog) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
 
 func newRig(t *testing.T, policy string, groups int) *rig {
 	r := &rig{t: t, now: 1_800_000_000_000}
-	r.table = commands.NewTable(append(commands.DataGroups(), Groups(func() *commands.Table { return r.table })...)...)
+	r.table = commands.NewTable(append(commands.DataGroups(), Groups(func() *commands.Table { return r.table }, nil)...)...)
 	for range groups {
 		r.logs = append(r.logs, &testLog{rig: r})
 	}
 	node := func(i int) *Evictor {
 		cfg := Config{Table: r.table, RequestTimeout: time.Minute, FeatureVersion: func() int { return store.FeatureV2 }}
-		for _, l := range r.logs {
-			l.replicas[i] = commands.NewEngine(r.table, store.New(ring.SlotOf))
-			cfg.Groups = append(cfg.Groups, Group{nodeLog{l, i == 0}, l.replicas[i]})
-		}
+		cfg.Placed, cfg.PeerLagging, cfg.SyncSettings = func() bool { return r.placed }, func() bool { return false }, func(context.Context) {}
 		e := New(cfg)
+		for index, l := range r.logs {
+			l.replicas[i] = commands.NewEngine(r.table, store.New(ring.SlotOf))
+			e.Add(Group{index, nodeLog{l, i == 0}, l.replicas[i]})
+		}
 		e.Configure(Settings{Policy: policy, Samples: 5, DecayMinutes: 1})
 		return e
 	}
@@ -98,6 +102,14 @@ func (r *rig) want(want int64, command string) {
 	if got := r.do("%s", command); got.IsError() || got.Int != want {
 		r.t.Errorf("%s: got %v, want %d", command, got, want)
 	}
+}
+
+// eviction returns the command that evicts keys in the current round.
+func (r *rig) eviction(scope string, keys ...string) (command string) {
+	r.logs[0].replicas[0].Inspect(0, func(tx *store.Tx) {
+		command = fmt.Sprintf("%s %d %s 0 %s", evictName, roundOf(tx), scope, strings.Join(keys, " 0 "))
+	})
+	return command
 }
 
 // each runs a command for n numbers and adds up the replies.

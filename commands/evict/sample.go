@@ -17,7 +17,10 @@ const (
 )
 
 // keyspace is one database of one group.
-type keyspace struct{ group, db int }
+type keyspace struct {
+	group *group
+	db    int
+}
 
 type candidate struct {
 	store.Candidate
@@ -27,7 +30,7 @@ type candidate struct {
 
 // sample is a set of evictable keys, drawn evenly from all groups and databases.
 type sample struct {
-	evictor  *Evictor
+	groups   []*group
 	settings *Settings
 
 	found []candidate
@@ -39,11 +42,11 @@ type sample struct {
 func (s *sample) fill(enough func() bool) {
 	var spaces []keyspace
 	starts := []int{0} // of each keyspace, in runs
-	for group, g := range s.evictor.groups {
+	for _, g := range s.groups {
 		g.Engine.Inspect(0, func(tx *store.Tx) {
 			for db := range commands.Databases {
 				if on := tx.On(db); on.Len() > 0 && (!s.settings.volatileOnly() || on.HasVolatile()) {
-					spaces = append(spaces, keyspace{group, db})
+					spaces = append(spaces, keyspace{g, db})
 					starts = append(starts, starts[len(starts)-1]+(on.Len()+sampleRun-1)/sampleRun)
 				}
 			}
@@ -75,7 +78,7 @@ func (s *sample) fill(enough func() bool) {
 
 // examine adds the candidates among n keys, and reports whether more keys follow.
 func (s *sample) examine(space keyspace, rank, n int) (more bool) {
-	s.evictor.groups[space.group].withMeter(func(m *store.Meter, tx *store.Tx) {
+	space.group.withMeter(func(m *store.Meter, tx *store.Tx) {
 		tx = tx.On(space.db)
 		more = rank+n < tx.Len()
 		m.Candidates(tx, rank, n, s.settings.volatileOnly(), func(c store.Candidate) {
@@ -90,16 +93,16 @@ func (s *sample) examine(space keyspace, rank, n int) (more bool) {
 
 // anyEvictable reports whether the policy allows some key to be evicted.
 func (e *Evictor) anyEvictable(settings *Settings) bool {
-	s := sample{evictor: e, settings: settings}
+	s := sample{groups: e.hosted(), settings: settings}
 	s.fill(func() bool { return len(s.found) > 0 })
 	return len(s.found) > 0
 }
 
 // chooseVictims returns keys that free excess bytes, or as many as fit in one round. As in
 // Redis, maxmemory-samples keys are examined for each victim.
-func (e *Evictor) chooseVictims(settings *Settings, excess int64) []candidate {
+func chooseVictims(groups []*group, settings *Settings, excess int64) []candidate {
 	per := min(settings.Samples, maxSamples)
-	s := sample{evictor: e, settings: settings}
+	s := sample{groups: groups, settings: settings}
 	s.fill(func() bool {
 		return len(s.found) >= maxVictims*per || len(s.found) >= minVictims*per && s.bytes >= excess*int64(per)
 	})

@@ -2,25 +2,65 @@ package node
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/evict"
 	"coordd/commands/script"
+	"coordd/commands/shard"
+	"coordd/raftfsm"
+	"coordd/resp"
+	"coordd/ring"
 	"coordd/store"
 )
 
 const policySetting = "maxmemory-policy"
 
-// startEviction creates the evictor and ties it and the heap limiter to the settings.
-func (n *Node) startEviction() {
-	groups := make([]evict.Group, n.groups)
-	for i := range groups {
-		groups[i] = evict.Group{Log: n.raft.Group(uint32(i + 1)), Engine: n.engines[i+1]}
-	}
+func (n *Node) wireEviction() {
 	n.evictor = evict.New(evict.Config{
-		Groups: groups, Table: n.table, RequestTimeout: n.settings.RequestTimeout, Applied: n.applied,
-		FeatureVersion: n.raft.FeatureVersion, Broadcast: n.raft.Broadcast, ScriptSource: script.Source,
+		Table: n.table, RequestTimeout: n.settings.RequestTimeout, Applied: n.applied, ScriptSource: script.Source,
+		Placed: n.shards.Placed, PeerLagging: n.pressure.lagging.Load, SyncSettings: n.syncEvictionSettings,
+		FeatureVersion: func() int { return n.raft.FeatureVersion() },
+		Broadcast:      func(message []byte) { n.raft.Broadcast(message) },
+		View:           func(key string, args []string) resp.Reply { return n.viewSlot(ring.SlotOf(key), 0, args) },
 	})
+	n.onEngine(func(id int, e *commands.Engine) {
+		n.evictor.Add(evict.Group{Index: id - 1, Log: evictionLog{n.shard(id), n, id}, Engine: e})
+	})
+	n.background(n.sharePressure)
+	n.background(func(ctx context.Context) { every(ctx, time.Second, n.limitLogCaches) }) // replicas come and go
+}
+
+// evictionLog implements evict.Log.
+type evictionLog struct {
+	shard.Group
+	node *Node
+	id   int
+}
+
+func (l evictionLog) Serves() bool {
+	_, ok := l.node.replica(l.id)
+	return ok
+}
+
+func (l evictionLog) HasLeader() bool { return l.node.raft.Route(uint32(l.id)).Ready() }
+
+func (l evictionLog) Leads() bool {
+	r, ok := l.node.replica(l.id)
+	return ok && r.Raft.Leads()
+}
+
+// syncEvictionSettings does not wait for an election in the registry: nobody can change the
+// settings meanwhile, and the data would outgrow the limit.
+func (n *Node) syncEvictionSettings(ctx context.Context) {
+	if n.raft.Route(raftfsm.MetaGroup).Ready() {
+		_ = n.readIndex(ctx, raftfsm.MetaGroup)
+	}
+}
+
+// startEviction ties the evictor and the heap limiter to the settings.
+func (n *Node) startEviction() {
 	n.memory.YieldTo(n.evictor.Enabled)
 	for _, name := range []string{"maxmemory", policySetting, "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"} {
 		n.live.Watch(name, func(string) { n.configureMemory() })
@@ -37,12 +77,18 @@ func (n *Node) configureMemory() {
 	}
 	n.evictor.Configure(s)
 	n.memory.SetLimit(uint64(s.MaxMemory))
-	var logCache int64 // the default would dwarf a small limit
-	if s.MaxMemory > 0 {
-		logCache = max(1<<20, s.MaxMemory/16/int64(n.groups))
-	}
-	for group := firstGroup; group <= n.groups; group++ {
-		n.raft.Group(uint32(group)).LimitLogCache(logCache)
+	n.limitLogCaches()
+}
+
+// limitLogCaches keeps the replicas' log caches from dwarfing a small maxmemory.
+func (n *Node) limitLogCaches() {
+	limit, replicas := n.live.Int("maxmemory"), slices.Collect(n.hosted())
+	for _, r := range replicas {
+		var bytes int64 // the default
+		if limit > 0 {
+			bytes = max(1<<20, limit/16/int64(len(replicas)))
+		}
+		r.Raft.LimitLogCache(bytes)
 	}
 }
 
@@ -58,7 +104,10 @@ func (n *Node) receiveReads(ctx context.Context) {
 }
 
 // noteApplied wakes the evictor, and counts expired keys except during log replay.
-func (n *Node) noteApplied(_ int, e *commands.Effects) {
+func (n *Node) noteApplied(group int, e *commands.Effects) {
+	if n.shards.Group(group).Engine() == nil {
+		return
+	}
 	for i := range e.Touched {
 		if e.Touched[i].Expired && e.Now >= n.started.UnixMilli() {
 			n.expired.Add(1)

@@ -22,6 +22,7 @@ func (n *Node) wireFeatures() {
 	n.wireShards()
 	n.wirePlacement()
 	n.wireKeyCounts()
+	n.wireEviction()
 	n.wireShared()
 }
 

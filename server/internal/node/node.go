@@ -57,9 +57,10 @@ type Node struct {
 	hub      *pubsub.Hub
 	tracker  *tracking.Tracker
 
-	evictor *evict.Evictor
-	applied chan struct{} // wakes the evictor
-	expired atomic.Uint64 // keys
+	evictor  *evict.Evictor
+	pressure peerPressure
+	applied  chan struct{} // wakes the evictor
+	expired  atomic.Uint64 // keys
 
 	info     infoState
 	topology topology
@@ -162,7 +163,7 @@ func (n *Node) nodeConfig() raftfsm.Config {
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes,
 		NewMachine:  n.newMachine,
-		DropMachine: n.shards.Drop, OnPlacement: n.shards.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.hooks.calls,
+		DropMachine: n.dropMachine, OnPlacement: n.shards.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.hooks.calls,
 		Queries: n.peerQueries(),
 		Fatal:   n.fail,
 		Log:     n.log,

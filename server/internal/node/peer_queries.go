@@ -16,6 +16,7 @@ const (
 	clusterPortsQuery = "cluster-ports"
 	clientListQuery   = "client-list"
 	healthQuery       = "health"
+	pressureQuery     = "memory-pressure"
 )
 
 // clientListTimeout is how long CLIENT LIST waits for a node that is not yet known to be down.
@@ -27,6 +28,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 		clientListQuery:   n.serveClientList,
 		syncQuery:         n.serveSync,
 		healthQuery:       n.serveHealth,
+		pressureQuery:     n.pressure.serve,
 	}
 }
 

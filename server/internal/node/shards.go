@@ -13,6 +13,7 @@ func (n *Node) wireShards() {
 	n.shards.Configure(shards.Config{
 		EngineChanged: func(int) {},
 		Deliver:       n.outlet(), Decoders: effectDecoders(), StaleReads: n.settings.Reads == "stale", Log: n.log,
+		AfterRead: n.catchUpForRead,
 	})
 	for name, serve := range n.shards.Calls() {
 		n.onCall(name, serve)
@@ -23,6 +24,16 @@ func (n *Node) wireShards() {
 		}
 	})
 	n.background(n.shards.Run)
+}
+
+// dropMachine releases a replica that has moved elsewhere. An idle node might not collect its
+// data for minutes.
+func (n *Node) dropMachine(group uint32) {
+	n.shards.Drop(group)
+	n.evictor.Drop(int(group) - 1)
+	if n.opts.GC != nil {
+		time.AfterFunc(time.Second, n.opts.GC)
+	}
 }
 
 // Shards returns the data groups of a started node.

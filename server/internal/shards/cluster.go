@@ -25,9 +25,11 @@ type Config struct {
 	Deliver func(index int, e *commands.Effects)
 	// EngineChanged is called when Group.Engine has a new value. It must not block.
 	EngineChanged func(index int)
-	Decoders      Decoders
-	StaleReads    bool
-	Log           *slog.Logger
+	// AfterRead is called after a read was confirmed, and may fail it.
+	AfterRead  func(context.Context) error
+	Decoders   Decoders
+	StaleReads bool
+	Log        *slog.Logger
 }
 
 // Cluster implements shard.Cluster. Its methods take Raft group IDs, except for Group.

@@ -94,6 +94,15 @@ func (g *group) Read(ctx context.Context) (int64, error) {
 }
 
 func (g *group) ReadIndex(ctx context.Context) (int64, error) {
+	now, err := g.catchUp(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return now, g.cluster.cfg.AfterRead(ctx)
+}
+
+// catchUp receives the effects of all acknowledged writes, from the replica if possible.
+func (g *group) catchUp(ctx context.Context) (int64, error) {
 	for {
 		r, now, err := g.readLocally(ctx)
 		if err != nil || r != nil && (g.source.Load() == r || g.adopt(r)) {

@@ -87,6 +87,9 @@ func (c *Cluster) SetInitialGroups(groups int) {
 	c.initial.Store(&initial)
 }
 
+// Placed reports whether nodes may host different groups.
+func (c *Cluster) Placed() bool { return c.placed.Load() }
+
 // SetPlaced implements raftfsm.Config.OnPlacement.
 func (c *Cluster) SetPlaced(groups int) {
 	if !c.placed.Swap(true) || groups > c.Map().Groups {

@@ -24,7 +24,7 @@ func (g *group) stream(ctx context.Context) {
 		case r == nil:
 			err = g.poll(ctx)
 		case g.source.Load() != r:
-			_, err = g.ReadIndex(ctx) // adopts the replica
+			_, err = g.catchUp(ctx) // adopts the replica
 		default:
 			r.history.expire()
 			sleep(ctx, replicaCheck)

@@ -10,16 +10,21 @@ import (
 	"coordd/resp"
 )
 
-func (g *group) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
+func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, err error) {
 	r, now, err := g.readLocally(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if r == nil {
 		body := appendFields(nil, cmds...)
-		return g.views.do(ctx, views{body, len(cmds)}, len(body))
+		replies, err = g.views.do(ctx, views{body, len(cmds)}, len(body))
+	} else {
+		replies, err = r.engine.ViewEncoded(now, rand.Uint64(), cmds)
 	}
-	return r.engine.ViewEncoded(now, rand.Uint64(), cmds)
+	if err != nil {
+		return nil, err
+	}
+	return replies, g.cluster.cfg.AfterRead(ctx)
 }
 
 // views is a copy of one caller's commands, since the caller may give up before they are sent.
