@@ -50,6 +50,30 @@ groups:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} keeps changing leader."
           description: Check disks, CPU and network, or raise heartbeat-timeout and election-timeout.
 
+      - alert: CoorddUnderReplicated
+        expr: min by (job, group) (coordd_group_under_replicated) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has too few live replicas."
+          description: Bring back the missing node or add one.
+
+      - alert: CoorddReplicaMoveStuck
+        expr: min by (job, group) (coordd_group_replicas_moving) == 1
+        for: 25m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has not finished moving a replica."
+          description: coordd status names the nodes. Check their disks and logs.
+
+      - alert: CoorddReshardStalled
+        expr: min by (job) (coordd_reshard_running - changes(coordd_reshard_slots_moved[5m])) == 1
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "The reshard of {{ $labels.job }} makes no progress."
+          description: coordd status names the two groups. Check the logs of their leaders.
+
       - alert: CoorddSlowFsync
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(coordd_raft_fsync_duration_seconds_bucket[5m]))) > 0.1
         for: 10m

@@ -194,3 +194,37 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info, job: "c"}
             exp_annotations: {summary: "Queue items of c are exhausting MAXTRIES.", description: "The web dashboard shows which queue."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_group_under_replicated{job="c",instance="a",group="1"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: CoorddUnderReplicated, eval_time: 30m}
+      - alertname: CoorddUnderReplicated
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", group: "1"}
+            exp_annotations: {summary: "Group 1 of c has too few live replicas.", description: "Bring back the missing node or add one."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_group_replicas_moving{job="c",instance="a",group="1"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: CoorddReplicaMoveStuck, eval_time: 30m}
+      - alertname: CoorddReplicaMoveStuck
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", group: "1"}
+            exp_annotations: {summary: "Group 1 of c has not finished moving a replica.", description: "coordd status names the nodes. Check their disks and logs."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_reshard_running{job="c",instance="a"}', values: 1x60}
+      - {series: 'coordd_reshard_slots_moved{job="c",instance="a"}', values: 0+1x30 30x30}
+    alert_rule_test:
+      - {alertname: CoorddReshardStalled, eval_time: 30m}
+      - alertname: CoorddReshardStalled
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c"}
+            exp_annotations: {summary: "The reshard of c makes no progress.", description: "coordd status names the two groups. Check the logs of their leaders."}

@@ -8,8 +8,12 @@ imagePullSecrets: []
 
 # Nodes, 1 to 9. Before lowering it, run "coordd cluster remove" for the highest-numbered pods.
 replicaCount: 3
-# Raft groups at bootstrap.
+# Raft groups at bootstrap. Update it after "coordd cluster reshard": above 1, it opens the cluster port.
 groups: 1
+# Nodes that hold each group, 0 for all. Once set, change it with "coordd cluster replicas".
+replicasPerGroup: 0
+# A pod label whose value is the pod's zone, such as topology.kubernetes.io/zone.
+zoneLabel: ""
 # Lets a pod that lost its volume rejoin while the others have a quorum.
 selfRepair: true
 clusterDomain: cluster.local

@@ -76,6 +76,9 @@ spec:
             {{- if gt (int .Values.groups) 1 }}
             - --cluster-port=6380
             {{- end }}
+            {{- with .Values.replicasPerGroup }}
+            - --replicas={{ . }}
+            {{- end }}
             - --self-repair={{ .Values.selfRepair | ternary "yes" "no" }}
             - --cluster-secret-file=/etc/coordd/auth/cluster-secret
             - --requirepass-file=/etc/coordd/auth/password
@@ -92,6 +95,11 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- with .Values.zoneLabel }}
+            - name: COORDD_ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}
+            {{- end }}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: peer, containerPort: 16379}

@@ -31,6 +31,10 @@ interface ClusterReport {
   state: "healthy" | "degraded" | "unavailable";
   reported_by: string;
   failure_tolerance: number;
+  /** Per group; 0 means every node. */
+  replicas: number;
+  rebalancing: boolean;
+  reshard?: { groups: number; total_slots: number; moved_slots: number; cancelled: boolean };
   problems: string[];
   nodes: ClusterNode[];
   groups: RaftGroup[];
@@ -44,7 +48,9 @@ interface ClusterNode {
   version?: string;
   uptime_seconds: number | null;
   role: string;
+  zone?: string;
   leads: number[];
+  hosts: number[];
   lag: number | null;
 }
 
@@ -56,6 +62,10 @@ interface RaftGroup {
   commit: number;
   voters: number;
   healthy_voters: number;
+  under_replicated: boolean;
+  assigned?: string[];
+  adding?: string[];
+  removing?: string[];
 }
 
 type Content = Node | string;

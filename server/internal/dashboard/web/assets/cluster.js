@@ -20,12 +20,23 @@ function summary({ state, nodes, failure_tolerance: tolerance }) {
   return `${up} The cluster ${tolerance > 0 ? `tolerates ${plural(tolerance, "node failure")}` : "cannot tolerate a node failure"}.`;
 }
 
+/** @param {ClusterReport} report */
+function placement({ replicas, rebalancing, reshard }) {
+  let text = replicas > 0 ? ` ${plural(replicas, "replica")} per group.` : "";
+  if (rebalancing) text += " Replicas are moving.";
+  if (!reshard) return text;
+  const action = reshard.cancelled ? "Cancelling the reshard" : "Resharding";
+  return `${text} ${action} to ${plural(reshard.groups, "group")}: ${count(reshard.moved_slots)} of ${plural(reshard.total_slots, "slot")} moved.`;
+}
+
 /** @type {(report: ClusterReport) => Column<ClusterNode>[]} */
 const nodeColumns = (report) => [
   { title: "Address", cell: (n) => [n.addr || "unknown", " ", small(n.id === report.reported_by ? "this node" : "")] },
   { title: "State", cell: (n) => [n.up ? badge("up", "good") : badge("down", "bad"), " ", n.drained ? badge("drained", "warn") : ""] },
   { title: "Role", cell: (n) => badge(n.role, n.role === "leader" ? "accent" : "") },
   { title: "Leads groups", cell: (n) => n.leads.join(", ") || "–" },
+  { title: "Hosts groups", cell: (n) => n.hosts.join(", ") || "–" },
+  { title: "Zone", cell: (n) => n.zone ?? "–" },
   { title: "ID", cell: (n) => el("span", { title: n.id }, n.id.slice(0, 8)) },
   { title: "Version", cell: (n) => n.version ?? "–" },
   { title: "Lag (entries)", number: true, cell: (n) => (n.lag === null ? "–" : count(n.lag)) },
@@ -39,11 +50,24 @@ function groupName(group) {
   return [swatch, `${group.id} `, small(group.id === 0 ? "node registry" : "")];
 }
 
+/** @type {(group: RaftGroup, nodes: ClusterNode[]) => Content[]} */
+function groupNodes({ assigned, adding = [], removing = [], under_replicated: lacking }, nodes) {
+  const name = (/** @type {string} */ id) => nodes.find((n) => n.id === id)?.addr || id.slice(0, 8);
+  const staying = assigned?.filter((id) => !adding.includes(id)).map(name).sort() ?? ["all"];
+  return [
+    ...staying,
+    ...adding.map((id) => badge(`adding ${name(id)}`, "accent")),
+    ...removing.map((id) => badge(`removing ${name(id)}`, "")),
+    ...(lacking ? [badge("under-replicated", "warn")] : []),
+  ].map((line) => el("div", {}, line));
+}
+
 /** @type {(report: ClusterReport) => Column<RaftGroup>[]} */
 const groupColumns = ({ nodes }) => [
   { title: "Group", cell: groupName },
   { title: "Leader", cell: (g) => nodes.find((n) => n.id === g.leader)?.addr || g.leader || badge("no leader", "bad") },
   { title: "Healthy voters", cell: (g) => badge(`${g.healthy_voters} of ${g.voters}`, g.healthy_voters < g.voters ? "warn" : "good") },
+  { title: "Nodes", cell: (g) => groupNodes(g, nodes) },
   { title: "Slots", number: true, cell: (g) => count(slotCount(g)) },
   { title: "Term", number: true, cell: (g) => count(g.term) },
   { title: "Commit index", number: true, cell: (g) => count(g.commit) },
@@ -57,7 +81,7 @@ export function watchCluster() {
   function show(report) {
     const [tone, title] = states[report.state];
     lastUpdate = `Last updated at ${new Date().toLocaleTimeString()}.`;
-    showBanner(tone, title, summary(report), report.problems);
+    showBanner(tone, title, summary(report) + placement(report), report.problems);
     update(byId("nodes"), table(nodeColumns(report), report.nodes));
     update(byId("groups"), table(groupColumns(report), report.groups));
     update(byId("ring"), slotRing(report.groups));
