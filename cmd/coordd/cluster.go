@@ -75,6 +75,14 @@ func (a nodeAction) run(cmd *cobra.Command, opts *remote.Options, node string) e
 	progress := remote.NewProgress(cmd.ErrOrStderr())
 	progress.Update("%s %s", a.doing, node)
 	id, err := conn.Call("CLUSTER", a.name, node)
+	for err != nil {
+		leaving := handingOver(conn, err)
+		if leaving == "" {
+			break
+		}
+		progress.Update("moving the replicas of %s", node)
+		id, err = conn.Call("CLUSTER", a.name, leaving)
+	}
 	progress.Clear()
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", a.doing, remote.Printable(node), err)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -98,4 +100,20 @@ func replicasText(r health.Report) string {
 		text += " (groups: " + health.FormatIDs(moving) + ")"
 	}
 	return text
+}
+
+var stillLeaving = regexp.MustCompile(`node (\w+) has not left`)
+
+// handingOver returns the ID of a node whose removal timed out with err while its replicas
+// are being copied, or "".
+func handingOver(conn *remote.Conn, err error) string {
+	match := stillLeaving.FindStringSubmatch(err.Error())
+	if match == nil {
+		return ""
+	}
+	report, err := fetchStatus(conn)
+	if err != nil || report.Replicas == 0 || slices.ContainsFunc(report.Groups, func(g health.Group) bool { return g.HealthyVoters < g.Quorum }) {
+		return ""
+	}
+	return match[1]
 }
