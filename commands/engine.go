@@ -50,6 +50,7 @@ type Engine struct {
 func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnReturn(queue.OnExpiry)
 	s.OnLoss(queue.ClearTries)
+	queue.MoveWithLists(s)
 	e := &Engine{table: t, store: s, journal: rollback.New(s)}
 	e.storeChanged()
 	return e
@@ -136,7 +137,7 @@ func (e *Engine) View(now int64, seed uint64, db int, spec *Spec, args []string)
 	defer e.mu.RUnlock()
 	tx := e.store.View(now).On(db)
 	tx.Seed(seed)
-	reply := spec.Run(tx, args)
+	reply := viewIfServed(tx, spec, args)
 	tx.Release()
 	return reply
 }
@@ -202,14 +203,14 @@ func (e *Engine) LogTime() int64 {
 	return e.store.Time()
 }
 
-// Versions are the versions of keys (store.Tx.Version), for WATCH.
+// Versions are the versions of keys (store.Tx.WatchVersion), for WATCH.
 func (e *Engine) Versions(db int, keys []string) []uint64 {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	tx := e.store.View(0).On(db)
 	versions := make([]uint64, len(keys))
 	for i, key := range keys {
-		versions[i] = tx.Version(key)
+		versions[i] = tx.WatchVersion(key)
 	}
 	return versions
 }

@@ -34,6 +34,6 @@ func TransactionCalls(args []string) []Call {
 func WithoutTouch(spec *Spec) *Spec {
 	return &Spec{Name: spec.Name, Flags: spec.Flags | Internal, Data: func(tx *store.Tx, args []string) resp.Reply {
 		tx.SetNoTouch(true)
-		return spec.Run(tx, args)
+		return viewIfServed(tx, spec, args)
 	}}
 }

@@ -15,7 +15,7 @@ func (e *Engine) viewWithMisses(wanted EventClass, now int64, seed uint64, db in
 		tx := e.store.View(now).On(db)
 		tx.Seed(seed)
 		tx.Want(uint32(wanted))
-		reply := spec.Run(tx, args)
+		reply := viewIfServed(tx, spec, args)
 		return reply, tx.Emitted()
 	}()
 	if len(missed) > 0 && e.missed != nil {

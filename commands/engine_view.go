@@ -16,7 +16,7 @@ const NoTouchViewName = "coordd.notouch-view"
 // KeyVersion reads the version of a key for WATCH. It runs only in views, and is in no table.
 var KeyVersion = &Spec{
 	Name: "coordd.version", Arity: 2, Flags: Read | Internal, Keys: core.OneKey,
-	Data: func(tx *store.Tx, args []string) resp.Reply { return resp.Int(int64(tx.Version(args[1]))) },
+	Data: func(tx *store.Tx, args []string) resp.Reply { return resp.Int(int64(tx.WatchVersion(args[1]))) },
 }
 
 // ViewEncoded is View for commands from another node (EncodeCommand), internal ones

@@ -28,6 +28,8 @@ type Table struct {
 	reads   map[*Spec]*Spec    // of a row that may read: the same as a Read
 	v1      map[*Spec]*Spec    // replacements at feature version 1; see addV1
 	refused map[string]Refusal // what Refusals say, by name
+
+	slotStates []SlotState
 }
 
 // NewTable builds the table. A duplicate or incomplete row is a fault of the
@@ -40,8 +42,10 @@ func NewTable(groups ...Group) *Table {
 		reads:   make(map[*Spec]*Spec),
 		v1:      make(map[*Spec]*Spec),
 		refused: make(map[string]Refusal),
+
+		slotStates: slotStatesOf(groups),
 	}
-	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences()) {
+	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup()) {
 		for i := range g.Specs {
 			t.add(&g.Specs[i], g.Name)
 		}
@@ -198,6 +202,8 @@ func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	case spec.Data == nil: // never proposed by a session
 		return errUnknownCommand(args)
+	case !Serves(tx, spec, args):
+		return runServedPart(tx, spec, args)
 	case t.Overgrown(tx, spec, args):
 		return ErrOOM
 	}

@@ -30,7 +30,7 @@ type Transaction struct {
 type Watched struct {
 	DB      int
 	Key     string
-	Version uint64 // store.Tx.Version
+	Version uint64 // store.Tx.WatchVersion
 }
 
 // Call is a queued command.
@@ -124,8 +124,11 @@ func (t *Table) transact(tx *store.Tx, args []string) resp.Reply {
 	if !ok {
 		return resp.Error("ERR a transaction of the log does not decode")
 	}
+	if !t.servesTransaction(tx, &work) {
+		return WrongGroup()
+	}
 	for _, w := range work.Watched {
-		if tx.On(w.DB).Version(w.Key) != w.Version {
+		if !tx.On(w.DB).Unchanged(w.Key, w.Version) {
 			return resp.NullArray
 		}
 	}

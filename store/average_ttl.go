@@ -11,10 +11,11 @@ func (s *Store) TotalTTL(db int, now int64) (total float64) {
 		if index.n == 0 {
 			continue
 		}
-		size := index.tree.Len()
+		tree := index.sampled()
+		size := tree.Len()
 		samples, sum := min(size, ttlSamples), 0.0
 		for i := range samples {
-			d, _ := index.tree.GetAt((2*i + 1) * size / (2 * samples))
+			d, _ := tree.GetAt((2*i + 1) * size / (2 * samples))
 			sum += float64(max(s.head.convert(Expiry{c, d.ms}, LogClock)-now, 0))
 		}
 		total += sum * float64(index.n) / float64(samples)

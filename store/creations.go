@@ -34,32 +34,41 @@ func (c *creations) at(place uint64) uint64 {
 // remade notes that a key was made, by a change of the given number.
 func (s *Store) remade(db *database, pos, change uint64) {
 	if db.number < Databases {
-		place := bucket(db.number, pos)
-		s.creationPage(place / creationPage)[place%creationPage] = change
+		s.made.set(&s.mine, bucket(db.number, pos), change)
+		if s.slots.served != nil {
+			s.slots.created.set(&s.mineBySlot, uint64(slotAt(pos)), change)
+		}
 	}
 }
 
 // remadeAll notes that any key may have been made.
 func (s *Store) remadeAll(change uint64) {
+	if s.slots.served != nil {
+		s.createdIn(s.slots.served, change)
+	}
 	for i := range uint64(creationPages) {
-		page := s.creationPage(i)
+		page := s.made.page(&s.mine, i)
 		for j := range page {
 			page[j] = change
 		}
 	}
 }
 
-// creationPage is a page that no Frozen sees.
-func (s *Store) creationPage(i uint64) *[creationPage]uint64 {
-	if bit := uint64(1) << i; s.mine&bit == 0 {
+func (c *creations) set(mine *uint64, place, change uint64) {
+	c.page(mine, place/creationPage)[place%creationPage] = change
+}
+
+// page returns a page that no Frozen sees; mine has a bit for each such page.
+func (c *creations) page(mine *uint64, i uint64) *[creationPage]uint64 {
+	if bit := uint64(1) << i; *mine&bit == 0 {
 		page := [creationPage]uint64{}
-		if s.made[i] != nil {
-			page = *s.made[i]
+		if c[i] != nil {
+			page = *c[i]
 		}
-		s.made[i] = &page
-		s.mine |= bit
+		c[i] = &page
+		*mine |= bit
 	}
-	return s.made[i]
+	return c[i]
 }
 
 // versionAbsent is the version of a key that is not there: 0 if none of its
@@ -102,17 +111,17 @@ func (c *creations) each(f func(place, change uint64)) {
 	}
 }
 
-// decodeCreations reads what encode wrote.
-func (s *Store) decodeCreations(d *decoder) {
+// decode reads what encode wrote.
+func (c *creations) decode(d *decoder, mine *uint64, changes uint64) {
 	n, next := d.uint(), uint64(0)
 	d.demand(n <= creationBuckets, "too many creations")
 	for ; n > 0 && d.err == nil; n-- {
 		gap, change := d.uint(), d.uint()
 		d.demand(gap < creationBuckets-next, "creations out of order")
-		d.demand(change != 0 && change <= s.head.changes, "creation out of range")
+		d.demand(change != 0 && change <= changes, "creation out of range")
 		if d.err == nil {
 			place := next + gap
-			s.creationPage(place / creationPage)[place%creationPage] = change
+			c.set(mine, place, change)
 			next = place + 1
 		}
 	}

@@ -9,6 +9,10 @@ type database struct {
 	keys   trie[entry, *entry]
 	due    [numClocks]deadlines // of keys
 	lapses [numClocks]deadlines // of what is in collections: the earliest of each
+
+	// stale is 1<<n if the indexes may still have deadlines of the keys that were released from
+	// database n. It is node-local.
+	stale uint16
 }
 
 func newDatabase(number int) database {
@@ -119,6 +123,7 @@ func (d *database) at(pos uint64, is func(*entry) bool) (found *entry) {
 // swap exchanges what two databases hold, in O(1); each keeps its number.
 func (d *database) swap(other *database) {
 	d.keys, other.keys = other.keys, d.keys
+	d.stale, other.stale = other.stale, d.stale
 	d.due, other.due = other.due, d.due
 	d.lapses, other.lapses = other.lapses, d.lapses
 }

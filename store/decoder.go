@@ -29,6 +29,7 @@ type decoder struct {
 	n       int64
 	err     error
 	version uint64   // of the snapshot's form
+	staged  bool     // values may be half edited; see Mover.Load
 	copy    *encoder // if set, receives what is hashed
 }
 

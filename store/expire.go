@@ -10,6 +10,10 @@ func (s *Store) expire() {
 		}
 		first, _ := s.earliest()
 		db := first.db
+		if db == nil || first.ms > s.head.now || s.dropStale(first) { // next was a released key's
+			s.deadlinesChanged()
+			continue
+		}
 		if first.inside {
 			pos, e := db.firstLapse(first.clock)
 			e = s.txs[db.number].expand(pos, e)
@@ -64,5 +68,5 @@ func (s *Store) earliest() (first firstDeadline, leased bool) {
 func (s *Store) deadlinesChanged() {
 	first, leased := s.earliest()
 	s.next.Store(first.ms)
-	s.leased.Store(leased)
+	s.leased.Store(leased || s.slots.staged != nil) // staged leases run on this clock too
 }

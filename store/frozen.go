@@ -8,13 +8,16 @@ type Frozen struct {
 	head head
 	made creations
 	keys [allDatabases]trie[entry, *entry]
+
+	slots      slotState
+	reservedIn reservedFilter
 }
 
 // Freeze takes a view of the whole state in O(1). The view may be read beside
 // everything that happens to the store later. Writer only, between commands.
 func (s *Store) Freeze() *Frozen {
-	f := &Frozen{head: s.head, made: s.made}
-	s.mine = 0
+	f := &Frozen{head: s.head, made: s.made, slots: s.slots.clone(), reservedIn: s.reservedIn}
+	s.mine, s.mineBySlot = 0, 0
 	for i := range s.dbs {
 		f.keys[i] = s.dbs[i].keys.clone()
 	}
@@ -43,7 +46,7 @@ func (f *Frozen) Release() { *f = Frozen{} }
 // Hash is a hash of the whole logical state: equal on all nodes that ran the
 // same entries, also after a restore. O(size of the data). It may run beside views.
 func (s *Store) Hash() uint64 {
-	f := Frozen{head: s.head, made: s.made}
+	f := Frozen{head: s.head, made: s.made, slots: s.slots}
 	for i := range s.dbs {
 		f.keys[i] = s.dbs[i].keys
 	}

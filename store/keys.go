@@ -213,11 +213,15 @@ func (tx *Tx) replace(key string, e entry) {
 }
 
 // Len counts the keys of the database. Those that are due but not deleted yet are counted.
-func (tx *Tx) Len() int { return tx.db.keys.len() }
+func (tx *Tx) Len() int { return tx.keysInScope().len() }
 
 // Flush empties the database, in O(1).
 func (tx *Tx) Flush() {
 	tx.mustWrite()
+	if tx.partial() {
+		tx.takeScope()
+		return
+	}
 	for i := range tx.turn.opened {
 		if o := &tx.turn.opened[i]; o.db == tx.db {
 			o.obj.gone = true
@@ -236,6 +240,13 @@ func (tx *Tx) Flush() {
 func (tx *Tx) Swap(other *Tx) {
 	tx.mustWrite()
 	if tx.db == other.db {
+		return
+	}
+	if tx.partial() {
+		ours, theirs := tx.takeScope(), other.takeScope()
+		tx.putScope(&theirs)
+		other.putScope(&ours)
+		tx.s.remadeAll(tx.nextVersion())
 		return
 	}
 	for i := range tx.turn.opened {

@@ -46,6 +46,9 @@ func (n *notes) encode(w *encoder) {
 // decodeNotes reads the notes of a collection of a type.
 func decodeNotes(d *decoder, kind Type, isMember func(string) bool) *notes {
 	n := &notes{}
+	if d.staged {
+		isMember = func(string) bool { return true }
+	}
 	if d.version == 1 {
 		if kind != HashType {
 			n.decodeCredits(d, isMember)

@@ -21,6 +21,7 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 		return d.n, d.err
 	}
 	s.head, s.made, s.mine = loaded.head, loaded.made, loaded.mine
+	s.slots, s.mineBySlot = loaded.slots, loaded.mineBySlot
 	s.nextOffsets = s.head.offsets
 	s.access.loaded = s.head
 	for i := range s.dbs {
@@ -36,7 +37,7 @@ func (s *Store) decodeHead(d *decoder) {
 	d.demand(1 <= d.version && d.version <= snapshotVersion, "unknown version")
 	s.head = head{index: d.uint(), now: d.int(), changes: d.uint(), tokens: d.uint(), feature: FeatureV1}
 	if d.version > 2 {
-		s.decodeCreations(d)
+		s.made.decode(d, &s.mine, s.head.changes)
 	}
 	if d.version > featureV1Snapshot {
 		feature := d.uint()
@@ -48,18 +49,23 @@ func (s *Store) decodeHead(d *decoder) {
 
 // decodeDatabases verifies all databases and loads those that keep selects.
 func (s *Store) decodeDatabases(d *decoder, keep func(db int) bool) {
-	least := uint64(1)
-	for d.err == nil {
+	next := s.decodeInto(&s.dbs, d, keep)
+	if next == slotSection && d.version > featureV1Snapshot {
+		s.decodeSlots(d, keep)
+		next = d.uint()
+	}
+	d.demand(next == noMore, "databases out of order")
+}
+
+// decodeInto reads databases while their numbers rise, and returns the number that follows.
+func (s *Store) decodeInto(dbs *[allDatabases]database, d *decoder, keep func(db int) bool) uint64 {
+	for least := uint64(1); ; {
 		n := d.uint()
-		if n == noMore {
-			break
-		}
 		if n < least || n > allDatabases {
-			d.demand(false, "databases out of order")
-			return
+			return n
 		}
 		least = n + 1
-		s.dbs[n-1].decode(d, s, keep(int(n-1)))
+		dbs[n-1].decode(d, s, keep(int(n-1)))
 	}
 }
 
@@ -129,7 +135,7 @@ func decodeEntry(d *decoder, kind Type) entry {
 
 // times runs f n times, but no more after an error. A collection is never empty.
 func (d *decoder) times(n uint64, f func()) {
-	d.demand(n > 0, "empty collection")
+	d.demand(n > 0 || d.staged, "empty collection")
 	for ; n > 0 && d.err == nil; n-- {
 		f()
 	}

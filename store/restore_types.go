@@ -92,10 +92,10 @@ func decodeLock(d *decoder, e *entry) *object {
 	l.mode = LockMode(d.byte())
 	d.demand(l.mode <= Permits, "unknown mode of a lock")
 	n := d.uint()
-	d.demand(l.mode != Exclusive || n == 1, "exclusive lock of several")
+	d.demand(l.mode != Exclusive || n == 1 || d.staged, "exclusive lock of several")
 	d.times(n, func() {
 		owner, g := d.string(), grant{d.uint(), d.uint()}
-		d.demand(owner != "" && (l.mode == Permits) == (g.permits > 0), "holder without a name, or in another mode")
+		d.demand(d.staged || owner != "" && (l.mode == Permits) == (g.permits > 0), "holder without a name, or in another mode")
 		d.demand(l.holders.setKept(owner, g), "holder twice")
 	})
 	l.notes = decodeNotes(d, LockType, func(owner string) bool {

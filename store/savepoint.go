@@ -8,6 +8,8 @@ type Savepoint struct {
 	head        head
 	nextOffsets [numClocks]int64
 	made        creations
+	slots       slotState
+	adopting    bool
 	dbs         [allDatabases]database
 	turn        turn // without its slices
 
@@ -19,13 +21,14 @@ type Savepoint struct {
 func (s *Store) Savepoint() *Savepoint {
 	p := &Savepoint{
 		head: s.head, nextOffsets: s.nextOffsets, made: s.made, turn: s.turn,
+		slots: s.slots.clone(), adopting: s.adopting,
 		touched: len(s.turn.touched), emitted: len(s.turn.emitted),
 	}
 	p.turn.opened, p.turn.touched, p.turn.emitted = nil, nil, nil
 	for i := range s.dbs {
 		p.dbs[i] = s.dbs[i].clone()
 	}
-	s.mine = 0
+	s.mine, s.mineBySlot = 0, 0
 	s.epoch++
 	return p
 }
@@ -34,7 +37,8 @@ func (s *Store) Savepoint() *Savepoint {
 // current entry, the next call must be Begin. Writer only, between commands.
 func (s *Store) Rollback(p *Savepoint) {
 	s.head, s.nextOffsets, s.made, s.dbs = p.head, p.nextOffsets, p.made, p.dbs
-	s.mine = 0
+	s.slots, s.adopting = p.slots, p.adopting
+	s.mine, s.mineBySlot = 0, 0
 	touched, emitted := s.turn.touched, s.turn.emitted
 	s.turn = p.turn
 	s.turn.touched = slices.Delete(touched, min(p.touched, len(touched)), len(touched))
@@ -66,6 +70,10 @@ func (d *deadlines) clone() deadlines {
 	c := *d
 	if d.tree != nil {
 		c.tree = d.tree.Copy()
+	}
+	c.adopted = nil
+	for _, tree := range d.adopted {
+		c.adopted = append(c.adopted, tree.Copy())
 	}
 	return c
 }

@@ -15,8 +15,9 @@ func (tx *Tx) Scan(cursor uint64, count int, f func(key string, t Type)) (next u
 func (tx *Tx) ScanSlots(from, to uint16, cursor uint64, count int, f func(key string, t Type)) (next uint64) {
 	cursor = max(cursor, uint64(from)<<slotShift)
 	end := (uint64(to) + 1) << slotShift
+	partial := tx.partial()
 	return scan(&tx.db.keys, cursor, end, count, func(e *entry) {
-		if !tx.due(e) {
+		if !tx.due(e) && (!partial || tx.Serves(e.name())) {
 			f(e.ownName(), e.kind())
 		}
 	})
@@ -49,7 +50,7 @@ func scan[V any, P named[V]](t *trie[V, P], cursor, end uint64, count int, f fun
 // Each visits all keys in the order of Scan until f returns false. f must not
 // change the store.
 func (tx *Tx) Each(f func(key string, t Type) bool) {
-	tx.db.keys.ascend(0, func(_ uint64, e *entry) bool {
+	tx.keysInScope().ascend(0, func(_ uint64, e *entry) bool {
 		return tx.due(e) || f(e.ownName(), e.kind())
 	})
 }
@@ -59,7 +60,7 @@ func (tx *Tx) RandomKey() (key string, ok bool) {
 	const tries = 100 // enough unless nearly all keys are due
 	n := tx.Len()
 	for i := 0; i < tries && n > 0; i++ {
-		if e := tx.db.keys.at(tx.Intn(n)); !tx.due(e) {
+		if e := tx.keysInScope().at(tx.Intn(n)); !tx.due(e) {
 			return e.ownName(), true
 		}
 	}

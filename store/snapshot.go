@@ -7,6 +7,7 @@ package store
 //	index, log time, changes, tokens, creations
 //	since version 5: feature version, offsets of the lease and wall clocks
 //	per database that has keys: number + 1, entries, 0
+//	if the store is restricted to some slots: see slotSection
 //	0
 //	xxhash64 of all before, little endian
 //
@@ -29,17 +30,24 @@ func (f *Frozen) encode(w *encoder) {
 	}
 	f.encodeHead(w)
 	for i := range f.keys {
-		if f.keys[i].len() == 0 {
-			continue
-		}
-		w.uint(uint64(i) + 1)
-		f.keys[i].ascend(0, func(_ uint64, e *entry) bool {
-			e.encode(w)
-			return w.err == nil
-		})
-		w.byte(noMore)
+		encodeDatabase(w, i, &f.keys[i])
+	}
+	if f.slots.served != nil {
+		f.slots.encode(w)
 	}
 	w.uint(noMore)
+}
+
+func encodeDatabase(w *encoder, number int, keys *keyTrie) {
+	if keys.len() == 0 {
+		return
+	}
+	w.uint(uint64(number) + 1)
+	keys.ascend(0, func(_ uint64, e *entry) bool {
+		e.encode(w)
+		return w.err == nil
+	})
+	w.byte(noMore)
 }
 
 func (f *Frozen) encodeHead(w *encoder) {

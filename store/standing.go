@@ -65,12 +65,14 @@ func (n *notes) setMark(m string, mark int64) {
 }
 
 // give hands a ticket out; its ID is larger than any before.
-func (n *notes) give(t Ticket) {
+func (n *notes) give(t Ticket) { n.giveAt(n.tickets.end(), t) }
+
+func (n *notes) giveAt(at place, t Ticket) {
 	s, _ := n.standings.value(t.Member)
 	s.Out++
 	t.Member = strings.Clone(t.Member)
 	n.keep(t.Member, s)
-	n.tickets.insert(n.tickets.end(), t)
+	n.tickets.insert(at, t)
 	h := holder{t.Member, t.ID}
 	n.holders.insert(n.holders.search(func(at holder) bool { return at.before(h) }), h)
 	n.schedule(lapse{ms: t.Deadline, what: ticketLapses, id: t.ID})

@@ -44,6 +44,13 @@ type Store struct {
 	made creations
 	mine uint64 // a bit for each page of made that no Frozen sees
 
+	slots      slotState
+	mineBySlot uint64 // mine for slots.created
+	adopting   bool   // some index may have adopted trees
+
+	reservedIn    reservedFilter // see OnReservedKey
+	reservedIndex string
+
 	compactor compactor
 
 	onReturn func(tx *Tx, key, field, value string)
@@ -96,6 +103,7 @@ func (s *Store) Begin(index uint64, now int64) *Tx {
 	}
 	s.turn.now = s.head.now
 	s.turn.forgetEffects()
+	s.absorbDeadlines(absorbPerEntry)
 	s.expire()
 	return &s.txs[0]
 }
@@ -134,7 +142,8 @@ func (s *Store) Time() int64 { return s.head.now }
 // Keys counts the keys of a database, and those of them that have a deadline.
 // Keys that are due but not deleted yet are counted.
 func (s *Store) Keys(db int) (keys, expires int) {
-	return s.dbs[db].keys.len(), s.dbs[db].due[LogClock].n + s.dbs[db].due[WallClock].n
+	d := &s.dbs[db]
+	return d.keys.len(), min(d.keys.len(), d.due[LogClock].n+d.due[WallClock].n) // some may be stale
 }
 
 // position is where a key stands in its database: by slot, then by hash.

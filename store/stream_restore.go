@@ -8,11 +8,11 @@ func decodeStream(d *decoder) *object {
 	for n := d.uint(); n > 0 && d.err == nil; n-- {
 		node := decodeNode(d)
 		if last := len(s.nodes) - 1; last >= 0 {
-			d.demand(s.nodes[last].last.Before(node.first), "nodes out of order")
+			d.demand(d.staged || s.nodes[last].last.Before(node.first), "nodes out of order")
 		}
 		s.nodes = append(s.nodes, node)
 		s.n += len(node.entries)
-		d.demand(!s.last.Before(node.last), "entries behind the last id")
+		d.demand(d.staged || !s.last.Before(node.last), "entries behind the last id")
 	}
 	for n := d.uint(); n > 0 && d.err == nil; n-- {
 		g := decodeGroup(d)

@@ -2,6 +2,8 @@ package store
 
 import (
 	"math/bits"
+
+	"coordd/internal/slots"
 )
 
 // Tx is access to one database, in an entry of the log or in a view. Strings
@@ -34,6 +36,9 @@ type turn struct {
 	grown   int                      // see Grown
 	toil    Toil
 	access  commandAccess
+
+	scope   *slots.Set // see Within
+	partial bool       // scope leaves out served slots
 
 	view *view // that it is of, nil for a writer's
 }

@@ -197,19 +197,19 @@ func isArity(refusal resp.Reply) bool {
 // foreign says why a command is not for this group, or "". Where there is one
 // group it never is.
 func (r *run) foreign(spec *commands.Spec, args []string) string {
-	if r.group == 0 && r.Groups() == 1 {
+	if r.group == 0 && r.servesAll(r.tx) {
 		return ""
 	}
 	if spec.Flags&commands.AllShards != 0 || spec.Name == "scan" {
 		return textAllGroups
 	}
 	for i := range spec.Keys.In(args) {
-		if r.Owner(ring.SlotOf(args[i])) != r.group {
+		if !r.owns(ring.SlotOf(args[i])) {
 			return textForeignKey
 		}
 	}
 	for _, p := range commands.SortPatterns(spec, args) {
-		if slot, one := ring.SlotOfPattern(p); !one || r.Owner(slot) != r.group {
+		if slot, one := ring.SlotOfPattern(p); !one || !r.owns(slot) {
 			return textForeignKey
 		}
 	}

@@ -66,10 +66,10 @@ func (h *host) evalKnown(tx *store.Tx, args []string, readOnly bool) resp.Reply 
 }
 
 func (h *host) runScript(tx *store.Tx, s *script, sha string, keys, rest []string, readOnly bool) resp.Reply {
-	if refusal := h.permit(s.flags, readOnly, tx.Full()); refusal.IsError() {
+	if refusal := h.permit(tx, s.flags, readOnly); refusal.IsError() {
 		return refusal
 	}
-	r := run{host: h, tx: tx, limits: limitsAt(tx), name: sha, readOnly: readOnly || s.flags.noWrites, full: tx.Full() && !s.flags.allowOOM, group: h.groupOf(keys)}
+	r := run{host: h, tx: tx, limits: limitsAt(tx), name: sha, readOnly: readOnly || s.flags.noWrites, full: tx.Full() && !s.flags.allowOOM, group: h.groupOf(tx, keys)}
 	return r.script(s, keys, rest)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // flags are what a script or a function says of itself.
@@ -43,16 +44,16 @@ func (f *flags) add(name string) (ok bool) {
 	return true
 }
 
-// permit judges flags before a run; full says that memory is short. A script
-// that says nothing of itself may run then, up to what would make memory grow.
-func (h *host) permit(f flags, readOnly, full bool) resp.Reply {
+// permit judges flags before a run. When memory is short, a script
+// that says nothing of itself may run, up to what would make memory grow.
+func (h *host) permit(tx *store.Tx, f flags, readOnly bool) resp.Reply {
 	switch {
 	case !f.declared:
-	case f.noCluster && h.Groups() > 1:
+	case f.noCluster && !h.servesAll(tx):
 		return errNoCluster
 	case readOnly && !f.noWrites:
 		return errWriteFlag
-	case full && !f.allowOOM:
+	case tx.Full() && !f.allowOOM:
 		return commands.ErrOOM
 	}
 	return resp.Reply{}

@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script/lua"
+	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -36,14 +37,30 @@ const noGroup = -1
 
 // groupOf is the group of the keys that a script declares. They are of one
 // group: the session has seen to that.
-func (h *host) groupOf(keys []string) int {
+func (h *host) groupOf(tx *store.Tx, keys []string) int {
 	switch {
-	case h.Groups() == 1:
+	case h.servesAll(tx):
 		return 0
 	case len(keys) == 0:
 		return noGroup
 	}
 	return h.Owner(ring.SlotOf(keys[0]))
+}
+
+// servesAll reports whether every key belongs to the group of tx.
+func (h *host) servesAll(tx *store.Tx) bool {
+	if served, restricted := tx.Slots(); restricted {
+		return *served == slots.All()
+	}
+	return h.Groups() == 1
+}
+
+// owns reports whether the script may use the keys of a slot.
+func (r *run) owns(slot uint16) bool {
+	if served, restricted := r.tx.Slots(); restricted {
+		return r.group != noGroup && served.Has(slot)
+	}
+	return r.Owner(slot) == r.group
 }
 
 // script runs a script with its globals KEYS and ARGV.
@@ -64,6 +81,9 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo bool) {
 	err := r.on(func(m *lua.Machine) { reply = r.toReply(m, f(m), 0) })
 	if err == nil {
+		if commands.IsWrongGroup(reply) && isV2(r.tx) { // it would be run again
+			reply.Str += " (from a script)"
+		}
 		return reply, false
 	}
 	err.Limit = err.Limit || r.refusal != nil && err.Value == r.refusal

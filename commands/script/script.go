@@ -17,7 +17,8 @@ type Config struct {
 	// commands through it. It is asked when commands run.
 	Table func() *commands.Table
 	// Owner is the group that owns a slot, and Groups is how many there are.
-	// They must be the same on all nodes. Both are asked when commands run.
+	// They must be the same on all nodes and never change. Both are asked when
+	// commands run, unless the group records its own slots.
 	Owner  func(slot uint16) int
 	Groups func() int
 	// Log takes what redis.log() says, on every node that runs the program. level
@@ -43,7 +44,8 @@ func Groups(cfg Config) ([]commands.Group, error) {
 	}
 	h := &host{Config: cfg, views: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
 	h.machines.New = func() any { return newMachine() }
-	return []commands.Group{{Name: "scripting", Specs: slices.Concat(h.specs(), h.functionSpecs(), h.internalSpecs())}}, nil
+	specs := slices.Concat(h.specs(), h.functionSpecs(), h.internalSpecs())
+	return []commands.Group{{Name: "scripting", Specs: specs, SlotStates: []commands.SlotState{slotState}}}, nil
 }
 
 // newMachine makes a machine that no program can tell from one that was used.

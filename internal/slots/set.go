@@ -16,7 +16,12 @@ const Count = 16384
 type Set [Count / 64]uint64
 
 // All returns the set of every slot.
-func All() Set { return Range(0, Count-1) }
+func All() (s Set) {
+	for i := range s {
+		s[i] = ^uint64(0)
+	}
+	return s
+}
 
 // Range returns the slots from first to last, inclusive.
 func Range(first, last uint16) (s Set) {

@@ -78,6 +78,9 @@ var (
 type Group struct {
 	Name  string // "string", "bitmap", "hash", "list", "set", "sorted-set", "geo", "hyperloglog", "stream", "generic", "connection", "server", "coordination"
 	Specs []Spec
+
+	// SlotStates move the hidden state of these commands when slots change groups.
+	SlotStates []SlotState
 }
 
 // Shown returns the flags that clients see. Publishing goes through the log like a

@@ -100,11 +100,12 @@ func (r fenceRecords) lru() *store.ZSet { return mustFence(r.tx.ZSet(fenceLRUKey
 // excess is the number of released records beyond the limit.
 func (r fenceRecords) excess() int { return max(0, r.lru().Len()-fenceLimit(r.tx)) }
 
-// locked reports whether the record's lock is held.
+// locked reports whether the record's lock is held. One in a released slot counts as held, so
+// that its record is kept for the destination.
 func (r fenceRecords) locked(key string) bool {
 	db, name, _ := strings.Cut(key, ":")
 	held, _ := r.tx.On(mustFence(strconv.Atoi(db))).Lock(name) // a key of another type is no lock
-	return held.Len() > 0
+	return held.Len() > 0 || !r.tx.Serves(name)
 }
 
 func fenceString(tx *store.Tx, key string) (text string, ok bool) {

@@ -14,7 +14,11 @@ var queueScan = listing.Keys{Command: "queuescan", Names: registeredQueues, Desc
 
 func registeredQueues(tx *store.Tx, o handler.ScanOptions, visit func(string)) uint64 {
 	names, _ := tx.Reserved().Hash(registryKey)
-	return handler.ScanPage(tx, o, names.Scan, func(name, _ string) { visit(name) })
+	return handler.ScanPage(tx, o, names.Scan, func(name, _ string) {
+		if tx.Serves(name) {
+			visit(name)
+		}
+	})
 }
 
 func describeQueue(tx *store.Tx, list string) []resp.Reply {

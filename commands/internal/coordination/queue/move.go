@@ -1,0 +1,67 @@
+package queue
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"coordd/commands/internal/core"
+	"coordd/internal/slots"
+	"coordd/store"
+)
+
+// MoveWithLists makes reservations and delivery counts move with the slot of their list.
+func MoveWithLists(s *store.Store) {
+	s.OnReservedKey(func(key string) (string, bool) {
+		if list, ok := strings.CutPrefix(key, itemsPrefix); ok {
+			return list, true
+		}
+		return strings.CutPrefix(key, triesPrefix)
+	}, registryKey)
+}
+
+// SlotState moves the entries of the queue registry.
+var SlotState = core.SlotState{Name: "queues", Release: releaseNames, Export: exportNames, Import: importNames, Purge: purgeNames}
+
+// releasedKey in store.System lists the database and name of each queue in released slots.
+const releasedKey = "released queues"
+
+func releaseNames(tx *store.Tx, set *slots.Set) {
+	released, _ := tx.On(store.System).MakeList(releasedKey)
+	for db := range store.Databases {
+		var moving []string
+		names, _ := tx.On(db).Reserved().MakeHash(registryKey)
+		names.Each(func(list, _ string) bool {
+			if set.Has(tx.SlotOf(list)) {
+				moving = append(moving, list)
+			}
+			return true
+		})
+		for _, list := range moving {
+			names.Remove(list)
+			released.PushBack(strconv.Itoa(db))
+			released.PushBack(list)
+		}
+	}
+}
+
+func exportNames(view *store.Tx, _ *slots.Set) (data []string) {
+	released, _ := view.On(store.System).List(releasedKey)
+	released.Range(0, released.Len(), func(v string) bool {
+		data = append(data, v)
+		return true
+	})
+	return data
+}
+
+func importNames(tx *store.Tx, _ *slots.Set, data []string) {
+	for pair := range slices.Chunk(data, 2) {
+		db, _ := strconv.Atoi(pair[0])
+		register(tx.On(db), pair[1])
+	}
+}
+
+func purgeNames(tx *store.Tx, _ *slots.Set, _ uint64) uint64 {
+	tx.On(store.System).Delete(releasedKey)
+	return 0
+}

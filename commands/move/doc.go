@@ -1,0 +1,13 @@
+// Package move moves hash slots from one group to another while both serve clients.
+//
+//	destination  begin     stages the slots, under a new attempt that fences all earlier ones
+//	source       begin     records the attempt
+//	destination  load...   a frozen view of the source, then the changes since the last view
+//	source       release   stops serving the slots; the move can no longer be aborted
+//	destination  load...   the last changes, the counters and the features' hidden state
+//	destination  activate  serves the slots
+//	source       purge...  deletes its copy
+//
+// Each step is a logged command that does no harm when it is repeated or late. The driver
+// keeps no state that matters, so any node with a replica of the source can take over.
+package move

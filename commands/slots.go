@@ -1,0 +1,147 @@
+package commands
+
+import (
+	"slices"
+	"strings"
+
+	"coordd/commands/internal/coordination/fence"
+	"coordd/commands/internal/coordination/queue"
+	"coordd/commands/internal/core"
+	"coordd/internal/slots"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// SlotState moves a feature's hidden state along with slots; see Group.SlotStates.
+type SlotState = core.SlotState
+
+// SlotStates returns the hooks of fences and queues, then those of the table's groups. The
+// caller must not change the slice.
+func (t *Table) SlotStates() []SlotState { return t.slotStates }
+
+// SlotStates returns the hooks of the engine's table.
+func (e *Engine) SlotStates() []SlotState { return e.table.slotStates }
+
+func slotStatesOf(groups []Group) []SlotState {
+	all := []SlotState{fence.SlotState, queue.SlotState}
+	for _, g := range groups {
+		all = append(all, g.SlotStates...)
+	}
+	return all
+}
+
+// SlotsChanged is an effect: the source of a move has lost slots, or its destination has
+// gained them. It precedes the effects of the SlotState hooks.
+type SlotsChanged struct {
+	Lost, Gained slots.Set
+	From, To     int    // group indexes, from 0
+	Release      uint64 // index of the entry at which the source lost the slots
+}
+
+// The internal command "coordd.slots set command arg..." runs a keyspace-wide command on those
+// slots of the set that the group serves, if there are any. SlotsViewName is the read-only form.
+const (
+	SlotsName     = "coordd.slots"
+	SlotsViewName = "coordd.slots-view"
+)
+
+// InSlots wraps a command in SlotsName or SlotsViewName.
+func InSlots(set slots.Set, readOnly bool, args []string) []string {
+	name := SlotsName
+	if readOnly {
+		name = SlotsViewName
+	}
+	return append([]string{name, set.String()}, args...)
+}
+
+// Covered splits the reply to InSlots into the slots on which the command ran and its own
+// reply. A logged DEL, UNLINK, EXISTS or TOUCH replies alike if only some keys are served.
+func Covered(reply resp.Reply) (set slots.Set, inner resp.Reply, ok bool) {
+	if reply.Kind != resp.ArrayKind || len(reply.Elems) != 2 {
+		return set, reply, false
+	}
+	set, err := slots.Parse(reply.Elems[0].Str)
+	return set, reply.Elems[1], err == nil
+}
+
+func (t *Table) slotsGroup() Group {
+	return Group{Name: "slots", Specs: []Spec{
+		{Name: SlotsName, Arity: -3, Flags: Write | Internal | SinceV2, Since: "coordd", Data: t.inSlots, Summary: "Runs a command on some slots."},
+		{Name: SlotsViewName, Arity: -3, Flags: Read | Internal | SinceV2, Since: "coordd", Data: t.inSlots, Summary: "Runs a read on some slots."},
+	}}
+}
+
+func (t *Table) inSlots(tx *store.Tx, args []string) resp.Reply {
+	set, err := slots.Parse(args[1])
+	if err != nil {
+		return resp.Error("ERR " + err.Error())
+	}
+	reply := resp.Null
+	covered := tx.Within(set, func() { reply = t.Run(tx, args[2:]) })
+	return resp.Array(resp.Bulk(covered.String()), reply)
+}
+
+// Serves reports whether the group serves all slots that a command names. Outside InSlots, a
+// keyspace-wide command names every slot.
+func Serves(tx *store.Tx, spec *Spec, args []string) bool {
+	set, restricted := tx.Slots()
+	return !restricted || servesKeys(tx, spec, args) || *set == slots.All()
+}
+
+func servesKeys(tx *store.Tx, spec *Spec, args []string) bool {
+	for i := range spec.Keys.In(args) {
+		if !tx.Serves(args[i]) {
+			return false
+		}
+	}
+	switch spec.Name {
+	case "scan", "lockscan", "poolscan", "queuescan":
+		return tx.Scoped()
+	case "sort", "sort_ro", "fence":
+		return !slices.ContainsFunc(SortPatterns(spec, args), func(pattern string) bool {
+			prefix, _, _ := strings.Cut(pattern, "*")
+			_, tagged, _ := strings.Cut(prefix, "{")
+			return strings.IndexByte(tagged, '}') < 1 || !tx.Serves(prefix)
+		})
+	}
+	return spec.Flags&AllShards == 0 || tx.Scoped()
+}
+
+// runServedPart answers a command that Serves rejects. One that adds up a result per key runs
+// on the served keys, or else the next command of a pipeline could overtake it on those.
+func runServedPart(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+	if spec.Flags&(MultiShard|AggSum) != MultiShard|AggSum {
+		return WrongGroup()
+	}
+	keys := slices.DeleteFunc(slices.Clone(args[1:]), func(key string) bool { return !tx.Serves(key) })
+	if len(keys) == 0 {
+		return WrongGroup()
+	}
+	served, _ := tx.Slots()
+	return resp.Array(resp.Bulk(served.String()), core.RunLimited(spec, tx, append(args[:1:1], keys...)))
+}
+
+// viewIfServed runs a read, or refuses it.
+func viewIfServed(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+	if !Serves(tx, spec, args) {
+		return WrongGroup()
+	}
+	return spec.Run(tx, args)
+}
+
+// servesTransaction is Serves for everything that is watched or queued.
+func (t *Table) servesTransaction(tx *store.Tx, work *Transaction) bool {
+	if _, restricted := tx.Slots(); !restricted {
+		return true
+	}
+	for _, c := range work.Calls {
+		args := c.Args
+		if len(args) > AsHead && (args[0] == AsName || args[0] == AsViewName) {
+			args = args[AsHead:]
+		}
+		if spec, _ := t.resolve(args, tx.FeatureVersion()); spec != nil && !Serves(tx, spec, args) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(work.Watched, func(w Watched) bool { return !tx.Serves(w.Key) })
+}

@@ -1,0 +1,251 @@
+package store
+
+import (
+	"bytes"
+
+	"coordd/internal/slots"
+)
+
+// A chunk is a sequence of operations on staged data, with the primitives of a snapshot as
+// their arguments. Chunks are logged, so the numbers never change.
+const (
+	opEnd      = iota
+	opClocks   // log time, lease offset, wall offset, time since the release
+	opCounters // changes, tokens, log time, lease clock at the release, a creation per slot
+	opFlush    // database
+	opDelete   // database, key
+	opString   // key header, value
+	opOpen     // key header, type, whether it starts empty; what follows edits its value
+
+	opWrite        // offset, bytes
+	opForm         // form; drops the members, unless it is a list's or a lock's
+	opPut          // member, and what its type keeps with it
+	opRemove       // member
+	opInsert       // index, element
+	opCut          // index
+	opDeadline     // member, clock, time
+	opStanding     // member, credit, picks, pass, mark
+	opRotation     // clock, rotation
+	opTicket       // ID, member, deadline
+	opDropTicket   // ID
+	opStream       // last ID, highest deleted ID, entries added
+	opNode         // node
+	opDropNode     // first ID
+	opGroup        // group, last ID, entries read
+	opDropGroup    // group
+	opConsumer     // group, consumer, seen, active
+	opDropConsumer // group, consumer
+	opPending      // group, ID, consumer, time, deliveries, order, unowned
+	opDropPending  // group, ID
+)
+
+// A chunk ends after the operation that reaches one of these limits.
+const (
+	chunkOps   = 1024
+	chunkBytes = 256 << 10
+)
+
+// longString is the size above which a string travels in pages.
+const longString = 1 << 20
+
+// SlotExporter turns successive views of a store into chunks for Mover.Load.
+type SlotExporter struct {
+	slots slots.Set
+	sent  *[allDatabases]*keyNode // what the chunks so far add up to
+	keys  int64
+
+	w     *encoder
+	chunk bytes.Buffer
+	ops   int
+	send  func(chunk []byte) error
+
+	db   int
+	open *entry // whose value is being edited
+}
+
+// NewSlotExporter returns an exporter for a destination that has just staged set.
+func NewSlotExporter(set slots.Set) *SlotExporter {
+	x := &SlotExporter{slots: set}
+	x.w = newEncoder(&x.chunk)
+	return x
+}
+
+// Keys returns how many client keys have been exported and not deleted since.
+func (x *SlotExporter) Keys() int64 { return x.keys }
+
+// Export sends what has changed since the previous view, or everything. The first view must
+// include an entry that was logged after Stage, since it aligns the clocks. A view in which
+// the slots are released completes the data. A chunk is valid until send returns, and is
+// small unless one element is large. After an error the exporter is unusable.
+func (x *SlotExporter) Export(f *Frozen, send func(chunk []byte) error) error {
+	x.send = send
+	released := f.slots.released
+	if x.sent == nil {
+		x.sent = new([allDatabases]*keyNode)
+		x.clocks(&f.head, released)
+	}
+	for db := range f.keys {
+		switch {
+		case released != nil:
+			x.database(db, released.dbs[db].keys.root)
+		case db < Databases:
+			x.database(db, selectSlots(f.keys[db].root, &x.slots))
+		case db >= reserved && db < Fences:
+			x.database(db, f.reservedIn.selectFrom(&f.keys[db], &x.slots).root)
+		}
+	}
+	if released != nil {
+		x.counters(f)
+	}
+	x.endChunk()
+	return x.w.err
+}
+
+func (x *SlotExporter) clocks(h *head, released *slotData) {
+	var paused int64
+	if released != nil {
+		paused = h.reading(LeaseClock) - released.lease
+	}
+	x.op(opClocks).ints(h.now, h.offsets[LeaseClock], h.offsets[WallClock], paused)
+}
+
+func (x *SlotExporter) counters(f *Frozen) {
+	x.op(opCounters).uint(f.head.changes)
+	x.w.uint(f.head.tokens)
+	x.w.ints(f.head.now, f.slots.released.lease)
+	for slot := range uint16(slots.Count) {
+		if x.slots.Has(slot) {
+			x.w.uint(f.slots.created.at(uint64(slot)))
+		}
+	}
+}
+
+func (e *encoder) ints(values ...int64) {
+	for _, v := range values {
+		e.int(v)
+	}
+}
+
+// op starts an operation, in a new chunk if this one is full.
+func (x *SlotExporter) op(code byte) *encoder {
+	if x.ops >= chunkOps || x.chunk.Len()+len(x.w.buf) >= chunkBytes {
+		if x.endChunk(); code > opOpen {
+			x.w.byte(opOpen)
+			x.openHeader(false)
+		}
+	}
+	x.ops++
+	x.w.byte(code)
+	return x.w
+}
+
+func (x *SlotExporter) endChunk() {
+	if x.ops == 0 {
+		return
+	}
+	x.w.byte(opEnd)
+	if x.w.flush(); x.w.err == nil {
+		x.w.err = x.send(x.chunk.Bytes())
+	}
+	x.chunk.Reset()
+	x.ops = 0
+}
+
+func (x *SlotExporter) database(db int, root *keyNode) {
+	old := x.sent[db]
+	x.db, x.sent[db] = db, root
+	if old != nil && root == nil {
+		x.op(opFlush).uint(uint64(db))
+		x.count(-int64(old.count))
+		return
+	}
+	diffNodes(old, root, func(old, e *entry) bool {
+		switch {
+		case e == nil:
+			x.op(opDelete).uint(uint64(db))
+			x.w.string(old.name())
+			x.count(-1)
+		case old == nil:
+			x.entry(nil, e)
+			x.count(1)
+		case old.version != e.version || old.obj != e.obj || old.expiry() != e.expiry() || old.text != e.text:
+			x.entry(old, e)
+		}
+		return x.w.err == nil
+	})
+}
+
+func (x *SlotExporter) count(keys int64) {
+	if x.db < Databases {
+		x.keys += keys
+	}
+}
+
+func (x *SlotExporter) keyHeader(e *entry) {
+	x.w.uint(uint64(x.db))
+	x.w.ints(e.deadline, int64(e.stamp()))
+	x.w.bool(e.absolute())
+	x.w.uint(e.version)
+	x.w.string(e.name())
+}
+
+func (x *SlotExporter) openHeader(empty bool) {
+	x.keyHeader(x.open)
+	x.w.byte(byte(x.open.kind()))
+	x.w.bool(empty)
+}
+
+func (x *SlotExporter) entry(old, e *entry) {
+	if value := e.stringValue(); e.kind() == StringType && value.Len() <= longString {
+		x.op(opString)
+		x.keyHeader(e)
+		x.w.string(value.String())
+		return
+	}
+	empty := !worthEditing(old, e)
+	if empty {
+		old = &entry{obj: newObject(e.kind())}
+	}
+	x.open = e
+	x.op(opOpen)
+	x.openHeader(empty)
+	if e.kind() == StringType {
+		x.pages(old.stringValue(), e.stringValue())
+	} else {
+		x.collection(old.collection(), e.collection())
+	}
+}
+
+// worthEditing reports whether old can be edited into e, at less cost than sending e anew.
+func worthEditing(old, e *entry) bool {
+	switch {
+	case old == nil || old.kind() != e.kind() || old.compact() || e.compact():
+		return false
+	case e.kind() == StringType:
+		return longString < old.stringValue().Len() && old.stringValue().Len() <= e.stringValue().Len()
+	}
+	return e.kind() == StreamType || old.obj.self.Len() <= 2*e.obj.self.Len()+chunkOps
+}
+
+// newObject returns an empty value, or nil for an unknown type.
+func newObject(kind Type) *object {
+	switch kind {
+	case StringType:
+		p := &pagedString{}
+		p.self = p
+		return &p.object
+	case ListType:
+		return newList()
+	case SetType:
+		return newSet()
+	case HashType:
+		return newHash()
+	case ZSetType:
+		return newZSet()
+	case StreamType:
+		return newStream()
+	case LockType:
+		return newLock()
+	}
+	return nil
+}

@@ -1,0 +1,202 @@
+package store
+
+import "math"
+
+func (x *SlotExporter) pages(old, now StringValue) {
+	for at := 0; at < now.Len(); at += pageSize {
+		if data := now.Slice(at, at+pageSize); data != old.Slice(at, at+pageSize) {
+			x.op(opWrite).uint(uint64(at))
+			x.w.string(data)
+		}
+	}
+}
+
+// collection sends the edits between two collections of one type. The small forms keep the
+// order of insertion, so they are sent whole.
+func (x *SlotExporter) collection(old, now *object) {
+	switch c := now.self.(type) {
+	case *List:
+		x.list(old.self.(*List), c)
+	case *Set:
+		x.set(old.self.(*Set), c)
+	case *Hash:
+		x.hash(old.self.(*Hash), c)
+	case *ZSet:
+		x.zset(old.self.(*ZSet), c)
+	case *Lock:
+		x.lock(old.self.(*Lock), c)
+	case *Stream:
+		x.stream(old.self.(*Stream), c)
+	}
+	if old.notes != now.notes {
+		x.notes(orEmpty(old.notes), orEmpty(now.notes))
+	}
+}
+
+func orEmpty[T any](p *T) *T {
+	if p == nil {
+		return new(T)
+	}
+	return p
+}
+
+// member starts opPut or opRemove, and returns present.
+func (x *SlotExporter) member(name string, present bool) bool {
+	if present {
+		x.op(opPut).string(name)
+	} else {
+		x.op(opRemove).string(name)
+	}
+	return present
+}
+
+func (x *SlotExporter) list(old, l *List) {
+	x.op(opForm).bool(l.quick)
+	diffLists(&old.items, &l.items, func(at, to, removed int) {
+		for range removed {
+			x.op(opCut).uint(uint64(at))
+		}
+		l.items.each(at, to, func(v string) bool {
+			x.op(opInsert).uint(uint64(at))
+			x.w.string(v)
+			at++
+			return true
+		})
+	})
+}
+
+func (x *SlotExporter) set(old, s *Set) {
+	if old.form == tableForm && s.form == tableForm {
+		diffDicts(&old.table, &s.table, func(m string, _ struct{}, present bool) { x.member(m, present) })
+		return
+	}
+	x.op(opForm).byte(byte(s.form))
+	s.Each(func(m string) bool { return x.member(m, true) })
+}
+
+func (x *SlotExporter) hash(old, h *Hash) {
+	send := func(name, value string, present bool) {
+		if x.member(name, present) {
+			x.w.string(value)
+		}
+	}
+	if old.large && h.large {
+		diffDicts(&old.table, &h.table, send)
+		return
+	}
+	x.op(opForm).bool(h.large)
+	h.Each(func(name, value string) bool {
+		send(name, value, true)
+		return true
+	})
+}
+
+func (x *SlotExporter) zset(old, z *ZSet) {
+	sent := old.ranks.parts
+	if !old.large || !z.large {
+		x.op(opForm).bool(z.large)
+		sent = nil
+	}
+	diffSorted(sent, z.ranks.parts, ranked.before, func(old, r *ranked) {
+		if r == nil {
+			if _, rescored := z.Score(old.m); !rescored {
+				x.member(old.m, false)
+			}
+		} else if old == nil || math.Signbit(old.score) != math.Signbit(r.score) { // 0 and -0 sort alike
+			x.member(r.m, true)
+			x.w.float(r.score)
+		}
+	})
+}
+
+func (x *SlotExporter) lock(old, l *Lock) {
+	x.op(opForm).byte(byte(l.mode))
+	diffDicts(&old.holders, &l.holders, func(owner string, g grant, present bool) {
+		if x.member(owner, present) {
+			x.w.uint(g.token)
+			x.w.uint(g.permits)
+		}
+	})
+}
+
+func (x *SlotExporter) notes(old, n *notes) {
+	diffDicts(&old.deadlines, &n.deadlines, func(m string, e Expiry, _ bool) {
+		x.op(opDeadline).string(m)
+		x.w.byte(byte(e.Clock))
+		x.w.int(e.At)
+	})
+	diffDicts(&old.standings, &n.standings, func(m string, s Standing, _ bool) {
+		x.op(opStanding).string(m)
+		x.w.ints(s.Credit, s.Picks, s.Pass, s.Mark)
+	})
+	if old.clock != n.clock || old.rotation != n.rotation {
+		x.op(opRotation).int(n.clock)
+		x.w.string(n.rotation)
+	}
+	diffSorted(old.tickets.parts, n.tickets.parts, func(a, b Ticket) bool { return a.ID < b.ID }, func(old, t *Ticket) {
+		if t == nil {
+			x.op(opDropTicket).uint(old.ID)
+		} else if old == nil || *old != *t {
+			x.op(opTicket).uint(t.ID)
+			x.w.string(t.Member)
+			x.w.int(t.Deadline)
+		}
+	})
+}
+
+func (x *SlotExporter) stream(old, s *Stream) {
+	x.op(opStream).id(s.last)
+	x.w.id(s.deleted)
+	x.w.int(s.added)
+	byID := func(a, b *streamNode) bool { return a.first.Before(b.first) }
+	diffSorted([]part[*streamNode]{{items: old.nodes}}, []part[*streamNode]{{items: s.nodes}}, byID, func(old, n **streamNode) {
+		if n == nil {
+			x.op(opDropNode).id((*old).first)
+		} else if old == nil || *old != *n {
+			(*n).encode(x.op(opNode))
+			x.ops += len((*n).entries) / 4 // an entry is cheaper to load than a key
+		}
+	})
+	diffSorted(old.groups.parts, s.groups.parts, func(a, b *Group) bool { return a.name < b.name }, func(old, g **Group) {
+		switch {
+		case g == nil:
+			x.op(opDropGroup).string((*old).name)
+		case old == nil:
+			x.group(&Group{}, *g)
+		case *old != *g:
+			x.group(*old, *g)
+		}
+	})
+}
+
+func (x *SlotExporter) group(old, g *Group) {
+	op := func(code byte) *encoder {
+		x.op(code).string(g.name)
+		return x.w
+	}
+	op(opGroup).id(g.last)
+	x.w.int(g.read)
+	var dropped []string // last, when nothing is pending for them
+	diffSorted(old.consumers.parts, g.consumers.parts, func(a, b *Consumer) bool { return a.name < b.name }, func(old, c **Consumer) {
+		if c == nil {
+			dropped = append(dropped, (*old).name)
+		} else if old == nil || *old != *c {
+			op(opConsumer).string((*c).name)
+			x.w.ints((*c).seen, (*c).active)
+		}
+	})
+	diffSorted(old.pending.parts, g.pending.parts, func(a, b pendingEntry) bool { return a.ID.Before(b.ID) }, func(old, p *pendingEntry) {
+		if p == nil {
+			op(opDropPending).id(old.ID)
+		} else if old == nil || *old != *p {
+			op(opPending).id(p.ID)
+			x.w.string(p.Consumer)
+			x.w.ints(p.At, p.Deliveries)
+			x.w.uint(p.order)
+			x.w.bool(p.unowned)
+		}
+	})
+	for _, name := range dropped {
+		op(opDropConsumer).string(name)
+	}
+}

@@ -1,0 +1,180 @@
+package store
+
+import (
+	"io"
+	"math"
+
+	"coordd/internal/slots"
+)
+
+// loader applies one chunk to the staged data.
+type loader struct {
+	*decoder
+	s    *Store
+	data *slotData
+
+	// The key of the last opOpen, which is out of its database until close.
+	db  *database
+	pos uint64
+	e   entry
+}
+
+// Load applies the next chunk of a SlotExporter. After an error the staged data must be
+// discarded. Between chunks a staged collection can be empty or disagree with its notes.
+func (m Mover) Load(chunk io.Reader) error {
+	m.s.absorbDeadlines(chunkOps / 2) // keeps up with a series of moves into an idle store
+	l := loader{decoder: newDecoder(chunk), s: m.s, data: m.s.slots.staged}
+	for code := l.byte(); code != opEnd && l.err == nil; code = l.byte() {
+		if code <= opOpen {
+			l.close()
+			l.apply(code)
+		} else {
+			l.demand(l.e.obj != nil && l.edit(code), "operation does not fit the key")
+		}
+	}
+	l.close()
+	return l.err
+}
+
+func (l *loader) apply(code byte) {
+	switch code {
+	case opClocks:
+		l.alignClocks(l.int(), l.int(), l.int(), l.int())
+	case opCounters:
+		l.raiseCounters()
+	case opFlush:
+		l.selectDatabase()
+		*l.db = newDatabase(l.db.number)
+	case opDelete:
+		l.selectDatabase()
+		l.take(l.string())
+	case opString:
+		e := l.keyHeader()
+		l.more(l.uint())
+		if e.text = string(l.buf); l.err == nil {
+			l.take(e.name())
+			l.db.insert(l.pos, e)
+		}
+	case opOpen:
+		l.open()
+	}
+}
+
+// clockSlack is the difference (ms) up to which two stores agree on the wall time.
+const clockSlack = 50
+
+// alignClocks fixes how the source's deadlines convert. Its log time was now at some moment
+// between Stage and this entry. If its wall time fits that, deadlines keep their wall time.
+// Otherwise they keep at least the time that they have left.
+func (l *loader) alignClocks(now, leaseOffset, wallOffset, paused int64) {
+	h := &l.s.head
+	shift := wallOffset - h.offsets[WallClock]
+	if now+shift < l.data.began-clockSlack || now+shift > h.now+clockSlack {
+		shift = h.now - now
+	}
+	l.data.shift[LogClock] = shift
+	l.data.shift[LeaseClock] = shift + h.offsets[LeaseClock] - leaseOffset + max(paused-leaseGrace, 0)
+}
+
+// deadline converts a time on one of the source's clocks. It keeps 0 and Down.
+func (l *loader) deadline(c Clock, at int64) int64 {
+	shift := l.data.shift[c]
+	switch {
+	case at <= 0:
+		return at
+	case shift > 0 && at > math.MaxInt64-shift:
+		return math.MaxInt64
+	}
+	return max(at+shift, 1)
+}
+
+func (l *loader) raiseCounters() {
+	s, h := l.s, &l.s.head
+	h.changes, h.tokens = max(h.changes, l.uint()), max(h.tokens, l.uint())
+	h.now = max(h.now, min(l.deadline(LogClock, l.int()), h.now+clockSlack))
+	s.turn.now = h.now
+	l.data.lease = l.int() + l.data.shift[LeaseClock]
+	for slot := range uint16(slots.Count) {
+		if l.data.slots.Has(slot) {
+			s.slots.created.set(&s.mineBySlot, uint64(slot), min(l.uint(), h.changes))
+		}
+	}
+}
+
+func (l *loader) selectDatabase() {
+	n := l.uint()
+	l.demand(n < Databases || n >= reserved && n < Fences, "database does not move")
+	l.db = &l.data.dbs[n%allDatabases]
+}
+
+// keyHeader returns an entry without text. The key is left in the decoder's buffer.
+func (l *loader) keyHeader() entry {
+	l.selectDatabase()
+	deadline, stamp := l.int(), Stamp(l.int())
+	e := entry{meta: uint32(stamp.shifted(l.data.shift[LogClock]))}
+	e.setAbsolute(l.bool())
+	e.deadline, e.version = l.deadline(e.clock(), deadline), l.uint()
+	e.keyLen = uint32(len(l.bytes(l.uint())))
+	l.s.head.changes = max(l.s.head.changes, e.version)
+	return e
+}
+
+// shifted returns a stamp for a log time that is ms ahead.
+func (s Stamp) shifted(ms int64) Stamp {
+	ticks := Stamp(ms / tickMillis)
+	switch {
+	case s == 0:
+		return 0
+	case s&lfuBit != 0:
+		ticks &^= counterMask
+	}
+	return s&lfuBit | (s+ticks)&tickMask
+}
+
+// take removes a key, and returns its entry or the zero value.
+func (l *loader) take(key string) (old entry) {
+	l.pos = l.s.position(key)
+	l.demand(l.db.number >= Databases || l.data.slots.Has(slotAt(l.pos)), "key outside the moving slots")
+	if e := l.db.keys.get(l.pos, key); e != nil {
+		old = *e
+		l.db.drop(l.pos, e)
+	}
+	return old
+}
+
+func (l *loader) open() {
+	e := l.keyHeader()
+	e.text = string(l.buf)
+	kind, empty, old := Type(l.byte()), l.bool(), l.take(e.text)
+	switch {
+	case empty:
+		e.obj = newObject(kind)
+	case old.kind() != kind:
+	case old.obj == nil: // a snapshot does not keep pages
+		p := &pagedString{size: len(old.value()), base: old.value()}
+		p.self, e.obj = p, &p.object
+	case old.compact() || old.obj.epoch == l.s.epoch:
+		e.obj = old.collection()
+	default:
+		e.obj = old.obj.self.clone()
+	}
+	if l.demand(e.obj != nil, "no value of this type"); l.err == nil {
+		e.obj.epoch, e.obj.open = l.s.epoch, true
+		l.e = e
+	}
+}
+
+func (l *loader) close() {
+	o := l.e.obj
+	if o == nil || l.err != nil {
+		return
+	}
+	o.open, o.dirty = false, false
+	if o.notes != nil {
+		if o.notes.indexed = [numClocks]int64{}; o.notes.empty() {
+			o.notes = nil
+		}
+	}
+	l.db.insert(l.pos, l.e)
+	l.e = entry{}
+}

@@ -1,0 +1,163 @@
+package store
+
+import "coordd/internal/slots"
+
+// slotState is what a store knows about the slots that it serves. The sets are immutable.
+type slotState struct {
+	served  *slots.Set // nil: unrestricted
+	created creations  // by slot: the change that last created a key there
+	arrived uint64     // the change at which slots were last gained
+
+	staged   *slotData // copied from another store, and not served yet
+	released *slotData // no longer served, and not purged yet
+}
+
+// slotData holds keys that commands, expiry and eviction cannot reach.
+type slotData struct {
+	slots *slots.Set
+	dbs   [allDatabases]database
+	lease int64 // the lease clock when the slots were released; 0: not yet
+
+	began int64            // staged: log time of Stage
+	shift [numClocks]int64 // staged: what turns the source's deadlines into ours
+}
+
+func newSlotData(set slots.Set) *slotData {
+	d := &slotData{slots: &set}
+	for i := range d.dbs {
+		d.dbs[i] = newDatabase(i)
+	}
+	return d
+}
+
+// clone is O(1). Released data never changes, so it is shared.
+func (st *slotState) clone() slotState {
+	c := *st
+	if st.staged != nil {
+		staged := *st.staged
+		for i := range staged.dbs {
+			staged.dbs[i] = st.staged.dbs[i].clone()
+		}
+		c.staged = &staged
+	}
+	return c
+}
+
+func slotAt(pos uint64) uint16 { return uint16(pos >> slotShift) }
+
+// SlotOf returns the hash slot of a key.
+func (tx *Tx) SlotOf(key string) uint16 { return tx.s.slotOf(key) }
+
+// Slots returns the slots that the running command may use, which the caller must not
+// change. The set is nil if the store is unrestricted.
+func (tx *Tx) Slots() (set *slots.Set, restricted bool) {
+	if set = tx.turn.scope; set == nil {
+		set = tx.s.slots.served
+	}
+	return set, set != nil
+}
+
+// Serves reports whether a key is in one of Slots.
+func (tx *Tx) Serves(key string) bool {
+	set, restricted := tx.Slots()
+	return !restricted || set.Has(tx.s.slotOf(key))
+}
+
+// Within calls f with Slots narrowed to set, unless that leaves none, and returns the
+// narrowed set. Len, Scan, Each, RandomKey, Flush and Swap then skip the other slots of
+// the clients' databases.
+func (tx *Tx) Within(set slots.Set, f func()) (covered slots.Set) {
+	served := slots.All()
+	if current, restricted := tx.Slots(); restricted {
+		served = *current
+	}
+	if covered = set.Intersect(served); covered == (slots.Set{}) {
+		return covered
+	}
+	t := tx.turn
+	scope, partial := t.scope, t.partial
+	t.scope, t.partial = &covered, partial || covered != served
+	f()
+	t.scope, t.partial = scope, partial
+	return covered
+}
+
+// Scoped reports whether the running command is inside Within.
+func (tx *Tx) Scoped() bool { return tx.turn.scope != nil }
+
+// partial reports whether the database may have keys that Within hides.
+func (tx *Tx) partial() bool { return tx.turn.partial && tx.db.number < Databases }
+
+// keysInScope is the database's keys for reading, without those that Within hides.
+func (tx *Tx) keysInScope() *keyTrie {
+	if !tx.partial() {
+		return &tx.db.keys
+	}
+	return &keyTrie{root: selectSlots(tx.db.keys.root, tx.turn.scope)}
+}
+
+// OnReservedKey sets the function that maps a key of a Reserved database to the client's
+// key whose slot it moves with. Other keys stay where they are, except that the fields of
+// the hash named index are client keys, which a partial Flush or Swap includes. It must be
+// called before the first entry.
+func (s *Store) OnReservedKey(owner func(key string) (string, bool), index string) {
+	s.reservedIndex = index
+	s.reservedIn = func(key string, set *slots.Set) bool {
+		key, ok := owner(key)
+		return ok && set.Has(s.slotOf(key))
+	}
+}
+
+// slice is the part of a client's database that is in some slots.
+type slice struct {
+	keys     database
+	reserved database
+	index    []indexField
+}
+
+type indexField struct {
+	field
+	expiry Expiry
+}
+
+// takeScope removes what is in the slots of Within. It visits each of those keys, but is
+// needed only when a command on a whole database meets the end of a move.
+func (tx *Tx) takeScope() (taken slice) {
+	tx.Done()
+	set, hidden := tx.turn.scope, tx.Reserved()
+	if index, _ := hidden.Hash(tx.s.reservedIndex); index != nil {
+		index, _ = hidden.MakeHash(tx.s.reservedIndex)
+		index.Each(func(name, value string) bool {
+			if tx.Serves(name) {
+				taken.index = append(taken.index, indexField{field{name, value}, index.MemberExpiry(name)})
+			}
+			return true
+		})
+		for _, f := range taken.index {
+			index.Remove(f.name)
+		}
+		tx.Done()
+	}
+	taken.keys.keys = tx.db.cut(set)
+	taken.keys.keys.ascend(0, func(pos uint64, e *entry) bool {
+		tx.db.eachDeadline(pos, e, (*deadlines).remove)
+		return true
+	})
+	taken.reserved.keys = tx.s.cutReserved(hidden.db, set)
+	tx.turn.touchAll(tx.db)
+	tx.turn.timed = true
+	return taken
+}
+
+// putScope adds what takeScope removed from another database.
+func (tx *Tx) putScope(taken *slice) {
+	taken.keys.buildIndexes()
+	taken.reserved.buildIndexes()
+	tx.s.merge(tx.db, &taken.keys)
+	tx.s.merge(tx.Reserved().db, &taken.reserved)
+	for _, f := range taken.index {
+		index, _ := tx.Reserved().MakeHash(tx.s.reservedIndex)
+		index.Put(f.name, f.value)
+		index.SetMemberExpiry(f.name, f.expiry)
+	}
+}

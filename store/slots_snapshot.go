@@ -1,0 +1,65 @@
+package store
+
+import "coordd/internal/slots"
+
+// A restricted store's snapshot has one more section after its last database:
+//
+//	slotSection, served slots, creations by slot, last arrival
+//	for the staged and the released data: 0, or 1, slots, times, databases, 0
+const slotSection = 127
+
+func (st *slotState) encode(w *encoder) {
+	w.uint(slotSection)
+	w.string(st.served.String())
+	st.created.encode(w)
+	w.uint(st.arrived)
+	for _, data := range []*slotData{st.staged, st.released} {
+		if w.bool(data != nil); data == nil {
+			continue
+		}
+		w.string(data.slots.String())
+		for _, ms := range data.times() {
+			w.int(*ms)
+		}
+		for i := range data.dbs {
+			encodeDatabase(w, i, &data.dbs[i].keys)
+		}
+		w.uint(noMore)
+	}
+}
+
+func (d *slotData) times() []*int64 {
+	return []*int64{&d.lease, &d.began, &d.shift[LeaseClock], &d.shift[LogClock]}
+}
+
+func (s *Store) decodeSlots(d *decoder, keep func(db int) bool) {
+	served := d.slots()
+	s.slots.served = &served
+	s.slots.created.decode(d, &s.mineBySlot, s.head.changes)
+	s.slots.arrived = d.uint()
+	d.staged = true
+	s.slots.staged = s.decodeSlotData(d, keep)
+	d.staged = false
+	s.slots.released = s.decodeSlotData(d, keep)
+}
+
+func (s *Store) decodeSlotData(d *decoder, keep func(db int) bool) *slotData {
+	if !d.bool() {
+		return nil
+	}
+	data := newSlotData(d.slots())
+	d.demand(data.slots.Intersect(*s.slots.served).Len() == 0, "moving slots are served")
+	for _, ms := range data.times() {
+		*ms = d.int()
+	}
+	d.demand(s.decodeInto(&data.dbs, d, keep) == noMore, "databases out of order")
+	return data
+}
+
+func (d *decoder) slots() slots.Set {
+	set, err := slots.Parse(d.string())
+	if err != nil {
+		d.fail(err)
+	}
+	return set
+}
