@@ -228,7 +228,9 @@ func TestQueueIsProtectedBetweenReservations(t *testing.T) {
 		r.now += day
 		r.do("LPUSH %s c", queue)
 		r.want(1, r.eviction("allkeys", queue))
-		if used := r.leader.Used(); used != 0 {
+		empty := newRig(t, "allkeys-lru", 1) // with only the round number
+		empty.want(0, empty.eviction("allkeys", queue))
+		if used := r.leader.Used() - empty.leader.Used(); used != 0 {
 			t.Errorf("an abandoned queue leaves %d bytes behind", used)
 		}
 	}

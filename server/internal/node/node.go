@@ -239,6 +239,7 @@ func (n *Node) sessionConfig() session.Config {
 		Abreast:        n.ensureCaughtUp,
 		Protected:      n.protected,
 		Full:           n.memoryFull,
+		GroupFull:      n.groupFull,
 		Evictor:        n.evictor,
 		Ready:          func() bool { return true },
 

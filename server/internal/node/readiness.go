@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/raftfsm"
+	"coordd/ring"
 	"coordd/server/internal/shards"
 )
 
@@ -58,14 +59,14 @@ func (n *Node) WaitReady(ctx context.Context) (group int, err error) {
 }
 
 // checkReadable does a linearizable read in the registry and in each hosted group that owns
-// slots, and explains each failure. Other groups do not count, or the loss of one would take
-// every node out of service.
+// slots, and explains each failure. The loss of one placed group does not count, since the
+// node still serves the others.
 func (n *Node) checkReadable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	active := shards.Active(n.shards.Map())
 	groups := slices.DeleteFunc(n.monitoredGroups(), func(g *raftfsm.Group) bool {
-		return g.ID != raftfsm.MetaGroup && !slices.Contains(active, int(g.ID))
+		return g.ID != raftfsm.MetaGroup && (!slices.Contains(active, int(g.ID)) || len(active) > 1 && n.lostQuorum(g))
 	})
 	succeeded := make(chan int, len(groups))
 	for i, g := range groups {
@@ -89,6 +90,21 @@ func (n *Node) checkReadable(ctx context.Context) error {
 		}
 	}
 	return errors.Join(causes...)
+}
+
+// lostQuorum reports whether a placed group is down because of other nodes.
+func (n *Node) lostQuorum(g *raftfsm.Group) bool {
+	margin := 0
+	for _, s := range n.raft.Route(g.ID).Servers() {
+		switch {
+		case !s.Voter:
+		case n.raft.Silent(s.ID) > ring.DownAfter:
+			margin--
+		default:
+			margin++
+		}
+	}
+	return margin <= 0 && n.shards.Placed()
 }
 
 func whyUnreadable(g *raftfsm.Group) string {

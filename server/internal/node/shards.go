@@ -24,6 +24,7 @@ func (n *Node) wireShards() {
 		}
 	})
 	n.background(n.shards.Run)
+	n.background(n.reserveDescriptors)
 }
 
 // dropMachine releases a replica that has moved elsewhere. An idle node might not collect its

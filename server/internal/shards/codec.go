@@ -2,6 +2,7 @@ package shards
 
 import (
 	"encoding"
+	"encoding/json"
 	"fmt"
 
 	"coordd/commands"
@@ -24,6 +25,7 @@ type Decoders map[string]func([]byte) (any, error)
 const (
 	messageItem = "m"
 	eventItem   = "e"
+	slotsItem   = "s"
 	expiredItem = "x" // stands in for Touched if that is not sent
 )
 
@@ -53,6 +55,9 @@ func encodeValue(b []byte, value any) (name string, body []byte) {
 		return messageItem, appendFields(appendNumbers(b, bit(v.Shard)), v.Channel, v.Author, v.Payload)
 	case commands.Event:
 		return eventItem, appendFields(appendNumbers(b, uint64(v.Class), uint64(v.DB)), v.Name, v.Key, v.Author)
+	case commands.SlotsChanged:
+		body, _ = json.Marshal(v) // numbers and slot sets always encode
+		return slotsItem, body
 	case portable:
 		body, err := v.AppendBinary(b)
 		if err != nil {
@@ -112,6 +117,10 @@ func (d Decoders) decodeValue(name string, body []byte) (value any, err error) {
 		value = commands.Message{Shard: in.flag(), Channel: in.text(), Author: in.text(), Payload: in.text()}
 	case eventItem:
 		value = commands.Event{Class: commands.EventClass(in.number()), DB: int(in.number()), Name: in.text(), Key: in.text(), Author: in.text()}
+	case slotsItem:
+		var changed commands.SlotsChanged
+		in.err = json.Unmarshal(body, &changed)
+		value = changed
 	default:
 		if decode := d[name]; decode != nil {
 			return decode(body)

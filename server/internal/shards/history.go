@@ -147,6 +147,12 @@ func (h *history) reset(index uint64) {
 	h.last, h.emitted, h.touched = index, records{lost: index}, records{lost: index}
 }
 
+func (h *history) lastIndex() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.last
+}
+
 // expire drops the records older than historyAge.
 func (h *history) expire() {
 	h.mu.Lock()

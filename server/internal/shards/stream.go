@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	pollWait     = 2 * time.Second // how long a leader holds a poll for which it has nothing
+	pollWait     = 2 * time.Second        // how long a leader holds a poll for which it has nothing
+	progressWait = 200 * time.Millisecond // the same while the log grows
 	pageBytes    = 1 << 20
 	replicaCheck = 50 * time.Millisecond // between checks whether a replica still serves
 )
@@ -95,12 +96,26 @@ func servePoll(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	select {
-	case <-r.history.watch(r.from, from):
-	case <-time.After(pollWait):
-	case <-ctx.Done():
-	}
+	r.history.await(ctx, r.from, from)
 	return r.page(r.log.Now(), from), nil
+}
+
+// await holds a poll. It keeps the node's index recent even without news, because the history
+// of the next leader may begin at a recent snapshot.
+func (h *history) await(ctx context.Context, node string, from cursor) {
+	news := h.watch(node, from)
+	for range pollWait / progressWait {
+		select {
+		case <-news:
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(progressWait):
+			if h.lastIndex() > from.after {
+				return
+			}
+		}
+	}
 }
 
 func serveReadIndex(ctx context.Context, r request) ([]byte, error) {
