@@ -134,7 +134,7 @@ func judgeImport(from, imported string, test bool) string {
 	if imported == module+"/internal/slots" || imported == module+"/commands/shard" && strings.HasPrefix(from, "commands/") {
 		return ""
 	}
-	if imported == module+"/commands/shard/shardtest" && test {
+	if imported == module+"/commands/shard/shardtest" && test || imported == module+"/commands/move" && from == "commands/shard/shardtest" {
 		return ""
 	}
 	if imported == module+"/internal/redistest" && (test || from == "commands/transcript") {

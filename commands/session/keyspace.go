@@ -35,7 +35,7 @@ func (p *bySlot) reroute(s *Session, r *run) {
 			text = set.String()
 		}
 		spec, args := p.spec, p.args
-		if s.layout.Epoch > 0 || !s.isV1(g) && s.cfg.Table.Lookup("coordd.slots") != nil {
+		if s.layout.Epoch > 0 || !s.isV1(g) {
 			spec, args = s.onSlots(text, spec, args)
 		}
 		p.sent = append(p.sent, part{callRef: r.add(g, spec, args), slots: &set})
@@ -45,26 +45,20 @@ func (p *bySlot) reroute(s *Session, r *run) {
 
 // onSlots limits a command to a set of slots.
 func (s *Session) onSlots(set string, spec *commands.Spec, args []string) (*commands.Spec, []string) {
-	name := "coordd.slots-view"
+	name := commands.SlotsViewName
 	if spec.Flags&commands.Write != 0 {
-		name = "coordd.slots"
+		name = commands.SlotsName
 	}
 	return s.cfg.Table.Lookup(name), append([]string{name, set}, args...)
 }
 
 // unwrap splits the reply to onSlots into the slots that it covers and the command's reply.
 func unwrap(wrapped resp.Reply) (covered slots.Set, reply resp.Reply) {
-	switch {
-	case commands.IsWrongGroup(wrapped):
-		return covered, wrapped
-	case wrapped.IsError():
-		return allSlots, wrapped
+	covered, reply, ok := commands.Covered(wrapped)
+	if !ok && !commands.IsWrongGroup(reply) { // another error, which is final
+		covered = allSlots
 	}
-	covered, err := slots.Parse(wrapped.Elems[0].Str)
-	if err != nil {
-		panic("session: a group's slots do not parse: " + err.Error())
-	}
-	return covered, wrapped.Elems[1]
+	return covered, reply
 }
 
 func (p *bySlot) collect(r *run) bool {

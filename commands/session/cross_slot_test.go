@@ -1,0 +1,37 @@
+package session
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"coordd/commands"
+)
+
+func TestCrossSlotCounts(t *testing.T) {
+	r := newRigOf(t, 1, "", commands.Lists, commands.Streams)
+	r.serve("SET a b\nMGET a b\nDEL a b\nDBSIZE\nMSET {a}1 x {a}2 y\nSORT a BY {a}*\nXREAD STREAMS a 0\nLMPOP 9 a b LEFT\nMULTI\nINCR a\nPING\nGET a\nEXEC")
+	if got := r.handler.CrossSlot(); got != nil {
+		t.Fatalf("safe commands were counted: %v", got)
+	}
+	r.serve("MSET a 1 {a}2 1 b 1\nMSET c 1 d 1\nBLPOP a b 0\nLMPOP 2 a b LEFT\nSORT_RO a BY w*\nXREAD COUNT 1 STREAMS a b 0 0\n" +
+		"FENCE a 1 SET b 1\nMULTI\nDBSIZE\nEXEC\nWATCH a\nMULTI\nGET b\nEXEC\nMULTI\nDEL a b\nEXEC")
+	ab := [2]string{"a", "b"}
+	want := []CrossSlotCount{
+		{"blpop", 1, ab}, {"exec", 3, ab}, {"fence", 1, ab}, {"lmpop", 1, ab}, {"mset", 2, ab},
+		{"sort_ro", 1, [2]string{"a", "w*"}}, {"xread", 1, ab},
+	}
+	if got := r.handler.CrossSlot(); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAllocationsOfCrossSlotCounts(t *testing.T) {
+	r := newRigOf(t, 1, "", commands.Lists, commands.Streams)
+	for _, command := range []string{"MSET a 1 b 1", "LMPOP 2 a b LEFT", "XREADGROUP GROUP g c STREAMS a >", "FENCE a 1 SET b 1"} {
+		args := strings.Fields(command)
+		if n := testing.AllocsPerRun(100, func() { r.handler.crossSlot.command(r.cfg.Table.Lookup(args[0]), args) }); n > 0 {
+			t.Errorf("%s: %v allocations", command, n)
+		}
+	}
+}
