@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 )
 
@@ -16,6 +17,20 @@ import (
 type Log interface {
 	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
 	Read(ctx context.Context) (nowMillis int64, err error)
+}
+
+// notifyingLog adds ProposeNotify to a Log.
+type notifyingLog struct{ Log }
+
+// ProposeNotify calls queued once cmds have their position or, if the log cannot tell, just before.
+func (l notifyingLog) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	if log, ok := l.Log.(interface {
+		ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error)
+	}); ok {
+		return log.ProposeNotify(ctx, cmds, queued)
+	}
+	queued()
+	return l.Propose(ctx, cmds)
 }
 
 // Group is one group of keys.
@@ -29,6 +44,8 @@ type Node struct {
 	ID     string
 	Start  uint64 // counts the node's starts; larger than any before
 	Groups []Group
+	// Cluster, if set, replaces Groups.
+	Cluster shard.Cluster
 	// RequestTimeout bounds the time until a client waits, as it bounds any
 	// write, and each of the two questions to the log by which waiting ends. Waiting
 	// itself has no bound but the client's own.
@@ -42,8 +59,21 @@ type Node struct {
 type Blocker struct {
 	table  func() *commands.Table
 	node   Node
-	groups atomic.Pointer[[]*group] // nil until Start
 	closed chan struct{}
+	last   atomic.Uint64 // the last client number, which is unique across groups
+
+	ctx     context.Context // ends when nothing can be told any more
+	cancel  context.CancelFunc
+	running sync.WaitGroup // goroutines that end with ctx
+
+	groups   atomic.Pointer[[]*group] // nil until Start
+	groupsMu sync.Mutex               // held to add groups; taken after clientsMu
+	touches  touches
+
+	clientsMu sync.Mutex // guards the next three
+	clients   map[uint64]*local
+	parked    []*local // with parked requests and no pending ones
+	closing   bool
 
 	mu       sync.Mutex // guards sleeping
 	sleeping map[uint64]*sleeper
@@ -51,21 +81,23 @@ type Blocker struct {
 
 // New makes a Blocker; table returns the table that its rows will be part of.
 func New(table func() *commands.Table) *Blocker {
-	return &Blocker{table: table, closed: make(chan struct{}), sleeping: map[uint64]*sleeper{}}
+	b := &Blocker{table: table, closed: make(chan struct{}), clients: map[uint64]*local{}, sleeping: map[uint64]*sleeper{}}
+	b.ctx, b.cancel = context.WithCancel(context.Background())
+	return b
 }
 
 // Start lets clients wait. Before it come Wake and Observe of every engine.
 func (b *Blocker) Start(n Node) {
+	if n.Cluster == nil {
+		groups := make([]shard.Group, len(n.Groups))
+		for i, g := range n.Groups {
+			groups[i] = shard.Local(notifyingLog{g.Log}, g.Engine)
+		}
+		n.Cluster = shard.Fixed(groups, nil) // the caller of Block names the group
+	}
 	b.node = n
-	groups := make([]*group, len(n.Groups))
-	for i := range groups {
-		groups[i] = newGroup(n.ID, n.Start, n.Groups[i])
-		groups[i].Engine.SetWatcher(groups[i].readers)
-	}
-	b.groups.Store(&groups)
-	for _, g := range groups {
-		go g.run()
-	}
+	b.addGroups(n.Cluster.Map().Groups)
+	b.running.Go(b.followMap)
 }
 
 // closeGrace is how long Close waits for the log to hear that nobody waits here
@@ -76,15 +108,24 @@ const closeGrace = 500 * time.Millisecond
 // is not known: what they were served may be in the log.
 func (b *Blocker) Close() {
 	close(b.closed)
-	groups := b.groups.Load()
-	if groups == nil {
-		return
+	defer time.AfterFunc(closeGrace, b.cancel).Stop()
+	b.leaveAll()
+	<-b.ctx.Done()
+	b.addGroups(0) // waits for a call that may still start a goroutine
+	b.running.Wait()
+}
+
+// leaveAll ends ctx once no group has a record of this node's clients.
+func (b *Blocker) leaveAll() {
+	b.clientsMu.Lock()
+	defer b.clientsMu.Unlock()
+	b.closing = true
+	for _, w := range b.clients {
+		b.startLeaving(w)
+		w.group.poke()
 	}
-	for _, g := range *groups {
-		g.close()
-	}
-	for _, g := range *groups {
-		<-g.ended
+	if len(b.clients) == 0 {
+		b.cancel()
 	}
 }
 
@@ -101,43 +142,51 @@ func (b *Blocker) Block(c *commands.Client, group, db int, spec *commands.Spec, 
 
 // BlockNotify is Block, and calls queued at least once before it waits. Writes that this
 // node proposes from then on are applied after the client has blocked.
+//
+// Both reply commands.WrongGroup if the group refuses the first attempt. A client that
+// has blocked follows its keys to other groups.
 func (b *Blocker) BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error) {
-	g := (*b.groups.Load())[group]
+	g := b.group(group)
 	signed, args := args, commands.Unsigned(args) // whenever it is served, what it takes is its client's doing
 	limit, _ := commands.BlockTimeout(spec, args)
 	began := time.Now()
 	if spec.Flags&commands.Write == 0 {
-		return b.watch(c, g, db, spec, args, limit, gone, again, queued)
+		if local := g.currentReplica(); local != nil {
+			return b.watch(c, g, local, db, spec, args, gone, again, queued)
+		}
+		signed = args
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
-	w, reply, err := g.enroll(ctx, db, signed, queued)
+	w, reply, err := b.enroll(ctx, g, db, signed, queued)
 	if w == nil {
 		return reply, err
 	}
 	s := b.fallAsleep(c, spec, args, limit, began)
 	defer b.wakeUp(c, s)
-	if claimable := commands.ClaimProbe(spec, args); claimable != nil {
-		go b.pollIdleEntries(g, w, claimable, s.awake)
+	if reply, err = b.await(g, w, s, gone); isDisplaced(reply) {
+		return b.awaitDisplaced(s, db, w.args, gone)
 	}
-	return b.await(g, w, s, gone)
+	return reply, err
 }
 
-// await returns the outcome of an enrolled client. The client counts as blocked until
-// the log has removed it, even if it has disconnected.
+// await returns the outcome of a client that enrolled in g, or displaced if it must go
+// on waiting without its record. The client counts as blocked until the log has removed
+// it, even if it has disconnected.
 func (b *Blocker) await(g *group, w *local, s *sleeper, gone func() <-chan struct{}) (resp.Reply, error) {
-	why := s.sleep(w.done, gone)
-	ended := why
+	defer b.pollIdleEntries(g, w, s.spec)()
+	first := s.sleep(w.done, gone)
+	why, ended := first, first
 	// A connected client keeps what was popped for it before its wait ended.
 	if why == timedOut || (why == unblocked || why == unblockedWithError) && g.hasV2() {
-		g.late(w)
+		b.timeOut(w)
 		s.setAlarm(b.node.RequestTimeout)
 		if ended = s.sleep(w.done, gone); why == timedOut {
 			why = ended
 		}
 	}
 	if ended != answered {
-		g.leave(w)
+		b.leave(w)
 		select { // it may have been served before the log heard that it has left
 		case <-w.done:
 		case <-b.closed:
@@ -147,14 +196,19 @@ func (b *Blocker) await(g *group, w *local, s *sleeper, gone func() <-chan struc
 			return resp.Reply{}, errLeft
 		}
 	}
-	switch served, heard := g.outcome(w); {
-	case served:
+	switch served, heard := b.outcome(w); {
+	case served && !isDisplaced(w.reply):
 		s.served = true
 		return w.reply, nil
-	case !heard:
+	case !served && !heard:
 		return resp.Reply{}, errLeft
 	case why == timedOut: // the log did not say in time that there was nothing, and there may have been something
 		return resp.Reply{}, b.node.Unavailable
+	case first == answered:
+		return displaced(), nil
+	case served && why == answered: // it gets one more look at its keys
+		s.setAlarm(0)
+		return displaced(), nil
 	}
 	return b.nothing(s, why), nil
 }

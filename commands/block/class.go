@@ -15,6 +15,7 @@ const (
 	listClass   = "list"
 	zsetClass   = "sorted-set"
 	streamClass = "stream" // and the group of consumers, quoted
+	readClass   = "read"   // XREAD through a node without a replica
 	lockClass   = "lock"
 	ownClass    = "coordination" // words that Redis does not have
 )
@@ -26,6 +27,8 @@ func classOf(table *commands.Table, spec *commands.Spec, args []string) string {
 		return listClass // it takes what BLPOP takes
 	case "lock":
 		return lockClass
+	case "xread":
+		return readClass
 	case "xreadgroup":
 		group, _ := groupOption(args)
 		return streamClass + " " + strconv.Quote(group)

@@ -4,7 +4,7 @@
 //
 // Reading order: waiter.go and queue.go (the replicated state), serve.go, escrow.go
 // and undo.go (who gets what), rows.go (the words of the log), then the side of the node:
-// block.go (a client that waits), group.go (what a node tells the log),
+// block.go and clients.go (a client that waits), tell.go (what a node tells the log),
 // outlet.go (what the log tells a node), read.go (waiting without a queue).
 //
 // # The queue is in the log
@@ -69,5 +69,17 @@
 // XREAD takes nothing, so any number may be served and none has a place: it
 // waits on its node, which reads for it after each command that touches one of its
 // keys (readers.go). Its start goes through the log (coordd.position) only for "$", or
-// when its node proposes a push before its first read has finished.
+// when its node proposes a push before its first read has finished. A node without a
+// replica enrolls the reader in the log instead (read_queue.go).
+//
+// # Resharding
+//
+// A client's record (its place, escrow, kept reply and undo) moves with the slot of its
+// first key (move.go). Client numbers are unique within a node, so effects count from any
+// group, in any order. Only the group that serves the slot can say that a client has no
+// record; a request that reaches another is parked and sent again. A node compares after
+// every move, as after a snapshot (compare.go).
+//
+// A client whose keys a move separates loses its place. Its node watches the keys and
+// runs the command on one at a time (displaced.go).
 package block

@@ -54,6 +54,10 @@ func (es escrows) get(place string) *escrow {
 	if !ok {
 		return nil
 	}
+	return parseEscrow(place, text)
+}
+
+func parseEscrow(place, text string) *escrow {
 	f := parseRecord(text)
 	e := &escrow{place: place, sequence: f[0], index: parseDecimal(f[1]), confirmed: f[2] == "true"}
 	for _, name := range f[3:] {
@@ -62,12 +66,14 @@ func (es escrows) get(place string) *escrow {
 	return e
 }
 
-func (es escrows) put(e *escrow) {
+func (es escrows) put(e *escrow) { es.tx.Set(escrowPrefix+e.place, e.encode()) }
+
+func (e *escrow) encode() string {
 	fields := []string{e.sequence, decimal(e.index), strconv.FormatBool(e.confirmed)}
 	for _, q := range e.queues {
 		fields = append(fields, q.name())
 	}
-	es.tx.Set(escrowPrefix+e.place, encodeRecord(fields))
+	return encodeRecord(fields)
 }
 
 func (es escrows) add(e *escrow, wire string) {

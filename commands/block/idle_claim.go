@@ -10,7 +10,7 @@ import (
 )
 
 // XREADGROUP with CLAIM also waits for pending entries to become idle or be released by
-// XNACK. Neither touches a key, so the client's node polls its own copy of the streams
+// XNACK. Neither touches a key, so the client's node polls the streams
 // and proposes coordd.retry when there is something to claim.
 const (
 	claimPollInterval = 50 * time.Millisecond
@@ -18,38 +18,67 @@ const (
 	claimClockAge = time.Second
 )
 
-// pollIdleEntries runs until stop is closed, which ends the client's wait.
-func (b *Blocker) pollIdleEntries(g *group, w *local, claimable func(*store.Tx) bool, stop <-chan struct{}) {
-	probe := &commands.Spec{Name: retryName, Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
-		return resp.Bool(claimable(tx))
-	}}
-	var logTime int64
-	var readAt time.Time
-	poll := func() {
-		ctx, cancel := context.WithTimeout(g.ctx, b.node.RequestTimeout)
-		defer cancel()
-		if time.Since(readAt) > claimClockAge {
-			now, err := g.Log.Read(ctx)
+// pollIdleEntries polls for a client that enrolled in initial, if its command has CLAIM,
+// until stop is called.
+func (b *Blocker) pollIdleEntries(initial *group, w *local, spec *commands.Spec) (stop func()) {
+	args := commands.Unsigned(w.args)
+	if commands.ClaimProbe(spec, args) == nil {
+		return func() {}
+	}
+	// The goroutine may outlive the buffer that args point into.
+	p := &claimPoll{w: w, probe: parseRecord(encodeRecord(probeCommand(args)))}
+	ctx, stop := context.WithCancel(b.ctx)
+	go func() {
+		ticker := time.NewTicker(claimPollInterval)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-ticker.C:
+				p.poll(b.owner(w.slot, initial))
+			}
+		}
+	}()
+	return stop
+}
+
+// claimPoll is the polling state of one client.
+type claimPoll struct {
+	w       *local
+	probe   []string
+	logTime int64
+	readAt  time.Time
+}
+
+// poll ignores errors, since the next one finds the entry again.
+func (p *claimPoll) poll(g *group) {
+	b := g.b
+	ctx, cancel := context.WithTimeout(b.ctx, b.node.RequestTimeout)
+	defer cancel()
+	var found resp.Reply
+	if engine := g.Engine(); engine == nil {
+		found, _ = g.query(p.w.db, p.probe)
+	} else {
+		if time.Since(p.readAt) > claimClockAge {
+			now, err := g.Read(ctx)
 			if err != nil {
 				return
 			}
-			logTime, readAt = now, time.Now()
+			p.logTime, p.readAt = now, time.Now()
 		}
-		if g.Engine.View(logTime+time.Since(readAt).Milliseconds(), 0, w.db, probe, []string{retryName}).Int != 0 {
-			// After an error, the next poll finds the entry again.
-			g.Log.Propose(ctx, [][]byte{commands.EncodeCommand(nil, w.db, g.words(retryName, w.number))})
-		}
+		found = engine.View(p.logTime+time.Since(p.readAt).Milliseconds(), 0, p.w.db, b.table().Lookup(probeName), p.probe)
 	}
-	ticker := time.NewTicker(claimPollInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-stop:
-			return
-		case <-ticker.C:
-			poll()
-		}
+	if found.Int != 0 {
+		g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, p.w.db, b.words(retryName, p.w.number))})
 	}
+}
+
+// canClaim reports whether a command has CLAIM and would claim an entry.
+func canClaim(table *commands.Table, tx *store.Tx, args []string) bool {
+	args = commands.Unsigned(args)
+	claimable := commands.ClaimProbe(table.Lookup(args[0]), args)
+	return claimable != nil && claimable(tx)
 }
 
 // retry runs a waiter's command again, unless it already has a result.

@@ -2,95 +2,75 @@ package block
 
 import "coordd/commands"
 
-// Observe takes the effects of a group (an index into Node.Groups). It does not
-// block.
+// Observe takes the effects of a group, counted from 0. It does not block.
 func (b *Blocker) Observe(group int, done *commands.Effects) {
-	groups := b.groups.Load()
-	if groups == nil {
-		return // nobody waits yet
+	groups := b.knownGroups()
+	if group >= len(groups) {
+		return // see addGroups
 	}
-	g := (*groups)[group]
-	if done.Restored {
-		g.view(g.readers.readAll)
-		g.restored()
-	}
-	g.readers.finishEntry(done)
+	g, replaced := groups[group], done.Restored
 	for _, effect := range done.Emitted {
 		switch effect := effect.(type) {
 		case ready:
 			g.asked(effect.ids, done.Index)
 		case served:
-			g.deliver(effect)
+			b.deliver(effect)
 		case absent:
-			g.taken(effect.origin)
+			if effect.origin == b.node.ID {
+				g.requestCompare()
+			}
+		case commands.SlotsChanged:
+			replaced = true
 		}
+	}
+	if replaced {
+		g.requestCompare()
+		b.touches.wakeAll()
+	}
+	b.touches.wake(done.Touched)
+	if local := g.replica.Load(); local != nil {
+		if replaced {
+			view(local.Engine, local.readers.readAll)
+		}
+		local.readers.finishEntry(done)
 	}
 }
 
-// mine is the client of this start of this node, if it still waits; g.mu is held.
-func (g *group) mine(id waiterID) *local {
-	if id.origin != g.origin || id.start != g.start {
+// mine is the client of this start of this node, if it still waits; clientsMu is held.
+func (b *Blocker) mine(id waiterID) *local {
+	w := b.clients[id.number]
+	if id.origin != b.node.ID || id.start != b.node.Start || w == nil || w.settled || w.leaving {
 		return nil
 	}
-	return g.waiting[id.number]
+	return w
 }
 
 // asked has those claimed who are still there.
 func (g *group) asked(ids []waiterID, index uint64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.b.clientsMu.Lock()
+	defer g.b.clientsMu.Unlock()
 	for _, id := range ids {
-		if w := g.mine(id); w != nil && !w.leaving {
+		if w := g.b.mine(id); w != nil {
 			g.ask(w, index)
 		}
 	}
 }
 
-// ask has one client claimed; g.mu is held.
+// ask has one client claimed; clientsMu is held. A claim goes to the group that asked,
+// whatever the slot map says. If the record has moved on, the next group asks again.
 func (g *group) ask(w *local, index uint64) {
-	if w.asked == 0 {
-		g.news.claims = append(g.news.claims, w)
+	if g.news.claims == nil {
+		g.news.claims = map[uint64]uint64{}
 	}
-	w.asked = max(w.asked, index)
+	g.news.claims[w.number] = max(g.news.claims[w.number], index)
 	g.poke()
 }
 
 // deliver hands a client its reply, unless coordd.unwait is about to take it back.
-func (g *group) deliver(s served) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if w := g.mine(s.id); w != nil && !w.leaving {
-		g.serve(w, parseReply(s.wire))
+func (b *Blocker) deliver(s served) {
+	b.clientsMu.Lock()
+	defer b.clientsMu.Unlock()
+	if w := b.mine(s.id); w != nil {
+		b.serve(w, parseReply(s.wire))
 	}
-}
-
-// taken enrolls again whom the others have taken out of the queue because they
-// have not heard of this node.
-func (g *group) taken(origin string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if origin != g.origin {
-		return
-	}
-	for _, w := range g.waiting {
-		switch {
-		case !w.inQueue:
-			w.doubt = true
-		case !w.leaving:
-			g.news.again = append(g.news.again, w)
-		}
-	}
-	g.poke()
-}
-
-// restored has run look what the snapshot says; of those who are about to wait
-// that can be told when their enrollment is answered.
-func (g *group) restored() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, w := range g.waiting {
-		w.doubt = w.doubt || !w.inQueue
-	}
-	g.news.compare = true
-	g.poke()
 }

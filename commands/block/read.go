@@ -14,54 +14,81 @@ import (
 // watch carries out a read that may wait. The reader is started before its first look,
 // so nothing is missed; that look is as recent as any other read, and what this node
 // applies later is more so.
-func (b *Blocker) watch(c *commands.Client, g *group, db int, spec *commands.Spec, args []string, limit time.Duration, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error) {
+func (b *Blocker) watch(c *commands.Client, g *group, local *replica, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error) {
 	began := time.Now()
-	r := &reader{id: g.nextID(), db: db, spec: spec, again: again, done: make(chan struct{})}
+	r := &reader{id: b.nextID(), db: db, spec: spec, again: again, done: make(chan struct{})}
 	for i := range spec.Keys.In(args) {
 		r.keys = append(r.keys, args[i])
 	}
-	g.readers.add(r)
-	defer g.readers.remove(r)
+	local.readers.add(r)
+	defer local.readers.remove(r)
+	positioned := false // it must not start over, or "$" would skip entries
 	switch {
 	case c.State().ReadOnly || !g.hasV2():
 	case slices.Contains(args[len(args)-len(r.keys):], "$"):
-		args = g.logPosition(r, args, queued)
+		args, positioned = g.logPosition(r, args, queued)
 	default:
-		g.readers.expect(r, slices.Clone(args))
+		local.readers.expect(r, slices.Clone(args))
 	}
 	queued()
 	if err := b.confirm(c, g); err != nil {
 		return resp.Reply{}, err
 	}
-	g.view(func(tx *store.Tx) { args = g.readers.start(r, pinned(tx.On(db), spec, args)) })
-	reply := g.Engine.View(0, seed(), db, spec, args)
-	if g.hasReply(r) {
+	reply, started := displaced(), false
+	if g.currentReplica() == local {
+		view(local.Engine, func(tx *store.Tx) {
+			if started = commands.Serves(tx, spec, args); started {
+				args = local.readers.start(r, pinned(tx.On(db), spec, args))
+			}
+		})
+	}
+	if started {
+		reply = local.View(0, seed(), db, spec, args)
+	}
+	if local.hasReply(r) && !isDisplaced(r.reply) {
 		return r.reply, nil
 	}
-	if !isNothing(reply) {
+	if !isNothing(reply) && !(isDisplaced(reply) && (started || positioned)) {
 		return reply, nil
 	}
+	limit, _ := commands.BlockTimeout(spec, args)
 	s := b.fallAsleep(c, spec, args, limit, began)
 	defer b.wakeUp(c, s)
-	if why := s.sleep(r.done, gone); why != answered && (why != timedOut || !g.catchUp(r)) {
-		return b.nothing(s, why), nil
+	if !isDisplaced(reply) {
+		reply = g.awaitReader(local, r, s, gone)
 	}
-	s.served = true
-	return r.reply, nil
+	if isDisplaced(reply) {
+		local.readers.remove(r)
+		return b.awaitDisplaced(s, db, args, gone)
+	}
+	return reply, nil
+}
+
+// awaitReader returns the outcome of a reader, or displaced.
+func (g *group) awaitReader(local *replica, r *reader, s *sleeper, gone func() <-chan struct{}) resp.Reply {
+	switch why := s.sleep(r.done, gone); {
+	case why == timedOut && g.catchUp(local, r):
+		s.setAlarm(0) // in case it is displaced
+	case why != answered:
+		return g.b.nothing(s, why)
+	}
+	s.served = !isDisplaced(r.reply)
+	return r.reply
 }
 
 // catchUp reports whether a reader that has timed out gets a reply from writes that have
 // committed but were not applied here yet. Its next "$" would skip them.
-func (g *group) catchUp(r *reader) bool {
-	ctx, cancel := context.WithTimeout(g.ctx, commands.StaleAfter)
+func (g *group) catchUp(local *replica, r *reader) bool {
+	ctx, cancel := context.WithTimeout(g.b.ctx, commands.StaleAfter)
 	defer cancel()
-	_, _ = g.Log.Read(ctx) // without a leader, the timeout stands
-	return g.hasReply(r)
+	_, _ = g.Read(ctx) // without a leader, the timeout stands
+	g.currentReplica()
+	return local.hasReply(r)
 }
 
 // hasReply reports whether an entry that this node has applied gave a reader its reply.
-func (g *group) hasReply(r *reader) bool {
-	g.Engine.Settle()
+func (local *replica) hasReply(r *reader) bool {
+	local.Settle()
 	select {
 	case <-r.done:
 		return true
@@ -76,58 +103,47 @@ const positionTimeout = 500 * time.Millisecond
 
 // logPosition resolves "$" in the log, ahead of every write that this node receives
 // later. If the log cannot, args is returned unchanged.
-func (g *group) logPosition(r *reader, args []string, queued func()) []string {
+func (g *group) logPosition(r *reader, args []string, queued func()) (resolved []string, ok bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), positionTimeout)
 	defer cancel()
-	cmd := commands.EncodeCommand(nil, r.db, append(g.words(positionName, r.id.number), args...))
-	replies, err := g.propose(ctx, cmd, queued)
+	cmd := commands.EncodeCommand(nil, r.db, append(g.b.words(positionName, r.id.number), args...))
+	replies, err := g.ProposeNotify(ctx, [][]byte{cmd}, queued)
 	if err != nil {
-		return args
+		return args, false
 	}
 	if reply := parseReply(string(replies[0])); !reply.IsError() {
-		return parseRecord(reply.Str)
+		return parseRecord(reply.Str), true
 	}
-	return args
+	return args, false
 }
 
 // Flush makes every blocking XREAD that has begun see each write that this node proposes
 // from now on. It does not wait for a commit.
 func (b *Blocker) Flush() {
-	if groups := b.groups.Load(); groups != nil {
-		for _, g := range *groups {
-			if g.readers.Watching() {
-				g.flushReaders()
-			}
+	for _, g := range b.knownGroups() {
+		if local := g.replica.Load(); local != nil && local.readers.Watching() {
+			g.flushReaders(local.readers)
 		}
 	}
 }
 
 // flushReaders queues one position for all readers that are waiting for their first read.
 // They cannot just start at once: a lagging node would show them deleted entries.
-func (g *group) flushReaders() {
+func (g *group) flushReaders(rs *readers) {
 	g.flushMu.Lock()
 	defer g.flushMu.Unlock()
-	if !g.readers.unflushed.Swap(false) {
+	if !rs.unflushed.Swap(false) {
 		return
 	}
-	cmd, queued := commands.EncodeCommand(nil, 0, g.words(positionName, g.nextID().number)), make(chan struct{})
+	cmd, queued := commands.EncodeCommand(nil, 0, g.b.words(positionName, g.b.nextID().number)), make(chan struct{})
 	go func() {
 		notify := sync.OnceFunc(func() { close(queued) })
 		defer notify()
-		ctx, cancel := context.WithTimeout(g.ctx, positionTimeout)
+		ctx, cancel := context.WithTimeout(g.b.ctx, positionTimeout)
 		defer cancel()
-		_, _ = g.propose(ctx, cmd, notify) // after an error they start with their first read
+		_, _ = g.ProposeNotify(ctx, [][]byte{cmd}, notify) // after an error they start with their first read
 	}()
 	<-queued
-}
-
-// hasV2 reports whether the group has reached feature version 2. From then on it does
-// not wait for the engine, which would let a later write overtake the caller.
-func (g *group) hasV2() bool {
-	if !g.v2.Load() {
-		g.view(func(tx *store.Tx) { g.v2.Store(tx.Index() > 0 && tx.FeatureVersion() >= store.FeatureV2) })
-	}
-	return g.v2.Load()
 }
 
 // positioned is the effect that starts a reader at its place in the log.
@@ -145,18 +161,13 @@ func (b *Blocker) position(tx *store.Tx, args []string) resp.Reply {
 		tx.Emit(flushed(idOf(args, args[3])))
 		return resp.OK
 	}
-	resolved := encodeRecord(pinned(tx, b.table().Lookup(args[4]), args[4:]))
+	spec := b.table().Lookup(args[4])
+	if !commands.Serves(tx, spec, args[4:]) {
+		return commands.WrongGroup()
+	}
+	resolved := encodeRecord(pinned(tx, spec, args[4:]))
 	tx.Emit(positioned{idOf(args, args[3]), parseRecord(resolved)})
 	return resp.Bulk(resolved)
-}
-
-// view calls f with this node's state.
-func (g *group) view(f func(tx *store.Tx)) {
-	spec := commands.Spec{Name: "coordd.view", Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
-		f(tx)
-		return resp.OK
-	}}
-	g.Engine.View(0, 0, 0, &spec, []string{spec.Name})
 }
 
 // confirm returns when this node's state is recent enough for the client's first look. One
@@ -168,7 +179,7 @@ func (b *Blocker) confirm(c *commands.Client, g *group) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	if _, err := g.Log.Read(ctx); err != nil && !readOnly {
+	if _, err := g.Read(ctx); err != nil && !readOnly {
 		return err
 	}
 	return nil

@@ -23,7 +23,7 @@ func TestReaders(t *testing.T) {
 		w.do("XADD", "s", "2-1", "f", "new")
 		last.expect(t, "s 2-1 f new")
 		next.expect(t, "s 2-1 f new")
-		if n := len((*w.nodes[0].blocker.groups.Load())[0].readers.byKey); n != 0 {
+		if n := len(w.nodes[0].blocker.group(0).currentReplica().readers.byKey); n != 0 {
 			t.Errorf("%d keys are still watched", n)
 		}
 	})

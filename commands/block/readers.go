@@ -65,8 +65,8 @@ func (rs *readers) add(r *reader) {
 func (rs *readers) remove(r *reader) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	rs.count.Add(-1)
 	delete(rs.byID, r.id)
+	rs.count.Store(int64(len(rs.byID)))
 	rs.dropExpected(r)
 	rs.unwatch(r)
 }
@@ -161,13 +161,36 @@ func (rs *readers) read(view *store.Tx, r *reader) {
 	if r.found || r.args == nil {
 		return
 	}
-	if reply := r.spec.Data(view.On(r.db), r.args); !isNothing(reply) && !reply.IsError() {
+	if !commands.Serves(view, r.spec, r.args) {
+		r.displace()
+	} else if reply := r.spec.Data(view.On(r.db), r.args); !isNothing(reply) && !reply.IsError() {
 		r.found, r.reply = true, reply
 		rs.found = append(rs.found, r)
 	}
 }
 
-// readAll runs the command of every reader, after a snapshot was installed.
+// displace wakes a reader that this replica cannot serve any more.
+func (r *reader) displace() {
+	r.found, r.reply = true, displaced()
+	close(r.done)
+}
+
+// displaceAll wakes every reader, because the replica has closed.
+func (rs *readers) displaceAll() {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, r := range rs.found {
+		close(r.done)
+	}
+	rs.found = nil
+	for _, r := range rs.byID {
+		if !r.found {
+			r.displace()
+		}
+	}
+}
+
+// readAll runs the command of every reader, after a snapshot or a move.
 func (rs *readers) readAll(view *store.Tx) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()

@@ -23,6 +23,9 @@ import (
 //	coordd.position origin start number command...   resolves the "$" of an XREAD; without a command,
 //	                                                 starts the readers with lower numbers
 //	coordd.retry   origin start number               runs a waiting XREADGROUP CLAIM again
+//
+// If late, unwait or heard finds no record of a client, it adds servedSlots to its reply.
+// The node then repeats the command elsewhere for the clients of other slots.
 const (
 	waitName     = "coordd.wait"
 	rejoinName   = "coordd.rejoin"
@@ -46,7 +49,7 @@ func (b *Blocker) Groups() []commands.Group {
 	row := func(name string, arity int, summary string, data func(tx *store.Tx, args []string) resp.Reply) commands.Spec {
 		return commands.Spec{Name: name, Arity: arity, Flags: flags, Since: "coordd", Summary: summary, Data: data}
 	}
-	return []commands.Group{{Name: "blocking", Specs: []commands.Spec{
+	return []commands.Group{{Name: "blocking", SlotStates: []commands.SlotState{b.slotState()}, Specs: []commands.Spec{
 		row(waitName, -5, "Carries out a command, or has its client wait.", b.wait),
 		row(rejoinName, -5, "Has a client wait again.", b.rejoin),
 		row(claimName, -5, "Says that clients which wait are there.", b.claim),
@@ -62,6 +65,11 @@ func (b *Blocker) Groups() []commands.Group {
 			Name: retryName, Arity: 4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.retry,
 			Summary: "Runs the command of a blocked client again.",
 		},
+		{
+			Name: probeName, Arity: -2, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: b.probe,
+			Summary: "Reports whether a blocking command would get a result.",
+		},
+		stateOf,
 	}}}
 }
 
@@ -84,7 +92,14 @@ func (b *Blocker) Wake(tx *store.Tx, touched []store.Touch) {
 func (b *Blocker) wait(tx *store.Tx, args []string) resp.Reply {
 	s := newServing(b.table(), tx)
 	w := newcomer(tx, args)
-	if qs := queuesOf(s.table, w.db, w.args); len(qs) > 0 && s.usesEscrow(qs[0]) {
+	if !s.servesKeys(w) {
+		return commands.WrongGroup()
+	}
+	qs := queuesOf(s.table, w.db, w.args)
+	if len(qs) > 0 && qs[0].class == readClass {
+		return s.waitToRead(w)
+	}
+	if len(qs) > 0 && s.usesEscrow(qs[0]) {
 		s.look(qs...) // version 1 may have left data for earlier waiters
 		s.run()
 		if s.escrows.anyAt(qs, tx.Index()) {
@@ -93,7 +108,7 @@ func (b *Blocker) wait(tx *store.Tx, args []string) resp.Reply {
 	}
 	if _, behind := s.source(w.db, w.args); !behind {
 		reply, got := s.attempt(w)
-		if got || len(queuesOf(s.table, w.db, w.args)) == 0 {
+		if got || len(qs) == 0 {
 			return reply
 		}
 		w.claimed = 0
@@ -119,13 +134,29 @@ func (b *Blocker) rejoin(tx *store.Tx, args []string) resp.Reply {
 	if s.find(w.id) != "" {
 		return resp.OK
 	}
-	if refusal := s.enter(w); refusal.IsError() {
+	if set, restricted := tx.Slots(); restricted && !set.Has(homeSlot(s.table, w.args)) {
+		return commands.WrongGroup()
+	}
+	if s.reenter(w) && !s.now(w) && s.escrows.get(w.place) == nil && canClaim(s.table, tx, w.args) {
+		s.runWaiter(w)
+		s.run()
+	}
+	return resp.OK
+}
+
+// reenter queues a client that is already blocked, or tells it why that is refused.
+func (s *serving) reenter(w *waiter) (queued bool) {
+	refusal := displaced()
+	if s.servesKeys(w) {
+		refusal = s.enter(w)
+	} else {
+		w.place = s.behindAll()
+	}
+	if refusal.IsError() {
 		s.add(w)
 		s.tell(w, refusal)
-		return resp.OK
 	}
-	s.now(w)
-	return resp.OK
+	return !refusal.IsError()
 }
 
 // now tells whether a newcomer is served at once. That it is there counts for
@@ -217,8 +248,10 @@ func (b *Blocker) unwait(tx *store.Tx, args []string) resp.Reply {
 // this answer may get lost on its way as any other.
 func (s *serving) outcomes(args []string, waiting func(w *waiter) resp.Reply) resp.Reply {
 	outcomes := make([]resp.Reply, 0, len(args)-3)
+	missing := false
 	for _, n := range args[3:] {
 		place := s.find(idOf(args, n))
+		missing = missing || place == ""
 		if wire, ok := s.served(place); ok {
 			outcomes = append(outcomes, resp.Bulk(wire))
 		} else {
@@ -226,17 +259,25 @@ func (s *serving) outcomes(args []string, waiting func(w *waiter) resp.Reply) re
 		}
 	}
 	s.run()
+	if _, restricted := s.root.Slots(); restricted && missing {
+		outcomes = append(outcomes, servedSlots(s.root))
+	}
 	return resp.Array(outcomes...)
 }
 
 func (b *Blocker) heard(tx *store.Tx, args []string) resp.Reply {
 	s := newServing(b.table(), tx)
+	missing := false
 	for _, n := range args[3:] {
 		id := idOf(args, n)
 		place := s.find(id)
+		missing = missing || place == ""
 		if _, ok := s.served(place); ok {
 			s.drop(id, place)
 		}
+	}
+	if missing {
+		return servedSlots(tx)
 	}
 	return resp.OK
 }

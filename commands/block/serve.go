@@ -70,6 +70,8 @@ func (s *serving) settle(q queue) {
 	switch {
 	case q.class == lockClass:
 		s.settleInTurn(q)
+	case q.class == readClass:
+		s.settleReaders(q)
 	case s.usesEscrow(q):
 		s.settleWithEscrow(q)
 	default:
@@ -158,6 +160,6 @@ func (s *serving) tell(w *waiter, reply resp.Reply) {
 }
 
 func (s *serving) tellWire(w *waiter, wire string) {
-	s.keep(w, wire)
+	s.keep(w.place, homeSlot(s.table, w.args), wire)
 	s.root.Emit(served{w.id, wire})
 }

@@ -85,6 +85,25 @@ func (s *sleeper) sleep(news <-chan struct{}, gone func() <-chan struct{}) cause
 	}
 }
 
+// interrupted is sleep without waiting. It returns answered if nothing has ended the wait.
+func (s *sleeper) interrupted(gone func() <-chan struct{}) cause {
+	select {
+	case <-s.closed:
+		return left
+	case <-gone():
+		return left
+	case why := <-s.unblock:
+		return why
+	default:
+	}
+	select {
+	case <-s.alarm:
+		return timedOut
+	default:
+		return answered
+	}
+}
+
 // Blocked counts the clients of this node that wait.
 func (b *Blocker) Blocked() int {
 	b.mu.Lock()

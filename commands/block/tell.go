@@ -2,110 +2,100 @@ package block
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/slots"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // report is what one proposal tells the log.
 type report struct {
-	cmds   [][]byte
-	leaves []*local // whose outcomes are the first reply
-	late   []*local // whose outcomes are the last one
+	cmds    [][]byte
+	batches []batch // one for each command
 }
 
-// run tells the log what there is to tell, one proposal after another.
+// batch lists the requests that one command carries, if any.
+type batch struct {
+	kind    request
+	clients []*local
+}
+
+func (r *report) add(cmd []byte, requests batch) {
+	r.cmds, r.batches = append(r.cmds, cmd), append(r.batches, requests)
+}
+
+// run tells the log what there is to tell, one proposal after another, until the
+// Blocker is closed.
 func (g *group) run() {
-	defer close(g.ended)
-	defer g.endAll()
 	flush := time.NewTicker(heardAfter)
 	defer flush.Stop()
 	for {
 		select {
 		case <-g.wake:
 		case <-flush.C:
-		case <-g.ctx.Done():
+		case <-g.b.ctx.Done():
 			return
 		}
+		g.currentReplica()
 		if g.takeCompare() {
 			g.compare()
 		}
-		r := g.report()
-		if len(r.cmds) > 0 && !g.tell(r) {
+		if r := g.report(); len(r.cmds) > 0 && !g.tell(r) {
 			return
 		}
-		if g.isDone() {
-			return
-		}
-	}
-}
-
-// isDone tells whether the group is closing and has told everything.
-func (g *group) isDone() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.closing && len(g.waiting) == 0 && len(g.news.heard) == 0
-}
-
-// endAll ends the waiting of whoever is left when nothing can be told any more.
-func (g *group) endAll() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, w := range g.waiting {
-		g.settle(w)
 	}
 }
 
 // report takes the news. Who leaves stands before all else: nothing may be taken
 // for a client of which this node knows that it has gone.
-func (g *group) report() report {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (g *group) report() (r report) {
+	b := g.b
+	b.clientsMu.Lock()
+	defer b.clientsMu.Unlock()
 	n := g.news
 	g.news = news{compare: n.compare}
-	var r report
-	add := func(args []string) { r.cmds = append(r.cmds, commands.EncodeCommand(nil, 0, args)) }
-	if len(n.leaves) > 0 {
-		args := g.words(unwaitName)
-		for _, w := range n.leaves {
-			args = append(args, decimal(w.number))
+	needed := func(kind request) (clients []*local) {
+		for _, w := range n.requests[kind] {
+			if w.needs(kind) {
+				clients = append(clients, w)
+			} else {
+				b.finish(w)
+			}
 		}
-		add(args)
-		r.leaves = n.leaves
+		return clients
 	}
+	addBatch := func(name string, kind request) {
+		if clients := needed(kind); clients != nil {
+			args := b.words(name)
+			for _, w := range clients {
+				args = append(args, decimal(w.number))
+			}
+			r.add(commands.EncodeCommand(nil, 0, args), batch{kind, clients})
+		}
+	}
+	addBatch(unwaitName, unwaitRequest)
 	if n.arrived {
-		add(g.words(ForgetName))
+		r.add(commands.EncodeCommand(nil, 0, b.words(ForgetName)), batch{})
 	}
-	if len(n.heard) > 0 {
-		add(g.words(heardName, n.heard...))
-	}
-	claim := g.words(claimName)
-	for _, w := range n.claims {
-		claim = append(claim, decimal(w.number), decimal(w.asked))
-		w.asked = 0
-	}
-	if len(claim) > 3 {
-		add(claim)
-	}
-	slices.SortFunc(n.again, func(a, b *local) int { return cmp.Compare(a.number, b.number) })
-	for _, w := range n.again {
-		if !w.leaving && !w.settled {
-			r.cmds = append(r.cmds, g.command(rejoinName, w))
+	addBatch(heardName, heardRequest)
+	var claims []uint64
+	for _, number := range slices.Sorted(maps.Keys(n.claims)) {
+		if w := b.clients[number]; w != nil && !w.leaving {
+			claims = append(claims, number, n.claims[number])
 		}
 	}
-	late := g.words(lateName)
-	for _, w := range n.late {
-		if !w.leaving && !w.settled {
-			late = append(late, decimal(w.number))
-			r.late = append(r.late, w)
-		}
+	if claims != nil {
+		r.add(commands.EncodeCommand(nil, 0, b.words(claimName, claims...)), batch{})
 	}
-	if len(r.late) > 0 {
-		add(late)
+	again := needed(rejoinRequest)
+	slices.SortFunc(again, func(a, b *local) int { return cmp.Compare(a.number, b.number) })
+	for i, w := range again {
+		r.add(b.command(rejoinName, w), batch{rejoinRequest, again[i : i+1]})
 	}
+	addBatch(lateName, lateRequest)
 	return r
 }
 
@@ -113,31 +103,21 @@ func (g *group) report() report {
 const proposeAgain = 100 * time.Millisecond
 
 // tell proposes a report until the log has it, however long that takes; to say
-// it twice is the same as once. It is false when the group closes.
+// it twice is the same as once. It is false when the Blocker closes.
 func (g *group) tell(r report) bool {
 	for {
-		replies, err := g.Log.Propose(g.ctx, slices.Clone(r.cmds))
+		replies, err := g.Propose(g.b.ctx, slices.Clone(r.cmds))
 		if err == nil {
-			g.hear(r, replies)
+			for i, requests := range r.batches {
+				g.b.hear(requests, parseReply(string(replies[i])))
+			}
 			return true
 		}
 		select {
-		case <-g.ctx.Done():
+		case <-g.b.ctx.Done():
 			return false
 		case <-time.After(proposeAgain):
 		}
-	}
-}
-
-// hear takes what the log has answered to a report.
-func (g *group) hear(r report, replies [][]byte) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if len(r.leaves) > 0 {
-		g.outcomes(r.leaves, replies[0], true)
-	}
-	if len(r.late) > 0 {
-		g.outcomes(r.late, replies[len(replies)-1], false)
 	}
 }
 
@@ -145,106 +125,32 @@ func (g *group) hear(r report, replies [][]byte) {
 // whose time is over.
 const lateAgain = 50 * time.Millisecond
 
-// outcomes takes what has become of clients; g.mu is held. Once a client is leaving,
-// only the reply to coordd.unwait counts, since that may revert its command.
-func (g *group) outcomes(clients []*local, wire []byte, unwait bool) {
-	for i, outcome := range parseReply(string(wire)).Elems {
-		w := clients[i]
-		if w.leaving && !unwait && outcome.Kind == resp.BulkKind {
-			continue
-		}
-		switch outcome.Kind {
-		case resp.BulkKind:
-			g.serve(w, parseReply(outcome.Str))
-		case undecided.Kind:
-			time.AfterFunc(lateAgain, func() { g.late(w) })
-		default:
-			g.refuse(w)
-		}
+// hear takes the reply to a batch. Once a client is leaving, only the reply to
+// coordd.unwait can serve it, since that may revert its command.
+func (b *Blocker) hear(requests batch, reply resp.Reply) {
+	kind := requests.kind
+	var serves *slots.Set
+	if len(reply.Elems) > len(requests.clients) {
+		serves = parseSlots(reply.Elems[len(requests.clients)])
+	} else {
+		serves = parseSlots(reply)
 	}
-}
-
-func (g *group) takeCompare() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	asked := g.news.compare
-	g.news.compare = false
-	return asked
-}
-
-// compare looks up, after a snapshot, what the state says of this node's
-// clients, since effects may have been missed.
-func (g *group) compare() {
-	state := g.Engine.View(0, 0, 0, &stateOf, g.words(stateOf.Name))
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	index := uint64(state.Elems[0].Int)
-	found := map[uint64]resp.Reply{}
-	for i := 1; i < len(state.Elems); i += 2 {
-		found[uint64(state.Elems[i].Int)] = state.Elems[i+1]
-	}
-	for _, w := range g.waiting {
-		outcome, known := found[w.number]
+	b.clientsMu.Lock()
+	defer b.clientsMu.Unlock()
+	for i, w := range requests.clients {
 		switch {
-		case known && outcome.Kind == resp.BulkKind && !w.leaving:
-			g.serve(w, parseReply(outcome.Str))
-		case !w.inQueue || w.leaving:
-			// The answer to what is on its way will tell.
-		case known:
-			g.ask(w, index)
-		default:
-			g.news.again = append(g.news.again, w)
+		case commands.IsWrongGroup(reply), serves != nil && !serves.Has(w.slot):
+			w.parked[kind] = true
+		case kind == heardRequest:
+			b.removeClient(w)
+		case kind == rejoinRequest, reply.IsError():
+		case reply.Elems[i].Kind == undecided.Kind:
+			time.AfterFunc(lateAgain, func() { b.timeOut(w) })
+		case reply.Elems[i].Kind != resp.BulkKind:
+			b.refuse(w)
+		case w.needs(kind):
+			b.serve(w, parseReply(reply.Elems[i].Str))
 		}
-		w.doubt = w.doubt && !w.inQueue
+		b.finish(w)
 	}
-}
-
-// stateOf tells what is known of a start of a node: the index, then number and
-// null or reply for each client.
-var stateOf = commands.Spec{
-	Name: "coordd.waiting", Arity: 3, Flags: commands.Read | commands.Internal,
-	Data: func(tx *store.Tx, args []string) resp.Reply {
-		p := places{tx.On(store.Waiting)}
-		start := parseDecimal(args[2])
-		all := []resp.Reply{resp.Int(int64(tx.Index()))}
-		z := p.of(args[1])
-		z.Range(z.SeekLex(number(start), false), z.Len(), func(m string, _ float64) bool {
-			if parseNumber(m) != start {
-				return false
-			}
-			outcome := resp.Null
-			if wire, ok := p.served(m[16:]); ok {
-				outcome = resp.Bulk(wire)
-			}
-			all = append(all, resp.Int(int64(parseNumber(m[8:]))), outcome)
-			return true
-		})
-		return resp.Array(all...)
-	},
-}
-
-// Knows tells whether clients of a node have places in a group's queues, as far as
-// this node has applied the log. Of a node that was removed, which will never ask
-// for them, replies that it was left count too.
-func Knows(group *commands.Engine, node string, removed bool) bool {
-	args := []string{knows.Name, node}
-	if removed {
-		args = append(args, "removed")
-	}
-	return group.View(0, 0, 0, &knows, args).Int != 0
-}
-
-var knows = commands.Spec{
-	Name: "coordd.knows", Arity: -2, Flags: commands.Read | commands.Internal,
-	Data: func(tx *store.Tx, args []string) resp.Reply {
-		p, found := places{tx.On(store.Waiting)}, int64(0)
-		z := p.of(args[1])
-		z.Range(0, z.Len(), func(m string, _ float64) bool {
-			if len(args) > 2 || p.waiting(m[16:]) != nil {
-				found = 1
-			}
-			return found == 0
-		})
-		return resp.Int(found)
-	},
 }

@@ -148,32 +148,39 @@ func TestEnrollmentInDoubt(t *testing.T) {
 	}
 }
 
+// stoppedGroup returns a group whose goroutine does not run.
+func stoppedGroup() *group {
+	b, e := newNodeEngine()
+	b.cancel()
+	log := &scriptedLog{answer: func(_ *scriptedLog, args []string) (resp.Reply, error) { return usually(args), nil }}
+	b.Start(Node{ID: "n1", Start: 1, Groups: []Group{{Log: log, Engine: e}}})
+	return b.group(0)
+}
+
 // Nobody is enrolled again who leaves in the same breath.
 func TestLeavingIsNotEnrolledAgain(t *testing.T) {
-	g := newGroup("n1", 1, Group{Log: &scriptedLog{answer: func(_ *scriptedLog, args []string) (resp.Reply, error) {
-		return usually(args), nil
-	}}})
-	w, _, err := g.enroll(context.Background(), 0, []string{"BLPOP", "k", "0"}, func() {})
+	g := stoppedGroup()
+	w, _, err := g.b.enroll(context.Background(), g, 0, []string{"BLPOP", "k", "0"}, func() {})
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.taken("n1")
-	g.leave(w)
+	g.compare()
+	g.b.leave(w)
 	r := g.report()
 	for _, cmd := range r.cmds {
 		if _, args, _ := commands.DecodeCommand(cmd); args[0] == rejoinName {
 			t.Errorf("told %q", args)
 		}
 	}
-	if len(r.leaves) != 1 || len(r.cmds) != 2 {
-		t.Errorf("%d leave, %d commands", len(r.leaves), len(r.cmds))
+	if len(r.batches[0].clients) != 1 || len(r.cmds) != 2 {
+		t.Errorf("%d leave, %d commands", len(r.batches[0].clients), len(r.cmds))
 	}
 }
 
 // A snapshot may be installed between takeCompare and report.
 func TestReportKeepsPendingCompare(t *testing.T) {
-	g := newGroup("n1", 1, Group{})
-	g.restored()
+	g := stoppedGroup()
+	g.requestCompare()
 	if g.report(); !g.takeCompare() {
 		t.Error("the waiters would never be compared with the snapshot")
 	}

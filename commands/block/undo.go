@@ -123,6 +123,18 @@ func peekMembers(tx *store.Tx, key string, highest bool, count uint64) (data []s
 	return data
 }
 
+// convertExpiries replaces the times at which popped members expire.
+func (u *undo) convertExpiries(convert func(store.Expiry) int64) {
+	if u.kind != undoZPop {
+		return
+	}
+	for f := range slices.Chunk(u.data, 4) {
+		if at := int64(parseDecimal(f[3])); at != 0 {
+			f[3] = decimal(uint64(convert(store.Expiry{Clock: store.Clock(parseDecimal(f[2])), At: at})))
+		}
+	}
+}
+
 // apply reverts the command, except for the source's deadline. It returns false and
 // changes nothing if later writes have made that impossible.
 func (u *undo) apply(tx *store.Tx) bool {

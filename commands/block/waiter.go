@@ -16,6 +16,15 @@ type waiterID struct {
 	start, number uint64
 }
 
+// idFields is the length of waiterID.fields.
+const idFields = 3
+
+func (id waiterID) fields() []string {
+	return []string{id.origin, decimal(id.start), decimal(id.number)}
+}
+
+func parseID(f []string) waiterID { return waiterID{f[0], parseDecimal(f[1]), parseDecimal(f[2])} }
+
 // waiter is a client's record in the queue.
 type waiter struct {
 	id      waiterID
@@ -28,7 +37,8 @@ type waiter struct {
 // The keys of store.Waiting. The values are in snapshots and never change.
 //
 //	w<place>                    a waiter, in the form of a command of the log
-//	r<place>                    what it was served, in Wire form, until its node has it
+//	r<place>                    what it was served, in Wire form, until its node has it;
+//	                            from feature version 2 on, after its home slot in 8 bytes
 //	o<origin>                   sorted set of start, number, place: all of the two above
 //	q<db><key>                  sorted set of class, 0, place: the queues of a key
 //	m<db><class>0<key>          the mark of a queue that has something: since, asked
@@ -60,7 +70,7 @@ func parseWaiter(place, text string) *waiter {
 		panic("block: the record of a waiter does not parse")
 	}
 	return &waiter{
-		id:    waiterID{args[0], parseDecimal(args[1]), parseDecimal(args[2])},
+		id:    parseID(args),
 		place: place, claimed: parseDecimal(args[3]), db: db, args: args[4:],
 	}
 }
@@ -107,8 +117,14 @@ func (p places) waiting(place string) *waiter {
 // served is the reply that is kept for a place.
 func (p places) served(place string) (wire string, ok bool) {
 	wire, ok, _ = p.tx.Get(replyPrefix + place)
+	if hasSlot(wire) {
+		wire = wire[8:]
+	}
 	return wire, ok
 }
+
+// hasSlot reports whether a kept reply begins with a slot. No Wire form begins with 0.
+func hasSlot(kept string) bool { return strings.HasPrefix(kept, "\x00") }
 
 func (p places) put(w *waiter) { p.tx.Set(waiterPrefix+w.place, w.encode()) }
 
@@ -118,13 +134,21 @@ func (p places) behindAll() string { return number(p.tx.NextToken()) }
 // add records a waiter that has got its place.
 func (p places) add(w *waiter) {
 	p.put(w)
-	opened(p.tx, originPrefix+w.id.origin).Put(number(w.id.start)+number(w.id.number)+w.place, 0)
+	p.index(w.id, w.place)
+}
+
+// index lets find return a place.
+func (p places) index(id waiterID, place string) {
+	opened(p.tx, originPrefix+id.origin).Put(number(id.start)+number(id.number)+place, 0)
 }
 
 // keep puts a reply in the place of a waiter.
-func (p places) keep(w *waiter, wire string) {
-	p.tx.Delete(waiterPrefix + w.place)
-	p.tx.Set(replyPrefix+w.place, wire)
+func (p places) keep(place string, slot uint16, wire string) {
+	if p.tx.FeatureVersion() >= store.FeatureV2 {
+		wire = number(uint64(slot)) + wire
+	}
+	p.tx.Delete(waiterPrefix + place)
+	p.tx.Set(replyPrefix+place, wire)
 }
 
 // drop forgets a place.

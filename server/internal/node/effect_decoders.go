@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"coordd/commands/acl"
+	"coordd/commands/block"
 	"coordd/server/internal/shards"
 )
 
@@ -12,6 +13,7 @@ func effectDecoders() shards.Decoders {
 	all := shards.Decoders{}
 	for _, decoders := range []shards.Decoders{
 		acl.EffectDecoders(),
+		block.EffectDecoders(),
 	} {
 		maps.Copy(all, decoders)
 	}

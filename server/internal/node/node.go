@@ -202,12 +202,8 @@ func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
 }
 
 func (n *Node) blockerConfig() block.Node {
-	groups := make([]block.Group, n.raft.Groups())
-	for i := range groups {
-		groups[i] = block.Group{Log: n.raft.Group(uint32(i + 1)), Engine: n.engines[i+1]}
-	}
 	return block.Node{
-		ID: n.raft.ID(), Start: n.raft.Start(), Groups: groups, RequestTimeout: n.settings.RequestTimeout,
+		ID: n.raft.ID(), Start: n.raft.Start(), Cluster: n.shards, RequestTimeout: n.settings.RequestTimeout,
 		Unavailable: raftfsm.ErrUnavailable,
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 func (n *Node) wireShards() {
 	n.shards.Configure(shards.Config{
-		EngineChanged: func(int) {},
+		EngineChanged: n.blocker.ReplicaChanged,
 		Deliver:       n.outlet(), Decoders: effectDecoders(), StaleReads: n.settings.Reads == "stale", Log: n.log,
 		AfterRead: n.catchUpForRead,
 	})

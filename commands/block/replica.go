@@ -1,0 +1,66 @@
+package block
+
+import (
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// replica is this node's copy of a group, with the XREAD clients that wait on it.
+type replica struct {
+	*commands.Engine
+	readers *readers
+}
+
+// ReplicaChanged must be called after the Engine of a group of Node.Cluster has
+// changed. It does not block.
+func (b *Blocker) ReplicaChanged(group int) {
+	if groups := b.knownGroups(); group < len(groups) {
+		groups[group].poke()
+	}
+}
+
+// currentReplica returns the group's replica, or nil. It displaces the readers of an
+// earlier one.
+func (g *group) currentReplica() *replica {
+	g.replicaMu.Lock()
+	defer g.replicaMu.Unlock()
+	engine := g.Engine()
+	if old := g.replica.Load(); old != nil {
+		if old.Engine == engine {
+			return old
+		}
+		g.replica.Store(nil)
+		old.readers.displaceAll()
+	}
+	if engine == nil {
+		return nil
+	}
+	current := &replica{engine, newReaders()}
+	g.replica.Store(current)
+	engine.SetWatcher(current.readers)
+	return current
+}
+
+// view calls f with the state of an engine.
+func view(e *commands.Engine, f func(tx *store.Tx)) {
+	spec := commands.Spec{Name: "coordd.view", Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
+		f(tx)
+		return resp.OK
+	}}
+	e.View(0, 0, 0, &spec, []string{spec.Name})
+}
+
+// hasV2 reports whether the group has reached feature version 2. From then on it does
+// not wait for the engine, which would let a later write overtake the caller.
+func (g *group) hasV2() bool {
+	if g.v2.Load() {
+		return true
+	}
+	engine := g.Engine()
+	if engine == nil {
+		return true // at version 1, every node hosts every group
+	}
+	view(engine, func(tx *store.Tx) { g.v2.Store(tx.Index() > 0 && tx.FeatureVersion() >= store.FeatureV2) })
+	return g.v2.Load()
+}
