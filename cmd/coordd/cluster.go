@@ -44,7 +44,7 @@ func clusterCommand() *cobra.Command {
 		Use: "cluster", Short: "Manage nodes, replicas and groups", Args: noSubcommand,
 		Example: "  coordd cluster drain --addr a:6379 b:6379",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return usagef(cmd, "expected drain, undrain, remove or replicas")
+			return usagef(cmd, "expected drain, undrain, remove, replicas or reshard")
 		},
 	}
 	opts.AddFlags(cmd.PersistentFlags())
@@ -62,7 +62,7 @@ func clusterCommand() *cobra.Command {
 			},
 		})
 	}
-	cmd.AddCommand(replicasCommand(&opts))
+	cmd.AddCommand(replicasCommand(&opts), reshardCommand(&opts))
 	return cmd
 }
 

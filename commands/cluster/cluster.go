@@ -41,6 +41,8 @@ type Config struct {
 	Maintainer Maintainer
 	// Placer, if not nil, enables CLUSTER REPLICATION-FACTOR.
 	Placer Placer
+	// Resharder, if not nil, enables CLUSTER RESHARD.
+	Resharder Resharder
 	// CountSlot counts the keys that ScanSlot would visit. If nil, ScanSlot is used.
 	CountSlot func(db int, slot uint16) (int, error)
 	// NodeOffset is Offset for any node, as far as it is known here. If nil, Offset is used.
@@ -105,7 +107,7 @@ func (c *cluster) offered() []commands.Spec {
 	if c.Status != nil {
 		specs = append(specs, commands.Spec{Name: "cluster|status", Arity: 2, Flags: varying | commands.Dangerous | commands.NoScript | commands.SinceV2, Since: "coordd", Summary: "Reports the health of all nodes and Raft groups as JSON.", Conn: c.status})
 	}
-	specs = slices.Concat(specs, c.maintenance(), c.placement())
+	specs = slices.Concat(specs, c.maintenance(), c.placement(), c.resharding())
 	slices.SortFunc(specs, func(a, b commands.Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
 }

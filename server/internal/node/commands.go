@@ -10,6 +10,7 @@ import (
 	"coordd/commands/admin"
 	"coordd/commands/config"
 	"coordd/commands/evict"
+	"coordd/commands/move"
 	"coordd/commands/script"
 	"coordd/commands/session"
 	"coordd/server/internal/shared"
@@ -62,6 +63,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 	}
 	own = append(own, shared.Commands(func() *commands.Table { return n.table }))
 	own = append(own, n.syncCommands()...)
+	own = append(own, move.Commands(func() *commands.Table { return n.table }))
 	own = append(own, scriptFlagCommands())
 	eviction := evict.Groups(func() *commands.Table { return n.table }, script.Source)
 	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own, discoveryCommands, scripting, shared.Guard(settings), eviction, n.observed.Groups())...), nil

@@ -21,6 +21,7 @@ func (n *Node) wireFeatures() {
 	n.hooks.calls = map[string]raftfsm.GroupCall{}
 	n.wireShards()
 	n.wirePlacement()
+	n.wireReshard()
 	n.wireKeyCounts()
 	n.wireEviction()
 	n.wireShared()

@@ -16,6 +16,7 @@ const (
 	clusterPortsQuery = "cluster-ports"
 	clientListQuery   = "client-list"
 	healthQuery       = "health"
+	crossSlotQuery    = "cross-slot"
 	pressureQuery     = "memory-pressure"
 )
 
@@ -28,6 +29,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 		clientListQuery:   n.serveClientList,
 		syncQuery:         n.serveSync,
 		healthQuery:       n.serveHealth,
+		crossSlotQuery:    n.serveCrossSlot,
 		pressureQuery:     n.pressure.serve,
 	}
 }

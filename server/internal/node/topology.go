@@ -163,7 +163,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	offset := func() uint64 { return n.nodeOffset(n.raft.ID()) }
 	forCluster, err := cluster.Groups(cluster.Config{
 		Topology: n.clusterTopology, Offset: offset, NodeOffset: n.nodeOffset, Status: n.healthJSON,
-		ScanSlot: n.scanSlot, CountSlot: n.countSlot, Forget: n.forget, Maintainer: maintainer{n}, Placer: placer{n},
+		ScanSlot: n.scanSlot, CountSlot: n.countSlot, Forget: n.forget, Maintainer: maintainer{n}, Placer: placer{n}, Resharder: resharder{n},
 		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort,
 		PerMaster: n.ownClusterPorts() != clusterPorts{} || n.settings.Redirect == "yes",
 	})

@@ -7,31 +7,18 @@ package reshard
 import (
 	"encoding/json"
 
+	"coordd/internal/reshardplan"
 	"coordd/ring"
 )
 
 // RegistryName is where the registry holds the latest Plan, as JSON.
 const RegistryName = "reshard"
 
-// Plan is a running or finished reshard. The zero value means that there never was one.
-type Plan struct {
-	ID         uint64 `json:"id"`
-	Groups     int    `json:"groups"` // the target
-	TotalSlots int    `json:"total_slots"`
-	MovedSlots int    `json:"moved_slots"`
-	Cancelled  bool   `json:"cancelled"`
-	// MoveID numbers the moves of all plans, and is that of Move.
-	MoveID uint64 `json:"move_id"`
-	// Move is nil once the plan has ended.
-	Move *Move `json:"move,omitempty"`
-}
+// Plan is the registry value.
+type Plan = reshardplan.Plan
 
-// Move is a set of slots that changes owner at one instant.
-type Move struct {
-	From  int          `json:"from"`
-	To    int          `json:"to"`
-	Slots ring.SlotSet `json:"slots"`
-}
+// Move is one step of a Plan.
+type Move = reshardplan.Move
 
 // Parse decodes a registry value, which may be empty.
 func Parse(value string) (p Plan, err error) {
@@ -40,9 +27,6 @@ func Parse(value string) (p Plan, err error) {
 	}
 	return p, err
 }
-
-// Running reports whether slots are still moving.
-func (p Plan) Running() bool { return p.Move != nil }
 
 // Moves returns what turns current into the ring of that many groups, ordered by destination
 // so that new groups fill in order.
@@ -57,7 +41,7 @@ func Moves(current ring.Ring, groups int) []Move {
 		wanted := target.SlotsOf(to)
 		for from := range owned {
 			if slots := owned[from].Intersect(wanted); from != to && slots.Len() > 0 {
-				moves = append(moves, Move{from, to, slots})
+				moves = append(moves, Move{From: from, To: to, Slots: slots})
 			}
 		}
 	}
@@ -65,12 +49,12 @@ func Moves(current ring.Ring, groups int) []Move {
 }
 
 // advance selects the next move, if any, for the slot map after the previous one.
-func (p *Plan) advance(current ring.Ring) {
+func advance(p *Plan, current ring.Ring) {
 	moves, left := Moves(current, p.Groups), 0
 	for _, m := range moves {
 		left += m.Slots.Len()
 	}
-	p.TotalSlots = max(p.TotalSlots, left)
+	p.TotalSlots, p.Error = max(p.TotalSlots, left), ""
 	p.Move, p.MovedSlots, p.Cancelled = nil, p.TotalSlots-left, p.Cancelled && left > 0
 	if left > 0 && !p.Cancelled {
 		p.Move, p.MoveID = &moves[0], p.MoveID+1

@@ -3,7 +3,6 @@ package remote
 import (
 	"cmp"
 	"context"
-	"net"
 	"slices"
 	"strings"
 
@@ -154,9 +153,7 @@ func (c *Conn) resend(b *redirect, commands [][]string, replies []resp.Reply) er
 
 // Node returns a connection to another node with the same credentials. It belongs to c.
 func (c *Conn) Node(addr string) (*Conn, error) {
-	if colon := strings.LastIndexByte(addr, ':'); colon > 0 { // Cluster replies omit IPv6 brackets
-		addr = net.JoinHostPort(strings.Trim(addr[:colon], "[]"), addr[colon+1:])
-	}
+	addr = dialable(addr)
 	if c.others[addr] == nil {
 		e := c.endpoint
 		e.addr = addr

@@ -36,6 +36,10 @@ func (o *Options) DialRedis(ctx context.Context) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	return dialFirst(ctx, endpoints)
+}
+
+func dialFirst(ctx context.Context, endpoints []endpoint) (*Conn, error) {
 	type result struct {
 		conn *Conn
 		err  error

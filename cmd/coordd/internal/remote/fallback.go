@@ -1,0 +1,35 @@
+package remote
+
+import (
+	"context"
+	"net"
+	"strings"
+)
+
+// ClusterDialer returns a function that connects to any node of c's cluster, a different one
+// first at each call. It knows only c's node if the user may not list the others.
+func (c *Conn) ClusterDialer() func(context.Context) (*Conn, error) {
+	endpoints := []endpoint{c.endpoint}
+	if reply, err := c.Call("CLUSTER", "NODES"); err == nil {
+		for line := range strings.Lines(reply.Str) {
+			if fields := strings.Fields(line); len(fields) > 2 && !strings.Contains(fields[2], "myself") {
+				e := c.endpoint
+				addr, _, _ := strings.Cut(fields[1], "@")
+				e.addr = dialable(addr)
+				endpoints = append(endpoints, e)
+			}
+		}
+	}
+	return func(ctx context.Context) (*Conn, error) {
+		endpoints = append(endpoints[1:], endpoints[0])
+		return dialFirst(ctx, endpoints)
+	}
+}
+
+// dialable restores the IPv6 brackets that Cluster replies omit.
+func dialable(addr string) string {
+	if colon := strings.LastIndexByte(addr, ':'); colon > 0 {
+		return net.JoinHostPort(strings.Trim(addr[:colon], "[]"), addr[colon+1:])
+	}
+	return addr
+}

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/reshardplan"
+	"coordd/ring"
+)
+
+// reshardStallNotice is how long a move must be held up before the cause is shown. Elections
+// in new groups are normal.
+const reshardStallNotice = 3 * time.Second
+
+func formatPreview(p reshardplan.Preview) string {
+	if len(p.Moves) == 0 {
+		return fmt.Sprintf("The cluster already has %s: nothing to move.\n", countOf(p.Groups, "group"))
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "Plan: reshard from %d to %s\n", p.CurrentGroups, countOf(p.Groups, "group"))
+	slots, keys := 0, 0
+	for _, m := range p.Moves {
+		fmt.Fprintf(&b, "  group %d -> %d: %s, %s\n", m.From, m.To, countOf(m.Slots.Len(), "slot"), countOf(m.Keys, "key"))
+		slots, keys = slots+m.Slots.Len(), keys+m.Keys
+	}
+	fmt.Fprintf(&b, "%d of %d slots move, with %s.\n", slots, ring.Slots, countOf(keys, "key"))
+	if p.FullReplication && p.Groups > p.CurrentGroups {
+		b.WriteString("Every node holds every group. More groups add capacity only with: coordd cluster replicas N\n")
+	}
+	if len(p.CrossSlot) > 0 {
+		b.WriteString("Warning: these commands used keys of different slots together since the nodes started.\n" +
+			"They can fail with CROSSSLOT after the reshard unless their keys share a {hash tag}:\n")
+	} else if p.Groups > 1 {
+		b.WriteString("No command has used keys of different slots together since the nodes started.\n")
+	}
+	for _, c := range p.CrossSlot {
+		fmt.Fprintf(&b, "  %s: %s", remote.Printable(strings.ToUpper(c.Command)), countOf(c.Count, "call"))
+		if len(c.Example) > 0 {
+			fmt.Fprintf(&b, ", for example on %.60q", c.Example)
+		}
+		b.WriteByte('\n')
+	}
+	for _, addr := range p.Uncounted {
+		fmt.Fprintf(&b, "Warning: %s did not answer, so its commands are not counted.\n", remote.Printable(addr))
+	}
+	return b.String()
+}
+
+func reshardOutcome(p reshardplan.Plan) string {
+	if p.Cancelled {
+		return fmt.Sprintf("the reshard was cancelled after %d of %d slots; reshard again to finish it or to go back", p.MovedSlots, p.TotalSlots)
+	}
+	return fmt.Sprintf("done: %s moved, and the cluster has %s", countOf(p.MovedSlots, "slot"), countOf(p.Groups, "group"))
+}
+
+func countOf[N int | uint64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
+}
+
+// reshardProgress prints a line for each move and for each lasting delay.
+type reshardProgress struct {
+	out     io.Writer
+	moveID  uint64
+	healthy time.Time // when the plan last had no error
+	shown   string    // the error last printed
+}
+
+func (r *reshardProgress) show(p reshardplan.Plan, now time.Time) {
+	if p.MoveID != r.moveID {
+		r.moveID, r.healthy = p.MoveID, now
+		fmt.Fprintf(r.out, "%3d%% (%d/%d slots), moving from group %d to %d\n",
+			100*p.MovedSlots/max(1, p.TotalSlots), p.MovedSlots, p.TotalSlots, p.Move.From, p.Move.To)
+	}
+	if p.Error == "" {
+		r.healthy, r.shown = now, ""
+	} else if p.Error != r.shown && now.Sub(r.healthy) >= reshardStallNotice {
+		r.shown = p.Error
+		fmt.Fprintln(r.out, "waiting:", remote.Printable(strings.ReplaceAll(p.Error, "\n", "; ")))
+	}
+}
