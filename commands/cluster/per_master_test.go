@@ -20,3 +20,12 @@ func TestMasterOfSeveralGroupsHasNoReplicasInSlots(t *testing.T) {
 		}
 	}
 }
+
+func TestRolesFollowPlacement(t *testing.T) {
+	topology := three(idA, idB, idC)
+	topology.Ring = topology.Ring.Assign(topology.Ring.SlotsOf(2), 1) // B leads only a group without slots
+	topology.Groups[0].Voters = []string{idA}
+	if master := rolesIn(topology, false).masterOf(idB); master != idC {
+		t.Errorf("B belongs to %s, but holds only the slots of C", master)
+	}
+}

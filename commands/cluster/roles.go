@@ -15,6 +15,7 @@ import (
 // master with slots or a replica of one.
 type roles struct {
 	ring.Topology
+	full    bool                    // every node holds every group, or is about to
 	slots   map[string][]ring.Range // by master; neighbouring ranges are joined
 	shard   map[string]int          // by master: the first of the groups that it leads
 	masters []string                // by group; "" if it has no slots
@@ -22,11 +23,11 @@ type roles struct {
 
 // rolesFor is the cluster with the addresses that a client should be told.
 func (c *cluster) rolesFor(client *commands.Client) roles {
-	return rolesIn(c.Topology().ReachedAt(client.LocalAddr()).For(client.TLS()))
+	return rolesIn(c.Topology().ReachedAt(client.LocalAddr()).For(client.TLS()), c.fullyReplicated())
 }
 
-func rolesIn(t ring.Topology) roles {
-	r := roles{Topology: t, slots: map[string][]ring.Range{}, shard: map[string]int{}}
+func rolesIn(t ring.Topology, full bool) roles {
+	r := roles{Topology: t, full: full, slots: map[string][]ring.Range{}, shard: map[string]int{}}
 	leaders := make([]string, r.Ring.Groups()+1)
 	for g := 1; g < len(leaders); g++ {
 		leader, _ := r.Leader(g)
@@ -61,7 +62,7 @@ func (r roles) masterOf(id string) string {
 		return id
 	}
 	for group, master := range r.masters {
-		if master != "" && r.Group(group).IsVoter(id) {
+		if master != "" && (r.full || r.Group(group).IsVoter(id)) {
 			return master
 		}
 	}

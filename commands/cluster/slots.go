@@ -53,7 +53,7 @@ func endpoint(n ring.Node) resp.Reply {
 // node is in one shard.
 func (c *cluster) shards(client *commands.Client, _ []string) resp.Reply {
 	c.discovered(client)
-	r := rolesIn(c.Topology().ReachedAt(client.LocalAddr())) // with both ports of a node, whoever asks
+	r := rolesIn(c.Topology().ReachedAt(client.LocalAddr()), c.fullyReplicated()) // with both ports of a node, whoever asks
 	var shards []resp.Reply
 	for _, n := range r.Nodes {
 		if !r.isMaster(n.ID) {
@@ -84,7 +84,7 @@ func (c *cluster) member(r roles, n ring.Node) resp.Reply {
 	switch {
 	case n.Down():
 		health = "fail"
-	case role == "replica" && c.fullyReplicated() && !r.Group(1).IsVoter(n.ID):
+	case role == "replica" && r.full && !r.Group(1).IsVoter(n.ID):
 		health = "loading" // it has just joined and gets its vote when it has caught up
 	}
 	fields := []resp.Reply{

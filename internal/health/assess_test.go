@@ -70,3 +70,15 @@ func TestFormatIDs(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestPlannedMoveIsHealthyUnlessReplicasAreMissing(t *testing.T) {
+	for replicas, want := range map[int]string{1: "", 3: "under-replicated: 1 of 2 replicas healthy (group 1)"} {
+		f := fixture{Views{}, map[string]Peer{"a": {Voter: true}, "b": {Installing: true}}}
+		f.set("a", View{Leads: true, Term: 1})
+		f.set("b", View{})
+		r := Report{Replicas: replicas, Nodes: []Node{{ID: "a", Up: true}, {ID: "b", Up: true}}, Groups: []Group{{ID: 1, Assigned: []string{"b"}}}}
+		if r.Assess(f.views); strings.Join(r.Problems, ";") != want {
+			t.Errorf("%d replicas: %q", replicas, r.Problems)
+		}
+	}
+}
