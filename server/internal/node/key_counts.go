@@ -9,7 +9,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/admin"
 	"coordd/raftfsm"
-	"coordd/ring"
 	"coordd/server/internal/shards"
 	"coordd/store"
 )
@@ -120,7 +119,7 @@ func readSlot(ctx context.Context, r shards.Replica, q slotQuery) (a slotAnswer,
 		return a, err
 	}
 	r.Engine.Inspect(0, func(tx *store.Tx) {
-		served, restricted := new(ring.SlotSet), false
+		served, restricted := tx.Slots()
 		if a.Served = !restricted || served.Has(q.Slot); !a.Served {
 			return
 		}
