@@ -35,22 +35,23 @@ func (h *Hub) Ahead(c *commands.Client, group int, author string, spec *commands
 	if p == nil || k < 0 {
 		return nil
 	}
-	s, part := h.of(c), p.parts[group]
-	if s.exec != author {
-		s.exec, s.ahead = author, nil
+	s := h.of(c)
+	if s.exec != author || s.group != group { // a refused EXEC is sent to another group
+		s.exec, s.group, s.ahead = author, group, nil
 	}
 	word := []string{aheadName, p.Origin, strconv.FormatUint(p.Start, 10), author}
 	for _, text := range args[1:] {
 		name := topicName{kind(k), text}
-		if _, known := s.topics[k][text]; known || slices.Contains(s.ahead, name) || !slices.Contains(p.partsOf(h, name), part) {
+		counts := name.kind == patterns || p.slotMap().Owner(p.slotOf(text)) == group
+		if _, known := s.topics[k][text]; known || slices.Contains(s.ahead, name) || h.isOwn(name) || !counts && !name.spansGroups() {
 			continue
 		}
 		s.ahead = append(s.ahead, name)
 		more := "0"
-		if part.counts(name) {
+		if counts {
 			more = "1"
 		}
-		word = append(word, kinds[k:k+1]+text, more)
+		word = append(word, name.String(), more)
 	}
 	if len(word) == 4 {
 		return nil
@@ -67,12 +68,16 @@ func enter(tx *store.Tx, args []string) resp.Reply {
 	}
 	for i := 4; i+1 < len(args); i += 2 {
 		topic := args[i]
-		k := strings.Index(kinds, topic[:min(1, len(topic))])
-		if topic == "" || k < 0 {
+		name, ok := parseTopic(strings.Clone(topic))
+		if !ok {
 			continue
 		}
-		c.set(node, topic, c.told(node, topic)+number(args[i+1]))
-		e.topics = append(e.topics, topicName{kind(k), strings.Clone(topic[1:])})
+		if name.countedIn(tx) {
+			c.set(node, topic, c.told(node, topic)+number(args[i+1]))
+		} else if !name.spansGroups() {
+			continue
+		}
+		e.topics = append(e.topics, name)
 	}
 	tx.Emit(e)
 	return resp.OK
@@ -96,7 +101,7 @@ func (p *part) enter(e entering) {
 	for _, name := range e.topics {
 		t := p.topic(name)
 		t.joining--
-		if c != nil && !c.Ended() {
+		if c != nil && !c.Ended() && (name.spansGroups() || p.counts(name)) {
 			c.Hold()
 			t.clients[c] = struct{}{}
 		}

@@ -16,10 +16,12 @@ import (
 //	subscribers.of.<node>      a hash: the letter of a kind and a name, and how
 //	                           many clients of that node listen to it
 //	subscribers.start.<node>   the start of the node that told so
+//	subscribers.borrowed.<node>  set while its pattern counts are another group's
 const (
-	totalsKey = "subscribers."
-	ofKey     = "subscribers.of."
-	startKey  = "subscribers.start."
+	totalsKey   = "subscribers."
+	ofKey       = "subscribers.of."
+	startKey    = "subscribers.start."
+	borrowedKey = "subscribers.borrowed."
 )
 
 // census is access to the counts of a group.

@@ -31,8 +31,11 @@
 // waits for it, so the queue is bounded by work alone: when it is full, applying
 // waits, as Redis publishes before it goes on.
 //
-// Reading order: hub.go, words.go, part.go, registrar.go, fanout.go for a node, and
-// ahead.go for SUBSCRIBE in a transaction;
+// When a slot moves, its counts move inside the logs (slot_state.go), and each node
+// moves its subscribers between the same two entries (move.go).
+//
+// Reading order: hub.go, place.go, words.go, changes.go, part.go, registrar.go, fanout.go
+// for a node, and ahead.go for SUBSCRIBE in a transaction;
 // rows.go, census.go for the state; events.go for keyspace events, misses.go for
 // those of reads.
 package pubsub

@@ -31,19 +31,16 @@ type queue struct {
 	bytes   int
 	put     uint64 // items that were ever put
 	closing bool
+	paused  bool // handing out waits for another group, so age is no sign of overload
 }
 
 // item is something to be handed out: a commands.Message, a commands.Event,
-// counted, entering, renewal or gap.
+// *commands.SlotsChanged, registered, entering, renewal or gap.
 type item struct {
 	what any
 	size int
 	at   time.Time
 }
-
-// counted says that the registrations of this node up to a number are in the
-// state from here on.
-type counted uint64
 
 // renewal says that the state may have lost this node's registrations.
 type renewal struct{}
@@ -65,7 +62,7 @@ func (q *queue) add(what any, size int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now := time.Now()
-	for len(q.items) > 0 && !q.closing && (q.bytes+size > queueBytes || now.Sub(q.items[0].at) > queueAge) {
+	for len(q.items) > 0 && !q.closing && (q.bytes+size > queueBytes || !q.paused && now.Sub(q.items[0].at) > queueAge) {
 		q.news.Wait()
 		now = time.Now()
 	}
@@ -107,12 +104,23 @@ func (q *queue) settle() {
 	}
 }
 
+func (q *queue) pause(paused bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.paused = paused
+	q.news.Broadcast()
+}
+
 func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.closing = true
 	q.news.Broadcast()
 }
+
+// wanted reports whether messages may find a subscriber. It reads incoming first, which
+// drops only after the subscribers have arrived.
+func (p *part) wanted() bool { return p.incoming.Load() > 0 || p.queue.wanted.Load() }
 
 // effects puts what somebody may want to hear into the queue.
 func (p *part) effects(e *commands.Effects) {
@@ -121,7 +129,7 @@ func (p *part) effects(e *commands.Effects) {
 		return
 	}
 	events := commands.EventClass(p.hub.events.Load())
-	if events&commands.ExpiredEvents != 0 && p.queue.wanted.Load() {
+	if events&commands.ExpiredEvents != 0 && p.wanted() {
 		for _, t := range e.Touched {
 			if t.Expired {
 				p.event(commands.Event{Class: commands.ExpiredEvents, Name: "expired", DB: t.DB, Key: t.Key})
@@ -131,17 +139,19 @@ func (p *part) effects(e *commands.Effects) {
 	for _, effect := range e.Emitted {
 		switch effect := effect.(type) {
 		case commands.Message:
-			if p.queue.wanted.Load() {
+			if p.wanted() {
 				effect.Channel, effect.Payload, effect.Author = strings.Clone(effect.Channel), strings.Clone(effect.Payload), strings.Clone(effect.Author)
 				p.queue.add(effect, len(effect.Channel)+len(effect.Payload))
 			}
 		case commands.Event:
-			if effect.Class&events != 0 && p.queue.wanted.Load() {
+			if effect.Class&events != 0 && p.wanted() {
 				p.event(effect)
 			}
+		case commands.SlotsChanged:
+			p.queueMove(effect)
 		case registered:
 			if effect.by(p.place) {
-				p.queue.add(counted(effect.batch), 0)
+				p.queue.add(effect, 0)
 			}
 		case entering:
 			if effect.by(p.place) {
@@ -173,8 +183,17 @@ func (p *part) handOut() {
 				p.deliver(what.Channel, what.Shard, items[:n], nil)
 			case commands.Event:
 				p.deliverEvent(what)
-			case counted:
-				p.counted(uint64(what))
+			case *commands.SlotsChanged:
+				if what.Gained.Len() > 0 {
+					p.gain(what)
+				} else {
+					p.lose(what)
+				}
+			case registered:
+				if what.asked {
+					p.learn(what)
+				}
+				p.counted(what.batch)
 			case entering:
 				p.enter(what)
 			case renewal:
@@ -185,22 +204,6 @@ func (p *part) handOut() {
 			}
 			items = items[n:]
 		}
-	}
-}
-
-// cutOff ends the connections of all who listen, so that they know that they have
-// missed something.
-func (p *part) cutOff() {
-	p.mu.Lock()
-	listening := map[*commands.Client]bool{}
-	for _, t := range p.topics {
-		for c := range t.clients {
-			listening[c] = true
-		}
-	}
-	p.mu.Unlock()
-	for c := range listening {
-		c.Kill()
 	}
 }
 

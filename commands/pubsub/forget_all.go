@@ -1,18 +1,11 @@
 package pubsub
 
-import (
-	"strings"
-
-	"coordd/store"
-)
+import "coordd/store"
 
 // ForgetAll returns the log commands that drop the subscribers of all nodes.
 func ForgetAll(tx *store.Tx) (cmds [][]string) {
-	censusOf(tx).system.Each(func(key string, _ store.Type) bool {
-		if node, ok := strings.CutPrefix(key, ofKey); ok {
-			cmds = append(cmds, []string{ForgetName, node, "0"})
-		}
-		return true
-	})
+	for _, node := range censusOf(tx).nodes() {
+		cmds = append(cmds, []string{ForgetName, node, "0"})
+	}
 	return cmds
 }

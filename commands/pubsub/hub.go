@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 )
 
 // Log is the log of one group of keys, as session.Log.
@@ -35,6 +36,8 @@ type Cluster struct {
 	Logs   []Log  // of the groups of keys
 	// Owner maps a channel to an index into Logs, as if it were a key.
 	Owner func(channel string) int
+	// Cluster, if set, replaces Logs and Owner. Its groups and slots may change.
+	Cluster shard.Cluster
 }
 
 // Hub is this node's part of publish and subscribe: who of its clients listens to
@@ -49,23 +52,17 @@ type Hub struct {
 	events atomic.Uint32 // the classes of keyspace events that are published
 }
 
-// place is a node's standing in its cluster.
-type place struct {
-	Cluster
-	parts []*part // by group
-	here  *part   // the channels of this node alone, and all patterns
-}
-
 // subscriber is what one client is subscribed to.
 type subscriber struct {
 	topics [len(kinds)]map[string]struct{}
 
 	exec  string      // its last EXEC for which Ahead was asked
+	group int         // that this EXEC was sent to
 	ahead []topicName // that it was to join by that
 
 	deferred  bool          // between Defer and Finish
-	begun     []*change     // changes that finish waits for
-	local     []*change     // changes that need no group, which finish makes
+	begun     []*change     // changes that finish waits for; place.rearrange may add some
+	local     []change      // changes that need no group, which finish makes
 	unsettled atomic.Int64  // begun changes that have not taken effect
 	settled   chan struct{} // signalled when unsettled reaches 0
 }
@@ -82,23 +79,20 @@ func NewHub(cfg Config) (*Hub, error) {
 // tells all groups that earlier starts of this node have no subscribers left. It
 // must be called once, and Close at the end.
 func (h *Hub) Start(c Cluster) {
-	p := &place{Cluster: c, here: newPart(h, nil, -1)}
-	for group := range c.Logs {
-		p.parts = append(p.parts, newPart(h, p, group))
-	}
-	h.place.Store(p)
-	for _, part := range p.parts {
-		go part.handOut() // until Close
-		part.announce()
-	}
+	p := newPlace(h, c)
+	p.rearrange(func() {
+		h.place.Store(p)
+		for _, part := range p.parts() {
+			part.start()
+		}
+	})
+	go p.followMap()
 }
 
 // Close ends the hub's goroutines. Messages that wait are lost.
 func (h *Hub) Close() {
 	if p := h.place.Load(); p != nil {
-		for _, part := range p.parts {
-			part.close()
-		}
+		p.end()
 	}
 }
 
@@ -106,7 +100,7 @@ func (h *Hub) Close() {
 // that applies the group's log, in order.
 func (h *Hub) Effects(group int, e *commands.Effects) {
 	if p := h.place.Load(); p != nil {
-		p.parts[group].effects(e)
+		p.part(group).effects(e)
 	}
 }
 
@@ -114,7 +108,7 @@ func (h *Hub) Effects(group int, e *commands.Effects) {
 // pushed to its subscribers.
 func (h *Hub) Delivered() {
 	if p := h.place.Load(); p != nil {
-		for _, part := range p.parts {
+		for _, part := range p.parts() {
 			part.queue.settle()
 		}
 	}
@@ -143,13 +137,7 @@ func (h *Hub) Stats() Stats {
 		return Stats{}
 	}
 	names := map[topicName]bool{}
-	for _, part := range append(p.parts[:len(p.parts):len(p.parts)], p.here) {
-		part.mu.Lock()
-		for name := range part.topics {
-			names[name] = true
-		}
-		part.mu.Unlock()
-	}
+	p.eachTopic(func(name topicName, _ *topic) { names[name] = true })
 	var of [len(kinds)]int
 	for name := range names {
 		of[name.kind]++
@@ -163,20 +151,15 @@ func (h *Hub) Topics(c *commands.Client) (names, globs []string) {
 	if p == nil {
 		return nil, nil
 	}
-	for _, part := range append(p.parts[:len(p.parts):len(p.parts)], p.here) {
-		part.mu.Lock()
-		for name, t := range part.topics {
-			if _, listens := t.clients[c]; !listens {
-				continue
-			}
-			if name.kind == patterns {
-				globs = append(globs, name.text)
-			} else {
-				names = append(names, name.text)
-			}
+	p.eachTopic(func(name topicName, t *topic) {
+		switch _, listens := t.clients[c]; {
+		case !listens:
+		case name.kind == patterns:
+			globs = append(globs, name.text)
+		default:
+			names = append(names, name.text)
 		}
-		part.mu.Unlock()
-	}
+	})
 	return names, globs
 }
 
@@ -199,16 +182,11 @@ func (h *Hub) Leave(c *commands.Client, ended bool) {
 			continue
 		}
 		for _, text := range names {
-			name := topicName{kind(k), text}
-			for _, part := range p.partsOf(h, name) {
-				part.drop(name, c)
-			}
+			p.drop(topicName{kind(k), text}, c)
 		}
 	}
 	for _, name := range s.ahead { // what became of it may not be known
-		for _, part := range p.partsOf(h, name) {
-			part.drop(name, c)
-		}
+		p.drop(name, c)
 	}
 	s.show(c, [len(kinds)]map[string]struct{}{})
 }
@@ -235,18 +213,8 @@ func (s *subscriber) show(c *commands.Client, topics [len(kinds)]map[string]stru
 	})
 }
 
-// partsOf are the groups that messages for a topic come from.
-func (p *place) partsOf(h *Hub, t topicName) []*part {
-	switch {
-	case t.kind == patterns:
-		return append(p.parts[:len(p.parts):len(p.parts)], p.here)
-	case t.kind == channels && h.cfg.Own(t.text):
-		return []*part{p.here}
-	case t.kind == channels && isEventChannel(t.text):
-		return p.parts
-	}
-	return []*part{p.parts[p.Owner(t.text)]}
-}
+// isOwn reports whether only this node publishes on a topic.
+func (h *Hub) isOwn(t topicName) bool { return t.kind == channels && h.cfg.Own(t.text) }
 
 // isEventChannel tells whether keyspace events are published on a channel.
 func isEventChannel(name string) bool {

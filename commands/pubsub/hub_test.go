@@ -97,7 +97,7 @@ func TestRestart(t *testing.T) {
 	fresh := r.dial(0, resp.RESP2)
 	r.node(0).hub.Effects(0, &commands.Effects{Emitted: []any{
 		commands.Message{Channel: "news", Payload: "old"},
-		registered{"node0", 1, 1000}, // of the earlier start: not ours any more
+		registered{node: "node0", start: 1, batch: 1000}, // of the earlier start: not ours any more
 	}})
 	r.do(fresh, "SUBSCRIBE", "news")
 	requireReceived(t, r, fresh, "subscribe news 1")
@@ -112,7 +112,7 @@ func TestNothingFromBefore(t *testing.T) {
 	r.setOffline(true)
 	done := make(chan resp.Reply)
 	go func() { done <- r.carryOut(c, []string{"SUBSCRIBE", "news"}) }()
-	part := r.node(0).hub.place.Load().parts[0]
+	part := r.node(0).hub.place.Load().part(0)
 	if err := r.await(func() bool { return part.queue.wanted.Load() }); err != nil {
 		t.Fatal(err)
 	}

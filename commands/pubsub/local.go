@@ -40,23 +40,22 @@ func (h *Hub) localChannels(k kind, args []string) resp.Reply {
 // localTopics returns the sorted topics of a kind that have subscribers here.
 func (h *Hub) localTopics(k kind) []string {
 	found := map[string]bool{}
-	for _, p := range h.place.Load().parts {
-		p.mu.Lock()
-		for name, t := range p.topics {
-			if name.kind == k && len(t.clients) > 0 {
-				found[name.text] = true
-			}
+	h.place.Load().eachTopic(func(name topicName, t *topic) {
+		if name.kind == k && len(t.clients) > 0 && !h.isOwn(name) {
+			found[name.text] = true
 		}
-		p.mu.Unlock()
-	}
+	})
 	return slices.Sorted(maps.Keys(found))
 }
 
 func (h *Hub) localCounts(k kind, names []string) resp.Reply {
+	place := h.place.Load()
+	place.mu.RLock()
+	defer place.mu.RUnlock()
 	list := []resp.Reply{}
 	for _, text := range names {
 		name, count := topicName{k, text}, 0
-		p := h.place.Load().partsOf(h, name)[0]
+		p := place.partsOf(name)[0]
 		p.mu.Lock()
 		if t := p.topics[name]; t != nil {
 			count = len(t.clients)

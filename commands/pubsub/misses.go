@@ -32,7 +32,7 @@ func (h *Hub) Missed(group int, effects []any) {
 	if p == nil {
 		return
 	}
-	part := p.parts[group]
+	part := p.part(group)
 	m := &part.misses
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -64,7 +64,9 @@ func (p *part) tellMisses() {
 		}
 		ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 		args := append([]string{missedName}, words...)
-		_, _ = p.place.Logs[p.group].Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
+		if log, err := p.place.awaitLog(ctx, p.group); err == nil {
+			_, _ = log.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
+		}
 		cancel()
 	}
 }

@@ -21,7 +21,7 @@ func TestMisses(t *testing.T) {
 	r.do(c, "SUBSCRIBE", "__keyevent@0__:keymiss")
 	r.received(c)
 	r.listen(commands.EventsByName | commands.MissEvents)
-	part := r.nodes[0].hub.place.Load().parts[0]
+	part := r.nodes[0].hub.place.Load().part(0)
 	idle := func() {
 		t.Helper()
 		for began := time.Now(); ; time.Sleep(time.Millisecond) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"coordd/commands"
 )
@@ -24,10 +25,41 @@ func (h *Hub) Finish(c *commands.Client) {
 // whatever it proposes next. It does not wait for them to commit.
 func (h *Hub) Flush() {
 	if p := h.place.Load(); p != nil {
-		for _, part := range p.parts {
+		p.awaitRehoming()
+		for _, part := range p.parts() {
 			part.flush()
 		}
 	}
+}
+
+// rehomingWait bounds how long a change in a moving slot delays publishers.
+const rehomingWait = 500 * time.Millisecond
+
+// awaitRehoming waits for earlier changes to reach the group that the map sends their
+// channel's messages to.
+func (p *place) awaitRehoming() {
+	if p.aligned.Load() == p.slotMap() {
+		return
+	}
+	for now := time.Now(); p.misplaced(now); {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// misplaced reports whether a recent change that began by then is pending in another group
+// than the map names.
+func (p *place) misplaced(then time.Time) bool {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	m, oldest := p.slotMap(), time.Now().Add(-rehomingWait)
+	return slices.ContainsFunc(p.parts(), func(part *part) bool {
+		part.mu.Lock()
+		defer part.mu.Unlock()
+		return slices.ContainsFunc(part.pending, func(c *change) bool {
+			return !c.settled && !c.began.After(then) && c.began.After(oldest) &&
+				!c.name.spansGroups() && m.Owner(p.slotOf(c.name.text)) != part.group
+		})
+	})
 }
 
 // Sync is Flush, and waits until the changes have committed or ctx ends.
@@ -37,8 +69,10 @@ func (h *Hub) Sync(ctx context.Context) {
 		return
 	}
 	h.Flush()
-	for _, part := range p.parts {
-		part.awaitProposals(ctx)
+	for _, part := range p.parts() {
+		if !part.down.Load() {
+			part.awaitProposals(ctx)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"time"
 
 	"coordd/commands"
 )
@@ -26,6 +27,23 @@ type topicName struct {
 	text string
 }
 
+// String returns the form that the log uses: the kind's letter and the text.
+func (t topicName) String() string { return kinds[t.kind:t.kind+1] + t.text }
+
+// parseTopic reads what String wrote.
+func parseTopic(topic string) (name topicName, ok bool) {
+	if topic == "" {
+		return name, false
+	}
+	k := strings.IndexByte(kinds, topic[0])
+	return topicName{kind(k), topic[1:]}, k >= 0
+}
+
+// spansGroups reports whether the topic's messages can come from any group.
+func (t topicName) spansGroups() bool {
+	return t.kind == patterns || t.kind == channels && isEventChannel(t.text)
+}
+
 // part is one group's messages and who of this node's clients gets them. With
 // group -1 there is no group: messages come from this node itself.
 type part struct {
@@ -40,6 +58,7 @@ type part struct {
 	topics   map[topicName]*topic
 	patterns map[string]*topic // those of topics that are patterns
 	registrar
+	ownership
 }
 
 // topic is a channel or pattern with the clients of this node that get its
@@ -50,12 +69,21 @@ type topic struct {
 }
 
 func newPart(h *Hub, p *place, group int) *part {
-	ctx, end := context.WithCancel(context.Background())
 	return &part{
 		hub: h, place: p, group: group, queue: newQueue(),
 		topics: map[topicName]*topic{}, patterns: map[string]*topic{},
-		registrar: registrar{dirty: map[topicName]struct{}{}, inFlight: map[chan struct{}]struct{}{}, ctx: ctx, end: end},
+		registrar: registrar{
+			dirty: map[topicName]struct{}{}, sent: map[uint64][]topicName{}, ignored: map[topicName]struct{}{},
+			inFlight: map[chan struct{}]struct{}{}, ctx: p.ctx,
+		},
 	}
+}
+
+// start has the part hand out and register until the hub is closed; mu is held.
+func (p *part) start() {
+	context.AfterFunc(p.ctx, p.queue.close)
+	go p.handOut()
+	p.announce()
 }
 
 // topic finds or makes a topic; mu is held.
@@ -86,14 +114,17 @@ func (p *part) tidy(name topicName, t *topic) {
 
 // change is a client's joining or leaving of a topic in one group.
 type change struct {
-	part    *part
-	name    topicName
-	client  *commands.Client
-	joins   bool
-	ahead   bool   // it has joined by a transaction, and is only counted once more
+	name       topicName
+	client     *commands.Client
+	subscriber *subscriber
+	joins      bool
+	began      time.Time
+	countOnly  bool // it only waits for the count; another change moves the client
+
+	part    *part  // guarded by place.mu; its mu guards all below
+	ahead   bool   // it listens already, and is only counted once more
 	batch   uint64 // of the registration that tells of it; 0: none yet
 	settled bool
-	done    func() // called once, when it has taken place
 }
 
 // take carries a change out; mu is held. A message that follows must not overtake
@@ -103,19 +134,30 @@ func (p *part) take(c *change) {
 		return
 	}
 	c.settled = true
-	t := p.topic(c.name)
-	if c.joins {
-		if !c.ahead {
-			t.joining--
-		}
+	t := p.withdraw(c)
+	switch {
+	case c.countOnly:
+	case c.joins:
 		c.client.Hold()
 		t.clients[c.client] = struct{}{}
-	} else {
-		t.leaving--
+	default:
 		delete(t.clients, c.client)
 	}
 	p.tidy(c.name, t)
-	c.done()
+	c.subscriber.settle()
+}
+
+// withdraw removes a change from its topic's expected count; mu is held.
+func (p *part) withdraw(c *change) *topic {
+	t := p.topic(c.name)
+	switch {
+	case c.countOnly:
+	case !c.joins:
+		t.leaving--
+	case !c.ahead:
+		t.joining--
+	}
+	return t
 }
 
 // begin notes a change that is to take place: when the group has counted it or,
@@ -123,9 +165,16 @@ func (p *part) take(c *change) {
 func (p *part) begin(c *change) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.enqueue(c)
+}
+
+// enqueue is begin with mu held.
+func (p *part) enqueue(c *change) {
+	c.part, c.ahead, c.batch = p, false, 0
 	t := p.topic(c.name)
 	_, listens := t.clients[c.client]
 	switch {
+	case c.countOnly:
 	case !c.joins:
 		t.leaving++
 	case listens:

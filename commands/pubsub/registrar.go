@@ -2,6 +2,8 @@ package pubsub
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -15,12 +17,14 @@ import (
 // right.
 type registrar struct {
 	dirty   map[topicName]struct{} // topics whose count the group may not know
+	sent    map[uint64][]topicName // by batch, until its effect arrives
+	ignored map[topicName]struct{} // sent while the group did not serve their slot
 	pending []*change              // changes that wait to be counted
 	batch   uint64                 // number of the last registration
 	running bool                   // a goroutine is telling
 	again   bool                   // a registration is wanted, though nothing is dirty
 	ctx     context.Context        // ends with close
-	end     context.CancelFunc
+	down    atomic.Bool            // the last registration failed
 
 	// unqueued is set while a change may not be queued for the log. Written under part.mu.
 	unqueued atomic.Bool
@@ -52,10 +56,8 @@ func (p *part) wake() {
 }
 
 // announce tells the group of this start of the node, even though nobody has
-// subscribed yet.
+// subscribed yet; part.mu is held.
 func (p *part) announce() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.again = true
 	p.wake()
 }
@@ -67,19 +69,28 @@ func (p *part) renew() {
 	for name := range p.topics {
 		p.dirty[name] = struct{}{}
 	}
-	p.again = true
-	p.wake()
+	for _, name := range p.unconfirmed() {
+		p.dirty[name] = struct{}{}
+	}
+	clear(p.sent)
+	p.announce()
 }
 
-// close ends the telling and the handing out.
-func (p *part) close() {
-	p.end()
-	p.queue.close()
+// unconfirmed lists the topics whose count the group may lack; part.mu is held.
+func (p *part) unconfirmed() []topicName {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(p.dirty)), maps.Keys(p.ignored))
+	for _, batch := range p.sent {
+		names = append(names, batch...)
+	}
+	return names
 }
 
 // register flushes until nothing is dirty. Changes made while it waits for a commit share
 // the next registration, unless a publisher flushes them first.
 func (p *part) register() {
+	if _, err := p.place.awaitLog(p.ctx, p.group); err != nil {
+		return
+	}
 	for running := true; running && p.ctx.Err() == nil; {
 		p.flush()
 		p.awaitProposals(p.ctx)
@@ -92,7 +103,7 @@ func (p *part) register() {
 
 // flush returns when all dirty topics are queued for the log.
 func (p *part) flush() {
-	if !p.unqueued.Load() {
+	if !p.unqueued.Load() || p.group >= p.place.slotMap().Groups {
 		return
 	}
 	p.submitMu.Lock()
@@ -108,7 +119,9 @@ func (p *part) submit(batch uint64, args []string, names []topicName) {
 	queued, done := make(chan struct{}), make(chan struct{})
 	p.inFlight[done] = struct{}{}
 	go func() { // ends after the request timeout, or with close
-		if !p.propose(args, sync.OnceFunc(func() { close(queued) })) {
+		failed := !p.propose(args, sync.OnceFunc(func() { close(queued) }))
+		p.down.Store(failed)
+		if failed {
 			select {
 			case <-time.After(retryAfter):
 				p.untold(batch, names)
@@ -127,6 +140,7 @@ func (p *part) submit(batch uint64, args []string, names []topicName) {
 func (p *part) untold(batch uint64, names []topicName) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	delete(p.sent, batch)
 	for _, name := range names {
 		p.dirty[name] = struct{}{}
 	}
@@ -150,6 +164,9 @@ func (p *part) gather() (args []string, names []topicName) {
 	p.again = false
 	p.batch++
 	args = []string{registerName, p.place.Origin, strconv.FormatUint(p.place.Start, 10), strconv.FormatUint(p.batch, 10)}
+	if !p.known {
+		args = append(args, askSlots, "0")
+	}
 	told := map[topicName]bool{}
 	size := 0
 	for name := range p.dirty {
@@ -161,7 +178,7 @@ func (p *part) gather() (args []string, names []topicName) {
 		told[name] = true
 		size += len(name.text)
 		if p.counts(name) {
-			args = append(args, kinds[name.kind:name.kind+1]+name.text, strconv.Itoa(p.topics[name].count()))
+			args = append(args, name.String(), strconv.Itoa(p.topics[name].count()))
 		}
 	}
 	for _, c := range p.pending {
@@ -169,13 +186,20 @@ func (p *part) gather() (args []string, names []topicName) {
 			c.batch = p.batch
 		}
 	}
+	p.sent[p.batch] = names
 	return args, names
 }
 
 // counts tells whether this group counts the subscribers of a topic. Channels of
 // keyspace events are counted where a PUBLISH to them would go.
 func (p *part) counts(name topicName) bool {
-	return name.kind == patterns || p.place.Owner(name.text) == p.group
+	return name.kind == patterns || p.homed.Has(p.place.slotOf(name.text))
+}
+
+// ignores reports whether a topic's count belongs here, but the group does not serve its
+// slot; part.mu is held.
+func (p *part) ignores(name topicName) bool {
+	return name.kind != patterns && p.counts(name) && !p.serves.Has(p.place.slotOf(name.text))
 }
 
 // count is how many clients the topic has or will have; nil has none.
@@ -198,7 +222,7 @@ type notifyingLog interface {
 func (p *part) propose(args []string, queued func()) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 	defer cancel()
-	log, cmds := p.place.Logs[p.group], [][]byte{commands.EncodeCommand(nil, 0, args)}
+	log, cmds := p.place.log(p.group), [][]byte{commands.EncodeCommand(nil, 0, args)}
 	var err error
 	if notifying, ok := log.(notifyingLog); ok {
 		_, err = notifying.ProposeNotify(ctx, cmds, queued)
@@ -217,9 +241,19 @@ func (p *part) propose(args []string, queued func()) bool {
 func (p *part) counted(batch uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for _, name := range p.sent[batch] {
+		if p.ignores(name) {
+			p.ignored[name] = struct{}{}
+		}
+	}
+	delete(p.sent, batch)
 	kept := p.pending[:0]
 	for _, c := range p.pending {
-		if c.batch != 0 && c.batch <= batch {
+		switch {
+		case c.batch == 0 || c.batch > batch:
+		case p.ignores(c.name):
+			c.batch, p.ignored[c.name] = 0, struct{}{}
+		default:
 			p.take(c)
 		}
 		if !c.settled {

@@ -11,7 +11,7 @@ func toldRig(t *testing.T) (p *part, join func(channel string) *change) {
 	p = newPart(r.nodes[0].hub, r.nodes[0].hub.place.Load(), 0)
 	p.running = true // nobody else tells
 	return p, func(channel string) *change {
-		c := &change{part: p, name: topicName{channels, channel}, client: r.dial(0, 2).Client, joins: true, done: func() {}}
+		c := &change{part: p, name: topicName{channels, channel}, client: r.dial(0, 2).Client, joins: true, subscriber: &subscriber{}}
 		p.begin(c)
 		return c
 	}

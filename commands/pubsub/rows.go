@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -22,10 +23,16 @@ const (
 	missedName = "coordd.missed"
 )
 
+// askSlots, as a topic of a registration, asks which slots the group serves. Versions that
+// do not know it skip it.
+const askSlots = "?"
+
 // registered is the effect of a registration.
 type registered struct {
 	node         string
 	start, batch uint64
+	asked        bool       // it had askSlots
+	slots        *slots.Set // the answer; nil for an unrestricted group
 }
 
 // forgotten is the effect of forgetting a node's subscribers.
@@ -112,12 +119,19 @@ func register(tx *store.Tx, args []string) resp.Reply {
 		c.forget(node)
 		c.setStart(node, start)
 	}
+	c.dropBorrowed(node)
+	done := registered{node: strings.Clone(node), start: start, batch: batch}
 	for i := 4; i < len(args); i += 2 {
-		if topic := args[i]; topic != "" && strings.Contains(kinds, topic[:1]) {
-			c.set(node, topic, number(args[i+1]))
+		if name, ok := parseTopic(args[i]); ok && name.countedIn(tx) {
+			c.set(node, args[i], number(args[i+1]))
 		}
+		done.asked = done.asked || args[i] == askSlots
 	}
-	tx.Emit(registered{strings.Clone(node), start, batch})
+	if set, restricted := tx.Slots(); done.asked && restricted {
+		served := *set
+		done.slots = &served
+	}
+	tx.Emit(done)
 	return resp.OK
 }
 
@@ -151,7 +165,9 @@ func names(k kind) func(tx *store.Tx, args []string) resp.Reply {
 		}
 		list := []resp.Reply{}
 		for _, name := range censusOf(tx).names(k, &pattern) {
-			list = append(list, resp.Bulk(name))
+			if tx.Serves(name) {
+				list = append(list, resp.Bulk(name))
+			}
 		}
 		return pattern.Reply(resp.Array(list...))
 	}

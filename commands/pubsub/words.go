@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -12,7 +11,7 @@ import (
 
 // Groups are the commands of this package.
 func (h *Hub) Groups() []commands.Group {
-	return []commands.Group{{Name: "pubsub", Specs: append(h.words(), h.data()...)}}
+	return []commands.Group{{Name: "pubsub", Specs: append(h.words(), h.data()...), SlotStates: []commands.SlotState{slotState()}}}
 }
 
 func (h *Hub) words() []commands.Spec {
@@ -95,67 +94,4 @@ func (s *subscriber) count(k kind) int64 {
 		return int64(len(s.topics[shards]))
 	}
 	return int64(len(s.topics[channels]) + len(s.topics[patterns]))
-}
-
-// change has a client join or leave topics. Unless the client is deferred, it returns when
-// that has taken effect.
-func (h *Hub) change(p *place, c *commands.Client, s *subscriber, k kind, names []string, joins bool) {
-	for _, text := range names {
-		name := topicName{k, text}
-		for _, part := range p.partsOf(h, name) {
-			one := &change{part: part, name: name, client: c, joins: joins, done: func() {}}
-			if part == p.here {
-				s.local = append(s.local, one)
-				continue
-			}
-			one.done = s.settle
-			s.unsettled.Add(1)
-			s.begun = append(s.begun, one)
-			part.begin(one)
-		}
-	}
-	if !s.deferred {
-		h.finish(s)
-	}
-}
-
-// settle records that one of the begun changes has taken effect.
-func (s *subscriber) settle() {
-	if s.unsettled.Add(-1) == 0 {
-		select {
-		case s.settled <- struct{}{}:
-		default:
-		}
-	}
-}
-
-// finish returns when every group has counted a client's changes. After the request
-// timeout they take effect regardless. Changes that need no group come last, so that they
-// too begin with the reply.
-func (h *Hub) finish(s *subscriber) {
-	if !h.await(s) {
-		for _, one := range s.begun {
-			one.part.force(one)
-		}
-	}
-	for _, one := range s.local {
-		one.part.begin(one)
-	}
-	s.begun, s.local = nil, nil
-}
-
-// await reports whether all begun changes were counted in time.
-func (h *Hub) await(s *subscriber) bool {
-	late := time.NewTimer(h.cfg.RequestTimeout)
-	defer late.Stop()
-	for s.unsettled.Load() > 0 {
-		select {
-		case <-s.settled:
-		case <-late.C:
-			return false
-		case <-s.begun[0].part.ctx.Done(): // the hub is closed
-			return false
-		}
-	}
-	return true
 }

@@ -1,7 +1,10 @@
 package script
 
 import (
+	"strings"
+
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -17,7 +20,12 @@ type Observer interface {
 	Rejected(spec *commands.Spec)
 }
 
-func (h *host) from(tx *store.Tx, args []string) resp.Reply { return h.Table().RunFrom(tx, args) }
+func (h *host) from(tx *store.Tx, args []string) resp.Reply {
+	if origin, ok := strings.CutPrefix(args[1], shard.RelayPrefix); ok {
+		return h.runRelayed(tx, origin, args)
+	}
+	return h.Table().RunFrom(tx, args)
+}
 
 // observed reports whether the Observer is to be told of this run.
 func (r *run) observed() bool {

@@ -1,8 +1,8 @@
 // Package tracking is client-side caching: CLIENT TRACKING, and telling clients
 // which of the keys that they may have cached were changed.
 //
-// Every node applies all changes itself, so each tells its own clients, on the
-// goroutine that applies, before anybody is answered: a reply that shows a later
+// Every node gets the changes of every group, from its replica or over the network
+// (cluster.go), and tells its own clients before anybody is answered: a reply that shows a later
 // state comes after the invalidations that lead there. (The session sees to it
 // that this holds for reads, too: Engine.Settle.)
 //

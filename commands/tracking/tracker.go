@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 )
 
@@ -20,6 +21,8 @@ type Config struct {
 	// MaxKeys is how many keys are remembered at most (Redis's
 	// tracking-table-max-keys); one is invalidated for another then. 0: any number.
 	MaxKeys func() int
+	// Cluster is needed if the node may lack a replica of some group, or slots may move.
+	Cluster shard.Cluster
 }
 
 // Tracker knows which clients of this node may have cached what. Safe for many
@@ -27,11 +30,14 @@ type Config struct {
 type Tracker struct {
 	cfg    Config
 	active atomic.Int64 // how many clients track
+	moves  atomic.Int32 // running calls of drain; written under mu
 
 	mu       sync.Mutex // guards all below
 	clients  map[uint64]*tracked
 	readers  map[string]map[uint64]uint64   // by key: who has read it since it last changed, and by which of its commands
 	prefixes map[string]map[uint64]struct{} // by prefix: who is told of all changes
+	feed     *feed                          // nil while nobody tracks
+	drained  sync.Cond                      // signals a decrease of moves
 }
 
 // tracked is a client that tracks.
@@ -42,15 +48,17 @@ type tracked struct {
 	again    []string          // those that were invalidated meanwhile
 }
 
-// New makes a Tracker. It is an error to leave a field of the Config empty.
+// New makes a Tracker. It is an error to leave Find or MaxKeys empty.
 func New(cfg Config) (*Tracker, error) {
 	if cfg.Find == nil || cfg.MaxKeys == nil {
-		return nil, errors.New("tracking: every field of Config must be set")
+		return nil, errors.New("tracking: Find and MaxKeys must be set")
 	}
-	return &Tracker{
+	t := &Tracker{
 		cfg: cfg, clients: map[uint64]*tracked{},
 		readers: map[string]map[uint64]uint64{}, prefixes: map[string]map[uint64]struct{}{},
-	}, nil
+	}
+	t.drained.L = &t.mu
+	return t, nil
 }
 
 // Stats counts what is tracked now.
@@ -92,6 +100,7 @@ func (t *Tracker) forget(id uint64) {
 	}
 	delete(t.clients, id)
 	t.active.Add(-1)
+	t.leaveFeed()
 }
 
 // Reading implements session.Tracker.
@@ -167,6 +176,7 @@ func (t *Tracker) Unsent(c *commands.Client) {
 // Effects tells the clients of what an entry has changed. It is called by the
 // goroutines that apply logs.
 func (t *Tracker) Effects(group int, e *commands.Effects) {
+	t.observeMoves(group, e.Emitted)
 	if t.active.Load() == 0 || len(e.Touched) == 0 && !e.Restored {
 		return
 	}

@@ -100,6 +100,7 @@ func (t *Tracker) tracking(c *commands.Client, args []string) resp.Reply {
 
 // on begins to track, or adds to the prefixes of a client that does.
 func (t *Tracker) on(c *commands.Client, o options) resp.Reply {
+	t.joinFeed()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	who := t.clients[c.ID()]
@@ -108,6 +109,7 @@ func (t *Tracker) on(c *commands.Client, o options) resp.Reply {
 		had = who.prefixes
 	}
 	if refusal := overlap(had, o.prefixes); refusal.IsError() {
+		t.leaveFeed()
 		return refusal
 	}
 	c.Hold() // nothing may come before the reply
@@ -115,6 +117,8 @@ func (t *Tracker) on(c *commands.Client, o options) resp.Reply {
 		who = &tracked{client: c, reading: map[string]uint64{}}
 		t.clients[c.ID()] = who
 		t.active.Add(1)
+	} else {
+		t.leaveFeed() // it had joined before
 	}
 	if o.bcast && len(had)+len(o.prefixes) == 0 {
 		o.prefixes = []string{""}

@@ -5,6 +5,8 @@ import (
 
 	"coordd/commands/acl"
 	"coordd/commands/block"
+	"coordd/commands/pubsub"
+	"coordd/commands/script"
 	"coordd/server/internal/shards"
 )
 
@@ -14,6 +16,8 @@ func effectDecoders() shards.Decoders {
 	for _, decoders := range []shards.Decoders{
 		acl.EffectDecoders(),
 		block.EffectDecoders(),
+		pubsub.EffectDecoders(),
+		script.EffectDecoders(),
 	} {
 		maps.Copy(all, decoders)
 	}

@@ -3,10 +3,9 @@ package node
 import (
 	"coordd/commands"
 	"coordd/commands/pubsub"
+	"coordd/commands/script"
 	"coordd/commands/sentinel"
-	"coordd/commands/session"
 	"coordd/commands/tracking"
-	"coordd/ring"
 )
 
 // outlet passes a group's effects to each consumer in order. group counts from 0.
@@ -16,6 +15,7 @@ func (n *Node) outlet() func(group int, e *commands.Effects) {
 		func(_ int, e *commands.Effects) { n.users.Effects(e) },
 		n.tracker.Effects, // invalidations must precede replies
 		n.hub.Effects,
+		func(_ int, e *commands.Effects) { script.ReportRelayed(n.observed, n.table, e) },
 		n.blocker.Observe,
 		n.noteApplied,
 	}
@@ -26,19 +26,13 @@ func (n *Node) outlet() func(group int, e *commands.Effects) {
 	}
 }
 
-func (n *Node) pubsubCluster(cfg session.Config) pubsub.Cluster {
-	c := pubsub.Cluster{
-		Origin: n.raft.ID(), Start: n.raft.Start(),
-		Owner: func(channel string) int { return n.owner(ring.SlotOf(channel)) },
-	}
-	for _, g := range cfg.Groups {
-		c.Logs = append(c.Logs, g.Log)
-	}
-	return c
+func (n *Node) pubsubCluster() pubsub.Cluster {
+	return pubsub.Cluster{Origin: n.raft.ID(), Start: n.raft.Start(), Cluster: n.shards}
 }
 
 func (n *Node) trackingConfig() tracking.Config {
 	return tracking.Config{
+		Cluster: n.shards,
 		Find:    n.clients.Find,
 		MaxKeys: func() int { return int(n.live.Int("tracking-table-max-keys")) },
 	}

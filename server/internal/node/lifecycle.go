@@ -80,7 +80,7 @@ func (n *Node) serve() (err error) {
 	if n.handler, err = session.New(cfg); err != nil {
 		return err
 	}
-	n.hub.Start(n.pubsubCluster(cfg))
+	n.hub.Start(n.pubsubCluster())
 	if err = n.limitClients(); err != nil {
 		return err
 	}

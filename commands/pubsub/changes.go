@@ -1,0 +1,113 @@
+package pubsub
+
+import (
+	"time"
+
+	"coordd/commands"
+)
+
+// idleWait is how long a subscription change waits for a group that publishes nothing.
+const idleWait = 250 * time.Millisecond
+
+// change has a client join or leave topics. Unless the client is deferred, it returns when
+// that has taken effect.
+func (h *Hub) change(p *place, c *commands.Client, s *subscriber, k kind, names []string, joins bool) {
+	now := time.Now()
+	for _, text := range names {
+		p.begin(change{name: topicName{k, text}, client: c, subscriber: s, joins: joins, began: now})
+	}
+	if !s.deferred {
+		h.finish(s)
+	}
+}
+
+// begin starts a change in each group that it concerns.
+func (p *place) begin(c change) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	for _, part := range p.partsOf(c.name) {
+		if part == p.here {
+			c.subscriber.local = append(c.subscriber.local, c)
+		} else {
+			part.begin(c.repeat())
+		}
+	}
+}
+
+// repeat returns a copy of c that its client also waits for; place.mu is held.
+func (c change) repeat() *change {
+	c.countOnly = false
+	c.subscriber.unsettled.Add(1)
+	c.subscriber.begun = append(c.subscriber.begun, &c)
+	return &c
+}
+
+// settle records that one of the begun changes has taken effect.
+func (s *subscriber) settle() {
+	if s.unsettled.Add(-1) == 0 {
+		select {
+		case s.settled <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// finish returns when every group has counted a client's changes. After the request
+// timeout they take effect regardless. Changes that need no group come last, so that they
+// too begin with the reply.
+func (h *Hub) finish(s *subscriber) {
+	p := h.place.Load()
+	if p == nil {
+		return
+	}
+	counted := p.await(s)
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if !counted {
+		for _, one := range s.begun {
+			one.part.force(one)
+		}
+	}
+	for _, one := range s.local {
+		p.here.begin(one.repeat())
+	}
+	s.begun, s.local = nil, nil
+}
+
+// await reports whether all begun changes were counted in time.
+func (p *place) await(s *subscriber) bool {
+	late, check := time.NewTimer(p.hub.cfg.RequestTimeout), time.NewTicker(idleWait)
+	defer late.Stop()
+	defer check.Stop()
+	for s.unsettled.Load() > 0 {
+		select {
+		case <-s.settled:
+		case <-check.C:
+			if p.countedByLiveGroups(s) {
+				return false
+			}
+		case <-late.C:
+			return false
+		case <-p.ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// countedByLiveGroups reports whether some group has counted a client's changes, and the
+// rest are idle or down.
+func (p *place) countedByLiveGroups(s *subscriber) (counted bool) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	for _, c := range s.begun {
+		c.part.mu.Lock()
+		settled, idle := c.settled, !c.part.active && c.name.spansGroups()
+		c.part.mu.Unlock()
+		if !settled && !idle && !c.part.down.Load() {
+			return false
+		}
+		counted = counted || settled
+	}
+	return counted
+}

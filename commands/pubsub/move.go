@@ -1,0 +1,239 @@
+package pubsub
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"coordd/commands"
+	"coordd/internal/slots"
+)
+
+// Each slot is homed in exactly one part, which has the subscribers of its channels. Homes
+// follow the groups' effects, not the slot map: when the destination's part reaches the
+// activation, it waits until the source's part has reached the release, and then takes the
+// subscribers over. That keeps a channel's messages in order across two logs.
+//
+// A node can miss those entries, before it starts or inside a snapshot. A part therefore asks
+// for its group's slots when it registers for the first time, and again after a gap.
+
+// ownership is what a part knows of its group's slots, as of the effects it has handed out.
+// The plain fields change only in place.rearrange, so place.mu or part.mu protects a read.
+type ownership struct {
+	initial  slots.Set // by the map at startup; what an unrestricted group serves
+	homed    slots.Set
+	serves   slots.Set // confirmed by the group
+	known    bool      // serves is complete
+	active   bool      // the group has slots, or a move to it is past its release
+	silent   bool      // a destination gave up waiting for this group
+	released uint64    // log index of the last release that was handed out
+
+	received atomic.Uint64 // log index of the last release that was queued
+	incoming atomic.Int32  // queued activations, which may bring subscribers
+}
+
+func (o *ownership) assume(set slots.Set) {
+	o.initial, o.homed, o.active = set, set, set.Len() > 0
+}
+
+// clientSet collects the clients that may have missed a message.
+type clientSet = map[*commands.Client]struct{}
+
+// reassign is rearrange for changes of ownership. Afterwards each part takes the slots that
+// only it is known to serve, and clients that may have missed a message are disconnected.
+func (p *place) reassign(f func(missed clientSet)) {
+	missed := clientSet{}
+	p.rearrange(func() {
+		f(missed)
+		for _, part := range p.parts() {
+			part.claim(part.serves, nil, missed)
+		}
+	})
+	for c := range missed {
+		c.Kill()
+	}
+}
+
+// queueMove queues a release or an activation.
+func (p *part) queueMove(move commands.SlotsChanged) {
+	if move.Gained.Len() > 0 {
+		p.incoming.Add(1)
+	} else {
+		p.received.Store(move.Release)
+	}
+	p.queue.add(&move, 0)
+}
+
+// lose handles a release. The subscribers stay until the destination takes them.
+func (p *part) lose(move *commands.SlotsChanged) {
+	to := p.place.part(move.To)
+	p.place.reassign(func(clientSet) {
+		p.serves, p.released = p.serves.Minus(move.Lost), move.Release
+		p.active, to.active = !p.known || p.serves.Len() > 0, true
+	})
+}
+
+// gain handles an activation.
+func (p *part) gain(move *commands.SlotsChanged) {
+	defer p.incoming.Add(-1)
+	from := p.place.part(move.From)
+	inOrder := p.replays(move) || p.awaitRelease(from, move.Release)
+	if p.ctx.Err() != nil {
+		return
+	}
+	p.place.reassign(func(missed clientSet) {
+		if !inOrder {
+			from.serves, from.known, from.silent = from.serves.Minus(move.Gained), false, true
+			from.announce()
+			from = nil
+		}
+		p.claim(move.Gained, from, missed)
+		if p.known { // otherwise this may be an old entry, and the slots long gone
+			p.serve(p.serves.Union(move.Gained))
+		}
+	})
+}
+
+// replays reports whether an activation had happened before this node started.
+func (p *part) replays(move *commands.SlotsChanged) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.known && p.released == 0 && move.Gained.Minus(p.homed).Len() == 0
+}
+
+// awaitRelease waits until the source has handed out everything before a release. It
+// reports false if that takes longer than a request may.
+func (p *part) awaitRelease(from *part, release uint64) bool {
+	p.queue.pause(true)
+	defer p.queue.pause(false)
+	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
+	defer cancel()
+	skipped := make(chan struct{})
+	go func() { // ends with ctx
+		if log, err := p.place.awaitLog(ctx, from.group); err == nil {
+			if _, err := log.ReadIndex(ctx); err == nil && from.received.Load() < release {
+				close(skipped) // it was before this node started, or in a gap
+			}
+		}
+	}()
+	for {
+		p.place.mu.RLock()
+		released, silent, changed := from.released >= release, from.silent, p.place.changed
+		p.place.mu.RUnlock()
+		if released || silent {
+			return released
+		}
+		select {
+		case <-changed:
+		case <-skipped:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// learn takes the group's answer to the question which slots it serves.
+func (p *part) learn(r registered) {
+	p.place.reassign(func(clientSet) {
+		p.known, p.silent = true, false
+		if r.slots != nil {
+			p.serve(*r.slots)
+		} else {
+			p.serve(p.initial)
+		}
+	})
+}
+
+// serve records the group's slots, and repeats the counts that it may have ignored.
+func (p *part) serve(set slots.Set) {
+	p.serves, p.active = set, set.Len() > 0
+	for name := range p.ignored {
+		if set.Has(p.place.slotOf(name.text)) {
+			delete(p.ignored, name)
+			p.mark(name)
+		}
+	}
+}
+
+// cutOff handles a gap. It disconnects the subscribers, who would take it for silence. If
+// the group had no slots they stay, unless it turns out to have gained some.
+func (p *part) cutOff() {
+	p.place.reassign(func(missed clientSet) {
+		p.serves, p.known = slots.Set{}, false
+		if p.homed.Len() > 0 {
+			for _, t := range p.topics {
+				maps.Copy(missed, t.clients)
+			}
+		}
+	})
+}
+
+// claim homes slots in p, except those that their present home is known to serve. Messages
+// may be missing unless a slot comes from source. It runs in rearrange.
+func (p *part) claim(set slots.Set, source *part, missed clientSet) {
+	if set = set.Minus(p.homed); set.Len() == 0 {
+		return
+	}
+	for _, from := range p.place.parts() {
+		moved := set.Intersect(from.homed).Minus(from.serves)
+		if from == p || moved.Len() == 0 {
+			continue
+		}
+		moves := func(name topicName) bool { return name.kind != patterns && moved.Has(p.place.slotOf(name.text)) }
+		from.homed, p.homed, p.active = from.homed.Minus(moved), p.homed.Union(moved), true
+		p.takeOver(from, moves)
+		for name, t := range p.topics {
+			if from != source && (name.spansGroups() || moves(name)) {
+				maps.Copy(missed, t.clients)
+			}
+		}
+	}
+}
+
+// takeOver moves subscribers and their pending changes to p. Channels of keyspace events
+// stay in both parts; only their count moves.
+func (p *part) takeOver(from *part, moves func(topicName) bool) {
+	for _, name := range from.unconfirmed() {
+		if moves(name) {
+			delete(from.ignored, name)
+			p.mark(name)
+		}
+	}
+	for name, t := range from.topics {
+		switch {
+		case !moves(name):
+		case name.spansGroups():
+			p.mark(name)
+		default:
+			p.admit(name, t)
+			clear(t.clients)
+			from.tidy(name, t)
+		}
+	}
+	from.pending = slices.DeleteFunc(from.pending, func(c *change) bool {
+		switch {
+		case c.settled:
+		case !moves(c.name):
+			return false
+		case c.name.spansGroups():
+			count := c.repeat()
+			count.countOnly = true
+			p.enqueue(count)
+			from.take(c)
+		default:
+			from.tidy(c.name, from.withdraw(c))
+			p.enqueue(c)
+		}
+		return true
+	})
+}
+
+// admit adds the clients of another part's topic; mu is held.
+func (p *part) admit(name topicName, t *topic) {
+	if len(t.clients) > 0 {
+		maps.Copy(p.topic(name).clients, t.clients)
+		p.mark(name)
+	}
+}

@@ -1,0 +1,80 @@
+package script
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+
+	"coordd/commands"
+	"coordd/commands/shard"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// relayedCall is a command that a script has run; see shard.RelayPrefix.
+type relayedCall struct {
+	origin  string
+	failed  bool
+	command []byte // by commands.EncodeCommand
+}
+
+// runRelayed runs a commands.FromName command and addresses its calls to origin.
+func (h *host) runRelayed(tx *store.Tx, origin string, args []string) resp.Reply {
+	args, first := slices.Clone(args), len(tx.Emitted())
+	args[1] = shard.RelayPrefix
+	reply := h.Table().RunFrom(tx, args)
+	for emitted, i := tx.Emitted(), first; i < len(emitted); i++ {
+		if call, ok := emitted[i].(relayedCall); ok {
+			call.origin = strings.Clone(origin)
+			emitted[i] = call
+		}
+	}
+	return reply
+}
+
+// relay emits a call if the script runs under runRelayed.
+func (r *run) relay(args []string, failed bool) {
+	if r.Observer != nil && commands.SentBy(r.tx, shard.RelayPrefix) {
+		r.tx.Emit(relayedCall{failed: failed, command: commands.EncodeCommand(nil, r.tx.DB(), args)})
+	}
+}
+
+// ReportRelayed tells o of the calls that its scripts made on other nodes.
+func ReportRelayed(o Observer, table *commands.Table, e *commands.Effects) {
+	for _, effect := range e.Emitted {
+		call, ok := effect.(relayedCall)
+		if !ok || call.origin != o.Origin() {
+			continue
+		}
+		if db, args, err := commands.DecodeCommand(call.command); err == nil {
+			if spec, _ := table.Resolve(args); spec != nil {
+				o.ScriptCalled(db, spec, args, call.failed)
+			}
+		}
+	}
+}
+
+// EffectDecoders returns the decoders of this package's effects, by name.
+func EffectDecoders() map[string]func([]byte) (any, error) {
+	return map[string]func([]byte) (any, error){relayedCall{}.EffectName(): decodeRelayed}
+}
+
+func (relayedCall) EffectName() string { return "script.call" }
+
+func (c relayedCall) AppendBinary(b []byte) ([]byte, error) {
+	head := uint64(len(c.origin)) << 1
+	if c.failed {
+		head |= 1
+	}
+	return append(append(binary.AppendUvarint(b, head), c.origin...), c.command...), nil
+}
+
+func decodeRelayed(b []byte) (any, error) {
+	head, n := binary.Uvarint(b)
+	if n <= 0 || head>>1 > uint64(len(b)-n) {
+		return nil, errors.New("script: malformed effect")
+	}
+	end := n + int(head>>1)
+	return relayedCall{origin: string(b[n:end]), failed: head&1 != 0, command: b[end:]}, nil
+}

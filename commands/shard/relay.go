@@ -1,0 +1,5 @@
+package shard
+
+// RelayPrefix, put before the origin of commands.MarkScripts, makes a script emit its calls
+// as effects. That is how MONITOR sees them on a node without a replica.
+const RelayPrefix = "relay:"
