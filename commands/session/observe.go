@@ -171,7 +171,10 @@ func (s *Session) show(spec *commands.Spec, args []string) {
 // calls when it applies them.
 func (s *Session) withOrigin(g shard.Group, cmds [][]byte) [][]byte {
 	if observer, ok := s.cfg.Observer.(interface{ Origin() string }); ok {
-		if e := g.Engine(); e == nil || e.FeatureVersion() > 1 {
+		switch e := g.Engine(); {
+		case e == nil && s.cfg.Observer.Monitor() != nil:
+			commands.MarkScripts(cmds, shard.RelayPrefix+observer.Origin())
+		case e == nil || e.FeatureVersion() > 1:
 			commands.MarkScripts(cmds, observer.Origin())
 		}
 	}
