@@ -129,6 +129,7 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	if why := r.foreign(spec, args); why != "" {
 		return resp.Reply{}, why
 	}
+	r.noteUndeclared(spec, args)
 	if r.full && r.Table().Grows(spec, args) || r.Table().Overgrown(r.tx, spec, args) {
 		return commands.ErrOOM, ""
 	}

@@ -69,7 +69,7 @@ func (h *host) runScript(tx *store.Tx, s *script, sha string, keys, rest []strin
 	if refusal := h.permit(tx, s.flags, readOnly); refusal.IsError() {
 		return refusal
 	}
-	r := run{host: h, tx: tx, limits: limitsAt(tx), name: sha, readOnly: readOnly || s.flags.noWrites, full: tx.Full() && !s.flags.allowOOM, group: h.groupOf(tx, keys)}
+	r := run{host: h, tx: tx, limits: limitsAt(tx), name: sha, readOnly: readOnly || s.flags.noWrites, full: tx.Full() && !s.flags.allowOOM, keys: keys, group: h.groupOf(tx, keys)}
 	return r.script(s, keys, rest)
 }
 

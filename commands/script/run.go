@@ -23,9 +23,11 @@ type run struct {
 	full     bool     // memory was short when it came: it may not begin to make it grow
 	resp3    bool     // replies come as RESP3 has them
 	group    int      // whose keys it may use; noGroup: none
+	keys     []string // that it declares
 	library  *loading // whose text is being run, if that is so
 	// inCommand is set while a command of the table is at work.
 	inCommand bool
+	crossSlot bool      // see noteUndeclared
 	wrote     bool      // it has called a write command
 	stored    int       // bytes by which it has made the data grow
 	refusal   lua.Value // the last error of a command that exceeded a limit of coordd

@@ -26,6 +26,10 @@ type Config struct {
 	Log func(level int, message string)
 	// Observer is told of the commands that programs call; it may be nil.
 	Observer Observer
+	// Undeclared is optional. It is called, on every node that runs a program, if that uses
+	// an undeclared key (keys[1]) outside the slot of its first key (keys[0]), or the whole
+	// keyspace (both empty). It must not block or keep the strings.
+	Undeclared func(keys [2]string, readOnly bool)
 }
 
 // host runs programs.

@@ -20,8 +20,8 @@ type CrossSlotCount struct {
 	Keys [2]string
 }
 
-// CrossSlot returns the counts since the Handler was made, sorted by command. It sees
-// only the keys that a script declares. It is safe for concurrent use.
+// CrossSlot returns the counts since the Handler was made, sorted by command. It is
+// safe for concurrent use.
 func (h *Handler) CrossSlot() (counts []CrossSlotCount) {
 	for name, c := range h.crossSlot.byName {
 		count := CrossSlotCount{Command: name, Count: c.calls.Load()}
@@ -36,6 +36,18 @@ func (h *Handler) CrossSlot() (counts []CrossSlotCount) {
 	return counts
 }
 
+// undeclaredKeys is the Command under which CountUndeclared counts.
+const undeclaredKeys = "script with undeclared keys"
+
+// CountUndeclared adds to CrossSlot a script that used keys which a session cannot see.
+func (h *Handler) CountUndeclared(example [2]string) {
+	pair := keyPair{keys: example}
+	if example != [2]string{} {
+		pair.n = len(example)
+	}
+	h.crossSlot.byName[undeclaredKeys].count(&pair)
+}
+
 type crossSlotCounters struct {
 	table  *commands.Table
 	byName map[string]*crossSlotCounter // never changes
@@ -47,7 +59,7 @@ type crossSlotCounter struct {
 }
 
 func newCrossSlotCounters(table *commands.Table) crossSlotCounters {
-	c := crossSlotCounters{table, map[string]*crossSlotCounter{}}
+	c := crossSlotCounters{table, map[string]*crossSlotCounter{undeclaredKeys: {}}}
 	for _, spec := range table.All() {
 		c.byName[spec.Name] = new(crossSlotCounter)
 		for _, sub := range table.Subs(spec.Name) {

@@ -73,10 +73,11 @@ func (n *Node) commandTable() (*commands.Table, error) {
 func (n *Node) scripting() ([]commands.Group, error) {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
 	return script.Groups(script.Config{
-		Observer: n.observed,
-		Table:    func() *commands.Table { return n.table },
-		Owner:    func(slot uint16) int { return n.shards.InitialRing().Owner(slot) - 1 },
-		Groups:   func() int { return n.shards.InitialRing().Groups() },
+		Undeclared: n.countUndeclared,
+		Observer:   n.observed,
+		Table:      func() *commands.Table { return n.table },
+		Owner:      func(slot uint16) int { return n.shards.InitialRing().Owner(slot) - 1 },
+		Groups:     func() int { return n.shards.InitialRing().Groups() },
 		Log: func(level int, message string) {
 			n.log.Log(context.Background(), levels[level], message, "from", "script")
 		},
