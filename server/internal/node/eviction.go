@@ -80,14 +80,15 @@ func (n *Node) configureMemory() {
 	n.limitLogCaches()
 }
 
-// limitLogCaches keeps the replicas' log caches from dwarfing a small maxmemory.
+// limitLogCaches keeps the replicas' caches of entries and effects from dwarfing a small maxmemory.
 func (n *Node) limitLogCaches() {
-	limit, replicas := n.live.Int("maxmemory"), slices.Collect(n.hosted())
+	replicas := slices.Collect(n.hosted())
+	var bytes int64 // the default
+	if limit := n.live.Int("maxmemory"); limit > 0 && len(replicas) > 0 {
+		bytes = max(1<<20, limit/16/int64(len(replicas)))
+	}
+	n.shards.LimitHistory(bytes)
 	for _, r := range replicas {
-		var bytes int64 // the default
-		if limit > 0 {
-			bytes = max(1<<20, limit/16/int64(len(replicas)))
-		}
 		r.Raft.LimitLogCache(bytes)
 	}
 }

@@ -6,6 +6,7 @@
 package shards
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"log/slog"
@@ -41,8 +42,9 @@ type Cluster struct {
 	groups  [ring.MaxGroups]group
 	parked  parkedReplies
 
-	placed atomic.Bool   // some nodes may lack replicas
-	events atomic.Uint32 // the enabled keyspace events
+	placed       atomic.Bool   // some nodes may lack replicas
+	historyBytes atomic.Int64  // see LimitHistory
+	events       atomic.Uint32 // the enabled keyspace events
 
 	mu       sync.Mutex // held while the map or the enabled events change
 	current  atomic.Pointer[shard.Map]
@@ -54,6 +56,7 @@ type Cluster struct {
 func New() *Cluster {
 	c := &Cluster{replaced: make(chan struct{})}
 	c.current.Store(&shard.Map{Replaced: c.replaced})
+	c.LimitHistory(0)
 	for i := range c.groups {
 		g := &c.groups[i]
 		g.cluster, g.id = c, uint32(i+1)
@@ -128,6 +131,11 @@ func (c *Cluster) Listen(classes commands.EventClass) {
 			r.engine.Listen(classes)
 		}
 	}
+}
+
+// LimitHistory lowers the bytes of messages that each replica keeps. 0 restores the default.
+func (c *Cluster) LimitHistory(bytes int64) {
+	c.historyBytes.Store(min(max(cmp.Or(bytes, emittedBytes), 4*pageBytes), emittedBytes))
 }
 
 // Replica is this node's copy of a data group. Keeping it keeps the data in memory after the

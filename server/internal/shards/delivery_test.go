@@ -84,7 +84,7 @@ func TestEffectsArriveOnceWhileSourcesChange(t *testing.T) {
 			leader, local := &leaders[random.IntN(2)], r.replica.Load()
 			switch step := random.IntN(40); {
 			case step < 10 && int(leader.last) < len(log):
-				leader.add(&log[leader.last], 0)
+				leader.add(&log[leader.last], 0, emittedBytes)
 			case step < 14:
 				late = append(late, r.ask(leader, random.IntN(500)))
 			case step < 18:
@@ -110,13 +110,13 @@ func TestNodeGetsOnlyWhatConcernsIt(t *testing.T) {
 	var h history
 	r, ready := newReceiver(t), h.watch("me", cursor{})
 	touched := []store.Touch{{Key: "written"}, {Key: "gone", Expired: true}}
-	h.add(&commands.Effects{Index: 1, Touched: touched, Emitted: []any{note("other"), "not portable"}}, 0)
+	h.add(&commands.Effects{Index: 1, Touched: touched, Emitted: []any{note("other"), "not portable"}}, 0, emittedBytes)
 	select {
 	case <-ready:
 		t.Fatal("the poll was woken")
 	default:
 	}
-	h.add(&commands.Effects{Index: 2, Touched: touched, Emitted: []any{note("other"), note("me")}}, commands.ExpiredEvents)
+	h.add(&commands.Effects{Index: 2, Touched: touched, Emitted: []any{note("other"), note("me")}}, commands.ExpiredEvents, emittedBytes)
 	<-ready
 	r.ask(&h, pageBytes)()
 	r.expect(commands.Effects{Index: 2, Touched: touched[1:], Emitted: []any{note("me")}})
@@ -130,13 +130,13 @@ func TestHistoryOverflow(t *testing.T) {
 		r.WantTouched()
 		r.startTouching()
 		for range 4 {
-			h.add(&commands.Effects{Index: h.last + 1, Touched: []store.Touch{{Key: megabyte}}, Emitted: []any{note("me")}}, 0)
+			h.add(&commands.Effects{Index: h.last + 1, Touched: []store.Touch{{Key: megabyte}}, Emitted: []any{note("me")}}, 0, emittedBytes)
 		}
 		if r.ask(&h, emittedBytes)(); len(r.got) != 5 || !r.got[0].Touched[0].All {
 			t.Fatalf("lost keys must flush caches and keep the messages: %.40v", r.got)
 		}
 		for range 40 {
-			h.add(&commands.Effects{Index: h.last + 1, Emitted: []any{commands.Message{Payload: megabyte}}}, 0)
+			h.add(&commands.Effects{Index: h.last + 1, Emitted: []any{commands.Message{Payload: megabyte}}}, 0, emittedBytes)
 		}
 		r.got = nil
 		r.ask(&h, pageBytes)()

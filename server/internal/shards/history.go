@@ -84,8 +84,8 @@ func (rs *records) take(after uint64, limit int, through *uint64) []record {
 	return slices.Clone(list)
 }
 
-// add records an entry and wakes the polls that it concerns.
-func (h *history) add(e *commands.Effects, events commands.EventClass) {
+// add records an entry and wakes the polls that it concerns. limit bounds the emitted values.
+func (h *history) add(e *commands.Effects, events commands.EventClass, limit int) {
 	const keepScratch = 64 << 10
 	h.scratch = appendEmitted(h.scratch[:0], e.Emitted, expiries(e, events))
 	emitted := slices.Clone(h.scratch)
@@ -98,7 +98,7 @@ func (h *history) add(e *commands.Effects, events commands.EventClass) {
 	defer h.mu.Unlock()
 	h.last = e.Index
 	if len(emitted) > 0 {
-		h.emitted.add(record{e.Index, e.Now, time.Now(), emitted}, emittedBytes)
+		h.emitted.add(record{e.Index, e.Now, time.Now(), emitted}, limit)
 	}
 	if len(touched) > 0 {
 		h.touched.add(record{e.Index, e.Now, time.Now(), touched}, touchedBytes)
