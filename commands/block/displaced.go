@@ -25,18 +25,19 @@ type displacedClient struct {
 	db      int
 	args    []string
 	gone    func() <-chan struct{}
+	changed chan struct{}     // signals the next look
 	touched map[*group]func() // releases WantTouched
 	poll    bool              // the next look must not wait for a key to change
 }
 
 // awaitDisplaced returns the outcome of a displaced client.
 func (b *Blocker) awaitDisplaced(s *sleeper, db int, args []string, gone func() <-chan struct{}) (resp.Reply, error) {
-	d := &displacedClient{b: b, s: s, db: db, args: args, gone: gone, touched: map[*group]func(){}}
-	defer d.releaseTouched()
 	changed, stop := b.touches.watch(queuesOf(b.table(), db, args))
 	defer stop()
+	d := &displacedClient{b: b, s: s, db: db, args: args, gone: gone, changed: changed, touched: map[*group]func(){}}
+	defer d.releaseTouched()
 	why := s.interrupted(gone)
-	for ; why == answered || why == timedOut; why = d.sleep(changed) {
+	for ; why == answered || why == timedOut; why = d.sleep() {
 		if why == timedOut {
 			s.setAlarm(0)
 		}
@@ -53,14 +54,14 @@ func (b *Blocker) awaitDisplaced(s *sleeper, db int, args []string, gone func() 
 	return b.nothing(s, why), nil
 }
 
-func (d *displacedClient) sleep(changed chan struct{}) cause {
+func (d *displacedClient) sleep() cause {
 	if why := d.s.interrupted(d.gone); why != answered {
 		return why // even if its keys change all the time
 	}
 	if d.poll {
-		defer time.AfterFunc(rerouteAfter, func() { signal(changed) }).Stop()
+		defer time.AfterFunc(rerouteAfter, func() { signal(d.changed) }).Stop()
 	}
-	return d.s.sleep(changed, d.gone)
+	return d.s.sleep(d.changed, d.gone)
 }
 
 // look returns the client's outcome, or displaced if there is none yet. If its keys are
@@ -75,6 +76,9 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 		}
 		if !ok && !last {
 			return displaced(), nil
+		}
+		if d.s.spec.Flags&commands.Write == 0 {
+			signal(d.changed) // see maxKeptRead
 		}
 		return b.await(g, b.enrollAgain(g, d.db, d.args), d.s, d.gone)
 	}
