@@ -1,6 +1,8 @@
 package block
 
 import (
+	"sync/atomic"
+
 	"coordd/commands"
 	"coordd/resp"
 	"coordd/store"
@@ -10,12 +12,16 @@ import (
 type replica struct {
 	*commands.Engine
 	readers *readers
+	retired atomic.Bool // even if the engine returns, some of its effects were hidden
 }
 
 // ReplicaChanged must be called after the Engine of a group of Node.Cluster has
 // changed. It does not block.
 func (b *Blocker) ReplicaChanged(group int) {
 	if groups := b.knownGroups(); group < len(groups) {
+		if local := groups[group].replica.Load(); local != nil {
+			local.retired.Store(true)
+		}
 		groups[group].poke()
 	}
 }
@@ -27,7 +33,7 @@ func (g *group) currentReplica() *replica {
 	defer g.replicaMu.Unlock()
 	engine := g.Engine()
 	if old := g.replica.Load(); old != nil {
-		if old.Engine == engine {
+		if old.Engine == engine && !old.retired.Load() {
 			return old
 		}
 		g.replica.Store(nil)
@@ -36,7 +42,7 @@ func (g *group) currentReplica() *replica {
 	if engine == nil {
 		return nil
 	}
-	current := &replica{engine, newReaders()}
+	current := &replica{Engine: engine, readers: newReaders()}
 	g.replica.Store(current)
 	engine.SetWatcher(current.readers)
 	return current
