@@ -52,7 +52,6 @@ const longString = 1 << 20
 type SlotExporter struct {
 	slots slots.Set
 	sent  *[allDatabases]*keyNode // what the chunks so far add up to
-	keys  int64
 
 	w     *encoder
 	chunk bytes.Buffer
@@ -69,9 +68,6 @@ func NewSlotExporter(set slots.Set) *SlotExporter {
 	x.w = newEncoder(&x.chunk)
 	return x
 }
-
-// Keys returns how many client keys have been exported and not deleted since.
-func (x *SlotExporter) Keys() int64 { return x.keys }
 
 // Export sends what has changed since the previous view, or everything. The first view must
 // include an entry that was logged after Stage, since it aligns the clocks. A view in which
@@ -156,7 +152,6 @@ func (x *SlotExporter) database(db int, root *keyNode) {
 	x.db, x.sent[db] = db, root
 	if old != nil && root == nil {
 		x.op(opFlush).uint(uint64(db))
-		x.count(-int64(old.count))
 		return
 	}
 	diffNodes(old, root, func(old, e *entry) bool {
@@ -164,21 +159,13 @@ func (x *SlotExporter) database(db int, root *keyNode) {
 		case e == nil:
 			x.op(opDelete).uint(uint64(db))
 			x.w.string(old.name())
-			x.count(-1)
 		case old == nil:
 			x.entry(nil, e)
-			x.count(1)
 		case old.version != e.version || old.obj != e.obj || old.expiry() != e.expiry() || old.text != e.text:
 			x.entry(old, e)
 		}
 		return x.w.err == nil
 	})
-}
-
-func (x *SlotExporter) count(keys int64) {
-	if x.db < Databases {
-		x.keys += keys
-	}
 }
 
 func (x *SlotExporter) keyHeader(e *entry) {

@@ -161,3 +161,12 @@ func (tx *Tx) putScope(taken *slice) {
 		index.SetMemberExpiry(f.name, f.expiry)
 	}
 }
+
+// DropMoving removes the staged and released keys from a view. A store that is restored from it
+// can discard or purge those slots, but not finish their move.
+func (f *Frozen) DropMoving() {
+	f.slots.staged = nil
+	if released := f.slots.released; released != nil {
+		f.slots.released = newSlotData(*released.slots)
+	}
+}

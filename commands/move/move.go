@@ -28,8 +28,6 @@ type Move struct {
 	Slots        slots.Set
 	From, To     int // group indexes, for commands.SlotsChanged
 	Source, Dest Log
-	// Progress, if set, is told how much the current attempt has copied.
-	Progress func(keys, bytes int64)
 }
 
 // Init makes a group refuse all slots but set, unless it is restricted already.

@@ -48,7 +48,6 @@ type attempt struct {
 	*Move
 	at       position // of the next command for the destination
 	exporter *store.SlotExporter
-	sent     int64 // bytes
 
 	batch      [][]byte
 	batchBytes int
@@ -174,10 +173,6 @@ func (a *attempt) flush(ctx context.Context) error {
 	if err := propose(ctx, a.Dest, a.batch...); err != nil {
 		return err
 	}
-	a.sent += int64(a.batchBytes)
 	a.batch, a.batchBytes = nil, 0
-	if a.Progress != nil {
-		a.Progress(a.exporter.Keys(), a.sent)
-	}
 	return nil
 }
