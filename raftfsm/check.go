@@ -240,6 +240,7 @@ type replayed struct {
 	index, term   uint64
 	configuration raft.Configuration
 	lost          error // why entries after index are missing; nil if none are
+	standby       bool  // see Recovery.Partial
 }
 
 // offlineFSM applies entries of a group that does not run.

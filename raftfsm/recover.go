@@ -17,7 +17,9 @@ import (
 type Recovery struct {
 	examination
 	newMachine NewMachine
-	states     []*replayed // by group
+	others     []*examination   // directories of other nodes
+	states     []*replayed      // by group; nil if no directory has it
+	missing    map[uint32]error // why
 	term       uint64
 	node       storage.NodeFile // of the new folder
 	self       Member
@@ -33,12 +35,27 @@ const backupPrefix = "before-recovery-"
 // it is; those that are Bad tell what is lost in it. An error means that
 // nothing can be made of the folder. Close ends it.
 func OpenRecovery(dir string, newMachine NewMachine) (*Recovery, error) {
+	r, err := OpenRecoveryWith(dir, nil, newMachine)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.complete(); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// OpenRecoveryWith is OpenRecovery for the newest replica of each group in dir and the
+// directories of other nodes, which are only read. Groups may be missing; Commit then fails
+// unless they are dropped or replaced.
+func OpenRecoveryWith(dir string, others []string, newMachine NewMachine) (*Recovery, error) {
 	x, err := examine(dir)
 	if err != nil {
 		return nil, err
 	}
-	r := &Recovery{examination: *x, newMachine: newMachine, rename: os.Rename}
-	if err := r.gather(); err != nil {
+	r := &Recovery{examination: *x, newMachine: newMachine, missing: map[uint32]error{}, rename: os.Rename}
+	if err := r.gather(others); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -49,9 +66,13 @@ func OpenRecovery(dir string, newMachine NewMachine) (*Recovery, error) {
 func (r *Recovery) Findings() []Finding { return r.findings }
 
 // Close lets go of the folder.
-func (r *Recovery) Close() { r.examination.close() }
+func (r *Recovery) Close() {
+	for _, x := range r.sources() {
+		x.close()
+	}
+}
 
-func (r *Recovery) gather() error {
+func (r *Recovery) gather(others []string) error {
 	if storage.Exists(r.path(storage.RecoveringDir, storage.NodeFileName)) && !storage.Exists(r.path(storage.NodeFileName)) {
 		return r.finishEarlier()
 	}
@@ -65,16 +86,11 @@ func (r *Recovery) gather() error {
 			return err
 		}
 	}
-	if r.groups == 0 {
-		return fmt.Errorf("%s has no key groups: there is nothing to recover", r.folder.Path)
+	if err := r.openOthers(others); err != nil {
+		return err
 	}
-	for id := range uint32(r.groups + 1) {
-		state, err := r.newestState(id)
-		if err != nil && id != MetaGroup { // without the registry the node only forgets the others, as it should
-			return err
-		}
-		r.states = append(r.states, state)
-		r.term = max(r.term, state.term)
+	if err := r.gatherGroups(); err != nil {
+		return err
 	}
 	r.term = max(r.term, r.lastTerm(), 1)
 	r.nameNode()
@@ -87,15 +103,14 @@ func (r *Recovery) path(parts ...string) string {
 
 // newestState reads what can be read of a group: the newest snapshot that is
 // whole, and entries up to the first that is not.
-func (r *Recovery) newestState(id uint32) (*replayed, error) {
-	dir := r.folder.GroupPath(id)
-	empty := &replayed{fsm: offlineFSM(id, newRegistry())}
-	g, err := r.open(id)
+func (x *examination) newestState(id uint32, newMachine NewMachine) (*replayed, error) {
+	dir := x.folder.GroupPath(id)
+	g, err := x.open(id)
 	if err != nil {
-		r.bad(dir, err)
+		x.bad(dir, err)
 		snaps, err := storage.InspectSnapshots(dir)
 		if err != nil {
-			return empty, err
+			return nil, err
 		}
 		g = &openedGroup{id: id, dir: dir, snaps: snaps}
 	} else {
@@ -103,32 +118,32 @@ func (r *Recovery) newestState(id uint32) (*replayed, error) {
 	}
 	found, err := g.snaps.Scan()
 	if err != nil {
-		return empty, err
+		return nil, err
 	}
 	var snapshot uint64
 	for _, f := range found {
 		if err := g.snaps.Check(&f); err != nil {
-			r.bad(f.Path, err)
+			x.bad(f.Path, err)
 			continue
 		}
 		snapshot = f.Index
 		break
 	}
-	state, err := r.replay(g, snapshot, r.newMachine)
+	state, err := x.replay(g, snapshot, newMachine)
 	if err == nil && state.index == 0 {
 		err = storage.Damaged(dir, "there is neither a snapshot nor a log that can be read")
 	}
 	if err != nil {
-		r.bad(dir, err)
-		return empty, err
+		x.bad(dir, err)
+		return nil, err
 	}
 	if state.lost != nil {
-		r.bad(dir, state.lost)
+		x.bad(dir, state.lost)
 	}
 	if g.logs != nil && g.logs.Watermark() > state.index {
-		r.bad(dir, fmt.Errorf("entries %d to %d had been written and are lost", state.index+1, g.logs.Watermark()))
+		x.bad(dir, fmt.Errorf("entries %d to %d had been written and are lost", state.index+1, g.logs.Watermark()))
 	}
-	r.good(dir, "state hash %016x at entry %d of term %d", state.hash(), state.index, state.term)
+	x.good(dir, "state hash %016x at entry %d of term %d", state.hash(), state.index, state.term)
 	return state, nil
 }
 
@@ -151,17 +166,12 @@ func (r *Recovery) lastTerm() (term uint64) {
 // nameNode makes the node and the cluster that the new folder will be.
 func (r *Recovery) nameNode() {
 	old := r.folder.Node
-	r.node = newIdentity(r.groups, old.Cluster, old.ID)
+	r.node = newIdentity(r.Groups(), old.Cluster, old.ID)
 	r.self = Member{ID: r.node.ID, PeerAddr: string(transport.SelfAddress)} // mended at the first start
 	if m, known := r.states[MetaGroup].member(old.ID); known {
 		r.self.PeerAddr, r.self.ClientAddr = m.PeerAddr, m.ClientAddr
 	}
-	names := r.states[MetaGroup].fsm.machine.(*registry)
-	for name := range names.values {
-		if strings.HasPrefix(name, nodePrefix) || strings.HasPrefix(name, gonePrefix) {
-			delete(names.values, name)
-		}
-	}
+	r.forget(nodePrefix, gonePrefix, drainPrefix, zonePrefix, placementName)
 }
 
 // Commit makes the state the beginning of a cluster of this node alone, with a
@@ -176,6 +186,9 @@ func (r *Recovery) Commit(beside func(dir string) error) (backup string, err err
 	if r.interrupted {
 		return r.install()
 	}
+	if err := r.complete(); err != nil {
+		return "", err
+	}
 	if err := r.build(beside); err != nil {
 		return "", errors.Join(storage.ExplainDiskFull(r.folder.Path, err), os.RemoveAll(r.path(storage.RecoveringDir)))
 	}
@@ -188,11 +201,11 @@ func (r *Recovery) build(beside func(dir string) error) error {
 	if err := os.MkdirAll(target.Path, 0o700); err != nil {
 		return err
 	}
+	kind := r.logKind()
 	for id, state := range r.states {
 		if state.index == 0 { // a registry that was lost
 			state.fsm.applied.set(1)
 		}
-		kind := storage.LogKind(filepath.Join(r.folder.GroupPath(uint32(id)), "log"))
 		logs, err := createGroup(target.GroupPath(uint32(id)), kind, r.self, state)
 		if err != nil {
 			return err
@@ -202,6 +215,16 @@ func (r *Recovery) build(beside func(dir string) error) error {
 		}
 	}
 	return completeDir(&target, r.node, r.term, beside)
+}
+
+// logKind returns the format of the directory's logs, any of which may be missing.
+func (r *Recovery) logKind() string {
+	for id := range uint32(len(r.states)) {
+		if kind := storage.LogKind(filepath.Join(r.folder.GroupPath(id), "log")); kind != "wal" {
+			return kind
+		}
+	}
+	return "wal"
 }
 
 // install replaces the old files. The backup has the same name on every attempt, and the

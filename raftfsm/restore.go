@@ -29,6 +29,8 @@ type RestoreConfig struct {
 	RaftLog string // as in Config
 	Groups  int    // data groups
 
+	Meta map[string]string // the values of Node.Meta
+
 	FromCluster, FromNode string // where the state came from
 
 	// Seed is called for each data group in order, after the Write of the one before.
@@ -44,7 +46,7 @@ func Restore(c RestoreConfig) (cluster, node string, err error) {
 	self := Member{ID: file.ID, PeerAddr: string(transport.SelfAddress)} // corrected at the first start
 	return file.Cluster, file.ID, storage.Populate(c.Dir, func(dir *storage.Dir) error {
 		meta := Seed{Write: func(w io.Writer) ([][]byte, error) {
-			_, err := frozenRegistry{}.WriteTo(w)
+			_, err := frozenRegistry(withMetaPrefix(c.Meta)).WriteTo(w)
 			return nil, err
 		}}
 		for id := uint32(1); id <= uint32(c.Groups); id++ {

@@ -72,6 +72,10 @@ the highest log index. Acknowledged writes that this node did not receive are
 lost. The old files are kept inside DIR. The node and the cluster get new IDs, so
 other nodes must --join with empty data directories.
 
+With --replicas, a node holds only some groups. Stop all nodes, copy their
+directories to one machine and name them with --with. The newest replica of each
+group is used. If a group is missing, nothing is changed.
+
 A directory written by a newer version of coordd needs that version or later.`
 
 // helpWithSettings extends cobra's help to list the settings by section, with their

@@ -13,10 +13,10 @@ import (
 
 const recoverWarning = `
 Recovery turns this directory into a new single-node cluster:
-  - Acknowledged writes that this node did not receive are lost, as is anything
-    marked BAD above. Unacknowledged writes may be present.
-  - Data on other nodes is not used. Stop here if a majority can be started, or
-    if another node has a higher log index.
+  - Acknowledged writes that no directory above received are lost, as is
+    anything marked BAD above. Unacknowledged writes may be present.
+  - Data on other nodes is used only if given with --with. Stop here if a
+    majority can be started, or if a node left out has a higher log index.
   - The node and the cluster get new IDs. Start this node, then add others with
     --join on empty directories. Do not restart the old nodes: they cannot join,
     but clients might keep using them.
@@ -25,11 +25,14 @@ The old files are kept in a subdirectory.
 
 func recoverCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "recover DIR", Short: "Rebuild a cluster from one node after losing the majority", Long: recoverHelp, Args: onePath("a data directory"),
+		Use: "recover DIR", Short: "Rebuild a cluster from surviving nodes after losing the majority", Long: recoverHelp, Args: onePath("a data directory"),
 	}
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
+	var opts standalone.RecoverOptions
+	cmd.Flags().StringArrayVar(&opts.With, "with", nil, "also read the data directory `DIR` of another stopped node; may be repeated")
+	cmd.Flags().BoolVar(&opts.AllowMissing, "allow-missing", false, "continue without the keys of groups that no directory holds")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		backup, err := standalone.Recover(args[0], func(findings []raftfsm.Finding) error {
+		backup, err := standalone.RecoverWith(args[0], opts, func(findings []raftfsm.Finding) error {
 			printFindings(cmd.OutOrStdout(), findings)
 			cmd.Print(recoverWarning)
 			if *yes {

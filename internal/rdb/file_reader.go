@@ -70,6 +70,9 @@ func NewFileReader(in io.Reader) (*FileReader, error) {
 	if err := f.r.src.err; err != nil && err != io.EOF {
 		return nil, err
 	}
+	if strings.HasPrefix(magic, "COORDDBK") {
+		return nil, errors.New("this is a coordd backup, not an RDB file: use coordd restore")
+	}
 	digits, redis := strings.CutPrefix(magic, "REDIS")
 	if !redis {
 		digits, f.r.valkey = strings.CutPrefix(magic, "VALKEY")

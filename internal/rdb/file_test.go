@@ -60,6 +60,7 @@ func TestBadFiles(t *testing.T) {
 	const petabyte = "\x81\x00\x04\x00\x00\x00\x00\x00\x00"
 	for file, want := range map[string]string{
 		"":                              "not an RDB file",
+		"COORDDBK\x00\x00":              "use coordd restore",
 		"000000009":                     "not an RDB file",
 		"REDIS0015":                     "version 15 is not supported",
 		"VALKEY081":                     "version 81 is not supported",

@@ -12,6 +12,7 @@ type FileWriter struct {
 	target Target
 	key    string // of the value being written
 	db     int
+	part   bool // no header and no checksum
 	sum    uint64
 	err    error
 }
@@ -25,6 +26,20 @@ func NewFileWriter(out io.Writer, target Target, version int) *FileWriter {
 		f.w.buf = []byte(valkeyMagic)
 	}
 	return f
+}
+
+// NewPartWriter starts a series of records that Write can add to a file.
+func NewPartWriter(out io.Writer, target Target) *FileWriter {
+	f := NewFileWriter(out, target, 0)
+	f.w.buf, f.part = nil, true
+	return f
+}
+
+// Write adds the output of a NewPartWriter. Version does not cover it.
+func (f *FileWriter) Write(records []byte) (int, error) {
+	f.w.buf, f.db = append(f.w.buf, records...), -1
+	f.flush()
+	return len(records), f.err
 }
 
 // Version returns the oldest RDB version that holds what has been written.
@@ -72,17 +87,21 @@ func (f *FileWriter) Key(db int, key string, v *Value, deadline int64) (lost []s
 	return lost, f.err
 }
 
-// Close ends the file with its checksum.
+// Close ends a part, or a file with its checksum.
 func (f *FileWriter) Close() error {
-	f.w.byte(opEOF)
-	f.w.fixed(extendChecksum(f.sum, f.w.buf))
+	if !f.part {
+		f.w.byte(opEOF)
+		f.w.fixed(extendChecksum(f.sum, f.w.buf))
+	}
 	f.flush()
 	return f.err
 }
 
 func (f *FileWriter) flush() {
-	if f.err == nil {
+	if !f.part {
 		f.sum = extendChecksum(f.sum, f.w.buf)
+	}
+	if f.err == nil {
 		_, f.err = f.out.Write(f.w.buf)
 	}
 	f.w.buf = f.w.buf[:0]

@@ -19,6 +19,17 @@ type Summary struct {
 	Omitted   Findings `json:"omitted,omitempty"`
 }
 
+// Merge adds the summary of a part of the file.
+func (s *Summary) Merge(part Summary) {
+	s.Version = max(s.Version, part.Version)
+	s.Keys += part.Keys
+	s.Functions += part.Functions
+	s.Requeued += part.Requeued
+	for _, f := range part.Omitted {
+		s.Omitted.add(f.Reason, f.Count, f.Examples...)
+	}
+}
+
 // KeyLabel names a key in a Finding.
 func KeyLabel(db int, key string) string {
 	if db == 0 {
@@ -40,7 +51,9 @@ type Finding struct {
 type Findings []Finding
 
 // Add counts one occurrence. The example may be empty.
-func (all *Findings) Add(reason, example string) {
+func (all *Findings) Add(reason, example string) { all.add(reason, 1, example) }
+
+func (all *Findings) add(reason string, count int64, examples ...string) {
 	if len(*all) >= maxFindings {
 		reason = "other reasons"
 	}
@@ -49,9 +62,11 @@ func (all *Findings) Add(reason, example string) {
 		i, *all = len(*all), append(*all, Finding{Reason: reason})
 	}
 	f := &(*all)[i]
-	f.Count++
-	if example != "" && len(f.Examples) < maxExamples {
-		f.Examples = append(f.Examples, example)
+	f.Count += count
+	for _, example := range examples {
+		if example != "" && len(f.Examples) < maxExamples {
+			f.Examples = append(f.Examples, example)
+		}
 	}
 }
 

@@ -130,5 +130,13 @@ func Check(dir string) ([]raftfsm.Finding, error) { return node.Check(dir) }
 // Recover turns dir into a new single-node cluster and returns where the old files are
 // kept. If confirm returns an error, nothing is changed.
 func Recover(dir string, confirm func([]raftfsm.Finding) error) (backup string, err error) {
-	return node.Recover(dir, confirm)
+	return RecoverWith(dir, RecoverOptions{}, confirm)
+}
+
+// RecoverOptions are for a directory that does not hold every group.
+type RecoverOptions = node.RecoverOptions
+
+// RecoverWith is Recover with options.
+func RecoverWith(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) error) (backup string, err error) {
+	return node.Recover(dir, opts, confirm)
 }

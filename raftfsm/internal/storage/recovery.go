@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,7 +32,11 @@ func (d *Dir) InstallRecovered(backup string, rename func(from, to string) error
 			names = append(names, entry.Name())
 		}
 	}
-	for _, name := range names {
+	surplus, err := d.surplusGroups()
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Concat(names, surplus) {
 		if old := d.join(name); Exists(old) {
 			if err := rename(old, filepath.Join(backup, name)); err != nil {
 				return err
@@ -47,6 +52,22 @@ func (d *Dir) InstallRecovered(backup string, rename func(from, to string) error
 		}
 	}
 	return errors.Join(os.Remove(d.join(RecoveringDir)), SyncPath(d.Path))
+}
+
+// surplusGroups returns the directories of groups that the recovered cluster does not have.
+func (d *Dir) surplusGroups() (names []string, err error) {
+	node, err := ReadNodeFile(d.join(RecoveringDir))
+	if err != nil {
+		return nil, err
+	}
+	entries, err := os.ReadDir(d.Path)
+	for _, entry := range entries {
+		var id int
+		if _, err := fmt.Sscanf(entry.Name(), "group-%d", &id); err == nil && id > node.Groups {
+			names = append(names, entry.Name())
+		}
+	}
+	return names, err
 }
 
 func (d *Dir) join(parts ...string) string { return filepath.Join(d.Path, filepath.Join(parts...)) }

@@ -3,7 +3,8 @@
 // A file is "COORDDBK", the format version, and frames. A frame is the length of its payload,
 // the payload, and the CRC-32C of the file so far without earlier checksums. These numbers
 // have 32 bits and are big endian. The first payload is the Header as JSON and the last is
-// empty. Those in between form a zstd stream of the groups' store snapshots, in order.
+// empty. Those in between form a zstd stream of the groups' store snapshots, in order. If
+// Header.Registry is set, a line of JSON with values for the registry precedes them.
 package backup
 
 import (
@@ -28,6 +29,10 @@ type Header struct {
 	AuthRequired   bool      `json:"auth_required"` // clients of the node had to log in
 	Keys           int       `json:"keys"`
 	Groups         []Group   `json:"groups"`
+	// Registry is false if the first group holds the users and settings.
+	Registry bool `json:"registry,omitempty"`
+	// Resharded means that the groups record their slots, and may hold hidden copies of others.
+	Resharded bool `json:"resharded,omitempty"`
 }
 
 // Group describes one data group of a backup.
@@ -52,7 +57,8 @@ func Slots(r ring.Ring, group int) (slots [][2]uint16) {
 const window = 1 << 20
 
 // Write writes a backup. snapshots writes the snapshot of each group in the header.
-func Write(w io.Writer, h Header, snapshots func(io.Writer) error) error {
+func Write(w io.Writer, h Header, registry map[string]string, snapshots func(io.Writer) error) error {
+	h.Registry = registry != nil
 	header, err := json.Marshal(h)
 	if err != nil {
 		return err
@@ -66,6 +72,11 @@ func Write(w io.Writer, h Header, snapshots func(io.Writer) error) error {
 		zstd.WithWindowSize(window), zstd.WithEncoderCRC(false))
 	if err != nil {
 		return err
+	}
+	if h.Registry {
+		if err := json.NewEncoder(z).Encode(registry); err != nil {
+			return err
+		}
 	}
 	if err := snapshots(z); err != nil {
 		return err

@@ -31,7 +31,7 @@ func sampleSnapshot(t testing.TB, valueSize int, lastToken uint64) []byte {
 
 func wrap(t testing.TB, snapshot []byte) []byte {
 	var b bytes.Buffer
-	if err := Write(&b, Header{Groups: []Group{{ID: 1, Slots: Slots(ring.New(1), 1)}}}, func(w io.Writer) error {
+	if err := Write(&b, Header{Groups: []Group{{ID: 1, Slots: Slots(ring.New(1), 1)}}}, map[string]string{"name": "value"}, func(w io.Writer) error {
 		_, err := w.Write(snapshot)
 		return err
 	}); err != nil {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,7 +17,9 @@ import (
 
 // Reader reads a backup in one pass: Next and Copy for each group, then Finish.
 type Reader struct {
-	Header Header
+	Header   Header
+	Ring     ring.Ring         // the slot map
+	Registry map[string]string // not nil
 
 	frames   *frameReader
 	data     *bufio.Reader // decompressed
@@ -35,18 +38,44 @@ func NewReader(r io.Reader) (*Reader, error) {
 	if len(h.Groups) == 0 || len(h.Groups) > ring.MaxGroups {
 		return nil, fmt.Errorf("%w: it lists %d groups", ErrCorrupt, len(h.Groups))
 	}
-	owners := ring.New(len(h.Groups))
-	for i, g := range h.Groups {
-		if g.ID != i+1 || !slices.Equal(g.Slots, Slots(owners, g.ID)) {
-			return nil, fmt.Errorf("%w: group %d has an unsupported slot assignment", ErrVersion, g.ID)
-		}
+	owners, err := h.slotMap()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	// With this concurrency the decoder has no goroutines and needs no Close.
 	z, err := zstd.NewReader(frames, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(window), zstd.WithDecoderLowmem(false))
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{Header: h, frames: frames, data: bufio.NewReaderSize(z, 64<<10)}, nil
+	reader := &Reader{Header: h, Ring: owners, Registry: map[string]string{}, frames: frames, data: bufio.NewReaderSize(z, 64<<10)}
+	if h.Registry {
+		line, err := reader.data.ReadBytes('\n')
+		if err == nil && (json.Unmarshal(line, &reader.Registry) != nil || reader.Registry == nil) {
+			err = errors.New("the users and settings cannot be decoded")
+		}
+		if err != nil {
+			return nil, reader.explain(err)
+		}
+	}
+	return reader, nil
+}
+
+// slotMap verifies that each slot belongs to one group.
+func (h Header) slotMap() (ring.Ring, error) {
+	var ranges []ring.Range
+	for i, g := range h.Groups {
+		if g.ID != i+1 {
+			return ring.Ring{}, fmt.Errorf("group %d is missing", i+1)
+		}
+		for _, slots := range g.Slots {
+			ranges = append(ranges, ring.Range{From: slots[0], To: slots[1], Group: g.ID})
+		}
+	}
+	slices.SortFunc(ranges, func(a, b ring.Range) int { return cmp.Compare(a.From, b.From) })
+	if !h.Resharded && !slices.Equal(ranges, ring.New(len(h.Groups)).Ranges()) {
+		return ring.Ring{}, errors.New("the slots do not match the number of groups")
+	}
+	return ring.FromRanges(ranges)
 }
 
 func readHeader(r io.Reader) (h Header, frames *frameReader, err error) {

@@ -15,47 +15,74 @@ import (
 	"coordd/store"
 )
 
+// Group runs Part.Write for one group, which may be on another node.
+type Group func(w io.Writer, part *Part) (rdb.Summary, error)
+
 // Source is what to export.
 type Source struct {
-	Groups        []*store.Frozen
+	Groups        []Group
 	Users         []string // ACL users, which are only reported
-	Target        rdb.Target
+	Target        string   // for rdb.ParseTarget
 	FunctionsOnly bool
 }
 
 // Write writes the file with the given RDB version in its header. The summary has the
 // version that the data needs. Every call writes the same number of bytes.
 func (s *Source) Write(w io.Writer, version int) (*rdb.Summary, error) {
-	e := &exporter{file: rdb.NewFileWriter(w, s.Target, version)}
-	var views []*store.Tx
-	for _, g := range s.Groups {
-		views = append(views, g.View(ring.SlotOf))
-	}
-	libraries, scripts := script.Stored(views[0]) // every group has them all
-	for _, source := range libraries {
-		if e.file.Function(source) {
-			e.Functions++
-		} else {
-			e.Omitted.Add("function libraries", "")
+	file, total := rdb.NewFileWriter(w, rdb.Target{}, version), &rdb.Summary{}
+	for i, write := range s.Groups {
+		summary, err := write(file, &Part{Target: s.Target, Functions: i == 0, Keys: !s.FunctionsOnly})
+		if err != nil {
+			return nil, err
 		}
+		total.Merge(summary)
 	}
 	if !s.FunctionsOnly {
-		for db := range store.Databases {
-			for _, view := range views {
-				if e.database(view.On(db)); e.err != nil {
-					return nil, e.err
-				}
-			}
+		for _, name := range s.Users {
+			total.Omitted.Add("ACL users and passwords", rdb.KeyLabel(0, name))
 		}
-		e.noteInternalState(views, scripts, s.Users)
 	}
-	e.Version = e.file.Version()
-	summary, err := json.Marshal(e.Summary)
+	text, err := json.Marshal(total)
 	if err != nil {
 		return nil, err
 	}
-	e.file.Aux(rdb.SummaryField, string(summary))
-	return &e.Summary, e.file.Close()
+	file.Aux(rdb.SummaryField, string(text))
+	return total, file.Close()
+}
+
+// Part is what one group adds to a file.
+type Part struct {
+	Target    string
+	Functions bool // every group has them all
+	Keys      bool
+}
+
+// Write writes the records of the slots that a group serves.
+func (p Part) Write(w io.Writer, group *store.Frozen) (rdb.Summary, error) {
+	target, err := rdb.ParseTarget(p.Target)
+	if err != nil {
+		return rdb.Summary{}, err
+	}
+	e, view := &exporter{file: rdb.NewPartWriter(w, target)}, group.View(ring.SlotOf)
+	var scripts int
+	if p.Functions {
+		scripts = e.functions(view)
+	}
+	if p.Keys {
+		for db := range store.Databases {
+			if e.database(view.On(db)); e.err != nil {
+				return rdb.Summary{}, e.err
+			}
+		}
+		for range commands.FenceRecordCount(view) {
+			e.Omitted.Add("fence records", "")
+		}
+		for range scripts {
+			e.Omitted.Add("scripts cached by SCRIPT LOAD", "")
+		}
+	}
+	e.Version = e.file.Version()
+	return e.Summary, e.file.Close()
 }
 
 type exporter struct {
@@ -64,18 +91,17 @@ type exporter struct {
 	err  error
 }
 
-func (e *exporter) noteInternalState(views []*store.Tx, scripts int, users []string) {
-	for _, view := range views {
-		for range commands.FenceRecordCount(view) {
-			e.Omitted.Add("fence records", "")
+// functions writes the libraries, and counts the cached scripts.
+func (e *exporter) functions(view *store.Tx) (scripts int) {
+	libraries, scripts := script.Stored(view)
+	for _, source := range libraries {
+		if e.file.Function(source) {
+			e.Functions++
+		} else {
+			e.Omitted.Add("function libraries", "")
 		}
 	}
-	for range scripts {
-		e.Omitted.Add("scripts cached by SCRIPT LOAD", "")
-	}
-	for _, name := range users {
-		e.Omitted.Add("ACL users and passwords", rdb.KeyLabel(0, name))
-	}
+	return scripts
 }
 
 // database writes one group's part of a database, with undelivered and unacknowledged

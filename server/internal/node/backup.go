@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -65,26 +66,42 @@ type replyError struct{ error }
 // writeBackup writes a backup of the whole cluster.
 func (n *Node) writeBackup(w io.Writer) error {
 	h := backup.Header{Created: time.Now().UTC(), Cluster: n.raft.Cluster(), Node: n.raft.ID(), Version: Version}
-	groups, release, err := n.freezeGroups(n.running)
+	// Taken first, so that the first group's view is sealed if there are any.
+	registry, err := n.sharedValues()
+	if err != nil {
+		return replyError{errors.New(n.noLeader().Str)}
+	}
+	cut, err := n.freezeGroups(n.running)
 	if err != nil {
 		return replyError{err}
 	}
-	defer release()
+	defer n.endExport(cut)
 	h.AuthRequired = !n.users.Open()
-	for _, g := range groups {
-		at, keys := g.view.Position(), g.view.KeyCount()
-		h.Keys += keys
-		h.FeatureVersion = max(h.FeatureVersion, at.FeatureVersion)
-		h.Groups = append(h.Groups, backup.Group{ID: g.id, Index: at.Index, Keys: keys, Slots: backup.Slots(n.ring, g.id)})
+	for i, view := range cut.views {
+		id, info := i+firstGroup, view.Info()
+		h.Keys += info.Keys
+		h.FeatureVersion = max(h.FeatureVersion, info.Position.FeatureVersion)
+		h.Resharded = h.Resharded || info.Restricted
+		h.Groups = append(h.Groups, backup.Group{ID: id, Index: info.Position.Index, Keys: info.Keys, Slots: backup.Slots(cut.ring, id)})
 	}
-	return backup.Write(w, h, func(w io.Writer) error {
-		for _, g := range groups {
-			if _, err := g.view.WriteTo(n.paced(w)); err != nil {
-				return err
+	return backup.Write(w, h, registry, func(w io.Writer) error {
+		for i, view := range cut.views {
+			if _, err := view.Write(n.paced(w), nil); err != nil {
+				return fmt.Errorf("group %d: %w", i+firstGroup, err)
 			}
 		}
 		return nil
 	})
+}
+
+// sharedValues returns the registry's latest users and settings, or nil before the migration.
+func (n *Node) sharedValues() (map[string]string, error) {
+	ctx, cancel := n.requestContext()
+	defer cancel()
+	if err := n.syncSettings(ctx); err != nil || !n.shared.Exist() {
+		return nil, err
+	}
+	return n.shared.Encode(n.shared.Settings.Content(), n.shared.Users.Content()), nil
 }
 
 func (n *Node) backupCommands() commands.Group {

@@ -1,94 +1,157 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"sync"
 	"time"
 
-	"coordd/commands/session"
-	"coordd/store"
+	"coordd/raftfsm"
+	"coordd/ring"
+	"coordd/server/internal/frozen"
 )
 
 // maxExports bounds the backups and exports that a node runs at once. Each pins the old
 // version of every key that is written meanwhile.
 const maxExports = 4
 
-// frozenGroup is an immutable view of one data group.
-type frozenGroup struct {
-	id   int
-	view *store.Frozen
+const (
+	freezeCall  = "freeze"
+	frozenQuery = "frozen"
+
+	refreezePause      = 20 * time.Millisecond
+	viewExpiryInterval = 10 * time.Second
+)
+
+// frozenCluster is one view per group, such that exactly one serves each slot.
+type frozenCluster struct {
+	views []frozen.View // from the first group to the last with slots
+	ring  ring.Ring
 }
 
-// freezeGroups returns views that contain every write acknowledged before the call, in
-// group order. The caller must call release. The text of an error is a RESP error reply.
-func (n *Node) freezeGroups(ctx context.Context) (groups []frozenGroup, release func(), err error) {
-	if n.exports.Add(1) > maxExports {
-		n.exports.Add(-1)
-		return nil, nil, fmt.Errorf("ERR %d backups or exports are already running on this node; try again later", maxExports)
-	}
-	release = func() {
-		for _, g := range groups {
-			g.view.Release()
+func (n *Node) wireFrozen() {
+	n.onCall(freezeCall, n.serveFreeze)
+	n.background(func(ctx context.Context) {
+		every(ctx, viewExpiryInterval, n.lent.Expire)
+		n.lent.Close()
+	})
+}
+
+// freezeGroups returns views that contain every write acknowledged before the call. The
+// caller must call endExport. The text of an error is a RESP error reply.
+func (n *Node) freezeGroups(ctx context.Context) (cut frozenCluster, err error) {
+	defer func() {
+		if err != nil {
+			n.exports.Add(-1)
 		}
-		n.exports.Add(-1)
+	}()
+	if n.exports.Add(1) > maxExports {
+		return cut, fmt.Errorf("ERR %d backups or exports are already running on this node; try again later", maxExports)
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.settings.RequestTimeout)
 	defer cancel()
-	for id := firstGroup; id <= n.groups; id++ {
-		if _, err := n.raft.Group(uint32(id)).ReadIndex(ctx); err != nil {
-			release()
-			return nil, nil, errors.New(session.NoLeader(n.settings.RequestTimeout))
+	for ; ctx.Err() == nil; time.Sleep(refreezePause) {
+		if cut, err = n.freezeOnce(ctx); err == nil && cut.matchesRing(n.shards.InitialRing()) {
+			return cut, nil
+		}
+		if cut.release(); err != nil {
+			return cut, errors.New(n.noLeader().Str)
 		}
 	}
-	for id := firstGroup; id <= n.groups; id++ { // a second loop keeps the views close in time
-		groups = append(groups, frozenGroup{id, n.engines[id].Freeze()})
-	}
-	return groups, release, nil
+	return cut, fmt.Errorf("ERR slots have been between two groups for %v; see CLUSTER RESHARD STATUS and try again", n.settings.RequestTimeout)
 }
 
-// While the node is busy, an export works for exportSlice and then sleeps exportSleepFactor
-// times as long, which protects client latency on machines with few cores.
-const (
-	exportSlice       = 250 * time.Microsecond
-	exportSleepFactor = 15
-)
-
-// pacedWriter slows the goroutine that writes to it while the node has other work, and
-// fails once the node stops.
-type pacedWriter struct {
-	w     io.Writer
-	node  *Node
-	seen  uint64    // the node's activity after the last slice
-	began time.Time // start of this slice
+func (n *Node) endExport(cut frozenCluster) {
+	cut.release()
+	n.exports.Add(-1)
 }
 
-func (n *Node) paced(w io.Writer) io.Writer {
-	return &pacedWriter{w: w, node: n, seen: n.workDone(), began: time.Now()}
-}
-
-// Write implements io.Writer.
-func (p *pacedWriter) Write(b []byte) (int, error) {
-	if worked := time.Since(p.began); worked >= exportSlice {
-		if err := p.node.running.Err(); err != nil {
-			return 0, fmt.Errorf("the node is stopping: %w", err)
+func (n *Node) freezeOnce(ctx context.Context) (cut frozenCluster, err error) {
+	cut.ring = n.shards.Map().Ring
+	cut.views = make([]frozen.View, cut.ring.Groups())
+	for i := range cut.views {
+		if _, err := n.shard(i + firstGroup).ReadIndex(ctx); err != nil {
+			return cut, err
 		}
-		if activity := p.node.workDone(); activity != p.seen {
-			p.seen = activity
-			time.Sleep(exportSleepFactor * min(worked, 4*exportSlice)) // anything longer was I/O
-		}
-		p.began = time.Now()
 	}
-	return p.w.Write(b)
+	var calls sync.WaitGroup
+	failures := make([]error, len(cut.views))
+	for i := range cut.views { // a second loop keeps the views close in time
+		if e := n.shard(i + firstGroup).Engine(); e != nil {
+			cut.views[i] = frozen.Local{Frozen: e.Freeze()}
+		} else {
+			calls.Go(func() { cut.views[i], failures[i] = n.freezeRemote(ctx, i+firstGroup) })
+		}
+	}
+	calls.Wait()
+	return cut, cmp.Or(failures...)
 }
 
-// workDone changes when the node answers commands or applies entries. Unlike Activity it
-// does no I/O.
-func (n *Node) workDone() uint64 {
-	total := n.handler.Stats().Commands
-	for _, e := range n.engines[firstGroup:] {
-		total += uint64(e.LogTime())
+// matchesRing is false if slots changed their owner while the views were taken.
+func (c frozenCluster) matchesRing(initial ring.Ring) bool {
+	for i, view := range c.views {
+		id, info := i+firstGroup, view.Info()
+		if !info.Restricted {
+			info.Slots = initial.SlotsOf(id)
+		}
+		if info.Slots != c.ring.SlotsOf(id) {
+			return false
+		}
 	}
-	return total
+	return true
 }
+
+func (c frozenCluster) release() {
+	var releases sync.WaitGroup
+	for _, view := range c.views {
+		if view != nil {
+			releases.Go(view.Release)
+		}
+	}
+	releases.Wait()
+}
+
+// freezeRemote takes a view at the group's leader. It stays readable if that node loses the
+// leadership or the replica.
+func (n *Node) freezeRemote(ctx context.Context, id int) (frozen.View, error) {
+	reply, err := n.raft.Route(uint32(id)).Call(ctx, freezeCall, nil)
+	if err != nil {
+		return nil, err
+	}
+	var handle frozen.Handle
+	if err := json.Unmarshal(reply, &handle); err != nil {
+		return nil, err
+	}
+	return frozen.NewRemote(n.running, handle, n.askFrozen), nil
+}
+
+func (n *Node) serveFreeze(ctx context.Context, g *raftfsm.Group, _ string, _ []byte) ([]byte, error) {
+	if _, err := g.ReadIndex(ctx); err != nil {
+		return nil, err
+	}
+	r, ok := n.replica(int(g.ID))
+	if !ok || r.Raft != g {
+		return nil, raftfsm.ErrUnavailable
+	}
+	view := frozen.Local{Frozen: r.Engine.Freeze()}
+	handle := frozen.Handle{Node: n.raft.ID(), ID: rand.Text(), Info: view.Info()}
+	n.lent.Add(handle.ID, view, n.paced)
+	return json.Marshal(handle)
+}
+
+func (n *Node) askFrozen(ctx context.Context, node string, request []byte) ([]byte, error) {
+	if node == n.raft.ID() { // the replica has just moved here
+		return n.lent.Serve(request)
+	}
+	results := n.raft.QueryPeers(ctx, frozenQuery, request, func(id string) bool { return id != node })
+	if len(results) == 0 {
+		return nil, raftfsm.ErrUnknownNode
+	}
+	return results[0].Reply, results[0].Err
+}
+
+func (n *Node) serveFrozen(_ string, request []byte) ([]byte, error) { return n.lent.Serve(request) }

@@ -25,6 +25,7 @@ func (n *Node) wireFeatures() {
 	n.wireKeyCounts()
 	n.wireEviction()
 	n.wireShared()
+	n.wireFrozen()
 }
 
 // onMeta calls f with the full name of each changed registry value that begins with prefix.

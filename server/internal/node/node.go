@@ -24,6 +24,7 @@ import (
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/server/internal/certs"
+	"coordd/server/internal/frozen"
 	"coordd/server/internal/memory"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
@@ -82,6 +83,7 @@ type Node struct {
 
 	exports atomic.Int32 // running backups and exports
 	backups backupState
+	lent    frozen.Host // views that other nodes read
 }
 
 // New builds a node without starting anything.

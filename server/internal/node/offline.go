@@ -2,8 +2,8 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"os"
+	"slices"
 
 	"coordd/commands"
 	"coordd/commands/acl"
@@ -11,6 +11,7 @@ import (
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/settings"
+	"coordd/server/internal/shards"
 	"coordd/store"
 )
 
@@ -31,20 +32,41 @@ func checkFile[T any](dir, file, what string) []raftfsm.Finding {
 }
 
 // offlineMachine is newMachine without consumers of effects.
-func (n *Node) offlineMachine(group uint32, groups int) raftfsm.Machine {
+func (n *Node) offlineMachine(_ uint32, groups int) raftfsm.Machine {
 	n.shards.SetInitialGroups(groups)
-	n.groups, n.ring = groups, ring.New(groups)
 	e := commands.NewEngine(n.table, store.New(ring.SlotOf))
 	e.Wake(n.blocker.Wake)
-	n.engines[group] = e
 	return machine{e}
 }
 
-// writeStateFiles rewrites the caches from the recovered state. A newer cache would hide
-// later changes, and a missing one would admit clients without a password during replay.
-func (n *Node) writeStateFiles(dir string) error {
-	settings, users, _ := n.storedIn(n.engines[firstGroup])
-	return errors.Join(newStateFile[config.Decided](dir, settingsFile).write(settings), newStateFile[acl.Decided](dir, usersFile).write(users))
+// stateCaches is what the state files of a new cluster hold. A newer cache would hide later
+// changes, and a missing one would admit clients without a password during replay.
+type stateCaches struct {
+	settings config.Decided
+	users    acl.Decided
+}
+
+func (c *stateCaches) write(dir string) error {
+	return errors.Join(newStateFile[config.Decided](dir, settingsFile).write(c.settings), newStateFile[acl.Decided](dir, usersFile).write(c.users))
+}
+
+// loadShared reads the users and settings from a registry, or else from the first group, which
+// may be nil. moved is false if that group is still the one to hold them.
+func (n *Node) loadShared(registry map[string]string, first *commands.Engine) (c stateCaches, moved bool) {
+	if n.shared.Load(registry); !n.shared.Exist() && first != nil {
+		c.settings, c.users, moved = n.storedIn(first)
+		return c, moved
+	}
+	settings, users := n.shared.Settings.Content(), n.shared.Users.Content()
+	return stateCaches{config.Decided{Index: settings.Version, Values: settings.Values}, acl.Decided{Index: users.Version, Users: users.Values}}, true
+}
+
+// withSlotMap adds a slot map to the registry of a new cluster, unless it is the default.
+func withSlotMap(registry map[string]string, owners ring.Ring, groups int) map[string]string {
+	if !slices.Equal(owners.Ranges(), ring.New(groups).Ranges()) {
+		registry[shards.MapName] = shards.EncodeMap(1, owners)
+	}
+	return registry
 }
 
 // newOffline returns a node that only replays a log. It has default settings, because
@@ -59,12 +81,7 @@ func newOffline() (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n, err := New(s, Options{})
-	if err != nil {
-		return nil, err
-	}
-	n.engines = make([]*commands.Engine, ring.MaxGroups+1)
-	return n, nil
+	return New(s, Options{})
 }
 
 // Check verifies the data directory of a stopped node.
@@ -78,28 +95,4 @@ func Check(dir string) ([]raftfsm.Finding, error) {
 		return nil, err
 	}
 	return append(findings, checkStateFiles(dir)...), nil
-}
-
-// Recover turns dir into a new single-node cluster, unless confirm returns an error.
-func Recover(dir string, confirm func([]raftfsm.Finding) error) (backup string, err error) {
-	n, err := newOffline()
-	if err != nil {
-		return "", err
-	}
-	r, err := raftfsm.OpenRecovery(dir, n.offlineMachine)
-	if err != nil {
-		return "", err
-	}
-	defer r.Close()
-	warnings, err := n.detachRecovered()
-	if err != nil {
-		return "", err
-	}
-	if err := confirm(append(r.Findings(), warnings...)); err != nil {
-		return "", err
-	}
-	if backup, err = r.Commit(n.writeStateFiles); err != nil {
-		return "", fmt.Errorf("data directory %s was not recovered: %w", dir, err)
-	}
-	return backup, nil
 }

@@ -27,6 +27,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 	return map[string]raftfsm.QueryHandler{
 		clusterPortsQuery: n.serveClusterPorts,
 		clientListQuery:   n.serveClientList,
+		frozenQuery:       n.serveFrozen,
 		syncQuery:         n.serveSync,
 		healthQuery:       n.serveHealth,
 		crossSlotQuery:    n.serveCrossSlot,

@@ -7,9 +7,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/block"
+	"coordd/commands/move"
 	"coordd/commands/pubsub"
 	"coordd/raftfsm"
-	"coordd/resp"
 	"coordd/server/internal/backup"
 	"coordd/store"
 )
@@ -46,27 +46,29 @@ func Restore(dir, raftLog string, src io.Reader) (*Restored, error) {
 		return nil, err
 	}
 	result := &Restored{Dir: dir, Backup: r.Header}
+	var caches stateCaches
 	result.Cluster, result.Node, err = raftfsm.Restore(raftfsm.RestoreConfig{
 		Dir: dir, RaftLog: raftLog, Groups: len(r.Header.Groups), FromCluster: r.Header.Cluster, FromNode: r.Header.Node,
-		Seed: func(group uint32) (raftfsm.Seed, error) { return n.seed(group, r, result) },
+		Meta: withSlotMap(r.Registry, r.Ring, len(r.Header.Groups)),
+		Seed: func(group uint32) (raftfsm.Seed, error) { return n.seed(group, r, result, &caches) },
 		Finish: func(dir string) error {
 			if err := r.Finish(); err != nil {
 				return err
 			}
-			return n.writeStateFiles(dir)
+			return caches.write(dir)
 		},
 	})
 	if err != nil {
 		return nil, err
 	}
-	if _, users, _ := n.storedIn(n.engines[firstGroup]); r.Header.AuthRequired && users.Users[commands.DefaultUser] == "" {
+	if r.Header.AuthRequired && caches.users.Users[commands.DefaultUser] == "" {
 		result.warn(authWarning)
 	}
 	return result, nil
 }
 
 // seed streams the next group of a backup. The group's engine gets its internal state only.
-func (n *Node) seed(group uint32, r *backup.Reader, result *Restored) (raftfsm.Seed, error) {
+func (n *Node) seed(group uint32, r *backup.Reader, result *Restored, caches *stateCaches) (raftfsm.Seed, error) {
 	at, err := r.Next()
 	if err != nil {
 		return raftfsm.Seed{}, err
@@ -82,38 +84,25 @@ func (n *Node) seed(group uint32, r *backup.Reader, result *Restored) (raftfsm.S
 			if err != nil {
 				return nil, err
 			}
-			n.engines[group] = commands.NewEngine(n.table, internal)
-			return forgetClients(n.engines[group]), nil
+			e := commands.NewEngine(n.table, internal)
+			if group == firstGroup {
+				*caches, _ = n.loadShared(r.Registry, e)
+			}
+			first := forgetClients(e)
+			if r.Header.Resharded {
+				first = slices.Insert(first, 0, move.Reset(r.Ring.SlotsOf(int(group))))
+			}
+			return first, nil
 		},
 	}, err
 }
 
 // forgetClients returns the log commands that drop all of a group's waiters and subscribers.
 func forgetClients(e *commands.Engine) (cmds [][]byte) {
-	e.View(0, 0, 0, &commands.Spec{Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
+	inspect(e, func(tx *store.Tx) {
 		for _, args := range append(block.ForgetAll(tx), pubsub.ForgetAll(tx)...) {
 			cmds = append(cmds, commands.EncodeCommand(nil, 0, args))
 		}
-		return resp.OK
-	}}, nil)
+	})
 	return cmds
-}
-
-// detachRecovered does for recovered groups what seed does for restored ones.
-func (n *Node) detachRecovered() (findings []raftfsm.Finding, err error) {
-	for _, e := range n.engines[firstGroup : n.groups+1] {
-		view := e.Freeze()
-		at := view.Position()
-		view.Release()
-		floor, clockBehind, err := backup.TokenFloor(at, time.Now())
-		if err != nil {
-			return nil, err
-		}
-		if clockBehind {
-			findings = []raftfsm.Finding{{Path: "clock", Text: clockWarning, Bad: true, Harmless: true}}
-		}
-		e.SkipTokens(floor)
-		e.Apply(at.Index, at.LogTime, forgetClients(e))
-	}
-	return findings, nil
 }

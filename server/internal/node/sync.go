@@ -69,36 +69,34 @@ func (n *Node) sendRDB(c *commands.Client, args []string) resp.Reply {
 	if refusal := n.reauthorize(c, args); refusal.IsError() {
 		return refusal
 	}
-	groups, release, err := n.freezeGroups(n.running)
+	cut, err := n.freezeGroups(n.running)
 	if err != nil {
 		return resp.Error(err.Error())
 	}
-	defer release()
-	source := &export.Source{FunctionsOnly: options.FunctionsOnly, Users: n.users.Configured()}
-	source.Target, _ = rdb.ParseTarget(options.Target) // checked by REPLCONF
-	for _, g := range groups {
-		source.Groups = append(source.Groups, g.view)
+	defer n.endExport(cut)
+	source := &export.Source{FunctionsOnly: options.FunctionsOnly, Users: n.users.Configured(), Target: options.Target}
+	for _, view := range cut.views {
+		source.Groups = append(source.Groups, view.Write)
 	}
-	if summary, err := n.streamRDB(c.Stream(), source); err != nil {
+	// The data is encoded twice, because the size and the RDB version are sent first.
+	client := c.Stream()
+	sizer := &rdbSizer{client: client, pinged: time.Now()}
+	summary, err := source.Write(n.paced(sizer), 0)
+	if err != nil {
+		n.log.Info("RDB export interrupted", "client", c.Addr(), "error", err)
+		return resp.Error("ERR " + err.Error())
+	}
+	if _, err = fmt.Fprintf(client, "$%d\r\n", sizer.size); err == nil {
+		_, err = source.Write(n.paced(client), summary.Version)
+	}
+	if err != nil {
 		n.log.Info("RDB export interrupted", "client", c.Addr(), "error", err)
 	} else {
 		n.log.Info("exported an RDB file", "client", c.Addr(), "keys", summary.Keys, "rdb_version", summary.Version, "omitted", summary.Omitted)
 	}
-	c.End() // no writes follow, and an open connection would suggest that they do
+	// No writes follow, and a client would wait forever for the rest of an interrupted file.
+	c.Change(func(s *commands.ClientState) { s.Closing = true })
 	return resp.Several()
-}
-
-// streamRDB encodes the data twice, because the size and the RDB version are sent first.
-func (n *Node) streamRDB(client io.Writer, source *export.Source) (*rdb.Summary, error) {
-	sizer := &rdbSizer{client: client, pinged: time.Now()}
-	summary, err := source.Write(n.paced(sizer), 0)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := fmt.Fprintf(client, "$%d\r\n", sizer.size); err != nil {
-		return nil, err
-	}
-	return source.Write(n.paced(client), summary.Version)
 }
 
 // rdbSizer counts bytes. Like Redis, it sends the waiting client a newline every second.

@@ -1,0 +1,143 @@
+package server_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/commands"
+	"coordd/commands/config"
+	"coordd/server"
+	"coordd/server/internal/shared"
+	"coordd/server/servertest"
+)
+
+func hasMigrated(srv *server.Server) bool {
+	_, found := srv.Node().Raft().Meta("users:version")
+	return found
+}
+
+func awaitMigration(t *testing.T, srv *server.Server) {
+	t.Helper()
+	eventually(t, "the users to move to the registry", func() bool { return hasMigrated(srv) })
+}
+
+func wantRefusal(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want %s", err, text)
+	}
+}
+
+func TestUsersMigrateWhileTheyChange(t *testing.T) {
+	t.Parallel()
+	c := servertest.StartCluster(t, 3, servertest.WithSetting("max-feature-version", "1"), servertest.WithSetting("request-timeout", "30s"))
+	ctx, first := t.Context(), c.Nodes[0].Server()
+	must(t, runLine(dial(t, first), "CONFIG SET maxmemory-samples 9 requirepass secret").Err())
+	login := func(n *servertest.Node) *redis.Client {
+		return connect(t, redis.Options{Dialer: n.Dial, Password: "secret"})
+	}
+	wantRefusal(t, runLine(login(c.Nodes[0]), "CLUSTER RESHARD START 2").Err(), "has max-feature-version 1")
+
+	var writers sync.WaitGroup
+	var created [2]int
+	for i := range created {
+		db := login(c.Nodes[i])
+		eventually(t, "the password", func() bool { return dial(t, c.Nodes[i].Server()).Ping(ctx).Err() != nil })
+		writers.Go(func() {
+			for last := false; !last && ctx.Err() == nil; {
+				last = hasMigrated(first)
+				if err := db.Do(ctx, "ACL", "SETUSER", fmt.Sprint(i, "\xff", created[i])).Err(); err == nil {
+					created[i]++
+				} else {
+					wantRefusal(t, err, "changed by others all the time")
+				}
+			}
+		})
+	}
+	for _, n := range c.Nodes {
+		must(t, login(n).ConfigSet(ctx, "max-feature-version", "2").Err())
+	}
+	awaitMigration(t, first)
+	writers.Wait()
+
+	late := commands.EncodeCommand(nil, 0, []string{config.SetName, "maxmemory-samples", "1"})
+	if replies, err := first.Node().Raft().Route(1).Propose(ctx, [][]byte{late}); err != nil || !strings.Contains(string(replies[0]), shared.SealedError) {
+		t.Errorf("a late change in group 1: %q, %v", replies, err)
+	}
+	c.Nodes[1].Restart()
+	wantRefusal(t, dial(t, c.Nodes[1].Server()).Ping(ctx).Err(), "NOAUTH")
+	c.Nodes[2].Stop()
+	must(t, os.Remove(filepath.Join(c.Nodes[2].Dir(), "users.json")))
+	c.Nodes[2].Restart()
+	joined := start(t, server.Config{Join: []string{first.PeerAddr()}})
+	wantRefusal(t, dial(t, joined).Ping(ctx).Err(), "NOAUTH")
+	for _, n := range c.Nodes {
+		db := login(n)
+		must(t, db.Exists(ctx, "key").Err())
+		users, err := db.Do(ctx, "ACL", "USERS").Slice()
+		if samples := db.ConfigGet(ctx, "maxmemory-samples").Val(); len(users) != 1+created[0]+created[1] || samples["maxmemory-samples"] != "9" {
+			t.Errorf("%d users after creating %v (%v); settings %v", len(users), created, err, samples)
+		}
+	}
+}
+
+func TestMigrationResumesAfterTheSeal(t *testing.T) {
+	t.Parallel()
+	n := servertest.Start(t, servertest.WithSetting("max-feature-version", "1"), servertest.WithSetting("request-timeout", "30s"))
+	db := dial(t, n.Server())
+	must(t, runLine(db, "ACL SETUSER early on >secret +@all").Err())
+	must(t, runLine(db, "CONFIG SET max-feature-version 2").Err())
+	awaitMigration(t, n.Server())
+	// An empty registry in a snapshot is what a crash between the two steps leaves.
+	raft := n.Server().Node().Raft()
+	for name, value := range raft.MetaList("") {
+		_, err := raft.SwapMeta(t.Context(), name, value, "")
+		must(t, err)
+	}
+	must(t, db.Save(t.Context()).Err())
+	n.Restart()
+	awaitMigration(t, n.Server())
+	if users := n.Server().Node().Raft().MetaList("users/"); users[`"early"`] == "" {
+		t.Errorf("the registry has %v", users)
+	}
+}
+
+func TestUsersWorkWithoutTheFirstGroup(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 3, [][]int{{0}, {1}})
+	awaitMigration(t, c.Nodes[2].Server())
+	c.Nodes[0].Kill()
+	c.Nodes[2].Restart()
+	ctx, admin, key := t.Context(), c.client(1), keyIn(2, 2, "key")
+	must(t, runLine(admin, "ACL SETUSER app on >secret ~* +@all -del").Err())
+	must(t, admin.ConfigSet(ctx, "maxmemory-samples", "9").Err())
+	must(t, c.client(2).Exists(ctx, key).Err())
+	for node := 1; node <= 2; node++ {
+		app := connect(t, redis.Options{Addr: c.Nodes[node].Addr(), Username: "app", Password: "secret"})
+		must(t, app.Set(ctx, key, "v", 0).Err())
+		wantRefusal(t, app.Eval(ctx, "return redis.call('DEL', KEYS[1])", []string{key}).Err(), "no permissions")
+		eventually(t, "the denial in ACL LOG", func() bool { return strings.Contains(fmt.Sprint(runLine(app, "ACL LOG").Val()), "context:lua") })
+		other := c.client(3 - node)
+		for range 5 { // a revocation precedes the next read on any node
+			must(t, runLine(other, "ACL SETUSER app -get").Err())
+			wantRefusal(t, app.Get(ctx, key).Err(), "NOPERM")
+			must(t, runLine(other, "ACL SETUSER app +get").Err())
+			eventually(t, "the grant", func() bool { return app.Get(ctx, key).Err() == nil })
+		}
+	}
+}
+
+func TestNewGroupsReceiveLoggedSettings(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 1, [][]int{nil})
+	db := c.client(0)
+	must(t, db.ConfigSet(t.Context(), "script-max-steps", "5000").Err())
+	c.reshard(2)
+	wantRefusal(t, db.Eval(t.Context(), "for i = 1, 1e5 do end return 1", []string{keyIn(2, 2, "key")}).Err(), "script-max-steps")
+}
