@@ -108,6 +108,15 @@ func (p *part) enter(e entering) {
 		p.tidy(name, t)
 		p.mark(name)
 	}
+	for _, late := range p.pending { // its SUBSCRIBE began before this entry was handed out
+		if late.client != c || late.settled || !late.joins || late.ahead || late.countOnly {
+			continue
+		}
+		if _, listens := p.topics[late.name].clients[c]; listens {
+			p.withdraw(late)
+			late.ahead = true
+		}
+	}
 }
 
 // waiting is the client that waits for the reply to the command of an author.

@@ -224,6 +224,10 @@ func (p *part) takeOver(from *part, moves func(topicName) bool) {
 			from.take(c)
 		default:
 			from.tidy(c.name, from.withdraw(c))
+			if c.earlier == nil {
+				c.earlier = map[*part]uint64{}
+			}
+			c.earlier[from] = c.batch
 			p.enqueue(c)
 		}
 		return true

@@ -123,8 +123,11 @@ type change struct {
 
 	part    *part  // guarded by place.mu; its mu guards all below
 	ahead   bool   // it listens already, and is only counted once more
-	batch   uint64 // of the registration that tells of it; 0: none yet
+	batch   uint64 // of the first registration that tells of it; 0: none yet
 	settled bool
+	// earlier has batch for the parts that it has left. On a node that lags, the slot may
+	// have returned to such a group in time for that registration.
+	earlier map[*part]uint64
 }
 
 // take carries a change out; mu is held. A message that follows must not overtake
@@ -170,7 +173,7 @@ func (p *part) begin(c *change) {
 
 // enqueue is begin with mu held.
 func (p *part) enqueue(c *change) {
-	c.part, c.ahead, c.batch = p, false, 0
+	c.part, c.ahead, c.batch = p, false, c.earlier[p]
 	t := p.topic(c.name)
 	_, listens := t.clients[c.client]
 	switch {

@@ -237,23 +237,20 @@ func (p *part) propose(args []string, queued func()) bool {
 	return true
 }
 
-// counted carries out the changes that registrations up to this batch told of.
+// counted carries out the changes that a registration told of, where the group accepted it.
 func (p *part) counted(batch uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	accepted := map[topicName]bool{}
 	for _, name := range p.sent[batch] {
-		if p.ignores(name) {
+		if accepted[name] = !p.ignores(name); !accepted[name] {
 			p.ignored[name] = struct{}{}
 		}
 	}
 	delete(p.sent, batch)
 	kept := p.pending[:0]
 	for _, c := range p.pending {
-		switch {
-		case c.batch == 0 || c.batch > batch:
-		case p.ignores(c.name):
-			c.batch, p.ignored[c.name] = 0, struct{}{}
-		default:
+		if c.batch != 0 && c.batch <= batch && accepted[c.name] {
 			p.take(c)
 		}
 		if !c.settled {
