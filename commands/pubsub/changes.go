@@ -6,8 +6,11 @@ import (
 	"coordd/commands"
 )
 
-// idleWait is how long a subscription change waits for a group that publishes nothing.
-const idleWait = 250 * time.Millisecond
+// How long a change that spans groups waits for one that publishes nothing.
+const (
+	idleWait     = 250 * time.Millisecond // it has no slots
+	electionWait = 2 * time.Second        // it has no leader
+)
 
 // change has a client join or leave topics. Unless the client is deferred, it returns when
 // that has taken effect.
@@ -102,12 +105,18 @@ func (p *place) countedByLiveGroups(s *subscriber) (counted bool) {
 	defer p.mu.RUnlock()
 	for _, c := range s.begun {
 		c.part.mu.Lock()
-		settled, idle := c.settled, !c.part.active && c.name.spansGroups()
+		settled, idle := c.settled, !c.part.active
 		c.part.mu.Unlock()
-		if !settled && !idle && !c.part.down.Load() {
+		if !settled && !c.part.down.Load() && !(c.name.spansGroups() && (idle || p.leaderless(c))) {
 			return false
 		}
 		counted = counted || settled
 	}
 	return counted
+}
+
+// leaderless reports whether a change has waited for an election in vain.
+func (p *place) leaderless(c *change) bool {
+	group := c.part.group
+	return p.hasLeader != nil && time.Since(c.began) >= electionWait && group < p.slotMap().Groups && !p.hasLeader(group)
 }

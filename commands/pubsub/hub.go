@@ -38,6 +38,8 @@ type Cluster struct {
 	Owner func(channel string) int
 	// Cluster, if set, replaces Logs and Owner. Its groups and slots may change.
 	Cluster shard.Cluster
+	// HasLeader is optional. With it, subscriptions that span groups wait less for one that is down.
+	HasLeader func(group int) bool
 }
 
 // Hub is this node's part of publish and subscribe: who of its clients listens to

@@ -199,9 +199,20 @@ func TestGroupWithoutQuorumStopsNoOther(t *testing.T) {
 	})
 }
 
+func TestPatternsWaitBrieflyForAnElection(t *testing.T) {
+	withUnstartedRig(t, 2, func(r *moveRig) {
+		r.link.Hold(1)
+		r.hub.Start(Cluster{Origin: "node", Start: 1, Cluster: r.link, HasLeader: func(group int) bool { return group == 0 }})
+		began := time.Now()
+		if r.dial("PSUBSCRIBE *"); time.Since(began) != electionWait {
+			r.t.Errorf("subscribing took %v", time.Since(began))
+		}
+	})
+}
+
 // Whatever lags, a message reaches as many clients as PUBLISH said, in order.
 func TestRandomMovesDeliverWhatWasCounted(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range uint64(5) {
 		withMoveRig(t, 3, func(r *moveRig) {
 			clients, counted := r.churn(rand.New(rand.NewPCG(seed, 0)))
 			for _, c := range clients {

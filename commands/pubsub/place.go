@@ -16,12 +16,13 @@ type place struct {
 	Origin string
 	Start  uint64
 
-	hub     *Hub
-	slotMap func() *shard.Map
-	slotOf  func(channel string) uint16
-	log     func(group int) Log
-	ctx     context.Context // ends with Hub.Close
-	end     context.CancelFunc
+	hub       *Hub
+	slotMap   func() *shard.Map
+	slotOf    func(channel string) uint16
+	hasLeader func(group int) bool // may be nil
+	log       func(group int) Log
+	ctx       context.Context // ends with Hub.Close
+	end       context.CancelFunc
 
 	here    *part                     // the channels of this node alone, and all patterns
 	groups  atomic.Pointer[[]*part]   // only grows
@@ -34,7 +35,7 @@ type place struct {
 }
 
 func newPlace(h *Hub, c Cluster) *place {
-	p := &place{Origin: c.Origin, Start: c.Start, hub: h, changed: make(chan struct{})}
+	p := &place{Origin: c.Origin, Start: c.Start, hub: h, hasLeader: c.HasLeader, changed: make(chan struct{})}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	if c.Cluster != nil {
 		p.slotMap, p.slotOf = c.Cluster.Map, ring.SlotOf

@@ -72,7 +72,6 @@ func (p *part) renew() {
 	for _, name := range p.unconfirmed() {
 		p.dirty[name] = struct{}{}
 	}
-	clear(p.sent)
 	p.announce()
 }
 
@@ -247,7 +246,14 @@ func (p *part) counted(batch uint64) {
 			p.ignored[name] = struct{}{}
 		}
 	}
-	delete(p.sent, batch)
+	maps.DeleteFunc(p.sent, func(earlier uint64, names []topicName) bool {
+		if earlier < batch { // it failed, or its effect was lost
+			for _, name := range names {
+				p.mark(name)
+			}
+		}
+		return earlier <= batch
+	})
 	kept := p.pending[:0]
 	for _, c := range p.pending {
 		if c.batch != 0 && c.batch <= batch && accepted[c.name] {

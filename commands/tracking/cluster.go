@@ -123,8 +123,9 @@ func (t *Tracker) ask(f *feed, index int) {
 // observeMoves handles the slots that a group has gained.
 func (t *Tracker) observeMoves(group int, emitted []any) {
 	for _, effect := range emitted {
-		if _, ok := effect.(commands.SlotsChanged); ok { // without copying 4 KB for each effect
-			if move := effect.(commands.SlotsChanged); move.Gained.Len() > 0 {
+		switch move := effect.(type) { // a failed type assertion would zero 4 KB
+		case commands.SlotsChanged:
+			if move.Gained.Len() > 0 {
 				t.gained(group, move.From)
 			}
 		}

@@ -27,7 +27,10 @@ func (n *Node) outlet() func(group int, e *commands.Effects) {
 }
 
 func (n *Node) pubsubCluster() pubsub.Cluster {
-	return pubsub.Cluster{Origin: n.raft.ID(), Start: n.raft.Start(), Cluster: n.shards}
+	return pubsub.Cluster{
+		Origin: n.raft.ID(), Start: n.raft.Start(), Cluster: n.shards,
+		HasLeader: func(group int) bool { return n.raft.Route(uint32(group + 1)).Ready() },
+	}
 }
 
 func (n *Node) trackingConfig() tracking.Config {
