@@ -102,6 +102,9 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 	reply, why = r.dispatch(c.M, spec, args)
 	switch {
 	case !r.observed():
+		if why == "" {
+			r.relay(args, reply.IsError())
+		}
 	case why != "" || reply.IsError() && reply.Str == commands.ErrOOM.Str:
 		r.Observer.Rejected(spec)
 	default:
