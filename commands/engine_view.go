@@ -51,13 +51,3 @@ func (e *Engine) ViewEncoded(now int64, seed uint64, cmds [][]byte) ([]resp.Repl
 
 // FeatureVersion returns the feature version of the applied state.
 func (e *Engine) FeatureVersion() int { return e.featureVersion() }
-
-// MarkScripts is Engine.MarkScripts for a group that is known to be at feature version 2
-// or later.
-func MarkScripts(cmds [][]byte, origin string) {
-	for i, cmd := range cmds {
-		if core.MayRunScript(cmd) {
-			cmds[i] = core.WithOrigin(cmd, origin)
-		}
-	}
-}

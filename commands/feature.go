@@ -19,14 +19,4 @@ func (t *Table) ResolveAt(tx *store.Tx, args []string) (*Spec, resp.Reply) {
 	return t.resolvePublic(args, tx.FeatureVersion())
 }
 
-// ScanPosition is store.PositionOf at the engine's feature version.
-func (e *Engine) ScanPosition(cursor uint64) uint64 {
-	return store.PositionOf(cursor, e.featureVersion())
-}
-
-// ScanCursor is store.CursorOf at the engine's feature version.
-func (e *Engine) ScanCursor(position uint64) uint64 {
-	return store.CursorOf(position, e.featureVersion())
-}
-
 func (e *Engine) featureVersion() int { return int(e.version.Load()) }

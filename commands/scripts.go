@@ -13,12 +13,9 @@ import (
 // a script, but only the process named by origin reports its calls.
 const FromName = core.FromName
 
-// MarkScripts wraps those encoded commands that run scripts in FromName, if the feature
-// version allows it.
-func (e *Engine) MarkScripts(cmds [][]byte, origin string) {
-	if e.featureVersion() < store.FeatureV2 {
-		return
-	}
+// MarkScripts wraps those encoded commands that run scripts in FromName. Their group must
+// be at feature version 2 or later.
+func MarkScripts(cmds [][]byte, origin string) {
 	for i, cmd := range cmds {
 		if core.MayRunScript(cmd) {
 			cmds[i] = core.WithOrigin(cmd, origin)
