@@ -93,19 +93,24 @@ func list(text string) []string {
 // returns the index and the hash. Nobody may write meanwhile.
 func (c *Cluster) RequireEqual(t T, g int) (uint64, string) {
 	t.Helper()
+	return requireEqual(t, g, c.raftOfAll)
+}
+
+func requireEqual(t T, g int, replicas func(g int) ([]Raft, error)) (uint64, string) {
+	t.Helper()
 	var said []Raft
 	Poll(t, EqualWithin, "all nodes to stand at one index", func() (err error) {
-		before, err := c.raftOfAll(g)
+		before, err := replicas(g)
 		if err != nil {
 			return err
 		}
 		// An index and a hash that are not read in one moment agree when
 		// nothing has moved between two looks.
-		if said, err = c.raftOfAll(g); err != nil {
+		if said, err = replicas(g); err != nil {
 			return err
 		}
 		for i := range said {
-			if said[i].Applied != before[0].Applied || said[i].StateHash != before[i].StateHash {
+			if i >= len(before) || said[i].Applied != before[0].Applied || said[i].StateHash != before[i].StateHash {
 				return fmt.Errorf("group %d: node %d is at index %d, node 1 was at %d", g, i+1, said[i].Applied, before[0].Applied)
 			}
 		}

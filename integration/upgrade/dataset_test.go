@@ -54,7 +54,7 @@ func writeDataset(t *testing.T, n *cluster.Node, name string) *dataset {
 		d.run(t, n, s.write)
 		reads = append(reads, s.read)
 	}
-	n.Do(t, "FUNCTION", "LOAD", fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return 7 end)", name))
+	n.Do(t, "FUNCTION", "LOAD", fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return 7 end)", d.function()))
 	sha := n.Do(t, "SCRIPT", "LOAD", fmt.Sprintf("return %q", name)).Str
 	d.ticket = do(t, n, "RESERVE %s:queue worker PX 3600000", name).Elems[0].Int
 
@@ -70,11 +70,14 @@ func writeDataset(t *testing.T, n *cluster.Node, name string) *dataset {
 		do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, token)
 	}
 
-	for _, read := range append(reads, "FCALL % 0", "EVALSHA "+sha+" 0", "MGET %:fenced %:accepted") {
+	for _, read := range append(reads, "FCALL "+d.function()+" 0", "EVALSHA "+sha+" 0", "MGET %:fenced %:accepted") {
 		d.replies[read] = d.run(t, n, read)
 	}
 	return d
 }
+
+// function is the name of the dataset's library and of its one function.
+func (d *dataset) function() string { return strings.Trim(d.name, "{}") }
 
 // run sends commands over one connection and returns the replies without countdowns.
 func (d *dataset) run(t *testing.T, n *cluster.Node, commands string) (replies []resp.Reply) {

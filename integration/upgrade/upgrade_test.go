@@ -28,6 +28,7 @@ func TestUpgrade(t *testing.T) {
 	t.Run("SnapshotsBothWays", b.testSnapshotsBothWays)
 	t.Run("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
 	t.Run("OldBinaryRefused", b.testOldBinaryRefused)
+	t.Run("Reshard", b.testReshard)
 }
 
 // restartWith stops a node gracefully and starts it with binary.
