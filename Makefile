@@ -47,7 +47,7 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-costs bench-backup bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
+.PHONY: bench bench-quick bench-scale bench-costs bench-backup bench-reshard bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
 
 ### help        list the targets
 help:
@@ -185,6 +185,10 @@ bench-costs: redis build
 ### bench-backup time backup and restore beside Redis 8.8's save and load
 bench-backup: redis build
 	@go run ./bench/backup -coordd ./coordd -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
+
+### bench-reshard measure placement and resharding beside Redis Cluster (RESHARD="-run move,redis")
+bench-reshard: redis build
+	@go run ./bench/reshard -coordd ./coordd $(RESHARD)
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)
