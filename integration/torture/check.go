@@ -100,6 +100,10 @@ func (r *run) check() {
 		}
 		r.requireWrite(n)
 	}
+	if r.sharded {
+		r.checkShards()
+		return
+	}
 	leader := r.Leader(r)
 	cluster.Poll(r, cluster.EqualWithin, "the members", func() error {
 		for group := 1; group <= r.groups; group++ {
@@ -145,6 +149,9 @@ func (r *run) finish() {
 	r.beside.Wait()
 	r.mended.Wait()
 	r.report.Checks["reads behind a pause"] += int(r.fresh.Load())
+	if r.sharded {
+		r.report.Sharding = r.resharder.counts()
+	}
 	came := r.network.Counts()
 	for name, times := range map[string]int{"reorder: overtaken": came.Overtaken, "repeat: unheard": came.Unheard} {
 		if times > 0 {

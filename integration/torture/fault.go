@@ -17,6 +17,7 @@ type fault struct {
 	alone    bool   // needs a cluster that nothing else ails
 	needsOld bool   // needs another coordd
 	disk     bool   // needs disks that can be broken
+	sharded  bool   // needs --sharded
 
 	// make makes it and tells what it did, nil when it cannot be made now. It
 	// draws from r.rand, and injures before it hurts.
@@ -26,7 +27,7 @@ type fault struct {
 // faults is the registry. Those of a sort stand in a file of their own.
 func faults() []fault {
 	var all []fault
-	for _, sort := range [][]fault{processFaults, networkFaults, clockFaults, memberFaults, diskFaults, upgradeFaults} {
+	for _, sort := range [][]fault{processFaults, networkFaults, clockFaults, memberFaults, diskFaults, upgradeFaults, placementFaults} {
 		all = append(all, sort...)
 	}
 	return all
@@ -36,6 +37,9 @@ func faults() []fault {
 func (f *fault) missing(c *config) string {
 	if f.needsOld && c.old == "" && !c.mixed {
 		return "it needs --mixed or --old"
+	}
+	if f.sharded && !c.sharded {
+		return "it needs --sharded"
 	}
 	if err := faultfs.Probe(); f.disk && err != nil {
 		return err.Error()
@@ -125,14 +129,15 @@ func (r *run) free() int {
 	return -1
 }
 
-// leader is a founder that says it leads the first group and whose process nobody
+// leader is a founder that says it leads the target group and whose process nobody
 // has touched, -1 if there is none now. Behind a partition there may be two.
 func (r *run) leader() int {
+	group := r.targetGroup()
 	for i := range r.nodes {
 		if r.held[i] {
 			continue
 		}
-		if g, err := r.Nodes[i].Raft(1); err == nil && g.Role == "leader" {
+		if g, err := r.Nodes[i].Raft(group); err == nil && g.Role == "leader" {
 			return i
 		}
 	}

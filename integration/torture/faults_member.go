@@ -40,6 +40,10 @@ func (r *run) forget(id string) {
 			if err != nil || reply.IsError() {
 				continue
 			}
+			if r.sharded {
+				r.awaitReplacement(id)
+				return
+			}
 			if r.lacks(i, id) {
 				return
 			}
@@ -59,8 +63,11 @@ func (r *run) lacks(node int, id string) bool {
 	return true
 }
 
-// votes requires that a node has a vote in every group.
+// votes requires that a node has a vote in every group. With placement it may have none.
 func (r *run) votes(node int) error {
+	if r.sharded {
+		return r.answers(node)
+	}
 	id, err := r.idOf(node)
 	for group := 1; group <= r.groups && err == nil; group++ {
 		var g cluster.Raft

@@ -12,6 +12,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -46,6 +47,7 @@ type config struct {
 	limit    time.Duration // how long faults are made
 	nodes    int           // that found the cluster; a further one joins and leaves
 	groups   int
+	sharded  bool     // groups are placed on some of the nodes, and reshards run throughout
 	faults   []string // by name
 	sabotage string   // a row of sabotages, or ""
 	old      string   // another coordd, which some nodes run; or ""
@@ -63,7 +65,8 @@ func parse(args []string) (c config, err error) {
 	}
 	f.Uint64Var(&c.seed, "seed", uint64(time.Now().UnixNano()), "`number` that all random choices come from")
 	minutes := f.Float64("minutes", 1, "how long faults are made")
-	f.IntVar(&c.nodes, "nodes", 3, "how many nodes found the cluster")
+	f.IntVar(&c.nodes, "nodes", 0, "how many nodes found the cluster (default 3, or 5 with --sharded)")
+	f.BoolVar(&c.sharded, "sharded", false, "place each group on 3 nodes or more, and reshard throughout the run")
 	f.IntVar(&c.groups, "groups", 1, "how many groups hold keys")
 	faults := f.String("faults", "", "`names` of the faults to be made, with commas (default: all)")
 	f.StringVar(&c.sabotage, "sabotage", "", "`name` of a bug that is built into the server first")
@@ -92,7 +95,15 @@ func parse(args []string) (c config, err error) {
 
 // validate names what is wrong, and gives the faults that are not named.
 func (c *config) validate() error {
-	if c.nodes < 3 {
+	if c.sharded {
+		if c.nodes = cmp.Or(c.nodes, 5); c.nodes <= minReplicas {
+			return fmt.Errorf("--sharded needs more than %d nodes", minReplicas)
+		}
+		if c.mixed || c.old != "" {
+			return errors.New("--sharded needs the current binary on every node: leave out --mixed and --old")
+		}
+	}
+	if c.nodes = cmp.Or(c.nodes, 3); c.nodes < 3 {
 		return fmt.Errorf("--nodes %d: torture needs 3 nodes or more", c.nodes)
 	}
 	if c.mixed && c.old != "" {

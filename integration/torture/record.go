@@ -30,6 +30,7 @@ type report struct {
 	Refused    int64          `json:"refused"`           // operations that changed nothing, by their answer
 	Undecided  int64          `json:"undecided"`         // histories that there was no time to judge
 	Checks     map[string]int `json:"checks"`            // how often each thing was looked at
+	Sharding   map[string]int `json:"sharding,omitzero"` // reshards and moves
 	Stills     int64          `json:"stills"`            // how often the machine itself stood still
 	Verdict    string         `json:"verdict"`           // held or broken
 	Violations []string       `json:"violations"`        // what was wrong
@@ -57,6 +58,9 @@ func (rep *report) print(w io.Writer) {
 	table("faults made", rep.Faults)
 	table("operations judged", rep.Judged)
 	table("looked at", rep.Checks)
+	if rep.Sharding != nil {
+		table("sharding", rep.Sharding)
+	}
 	fmt.Fprintf(w, "keys %d; outcomes unknown %d; refused without a change %d; histories not judged, for lack of time %d; the machine stood still %d times\n\n",
 		rep.Keys, rep.Unknown, rep.Refused, rep.Undecided, rep.Stills)
 	if rep.Verdict == held {

@@ -36,6 +36,10 @@ type run struct {
 	upgrading bool // the feature version is held back, and nodes may run the old binary
 	raised    bool // every group is known to be at the newest feature version
 
+	resharder resharder // shared with its goroutines
+	replicas  int       // per group, as last requested
+	placing   bool      // a placement fault is in progress
+
 	clockFaults     int       // in progress
 	clocksCorrected time.Time // when the last one ended
 
@@ -110,7 +114,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	r := &run{
 		T: t, config: c, report: rep, rand: rand.New(rand.NewPCG(c.seed, 1<<32)), dir: t.TempDir(),
 		held: make([]bool, c.nodes+1), skewed: make([]bool, c.nodes+1),
-		todo: make(chan func(), c.nodes), over: make(chan struct{}),
+		todo: make(chan func(), c.nodes), over: make(chan struct{}), replicas: minReplicas,
 	}
 	rep.begin(c)
 	r.buildBinaries()
@@ -128,6 +132,9 @@ func newRun(t cluster.T, c config, rep *report) *run {
 		cluster.Poll(t, wellAfter, n.Name+" to answer", func() error { return r.answers(i) })
 	}
 	r.requireFeatureVersion()
+	if c.sharded {
+		ballast.Write(t, r.Nodes[0].Addr)
+	}
 	r.Add(t)
 	r.equip()
 	r.mountDisks()
@@ -138,9 +145,13 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	kinds, crews := r.work()
 	r.load = load.New(t, c.seed, kinds, addrs...)
 	r.ward = newWard(r.load.Board, c.nodes, len(r.Nodes))
+	r.ward.sharded = c.sharded
 	r.away = r.ward.admit(r.spare(), true)
 	r.load.Begin()
 	r.load.Join(crews...)
+	if c.sharded {
+		r.startResharding()
+	}
 	return r
 }
 
@@ -172,6 +183,9 @@ func (r *run) equip() {
 // settings are flags of the server, some of them drawn.
 func (r *run) settings() []string {
 	args := []string{"--groups", fmt.Sprint(r.groups), "--snapshot-entries", "100"}
+	if r.sharded {
+		args = append(args, "--replicas", fmt.Sprint(minReplicas), "--dead-node-timeout", deadNodeTimeout.String())
+	}
 	if r.rand.IntN(4) == 0 {
 		args = append(args, "--reads", "lease")
 	}

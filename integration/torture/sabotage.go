@@ -54,6 +54,10 @@ var sabotages = []sabotage{
 	{name: "wall-clock-time", what: "log time follows the leader's wall clock", edits: []build.Edit{{
 		File: "raftfsm/clock.go", Old: "max(c.last, c.microsLocked()/1000)", New: "max(c.last, c.source.wall())",
 	}}},
+	{name: "move-loses-writes", what: "a slot move leaves out the last changes before the switch", edits: []build.Edit{{
+		File: "commands/move/transfer.go", Old: ".encode(hooks)\n\tif err := a.export(ctx, f); err != nil {\n",
+		New: ".encode(hooks)\n\tif f.Release(); err != nil {\n",
+	}}},
 	{name: "local-expiry", what: "a node goes by its own clock when it looks whether a key is past its deadline", edits: []build.Edit{{
 		File: "store/keys.go", Old: "tx.s.head.reached(e.expiry()) }",
 		New: "(tx.s.head.reached(e.expiry()) || tx.WallTime(e.expiry()) <= raftfsm.WallClock(time.Now())) }",

@@ -11,12 +11,12 @@ import (
 	"coordd/integration/cluster"
 )
 
-const shortRun = 40 * time.Second
+const shortRun = 15 * time.Second
 
 // The short form of a run: some of each sort of fault, over two groups.
 func TestTorture(t *testing.T) {
 	if testing.Short() {
-		t.Skip("injects faults for 40 seconds")
+		t.Skip("injects faults for 30 seconds")
 	}
 	c := config{
 		seed: uint64(time.Now().UnixNano()), limit: shortRun, nodes: 3, groups: 2,
@@ -36,6 +36,12 @@ func TestTorture(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("COORDD_SEED=%d", c.seed)
+	t.Run("replicated", func(t *testing.T) { shortTorture(t, c) })
+	c.sharded, c.nodes, c.faults = true, 4, append(c.faults, "replicas")
+	t.Run("sharded", func(t *testing.T) { shortTorture(t, c) })
+}
+
+func shortTorture(t *testing.T, c config) {
 	rep, began := &report{}, time.Now()
 	torture(t, c, rep)
 	rep.end(time.Since(began), nil) // what is wrong, t has been told
@@ -48,6 +54,9 @@ func TestTorture(t *testing.T) {
 		if rep.Judged[kind] == 0 {
 			t.Errorf("no operation on a %s was judged", kind)
 		}
+	}
+	if c.sharded && rep.Sharding["moves completed"] == 0 {
+		t.Error("no slots moved")
 	}
 	if rep.Checks["replicas are equal"] == 0 {
 		t.Error("nobody looked whether replicas are equal")
@@ -68,6 +77,10 @@ func TestParse(t *testing.T) {
 		{[]string{"--faults", "kill-nobody"}, false},
 		{[]string{"--sabotage", "none-such"}, false},
 		{[]string{"--nodes", "2"}, false},
+		{[]string{"--sharded", "--faults", "replicas,dead-node"}, true},
+		{[]string{"--faults", "dead-node"}, false},
+		{[]string{"--sharded", "--nodes", "3"}, false},
+		{[]string{"--sharded", "--mixed"}, false},
 		{[]string{"now"}, false},
 	} {
 		got, err := parse(c.args)

@@ -16,7 +16,8 @@ type board interface {
 // A ward knows who is hurt. Clients of the others must see no error while these
 // are a majority; when they are not, everybody counts as hurt.
 type ward struct {
-	board board
+	board   board
+	sharded bool // any two members may be the majority of a group
 
 	mu     sync.Mutex // guards all below
 	hurt   []int      // per node: by how much
@@ -54,6 +55,12 @@ func (w *ward) members() int {
 	defer w.mu.Unlock()
 	n, _ := w.count()
 	return n
+}
+
+func (w *ward) isHurt(node int) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.hurt[node] > 0
 }
 
 func (w *ward) quorumLost() bool {
@@ -96,7 +103,7 @@ func (w *ward) change(f func()) {
 	case w.ill.IsZero():
 		w.ill = time.Now()
 	}
-	if lost := well <= members/2; lost != w.lost {
+	if lost := well <= members/2 || w.sharded && members-well > minReplicas/2; lost != w.lost {
 		w.lost = lost
 		for i := range w.hurt {
 			if lost {
