@@ -58,6 +58,9 @@ func (r *Report) Assess(views Views) {
 			r.Problems = append(r.Problems, fmt.Sprintf("node %s is unreachable: %s", n.Name(), n.Error))
 		}
 	}
+	if r.Reshard != nil && r.Reshard.Error != "" {
+		r.Problems = append(r.Problems, "resharding is held up: "+r.Reshard.Error)
+	}
 	if r.State == Healthy && len(r.Problems) > 0 {
 		r.State = Degraded
 	}

@@ -28,12 +28,13 @@ type Report struct {
 
 // Reshard is the progress of a change in the number of groups.
 type Reshard struct {
-	Groups     int  `json:"groups"` // the target
-	TotalSlots int  `json:"total_slots"`
-	MovedSlots int  `json:"moved_slots"`
-	From       int  `json:"from"` // the groups of the current move
-	To         int  `json:"to"`
-	Cancelled  bool `json:"cancelled"`
+	Groups     int    `json:"groups"` // the target
+	TotalSlots int    `json:"total_slots"`
+	MovedSlots int    `json:"moved_slots"`
+	From       int    `json:"from"` // the groups of the current move
+	To         int    `json:"to"`
+	Cancelled  bool   `json:"cancelled"`
+	Error      string `json:"error,omitempty"` // why the move is held up
 }
 
 // Node is a member of the cluster.

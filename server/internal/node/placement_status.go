@@ -16,7 +16,8 @@ func (n *Node) describePlacement(r *health.Report) {
 	r.Replicas, _ = n.replicas()
 	if plan, running := n.runningReshard(); running {
 		r.Reshard = &health.Reshard{
-			Groups: plan.Groups, TotalSlots: plan.TotalSlots, MovedSlots: plan.MovedSlots, From: plan.Move.From, To: plan.Move.To, Cancelled: plan.Cancelled,
+			Groups: plan.Groups, TotalSlots: plan.TotalSlots, MovedSlots: plan.MovedSlots, From: plan.Move.From, To: plan.Move.To,
+			Cancelled: plan.Cancelled, Error: plan.Error,
 		}
 	}
 	if !n.rebalances() {
