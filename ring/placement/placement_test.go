@@ -121,3 +121,17 @@ func TestRegistrySurvivesAZone(t *testing.T) {
 		}
 	}
 }
+
+func TestDegradedGroupKeepsItsLiveVoters(t *testing.T) {
+	s := simulate(t, 3, 1, 8, 3)
+	s.settle()
+	s.Nodes[2].Health = Down
+	live := s.live(nil)
+	s.join(1)
+	s.settle()
+	for id, g := range s.Groups {
+		if len(minus(live, g.Voters)) > 0 {
+			t.Errorf("group %d moved to %v", id, g.Voters)
+		}
+	}
+}
