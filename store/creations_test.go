@@ -98,7 +98,7 @@ func TestBadCreationsAreRefused(t *testing.T) {
 		d := newDecoder(&buf)
 		s := New(testSlot)
 		s.head.changes = 5
-		s.decodeCreations(d)
+		s.made.decode(d, &s.mine, s.head.changes)
 		if d.err == nil {
 			t.Errorf("%s: not refused", name)
 		}
