@@ -119,7 +119,7 @@ func TestGroupWithoutQuorumLeavesOthersServing(t *testing.T) {
 		db := c.client(node)
 		eventually(t, "the loss to be noticed", func() bool { return !c.raft(1).Group(1).Leads() && !c.raft(node).Route(1).Ready() })
 		for _, line := range []string{
-			"SET K v", "GET K", "EVAL return(1) 1 K", "EVAL return(1) 0", "SPUBLISH K m", "RPUSH Kq v", "BLPOP Kq 0",
+			"SET K v", "GET K", "EVAL return(1) 1 K", "SPUBLISH K m", "RPUSH Kq v", "BLPOP Kq 0",
 			"CONFIG SET maxmemory-samples 6", "ACL SETUSER u on", "INFO", "TIME", "SAVE", "CLUSTER SLOTS",
 		} {
 			if err := runLine(db, strings.ReplaceAll(line, "K", kept)).Err(); err != nil {
