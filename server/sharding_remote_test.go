@@ -99,13 +99,12 @@ func TestClientsOutliveReplicaMoves(t *testing.T) {
 	leader := c.KillLeader()
 	progress()
 	leader.Restart()
+	eventually(t, "the replica's memory to be freed", func() bool { runtime.GC(); return engine.Value() == nil })
 	must(t, c.client(c.leaderOf(1)).Save(ctx).Err())
 	c.place(1, 0, 1)
 	progress()
 	c.place(1, 2)
 	progress()
-	stop.Store(true)
-	eventually(t, "the first replica's memory to be freed", func() bool { runtime.GC(); return engine.Value() == nil })
 }
 
 func TestGroupWithoutQuorumLeavesOthersServing(t *testing.T) {
