@@ -44,15 +44,12 @@ type Node struct {
 	shards *shards.Cluster
 
 	table    *commands.Table
-	engines  []*commands.Engine // by group; [0] is nil, since group 0 holds no keys
 	clients  *session.Clients
 	blocker  *block.Blocker
 	pauses   *session.Pauses
 	observed *observe.Recorder
 	memory   *memory.Limiter
 	raft     *raftfsm.Node
-	groups   int // data groups; 0 until Raft opens
-	ring     ring.Ring
 	handler  *session.Handler
 	wire     *resp.Server
 	hub      *pubsub.Hub
@@ -180,13 +177,8 @@ var _ raftfsm.VersionedMachine = machine{}
 // Freeze implements raftfsm.Machine.
 func (m machine) Freeze() raftfsm.Frozen { return m.Engine.Freeze() }
 
-// newMachine also builds the ring on its first call, because scripts need it during log
-// replay.
+// newMachine also records the initial groups, because scripts need them during log replay.
 func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
-	if n.groups == 0 {
-		n.groups, n.ring = groups, ring.New(groups)
-		n.engines = make([]*commands.Engine, groups+1)
-	}
 	n.shards.SetInitialGroups(groups)
 	s := store.New(ring.SlotOf)
 	s.CountFrom(n.started.UnixMilli())
@@ -197,9 +189,6 @@ func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
 		prepare(int(group), e)
 	}
 	n.shards.Open(group, e)
-	if int(group) <= groups {
-		n.engines[group] = e
-	}
 	return machine{e}
 }
 
