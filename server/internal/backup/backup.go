@@ -31,7 +31,7 @@ type Header struct {
 	Groups         []Group   `json:"groups"`
 	// Registry is false if the first group holds the users and settings.
 	Registry bool `json:"registry,omitempty"`
-	// Resharded means that the groups record their slots, and may hold hidden copies of others.
+	// Resharded means that the groups record their slots, and may be in the middle of a move.
 	Resharded bool `json:"resharded,omitempty"`
 }
 

@@ -5,6 +5,7 @@ package frozen
 import (
 	"io"
 
+	"coordd/commands"
 	"coordd/internal/rdb"
 	"coordd/ring"
 	"coordd/server/internal/export"
@@ -30,6 +31,13 @@ type View interface {
 
 // Local is the View of a replica on this node.
 type Local struct{ *store.Frozen }
+
+// Take freezes a replica, without the copies of keys that are moving in or have moved out.
+func Take(e *commands.Engine) Local {
+	view := e.Freeze()
+	view.DropMoving()
+	return Local{view}
+}
 
 // Info implements View.
 func (l Local) Info() Info {

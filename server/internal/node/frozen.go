@@ -82,7 +82,7 @@ func (n *Node) freezeOnce(ctx context.Context) (cut frozenCluster, err error) {
 	failures := make([]error, len(cut.views))
 	for i := range cut.views { // a second loop keeps the views close in time
 		if e := n.shard(i + firstGroup).Engine(); e != nil {
-			cut.views[i] = frozen.Local{Frozen: e.Freeze()}
+			cut.views[i] = frozen.Take(e)
 		} else {
 			calls.Go(func() { cut.views[i], failures[i] = n.freezeRemote(ctx, i+firstGroup) })
 		}
@@ -137,7 +137,7 @@ func (n *Node) serveFreeze(ctx context.Context, g *raftfsm.Group, _ string, _ []
 	if !ok || r.Raft != g {
 		return nil, raftfsm.ErrUnavailable
 	}
-	view := frozen.Local{Frozen: r.Engine.Freeze()}
+	view := frozen.Take(r.Engine)
 	handle := frozen.Handle{Node: n.raft.ID(), ID: rand.Text(), Info: view.Info()}
 	n.lent.Add(handle.ID, view, n.paced)
 	return json.Marshal(handle)
