@@ -187,11 +187,11 @@ func TestRecover(t *testing.T) {
 	requireEntries(t, fresh, "new:", 10)
 }
 
-// What the cluster had decided behind the damage is lost with the rest: users and
+// At feature version 1, changes behind the damage are lost with the keys: users and
 // settings are what the recovered state says, from the start, and can be changed.
 func TestRecoveredDecisions(t *testing.T) {
 	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--max-feature-version", "1"}}).Nodes[0]
 	n.Do(t, "ACL", "SETUSER", "early", "on", ">x")
 	n.Do(t, "CONFIG", "SET", "notify-keyspace-events", "gK")
 	writeEntries(t, n, "k:", 10)

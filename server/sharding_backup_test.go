@@ -155,17 +155,17 @@ func checkSavedRDB(t *testing.T, srv *server.Server) {
 	}
 }
 
-var errHalted = errors.New("halted")
+var errStepRefused = errors.New("step refused")
 
-// haltingLog refuses a step of a move.
-type haltingLog struct {
+// stepRefuser refuses a step of a move.
+type stepRefuser struct {
 	move.Log
 	step string
 }
 
-func (l haltingLog) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+func (l stepRefuser) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	if _, args, _ := commands.DecodeCommand(cmds[len(cmds)-1]); args[1] == l.step {
-		return nil, errHalted
+		return nil, errStepRefused
 	}
 	return l.Log.Propose(ctx, cmds)
 }
@@ -186,7 +186,7 @@ func (c *placedCluster) moveUntil(step string) {
 	c.t.Helper()
 	ctx, cluster := c.t.Context(), c.Nodes[0].Server().Node().Shards()
 	moved, after := unevenMove()
-	m := move.Move{ID: 1, Slots: moved, To: 1, Source: haltingLog{cluster.Group(0), step}, Dest: haltingLog{cluster.Group(1), step}}
+	m := move.Move{ID: 1, Slots: moved, To: 1, Source: stepRefuser{cluster.Group(0), step}, Dest: stepRefuser{cluster.Group(1), step}}
 	must(c.t, errors.Join(move.Init(ctx, m.Source, ring.New(2).SlotsOf(1)), move.Init(ctx, m.Dest, ring.New(2).SlotsOf(2))))
 	_, err := m.Source.ReadIndex(ctx)
 	must(c.t, err)
@@ -195,7 +195,7 @@ func (c *placedCluster) moveUntil(step string) {
 		must(c.t, err)
 		err = m.Purge(ctx)
 	}
-	if !errors.Is(err, errHalted) {
+	if !errors.Is(err, errStepRefused) {
 		must(c.t, err)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"coordd/raftfsm"
-	"coordd/ring"
 )
 
 // The registry and the data groups share no order, so a lease makes a change of users take
@@ -88,7 +87,7 @@ func (n *Node) catchUpForEffects() {
 func (n *Node) syncPeers() {
 	ctx, cancel := context.WithTimeout(n.running, maxACLStaleness)
 	defer cancel()
-	n.raft.QueryPeers(ctx, syncQuery, nil, func(id string) bool { return n.raft.Silent(id) > ring.DownAfter })
+	n.raft.QueryPeers(ctx, syncQuery, nil, nil) // a node that seems down may just have returned
 }
 
 func (n *Node) serveSync(string, []byte) ([]byte, error) {
