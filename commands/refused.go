@@ -35,7 +35,7 @@ var Refusals = []Refusal{
 	{"module|unload", whyModule, useScripts},
 	{"psync", whyRaft, howToJoin},
 	{"replicaof", whyRaft, howToJoin},
-	{"restore-asking", "no slot is ever on its way from one node to another", "RESTORE"},
+	{"restore-asking", "slots move without ASK redirects", "RESTORE"},
 	{"script|debug", "scripts run inside the Raft log, which cannot pause for a debugger", "redis.log writes to the log of the node"},
 	{"slaveof", whyRaft, howToJoin},
 }

@@ -41,7 +41,7 @@ var mayImport = map[string][]string{
 	"ring":             nil,
 	"raftfsm":          {"resp/lobby"},
 	"commands":         {"resp", "store"},
-	"commands/session": {"commands", "resp", "ring", "internal"},
+	"commands/session": {"commands", "commands/shard", "resp", "ring", "internal"},
 	"client":           nil,
 	"internal":         {"resp"},
 	"examples":         {"client", "server"},
@@ -68,13 +68,16 @@ func ownImport(from, to string, test bool) string {
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}
+	if to == "internal/slots" && (a == "store" || a == "ring" || within(a, "commands")) {
+		return ""
+	}
 	allowed, named := mayImport[a]
 	if !named && within(a, "commands") {
-		allowed = []string{"commands", "resp", "store", "ring"}
+		allowed = []string{"commands", "commands/shard", "resp", "store", "ring"}
 	}
 	if test && within(a, "commands") {
 		// Tests of commands run whole tables over real stores, and play transcripts.
-		allowed = append(slices.Clone(allowed), "commands", "resp", "store", "ring", "commands/transcript")
+		allowed = append(slices.Clone(allowed), "commands", "resp", "store", "ring", "commands/transcript", "commands/move")
 	}
 	if slices.Contains(allowed, b) {
 		return ""
