@@ -35,6 +35,8 @@ type Config struct {
 	Now func() time.Time
 	// PerMaster says that the advertised ports answer only for the groups that a node leads.
 	PerMaster bool
+	// Lost, which may be nil, reports whether a group has lost its quorum while the cluster goes on.
+	Lost func(group int) bool
 	// OnDiscovery, which may be nil, is called for CLUSTER SLOTS and CLUSTER SHARDS.
 	OnDiscovery func(tls bool)
 	// Maintainer, if not nil, enables CLUSTER DRAIN, UNDRAIN and REMOVE.

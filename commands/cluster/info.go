@@ -9,18 +9,23 @@ import (
 	"coordd/ring"
 )
 
-// info says "ok" as long as every group has a leader that this node knows of.
+// info says "ok" as long as every group has a leader that this node knows of. Lost groups
+// are exempt, because clients such as ioredis do not connect to a failed cluster at all.
 func (c *cluster) info(client *commands.Client, _ []string) resp.Reply {
 	r := c.rolesFor(client)
-	ok := 0
+	ok, leaderless := 0, map[int]bool{}
 	for _, x := range r.Ring.Ranges() {
 		if _, known := r.Leader(x.Group); known {
 			ok += int(x.To) - int(x.From) + 1
+		} else {
+			leaderless[x.Group] = true
 		}
 	}
 	state := "ok"
-	if ok < ring.Slots {
-		state = "fail"
+	for group := range leaderless {
+		if ok == 0 || c.Lost == nil || !c.Lost(group) {
+			state = "fail"
+		}
 	}
 	var page strings.Builder
 	for _, line := range []struct {

@@ -28,7 +28,8 @@ func (v clusterView) Status(tls bool) admin.Status {
 	for id := 1; id <= v.shards.Map().Ring.Groups(); id++ {
 		out.Groups = append(out.Groups, groupRow(v.groupStatus(uint32(id)), addrs))
 	}
-	first := v.groupStatus(firstGroup)
+	master := v.masterGroup()
+	first := v.groupStatus(uint32(master))
 	out.Leads = first.Role == "leader"
 	out.LeaderAddr = addrs[first.Leader]
 	out.Offset = v.nodeOffset(out.NodeID)
@@ -39,7 +40,7 @@ func (v clusterView) Status(tls bool) admin.Status {
 	}
 	out.Ineligible = first.Role == "nonvoter" || first.Role == noReplica || v.raft.IsDrained(out.NodeID)
 	out.LeaderLink = admin.Link{Idle: min(time.Since(first.LastContact), time.Since(v.started)), Syncing: first.Installing}
-	v.setReplicas(&out, firstGroup, nodes)
+	v.setReplicas(&out, master, nodes)
 	return out
 }
 

@@ -143,7 +143,7 @@ func (n *Node) publishSentinelEvents(ctx context.Context) {
 	t := time.NewTicker(sentinelInterval)
 	defer t.Stop()
 	for {
-		now := n.sentinelTopology()
+		now := n.withMasterGroup(n.sentinelTopology())
 		for _, e := range plain.Look(now) {
 			n.hub.PublishHere(e.Channel, e.Payload, speaksPlain)
 		}
@@ -164,7 +164,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	forCluster, err := cluster.Groups(cluster.Config{
 		Topology: n.clusterTopology, Offset: offset, NodeOffset: n.nodeOffset, Status: n.healthJSON,
 		ScanSlot: n.scanSlot, CountSlot: n.countSlot, Forget: n.forget, Maintainer: maintainer{n}, Placer: placer{n}, Resharder: resharder{n},
-		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort,
+		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort, Lost: n.isLost,
 		PerMaster: n.ownClusterPorts() != clusterPorts{} || n.settings.Redirect == "yes",
 	})
 	if err != nil {
@@ -172,7 +172,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	}
 	forSentinel, err := sentinel.Groups(sentinel.Config{
 		MasterName: n.settings.MasterName,
-		Topology:   func() ring.Topology { return n.electedTopology(firstGroup) }, Offset: offset, Info: n.infoPage,
+		Topology:   func() ring.Topology { return n.withMasterGroup(n.electedTopology(firstGroup)) }, Offset: offset, Info: n.infoPage,
 		NodeOffset: n.nodeOffset, Drained: func(id string) bool { return n.raft.IsDrained(id) },
 		Failover: n.failover, FailoverTimeout: n.settings.RequestTimeout,
 	})
@@ -197,7 +197,7 @@ func (n *Node) forget(id string) error {
 func (n *Node) failover() error {
 	ctx, cancel := n.requestContext()
 	defer cancel()
-	return n.raft.Transfer(ctx, 1)
+	return n.raft.Transfer(ctx, uint32(n.masterGroup()))
 }
 
 // redirect returns the function that finds a slot's MOVED target, or nil if redirects are
