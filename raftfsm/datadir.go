@@ -31,5 +31,5 @@ func Founded(dir string) (groups int, err error) {
 	}
 	defer d.Close()
 	err = d.Load()
-	return d.Node.Groups, err
+	return d.Node.AllGroups(), err
 }

@@ -7,6 +7,9 @@ import (
 	"slices"
 )
 
+// maxHandoverCopies is how many replicas of removed nodes one node receives at a time.
+const maxHandoverCopies = 2
+
 // liveMembers returns the members that have answered recently.
 func (n *Node) liveMembers() []Member {
 	return slices.DeleteFunc(n.Members(), func(m Member) bool { return n.Silent(m.ID) > replaceAfter })
@@ -17,7 +20,7 @@ func (n *Node) liveMembers() []Member {
 func (n *Node) reassignRemoved() error {
 	old, next := n.Placement(), n.Placement()
 	for _, group := range slices.Sorted(maps.Keys(next.Replicas)) {
-		ids := slices.DeleteFunc(next.Replicas[group], n.hasTombstone)
+		ids := slices.DeleteFunc(slices.Clone(old.Replicas[group]), n.hasTombstone)
 		for len(ids) < len(old.Replicas[group]) {
 			id, found := n.substitute(next, ids)
 			if !found {
@@ -25,10 +28,12 @@ func (n *Node) reassignRemoved() error {
 			}
 			ids = append(ids, id)
 		}
-		if len(ids) == 0 {
-			ids = old.Replicas[group]
+		busy := func(id string) bool {
+			return group != MetaGroup && !old.assigns(group, id) && n.copiesTo(next, id) >= maxHandoverCopies
 		}
-		next.Replicas[group] = ids
+		if len(ids) > 0 && !slices.ContainsFunc(ids, busy) {
+			next.Replicas[group] = ids
+		}
 	}
 	maps.DeleteFunc(next.Leaders, func(_ uint32, id string) bool { return n.hasTombstone(id) })
 	if next.equal(old) {
@@ -38,6 +43,16 @@ func (n *Node) reassignRemoved() error {
 	defer cancel()
 	_, err := n.SetPlacement(ctx, old, next)
 	return err
+}
+
+// copiesTo counts the data groups that p assigns to a node and in which it does not vote yet.
+func (n *Node) copiesTo(p Placement, id string) (count int) {
+	for _, r := range n.allRoutes()[1:] {
+		if slices.Contains(p.Replicas[r.ID], id) && !hasVoter(r.Servers(), id) {
+			count++
+		}
+	}
+	return count
 }
 
 // substitute picks a live node to join the given ones: from the zone that they use least,

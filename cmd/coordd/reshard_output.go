@@ -46,6 +46,10 @@ func formatPreview(p reshardplan.Preview) string {
 	for _, addr := range p.Uncounted {
 		fmt.Fprintf(&b, "Warning: %s did not answer, so its commands are not counted.\n", remote.Printable(addr))
 	}
+	if len(p.NoClusterPort) > 0 {
+		fmt.Fprintf(&b, "Cluster clients will count each key once per master in SCAN, KEYS and DBSIZE until --cluster-port is set on: %s\n",
+			remote.Printable(strings.Join(p.NoClusterPort, ", ")))
+	}
 	return b.String()
 }
 

@@ -184,3 +184,16 @@ func TestChartRejectsBadValues(t *testing.T) {
 		}
 	}
 }
+
+func TestChartAllowsManyNodesWithPlacement(t *testing.T) {
+	requireTool(t, "helm")
+	if args := strings.Join(render(t, "replicaCount=20,replicasPerGroup=3").Args, " "); !strings.Contains(args, "--bootstrap-expect=9 ") {
+		t.Errorf("the arguments are %s", args)
+	}
+	for _, values := range []string{"replicaCount=10", "replicaCount=10,replicasPerGroup=3,selfRepair=false"} {
+		out, err := exec.Command("helm", "template", "../../"+chart, "--set", values).CombinedOutput()
+		if !strings.Contains(string(out), "above 9") {
+			t.Errorf("%s: got %v, want a refusal\n%s", values, err, out)
+		}
+	}
+}

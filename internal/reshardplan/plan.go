@@ -43,6 +43,8 @@ type Preview struct {
 	CrossSlot []CrossSlot `json:"cross_slot"`
 	// Uncounted lists the nodes that are missing from CrossSlot because they did not answer.
 	Uncounted []string `json:"uncounted_nodes,omitempty"`
+	// NoClusterPort lists the nodes at which Cluster clients would see the keys of all groups.
+	NoClusterPort []string `json:"nodes_without_cluster_port,omitempty"`
 }
 
 // CrossSlot counts the calls of a command that used keys of different slots together.

@@ -6,7 +6,8 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Nodes, 1 to 9. Before lowering it, run "coordd cluster remove" for the highest-numbered pods.
+# Nodes. More than 9 need replicasPerGroup and selfRepair.
+# Before lowering it, run "coordd cluster remove" for the highest-numbered pods.
 replicaCount: 3
 # Raft groups at bootstrap. Update it after "coordd cluster reshard": above 1, it opens the cluster port.
 groups: 1

@@ -82,10 +82,7 @@ func (n *Node) serveClusterPorts(from string, request []byte) ([]byte, error) {
 func (n *Node) withClusterPorts(t ring.Topology) ring.Topology {
 	t.Nodes = slices.Clone(t.Nodes)
 	for i, node := range t.Nodes {
-		ports := n.ports.get(node.ID)
-		if node.ID == t.Self {
-			ports = n.ownClusterPorts()
-		}
+		ports := n.clusterPortsOf(node.ID)
 		if host, _ := node.Client(); ports.Main != 0 {
 			t.Nodes[i].ClientAddr = net.JoinHostPort(host, strconv.Itoa(ports.Main))
 		}
@@ -106,4 +103,25 @@ func (n *Node) hintClusterPort(tls bool) {
 	n.ports.hint.Do(func() {
 		n.log.Warn("Cluster clients will count each key once per master in SCAN, KEYS and DBSIZE: set " + setting + " on every node")
 	})
+}
+
+// withoutClusterPort returns the client addresses of the live nodes that lack a cluster port.
+func (n *Node) withoutClusterPort() (addrs []string) {
+	if n.settings.Redirect == "yes" {
+		return nil
+	}
+	for _, node := range n.currentTopology().Nodes {
+		if !node.Down() && n.clusterPortsOf(node.ID) == (clusterPorts{}) {
+			addrs = append(addrs, node.ClientAddr)
+		}
+	}
+	slices.Sort(addrs)
+	return addrs
+}
+
+func (n *Node) clusterPortsOf(id string) clusterPorts {
+	if id == n.raft.ID() {
+		return n.ownClusterPorts()
+	}
+	return n.ports.get(id)
 }

@@ -74,6 +74,7 @@ func (r resharder) Plan(groups int) (any, error) {
 	p.FullReplication, p.CrossSlot = len(r.raft.Placement().Replicas) == 0, []reshardplan.CrossSlot{}
 	if err == nil && groups > 1 && len(p.Moves) > 0 {
 		r.countCrossSlot(ctx, &p)
+		p.NoClusterPort = r.withoutClusterPort()
 	}
 	return p, err
 }

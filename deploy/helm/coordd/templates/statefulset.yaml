@@ -3,6 +3,10 @@
 {{- $service := print $name "." .Release.Namespace }}
 {{- $tls := .Values.tls.existingSecret }}
 {{- $scheme := empty $tls | ternary "HTTP" "HTTPS" }}
+{{- /* With self-repair, bootstrap waits for all pods, so they agree on the nine initial voters. */}}
+{{- if and (gt (int .Values.replicaCount) 9) (not (and .Values.replicasPerGroup .Values.selfRepair)) }}
+{{- fail "a replicaCount above 9 needs replicasPerGroup and selfRepair" }}
+{{- end }}
 {{- $peers := list }}
 {{- range until (int .Values.replicaCount) }}
 {{- $peers = append $peers (printf "%s-%d.%s:16379" $name . $domain) }}
@@ -70,7 +74,7 @@ spec:
             - --peer-advertise=$(POD_NAME).{{ $domain }}:16379
             - --http-addr=0.0.0.0:9379
             - --http-hosts={{ $name }},{{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Values.clusterDomain }}
-            - --bootstrap-expect={{ .Values.replicaCount }}
+            - --bootstrap-expect={{ min 9 .Values.replicaCount }}
             - --join={{ join "," $peers }}
             - --groups={{ .Values.groups }}
             {{- if gt (int .Values.groups) 1 }}
