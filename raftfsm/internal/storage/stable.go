@@ -9,7 +9,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 )
 
 // StablePath returns the stable store's file in a data directory.
@@ -18,7 +17,7 @@ func StablePath(dir string) string { return filepath.Join(dir, "stable", "stable
 // StableDB holds the terms and votes of all groups of a node. Every write is synced,
 // because a forgotten vote can elect two leaders.
 type StableDB struct {
-	store *boltdb.BoltStore
+	store *batchStore
 	path  string
 }
 
@@ -33,7 +32,7 @@ func OpenStable(dir string, mustExist bool) (*StableDB, error) {
 	}
 	db := &StableDB{path: path}
 	err := CatchPanic(path, func() (err error) {
-		db.store, err = openBolt(path, bbolt.Options{})
+		db.store, err = openBatchStore(path)
 		return err
 	})
 	if err != nil {
@@ -54,7 +53,7 @@ var (
 
 // Stable is one group's raft.StableStore. Each value has a checksum, because bbolt has none.
 type Stable struct {
-	store *boltdb.BoltStore
+	store *batchStore
 	group uint32
 	path  string
 	fatal func(error)
