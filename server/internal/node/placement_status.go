@@ -37,6 +37,9 @@ func (n *Node) describePlacement(r *health.Report) {
 // replicaMoves returns the live nodes that are to get a vote in a group, and the voters that are to lose theirs.
 func (n *Node) replicaMoves(p raftfsm.Placement, group int) (adding, removing []string) {
 	voters, assigned := n.groupInfo(group).Voters, p.Replicas[uint32(group)]
+	if len(voters) == 0 && n.isLost(group) { // they are unknown, not missing
+		return nil, nil
+	}
 	stays := func(id string) bool { return assigned == nil || slices.Contains(assigned, id) }
 	for _, m := range n.currentTopology().Nodes {
 		if stays(m.ID) && !slices.Contains(voters, m.ID) && n.liveness(m.ID) == placement.Up {
