@@ -54,6 +54,8 @@ type book struct {
 	refused   atomic.Int64  // operations that were refused because of a fault
 	undecided atomic.Int64  // histories that could not be judged in time
 
+	concurrency int // operations in flight at which clients prefer another key; 0 for no limit
+
 	mu     sync.Mutex
 	tracks []*track // those worked on now
 	made   int      // keys so far, for their names
@@ -94,7 +96,16 @@ func (b *book) fresh(k Kind) *track {
 func (b *book) begin(r *rand.Rand) *track {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	tr := b.tracks[r.IntN(len(b.tracks))]
+	first := r.IntN(len(b.tracks))
+	tr := b.tracks[first]
+	// Without a limit, all clients would end up on the few keys of an unavailable group,
+	// leaving the other groups idle and those histories too concurrent to check.
+	for i := range b.tracks {
+		if next := b.tracks[(first+i)%len(b.tracks)]; next.inFlight < b.concurrency {
+			tr = next
+			break
+		}
+	}
 	tr.inFlight++
 	return tr
 }

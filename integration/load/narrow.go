@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -22,9 +23,10 @@ const narrowSteps = 1_000_000
 
 // narrow has operations follow one another, in an order that the model agrees with and in
 // which none comes before another that had its answer when it was sent. ok is false when no
-// such order was found, which does not mean that there is none.
-func narrow(model porcupine.Model, ops []porcupine.Operation) (narrowed []porcupine.Operation, ok bool) {
+// such order was found within limit, which does not mean that there is none.
+func narrow(model porcupine.Model, ops []porcupine.Operation, limit time.Duration) (narrowed []porcupine.Operation, ok bool) {
 	w := newWay(model, ops)
+	w.deadline = time.Now().Add(limit)
 	for !w.on(place{state: model.Init()}, 0, 0, 0) {
 		if w.most >= len(w.open) || len(w.open) > 64 {
 			return nil, false
@@ -57,6 +59,8 @@ type way struct {
 	most   int                // open ones that may take effect in a row
 	seen   map[place][]uint64 // with which open ones behind it
 	steps  int
+
+	deadline time.Time
 }
 
 func newWay(model porcupine.Model, ops []porcupine.Operation) *way {
@@ -115,7 +119,7 @@ func (w *way) on(at place, opened uint64, first, row int) bool {
 		} else {
 			then.passed ^= w.marks[i]
 		}
-		if w.steps++; w.steps > narrowSteps || rowThen > w.most {
+		if w.steps++; w.steps > narrowSteps || rowThen > w.most || time.Now().After(w.deadline) {
 			return false
 		}
 		var good bool

@@ -25,17 +25,18 @@ type Workload struct {
 	Board *Board // what the clients have to put up with
 	Clock *Clock // and when time was wrong
 
-	addrs  []string
-	book   *book
-	crews  []Crew
-	seed   uint64
-	start  time.Time
-	stop   chan struct{}
-	done   []atomic.Int64 // operations answered, per node
-	nextID atomic.Int64   // client ids for the history
-	held   sync.RWMutex   // read by who operates, written by Hold
-	once   sync.Once      // closes stop
-	wg     sync.WaitGroup
+	addrs   []string
+	perNode int // clients
+	book    *book
+	crews   []Crew
+	seed    uint64
+	start   time.Time
+	stop    chan struct{}
+	done    []atomic.Int64 // operations answered, per node
+	nextID  atomic.Int64   // client ids for the history
+	held    sync.RWMutex   // read by who operates, written by Hold
+	once    sync.Once      // closes stop
+	wg      sync.WaitGroup
 }
 
 // Start puts some clients on each address, which work on keys of some kinds until
@@ -57,14 +58,17 @@ func New(t cluster.T, seed uint64, kinds []Kind, addrs ...string) *Workload {
 	}
 	return &Workload{
 		addrs: addrs, Board: newBoard(len(addrs)), Clock: clock, book: newBook(t, kinds), seed: seed,
-		start: start, stop: make(chan struct{}), done: make([]atomic.Int64, len(addrs)),
+		perNode: clientsPerNode, start: start, stop: make(chan struct{}), done: make([]atomic.Int64, len(addrs)),
 	}
 }
+
+// ForShards adapts the workload, before Begin, to many nodes whose groups fail separately.
+func (w *Workload) ForShards() { w.perNode, w.book.concurrency = clientsPerNode/2, 3 }
 
 // Begin has the clients begin, once.
 func (w *Workload) Begin() {
 	w.wg.Go(func() { w.Board.still.watch(w.stop) })
-	for i := range clientsPerNode * len(w.addrs) {
+	for i := range w.perNode * len(w.addrs) {
 		c := &worker{Workload: w, home: i % len(w.addrs), owner: fmt.Sprintf("owner-%d", i),
 			rand: rand.New(rand.NewPCG(w.seed, uint64(i))), id: int(w.nextID.Add(1))}
 		w.wg.Go(func() { c.run(c.operate) }) // ends when stop is closed

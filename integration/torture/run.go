@@ -145,7 +145,10 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	kinds, crews := r.work()
 	r.load = load.New(t, c.seed, kinds, addrs...)
 	r.ward = newWard(r.load.Board, c.nodes, len(r.Nodes))
-	r.ward.sharded = c.sharded
+	if c.sharded {
+		r.ward.sharded = true
+		r.load.ForShards()
+	}
 	r.away = r.ward.admit(r.spare(), true)
 	r.load.Begin()
 	r.load.Join(crews...)
