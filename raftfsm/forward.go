@@ -178,7 +178,7 @@ func (g *Group) serveForward(conn net.Conn, origin string) {
 		}
 		g.mu.Unlock()
 	}()
-	for {
+	for first := true; ; first = false {
 		b, err := f.Receive()
 		if err != nil {
 			return
@@ -189,6 +189,21 @@ func (g *Group) serveForward(conn net.Conn, origin string) {
 			return
 		}
 		g.node.contacts.heard(origin)
+		if first && g.node.placed.Load() {
+			g.resume(f, p, s)
+		} else {
+			p.push(s)
+		}
+	}
+}
+
+// resume queues the first section of a stream, which begins at the origin's oldest unanswered
+// command. A node without a replica has no other way to get replies lost with its last stream.
+func (g *Group) resume(f *peer.Frames, p *proposer, s section) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.origins[s.origin] == f {
+		p.rewind(s)
 		p.push(s)
 	}
 }

@@ -81,6 +81,16 @@ func (p *proposer) push(s section) {
 	p.pace.came(s.looping)
 }
 
+// rewind makes push accept s even if it was queued before. The state machine then repeats
+// the replies of the commands that it has applied.
+func (p *proposer) rewind(s section) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.expect[s.origin].start == s.start {
+		p.expect[s.origin] = section{origin: s.origin, start: s.start, first: s.first}
+	}
+}
+
 // busy tells whether an entry is on its way, or will be.
 func (p *proposer) busy() bool {
 	p.mu.Lock()
