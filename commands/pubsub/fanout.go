@@ -180,9 +180,13 @@ func (p *part) handOut() {
 			switch what := items[0].what.(type) {
 			case commands.Message:
 				n = sameChannel(items, what)
-				p.deliver(what.Channel, what.Shard, items[:n], nil)
+				if !p.followsGap(what.Channel) {
+					p.deliver(what.Channel, what.Shard, items[:n], nil)
+				}
 			case commands.Event:
-				p.deliverEvent(what)
+				if !p.followsGap(what.Key) {
+					p.deliverEvent(what)
+				}
 			case *commands.SlotsChanged:
 				if what.Gained.Len() > 0 {
 					p.gain(what)

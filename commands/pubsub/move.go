@@ -27,6 +27,7 @@ type ownership struct {
 	known    bool      // serves is complete
 	active   bool      // the group has slots, or a move to it is past its release
 	silent   bool      // a destination gave up waiting for this group
+	gapped   bool      // a gap may have hidden an activation; changed only by handOut
 	released uint64    // log index of the last release that was handed out
 
 	received atomic.Uint64 // log index of the last release that was queued
@@ -88,6 +89,9 @@ func (p *part) gain(move *commands.SlotsChanged) {
 			from.announce()
 			from = nil
 		}
+		if p.known { // slots that are still homed here were away during a gap
+			p.subscribersOf(move.Gained.Intersect(p.homed), missed)
+		}
 		p.claim(move.Gained, from, missed)
 		if p.known { // otherwise this may be an old entry, and the slots long gone
 			p.serve(p.serves.Union(move.Gained))
@@ -143,6 +147,7 @@ func (p *part) learn(r registered) {
 		} else {
 			p.serve(p.initial)
 		}
+		p.gapped = p.gapped && p.serves.Minus(p.homed).Len() > 0
 	})
 }
 
@@ -161,13 +166,40 @@ func (p *part) serve(set slots.Set) {
 // the group had no slots they stay, unless it turns out to have gained some.
 func (p *part) cutOff() {
 	p.place.reassign(func(missed clientSet) {
-		p.serves, p.known = slots.Set{}, false
+		p.serves, p.known, p.gapped = slots.Set{}, false, p.homed.Len() == 0
 		if p.homed.Len() > 0 {
 			for _, t := range p.topics {
 				maps.Copy(missed, t.clients)
 			}
 		}
 	})
+}
+
+// followsGap reports whether a message for a key or channel shows that its slot arrived during
+// a gap. If so, it disconnects the part's subscribers, who have missed the earlier ones.
+func (p *part) followsGap(name string) (follows bool) {
+	if !p.gapped {
+		return false
+	}
+	p.place.reassign(func(missed clientSet) {
+		if follows = !p.homed.Has(p.place.slotOf(name)); follows {
+			p.subscribersOf(slots.All(), missed)
+		}
+		p.gapped = !follows && (!p.known || p.serves.Minus(p.homed).Len() > 0)
+	})
+	return follows
+}
+
+// subscribersOf adds the clients that listen to any of some slots. It runs in rearrange.
+func (p *part) subscribersOf(set slots.Set, clients clientSet) {
+	if set.Len() == 0 {
+		return
+	}
+	for name, t := range p.topics {
+		if name.spansGroups() || set.Has(p.place.slotOf(name.text)) {
+			maps.Copy(clients, t.clients)
+		}
+	}
 }
 
 // claim homes slots in p, except those that their present home is known to serve. Messages
