@@ -62,7 +62,10 @@ func ownImport(from, to string, test bool) string {
 		}
 		return "programs and proofs are never imported"
 	}
-	if a == "server" && b != "client" && b != "examples" {
+	if a == "server" && (test || b != "client") && b != "examples" {
+		return ""
+	}
+	if test && a == "commands/move" && b == "commands/script" { // scripts move too
 		return ""
 	}
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation

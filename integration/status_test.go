@@ -9,6 +9,7 @@ import (
 
 	"coordd/integration/cluster"
 	"coordd/internal/health"
+	"coordd/ring"
 )
 
 func TestStatusThroughFailures(t *testing.T) {
@@ -39,13 +40,17 @@ func TestStatusThroughFailures(t *testing.T) {
 // freezeUntilInfoShowsLag returns a follower that it has paused. INFO lists a silent
 // follower for a few seconds only, so a slow machine may need several attempts.
 func freezeUntilInfoShowsLag(t *testing.T, c *cluster.Cluster) (frozen *cluster.Node) {
+	key := "k"
+	for ring.New(2).Owner(ring.SlotOf(key)) != 1 {
+		key += "k"
+	}
 	cluster.Poll(t, time.Minute, "lag in INFO replication", func() error {
 		leader := c.Leader(t)
 		frozen = c.Others(leader)[0]
 		frozen.Pause(t)
 		time.Sleep(1100 * time.Millisecond) // lag is in whole seconds
 		// A write to the first group. If an election makes it fail, so does this attempt.
-		_, _ = cluster.Do(leader.Addr, "CONFIG", "SET", "maxmemory-samples", "6")
+		_, _ = cluster.Do(leader.Addr, "SET", key, "v")
 		info, err := leader.Info("replication")
 		if m := regexp.MustCompile(`offset=(\d+),lag=[1-9]`).FindStringSubmatch(info["slave0"] + info["slave1"]); m != nil {
 			behind, _ := strconv.Atoi(m[1])

@@ -10,13 +10,13 @@ type Frozen struct {
 	keys [allDatabases]trie[entry, *entry]
 
 	slots      slotState
-	reservedIn reservedFilter
+	reservedIn *reservedFilter // a pointer keeps Frozen comparable
 }
 
 // Freeze takes a view of the whole state in O(1). The view may be read beside
 // everything that happens to the store later. Writer only, between commands.
 func (s *Store) Freeze() *Frozen {
-	f := &Frozen{head: s.head, made: s.made, slots: s.slots.clone(), reservedIn: s.reservedIn}
+	f := &Frozen{head: s.head, made: s.made, slots: s.slots.clone(), reservedIn: new(s.reservedIn)}
 	s.mine, s.mineBySlot = 0, 0
 	for i := range s.dbs {
 		f.keys[i] = s.dbs[i].keys.clone()
