@@ -124,7 +124,8 @@ func (w *compactWriter) lock(l *Lock) bool {
 	w.string(holder.key)
 	w.uint(holder.val.token)
 	w.uint(holder.val.permits)
-	return l.Len() == 1
+	// Between two chunks of a move, a lock can have the leases of former holders.
+	return l.Len() == 1 && (l.notes == nil || l.notes.empty() || l.notes.deadlines.len() == 1 && lease.At != 0)
 }
 
 // encodeCompact writes a compact value to a snapshot, as its collection would.

@@ -56,6 +56,7 @@ type SlotExporter struct {
 	w     *encoder
 	chunk bytes.Buffer
 	ops   int
+	limit int // of ops
 	send  func(chunk []byte) error
 
 	db   int
@@ -64,7 +65,7 @@ type SlotExporter struct {
 
 // NewSlotExporter returns an exporter for a destination that has just staged set.
 func NewSlotExporter(set slots.Set) *SlotExporter {
-	x := &SlotExporter{slots: set}
+	x := &SlotExporter{slots: set, limit: chunkOps}
 	x.w = newEncoder(&x.chunk)
 	return x
 }
@@ -124,7 +125,7 @@ func (e *encoder) ints(values ...int64) {
 
 // op starts an operation, in a new chunk if this one is full.
 func (x *SlotExporter) op(code byte) *encoder {
-	if x.ops >= chunkOps || x.chunk.Len()+len(x.w.buf) >= chunkBytes {
+	if x.ops >= x.limit || x.chunk.Len()+len(x.w.buf) >= chunkBytes {
 		if x.endChunk(); code > opOpen {
 			x.w.byte(opOpen)
 			x.openHeader(false)
