@@ -20,3 +20,22 @@ func TestRefusalTextFollowsFeatureVersion(t *testing.T) {
 		}
 	}
 }
+
+// A script can store these texts, so a replica that words one differently diverges.
+func TestRefusalsOfFeatureV1NeverChange(t *testing.T) {
+	const raft = "coordd replicates through Raft; add a node with coordd serve --join"
+	for name, reason := range map[string]string{
+		"FAILOVER":       "leaders are elected by Raft; SENTINEL FAILOVER with the master's name hands the first group to another node",
+		"MIGRATE":        "keys do not wander between servers one by one; DUMP here and RESTORE there",
+		"RESTORE-ASKING": "no slot is ever on its way from one node to another; RESTORE",
+
+		"PSYNC": raft, "REPLCONF": raft, "REPLICAOF": raft, "SLAVEOF": raft, "SYNC": raft,
+	} {
+		e := enginetest.NewEngine()
+		e.SetFeatureVersion(store.FeatureV1)
+		want := "-ERR " + name + " is not offered: " + reason
+		if got := enginetest.Apply(e, 1, "FENCE name 1 "+name)[0]; strings.TrimSpace(got) != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
