@@ -68,6 +68,18 @@ func (p *peerPressure) combine() {
 	p.lagging.Store(all.Lagging)
 }
 
+// fullWithout reports whether a full node hosts one group but not another, both by index.
+func (p *peerPressure) fullWithout(hosted, other int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range p.reports {
+		if r.Full>>hosted&1 != 0 && r.Full>>other&1 == 0 {
+			return true
+		}
+	}
+	return false
+}
+
 func (n *Node) ownPressure() pressure {
 	p := pressure{Lagging: n.evictor.Lagging()}
 	if n.memoryFull() {

@@ -54,6 +54,10 @@ func (c reshardCluster) Sync(ctx context.Context) error {
 	return nil
 }
 
+func (c reshardCluster) Overfills(from, to int) bool {
+	return c.node.pressure.fullWithout(to-1, from-1)
+}
+
 func (c reshardCluster) Prepare(ctx context.Context, count, group int) error {
 	if err := c.node.ensureGroups(ctx, count); err != nil {
 		return err

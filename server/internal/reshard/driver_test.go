@@ -48,6 +48,7 @@ func (c *testCluster) InitialGroups() int                      { return 1 }
 func (c *testCluster) Sync(context.Context) error              { return nil }
 func (c *testCluster) Log(group int) move.Log                  { return c.node.Group(group - 1) }
 func (c *testCluster) Leads(int) bool                          { return true }
+func (c *testCluster) Overfills(int, int) bool                 { return false }
 func (c *testCluster) Prepare(context.Context, int, int) error { return nil }
 
 func (c *testCluster) Meta(name string) (string, bool) {
