@@ -1,8 +1,10 @@
 package pubsub
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -27,6 +29,8 @@ type Config struct {
 	Own func(channel string) bool
 	// RequestTimeout bounds how long SUBSCRIBE waits to be counted.
 	RequestTimeout time.Duration
+	// Logger, if set, is told why subscribers are disconnected.
+	Logger *slog.Logger
 }
 
 // Cluster is what a Hub needs of the cluster that its node belongs to.
@@ -74,6 +78,7 @@ func NewHub(cfg Config) (*Hub, error) {
 	if cfg.Own == nil || cfg.RequestTimeout <= 0 {
 		return nil, errors.New("pubsub: Own and RequestTimeout must be set")
 	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	return &Hub{cfg: cfg, clients: map[*commands.Client]*subscriber{}}, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"coordd/commands"
 	"coordd/internal/slots"
@@ -41,16 +42,25 @@ func (o *ownership) assume(set slots.Set) {
 // clientSet collects the clients that may have missed a message.
 type clientSet = map[*commands.Client]struct{}
 
+// Why subscribers are disconnected.
+const (
+	causeGap        = "this node skipped entries of the group"
+	causeMissedMove = "this node missed part of a slot move"
+)
+
 // reassign is rearrange for changes of ownership. Afterwards each part takes the slots that
 // only it is known to serve, and clients that may have missed a message are disconnected.
-func (p *place) reassign(f func(missed clientSet)) {
+func (p *part) reassign(cause string, f func(missed clientSet)) {
 	missed := clientSet{}
-	p.rearrange(func() {
+	p.place.rearrange(func() {
 		f(missed)
-		for _, part := range p.parts() {
+		for _, part := range p.place.parts() {
 			part.claim(part.serves, nil, missed)
 		}
 	})
+	if len(missed) > 0 {
+		p.hub.cfg.Logger.Warn("disconnecting subscribers that may have missed messages", "group", p.group+1, "clients", len(missed), "cause", cause)
+	}
 	for c := range missed {
 		c.Kill()
 	}
@@ -69,7 +79,7 @@ func (p *part) queueMove(move commands.SlotsChanged) {
 // lose handles a release. The subscribers stay until the destination takes them.
 func (p *part) lose(move *commands.SlotsChanged) {
 	to := p.place.part(move.To)
-	p.place.reassign(func(clientSet) {
+	p.reassign(causeMissedMove, func(clientSet) {
 		p.serves, p.released = p.serves.Minus(move.Lost), move.Release
 		p.active, to.active = !p.known || p.serves.Len() > 0, true
 	})
@@ -83,7 +93,10 @@ func (p *part) gain(move *commands.SlotsChanged) {
 	if p.ctx.Err() != nil {
 		return
 	}
-	p.place.reassign(func(missed clientSet) {
+	if !inOrder {
+		p.hub.cfg.Logger.Info("gap in a group's messages", "group", from.group+1, "cause", "its release of slots did not arrive within request-timeout")
+	}
+	p.reassign(causeMissedMove, func(missed clientSet) {
 		if !inOrder {
 			from.serves, from.known, from.silent = from.serves.Minus(move.Gained), false, true
 			from.announce()
@@ -115,10 +128,8 @@ func (p *part) awaitRelease(from *part, release uint64) bool {
 	defer cancel()
 	skipped := make(chan struct{})
 	go func() { // ends with ctx
-		if log, err := p.place.awaitLog(ctx, from.group); err == nil {
-			if _, err := log.ReadIndex(ctx); err == nil && from.received.Load() < release {
-				close(skipped) // it was before this node started, or in a gap
-			}
+		if from.catchUp(ctx) && from.received.Load() < release {
+			close(skipped) // it was before this node started, or in a gap
 		}
 	}()
 	for {
@@ -138,9 +149,27 @@ func (p *part) awaitRelease(from *part, release uint64) bool {
 	}
 }
 
+// catchUp waits until the group's committed effects are queued. It reports false if ctx ends first.
+func (p *part) catchUp(ctx context.Context) bool {
+	log, err := p.place.awaitLog(ctx, p.group)
+	if err != nil {
+		return false
+	}
+	for {
+		if _, err := log.ReadIndex(ctx); err == nil {
+			return true
+		}
+		select {
+		case <-time.After(retryAfter):
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
 // learn takes the group's answer to the question which slots it serves.
 func (p *part) learn(r registered) {
-	p.place.reassign(func(clientSet) {
+	p.reassign(causeMissedMove, func(clientSet) {
 		p.known, p.silent = true, false
 		if r.slots != nil {
 			p.serve(*r.slots)
@@ -165,7 +194,7 @@ func (p *part) serve(set slots.Set) {
 // cutOff handles a gap. It disconnects the subscribers, who would take it for silence. If
 // the group had no slots they stay, unless it turns out to have gained some.
 func (p *part) cutOff() {
-	p.place.reassign(func(missed clientSet) {
+	p.reassign(causeGap, func(missed clientSet) {
 		p.serves, p.known, p.gapped = slots.Set{}, false, p.homed.Len() == 0
 		if p.homed.Len() > 0 {
 			for _, t := range p.topics {
@@ -181,7 +210,7 @@ func (p *part) followsGap(name string) (follows bool) {
 	if !p.gapped {
 		return false
 	}
-	p.place.reassign(func(missed clientSet) {
+	p.reassign(causeMissedMove, func(missed clientSet) {
 		if follows = !p.homed.Has(p.place.slotOf(name)); follows {
 			p.subscribersOf(slots.All(), missed)
 		}

@@ -1,8 +1,14 @@
 package pubsub
 
 import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestNoMessageFollowsAGapThatHidAnActivation(t *testing.T) {
@@ -17,6 +23,47 @@ func TestNoMessageFollowsAGapThatHidAnActivation(t *testing.T) {
 		r.link.Restore(1)
 		r.run(1, "PUBLISH c later", "1")
 		r.expect(c, "disconnected")
+	})
+}
+
+func TestDisconnectIsLoggedWithItsCause(t *testing.T) {
+	withUnstartedRig(t, 1, func(r *moveRig) {
+		var log strings.Builder
+		r.hub.cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		r.start()
+		c := r.dial("SUBSCRIBE c")
+		r.link.Hold(0)
+		r.link.Restore(0)
+		r.expect(c, "disconnected")
+		if !strings.Contains(log.String(), `group=1 clients=1 cause="`+causeGap) {
+			r.t.Errorf("log: %q", log.String())
+		}
+	})
+}
+
+// unreadableLog fails ReadIndex at once while down is set.
+type unreadableLog struct {
+	Log
+	down *atomic.Bool
+}
+
+func (l unreadableLog) ReadIndex(ctx context.Context) (int64, error) {
+	if l.down.Load() {
+		return 0, errors.New("no quorum")
+	}
+	return l.Log.ReadIndex(ctx)
+}
+
+func TestSkippedReleaseIsNoticedAfterAFailedRead(t *testing.T) {
+	withMoveRig(t, 2, func(r *moveRig) {
+		var down atomic.Bool
+		p := r.hub.place.Load()
+		p.log = func(group int) Log { return unreadableLog{r.link.Group(group), &down} }
+		down.Store(true)
+		time.AfterFunc(moveTimeout/2, func() { down.Store(false) })
+		if !p.part(1).awaitRelease(p.part(0), 1) {
+			r.t.Error("the wait timed out although the source came back")
+		}
 	})
 }
 

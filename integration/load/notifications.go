@@ -283,6 +283,7 @@ type subscriber struct {
 	crew *watchers
 	nth  int
 	made int
+	gaps int // gapDisconnects when the connection began
 }
 
 // listen goes on until the crew is told to leave.
@@ -305,6 +306,7 @@ func (s *subscriber) subscribe() {
 	if s.Board.down(s.home) {
 		return
 	}
+	s.gaps = s.gapDisconnects()
 	conn, err := cluster.Dial(s.addrs[s.home])
 	if err != nil {
 		s.lost(before, err)
@@ -371,9 +373,16 @@ func (s *subscriber) hear(seen *notifications.Connection, m resp.Reply) {
 	}
 }
 
+func (s *subscriber) gapDisconnects() int {
+	if s.GapDisconnects == nil {
+		return 0
+	}
+	return s.GapDisconnects(s.home)
+}
+
 // lost notes the end of a connection, which must not come of itself.
 func (s *subscriber) lost(before sight, err error) {
-	if !s.isOver() && !s.Board.touched(before) {
+	if !s.isOver() && !s.Board.touched(before) && s.gapDisconnects() == s.gaps {
 		s.book.fault("keyspace events: a subscriber of node %d, which nobody hurt, has no connection: %v", s.home+1, err)
 	}
 }

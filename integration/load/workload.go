@@ -24,6 +24,9 @@ const (
 type Workload struct {
 	Board *Board // what the clients have to put up with
 	Clock *Clock // and when time was wrong
+	// GapDisconnects, if set before Join, counts how often a node has had to disconnect
+	// subscribers. On a busy machine even a node without a fault can fall that far behind.
+	GapDisconnects func(node int) int
 
 	addrs   []string
 	perNode int // clients

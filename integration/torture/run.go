@@ -144,6 +144,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	}
 	kinds, crews := r.work()
 	r.load = load.New(t, c.seed, kinds, addrs...)
+	r.load.GapDisconnects = func(node int) int { return (*r.dialling.Load())[node].GapDisconnects() }
 	r.ward = newWard(r.load.Board, c.nodes, len(r.Nodes))
 	if c.sharded {
 		r.ward.sharded = true

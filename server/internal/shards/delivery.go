@@ -28,10 +28,23 @@ func (g *group) applied(r *replica, e *commands.Effects) {
 	default:
 		r.history.skip(e, commands.EventClass(c.events.Load()))
 	}
-	if g.source.Load() == r {
-		g.delivered = index
-		g.deliver(e)
+	if g.source.Load() != r {
+		return
 	}
+	if e.Restored && g.delivered > 0 && c.placed.Load() {
+		g.detach() // stream fetches the skipped effects from the leader, then adopts r again
+		return
+	}
+	if e.Restored && c.raft.Load() != nil {
+		g.logGap("the replica installed a snapshot", index)
+	}
+	g.delivered = index
+	g.deliver(e)
+}
+
+// logGap reports that the undelivered effects up to an index are lost. g.mu is held.
+func (g *group) logGap(cause string, through uint64) {
+	g.cluster.cfg.Log.Info("gap in a group's messages", "group", g.id, "cause", cause, "after", g.delivered, "through", through)
 }
 
 func (g *group) deliver(e *commands.Effects) { g.cluster.cfg.Deliver(int(g.id)-1, e) }
@@ -116,7 +129,7 @@ func (g *group) deliverPage(p page, from cursor) {
 	// Effects from before this node started concern none of its clients.
 	starting := g.delivered == 0 && time.Since(g.cluster.started) < historyAge
 	if p.lost > g.delivered && !starting {
-		g.cluster.cfg.Log.Warn("this node fell too far behind a group's messages; its subscribers must reconnect", "group", g.id)
+		g.logGap("the leader's history does not reach back far enough", p.last)
 		g.delivered = p.last
 		g.deliver(&commands.Effects{Restored: true})
 		return

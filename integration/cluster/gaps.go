@@ -1,0 +1,14 @@
+package cluster
+
+import (
+	"os"
+	"strings"
+)
+
+// GapDisconnects counts how often the node has logged that it disconnects subscribers, since
+// it first logged a gap in its messages. It may be called at any time.
+func (n *Node) GapDisconnects() int {
+	log, _ := os.ReadFile(n.logFile()) // there is none before the first start
+	_, afterGap, _ := strings.Cut(string(log), "gap in a group's messages")
+	return strings.Count(afterGap, "disconnecting subscribers")
+}
