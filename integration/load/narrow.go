@@ -21,12 +21,15 @@ import (
 // operation.
 const narrowSteps = 1_000_000
 
+// narrowWithin bounds all searches for one history, since a step of some models is slow.
+const narrowWithin = 20 * time.Second
+
 // narrow has operations follow one another, in an order that the model agrees with and in
 // which none comes before another that had its answer when it was sent. ok is false when no
-// such order was found within limit, which does not mean that there is none.
-func narrow(model porcupine.Model, ops []porcupine.Operation, limit time.Duration) (narrowed []porcupine.Operation, ok bool) {
+// such order was found in time, which does not mean that there is none.
+func narrow(model porcupine.Model, ops []porcupine.Operation) (narrowed []porcupine.Operation, ok bool) {
 	w := newWay(model, ops)
-	w.deadline = time.Now().Add(limit)
+	w.deadline = time.Now().Add(narrowWithin)
 	for !w.on(place{state: model.Init()}, 0, 0, 0) {
 		if w.most >= len(w.open) || len(w.open) > 64 {
 			return nil, false

@@ -56,7 +56,7 @@ func TestNarrow(t *testing.T) {
 	for range 3000 {
 		ops := drawList(r)
 		want := porcupine.CheckOperations(model, ops)
-		narrowed, ok := narrow(model, ops, CheckWithin)
+		narrowed, ok := narrow(model, ops)
 		if ok != want || ok && !porcupine.CheckOperations(model, narrowed) {
 			t.Fatalf("linearizable: %v; found: %v\n%v\n%v", want, ok, ops, narrowed)
 		}
