@@ -28,6 +28,8 @@ type Move struct {
 	Slots        slots.Set
 	From, To     int // group indexes, for commands.SlotsChanged
 	Source, Dest Log
+	// Pace, if set, is called after each chunk of the first copy, and may wait.
+	Pace func()
 }
 
 // Init makes a group refuse all slots but set, unless it is restricted already.

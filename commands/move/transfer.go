@@ -52,6 +52,7 @@ type attempt struct {
 	batch      [][]byte
 	batchBytes int
 	batchSize  int // commands per proposal
+	firstCopy  bool
 }
 
 func (a *attempt) run(ctx context.Context) error {
@@ -75,15 +76,17 @@ func (a *attempt) run(ctx context.Context) error {
 // destination's clients, unless the source's clients write faster than that.
 func (a *attempt) catchUp(ctx context.Context) error {
 	previous := uint64(math.MaxUint64)
-	for range maxRounds {
+	for round := range maxRounds {
 		f, out, err := a.freeze(ctx, false)
 		if err != nil || out.Phase == Released {
 			return err
 		}
 		before := a.at.Seq
+		a.firstCopy = round == 0
 		if err := a.export(ctx, f); err != nil {
 			return err
 		}
+		a.firstCopy = false
 		chunks := a.at.Seq - before
 		if err := a.flush(ctx); err != nil || chunks <= lastChunks {
 			return err
@@ -174,5 +177,8 @@ func (a *attempt) flush(ctx context.Context) error {
 		return err
 	}
 	a.batch, a.batchBytes = nil, 0
+	if a.firstCopy && a.Pace != nil {
+		a.Pace()
+	}
 	return nil
 }

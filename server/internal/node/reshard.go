@@ -23,7 +23,8 @@ func (n *Node) wireReshard() {
 		}
 	})
 	n.background(func(ctx context.Context) {
-		reshard.Driver{Cluster: n.ReshardCluster(), Log: n.log, Changed: changed}.Run(ctx)
+		served := func() uint64 { return n.handler.Stats().Commands }
+		reshard.Driver{Cluster: n.ReshardCluster(), Log: n.log, Changed: changed, Activity: served}.Run(ctx)
 	})
 }
 

@@ -36,6 +36,8 @@ type Driver struct {
 	Log     *slog.Logger
 	// Changed receives a value when the plan in the registry has changed.
 	Changed <-chan struct{}
+	// Activity, if set, grows while this node serves clients. Copying then slows down.
+	Activity func() uint64
 }
 
 // Run drives moves until ctx ends.
@@ -109,6 +111,7 @@ func (d Driver) execute(ctx context.Context, p Plan) (err error) {
 		return err
 	}
 	m, began := d.move(p), time.Now()
+	m.Pace = pacer(ctx, d.Activity)
 	switch err = m.Transfer(ctx); {
 	case errors.Is(err, move.ErrAborted):
 		err = m.Abort(ctx) // the destination may not have heard of it yet
