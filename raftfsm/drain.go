@@ -64,18 +64,35 @@ func (n *Node) checkDrainTarget(ctx context.Context, id string) error {
 
 // admitDrain marks a node as drained unless no other could lead.
 func (n *Node) admitDrain(ctx context.Context, id string) error {
-	return n.admit(ctx, drainPrefix+id, func() error { return n.checkOtherLeader(id) })
+	return n.admit(ctx, drainPrefix+id, func() error { return n.checkOtherLeader(ctx, id) })
 }
 
 // checkOtherLeader returns ErrNoEligibleLeader unless every group has a live voter other
-// than id that is not drained.
-func (n *Node) checkOtherLeader(id string) error {
+// than id that is not drained, or can get one.
+func (n *Node) checkOtherLeader(ctx context.Context, id string) error {
 	for _, r := range n.allRoutes() {
-		if err := r.checkOtherLeader(id); err != nil {
+		if err := r.checkOtherLeader(id); err != nil && !r.canRelocate(ctx, id) {
 			return err
 		}
 	}
 	return nil
+}
+
+// canRelocate reports whether draining id leaves a placed group with only drained nodes
+// while another is up. The application then has to assign the group elsewhere.
+func (r *Route) canRelocate(ctx context.Context, id string) bool {
+	n := r.node
+	candidate := func(other string) bool { return other != id && n.eligible(other) }
+	if assigned := n.placement().Replicas[r.ID]; assigned == nil || slices.ContainsFunc(assigned, candidate) {
+		return false
+	}
+	return slices.ContainsFunc(n.Members(), func(m Member) bool {
+		if !candidate(m.ID) {
+			return false
+		}
+		alive, _ := n.reaches(ctx, m.ID)
+		return alive
+	})
 }
 
 func (r *Route) checkOtherLeader(id string) error {

@@ -111,3 +111,16 @@ func TestDiscoveryFollowsResharding(t *testing.T) {
 		return len(shards) == 1 && strings.Count(fmt.Sprint(shards), "online") == 3 && db.ConfigGet(t.Context(), "groups").Val()["groups"] == "1"
 	})
 }
+
+func TestDrainingAllHostsMovesTheGroup(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 2, make([][]int, 2), servertest.WithSetting("replicas", "1"))
+	c.awaitReport(0, "one group per node", hosting(1))
+	db := c.client(0)
+	eventually(t, "the drain", func() bool { return runLine(db, "CLUSTER DRAIN "+c.Nodes[1].Addr()).Err() == nil })
+	c.awaitHosts(1, []int{0})
+	c.awaitHosts(2, []int{0})
+	if err := runLine(db, "CLUSTER DRAIN "+c.Nodes[0].Addr()).Err(); err == nil {
+		t.Error("the last node was drained")
+	}
+}

@@ -102,9 +102,9 @@ func replicasText(r health.Report) string {
 	return text
 }
 
-var stillLeaving = regexp.MustCompile(`node (\w+) has not left`)
+var stillLeaving = regexp.MustCompile(`node (\w+) (?:has not left|is marked as drained)`)
 
-// handingOver returns the ID of a node whose removal timed out with err while its replicas
+// handingOver returns the ID of a node whose removal or drain timed out with err while its replicas
 // are being copied, or "".
 func handingOver(conn *remote.Conn, err error) string {
 	match := stillLeaving.FindStringSubmatch(err.Error())

@@ -89,7 +89,7 @@ func TestJoinCopiesTheMinimum(t *testing.T) {
 func TestRestartAndDrainMoveOnlyLeaders(t *testing.T) {
 	forRandomClusters(t, 4, func(s *simulation, r *rand.Rand) {
 		node, before := &s.Nodes[r.IntN(len(s.Nodes))], slices.Clone(s.Groups)
-		if node.Drained = r.IntN(2) == 0; !node.Drained {
+		if node.Drained = r.IntN(2) == 0 && s.Replicas > 1; !node.Drained {
 			node.Health = Down
 		}
 		s.settle()

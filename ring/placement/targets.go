@@ -82,10 +82,15 @@ func (p planner) replicaCost(g Group, n Node, count int) (cost int64) {
 	switch {
 	case n.Health == Dead, n.Health == Down && choosing:
 		cost += costNotUp
-	case n.Drained && choosing:
+	case n.Drained && (choosing || p.allDrained(nodes)):
 		cost += costDrained
 	}
 	return cost
+}
+
+// allDrained reports whether a group on these nodes must move to get a leader.
+func (p planner) allDrained(nodes []string) bool {
+	return !slices.ContainsFunc(p.Nodes, func(n Node) bool { return !n.Drained && slices.Contains(nodes, n.ID) })
 }
 
 // chooseLeaders spreads leaders evenly with the fewest transfers.
