@@ -118,6 +118,9 @@ func (n *Node) replan(ctx context.Context, groups int) error {
 	}
 	for i, node := range state.Nodes {
 		if slices.ContainsFunc(answers, func(a raftfsm.QueryResult) bool { return a.Node.ID == node.ID && a.Err != nil }) {
+			if groups == 0 && node.Health == placement.Up { // one slow answer must not discard a running copy
+				return fmt.Errorf("node %s did not answer", node.ID)
+			}
 			state.Nodes[i].Health = max(node.Health, placement.Down)
 		}
 	}
