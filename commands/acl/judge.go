@@ -12,6 +12,7 @@ type judge struct {
 	*vocabulary
 	name, rules string
 	selectors   []*selector
+	removed     bool // the user was deleted, and the connection is closing
 }
 
 var _ commands.Judge = (*judge)(nil)

@@ -155,11 +155,14 @@ func (u *Users) Adopt(d Decided) {
 
 // follow has a connection go by the present users; mu is held.
 func (u *Users) follow(c *commands.Client) {
+	if j, ok := c.Judge().(*judge); ok && j.removed {
+		return // a command still in flight must not become the default user's
+	}
 	state := c.State()
 	user := u.users[state.User]
 	if user == nil {
 		// What the connection has sent already, nobody may do any more.
-		c.SetJudge(&judge{vocabulary: u.words(), name: state.User})
+		c.SetJudge(&judge{vocabulary: u.words(), name: state.User, removed: true})
 		c.Change(func(s *commands.ClientState) { s.User, s.Authenticated = commands.DefaultUser, false })
 		if !state.Closing { // else it ends after the reply under way
 			c.Kill()
