@@ -17,7 +17,9 @@ func (tx *Tx) Mover() Mover {
 // Restrict makes an unrestricted store serve only set, in which all its keys must be.
 func (m Mover) Restrict(set slots.Set) {
 	m.s.slots.served = &set
-	m.s.createdIn(&set, m.s.head.changes)
+	latest := m.s.slots.arrived
+	m.s.made.each(func(_, change uint64) { latest = max(latest, change) })
+	m.s.createdIn(&set, latest)
 }
 
 // Stage prepares to Load slots that are not served, and discards what was staged before.
