@@ -37,6 +37,9 @@ UNIT_PACKAGES = $$(comm -23 <(go list ./... | sort) <(go list $(PROCESS_PACKAGES
 
 WEB = server/internal/dashboard/web
 
+# For builds that take much longer to compile than to run.
+UNOPTIMIZED = '-gcflags=coordd/...=-N -l -dwarf=false'
+
 # Parallel tests mostly wait, so four fit on two cores. "make check" runs vet.
 GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 
@@ -89,8 +92,9 @@ platforms:
 	@set -e; for platform in $(PLATFORMS); do \
 	  echo $$platform; \
 	  export GOOS=$${platform%/*} GOARCH=$${platform#*/}; \
-	  go build -o /dev/null ./cmd/coordd; \
-	  go vet ./...; \
+	  flags=($(UNOPTIMIZED)); [ $$platform != $$(go env GOHOSTOS)/$$(go env GOHOSTARCH) ] || flags=(); \
+	  go build "$${flags[@]}" -o /dev/null ./cmd/coordd; \
+	  go vet "$${flags[@]}" ./...; \
 	done
 
 ### docs        generate docs/COMPATIBILITY.md from the command table
@@ -120,12 +124,12 @@ fuzz:
 	@set -e; grep -rn --include='*_test.go' -o '^func Fuzz[A-Za-z]*' . | sort | while IFS=: read -r file _ function; do \
 	  package=$$(dirname $$file) target=$${function#func }; \
 	  echo "$$package $$target"; \
-	  go test -vet=off -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 100x $$package </dev/null; \
+	  go test -vet=off $(FUZZ_FLAGS) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 100x $$package </dev/null; \
 	done
 
 ### fuzz-short  run every fuzz target for 1,000 iterations
 fuzz-short:
-	@$(MAKE) fuzz FUZZ_TIME=1000x
+	@$(MAKE) fuzz FUZZ_TIME=1000x FUZZ_FLAGS="$(UNOPTIMIZED)"
 
 ### vuln        scan dependencies with govulncheck and the source with gosec
 vuln: TOOLCHAIN = $$(awk '$$1 == "toolchain" { print $$2 }' go.mod)
