@@ -30,6 +30,9 @@ func startPlaced(t *testing.T, nodes int, hosts [][]int, opts ...servertest.Opti
 	}
 	c := &placedCluster{servertest.StartCluster(t, nodes, append(defaults, opts...)...), t}
 	eventually(t, "feature version 2", func() bool { return c.raft(0).FeatureVersion() >= 2 })
+	for _, n := range c.Nodes {
+		awaitMigration(t, n.Server())
+	}
 	for _, step := range []func(int, []int){c.assign, c.awaitHosts} {
 		for i, on := range hosts {
 			if on != nil {

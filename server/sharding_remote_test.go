@@ -138,8 +138,10 @@ func TestMemoryLimitWithoutReplica(t *testing.T) {
 	db, remote, local := c.client(1), keyIn(1, 2, "k"), keyIn(2, 2, "k")
 	large := strings.Repeat("0123456789", 1<<20)
 	must(t, db.Set(ctx, remote, large, 0).Err())
-	if got, err := db.Get(ctx, remote).Result(); got != large {
-		t.Errorf("a reply of several chunks: %d bytes, %v", len(got), err)
+	reads := db.Pipeline()
+	whole, part := reads.Get(ctx, remote), reads.GetRange(ctx, remote, 1, 3)
+	if _, err := reads.Exec(ctx); whole.Val() != large || part.Val() != "123" {
+		t.Errorf("a reply of several chunks has %d bytes, and the next is %.10q: %v", len(whole.Val()), part.Val(), err)
 	}
 	sha := db.ScriptLoad(ctx, "return redis.call('OBJECT', 'FREQ', KEYS[1])").Val()
 	if freq, err := db.EvalSha(ctx, sha, []string{remote}).Int(); freq < 5 {

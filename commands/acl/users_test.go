@@ -51,7 +51,6 @@ func TestRemovedUsers(t *testing.T) {
 	if !r.killed[two.ID()] || r.killed[other.ID()] {
 		t.Errorf("ended are %v", r.killed)
 	}
-	r.killed[two.ID()] = false // it stays listed until its command returns
 	r.expect(`admin: ACL SETUSER bob -> OK`)
 	if two.Judge() == nil {
 		t.Fatal("a later change gave the connection the default user's permissions")

@@ -83,7 +83,8 @@ func (n *Node) catchUpForEffects() {
 	}
 }
 
-// syncPeers makes the other nodes apply a change, or outwaits their leases.
+// syncPeers makes the other nodes apply a change, or outwaits their leases. It does not wait
+// for a node whose connection fails.
 func (n *Node) syncPeers() {
 	ctx, cancel := context.WithTimeout(n.running, maxACLStaleness)
 	defer cancel()

@@ -177,3 +177,13 @@ func TestBatcherCombinesWaitingRequests(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeRecordKeepsItsPredecessor(t *testing.T) {
+	const limit = 1 << 10
+	var rs records
+	for i, c := range []struct{ size, kept int }{{1, 1}, {5 * limit, 2}, {5 * limit, 2}, {5 * limit, 2}} {
+		if rs.add(record{index: uint64(i + 1), data: make([]byte, c.size)}, limit); len(rs.list) != c.kept {
+			t.Errorf("record %d: %d are kept, want %d", i+1, len(rs.list), c.kept)
+		}
+	}
+}

@@ -41,6 +41,7 @@ type record struct {
 	now   int64
 	added time.Time
 	data  []byte
+	cost  int // against the limit
 }
 
 type records struct {
@@ -49,18 +50,19 @@ type records struct {
 	lost  uint64 // the highest index that should be in list and is not
 }
 
-// add exempts the oldest record from the limit, so that one of any size can be read.
+// add caps the cost of a record, so that one of any size can be read, and so can those just before it.
 func (rs *records) add(r record, limit int) {
+	r.cost = min(len(r.data), limit/2) + recordOverhead
 	rs.list = append(rs.list, r)
-	rs.bytes += len(r.data) + recordOverhead
-	for rs.bytes-len(rs.list[0].data) > limit {
+	rs.bytes += r.cost
+	for rs.bytes-rs.list[0].cost > limit {
 		rs.dropOldest()
 	}
 }
 
 func (rs *records) dropOldest() {
 	rs.lost = rs.list[0].index
-	rs.bytes -= len(rs.list[0].data) + recordOverhead
+	rs.bytes -= rs.list[0].cost
 	rs.list[0] = record{}
 	if rs.list = rs.list[1:]; len(rs.list) == 0 {
 		rs.list = nil
@@ -98,10 +100,10 @@ func (h *history) add(e *commands.Effects, events commands.EventClass, limit int
 	defer h.mu.Unlock()
 	h.last = e.Index
 	if len(emitted) > 0 {
-		h.emitted.add(record{e.Index, e.Now, time.Now(), emitted}, limit)
+		h.emitted.add(record{index: e.Index, now: e.Now, added: time.Now(), data: emitted}, limit)
 	}
 	if len(touched) > 0 {
-		h.touched.add(record{e.Index, e.Now, time.Now(), touched}, touchedBytes)
+		h.touched.add(record{index: e.Index, now: e.Now, added: time.Now(), data: touched}, touchedBytes)
 	}
 	for node, p := range h.polls {
 		if len(emitted) > 0 {

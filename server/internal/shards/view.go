@@ -38,14 +38,19 @@ func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply
 	for _, r := range requests[1:] {
 		body = append(body, r.body...)
 	}
-	wire, err := g.call(ctx, viewCall, body)
-	if err != nil {
-		return nil, err
-	}
+	var wire []byte
+	unanswered := reader{rest: body}
 	answers := make([][]resp.Reply, len(requests))
 	for i, r := range requests {
 		answers[i] = make([]resp.Reply, r.count)
 		for j := range r.count {
+			if len(wire) == 0 {
+				var err error
+				if wire, err = g.call(ctx, viewCall, unanswered.rest); err != nil {
+					return nil, err
+				}
+			}
+			unanswered.field()
 			reply, n, err := resp.ParseDeep(wire)
 			if err != nil {
 				return nil, fmt.Errorf("reply from the leader of group %d: %w", g.id, err)
@@ -61,7 +66,7 @@ func (c *Cluster) serveView(ctx context.Context, r request) (wire []byte, err er
 	if err != nil {
 		return nil, err
 	}
-	for in := (reader{rest: r.body}); in.more(); {
+	for in := (reader{rest: r.body}); in.more() && len(wire) < pageBytes; { // the caller sends the rest again
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
