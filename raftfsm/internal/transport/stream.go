@@ -1,8 +1,8 @@
 package transport
 
 import (
+	"context"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,8 +16,8 @@ type streamLayer struct {
 	addr string
 	dial DialFunc
 	in   chan net.Conn
-	done chan struct{} // closed by Close
-	once sync.Once
+	open context.Context // ends with Close
+	end  context.CancelFunc
 }
 
 // enqueue passes an accepted connection to raft.
@@ -25,7 +25,7 @@ func (s *streamLayer) enqueue(conn net.Conn) error {
 	select {
 	case s.in <- &inboundConn{Conn: conn}:
 		return nil
-	case <-s.done:
+	case <-s.open.Done():
 		return net.ErrClosed
 	}
 }
@@ -34,15 +34,27 @@ func (s *streamLayer) enqueue(conn net.Conn) error {
 func (s *streamLayer) Accept() (net.Conn, error) {
 	select {
 	case conn := <-s.in:
-		return conn, nil
-	case <-s.done:
+		return acceptedConn{conn, context.AfterFunc(s.open, func() { conn.Close() })}, nil
+	case <-s.open.Done():
 		return nil, net.ErrClosed
 	}
 }
 
+// acceptedConn closes with its streamLayer. Raft would keep reading an idle connection, and
+// that goroutine would keep a deleted replica's state in memory.
+type acceptedConn struct {
+	net.Conn
+	forget func() bool
+}
+
+func (c acceptedConn) Close() error {
+	c.forget()
+	return c.Conn.Close()
+}
+
 // Close implements net.Listener.
 func (s *streamLayer) Close() error {
-	s.once.Do(func() { close(s.done) })
+	s.end()
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"net"
 	"slices"
@@ -65,7 +66,8 @@ type Transport struct {
 
 // New returns a transport. Raft receives requests once Serve runs.
 func New(cfg Config) *Transport {
-	stream := &streamLayer{addr: cfg.Addr, dial: cfg.Dial, in: make(chan net.Conn), done: make(chan struct{})}
+	stream := &streamLayer{addr: cfg.Addr, dial: cfg.Dial, in: make(chan net.Conn)}
+	stream.open, stream.end = context.WithCancel(context.Background())
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: stream, MaxPool: maxPool, Timeout: RPCTimeout, Logger: cfg.Logger,
 	})
