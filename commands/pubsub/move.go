@@ -119,6 +119,14 @@ func (p *part) replays(move *commands.SlotsChanged) bool {
 	return !p.known && p.released == 0 && move.Gained.Minus(p.homed).Len() == 0
 }
 
+// replaysWhileIdle reports whether the group has no slots and has not caught up. Its messages
+// are then old, and subscribers of patterns did not wait for it.
+func (p *part) replaysWhileIdle() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.known && p.homed == slots.Set{}
+}
+
 // awaitRelease waits until the source has handed out everything before a release. It
 // reports false if that takes longer than a request may.
 func (p *part) awaitRelease(from *part, release uint64) bool {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/commands"
 )
 
 func TestNoMessageFollowsAGapThatHidAnActivation(t *testing.T) {
@@ -23,6 +25,20 @@ func TestNoMessageFollowsAGapThatHidAnActivation(t *testing.T) {
 		r.link.Restore(1)
 		r.run(1, "PUBLISH c later", "1")
 		r.expect(c, "disconnected")
+	})
+}
+
+func TestIdleGroupDeliversNothingWhileItReplays(t *testing.T) {
+	withUnstartedRig(t, 1, func(r *moveRig) {
+		r.link.Hold(0, 1)
+		r.Move(slotOfC, 1)
+		r.Move(slotOfC, 0)
+		r.link.Restore(0)
+		r.Fail(1, errors.New("no leader"))
+		r.start()
+		c := r.dial("PSUBSCRIBE *")
+		r.hub.place.Load().part(1).queue.add(commands.Message{Channel: "c", Payload: "old"}, 0)
+		r.expect(c)
 	})
 }
 
