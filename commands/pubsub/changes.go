@@ -115,7 +115,7 @@ func (p *place) countedByLiveGroups(s *subscriber) (counted bool) {
 	return counted
 }
 
-// leaderless reports whether a change has waited for an election in vain.
+// leaderless reports whether a change has timed out waiting for an election.
 func (p *place) leaderless(c *change) bool {
 	group := c.part.group
 	return p.hasLeader != nil && time.Since(c.began) >= electionWait && group < p.slotMap().Groups && !p.hasLeader(group)

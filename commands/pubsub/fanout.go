@@ -180,11 +180,11 @@ func (p *part) handOut() {
 			switch what := items[0].what.(type) {
 			case commands.Message:
 				n = sameChannel(items, what)
-				if !p.followsGap(what.Channel) && !p.replaysWhileIdle() {
+				if !p.followsGap(what.Channel) && p.screenReplay() {
 					p.deliver(what.Channel, what.Shard, items[:n], nil)
 				}
 			case commands.Event:
-				if !p.followsGap(what.Key) && !p.replaysWhileIdle() {
+				if !p.followsGap(what.Key) && p.screenReplay() {
 					p.deliverEvent(what)
 				}
 			case *commands.SlotsChanged:

@@ -133,6 +133,14 @@ func TestWithoutLeader(t *testing.T) {
 	r := newRigWithin(t, 1, 1, 20*time.Millisecond)
 	hub := r.node(0).hub
 	c := r.dial(0, resp.RESP3)
+	if err := r.await(func() bool {
+		p := hub.place.Load().part(0)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.replay.ended
+	}); err != nil {
+		t.Fatal(err)
+	}
 	r.setOffline(true)
 	r.do(c, "SUBSCRIBE", "news", ownChannel)
 	r.do(c, "PSUBSCRIBE", "*master")

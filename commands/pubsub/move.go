@@ -46,6 +46,7 @@ type clientSet = map[*commands.Client]struct{}
 const (
 	causeGap        = "this node skipped entries of the group"
 	causeMissedMove = "this node missed part of a slot move"
+	causeReplay     = "they subscribed before this node had replayed the group's log"
 )
 
 // reassign is rearrange for changes of ownership. Afterwards each part takes the slots that
@@ -119,14 +120,6 @@ func (p *part) replays(move *commands.SlotsChanged) bool {
 	return !p.known && p.released == 0 && move.Gained.Minus(p.homed).Len() == 0
 }
 
-// replaysWhileIdle reports whether the group has no slots and has not caught up. Its messages
-// are then old, and subscribers of patterns did not wait for it.
-func (p *part) replaysWhileIdle() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return !p.known && p.homed == slots.Set{}
-}
-
 // awaitRelease waits until the source has handed out everything before a release. It
 // reports false if that takes longer than a request may.
 func (p *part) awaitRelease(from *part, release uint64) bool {
@@ -179,6 +172,7 @@ func (p *part) catchUp(ctx context.Context) bool {
 func (p *part) learn(r registered) {
 	p.reassign(causeMissedMove, func(clientSet) {
 		p.known, p.silent = true, false
+		p.replay = replay{ended: true}
 		if r.slots != nil {
 			p.serve(*r.slots)
 		} else {

@@ -42,6 +42,16 @@ func TestIdleGroupDeliversNothingWhileItReplays(t *testing.T) {
 	})
 }
 
+func TestReplayDisconnectsSubscribersThatDidNotWaitForIt(t *testing.T) {
+	withUnstartedRig(t, 2, func(r *moveRig) {
+		r.Fail(1, errors.New("no leader"))
+		r.start()
+		c := r.dial("PSUBSCRIBE *")
+		r.hub.place.Load().part(1).queue.add(commands.Message{Channel: r.channelIn(1), Payload: "old"}, 0)
+		r.expect(c, "disconnected")
+	})
+}
+
 func TestDisconnectIsLoggedWithItsCause(t *testing.T) {
 	withUnstartedRig(t, 1, func(r *moveRig) {
 		var log strings.Builder

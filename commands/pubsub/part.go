@@ -59,6 +59,7 @@ type part struct {
 	patterns map[string]*topic // those of topics that are patterns
 	registrar
 	ownership
+	replay replay
 }
 
 // topic is a channel or pattern with the clients of this node that get its
@@ -197,6 +198,9 @@ func (p *part) enqueue(c *change) {
 func (p *part) force(c *change) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if c.joins && !c.settled && !p.replay.ended && p.homed.Len() > 0 {
+		p.replay.early = append(p.replay.early, c)
+	}
 	p.take(c)
 }
 
