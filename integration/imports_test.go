@@ -74,6 +74,9 @@ func ownImport(from, to string, test bool) string {
 	if to == "internal/slots" && (a == "store" || a == "ring" || within(a, "commands")) {
 		return ""
 	}
+	if to == "internal/wait" && within(a, "commands") {
+		return ""
+	}
 	allowed, named := mayImport[a]
 	if !named && within(a, "commands") {
 		allowed = []string{"commands", "commands/shard", "resp", "store", "ring"}

@@ -82,7 +82,7 @@ func TestSwapMetaComparesAndNotifies(t *testing.T) {
 
 func TestInvalidPlacementIsRefused(t *testing.T) {
 	n := startCluster(t, 1, nil)[0]
-	for _, replicas := range []map[uint32][]string{{1: {}}, {1: {"stranger"}}, {1: {n.ID(), n.ID()}}, {2: {n.ID()}}} {
+	for _, replicas := range []map[uint32][]string{{1: {}}, {1: {"unknown"}}, {1: {n.ID(), n.ID()}}, {2: {n.ID()}}} {
 		if _, err := n.SetPlacement(patientContext(t), n.Placement(), Placement{Groups: 1, Replicas: replicas}); err == nil {
 			t.Errorf("%v was accepted", replicas)
 		}

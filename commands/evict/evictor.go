@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -168,7 +169,7 @@ func (e *Evictor) Run(ctx context.Context) {
 		case e.stuck.Load(): // each round scans all keys and finds no victim
 			pause += min(9*time.Since(began), time.Second)
 		}
-		if !sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pause) {
 			return
 		}
 		if again {
@@ -183,16 +184,6 @@ func (e *Evictor) Run(ctx context.Context) {
 		case <-e.changed:
 		case <-applied:
 		}
-	}
-}
-
-// sleep returns false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 

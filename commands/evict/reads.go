@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"coordd/internal/wait"
 	"coordd/store"
 )
 
@@ -48,7 +49,7 @@ func (b *readBuffer) take() (message []byte) {
 
 // ShareReads broadcasts this node's reads until ctx ends.
 func (e *Evictor) ShareReads(ctx context.Context) {
-	for sleep(ctx, shareInterval) {
+	for wait.Sleep(ctx, shareInterval) {
 		select {
 		case <-ctx.Done():
 		case <-e.reads.ready:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands/move"
+	"coordd/internal/wait"
 	"coordd/ring"
 	"coordd/server/internal/shards"
 )
@@ -79,7 +80,7 @@ func (d Driver) attempt(ctx context.Context, p Plan) {
 
 // awaitObsolete returns when the move has ended or this node has stopped leading its source.
 func (d Driver) awaitObsolete(ctx context.Context, p Plan) {
-	for led := time.Now(); sleep(ctx, pollInterval); {
+	for led := time.Now(); wait.Sleep(ctx, pollInterval); {
 		if d.Cluster.Leads(p.Move.From) {
 			led = time.Now()
 		}
@@ -91,7 +92,7 @@ func (d Driver) awaitObsolete(ctx context.Context, p Plan) {
 
 // abortOnCancel makes the transfer of a cancelled move fail, unless it is too late for that.
 func (d Driver) abortOnCancel(ctx context.Context, id uint64) {
-	for sleep(ctx, pollInterval) {
+	for wait.Sleep(ctx, pollInterval) {
 		if p, ok := d.current(id); ok && p.Cancelled && d.Cluster.Sync(ctx) == nil {
 			if err := d.move(p).Abort(ctx); err == nil || errors.Is(err, move.ErrReleased) {
 				return
@@ -102,7 +103,7 @@ func (d Driver) abortOnCancel(ctx context.Context, id uint64) {
 
 func (d Driver) execute(ctx context.Context, p Plan) (err error) {
 	if p.Move.Started {
-		sleep(ctx, takeoverDelay)
+		wait.Sleep(ctx, takeoverDelay)
 		err = d.Cluster.Sync(ctx)
 	} else {
 		p, err = d.start(ctx, p)
@@ -217,15 +218,5 @@ func (d Driver) move(p Plan) *move.Move {
 	m := p.Move
 	return &move.Move{
 		ID: p.MoveID, Slots: m.Slots, From: m.From - 1, To: m.To - 1, Source: d.Cluster.Log(m.From), Dest: d.Cluster.Log(m.To),
-	}
-}
-
-// sleep reports whether ctx lasted for the whole time.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

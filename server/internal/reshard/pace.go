@@ -3,6 +3,8 @@ package reshard
 import (
 	"context"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 // Beside clients, a copy rests for restFactor times as long as each chunk took.
@@ -21,7 +23,7 @@ func pacer(ctx context.Context, activity func() uint64) func() {
 	return func() {
 		now := activity()
 		if now > seen+1 {
-			sleep(ctx, min(restFactor*time.Since(began), maxRest))
+			wait.Sleep(ctx, min(restFactor*time.Since(began), maxRest))
 		}
 		seen, began = now, time.Now()
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/store"
 )
@@ -155,7 +156,7 @@ func TestBatcherCombinesWaitingRequests(t *testing.T) {
 		sizes := make(chan int, 10)
 		b := batcher[int, int]{send: func(ctx context.Context, requests []int) ([]int, error) {
 			sizes <- len(requests)
-			sleep(ctx, time.Second)
+			wait.Sleep(ctx, time.Second)
 			return requests, ctx.Err()
 		}}
 		for i := range 9 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/resp"
 )
@@ -112,7 +113,7 @@ func (g *group) catchUp(ctx context.Context) (int64, error) {
 		if err != nil || m.reached {
 			return m.now, err
 		}
-		if !sleep(ctx, retryPause) {
+		if !wait.Sleep(ctx, retryPause) {
 			return 0, raftfsm.ErrUnavailable
 		}
 	}
@@ -132,14 +133,4 @@ func (g *group) readLocally(ctx context.Context) (r *replica, now int64, err err
 		}
 	}
 	return r, now, err
-}
-
-// sleep returns false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

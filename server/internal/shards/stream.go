@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"coordd/internal/wait"
 	"coordd/raftfsm"
 )
 
@@ -28,13 +29,13 @@ func (g *group) stream(ctx context.Context) {
 			_, err = g.catchUp(ctx) // adopts the replica
 		default:
 			r.history.expire()
-			sleep(ctx, replicaCheck)
+			wait.Sleep(ctx, replicaCheck)
 		}
 		if errors.Is(err, raftfsm.ErrUnavailable) {
-			sleep(ctx, retryPause)
+			wait.Sleep(ctx, retryPause)
 		} else if err != nil {
 			g.cluster.cfg.Log.Warn("cannot receive a group's messages", "group", g.id, "error", err)
-			sleep(ctx, pollWait)
+			wait.Sleep(ctx, pollWait)
 		}
 	}
 }

@@ -1,0 +1,17 @@
+// Package wait has a sleep that can be cancelled.
+package wait
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits for d. It returns false if ctx ended first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
