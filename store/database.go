@@ -21,6 +21,9 @@ func newDatabase(number int) database {
 	return d
 }
 
+// isReserved reports whether d is the Reserved database of a client's.
+func (d *database) isReserved() bool { return d.number >= reserved && d.number < Fences }
+
 // insert adds an expanded entry under a key that is not there, and compacts it.
 func (d *database) insert(pos uint64, e entry) {
 	if e.deadline != 0 {

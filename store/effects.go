@@ -99,6 +99,8 @@ const keepTouched = 1 << 16
 func (t *turn) forgetEffects() {
 	clear(t.touched)
 	t.touched, t.emitted, t.replies, t.grown, t.toil = t.touched[:0], nil, 0, 0, Toil{}
+	clear(t.changes[:cap(t.changes)]) // they alias the last entry
+	t.changes, t.changeBytes = t.changes[:0], 0
 	if cap(t.touched) > keepTouched {
 		t.touched = nil
 	}

@@ -110,6 +110,7 @@ type object struct {
 	marker bool // one of markers; self is a nil pointer
 
 	notes   *notes              // of members; nil when there are none
+	tap     *tap                // only while it is open, and usually nil
 	derived atomic.Pointer[any] // see timed.Derive; no part of the state
 }
 

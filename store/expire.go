@@ -23,8 +23,9 @@ func (s *Store) expire() {
 		} else {
 			pos, e := db.firstDue(first.clock)
 			s.turn.touch(db, e.ownName(), true)
-			s.lose(db, e)
+			s.lose(db, e, true)
 			db.drop(pos, e)
+			s.txs[db.number].Done() // closes what detaching opened
 			left--
 		}
 		s.deadlinesChanged()

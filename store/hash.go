@@ -74,12 +74,14 @@ func (h *Hash) Set(field, value string) bool {
 	if !added {
 		h.SetMemberDeadline(field, 0)
 	}
+	h.Claim(field)
 	return added
 }
 
 // Put sets a field and tells whether it is new. One that is not keeps its deadline.
 func (h *Hash) Put(field, value string) bool {
 	h.change()
+	h.tap.put(field, value, 0)
 	return h.put(field, strings.Clone(value))
 }
 

@@ -47,7 +47,7 @@ func (tx *Tx) live(key string) (pos uint64, e *entry) {
 	case tx.expired(e):
 		tx.turn.touch(tx.db, e.ownName(), true)
 		tx.turn.timed = true
-		tx.s.lose(tx.db, e)
+		tx.s.lose(tx.db, e, true)
 		tx.db.drop(pos, e)
 		return pos, nil
 	case tx.lapsing(e):
@@ -59,7 +59,7 @@ func (tx *Tx) live(key string) (pos uint64, e *entry) {
 func (tx *Tx) drop(db *database, pos uint64, e *entry) {
 	tx.turn.touch(db, e.ownName(), false)
 	tx.turn.timed = tx.turn.timed || e.deadline != 0 || e.obj != nil && e.obj.notes != nil
-	tx.s.lose(db, e)
+	tx.s.lose(db, e, false)
 	db.drop(pos, e)
 }
 
@@ -168,9 +168,10 @@ func (tx *Tx) Rename(from, to string) {
 	if e == nil || from == to {
 		return
 	}
-	moved := e.moveAs(to, tx.s.epoch)
+	moved, attached := e.moveAs(to, tx.s.epoch), tx.leasedIn(from)
 	tx.drop(tx.db, pos, e)
 	tx.replace(to, moved)
+	tx.attachCopy(to, attached)
 }
 
 // moveAs is copyAs for an entry that is dropped next. It reuses the value, unless the
@@ -196,6 +197,7 @@ func (tx *Tx) CopyTo(dst *Tx, from, to string) {
 	copied := e.asFlat().copyAs(to, tx.s.epoch)
 	tx.turn.grown += len(copied.text) // a collection is shared until one of the two is changed
 	dst.replace(to, copied)
+	dst.attachCopy(to, tx.leasedIn(from))
 }
 
 // replace puts an entry in the place of what is at key.
@@ -207,6 +209,9 @@ func (tx *Tx) replace(key string, e entry) {
 	tx.turn.timed = tx.turn.timed || e.deadline != 0 || e.obj != nil && e.obj.notes != nil
 	e.version = tx.nextVersion()
 	tx.turn.touch(tx.db, e.ownName(), false)
+	if tx.watched(key) {
+		tx.recordValue(&e)
+	}
 	tx.db.insert(pos, e)
 	tx.s.remade(tx.db, pos, e.version)
 	tx.turn.makes(tx.db, e.ownName())
@@ -215,9 +220,13 @@ func (tx *Tx) replace(key string, e entry) {
 // Len counts the keys of the database. Those that are due but not deleted yet are counted.
 func (tx *Tx) Len() int { return tx.keysInScope().len() }
 
-// Flush empties the database, in O(1).
+// Flush empties the database, in O(1) unless it has watches or attachments.
 func (tx *Tx) Flush() {
 	tx.mustWrite()
+	tx.wholeDatabases(tx.flush, tx)
+}
+
+func (tx *Tx) flush() {
 	if tx.partial() {
 		tx.takeScope()
 		return
@@ -235,13 +244,16 @@ func (tx *Tx) Flush() {
 	}
 }
 
-// Swap exchanges this database and another one of the same entry, in O(1).
+// Swap exchanges this database and another one of the same entry, at the cost of Flush.
 // Versions and deadlines go with their keys.
 func (tx *Tx) Swap(other *Tx) {
 	tx.mustWrite()
-	if tx.db == other.db {
-		return
+	if tx.db != other.db {
+		tx.wholeDatabases(func() { tx.swap(other) }, tx, other)
 	}
+}
+
+func (tx *Tx) swap(other *Tx) {
 	if tx.partial() {
 		ours, theirs := tx.takeScope(), other.takeScope()
 		tx.putScope(&theirs)

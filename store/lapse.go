@@ -15,9 +15,12 @@ type Lapsed struct {
 func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 	o := tx.own(pos, e)
 	o.open = true
+	if o.setTap(tx.newTap(e.name(), o)); o.tap != nil {
+		o.tap.expiring = true
+	}
 	remove := o.self.(membered).Remove
 	var back []returned
-	if h, ok := o.self.(*Hash); ok && tx.db.number >= reserved {
+	if h, ok := o.self.(*Hash); ok && tx.db.isReserved() {
 		remove = func(field string) bool {
 			value, _ := h.Get(field)
 			back = append(back, returned{field, value})
@@ -27,6 +30,7 @@ func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 	o.announceExpiries(&tx.s.head, most)
 	kinds := o.notes.lapse(&tx.s.head, most, remove)
 	o.open, o.dirty = false, false
+	o.setTap(nil)
 	members := kinds[memberLapses]
 	for _, n := range kinds {
 		ended += n
@@ -40,6 +44,7 @@ func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 	counted := members > 0 && tx.db.number < Databases && e.kind() != LockType
 	if gone {
 		tx.turn.touch(tx.db, key, e.kind() == LockType) // a lock lives as long as its leases
+		tx.s.lose(tx.db, e, false)
 		tx.db.drop(pos, e)
 	} else {
 		if members > 0 {

@@ -1,5 +1,7 @@
 package store
 
+import "strconv"
+
 // Lock is who holds a lock, and how. Each owner's hold is a lease: it has a
 // deadline of its own (SetMemberExpiry) and goes by itself, and the key goes
 // with the last one. The key's deadline is that of its last lease, and to set it
@@ -91,8 +93,13 @@ func (l *Lock) Each(f func(h Holder) bool) {
 func (l *Lock) Hold(h Holder) {
 	l.mustBeOpen()
 	g := grant{h.Token, h.Permits}
-	if old, ok := l.holders.value(h.Owner); ok && old == g {
+	l.Claim(h.Owner)
+	old, ok := l.holders.value(h.Owner)
+	if ok && old == g {
 		return
+	}
+	if l.tap.isWatched() && (!ok || old.token != g.token) {
+		l.tap.put(h.Owner, strconv.FormatUint(g.token, 10), 0)
 	}
 	l.holders.set(h.Owner, g)
 	l.dirty = true

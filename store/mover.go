@@ -3,7 +3,7 @@ package store
 import "coordd/internal/slots"
 
 // Mover changes which slots a store serves. The destination of a move calls Stage, Load and
-// Activate, and the source Release and Purge. None of them touches a key or emits an event.
+// Activate, and the source Release and Purge. None of them touches a key or emits a keyspace event.
 // They require FeatureV2, and the caller is responsible for their order.
 type Mover struct{ s *Store }
 
@@ -52,6 +52,10 @@ func (m Mover) Activate() {
 
 func (m Mover) serve(data *slotData) {
 	s := m.s
+	for i := range Databases {
+		eachAttachment(i, &data.dbs[reserved+i].keys, s.txs[0].Attachments().index)
+	}
+	s.txs[0].Done()
 	for i := range s.dbs {
 		s.merge(&s.dbs[i], &data.dbs[i])
 	}
@@ -68,7 +72,9 @@ func (m Mover) Release(set slots.Set) {
 		released.dbs[i].keys = s.dbs[i].cut(&set)
 		released.dbs[reserved+i].keys = s.cutReserved(&s.dbs[reserved+i], &set)
 		s.dbs[i].stale = 1 << i
+		eachAttachment(i, &released.dbs[reserved+i].keys, s.txs[0].Attachments().unindex)
 	}
+	s.txs[0].Done()
 	served := s.slots.served.Minus(set)
 	s.slots.served, s.slots.released = &served, released
 	s.deadlinesChanged()

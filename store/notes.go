@@ -16,6 +16,7 @@ type notes struct {
 
 	indexed [numClocks]int64 // the times under which the database's index has the collection, 0: it has not
 	loads   uint64           // counts changes of tickets; no part of the state
+	tap     *tap             // the collection's
 	marked  int              // standings with a Mark
 }
 

@@ -76,10 +76,16 @@ func open[C collection](tx *Tx, key string, fresh func() *object) (c C, err erro
 		}
 		key, o = e.name(), tx.own(pos, e)
 	}
+	tx.markOpen(pos, key, o)
+	return o.self.(C), nil
+}
+
+// markOpen lets the running command change a collection that no Frozen sees.
+func (tx *Tx) markOpen(pos uint64, key string, o *object) {
 	if !o.open {
 		o.open = true
+		o.setTap(tx.newTap(key, o))
 		tx.turn.opened = append(tx.turn.opened, opened{tx.db, pos, key, o})
 		tx.s.compactor.track(tx.db, pos, key)
 	}
-	return o.self.(C), nil
 }

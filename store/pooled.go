@@ -43,6 +43,7 @@ func (c *timed) SetMemberDeadline(m string, ms int64) { c.SetMemberExpiry(m, Exp
 func (c *timed) removed(m string) {
 	c.dirty = true
 	c.memberChanged(m)
+	c.tap.removed(m)
 	if c.notes != nil {
 		c.notes.forget(m)
 	}
@@ -52,7 +53,7 @@ func (c *timed) removed(m string) {
 func (c *timed) noted() *notes {
 	c.mustBeOpen()
 	if c.notes == nil {
-		c.notes = &notes{}
+		c.notes = &notes{tap: c.tap}
 	}
 	return c.notes
 }
@@ -98,7 +99,10 @@ func (c *pooled) Marked() (is bool) {
 
 // Give hands out a ticket for a member, which must be there. The ID must be
 // larger than any before, as Tx.NextToken's are.
-func (c *pooled) Give(t Ticket) { c.noted().give(t) }
+func (c *pooled) Give(t Ticket) {
+	c.noted().give(t)
+	c.tap.ticketGiven(t.ID)
+}
 
 // GiveBack ends a ticket and tells whose it was; false when there is no such ticket.
 func (c *pooled) GiveBack(id uint64) (m string, ok bool) {

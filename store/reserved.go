@@ -25,8 +25,16 @@ func (s *Store) OnReturn(f func(tx *Tx, key, field, value string)) { s.onReturn 
 func (s *Store) OnLoss(f func(tx *Tx, list string)) { s.onLoss = f }
 
 // lose is for an entry that goes, or gets another value.
-func (s *Store) lose(db *database, e *entry) {
-	if s.onLoss != nil && e.kind() == ListType && db.number < Databases && s.dbs[reserved+db.number].keys.len() > 0 {
+func (s *Store) lose(db *database, e *entry, expired bool) {
+	if db.number >= Databases {
+		return
+	}
+	// A collection that was opened but never filled has not existed.
+	if tx := &s.txs[db.number]; tx.watched(e.name()) && (e.version != 0 || e.obj == nil || e.obj.self.Len() > 0) {
+		tx.recordRemoval(e, expired)
+	}
+	s.detachKey(db, e.name())
+	if s.onLoss != nil && e.kind() == ListType && s.dbs[reserved+db.number].keys.len() > 0 {
 		s.onLoss(&s.txs[db.number], e.name())
 	}
 }

@@ -13,7 +13,7 @@ type Savepoint struct {
 	dbs         [allDatabases]database
 	turn        turn // without its slices
 
-	touched, emitted int
+	touched, emitted, changes int
 }
 
 // Savepoint records the state and how many effects the entry has had. Writer only,
@@ -22,9 +22,9 @@ func (s *Store) Savepoint() *Savepoint {
 	p := &Savepoint{
 		head: s.head, nextOffsets: s.nextOffsets, made: s.made, turn: s.turn,
 		slots: s.slots.clone(), adopting: s.adopting,
-		touched: len(s.turn.touched), emitted: len(s.turn.emitted),
+		touched: len(s.turn.touched), emitted: len(s.turn.emitted), changes: len(s.turn.changes),
 	}
-	p.turn.opened, p.turn.touched, p.turn.emitted = nil, nil, nil
+	p.turn.opened, p.turn.touched, p.turn.emitted, p.turn.changes = nil, nil, nil, nil
 	for i := range s.dbs {
 		p.dbs[i] = s.dbs[i].clone()
 	}
@@ -39,8 +39,9 @@ func (s *Store) Rollback(p *Savepoint) {
 	s.head, s.nextOffsets, s.made, s.dbs = p.head, p.nextOffsets, p.made, p.dbs
 	s.slots, s.adopting = p.slots, p.adopting
 	s.mine, s.mineBySlot = 0, 0
-	touched, emitted := s.turn.touched, s.turn.emitted
+	touched, emitted, changes := s.turn.touched, s.turn.emitted, s.turn.changes
 	s.turn = p.turn
+	s.turn.changes = changes[:min(p.changes, len(changes))]
 	s.turn.touched = slices.Delete(touched, min(p.touched, len(touched)), len(touched))
 	s.turn.emitted = slices.Delete(emitted, min(p.emitted, len(emitted)), len(emitted))
 	s.deadlinesChanged()

@@ -101,7 +101,9 @@ func (s *Set) Add(m string) bool {
 	if added {
 		s.dirty = true
 		s.memberChanged(m)
+		s.tap.put(m, "", 0)
 	}
+	s.Claim(m)
 	return added
 }
 

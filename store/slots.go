@@ -103,7 +103,10 @@ func (tx *Tx) keysInScope() *keyTrie {
 func (s *Store) OnReservedKey(owner func(key string) (string, bool), index string) {
 	s.reservedIndex = index
 	s.reservedIn = func(key string, set *slots.Set) bool {
-		key, ok := owner(key)
+		key, ok := recordOwner(key)
+		if !ok {
+			key, ok = owner(key)
+		}
 		return ok && set.Has(s.slotOf(key))
 	}
 }

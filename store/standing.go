@@ -101,5 +101,6 @@ func (n *notes) giveBack(id uint64) (m string, ok bool) {
 	s.Out--
 	n.keep(t.Member, s)
 	n.loads++
+	n.tap.ticketEnded(id)
 	return t.Member, true
 }

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
+
+	"coordd/internal/slots"
 )
 
 // Databases is the number of databases that clients can select, as Redis by
@@ -19,9 +21,11 @@ const (
 	System  = Databases            // scripts, functions, shared settings
 	Waiting = Databases + 1        // clients that wait, on whichever node
 	Fences  = reserved + Databases // the newest tokens that FENCE has seen
+	Leases  = Fences + 1           // leases, each under its ID, and the index of their attachments
+	Feeds   = Fences + 2           // watches and their history
 
 	reserved     = Databases + 2
-	allDatabases = Fences + 1
+	allDatabases = Feeds + 1
 )
 
 // MaxExpirePerEntry bounds what one Begin ends because it is due: keys, members
@@ -44,6 +48,7 @@ type Store struct {
 	made creations
 	mine uint64 // a bit for each page of made that no Frozen sees
 
+	group      placement
 	slots      slotState
 	mineBySlot uint64 // mine for slots.created
 	adopting   bool   // some index may have adopted trees
@@ -80,7 +85,7 @@ type head struct {
 // New makes an empty store; slotOf maps a key to its slot, 0..16383, and must be pure.
 func New(slotOf func(key string) uint16) *Store {
 	s := &Store{slotOf: slotOf, head: head{feature: LatestFeatureVersion}}
-	s.turn.writes = true
+	s.turn.writes, s.group.initial = true, slots.All()
 	s.Track(Tracking{})
 	for i := range s.dbs {
 		s.dbs[i] = newDatabase(i)
@@ -103,6 +108,7 @@ func (s *Store) Begin(index uint64, now int64) *Tx {
 	}
 	s.turn.now = s.head.now
 	s.turn.forgetEffects()
+	s.loadWatches()
 	s.absorbDeadlines(absorbPerEntry)
 	s.expire()
 	return &s.txs[0]

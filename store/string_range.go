@@ -119,4 +119,5 @@ func (tx *Tx) PatchString(key string, patches ...Patch) {
 	for _, p := range patches {
 		paged.write(p.Offset, p.Data)
 	}
+	tx.wroteString(tx.db.keys.get(pos, key), false)
 }

@@ -45,6 +45,7 @@ func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 		name := fresh.ownName()
 		tx.turn.touch(tx.db, name, false)
 		tx.turn.makes(tx.db, name)
+		tx.wroteString(&fresh, false)
 		return true
 	}
 	if e.kind() == LockType {
@@ -52,7 +53,9 @@ func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 	}
 	if e.obj != nil {
 		tx.turn.timed = tx.turn.timed || e.obj.notes != nil
-		tx.s.lose(tx.db, e)
+		if e.kind() != StringType {
+			tx.s.lose(tx.db, e, false)
+		}
 		tx.db.unindex(pos, e.obj)
 	}
 	e.forsake()
@@ -64,7 +67,23 @@ func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 		tx.db.setDeadline(pos, e, 0, false)
 		tx.turn.timed = true
 	}
+	tx.wroteString(e, !keepDeadline)
 	return true
+}
+
+// wroteString tells watches and leases of a new value. One that replaces the old value, unlike an
+// edit, takes the key from its lease.
+func (tx *Tx) wroteString(e *entry, replaced bool) {
+	if tx.watched(e.name()) {
+		tx.recordValue(e)
+	}
+	switch {
+	case tx.db.number >= Databases:
+	case tx.turn.lease != "":
+		tx.Attachments().Set(Attachment{Kind: AttachedKey, DB: tx.db.number, Key: e.name()}, tx.turn.lease)
+	case replaced:
+		tx.s.detachKey(tx.db, e.name())
+	}
 }
 
 // embstrMax is the longest string that Redis keeps in one piece with its header.

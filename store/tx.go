@@ -37,6 +37,11 @@ type turn struct {
 	toil    Toil
 	access  commandAccess
 
+	lease       string      // see UnderLease
+	watches     *watchIndex // nil if there are none
+	changes     []Change    // see TakeChanges
+	changeBytes int
+
 	scope   *slots.Set // see Within
 	partial bool       // scope leaves out served slots
 
@@ -52,7 +57,7 @@ type opened struct {
 }
 
 // On is the same transaction on another database: 0..Databases-1, System,
-// Waiting or Fences.
+// Waiting, Fences, Leases or Feeds.
 func (tx *Tx) On(db int) *Tx {
 	if tx.turn.writes {
 		return &tx.s.txs[db]
@@ -100,9 +105,11 @@ func (tx *Tx) NextToken() uint64 {
 // after it.
 func (tx *Tx) Done() {
 	t := tx.turn
-	for i := range t.opened {
+	for i := 0; i < len(t.opened); i++ { // dropping a key can open others
 		o := &t.opened[i]
+		tap := o.obj.tap
 		o.obj.open = false
+		o.obj.setTap(nil)
 		if o.obj.gone {
 			continue
 		}
@@ -113,6 +120,7 @@ func (tx *Tx) Done() {
 		if o.obj.dirty {
 			t.touch(o.db, o.key, false)
 			tx.renew(o)
+			tap.modified()
 			o.obj.dirty = false
 		}
 		t.timed = o.obj.tidy(o.db, o.pos) || t.timed

@@ -85,6 +85,7 @@ func (z *ZSet) Put(m string, score float64) bool {
 	}
 	z.dirty = true
 	z.memberChanged(m)
+	z.tap.put(m, "", score)
 	kept := ranked{score, m}
 	if found {
 		kept.m = z.ranks.remove(z.find(ranked{old, m})).m

@@ -1,0 +1,283 @@
+package store
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+)
+
+// An attachment ties something to a lease. The store detaches it when it is removed or
+// overwritten, so that the end of a lease removes only what the lease wrote last.
+//
+// The layout is part of the snapshot format. Records are in the Reserved database, so they are
+// flushed, swapped and moved with their keys. The index is in Leases.
+//
+//	@<key>    record: hash of kind and name to lease
+//	&<key>    the same for a key of the Reserved database itself
+//	@<lease>  index: set of encoded Attachments
+const (
+	recordPrefix         = "@"
+	reservedRecordPrefix = "&"
+	indexPrefix          = "@"
+)
+
+// AttachmentKind says what is attached. The values are part of the snapshot format.
+type AttachmentKind byte
+
+// The kinds.
+const (
+	AttachedKey      AttachmentKind = 'k' // a string
+	AttachedMember   AttachmentKind = 'm' // a member, hash field or lock holder
+	AttachedTicket   AttachmentKind = 't' // a ticket of PICK
+	AttachedReserved AttachmentKind = 'r' // a field of a hash in the Reserved database
+	AttachedWaiter   AttachmentKind = 'w' // a blocked client; it has only a Name
+)
+
+// Attachment is something that ends with a lease.
+type Attachment struct {
+	Kind AttachmentKind
+	DB   int // a client's database
+	Key  string
+	Name string // of the member, ticket, field or waiter
+}
+
+func (a Attachment) record() string {
+	if a.Kind == AttachedReserved {
+		return reservedRecordPrefix + a.Key
+	}
+	return recordPrefix + a.Key
+}
+
+func (a Attachment) field() string { return string(rune(a.Kind)) + a.Name }
+
+func (a Attachment) encode() string {
+	head := binary.BigEndian.AppendUint32([]byte{byte(a.Kind), byte(a.DB)}, uint32(len(a.Key)))
+	return string(head) + a.Key + a.Name
+}
+
+func parseAttachment(text string) Attachment {
+	const head = 6
+	end := head + int(binary.BigEndian.Uint32([]byte(text[2:head])))
+	return Attachment{AttachmentKind(text[0]), int(text[1]), text[head:end], text[end:]}
+}
+
+// ForeignLease is an effect: something was attached to a lease that has no key in Leases and had
+// no attachments. Another group keeps that lease, or it has ended.
+type ForeignLease struct{ ID string }
+
+// UnderLease attaches what is written from now on to a lease, until UnderLease("").
+func (tx *Tx) UnderLease(id string) { tx.turn.lease = id }
+
+// Lease returns the ID given to UnderLease.
+func (tx *Tx) Lease() string { return tx.turn.lease }
+
+// Attachments gives access to the attachments of all databases.
+type Attachments struct{ tx *Tx }
+
+// Attachments requires FeatureV2 for writes.
+func (tx *Tx) Attachments() Attachments { return Attachments{tx} }
+
+// LeaseOf returns the lease to which a is attached, or "".
+func (as Attachments) LeaseOf(a Attachment) string {
+	record, _ := as.tx.On(reserved + a.DB).Hash(a.record())
+	id, _ := record.Get(a.field())
+	return id
+}
+
+// Set attaches a to a lease, or detaches it if id is "". It is not for waiters.
+func (as Attachments) Set(a Attachment, id string) {
+	old := as.LeaseOf(a)
+	if old == id {
+		return
+	}
+	record, _ := as.tx.On(reserved + a.DB).MakeHash(a.record())
+	if old != "" {
+		record.Remove(a.field())
+		as.unindex(old, a)
+	}
+	if id != "" {
+		record.Put(a.field(), id)
+		as.index(id, a)
+	}
+}
+
+// AddWaiter attaches a blocked client, by a name that is unique in the store.
+func (as Attachments) AddWaiter(id, name string) {
+	as.index(id, Attachment{Kind: AttachedWaiter, Name: name})
+}
+
+// RemoveWaiter reverts AddWaiter.
+func (as Attachments) RemoveWaiter(id, name string) {
+	as.unindex(id, Attachment{Kind: AttachedWaiter, Name: name})
+}
+
+func (as Attachments) index(id string, a Attachment) {
+	leases := as.tx.On(Leases)
+	index, _ := leases.MakeSet(indexPrefix + id)
+	if index.Len() == 0 && leases.find(id) == nil {
+		leases.Emit(ForeignLease{strings.Clone(id)})
+	}
+	index.Add(a.encode())
+}
+
+func (as Attachments) unindex(id string, a Attachment) {
+	index, _ := as.tx.On(Leases).MakeSet(indexPrefix + id)
+	index.Remove(a.encode())
+}
+
+// Count returns how many attachments a lease has.
+func (as Attachments) Count(id string) int {
+	index, _ := as.tx.On(Leases).SetOf(indexPrefix + id)
+	return index.Len()
+}
+
+// Of returns up to limit attachments of a lease.
+func (as Attachments) Of(id string, limit int) (found []Attachment) {
+	index, _ := as.tx.On(Leases).SetOf(indexPrefix + id)
+	index.Each(func(text string) bool {
+		found = append(found, parseAttachment(text))
+		return len(found) < limit
+	})
+	return found
+}
+
+// ScanForeign visits the leases that have attachments but no key in Leases, as Tx.Scan does keys.
+func (as Attachments) ScanForeign(cursor uint64, count int, f func(id string)) (next uint64) {
+	leases := as.tx.On(Leases)
+	return leases.Scan(cursor, count, func(key string, _ Type) {
+		if id, ok := strings.CutPrefix(key, indexPrefix); ok && leases.db.keys.get(leases.s.position(id), id) == nil {
+			f(id)
+		}
+	})
+}
+
+// Expire ends attachments other than waiters, with the effects of a deadline. It ends the
+// running command, as Done does.
+func (as Attachments) Expire(all []Attachment) {
+	now := Expiry{LogClock, max(as.tx.s.head.now, 1)}
+	owner := func(a Attachment) *Tx {
+		if a.Kind == AttachedReserved {
+			return as.tx.On(reserved + a.DB)
+		}
+		return as.tx.On(a.DB)
+	}
+	// All deadlines of a key are set before it is looked up again, so that they expire in order.
+	all = slices.Clone(all)
+	slices.SortStableFunc(all, func(a, b Attachment) int { return strings.Compare(a.owner(), b.owner()) })
+	for len(all) > 0 {
+		n := 1
+		for n < len(all) && all[n].owner() == all[0].owner() {
+			n++
+		}
+		tx := owner(all[0])
+		tx.expireIn(all[0].Key, all[:n], now)
+		tx.Done()
+		tx.live(all[0].Key)
+		tx.Done()
+		all = all[n:]
+	}
+}
+
+// owner identifies the key that holds a.
+func (a Attachment) owner() string { return string(rune(a.DB)) + a.record() }
+
+// expireIn makes attachments of one key due.
+func (tx *Tx) expireIn(key string, all []Attachment, now Expiry) {
+	pos, e := tx.live(key)
+	if e == nil {
+		return
+	}
+	if e.kind() == StringType {
+		tx.setDeadline(key, now, now)
+		return
+	}
+	o := tx.own(pos, e)
+	tx.markOpen(pos, e.name(), o)
+	for _, a := range all {
+		switch {
+		case a.Kind != AttachedKey && tx.Attachments().LeaseOf(a) == "": // it has just expired by itself
+		case a.Kind == AttachedTicket:
+			o.expireTicket(parseTicket(a.Name))
+		default:
+			o.self.(interface{ SetMemberExpiry(string, Expiry) }).SetMemberExpiry(a.Name, now)
+		}
+	}
+}
+
+// recordOf returns the attachments of a key of db, or nil.
+func (s *Store) recordOf(db *database, key string) *Hash {
+	if s.dbs[Leases].keys.len() == 0 || db.number >= Databases && !db.isReserved() {
+		return nil
+	}
+	prefix, hidden := reservedRecordPrefix, db
+	if db.number < Databases {
+		prefix, hidden = recordPrefix, &s.dbs[reserved+db.number]
+	}
+	if hidden.keys.len() == 0 {
+		return nil
+	}
+	key = prefix + key
+	pos := s.position(key)
+	if e := hidden.keys.get(pos, key); e != nil {
+		return s.compactor.read(pos, e).self.(*Hash)
+	}
+	return nil
+}
+
+// detachKey detaches a key of a client's database and all that is in it.
+func (s *Store) detachKey(db *database, key string) {
+	record := s.recordOf(db, key)
+	if record.Len() == 0 {
+		return
+	}
+	as := s.txs[0].Attachments()
+	eachInRecord(db.number, recordPrefix+key, record, as.unindex)
+	s.txs[reserved+db.number].Delete(recordPrefix + key)
+}
+
+// leased is an attachment with its lease.
+type leased struct {
+	id string
+	Attachment
+}
+
+// leasedIn returns the attachments of a key of a client's database.
+func (tx *Tx) leasedIn(key string) (all []leased) {
+	eachInRecord(tx.db.number, recordPrefix+key, tx.s.recordOf(tx.db, key), func(id string, a Attachment) {
+		all = append(all, leased{id, a})
+	})
+	return all
+}
+
+// attachCopy gives a renamed or copied key the attachments of its source.
+func (tx *Tx) attachCopy(key string, all []leased) {
+	for _, l := range all {
+		l.DB, l.Key = tx.db.number, key
+		tx.Attachments().Set(l.Attachment, l.id)
+	}
+}
+
+func eachInRecord(db int, name string, record *Hash, f func(id string, a Attachment)) {
+	record.Each(func(field, id string) bool {
+		f(id, Attachment{AttachmentKind(field[0]), db, name[1:], field[1:]})
+		return true
+	})
+}
+
+// eachAttachment visits the records among keys, which belong beside the client's database db.
+func eachAttachment(db int, keys *keyTrie, f func(id string, a Attachment)) {
+	keys.ascend(0, func(_ uint64, e *entry) bool {
+		if name := e.name(); strings.HasPrefix(name, recordPrefix) || strings.HasPrefix(name, reservedRecordPrefix) {
+			eachInRecord(db, name, e.collection().self.(*Hash), f)
+		}
+		return true
+	})
+}
+
+// recordOwner returns the key that a record describes, and whether that is a client's key.
+func recordOwner(key string) (owner string, isClientKey bool) {
+	if owner, ok := strings.CutPrefix(key, recordPrefix); ok {
+		return owner, true
+	}
+	return strings.TrimPrefix(key, reservedRecordPrefix), false
+}

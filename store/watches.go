@@ -1,0 +1,168 @@
+package store
+
+import (
+	"slices"
+	"strings"
+)
+
+// watchesKey, in Feeds, is a sorted set of watch names by when they expire.
+const watchesKey = "watches"
+
+// Watch selects the keys of a client's database whose changes are recorded.
+type Watch struct {
+	DB     int
+	Prefix bool   // Key is a prefix
+	Key    string // or prefix
+}
+
+// Name identifies the watch. It is part of the snapshot format.
+func (w Watch) Name() string {
+	kind := "k"
+	if w.Prefix {
+		kind = "p"
+	}
+	return kind + string(rune('a'+w.DB)) + w.Key
+}
+
+// ParseWatch is the inverse of Name.
+func ParseWatch(name string) (w Watch, ok bool) {
+	if len(name) < 2 || name[0] != 'k' && name[0] != 'p' || name[1]-'a' >= Databases {
+		return w, false
+	}
+	return Watch{DB: int(name[1] - 'a'), Prefix: name[0] == 'p', Key: name[2:]}, true
+}
+
+// Watches returns the names of all watches, scored as in AddWatch, for reading.
+func (tx *Tx) Watches() *ZSet {
+	z, _ := tx.On(Feeds).ZSet(watchesKey)
+	return z
+}
+
+// AddWatch starts recording changes, or gives a watch another score. It requires FeatureV2.
+func (tx *Tx) AddWatch(w Watch, score float64) {
+	z, _ := tx.On(Feeds).MakeZSet(watchesKey)
+	tx.turn.watches = indexWatches(z)
+	if name := w.Name(); z.Put(name, score) {
+		tx.turn.watches.add(name)
+	}
+}
+
+// RemoveWatch stops recording changes.
+func (tx *Tx) RemoveWatch(w Watch) {
+	z, _ := tx.On(Feeds).MakeZSet(watchesKey)
+	tx.turn.watches = indexWatches(z)
+	if z.Remove(w.Name()) {
+		tx.turn.watches.remove(w)
+	}
+}
+
+// AppendWatches appends the names of the watches that select a key. Writer only.
+func (tx *Tx) AppendWatches(names []string, db int, key string) []string {
+	if tx.turn.watches != nil {
+		tx.turn.watches[db].match(key, func(name string) { names = append(names, name) })
+	}
+	return names
+}
+
+func (tx *Tx) watched(key string) (is bool) {
+	if tx.turn.watches != nil && tx.db.number < Databases {
+		tx.turn.watches[tx.db.number].match(key, func(string) { is = true })
+	}
+	return is
+}
+
+// eachWatched visits the watched keys among those that the running command may use.
+func (tx *Tx) eachWatched(f func(e *entry)) {
+	if w := tx.turn.watches; w == nil || len(w[tx.db.number].keys)+len(w[tx.db.number].prefixes) == 0 {
+		return
+	}
+	tx.keysInScope().ascend(0, func(_ uint64, e *entry) bool {
+		if tx.watched(e.name()) {
+			f(e)
+		}
+		return true
+	})
+}
+
+// loadWatches finds the index at the start of an entry, since a restore or rollback replaces it.
+func (s *Store) loadWatches() {
+	s.turn.watches = nil
+	if s.dbs[Feeds].keys.len() == 0 {
+		return
+	}
+	if z := s.txs[0].Watches(); z != nil {
+		s.turn.watches = indexWatches(z)
+	}
+}
+
+// watchIndex is derived from the sorted set of watches.
+type watchIndex [Databases]watchTable
+
+// MemberChanged implements MemberIndex. AddWatch and RemoveWatch do the updating.
+func (*watchIndex) MemberChanged(string) {}
+
+// watchTable maps the keys and prefixes of one database to the names of their watches.
+type watchTable struct {
+	keys, prefixes map[string]string
+	lengths        []int       // of the prefixes: distinct and sorted
+	perLength      map[int]int // how many prefixes have each length
+}
+
+func indexWatches(z *ZSet) *watchIndex {
+	index, ok := z.Derived().(*watchIndex)
+	if !ok {
+		index = new(watchIndex)
+		z.Range(0, z.Len(), func(name string, _ float64) bool {
+			index.add(name)
+			return true
+		})
+		z.Derive(index)
+	}
+	return index
+}
+
+func (x *watchIndex) add(name string) {
+	name = strings.Clone(name)
+	w, _ := ParseWatch(name)
+	t := &x[w.DB]
+	if t.keys == nil {
+		*t = watchTable{keys: map[string]string{}, prefixes: map[string]string{}, perLength: map[int]int{}}
+	}
+	if !w.Prefix {
+		t.keys[w.Key] = name
+		return
+	}
+	t.prefixes[w.Key] = name
+	t.perLength[len(w.Key)]++
+	if at, found := slices.BinarySearch(t.lengths, len(w.Key)); !found {
+		t.lengths = slices.Insert(t.lengths, at, len(w.Key))
+	}
+}
+
+func (x *watchIndex) remove(w Watch) {
+	t, n := &x[w.DB], len(w.Key)
+	if !w.Prefix {
+		delete(t.keys, w.Key)
+		return
+	}
+	delete(t.prefixes, w.Key)
+	if t.perLength[n]--; t.perLength[n] == 0 {
+		delete(t.perLength, n)
+		at, _ := slices.BinarySearch(t.lengths, n)
+		t.lengths = slices.Delete(t.lengths, at, at+1)
+	}
+}
+
+func (t *watchTable) match(key string, f func(name string)) {
+	if name, ok := t.keys[key]; ok {
+		f(name)
+	}
+	for _, n := range t.lengths {
+		if n > len(key) {
+			return
+		}
+		if name, ok := t.prefixes[key[:n]]; ok {
+			f(name)
+		}
+	}
+}
