@@ -2,11 +2,14 @@ package commands
 
 import (
 	"coordd/commands/internal/coordination/fence"
+	"coordd/commands/internal/coordination/pick"
+	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/datatype/sets"
 	"coordd/commands/internal/datatype/streams"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
+	"coordd/commands/internal/handler"
 	"coordd/store"
 )
 
@@ -204,3 +207,19 @@ type Group = core.Group
 // HasBlock reports whether a command is XREAD or XREADGROUP with the option BLOCK,
 // and nothing wrong before it: Redis refuses that to scripts.
 func HasBlock(args []string) bool { return streams.HasBlock(args) }
+
+// ParseInt reads an integer argument as Redis does.
+func ParseInt(arg string) (n int64, ok bool) { return handler.ParseInt(arg) }
+
+// ScanPage visits one page of a database's keys, with the cursors of SCAN.
+func ScanPage(tx *store.Tx, cursor uint64, count int, visit func(key string, t store.Type)) (next uint64) {
+	return handler.ScanPage(tx, handler.ScanOptions{Cursor: cursor, Count: count}, tx.Scan, visit)
+}
+
+// IsPickWithoutTickets reports whether a command is a valid PICK that issues no tickets.
+func IsPickWithoutTickets(spec *Spec, args []string) bool {
+	return spec.Name == "pick" && pick.LacksTickets(args)
+}
+
+// QueueOfItems returns the list whose reservations are under a key of store.Tx.Reserved.
+func QueueOfItems(key string) string { return queue.ListOfItems(key) }

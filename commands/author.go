@@ -15,8 +15,16 @@ func By(author string, args []string) []string {
 	return append([]string{ByName, author}, args...)
 }
 
-// Unsigned is the command of which By may have been made.
+// Unsigned is the command inside By and a wrapped LEASE DO, if there are any.
 func Unsigned(args []string) []string {
+	args = withoutAuthor(args)
+	if _, inner := cutLeaseDo(args); inner != nil {
+		return inner
+	}
+	return args
+}
+
+func withoutAuthor(args []string) []string {
 	if len(args) > 2 && args[0] == ByName {
 		return args[2:]
 	}

@@ -59,7 +59,7 @@ type Waker func(tx *store.Tx, touched []store.Touch)
 func (e *Engine) Wake(w Waker) { e.waker = w }
 
 // wake tells of the keys touched since the first from of them were told, and
-// returns how many are told now.
+// returns how many are told now. It ends an atomic step.
 func (e *Engine) wake(root *store.Tx, from int) int {
 	for from < len(root.Touched()) {
 		touched := root.Touched()[from:]
@@ -71,5 +71,6 @@ func (e *Engine) wake(root *store.Tx, from int) int {
 		}
 		fence.NoteReleases(root, touched) // after the waker, which may hand a lock over
 	}
+	e.table.commitChanges(root)
 	return from
 }

@@ -80,6 +80,7 @@ func (e *Engine) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte
 
 	e.listen()
 	root := e.store.Begin(index, now)
+	e.table.beginEntry(root)
 	woken := e.wake(root, 0)
 	for i, cmd := range cmds {
 		if i%WarmAtOnce == 0 {

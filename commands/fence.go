@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"strings"
+
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
@@ -66,6 +68,8 @@ func (t *Table) fenced(args []string, featureVersion int) (*Spec, resp.Reply) {
 		return nil, refusal
 	case spec.Name == "fence": // before its own command is looked at: the depth is the client's
 		return nil, errFenceNested
+	case strings.HasPrefix(spec.Name, "lease|"):
+		return nil, errNotFenced(spec.Name, "write LEASE DO id FENCE ... instead")
 	case spec.Data == nil:
 		return nil, errNotFenced(spec.Name, "it is no command on data")
 	case spec.Flags&(Write|MayRead) == 0:

@@ -23,8 +23,14 @@ func WhenFull(args []string) []string {
 	return append([]string{FullName}, args...)
 }
 
-// Grows reports whether a command, or the command inside a FENCE, is DenyOOM.
+// Grows reports whether a command, or the command inside FENCE or LEASE DO, is DenyOOM.
 func (t *Table) Grows(spec *Spec, args []string) bool {
+	if spec.Name == "lease|do" {
+		args = Inner(spec, args)
+		if spec, _ = t.Resolve(args); spec == nil {
+			return false // LEASE DO reports the error
+		}
+	}
 	if inner := Fenced(spec, args); inner != nil {
 		if spec = t.ResolveFenced(spec, inner); spec == nil {
 			return false // FENCE reports the error

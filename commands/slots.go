@@ -95,7 +95,7 @@ func servesKeys(tx *store.Tx, spec *Spec, args []string) bool {
 		}
 	}
 	switch spec.Name {
-	case "scan", "lockscan", "poolscan", "queuescan":
+	case "scan", "lockscan", "poolscan", "queuescan", "lease|list":
 		return tx.Scoped()
 	case "sort", "sort_ro", "fence":
 		return !slices.ContainsFunc(SortPatterns(spec, args), func(pattern string) bool {
@@ -138,6 +138,8 @@ func (t *Table) servesTransaction(tx *store.Tx, work *Transaction) bool {
 		args := c.Args
 		if len(args) > AsHead && (args[0] == AsName || args[0] == AsViewName) {
 			args = args[AsHead:]
+		} else if len(args) > leaseAsHead && (args[0] == LeaseAsName || args[0] == LeaseAsViewName) {
+			args = args[leaseAsHead:]
 		}
 		if spec, _ := t.resolve(args, tx.FeatureVersion()); spec != nil && !Serves(tx, spec, args) {
 			return false

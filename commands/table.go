@@ -30,6 +30,8 @@ type Table struct {
 	refused map[string]Refusal // what Refusals say, by name
 
 	slotStates []SlotState
+	beginHooks []func(*store.Tx)
+	commitHook func(*store.Tx)
 }
 
 // NewTable builds the table. A duplicate or incomplete row is a fault of the
@@ -46,6 +48,7 @@ func NewTable(groups ...Group) *Table {
 		slotStates: slotStatesOf(groups),
 	}
 	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup()) {
+		t.addHooks(g)
 		for i := range g.Specs {
 			t.add(&g.Specs[i], g.Name)
 		}
@@ -217,6 +220,17 @@ func (t *Table) All() []*Spec { return t.sorted }
 // Subs returns the subcommands of a container (lower case), sorted by name.
 // The caller must not change the slice.
 func (t *Table) Subs(container string) []*Spec { return t.subs[container] }
+
+// Help returns the reply to a container's HELP, made of the rows of its subcommands.
+func (t *Table) Help(container string) resp.Reply {
+	lines := []resp.Reply{resp.Simple(strings.ToUpper(container) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
+	for _, s := range t.Subs(container) {
+		_, name, _ := strings.Cut(s.Name, "|")
+		call := strings.TrimSpace(strings.ToUpper(name) + " " + s.Syntax)
+		lines = append(lines, resp.Simple(call), resp.Simple("    "+s.Summary))
+	}
+	return resp.Array(lines...)
+}
 
 // GroupOf returns the name of the group a row of this table came with.
 func (t *Table) GroupOf(s *Spec) string { return t.group[s] }

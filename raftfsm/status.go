@@ -96,6 +96,14 @@ func (g *Group) servers() []Server {
 // Leads tells whether this node leads the group and serves it.
 func (g *Group) Leads() bool { return g.ready.Load() != 0 && !g.isClosed() }
 
+// LeaderTerm returns the term in which Leads is true, or 0.
+func (g *Group) LeaderTerm() uint64 {
+	if g.isClosed() {
+		return 0
+	}
+	return g.ready.Load()
+}
+
 // WaitReady waits until every group has a leader that this node can reach.
 func (n *Node) WaitReady(ctx context.Context) error {
 	if n.placed.Load() { // the registry may have more groups

@@ -23,13 +23,13 @@ func (j *judge) Name() string { return j.name }
 // Rules implements commands.Judge.
 func (j *judge) Rules() string { return j.rules }
 
-// Judge implements commands.Judge. The command that FENCE carries out is judged
+// Judge implements commands.Judge. The command inside FENCE or LEASE DO is judged
 // as well.
 func (j *judge) Judge(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
 	if why, ok = j.one(spec, args); !ok {
 		return why, false
 	}
-	if inner := commands.Fenced(spec, args); inner != nil {
+	if inner := commands.Inner(spec, args); inner != nil {
 		if spec := j.table.ResolveFenced(spec, inner); spec != nil { // else FENCE says what is wrong
 			return j.Judge(spec, inner)
 		}
@@ -133,6 +133,9 @@ func channelsOf(spec *commands.Spec, args []string) (from, to int, literal bool)
 func (j *judge) patterns(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
 	if spec.Flags&commands.Exports != 0 && !j.readsAll(spec, args) {
 		return commands.Denial{Reason: commands.DeniedKey, Command: spec.Name, Object: "*"}, false
+	}
+	if j.watchesUnreadablePrefix(spec, args) {
+		return commands.Denial{Reason: commands.DeniedKey, Command: spec.Name, Object: args[2]}, false
 	}
 	if spec.Name != "sort" && spec.Name != "sort_ro" || j.readsAll(spec, args) {
 		return commands.Denial{}, true

@@ -146,8 +146,12 @@ func (a *admin) commandGetKeysAndFlags(_ *commands.Client, args []string) resp.R
 	return resp.Array(rows...)
 }
 
-// flagsOfKey is Spec.KeyFlags that also sees into the command of a FENCE.
+// flagsOfKey is Spec.KeyFlags that also sees into the command of FENCE or LEASE DO.
 func (a *admin) flagsOfKey(s *commands.Spec, args []string, nth int) string {
+	if s.Name == "lease|do" { // it has keys, so its command resolves
+		args = commands.Inner(s, args)
+		s, _ = a.Table().Resolve(args)
+	}
 	if inner := commands.Fenced(s, args); inner != nil && nth > 0 {
 		if spec, _ := a.Table().Resolve(inner); spec != nil {
 			return spec.KeyFlags(inner, nth-1)

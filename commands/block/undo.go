@@ -23,11 +23,13 @@ type undo struct {
 const (
 	undoPop     = "pop"     // end, element...
 	undoMove    = "move"    // source end, element, destination end
-	undoZPop    = "zpop"    // (member, score, expiry clock, expiry time)...
+	undoZPop    = "zpop"    // (member, score, expiry clock, expiry time, lease)...
 	undoReserve = "reserve" // ticket...
 	undoRead    = "read"    // see prepareGroupRead
 
 	leftEnd, rightEnd = "left", "right"
+
+	zPopFields = 5 // per member
 )
 
 func (u *undo) encode() string {
@@ -118,7 +120,8 @@ func peekMembers(tx *store.Tx, key string, highest bool, count uint64) (data []s
 		}
 		member, score := z.At(rank)
 		expiry := z.MemberExpiry(member)
-		data = append(data, member, number(math.Float64bits(score)), decimal(uint64(expiry.Clock)), decimal(uint64(expiry.At)))
+		data = append(data, member, number(math.Float64bits(score)), decimal(uint64(expiry.Clock)), decimal(uint64(expiry.At)),
+			tx.Attachments().LeaseOf(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: key, Name: member}))
 	}
 	return data
 }
@@ -128,7 +131,7 @@ func (u *undo) convertExpiries(convert func(store.Expiry) int64) {
 	if u.kind != undoZPop {
 		return
 	}
-	for f := range slices.Chunk(u.data, 4) {
+	for f := range slices.Chunk(u.data, zPopFields) {
 		if at := int64(parseDecimal(f[3])); at != 0 {
 			f[3] = decimal(uint64(convert(store.Expiry{Clock: store.Clock(parseDecimal(f[2])), At: at})))
 		}
@@ -201,13 +204,16 @@ func restoreMembers(tx *store.Tx, key string, data []string) bool {
 		return false
 	}
 	before := z.Len()
-	for f := range slices.Chunk(data, 4) {
+	for f := range slices.Chunk(data, zPopFields) {
 		if _, added := z.Score(f[0]); added {
 			continue
 		}
 		z.Put(f[0], math.Float64frombits(parseNumber(f[1])))
 		if at := int64(parseDecimal(f[3])); at != 0 {
 			z.SetMemberExpiry(f[0], store.Expiry{Clock: store.Clock(parseDecimal(f[2])), At: at})
+		}
+		if f[4] != "" { // if the lease has ended meanwhile, the group's leader finds out
+			tx.Attachments().Set(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: key, Name: f[0]}, f[4])
 		}
 	}
 	if z.Len() > before {

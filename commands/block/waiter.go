@@ -135,6 +135,7 @@ func (p places) behindAll() string { return number(p.tx.NextToken()) }
 func (p places) add(w *waiter) {
 	p.put(w)
 	p.index(w.id, w.place)
+	p.attach(w)
 }
 
 // index lets find return a place.
@@ -147,12 +148,14 @@ func (p places) keep(place string, slot uint16, wire string) {
 	if p.tx.FeatureVersion() >= store.FeatureV2 {
 		wire = number(uint64(slot)) + wire
 	}
+	p.detach(place)
 	p.tx.Delete(waiterPrefix + place)
 	p.tx.Set(replyPrefix+place, wire)
 }
 
 // drop forgets a place.
 func (p places) drop(id waiterID, place string) {
+	p.detach(place)
 	p.tx.Delete(waiterPrefix + place)
 	p.tx.Delete(replyPrefix + place)
 	dropUndo(p.tx, place)

@@ -41,7 +41,7 @@ func (r *run) charge(m *lua.Machine, spec *commands.Spec, args []string) (size i
 		return 0
 	}
 	w := r.weigh(spec, args)
-	if inner := commands.Fenced(spec, args); inner != nil {
+	if inner := commands.Inner(spec, args); inner != nil {
 		if spec, _ = r.Table().ResolveAt(r.tx, inner); spec == nil {
 			return w.size()
 		}

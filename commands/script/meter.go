@@ -67,7 +67,7 @@ func freesAtOnce(spec *commands.Spec) bool { return spec.Name == "del" || spec.N
 // estimate returns the work of a command whose keys hold w, in units of lua.Machine.Step.
 // Arguments and the reply are counted elsewhere.
 func (r *run) estimate(spec *commands.Spec, args []string, w weight) int {
-	if inner := commands.Fenced(spec, args); inner != nil {
+	if inner := commands.Inner(spec, args); inner != nil {
 		if spec, _ = r.Table().ResolveAt(r.tx, inner); spec == nil {
 			return 0
 		}

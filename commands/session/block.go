@@ -10,6 +10,7 @@ import (
 
 // blocks tells whether a command is one that may wait.
 func (s *Session) blocks(spec *commands.Spec, args []string) bool {
+	spec, args = s.blockingPart(spec, args)
 	return spec.Flags&commands.Blocking != 0 && s.cfg.Blocker != nil && s.cfg.Blocker.Blocks(spec, args)
 }
 
@@ -80,7 +81,9 @@ func (s *Session) attempt(group int, spec *commands.Spec, args []string, gone fu
 			return reply, err
 		}
 	}
-	reply, err = s.blockInTurn(group, spec, s.sign(s.number, spec, args), gone, again)
+	waiting, _ := s.blockingPart(spec, args)
+	_, args = s.judged(spec, args, false)
+	reply, err = s.blockInTurn(group, waiting, s.sign(s.number, spec, args), gone, again)
 	if err == nil && !reply.IsError() && spec.Flags&commands.Write == 0 {
 		err = s.sameRules(judge, calls)
 	}

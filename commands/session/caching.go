@@ -38,7 +38,7 @@ func (s *Session) remember(spec *commands.Spec, args []string) {
 var scripts = map[string]bool{"eval": true, "evalsha": true, "fcall": true}
 
 func (s *Session) rememberKeys(spec *commands.Spec, args []string) {
-	if spec.Data == nil || spec.Flags&commands.PubSub != 0 || spec.Flags&commands.Read == 0 && !scripts[spec.Name] {
+	if spec.Data == nil || spec.Flags&(commands.PubSub|commands.NotKeys) != 0 || spec.Flags&commands.Read == 0 && !scripts[spec.Name] {
 		return
 	}
 	var keys []string

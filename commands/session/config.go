@@ -65,6 +65,10 @@ type Config struct {
 	// ever waits.
 	Blocker Blocker
 
+	// Leases is required if Table has LEASE, and Changes if it has CHANGES.
+	Leases  Leases
+	Changes Changes
+
 	// Leave ends what features hold for a connection (its subscriptions): it has
 	// ended, or else said RESET, and waits. nil: nothing.
 	Leave func(c *commands.Client, ended bool)

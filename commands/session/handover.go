@@ -25,7 +25,7 @@ func (s *Session) do(sh *share) {
 func (s *Session) propose(g shard.Group, sh *share) {
 	s.throttle(sh.calls)
 	s.announce()
-	ctx := s.h.requests.from(time.Now(), s.loop.on())
+	ctx := s.requestContext()
 	if sh.err = s.abreast(ctx, sh.calls); sh.err != nil {
 		return
 	}
@@ -41,6 +41,9 @@ func (s *Session) propose(g shard.Group, sh *share) {
 		s.awaitMessages(ctx, g)
 	}
 }
+
+// requestContext ends after the request timeout.
+func (s *Session) requestContext() context.Context { return s.h.requests.from(time.Now(), s.loop.on()) }
 
 // awaitMessages returns when the messages and invalidations that came before a
 // reply are on their way, since the client may count on their order. On a node

@@ -11,6 +11,9 @@ import (
 // keylessGroup returns the group for a command without keys. A scoped connection must find
 // the functions that it has loaded, which the first group may not have.
 func (s *Session) keylessGroup(spec *commands.Spec) int {
+	if spec.Name == "lease|grant" {
+		return s.grantingGroup()
+	}
 	scope := s.keylessScope()
 	if scope == nil || !strings.HasPrefix(spec.Name, "function|") && !strings.HasPrefix(spec.Name, "fcall") {
 		return s.availableGroup(s.layout.active)

@@ -3,6 +3,7 @@ package session
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -12,7 +13,7 @@ import (
 // isListing reports whether a command finds its keys as it runs, and so needs the user's
 // rules to filter them.
 func isListing(spec *commands.Spec) bool {
-	return spec.Name == "lockscan" || spec.Name == "poolscan" || spec.Name == "queuescan"
+	return spec.Name == "lockscan" || spec.Name == "poolscan" || spec.Name == "queuescan" || spec.Name == "lease|list"
 }
 
 // listingWalk runs a listing over all groups, one after another. It ignores the
@@ -32,7 +33,8 @@ const (
 
 // gather reads at most one page of each group, and stops at the first result.
 func (w *listingWalk) gather(s *Session, r *run) resp.Reply {
-	cursor, err := strconv.ParseUint(w.args[1], 10, 64)
+	at := 1 + strings.Count(w.spec.Name, "|") // the cursor follows the name
+	cursor, err := strconv.ParseUint(w.args[at], 10, 64)
 	if err != nil {
 		return errInvalidCursor
 	}
@@ -43,7 +45,7 @@ func (w *listingWalk) gather(s *Session, r *run) resp.Reply {
 		if cursor-cursor%listingEpochUnit != start || !s.layout.active.Has(group) {
 			group, cursor = s.layout.first, 0
 		}
-		args[1] = strconv.FormatUint(cursor%shortEnd, 10)
+		args[at] = strconv.FormatUint(cursor%shortEnd, 10)
 		spec, wrapped := s.asUser(s.client.Judge(), w.spec, args, true)
 		covered, page := s.lookAtSlots(r, group, spec, wrapped)
 		if s.layout.owned[group].Minus(covered).Len() > 0 {

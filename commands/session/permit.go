@@ -69,8 +69,12 @@ func (s *Session) judged(spec *commands.Spec, args []string, view bool) (*comman
 	return s.asUser(s.judge, spec, args, view)
 }
 
-// asUser wraps a script or a listing in the rules of a restricted user.
+// asUser wraps a script or a listing in the rules of a restricted user, and a LEASE command in
+// the identity of any user.
 func (s *Session) asUser(user commands.Judge, spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
+	if isLeaseCommand(spec) {
+		return s.asLeaseUser(user, spec, args, view)
+	}
 	if user == nil || !s.cfg.Table.RunsProgram(spec, args) && !isListing(spec) {
 		return spec, args
 	}

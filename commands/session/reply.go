@@ -65,15 +65,21 @@ func (s *Session) reply(r *run, st *step) {
 		s.write(r, st.spec, sh.views[st.call])
 		return
 	}
+	wire := sh.replies[st.call]
+	s.writeWire(r, st.spec, wire)
+	if len(st.queue) > 0 && bytes.Contains(wire, []byte("\r\n-")) {
+		s.wrongInside(r, st.queue, r.answer(st.callRef).Elems)
+	}
+}
+
+// writeWire is write for a reply in resp.Wire form.
+func (s *Session) writeWire(r *run, spec *commands.Spec, wire []byte) {
 	r.served++
-	wire, from := sh.replies[st.call], len(r.out)
+	from := len(r.out)
 	r.out = resp.Transcode(r.out, wire, s.state.Proto)
 	if wire[0] == '-' {
 		r.failed++
-		s.wrong(r, st.spec, string(wire[1:]))
-	}
-	if len(st.queue) > 0 && bytes.Contains(wire, []byte("\r\n-")) {
-		s.wrongInside(r, st.queue, r.answer(st.callRef).Elems)
+		s.wrong(r, spec, string(wire[1:]))
 	}
 	if s.state.Quiet != commands.Loud {
 		s.hush(r, from)

@@ -19,6 +19,7 @@ type Handler struct {
 	order  *arrival.Order
 	pushes atomic.Int64 // since the last blocking command; see orderedPushes
 	scans  scanScopes
+	grants atomic.Uint64 // see grantingGroup
 
 	layout       atomic.Pointer[layout]    // see currentLayout
 	lastFallback atomic.Pointer[time.Time] // see availableGroup
@@ -102,6 +103,8 @@ type Session struct {
 	loop   loop
 	order  ordering
 
+	confirmed []string // the leases that the present command has found in their groups
+
 	layout    *layout // changes only between the rounds of a run
 	scanEpoch uint64  // of the slot map when the connection opened or last began a SCAN
 }
@@ -170,7 +173,7 @@ func (s *Session) Serve(cmds []resp.Command) {
 // is a local one.
 func (s *Session) take(r *run, args []string) {
 	s.number++
-	r.number = s.number
+	r.number, s.confirmed = s.number, nil
 	if len(r.steps) >= runCommands { // refusals count, too
 		s.carryOut(r)
 	}
@@ -204,6 +207,10 @@ func (s *Session) take(r *run, args []string) {
 	switch {
 	case s.tx.open && !immediate[spec.Name]:
 		s.queue(r, spec, args)
+	case spec.Name == "changes":
+		s.changes(r, spec, args)
+	case isLeaseCommand(spec):
+		s.lease(r, spec, args)
 	case spec.Flags&commands.InSession != 0:
 		s.own(r, spec, args)
 	case s.defers(spec):

@@ -159,12 +159,13 @@ func (s *Session) exec(r *run) resp.Reply {
 	if t.spoiled {
 		return resp.Error("EXECABORT Transaction discarded because of previous errors.")
 	}
-	local := false
 	for i := range t.queue {
-		q := &t.queue[i]
-		q.denied = s.whyNotNow(q)
-		local = local || q.spec.Data == nil || q.denied != ""
+		t.queue[i].denied = s.whyNotNow(&t.queue[i])
 	}
+	if err := s.confirmQueued(t.queue); err != nil {
+		return resp.Error(s.failure(err, false))
+	}
+	local := slices.ContainsFunc(t.queue, func(q queued) bool { return q.spec.Data == nil || q.denied != "" })
 	if local {
 		s.carryOut(r)
 	}

@@ -20,11 +20,11 @@ type KeyUse struct {
 }
 
 // KeyUses returns the keys of a command whose arity was checked. For FENCE that is
-// only the lock name; the inner command is authorized separately. RESERVE with
+// only the lock name, and for LEASE DO none; the inner command is authorized separately. RESERVE with
 // MAXTRIES needs write access to the dead-letter list up front, because the write
 // happens later, when there is no user to authorize.
 func (s *Spec) KeyUses(args []string) []KeyUse {
-	if s.Flags&NotKeys != 0 {
+	if s.Flags&NotKeys != 0 || s.Name == "lease|do" {
 		return nil
 	}
 	var uses []KeyUse

@@ -81,6 +81,12 @@ type Group struct {
 
 	// SlotStates move the hidden state of these commands when slots change groups.
 	SlotStates []SlotState
+
+	// BeginEntry, if set, runs in apply before the commands of every entry, on database 0.
+	BeginEntry func(tx *store.Tx)
+	// CommitChanges consumes store.Tx.TakeChanges after each atomic step that has any. At most
+	// one group sets it.
+	CommitChanges func(tx *store.Tx)
 }
 
 // Shown returns the flags that clients see. Publishing goes through the log like a

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/admin"
+	"coordd/commands/changes"
 	"coordd/commands/config"
 	"coordd/commands/evict"
 	"coordd/commands/move"
@@ -66,7 +67,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 	own = append(own, move.Commands(func() *commands.Table { return n.table }))
 	own = append(own, scriptFlagCommands())
 	eviction := evict.Groups(func() *commands.Table { return n.table }, script.Source)
-	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own, discoveryCommands, scripting, shared.Guard(settings), eviction, n.observed.Groups())...), nil
+	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands(), changes.Commands(), n.leaseCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own, discoveryCommands, scripting, shared.Guard(settings), eviction, n.observed.Groups())...), nil
 }
 
 // scripting returns the script and function commands.

@@ -5,6 +5,8 @@ import (
 
 	"coordd/commands/acl"
 	"coordd/commands/block"
+	"coordd/commands/changes"
+	"coordd/commands/lease"
 	"coordd/commands/pubsub"
 	"coordd/commands/script"
 	"coordd/server/internal/shards"
@@ -16,6 +18,8 @@ func effectDecoders() shards.Decoders {
 	for _, decoders := range []shards.Decoders{
 		acl.EffectDecoders(),
 		block.EffectDecoders(),
+		changes.EffectDecoders(),
+		lease.EffectDecoders(),
 		pubsub.EffectDecoders(),
 		script.EffectDecoders(),
 	} {

@@ -17,6 +17,8 @@ func (n *Node) outlet() func(group int, e *commands.Effects) {
 		n.hub.Effects,
 		func(_ int, e *commands.Effects) { script.ReportRelayed(n.observed, n.table, e) },
 		n.blocker.Observe,
+		n.changes.Effects,
+		n.leases.Effects,
 		n.noteApplied,
 	}
 	return func(group int, e *commands.Effects) {

@@ -29,6 +29,8 @@ func (n *Node) prepareShared(name string) (done func(), refusal string) {
 		propose = n.proposeFenceLimit
 	case scriptStepsSetting, scriptMemorySetting:
 		propose = n.proposeScriptLimits
+	case changesRetentionSetting, changesBytesSetting:
+		propose = n.proposeChangesLimits
 	default:
 		return func() {}, ""
 	}
@@ -48,7 +50,7 @@ func (n *Node) prepareShared(name string) (done func(), refusal string) {
 
 // syncGroupSettings logs the current limits in a group that is about to receive slots.
 func (n *Node) syncGroupSettings(ctx context.Context, group int) error {
-	return errors.Join(n.proposeFenceLimit(ctx, group), n.proposeScriptLimits(ctx, group))
+	return errors.Join(n.proposeFenceLimit(ctx, group), n.proposeScriptLimits(ctx, group), n.proposeChangesLimits(ctx, group))
 }
 
 // trimFences keeps the groups that this node leads within the limit, until ctx ends.

@@ -13,8 +13,10 @@ import (
 	"coordd/commands/acl"
 	"coordd/commands/admin"
 	"coordd/commands/block"
+	"coordd/commands/changes"
 	"coordd/commands/config"
 	"coordd/commands/evict"
+	"coordd/commands/lease"
 	"coordd/commands/observe"
 	"coordd/commands/pubsub"
 	"coordd/commands/session"
@@ -54,6 +56,8 @@ type Node struct {
 	wire     *resp.Server
 	hub      *pubsub.Hub
 	tracker  *tracking.Tracker
+	leases   *lease.Follower
+	changes  *changes.Service
 
 	evictor  *evict.Evictor
 	pressure peerPressure
@@ -116,6 +120,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 		return nil, err
 	}
 	n.blocker = block.New(func() *commands.Table { return n.table })
+	n.leases, n.changes = n.newLeaseFollower(), n.newChangeFeed()
 	if n.table, err = n.commandTable(); err != nil {
 		return nil, err
 	}
@@ -177,10 +182,16 @@ var _ raftfsm.VersionedMachine = machine{}
 // Freeze implements raftfsm.Machine.
 func (m machine) Freeze() raftfsm.Frozen { return m.Engine.Freeze() }
 
-// newMachine also records the initial groups, because scripts need them during log replay.
-func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
+// newStore also records the initial groups, because scripts need them during log replay.
+func (n *Node) newStore(group uint32, groups int) *store.Store {
 	n.shards.SetInitialGroups(groups)
 	s := store.New(ring.SlotOf)
+	s.SetGroup(int(group)-1, n.shards.InitialRing().SlotsOf(int(group)))
+	return s
+}
+
+func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
+	s := n.newStore(group, groups)
 	s.CountFrom(n.started.UnixMilli())
 	e := commands.NewEngine(n.table, s)
 	e.Wake(n.blocker.Wake)
@@ -215,6 +226,8 @@ func (n *Node) sessionConfig() session.Config {
 		Delivered:      n.hub.Delivered,
 		Subscriptions:  n.hub,
 		Blocker:        n.blocker,
+		Leases:         lease.Router{Cluster: n.shards},
+		Changes:        n.changes,
 		Observer:       n.observed,
 		Pauses:         n.pauses,
 		ReadOnlyScript: n.readOnlyScript,

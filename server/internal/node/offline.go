@@ -12,7 +12,6 @@ import (
 	"coordd/ring"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 // checkStateFiles verifies the cached settings and users, if present.
@@ -32,9 +31,8 @@ func checkFile[T any](dir, file, what string) []raftfsm.Finding {
 }
 
 // offlineMachine is newMachine without consumers of effects.
-func (n *Node) offlineMachine(_ uint32, groups int) raftfsm.Machine {
-	n.shards.SetInitialGroups(groups)
-	e := commands.NewEngine(n.table, store.New(ring.SlotOf))
+func (n *Node) offlineMachine(group uint32, groups int) raftfsm.Machine {
+	e := commands.NewEngine(n.table, n.newStore(group, groups))
 	e.Wake(n.blocker.Wake)
 	return machine{e}
 }

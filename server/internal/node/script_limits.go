@@ -21,25 +21,12 @@ func (n *Node) scriptLimits() lua.Limits {
 
 // syncScriptLimits updates the limits of the groups that this node leads, until ctx ends.
 func (n *Node) syncScriptLimits(ctx context.Context) {
-	update := func() {
-		for r := range n.led() {
-			if limits, settable := script.LimitsOf(r.Engine); settable && limits != n.scriptLimits() {
-				ctx, cancel := context.WithTimeout(ctx, n.settings.RequestTimeout)
-				_ = n.proposeScriptLimits(ctx, r.ID) // retried in the next round
-				cancel()
-			}
-		}
-	}
-	update()
-	every(ctx, fenceTrimInterval, update)
+	n.keepLogged(ctx, n.proposeScriptLimits, func(e *commands.Engine) bool {
+		limits, settable := script.LimitsOf(e)
+		return settable && limits != n.scriptLimits()
+	})
 }
 
 func (n *Node) proposeScriptLimits(ctx context.Context, group int) error {
-	// A node that lags would propose superseded limits.
-	if err := n.syncSettings(ctx); err != nil {
-		return err
-	}
-	cmd := commands.EncodeCommand(nil, 0, script.SetLimits(n.scriptLimits()))
-	_, err := n.shard(group).Propose(ctx, [][]byte{cmd})
-	return err
+	return n.proposeSetting(ctx, group, func() []string { return script.SetLimits(n.scriptLimits()) })
 }

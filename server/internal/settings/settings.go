@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/acl"
+	"coordd/commands/changes"
 	"coordd/commands/script"
 	"coordd/ring"
 )
@@ -48,6 +49,8 @@ type Settings struct {
 
 	ScriptMaxSteps    int
 	ScriptMaxMemory   int64
+	ChangesRetention  int // seconds
+	ChangesMaxBytes   int64
 	MaxFeatureVersion int // 0: no limit
 
 	TLSPort         int    // on the host of Addr; 0: none
@@ -177,6 +180,12 @@ func (s *Settings) clusterRows() []setting {
 				"The leader's value applies until CONFIG SET gives the cluster another."},
 		{"script-max-memory", "", "SIZE", strconv.Itoa(script.DefaultMaxMemory>>20) + "mb", size(&s.ScriptMaxMemory, 1<<16),
 			"Most memory that one script or function may use, including the data it adds, before it fails and is undone. " +
+				"The leader's value applies until CONFIG SET gives the cluster another."},
+		{"changes-retention", "", "SECONDS", strconv.Itoa(changes.DefaultRetention), integer(&s.ChangesRetention, 1, math.MaxInt32),
+			"How long CHANGES keeps events, and so for how long a client can resume from its cursor. " +
+				"The leader's value applies until CONFIG SET gives the cluster another."},
+		{"changes-max-bytes", "", "SIZE", strconv.Itoa(changes.DefaultMaxBytes>>20) + "mb", size(&s.ChangesMaxBytes, 1<<10),
+			"Most history that each group keeps for CHANGES; the oldest events are dropped. " +
 				"The leader's value applies until CONFIG SET gives the cluster another."},
 		{"fence-max-released", "", "N", strconv.Itoa(commands.DefaultFenceMaxReleased), integer(&s.FenceMaxReleased, 0, math.MaxInt32),
 			"Most FENCE records kept for released locks, divided evenly among the groups; the least recently used are dropped, and 0 keeps none. " +

@@ -96,7 +96,7 @@ func (r lockRequest) take(tx *store.Tx) (token uint64) {
 	}
 	l.SetMode(r.mode)
 	l.Hold(store.Holder{Owner: r.owner, Token: h.Token, Permits: r.permits})
-	l.SetMemberExpiry(r.owner, tx.ExpiryIn(store.LeaseClock, r.ttlMillis))
+	l.SetMemberExpiry(r.owner, core.HoldExpiry(tx, r.ttlMillis))
 	return h.Token
 }
 

@@ -109,6 +109,12 @@ func (o *pickOptions) next(args []string) (used int, refusal resp.Reply) {
 // century, so that no deadline is out of range.
 const maxPickPX = 100 * 366 * 24 * 3600 * 1000
 
+// LacksTickets reports whether a PICK is valid but issues no tickets.
+func LacksTickets(args []string) bool {
+	o, refusal := parsePick(args[2:])
+	return !refusal.IsError() && !o.tickets()
+}
+
 // IsReadOnly reports whether a PICK with these arguments can be answered from a
 // view: a read, or one that is refused.
 func IsReadOnly(args []string) bool {

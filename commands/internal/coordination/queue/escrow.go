@@ -15,7 +15,7 @@ func Renew(tx *store.Tx, args, tickets []string, atLeast int64) {
 		return
 	}
 	for _, ticket := range tickets {
-		if items, _, ok := reservedItem(tx, r.list, ticket); ok {
+		if items, _, ok := reservedItem(tx, r.list, ticket); ok && items.MemberDeadline(ticket) != 0 { // else it lasts with a lease
 			items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LeaseClock, max(r.px, atLeast)))
 		}
 	}

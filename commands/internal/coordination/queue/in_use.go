@@ -25,7 +25,7 @@ func register(tx *store.Tx, list string) {
 		return
 	}
 	names, _ := tx.Reserved().MakeHash(registryKey)
-	names.Set(list, "")
+	names.Put(list, "")
 	names.SetMemberExpiry(list, expiry)
 }
 

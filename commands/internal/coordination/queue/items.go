@@ -25,6 +25,9 @@ const (
 	triesPrefix = "t" // hash of requeued value to delivery counts, latest first
 )
 
+// ListOfItems returns the list whose reservations are under a key of the companion database.
+func ListOfItems(key string) string { return strings.TrimPrefix(key, itemsPrefix) }
+
 // item is a stored reservation.
 type item struct {
 	tries    uint64 // deliveries, including this one

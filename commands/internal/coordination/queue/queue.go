@@ -159,7 +159,7 @@ func reserveItem(tx *store.Tx, r reservation, i item) resp.Reply {
 	ticket := strconv.FormatUint(id, 10)
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + r.list)
 	putItem(items, ticket, i)
-	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LeaseClock, r.px))
+	items.SetMemberExpiry(ticket, core.HoldExpiry(tx, r.px))
 	return resp.Array(resp.Int(int64(id)), resp.Bulk(i.value), resp.Int(int64(i.tries)))
 }
 

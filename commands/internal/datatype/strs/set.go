@@ -62,6 +62,9 @@ func set(tx *store.Tx, args []string) resp.Reply {
 	if !ok || o.condition.option != "" && tx.FeatureVersion() < store.FeatureV2 {
 		return errs.Syntax
 	}
+	if ttl, _ := handler.ParseInt(o.expiry.Arg); core.LastsWithLease(tx, ttl) && !o.expiry.Absolute() {
+		o.expiry = handler.Expiry{}
+	}
 	at, refusal := o.expiry.Deadline(tx.Now(), "set")
 	if refusal.IsError() {
 		return refusal

@@ -102,6 +102,9 @@ func (o AddOptions) AddTo(tx *store.Tx, key string, pairs []string) resp.Reply {
 	for i, score := range scores {
 		score, added, changed, allowed := o.put(z, pairs[2*i+1], score)
 		touched = touched || added || changed
+		if allowed && (tx.Lease() != "" || !o.XX && !o.Incr) { // a new weight leaves a member with its lease
+			z.Claim(pairs[2*i+1])
+		}
 		switch {
 		case o.Incr && allowed:
 			reply = resp.Double(score)

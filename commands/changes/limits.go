@@ -1,0 +1,64 @@
+package changes
+
+import (
+	"strconv"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// The default Limits.
+const (
+	DefaultRetention = 300
+	DefaultMaxBytes  = 32 << 20
+)
+
+const (
+	maxKeyBytes = 4096      // of a watched key or prefix
+	maxWatches  = 1_000_000 // per group
+
+	limitsKey = "changes.limits" // in store.System
+)
+
+// Limits bound the history of one group. They reach it through its log.
+type Limits struct {
+	Retention int64 // seconds
+	MaxBytes  int64
+}
+
+func (l Limits) retentionMillis() int64 { return l.Retention * 1000 }
+
+// Command returns the internal command that sets a group's limits.
+func (l Limits) Command() []string {
+	return []string{limitsName, strconv.FormatInt(l.Retention, 10), strconv.FormatInt(l.MaxBytes, 10)}
+}
+
+// LimitsOf returns the limits of a replica; ok is false at feature version 1.
+func LimitsOf(e *commands.Engine) (l Limits, ok bool) {
+	e.View(0, 0, 0, &commands.Spec{Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
+		l, ok = limitsOf(tx), tx.FeatureVersion() >= store.FeatureV2
+		return resp.OK
+	}}, nil)
+	return l, ok
+}
+
+func limitsOf(tx *store.Tx) Limits {
+	if text, ok, _ := tx.On(store.System).Get(limitsKey); ok {
+		return Limits{int64(numberAt(text, 0)), int64(numberAt(text, 1))}
+	}
+	return Limits{DefaultRetention, DefaultMaxBytes}
+}
+
+func setLimits(tx *store.Tx, args []string) resp.Reply {
+	retention, _ := commands.ParseInt(args[1])
+	bytes, _ := commands.ParseInt(args[2])
+	if retention <= 0 || bytes <= 0 {
+		return resp.Error("ERR the limits of the change history must be positive")
+	}
+	tx.On(store.System).Set(limitsKey, numbers(uint64(retention), uint64(bytes)))
+	if h := historyOf(tx); h.tx.Len() > 0 {
+		h.tx.SetAlarm(tx.LeaseTime() + 1)
+	}
+	return resp.OK
+}

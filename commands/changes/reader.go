@@ -1,0 +1,257 @@
+package changes
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/shard"
+	"coordd/internal/slots"
+	"coordd/resp"
+	"coordd/ring"
+)
+
+// Bounds on one reply.
+const (
+	replyBytes = 4 << 20
+	replyTime  = time.Second // a long scan may return a page without events
+)
+
+// reader collects the reply to one CHANGES from the groups.
+type reader struct {
+	cluster shard.Cluster
+	client  *commands.Client
+	spec    *commands.Spec
+	request
+	name string
+
+	cursor     cursor
+	found      events
+	unfinished bool  // the last read stopped before the end
+	retention  int64 // ms
+}
+
+func (r *reader) recheckAfter() time.Duration {
+	return min(recheckInterval, time.Duration(r.retention)*time.Millisecond/4)
+}
+
+// parts returns the number of positions in the cursor.
+func (r *reader) parts() int {
+	if pinned(r.watch) {
+		return 1
+	}
+	return r.cluster.Map().Groups
+}
+
+// groupOf returns the group that has a position.
+func (r *reader) groupOf(m *shard.Map, part int) int {
+	if pinned(r.watch) {
+		return m.Owner(ring.SlotOf(r.watch.Key))
+	}
+	return part
+}
+
+func (r *reader) pageArgs() []string {
+	whole := "0"
+	if r.found.count == 0 {
+		whole = "1"
+	}
+	return []string{readName, r.name, string(r.cursor.appendBinary(nil)), strconv.Itoa(r.count - r.found.count), whole}
+}
+
+// fetch reads the next page of one position, linearizably unless the local replica is in confirmed. It
+// registers the watch for a new cursor, and refreshes it.
+func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupSet) (page, error) {
+	for {
+		m := r.cluster.Map()
+		index := r.groupOf(m, part)
+		g := r.cluster.Group(index)
+		reply, err := r.view(ctx, g, confirmed.Has(index))
+		if *confirmed |= 1 << index; err == nil && !reply.IsError() {
+			p := parsePage(reply)
+			r.retention = p.retention
+			if !p.refresh && (p.status != unwatched || len(r.cursor.groups) > 0) {
+				return p, nil
+			}
+			if reply, err = r.register(ctx, g); p.refresh && err == nil && !reply.IsError() {
+				return p, nil
+			}
+			*confirmed &^= 1 << index
+		}
+		switch {
+		case err != nil:
+			return page{}, err
+		case commands.IsWrongGroup(reply):
+			if *confirmed, err = 0, r.cluster.AwaitMap(ctx, m); err != nil {
+				return page{}, err
+			}
+		case reply.IsError():
+			return page{}, refusal{reply}
+		}
+	}
+}
+
+func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (resp.Reply, error) {
+	if g.Engine() != nil && !confirmed {
+		if _, err := g.ReadIndex(ctx); err != nil {
+			return resp.Reply{}, err
+		}
+		confirmed = true
+	}
+	if e := g.Engine(); e != nil && confirmed {
+		return e.View(0, 0, 0, &readSpec, r.pageArgs()), nil
+	}
+	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, r.pageArgs())})
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	return replies[0], nil
+}
+
+func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error) {
+	replies, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, []string{watchName, r.name})})
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	reply, _, err := resp.Parse(replies[0])
+	return reply, err
+}
+
+// start puts the cursor at the present. The groups are read one after another, so their positions count
+// only if they own all slots between them, and a second round shows that none has moved meanwhile.
+func (r *reader) start(ctx context.Context) error {
+	var previous []page
+	for {
+		m, pages, owned := r.cluster.Map(), make([]page, r.parts()), 0
+		for part := range pages {
+			var err error
+			if pages[part], err = r.fetch(ctx, part, new(commands.GroupSet)); err != nil {
+				return err
+			}
+			owned += pages[part].slots
+		}
+		unmoved := func(a, b page) bool { return a.slots == b.slots && a.lastGain == b.lastGain }
+		switch {
+		case !pinned(r.watch) && owned != slots.Count:
+			if err := r.cluster.AwaitMap(ctx, m); err != nil {
+				return err
+			}
+		case len(pages) == 1:
+			r.startAt(pages)
+			return nil
+		case slices.EqualFunc(previous, pages, unmoved):
+			r.startAt(previous)
+			return nil
+		}
+		previous = pages
+	}
+}
+
+func (r *reader) startAt(pages []page) {
+	r.cursor.syncing = r.from == "0"
+	for part, p := range pages {
+		if r.cursor.syncing && (pinned(r.watch) || p.slots > 0) {
+			p.phase = scanning
+		}
+		r.cursor.set(part, p.position)
+	}
+}
+
+// accept adds a page to the reply.
+func (r *reader) accept(part int, p page) {
+	var mayRead func(key string) bool
+	if judge := r.client.Judge(); judge != nil {
+		args := []string{"CHANGES", "KEY", "", "FROM", "$"}
+		mayRead = func(key string) bool {
+			args[2] = key
+			_, ok := judge.Judge(r.spec, args)
+			return ok
+		}
+	}
+	r.found.addAll(p.events, p.count, mayRead)
+	r.cursor.set(part, p.position)
+}
+
+func (r *reader) full() bool { return r.found.count >= r.count || len(r.found.wire) >= replyBytes }
+
+// read adds what was acknowledged before the call, as far as it fits.
+func (r *reader) read(ctx context.Context) error {
+	var confirmed commands.GroupSet
+	for began := time.Now(); ; {
+		m, before := r.cluster.Map(), r.cursor.appendBinary(nil)
+		owned, err := r.round(ctx, &confirmed)
+		switch {
+		case err != nil:
+			return err
+		case !r.unfinished && !r.cursor.syncing, r.full():
+			return nil
+		case !r.unfinished && (pinned(r.watch) || owned == slots.Count):
+			r.cursor.syncing = false
+			r.found.addSynced(slices.MaxFunc(r.cursor.groups, byRevision).revision)
+			return nil
+		case time.Since(began) > replyTime:
+			return nil
+		case r.unfinished && !slices.Equal(before, r.cursor.appendBinary(nil)):
+		case r.found.count > 0: // the next record does not fit, or has to wait
+			return nil
+		default: // slots are on their way, or a replica is behind the source of gained ones
+			if confirmed, err = 0, r.cluster.AwaitMap(ctx, m); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func byRevision(a, b position) int { return int(int64(a.revision - b.revision)) }
+
+// round reads one page of each group, and returns how many slots they own. It starts at a random one,
+// so that a busy group cannot starve the others.
+func (r *reader) round(ctx context.Context, confirmed *commands.GroupSet) (owned int, err error) {
+	parts := r.parts()
+	r.unfinished = false
+	for i, first := 0, rand.IntN(parts); i < parts; i++ {
+		if r.full() {
+			r.unfinished = true
+			break
+		}
+		part := (first + i) % parts
+		p, err := r.fetch(ctx, part, confirmed)
+		if err != nil {
+			return 0, err
+		}
+		if p.status == unwatched || p.status == compacted {
+			return 0, refusal{errCompacted}
+		}
+		r.accept(part, p)
+		owned, r.unfinished = owned+p.slots, r.unfinished || p.status != caughtUp
+	}
+	return owned, nil
+}
+
+// readNews adds the records that groups have announced, without asking their leaders if they are hosted
+// here. It reports whether that was enough; otherwise read must follow.
+func (r *reader) readNews(ctx context.Context, groups commands.GroupSet) bool {
+	m := r.cluster.Map()
+	for part := range r.parts() {
+		index := r.groupOf(m, part)
+		if !groups.Has(index) {
+			continue
+		}
+		reply, err := r.view(ctx, r.cluster.Group(index), true)
+		if err != nil || reply.IsError() {
+			return false
+		}
+		p := parsePage(reply)
+		if p.refresh || p.status != caughtUp && p.status != more {
+			return false
+		}
+		if r.accept(part, p); p.status == more || r.full() {
+			return r.found.count > 0
+		}
+		groups &^= 1 << index
+	}
+	return groups == 0 // else the watch has moved
+}

@@ -1,0 +1,68 @@
+package changes
+
+import (
+	"strings"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/store"
+)
+
+// The internal commands. Their names are in logs and never change.
+const (
+	watchName  = "coordd.changes-watch"  // watch: registers or refreshes it
+	readName   = "coordd.changes-read"   // see readPage
+	limitsName = "coordd.changes-limits" // see Limits
+)
+
+var readSpec = commands.Spec{
+	Name: readName, Arity: 5, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: readPage,
+	Summary: "Reads one group's part of CHANGES.",
+}
+
+// Commands returns CHANGES and its internal commands. The group must be the first with slot state
+// that changes keys, so that watches arrive at a slot's destination before those changes.
+func Commands() commands.Group {
+	const internal = commands.Write | commands.Internal | commands.SinceV2
+	return commands.Group{
+		Name: "coordination", SlotStates: []commands.SlotState{slotState}, BeginEntry: maintain, CommitChanges: commit,
+		Specs: []commands.Spec{
+			{
+				Name: "changes", Arity: -5, Keys: commands.Keys{Find: keyOf}, Since: "coordd",
+				Flags: commands.Read | commands.Blocking | commands.Movable | commands.InSession | commands.NoScript | commands.NoMulti |
+					commands.NonDeterministic | commands.SinceV2,
+				Syntax:  "KEY key | PREFIX prefix FROM cursor [COUNT count] [BLOCK ms]",
+				Summary: "Returns the changes of a key or prefix after a cursor, once and in order. FROM 0 starts with the current state, and FROM $ now.",
+			},
+			{Name: watchName, Arity: 2, Flags: internal, Since: "coordd", Data: watch, Summary: "Records the changes of a key or prefix."},
+			{Name: limitsName, Arity: 3, Flags: internal, Since: "coordd", Data: setLimits, Summary: "Sets the limits of the change history."},
+			readSpec,
+		},
+	}
+}
+
+func keyOf(args []string) []int {
+	if len(args) > 2 && strings.EqualFold(args[1], "KEY") {
+		return []int{2}
+	}
+	return nil
+}
+
+// pinned reports whether all keys of a watch are in the slot of its Key.
+func pinned(w store.Watch) bool { return !w.Prefix || ring.HashTag(w.Key) != w.Key }
+
+func watch(tx *store.Tx, args []string) resp.Reply {
+	w, ok := store.ParseWatch(args[1])
+	h := historyOf(tx)
+	switch {
+	case !ok:
+		return errInternal
+	case pinned(w) && !tx.Owns(w.Key):
+		return commands.WrongGroup()
+	case tx.Watches().Len() >= maxWatches && !h.exists(args[1]):
+		return errManyWatches
+	}
+	h.keep(w, tx.Changes())
+	return resp.OK
+}

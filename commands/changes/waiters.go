@@ -1,0 +1,102 @@
+package changes
+
+import (
+	"bytes"
+	"sync"
+	"sync/atomic"
+
+	"coordd/commands"
+)
+
+// waiter is a blocked CHANGES.
+type waiter struct {
+	news   chan struct{} // capacity 1
+	groups atomic.Uint64 // a commands.GroupSet: those with new records
+	unsure atomic.Bool   // any group may have some, even one whose replica does not show them yet
+}
+
+func (w *waiter) wake() {
+	select {
+	case w.news <- struct{}{}:
+	default:
+	}
+}
+
+func (w *waiter) doubt() {
+	w.unsure.Store(true)
+	w.wake()
+}
+
+// waiters are a node's blocked clients, by watch.
+type waiters struct {
+	mu      sync.Mutex // guards byWatch
+	byWatch map[string]map[*waiter]struct{}
+}
+
+func (ws *waiters) add(name string) *waiter {
+	w := &waiter{news: make(chan struct{}, 1)}
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if ws.byWatch[name] == nil {
+		ws.byWatch[name] = map[*waiter]struct{}{}
+	}
+	ws.byWatch[name][w] = struct{}{}
+	return w
+}
+
+func (ws *waiters) remove(name string, w *waiter) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if delete(ws.byWatch[name], w); len(ws.byWatch[name]) == 0 {
+		delete(ws.byWatch, name)
+	}
+}
+
+// Effects takes the effects of every group, and wakes the clients whose watches have changed.
+func (s *Service) Effects(group int, e *commands.Effects) {
+	ws := &s.waiters
+	if len(e.Emitted) == 0 && !e.Restored {
+		return
+	}
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if e.Restored {
+		for _, all := range ws.byWatch {
+			for w := range all {
+				w.doubt()
+			}
+		}
+	}
+	var last []byte
+	for _, effect := range e.Emitted {
+		c, ok := effect.(changed)
+		if !ok || bytes.Equal(c.names, last) {
+			continue
+		}
+		last = c.names
+		_, names, _ := commands.DecodeCommand(c.names)
+		for _, name := range names {
+			for w := range ws.byWatch[name] {
+				if w.groups.Or(1<<group) == 0 {
+					w.wake()
+				}
+			}
+		}
+	}
+}
+
+// EffectName identifies the decoder.
+func (changed) EffectName() string { return "changes.changed" }
+
+// AppendBinary implements encoding.BinaryAppender.
+func (c changed) AppendBinary(b []byte) ([]byte, error) { return append(b, c.names...), nil }
+
+// EffectDecoders returns the decoders of this package's effects, by name.
+func EffectDecoders() map[string]func([]byte) (any, error) {
+	return map[string]func([]byte) (any, error){
+		changed{}.EffectName(): func(b []byte) (any, error) {
+			_, _, err := commands.DecodeCommand(b)
+			return changed{bytes.Clone(b)}, err
+		},
+	}
+}

@@ -1,0 +1,62 @@
+package lease
+
+import (
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// doHead is where the inner command starts in LEASE DO.
+const doHead = 3
+
+// resolveInner returns the row of a command that LEASE DO may run. One FENCE may wrap it.
+func (h *handlers) resolveInner(args []string) (*commands.Spec, resp.Reply) {
+	outer, refusal := h.Table().Resolve(args)
+	spec := outer
+	if outer != nil && outer.Name == "fence" {
+		args = commands.Fenced(outer, args)
+		spec, refusal = h.Table().Resolve(args)
+	}
+	if spec == nil {
+		return nil, refusal
+	}
+	switch spec.Name {
+	case "set", "sadd", "zadd", "hset", "lock", "reserve", "pick":
+		return outer, resp.Reply{}
+	}
+	return nil, errNotAttachable(spec.Name)
+}
+
+func (h *handlers) keysOfDo(args []string) (keys []int) {
+	if len(args) <= doHead {
+		return nil
+	}
+	if spec, _ := h.resolveInner(args[doHead:]); spec != nil {
+		for i := range spec.Keys.In(args[doHead:]) {
+			keys = append(keys, doHead+i)
+		}
+	}
+	return keys
+}
+
+func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
+	id, inner := args[2], commands.UnderLease(args[doHead:])
+	spec, refusal := h.resolveInner(inner)
+	switch {
+	case spec == nil:
+		return refusal
+	case commands.IsPickWithoutTickets(spec, inner):
+		return errNoTicket
+	case !isID(id):
+		return errID
+	case tx.Owns(id):
+		if _, refusal := h.lookUp(tx, id); refusal.IsError() {
+			return refusal
+		}
+	case !h.userOf(tx).Confirmed:
+		return errOtherGroup
+	}
+	tx.UnderLease(id)
+	defer tx.UnderLease("")
+	return spec.Data(tx, inner)
+}

@@ -1,0 +1,25 @@
+package lease
+
+import "coordd/resp"
+
+var (
+	errID       = resp.Error("NOLEASE invalid lease ID: use the number that LEASE GRANT returned")
+	errTTL      = resp.Error("ERR the TTL of a lease must be a positive number of milliseconds, at most 100 years")
+	errName     = resp.Error("ERR the NAME of a lease is limited to 256 bytes")
+	errCursor   = resp.Error("ERR invalid cursor")
+	errCount    = resp.Error("ERR COUNT must be a positive integer")
+	errNotOwner = resp.Error("NOPERM the lease belongs to another user")
+	errNoTicket = resp.Error("ERR LEASE DO needs a PICK that issues tickets: use LEAST or BOUND")
+
+	errOtherGroup = resp.Error("CROSSSLOT the lease is kept by another Raft group than the key; with several groups, call LEASE DO outside scripts")
+)
+
+func errNoLease(id string) resp.Reply {
+	return resp.Error("NOLEASE lease " + id + " has ended or never existed")
+}
+
+func errSyntax(usage string) resp.Reply { return resp.Error("ERR syntax error: use LEASE " + usage) }
+
+func errNotAttachable(command string) resp.Reply {
+	return resp.Error("ERR LEASE DO cannot run '" + command + "': use SET, SADD, ZADD, HSET, LOCK, RESERVE or PICK")
+}

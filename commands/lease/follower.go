@@ -1,0 +1,236 @@
+package lease
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/shard"
+	"coordd/internal/wait"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/store"
+)
+
+const (
+	followInterval = 50 * time.Millisecond // between checks of leadership, and between retries
+	confirmBatch   = 4096
+	releaseBatch   = expiryBudget / 2
+)
+
+// FollowerConfig connects a Follower to its node. Groups are indexed from 0.
+type FollowerConfig struct {
+	Cluster shard.Cluster
+	// Term returns the term in which this node leads a group, or 0.
+	Term           func(group int) uint64
+	RequestTimeout time.Duration
+}
+
+// Follower releases, in the groups that this node leads, the attachments of leases that have ended
+// in another group.
+type Follower struct {
+	cfg FollowerConfig
+
+	mu     sync.Mutex // guards groups
+	groups [ring.MaxGroups]*following
+}
+
+// following is the work for one group during one term. Follower.mu guards it.
+type following struct {
+	missed   bool                // effects may have been lost, so all foreign leases are doubtful
+	ended    []string            // to release
+	doubtful map[string]struct{} // to ask for at home
+	asking   commands.GroupSet   // homes with a question under way
+	wake     chan struct{}
+}
+
+// NewFollower returns a Follower that does nothing until Run.
+func NewFollower(cfg FollowerConfig) *Follower { return &Follower{cfg: cfg} }
+
+// Effects takes the effects of every group.
+func (f *Follower) Effects(group int, e *commands.Effects) {
+	if e.Restored {
+		f.tell(func(_ int, w *following) { w.missed = true })
+	}
+	for _, effect := range e.Emitted {
+		switch effect := effect.(type) {
+		case ended:
+			f.tell(func(index int, w *following) {
+				if index != group {
+					_, ids, _ := commands.DecodeCommand(effect.ids)
+					w.ended = append(w.ended, ids...)
+				}
+			})
+		case store.ForeignLease:
+			f.tell(func(index int, w *following) {
+				if index == group {
+					w.doubtful[effect.ID] = struct{}{}
+				}
+			})
+		}
+	}
+}
+
+// tell gives work to the groups that this node leads.
+func (f *Follower) tell(add func(index int, w *following)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for index, w := range f.groups[:f.cfg.Cluster.Map().Groups] {
+		if w != nil {
+			add(index, w)
+			w.poke()
+		}
+	}
+}
+
+func (w *following) poke() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run works until ctx ends.
+func (f *Follower) Run(ctx context.Context) {
+	var leaders sync.WaitGroup
+	defer leaders.Wait()
+	for ok := true; ok; ok = wait.Sleep(ctx, followInterval) {
+		for index := range f.cfg.Cluster.Map().Groups {
+			term := f.cfg.Term(index)
+			f.mu.Lock()
+			if term != 0 && f.groups[index] == nil {
+				w := &following{missed: true, doubtful: map[string]struct{}{}, wake: make(chan struct{}, 1)}
+				f.groups[index] = w
+				leaders.Go(func() { f.lead(ctx, index, term, w) })
+			}
+			f.mu.Unlock()
+		}
+	}
+}
+
+// lead works for a group until the term or ctx ends.
+func (f *Follower) lead(ctx context.Context, index int, term uint64, w *following) {
+	var questions sync.WaitGroup
+	ctx, cancel := context.WithCancel(ctx)
+	tick := time.NewTicker(followInterval)
+	for g := f.cfg.Cluster.Group(index); ctx.Err() == nil && f.cfg.Term(index) == term; {
+		f.mu.Lock()
+		missed, ended := w.missed, w.ended
+		w.missed, w.ended = false, nil
+		f.mu.Unlock()
+		if !f.release(ctx, g, ended) || missed && !f.doubtAll(ctx, g, w) {
+			f.mu.Lock()
+			w.missed = true
+			f.mu.Unlock()
+		}
+		for home, ids := range f.nextQuestions(w) {
+			questions.Go(func() { f.ask(ctx, home, ids, w) })
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		case <-w.wake:
+		}
+	}
+	tick.Stop()
+	cancel()
+	questions.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.groups[index] = nil
+}
+
+// release ends the attachments that leases have in g, and reports whether it succeeded. One that the
+// replica has not applied yet will make its lease doubtful.
+func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) bool {
+	e := g.Engine()
+	if e == nil {
+		return false
+	}
+	for batch := range slices.Chunk(ids, releaseBatch) {
+		var present []string
+		for _, id := range peek(e, append([]string{presentName}, batch...)...).Elems {
+			present = append(present, id.Str)
+		}
+		if len(present) == 0 {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
+		err := release(ctx, g, present)
+		if cancel(); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// doubtAll makes every foreign lease of g doubtful, and reports whether it succeeded.
+func (f *Follower) doubtAll(ctx context.Context, g shard.Group, w *following) bool {
+	for cursor := int64(0); ; {
+		ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
+		page, err := view(ctx, g, foreignName, strconv.FormatInt(cursor, 10))
+		if cancel(); err != nil || page.IsError() {
+			return false
+		}
+		f.mu.Lock()
+		for _, id := range page.Elems[1].Elems {
+			w.doubtful[id.Str] = struct{}{}
+		}
+		f.mu.Unlock()
+		if cursor = page.Elems[0].Int; cursor == 0 {
+			return true
+		}
+	}
+}
+
+// nextQuestions takes the doubtful leases of each home that has no question under way, so that a
+// home without a leader delays no other.
+func (f *Follower) nextQuestions(w *following) map[int][]string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	m, byHome := f.cfg.Cluster.Map(), map[int][]string{}
+	maps.DeleteFunc(w.doubtful, func(id string, _ struct{}) bool {
+		home := m.Owner(ring.SlotOf(id))
+		taken := !w.asking.Has(home) && len(byHome[home]) < confirmBatch
+		if taken {
+			byHome[home] = append(byHome[home], id)
+		}
+		return taken
+	})
+	for home := range byHome {
+		w.asking |= 1 << home
+	}
+	return byHome
+}
+
+// ask sorts leases into those that exist, those that have ended, and those to ask for again.
+func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following) {
+	ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
+	defer cancel()
+	cmds := make([][]byte, len(ids))
+	for i, id := range ids {
+		cmds[i] = commands.EncodeCommand(nil, 0, []string{ownerName, id})
+	}
+	owners, err := f.cfg.Cluster.Group(home).View(ctx, cmds)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	w.asking &^= 1 << home
+	answered := false
+	for i, id := range ids {
+		switch {
+		case err != nil || owners[i].IsError():
+			w.doubtful[id] = struct{}{}
+			continue
+		case owners[i].Kind == resp.NullKind:
+			w.ended = append(w.ended, id)
+		}
+		answered = true
+	}
+	if answered { // a failure waits for the next tick
+		w.poke()
+	}
+}

@@ -1,0 +1,98 @@
+package lease
+
+import (
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// The internal commands. Their names are in logs and never change.
+const (
+	ownerName    = "coordd.lease-owner"    // id: its user, or null; refused away from home
+	attachedName = "coordd.lease-attached" // id: the number and a list of its attachments here
+	foreignName  = "coordd.lease-foreign"  // cursor: a page of the leases from elsewhere that have attachments here
+	presentName  = "coordd.lease-present"  // id...: those with attachments or waiters here
+	releaseName  = "coordd.lease-release"  // id...: they have ended at home
+)
+
+func (h *handlers) internalSpecs() []commands.Spec {
+	const (
+		read  = commands.Read | commands.Internal | commands.SinceV2
+		write = commands.Write | commands.Internal | commands.SinceV2
+	)
+	return []commands.Spec{
+		{Name: commands.LeaseAsName, Arity: -5, Flags: write, Data: h.runAs, Summary: "Runs a LEASE command for a user."},
+		{Name: commands.LeaseAsViewName, Arity: -5, Flags: read, Data: h.runAs, Summary: "Runs a read-only LEASE command for a user."},
+		{Name: ownerName, Arity: 2, Flags: read, Data: owner, Summary: "Returns the user of a lease."},
+		{Name: attachedName, Arity: 2, Flags: read, Data: attached, Summary: "Returns a lease's attachments in one group."},
+		{Name: foreignName, Arity: 2, Flags: read, Data: foreign, Summary: "Iterates over the leases of other groups that have attachments."},
+		{Name: presentName, Arity: -2, Flags: read, Data: present, Summary: "Selects the leases that have attachments."},
+		{Name: releaseName, Arity: -2, Flags: write, Data: h.releaseEnded, Summary: "Releases the attachments of leases that have ended."},
+	}
+}
+
+func (h *handlers) runAs(tx *store.Tx, wrapped []string) resp.Reply {
+	user, args := commands.UnwrapLease(wrapped)
+	defer tx.CalledBy(tx.Caller())
+	tx.CalledBy(user)
+	return h.Table().Run(tx, args)
+}
+
+func owner(tx *store.Tx, args []string) resp.Reply {
+	if !tx.Owns(args[1]) {
+		return commands.WrongGroup()
+	}
+	if r, ok := find(tx, args[1]); ok {
+		return resp.Bulk(r.user)
+	}
+	return resp.Null
+}
+
+func attached(tx *store.Tx, args []string) resp.Reply {
+	var rows []resp.Reply
+	for _, a := range tx.Attachments().Of(args[1], maxListed) {
+		kind, key, name := "member", a.Key, resp.Bulk(a.Name)
+		switch a.Kind {
+		case store.AttachedKey:
+			kind, name = "key", resp.Null
+		case store.AttachedTicket:
+			kind = "ticket"
+		case store.AttachedReserved:
+			kind, key = "reservation", commands.QueueOfItems(a.Key)
+		case store.AttachedWaiter:
+			continue
+		}
+		if kind == "member" && tx.On(a.DB).Type(key) == store.LockType {
+			kind = "lock"
+		}
+		rows = append(rows, resp.Array(resp.Bulk(kind), resp.Int(int64(a.DB)), resp.Bulk(key), name))
+	}
+	count := tx.Attachments().Count(args[1])
+	if count <= maxListed {
+		count = len(rows) // without waiters
+	}
+	return resp.Array(resp.Int(int64(count)), resp.Array(rows...))
+}
+
+func present(tx *store.Tx, args []string) resp.Reply {
+	var ids []resp.Reply
+	for _, id := range args[1:] {
+		if tx.Attachments().Count(id) > 0 {
+			ids = append(ids, resp.Bulk(id))
+		}
+	}
+	return resp.Array(ids...)
+}
+
+func foreign(tx *store.Tx, args []string) resp.Reply {
+	const page = 4096
+	cursor, _ := commands.ParseInt(args[1])
+	var ids []resp.Reply
+	next := tx.Attachments().ScanForeign(uint64(cursor), page, func(id string) { ids = append(ids, resp.Bulk(id)) })
+	return resp.Array(resp.Int(int64(next)), resp.Array(ids...))
+}
+
+func (h *handlers) releaseEnded(tx *store.Tx, args []string) resp.Reply {
+	h.release(tx, args[1:])
+	return resp.OK
+}

@@ -1,0 +1,197 @@
+package lease
+
+import (
+	"strconv"
+	"strings"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+const (
+	maxNameBytes = 256
+	maxListed    = 1000 // attachments in LEASE INFO
+	defaultCount = 100  // of LEASE LIST
+	maxCount     = 10_000
+)
+
+// Config connects leases to the rest of the command table.
+type Config struct {
+	// Table returns the table that the commands become part of.
+	Table func() *commands.Table
+	// FailWaiters answers blocked clients, by the names given to store.Attachments.AddWaiter.
+	FailWaiters func(tx *store.Tx, names []string, reply resp.Reply)
+}
+
+type handlers struct{ Config }
+
+// Commands returns LEASE and its internal commands. The group must precede that of the blocking
+// commands in the table, so that a lease moves ahead of its waiters.
+func Commands(cfg Config) commands.Group {
+	h := &handlers{cfg}
+	const (
+		direct = commands.NoScript | commands.SinceV2
+		byID   = direct | commands.NotKeys
+	)
+	id := commands.Keys{First: 2, Last: 2, Step: 1}
+	specs := []commands.Spec{
+		{Name: "lease", Arity: -2, Flags: commands.SinceV2, Summary: "Keeps keys, members, locks and reservations alive with one renewal."},
+		{
+			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | direct, Data: h.grant,
+			Syntax: "ttl-ms [NAME text]", Summary: "Creates a lease and returns its ID.",
+		},
+		{
+			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Keys: id, Data: h.renew,
+			Syntax: "id", Summary: "Restarts the TTL of a lease and returns it.",
+		},
+		{
+			Name: "lease|revoke", Arity: 3, Flags: commands.Write | byID, Keys: id, Data: h.revoke,
+			Syntax: "id", Summary: "Ends a lease and all that is attached to it.",
+		},
+		{
+			Name: "lease|info", Arity: 3, Flags: commands.Read | commands.NonDeterministic | byID, Keys: id, Data: h.info,
+			Syntax: "id", Summary: "Returns a lease's name, user, time left and attachments.",
+		},
+		{
+			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | direct, Data: h.list,
+			Syntax: "cursor [COUNT count]", Summary: "Iterates over the leases.",
+		},
+		{
+			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable | commands.SinceV2, Keys: commands.Keys{Find: h.keysOfDo}, Data: h.do,
+			Syntax: "id command [arg ...]", Summary: "Runs SET, SADD, ZADD, HSET, LOCK, RESERVE or PICK and attaches the result to a lease.",
+		},
+		{Name: "lease|help", Arity: 2, Flags: commands.Loading | commands.Stale | commands.SinceV2, Conn: h.help, Summary: "Lists the subcommands."},
+	}
+	specs = append(specs, h.internalSpecs()...)
+	for i := range specs {
+		specs[i].Since = "coordd"
+	}
+	return commands.Group{Name: "coordination", Specs: specs, SlotStates: []commands.SlotState{slotState}, BeginEntry: h.expire}
+}
+
+func (h *handlers) help(*commands.Client, []string) resp.Reply { return h.Table().Help("lease") }
+
+// userOf returns who sent the running command.
+func (h *handlers) userOf(tx *store.Tx) commands.LeaseUser {
+	switch caller := tx.Caller().(type) {
+	case commands.LeaseUser:
+		return caller
+	case commands.Judge: // a script
+		return h.Table().NewLeaseUser(caller.Name(), caller)
+	}
+	return commands.LeaseUser{Name: commands.DefaultUser, Admin: true}
+}
+
+func mayUse(user commands.LeaseUser, owner string) bool { return user.Admin || user.Name == owner }
+
+// lookUp returns a lease of this group that the sender may use.
+func (h *handlers) lookUp(tx *store.Tx, id string) (record, resp.Reply) {
+	if !isID(id) {
+		return record{}, errID
+	}
+	switch r, ok := find(tx, id); {
+	case !ok:
+		return r, errNoLease(id)
+	case !mayUse(h.userOf(tx), r.user):
+		return r, errNotOwner
+	default:
+		return r, resp.Reply{}
+	}
+}
+
+// grant draws tokens until one hashes to a slot of this group. A slot's next owner continues above
+// the tokens of the last, so no ID is ever issued twice.
+func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
+	ttl, ok := commands.ParseInt(args[2])
+	if !ok || ttl <= 0 || ttl > commands.MaxLeaseTTL {
+		return errTTL
+	}
+	r := record{ttl: ttl, user: h.userOf(tx).Name}
+	switch options := args[3:]; {
+	case len(options) == 0:
+	case len(options) != 2 || !strings.EqualFold(options[0], "NAME"):
+		return errSyntax("GRANT ttl-ms [NAME text]")
+	case len(options[1]) > maxNameBytes:
+		return errName
+	default:
+		r.name = options[1]
+	}
+	if tx.OwnedSlots().Len() == 0 {
+		return commands.WrongGroup()
+	}
+	for {
+		if id := strconv.FormatUint(tx.NextToken(), 10); tx.Owns(id) {
+			tx.On(store.Leases).Set(id, r.encode())
+			schedule(tx, id, ttl)
+			return resp.Bulk(id)
+		}
+	}
+}
+
+func (h *handlers) renew(tx *store.Tx, args []string) resp.Reply {
+	r, refusal := h.lookUp(tx, args[2])
+	if refusal.IsError() {
+		return refusal
+	}
+	schedule(tx, args[2], r.ttl)
+	return resp.Int(r.ttl)
+}
+
+func (h *handlers) revoke(tx *store.Tx, args []string) resp.Reply {
+	if _, refusal := h.lookUp(tx, args[2]); refusal.IsError() {
+		return refusal
+	}
+	h.end(tx, args[2])
+	return resp.OK
+}
+
+func describe(tx *store.Tx, id string, r record) []resp.Reply {
+	return []resp.Reply{
+		resp.Bulk("id"), resp.Bulk(id),
+		resp.Bulk("name"), resp.Bulk(r.name),
+		resp.Bulk("user"), resp.Bulk(r.user),
+		resp.Bulk("granted-ttl"), resp.Int(r.ttl),
+		resp.Bulk("ttl"), resp.Int(timeLeft(tx, id)),
+	}
+}
+
+// info ends with the attachments in this group, to which Router.CompleteInfo adds the others.
+func (h *handlers) info(tx *store.Tx, args []string) resp.Reply {
+	r, refusal := h.lookUp(tx, args[2])
+	if refusal.IsError() {
+		return refusal
+	}
+	local := attached(tx, args[1:]).Elems
+	return resp.Map(append(describe(tx, args[2], r), resp.Bulk("attachments"), local[0], resp.Bulk("attached"), local[1])...)
+}
+
+func (h *handlers) list(tx *store.Tx, args []string) resp.Reply {
+	cursor, err := strconv.ParseUint(args[2], 10, 64)
+	if err != nil {
+		return errCursor
+	}
+	count := int64(defaultCount)
+	if options := args[3:]; len(options) > 0 {
+		if len(options) != 2 || !strings.EqualFold(options[0], "COUNT") {
+			return errSyntax("LIST cursor [COUNT count]")
+		}
+		if count, _ = commands.ParseInt(options[1]); count <= 0 {
+			return errCount
+		}
+	}
+	var ids []string
+	cursor = commands.ScanPage(tx.On(store.Leases), cursor, int(min(count, maxCount)), func(key string, _ store.Type) {
+		if isID(key) && tx.Serves(key) {
+			ids = append(ids, key)
+		}
+	})
+	var found []resp.Reply
+	user := h.userOf(tx)
+	for _, id := range ids {
+		if r, _ := find(tx, id); mayUse(user, r.user) {
+			found = append(found, resp.Map(describe(tx, id, r)...))
+		}
+	}
+	return resp.Array(resp.Bulk(strconv.FormatUint(cursor, 10)), resp.Array(found...))
+}

@@ -1,0 +1,135 @@
+package commands
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/handler"
+)
+
+// The internal command "coordd.lease-as user flags LEASE arg..." runs a LEASE command for a
+// user. LeaseAsViewName is the read-only form.
+const (
+	LeaseAsName     = "coordd.lease-as"
+	LeaseAsViewName = "coordd.lease-as-view"
+
+	leaseAsHead = 3 // arguments before LEASE
+	leaseDoHead = 3 // LEASE DO id
+)
+
+// MaxLeaseTTL is the longest TTL of a lease, in milliseconds. Under LEASE DO it stands for a TTL of 0.
+const MaxLeaseTTL = core.MaxLeaseTTL
+
+// LeaseUser is on whose behalf a LEASE command runs.
+type LeaseUser struct {
+	Name  string
+	Admin bool // may use the leases of others
+	// Confirmed says that the sender of a LEASE DO has just seen the lease in its own group, and
+	// that the user may use it.
+	Confirmed bool
+}
+
+// NewLeaseUser describes a user with the given authorizer, which is nil without restrictions.
+// Whoever may change ACL rules could give itself any right, and so counts as an administrator.
+func (t *Table) NewLeaseUser(name string, j Judge) LeaseUser {
+	user := LeaseUser{Name: name, Admin: j == nil}
+	if setUser := t.Lookup("acl|setuser"); j != nil && setUser != nil {
+		_, user.Admin = j.Judge(setUser, []string{"ACL", "SETUSER", name})
+	}
+	return user
+}
+
+// Wrap puts a LEASE command into LeaseAsName or, for a view, LeaseAsViewName.
+func (u LeaseUser) Wrap(view bool, args []string) []string {
+	name, flags := LeaseAsName, ""
+	if view {
+		name = LeaseAsViewName
+	}
+	if u.Admin {
+		flags += "a"
+	}
+	if u.Confirmed {
+		flags += "c"
+	}
+	wrapped := append([]string{name, u.Name, flags}, args...)
+	if _, inner := cutLeaseDo(wrapped); inner != nil {
+		copy(inner, UnderLease(inner)) // blocked clients are matched against the inner command
+	}
+	return wrapped
+}
+
+// UnwrapLease is the inverse of Wrap.
+func UnwrapLease(wrapped []string) (u LeaseUser, args []string) {
+	flags := wrapped[2]
+	return LeaseUser{wrapped[1], strings.Contains(flags, "a"), strings.Contains(flags, "c")}, wrapped[leaseAsHead:]
+}
+
+// cutLeaseDo returns the lease and the inner command of a wrapped LEASE DO, or nil.
+func cutLeaseDo(args []string) (id string, inner []string) {
+	const head = leaseAsHead + leaseDoHead
+	if len(args) <= head || args[0] != LeaseAsName || !handler.IsKeyword(args[leaseAsHead+1], "DO") {
+		return "", nil
+	}
+	return args[head-1], args[head:]
+}
+
+// LeaseOfWaiter returns the lease under which a blocked client's command runs, or "".
+func LeaseOfWaiter(args []string) string {
+	id, _ := cutLeaseDo(withoutAuthor(args))
+	return id
+}
+
+// Inner returns the command inside FENCE or LEASE DO, or nil. The arity must have been checked.
+func Inner(spec *Spec, args []string) []string {
+	if spec.Name == "lease|do" {
+		return args[leaseDoHead:]
+	}
+	return Fenced(spec, args)
+}
+
+// UnderLease returns a command of LEASE DO with a TTL of 0 replaced by what its handler accepts.
+// It does not modify args.
+func UnderLease(args []string) []string {
+	at := ttlPosition(args)
+	if at == 0 || args[at] != "0" {
+		return args
+	}
+	args = slices.Clone(args)
+	args[at] = strconv.Itoa(MaxLeaseTTL)
+	return args
+}
+
+// ttlPosition returns where a command of LEASE DO has its TTL, or 0.
+func ttlPosition(args []string) int {
+	from := 0
+	if handler.IsKeyword(args[0], "FENCE") && len(args) > fencedAt {
+		from, args = fencedAt, args[fencedAt:]
+	}
+	first := 3 // of the options
+	switch strings.ToLower(args[0]) {
+	case "lock":
+		if len(args) > 3 {
+			return from + 3
+		}
+		return 0
+	case "pick":
+		first = 2
+	case "set", "reserve":
+	default:
+		return 0
+	}
+	for i := first; i+1 < len(args); i++ {
+		switch strings.ToUpper(args[i]) {
+		case "PX", "EX":
+			return from + i + 1
+		case "HASH", "IFEQ", "IFNE", "IFDEQ", "IFDNE": // followed by the user's text
+			i++
+		case "EXCLUDE":
+			n, _ := handler.ParseInt(args[i+1])
+			i += 1 + int(max(0, min(n, int64(len(args)))))
+		}
+	}
+	return 0
+}

@@ -1,0 +1,35 @@
+package node
+
+import (
+	"context"
+
+	"coordd/commands"
+	"coordd/commands/changes"
+)
+
+// Replicas must trim the same history, so these settings reach each group through its log, as the
+// fence limit does.
+const (
+	changesRetentionSetting = "changes-retention"
+	changesBytesSetting     = "changes-max-bytes"
+)
+
+func (n *Node) newChangeFeed() *changes.Service {
+	n.background(n.syncChangesLimits)
+	return changes.New(changes.Config{Cluster: n.shards, ClusterID: func() string { return n.raft.Cluster() }, Sleep: n.blocker.Sleep})
+}
+
+func (n *Node) changesLimits() changes.Limits {
+	return changes.Limits{Retention: n.live.Int(changesRetentionSetting), MaxBytes: n.live.Int(changesBytesSetting)}
+}
+
+func (n *Node) syncChangesLimits(ctx context.Context) {
+	n.keepLogged(ctx, n.proposeChangesLimits, func(e *commands.Engine) bool {
+		limits, settable := changes.LimitsOf(e)
+		return settable && limits != n.changesLimits()
+	})
+}
+
+func (n *Node) proposeChangesLimits(ctx context.Context, group int) error {
+	return n.proposeSetting(ctx, group, func() []string { return n.changesLimits().Command() })
+}
