@@ -23,7 +23,7 @@ type Doer interface {
 var (
 	// ErrHeld is TryAcquire's: somebody else has the lock.
 	ErrHeld = errors.New("client: the lock is held by another")
-	// ErrNotHeld is of an Unlock or a Resign that comes too late: it was lost before.
+	// ErrNotHeld is of an Unlock, Resign or Revoke that comes too late: it was lost before.
 	ErrNotHeld = errors.New("client: not held any more")
 	// ErrLost is why a context ends before its work: what the work relied on was
 	// lost, or could not be renewed in time.
@@ -150,7 +150,35 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// scan reads an array of texts and integers.
+// await runs request and returns early if ctx ends: go-redis does not interrupt a
+// read when its context is cancelled. A successful result that comes too late is
+// passed to discard, which may be nil.
+func await[T any](ctx context.Context, request func() (T, error), discard func(T)) (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	results := make(chan result)
+	go func() { // ends with the request
+		value, err := request()
+		select {
+		case results <- result{value, err}:
+		case <-ctx.Done():
+			if err == nil && discard != nil {
+				discard(value)
+			}
+		}
+	}()
+	select {
+	case r := <-results:
+		return r.value, r.err
+	case <-ctx.Done():
+		var zero T
+		return zero, context.Cause(ctx)
+	}
+}
+
+// scan reads an array of texts, integers and arrays. An *any takes any element.
 func scan(reply []any, into ...any) error {
 	if len(reply) != len(into) {
 		return fmt.Errorf("client: a reply of %d elements, where %d belong", len(reply), len(into))
@@ -162,6 +190,10 @@ func scan(reply []any, into ...any) error {
 			*p, ok = element.(string)
 		case *int64:
 			*p, ok = element.(int64)
+		case *[]any:
+			*p, ok = element.([]any)
+		case *any:
+			*p, ok = element, true
 		}
 		if !ok {
 			return fmt.Errorf("client: element %d of a reply is a %T", i, element)

@@ -32,6 +32,7 @@ func TestKindsOfConnection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Cleanup(func() { db.Close() })
 			useAll(ctx, t, db, name)
+			useDiscovery(ctx, t, db, name)()
 		})
 	}
 }

@@ -14,6 +14,8 @@ type lease struct {
 	renew func(ctx context.Context) (held bool, err error)
 	// late is called when a renewal may have been granted after the end. May be nil.
 	late func()
+	// parent is set by follow. Such a lease has no renewals and no timer of its own.
+	parent *lease
 
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
@@ -42,6 +44,12 @@ func (l *lease) keep(sent time.Time) {
 	l.timer = time.AfterFunc(time.Until(l.until), func() { l.cancel(ErrLost) })
 	l.mu.Unlock()
 	go l.run(sent)
+}
+
+// follow is keep for something that lasts as long as parent does.
+func (l *lease) follow(parent *lease) {
+	l.parent = parent
+	l.ctx, l.cancel = context.WithCancelCause(parent.ctx)
 }
 
 // end is when a lease that was granted by a request sent at sent counts as lost:
@@ -106,7 +114,9 @@ func (l *lease) stop(cause error) {
 	l.cancel(cause)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.timer.Stop()
+	if l.timer != nil {
+		l.timer.Stop()
+	}
 }
 
 // release is stop for a lease that is given back. It returns when no renewal is
@@ -129,6 +139,10 @@ func (l *lease) release() {
 // err is nil as long as the lease is held. It looks at the clock: a process that
 // was stopped goes on before its timers do.
 func (l *lease) err() error {
+	if l.parent != nil {
+		l.parent.err() // ends l.ctx too if the parent's time is up
+		return context.Cause(l.ctx)
+	}
 	l.mu.Lock()
 	over := !time.Now().Before(l.until)
 	l.mu.Unlock()

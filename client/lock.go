@@ -27,6 +27,10 @@ type LockConfig struct {
 	// Permits is for how many at a time the lock is, where it is not for one. All
 	// must say the same. The server refuses it together with Shared.
 	Permits int
+	// Lease, if set, holds the lock until Unlock or the end of the lease; TTL must be
+	// 0. Owner gets a random suffix. The lock is not renewed by itself, so only Fence
+	// notices if somebody deletes it.
+	Lease *Lease
 }
 
 const defaultTTL = 10 * time.Second
@@ -56,6 +60,14 @@ type Lock struct {
 // room. Servers that cannot be reached are asked again, for a TTL. ctx has no part
 // in what becomes of the lock afterwards.
 func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, error) {
+	if cfg.Lease != nil {
+		if cfg.TTL != 0 {
+			return nil, errTTLWithLease
+		}
+		waiting, stop := context.WithCancel(ctx)
+		defer stop()
+		ctx = cfg.Lease.Context(waiting)
+	}
 	l := newLock(db, name, cfg)
 	if err := l.acquire(ctx); err != nil {
 		return nil, err
@@ -65,6 +77,9 @@ func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, 
 
 // TryAcquire is Acquire that does not wait: ErrHeld when another has the lock.
 func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, error) {
+	if cfg.Lease != nil && cfg.TTL != 0 {
+		return nil, errTTLWithLease
+	}
 	l := newLock(db, name, cfg)
 	g := grant{sent: time.Now()}
 	g.token, g.err = l.lock(ctx, 0)
@@ -72,7 +87,7 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 	case errors.Is(g.err, redis.Nil):
 		return nil, ErrHeld
 	case g.err != nil && mayHaveDone(g.err):
-		go l.giveUp() // ends within a TTL
+		go l.giveUp() // ends within a TTL, or with the Lease
 	}
 	if g.err != nil {
 		return nil, g.err
@@ -83,6 +98,13 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 
 func newLock(db Doer, name string, cfg LockConfig) *Lock {
 	l := &Lock{db: db, name: name, cfg: cfg}
+	if cfg.Lease != nil {
+		l.cfg.TTL = cfg.Lease.renewal.ttl // for timeouts only
+		if cfg.Owner != "" {
+			// An abandoned grant would not expire, and giveUp needs a unique owner.
+			l.cfg.Owner, l.unique = cfg.Owner+"/"+crand.Text(), true
+		}
+	}
 	if l.cfg.TTL == 0 {
 		l.cfg.TTL = defaultTTL
 	}
@@ -137,7 +159,7 @@ func (l *Lock) acquire(ctx context.Context) error {
 				answered = time.Now()
 			}
 			switch {
-			case g.err == nil && time.Since(g.sent) < l.cfg.TTL/3:
+			case g.err == nil && (l.cfg.Lease != nil || time.Since(g.sent) < l.cfg.TTL/3):
 				l.hold(g)
 				return nil
 			case g.err == nil: // some of its time is over: it is renewed at once
@@ -173,7 +195,11 @@ func (l *Lock) request(listening context.Context, wait time.Duration, answers ch
 // hold begins to keep what was granted.
 func (l *Lock) hold(g grant) {
 	l.token = g.token
-	l.lease.keep(g.sent)
+	if l.cfg.Lease != nil {
+		l.lease.follow(&l.cfg.Lease.renewal)
+	} else {
+		l.lease.keep(g.sent)
+	}
 	l.held.Store(true)
 }
 
@@ -181,12 +207,19 @@ func (l *Lock) isHeld() bool { return l.held.Load() && l.lease.ctx.Err() == nil 
 
 // lock is LOCK, waiting for so long at the server.
 func (l *Lock) lock(ctx context.Context, wait time.Duration) (token int64, err error) {
-	token, err = l.db.Do(ctx, l.lockArgs(wait)...).Int64()
+	if l.cfg.Lease != nil {
+		return l.cfg.Lease.attach(ctx, l.db, doIdempotent, l.lockArgs(wait)).Int64()
+	}
+	token, err = doIdempotent(ctx, l.db, l.lockArgs(wait)...).Int64()
 	return token, typed(err)
 }
 
 func (l *Lock) lockArgs(wait time.Duration) []any {
-	args := []any{"LOCK", l.name, l.cfg.Owner, millis(l.cfg.TTL)}
+	ttl := millis(l.cfg.TTL)
+	if l.cfg.Lease != nil {
+		ttl = 0 // as long as the lease
+	}
+	args := []any{"LOCK", l.name, l.cfg.Owner, ttl}
 	if wait > 0 {
 		args = append(args, "WAIT", millis(wait))
 	}
@@ -228,6 +261,11 @@ func (l *Lock) late() {
 // others may have, it ends by itself: it may be somebody's.
 func (l *Lock) giveUp() {
 	if !l.unique {
+		return
+	}
+	if l.cfg.Lease != nil { // the lock does not expire while the lease is renewed
+		ctx := l.cfg.Lease.renewal.ctx
+		retry(ctx, func() error { return doOnce(ctx, l.db, "UNLOCK", l.name, l.cfg.Owner).Err() })
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
@@ -278,8 +316,8 @@ func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 
 // Unlock gives the lock back. It returns ErrNotHeld when it was lost before: what
 // was done last may have been done beside another holder. Without a server it
-// fails after some time, and the lock ends by itself. To call it again is
-// allowed, and does nothing.
+// fails after some time, and the lock ends by itself; under a Lease, the release is
+// retried in the background. To call it again is allowed, and does nothing.
 func (l *Lock) Unlock() error {
 	l.unlock.Do(func() {
 		if l.Err() != nil {
@@ -294,6 +332,9 @@ func (l *Lock) Unlock() error {
 		released, err := unlock.send(ctx)
 		if l.unlocked = err; err == nil && !released {
 			l.unlocked = ErrNotHeld
+		}
+		if err != nil && l.cfg.Lease != nil {
+			go l.giveUp() // ends with the Lease at the latest
 		}
 	})
 	return l.unlocked

@@ -27,6 +27,9 @@ type MemberConfig struct {
 	Weight float64
 	// TTL is how long a member that is silent stays in the pool. 0 means 10 s.
 	TTL time.Duration
+	// Lease, if set, keeps the member in the pool instead of a heartbeat; TTL must be
+	// 0. The member is not registered again after the lease ends or it is removed.
+	Lease *Lease
 }
 
 // Member is a membership that is being kept alive.
@@ -58,6 +61,9 @@ return 1`
 // third of its TTL, until Leave, or until this process falls silent. One that was
 // away too long is registered again. ctx is for the first registration alone.
 func (p *Pool) Register(ctx context.Context, member string, cfg MemberConfig) (*Member, error) {
+	if cfg.Lease != nil {
+		return p.registerLeased(ctx, member, cfg)
+	}
 	if cfg.TTL == 0 {
 		cfg.TTL = defaultTTL
 	}
@@ -69,6 +75,20 @@ func (p *Pool) Register(ctx context.Context, member string, cfg MemberConfig) (*
 	m.stop = stop
 	go m.run(beating)
 	return m, nil
+}
+
+func (p *Pool) registerLeased(ctx context.Context, member string, cfg MemberConfig) (*Member, error) {
+	if cfg.TTL != 0 {
+		return nil, errTTLWithLease
+	}
+	args := []any{"SADD", p.name, member}
+	if cfg.Weight != 0 {
+		args = []any{"ZADD", p.name, cfg.Weight, member}
+	}
+	if err := cfg.Lease.attach(ctx, p.db, doIdempotent, args).Err(); err != nil {
+		return nil, err
+	}
+	return &Member{pool: p, name: member, cfg: cfg}, nil
 }
 
 // beat is one heartbeat.
@@ -96,21 +116,29 @@ func (m *Member) run(ctx context.Context) {
 }
 
 // Err is the error of the last heartbeat, nil if it went well. A member whose
-// heartbeats fail for its TTL has left the pool until one succeeds.
+// heartbeats fail for its TTL has left the pool until one succeeds. Under a
+// Lease, it is the lease's Err.
 func (m *Member) Err() error {
+	if m.cfg.Lease != nil {
+		return m.cfg.Lease.Err()
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.err
 }
 
 // Leave takes the member out of the pool at once. When it fails, the member
-// leaves by itself after its TTL. Leave is called once.
+// leaves by itself after its TTL, or with its Lease. Leave is called once.
 func (m *Member) Leave(ctx context.Context) error {
-	m.stop()
-	select {
-	case <-m.idle:
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if m.cfg.Lease == nil {
+		m.stop()
+		select {
+		case <-m.idle:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	} else if m.cfg.Lease.Err() != nil {
+		return nil // it goes with the lease, and the name may be a successor's by now
 	}
 	word := "SREM"
 	if m.cfg.Weight != 0 {
@@ -152,6 +180,16 @@ func (p *Pool) args(how []any, except []string) []any {
 	return args
 }
 
+// markDown takes a member out of rotation for d. It leaves an existing mark alone,
+// which may be an operator's that must not expire.
+func (p *Pool) markDown(ctx context.Context, member string, d time.Duration) error {
+	info, err := doIdempotent(ctx, p.db, "PICKINFO", p.name).Result()
+	if err != nil || fields(fields(info)[member])["state"] == "down" {
+		return err
+	}
+	return doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "DOWN", "PX", millis(d)).Err()
+}
+
 // Load is a member that was picked because it had the least to do, and has this
 // to do now.
 type Load struct {
@@ -186,5 +224,5 @@ func (p *Pool) PickLeast(ctx context.Context, most time.Duration, except ...stri
 // Done gives the pick back. That it has lapsed, or was given back before, is no
 // error.
 func (l *Load) Done(ctx context.Context) error {
-	return l.pool.db.Do(ctx, "PICKDONE", l.pool.name, l.ticket).Err()
+	return doIdempotent(ctx, l.pool.db, "PICKDONE", l.pool.name, l.ticket).Err()
 }

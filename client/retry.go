@@ -52,10 +52,44 @@ func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 			return cmd
 		}
 		err := process(ctx, noRetryCmd{cmd})
+		reloadSlots(ctx, db, err)
 		if err == nil || !safeToRetry(err) || attempt >= retries {
 			return markUnknown(cmd)
 		}
 		sleep(ctx, backoff(attempt))
+	}
+}
+
+// doIdempotent runs a command that go-redis may resend.
+func doIdempotent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	cmd := db.Do(ctx, args...)
+	reloadSlots(ctx, db, cmd.Err())
+	return cmd
+}
+
+// reloadSlots makes a ClusterClient look for a new leader, in the background, after
+// a temporary error. By itself it keeps using a dead node for up to a minute.
+func reloadSlots(ctx context.Context, db Doer, err error) {
+	if cluster, ok := db.(*redis.ClusterClient); ok && ctx.Err() == nil && isTemporary(err) {
+		cluster.ReloadState(ctx)
+	}
+}
+
+// isTemporary reports whether err is a failure that a later attempt may not have.
+// A node that shuts down replies UNBLOCKED to the requests that wait on it.
+func isTemporary(err error) bool {
+	if err == nil || errors.Is(err, ErrNoMember) {
+		return false
+	}
+	return mayHaveDone(err) || safeToRetry(err) || redis.HasErrorPrefix(err, "UNBLOCKED")
+}
+
+// retry repeats request after temporary errors until ctx ends, and returns its last error.
+func retry(ctx context.Context, request func() error) error {
+	for attempt := 0; ; attempt++ {
+		if err := request(); !isTemporary(err) || !sleep(ctx, backoff(attempt)) {
+			return err
+		}
 	}
 }
 
@@ -80,8 +114,17 @@ func markUnknown(cmd *redis.Cmd) *redis.Cmd {
 	return cmd
 }
 
-// releaseCmd is an UNLOCK, ACK or NACK. These are safe to resend, but reply 0 the
-// second time, so 0 means "not held" only if no earlier attempt may have run.
+// wasHeld reads the reply to a renewal or a release: 0 and NOLEASE mean not held.
+func wasHeld(cmd *redis.Cmd) (bool, error) {
+	reply, err := cmd.Result()
+	if isNoLease(err) {
+		return false, nil
+	}
+	return err == nil && reply != int64(0), err
+}
+
+// releaseCmd is an UNLOCK, ACK, NACK or LEASE REVOKE. These are safe to resend, but
+// reply "not held" the second time, which counts only if no earlier attempt may have run.
 type releaseCmd struct {
 	db         Doer
 	args       []any
@@ -92,9 +135,9 @@ type releaseCmd struct {
 // be called again after an error.
 func (r *releaseCmd) send(ctx context.Context) (released bool, err error) {
 	for attempt := 0; ; attempt++ {
-		n, err := doOnce(ctx, r.db, r.args...).Int64()
+		held, err := wasHeld(doOnce(ctx, r.db, r.args...))
 		if !errors.Is(err, ErrUnknownOutcome) {
-			return err == nil && (n > 0 || r.mayHaveRun), err
+			return err == nil && (held || r.mayHaveRun), err
 		}
 		r.mayHaveRun = true
 		if attempt >= defaultRetries || !sleep(ctx, backoff(attempt)) {

@@ -45,6 +45,7 @@ func TestLostReply(t *testing.T) {
 	addr := start(t, 1).Nodes[0].Addr
 	jobs := map[string]func(*lossyRig, context.Context, string){
 		"lock": (*lossyRig).lock, "election": (*lossyRig).election, "pool": (*lossyRig).pool, "queue": (*lossyRig).queue,
+		"lease": (*lossyRig).lease,
 	}
 	for _, kind := range []string{"plain", "failover", "cluster", "ring"} {
 		for how, failure := range map[string]error{"closed": io.EOF, "timeout": os.ErrDeadlineExceeded} {
@@ -97,6 +98,27 @@ func (r *lossyRig) pool(ctx context.Context, name string) {
 	r.lose("PICKDONE", nil, func() error { return load.Done(ctx) })
 	r.lose("SREM", nil, func() error { return member.Leave(ctx) })
 	r.expect(int64(1), "SCARD", name)
+}
+
+func (r *lossyRig) lease(ctx context.Context, name string) {
+	var lease *client.Lease
+	var lock *client.Lock
+	r.lose("GRANT", nil, func() (err error) {
+		lease, err = client.Grant(ctx, r.db, client.LeaseConfig{TTL: time.Minute})
+		return err
+	})
+	r.lose("SET", client.ErrUnknownOutcome, func() error { return lease.Do(ctx, "SET", name, "v").Err() })
+	r.lose("SADD", nil, func() error {
+		_, err := client.NewPool(r.db, name+":pool").Register(ctx, "a", client.MemberConfig{Lease: lease})
+		return err
+	})
+	r.lose("LOCK", nil, func() (err error) {
+		lock, err = client.TryAcquire(ctx, r.db, name+":lock", client.LockConfig{Lease: lease})
+		return err
+	})
+	r.lose("UNLOCK", nil, lock.Unlock)
+	r.lose("REVOKE", nil, lease.Revoke)
+	r.expect(int64(0), "EXISTS", name, name+":pool", name+":lock")
 }
 
 func (r *lossyRig) queue(ctx context.Context, name string) {

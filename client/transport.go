@@ -1,0 +1,192 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	defaultAttempts = 3
+	defaultDownFor  = 5 * time.Second
+	// poolTimeout limits the retries of a pool command. It outlasts a failover.
+	poolTimeout = 15 * time.Second
+)
+
+// TransportConfig configures a Transport. The zero value is valid.
+type TransportConfig struct {
+	// Host is the URL host that stands for the pool. Empty means the pool's name.
+	// Requests for other hosts, such as redirects, go to Base unchanged.
+	Host string
+	// Base sends the requests. nil means http.DefaultTransport. For HTTPS it checks
+	// the certificate against the member's address unless it has a ServerName.
+	Base http.RoundTripper
+	// Least picks the member with the fewest open requests instead of round robin.
+	Least bool
+	// TicketTTL is the longest that a request counts as open with Least. 0 means 30 s.
+	TicketTTL time.Duration
+	// Attempts is the most members that one request is sent to. 0 means 3.
+	Attempts int
+	// DownFor is how long a failing member is out of rotation. 0 means 5 s.
+	DownFor time.Duration
+	// OnError, if set, is called when a member cannot be marked down or a ticket
+	// cannot be returned. It may be called from several goroutines at once.
+	OnError func(error)
+}
+
+// Transport is an http.RoundTripper that sends each request to a member of a pool.
+// Members are host:port addresses. The Host header is not changed.
+//
+// A member that cannot be reached, or fails before it has sent response headers, is
+// marked down for all clients of the pool. A response is never a failure, whatever
+// its status, and neither is the caller's cancellation, deadline or invalid request.
+//
+// A failed request is sent to another member if no connection was made or if it is
+// idempotent by net/http's rule: GET, HEAD, OPTIONS, TRACE or an Idempotency-Key
+// header. A request with a body also needs GetBody, which http.NewRequest sets for
+// in-memory readers.
+type Transport struct {
+	pool *Pool
+	cfg  TransportConfig
+}
+
+// NewTransport returns a Transport for pool. It does not contact the server.
+func NewTransport(pool *Pool, cfg TransportConfig) *Transport {
+	cfg.Host = cmp.Or(cfg.Host, pool.name)
+	cfg.Attempts = cmp.Or(cfg.Attempts, defaultAttempts)
+	cfg.DownFor = cmp.Or(cfg.DownFor, defaultDownFor)
+	if cfg.Base == nil {
+		cfg.Base = http.DefaultTransport
+	}
+	return &Transport{pool, cfg}
+}
+
+// RoundTrip implements http.RoundTripper. The error matches ErrNoMember if no member
+// is in rotation. The response's Request has the member's address in its URL.
+func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if !strings.EqualFold(req.URL.Host, t.cfg.Host) {
+		return t.cfg.Base.RoundTrip(req)
+	}
+	var tried []string
+	var failures error
+	for body := req.Body; ; {
+		load, err := t.pick(req.Context(), tried)
+		if err != nil {
+			if body != nil {
+				body.Close()
+			}
+			return nil, errors.Join(failures, fmt.Errorf("picking from pool %q: %w", t.pool.name, err))
+		}
+		attempt := &httpAttempt{req: req}
+		resp, err := t.cfg.Base.RoundTrip(attempt.request(load.Member, body))
+		if err == nil {
+			t.releaseOnClose(resp, load)
+			return resp, nil
+		}
+		t.release(load)
+		if attempt.callerFailed(err) {
+			return nil, err
+		}
+		if attempt.memberFailed(err) {
+			t.markDown(req.Context(), load.Member)
+		}
+		tried = append(tried, load.Member)
+		failures = errors.Join(failures, fmt.Errorf("member %q: %w", load.Member, err))
+		if len(tried) >= t.cfg.Attempts || !attempt.canRetry(err) {
+			return nil, failures
+		}
+		if hasBody(body) {
+			if body, err = req.GetBody(); err != nil {
+				return nil, errors.Join(failures, err)
+			}
+		}
+	}
+}
+
+// CloseIdleConnections passes the call of http.Client on to Base.
+func (t *Transport) CloseIdleConnections() {
+	(&http.Client{Transport: t.cfg.Base}).CloseIdleConnections()
+}
+
+// pick chooses a member. Without Least, the Load has no ticket. A pick whose reply
+// was lost is repeated: it costs only a turn, or a ticket that expires.
+func (t *Transport) pick(ctx context.Context, except []string) (*Load, error) {
+	return await(ctx, func() (load *Load, err error) {
+		retrying, cancel := context.WithTimeout(ctx, poolTimeout)
+		defer cancel()
+		err = retry(retrying, func() (err error) {
+			if t.cfg.Least {
+				load, err = t.pool.PickLeast(retrying, t.cfg.TicketTTL, except...)
+			} else {
+				load = new(Load)
+				load.Member, err = t.pool.Pick(retrying, except...)
+			}
+			return err
+		})
+		return load, err
+	}, t.release)
+}
+
+// release returns load's ticket in the background, to keep a write off the caller's path.
+func (t *Transport) release(load *Load) {
+	if t.cfg.Least {
+		go t.maintain("returning a ticket of", load.Member, load.Done)
+	}
+}
+
+// markDown returns when the member is marked or ctx ends. Marking continues then.
+func (t *Transport) markDown(ctx context.Context, member string) {
+	marked := make(chan struct{})
+	go func() {
+		defer close(marked)
+		t.maintain("marking down", member, func(ctx context.Context) error {
+			return t.pool.markDown(ctx, member, t.cfg.DownFor)
+		})
+	}()
+	select {
+	case <-marked:
+	case <-ctx.Done():
+	}
+}
+
+// maintain runs a pool command on which no request depends, for at most poolTimeout.
+func (t *Transport) maintain(action, member string, command func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(context.Background(), poolTimeout)
+	defer cancel()
+	if err := retry(ctx, func() error { return command(ctx) }); err != nil && t.cfg.OnError != nil {
+		t.cfg.OnError(fmt.Errorf("client: %s member %q of pool %q: %w", action, member, t.pool.name, err))
+	}
+}
+
+func (t *Transport) releaseOnClose(resp *http.Response, load *Load) {
+	if !t.cfg.Least || !hasBody(resp.Body) {
+		t.release(load)
+		return
+	}
+	body := &ticketBody{resp.Body, sync.OnceFunc(func() { t.release(load) })}
+	if w, ok := resp.Body.(io.Writer); ok { // 101 Switching Protocols
+		resp.Body = struct {
+			io.ReadCloser
+			io.Writer
+		}{body, w}
+		return
+	}
+	resp.Body = body
+}
+
+// ticketBody is a response body that returns a ticket when it is closed.
+type ticketBody struct {
+	io.ReadCloser
+	release func()
+}
+
+func (b *ticketBody) Close() error {
+	defer b.release()
+	return b.ReadCloser.Close()
+}
