@@ -126,6 +126,39 @@ func ExampleQueue() {
 	fmt.Println(err)
 }
 
+func ExampleWatchPrefix() {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	db := redis.NewClient(&redis.Options{Addr: addr})
+	if err := db.Set(ctx, "config:color", "blue", 0).Err(); err != nil {
+		log.Fatal(err)
+	}
+	use := func(config map[string]string) {
+		fmt.Println(config)
+		stop() // as an interrupt would
+	}
+	// doc: watch-go
+	config := map[string]string{}
+	for update, err := range client.WatchPrefix(ctx, db, "config:", client.WatchConfig{}) {
+		if err != nil { // ctx has ended, or the server refuses the watch
+			fmt.Println(err)
+			break
+		}
+		if update.Reset { // the events are the whole state: at the start and after COMPACTED
+			clear(config)
+		}
+		for _, event := range update.Events {
+			if event.Kind == client.EventSet {
+				config[event.Key] = event.Value
+			} else {
+				delete(config, event.Key)
+			}
+		}
+		use(config)
+	}
+	// end
+}
+
 // The examples do what they say.
 func TestExamples(t *testing.T) {
 	t.Parallel()
@@ -140,6 +173,7 @@ func TestExamples(t *testing.T) {
 		{"Election_Run", "node-1 leads\ncontext canceled\n", ExampleElection_Run},
 		{"Pool", "a request goes to 10.0.0.1:8080\n", ExamplePool},
 		{"Queue", "sending to ann\n<nil>\n", ExampleQueue},
+		{"WatchPrefix", "map[config:color:blue]\ncontext canceled\n", ExampleWatchPrefix},
 	} {
 		if got := printed(t, c.run); got != c.want {
 			t.Errorf("Example%s printed\n%sand should have printed\n%s", c.name, got, c.want)
