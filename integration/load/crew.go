@@ -19,7 +19,7 @@ type Crew interface {
 	keepLast()        // writes to files what was seen last, after finish
 }
 
-// Crews are all there are.
+// Crews are those that work at every feature version.
 func Crews() []Crew { return []Crew{Appends(), Notifications(), Turns()} }
 
 // Join adds crews to a workload that runs, each once. The nodes that are not down
@@ -84,7 +84,7 @@ func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
 		}
 	}
 	switch {
-	case err == nil && !last.IsError():
+	case err == nil && (!last.IsError() || isNoLease(last)):
 		c.done[c.node].Add(1)
 		return last, answered
 	case touched && err == nil && nothingChanged(last):

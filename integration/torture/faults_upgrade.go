@@ -5,7 +5,9 @@ package main
 import (
 	"fmt"
 	"slices"
+	"time"
 
+	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
 )
 
@@ -68,12 +70,39 @@ func (r *run) finishUpgrade() {
 			n.Do(r, "CONFIG", "SET", "max-feature-version", "0")
 		}
 	}
+	founders := slices.Clone(r.Nodes[:r.nodes])
+	r.beside.Go(func() { r.joinAfterRaise(founders) })
+}
+
+// joinAfterRaise starts the remaining clients once each node has reported the raise.
+func (r *run) joinAfterRaise(nodes []*cluster.Node) {
+	for ; len(nodes) > 0 && !r.ended(); time.Sleep(cluster.PollEvery) {
+		if active, _, err := nodes[0].FeatureVersion(); err == nil && active > build.ReleaseFeatureVersion {
+			nodes = nodes[1:]
+		}
+	}
+	select {
+	case r.todo <- r.joinVersion2Crews:
+	case <-r.over:
+	}
+}
+
+// requireVersion2Refused checks that no node accepts LEASE or CHANGES before the raise.
+func (r *run) requireVersion2Refused() {
+	for _, n := range r.Nodes[:r.nodes] {
+		for _, args := range [][]string{{"LEASE", "GRANT", "1000"}, {"CHANGES", "KEY", "k", "FROM", "0"}} {
+			if reply, err := cluster.Do(n.Addr, args...); err == nil && !reply.IsError() {
+				r.Errorf("%s accepted %q at feature version %d", n.Name, args, build.ReleaseFeatureVersion)
+			}
+		}
+	}
 }
 
 // requireFeatureVersion checks the version of a healthy cluster.
 func (r *run) requireFeatureVersion() {
 	if r.upgrading {
 		r.RequireFeatureVersion(r, build.ReleaseFeatureVersion)
+		r.requireVersion2Refused()
 		r.report.Checks["the version is held"]++
 		return
 	}

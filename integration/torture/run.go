@@ -153,6 +153,9 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	r.away = r.ward.admit(r.spare(), true)
 	r.load.Begin()
 	r.load.Join(crews...)
+	if !r.upgrading {
+		r.joinVersion2Crews()
+	}
 	if c.sharded {
 		r.startResharding()
 	}
@@ -167,6 +170,14 @@ func (r *run) work() ([]load.Kind, []load.Crew) {
 	}
 	r.Logf("nothing has a deadline")
 	return load.Lasting(), []load.Crew{load.Appends(), load.Notifications()}
+}
+
+// joinVersion2Crews starts the clients whose commands need feature version 2.
+func (r *run) joinVersion2Crews() {
+	r.load.Join(load.Changes())
+	if !r.report.Lasting {
+		r.load.Join(load.LeaseHolders())
+	}
 }
 
 // equip gives every node its clock, makes it known to the network, and lets some run

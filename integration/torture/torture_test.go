@@ -46,9 +46,9 @@ func shortTorture(t *testing.T, c config) {
 	torture(t, c, rep)
 	rep.end(time.Since(began), nil) // what is wrong, t has been told
 	rep.print(t.Output())
-	kinds := []string{"register", "queue", "pool"}
+	kinds := []string{"register", "queue", "pool", "change event"}
 	if !rep.Lasting {
-		kinds = append(kinds, "mortal register", "expiring key")
+		kinds = append(kinds, "mortal register", "expiring key", "LEASE request")
 	}
 	for _, kind := range kinds {
 		if rep.Judged[kind] == 0 {
