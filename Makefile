@@ -50,7 +50,7 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-costs bench-backup bench-reshard bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
+.PHONY: bench bench-quick bench-scale bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
 
 ### help        list the targets
 help:
@@ -111,6 +111,7 @@ test:
 test-all: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
 	@$(call run-tests)
+	@cd bench/etcd && $(GO_TEST) ./watch
 
 ### race        run the quick in-process tests under the race detector
 # These packages and their tests start no goroutines, or only drive other processes, so the
@@ -193,6 +194,14 @@ bench-backup: redis build
 ### bench-reshard measure placement and resharding beside Redis Cluster (RESHARD="-run move,redis")
 bench-reshard: redis build
 	@go run ./bench/reshard -coordd ./coordd $(RESHARD)
+
+### bench-watch measure leases and CHANGES beside etcd (about 6 minutes; WATCH="-run latency,events"; BEFORE=commit for the SET rows)
+bench-watch: BEFORE ?= bc4811c
+bench-watch: etcd build
+	@set -e -o pipefail; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
+	  git archive '$(BEFORE)' | tar -x -C "$$dir"; \
+	  go build -C "$$dir" -buildvcs=false -o coordd ./cmd/coordd; \
+	  go run -C bench/etcd ./watch -coordd "$(CURDIR)/coordd" -before "$$dir/coordd" $(WATCH)
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)
