@@ -212,19 +212,27 @@ func (c *feedWatcher) read(options ...string) (int, bool) {
 	return len(events), true
 }
 
+// isInterruptedWatch recognizes the reply to a blocked CHANGES at a node that shuts down.
+func isInterruptedWatch(args []string, r resp.Reply) bool {
+	return args[0] == "CHANGES" && strings.HasPrefix(r.Str, "UNBLOCKED ")
+}
+
 // drain reads until a reply is empty, which the checker accepts only at the end of the feed.
 func (c *feedWatcher) drain() {
 	defer c.leave()
-	for began := time.Now(); !c.failed && !c.Board.anyHurt(); {
+	// Each attempt counts as at most a second, so that one stall of the host fails nothing.
+	for spent := time.Duration(0); !c.failed && !c.Board.anyHurt(); {
+		if spent > cluster.OpTimeout {
+			c.book.fault("change feed: %q did not reach the end in %v (the last replies are in %s)", c.request, cluster.OpTimeout, c.keep())
+			return
+		}
+		began := time.Now()
 		if c.connect() {
 			if events, ok := c.read(); ok && events == 0 && c.checker.Synced() {
 				return
 			}
 		}
-		if time.Since(began) > cluster.OpTimeout && !c.Board.StoodStill(began) {
-			c.book.fault("change feed: %q did not reach the end in %v (the last replies are in %s)", c.request, cluster.OpTimeout, c.keep())
-			return
-		}
+		spent += min(time.Since(began), time.Second)
 	}
 }
 

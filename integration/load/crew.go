@@ -87,7 +87,7 @@ func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
 	case err == nil && (!last.IsError() || isNoLease(last)):
 		c.done[c.node].Add(1)
 		return last, answered
-	case touched && err == nil && nothingChanged(last):
+	case touched && err == nil && (nothingChanged(last) || isInterruptedWatch(commands[0], last)):
 		c.book.refused.Add(1)
 		return last, refused
 	case !touched || err == nil && !strings.HasPrefix(last.Str, "UNKNOWN "):
