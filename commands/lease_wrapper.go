@@ -24,8 +24,9 @@ const MaxLeaseTTL = core.MaxLeaseTTL
 
 // LeaseUser is on whose behalf a LEASE command runs.
 type LeaseUser struct {
-	Name  string
-	Admin bool // may use the leases of others
+	Name     string
+	Admin    bool // may use the leases of others
+	ReadsAll bool // may read every key, and so may look at the leases of others
 	// Confirmed says that the sender of a LEASE DO has just seen the lease in its own group, and
 	// that the user may use it.
 	Confirmed bool
@@ -35,9 +36,13 @@ type LeaseUser struct {
 // Whoever may change ACL rules could give itself any right, and so counts as an administrator.
 func (t *Table) NewLeaseUser(name string, j Judge) LeaseUser {
 	user := LeaseUser{Name: name, Admin: j == nil}
-	if setUser := t.Lookup("acl|setuser"); j != nil && setUser != nil {
+	if j == nil {
+		return user
+	}
+	if setUser := t.Lookup("acl|setuser"); setUser != nil {
 		_, user.Admin = j.Judge(setUser, []string{"ACL", "SETUSER", name})
 	}
+	_, user.ReadsAll = j.Judge(&Spec{Flags: NoAuth | Exports}, []string{""}) // only an export's keys are checked
 	return user
 }
 
@@ -49,6 +54,9 @@ func (u LeaseUser) Wrap(view bool, args []string) []string {
 	}
 	if u.Admin {
 		flags += "a"
+	}
+	if u.ReadsAll {
+		flags += "r"
 	}
 	if u.Confirmed {
 		flags += "c"
@@ -63,7 +71,7 @@ func (u LeaseUser) Wrap(view bool, args []string) []string {
 // UnwrapLease is the inverse of Wrap.
 func UnwrapLease(wrapped []string) (u LeaseUser, args []string) {
 	flags := wrapped[2]
-	return LeaseUser{wrapped[1], strings.Contains(flags, "a"), strings.Contains(flags, "c")}, wrapped[leaseAsHead:]
+	return LeaseUser{wrapped[1], strings.Contains(flags, "a"), strings.Contains(flags, "r"), strings.Contains(flags, "c")}, wrapped[leaseAsHead:]
 }
 
 // cutLeaseDo returns the lease and the inner command of a wrapped LEASE DO, or nil.

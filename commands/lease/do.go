@@ -50,7 +50,7 @@ func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 	case !isID(id):
 		return errID
 	case tx.Owns(id):
-		if _, refusal := h.lookUp(tx, id); refusal.IsError() {
+		if _, refusal := h.lookUp(tx, id, mayUse); refusal.IsError() {
 			return refusal
 		}
 	case !h.userOf(tx).Confirmed:

@@ -85,15 +85,17 @@ func (h *handlers) userOf(tx *store.Tx) commands.LeaseUser {
 
 func mayUse(user commands.LeaseUser, owner string) bool { return user.Admin || user.Name == owner }
 
-// lookUp returns a lease of this group that the sender may use.
-func (h *handlers) lookUp(tx *store.Tx, id string) (record, resp.Reply) {
+func maySee(user commands.LeaseUser, owner string) bool { return user.ReadsAll || mayUse(user, owner) }
+
+// lookUp returns a lease of this group, if the sender is allowed.
+func (h *handlers) lookUp(tx *store.Tx, id string, allowed func(commands.LeaseUser, string) bool) (record, resp.Reply) {
 	if !isID(id) {
 		return record{}, errID
 	}
 	switch r, ok := find(tx, id); {
 	case !ok:
 		return r, errNoLease(id)
-	case !mayUse(h.userOf(tx), r.user):
+	case !allowed(h.userOf(tx), r.user):
 		return r, errNotOwner
 	default:
 		return r, resp.Reply{}
@@ -130,7 +132,7 @@ func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 }
 
 func (h *handlers) renew(tx *store.Tx, args []string) resp.Reply {
-	r, refusal := h.lookUp(tx, args[2])
+	r, refusal := h.lookUp(tx, args[2], mayUse)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -139,7 +141,7 @@ func (h *handlers) renew(tx *store.Tx, args []string) resp.Reply {
 }
 
 func (h *handlers) revoke(tx *store.Tx, args []string) resp.Reply {
-	if _, refusal := h.lookUp(tx, args[2]); refusal.IsError() {
+	if _, refusal := h.lookUp(tx, args[2], mayUse); refusal.IsError() {
 		return refusal
 	}
 	h.end(tx, args[2])
@@ -158,7 +160,7 @@ func describe(tx *store.Tx, id string, r record) []resp.Reply {
 
 // info ends with the attachments in this group, to which Router.CompleteInfo adds the others.
 func (h *handlers) info(tx *store.Tx, args []string) resp.Reply {
-	r, refusal := h.lookUp(tx, args[2])
+	r, refusal := h.lookUp(tx, args[2], maySee)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -189,7 +191,7 @@ func (h *handlers) list(tx *store.Tx, args []string) resp.Reply {
 	var found []resp.Reply
 	user := h.userOf(tx)
 	for _, id := range ids {
-		if r, _ := find(tx, id); mayUse(user, r.user) {
+		if r, _ := find(tx, id); maySee(user, r.user) {
 			found = append(found, resp.Map(describe(tx, id, r)...))
 		}
 	}
