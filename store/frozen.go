@@ -9,6 +9,7 @@ type Frozen struct {
 	made creations
 	keys [allDatabases]trie[entry, *entry]
 
+	group      *placement
 	slots      slotState
 	reservedIn *reservedFilter // a pointer keeps Frozen comparable
 }
@@ -16,7 +17,7 @@ type Frozen struct {
 // Freeze takes a view of the whole state in O(1). The view may be read beside
 // everything that happens to the store later. Writer only, between commands.
 func (s *Store) Freeze() *Frozen {
-	f := &Frozen{head: s.head, made: s.made, slots: s.slots.clone(), reservedIn: new(s.reservedIn)}
+	f := &Frozen{head: s.head, made: s.made, group: s.group, slots: s.slots.clone(), reservedIn: new(s.reservedIn)}
 	s.mine, s.mineBySlot = 0, 0
 	for i := range s.dbs {
 		f.keys[i] = s.dbs[i].keys.clone()

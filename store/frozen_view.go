@@ -4,7 +4,7 @@ package store
 // function that the store was made with. The Tx is valid until f is released.
 func (f *Frozen) View(slotOf func(key string) uint16) *Tx {
 	s := New(slotOf)
-	s.head, s.made, s.slots = f.head, f.made, f.slots
+	s.head, s.made, s.group, s.slots = f.head, f.made, f.group, f.slots
 	for i := range s.dbs {
 		s.dbs[i].keys = f.keys[i]
 	}

@@ -12,7 +12,7 @@ type placement struct {
 // SetGroup tells the store the index of its group, from 0, and the slots that the group had when
 // the cluster was created. The default is group 0 with all slots. It must be called before the
 // first entry.
-func (s *Store) SetGroup(index int, initial slots.Set) { s.group = placement{index, initial} }
+func (s *Store) SetGroup(index int, initial slots.Set) { s.group = &placement{index, initial} }
 
 // Group returns the index given to SetGroup.
 func (tx *Tx) Group() int { return tx.s.group.index }

@@ -48,7 +48,7 @@ type Store struct {
 	made creations
 	mine uint64 // a bit for each page of made that no Frozen sees
 
-	group      placement
+	group      *placement
 	slots      slotState
 	mineBySlot uint64 // mine for slots.created
 	adopting   bool   // some index may have adopted trees
@@ -85,7 +85,7 @@ type head struct {
 // New makes an empty store; slotOf maps a key to its slot, 0..16383, and must be pure.
 func New(slotOf func(key string) uint16) *Store {
 	s := &Store{slotOf: slotOf, head: head{feature: LatestFeatureVersion}}
-	s.turn.writes, s.group.initial = true, slots.All()
+	s.turn.writes, s.group = true, &placement{initial: slots.All()}
 	s.Track(Tracking{})
 	for i := range s.dbs {
 		s.dbs[i] = newDatabase(i)

@@ -112,6 +112,7 @@ func (r *pageReader) full() bool { return r.found.count >= r.limit || len(r.foun
 // take adds a record, and reports whether the page continues.
 func (r *pageReader) take(record string) bool {
 	count := int(numberAt(record, 1))
+	r.revision = numberAt(record, 0) - 1 // another group may wait for a revision without a record
 	switch {
 	case count == 0 && r.from.at(int(numberAt(record, 2))).revision < numberAt(record, 3):
 		r.status = afterSource

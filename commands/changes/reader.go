@@ -17,7 +17,7 @@ import (
 // Bounds on one reply.
 const (
 	replyBytes = 4 << 20
-	replyTime  = time.Second // a long scan may return a page without events
+	replyTime  = time.Second // a page of the initial state may be empty
 )
 
 // reader collects the reply to one CHANGES from the groups.
@@ -102,7 +102,7 @@ func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (resp.
 		confirmed = true
 	}
 	if e := g.Engine(); e != nil && confirmed {
-		return e.View(0, 0, 0, &readSpec, r.pageArgs()), nil
+		return e.View(g.Now(), 0, 0, &readSpec, r.pageArgs()), nil
 	}
 	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, r.pageArgs())})
 	if err != nil {
@@ -192,9 +192,12 @@ func (r *reader) read(ctx context.Context) error {
 			r.cursor.syncing = false
 			r.found.addSynced(slices.MaxFunc(r.cursor.groups, byRevision).revision)
 			return nil
-		case time.Since(began) > replyTime:
+		case time.Since(began) > replyTime && (r.cursor.syncing || r.found.count > 0):
 			return nil
 		case r.unfinished && !slices.Equal(before, r.cursor.appendBinary(nil)):
+			if ctx.Err() != nil { // the user may read none of a flood of events
+				return nil
+			}
 		case r.found.count > 0: // the next record does not fit, or has to wait
 			return nil
 		default: // slots are on their way, or a replica is behind the source of gained ones
