@@ -34,14 +34,16 @@ type Cluster struct {
 func New(table *commands.Table, groups int, setup func(group int, e *commands.Engine)) *Cluster {
 	c := &Cluster{table: table, setup: setup, replaced: make(chan struct{})}
 	for i := range groups {
-		c.open(i)
+		c.open(i, ring.New(groups).SlotsOf(i+1))
 	}
 	c.publish(shard.Map{Ring: ring.New(groups), Groups: groups})
 	return c
 }
 
-func (c *Cluster) open(index int) {
-	e := commands.NewEngine(c.table, store.New(ring.SlotOf))
+func (c *Cluster) open(index int, initial ring.SlotSet) {
+	s := store.New(ring.SlotOf)
+	s.SetGroup(index, initial)
+	e := commands.NewEngine(c.table, s)
 	e.SetFeatureVersion(store.LatestFeatureVersion)
 	if c.setup != nil {
 		c.setup(index, e)

@@ -41,7 +41,7 @@ func (c *Cluster) Move(set ring.SlotSet, to int) {
 func (c *Cluster) Release(set ring.SlotSet, to int) *Move {
 	ctx, current := context.Background(), *c.Map()
 	for current.Groups <= to {
-		c.open(current.Groups)
+		c.open(current.Groups, ring.SlotSet{})
 		current.Groups++
 		c.publish(current)
 	}
