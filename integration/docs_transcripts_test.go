@@ -15,6 +15,8 @@ var (
 	docTranscript = regexp.MustCompile("(?ms)^```redis\n(.*?)^```$")
 	// remainingTime is a reply field whose value depends on how fast the test runs.
 	remainingTime = regexp.MustCompile(`("(?:ttl|up-in|next-ms)"\n *\d+\) \(integer\) )[1-9]\d*`)
+	// changesPosition is a cursor or revision of CHANGES, which depend on the cluster.
+	changesPosition = regexp.MustCompile(`(FROM \S+\n1\) )"\S+"|\d+(\n *2\) "(?:set|synced)")`)
 )
 
 // Each transcript gets a new server, so its tokens and tickets are reproducible.
@@ -37,7 +39,10 @@ func replayDocTranscript(t *testing.T, want string) {
 			got.WriteString(tool(t, node, time.Minute, "", "redis-cli", strings.Fields("--no-raw "+command)...))
 		}
 	}
-	if remainingTime.ReplaceAllString(got.String(), "$1") != remainingTime.ReplaceAllString(want, "$1") {
+	stable := func(text string) string {
+		return changesPosition.ReplaceAllString(remainingTime.ReplaceAllString(text, "$1"), "$1$2")
+	}
+	if stable(got.String()) != stable(want) {
 		t.Errorf("redis-cli printed:\n%s\nthe page shows:\n%s", &got, want)
 	}
 }
