@@ -84,6 +84,9 @@ func (as Attachments) LeaseOf(a Attachment) string {
 	return id
 }
 
+// AnyIn reports whether a key of the database, or anything in it, is attached to a lease.
+func (as Attachments) AnyIn(key string) bool { return as.tx.s.recordOf(as.tx.db, key).Len() > 0 }
+
 // Set attaches a to a lease, or detaches it if id is "". It is not for waiters.
 func (as Attachments) Set(a Attachment, id string) {
 	old := as.LeaseOf(a)

@@ -30,7 +30,7 @@ func (m *Meter) Candidates(tx *Tx, rank, n int, volatileOnly bool, f func(Candid
 		return
 	}
 	tx.db.keys.ascend(tx.s.position(tx.db.keys.at(rank).name()), func(pos uint64, e *entry) bool {
-		if e.evictable(volatileOnly) && tx.s.recordOf(tx.db, e.name()) == nil {
+		if e.evictable(volatileOnly) && !tx.Attachments().AnyIn(e.name()) {
 			f(Candidate{e.name(), e.kind(), m.entry(tx, pos, e), tx.WallTime(e.expiry()), e.version, tx.usage(e)})
 		}
 		n--
@@ -41,7 +41,7 @@ func (m *Meter) Candidates(tx *Tx, rank, n int, volatileOnly bool, f func(Candid
 // Evict deletes a key if it is still evictable, and reports whether it did.
 func (tx *Tx) Evict(key string, volatileOnly bool) bool {
 	pos, e := tx.live(key)
-	if e == nil || !e.evictable(volatileOnly) || tx.s.recordOf(tx.db, key) != nil {
+	if e == nil || !e.evictable(volatileOnly) || tx.Attachments().AnyIn(key) {
 		return false
 	}
 	tx.drop(tx.db, pos, e)

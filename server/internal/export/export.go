@@ -120,6 +120,9 @@ func (e *exporter) database(view *store.Tx) {
 		if (t == store.SetType || t == store.ZSetType) && commands.HasMemberState(view, key) {
 			e.omit("member TTLs and DOWN marks (the members are kept and will not expire)", view, key)
 		}
+		if t != store.LockType && view.Attachments().AnyIn(key) {
+			e.omit("leases (their keys and members are kept and will not expire)", view, key)
+		}
 		if t == store.LockType {
 			e.omit("locks", view, key)
 		} else if !reverted[key] {

@@ -18,7 +18,8 @@ func TestExportReturnsItemsAndReportsLosses(t *testing.T) {
 	cluster.run("LPUSH jobs a b c d e f g h i j k l", "RESERVE jobs"+hold+" COUNT 11", "LPUSH later x")
 	ticket, _, _ := strings.Cut(cluster.run("RESERVE later"+hold), " ")
 	cluster.run("NACK later "+ticket+" DELAY 600000", "LPUSH retyped x", "RESERVE retyped"+hold, "SET retyped 1",
-		"FENCE lock "+cluster.run("LOCK lock me 600000")+" SADD pool m", "EXPIREMEMBER pool m 600", "ACL SETUSER alice", "SCRIPT LOAD return")
+		"FENCE lock "+cluster.run("LOCK lock me 600000")+" SADD pool m", "EXPIREMEMBER pool m 600", "ACL SETUSER alice", "SCRIPT LOAD return",
+		"LEASE DO "+cluster.run("LEASE GRANT 600000")+" SET leased v")
 	for _, step := range [][]string{
 		{"REDIS0009"},
 		{"REDIS0010", "XADD s 1 f v", "XGROUP CREATE s g 0"},
@@ -35,8 +36,8 @@ func TestExportReturnsItemsAndReportsLosses(t *testing.T) {
 	}
 	for target, version := range map[string]int{"redis-6": 9, "redis-7.0": 10} {
 		file, summary := cluster.export(target)
-		expectText(t, summary.Omitted, `locks: "lock"`, "fence records", `"pool"`, `"retyped"`, `"alice"`, "SCRIPT LOAD", "field TTLs", "XNACK", "active times")
-		if summary.Version != version || summary.Requeued != 12 || summary.Keys != 6 {
+		expectText(t, summary.Omitted, `locks: "lock"`, "fence records", `"pool"`, `"retyped"`, `"leased"`, `"alice"`, "SCRIPT LOAD", "field TTLs", "XNACK", "active times")
+		if summary.Version != version || summary.Requeued != 12 || summary.Keys != 7 {
 			t.Errorf("%s: %+v", target, summary)
 		}
 		redis.reload(file)
