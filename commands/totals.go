@@ -12,6 +12,8 @@ type Totals struct {
 	Keys, ExpiringKeys int
 	LockWaiters        int
 	Queue              QueueTotals
+
+	Leases, Watches, HistoryBytes int // left to the packages of those features
 }
 
 // QueueTotals are sums of what QUEUEINFO reports.

@@ -18,6 +18,7 @@ func TestMetricsValues(t *testing.T) {
 		"PICKMARK secret-pool b DOWN", "PICKMARK secret-pool b UP", "PICKMARK secret-pool c DOWN", "ZREM secret-pool c",
 		"PICK secret-pool LEAST PX 3600000",
 		"LPUSH secret-jobs 1 2 3 4 5 6", "RESERVE secret-jobs w PX 1 MAXTRIES 1", "RESERVE secret-jobs w PX 3600000 COUNT 2",
+		"LEASE GRANT 3600000", "CHANGES KEY secret-key FROM $", "SET secret-key v",
 	} {
 		must(t, runLine(db, line).Err())
 	}
@@ -42,6 +43,7 @@ func TestMetricsValues(t *testing.T) {
 		`locks{group="1"} 1001`, `lock_holders{group="1"} 1002`, `queues{group="1"} 1`, `queue_items{group="1",state="ready"} 3`,
 		`queue_items{group="1",state="reserved"} 2`, `queue_items{group="1",state="dead"} 1`, `pools{group="1"} 1`,
 		`pool_members{group="1",state="down"} 1`, `pool_members{group="1",state="up"} 2`, `pool_tickets{group="1"} 1`,
+		`leases{group="1"} 1`, `watches{group="1"} 1`, `changes_history_bytes{group="1"} 183`,
 	}
 	expect(stored...)
 	expect(`lock_waiters{group="1"} 1`, `clients_blocked 1`, `raft_is_leader{group="1"} 1`, `commands_total{command="pickmark"} 5`,

@@ -36,11 +36,13 @@ func (l Limits) Command() []string {
 
 // LimitsOf returns the limits of a replica; ok is false at feature version 1.
 func LimitsOf(e *commands.Engine) (l Limits, ok bool) {
-	e.View(0, 0, 0, &commands.Spec{Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
-		l, ok = limitsOf(tx), tx.FeatureVersion() >= store.FeatureV2
-		return resp.OK
-	}}, nil)
+	e.Inspect(0, func(tx *store.Tx) { l, ok = limitsOf(tx), tx.FeatureVersion() >= store.FeatureV2 })
 	return l, ok
+}
+
+// Usage returns a group's number of watches, and the size of its history as Limits counts it.
+func Usage(tx *store.Tx) (watches, bytes int) {
+	return tx.Watches().Len(), int(historyOf(tx).number(bytesKey))
 }
 
 func limitsOf(tx *store.Tx) Limits {

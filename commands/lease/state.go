@@ -52,6 +52,12 @@ func find(tx *store.Tx, id string) (r record, ok bool) {
 	return r, true
 }
 
+// Count returns the number of leases that a group keeps.
+func Count(tx *store.Tx) int {
+	due, _ := tx.On(store.Leases).ZSet(dueKey)
+	return due.Len()
+}
+
 // schedule makes a lease end ms from now.
 func schedule(tx *store.Tx, id string, ms int64) {
 	leases, at := tx.On(store.Leases), tx.LeaseTime()+ms

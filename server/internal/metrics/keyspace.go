@@ -110,5 +110,8 @@ func (k *Keyspace) Collect(s *Scrape) {
 			gauge("pool_members", "Members of all pools.", n, "state", state)
 		}
 		gauge("pool_tickets", "Picks that await PICKDONE.", t.PoolTickets)
+		gauge("leases", "Leases that the group keeps.", t.Leases)
+		gauge("watches", "Keys and prefixes whose changes are recorded.", t.Watches)
+		gauge("changes_history_bytes", "Size of the history of CHANGES.", t.HistoryBytes)
 	}
 }

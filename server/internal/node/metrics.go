@@ -3,8 +3,12 @@ package node
 import (
 	"time"
 
+	"coordd/commands"
+	"coordd/commands/changes"
+	"coordd/commands/lease"
 	"coordd/server/internal/memory"
 	"coordd/server/internal/metrics"
+	"coordd/store"
 )
 
 // mountMetrics serves /metrics, at first only with those of the process.
@@ -21,13 +25,25 @@ func (n *Node) mountMetrics() {
 	}
 }
 
+// countTotals adds what the engine's own count does not know.
+func countTotals(e *commands.Engine) metrics.CountFunc {
+	return func(proceed func() bool) (commands.Totals, bool) {
+		t, complete := e.Totals(proceed)
+		e.Inspect(0, func(tx *store.Tx) {
+			t.Leases = lease.Count(tx)
+			t.Watches, t.HistoryBytes = changes.Usage(tx)
+		})
+		return t, complete
+	}
+}
+
 // addNodeMetrics adds the metrics that need a started node.
 func (n *Node) addNodeMetrics() {
 	r := n.http.metrics
 	keyspace := metrics.NewKeyspace(func() map[uint32]metrics.CountFunc {
 		counters := map[uint32]metrics.CountFunc{}
 		for replica := range n.hosted() {
-			counters[uint32(replica.ID)] = replica.Engine.Totals
+			counters[uint32(replica.ID)] = countTotals(replica.Engine)
 		}
 		return counters
 	})
