@@ -1,10 +1,12 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"coordd/commands"
@@ -72,7 +74,6 @@ func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupS
 		reply, err := r.view(ctx, g, confirmed.Has(index))
 		if *confirmed |= 1 << index; err == nil && !reply.IsError() {
 			p := parsePage(reply)
-			r.retention = p.retention
 			if !p.refresh && (p.status != unwatched || len(r.cursor.groups) > 0) {
 				return p, nil
 			}
@@ -120,18 +121,21 @@ func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error
 	return reply, err
 }
 
-// start puts the cursor at the present. The groups are read one after another, so their positions count
+// start puts the cursor at the present. The groups are not read at one instant, so their positions count
 // only if they own all slots between them, and a second round shows that none has moved meanwhile.
 func (r *reader) start(ctx context.Context) error {
 	var previous []page
 	for {
 		m, pages, owned := r.cluster.Map(), make([]page, r.parts()), 0
-		for part := range pages {
-			var err error
-			if pages[part], err = r.fetch(ctx, part, new(commands.GroupSet)); err != nil {
-				return err
-			}
-			owned += pages[part].slots
+		err := atOnce(len(pages), func(part int) (err error) {
+			pages[part], err = r.fetch(ctx, part, new(commands.GroupSet))
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		for _, p := range pages {
+			owned += p.slots
 		}
 		unmoved := func(a, b page) bool { return a.slots == b.slots && a.lastGain == b.lastGain }
 		switch {
@@ -148,6 +152,37 @@ func (r *reader) start(ctx context.Context) error {
 		}
 		previous = pages
 	}
+}
+
+// atOnce calls f for 0 to n-1 concurrently, and returns the first error in that order.
+func atOnce(n int, f func(i int) error) error {
+	var calls sync.WaitGroup
+	errs := make([]error, n)
+	for i := 1; i < n; i++ {
+		calls.Go(func() { errs[i] = f(i) })
+	}
+	errs[0] = f(0)
+	calls.Wait()
+	return cmp.Or(errs...)
+}
+
+// confirmHosted brings the local replicas of a watch that spans groups up to date, all at once.
+func (r *reader) confirmHosted(ctx context.Context) (confirmed commands.GroupSet, err error) {
+	parts := r.parts()
+	if parts == 1 {
+		return 0, nil
+	}
+	for index := range parts {
+		if r.cluster.Group(index).Engine() != nil {
+			confirmed |= 1 << index
+		}
+	}
+	return confirmed, atOnce(parts, func(index int) (err error) {
+		if confirmed.Has(index) {
+			_, err = r.cluster.Group(index).ReadIndex(ctx)
+		}
+		return err
+	})
 }
 
 func (r *reader) startAt(pages []page) {
@@ -173,13 +208,17 @@ func (r *reader) accept(part int, p page) {
 	}
 	r.found.addAll(p.events, p.count, mayRead)
 	r.cursor.set(part, p.position)
+	r.retention = p.retention
 }
 
 func (r *reader) full() bool { return r.found.count >= r.count || len(r.found.wire) >= replyBytes }
 
 // read adds what was acknowledged before the call, as far as it fits.
 func (r *reader) read(ctx context.Context) error {
-	var confirmed commands.GroupSet
+	confirmed, err := r.confirmHosted(ctx)
+	if err != nil {
+		return err
+	}
 	for began := time.Now(); ; {
 		m, before := r.cluster.Map(), r.cursor.appendBinary(nil)
 		owned, err := r.round(ctx, &confirmed)
@@ -208,7 +247,7 @@ func (r *reader) read(ctx context.Context) error {
 	}
 }
 
-func byRevision(a, b position) int { return int(int64(a.revision - b.revision)) }
+func byRevision(a, b position) int { return cmp.Compare(a.revision, b.revision) }
 
 // round reads one page of each group, and returns how many slots they own. It starts at a random one,
 // so that a busy group cannot starve the others.
