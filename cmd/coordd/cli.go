@@ -52,6 +52,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.AddCommand(importCommand(), exportCommand())
 	root.AddCommand(backupCommand(), restoreCommand())
 	root.AddCommand(clusterCommand())
+	root.AddCommand(lockCommand(), registerCommand(), watchCommand(), guardCommand())
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	// By default these two succeed on an unknown argument.

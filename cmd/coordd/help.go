@@ -12,7 +12,7 @@ const rootHelp = `coordd is a coordination server that speaks the Redis protocol
 with Raft. Without a command it runs a node; "coordd help serve" lists the settings.
 
 Exit status: 0 after a requested stop, 2 for an invalid command line or setting,
-1 for any other error.`
+1 for any other error. lock and register pass on the status of their command.`
 
 const rootExample = `  # A single node
   coordd

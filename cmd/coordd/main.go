@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"os/signal"
+	"strconv"
 	"syscall"
 
 	"coordd/cmd/coordd/internal/remote"
@@ -38,12 +39,20 @@ func main() {
 
 // exit ends the process at once: an orderly shutdown could hang on a failed disk.
 func exit(err error) {
+	if status, ok := errors.AsType[exitStatus](err); ok {
+		os.Exit(int(status))
+	}
 	printError(os.Stderr, os.Args[1:], err)
 	if isUsageError(err) {
 		os.Exit(exitUsage)
 	}
 	os.Exit(exitFailure)
 }
+
+// exitStatus ends the process with this status and no message.
+type exitStatus int
+
+func (s exitStatus) Error() string { return "exit status " + strconv.Itoa(int(s)) }
 
 // usageError is a mistake on the command line.
 type usageError struct{ error }

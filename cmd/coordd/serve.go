@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"coordd/cmd/coordd/internal/leased"
 	"coordd/server/standalone"
 )
 
@@ -68,7 +69,16 @@ func loadConfig(args []string) (*standalone.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return standalone.Load(flags, os.Environ())
+	return standalone.Load(flags, settingsEnviron())
+}
+
+// settingsEnviron leaves out the variables of an enclosing coordd lock, which would be
+// reported as unknown settings.
+func settingsEnviron() []string {
+	return slices.DeleteFunc(os.Environ(), func(pair string) bool {
+		name, _, _ := strings.Cut(pair, "=")
+		return name == leased.LockNameVariable || name == leased.LockTokenVariable
+	})
 }
 
 func runServe(cmd *cobra.Command, args []string) error {
@@ -83,7 +93,7 @@ func runServe(cmd *cobra.Command, args []string) error {
 			return fmt.Errorf("reading settings from standard input: %w", err)
 		}
 	}
-	cfg, err := standalone.LoadWithInput(flags, os.Environ(), input)
+	cfg, err := standalone.LoadWithInput(flags, settingsEnviron(), input)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"coordd/cmd/coordd/internal/job"
 )
 
 // supervisor runs the child processes of coordd local. Only the goroutine that started it
@@ -60,7 +62,7 @@ func (s *supervisor) start(name, program string, args []string) error {
 	output := &prefixed{console: s.console, name: name}
 	c := &child{name: name, cmd: exec.Command(program, args...)}
 	c.cmd.Stdout, c.cmd.Stderr = output, output
-	c.cmd.SysProcAttr = childAttributes()
+	c.cmd.SysProcAttr = job.Attributes()
 	c.cmd.WaitDelay = outputDelay
 	if err := c.cmd.Start(); err != nil {
 		return err

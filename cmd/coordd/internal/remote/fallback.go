@@ -9,7 +9,15 @@ import (
 // ClusterDialer returns a function that connects to any node of c's cluster, a different one
 // first at each call. It knows only c's node if the user may not list the others.
 func (c *Conn) ClusterDialer() func(context.Context) (*Conn, error) {
-	endpoints := []endpoint{c.endpoint}
+	endpoints := append([]endpoint{c.endpoint}, c.otherNodes()...)
+	return func(ctx context.Context) (*Conn, error) {
+		endpoints = append(endpoints[1:], endpoints[0])
+		return dialFirst(ctx, endpoints)
+	}
+}
+
+// otherNodes returns the rest of c's cluster, or nothing if CLUSTER NODES fails.
+func (c *Conn) otherNodes() (endpoints []endpoint) {
 	if reply, err := c.Call("CLUSTER", "NODES"); err == nil {
 		for line := range strings.Lines(reply.Str) {
 			if fields := strings.Fields(line); len(fields) > 2 && !strings.Contains(fields[2], "myself") {
@@ -20,10 +28,7 @@ func (c *Conn) ClusterDialer() func(context.Context) (*Conn, error) {
 			}
 		}
 	}
-	return func(ctx context.Context) (*Conn, error) {
-		endpoints = append(endpoints[1:], endpoints[0])
-		return dialFirst(ctx, endpoints)
-	}
+	return endpoints
 }
 
 // dialable restores the IPv6 brackets that Cluster replies omit.

@@ -124,7 +124,7 @@ func parseAddr(text string) (*url.URL, error) {
 		return nil, fmt.Errorf("%s needs a port from 1 to 65535", what)
 	}
 	if db := strings.TrimPrefix(u.Path, "/"); db != "" && db != "0" || u.RawQuery != "" || u.Fragment != "" {
-		return nil, fmt.Errorf("%s must not have a database or parameters: the command covers all databases", what)
+		return nil, fmt.Errorf("%s must not have a database or parameters: the command covers all databases, unless it has a --db flag", what)
 	}
 	return u, nil
 }

@@ -1,0 +1,89 @@
+package integration
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"coordd/integration/cluster"
+)
+
+func TestShellRegisterFollowsHealth(t *testing.T) {
+	t.Parallel()
+	node := singleNode(t)
+	var status atomic.Int64
+	status.Store(http.StatusServiceUnavailable)
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
+	defer service.Close()
+	member := startShell(t, node, "register", "web", "a", "--weight", "2.5", "--ttl", "1h", "--check", service.URL, "--check-interval", "200ms")
+	member.await("health check failed")
+	if node.Do(t, "EXISTS", "web").Int != 0 {
+		t.Error("registered before the check passed")
+	}
+	for range 2 {
+		status.Store(http.StatusOK)
+		awaitReply(t, node, "ZSCORE web a", "= 2.5")
+		status.Store(http.StatusInternalServerError)
+		awaitReply(t, node, "EXISTS web", "= 0")
+	}
+	member.signal(syscall.SIGINT)
+	member.expectExit(0)
+}
+
+func TestShellRegisterRecovers(t *testing.T) {
+	t.Parallel()
+	node := singleNode(t)
+	member := startShell(t, node, "register", "--ttl", "2s", "web", "a", "--", "sh", "-c", stubbornScript)
+	command, child := member.awaitPID("command"), member.awaitPID("child")
+	for _, disturb := range []func(){
+		func() {},
+		func() { node.Do(t, "DEL", "web") },
+		func() { revokeLease(t, node, "register web a") },
+		func() {
+			node.Restart(t)
+			awaitReply(t, node, "DEL web", "= 1")
+		},
+	} {
+		disturb()
+		awaitReply(t, node, "ZSCORE web a", "= 1")
+	}
+	if !cluster.Alive(command) {
+		t.Fatal("the command was stopped")
+	}
+	member.Kill()
+	awaitGone(t, command, child)
+	awaitReply(t, node, "EXISTS web", "= 0")
+}
+
+func TestShellRegisterWithCommand(t *testing.T) {
+	t.Parallel()
+	node := singleNode(t)
+	node.Do(t, "SADD", "plain", "other")
+	member := startShell(t, node, "register", "--ttl", "1h", "plain", "a", "--", "sh", "-c", "trap 'exit 4' USR1; "+strings.ReplaceAll(stubbornScript, "trap '' TERM;", ""))
+	member.awaitPID("command")
+	awaitReply(t, node, "SISMEMBER plain a", "= 1")
+	member.signal(syscall.SIGTERM)
+	member.await("got TERM")
+	if node.Do(t, "SISMEMBER", "plain", "a").Int != 0 {
+		t.Error("the command got SIGTERM while it was still registered")
+	}
+	member.signal(syscall.SIGUSR1)
+	member.expectExit(4)
+
+	member = startShell(t, node, "register", "--ttl", "1h", "web", "a", "--", "sh", "-c", "echo command $$; exec sleep 600")
+	awaitReply(t, node, "ZSCORE web a", "= 1")
+	if err := syscall.Kill(member.awaitPID("command"), syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	member.expectExit(137)
+	if node.Do(t, "EXISTS", "web").Int != 0 {
+		t.Error("the member outlived its command")
+	}
+
+	member = startShell(t, node, "register", "--weight", "2", "plain", "a")
+	member.expectExit(1)
+	member.await("--weight needs a pool that is a sorted set")
+}
