@@ -34,7 +34,7 @@ func TestDashboardInBrowser(t *testing.T) {
 	if _, err := waiter.Do("PING"); err != nil { // logged in before a password is set
 		t.Fatal(err)
 	}
-	seedDashboard(t, admin)
+	seedDashboard(t, admin, watched.Do(t, "LEASE", "GRANT", "7200000", "NAME", "web-4").Str)
 	if err := waiter.Send("LOCK", "invoices", "billing-2", "3600000", "WAIT", "0"); err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestDashboardInBrowser(t *testing.T) {
 	})
 }
 
-func seedDashboard(t *testing.T, c *cluster.Client) {
+func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 	t.Helper()
 	cmds := [][]string{{"LOCK", "<img src=x>\xff", "worker-7", "3600000"}, {"LOCK", strings.Repeat("long", 5000), "worker-8", "3600000"}}
 	for line := range strings.Lines(`LOCK invoices billing-1 3600000
@@ -72,6 +72,10 @@ func seedDashboard(t *testing.T, c *cluster.Client) {
 		LPUSH mail welcome:ann receipt:bob reset:cy
 		RESERVE mail mailer-1 PX 3600000 COUNT 2
 		LPUSH {mail}:dead bad-address
+		LEASE GRANT 3600000 NAME <b>worker-9
+		LEASE DO ` + lease + ` SET status:web-4 up
+		LEASE DO ` + lease + ` ZADD frontends 1 10.0.0.4:80
+		LEASE DO ` + lease + ` LOCK cache-warmer web-4 0
 		ACL SETUSER viewer on >viewer-password %R~* +@read +info +cluster|status
 		ACL SETUSER default >admin-password
 		` + strings.Repeat("PICK backends\n", 40) + "SELECT 1") {

@@ -55,6 +55,8 @@ func New(cfg Config) http.Handler {
 		"members":  poolMembers,
 		"reserved": reservedItems,
 		"dead":     deadItems,
+		"leases":   leases,
+		"attached": leaseAttachments,
 	} {
 		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) {
 			result, err := cfg.run(e, r)
@@ -135,6 +137,8 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	case code == "ERR", code == "WRONGTYPE":
 		status = http.StatusBadRequest
+	case code == "NOLEASE":
+		status = http.StatusNotFound
 	}
 	http.Error(w, err.Error(), status)
 }

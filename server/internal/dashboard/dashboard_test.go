@@ -154,6 +154,41 @@ func TestPoolsAndQueues(t *testing.T) {
 	}
 }
 
+func grant(r *rig, db *redis.Client, options ...any) string {
+	r.Helper()
+	id, err := db.Do(r.Context(), append([]any{"LEASE", "GRANT", 3600000}, options...)...).Text()
+	if err != nil {
+		r.Fatal(err)
+	}
+	return id
+}
+
+func TestLeases(t *testing.T) {
+	r := start(t, "3")
+	r.expect("/api/leases", 200, `"items":[]`)
+	r.run(numbered("LEASE GRANT 3600000 NAME job:%d", 500)...)
+	unnamed, web := grant(r, r.db), grant(r, r.db, "NAME", "web\xff")
+	r.expectAll("/api/leases?", 50, append(numbered("job:%d", 500), unnamed, `web\xff`)...)
+	r.expectAll("/api/leases?match=job:49?", 50, numbered("job:49%d", 10)...)
+	r.expect("/api/leases?match="+web, 200, `"id":"`+web+`"`, `"granted-ttl":3600000`, `"user":"default"`)
+
+	r.run("LEASE DO "+web+" SADD pool a\n", "SELECT 2", "LEASE DO "+web+" SET k v", "SELECT 0")
+	r.expect("/api/attached?id="+web, 200, `{"db":0,"key":"pool","kind":"member","name":"a\\n"}`, `{"db":2,"key":"k","kind":"key"}`)
+	r.run("LEASE DO " + unnamed + " SADD big " + strings.Join(numbered("%d", 300), " "))
+	r.expectAll("/api/attached?id="+unnamed, 70, numbered("%d", 300)...)
+	r.run("LEASE DO " + unnamed + " SADD big " + strings.Join(numbered("%d", 1001), " "))
+	r.expect("/api/attached?id="+unnamed, 200, "Only 1000 of 1001")
+
+	r.run("ACL SETUSER app on >pw +lease")
+	grant(r, r.connect("app", "pw"), "NAME", "mine")
+	r.user = "app:pw@"
+	r.expectAll("/api/leases?", 50, "mine")
+	r.expect("/api/attached?id="+web, 403, "NOPERM")
+	r.user = ""
+	r.run("LEASE REVOKE " + web)
+	r.expect("/api/attached?id="+web, 404, "NOLEASE")
+}
+
 func TestPermissions(t *testing.T) {
 	for _, groups := range []string{"1", "3"} {
 		t.Run("groups="+groups, func(t *testing.T) {
@@ -237,6 +272,7 @@ func TestBadRequests(t *testing.T) {
 	r.run("SET text v")
 	for path, cause := range map[string]string{
 		"locks?db=16": "db must", "locks?limit=0": "limit must", "locks?cursor=x": "invalid cursor",
+		"attached": "id must", "leases?cursor=x": "invalid cursor",
 		"reserved": "id must", "dead?id=!": "id must", "dead?id=&cursor=-1": "cursor must", "members?" + id("text"): "WRONGTYPE",
 	} {
 		r.expect("/api/"+path, 400, cause)

@@ -38,19 +38,26 @@ func reservedItems(r request) (any, error) {
 	return r.scan("RESERVEDSCAN", queue)
 }
 
-// scan repeats a cursor command until it has about a page of results. COUNT grows while
-// matches are rare, and a call that then finds far too many is repeated with a smaller one.
+// scan returns a page of a cursor command that has MATCH and COUNT.
 func (r request) scan(command ...string) (any, error) {
+	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
+		return r.do(slices.Concat(command, []string{cursor, "MATCH", match, "COUNT", count})...)
+	})
+	return page{toList(found), cursor}, err
+}
+
+// collect repeats a cursor command until it has about a page of results. COUNT grows while
+// matches are rare, and a call that then finds far too many is repeated with a smaller one.
+func (r request) collect(call func(cursor, match, count string) (resp.Reply, error)) (found []resp.Reply, cursor string, err error) {
 	size, err := r.pageSize()
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	cursor, match, count := cmp.Or(r.FormValue("cursor"), "0"), cmp.Or(r.FormValue("match"), "*"), size
-	var found []resp.Reply
 	for range maxScanCalls {
-		reply, err := r.do(slices.Concat(command, []string{cursor, "MATCH", match, "COUNT", strconv.Itoa(count)})...)
+		reply, err := call(cursor, match, strconv.Itoa(count))
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		more := reply.Elems[1].Elems
 		if len(more) > size && count > size {
@@ -66,7 +73,7 @@ func (r request) scan(command ...string) (any, error) {
 	slices.SortFunc(found, func(a, b resp.Reply) int {
 		return cmp.Or(cmp.Compare(field(a, "name").Str, field(b, "name").Str), cmp.Compare(field(a, "ticket").Int, field(b, "ticket").Int))
 	})
-	return page{toList(found), cursor}, nil
+	return found, cursor, nil
 }
 
 // window returns the bounds of a page whose cursor is an offset.

@@ -85,6 +85,19 @@ async function poolsAndQueues() {
   await screenshot("queues");
 }
 
+async function leases() {
+  await open("Leases");
+  await see("#lists tr", /<b>worker-9.*default.*1h 0m/);
+  assert.ok(await page.getByLabel("Database").isHidden());
+  await page.getByRole("button", { name: "web-4" }).press("Enter");
+  await see("[aria-label='Attachments'] tr", /member.*frontends.*10\.0\.0\.4:80/);
+  await see("[aria-label='Attachments'] tr", /lock.*cache-warmer.*web-4/);
+  await screenshot("leases");
+  await page.keyboard.type("/worker");
+  await see("#lists tbody tr:only-child", "worker-9");
+  await see("[aria-label='Attachments']", "Nothing is attached");
+}
+
 async function narrowScreen() {
   await page.setViewportSize({ width: 375, height: 700 });
   await screenshot("narrow-queues");
@@ -116,7 +129,7 @@ async function failures() {
 }
 
 try {
-  for (const step of [overview, locks, poolsAndQueues, narrowScreen, failures]) await step();
+  for (const step of [overview, locks, leases, poolsAndQueues, narrowScreen, failures]) await step();
   assert.deepEqual(problems, []);
 } catch (error) {
   console.log(problems, await page.locator("body").innerText());

@@ -2,7 +2,7 @@
 
 /** A string if a number would be rounded. */
 type Int64 = number | string;
-type Page<T> = { items: T[]; cursor: string };
+type Page<T> = { items: T[]; cursor: string; notice?: string };
 /** id is absent if the name is too long for a URL. */
 type Named = { name: string; id?: string };
 
@@ -11,6 +11,9 @@ type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; wait
 type Pool = Named & { members: number; outstanding: number };
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number };
 type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64 };
+type Lease = { id: string; name: string; user: string; "granted-ttl": Int64; ttl: Int64 };
+/** name is absent for a key. */
+type Attachment = { kind: string; db: number; key: string; name?: string };
 
 interface PoolMember {
   name: string;

@@ -47,7 +47,7 @@ export class PagedList {
   }
 
   /** @param {Page<T>} page */
-  #show({ items, cursor }) {
+  #show({ items, cursor, notice }) {
     const first = this.#cursors.length === 1;
     const last = cursor === "0";
     this.#nextCursor = cursor;
@@ -55,7 +55,7 @@ export class PagedList {
     this.#previous.ariaDisabled = String(first); // a disabled button would lose the focus
     this.#next.ariaDisabled = String(last);
     update(this.#position, `Page ${this.#cursors.length} · ${plural(items.length, "row")}`);
-    update(this.#notice);
+    update(this.#notice, ...(notice ? [notice] : []));
     this.#body.classList.remove("stale");
     this.#options.onItems?.(items);
     if (items.length > 0) update(this.#body, table(this.#options.columns, items));

@@ -2,6 +2,7 @@
 
 import { watchCluster } from "./cluster.js";
 import { byId } from "./dom.js";
+import { leases } from "./leases.js";
 import { locks } from "./locks.js";
 import { togglePause } from "./poll.js";
 import { pools } from "./pools.js";
@@ -10,7 +11,7 @@ import { watchStats } from "./stats.js";
 import { setUpTheme } from "./theme.js";
 
 const databases = 16;
-const sections = new Map(Object.entries({ "#locks": locks, "#pools": pools, "#queues": queues }));
+const sections = new Map(Object.entries({ "#locks": locks, "#pools": pools, "#queues": queues, "#leases": leases }));
 const filter = /** @type {HTMLInputElement} */ (byId("filter"));
 const db = /** @type {HTMLSelectElement} */ (byId("db"));
 /** @type {View | undefined} */
@@ -30,6 +31,7 @@ function route() {
   filter.value = params.get("q") ?? "";
   db.value = params.get("db") ?? "";
   db.value ||= "0";
+  db.hidden = section === "#leases"; // a lease spans databases
   view?.stop();
   view = sections.get(section)?.({ db: db.value, match: patternOf(filter.value) });
   byId("lists").replaceChildren(view?.element ?? "");
