@@ -21,31 +21,48 @@ const noticeRoom = 64 << 10
 // first is 1: the section is a notice, of the term acked and the index first.
 const noticeStart = 0
 
-// keepNotified tells followers of commits while this node leads.
+// keepNotified tells followers of commits while this node leads. An entry that follows an idle
+// moment is announced without the pause, since another is then unlikely to come within it.
 func (g *Group) keepNotified() {
 	pause := time.NewTimer(time.Hour)
 	defer pause.Stop()
 	var told uint64
-	for {
+	announce := func() {
+		if index := g.fsm.applied.value.Load(); index > told && g.notify(index) {
+			told = index
+		}
+	}
+	for idle := false; ; {
 		select {
 		case <-g.closed:
 			return
 		case <-g.committed:
+			if idle {
+				announce()
+			}
+			idle = false
 			pause.Reset(noticePause)
 		case <-pause.C:
-			if index := g.fsm.applied.value.Load(); index > told && g.notify(index) {
-				told = index
+			if idle = g.idle(); idle {
+				announce()
 			}
 		}
 	}
 }
 
-// notify sends a notice, unless an entry is on its way, which poke will follow.
+// idle reports whether no entry is on its way, which poke would follow.
+func (g *Group) idle() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.proposer != nil && !g.proposer.busy()
+}
+
+// notify sends a notice if this node leads.
 func (g *Group) notify(index uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	term := g.ready.Load()
-	if term == 0 || g.proposer == nil || g.proposer.busy() {
+	if term == 0 {
 		return false
 	}
 	s := section{start: noticeStart, acked: term, first: index}

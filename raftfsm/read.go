@@ -185,6 +185,9 @@ func (g *Group) nudge(m readMark) {
 	if id == "" || string(id) == g.node.id || g.raft.LastIndex() < m.index || g.raft.CurrentTerm() != m.term {
 		return
 	}
+	if g.raft.CommitIndex() >= m.index { // only apply is behind; each waiting read would open a connection
+		return
+	}
 	self := raft.ServerID(g.node.id)
 	req := &raft.AppendEntriesRequest{
 		RPCHeader: raft.RPCHeader{
