@@ -1,10 +1,5 @@
 package store
 
-import (
-	"slices"
-	"strings"
-)
-
 // watchesKey, in Feeds, is a sorted set of watch names by when they expire.
 const watchesKey = "watches"
 
@@ -92,77 +87,5 @@ func (s *Store) loadWatches() {
 	}
 	if z := s.txs[0].Watches(); z != nil {
 		s.turn.watches = indexWatches(z)
-	}
-}
-
-// watchIndex is derived from the sorted set of watches.
-type watchIndex [Databases]watchTable
-
-// MemberChanged implements MemberIndex. AddWatch and RemoveWatch do the updating.
-func (*watchIndex) MemberChanged(string) {}
-
-// watchTable maps the keys and prefixes of one database to the names of their watches.
-type watchTable struct {
-	keys, prefixes map[string]string
-	lengths        []int       // of the prefixes: distinct and sorted
-	perLength      map[int]int // how many prefixes have each length
-}
-
-func indexWatches(z *ZSet) *watchIndex {
-	index, ok := z.Derived().(*watchIndex)
-	if !ok {
-		index = new(watchIndex)
-		z.Range(0, z.Len(), func(name string, _ float64) bool {
-			index.add(name)
-			return true
-		})
-		z.Derive(index)
-	}
-	return index
-}
-
-func (x *watchIndex) add(name string) {
-	name = strings.Clone(name)
-	w, _ := ParseWatch(name)
-	t := &x[w.DB]
-	if t.keys == nil {
-		*t = watchTable{keys: map[string]string{}, prefixes: map[string]string{}, perLength: map[int]int{}}
-	}
-	if !w.Prefix {
-		t.keys[w.Key] = name
-		return
-	}
-	t.prefixes[w.Key] = name
-	t.perLength[len(w.Key)]++
-	if at, found := slices.BinarySearch(t.lengths, len(w.Key)); !found {
-		t.lengths = slices.Insert(t.lengths, at, len(w.Key))
-	}
-}
-
-func (x *watchIndex) remove(w Watch) {
-	t, n := &x[w.DB], len(w.Key)
-	if !w.Prefix {
-		delete(t.keys, w.Key)
-		return
-	}
-	delete(t.prefixes, w.Key)
-	if t.perLength[n]--; t.perLength[n] == 0 {
-		delete(t.perLength, n)
-		at, _ := slices.BinarySearch(t.lengths, n)
-		t.lengths = slices.Delete(t.lengths, at, at+1)
-	}
-}
-
-func (t *watchTable) match(key string, f func(name string)) {
-	if name, ok := t.keys[key]; ok {
-		f(name)
-	}
-	for _, n := range t.lengths {
-		if n > len(key) {
-			return
-		}
-		if name, ok := t.prefixes[key[:n]]; ok {
-			f(name)
-		}
 	}
 }
