@@ -2,6 +2,7 @@ package changes
 
 import (
 	"strconv"
+	"strings"
 
 	"coordd/resp"
 	"coordd/store"
@@ -35,45 +36,62 @@ func appendEvent(b []byte, revision uint64, c *store.Change) []byte {
 	return b
 }
 
-// events is a sequence of encoded events.
+// events is a sequence of encoded events. It shares them with the history, so that they are copied only
+// into the reply.
 type events struct {
-	wire  []byte
-	count int
+	chunks       []string
+	count, bytes int
 }
 
-func (e *events) add(revision uint64, c *store.Change) {
-	e.wire = appendEvent(e.wire, revision, c)
-	e.count++
+// add adds count encoded events or, unless keep is nil, those whose keys it accepts.
+func (e *events) add(chunk string, count int, keep func(key string) bool) {
+	if keep != nil {
+		chunk, count = filter(chunk, keep)
+	}
+	e.chunks, e.count, e.bytes = append(e.chunks, chunk), e.count+count, e.bytes+len(chunk)
 }
 
-// addSynced adds the marker that follows the initial state.
-func (e *events) addSynced(revision uint64) {
-	e.wire = resp.Array(resp.Int(int64(revision)), resp.Bulk("synced"), resp.Null, resp.Null, resp.Null, resp.Null).Append(e.wire, resp.Wire)
-	e.count++
-}
-
-// addAll adds count encoded events or, unless keep is nil, those whose keys it accepts.
-func (e *events) addAll(wire string, count int, keep func(key string) bool) {
+// addAll is add for a sequence.
+func (e *events) addAll(more events, keep func(key string) bool) {
 	if keep == nil {
-		e.wire, e.count = append(e.wire, wire...), e.count+count
+		e.chunks, e.count, e.bytes = append(e.chunks, more.chunks...), e.count+more.count, e.bytes+more.bytes
 		return
 	}
-	for rest := []byte(wire); len(rest) > 0; {
+	for _, chunk := range more.chunks {
+		e.add(chunk, 0, keep)
+	}
+}
+
+func filter(chunk string, keep func(key string) bool) (kept string, count int) {
+	var b strings.Builder
+	for rest := []byte(chunk); len(rest) > 0; {
 		event, size, err := resp.Parse(rest)
 		if err != nil {
 			panic("changes: a stored event does not parse: " + err.Error())
 		}
 		if keep(event.Elems[keyField].Str) {
-			e.wire, e.count = append(e.wire, rest[:size]...), e.count+1
+			b.Write(rest[:size])
+			count++
 		}
 		rest = rest[size:]
 	}
+	return b.String(), count
+}
+
+// addSynced adds the marker that follows the initial state.
+func (e *events) addSynced(revision uint64) {
+	marker := resp.Array(resp.Int(int64(revision)), resp.Bulk("synced"), resp.Null, resp.Null, resp.Null, resp.Null)
+	e.add(string(marker.Append(nil, resp.Wire)), 1, nil)
 }
 
 // reply returns the reply of CHANGES in resp.Wire form.
 func (e *events) reply(cursor string) []byte {
 	const heads = 32
-	b := append(make([]byte, 0, heads+len(cursor)+len(e.wire)), "*2\r\n"...)
+	b := append(make([]byte, 0, heads+len(cursor)+e.bytes), "*2\r\n"...)
 	b = append(resp.Bulk(cursor).Append(b, resp.Wire), '*')
-	return append(append(strconv.AppendInt(b, int64(e.count), 10), "\r\n"...), e.wire...)
+	b = append(strconv.AppendInt(b, int64(e.count), 10), "\r\n"...)
+	for _, chunk := range e.chunks {
+		b = append(b, chunk...)
+	}
+	return b
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"sort"
 
-	"coordd/commands"
 	"coordd/store"
 )
 
@@ -130,52 +129,6 @@ func (h history) dropOldest() (size uint64) {
 	return numberAt(place, 2)
 }
 
-// commit files the changes of one atomic step under one revision.
-func commit(tx *store.Tx) {
-	type batch struct {
-		name string
-		events
-		incomplete bool
-	}
-	var (
-		batches []batch
-		index   map[string]int // of batches, once there are several
-		names   []string
-	)
-	h, revision, all := historyOf(tx), tx.NextRevision(), tx.TakeChanges()
-	limits := limitsOf(tx)
-	for i := range all {
-		c := &all[i]
-		names = tx.AppendWatches(names[:0], c.DB, c.Key)
-		for _, name := range names {
-			at, known := index[name]
-			if !known && (len(batches) == 0 || batches[0].name != name) {
-				at, batches = len(batches), append(batches, batch{name: name})
-				if at == 1 {
-					index = map[string]int{}
-				}
-				if at > 0 {
-					index[name] = at
-				}
-			}
-			b := &batches[at]
-			if b.incomplete = b.incomplete || c.Kind == store.Dropped || int64(len(b.wire)) > limits.MaxBytes; !b.incomplete {
-				b.add(revision, c)
-			}
-		}
-	}
-	names = names[:0]
-	for _, b := range batches {
-		if names = append(names, b.name); b.incomplete {
-			h.restart(b.name, revision)
-		} else {
-			h.add(b.name, numbers(revision, uint64(b.count))+string(b.wire), limits)
-		}
-	}
-	notify(tx, names)
-	tx.Done()
-}
-
 // maintain drops records and watches that are too old, and records above a lowered size limit.
 func maintain(tx *store.Tx) {
 	h := historyOf(tx)
@@ -215,15 +168,4 @@ func maintain(tx *store.Tx) {
 		h.drop(name)
 	}
 	tx.Done()
-}
-
-// changed is an effect: watches have new records.
-type changed struct {
-	names []byte // encoded like a command
-}
-
-func notify(tx *store.Tx, names []string) {
-	if len(names) > 0 {
-		tx.Emit(changed{commands.EncodeCommand(nil, 0, names)})
-	}
 }

@@ -34,8 +34,7 @@ type page struct {
 	retention int64  // ms
 	slots     int    // that the group owns
 	lastGain  uint64 // changes when it gains any
-	count     int
-	events    string
+	found     events
 }
 
 func (p *page) reply() resp.Reply {
@@ -43,13 +42,21 @@ func (p *page) reply() resp.Reply {
 	if p.refresh {
 		refresh = 1
 	}
-	head := numbers(p.revision, uint64(p.phase), p.key, p.member, uint64(p.status), refresh, uint64(p.retention), uint64(p.slots), p.lastGain, uint64(p.count))
-	return resp.Array(resp.Bulk(head), resp.Bulk(p.events))
+	head := numbers(p.revision, uint64(p.phase), p.key, p.member, uint64(p.status), refresh, uint64(p.retention), uint64(p.slots), p.lastGain, uint64(p.found.count))
+	fields := append(make([]resp.Reply, 0, 1+len(p.found.chunks)), resp.Bulk(head))
+	for _, chunk := range p.found.chunks {
+		fields = append(fields, resp.Bulk(chunk))
+	}
+	return resp.Array(fields...)
 }
 
 func parsePage(reply resp.Reply) page {
 	n := func(i int) uint64 { return numberAt(reply.Elems[0].Str, i) }
-	return page{position{n(0), phase(n(1)), n(2), n(3)}, status(n(4)), n(5) == 1, int64(n(6)), int(n(7)), n(8), int(n(9)), reply.Elems[1].Str}
+	found := events{chunks: make([]string, 0, len(reply.Elems)-1), count: int(n(9))}
+	for _, chunk := range reply.Elems[1:] {
+		found.add(chunk.Str, 0, nil)
+	}
+	return page{position{n(0), phase(n(1)), n(2), n(3)}, status(n(4)), n(5) == 1, int64(n(6)), int(n(7)), n(8), found}
 }
 
 // readPage is "coordd.changes-read watch cursor count whole". A cursor without positions asks for the
@@ -66,7 +73,6 @@ func readPage(tx *store.Tx, args []string) resp.Reply {
 	}
 	r := pageReader{tx: tx.On(w.DB), watch: w, name: args[1], from: from, limit: int(count), whole: args[4] == "1"}
 	r.read()
-	r.page.count, r.page.events = r.found.count, string(r.found.wire)
 	return r.page.reply()
 }
 
@@ -80,7 +86,6 @@ type pageReader struct {
 	whole bool
 
 	page
-	found events
 }
 
 func (r *pageReader) read() {
@@ -107,7 +112,7 @@ func (r *pageReader) read() {
 	}
 }
 
-func (r *pageReader) full() bool { return r.found.count >= r.limit || len(r.found.wire) >= pageBytes }
+func (r *pageReader) full() bool { return r.found.count >= r.limit || r.found.bytes >= pageBytes }
 
 // take adds a record, and reports whether the page continues.
 func (r *pageReader) take(record string) bool {
@@ -124,9 +129,9 @@ func (r *pageReader) take(record string) bool {
 		r.status = more
 		return false
 	case r.phase == scanning:
-		r.found.addAll(record[recordHead:], count, r.wasScanned)
+		r.found.add(record[recordHead:], count, r.wasScanned)
 	default:
-		r.found.addAll(record[recordHead:], count, nil)
+		r.found.add(record[recordHead:], count, nil)
 	}
 	r.revision = numberAt(record, 0)
 	return true
@@ -187,7 +192,7 @@ func (r *pageReader) describe(at uint64, keys []string) bool {
 	for !r.full() {
 		count, resume := min(step, r.limit-r.found.count), uint64(0)
 		for _, key := range keys {
-			next := r.tx.Describe(key, r.member, count, func(c store.Change) { r.found.add(r.revision, &c) })
+			next := r.tx.Describe(key, r.member, count, func(c store.Change) { r.found.add(string(appendEvent(nil, r.revision, &c)), 1, nil) })
 			if next != 0 && (resume == 0 || next < resume) {
 				resume = next
 			}

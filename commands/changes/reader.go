@@ -206,12 +206,12 @@ func (r *reader) accept(part int, p page) {
 			return ok
 		}
 	}
-	r.found.addAll(p.events, p.count, mayRead)
+	r.found.addAll(p.found, mayRead)
 	r.cursor.set(part, p.position)
 	r.retention = p.retention
 }
 
-func (r *reader) full() bool { return r.found.count >= r.count || len(r.found.wire) >= replyBytes }
+func (r *reader) full() bool { return r.found.count >= r.count || r.found.bytes >= replyBytes }
 
 // read adds what was acknowledged before the call, as far as it fits.
 func (r *reader) read(ctx context.Context) error {

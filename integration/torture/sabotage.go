@@ -65,7 +65,7 @@ var sabotages = []sabotage{
 		File: "store/keys.go", Old: "import \"math\"\n", New: "import (\n\t\"math\"\n\t\"time\"\n\n\t\"coordd/raftfsm\"\n)\n",
 	}}},
 	{name: "changes-torn-state", what: "CHANGES FROM 0 leaves out changes to keys that it has already sent", edits: []build.Edit{{
-		File: "commands/changes/page.go", Old: "r.found.addAll(record[recordHead:], count, r.wasScanned)", New: "",
+		File: "commands/changes/page.go", Old: "r.found.add(record[recordHead:], count, r.wasScanned)", New: "",
 	}}},
 	{name: "lease-end-missed", what: "a group's new leader does not ask which leases have ended elsewhere", edits: []build.Edit{{
 		File: "commands/lease/follower.go", Old: "missed && !f.doubtAll(ctx, g, w)", New: "missed && false",
