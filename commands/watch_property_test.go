@@ -64,7 +64,7 @@ func watchingTable(commit func(*store.Tx)) (table *commands.Table) {
 			table.Run(tx, args[2:])
 			tx.UnderLease("")
 		}),
-		row("end", func(tx *store.Tx, args []string) { tx.Attachments().Expire(tx.Attachments().Of(args[1], math.MaxInt)) }),
+		row("end", func(tx *store.Tx, args []string) { tx.Attachments().Expire(args[1:], nil) }),
 	}})...)
 	return table
 }

@@ -85,7 +85,7 @@ func (as Attachments) LeaseOf(a Attachment) string {
 }
 
 // AnyIn reports whether a key of the database, or anything in it, is attached to a lease.
-func (as Attachments) AnyIn(key string) bool { return as.tx.s.recordOf(as.tx.db, key).Len() > 0 }
+func (as Attachments) AnyIn(key string) bool { return as.tx.s.recordOf(as.tx.db, key) != nil }
 
 // Set attaches a to a lease, or detaches it if id is "". It is not for waiters.
 func (as Attachments) Set(a Attachment, id string) {
@@ -124,8 +124,18 @@ func (as Attachments) index(id string, a Attachment) {
 }
 
 func (as Attachments) unindex(id string, a Attachment) {
-	index, _ := as.tx.On(Leases).MakeSet(indexPrefix + id)
-	index.Remove(a.encode())
+	if !slices.Contains(as.tx.turn.ending, id) {
+		index, _ := as.tx.On(Leases).MakeSet(indexPrefix + id)
+		index.Remove(a.encode())
+	}
+}
+
+// discard is Delete for a record or index, without expanding it.
+func (tx *Tx) discard(key string) {
+	pos := tx.s.position(key)
+	if e := tx.db.keys.get(pos, key); e != nil {
+		tx.db.drop(pos, e)
+	}
 }
 
 // Count returns how many attachments a lease has.
@@ -136,12 +146,17 @@ func (as Attachments) Count(id string) int {
 
 // Of returns up to limit attachments of a lease.
 func (as Attachments) Of(id string, limit int) (found []Attachment) {
-	index, _ := as.tx.On(Leases).SetOf(indexPrefix + id)
-	index.Each(func(text string) bool {
-		found = append(found, parseAttachment(text))
+	as.each(id, func(a Attachment) bool {
+		found = append(found, a)
 		return len(found) < limit
 	})
 	return found
+}
+
+func (as Attachments) each(id string, f func(Attachment) bool) {
+	if index := as.tx.On(Leases).find(indexPrefix + id); index != nil {
+		index.eachMember(func(text string) bool { return f(parseAttachment(text)) })
+	}
 }
 
 // ScanForeign visits the leases that have attachments but no key in Leases, as Tx.Scan does keys.
@@ -154,61 +169,8 @@ func (as Attachments) ScanForeign(cursor uint64, count int, f func(id string)) (
 	})
 }
 
-// Expire ends attachments other than waiters, with the effects of a deadline. It ends the
-// running command, as Done does.
-func (as Attachments) Expire(all []Attachment) {
-	now := Expiry{LogClock, max(as.tx.s.head.now, 1)}
-	owner := func(a Attachment) *Tx {
-		if a.Kind == AttachedReserved {
-			return as.tx.On(reserved + a.DB)
-		}
-		return as.tx.On(a.DB)
-	}
-	// All deadlines of a key are set before it is looked up again, so that they expire in order.
-	all = slices.Clone(all)
-	slices.SortStableFunc(all, func(a, b Attachment) int { return strings.Compare(a.owner(), b.owner()) })
-	for len(all) > 0 {
-		n := 1
-		for n < len(all) && all[n].owner() == all[0].owner() {
-			n++
-		}
-		tx := owner(all[0])
-		tx.expireIn(all[0].Key, all[:n], now)
-		tx.Done()
-		tx.live(all[0].Key)
-		tx.Done()
-		all = all[n:]
-	}
-}
-
-// owner identifies the key that holds a.
-func (a Attachment) owner() string { return string(rune(a.DB)) + a.record() }
-
-// expireIn makes attachments of one key due.
-func (tx *Tx) expireIn(key string, all []Attachment, now Expiry) {
-	pos, e := tx.live(key)
-	if e == nil {
-		return
-	}
-	if e.kind() == StringType {
-		tx.setDeadline(key, now, now)
-		return
-	}
-	o := tx.own(pos, e)
-	tx.markOpen(pos, e.name(), o)
-	for _, a := range all {
-		switch {
-		case a.Kind != AttachedKey && tx.Attachments().LeaseOf(a) == "": // it has just expired by itself
-		case a.Kind == AttachedTicket:
-			o.expireTicket(parseTicket(a.Name))
-		default:
-			o.self.(interface{ SetMemberExpiry(string, Expiry) }).SetMemberExpiry(a.Name, now)
-		}
-	}
-}
-
 // recordOf returns the attachments of a key of db, or nil.
-func (s *Store) recordOf(db *database, key string) *Hash {
+func (s *Store) recordOf(db *database, key string) *entry {
 	if s.dbs[Leases].keys.len() == 0 || db.number >= Databases && !db.isReserved() {
 		return nil
 	}
@@ -220,22 +182,15 @@ func (s *Store) recordOf(db *database, key string) *Hash {
 		return nil
 	}
 	key = prefix + key
-	pos := s.position(key)
-	if e := hidden.keys.get(pos, key); e != nil {
-		return s.compactor.read(pos, e).self.(*Hash)
-	}
-	return nil
+	return hidden.keys.get(s.position(key), key)
 }
 
 // detachKey detaches a key of a client's database and all that is in it.
 func (s *Store) detachKey(db *database, key string) {
-	record := s.recordOf(db, key)
-	if record.Len() == 0 {
-		return
+	if record := s.recordOf(db, key); record != nil {
+		eachInRecord(db.number, record, s.txs[0].Attachments().unindex)
+		s.txs[reserved+db.number].discard(record.name())
 	}
-	as := s.txs[0].Attachments()
-	eachInRecord(db.number, recordPrefix+key, record, as.unindex)
-	s.txs[reserved+db.number].Delete(recordPrefix + key)
 }
 
 // leased is an attachment with its lease.
@@ -246,9 +201,9 @@ type leased struct {
 
 // leasedIn returns the attachments of a key of a client's database.
 func (tx *Tx) leasedIn(key string) (all []leased) {
-	eachInRecord(tx.db.number, recordPrefix+key, tx.s.recordOf(tx.db, key), func(id string, a Attachment) {
-		all = append(all, leased{id, a})
-	})
+	if record := tx.s.recordOf(tx.db, key); record != nil {
+		eachInRecord(tx.db.number, record, func(id string, a Attachment) { all = append(all, leased{id, a}) })
+	}
 	return all
 }
 
@@ -260,9 +215,9 @@ func (tx *Tx) attachCopy(key string, all []leased) {
 	}
 }
 
-func eachInRecord(db int, name string, record *Hash, f func(id string, a Attachment)) {
-	record.Each(func(field, id string) bool {
-		f(id, Attachment{AttachmentKind(field[0]), db, name[1:], field[1:]})
+func eachInRecord(db int, record *entry, f func(id string, a Attachment)) {
+	record.eachField(func(field, id string) bool {
+		f(id, Attachment{AttachmentKind(field[0]), db, record.name()[1:], field[1:]})
 		return true
 	})
 }
@@ -271,7 +226,7 @@ func eachInRecord(db int, name string, record *Hash, f func(id string, a Attachm
 func eachAttachment(db int, keys *keyTrie, f func(id string, a Attachment)) {
 	keys.ascend(0, func(_ uint64, e *entry) bool {
 		if name := e.name(); strings.HasPrefix(name, recordPrefix) || strings.HasPrefix(name, reservedRecordPrefix) {
-			eachInRecord(db, name, e.collection().self.(*Hash), f)
+			eachInRecord(db, e, f)
 		}
 		return true
 	})

@@ -54,6 +54,28 @@ func (e *entry) compactLease() Expiry {
 	return r.expiry()
 }
 
+// eachMember is Set.Each for an entry, and builds no collection if it can.
+func (e *entry) eachMember(f func(m string) bool) {
+	r := compactReader{text: e.value()}
+	if !e.compact() || setForm(r.uint()) != listForm {
+		e.collection().self.(*Set).Each(f)
+		return
+	}
+	for n := r.uint(); n > 0 && f(r.string()); n-- {
+	}
+}
+
+// eachField is Hash.Each for an entry, and builds no collection.
+func (e *entry) eachField(f func(field, value string) bool) {
+	if !e.compact() {
+		e.obj.self.(*Hash).Each(f)
+		return
+	}
+	r := compactReader{text: e.value()}
+	for n := r.uint(); n > 0 && f(r.string(), r.string()); n-- {
+	}
+}
+
 // decodeCompact builds a new collection from a compact value.
 func decodeCompact(kind Type, value string) *object {
 	r := compactReader{text: value}

@@ -18,17 +18,14 @@ func (s *Store) expire() {
 			pos, e := db.firstLapse(first.clock)
 			e = s.txs[db.number].expand(pos, e)
 			_, ended := s.txs[db.number].lapse(pos, e, left)
-			s.txs[db.number].Done() // closes what onReturn opened
 			left -= ended
 		} else {
 			pos, e := db.firstDue(first.clock)
-			s.turn.touch(db, e.ownName(), true)
-			s.lose(db, e, true)
-			db.drop(pos, e)
-			s.txs[db.number].Done() // closes what detaching opened
+			s.txs[db.number].expireKey(pos, e)
 			left--
 		}
-		s.deadlinesChanged()
+		s.turn.timed = true
+		s.txs[0].Done() // closes what onReturn and detaching opened, and finds the next deadline
 	}
 }
 

@@ -45,15 +45,19 @@ func (tx *Tx) live(key string) (pos uint64, e *entry) {
 	switch {
 	case e == nil:
 	case tx.expired(e):
-		tx.turn.touch(tx.db, e.ownName(), true)
-		tx.turn.timed = true
-		tx.s.lose(tx.db, e, true)
-		tx.db.drop(pos, e)
+		tx.expireKey(pos, e)
 		return pos, nil
 	case tx.lapsing(e):
 		e, _ = tx.lapse(pos, e, math.MaxInt)
 	}
 	return pos, e
+}
+
+func (tx *Tx) expireKey(pos uint64, e *entry) {
+	tx.turn.touch(tx.db, e.ownName(), true)
+	tx.turn.timed = true
+	tx.s.lose(tx.db, e, true)
+	tx.db.drop(pos, e)
 }
 
 func (tx *Tx) drop(db *database, pos uint64, e *entry) {

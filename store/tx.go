@@ -38,6 +38,7 @@ type turn struct {
 	access  commandAccess
 
 	lease       string      // see UnderLease
+	ending      []string    // leases whose index is about to be deleted
 	watches     *watchIndex // nil if there are none
 	changes     []Change    // see TakeChanges
 	changeBytes int

@@ -19,7 +19,6 @@ import (
 const (
 	followInterval = 50 * time.Millisecond // between checks of leadership, and between retries
 	confirmBatch   = 4096
-	releaseBatch   = expiryBudget / 2
 )
 
 // FollowerConfig connects a Follower to its node. Groups are indexed from 0.
@@ -151,7 +150,7 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 	if e == nil {
 		return false
 	}
-	for batch := range slices.Chunk(ids, releaseBatch) {
+	for batch := range slices.Chunk(ids, batchLeases) {
 		var present []string
 		for _, id := range peek(e, append([]string{presentName}, batch...)...).Elems {
 			present = append(present, id.Str)

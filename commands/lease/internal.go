@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"slices"
+
 	"coordd/commands"
 	"coordd/resp"
 	"coordd/store"
@@ -93,6 +95,8 @@ func foreign(tx *store.Tx, args []string) resp.Reply {
 }
 
 func (h *handlers) releaseEnded(tx *store.Tx, args []string) resp.Reply {
-	h.release(tx, args[1:])
+	for ids := range slices.Chunk(args[1:], store.WarmAtOnce) {
+		h.release(tx, ids)
+	}
 	return resp.OK
 }

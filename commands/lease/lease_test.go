@@ -136,11 +136,11 @@ func TestManyLeasesEndOverSeveralEntries(t *testing.T) {
 		}
 		f.pass(100)
 		e := f.Engine(0)
-		if keys, _ := e.Keys(0); keys == 0 || keys == 2*leases || keys%2 != 0 || e.NextDeadline() != e.LogTime()+1 {
+		if keys, _ := e.Keys(0); keys == 0 || keys == 2*leases || keys%2 != 0 || e.NextDeadline() <= e.LogTime() || e.NextDeadline() > e.LogTime()+10 {
 			t.Errorf("%d keys are left, and the next entry is due in %d ms", keys, e.NextDeadline()-e.LogTime())
 		}
 		for range 10 {
-			f.pass(1)
+			f.pass(10)
 		}
 		f.want("0", "DBSIZE")
 	})

@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"math"
 	"strconv"
 
 	"coordd/commands"
@@ -19,8 +18,13 @@ const (
 	outboxKey = "outbox"
 )
 
-// expiryBudget is about how many leases and attachments one entry ends. A lease ends as a whole.
-const expiryBudget = 500
+// Leases that are due end in batches, each lease as a whole. The interval between batches leaves time
+// for clients, and keeps a leader from running ahead of the followers that serve their reads.
+const (
+	batchLeases      = 128
+	batchAttachments = 1000
+	batchInterval    = 3 // ms
+)
 
 type record struct {
 	ttl        int64 // ms
@@ -63,8 +67,7 @@ func schedule(tx *store.Tx, id string, ms int64) {
 	leases, at := tx.On(store.Leases), tx.LeaseTime()+ms
 	due, _ := leases.MakeZSet(dueKey)
 	due.Put(id, float64(at))
-	_, first := due.At(0)
-	leases.SetAlarm(max(int64(first), tx.LeaseTime()+1))
+	leases.SetAlarm(max(at, tx.LeaseTime()+1))
 }
 
 // timeLeft is 0 for a lease that waits for its turn to end. Until then it can be renewed.
@@ -88,52 +91,50 @@ func (h *handlers) expire(tx *store.Tx) {
 	if leases.Len() == 0 || leases.AlarmPending() {
 		return
 	}
-	due, _ := leases.ZSet(dueKey)
-	var ids []string
-	budget := expiryBudget
-	due.Range(0, due.Len(), func(id string, at float64) bool {
-		if int64(at) > tx.LeaseTime() || budget <= 0 {
-			leases.SetAlarm(max(int64(at), tx.LeaseTime()+1))
-			return false
+	for ended, attachments := 0, 0; ; {
+		ids, next := nextDue(tx)
+		switch {
+		case len(ids) == 0 && next != 0:
+			leases.SetAlarm(next)
+		case len(ids) == 0:
+		case ended >= batchLeases || attachments >= batchAttachments:
+			leases.SetAlarm(tx.LeaseTime() + batchInterval)
+		default:
+			ended, attachments = ended+len(ids), attachments+h.end(tx, ids...)
+			continue
 		}
-		ids, budget = append(ids, id), budget-1-tx.Attachments().Count(id)
-		return true
-	})
-	h.end(tx, ids...)
-	tx.Done()
-}
-
-// end ends leases that this group keeps.
-func (h *handlers) end(tx *store.Tx, ids ...string) {
-	if len(ids) == 0 {
+		tx.Done()
 		return
 	}
-	h.release(tx, ids)
+}
+
+// nextDue returns the first few leases that are due or, if there are none, the next deadline or 0.
+func nextDue(tx *store.Tx) (ids []string, next int64) {
+	due, _ := tx.On(store.Leases).ZSet(dueKey)
+	ids = make([]string, 0, store.WarmAtOnce)
+	due.Range(0, min(due.Len(), store.WarmAtOnce), func(id string, at float64) bool {
+		if next = int64(at); next <= tx.LeaseTime() {
+			ids = append(ids, id)
+		}
+		return next <= tx.LeaseTime()
+	})
+	return ids, next
+}
+
+// end ends leases that this group keeps, and returns how many attachments they had.
+func (h *handlers) end(tx *store.Tx, ids ...string) (attachments int) {
+	attachments = h.release(tx, ids)
 	for _, id := range ids {
 		forget(tx, id)
 	}
 	tx.Emit(ended{commands.EncodeCommand(nil, 0, ids)})
+	return attachments
 }
 
 // release ends what is attached to leases in this group. Waiters leave first, so that none of them
 // is granted what the others held.
-func (h *handlers) release(tx *store.Tx, ids []string) {
-	attachedTo := func() (waiters []string, others []store.Attachment) {
-		for _, id := range ids {
-			for _, a := range tx.Attachments().Of(id, math.MaxInt) {
-				if a.Kind == store.AttachedWaiter {
-					waiters = append(waiters, a.Name)
-				} else {
-					others = append(others, a)
-				}
-			}
-		}
-		return waiters, others
-	}
-	waiters, others := attachedTo()
-	if len(waiters) > 0 {
+func (h *handlers) release(tx *store.Tx, ids []string) (attachments int) {
+	return tx.Attachments().Expire(ids, func(waiters []string) {
 		h.FailWaiters(tx, waiters, resp.Error("NOLEASE the lease ended while the command was waiting"))
-		_, others = attachedTo() // reverting a waiter's command detaches what it took
-	}
-	tx.Attachments().Expire(others)
+	})
 }

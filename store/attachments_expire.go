@@ -1,0 +1,119 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Expire ends the attachments of up to WarmAtOnce leases with the effects of a deadline, and returns their number. It
+// first passes their waiters, if any, to fail. It ends the running command, as Done does.
+func (as Attachments) Expire(ids []string, fail func(waiters []string)) int {
+	as.prefetch(ids)
+	all, waiters := as.ofAll(ids)
+	if len(waiters) > 0 {
+		fail(waiters)
+		all, _ = as.ofAll(ids) // reverting a waiter's command detaches what it took
+	}
+	as.tx.Done()
+	as.tx.turn.ending = ids
+	as.expire(all)
+	as.tx.turn.ending = nil
+	for _, id := range ids {
+		as.tx.On(Leases).discard(indexPrefix + id)
+	}
+	return len(all) + len(waiters)
+}
+
+func (as Attachments) ofAll(ids []string) (all []Attachment, waiters []string) {
+	all = make([]Attachment, 0, len(ids))
+	for _, id := range ids {
+		as.each(id, func(a Attachment) bool {
+			if a.Kind == AttachedWaiter {
+				waiters = append(waiters, a.Name)
+			} else {
+				all = append(all, a)
+			}
+			return true
+		})
+	}
+	return all, waiters
+}
+
+func (as Attachments) expire(all []Attachment) {
+	now := Expiry{LogClock, max(as.tx.s.head.now, 1)}
+	// All deadlines of a key are set before it is looked up again, so that they expire in order.
+	slices.SortStableFunc(all, compareKeys)
+	for fetched := 0; len(all) > 0; {
+		if fetched <= 0 {
+			fetched = min(len(all), WarmAtOnce)
+			as.prefetchKeys(all[:fetched])
+		}
+		n := 1
+		for n < len(all) && compareKeys(all[n], all[0]) == 0 {
+			n++
+		}
+		as.tx.On(all[0].database()).expireIn(all[0].Key, all[:n], now)
+		all, fetched = all[n:], fetched-n
+	}
+	as.tx.Done()
+}
+
+// database returns the number of the database that has a's key.
+func (a Attachment) database() int {
+	if a.Kind == AttachedReserved {
+		return reserved + a.DB
+	}
+	return a.DB
+}
+
+func compareKeys(a, b Attachment) int {
+	return cmp.Or(cmp.Compare(a.database(), b.database()), strings.Compare(a.Key, b.Key))
+}
+
+// expireIn ends attachments of one key.
+func (tx *Tx) expireIn(key string, all []Attachment, now Expiry) {
+	pos, e := tx.live(key)
+	if e == nil {
+		return
+	}
+	if e.kind() == StringType {
+		tx.expireKey(pos, e)
+		return
+	}
+	o := tx.own(pos, e)
+	tx.markOpen(pos, e.name(), o)
+	for _, a := range all {
+		switch {
+		case tx.Attachments().LeaseOf(a) == "": // it has just expired by itself
+		case a.Kind == AttachedTicket:
+			o.expireTicket(parseTicket(a.Name))
+		default:
+			o.self.(interface{ SetMemberExpiry(string, Expiry) }).SetMemberExpiry(a.Name, now)
+		}
+	}
+	tx.Done()
+	tx.live(key)
+	tx.Done()
+}
+
+// prefetch loads the indexes of leases, and the keys that their caller deletes next, into the CPU cache.
+func (as Attachments) prefetch(ids []string) {
+	var keys [WarmAtOnce]string
+	for i, id := range ids {
+		keys[i] = indexPrefix + id
+	}
+	as.tx.s.Warm(Leases, keys[:len(ids)])
+	as.tx.s.Warm(Leases, ids)
+}
+
+// prefetchKeys loads the keys and records of up to WarmAtOnce attachments into the CPU cache. They
+// are usually in one database.
+func (as Attachments) prefetchKeys(all []Attachment) {
+	var keys, records [WarmAtOnce]string
+	for i, a := range all {
+		keys[i], records[i] = a.Key, a.record()
+	}
+	as.tx.s.Warm(all[0].DB, keys[:len(all)])
+	as.tx.s.Warm(reserved+all[0].DB, records[:len(all)])
+}
