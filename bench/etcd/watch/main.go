@@ -47,7 +47,7 @@ func main() {
 	flag.StringVar(&b.before, "before", "", "`path` of the older coordd that the set rows compare with")
 	flag.StringVar(&b.etcd, "etcd", "etcd", "`path` of the etcd binary")
 	flag.Float64Var(&b.scale, "scale", 1, "`factor` for the numbers of watchers, writes and leases, for a quick trial")
-	flag.IntVar(&b.rounds, "rounds", 5, "rounds of the set rows")
+	flag.IntVar(&b.rounds, "rounds", 30, "rounds of the set rows")
 	run := flag.String("run", all, "comma-separated `measurements`")
 	flag.Parse()
 	b.run = strings.Split(*run, ",")

@@ -16,8 +16,8 @@ import (
 
 const (
 	setKeys   = 100_000
-	setWindow = 2 * time.Second
-	setWarmUp = 300 * time.Millisecond
+	setWindow = 600 * time.Millisecond
+	setWarmUp = 100 * time.Millisecond
 )
 
 // A setVariant is a cluster whose SET throughput is measured.
@@ -28,30 +28,31 @@ type setVariant struct {
 	rates        map[int][]rate // of each round, by pipeline depth
 }
 
-// set compares SET throughput with the older binary's. Each round starts new clusters, in
-// rotating order.
+// set compares SET throughput with the older binary's. The clusters take short turns in rotating
+// order, and each round gives a ratio, so that a machine whose speed drifts affects all alike.
 func (b *benchmark) set() {
 	watchers, depths := b.scaled(10_000), []int{1, 16}
 	variants := []*setVariant{
-		{name: "before", binary: b.before, rates: map[int][]rate{}},
-		{name: "nobody uses CHANGES", binary: b.coordd, target: 0.97, rates: map[int][]rate{}},
-		{name: fmt.Sprintf("%d idle watchers", watchers), binary: b.coordd, watchers: watchers, target: 0.9, rates: map[int][]rate{}},
+		{name: "before", binary: b.before},
+		{name: "nobody uses CHANGES", binary: b.coordd, target: 0.97},
+		{name: fmt.Sprintf("%d idle watchers", watchers), binary: b.coordd, watchers: watchers, target: 0.9},
 	}
-	for round := range b.rounds {
-		for i := range variants {
-			v := variants[(round+i)%len(variants)]
-			if !b.isolated(v.name, func(t cluster.T) { v.measure(t, depths) }) {
-				row("SET, "+v.name, "failed", "", "", false)
-				return
-			}
-		}
+	if !b.isolated("set", func(t cluster.T) { measureSet(t, variants, depths, b.rounds) }) {
+		row("SET", "failed", "", "", false)
+		return
 	}
 	for _, v := range variants[1:] {
 		for _, depth := range depths {
 			now, before := v.rates[depth], variants[0].rates[depth]
-			ratio := float64(median(now) / median(before))
-			row(fmt.Sprintf("SET, pipeline %d, %s", depth, v.name), fmt.Sprintf("%s, %.2f of before", summary(now), ratio),
-				"before: "+summary(before), fmt.Sprintf("at least %v of before", v.target), ratio >= v.target)
+			ratios := make([]rate, len(now))
+			for i := range now {
+				ratios[i] = now[i] / before[i]
+			}
+			slices.Sort(ratios)
+			ratio, quarter := float64(median(ratios)), len(ratios)/4
+			row(fmt.Sprintf("SET, pipeline %d, %s", depth, v.name),
+				fmt.Sprintf("%v, %.2f of before (quartiles %.2f and %.2f)", median(now), ratio, ratios[quarter], ratios[len(ratios)-1-quarter]),
+				fmt.Sprintf("before: %v", median(before)), fmt.Sprintf("at least %v of before", v.target), ratio >= v.target)
 		}
 	}
 }
@@ -61,18 +62,23 @@ func median(rates []rate) rate {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-func summary(rates []rate) string {
-	return fmt.Sprintf("%v (%.0f to %.0f)", median(rates), slices.Min(rates), slices.Max(rates))
-}
-
-func (v *setVariant) measure(t cluster.T, depths []int) {
-	c := startCoordd(t, v.binary)
-	leader := c.Leader(t)
-	watchers := startIdleWatchers(t, c.Cluster, v.watchers)
-	for _, depth := range depths {
-		v.rates[depth] = append(v.rates[depth], setRate(t, leader.Addr, depth))
+func measureSet(t cluster.T, variants []*setVariant, depths []int, rounds int) {
+	leaders, watchers := make([]*cluster.Node, len(variants)), make([][]*cluster.Client, len(variants))
+	for i, v := range variants {
+		c := startCoordd(t, v.binary)
+		leaders[i], watchers[i], v.rates = c.Leader(t), startIdleWatchers(t, c.Cluster, v.watchers), map[int][]rate{}
 	}
-	wakeIdleWatchers(t, leader, watchers)
+	for _, depth := range depths {
+		for round := range rounds {
+			for turn := range variants {
+				i := (round + turn) % len(variants)
+				variants[i].rates[depth] = append(variants[i].rates[depth], setRate(t, leaders[i].Addr, depth))
+			}
+		}
+	}
+	for i := range variants {
+		wakeIdleWatchers(t, leaders[i], watchers[i])
+	}
 }
 
 // setRate uses bare connections, since a client library's CPU time would hide a small
