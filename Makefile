@@ -195,7 +195,7 @@ bench-backup: redis build
 bench-reshard: redis build
 	@go run ./bench/reshard -coordd ./coordd $(RESHARD)
 
-### bench-watch measure leases and CHANGES beside etcd (about 6 minutes; WATCH="-run latency,events"; BEFORE=commit for the SET rows)
+### bench-watch measure leases and CHANGES beside etcd (about 7 minutes; WATCH="-run latency,events"; BEFORE=commit for the SET rows)
 bench-watch: BEFORE ?= bc4811c
 bench-watch: etcd build
 	@set -e -o pipefail; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
