@@ -20,7 +20,13 @@ type Evictor interface {
 
 // throttle delays a batch that may grow the data while eviction is behind.
 func (s *Session) throttle(calls []call) {
-	grows := func(c call) bool { return s.runsOthers(c) || s.cfg.Table.Grows(c.spec, c.args) }
+	grows := func(c call) bool {
+		if c.spec.Name == commands.LeaseAsName { // a renewal must not wait
+			_, c.args = commands.UnwrapLease(c.args)
+			c.spec, _ = s.cfg.Table.Resolve(c.args)
+		}
+		return s.runsOthers(c) || s.cfg.Table.Grows(c.spec, c.args)
+	}
 	if s.cfg.Evictor != nil && s.cfg.Evictor.Behind() && slices.ContainsFunc(calls, grows) {
 		s.cfg.Evictor.Throttle()
 	}
