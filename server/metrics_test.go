@@ -43,7 +43,7 @@ func TestMetricsValues(t *testing.T) {
 		`locks{group="1"} 1001`, `lock_holders{group="1"} 1002`, `queues{group="1"} 1`, `queue_items{group="1",state="ready"} 3`,
 		`queue_items{group="1",state="reserved"} 2`, `queue_items{group="1",state="dead"} 1`, `pools{group="1"} 1`,
 		`pool_members{group="1",state="down"} 1`, `pool_members{group="1",state="up"} 2`, `pool_tickets{group="1"} 1`,
-		`leases{group="1"} 1`, `watches{group="1"} 1`, `changes_history_bytes{group="1"} 183`,
+		`leases{group="1"} 1`, `watches{group="1"} 1`, `changes_history_bytes{group="1"} 115`,
 	}
 	expect(stored...)
 	expect(`lock_waiters{group="1"} 1`, `clients_blocked 1`, `raft_is_leader{group="1"} 1`, `commands_total{command="pickmark"} 5`,

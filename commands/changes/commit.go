@@ -62,7 +62,7 @@ func commit(tx *store.Tx) {
 		if names = append(names, b.name); b.incomplete {
 			historyOf(tx).restart(b.name, revision)
 		} else {
-			copy(b.record, numbers(revision, b.count))
+			copy(b.record, numbers(revision, b.count, uint64(tx.LeaseTime())))
 			historyOf(tx).add(b.name, string(b.record), limits)
 		}
 	}

@@ -2,7 +2,7 @@
 //
 // A watch is registered in the log and expires unless it is used. While it exists, apply appends
 // the changes of its keys to its history, which is replicated state: it is in snapshots, and any
-// replica can serve it. One queue orders the records of all watches for trimming. Trimming raises a
+// replica can serve it. The oldest records of all watches are trimmed first. Trimming raises a
 // watch's floor, and a cursor below the floor is refused, so there is never a silent gap.
 //
 // A watch of a key, or of a prefix with a hash tag, is pinned to one slot. Its history moves with

@@ -11,20 +11,36 @@ import (
 // numbers in them are 8 bytes, big-endian.
 //
 //	f<watch>  the floor: the history is complete after this revision
-//	h<watch>  list of records, oldest first: revision, number of events, events
-//	order     list of all records, oldest first: lease clock, revision, size, watch
-//	bytes     the sum of the sizes in order
+//	h<watch>  list of records, oldest first: revision, number of events, lease clock, events
+//	oldest    sorted set of the watches that have records, by the time of their first
+//	bytes     the size of all records
 //
 // A record without events is a gain of slots. It continues with their source and its revision.
 const (
 	floorPrefix   = "f"
 	historyPrefix = "h"
-	orderKey      = "order"
+	oldestKey     = "oldest"
 	bytesKey      = "bytes"
 
-	recordHead     = 16
-	recordOverhead = 96 // in memory, beside the record and the name of its watch
+	recordHead     = 24
+	recordOverhead = 32 // in memory
 )
+
+// The positions of the numbers in a record.
+const (
+	revisionField = iota
+	countField
+	timeField
+	sourceField
+	sourceRevisionField
+)
+
+func sizeOf(record string) int64 { return int64(len(record) + recordOverhead) }
+
+// shifted returns a record with its time moved by ms.
+func shifted(record string, ms int64) string {
+	return record[:8*timeField] + numbers(numberAt(record, timeField)+uint64(ms)) + record[recordHead:]
+}
 
 // maintainBudget bounds the records and watches that one entry drops because of their age.
 const maintainBudget = 1000
@@ -67,7 +83,7 @@ func (h history) exists(name string) bool {
 // after visits the records of a watch that follow a revision, until f returns false.
 func (h history) after(name string, revision uint64, f func(record string) bool) {
 	records := h.list(historyPrefix + name)
-	from := sort.Search(records.Len(), func(i int) bool { return numberAt(records.At(i), 0) > revision })
+	from := sort.Search(records.Len(), func(i int) bool { return numberAt(records.At(i), revisionField) > revision })
 	records.Range(from, records.Len(), f)
 }
 
@@ -81,52 +97,86 @@ func (h history) keep(w store.Watch, floor uint64) {
 	h.tx.SetAlarm(until)
 }
 
-// restart forgets the records of a watch. Their places in the order remain until their turn.
+// restart forgets the records of a watch.
 func (h history) restart(name string, floor uint64) {
-	h.tx.Delete(historyPrefix + name)
+	if h.list(historyPrefix+name).Len() > 0 {
+		bytes := h.bytes()
+		h.after(name, 0, func(record string) bool {
+			bytes -= sizeOf(record)
+			return true
+		})
+		h.setBytes(bytes)
+		h.tx.Delete(historyPrefix + name)
+		h.fileOldest(name, nil)
+	}
 	h.tx.Set(floorPrefix+name, numbers(floor))
 }
 
 func (h history) drop(name string) {
 	w, _ := store.ParseWatch(name)
 	h.tx.RemoveWatch(w)
-	h.tx.Delete(historyPrefix + name)
+	h.restart(name, 0)
 	h.tx.Delete(floorPrefix + name)
+}
+
+func (h history) bytes() int64 { return int64(h.number(bytesKey)) }
+
+func (h history) setBytes(n int64) {
+	if n == 0 {
+		h.tx.Delete(bytesKey)
+	} else {
+		h.tx.Set(bytesKey, numbers(uint64(n)))
+	}
+}
+
+// fileOldest follows a change of a watch's first record.
+func (h history) fileOldest(name string, records *store.List) {
+	if oldest, _ := h.tx.MakeZSet(oldestKey); records.Len() == 0 {
+		oldest.Remove(name)
+	} else {
+		oldest.Put(name, float64(int64(numberAt(records.At(0), timeField))))
+	}
+}
+
+// oldest returns the watch and time of the oldest record, if there is any.
+func (h history) oldest() (name string, at int64, ok bool) {
+	oldest, _ := h.tx.ZSet(oldestKey)
+	if oldest.Len() == 0 {
+		return "", 0, false
+	}
+	name, score := oldest.At(0)
+	return name, int64(score), true
 }
 
 // add appends a record to a watch, and drops the oldest of any watch to stay within the size limit.
 func (h history) add(name, record string, limits Limits) {
-	revision, size := numberAt(record, 0), uint64(len(record)+len(name)+recordOverhead)
-	if size > uint64(limits.MaxBytes) {
-		h.restart(name, revision)
+	size := sizeOf(record)
+	if size > limits.MaxBytes {
+		h.restart(name, numberAt(record, revisionField))
 		return
 	}
 	records, _ := h.tx.MakeList(historyPrefix + name)
-	records.PushBack(record)
-	order, _ := h.tx.MakeList(orderKey)
-	if order.PushBack(numbers(uint64(h.tx.LeaseTime()), revision, size) + name); order.Len() == 1 {
-		h.tx.SetAlarm(h.tx.LeaseTime() + limits.retentionMillis())
+	if records.PushBack(record); records.Len() == 1 {
+		h.fileOldest(name, records)
+		h.tx.SetAlarm(max(int64(numberAt(record, timeField))+limits.retentionMillis(), h.tx.LeaseTime()+1))
 	}
-	bytes := h.number(bytesKey) + size
 	// A backlog after the limit was lowered is left to maintain.
-	for freed := uint64(0); bytes > uint64(limits.MaxBytes) && freed < size; {
-		n := h.dropOldest()
-		bytes, freed = bytes-n, freed+n
+	before := h.bytes()
+	bytes := before + size
+	for bytes > max(limits.MaxBytes, before) {
+		bytes -= h.dropOldest()
 	}
-	h.tx.Set(bytesKey, numbers(bytes))
+	h.setBytes(bytes)
 }
 
-// dropOldest removes the first record in the order and returns its size.
-func (h history) dropOldest() (size uint64) {
-	order, _ := h.tx.MakeList(orderKey)
-	place, _ := order.PopFront()
-	revision, name := numberAt(place, 1), place[24:]
-	if records := h.list(historyPrefix + name); records.Len() > 0 && numberAt(records.At(0), 0) == revision {
-		records, _ = h.tx.MakeList(historyPrefix + name)
-		records.PopFront()
-		h.tx.Set(floorPrefix+name, numbers(revision))
-	}
-	return numberAt(place, 2)
+// dropOldest removes the oldest record and returns its size.
+func (h history) dropOldest() (size int64) {
+	name, _, _ := h.oldest()
+	records, _ := h.tx.MakeList(historyPrefix + name)
+	record, _ := records.PopFront()
+	h.fileOldest(name, records)
+	h.tx.Set(floorPrefix+name, numbers(numberAt(record, revisionField)))
+	return sizeOf(record)
 }
 
 // maintain drops records and watches that are too old, and records above a lowered size limit.
@@ -144,21 +194,19 @@ func maintain(tx *store.Tx) {
 			h.tx.SetAlarm(max(due, now+1000))
 		}
 	}
-	bytes := h.number(bytesKey)
-	for ; h.list(orderKey).Len() > 0; budget-- {
-		due := int64(numberAt(h.list(orderKey).At(0), 0)) + limits.retentionMillis()
-		if bytes > uint64(limits.MaxBytes) {
+	bytes := h.bytes()
+	for _, at, ok := h.oldest(); ok; _, at, ok = h.oldest() {
+		due := at + limits.retentionMillis()
+		if bytes > limits.MaxBytes {
 			due = now
 		}
-		if due > now || budget <= 0 {
+		if budget--; due > now || budget < 0 {
 			again(due)
 			break
 		}
 		bytes -= h.dropOldest()
 	}
-	if h.tx.Delete(bytesKey); bytes > 0 {
-		h.tx.Set(bytesKey, numbers(bytes))
-	}
+	h.setBytes(bytes)
 	for ; tx.Watches().Len() > 0; budget-- {
 		name, due := tx.Watches().At(0)
 		if int64(due) > now || budget <= 0 {

@@ -42,7 +42,7 @@ func LimitsOf(e *commands.Engine) (l Limits, ok bool) {
 
 // Usage returns a group's number of watches, and the size of its history as Limits counts it.
 func Usage(tx *store.Tx) (watches, bytes int) {
-	return tx.Watches().Len(), int(historyOf(tx).number(bytesKey))
+	return tx.Watches().Len(), int(historyOf(tx).bytes())
 }
 
 func limitsOf(tx *store.Tx) Limits {

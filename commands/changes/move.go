@@ -17,7 +17,7 @@ func hasHadSlots(tx *store.Tx) bool {
 }
 
 // exportWatches returns the group and its revision, then for each watch its name, its floor with the
-// number of its records, and those records.
+// number of its records, and those records with times relative to now.
 func exportWatches(view *store.Tx, set *slots.Set) []string {
 	h, watches := historyOf(view), view.Watches()
 	data := []string{numbers(uint64(view.Group()), view.Changes())}
@@ -28,7 +28,7 @@ func exportWatches(view *store.Tx, set *slots.Set) []string {
 		case set.Has(view.SlotOf(w.Key)):
 			data = append(data, name, numbers(h.floor(name), uint64(h.list(historyPrefix+name).Len())))
 			h.after(name, 0, func(record string) bool {
-				data = append(data, record)
+				data = append(data, shifted(record, -view.LeaseTime()))
 				return true
 			})
 		}
@@ -54,10 +54,10 @@ func importWatches(tx *store.Tx, _ *slots.Set, data []string) {
 			h.restart(name, numberAt(data[1], 0))
 		} else {
 			h.keep(w, floor)
-			h.add(name, numbers(revision, 0)+source, limits)
+			h.add(name, numbers(revision, 0, uint64(tx.LeaseTime()))+source, limits)
 		}
 		for _, record := range records {
-			h.add(name, record, limits)
+			h.add(name, shifted(record, tx.LeaseTime()), limits)
 		}
 		data = data[2+len(records):]
 	}

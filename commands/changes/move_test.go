@@ -1,6 +1,7 @@
 package changes_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -10,7 +11,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/commands"
+	"coordd/commands/changes"
+	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/store"
 )
 
 func TestOrderOfAKeySurvivesMoves(t *testing.T) {
@@ -145,4 +152,64 @@ func TestWatchersRebuildTheStateThroughRandomMoves(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Old events that arrive with a slot must not push out newer ones, nor start a second life.
+func TestMovedHistoryKeepsItsAge(t *testing.T) {
+	run(t, 2, func(f *fixture) {
+		for group := range 2 {
+			f.Do(group, changes.Limits{Retention: 10, MaxBytes: 4000}.Command()...)
+		}
+		moving, local := f.keyIn(0, "moving"), f.keyIn(1, "local")
+		f.follow("KEY", moving)
+		for range 100 {
+			f.do("SET %s v", moving)
+		}
+		old := f.follow("KEY", moving)
+		f.do("SET %s last", moving)
+		f.pass(8 * time.Second)
+		recent := f.follow("KEY", local)
+		f.do("SET %s v", local)
+		f.Move(shardtest.SlotsOf(moving), 1)
+		recent.want("set " + local + " v")
+		f.pass(4 * time.Second)
+		old.want("COMPACTED")
+	})
+}
+
+// arrivingReplica is a group that the node starts to host after its first remote read. The new replica
+// is behind that read until ReadIndex.
+type arrivingReplica struct {
+	shard.Cluster
+	remoteGroup
+	current, stale *commands.Engine
+	engine         *commands.Engine
+}
+
+type remoteGroup = shard.Group
+
+func (a *arrivingReplica) Group(int) shard.Group    { return a }
+func (a *arrivingReplica) Engine() *commands.Engine { return a.engine }
+
+func (a *arrivingReplica) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
+	a.engine = a.stale
+	return a.remoteGroup.View(ctx, cmds)
+}
+
+func (a *arrivingReplica) ReadIndex(ctx context.Context) (int64, error) {
+	a.engine = a.current
+	return a.remoteGroup.ReadIndex(ctx)
+}
+
+func TestReplicaThatArrivesDuringACallIsConfirmed(t *testing.T) {
+	run(t, 1, func(f *fixture) {
+		w, stale := f.follow("KEY", "k"), commands.NewEngine(f.table, store.New(ring.SlotOf))
+		f.do("SET k %s; SET k 2", strings.Repeat("x", 1<<20)) // two pages
+		node := f.Node(nil)
+		cluster := &arrivingReplica{Cluster: node, remoteGroup: node.Group(0), current: f.Engine(0), stale: stale}
+		f.nodes = append(f.nodes, changes.New(changes.Config{Cluster: cluster, ClusterID: func() string { return "cluster" }}))
+		if events, failure := w.nextAt(2); len(events) != 2 {
+			t.Errorf("got %d events and %s", len(events), failure)
+		}
+	})
 }

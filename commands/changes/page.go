@@ -116,10 +116,10 @@ func (r *pageReader) full() bool { return r.found.count >= r.limit || r.found.by
 
 // take adds a record, and reports whether the page continues.
 func (r *pageReader) take(record string) bool {
-	count := int(numberAt(record, 1))
-	r.revision = numberAt(record, 0) - 1 // another group may wait for a revision without a record
+	count := int(numberAt(record, countField))
+	r.revision = numberAt(record, revisionField) - 1 // another group may wait for a revision without a record
 	switch {
-	case count == 0 && r.from.at(int(numberAt(record, 2))).revision < numberAt(record, 3):
+	case count == 0 && r.from.at(int(numberAt(record, sourceField))).revision < numberAt(record, sourceRevisionField):
 		r.status = afterSource
 		return false
 	case count == 0 && r.from.syncing:
@@ -133,7 +133,7 @@ func (r *pageReader) take(record string) bool {
 	default:
 		r.found.add(record[recordHead:], count, nil)
 	}
-	r.revision = numberAt(record, 0)
+	r.revision = numberAt(record, revisionField)
 	return true
 }
 

@@ -71,8 +71,11 @@ func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupS
 		m := r.cluster.Map()
 		index := r.groupOf(m, part)
 		g := r.cluster.Group(index)
-		reply, err := r.view(ctx, g, confirmed.Has(index))
-		if *confirmed |= 1 << index; err == nil && !reply.IsError() {
+		reply, local, err := r.view(ctx, g, confirmed.Has(index))
+		if *confirmed &^= 1 << index; local { // a replica that arrives may be behind a remote read
+			*confirmed |= 1 << index
+		}
+		if err == nil && !reply.IsError() {
 			p := parsePage(reply)
 			if !p.refresh && (p.status != unwatched || len(r.cursor.groups) > 0) {
 				return p, nil
@@ -95,21 +98,21 @@ func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupS
 	}
 }
 
-func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (resp.Reply, error) {
+func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (reply resp.Reply, local bool, err error) {
 	if g.Engine() != nil && !confirmed {
 		if _, err := g.ReadIndex(ctx); err != nil {
-			return resp.Reply{}, err
+			return reply, false, err
 		}
 		confirmed = true
 	}
 	if e := g.Engine(); e != nil && confirmed {
-		return e.View(g.Now(), 0, 0, &readSpec, r.pageArgs()), nil
+		return e.View(g.Now(), 0, 0, &readSpec, r.pageArgs()), true, nil
 	}
 	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, r.pageArgs())})
 	if err != nil {
-		return resp.Reply{}, err
+		return reply, false, err
 	}
-	return replies[0], nil
+	return replies[0], false, nil
 }
 
 func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error) {
@@ -282,7 +285,7 @@ func (r *reader) readNews(ctx context.Context, groups commands.GroupSet) bool {
 		if !groups.Has(index) {
 			continue
 		}
-		reply, err := r.view(ctx, r.cluster.Group(index), true)
+		reply, _, err := r.view(ctx, r.cluster.Group(index), true)
 		if err != nil || reply.IsError() {
 			return false
 		}
