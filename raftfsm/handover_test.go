@@ -25,5 +25,12 @@ func TestALateHandoverIsNotObeyed(t *testing.T) {
 	if err := say(heir.Group(1).raft.CurrentTerm()); err != nil {
 		t.Errorf("the word of this term: %v", err)
 	}
-	eventually(t, "the heir leads", func() bool { return heir.Group(1).Leads() })
+	// A node whose log is behind loses the election, so it is told again once it follows a leader.
+	eventually(t, "the heir leads", func() bool {
+		g := heir.Group(1)
+		if _, leader := g.raft.LeaderWithID(); leader != "" && g.raft.State() == raft.Follower && g.raft.LastIndex() == past.raft.LastIndex() {
+			_ = say(g.raft.CurrentTerm())
+		}
+		return g.Leads()
+	})
 }
