@@ -105,11 +105,21 @@ func maskCountdowns(r resp.Reply) {
 	}
 }
 
+// sameReply allows a deadline to differ by a second. Those written at feature version 1 count as relative,
+// so their wall time follows the small corrections that a new leader makes to the group's clock.
+func sameReply(got, want resp.Reply) bool {
+	const earliestDeadline = 1e12 // ms; no other number in a dataset is as large
+	if want.Kind == resp.IntKind && want.Int > earliestDeadline {
+		return got.Kind == resp.IntKind && max(got.Int-want.Int, want.Int-got.Int) < 1000
+	}
+	return reflect.DeepEqual(got, want)
+}
+
 // verify checks that n has the dataset unchanged.
 func (d *dataset) verify(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	for read, want := range d.replies {
-		if got := d.run(t, n, read); !reflect.DeepEqual(got, want) {
+		if got := d.run(t, n, read); !slices.EqualFunc(got, want, sameReply) {
 			t.Errorf("%s, dataset %s: %s\n got %v\nwant %v", n.Name, d.name, read, got, want)
 		}
 	}
