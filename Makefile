@@ -50,7 +50,7 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
+.PHONY: bench bench-quick bench-scale bench-slow bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
 
 ### help        list the targets
 help:
@@ -167,9 +167,9 @@ soak:
 	@go test -count=1 -v -timeout $$((COORDD_OVERLOAD_SECONDS + 600))s -run '^TestOverload$$' ./integration
 	@go run ./integration/soak --minutes $$COORDD_SOAK_MINUTES
 
-### bench       benchmark against Redis, etcd and uhaha; writes bench/RESULTS.md (about 30 minutes)
+### bench       benchmark against Redis, etcd and uhaha; writes bench/RESULTS.md (about 30 minutes; BENCH="-rounds 3")
 bench: redis etcd
-	@go run ./bench
+	@go run ./bench $(BENCH)
 
 ### bench-quick print the main benchmark figures (about 2 minutes)
 bench-quick: redis etcd
@@ -179,6 +179,10 @@ bench-quick: redis etcd
 bench-scale: SCALE ?= all
 bench-scale:
 	@go run ./bench -scale $(SCALE)
+
+### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; writes bench/SLOW-RESULTS.md (about 2 minutes; BENCH=-quick)
+bench-slow: etcd
+	@go run ./bench -slow -rounds 9 $(BENCH)
 
 ### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8
 bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server

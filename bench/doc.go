@@ -16,6 +16,7 @@
 //	go run ./bench            five rounds, writes bench/RESULTS.md and bench/charts
 //	go run ./bench -quick     one short round, to standard output
 //	go run ./bench -scale all how cost grows, writes bench/SCALE-RESULTS.md
+//	go run ./bench -slow      slow disks and links (slow.go), writes bench/SLOW-RESULTS.md
 //
 // Reading order: main.go (the flow), systems.go, etcd.go and uhaha.go (what is
 // started), run.go (what is measured: workload.go by redis-benchmark, jobs.go and

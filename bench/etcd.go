@@ -22,8 +22,12 @@ func startEtcd(sys *system, dir, load string, n int) error {
 		return err
 	}
 	clients, peers := addrs[:n], addrs[n:]
+	advertised, err := sys.advertise(peers)
+	if err != nil {
+		return err
+	}
 	var all []string
-	for i, peer := range peers {
+	for i, peer := range advertised {
 		all = append(all, fmt.Sprintf("node-%d=http://%s", i+1, peer))
 	}
 	for i := range n {
@@ -32,7 +36,7 @@ func startEtcd(sys *system, dir, load string, n int) error {
 		node, err := start(fmt.Sprintf("%s: node %d", sys.name, i+1), clients[i], nodeDir, "etcd",
 			"--name", name, "--data-dir", filepath.Join(nodeDir, "data"), "--log-level", "error",
 			"--listen-client-urls", client, "--advertise-client-urls", client,
-			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", "http://"+advertised[i],
 			"--initial-cluster", strings.Join(all, ","), "--initial-cluster-state", "new")
 		if err != nil {
 			return err
@@ -62,13 +66,20 @@ func etcdHealthy(ctx context.Context, addr string) error {
 
 // etcdJob does one of the jobs of bench/etcd.
 func (s *system) etcdJob(ctx context.Context, job string, clients, requests int) (sample, error) {
+	return s.runLoad(ctx, "-job", job, "-endpoints", s.etcdEndpoints(), "-clients", strconv.Itoa(clients), "-requests", strconv.Itoa(requests))
+}
+
+func (s *system) etcdEndpoints() string {
 	var endpoints []string
 	for _, node := range s.nodes {
 		endpoints = append(endpoints, "http://"+node.addr)
 	}
-	cmd := exec.CommandContext(ctx, s.load, "-job", job, "-endpoints", strings.Join(endpoints, ","),
-		"-clients", strconv.Itoa(clients), "-requests", strconv.Itoa(requests))
-	out, err := cmd.Output()
+	return strings.Join(endpoints, ",")
+}
+
+// runLoad runs bench/etcd and reads its result.
+func (s *system) runLoad(ctx context.Context, args ...string) (sample, error) {
+	out, err := exec.CommandContext(ctx, s.load, args...).Output()
 	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil:

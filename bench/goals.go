@@ -64,6 +64,24 @@ func goals() []goal {
 		rateGoal("LOCK + UNLOCK", 1, coorddThree, baseline, 1))
 }
 
+// slowGoals are those of the slow profile.
+func slowGoals() []goal {
+	toEtcd := func(clients int, wanted float64) goal {
+		l := slowLoad{clients: clients}
+		return goal{fmt.Sprintf("SET, %s, to %s", l, etcdThree), "rate / rate", wanted, false, asRatio, func(r *report) []float64 {
+			return r.results.ratios(l.cell(coorddThree), l.cell(etcdThree))
+		}}
+	}
+	return []goal{
+		{"SET, 1 client, to one fdatasync and one round trip", "p50 / their medians", 1.3, true, asRatio, func(r *report) []float64 {
+			least := millis(percentile(r.results.syncs, 0.5) + percentile(r.results.trips, 0.5))
+			return r.results.column(slowLoad{clients: 1}.cell(coorddThree), func(s sample) float64 { return s.p50Millis / least })
+		}},
+		toEtcd(50, 1.5),
+		toEtcd(500, 4),
+	}
+}
+
 // rateGoal compares rates of the same round.
 func rateGoal(workload string, depth int, target, to string, wanted float64) goal {
 	name := fmt.Sprintf("%s -P %d", workload, depth)
@@ -148,17 +166,20 @@ func failoverGoals() []goal {
 // renderGoals writes the table of what is wanted and what was reached.
 func (r *report) renderGoals(b *bytes.Buffer) {
 	fmt.Fprintf(b, "## Goals\n\nRequests go to the leader of three nodes unless noted. Values are medians of per-round results, with the spread\n"+
-		"between rounds in parentheses. Load ran for %s in all.\n\n"+
-		"| | metric | target | measured | |\n| --- | --- | ---: | ---: | --- |\n", r.results.loaded.Round(time.Second))
-	for _, g := range goals() {
+		"between rounds in parentheses. Load ran for %s in all.\n\n", r.results.loaded.Round(time.Second))
+	r.renderGoalTable(b, goals())
+}
+
+func (r *report) renderGoalTable(b *bytes.Buffer, all []goal) {
+	fmt.Fprintf(b, "| | metric | target | measured | |\n| --- | --- | ---: | ---: | --- |\n")
+	for _, g := range all {
 		values := g.values(r)
-		value := median(values)
 		sign := ">="
 		if g.most {
 			sign = "<="
 		}
 		fmt.Fprintf(b, "| %s | %s | %s %s | %s | %s |\n", g.name, g.what, sign, fmt.Sprintf(g.format, g.wanted),
-			figure(value, g.format)+ifKnown(spread(values)*100, " (%.0f %%)"), g.verdict(value))
+			withSpread(values, g.format), g.verdict(median(values)))
 	}
 	fmt.Fprintln(b)
 }

@@ -109,7 +109,7 @@ func TestLoadEndsWithItsContext(t *testing.T) {
 }
 
 func TestMeasureRoundTrip(t *testing.T) {
-	times, err := measureRoundTrip(20)
+	times, err := measureRoundTrip(20, nil)
 	if err != nil || len(times) != 20 {
 		t.Fatalf("%d times, %v", len(times), err)
 	}

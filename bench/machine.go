@@ -106,11 +106,11 @@ func parseEtcdVersion(said string) string {
 	return strings.TrimSpace(version)
 }
 
-// commit is the short name of what was built; the page itself does not count as
+// commit is the short name of what was built; the generated pages do not count as
 // a change.
 func commit(ctx context.Context, root string) string {
 	name := strings.TrimSpace(output(ctx, root, "git", "rev-parse", "--short", "HEAD"))
-	changes := output(ctx, root, "git", "status", "--porcelain", "--", ".", ":!bench/RESULTS.md")
+	changes := output(ctx, root, "git", "status", "--porcelain", "--", ".", ":!bench/*RESULTS.md", ":!bench/"+chartsDir)
 	if name != "" && strings.TrimSpace(changes) != "" {
 		name += "+"
 	}

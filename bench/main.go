@@ -27,25 +27,14 @@ type config struct {
 	dir      string        // where the servers' data go; a new folder is made inside and removed at the end
 	out      string        // the page that is written; "-" is standard output
 	charts   string        // the folder of its pictures; "": none
+	coordd   string        // the binary to measure; "": built from this tree
+	slow     slowConfig
 }
 
 func main() {
-	cfg := config{}
-	flag.BoolVar(&cfg.quick, "quick", false, "the rounds alone: one, of two thirds of the requests")
-	flag.StringVar(&cfg.scale, "scale", "", "measure how cost grows instead: all, or some of "+strings.Join(growthNames(), ","))
-	flag.IntVar(&cfg.rounds, "rounds", 5, "rounds; the page shows medians over them")
-	flag.IntVar(&cfg.requests, "requests", 15_000, "requests of one measurement at -P 1 (ten times as many at -P 16)")
-	flag.DurationVar(&cfg.timeout, "timeout", time.Minute, "limit of one measurement")
-	flag.DurationVar(&cfg.budget, "budget", 25*time.Minute, "limit of all rounds; none begins that would take longer")
-	flag.DurationVar(&cfg.limit, "limit", time.Hour, "limit of the whole run")
-	flag.StringVar(&cfg.dir, "dir", "", "directory for the servers' data, on the disk to be measured (default bench/tmp)")
-	flag.StringVar(&cfg.out, "out", "", "the page to write, - for standard output (default bench/RESULTS.md, or - with -quick)")
-	flag.Parse()
-	if cfg.quick {
-		cfg.rounds, cfg.requests, cfg.out = 1, max(1, cfg.requests*2/3), cmp.Or(cfg.out, "-")
-	}
-	if flag.NArg() > 0 || cfg.rounds < 1 || cfg.requests < 1 {
-		flag.Usage()
+	cfg, err := parseFlags(flag.CommandLine, os.Args[1:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -76,9 +65,15 @@ func bench(ctx context.Context, cfg config) error {
 	}
 	defer os.RemoveAll(dir)
 
-	binary := filepath.Join(dir, "coordd")
-	if err := build(ctx, root, "./cmd/coordd", binary); err != nil {
-		return err
+	binary := cfg.coordd
+	if binary == "" {
+		binary = filepath.Join(dir, "coordd")
+		if err := build(ctx, root, "./cmd/coordd", binary); err != nil {
+			return err
+		}
+	}
+	if cfg.slow.on {
+		return slow(ctx, cfg, root, dir, binary)
 	}
 	if cfg.scale != "" {
 		return scale(ctx, cfg, root, dir, binary)
@@ -94,6 +89,9 @@ func (cfg *config) choosePlaces(root string) error {
 			return err
 		}
 		page = "SCALE-RESULTS.md"
+	}
+	if cfg.slow.on {
+		page = "SLOW-RESULTS.md"
 	}
 	cfg.dir = cmp.Or(cfg.dir, filepath.Join(root, "bench", "tmp"))
 	cfg.out = cmp.Or(cfg.out, filepath.Join(root, "bench", page))
@@ -144,10 +142,7 @@ func compare(ctx context.Context, cfg config, root, dir, binary string) error {
 	if err := write(cfg.out, rep.render()); err != nil {
 		return err
 	}
-	if n := len(rep.results.failures); n > 0 {
-		return fmt.Errorf("%d measurements failed; they are listed at the end of the page", n)
-	}
-	return nil
+	return rep.results.failed()
 }
 
 // measureRounds has all systems up at once.

@@ -52,18 +52,26 @@ func (r *report) render() []byte {
 	r.renderLarge(&b)
 	r.renderCrowd(&b)
 	renderPauses(&b, r.pauses)
-	if len(r.results.failures) > 0 {
-		fmt.Fprintf(&b, "## Failed\n\n")
-		for _, failure := range r.results.failures {
-			fmt.Fprintf(&b, "- %s\n", failure)
-		}
-		fmt.Fprintln(&b)
-	}
+	r.renderFailures(&b)
 	return append(bytes.TrimRight(b.Bytes(), "\n"), '\n')
+}
+
+func (r *report) renderFailures(b *bytes.Buffer) {
+	if len(r.results.failures) == 0 {
+		return
+	}
+	fmt.Fprintf(b, "## Failed\n\n")
+	for _, failure := range r.results.failures {
+		fmt.Fprintf(b, "- %s\n", failure)
+	}
+	fmt.Fprintln(b)
 }
 
 func (r *report) renderMachine(b *bytes.Buffer) {
 	m := r.machine
+	if r.config.coordd != "" {
+		m.coordd = r.config.coordd
+	}
 	fmt.Fprintf(b, "| machine | |\n| --- | --- |\n")
 	fmt.Fprintf(b, "| CPU | %s, %s |\n", m.cpu, count(m.cores, "core"))
 	fmt.Fprintf(b, "| memory | %s |\n", m.memory)
@@ -101,8 +109,12 @@ func workloadNames() (all, shared []string) {
 
 // rate is a cell's operations a second, and how far the rounds lie apart.
 func (r *report) rate(id cell) string {
-	rates := r.results.column(id, func(s sample) float64 { return s.perSecond })
-	return figure(median(rates), "%.0f") + ifKnown(spread(rates)*100, " (%.0f %%)")
+	return withSpread(r.results.column(id, func(s sample) float64 { return s.perSecond }), "%.0f")
+}
+
+// withSpread is the median of per-round values, and how far they lie apart.
+func withSpread(values []float64, format string) string {
+	return figure(median(values), format) + ifKnown(spread(values)*100, " (%.0f %%)")
 }
 
 // latency is a cell's median and 99th percentile, in ms.

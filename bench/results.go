@@ -43,6 +43,14 @@ func (r *results) fail(id cell, round int, err error) {
 	r.failures = append(r.failures, fmt.Sprintf("%s -P %d, %s, round %d: %v", id.workload, id.depth, id.target, round+1, err))
 }
 
+// failed returns an error if any measurement failed.
+func (r *results) failed() error {
+	if n := len(r.failures); n > 0 {
+		return fmt.Errorf("%d measurements failed; they are listed at the end of the page", n)
+	}
+	return nil
+}
+
 // column collects one value of every round in which the cell was measured.
 func (r *results) column(id cell, value func(sample) float64) []float64 {
 	var all []float64
@@ -62,11 +70,16 @@ func (r *results) ratio(id cell, to string) float64 {
 
 // ratios are one cell's rates divided by another's of the same round, for the
 // rounds that have both.
-func (r *results) ratios(id, to cell) (all []float64) {
+func (r *results) ratios(id, to cell) []float64 {
+	return r.ratiosOf(id, to, func(s sample) float64 { return s.perSecond })
+}
+
+// ratiosOf is ratios for any value of a sample.
+func (r *results) ratiosOf(id, to cell, value func(sample) float64) (all []float64) {
 	other := r.samples[to]
 	for round, s := range r.samples[id] {
 		if other != nil && s.perSecond > 0 && other[round].perSecond > 0 {
-			all = append(all, s.perSecond/other[round].perSecond)
+			all = append(all, value(s)/value(other[round]))
 		}
 	}
 	return all

@@ -4,12 +4,14 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"coordd/bench/internal/delay"
 )
 
 // measureRoundTrip times n exchanges of 64 bytes over loopback with nobody but
 // the kernel and two goroutines between: what one hop to another node must at
-// least take.
-func measureRoundTrip(n int) ([]time.Duration, error) {
+// least take. If link is not nil, they go over it.
+func measureRoundTrip(n int, link *delay.Link) ([]time.Duration, error) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
@@ -23,14 +25,23 @@ func measureRoundTrip(n int) ([]time.Duration, error) {
 		defer c.Close()
 		_, _ = io.Copy(struct{ io.Writer }{c}, struct{ io.Reader }{c}) // without splice
 	}()
-	c, err := net.Dial("tcp", ln.Addr().String())
+	addr := ln.Addr().String()
+	if link != nil {
+		proxy, err := link.Proxy(addr)
+		if err != nil {
+			return nil, err
+		}
+		defer proxy.Close()
+		addr = proxy.Addr().String()
+	}
+	c, err := net.Dial("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
 	message := make([]byte, 64)
-	times := make([]time.Duration, 0, n)
-	for range n {
+	times := make([]time.Duration, 0, n+1)
+	for range n + 1 {
 		began := time.Now()
 		if _, err := c.Write(message); err != nil {
 			return nil, err
@@ -40,5 +51,5 @@ func measureRoundTrip(n int) ([]time.Duration, error) {
 		}
 		times = append(times, time.Since(began))
 	}
-	return times, nil
+	return times[1:], nil // the first one waited for the connection
 }

@@ -35,7 +35,7 @@ func run(ctx context.Context, cfg config, dir string, systems []*system) (*resul
 			return nil, fmt.Errorf("measuring the disk: %w", err)
 		}
 		res.syncs = append(res.syncs, syncs...)
-		trips, err := measureRoundTrip(tripsPerRound)
+		trips, err := measureRoundTrip(tripsPerRound, nil)
 		if err != nil {
 			return nil, fmt.Errorf("measuring the loopback: %w", err)
 		}

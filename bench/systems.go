@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/bench/internal/delay"
 )
 
 // startWait is how long a system has to be ready for use.
@@ -48,7 +50,26 @@ type system struct {
 	nodes []*process
 	kind  kind
 	lease bool   // of coordd: its reads are answered by the leader's lease
-	load  string // of etcd: the program that does its jobs
+	load  string // of etcd, and in the slow profile: the program that does its jobs
+
+	link    *delay.Link // between its nodes; nil: plain loopback
+	proxies []net.Listener
+}
+
+// advertise returns the addresses at which the nodes reach each other's peer ports.
+func (s *system) advertise(peers []string) ([]string, error) {
+	if s.link == nil {
+		return peers, nil
+	}
+	var addrs []string
+	for _, peer := range peers {
+		proxy, err := s.link.Proxy(peer)
+		if err != nil {
+			return nil, err
+		}
+		s.proxies, addrs = append(s.proxies, proxy), append(addrs, proxy.Addr().String())
+	}
+	return addrs, nil
 }
 
 // programs are what this run has built or found.
@@ -99,6 +120,9 @@ func stopAll(systems []*system) {
 		for _, node := range slices.Backward(sys.nodes) {
 			node.stop()
 		}
+		for _, proxy := range sys.proxies {
+			proxy.Close()
+		}
 	}
 }
 
@@ -148,12 +172,16 @@ func startCoordd(sys *system, dir, name, binary string, n int, settings ...strin
 		return err
 	}
 	clients, peers := addrs[:n], addrs[n:]
+	advertised, err := sys.advertise(peers)
+	if err != nil {
+		return err
+	}
 	for i := range n {
 		nodeDir, nodeName := filepath.Join(dir, strconv.Itoa(i)), name
 		args := []string{"serve", "--addr", clients[i], "--peer-addr", peers[i], "--dir", filepath.Join(nodeDir, "data")}
 		if n > 1 {
 			nodeName = fmt.Sprintf("%s: node %d", name, i+1)
-			args = append(args, "--bootstrap-expect", strconv.Itoa(n), "--join", strings.Join(peers, ","))
+			args = append(args, "--bootstrap-expect", strconv.Itoa(n), "--peer-advertise", advertised[i], "--join", strings.Join(advertised, ","))
 		}
 		node, err := start(nodeName, clients[i], nodeDir, binary, append(args, settings...)...)
 		if err != nil {

@@ -5,7 +5,8 @@
 //	etcd -endpoints http://127.0.0.1:2379,... -job set|lock|handover -clients 50 -requests 1000
 //
 // Every client has a connection of its own, to the leader. The jobs are those
-// of bench/jobs.go and bench/handover.go.
+// of bench/jobs.go and bench/handover.go. The job timed-set is the load of the slow
+// profile, and also drives coordd, so that both systems get the same load.
 package main
 
 import (
@@ -30,6 +31,7 @@ const (
 	leaseSecs   = 30   // of a lock, should its holder die
 	locksEach   = 2000 // names that one client takes, one after another
 	keyspace    = 100_000
+	value       = "value-of-16-byte"
 )
 
 // outcome is what is printed, as JSON, times in nanoseconds.
@@ -40,13 +42,21 @@ type outcome struct {
 
 func main() {
 	endpoints := flag.String("endpoints", "", "client URLs of all nodes, separated by commas")
-	job := flag.String("job", "", "set, lock or handover")
+	job := flag.String("job", "", "set, lock, handover or timed-set")
 	clients := flag.Int("clients", 50, "clients at once")
 	requests := flag.Int("requests", 1000, "operations of all clients together")
+	duration := flag.Duration("duration", time.Second, "length of timed-set")
+	rate := flag.Float64("rate", 0, "requests per second of timed-set; 0 is a closed loop")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	got, err := run(ctx, strings.Split(*endpoints, ","), *job, *clients, *requests)
+	var got outcome
+	var err error
+	if urls := strings.Split(*endpoints, ","); *job == "timed-set" {
+		got, err = timedSet(ctx, urls, *clients, *duration, *rate)
+	} else {
+		got, err = run(ctx, urls, *job, *clients, *requests)
+	}
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(got)
 	}
@@ -72,7 +82,7 @@ func run(ctx context.Context, endpoints []string, job string, clients, requests 
 	switch job {
 	case "set":
 		return share(dbs, requests, func(client, number int) error {
-			_, err := dbs[client].Put(ctx, fmt.Sprintf("key:%012d", number%keyspace), "value-of-16-byte")
+			_, err := dbs[client].Put(ctx, key(number), value)
 			return err
 		})
 	case "lock":
