@@ -61,7 +61,7 @@ func BenchmarkTranscode(b *testing.B) {
 	}
 }
 
-// BenchmarkGuard is what the guard adds to redcon: looking at each frame.
+// BenchmarkGuard validates, copies and parses one read.
 func BenchmarkGuard(b *testing.B) {
 	for name, input := range map[string][]byte{
 		"set16":   bytes.Repeat(AppendCommand(nil, "SET", "key:000000012345", "xxx"), 16),
@@ -69,24 +69,20 @@ func BenchmarkGuard(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			s := NewServer(nil, Limits{}, &player{serve: echo})
-			g := s.newConn(&tape{}).(*guard)
+			g := s.newConn(&tape{}).guard
 			g.conn.SetAuthenticated(true)
-			p := make([]byte, 64<<10)
 			b.ReportAllocs()
 			b.SetBytes(int64(len(input)))
 			for b.Loop() {
 				g.intake(input)
-				if g.ready.moveTo(p) != len(input) {
-					b.Fatal("not all has passed")
-				}
-				g.released = 0
+				s.recycle(g.take())
 			}
 		})
 	}
 }
 
 // BenchmarkServer is a round trip over loopback: one client, one pipeline at a
-// time. Redcon takes two allocations for each command.
+// time.
 func BenchmarkServer(b *testing.B) {
 	ok := OK.Append(nil, RESP2)
 	for _, depth := range []int{1, 16, 512} {

@@ -33,10 +33,8 @@ type Conn struct {
 
 	// The rest belongs to the connection's own goroutine.
 
-	session  Session
-	batch    *batch // commands of the pipeline that redcon has delivered so far
-	refused  int    // commands served while it was a stranger's
-	finished bool
+	session Session
+	refused int // commands served while it was a stranger's
 }
 
 // ID is a number that no other connection of this Server has or had. Later

@@ -7,24 +7,8 @@ import (
 	"runtime/debug"
 )
 
-// open makes the session, the first time that redcon wants to read.
-func (c *Conn) open() {
-	if c.session == nil {
-		c.session = c.server.handler.Open(c)
-		if !c.authenticated.Load() {
-			c.server.strangers.add(c)
-		}
-		c.server.strangers.unopened.Add(-1)
-	}
-}
-
-// finish ends the connection for the given reason, and its session, the first
-// time that it is called.
+// finish ends the connection for the given reason, and its session.
 func (c *Conn) finish(why error) {
-	if c.finished {
-		return
-	}
-	c.finished = true
 	c.explain(why)
 	if c.closing.Load() {
 		_ = c.Flush() // a last word from outside Serve may still wait
@@ -34,7 +18,7 @@ func (c *Conn) finish(why error) {
 	c.closeSession()
 	c.server.strangers.ended(c)
 	c.server.stat.connections.Add(-1)
-	c.server.open.Done()
+	c.server.forget(c)
 }
 
 // explain tells the client, or who runs the server, why the connection ends.
@@ -52,8 +36,6 @@ func (c *Conn) explain(why error) {
 	case errors.Is(why, errQueryOverrun):
 		s.stat.overruns.Add(1)
 		s.Log.Warn("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
-	case errors.Is(why, errOutOfStep):
-		s.Log.Error("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 	case errors.Is(why, os.ErrDeadlineExceeded):
 		s.stat.idle.Add(1)
 	case why == nil || errors.Is(why, io.EOF):
@@ -68,7 +50,7 @@ func (c *Conn) closeSession() {
 			c.panicked(v)
 		}
 	}()
-	if c.session == nil { // redcon has not read
+	if c.session == nil { // Handler.Open panicked
 		c.server.strangers.unopened.Add(-1)
 		return
 	}

@@ -3,124 +3,71 @@ package resp
 import (
 	"errors"
 	"io"
-	"net"
-	"strings"
 	"time"
 )
 
-// guard is the net.Conn that redcon is given. It is read, and what it guards is
-// served, by one goroutine: redcon's for this connection.
+// guard reads a connection and lets only whole commands within the limits through to the
+// parser. One goroutine uses it at a time.
 type guard struct {
-	net.Conn // for redcon's other questions; reading and writing go another way
-
 	conn *Conn
 	src  source
 	scan scanner
 
-	lent  bool     // ready may point into the source's buffer
-	held  segments // bytes of a command that is not whole
-	ready segments // bytes for redcon: whole commands only
-
-	// released counts the commands of this batch, which are in ready or have
-	// been passed on. When redcon has given back as many, they are served.
-	released int
-	passed   int // bytes of this batch
+	lent     bool     // ready may point into the source's buffer
+	held     segments // bytes of a command that is not whole
+	ready    segments // whole commands, for the parser
+	released int      // how many commands ready holds
 
 	failed  error  // how the connection ends when the batch has been served
 	recheck bool   // the scanner has a line to judge again after the batch
 	rest    []byte // what came behind that line
 
-	grown   bool // redcon's buffer must be made small again
-	filling bool // the command that redcon delivers next is the filler
-
 	progress int  // bytes since the idle deadline was set; negative: set it
 	timed    bool // there is an idle deadline
 }
 
-var (
-	errQueryOverrun = errors.New("query buffer limit exceeded")
-	errOutOfStep    = errors.New("parser out of sync with validated input")
-)
+var errQueryOverrun = errors.New("query buffer limit exceeded")
 
-// filler makes redcon give memory back. Its buffer doubles until a batch fits,
-// and when all is read it goes on with the first 4096 bytes of it, which keep
-// the whole alive, until it must grow again. The filler makes it grow at once,
-// to 8192 bytes, and is dropped when it comes back as a command.
-var filler = AppendCommand(nil, strings.Repeat(" ", 5000))
-
-// smallBatch is the size in bytes up to which redcon may keep its buffer.
-const smallBatch = 8 << 10
-
-// Read implements net.Conn for redcon. It waits until at least one command is
-// whole. All that can go wrong ends here, with Conn.finish and io.EOF.
-func (g *guard) Read(p []byte) (n int, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			g.conn.panicked(v)
-			g.conn.finish(nil)
-			n, err = 0, io.EOF
-		}
-	}()
-	g.conn.open()
-	for g.ready.size == 0 {
-		if err := g.advance(); err != nil {
-			g.conn.finish(err)
-			return 0, io.EOF
+// next waits until at least one command is whole. An error is why the connection ends.
+func (g *guard) next() error {
+	for g.released == 0 {
+		switch {
+		case g.conn.over():
+			return io.EOF
+		case g.failed != nil:
+			return g.failed
+		case g.recheck:
+			b := g.rest
+			g.recheck, g.rest = false, nil
+			g.intake(b)
+		default:
+			g.accept(g.receive())
 		}
 	}
-	n = g.ready.moveTo(p)
-	if g.ready.size == 0 {
+	return nil
+}
+
+// accept takes the result of a read.
+func (g *guard) accept(b []byte, err error) {
+	g.progress += len(b)
+	g.intake(b)
+	if g.released == 0 {
 		g.giveBack()
-		g.grown = g.passed > smallBatch
-		g.passed = 0
 	}
-	return n, nil
+	if g.failed == nil {
+		g.failed = err
+	}
 }
 
-// Write implements net.Conn for redcon, which has nothing to say: it flushes
-// its empty buffer after each pipeline.
-func (g *guard) Write(p []byte) (int, error) {
-	if len(p) > 0 {
-		g.conn.Write(p)
-		return len(p), g.conn.Flush()
-	}
-	return 0, nil
-}
-
-// Close implements net.Conn for redcon.
-func (g *guard) Close() error {
-	g.conn.Kill()
-	return nil
-}
-
-// advance is called when redcon has read everything and all of it has been
-// served. It makes one step: something may be ready after it.
-func (g *guard) advance() error {
-	switch {
-	case g.conn.over():
-		return io.EOF
-	case g.released > 0:
-		return errOutOfStep
-	case g.grown:
-		g.grown, g.filling = false, true
-		g.ready.push(filler)
-	case g.failed != nil:
-		return g.failed
-	case g.recheck:
-		b := g.rest
-		g.recheck, g.rest = false, nil
-		g.intake(b)
-	default:
-		b, err := g.receive()
-		g.intake(b)
-		if g.ready.size == 0 {
-			g.giveBack()
-		}
-		if g.failed == nil {
-			g.failed = err
-		}
-	}
-	return nil
+// take parses the commands that are whole. Their arguments share one new allocation,
+// because the read buffer is reused.
+func (g *guard) take() *pipeline {
+	frames := g.ready.join()
+	g.giveBack()
+	p := g.conn.server.pipelines.Get().(*pipeline)
+	p.parse(frames, g.released)
+	g.released = 0
+	return p
 }
 
 // receive waits for bytes. There may be some together with an error.
@@ -141,7 +88,6 @@ func (g *guard) receive() ([]byte, error) {
 		g.lent = true
 		g.conn.server.stat.bytesIn.Add(uint64(len(b)))
 	}
-	g.progress += len(b)
 	return b, err
 }
 
@@ -156,7 +102,7 @@ func (g *guard) waitUntil(idle time.Duration) error {
 		deadline = time.Now().Add(idle)
 	}
 	g.timed = idle > 0
-	return g.Conn.SetReadDeadline(deadline)
+	return g.conn.nc.SetReadDeadline(deadline)
 }
 
 // giveBack returns the source's buffer, unless somebody reads ahead into it.
@@ -198,7 +144,6 @@ func (g *guard) intake(b []byte) {
 		}
 		break
 	}
-	g.passed += g.ready.size
 	if g.released > 0 {
 		g.progress = -1
 	}

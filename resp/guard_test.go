@@ -80,8 +80,7 @@ type failer interface {
 	Fatalf(format string, args ...any)
 }
 
-// play runs pieces of input through a guard and redcon's reader, as redcon's
-// loop does, and returns what was served and what the client was told.
+// play serves pieces of input, and returns what was served and what the client was told.
 func play(t failer, limits Limits, pieces ...[]byte) (*clerk, string) {
 	t.Helper()
 	s, in := &clerk{}, &tape{}
@@ -92,15 +91,7 @@ func play(t failer, limits Limits, pieces ...[]byte) (*clerk, string) {
 	}
 	server := NewServer(nil, limits, s)
 	server.admit(in)
-	g := server.newConn(in).(*guard)
-	rd := redcon.NewReader(g)
-	for {
-		cmds, err := rd.ReadCommands()
-		if err != nil {
-			break
-		}
-		g.conn.deliver(cmds[0], cmds[1:])
-	}
+	server.newConn(in).run()
 	if s.closed != 1 || server.Stats().Connections != 0 || server.Stats().Panics != 0 {
 		t.Fatalf("session closed %d times, %+v", s.closed, server.Stats())
 	}
@@ -270,8 +261,7 @@ func TestGuardStreams(t *testing.T) {
 	}
 }
 
-// All that arrives whole in one read is served as one pipeline, wherever
-// redcon's buffer happens to end.
+// All that arrives whole in one read is served as one pipeline.
 func TestGuardKeepsPipelinesWhole(t *testing.T) {
 	for _, n := range []int{1, 16, 190} {
 		pipeline := bytes.Repeat(AppendCommand(nil, "ECHO", "x"), n)
@@ -374,12 +364,11 @@ func TestGuardLooksOnce(t *testing.T) {
 	}
 	server := NewServer(nil, Limits{}, &clerk{})
 	server.admit(in)
-	g := server.newConn(in).(*guard)
+	g := server.newConn(in).guard
 	g.conn.SetAuthenticated(true)
 	began := time.Now()
-	n, err := g.Read(make([]byte, 4096))
-	if n != 4096 || err != nil || len(in.pieces) > 0 {
-		t.Errorf("redcon was given %d bytes, %v, while %d pieces were to come", n, err, len(in.pieces))
+	if err := g.next(); err != nil || g.ready.size != len(whole) {
+		t.Errorf("redcon was given %d of %d bytes, %v", g.ready.size, len(whole), err)
 	}
 	if took := time.Since(began); took > patience {
 		t.Errorf("took %v", took)

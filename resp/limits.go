@@ -10,11 +10,11 @@ import (
 // field means the default in brackets, which is Redis's where Redis has one.
 type Limits struct {
 	// MaxClients is how many connections may be open (10000). One more gets an
-	// error and is closed. Each takes about 20 KB when idle, and a descriptor:
+	// error and is closed. Each takes about 8 KB when idle, and a descriptor:
 	// the process must be allowed that many.
 	MaxClients int
 	// MaxBulk is the largest argument in bytes (512 MB), Redis's
-	// proto-max-bulk-len. While one arrives it is held up to three times over.
+	// proto-max-bulk-len. While one arrives it is held up to twice over.
 	MaxBulk int
 	// MaxQuery is how many bytes of a command that is not yet whole may wait
 	// (1 GB), Redis's client-query-buffer-limit. More ends the connection

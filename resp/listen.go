@@ -6,45 +6,37 @@ import (
 	"time"
 )
 
-// listener hands guarded connections to redcon. Only redcon's accepting
-// goroutine uses it.
-type listener struct {
-	net.Listener
-	server *Server
-	pause  time.Duration // before the next try; 0 when the last one succeeded
-}
-
-// Accept waits for a connection that there is room for. Failures to accept
-// (out of descriptors, most likely) are waited out, longer each time: they
-// must not end the server, nor keep a core busy.
-func (l *listener) Accept() (net.Conn, error) {
-	s := l.server
+// accept serves connections until the listener is closed. Other failures (out of
+// descriptors, most likely) are waited out, longer each time: they must not end the
+// server, nor keep a core busy.
+func (s *Server) accept() {
+	const least, most = 5 * time.Millisecond, time.Second
+	var pause time.Duration
 	for {
-		nc, err := l.Listener.Accept()
-		switch {
-		case err == nil:
-			l.pause = 0
-			if s.admit(nc) {
-				return s.newConn(nc), nil
+		nc, err := s.ln.Accept()
+		if err == nil {
+			if pause = 0; s.admit(nc) {
+				go s.newConn(nc).run()
 			}
-		case errors.Is(err, net.ErrClosed) || !l.backOff(err):
-			return nil, net.ErrClosed
+			continue
+		}
+		pause = min(max(2*pause, least), most)
+		if errors.Is(err, net.ErrClosed) || !s.backOff(err, pause) {
+			return
 		}
 	}
 }
 
 // backOff waits before the next try; false means that the server is closed.
-func (l *listener) backOff(err error) bool {
-	const least, most = 5 * time.Millisecond, time.Second
-	l.pause = min(max(2*l.pause, least), most)
-	l.server.stat.acceptErrors.Add(1)
-	l.server.Log.Warn("accept failed", "error", err, "pause", l.pause)
-	timer := time.NewTimer(l.pause)
+func (s *Server) backOff(err error, pause time.Duration) bool {
+	s.stat.acceptErrors.Add(1)
+	s.Log.Warn("accept failed", "error", err, "pause", pause)
+	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 		return true
-	case <-l.server.closed:
+	case <-s.closed:
 		return false
 	}
 }
@@ -65,17 +57,24 @@ func (s *Server) admit(nc net.Conn) bool {
 	return false
 }
 
-// newConn makes the connection that redcon is given.
-func (s *Server) newConn(nc net.Conn) net.Conn {
+// newConn registers a connection, whose run method must be called.
+func (s *Server) newConn(nc net.Conn) *Conn {
 	s.setKeepAlive(nc)
 	s.open.Add(1)
 	s.strangers.unopened.Add(1)
 	c := &Conn{id: s.stat.total.Load(), server: s, nc: nc, created: time.Now(), gone: make(chan struct{})}
 	c.active.Store(c.created.UnixMilli())
-	c.guard = &guard{Conn: nc, conn: c, src: newSource(nc, &s.reads), progress: -1}
+	c.guard = &guard{conn: c, src: newSource(nc, &s.reads), progress: -1}
 	c.watch.news.L = &c.watch.mu
 	c.out.sink = newSink(nc, func() { c.Gone() })
-	return c.guard
+	s.conns.Store(c, nil)
+	return c
+}
+
+// forget undoes newConn.
+func (s *Server) forget(c *Conn) {
+	s.conns.Delete(c)
+	s.open.Done()
 }
 
 // keepAliver is a *net.TCPConn or a type that embeds one.

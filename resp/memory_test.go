@@ -115,7 +115,7 @@ func TestPoolsKeepLittle(t *testing.T) {
 		if n := cap(s.writes.Get().(*writeBuffer).b); n > keepOutput {
 			t.Fatalf("an output buffer of %d bytes was kept", n)
 		}
-		b := s.batches.Get().(*batch)
+		b := s.pipelines.Get().(*pipeline)
 		for _, arg := range b.args[:cap(b.args)] {
 			if arg != "" {
 				t.Fatalf("an argument %q was kept", arg)

@@ -1,11 +1,11 @@
 package resp
 
-// segments is a queue of bytes in pieces, so that what is long need not be
-// moved to grow, and what has been read can be given back piece by piece.
+import "bytes"
+
+// segments holds bytes in pieces, so that a long command need not be moved to grow.
 type segments struct {
 	list [][]byte
-	at   int // list[:at] is read
-	size int // bytes that are not read
+	size int // bytes in list
 }
 
 // push appends b itself, not a copy.
@@ -41,24 +41,14 @@ func (s *segments) take(other *segments) {
 	}
 }
 
-// moveTo fills p as far as it can and returns how many bytes that were.
-func (s *segments) moveTo(p []byte) int {
-	n := 0
-	for n < len(p) && s.at < len(s.list) {
-		k := copy(p[n:], s.list[s.at])
-		n += k
-		s.size -= k
-		s.list[s.at] = s.list[s.at][k:]
-		if len(s.list[s.at]) == 0 {
-			s.list[s.at] = nil // may be collected
-			s.at++
-		}
+// join empties s and returns a copy of its bytes.
+func (s *segments) join() []byte {
+	const keep = 16
+	all := bytes.Join(s.list, nil)
+	clear(s.list)
+	s.list, s.size = s.list[:0], 0
+	if cap(s.list) > keep {
+		s.list = nil
 	}
-	if s.at == len(s.list) {
-		s.list, s.at = s.list[:0], 0
-		if cap(s.list) > 16 {
-			s.list = nil
-		}
-	}
-	return n
+	return all
 }

@@ -1,18 +1,15 @@
 package resp
 
 import (
-	"cmp"
 	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
-
-	"github.com/tidwall/redcon"
 )
 
 // Command is one command of a client: Args[0] is its name, and there is one.
 // The strings never change, but each keeps alive the bytes of the whole
-// command, so what is kept for long should be cloned. The slice Args belongs
+// pipeline, so what is kept for long should be cloned. The slice Args belongs
 // to the Server again when Serve returns.
 type Command struct{ Args []string }
 
@@ -48,12 +45,13 @@ type Server struct {
 	closed    chan struct{} // closed by Close
 	closeOnce sync.Once
 	open      sync.WaitGroup // connections whose Session is not closed yet
+	conns     sync.Map       // the same connections, as *Conn keys
 	stat      counters
 	strangers strangers
 
-	reads   sync.Pool // of *readBuffer
-	writes  sync.Pool // of *writeBuffer
-	batches sync.Pool // of *batch
+	reads     sync.Pool // of *readBuffer
+	writes    sync.Pool // of *writeBuffer
+	pipelines sync.Pool // of *pipeline
 }
 
 // NewServer makes a Server that takes its connections from ln (WithTLS makes one
@@ -67,7 +65,7 @@ func NewServer(ln net.Listener, limits Limits, h Handler) *Server {
 	s.SetLimits(limits)
 	s.reads.New = func() any { return new(readBuffer) }
 	s.writes.New = func() any { return &writeBuffer{b: make([]byte, 0, 4096)} }
-	s.batches.New = func() any { return new(batch) }
+	s.pipelines.New = func() any { return new(pipeline) }
 	return s
 }
 
@@ -84,13 +82,17 @@ func (s *Server) SetLimits(limits Limits) {
 // closed; nil after Close, net.ErrClosed if somebody else closed the listener.
 // It must be called once.
 func (s *Server) Serve() error {
-	err := redcon.Serve(&listener{Listener: s.ln, server: s}, deliver, nil, closed)
+	s.accept()
+	_ = s.ln.Close() // a listener with several sockets may have lost only one
+	for c := range s.conns.Range {
+		c.(*Conn).Kill()
+	}
 	s.open.Wait()
 	select {
 	case <-s.closed:
 		return nil
 	default:
-		return cmp.Or(err, net.ErrClosed)
+		return net.ErrClosed
 	}
 }
 
@@ -100,18 +102,7 @@ func (s *Server) Serve() error {
 func (s *Server) Close() {
 	s.closeOnce.Do(func() {
 		close(s.closed)
-		// redcon's loop ends with the listener, and closes all connections.
+		// Serve then closes all connections.
 		_ = s.ln.Close()
 	})
-}
-
-// deliver is called by redcon with the next commands of a connection.
-func deliver(rc redcon.Conn, first redcon.Command) {
-	rc.NetConn().(*guard).conn.deliver(first, rc.ReadPipeline())
-}
-
-// closed is called by redcon when it is done with a connection. By then the
-// guard has finished it; this is for a fault in redcon or in the guard.
-func closed(rc redcon.Conn, err error) {
-	rc.NetConn().(*guard).conn.finish(err)
 }

@@ -117,7 +117,7 @@ func (s *Session) watch(r *run, args []string) resp.Reply {
 		if version.IsError() {
 			return version
 		}
-		s.tx.watched = append(s.tx.watched, commands.Watched{DB: s.state.DB, Key: key, Version: uint64(version.Int)})
+		s.tx.watched = append(s.tx.watched, commands.Watched{DB: s.state.DB, Key: strings.Clone(key), Version: uint64(version.Int)})
 	}
 	return resp.OK
 }
@@ -135,10 +135,19 @@ func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
 		s.turnedAway(args)
 		r.refuse("CROSSSLOT '" + spec.Name + "' concerns all groups of keys, which no transaction spans")
 	default:
-		s.tx.queue = append(s.tx.queue, queued{spec: spec, args: slices.Clone(args), judge: s.judge})
+		s.tx.queue = append(s.tx.queue, queued{spec: spec, args: cloneArgs(args), judge: s.judge})
 		s.showTransaction()
 		r.say(resp.Simple("QUEUED"))
 	}
+}
+
+// cloneArgs copies arguments that outlive their pipeline, which they would keep in memory.
+func cloneArgs(args []string) []string {
+	clones := make([]string, len(args))
+	for i, arg := range args {
+		clones[i] = strings.Clone(arg)
+	}
+	return clones
 }
 
 func (s *Session) tooLarge() string {
