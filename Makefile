@@ -111,7 +111,7 @@ test:
 test-all: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
 	@$(call run-tests)
-	@cd bench/etcd && $(GO_TEST) ./watch
+	@cd bench/etcd && $(GO_TEST) ./...
 
 ### race        run the quick in-process tests under the race detector
 # These packages and their tests start no goroutines, or only drive other processes, so the
@@ -167,18 +167,21 @@ soak:
 	@go test -count=1 -v -timeout $$((COORDD_OVERLOAD_SECONDS + 600))s -run '^TestOverload$$' ./integration
 	@go run ./integration/soak --minutes $$COORDD_SOAK_MINUTES
 
+# Without micromamba there is no Redis 8, and its columns stay empty.
+REDIS8_FLAG = $(shell server='$(CACHE_DIR)/redis-8.8/bin/redis-server'; [ ! -x "$$server" ] || echo "-redis8 '$$server'")
+
 ### bench       benchmark against Redis, etcd and uhaha; writes bench/RESULTS.md (about 30 minutes; BENCH="-rounds 3")
 bench: redis etcd
-	@go run ./bench $(BENCH)
+	@go run ./bench $(REDIS8_FLAG) $(BENCH)
 
 ### bench-quick print the main benchmark figures (about 2 minutes)
 bench-quick: redis etcd
-	@go run ./bench -quick
+	@go run ./bench $(REDIS8_FLAG) -quick
 
 ### bench-scale measure scaling; writes bench/SCALE-RESULTS.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
 bench-scale: SCALE ?= all
-bench-scale:
-	@go run ./bench -scale $(SCALE)
+bench-scale: redis
+	@go run ./bench -scale $(SCALE) $(BENCH)
 
 ### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; writes bench/SLOW-RESULTS.md (about 2 minutes; BENCH=-quick)
 bench-slow: etcd

@@ -46,7 +46,7 @@ func (r *report) writeCharts(dir string) error {
 	return errors.Join(errs...)
 }
 
-// chartRows are the commands of the table of goals; the others would make the
+// chartRows are the most common commands; the others would make the
 // pictures longer and no clearer.
 var chartRows = []string{"SET", "GET", "INCR", "LPUSH", "RPOP", "SADD"}
 

@@ -143,16 +143,19 @@ func (r *report) renderCosts(b *bytes.Buffer) {
 
 // cost is the text of one cell.
 func (r *report) cost(id cell) string {
-	middle := func(value func(cost) float64) float64 {
-		var all []float64
-		for _, c := range r.results.costs[id] {
-			if v := value(c); !math.IsNaN(v) {
-				all = append(all, v)
-			}
-		}
-		return median(all)
-	}
+	middle := func(value func(cost) float64) float64 { return r.results.medianCost(id, value) }
 	return figure(middle(func(c cost) float64 { return c.asked }), "%.1f") +
 		ifKnown(middle(func(c cost) float64 { return c.others }), ", %.1f") +
 		ifKnown(middle(func(c cost) float64 { return c.perEntry }), " (%.0f)")
+}
+
+// medianCost is the median of one value over the rounds in which it is known.
+func (r *results) medianCost(id cell, value func(cost) float64) float64 {
+	var all []float64
+	for _, c := range r.costs[id] {
+		if v := value(c); !math.IsNaN(v) {
+			all = append(all, v)
+		}
+	}
+	return median(all)
 }

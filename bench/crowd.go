@@ -55,7 +55,7 @@ func measureCrowd(ctx context.Context, dir, binary string) (rows []crowdRow, err
 			stop = keepSaving(ctx, sys, leader)
 		}
 		over, end := atMost(crowdTime)
-		row.sample, err = load{clients, 1, math.MaxInt, set, over}.run(ctx, addr)
+		row.sample, err = load{clients: clients, depth: 1, requests: math.MaxInt, steps: set, over: over}.run(ctx, addr)
 		end()
 		if err != nil {
 			return rows, err

@@ -3,8 +3,8 @@
 // redis-benchmark where that can express it, otherwise a loop of its own, and for
 // etcd etcd's own Go client, in bench/etcd, a module of its own, as bench/uhaha is.
 //
-// It starts these systems on loopback: Redis alone, Redis with two replicas, coordd
-// with one node, with three, and with three that read by lease, etcd with three
+// It starts these systems on loopback: Redis alone, Redis and Redis 8 with two
+// replicas each, coordd with one node, with three, and with three that read by lease, etcd with three
 // nodes, and uhaha's example kvdb with three. Every Redis
 // runs with appendfsync always, because coordd acknowledges nothing that is not on
 // disk.

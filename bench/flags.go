@@ -25,6 +25,7 @@ func parseFlags(flags *flag.FlagSet, args []string) (config, error) {
 	flags.StringVar(&cfg.dir, "dir", "", "directory for the servers' data, on the disk to be measured (default bench/tmp)")
 	flags.StringVar(&cfg.out, "out", "", "the page to write, - for standard output (default bench/RESULTS.md, or - with -quick, -coordd or -before)")
 	flags.Func("coordd", "the coordd `binary` to measure (default: built from this tree)", binaryFlag(&cfg.coordd))
+	flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: its columns stay empty)", binaryFlag(&cfg.redis8))
 	cfg.slow.addFlags(flags)
 	if err := flags.Parse(args); err != nil {
 		return cfg, err

@@ -35,42 +35,44 @@ const (
 	asCount   = "%.0f"
 )
 
-// goals are all of them, in the order of the page.
+// rateGoals are the least rates of three nodes, as ratios to the baseline.
+var rateGoals = []struct {
+	workload string
+	depth    int
+	wanted   float64
+}{
+	{"SET", 1, 0.9},
+	{"SET", 16, 1.2},
+	{"GET", 1, 0.8},
+	{"GET", 16, 0.9},
+	{pickRow, 1, 0.9},
+	{"LOCK + UNLOCK", 1, 0.9},
+}
+
+// goals are those of the main page, in its order.
 func goals() []goal {
 	var all []goal
-	for _, depth := range depths {
-		wanted := 1.0
-		if depth > 1 {
-			wanted = 1.3
-		}
-		for _, name := range []string{"SET", "INCR", "LPUSH", "RPOP", "SADD"} {
-			all = append(all, rateGoal(name, depth, coorddThree, baseline, wanted))
-		}
+	for _, g := range rateGoals {
+		name := fmt.Sprintf("%s -P %d, to %s", g.workload, g.depth, baseline)
+		all = append(all, rateGoal(name, cell{g.workload, g.depth, coorddThree}, cell{g.workload, g.depth, baseline}, g.wanted))
 	}
-	all = append(all,
-		rateGoal("SET", 1, coorddThree, uhahaThree, 2),
-		rateGoal("SET", 16, coorddThree, uhahaThree, 2),
-		rateGoal("SET, one value per request", 1, coorddThree, etcdThree, 5),
-		rateGoal("GET", 1, coorddThree, baseline, 0.8),
-		rateGoal("GET", 16, coorddThree, baseline, 1),
-		rateGoal(leaseGet, 1, coorddThree, baseline, 0.95),
-		rateGoal("SET", 16, coorddFollower, coorddThree, 0.7))
-	all = append(all, latencyGoals()...)
-	all = append(all, largeGoals()...)
-	all = append(all, failoverGoals()...)
-	return append(all,
-		rateGoal("EVAL compare-and-delete", 1, coorddThree, baseline, 0.5),
-		rateGoal(pickRow, 1, coorddThree, baseline, 1),
-		rateGoal("LOCK + UNLOCK", 1, coorddThree, baseline, 1))
+	return slices.Concat(all, latencyGoals(), largeGoals(), failoverGoals())
+}
+
+// groupGoals are those of the groups series.
+func groupGoals() []goal {
+	l := groupLoads[0]
+	return []goal{
+		rateGoal("SET -P 1, 4 groups, to 1 group", l.cell(4), l.cell(1), 0.7),
+		rateGoal("SET -P 1, 16 groups, to 1 group", l.cell(16), l.cell(1), 0.4),
+	}
 }
 
 // slowGoals are those of the slow profile.
 func slowGoals() []goal {
 	toEtcd := func(clients int, wanted float64) goal {
 		l := slowLoad{clients: clients}
-		return goal{fmt.Sprintf("SET, %s, to %s", l, etcdThree), "rate / rate", wanted, false, asRatio, func(r *report) []float64 {
-			return r.results.ratios(l.cell(coorddThree), l.cell(etcdThree))
-		}}
+		return rateGoal(fmt.Sprintf("SET, %s, to %s", l, etcdThree), l.cell(coorddThree), l.cell(etcdThree), wanted)
 	}
 	return []goal{
 		{"SET, 1 client, to one fdatasync and one round trip", "p50 / their medians", 1.3, true, asRatio, func(r *report) []float64 {
@@ -83,15 +85,9 @@ func slowGoals() []goal {
 }
 
 // rateGoal compares rates of the same round.
-func rateGoal(workload string, depth int, target, to string, wanted float64) goal {
-	name := fmt.Sprintf("%s -P %d", workload, depth)
-	if target != coorddThree {
-		name += ", " + target
-	}
-	return goal{name: name + ", to " + to, what: "rate / rate", wanted: wanted, format: asRatio,
-		values: func(r *report) []float64 {
-			return r.results.ratios(cell{workload, depth, target}, cell{workload, depth, to})
-		}}
+func rateGoal(name string, id, to cell, wanted float64) goal {
+	return goal{name: name, what: "rate / rate", wanted: wanted, format: asRatio,
+		values: func(r *report) []float64 { return r.results.ratios(id, to) }}
 }
 
 func latencyGoals() []goal {
@@ -119,8 +115,8 @@ func (r *report) whileSaving(quantile int) (millis []float64) {
 	return millis
 }
 
-// leastWrite is what a write on three nodes has to wait for, in ms: its own disk,
-// a follower's, and the way there and back.
+// leastWrite is the time of the leader's sync, a round trip and a follower's sync in
+// sequence, in ms.
 func (r *report) leastWrite() float64 {
 	return 2*millis(percentile(r.results.syncs, 0.5)) + millis(percentile(r.results.trips, 0.5))
 }

@@ -10,7 +10,7 @@ import (
 
 func TestGoalsHaveNamesOfTheirOwn(t *testing.T) {
 	names := map[string]bool{}
-	for _, g := range goals() {
+	for _, g := range slices.Concat(goals(), groupGoals(), slowGoals()) {
 		if names[g.name] {
 			t.Errorf("two goals are called %q", g.name)
 		}

@@ -35,7 +35,8 @@ var growths = []growth{
 	{"values", "Size of values", "SET and GET of 100 keys at the leader of three nodes, 50 clients.", 3 * time.Minute, growValues},
 	{"keys", "Keys", "SET by 50 clients at the leader of three nodes, by number of keys (16-byte keys and values), without and\n" +
 		"with snapshots. Memory is the leader's growth.", 10 * time.Minute, growKeys},
-	{"groups", "Groups", "SET and GET at one of three nodes by number of groups, with leaders spread evenly, 50 clients.", 3 * time.Minute, growGroups},
+	{"groups", "Groups", "SET and GET at one of three nodes by number of groups, with leaders spread evenly, 50 clients. The clusters take\n" +
+		"short turns under redis-benchmark and are suspended in between; figures are medians over the rounds.", 10 * time.Minute, growGroups},
 	{"nodes", "Nodes", "SET and GET at the leader, 50 clients.", 3 * time.Minute, growNodes},
 	{"blocked", "Blocked clients", "Clients block in BLPOP on separate lists at the leader of three nodes, while 50 others send SET. Wake latency\n" +
 		"runs from an LPUSH until the blocked client has the element.", 4 * time.Minute, growBlocked},
@@ -70,13 +71,13 @@ func chosenGrowths(names string) ([]growth, error) {
 func measureGrowth(ctx context.Context, chosen []growth, page *report, dir, binary, chartDir string) ([]byte, error) {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "# Scaling results\n\nMeasured by `make bench-scale` on %s.\n\n"+
-		"All servers and the load share one machine, and the load generator is bench's own. Every point is measured once, for\n"+
-		"%s: trust trends over several points, not single steps.\n\n", page.date.Format(time.DateOnly), pointTime)
+		"All servers and the load share one machine, and unless noted the load generator is bench's own and every point\n"+
+		"is measured once, for %s: trust trends over several points, not single steps.\n\n", page.date.Format(time.DateOnly), pointTime)
 	page.renderMachine(&b)
 	var failed []error
 	for _, g := range chosen {
 		began := time.Now()
-		c := &curves{name: g.name, title: g.title}
+		c := &curves{name: g.name, title: g.title, rounds: page.config.rounds}
 		bounded, cancel := context.WithTimeout(ctx, g.limit)
 		growthDir := filepath.Join(dir, g.name)
 		err := g.points(bounded, c, growthDir, binary)
@@ -90,6 +91,9 @@ func measureGrowth(ctx context.Context, chosen []growth, page *report, dir, bina
 			failed = append(failed, fmt.Errorf("%s: %w", g.name, err))
 		}
 		fmt.Fprintf(os.Stderr, "%s: %s\n", g.name, time.Since(began).Round(time.Second))
+		if page.config.out != "-" {
+			fmt.Print(c.summary)
+		}
 		if ctx.Err() != nil {
 			break
 		}
@@ -104,6 +108,9 @@ type curves struct {
 	points []curvePoint
 	loads  []string // names of what was measured at each point, in order
 	extras []extra
+
+	rounds  int    // for a series that measures each point several times
+	summary string // Markdown that follows the table
 }
 
 // extra is a further column, with a picture of its own.
@@ -131,7 +138,7 @@ func (c *curves) add(x float64, label string) *curvePoint {
 func (c *curves) run(ctx context.Context, p *curvePoint, name, addr string, clients, depth int, steps []step) error {
 	over, end := atMost(pointTime)
 	defer end()
-	s, err := load{clients, depth, math.MaxInt, steps, over}.run(ctx, addr)
+	s, err := load{clients: clients, depth: depth, requests: math.MaxInt, steps: steps, over: over}.run(ctx, addr)
 	if err != nil {
 		return fmt.Errorf("%s, %s: %w", p.label, name, err)
 	}
@@ -188,7 +195,7 @@ func (c *curves) render(b *bytes.Buffer, text string, failed error) {
 				fmt.Fprintf(b, " - | - | - | - |")
 				continue
 			}
-			fmt.Fprintf(b, " %.0f | %.2f | %.2f | %.2f |", s.perSecond, s.p50Millis, s.p99Millis, s.quantileMillis[slices.Index(quantiles[:], 0.999)])
+			fmt.Fprintf(b, " %.0f | %.2f | %.2f | %s |", s.perSecond, s.p50Millis, s.p99Millis, figure(s.quantileMillis[slices.Index(quantiles[:], 0.999)], "%.2f"))
 		}
 		for _, e := range c.extras {
 			fmt.Fprintf(b, " %s |", figure(p.extra(e.name), e.format))
@@ -200,6 +207,7 @@ func (c *curves) render(b *bytes.Buffer, text string, failed error) {
 		fmt.Fprintf(b, "Failed: %s\n\n", strings.ReplaceAll(failed.Error(), "\n", "; "))
 		return
 	}
+	b.WriteString(c.summary)
 	if why := knees[c.name]; why != "" {
 		fmt.Fprintf(b, "%s\n\n", why)
 	}

@@ -189,24 +189,11 @@ func setDuringSave(ctx context.Context, c *curves, p *curvePoint, sys *system, l
 		close(over)
 		saved <- err
 	}()
-	s, err := load{clients, 1, math.MaxInt, set, over}.run(ctx, sys.nodes[leader].addr)
+	s, err := load{clients: clients, depth: 1, requests: math.MaxInt, steps: set, over: over}.run(ctx, sys.nodes[leader].addr)
 	if err := errors.Join(err, <-saved); err != nil {
 		return fmt.Errorf("%s, during a snapshot: %w", p.label, err)
 	}
 	c.keep(p, "SET during snapshots", s)
-	return nil
-}
-
-func growGroups(ctx context.Context, c *curves, dir, binary string) error {
-	c.extras = costExtras[:2]
-	for _, n := range []int{1, 2, 4, 8, 16} {
-		p := c.add(float64(n), strconv.Itoa(n))
-		if err := withCluster(ctx, filepath.Join(dir, p.label), binary, 3, func(sys *system, leader int) error {
-			return c.runUsual(ctx, p, target{addr: sys.nodes[leader].addr, sys: sys})
-		}, "--groups", p.label); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

@@ -34,7 +34,7 @@ func measureLarge(ctx context.Context, dir, binary string) (rows []largeRow, err
 	defer cancel()
 	systems := []*system{{}, {}}
 	defer func() { stopAll(systems) }()
-	if err := startRedis(systems[0], filepath.Join(dir, "large-redis"), redisAlone, 0); err != nil {
+	if err := startRedis(systems[0], filepath.Join(dir, "large-redis"), redisAlone, "redis-server", 0); err != nil {
 		return nil, err
 	}
 	if err := startCoordd(systems[1], filepath.Join(dir, "large-coordd"), coorddOne, binary, 1); err != nil {

@@ -41,6 +41,7 @@ type load struct {
 	clients, depth, requests int
 	steps                    []step
 	over                     <-chan struct{}
+	waitAOF                  bool // each step's pipeline ends with WAITAOF
 }
 
 // run connects, sends everything and returns how fast it went. A latency is that
@@ -120,19 +121,35 @@ func (l load) send(c *resp.Client, client int, taken *atomic.Int64) (took []time
 		}
 		began := time.Now()
 		for _, step := range l.steps {
-			for i := range n {
-				if err := c.Send(step(operation{client, first + i}, replies[i])...); err != nil {
-					return nil, err
-				}
-			}
-			for i := range n {
-				if replies[i], err = receive(c); err != nil {
-					return nil, err
-				}
+			if err := l.pipeline(c, step, operation{client, first}, replies[:n]); err != nil {
+				return nil, err
 			}
 		}
 		took = append(took, time.Since(began))
 	}
+}
+
+// pipeline does one step of consecutive operations. It replaces the replies to the step before.
+func (l load) pipeline(c *resp.Client, step step, first operation, replies []resp.Reply) (err error) {
+	for i, last := range replies {
+		if err := c.Send(step(operation{first.client, first.number + i}, last)...); err != nil {
+			return err
+		}
+	}
+	if l.waitAOF {
+		if err := c.Send(waitAOF...); err != nil {
+			return err
+		}
+	}
+	for i := range replies {
+		if replies[i], err = receive(c); err != nil {
+			return err
+		}
+	}
+	if l.waitAOF {
+		return receiveWaitAOF(c)
+	}
+	return nil
 }
 
 // receive takes a reply that says that something was done. An error, nil or 0

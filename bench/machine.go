@@ -21,6 +21,7 @@ type machine struct {
 	filesystem string
 	coordd     string // commit, with "+" when files have been changed since
 	redis      string
+	redis8     string // set only by the comparison that runs it
 	etcd       string
 	uhaha      string
 	goVersion  string

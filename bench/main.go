@@ -28,6 +28,7 @@ type config struct {
 	out      string        // the page that is written; "-" is standard output
 	charts   string        // the folder of its pictures; "": none
 	coordd   string        // the binary to measure; "": built from this tree
+	redis8   string        // the server of Redis 8; "": not measured
 	slow     slowConfig
 }
 
@@ -112,6 +113,10 @@ func scale(ctx context.Context, cfg config, root, dir, binary string) error {
 		return err
 	}
 	page, failed := measureGrowth(ctx, chosen, &rep, dir, binary, cfg.charts)
+	if old := readFile(cfg.out); old != "" && len(chosen) < len(growths) {
+		note := fmt.Sprintf("Measured separately on %s, on coordd %s.", rep.date.Format(time.DateOnly), cmp.Or(cfg.coordd, rep.machine.coordd))
+		page = []byte(mergeSections(old, string(page), note))
+	}
 	return errors.Join(write(cfg.out, page), failed)
 }
 
@@ -120,7 +125,7 @@ func compare(ctx context.Context, cfg config, root, dir, binary string) error {
 	if err := findPeers(); err != nil {
 		return err
 	}
-	have := programs{coordd: binary, etcdLoad: filepath.Join(dir, "etcd-load"), kvdb: filepath.Join(dir, "kvdb")}
+	have := programs{coordd: binary, redis8: cfg.redis8, etcdLoad: filepath.Join(dir, "etcd-load"), kvdb: filepath.Join(dir, "kvdb")}
 	if err := build(ctx, filepath.Join(root, "bench", "etcd"), ".", have.etcdLoad); err != nil {
 		return err
 	}
@@ -128,6 +133,9 @@ func compare(ctx context.Context, cfg config, root, dir, binary string) error {
 		return err
 	}
 	rep := report{date: time.Now(), config: cfg, machine: readMachine(ctx, root, dir)}
+	if cfg.redis8 != "" {
+		rep.machine.redis8 = parseRedisVersion(output(ctx, root, cfg.redis8, "--version"))
+	}
 	if err := rep.measureRounds(ctx, dir, have); err != nil {
 		return err
 	}

@@ -1,42 +1,16 @@
 package main
 
 // reasons say, by the name of a goal, why it is not reached. They are shown beside
-// such goals only, so they may stay when a goal is reached.
+// such goals only, so they may stay when a goal is reached. A goal's name is the first
+// cell of its row, on any of the pages.
 var reasons = map[string]string{
-	"SET -P 1, to " + baseline:   onePerTrip,
-	"INCR -P 1, to " + baseline:  onePerTrip,
-	"LPUSH -P 1, to " + baseline: onePerTrip,
-	"RPOP -P 1, to " + baseline:  onePerTrip,
-	"SADD -P 1, to " + baseline:  onePerTrip,
+	"SET -P 16, to " + baseline: "all three nodes decode and apply every command on shared cores",
 
-	"SET -P 16, to " + baseline:   manyPerTrip,
-	"INCR -P 16, to " + baseline:  manyPerTrip + "; INCR looks its key up twice",
-	"LPUSH -P 16, to " + baseline: manyPerTrip,
-	"RPOP -P 16, to " + baseline:  manyPerTrip,
-	"SADD -P 16, to " + baseline:  manyPerTrip + "; coordd also logs additions of existing members",
-
-	"SET -P 1, to " + uhahaThree:  "both batch into hashicorp/raft, whose per-entry cost dominates",
-	"SET -P 16, to " + uhahaThree: manyPerTrip,
+	pickRow + " -P 1, to " + baseline:    "the recipe is a script on the master alone; PICK runs on three nodes",
+	"LOCK + UNLOCK -P 1, to " + baseline: "the recipe is a script on the master alone; LOCK and UNLOCK run on three nodes",
 
 	"SET -P 1, 50 clients, during snapshots of 1,000,000 keys": "three simultaneous snapshots share the disk and cores with the load",
-
-	"SET, a single client, to two fdatasync and one round trip": "a SET wakes about forty threads in sequence, which is slow on a busy host",
-
-	"SET, one value per request -P 1, to " + etcdThree: "coordd is CPU-bound here, while etcd mostly waits for its disks",
-
-	"GET -P 1, to " + baseline:         "a quorum check per batch and two goroutine handoffs per GET, on top of redcon's cost",
-	"GET -P 16, to " + baseline:        "a quorum check, validation, routing and a trie lookup, on top of redcon's cost",
-	leaseGet + " -P 1, to " + baseline: "a goroutine per client: Go's poller and scheduler take a quarter of the leader's time",
-
-	pickRow + " -P 1, to " + baseline:              onePerTrip + ". The recipe is a script on the master alone; PICK runs on three nodes",
-	"LOCK + UNLOCK -P 1, to " + baseline:           onePerTrip + ". The recipe is a script on the master alone; LOCK and UNLOCK run on three nodes",
-	"EVAL compare-and-delete -P 1, to " + baseline: onePerTrip + ". The script runs on three nodes, Redis's on the master alone",
 }
-
-const (
-	onePerTrip  = "per-entry CPU cost on shared cores ([notes](NOTES.md#what-limits-throughput))"
-	manyPerTrip = "all three nodes decode and apply every command on shared cores"
-)
 
 // knees explain, by the name of a series of growth, where its lines bend and why.
 var knees = map[string]string{
@@ -47,8 +21,7 @@ var knees = map[string]string{
 		"shows mostly page clearing, in the load generator too; redis-benchmark reuses its buffer and reaches 1,000 GET/s.",
 	"keys": "Only snapshot time grows with the number of keys; snapshots are throttled under load. At 10^5 keys, fixed overhead\n" +
 		"inflates the memory per key. At 10^7, GC of a 1 GB heap is the likely cause of the p99.9 during snapshots.",
-	"groups": "With G groups, entries are G times smaller and their fixed cost is paid G times as often. On shared cores, more groups\n" +
-		"are always slower.",
+	"groups":  "With G groups, entries are G times smaller, and each still takes its own pass through Raft on shared cores.",
 	"nodes":   "Each added node takes a share of the two cores. Its cost is mostly per command at -P 16 and per entry at -P 1.",
 	"blocked": "Blocked clients cost only memory. The first point includes server warm-up.",
 }

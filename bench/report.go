@@ -24,7 +24,7 @@ type report struct {
 }
 
 // columns of the tables, in order.
-var columns = []string{redisAlone, redisReplicas, coorddOne, coorddThree, coorddFollower, uhahaThree}
+var columns = []string{redisAlone, redisReplicas, redis8Replicas, coorddOne, coorddThree, coorddFollower, uhahaThree}
 
 // render writes the page as Markdown.
 func (r *report) render() []byte {
@@ -39,6 +39,7 @@ func (r *report) render() []byte {
 		clients, keyspace, r.config.requests, r.config.requests*10, count(r.results.done, "round"))
 	r.renderMachine(&b)
 	r.renderGoals(&b)
+	r.renderRedis8(&b)
 	if r.config.charts != "" {
 		renderCharts(&b)
 	}
@@ -46,6 +47,7 @@ func (r *report) render() []byte {
 		r.renderDepth(&b, depth)
 	}
 	r.renderJobs(&b)
+	r.renderDurable(&b)
 	r.renderCosts(&b)
 	r.renderMemory(&b)
 	r.renderFailovers(&b)
@@ -84,6 +86,16 @@ func (r *report) renderMachine(b *bytes.Buffer) {
 	fmt.Fprintf(b, "| fdatasync of 512 bytes | median %s, p99 %s |\n",
 		micros(percentile(r.results.syncs, 0.5)), micros(percentile(r.results.syncs, 0.99)))
 	fmt.Fprintf(b, "| coordd | %s |\n| Redis | %s |\n| etcd | %s |\n| uhaha | %s |\n| Go | %s |\n\n", m.coordd, m.redis, m.etcd, m.uhaha, m.goVersion)
+}
+
+// renderRedis8 repeats the comparisons of the goals with the newer Redis.
+func (r *report) renderRedis8(b *bytes.Buffer) {
+	fmt.Fprintf(b, "The same rates as ratios to %s (version %s).\n\n| | measured |\n| --- | ---: |\n", redis8Replicas, orUnknown(r.machine.redis8))
+	for _, g := range rateGoals {
+		ratios := r.results.ratios(cell{g.workload, g.depth, coorddThree}, cell{g.workload, g.depth, redis8Replicas})
+		fmt.Fprintf(b, "| %s -P %d | %s |\n", g.workload, g.depth, withSpread(ratios, asRatio))
+	}
+	fmt.Fprintln(b)
 }
 
 func (r *report) renderDepth(b *bytes.Buffer, depth int) {

@@ -9,7 +9,7 @@ import (
 
 // jobColumns of the tables of jobs: etcd, which redis-benchmark cannot speak to,
 // stands beside the others there, and uhaha, which has none of them, does not.
-var jobColumns = []string{redisAlone, redisReplicas, coorddOne, coorddThree, coorddFollower, etcdThree}
+var jobColumns = []string{redisAlone, redisReplicas, redis8Replicas, coorddOne, coorddThree, coorddFollower, etcdThree}
 
 // jobsAt are the rows that are measured at one depth.
 func jobsAt(depth int) (names []string) {
@@ -57,8 +57,8 @@ func (r *report) renderJobs(b *bytes.Buffer) {
 // renderLone holds one client's write against what it has to wait for.
 func (r *report) renderLone(b *bytes.Buffer) {
 	sync, trip, least := millis(percentile(r.results.syncs, 0.5)), millis(percentile(r.results.trips, 0.5)), r.leastWrite()
-	fmt.Fprintf(b, "The median fdatasync took %.3f ms and the median loopback round trip %.3f ms. A write on three\n"+
-		"nodes needs two syncs and one round trip: %.3f ms.", sync, trip, least)
+	fmt.Fprintf(b, "The median fdatasync took %.3f ms and the median loopback round trip %.3f ms. Two syncs in sequence\n"+
+		"and one round trip take %.3f ms.", sync, trip, least)
 	p50 := median(r.results.column(cell{loneClient, 1, coorddThree}, func(s sample) float64 { return s.p50Millis }))
 	if ratio := p50 / least; !math.IsNaN(ratio) && !math.IsInf(ratio, 0) {
 		fmt.Fprintf(b, " A single client's SET on %s takes %.1f times that.", coorddThree, ratio)

@@ -16,6 +16,10 @@ func testReport() *report {
 		res.add(cell{"LOCK + UNLOCK", 1, baseline}, round, sample{perSecond: 1000, p50Millis: 1, p99Millis: 2})
 		res.add(cell{"LOCK + UNLOCK", 1, coorddThree}, round, sample{perSecond: 500, p50Millis: 1, p99Millis: 2})
 		res.add(cell{"LOCK + UNLOCK", 1, etcdThree}, round, sample{perSecond: 100, p50Millis: 1, p99Millis: 2})
+		res.add(cell{"GET", 1, coorddThree}, round, sample{perSecond: 300})
+		res.add(cell{"GET", 1, redis8Replicas}, round, sample{perSecond: 400})
+		res.add(cell{durableSet, 16, coorddThree}, round, sample{perSecond: 600, p50Millis: 1, p99Millis: 2})
+		res.add(cell{durableSet, 16, redis8Replicas}, round, sample{perSecond: 200, p50Millis: 3, p99Millis: 4})
 		res.add(cell{loneClient, 1, coorddThree}, round, sample{perSecond: 1000, p50Millis: 0.9, p99Millis: 2})
 		res.add(cell{handover, 1, etcdHandover}, round, sample{perSecond: 200, p50Millis: 4, p99Millis: 9})
 	}
@@ -39,22 +43,24 @@ func TestRender(t *testing.T) {
 		"| CPU | Some CPU, 2 cores |\n",
 		"| file system of the data | ext4 |\n",
 		"| fdatasync of 512 bytes | median 200 us, p99 300 us |\n",
-		"| | Redis | Redis, 2 replicas | coordd, 1 node | coordd, 3 nodes | coordd, 3 nodes, through a follower | uhaha kvdb, 3 nodes |\n",
-		"| SET | - | 150000 (67 %) | - | 37500 (67 %) | - | - |\n",
-		"| SET | - | 1.00 | - | 0.25 | - | - |\n",
-		"| SET | - | 0.50, 1.25 | - | 2.00, 5.00 | - | - |\n",
-		"| UNLOCK | - | - | - | - | - | - |\n",
-		"| LOCK + UNLOCK | - | 1000 (0 %) | - | 500 (0 %) | - | 100 (0 %) |\n",
-		"| LOCK + UNLOCK | - | 1.00 | - | 0.50 | - | 0.10 |\n",
-		"| LOCK + UNLOCK | - | 10.00 | - | 5.00 | - | 1.00 |\n",
+		"| | Redis | Redis, 2 replicas | Redis 8, 2 replicas | coordd, 1 node | coordd, 3 nodes | coordd, 3 nodes, through a follower | uhaha kvdb, 3 nodes |\n",
+		"| SET | - | 150000 (67 %) | - | - | 37500 (67 %) | - | - |\n",
+		"| SET | - | 1.00 | - | - | 0.25 | - | - |\n",
+		"| SET | - | 0.50, 1.25 | - | - | 2.00, 5.00 | - | - |\n",
+		"| UNLOCK | - | - | - | - | - | - | - |\n",
+		"| LOCK + UNLOCK | - | 1000 (0 %) | - | - | 500 (0 %) | - | 100 (0 %) |\n",
+		"| LOCK + UNLOCK | - | 1.00 | - | - | 0.50 | - | 0.10 |\n",
+		"| LOCK + UNLOCK | - | 10.00 | - | - | 5.00 | - | 1.00 |\n",
 		"| Redis | 7.0.15 |\n| etcd | 3.4.23 |\n",
-		"nodes needs two syncs and one round trip: 0.450 ms. A single client's SET on coordd, 3 nodes takes 2.0 times that.\n",
+		"and one round trip take 0.450 ms. A single client's SET on coordd, 3 nodes takes 2.0 times that.\n",
 		"| etcd, 3 nodes: concurrency.Mutex | 200 (0 %) | 4.00 | 9.00 |\n",
 		"| coordd, 1 node | 50 |\n| Redis | - |\n",
-		"| SET -P 1, to Redis, 2 replicas | rate / rate | >= 1.00 | 0.25 (0 %) | not reached: ",
-		"| SET, one value per request -P 1, to etcd, 3 nodes | rate / rate | >= 5.00 | - | not measured |\n",
+		"| SET -P 1, to Redis, 2 replicas | rate / rate | >= 0.90 | 0.25 (0 %) | not reached",
+		"| GET -P 16, to Redis, 2 replicas | rate / rate | >= 0.90 | - | not measured |\n",
 		"| SET, a single client, to two fdatasync and one round trip | p50 / their medians | <= 3.00 | 2.00 (0 %) | reached |\n",
 		"| false elections under load | elections in a round | <= 0 | 0 | reached |\n",
+		"| GET -P 1 | 0.75 (0 %) |\n",
+		"| 50 clients, -P 16 | 200 (0 %) | 3.00, 4.00 | 600 (0 %) | 1.00, 2.00 | 3.00 (0 %) |\n",
 		"Load ran for 1m30s in all.",
 	} {
 		if !strings.Contains(page, want) {

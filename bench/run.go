@@ -88,6 +88,9 @@ func (t turn) runAll(ctx context.Context) error {
 	if err := t.runJobs(ctx); err != nil {
 		return err
 	}
+	if err := t.runDurable(ctx); err != nil {
+		return err
+	}
 	if t.depth > 1 {
 		return nil
 	}

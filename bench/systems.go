@@ -23,6 +23,7 @@ const startWait = 30 * time.Second
 const (
 	redisAlone     = "Redis"
 	redisReplicas  = "Redis, 2 replicas"
+	redis8Replicas = "Redis 8, 2 replicas"
 	coorddOne      = "coordd, 1 node"
 	coorddThree    = "coordd, 3 nodes"
 	coorddFollower = "coordd, 3 nodes, through a follower"
@@ -77,6 +78,7 @@ type programs struct {
 	coordd   string
 	etcdLoad string
 	kvdb     string
+	redis8   string // "": not installed
 }
 
 // target is a column of the page: an address that the load is sent to.
@@ -90,8 +92,8 @@ type target struct {
 // error too, for stopAll.
 func startAll(ctx context.Context, dir string, have programs) ([]*system, error) {
 	boots := []func(sys *system, dir string) error{
-		func(sys *system, dir string) error { return startRedis(sys, dir, redisAlone, 0) },
-		func(sys *system, dir string) error { return startRedis(sys, dir, redisReplicas, 2) },
+		func(sys *system, dir string) error { return startRedis(sys, dir, redisAlone, "redis-server", 0) },
+		func(sys *system, dir string) error { return startRedis(sys, dir, redisReplicas, "redis-server", 2) },
 		func(sys *system, dir string) error { return startCoordd(sys, dir, coorddOne, have.coordd, 1) },
 		func(sys *system, dir string) error { return startCoordd(sys, dir, coorddThree, have.coordd, 3) },
 		func(sys *system, dir string) error {
@@ -100,6 +102,9 @@ func startAll(ctx context.Context, dir string, have programs) ([]*system, error)
 		},
 		func(sys *system, dir string) error { return startEtcd(sys, dir, have.etcdLoad, 3) },
 		func(sys *system, dir string) error { return startUhaha(ctx, sys, dir, have.kvdb, 3) },
+	}
+	if have.redis8 != "" {
+		boots = slices.Insert(boots, 2, func(sys *system, dir string) error { return startRedis(sys, dir, redis8Replicas, have.redis8, 2) })
 	}
 	var systems []*system
 	for _, boot := range boots {
@@ -129,7 +134,7 @@ func stopAll(systems []*system) {
 // startRedis starts one Redis and its replicas. Beyond durability the settings
 // are Redis's defaults; only RDB snapshots are off, since the append-only file
 // already holds everything.
-func startRedis(sys *system, dir, name string, replicas int) error {
+func startRedis(sys *system, dir, name, binary string, replicas int) error {
 	sys.name, sys.kind = name, redisKind
 	addrs, err := freeAddrs(1 + replicas)
 	if err != nil {
@@ -154,7 +159,7 @@ func startRedis(sys *system, dir, name string, replicas int) error {
 			nodeName = fmt.Sprintf("%s: replica %d", name, i)
 			args = append(args, "--replicaof", host, masterPort)
 		}
-		node, err := start(nodeName, addr, nodeDir, "redis-server", args...)
+		node, err := start(nodeName, addr, nodeDir, binary, args...)
 		if err != nil {
 			return err
 		}

@@ -39,10 +39,15 @@ const pickRow = "PICK (Redis: INCR and remainder, EVALSHA)"
 // leaseGet is the row of reads that the leader's lease answers.
 const leaseGet = "GET, --reads lease"
 
+var (
+	setWorkload = workload{name: "SET", test: "set"}
+	getWorkload = workload{name: "GET", test: "get"}
+)
+
 // workloads are in the order in which they are run: RPOP takes what LPUSH gave.
 var workloads = []workload{
-	{name: "SET", test: "set"},
-	{name: "GET", test: "get"},
+	setWorkload,
+	getWorkload,
 	{name: leaseGet, test: "get", lease: true},
 	{name: "INCR", test: "incr"},
 	{name: "LPUSH", test: "lpush"},
