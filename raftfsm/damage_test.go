@@ -202,7 +202,7 @@ func futureSnapshot(t *testing.T, dir string) {
 func futureNode(t *testing.T, dir string) {
 	edit(storage.NodeFileName, func(b []byte) []byte {
 		sum := []byte(`"checksum": "`)
-		b = bytes.Replace(b, []byte(`"format": 2`), []byte(`"format": 3`), 1)
+		b = bytes.Replace(b, []byte(`"format": 2`), []byte(`"format": 4`), 1)
 		return bytes.Replace(b, sum, append(sum, '0'), 1)
 	})(t, dir)
 }
@@ -268,9 +268,9 @@ var harms = []harm{
 	{what: "node.json torn", does: half("node.json"), says: "node.json is damaged: it cannot be read"},
 	{what: "node.json with a bit flipped", does: flipAfter("node.json", `"id": "`, 3), says: "node.json is damaged: it does not match its checksum"},
 	{what: "node.json with a bit of its format flipped", does: edit("node.json", func(b []byte) []byte {
-		return bytes.Replace(b, []byte(`"format": 2`), []byte(`"format": 3`), 1)
-	}), says: "node.json is damaged: its format 3 does not match its checksum, and 2 does"},
-	{what: "node.json from the future", does: futureNode, says: "the directory has format 3, this binary supports 2", newer: true},
+		return bytes.Replace(b, []byte(`"format": 2`), []byte(`"format": 6`), 1)
+	}), says: "node.json is damaged: its format 6 does not match its checksum, and 2 does"},
+	{what: "node.json from the future", does: futureNode, says: "the directory has format 4, this binary supports 2 and 3", newer: true},
 
 	{what: "votes missing", does: remove(stableDB), says: "stable.db is damaged: it is missing"},
 	{what: "votes empty", does: empty(stableDB), says: "stable.db is damaged"},

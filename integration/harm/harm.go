@@ -33,13 +33,13 @@ type Harm struct {
 var All = []Harm{
 	{"torn-log", true, tearLog},
 	{"cut-log", false, cutLog},
-	{"flip-log", false, flipIn("group-*/log/*.wal", "group-*/log/log.db")},
-	{"flip-log-list", false, flipIn("group-*/log/wal-meta.db")},
+	{"flip-log", false, flipIn("*/log/*.wal", "*/log/log.db")},
+	{"flip-log-list", false, flipIn("*/log/wal-meta.db")},
 	{"flip-snapshot", false, flipIn("group-*/snapshots/*/state.bin", "group-*/snapshots/*/meta.json")},
 	{"cut-snapshot", false, cutIn("group-*/snapshots/*/state.bin", "group-*/snapshots/*/meta.json")},
 	{"flip-vote", false, flipIn("stable/stable.db")},
 	{"cut-vote", false, cutIn("stable/stable.db")},
-	{"flip-node", false, flipIn("node.json", "group-*/watermark")},
+	{"flip-node", false, flipIn("node.json", "*/watermark")},
 }
 
 // Named finds a harm.
@@ -124,9 +124,9 @@ func cutIn(patterns ...string) func(string, *rand.Rand) (string, error) {
 	}
 }
 
-// newestLog draws a group and finds the file that its log is being written to.
+// newestLog draws a group or the journal and finds the file that its log is being written to.
 func newestLog(dir string, r *rand.Rand) (string, error) {
-	log, err := one(dir, r, "group-*/log")
+	log, err := one(dir, r, "*/log")
 	if err != nil {
 		return "", err
 	}

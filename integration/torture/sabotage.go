@@ -27,9 +27,11 @@ var sabotages = []sabotage{
 		New: "\t\tfor _, cl := range claims {\n\t\t\tcl.need = 0\n\t\t}\n\t\t_ = body\n",
 	}}},
 	{name: "reply-before-fsync", what: "the log says that entries are on the disk some time before they are", edits: []build.Edit{{
-		File: "raftfsm/internal/storage/log.go", Old: "\terr := l.Backend.StoreLogs(withChecksums(logs))\n\tif err == nil {\n\t\terr = l.mark.raise(logs[len(logs)-1].Index)\n\t}\n",
+		File: "raftfsm/internal/storage/append.go", Old: "\terr := l.Backend.StoreLogs(withChecksums(logs))\n\tif err == nil {\n\t\terr = l.mark.raise(logs[len(logs)-1].Index)\n\t}\n",
 		New: "\tvar err error\n\tlater(l, 300*time.Millisecond, func() {\n\t\tif err := l.Backend.StoreLogs(withChecksums(logs)); err != nil {\n\t\t\tl.fatal(err)\n\t\t}\n" +
 			"\t\t_ = l.mark.raise(logs[len(logs)-1].Index)\n\t})\n",
+	}, {
+		File: "raftfsm/internal/storage/append.go", Old: "\treturn l.Backend.LastIndex()\n", New: "\treturn l.toldIndex()\n",
 	}, {
 		File: "raftfsm/internal/storage/log.go", Old: "\tl.mu.Lock()\n\tl.tail, l.bytes = nil, 0\n", New: "\tdrain(l)\n\tl.mu.Lock()\n\tl.tail, l.bytes = nil, 0\n",
 	}, {
@@ -117,7 +119,7 @@ func drain(of any) {
 // laterLogFile has a log say that it goes as far as it was told to.
 const laterLogFile = `package storage
 
-func (l *Log) LastIndex() (uint64, error) {
+func (l *Log) toldIndex() (uint64, error) {
 	l.mu.RLock()
 	n, first := uint64(len(l.tail)), l.first
 	l.mu.RUnlock()

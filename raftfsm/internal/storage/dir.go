@@ -15,8 +15,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DirFormat is the version of the data directory's layout.
-const DirFormat = 2
+// Versions of the data directory's layout. A directory has the lowest that describes it.
+const (
+	DirFormat        = 2
+	JournalDirFormat = 3 // adds the Journal
+)
 
 // NodeFile is node.json: the node's identity and bootstrap state.
 type NodeFile struct {
@@ -156,11 +159,13 @@ func ReadNodeFile(dir string) (n NodeFile, err error) {
 	if err := json.Unmarshal(b, &n); err != nil {
 		return n, Damaged(path, "it cannot be read: %v", err)
 	}
-	if flipped := n; n.Format != DirFormat {
-		if flipped.Format = DirFormat; flipped.Checksum == flipped.sum() {
-			return n, Damaged(path, "its format %d does not match its checksum, and %d does", n.Format, DirFormat)
+	if flipped := n; n.Format < DirFormat || n.Format > JournalDirFormat {
+		for flipped.Format = DirFormat; flipped.Format <= JournalDirFormat; flipped.Format++ {
+			if flipped.Checksum == flipped.sum() {
+				return n, Damaged(path, "its format %d does not match its checksum, and %d does", n.Format, flipped.Format)
+			}
 		}
-		return n, &VersionError{path, fmt.Sprintf("the directory has format %d, this binary supports %d", n.Format, DirFormat)}
+		return n, &VersionError{path, fmt.Sprintf("the directory has format %d, this binary supports %d and %d", n.Format, DirFormat, JournalDirFormat)}
 	}
 	if n.Checksum != n.sum() {
 		return n, Damaged(path, "it does not match its checksum")

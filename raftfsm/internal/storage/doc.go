@@ -7,8 +7,9 @@
 //	group-N/log/         Log: raft-wal segments or a bbolt file
 //	group-N/watermark    highest index known to have been durable
 //	group-N/snapshots/   SnapshotStore
+//	journal/             Journal: recent entries of all groups; has a log and a watermark too
 //
-// A node calls OpenDir and OpenStable, and then for each group Open, Verify and
+// A node calls OpenDir, OpenStable and OpenJournal, and then for each group Open, Verify and
 // State.Repair, before it starts raft. Corruption is reported as a DamageError, and a newer
 // format as a VersionError.
 package storage

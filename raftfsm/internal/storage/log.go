@@ -40,7 +40,10 @@ const stallLimit = 20 * time.Second
 // and a retry could report lost data as durable.
 type Log struct {
 	Backend
+	OnWrite func(began time.Time) // if not nil, called after entries have become durable
+
 	dir   string // for messages
+	queue writeQueue
 	mark  *watermark
 	fatal func(error)
 
@@ -87,33 +90,11 @@ func (l *Log) Stalled(limit time.Duration) bool {
 // could be replicated later.
 func (l *Log) IsMonotonic() bool { return true }
 
-// StoreLog implements raft.LogStore.
-func (l *Log) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
+func (l *Log) watchWrite() *watchdog { return watchWrite(l.dir, l.fatal) }
 
-// StoreLogs implements raft.LogStore.
-func (l *Log) StoreLogs(logs []*raft.Log) error {
-	if logs[0].Index == l.placeholder.Load() {
-		return nil
-	}
-	watch := l.watchWrite()
-	l.writing.Store(time.Now().Add(WriteTime(DataSize(logs))).UnixNano())
-	err := l.Backend.StoreLogs(withChecksums(logs))
-	if err == nil {
-		err = l.mark.raise(logs[len(logs)-1].Index)
-	}
-	l.writing.Store(0)
-	watch.stop()
-	if err != nil {
-		l.fatal(fmt.Errorf("the log in %s could not be written: %w", l.dir, ExplainDiskFull(l.dir, err)))
-		return err
-	}
-	l.cache(logs)
-	return nil
-}
-
-func (l *Log) watchWrite() *watchdog {
+func watchWrite(dir string, fatal func(error)) *watchdog {
 	return startWatchdog(realTimer, func() {
-		l.fatal(fmt.Errorf("writing the log in %s has hung for %v: the disk is not responding", l.dir, stallLimit))
+		fatal(fmt.Errorf("writing the log in %s has hung for %v: the disk is not responding", dir, stallLimit))
 	})
 }
 
@@ -121,6 +102,9 @@ func (l *Log) watchWrite() *watchdog {
 func (l *Log) GetLog(index uint64, log *raft.Log) error {
 	if index == l.placeholder.Load() && index > 0 {
 		*log = raft.Log{Index: index} // term 0 conflicts, so raft discards its cached last entry
+		return nil
+	}
+	if l.queue.get(index, log) {
 		return nil
 	}
 	l.mu.RLock()
@@ -156,6 +140,9 @@ func (l *Log) ReadFromDisk(index uint64, log *raft.Log) error {
 // DeleteRange implements raft.LogStore. Compaction may fail on a full disk, and raft retries
 // it. Any other failure is fatal, because it leaves the log's contents unknown.
 func (l *Log) DeleteRange(from, to uint64) error {
+	if err := l.Flush(nil); err != nil {
+		return err
+	}
 	l.mu.Lock()
 	l.tail, l.bytes = nil, 0
 	l.mu.Unlock()
@@ -181,6 +168,7 @@ func (l *Log) DeleteRange(from, to uint64) error {
 
 // Close implements io.Closer.
 func (l *Log) Close() error {
+	_ = l.Flush(nil) // Config.Fatal has been told of an error
 	l.mu.Lock()
 	if l.aging != nil {
 		l.aging.Stop()

@@ -21,23 +21,46 @@ type Config struct {
 	Fatal     func(error) // called when a write fails or hangs, or an entry is corrupt
 
 	SnapshotEntries uint64 // entries between snapshots; scales how many are retained for a follower
+
+	Journal *Journal // may be nil
+	Group   uint32   // the group's ID in Journal
 }
 
 // Open opens a group's log and snapshots.
 func Open(dir string, c Config) (*Log, *SnapshotStore, error) {
+	logs, err := openLogDir(dir, c)
+	if err != nil {
+		return nil, nil, err
+	}
+	snaps, err := openSnapshots(dir, logs.mark, c.Logger)
+	if err == nil && !c.MustExist {
+		err = syncNewDirs(dir)
+	}
+	if err == nil && c.Journal != nil {
+		err = c.Journal.attach(c.Group, logs)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, logs.Close())
+	}
+	logs.retention, logs.maxRetained = &snaps.retention, maxRetainedIntervals*c.SnapshotEntries
+	return logs, snaps, nil
+}
+
+// openLogDir opens the log and the watermark in dir.
+func openLogDir(dir string, c Config) (*Log, error) {
 	logDir := filepath.Join(dir, "log")
 	if err := checkKind(logDir, c.Kind); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if head := logDatabase(logDir, c.Kind); c.MustExist && !Exists(head) {
-		return nil, nil, Damaged(head, "it is missing, so the log is lost")
+		return nil, Damaged(head, "it is missing, so the log is lost")
 	}
 	if err := os.MkdirAll(logDir, 0o700); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	mark, err := openWatermark(dir, c.MustExist)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	var store Backend
 	err = CatchPanic(logDir, func() error {
@@ -49,18 +72,14 @@ func Open(dir string, c Config) (*Log, *SnapshotStore, error) {
 		return err
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	logs := newLog(store, logDir, mark, c.Fatal)
-	snaps, err := openSnapshots(dir, mark, c.Logger)
-	if err == nil && !c.MustExist {
-		err = errors.Join(SyncPath(logDir), SyncPath(dir), SyncPath(filepath.Dir(dir))) // the new directory entries
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, logs.Close())
-	}
-	logs.retention, logs.maxRetained = &snaps.retention, maxRetainedIntervals*c.SnapshotEntries
-	return logs, snaps, nil
+	return newLog(store, logDir, mark, c.Fatal), nil
+}
+
+// syncNewDirs makes dir, its log directory and their entries durable.
+func syncNewDirs(dir string) error {
+	return errors.Join(SyncPath(filepath.Join(dir, "log")), SyncPath(dir), SyncPath(filepath.Dir(dir)))
 }
 
 // logDatabase is the path of the bbolt file that every log of a kind has.

@@ -13,7 +13,7 @@ import (
 
 // ownedNames match what coordd creates in a data directory. Others, such as lost+found, are
 // ignored.
-var ownedNames = []string{"lock", "*.json", "stable", "group-*", RecoveringDir}
+var ownedNames = []string{"lock", "*.json", "stable", "group-*", JournalDir, RecoveringDir}
 
 // Accessible returns an error if dir is not a directory or coordd's files in it are not
 // readable and writable, so that this is not mistaken for corruption. dir need not exist.

@@ -36,7 +36,7 @@ func (d *Dir) InstallRecovered(backup string, rename func(from, to string) error
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Concat(names, surplus) {
+	for _, name := range slices.Concat(names, surplus, []string{JournalDir}) {
 		if old := d.join(name); Exists(old) {
 			if err := rename(old, filepath.Join(backup, name)); err != nil {
 				return err

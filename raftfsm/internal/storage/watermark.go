@@ -76,6 +76,15 @@ func (w *watermark) raise(index uint64) error {
 	return w.write(first)
 }
 
+// expect raises the watermark in memory, at startup, to an index found elsewhere.
+func (w *watermark) expect(index uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if index > w.index {
+		w.index, w.written = index, index
+	}
+}
+
 // snapshot records a durable snapshot at index.
 func (w *watermark) snapshot(index uint64) error {
 	w.mu.Lock()
