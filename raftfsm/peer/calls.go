@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,23 +21,25 @@ type Respond func(body []byte, err error)
 func ServeCalls(conn net.Conn, from Identity, handle func(from Identity, v Verb, body []byte, r Respond)) {
 	f := NewFrames(conn)
 	defer f.Close()
+	var unanswered atomic.Int32
 	for {
 		b, err := f.Receive()
 		if err != nil || len(b) < 9 {
 			return
 		}
 		id := binary.BigEndian.Uint64(b[1:9])
+		unanswered.Add(1)
 		handle(from, Verb(b[0]), b[9:], func(body []byte, err error) {
 			status := byte(0)
 			if err != nil {
 				status, body = 1, []byte(err.Error())
 			}
 			// An error here means that the asking side is gone: nobody to tell.
-			_ = f.Send(func(dst []byte) []byte {
+			_ = f.send(func(dst []byte) []byte {
 				dst = append(dst, status)
 				dst = binary.BigEndian.AppendUint64(dst, id)
 				return append(dst, body...)
-			})
+			}, unanswered.Add(-1) > 0)
 		})
 	}
 }
@@ -207,9 +210,11 @@ func (l *line) ask(v Verb, body []byte, done func([]byte, error)) {
 	}
 	l.next++
 	l.waiting[l.next] = done
-	req := append(binary.BigEndian.AppendUint64([]byte{byte(v)}, l.next), body...)
+	request := func(dst []byte) []byte {
+		return append(binary.BigEndian.AppendUint64(append(dst, byte(v)), l.next), body...)
+	}
 	if l.frames == nil {
-		l.queued = append(l.queued, req)
+		l.queued = append(l.queued, request(nil))
 		l.mu.Unlock()
 		return
 	}
@@ -217,7 +222,7 @@ func (l *line) ask(v Verb, body []byte, done func([]byte, error)) {
 		l.frames.Within(callTimeout)
 	}
 	// A failed send breaks the connection, which fails everybody who waits.
-	_ = l.frames.Send(func(dst []byte) []byte { return append(dst, req...) })
+	_ = l.frames.send(request, len(l.waiting) > 1)
 	l.mu.Unlock()
 }
 

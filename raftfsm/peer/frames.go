@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -30,7 +32,8 @@ type Frames struct {
 	conn net.Conn
 	in   *bufio.Reader
 
-	most int // maxUnsent
+	most int         // maxUnsent
+	more atomic.Bool // see send
 
 	mu     sync.Mutex // guards all below but the channels; held for no I/O
 	out    []byte     // what waits to be written
@@ -60,7 +63,11 @@ func NewFrames(conn net.Conn) *Frames {
 // Send queues one frame whose body is what build appends. It never waits for
 // the network; an error of an earlier write is returned once it is known. When
 // too much waits for the network the connection ends.
-func (f *Frames) Send(build func(dst []byte) []byte) error {
+func (f *Frames) Send(build func(dst []byte) []byte) error { return f.send(build, false) }
+
+// send is Send. If more frames are likely, the writer first lets other goroutines run.
+func (f *Frames) send(build func(dst []byte) []byte, more bool) error {
+	f.more.Store(more)
 	f.mu.Lock()
 	if f.err == nil && len(f.out)+f.flying > f.most {
 		f.err = errUnsent
@@ -90,8 +97,15 @@ func (f *Frames) write() {
 		case <-f.done:
 			return
 		}
+		if f.more.Load() {
+			runtime.Gosched()
+		}
 		f.mu.Lock()
 		b := f.out
+		if len(b) == 0 { // the last write took it
+			f.mu.Unlock()
+			continue
+		}
 		f.out, f.spare = f.spare[:0], nil
 		f.flying = len(b)
 		f.mu.Unlock()
