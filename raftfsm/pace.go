@@ -45,7 +45,12 @@ type pace struct {
 
 const (
 	maxPatience = 2 * time.Millisecond // counted from the answers
-	maxMisses   = 8                    // 2^8 batches without patience
+	// On a busy machine the clients take longer to return. The wait goes on while one arrives in
+	// each arrivalGap, up to longestPatience.
+	arrivalGap      = time.Millisecond
+	longestPatience = 8 * time.Millisecond
+
+	maxMisses = 8 // 2^8 batches without patience
 )
 
 func newPace(mu *sync.Mutex, most int) pace {
@@ -61,8 +66,8 @@ func (p *pace) came(n int) {
 	}
 }
 
-// leaves notes that all who are there leave, as one batch.
-func (p *pace) leaves() { p.away, p.back = p.back, 0 }
+// leaves notes that all who are there leave, as one batch. Nobody else is due until a batch ends.
+func (p *pace) leaves() { p.away, p.back, p.due = p.back, 0, 0 }
 
 // ends notes that the batch under way was answered.
 func (p *pace) ends() { p.answered, p.due = time.Now(), p.away+p.back }
@@ -70,35 +75,38 @@ func (p *pace) ends() { p.answered, p.due = time.Now(), p.away+p.back }
 // wait returns when a batch may leave. It takes mu itself.
 func (p *pace) wait(quit <-chan struct{}) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	n, patience := p.goal()
 	if p.back >= n {
-		p.mu.Unlock()
 		return
 	}
 	p.wanted = n
-	p.mu.Unlock()
 	t := time.NewTimer(patience)
 	defer t.Stop()
-	all := false
-	select {
-	case <-p.full:
-		all = true
-	case <-t.C:
-	case <-quit:
+	for began := p.back; ; t.Reset(arrivalGap) {
+		before := p.back
+		p.mu.Unlock()
+		select {
+		case <-p.full:
+		case <-t.C:
+		case <-quit:
+		}
+		p.mu.Lock()
+		if p.wanted == 0 || p.back == before || time.Since(p.answered) >= longestPatience {
+			p.gathered(2*(p.back-began) >= n-began)
+			return
+		}
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.gathered(all)
 }
 
-// gathered ends a wait and takes note of how it went.
-func (p *pace) gathered(all bool) {
-	if !all && p.wanted == 0 { // the last came with the time-out
-		<-p.full
-		all = true
-	}
+// gathered ends a wait. It has paid if most of the missing clients came.
+func (p *pace) gathered(paid bool) {
 	p.wanted = 0
-	if all {
+	select {
+	case <-p.full: // the last came with the timeout
+	default:
+	}
+	if paid {
 		p.misses = 0
 		return
 	}
@@ -113,9 +121,9 @@ func (p *pace) goal() (n int, patience time.Duration) {
 		p.skip--
 		return 0, 0
 	}
-	patience = maxPatience - time.Since(p.answered)
-	if patience <= 0 {
+	since := time.Since(p.answered)
+	if since >= longestPatience {
 		return 0, 0
 	}
-	return min(p.due, p.most), patience
+	return min(p.due, p.most), max(maxPatience-since, arrivalGap)
 }

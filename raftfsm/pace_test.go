@@ -140,3 +140,24 @@ func TestPatienceHasBounds(t *testing.T) {
 		}
 	})
 }
+
+func TestTheWaitGoesOnWhileClientsKeepArriving(t *testing.T) {
+	for clients, want := range map[int]time.Duration{7: 7 * 700 * time.Microsecond, 50: longestPatience} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCrowd(entryCount)
+			c.come(clients)
+			c.batch(time.Millisecond, 0)
+			var arrivals sync.WaitGroup
+			defer arrivals.Wait()
+			arrivals.Go(func() {
+				for range clients {
+					time.Sleep(700 * time.Microsecond)
+					c.come(1)
+				}
+			})
+			if _, waited := c.batch(time.Millisecond, 0); waited != want {
+				t.Errorf("%d clients were awaited for %v, want %v", clients, waited, want)
+			}
+		})
+	}
+}

@@ -17,10 +17,10 @@ const (
 // asks notes that the client asks.
 func (l *loop) asks(now time.Time) {
 	if now.Sub(l.answered) > atOnce {
-		l.turns = 0
+		l.turns = max(0, l.turns-steady)
 		return
 	}
-	l.turns++
+	l.turns = min(l.turns+1, 3*steady) // a hiccup or two do not end a long loop
 }
 
 func (l *loop) on() bool { return l.turns >= steady }

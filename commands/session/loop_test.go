@@ -47,3 +47,16 @@ func TestLoopingClients(t *testing.T) {
 		})
 	}
 }
+
+func TestALongLoopSurvivesTwoSlowTurns(t *testing.T) {
+	now := time.Now()
+	l := loop{answered: now}
+	for range 100 {
+		l.asks(now)
+	}
+	for turn, want := range []bool{true, true, false} {
+		if l.asks(now.Add(atOnce + 1)); l.on() != want {
+			t.Errorf("after slow turn %d: on = %v", turn+1, l.on())
+		}
+	}
+}
