@@ -62,6 +62,7 @@ type examination struct {
 	folder   storage.Dir
 	groups   int // of keys
 	findings []Finding
+	journal  *storage.Journal // nil until a group is opened
 }
 
 // examine takes the lock of a data folder that must exist.
@@ -80,7 +81,12 @@ func examine(dir string) (*examination, error) {
 	return &examination{folder: *f}, nil
 }
 
-func (x *examination) close() { _ = x.folder.Close() }
+func (x *examination) close() {
+	if x.journal != nil {
+		_ = x.journal.Close() // it was only read
+	}
+	_ = x.folder.Close()
+}
 
 func (x *examination) good(path, text string, args ...any) {
 	x.findings = append(x.findings, Finding{Path: x.short(path), Text: fmt.Sprintf(text, args...)})
@@ -139,14 +145,21 @@ type openedGroup struct {
 
 func (x *examination) open(id uint32) (*openedGroup, error) {
 	dir := x.folder.GroupPath(id)
-	kind := storage.LogKind(filepath.Join(dir, "log"))
-	logs, snaps, err := storage.Open(dir, storage.Config{
-		Kind: kind, MustExist: true, ReadOnly: true, Logger: hclog.NewNullLogger(), Fatal: func(error) {},
-	})
+	c := inspecting(dir)
+	c.Journal, c.Group = x.openJournal(), id
+	logs, snaps, err := storage.Open(dir, c)
 	if err != nil {
 		return nil, err
 	}
-	return &openedGroup{id, dir, kind, logs, snaps}, nil
+	return &openedGroup{id, dir, c.Kind, logs, snaps}, nil
+}
+
+// inspecting configures read-only access to the log in dir.
+func inspecting(dir string) storage.Config {
+	return storage.Config{
+		Kind: storage.LogKind(filepath.Join(dir, "log")), MustExist: true, ReadOnly: true,
+		Logger: hclog.NewNullLogger(), Fatal: func(error) {},
+	}
 }
 
 // notCreated reports whether the node's first start ended before it made a group's log.

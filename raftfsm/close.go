@@ -50,11 +50,16 @@ func (n *Node) shutdown() error {
 	n.confirmer.close()
 	n.caller.Close()
 	n.groupCaller.Close()
+	n.entryCaller.Close()
+	n.heartbeatCaller.Close()
 	errs := closeAll(groups)
 	if n.listener != nil {
 		errs = append(errs, n.listener.Close())
 	}
 	n.wg.Wait()
+	if n.journal != nil {
+		errs = append(errs, n.journal.Close())
+	}
 	if n.stable != nil {
 		errs = append(errs, n.stable.Close())
 	}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -31,10 +32,30 @@ func memoryDir(t *testing.T) string {
 	return dir
 }
 
+// withJournal is the name of a store in which a journal stands in front of raft-wal.
+const withJournal = "journal"
+
 func crashConfig(t *testing.T, dir, kind string) Config {
 	cfg := testConfig(t, dir, "127.0.0.1:0")
-	cfg.RaftLog, cfg.Log = kind, slog.New(slog.DiscardHandler)
+	cfg.RaftLog, cfg.Log = strings.Replace(kind, withJournal, "wal", 1), slog.New(slog.DiscardHandler)
 	return cfg
+}
+
+// useJournal migrates the node's directory, if that is the store under test.
+func useJournal(t *testing.T, n *testNode) {
+	t.Helper()
+	if strings.HasSuffix(t.Name(), "/"+withJournal) {
+		if err := n.enableJournal(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func checkpointJournal(t *testing.T, n *testNode) {
+	t.Helper()
+	if err := n.journal.Checkpoint(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // forEachCrashPoint runs workload in a child process, once for each log store, and calls
@@ -43,7 +64,7 @@ func forEachCrashPoint(t *testing.T, workload func(t *testing.T, cfg Config, ack
 	segmentSize := wal.DefaultSegmentSize // a global, so the test must not be parallel
 	wal.DefaultSegmentSize = 2048
 	t.Cleanup(func() { wal.DefaultSegmentSize = segmentSize })
-	for _, kind := range []string{"wal", "bolt"} {
+	for _, kind := range []string{"wal", "bolt", withJournal} {
 		t.Run(kind, func(t *testing.T) {
 			if dir := os.Getenv(crashDirEnv); dir != "" {
 				progress := 0
@@ -127,7 +148,12 @@ func TestCrashPointsOfALeader(t *testing.T) {
 		for i, v := range values {
 			propose(t, n, "k "+v)
 			ack()
-			if i == len(values)-2 {
+			switch i {
+			case 0:
+				useJournal(t, n)
+			case 3:
+				checkpointJournal(t, n)
+			case len(values) - 2:
 				snapshotAndCompact(t, n)
 			}
 		}
@@ -199,9 +225,13 @@ func TestCrashPointsOfAFollower(t *testing.T) {
 	script := followerScript()
 	forEachCrashPoint(t, func(t *testing.T, cfg Config, ack func()) {
 		p := startScripted(t, cfg)
-		for _, step := range script {
+		useJournal(t, p.node)
+		for i, step := range script {
 			step.run(p)
 			ack()
+			if i == 2 { // the next step's entries are truncated while only the journal has them
+				checkpointJournal(t, p.node)
+			}
 		}
 	}, func(t *testing.T, cfg Config, done int) {
 		p := startScripted(t, cfg)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -64,26 +63,24 @@ func (g *Group) guard(f func() error) (err error) {
 
 type failStopLog struct {
 	*storage.Log
-	node  *Node
-	stats *groupStats
+	group *Group
 }
 
 func (l failStopLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
 func (l failStopLog) StoreLogs(logs []*raft.Log) error {
-	if err := l.node.failure(); err != nil {
+	if err := l.group.node.failure(); err != nil {
 		return err
 	}
-	began := time.Now()
-	if err := l.Log.StoreLogs(logs); err != nil {
-		return err
+	if l.group.overlapsSync(logs) {
+		l.StoreLogsAsync(logs)
+		return nil
 	}
-	l.stats.timed(OpFsync, began)
-	return nil
+	return l.Log.StoreLogs(logs)
 }
 
 func (l failStopLog) DeleteRange(from, to uint64) error {
-	if err := l.node.failure(); err != nil {
+	if err := l.group.node.failure(); err != nil {
 		return err
 	}
 	return l.Log.DeleteRange(from, to)
@@ -93,7 +90,7 @@ func (l failStopLog) DeleteRange(from, to uint64) error {
 // panic. A failed node neither sends nor applies it.
 func (l failStopLog) GetLog(index uint64, log *raft.Log) error {
 	err := l.Log.GetLog(index, log)
-	if err != nil && l.node.failure() != nil {
+	if err != nil && l.group.node.failure() != nil {
 		*log = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil
 	}

@@ -55,14 +55,7 @@ func startBreakable(t *testing.T, change func(*Config)) ([]*testNode, func(*test
 		logs[fmt.Sprint(i)] = &brokenLog{}
 	}
 	nodes := startCluster(t, 3, func(c *Config) {
-		mine := logs[filepath.Base(c.Dir)]
-		c.breakLog = func(group uint32, s storage.Backend) storage.Backend {
-			if group != 1 {
-				return s
-			}
-			mine.Backend = s
-			return mine
-		}
+		c.breakLog = breakGroupOne(logs[filepath.Base(c.Dir)])
 		if change != nil {
 			change(c)
 		}

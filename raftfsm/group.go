@@ -28,6 +28,8 @@ type Group struct {
 	route *Route
 	stats groupStats
 
+	pipelining pipelining
+
 	ready     atomic.Uint64 // the term in which this node leads and may serve; 0: it may not
 	deadline  chan struct{} // capacity 1: the machine's next deadline may have changed
 	wantSnap  chan struct{} // capacity 1: enough was applied for a snapshot
@@ -167,7 +169,7 @@ func (g *Group) begun(term uint64, ok bool) {
 	}
 	var p *proposer
 	p = newProposer(g.raft, g.clock.now, func() { g.lost(p) })
-	p.stats = &g.stats
+	p.stats, p.pipelining, p.flush = &g.stats, &g.pipelining, g.logs.Flush
 	g.standby.Store(false)
 	g.proposer = p
 	g.ready.Store(term)
@@ -242,7 +244,7 @@ func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func())
 func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
 	if origin == g.node.id {
 		g.checkOwn(start, first+uint64(len(replies)))
-		g.route.outbox.resolve(start, first, replies)
+		g.route.resolve(start, first, replies)
 		return
 	}
 	g.mu.Lock()

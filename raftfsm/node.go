@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"coordd/raftfsm/internal/storage"
+	"coordd/raftfsm/internal/transport"
 	"coordd/raftfsm/peer"
 )
 
@@ -96,11 +97,14 @@ type Node struct {
 
 	folder        *storage.Dir
 	stable        *storage.StableDB
+	journal       *storage.Journal
+	shared        *transport.Shared
 	link          *peer.Link
 	listener      *peer.Listener
 	caller        *peer.Caller
 	groupCaller   *peer.Caller // for Route.Call, whose volume must not delay read confirmation
 	confirmer     *confirmer
+	writeRounds   *writeRounds
 	registry      *registry
 	contacts      contacts
 	witness       witness
@@ -111,6 +115,8 @@ type Node struct {
 	lastPlacement atomic.Pointer[parsedPlacement]
 	maxFeature    atomic.Int64         // see Config.MaxFeatureVersion
 	reached       map[uint32]testimony // what others remember of this node, by group; while it starts
+
+	entryCaller, heartbeatCaller *peer.Caller // for shared; entries must not delay heartbeats
 
 	boot  string // made at each start
 	start uint64 // which start of this node it is: 1, 2, ...
@@ -157,7 +163,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.link = peer.NewLink(cfg.Proof, cfg.Log)
 	n.caller = peer.NewCaller(n.link, n.identity)
 	n.groupCaller = peer.NewCaller(n.link, n.identity)
-	n.confirmer = newConfirmer(n)
+	n.entryCaller, n.heartbeatCaller = peer.NewCaller(n.link, n.identity), peer.NewCaller(n.link, n.identity)
+	n.shared = transport.NewShared(appendCall(n.entryCaller), appendCall(n.heartbeatCaller), cfg.HeartbeatTimeout)
+	n.confirmer, n.writeRounds = newConfirmer(n), newWriteRounds(n.ctx.Done())
 	n.registry = newRegistry()
 	n.registry.changed = n.registryChanged
 	n.loadDrainFile()
@@ -173,11 +181,16 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if n.stable, err = storage.OpenStable(cfg.Dir, f.Node.Founded); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
+	if err := n.openJournal(); err != nil {
+		return nil, errors.Join(err, n.Close())
+	}
 	n.listener.Serve()
 	err = n.enter(ctx)
 	if err = cmp.Or(n.failure(), err); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
+	n.goFunc(func() { n.journal.Run(n.ctx.Done()) })
+	n.goFunc(n.enableJournalWhenUseful)
 	n.goFunc(n.keepMembership)
 	n.goFunc(n.keepReplicas)
 	n.goFunc(n.watchRemoval)

@@ -45,6 +45,9 @@ func (n *Node) openGroups(nf storage.NodeFile) error {
 		g.standby.Store(id != MetaGroup && nf.PlacedGroups > 0 && !g.votes())
 		opened = append(opened, g)
 	}
+	if err := n.journal.DropUnclaimed(); err != nil {
+		return errors.Join(append([]error{err}, closeAll(opened)...)...)
+	}
 	for _, g := range slices.Backward(opened) { // the meta group last: it shows that the node has started
 		g.route.replica.Store(g)
 	}
@@ -77,6 +80,7 @@ func (n *Node) newGroup(id uint32, nf storage.NodeFile) *Group {
 func (n *Node) openStorage(id uint32, mustExist bool) (*storage.Log, *storage.SnapshotStore, error) {
 	return storage.Open(n.folder.GroupPath(id), storage.Config{
 		Kind: n.cfg.RaftLog, MustExist: mustExist, Logger: n.hclog, Fatal: n.fatal, SnapshotEntries: uint64(n.cfg.SnapshotEntries),
+		Journal: n.journal, Group: id,
 	})
 }
 
@@ -88,6 +92,10 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 		return nil, err
 	}
 	g.logs, g.snaps = logs, snaps
+	logs.OnWrite = func(began time.Time) {
+		g.pipelining.sync.add(time.Since(began))
+		g.stats.timed(OpFsync, began)
+	}
 	if n.cfg.breakLog != nil {
 		logs.Backend = n.cfg.breakLog(id, logs.Backend)
 	}
@@ -147,7 +155,7 @@ func (g *Group) openRaft(stable storage.Stable, found storage.State, founders []
 	dir := g.node.folder.GroupPath(g.ID)
 	return storage.CatchPanic(dir, func() (err error) {
 		n := g.node
-		g.raft, err = raft.NewRaft(conf, failStopFSM{g}, failStopLog{g.logs, n, &g.stats},
+		g.raft, err = raft.NewRaft(conf, failStopFSM{g}, failStopLog{g.logs, g},
 			failStopStable{stable.ForRaft(), n}, failStopSnapshots{g.snaps, n}, &yieldingTransport{Transport: g.trans, group: g})
 		if err != nil && g.fsm.refused != nil {
 			return fmt.Errorf("the newest snapshot in %s has a valid checksum but cannot be restored: %w; "+
@@ -186,6 +194,7 @@ func (g *Group) newTransport() *transport.Transport {
 	n := g.node
 	return transport.New(transport.Config{
 		Addr: n.cfg.PeerAdvertise, Log: g.logs, HeartbeatTimeout: n.cfg.HeartbeatTimeout,
+		Shared: n.shared, Group: g.ID,
 		OnReply: n.contacts.heard, Abstains: g.abstains.Load, Closed: g.closed, Logger: n.hclog,
 		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
 			return n.link.Dial(addr, peer.Preamble{Kind: peer.Raft, Group: g.ID, From: n.identity(), To: id}, timeout)

@@ -13,7 +13,6 @@ import (
 const (
 	entryBytes = 1 << 20 // packing stops here; one command alone may be larger
 	entryCount = 8192    // commands
-	inFlight   = 1       // entries handed to Raft and not yet applied: with more, each is smaller, and no faster on loopback
 )
 
 // proposer packs everything that waits for a group into one log entry after
@@ -22,7 +21,11 @@ type proposer struct {
 	raft   *raft.Raft
 	stamp  func() int64 // log time for the next entry
 	failed func()       // called once when an entry was refused or lost
-	stats  *groupStats  // set before run
+
+	// Set before run.
+	stats      *groupStats
+	pipelining *pipelining
+	flush      func(cancel <-chan struct{}) error // waits for the local log's sync
 
 	mu     sync.Mutex // guards all below
 	queue  []section
@@ -34,7 +37,7 @@ type proposer struct {
 	flying atomic.Int32 // entries with raft
 
 	wake   chan struct{}   // capacity 1: queue is not empty
-	tokens chan struct{}   // one for each entry in flight
+	landed chan struct{}   // capacity 1: an entry is no longer in flight
 	quit   chan struct{}   // closed by end
 	ctx    context.Context // cancelled by end
 	cancel context.CancelFunc
@@ -45,7 +48,7 @@ func newProposer(r *raft.Raft, stamp func() int64, failed func()) *proposer {
 		raft: r, stamp: stamp, failed: failed,
 		expect: map[string]section{},
 		wake:   make(chan struct{}, 1),
-		tokens: make(chan struct{}, inFlight),
+		landed: make(chan struct{}, 1),
 		quit:   make(chan struct{}),
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -109,28 +112,40 @@ func (p *proposer) end() {
 	}
 }
 
-// run proposes until end. It takes a token before it packs, so that an entry
+// run proposes until end. It waits for its turn before it packs, so that an entry
 // holds all that has come in by the time it can leave.
 func (p *proposer) run() {
-	for {
-		select {
-		case p.tokens <- struct{}{}:
-		case <-p.quit:
-			return
-		}
+	for p.awaitTurn() {
 		select {
 		case <-p.wake:
 		case <-p.quit:
 			return
 		}
 		p.pace.wait(p.quit)
-		sections := p.take()
-		if len(sections) == 0 {
-			<-p.tokens
-			continue
+		if sections := p.take(); len(sections) > 0 {
+			p.propose(entry{kind: batchEntry, now: p.stamp(), sections: sections})
 		}
-		p.propose(entry{kind: batchEntry, now: p.stamp(), sections: sections})
 	}
+}
+
+// awaitTurn returns true when another entry may start, and false after end. With entries in
+// flight that takes a pipelining interval and an idle disk.
+func (p *proposer) awaitTurn() bool {
+	var elapsed <-chan time.Time
+	if interval := p.pipelining.interval(); interval > 0 {
+		elapsed = time.After(interval)
+	}
+	for limit := int32(1); p.flying.Load() >= limit; {
+		select {
+		case <-p.landed:
+		case <-elapsed:
+			_ = p.flush(p.quit) // a failed write ends the proposer
+			limit = maxInFlight
+		case <-p.quit:
+			return false
+		}
+	}
+	return true
 }
 
 func (p *proposer) propose(e entry) {
@@ -143,16 +158,17 @@ func (p *proposer) propose(e entry) {
 	f := p.raft.Apply(e.append(make([]byte, 0, size)), 0)
 	go func() {
 		err := awaitFuture(f, p.quit)
-		p.flying.Add(-1)
 		p.mu.Lock()
 		p.pace.ends()
 		p.mu.Unlock()
-		<-p.tokens
+		p.flying.Add(-1)
+		poke(p.landed)
 		if err != nil {
 			p.end()
 			p.failed()
 			return
 		}
+		p.pipelining.commit.add(time.Since(began))
 		p.stats.timed(OpCommit, began)
 	}()
 }

@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"encoding/binary"
 	"fmt"
 	"net"
 	"sync"
@@ -59,10 +60,10 @@ func proxyFrames(in, out net.Conn, p peer.Preamble, filter replyFilter) {
 			}
 		}
 	}
-	var verbs sync.Map // by request id
+	var requests sync.Map // by id
 	go relay(client, server, func(b []byte) bool {
 		if p.Kind == peer.Calls {
-			verbs.Store(string(b[1:9]), b[0])
+			requests.Store(string(b[1:9]), b)
 		}
 		return true
 	})
@@ -70,9 +71,28 @@ func proxyFrames(in, out net.Conn, p peer.Preamble, filter replyFilter) {
 		if p.Kind == peer.Forward {
 			return filter(fmt.Sprintf("group%d-Forward", p.Group))
 		}
-		verb, _ := verbs.LoadAndDelete(string(b[1:9]))
-		return filter(fmt.Sprint("verb", verb))
+		request, _ := requests.LoadAndDelete(string(b[1:9]))
+		return filter(callKind(request.([]byte), b))
 	})
+}
+
+func callKind(request, reply []byte) string {
+	if peer.Verb(request[0]) != verbAppend || reply[0] != 0 {
+		return fmt.Sprint("verb", request[0])
+	}
+	req, _ := transport.DecodeRequest(request[9:])
+	resp, _ := transport.DecodeResponse(reply[9:])
+	return fmt.Sprintf("group%d-%s", binary.BigEndian.Uint32(request[9:]), appendKind(req, &resp))
+}
+
+func appendKind(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) string {
+	switch {
+	case !resp.Success:
+		return "Rejection"
+	case len(req.Entries) == 0:
+		return "Heartbeat"
+	}
+	return "AppendEntries"
 }
 
 // proxyRaft relays raft's RPCs, using raft's own transport to decode them.
@@ -104,13 +124,7 @@ func repeatRPC(trans *raft.NetworkTransport, rpc raft.RPC) (kind string, reply a
 	case *raft.AppendEntriesRequest:
 		resp := new(raft.AppendEntriesResponse)
 		err := trans.AppendEntries("", "", req, resp)
-		switch {
-		case !resp.Success:
-			return "Rejection", resp, err
-		case len(req.Entries) == 0:
-			return "Heartbeat", resp, err
-		}
-		return "AppendEntries", resp, err
+		return appendKind(req, resp), resp, err
 	case *raft.InstallSnapshotRequest:
 		resp := new(raft.InstallSnapshotResponse)
 		return "InstallSnapshot", resp, trans.InstallSnapshot("", "", req, resp, rpc.Reader)

@@ -15,6 +15,7 @@ type Route struct {
 
 	node    *Node
 	outbox  *outbox
+	sink    atomic.Pointer[roundSink]  // the outbox's latest
 	replica atomic.Pointer[Group]      // nil unless one is open
 	view    atomic.Pointer[leaderView] // never nil; see locate.go
 
@@ -138,8 +139,11 @@ func (r *Route) lead(p sink) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.dropForward()
-	r.leading = p != nil
-	r.outbox.retarget(p)
+	if r.leading = p != nil; r.leading {
+		r.sendTo(p)
+	} else {
+		r.outbox.retarget(nil)
+	}
 }
 
 // confirmQuorum returns nil once the group's leader has heard from a majority.

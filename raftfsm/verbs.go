@@ -30,6 +30,7 @@ const (
 	verbReaches   peer.Verb = 18 // repair.go
 	verbGroupCall peer.Verb = 19 // groupcall.go
 	verbLeads     peer.Verb = 20 // locate.go
+	verbAppend    peer.Verb = 21 // append.go
 )
 
 // serveCall answers a request of another node. Nodes of no cluster may only say
@@ -41,6 +42,8 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 		return
 	}
 	switch v {
+	case verbAppend:
+		n.serveAppend(body, respond)
 	case verbTerms:
 		n.serveTerms(body, respond)
 	case verbReadIndex:

@@ -25,6 +25,7 @@ func TestUpgrade(t *testing.T) {
 	t.Run("RollingUnderLoad", b.testRollingUnderLoad)
 	t.Run("RedisBenchmark", b.testRedisBenchmark)
 	t.Run("DataDirectory", b.testDataDirectory)
+	t.Run("Journal", b.testJournal)
 	t.Run("SnapshotsBothWays", b.testSnapshotsBothWays)
 	t.Run("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
 	t.Run("OldBinaryRefused", b.testOldBinaryRefused)

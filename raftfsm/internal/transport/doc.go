@@ -1,4 +1,6 @@
-// Package transport wraps hashicorp/raft's NetworkTransport for one group. Because it sees
+// Package transport wraps hashicorp/raft's NetworkTransport for one group. AppendEntries
+// requests travel on connections that all groups share (shared.go), and a follower's reply waits
+// for the leader's own sync (Transport.acknowledged). Because the transport sees
 // every request, it also holds the workarounds for these behaviors of raft v1.7.3:
 //
 //   - Nodes are identified by address (address.go, TestANewNodeDoesNotVoteForTheOldOne).

@@ -18,13 +18,15 @@ func (t *Transport) Consumer() <-chan raft.RPC { return t.inbox }
 // SetHeartbeatHandler implements raft.Transport. Raft's concurrent fast path is used only for
 // heartbeats that change no state, and never during a vote against a silent leader.
 func (t *Transport) SetHeartbeatHandler(handle func(raft.RPC)) {
-	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
+	guarded := func(rpc raft.RPC) {
 		t.voting.RLock()
 		defer t.voting.RUnlock()
 		if !t.changesState(rpc) || !t.handleOnMainLoop(rpc) {
 			handle(rpc)
 		}
-	})
+	}
+	t.heartbeat.Store(&guarded)
+	t.NetworkTransport.SetHeartbeatHandler(guarded)
 }
 
 // changesState reports whether a heartbeat would change raft's term or state.
@@ -67,14 +69,16 @@ func (t *Transport) Serve(r *raft.Raft) {
 	for {
 		select {
 		case <-t.cfg.Closed:
+			t.refuseQueued()
 			return
+		case in := <-t.appends:
+			in.done(appendResponse(t.appendEntries(r, in.req)))
 		case rpc := <-t.NetworkTransport.Consumer():
 			switch req := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:
-				// Raft would also commit local entries beyond those that this request has matched.
-				req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
-				t.skipCompacted(r, req)
-				t.deliver(rpc)
+				if answer, ok := t.appendEntries(r, req); ok {
+					rpc.RespChan <- answer // buffered
+				}
 			case *raft.RequestPreVoteRequest, *raft.RequestVoteRequest:
 				t.vote(r, rpc)
 			case *raft.InstallSnapshotRequest:

@@ -67,7 +67,7 @@ func (t *Transport) hasEntriesOf(r *raft.Raft, req *raft.InstallSnapshotRequest)
 		return true
 	}
 	var l raft.Log
-	return t.cfg.Log.GetLog(req.LastLogIndex, &l) == nil && l.Term == req.LastLogTerm
+	return t.cfg.Log.GetLog(req.LastLogIndex, &l) == nil && l.Term == req.LastLogTerm && t.cfg.Log.Flush(t.cfg.Closed) == nil
 }
 
 // resetLastIndex sets raft's cached last entry to the snapshot's, by appending a placeholder

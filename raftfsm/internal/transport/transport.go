@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 const (
@@ -29,6 +31,8 @@ type Log interface {
 	GetLog(index uint64, log *raft.Log) error
 	Stalled(limit time.Duration) bool
 	SetPlaceholder(index uint64)
+	WaitDurable(index uint64, cancel <-chan struct{}) error
+	Flush(cancel <-chan struct{}) error
 }
 
 // DialFunc connects to a node. It must fail if another node answers at addr.
@@ -39,6 +43,8 @@ type Config struct {
 	// Abstains, if not nil, reports whether votes and pre-votes must be refused.
 	Abstains func() bool
 
+	Group            uint32
+	Shared           *Shared
 	Addr             string // advertised to other nodes
 	Dial             DialFunc
 	Log              Log
@@ -54,7 +60,9 @@ type Transport struct {
 	cfg    Config
 	stream *streamLayer
 
-	inbox        chan raft.RPC             // inbound requests for raft
+	inbox        chan raft.RPC      // inbound requests for raft
+	appends      chan inboundAppend // see receive
+	heartbeat    atomic.Pointer[func(raft.RPC)]
 	voting       sync.RWMutex              // excludes heartbeats during a vote against a silent leader
 	served       atomic.Pointer[raft.Raft] // nil until Serve runs
 	transferTerm atomic.Uint64             // see SetTransferTerm
@@ -71,7 +79,10 @@ func New(cfg Config) *Transport {
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: stream, MaxPool: maxPool, Timeout: RPCTimeout, Logger: cfg.Logger,
 	})
-	return &Transport{NetworkTransport: network, cfg: cfg, stream: stream, inbox: make(chan raft.RPC)}
+	return &Transport{
+		NetworkTransport: network, cfg: cfg, stream: stream,
+		inbox: make(chan raft.RPC), appends: make(chan inboundAppend, maxQueuedAppends),
+	}
 }
 
 // Accept takes ownership of an inbound connection, unless it returns an error.
@@ -104,16 +115,63 @@ func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 			return unreachableError{ErrDiskStalled}
 		}
 		limitSize(req)
-		err := t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp)
+		err := t.send(id, addr, req, resp)
 		switch {
 		case err == nil:
-			t.followers.replied(id, req, resp)
 			t.cfg.OnReply(string(id))
+			return t.acknowledged(id, req, resp)
 		case t.moved(id, addr):
 			return errMoved
 		}
 		return err
 	})
+}
+
+var errTimeout = errors.New("no reply to AppendEntries in time")
+
+// send makes one attempt, on a shared connection if possible.
+func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	type reply struct {
+		resp raft.AppendEntriesResponse
+		err  error
+	}
+	replies := make(chan reply, 1)
+	done := func(resp raft.AppendEntriesResponse, err error) { replies <- reply{resp, err} }
+	switch {
+	case addr == SelfAddress:
+		own := *req // Serve rewrites it
+		t.receive(&own, done)
+	case t.cfg.Shared.carries(id, storage.DataSize(req.Entries)):
+		t.cfg.Shared.send(id, addr, EncodeRequest(t.cfg.Group, req), isHeartbeat(req), done)
+	default:
+		return t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp)
+	}
+	timeout := time.NewTimer(RPCTimeout)
+	defer timeout.Stop()
+	select {
+	case r := <-replies:
+		if errors.Is(r.err, ErrUnsupported) {
+			return t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp)
+		}
+		*resp = r.resp
+		return r.err
+	case <-timeout.C:
+		return errTimeout
+	case <-t.cfg.Closed:
+		return net.ErrClosed
+	}
+}
+
+// acknowledged records a reply. It first waits until this node's copy of the entries is durable,
+// because raft has already counted that copy and may commit them now.
+func (t *Transport) acknowledged(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if n := len(req.Entries); n > 0 && resp.Success {
+		if err := t.cfg.Log.WaitDurable(req.Entries[n-1].Index, t.cfg.Closed); err != nil {
+			return err
+		}
+	}
+	t.followers.replied(id, req, resp)
+	return nil
 }
 
 // errMoved makes raft look up the node's address again.

@@ -3,7 +3,6 @@ package transport
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -39,44 +38,6 @@ func TestNoMessageOutlivesItsGroup(t *testing.T) {
 		t.Errorf("%d attempts, %v", attempts, err)
 	}
 }
-
-// sent counts what a pipeline lets through.
-type sent struct {
-	raft.AppendPipeline
-	messages int
-}
-
-func (s *sent) AppendEntries(*raft.AppendEntriesRequest, *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	s.messages++
-	return nil, nil
-}
-
-func TestAPipelineIsForThoseWhoKeepUp(t *testing.T) {
-	logs := &fakeLog{last: 100}
-	inner := &sent{}
-	p := pipeline{inner, &Transport{cfg: Config{Log: logs}}}
-	req := &raft.AppendEntriesRequest{PrevLogEntry: 90, Entries: logsFrom(91, 5, 1)}
-	if _, err := p.AppendEntries(req, nil); err != nil || inner.messages != 1 {
-		t.Errorf("of 100 entries 95 are sent: %v", err)
-	}
-	logs.stuck = true
-	if _, err := p.AppendEntries(req, nil); err != ErrDiskStalled || inner.messages != 1 {
-		t.Errorf("while the disk hangs: %v", err)
-	}
-	logs.stuck, logs.last = false, 96+maxPipelineLag
-	if _, err := p.AppendEntries(req, nil); err != ErrBehind || inner.messages != 1 {
-		t.Errorf("of %d entries 95 are sent: %v", 96+maxPipelineLag, err)
-	}
-}
-
-type fakeLog struct {
-	Log
-	last  uint64
-	stuck bool
-}
-
-func (l *fakeLog) LastIndex() (uint64, error) { return l.last, nil }
-func (l *fakeLog) Stalled(time.Duration) bool { return l.stuck }
 
 // logsFrom returns n entries that each hold one byte more than size.
 func logsFrom(first, n uint64, size int) (logs []*raft.Log) {

@@ -1,0 +1,53 @@
+package upgrade
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"coordd/integration/cluster"
+	"coordd/integration/traffic"
+)
+
+// testJournal takes a directory with several groups from the release's format to the journal's.
+func (b binaries) testJournal(t *testing.T) {
+	t.Parallel()
+	for _, logStore := range []string{"wal", "bolt"} {
+		t.Run(logStore, func(t *testing.T) {
+			c := cluster.Start(t, cluster.Options{Binary: b.old, Nodes: 1, Args: []string{"--groups", "4", "--raft-log", logStore}})
+			n := c.Nodes[0]
+			var written []traffic.Dataset
+			writeAndCrash := func(next string) {
+				t.Helper()
+				written = append(written, traffic.Dataset{Prefix: fmt.Sprint("step", len(written)), Keys: 200})
+				written[len(written)-1].Write(t, n.Addr)
+				crashAndVerify(t, n, next, nil)
+				for _, d := range written {
+					d.Verify(t, n.Addr)
+				}
+			}
+			n.Env = holdVersion
+			writeAndCrash(b.new)
+			writeAndCrash(b.old) // no journal yet
+			n.Env = nil
+			writeAndCrash(b.new)
+			cluster.Poll(t, cluster.ReadyWithin, "the journal", func() error {
+				text, err := os.ReadFile(filepath.Join(n.Dir, "node.json"))
+				if err == nil && !strings.Contains(string(text), `"format": 3`) {
+					err = errors.New(string(text))
+				}
+				return err
+			})
+			writeAndCrash(b.new)
+
+			n.Kill(t)
+			stdout, stderr, code, err := cluster.Run(cluster.Spec{Path: b.old, Args: []string{"check", n.Dir}}, "", cluster.ReadyWithin)
+			if err != nil || code == 0 || !strings.Contains(stdout+stderr, "has format 3") {
+				t.Errorf("the release's coordd check: exit code %d, %v\n%s%s", code, err, stdout, stderr)
+			}
+		})
+	}
+}

@@ -1,0 +1,103 @@
+package transport
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// CallFunc sends an encoded request to a node without blocking, and calls done once. Requests
+// to one node arrive in order. done does not block.
+type CallFunc func(id raft.ServerID, addr raft.ServerAddress, body []byte, done func(reply []byte, err error))
+
+// ErrUnsupported is a CallFunc's error for a node that predates shared connections.
+var ErrUnsupported = errors.New("the node runs an older coordd")
+
+// Unreachable marks a CallFunc's error for a request that was refused or not sent.
+func Unreachable(err error) error { return unreachableError{err} }
+
+const (
+	// maxSharedBytes is the largest request on a shared connection. Others use a connection of
+	// their group, so that they do not delay the other groups.
+	maxSharedBytes = 256 << 10
+	// probeInterval is how often a node that runs an older coordd is tried again.
+	probeInterval = 10 * time.Second
+)
+
+// Shared carries the AppendEntries requests of all groups over two connections to each node: one
+// for entries and one for heartbeats. Messages that are ready together share a system call.
+type Shared struct {
+	entries, heartbeats CallFunc
+	interval            time.Duration // between batches of heartbeats to one node
+
+	mu          sync.Mutex                  // guards all below
+	held        map[raft.ServerID][]func()  // has a node while its last batch is within interval
+	unsupported map[raft.ServerID]time.Time // until when
+}
+
+// NewShared returns the Shared of a node with the given heartbeat timeout.
+func NewShared(entries, heartbeats CallFunc, heartbeatTimeout time.Duration) *Shared {
+	return &Shared{
+		entries: entries, heartbeats: heartbeats,
+		interval: heartbeatTimeout / 10, // the shortest pause that raft makes between two
+		held:     map[raft.ServerID][]func(){}, unsupported: map[raft.ServerID]time.Time{},
+	}
+}
+
+// carries reports whether a request should use a shared connection.
+func (s *Shared) carries(id raft.ServerID, bytes int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	until, found := s.unsupported[id]
+	return bytes <= maxSharedBytes && (!found || time.Now().After(until))
+}
+
+// send calls done with the response. A heartbeat may wait for the next batch.
+func (s *Shared) send(id raft.ServerID, addr raft.ServerAddress, body []byte, heartbeat bool, done func(raft.AppendEntriesResponse, error)) {
+	decode := func(reply []byte, err error) {
+		if err == nil {
+			done(DecodeResponse(reply))
+			return
+		}
+		if errors.Is(err, ErrUnsupported) {
+			s.mu.Lock()
+			s.unsupported[id] = time.Now().Add(probeInterval)
+			s.mu.Unlock()
+		}
+		done(raft.AppendEntriesResponse{}, err)
+	}
+	if !heartbeat {
+		s.entries(id, addr, body, decode)
+		return
+	}
+	s.mu.Lock()
+	held, recent := s.held[id]
+	s.held[id] = append(held, func() { s.heartbeats(id, addr, body, decode) })
+	s.mu.Unlock()
+	if !recent {
+		s.release(id)
+	}
+}
+
+// release sends the heartbeats held for a node, and holds further ones for an interval.
+func (s *Shared) release(id raft.ServerID) {
+	s.mu.Lock()
+	held := s.held[id]
+	if len(held) == 0 {
+		delete(s.held, id)
+	} else {
+		s.held[id] = nil
+		time.AfterFunc(s.interval, func() { s.release(id) })
+	}
+	s.mu.Unlock()
+	for _, send := range held {
+		send()
+	}
+}
+
+// isHeartbeat recognizes the requests that raft may handle outside its main loop.
+func isHeartbeat(req *raft.AppendEntriesRequest) bool {
+	return req.Term != 0 && req.PrevLogEntry == 0 && req.PrevLogTerm == 0 && len(req.Entries) == 0 && req.LeaderCommitIndex == 0
+}

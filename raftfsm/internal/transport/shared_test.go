@@ -1,0 +1,103 @@
+package transport
+
+import (
+	"errors"
+	"reflect"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+func TestHeartbeatsOfAllGroupsLeaveTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var entries, heartbeats fakeConn
+		s := NewShared(entries.call, heartbeats.call, testHeartbeatTimeout)
+		began := time.Now()
+		for group := range uint32(8) {
+			s.send("b", "b:1", EncodeRequest(group, &raft.AppendEntriesRequest{Term: 1}), true, func(raft.AppendEntriesResponse, error) {})
+			time.Sleep(s.interval / 10)
+		}
+		time.Sleep(3 * s.interval)
+		calls := heartbeats.take()
+		if len(calls) != 8 || len(s.held) != 0 {
+			t.Fatalf("%d of 8 heartbeats were sent; %d nodes are still tracked", len(calls), len(s.held))
+		}
+		for i, c := range calls {
+			if want := time.Duration(min(i, 1)) * s.interval; c.group != uint32(i) || c.at.Sub(began) != want {
+				t.Errorf("heartbeat %d is of group %d and left after %v, want %v", i, c.group, c.at.Sub(began), want)
+			}
+		}
+	})
+}
+
+func TestAnOlderNodeGetsTheGroupsOwnConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newLeader(t)
+		send := func() (shared []fakeCall) {
+			go func() { _ = f.send("b", "b:1", appendRequest(1, 1), new(raft.AppendEntriesResponse)) }()
+			return f.entries.take()
+		}
+		send()[0].done(nil, ErrUnsupported)
+		synctest.Wait()
+		if shared := send(); len(shared) != 0 || f.dials != 2 {
+			t.Errorf("%d further shared requests and %d dials, want 0 and 2", len(shared), f.dials)
+		}
+		time.Sleep(probeInterval + time.Second)
+		if len(send()) != 1 {
+			t.Error("the node is not tried again after an upgrade")
+		}
+	})
+}
+
+func TestRequestsAreAnsweredWhenTheGroupCannotTakeThem(t *testing.T) {
+	closed := make(chan struct{})
+	f := newLeader(t)
+	f.cfg.Closed = closed
+	var errs []error
+	receive := func() {
+		f.Receive(EncodeRequest(1, appendRequest(1, 1)), func(_ []byte, err error) { errs = append(errs, err) })
+	}
+	for range maxQueuedAppends + 1 {
+		receive()
+	}
+	if len(errs) != 1 || errs[0] != errQueueFull {
+		t.Fatalf("with a full queue: %v", errs)
+	}
+	close(closed)
+	if receive(); len(errs) != maxQueuedAppends+2 || errs[len(errs)-1] == nil {
+		t.Errorf("%d of %d requests were refused", len(errs), maxQueuedAppends+2)
+	}
+}
+
+func TestRequestEncoding(t *testing.T) {
+	want := &raft.AppendEntriesRequest{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("a"), Addr: []byte("a:1")},
+		Term:      7, PrevLogEntry: 1 << 40, PrevLogTerm: 6, LeaderCommitIndex: 9,
+		Entries: []*raft.Log{
+			{Index: 1<<40 + 1, Term: 7, Type: raft.LogNoop},
+			{Index: 1<<40 + 2, Term: 7, Data: []byte("data"), Extensions: []byte("x")},
+		},
+	}
+	b := EncodeRequest(3, want)
+	got, err := DecodeRequest(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range got.Entries {
+		e.AppendedAt = time.Time{}
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	for end := range b { // a cut between two entries is a valid request
+		if got, err := DecodeRequest(b[:end]); !errors.Is(err, errMalformed) && len(got.Entries) == len(want.Entries) {
+			t.Errorf("%d of %d bytes were accepted", end, len(b))
+		}
+	}
+	resp := raft.AppendEntriesResponse{Term: 7, LastLog: 1 << 40, NoRetryBackoff: true}
+	if got, err := DecodeResponse(encodeResponse(&resp)); err != nil || !reflect.DeepEqual(got, resp) {
+		t.Errorf("response: %+v, %v", got, err)
+	}
+}

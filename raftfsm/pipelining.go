@@ -1,0 +1,61 @@
+package raftfsm
+
+import (
+	"sync"
+	"time"
+
+	"coordd/raftfsm/internal/transport"
+)
+
+const (
+	// maxInFlight is how many entries may be with raft and not yet applied.
+	maxInFlight = transport.PipelineDepth
+	// minNetworkTime is the part of a commit beyond the sync from which pipelining pays. Below
+	// it, further entries in flight only get smaller, and each costs as much CPU time.
+	minNetworkTime = 750 * time.Microsecond
+	// latencyWindow is how long a sample counts: between one and two such periods.
+	latencyWindow = 10 * time.Second
+)
+
+// pipelining decides from a group's measured latencies whether an entry may start before the
+// previous one has committed. The disk syncs one entry at a time, so that saves only the time
+// spent on the network, and it pays once that is the larger part.
+type pipelining struct {
+	sync, commit minLatency
+}
+
+// interval returns the least time between the starts of two entries in flight, or 0 if there
+// should be only one.
+func (p *pipelining) interval() time.Duration {
+	sync, commit := p.sync.get(), p.commit.get()
+	if commit-sync < max(sync, minNetworkTime) {
+		return 0
+	}
+	return commit / maxInFlight
+}
+
+// minLatency is the lowest recent sample, which unlike the mean does not grow with queueing.
+type minLatency struct {
+	mu                sync.Mutex // guards all below
+	current, previous time.Duration
+	since             time.Time // start of the current window
+}
+
+func (m *minLatency) add(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch now := time.Now(); {
+	case m.since.IsZero():
+		m.current, m.previous, m.since = d, d, now
+	case now.Sub(m.since) > latencyWindow:
+		m.current, m.previous, m.since = d, m.current, now
+	default:
+		m.current = min(m.current, d)
+	}
+}
+
+func (m *minLatency) get() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return min(m.current, m.previous)
+}

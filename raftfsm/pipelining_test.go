@@ -1,0 +1,63 @@
+package raftfsm
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestPipeliningFollowsTheMeasuredLatency(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct{ sync, commit, want time.Duration }{
+		{0, 0, 0},             // nothing measured
+		{ms / 10, ms / 2, 0},  // loopback
+		{10 * ms, 11 * ms, 0}, // the disk dominates
+		{ms, 8 * ms, 2 * ms},  // the network dominates
+	} {
+		var p pipelining
+		p.sync.add(c.sync)
+		p.commit.add(c.commit)
+		p.commit.add(50 * ms) // queueing
+		if got := p.interval(); got != c.want {
+			t.Errorf("sync %v, commit %v: interval %v, want %v", c.sync, c.commit, got, c.want)
+		}
+	}
+}
+
+func TestOldLatenciesAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m minLatency
+		m.add(1)
+		for _, want := range []time.Duration{1, 9} {
+			time.Sleep(latencyWindow + 1)
+			if m.add(9); m.get() != want {
+				t.Errorf("got %v, want %v", m.get(), want)
+			}
+		}
+	})
+}
+
+func TestProposerWaitsForItsTurn(t *testing.T) {
+	const commit, sync, landing = 40 * time.Millisecond, 3 * time.Millisecond, time.Second
+	for _, c := range []struct {
+		commit time.Duration
+		flying int32
+		want   time.Duration
+	}{
+		{commit, 0, 0},
+		{commit, 1, commit/maxInFlight + sync},
+		{commit, maxInFlight, landing},
+		{0, 1, landing},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p, began := testProposer(), time.Now()
+			p.pipelining, p.flush = &pipelining{}, func(<-chan struct{}) error { time.Sleep(sync); return nil }
+			p.pipelining.commit.add(c.commit)
+			p.flying.Store(c.flying)
+			defer time.AfterFunc(landing, func() { p.flying.Add(-1); poke(p.landed) }).Stop()
+			if !p.awaitTurn() || time.Since(began) != c.want {
+				t.Errorf("%+v: waited %v", c, time.Since(began))
+			}
+		})
+	}
+}
