@@ -22,6 +22,7 @@ const maxName = 64
 // all connections and by the state machine without a lock.
 type Table struct {
 	byName  map[string]*Spec   // lower case; a subcommand under "container|sub"
+	simple  map[string]*Spec   // commands without subcommands, in lower and in upper case
 	subs    map[string][]*Spec // of a container, sorted by name
 	group   map[*Spec]string
 	sorted  []*Spec            // without subcommands
@@ -39,6 +40,7 @@ type Table struct {
 func NewTable(groups ...Group) *Table {
 	t := &Table{
 		byName:  make(map[string]*Spec),
+		simple:  make(map[string]*Spec),
 		subs:    make(map[string][]*Spec),
 		group:   make(map[*Spec]string),
 		reads:   make(map[*Spec]*Spec),
@@ -56,6 +58,9 @@ func NewTable(groups ...Group) *Table {
 	for name, s := range t.byName {
 		if reason := t.fault(s); reason != "" {
 			panic(fmt.Sprintf("commands: row %q: %s", name, reason))
+		}
+		if len(t.subs[name]) == 0 && !strings.Contains(name, "|") {
+			t.simple[name], t.simple[strings.ToUpper(name)] = s, s
 		}
 	}
 	for _, r := range Refusals {
@@ -172,13 +177,11 @@ func (t *Table) resolvePublic(args []string, version int) (*Spec, resp.Reply) {
 
 // resolve knows the internal commands too.
 func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
-	s := t.Lookup(args[0])
-	if s == nil || s.FeatureVersion() > version || strings.IndexByte(args[0], '|') >= 0 {
-		return nil, t.unknown(args, version)
-	}
-	if len(args) > 1 && len(t.subs) > 0 && len(t.subs[s.Name]) > 0 {
-		if s = t.LookupSub(args[0], args[1]); s == nil || s.FeatureVersion() > version {
-			return nil, t.unknownSub(args[0], args[1], version)
+	s := t.simple[args[0]]
+	if s == nil || s.FeatureVersion() > version {
+		var refusal resp.Reply
+		if s, refusal = t.findRow(args, version); s == nil {
+			return nil, refusal
 		}
 	}
 	if s.Arity > 0 && len(args) != s.Arity || len(args) < -s.Arity {
@@ -189,6 +192,20 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 	}
 	if version < store.FeatureV2 && s.Keys.Find != nil && t.v1[s] != nil {
 		s = t.v1[s]
+	}
+	return s, resp.Reply{}
+}
+
+// findRow finds the row of any command or subcommand, in any case of letters.
+func (t *Table) findRow(args []string, version int) (*Spec, resp.Reply) {
+	s := t.Lookup(args[0])
+	if s == nil || s.FeatureVersion() > version || strings.IndexByte(args[0], '|') >= 0 {
+		return nil, t.unknown(args, version)
+	}
+	if len(args) > 1 && len(t.subs[s.Name]) > 0 {
+		if s = t.LookupSub(args[0], args[1]); s == nil || s.FeatureVersion() > version {
+			return nil, t.unknownSub(args[0], args[1], version)
+		}
 	}
 	return s, resp.Reply{}
 }

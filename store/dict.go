@@ -37,8 +37,8 @@ func (d *dict[V]) value(name string) (v V, ok bool) {
 // set maps name, which is cloned if it is new, to v, which is kept.
 func (d *dict[V]) set(name string, v V) (added bool) {
 	pos := hash53(name)
-	if d.get(pos, name) != nil {
-		d.ref(pos, name).val = v
+	if p := d.ref(pos, name); p != nil {
+		p.val = v
 		return false
 	}
 	name = strings.Clone(name)

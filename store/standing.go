@@ -33,9 +33,15 @@ func (a holder) before(b holder) bool {
 
 // setStanding stores all of a standing but Mark and Out.
 func (n *notes) setStanding(m string, s Standing) {
-	old, _ := n.standings.value(m)
-	s.Mark, s.Out = old.Mark, old.Out
-	n.keep(m, s)
+	if s.Mark, s.Out = 0, 0; s == (Standing{}) { // the member may have to be forgotten
+		old, _ := n.standings.value(m)
+		n.keep(m, Standing{Mark: old.Mark, Out: old.Out})
+	} else if p := n.standings.ref(hash53(m), m); p != nil {
+		s.Mark, s.Out = p.val.Mark, p.val.Out
+		p.val = s
+	} else {
+		n.standings.set(m, s)
+	}
 }
 
 func (n *notes) keep(m string, s Standing) {

@@ -155,13 +155,7 @@ func (n *node[V, P]) find(p, pos uint64, name string) (int, bool) {
 		})
 		return i, i < len(n.items) && n.items[i].pos == pos && P(&n.items[i].v).name() == name
 	}
-	i := int(p >> 32 * uint64(len(n.items)) >> 32)
-	for i < len(n.items) && n.items[i].pos < pos {
-		i++
-	}
-	for i > 0 && n.items[i-1].pos >= pos {
-		i--
-	}
+	i := n.seek(n.guess(p), pos)
 	for ; i < len(n.items) && n.items[i].pos == pos; i++ {
 		at := P(&n.items[i].v).name()
 		if at == name {
@@ -172,6 +166,20 @@ func (n *node[V, P]) find(p, pos uint64, name string) (int, bool) {
 		}
 	}
 	return i, false
+}
+
+// guess estimates the index of an item in a leaf; p is as in find.
+func (n *node[V, P]) guess(p uint64) int { return int(p >> 32 * uint64(len(n.items)) >> 32) }
+
+// seek moves from index i to the first item at or after pos.
+func (n *node[V, P]) seek(i int, pos uint64) int {
+	for i < len(n.items) && n.items[i].pos < pos {
+		i++
+	}
+	for i > 0 && n.items[i-1].pos >= pos {
+		i--
+	}
+	return i
 }
 
 // copyFor copies a node for a new owner.

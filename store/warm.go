@@ -16,7 +16,8 @@ const WarmAtOnce = 16
 func (s *Store) Warm(db int, keys []string) (touched byte) {
 	var walks [WarmAtOnce]walk[entry, *entry]
 	for i, key := range keys {
-		walks[i] = walk[entry, *entry]{s.dbs[db].keys.root, s.position(key) << rootShift}
+		pos := s.position(key)
+		walks[i] = walk[entry, *entry]{s.dbs[db].keys.root, pos << rootShift, pos}
 	}
 	return warm(walks[:len(keys)])
 }
@@ -24,8 +25,9 @@ func (s *Store) Warm(db int, keys []string) (touched byte) {
 // walk is a look-up on its way: the node that it has come to, and the position
 // without the bits that led there.
 type walk[V any, P named[V]] struct {
-	at *node[V, P]
-	p  uint64
+	at  *node[V, P]
+	p   uint64
+	pos uint64 // all of it
 }
 
 // warm takes each walk one level further at a time, then to the item, then to its name.
@@ -39,11 +41,24 @@ func warm[V any, P named[V]](walks []walk[V, P]) (touched byte) {
 			}
 		}
 	}
-	var names [WarmAtOnce]string
+	var guesses [WarmAtOnce]int
+	var guessed [WarmAtOnce]uint64 // their positions, loaded before any branch depends on them
 	for i, w := range walks {
 		if w.at != nil && len(w.at.items) > 0 {
-			names[i] = P(&w.at.items[int(w.p>>32*uint64(len(w.at.items))>>32)].v).name()
+			guesses[i] = w.at.guess(w.p)
+			guessed[i] = w.at.items[guesses[i]].pos
 		}
+	}
+	var names [WarmAtOnce]string
+	for i, w := range walks {
+		if w.at == nil || len(w.at.items) == 0 || len(w.at.items) > leafMax {
+			continue
+		}
+		at := guesses[i]
+		if guessed[i] != w.pos {
+			at = min(w.at.seek(at, w.pos), len(w.at.items)-1)
+		}
+		names[i] = P(&w.at.items[at].v).name()
 	}
 	for i := range walks {
 		if len(names[i]) > 0 {
