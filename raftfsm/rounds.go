@@ -1,6 +1,9 @@
 package raftfsm
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 // rounds serves what many ask for by one round after another: all that comes while one
 // is under way shares the next.
@@ -12,6 +15,8 @@ type rounds[T any] struct {
 	waiting []T
 	pace    pace
 	running bool
+	took    time.Duration // by the last round
+	hurried bool          // add has ended the wait for the next round
 }
 
 func newRounds[T any](quit <-chan struct{}, serve func([]T)) *rounds[T] {
@@ -25,6 +30,11 @@ func (r *rounds[T]) add(t T, looping int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.waiting = append(r.waiting, t)
+	// A round costs little, so it waits for closed-loop clients no longer than it takes. If they
+	// are slower than that, it is better to confirm some while the rest are on their way.
+	if looping > 0 && r.pace.wanted > 0 && time.Since(r.pace.answered) > r.took {
+		r.pace.wanted, r.hurried = 1, true
+	}
 	r.pace.came(looping)
 	if !r.running {
 		r.running = true
@@ -46,8 +56,10 @@ func (r *rounds[T]) run() {
 		if len(waiting) == 0 {
 			return
 		}
+		began := time.Now()
 		r.serve(waiting)
 		r.mu.Lock()
+		r.took = time.Since(began)
 		r.pace.ends()
 		r.mu.Unlock()
 	}
@@ -59,6 +71,9 @@ func (r *rounds[T]) leave() []T {
 	defer r.mu.Unlock()
 	waiting := r.waiting
 	r.waiting = nil
+	if r.hurried { // that wait was not in vain
+		r.hurried, r.pace.misses, r.pace.skip = false, 0, 0
+	}
 	r.pace.leaves()
 	r.running = len(waiting) > 0
 	return waiting

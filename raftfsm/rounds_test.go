@@ -7,6 +7,28 @@ import (
 	"time"
 )
 
+// A round waits for closed-loop clients, but only for as long as the last round took.
+func TestRoundsDoNotWaitForSlowClients(t *testing.T) {
+	const round = 100 * time.Microsecond
+	synctest.Test(t, func(t *testing.T) {
+		var sizes []int
+		r := newRounds(nil, func(waiting []int) {
+			sizes = append(sizes, len(waiting))
+			time.Sleep(round)
+		})
+		r.add(0, 10)
+		time.Sleep(round + round/2)
+		r.add(1, 1)
+		time.Sleep(round)
+		r.add(2, 1)
+		synctest.Wait()
+		if !slices.Equal(sizes, []int{1, 2}) {
+			t.Errorf("rounds of %v requests, want [1 2]", sizes)
+		}
+		time.Sleep(time.Second)
+	})
+}
+
 // What comes while a round is under way shares the next, and who comes after all rounds
 // have ended begins another.
 func TestRoundsAreShared(t *testing.T) {
