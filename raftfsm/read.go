@@ -80,6 +80,21 @@ func (g *Group) ReadIndex(ctx context.Context) (now int64, err error) {
 // readRetry is the pause before a read that found no leader asks again.
 const readRetry = 10 * time.Millisecond
 
+// Readers marks the context of a Read or ReadIndex that stands for n clients. The batch delay
+// counts clients, however they are divided among calls.
+func Readers(ctx context.Context, n int) context.Context {
+	return context.WithValue(ctx, readers{}, n)
+}
+
+type readers struct{}
+
+func readersOf(ctx context.Context) int {
+	if n, ok := ctx.Value(readers{}).(int); ok {
+		return n
+	}
+	return 1
+}
+
 // mark gets a confirmed mark, from this node if it leads, else from the leader.
 func (g *Group) mark(ctx context.Context) (readMark, error) {
 	if g.ready.Load() != 0 {
@@ -93,7 +108,7 @@ func (g *Group) mark(ctx context.Context) (readMark, error) {
 	}
 	ch := make(chan answer, 1)
 	done := func(m readMark, err error) { ch <- answer{m, err} }
-	looping := ofLoops(ctx, 1)
+	looping := ofLoops(ctx, readersOf(ctx))
 	if g.ready.Load() != 0 {
 		g.confirm(looping, done)
 	} else {

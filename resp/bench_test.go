@@ -75,7 +75,8 @@ func BenchmarkGuard(b *testing.B) {
 			b.SetBytes(int64(len(input)))
 			for b.Loop() {
 				g.intake(input)
-				s.recycle(g.take())
+				g.conn.pipeline = g.take()
+				g.conn.recycle()
 			}
 		})
 	}

@@ -27,14 +27,16 @@ type Conn struct {
 
 	out   output
 	watch watch
+	poll  polling
 
 	place   *list.Element // among the server's strangers; nil: it is none
 	leaving bool          // it had to make room for others
 
-	// The rest belongs to the connection's own goroutine.
+	// The rest belongs to the connection's owner (lend.go).
 
-	session Session
-	refused int // commands served while it was a stranger's
+	session  Session
+	pipeline *pipeline // being served, or nil
+	refused  int       // commands served while it was a stranger's
 }
 
 // ID is a number that no other connection of this Server has or had. Later

@@ -7,7 +7,8 @@
 // scan.go (where a command ends, and which may not pass), inline.go, guard.go
 // with segments.go and source.go (reading), pipeline.go (parsing), server.go,
 // listen.go and tls.go (connections come), serve.go and ending.go (are served, and go),
-// conn.go, output.go and watch.go (one connection), client.go.
+// conn.go, output.go and watch.go (one connection), batch.go, lend.go and
+// eventloop_linux.go (many connections at once), client.go.
 //
 // # Why there is a guard
 //
@@ -22,6 +23,20 @@
 // The guard reads once (up to 64 KB). The commands that are whole are copied into one
 // allocation and parsed. Session.Serve gets all of them as one slice, on the
 // connection's own goroutine; then the replies are written with one system call.
+//
+// # Event loops
+//
+// With a BatchHandler on Linux, the goroutine of a TCP connection that has nothing to read
+// lends it to an event loop and sleeps. The loop reads all ready connections and offers
+// their pipelines to its Batch. Conn.Complete sends the replies and returns the connection
+// to the loop, so such a request takes one read, one write and no wake-up of its goroutine.
+//
+// A loop never waits. It wakes the goroutine for everything else: a pipeline that the Batch
+// declines, a read that is large, incomplete or invalid, a full socket, and the end of
+// the connection. TLS, Unix sockets and in-process connections are never lent.
+//
+// The loops use epoll directly. An event loop library such as gnet replaces the net.Conn
+// with its own descriptor and cannot hand it back for blocking reads and writes.
 //
 // # What a connection costs
 //

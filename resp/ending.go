@@ -15,6 +15,9 @@ func (c *Conn) finish(why error) {
 	}
 	c.Kill()
 	c.watch.wait() // the goroutine that reads ahead sees the end, too
+	if c.poll.loop != nil {
+		c.poll.loop.remove(c)
+	}
 	c.closeSession()
 	c.server.strangers.ended(c)
 	c.server.stat.connections.Add(-1)

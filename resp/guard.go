@@ -9,9 +9,10 @@ import (
 // guard reads a connection and lets only whole commands within the limits through to the
 // parser. One goroutine uses it at a time.
 type guard struct {
-	conn *Conn
-	src  source
-	scan scanner
+	conn   *Conn
+	src    source
+	socket *polledSource // src, if an event loop can watch it
+	scan   scanner
 
 	lent     bool     // ready may point into the source's buffer
 	held     segments // bytes of a command that is not whole
@@ -19,11 +20,13 @@ type guard struct {
 	released int      // how many commands ready holds
 
 	failed  error  // how the connection ends when the batch has been served
-	recheck bool   // the scanner has a line to judge again after the batch
-	rest    []byte // what came behind that line
+	recheck bool   // rest must be looked at before the next read
+	rest    []byte // a postponed read, or what came behind a line that AUTH may allow
 
-	progress int  // bytes since the idle deadline was set; negative: set it
-	timed    bool // there is an idle deadline
+	progress int           // bytes since the idle deadline was set; negative: set it
+	timeout  time.Duration // the idle timeout when it was set; 0 for none
+	deadline time.Time     // zero without a timeout
+	timed    bool          // the network connection may have a read deadline
 }
 
 var errQueryOverrun = errors.New("query buffer limit exceeded")
@@ -39,7 +42,7 @@ func (g *guard) next() error {
 		case g.recheck:
 			b := g.rest
 			g.recheck, g.rest = false, nil
-			g.intake(b)
+			g.accept(b, nil)
 		default:
 			g.accept(g.receive())
 		}
@@ -72,12 +75,9 @@ func (g *guard) take() *pipeline {
 
 // receive waits for bytes. There may be some together with an error.
 func (g *guard) receive() ([]byte, error) {
-	if g.progress < 0 || g.progress >= readSize {
-		idle := g.conn.server.limits.Load().IdleTimeout
-		if g.conn.listens.Load() {
-			idle = 0
-		}
-		if err := g.waitUntil(idle); err != nil {
+	if g.startDeadline(); g.timeout > 0 || g.timed {
+		g.timed = g.timeout > 0
+		if err := g.conn.nc.SetReadDeadline(g.deadline); err != nil {
 			return nil, err
 		}
 	}
@@ -91,18 +91,44 @@ func (g *guard) receive() ([]byte, error) {
 	return b, err
 }
 
-// waitUntil sets how long the connection may be silent from now on, 0 for ever.
-func (g *guard) waitUntil(idle time.Duration) error {
-	if idle <= 0 && !g.timed {
-		return nil
+// readNow is receive without waiting. It returns nothing if there is no input.
+func (g *guard) readNow() ([]byte, error) {
+	b, err := g.socket.readNow()
+	if len(b) > 0 {
+		g.lent = true
+		g.conn.server.stat.bytesIn.Add(uint64(len(b)))
 	}
-	deadline := time.Time{}
-	if idle > 0 {
-		g.progress = 0
-		deadline = time.Now().Add(idle)
+	return b, err
+}
+
+// postpone leaves the bytes of a read for next to look at.
+func (g *guard) postpone(b []byte) { g.rest, g.recheck = b, true }
+
+// whole reports whether all input so far was valid and ended with a command.
+func (g *guard) whole() bool { return g.failed == nil && !g.recheck && g.scan.stage == atStart }
+
+// empty reports whether all input so far has been served.
+func (g *guard) empty() bool { return g.released == 0 && g.whole() }
+
+// startDeadline restarts the idle timeout if the client has made progress.
+func (g *guard) startDeadline() {
+	if g.progress >= 0 && g.progress < readSize {
+		return
 	}
-	g.timed = idle > 0
-	return g.conn.nc.SetReadDeadline(deadline)
+	g.timeout, g.deadline = g.conn.server.limits.Load().IdleTimeout, time.Time{}
+	if g.timeout <= 0 || g.conn.listens.Load() {
+		g.timeout, g.progress = 0, -1
+		return
+	}
+	g.progress, g.deadline = 0, time.Now().Add(g.timeout)
+}
+
+// renewDeadline is startDeadline while the connection is lent. It reports false if the
+// timeout has changed, so that the goroutine must set its timer again.
+func (g *guard) renewDeadline() bool {
+	before := g.timeout
+	g.startDeadline()
+	return g.timeout == before
 }
 
 // giveBack returns the source's buffer, unless somebody reads ahead into it.

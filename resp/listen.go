@@ -67,8 +67,17 @@ func (s *Server) newConn(nc net.Conn) *Conn {
 	c.guard = &guard{conn: c, src: newSource(nc, &s.reads), progress: -1}
 	c.watch.news.L = &c.watch.mu
 	c.out.sink = newSink(nc, func() { c.Gone() })
+	if socket, ok := c.guard.src.(*polledSource); ok && len(s.loops) > 0 && isTCP(nc) {
+		c.guard.socket = socket
+		c.poll.loop, c.poll.wake = s.loops[c.id%uint64(len(s.loops))], make(chan func(), 1)
+	}
 	s.conns.Store(c, nil)
 	return c
+}
+
+func isTCP(nc net.Conn) bool {
+	_, ok := nc.LocalAddr().(*net.TCPAddr)
+	return ok
 }
 
 // forget undoes newConn.

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -196,10 +197,37 @@ func (c *Conn) send(buf *writeBuffer) {
 		}
 		c.sent(len(rest))
 	}
+	c.server.recycleOutput(buf)
+}
+
+func (s *Server) recycleOutput(buf *writeBuffer) {
 	if cap(buf.b) <= keepOutput {
 		buf.b = buf.b[:0]
-		c.server.writes.Put(buf)
+		s.writes.Put(buf)
 	}
+}
+
+// flushNow sends what a socket takes without waiting, and reports whether that was all.
+func (c *Conn) flushNow() bool {
+	o := &c.out
+	if !o.sending.TryLock() {
+		return false
+	}
+	defer o.sending.Unlock()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.buf == nil {
+		return true
+	}
+	n := o.sink.(*polledSink).writeNow(o.buf.b)
+	c.server.stat.bytesOut.Add(uint64(n))
+	if n < len(o.buf.b) {
+		o.buf.b = slices.Delete(o.buf.b, 0, n)
+		return false
+	}
+	c.server.recycleOutput(o.buf)
+	o.buf, o.over = nil, time.Time{}
+	return true
 }
 
 // sent notes how much of the buffer is still to be sent.

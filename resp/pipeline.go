@@ -35,13 +35,15 @@ func (p *pipeline) parse(frames []byte, n int) {
 // keepArgs is how many arguments a pipeline may have had to be used again.
 const keepArgs = 16 << 10
 
-// recycle gives a pipeline back when nobody uses it any more.
-func (s *Server) recycle(p *pipeline) {
+// recycle gives the pipeline back when nobody uses it any more.
+func (c *Conn) recycle() {
+	p := c.pipeline
+	c.pipeline = nil
 	if cap(p.args) > keepArgs || cap(p.cmds) > keepArgs {
 		return
 	}
 	clear(p.args)
 	clear(p.cmds)
 	p.args, p.cmds = p.args[:0], p.cmds[:0]
-	s.pipelines.Put(p)
+	c.server.pipelines.Put(p)
 }

@@ -13,10 +13,12 @@ func (c *Conn) run() {
 	}()
 	c.open()
 	for {
-		if why = c.guard.next(); why != nil {
+		c.lend()
+		if why = c.guard.next(); why != nil || c.over() {
 			return
 		}
-		c.serve(c.guard.take())
+		c.begin()
+		c.answer(c.serve)
 	}
 }
 
@@ -29,17 +31,21 @@ func (c *Conn) open() {
 	c.server.strangers.unopened.Add(-1)
 }
 
-// serve hands a pipeline to the session and sends the replies.
-func (c *Conn) serve(p *pipeline) {
-	if c.over() {
-		return
-	}
+// begin starts to serve the commands that the guard has ready.
+func (c *Conn) begin() {
+	c.pipeline = c.guard.take()
 	c.active.Store(time.Now().UnixMilli())
 	c.watch.setServing(true)
-	served := len(p.cmds)
-	c.session.Serve(p.cmds)
+}
+
+func (c *Conn) serve() { c.session.Serve(c.pipeline.cmds) }
+
+// answer runs what is left of serving the pipeline, and sends the replies.
+func (c *Conn) answer(rest func()) {
+	served := len(c.pipeline.cmds)
+	rest()
 	c.watch.setServed()
-	c.server.recycle(p)
+	c.recycle()
 	// An error has ended the connection, which is seen at the next read.
 	_ = c.Flush()
 	c.watch.setServing(false)

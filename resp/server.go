@@ -1,8 +1,10 @@
 package resp
 
 import (
+	"errors"
 	"log/slog"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 )
@@ -41,6 +43,7 @@ type Server struct {
 	ln      net.Listener
 	limits  atomic.Pointer[Limits] // never nil, and what it points to never changes
 	handler Handler
+	loops   []*eventLoop // set before the first connection
 
 	closed    chan struct{} // closed by Close
 	closeOnce sync.Once
@@ -82,6 +85,7 @@ func (s *Server) SetLimits(limits Limits) {
 // closed; nil after Close, net.ErrClosed if somebody else closed the listener.
 // It must be called once.
 func (s *Server) Serve() error {
+	defer s.startLoops()()
 	s.accept()
 	_ = s.ln.Close() // a listener with several sockets may have lost only one
 	for c := range s.conns.Range {
@@ -93,6 +97,33 @@ func (s *Server) Serve() error {
 		return nil
 	default:
 		return net.ErrClosed
+	}
+}
+
+// maxLoops bounds the event loops, of which there is one for every two cores: the other
+// half of a request's work is done by its Batch.
+const maxLoops = 16
+
+// startLoops starts the event loops if the handler can use them.
+func (s *Server) startLoops() (stop func()) {
+	var running sync.WaitGroup
+	h, batches := s.handler.(BatchHandler)
+	for n := min(max(runtime.GOMAXPROCS(0)/2, 1), maxLoops); batches && len(s.loops) < n; {
+		l, err := newEventLoop(h)
+		if err != nil {
+			if !errors.Is(err, errors.ErrUnsupported) {
+				s.Log.Warn("cannot start an event loop: clients may be served more slowly", "error", err)
+			}
+			break
+		}
+		s.loops = append(s.loops, l)
+		running.Go(l.run)
+	}
+	return func() {
+		for _, l := range s.loops {
+			l.close()
+		}
+		running.Wait()
 	}
 }
 

@@ -22,7 +22,7 @@ func newSink(nc net.Conn, stuck func()) sink {
 	if sc, ok := nc.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
 			k := &polledSink{raw: raw, stuck: stuck}
-			k.attempt = k.try
+			k.attempt, k.attemptOnce = k.try, k.writeFD
 			return k
 		}
 	}
@@ -31,12 +31,13 @@ func newSink(nc net.Conn, stuck func()) sink {
 
 // polledSink writes to a socket.
 type polledSink struct {
-	raw     syscall.RawConn
-	stuck   func()
-	attempt func(fd uintptr) bool // try, made once
-	p       []byte
-	n       int
-	err     error
+	raw         syscall.RawConn
+	stuck       func()
+	attempt     func(fd uintptr) bool // try, made once
+	attemptOnce func(fd uintptr)      // writeFD, made once
+	p           []byte
+	n           int
+	err         error
 }
 
 func (k *polledSink) write(p []byte) (int, error) {
@@ -49,14 +50,24 @@ func (k *polledSink) write(p []byte) (int, error) {
 	return k.n, k.err
 }
 
+// writeNow returns how many bytes the kernel took without waiting. An error shows again
+// in the next write.
+func (k *polledSink) writeNow(p []byte) int {
+	k.p, k.n = p, 0
+	_ = k.raw.Control(k.attemptOnce)
+	k.p = nil
+	return max(k.n, 0)
+}
+
+func (k *polledSink) writeFD(fd uintptr) {
+	for k.err = unix.EINTR; k.err == unix.EINTR; {
+		k.n, k.err = unix.Write(int(fd), k.p)
+	}
+}
+
 // try makes one system call; false asks to be called again when there is room.
 func (k *polledSink) try(fd uintptr) bool {
-	for {
-		k.n, k.err = unix.Write(int(fd), k.p)
-		if k.err != unix.EINTR {
-			break
-		}
-	}
+	k.writeFD(fd)
 	if k.err == unix.EAGAIN {
 		k.stuck()
 		return false

@@ -27,6 +27,12 @@ type fdReader interface {
 	ReadFD(fd int, p []byte) (int, error)
 }
 
+// drainer is a connection that needs to know when its reader waits for input without
+// having seen EAGAIN.
+type drainer interface {
+	Drained()
+}
+
 // newSource makes the source that suits the connection.
 func newSource(nc net.Conn, pool *sync.Pool) source {
 	if sc, ok := nc.(syscall.Conn); ok {
@@ -35,7 +41,8 @@ func newSource(nc net.Conn, pool *sync.Pool) source {
 			if r, ok := nc.(fdReader); ok {
 				p.readFD = r.ReadFD
 			}
-			p.attempt = p.try
+			p.drainer, _ = nc.(drainer)
+			p.attempt, p.attemptOnce = p.try, func(fd uintptr) { p.try(fd) }
 			return p
 		}
 	}
@@ -48,14 +55,16 @@ type readBuffer [readSize]byte
 // polledSource reads a socket, and takes a buffer only when there is something
 // to put into it: ten thousand waiting connections need none.
 type polledSource struct {
-	raw     syscall.RawConn
-	pool    *sync.Pool            // of *readBuffer
-	attempt func(fd uintptr) bool // try, made once
-	readFD  func(fd int, p []byte) (int, error)
-	buf     *readBuffer
-	most    int // for try
-	n       int
-	err     error
+	raw         syscall.RawConn
+	pool        *sync.Pool            // of *readBuffer
+	attempt     func(fd uintptr) bool // try, made once
+	attemptOnce func(fd uintptr)      // the same for RawConn.Control
+	drainer     drainer               // may be nil
+	readFD      func(fd int, p []byte) (int, error)
+	buf         *readBuffer
+	most        int // for try
+	n           int
+	err         error
 }
 
 func (p *polledSource) read(most int) ([]byte, error) {
@@ -67,6 +76,25 @@ func (p *polledSource) read(most int) ([]byte, error) {
 		return nil, p.err
 	}
 	return p.buf[:p.n], nil
+}
+
+// readNow is read without waiting or a deadline. It returns nothing if there is no input.
+func (p *polledSource) readNow() ([]byte, error) {
+	p.most = readSize
+	switch err := p.raw.Control(p.attemptOnce); {
+	case err != nil, p.err == unix.EAGAIN:
+		return nil, err
+	case p.err != nil:
+		return nil, p.err
+	}
+	return p.buf[:p.n], nil
+}
+
+// drained reports that everything read has been served, and that the last read was short.
+func (p *polledSource) drained() {
+	if p.drainer != nil {
+		p.drainer.Drained()
+	}
 }
 
 // try makes one system call; false asks to be called again when there is

@@ -112,6 +112,23 @@ func (w *watch) setServed() {
 	w.served = true
 }
 
+// endServing is setServing(false), and returns what quiet would.
+func (w *watch) endServing() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.serving, w.served = false, false
+	return w.isQuiet()
+}
+
+// quiet reports whether nothing is or was read ahead that the guard has yet to collect.
+func (w *watch) quiet() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.isQuiet()
+}
+
+func (w *watch) isQuiet() bool { return !w.reading && len(w.ahead) == 0 && w.err == nil }
+
 func (w *watch) busy() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -137,6 +137,10 @@ func (e *Evictor) excess(s *Settings) int64 {
 // and nothing can be evicted.
 func (e *Evictor) Full() bool { return e.stuck.Load() && e.excess(e.settings.Load()) > 0 }
 
+// Stuck reports whether eviction has found nothing to evict. Only then does Full measure the
+// data, which waits for the engines.
+func (e *Evictor) Stuck() bool { return e.stuck.Load() }
+
 // Lagging reports whether writers are outpacing eviction on this node.
 func (e *Evictor) Lagging() bool { return e.backlog.Load() && !e.stuck.Load() }
 

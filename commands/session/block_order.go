@@ -26,7 +26,12 @@ func (s *Session) startsBlocking(cmds []resp.Command) bool {
 
 // isOrderedPush reports whether a command must not overtake a blocking command.
 func (s *Session) isOrderedPush(name string) bool {
-	return s.h.pushes.Load() < orderedPushes && dataRoleOf(name) == mayWake && s.h.pushes.Add(1) <= orderedPushes
+	return s.mayBeOrderedPush(name) && s.h.pushes.Add(1) <= orderedPushes
+}
+
+// mayBeOrderedPush is isOrderedPush without counting the command.
+func (s *Session) mayBeOrderedPush(name string) bool {
+	return s.h.pushes.Load() < orderedPushes && dataRoleOf(name) == mayWake
 }
 
 // dataRole is how a command relates to blocked clients.

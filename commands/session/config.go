@@ -97,6 +97,9 @@ type Config struct {
 	// together with what others like it ask. nil: it makes no difference.
 	Looping func(context.Context) context.Context
 
+	// Readers marks the context of a read confirmation that n clients share. It is optional.
+	Readers func(ctx context.Context, n int) context.Context
+
 	// Unavailable is the error by which a Log says that nothing was changed.
 	Unavailable error
 	// RequestTimeout bounds how long a run of commands waits for its groups.

@@ -9,6 +9,15 @@
 // answer), reroute.go (slots that move),
 // reply.go (what the client sees), caching.go (what it may keep).
 //
+// # Batches
+//
+// An event loop of package resp offers its pipelines to batch.go. Those that consist of
+// plain commands on keys are admitted and routed there, by the code that Serve uses. The
+// shares of all these sessions then make one proposal or read confirmation per group
+// (joint.go), whose worker also writes the replies (workers.go). Whatever would make one
+// client wait for another continues on the connection's goroutine: a slow read
+// confirmation, a moved slot, long replies.
+//
 // # Promises
 //
 // Replies are in pipeline order, always one for each command. Commands of one

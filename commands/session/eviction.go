@@ -32,6 +32,14 @@ func (s *Session) throttle(calls []call) {
 	}
 }
 
+// evictionMayBlock reports whether throttle or the memory check could wait.
+func (s *Session) evictionMayBlock() bool {
+	if e, ok := s.cfg.Evictor.(interface{ Stuck() bool }); ok && e.Stuck() {
+		return true
+	}
+	return s.cfg.Evictor != nil && s.cfg.Evictor.Behind()
+}
+
 // runsOthers reports whether a call is a transaction or a script.
 func (s *Session) runsOthers(c call) bool {
 	return c.spec.Flags&commands.Internal != 0 || s.cfg.Table.RunsProgram(c.spec, commands.Unsigned(c.args))

@@ -35,6 +35,11 @@ func (s *Session) admit(args []string) (*commands.Spec, resp.Reply) {
 	if spec == nil {
 		return nil, refusal
 	}
+	return s.admitResolved(spec, args)
+}
+
+// admitResolved is admit for a command whose row is known.
+func (s *Session) admitResolved(spec *commands.Spec, args []string) (*commands.Spec, resp.Reply) {
 	for _, g := range gates {
 		if text := g(s, spec, args); text != "" {
 			return nil, resp.Error(text)
@@ -124,6 +129,9 @@ func enabled(s *Session, spec *commands.Spec, _ []string) string {
 	}
 	if err := s.cfg.RequireFeatureVersion(spec.FeatureVersion()); err != nil {
 		return "ERR '" + spec.Name + "' " + err.Error()
+	}
+	if v := int64(spec.FeatureVersion()); v > s.h.featureVersion.Load() {
+		s.h.featureVersion.Store(v) // a lost update is repeated by the next command
 	}
 	return ""
 }

@@ -24,22 +24,37 @@ func (s *Session) do(sh *share) {
 // goes: what was proposed will be carried out.
 func (s *Session) propose(g shard.Group, sh *share) {
 	s.throttle(sh.calls)
-	s.announce()
 	ctx := s.requestContext()
-	if sh.err = s.abreast(ctx, sh.calls); sh.err != nil {
+	cmds := s.prepare(ctx, g, sh)
+	if sh.err != nil {
 		return
 	}
-	sh.v1 = s.isV1(sh.group)
-	sh.replies, sh.err = s.submit(ctx, g, s.withOrigin(g, encode(s.state.DB, s.withVerdict(sh.group, s.annotated(g, s.signed(sh.calls))))))
-	if sh.err == nil && len(sh.replies) != len(sh.calls) {
-		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(sh.replies), len(sh.calls)))
-	}
-	if sh.err == nil {
-		s.h.acknowledged.Add(1)
-	}
+	sh.replies, sh.err = s.submit(ctx, g, cmds)
+	s.h.proposed(len(cmds), sh.replies, sh.err)
 	if s.state.Told() || s.monitorsScripts(sh.calls) {
 		s.awaitMessages(ctx, g)
 	}
+}
+
+// prepare returns the share's commands as the log takes them, or sets sh.err.
+func (s *Session) prepare(ctx context.Context, g shard.Group, sh *share) [][]byte {
+	s.announce()
+	if sh.err = s.abreast(ctx, sh.calls); sh.err != nil {
+		return nil
+	}
+	sh.v1 = s.isV1(sh.group)
+	return s.withOrigin(g, encode(s.state.DB, s.withVerdict(sh.group, s.annotated(g, s.signed(sh.calls)))))
+}
+
+// proposed checks and counts the outcome of proposing n commands.
+func (h *Handler) proposed(n int, replies [][]byte, err error) {
+	if err != nil {
+		return
+	}
+	if len(replies) != n {
+		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), n))
+	}
+	h.acknowledged.Add(1)
 }
 
 // requestContext ends after the request timeout.
@@ -57,9 +72,12 @@ func (s *Session) awaitMessages(ctx context.Context, g shard.Group) {
 // view answers the share from this node's replica: one that is recent enough or,
 // after READONLY, the one there is. Without a replica it asks another node.
 func (s *Session) view(g shard.Group, sh *share) {
-	judge := s.client.Judge()
+	judge := sh.judge
+	if !sh.asked {
+		judge = s.client.Judge()
+	}
 	if !sh.confirmed && (g.Engine() != nil || s.tracks()) {
-		if sh.now, sh.err = s.confirm(g); sh.err != nil {
+		if sh.now, sh.err = s.confirm(g, sh.asked); sh.err != nil {
 			return
 		}
 		sh.confirmed = true
@@ -117,10 +135,12 @@ func (s *Session) lookAhead(e *commands.Engine, calls []call) {
 }
 
 // confirm returns when this node's state of the group is recent enough for the
-// client to read, with the time to reckon with.
-func (s *Session) confirm(g shard.Group) (nowMillis int64, err error) {
-	if now, err := g.Read(s.h.reads.from(time.Now(), s.loop.on())); err == nil {
-		return now, nil
+// client to read, with the time to reckon with. asked skips the first, short attempt.
+func (s *Session) confirm(g shard.Group, asked bool) (nowMillis int64, err error) {
+	if !asked {
+		if now, err := g.Read(s.h.reads.from(time.Now(), s.loop.on())); err == nil {
+			return now, nil
+		}
 	}
 	if s.state.ReadOnly { // rather what is here than nothing, as a replica of Redis answers
 		return g.Now(), nil

@@ -117,6 +117,21 @@ func (s *Session) awaitTurn(cmds []resp.Command) {
 	}
 }
 
+// needsTurn reports whether awaitTurn might wait for a pipeline with this command, unless
+// it is a blocking one.
+func (s *Session) needsTurn(spec *commands.Spec) bool {
+	if s.cfg.Subscriptions == nil {
+		return false
+	}
+	return roleOf(spec.Name) != 0 || s.mayBeOrderedPush(spec.Name) || spec.Flags&commands.Write != 0 && s.cfg.Subscriptions.EventsEnabled()
+}
+
+// skipTurn replaces awaitTurn for a pipeline in which no command needs a turn.
+func (s *Session) skipTurn() {
+	s.order.last, s.order.anonymous = 0, false
+	s.order.Begin(0)
+}
+
 // classify returns the roles of a pipeline and records the last command that has one.
 func (s *Session) classify(cmds []resp.Command) (roles role) {
 	s.order.last = 0

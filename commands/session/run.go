@@ -67,6 +67,11 @@ type share struct {
 	calls  []call
 	writes bool
 
+	// Set by a batch.
+	done  bool           // it has been carried out
+	asked bool           // the first attempt at a read confirmation was made
+	judge commands.Judge // the client's before that attempt
+
 	// Filled in by carrying it out.
 	err       error
 	v1        bool // the group refuses nothing, but a script can imitate a refusal
@@ -75,6 +80,8 @@ type share struct {
 	replies   [][]byte     // of a share that writes
 	views     []resp.Reply // of one that only reads
 }
+
+func (sh *share) pending() bool { return len(sh.calls) > 0 && !sh.done }
 
 // call is a command, or the part of one, that one group carries out.
 type call struct {
@@ -166,11 +173,17 @@ func (s *Session) carryOut(r *run) {
 	s.passTurnWhenQueued(r)
 	s.handOver(r)
 	s.finish(r)
+	s.answer(r, true)
+}
+
+// answer writes the replies of a run that has been carried out, and empties it. Only if
+// mayWait is set are long replies sent on the way.
+func (s *Session) answer(r *run, mayWait bool) {
 	for i := range r.steps {
 		s.follow(r, r.steps[i].number-1)
 		r.tallyStep(&r.steps[i])
 		s.reply(r, &r.steps[i])
-		if len(r.out) >= sendAt {
+		if mayWait && len(r.out) >= sendAt {
 			s.send(r)
 			// Waits for a slow client, so that no more than this is held for it. An
 			// error means that it has gone: further replies go nowhere.
@@ -186,7 +199,7 @@ func (s *Session) carryOut(r *run) {
 func (s *Session) handOver(r *run) {
 	busy, last := 0, 0
 	for g := r.round; g < len(r.shares); g++ {
-		if len(r.shares[g].calls) > 0 {
+		if r.shares[g].pending() {
 			busy++
 			last = g
 		}
@@ -209,7 +222,7 @@ func (s *Session) sideBySide(r *run) {
 	faults := make(chan any, len(r.shares))
 	for g := r.round; g < len(r.shares); g++ {
 		sh := &r.shares[g]
-		if len(sh.calls) == 0 {
+		if !sh.pending() {
 			continue
 		}
 		groups.Go(func() {

@@ -12,9 +12,10 @@ import (
 
 // Handler makes a Session for each connection; it implements resp.Handler.
 type Handler struct {
-	cfg  Config
-	runs sync.Pool // of *run: an idle connection holds none
-	stat counters
+	cfg   Config
+	runs  sync.Pool // of *run: an idle connection holds none
+	joint sync.Pool // of *jointRequest
+	stat  counters
 
 	order  *arrival.Order
 	pushes atomic.Int64 // since the last blocking command; see orderedPushes
@@ -24,6 +25,8 @@ type Handler struct {
 	layout       atomic.Pointer[layout]    // see currentLayout
 	lastFallback atomic.Pointer[time.Time] // see availableGroup
 	crossSlot    crossSlotCounters
+
+	featureVersion atomic.Int64 // one that the cluster is known to have reached
 
 	acknowledged atomic.Uint64 // successful proposals
 	caughtUp     atomic.Uint64 // how many of them catchUp has waited for
@@ -51,6 +54,7 @@ func New(cfg Config) (*Handler, error) {
 	h.requests.lasts, h.reads.lasts = cfg.RequestTimeout, min(watchAfter, cfg.RequestTimeout)
 	h.requests.looping, h.reads.looping = cfg.Looping, cfg.Looping
 	h.runs.New = func() any { return new(run) }
+	h.joint.New = func() any { return &jointRequest{h: h} }
 	return h, nil
 }
 
@@ -74,7 +78,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		Scope:         h.scopeOf(c),
 	})
 	s := h.open(c, client)
-	s.order.Conn = h.order.Conn(c.NetConn())
+	s.order.Conn, s.batched.conn = h.order.Conn(c.NetConn()), c
 	return s
 }
 
@@ -89,19 +93,20 @@ type wire interface {
 	Gone() <-chan struct{}
 }
 
-// Session is one connection. Its methods are called by one goroutine.
+// Session is one connection. Its methods are called by one goroutine at a time.
 type Session struct {
-	cfg    *Config
-	h      *Handler
-	wire   wire
-	client *commands.Client
-	state  commands.ClientState // the client's, as of the last local command
-	tx     transaction
-	number uint64         // of the present command, from 1
-	reads  []reading      // for announce
-	judge  commands.Judge // which has let the present command pass
-	loop   loop
-	order  ordering
+	cfg     *Config
+	h       *Handler
+	wire    wire
+	client  *commands.Client
+	state   commands.ClientState // the client's, as of the last local command
+	tx      transaction
+	number  uint64         // of the present command, from 1
+	reads   []reading      // for announce
+	judge   commands.Judge // which has let the present command pass
+	loop    loop
+	order   ordering
+	batched batched
 
 	confirmed []string // the leases that the present command has found in their groups
 
@@ -141,11 +146,7 @@ func (s *Session) leave(ended bool) {
 // looked at.
 func (s *Session) Serve(cmds []resp.Command) {
 	s.awaitTurn(cmds)
-	now := time.Now()
-	s.client.Seen(now)
-	r := s.h.runs.Get().(*run)
-	r.began = now
-	s.loop.asks(now)
+	r := s.beginPipeline(time.Now())
 	for i := range cmds {
 		s.take(r, cmds[i].Args)
 		if s.state.Closing {
@@ -154,6 +155,19 @@ func (s *Session) Serve(cmds []resp.Command) {
 		s.passTurn(r, cmds[i+1:])
 	}
 	s.carryOut(r)
+	s.endPipeline(r)
+}
+
+func (s *Session) beginPipeline(now time.Time) *run {
+	s.client.Seen(now)
+	r := s.h.runs.Get().(*run)
+	r.began = now
+	s.loop.asks(now)
+	return r
+}
+
+// endPipeline passes the remaining replies to the connection, and recycles the empty run.
+func (s *Session) endPipeline(r *run) {
 	if len(r.noted) > 0 {
 		s.fold(r)
 	}
@@ -169,9 +183,8 @@ func (s *Session) Serve(cmds []resp.Command) {
 	s.h.runs.Put(r)
 }
 
-// take admits one command and puts it into the run, or carries it out if it
-// is a local one.
-func (s *Session) take(r *run, args []string) {
+// advance prepares the run for the next command.
+func (s *Session) advance(r *run) {
 	s.number++
 	r.number, s.confirmed = s.number, nil
 	if len(r.steps) >= runCommands { // refusals count, too
@@ -180,6 +193,12 @@ func (s *Session) take(r *run, args []string) {
 	if len(r.steps) == 0 {
 		s.layout = s.h.currentLayout()
 	}
+}
+
+// take admits one command and puts it into the run, or carries it out if it
+// is a local one.
+func (s *Session) take(r *run, args []string) {
+	s.advance(r)
 	spec, refusal := s.admit(args)
 	if s.interruptsDeferred(spec) {
 		if s.sendAll(r); s.state.Closing {
@@ -192,6 +211,11 @@ func (s *Session) take(r *run, args []string) {
 		}
 		spec, refusal = s.admit(args) // what it may do can have changed
 	}
+	s.dispatch(r, spec, args, refusal)
+}
+
+// dispatch acts on the result of admit.
+func (s *Session) dispatch(r *run, spec *commands.Spec, args []string, refusal resp.Reply) {
 	if spec == nil {
 		s.turnedAway(args)
 		r.refuse(s.rejected(args, refusal.Str))

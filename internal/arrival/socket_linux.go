@@ -55,6 +55,10 @@ func (s *socket) ReadFD(fd int, p []byte) (int, error) {
 	return n, err
 }
 
+// Drained reports that the reader waits for input after a short read, without the further
+// read that would fail with EAGAIN.
+func (s *socket) Drained() { s.reader.park() }
+
 // Read implements net.Conn.
 func (s *socket) Read(p []byte) (int, error) {
 	if s.listener.secure {

@@ -232,6 +232,7 @@ func (n *Node) sessionConfig() session.Config {
 		Pauses:         n.pauses,
 		ReadOnlyScript: n.readOnlyScript,
 		Looping:        raftfsm.Looping,
+		Readers:        raftfsm.Readers,
 		Unavailable:    raftfsm.ErrUnavailable,
 		RequestTimeout: s.RequestTimeout,
 		MaxCommand:     maxCommand,

@@ -1,0 +1,131 @@
+package session
+
+import (
+	"slices"
+	"time"
+
+	"coordd/commands"
+	"coordd/resp"
+)
+
+// maxBatchedCommands is the longest pipeline that joins a batch. A longer one is worth a
+// goroutine of its own.
+const maxBatchedCommands = 128
+
+// batch takes the pipelines of plain data commands from one event loop, and sorts their
+// shares into joint requests. It implements resp.Batch, so nothing here may block.
+type batch struct {
+	h        *Handler
+	specs    []*commands.Spec // of the pipeline being added
+	requests []*jointRequest
+	alone    []*Session // admitted, but with a run that needs its own goroutine
+	workers  workers
+}
+
+// NewBatch implements resp.BatchHandler.
+func (h *Handler) NewBatch() resp.Batch {
+	return &batch{h: h, workers: workers{work: make(chan *jointRequest)}}
+}
+
+// Add implements resp.Batch. It is the first half of Serve, for a pipeline that makes one run.
+func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
+	s, ok := session.(*Session)
+	if !ok || len(cmds) > maxBatchedCommands || !s.mayBatch() || !b.resolve(s, cmds) {
+		return false
+	}
+	s.skipTurn()
+	r := s.beginPipeline(time.Now())
+	for i := range cmds {
+		s.advance(r)
+		spec, refusal := s.admitResolved(b.specs[i], cmds[i].Args)
+		s.dispatch(r, spec, cmds[i].Args, refusal)
+	}
+	s.batched.run = r
+	if !s.canJoin(r) {
+		b.alone = append(b.alone, s)
+		return true
+	}
+	for g := range r.shares {
+		if sh := &r.shares[g]; sh.pending() {
+			s.batched.left.Add(1)
+			j := b.requestFor(requestKind{g, sh.writes, s.loop.on()})
+			j.members = append(j.members, member{s, sh})
+		}
+	}
+	return true
+}
+
+// Submit implements resp.Batch.
+func (b *batch) Submit() {
+	for _, s := range b.alone {
+		s.resume()
+	}
+	for _, j := range b.requests {
+		b.workers.start(j)
+	}
+	clear(b.alone)
+	clear(b.requests)
+	b.alone, b.requests = b.alone[:0], b.requests[:0]
+}
+
+// Close implements resp.Batch.
+func (b *batch) Close() { close(b.workers.work) }
+
+func (b *batch) requestFor(kind requestKind) *jointRequest {
+	for _, j := range b.requests {
+		if j.requestKind == kind {
+			return j
+		}
+	}
+	j := b.h.joint.Get().(*jointRequest)
+	j.requestKind = kind
+	b.requests = append(b.requests, j)
+	return j
+}
+
+// mayBatch reports whether the state of the connection and the node lets plain commands run
+// without waiting for anything but their group.
+func (s *Session) mayBatch() bool {
+	return !s.tx.open && !s.state.Told() && !s.paused() && !s.evictionMayBlock()
+}
+
+// resolve fills b.specs, and reports whether all commands are plain.
+func (b *batch) resolve(s *Session, cmds []resp.Command) bool {
+	b.specs = b.specs[:0]
+	for i := range cmds {
+		spec, _ := s.cfg.Table.Resolve(cmds[i].Args)
+		if spec == nil {
+			return false
+		}
+		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !s.isPlain(spec) || s.blocks(spec, cmds[i].Args) {
+			return false
+		}
+		b.specs = append(b.specs, spec)
+	}
+	return true
+}
+
+// isPlain reports whether a command is admitted without waiting, and joins any run of other
+// plain commands. Those without keys are excluded because choosing their group may wait.
+func (s *Session) isPlain(spec *commands.Spec) bool {
+	const special = commands.AllShards | commands.InSession | commands.Exports | commands.PubSub | commands.NotKeys
+	if spec.Data == nil || spec.Conn != nil || spec.Flags&special != 0 || spec.Keys.First == 0 || spec.Keys.Find != nil {
+		return false
+	}
+	known := spec.FeatureVersion() == 1 || int64(spec.FeatureVersion()) <= s.h.featureVersion.Load()
+	return known && !isSlowRead(spec) && !isLeaseCommand(spec) && spec.Name != "changes" && !s.needsTurn(spec)
+}
+
+// canJoin reports whether joint requests can do all the work of a run. They do not combine
+// the replies of several groups, or read from another node.
+func (s *Session) canJoin(r *run) (anyWork bool) {
+	for g := range r.shares {
+		if sh := &r.shares[g]; sh.pending() {
+			if !sh.writes && s.cfg.Cluster.Group(g).Engine() == nil {
+				return false
+			}
+			anyWork = true
+		}
+	}
+	return anyWork && !slices.ContainsFunc(r.steps, func(st step) bool { return st.many != nil })
+}

@@ -1,0 +1,196 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands/shard"
+)
+
+// jointRequest is one proposal, or one read confirmation, for the shares of many sessions.
+// Its goroutine may wait for the group, as all its members would, but never for a client.
+type jointRequest struct {
+	h *Handler
+	requestKind
+	members  []member
+	answered []completer // whose pipelines this request has ended
+}
+
+// requestKind is what the members of a joint request have in common.
+type requestKind struct {
+	group   int
+	writes  bool
+	looping bool // the batch delay counts closed-loop clients only
+}
+
+type member struct {
+	s     *Session
+	share *share
+}
+
+// completer is the part of *resp.Conn that ends a batched pipeline.
+type completer interface {
+	Complete()
+	Resume(rest func())
+}
+
+// batched is a session's pipeline while joint requests carry it out. Each of them uses only
+// its own share, and the last to end completes the pipeline.
+type batched struct {
+	conn  completer
+	run   *run
+	left  atomic.Int32           // joint requests that have not ended
+	fault atomic.Pointer[string] // a panic, to be raised on the connection's goroutine
+}
+
+// run carries out the request and fills j.answered.
+func (j *jointRequest) run() {
+	g := j.h.cfg.Cluster.Group(j.group)
+	if j.writes {
+		j.confine(j.members, func() { j.propose(g) })
+	} else {
+		j.confine(j.members, func() { j.confirm(g) })
+	}
+	for i, m := range j.members {
+		if m.share.confirmed {
+			j.confine(j.members[i:i+1], func() { m.s.view(g, m.share) })
+			m.share.done = true
+		}
+		if m.s.batched.left.Add(-1) == 0 && m.s.complete() {
+			j.answered = append(j.answered, m.s.batched.conn)
+		}
+	}
+}
+
+func (j *jointRequest) recycle() {
+	clear(j.members)
+	clear(j.answered)
+	j.members, j.answered = j.members[:0], j.answered[:0]
+	j.h.joint.Put(j)
+}
+
+// confine runs f. If it panics, the connections of members end, and no others.
+func (j *jointRequest) confine(members []member, f func()) {
+	defer func() {
+		if v := recover(); v != nil {
+			for _, m := range members {
+				m.s.batched.fail(v)
+			}
+		}
+	}()
+	f()
+}
+
+// fail records a panic. It must be called while the stack is still that of the panic.
+func (b *batched) fail(v any) {
+	fault := fmt.Sprintf("%v\n%s", v, debug.Stack())
+	b.fault.Store(&fault)
+}
+
+// propose commits the commands of all members in one call. They share its error, if any.
+func (j *jointRequest) propose(g shard.Group) {
+	ctx := j.h.requests.from(time.Now(), j.looping)
+	n := 0
+	for _, m := range j.members {
+		n += len(m.share.calls)
+	}
+	cmds := make([][]byte, 0, n)
+	for i, m := range j.members {
+		j.confine(j.members[i:i+1], func() {
+			cmds = append(cmds, m.s.prepare(ctx, g, m.share)...)
+			m.share.done = true
+		})
+	}
+	if len(cmds) == 0 {
+		return
+	}
+	replies, err := g.Propose(ctx, cmds)
+	j.h.proposed(len(cmds), replies, err)
+	for _, m := range j.members {
+		sh := m.share
+		if !sh.done || sh.err != nil {
+			continue // it was left out
+		}
+		if sh.err = err; err == nil {
+			sh.replies, replies = replies[:len(sh.calls)], replies[len(sh.calls):]
+		}
+	}
+}
+
+// confirm makes the first, short attempt at a read confirmation. If that fails, each member
+// goes on waiting by itself, since it depends on the client for how long.
+func (j *jointRequest) confirm(g shard.Group) {
+	for _, m := range j.members {
+		m.share.asked, m.share.judge = true, m.s.client.Judge()
+	}
+	now, err := g.Read(j.readContext())
+	if err != nil || g.Engine() == nil {
+		return
+	}
+	for _, m := range j.members {
+		m.share.now, m.share.confirmed = now, true
+	}
+}
+
+func (j *jointRequest) readContext() context.Context {
+	ctx := j.h.reads.from(time.Now(), j.looping)
+	if j.looping && len(j.members) > 1 && j.h.cfg.Readers != nil {
+		return j.h.cfg.Readers(ctx, len(j.members))
+	}
+	return ctx
+}
+
+// complete is the second half of Serve for a batched pipeline. It does not block. If it
+// reports true, the caller must call Complete on the connection.
+func (s *Session) complete() bool {
+	if s.batched.fault.Load() != nil || !s.answerNow(s.batched.run) {
+		s.resume()
+		return false
+	}
+	s.batched.run = nil
+	return true
+}
+
+// answerNow ends the pipeline, unless work is left or the replies are long.
+func (s *Session) answerNow(r *run) (ended bool) {
+	defer func() {
+		if v := recover(); v != nil {
+			s.batched.fail(v)
+		}
+	}()
+	size := 0
+	for g := range r.shares {
+		sh := &r.shares[g]
+		if sh.pending() {
+			return false
+		}
+		for i := range sh.views {
+			size += sh.views[i].Size()
+		}
+		for _, reply := range sh.replies {
+			size += len(reply)
+		}
+	}
+	if size >= sendAt || r.collect() {
+		return false
+	}
+	s.answer(r, false)
+	s.endPipeline(r)
+	return true
+}
+
+// resume leaves the rest of a batched pipeline to the connection's goroutine.
+func (s *Session) resume() {
+	r := s.batched.run
+	s.batched.run = nil
+	s.batched.conn.Resume(func() {
+		if fault := s.batched.fault.Load(); fault != nil {
+			panic(*fault)
+		}
+		s.carryOut(r)
+		s.endPipeline(r)
+	})
+}
