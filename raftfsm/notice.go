@@ -10,8 +10,12 @@ import "time"
 // true is judged by raft.
 
 // noticePause is how long a leader waits for another entry, which would carry
-// the same news.
-const noticePause = time.Millisecond
+// the same news. On an overloaded node that entry takes longer to come and notices add to
+// the load, so the pause grows with the time that commits spend queueing.
+const (
+	noticePause    = time.Millisecond
+	maxNoticePause = 10 * time.Millisecond
+)
 
 // noticeRoom is how much may wait, in bytes, for a follower that is told: to one
 // that stands still news would pile up.
@@ -41,7 +45,7 @@ func (g *Group) keepNotified() {
 				announce()
 			}
 			idle = false
-			pause.Reset(noticePause)
+			pause.Reset(min(max(g.pipelining.commit.excess(), noticePause), maxNoticePause))
 		case <-pause.C:
 			if idle = g.idle(); idle {
 				announce()

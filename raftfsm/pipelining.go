@@ -21,32 +21,34 @@ const (
 // previous one has committed. The disk syncs one entry at a time, so that saves only the time
 // spent on the network, and it pays once that is the larger part.
 type pipelining struct {
-	sync, commit minLatency
+	sync, commit latency
 }
 
 // interval returns the least time between the starts of two entries in flight, or 0 if there
 // should be only one.
 func (p *pipelining) interval() time.Duration {
-	sync, commit := p.sync.get(), p.commit.get()
+	sync, commit := p.sync.lowest(), p.commit.lowest()
 	if commit-sync < max(sync, minNetworkTime) {
 		return 0
 	}
 	return commit / maxInFlight
 }
 
-// minLatency is the lowest recent sample, which unlike the mean does not grow with queueing.
-type minLatency struct {
+// latency summarizes the recent durations of an operation.
+type latency struct {
 	mu                sync.Mutex // guards all below
 	current, previous time.Duration
-	since             time.Time // start of the current window
+	mean              time.Duration // exponentially weighted
+	since             time.Time     // start of the current window
 }
 
-func (m *minLatency) add(d time.Duration) {
+func (m *latency) add(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.mean += (d - m.mean) / 16
 	switch now := time.Now(); {
 	case m.since.IsZero():
-		m.current, m.previous, m.since = d, d, now
+		m.current, m.previous, m.mean, m.since = d, d, d, now
 	case now.Sub(m.since) > latencyWindow:
 		m.current, m.previous, m.since = d, m.current, now
 	default:
@@ -54,8 +56,16 @@ func (m *minLatency) add(d time.Duration) {
 	}
 }
 
-func (m *minLatency) get() time.Duration {
+// lowest, unlike the mean, does not grow with queueing.
+func (m *latency) lowest() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return min(m.current, m.previous)
+}
+
+// excess is by how much recent samples have exceeded the lowest.
+func (m *latency) excess() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mean - min(m.current, m.previous)
 }

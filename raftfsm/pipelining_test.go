@@ -26,15 +26,29 @@ func TestPipeliningFollowsTheMeasuredLatency(t *testing.T) {
 
 func TestOldLatenciesAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var m minLatency
+		var m latency
 		m.add(1)
 		for _, want := range []time.Duration{1, 9} {
 			time.Sleep(latencyWindow + 1)
-			if m.add(9); m.get() != want {
-				t.Errorf("got %v, want %v", m.get(), want)
+			if m.add(9); m.lowest() != want {
+				t.Errorf("got %v, want %v", m.lowest(), want)
 			}
 		}
 	})
+}
+
+func TestOnlySustainedQueueingCountsAsExcess(t *testing.T) {
+	var m latency
+	m.add(time.Millisecond)
+	if m.add(9 * time.Millisecond); m.excess() >= noticePause {
+		t.Errorf("after one slow sample: %v", m.excess())
+	}
+	for range 100 {
+		m.add(9 * time.Millisecond)
+	}
+	if got := m.excess().Round(time.Millisecond); got != 8*time.Millisecond {
+		t.Errorf("after many: %v, want 8ms", got)
+	}
 }
 
 func TestProposerWaitsForItsTurn(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 // a client's next command goes to another group. So the client's node releases them to all
 // groups in rounds, which also lets the groups share syncs and packets.
 const (
-	// maxRoundTime is how long a round waits for its slowest group.
+	// maxRoundTime is how long a round waits for any one group.
 	maxRoundTime = 20 * time.Millisecond
 	// roundPause is how long nothing is held after that, so that a slow group costs the others
 	// at most a tenth of their time.
@@ -52,6 +52,7 @@ func (w *writeRounds) round(sinks []*roundSink) {
 	for _, answered := range answers {
 		select {
 		case <-answered:
+			limit.Reset(maxRoundTime)
 		case <-w.quit:
 			return
 		case <-limit.C:

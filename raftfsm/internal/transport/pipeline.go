@@ -16,6 +16,8 @@ const (
 	PipelineDepth = 4
 	// maxPipelineLag is how many entries a pipeline may leave unsent.
 	maxPipelineLag = 4 * MaxAppendEntries
+	// idleInterval is the least time between two requests that bring no news.
+	idleInterval = 250 * time.Millisecond
 )
 
 // ErrBehind makes raft fall back from pipelining. It is routine and not worth logging.
@@ -79,7 +81,7 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendE
 	f.idle = shared && len(req.Entries) == 0 && req.LeaderCommitIndex == p.commit && len(p.slots) == 0
 	p.commit = req.LeaderCommitIndex
 	switch {
-	case f.idle && p.idling.Swap(true):
+	case f.idle && (f.start.Sub(p.idleSince) < idleInterval || p.idling.Swap(true)):
 		if time.Since(p.idleSince) > RPCTimeout {
 			return nil, errTimeout
 		}

@@ -222,9 +222,22 @@ func TestIdleRequestsDoNotDelayEntries(t *testing.T) {
 		for range 2 * PipelineDepth {
 			mustSend(t, p, empty())
 		}
-		mustSend(t, p, appendRequest(6, 1))
-		if idle, entries := len(f.heartbeats.take()), len(f.entries.take()); idle != 1 || entries != 1 {
-			t.Errorf("%d idle requests and %d with entries, want 1 of each", idle, entries)
+		next := appendRequest(6, 1)
+		next.LeaderCommitIndex = 5
+		mustSend(t, p, next)
+		idle, entries := f.heartbeats.take(), f.entries.take()
+		if len(idle) != 1 || len(entries) != 1 {
+			t.Fatalf("%d idle requests and %d with entries, want 1 of each", len(idle), len(entries))
+		}
+		for _, c := range append(idle, entries...) {
+			c.reply(true)
+			(<-p.Consumer()).Response()
+		}
+		for _, want := range []int{0, 1} {
+			time.Sleep(idleInterval / 2)
+			if mustSend(t, p, &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 6, LeaderCommitIndex: 5}); len(f.heartbeats.take()) != want {
+				t.Errorf("want %d idle requests", want)
+			}
 		}
 	})
 }
