@@ -93,7 +93,7 @@ func (r *Route) dial(leader, addr string, within time.Duration) {
 	f := &forwardSink{leader: leader, frames: peer.NewFrames(conn)}
 	r.node.goFunc(func() { r.receiveReplies(f) })
 	r.forward = f
-	r.sendTo(f)
+	r.outbox.retarget(f)
 }
 
 // dropForward ends the stream to another leader, if there is one or will be; r.mu is held.
@@ -127,7 +127,7 @@ func (r *Route) receiveReplies(f *forwardSink) {
 			}
 			continue
 		}
-		r.resolve(s.start, s.first, s.cmds)
+		r.outbox.resolve(s.start, s.first, s.cmds)
 	}
 }
 

@@ -244,7 +244,7 @@ func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func())
 func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
 	if origin == g.node.id {
 		g.checkOwn(start, first+uint64(len(replies)))
-		g.route.resolve(start, first, replies)
+		g.route.outbox.resolve(start, first, replies)
 		return
 	}
 	g.mu.Lock()

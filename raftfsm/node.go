@@ -104,7 +104,6 @@ type Node struct {
 	caller        *peer.Caller
 	groupCaller   *peer.Caller // for Route.Call, whose volume must not delay read confirmation
 	confirmer     *confirmer
-	writeRounds   *writeRounds
 	registry      *registry
 	contacts      contacts
 	witness       witness
@@ -165,7 +164,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.groupCaller = peer.NewCaller(n.link, n.identity)
 	n.entryCaller, n.heartbeatCaller = peer.NewCaller(n.link, n.identity), peer.NewCaller(n.link, n.identity)
 	n.shared = transport.NewShared(appendCall(n.entryCaller), appendCall(n.heartbeatCaller), cfg.HeartbeatTimeout)
-	n.confirmer, n.writeRounds = newConfirmer(n), newWriteRounds(n.ctx.Done())
+	n.confirmer = newConfirmer(n)
 	n.registry = newRegistry()
 	n.registry.changed = n.registryChanged
 	n.loadDrainFile()

@@ -42,13 +42,6 @@ func (r *rounds[T]) add(t T, looping int) {
 	}
 }
 
-// busy reports whether a round is under way or being gathered.
-func (r *rounds[T]) busy() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.running
-}
-
 func (r *rounds[T]) run() {
 	for {
 		r.pace.wait(r.quit)

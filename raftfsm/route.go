@@ -15,7 +15,6 @@ type Route struct {
 
 	node    *Node
 	outbox  *outbox
-	sink    atomic.Pointer[roundSink]  // the outbox's latest
 	replica atomic.Pointer[Group]      // nil unless one is open
 	view    atomic.Pointer[leaderView] // never nil; see locate.go
 
@@ -139,11 +138,8 @@ func (r *Route) lead(p sink) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.dropForward()
-	if r.leading = p != nil; r.leading {
-		r.sendTo(p)
-	} else {
-		r.outbox.retarget(nil)
-	}
+	r.leading = p != nil
+	r.outbox.retarget(p)
 }
 
 // confirmQuorum returns nil once the group's leader has heard from a majority.
