@@ -66,6 +66,11 @@ func (p *pipeline) Close() error {
 // AppendEntries implements raft.AppendPipeline. Raft does not use the returned future.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	t := p.t
+	select {
+	case <-p.closed:
+		return nil, raft.ErrPipelineShutdown
+	default:
+	}
 	if t.DiskStalled() {
 		return nil, ErrDiskStalled
 	}
@@ -118,8 +123,6 @@ func (p *pipeline) sendAlone(f *appendFuture) error {
 // acquire takes a slot. Raft does not interrupt the wait, so it has a timeout.
 func (p *pipeline) acquire() error {
 	select {
-	case <-p.closed:
-		return raft.ErrPipelineShutdown
 	case p.slots <- struct{}{}:
 		return nil
 	default:
