@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/commands"
 	"coordd/commands/shard"
 )
 
@@ -56,12 +57,30 @@ func (j *jointRequest) run() {
 	}
 	for i, m := range j.members {
 		if m.share.confirmed {
+			if i%commands.WarmAtOnce == 0 {
+				lookAheadAcross(g.Engine(), j.members[i:])
+			}
 			j.confine(j.members[i:i+1], func() { m.s.view(g, m.share) })
 			m.share.done = true
 		}
 		if m.s.batched.left.Add(-1) == 0 && m.s.complete() {
 			j.answered = append(j.answered, m.s.batched.conn)
 		}
+	}
+}
+
+// lookAheadAcross is lookAhead for the next members that have a single read.
+func lookAheadAcross(e *commands.Engine, members []member) {
+	var keys [commands.WarmAtOnce]string
+	n, db := 0, members[0].s.state.DB
+	for _, m := range members[:min(len(members), len(keys))] {
+		if calls := m.share.calls; len(calls) == 1 && len(calls[0].args) > 1 && m.s.state.DB == db {
+			keys[n] = calls[0].args[1]
+			n++
+		}
+	}
+	if e != nil && n > 1 {
+		e.Warm(db, keys[:n])
 	}
 }
 
