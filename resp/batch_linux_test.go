@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,6 +60,23 @@ func (b *testBatch) Submit() {
 
 func (*testBatch) Close() {}
 
+type drainListener struct{ net.Listener }
+
+func (l drainListener) Accept() (net.Conn, error) {
+	nc, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &drainCounter{TCPConn: nc.(*net.TCPConn)}, nil
+}
+
+type drainCounter struct {
+	*net.TCPConn
+	calls atomic.Int32
+}
+
+func (c *drainCounter) Drained() { c.calls.Add(1) }
+
 // lentRig is a server with one client.
 type lentRig struct {
 	*batcher
@@ -70,7 +88,7 @@ type lentRig struct {
 
 func newLentRig(t *testing.T) *lentRig {
 	r := &lentRig{t: t, batcher: &batcher{player: player{serve: echo}, taken: make(chan takenPipeline, 16)}}
-	r.server = start(t, listen(t), Limits{}, r.batcher)
+	r.server = start(t, drainListener{listen(t)}, Limits{}, r.batcher)
 	r.client = connect(t, r.server)
 	poll(t, "the session", func() bool { return len(r.opened()) == 1 })
 	r.conn = r.opened()[0]
@@ -112,6 +130,15 @@ func (r *lentRig) batched() {
 	say(r.t, r.client, "a\r\nb\r\n")
 	r.take().answer()
 	r.expect("a", "b")
+}
+
+// Otherwise a PUBLISH would wait for this connection's next read.
+func TestCompleteReportsTheSocketDrained(t *testing.T) {
+	r := newLentRig(t)
+	r.batched()
+	if n := r.conn.NetConn().(*drainCounter).calls.Load(); n != 1 {
+		t.Errorf("%d calls of Drained, want 1", n)
+	}
 }
 
 func TestInputDuringABatchWaitsForIt(t *testing.T) {
