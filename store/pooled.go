@@ -80,6 +80,21 @@ func (c *pooled) Standing(m string) Standing {
 // for Mark and Out.
 func (c *pooled) SetStanding(m string, s Standing) { c.noted().setStanding(m, s) }
 
+// SetCredit sets the Credit of a member, which must be there, and adds to its Picks.
+func (c *pooled) SetCredit(m string, credit, picks int64) {
+	if c.notes != nil && credit != 0 { // the usual case, in one lookup
+		c.mustBeOpen()
+		if p := c.notes.standings.ref(hash53(m), m); p != nil {
+			p.val.Credit, p.val.Picks = credit, p.val.Picks+picks
+			return
+		}
+	}
+	if s := c.Standing(m); picks != 0 || credit != s.Credit {
+		s.Credit, s.Picks = credit, s.Picks+picks
+		c.SetStanding(m, s)
+	}
+}
+
 // SetMark takes a member, which must be there, out of rotation, or back into it.
 func (c *pooled) SetMark(m string, mark int64) {
 	c.memberChanged(m)

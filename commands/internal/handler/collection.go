@@ -33,6 +33,7 @@ type Collection interface {
 type PoolState interface {
 	Standing(m string) store.Standing
 	SetStanding(m string, s store.Standing)
+	SetCredit(m string, credit, picks int64)
 	Clock() int64
 	SetClock(v int64)
 	Give(t store.Ticket)

@@ -87,3 +87,4 @@ type noPoolState struct{ handler.Collection }
 func (noPoolState) Len() int                           { return 0 }
 func (noPoolState) Standing(string) (s store.Standing) { return s }
 func (noPoolState) SetStanding(string, store.Standing) {}
+func (noPoolState) SetCredit(string, int64, int64)     {}

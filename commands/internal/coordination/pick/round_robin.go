@@ -204,13 +204,8 @@ func (r *rotation) write(i int) {
 	if r.loose {
 		word |= 1
 	}
-	m := r.pool.names[i]
-	if s := r.pool.state.Standing(m); r.won[i] != 0 || word != s.Credit {
-		s.Credit = word
-		s.Picks += r.won[i]
-		r.won[i] = 0
-		r.pool.state.SetStanding(m, s)
-	}
+	r.pool.state.SetCredit(r.pool.names[i], word, r.won[i])
+	r.won[i] = 0
 }
 
 // settle makes the next round exact and preserves the members' order. It shifts the
