@@ -70,6 +70,7 @@ func TestCrashPointsOfDeletingAndCreatingAReplica(t *testing.T) {
 	log := bootstrapLog().withWrites(2, 1)
 	forEachCrashPoint(t, func(t *testing.T, cfg Config, ack func()) {
 		p := startScripted(t, cfg)
+		useJournal(t, p.node)
 		p.requestVote(candidateIn(2), 2, log)
 		p.replicate(2, log, 2)
 		ack()
@@ -99,6 +100,7 @@ func TestCrashPointsOfAddingAGroup(t *testing.T) {
 		cfg.HeartbeatTimeout = patience // tracing is slow
 		n := start(t, cfg)
 		waitReady(t, n)
+		useJournal(t, n)
 		placeOn(t, n, 2, n)
 		ack()
 		appendVia(t, n, 2, "k")
