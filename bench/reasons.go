@@ -1,10 +1,20 @@
 package main
 
+const profileLink = " ([profiles](NOTES.md#profiles))"
+
 // reasons say, by the name of a goal, why it is not reached. They are shown beside
 // such goals only, so they may stay when a goal is reached. A goal's name is the first
 // cell of its row, on any of the pages.
 var reasons = map[string]string{
-	"SET -P 16, to " + baseline: "all three nodes decode and apply every command on shared cores",
+	"SET -P 1, to " + baseline:  "the reply waits for a follower's sync, and cores idle meanwhile" + profileLink,
+	"SET -P 16, to " + baseline: "all three nodes decode and apply every command on shared cores" + profileLink,
+	"GET -P 1, to " + baseline:  "a quorum check per batch, and the thread wake-ups around it" + profileLink,
+	"GET -P 16, to " + baseline: "admission, routing and a trie lookup for each command, and a quorum check per batch" + profileLink,
+
+	"SET -P 1, 4 groups, to 1 group":  "with leaders on all nodes, each node syncs for several of them and most commands are forwarded" + profileLink,
+	"SET -P 1, 16 groups, to 1 group": "an entry holds about two commands, and its pass through three Raft instances dominates" + profileLink,
+
+	"SET, 1 client, to one fdatasync and one round trip": "thread wake-ups along the write path, on a virtual machine" + profileLink,
 
 	pickRow + " -P 1, to " + baseline:    "the recipe is a script on the master alone; PICK runs on three nodes",
 	"LOCK + UNLOCK -P 1, to " + baseline: "the recipe is a script on the master alone; LOCK and UNLOCK run on three nodes",

@@ -35,8 +35,8 @@
 // declines, a read that is large, incomplete or invalid, a full socket, and the end of
 // the connection. TLS, Unix sockets and in-process connections are never lent.
 //
-// The loops use epoll directly. An event loop library such as gnet replaces the net.Conn
-// with its own descriptor and cannot hand it back for blocking reads and writes.
+// The loops use epoll directly. gnet v2.9.7 takes over a duplicate of the descriptor, so each
+// return to blocking reads and writes would need a new net.Conn.
 //
 // # What a connection costs
 //
