@@ -1,6 +1,8 @@
 package raftfsm
 
 import (
+	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,5 +75,35 @@ func TestProposerWaitsForItsTurn(t *testing.T) {
 				t.Errorf("%+v: waited %v", c, time.Since(began))
 			}
 		})
+	}
+}
+
+func TestEntriesInFlightApplyOnceAfterAFailover(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	nodes, diskOf := startBreakable(t, func(c *Config) { c.HeartbeatTimeout = time.Second })
+	at := leaderOf(t, nodes, 1)
+	g, client := nodes[at].Group(1), nodes[(at+1)%3]
+	propose(t, client, "other v")
+	g.pipelining.sync.add(-time.Second) // any network is slower
+	propose(t, client, "other v")
+
+	gate := make(chan struct{})
+	resume := sync.OnceFunc(func() { close(gate) })
+	defer resume()
+	diskOf(client).hang.Store(&gate)
+	diskOf(nodes[(at+2)%3]).hang.Store(&gate)
+	want := []string{"a", "b", "c"}
+	var writes sync.WaitGroup
+	for _, v := range want {
+		before := g.raft.LastIndex()
+		writes.Go(func() { propose(t, client, "k "+v) })
+		eventually(t, "another entry is in flight", func() bool { return g.raft.LastIndex() > before })
+	}
+	nodes[at].Abort()
+	resume()
+	writes.Wait()
+	if got := read(t, client, "k"); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

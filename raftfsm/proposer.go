@@ -20,7 +20,7 @@ const (
 type proposer struct {
 	raft   *raft.Raft
 	stamp  func() int64 // log time for the next entry
-	failed func()       // called once when an entry was refused or lost
+	failed func()       // called for each entry that was refused or lost
 
 	// Set before run.
 	stats      *groupStats
