@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"slices"
 	"testing"
+	"time"
 )
 
 // In an idle group all logs are equally long, and raft would pick the first voter.
@@ -25,5 +26,19 @@ func TestShutdownTransfersToALiveVoter(t *testing.T) {
 	defer g.mu.Unlock()
 	if g.offered[dead] != 0 {
 		t.Error("the leadership was offered to the dead node")
+	}
+}
+
+// The leader's pooled connections date from its election, and died with the old process.
+func TestTransferToARestartedNode(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, func(c *Config) { c.HeartbeatTimeout = time.Second })
+	at := leaderOf(t, nodes, 1)
+	g, follower := nodes[at].Group(1), nodes[(at+1)%3]
+	follower.stop()
+	follower = start(t, follower.cfg)
+	propose(t, follower, "k v")
+	if err := g.transfer(follower.ID(), follower.cfg.PeerAdvertise); err != nil {
+		t.Error(err)
 	}
 }

@@ -24,12 +24,12 @@ func splitTarget(to raft.ServerAddress) (id string, addr raft.ServerAddress) {
 
 // RequestVote implements raft.Transport.
 func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return t.NetworkTransport.RequestVote(id, joinTarget(id, addr), req, resp)
+	return retryStale(func() error { return t.NetworkTransport.RequestVote(id, joinTarget(id, addr), req, resp) })
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *Transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return t.NetworkTransport.RequestPreVote(id, joinTarget(id, addr), req, resp)
+	return retryStale(func() error { return t.NetworkTransport.RequestPreVote(id, joinTarget(id, addr), req, resp) })
 }
 
 // InstallSnapshot implements raft.Transport.

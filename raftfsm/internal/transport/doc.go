@@ -5,6 +5,7 @@
 //
 //   - Nodes are identified by address (address.go, TestANewNodeDoesNotVoteForTheOldOne).
 //   - Retries back off for up to 10 s (transport.go, TestAMessageWaitsForANodeThatCannotBeReached).
+//   - Pooled connections outlive the peer's process (transport.go, TestTransferToARestartedNode).
 //   - A leader with a stalled disk keeps leading (transport.go, TestALeaderWhoseDiskHangsIsDeposed).
 //   - Deadlines ignore entry sizes (conn.go, TestLargeMessagesHaveTime).
 //   - A partial snapshot blocks the receiver (conn.go, TestALeaderThatVanishesMidwayIsReplaced).

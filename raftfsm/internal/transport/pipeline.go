@@ -115,7 +115,7 @@ func (p *pipeline) sendAlone(f *appendFuture) error {
 		<-p.slots
 	}
 	var resp raft.AppendEntriesResponse
-	err := p.t.NetworkTransport.AppendEntries(p.id, joinTarget(p.id, p.addr), f.req, &resp)
+	err := p.t.sendDirect(p.id, p.addr, f.req, &resp)
 	f.resolve(resp, err)
 	return nil
 }

@@ -24,7 +24,7 @@ func (t *Transport) TransferTerm() uint64 { return t.transferTerm.Load() }
 // TimeoutNow implements raft.Transport.
 func (t *Transport) TimeoutNow(id raft.ServerID, addr raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	req.Addr = strconv.AppendUint(nil, t.transferTerm.Load(), 10)
-	return t.NetworkTransport.TimeoutNow(id, joinTarget(id, addr), req, resp)
+	return retryStale(func() error { return t.NetworkTransport.TimeoutNow(id, joinTarget(id, addr), req, resp) })
 }
 
 // isStale reports whether the request was made before term.

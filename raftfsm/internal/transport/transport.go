@@ -144,14 +144,14 @@ func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.Ap
 	case t.cfg.Shared.carries(id, storage.DataSize(req.Entries)):
 		t.cfg.Shared.send(id, addr, EncodeRequest(t.cfg.Group, req), isHeartbeat(req), done)
 	default:
-		return t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp)
+		return t.sendDirect(id, addr, req, resp)
 	}
 	timeout := time.NewTimer(RPCTimeout)
 	defer timeout.Stop()
 	select {
 	case r := <-replies:
 		if errors.Is(r.err, ErrUnsupported) {
-			return t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp)
+			return t.sendDirect(id, addr, req, resp)
 		}
 		*resp = r.resp
 		return r.err
@@ -159,6 +159,24 @@ func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.Ap
 		return errTimeout
 	case <-t.cfg.Closed:
 		return net.ErrClosed
+	}
+}
+
+// sendDirect uses a connection of the group.
+func (t *Transport) sendDirect(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	return retryStale(func() error { return t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp) })
+}
+
+// retryStale repeats a request that failed at once, as it does on a pooled connection to a node
+// that has restarted. Each failure removes one such connection. Raft's errors do not tell the
+// cause, but every request is safe to repeat.
+func retryStale(send func() error) error {
+	began := time.Now()
+	for stale := 0; ; stale++ {
+		err := send()
+		if err == nil || stale == maxPool || errors.As(err, &unreachableError{}) || time.Since(began) > time.Second {
+			return err
+		}
 	}
 }
 
