@@ -89,6 +89,9 @@ func BenchmarkServer(b *testing.B) {
 	for _, depth := range []int{1, 16, 512} {
 		b.Run(fmt.Sprintf("pipeline%d", depth), func(b *testing.B) {
 			s, _ := serving(b, Limits{}, func(c *Conn, cmds []Command) {
+				if !c.authenticated.Load() { // or the connection ends after UnauthMaxCommands
+					c.SetAuthenticated(true)
+				}
 				for range cmds {
 					c.Write(ok)
 				}
