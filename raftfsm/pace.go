@@ -46,9 +46,9 @@ type pace struct {
 const (
 	maxPatience = 2 * time.Millisecond // counted from the answers
 	// On a busy machine the clients take longer to return. The wait goes on while one arrives in
-	// each arrivalGap, up to longestPatience.
-	arrivalGap      = time.Millisecond
-	longestPatience = 8 * time.Millisecond
+	// each arrivalGap, up to maxBatchDelay.
+	arrivalGap    = time.Millisecond
+	maxBatchDelay = 8 * time.Millisecond
 
 	maxMisses = 8 // 2^8 batches without patience
 )
@@ -92,7 +92,7 @@ func (p *pace) wait(quit <-chan struct{}) {
 		case <-quit:
 		}
 		p.mu.Lock()
-		if p.wanted == 0 || p.back == before || time.Since(p.answered) >= longestPatience {
+		if p.wanted == 0 || p.back == before || time.Since(p.answered) >= maxBatchDelay {
 			p.gathered(2*(p.back-began) >= n-began)
 			return
 		}
@@ -122,7 +122,7 @@ func (p *pace) goal() (n int, patience time.Duration) {
 		return 0, 0
 	}
 	since := time.Since(p.answered)
-	if since >= longestPatience {
+	if since >= maxBatchDelay {
 		return 0, 0
 	}
 	return min(p.due, p.most), max(maxPatience-since, arrivalGap)

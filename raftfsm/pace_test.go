@@ -142,7 +142,7 @@ func TestPatienceHasBounds(t *testing.T) {
 }
 
 func TestTheWaitGoesOnWhileClientsKeepArriving(t *testing.T) {
-	for clients, want := range map[int]time.Duration{7: 7 * 700 * time.Microsecond, 50: longestPatience} {
+	for clients, want := range map[int]time.Duration{7: 7 * 700 * time.Microsecond, 50: maxBatchDelay} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCrowd(entryCount)
 			c.come(clients)

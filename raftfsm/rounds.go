@@ -64,7 +64,7 @@ func (r *rounds[T]) leave() []T {
 	defer r.mu.Unlock()
 	waiting := r.waiting
 	r.waiting = nil
-	if r.hurried { // that wait was not in vain
+	if r.hurried { // a shortened wait is not a miss
 		r.hurried, r.pace.misses, r.pace.skip = false, 0, 0
 	}
 	r.pace.leaves()
