@@ -20,6 +20,10 @@ const (
 	feedWatchers  = 6
 	repliesKept   = 200 // per watcher, for the report of a failure
 	pagesPerRound = 20  // read without a pause, so that small pages keep up with the writers
+
+	// slowSyncLimit is how long the initial state is read in small pages only. On a busy machine
+	// those fall behind the writers, and the cursor would in the end outlive the history.
+	slowSyncLimit = 30 * time.Second
 )
 
 // feedCrew is the writers of some streams and the watchers that follow them.
@@ -134,6 +138,7 @@ type feedWatcher struct {
 	request []string // up to FROM
 	cursor  string
 	checker *changefeed.Watcher
+	began   time.Time // the last restart
 	failed  bool
 	events  int
 	recent  []feedReply
@@ -157,7 +162,7 @@ func (c *feedWatcher) restart() {
 		mode, scope = "KEY", keys[c.rand.IntN(len(keys))]
 	}
 	c.request, c.cursor = []string{"CHANGES", mode, scope, "FROM"}, "0"
-	c.checker = changefeed.NewWatcher(c.streams, scope)
+	c.checker, c.began = changefeed.NewWatcher(c.streams, scope), time.Now()
 }
 
 // watch reads some replies. The first watcher of each kind never restarts, so that its
@@ -168,7 +173,7 @@ func (c *feedWatcher) watch() {
 	}
 	for range pagesPerRound {
 		count := 1 + c.rand.IntN(8)
-		if c.checker.Synced() && c.rand.IntN(2) == 0 {
+		if (c.checker.Synced() || time.Since(c.began) > slowSyncLimit) && c.rand.IntN(2) == 0 {
 			count = 1000
 		}
 		options := []string{"COUNT", strconv.Itoa(count)}
