@@ -13,10 +13,11 @@ import (
 // version with a log entry once every node allows it; it is never lowered.
 const (
 	featureV1 = 1 // release 0.1.0
-	featureV2 = 2
+	featureV2 = 2 // release 0.2.0
+	featureV3 = 3
 
 	// LatestFeatureVersion is the highest feature version that this build supports.
-	LatestFeatureVersion = featureV2
+	LatestFeatureVersion = featureV3
 )
 
 // FeatureVersion returns the group's feature version as applied on this node.

@@ -5,9 +5,10 @@ package store
 // and to the snapshot format, is conditional on the version.
 const (
 	FeatureV1 = 1 // release 0.1.0
-	FeatureV2 = 2
+	FeatureV2 = 2 // release 0.2.0
+	FeatureV3 = 3
 
-	LatestFeatureVersion = FeatureV2
+	LatestFeatureVersion = FeatureV3
 )
 
 // SetFeatureVersion sets the version under which later entries run. A new Store has the
