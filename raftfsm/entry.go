@@ -13,7 +13,7 @@ import (
 
 // entryVersion is the newest log entry format. Each entry starts with the version that
 // introduced its kind, and a node that meets a newer one stops.
-const entryVersion = 2
+const entryVersion = LatestFeatureVersion
 
 // entryKind is what a log entry of ours is for.
 type entryKind byte
@@ -49,6 +49,15 @@ type entry struct {
 	sections []section
 }
 
+// version returns the entry's format. A raise has the number of its feature version, so that
+// an older binary reports a newer format instead of a damaged log.
+func (e *entry) version() byte {
+	if e.kind == featureEntry && e.value > featureV2 {
+		return byte(e.value)
+	}
+	return e.kind.version()
+}
+
 // section is a run of commands from one origin, numbered from first on without
 // a gap. A command of no bytes is one whose client has stopped waiting: it does
 // nothing, but keeps the numbers whole.
@@ -81,7 +90,7 @@ func (s *section) size() int {
 
 // append adds the entry's bytes to dst.
 func (e *entry) append(dst []byte) []byte {
-	dst = append(dst, e.kind.version(), byte(e.kind))
+	dst = append(dst, e.version(), byte(e.kind))
 	dst = binary.AppendUvarint(dst, uint64(e.now))
 	if e.kind.hasValue() {
 		dst = binary.AppendUvarint(dst, uint64(e.value))
@@ -119,9 +128,6 @@ func parseEntry(b []byte) (entry, error) {
 		return entry{}, fmt.Errorf("%w: version %d, this binary supports %d", errEntry, b[0], entryVersion)
 	}
 	e := entry{kind: entryKind(b[1])}
-	if e.kind.version() != b[0] {
-		return entry{}, fmt.Errorf("%w: kind %q", errEntry, b[1])
-	}
 	d := decoder{b: b[2:]}
 	e.now = int64(d.uvarint())
 	if e.kind.hasValue() {
@@ -129,6 +135,9 @@ func parseEntry(b []byte) (entry, error) {
 	}
 	if e.kind == featureEntry && e.value > LatestFeatureVersion {
 		return entry{}, fmt.Errorf("%w: feature version %d, this binary supports %d", errEntry, e.value, LatestFeatureVersion)
+	}
+	if e.version() != b[0] {
+		return entry{}, fmt.Errorf("%w: kind %q", errEntry, b[1])
 	}
 	for !d.failed && len(d.b) > 0 {
 		e.sections = append(e.sections, d.section())

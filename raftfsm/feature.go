@@ -33,9 +33,11 @@ func (n *Node) featureVersions() (lowest, highest int) {
 	lowest, highest = LatestFeatureVersion, featureV1
 	for _, g := range n.allGroups() {
 		v := g.FeatureVersion()
-		lowest, highest = min(lowest, v), max(highest, v)
+		if highest = max(highest, v); !g.standby.Load() { // a new replica starts at version 1
+			lowest = min(lowest, v)
+		}
 	}
-	if n.placed.Load() { // all groups had version 2 by then, though a new replica starts at 1
+	if n.placed.Load() { // all groups had version 2 by then, though a restarted replica may replay from 1
 		return max(lowest, featureV2), max(highest, featureV2)
 	}
 	return lowest, highest
@@ -51,14 +53,17 @@ func (n *Node) allowedFeatureVersion() int {
 	return LatestFeatureVersion
 }
 
-// RequireFeatureVersion returns nil if every group has reached version v. Otherwise the
-// error names the nodes that hold the cluster back, and reads well after the name of the
+// RequireFeatureVersion returns nil if this node's groups have reached version v. Otherwise
+// the error names the nodes that hold the cluster back, and reads well after the name of the
 // feature. It is ErrUnavailable if a group has no leader to ask.
 func (n *Node) RequireFeatureVersion(ctx context.Context, v int) error {
 	if n.FeatureVersion() >= v {
 		return nil
 	}
 	for _, g := range n.allGroups() {
+		if g.standby.Load() {
+			continue
+		}
 		if err := g.requireFeatureVersion(ctx, v); err != nil {
 			return err
 		}
@@ -104,30 +109,61 @@ func (s survey) obstacles(v int) string {
 	return strings.Join(reasons, "; ")
 }
 
-// raiseFeatureVersion raises the group to the highest version that every node allowed
-// in s, or that another group has reached: from then on no node can roll back anyway.
+// nextFeatureVersion returns the highest version that every node allowed in s, or that
+// another group has reached: from then on no node can roll back anyway.
+func (g *Group) nextFeatureVersion(s survey) int {
+	n := g.node
+	_, reached := n.featureVersions()
+	// With a placement the meta group goes first. Its leader may not host this group, and
+	// would go on admitting nodes that cannot apply its log.
+	if g.ID != MetaGroup && n.placed.Load() {
+		return reached
+	}
+	allowed := n.allowedFeatureVersion()
+	for id := range n.knownNodes() { // includes nodes that joined since the survey
+		allowed = min(allowed, s[id].Allowed)
+	}
+	return max(allowed, reached)
+}
+
+// raiseFeatureVersion raises the group as far as s permits.
 func (g *Group) raiseFeatureVersion(s survey) error {
-	from, to := g.FeatureVersion(), g.node.allowedFeatureVersion()
+	from := g.FeatureVersion()
 	if from == LatestFeatureVersion {
 		return nil
 	}
-	for id := range g.node.knownNodes() { // includes nodes that joined since the survey
-		to = min(to, s[id].Allowed)
-	}
-	_, reached := g.node.featureVersions()
-	to = max(to, reached)
-	wall, ok := s.majorityWall(g.voters())
-	if to <= from || !ok {
+	to := g.nextFeatureVersion(s)
+	switch {
+	case to <= from:
 		return nil
+	case from == featureV1:
+		return g.leaveVersion1(s, to)
 	}
-	isNew := g.fsm.logTime.Load() == 0
-	g.advanceClockTo(wall)
+	return g.commitFeatureVersion(to)
+}
+
+func (g *Group) commitFeatureVersion(to int) error {
+	from, isNew := g.FeatureVersion(), g.fsm.logTime.Load() == 0
 	us, _ := g.clock.micros()
 	if err := g.commit(entry{kind: featureEntry, now: us / 1000, value: int64(to)}); err != nil {
 		return err
 	}
 	if !isNew && g.ID == MetaGroup+1 { // all groups are raised together, so one speaks for them
 		g.node.log.Info("feature version raised; older binaries can no longer be used", "from", from, "to", to)
+	}
+	return nil
+}
+
+// leaveVersion1 also takes log time off the leader's wall clock, and so needs the clocks of
+// a majority to start from.
+func (g *Group) leaveVersion1(s survey, to int) error {
+	wall, ok := s.majorityWall(g.voters())
+	if !ok {
+		return nil
+	}
+	g.advanceClockTo(wall)
+	if err := g.commitFeatureVersion(to); err != nil {
+		return err
 	}
 	step := g.wallError(s)
 	if step <= -skewWarning {

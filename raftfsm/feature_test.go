@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"coordd/raftfsm/internal/storage"
 )
@@ -44,7 +45,7 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	cfg := nodes[2].cfg
 	cfg.MaxFeatureVersion = 0
 	nodes[2] = start(t, cfg)
-	waitForFeatureVersion(t, nodes, featureV2)
+	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
 	if err := nodes[0].RequireFeatureVersion(t.Context(), featureV2); err != nil {
 		t.Error(err)
 	}
@@ -55,13 +56,60 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	}
 	eventually(t, "a version 1 node is refused", func() bool {
 		_, err := nodes[0].caller.Call(memberAddressee(last), verbJoin, oldJoin, patience)
-		return strings.HasPrefix(fmt.Sprint(err), refusal+"the cluster is at feature version 2")
+		return strings.HasPrefix(fmt.Sprint(err), fmt.Sprint(refusal, "the cluster is at feature version ", LatestFeatureVersion))
 	})
 }
 
 func TestEntryOfUnsupportedFeatureVersionIsRejected(t *testing.T) {
 	e := entry{kind: featureEntry, value: LatestFeatureVersion + 1}
-	if _, err := parseEntry(e.append(nil)); !strings.Contains(fmt.Sprint(err), "feature version") {
+	if _, err := parseEntry(e.append(nil)); !strings.Contains(fmt.Sprint(err), "this binary supports") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// From version 2 on, a step of the wall clocks must not move log time, on which TTLs run.
+func TestRaiseFromVersion2KeepsLogTime(t *testing.T) {
+	t.Parallel()
+	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = featureV2 })[0]
+	n.skewClock(hourMillis)
+	n.SetMaxFeatureVersion(0)
+	waitForFeatureVersion(t, []*testNode{n}, LatestFeatureVersion)
+	n.waitForClocks(t, 0, 1)
+}
+
+// Group 0 admits new nodes, and with a placement its leader cannot see the other groups' versions.
+func TestPlacedGroupIsRaisedAfterTheMetaGroup(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 2, func(cfg *Config) { cfg.MaxFeatureVersion = featureV2 })
+	n := nodes[0]
+	placeOn(t, n, 2, n)
+	awaitHosts(t, nodes, 2, n)
+	n.SetMaxFeatureVersion(0)
+	allows := surveyAnswer{report: report{Allowed: LatestFeatureVersion}}
+	s := survey{n.id: allows, nodes[1].id: allows}
+	for group, want := range map[uint32]int{MetaGroup: LatestFeatureVersion, 2: featureV2} {
+		if got := n.Group(group).nextFeatureVersion(s); got != want {
+			t.Errorf("group %d would be raised to version %d, want %d", group, got, want)
+		}
+	}
+	nodes[1].SetMaxFeatureVersion(0)
+	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
+}
+
+// A new replica starts at version 1 and replays the raises.
+func TestNewReplicaDoesNotLowerTheFeatureVersion(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 2, nil)
+	placeOn(t, nodes[0], 2, nodes[0])
+	awaitHosts(t, nodes, 2, nodes[0])
+	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
+	placeOn(t, nodes[0], 2, nodes[1])
+	for deadline := time.Now().Add(patience); nodes[1].Group(2) == nil; time.Sleep(time.Millisecond) {
+		if v := nodes[1].FeatureVersion(); v != LatestFeatureVersion {
+			t.Fatalf("feature version %d while the replica catches up", v)
+		}
+		if time.Now().After(deadline) {
+			t.Fatal("the replica did not move")
+		}
 	}
 }

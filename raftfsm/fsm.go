@@ -194,7 +194,7 @@ func (f *fsm) link(l *raft.Log, replies [][]byte) {
 }
 
 // snapshotVersion opens the part of a snapshot that is the fsm's own. Version 2 adds
-// the feature version and the wall offset; a group at feature version 1 writes version 1.
+// the feature version and the wall offset. A group writes the number of its feature version.
 const snapshotVersion = storage.SnapshotVersion
 
 // snapshot is what Snapshot returns: it is written while entries are applied.
@@ -211,7 +211,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	index, chain := f.marks.latest()
 	h := []byte{1}
 	if feature := f.feature.Load(); feature > featureV1 {
-		h = binary.AppendUvarint([]byte{snapshotVersion}, uint64(feature))
+		h = binary.AppendUvarint([]byte{byte(feature)}, uint64(feature))
 		h = binary.AppendUvarint(h, uint64(f.wallOffset.Load()))
 	}
 	h = binary.AppendUvarint(h, uint64(f.now))

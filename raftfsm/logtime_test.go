@@ -51,7 +51,7 @@ func TestWallTimeFollowsOnlyTheMajority(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, withSkewedClock)
-	waitForFeatureVersion(t, nodes, featureV2)
+	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
 	at := leaderOf(t, nodes, 1)
 	leader := nodes[at]
 	leader.skewClock(hourMillis)

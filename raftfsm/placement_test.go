@@ -120,7 +120,7 @@ func TestWritesApplyOnceWhileAGroupMovesAwayAndBack(t *testing.T) {
 		placeOn(t, nodes[2], 2, host)
 		awaitHosts(t, nodes, 2, host)
 	}
-	if v := nodes[0].Group(2).FeatureVersion(); v != featureV2 {
+	if v := nodes[0].Group(2).FeatureVersion(); v != LatestFeatureVersion {
 		t.Errorf("the new group has feature version %d", v)
 	}
 }
