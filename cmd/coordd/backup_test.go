@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,9 +15,10 @@ import (
 	"coordd/resp"
 	"coordd/server"
 	"coordd/server/servertest"
+	"coordd/store"
 )
 
-var writeFixture = flag.String("write-backup-fixture", "", "write the backup fixture of this feature version, which must be unreleased")
+var writeFixture = flag.Bool("write-backup-fixture", false, "write the backup fixture of the latest feature version, which must be unreleased")
 
 func TestBackupOfAFollowerRestoresACluster(t *testing.T) {
 	cluster := servertest.StartCluster(t, 3, servertest.WithSetting("groups", "2"), servertest.WithSetting("reads", "stale"))
@@ -52,17 +54,17 @@ func TestBackupOfAFollowerRestoresACluster(t *testing.T) {
 
 // Every later release must restore these files.
 func TestBackupFixtures(t *testing.T) {
-	for version, raftLog := range map[string]string{"1": "bolt", "2": "wal"} {
-		file := "testdata/feature-" + version + ".backup"
-		if *writeFixture == version {
-			addr := servertest.Start(t, servertest.WithSetting("groups", "2"), servertest.WithSetting("max-feature-version", version)).Addr()
+	for version := store.FeatureV1; version <= store.LatestFeatureVersion; version++ {
+		file, raftLog := fmt.Sprintf("testdata/feature-%d.backup", version), []string{"wal", "bolt"}[version%2]
+		if *writeFixture && version == store.LatestFeatureVersion {
+			addr := servertest.Start(t, servertest.WithSetting("groups", "2")).Addr()
 			fillForBackup(t, addr)
 			output(t, "backup", "--addr", addr, "-a", "secret", file)
 		}
 		dir := restoreToNewDir(t, file, "--raft-log", raftLog)
 		// At version 1 leases run during an outage, so the lock and the reservation are gone.
 		_, c := startOnDir(t, server.Config{Dir: dir, Settings: map[string]string{"raft-log": raftLog}})
-		if version == "1" {
+		if version == store.FeatureV1 {
 			c.expect("+OK", "AUTH app apppw")
 			c.expect("$1 v", "GET string")
 		} else {

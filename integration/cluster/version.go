@@ -6,7 +6,7 @@ import (
 )
 
 // FeatureVersion returns the lowest feature version of the node's groups, and the
-// highest that its binary supports. A binary that reports neither is at version 1.
+// highest that its binary supports. Release 0.1.0 reports neither, and is at version 1.
 func (n *Node) FeatureVersion() (active, supported int, err error) {
 	info, err := n.Info("server")
 	if err != nil {

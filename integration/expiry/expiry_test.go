@@ -20,14 +20,14 @@ const (
 	rounding  = 20 * time.Millisecond // of log time, over several leaders
 )
 
-// binaries are the paths of the released and the current server, with settable clocks.
+// binaries are the paths of release 0.1.0 and the current server, with settable clocks.
 type binaries struct{ old, new string }
 
 func TestExpiry(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the last release from git history")
+		t.Skip("needs release 0.1.0 from git history")
 	}
-	release, current := build.Sources(t)
+	release, current := build.Releases()[0].Source(t), build.Current(t)
 	b := binaries{old: release.Build(t, release.ClockPatch()), new: current.Build(t, current.ClockPatch())}
 	run := func(name string, test func(*testing.T)) {
 		t.Run(name, func(t *testing.T) {

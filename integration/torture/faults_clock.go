@@ -43,7 +43,7 @@ const clockRecovery = 2 * mostAhead
 // version 1 measures durations with them, so only there are the checkers told.
 func (r *run) beginClockFault() (end func()) {
 	excused := func(time.Duration) {}
-	if !r.raised {
+	if r.startsAtVersion1() && !r.raised {
 		excused = r.load.Clock.Disturb(r.ward.wellTill())
 	}
 	r.clockFaults++

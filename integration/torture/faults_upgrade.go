@@ -3,12 +3,12 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/store"
 )
 
 // upgradeFaults upgrade a node that runs the old binary, or roll back one that runs the new.
@@ -17,9 +17,10 @@ var upgradeFaults = []fault{
 	{name: "kill-other-binary", what: "kill -9 of a node, then an upgrade or a rollback", needsOld: true, make: func(r *run) *injury { return r.switchBinary(r.kill) }},
 }
 
-// holdVersion keeps rollback possible. It is an environment variable because the old
-// binary would reject the flag.
-var holdVersion = fmt.Sprint("COORDD_MAX_FEATURE_VERSION=", build.ReleaseFeatureVersion)
+// startsAtVersion1 reports whether the run lacks feature version 2 until the upgrade is finished.
+func (c *config) startsAtVersion1() bool {
+	return (c.mixed || c.old != "") && c.oldRelease.FeatureVersion == store.FeatureV1
+}
 
 // buildBinaries builds the servers with settable clocks. Only the new one is sabotaged.
 func (r *run) buildBinaries() {
@@ -27,10 +28,10 @@ func (r *run) buildBinaries() {
 	if s := sabotageNamed(r.sabotage); s != nil {
 		bug = s.patch()
 	}
-	current := build.Current(r.root)
+	current := build.Current(r)
 	r.binary = current.Build(r, current.ClockPatch(), bug)
 	if r.mixed {
-		release, _ := build.Sources(r)
+		release := r.oldRelease.Source(r)
 		r.old = release.Build(r, release.ClockPatch())
 	}
 	r.upgrading = r.old != ""
@@ -61,7 +62,7 @@ func (r *run) finishUpgrade() {
 	for i, n := range r.Nodes {
 		wasOld := n.Binary == r.old
 		n.Binary = r.binary
-		n.Env = slices.DeleteFunc(n.Env, func(v string) bool { return v == holdVersion })
+		n.Env = slices.DeleteFunc(n.Env, func(v string) bool { return v == r.oldRelease.HoldVersion() })
 		switch {
 		case r.wrong() || !n.Running():
 		case wasOld:
@@ -70,14 +71,16 @@ func (r *run) finishUpgrade() {
 			n.Do(r, "CONFIG", "SET", "max-feature-version", "0")
 		}
 	}
-	founders := slices.Clone(r.Nodes[:r.nodes])
-	r.beside.Go(func() { r.joinAfterRaise(founders) })
+	if r.startsAtVersion1() {
+		founders := slices.Clone(r.Nodes[:r.nodes])
+		r.beside.Go(func() { r.joinAfterRaise(founders) })
+	}
 }
 
 // joinAfterRaise starts the remaining clients once each node has reported the raise.
 func (r *run) joinAfterRaise(nodes []*cluster.Node) {
 	for ; len(nodes) > 0 && !r.ended(); time.Sleep(cluster.PollEvery) {
-		if active, _, err := nodes[0].FeatureVersion(); err == nil && active > build.ReleaseFeatureVersion {
+		if active, _, err := nodes[0].FeatureVersion(); err == nil && active > r.oldRelease.FeatureVersion {
 			nodes = nodes[1:]
 		}
 	}
@@ -92,7 +95,7 @@ func (r *run) requireVersion2Refused() {
 	for _, n := range r.Nodes[:r.nodes] {
 		for _, args := range [][]string{{"LEASE", "GRANT", "1000"}, {"CHANGES", "KEY", "k", "FROM", "0"}} {
 			if reply, err := cluster.Do(n.Addr, args...); err == nil && !reply.IsError() {
-				r.Errorf("%s accepted %q at feature version %d", n.Name, args, build.ReleaseFeatureVersion)
+				r.Errorf("%s accepted %q at feature version %d", n.Name, args, r.oldRelease.FeatureVersion)
 			}
 		}
 	}
@@ -101,8 +104,10 @@ func (r *run) requireVersion2Refused() {
 // requireFeatureVersion checks the version of a healthy cluster.
 func (r *run) requireFeatureVersion() {
 	if r.upgrading {
-		r.RequireFeatureVersion(r, build.ReleaseFeatureVersion)
-		r.requireVersion2Refused()
+		r.RequireFeatureVersion(r, r.oldRelease.FeatureVersion)
+		if r.startsAtVersion1() {
+			r.requireVersion2Refused()
+		}
 		r.report.Checks["the version is held"]++
 		return
 	}

@@ -17,10 +17,12 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"coordd/integration/cluster"
+	"coordd/integration/internal/build"
 )
 
 func main() { os.Exit(program()) }
@@ -51,8 +53,10 @@ type config struct {
 	faults   []string // by name
 	sabotage string   // a row of sabotages, or ""
 	old      string   // another coordd, which some nodes run; or ""
-	mixed    bool     // old is built from the last release
+	mixed    bool     // old is built from oldRelease
 	record   string   // file that a line about the run is appended to; or ""
+
+	oldRelease build.Release // the one that old is
 }
 
 // parse reads the command line.
@@ -71,7 +75,9 @@ func parse(args []string) (c config, err error) {
 	faults := f.String("faults", "", "`names` of the faults to be made, with commas (default: all)")
 	f.StringVar(&c.sabotage, "sabotage", "", "`name` of a bug that is built into the server first")
 	f.StringVar(&c.old, "old", "", "like --mixed, with the `path` of the old binary")
-	f.BoolVar(&c.mixed, "mixed", false, "mix in the last release, upgrade and roll back nodes, and finish the upgrade after two thirds of the run")
+	f.BoolVar(&c.mixed, "mixed", false, "mix in a release, upgrade and roll back nodes, and finish the upgrade after two thirds of the run")
+	releases := build.Releases()
+	version := f.String("release", releases[len(releases)-1].Version, "`version` of the old binary of --mixed or --old")
 	out := f.String("out", "", "`directory` for histories, logs and pictures of a failure (default: a temporary one)")
 	f.StringVar(&c.record, "record", "", "`file` that a line of JSON about the run is appended to")
 	if err := f.Parse(args); err != nil {
@@ -80,6 +86,11 @@ func parse(args []string) (c config, err error) {
 	if f.NArg() > 0 {
 		return c, fmt.Errorf("%q is no flag", f.Arg(0))
 	}
+	at := slices.IndexFunc(releases, func(r build.Release) bool { return r.Version == *version })
+	if at < 0 {
+		return c, fmt.Errorf("--release %s: there is no such release", *version)
+	}
+	c.oldRelease = releases[at]
 	c.limit = time.Duration(*minutes * float64(time.Minute))
 	if *faults != "" {
 		c.faults = strings.Split(*faults, ",")
@@ -99,8 +110,8 @@ func (c *config) validate() error {
 		if c.nodes = cmp.Or(c.nodes, 5); c.nodes <= minReplicas {
 			return fmt.Errorf("--sharded needs more than %d nodes", minReplicas)
 		}
-		if c.mixed || c.old != "" {
-			return errors.New("--sharded needs the current binary on every node: leave out --mixed and --old")
+		if c.startsAtVersion1() {
+			return fmt.Errorf("--sharded needs feature version 2, which release %s lacks", c.oldRelease.Version)
 		}
 	}
 	if c.nodes = cmp.Or(c.nodes, 3); c.nodes < 3 {

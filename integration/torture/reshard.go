@@ -140,6 +140,7 @@ func (r *run) checkShards() {
 	r.requestReplicas(r.replicas) // a delayed request may have overridden the last one
 	status := n.WaitLayout(r, want)
 	r.report.Checks["the placement is right"]++
+	r.requireFeatureVersion()
 	ballast.Verify(r, n.Addr)
 	r.load.Hold()
 	defer r.load.Release()

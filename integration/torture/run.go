@@ -153,7 +153,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	r.away = r.ward.admit(r.spare(), true)
 	r.load.Begin()
 	r.load.Join(crews...)
-	if !r.upgrading {
+	if !r.startsAtVersion1() {
 		r.joinVersion2Crews()
 	}
 	if c.sharded {
@@ -186,7 +186,7 @@ func (r *run) equip() {
 	for i, n := range r.Nodes {
 		n.Env = []string{r.clock(i).Env()}
 		if r.upgrading {
-			n.Env = append(n.Env, holdVersion)
+			n.Env = append(n.Env, r.oldRelease.HoldVersion())
 		}
 		if r.upgrading && i%2 == 1 {
 			n.Binary = r.old

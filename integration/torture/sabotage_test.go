@@ -26,7 +26,7 @@ func TestSabotagesApply(t *testing.T) {
 	}
 	for _, s := range append([]sabotage{{name: "none"}}, sabotages...) {
 		t.Run(s.name, func(t *testing.T) {
-			clock := build.Current(root).ClockPatch()
+			clock := build.Current(t).ClockPatch()
 			overlay, err := build.WriteOverlay(root, t.TempDir(), clock, s.patch())
 			if err != nil {
 				t.Fatal(err)

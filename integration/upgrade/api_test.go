@@ -3,26 +3,32 @@ package upgrade
 import (
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"coordd/integration/internal/build"
 )
 
+// onlyFeatureVersion matches the report of the one constant that is meant to change.
+var onlyFeatureVersion = regexp.MustCompile(`^(\S+: LatestFeatureVersion: value changed .*\n)+$`)
+
 func TestGoAPI(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the last release from git history")
+		t.Skip("needs the releases from git history")
 	}
-	release, current := build.Sources(t)
 	apidiff := filepath.Join(t.TempDir(), "apidiff")
 	if out, err := exec.Command("go", "build", "-C", "../apidiff", "-buildvcs=false", "-o", apidiff).CombinedOutput(); err != nil {
 		t.Fatalf("building apidiff: %v\n%s", err, out)
 	}
-	t.Run("CompatibleWithRelease", func(t *testing.T) {
-		if out, err := exec.Command(apidiff, release.Root, current.Root).CombinedOutput(); err != nil {
-			t.Errorf("apidiff against %.7s: %v\n%s", build.ReleaseCommit, err, out)
-		}
-	})
+	for _, release := range build.Releases() {
+		t.Run(release.Version, func(t *testing.T) {
+			out, err := exec.Command(apidiff, release.Source(t).Root, build.Current(t).Root).CombinedOutput()
+			if err != nil && !onlyFeatureVersion.Match(out) {
+				t.Errorf("apidiff: %v\n%s", err, out)
+			}
+		})
+	}
 	t.Run("Checker", func(t *testing.T) { testAPIChecker(t, apidiff) })
 }
 

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"coordd/integration/cluster"
-	"coordd/integration/internal/build"
 )
 
 func (b binaries) testDataDirectory(t *testing.T) {
@@ -14,7 +13,7 @@ func (b binaries) testDataDirectory(t *testing.T) {
 		t.Run(logStore+"/Upgrade", func(t *testing.T) {
 			c := cluster.Start(t, options)
 			n := c.Nodes[0]
-			data := writeSnapshotAndTail(t, n, "old")
+			data := b.writeSnapshotAndTail(t, n, "old")
 			crashAndVerify(t, n, b.new, data)
 			c.WaitUpgraded(t)
 			crashAndVerify(t, n, b.new, data) // replays the old entries, then the raise
@@ -27,24 +26,24 @@ func (b binaries) testDataDirectory(t *testing.T) {
 		t.Run(logStore+"/Rollback", func(t *testing.T) {
 			c := cluster.Start(t, options)
 			n := c.Nodes[0]
-			data := writeSnapshotAndTail(t, n, "old")
-			n.Env = holdVersion
+			data := b.writeSnapshotAndTail(t, n, "old")
+			n.Env = []string{b.HoldVersion()}
 			crashAndVerify(t, n, b.new, data)
-			data = append(data, writeSnapshotAndTail(t, n, "new")...)
-			c.RequireFeatureVersion(t, build.ReleaseFeatureVersion)
+			data = append(data, b.writeSnapshotAndTail(t, n, "new")...)
+			c.RequireFeatureVersion(t, b.FeatureVersion)
 			crashAndVerify(t, n, b.old, data)
 		})
 	}
 }
 
 // writeSnapshotAndTail leaves one dataset in a snapshot and another only in the log.
-func writeSnapshotAndTail(t *testing.T, n *cluster.Node, name string) []*dataset {
+func (b binaries) writeSnapshotAndTail(t *testing.T, n *cluster.Node, name string) []*dataset {
 	t.Helper()
-	saved := writeDataset(t, n, name+"_snapshot")
+	saved := b.writeDataset(t, n, name+"_snapshot")
 	before := raftStatus(t, n).Applied
 	do(t, n, "SAVE")
 	after := raftStatus(t, n).Applied
-	tail := writeDataset(t, n, name+"_tail")
+	tail := b.writeDataset(t, n, name+"_tail")
 	if index := raftStatus(t, n).Snapshot; index < before || index > after {
 		t.Fatalf("snapshot at index %d, want %d to %d", index, before, after)
 	}
@@ -55,10 +54,7 @@ func writeSnapshotAndTail(t *testing.T, n *cluster.Node, name string) []*dataset
 func crashAndVerify(t *testing.T, n *cluster.Node, binary string, data []*dataset) {
 	t.Helper()
 	n.Kill(t)
-	stdout, stderr, code, err := cluster.Run(cluster.Spec{Path: binary, Args: []string{"check", n.Dir}}, "", cluster.ReadyWithin)
-	if err != nil || code != 0 {
-		t.Errorf("coordd check: exit code %d, %v\n%s%s", code, err, stdout, stderr)
-	}
+	mustRun(t, binary, "check", n.Dir)
 	startWith(t, n, binary)
 	for _, d := range data {
 		d.verify(t, n)

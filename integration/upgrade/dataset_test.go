@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"coordd/integration/cluster"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // samples has every kind of state, with the commands that create and read it.
@@ -37,6 +39,12 @@ var samples = []struct{ write, read string }{
 	{"ACL SETUSER % on >password ~%:* +get", "ACL GETUSER %; AUTH % password; GET %:string"},
 }
 
+// samplesSinceV2 has the state that feature version 1 lacks.
+var samplesSinceV2 = []struct{ write, read string }{
+	{"HSETEX %:fields EX 3600 FIELDS 1 a 1", "HGETALL %:fields"},
+	{"XADD %:nacked 1-1 a 1; XGROUP CREATE %:nacked g 0; XREADGROUP GROUP g c STREAMS %:nacked >; XNACK %:nacked g FAIL IDS 1 1-1", "XPENDING %:nacked g"},
+}
+
 // A dataset records what a cluster at the release's feature version answered about samples.
 type dataset struct {
 	name    string
@@ -44,13 +52,29 @@ type dataset struct {
 	replies map[string][]resp.Reply // by the commands that read them
 
 	holderToken, staleToken, foreignToken, ticket int64
+
+	lease string // empty at feature version 1
 }
 
-func writeDataset(t *testing.T, n *cluster.Node, name string) *dataset {
+func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *dataset {
 	t.Helper()
 	d := &dataset{name: name, written: time.Now(), replies: map[string][]resp.Reply{}}
 	var reads []string
-	for _, s := range samples {
+	cluster.Poll(t, cluster.EqualWithin, "the release's feature version", func() error {
+		active, _, err := n.FeatureVersion() // a new cluster's groups may still be on their way there
+		if err == nil && active != b.FeatureVersion {
+			err = fmt.Errorf("version %d", active)
+		}
+		return err
+	})
+	all := samples
+	if b.FeatureVersion >= store.FeatureV2 {
+		all = slices.Concat(samples, samplesSinceV2)
+		d.lease = do(t, n, "LEASE GRANT 3600000").Str
+		do(t, n, "LEASE DO %s SET %s:leased v", d.lease, name)
+		reads = append(reads, "GET %:leased")
+	}
+	for _, s := range all {
 		d.run(t, n, s.write)
 		reads = append(reads, s.read)
 	}
@@ -63,11 +87,11 @@ func writeDataset(t *testing.T, n *cluster.Node, name string) *dataset {
 	d.holderToken = do(t, n, "LOCK %s:fence second 3600000", name).Int
 	d.run(t, n, "UNLOCK %:fence second") // only the fence remembers the token now
 
-	// Feature version 1 accepts another lock's token. That write must survive every replay.
 	own := do(t, n, "LOCK %s:poisoned holder 3600000", name).Int
 	d.foreignToken = do(t, n, "LOCK %s:other holder 3600000", name).Int
-	for _, token := range []int64{own, d.foreignToken} {
-		do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, token)
+	do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, own)
+	if b.FeatureVersion == store.FeatureV1 { // it accepts another lock's token; that write must survive every replay
+		do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, d.foreignToken)
 	}
 
 	for _, read := range append(reads, "FCALL "+d.function()+" 0", "EVALSHA "+sha+" 0", "MGET %:fenced %:accepted") {
@@ -140,7 +164,7 @@ func (d *dataset) requireFenced(t *testing.T, n *cluster.Node, token int64) {
 	}
 }
 
-// resume uses the dataset's tokens and tickets at the new feature version.
+// resume uses the dataset's tokens, tickets and lease at the new feature version.
 func (d *dataset) resume(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	d.requireFenced(t, n, d.foreignToken)
@@ -154,4 +178,13 @@ func (d *dataset) resume(t *testing.T, n *cluster.Node) {
 		t.Errorf("dataset %s: token %d granted after %d", d.name, token, d.foreignToken)
 	}
 	do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", d.name, token)
+	if d.lease != "" {
+		do(t, n, "LEASE REVOKE %s", d.lease)
+		cluster.Poll(t, cluster.EqualWithin, "the leased key to be deleted", func() error {
+			if do(t, n, "EXISTS %s:leased", d.name).Int != 0 {
+				return errors.New("it exists")
+			}
+			return nil
+		})
+	}
 }

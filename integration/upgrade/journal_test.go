@@ -12,7 +12,8 @@ import (
 	"coordd/integration/traffic"
 )
 
-// testJournal takes a directory with several groups from the release's format to the journal's.
+// testJournal takes a directory with several groups back and forth between the binaries.
+// Feature version 1 has no journal; later releases must read the one that is written now.
 func (b binaries) testJournal(t *testing.T) {
 	t.Parallel()
 	for _, logStore := range []string{"wal", "bolt"} {
@@ -29,11 +30,12 @@ func (b binaries) testJournal(t *testing.T) {
 					d.Verify(t, n.Addr)
 				}
 			}
-			n.Env = holdVersion
+			n.Env = []string{b.HoldVersion()}
 			writeAndCrash(b.new)
-			writeAndCrash(b.old) // no journal yet
+			writeAndCrash(b.old)
 			n.Env = nil
 			writeAndCrash(b.new)
+			c.WaitUpgraded(t)
 			cluster.Poll(t, cluster.ReadyWithin, "the journal", func() error {
 				text, err := os.ReadFile(filepath.Join(n.Dir, "node.json"))
 				if err == nil && !strings.Contains(string(text), `"format": 3`) {
@@ -45,7 +47,7 @@ func (b binaries) testJournal(t *testing.T) {
 
 			n.Kill(t)
 			stdout, stderr, code, err := cluster.Run(cluster.Spec{Path: b.old, Args: []string{"check", n.Dir}}, "", cluster.ReadyWithin)
-			if err != nil || code == 0 || !strings.Contains(stdout+stderr, "has format 3") {
+			if err != nil || code == 0 || !strings.Contains(stdout+stderr, "newer") {
 				t.Errorf("the release's coordd check: exit code %d, %v\n%s%s", code, err, stdout, stderr)
 			}
 		})

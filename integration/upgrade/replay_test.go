@@ -3,6 +3,7 @@ package upgrade
 import (
 	"bytes"
 	"encoding/gob"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,26 +11,30 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
+	"coordd/store"
 )
 
 // TestReplay applies the same logs to several state machines, and compares the reply and
 // the state hash after every entry.
 func TestReplay(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the last release from git history")
+		t.Skip("needs the releases from git history")
 	}
-	release, current := build.Sources(t)
-	b := binaries{old: buildReplay(t, release), new: buildReplay(t, current)}
-	logs := replayLogs(t, current.Root)
-	t.Run("ReleaseAndVersion1", func(t *testing.T) {
+	source := build.Current(t)
+	current, logs := buildReplay(t, source), replayLogs(t, source.Root)
+	for _, release := range build.Releases() {
+		t.Run(release.Version, func(t *testing.T) {
+			t.Parallel()
+			feature := fmt.Sprint("-feature=", release.FeatureVersion)
+			want := replay(t, logs, buildReplay(t, release.Source(t)), feature)
+			compareReplays(t, logs, replay(t, logs, current, feature), want)
+			compareReplays(t, logs, replay(t, logs, current, feature, "-restore=5"), want)
+		})
+	}
+	t.Run("RestoredAtLatestVersion", func(t *testing.T) {
 		t.Parallel()
-		want := replay(t, logs, b.old)
-		compareReplays(t, logs, replay(t, logs, b.new), want)
-		compareReplays(t, logs, replay(t, logs, b.new, "-restore=5"), want)
-	})
-	t.Run("RestoredAtVersion2", func(t *testing.T) {
-		t.Parallel()
-		compareReplays(t, logs, replay(t, logs, b.new, "-feature=2", "-restore=3"), replay(t, logs, b.new, "-feature=2"))
+		feature := fmt.Sprint("-feature=", store.LatestFeatureVersion)
+		compareReplays(t, logs, replay(t, logs, current, feature, "-restore=3"), replay(t, logs, current, feature))
 	})
 }
 

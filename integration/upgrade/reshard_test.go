@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"coordd/integration/cluster"
 	"coordd/integration/traffic"
 	"coordd/ring"
+	"coordd/store"
 )
 
 func (b binaries) testReshard(t *testing.T) {
@@ -15,12 +17,7 @@ func (b binaries) testReshard(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Binary: b.old})
 	first, bulk := c.Nodes[0], traffic.Dataset{Prefix: "bulk", Keys: 2000}
 	bulk.Write(t, first.Addr)
-	var datasets []*dataset // one for each future group
-	for i, target := 0, ring.New(3); len(datasets) < 3; i++ {
-		if tag := fmt.Sprintf("{tag%d}", i); target.Owner(ring.SlotOf(tag)) == len(datasets)+1 {
-			datasets = append(datasets, writeDataset(t, first, tag))
-		}
-	}
+	datasets := b.writeDatasetPerGroup(t, first, 3)
 
 	restartWith(t, first, b.new)
 	for _, args := range [][]string{{"replicas", "3"}, {"reshard", "--groups", "3", "--yes"}} {
@@ -44,5 +41,68 @@ func (b binaries) testReshard(t *testing.T) {
 		do(t, first, "FCALL %s 1 %s", d.function(), d.name)
 		d.resume(t, c.Nodes[3])
 		c.RequireEqualReplicas(t, i+1)
+	}
+}
+
+// writeDatasetPerGroup writes one dataset for each group of a cluster that has, or will
+// have, so many.
+func (b binaries) writeDatasetPerGroup(t *testing.T, n *cluster.Node, groups int) (datasets []*dataset) {
+	t.Helper()
+	for i, target := 0, ring.New(groups); len(datasets) < groups; i++ {
+		if tag := fmt.Sprintf("{tag%d}", i); target.Owner(ring.SlotOf(tag)) == len(datasets)+1 {
+			datasets = append(datasets, b.writeDataset(t, n, tag))
+		}
+	}
+	return datasets
+}
+
+// testPlacement upgrades a cluster in which no node hosts every group. Groups and replicas
+// that are added meanwhile must take the cluster's feature version, not their binary's.
+func (b binaries) testPlacement(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: b.old, Nodes: 5, Args: []string{"--groups", "2", "--replicas", "3"}})
+	first, layout := c.Nodes[0], cluster.Layout{Nodes: 5, Groups: 2, Replicas: 3}
+	first.WaitLayout(t, layout)
+	datasets := b.writeDatasetPerGroup(t, first, 3)
+	switchTo := func(binary string, nodes ...*cluster.Node) {
+		t.Helper()
+		for _, n := range nodes {
+			restartWith(t, n, binary)
+			first.WaitLayout(t, layout)
+		}
+	}
+	verify := func() {
+		t.Helper()
+		for i, d := range datasets {
+			d.verify(t, c.Nodes[i])
+			c.RequireEqualReplicas(t, i+1)
+		}
+	}
+
+	t.Log("adding a group while one node runs the release")
+	switchTo(b.new, c.Nodes[1:]...)
+	layout.Groups = 3
+	traffic.Resize(t, c, layout)
+	c.RequireFeatureVersion(t, b.FeatureVersion)
+	verify()
+
+	t.Log("rolling back from the hold")
+	first.Env = []string{b.HoldVersion()}
+	switchTo(b.new, first)
+	time.Sleep(raiseDelay)
+	switchTo(b.old, c.Nodes[2:]...) // every group has a replica on one of these
+	verify()
+
+	t.Log("finishing, and adding a node")
+	switchTo(b.new, c.Nodes[2:]...)
+	releaseVersion(t, first)
+	c.WaitUpgraded(t)
+	startWith(t, c.Add(t), b.new)
+	layout.Nodes++
+	first.WaitLayout(t, layout)
+	c.RequireFeatureVersion(t, store.LatestFeatureVersion)
+	verify()
+	for _, d := range datasets {
+		d.resume(t, c.Nodes[5])
 	}
 }

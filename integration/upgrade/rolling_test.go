@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"coordd/integration/cluster"
-	"coordd/integration/internal/build"
 	"coordd/integration/load"
 )
 
@@ -61,7 +60,7 @@ func (c loadedCluster) switchTo(t *testing.T, binary string, nodes ...int) {
 func (b binaries) testRollingUnderLoad(t *testing.T) {
 	c := startLoaded(t, b.old)
 	first, last := c.Nodes[0], c.Nodes[2]
-	first.Env = holdVersion
+	first.Env = []string{b.HoldVersion()}
 	c.serve(t)
 
 	t.Log("upgrading, with a new and an old leader at each step")
@@ -73,7 +72,7 @@ func (b binaries) testRollingUnderLoad(t *testing.T) {
 		}
 	}
 	c.switchTo(t, b.new, 2)
-	c.RequireFeatureVersion(t, build.ReleaseFeatureVersion)
+	c.RequireFeatureVersion(t, b.FeatureVersion)
 
 	t.Log("rolling back")
 	c.switchTo(t, b.old, 2, 1, 0)
@@ -96,7 +95,7 @@ func (b binaries) testSnapshotsBothWays(t *testing.T) {
 			receiver.Stop(t)
 
 			leader := c.Leader(t)
-			data := writeDataset(t, leader, "sent")
+			data := b.writeDataset(t, leader, "sent")
 			for _, sender := range c.Others(receiver) {
 				compactLog(t, sender)
 			}
@@ -104,7 +103,7 @@ func (b binaries) testSnapshotsBothWays(t *testing.T) {
 			data.verify(t, receiver)
 
 			// Both binaries must also apply the same entries in the same way.
-			writeDataset(t, receiver, "mixed").verify(t, leader)
+			b.writeDataset(t, receiver, "mixed").verify(t, leader)
 			c.RequireEqual(t, 1)
 		})
 	}

@@ -8,28 +8,38 @@ import (
 	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
 	"coordd/resp"
+	"coordd/store"
 )
 
-// binaries are the paths of the released and the current server.
-type binaries struct{ old, new string }
-
-// holdVersion is the environment that keeps rollback possible. The release ignores it.
-var holdVersion = []string{fmt.Sprint("COORDD_MAX_FEATURE_VERSION=", build.ReleaseFeatureVersion)}
+// binaries are the paths of a released and the current server.
+type binaries struct {
+	build.Release
+	old, new string
+}
 
 func TestUpgrade(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the last release from git history")
+		t.Skip("needs the releases from git history")
 	}
-	release, current := build.Sources(t)
-	b := binaries{old: release.Build(t), new: current.Build(t)}
-	t.Run("RollingUnderLoad", b.testRollingUnderLoad)
-	t.Run("RedisBenchmark", b.testRedisBenchmark)
-	t.Run("DataDirectory", b.testDataDirectory)
-	t.Run("Journal", b.testJournal)
-	t.Run("SnapshotsBothWays", b.testSnapshotsBothWays)
-	t.Run("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
-	t.Run("OldBinaryRefused", b.testOldBinaryRefused)
-	t.Run("Reshard", b.testReshard)
+	current := build.Current(t).Build(t)
+	for _, release := range build.Releases() {
+		b := binaries{release, release.Source(t).Build(t), current}
+		// The releases are not subtests of their own, so that their parallel tests overlap.
+		run := func(name string, test func(*testing.T)) { t.Run(release.Version+"/"+name, test) }
+		run("RollingUnderLoad", b.testRollingUnderLoad)
+		run("RedisBenchmark", b.testRedisBenchmark)
+		run("DataDirectory", b.testDataDirectory)
+		run("Journal", b.testJournal)
+		run("SnapshotsBothWays", b.testSnapshotsBothWays)
+		run("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
+		run("OldBinaryRefused", b.testOldBinaryRefused)
+		if release.FeatureVersion == store.FeatureV1 {
+			run("Reshard", b.testReshard)
+		} else {
+			run("Placement", b.testPlacement)
+			run("Backups", b.testBackups)
+		}
+	}
 }
 
 // restartWith stops a node gracefully and starts it with binary.
@@ -50,6 +60,15 @@ func releaseVersion(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	n.Env = nil
 	do(t, n, "CONFIG SET max-feature-version 0")
+}
+
+// mustRun runs a subcommand of coordd that must succeed.
+func mustRun(t *testing.T, binary string, args ...string) {
+	t.Helper()
+	stdout, stderr, code, err := cluster.Run(cluster.Spec{Path: binary, Args: args}, "", cluster.ReadyWithin)
+	if err != nil || code != 0 {
+		t.Fatalf("coordd %v: exit code %d, %v\n%s%s", args, code, err, stdout, stderr)
+	}
 }
 
 // do runs a command, given as words separated by spaces, that must succeed.

@@ -1,4 +1,4 @@
-// Package build compiles variants of coordd for tests: the last release, taken from
+// Package build compiles variants of coordd for tests: the releases, taken from
 // git history, and patched servers such as one whose wall clock can be set.
 package build
 
@@ -13,11 +13,27 @@ import (
 	"coordd/integration/cluster"
 )
 
-// ReleaseCommit is the release that the working tree must stay compatible with.
-const ReleaseCommit = "889700d7be2a63c40083c1d6e93f9c1e744fe785"
+// A Release is a version that the working tree must stay compatible with.
+type Release struct {
+	Version        string
+	Commit         string
+	FeatureVersion int // the highest that it supports
+	clockFile      string
+}
 
-// ReleaseFeatureVersion is the highest feature version that ReleaseCommit supports.
-const ReleaseFeatureVersion = 1
+// Releases lists all releases, oldest first.
+func Releases() []Release {
+	return []Release{
+		{"0.1.0", "889700d7be2a63c40083c1d6e93f9c1e744fe785", 1, "raftfsm/proposer.go"},
+		{"0.2.0", "20acad848e58632c11aaa441720152adcffe00c5", 2, "raftfsm/clock.go"},
+	}
+}
+
+// HoldVersion returns the environment entry that keeps a rollback to r possible. Unlike the
+// flag, it is harmless to a release that does not know the setting.
+func (r Release) HoldVersion() string {
+	return fmt.Sprint("COORDD_MAX_FEATURE_VERSION=", r.FeatureVersion)
+}
 
 // A Source is a source tree of coordd.
 type Source struct {
@@ -25,34 +41,43 @@ type Source struct {
 	clockFile string // the file that reads the wall clock
 }
 
-// Current returns the working tree at the absolute path root.
-func Current(root string) Source { return Source{root, "raftfsm/clock.go"} }
-
-// released returns the tree of ReleaseCommit from the repository at the absolute path
-// root. It is extracted once, into the user's cache directory; the fixed path lets
-// Go's build cache serve later builds.
-func released(root string) (Source, error) {
-	cache, err := os.UserCacheDir()
+// Current returns the working tree that contains the current directory.
+func Current(t cluster.T) Source {
+	t.Helper()
+	root, err := cluster.ModuleRoot()
 	if err != nil {
-		return Source{}, err
+		t.Fatal(err)
 	}
-	s := Source{filepath.Join(cache, "coordd", "source-"+ReleaseCommit), "raftfsm/proposer.go"}
-	if _, err := os.Stat(s.Root); err == nil {
-		return s, nil
-	}
-	return s, extractRelease(root, s.Root)
+	return Source{root, "raftfsm/clock.go"}
 }
 
-// extractRelease creates dir atomically, since several test processes may try at once.
-func extractRelease(root, dir string) error {
+// Source returns the release's tree. It is extracted from git history once, into the user's
+// cache directory; the fixed path lets Go's build cache serve later builds.
+func (r Release) Source(t cluster.T) Source {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := Source{filepath.Join(cache, "coordd", "source-"+r.Commit), r.clockFile}
+	if _, err := os.Stat(s.Root); err != nil {
+		if err := r.extract(Current(t).Root, s.Root); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+// extract creates dir atomically, since several test processes may try at once.
+func (r Release) extract(root, dir string) error {
 	// In CI the checkout may belong to another user, which git refuses by default.
-	cmd := exec.Command("git", "-c", "safe.directory="+root, "-C", root, "archive", "--format=zip", "-0", ReleaseCommit)
+	cmd := exec.Command("git", "-c", "safe.directory="+root, "-C", root, "archive", "--format=zip", "-0", r.Commit)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	archive, err := cmd.Output()
 	if err != nil {
 		return fmt.Errorf("cannot read release %.7s from the git history of %s (in a shallow clone, run git fetch --unshallow): %w: %s",
-			ReleaseCommit, root, err, bytes.TrimSpace(stderr.Bytes()))
+			r.Commit, root, err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	files, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
 	if err != nil {
@@ -73,19 +98,6 @@ func extractRelease(root, dir string) error {
 		return err
 	}
 	return nil
-}
-
-// Sources returns the last release and the working tree that contains the current directory.
-func Sources(t cluster.T) (release, current Source) {
-	t.Helper()
-	root, err := cluster.ModuleRoot()
-	if err == nil {
-		release, err = released(root)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return release, Current(root)
 }
 
 // Build compiles the server and returns the path of the binary, which lasts as long as t.

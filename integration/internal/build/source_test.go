@@ -18,7 +18,7 @@ func TestReleaseMissingFromHistory(t *testing.T) {
 	if out, err := exec.Command("git", "init", repository).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	err := extractRelease(repository, filepath.Join(t.TempDir(), "source"))
+	err := Releases()[0].extract(repository, filepath.Join(t.TempDir(), "source"))
 	if err == nil || !strings.Contains(err.Error(), "git fetch --unshallow") {
 		t.Fatalf("got %v, want advice for shallow clones", err)
 	}
@@ -26,7 +26,7 @@ func TestReleaseMissingFromHistory(t *testing.T) {
 
 func TestReleaseFromAnotherUsersCheckout(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the last release from git history")
+		t.Skip("needs a release from git history")
 	}
 	t.Setenv("GIT_TEST_ASSUME_DIFFERENT_OWNER", "1")
 	root, err := cluster.ModuleRoot()
@@ -35,7 +35,7 @@ func TestReleaseFromAnotherUsersCheckout(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "source")
 	for range 2 { // the second call finds dir already created
-		if err := extractRelease(root, dir); err != nil {
+		if err := Releases()[0].extract(root, dir); err != nil {
 			t.Fatal(err)
 		}
 	}

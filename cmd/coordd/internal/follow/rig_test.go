@@ -15,6 +15,7 @@ import (
 	"coordd/internal/redistest"
 	"coordd/resp"
 	"coordd/server/servertest"
+	"coordd/store"
 )
 
 const waitLimit = time.Minute
@@ -36,7 +37,7 @@ func startRedis(t *testing.T, args ...string) node {
 
 func startCoordd(t *testing.T, opts ...servertest.Option) node {
 	n := node{t, servertest.Start(t, opts...).Addr()}
-	n.await("INFO server", "\nfeature_version:2")
+	n.await("INFO server", fmt.Sprint("\nfeature_version:", store.LatestFeatureVersion))
 	return n
 }
 

@@ -1,5 +1,5 @@
 // Command replay applies log entries from standard input, and prints the state hash, reply,
-// effects and charged work of each on one line. It compiles against the release too.
+// effects and charged work of each on one line. It compiles against every release too.
 package main
 
 import (
@@ -37,7 +37,7 @@ func main() {
 		engine.Listen(^commands.EventClass(0))
 		engine.Observe(func(e *commands.Effects) {
 			if !e.Restored {
-				var touched []any // the fields that both versions have
+				var touched []any // the fields that all versions have
 				for _, t := range e.Touched {
 					touched = append(touched, []any{t.DB, t.Key, t.Expired, t.Author, t.All})
 				}

@@ -1,0 +1,44 @@
+package upgrade
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"coordd/integration/cluster"
+)
+
+// testBackups restores each binary's backup with the other one.
+func (b binaries) testBackups(t *testing.T) {
+	t.Parallel()
+	start := func(binary, backup string) *cluster.Cluster {
+		c := cluster.New(t, cluster.Options{Binary: binary, Nodes: 1, Args: []string{"--groups", "2"}})
+		n := c.Nodes[0]
+		n.Env = []string{b.HoldVersion()}
+		if backup != "" {
+			mustRun(t, binary, "restore", "--dir", n.Dir, backup)
+		}
+		c.StartAll(t)
+		return c
+	}
+	backUp := func(n *cluster.Node) string {
+		file := filepath.Join(t.TempDir(), "backup")
+		mustRun(t, n.Binary, "backup", "--addr", n.Addr, file)
+		return file
+	}
+	old := start(b.old, "").Nodes[0]
+	data := b.writeDataset(t, old, "{saved}")
+
+	c := start(b.new, backUp(old))
+	n := c.Nodes[0]
+	data.verify(t, n)
+	data.verify(t, start(b.old, backUp(n)).Nodes[0])
+
+	releaseVersion(t, n)
+	c.WaitUpgraded(t)
+	stdout, stderr, code, err := cluster.Run(cluster.Spec{Path: b.old, Args: []string{"restore", "--dir", t.TempDir(), backUp(n)}}, "", cluster.ReadyWithin)
+	if err != nil || code == 0 || !strings.Contains(stderr, "feature version") {
+		t.Errorf("the release's restore of a newer backup: exit code %d, %v\n%s%s", code, err, stdout, stderr)
+	}
+	data.resume(t, n)
+}
