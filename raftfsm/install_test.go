@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,17 +25,6 @@ type restores struct {
 func (r restores) Restore(from io.Reader) error {
 	r.n.Add(1)
 	return r.toy.Restore(from)
-}
-
-// cutLog is a log that gives nothing from before its beginning, as raft-wal does only
-// once it has let go of a whole file.
-type cutLog struct{ storage.Backend }
-
-func (c cutLog) GetLog(index uint64, l *raft.Log) error {
-	if first, err := c.FirstIndex(); err != nil || index < first {
-		return cmp.Or(err, raft.ErrLogNotFound)
-	}
-	return c.Backend.GetLog(index, l)
 }
 
 // diverged is a cluster of three, one of which has stopped. Its log ends with entries of
@@ -70,7 +58,6 @@ func divergedCluster(t *testing.T, kind string, beyond uint64) diverged {
 	}
 	for _, cfg := range cfgs[:2] {
 		cfg.SnapshotEntries = 10
-		cfg.breakLog = func(_ uint32, s storage.Backend) storage.Backend { return cutLog{s} }
 		d.others = append(d.others, start(t, cfg))
 	}
 	for i := range 50 {

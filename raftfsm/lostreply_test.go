@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
 )
 
@@ -46,7 +45,6 @@ func compactedLeader(t *testing.T, store string, filter replyFilter) (leader *te
 	config := func() Config {
 		cfg := testConfig(t, t.TempDir(), freeAddr(t))
 		cfg.RaftLog = store
-		cfg.breakLog = func(_ uint32, s storage.Backend) storage.Backend { return cutLog{s} }
 		behindProxy(t, &cfg, filter)
 		return cfg
 	}

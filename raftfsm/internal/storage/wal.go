@@ -83,7 +83,7 @@ func (t *trackingFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	return f, err
 }
 
-// walLog works around two races in raft-wal v0.4.2.
+// walLog works around faults of raft-wal v0.4.2.
 type walLog struct {
 	*wal.WAL
 	deleting sync.RWMutex // write-locked while segments may be deleted
@@ -93,6 +93,11 @@ type walLog struct {
 // always stop a truncation from closing a segment under a reader. Such a read is
 // repeated, so that it is not reported as a damaged log.
 func (w *walLog) GetLog(index uint64, log *raft.Log) error {
+	// raft-wal still returns the compacted entries of its last segment. A leader would send those
+	// instead of a snapshot.
+	if first, err := w.FirstIndex(); err == nil && index < first {
+		return raft.ErrLogNotFound
+	}
 	err := w.WAL.GetLog(index, log)
 	if !errors.Is(err, os.ErrClosed) {
 		return err

@@ -184,3 +184,20 @@ func TestFailedWALOpenClosesItsSegments(t *testing.T) {
 		t.Errorf("%d descriptors leaked", len(after)-len(before))
 	}
 }
+
+// A leader that still found them would replay them to a new node instead of sending its snapshot.
+func TestCompactedEntriesAreGone(t *testing.T) {
+	log, err := openWAL(t.TempDir(), hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	if err := errors.Join(log.StoreLogs([]*raft.Log{{Index: 1}, {Index: 2}, {Index: 3}}), log.DeleteRange(1, 2)); err != nil {
+		t.Fatal(err)
+	}
+	for index, want := range map[uint64]error{1: raft.ErrLogNotFound, 2: raft.ErrLogNotFound, 3: nil} {
+		if err := log.GetLog(index, new(raft.Log)); !errors.Is(err, want) {
+			t.Errorf("entry %d: %v, want %v", index, err, want)
+		}
+	}
+}
