@@ -14,11 +14,8 @@ func (g *Group) standAlone() {
 	if g.abstains.Load() || !g.alone() {
 		return
 	}
-	self := raft.ServerID(g.node.id)
-	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self)}}
-	g.trans.SetTransferTerm(g.raft.CurrentTerm())
 	// If it gets lost the election comes in its own time.
-	_ = g.trans.TimeoutNow(self, transport.SelfAddress, req, &raft.TimeoutNowResponse{})
+	_ = g.trans.StartElection(raft.ServerID(g.node.id), transport.SelfAddress, g.raft.CurrentTerm())
 }
 
 // alone tells whether this node is the only voter of the group.

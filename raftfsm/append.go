@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
@@ -28,12 +27,8 @@ func (g *Group) overlapsSync(logs []*raft.Log) bool {
 func appendCall(c *peer.Caller) transport.CallFunc {
 	return func(id raft.ServerID, addr raft.ServerAddress, body []byte, done func([]byte, error)) {
 		c.Go(addresseeOf(id, addr), verbAppend, body, func(b []byte, err error) {
-			switch {
-			case err == nil || errors.Is(err, peer.ErrLost):
-			case strings.HasSuffix(err.Error(), unknownVerbText):
+			if err != nil && strings.HasSuffix(err.Error(), unknownVerbText) {
 				err = transport.ErrUnsupported
-			default:
-				err = transport.Unreachable(err)
 			}
 			done(b, err)
 		})

@@ -33,7 +33,7 @@ func TestSignsOfLife(t *testing.T) {
 			eventually(t, "it is heard", func() bool { return leader.Silent(id) < time.Minute })
 		},
 		"it answers a heartbeat": func(g *Group) {
-			heartbeat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+			heartbeat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: g.raft.CurrentTerm()}
 			if err := g.trans.AppendEntries(raft.ServerID(id), raft.ServerAddress(unknown.cfg.PeerAddr), heartbeat, &raft.AppendEntriesResponse{}); err != nil {
 				t.Fatal(err)
 			}

@@ -49,7 +49,7 @@ func TestDrainLeavesOneEligibleNode(t *testing.T) {
 	}
 	eventually(t, "removal is refused", func() bool { return errors.Is(last.Leave(boundedContext(t)), ErrNoEligibleLeader) })
 	for _, g := range last.allGroups() {
-		if g.spread() || g.giveUp() == nil {
+		if _, found := g.betterLeader(); found || g.giveUp() == nil {
 			t.Fatalf("group %d was offered to a drained node", g.ID)
 		}
 	}

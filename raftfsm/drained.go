@@ -86,12 +86,11 @@ func (n *Node) enforceDrain() {
 // yield transfers leadership to an eligible voter once one has caught up. An earlier
 // transfer would only block writes.
 func (g *Group) yield() {
-	commit := g.raft.CommitIndex()
 	next, found := g.successor(g.eligibleVoters())
-	if !found || next.applied+closeEnough < commit {
+	if !found || !g.keepsUp(next.Member) {
 		return
 	}
-	if err := g.handTo(next.Member); err != nil {
+	if err := g.transfer(next.Member); err != nil {
 		g.node.log.Debug("leadership transfer failed", "group", g.ID, "error", err)
 	}
 }

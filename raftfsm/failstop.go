@@ -63,13 +63,14 @@ func (g *Group) guard(f func() error) (err error) {
 
 type failStopLog struct {
 	*storage.Log
-	group *Group
+	group  *Group
+	stable failStopStable
 }
 
 func (l failStopLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
 func (l failStopLog) StoreLogs(logs []*raft.Log) error {
-	if err := l.group.node.failure(); err != nil {
+	if err := l.stable.beforeWrite(); err != nil {
 		return err
 	}
 	if l.group.overlapsSync(logs) {
@@ -80,7 +81,7 @@ func (l failStopLog) StoreLogs(logs []*raft.Log) error {
 }
 
 func (l failStopLog) DeleteRange(from, to uint64) error {
-	if err := l.group.node.failure(); err != nil {
+	if err := l.stable.beforeWrite(); err != nil {
 		return err
 	}
 	return l.Log.DeleteRange(from, to)
@@ -98,7 +99,7 @@ func (l failStopLog) GetLog(index uint64, log *raft.Log) error {
 }
 
 type failStopStable struct {
-	raft.StableStore
+	*storage.Votes
 	node *Node
 }
 
@@ -106,26 +107,24 @@ func (s failStopStable) Set(k, v []byte) error {
 	if err := s.node.failure(); err != nil {
 		return err
 	}
-	return s.StableStore.Set(k, v)
+	return s.Votes.Set(k, v)
 }
 
-// SetUint64 never fails, because raft's setCurrentTerm would panic. A vote also needs Set.
-func (s failStopStable) SetUint64(k []byte, v uint64) error {
-	if s.node.failure() == nil {
-		if err := s.StableStore.SetUint64(k, v); err != nil {
-			s.node.fatal(err)
-		}
+// beforeWrite must succeed before the log or the snapshots change.
+func (s failStopStable) beforeWrite() error {
+	if err := s.node.failure(); err != nil {
+		return err
 	}
-	return nil
+	return s.SyncTerm()
 }
 
 type failStopSnapshots struct {
 	raft.SnapshotStore
-	node *Node
+	stable failStopStable
 }
 
 func (s failStopSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	if err := s.node.failure(); err != nil {
+	if err := s.stable.beforeWrite(); err != nil {
 		return nil, err
 	}
 	return s.SnapshotStore.Create(v, index, term, c, ci, t)

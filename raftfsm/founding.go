@@ -33,6 +33,8 @@ type hello struct {
 	Groups  int      `json:"groups"`
 	Voters  []Member `json:"voters"`
 
+	Replaces string `json:"replaces,omitempty"` // the cluster from which this node was recovered or restored
+
 	Reached map[uint32]uint64 `json:"reached,omitempty"` // how far the node that asks had come, by group (witness.go)
 }
 
@@ -57,6 +59,9 @@ func (n *Node) hello() hello {
 	if h.Cluster == "" {
 		h.Groups = n.cfg.Groups
 	}
+	if nf.Recovered != nil {
+		h.Replaces = nf.Recovered.Cluster
+	}
 	return h
 }
 
@@ -64,9 +69,6 @@ func (n *Node) hello() hello {
 func (n *Node) enter(ctx context.Context) error {
 	switch {
 	case n.Cluster() != "":
-		if err := n.checkFolder(n.cfg.Join, true); err != nil {
-			return err
-		}
 	case n.cfg.BootstrapExpect == 1 && !n.cfg.SelfRepair:
 		if err := n.found([]Member{n.self()}); err != nil {
 			return err
@@ -134,23 +136,6 @@ func (n *Node) greetAll(addrs []string) (hellos map[string]hello, silent map[str
 		}
 	}
 	return hellos, silent
-}
-
-// checkFolder refuses to start a used folder as the second copy of a running node, and
-// beside a cluster that it does not belong to, where that is what the addresses are of. It
-// learns what the others know of this node.
-func (n *Node) checkFolder(addrs []string, ours bool) error {
-	hellos, _ := n.greetAll(addrs)
-	for addr, h := range hellos {
-		if h.ID == n.id && h.Boot != n.boot {
-			return fmt.Errorf("the node at %s is running with the node ID of this data directory (%s): one is a copy of the other; start this node on an empty directory", addr, n.cfg.Dir)
-		}
-		if ours && h.Cluster != "" && h.Cluster != n.Cluster() {
-			return fmt.Errorf("data directory %s belongs to cluster %s, but the node at %s belongs to cluster %s: join with an empty directory", n.cfg.Dir, n.Cluster(), addr, h.Cluster)
-		}
-		n.learn(addr, h)
-	}
-	return nil
 }
 
 // meet waits until the node has been taken into a cluster or has helped to found one.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/longlock"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
 	"coordd/raftfsm/peer"
@@ -29,6 +30,8 @@ type Group struct {
 	stats groupStats
 
 	pipelining pipelining
+	pause      appendPause
+	backoff    electionBackoff // used by steer only
 
 	ready     atomic.Uint64 // the term in which this node leads and may serve; 0: it may not
 	deadline  chan struct{} // capacity 1: the machine's next deadline may have changed
@@ -50,7 +53,7 @@ type Group struct {
 	reloading sync.Mutex  // held while raft's settings are changed
 
 	lease   lease
-	ticking sync.Mutex // held while a tick is in flight
+	ticking longlock.Mutex // held while a tick is in flight
 
 	stopOnce    sync.Once
 	raftStopped raft.Future // set by stop
@@ -59,7 +62,6 @@ type Group struct {
 	proposer *proposer               // not nil while ready
 	origins  map[string]*peer.Frames // streams from nodes that forward to us
 	starting bool                    // a start entry is on its way
-	offered  map[string]uint64       // by node: the last term in which it was to take over
 }
 
 // steerInterval is how often a group looks at raft's state without being told:
@@ -123,6 +125,7 @@ func (g *Group) steer(changes <-chan raft.Observation) {
 
 func (g *Group) look() {
 	g.updateStandby()
+	g.adjustTimeouts()
 	leads, term := g.raft.State() == raft.Leader, g.raft.CurrentTerm()
 	if r := g.ready.Load(); r != 0 && (!leads || r != term) {
 		g.stepDown()
@@ -147,9 +150,13 @@ func (g *Group) begin(term uint64) {
 	g.starting = true
 	g.route.follow(Member{})
 	g.goFunc(func() {
+		if g.trans.Backlogged() {
+			g.yieldToReadyVoter()
+		}
+		g.trans.AllowCommits(term)
 		err := g.startTerm()
 		if err != nil {
-			select { // such as a transfer of leadership under way: it ends soon
+			select {
 			case <-time.After(20 * time.Millisecond):
 			case <-g.closed:
 			}
@@ -169,7 +176,7 @@ func (g *Group) begun(term uint64, ok bool) {
 	}
 	var p *proposer
 	p = newProposer(g.raft, g.clock.now, func() { g.lost(p) })
-	p.stats, p.pipelining, p.flush = &g.stats, &g.pipelining, g.logs.Flush
+	p.stats, p.pipelining, p.pause, p.flush = &g.stats, &g.pipelining, &g.pause, g.logs.Flush
 	g.standby.Store(false)
 	g.proposer = p
 	g.ready.Store(term)
@@ -293,7 +300,10 @@ func poke(ch chan struct{}) {
 }
 
 // commit appends an entry without commands and waits until it is applied.
-func (g *Group) commit(e entry) error { return g.await(g.raft.Apply(e.append(nil), 0)) }
+func (g *Group) commit(e entry) error {
+	g.pause.wait()
+	return g.await(g.raft.Apply(e.append(nil), 0))
+}
 
 // errNotLeader says that this node does not lead the group, or may not serve yet.
 var errNotLeader = errors.New("not the leader of this group")

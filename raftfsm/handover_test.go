@@ -14,9 +14,7 @@ func TestALateHandoverIsNotObeyed(t *testing.T) {
 	at := leaderOf(t, nodes, 1)
 	past, heir := nodes[at].Group(1), nodes[(at+1)%3]
 	say := func(term uint64) error {
-		past.trans.SetTransferTerm(term)
-		req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
-		return past.trans.TimeoutNow(raft.ServerID(heir.id), raft.ServerAddress(heir.cfg.PeerAdvertise), req, &raft.TimeoutNowResponse{})
+		return past.trans.StartElection(raft.ServerID(heir.id), raft.ServerAddress(heir.cfg.PeerAdvertise), term)
 	}
 	term := heir.Group(1).raft.CurrentTerm()
 	if err := say(term - 1); err == nil || !strings.Contains(err.Error(), "leader has been elected") {

@@ -112,7 +112,7 @@ func (n *Node) admitJoin(req newcomerRequest) error {
 // admissible refuses a newcomer that would take another node's place.
 func (n *Node) admissible(m Member) error {
 	if n.hasTombstone(m.ID) {
-		return fmt.Errorf("%snode %s was removed from this cluster; it can rejoin with an empty directory", refusal, m.ID)
+		return fmt.Errorf("%snode %s was removed from this cluster; to rejoin, keep its data directory and give it another --dir", refusal, m.ID)
 	}
 	if id := n.memberAt(m.PeerAddr); id != "" && id != m.ID {
 		return fmt.Errorf("%s%s %s %s; start that node with its own data directory, or remove it first with CLUSTER FORGET %s",

@@ -23,7 +23,6 @@ import (
 const (
 	memberInterval = 300 * time.Millisecond // between two looks at the membership
 	changeTimeout  = 5 * time.Second        // for one change of a configuration
-	spreadPause    = 3 * time.Second        // between two transfers of one group's leadership
 )
 
 // Members are the nodes of the cluster as this node's registry knows them, by id.
@@ -118,7 +117,7 @@ func (n *Node) register() error {
 func (g *Group) keepMembers() {
 	t := time.NewTicker(memberInterval)
 	defer t.Stop()
-	moved, warned := time.Now(), time.Time{}
+	succession, warned := succession{group: g, attempt: time.Now()}, time.Time{}
 	for {
 		select {
 		case <-g.closed:
@@ -126,8 +125,10 @@ func (g *Group) keepMembers() {
 		case <-t.C:
 		}
 		if g.ready.Load() == 0 {
+			succession.yieldIfReplaying()
 			continue
 		}
+		succession.yieldIfUnreachable()
 		changed, err := g.dropRemoved()
 		if !changed { // a removal that has to wait must not hold up a replacement
 			postponed := err
@@ -141,8 +142,8 @@ func (g *Group) keepMembers() {
 			g.node.log.Warn("membership could not be changed", "group", g.ID, "error", err)
 			warned = time.Now()
 		}
-		if !changed && err == nil && time.Since(moved) > spreadPause && g.spread() {
-			moved = time.Now()
+		if !changed && err == nil {
+			succession.spread()
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"coordd/raftfsm/internal/longlock"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
 	"coordd/raftfsm/peer"
@@ -84,8 +85,11 @@ type Config struct {
 	// level Warn on.
 	Log *slog.Logger
 
-	breakLog func(group uint32, s storage.Backend) storage.Backend // tests of broken disks put their own in front; nil otherwise
-	clock    timeSource                                            // nil: the system's
+	// Tests replace parts of the machine with these. They are nil otherwise.
+	breakLog        func(group uint32, s storage.Backend) storage.Backend
+	beforeVoteWrite func()
+	dial            peer.DialFunc
+	clock           timeSource
 }
 
 // Node is this process's part in a cluster: the peer port, the stores and all groups.
@@ -106,6 +110,7 @@ type Node struct {
 	confirmer     *confirmer
 	registry      *registry
 	contacts      contacts
+	inbound       inboundPeers
 	witness       witness
 	discovery     discovery
 	drainFile     drainFile
@@ -124,12 +129,12 @@ type Node struct {
 	fatalErr  atomic.Pointer[error]
 	failed    chan struct{} // closed once fatalErr is set
 
-	admitting sync.Mutex    // held from the check of a removal or drain until it is in the registry
-	left      chan struct{} // see Left
+	admitting longlock.Mutex // held from the check of a removal or drain until it is in the registry
+	left      chan struct{}  // see Left
 
 	routes   atomic.Pointer[[]*Route] // by group; nil until the node belongs to a cluster
 	growing  sync.Mutex               // held while routes are added or closed
-	hosting  sync.Mutex               // held while a replica is created or deleted
+	hosting  longlock.Mutex           // held while a replica is created or deleted
 	placed   atomic.Bool              // the cluster is known to have a placement
 	rehost   chan struct{}            // capacity 1: a replica may have to be created or deleted
 	rerouted chan struct{}            // capacity 1: a route may have lost its leader
@@ -160,6 +165,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.hclog = newRaftLogger(cfg.Log, n.ctx.Done())
 	n.link = peer.NewLink(cfg.Proof, cfg.Log)
+	if cfg.dial != nil {
+		n.link.Connect = cfg.dial
+	}
 	n.caller = peer.NewCaller(n.link, n.identity)
 	n.groupCaller = peer.NewCaller(n.link, n.identity)
 	n.entryCaller, n.heartbeatCaller = peer.NewCaller(n.link, n.identity), peer.NewCaller(n.link, n.identity)
@@ -247,7 +255,7 @@ func (n *Node) accept(conn net.Conn, p peer.Preamble) error {
 		if p.To != "" && p.To != n.id {
 			return other
 		}
-		n.goFunc(func() { peer.ServeCalls(conn, p.From, n.serveCall) })
+		n.goFunc(func() { n.serveCalls(conn, p.From) })
 		return nil
 	}
 	if c := n.Cluster(); p.From.Cluster != c || c == "" {

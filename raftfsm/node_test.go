@@ -545,7 +545,7 @@ func TestNoLeaseAfterATransfer(t *testing.T) {
 		leader := nodes[leaderOf(t, nodes, 1)]
 		g := leader.Group(1)
 		term := g.ready.Load()
-		if g.transfer("nobody", "127.0.0.1:1") == nil {
+		if g.trans.StartElection("nobody", "nowhere", term) == nil {
 			t.Fatal("nobody leads")
 		}
 		read(t, leader, "k")

@@ -66,7 +66,6 @@ func (n *Node) newGroup(id uint32, nf storage.NodeFile) *Group {
 		clock: clock{source: n.cfg.clock}, surveyed: make(chan struct{}, 1),
 		closed:  make(chan struct{}),
 		origins: map[string]*peer.Frames{},
-		offered: map[string]uint64{},
 	}
 	g.questions = newRounds(g.closed, g.askLeaderFor)
 	var machine Machine = n.registry
@@ -87,6 +86,7 @@ func (n *Node) openStorage(id uint32, mustExist bool) (*storage.Log, *storage.Sn
 func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 	g := n.newGroup(id, nf)
 	stable := n.stable.Group(id, n.fatal)
+	stable.BeforeWrite = n.cfg.beforeVoteWrite
 	logs, snaps, err := n.openStorage(id, nf.Founded)
 	if err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 		return nil, err
 	}
 	if id == MetaGroup { // before raft says a word for this node
-		if err := n.checkFolder(others(found.Members, append(slices.Clone(n.cfg.Join), n.cfg.PeerAdvertise)), false); err != nil {
+		if err := n.checkPeers(found.Members); err != nil {
 			return nil, err
 		}
 		if err := n.cleanUnhosted(nf); err != nil {
@@ -119,8 +119,11 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 	if err := n.checkReached(id, found); err != nil {
 		return nil, err
 	}
-	if err := found.Repair(logs, snaps); err != nil {
+	if err := found.Repair(logs, snaps, stable); err != nil {
 		return nil, err
+	}
+	if found.Term < found.LastTerm {
+		n.log.Warn("raised the stored term to that of the log", "group", id, "from", found.Term, "to", found.LastTerm)
 	}
 	for _, b := range found.Broken {
 		n.log.Warn("moved a damaged snapshot aside; the log covers its contents", "snapshot", b.Path, "error", b.Reason())
@@ -152,11 +155,15 @@ func (g *Group) openRaft(stable storage.Stable, found storage.State, founders []
 			return err
 		}
 	}
+	votes, err := stable.ForRaft()
+	if err != nil {
+		return err
+	}
 	dir := g.node.folder.GroupPath(g.ID)
 	return storage.CatchPanic(dir, func() (err error) {
-		n := g.node
-		g.raft, err = raft.NewRaft(conf, failStopFSM{g}, failStopLog{g.logs, g},
-			failStopStable{stable.ForRaft(), n}, failStopSnapshots{g.snaps, n}, &yieldingTransport{Transport: g.trans, group: g})
+		stable := failStopStable{votes, g.node}
+		g.raft, err = raft.NewRaft(conf, failStopFSM{g}, failStopLog{g.logs, g, stable},
+			stable, failStopSnapshots{g.snaps, stable}, &yieldingTransport{Transport: g.trans, group: g})
 		if err != nil && g.fsm.refused != nil {
 			return fmt.Errorf("the newest snapshot in %s has a valid checksum but cannot be restored: %w; "+
 				"a newer coordd may have written it", dir, g.fsm.refused)
@@ -169,7 +176,7 @@ func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(n.id)
 	c.HeartbeatTimeout = n.cfg.HeartbeatTimeout
-	c.ElectionTimeout = max(n.cfg.ElectionTimeout, n.cfg.HeartbeatTimeout)
+	c.ElectionTimeout = n.electionTimeout()
 	c.LeaderLeaseTimeout = n.cfg.HeartbeatTimeout
 	c.CommitTimeout = commitTimeout
 	c.MaxAppendEntries = transport.MaxAppendEntries
@@ -194,7 +201,7 @@ func (g *Group) newTransport() *transport.Transport {
 	n := g.node
 	return transport.New(transport.Config{
 		Addr: n.cfg.PeerAdvertise, Log: g.logs, HeartbeatTimeout: n.cfg.HeartbeatTimeout,
-		Shared: n.shared, Group: g.ID,
+		Shared: n.shared, ID: raft.ServerID(n.id), Group: g.ID, Crashed: n.inbound.crashed, Applied: g.fsm.applied.value.Load,
 		OnReply: n.contacts.heard, Abstains: g.abstains.Load, Closed: g.closed, Logger: n.hclog,
 		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
 			return n.link.Dial(addr, peer.Preamble{Kind: peer.Raft, Group: g.ID, From: n.identity(), To: id}, timeout)

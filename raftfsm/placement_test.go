@@ -137,10 +137,7 @@ func TestRouteFailsOverWithoutTheMetaGroup(t *testing.T) {
 	placeOn(t, outsider, MetaGroup, nodes[0])
 	awaitHosts(t, nodes, 2, nodes[:3]...)
 	awaitHosts(t, nodes, MetaGroup, nodes[0])
-	eventually(t, "the preferred node leads or was asked to", func() bool {
-		at := leaderOf(t, nodes[:3], 2)
-		return at == 0 || !nodes[at].Group(2).mayOffer(nodes[0].ID())
-	})
+	eventually(t, "the preferred node leads", func() bool { return leaderOf(t, nodes[:3], 2) == 0 })
 	appendVia(t, outsider, 2, "k")
 	nodes[0].Abort()
 	if _, err := outsider.Route(2).Call(patientContext(t), "refuse", []byte("!")); err == nil || err.Error() != outsider.ID()+"!" {

@@ -59,11 +59,22 @@ func (r *Route) responds(m Member) bool {
 	return err == nil
 }
 
-// caughtUp reports whether a node is up and close to this node's commit index.
+// caughtUp reports whether a node is up and close to this node's commit index, in entries or in time.
 func (g *Group) caughtUp(m Member) bool {
 	commit := g.raft.CommitIndex()
 	applied, err := g.route.appliedOn(m)
-	return err == nil && applied > 0 && applied+closeEnough >= commit
+	return err == nil && applied > 0 && (applied+closeEnough >= commit || g.keepsUp(m))
+}
+
+// keepsUp reports whether a node applies, within progressTimeout, what this one has applied now.
+func (g *Group) keepsUp(m Member) bool {
+	target := g.fsm.applied.value.Load()
+	var err error
+	return g.pollFor(progressTimeout, readRetry, func() bool {
+		var applied uint64
+		applied, err = g.route.appliedOn(m)
+		return err != nil || applied >= target
+	}) && err == nil
 }
 
 var (

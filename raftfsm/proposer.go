@@ -25,6 +25,7 @@ type proposer struct {
 	// Set before run.
 	stats      *groupStats
 	pipelining *pipelining
+	pause      *appendPause
 	flush      func(cancel <-chan struct{}) error // waits for the local log's sync
 
 	mu     sync.Mutex // guards all below
@@ -122,6 +123,7 @@ func (p *proposer) run() {
 			return
 		}
 		p.pace.wait(p.quit)
+		p.pause.wait()
 		if sections := p.take(); len(sections) > 0 {
 			p.propose(entry{kind: batchEntry, now: p.stamp(), sections: sections})
 		}

@@ -83,7 +83,7 @@ func (g *Group) dropReplica(p Placement) (changed bool, err error) {
 		return false, err
 	}
 	if next, ok := g.preferredLeader(); ok && g.canTakeOver(next) {
-		return true, g.transfer(next.ID, next.PeerAddr)
+		return true, g.transfer(next)
 	}
 	return true, g.resign()
 }

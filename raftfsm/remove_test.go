@@ -136,18 +136,3 @@ func TestUncommittedRemovalDoesNotCount(t *testing.T) {
 		}
 	}
 }
-
-func TestRemovedLeaderResignsAfterAFailedTransfer(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	nodes := startCluster(t, 2, nil)
-	at := leaderOf(t, nodes, 1)
-	g, other := nodes[at].Group(1), nodes[1-at]
-	g.mu.Lock()
-	g.offered[other.ID()] = g.raft.CurrentTerm()
-	g.trans.SetTransferTerm(g.raft.CurrentTerm())
-	g.mu.Unlock()
-	if err := removeNode(t, other, nodes[at].ID()); err != nil {
-		t.Fatal(err)
-	}
-}

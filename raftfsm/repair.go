@@ -28,6 +28,7 @@ type discovery struct {
 	mu      sync.Mutex // guards all below
 	cluster string
 	addrs   []string // of members that introduced themselves
+	foreign string   // the last other cluster that was reported; see warnOfOtherCluster
 }
 
 // noteCluster records that a cluster exists, with the address of a member unless that is "".
@@ -41,6 +42,24 @@ func (n *Node) noteCluster(cluster, addr string) {
 	d.cluster = cluster
 	if addr != "" && !slices.Contains(d.addrs, addr) && !slices.Contains(n.cfg.Join, addr) {
 		d.addrs = append(d.addrs, addr)
+	}
+}
+
+// warnOfOtherCluster tells the operator when a member of another cluster introduces itself, which
+// means that it expects one of its own at this node's address.
+func (n *Node) warnOfOtherCluster(cluster, addr string) {
+	own := n.Cluster()
+	if addr == "" || own == "" || cluster == "" || cluster == own {
+		return
+	}
+	d := &n.discovery
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.foreign != cluster {
+		d.foreign = cluster
+		n.log.Error("another cluster has a member at this node's address, so clients of the two see different data; if this node "+
+			"lost its data directory and bootstrapped again, stop it, keep its directory, and start it with another --dir and --join "+addr,
+			"cluster", own, "other", cluster)
 	}
 }
 

@@ -34,11 +34,7 @@ func (g *Group) keepSnapshots() {
 // Snapshot takes a snapshot of the group on this node and truncates its log. It
 // returns when the snapshot is on disk; writes go on meanwhile.
 func (g *Group) Snapshot() error {
-	g.reloading.Lock()
-	rc := g.raft.ReloadableConfig()
-	rc.TrailingLogs = g.trailing()
-	err := g.raft.ReloadConfig(rc)
-	g.reloading.Unlock()
+	err := g.reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = g.trailing() })
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ func (g *Group) updateStandby() {
 		return
 	}
 	if g.abstains.Load() && g.raft.LastIndex() >= g.floor {
-		g.stopAbstaining()
+		g.abstains.Store(false) // adjustTimeouts then starts the election timer
 	}
 	leader, term := g.Leader()
 	v := g.route.view.Load()
@@ -34,16 +34,3 @@ func (g *Group) updateStandby() {
 }
 
 func (g *Group) votes() bool { return !g.abstains.Load() && hasVoter(g.servers(), g.node.id) }
-
-// stopAbstaining starts the election timer.
-func (g *Group) stopAbstaining() {
-	g.reloading.Lock()
-	defer g.reloading.Unlock()
-	normal, c := g.node.raftConfig(), g.raft.ReloadableConfig()
-	c.HeartbeatTimeout, c.ElectionTimeout = normal.HeartbeatTimeout, normal.ElectionTimeout
-	if err := g.raft.ReloadConfig(c); err != nil {
-		g.node.fatal(err)
-		return
-	}
-	g.abstains.Store(false)
-}

@@ -52,7 +52,7 @@ func TestOnlyWhatWasComparedIsCommitted(t *testing.T) {
 	}
 }
 
-// Leadership is not handed to a node whose disk hangs, nor twice to the same one.
+// Leadership is not handed to a node whose disk hangs, and failed transfers do not block the log.
 func TestWhoMayTakeOver(t *testing.T) {
 	skipIfShort(t)
 	nodes, logOf := startBreakable(t, nil)
@@ -66,11 +66,10 @@ func TestWhoMayTakeOver(t *testing.T) {
 	t.Cleanup(func() { logOf(sick).hang.Store(nil); close(gate) })
 	propose(t, lead, "k b")
 	eventually(t, "it is known to hang", func() bool { return !g.caughtUp(member) })
-	if !g.mayOffer(sick.id) {
-		t.Error("it was not asked yet, and may not be")
+	for range 3 {
+		if g.transfer(member) == nil {
+			t.Fatal("it took over")
+		}
 	}
-	_ = g.transfer(sick.id, sick.cfg.PeerAddr)
-	if g.raft.State() == raft.Leader && g.mayOffer(sick.id) {
-		t.Error("it did not take over, and would be asked again")
-	}
+	propose(t, lead, "k c")
 }

@@ -8,43 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"coordd/raftfsm/peer"
 )
-
-// spread hands the leadership of a group to the node whose turn it is, so that
-// the leaders of several groups sit on different nodes.
-func (g *Group) spread() bool {
-	turn, ok := g.preferredLeader()
-	if !ok {
-		turn, ok = g.defaultLeader()
-	}
-	if !ok || !g.canTakeOver(turn) {
-		return false
-	}
-	if err := g.transfer(turn.ID, turn.PeerAddr); err != nil {
-		g.node.log.Debug("leadership transfer failed", "group", g.ID, "error", err)
-	}
-	return true
-}
-
-// defaultLeader returns the voter that should lead while the cluster has no placement.
-func (g *Group) defaultLeader() (Member, bool) {
-	voters := g.voters()
-	turn := voters[int(g.ID)%len(voters)]
-	if eligible := g.eligibleVoters(); g.node.IsDrained(turn.ID) && len(eligible) > 0 {
-		turn = eligible[int(g.ID)/len(voters)%len(eligible)] // the other nodes keep their own groups
-	}
-	return turn, g.node.Groups() > 1 && !g.node.placed.Load()
-}
-
-// canTakeOver reports whether leadership may be transferred to a voter now. Eligibility is
-// checked again after the probe, during which the voter may have been drained.
-func (g *Group) canTakeOver(m Member) bool {
-	n := g.node
-	return m.ID != n.id && n.eligible(m.ID) && g.mayOffer(m.ID) && g.caughtUp(m) && n.eligible(m.ID)
-}
 
 // Transfer has the leader of a group, this node or another, hand its leadership
 // to a voter that has caught up and is not drained. It returns when that has happened, or with an
@@ -82,7 +47,7 @@ func (g *Group) giveUp() error {
 	for i := range voters {
 		next := voters[(self+1+i)%len(voters)]
 		if g.canTakeOver(next) {
-			return g.transfer(next.ID, next.PeerAddr)
+			return g.transfer(next)
 		}
 	}
 	if slices.ContainsFunc(without(voters, g.node.id), func(m Member) bool { return g.node.IsDrained(m.ID) }) {
@@ -101,17 +66,7 @@ func (g *Group) resign() error {
 	if !found {
 		return errors.New("no other voter is up to take over the leadership")
 	}
-	return g.handTo(next.Member)
-}
-
-// handTo transfers leadership to a voter, even if that has failed before in this term.
-func (g *Group) handTo(next Member) error {
-	if g.mayOffer(next.ID) {
-		return g.transfer(next.ID, next.PeerAddr)
-	}
-	// A second transfer could hang raft (see mayOffer), so start the election directly.
-	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.node.id)}}
-	return g.trans.TimeoutNow(raft.ServerID(next.ID), raft.ServerAddress(next.PeerAddr), req, &raft.TimeoutNowResponse{})
+	return g.transfer(next.Member)
 }
 
 // successorGrace is how long to wait for a better successor after a good enough one has replied.
@@ -137,27 +92,6 @@ func (g *Group) successor(voters []Member) (best progress, found bool) {
 		}
 	}
 	return best, found
-}
-
-// mayOffer tells whether a node may be asked to take over: once in a term. Where it did
-// not, raft can wait for it at the next try for ever, and take no entries meanwhile
-// (its issue 696).
-func (g *Group) mayOffer(id string) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.offered[id] != g.raft.CurrentTerm()
-}
-
-// transfer hands the group's leadership to a node.
-// There are no leases in this term from then on: a transfer does not wait for them,
-// and one that has failed may still have its effect later.
-func (g *Group) transfer(id, addr string) error {
-	term := g.raft.CurrentTerm()
-	g.trans.SetTransferTerm(term)
-	g.mu.Lock()
-	g.offered[id] = term
-	g.mu.Unlock()
-	return g.await(g.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(addr)))
 }
 
 // handOver gives up all leadership before the node stops, where somebody else

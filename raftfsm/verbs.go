@@ -76,6 +76,7 @@ func (n *Node) serveCall(from peer.Identity, v peer.Verb, body []byte, respond p
 		n.serveBroadcast(body, respond)
 	case verbHello:
 		n.noteCluster(from.Cluster, string(body))
+		n.warnOfOtherCluster(from.Cluster, string(body))
 		h := n.hello()
 		h.Reached = n.witness.of(from.Node)
 		respondJSON(respond, h)

@@ -65,12 +65,12 @@ the damaged node:
 
   1. On a running node: redis-cli CLUSTER FORGET ID (find the ID with
      CLUSTER NODES or coordd check DIR).
-  2. Start the node with --join on an empty data directory.
+  2. Keep its data directory, and start the node with --join and another --dir.
 
 To recover, run coordd check on each surviving directory and choose the one with
 the highest log index. Acknowledged writes that this node did not receive are
 lost. The old files are kept inside DIR. The node and the cluster get new IDs, so
-other nodes must --join with empty data directories.
+other nodes must --join with new data directories. Keep their old ones.
 
 With --replicas, a node holds only some groups. Stop all nodes, copy their
 directories to one machine and name them with --with. The newest replica of each

@@ -18,8 +18,8 @@ Recovery turns this directory into a new single-node cluster:
   - Data on other nodes is used only if given with --with. Stop here if a
     majority can be started, or if a node left out has a higher log index.
   - The node and the cluster get new IDs. Start this node, then add others with
-    --join on empty directories. Do not restart the old nodes: they cannot join,
-    but clients might keep using them.
+    --join on new directories. Keep their old ones, but do not restart the old
+    nodes: they cannot join, but clients might keep using them.
 The old files are kept in a subdirectory.
 `
 

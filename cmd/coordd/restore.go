@@ -18,7 +18,7 @@ if FILE is -.
 
 DIR must be empty or missing. If the file is damaged or the command is
 interrupted, nothing is changed. Restore on one machine only, start that node,
-and add the others with --join on empty data directories.
+and add the others with --join on new data directories.
 
 The cluster gets a new ID and the backup's number of groups. Its fencing tokens
 exceed those of the old cluster. Stop the old nodes first: the two clusters would
@@ -52,7 +52,7 @@ func restoreCommand() *cobra.Command {
 		if *asJSON {
 			return remote.WriteJSON(cmd.OutOrStdout(), result)
 		}
-		cmd.Printf("restored %s\nnext: coordd serve --dir %s --raft-log %s, then start the other nodes with --join on empty directories\n",
+		cmd.Printf("restored %s\nnext: coordd serve --dir %s --raft-log %s, then start the other nodes with --join on new directories\n",
 			describeBackup(result.Backup), *dir, *raftLog)
 		return nil
 	}

@@ -22,6 +22,8 @@ const (
 // Link is how a node's connections to other nodes are made and judged, both
 // those that it dials and those that it accepts. Safe for many goroutines.
 type Link struct {
+	Connect DialFunc // opens a TCP connection; may be replaced before the first Dial
+
 	secure  *tls.Config // nil: connections are plain, and nothing is proven
 	log     *slog.Logger
 	dialled seldom       // complaints about nodes that were dialled
@@ -37,6 +39,9 @@ type Link struct {
 	moved    map[string]string   // where nodes have said that they are now, by node id
 }
 
+// DialFunc connects to an address.
+type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
+
 // mistrust is when one side last did not believe the other.
 type mistrust struct {
 	at  time.Time
@@ -47,6 +52,7 @@ type mistrust struct {
 // does not flood, whatever strangers do.
 func NewLink(proof *Proof, log *slog.Logger) *Link {
 	l := &Link{log: log, mistrust: map[string]mistrust{}, moved: map[string]string{}, lobby: lobby.New(room, seats, stay)}
+	l.Connect = new(net.Dialer).DialContext
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	if proof != nil {
 		l.secure = proof.config()
@@ -96,7 +102,9 @@ func (l *Link) dial(addr string, p Preamble, timeout time.Duration) (net.Conn, e
 	if why := l.mistrusts(addr); why != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnproven, why)
 	}
-	raw, err := (&net.Dialer{Timeout: timeout}).DialContext(l.ctx, "tcp", addr)
+	ctx, cancel := context.WithTimeout(l.ctx, timeout)
+	raw, err := l.Connect(ctx, "tcp", addr)
+	cancel()
 	if err != nil {
 		return nil, err
 	}

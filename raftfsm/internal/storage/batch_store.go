@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -59,15 +60,16 @@ func (s *batchStore) Get(key []byte) (value []byte, err error) {
 	return value, err
 }
 
-// Set returns once the value is durable. Writes that arrive during a commit share the next.
-func (s *batchStore) Set(key, value []byte) error {
+// Set stores values by key, atomically, and returns once they are durable. Writes that arrive
+// during a commit share the next.
+func (s *batchStore) Set(values map[string][]byte) error {
 	s.mu.Lock()
 	if s.next == nil {
 		// The error stays if the commit panics.
 		s.next = &writeBatch{values: map[string][]byte{}, err: errors.New("the commit was interrupted")}
 	}
 	b := s.next
-	b.values[string(key)] = value
+	maps.Copy(b.values, values)
 	s.mu.Unlock()
 	b.commit.Do(func() { b.err = s.db.Update(s.writeNext) })
 	return b.err

@@ -25,7 +25,7 @@ func TestWaitingVotesShareOneCommit(t *testing.T) {
 	var writes sync.WaitGroup
 	for i := range byte(writers) {
 		writes.Go(func() {
-			if err := s.Set([]byte{i}, []byte{i}); err != nil {
+			if err := s.Set(map[string][]byte{string([]byte{i}): {i}}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -45,7 +45,7 @@ func TestWaitingVotesShareOneCommit(t *testing.T) {
 		return nil
 	}))
 	check(s.Close())
-	if s.Set([]byte{0}, []byte{1}) == nil {
+	if s.Set(map[string][]byte{"k": {1}}) == nil {
 		t.Error("a write after Close succeeded")
 	}
 

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -53,6 +54,8 @@ var (
 
 // Stable is one group's raft.StableStore. Each value has a checksum, because bbolt has none.
 type Stable struct {
+	BeforeWrite func() // if not nil, called once for each commit; tests simulate slow disks with it
+
 	store *batchStore
 	group uint32
 	path  string
@@ -61,7 +64,7 @@ type Stable struct {
 
 // Group returns one group's part of the store. fatal is called when a write fails or hangs.
 func (db *StableDB) Group(id uint32, fatal func(error)) Stable {
-	return Stable{db.store, id, db.path, fatal}
+	return Stable{store: db.store, group: id, path: db.path, fatal: fatal}
 }
 
 // SetTerm overwrites the current term.
@@ -69,15 +72,33 @@ func (s Stable) SetTerm(term uint64) error { return s.SetUint64(keyTerm, term) }
 
 func (s Stable) key(k []byte) []byte { return fmt.Appendf(nil, "group-%d/%s", s.group, k) }
 
-// Set implements raft.StableStore. A failure is fatal: a retry could report lost data as
+// Set implements raft.StableStore.
+func (s Stable) Set(k, v []byte) error { return s.write(map[string][]byte{string(k): v}) }
+
+// writeVote stores the current term and a vote in one commit.
+func (s Stable) writeVote(term, voteTerm uint64, candidate []byte) error {
+	return s.write(map[string][]byte{
+		string(keyTerm):     binary.BigEndian.AppendUint64(nil, term),
+		string(keyVoteTerm): binary.BigEndian.AppendUint64(nil, voteTerm),
+		string(keyVoteFor):  candidate,
+	})
+}
+
+// write stores values by raft's keys. A failure is fatal: a retry could report lost data as
 // durable.
-func (s Stable) Set(k, v []byte) error {
-	key := s.key(k)
-	record := binary.BigEndian.AppendUint64(append([]byte(nil), v...), stableSum(key, v))
+func (s Stable) write(values map[string][]byte) error {
+	records := map[string][]byte{}
+	for k, v := range values {
+		key := s.key([]byte(k))
+		records[string(key)] = binary.BigEndian.AppendUint64(bytes.Clone(v), stableSum(key, v))
+	}
+	if s.BeforeWrite != nil {
+		s.BeforeWrite()
+	}
 	defer startWatchdog(realTimer, func() {
 		s.fatal(fmt.Errorf("writing a term or vote to %s has hung for %v: the disk is not responding", s.path, stallLimit))
 	}).stop()
-	if err := s.store.Set(key, record); err != nil {
+	if err := s.store.Set(records); err != nil {
 		s.fatal(fmt.Errorf("term or vote could not be written to %s: %w", s.path, ExplainDiskFull(s.path, err)))
 		return err
 	}
@@ -127,7 +148,7 @@ func (s Stable) GetUint64(k []byte) (uint64, error) {
 }
 
 // Verify checks the stored term and vote against lastTerm, the term of the last entry (0 if
-// there is none), and returns the stored term.
+// there is none), and returns the stored term. That may be lower; see State.Repair.
 func (s Stable) Verify(lastTerm uint64) (term uint64, err error) {
 	err = CatchPanic(s.path, func() (err error) {
 		if term, err = s.GetUint64(keyTerm); err != nil {
@@ -141,7 +162,7 @@ func (s Stable) Verify(lastTerm uint64) (term uint64, err error) {
 		switch {
 		case err != nil:
 			return err
-		case term < lastTerm:
+		case term == 0 && lastTerm > 0:
 			return Damaged(s.path, "group %d has entries of term %d, but its term is %d: terms and votes were lost", s.group, lastTerm, term)
 		case voted > term:
 			return Damaged(s.path, "group %d voted in term %d, but its term is %d: a term was lost", s.group, voted, term)

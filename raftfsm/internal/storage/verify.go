@@ -13,8 +13,9 @@ type EntryValidator func(dir string, l *raft.Log) error
 type State struct {
 	First, Last uint64 // the log's indexes; 0 if it is empty
 	Snapshot    uint64 // index of the newest snapshot; 0 if there is none
-	Term        uint64
-	conflicts   bool // the log has a different term at the snapshot's index
+	Term        uint64 // from the stable store
+	LastTerm    uint64 // of the last entry or the snapshot
+	conflicts   bool   // the log has a different term at the snapshot's index
 	Broken      []BrokenSnapshot
 	Members     []raft.Server // from the latest configuration
 }
@@ -42,12 +43,20 @@ func Verify(logs *Log, snaps *SnapshotStore, stable Stable, validate EntryValida
 	if err != nil {
 		return s, err
 	}
-	s.Term, err = stable.Verify(max(lastTerm, newest.Term))
+	s.LastTerm = max(lastTerm, newest.Term)
+	s.Term, err = stable.Verify(s.LastTerm)
 	return s, err
 }
 
 // Repair cleans up after a crash and moves aside corrupt snapshots that the log covers.
-func (s *State) Repair(logs *Log, snaps *SnapshotStore) error {
+func (s *State) Repair(logs *Log, snaps *SnapshotStore, stable Stable) error {
+	if s.Term < s.LastTerm {
+		// Up to release 0.2.0, a deposed leader could pass on its successor's entries under its own
+		// term. The node takes their term, and counts its vote in it as cast.
+		if err := stable.writeVote(s.LastTerm, s.LastTerm, []byte(noCandidate)); err != nil {
+			return err
+		}
+	}
 	if s.Last > 0 && s.Last < s.Snapshot || s.conflicts {
 		// A snapshot install was interrupted before it deleted the log. raft-wal would reject the next
 		// entry, and conflicting entries must not be replicated.

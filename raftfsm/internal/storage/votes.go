@@ -2,56 +2,73 @@ package storage
 
 import (
 	"bytes"
-	"sync"
+	"sync/atomic"
 
-	"github.com/hashicorp/raft"
+	"coordd/raftfsm/internal/longlock"
 )
 
-// voteStore keeps the stored term from decreasing. Raft handles heartbeats concurrently with
-// elections, so two terms can be written in either order. It also makes votes atomic (Set) and
-// keeps raft from granting one twice (Get).
-type voteStore struct {
+// Votes is the raft.StableStore of a running group. Raft stores a vote in three writes: the
+// term, the vote's term and the candidate. Here they are one atomic commit, so that an election
+// waits for each disk once and a crash cannot leave half a vote.
+//
+// A new term therefore stays in memory until the node votes or calls SyncTerm. Forgetting it
+// before then is like never having received the message that carried it: the node has neither
+// promised nor stored anything in that term.
+type Votes struct {
 	Stable
 
-	mu      sync.Mutex // guards highest, and is held while a term is written
-	highest uint64     // term that was written since the start
+	term   atomic.Uint64 // the highest that raft has set; heartbeats and elections race to set it
+	stored atomic.Uint64 // the term on disk
 
-	voteTerm uint64 // of the vote being stored; only raft's main goroutine votes
+	writing  longlock.Mutex // orders the writes, so that the stored term never decreases
+	voteTerm uint64         // of the vote being stored; only raft's main goroutine votes
 }
 
 // ForRaft returns the store as a running raft must use it.
-func (s Stable) ForRaft() raft.StableStore { return &voteStore{Stable: s} }
+func (s Stable) ForRaft() (*Votes, error) {
+	term, err := s.GetUint64(keyTerm)
+	v := &Votes{Stable: s}
+	v.stored.Store(term)
+	return v, err
+}
 
-// SetUint64 implements raft.StableStore.
-func (s *voteStore) SetUint64(k []byte, v uint64) error {
+// SetUint64 implements raft.StableStore for the term and the vote's term. It writes nothing.
+func (v *Votes) SetUint64(k []byte, term uint64) error {
 	if bytes.Equal(k, keyVoteTerm) {
-		s.voteTerm = v // written by Set, which raft calls next
+		v.voteTerm = term // written by Set, which raft calls next
 		return nil
 	}
-	if !bytes.Equal(k, keyTerm) {
-		return s.Stable.SetUint64(k, v)
+	for old := v.term.Load(); term > old && !v.term.CompareAndSwap(old, term); {
+		old = v.term.Load()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if v <= s.highest {
-		return nil
-	}
-	err := s.Stable.SetUint64(k, v)
+	return nil
+}
+
+// Set implements raft.StableStore for the candidate. It returns once the whole vote is durable.
+func (v *Votes) Set(_, candidate []byte) error {
+	v.writing.Lock()
+	defer v.writing.Unlock()
+	term := v.term.Load()
+	err := v.writeVote(term, v.voteTerm, candidate)
 	if err == nil {
-		s.highest = v
+		v.stored.Store(term)
 	}
 	return err
 }
 
-// Set implements raft.StableStore. Raft stores a vote's term and then its candidate, so a
-// crash in between would give the previous candidate a vote in the new term. Here the
-// term is written last and commits the vote. Until then the new candidate is paired
-// with a term below the stored current term, in which raft rejects every request.
-func (s *voteStore) Set(k, v []byte) error {
-	if err := s.Stable.Set(k, v); err != nil || !bytes.Equal(k, keyVoteFor) {
-		return err
+// SyncTerm makes the current term durable. It must precede every change to the log or snapshots.
+func (v *Votes) SyncTerm() error {
+	if v.stored.Load() >= v.term.Load() {
+		return nil
 	}
-	return s.Stable.SetUint64(keyVoteTerm, s.voteTerm)
+	v.writing.Lock()
+	defer v.writing.Unlock()
+	term := v.term.Load()
+	err := v.SetTerm(term)
+	if err == nil {
+		v.stored.Store(term)
+	}
+	return err
 }
 
 // noCandidate is equal to no peer address.
@@ -61,9 +78,9 @@ const noCandidate = "(already voted)"
 // it again to any request from the same address, without comparing logs. That address may
 // belong to another node by now, or come from a vote that an earlier release half stored.
 // Refusing costs nothing, because a candidate asks only once in a term.
-func (s *voteStore) Get(k []byte) ([]byte, error) {
+func (v *Votes) Get(k []byte) ([]byte, error) {
 	if bytes.Equal(k, keyVoteFor) {
 		return []byte(noCandidate), nil
 	}
-	return s.Stable.Get(k)
+	return v.Stable.Get(k)
 }

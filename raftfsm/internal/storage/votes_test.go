@@ -1,28 +1,50 @@
 package storage
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
 
-// A term that is stored late does not replace a newer one.
-func TestATermOnDiskDoesNotGoBack(t *testing.T) {
+// countedVotes returns a group's store and the number of its commits so far.
+func countedVotes(t *testing.T) (*Votes, *int) {
 	store, err := OpenStable(t.TempDir(), false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer store.Close()
-	s := &voteStore{Stable: store.Group(1, func(err error) { t.Error(err) })}
+	t.Cleanup(func() { _ = store.Close() })
+	stable, commits := store.Group(1, func(err error) { t.Error(err) }), new(int)
+	stable.BeforeWrite = func() { *commits++ }
+	v, err := stable.ForRaft()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v, commits
+}
+
+// A term that is stored late does not replace a newer one.
+func TestATermOnDiskDoesNotGoBack(t *testing.T) {
+	v, commits := countedVotes(t)
 	for _, term := range []uint64{3, 6, 4, 5} {
-		if err := s.SetUint64(keyTerm, term); err != nil {
+		if err := errors.Join(v.SetUint64(keyTerm, term), v.SyncTerm()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := s.SetUint64(keyVoteTerm, 5); err != nil {
+	if term, err := v.Verify(6); err != nil || term != 6 || *commits != 2 {
+		t.Errorf("the term is %d after %d commits, %v", term, *commits, err)
+	}
+}
+
+func TestAVoteInANewTermIsOneCommit(t *testing.T) {
+	v, commits := countedVotes(t)
+	if err := errors.Join(v.SetUint64(keyTerm, 7), v.SetUint64(keyVoteTerm, 7), v.Set(keyVoteFor, []byte("a:1")), v.SyncTerm()); err != nil {
 		t.Fatal(err)
 	}
-	if term, err := s.Verify(6); err != nil || term != 6 {
-		t.Errorf("the term is %d, %v", term, err)
+	term, _ := v.Stable.GetUint64(keyTerm)
+	voted, _ := v.Stable.GetUint64(keyVoteTerm)
+	candidate, _ := v.Stable.Get(keyVoteFor)
+	if term != 7 || voted != 7 || string(candidate) != "a:1" || *commits != 1 {
+		t.Errorf("term %d with a vote for %q in term %d, after %d commits", term, candidate, voted, *commits)
 	}
 }
 

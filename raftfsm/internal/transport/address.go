@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"io"
 	"strings"
 
 	"github.com/hashicorp/raft"
@@ -30,11 +29,4 @@ func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, req *
 // RequestPreVote implements raft.WithPreVote.
 func (t *Transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	return retryStale(func() error { return t.NetworkTransport.RequestPreVote(id, joinTarget(id, addr), req, resp) })
-}
-
-// InstallSnapshot implements raft.Transport.
-func (t *Transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	t.followers.setInstalling(id, req.Term, true)
-	defer t.followers.setInstalling(id, req.Term, false)
-	return t.NetworkTransport.InstallSnapshot(id, joinTarget(id, addr), req, resp, data)
 }

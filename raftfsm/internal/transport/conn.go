@@ -55,7 +55,7 @@ type outboundConn struct {
 
 // Write implements net.Conn.
 func (c *outboundConn) Write(b []byte) (int, error) {
-	const large = 1 << 20 // above the 256 KB chunks of a snapshot, which has its own deadline
+	const large = 1 << 20 // above the 256 KB chunks of a snapshot
 	if len(b) >= large {
 		now := time.Now()
 		c.busy.Store(max(c.busy.Load(), now.UnixNano()) + int64(storage.WriteTime(len(b))))

@@ -8,24 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
-
-// A request keeps a non-empty prefix of its entries.
-func TestLargeEntriesGoOneByOne(t *testing.T) {
-	for _, c := range []struct {
-		entries     uint64
-		bytes, want int
-	}{
-		{3, 10, 3}, {3, maxRequestBytes / 3, 2}, {3, maxRequestBytes, 1}, {3, 2 * maxRequestBytes, 1}, {0, 0, 0},
-	} {
-		req := &raft.AppendEntriesRequest{Entries: logsFrom(1, c.entries, c.bytes)}
-		if limitSize(req); len(req.Entries) != c.want || c.want > 0 && req.Entries[0].Index != 1 {
-			t.Errorf("of %d entries with %d bytes each %d go, want %d", c.entries, c.bytes, len(req.Entries), c.want)
-		}
-	}
-}
 
 // A 64 MB write extends the deadline by 8 s. Small writes and snapshot chunks do not.
 func TestLargeMessagesHaveTime(t *testing.T) {

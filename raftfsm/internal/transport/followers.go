@@ -13,6 +13,9 @@ type Follower struct {
 	Match      uint64    // the last entry that it acknowledged
 	LastReply  time.Time // zero if there was none
 	Installing bool      // a snapshot is being sent to it
+
+	batchShift      int // see batchBytes
+	failedSnapshots int // in a row
 }
 
 type followers struct {
@@ -53,9 +56,19 @@ func (fs *followers) replied(id raft.ServerID, req *raft.AppendEntriesRequest, r
 	})
 }
 
-func (fs *followers) setInstalling(id raft.ServerID, term uint64, installing bool) {
+func (fs *followers) beginInstall(id raft.ServerID, term uint64) {
 	fs.update(id, term, func(f Follower) Follower {
-		f.Installing = installing
+		f.Installing = true
+		return f
+	})
+}
+
+func (fs *followers) endInstall(id raft.ServerID, term uint64, err error) {
+	fs.update(id, term, func(f Follower) Follower {
+		f.Installing = false
+		if f.failedSnapshots++; err == nil {
+			f.failedSnapshots = 0
+		}
 		return f
 	})
 }

@@ -1,16 +1,10 @@
 package transport
 
 import (
-	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
-
-// A follower may vote once its leader has been silent for the minimum election timeout
-// (Ongaro's dissertation, 4.2.3). Raft refuses until its own randomized timer fires, so
-// failover waits for the slowest follower. vote rewrites such requests so that raft considers
-// them. Live leaders and their leases are not affected.
 
 // Consumer implements raft.Transport.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.inbox }
@@ -19,8 +13,8 @@ func (t *Transport) Consumer() <-chan raft.RPC { return t.inbox }
 // heartbeats that change no state, and never during a vote against a silent leader.
 func (t *Transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	guarded := func(rpc raft.RPC) {
-		t.voting.RLock()
-		defer t.voting.RUnlock()
+		t.voting.Lock()
+		defer t.voting.Unlock()
 		if !t.changesState(rpc) || !t.handleOnMainLoop(rpc) {
 			handle(rpc)
 		}
@@ -71,6 +65,8 @@ func (t *Transport) Serve(r *raft.Raft) {
 		case <-t.cfg.Closed:
 			t.refuseQueued()
 			return
+		case <-t.replay.resume:
+			t.resumeReplay(r)
 		case in := <-t.appends:
 			in.done(appendResponse(t.appendEntries(r, in.req)))
 		case rpc := <-t.NetworkTransport.Consumer():
@@ -103,34 +99,6 @@ func (t *Transport) deliver(rpc raft.RPC) {
 	}
 }
 
-var errAbstains = errors.New("this replica does not vote until it has caught up")
-
-// vote handles a vote or pre-vote request. If the leader is silent, heartbeats wait until raft
-// has answered, because a heartbeat reply extends the leader's lease.
-func (t *Transport) vote(r *raft.Raft, rpc raft.RPC) {
-	if t.cfg.Abstains != nil && t.cfg.Abstains() {
-		rpc.Respond(nil, errAbstains)
-		return
-	}
-	t.voting.Lock()
-	leader, silent := t.silentLeader(r)
-	if !silent {
-		t.voting.Unlock()
-		t.deliver(rpc)
-		return
-	}
-	defer t.voting.Unlock()
-	switch req := rpc.Command.(type) {
-	case *raft.RequestPreVoteRequest:
-		req.Addr = t.EncodePeer("", leader) // bypasses raft's check for a known leader
-	case *raft.RequestVoteRequest:
-		req.LeadershipTransfer = true // likewise
-	}
-	if answer, ok := t.call(rpc); ok {
-		rpc.RespChan <- answer // buffered
-	}
-}
-
 // call delivers a request and waits for the response, or for shutdown.
 func (t *Transport) call(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 	answers := make(chan raft.RPCResponse, 1)
@@ -142,10 +110,4 @@ func (t *Transport) call(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 	case answer = <-answers:
 		return answer, true
 	}
-}
-
-// silentLeader returns the leader and whether it has been silent for the heartbeat timeout.
-func (t *Transport) silentLeader(r *raft.Raft) (leader raft.ServerAddress, silent bool) {
-	leader, _ = r.LeaderWithID()
-	return leader, leader != "" && r.State() == raft.Follower && time.Since(r.LastContact()) >= t.cfg.HeartbeatTimeout
 }

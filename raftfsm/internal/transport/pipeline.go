@@ -71,14 +71,13 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendE
 		return nil, raft.ErrPipelineShutdown
 	default:
 	}
-	if t.DiskStalled() {
-		return nil, ErrDiskStalled
+	if err := t.prepare(p.id, req); err != nil {
+		return nil, err
 	}
 	last, err := t.cfg.Log.LastIndex()
 	if err == nil && last > req.PrevLogEntry+uint64(len(req.Entries))+maxPipelineLag {
 		return nil, ErrBehind
 	}
-	limitSize(req)
 	f := &appendFuture{pipeline: p, req: req, start: time.Now()}
 	shared := t.cfg.Shared.carries(p.id, storage.DataSize(req.Entries))
 	// An idle group repeats its commit index for a follower that restarts. That can wait for the

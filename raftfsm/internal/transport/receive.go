@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"net"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -72,10 +73,11 @@ func (t *Transport) appendEntries(r *raft.Raft, req *raft.AppendEntriesRequest) 
 	if t.cfg.Log.Flush(t.cfg.Closed) != nil {
 		return answer, false
 	}
+	t.replay.begin(req.LeaderCommitIndex)
 	// Raft would also commit local entries beyond those that this request has matched.
-	req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
+	commit := min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
 	t.skipCompacted(r, req)
-	return t.call(raft.RPC{Command: req})
+	return t.callPaced(r, req, commit, time.Now())
 }
 
 func appendResponse(answer raft.RPCResponse, answered bool) (raft.AppendEntriesResponse, error) {

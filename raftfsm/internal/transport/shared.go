@@ -15,9 +15,6 @@ type CallFunc func(id raft.ServerID, addr raft.ServerAddress, body []byte, done 
 // ErrUnsupported is a CallFunc's error for a node that predates shared connections.
 var ErrUnsupported = errors.New("the node runs an older coordd")
 
-// Unreachable marks a CallFunc's error for a request that was refused or not sent.
-func Unreachable(err error) error { return unreachableError{err} }
-
 const (
 	// maxSharedBytes is the largest request on a shared connection. Others use a connection of
 	// their group, so that they do not delay the other groups.

@@ -20,6 +20,12 @@ type streamLayer struct {
 	end  context.CancelFunc
 }
 
+func newStreamLayer(addr string, dial DialFunc) *streamLayer {
+	s := &streamLayer{addr: addr, dial: dial, in: make(chan net.Conn)}
+	s.open, s.end = context.WithCancel(context.Background())
+	return s
+}
+
 // enqueue passes an accepted connection to raft.
 func (s *streamLayer) enqueue(conn net.Conn) error {
 	select {
@@ -73,7 +79,7 @@ func (s *streamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Co
 	}
 	conn, err := s.dial(id, string(addr), timeout)
 	if err != nil {
-		return nil, unreachableError{err}
+		return nil, dialError{err}
 	}
 	return &outboundConn{Conn: conn}, nil
 }

@@ -15,16 +15,20 @@ import (
 // errStaleTransfer is the reply to a former leader.
 var errStaleTransfer = errors.New("stale leadership transfer: a newer leader has been elected")
 
-// SetTransferTerm records the term in which this node starts a leadership transfer.
-func (t *Transport) SetTransferTerm(term uint64) { t.transferTerm.Store(term) }
-
-// TransferTerm returns the last value given to SetTransferTerm.
+// TransferTerm returns the last term in which this node has sent TimeoutNow.
 func (t *Transport) TransferTerm() uint64 { return t.transferTerm.Load() }
 
-// TimeoutNow implements raft.Transport.
-func (t *Transport) TimeoutNow(id raft.ServerID, addr raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	req.Addr = strconv.AppendUint(nil, t.transferTerm.Load(), 10)
-	return retryStale(func() error { return t.NetworkTransport.TimeoutNow(id, joinTarget(id, addr), req, resp) })
+// StartElection makes a node campaign at once, unless it has passed the given term. The node
+// may be this one, at SelfAddress.
+func (t *Transport) StartElection(id raft.ServerID, addr raft.ServerAddress, term uint64) error {
+	t.transferTerm.Store(term)
+	req := &raft.TimeoutNowRequest{RPCHeader: t.header()}
+	req.Addr = strconv.AppendUint(nil, term, 10)
+	return retryStale(func() error { return t.TimeoutNow(id, joinTarget(id, addr), req, &raft.TimeoutNowResponse{}) })
+}
+
+func (t *Transport) header() raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.cfg.ID), Addr: []byte(t.cfg.Addr)}
 }
 
 // isStale reports whether the request was made before term.

@@ -3,37 +3,33 @@ package transport
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
 
+// Raft must not see the failures, however many there are: it would back off for 10 s.
 func TestAMessageWaitsForANodeThatCannotBeReached(t *testing.T) {
-	attempts := 0
-	err := retryUnreachable(nil, func() error {
-		if attempts++; attempts < 4 {
-			return unreachableError{errors.New("connection refused")}
+	synctest.Test(t, func(t *testing.T) {
+		back := time.Now().Add(time.Hour)
+		err := newLeader(t).retry("b", "b:1", 1, func() error {
+			if time.Now().Before(back) {
+				return errors.New("broken pipe")
+			}
+			return nil
+		})
+		if late := time.Since(back); err != nil || late > maxRetryDelay {
+			t.Errorf("%v, %v after the node returned", err, late)
 		}
-		return nil
 	})
-	if err != nil || attempts != 4 {
-		t.Errorf("%d attempts, %v", attempts, err)
-	}
-}
-
-func TestAMessageThatFailedOtherwiseIsNotRepeated(t *testing.T) {
-	broken := errors.New("broken pipe")
-	attempts := 0
-	err := retryUnreachable(nil, func() error { attempts++; return broken })
-	if err != broken || attempts != 1 {
-		t.Errorf("%d attempts, %v", attempts, err)
-	}
 }
 
 func TestNoMessageOutlivesItsGroup(t *testing.T) {
 	closed := make(chan struct{})
 	close(closed)
-	attempts := 0
-	err := retryUnreachable(closed, func() error { attempts++; return unreachableError{errors.New("connection refused")} })
+	attempts, trans := 0, &Transport{cfg: Config{Closed: closed}}
+	err := trans.retry("b", "b:1", 1, func() error { attempts++; return errors.New("connection refused") })
 	if err == nil || attempts != 1 {
 		t.Errorf("%d attempts, %v", attempts, err)
 	}

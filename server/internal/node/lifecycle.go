@@ -118,7 +118,7 @@ func (n *Node) watchRemoval(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-n.raft.Left():
-		n.log.Error("this node was removed from the cluster (CLUSTER FORGET) and is stopping; to add it again, start it with --join on an empty data directory")
+		n.log.Error("this node was removed from the cluster (CLUSTER FORGET) and is stopping; to add it again, keep its data directory and start it with --join and another --dir")
 		n.awaitRemover(ctx)
 		n.stop(ErrRemoved)
 	}

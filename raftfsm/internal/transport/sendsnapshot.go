@@ -1,0 +1,91 @@
+package transport
+
+import (
+	"errors"
+	"io"
+	"net"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
+)
+
+// maxSnapshotShift limits how often the timeouts of a snapshot double.
+const maxSnapshotShift = 5
+
+var errNoReply = errors.New("the node has not replied since the snapshot failed")
+
+// InstallSnapshot implements raft.Transport. After a failure it returns once the follower answers
+// heartbeats again; raft then sends whichever snapshot is the newest by that time.
+func (t *Transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	if addr != SelfAddress && !t.leads(req.Term) {
+		return raft.ErrLeadershipLost
+	}
+	t.followers.beginInstall(id, req.Term)
+	err := t.sendSnapshot(id, addr, req, resp, data)
+	t.followers.endInstall(id, req.Term, err)
+	if err == nil || addr == SelfAddress {
+		return err
+	}
+	if file, ok := data.(io.Closer); ok {
+		_ = file.Close() // an open snapshot holds back compaction
+	}
+	failed := time.Now()
+	_ = t.retry(id, addr, req.Term, func() error { // raft needs only the first error
+		if t.Follower(id, req.Term).LastReply.Before(failed) {
+			return errNoReply
+		}
+		return nil
+	})
+	return err
+}
+
+// sendSnapshot uses a connection of its own, with idle timeouts. Raft's single deadline for the
+// whole transfer would be half an hour for 100 MB. The timeouts double after each failure, since
+// a slow follower looks like a dead connection.
+func (t *Transport) sendSnapshot(id raft.ServerID, addr raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	conn, err := t.stream.Dial(joinTarget(id, addr), RPCTimeout)
+	if err != nil {
+		return err
+	}
+	shift := min(t.Follower(id, req.Term).failedSnapshots, maxSnapshotShift)
+	restore := storage.WriteTime(int(req.Size))
+	stream := newStreamLayer(t.cfg.Addr, nil)
+	once := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: dialedStream{stream, idleConn{conn, RPCTimeout << shift, (RPCTimeout + restore) << shift}}, Logger: t.cfg.Logger,
+	})
+	defer once.Close()
+	return once.InstallSnapshot(id, addr, req, resp, data)
+}
+
+// dialedStream is a raft.StreamLayer for one open connection.
+type dialedStream struct {
+	*streamLayer
+	conn net.Conn
+}
+
+// Dial implements raft.StreamLayer.
+func (s dialedStream) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) { return s.conn, nil }
+
+// idleConn gives each write and each read its own timeout.
+type idleConn struct {
+	net.Conn
+	write, read time.Duration
+}
+
+// Write implements net.Conn.
+func (c idleConn) Write(b []byte) (int, error) {
+	if err := c.SetWriteDeadline(time.Now().Add(c.write)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(b)
+}
+
+// Read implements net.Conn.
+func (c idleConn) Read(b []byte) (int, error) {
+	if err := c.SetReadDeadline(time.Now().Add(c.read)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Read(b)
+}
