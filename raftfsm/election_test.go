@@ -1,0 +1,275 @@
+package raftfsm
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/simnet"
+)
+
+func (h *simHost) term() uint64 { return h.group(1).raft.CurrentTerm() }
+
+func (h *simHost) awaitStart() {
+	h.sim.t.Helper()
+	h.sim.await(time.Minute, h.id+" has started", func() bool { return h.node.Load() != nil })
+}
+
+func TestAStaleVoterVotesForNewMembers(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		a, b, stale := s.hosts[0], s.hosts[1], s.hosts[2]
+		stale.kill()
+		d, e := s.newHost(), s.newHost()
+		d.start()
+		e.start()
+		s.awaitVoters(time.Minute, 5)
+		time.Sleep(time.Second)
+		a.kill()
+		b.kill()
+		stale.start()
+		d.mustWrite("k v", 5*time.Second)
+	})
+}
+
+// With the entry that removes it, a node would have the longest log and no right to campaign.
+func TestAnInterruptedRemovalLeavesAnElectableMajority(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, followers := s.roles()
+		removed, other := followers[0], followers[1]
+		s.net.SetCut(leader.addr, other.addr, true)
+		leader.group(1).raft.RemoveServer(raft.ServerID(removed.id), 0, 0)
+		time.Sleep(100 * time.Millisecond)
+		leader.kill()
+		other.mustWrite("k v", 5*time.Second)
+	})
+}
+
+func TestElectionsEndOnSlowDisks(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		syncs []time.Duration // of the survivors
+		limit time.Duration
+	}{
+		"150 ms":          {[]time.Duration{150 * ms, 150 * ms}, 10 * time.Second},
+		"600 ms":          {[]time.Duration{600 * ms, 600 * ms}, 40 * time.Second},
+		"one slow needed": {[]time.Duration{ms, ms, 600 * ms}, 40 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 2*len(c.syncs)-1, nil, func(s *sim) {
+				leader, followers := s.roles()
+				for i, d := range c.syncs {
+					followers[i].setSyncTime(d)
+				}
+				for _, h := range append(followers[len(c.syncs):], leader) {
+					h.setIsolated(true)
+				}
+				followers[0].mustWrite("k v", c.limit)
+				time.Sleep(time.Second)
+				if got := followers[0].group(1).raft.ReloadableConfig().HeartbeatTimeout; got != leader.cfg.HeartbeatTimeout {
+					s.t.Errorf("the heartbeat timeout stays at %v", got)
+				}
+			})
+		})
+	}
+}
+
+func TestACrashedLeaderIsReplacedAtOnce(t *testing.T) {
+	for _, c := range []struct{ nodes, groups int }{{3, 1}, {3, 16}, {5, 2}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			simulate(t, c.nodes, func(cfg *Config) { cfg.Groups = c.groups }, func(s *sim) {
+				s.keepWriting(s.hosts[0], "k v", 20*time.Millisecond)
+				for range 3 {
+					time.Sleep(2 * time.Second)
+					leader, followers := s.roles()
+					term, began := leader.term(), time.Now()
+					leader.kill()
+					for group := range uint32(c.groups) {
+						if !followers[0].write(group+1, "k v", 150*time.Millisecond-time.Since(began)) {
+							s.t.Fatalf("group %d does not serve after %v", group+1, time.Since(began))
+						}
+					}
+					if got := followers[0].term(); got != term+1 {
+						s.t.Errorf("term %d became %d", term, got)
+					}
+					leader.start()
+				}
+			})
+		})
+	}
+}
+
+// Both survivors campaign before either hears of the other.
+func TestDistantVotersDoNotSplitTheVote(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, followers := s.roles()
+		for _, h := range followers {
+			s.net.SetLink(h.addr, simnet.Link{Delay: 12 * time.Millisecond})
+		}
+		time.Sleep(time.Second)
+		term := leader.term()
+		leader.kill()
+		followers[0].mustWrite("k v", time.Second)
+		if got := followers[0].term(); got != term+1 {
+			s.t.Errorf("term %d became %d", term, got)
+		}
+	})
+}
+
+func TestALiveLeaderIsNotReplacedEarly(t *testing.T) {
+	for name, fault := range map[string]func(s *sim, leader *simHost, followers []*simHost){
+		"one follower takes it for crashed": func(s *sim, leader *simHost, followers []*simHost) {
+			s.refuse(followers[0], leader)
+			s.refuse(leader, followers[0])
+			s.await(100*time.Millisecond, "the follower suspects a crash", func() bool { return followers[0].node.Load().inbound.crashed(leader.id) })
+		},
+		"its accept queue is full": func(s *sim, leader *simHost, followers []*simHost) {
+			for _, h := range followers {
+				s.net.SetRefused(h.addr, leader.addr, true)
+			}
+		},
+		"its connections are reset": func(s *sim, leader *simHost, followers []*simHost) {
+			for _, h := range followers {
+				for _, conn := range append(s.net.Conns(h.addr, leader.addr), s.net.Conns(leader.addr, h.addr)...) {
+					conn.Close()
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 3, nil, func(s *sim) {
+				time.Sleep(2 * time.Second)
+				leader, followers := s.roles()
+				term := leader.term()
+				fault(s, leader, followers)
+				time.Sleep(15 * time.Second)
+				for _, h := range s.hosts {
+					if h.term() != term {
+						s.t.Errorf("term %d became %d on %v", term, h.term(), h)
+					}
+				}
+			})
+		})
+	}
+}
+
+// A firewall makes a live leader look crashed to all, while its lease holds.
+func TestLeaseReadsRuleOutAnEarlyElection(t *testing.T) {
+	simulate(t, 3, func(c *Config) { c.Reads = ReadLease }, func(s *sim) {
+		leader, followers := s.roles()
+		for _, h := range followers {
+			s.refuse(h, leader)
+			s.refuse(leader, h)
+		}
+		term := leader.term()
+		time.Sleep(leader.cfg.HeartbeatTimeout * 3 / 4)
+		if followers[0].term() != term || followers[1].term() != term {
+			s.t.Error("an election started during the lease")
+		}
+		followers[0].mustWrite("k v", 5*time.Second)
+	})
+}
+
+func TestALeaderThatCannotBeDialedResigns(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, followers := s.roles()
+		leader.refuseInbound()
+		followers[0].mustWrite("k v", 2*unpolledAfter)
+	})
+}
+
+func TestAFailedTransferCanBeRepeated(t *testing.T) {
+	simulate(t, 2, nil, func(s *sim) {
+		leader, followers := s.roles()
+		n, term := leader.node.Load(), leader.term()
+		leader.group(1).trans.CloseStreams()
+		s.net.SetRefused(leader.addr, followers[0].addr, true)
+		for range 3 {
+			if n.Transfer(context.Background(), 1) == nil {
+				s.t.Fatal("a transfer succeeded without a connection")
+			}
+			leader.mustWrite("k v", 100*time.Millisecond)
+		}
+		s.net.SetRefused(leader.addr, followers[0].addr, false)
+		s.keepWriting(leader, "k v", time.Millisecond)
+		if err := n.Transfer(context.Background(), 1); err != nil {
+			s.t.Fatal(err)
+		}
+		s.await(100*time.Millisecond, "the follower leads the next term", func() bool { return followers[0].group(1).LeaderTerm() == term+1 })
+	})
+}
+
+// The replaying node is needed for the majority, whichever of the two has the longer log.
+func TestAReplayingNodeDoesNotStallTheGroup(t *testing.T) {
+	for name, c := range map[string]struct {
+		entries int // after the slow ones
+		longest bool
+	}{
+		"it has the longest log":   {0, true},
+		"more than raft can queue": {3000, false},
+		"both":                     {3000, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 3, nil, func(s *sim) {
+				leader, followers := s.roles()
+				replaying, ready := followers[0], followers[1]
+				for i := range 5 + c.entries {
+					leader.mustWrite([]string{"slow x", "k v"}[min(i/5, 1)], time.Second)
+				}
+				replaying.kill()
+				replaying.slowTime.Store(int64(10 * time.Second))
+				replaying.start()
+				time.Sleep(2 * time.Second)
+				if c.longest {
+					for _, conn := range s.net.Conns(leader.addr, ready.addr) {
+						conn.Silence()
+					}
+					leader.mustWrite("k v", time.Second)
+				}
+				leader.kill()
+				ready.mustWrite("k v", 3*time.Second)
+				for range 500 {
+					ready.mustWrite("k v", 100*time.Millisecond)
+				}
+				if !replaying.group(1).trans.Replaying() {
+					s.t.Fatal("the replay ended too early for this test")
+				}
+				if !replaying.reads(1, time.Minute) || !slices.Equal(replaying.list(1, "k"), ready.list(1, "k")) {
+					s.t.Error("the replay does not end")
+				}
+			})
+		})
+	}
+}
+
+func TestIntactVotersStartBesideANodeThatBootstrappedAgain(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		wiped, intact := s.hosts[0], s.hosts[1:]
+		wiped.mustWrite("k precious", time.Second)
+		for _, h := range s.hosts {
+			h.kill()
+			<-h.stopped
+		}
+		if err := os.RemoveAll(wiped.cfg.Dir); err != nil {
+			s.t.Fatal(err)
+		}
+		wiped.cfg.BootstrapExpect, wiped.cfg.Join = 1, nil
+		wiped.start()
+		wiped.awaitStart()
+		for _, h := range intact {
+			h.start()
+			h.awaitStart()
+		}
+		if !intact[0].reads(1, 5*time.Second) || !slices.Equal(intact[0].list(1, "k"), []string{"precious"}) {
+			s.t.Error("the intact voters do not serve their data")
+		}
+		s.await(5*time.Second, "the operator is told", func() bool {
+			return strings.Contains(s.logText(), "another cluster has a member at this node's address")
+		})
+	})
+}

@@ -1,0 +1,360 @@
+package raftfsm
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/simnet"
+)
+
+const (
+	livenessBound = 30 * time.Second // from healing a majority until the group serves everywhere
+	requestBound  = 5 * time.Second  // for one request after that
+	maxSimHosts   = 6
+)
+
+// TestLiveness runs seeded histories of faults, heals only a majority of one group's voters, and
+// requires that the group serves. A seed fixes the history, but not raft's timers or the order of
+// goroutines. COORDD_LIVENESS_SEEDS sets the number of seeds.
+func TestLiveness(t *testing.T) {
+	seeds := 200
+	if testing.Short() {
+		seeds = 8
+	}
+	if text := os.Getenv("COORDD_LIVENESS_SEEDS"); text != "" {
+		var err error
+		if seeds, err = strconv.Atoi(text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for seed := range uint64(seeds) {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			rng := rand.New(rand.NewPCG(seed, 0))
+			groups, snapshotEntries := pick(rng, 1, 1, 2), pick[int64](rng, 50, 16384)
+			simulate(t, pick(rng, 3, 3, 3, 5), func(c *Config) { c.Groups, c.SnapshotEntries = groups, snapshotEntries }, func(s *sim) {
+				h := &history{sim: s, rng: rng, group: uint32(1 + rng.IntN(groups)), latest: map[*simHost]config{}}
+				h.run()
+				h.healMajority()
+				h.requireService()
+			})
+		})
+	}
+}
+
+func pick[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
+
+// history is one run of TestLiveness.
+type history struct {
+	*sim
+	rng   *rand.Rand
+	group uint32 // the one that is checked
+
+	committed config              // the newest that any node has applied
+	latest    map[*simHost]config // in each node's log, when it was last up
+
+	writeInterval atomic.Int64 // ns
+	via           atomic.Pointer[simHost]
+	acked         sync.Map // of words
+}
+
+// config is a configuration entry.
+type config struct {
+	index  uint64
+	voters []string
+}
+
+func (h *history) run() {
+	h.chooseHardware()
+	h.via.Store(h.hosts[0])
+	h.background.Go(h.writeWords)
+	events := []func(*simHost){
+		h.crash, h.crash, h.powerOff, h.shutDown, h.restart, h.restart, h.isolate, h.cutLink, h.firewall, h.reconnect,
+		h.join, h.join, h.join, h.remove, h.drain, h.undrain, h.snapshot, h.moveReplicas, h.transfer,
+	}
+	for range 3 + h.rng.IntN(8) {
+		h.noteConfigs()
+		pick(h.rng, events...)(pick(h.rng, h.hosts...))
+		time.Sleep(pick[time.Duration](h.rng, 2, 30, 300, 1500, 1500, 3000) * time.Millisecond)
+		h.via.Store(cmp.Or(h.leading(h.group), pick(h.rng, h.hosts...)))
+	}
+}
+
+// chooseHardware draws from one rack with SSDs, several zones, slow volumes, and a distant node.
+func (h *history) chooseHardware() {
+	h.writeInterval.Store(int64(100 * time.Millisecond))
+	profile := pick(h.rng, "rack", "rack", "zones", "zones", "slow disks", "distant node")
+	h.logf("hardware: %s", profile)
+	for _, host := range h.hosts {
+		switch profile {
+		case "zones":
+			h.net.SetLink(host.addr, simnet.Link{Delay: pick[time.Duration](h.rng, 1, 5, 20) * time.Millisecond})
+			host.setSyncTime(pick[time.Duration](h.rng, 1, 5, 30) * time.Millisecond)
+		case "slow disks":
+			host.setSyncTime(pick[time.Duration](h.rng, 150, 150, 300) * time.Millisecond)
+		}
+	}
+	if profile == "distant node" {
+		h.net.SetLink(pick(h.rng, h.hosts...).addr, simnet.Link{Delay: 100 * time.Millisecond})
+		h.writeInterval.Store(int64(7 * time.Millisecond))
+	}
+}
+
+func (h *history) writeWords() {
+	for i := 0; h.ctx.Err() == nil; i++ {
+		h.background.Go(func() {
+			if word := strconv.Itoa(i); h.via.Load().write(h.group, "k "+word, requestBound) {
+				h.acked.Store(word, true)
+			}
+		})
+		time.Sleep(time.Duration(h.writeInterval.Load()))
+	}
+}
+
+func (h *history) crash(host *simHost) {
+	h.logf("crash %v", host)
+	host.kill()
+}
+
+func (h *history) powerOff(host *simHost) {
+	h.isolate(host)
+	h.crash(host)
+}
+
+func (h *history) shutDown(host *simHost) {
+	h.logf("shut down %v", host)
+	host.stop()
+}
+
+func (h *history) restart(host *simHost) {
+	h.crash(host)
+	h.logf("start %v", host)
+	host.start()
+}
+
+func (h *history) isolate(host *simHost) {
+	h.logf("isolate %v", host)
+	host.setIsolated(true)
+}
+
+func (h *history) cutLink(host *simHost) {
+	other := pick(h.rng, h.others(host)...)
+	h.logf("cut %v from %v", host, other)
+	h.net.SetCut(host.addr, other.addr, true)
+}
+
+// firewall leaves the host's outbound connections alone.
+func (h *history) firewall(host *simHost) {
+	h.logf("refuse connections to %v", host)
+	host.refuseInbound()
+}
+
+func (h *history) reconnect(host *simHost) {
+	h.logf("reconnect %v", host)
+	for _, other := range h.others(host) {
+		h.net.SetCut(host.addr, other.addr, false)
+		h.net.SetRefused(other.addr, host.addr, false)
+	}
+}
+
+func (h *history) join(*simHost) {
+	if len(h.hosts) < maxSimHosts {
+		host := h.newHost()
+		h.logf("join %v", host)
+		host.start()
+	}
+}
+
+// operate runs an operator's request in the background, through some node. It may fail.
+func (h *history) operate(what string, request func(ctx context.Context, n *Node) error) {
+	via := pick(h.rng, h.hosts...)
+	n := cmp.Or(h.leading(MetaGroup), via).node.Load()
+	if n == nil {
+		return
+	}
+	h.logf("%s", what)
+	h.background.Go(func() {
+		ctx, cancel := context.WithTimeout(h.ctx, requestBound)
+		defer cancel()
+		h.logf("%s: %v", what, request(ctx, n))
+	})
+}
+
+func (h *history) remove(host *simHost) {
+	h.operate("remove "+host.id, func(ctx context.Context, n *Node) error { return n.requestRemoval(ctx, host.id) })
+}
+
+func (h *history) drain(host *simHost) {
+	h.operate("drain "+host.id, func(ctx context.Context, n *Node) error { return n.Drain(ctx, host.id) })
+}
+
+func (h *history) undrain(host *simHost) {
+	h.operate("undrain "+host.id, func(ctx context.Context, n *Node) error { return n.Undrain(ctx, host.id) })
+}
+
+func (h *history) transfer(*simHost) {
+	h.operate("transfer", func(ctx context.Context, n *Node) error { return n.Transfer(ctx, h.group) })
+}
+
+func (h *history) snapshot(host *simHost) {
+	if g := host.group(h.group); g != nil {
+		h.operate("snapshot on "+host.id, func(context.Context, *Node) error { return g.Snapshot() })
+	}
+}
+
+func (h *history) moveReplicas(*simHost) {
+	var ids []string
+	for _, i := range h.rng.Perm(len(h.hosts))[:3] {
+		ids = append(ids, h.hosts[i].id)
+	}
+	h.operate(fmt.Sprint("move the group to ", ids), func(ctx context.Context, n *Node) error {
+		old, next := n.Placement(), n.Placement()
+		next.Replicas[h.group], next.Leaders[h.group] = ids, ids[0]
+		_, err := n.SetPlacement(ctx, old, next)
+		return err
+	})
+}
+
+// noteConfigs reads the configurations of the running nodes.
+func (h *history) noteConfigs() {
+	synctest.Wait()
+	for _, host := range h.hosts {
+		if g := host.group(h.group); g != nil {
+			last, _ := g.logs.LastIndex()
+			h.latest[host] = configAt(g, last)
+			if c := configAt(g, g.raft.CommitIndex()); c.index > h.committed.index {
+				h.committed = c
+			}
+		}
+	}
+}
+
+// configAt returns the configuration that is in force at an index of a replica's log.
+func configAt(g *Group, index uint64) (c config) {
+	var found raft.Configuration
+	if snapshots, _ := g.snaps.List(); len(snapshots) > 0 {
+		c.index, found = snapshots[0].ConfigurationIndex, snapshots[0].Configuration
+	}
+	for ; index > c.index; index-- {
+		var e raft.Log
+		if g.logs.GetLog(index, &e) != nil {
+			break
+		}
+		if e.Type == raft.LogConfiguration {
+			c.index, found = index, raft.DecodeConfiguration(e.Data)
+		}
+	}
+	for _, s := range found.Servers {
+		if s.Suffrage == raft.Voter {
+			c.voters = append(c.voters, string(s.ID))
+		}
+	}
+	return c
+}
+
+// healMajority restores a majority of the newest committed configuration. While a change is
+// uncommitted, Raft needs a majority of the next one too. The other hosts keep their faults, and
+// most get one more.
+func (h *history) healMajority() {
+	h.noteConfigs()
+	configs := []config{h.committed}
+	for _, host := range h.hosts {
+		if c := h.latest[host]; c.index > h.committed.index {
+			configs = append(configs, c)
+		}
+	}
+	order := slices.Clone(h.hosts)
+	h.rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	if h.rng.IntN(2) == 0 { // the nodes that know the least, and those that they know the least of
+		oldest := slices.MinFunc(order, func(a, b *simHost) int { return cmp.Compare(h.latest[a].index-1, h.latest[b].index-1) })
+		known := func(host *simHost) bool { return host != oldest && slices.Contains(h.latest[oldest].voters, host.id) }
+		order = slices.Concat(slices.DeleteFunc(slices.Clone(order), known), order)
+	}
+	var majority []*simHost
+	for _, c := range configs {
+		for _, host := range order {
+			have := slices.DeleteFunc(slices.Clone(majority), func(m *simHost) bool { return !slices.Contains(c.voters, m.id) })
+			if len(have) <= len(c.voters)/2 && slices.Contains(c.voters, host.id) && !slices.Contains(majority, host) {
+				majority = append(majority, host)
+			}
+		}
+	}
+	for _, host := range h.others(majority...) {
+		pick(h.rng, h.crash, h.crash, h.powerOff, h.isolate, h.cutLink, h.firewall, func(*simHost) {})(host)
+	}
+	h.logf("heal %v of %v", majority, configs)
+	for _, a := range majority {
+		for _, b := range majority {
+			h.net.SetCut(a.addr, b.addr, false)
+			h.net.SetRefused(a.addr, b.addr, false)
+		}
+		a.start()
+	}
+}
+
+func (h *history) requireService() {
+	problem := h.problem()
+	for end := time.Now().Add(livenessBound); problem != "" && time.Now().Before(end); problem = h.problem() {
+		time.Sleep(250 * time.Millisecond)
+	}
+	if problem == "" {
+		return
+	}
+	h.t.Errorf("group %d after %v: %s", h.group, livenessBound, problem)
+	for _, host := range h.hosts {
+		if g := host.group(h.group); g != nil {
+			h.logf("%v: %+v", host, g.Status())
+		}
+	}
+}
+
+// problem returns "" if the group has a leader, and every member that is connected to it writes,
+// reads, and has each acknowledged write exactly once.
+func (h *history) problem() string {
+	leader := h.leading(h.group)
+	if leader == nil {
+		return "no leader"
+	}
+	h.via.Store(leader)
+	servers, serving := leader.group(h.group).servers(), 0
+	for _, host := range h.hosts {
+		if host.cancel == nil || !hasServer(servers, host.id) || !h.net.Connected(leader.addr, host.addr) {
+			continue
+		}
+		var acked []string
+		for word := range h.acked.Range {
+			acked = append(acked, word.(string))
+		}
+		if !host.write(h.group, "probe x", requestBound) || !host.reads(h.group, requestBound) {
+			return fmt.Sprintf("%v does not serve; %v leads", host, leader)
+		}
+		counts := map[string]int{}
+		for _, word := range host.list(h.group, "k") {
+			counts[word]++
+		}
+		for _, word := range acked {
+			if counts[word] != 1 {
+				h.t.Fatalf("%v has the acknowledged write %s %d times", host, word, counts[word])
+			}
+		}
+		if hasVoter(servers, host.id) {
+			serving++
+		}
+	}
+	if serving <= len(votersOf(servers))/2 {
+		return fmt.Sprintf("%v leads, but only %d voters serve", leader, serving)
+	}
+	return ""
+}
