@@ -41,8 +41,9 @@ func (n *Node) allGroups() []*Group {
 	return groups
 }
 
-// notePlacement is called when the node learns of a placement of so many data groups.
-func (n *Node) notePlacement(groups int) {
+// NotePlacement tells the node of a committed placement of so many data groups, so that it
+// can route to them even if its own registry lags.
+func (n *Node) NotePlacement(groups int) {
 	n.growRoutes(groups)
 	if n.cfg.OnPlacement != nil {
 		n.cfg.OnPlacement(groups)

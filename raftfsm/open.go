@@ -31,7 +31,7 @@ func (n *Node) openGroups(nf storage.NodeFile) error {
 	}
 	n.growRoutes(nf.Groups)
 	if nf.PlacedGroups > 0 {
-		n.notePlacement(nf.PlacedGroups)
+		n.NotePlacement(nf.PlacedGroups)
 	}
 	var opened []*Group
 	for id := range uint32(nf.AllGroups() + 1) {

@@ -96,10 +96,15 @@ func (r *registry) applyChange(c change) []byte {
 
 func (n *Node) registryChanged(name, value string) {
 	if name == placementName && value != "" {
-		n.notePlacement(n.placement().Groups)
+		n.NotePlacement(n.placement().Groups)
 	}
 	if rest, ok := strings.CutPrefix(name, metaPrefix); ok && n.cfg.OnMeta != nil {
 		n.cfg.OnMeta(rest, value)
+	}
+	// A node that restarts while group 0 has no leader applies only its snapshot. With a
+	// placement the data groups may be up then, and need a recent registry.
+	if g := n.Group(MetaGroup); g != nil && n.placed.Load() {
+		poke(g.wantSnap)
 	}
 }
 

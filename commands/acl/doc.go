@@ -13,7 +13,7 @@
 // node does from the moment on in which it applies the entry; AUTH on it succeeds
 // at once, since a node that would refuse a client first makes sure that it knows
 // what had been acknowledged by then. A node that was paused or cut off catches up
-// before it carries out what clients have sent to it (session.Config.Abreast).
+// before it carries out what clients have sent to it (session.Config.ConfirmUsers).
 //
 // What programs call is judged where they run, which is on every node, so the
 // command that starts one carries its user's rules with it (commands.As): later

@@ -20,12 +20,15 @@ const otherRules = "NOPERM ACLs rules changed before the command was carried out
 
 // abreast returns an error if calls must not be proposed: nobody can tell whether
 // their client may still do that, or it may not.
-func (s *Session) abreast(ctx context.Context, calls []call) error {
-	if s.cfg.Abreast == nil {
-		return nil
-	}
+func (s *Session) abreast(ctx context.Context, group int, calls []call) (err error) {
 	judge := s.client.Judge()
-	if err := s.cfg.Abreast(ctx); err != nil {
+	switch {
+	case s.cfg.ConfirmUsers != nil:
+		err = s.cfg.ConfirmUsers(ctx, group)
+	case s.cfg.Abreast != nil:
+		err = s.cfg.Abreast(ctx)
+	}
+	if err != nil {
 		return s.cfg.Unavailable
 	}
 	return s.sameRules(judge, calls)

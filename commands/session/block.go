@@ -77,7 +77,7 @@ func (s *Session) attempt(group int, spec *commands.Spec, args []string, gone fu
 	if spec.Flags&commands.Write != 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), s.cfg.RequestTimeout)
 		defer cancel()
-		if err = s.abreast(ctx, calls); err != nil {
+		if err = s.abreast(ctx, group, calls); err != nil {
 			return reply, err
 		}
 	}

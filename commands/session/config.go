@@ -115,6 +115,8 @@ type Config struct {
 	// Abreast returns when this node knows all that was decided about users until a
 	// moment ago, or why it can not; nil: it always does.
 	Abreast func(ctx context.Context) error
+	// ConfirmUsers is Abreast for the commands of one group. If it is set, Abreast is ignored.
+	ConfirmUsers func(ctx context.Context, group int) error
 	// Protected tells whether only clients of this machine are let in: no password
 	// is asked for. nil: nobody is turned away.
 	Protected func() bool

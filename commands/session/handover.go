@@ -39,7 +39,7 @@ func (s *Session) propose(g shard.Group, sh *share) {
 // prepare returns the share's commands as the log takes them, or sets sh.err.
 func (s *Session) prepare(ctx context.Context, g shard.Group, sh *share) [][]byte {
 	s.announce()
-	if sh.err = s.abreast(ctx, sh.calls); sh.err != nil {
+	if sh.err = s.abreast(ctx, sh.group, sh.calls); sh.err != nil {
 		return nil
 	}
 	sh.v1 = s.isV1(sh.group)

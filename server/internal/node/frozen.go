@@ -147,11 +147,7 @@ func (n *Node) askFrozen(ctx context.Context, node string, request []byte) ([]by
 	if node == n.raft.ID() { // the replica has just moved here
 		return n.lent.Serve(request)
 	}
-	results := n.raft.QueryPeers(ctx, frozenQuery, request, func(id string) bool { return id != node })
-	if len(results) == 0 {
-		return nil, raftfsm.ErrUnknownNode
-	}
-	return results[0].Reply, results[0].Err
+	return n.queryPeer(ctx, node, frozenQuery, request)
 }
 
 func (n *Node) serveFrozen(_ string, request []byte) ([]byte, error) { return n.lent.Serve(request) }

@@ -104,7 +104,6 @@ func (n *Node) serve() (err error) {
 	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.publishSentinelEvents, n.memory.Run, n.scheduleBackups, n.watchRemoval} {
 		n.tasks.Go(func() { task(n.running) })
 	}
-	n.tasks.Go(func() { every(n.running, maxACLStaleness/4, n.stayCaughtUp) })
 	n.tasks.Go(func() {
 		if err := n.wire.Serve(); err != nil {
 			n.stop(fmt.Errorf("client port: %w", err))

@@ -75,8 +75,7 @@ type Node struct {
 	shared        sharedState
 	settingsCache stateFile[config.Decided]
 	usersCache    stateFile[acl.Decided]
-	lastSync      atomic.Pointer[time.Time] // when this node last confirmed its users and settings
-	live          *config.Settings          // what CONFIG shows and changes
+	live          *config.Settings // what CONFIG shows and changes
 	level         slog.LevelVar
 	statsBase     atomic.Pointer[admin.Node] // counters at the last CONFIG RESETSTAT, if any
 
@@ -237,7 +236,7 @@ func (n *Node) sessionConfig() session.Config {
 		RequestTimeout: s.RequestTimeout,
 		MaxCommand:     maxCommand,
 		Users:          n.users,
-		Abreast:        n.ensureCaughtUp,
+		ConfirmUsers:   func(ctx context.Context, group int) error { return n.confirmUsers(ctx, group+1) },
 		Protected:      n.protected,
 		Full:           n.memoryFull,
 		GroupFull:      n.groupFull,

@@ -13,11 +13,12 @@ import (
 
 // Names of the queries between nodes. They are on the wire and never change.
 const (
-	clusterPortsQuery = "cluster-ports"
-	clientListQuery   = "client-list"
-	healthQuery       = "health"
-	crossSlotQuery    = "cross-slot"
-	pressureQuery     = "memory-pressure"
+	clusterPortsQuery  = "cluster-ports"
+	clientListQuery    = "client-list"
+	healthQuery        = "health"
+	crossSlotQuery     = "cross-slot"
+	pressureQuery      = "memory-pressure"
+	registryStateQuery = "registry-state"
 )
 
 // clientListTimeout is how long CLIENT LIST waits for a node that is not yet known to be down.
@@ -25,14 +26,24 @@ const clientListTimeout = time.Second
 
 func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 	return map[string]raftfsm.QueryHandler{
-		clusterPortsQuery: n.serveClusterPorts,
-		clientListQuery:   n.serveClientList,
-		frozenQuery:       n.serveFrozen,
-		syncQuery:         n.serveSync,
-		healthQuery:       n.serveHealth,
-		crossSlotQuery:    n.serveCrossSlot,
-		pressureQuery:     n.pressure.serve,
+		clusterPortsQuery:  n.serveClusterPorts,
+		clientListQuery:    n.serveClientList,
+		frozenQuery:        n.serveFrozen,
+		syncQuery:          n.serveSync,
+		healthQuery:        n.serveHealth,
+		crossSlotQuery:     n.serveCrossSlot,
+		pressureQuery:      n.pressure.serve,
+		registryStateQuery: n.serveRegistryState,
 	}
+}
+
+// queryPeer sends a query to one other node.
+func (n *Node) queryPeer(ctx context.Context, node, name string, request []byte) ([]byte, error) {
+	results := n.raft.QueryPeers(ctx, name, request, func(id string) bool { return id != node })
+	if len(results) == 0 {
+		return nil, raftfsm.ErrUnknownNode
+	}
+	return results[0].Reply, results[0].Err
 }
 
 func (n *Node) serveClientList(_ string, filter []byte) ([]byte, error) {

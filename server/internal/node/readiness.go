@@ -60,13 +60,16 @@ func (n *Node) WaitReady(ctx context.Context) (group int, err error) {
 
 // checkReadable does a linearizable read in the registry and in each hosted group that owns
 // slots, and explains each failure. The loss of one placed group does not count, since the
-// node still serves the others.
+// node still serves the others. That includes the registry.
 func (n *Node) checkReadable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	active := shards.Active(n.shards.Map())
 	groups := slices.DeleteFunc(n.monitoredGroups(), func(g *raftfsm.Group) bool {
-		return g.ID != raftfsm.MetaGroup && (!slices.Contains(active, int(g.ID)) || len(active) > 1 && n.lostQuorum(g))
+		if g.ID == raftfsm.MetaGroup {
+			return n.lostQuorum(g) && slices.ContainsFunc(active, n.shared.lease.Held)
+		}
+		return !slices.Contains(active, int(g.ID)) || len(active) > 1 && n.lostQuorum(g)
 	})
 	succeeded := make(chan int, len(groups))
 	for i, g := range groups {

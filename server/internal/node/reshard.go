@@ -38,6 +38,8 @@ type reshardCluster struct {
 
 func (c reshardCluster) Log(group int) move.Log { return c.node.shard(group) }
 
+func (c reshardCluster) SetMap(value string) error { return c.node.shards.SetMap(value) }
+
 func (c reshardCluster) Leads(group int) bool {
 	r, ok := c.node.replica(group)
 	return ok && r.Raft.Leads()

@@ -13,7 +13,7 @@ func (n *Node) wireShards() {
 	n.shards.Configure(shards.Config{
 		EngineChanged: n.blocker.ReplicaChanged,
 		Deliver:       n.outlet(), Decoders: effectDecoders(), StaleReads: n.settings.Reads == "stale", Log: n.log,
-		AfterRead: n.catchUpForRead,
+		AfterRead: n.confirmUsersForRead,
 	})
 	for name, serve := range n.shards.Calls() {
 		n.onCall(name, serve)

@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"coordd/commands"
 	"coordd/commands/acl"
@@ -23,16 +21,18 @@ type sharedState struct {
 	shared.Tables
 	sealed   context.Context // ends when either log shows that the first group is sealed
 	noteSeal context.CancelFunc
+	lease    *shared.Lease
 
-	triedAfter atomic.Pointer[time.Time] // see catchUpForEffects
-
-	mu            sync.Mutex // orders changes from the two logs, and guards settingsIndex
-	settingsIndex uint64
+	mu       sync.Mutex // orders changes from the two logs and from peers, and guards all below
+	users    acl.Decided
+	settings config.Decided
 }
 
 func (n *Node) wireShared() {
 	n.shared.Tables = shared.NewTables()
 	n.shared.sealed, n.shared.noteSeal = context.WithCancel(context.Background())
+	n.shared.lease = n.newUsersLease()
+	n.background(n.shared.lease.Run)
 	n.onMeta("", n.observeRegistry)
 	n.onCall(prepareCall, n.servePrepare)
 	n.background(n.migrateWhenUpgraded)
@@ -53,8 +53,9 @@ func (n *Node) observe(group int, done *commands.Effects) {
 	if group == firstGroup-1 && n.shared.sealed.Err() == nil {
 		n.observeFirstGroup(done)
 	}
-	if len(done.Emitted) > 0 {
-		n.catchUpForEffects()
+	// A node that returns from a pause must not deliver messages to a revoked user.
+	if len(done.Emitted) > 0 && n.wired.Load() && n.usesRegistry() {
+		n.shared.lease.AwaitOnce(n.running, group+1)
 	}
 }
 
@@ -101,8 +102,8 @@ func inspect(e *commands.Engine, read func(tx *store.Tx)) {
 func (n *Node) applySettings(d config.Decided) {
 	n.shared.mu.Lock()
 	defer n.shared.mu.Unlock()
-	if d.Index > n.shared.settingsIndex {
-		n.shared.settingsIndex = d.Index
+	if d.Index > n.shared.settings.Index {
+		n.shared.settings = d
 		n.live.SetShared(d)
 		n.settingsCache.put(d)
 	}
@@ -115,6 +116,7 @@ func (n *Node) applyUsers(d acl.Decided) {
 	defer n.shared.mu.Unlock()
 	if d.Index > n.users.Index() {
 		n.usersCache.save(d, n.log)
+		n.shared.users = d
 	}
 	n.users.Adopt(d)
 }

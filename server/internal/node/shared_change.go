@@ -30,7 +30,7 @@ func (n *Node) proposeShared(args []string) resp.Reply {
 }
 
 func (n *Node) changeShared(ctx context.Context, args []string) (resp.Reply, error) {
-	if err := n.ensureCaughtUp(ctx); err != nil { // a restarted node may not know of the migration yet
+	if err := n.confirmUsers(ctx, raftfsm.MetaGroup); err != nil { // a restarted node may not know of the migration yet
 		return resp.Reply{}, err
 	}
 	if !n.usesRegistry() {

@@ -3,15 +3,10 @@ package node
 import (
 	"context"
 	"slices"
-	"time"
 
 	"coordd/raftfsm"
+	"coordd/server/internal/shared"
 )
-
-// The registry and the data groups share no order, so a lease makes a change of users take
-// effect before any later command: a node acts only on users confirmed within maxACLStaleness,
-// and a change is acknowledged once the other nodes have applied it or that time has passed.
-const maxACLStaleness = time.Second
 
 const syncQuery = "sync-settings"
 
@@ -34,66 +29,44 @@ func (n *Node) syncSettings(ctx context.Context) error {
 	return err
 }
 
-func (n *Node) caughtUp() bool {
-	last := n.lastSync.Load()
-	return last != nil && time.Since(*last) < maxACLStaleness
+func (n *Node) newUsersLease() *shared.Lease {
+	return shared.NewLease(shared.LeaseConfig{
+		Self: func() string { return n.raft.ID() }, Timeout: max(n.settings.RequestTimeout, shared.MaxStaleness),
+		Sync: n.syncSettings, Exchange: n.fetchRegistryState, Voters: n.leaseVoters, Nodes: n.nodeIDs,
+	})
 }
 
-// ensureCaughtUp waits until the ACLs are within maxACLStaleness. It only blocks after a
-// pause or partition.
-func (n *Node) ensureCaughtUp(ctx context.Context) error {
-	if !n.caughtUp() {
-		return n.catchUp(ctx)
+// confirmUsers waits until the users are recent enough to authorize a command in a group. It
+// only blocks after a pause or partition.
+func (n *Node) confirmUsers(ctx context.Context, group int) error {
+	if n.shared.lease.Await(ctx, group) != nil {
+		return raftfsm.ErrUnavailable
 	}
 	return nil
 }
 
-// stayCaughtUp runs periodically so that ensureCaughtUp need not block.
-func (n *Node) stayCaughtUp() {
-	ctx, cancel := context.WithTimeout(n.running, maxACLStaleness)
-	defer cancel()
-	_ = n.catchUp(ctx) // on failure the next command retries
-}
-
-func (n *Node) catchUp(ctx context.Context) error {
-	now := time.Now()
-	if err := n.syncSettings(ctx); err != nil {
-		return err
-	}
-	n.lastSync.Store(&now)
-	return nil
-}
-
-// catchUpForRead is ensureCaughtUp for a consistent read. Before the migration, the read
+// confirmUsersForRead is confirmUsers for a consistent read. Before the migration, the read
 // index of the first group covers the users.
-func (n *Node) catchUpForRead(ctx context.Context) error {
-	if n.caughtUp() || n.settings.Reads == "stale" || !n.usesRegistry() {
+func (n *Node) confirmUsersForRead(ctx context.Context, group int) error {
+	if n.settings.Reads == "stale" || !n.usesRegistry() {
 		return nil
 	}
-	return n.catchUp(ctx)
-}
-
-// catchUpForEffects keeps a node that returns from a pause from delivering messages to a
-// revoked user. It delays apply, so it tries only once each time the lease expires.
-func (n *Node) catchUpForEffects() {
-	last := n.lastSync.Load()
-	if last != nil && !n.caughtUp() && n.usesRegistry() && n.shared.triedAfter.Load() != last {
-		n.stayCaughtUp()
-		n.shared.triedAfter.Store(last)
-	}
+	return n.confirmUsers(ctx, group)
 }
 
 // syncPeers makes the other nodes apply a change, or outwaits their leases. It does not wait
 // for a node whose connection fails.
 func (n *Node) syncPeers() {
-	ctx, cancel := context.WithTimeout(n.running, maxACLStaleness)
+	ctx, cancel := context.WithTimeout(n.running, shared.MaxStaleness)
 	defer cancel()
 	n.raft.QueryPeers(ctx, syncQuery, nil, nil) // a node that seems down may just have returned
 }
 
 func (n *Node) serveSync(string, []byte) ([]byte, error) {
 	if n.wired.Load() { // else it holds no lease
-		n.stayCaughtUp()
+		ctx, cancel := context.WithTimeout(n.running, shared.MaxStaleness)
+		defer cancel()
+		_ = n.syncSettings(ctx) // if this fails, the last renewal by the registry has expired
 	}
 	return nil, nil
 }

@@ -101,7 +101,7 @@ func (n *Node) loadStateFiles() error {
 	}
 	if ok {
 		n.live.SetShared(settings)
-		n.shared.settingsIndex = settings.Index
+		n.shared.settings = settings
 	}
 	users, ok, err := n.usersCache.read()
 	if err != nil {
@@ -115,6 +115,7 @@ func (n *Node) loadStateFiles() error {
 	}
 	if ok {
 		n.users.Adopt(users)
+		n.shared.users = users
 	}
 	return nil
 }

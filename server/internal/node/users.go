@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/acl"
+	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/textfile"
@@ -46,7 +47,7 @@ func (n *Node) refresh() {
 func (n *Node) reauthorize(c *commands.Client, args []string) (refusal resp.Reply) {
 	ctx, cancel := n.requestContext()
 	defer cancel()
-	if err := n.ensureCaughtUp(ctx); err != nil {
+	if err := n.confirmUsers(ctx, raftfsm.MetaGroup); err != nil {
 		return n.noLeader()
 	}
 	return n.users.Still(c, args)

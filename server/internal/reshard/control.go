@@ -20,6 +20,8 @@ type Cluster interface {
 	InitialGroups() int
 	// Sync makes Meta and Log reflect every acknowledged change of the registry.
 	Sync(ctx context.Context) error
+	// SetMap makes this node route by a slot map that is not in the registry yet.
+	SetMap(value string) error
 	// Log returns a group that exists.
 	Log(group int) move.Log
 	// Leads reports whether this node leads a group.

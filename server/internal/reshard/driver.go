@@ -192,6 +192,10 @@ func (d Driver) publish(ctx context.Context, p Plan) error {
 			return err
 		}
 		value := shards.EncodeMap(epoch+1, current.Assign(p.Move.Slots, p.Move.To))
+		// The slots have moved for good. If group 0 is down, the other nodes get the map from this one.
+		if err := d.Cluster.SetMap(value); err != nil {
+			return err
+		}
 		if swapped, err := d.Cluster.SwapMeta(ctx, shards.MapName, old, value); swapped || err != nil {
 			return err
 		}

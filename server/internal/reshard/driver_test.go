@@ -20,6 +20,7 @@ import (
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/slots"
 	"coordd/ring"
+	"coordd/server/internal/shards"
 )
 
 const testGroups = 3
@@ -47,6 +48,7 @@ func newTestCluster(t *testing.T) *testCluster {
 func (c *testCluster) InitialGroups() int                      { return 1 }
 func (c *testCluster) Sync(context.Context) error              { return nil }
 func (c *testCluster) Log(group int) move.Log                  { return c.node.Group(group - 1) }
+func (c *testCluster) SetMap(string) error                     { return nil }
 func (c *testCluster) Leads(int) bool                          { return true }
 func (c *testCluster) Overfills(int, int) bool                 { return false }
 func (c *testCluster) Prepare(context.Context, int, int) error { return nil }
@@ -229,6 +231,36 @@ func TestLargeMoveIsSplit(t *testing.T) {
 		}
 		if got := must(move.CountKeys(t.Context(), c.Log(2), slots.All())); got != want {
 			t.Errorf("%d keys moved, and the preview said %d", got, want)
+		}
+	})
+}
+
+// withoutRegistry is a node for which group 0 goes down while the slots are copied.
+type withoutRegistry struct {
+	*testCluster
+	slotMap string
+}
+
+func (c *withoutRegistry) SwapMeta(ctx context.Context, name, old, value string) (bool, error) {
+	if name == shards.MapName {
+		<-ctx.Done()
+		return false, ctx.Err()
+	}
+	return c.testCluster.SwapMeta(ctx, name, old, value)
+}
+
+func (c *withoutRegistry) SetMap(value string) error {
+	c.slotMap = value
+	return nil
+}
+
+func TestMovedSlotsAreRoutedWithoutTheRegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &withoutRegistry{testCluster: newTestCluster(t)}
+		must(Start(t.Context(), c, 2))
+		c.drive(c)
+		if epoch, r, err := shards.DecodeMap(c.slotMap, 1); epoch != 1 || !slices.Equal(r.Ranges(), ring.New(2).Ranges()) {
+			t.Errorf("the node routes by epoch %d with %d groups (%v)", epoch, r.Groups(), err)
 		}
 	})
 }

@@ -26,8 +26,8 @@ type Config struct {
 	Deliver func(index int, e *commands.Effects)
 	// EngineChanged is called when Group.Engine has a new value. It must not block.
 	EngineChanged func(index int)
-	// AfterRead is called after a read was confirmed, and may fail it.
-	AfterRead  func(context.Context) error
+	// AfterRead is called after a read in the group with an ID was confirmed, and may fail it.
+	AfterRead  func(ctx context.Context, id int) error
 	Decoders   Decoders
 	StaleReads bool
 	Log        *slog.Logger

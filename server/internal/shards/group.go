@@ -99,7 +99,7 @@ func (g *group) ReadIndex(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return now, g.cluster.cfg.AfterRead(ctx)
+	return now, g.cluster.cfg.AfterRead(ctx, int(g.id))
 }
 
 // catchUp receives the effects of all acknowledged writes, from the replica if possible.

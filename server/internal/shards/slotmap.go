@@ -97,14 +97,18 @@ func (c *Cluster) SetPlaced(groups int) {
 	}
 }
 
-// SetMap puts the registry's slot map into effect.
+// SetMap puts a slot map into effect, unless it is older than the current one.
 func (c *Cluster) SetMap(value string) error {
 	if value == "" {
 		return nil
 	}
 	epoch, r, err := DecodeMap(value, 0)
-	if err == nil {
-		c.updateMap(func(m *shard.Map) { m.Epoch, m.Ring = epoch, r })
+	if err == nil && epoch > c.Map().Epoch {
+		c.updateMap(func(m *shard.Map) {
+			if epoch > m.Epoch {
+				m.Epoch, m.Ring = epoch, r
+			}
+		})
 	}
 	return err
 }

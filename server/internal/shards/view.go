@@ -24,7 +24,7 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 	if err != nil {
 		return nil, err
 	}
-	return replies, g.cluster.cfg.AfterRead(ctx)
+	return replies, g.cluster.cfg.AfterRead(ctx, int(g.id))
 }
 
 // views is a copy of one caller's commands, since the caller may give up before they are sent.

@@ -1,0 +1,190 @@
+package shared
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// MaxStaleness is how long a node may act on its users after it has confirmed them.
+	MaxStaleness = time.Second
+
+	// These three add up to less than MaxStaleness, so the peers take over without a gap.
+	renewInterval = 250 * time.Millisecond
+	askPeersAfter = 400 * time.Millisecond // without a renewal by the registry
+	roundWait     = 300 * time.Millisecond // for peers that do not answer
+)
+
+// LeaseConfig connects a Lease to its node.
+type LeaseConfig struct {
+	Self    func() string // the node's ID
+	Timeout time.Duration // of one call of Sync or Exchange
+	// Sync returns once the node has applied every committed change.
+	Sync func(ctx context.Context) error
+	// Exchange returns once the node knows at least as much as a peer.
+	Exchange func(ctx context.Context, peer string) error
+	// Voters returns the voters of a data group, or nothing if only Sync may renew the lease.
+	Voters func(group int) []string
+	// Nodes returns the IDs of all nodes.
+	Nodes func() []string
+}
+
+// Lease says whether a node's users are recent enough to authorize commands. The registry and
+// the data groups share no order, so this is what makes a change precede later commands.
+//
+// The registry renews the lease for all groups. While it does not, the node compares with
+// every peer that answers, which renews the lease for the groups in which those peers are a
+// majority. A data group therefore needs no other quorum than its own.
+type Lease struct {
+	cfg    LeaseConfig
+	synced atomic.Pointer[time.Time] // when the last successful Sync began; never nil
+	missed atomic.Pointer[time.Time] // synced, as of the last AwaitOnce that timed out
+
+	mu        sync.Mutex           // guards all below
+	round     time.Time            // when the last complete round of exchanges began
+	exchanged map[string]time.Time // by peer, when the last successful Exchange began
+	asking    map[string]bool      // peers with an Exchange under way
+	renewed   chan struct{}        // closed and replaced after each renewal
+}
+
+// NewLease returns a Lease that is not held until Run renews it.
+func NewLease(cfg LeaseConfig) *Lease {
+	l := &Lease{cfg: cfg, exchanged: map[string]time.Time{}, asking: map[string]bool{}, renewed: make(chan struct{})}
+	l.synced.Store(new(time.Time))
+	l.missed.Store(l.synced.Load()) // AwaitOnce must not delay the replay of the logs
+	return l
+}
+
+// Run renews the lease until ctx ends.
+func (l *Lease) Run(ctx context.Context) {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	tasks.Go(func() { repeat(ctx, func() { l.sync(ctx) }) })
+	repeat(ctx, func() {
+		if time.Since(*l.synced.Load()) > askPeersAfter {
+			l.askPeers(ctx, &tasks)
+		}
+	})
+}
+
+func repeat(ctx context.Context, f func()) {
+	for tick := time.Tick(renewInterval); ctx.Err() == nil; {
+		f()
+		select {
+		case <-ctx.Done():
+		case <-tick:
+		}
+	}
+}
+
+func (l *Lease) sync(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
+	defer cancel()
+	if began := time.Now(); l.cfg.Sync(ctx) == nil {
+		l.update(func() { l.synced.Store(&began) })
+	}
+}
+
+// askPeers runs one round. It waits for all peers rather than for a majority, because any of
+// them may know more. An exchange that outlasts the round still counts when it ends.
+func (l *Lease) askPeers(ctx context.Context, tasks *sync.WaitGroup) {
+	began, nodes := time.Now(), l.cfg.Nodes()
+	done, asked := make(chan struct{}, len(nodes)), 0
+	l.mu.Lock()
+	for _, peer := range nodes {
+		if peer != l.cfg.Self() && !l.asking[peer] {
+			l.asking[peer] = true
+			asked++
+			tasks.Go(func() { l.exchange(ctx, peer); done <- struct{}{} })
+		}
+	}
+	l.mu.Unlock()
+	wait, cancel := context.WithTimeout(ctx, roundWait)
+	defer cancel()
+	for range asked {
+		select {
+		case <-done:
+		case <-wait.Done():
+		}
+	}
+	l.update(func() { l.round = began })
+}
+
+func (l *Lease) exchange(ctx context.Context, peer string) {
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
+	defer cancel()
+	began := time.Now()
+	err := l.cfg.Exchange(ctx, peer)
+	l.update(func() {
+		if delete(l.asking, peer); err == nil {
+			l.exchanged[peer] = began
+		}
+	})
+}
+
+// update makes a change under mu and wakes those who wait.
+func (l *Lease) update(change func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	change()
+	close(l.renewed)
+	l.renewed = make(chan struct{})
+}
+
+// Held reports whether the node may authorize a command in a group.
+func (l *Lease) Held(group int) bool {
+	if time.Since(*l.synced.Load()) < MaxStaleness {
+		return true
+	}
+	held, _ := l.heldAt(time.Now(), group)
+	return held
+}
+
+// heldAt also returns a channel that is closed when the answer may have changed.
+func (l *Lease) heldAt(at time.Time, group int) (bool, <-chan struct{}) {
+	oldest, voters := at.Add(-MaxStaleness), l.cfg.Voters(group)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	recent := 0
+	for _, id := range voters {
+		if id == l.cfg.Self() || l.exchanged[id].After(oldest) {
+			recent++
+		}
+	}
+	return l.synced.Load().After(oldest) || l.round.After(oldest) && recent > len(voters)/2, l.renewed
+}
+
+// Await returns nil once the node may authorize a command in a group that it received before
+// the call. Otherwise it returns the error of ctx.
+func (l *Lease) Await(ctx context.Context, group int) error {
+	if l.Held(group) {
+		return nil
+	}
+	for called := time.Now(); ; {
+		held, renewed := l.heldAt(called, group)
+		if held {
+			return nil
+		}
+		select {
+		case <-renewed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// AwaitOnce is Await for a caller that goes on regardless and must not be held up again and
+// again. It waits for at most MaxStaleness, and after that not until the next Sync succeeds.
+func (l *Lease) AwaitOnce(ctx context.Context, group int) {
+	synced := l.synced.Load()
+	if l.missed.Load() == synced || l.Held(group) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, MaxStaleness)
+	defer cancel()
+	if l.Await(ctx, group) != nil {
+		l.missed.Store(synced)
+	}
+}
