@@ -13,6 +13,22 @@ import (
 // its vote. The node can serve nothing from then on and should be closed.
 func (n *Node) Left() <-chan struct{} { return n.left }
 
+// Leaving reports whether this node is being removed and has no replicas left to hand over.
+// The groups may stop sending it their entries at any moment from then on.
+func (n *Node) Leaving() bool {
+	select {
+	case <-n.left:
+		return true
+	default:
+		return n.hasTombstone(n.id) && (!n.placed.Load() || !n.inDataGroup(n.id))
+	}
+}
+
+// Departed returns those of Removed that have left group 0, which is the last step of a removal.
+func (n *Node) Departed() []string {
+	return slices.DeleteFunc(n.Removed(), n.Group(MetaGroup).includes)
+}
+
 // watchRemoval closes n.left when the node has left. It ends then, or with the node.
 func (n *Node) watchRemoval() {
 	for !n.hasLeft() {

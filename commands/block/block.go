@@ -57,10 +57,11 @@ type Node struct {
 // Blocker implements session.Blocker. It is made before the table, since its
 // rows are among it, and can do nothing until Start.
 type Blocker struct {
-	table  func() *commands.Table
-	node   Node
-	closed chan struct{}
-	last   atomic.Uint64 // the last client number, which is unique across groups
+	table   func() *commands.Table
+	node    Node
+	closed  chan struct{}
+	dropped chan struct{} // closed by DisconnectAll
+	last    atomic.Uint64 // the last client number, which is unique across groups
 
 	ctx     context.Context // ends when nothing can be told any more
 	cancel  context.CancelFunc
@@ -81,7 +82,7 @@ type Blocker struct {
 
 // New makes a Blocker; table returns the table that its rows will be part of.
 func New(table func() *commands.Table) *Blocker {
-	b := &Blocker{table: table, closed: make(chan struct{}), clients: map[uint64]*local{}, sleeping: map[uint64]*sleeper{}}
+	b := &Blocker{table: table, closed: make(chan struct{}), dropped: make(chan struct{}), clients: map[uint64]*local{}, sleeping: map[uint64]*sleeper{}}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }
@@ -99,6 +100,10 @@ func (b *Blocker) Start(n Node) {
 	b.addGroups(n.Cluster.Map().Groups)
 	b.running.Go(b.followMap)
 }
+
+// DisconnectAll closes the connection of every client that is blocked, now or later. A client
+// either gets its reply or takes nothing. Call it at most once.
+func (b *Blocker) DisconnectAll() { close(b.dropped) }
 
 // closeGrace is how long Close waits for the log to hear that nobody waits here
 // any more. If it does not, others will find out.

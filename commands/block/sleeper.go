@@ -12,6 +12,8 @@ type sleeper struct {
 	timer   *time.Timer
 	unblock chan cause // capacity 1: CLIENT UNBLOCK, or a change of rules
 	closed  <-chan struct{}
+	dropped <-chan struct{}
+	client  *commands.Client
 
 	spec    *commands.Spec // what it waits with
 	args    []string
@@ -36,7 +38,7 @@ const (
 
 // fallAsleep shows a client as waiting. limit counts from began; 0 is for ever.
 func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, args []string, limit time.Duration, began time.Time) *sleeper {
-	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, spec: spec, args: args, db: c.State().DB}
+	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, dropped: b.dropped, client: c, spec: spec, args: args, db: c.State().DB}
 	if limit > 0 {
 		s.setAlarm(limit - time.Since(began))
 	}
@@ -82,6 +84,9 @@ func (s *sleeper) sleep(news <-chan struct{}, gone func() <-chan struct{}) cause
 		return left
 	case <-s.closed:
 		return left
+	case <-s.dropped:
+		s.client.Kill()
+		return left
 	}
 }
 
@@ -89,6 +94,9 @@ func (s *sleeper) sleep(news <-chan struct{}, gone func() <-chan struct{}) cause
 func (s *sleeper) interrupted(gone func() <-chan struct{}) cause {
 	select {
 	case <-s.closed:
+		return left
+	case <-s.dropped:
+		s.client.Kill()
 		return left
 	case <-gone():
 		return left

@@ -19,7 +19,7 @@ const (
 type failedNode struct {
 	group   shards.Replica
 	node    string
-	removed bool // removed from the cluster, not just unreachable
+	removed bool // it will never act again, so its undelivered replies are dropped too
 }
 
 // cleanup returns the commands that drop the node's blocked clients and subscribers. A
@@ -37,8 +37,14 @@ func (a failedNode) cleanup() [][]string {
 // leads, until ctx ends. It checks the groups' state each time, because a node can return
 // and fail again between checks.
 func (n *Node) cleanUpFailedNodes(ctx context.Context) {
+	departed := map[string]time.Time{} // when each node was first seen to have left
 	every(ctx, failureCheckInterval, func() {
-		for _, a := range n.failedNodes() {
+		for _, id := range n.raft.Departed() {
+			if departed[id].IsZero() {
+				departed[id] = time.Now()
+			}
+		}
+		for _, a := range n.failedNodes(departed) {
 			if e := a.group.Engine; block.Knows(e, a.node, a.removed) || pubsub.Knows(e, a.node) {
 				n.proposeCleanup(ctx, a)
 			}
@@ -46,15 +52,17 @@ func (n *Node) cleanUpFailedNodes(ctx context.Context) {
 	})
 }
 
-// failedNodes lists the failed nodes once for each group that this node leads.
-func (n *Node) failedNodes() []failedNode {
+// failedNodes lists the failed nodes once for each group that this node leads. A node that
+// is being removed serves its clients until it has departed, and then gets a moment to put back
+// what was popped for those that it disconnects.
+func (n *Node) failedNodes(departed map[string]time.Time) []failedNode {
 	var found []failedNode
 	for group := range n.led() {
 		for _, id := range n.raft.SilentFor(failureTimeout) {
 			found = append(found, failedNode{group, id, false})
 		}
-		for _, id := range n.raft.Removed() {
-			found = append(found, failedNode{group, id, true})
+		for id, since := range departed {
+			found = append(found, failedNode{group, id, time.Since(since) > failureTimeout})
 		}
 	}
 	return found

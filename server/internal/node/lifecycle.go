@@ -101,7 +101,7 @@ func (n *Node) serve() (err error) {
 	for _, loop := range n.hooks.loops {
 		n.tasks.Go(func() { loop(n.running) })
 	}
-	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.publishSentinelEvents, n.memory.Run, n.scheduleBackups, n.watchRemoval} {
+	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.publishSentinelEvents, n.memory.Run, n.scheduleBackups, n.watchRemoval, n.disconnectWhenLeaving} {
 		n.tasks.Go(func() { task(n.running) })
 	}
 	n.tasks.Go(func() {
@@ -121,6 +121,24 @@ func (n *Node) watchRemoval(ctx context.Context) {
 		n.awaitRemover(ctx)
 		n.stop(ErrRemoved)
 	}
+}
+
+// disconnectWhenLeaving closes the connections that wait for other clients' commands, from
+// the moment at which a node that is being removed may no longer hear of those.
+func (n *Node) disconnectWhenLeaving(ctx context.Context) {
+	const interval = 100 * time.Millisecond
+	disconnectBlocked := sync.OnceFunc(n.blocker.DisconnectAll)
+	every(ctx, interval, func() {
+		if !n.raft.Leaving() {
+			return
+		}
+		disconnectBlocked()
+		for _, c := range n.clients.All() {
+			if s := c.State(); s.Told() && !s.Blocked && c != n.remover.Load() {
+				c.Kill()
+			}
+		}
+	})
 }
 
 // fail handles an error after which Raft acknowledges nothing more.

@@ -1,0 +1,102 @@
+package server_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// blockEveryKind blocks one client with each kind of command. wake gives all of them something.
+func blockEveryKind(t *testing.T, on, other *redis.Client, tag string) (results []func() *redis.Cmd, wake func()) {
+	t.Helper()
+	run := func(lines ...string) {
+		for _, line := range lines {
+			must(t, runLine(other, strings.ReplaceAll(line, "@", tag)).Err())
+		}
+	}
+	run("LOCK @lock holder 600000", "XGROUP CREATE @stream g $ MKSTREAM")
+	for _, line := range []string{
+		"BLPOP @list 0", "BZPOPMIN @zset 0", "RESERVE @jobs me PX 600000 BLOCK 0", "LOCK @lock me 600000 WAIT 600000",
+		"XREAD BLOCK 0 STREAMS @stream $", "XREADGROUP GROUP g me BLOCK 0 STREAMS @stream >", "CHANGES KEY @list FROM $ BLOCK 0",
+	} {
+		var args []any
+		for word := range strings.FieldsSeq(line) {
+			args = append(args, strings.ReplaceAll(word, "@", tag))
+		}
+		results = append(results, startBlocked(t, on, args...))
+	}
+	return results, func() {
+		run("RPUSH @list x", "ZADD @zset 1 x", "LPUSH @jobs x", "UNLOCK @lock holder", "XADD @stream * f x")
+	}
+}
+
+func TestNodeServesItsClientsWhileItHandsOverReplicas(t *testing.T) {
+	t.Parallel()
+	const leaving, dead = 2, 3
+	c := startPlaced(t, 4, [][]int{{0}, {leaving}})
+	ctx, db := t.Context(), c.client(0)
+	c.Nodes[dead].Kill()
+	c.assign(2, []int{leaving, dead}) // the handover waits for the dead node
+	subscriber := c.pushConn(leaving, "PSUBSCRIBE *news")
+	tracking := c.pushConn(leaving, "CLIENT TRACKING ON BCAST PREFIX cached")
+	removed := make(chan error, 1)
+	go func() { removed <- c.raft(0).Remove(ctx, c.Nodes[leaving].Server().ID()) }()
+	eventually(t, "the removal to begin", func() bool { return len(c.raft(leaving).Removed()) > 0 })
+
+	for round, began := 0, time.Now(); time.Since(began) < 1500*time.Millisecond; round++ { // three checks for failed nodes
+		tag := keyIn(1+round%2, 2, fmt.Sprint(round))
+		results, wake := blockEveryKind(t, c.client(leaving), db, tag)
+		if receivers, err := db.Publish(ctx, tag+"news", "m").Result(); receivers != 1 {
+			t.Fatalf("PUBLISH = %d, %v", receivers, err)
+		}
+		must(t, db.Set(ctx, fmt.Sprint("cached", round), 1, 0).Err())
+		wake()
+		for _, result := range results {
+			must(t, result().Err())
+		}
+		if got, want := fmt.Sprint(subscriber.next(), tracking.next()), fmt.Sprintf("[pmessage *news %snews m] [invalidate cached%d]", tag, round); got != want {
+			t.Fatalf("got %s, want %s", got, want)
+		}
+	}
+	c.assign(2, []int{0})
+	must(t, <-removed)
+}
+
+// A node that removes itself keeps running until the caller has disconnected.
+func TestRemovedNodeDisconnectsWaitingClients(t *testing.T) {
+	t.Parallel()
+	for name, hosts := range map[string][]int{"full replication": nil, "placement": {1, 2}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			const leaving = 2
+			c := startPlaced(t, 3, [][]int{hosts})
+			db, remover := c.client(0), c.client(leaving)
+			results, wake := blockEveryKind(t, c.client(leaving), db, "")
+			pushed := []*pushConn{c.pushConn(leaving, "SUBSCRIBE news"), c.pushConn(leaving, "CLIENT TRACKING ON")}
+			must(t, runLine(remover, "CLUSTER REMOVE "+c.Nodes[leaving].Addr()).Err())
+			for _, result := range results {
+				if cmd := result(); !errors.Is(cmd.Err(), io.EOF) {
+					t.Errorf("%v, want a disconnect", cmd)
+				}
+			}
+			for _, p := range pushed {
+				_, err := io.ReadAll(p.conn)
+				must(t, err)
+			}
+			if err := remover.Ping(t.Context()).Err(); err != nil {
+				t.Errorf("the clients stayed connected until the node stopped: %v", err)
+			}
+			wake()
+			for _, line := range []string{"BLPOP list 30", "BZPOPMIN zset 30", "RESERVE jobs next PX 1000 BLOCK 30000", "LOCK lock next 1000 WAIT 30000"} {
+				if err := runLine(db, line).Err(); err != nil {
+					t.Errorf("%s: %v", line, err)
+				}
+			}
+		})
+	}
+}
