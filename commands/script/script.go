@@ -74,6 +74,8 @@ func (h *host) internalSpecs() []commands.Spec {
 	return []commands.Spec{
 		{Name: commands.FromName, Arity: -3, Flags: commands.Write | internal, Since: "coordd", Summary: "Runs a command for the process that proposed it.", Data: h.from},
 		{Name: setLimitsName, Arity: 3, Flags: commands.Write | internal, Since: "coordd", Summary: "Sets the limits of a group's scripts.", Data: setLimits},
+		{Name: commands.ScriptKnownName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Reports whether a group has a script.", Data: scriptKnown},
+		{Name: commands.ScriptSourceName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Returns a script that SCRIPT LOAD has stored.", Data: scriptSource},
 	}
 }
 

@@ -3,6 +3,7 @@ package script
 import (
 	"strings"
 
+	"coordd/resp"
 	"coordd/store"
 )
 
@@ -32,4 +33,18 @@ func Source(tx *store.Tx, name string, function bool) (source string, ok bool) {
 		return "", false
 	}
 	return field(system, functionsKey, f.library)
+}
+
+func scriptKnown(tx *store.Tx, args []string) resp.Reply {
+	if _, ok := Source(tx, args[1], false); ok {
+		return resp.Int(1)
+	}
+	return resp.Int(0)
+}
+
+func scriptSource(tx *store.Tx, args []string) resp.Reply {
+	if source, ok := field(tx.On(store.System), scriptsKey, strings.ToLower(args[1])); ok {
+		return resp.Bulk(source)
+	}
+	return resp.Null
 }

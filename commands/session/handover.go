@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -24,7 +25,10 @@ func (s *Session) do(sh *share) {
 // goes: what was proposed will be carried out.
 func (s *Session) propose(g shard.Group, sh *share) {
 	s.throttle(sh.calls)
-	ctx := s.requestContext()
+	ctx := s.contextOf(sh)
+	if sh.err = s.provideScripts(g, sh); sh.err != nil {
+		return
+	}
 	cmds := s.prepare(ctx, g, sh)
 	if sh.err != nil {
 		return
@@ -60,6 +64,14 @@ func (h *Handler) proposed(n int, replies [][]byte, err error) {
 // requestContext ends after the request timeout.
 func (s *Session) requestContext() context.Context { return s.h.requests.from(time.Now(), s.loop.on()) }
 
+// contextOf is the context in which a share is carried out.
+func (s *Session) contextOf(sh *share) context.Context {
+	if sh.ctx != nil {
+		return sh.ctx
+	}
+	return s.requestContext()
+}
+
 // awaitMessages returns when the messages and invalidations that came before a
 // reply are on their way, since the client may count on their order. On a node
 // that does not lead, the reply can be quicker than the entry.
@@ -77,10 +89,13 @@ func (s *Session) view(g shard.Group, sh *share) {
 		judge = s.client.Judge()
 	}
 	if !sh.confirmed && (g.Engine() != nil || s.tracks()) {
-		if sh.now, sh.err = s.confirm(g, sh.asked); sh.err != nil {
+		if sh.now, sh.err = s.confirm(g, sh); sh.err != nil {
 			return
 		}
 		sh.confirmed = true
+	}
+	if sh.err = s.provideScripts(g, sh); sh.err != nil {
+		return
 	}
 	if sh.err = s.sameRules(judge, sh.calls); sh.err != nil {
 		return
@@ -88,7 +103,7 @@ func (s *Session) view(g shard.Group, sh *share) {
 	s.announce()
 	if e := g.Engine(); e != nil && sh.confirmed {
 		s.viewLocal(e, sh)
-	} else if sh.views, sh.err = s.viewRemote(g, sh.calls); sh.err == nil {
+	} else if sh.views, sh.err = s.viewRemote(s.contextOf(sh), g, sh.calls); sh.err == nil {
 		sh.err = s.sameRules(judge, sh.calls)
 	}
 	if s.tracks() {
@@ -135,9 +150,9 @@ func (s *Session) lookAhead(e *commands.Engine, calls []call) {
 }
 
 // confirm returns when this node's state of the group is recent enough for the
-// client to read, with the time to reckon with. asked skips the first, short attempt.
-func (s *Session) confirm(g shard.Group, asked bool) (nowMillis int64, err error) {
-	if !asked {
+// client to read, with the time to reckon with. sh.asked skips the first, short attempt.
+func (s *Session) confirm(g shard.Group, sh *share) (nowMillis int64, err error) {
+	if !sh.asked {
 		if now, err := g.Read(s.h.reads.from(time.Now(), s.loop.on())); err == nil {
 			return now, nil
 		}
@@ -145,7 +160,7 @@ func (s *Session) confirm(g shard.Group, asked bool) (nowMillis int64, err error
 	if s.state.ReadOnly { // rather what is here than nothing, as a replica of Redis answers
 		return g.Now(), nil
 	}
-	ctx, cancel := s.whileWanted()
+	ctx, cancel := s.whileWanted(cmp.Or(sh.ctx, context.Background()))
 	defer cancel()
 	return g.Read(ctx)
 }
@@ -157,8 +172,8 @@ const watchAfter = commands.StaleAfter
 
 // whileWanted is a context for a read that has waited so long: it ends when the request
 // has taken too long or the client has gone.
-func (s *Session) whileWanted() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(context.Background(), s.cfg.RequestTimeout-s.h.reads.lasts)
+func (s *Session) whileWanted(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(parent, s.cfg.RequestTimeout-s.h.reads.lasts)
 	go func() {
 		select {
 		case <-s.wire.Gone():

@@ -49,3 +49,13 @@ func (s *Session) availableGroup(groups commands.GroupSet) int {
 	s.h.lastFallback.Store(&now)
 	return other
 }
+
+// withLeader returns those of groups that have a leader.
+func (s *Session) withLeader(groups commands.GroupSet) commands.GroupSet {
+	for g := range s.layout.Groups {
+		if groups.Has(g) && s.cfg.HasLeader != nil && !s.cfg.HasLeader(g) {
+			groups &^= 1 << g
+		}
+	}
+	return groups
+}

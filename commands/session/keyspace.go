@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -20,7 +21,11 @@ type bySlot struct {
 
 // everywhere runs a command on all slots of the connection's scope.
 func (s *Session) everywhere(r *run, spec *commands.Spec, args []string) *bySlot {
-	p := &bySlot{parted{spec: spec, args: args}, s.layout.slotsOf(s.scopedGroups(spec))}
+	groups := s.scopedGroups(spec)
+	if spec.Name == "script|exists" {
+		groups = cmp.Or(s.withLeader(groups&s.layout.active), groups)
+	}
+	p := &bySlot{parted{spec: spec, args: args}, s.layout.slotsOf(groups)}
 	p.reroute(s, r)
 	return p
 }
@@ -90,6 +95,12 @@ func changesPrograms(spec *commands.Spec) bool {
 }
 
 func (p *bySlot) gather(s *Session, r *run) resp.Reply {
+	if needsAnyGroup(p.spec) {
+		failed := func(done part) bool { return r.shares[done.share].err != nil }
+		if answered := slices.DeleteFunc(slices.Clone(p.done), failed); len(answered) > 0 {
+			p.done = answered
+		}
+	}
 	switch text := p.failure(s, r); {
 	case text != "":
 		return resp.Error(text)

@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"slices"
-	"time"
 
 	"coordd/commands"
 	"coordd/commands/shard"
@@ -11,8 +10,8 @@ import (
 )
 
 // viewRemote runs reads on a group that this node does not host, normally in one request.
-func (s *Session) viewRemote(g shard.Group, calls []call) (views []resp.Reply, err error) {
-	ctx, await := s.h.requests.from(time.Now(), s.loop.on()), s.state.Told()
+func (s *Session) viewRemote(ctx context.Context, g shard.Group, calls []call) (views []resp.Reply, err error) {
+	await := s.state.Told()
 	for len(calls) > 0 {
 		n, logged, read := 1, s.needsLog(calls[0]), s.viewBatch
 		for n < len(calls) && s.needsLog(calls[n]) == logged {

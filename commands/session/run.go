@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -66,6 +67,7 @@ type share struct {
 	group  int
 	calls  []call
 	writes bool
+	ctx    context.Context // if not nil, replaces that of the request
 
 	// Set by a batch.
 	done  bool           // it has been carried out
@@ -220,6 +222,14 @@ func (s *Session) handOver(r *run) {
 func (s *Session) sideBySide(r *run) {
 	var groups sync.WaitGroup
 	faults := make(chan any, len(r.shares))
+	var ctx context.Context
+	answered := func() {}
+	if len(r.steps) == 1 && needsAnyGroup(r.steps[0].spec) {
+		var giveUp context.CancelFunc
+		ctx, giveUp = context.WithCancel(s.requestContext())
+		defer giveUp()
+		answered = sync.OnceFunc(func() { time.AfterFunc(scriptWait, giveUp) })
+	}
 	for g := r.round; g < len(r.shares); g++ {
 		sh := &r.shares[g]
 		if !sh.pending() {
@@ -231,7 +241,10 @@ func (s *Session) sideBySide(r *run) {
 					faults <- fault
 				}
 			}()
-			s.do(sh)
+			sh.ctx = ctx
+			if s.do(sh); sh.err == nil {
+				answered()
+			}
 		})
 	}
 	groups.Wait()

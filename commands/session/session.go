@@ -17,10 +17,11 @@ type Handler struct {
 	joint sync.Pool // of *jointRequest
 	stat  counters
 
-	order  *arrival.Order
-	pushes atomic.Int64 // since the last blocking command; see orderedPushes
-	scans  scanScopes
-	grants atomic.Uint64 // see grantingGroup
+	order   *arrival.Order
+	pushes  atomic.Int64 // since the last blocking command; see orderedPushes
+	scans   scanScopes
+	scripts scriptChecks
+	grants  atomic.Uint64 // see grantingGroup
 
 	layout       atomic.Pointer[layout]    // see currentLayout
 	lastFallback atomic.Pointer[time.Time] // see availableGroup
@@ -262,7 +263,7 @@ func (s *Session) dispatch(r *run, spec *commands.Spec, args []string, refusal r
 
 // join puts a command on data into the run.
 func (s *Session) join(r *run, spec *commands.Spec, args []string) {
-	alone := changesPrograms(spec)
+	alone := changesPrograms(spec) || needsAnyGroup(spec) && !s.layout.sole
 	if alone || !r.fits(spec, args) {
 		s.carryOut(r)
 	}
