@@ -2,6 +2,7 @@ package changes_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -22,6 +23,7 @@ type fixture struct {
 	table  *commands.Table
 	nodes  []*changes.Service
 	sleeps int // how often a client was put to sleep
+	down   commands.GroupSet
 }
 
 func run(t *testing.T, groups int, test func(f *fixture)) {
@@ -38,7 +40,7 @@ func run(t *testing.T, groups int, test func(f *fixture)) {
 func (f *fixture) addNode(cluster string, hosted ...int) {
 	var s *changes.Service
 	node := f.Node(func(group int, e *commands.Effects) { s.Effects(group, e) }, hosted...)
-	s = changes.New(changes.Config{Cluster: node, ClusterID: func() string { return cluster }, Sleep: f.sleep})
+	s = changes.New(changes.Config{Cluster: node, ClusterID: func() string { return cluster }, Idle: f.idle, Sleep: f.sleep})
 	f.nodes = append(f.nodes, s)
 }
 
@@ -53,6 +55,20 @@ func (f *fixture) sleep(_ *commands.Client, _ *commands.Spec, _ []string, deadli
 		return true, resp.Reply{}
 	case <-timeout:
 		return false, resp.Reply{}
+	}
+}
+
+func (f *fixture) idle(group int) (idle, down bool) {
+	idle = f.Map().Ring.SlotsOf(group+1).Len() == 0
+	return idle, idle && f.down.Has(group)
+}
+
+// setDown makes a group fail all requests, or serve again.
+func (f *fixture) setDown(group int, down bool) {
+	f.Fail(group, nil)
+	if f.down &^= 1 << group; down {
+		f.down |= 1 << group
+		f.Fail(group, errors.New("down"))
 	}
 }
 

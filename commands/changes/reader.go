@@ -25,6 +25,7 @@ const (
 // reader collects the reply to one CHANGES from the groups.
 type reader struct {
 	cluster shard.Cluster
+	idle    func(group int) (idle, down bool) // may be nil
 	client  *commands.Client
 	spec    *commands.Spec
 	request
@@ -61,7 +62,7 @@ func (r *reader) pageArgs() []string {
 	if r.found.count == 0 {
 		whole = "1"
 	}
-	return []string{readName, r.name, string(r.cursor.appendBinary(nil)), strconv.Itoa(r.count - r.found.count), whole}
+	return []string{readName, r.name, string(r.cursor.withoutUnknown().appendBinary(nil)), strconv.Itoa(r.count - r.found.count), whole}
 }
 
 // fetch reads the next page of one position, linearizably unless the local replica is in confirmed. It
@@ -130,8 +131,12 @@ func (r *reader) start(ctx context.Context) error {
 	var previous []page
 	for {
 		m, pages, owned := r.cluster.Map(), make([]page, r.parts()), 0
-		err := atOnce(len(pages), func(part int) (err error) {
-			pages[part], err = r.fetch(ctx, part, new(commands.GroupSet))
+		err := atOnce(len(pages), func(part int) error {
+			p, ok, err := r.fetchUnlessDown(ctx, part, new(commands.GroupSet))
+			if !ok {
+				p.revision = unknownRevision
+			}
+			pages[part] = p
 			return err
 		})
 		if err != nil {
@@ -176,7 +181,7 @@ func (r *reader) confirmHosted(ctx context.Context) (confirmed commands.GroupSet
 		return 0, nil
 	}
 	for index := range parts {
-		if r.cluster.Group(index).Engine() != nil {
+		if idle, _ := r.idleState(index); !idle && r.cluster.Group(index).Engine() != nil {
 			confirmed |= 1 << index
 		}
 	}
@@ -222,9 +227,18 @@ func (r *reader) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	returned, err := r.findUnknown(ctx)
+	if err != nil {
+		return err
+	}
 	for began := time.Now(); ; {
 		m, before := r.cluster.Map(), r.cursor.appendBinary(nil)
 		owned, err := r.round(ctx, &confirmed)
+		if err == nil && !r.unfinished && owned == slots.Count {
+			for part, p := range returned {
+				r.cursor.set(part, p)
+			}
+		}
 		switch {
 		case err != nil:
 			return err
@@ -232,7 +246,7 @@ func (r *reader) read(ctx context.Context) error {
 			return nil
 		case !r.unfinished && (pinned(r.watch) || owned == slots.Count):
 			r.cursor.syncing = false
-			r.found.addSynced(slices.MaxFunc(r.cursor.groups, byRevision).revision)
+			r.found.addSynced(slices.MaxFunc(r.cursor.withoutUnknown().groups, byRevision).revision)
 			return nil
 		case time.Since(began) > replyTime && (r.cursor.syncing || r.found.count > 0):
 			return nil
@@ -242,6 +256,8 @@ func (r *reader) read(ctx context.Context) error {
 			}
 		case r.found.count > 0: // the next record does not fit, or has to wait
 			return nil
+		case len(returned) > 0: // one of them may have had slots since the cursor started
+			return refusal{errCompacted}
 		default: // slots are on their way, or a replica is behind the source of gained ones
 			if confirmed, err = 0, r.cluster.AwaitMap(ctx, m); err != nil {
 				return err
@@ -263,11 +279,16 @@ func (r *reader) round(ctx context.Context, confirmed *commands.GroupSet) (owned
 			break
 		}
 		part := (first + i) % parts
-		p, err := r.fetch(ctx, part, confirmed)
-		if err != nil {
-			return 0, err
+		if r.cursor.at(part).revision == unknownRevision {
+			continue
 		}
-		if p.status == unwatched || p.status == compacted {
+		p, ok, err := r.fetchUnlessDown(ctx, part, confirmed)
+		switch {
+		case err != nil:
+			return 0, err
+		case !ok:
+			continue
+		case p.status == unwatched || p.status == compacted:
 			return 0, refusal{errCompacted}
 		}
 		r.accept(part, p)
@@ -284,6 +305,9 @@ func (r *reader) readNews(ctx context.Context, groups commands.GroupSet) bool {
 		index := r.groupOf(m, part)
 		if !groups.Has(index) {
 			continue
+		}
+		if r.cursor.at(part).revision == unknownRevision {
+			return false
 		}
 		reply, _, err := r.view(ctx, r.cluster.Group(index), true)
 		if err != nil || reply.IsError() {

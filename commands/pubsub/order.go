@@ -70,7 +70,10 @@ func (h *Hub) Sync(ctx context.Context) {
 	}
 	h.Flush()
 	for _, part := range p.parts() {
-		if !part.down.Load() {
+		part.mu.Lock()
+		active := part.active
+		part.mu.Unlock()
+		if active && !part.down.Load() {
 			part.awaitProposals(ctx)
 		}
 	}

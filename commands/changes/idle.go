@@ -1,0 +1,85 @@
+package changes
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"coordd/commands"
+	"coordd/internal/wait"
+)
+
+// A group without slots records nothing new, so a reader skips it while it is down. If it still
+// has history that the reader needs, the record of the gain in another group holds the reader back.
+
+// unknownRevision is the position in an idle group that was down when the cursor started.
+const unknownRevision = math.MaxUint64
+
+const downCheckInterval = 50 * time.Millisecond
+
+// withoutUnknown returns the cursor as if it had read nothing where its position is unknown.
+func (c cursor) withoutUnknown() *cursor {
+	c.groups = slices.Clone(c.groups)
+	for i := range c.groups {
+		if c.groups[i].revision == unknownRevision {
+			c.groups[i].revision = 0
+		}
+	}
+	return &c
+}
+
+// idleState reports whether the group of a position has no slots, and whether it is also down.
+func (r *reader) idleState(part int) (idle, down bool) {
+	if r.idle == nil || pinned(r.watch) {
+		return false, false
+	}
+	return r.idle(part)
+}
+
+// fetchUnlessDown is fetch, but gives up on an idle group as soon as that is known to be down.
+func (r *reader) fetchUnlessDown(ctx context.Context, part int, confirmed *commands.GroupSet) (p page, ok bool, err error) {
+	idle, down := r.idleState(part)
+	if down {
+		return p, false, nil
+	}
+	attempt := ctx
+	if idle {
+		var giveUp context.CancelFunc
+		attempt, giveUp = context.WithCancel(ctx)
+		defer giveUp()
+		go func() { // ends with the attempt
+			for wait.Sleep(attempt, downCheckInterval) {
+				if _, down := r.idleState(part); down {
+					giveUp()
+				}
+			}
+		}()
+	}
+	if p, err = r.fetch(attempt, part, confirmed); err != nil && attempt.Err() != nil && ctx.Err() == nil {
+		return p, false, nil
+	}
+	return p, err == nil, err
+}
+
+// findUnknown returns the present position of each group that has returned since the cursor
+// started without it. The cursor may take those positions once it has caught up with the owners
+// of all slots, which shows that the groups have had none in between.
+func (r *reader) findUnknown(ctx context.Context) (map[int]position, error) {
+	found := map[int]position{}
+	for part, at := range r.cursor.groups {
+		if at.revision != unknownRevision || part >= r.parts() {
+			continue
+		}
+		fresh := reader{cluster: r.cluster, idle: r.idle, request: r.request, name: r.name}
+		switch p, ok, err := fresh.fetchUnlessDown(ctx, part, new(commands.GroupSet)); {
+		case err != nil:
+			return nil, err
+		case p.slots > 0 || pinned(r.watch):
+			return nil, refusal{errCompacted}
+		case ok:
+			found[part] = p.position
+		}
+	}
+	return found, nil
+}

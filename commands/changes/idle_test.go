@@ -1,0 +1,61 @@
+package changes_test
+
+import "testing"
+
+// runShrunk starts with a key that was written in group 1, which has since given all its slots
+// to group 0. Only the watcher called behind has not seen that write.
+func runShrunk(t *testing.T, test func(f *fixture, key string, behind *watcher, regrow func())) {
+	run(t, 2, func(f *fixture) {
+		key, slots := f.keyIn(1, "k"), f.Map().Ring.SlotsOf(2)
+		behind := f.follow("PREFIX", "k")
+		f.do("SET %s old", key)
+		f.Move(slots, 0)
+		test(f, key, behind, func() { f.Move(slots, 1) })
+	})
+}
+
+func TestIdleGroupIsNotNeeded(t *testing.T) {
+	runShrunk(t, func(f *fixture, key string, _ *watcher, regrow func()) {
+		earlier := f.follow("PREFIX", "k")
+		f.setDown(1, true)
+		later, full := f.follow("PREFIX", "k"), f.watch("PREFIX", "k", "0")
+		full.want("set " + key + " old, synced")
+		check := func(value string) {
+			f.do("SET %s %s", key, value)
+			for _, w := range []*watcher{earlier, later, full} {
+				w.want("set "+key+" "+value, "BLOCK", "1000")
+			}
+		}
+		check("a")
+		check("b")
+		f.setDown(1, false)
+		check("c")
+		regrow()
+		check("d")
+	})
+}
+
+func TestHistoryInAnIdleGroupIsNotSkipped(t *testing.T) {
+	runShrunk(t, func(f *fixture, key string, behind *watcher, _ func()) {
+		f.setDown(1, true)
+		f.do("SET %s new", key)
+		behind.want("context deadline exceeded")
+		f.setDown(1, false)
+		behind.want("set " + key + " old, set " + key + " new")
+	})
+}
+
+func TestCursorWithoutAPositionInAGroupThatGotSlots(t *testing.T) {
+	for _, idleAgain := range []bool{false, true} {
+		runShrunk(t, func(f *fixture, key string, _ *watcher, regrow func()) {
+			f.setDown(1, true)
+			w := f.follow("PREFIX", "k")
+			f.setDown(1, false)
+			regrow()
+			if f.do("SET %s new", key); idleAgain {
+				f.Move(f.Map().Ring.SlotsOf(2), 0)
+			}
+			w.want("COMPACTED")
+		})
+	}
+}
