@@ -70,7 +70,7 @@ func (n *Node) admitDrain(ctx context.Context, id string) error {
 // checkOtherLeader returns ErrNoEligibleLeader unless every group has a live voter other
 // than id that is not drained, or can get one.
 func (n *Node) checkOtherLeader(ctx context.Context, id string) error {
-	for _, r := range n.allRoutes() {
+	for _, r := range n.requiredRoutes() {
 		if err := r.checkOtherLeader(id); err != nil && !r.canRelocate(ctx, id) {
 			return err
 		}
@@ -131,7 +131,7 @@ func without(members []Member, id string) []Member {
 
 // confirmLeadsNothing returns nil if every group has a working leader other than id.
 func (n *Node) confirmLeadsNothing(ctx context.Context, id string) error {
-	for _, r := range n.allRoutes() {
+	for _, r := range n.requiredRoutes() {
 		if servers := r.Servers(); len(servers) > 0 && !hasServer(servers, id) {
 			continue
 		}

@@ -55,7 +55,7 @@ func (n *Node) led() bool { return n.leaderless() == nil }
 
 // leaderless returns the first route without a known leader, or nil.
 func (n *Node) leaderless() *Route {
-	for _, r := range n.allRoutes() {
+	for _, r := range n.requiredRoutes() {
 		if r.leader().ID == "" {
 			return r
 		}

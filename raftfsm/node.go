@@ -71,6 +71,10 @@ type Config struct {
 	// so many data groups. Their routes exist by then.
 	OnPlacement func(groups int)
 
+	// Idle, if not nil, reports whether a data group holds nothing and is not about to. While
+	// such a group has no quorum, nodes are drained, removed and replaced without it.
+	Idle func(group uint32) bool
+
 	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed.
 	DropMachine func(group uint32)
 	// NewMachine makes the empty state for each replica of a data group that is opened. It is

@@ -65,6 +65,26 @@ func (n *Node) placement() *parsedPlacement {
 	return p
 }
 
+// requiredRoutes returns the routes of all groups but the abandoned ones. The meta group is first.
+func (n *Node) requiredRoutes() []*Route {
+	return slices.DeleteFunc(slices.Clone(n.allRoutes()), (*Route).abandoned)
+}
+
+// abandoned reports whether a group is idle and has too few live voters to elect a leader.
+func (r *Route) abandoned() bool {
+	n := r.node
+	if r.ID == MetaGroup || n.cfg.Idle == nil || r.leader().ID != "" || !n.cfg.Idle(r.ID) {
+		return false
+	}
+	members, voters, live := n.Route(MetaGroup).Servers(), votersOf(r.Servers()), 0
+	for _, m := range voters {
+		if hasServer(members, m.ID) && n.Silent(m.ID) <= replaceAfter {
+			live++
+		}
+	}
+	return live <= len(voters)/2
+}
+
 // InitialGroups returns the number of data groups that the cluster was bootstrapped with.
 func (n *Node) InitialGroups() int { return n.nodeFile().Groups }
 

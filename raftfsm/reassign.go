@@ -47,7 +47,7 @@ func (n *Node) reassignRemoved() error {
 
 // copiesTo counts the data groups that p assigns to a node and in which it does not vote yet.
 func (n *Node) copiesTo(p Placement, id string) (count int) {
-	for _, r := range n.allRoutes()[1:] {
+	for _, r := range n.requiredRoutes()[1:] {
 		if slices.Contains(p.Replicas[r.ID], id) && !hasVoter(r.Servers(), id) {
 			count++
 		}

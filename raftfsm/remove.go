@@ -70,7 +70,7 @@ func (g *Group) includes(id string) bool {
 
 // inDataGroup reports whether any group but the meta group may include a node.
 func (n *Node) inDataGroup(id string) bool {
-	for _, r := range n.allRoutes()[1:] {
+	for _, r := range n.requiredRoutes()[1:] {
 		if servers := r.Servers(); hasServer(servers, id) || len(servers) == 0 && r.local() == nil {
 			return true
 		}
@@ -98,7 +98,7 @@ func (n *Node) admitRemoval(ctx context.Context, id string) error {
 		if alive, _ := n.reaches(ctx, id); !alive {
 			return nil
 		}
-		for _, r := range n.allRoutes() {
+		for _, r := range n.requiredRoutes() {
 			if err := r.checkOtherLeader(id); err != nil && !r.canHandOver(id, r.stayingVoters()) {
 				return err
 			}
@@ -110,7 +110,7 @@ func (n *Node) admitRemoval(ctx context.Context, id string) error {
 
 // checkRemoval checks every group as it will be after the removals already under way.
 func (n *Node) checkRemoval(id string) error {
-	for _, r := range n.allRoutes() {
+	for _, r := range n.requiredRoutes() {
 		if len(r.Servers()) == 0 {
 			return fmt.Errorf("group %d: %w", r.ID, ErrUnavailable)
 		}
@@ -185,7 +185,7 @@ func (g *Group) dropRemoved() (changed bool, err error) {
 
 // confirmLeft returns nil if every group has committed a configuration without the node.
 func (n *Node) confirmLeft(ctx context.Context, id string) error {
-	for _, r := range n.allRoutes() {
+	for _, r := range n.requiredRoutes() {
 		if !r.committedWithout(ctx, id) {
 			return fmt.Errorf("node %s has not left group %d yet; keep it running", id, r.ID)
 		}

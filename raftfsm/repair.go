@@ -135,7 +135,7 @@ func (n *Node) checkReplacement(ctx context.Context, old string, newcomer Member
 	if silent := n.Silent(old); silent > 0 && silent < replaceAfter { // 0: it has no vote
 		return errors.New("it answered a moment ago")
 	}
-	for _, r := range n.allRoutes() {
+	for _, r := range n.requiredRoutes() {
 		if err := r.confirmQuorum(ctx); err != nil {
 			return fmt.Errorf("group %d has no quorum", r.ID)
 		}

@@ -64,7 +64,9 @@ func (n *Node) knownNodes() map[string]Member {
 			continue
 		}
 		for _, s := range g.raft.GetConfiguration().Configuration().Servers {
-			nodes[string(s.ID)] = Member{ID: string(s.ID), PeerAddr: string(s.Address)}
+			if g.ID == MetaGroup || !n.hasTombstone(string(s.ID)) { // an abandoned group cannot drop a node
+				nodes[string(s.ID)] = Member{ID: string(s.ID), PeerAddr: string(s.Address)}
+			}
 		}
 	}
 	for _, m := range n.Members() {

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/health"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/servertest"
@@ -92,4 +95,92 @@ func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 	c.Nodes[host].Restart() // no other node can tell it the slot map
 	check(host)
 	awaitPage(t, c.Nodes[host].Server(), "/readyz", "200")
+}
+
+// runAll runs commands, in which @ stands for a key, and fails if one returns an error.
+func runAll(t *testing.T, db *redis.Client, key string, lines ...string) {
+	t.Helper()
+	for _, line := range lines {
+		if err := runLine(db, strings.ReplaceAll(line, "@", key)).Err(); err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+	}
+}
+
+func TestNothingDependsOnAnIdleGroup(t *testing.T) {
+	t.Parallel()
+	const survivor, dead = 1, 2
+	c := startPlaced(t, 3, [][]int{{0}, {survivor, dead}})
+	ctx, key := t.Context(), keyIn(2, 2, "k")
+	c.reshard(1)
+	c.awaitReport(0, "the reshard to end", func(r health.Report) bool { return r.Reshard == nil })
+	reply, err := runLine(c.client(0), "CHANGES PREFIX svc: FROM $").Slice()
+	must(t, err)
+	c.Nodes[dead].Kill()
+	for _, node := range c.running() {
+		db := c.client(node)
+		c.pushConn(node, "PSUBSCRIBE *", "CLIENT TRACKING ON BCAST")
+		lease, err := runLine(db, "LEASE GRANT 600000").Text()
+		must(t, err)
+		runAll(t, db, key,
+			"SET svc:a v", fmt.Sprint("CHANGES PREFIX svc: FROM ", reply[0], " BLOCK 0"), "CHANGES PREFIX svc: FROM 0",
+			"LEASE DO "+lease+" SET @ v", "LEASE INFO "+lease, "LEASE LIST 0", "LEASE REVOKE "+lease,
+			"SCRIPT LOAD return(1)", "SCRIPT EXISTS 0", "SCRIPT FLUSH", "EVAL return(1) 0", "FUNCTION LIST", "FUNCTION FLUSH",
+			"KEYS *", "SCAN 0", "DBSIZE", "RANDOMKEY", "LOCKSCAN 0", "SWAPDB 1 2", "FLUSHDB", "FLUSHALL",
+			"PUBLISH @ m", "PUBSUB CHANNELS", "PUBSUB NUMPAT", "INFO everything", "SAVE", "CLUSTER SHARDS",
+			"CONFIG SET script-max-steps 100000", "ACL SETUSER u on",
+		)
+	}
+	db := c.client(0)
+	eventually(t, "the removal", func() bool { return runLine(db, "CLUSTER REMOVE "+c.Nodes[dead].Addr()).Err() == nil })
+	c.awaitReport(survivor, "the removed node to be forgotten", func(r health.Report) bool { return len(r.Nodes) == 2 })
+	runAll(t, db, "", "CLUSTER DRAIN "+c.Nodes[survivor].Addr(), "CLUSTER REMOVE "+c.Nodes[survivor].Addr())
+	must(t, db.Set(ctx, key, "v", 0).Err())
+}
+
+func TestScriptsReachAGroupThatWasDown(t *testing.T) {
+	t.Parallel()
+	const down = 2
+	c := startPlaced(t, 3, [][]int{{0}, {down}})
+	ctx, db, healthy, key := t.Context(), c.client(1), keyIn(1, 2, "k"), keyIn(2, 2, "k")
+	must(t, runLine(db, "ACL SETUSER app on >secret ~* +@all -del").Err())
+	token, err := runLine(db, "LOCK "+key+"lock me 600000").Int()
+	must(t, err)
+	uses := []func(sha string) error{
+		func(sha string) error { return db.EvalSha(ctx, sha, []string{key}).Err() },
+		func(sha string) error { return db.EvalShaRO(ctx, sha, []string{key}).Err() },
+		func(sha string) error { return c.client(down).EvalShaRO(ctx, sha, []string{key}).Err() },
+		func(sha string) error { return c.login(0, "app").EvalSha(ctx, sha, []string{key}).Err() },
+		func(sha string) error { return db.Do(ctx, "FENCE", key+"lock", token, "EVALSHA", sha, 1, key).Err() },
+		func(sha string) error {
+			_, err := c.login(0, "app").TxPipelined(ctx, func(p redis.Pipeliner) error { return p.EvalSha(ctx, sha, []string{key}).Err() })
+			return err
+		},
+	}
+	// The node has seen the first script in the group, and must not rely on that.
+	must(t, uses[0](db.ScriptLoad(ctx, "return 0").Val()))
+	must(t, db.ScriptFlush(ctx).Err())
+
+	c.Nodes[down].Kill()
+	loaded := make([]*redis.StringCmd, len(uses))
+	var loads sync.WaitGroup
+	for i := range loaded {
+		loads.Go(func() { loaded[i] = db.ScriptLoad(ctx, fmt.Sprint("return ", i)) })
+	}
+	loads.Wait()
+	must(t, loaded[0].Err())
+	must(t, db.EvalSha(ctx, loaded[0].Val(), []string{healthy}).Err())
+	if known, err := db.ScriptExists(ctx, loaded[0].Val(), "0").Result(); !slices.Equal(known, []bool{true, false}) {
+		t.Errorf("SCRIPT EXISTS = %v, %v", known, err)
+	}
+	wantRefusal(t, db.EvalSha(ctx, strings.Repeat("0", 40), []string{healthy}).Err(), "NOSCRIPT")
+
+	c.Nodes[down].Restart()
+	for i, use := range uses {
+		if err := use(loaded[i].Val()); err != nil {
+			t.Errorf("use %d: %v", i, err)
+		}
+	}
+	must(t, db.ScriptFlush(ctx).Err())
+	wantRefusal(t, uses[0](loaded[0].Val()), "NOSCRIPT")
 }

@@ -62,7 +62,11 @@ func TestConvergesAfterRandomEvents(t *testing.T) {
 			}
 		}
 		for _, g := range s.Groups[1:] {
-			if len(g.Voters) != want || s.zonesOf(g.Voters) != min(want, s.zones) {
+			if g.Idle {
+				if !slices.Equal(slices.Sorted(slices.Values(g.Voters)), slices.Sorted(slices.Values(s.Groups[0].Voters))) {
+					s.t.Fatalf("idle group %+v, want it on the registry's voters %v", g, s.Groups[0].Voters)
+				}
+			} else if len(g.Voters) != want || s.zonesOf(g.Voters) != min(want, s.zones) {
 				s.t.Fatalf("%+v, want %d voters spread over %d zones", g, want, s.zones)
 			}
 		}

@@ -47,7 +47,15 @@ func (p planner) targets() [][]string {
 		}
 		demands[id] = d
 	}
-	return assign(p.Nodes, demands)
+	targets := assign(p.Nodes, demands)
+	// Membership changes need every group's quorum. On the registry's voters, an idle group
+	// has one whenever the registry does.
+	for id, g := range p.Groups {
+		if g.Idle && !p.stuck(g) {
+			targets[id] = targets[0]
+		}
+	}
+	return targets
 }
 
 // registryVoters is three where five could not survive the loss of a zone and three can.

@@ -32,6 +32,10 @@ func (n *Node) describePlacement(r *health.Report) {
 		g.Adding, g.Removing = n.replicaMoves(current, id)
 		r.Rebalancing = r.Rebalancing || len(g.Adding)+len(g.Removing) > 0
 	}
+	for id := len(r.Groups); id <= current.Groups; id++ { // idle groups are not listed
+		adding, removing := n.replicaMoves(current, id)
+		r.Rebalancing = r.Rebalancing || len(adding)+len(removing) > 0 && n.expectsLeader(id)
+	}
 }
 
 // replicaMoves returns the live nodes that are to get a vote in a group, and the voters that are to lose theirs.
