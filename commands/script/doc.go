@@ -16,6 +16,7 @@
 // has left, of which the last keepEvaluated are kept, in the order of
 // "evaluated order"; "functions" are libraries by name. Each group has its own
 // database, so those that SCRIPT LOAD or FUNCTION LOAD bring go to all groups.
+// One that misses a SCRIPT LOAD is given the script by the session that needs it.
 //
 // Reading order: script.go (the rows), eval.go and keep.go (programs by their
 // digest), run.go (one run), api.go, call.go and reply.go (what a program sees
