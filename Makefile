@@ -50,7 +50,7 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
 
 ### help        list the targets
 help:
@@ -186,6 +186,10 @@ bench-scale: redis
 ### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; writes bench/SLOW-RESULTS.md (about 2 minutes; BENCH=-quick)
 bench-slow: etcd
 	@go run ./bench -slow -rounds 9 $(BENCH)
+
+### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 12 minutes; BENCH=-quick)
+bench-failover: etcd
+	@go run ./bench -failover $(BENCH)
 
 ### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8
 bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server

@@ -11,16 +11,17 @@
 //
 // All systems stay up for all rounds and take turns at every measurement, so that
 // a slow minute of the machine falls on all of them. What needs the machine for
-// itself comes after the rounds: the loss of a leader, 1,000,000 keys, snapshots.
+// itself comes after the rounds: 1,000,000 keys and snapshots.
 //
 //	go run ./bench            five rounds, writes bench/RESULTS.md and bench/charts
 //	go run ./bench -quick     one short round, to standard output
 //	go run ./bench -scale all how cost grows, writes bench/SCALE-RESULTS.md
 //	go run ./bench -slow      slow disks and links (slow.go), writes bench/SLOW-RESULTS.md
+//	go run ./bench -failover  the loss of a leader (failover.go), writes bench/FAILOVER.md
 //
 // Reading order: main.go (the flow), systems.go, etcd.go and uhaha.go (what is
 // started), run.go (what is measured: workload.go by redis-benchmark, jobs.go and
-// handover.go by load.go), failover.go, large.go, crowd.go and pauses.go (what comes
+// handover.go by load.go), large.go, crowd.go and pauses.go (what comes
 // after the rounds), results.go, cost.go, goals.go, report.go and charts.go (what is written).
 // growth.go and its neighbours are how cost grows. reasons.go says why a goal is
 // not reached, and why a line bends.

@@ -64,6 +64,59 @@ func etcdHealthy(ctx context.Context, addr string) error {
 	return nil
 }
 
+// etcdCall posts a request to a node's JSON gateway and decodes the reply.
+func etcdCall(ctx context.Context, addr, path, body string, reply any) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+path, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	answer, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return errors.New(path + ": " + answer.Status)
+	}
+	return json.NewDecoder(answer.Body).Decode(reply)
+}
+
+// etcdLeader returns the index of the node that leads.
+func (s *system) etcdLeader(ctx context.Context) (int, error) {
+	for i, node := range s.nodes {
+		var status struct {
+			Leader string
+			Header struct {
+				MemberID string `json:"member_id"`
+			}
+		}
+		if err := etcdCall(ctx, node.addr, "/v3/maintenance/status", "{}", &status); err != nil {
+			return 0, err
+		}
+		if status.Leader == status.Header.MemberID {
+			return i, nil
+		}
+	}
+	return 0, errors.New("etcd has no leader")
+}
+
+const etcdRetry = 50 * time.Millisecond
+
+// etcdPut repeats a write until it is acknowledged.
+func etcdPut(ctx context.Context, addr string) error {
+	for ctx.Err() == nil {
+		attempt, cancel := context.WithTimeout(ctx, etcdRetry)
+		err := etcdCall(attempt, addr, "/v3/kv/put", `{"key": "aw==", "value": "dg=="}`, new(struct{}))
+		if err != nil {
+			<-attempt.Done()
+		}
+		if cancel(); err == nil {
+			return nil
+		}
+	}
+	return ctx.Err()
+}
+
 // etcdJob does one of the jobs of bench/etcd.
 func (s *system) etcdJob(ctx context.Context, job string, clients, requests int) (sample, error) {
 	return s.runLoad(ctx, "-job", job, "-endpoints", s.etcdEndpoints(), "-clients", strconv.Itoa(clients), "-requests", strconv.Itoa(requests))

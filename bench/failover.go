@@ -1,83 +1,189 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
+	"syscall"
 	"time"
-
-	"coordd/resp"
 )
 
 const (
-	failoverTrials = 9
-	failoverWrites = 50               // acknowledged before each kill
-	failoverLimit  = 30 * time.Second // of one trial
+	failoverTrials = 30
+	failoverWarmUp = 10               // writes before each fault
+	failoverLimit  = 60 * time.Second // of one trial
+
+	failoverMedianGoal = 150 * time.Millisecond
+	failoverP95Goal    = 400 * time.Millisecond
 )
 
-// measureFailover kills the leader of three nodes with default settings again and
-// again, and times from the kill until a write that was sent after it is
-// acknowledged. The client is connected to a node that stays.
-func measureFailover(ctx context.Context, dir, binary string, trials int) (took []time.Duration, err error) {
-	sys := &system{}
-	defer func() { stopAll([]*system{sys}) }()
-	if err := startCoordd(sys, dir, coorddThree, binary, 3); err != nil {
-		return nil, err
-	}
-	for range trials {
-		d, err := failOver(ctx, sys)
-		if err != nil {
-			return took, err
-		}
-		took = append(took, d)
-	}
-	return took, nil
+// failoverFault is what happens to the leader.
+type failoverFault struct {
+	name   string
+	signal syscall.Signal
 }
 
-// failOver is one trial; afterwards all nodes run again.
-func failOver(ctx context.Context, sys *system) (time.Duration, error) {
+var failoverFaults = []failoverFault{{"kill -9", syscall.SIGKILL}, {"SIGSTOP", syscall.SIGSTOP}}
+
+// failoverCluster is three nodes with default settings, of coordd or of etcd.
+type failoverCluster struct {
+	groupCluster
+	binary string // of coordd; "": etcd
+}
+
+// failoverRow is the pauses of one system under one fault.
+type failoverRow struct {
+	system string
+	fault  failoverFault
+	goal   bool
+	pauses []time.Duration
+}
+
+// failover measures one system after the other, and writes the page.
+func failover(ctx context.Context, cfg config, root, dir, binary string) (err error) {
+	rep := report{date: time.Now(), config: cfg, machine: readMachine(ctx, root, dir), results: newResults(1)}
+	if rep.results.syncs, err = measureDisk(dir, syncsPerRound); err != nil {
+		return err
+	}
+	cluster := func(name, binary string, groups int) failoverCluster {
+		return failoverCluster{groupCluster{system: system{name: name}, groups: groups}, binary}
+	}
+	clusters := []failoverCluster{cluster("coordd, 1 group", binary, 1), cluster("coordd, 16 groups", binary, 16), cluster(etcdThree, "", 1)}
+	if cfg.before != "" {
+		clusters = append(clusters, cluster(coorddBefore, cfg.before, 1))
+	}
+	trials := failoverTrials
+	if cfg.quick {
+		trials = 3
+	}
+	var rows []failoverRow
+	for i := range clusters {
+		c := &clusters[i]
+		pauses, err := c.measure(ctx, filepath.Join(dir, strconv.Itoa(i)), trials)
+		if err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
+		}
+		for _, f := range failoverFaults {
+			rows = append(rows, failoverRow{c.name, f, c.binary == binary && f.signal == syscall.SIGKILL, pauses[f]})
+		}
+		fmt.Fprintln(os.Stderr, "measured:", c.name)
+	}
+	return write(cfg.out, rep.renderFailover(rows))
+}
+
+func (c *failoverCluster) measure(ctx context.Context, dir string, trials int) (pauses map[failoverFault][]time.Duration, err error) {
+	defer stopAll([]*system{&c.system})
+	if c.binary == "" {
+		err = startEtcd(&c.system, dir, "", 3)
+	} else {
+		err = startCoordd(&c.system, dir, c.name, c.binary, 3, "--groups", strconv.Itoa(c.groups))
+	}
+	pauses = map[failoverFault][]time.Duration{}
+	for i := 0; i < trials*len(failoverFaults) && err == nil; i++ {
+		var pause time.Duration
+		f := failoverFaults[i%len(failoverFaults)]
+		pause, err = c.trial(ctx, f, i/len(failoverFaults))
+		pauses[f] = append(pauses[f], pause)
+	}
+	return pauses, err
+}
+
+// trial returns the time from a fault to the next acknowledged write. The node is then restarted.
+func (c *failoverCluster) trial(ctx context.Context, f failoverFault, round int) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, failoverLimit)
 	defer cancel()
-	if err := sys.await(ctx); err != nil {
-		return 0, err
-	}
-	leader, err := sys.leader(ctx)
+	leader, err := c.awaitLeader(ctx)
 	if err != nil {
 		return 0, err
 	}
-	conns, closeAll, err := dialAll(ctx, sys.nodes[(leader+1)%len(sys.nodes)].addr, 1)
-	defer closeAll()
+	put, closeClient, err := c.client(ctx, c.nodes[(leader+1+round%2)%len(c.nodes)].addr)
+	defer closeClient()
+	for i := 0; i < failoverWarmUp && err == nil; i++ {
+		err = put()
+	}
 	if err != nil {
 		return 0, err
 	}
-	for i := range failoverWrites {
-		if err := done(conns[0], "SET", "before", strconv.Itoa(i)); err != nil {
-			return 0, err
-		}
-	}
-	sys.nodes[leader].kill()
-	took, err := untilWritten(ctx, conns[0])
-	if err != nil {
-		return 0, fmt.Errorf("after the leader was killed: %w", err)
-	}
-	if sys.nodes[leader], err = sys.nodes[leader].again(); err != nil {
+	victim, began := c.nodes[leader], time.Now()
+	if err := victim.cmd.Process.Signal(f.signal); err != nil {
 		return 0, err
 	}
-	return took, nil
+	if f.signal == syscall.SIGKILL {
+		<-victim.done
+	} else {
+		time.Sleep(10 * time.Millisecond) // until the signal has stopped every thread
+	}
+	err = put()
+	pause := time.Since(began)
+	victim.kill()
+	if err != nil {
+		return 0, errors.Join(ctx.Err(), err)
+	}
+	restarted, err := victim.again()
+	if err == nil {
+		c.nodes[leader] = restarted
+	}
+	return pause, err
 }
 
-// untilWritten writes until it is told that it has. An error of the server is
-// an answer too, and then the client asks again.
-func untilWritten(ctx context.Context, c *resp.Client) (time.Duration, error) {
-	began := time.Now()
-	for {
-		r, err := c.Do("SET", "after", "kill")
-		if err != nil {
-			return 0, errors.Join(ctx.Err(), err)
-		}
-		if !r.IsError() {
-			return time.Since(began), nil
-		}
+// awaitLeader returns the index of the leader, or that of the first group, once all is quiet.
+func (c *failoverCluster) awaitLeader(ctx context.Context) (int, error) {
+	if err := c.await(ctx); err != nil {
+		return 0, err
 	}
+	if c.kind == etcdKind {
+		time.Sleep(groupCalm)
+		return c.etcdLeader(ctx)
+	}
+	if _, err := c.awaitCalm(ctx); err != nil {
+		return 0, err
+	}
+	return c.leader(ctx)
+}
+
+// client returns a function that writes to every group through one node.
+func (c *failoverCluster) client(ctx context.Context, addr string) (put func() error, closeClient func(), err error) {
+	if c.kind == etcdKind {
+		return func() error { return etcdPut(ctx, addr) }, func() {}, nil
+	}
+	conns, closeAll, err := dialAll(ctx, addr, 1)
+	keys := 1 + 16*(c.groups-1)
+	return func() (err error) {
+		for i := 0; i < keys && err == nil; i++ {
+			err = conns[0].Send("SET", strconv.Itoa(i), "v")
+		}
+		for i := 0; i < keys && err == nil; i++ {
+			_, err = receive(conns[0])
+		}
+		return err
+	}, closeAll, err
+}
+
+func (r *report) renderFailover(rows []failoverRow) []byte {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "# Failover\n\nMeasured by `make bench-failover` on %s.\n\n"+
+		"Three nodes with default settings share one machine. The leader gets a signal, and the time runs until a later write through\n"+
+		"another node is acknowledged. The kernel closes a killed process's sockets. A stopped one stays silent, like a machine that\n"+
+		"has lost power. With 16 groups the node leads a third of them, and the write is a pipeline of 241 keys. etcd's client repeats\n"+
+		"its request every %v, because etcd drops those that it has forwarded to the old leader.\n\n",
+		r.date.Format(time.DateOnly), etcdRetry)
+	r.renderMachine(&b)
+	fmt.Fprintf(&b, "| system | fault | trials | median, s | p95, s | longest, s | goal: median %.2f s, p95 %.2f s |\n"+
+		"| --- | --- | ---: | ---: | ---: | ---: | --- |\n", failoverMedianGoal.Seconds(), failoverP95Goal.Seconds())
+	for _, row := range rows {
+		p50, p95, verdict := percentile(row.pauses, 0.5), percentile(row.pauses, 0.95), "-"
+		if row.goal {
+			verdict = "reached"
+			if p50 > failoverMedianGoal || p95 > failoverP95Goal {
+				verdict = "not reached"
+			}
+		}
+		fmt.Fprintf(&b, "| %s | %s | %d | %.3f | %.3f | %.3f | %s |\n",
+			row.system, row.fault.name, len(row.pauses), p50.Seconds(), p95.Seconds(), percentile(row.pauses, 1).Seconds(), verdict)
+	}
+	return b.Bytes()
 }

@@ -26,6 +26,8 @@ func parseFlags(flags *flag.FlagSet, args []string) (config, error) {
 	flags.StringVar(&cfg.out, "out", "", "the page to write, - for standard output (default bench/RESULTS.md, or - with -quick, -coordd or -before)")
 	flags.Func("coordd", "the coordd `binary` to measure (default: built from this tree)", binaryFlag(&cfg.coordd))
 	flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: its columns stay empty)", binaryFlag(&cfg.redis8))
+	flags.BoolVar(&cfg.failover, "failover", false, "measure the loss of a leader instead; with -quick, three trials")
+	flags.Func("before", "with -slow or -failover: a second coordd `binary` to compare with", binaryFlag(&cfg.before))
 	cfg.slow.addFlags(flags)
 	if err := flags.Parse(args); err != nil {
 		return cfg, err
@@ -37,14 +39,16 @@ func parseFlags(flags *flag.FlagSet, args []string) (config, error) {
 		return cfg, errors.New("-rounds, -requests and -turn must be positive")
 	case cfg.slow.fsync < 0 || cfg.slow.rtt < 0 || cfg.slow.rate < 0:
 		return cfg, errors.New("-fsync, -rtt and -rate must not be negative")
-	case cfg.slow.on && cfg.scale != "":
-		return cfg, errors.New("-slow and -scale cannot be combined")
+	case cfg.slow.on && cfg.scale != "", cfg.failover && (cfg.slow.on || cfg.scale != ""):
+		return cfg, errors.New("-slow, -scale and -failover cannot be combined")
+	case cfg.before != "" && !cfg.slow.on && !cfg.failover:
+		return cfg, errors.New("-before needs -slow or -failover")
 	case cfg.slow.on && cfg.quick:
 		cfg.rounds, cfg.slow.turn = 3, cfg.slow.turn/3
 	case cfg.quick:
 		cfg.rounds, cfg.requests = 1, max(1, cfg.requests*2/3)
 	}
-	if cfg.quick || cfg.coordd != "" || cfg.slow.before != "" {
+	if cfg.quick || cfg.coordd != "" || cfg.before != "" {
 		cfg.out = cmp.Or(cfg.out, "-")
 	}
 	return cfg, cfg.slow.checkUnused(flags)
@@ -57,7 +61,6 @@ func (c *slowConfig) addFlags(flags *flag.FlagSet) {
 	flags.DurationVar(&c.turn, "turn", 1200*time.Millisecond, slowOnly+"length of one load on one system")
 	flags.IntVar(&c.rate, "rate", 1000, slowOnly+"SETs per second of the open loop; 0 skips it")
 	flags.BoolVar(&c.etcd, "etcd", true, slowOnly+"compare with etcd")
-	flags.Func("before", slowOnly+"a second coordd `binary` to compare with", binaryFlag(&c.before))
 	c.clients = []int{1, 50, 500}
 	flags.Func("clients", slowOnly+"client `counts` of the closed loops (default 1,50,500)", func(list string) error {
 		c.clients = nil

@@ -23,6 +23,8 @@ func TestBadFlagsAreNamed(t *testing.T) {
 		"-slow -clients 1,0":    `"0" is not a positive number`,
 		"-slow -scale groups":   "cannot be combined",
 		"-slow -before no-such": "no such file",
+		"-slow -failover":       "cannot be combined",
+		"-before " + os.Args[0]: "-before needs",
 		"-fsync 5ms":            "-fsync needs -slow",
 	} {
 		if _, err := parseTestFlags(strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), want) {

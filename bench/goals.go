@@ -56,7 +56,7 @@ func goals() []goal {
 		name := fmt.Sprintf("%s -P %d, to %s", g.workload, g.depth, baseline)
 		all = append(all, rateGoal(name, cell{g.workload, g.depth, coorddThree}, cell{g.workload, g.depth, baseline}, g.wanted))
 	}
-	return slices.Concat(all, latencyGoals(), largeGoals(), failoverGoals())
+	return slices.Concat(all, latencyGoals(), largeGoals(), electionGoals())
 }
 
 // groupGoals are those of the groups series.
@@ -141,14 +141,8 @@ func largeGoals() []goal {
 	}
 }
 
-func failoverGoals() []goal {
+func electionGoals() []goal {
 	return []goal{
-		{"failover, kill -9 of the leader to the next acknowledged write", "median of trials", 1, true, asSeconds, func(r *report) (all []float64) {
-			for _, d := range r.failovers {
-				all = append(all, d.Seconds())
-			}
-			return all
-		}},
 		{"false elections under load", "elections in a round", 0, true, asCount, func(r *report) []float64 {
 			// One in any round is one too many, so the largest counts.
 			if len(r.results.elections) == 0 {

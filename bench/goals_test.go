@@ -48,7 +48,7 @@ func TestGoalsFindTheirRows(t *testing.T) {
 		}
 	}
 	res.syncs, res.trips = []time.Duration{1000}, []time.Duration{1000}
-	rep := &report{results: res, failovers: []time.Duration{time.Second},
+	rep := &report{results: res,
 		large: []largeRow{{resident: 100, restarts: []float64{2}}, {resident: 120, restarts: []float64{1}}},
 		crowd: []crowdRow{{sample: fast}, {saves: []float64{1}, sample: fast}}}
 	for _, g := range goals() {

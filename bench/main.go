@@ -29,6 +29,8 @@ type config struct {
 	charts   string        // the folder of its pictures; "": none
 	coordd   string        // the binary to measure; "": built from this tree
 	redis8   string        // the server of Redis 8; "": not measured
+	before   string        // a second coordd binary; "": none
+	failover bool          // measured in place of all else
 	slow     slowConfig
 }
 
@@ -76,6 +78,9 @@ func bench(ctx context.Context, cfg config) error {
 	if cfg.slow.on {
 		return slow(ctx, cfg, root, dir, binary)
 	}
+	if cfg.failover {
+		return failover(ctx, cfg, root, dir, binary)
+	}
 	if cfg.scale != "" {
 		return scale(ctx, cfg, root, dir, binary)
 	}
@@ -93,6 +98,9 @@ func (cfg *config) choosePlaces(root string) error {
 	}
 	if cfg.slow.on {
 		page = "SLOW-RESULTS.md"
+	}
+	if cfg.failover {
+		page = "FAILOVER.md"
 	}
 	cfg.dir = cmp.Or(cfg.dir, filepath.Join(root, "bench", "tmp"))
 	cfg.out = cmp.Or(cfg.out, filepath.Join(root, "bench", page))
@@ -174,10 +182,6 @@ func (r *report) measurePhases(ctx context.Context, dir, binary string) {
 		name string
 		run  func(dir string) error
 	}{
-		{"failover", func(dir string) (err error) {
-			r.failovers, err = measureFailover(ctx, dir, binary, failoverTrials)
-			return err
-		}},
 		{"1,000,000 keys", func(dir string) (err error) { r.large, err = measureLarge(ctx, dir, binary); return err }},
 		{"snapshots and 50 clients", func(dir string) (err error) { r.crowd, err = measureCrowd(ctx, dir, binary); return err }},
 		{"snapshots and a single client", func(dir string) (err error) { r.pauses, err = measurePauses(ctx, dir, binary); return err }},

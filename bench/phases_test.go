@@ -59,26 +59,6 @@ func TestFillDoesEachCommandOnce(t *testing.T) {
 	}
 }
 
-// The first answers after a kill may be errors: only a write that was done counts.
-func TestUntilWritten(t *testing.T) {
-	var asked atomic.Int64
-	addr := serve(t, func([]string) resp.Reply {
-		if asked.Add(1) < 4 {
-			return resp.Error("CLUSTERDOWN no leader")
-		}
-		return resp.OK
-	})
-	conns, closeAll, err := dialAll(t.Context(), addr, 1)
-	defer closeAll()
-	if err != nil {
-		t.Fatal(err)
-	}
-	took, err := untilWritten(t.Context(), conns[0])
-	if err != nil || took <= 0 || asked.Load() != 4 {
-		t.Errorf("%s, %v after %d questions", took, err, asked.Load())
-	}
-}
-
 func TestProcessStartsAgain(t *testing.T) {
 	p, err := start("sleeper", "", t.TempDir(), "sleep", "60")
 	if err != nil {
@@ -135,10 +115,9 @@ func TestUhahaReady(t *testing.T) {
 
 func TestPhasesAreShownWhenMeasured(t *testing.T) {
 	rep := testReport()
-	if page := string(rep.render()); strings.Contains(page, "is killed") || strings.Contains(page, "small strings\n") {
+	if page := string(rep.render()); strings.Contains(page, "small strings\n") {
 		t.Error("a phase is shown that did not take place")
 	}
-	rep.failovers = []time.Duration{1200 * time.Millisecond, 800 * time.Millisecond, 900 * time.Millisecond}
 	rep.large = []largeRow{
 		{name: "Redis", resident: 120, used: 100, restarts: []float64{2, 2}},
 		{name: "coordd, 1 node", resident: 150, used: 110, restarts: []float64{1, 1}},
@@ -148,8 +127,6 @@ func TestPhasesAreShownWhenMeasured(t *testing.T) {
 	rep.crowd = []crowdRow{{sample: sample{perSecond: 10000}}, during}
 	page := string(rep.render())
 	for _, want := range []string{
-		"| 1 | 1.20 |\n", "| median | 0.90 |\n| longest | 1.20 |\n",
-		"| to the next acknowledged write | median of trials | <= 1.00 s | 0.90 s (44 %) | reached |\n",
 		"| Redis | 120 (100) | 2.00 (0 %) |\n| coordd, 1 node | 150 (110) | 1.00 (0 %) |\n",
 		"| memory of 1,000,000 small strings, to Redis | resident / resident | <= 1.30 | 1.25 | reached |\n",
 		"| restart with 1,000,000 keys, to Redis | time / time | <= 1.00 | 0.50 (0 %) | reached |\n",

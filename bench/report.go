@@ -17,10 +17,9 @@ type report struct {
 	memory  []memoryRow
 
 	// What is measured after the rounds; nil where there was no time for it.
-	failovers []time.Duration
-	large     []largeRow
-	crowd     []crowdRow
-	pauses    []pauseRow
+	large  []largeRow
+	crowd  []crowdRow
+	pauses []pauseRow
 }
 
 // columns of the tables, in order.
@@ -50,7 +49,6 @@ func (r *report) render() []byte {
 	r.renderDurable(&b)
 	r.renderCosts(&b)
 	r.renderMemory(&b)
-	r.renderFailovers(&b)
 	r.renderLarge(&b)
 	r.renderCrowd(&b)
 	renderPauses(&b, r.pauses)

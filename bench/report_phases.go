@@ -3,26 +3,11 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 )
 
 // What is measured after the rounds. A phase that did not take place has no
 // section.
-
-func (r *report) renderFailovers(b *bytes.Buffer) {
-	if r.failovers == nil {
-		return
-	}
-	fmt.Fprintf(b, "## Failover\n\nkill -9 of the leader of three nodes with default settings, while one client writes through another node. Time runs from\n"+
-		"the kill until a later write is acknowledged. The kernel closes a killed process's sockets, so peers notice this\n"+
-		"sooner than a power loss.\n\n| trial | s |\n| --- | ---: |\n")
-	for i, d := range r.failovers {
-		fmt.Fprintf(b, "| %d | %.2f |\n", i+1, d.Seconds())
-	}
-	all := slices.Sorted(slices.Values(r.failovers))
-	fmt.Fprintf(b, "| median | %.2f |\n| longest | %.2f |\n\n", percentile(all, 0.5).Seconds(), all[len(all)-1].Seconds())
-}
 
 func (r *report) renderLarge(b *bytes.Buffer) {
 	if r.large == nil {

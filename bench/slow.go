@@ -26,7 +26,6 @@ type slowConfig struct {
 	turn       time.Duration // of one load on one system
 	clients    []int         // of each closed loop
 	rate       int           // of the open loop, per second; 0: none
-	before     string        // a second coordd binary; "": none
 	etcd       bool
 }
 
@@ -134,7 +133,7 @@ func (r *slowRun) start(ctx context.Context, binary, generator string) error {
 	boots := []func(sys *system, dir string) error{
 		func(sys *system, dir string) error { return startCoordd(sys, dir, coorddThree, binary, 3) },
 	}
-	if before := r.config.slow.before; before != "" {
+	if before := r.config.before; before != "" {
 		boots = append(boots, func(sys *system, dir string) error { return startCoordd(sys, dir, coorddBefore, before, 3) })
 	}
 	if r.config.slow.etcd {
