@@ -82,7 +82,7 @@ func (h *history) run() {
 	h.background.Go(h.writeWords)
 	events := []func(*simHost){
 		h.crash, h.crash, h.powerOff, h.shutDown, h.restart, h.restart, h.isolate, h.cutLink, h.firewall, h.reconnect,
-		h.join, h.join, h.join, h.remove, h.drain, h.undrain, h.snapshot, h.moveReplicas, h.transfer,
+		h.join, h.growWithout, h.growWithout, h.remove, h.remove, h.drain, h.undrain, h.snapshot, h.moveReplicas, h.transfer,
 	}
 	for range 3 + h.rng.IntN(8) {
 		h.noteConfigs()
@@ -175,6 +175,14 @@ func (h *history) join(*simHost) {
 		h.logf("join %v", host)
 		host.start()
 	}
+}
+
+// growWithout adds two nodes while one is down.
+func (h *history) growWithout(host *simHost) {
+	h.crash(host)
+	h.join(nil)
+	h.join(nil)
+	time.Sleep(2 * time.Second)
 }
 
 // operate runs an operator's request in the background, through some node. It may fail.

@@ -240,11 +240,12 @@ func (s *Settings) raftRows() []setting {
 			"Snapshot a group and compact its log after this many bytes; at least 1kb. Larger values mean fewer snapshots, more disk " +
 				"use and slower restarts."},
 		{"heartbeat-timeout", "", "DURATION", "500ms", duration(&s.HeartbeatTimeout, 10*time.Millisecond, time.Minute),
-			"Time without contact from the leader before a follower starts an election, 10ms to 1m. Lower values fail over faster but " +
-				"cause needless elections on slow disks or networks. Use the same value on all nodes."},
+			"Time without contact from the leader before a follower starts an election, 10ms to 1m. Lower values replace a frozen or " +
+				"powered-off leader faster, but cause needless elections on slow disks or networks. A crashed leader is replaced at once, " +
+				"except with reads lease. Use the same value on all nodes."},
 		{"election-timeout", "", "DURATION", "500ms", duration(&s.ElectionTimeout, 10*time.Millisecond, time.Minute),
-			"Time before a candidate retries an election, from heartbeat-timeout to 1m. It must cover a few round trips and fsyncs. " +
-				"Use the same value on all nodes."},
+			"Time before a candidate retries an election, from heartbeat-timeout to 1m. It grows by itself, up to eightfold, on slow disks " +
+				"and while elections keep failing. Use the same value on all nodes."},
 	}
 }
 
