@@ -21,7 +21,7 @@ import (
 
 const (
 	livenessBound = 30 * time.Second // from healing a majority until the group serves everywhere
-	requestBound  = 5 * time.Second  // for one request after that
+	requestBound  = 5 * time.Second  // for an operator's or the writer's request
 	maxSimHosts   = 6
 )
 
@@ -49,6 +49,8 @@ func TestLiveness(t *testing.T) {
 				h.run()
 				h.healMajority()
 				h.requireService()
+				time.Sleep(3 * time.Second) // a node that cannot keep up falls behind
+				h.requireService()
 			})
 		})
 	}
@@ -65,7 +67,8 @@ type history struct {
 	committed config              // the newest that any node has applied
 	latest    map[*simHost]config // in each node's log, when it was last up
 
-	writeInterval atomic.Int64 // ns
+	writeInterval time.Duration
+	latencyBound  time.Duration // for a request to a group that serves
 	via           atomic.Pointer[simHost]
 	acked         sync.Map // of words
 }
@@ -94,7 +97,7 @@ func (h *history) run() {
 
 // chooseHardware draws from one rack with SSDs, several zones, slow volumes, and a distant node.
 func (h *history) chooseHardware() {
-	h.writeInterval.Store(int64(100 * time.Millisecond))
+	h.writeInterval, h.latencyBound = 100*time.Millisecond, time.Second
 	profile := pick(h.rng, "rack", "rack", "zones", "zones", "slow disks", "distant node")
 	h.logf("hardware: %s", profile)
 	for _, host := range h.hosts {
@@ -104,11 +107,12 @@ func (h *history) chooseHardware() {
 			host.setSyncTime(pick[time.Duration](h.rng, 1, 5, 30) * time.Millisecond)
 		case "slow disks":
 			host.setSyncTime(pick[time.Duration](h.rng, 150, 150, 300) * time.Millisecond)
+			h.latencyBound = 3 * time.Second
 		}
 	}
 	if profile == "distant node" {
 		h.net.SetLink(pick(h.rng, h.hosts...).addr, simnet.Link{Delay: 100 * time.Millisecond})
-		h.writeInterval.Store(int64(7 * time.Millisecond))
+		h.writeInterval = 7 * time.Millisecond
 	}
 }
 
@@ -119,7 +123,7 @@ func (h *history) writeWords() {
 				h.acked.Store(word, true)
 			}
 		})
-		time.Sleep(time.Duration(h.writeInterval.Load()))
+		time.Sleep(h.writeInterval)
 	}
 }
 
@@ -274,7 +278,7 @@ func configAt(g *Group, index uint64) (c config) {
 
 // healMajority restores a majority of the newest committed configuration. While a change is
 // uncommitted, Raft needs a majority of the next one too. The other hosts keep their faults, and
-// most get one more.
+// in most histories get one more.
 func (h *history) healMajority() {
 	h.noteConfigs()
 	configs := []config{h.committed}
@@ -299,8 +303,10 @@ func (h *history) healMajority() {
 			}
 		}
 	}
-	for _, host := range h.others(majority...) {
-		pick(h.rng, h.crash, h.crash, h.powerOff, h.isolate, h.cutLink, h.firewall, func(*simHost) {})(host)
+	if h.rng.IntN(3) > 0 {
+		for _, host := range h.others(majority...) {
+			pick(h.rng, h.crash, h.crash, h.powerOff, h.isolate, h.cutLink, h.firewall)(host)
+		}
 	}
 	h.logf("heal %v of %v", majority, configs)
 	for _, a := range majority {
@@ -320,12 +326,12 @@ func (h *history) requireService() {
 	if problem == "" {
 		return
 	}
-	h.t.Errorf("group %d after %v: %s", h.group, livenessBound, problem)
 	for _, host := range h.hosts {
 		if g := host.group(h.group); g != nil {
 			h.logf("%v: %+v", host, g.Status())
 		}
 	}
+	h.t.Fatalf("group %d after %v: %s", h.group, livenessBound, problem)
 }
 
 // problem returns "" if the group has a leader, and every member that is connected to it writes,
@@ -345,7 +351,7 @@ func (h *history) problem() string {
 		for word := range h.acked.Range {
 			acked = append(acked, word.(string))
 		}
-		if !host.write(h.group, "probe x", requestBound) || !host.reads(h.group, requestBound) {
+		if !host.write(h.group, "probe x", h.latencyBound) || !host.reads(h.group, h.latencyBound) {
 			return fmt.Sprintf("%v does not serve; %v leads", host, leader)
 		}
 		counts := map[string]int{}
