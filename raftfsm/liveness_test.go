@@ -47,7 +47,7 @@ func TestLiveness(t *testing.T) {
 			simulate(t, pick(rng, 3, 3, 3, 5), func(c *Config) { c.Groups, c.SnapshotEntries = groups, snapshotEntries }, func(s *sim) {
 				h := &history{sim: s, rng: rng, group: uint32(1 + rng.IntN(groups)), latest: map[*simHost]config{}}
 				h.run()
-				h.healMajority()
+				h.addFaults(h.others(h.healMajority()...))
 				h.requireService()
 				time.Sleep(3 * time.Second) // a node that cannot keep up falls behind
 				h.requireService()
@@ -64,8 +64,9 @@ type history struct {
 	rng   *rand.Rand
 	group uint32 // the one that is checked
 
-	committed config              // the newest that any node has applied
-	latest    map[*simHost]config // in each node's log, when it was last up
+	firewalled bool                // some host has been
+	committed  config              // the newest that any node has applied
+	latest     map[*simHost]config // in each node's log, when it was last up
 
 	writeInterval time.Duration
 	latencyBound  time.Duration // for a request to a group that serves
@@ -163,6 +164,7 @@ func (h *history) cutLink(host *simHost) {
 func (h *history) firewall(host *simHost) {
 	h.logf("refuse connections to %v", host)
 	host.refuseInbound()
+	h.firewalled = true
 }
 
 func (h *history) reconnect(host *simHost) {
@@ -277,9 +279,8 @@ func configAt(g *Group, index uint64) (c config) {
 }
 
 // healMajority restores a majority of the newest committed configuration. While a change is
-// uncommitted, Raft needs a majority of the next one too. The other hosts keep their faults, and
-// in most histories get one more.
-func (h *history) healMajority() {
+// uncommitted, Raft needs a majority of the next one too. The other hosts keep their faults.
+func (h *history) healMajority() (majority []*simHost) {
 	h.noteConfigs()
 	configs := []config{h.committed}
 	for _, host := range h.hosts {
@@ -294,18 +295,12 @@ func (h *history) healMajority() {
 		known := func(host *simHost) bool { return host != oldest && slices.Contains(h.latest[oldest].voters, host.id) }
 		order = slices.Concat(slices.DeleteFunc(slices.Clone(order), known), order)
 	}
-	var majority []*simHost
 	for _, c := range configs {
 		for _, host := range order {
 			have := slices.DeleteFunc(slices.Clone(majority), func(m *simHost) bool { return !slices.Contains(c.voters, m.id) })
 			if len(have) <= len(c.voters)/2 && slices.Contains(c.voters, host.id) && !slices.Contains(majority, host) {
 				majority = append(majority, host)
 			}
-		}
-	}
-	if h.rng.IntN(3) > 0 {
-		for _, host := range h.others(majority...) {
-			pick(h.rng, h.crash, h.crash, h.powerOff, h.isolate, h.cutLink, h.firewall)(host)
 		}
 	}
 	h.logf("heal %v of %v", majority, configs)
@@ -316,12 +311,29 @@ func (h *history) healMajority() {
 		}
 		a.start()
 	}
+	return majority
+}
+
+// addFaults gives hosts one more fault each, in most histories.
+func (h *history) addFaults(hosts []*simHost) {
+	if h.rng.IntN(3) == 0 {
+		return
+	}
+	for _, host := range hosts {
+		pick(h.rng, h.crash, h.crash, h.powerOff, h.isolate, h.cutLink, h.firewall)(host)
+	}
 }
 
 func (h *history) requireService() {
 	problem := h.problem()
 	for end := time.Now().Add(livenessBound); problem != "" && time.Now().Before(end); problem = h.problem() {
 		time.Sleep(250 * time.Millisecond)
+		// A leader behind a firewall takes itself for healthy, and can commit a configuration whose
+		// majority needs it. The guarantee is about that configuration from then on.
+		before := h.committed
+		if h.noteConfigs(); h.firewalled && !slices.Equal(h.committed.voters, before.voters) {
+			h.healMajority()
+		}
 	}
 	if problem == "" {
 		return
