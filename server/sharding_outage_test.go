@@ -13,7 +13,6 @@ import (
 
 	"coordd/internal/health"
 	"coordd/raftfsm"
-	"coordd/ring"
 	"coordd/server/servertest"
 )
 
@@ -45,22 +44,10 @@ func (c *placedCluster) login(node int, user string) *redis.Client {
 	return connect(c.t, redis.Options{Addr: c.Nodes[node].Addr(), Username: user, Password: "secret"})
 }
 
-// moveToSecondGroup moves some slots and returns a key in them. A reshard would hand the
-// placement to the rebalancer.
-func (c *placedCluster) moveToSecondGroup() (key string) {
-	c.t.Helper()
-	c.moveUntil("")
-	moved, _ := unevenMove()
-	for i := 0; !moved.Has(ring.SlotOf(key)) || key == ""; i++ {
-		key = fmt.Sprint("moved", i)
-	}
-	return key
-}
-
 func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 	t.Parallel()
 	const registry, host, outsider, absent = 3, 0, 1, 2
-	c := startPlaced(t, 4, [][]int{{host}, {host}}, servertest.WithSetting("http-addr", anyPort))
+	c := startPlaced(t, 4, [][]int{{host}}, servertest.WithSetting("http-addr", anyPort))
 	c.isolateRegistry(registry)
 	ctx, admin := t.Context(), c.client(host)
 	for _, user := range []string{"app", "revoked"} {
@@ -68,7 +55,9 @@ func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 	}
 	c.Nodes[absent].Kill()
 	must(t, runLine(admin, "ACL SETUSER revoked -set").Err())
-	key := c.moveToSecondGroup()
+	c.place(2, host)
+	c.reshard(2)
+	key := keyIn(2, 2, "k")
 	lease, err := runLine(c.login(host, "app"), "LEASE GRANT 600000").Text()
 	must(t, err)
 	check := func(node int) {
@@ -87,7 +76,7 @@ func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 	check(host)
 	check(outsider)
 
-	c.Nodes[absent].Restart() // it has missed the revocation and the move
+	c.Nodes[absent].Restart() // it has missed the revocation, the new group and the move
 	check(absent)
 
 	c.Nodes[outsider].Kill()
