@@ -16,6 +16,14 @@ import (
 // startBetween starts three nodes with a network between them that can be told what to do.
 func startBetween(t *testing.T, args ...string) (c *cluster.Cluster, between *network.Network) {
 	t.Helper()
+	c, between = startNodesBetween(t, 3, args...)
+	waitKnown(t, c, 1)
+	return c, between
+}
+
+// startNodesBetween is startBetween for any number of nodes and groups.
+func startNodesBetween(t *testing.T, nodes int, args ...string) (c *cluster.Cluster, between *network.Network) {
+	t.Helper()
 	var sockets cluster.Sockets
 	between = network.New(seed(t), func(conn net.Conn) (int, bool) {
 		var pids []int
@@ -26,11 +34,10 @@ func startBetween(t *testing.T, args ...string) (c *cluster.Cluster, between *ne
 		return slices.Index(pids, pid), err == nil
 	})
 	c = cluster.New(t, cluster.Options{
-		Binary: binary(t), Args: args,
+		Binary: binary(t), Nodes: nodes, Args: args,
 		Via: func(node int, peerAddr string) string { return between.Gate(t, node, peerAddr) },
 	})
 	c.StartAll(t)
-	waitKnown(t, c, 1)
 	return c, between
 }
 

@@ -114,7 +114,8 @@ const unknownVerbText = "this node runs an older coordd"
 
 func (n *Node) askForReport(m Member, answers chan<- surveyAnswer) {
 	a := surveyAnswer{node: m, sent: n.cfg.clock.monotonic()}
-	if n.placed.Load() { // state hashes are exchanged only with fellow voters
+	// State hashes are exchanged only with fellow voters, and only once an entry has been applied.
+	if n.placed.Load() || n.Group(MetaGroup).fsm.applied.value.Load() == 0 {
 		n.contacts.asked(m.ID)
 	}
 	n.caller.Go(memberAddressee(m), verbSurvey, nil, func(b []byte, err error) {
@@ -126,17 +127,19 @@ func (n *Node) askForReport(m Member, answers chan<- surveyAnswer) {
 		} else if err != nil && strings.HasSuffix(err.Error(), unknownVerbText) {
 			a.report = report{Supported: featureV1, Allowed: featureV1}
 		}
+		if a.Supported != 0 {
+			n.contacts.heard(m.ID)
+		}
 		answers <- a
 	})
 }
 
-// noteReport records that a node is up and how far it has applied. With a placement, it may
+// noteReport records how far a node has applied. With a placement, it may
 // share no group with this one.
 func (n *Node) noteReport(id string, r report) {
 	if !n.placed.Load() {
 		return
 	}
-	n.contacts.heard(id)
 	for group, g := range r.Groups {
 		n.witness.note(id, group, g.Applied)
 	}

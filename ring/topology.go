@@ -20,6 +20,8 @@ type Topology struct {
 
 	// AnyHost says that Self listens on all interfaces and has no advertised host; see ReachedAt.
 	AnyHost bool
+	// LastMaster is the ID of the last leader of group 1 that Self knew, or "".
+	LastMaster string
 }
 
 // Node is one member of the cluster.
@@ -120,15 +122,14 @@ func (t Topology) Group(id int) GroupInfo {
 	return GroupInfo{}
 }
 
-// Leader is the node that clients should be sent to for a group. While no
-// leader is known that is the node whose view this is, and known is false: it
-// takes every command, and waits with it for the next leader.
+// Leader is the node that clients should be sent to for a group. While no leader is known,
+// known is false and n is the node that is most likely to reach one. That is Self only if
+// there is no other.
 func (t Topology) Leader(group int) (n Node, known bool) {
 	if n, known = t.Node(t.Group(group).LeaderID); known {
 		return n, true
 	}
-	n, _ = t.Node(t.Self)
-	return n, false
+	return t.standIn(group), false
 }
 
 // IsVoter tells whether a node has a vote in the group.

@@ -1,6 +1,9 @@
 package admin
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 func (a *admin) infoReplication(p *page) {
 	st := a.statusFor(p.client)
@@ -22,7 +25,7 @@ func (a *admin) infoReplication(p *page) {
 }
 
 func infoFollower(p *page, st Status) {
-	host, port := splitAddr(st.LeaderAddr)
+	host, port := splitAddr(cmp.Or(st.LeaderAddr, st.StandInAddr))
 	up, idle, received := st.LeaderAddr != "", int(st.LeaderLink.Idle.Seconds()), st.Offset
 	if len(st.Groups) > 0 {
 		received = max(received, st.Groups[0].LastLog)

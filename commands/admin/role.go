@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"net"
 	"strconv"
 	"strings"
@@ -53,7 +54,7 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 		} else if st.LeaderLink.Syncing {
 			link = "sync"
 		}
-		host, port := splitAddr(st.LeaderAddr)
+		host, port := splitAddr(cmp.Or(st.LeaderAddr, st.StandInAddr))
 		return resp.Array(resp.Bulk("slave"), resp.Bulk(host), resp.Int(int64(port)), resp.Bulk(link), resp.Int(offset))
 	}
 	replicas := []resp.Reply{}

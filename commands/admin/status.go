@@ -21,6 +21,8 @@ type Status struct {
 	// LeaderAddr is the client address (host:port) of that group's leader, ""
 	// while none is known.
 	LeaderAddr string
+	// StandInAddr is shown as the master, with the link down, while LeaderAddr is "".
+	StandInAddr string
 	// Replicas are the other nodes of that group that answer, as Redis lists those
 	// that are connected.
 	Replicas []Replica

@@ -8,6 +8,8 @@
 // (NODES, SHARDS), one that leads anything is the master of all that it leads,
 // and one that leads nothing is a replica of the first group that it holds.
 //
+// A group without a known leader is shown with a stand-in (ring.Topology.Leader).
+//
 // Clients may use all this to save a hop. They need not: every node takes every
 // command, and nothing here redirects anybody. Nodes that have a cluster port are
 // shown with it, so that clients find the per-master view (commands.Scope).

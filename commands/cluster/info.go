@@ -13,12 +13,16 @@ import (
 // are exempt, because clients such as ioredis do not connect to a failed cluster at all.
 func (c *cluster) info(client *commands.Client, _ []string) resp.Reply {
 	r := c.rolesFor(client)
-	ok, leaderless := 0, map[int]bool{}
+	ok, suspected, leaderless := 0, 0, map[int]bool{}
 	for _, x := range r.Ring.Ranges() {
+		size := int(x.To) - int(x.From) + 1
 		if _, known := r.Leader(x.Group); known {
-			ok += int(x.To) - int(x.From) + 1
-		} else {
-			leaderless[x.Group] = true
+			ok += size
+			continue
+		}
+		leaderless[x.Group] = true
+		if r.CutOff(x.Group) {
+			suspected += size
 		}
 	}
 	state := "ok"
@@ -35,8 +39,8 @@ func (c *cluster) info(client *commands.Client, _ []string) resp.Reply {
 		{"cluster_state", state},
 		{"cluster_slots_assigned", ring.Slots},
 		{"cluster_slots_ok", ok},
-		{"cluster_slots_pfail", 0},
-		{"cluster_slots_fail", ring.Slots - ok},
+		{"cluster_slots_pfail", suspected},
+		{"cluster_slots_fail", ring.Slots - ok - suspected},
 		{"cluster_known_nodes", len(r.Nodes)},
 		{"cluster_size", len(r.slots)},
 		{"cluster_current_epoch", r.Epoch},

@@ -30,8 +30,6 @@ func TestNodes(t *testing.T) {
 	const pongA, pongC = "1720000059800", "1720000059700"
 	down := three(idA)
 	down.Nodes[2].Silent = ring.DownAfter + time.Millisecond
-	lost := three("")
-	lost.Nodes[0].Silent, lost.Nodes[2].Silent = 10*time.Second, 10*time.Second
 	named := alone()
 	named.Nodes[0].ClientAddr = "db.example:6379"
 	six := alone()
@@ -52,19 +50,19 @@ b 10.0.0.2:6380@16380 myself,master - 0 0 9 connected 0-16383
 c 10.0.0.3:6381@16381 slave b 0 ` + pongC + ` 9 connected
 `},
 		{"no leader is known", three(""), `
-a 10.0.0.1:6379@16379 slave b 0 ` + pongA + ` 9 connected
-b 10.0.0.2:6380@16380 myself,master - 0 0 9 connected 0-16383
-c 10.0.0.3:6381@16381 slave b 0 ` + pongC + ` 9 connected
+a 10.0.0.1:6379@16379 master - 0 ` + pongA + ` 9 connected 0-16383
+b 10.0.0.2:6380@16380 myself,slave a 0 0 9 connected
+c 10.0.0.3:6381@16381 slave a 0 ` + pongC + ` 9 connected
 `},
 		{"one is down", down, `
 a 10.0.0.1:6379@16379 master - 0 ` + pongA + ` 9 connected 0-16383
 b 10.0.0.2:6380@16380 myself,slave a 0 0 9 connected
 c 10.0.0.3:6381@16381 slave,fail a 0 1720000054999 9 disconnected
 `},
-		{"all others are down", lost, `
-a 10.0.0.1:6379@16379 slave,fail? b 0 1720000050000 9 disconnected
-b 10.0.0.2:6380@16380 myself,master - 0 0 9 connected 0-16383
-c 10.0.0.3:6381@16381 slave,fail? b 0 1720000050000 9 disconnected
+		{"all others are down", cutOff(1), `
+a 10.0.0.1:6379@16379 slave,fail? c 0 1720000050000 9 disconnected
+b 10.0.0.2:6380@16380 myself,slave c 0 0 9 connected
+c 10.0.0.3:6381@16381 master,fail? - 0 1720000050000 9 disconnected 0-16383
 `},
 		{"a host name", named, "a db.example:6379@16379,db.example myself,master - 0 0 7 connected 0-16383\n"},
 		{"IPv6", six, "a ::1:6379@16379 myself,master - 0 0 7 connected 0-16383\n"},
@@ -267,6 +265,28 @@ func TestForget(t *testing.T) {
 		if wanted := c.id != idB; (asked == c.id) != wanted {
 			t.Errorf("FORGET %q: was asked to remove %q", c.id, asked)
 		}
+	}
+}
+
+// A replica of Redis Cluster that is cut off only suspects the others: it keeps its last master
+// and lists every node.
+func TestCutOffNode(t *testing.T) {
+	r := newRig(t, cutOff(2))
+	for _, row := range r.ask(t, "SLOTS").Elems {
+		var ids []string
+		for _, node := range row.Elems[2:] {
+			ids = append(ids, node.Elems[2].Str[:1])
+		}
+		if got := strings.Join(ids, " "); got != "c a b" {
+			t.Errorf("slot %d is served by %s, want c a b", row.Elems[0].Int, got)
+		}
+	}
+	if shards := r.ask(t, "SHARDS"); len(shards.Elems) != 1 || strings.Contains(fmt.Sprint(shards), "fail") {
+		t.Errorf("want one shard whose nodes are online: %v", shards)
+	}
+	const want = "cluster_state:fail\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:0\r\ncluster_slots_pfail:16384\r\ncluster_slots_fail:0\r\n"
+	if got := r.ask(t, "INFO").Str; !strings.HasPrefix(got, want) {
+		t.Errorf("INFO:\n%s", got)
 	}
 }
 

@@ -52,6 +52,14 @@ func three(leaders ...string) ring.Topology {
 	return t
 }
 
+// cutOff is three without leaders, after the other nodes have been silent for 10 s.
+func cutOff(groups int) ring.Topology {
+	t := three(make([]string, groups)...)
+	t.Groups = append(t.Groups, ring.GroupInfo{ID: 0, Voters: []string{idA, idB, idC}})
+	t.Nodes[0].Silent, t.Nodes[2].Silent, t.LastMaster = 10*time.Second, 10*time.Second, idC
+	return t
+}
+
 // rig is a node without a network or a log. It plays transcripts: what the log
 // would carry is applied at once.
 type rig struct {

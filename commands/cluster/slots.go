@@ -21,9 +21,10 @@ func (c *cluster) slots(client *commands.Client, _ []string) resp.Reply {
 		if c.PerMaster && r.leadsBesides(leader.ID, g) {
 			continue
 		}
-		group := r.Group(g)
+		// A node that is cut off cannot tell who is down, and clients forget the nodes that are not listed.
+		group, cutOff := r.Group(g), r.CutOff(g)
 		for _, n := range r.Nodes {
-			if !r.isMaster(n.ID) && group.IsVoter(n.ID) && !n.Down() {
+			if !r.isMaster(n.ID) && group.IsVoter(n.ID) && (cutOff || !n.Down()) {
 				servers[g] = append(servers[g], endpoint(n))
 			}
 		}
@@ -82,7 +83,7 @@ func (c *cluster) member(r roles, n ring.Node) resp.Reply {
 		role = "master"
 	}
 	switch {
-	case n.Down():
+	case n.Down() && !r.CutOff(0): // Redis, too, shows a node that it only suspects as online
 		health = "fail"
 	case role == "replica" && r.full && !r.Group(1).IsVoter(n.ID):
 		health = "loading" // it has just joined and gets its vote when it has caught up

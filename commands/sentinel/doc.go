@@ -7,7 +7,6 @@
 // With several groups the choice is as good as any other, since every node
 // takes every command. ROLE and INFO (commands/admin) say the same.
 //
-// While no leader is known nobody is master: GET-MASTER-ADDR-BY-NAME answers
-// nil, so that a client goes on to a node that knows better, and where an
-// address must be shown it is that of the node that is asked, flagged o_down.
+// While no leader is known, the master is a stand-in (ring.Topology.Leader). Like Sentinel, a
+// node always names one: some clients do not ask another node after a nil.
 package sentinel

@@ -25,7 +25,7 @@ type Watcher struct {
 func NewWatcher(masterName string) *Watcher { return &Watcher{name: masterName} }
 
 // Look returns what has happened since the look before. It tells nothing until it
-// has seen a master. Of the topology it wants the nodes, the first group and an
+// has seen a master. Of the topology it wants the nodes, groups 0 and 1 and an
 // epoch.
 func (w *Watcher) Look(t ring.Topology) []Event {
 	v := view{Topology: t}
@@ -60,6 +60,11 @@ func (w *Watcher) lookAtMaster(v view) {
 		quorum := strconv.Itoa(v.majority())
 		w.say("+sdown", w.masterText(old))
 		w.say("+odown", w.masterText(old)+" #quorum "+quorum+"/"+quorum)
+	case old.ID == v.Self && v.CutOff(1):
+		// The majority's announcement will not arrive, and clients that listen only here
+		// would keep their connections to this node.
+		w.say("+switch-master", w.name+" "+hostPort(old)+" "+hostPort(v.master))
+		w.master = v.master
 	case v.known && v.master.ClientAddr != old.ClientAddr:
 		w.say("+new-epoch", strconv.FormatUint(v.Epoch, 10))
 		w.say("+elected-leader", w.masterText(old))

@@ -88,6 +88,25 @@ func TestMasterStays(t *testing.T) {
 	)
 }
 
+// A master that is cut off sends its listeners away, once. A replica's listeners are not connected to it.
+func TestMasterIsCutOff(t *testing.T) {
+	looks(t, NewWatcher("mymaster"),
+		look{three(idB), ""},
+		look{three(""), `
+			+sdown master mymaster 10.0.0.2 6380
+			+odown master mymaster 10.0.0.2 6380 #quorum 2/2`},
+		look{cutOff(idB, 2*time.Second), `+switch-master mymaster 10.0.0.2 6380 10.0.0.1 6379`},
+		look{cutOff(idB, 3*time.Second), ""},
+		look{three(idA), `
+			-sdown master mymaster 10.0.0.1 6379
+			-odown master mymaster 10.0.0.1 6379`},
+		look{three(""), `
+			+sdown master mymaster 10.0.0.1 6379
+			+odown master mymaster 10.0.0.1 6379 #quorum 2/2`},
+		look{cutOff(idA, 2*time.Second), ""},
+	)
+}
+
 // Nodes join and leave.
 func TestMembers(t *testing.T) {
 	two := three(idA)

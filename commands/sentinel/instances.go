@@ -11,7 +11,7 @@ import (
 // view is a topology in the terms of Sentinel.
 type view struct {
 	ring.Topology
-	master ring.Node // the first group's leader, or this node
+	master ring.Node // the first group's leader, or its stand-in
 	known  bool      // whether it is the leader
 }
 
@@ -46,14 +46,33 @@ func (i *instance) add(field, value string) {
 
 func (i *instance) number(field string, n int64) { i.add(field, strconv.FormatInt(n, 10)) }
 
+// flagsOf returns a role with the flags that tell whether the node is down.
+func flagsOf(n ring.Node, role string) string {
+	if n.Down() {
+		return "s_down," + role + ",disconnected"
+	}
+	return role
+}
+
+// masterFlags never has s_down for a stand-in, unlike Sentinel's for a master that it cannot
+// reach: node-redis would refuse it, and keep asking this node instead of the next.
+func (v view) masterFlags() string {
+	switch {
+	case v.known:
+		return flagsOf(v.master, "master")
+	case v.CutOff(1): // it cannot tell how the others are
+		return "master"
+	}
+	return "o_down,master"
+}
+
 // describe begins an instance with what masters, replicas and Sentinels have in
-// common. flags stand behind those that tell whether it is down.
+// common.
 func describe(name string, n ring.Node, flags string) *instance {
 	host, port := n.Client()
 	silent, unanswered := n.Silent.Milliseconds(), int64(0)
 	if n.Down() {
 		unanswered = silent
-		flags = "s_down," + flags + ",disconnected"
 	}
 	i := &instance{}
 	i.add("name", name)
@@ -81,11 +100,7 @@ func (i *instance) role(n ring.Node, role string) {
 }
 
 func (s *sentinel) master(v view) resp.Reply {
-	flags := "master"
-	if !v.known {
-		flags = "s_down,o_down,master"
-	}
-	i := describe(s.MasterName, v.master, flags)
+	i := describe(s.MasterName, v.master, v.masterFlags())
 	i.role(v.master, "master")
 	i.number("config-epoch", int64(v.Epoch))
 	i.number("num-slaves", int64(len(v.others(v.master.ID))))
@@ -104,7 +119,11 @@ func (s *sentinel) replicas(v view) resp.Reply {
 	masterHost, masterPort := v.master.Client()
 	list := []resp.Reply{}
 	for _, n := range v.others(v.master.ID) {
-		i := describe(n.ClientAddr, n, "slave")
+		flags := flagsOf(n, "slave")
+		if n.ID == v.Self && v.CutOff(1) { // it cannot serve reads
+			flags = "s_down,slave"
+		}
+		i := describe(n.ClientAddr, n, flags)
 		i.role(n, "slave")
 		link, downFor, priority := "ok", int64(0), int64(100)
 		if !v.known || n.Down() {
@@ -128,7 +147,7 @@ func (s *sentinel) replicas(v view) resp.Reply {
 func (s *sentinel) sentinels(v view) resp.Reply {
 	list := []resp.Reply{}
 	for _, n := range v.others(v.Self) {
-		i := describe(n.ID, n, "sentinel")
+		i := describe(n.ID, n, flagsOf(n, "sentinel"))
 		i.number("last-hello-message", n.Silent.Milliseconds())
 		i.add("voted-leader", "?")
 		i.number("voted-leader-epoch", 0)
@@ -139,7 +158,7 @@ func (s *sentinel) sentinels(v view) resp.Reply {
 
 func (s *sentinel) masterAddr(client *commands.Client, args []string) resp.Reply {
 	v := s.viewFor(client)
-	if args[2] != s.MasterName || !v.known {
+	if args[2] != s.MasterName || !v.known && v.master.ID == v.Self {
 		return resp.NullArray
 	}
 	host, port := v.master.Client()

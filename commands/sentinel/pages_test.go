@@ -93,18 +93,29 @@ func TestSentinelsOfThree(t *testing.T) {
    14# "voted-leader-epoch" => "0"`)
 }
 
-// While nobody leads there is no master to be sent to, and what is shown in its
-// place is flagged.
+// While nobody leads, another node is shown in the master's place, and flagged.
 func TestWithoutALeader(t *testing.T) {
 	r := newRig(t, three(""))
-	requirePage(t, r.ask(t, "GET-MASTER-ADDR-BY-NAME", "mymaster"), "(nil)")
-	for name, want := range map[string]string{"flags": "s_down,o_down,master", "ip": "10.0.0.2", "num-slaves": "2"} {
+	requirePage(t, r.ask(t, "GET-MASTER-ADDR-BY-NAME", "mymaster"), "1) \"10.0.0.1\"\n2) \"6379\"")
+	for name, want := range map[string]string{"flags": "o_down,master", "ip": "10.0.0.1", "num-slaves": "2"} {
 		if got := r.field(t, 0, name, "MASTERS"); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
 	}
 	if got := r.field(t, 1, "master-link-status", "REPLICAS", "mymaster"); got != "err" {
 		t.Errorf("the link of a replica to no master is %q", got)
+	}
+}
+
+// A Sentinel that is cut off keeps its last master. Clients must accept it, and must not read here.
+func TestCutOffNode(t *testing.T) {
+	r := newRig(t, cutOff(idC, time.Minute))
+	requirePage(t, r.ask(t, "GET-MASTER-ADDR-BY-NAME", "mymaster"), "1) \"10.0.0.3\"\n2) \"6381\"")
+	if got := r.field(t, 0, "flags", "MASTERS"); got != "master" {
+		t.Errorf("the master's flags are %q", got)
+	}
+	if got := r.field(t, 1, "flags", "REPLICAS", "mymaster"); got != "s_down,slave" {
+		t.Errorf("the node cannot serve reads, and its own flags are %q", got)
 	}
 }
 

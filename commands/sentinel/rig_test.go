@@ -43,6 +43,14 @@ func three(leader string) ring.Topology {
 	}
 }
 
+// cutOff is three without a leader, after the other nodes have been silent for so long.
+func cutOff(lastMaster string, since time.Duration) ring.Topology {
+	t := three("")
+	t.Groups = append(t.Groups, ring.GroupInfo{ID: 0, Voters: []string{idA, idB, idC}})
+	t.Nodes[0].Silent, t.Nodes[2].Silent, t.LastMaster = since, since, lastMaster
+	return t
+}
+
 // rig is a node without a network or data. It plays transcripts.
 type rig struct {
 	topology ring.Topology

@@ -78,8 +78,12 @@ func (n *Node) serveClusterPorts(from string, request []byte) ([]byte, error) {
 	return json.Marshal(n.ownClusterPorts())
 }
 
-// withClusterPorts replaces the ports of the nodes that have cluster ports.
+// withClusterPorts replaces the ports of the nodes that have cluster ports. A node that is cut
+// off leaves them: its stand-in for the leaders answers for all slots only on the ordinary port.
 func (n *Node) withClusterPorts(t ring.Topology) ring.Topology {
+	if t.CutOff(raftfsm.MetaGroup) {
+		return t
+	}
 	t.Nodes = slices.Clone(t.Nodes)
 	for i, node := range t.Nodes {
 		ports := n.clusterPortsOf(node.ID)

@@ -86,6 +86,7 @@ func (n *Node) serve() (err error) {
 	}
 	n.exchangeClusterPorts()
 	n.tasks.Go(func() { every(n.running, portExchangeInterval, n.exchangeClusterPorts) })
+	n.tasks.Go(func() { every(n.running, addressBookInterval, n.saveMembers) })
 	ln, err := n.listen()
 	if err != nil {
 		return err

@@ -43,8 +43,8 @@ func (n *Node) masterGroup() int {
 // withMasterGroup puts masterGroup in the place of the first group, where Sentinel looks.
 func (n *Node) withMasterGroup(t ring.Topology) ring.Topology {
 	if id := n.masterGroup(); id != firstGroup {
-		t.Groups = []ring.GroupInfo{n.groupInfo(id)}
-		t.Groups[0].ID = firstGroup
+		t.Groups = []ring.GroupInfo{t.Group(raftfsm.MetaGroup), n.groupInfo(id)}
+		t.Groups[firstGroup].ID = firstGroup
 	}
 	return t
 }

@@ -67,6 +67,7 @@ type Node struct {
 	info     infoState
 	topology topology
 	ports    portDirectory
+	addrs    *addressBook
 
 	certs    *certs.Files
 	peerAuth *peer.Proof // nil: peers are not authenticated
@@ -98,6 +99,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.log = slog.New(levelFilter{cmp.Or(opts.LogHandler, slog.DiscardHandler), &n.level})
 	n.level.Set(s.Level())
 	n.shards = shards.New()
+	n.addrs = openAddressBook(s.Dir)
 	n.applied = make(chan struct{}, 1)
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
 	shown := s.RedisConfig()

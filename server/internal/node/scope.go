@@ -70,7 +70,7 @@ func (n *Node) leadership() (led, leaderless commands.GroupSet) {
 	return led, leaderless
 }
 
-// Groups follows CLUSTER SLOTS, where a node stands in for unknown leaders, and one that
+// Groups follows CLUSTER SLOTS, where any node may stand in for unknown leaders, and one that
 // leads nothing is a replica for all slots.
 func (s *masterScope) Groups() commands.GroupSet {
 	led, leaderless := s.node.leadership()
@@ -96,14 +96,14 @@ func (s *masterScope) Moved(group int) bool {
 	if group >= len(s.terms) || s.node.shards.Map().Epoch != s.epoch {
 		return true
 	}
-	_, term := s.node.leaderOf(group)
-	return term != s.terms[group]
+	leader, term := s.node.leaderOf(group)
+	return leader == "" || term != s.terms[group] // the term stays on a node that is cut off
 }
 
 func (s *masterScope) Leader(group int) string { return s.node.remoteLeader(group, s.tls) }
 
 // remoteLeader returns where Cluster clients reach the leader of a group (counted from 0),
-// or "" if that is this node or unknown.
+// or its stand-in if this node is cut off. It is "" if this node leads or waits for an election.
 func (n *Node) remoteLeader(group int, tls bool) string {
 	id, _ := n.leaderOf(group)
 	if id == n.raft.ID() {
@@ -113,7 +113,11 @@ func (n *Node) remoteLeader(group int, tls bool) string {
 	if plan, running := n.runningReshard(); running && plan.Move.From == group+1 {
 		return ""
 	}
-	leader, _ := n.withClusterPorts(n.currentTopology()).For(tls).Node(id)
+	t := n.withClusterPorts(n.currentTopology()).For(tls)
+	leader, _ := t.Node(id)
+	if id == "" && t.CutOff(group+1) {
+		leader, _ = t.Leader(group + 1)
+	}
 	return leader.ClientAddr
 }
 
@@ -124,7 +128,7 @@ func (v scopedView) Status(tls bool) admin.Status {
 	status, t := clusterView(v).Status(tls), v.withClusterPorts(v.currentTopology()).For(tls)
 	own := v.shardOf(t, t.Self)
 	master, _ := t.Node(t.Group(own).LeaderID)
-	status.Leads, status.LeaderAddr = master.ID == t.Self, master.ClientAddr
+	status.Leads, status.LeaderAddr, status.StandInAddr = master.ID == t.Self, master.ClientAddr, standInAddr(t, own)
 	v.setReplicas(&status, own, slices.DeleteFunc(slices.Clone(t.Nodes), func(n ring.Node) bool { return t.Group(v.shardOf(t, n.ID)).LeaderID != t.Self }))
 	return status
 }

@@ -20,8 +20,8 @@ func (v clusterView) Status(tls bool) admin.Status {
 	if v.raft == nil {
 		return admin.Status{}
 	}
-	nodes, addrs := v.currentTopology().For(tls).Nodes, map[string]string{}
-	for _, member := range nodes {
+	t, addrs := v.currentTopology().For(tls), map[string]string{}
+	for _, member := range t.Nodes {
 		addrs[member.ID] = member.ClientAddr
 	}
 	out := admin.Status{NodeID: v.raft.ID(), Registry: groupRow(v.raft.Group(raftfsm.MetaGroup).Status(), addrs)}
@@ -31,7 +31,7 @@ func (v clusterView) Status(tls bool) admin.Status {
 	master := v.masterGroup()
 	first := v.groupStatus(uint32(master))
 	out.Leads = first.Role == "leader"
-	out.LeaderAddr = addrs[first.Leader]
+	out.LeaderAddr, out.StandInAddr = addrs[first.Leader], standInAddr(t, master)
 	out.Offset = v.nodeOffset(out.NodeID)
 	for _, s := range first.Servers {
 		if s.Voter {
@@ -40,8 +40,17 @@ func (v clusterView) Status(tls bool) admin.Status {
 	}
 	out.Ineligible = first.Role == "nonvoter" || first.Role == noReplica || v.raft.IsDrained(out.NodeID)
 	out.LeaderLink = admin.Link{Idle: min(time.Since(first.LastContact), time.Since(v.started)), Syncing: first.Installing}
-	v.setReplicas(&out, master, nodes)
+	v.setReplicas(&out, master, t.Nodes)
 	return out
+}
+
+// standInAddr returns the address of the other node that discovery names while a group has no
+// known leader, or "".
+func standInAddr(t ring.Topology, group int) string {
+	if n, known := t.Leader(group); !known && n.ID != t.Self {
+		return n.ClientAddr
+	}
+	return ""
 }
 
 // noReplica is a node's role in a group that it does not host.

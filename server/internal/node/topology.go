@@ -25,6 +25,8 @@ type topology struct {
 	owners  atomic.Pointer[slotOwners]
 	reshard atomic.Pointer[reshard.Plan] // nil if there never was one
 
+	lastMaster atomic.Value // a string; see ring.Topology.LastMaster
+
 	mu    sync.Mutex // guards all below
 	value ring.Topology
 	until time.Time
@@ -43,16 +45,16 @@ func (n *Node) currentTopology() ring.Topology {
 	return t.value
 }
 
-// handoverWait is how long discovery waits for a leadership transfer.
-const handoverWait = 500 * time.Millisecond
+// electionWait is how long discovery waits for an election or a leadership transfer.
+const electionWait = 500 * time.Millisecond
 
 // electedTopology is currentTopology after a short wait for the leaders of the data groups up
-// to highest. Clients would take a transfer by the rebalancer for an outage.
+// to highest. Clients would take a brief election for an outage.
 func (n *Node) electedTopology(highest int) ring.Topology {
-	electing := func(g ring.GroupInfo) bool { return g.LeaderID == "" && g.ID <= highest && n.expectsLeader(g.ID) }
 	for began := time.Now(); ; time.Sleep(topologyAge) {
 		t := n.currentTopology()
-		if !slices.ContainsFunc(t.Groups[firstGroup:], electing) || !n.rebalances() || time.Since(began) > handoverWait {
+		electing := func(g ring.GroupInfo) bool { return g.LeaderID == "" && g.ID <= highest && t.HearsMajority(g.ID) }
+		if !slices.ContainsFunc(t.Groups[firstGroup:], electing) || time.Since(began) > electionWait {
 			return t
 		}
 	}
@@ -75,7 +77,8 @@ func (n *Node) buildTopology() ring.Topology {
 
 // clusterTopology is the view for CLUSTER commands. After a full outage the registry is
 // empty until a quorum returns, so without a leader it adds the nodes of the Raft
-// configuration. Their client ports are unknown, which is why other views omit them.
+// configuration that the address book lacks too. Their client ports are unknown, which is
+// why other views omit them.
 func (n *Node) clusterTopology() ring.Topology {
 	t := n.withClusterPorts(n.electedTopology(ring.MaxGroups))
 	if t.Group(raftfsm.MetaGroup).LeaderID != "" {
@@ -98,10 +101,15 @@ func (n *Node) clusterTopology() ring.Topology {
 
 func byID(a, b ring.Node) int { return cmp.Compare(a.ID, b.ID) }
 
-// sentinelTopology is a cheaper view that has only the nodes and the first data group.
+// sentinelTopology is a cheaper view that has only the nodes, the meta group and the first data group.
 func (n *Node) sentinelTopology() ring.Topology {
 	out := ring.Topology{Self: n.raft.ID(), AnyHost: n.settings.AdvertiseLocal}
-	for _, m := range n.raft.Members() {
+	meta, first := n.groupInfo(raftfsm.MetaGroup), n.groupInfo(firstGroup)
+	members := n.raft.Members()
+	if meta.LeaderID == "" {
+		members = n.addrs.recall(members, n.configuredNodes())
+	}
+	for _, m := range members {
 		if m.ID != out.Self { // the registry may not know it yet, or by an old address
 			out.Nodes = append(out.Nodes, ring.Node{
 				ID: m.ID, ClientAddr: m.ClientAddr, TLSPort: m.TLSPort, PeerAddr: m.PeerAddr, Silent: n.raft.Silent(m.ID),
@@ -112,9 +120,31 @@ func (n *Node) sentinelTopology() ring.Topology {
 		ID: out.Self, ClientAddr: n.settings.Advertise, TLSPort: n.settings.AnnouncedTLSPort(), PeerAddr: n.settings.PeerAdvertise,
 	})
 	slices.SortFunc(out.Nodes, byID)
-	out.Groups = []ring.GroupInfo{n.groupInfo(firstGroup)}
+	out.Groups = []ring.GroupInfo{meta, first}
+	if first.LeaderID != "" {
+		n.topology.lastMaster.Store(first.LeaderID)
+	}
+	out.LastMaster, _ = n.topology.lastMaster.Load().(string)
 	_, out.Epoch = n.raft.Route(firstGroup).Leader()
 	return out
+}
+
+// configuredNodes returns the IDs in the meta group's Raft configuration, less the removed ones.
+func (n *Node) configuredNodes() (ids []string) {
+	removed := n.raft.Removed()
+	for _, s := range n.raft.Route(raftfsm.MetaGroup).Servers() {
+		if !slices.Contains(removed, s.ID) {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
+// saveMembers updates the address book, unless the registry may be older than it.
+func (n *Node) saveMembers() {
+	if members := n.raft.Members(); len(members) > 0 && n.raft.Route(raftfsm.MetaGroup).Ready() {
+		n.addrs.update(members, n.log)
+	}
 }
 
 // groupInfo describes a group, which need not be hosted or even exist.
