@@ -13,8 +13,10 @@ package network
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -56,6 +58,9 @@ func (e Effect) join(o Effect) Effect {
 	}
 }
 
+// losesData reports whether the connections under e must break when it ends.
+func (e Effect) losesData() bool { return e.Deaf || e.Cut && e.Sever }
+
 // A Rule is the effect on what node from sends to node to, counted from 0.
 type Rule func(from, to int) Effect
 
@@ -67,6 +72,7 @@ type Network struct {
 	mu      sync.Mutex // guards all below
 	rand    *rand.Rand
 	rules   map[int]Rule
+	exempt  []int         // nodes between which no rule holds
 	made    int           // rules and connections so far, for their names and order
 	changed chan struct{} // closed, and made anew, with every change of the rules
 	streams map[*stream]bool
@@ -125,11 +131,25 @@ func (n *Network) Impose(r Rule) (lift func()) {
 		delete(n.rules, name)
 		n.tell()
 		n.mu.Unlock()
+		n.breakAll(func(s *stream) bool { return r(s.from, s.to).losesData() })
+	}
+}
+
+// Exempt suspends all rules between some nodes until end is called. Calls must not overlap.
+func (n *Network) Exempt(nodes []int) (end func()) {
+	set := func(nodes []int) []Rule {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.exempt = nodes
+		n.tell()
+		return slices.Collect(maps.Values(n.rules))
+	}
+	for _, r := range set(nodes) {
 		n.breakAll(func(s *stream) bool {
-			e := r(s.from, s.to)
-			return e.Deaf || e.Cut && e.Sever
+			return slices.Contains(nodes, s.from) && slices.Contains(nodes, s.to) && r(s.from, s.to).losesData()
 		})
 	}
+	return func() { set(nil) }
 }
 
 // tell wakes those who wait for a change. The caller holds mu.
@@ -143,6 +163,9 @@ func (n *Network) effect(from, to int) (Effect, <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var e Effect
+	if slices.Contains(n.exempt, from) && slices.Contains(n.exempt, to) {
+		return e, n.changed
+	}
 	for _, r := range n.rules {
 		e = e.join(r(from, to))
 	}

@@ -2,9 +2,11 @@ package network
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -116,6 +118,27 @@ func TestSever(t *testing.T) {
 		silent(t, c)
 		lift()
 		ended(t, c)
+	}
+}
+
+func TestExempt(t *testing.T) {
+	n, c := pair(t)
+	n.Impose(oneWay(0, Effect{Cut: true}))
+	say(t, c, "held")
+	end := n.Exempt([]int{0, 2})
+	silent(t, c)
+	end()
+	end = n.Exempt([]int{0, 1})
+	hear(t, c, "held")
+	end()
+	say(t, c, "held again")
+	silent(t, c)
+
+	n.Impose(oneWay(0, Effect{Deaf: true}))
+	n.Exempt([]int{0, 1})
+	c.SetReadDeadline(time.Now().Add(cluster.OpTimeout))
+	if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("a connection that may have lost data stays open")
 	}
 }
 

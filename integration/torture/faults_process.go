@@ -67,14 +67,8 @@ func (r *run) killSome(nodes []int) *injury {
 		r.Nodes[i].Kill(r)
 	}
 	in.lasts = r.lasting()
-	in.heal = func() { r.startSome(nodes) }
+	in.healEach(func(i int) { r.Nodes[i].Start(r) })
 	return in
-}
-
-func (r *run) startSome(nodes []int) {
-	for _, i := range nodes {
-		r.Nodes[i].Start(r)
-	}
 }
 
 func (r *run) killTwice() *injury {
@@ -103,11 +97,7 @@ func (r *run) pauseSome(nodes []int) *injury {
 		r.Nodes[i].Pause(r)
 	}
 	in.lasts = r.lasting()
-	in.heal = func() {
-		for _, i := range nodes {
-			r.Nodes[i].Resume(r)
-		}
-	}
+	in.healEach(func(i int) { r.Nodes[i].Resume(r) })
 	return in
 }
 

@@ -47,6 +47,7 @@ type run struct {
 	active []*injury      // made and not healed
 	held   []bool         // nodes whose processes an injury has in its hands
 	skewed []bool         // nodes whose clocks are wrong
+	joins  []atomic.Bool  // nodes that have joined, or will, and have no vote yet
 	disks  []*faultfs.FS  // of the nodes; none if no fault needs them
 	away   func()         // discharges the spare node; nil while it belongs to the cluster
 	beside sync.WaitGroup // of what is done on other goroutines
@@ -84,7 +85,7 @@ func torture(t cluster.T, c config, rep *report) {
 		case r.upgrading && r.worked(began) > c.limit*2/3:
 			r.finishUpgrade()
 		case now.After(calm):
-			r.settle()
+			r.settleMajorityFirst()
 			r.check()
 			calm = time.Now().Add(calmAfter)
 		case now.After(next) && len(r.active) < overlap:
@@ -97,7 +98,7 @@ func torture(t cluster.T, c config, rep *report) {
 		r.finishUpgrade()
 	}
 	if !r.wrong() { // more would only bury what was found
-		r.settle()
+		r.settleMajorityFirst()
 		r.check()
 	}
 }
@@ -113,7 +114,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	t.Helper()
 	r := &run{
 		T: t, config: c, report: rep, rand: rand.New(rand.NewPCG(c.seed, 1<<32)), dir: t.TempDir(),
-		held: make([]bool, c.nodes+1), skewed: make([]bool, c.nodes+1),
+		held: make([]bool, c.nodes+1), skewed: make([]bool, c.nodes+1), joins: make([]atomic.Bool, c.nodes+1),
 		todo: make(chan func(), c.nodes), over: make(chan struct{}), replicas: minReplicas,
 	}
 	rep.begin(c)
@@ -304,14 +305,18 @@ func (r *run) injured(f fault) bool {
 
 // healDue heals the injuries whose time is over.
 func (r *run) healDue(now time.Time) {
+	r.healIf(func(in *injury) bool { return !now.Before(in.until) })
+}
+
+func (r *run) healIf(due func(*injury) bool) {
 	var left []*injury
-	due := r.active
+	all := r.active
 	r.active = nil
-	for _, in := range due {
-		if now.Before(in.until) {
-			left = append(left, in)
-		} else {
+	for _, in := range all {
+		if due(in) {
 			r.release(in)
+		} else {
+			left = append(left, in)
 		}
 	}
 	r.active = append(left, r.active...)
@@ -356,6 +361,9 @@ func (r *run) nurse(in *injury) {
 				err = in.well(i)
 			}
 			if err == nil {
+				if in.well != nil {
+					r.joins[i].Store(false)
+				}
 				in.discharges[at]()
 				break
 			}

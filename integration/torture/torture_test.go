@@ -58,6 +58,9 @@ func shortTorture(t *testing.T, c config) {
 	if c.sharded && rep.Sharding["moves completed"] == 0 {
 		t.Error("no slots moved")
 	}
+	if rep.Checks[majorityServes] == 0 {
+		t.Error("no majority was healed on its own")
+	}
 	if rep.Checks["replicas are equal"] == 0 {
 		t.Error("nobody looked whether replicas are equal")
 	}
