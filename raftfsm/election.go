@@ -69,18 +69,24 @@ func (g *Group) reload(change func(*raft.ReloadableConfig)) error {
 	return g.raft.ReloadConfig(c)
 }
 
-// replaceCrashed starts an election at once if the crashed node led the group. The voters take
+// replaceCrashedLeader starts an election at once if the leader has crashed. The voters take
 // turns, in an order that spreads the groups over them. One that is replaying its log goes last.
-func (g *Group) replaceCrashed(id string) {
+func (g *Group) replaceCrashedLeader() {
 	leader, _ := g.Leader()
-	candidates := without(g.eligibleVoters(), id)
+	if !g.node.inbound.crashed(leader) || g.abstains.Load() || g.node.selfDrained() {
+		return
+	}
+	candidates := without(g.eligibleVoters(), leader)
 	rank := slices.IndexFunc(candidates, func(m Member) bool { return m.ID == g.node.id })
-	if leader != id || rank < 0 || g.abstains.Load() || g.node.selfDrained() {
+	if rank < 0 || g.campaigning.Swap(true) {
 		return
 	}
 	turn := (rank + int(g.ID)) % len(candidates)
 	if g.trans.Replaying() {
 		turn += 2 * len(candidates)
 	}
-	g.trans.Campaign(turn)
+	g.goFunc(func() {
+		defer g.campaigning.Store(false)
+		g.trans.Campaign(turn)
+	})
 }

@@ -29,9 +29,10 @@ type Group struct {
 	route *Route
 	stats groupStats
 
-	pipelining pipelining
-	pause      appendPause
-	backoff    electionBackoff // used by steer only
+	pipelining  pipelining
+	pause       appendPause
+	backoff     electionBackoff // used by steer only
+	campaigning atomic.Bool     // see replaceCrashedLeader
 
 	ready     atomic.Uint64 // the term in which this node leads and may serve; 0: it may not
 	deadline  chan struct{} // capacity 1: the machine's next deadline may have changed
@@ -126,6 +127,7 @@ func (g *Group) steer(changes <-chan raft.Observation) {
 func (g *Group) look() {
 	g.updateStandby()
 	g.adjustTimeouts()
+	g.replaceCrashedLeader()
 	leads, term := g.raft.State() == raft.Leader, g.raft.CurrentTerm()
 	if r := g.ready.Load(); r != 0 && (!leads || r != term) {
 		g.stepDown()

@@ -114,7 +114,7 @@ func (n *Node) serveCalls(conn net.Conn, from peer.Identity) {
 	})
 	if crashed {
 		for _, g := range n.allGroups() {
-			n.goFunc(func() { g.replaceCrashed(m.ID) })
+			g.lookAgain()
 		}
 	}
 }
