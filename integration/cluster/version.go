@@ -43,11 +43,24 @@ func (c *Cluster) WaitUpgraded(t T) {
 func (c *Cluster) RequireFeatureVersion(t T, want int) {
 	t.Helper()
 	for _, n := range c.Nodes {
-		if !n.Running() {
-			continue
-		}
-		if active, _, err := n.FeatureVersion(); err != nil || active != want {
-			t.Fatalf("%s: feature version %d (error: %v), want %d", n.Name, active, err, want)
+		if n.Running() {
+			n.RequireFeatureVersion(t, want)
 		}
 	}
+}
+
+// RequireFeatureVersion fails the test at once if the node is above version want. It waits
+// while the node is below, since the groups of a new cluster start at version 1.
+func (n *Node) RequireFeatureVersion(t T, want int) {
+	t.Helper()
+	Poll(t, EqualWithin, fmt.Sprint(n.Name, " to reach feature version ", want), func() error {
+		active, _, err := n.FeatureVersion()
+		if err != nil || active > want {
+			t.Fatalf("%s: feature version %d (error: %v), want %d", n.Name, active, err, want)
+		}
+		if active < want {
+			return fmt.Errorf("at version %d", active)
+		}
+		return nil
+	})
 }

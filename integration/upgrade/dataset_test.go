@@ -60,13 +60,7 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 	t.Helper()
 	d := &dataset{name: name, written: time.Now(), replies: map[string][]resp.Reply{}}
 	var reads []string
-	cluster.Poll(t, cluster.EqualWithin, "the release's feature version", func() error {
-		active, _, err := n.FeatureVersion() // a new cluster's groups may still be on their way there
-		if err == nil && active != b.FeatureVersion {
-			err = fmt.Errorf("version %d", active)
-		}
-		return err
-	})
+	n.RequireFeatureVersion(t, b.FeatureVersion)
 	all := samples
 	if b.FeatureVersion >= store.FeatureV2 {
 		all = slices.Concat(samples, samplesSinceV2)

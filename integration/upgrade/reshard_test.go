@@ -79,10 +79,14 @@ func (b binaries) testPlacement(t *testing.T) {
 		}
 	}
 
-	t.Log("adding a group while one node runs the release")
+	t.Log("resharding while one node runs the release")
 	switchTo(b.new, c.Nodes[1:]...)
-	layout.Groups = 3
-	traffic.Resize(t, c, layout)
+	for _, layout.Groups = range []int{4, 3} {
+		first.Admin(t, "reshard", "--groups", fmt.Sprint(layout.Groups), "--yes")
+	}
+	for _, n := range c.Nodes[:2] { // both planners accept the placement, with its idle group
+		n.WaitLayout(t, layout)
+	}
 	c.RequireFeatureVersion(t, b.FeatureVersion)
 	verify()
 

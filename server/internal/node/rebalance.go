@@ -13,6 +13,7 @@ import (
 	"coordd/ring"
 	"coordd/ring/placement"
 	"coordd/server/internal/reshard"
+	"coordd/store"
 )
 
 const (
@@ -159,6 +160,7 @@ func (n *Node) nextPlacement(state placement.Cluster) raftfsm.Placement {
 // placementState is the planner's input for a cluster that is to use at least that many groups.
 func (n *Node) placementState(current raftfsm.Placement, groups int) (state placement.Cluster, err error) {
 	state.Replicas, _ = n.replicas()
+	state.SpreadIdle = n.raft.Group(raftfsm.MetaGroup).FeatureVersion() < store.FeatureV3
 	accounted := n.raft.Removed()
 	for _, m := range n.raft.Members() {
 		accounted = append(accounted, m.ID)
