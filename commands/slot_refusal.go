@@ -18,3 +18,12 @@ func IsWrongGroup(reply resp.Reply) bool { return reply.IsError() && reply.Str =
 
 // IsWrongGroupWire is IsWrongGroup for a reply from the log.
 func IsWrongGroupWire(reply []byte) bool { return string(reply) == wrongGroupWire }
+
+const unconfirmedLease = "CROSSSLOT the lease is kept by another Raft group than the key; with several groups, call LEASE DO outside scripts"
+
+// UnconfirmedLease returns the refusal of a LEASE DO whose lease is in another group and was not
+// confirmed there. Outside scripts and transactions, the sender confirms it and tries again.
+func UnconfirmedLease() resp.Reply { return resp.Error(unconfirmedLease) }
+
+// IsUnconfirmedLeaseWire reports whether a reply from the log is UnconfirmedLease.
+func IsUnconfirmedLeaseWire(reply []byte) bool { return string(reply) == "-"+unconfirmedLease+"\r\n" }

@@ -54,7 +54,7 @@ func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 			return refusal
 		}
 	case !h.userOf(tx).Confirmed:
-		return errOtherGroup
+		return commands.UnconfirmedLease()
 	}
 	tx.UnderLease(id)
 	defer tx.UnderLease("")

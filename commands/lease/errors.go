@@ -10,8 +10,6 @@ var (
 	errCount    = resp.Error("ERR COUNT must be a positive integer")
 	errNotOwner = resp.Error("NOPERM the lease belongs to another user")
 	errNoTicket = resp.Error("ERR LEASE DO needs a PICK that issues tickets: use LEAST or BOUND")
-
-	errOtherGroup = resp.Error("CROSSSLOT the lease is kept by another Raft group than the key; with several groups, call LEASE DO outside scripts")
 )
 
 func errNoLease(id string) resp.Reply {

@@ -45,17 +45,22 @@ func (s *Session) confirmLease(spec *commands.Spec, args []string) (refusal resp
 	return refusal, err
 }
 
+// leaseRefusal is confirmLease, with a failure as an error reply too.
+func (s *Session) leaseRefusal(spec *commands.Spec, args []string) resp.Reply {
+	refusal, err := s.confirmLease(spec, args)
+	if err != nil {
+		return resp.Error(s.failure(err, false))
+	}
+	return refusal
+}
+
 // lease runs a LEASE command outside MULTI.
 func (s *Session) lease(r *run, spec *commands.Spec, args []string) {
 	blocks := s.blocks(spec, args)
 	if blocks {
 		s.carryOut(r)
 	}
-	refusal, err := s.confirmLease(spec, args)
-	if err != nil {
-		refusal = resp.Error(s.failure(err, false))
-	}
-	switch {
+	switch refusal := s.leaseRefusal(spec, args); {
 	case refusal.IsError():
 		r.answerWith(spec, args, refusal)
 	case blocks:

@@ -109,7 +109,8 @@ func (r *run) refused(ref callRef) bool {
 	case sh.err != nil, sh.v1:
 		return false
 	case sh.writes:
-		return commands.IsWrongGroupWire(sh.replies[ref.call]) || r.partlyRefused(ref)
+		return commands.IsWrongGroupWire(sh.replies[ref.call]) || r.partlyRefused(ref) ||
+			commands.IsUnconfirmedLeaseWire(sh.replies[ref.call]) && sh.calls[ref.call].spec.Name == commands.LeaseAsName
 	default:
 		return commands.IsWrongGroup(sh.views[ref.call])
 	}
@@ -138,6 +139,12 @@ func (s *Session) reroute(r *run, st *step) {
 		p.collect(r)
 		p.reroute(s, r)
 		st.many = p
+	case st.spec.Name == "lease|do": // with one group it was sent without confirmation
+		if refusal := s.leaseRefusal(st.spec, st.args); refusal.IsError() {
+			st.said = "-" + refusal.Str
+		} else if spec, args := s.judged(st.spec, st.args, false); !s.place(r, st, spec, args) {
+			st.said = "-" + crossSlot
+		}
 	case st.spec.Flags&commands.Internal != 0: // EXEC
 		if group, one := s.groupOfTransaction(st.queue, st.watched); one {
 			st.callRef = r.add(group, c.spec, c.args)

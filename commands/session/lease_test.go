@@ -1,0 +1,32 @@
+package session
+
+import (
+	"strings"
+	"testing"
+
+	"coordd/commands"
+	"coordd/commands/lease"
+	"coordd/commands/shard/shardtest"
+)
+
+// The session still takes the cluster for one group, in which a lease needs no confirmation.
+func TestLeaseDoDuringTheFirstSplit(t *testing.T) {
+	for _, moved := range []string{"key", "lease"} {
+		for ended, want := range map[bool]string{false: "+OK|", true: "-NOLEASE"} {
+			m := &movingRig{}
+			table := func() *commands.Table { return m.cfg.Table }
+			m.rig = newRigOf(t, 1, "", shardtest.Commands(table), lease.Commands(lease.Config{Table: table}))
+			m.cluster = shardtest.New(m.cfg.Table, 1, nil)
+			m.Node, m.known, m.cfg.Cluster = m.cluster.Node(nil, 0), m.cluster.Map(), m
+			m.cfg.Leases = lease.Router{Cluster: m.Node}
+			id := m.cluster.Do(0, "LEASE", "GRANT", "60000").Str
+			if ended {
+				m.cluster.Do(0, "LEASE", "REVOKE", id)
+			}
+			m.cluster.Move(shardtest.SlotsOf(strings.Replace(moved, "lease", id, 1)), 1)
+			if got := m.serve("LEASE DO " + id + " SET key v"); !strings.HasPrefix(got, want) {
+				t.Errorf("the %s has moved: got %q, want %q", moved, got, want)
+			}
+		}
+	}
+}
