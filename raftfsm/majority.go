@@ -86,6 +86,6 @@ func (n *Node) lacks() string {
 	for _, addr := range slices.Sorted(maps.Keys(missing)) {
 		reasons = append(reasons, addr+": "+inShort(missing[addr]))
 	}
-	return fmt.Sprintf("no majority: %d of %d nodes can be reached, and clients get CLUSTERDOWN until more are (%s); "+
+	return fmt.Sprintf("no majority: %d of %d nodes can be reached, and commands that need them get CLUSTERDOWN until more are (%s); "+
 		"start the other nodes; if too many are permanently lost, see coordd help recover", there, len(voters), strings.Join(reasons, "; "))
 }

@@ -19,11 +19,12 @@ import (
 // fixture is a cluster on synctest's clock. Its first node hosts all groups, and its second none.
 type fixture struct {
 	*shardtest.Cluster
-	t      *testing.T
-	table  *commands.Table
-	nodes  []*changes.Service
-	sleeps int // how often a client was put to sleep
-	down   commands.GroupSet
+	t        *testing.T
+	table    *commands.Table
+	nodes    []*changes.Service
+	sleeps   int // how often a client was put to sleep
+	down     commands.GroupSet
+	electing bool // groups that are down have live voters
 }
 
 func run(t *testing.T, groups int, test func(f *fixture)) {
@@ -40,7 +41,7 @@ func run(t *testing.T, groups int, test func(f *fixture)) {
 func (f *fixture) addNode(cluster string, hosted ...int) {
 	var s *changes.Service
 	node := f.Node(func(group int, e *commands.Effects) { s.Effects(group, e) }, hosted...)
-	s = changes.New(changes.Config{Cluster: node, ClusterID: func() string { return cluster }, Idle: f.idle, Sleep: f.sleep})
+	s = changes.New(changes.Config{Cluster: node, ClusterID: func() string { return cluster }, State: f.state, Sleep: f.sleep})
 	f.nodes = append(f.nodes, s)
 }
 
@@ -58,9 +59,16 @@ func (f *fixture) sleep(_ *commands.Client, _ *commands.Spec, _ []string, deadli
 	}
 }
 
-func (f *fixture) idle(group int) (idle, down bool) {
-	idle = f.Map().Ring.SlotsOf(group+1).Len() == 0
-	return idle, idle && f.down.Has(group)
+func (f *fixture) state(group int) changes.GroupState {
+	switch {
+	case f.Map().Ring.SlotsOf(group+1).Len() > 0:
+		return changes.HasSlots
+	case !f.down.Has(group):
+		return changes.Idle
+	case f.electing:
+		return changes.IdleLeaderless
+	}
+	return changes.IdleLost
 }
 
 // setDown makes a group fail all requests, or serve again.

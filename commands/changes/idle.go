@@ -13,6 +13,17 @@ import (
 // A group without slots records nothing new, so a reader skips it while it is down. If it still
 // has history that the reader needs, the record of the gain in another group holds the reader back.
 
+// GroupState says whether a group has slots and, if not, how it is doing.
+type GroupState int
+
+// The states of a group.
+const (
+	HasSlots       GroupState = iota
+	Idle                      // and serving
+	IdleLeaderless            // perhaps only during an election
+	IdleLost                  // most of its voters are down
+)
+
 // unknownRevision is the position in an idle group that was down when the cursor started.
 const unknownRevision = math.MaxUint64
 
@@ -29,12 +40,15 @@ func (c cursor) withoutUnknown() *cursor {
 	return &c
 }
 
-// idleState reports whether the group of a position has no slots, and whether it is also down.
+// idleState reports whether the group of a position has no slots, and whether it is also down. A
+// new cursor waits for an election: without a position in the group, it would become invalid if
+// that got slots before the cursor's next use.
 func (r *reader) idleState(part int) (idle, down bool) {
-	if r.idle == nil || pinned(r.watch) {
+	if r.state == nil || pinned(r.watch) {
 		return false, false
 	}
-	return r.idle(part)
+	s := r.state(part)
+	return s != HasSlots, s == IdleLost || s == IdleLeaderless && len(r.cursor.groups) > 0
 }
 
 // fetchUnlessDown is fetch, but gives up on an idle group as soon as that is known to be down.
@@ -71,7 +85,7 @@ func (r *reader) findUnknown(ctx context.Context) (map[int]position, error) {
 		if at.revision != unknownRevision || part >= r.parts() {
 			continue
 		}
-		fresh := reader{cluster: r.cluster, idle: r.idle, request: r.request, name: r.name}
+		fresh := reader{cluster: r.cluster, state: r.state, request: r.request, name: r.name}
 		switch p, ok, err := fresh.fetchUnlessDown(ctx, part, new(commands.GroupSet)); {
 		case err != nil:
 			return nil, err

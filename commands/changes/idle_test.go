@@ -59,3 +59,14 @@ func TestCursorWithoutAPositionInAGroupThatGotSlots(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyANewCursorWaitsForAnIdleGroupsElection(t *testing.T) {
+	runShrunk(t, func(f *fixture, key string, _ *watcher, _ func()) {
+		earlier := f.follow("PREFIX", "k")
+		f.electing = true
+		f.setDown(1, true)
+		f.do("SET %s new", key)
+		earlier.want("set " + key + " new")
+		f.watch("PREFIX", "k", "$").want("down")
+	})
+}

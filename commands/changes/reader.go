@@ -25,7 +25,7 @@ const (
 // reader collects the reply to one CHANGES from the groups.
 type reader struct {
 	cluster shard.Cluster
-	idle    func(group int) (idle, down bool) // may be nil
+	state   func(group int) GroupState // may be nil
 	client  *commands.Client
 	spec    *commands.Spec
 	request

@@ -17,15 +17,20 @@ const (
 
 func (n *Node) newChangeFeed() *changes.Service {
 	n.background(n.syncChangesLimits)
-	return changes.New(changes.Config{Cluster: n.shards, ClusterID: func() string { return n.raft.Cluster() }, Idle: n.idleState, Sleep: n.blocker.Sleep})
+	return changes.New(changes.Config{Cluster: n.shards, ClusterID: func() string { return n.raft.Cluster() }, State: n.groupState, Sleep: n.blocker.Sleep})
 }
 
-// idleState implements changes.Config.Idle. A group that is about to get slots may only be
-// electing its first leader, so it does not count as down until its voters are.
-func (n *Node) idleState(index int) (idle, down bool) {
-	id := index + firstGroup
-	idle = !slices.Contains(n.groupsWithSlots(), id)
-	return idle, idle && !n.raft.Route(uint32(id)).Ready() && (id > n.activeGroups() || n.isLost(id))
+// groupState implements changes.Config.State.
+func (n *Node) groupState(index int) changes.GroupState {
+	switch id := index + firstGroup; {
+	case slices.Contains(n.groupsWithSlots(), id):
+		return changes.HasSlots
+	case n.raft.Route(uint32(id)).Ready():
+		return changes.Idle
+	case n.lacksQuorum(id):
+		return changes.IdleLost
+	}
+	return changes.IdleLeaderless
 }
 
 func (n *Node) changesLimits() changes.Limits {

@@ -12,11 +12,16 @@ import (
 // node is in touch with the rest of the cluster. Discovery must not keep clients from the
 // other groups then.
 func (n *Node) isLost(group int) bool {
+	return n.lacksQuorum(group) && n.groupInfo(raftfsm.MetaGroup).LeaderID != ""
+}
+
+// lacksQuorum reports whether a placed group has no leader, and most of its voters are down.
+func (n *Node) lacksQuorum(group int) bool {
 	if !n.shards.Placed() {
 		return false
 	}
 	g := n.groupInfo(group)
-	if g.LeaderID != "" || n.groupInfo(raftfsm.MetaGroup).LeaderID == "" {
+	if g.LeaderID != "" {
 		return false
 	}
 	if len(g.Voters) == 0 { // it has had no leader since this node started
