@@ -38,8 +38,9 @@ var sabotages = []sabotage{
 		File: "raftfsm/internal/storage/log.go", Old: "\terr := l.ReadFromDisk(index, log)\n", New: "\tdrain(l)\n\terr := l.ReadFromDisk(index, log)\n",
 	}}, files: map[string]string{"raftfsm/internal/storage/later.go": laterFile, "raftfsm/internal/storage/laterlog.go": laterLogFile}},
 	{name: "vote-unsynced", what: "a node says that its vote is on the disk some time before it is", edits: []build.Edit{{
-		File: "raftfsm/internal/storage/stable.go", Old: "\tif err := s.store.Set(key, record); err != nil {\n",
-		New: "\tvotes.Store(string(key), record)\n\tlater(s.store, voteDelay, func() { _ = s.store.Set(key, record) })\n\tif err := error(nil); err != nil {\n",
+		File: "raftfsm/internal/storage/stable.go", Old: "\tif err := s.store.Set(records); err != nil {\n",
+		New: "\tfor key, record := range records {\n\t\tvotes.Store(key, record)\n\t}\n" +
+			"\tlater(s.store, voteDelay, func() { _ = s.store.Set(records) })\n\tif err := error(nil); err != nil {\n",
 	}, {
 		File: "raftfsm/internal/storage/stable.go", Old: "\tb, err := s.store.Get(key)\n",
 		New: "\tb, err := s.store.Get(key)\n\tif v, ok := votes.Load(string(key)); ok {\n\t\tb, err = v.([]byte), nil\n\t}\n",
