@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"coordd/raftfsm/internal/simnet"
+	"coordd/raftfsm/internal/transport"
 )
 
 func (h *simHost) term() uint64 { return h.group(1).raft.CurrentTerm() }
@@ -47,6 +49,29 @@ func TestAnInterruptedRemovalLeavesAnElectableMajority(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		leader.kill()
 		other.mustWrite("k v", 5*time.Second)
+	})
+}
+
+// Raft alone would refuse until the follower's own timer, which is random, has fired too.
+func TestVoteAgainstASilentLeader(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, followers := s.roles()
+		voter, g := followers[0], followers[0].group(1)
+		voter.setIsolated(true)
+		time.Sleep(100 * time.Millisecond)
+		header, term, silent := scriptedHeader(followers[1].id), voter.term()+1, g.raft.LastContact().Add(leader.cfg.HeartbeatTimeout)
+		for _, at := range []time.Time{silent.Add(-1), silent} {
+			time.Sleep(time.Until(at))
+			var pre raft.RequestPreVoteResponse
+			var vote raft.RequestVoteResponse
+			err := errors.Join(
+				g.trans.RequestPreVote("", transport.SelfAddress, &raft.RequestPreVoteRequest{RPCHeader: header, Term: term, LastLogTerm: term}, &pre),
+				g.trans.RequestVote("", transport.SelfAddress, &raft.RequestVoteRequest{RPCHeader: header, Term: term, LastLogTerm: term}, &vote),
+			)
+			if want := at.Equal(silent); err != nil || pre.Granted != want || vote.Granted != want {
+				s.t.Errorf("%v before the timeout: pre-vote %v, vote %v, %v", silent.Sub(at), pre.Granted, vote.Granted, err)
+			}
+		}
 	})
 }
 
