@@ -49,7 +49,7 @@ func (t *Transport) callPaced(r *raft.Raft, req *raft.AppendEntriesRequest, comm
 	switch resp, _ := answer.Response.(*raft.AppendEntriesResponse); {
 	case resp == nil || !resp.Success:
 	case req.LeaderCommitIndex < commit:
-		p.rest = &raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Leader: req.Leader, Term: req.Term, LeaderCommitIndex: commit}
+		p.rest = &raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term, LeaderCommitIndex: commit}
 		p.heard, p.resume = heard, time.After(replayPoll)
 	default:
 		p.done = commit > 0 && !t.Replaying()
