@@ -187,7 +187,7 @@ bench-scale: redis
 bench-slow: etcd
 	@go run ./bench -slow -rounds 9 $(BENCH)
 
-### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 12 minutes; BENCH=-quick)
+### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 7 minutes; BENCH=-quick)
 bench-failover: etcd
 	@go run ./bench -failover $(BENCH)
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -99,6 +100,9 @@ func (c *failoverCluster) trial(ctx context.Context, f failoverFault, round int)
 	leader, err := c.awaitLeader(ctx)
 	if err != nil {
 		return 0, err
+	}
+	if f.signal == syscall.SIGSTOP { // or it would come at the same phase of the timers that the last trial restarted
+		time.Sleep(rand.N(time.Second))
 	}
 	put, closeClient, err := c.client(ctx, c.nodes[(leader+1+round%2)%len(c.nodes)].addr)
 	defer closeClient()
