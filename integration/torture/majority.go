@@ -28,6 +28,7 @@ func (r *run) settleMajorityFirst() {
 	if chosen := r.chooseMajority(); chosen != nil && !r.wrong() {
 		defer r.network.Exempt(chosen)()
 		r.healProcesses(chosen)
+		r.excuseOutsiders(chosen)
 		r.requireService(chosen)
 	}
 	r.settle()
@@ -90,6 +91,24 @@ func (r *run) healProcesses(chosen []int) {
 		}
 	}
 	r.Logf("healing only %s; in place outside them: %q", r.names(chosen), left)
+}
+
+// excuseOutsiders counts the other nodes as hurt if a chosen node has a link fault. That now
+// lasts between it and them only, so it may go on leading a group that they cannot reach.
+func (r *run) excuseOutsiders(chosen []int) {
+	cutsOff := func(in *injury) bool {
+		return !in.process && slices.ContainsFunc(in.nodes, func(i int) bool { return slices.Contains(chosen, i) })
+	}
+	if !slices.ContainsFunc(r.active, cutsOff) {
+		return
+	}
+	for i := range r.Nodes {
+		if !slices.Contains(chosen, i) && !r.held[i] && r.canBeHealed(i) {
+			in := r.injure(false, i)
+			in.name = "exclusion"
+			r.active = append(r.active, in)
+		}
+	}
 }
 
 // within reports whether the injury names no node besides these.
