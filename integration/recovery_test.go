@@ -158,6 +158,7 @@ func TestRecover(t *testing.T) {
 	leader.Do(t, "SAVE")
 	writeEntries(t, leader, "l:", 100)
 	c.RequireEqual(t, 1)
+	c.RequireEqual(t, 2)
 	c.KillAll(t)
 	left, old := c.Nodes[0], c.Nodes[1]
 	requireWhole(t, left.Dir)
