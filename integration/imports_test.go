@@ -68,6 +68,9 @@ func ownImport(from, to string, test bool) string {
 	if test && a == "commands/move" && b == "commands/script" { // scripts move too
 		return ""
 	}
+	if test && a == "commands/session" && b == "commands/lease" { // LEASE DO is rerouted after a move
+		return ""
+	}
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}
