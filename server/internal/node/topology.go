@@ -130,14 +130,9 @@ func (n *Node) sentinelTopology() ring.Topology {
 }
 
 // configuredNodes returns the IDs in the meta group's Raft configuration, less the removed ones.
-func (n *Node) configuredNodes() (ids []string) {
+func (n *Node) configuredNodes() []string {
 	removed := n.raft.Removed()
-	for _, s := range n.raft.Route(raftfsm.MetaGroup).Servers() {
-		if !slices.Contains(removed, s.ID) {
-			ids = append(ids, s.ID)
-		}
-	}
-	return ids
+	return slices.DeleteFunc(n.nodeIDs(), func(id string) bool { return slices.Contains(removed, id) })
 }
 
 // saveMembers updates the address book, unless the registry may be older than it.
