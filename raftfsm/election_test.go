@@ -229,6 +229,19 @@ func TestAFailedTransferCanBeRepeated(t *testing.T) {
 	})
 }
 
+func TestATransferWaitsForTheElectionBeforeIt(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, _ := s.roles()
+		term := leader.term()
+		for i := range 4 {
+			if err := leader.node.Load().Transfer(context.Background(), 1); err != nil {
+				s.t.Fatalf("transfer %d: %v", i, err)
+			}
+		}
+		s.await(100*time.Millisecond, "each transfer has begun a term", func() bool { return leader.term() == term+4 })
+	})
+}
+
 // The replaying node is needed for the majority, whichever of the two has the longer log.
 func TestAReplayingNodeDoesNotStallTheGroup(t *testing.T) {
 	for name, c := range map[string]struct {

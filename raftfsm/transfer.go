@@ -20,6 +20,9 @@ func (n *Node) Transfer(ctx context.Context, group uint32) error {
 	if r == nil {
 		return fmt.Errorf("there is no group %d", group)
 	}
+	if err := r.confirmQuorum(ctx); err != nil { // a new leader is known before it is ready
+		return err
+	}
 	if g := r.local(); g != nil && g.ready.Load() != 0 {
 		return g.giveUp()
 	}
