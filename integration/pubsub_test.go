@@ -299,6 +299,49 @@ func TestPubSubRowsAreRedis(t *testing.T) {
 	}
 }
 
+// A node announces a master before it names it in a reply. Otherwise a client could be given
+// one that is replaced before the node's next periodic check, and never hear of the switch.
+func TestSentinelEventsPrecedeReplies(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	cluster.Poll(t, cluster.LeaderWithin, "a failover to be possible", func() error {
+		if reply, err := cluster.Do(c.Leader(t).Addr, "SENTINEL", "CKQUORUM", masterName); err != nil || !strings.HasPrefix(reply.Str, "OK 3 ") {
+			return fmt.Errorf("%+v %v", reply, err)
+		}
+		return nil
+	})
+	n := c.Nodes[0]
+	master := func() string {
+		reply, err := cluster.Do(n.Addr, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName)
+		if err != nil || len(reply.Elems) != 2 {
+			t.Fatalf("%+v %v", reply, err)
+		}
+		return reply.Elems[0].Str + " " + reply.Elems[1].Str
+	}
+	sub := subscribe(t, n, "+switch-master")
+	announced := master()
+	for range 5 {
+		if reply, err := cluster.Do(n.Addr, "SENTINEL", "FAILOVER", masterName); err != nil || reply.IsError() {
+			t.Fatalf("%+v %v", reply, err)
+		}
+		old, named := announced, announced
+		cluster.Poll(t, cluster.LeaderWithin, "a new master", func() error {
+			if named = master(); named == old {
+				return fmt.Errorf("still %s", old)
+			}
+			return nil
+		})
+		// The reply to PING follows every message that has been published.
+		m, err := sub.Do("PING")
+		for ; err == nil && len(m.Elems) == 3; m, err = sub.Receive() {
+			announced = strings.Join(strings.Fields(m.Elems[2].Str)[3:], " ")
+		}
+		if err != nil || announced != named {
+			t.Fatalf("the master is %s, but the last one announced is %s (%v)", named, announced, err)
+		}
+	}
+}
+
 // When the master is lost every node that lives says so on Sentinel's channels,
 // once each, and SENTINEL agrees.
 func TestSentinelEvents(t *testing.T) {
@@ -308,7 +351,7 @@ func TestSentinelEvents(t *testing.T) {
 	var subs []*cluster.Client
 	for _, n := range c.Others(old) {
 		cluster.Poll(t, cluster.LeaderWithin, n.Name+" to know the master", func() error {
-			if reply, err := cluster.Do(n.Addr, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName); err != nil || len(reply.Elems) != 2 {
+			if reply, err := cluster.Do(n.Addr, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName); err != nil || len(reply.Elems) != 2 || reply.Elems[0].Str+":"+reply.Elems[1].Str != old.Addr {
 				return fmt.Errorf("%+v %v", reply, err)
 			}
 			return nil
@@ -327,10 +370,6 @@ func TestSentinelEvents(t *testing.T) {
 	for i, sub := range subs {
 		sub.Timeout = cluster.LeaderWithin
 		m, err := sub.Receive()
-		// Events lag the topology, so the old master's replicas may still be announced.
-		for err == nil && m.Elems[1].Str == "+slave" && strings.HasSuffix(m.Elems[2].Str, " @ "+masterName+" "+words(old)) {
-			m, err = sub.Receive()
-		}
 		if want := masterName + " " + words(old) + " " + words(master); err != nil || m.Elems[1].Str != "+switch-master" || m.Elems[2].Str != want {
 			t.Fatalf("subscriber %d: %+v %v, want +switch-master %s", i, m, err, want)
 		}

@@ -66,6 +66,7 @@ type Node struct {
 
 	info     infoState
 	topology topology
+	sentinel *sentinelEvents
 	ports    portDirectory
 	addrs    *addressBook
 

@@ -48,11 +48,11 @@ func (n *Node) currentTopology() ring.Topology {
 // electionWait is how long discovery waits for an election or a leadership transfer.
 const electionWait = 500 * time.Millisecond
 
-// electedTopology is currentTopology after a short wait for the leaders of the data groups up
-// to highest. Clients would take a brief election for an outage.
-func (n *Node) electedTopology(highest int) ring.Topology {
+// afterElections returns view's topology after a short wait for the leaders of the data groups
+// up to highest. Clients would take a brief election for an outage.
+func afterElections(view func() ring.Topology, highest int) ring.Topology {
 	for began := time.Now(); ; time.Sleep(topologyAge) {
-		t := n.currentTopology()
+		t := view()
 		electing := func(g ring.GroupInfo) bool { return g.LeaderID == "" && g.ID <= highest && t.HearsMajority(g.ID) }
 		if !slices.ContainsFunc(t.Groups[firstGroup:], electing) || time.Since(began) > electionWait {
 			return t
@@ -63,8 +63,7 @@ func (n *Node) electedTopology(highest int) ring.Topology {
 // buildTopology computes the epoch as the sum of all terms and the meta group's index, so
 // that it grows with every election, membership change and slot move.
 func (n *Node) buildTopology() ring.Topology {
-	out := n.sentinelTopology()
-	out.Ring, out.Groups = n.shards.Map().Ring, nil
+	out := ring.Topology{Self: n.raft.ID(), AnyHost: n.settings.AdvertiseLocal, Ring: n.shards.Map().Ring}
 	out.Epoch = n.raft.Group(raftfsm.MetaGroup).KnownIndex(out.Self)
 	for id := 0; id <= n.raft.Groups(); id++ {
 		_, term := n.raft.Route(uint32(id)).Leader()
@@ -72,6 +71,11 @@ func (n *Node) buildTopology() ring.Topology {
 			out.Groups = append(out.Groups, n.groupInfo(id))
 		}
 	}
+	out.Nodes = n.knownNodes(out.Group(raftfsm.MetaGroup).LeaderID)
+	if leader := out.Group(firstGroup).LeaderID; leader != "" {
+		n.topology.lastMaster.Store(leader)
+	}
+	out.LastMaster, _ = n.topology.lastMaster.Load().(string)
 	return out
 }
 
@@ -80,7 +84,7 @@ func (n *Node) buildTopology() ring.Topology {
 // configuration that the address book lacks too. Their client ports are unknown, which is
 // why other views omit them.
 func (n *Node) clusterTopology() ring.Topology {
-	t := n.withClusterPorts(n.electedTopology(ring.MaxGroups))
+	t := n.withClusterPorts(afterElections(n.currentTopology, ring.MaxGroups))
 	if t.Group(raftfsm.MetaGroup).LeaderID != "" {
 		return t
 	}
@@ -101,32 +105,23 @@ func (n *Node) clusterTopology() ring.Topology {
 
 func byID(a, b ring.Node) int { return cmp.Compare(a.ID, b.ID) }
 
-// sentinelTopology is a cheaper view that has only the nodes, the meta group and the first data group.
-func (n *Node) sentinelTopology() ring.Topology {
-	out := ring.Topology{Self: n.raft.ID(), AnyHost: n.settings.AdvertiseLocal}
-	meta, first := n.groupInfo(raftfsm.MetaGroup), n.groupInfo(firstGroup)
-	members := n.raft.Members()
-	if meta.LeaderID == "" {
+// knownNodes returns the cluster's nodes in the order of their IDs. While the meta group has no
+// leader, the address book completes the registry.
+func (n *Node) knownNodes(metaLeader string) []ring.Node {
+	self, members := n.raft.ID(), n.raft.Members()
+	if metaLeader == "" {
 		members = n.addrs.recall(members, n.configuredNodes())
 	}
+	nodes := []ring.Node{{ID: self, ClientAddr: n.settings.Advertise, TLSPort: n.settings.AnnouncedTLSPort(), PeerAddr: n.settings.PeerAdvertise}}
 	for _, m := range members {
-		if m.ID != out.Self { // the registry may not know it yet, or by an old address
-			out.Nodes = append(out.Nodes, ring.Node{
+		if m.ID != self { // the registry may not know it yet, or by an old address
+			nodes = append(nodes, ring.Node{
 				ID: m.ID, ClientAddr: m.ClientAddr, TLSPort: m.TLSPort, PeerAddr: m.PeerAddr, Silent: n.raft.Silent(m.ID),
 			})
 		}
 	}
-	out.Nodes = append(out.Nodes, ring.Node{
-		ID: out.Self, ClientAddr: n.settings.Advertise, TLSPort: n.settings.AnnouncedTLSPort(), PeerAddr: n.settings.PeerAdvertise,
-	})
-	slices.SortFunc(out.Nodes, byID)
-	out.Groups = []ring.GroupInfo{meta, first}
-	if first.LeaderID != "" {
-		n.topology.lastMaster.Store(first.LeaderID)
-	}
-	out.LastMaster, _ = n.topology.lastMaster.Load().(string)
-	_, out.Epoch = n.raft.Route(firstGroup).Leader()
-	return out
+	slices.SortFunc(nodes, byID)
+	return nodes
 }
 
 // configuredNodes returns the IDs in the meta group's Raft configuration, less the removed ones.
@@ -157,32 +152,6 @@ func (n *Node) groupInfo(id int) ring.GroupInfo {
 	return group
 }
 
-// sentinelInterval is how often the topology is checked for Sentinel events.
-const sentinelInterval = 100 * time.Millisecond
-
-// publishSentinelEvents runs until ctx ends. Plain and TLS clients each get their own
-// ports.
-func (n *Node) publishSentinelEvents(ctx context.Context) {
-	plain, secure := sentinel.NewWatcher(n.settings.MasterName), sentinel.NewWatcher(n.settings.MasterName)
-	speaksPlain := func(c *commands.Client) bool { return !c.TLS() }
-	t := time.NewTicker(sentinelInterval)
-	defer t.Stop()
-	for {
-		now := n.withMasterGroup(n.sentinelTopology())
-		for _, e := range plain.Look(now) {
-			n.hub.PublishHere(e.Channel, e.Payload, speaksPlain)
-		}
-		for _, e := range secure.Look(now.For(true)) {
-			n.hub.PublishHere(e.Channel, e.Payload, (*commands.Client).TLS)
-		}
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // discoveryCommands returns the CLUSTER and SENTINEL commands.
 func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	offset := func() uint64 { return n.nodeOffset(n.raft.ID()) }
@@ -195,9 +164,10 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.sentinel = newSentinelEvents(n.settings.MasterName, func() ring.Topology { return n.withMasterGroup(n.buildTopology()) }, n.hub.PublishHere)
 	forSentinel, err := sentinel.Groups(sentinel.Config{
 		MasterName: n.settings.MasterName,
-		Topology:   func() ring.Topology { return n.withMasterGroup(n.electedTopology(firstGroup)) }, Offset: offset, Info: n.infoPage,
+		Topology:   func() ring.Topology { return afterElections(n.sentinel.observe, firstGroup) }, Offset: offset, Info: n.infoPage,
 		NodeOffset: n.nodeOffset, Drained: func(id string) bool { return n.raft.IsDrained(id) },
 		Failover: n.failover, FailoverTimeout: n.settings.RequestTimeout,
 	})
