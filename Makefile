@@ -16,6 +16,9 @@ FUZZ_TIME ?= 10s
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64
 # Seed of the property tests; 0 picks a random one.
 export RAPID_SEED ?= 1
+# Seeds of the fault tests and the random ACL rules. Other targets take them from the clock.
+test test-all race: export COORDD_SEED ?= 1
+test test-all race: export COORDD_ACL_SEED ?= 1
 
 # The Redis version that replies are compared with, and where "make redis" installs it.
 REDIS_VERSION = 7.2
