@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -239,6 +241,35 @@ func TestATransferWaitsForTheElectionBeforeIt(t *testing.T) {
 			}
 		}
 		s.await(100*time.Millisecond, "each transfer has begun a term", func() bool { return leader.term() == term+4 })
+	})
+}
+
+// A new leader ends every forwarding stream until its first entry is applied, which takes a while on slow disks.
+func TestFollowersPauseBetweenDialsOfALeaderThatIsNotReady(t *testing.T) {
+	var dials atomic.Int64
+	countDials := func(c *Config) {
+		dial := c.dial
+		c.dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			dials.Add(1)
+			return dial(ctx, network, addr)
+		}
+	}
+	simulate(t, 3, countDials, func(s *sim) {
+		leader, followers := s.roles()
+		for _, h := range s.hosts {
+			h.setSyncTime(100 * time.Millisecond)
+		}
+		before, began := dials.Load(), time.Now()
+		if err := leader.node.Load().Transfer(context.Background(), 1); err != nil {
+			s.t.Fatal(err)
+		}
+		for _, h := range append(followers, leader) {
+			h.mustWrite("k v", 2*time.Second)
+		}
+		took := time.Since(began)
+		if n := dials.Load() - before; n > int64(len(followers))*int64(took/readRetry) {
+			s.t.Errorf("%d connections in %v", n, took)
+		}
 	})
 }
 

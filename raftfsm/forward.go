@@ -56,8 +56,12 @@ func (r *Route) follow(to Member) {
 	if r.leading || r.closed {
 		return
 	}
-	if old := r.forward; old != nil && old.leader == leader && !old.broken.Load() {
-		return
+	var pause time.Duration
+	if old := r.forward; old != nil && old.leader == leader {
+		if !old.broken.Load() {
+			return
+		}
+		pause = readRetry // a leader that is not ready yet, or a former one, ends each stream at once
 	}
 	if leader != "" && leader == r.dialling {
 		return
@@ -68,7 +72,10 @@ func (r *Route) follow(to Member) {
 	}
 	r.dialling = leader
 	within := r.dials.next()
-	r.node.goFunc(func() { r.dial(leader, addr, within) })
+	r.node.goFunc(func() {
+		time.Sleep(pause)
+		r.dial(leader, addr, within)
+	})
 }
 
 // dial makes the stream to a leader, if that is still wanted when it stands.
