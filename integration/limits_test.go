@@ -175,9 +175,10 @@ func TestWhatNoEntryCanHold(t *testing.T) {
 	requireError(t, n, "ERR command is larger than a log entry may be", "WATCH", large)
 	c := n.Dial(t)
 	c.Timeout = 3 * cluster.OpTimeout // the rules of a user are read and written in many places
-	half := large[:len(large)/2]
-	for pattern, want := range []string{"OK", "ERR the command is larger than a log entry may be; nothing was changed"} {
-		if reply, err := c.Do("ACL", "SETUSER", "eve", fmt.Sprint("~", pattern, half)); err != nil || reply.Str != want {
+	// Each pattern fits in a command, but the user's rules with both do not fit in an entry.
+	patterns := []string{large[:4<<20], large[:59<<20]}
+	for i, want := range []string{"OK", "ERR the command is larger than a log entry may be; nothing was changed"} {
+		if reply, err := c.Do("ACL", "SETUSER", "eve", "~"+patterns[i]); err != nil || reply.Str != want {
 			t.Errorf("ACL SETUSER answers %.80q %v, want %q", reply.Str, err, want)
 		}
 	}
