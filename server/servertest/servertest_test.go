@@ -57,17 +57,21 @@ func TestWholeClusterRestartsOneByOne(t *testing.T) {
 func TestKillEndsCommandsThatWaitForALeader(t *testing.T) {
 	cluster := servertest.StartCluster(t, 2, servertest.WithSetting("request-timeout", "2m"))
 	cluster.Nodes[1].Kill()
-	for _, command := range []string{"SUBSCRIBE news", "BLPOP list 0", "SET k v", "GET k"} {
-		conn, err := cluster.Nodes[0].Dial(t.Context(), "", "")
-		if err != nil {
-			t.Fatal(err)
+	// The first round waits in Raft. By the second, the node's lease on its ACL users has expired,
+	// and commands wait for that. The sleeps let them start; a correct node passes either way.
+	for _, pause := range []time.Duration{1200 * time.Millisecond, 200 * time.Millisecond} {
+		for _, command := range []string{"SUBSCRIBE news", "BLPOP list 0", "SET k v", "GET k", "ACL SETUSER u", "SENTINEL FAILOVER mymaster"} {
+			conn, err := cluster.Nodes[0].Dial(t.Context(), "", "")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			if _, err := conn.Write([]byte(command + "\r\n")); err != nil {
+				t.Fatal(err)
+			}
 		}
-		defer conn.Close()
-		if _, err := conn.Write([]byte(command + "\r\n")); err != nil {
-			t.Fatal(err)
-		}
+		time.Sleep(pause)
 	}
-	time.Sleep(200 * time.Millisecond) // lets the commands start; the test passes either way
 	began := time.Now()
 	cluster.Nodes[0].Kill()
 	if time.Since(began) > time.Minute {

@@ -2,6 +2,7 @@ package shared
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,6 +43,8 @@ type Lease struct {
 	synced atomic.Pointer[time.Time] // when the last successful Sync began; never nil
 	missed atomic.Pointer[time.Time] // synced, as of the last AwaitOnce that timed out
 
+	stopped chan struct{} // closed when Run's context has ended
+
 	mu        sync.Mutex           // guards all below
 	round     time.Time            // when the last complete round of exchanges began
 	exchanged map[string]time.Time // by peer, when the last successful Exchange began
@@ -51,7 +54,7 @@ type Lease struct {
 
 // NewLease returns a Lease that is not held until Run renews it.
 func NewLease(cfg LeaseConfig) *Lease {
-	l := &Lease{cfg: cfg, exchanged: map[string]time.Time{}, asking: map[string]bool{}, renewed: make(chan struct{})}
+	l := &Lease{cfg: cfg, exchanged: map[string]time.Time{}, asking: map[string]bool{}, renewed: make(chan struct{}), stopped: make(chan struct{})}
 	l.synced.Store(new(time.Time))
 	l.missed.Store(l.synced.Load()) // AwaitOnce must not delay the replay of the logs
 	return l
@@ -61,6 +64,7 @@ func NewLease(cfg LeaseConfig) *Lease {
 func (l *Lease) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
+	defer close(l.stopped)
 	tasks.Go(func() { repeat(ctx, func() { l.sync(ctx) }) })
 	repeat(ctx, func() {
 		if time.Since(*l.synced.Load()) > askPeersAfter {
@@ -156,8 +160,10 @@ func (l *Lease) heldAt(at time.Time, group int) (bool, <-chan struct{}) {
 	return l.synced.Load().After(oldest) || l.round.After(oldest) && recent > len(voters)/2, l.renewed
 }
 
+var errStopped = errors.New("the node is stopping")
+
 // Await returns nil once the node may authorize a command in a group that it received before
-// the call. Otherwise it returns the error of ctx.
+// the call. It fails when ctx or Run ends first.
 func (l *Lease) Await(ctx context.Context, group int) error {
 	if l.Held(group) {
 		return nil
@@ -169,6 +175,8 @@ func (l *Lease) Await(ctx context.Context, group int) error {
 		}
 		select {
 		case <-renewed:
+		case <-l.stopped:
+			return errStopped
 		case <-ctx.Done():
 			return ctx.Err()
 		}

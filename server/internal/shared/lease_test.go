@@ -53,7 +53,9 @@ func (n *network) heardFrom(peer string) bool {
 	return slices.Contains(n.answered, peer)
 }
 
-func (n *network) startLease(t *testing.T) *Lease {
+func (n *network) startLease(t *testing.T) *Lease { return n.runLease(t.Context()) }
+
+func (n *network) runLease(ctx context.Context) *Lease {
 	voters := [][]string{nil, {"a", "b", "c"}, {"c", "d", "e"}, {"a"}}
 	l := NewLease(LeaseConfig{
 		Self: func() string { return "a" }, Timeout: 10 * time.Second, Exchange: n.call,
@@ -61,7 +63,7 @@ func (n *network) startLease(t *testing.T) *Lease {
 		Voters: func(group int) []string { return voters[group] },
 		Nodes:  func() []string { return []string{"a", "b", "c", "d", "e"} },
 	})
-	go l.Run(t.Context())
+	go l.Run(ctx)
 	return l
 }
 
@@ -119,6 +121,20 @@ func TestLeaseServesWhenAnswersAreSlowerThanItLasts(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAwaitEndsWhenTheNodeStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &network{delays: map[string]time.Duration{registry: silent, "b": silent, "c": silent}}
+		running, stop := context.WithTimeout(t.Context(), time.Second)
+		defer stop()
+		request, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		began := time.Now()
+		if err := n.runLease(running).Await(request, 1); err == nil || time.Since(began) != time.Second {
+			t.Errorf("Await returned %v after %v, want an error after 1s", err, time.Since(began))
+		}
+	})
 }
 
 func TestAwaitOnceWaitsOncePerOutage(t *testing.T) {
