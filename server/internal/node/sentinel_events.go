@@ -44,14 +44,6 @@ func (s *sentinelEvents) observe() ring.Topology {
 
 // run observes the topology until ctx ends.
 func (s *sentinelEvents) run(ctx context.Context) {
-	t := time.NewTicker(sentinelInterval)
-	defer t.Stop()
-	for {
-		s.observe()
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+	s.observe()
+	every(ctx, sentinelInterval, func() { s.observe() })
 }
