@@ -299,10 +299,9 @@ func TestPubSubRowsAreRedis(t *testing.T) {
 	}
 }
 
-// A node announces a master before it names it in a reply. Otherwise a client could be given
-// one that is replaced before the node's next periodic check, and never hear of the switch.
-func TestSentinelEventsPrecedeReplies(t *testing.T) {
-	t.Parallel()
+// startForFailover starts three nodes and waits until SENTINEL FAILOVER has a quorum.
+func startForFailover(t *testing.T) *cluster.Cluster {
+	t.Helper()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	cluster.Poll(t, cluster.LeaderWithin, "a failover to be possible", func() error {
 		if reply, err := cluster.Do(c.Leader(t).Addr, "SENTINEL", "CKQUORUM", masterName); err != nil || !strings.HasPrefix(reply.Str, "OK 3 ") {
@@ -310,7 +309,68 @@ func TestSentinelEventsPrecedeReplies(t *testing.T) {
 		}
 		return nil
 	})
-	n := c.Nodes[0]
+	return c
+}
+
+func failover(t *testing.T, via *cluster.Node) {
+	t.Helper()
+	if reply, err := cluster.Do(via.Addr, "SENTINEL", "FAILOVER", masterName); err != nil || reply.IsError() {
+		t.Fatalf("SENTINEL FAILOVER: %+v %v", reply, err)
+	}
+}
+
+// waitForMaster waits until n knows the current leader, and returns it. It uses INFO because a
+// SENTINEL command would also make n publish its pending events.
+func waitForMaster(t *testing.T, c *cluster.Cluster, n *cluster.Node) (master *cluster.Node) {
+	t.Helper()
+	cluster.Poll(t, cluster.LeaderWithin, n.Name+" to know the leader", func() error {
+		master = c.Leader(t)
+		want, err := master.Raft(1)
+		if err != nil {
+			return err
+		}
+		if got, err := n.Raft(1); err != nil || want.Role != "leader" || got.Leader != want.Leader {
+			return fmt.Errorf("%s: %+v %v, %s: %+v", n.Name, got, err, master.Name, want)
+		}
+		return nil
+	})
+	return master
+}
+
+// Clients such as ioredis ask one Sentinel for the master and only subscribe to the others. Those
+// must announce the master's replacement too, however briefly it led.
+func TestSubscriberHearsOfBriefMaster(t *testing.T) {
+	t.Parallel()
+	c := startForFailover(t)
+	watcher, other := c.Nodes[0], c.Nodes[1]
+	for _, request := range [][2]string{{"SUBSCRIBE", "+switch-master"}, {"PSUBSCRIBE", "+switch-*"}} {
+		command, topic := request[0], request[1]
+		for range 5 {
+			master, sub := waitForMaster(t, c, watcher), watcher.Dial(t)
+			if reply, err := sub.Do(command, topic); err != nil || len(reply.Elems) != 3 || reply.Elems[0].Str != strings.ToLower(command) {
+				t.Fatalf("%s: %+v %v", command, reply, err)
+			}
+			failover(t, other)
+			want := masterName + " " + strings.Replace(master.Addr, ":", " ", 1) + " "
+			for payload := ""; !strings.HasPrefix(payload, want); {
+				m, err := sub.Receive()
+				if err != nil || len(m.Elems) == 0 {
+					t.Fatalf("%s: no switch from %s was announced: %+v %v", command, master.Addr, m, err)
+				}
+				payload = m.Elems[len(m.Elems)-1].Str
+			}
+			// The watcher's periodic check has just run, so the next round's master is elected
+			// and replaced between two checks.
+			failover(t, other)
+		}
+	}
+}
+
+// A node announces a master before it names it in a reply. Otherwise a client could be given
+// one that is replaced before the node's next periodic check, and never hear of the switch.
+func TestSentinelEventsPrecedeReplies(t *testing.T) {
+	t.Parallel()
+	n := startForFailover(t).Nodes[0]
 	master := func() string {
 		reply, err := cluster.Do(n.Addr, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName)
 		if err != nil || len(reply.Elems) != 2 {
@@ -321,9 +381,7 @@ func TestSentinelEventsPrecedeReplies(t *testing.T) {
 	sub := subscribe(t, n, "+switch-master")
 	announced := master()
 	for range 5 {
-		if reply, err := cluster.Do(n.Addr, "SENTINEL", "FAILOVER", masterName); err != nil || reply.IsError() {
-			t.Fatalf("%+v %v", reply, err)
-		}
+		failover(t, n)
 		old, named := announced, announced
 		cluster.Poll(t, cluster.LeaderWithin, "a new master", func() error {
 			if named = master(); named == old {

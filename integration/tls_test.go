@@ -155,6 +155,7 @@ func TestSwitchMasterNamesTheRightPort(t *testing.T) {
 	for c.Nodes[watcher] == leader {
 		watcher++
 	}
+	waitForMaster(t, c.Cluster, c.Nodes[watcher])
 	secure, plain := c.dial(t, watcher, c.ca.Client(t, c.own)), c.Nodes[watcher].Dial(t)
 	for _, client := range []*cluster.Client{secure, plain} {
 		if _, err := client.Do("SUBSCRIBE", "+switch-master"); err != nil {

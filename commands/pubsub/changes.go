@@ -17,7 +17,9 @@ const (
 func (h *Hub) change(p *place, c *commands.Client, s *subscriber, k kind, names []string, joins bool) {
 	now := time.Now()
 	for _, text := range names {
-		p.begin(change{name: topicName{k, text}, client: c, subscriber: s, joins: joins, began: now})
+		name := topicName{k, text}
+		s.needsRefresh = s.needsRefresh || joins && (k == patterns || h.isOwn(name))
+		p.begin(change{name: name, client: c, subscriber: s, joins: joins, began: now})
 	}
 	if !s.deferred {
 		h.finish(s)
@@ -64,6 +66,9 @@ func (h *Hub) finish(s *subscriber) {
 		return
 	}
 	counted := p.await(s)
+	if h.cfg.RefreshOwn != nil && s.needsRefresh {
+		h.cfg.RefreshOwn()
+	}
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if !counted {
@@ -74,7 +79,7 @@ func (h *Hub) finish(s *subscriber) {
 	for _, one := range s.local {
 		p.here.begin(one.repeat())
 	}
-	s.begun, s.local = nil, nil
+	s.begun, s.local, s.needsRefresh = nil, nil, false
 }
 
 // await reports whether all begun changes were counted in time.

@@ -27,6 +27,9 @@ type Config struct {
 	// Own tells which channels this node alone publishes on, with PublishHere. It
 	// must be pure, and the same on all nodes.
 	Own func(channel string) bool
+	// RefreshOwn, if set, is called before a subscription to such a channel or to a pattern is
+	// confirmed. A publisher that polls for changes uses it to catch up. It may call PublishHere.
+	RefreshOwn func()
 	// RequestTimeout bounds how long SUBSCRIBE waits to be counted.
 	RequestTimeout time.Duration
 	// Logger, if set, is told why subscribers are disconnected.
@@ -71,6 +74,8 @@ type subscriber struct {
 	local     []change      // changes that need no group, which finish makes
 	unsettled atomic.Int64  // begun changes that have not taken effect
 	settled   chan struct{} // signalled when unsettled reaches 0
+
+	needsRefresh bool // finish must call Config.RefreshOwn
 }
 
 // NewHub makes a Hub to which clients cannot subscribe before Start.

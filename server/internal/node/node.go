@@ -115,7 +115,9 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 		return nil, err
 	}
 	n.observed = observe.New(func() *commands.Table { return n.table }, time.Now)
-	if n.hub, err = pubsub.NewHub(pubsub.Config{Own: isOwnChannel, RequestTimeout: s.RequestTimeout, Logger: n.log}); err != nil {
+	if n.hub, err = pubsub.NewHub(pubsub.Config{
+		Own: isOwnChannel, RefreshOwn: func() { n.sentinel.observe() }, RequestTimeout: s.RequestTimeout, Logger: n.log,
+	}); err != nil {
 		return nil, err
 	}
 	if n.tracker, err = tracking.New(n.trackingConfig()); err != nil {

@@ -13,8 +13,9 @@ import (
 // sentinelInterval is how often the topology is checked for Sentinel events.
 const sentinelInterval = 100 * time.Millisecond
 
-// sentinelEvents publishes Sentinel's events. SENTINEL replies read the topology through it, so
-// a client that was given a master hears of its replacement, however briefly that master led.
+// sentinelEvents publishes Sentinel's events. It checks the topology periodically, for each
+// SENTINEL reply and for each new subscriber. A client therefore hears of the replacement of the
+// master that it was given or that led when it subscribed, however briefly that master led.
 type sentinelEvents struct {
 	topology func() ring.Topology
 	publish  func(channel, payload string, to func(*commands.Client) bool)
