@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"syscall"
 )
 
 // PeerOffset is how far a node's peer port lies above its client port when
@@ -32,17 +33,28 @@ func FreePorts(t T, n int) int {
 func reserve(t T, first, n int) bool {
 	t.Helper()
 	for port := first; port < first+n; port++ {
-		addr := fmt.Sprintf("127.0.0.1:%d", port)
-		mark, err := net.ListenPacket("udp", addr)
+		mark, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil {
 			return false
 		}
 		t.Cleanup(func() { mark.Close() })
-		ln, err := net.Listen("tcp", addr)
-		if err != nil {
+		if !canBind(port) {
 			return false
 		}
-		ln.Close()
 	}
 	return true
+}
+
+// canBind reports whether a TCP port of the loopback address is free. It holds off forks, because
+// a child process would keep the probing socket, and so the port, until its exec.
+func canBind(port int) bool {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0) // net.Listen may take ForkLock itself
+	if err != nil {
+		return false
+	}
+	defer syscall.Close(fd)
+	return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) == nil &&
+		syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}) == nil
 }
