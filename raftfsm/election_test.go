@@ -278,19 +278,26 @@ func TestAReplayingNodeDoesNotStallTheGroup(t *testing.T) {
 	for name, c := range map[string]struct {
 		entries int // after the slow ones
 		longest bool
+		missed  bool // the node was down while the entries were committed
 	}{
-		"it has the longest log":   {0, true},
-		"more than raft can queue": {3000, false},
-		"both":                     {3000, true},
+		"it has the longest log":   {longest: true},
+		"more than raft can queue": {entries: 3000},
+		"both":                     {entries: 3000, longest: true},
+		"it missed the entries":    {missed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 3, nil, func(s *sim) {
 				leader, followers := s.roles()
 				replaying, ready := followers[0], followers[1]
+				if c.missed {
+					replaying.kill()
+					time.Sleep(time.Second) // from now on the leader retries one request
+				}
 				for i := range 5 + c.entries {
 					leader.mustWrite([]string{"slow x", "k v"}[min(i/5, 1)], time.Second)
 				}
 				replaying.kill()
+				time.Sleep(time.Second) // or a request held for the next heartbeat batch may reach the new process
 				replaying.slowTime.Store(int64(10 * time.Second))
 				replaying.start()
 				time.Sleep(2 * time.Second)

@@ -33,7 +33,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 	})
 }
 
-// prepare sizes a request, and fails if it must not be sent.
+// prepare sizes a request and updates its commit index. It fails if the request must not be sent.
 func (t *Transport) prepare(id raft.ServerID, req *raft.AppendEntriesRequest) error {
 	if t.DiskStalled() {
 		return ErrDiskStalled
@@ -45,7 +45,12 @@ func (t *Transport) prepare(id raft.ServerID, req *raft.AppendEntriesRequest) er
 	if len(req.Entries) > 0 {
 		fillBatch(req, t.cfg.Log, r.LastIndex(), t.Follower(id, req.Term).batchBytes())
 	}
-	for t.leads(req.Term) { // checked after the entries were read
+	if !isHeartbeat(req) {
+		// A request is retried for as long as the follower is down, and a restarted follower takes
+		// the first commit index that it receives for the end of its replay.
+		req.LeaderCommitIndex = r.CommitIndex()
+	}
+	for t.leads(req.Term) { // checked after the entries and the commit index were read
 		if !takesVote(r, id, req) {
 			return nil
 		}
