@@ -47,7 +47,9 @@ func TestLiveness(t *testing.T) {
 			simulate(t, pick(rng, 3, 3, 3, 5), func(c *Config) { c.Groups, c.SnapshotEntries = groups, snapshotEntries }, func(s *sim) {
 				h := &history{sim: s, rng: rng, group: uint32(1 + rng.IntN(groups)), latest: map[*simHost]config{}}
 				h.run()
-				h.addFaults(h.others(h.healMajority()...))
+				healed := h.healMajority()
+				h.addFaults(h.others(healed...))
+				h.coverPendingChange(healed)
 				h.requireService()
 				time.Sleep(3 * time.Second) // a node that cannot keep up falls behind
 				h.requireService()
@@ -70,6 +72,7 @@ type history struct {
 
 	writeInterval time.Duration
 	latencyBound  time.Duration // for a request to a group that serves
+	decisionTime  time.Duration // from a node's reply to a probe until the leader's log has the change
 	via           atomic.Pointer[simHost]
 	acked         sync.Map // of words
 }
@@ -98,7 +101,7 @@ func (h *history) run() {
 
 // chooseHardware draws from one rack with SSDs, several zones, slow volumes, and a distant node.
 func (h *history) chooseHardware() {
-	h.writeInterval, h.latencyBound = 100*time.Millisecond, time.Second
+	h.writeInterval, h.latencyBound, h.decisionTime = 100*time.Millisecond, time.Second, 120*time.Millisecond
 	profile := pick(h.rng, "rack", "rack", "zones", "zones", "slow disks", "distant node")
 	h.logf("hardware: %s", profile)
 	for _, host := range h.hosts {
@@ -108,7 +111,7 @@ func (h *history) chooseHardware() {
 			host.setSyncTime(pick[time.Duration](h.rng, 1, 5, 30) * time.Millisecond)
 		case "slow disks":
 			host.setSyncTime(pick[time.Duration](h.rng, 150, 150, 300) * time.Millisecond)
-			h.latencyBound = 3 * time.Second
+			h.latencyBound, h.decisionTime = 3*time.Second, 620*time.Millisecond // behind a sync in progress
 		}
 	}
 	if profile == "distant node" {
@@ -278,9 +281,9 @@ func configAt(g *Group, index uint64) (c config) {
 	return c
 }
 
-// healMajority restores a majority of the newest committed configuration. While a change is
-// uncommitted, Raft needs a majority of the next one too. The other hosts keep their faults.
-func (h *history) healMajority() (majority []*simHost) {
+// neededConfigs returns the newest committed configuration and any uncommitted ones. Raft needs a
+// majority of each.
+func (h *history) neededConfigs() []config {
 	h.noteConfigs()
 	configs := []config{h.committed}
 	for _, host := range h.hosts {
@@ -288,6 +291,17 @@ func (h *history) healMajority() (majority []*simHost) {
 			configs = append(configs, c)
 		}
 	}
+	return configs
+}
+
+func (c config) hasMajority(hosts []*simHost) bool {
+	voters := slices.DeleteFunc(slices.Clone(hosts), func(h *simHost) bool { return !slices.Contains(c.voters, h.id) })
+	return len(voters) > len(c.voters)/2
+}
+
+// healMajority restores a majority of each needed configuration. The other hosts keep their faults.
+func (h *history) healMajority() (majority []*simHost) {
+	configs := h.neededConfigs()
 	order := slices.Clone(h.hosts)
 	h.rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	if h.rng.IntN(2) == 0 { // the nodes that know the least, and those that they know the least of
@@ -297,8 +311,7 @@ func (h *history) healMajority() (majority []*simHost) {
 	}
 	for _, c := range configs {
 		for _, host := range order {
-			have := slices.DeleteFunc(slices.Clone(majority), func(m *simHost) bool { return !slices.Contains(c.voters, m.id) })
-			if len(have) <= len(c.voters)/2 && slices.Contains(c.voters, host.id) && !slices.Contains(majority, host) {
+			if !c.hasMajority(majority) && slices.Contains(c.voters, host.id) && !slices.Contains(majority, host) {
 				majority = append(majority, host)
 			}
 		}
@@ -321,6 +334,15 @@ func (h *history) addFaults(hosts []*simHost) {
 	}
 	for _, host := range hosts {
 		pick(h.rng, h.crash, h.crash, h.powerOff, h.isolate, h.cutLink, h.firewall)(host)
+	}
+}
+
+// coverPendingChange heals again if a membership change that was under way now needs other hosts.
+// A node can fail after it has answered the leader's probe, and no leader can know that.
+func (h *history) coverPendingChange(healed []*simHost) {
+	time.Sleep(h.decisionTime)
+	if slices.ContainsFunc(h.neededConfigs(), func(c config) bool { return !c.hasMajority(healed) }) {
+		h.healMajority()
 	}
 }
 
