@@ -62,6 +62,22 @@ func (n *Node) Silent(id string) time.Duration {
 	return 0
 }
 
+// unheardAfter is the silence after which a node is not expected to answer a vote request.
+const unheardAfter = 3 * agreeInterval
+
+// hearsMajority reports whether a majority of voters, which may include this node, answers it.
+func (c *contacts) hearsMajority(voters []Member) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	heard := 0
+	for _, m := range voters {
+		if known, ok := c.with[m.ID]; !ok || known.silence() < unheardAfter {
+			heard++
+		}
+	}
+	return heard > len(voters)/2
+}
+
 // stillAsked is the age of a question by which a node is asked no more: it has lost
 // its vote.
 const stillAsked = 5 * agreeInterval

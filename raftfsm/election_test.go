@@ -210,6 +210,58 @@ func TestALeaderThatCannotBeDialedResigns(t *testing.T) {
 	})
 }
 
+// A voter that receives the leader's entries may still be unable to collect a majority of votes.
+// Each transfer to it would leave the group without a leader.
+func TestLeadershipDoesNotGoToAVoterThatCannotWin(t *testing.T) {
+	for name, c := range map[string]struct {
+		size  int
+		fault func(s *sim, leader, loser *simHost)
+	}{
+		"it cannot dial": {3, func(s *sim, _, loser *simHost) {
+			for _, other := range s.others(loser) {
+				s.refuse(loser, other)
+			}
+		}},
+		"it reaches only the leader": {5, func(s *sim, leader, loser *simHost) {
+			for _, other := range s.others(leader, loser) {
+				s.net.SetCut(loser.addr, other.addr, true)
+			}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, c.size, nil, func(s *sim) {
+				leader, followers := s.roles()
+				n, loser := leader.node.Load(), followers[0]
+				if s.leading(MetaGroup) == loser {
+					loser = followers[1]
+				}
+				c.fault(s, leader, loser)
+				time.Sleep(2 * unheardAfter)
+				term, placement := leader.term(), n.Placement()
+				for _, h := range s.hosts {
+					placement.Replicas[1] = append(placement.Replicas[1], h.id)
+				}
+				placement.Leaders[1] = loser.id
+				if _, err := n.SetPlacement(s.ctx, n.Placement(), placement); err != nil {
+					s.t.Fatal(err)
+				}
+				time.Sleep(3 * transferPause)
+				if got := leader.term(); got != term {
+					s.t.Fatalf("the term rose from %d to %d", term, got)
+				}
+				if _, found := leader.group(1).successor([]Member{loser.node.Load().self()}); found {
+					s.t.Error("it would succeed a leader that stops")
+				}
+				for _, other := range s.others(loser) {
+					s.net.SetRefused(loser.addr, other.addr, false)
+					s.net.SetCut(loser.addr, other.addr, false)
+				}
+				s.await(10*time.Second, "it leads after the repair", func() bool { return s.leading(1) == loser })
+			})
+		})
+	}
+}
+
 func TestAFailedTransferCanBeRepeated(t *testing.T) {
 	simulate(t, 2, nil, func(s *sim) {
 		leader, followers := s.roles()

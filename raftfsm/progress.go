@@ -14,10 +14,15 @@ const (
 	closeEnough     = 64          // entries that a node may lack and still count as caught up
 )
 
+// progressCutOff may follow the applied index in a reply to verbProgress. Releases before 0.3.0
+// ignore it, and never send it.
+const progressCutOff = 1
+
 // progress is a node's applied index in one group, or why it gave none.
 type progress struct {
 	Member
 	applied uint64
+	cutOff  bool // it cannot reach a majority of the voters, so it would lose an election
 	err     error
 }
 
@@ -26,31 +31,33 @@ type progress struct {
 func (r *Route) askProgress(members ...Member) <-chan progress {
 	results := make(chan progress, len(members))
 	for _, m := range members {
-		go func() {
-			applied, err := r.appliedOn(m)
-			results <- progress{m, applied, err}
-		}()
+		go func() { results <- r.progressOf(m) }()
 	}
 	return results
 }
 
-func (r *Route) appliedOn(m Member) (uint64, error) {
+func (r *Route) progressOf(m Member) progress {
+	p := progress{Member: m, err: errNoReplica}
 	if m.ID == r.node.id {
 		if g := r.replica.Load(); g != nil {
-			return g.ownProgress()
+			p.applied, p.err = g.ownProgress()
 		}
-		return 0, errNoReplica
+		return p
 	}
-	b, err := r.node.caller.Call(memberAddressee(m), verbProgress, binary.BigEndian.AppendUint32(nil, r.ID), progressTimeout)
-	if err != nil {
-		return 0, err
+	var d decoder
+	if d.b, p.err = r.node.caller.Call(memberAddressee(m), verbProgress, binary.BigEndian.AppendUint32(nil, r.ID), progressTimeout); p.err != nil {
+		return p
 	}
-	d := decoder{b: b}
-	applied := d.uvarint()
-	if d.failed {
-		return 0, errEntry
+	if p.applied = d.uvarint(); d.failed {
+		p.err = errEntry
 	}
-	return applied, nil
+	p.cutOff = len(d.b) > 0 && d.b[0] == progressCutOff
+	return p
+}
+
+func (r *Route) appliedOn(m Member) (uint64, error) {
+	p := r.progressOf(m)
+	return p.applied, p.err
 }
 
 // responds reports whether a node is up and has a replica of the group.
@@ -104,5 +111,9 @@ func (n *Node) serveProgress(body []byte, respond peer.Respond) {
 		return
 	}
 	applied, err := g.ownProgress()
-	respond(binary.AppendUvarint(nil, applied), err)
+	reply := binary.AppendUvarint(nil, applied)
+	if !n.contacts.hearsMajority(g.voters()) {
+		reply = append(reply, progressCutOff)
+	}
+	respond(reply, err)
 }

@@ -107,5 +107,5 @@ func (g *Group) defaultLeader() (Member, bool) {
 // checked again after the probe, during which the voter may have been drained.
 func (g *Group) canTakeOver(m Member) bool {
 	n := g.node
-	return m.ID != n.id && n.eligible(m.ID) && g.keepsUp(m) && n.eligible(m.ID)
+	return m.ID != n.id && n.eligible(m.ID) && g.keepsUp(m) && !g.route.progressOf(m).cutOff && n.eligible(m.ID)
 }

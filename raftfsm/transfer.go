@@ -54,9 +54,9 @@ func (g *Group) giveUp() error {
 		}
 	}
 	if slices.ContainsFunc(without(voters, g.node.id), func(m Member) bool { return g.node.IsDrained(m.ID) }) {
-		return errors.New("every other voter is drained or has not caught up")
+		return errors.New("every other voter is drained or has not caught up, or cannot reach a majority")
 	}
-	return errors.New("no other voter has caught up")
+	return errors.New("no other voter has caught up and can reach a majority")
 }
 
 // resign transfers the leadership of a node that is stopping or being removed. Raft's own
@@ -75,7 +75,8 @@ func (g *Group) resign() error {
 // successorGrace is how long to wait for a better successor after a good enough one has replied.
 const successorGrace = 20 * time.Millisecond
 
-// successor picks the live node among voters, other than this one, that has applied the most.
+// successor picks the node among voters, other than this one, that can win an election and has
+// applied the most.
 func (g *Group) successor(voters []Member) (best progress, found bool) {
 	candidates := without(voters, g.node.id)
 	commit, results := g.raft.CommitIndex(), g.route.askProgress(candidates...)
@@ -83,7 +84,7 @@ func (g *Group) successor(voters []Member) (best progress, found bool) {
 	for range candidates {
 		select {
 		case p := <-results:
-			if p.err != nil || found && p.applied <= best.applied {
+			if p.err != nil || p.cutOff || found && p.applied <= best.applied {
 				continue
 			}
 			best, found = p, true
