@@ -18,6 +18,9 @@ func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 	r.cfg.RequireFeatureVersion = func(v int) error { return fmt.Errorf("requires version %d", v) }
 	r.expect(t, "NOVEL", "-ERR 'novel' requires version 2|")
 
+	r.cfg.RequireFeatureVersion = func(int) error { return errUnavailable } // a restarted node without a leader
+	r.expect(t, "NOVEL", unavailableLine)
+
 	r.cfg.RequireFeatureVersion = func(int) error { return nil } // lets it reach the log
 	r.expect(t, "NOVEL a", "-ERR wrong number of arguments for 'novel' command|")
 	r.expect(t, "NOVEL", "-ERR unknown command 'NOVEL', with args beginning with: |")

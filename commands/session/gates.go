@@ -1,6 +1,7 @@
 package session
 
 import (
+	"errors"
 	"math/bits"
 	"strconv"
 
@@ -127,7 +128,11 @@ func enabled(s *Session, spec *commands.Spec, _ []string) string {
 	if spec.FeatureVersion() == 1 || spec.Flags&commands.Exports != 0 || operator || s.cfg.RequireFeatureVersion == nil {
 		return ""
 	}
-	if err := s.cfg.RequireFeatureVersion(spec.FeatureVersion()); err != nil {
+	switch err := s.cfg.RequireFeatureVersion(spec.FeatureVersion()); {
+	case err == nil:
+	case errors.Is(err, s.cfg.Unavailable): // a restarted node needs a leader to learn the version
+		return NoLeader(s.cfg.RequestTimeout)
+	default:
 		return "ERR '" + spec.Name + "' " + err.Error()
 	}
 	if v := int64(spec.FeatureVersion()); v > s.h.featureVersion.Load() {
