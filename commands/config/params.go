@@ -224,6 +224,7 @@ var own = map[string]param{
 	"client-list-scope":   {kind: oneOf("node", "cluster"), is: live},
 	"script-max-steps":    {kind: number(1000, maxLong/2), is: shared},
 	"script-max-memory":   {kind: memory(1<<16, maxLong), is: shared},
+	"request-max-memory":  {kind: memory(0, maxLong), is: shared},
 	"changes-retention":   {kind: number(1, maxInt), is: shared},
 	"changes-max-bytes":   {kind: memory(1<<10, maxLong), is: shared},
 	"fence-max-released":  {kind: number(0, maxInt), is: shared},

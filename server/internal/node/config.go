@@ -19,6 +19,9 @@ func (n *Node) watchSettings() {
 	} {
 		n.live.Watch(name, func(string) { n.wire.SetLimits(n.wireLimits()) })
 	}
+	for _, name := range []string{requestBudgetSetting, "maxmemory"} {
+		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int(requestBudgetSetting), n.live.Int("maxmemory")) })
+	}
 	for _, name := range observe.Settings {
 		n.live.Watch(name, func(value string) { n.observed.Set(name, value) })
 	}

@@ -97,6 +97,7 @@ func (n *Node) serve() (err error) {
 	n.wire = resp.NewServer(ln, n.wireLimits(), n.handler)
 	n.wire.Log = n.log
 	n.watchSettings()
+	n.tasks.Go(func() { n.budget.run(n.running, n.raft) })
 	n.startReporting()
 	n.wired.Store(true)
 	for _, loop := range n.hooks.loops {

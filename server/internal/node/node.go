@@ -51,6 +51,7 @@ type Node struct {
 	pauses   *session.Pauses
 	observed *observe.Recorder
 	memory   *memory.Limiter
+	budget   budgetExchange
 	raft     *raftfsm.Node
 	handler  *session.Handler
 	wire     *resp.Server
@@ -103,6 +104,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.addrs = openAddressBook(s.Dir)
 	n.applied = make(chan struct{}, 1)
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
+	n.budget.Budget = memory.NewBudget(memory.ContainerLimit())
 	shown := s.RedisConfig()
 	shown["requirepass"] = "" // see showPassword
 	if n.live, err = config.New(shown); err != nil {

@@ -18,6 +18,7 @@ const (
 	healthQuery        = "health"
 	crossSlotQuery     = "cross-slot"
 	pressureQuery      = "memory-pressure"
+	budgetQuery        = "request-budget"
 	registryStateQuery = "registry-state"
 )
 
@@ -33,6 +34,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 		healthQuery:        n.serveHealth,
 		crossSlotQuery:     n.serveCrossSlot,
 		pressureQuery:      n.pressure.serve,
+		budgetQuery:        n.budget.serve,
 		registryStateQuery: n.serveRegistryState,
 	}
 }

@@ -16,7 +16,11 @@ const (
 )
 
 func (n *Node) scriptLimits() lua.Limits {
-	return lua.Limits{Steps: int(n.live.Int(scriptStepsSetting)), Bytes: int(n.live.Int(scriptMemorySetting))}
+	l := lua.Limits{Steps: int(n.live.Int(scriptStepsSetting)), Bytes: int(n.live.Int(scriptMemorySetting))}
+	if l.Bytes == script.DefaultMaxMemory {
+		l.Bytes = min(l.Bytes, n.budget.Bytes())
+	}
+	return l
 }
 
 // syncScriptLimits updates the limits of the groups that this node leads, until ctx ends.

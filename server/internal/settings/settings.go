@@ -49,7 +49,8 @@ type Settings struct {
 
 	ScriptMaxSteps    int
 	ScriptMaxMemory   int64
-	ChangesRetention  int // seconds
+	RequestMaxMemory  int64 // 0: derived from the memory limits
+	ChangesRetention  int   // seconds
 	ChangesMaxBytes   int64
 	MaxFeatureVersion int // 0: no limit
 
@@ -180,7 +181,11 @@ func (s *Settings) clusterRows() []setting {
 				"The leader's value applies until CONFIG SET gives the cluster another."},
 		{"script-max-memory", "", "SIZE", strconv.Itoa(script.DefaultMaxMemory>>20) + "mb", size(&s.ScriptMaxMemory, 1<<16),
 			"Most memory that one script or function may use, including the data it adds, before it fails and is undone. " +
-				"The leader's value applies until CONFIG SET gives the cluster another."},
+				"The default is lowered to request-max-memory. The leader's value applies until CONFIG SET gives the cluster another."},
+		{"request-max-memory", "", "SIZE", "0", size(&s.RequestMaxMemory, 0),
+			"Most memory that one command or transaction may use for its arguments, its reply or the data it generates, from 1mb to 1gb. " +
+				"0 means a quarter of maxmemory or a sixteenth of the container's limit, whichever is less, but at least 16mb. " +
+				"The smallest value of any node applies."},
 		{"changes-retention", "", "SECONDS", strconv.Itoa(changes.DefaultRetention), integer(&s.ChangesRetention, 1, math.MaxInt32),
 			"How long CHANGES keeps events, and so for how long a client can resume from its cursor. " +
 				"The leader's value applies until CONFIG SET gives the cluster another."},
