@@ -122,7 +122,7 @@ func valueOf(t *testing.T, row setting) string {
 		"master-name":         "coord",
 		"max-feature-version": "1",
 		"changes-retention":   "60",
-		"changes-max-bytes":   "2097152", "request-max-memory": "32mb",
+		"changes-max-bytes":   "2097152", "request-max-memory": "33554432",
 		"script-max-steps":          "5000",
 		"script-max-memory":         "1048576",
 		"fence-max-released":        "15",
