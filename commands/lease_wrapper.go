@@ -89,6 +89,14 @@ func LeaseOfWaiter(args []string) string {
 	return id
 }
 
+// LeaseDoOfWaiter returns the LEASE DO that a blocked client sent, or nil if it sent another command.
+func LeaseDoOfWaiter(args []string) []string {
+	if LeaseOfWaiter(args) == "" {
+		return nil
+	}
+	return withoutAuthor(args)[leaseAsHead:]
+}
+
 // Inner returns the command inside FENCE or LEASE DO, or nil. The arity must have been checked.
 func Inner(spec *Spec, args []string) []string {
 	if spec.Name == "lease|do" {

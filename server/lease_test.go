@@ -204,3 +204,22 @@ func TestLeasesSurviveABackupAndCursorsDoNot(t *testing.T) {
 	expect(t, send(t, db, "LEASE REVOKE %s", id), "OK")
 	eventually(t, "the keys to go", func() bool { return db.DBSize(t.Context()).Val() == 0 })
 }
+
+func TestRevokedLeaseWaitersAreNotServed(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 1, [][]int{nil})
+	root := c.client(0)
+	for _, test := range []struct{ wait, wake, check, want string }{
+		{"LOCK k app 0 WAIT 0", "UNLOCK k root", "EXISTS k", "0"},
+		{"RESERVE q app PX 0 BLOCK 0", "LPUSH q job", "RPOP q", "job"},
+	} {
+		must(t, send(t, root, "LOCK k root %d", hour).Err())
+		must(t, send(t, root, "ACL SETUSER app on >secret ~* +@all").Err())
+		app := connect(t, redis.Options{Addr: c.Nodes[0].Addr(), Username: "app", Password: "secret"})
+		waiter := sendBlocked(t, app, 1, "LEASE DO %s %s", grant(t, app, hour), test.wait)
+		must(t, send(t, root, "ACL SETUSER app -lease").Err())
+		must(t, send(t, root, "%s", test.wake).Err())
+		expect(t, <-waiter, "NOPERM")
+		expect(t, send(t, root, "%s", test.check), test.want)
+	}
+}

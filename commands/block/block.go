@@ -167,7 +167,7 @@ func (b *Blocker) BlockNotify(c *commands.Client, group, db int, spec *commands.
 	if w == nil {
 		return reply, err
 	}
-	s := b.fallAsleep(c, spec, args, limit, began)
+	s := b.fallAsleep(c, spec, signed, limit, began)
 	defer b.wakeUp(c, s)
 	if reply, err = b.await(g, w, s, gone); isDisplaced(reply) {
 		return b.awaitDisplaced(s, db, w.args, gone)

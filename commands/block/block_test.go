@@ -168,6 +168,21 @@ func TestReconsider(t *testing.T) {
 	})
 }
 
+func TestAwaitDeniedWaitsForTheLog(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.nodes[0]
+		denied := w.block(n, "BLPOP k 0")
+		w.block(n, "BLPOP other 0")
+		time.Sleep(soon)
+		denied.c.SetJudge(only("other"))
+		n.blocker.Reconsider(denied.c)
+		n.blocker.AwaitDenied(t.Context())
+		if got := n.blocker.Blocked(); got != 1 {
+			t.Errorf("%d clients are blocked, want 1", got)
+		}
+	})
+}
+
 // A dead node's clients hold nobody up once the node is known to be absent.
 func TestDeadNode(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {

@@ -1,6 +1,7 @@
 package block
 
 import (
+	"context"
 	"time"
 
 	"coordd/commands"
@@ -17,6 +18,7 @@ type sleeper struct {
 
 	spec    *commands.Spec // what it waits with
 	args    []string
+	leaseDo []string // the LEASE DO around args, or nil
 	db      int
 	refusal string // written before forbidden is sent
 
@@ -37,8 +39,9 @@ const (
 )
 
 // fallAsleep shows a client as waiting. limit counts from began; 0 is for ever.
-func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, args []string, limit time.Duration, began time.Time) *sleeper {
-	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, dropped: b.dropped, client: c, spec: spec, args: args, db: c.State().DB}
+func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, signed []string, limit time.Duration, began time.Time) *sleeper {
+	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, dropped: b.dropped, client: c, spec: spec, db: c.State().DB}
+	s.args, s.leaseDo = commands.Unsigned(signed), commands.LeaseDoOfWaiter(signed)
 	if limit > 0 {
 		s.setAlarm(limit - time.Since(began))
 	}
@@ -155,12 +158,36 @@ func (b *Blocker) Reconsider(c *commands.Client) (why commands.Denial, denied bo
 	if s == nil {
 		return why, false
 	}
-	why, ok := judge.Judge(s.spec, s.args)
+	spec, args := s.spec, s.args
+	if s.leaseDo != nil {
+		args = s.leaseDo
+		spec, _ = b.table().Resolve(args)
+	}
+	why, ok := judge.Judge(spec, args)
 	if ok || len(s.unblock) > 0 {
 		return why, false
 	}
 	s.refusal = why.Error(judge.Name())
 	return why, s.end(forbidden)
+}
+
+// AwaitDenied returns once the clients that Reconsider has denied can no longer be served, or
+// when ctx ends.
+func (b *Blocker) AwaitDenied(ctx context.Context) {
+	var denied []*sleeper
+	b.mu.Lock()
+	for _, s := range b.sleeping {
+		if s.refusal != "" {
+			denied = append(denied, s)
+		}
+	}
+	b.mu.Unlock()
+	for _, s := range denied {
+		select {
+		case <-s.awake:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // end has the client wake up, unless somebody was quicker. The Blocker's mu is held.

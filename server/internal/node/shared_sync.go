@@ -60,6 +60,7 @@ func (n *Node) syncPeers() {
 	ctx, cancel := context.WithTimeout(n.running, shared.MaxStaleness)
 	defer cancel()
 	n.raft.QueryPeers(ctx, syncQuery, nil, nil) // a node that seems down may just have returned
+	n.blocker.AwaitDenied(ctx)
 }
 
 func (n *Node) serveSync(string, []byte) ([]byte, error) {
@@ -67,6 +68,7 @@ func (n *Node) serveSync(string, []byte) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(n.running, shared.MaxStaleness)
 		defer cancel()
 		_ = n.syncSettings(ctx) // if this fails, the last renewal by the registry has expired
+		n.blocker.AwaitDenied(ctx)
 	}
 	return nil, nil
 }
