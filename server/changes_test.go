@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/resp"
 	"coordd/server/servertest"
 )
 
@@ -153,5 +155,20 @@ func TestBlockedChangesCanBeUnblocked(t *testing.T) {
 		go func() { reply <- send(t, single, "CHANGES KEY k FROM $ BLOCK 0") }()
 		eventually(t, "the client to be unblocked", func() bool { return send(t, db, "CLIENT UNBLOCK %d %s", id, how).Val() == int64(1) })
 		expect(t, <-reply, want)
+	}
+}
+
+func TestLargeChangesReplyIsSentBeforeTheNextCommandBlocks(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 1, [][]int{nil})
+	must(t, c.client(0).Set(t.Context(), "big", strings.Repeat("x", 70_000), 0).Err())
+	conn, err := resp.Dial(t.Context(), c.Nodes[0].Addr())
+	must(t, err)
+	defer conn.Close()
+	conn.Timeout = 30 * time.Second
+	must(t, conn.Send("CHANGES", "KEY", "big", "FROM", "0"))
+	reply, err := conn.Do("CHANGES", "KEY", "other", "FROM", "$", "BLOCK", "0")
+	if err != nil || reply.Size() < 70_000 {
+		t.Errorf("got a reply of %d bytes, %v", reply.Size(), err)
 	}
 }

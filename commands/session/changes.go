@@ -17,10 +17,9 @@ type Changes interface {
 
 // changes sends earlier replies first, since the command may block.
 func (s *Session) changes(r *run, spec *commands.Spec, args []string) {
-	if s.carryOut(r); len(r.out) > 0 {
-		s.sendAll(r)
-		_ = s.wire.Flush() // an error has ended the connection, which Gone reports
-	}
+	s.carryOut(r)
+	s.sendAll(r)
+	_ = s.wire.Flush() // an error has ended the connection, which Gone reports
 	s.order.Release()
 	s.client.Running(spec)
 	waited := false
