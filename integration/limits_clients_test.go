@@ -200,8 +200,8 @@ func feelsMaxClients(t *testing.T, n *cluster.Node, _ time.Duration) error {
 func feelsMaxBulk(t *testing.T, n *cluster.Node, _ time.Duration) error {
 	reply, err := cluster.Do(n.Addr, "SET", "k", strings.Repeat("x", 1<<20+1))
 	switch {
-	case err != nil: // the reply may be overtaken by the end
-		return nil
+	case err != nil:
+		return err
 	case reply.Str != "ERR Protocol error: invalid bulk length":
 		return fmt.Errorf("it answered %+v", reply)
 	}
@@ -211,7 +211,7 @@ func feelsMaxBulk(t *testing.T, n *cluster.Node, _ time.Duration) error {
 func feelsMaxQuery(t *testing.T, n *cluster.Node, within time.Duration) error {
 	conn := dialRaw(t, n)
 	io.WriteString(conn, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$4000000\r\n"+strings.Repeat("x", 2<<20))
-	return endsWith(conn, "", within)
+	return endsWith(conn, "-ERR query buffer limit exceeded\r\n", within)
 }
 
 func feelsTimeout(t *testing.T, n *cluster.Node, within time.Duration) error {

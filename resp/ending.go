@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"time"
 )
 
 // finish ends the connection for the given reason, and its session.
@@ -27,23 +28,46 @@ func (c *Conn) finish(why error) {
 // explain tells the client, or who runs the server, why the connection ends.
 func (c *Conn) explain(why error) {
 	s := c.server
-	switch fault, ok := why.(protocolError); {
+	switch _, ok := why.(protocolError); {
 	case ok:
 		s.stat.protocolErrors.Add(1)
 		s.Log.Debug("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
-		c.Write(Error("ERR "+fault.Error()).Append(nil, RESP2))
-		_ = c.Flush() // it may have gone
+		c.sendLastError(why)
 	case errors.Is(why, errWebRequest):
 		s.stat.protocolErrors.Add(1)
 		s.Log.Warn("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 	case errors.Is(why, errQueryOverrun):
 		s.stat.overruns.Add(1)
 		s.Log.Warn("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
+		c.sendLastError(why)
 	case errors.Is(why, os.ErrDeadlineExceeded):
 		s.stat.idle.Add(1)
 	case why == nil || errors.Is(why, io.EOF):
 	default:
 		s.Log.Debug("connection closed", "error", why, "client", c.id)
+	}
+}
+
+// Bounds on discarding input after the last error: for a pause, and in total.
+const (
+	lingerIdle = 500 * time.Millisecond
+	lingerMax  = 10 * time.Second
+)
+
+// sendLastError tells the client why its connection ends, and discards what it is still sending.
+// Closing a socket with unread input resets the connection, and the client would fail in its
+// write without reading the error. An unauthenticated client is not worth that work.
+func (c *Conn) sendLastError(why error) {
+	c.Write(Error("ERR "+why.Error()).Append(nil, RESP2))
+	half, ok := c.nc.(interface{ CloseWrite() error })
+	if c.Flush() != nil || !ok || !c.authenticated.Load() || half.CloseWrite() != nil {
+		return
+	}
+	defer time.AfterFunc(lingerMax, c.Kill).Stop()
+	idle := time.AfterFunc(lingerIdle, c.Kill)
+	defer idle.Stop()
+	for c.guard.skipRead() == nil {
+		idle.Reset(lingerIdle)
 	}
 }
 

@@ -91,6 +91,15 @@ func (g *guard) receive() ([]byte, error) {
 	return b, err
 }
 
+// skipRead waits for input and drops it, with the command that is not whole.
+func (g *guard) skipRead() error {
+	g.held = segments{}
+	g.giveBack()
+	_, err := g.receive()
+	g.giveBack()
+	return err
+}
+
 // readNow is receive without waiting. It returns nothing if there is no input.
 func (g *guard) readNow() ([]byte, error) {
 	b, err := g.socket.readNow()

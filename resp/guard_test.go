@@ -394,7 +394,7 @@ func TestGuardEndsWebRequests(t *testing.T) {
 func TestGuardQueryLimit(t *testing.T) {
 	whole := AppendCommand(nil, "SET", "k", strings.Repeat("x", 10000))
 	s, said := play(t, Limits{MaxQuery: 5000}, AppendCommand(nil, "PING"), whole[:4000], whole[4000:8000], whole[8000:])
-	if got := fmt.Sprint(s.commands()); got != "[[PING]]" || said != "" {
+	if got := fmt.Sprint(s.commands()); got != "[[PING]]" || said != "-ERR query buffer limit exceeded\r\n" {
 		t.Errorf("served %s, said %q", got, said)
 	}
 	if n := s.conn.server.Stats().Overruns; n != 1 {

@@ -18,7 +18,7 @@ type Limits struct {
 	MaxBulk int
 	// MaxQuery is how many bytes of a command that is not yet whole may wait
 	// (1 GB), Redis's client-query-buffer-limit. More ends the connection
-	// without an answer. As many may wait behind a command that is being served;
+	// with an error. As many may wait behind a command that is being served;
 	// more are not read.
 	MaxQuery int
 	// MaxOutput is how many bytes of replies may wait for a client that does not
@@ -29,7 +29,7 @@ type Limits struct {
 	Normal, PubSub OutputLimit
 	// MaxInline is the longest inline command in bytes (64 KB).
 	MaxInline int
-	// MaxArgs is how many arguments a command may have (1048576). Nothing is
+	// MaxArgs is how many arguments a command may have (2147483647). Nothing is
 	// reserved on a client's word.
 	MaxArgs int
 	// Until Conn.SetAuthenticated lifts them, the arguments of a command are at most
@@ -81,7 +81,7 @@ func (l Limits) withDefaults() Limits {
 		{&l.MaxQuery, 1 << 30},
 		{&l.MaxOutput, 1 << 30},
 		{&l.MaxInline, 64 << 10},
-		{&l.MaxArgs, 1 << 20},
+		{&l.MaxArgs, math.MaxInt32},
 		{&l.UnauthMaxBulk, 16 << 10},
 		{&l.UnauthMaxArgs, 10},
 		{&l.UnauthMaxCommands, 1000},

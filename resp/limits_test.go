@@ -64,3 +64,28 @@ func TestSetIdleTimeout(t *testing.T) {
 		}
 	})
 }
+
+func TestMoreThanAMillionArguments(t *testing.T) {
+	const n = 1<<20 + 1
+	s, _ := play(t, Limits{}, AppendCommand(nil, "AUTH"), AppendCommand(nil, make([]string, n)...))
+	if got := s.commands(); len(got) != 2 || len(got[1]) != n {
+		t.Errorf("%d commands were served", len(got))
+	}
+}
+
+// The commands are larger than the socket buffers, so the client is still writing when it is refused.
+func TestAClientPastALimitGetsTheError(t *testing.T) {
+	value := strings.Repeat("x", 16<<20)
+	for want, limits := range map[string]Limits{
+		"ERR Protocol error: invalid multibulk length": {MaxArgs: 2},
+		"ERR Protocol error: invalid bulk length":      {MaxBulk: 1000},
+		"ERR query buffer limit exceeded":              {MaxQuery: 1000},
+	} {
+		s, _ := serving(t, limits, authenticated)
+		c := connect(t, s)
+		ask(t, c, "PING")
+		if reply, err := c.Do("SET", "k", value); err != nil || reply.Str != want {
+			t.Errorf("got %q, %v; want %q", reply.Str, err, want)
+		}
+	}
+}
