@@ -102,7 +102,7 @@ func (f *importFlags) printReport(w io.Writer, report *migrate.Report, written b
 		return failure
 	}
 	for _, warning := range report.Warnings {
-		fmt.Fprintln(w, warning)
+		fmt.Fprintln(w, remote.Printable(warning.String()))
 	}
 	verb := "would import"
 	if written {

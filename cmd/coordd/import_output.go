@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -55,7 +54,7 @@ type followEvent struct {
 	*follow.Verification
 }
 
-func (o *followOutput) emit(e followEvent) error { return json.NewEncoder(o.stdout).Encode(e) }
+func (o *followOutput) emit(e followEvent) error { return remote.NewJSONEncoder(o.stdout).Encode(e) }
 
 func (o *followOutput) notice(text string) {
 	o.mu.Lock()

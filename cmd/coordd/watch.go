@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"io"
 	"log"
 	"time"
@@ -80,8 +79,7 @@ func printChanges(ctx context.Context, feed *remote.Feed, out io.Writer, logger 
 			return err
 		}
 		var batch bytes.Buffer
-		encoder := json.NewEncoder(&batch)
-		encoder.SetEscapeHTML(false)
+		encoder := remote.NewJSONEncoder(&batch)
 		for i, event := range events {
 			line := newWatchLine(event)
 			if event.Kind == remote.KindReset {

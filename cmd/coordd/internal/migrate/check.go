@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
 	"coordd/resp"
 )
@@ -61,7 +62,7 @@ func (p *checkPass) classify(rec *rdb.Record, existing resp.Reply, queued []resp
 	case refusedWith(existing, "NOPERM"):
 		p.note(&p.report.Problems, existing.Str, keyLabel(rec))
 	case existing.IsError():
-		return fmt.Errorf("key %s: %s", keyLabel(rec), existing.Str)
+		return fmt.Errorf("key %s: %s", keyLabel(rec), remote.Printable(existing.Str))
 	case denied >= 0:
 		p.note(&p.report.Problems, queued[denied].Str, keyLabel(rec))
 	case existing.Str != "none" && !p.replaces(rec.DB, rec.Key):

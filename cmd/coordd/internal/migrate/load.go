@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 
+	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
 	"coordd/resp"
 )
@@ -53,7 +54,7 @@ func (p *loadPass) batch(ctx context.Context, c *clusterConn, keys []*rdb.Record
 			if exists := refusedWith(reply, "BUSYKEY"); exists || !reply.IsError() {
 				p.written(keys[i], exists, repeated)
 			} else {
-				err = cmp.Or(err, fmt.Errorf("key %s: %s", keyLabel(keys[i]), reply.Str))
+				err = cmp.Or(err, fmt.Errorf("key %s: %s", keyLabel(keys[i]), remote.Printable(reply.Str)))
 			}
 		}
 		return err

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"golang.org/x/term"
@@ -23,11 +24,38 @@ func Printable(s string) string {
 	return strconv.Quote(s)
 }
 
+// NewJSONEncoder returns an encoder that also escapes the unprintable characters that JSON
+// allows in strings, such as C1 controls and bidirectional overrides.
+func NewJSONEncoder(w io.Writer) *json.Encoder {
+	encoder := json.NewEncoder(jsonEscaper{w})
+	encoder.SetEscapeHTML(false)
+	return encoder
+}
+
+// jsonEscaper relies on json.Encoder writing each value with one call.
+type jsonEscaper struct{ w io.Writer }
+
+func (e jsonEscaper) Write(p []byte) (int, error) {
+	out := make([]byte, 0, len(p))
+	for _, r := range string(p) {
+		if r == '\n' || strconv.IsPrint(r) {
+			out = utf8.AppendRune(out, r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			out = fmt.Appendf(out, `\u%04x`, unit)
+		}
+	}
+	if _, err := e.w.Write(out); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
 // WriteJSON prints the result of a subcommand for --json.
 func WriteJSON(w io.Writer, v any) error {
-	encoder := json.NewEncoder(w)
+	encoder := NewJSONEncoder(w)
 	encoder.SetIndent("", "  ")
-	encoder.SetEscapeHTML(false)
 	return encoder.Encode(v)
 }
 
