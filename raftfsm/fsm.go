@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
@@ -73,6 +74,8 @@ type fsm struct {
 	wallOffset atomic.Int64 // wall time minus log time (ms)
 	entries    atomic.Int64 // since the last snapshot
 	bytes      atomic.Int64 // the same
+	work       atomic.Int64 // the same; time spent applying them (ns)
+	stateBytes atomic.Int64 // size of the last snapshot
 }
 
 func newFSM(g *Group, m Machine) *fsm {
@@ -95,6 +98,7 @@ func (f *fsm) raiseFeatureVersion(v int64) {
 // apply applies committed entries. It also takes configuration changes, so that the
 // applied index reaches them. An error is fatal.
 func (f *fsm) apply(logs []*raft.Log) error {
+	began := time.Now()
 	for _, l := range logs {
 		if err := f.group.node.failure(); err != nil {
 			return err
@@ -107,6 +111,7 @@ func (f *fsm) apply(logs []*raft.Log) error {
 		f.entries.Add(1)
 		f.bytes.Add(int64(len(l.Data)))
 	}
+	f.work.Add(int64(time.Since(began)))
 	f.applied.set(logs[len(logs)-1].Index)
 	f.group.afterApply()
 	return nil
@@ -202,12 +207,14 @@ type snapshot struct {
 	header  []byte
 	state   Frozen
 	applied func() uint64
+	size    *atomic.Int64 // receives the size of the state
 }
 
 // Snapshot implements raft.FSM; it does not depend on the size of the state.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.entries.Store(0)
 	f.bytes.Store(0)
+	f.work.Store(0)
 	index, chain := f.marks.latest()
 	h := []byte{1}
 	if feature := f.feature.Load(); feature > featureV1 {
@@ -219,7 +226,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	h = binary.AppendUvarint(h, index)
 	h = binary.BigEndian.AppendUint64(h, chain)
 	h = f.windows.append(h)
-	return &snapshot{header: h, state: f.machine.Freeze(), applied: f.applied.value.Load}, nil
+	return &snapshot{header: h, state: f.machine.Freeze(), applied: f.applied.value.Load, size: &f.stateBytes}, nil
 }
 
 // Persist implements raft.FSMSnapshot.
@@ -236,7 +243,10 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	if _, err := w.Write(s.header); err != nil {
 		return err
 	}
-	_, err = s.state.WriteTo(w)
+	n, err := s.state.WriteTo(w)
+	if err == nil {
+		s.size.Store(n)
+	}
 	return err // raft closes or cancels the sink
 }
 
@@ -288,9 +298,12 @@ func (f *fsm) restore(r io.ReadCloser) error {
 	if d.failed {
 		return fmt.Errorf("snapshot header: %w", errEntry)
 	}
-	if err := f.machine.Restore(r); err != nil {
+	state := &io.LimitedReader{R: r, N: math.MaxInt64}
+	if err := f.machine.Restore(state); err != nil {
 		return fmt.Errorf("snapshot state: %w", err)
 	}
+	f.stateBytes.Store(math.MaxInt64 - state.N)
+	f.work.Store(0)
 	f.windows = ws
 	f.feature.Store(int64(feature))
 	f.wallOffset.Store(wallOffset)

@@ -29,6 +29,7 @@ type Group struct {
 	route *Route
 	stats groupStats
 
+	replayEnd   uint64 // the last index of the log when the replica was opened
 	pipelining  pipelining
 	pause       appendPause
 	backoff     electionBackoff // used by steer only
@@ -279,7 +280,8 @@ func (g *Group) afterApply() {
 		poke(g.deadline)
 		poke(g.committed)
 	}
-	if g.fsm.entries.Load() >= g.node.cfg.SnapshotEntries || g.fsm.bytes.Load() >= g.node.cfg.SnapshotBytes {
+	if g.fsm.entries.Load() >= g.node.cfg.SnapshotEntries || g.fsm.bytes.Load() >= g.node.cfg.SnapshotBytes ||
+		g.fsm.replayExceeds(g.node.cfg.SnapshotApplyTime) {
 		poke(g.wantSnap)
 	}
 }

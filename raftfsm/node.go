@@ -52,6 +52,10 @@ type Config struct {
 	SnapshotEntries  int64         // log entries after which a snapshot is taken
 	SnapshotBytes    int64         // bytes of log after which a snapshot is taken
 
+	// SnapshotApplyTime is the time spent applying entries after which a snapshot is taken, which
+	// bounds the replay at the next start. A large state takes longer. 0 means no limit.
+	SnapshotApplyTime time.Duration
+
 	// MaxFeatureVersion keeps the cluster from raising its feature version above this
 	// value, so that nodes can return to an older binary. 0 means no limit.
 	MaxFeatureVersion int

@@ -128,6 +128,7 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 	for _, b := range found.Broken {
 		n.log.Warn("moved a damaged snapshot aside; the log covers its contents", "snapshot", b.Path, "error", b.Reason())
 	}
+	g.replayEnd = found.Last
 	g.trans = g.newTransport()
 	founders := nf.Voters
 	if nf.Founded {

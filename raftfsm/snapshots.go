@@ -12,7 +12,7 @@ import (
 const snapshotRetry = 1 * time.Second
 
 // keepSnapshots takes a snapshot, and truncates the log behind it, whenever
-// enough entries or bytes have been applied.
+// enough entries or bytes have been applied, or applying them took long enough.
 func (g *Group) keepSnapshots() {
 	for {
 		select {
@@ -55,22 +55,37 @@ func (g *Group) Snapshot() error {
 	return nil
 }
 
+// snapshotRate is a low estimate of the bytes of a snapshot that are written and read per second.
+const snapshotRate = 32 << 20
+
+// replayExceeds reports whether the entries since the last snapshot took longer to apply than
+// limit, unless that is 0, and than a snapshot would take.
+func (f *fsm) replayExceeds(limit time.Duration) bool {
+	work := time.Duration(f.work.Load())
+	return limit > 0 && work >= limit && work.Seconds()*snapshotRate >= float64(f.stateBytes.Load())
+}
+
+// stopDivisor divides Config.SnapshotApplyTime at a clean stop, when a snapshot delays no client.
+const stopDivisor = 20
+
 // worthSparing is how many bytes of log a node goes through at its start without
 // anybody noticing.
 const worthSparing = 4 << 20
 
 // shortenStart takes a snapshot before the node stops, where that is read faster
 // than the log that it spares is gone through: when the log has grown by more than
-// the state was at its last snapshot.
+// the state was at its last snapshot, or was slow to apply.
 func (g *Group) shortenStart() {
 	log := g.fsm.bytes.Load()
-	if log < worthSparing {
-		return
+	if log >= max(worthSparing, g.fsm.stateBytes.Load()) || g.fsm.replayExceeds(g.node.cfg.SnapshotApplyTime/stopDivisor) {
+		_ = g.Snapshot() // which tells when it fails; the log has it all
 	}
-	if last, err := g.snaps.List(); err != nil || len(last) > 0 && last[0].Size > log {
-		return
-	}
-	_ = g.Snapshot() // which tells when it fails; the log has it all
+}
+
+// Replaying reports whether the replica is applying committed entries that were in its log when
+// it was opened.
+func (g *Group) Replaying() bool {
+	return g.fsm.applied.value.Load() < min(g.replayEnd, g.raft.CommitIndex())
 }
 
 // trailing is how many entries to keep behind a snapshot, for followers that

@@ -74,7 +74,8 @@ func countKeys(_ context.Context, r shards.Replica, _ struct{}) (counts admin.Ke
 }
 
 // keyCounts implements admin.Config.KeyCounts. INFO must work during an outage, so groups
-// without a local replica or a reachable leader are left out.
+// without a local replica or a reachable leader are left out. So are those that are replaying
+// their log, since a slow entry holds the engine's lock.
 func (n *Node) keyCounts(groups commands.GroupSet) (total admin.KeyCounts) {
 	ctx, cancel := context.WithTimeout(n.running, healthTimeout)
 	defer cancel()
@@ -82,8 +83,8 @@ func (n *Node) keyCounts(groups commands.GroupSet) (total admin.KeyCounts) {
 	var wg sync.WaitGroup
 	for i := range parts {
 		count := func() { parts[i], _ = askReplica(ctx, n, i+1, keyCountsCall, countKeys, struct{}{}) }
-		switch _, hosted := n.replica(i + 1); {
-		case !groups.Has(i):
+		switch r, hosted := n.replica(i + 1); {
+		case !groups.Has(i), hosted && r.Raft.Replaying():
 		case hosted:
 			count()
 		case n.raft.Route(uint32(i+1)).Ready() || n.expectsLeader(i+1):

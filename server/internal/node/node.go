@@ -159,6 +159,9 @@ func (n *Node) keys(db int) (keys, expires int) {
 	return keys, expires
 }
 
+// snapshotApplyTime bounds the replay of entries that are small but slow, such as scripts.
+const snapshotApplyTime = 5 * time.Second
+
 func (n *Node) nodeConfig() raftfsm.Config {
 	s := n.settings
 	reads, err := raftfsm.ParseReadLevel(s.Reads)
@@ -171,7 +174,7 @@ func (n *Node) nodeConfig() raftfsm.Config {
 		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
 		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", Zone: s.Zone,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
-		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes,
+		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,
 		NewMachine:  n.newMachine,
 		DropMachine: n.dropMachine, OnPlacement: n.shards.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.hooks.calls,
 		Queries: n.peerQueries(),

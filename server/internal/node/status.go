@@ -123,6 +123,7 @@ func (n *Node) nodeInfo() admin.Node {
 		if s.Snapped > info.LastSnapshot.UnixMilli() {
 			info.LastSnapshot = time.UnixMilli(s.Snapped)
 		}
+		info.Ready = info.Ready && !r.Raft.Replaying()
 		info.UnsavedEntries += s.Applied - min(s.Snapshot, s.Applied)
 		info.Snapshotting = info.Snapshotting || s.Snapshotting
 		info.SnapshotFailed = info.SnapshotFailed || s.SnapshotFailed
