@@ -37,6 +37,8 @@ type Engine struct {
 	// is taken before mu.
 	handing sync.RWMutex
 
+	onCommand func(index uint64, i int) // see OnCommand
+
 	waker  Waker       // nil: nobody ever waits
 	outlet Outlet      // nil: nobody looks
 	missed func([]any) // nil: nobody looks; see OnMiss
@@ -51,7 +53,7 @@ func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnReturn(queue.OnExpiry)
 	s.OnLoss(queue.ClearTries)
 	queue.MoveWithLists(s)
-	e := &Engine{table: t, store: s, journal: rollback.New(s)}
+	e := &Engine{table: t, store: s, journal: rollback.New(s), onCommand: func(uint64, int) {}}
 	e.storeChanged()
 	return e
 }
@@ -90,6 +92,7 @@ func (e *Engine) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte
 			ends[i] = len(arena)
 			continue
 		}
+		e.onCommand(index, i)
 		db, args, err := core.DecodeCommandInto(e.args, cmd)
 		if err != nil {
 			panic(fmt.Sprintf("entry %d, command %d: %v", index, i, err))

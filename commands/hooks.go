@@ -25,3 +25,6 @@ func (t *Table) addHooks(g Group) {
 		t.commitHook = g.CommitChanges
 	}
 }
+
+// OnCommand makes Apply call begin before it runs cmds[i] of an entry. Call it before the first Apply.
+func (e *Engine) OnCommand(begin func(index uint64, i int)) { e.onCommand = begin }

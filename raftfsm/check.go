@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -200,16 +201,39 @@ func (x *examination) checkGroup(id uint32, newMachine NewMachine) {
 		x.good(g.logs.Dir(), "%s, entries %d to %d, known to have reached %d", g.kind, found.First, found.Last, g.logs.Watermark())
 	}
 	x.good(storage.StablePath(x.folder.Path), "group %d is in term %d", id, found.Term)
-	newest, err := x.replay(g, found.Snapshot, newMachine)
-	if err == nil {
-		err = newest.lost
+	x.checkReplay(g, found.Snapshot, newMachine)
+}
+
+func (x *examination) checkReplay(g *openedGroup, snapshot uint64, newMachine NewMachine) {
+	if at := storage.ReadReplayMark(g.dir).Fatal(); at.Index > snapshot {
+		x.bad(g.dir, fmt.Errorf("the node was killed repeatedly while it applied %s", describePosition(at)))
+		x.listFrom(at.Index, g, snapshot, newMachine)
+		return
 	}
-	if err != nil {
-		x.bad(g.dir, err)
+	newest, err := x.replay(g, snapshot, newMachine, nil)
+	if err = cmp.Or(err, newest.lost); err != nil {
+		if x.bad(g.dir, err); newest.panicked > 0 {
+			x.listFrom(newest.panicked, g, snapshot, newMachine)
+		}
 		return
 	}
 	x.good(g.dir, "state hash %016x at entry %d of term %d, members %s",
 		newest.hash(), newest.index, newest.term, strings.Join(newest.members(), ", "))
+}
+
+// listFrom lists the commands of a fatal entry without applying them, and the first ones after it,
+// among which a client may have repeated its request.
+func (x *examination) listFrom(fatal uint64, g *openedGroup, snapshot uint64, newMachine NewMachine) {
+	const maxLines = 100
+	s := &skipper{group: g.id, selects: func(index uint64, _ int) bool { return index >= fatal }}
+	_, _ = x.replay(g, snapshot, newMachine, s) // an error only shortens the list
+	for i, run := range s.skipped {
+		if i >= maxLines && run.Index > fatal {
+			x.good(g.dir, "more commands follow")
+			return
+		}
+		x.good(g.dir, "command %v", run)
+	}
 }
 
 // harmless says of what was found to be bad why a node can do without it.
@@ -252,8 +276,9 @@ type replayed struct {
 	fsm           *fsm
 	index, term   uint64
 	configuration raft.Configuration
-	lost          error // why entries after index are missing; nil if none are
-	standby       bool  // see Recovery.Partial
+	lost          error  // why entries after index are missing; nil if none are
+	standby       bool   // see Recovery.Partial
+	panicked      uint64 // the entry on which the machine panicked, or 0
 }
 
 // offlineFSM applies entries of a group that does not run.
@@ -265,8 +290,8 @@ func offlineFSM(id uint32, m Machine) *fsm {
 
 // replay builds a group's state from the snapshot at an index (0: none) and the
 // entries after it, whether they were committed or not, up to the first that
-// cannot be read.
-func (x *examination) replay(g *openedGroup, snapshot uint64, newMachine NewMachine) (r *replayed, err error) {
+// cannot be read. skip may be nil.
+func (x *examination) replay(g *openedGroup, snapshot uint64, newMachine NewMachine, skip *skipper) (r *replayed, err error) {
 	r = &replayed{}
 	err = storage.CatchPanic(g.dir, func() error {
 		var machine Machine = newRegistry()
@@ -274,6 +299,7 @@ func (x *examination) replay(g *openedGroup, snapshot uint64, newMachine NewMach
 			machine = newMachine(g.id, x.groups)
 		}
 		r.fsm = offlineFSM(g.id, machine)
+		r.fsm.skipper = skip
 		if snapshot > 0 {
 			if err := r.restore(g.snaps, snapshot); err != nil {
 				return err
@@ -295,6 +321,9 @@ func (x *examination) replay(g *openedGroup, snapshot uint64, newMachine NewMach
 			if r.lost = g.logs.ReadFromDisk(i, &l); r.lost == nil {
 				r.lost = r.apply(g.logs.Dir(), &l)
 			}
+		}
+		if r.panicked > 0 { // the state is unusable
+			return r.lost
 		}
 		return nil
 	})
@@ -323,10 +352,15 @@ func (r *replayed) restore(snaps *storage.SnapshotStore, index uint64) error {
 	return fmt.Errorf("no valid snapshot at index %d", index)
 }
 
-func (r *replayed) apply(dir string, l *raft.Log) error {
+func (r *replayed) apply(dir string, l *raft.Log) (err error) {
 	if err := validateEntry(dir, l); err != nil {
 		return err
 	}
+	defer func() {
+		if v := recover(); v != nil {
+			r.panicked, err = l.Index, fmt.Errorf("the state machine panics: %v", v)
+		}
+	}()
 	if err := r.fsm.apply([]*raft.Log{l}); err != nil {
 		return err
 	}

@@ -102,6 +102,7 @@ func (g *Group) close() error {
 	g.stop()
 	err := g.raftStopped.Error()
 	g.running.Wait()
+	g.fsm.trace.close()
 	return errors.Join(err, g.trans.Close(), g.logs.Close())
 }
 

@@ -66,6 +66,8 @@ type fsm struct {
 	digest  *xxhash.Digest
 	now     int64 // log time
 	refused error // why the snapshot at start could not be restored
+	trace   applyTrace
+	skipper *skipper // nil unless the replay is offline
 
 	marks      marks
 	applied    readyIndex
@@ -81,6 +83,9 @@ type fsm struct {
 func newFSM(g *Group, m Machine) *fsm {
 	f := &fsm{group: g, machine: m, windows: windows{}, digest: xxhash.New()}
 	f.versioned, _ = m.(VersionedMachine)
+	if traced, ok := m.(TracedMachine); ok {
+		traced.OnCommand(f.trace.command)
+	}
 	f.raiseFeatureVersion(featureV1)
 	return f
 }
@@ -98,6 +103,7 @@ func (f *fsm) raiseFeatureVersion(v int64) {
 // apply applies committed entries. It also takes configuration changes, so that the
 // applied index reaches them. An error is fatal.
 func (f *fsm) apply(logs []*raft.Log) error {
+	defer f.trace.annotatePanic()
 	began := time.Now()
 	for _, l := range logs {
 		if err := f.group.node.failure(); err != nil {
@@ -135,6 +141,10 @@ func (f *fsm) applyEntry(l *raft.Log) error {
 	}
 	f.setLogTime(max(f.now, e.now))
 	plan, fresh := f.plan(&e)
+	if f.skipper != nil {
+		f.skipper.filter(l.Index, fresh)
+	}
+	f.trace.begin(l.Index)
 	replies := f.machine.Apply(l.Index, f.now, fresh)
 	f.link(l, replies)
 	if e.kind == checkpointEntry {
@@ -145,6 +155,7 @@ func (f *fsm) applyEntry(l *raft.Log) error {
 		replies = replies[p.fresh:]
 		f.deliver(p)
 	}
+	f.trace.end()
 	return nil
 }
 

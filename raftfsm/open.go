@@ -128,7 +128,9 @@ func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
 	for _, b := range found.Broken {
 		n.log.Warn("moved a damaged snapshot aside; the log covers its contents", "snapshot", b.Path, "error", b.Reason())
 	}
-	g.replayEnd = found.Last
+	if g.replayEnd = found.Last; found.Last > found.Snapshot {
+		g.traceReplay(found.Last)
+	}
 	g.trans = g.newTransport()
 	founders := nf.Voters
 	if nf.Founded {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"coordd/raftfsm/internal/storage"
@@ -17,6 +18,7 @@ import (
 type Recovery struct {
 	examination
 	newMachine NewMachine
+	skips      []Skip
 	others     []*examination   // directories of other nodes
 	states     []*replayed      // by group; nil if no directory has it
 	missing    map[uint32]error // why
@@ -50,11 +52,17 @@ func OpenRecovery(dir string, newMachine NewMachine) (*Recovery, error) {
 // directories of other nodes, which are only read. Groups may be missing; Commit then fails
 // unless they are dropped or replaced.
 func OpenRecoveryWith(dir string, others []string, newMachine NewMachine) (*Recovery, error) {
+	return OpenRecoverySkipping(dir, others, nil, newMachine)
+}
+
+// OpenRecoverySkipping is OpenRecoveryWith without some commands of the logs. Replicas cannot
+// diverge by that, because the new cluster has only the resulting state.
+func OpenRecoverySkipping(dir string, others []string, skips []Skip, newMachine NewMachine) (*Recovery, error) {
 	x, err := examine(dir)
 	if err != nil {
 		return nil, err
 	}
-	r := &Recovery{examination: *x, newMachine: newMachine, missing: map[uint32]error{}, rename: os.Rename}
+	r := &Recovery{examination: *x, newMachine: newMachine, skips: skips, missing: map[uint32]error{}, rename: os.Rename}
 	if err := r.gather(others); err != nil {
 		r.Close()
 		return nil, err
@@ -94,6 +102,36 @@ func (r *Recovery) gather(others []string) error {
 	}
 	r.term = max(r.term, r.lastTerm(), 1)
 	r.nameNode()
+	return r.reportSkips()
+}
+
+func (r *Recovery) newSkipper(group uint32) *skipper {
+	return &skipper{group: group, selects: func(index uint64, command int) bool {
+		return slices.ContainsFunc(r.skips, func(s Skip) bool { return s.covers(group, index, command) })
+	}}
+}
+
+// reportSkips lists what the chosen replicas have left out. It fails if a Skip matches nothing.
+func (r *Recovery) reportSkips() error {
+	var skipped []skippedRun
+	for _, state := range r.states {
+		if state != nil && state.fsm.skipper != nil {
+			skipped = append(skipped, state.fsm.skipper.skipped...)
+		}
+	}
+	for _, run := range skipped {
+		r.bad(r.folder.GroupPath(run.Group), fmt.Errorf("skipped command %v", run))
+	}
+	for _, s := range r.skips {
+		if int(s.Group) < len(r.states) && r.states[s.Group] == nil {
+			continue // complete says why
+		}
+		if !slices.ContainsFunc(skipped, func(run skippedRun) bool {
+			return run.covers(s.Group, s.Index, max(run.First, s.First)) && run.First <= s.Last
+		}) {
+			return fmt.Errorf("cannot skip %v: the newest replica has no such command after its snapshot", s)
+		}
+	}
 	return nil
 }
 
@@ -103,7 +141,7 @@ func (r *Recovery) path(parts ...string) string {
 
 // newestState reads what can be read of a group: the newest snapshot that is
 // whole, and entries up to the first that is not.
-func (x *examination) newestState(id uint32, newMachine NewMachine) (*replayed, error) {
+func (x *examination) newestState(id uint32, newMachine NewMachine, skip *skipper) (*replayed, error) {
 	dir := x.folder.GroupPath(id)
 	g, err := x.open(id)
 	if err != nil {
@@ -129,7 +167,7 @@ func (x *examination) newestState(id uint32, newMachine NewMachine) (*replayed, 
 		snapshot = f.Index
 		break
 	}
-	state, err := x.replay(g, snapshot, newMachine)
+	state, err := x.replay(g, snapshot, newMachine, skip)
 	if err == nil && state.index == 0 {
 		err = storage.Damaged(dir, "there is neither a snapshot nor a log that can be read")
 	}

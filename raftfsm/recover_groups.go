@@ -86,7 +86,7 @@ func (r *Recovery) newestReplica(id uint32) (newest *replayed) {
 		if node := x.folder.Node; node.ID != "" && !node.Hosts(id) {
 			continue
 		}
-		state, err := x.newestState(id, r.newMachine)
+		state, err := x.newestState(id, r.newMachine, r.newSkipper(id))
 		if err != nil {
 			r.missing[id] = err
 		} else if newest == nil || cmp.Or(cmp.Compare(state.term, newest.term), cmp.Compare(state.index, newest.index)) > 0 {

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"coordd/resp"
+	"coordd/server"
 )
 
 // Who looks at a folder is not sent to recover one that a node can start on.
@@ -58,4 +60,29 @@ func spoil(t *testing.T, dir, pattern string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func TestRecoverSkipsTheCommandThatCheckNames(t *testing.T) {
+	dir := t.TempDir()
+	s, c := startOnDir(t, server.Config{Dir: dir})
+	c.expect("+OK", "SET before 1")
+	c.expect("+OK", "SET poison 1")
+	c.expect("+OK", "SET after 1")
+	s.Kill()
+
+	// What a node leaves after it was killed twice during the first entry.
+	if err := os.WriteFile(filepath.Join(dir, "group-1", "replaying"), []byte("1 1 0"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	err := checkDirectory(&out, dir, false)
+	listed := regexp.MustCompile(`command (\S+) .*SET poison`).FindStringSubmatch(out.String())
+	if err == nil || listed == nil {
+		t.Fatalf("the check ends with %v\n%s", err, out.String())
+	}
+	requireRunError(t, "is not GROUP:ENTRY", "recover", "--yes", "--skip", "poison", dir)
+	output(t, "recover", "--yes", "--skip", listed[1], dir)
+	_, c = startOnDir(t, server.Config{Dir: dir})
+	c.expect(":2", "EXISTS before after")
+	c.expect(":0", "EXISTS poison")
 }

@@ -133,7 +133,7 @@ func Recover(dir string, confirm func([]raftfsm.Finding) error) (backup string, 
 	return RecoverWith(dir, RecoverOptions{}, confirm)
 }
 
-// RecoverOptions are for a directory that does not hold every group.
+// RecoverOptions are for a directory that does not hold every group, or whose log crashes the node.
 type RecoverOptions = node.RecoverOptions
 
 // RecoverWith is Recover with options.

@@ -6,6 +6,7 @@
 //	stable/stable.db     StableDB: terms and votes of all groups
 //	group-N/log/         Log: raft-wal segments or a bbolt file
 //	group-N/watermark    highest index known to have been durable
+//	group-N/replaying    ReplayMark: the entry being applied, until the log is replayed
 //	group-N/snapshots/   SnapshotStore
 //	journal/             Journal: recent entries of all groups; has a log and a watermark too
 //

@@ -13,12 +13,14 @@ import (
 	"coordd/store"
 )
 
-// RecoverOptions are for a directory that does not hold every group.
+// RecoverOptions are for a directory that does not hold every group, or whose log crashes the node.
 type RecoverOptions struct {
 	// With lists the data directories of other stopped nodes. They are only read.
 	With []string
 	// AllowMissing accepts that slots which no directory holds start empty.
 	AllowMissing bool
+	// Skip lists commands of the log to leave out.
+	Skip []raftfsm.Skip
 }
 
 // recovery prepares the states of a raftfsm.Recovery for a new cluster.
@@ -36,7 +38,7 @@ func Recover(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) er
 	if r.node, err = newOffline(); err != nil {
 		return "", err
 	}
-	if r.Recovery, err = raftfsm.OpenRecoveryWith(dir, opts.With, r.node.offlineMachine); err != nil {
+	if r.Recovery, err = raftfsm.OpenRecoverySkipping(dir, opts.With, opts.Skip, r.node.offlineMachine); err != nil {
 		return "", err
 	}
 	defer r.Close()
