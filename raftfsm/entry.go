@@ -21,7 +21,7 @@ type entryKind byte
 // The kinds of entry. The values are in the log and never change.
 const (
 	batchEntry      entryKind = 'b' // commands
-	startEntry      entryKind = 's' // first of a leader's term: what it must apply before it serves
+	startEntry      entryKind = 's' // follows an outage: it starts a leader's term, or has renewals during a stall
 	tickEntry       entryKind = 't' // time only: keys that are due go
 	checkpointEntry entryKind = 'c' // all nodes hash their whole state here
 	featureEntry    entryKind = 'v' // raises the group's feature version to value
@@ -194,7 +194,7 @@ func (d *decoder) section() section {
 
 // MaxEntryBytes is the largest command that Propose takes. raft-wal writes larger
 // entries than it reads again, which are 64 MiB; what is left is for small commands
-// that are packed into the same entry (entryBytes), and for the envelope.
+// that are packed into the same entry (entryBytes, renewalBytes), and for the envelope.
 const MaxEntryBytes = 62 << 20
 
 // validateEntry checks that this binary can apply an entry whose checksum is valid.

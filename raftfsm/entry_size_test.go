@@ -23,6 +23,9 @@ func TestTheLargestEntryCanBeRead(t *testing.T) {
 	last := sec("origin", entryCount)
 	last.cmds = [][]byte{make([]byte, MaxEntryBytes)}
 	p.push(last)
+	renewals := sec("origin"+renewalSuffix, 1)
+	renewals.cmds = [][]byte{make([]byte, renewalBytes)}
+	p.push(renewals)
 	e := entry{kind: batchEntry, now: 1, sections: p.take()}
 	data := e.append(nil)
 	if len(data) < MaxEntryBytes+entryBytes/2 {

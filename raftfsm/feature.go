@@ -29,6 +29,15 @@ func (n *Node) FeatureVersion() int {
 	return lowest
 }
 
+// RegistryFeatureVersion returns the feature version of group 0. Every node of the cluster
+// supports it, even if some groups have not been raised yet.
+func (n *Node) RegistryFeatureVersion() int {
+	if g := n.replica(MetaGroup); g != nil {
+		return g.FeatureVersion()
+	}
+	return featureV1
+}
+
 func (n *Node) featureVersions() (lowest, highest int) {
 	lowest, highest = LatestFeatureVersion, featureV1
 	for _, g := range n.allGroups() {

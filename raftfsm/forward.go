@@ -48,96 +48,6 @@ func (d *decoder) request() section {
 	return s
 }
 
-// follow turns the outbox to the node that leads the group; the zero Member is none.
-func (r *Route) follow(to Member) {
-	leader, addr := to.ID, to.PeerAddr
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.leading || r.closed {
-		return
-	}
-	var pause time.Duration
-	if old := r.forward; old != nil && old.leader == leader {
-		if !old.broken.Load() {
-			return
-		}
-		pause = readRetry // a leader that is not ready yet, or a former one, ends each stream at once
-	}
-	if leader != "" && leader == r.dialling {
-		return
-	}
-	r.dropForward()
-	if leader == "" || leader == r.node.id {
-		return
-	}
-	r.dialling = leader
-	within := r.dials.next()
-	r.node.goFunc(func() {
-		time.Sleep(pause)
-		r.dial(leader, addr, within)
-	})
-}
-
-// dial makes the stream to a leader, if that is still wanted when it stands.
-func (r *Route) dial(leader, addr string, within time.Duration) {
-	began := time.Now()
-	p := peer.Preamble{Kind: peer.Forward, Group: r.ID, From: r.node.identity(), To: leader}
-	conn, err := r.node.link.Dial(addr, p, within)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.dials.took(began)
-	wanted := r.dialling == leader && !r.closed
-	if wanted {
-		r.dialling = ""
-	}
-	if err != nil {
-		return // steer comes by again soon
-	}
-	if !wanted {
-		conn.Close()
-		return
-	}
-	f := &forwardSink{leader: leader, frames: peer.NewFrames(conn)}
-	r.node.goFunc(func() { r.receiveReplies(f) })
-	r.forward = f
-	r.outbox.retarget(f)
-}
-
-// dropForward ends the stream to another leader, if there is one or will be; r.mu is held.
-func (r *Route) dropForward() {
-	r.dialling = ""
-	if r.forward != nil {
-		r.outbox.retarget(nil)
-		r.forward.frames.Close()
-		r.forward = nil
-	}
-}
-
-// receiveReplies ends when the stream does.
-func (r *Route) receiveReplies(f *forwardSink) {
-	defer r.lookAgain()
-	defer f.broken.Store(true)
-	defer f.frames.Close()
-	for {
-		b, err := f.frames.Receive()
-		if err != nil {
-			return
-		}
-		d := decoder{b: b}
-		s := d.section()
-		if d.failed {
-			return
-		}
-		if s.start == noticeStart {
-			if g := r.replica.Load(); g != nil {
-				g.noticed(readMark{term: s.acked, index: s.first})
-			}
-			continue
-		}
-		r.outbox.resolve(s.start, s.first, s.cmds)
-	}
-}
-
 // lookAgain has the route's leader checked soon.
 func (r *Route) lookAgain() {
 	if g := r.replica.Load(); g != nil {
@@ -185,6 +95,7 @@ func (g *Group) serveForward(conn net.Conn, origin string) {
 		}
 		g.mu.Unlock()
 	}()
+	node, _ := nodeOf(origin)
 	for first := true; ; first = false {
 		b, err := f.Receive()
 		if err != nil {
@@ -195,7 +106,7 @@ func (g *Group) serveForward(conn net.Conn, origin string) {
 		if d.failed || s.origin != origin {
 			return
 		}
-		g.node.contacts.heard(origin)
+		g.node.contacts.heard(node)
 		if first && g.node.placed.Load() {
 			g.resume(f, p, s)
 		} else {

@@ -117,7 +117,7 @@ func (g *Group) steer(changes <-chan raft.Observation) {
 		case <-changes:
 		case <-g.kick:
 		case <-t.C:
-			g.route.outbox.resendAfter(resendAge)
+			g.route.resendOverdue()
 		case <-g.closed:
 			g.stepDown()
 			return
@@ -240,21 +240,21 @@ func (g *Group) stepDown() {
 // ErrTooLarge, and nothing is applied, when one of them fits no entry. The bytes of
 // cmds must not be changed afterwards.
 func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	return g.route.outbox.propose(ctx, cmds)
+	return g.route.Propose(ctx, cmds)
 }
 
 // ProposeNotify is Propose, and calls queued before it starts to wait. Nothing that this
-// node proposes to the group from then on is applied before cmds. queued is not called if
-// the commands are refused at once.
+// node proposes to the group from then on is applied before cmds, except a Renewal. queued
+// is not called if the commands are refused at once.
 func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	return g.route.outbox.proposeNotify(ctx, cmds, queued)
+	return g.route.ProposeNotify(ctx, cmds, queued)
 }
 
 // deliver takes replies from the state machine to the node that waits for them.
 func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
-	if origin == g.node.id {
-		g.checkOwn(start, first+uint64(len(replies)))
-		g.route.outbox.resolve(start, first, replies)
+	if own := g.route.laneOf(origin); own != nil {
+		g.checkOwn(own, start, first+uint64(len(replies)))
+		own.outbox.resolve(start, first, replies)
 		return
 	}
 	g.mu.Lock()
@@ -267,8 +267,8 @@ func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
 
 // checkOwn stops the node when the log has commands under this node's name, numbered up to next
 // and of a start of it, that it has never sent. Its own would be taken for those.
-func (g *Group) checkOwn(start, next uint64) {
-	if g.route.outbox.foreign(start, next) {
+func (g *Group) checkOwn(own *lane, start, next uint64) {
+	if own.outbox.foreign(start, next) {
 		g.node.fatal(g.node.outdated("the log of group %d contains commands from this node that are newer than this directory: "+
 			"an old copy of the directory was restored, or another copy has run", g.ID))
 	}
@@ -288,9 +288,13 @@ func (g *Group) afterApply() {
 
 // afterRestore answers what the state restored from a snapshot had answered.
 func (g *Group) afterRestore(ws windows) {
-	if w := ws[g.node.id]; w != nil && g.route != nil {
-		g.checkOwn(w.start, w.next)
-		g.route.outbox.resolve(w.start, w.acked, w.replies)
+	if g.route != nil {
+		for _, own := range []*lane{g.route.commands, g.route.renewals} {
+			if w := ws[own.outbox.origin]; w != nil {
+				g.checkOwn(own, w.start, w.next)
+				own.outbox.resolve(w.start, w.acked, w.replies)
+			}
+		}
 	}
 	poke(g.deadline)
 }

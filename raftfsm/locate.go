@@ -74,7 +74,7 @@ func (l *locator) poll() {
 	for _, r := range l.node.allRoutes()[1:] {
 		if r.replica.Load() == nil {
 			r.follow(r.leader())
-			r.outbox.resendAfter(resendAge)
+			r.resendOverdue()
 		}
 		switch v := r.view.Load(); {
 		case r.local() != nil && r.leader().ID != "":

@@ -281,6 +281,9 @@ func (n *Node) accept(conn net.Conn, p peer.Preamble) error {
 	case p.Kind == peer.Forward:
 		n.goFunc(func() { g.serveForward(conn, p.From.Node) })
 		return nil
+	case p.Kind == peer.Renewals:
+		n.goFunc(func() { g.serveForward(conn, p.From.Node+renewalSuffix) })
+		return nil
 	}
 	return fmt.Errorf("unknown kind of connection %q", byte(p.Kind))
 }

@@ -70,8 +70,8 @@ func (g *Group) notify(index uint64) bool {
 		return false
 	}
 	s := section{start: noticeStart, acked: term, first: index}
-	for _, f := range g.origins {
-		if f.Unsent() < noticeRoom {
+	for origin, f := range g.origins {
+		if _, renewals := nodeOf(origin); !renewals && f.Unsent() < noticeRoom {
 			_ = f.Send(s.append) // an error ends the stream, and its reader notices
 		}
 	}

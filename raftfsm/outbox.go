@@ -39,6 +39,10 @@ const (
 	slotBytes  = 64             // what a command takes beside its text
 )
 
+// ackBytes of replies are worth an entry of their own that acknowledges them. Every replica
+// keeps replies until then, and the next command may be long in coming.
+const ackBytes = 256 << 10
+
 // outbox numbers the commands that clients of this node send to one group and
 // keeps each until its answer is there, so that all that is unanswered can be
 // sent again, in order, to the next leader.
@@ -46,15 +50,16 @@ type outbox struct {
 	origin string
 	start  uint64
 
-	mu     sync.Mutex // guards all below; held across sink.push, which does not block
-	base   uint64     // number of slots[0]; all below have their answers
-	slots  []slot
-	closed bool
-	sink   sink      // nil while no leader is known
-	handed int       // slots[:handed] are what it got
-	flying int       // bytes of those without an answer
-	heard  time.Time // when the sink last answered, or got something and owed nothing
-	sent   time.Time // when the sink last got something, or answered
+	mu      sync.Mutex // guards all below; held across sink.push, which does not block
+	base    uint64     // number of slots[0]; all below have their answers
+	slots   []slot
+	closed  bool
+	sink    sink      // nil while no leader is known
+	handed  int       // slots[:handed] are what it got
+	flying  int       // bytes of those without an answer
+	unacked int       // bytes of replies that no section has acknowledged yet
+	heard   time.Time // when the sink last answered, or got something and owed nothing
+	sent    time.Time // when the sink last got something, or answered
 }
 
 // slot is one command without an answer yet.
@@ -234,7 +239,7 @@ func (o *outbox) handUpTo(end int, newest [][]byte, looping int) {
 			cmds = append(cmds, s.cmd)
 		}
 	}
-	o.sent = time.Now()
+	o.sent, o.unacked = time.Now(), 0
 	o.sink.push(section{origin: o.origin, start: o.start, acked: o.base, first: o.base + uint64(from), cmds: cmds, looping: looping})
 }
 
@@ -263,8 +268,12 @@ func (o *outbox) resolve(start, first uint64, replies [][]byte) {
 		}
 		o.flying -= int(o.slots[at].flying)
 		o.slots[at].answer(r)
+		o.unacked += len(r)
 	}
 	o.trim()
+	if len(o.slots) == 0 && o.unacked > ackBytes {
+		o.slots = append(o.slots, slot{})
+	}
 	o.hand(nil, 0)
 }
 

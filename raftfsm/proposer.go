@@ -15,6 +15,10 @@ const (
 	entryCount = 8192    // commands
 )
 
+// renewalDelay is how long a renewal waits for the entries in flight. After that it gets an
+// entry of its own, so that the lease clock does not run on without it.
+const renewalDelay = 20 * time.Millisecond
+
 // proposer packs everything that waits for a group into one log entry after
 // another, while this node leads the group. One proposer lives for one term.
 type proposer struct {
@@ -28,20 +32,21 @@ type proposer struct {
 	pause      *appendPause
 	flush      func(cancel <-chan struct{}) error // waits for the local log's sync
 
-	mu     sync.Mutex // guards all below
-	queue  []section
-	queued int // commands in queue
-	pace   pace
-	expect map[string]section // per origin: what follows its last queued section
-	ended  bool
+	mu              sync.Mutex // guards all below
+	queue, renewals sectionQueue
+	progress        time.Time // when an entry last landed, or took off with none in flight
+	pace            pace
+	expect          map[string]section // per origin: what follows its last queued section
+	ended           bool
 
 	flying atomic.Int32 // entries with raft
 
-	wake   chan struct{}   // capacity 1: queue is not empty
-	landed chan struct{}   // capacity 1: an entry is no longer in flight
-	quit   chan struct{}   // closed by end
-	ctx    context.Context // cancelled by end
-	cancel context.CancelFunc
+	overdue *time.Timer     // fires when a renewal has waited for renewalDelay
+	wake    chan struct{}   // capacity 1: a queue is not empty
+	landed  chan struct{}   // capacity 1: an entry is no longer in flight
+	quit    chan struct{}   // closed by end
+	ctx     context.Context // cancelled by end
+	cancel  context.CancelFunc
 }
 
 func newProposer(r *raft.Raft, stamp func() int64, failed func()) *proposer {
@@ -52,6 +57,8 @@ func newProposer(r *raft.Raft, stamp func() int64, failed func()) *proposer {
 		landed: make(chan struct{}, 1),
 		quit:   make(chan struct{}),
 	}
+	p.overdue = time.NewTimer(renewalDelay)
+	p.overdue.Stop()
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.pace = newPace(&p.mu, entryCount)
 	return p
@@ -79,8 +86,13 @@ func (p *proposer) push(s section) {
 		}
 	}
 	p.expect[s.origin] = section{origin: s.origin, start: s.start, first: s.next()}
-	p.queue = append(p.queue, s)
-	p.queued += len(s.cmds)
+	if _, renewals := nodeOf(s.origin); renewals {
+		if p.renewals = append(p.renewals, s); len(p.renewals) == 1 {
+			p.overdue.Reset(renewalDelay)
+		}
+	} else {
+		p.queue = append(p.queue, s)
+	}
 	poke(p.wake)
 	p.pace.came(s.looping)
 }
@@ -99,7 +111,7 @@ func (p *proposer) rewind(s section) {
 func (p *proposer) busy() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.queue) > 0 || p.flying.Load() > 0
+	return len(p.queue)+len(p.renewals) > 0 || p.flying.Load() > 0
 }
 
 // end drops what is queued and stops run. The origins will send it elsewhere.
@@ -107,7 +119,7 @@ func (p *proposer) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.ended {
-		p.ended, p.queue, p.queued = true, nil, 0
+		p.ended, p.queue, p.renewals = true, nil, nil
 		close(p.quit)
 		p.cancel()
 	}
@@ -143,6 +155,8 @@ func (p *proposer) awaitTurn() bool {
 		case <-elapsed:
 			_ = p.flush(p.quit) // a failed write ends the proposer
 			limit = maxInFlight
+		case <-p.overdue.C:
+			p.proposeRenewals()
 		case <-p.quit:
 			return false
 		}
@@ -150,18 +164,40 @@ func (p *proposer) awaitTurn() bool {
 	return true
 }
 
+// proposeRenewals appends the waiting renewals out of turn. Such entries would hide a stall, in
+// which clients wait for replies and cannot renew, so during one they do not advance the
+// lease clock.
+func (p *proposer) proposeRenewals() {
+	p.pause.wait()
+	p.mu.Lock()
+	e := entry{kind: batchEntry, sections: p.takeRenewals()}
+	if time.Since(p.progress) > leaseTick*time.Millisecond {
+		e.kind = startEntry
+	}
+	p.mu.Unlock()
+	if len(e.sections) > 0 {
+		e.now = p.stamp()
+		p.propose(e)
+	}
+}
+
 func (p *proposer) propose(e entry) {
 	size := 16
 	for i := range e.sections {
 		size += e.sections[i].size()
 	}
-	p.flying.Add(1)
 	began := time.Now()
+	p.mu.Lock()
+	if p.flying.Add(1) == 1 {
+		p.progress = began
+	}
+	p.mu.Unlock()
 	f := p.raft.Apply(e.append(make([]byte, 0, size)), 0)
 	go func() {
 		err := awaitFuture(f, p.quit)
 		p.mu.Lock()
 		p.pace.ends()
+		p.progress = time.Now()
 		p.mu.Unlock()
 		p.flying.Add(-1)
 		poke(p.landed)
@@ -175,21 +211,46 @@ func (p *proposer) propose(e entry) {
 	}()
 }
 
-// take removes from the queue what goes into the next entry, sections that
-// follow one another joined.
+// take removes from the queues what goes into the next entry.
 func (p *proposer) take() []section {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pace.leaves()
-	var out []section
-	bytes, count := 0, 0
-	for len(p.queue) > 0 && bytes < entryBytes && count < entryCount {
-		s := p.queue[0]
-		n := s.fit(entryBytes-bytes, entryCount-count)
+	out := p.queue.take(p.takeRenewals(), entryBytes)
+	if len(p.queue)+len(p.renewals) > 0 {
+		poke(p.wake)
+	}
+	return out
+}
+
+// takeRenewals removes the renewals for one entry; mu is held.
+func (p *proposer) takeRenewals() []section {
+	if len(p.renewals) == 0 {
+		return nil
+	}
+	out := p.renewals.take(nil, renewalBytes)
+	if len(p.renewals) > 0 {
+		p.overdue.Reset(renewalDelay)
+	} else {
+		p.overdue.Stop()
+	}
+	return out
+}
+
+// sectionQueue holds sections in the order in which they arrived.
+type sectionQueue []section
+
+// take moves about room bytes from the front of the queue to out. It joins sections that
+// follow one another.
+func (q *sectionQueue) take(out []section, room int) []section {
+	queue := *q
+	for count := entryCount; len(queue) > 0 && room > 0 && count > 0; {
+		s := queue[0]
+		n := s.fit(room, count)
 		part := s
 		part.cmds = s.cmds[:n:n]
-		bytes += part.size()
-		count += n
+		room -= part.size()
+		count -= n
 		if last := len(out) - 1; last >= 0 && out[last].follows(&part) {
 			out[last].cmds = append(out[last].cmds, part.cmds...)
 			out[last].acked = max(out[last].acked, part.acked)
@@ -197,18 +258,15 @@ func (p *proposer) take() []section {
 			out = append(out, part)
 		}
 		if n < len(s.cmds) {
-			p.queue[0].first += uint64(n)
-			p.queue[0].cmds = s.cmds[n:]
+			queue[0].first += uint64(n)
+			queue[0].cmds = s.cmds[n:]
 			break
 		}
-		p.queue[0] = section{}
-		p.queue = p.queue[1:]
+		queue[0] = section{}
+		queue = queue[1:]
 	}
-	p.queued -= count
-	if len(p.queue) > 0 {
-		poke(p.wake)
-	} else {
-		p.queue = nil
+	if *q = queue; len(queue) == 0 {
+		*q = nil
 	}
 	return out
 }

@@ -3,8 +3,9 @@ package raftfsm
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
+
+	"coordd/raftfsm/peer"
 )
 
 // Route is the way to a group's leader, whether or not this node hosts the group. It lives
@@ -14,16 +15,11 @@ type Route struct {
 	ID uint32
 
 	node    *Node
-	outbox  *outbox
 	replica atomic.Pointer[Group]      // nil unless one is open
 	view    atomic.Pointer[leaderView] // never nil; see locate.go
 
-	mu       sync.Mutex   // guards all below; taken after Group.mu
-	leading  bool         // outbox sends to the local proposer
-	forward  *forwardSink // where outbox sends while another node leads
-	dialling string       // the leader being dialled, or ""
-	dials    allowance
-	closed   bool
+	commands, renewals *lane
+	renewing           atomic.Bool // a renewal was proposed; until then its lane needs no connection
 }
 
 // Route returns the route to a group, or nil if this node knows of no such group.
@@ -47,7 +43,9 @@ func (n *Node) growRoutes(groups int) {
 	defer n.growing.Unlock()
 	routes := slices.Clone(n.allRoutes())
 	for len(routes) <= groups {
-		r := &Route{ID: uint32(len(routes)), node: n, outbox: newOutbox(n.id, n.start)}
+		r := &Route{ID: uint32(len(routes)), node: n}
+		r.commands = &lane{route: r, kind: peer.Forward, outbox: newOutbox(n.id, n.start)}
+		r.renewals = &lane{route: r, kind: peer.Renewals, outbox: newOutbox(n.id+renewalSuffix, n.start)}
 		r.view.Store(&leaderView{})
 		if n.ctx.Err() != nil {
 			r.close()
@@ -66,21 +64,57 @@ func (n *Node) closeRoutes() {
 }
 
 func (r *Route) close() {
-	r.outbox.close()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.closed = true
-	r.dropForward()
+	r.commands.close()
+	r.renewals.close()
 }
 
 // Propose is Group.Propose.
 func (r *Route) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	return r.outbox.propose(ctx, cmds)
+	return r.laneFor(ctx, cmds).outbox.propose(ctx, cmds)
 }
 
 // ProposeNotify is Group.ProposeNotify.
 func (r *Route) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	return r.outbox.proposeNotify(ctx, cmds, queued)
+	return r.laneFor(ctx, cmds).outbox.proposeNotify(ctx, cmds, queued)
+}
+
+func (r *Route) laneFor(ctx context.Context, cmds [][]byte) *lane {
+	switch {
+	case !isRenewal(ctx, cmds):
+		return r.commands
+	case r.renewing.Load():
+	case r.node.RegistryFeatureVersion() < featureV3: // the leader may not know the lane
+		return r.commands
+	default:
+		r.renewing.Store(true)
+		r.lookAgain()
+	}
+	return r.renewals
+}
+
+// laneOf returns this node's lane that has the origin, or nil.
+func (r *Route) laneOf(origin string) *lane {
+	switch id, renewals := nodeOf(origin); {
+	case id != r.node.id:
+		return nil
+	case renewals:
+		return r.renewals
+	}
+	return r.commands
+}
+
+// follow turns the lanes to the node that leads the group; the zero Member is none.
+func (r *Route) follow(to Member) {
+	r.commands.follow(to)
+	if r.renewing.Load() {
+		r.renewals.follow(to)
+	}
+}
+
+// resendOverdue sends commands again whose answers are overdue.
+func (r *Route) resendOverdue() {
+	r.commands.outbox.resendAfter(resendAge)
+	r.renewals.outbox.resendAfter(resendAge)
 }
 
 // local returns the replica on this node if it can serve reads, or else nil.
@@ -127,19 +161,12 @@ func (r *Route) Servers() []Server {
 }
 
 // Ready reports whether commands would reach a leader now.
-func (r *Route) Ready() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return !r.closed && (r.leading || r.forward != nil && !r.forward.broken.Load())
-}
+func (r *Route) Ready() bool { return r.commands.ready() }
 
 // lead sends commands to the local proposer, or stops doing so if p is nil.
 func (r *Route) lead(p sink) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.dropForward()
-	r.leading = p != nil
-	r.outbox.retarget(p)
+	r.renewals.lead(p)
+	r.commands.lead(p)
 }
 
 // confirmQuorum returns nil once the group's leader has heard from a majority.

@@ -2,11 +2,12 @@
 // every group, forwarded commands, read confirmations and membership all come
 // in on one port and are told apart by the first bytes of a connection.
 //
-// A connection opens with a preamble (preamble.go) that says which of three
+// A connection opens with a preamble (preamble.go) that says which of four
 // kinds it is:
 //
 //   - Raft: raw bytes between two raft transports of one group.
 //   - Forward: frames of commands on their way to a leader, and of their replies.
+//   - Renewals: the same for lease renewals, which must not wait behind large commands.
 //   - Calls: numbered requests and answers (calls.go): small, quick, many at once.
 //
 // Before the preamble both sides prove that they belong together, where the

@@ -13,9 +13,10 @@ type Kind byte
 
 // The kinds of connection. The values are on the wire and never change.
 const (
-	Raft    Kind = 'R'
-	Forward Kind = 'F'
-	Calls   Kind = 'C'
+	Raft     Kind = 'R'
+	Forward  Kind = 'F'
+	Calls    Kind = 'C'
+	Renewals Kind = 'N'
 )
 
 // Identity is who is at the other end of a connection.
@@ -27,7 +28,7 @@ type Identity struct {
 // Preamble is what the dialling side says first.
 type Preamble struct {
 	Kind  Kind
-	Group uint32 // Raft and Forward only
+	Group uint32 // not for Calls
 	From  Identity
 	To    string // the node that is meant, whoever is found at its address; empty: anyone, for Calls only
 }
