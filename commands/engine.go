@@ -6,9 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/coordination/queue"
-	"coordd/commands/internal/core"
 	"coordd/commands/internal/rollback"
 	"coordd/resp"
 	"coordd/store"
@@ -26,9 +24,9 @@ type Engine struct {
 
 	// mu is the only lock over the store: Apply, Freeze and Restore hold it
 	// alone, reads share it.
-	mu    sync.RWMutex
-	store *store.Store
-	args  []string // of the command being applied; kept for its room
+	mu      sync.RWMutex
+	store   *store.Store
+	applier applier
 
 	journal *rollback.Journal // guarded by mu
 	version atomic.Int64      // the store's feature version
@@ -45,6 +43,7 @@ type Engine struct {
 	wanted atomic.Uint32
 
 	watcher Watcher // guarded by mu; may be nil
+	views   viewLimits
 }
 
 // NewEngine joins a table and a store; the store must be used through the
@@ -53,7 +52,8 @@ func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnReturn(queue.OnExpiry)
 	s.OnLoss(queue.ClearTries)
 	queue.MoveWithLists(s)
-	e := &Engine{table: t, store: s, journal: rollback.New(s), onCommand: func(uint64, int) {}}
+	e := &Engine{table: t, store: s, journal: rollback.New(s), views: newViewLimits(), onCommand: func(uint64, int) {}}
+	e.applier.Engine = e
 	e.storeChanged()
 	return e
 }
@@ -74,59 +74,6 @@ func (e *Engine) Apply(index uint64, now int64, cmds [][]byte) [][]byte {
 	return replies
 }
 
-func (e *Engine) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte, done Effects) {
-	const usualReply = 16
-	arena := make([]byte, 0, usualReply*len(cmds))
-	replies = make([][]byte, len(cmds))
-	ends := make([]int, len(cmds)) // the arena may move while it grows
-
-	e.listen()
-	root := e.store.Begin(index, now)
-	e.table.beginEntry(root)
-	woken := e.wake(root, 0)
-	for i, cmd := range cmds {
-		if i%WarmAtOnce == 0 {
-			e.lookAhead(cmds[i:])
-		}
-		if len(cmd) == 0 { // given up by its client before it was committed
-			ends[i] = len(arena)
-			continue
-		}
-		e.onCommand(index, i)
-		db, args, err := core.DecodeCommandInto(e.args, cmd)
-		if err != nil {
-			panic(fmt.Sprintf("entry %d, command %d: %v", index, i, err))
-		}
-		e.args = args
-		tx := root.On(db)
-		tx.Seed(core.Seed(index, uint64(i)))
-		arena = e.table.Run(tx, args).Append(arena, resp.Wire)
-		tx.Done()
-		ends[i] = len(arena)
-		woken = e.wake(root, woken)
-	}
-	if fence.Maintain(root) {
-		e.wake(root, woken) // looking a lock up expires its overdue leases
-	}
-	e.forgetArgs()
-	from := 0
-	for i, to := range ends {
-		replies[i] = arena[from:to:to]
-		from = to
-	}
-	return replies, Effects{Index: index, Now: e.store.Time(), Touched: root.Touched(), Emitted: core.ExpiryEvents(root.Emitted(), EventClass(root.Wanted()))}
-}
-
-// forgetArgs lets go of the last arguments, which alias their entry, and of
-// their slice if a command has made it large.
-func (e *Engine) forgetArgs() {
-	const keep = 1024
-	if cap(e.args) > keep {
-		e.args = nil
-	}
-	clear(e.args[:cap(e.args)])
-}
-
 // View runs a Read on what has been applied so far; seed feeds the random
 // choices of the command. Whether that state is recent enough is the caller's
 // concern (a read index). To view a Write is a fault of the program.
@@ -139,8 +86,7 @@ func (e *Engine) View(now int64, seed uint64, db int, spec *Spec, args []string)
 	}
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	tx := e.store.View(now).On(db)
-	tx.Seed(seed)
+	tx := e.beginView(now, seed, db)
 	reply := viewIfServed(tx, spec, args)
 	tx.Release()
 	return reply

@@ -12,8 +12,7 @@ func (e *Engine) viewWithMisses(wanted EventClass, now int64, seed uint64, db in
 	reply, missed := func() (resp.Reply, []any) {
 		e.mu.RLock()
 		defer e.mu.RUnlock()
-		tx := e.store.View(now).On(db)
-		tx.Seed(seed)
+		tx := e.beginView(now, seed, db)
 		tx.Want(uint32(wanted))
 		reply := viewIfServed(tx, spec, args)
 		return reply, tx.Emitted()

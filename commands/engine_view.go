@@ -3,8 +3,10 @@ package commands
 import (
 	"errors"
 	"fmt"
+	"runtime"
 
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -17,6 +19,47 @@ const NoTouchViewName = "coordd.notouch-view"
 var KeyVersion = &Spec{
 	Name: "coordd.version", Arity: 2, Flags: Read | Internal, Keys: core.OneKey,
 	Data: func(tx *store.Tx, args []string) resp.Reply { return resp.Int(int64(tx.WatchVersion(args[1]))) },
+}
+
+// MaxBudget is the memory budget, in bytes, of a request on a node without memory limits.
+const MaxBudget = 1 << 30
+
+// viewLimits bounds the memory of an Engine's views.
+type viewLimits struct {
+	budget func() int // see LimitViews; may be nil
+	// Semaphores for slow reads, with and without a memory limit.
+	limited, unlimited chan struct{}
+}
+
+func newViewLimits() viewLimits {
+	return viewLimits{limited: make(chan struct{}, 2), unlimited: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
+}
+
+// LimitViews gives each view the memory budget that budget returns, in bytes. It must be
+// called before the first view.
+func (e *Engine) LimitViews(budget func() int) { e.views.budget = budget }
+
+func (e *Engine) beginView(now int64, seed uint64, db int) *store.Tx {
+	tx := e.store.View(now).On(db)
+	tx.Seed(seed)
+	if e.views.budget != nil {
+		tx.Cost().Budget = e.views.budget()
+	}
+	return tx
+}
+
+// ViewInTurn is View for a client's read. Only a few slow ones run at once: each may build a
+// large reply, and apply has to wait for all that have begun.
+func (e *Engine) ViewInTurn(now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
+	if spec.Flags&Fast == 0 {
+		turns := e.views.unlimited
+		if e.views.budget != nil && e.views.budget() < MaxBudget {
+			turns = e.views.limited
+		}
+		turns <- struct{}{}
+		defer func() { <-turns }()
+	}
+	return e.View(now, seed, db, spec, args)
 }
 
 // ViewEncoded is View for commands from another node (EncodeCommand), internal ones
@@ -44,7 +87,10 @@ func (e *Engine) ViewEncoded(now int64, seed uint64, cmds [][]byte) ([]resp.Repl
 		case noTouch:
 			spec = WithoutTouch(spec)
 		}
-		replies[i] = e.View(now, core.Seed(seed, uint64(i)), db, spec, args)
+		replies[i] = e.ViewInTurn(now, core.Seed(seed, uint64(i)), db, spec, args)
+		if e.views.budget != nil && replies[i].Size() > core.AllocatableBudgets*e.views.budget() { // it is sent in one piece
+			replies[i] = errs.OverBudget
+		}
 	}
 	return replies, nil
 }

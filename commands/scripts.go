@@ -1,6 +1,10 @@
 package commands
 
 import (
+	"bytes"
+	"slices"
+	"strings"
+
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
@@ -21,6 +25,28 @@ func MarkScripts(cmds [][]byte, origin string) {
 			cmds[i] = core.WithOrigin(cmd, origin)
 		}
 	}
+}
+
+// ScriptPosition returns where a command, or one that it wraps, has the text, digest or
+// function name of a script, or 0.
+func ScriptPosition(spec *Spec, args []string) int { return core.ScriptPosition(spec, args) }
+
+// ScriptLimitPrefix is in the error of a script that exceeded script-max-steps or script-max-memory.
+const ScriptLimitPrefix = " (script-max-"
+
+// ExceededScriptLimit reports whether a reply is such an error, or a transaction's with one.
+func ExceededScriptLimit(reply resp.Reply) bool {
+	exceeded := func(r resp.Reply) bool { return r.IsError() && strings.Contains(r.Str, ScriptLimitPrefix) }
+	return exceeded(reply) || slices.ContainsFunc(reply.Elems, exceeded)
+}
+
+// ExceededScriptLimitWire is ExceededScriptLimit for a reply from the log.
+func ExceededScriptLimitWire(wire []byte) bool {
+	if !bytes.Contains(wire, []byte(ScriptLimitPrefix)) {
+		return false
+	}
+	reply, _, _ := resp.ParseDeep(wire)
+	return ExceededScriptLimit(reply)
 }
 
 // RunFrom implements FromName.
@@ -58,7 +84,7 @@ func RunUndoable(tx *store.Tx, script func() (reply resp.Reply, undo bool)) resp
 
 // IsLimitError reports whether a command was refused by a limit that Redis does not have.
 func IsLimitError(reply resp.Reply) bool {
-	return reply.IsError() && (reply.Str == errs.ManyCombined.Str || reply.Str == errs.ManyReplies.Str || glob.IsExhausted(reply))
+	return reply.IsError() && (reply.Str == errs.ManyCombined.Str || reply.Str == errs.ManyReplies.Str || reply.Str == errs.OverBudget.Str || glob.IsExhausted(reply))
 }
 
 // applyJournaled applies an entry so that its scripts can be undone.
@@ -66,7 +92,7 @@ func (e *Engine) applyJournaled(index uint64, now int64, cmds [][]byte) (replies
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.journal.Apply(rollback.Entry{Index: index, Now: now, Commands: cmds}, func(entry rollback.Entry) {
-		replies, done = e.apply(entry.Index, entry.Now, entry.Commands)
+		replies, done = e.applier.apply(entry.Index, entry.Now, entry.Commands)
 	})
 	return replies, done
 }

@@ -226,6 +226,8 @@ func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
 		return runServedPart(tx, spec, args)
 	case t.Overgrown(tx, spec, args):
 		return ErrOOM
+	case !core.MayGrow(tx, tx.Grown(0)) && spec.Flags&AllShards == 0 && t.Grows(spec, args):
+		return errs.OverBudget
 	}
 	return core.RunLimited(spec, tx, args)
 }

@@ -35,12 +35,8 @@ func (r Reply) Append(dst []byte, p Proto) []byte {
 		return appendNull(dst, p)
 	case NullArrayKind:
 		return appendNullArray(dst, p)
-	case ArrayKind, SetKind, PushKind, MapKind:
-		return appendElems(dst, r, p)
-	case PairsKind:
-		return appendPairs(dst, r.Elems, p)
-	case ItemsKind:
-		return appendItems(dst, r.Elems, p)
+	case ArrayKind, SetKind, PushKind, MapKind, PairsKind, ItemsKind:
+		return appendAggregate(dst, r, p)
 	case SeveralKind:
 		for i := range r.Elems {
 			dst = r.Elems[i].Append(dst, p)
@@ -133,58 +129,34 @@ func appendBool(dst []byte, yes bool, p Proto) []byte {
 	return append(dst, "#f\r\n"...)
 }
 
-// appendElems writes an aggregate. RESP2 knows arrays only, and a map is a
-// flat one there.
-func appendElems(dst []byte, r Reply, p Proto) []byte {
-	kind, n := r.Kind, len(r.Elems)
-	switch {
-	case p == RESP2:
-		kind = ArrayKind
-	case kind == MapKind:
-		n /= 2
-	}
-	dst = appendHead(dst, byte(kind), int64(n))
+func appendAggregate(dst []byte, r Reply, p Proto) []byte {
+	dst, pair := appendAggregateHead(dst, r, p)
 	for i := range r.Elems {
+		if pair != 0 && i%2 == 0 {
+			dst = appendHead(dst, pair, 2)
+		}
 		dst = r.Elems[i].Append(dst, p)
 	}
 	return dst
 }
 
-// appendItems writes key, value, key, value, ...: a map for RESP3, in arrays of
-// two for RESP2.
-func appendItems(dst []byte, elems []Reply, p Proto) []byte {
-	outer, inner := byte(ItemsKind), byte(itemKind)
-	switch p {
-	case RESP2:
-		outer, inner = '*', '*'
-	case RESP3:
-		outer = '%'
+// appendAggregateHead writes the type and length of an aggregate. If its elements go in arrays
+// of two, it also returns their type. RESP2 has only arrays: maps and pairs are flat there.
+func appendAggregateHead(dst []byte, r Reply, p Proto) (_ []byte, pair byte) {
+	kind, n := r.Kind, len(r.Elems)/2
+	switch {
+	case kind == ItemsKind && p == RESP3:
+		kind = MapKind
+	case kind == ItemsKind && p == RESP2, kind == PairsKind && p == RESP3:
+		kind, pair = ArrayKind, byte(ArrayKind)
+	case p == RESP2:
+		kind, n = ArrayKind, len(r.Elems)
+	case kind == ItemsKind:
+		pair = byte(itemKind)
+	case kind == PairsKind:
+		pair = byte(pairKind)
+	case kind != MapKind:
+		n = len(r.Elems)
 	}
-	dst = appendHead(dst, outer, int64(len(elems)/2))
-	for i := range elems {
-		if i%2 == 0 && p != RESP3 {
-			dst = appendHead(dst, inner, 2)
-		}
-		dst = elems[i].Append(dst, p)
-	}
-	return dst
-}
-
-// appendPairs writes a, b, a, b, ...: flat for RESP2, in arrays of two for RESP3.
-func appendPairs(dst []byte, elems []Reply, p Proto) []byte {
-	outer, inner, n := byte(PairsKind), byte(pairKind), len(elems)/2
-	switch p {
-	case RESP2:
-		outer, n = '*', len(elems)
-	case RESP3:
-		outer, inner = '*', '*'
-	}
-	dst = appendHead(dst, outer, int64(n))
-	for i := range elems {
-		if i%2 == 0 && p != RESP2 {
-			dst = appendHead(dst, inner, 2)
-		}
-		dst = elems[i].Append(dst, p)
-	}
-	return dst
+	return appendHead(dst, byte(kind), int64(n)), pair
 }

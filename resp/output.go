@@ -35,6 +35,9 @@ type output struct {
 	over   time.Time   // since when more waits than the soft limit allows; zero: it does not
 	watch  *time.Timer // looks at over again
 
+	inParts   bool   // see WriteInParts
+	postponed []byte // what was pushed meanwhile
+
 	pushing    atomic.Bool // somebody is about to send what was pushed
 	subscribed atomic.Bool // SetSubscriber
 }
@@ -43,7 +46,7 @@ type output struct {
 // goroutine; what one call writes stays together. After the connection has
 // ended it does nothing, and a buffer that grows over the limits ends it.
 func (c *Conn) Write(p []byte) {
-	if !c.append(p) {
+	if !c.append(p, false) {
 		c.overrun()
 	}
 }
@@ -58,7 +61,9 @@ func (c *Conn) overrun() {
 // Push is Write for what the client did not ask for: somebody sends it soon,
 // though Serve may be waiting for something else. It does not wait.
 func (c *Conn) Push(p []byte) {
-	c.Write(p)
+	if !c.append(p, true) {
+		c.overrun()
+	}
 	if c.out.pushing.CompareAndSwap(false, true) {
 		go c.sendPushed()
 	}
@@ -82,9 +87,13 @@ func (c *Conn) SetSubscriber(yes bool) { c.out.subscribed.Store(yes) }
 // that is running.
 func (c *Conn) SetListener(yes bool) { c.listens.Store(yes) }
 
-func (c *Conn) append(p []byte) (fits bool) {
+func (c *Conn) append(p []byte, pushed bool) (fits bool) {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
+	return c.appendLocked(p, pushed)
+}
+
+func (c *Conn) appendLocked(p []byte, pushed bool) (fits bool) {
 	if c.dead.Load() {
 		return true
 	}
@@ -95,7 +104,11 @@ func (c *Conn) append(p []byte) (fits bool) {
 		c.out.buf = nil
 		return false
 	}
-	c.out.buf.b = append(c.out.buf.b, p...)
+	if pushed && c.out.inParts {
+		c.out.postponed = append(c.out.postponed, p...)
+	} else {
+		c.out.buf.b = append(c.out.buf.b, p...)
+	}
 	return true
 }
 
@@ -146,9 +159,9 @@ func (c *Conn) outputLimit() OutputLimit {
 // waiting is how many bytes have not been sent yet; mu is held.
 func (o *output) waiting() int {
 	if o.buf == nil {
-		return o.flying
+		return o.flying + len(o.postponed)
 	}
-	return o.flying + len(o.buf.b)
+	return o.flying + len(o.postponed) + len(o.buf.b)
 }
 
 // Flush sends what has been written and waits until the kernel has taken it,

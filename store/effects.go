@@ -36,16 +36,16 @@ func (tx *Tx) Answered(bytes int) (sum int, logged bool) {
 	if !tx.turn.writes {
 		return 0, false
 	}
-	tx.turn.replies += bytes
-	return tx.turn.replies, true
+	tx.turn.cost.Replies += bytes
+	return tx.turn.cost.Replies, true
 }
 
 // Grown adds to the bytes by which this entry has made strings longer and collections
 // larger, and returns their sum. What is removed is not taken off. The store counts
 // strings; of collections, who copies elements counts them.
 func (tx *Tx) Grown(bytes int) (sum int) {
-	tx.turn.grown += bytes
-	return tx.turn.grown
+	tx.turn.cost.Grown += bytes
+	return tx.turn.cost.Grown
 }
 
 // Toil is work of commands that the number of elements does not show, in steps of some
@@ -57,7 +57,7 @@ type Toil struct {
 
 // Toil is that of this entry, or of this view, up to here. Who works adds to it; the
 // store only keeps it.
-func (tx *Tx) Toil() *Toil { return &tx.turn.toil }
+func (tx *Tx) Toil() *Toil { return &tx.turn.cost.Toil }
 
 // CalledBy says in whose name commands run from now on, until CalledBy(nil): a
 // value that the store only keeps.
@@ -98,7 +98,7 @@ const keepTouched = 1 << 16
 // forgetEffects is for the next entry.
 func (t *turn) forgetEffects() {
 	clear(t.touched)
-	t.touched, t.emitted, t.replies, t.grown, t.toil = t.touched[:0], nil, 0, 0, Toil{}
+	t.touched, t.emitted, t.cost = t.touched[:0], nil, Cost{}
 	clear(t.changes[:cap(t.changes)]) // they alias the last entry
 	t.changes, t.changeBytes = t.changes[:0], 0
 	if cap(t.touched) > keepTouched {

@@ -199,7 +199,7 @@ func (tx *Tx) CopyTo(dst *Tx, from, to string) {
 		return
 	}
 	copied := e.asFlat().copyAs(to, tx.s.epoch)
-	tx.turn.grown += len(copied.text) // a collection is shared until one of the two is changed
+	tx.turn.cost.Grown += len(copied.text) // a collection is shared until one of the two is changed
 	dst.replace(to, copied)
 	dst.attachCopy(to, tx.leasedIn(from))
 }

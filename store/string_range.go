@@ -110,7 +110,7 @@ func (tx *Tx) PatchString(key string, patches ...Patch) {
 		tx.PutText(unsafe.String(unsafe.SliceData(text), len(text)), len(key))
 		return
 	}
-	tx.turn.grown += size - old.Len()
+	tx.turn.cost.Grown += size - old.Len()
 	e = tx.db.keys.ref(pos, key)
 	*e = *e.asPaged(tx.s.epoch)
 	e.version = tx.nextVersion()

@@ -38,7 +38,7 @@ func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 		}
 	}
 	if e == nil {
-		tx.turn.grown += len(text)
+		tx.turn.cost.Grown += len(text)
 		fresh := entry{text: text, keyLen: uint32(len(key)), version: tx.nextVersion()}
 		tx.db.keys.put(pos, fresh.name(), fresh)
 		tx.s.remade(tx.db, pos, fresh.version)
@@ -59,7 +59,7 @@ func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 		tx.db.unindex(pos, e.obj)
 	}
 	e.forsake()
-	tx.turn.grown += max(0, len(text)-e.textLen())
+	tx.turn.cost.Grown += max(0, len(text)-e.textLen())
 	e.text, e.obj = text, nil
 	e.version = tx.nextVersion()
 	tx.turn.touch(tx.db, e.ownName(), false)

@@ -32,9 +32,7 @@ type turn struct {
 	caller  any                      // of the running command; see CalledBy
 	cleared string                   // by the running command; see Clear
 	full    bool                     // see SetFull
-	replies int                      // see Answered
-	grown   int                      // see Grown
-	toil    Toil
+	cost    Cost
 	access  commandAccess
 
 	lease       string      // see UnderLease

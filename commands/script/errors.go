@@ -12,6 +12,7 @@ var (
 	errKeysNegative = resp.Error("ERR Number of keys can't be negative")
 	errKeysTooMany  = resp.Error("ERR Number of keys can't be greater than number of args")
 	errNoScript     = resp.Error("NOSCRIPT No matching script. Please use EVAL.")
+	errUnkillable   = resp.Error("UNKILLABLE the script is already in the Raft log and runs until it ends or reaches script-max-steps; repeats of it that its client has sent are dropped")
 	errNotBusy      = resp.Error("NOTBUSY No scripts in execution right now.")
 	errScriptFlush  = resp.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	errWriteFlag    = resp.Error("ERR Can not execute a script with write flag using *_ro command.")

@@ -140,9 +140,19 @@ func scriptFlush(tx *store.Tx, args []string) resp.Reply {
 	return resp.OK
 }
 
-// notBusy is SCRIPT KILL: a script that runs is never waited for by commands
-// that could tell of it.
-func notBusy(*commands.Client, []string) resp.Reply { return errNotBusy }
+// kill is SCRIPT KILL and FUNCTION KILL.
+func (h *host) kill(*commands.Client, []string) resp.Reply {
+	if h.Kill == nil {
+		return errNotBusy
+	}
+	switch scripts, logged := h.Kill(); {
+	case scripts == 0:
+		return errNotBusy
+	case scripts == 1 && logged == 1:
+		return errUnkillable
+	}
+	return resp.OK
+}
 
 // help is the HELP of a container, made of the rows of its subcommands.
 func (h *host) help(container string) func(*commands.Client, []string) resp.Reply {

@@ -20,7 +20,7 @@ func (h *host) functionSpecs() []commands.Spec {
 		{Name: "function|dump", Arity: 2, Flags: commands.Read | commands.NoScript, Since: "7.0.0", Summary: "Returns all libraries in the form that FUNCTION RESTORE takes.", Data: functionDump},
 		{Name: "function|flush", Arity: -2, Flags: changes, Since: "7.0.0", Syntax: "[ASYNC | SYNC]", Summary: "Deletes all libraries.", Data: functionFlush},
 		{Name: "function|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "7.0.0", Summary: "Lists the subcommands.", Conn: h.help("function")},
-		{Name: "function|kill", Arity: 2, Flags: commands.NoScript, Since: "7.0.0", Summary: "Finds no function that runs for long: each ends by itself.", Conn: notBusy},
+		{Name: "function|kill", Arity: 2, Flags: commands.NoScript, Since: "7.0.0", Summary: "Drops runaway functions that have not started yet.", Conn: h.kill},
 		{Name: "function|list", Arity: -2, Flags: commands.Read | commands.NoScript | commands.NonDeterministicOrder, Since: "7.0.0", Syntax: "[LIBRARYNAME pattern] [WITHCODE]", Summary: "Lists libraries and their functions.", Data: functionList},
 		{Name: "function|load", Arity: -3, Flags: changes | commands.DenyOOM, Since: "7.0.0", Syntax: "[REPLACE] function-code", Summary: "Brings a library.", Data: h.functionLoad},
 		{Name: "function|restore", Arity: -3, Flags: changes | commands.DenyOOM, Since: "7.0.0", Syntax: "serialized-value [FLUSH | APPEND | REPLACE]", Summary: "Brings libraries that FUNCTION DUMP has returned.", Data: h.functionRestore},

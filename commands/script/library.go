@@ -130,6 +130,7 @@ func (h *host) inspect(tx *store.Tx, text string, budget *lua.Limits) (*loading,
 	r := run{host: h, tx: tx, limits: *budget}
 	var l *loading
 	err := r.on(func(m *lua.Machine) { l = r.load(m, s) })
+	tx.Cost().Work += r.used.Steps
 	budget.Steps -= r.used.Steps
 	budget.Bytes -= r.used.Bytes
 	switch {

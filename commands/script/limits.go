@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -54,6 +55,10 @@ func limitsAt(tx *store.Tx) lua.Limits {
 		l.Steps, _ = strconv.Atoi(steps) // written by SetLimits
 		l.Bytes, _ = strconv.Atoi(bytes)
 	}
+	if cost := tx.Cost(); cost.Budget > 0 { // the scripts of a transaction share one limit
+		const enoughToFail = 1000
+		l.Steps = min(l.Steps, max(enoughToFail, max(l.Steps, DefaultMaxSteps)-cost.Work))
+	}
 	return l
 }
 
@@ -64,7 +69,7 @@ func loadLimitsAt(tx *store.Tx) lua.Limits {
 	if !isV2(tx) {
 		return loadLimitsV1
 	}
-	return loadLimits
+	return lua.Limits{Steps: loadLimits.Steps, Bytes: min(loadLimits.Bytes, cmp.Or(tx.Cost().Budget, loadLimits.Bytes))}
 }
 
 var loadLimits = lua.Limits{Steps: DefaultMaxSteps / 2, Bytes: DefaultMaxMemory / 2}
@@ -81,9 +86,9 @@ func maxSizeAt(tx *store.Tx) int {
 func limitAdvice(e *lua.Error) string {
 	switch {
 	case e.OutOfSteps():
-		return " (script-max-steps); nothing was changed"
+		return commands.ScriptLimitPrefix + "steps); nothing was changed"
 	case e.OutOfMemory():
-		return " (script-max-memory); nothing was changed"
+		return commands.ScriptLimitPrefix + "memory); nothing was changed"
 	}
 	return " (a limit of coordd); nothing was changed"
 }

@@ -77,7 +77,21 @@ func (r *run) script(s *script, keys, args []string) resp.Reply {
 // with runs f on a machine and makes a reply of what it returns, or of its
 // error. If it exceeds a limit, its writes are undone.
 func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
-	return commands.RunUndoable(r.tx, func() (resp.Reply, bool) { return r.attempt(f) })
+	before, kept := *r.tx.Cost(), false
+	reply := commands.RunUndoable(r.tx, func() (resp.Reply, bool) {
+		reply, undo := r.attempt(f)
+		kept = !undo
+		return reply, undo
+	})
+	// Only some replicas run a script that is undone in the pass that counts.
+	cost := r.tx.Cost()
+	if cost.Work = before.Work + r.limits.Steps; kept {
+		cost.Work = before.Work + r.used.Steps
+	}
+	if kept && cost.Budget > 0 { // what the script has removed again does not count
+		cost.Grown = before.Grown + max(r.stored, 0)
+	}
+	return reply
 }
 
 func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo bool) {

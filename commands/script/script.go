@@ -30,6 +30,9 @@ type Config struct {
 	// an undeclared key (keys[1]) outside the slot of its first key (keys[0]), or the whole
 	// keyspace (both empty). It must not block or keep the strings.
 	Undeclared func(keys [2]string, readOnly bool)
+	// Kill is optional. It drops the slow scripts that are not in the log yet. It returns how
+	// many slow ones it has found in all, and how many requests with one are in the log.
+	Kill func() (scripts, logged int)
 }
 
 // host runs programs.
@@ -89,7 +92,7 @@ func (h *host) specs() []commands.Spec {
 		{Name: "script|exists", Arity: -3, Flags: commands.Read | commands.NoScript | commands.AllShards | commands.AggLogicalAnd, Since: "2.6.0", Syntax: "sha1 [sha1 ...]", Summary: "Tells which scripts are known.", Data: scriptExists},
 		{Name: "script|flush", Arity: -2, Flags: changes, Since: "2.6.0", Syntax: "[ASYNC | SYNC]", Summary: "Forgets all scripts.", Data: scriptFlush},
 		{Name: "script|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: h.help("script")},
-		{Name: "script|kill", Arity: 2, Flags: commands.NoScript, Since: "2.6.0", Summary: "Finds no script that runs for long: each ends by itself.", Conn: notBusy},
+		{Name: "script|kill", Arity: 2, Flags: commands.NoScript, Since: "2.6.0", Summary: "Drops runaway scripts that have not started yet.", Conn: h.kill},
 		{Name: "script|load", Arity: 3, Flags: changes | commands.Stale, Since: "2.6.0", Syntax: "script", Summary: "Makes a script known without running it.", Data: h.scriptLoad},
 	}
 }

@@ -20,8 +20,12 @@ const otherRules = "NOPERM ACLs rules changed before the command was carried out
 
 // abreast returns an error if calls must not be proposed: nobody can tell whether
 // their client may still do that, or it may not.
-func (s *Session) abreast(ctx context.Context, group int, calls []call) (err error) {
-	judge := s.client.Judge()
+func (s *Session) abreast(ctx context.Context, group int, calls []call) error {
+	return s.abreastOf(ctx, s.client.Judge(), group, calls)
+}
+
+// abreastOf is abreast for calls that judge has let pass.
+func (s *Session) abreastOf(ctx context.Context, judge commands.Judge, group int, calls []call) (err error) {
 	switch {
 	case s.cfg.ConfirmUsers != nil:
 		err = s.cfg.ConfirmUsers(ctx, group)

@@ -48,7 +48,7 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	for g := range r.shares {
 		if sh := &r.shares[g]; sh.pending() {
 			s.batched.left.Add(1)
-			j := b.requestFor(requestKind{g, sh.writes, s.loop.on()})
+			j := b.requestFor(requestKind{g, sh.writes, sh.class() == commands.RenewalBatch, s.loop.on()})
 			j.members = append(j.members, member{s, sh})
 		}
 	}

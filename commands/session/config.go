@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/runaway"
 	"coordd/resp"
 )
 
@@ -96,6 +97,19 @@ type Config struct {
 	// Looping marks a context of what a client in a loop asks: the log may answer it
 	// together with what others like it ask. nil: it makes no difference.
 	Looping func(context.Context) context.Context
+
+	// Renewal marks the context of a proposal that renews a lock or lease. It is optional.
+	Renewal func(context.Context) context.Context
+	// Batches reports whether the cluster has feature version 3, and so takes a pipeline as one
+	// log command (commands.BatchHeader). nil means that it does not.
+	Batches func() bool
+	// Budget returns the memory that one request may use, in bytes. It is optional.
+	Budget func() int
+	// CheckMemory brings Full up to date after a write has added much data. It is optional,
+	// and must not block.
+	CheckMemory func()
+	// Runaways holds back scripts that have exceeded a limit. It is optional.
+	Runaways *runaway.Guard
 
 	// Readers marks the context of a read confirmation that n clients share. It is optional.
 	Readers func(ctx context.Context, n int) context.Context

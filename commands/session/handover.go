@@ -3,15 +3,16 @@ package session
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/resp"
 )
 
-// do carries out one group's share of a run.
+// do carries out the next chunk of one group's share of a run.
 func (s *Session) do(sh *share) {
 	g := s.cfg.Cluster.Group(sh.group)
 	if sh.writes {
@@ -19,46 +20,6 @@ func (s *Session) do(sh *share) {
 	} else {
 		s.view(g, sh)
 	}
-}
-
-// propose hands the share to the log as one. It waits on when the client
-// goes: what was proposed will be carried out.
-func (s *Session) propose(g shard.Group, sh *share) {
-	s.throttle(sh.calls)
-	ctx := s.contextOf(sh)
-	if sh.err = s.provideScripts(g, sh); sh.err != nil {
-		return
-	}
-	cmds := s.prepare(ctx, g, sh)
-	if sh.err != nil {
-		return
-	}
-	sh.replies, sh.err = s.submit(ctx, g, cmds)
-	s.h.proposed(len(cmds), sh.replies, sh.err)
-	if s.state.Told() || s.monitorsScripts(sh.calls) {
-		s.awaitMessages(ctx, g)
-	}
-}
-
-// prepare returns the share's commands as the log takes them, or sets sh.err.
-func (s *Session) prepare(ctx context.Context, g shard.Group, sh *share) [][]byte {
-	s.announce()
-	if sh.err = s.abreast(ctx, sh.group, sh.calls); sh.err != nil {
-		return nil
-	}
-	sh.v1 = s.isV1(sh.group)
-	return s.withOrigin(g, encode(s.state.DB, s.withVerdict(sh.group, s.annotated(g, s.signed(sh.calls)))))
-}
-
-// proposed checks and counts the outcome of proposing n commands.
-func (h *Handler) proposed(n int, replies [][]byte, err error) {
-	if err != nil {
-		return
-	}
-	if len(replies) != n {
-		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), n))
-	}
-	h.acknowledged.Add(1)
 }
 
 // requestContext ends after the request timeout.
@@ -72,21 +33,20 @@ func (s *Session) contextOf(sh *share) context.Context {
 	return s.requestContext()
 }
 
-// awaitMessages returns when the messages and invalidations that came before a
-// reply are on their way, since the client may count on their order. On a node
-// that does not lead, the reply can be quicker than the entry.
-func (s *Session) awaitMessages(ctx context.Context, g shard.Group) {
-	if _, err := g.ReadIndex(ctx); err == nil && s.cfg.Delivered != nil {
-		s.cfg.Delivered()
-	}
-}
-
-// view answers the share from this node's replica: one that is recent enough or,
+// view answers the share's next reads from this node's replica: one that is recent enough or,
 // after READONLY, the one there is. Without a replica it asks another node.
 func (s *Session) view(g shard.Group, sh *share) {
-	judge := sh.judge
-	if !sh.asked {
-		judge = s.client.Judge()
+	if !sh.asked && !sh.resumed {
+		sh.judge = s.client.Judge()
+	}
+	calls := sh.rest()
+	if write := slices.IndexFunc(calls, call.writes); write >= 0 {
+		calls = calls[:write]
+	}
+	calls, scripts := s.admitScripts(sh, calls)
+	defer scripts.end(sh)
+	if len(calls) == 0 {
+		return
 	}
 	if !sh.confirmed && (g.Engine() != nil || s.tracks()) {
 		if sh.now, sh.err = s.confirm(g, sh); sh.err != nil {
@@ -94,17 +54,19 @@ func (s *Session) view(g shard.Group, sh *share) {
 		}
 		sh.confirmed = true
 	}
-	if sh.err = s.provideScripts(g, sh); sh.err != nil {
+	if sh.err = s.provideScripts(g, sh, calls); sh.err != nil {
 		return
 	}
-	if sh.err = s.sameRules(judge, sh.calls); sh.err != nil {
+	if sh.err = s.sameRules(sh.judge, calls); sh.err != nil {
 		return
 	}
 	s.announce()
 	if e := g.Engine(); e != nil && sh.confirmed {
-		s.viewLocal(e, sh)
-	} else if sh.views, sh.err = s.viewRemote(s.contextOf(sh), g, sh.calls); sh.err == nil {
-		sh.err = s.sameRules(judge, sh.calls)
+		s.viewLocal(e, sh, calls)
+	} else if sh.views, sh.err = s.viewRemote(s.contextOf(sh), g, calls); sh.err == nil {
+		memory, _ := measure(&resp.Reply{Elems: sh.views})
+		s.hold(sh, memory)
+		sh.err = s.sameRules(sh.judge, calls)
 	}
 	if s.tracks() {
 		if t, ok := s.cfg.Tracker.(interface{ AwaitMoves() }); ok {
@@ -119,14 +81,32 @@ func (s *Session) view(g shard.Group, sh *share) {
 	}
 }
 
-func (s *Session) viewLocal(e *commands.Engine, sh *share) {
+// viewLocal runs calls until their replies are large. It drops one for which the node has no
+// memory, and sets sh.needs.
+func (s *Session) viewLocal(e *commands.Engine, sh *share, calls []call) {
 	sh.v1 = e.FeatureVersion() == 1
-	for i := range sh.calls {
-		if i%commands.WarmAtOnce == 0 {
-			s.lookAhead(e, sh.calls[i:])
+	for i, total := 0, 0; i < len(calls); i++ {
+		c := &calls[i]
+		sameCommand := i > 0 && c.number == calls[i-1].number
+		if total >= largeReply && !sameCommand {
+			break
 		}
-		c := &sh.calls[i]
-		sh.views = append(sh.views, e.View(sh.now, rand.Uint64(), s.state.DB, s.viewSpec(c.spec), c.args))
+		if i%commands.WarmAtOnce == 0 {
+			s.lookAhead(e, calls[i:])
+		}
+		reply := e.ViewInTurn(sh.now, rand.Uint64(), s.state.DB, s.viewSpec(c.spec), c.args)
+		memory, _ := measure(&reply)
+		if memory >= largeReply && !sameCommand {
+			if !s.replies.Try(memory) {
+				sh.needs = memory
+				break
+			}
+			sh.held += memory
+		}
+		sh.views, total = append(sh.views, reply), total+memory
+		if c.script > 0 && commands.ExceededScriptLimit(reply) {
+			break // the next one is held back
+		}
 	}
 	if s.state.Tracking.On {
 		e.Settle() // what led to these values is invalidated before they are sent
@@ -182,21 +162,4 @@ func (s *Session) whileWanted(parent context.Context) (context.Context, context.
 		}
 	}()
 	return ctx, cancel
-}
-
-// encode puts the calls into the log's form, all in one buffer. The buffer is a
-// new one each time, because the log keeps it.
-func encode(db int, calls []call) [][]byte {
-	n := 0
-	for i := range calls {
-		n += size(calls[i].args)
-	}
-	buf := make([]byte, 0, n)
-	cmds := make([][]byte, len(calls))
-	for i := range calls {
-		from := len(buf)
-		buf = commands.EncodeCommand(buf, db, calls[i].args)
-		cmds[i] = buf[from:len(buf):len(buf)]
-	}
-	return cmds
 }

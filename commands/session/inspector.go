@@ -98,3 +98,5 @@ func (w *replyBuffer) Gone() <-chan struct{} { return w.ctx.Done() }
 func (*replyBuffer) SetAuthenticated(bool)   {}
 func (*replyBuffer) SetSubscriber(bool)      {}
 func (*replyBuffer) SetListener(bool)        {}
+
+func (*replyBuffer) WriteInParts(_ int, write func()) { write() }

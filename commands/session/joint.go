@@ -24,6 +24,7 @@ type jointRequest struct {
 type requestKind struct {
 	group   int
 	writes  bool
+	renewal bool
 	looping bool // the batch delay counts closed-loop clients only
 }
 
@@ -112,14 +113,13 @@ func (b *batched) fail(v any) {
 // propose commits the commands of all members in one call. They share its error, if any.
 func (j *jointRequest) propose(g shard.Group) {
 	ctx := j.h.requests.from(time.Now(), j.looping)
-	n := 0
-	for _, m := range j.members {
-		n += len(m.share.calls)
+	if j.renewal {
+		ctx = j.h.inLane(ctx, commands.RenewalBatch)
 	}
-	cmds := make([][]byte, 0, n)
+	cmds := make([][]byte, 0, len(j.members))
 	for i, m := range j.members {
 		j.confine(j.members[i:i+1], func() {
-			cmds = append(cmds, m.s.prepare(ctx, g, m.share)...)
+			cmds = append(cmds, m.s.prepare(ctx, g, m.share, m.share.calls)...)
 			m.share.done = true
 		})
 	}
@@ -133,9 +133,9 @@ func (j *jointRequest) propose(g shard.Group) {
 		if !sh.done || sh.err != nil {
 			continue // it was left out
 		}
-		if sh.err = err; err == nil {
-			sh.replies, replies = replies[:len(sh.calls)], replies[len(sh.calls):]
-		}
+		n := min(sh.logCommands(), len(replies))
+		m.s.accept(sh, replies[:n], err)
+		replies = replies[n:]
 	}
 }
 
@@ -183,7 +183,7 @@ func (s *Session) answerNow(r *run) (ended bool) {
 	size := 0
 	for g := range r.shares {
 		sh := &r.shares[g]
-		if sh.pending() {
+		if sh.pending() || sh.stopped() {
 			return false
 		}
 		for i := range sh.views {

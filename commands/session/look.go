@@ -15,7 +15,10 @@ func (s *Session) look(r *run, group int, spec *commands.Spec, args []string) re
 		calls: append(one.calls[:0], call{spec: spec, args: args}), views: one.views[:0],
 	}
 	defer func() { clear(one.calls); clear(one.views) }()
-	if s.do(one); one.err != nil {
+	for s.do(one); one.stopped(); {
+		s.resumeShare(one, false)
+	}
+	if s.replies.Release(one.held); one.err != nil {
 		return resp.Error(s.failure(one.err, false))
 	}
 	sh.now, sh.confirmed = one.now, one.confirmed

@@ -204,14 +204,17 @@ func (s *Session) passTurnWhenQueued(r *run) {
 
 // submit proposes one share of a run.
 func (s *Session) submit(ctx context.Context, g shard.Group, cmds [][]byte) ([][]byte, error) {
-	if s.order.unqueued.Load() == 0 {
+	if s.order.unqueued.Load() <= 0 {
 		return g.Propose(ctx, cmds)
 	}
-	return g.ProposeNotify(ctx, cmds, func() {
-		if s.order.unqueued.Add(-1) == 0 {
-			s.order.Queued()
-		}
-	})
+	return g.ProposeNotify(ctx, cmds, s.shareQueued)
+}
+
+// shareQueued passes the turn once no share of the run is left to be queued.
+func (s *Session) shareQueued() {
+	if s.order.unqueued.Add(-1) == 0 {
+		s.order.Queued()
+	}
 }
 
 // endTurn ends what awaitTurn began.

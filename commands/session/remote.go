@@ -9,10 +9,11 @@ import (
 	"coordd/resp"
 )
 
-// viewRemote runs reads on a group that this node does not host, normally in one request.
+// viewRemote runs reads on a group that this node does not host, normally in one request. It
+// may stop after a large reply.
 func (s *Session) viewRemote(ctx context.Context, g shard.Group, calls []call) (views []resp.Reply, err error) {
 	await := s.state.Told()
-	for len(calls) > 0 {
+	for all := calls; len(calls) > 0; {
 		n, logged, read := 1, s.needsLog(calls[0]), s.viewBatch
 		for n < len(calls) && s.needsLog(calls[n]) == logged {
 			n++
@@ -24,7 +25,10 @@ func (s *Session) viewRemote(ctx context.Context, g shard.Group, calls []call) (
 		if err != nil {
 			return nil, err
 		}
-		views, calls = append(views, replies...), calls[n:]
+		views, calls = append(views, replies...), calls[len(replies):]
+		if len(replies) < n && calls[0].number != all[len(views)-1].number {
+			break
+		}
 	}
 	if await {
 		_, err = g.ReadIndex(ctx) // for the effects of the writes that the reads saw
@@ -38,6 +42,9 @@ func (s *Session) viewBatch(ctx context.Context, g shard.Group, calls []call) ([
 		for i := range calls {
 			calls[i].args = append([]string{commands.NoTouchViewName}, calls[i].args...)
 		}
+	}
+	if len(calls) > 1 {
+		ctx = shard.Partial(ctx)
 	}
 	return g.View(ctx, encode(s.state.DB, calls))
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strconv"
 	"time"
 
@@ -52,7 +53,7 @@ func (s *Session) reply(r *run, st *step) {
 		s.write(r, st.spec, resp.Reply{Kind: resp.Kind(st.said[0]), Str: st.said[1:]})
 		return
 	case st.many != nil:
-		s.write(r, st.spec, st.many.gather(s, r))
+		s.writeView(r, st.spec, st.many.gather(s, r))
 		return
 	}
 	sh := &r.shares[st.share]
@@ -61,11 +62,11 @@ func (s *Session) reply(r *run, st *step) {
 		return
 	}
 	if !sh.writes {
-		s.wrongInside(r, st.queue, sh.views[st.call].Elems)
-		s.write(r, st.spec, sh.views[st.call])
+		s.wrongInside(r, st.queue, sh.views[st.call-sh.from].Elems)
+		s.writeView(r, st.spec, sh.views[st.call-sh.from])
 		return
 	}
-	wire := sh.replies[st.call]
+	wire := sh.replies[st.call-sh.from]
 	s.writeWire(r, st.spec, wire)
 	if len(st.queue) > 0 && bytes.Contains(wire, []byte("\r\n-")) {
 		s.wrongInside(r, st.queue, r.answer(st.callRef).Elems)
@@ -76,13 +77,15 @@ func (s *Session) reply(r *run, st *step) {
 func (s *Session) writeWire(r *run, spec *commands.Spec, wire []byte) {
 	r.served++
 	from := len(r.out)
-	r.out = resp.Transcode(r.out, wire, s.state.Proto)
+	r.out = resp.Transcode(slices.Grow(r.out, len(wire)), wire, s.state.Proto)
 	if wire[0] == '-' {
 		r.failed++
 		s.wrong(r, spec, string(wire[1:]))
 	}
 	if s.state.Quiet != commands.Loud {
 		s.hush(r, from)
+	} else if len(wire) >= 2*sendAt {
+		s.sendLarge(r)
 	}
 }
 
@@ -90,7 +93,9 @@ func (s *Session) writeWire(r *run, spec *commands.Spec, wire []byte) {
 func (s *Session) write(r *run, spec *commands.Spec, reply resp.Reply) {
 	r.served++
 	from := len(r.out)
-	r.out = reply.Append(r.out, s.state.Proto)
+	if s.state.Quiet == commands.Loud {
+		r.out = reply.Append(r.out, s.state.Proto)
+	}
 	if reply.IsError() {
 		r.failed++
 		s.wrong(r, spec, reply.Str)
@@ -133,10 +138,13 @@ func (s *Session) hush(r *run, from int) {
 // answer is the reply to one call, whichever way the group has given it.
 func (r *run) answer(ref callRef) resp.Reply {
 	sh := &r.shares[ref.share]
-	if !sh.writes {
-		return sh.views[ref.call]
+	switch {
+	case !sh.ran(ref.call):
+		return commands.WrongGroup()
+	case sh.writes:
+		return parseLogReply(sh.replies[ref.call-sh.from])
 	}
-	return parseLogReply(sh.replies[ref.call])
+	return sh.views[ref.call-sh.from]
 }
 
 func parseLogReply(wire []byte) resp.Reply {

@@ -62,57 +62,67 @@ func (s *Session) awaitMove(w *moveWait) error {
 	return nil
 }
 
-// finish runs further rounds until no step of the run is refused.
-func (s *Session) finish(r *run) {
-	var wait moveWait
-	for r.collect() {
-		r.failOvertaken()
-		err := s.awaitMove(&wait)
-		r.nextRound()
-		number := r.number
-		for i := range r.steps {
-			r.number = r.steps[i].number
-			s.reroute(r, &r.steps[i])
-		}
-		r.number = number
-		if err != nil {
-			for i := r.round; i < len(r.shares); i++ {
-				r.shares[i].err = err
-			}
-			continue
-		}
-		if s.cfg.Subscriptions != nil {
-			s.cfg.Subscriptions.Flush() // earlier subscriptions reach the new owner first
-		}
-		s.handOver(r)
+// rerouteRest runs another round for the steps that are refused or have not run.
+func (s *Session) rerouteRest(r *run, wait *moveWait) {
+	for i := range r.shares {
+		r.shares[i].abandoned = true
 	}
+	r.collect()
+	r.failOvertaken()
+	err := s.awaitMove(wait)
+	r.nextRound()
+	number := r.number
+	for i := r.answered; i < len(r.steps); i++ {
+		r.number = r.steps[i].number
+		s.reroute(r, &r.steps[i])
+	}
+	r.number = number
+	if err != nil {
+		for i := r.round; i < len(r.shares); i++ {
+			r.shares[i].err = err
+		}
+		return
+	}
+	if s.cfg.Subscriptions != nil {
+		s.cfg.Subscriptions.Flush() // earlier subscriptions reach the new owner first
+	}
+	s.handOver(r)
 }
 
 // collect reports whether the last round has left work.
 func (r *run) collect() (unfinished bool) {
-	for i := range r.steps {
-		st := &r.steps[i]
-		if st.isSingle() {
-			unfinished = unfinished || r.refused(st.callRef)
-		} else if many, ok := st.many.(rerouter); ok && many.collect(r) {
-			unfinished = true
-		}
+	for i := r.answered; i < len(r.steps); i++ {
+		unfinished = r.unfinished(&r.steps[i]) || unfinished
 	}
 	return unfinished
 }
 
+// unfinished is collect for one step.
+func (r *run) unfinished(st *step) bool {
+	if st.isSingle() {
+		return r.refused(st.callRef)
+	}
+	many, ok := st.many.(rerouter)
+	return ok && many.collect(r)
+}
+
 func (st *step) isSingle() bool { return st.said == "" && st.many == nil }
 
-// refused reports whether a group has refused a call, or some of its keys.
+// refused reports whether a group has refused a call, or some of its keys, or has not run it.
 func (r *run) refused(ref callRef) bool {
 	switch sh := &r.shares[ref.share]; {
-	case sh.err != nil, sh.v1:
+	case sh.err != nil:
+		return false
+	case !sh.ran(ref.call):
+		return true
+	case sh.v1:
 		return false
 	case sh.writes:
-		return commands.IsWrongGroupWire(sh.replies[ref.call]) || r.partlyRefused(ref) ||
-			commands.IsUnconfirmedLeaseWire(sh.replies[ref.call]) && sh.calls[ref.call].spec.Name == commands.LeaseAsName
+		wire := sh.replies[ref.call-sh.from]
+		return commands.IsWrongGroupWire(wire) || r.partlyRefused(ref) ||
+			commands.IsUnconfirmedLeaseWire(wire) && sh.calls[ref.call].spec.Name == commands.LeaseAsName
 	default:
-		return commands.IsWrongGroup(sh.views[ref.call])
+		return commands.IsWrongGroup(sh.views[ref.call-sh.from])
 	}
 }
 
@@ -121,7 +131,8 @@ func (r *run) refused(ref callRef) bool {
 func (r *run) partlyRefused(ref callRef) bool {
 	const counts = commands.MultiShard | commands.AggSum
 	sh := &r.shares[ref.share]
-	return sh.writes && sh.calls[ref.call].spec.Flags&counts == counts && resp.Kind(sh.replies[ref.call][0]) == resp.ArrayKind
+	return sh.writes && sh.calls[ref.call].spec.Flags&counts == counts && sh.ran(ref.call) &&
+		resp.Kind(sh.replies[ref.call-sh.from][0]) == resp.ArrayKind
 }
 
 // reroute adds what is left of a step to the next round.
@@ -161,8 +172,9 @@ func (s *Session) reroute(r *run, st *step) {
 // the command's keys, or its slot came back to the group in the middle of the batch.
 func (r *run) failOvertaken() {
 	var ran slots.Set // by later commands of this round
-	for i := range slices.Backward(r.steps) {
-		st := &r.steps[i]
+	steps := r.steps[r.answered:]
+	for i := range slices.Backward(steps) {
+		st := &steps[i]
 		if p, ok := st.many.(interface{ ranInRound(*run) slots.Set }); ok {
 			ran = ran.Union(p.ranInRound(r))
 		}

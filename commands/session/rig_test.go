@@ -92,12 +92,13 @@ func (w *memoryWire) Write(p []byte) {
 	w.waiting += len(p)
 	w.most = max(w.most, w.waiting)
 }
-func (w *memoryWire) Flush() error            { w.waiting = 0; return nil }
-func (w *memoryWire) CloseAfterFlush()        { w.closing = true }
-func (w *memoryWire) SetAuthenticated(b bool) { w.authenticated = b }
-func (w *memoryWire) SetSubscriber(bool)      {}
-func (w *memoryWire) SetListener(b bool)      { w.listens = b }
-func (w *memoryWire) Gone() <-chan struct{}   { return w.gone }
+func (w *memoryWire) WriteInParts(_ int, write func()) { write() }
+func (w *memoryWire) Flush() error                     { w.waiting = 0; return nil }
+func (w *memoryWire) CloseAfterFlush()                 { w.closing = true }
+func (w *memoryWire) SetAuthenticated(b bool)          { w.authenticated = b }
+func (w *memoryWire) SetSubscriber(bool)               {}
+func (w *memoryWire) SetListener(b bool)               { w.listens = b }
+func (w *memoryWire) Gone() <-chan struct{}            { return w.gone }
 
 // localCommands stand in for those of commands/admin.
 var localCommands = commands.Group{Name: "connection", Specs: []commands.Spec{

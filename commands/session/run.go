@@ -24,14 +24,18 @@ const (
 // its reads are cheap: those ride the log with the writes, so that they see
 // what was written before them without another round.
 type run struct {
-	number uint64 // of the client's command that is being taken in
-	steps  []step
-	shares []share // by round, then by group
-	round  int     // where the current round begins in shares
-	lookup share   // reused by look
-	writes bool
-	slow   bool // has a read that must not ride the log
-	bytes  int
+	number  uint64 // of the client's command that is being taken in
+	steps   []step
+	shares  []share // by round, then by group
+	round   int     // where the current round begins in shares
+	lookup  share   // reused by look
+	writes  bool
+	slow    bool // has a read that must not ride the log
+	bytes   int
+	classes uint8 // a bit for each commands.BatchClass of its commands
+
+	answered int  // steps whose replies have been written
+	gone     bool // the client has
 
 	tallies []commands.Tally // of the present stretch
 	noted   []noted
@@ -62,35 +66,63 @@ type gatherer interface {
 	gather(s *Session, r *run) resp.Reply
 }
 
-// share is what one group does for a run.
+// share is what one group does for a run. It has the replies of one chunk of its calls at a time.
 type share struct {
-	group  int
-	calls  []call
-	writes bool
-	ctx    context.Context // if not nil, replaces that of the request
+	group   int
+	calls   []call
+	writes  bool            // the chunk goes through the log
+	ctx     context.Context // if not nil, replaces that of the request
+	bytes   int             // at least those of its arguments
+	classes uint8           // see run
+	scripts int             // calls that run one
 
 	// Set by a batch.
-	done  bool           // it has been carried out
-	asked bool           // the first attempt at a read confirmation was made
-	judge commands.Judge // the client's before that attempt
+	done  bool // its first chunk has been carried out
+	asked bool // the first attempt at a read confirmation was made
 
 	// Filled in by carrying it out.
-	err       error
-	v1        bool // the group refuses nothing, but a script can imitate a refusal
-	confirmed bool // the local replica is recent enough
+	judge     commands.Judge // the client's before the first attempt
+	err       error          // of all calls from the chunk on
+	v1        bool           // the group refuses nothing, but a script can imitate a refusal
+	confirmed bool           // the local replica is recent enough
 	now       int64
-	replies   [][]byte     // of a share that writes
+	from      int          // where the chunk begins in calls
+	replies   [][]byte     // of a chunk that writes
 	views     []resp.Reply // of one that only reads
+	held      int          // the chunk's bytes in Session.replies
+	needs     int          // the same for the read that has ended it
+	resumed   bool         // it is not the first chunk
+	abandoned bool         // the calls after the chunk count as refused, and are rerouted
+
+	// Of the last proposal.
+	batch     bool
+	sent      int // calls
+	outcome   commands.BatchOutcome
+	window    int // the most calls in the next one; 0: all
+	deferrals int
+	deferred  time.Time // since when
 }
 
 func (sh *share) pending() bool { return len(sh.calls) > 0 && !sh.done }
+
+// rest returns the calls after the chunk.
+func (sh *share) rest() []call { return sh.calls[sh.from+len(sh.replies)+len(sh.views):] }
+
+// stopped reports whether the share needs another chunk.
+func (sh *share) stopped() bool { return sh.err == nil && !sh.abandoned && len(sh.rest()) > 0 }
+
+// ran reports whether a call from the chunk on has a reply.
+func (sh *share) ran(call int) bool { return call < len(sh.calls)-len(sh.rest()) }
 
 // call is a command, or the part of one, that one group carries out.
 type call struct {
 	number uint64 // of the client's command
 	spec   *commands.Spec
 	args   []string
+	script int // commands.ScriptPosition
 }
+
+func (c call) writes() bool { return c.spec.Flags&commands.Write != 0 }
 
 // shareOf returns a group's share of the current round. It is valid until the next call.
 func (r *run) shareOf(group int) *share {
@@ -122,6 +154,7 @@ func (r *run) count(spec *commands.Spec, args []string) {
 	r.bytes += size(args)
 	r.writes = r.writes || spec.Flags&commands.Write != 0
 	r.slow = r.slow || isSlowRead(spec)
+	r.classes |= 1 << commands.ClassOf(spec)
 }
 
 // isSlowRead tells whether a command is a read that takes long, or that answers with
@@ -161,40 +194,11 @@ func (r *run) answerWith(spec *commands.Spec, args []string, reply resp.Reply) {
 // add has one group carry out a command, or the part of one.
 func (r *run) add(group int, spec *commands.Spec, args []string) callRef {
 	sh := r.shareOf(group)
-	sh.calls = append(sh.calls, call{r.number, spec, args})
-	sh.writes = sh.writes || spec.Flags&commands.Write != 0
+	c := call{r.number, spec, args, commands.ScriptPosition(spec, args)}
+	sh.calls = append(sh.calls, c)
+	sh.writes, sh.bytes, sh.classes = sh.writes || c.writes(), r.bytes, r.classes
+	sh.scripts += min(c.script, 1)
 	return callRef{r.round + group, len(sh.calls) - 1}
-}
-
-// carryOut does what is in the run, all groups side by side, and writes the
-// replies in the order of the commands. The run is empty afterwards.
-func (s *Session) carryOut(r *run) {
-	if len(r.steps) == 0 {
-		return
-	}
-	s.passTurnWhenQueued(r)
-	s.handOver(r)
-	s.finish(r)
-	s.answer(r, true)
-}
-
-// answer writes the replies of a run that has been carried out, and empties it. Only if
-// mayWait is set are long replies sent on the way.
-func (s *Session) answer(r *run, mayWait bool) {
-	for i := range r.steps {
-		s.follow(r, r.steps[i].number-1)
-		r.tallyStep(&r.steps[i])
-		s.reply(r, &r.steps[i])
-		if mayWait && len(r.out) >= sendAt {
-			s.send(r)
-			// Waits for a slow client, so that no more than this is held for it. An
-			// error means that it has gone: further replies go nowhere.
-			_ = s.wire.Flush()
-		}
-	}
-	r.out = s.client.Follow(r.out, r.steps[len(r.steps)-1].number)
-	s.fold(r)
-	r.reset()
 }
 
 // handOver has every group do its share, on this goroutine if it is only one.
@@ -265,9 +269,10 @@ func (r *run) reset() {
 		sh := &r.shares[g]
 		clear(sh.calls)
 		clear(sh.views)
-		*sh = share{group: g, calls: trimmed(sh.calls), views: trimmed(sh.views)}
+		clear(sh.replies)
+		*sh = share{group: g, calls: trimmed(sh.calls), views: trimmed(sh.views), replies: trimmed(sh.replies)}
 	}
-	r.writes, r.slow, r.bytes = false, false, 0
+	r.writes, r.slow, r.bytes, r.classes, r.answered, r.gone = false, false, 0, 0, 0, false
 }
 
 // trimmed is a list made empty, without its room if that is large.

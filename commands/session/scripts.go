@@ -60,12 +60,12 @@ func (c *scriptChecks) add(group int, digest string, at time.Time) {
 }
 
 // provideScripts gives a group the scripts that its share runs by digest and other groups have.
-func (s *Session) provideScripts(g shard.Group, sh *share) error {
-	if s.layout.sole {
+func (s *Session) provideScripts(g shard.Group, sh *share, calls []call) error {
+	if s.layout.sole || sh.scripts == 0 {
 		return nil
 	}
 	var digests []string
-	for _, c := range sh.calls {
+	for _, c := range calls {
 		digests = appendDigests(digests, s.cfg.Table, c.spec, c.args)
 	}
 	if len(digests) == 0 {

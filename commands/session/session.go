@@ -1,13 +1,19 @@
 package session
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"coordd/commands"
 	"coordd/internal/arrival"
+	"coordd/internal/replymem"
+	"coordd/internal/runaway"
 	"coordd/resp"
+	"coordd/ring"
 )
 
 // Handler makes a Session for each connection; it implements resp.Handler.
@@ -26,6 +32,9 @@ type Handler struct {
 	layout       atomic.Pointer[layout]    // see currentLayout
 	lastFallback atomic.Pointer[time.Time] // see availableGroup
 	crossSlot    crossSlotCounters
+
+	replies *replymem.Pool
+	bulk    [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
 
 	featureVersion atomic.Int64 // one that the cluster is known to have reached
 
@@ -51,7 +60,14 @@ func New(cfg Config) (*Handler, error) {
 		return nil, err
 	}
 	cfg.Cluster = cfg.cluster()
-	h := &Handler{cfg: cfg, order: arrival.New(maxOrderWait), crossSlot: newCrossSlotCounters(cfg.Table)}
+	if cfg.Budget == nil {
+		cfg.Budget = func() int { return commands.MaxBudget }
+	}
+	cfg.Runaways = cmp.Or(cfg.Runaways, runaway.NewGuard())
+	h := &Handler{cfg: cfg, order: arrival.New(maxOrderWait), crossSlot: newCrossSlotCounters(cfg.Table), replies: replymem.New(cfg.Budget)}
+	for g := range h.bulk {
+		h.bulk[g] = semaphore.NewWeighted(bulkInFlight)
+	}
 	h.requests.lasts, h.reads.lasts = cfg.RequestTimeout, min(watchAfter, cfg.RequestTimeout)
 	h.requests.looping, h.reads.looping = cfg.Looping, cfg.Looping
 	h.runs.New = func() any { return new(run) }
@@ -87,6 +103,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 type wire interface {
 	Write(p []byte)
 	Flush() error
+	WriteInParts(size int, write func())
 	CloseAfterFlush()
 	SetAuthenticated(bool)
 	SetSubscriber(bool)
@@ -108,6 +125,8 @@ type Session struct {
 	loop    loop
 	order   ordering
 	batched batched
+	replies *replymem.Account // the memory of large replies
+	runaway runaway.Conn
 
 	confirmed []string // the leases that the present command has found in their groups
 
@@ -120,6 +139,7 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	h.cfg.Users.Enter(client) // it is registered by now, so no change of users misses it
 	s := &Session{cfg: &h.cfg, h: h, wire: w, client: client, state: client.State()}
 	s.order.Conn = h.order.Conn(nil)
+	s.replies = h.replies.Open(client.Kill)
 	s.layout = h.currentLayout()
 	s.scanEpoch = s.layout.Epoch
 	w.SetAuthenticated(s.state.Authenticated)
@@ -129,6 +149,7 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 // Close implements resp.Session.
 func (s *Session) Close() {
 	defer s.order.Close()
+	s.replies.Release(s.replies.Held()) // after a panic
 	s.client.End()
 	s.leave(true)
 	s.cfg.Clients.remove(s.client)

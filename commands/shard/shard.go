@@ -58,3 +58,12 @@ type Cluster interface {
 	// there is a newer map, or after a short wait; the caller then tries again.
 	AwaitMap(ctx context.Context, stale *Map) error
 }
+
+// Partial marks the context of a Group.View that may answer only the first commands, at
+// least one, if their replies are large.
+func Partial(ctx context.Context) context.Context { return context.WithValue(ctx, partial{}, true) }
+
+// IsPartial reports whether ctx is from Partial.
+func IsPartial(ctx context.Context) bool { return ctx.Value(partial{}) != nil }
+
+type partial struct{}

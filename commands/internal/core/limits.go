@@ -1,6 +1,9 @@
 package core
 
 import (
+	"cmp"
+	"math"
+
 	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
@@ -22,9 +25,12 @@ const (
 	ShortReplyBytes = 128
 )
 
-// RunLimited is Spec.Run under the reply limits of a log entry. Views have no
-// limits. For a wrapper command, the limits apply to the inner commands.
+// RunLimited is Spec.Run under the reply limits of a request or, if that has no budget, of
+// its log entry. For a wrapper command, the limits apply to the inner commands.
 func RunLimited(s *Spec, tx *store.Tx, args []string) resp.Reply {
+	if tx.Cost().Budget > 0 && s.Flags&Internal == 0 {
+		return runWithinBudget(s, tx, args)
+	}
 	sum, logged := tx.Answered(0)
 	if !logged || s.Flags&Internal != 0 {
 		return s.Run(tx, args)
@@ -38,6 +44,26 @@ func RunLimited(s *Spec, tx *store.Tx, args []string) resp.Reply {
 		return errs.LargeReply
 	}
 	tx.Answered(size)
+	return reply
+}
+
+// runWithinBudget refuses the commands that return data once a request's replies have used up
+// its budget. It keeps the reply of a write that has run: the data may exist nowhere else.
+func runWithinBudget(s *Spec, tx *store.Tx, args []string) resp.Reply {
+	cost := tx.Cost()
+	if cost.Replies > cost.Budget && !s.onlyWrites(args) {
+		return errs.OverBudget
+	}
+	reply := s.Run(tx, args)
+	size := reply.Size()
+	_, logged := tx.Answered(0)
+	switch cost.Replies += size; {
+	case !logged && cost.Replies == size: // a single read, which its node sends in parts
+	case cost.Replies > cost.Budget && s.Flags&Read != 0:
+		return errs.OverBudget
+	case size > MaxReplyBytes:
+		return errs.LargeReply
+	}
 	return reply
 }
 
@@ -70,3 +96,23 @@ const (
 	MaxEntryGrowth = 1 << 30 // bytes; beyond it, DenyOOM commands fail
 	ElementBytes   = 32      // minimum overhead of a collection element
 )
+
+// MayGrow reports whether one command may add so many bytes of data.
+func MayGrow(tx *store.Tx, bytes int) bool {
+	budget := tx.Cost().Budget
+	return budget == 0 || bytes <= budget
+}
+
+// ReplyElementBytes is the memory that a reply takes for each element, besides its text.
+const ReplyElementBytes = 64
+
+// AllocatableBudgets is how many budgets a command may use while it runs. By default they add
+// up to maxmemory.
+const AllocatableBudgets = 4
+
+// Allocatable returns that limit in bytes. It is for the commands whose reply or working set
+// can be much larger than the data that they read.
+func Allocatable(tx *store.Tx) int { return cmp.Or(AllocatableBudgets*tx.Cost().Budget, math.MaxInt) }
+
+// MayAllocate reports whether bytes are within Allocatable.
+func MayAllocate(tx *store.Tx, bytes int) bool { return bytes <= Allocatable(tx) }

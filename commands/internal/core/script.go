@@ -2,15 +2,25 @@ package core
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 )
 
 // FromName is the internal command "coordd.from origin command arg...".
 const FromName = "coordd.from"
 
-// MayRunScript reports whether an encoded command is a script or wraps one. Inside a
+// MayRunScript reports whether a log command is a script or contains one. Inside a
 // wrapper, a key or value that is named like a script command also counts.
 func MayRunScript(cmd []byte) bool {
+	if IsBatch(cmd) {
+		var room [8][]byte
+		_, cmds, _ := DecodeBatch(room[:0], cmd)
+		return slices.ContainsFunc(cmds, commandMayRunScript)
+	}
+	return commandMayRunScript(cmd)
+}
+
+func commandMayRunScript(cmd []byte) bool {
 	_, cmd, _ = cutUvarint(cmd) // database
 	_, cmd, _ = cutUvarint(cmd) // number of arguments
 	for first := true; ; first = false {
@@ -27,6 +37,15 @@ func MayRunScript(cmd []byte) bool {
 		}
 		cmd = rest[size:]
 	}
+}
+
+// ScriptPosition is MayRunScript for a command that is not encoded. It returns where the text,
+// digest or function name of the first script is, or 0.
+func ScriptPosition(spec *Spec, args []string) int {
+	if spec.Flags&Internal == 0 && spec.Name != "fence" {
+		args = args[:min(len(args), 2)]
+	}
+	return slices.IndexFunc(args[:len(args)-1], isScriptCommand) + 1
 }
 
 func isScriptCommand(name string) bool {

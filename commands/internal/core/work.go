@@ -9,3 +9,10 @@ func Searched(tx *store.Tx, n, steps int) {
 		tx.Toil().Steps += n * steps
 	}
 }
+
+// EntryWork is the work after which an entry defers its slow batches: about 100 ms.
+const EntryWork = 50_000_000
+
+// Worked reports that a command processed n elements at a cost of steps each. Unlike
+// Searched it does not count against a script's limit, which estimates such work in advance.
+func Worked(tx *store.Tx, n, steps int) { tx.Cost().Work += n * steps }

@@ -3,6 +3,7 @@ package handler
 import (
 	"math"
 
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
@@ -40,6 +41,9 @@ func Sample(tx *store.Tx, n int, count int64) []int {
 func SampleRepeats(tx *store.Tx, n int, times int64, size func(i int) int) ([]int, resp.Reply) {
 	if times > maxRepeats {
 		return nil, errs.OutOfRange
+	}
+	if !core.MayAllocate(tx, int(times)*2*core.ReplyElementBytes) { // each may come with a value or score
+		return nil, errs.OverBudget
 	}
 	drawn, bytes := make([]int, times), 0
 	for i := range drawn {

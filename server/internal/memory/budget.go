@@ -7,10 +7,12 @@ import (
 	"sync/atomic"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"coordd/commands"
 )
 
 // MaxBudget is the budget of a node without memory limits.
-const MaxBudget = 1 << 30
+const MaxBudget = commands.MaxBudget
 
 const (
 	minBudget          = 1 << 20 // so that no setting locks out the command that would raise it

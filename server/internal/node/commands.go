@@ -75,6 +75,7 @@ func (n *Node) scripting() ([]commands.Group, error) {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
 	return script.Groups(script.Config{
 		Undeclared: n.countUndeclared,
+		Kill:       func() (scripts, logged int) { return n.scripts.killEverywhere(n.running, n.raft) },
 		Observer:   n.observed,
 		Table:      func() *commands.Table { return n.table },
 		Owner:      func(slot uint16) int { return n.shards.InitialRing().Owner(slot) - 1 },

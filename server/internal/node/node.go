@@ -21,6 +21,7 @@ import (
 	"coordd/commands/pubsub"
 	"coordd/commands/session"
 	"coordd/commands/tracking"
+	"coordd/internal/runaway"
 	"coordd/raftfsm"
 	"coordd/raftfsm/peer"
 	"coordd/resp"
@@ -48,6 +49,7 @@ type Node struct {
 	table    *commands.Table
 	clients  *session.Clients
 	blocker  *block.Blocker
+	scripts  scriptKiller
 	pauses   *session.Pauses
 	observed *observe.Recorder
 	memory   *memory.Limiter
@@ -105,6 +107,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.applied = make(chan struct{}, 1)
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
 	n.budget.Budget = memory.NewBudget(memory.ContainerLimit())
+	n.scripts.Guard = runaway.NewGuard()
 	shown := s.RedisConfig()
 	shown["requirepass"] = "" // see showPassword
 	if n.live, err = config.New(shown); err != nil {
@@ -205,6 +208,7 @@ func (n *Node) newMachine(group uint32, groups int) raftfsm.Machine {
 	s.CountFrom(n.started.UnixMilli())
 	e := commands.NewEngine(n.table, s)
 	e.Wake(n.blocker.Wake)
+	e.LimitViews(n.budget.Bytes)
 	e.OnMiss(func(missed []any) { n.hub.Missed(int(group)-1, missed) })
 	for _, prepare := range n.hooks.engines {
 		prepare(int(group), e)
@@ -243,6 +247,11 @@ func (n *Node) sessionConfig() session.Config {
 		ReadOnlyScript: n.readOnlyScript,
 		Looping:        raftfsm.Looping,
 		Readers:        raftfsm.Readers,
+		Renewal:        raftfsm.Renewal,
+		Batches:        func() bool { return n.raft.RegistryFeatureVersion() >= store.FeatureV3 },
+		Budget:         n.budget.Bytes,
+		CheckMemory:    n.memory.Refresh,
+		Runaways:       n.scripts.Guard,
 		Unavailable:    raftfsm.ErrUnavailable,
 		RequestTimeout: s.RequestTimeout,
 		MaxCommand:     maxCommand,

@@ -19,6 +19,7 @@ const (
 	crossSlotQuery     = "cross-slot"
 	pressureQuery      = "memory-pressure"
 	budgetQuery        = "request-budget"
+	scriptKillQuery    = "script-kill"
 	registryStateQuery = "registry-state"
 )
 
@@ -35,6 +36,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 		crossSlotQuery:     n.serveCrossSlot,
 		pressureQuery:      n.pressure.serve,
 		budgetQuery:        n.budget.serve,
+		scriptKillQuery:    n.scripts.serve,
 		registryStateQuery: n.serveRegistryState,
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 )
 
@@ -17,7 +18,7 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 	}
 	if r == nil {
 		body := appendFields(nil, cmds...)
-		replies, err = g.views.do(ctx, views{body, len(cmds)}, len(body))
+		replies, err = g.views.do(ctx, views{body, len(cmds), shard.IsPartial(ctx)}, len(body))
 	} else {
 		replies, err = r.engine.ViewEncoded(now, rand.Uint64(), cmds)
 	}
@@ -29,8 +30,9 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 
 // views is a copy of one caller's commands, since the caller may give up before they are sent.
 type views struct {
-	body  []byte
-	count int
+	body    []byte
+	count   int
+	partial bool
 }
 
 func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply, error) {
@@ -42,8 +44,13 @@ func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply
 	unanswered := reader{rest: body}
 	answers := make([][]resp.Reply, len(requests))
 	for i, r := range requests {
-		answers[i] = make([]resp.Reply, r.count)
-		for j := range r.count {
+		answers[i] = make([]resp.Reply, 0, r.count)
+		received := 0
+		for range r.count {
+			if len(wire) == 0 && r.partial && received >= pageBytes {
+				unanswered.field()
+				continue
+			}
 			if len(wire) == 0 {
 				var err error
 				if wire, err = g.call(ctx, viewCall, unanswered.rest); err != nil {
@@ -55,7 +62,7 @@ func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply
 			if err != nil {
 				return nil, fmt.Errorf("reply from the leader of group %d: %w", g.id, err)
 			}
-			answers[i][j], wire = reply, wire[n:]
+			answers[i], wire, received = append(answers[i], reply), wire[n:], received+n
 		}
 	}
 	return answers, nil

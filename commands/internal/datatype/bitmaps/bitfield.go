@@ -46,6 +46,9 @@ func bitField(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
+	if !core.MayGrow(tx, size-v.Len()) {
+		return errs.OverBudget
+	}
 	if size == 0 {
 		return readFields(v, steps)
 	}

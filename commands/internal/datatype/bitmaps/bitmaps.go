@@ -79,6 +79,9 @@ func setBit(tx *store.Tx, args []string) resp.Reply {
 	if offset/8 < v.Len() && old == uint64(bit) {
 		return resp.Int(bit) // no change, so WATCH is not triggered
 	}
+	if !core.MayGrow(tx, offset/8-v.Len()) {
+		return errs.OverBudget
+	}
 	var b [1]byte
 	copy(b[:], v.Slice(offset/8, offset/8+1))
 	setBits(b[:], offset%8, 1, uint64(bit))

@@ -85,6 +85,7 @@ func bitOp(tx *store.Tx, args []string) resp.Reply {
 		handler.DeleteKey(tx, destination)
 		return resp.Int(0)
 	}
+	core.Worked(tx, size/8, len(sources))
 	if comparison != "" {
 		tx.Set(destination, core.UnsafeString(compareBits(comparison, sources, size)))
 	} else {

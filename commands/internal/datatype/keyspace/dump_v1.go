@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
 	"coordd/store"
 	"coordd/store/rdb"
@@ -21,5 +22,5 @@ func decodePayload(tx *store.Tx, payload string) (rdb.Value, error) {
 	if tx.FeatureVersion() < store.FeatureV2 {
 		return rdb.DecodeV1(payload, handler.MaxString)
 	}
-	return rdb.Decode(payload, handler.MaxString)
+	return rdb.Decode(payload, min(handler.MaxString, core.Allocatable(tx)))
 }

@@ -78,6 +78,10 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	if err == rdb.ErrFooter {
 		return errDumpFooter
 	}
+	const maxCompression = 88 // of LZF
+	if err != nil && !core.MayAllocate(tx, min(handler.MaxString, maxCompression*len(payload))) {
+		return errs.OverBudget
+	}
 	if err != nil || !v.Valid() {
 		return errs.DumpFormat
 	}

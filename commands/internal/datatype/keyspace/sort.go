@@ -39,6 +39,9 @@ func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
 	if o.stores && tx.Type(o.destination) == store.LockType {
 		return errs.WrongType
 	}
+	if !o.affordable(tx, len(elems)) {
+		return errs.OverBudget
+	}
 	if o.unsorted && t == store.SetType && o.stores {
 		o.unsorted, o.by, o.alpha = false, sortPattern{}, true // the stored result must not depend on set order
 	}
@@ -59,6 +62,19 @@ func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
 		return o.store(tx, elems)
 	}
 	return resp.Array(o.output(tx, elems)...)
+}
+
+// affordable reports whether the request may sort n elements, and counts that as work.
+func (o *sortOptions) affordable(tx *store.Tx, n int) bool {
+	const sortBytes, sortSteps = 64, 200 // for each element
+	values := n
+	if !o.unsorted {
+		from, to := o.window(n)
+		values = to - from
+	}
+	values = min(values*max(1, len(o.get)), max(values, maxSortValues)) // more are refused anyway
+	core.Worked(tx, n+values, sortSteps)
+	return core.MayAllocate(tx, n*sortBytes+values*core.ReplyElementBytes)
 }
 
 // sortable is what a key holds that can be sorted, in its own order. Of a list or sorted
@@ -197,7 +213,7 @@ func (o *sortOptions) window(n int) (from, to int) {
 
 // output is the elements, or what GET makes of each.
 func (o *sortOptions) output(tx *store.Tx, elems []string) []resp.Reply {
-	found := []resp.Reply{}
+	found := make([]resp.Reply, 0, len(elems)*max(1, len(o.get)))
 	for _, elem := range elems {
 		if len(o.get) == 0 {
 			found = append(found, resp.Bulk(elem))
@@ -218,6 +234,9 @@ func (o *sortOptions) store(tx *store.Tx, elems []string) resp.Reply {
 	}
 	if size > core.MaxEntryGrowth {
 		return errs.OOM
+	}
+	if !core.MayAllocate(tx, size) {
+		return errs.OverBudget
 	}
 	tx.Grown(size)
 	deleted := tx.Clear(o.destination)

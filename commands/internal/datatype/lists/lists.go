@@ -210,6 +210,9 @@ func lrange(tx *store.Tx, args []string) resp.Reply {
 		return errs.FromStore(err)
 	}
 	from, to := handler.ClampRange(start, stop, l.Len())
+	if !core.MayAllocate(tx, (to-from)*core.ReplyElementBytes) {
+		return errs.OverBudget
+	}
 	elems := make([]resp.Reply, 0, to-from)
 	l.Range(from, to, func(v string) bool {
 		elems = append(elems, resp.Bulk(v))

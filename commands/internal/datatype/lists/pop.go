@@ -35,6 +35,9 @@ func pop(tx *store.Tx, args []string, name string, end listEnd) resp.Reply {
 	case l == nil:
 		return resp.Null
 	}
+	if counted && !mayPop(tx, l, n) {
+		return errs.OverBudget
+	}
 	l, _ = tx.MakeList(args[1]) // it is a list
 	var reply resp.Reply
 	if counted {
@@ -89,6 +92,9 @@ func (o lmpopOptions) pop(tx *store.Tx) resp.Reply {
 	l, err := tx.MakeList(key)
 	if err != nil {
 		return errs.FromStore(err)
+	}
+	if !mayPop(tx, l, o.count) {
+		return errs.OverBudget
 	}
 	popped := o.end.popUpTo(l, o.count)
 	notifyListPop(tx, key, l, o.end)
@@ -162,4 +168,9 @@ func removeAll(l *store.List, falling []int) {
 	for _, v := range kept {
 		l.PushBack(v)
 	}
+}
+
+// mayPop reports whether the request has the memory for a reply with up to n elements of l.
+func mayPop(tx *store.Tx, l *store.List, n int64) bool {
+	return core.MayAllocate(tx, int(min(n, int64(l.Len())))*core.ReplyElementBytes)
 }

@@ -87,7 +87,7 @@ func setsAt(tx *store.Tx, keys []string, name string) ([]*store.Set, resp.Reply)
 			return nil, errs.FromStore(err)
 		}
 	}
-	if !Combinable(name, len(sets), func(i int) int { return sets[i].Len() }) {
+	if !Combinable(tx, name, len(sets), func(i int) int { return sets[i].Len() }) {
 		return nil, errs.ManyCombined
 	}
 	return sets, resp.Reply{}
@@ -101,8 +101,8 @@ const maxCombined = 1 << 26
 // looks up each element of the first set in all the others.
 func IsDifference(name string) bool { return strings.Contains(name, "diff") }
 
-// Combinable reports whether the inputs are within maxCombined.
-func Combinable(name string, sets int, size func(i int) int) bool {
+// Combinable reports whether the inputs are within maxCombined, and counts them as work.
+func Combinable(tx *store.Tx, name string, sets int, size func(i int) int) bool {
 	difference := IsDifference(name)
 	sum := 0
 	for i := range sets {
@@ -112,6 +112,8 @@ func Combinable(name string, sets int, size func(i int) int) bool {
 			sum += size(i)
 		}
 	}
+	const stepsPerMember = 50
+	core.Worked(tx, sum, stepsPerMember)
 	return sum <= maxCombined
 }
 

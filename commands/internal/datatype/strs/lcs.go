@@ -31,6 +31,7 @@ func lcs(tx *store.Tx, args []string) resp.Reply {
 	if (len(a)+1)*(len(b)+1) > handler.MaxString/4 { // Redis has a table of 4 bytes for each pair
 		return errLCSMemory
 	}
+	core.Worked(tx, len(a), len(b))
 	size, ways := lcsWays(a, b)
 	switch {
 	case o.length:

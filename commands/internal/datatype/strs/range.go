@@ -50,6 +50,9 @@ func setRange(tx *store.Tx, args []string) resp.Reply {
 		return errStringSize
 	}
 	size := max(v.Len(), int(offset)+len(part))
+	if !core.MayGrow(tx, size-v.Len()) {
+		return errs.OverBudget
+	}
 	tx.PatchString(args[1], store.Patch{Offset: int(offset), Data: part})
 	core.Notify(tx, core.StringEvents, "setrange", args[1])
 	return resp.Int(int64(size))

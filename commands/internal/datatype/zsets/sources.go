@@ -120,7 +120,7 @@ func parseZCombine(tx *store.Tx, args []string, name string, form zcombineForm) 
 			return o, errs.FromStore(err)
 		}
 	}
-	if !sets.Combinable(name, len(o.sources), func(i int) int { return o.sources[i].len() }) {
+	if !sets.Combinable(tx, name, len(o.sources), func(i int) int { return o.sources[i].len() }) {
 		return o, errs.ManyCombined
 	}
 	for rest := args[1+n:]; len(rest) > 0; {

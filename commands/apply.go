@@ -1,0 +1,189 @@
+package commands
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"coordd/commands/internal/coordination/fence"
+	"coordd/commands/internal/core"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Every replica runs a batch and keeps its replies, while all other clients wait. So apply
+// stops a batch that has had its share, and defers the batches of an entry that has. Their
+// senders propose the rest again. These limits are part of feature version 3.
+const (
+	batchWork   = core.EntryWork / 5
+	batchMemory = 1 << 20 // bytes of replies and of data beyond what was sent
+	entryMemory = 4 << 20
+	// largeReply is the size in bytes from which a read is left to the sender's node.
+	largeReply = 64 << 10
+)
+
+// share is what the commands of a batch or entry have used.
+type share struct{ work, memory int }
+
+// request is one log command: a batch, or a single command that is never deferred.
+type request struct {
+	core.BatchHeader
+	batch    bool
+	position int // in the entry
+	from, to int // its commands in applier.cmds
+}
+
+// applier runs the entries of an Engine. Its slices are kept for their capacity.
+type applier struct {
+	*Engine
+	requests []request
+	cmds     [][]byte
+	args     []string
+
+	// Of the running entry.
+	root    *store.Tx
+	woken   int    // see Engine.wake
+	replies []byte // the buffer that its small replies share
+	used    share
+}
+
+func (a *applier) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte, done Effects) {
+	const usualReply = 16
+	a.decode(index, cmds)
+	a.listen()
+	a.root = a.store.Begin(index, now)
+	a.table.beginEntry(a.root)
+	a.woken, a.used = a.wake(a.root, 0), share{}
+	a.replies, replies = make([]byte, 0, usualReply*len(a.cmds)), make([][]byte, len(cmds))
+	for _, r := range a.requests {
+		from := len(a.replies)
+		if len(cmds[r.position]) == 0 { // its client gave up before it was committed
+			continue
+		}
+		if a.onCommand(index, r.position); r.batch {
+			a.runBatch(r)
+		} else {
+			a.appendReply(a.run(r.from))
+			a.endCommand()
+		}
+		replies[r.position] = slices.Clip(a.replies[from:])
+		if len(a.replies)-from > largeReply {
+			a.replies = nil // later replies must not keep this one in memory
+		}
+	}
+	if fence.Maintain(a.root) {
+		a.wake(a.root, a.woken) // looking a lock up expires its overdue leases
+	}
+	a.forget()
+	emitted := core.ExpiryEvents(a.root.Emitted(), EventClass(a.root.Wanted()))
+	return replies, Effects{Index: index, Now: a.store.Time(), Touched: a.root.Touched(), Emitted: emitted}
+}
+
+// decode fills a.requests, in the order in which they run, and a.cmds.
+func (a *applier) decode(index uint64, cmds [][]byte) {
+	deferred := false
+	for i, cmd := range cmds {
+		r := request{batch: core.IsBatch(cmd), position: i, from: len(a.cmds)}
+		var err error
+		if !r.batch {
+			a.cmds = append(a.cmds, cmd)
+		} else if r.BatchHeader, a.cmds, err = core.DecodeBatch(a.cmds, cmd); err != nil {
+			panic(fmt.Sprintf("entry %d, command %d: %v", index, i, err))
+		}
+		r.to, deferred = len(a.cmds), deferred || r.Deferrals > 0
+		a.requests = append(a.requests, r)
+	}
+	if deferred {
+		slices.SortStableFunc(a.requests, func(x, y request) int { return cmp.Compare(y.Deferrals, x.Deferrals) })
+	}
+}
+
+// runBatch runs as much of a batch as its share and that of the entry allow.
+func (a *applier) runBatch(r request) {
+	outcome := len(a.replies)
+	a.replies = append(a.replies, 0)
+	if r.Class == core.SlowBatch && a.used.work >= core.EntryWork || r.Class != core.RenewalBatch && a.used.memory >= entryMemory {
+		return
+	}
+	var used share
+	for i := r.from; i < r.to && used.work < batchWork && used.memory < batchMemory; i++ {
+		reply, cost := a.runMetered(i, r.Budget)
+		if cost.Replies > largeReply && a.ranRead() {
+			a.replies[outcome] |= byte(core.StoppedAtRead)
+			a.endCommand()
+			break
+		}
+		length := len(a.replies)
+		a.replies = append(a.replies, 0, 0, 0, 0)
+		a.appendReply(reply)
+		size := len(a.replies) - length - 4
+		binary.LittleEndian.PutUint32(a.replies[length:], uint32(size))
+		a.endCommand()
+
+		generated := max(0, cost.Grown-len(a.cmds[i]))
+		if used.memory += size + generated; generated > 0 && used.memory >= batchMemory {
+			a.replies[outcome] |= byte(core.GrewData)
+		}
+		used.work += cost.Work + cost.Toil.Steps
+	}
+	a.used = share{a.used.work + used.work, a.used.memory + used.memory}
+}
+
+// runMetered runs a command under a budget of its own, and returns what it has used.
+func (a *applier) runMetered(i, budget int) (reply resp.Reply, used store.Cost) {
+	cost := a.root.Cost()
+	ofEntry := *cost
+	*cost = store.Cost{Budget: budget}
+	reply = a.run(i)
+	used, *cost = *cost, ofEntry
+	return reply, used
+}
+
+// run runs a.cmds[i]. endCommand must follow.
+func (a *applier) run(i int) resp.Reply {
+	if i%WarmAtOnce == 0 {
+		a.lookAhead(a.cmds[i:])
+	}
+	db, args, err := core.DecodeCommandInto(a.args, a.cmds[i])
+	if err != nil {
+		panic(fmt.Sprintf("entry %d, command %d: %v", a.root.Index(), i, err))
+	}
+	a.args = args
+	tx := a.root.On(db)
+	tx.Seed(core.Seed(tx.Index(), uint64(i)))
+	return a.table.Run(tx, args)
+}
+
+func (a *applier) endCommand() {
+	a.root.Done()
+	a.woken = a.wake(a.root, a.woken)
+}
+
+// ranRead reports whether the last command can run again on the read path.
+func (a *applier) ranRead() bool {
+	spec, _ := a.table.resolvePublic(a.args, a.root.FeatureVersion())
+	return spec != nil && spec.Flags&Read != 0
+}
+
+func (a *applier) appendReply(reply resp.Reply) {
+	if size := reply.Size(); size > largeReply {
+		a.replies = slices.Grow(a.replies, size) // growing it in steps would make several copies
+	}
+	a.replies = reply.Append(a.replies, resp.Wire)
+}
+
+// forget drops the references to the entry, and the slices that it has made large.
+func (a *applier) forget() {
+	a.requests, a.replies = a.requests[:0], nil
+	a.cmds, a.args = emptied(a.cmds), emptied(a.args[:cap(a.args)])
+}
+
+func emptied[T any](list []T) []T {
+	const keep = 8192
+	if cap(list) > keep {
+		return nil
+	}
+	clear(list)
+	return list[:0]
+}

@@ -1,0 +1,52 @@
+package commands
+
+import "coordd/commands/internal/core"
+
+// BatchHeader makes the encoded commands that follow it one log command, of which apply may
+// run only the first few. It requires feature version 3 of the cluster.
+type BatchHeader = core.BatchHeader
+
+// MaxBatchHeader is the largest size of an encoded BatchHeader.
+const MaxBatchHeader = core.MaxBatchHeader
+
+// BatchClass says when apply may defer a batch.
+type BatchClass = core.BatchClass
+
+// The classes of a batch.
+const (
+	SlowBatch    = core.SlowBatch
+	FastBatch    = core.FastBatch
+	RenewalBatch = core.RenewalBatch
+)
+
+// BatchOutcome is what the sender of a batch must know besides the replies.
+type BatchOutcome = core.BatchOutcome
+
+// The bits of a BatchOutcome.
+const (
+	StoppedAtRead = core.StoppedAtRead
+	GrewData      = core.GrewData
+)
+
+// CutBatchReplies appends the replies of those commands of a batch that ran to dst.
+func CutBatchReplies(dst [][]byte, reply []byte) (BatchOutcome, [][]byte) {
+	return core.CutBatchReplies(dst, reply)
+}
+
+// ClassOf returns the class of a batch that has only this command.
+func ClassOf(spec *Spec) BatchClass {
+	switch spec.Name {
+	case "lease|renew", "lock", "expiremember", "pexpiremember", "expirememberat", "pexpirememberat", "extend",
+		"unlock": // or a LOCK could overtake its owner's UNLOCK that has timed out
+		return RenewalBatch
+	case "set", "setex", "psetex", "mset", "del": // not Fast in Redis, but their size shows their work
+		return FastBatch
+	}
+	if spec.Flags&Fast != 0 {
+		return FastBatch
+	}
+	return SlowBatch
+}
+
+// ReplyElementBytes is the memory that a resp.Reply takes for each element, besides its text.
+const ReplyElementBytes = core.ReplyElementBytes

@@ -1,0 +1,95 @@
+package core
+
+import "encoding/binary"
+
+// A batch is one client's pipeline, or a part of it, as a single log command:
+//
+//	byte     0xff, which no plain command starts with
+//	byte     class
+//	uvarint  deferrals
+//	uvarint  budget in KiB
+//	each     a command (EncodeCommand)
+//
+// Its reply has those of the commands that ran, which may be fewer:
+//
+//	byte     BatchOutcome
+//	each     4 bytes of length, little-endian, then the reply
+//
+// Both are new in feature version 3.
+const batchMark = 0xff
+
+// MaxBatchHeader is the largest size of an encoded BatchHeader.
+const MaxBatchHeader = 2 + 2*binary.MaxVarintLen32
+
+// BatchClass says when apply may defer a batch. The values are in the log.
+type BatchClass byte
+
+// The classes.
+const (
+	SlowBatch    BatchClass = iota // when its entry has used up its work or its memory
+	FastBatch                      // when its entry has used up its memory
+	RenewalBatch                   // never
+)
+
+// BatchHeader is what the sender of a batch decides for all replicas.
+type BatchHeader struct {
+	Class     BatchClass
+	Deferrals int // how often it was sent in vain; the batch with the most runs first
+	Budget    int // bytes that each command may use
+}
+
+// Append appends the header, which the commands follow.
+func (h BatchHeader) Append(dst []byte) []byte {
+	dst = binary.AppendUvarint(append(dst, batchMark, byte(h.Class)), uint64(h.Deferrals))
+	return binary.AppendUvarint(dst, uint64(h.Budget>>10))
+}
+
+// IsBatch reports whether a log command is a batch.
+func IsBatch(cmd []byte) bool { return len(cmd) > 1 && cmd[0] == batchMark }
+
+// DecodeBatch appends the commands of a batch to cmds. They alias it.
+func DecodeBatch(cmds [][]byte, batch []byte) (BatchHeader, [][]byte, error) {
+	deferrals, rest, _ := cutUvarint(batch[2:])
+	budget, rest, ok := cutUvarint(rest)
+	for ok && len(rest) > 0 {
+		var cmd []byte
+		cmd, rest, ok = cutCommand(rest)
+		cmds = append(cmds, cmd)
+	}
+	if !ok {
+		return BatchHeader{}, nil, errBadCommand
+	}
+	return BatchHeader{BatchClass(batch[1]), int(deferrals), int(budget) << 10}, cmds, nil
+}
+
+// cutCommand splits b after its first encoded command.
+func cutCommand(b []byte) (cmd, rest []byte, ok bool) {
+	_, rest, _ = cutUvarint(b) // database
+	count, rest, ok := cutUvarint(rest)
+	for ; ok && count > 0; count-- {
+		var size uint64
+		if size, rest, ok = cutUvarint(rest); size > uint64(len(rest)) {
+			return nil, nil, false
+		}
+		rest = rest[size:]
+	}
+	return b[:len(b)-len(rest)], rest, ok
+}
+
+// BatchOutcome is what the sender of a batch must know besides the replies.
+type BatchOutcome byte
+
+// The bits of a BatchOutcome.
+const (
+	StoppedAtRead BatchOutcome = 1 << iota // the next command is a read with a large reply
+	GrewData                               // by so much that memory should be checked again
+)
+
+// CutBatchReplies appends the replies in a batch's reply to dst. They alias it.
+func CutBatchReplies(dst [][]byte, reply []byte) (BatchOutcome, [][]byte) {
+	for rest := reply[1:]; len(rest) > 0; {
+		end := 4 + binary.LittleEndian.Uint32(rest)
+		dst, rest = append(dst, rest[4:end]), rest[end:]
+	}
+	return BatchOutcome(reply[0]), dst
+}

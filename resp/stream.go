@@ -1,0 +1,55 @@
+package resp
+
+// AppendInParts is Append for a large reply. Whenever dst has reached size bytes it calls
+// send, which returns the buffer to go on with.
+func (r Reply) AppendInParts(dst []byte, p Proto, size int, send func([]byte) []byte) []byte {
+	switch r.Kind {
+	case BulkKind:
+		dst = appendHead(dst, '$', int64(len(r.Str)))
+		for rest := r.Str; rest != ""; {
+			if len(dst) >= size {
+				dst = send(dst)
+			}
+			n := min(len(rest), size)
+			dst, rest = append(dst, rest[:n]...), rest[n:]
+		}
+		return append(dst, '\r', '\n')
+	case ArrayKind, SetKind, PushKind, MapKind, PairsKind, ItemsKind:
+		dst, pair := appendAggregateHead(dst, r, p)
+		for i := range r.Elems {
+			if len(dst) >= size {
+				dst = send(dst)
+			}
+			if pair != 0 && i%2 == 0 {
+				dst = appendHead(dst, pair, 2)
+			}
+			dst = r.Elems[i].AppendInParts(dst, p, size, send)
+		}
+		return dst
+	}
+	return r.Append(dst, p)
+}
+
+// WriteInParts calls write, which sends one reply of about size bytes with several calls of
+// Write and Flush. What is pushed meanwhile follows that reply. A reply that exceeds the hard
+// output limit ends the connection, as if it had been written at once.
+func (c *Conn) WriteInParts(size int, write func()) {
+	if hard := c.outputLimit().Hard; hard > 0 && size-uncounted > hard {
+		c.overrun()
+		return
+	}
+	c.out.mu.Lock()
+	c.out.inParts = true
+	c.out.mu.Unlock()
+	write()
+	c.out.mu.Lock()
+	pushed := c.out.postponed
+	c.out.inParts, c.out.postponed = false, nil
+	fits := len(pushed) == 0 || c.appendLocked(pushed, true)
+	c.out.mu.Unlock()
+	if !fits {
+		c.overrun()
+	} else if len(pushed) > 0 {
+		c.Push(nil)
+	}
+}
