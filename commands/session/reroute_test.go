@@ -102,10 +102,12 @@ func (g steppingGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, e
 
 func TestPipelinesAcrossMovesAgreeWithOneGroup(t *testing.T) {
 	forms := strings.Split("INCR A,INCR A,INCR B,APPEND A 1,GET A,DEL A B,EXISTS A B A,MGET A B,DBSIZE,KEYS A,"+
-		"FLUSHDB,SWAPDB 0 1,select 1,select 0,proto 3,proto 2,MULTI\nINCR A\nGET A\nEXEC,MULTI\nGET A\nEXEC,MULTI\nPING\nINCR A\nEXEC", ",")
-	for seed := range uint64(20) {
+		"FLUSHDB,SWAPDB 0 1,select 1,select 0,proto 3,proto 2,MULTI\nINCR A\nGET A\nEXEC,MULTI\nGET A\nEXEC,MULTI\nPING\nINCR A\nEXEC,"+
+		"SETRANGE A 70000 x,SETRANGE B 1100000 x,GETEX B,GET B", ",") // these end a chunk
+	for seed := range uint64(40) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		m, one := newMovingRig(t, 1+int(seed%3)), newRig(t, 1)
+		m.cfg.Batches = func() bool { return seed%4 > 0 }
 		for range 8 {
 			m.eager = random.IntN(2) == 0
 			m.releaseRandom(random)
@@ -114,8 +116,8 @@ func TestPipelinesAcrossMovesAgreeWithOneGroup(t *testing.T) {
 				keys := strings.NewReplacer(" A", fmt.Sprint(" k", random.IntN(6)), " B", fmt.Sprint(" k", random.IntN(6)))
 				pipeline += keys.Replace(forms[random.IntN(len(forms))]) + "\n"
 			}
-			if m.expect(t, pipeline, one.serve(pipeline)); t.Failed() {
-				t.Fatal("seed", seed)
+			if got, want := m.serve(pipeline), one.serve(pipeline); got != want {
+				t.Fatalf("seed %d, %q:\n got %s\nwant %s", seed, pipeline, strings.ReplaceAll(got, "\x00", ""), strings.ReplaceAll(want, "\x00", ""))
 			}
 		}
 	}

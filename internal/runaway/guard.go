@@ -17,7 +17,7 @@ import (
 
 const (
 	// slowAfter is how long a script takes before others notice it.
-	slowAfter = 100 * time.Millisecond
+	slowAfter = 20 * time.Millisecond
 	// pauseFactor leaves the group to others for twice as long as a failed script took.
 	pauseFactor = 2
 	maxPause    = 5 * time.Second

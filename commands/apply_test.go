@@ -1,0 +1,148 @@
+package commands_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"coordd/commands"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/enginetest"
+	"coordd/commands/internal/errs"
+	"coordd/resp"
+	"coordd/store"
+)
+
+const testBudget = 2 << 20
+
+// batchEngine has the keys "big", of 100 KB, and "list", of 200,000 elements. Its command WORK
+// uses up the work of an entry.
+func batchEngine() *commands.Engine {
+	work := row("work", func(s *commands.Spec) {
+		s.Arity, s.Flags, s.Keys = 1, commands.Write, commands.Keys{}
+		s.Data = func(tx *store.Tx, _ []string) resp.Reply {
+			core.Worked(tx, 1, core.EntryWork)
+			return resp.OK
+		}
+	})
+	table := commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{work}})...)
+	e := commands.NewEngine(table, store.New(enginetest.Slot))
+	enginetest.Apply(e, 1, "SETRANGE big 99999 x", "RPUSH list"+strings.Repeat(" 1", 200_000), "SADD set a")
+	return e
+}
+
+func batchOf(h commands.BatchHeader, lines ...string) []byte {
+	h.Budget = testBudget
+	batch := h.Append(nil)
+	for _, line := range lines {
+		batch = commands.EncodeCommand(batch, 0, strings.Fields(line))
+	}
+	return batch
+}
+
+// applyBatches returns the outcome and the start of each reply of each batch.
+func applyBatches(e *commands.Engine, batches ...[]byte) (got []string) {
+	for _, reply := range e.Apply(2, 2, batches) {
+		outcome, replies := commands.CutBatchReplies(nil, reply)
+		text := fmt.Sprint(outcome)
+		for _, r := range replies {
+			line, _, _ := strings.Cut(string(r), "\r\n")
+			text += " " + line[:min(len(line), 8)]
+		}
+		got = append(got, text)
+	}
+	return got
+}
+
+func TestApplyStopsAndDefersBatches(t *testing.T) {
+	var slow, fast, renewal, senior commands.BatchHeader
+	fast.Class, renewal.Class, senior.Deferrals = commands.FastBatch, commands.RenewalBatch, 1
+	grow := func(key string) []byte { return batchOf(fast, "SETRANGE "+key+" 1499999 x", "INCR n") }
+	for _, c := range []struct {
+		why     string
+		batches [][]byte
+		want    []string
+	}{
+		{"small replies", [][]byte{batchOf(fast, "INCR n", "GET n", "INCR n")}, []string{"0 :1 $1 :2"}},
+		{"before a large read", [][]byte{batchOf(fast, "INCR n", "GET big", "INCR n"), batchOf(fast, "INCR n")}, []string{"1 :1", "0 :2"}},
+		{"after large replies of writes", [][]byte{batchOf(fast, slices.Repeat([]string{"GETEX big"}, 20)...)}, []string{"0" + strings.Repeat(" $100000", 11)}},
+		{"after growth", [][]byte{grow("a")}, []string{"2 :1500000"}},
+		{"after work", [][]byte{batchOf(slow, "WORK", "INCR n")}, []string{"0 +OK"}},
+		{
+			"an entry's work defers only slow batches",
+			[][]byte{batchOf(slow, "WORK"), batchOf(slow, "INCR n"), batchOf(fast, "INCR n")}, []string{"0 +OK", "0", "0 :1"},
+		},
+		{
+			"an entry's memory defers all but renewals",
+			[][]byte{grow("a"), grow("b"), grow("c"), batchOf(fast, "INCR n"), batchOf(renewal, "LOCK l me 1000")},
+			[]string{"2 :1500000", "2 :1500000", "2 :1500000", "0", "0 :1"},
+		},
+		{"a deferred batch goes first", [][]byte{batchOf(slow, "WORK"), batchOf(senior, "WORK")}, []string{"0", "0 +OK"}},
+		{"SORT is work", [][]byte{batchOf(slow, "LTRIM list 0 59999", "SORT list LIMIT 0 0 STORE out", "INCR n")}, []string{"0 +OK :0"}},
+	} {
+		if got := applyBatches(batchEngine(), c.batches...); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.why, got, c.want)
+		}
+	}
+}
+
+func TestCommandsOverTheBudgetChangeNothing(t *testing.T) {
+	e := batchEngine()
+	for _, line := range []string{
+		"SETRANGE k 3000000 x", "SETBIT k 24000000 1", "BITFIELD k SET u8 24000000 1", "SORT list STORE k",
+		"LPOP list 200000", "LMPOP 1 list LEFT COUNT 200000", "LRANGE list 0 -1", "SRANDMEMBER set -100000",
+	} {
+		_, replies := commands.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batchOf(commands.BatchHeader{}, line)})[0])
+		if want := "-" + errs.OverBudget.Str + "\r\n"; string(replies[0]) != want {
+			t.Errorf("%s: %.100q", line, replies[0])
+		}
+	}
+	if got := enginetest.Apply(e, 3, "EXISTS k", "LLEN list"); fmt.Sprintf("%q", got) != `[":0\r\n" ":200000\r\n"]` {
+		t.Errorf("the data has changed: %q", got)
+	}
+}
+
+func TestBudgetsBelongToOneTransaction(t *testing.T) {
+	transaction := func(readOnly bool, lines ...string) []string {
+		var work commands.Transaction
+		for _, line := range lines {
+			work.Calls = append(work.Calls, commands.Call{Args: strings.Fields(line)})
+		}
+		return work.Encode(readOnly)
+	}
+	refused := func(reply resp.Reply) (n int) {
+		for _, elem := range reply.Elems {
+			if elem.Str == errs.OverBudget.Str {
+				n++
+			}
+		}
+		return n
+	}
+	gets := slices.Repeat([]string{"GET big"}, 25)
+	grows := []string{"SETRANGE a 1500000 x", "SETRANGE b 1500000 x", "SETRANGE c 1500000 x", "DEL a"}
+	for _, c := range []struct {
+		lines []string
+		want  int
+	}{{append(gets, "SET k v"), 5}, {grows, 1}} {
+		batch := commands.EncodeCommand(batchOf(commands.BatchHeader{}), 0, transaction(false, c.lines...))
+		replies := batchEngine().Apply(2, 2, [][]byte{batch, batchOf(commands.BatchHeader{Class: commands.RenewalBatch}, "INCR n")})
+		_, own := commands.CutBatchReplies(nil, replies[0])
+		if reply, _, _ := resp.ParseDeep(own[0]); refused(reply) != c.want || reply.Elems[len(reply.Elems)-1].IsError() {
+			t.Errorf("%s: %d commands were refused, want %d and not the last", c.lines[0], refused(reply), c.want)
+		}
+		if _, other := commands.CutBatchReplies(nil, replies[1]); string(other[0]) != ":1\r\n" {
+			t.Errorf("%s: the next client got %q", c.lines[0], other[0])
+		}
+	}
+
+	e := batchEngine()
+	e.LimitViews(func() int { return testBudget })
+	views, err := e.ViewEncoded(2, 0, [][]byte{
+		commands.EncodeCommand(nil, 0, transaction(true, gets...)),
+		commands.EncodeCommand(nil, 0, append([]string{"MGET"}, slices.Repeat([]string{"big"}, 100)...)),
+	})
+	if err != nil || refused(views[0]) != 5 || views[1].Str != errs.OverBudget.Str {
+		t.Errorf("views: %v, %d of a transaction refused, MGET %.40q", err, refused(views[0]), views[1].Str)
+	}
+}

@@ -1,0 +1,119 @@
+package session
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+const outOfSteps = "ERR too long (script-max-steps)"
+
+// newScriptRig stands in for scripts: those that begin with "loop" fail after two seconds. It
+// returns how often one has.
+func newScriptRig(t *testing.T) (*rig, func() int) {
+	var mu sync.Mutex
+	failed, owed := 0, time.Duration(0)
+	eval := func(tx *store.Tx, args []string) resp.Reply {
+		if !strings.HasPrefix(args[1], "loop") {
+			return resp.OK
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		failed, owed = failed+1, owed+2*time.Second
+		tx.Cost().Work += 1 << 30
+		return resp.Error(outOfSteps)
+	}
+	pay := func() { // outside the engine's lock, which synctest cannot wait for
+		mu.Lock()
+		d := owed
+		owed = 0
+		mu.Unlock()
+		time.Sleep(d)
+	}
+	r := newBatchRig(t, commands.Group{Name: "scripting", Specs: []commands.Spec{
+		{Name: "eval", Arity: 2, Flags: commands.Write | commands.NoScript, Since: "2.6.0", Summary: "Runs.", Data: eval},
+	}})
+	r.setLog(0, hookedLog{r.logs[0], func(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+		defer pay()
+		return r.logs[0].Propose(ctx, cmds)
+	}})
+	return r, func() int {
+		mu.Lock()
+		defer mu.Unlock()
+		return failed
+	}
+}
+
+func TestRunawayScriptsPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := newScriptRig(t)
+		failure := "-" + outOfSteps + "|"
+		for _, c := range []struct {
+			why            string
+			client         *rig
+			pipeline, want string
+			took           time.Duration
+		}{
+			{"in one pipeline", r, "EVAL loop1\nINCR n\nEVAL loop2", failure + ":1|" + failure, 8 * time.Second},
+			{"other scripts do not wait", r.another(), "EVAL fine", "+OK|", 0},
+			{"nor other commands", r, "INCR n", ":2|", 0},
+			{"on a new connection", r.another(), "EVAL loop1", failure, 6 * time.Second},
+			{"in a transaction", r.another(), "MULTI\nEVAL loop1\nEXEC", "+OK|+QUEUED|*1|" + failure, 6 * time.Second},
+			{"until one succeeds", r, "EVAL fine\nEVAL fine", "+OK|+OK|", 4 * time.Second},
+		} {
+			began := time.Now()
+			if c.client.expect(t, c.pipeline, c.want); time.Since(began) != c.took {
+				t.Errorf("%s: took %v, want %v", c.why, time.Since(began), c.took)
+			}
+		}
+	})
+}
+
+func TestKillDropsScriptsThatAreNotLogged(t *testing.T) {
+	for _, at := range []time.Duration{time.Second, 3 * time.Second} { // during the first, and in the pause
+		synctest.Test(t, func(t *testing.T) {
+			r, failed := newScriptRig(t)
+			time.AfterFunc(at, func() {
+				if scripts, _ := r.cfg.Runaways.Kill(); scripts < 2 {
+					t.Errorf("the kill found %d scripts", scripts)
+				}
+			})
+			killed := "-" + scriptKilled + "|"
+			r.expect(t, "EVAL loop1\nEVAL loop2\nINCR n\nEVAL loop3", "-"+outOfSteps+"|"+killed+":1|"+killed)
+			r.expect(t, "EVAL loop1", killed) // sent before the kill, but read after it
+			if r.expect(t, "EVAL fine", "+OK|"); failed() != 1 {
+				t.Errorf("%d scripts ran to the limit", failed())
+			}
+			if scripts, _ := r.cfg.Runaways.Kill(); scripts != 0 {
+				t.Errorf("a second kill found %d scripts", scripts)
+			}
+		})
+	}
+}
+
+func TestHeldScriptsTimeOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, failed := newScriptRig(t)
+		r.serve("EVAL loop")
+		replies := make(chan string)
+		for range 5 {
+			go func() { replies <- r.another().serve("EVAL loop") }()
+		}
+		busy := 0
+		for range 5 {
+			if <-replies == "-"+scriptsBusy+"|" {
+				busy++
+			}
+		}
+		if busy < 3 || busy+failed() != 6 {
+			t.Errorf("%d of 5 were refused, and %d ran", busy, failed()-1)
+		}
+	})
+}
