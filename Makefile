@@ -53,7 +53,7 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
 
 ### help        list the targets
 help:
@@ -193,6 +193,10 @@ bench-slow: etcd
 ### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 7 minutes; BENCH=-quick)
 bench-failover: etcd
 	@go run ./bench -failover $(BENCH)
+
+### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 6 minutes; ISOLATION="-run script")
+bench-isolation: redis build
+	@go run ./bench/isolation -coordd "$(CURDIR)/coordd" $(ISOLATION)
 
 ### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8
 bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server

@@ -1,0 +1,91 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strconv"
+	"sync"
+	"time"
+
+	"coordd/integration/cluster"
+)
+
+// system is three coordd nodes or one Redis.
+type system struct {
+	addr      string // of the offender's server: a follower
+	leader    string
+	nodes     []*cluster.Node // nil for Redis
+	processes []*cluster.Process
+}
+
+func startCoordd(t cluster.T, binary string, maxMemory int) *system {
+	c := cluster.Start(t, cluster.Options{Binary: binary, Args: []string{"--maxmemory", fmt.Sprint(maxMemory, "mb")}})
+	leader := c.Leader(t)
+	s := &system{addr: c.Others(leader)[0].Addr, leader: leader.Addr, nodes: c.Nodes}
+	for _, n := range c.Nodes {
+		s.processes = append(s.processes, n.Process())
+	}
+	return s
+}
+
+func startRedis(t cluster.T, maxMemory int) *system {
+	addr, p := cluster.SpawnRedis(t, "--maxmemory", fmt.Sprint(maxMemory, "mb"), "--appendonly", "yes")
+	return &system{addr: addr, leader: addr, processes: []*cluster.Process{p}}
+}
+
+var termPattern = regexp.MustCompile(`term=\d+`)
+
+// terms returns the Raft terms that each node knows.
+func (s *system) terms() (terms string) {
+	for _, n := range s.nodes {
+		info, _ := cluster.Do(n.Addr, "INFO", "raft")
+		terms += fmt.Sprint(termPattern.FindAllString(info.Str, -1))
+	}
+	return terms
+}
+
+var peakPattern = regexp.MustCompile(`VmHWM:\s+(\d+)`)
+
+// peakMB returns the most memory that a running process has had.
+func peakMB(p *cluster.Process) int {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+	match := peakPattern.FindSubmatch(status)
+	if match == nil {
+		return 0
+	}
+	kb, _ := strconv.Atoi(string(match[1]))
+	return kb >> 10
+}
+
+// enforceCap kills each process that exceeds mb, as a container would, until stop is called.
+func (s *system) enforceCap(mb int) (stop func() (peak, killed int)) {
+	done, peaks := make(chan struct{}), make([]int, len(s.processes))
+	var watchers sync.WaitGroup
+	for i, p := range s.processes {
+		watchers.Go(func() {
+			for last := false; !last && p.Running(); {
+				select {
+				case <-done:
+					last = true
+				case <-time.After(10 * time.Millisecond):
+				}
+				if peaks[i] = max(peaks[i], peakMB(p)); peaks[i] > mb {
+					p.Kill()
+				}
+			}
+		})
+	}
+	return func() (peak, killed int) {
+		close(done)
+		watchers.Wait()
+		for i, p := range s.processes {
+			if peak = max(peak, peaks[i]); !p.Running() {
+				killed++
+			}
+		}
+		return peak, killed
+	}
+}
