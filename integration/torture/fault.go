@@ -28,7 +28,7 @@ type fault struct {
 // faults is the registry. Those of a sort stand in a file of their own.
 func faults() []fault {
 	var all []fault
-	for _, sort := range [][]fault{processFaults, networkFaults, clockFaults, memberFaults, diskFaults, upgradeFaults, placementFaults} {
+	for _, sort := range [][]fault{processFaults, networkFaults, clockFaults, memberFaults, diskFaults, upgradeFaults, placementFaults, clientFaults} {
 		all = append(all, sort...)
 	}
 	return all
