@@ -6,7 +6,8 @@
 // Reading order: config.go (what a session is given), session.go (a pipeline),
 // gates.go (what may pass), run.go (what is handed over together), route.go
 // (where to), split.go, keyspace.go and scan.go (commands that several groups
-// answer), reroute.go (slots that move),
+// answer), reroute.go (slots that move), propose.go and handover.go (one chunk
+// of writes or reads), answer.go (chunks on demand),
 // reply.go (what the client sees), caching.go (what it may keep).
 //
 // # Batches
