@@ -28,6 +28,7 @@ type Batch interface {
 func (c *Conn) Complete() {
 	if c.flushNow() && c.watch.endServing() && !c.over() && c.guard.renewDeadline() {
 		c.recycle()
+		c.ReleaseInput()
 		c.guard.socket.drained()
 		c.release()
 		return

@@ -28,6 +28,7 @@ type Conn struct {
 	out   output
 	watch watch
 	poll  polling
+	claim claim
 
 	place   *list.Element // among the server's strangers; nil: it is none
 	leaving bool          // it had to make room for others

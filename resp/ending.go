@@ -16,6 +16,8 @@ func (c *Conn) finish(why error) {
 	}
 	c.Kill()
 	c.watch.wait() // the goroutine that reads ahead sees the end, too
+	c.server.budget.ahead.Add(-int64(c.watch.aheadSize()))
+	c.server.budget.set(&c.claim, 0)
 	if c.poll.loop != nil {
 		c.poll.loop.remove(c)
 	}
@@ -63,6 +65,7 @@ func (c *Conn) sendLastError(why error) {
 	if c.Flush() != nil || !ok || !c.authenticated.Load() || half.CloseWrite() != nil {
 		return
 	}
+	c.server.budget.set(&c.claim, 0)
 	defer time.AfterFunc(lingerMax, c.Kill).Stop()
 	idle := time.AfterFunc(lingerIdle, c.Kill)
 	defer idle.Stop()

@@ -1,8 +1,10 @@
 package resp
 
 import (
+	"bytes"
 	"errors"
 	"io"
+	"math"
 	"time"
 )
 
@@ -19,10 +21,14 @@ type guard struct {
 	ready    segments // whole commands, for the parser
 	released int      // how many commands ready holds
 
+	discarding bool // the present command is too large, and none of it is kept
+	discarded  bool // it has ended, and is the one command in ready
+
 	failed  error  // how the connection ends when the batch has been served
 	recheck bool   // rest must be looked at before the next read
 	rest    []byte // a postponed read, or what came behind a line that AUTH may allow
 
+	arrived  int           // bytes that have not counted as progress of the claim
 	progress int           // bytes since the idle deadline was set; negative: set it
 	timeout  time.Duration // the idle timeout when it was set; 0 for none
 	deadline time.Time     // zero without a timeout
@@ -44,32 +50,62 @@ func (g *guard) next() error {
 			g.recheck, g.rest = false, nil
 			g.accept(b, nil)
 		default:
+			g.prepare()
 			g.accept(g.receive())
 		}
 	}
 	return nil
 }
 
+// cost is the memory that the incomplete command is known to need, with what the session retains.
+func (g *guard) cost() int {
+	if g.held.size == 0 {
+		return g.conn.claim.retained
+	}
+	const limit = math.MaxInt / 4 // the lengths are the client's
+	return g.conn.claim.retained + g.held.size + min(g.scan.body, limit) + min(g.scan.count, limit/argCost)*argCost
+}
+
+// prepare waits for the memory of a large command. What a client has only announced does not count
+// until more than a small request has arrived.
+func (g *guard) prepare() {
+	if g.held.size+g.conn.claim.retained <= smallRequest {
+		return
+	}
+	g.conn.reserve(g.cost())
+	if g.held.size > smallRequest && g.held.size+g.scan.body <= g.scan.limits.MaxQuery {
+		g.held.expect(g.scan.body)
+	}
+}
+
 // accept takes the result of a read.
 func (g *guard) accept(b []byte, err error) {
 	g.progress += len(b)
+	if g.arrived += len(b); g.arrived >= readSize {
+		g.arrived = 0
+		g.conn.claim.progress.Add(1)
+	}
 	g.intake(b)
 	if g.released == 0 {
 		g.giveBack()
 	}
-	if g.failed == nil {
+	if g.failed == nil && !g.recheck { // else the next read fails again
 		g.failed = err
 	}
 }
 
 // take parses the commands that are whole. Their arguments share one new allocation,
-// because the read buffer is reused.
+// because the read buffer is reused. The pipeline of a discarded command is empty.
 func (g *guard) take() *pipeline {
 	frames := g.ready.join()
 	g.giveBack()
 	p := g.conn.server.pipelines.Get().(*pipeline)
-	p.parse(frames, g.released)
-	g.released = 0
+	if !g.discarded {
+		p.parse(frames, g.released)
+	}
+	g.released, g.discarded = 0, false
+	c := g.conn
+	c.server.budget.set(&c.claim, max(c.claim.size(), c.claim.retained+len(frames)))
 	return p
 }
 
@@ -83,7 +119,9 @@ func (g *guard) receive() ([]byte, error) {
 	}
 	piece := g.conn.piece()
 	b, err, ahead := g.conn.watch.collect(piece)
-	if !ahead {
+	if ahead {
+		g.conn.server.budget.ahead.Add(-int64(len(b)))
+	} else {
 		b, err = g.src.read(piece)
 		g.lent = true
 		g.conn.server.stat.bytesIn.Add(uint64(len(b)))
@@ -102,7 +140,7 @@ func (g *guard) skipRead() error {
 
 // readNow is receive without waiting. It returns nothing if there is no input.
 func (g *guard) readNow() ([]byte, error) {
-	b, err := g.socket.readNow()
+	b, err := g.socket.readNow(g.conn.readLimit())
 	if len(b) > 0 {
 		g.lent = true
 		g.conn.server.stat.bytesIn.Add(uint64(len(b)))
@@ -157,6 +195,10 @@ func (g *guard) intake(b []byte) {
 	for at := 0; ; {
 		n, ev, err := g.scan.next(b[at:])
 		at += n
+		if ev == ended && (g.discarding || g.held.size > readSize) {
+			g.releaseLarge(b[:at], b[at:])
+			break
+		}
 		if ev == ended {
 			g.ready.take(&g.held)
 			g.released++
@@ -181,8 +223,22 @@ func (g *guard) intake(b []byte) {
 	}
 	if g.released > 0 {
 		g.progress = -1
+		g.conn.claim.progress.Add(1)
 	}
 	g.conn.query.Store(int64(g.held.size + len(g.scan.line) + len(g.rest)))
+}
+
+// releaseLarge ends a command that took several reads. It is served alone, so that it is not
+// copied again, and not kept while a command behind it waits.
+func (g *guard) releaseLarge(end, behind []byte) {
+	if !g.discarding {
+		g.held.copyIn(end)
+	}
+	g.ready, g.held = g.held, segments{}
+	g.released, g.discarded, g.discarding = 1, g.discarding, false
+	if len(behind) > 0 {
+		g.postpone(bytes.Clone(behind))
+	}
 }
 
 // passTyped puts an inline command into the form that all others have.
@@ -199,12 +255,16 @@ func (g *guard) passTyped() error {
 // hold keeps the beginning of a command. The scanner itself keeps what is
 // typed, until it is a line.
 func (g *guard) hold(b []byte) {
-	if g.scan.stage == inInline {
+	if g.scan.stage == inInline || g.discarding {
 		return
 	}
 	g.held.copyIn(b)
-	if g.held.size > g.conn.server.limits.Load().MaxQuery {
+	switch {
+	case g.held.size > g.conn.server.limits.Load().MaxQuery:
 		g.failed = errQueryOverrun
+	case g.held.size > smallRequest && g.scan.authenticated && g.cost() > g.conn.server.RequestMemory():
+		g.held, g.discarding = segments{}, true
+		g.conn.ReleaseInput()
 	}
 }
 

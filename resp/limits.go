@@ -14,7 +14,7 @@ type Limits struct {
 	// the process must be allowed that many.
 	MaxClients int
 	// MaxBulk is the largest argument in bytes (512 MB), Redis's
-	// proto-max-bulk-len. While one arrives it is held up to twice over.
+	// proto-max-bulk-len.
 	MaxBulk int
 	// MaxQuery is how many bytes of a command that is not yet whole may wait
 	// (1 GB), Redis's client-query-buffer-limit. More ends the connection

@@ -248,6 +248,7 @@ func (c *Conn) sent(left int) {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
 	c.out.flying = left
+	c.claim.progress.Add(1)
 	if l := c.outputLimit(); c.out.waiting()-uncounted <= l.Soft {
 		c.out.over = time.Time{}
 	}

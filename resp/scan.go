@@ -67,6 +67,7 @@ type scanner struct {
 	authenticated bool
 
 	stage  stage
+	count  int    // arguments of this command
 	args   int    // arguments of this command that have not ended
 	body   int    // bytes of this argument that are still to come, CR LF included
 	sum    int    // bytes of this command's arguments so far
@@ -172,7 +173,7 @@ func (s *scanner) judgeCount(line []byte, n int64, ok bool) (event, error) {
 		s.stage = atStart
 		return ignored, nil
 	}
-	s.args, s.sum, s.stage = int(n), 0, inLength
+	s.count, s.args, s.sum, s.stage = int(n), int(n), 0, inLength
 	return needMore, nil
 }
 

@@ -38,7 +38,13 @@ func (c *Conn) begin() {
 	c.watch.setServing(true)
 }
 
-func (c *Conn) serve() { c.session.Serve(c.pipeline.cmds) }
+func (c *Conn) serve() {
+	if len(c.pipeline.cmds) == 0 {
+		c.serveDiscarded()
+		return
+	}
+	c.session.Serve(c.pipeline.cmds)
+}
 
 // answer runs what is left of serving the pipeline, and sends the replies.
 func (c *Conn) answer(rest func()) {
@@ -46,6 +52,7 @@ func (c *Conn) answer(rest func()) {
 	rest()
 	c.watch.setServed()
 	c.recycle()
+	c.ReleaseInput()
 	// An error has ended the connection, which is seen at the next read.
 	_ = c.Flush()
 	c.watch.setServing(false)

@@ -39,6 +39,11 @@ type Server struct {
 	// Log gets what an operator might want to know. It may be set before Serve
 	// is called; NewServer leaves it discarding everything.
 	Log *slog.Logger
+	// RequestMemory returns how many bytes one request may take (1 GB). A larger one is
+	// discarded and answered with ErrRequestTooLarge. All connections together buffer about
+	// 1.25 times as much of large requests, and read ahead as much again. It may be set before
+	// Serve is called.
+	RequestMemory func() int
 
 	ln      net.Listener
 	limits  atomic.Pointer[Limits] // never nil, and what it points to never changes
@@ -51,6 +56,7 @@ type Server struct {
 	conns     sync.Map       // the same connections, as *Conn keys
 	stat      counters
 	strangers strangers
+	budget    budget
 
 	reads     sync.Pool // of *readBuffer
 	writes    sync.Pool // of *writeBuffer
@@ -65,6 +71,7 @@ func NewServer(ln net.Listener, limits Limits, h Handler) *Server {
 		ln:  ln, handler: h,
 		closed: make(chan struct{}),
 	}
+	s.RequestMemory, s.budget.server = func() int { return 1 << 30 }, s
 	s.SetLimits(limits)
 	s.reads.New = func() any { return new(readBuffer) }
 	s.writes.New = func() any { return &writeBuffer{b: make([]byte, 0, 4096)} }

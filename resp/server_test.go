@@ -94,7 +94,11 @@ func listen(t testing.TB) net.Listener {
 // start runs a server until the test ends, and then sees that all has ended.
 func start(t testing.TB, ln net.Listener, limits Limits, h Handler) *Server {
 	t.Helper()
-	s := NewServer(ln, limits, h)
+	return runServer(t, NewServer(ln, limits, h))
+}
+
+func runServer(t testing.TB, s *Server) *Server {
+	t.Helper()
 	served := make(chan error, 1)
 	go func() { served <- s.Serve() }()
 	t.Cleanup(func() {

@@ -79,8 +79,8 @@ func (p *polledSource) read(most int) ([]byte, error) {
 }
 
 // readNow is read without waiting or a deadline. It returns nothing if there is no input.
-func (p *polledSource) readNow() ([]byte, error) {
-	p.most = readSize
+func (p *polledSource) readNow(most int) ([]byte, error) {
+	p.most = most
 	switch err := p.raw.Control(p.attemptOnce); {
 	case err != nil, p.err == unix.EAGAIN:
 		return nil, err

@@ -27,17 +27,24 @@ const pieceAhead = 1 << 20
 // piece is how many bytes the guard takes at a time.
 func (c *Conn) piece() int {
 	if c.authenticated.Load() {
-		return pieceAhead
+		return c.readLimit()
 	}
 	return strangerPiece
 }
 
 // maxAhead is how many bytes may be read of a client whose commands are being served.
 func (c *Conn) maxAhead() int {
-	if c.authenticated.Load() {
+	if !c.authenticated.Load() {
+		return strangerAhead
+	}
+	b, stuck := &c.server.budget, c.outputStuck()
+	if b.ahead.Load() < b.aheadLimit(stuck) {
 		return c.server.limits.Load().MaxQuery
 	}
-	return strangerAhead
+	if stuck {
+		b.scheduleSweep()
+	}
+	return smallRequest
 }
 
 // countStranger ends the connection of a client that goes on and on without logging

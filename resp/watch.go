@@ -26,11 +26,11 @@ type watch struct {
 // had better ask only when it has waited for a while; it costs nothing
 // otherwise. Safe from any goroutine.
 func (c *Conn) Gone() <-chan struct{} {
-	w := &c.watch
+	w, most := &c.watch, c.maxAhead()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.served = false // a stalled flush needs reading ahead to continue
-	if w.serving && !w.reading && w.err == nil && len(w.ahead) < c.maxAhead() {
+	if w.serving && !w.reading && w.err == nil && len(w.ahead) < most {
 		w.reading = true
 		// A deadline there may be was for the client's next command. The guard sets a
 		// new one; an error is the end of the connection, and reading shows it.
@@ -45,7 +45,8 @@ func (c *Conn) Gone() <-chan struct{} {
 // waits for anyway. Conn.finish waits for its end.
 func (c *Conn) readAhead() {
 	for more := true; more; {
-		b, err := c.guard.src.read(readSize)
+		b, err := c.guard.src.read(c.readLimit())
+		c.server.budget.ahead.Add(int64(len(b)))
 		c.server.stat.bytesIn.Add(uint64(len(b)))
 		if err != nil {
 			c.leave()
@@ -128,6 +129,13 @@ func (w *watch) quiet() bool {
 }
 
 func (w *watch) isQuiet() bool { return !w.reading && len(w.ahead) == 0 && w.err == nil }
+
+// aheadSize is how many bytes the guard has yet to collect.
+func (w *watch) aheadSize() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.ahead)
+}
 
 func (w *watch) busy() bool {
 	w.mu.Lock()

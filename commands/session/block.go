@@ -25,6 +25,7 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	s.h.crossSlot.command(spec, args)
 	s.sendAll(r)
 	_ = s.wire.Flush() // an error has ended the connection, which gone tells
+	s.wire.ReleaseInput()
 	s.client.Running(spec)
 	again := s.reannounce()
 	s.announce()

@@ -20,6 +20,7 @@ func (s *Session) changes(r *run, spec *commands.Spec, args []string) {
 	s.carryOut(r)
 	s.sendAll(r)
 	_ = s.wire.Flush() // an error has ended the connection, which Gone reports
+	s.wire.ReleaseInput()
 	s.order.Release()
 	s.client.Running(spec)
 	waited := false

@@ -98,5 +98,7 @@ func (w *replyBuffer) Gone() <-chan struct{} { return w.ctx.Done() }
 func (*replyBuffer) SetAuthenticated(bool)   {}
 func (*replyBuffer) SetSubscriber(bool)      {}
 func (*replyBuffer) SetListener(bool)        {}
+func (*replyBuffer) Retain(int) bool         { return true }
+func (*replyBuffer) ReleaseInput()           {}
 
 func (*replyBuffer) WriteInParts(_ int, write func()) { write() }

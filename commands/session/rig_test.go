@@ -99,6 +99,8 @@ func (w *memoryWire) SetAuthenticated(b bool)          { w.authenticated = b }
 func (w *memoryWire) SetSubscriber(bool)               {}
 func (w *memoryWire) SetListener(b bool)               { w.listens = b }
 func (w *memoryWire) Gone() <-chan struct{}            { return w.gone }
+func (w *memoryWire) Retain(int) bool                  { return true }
+func (w *memoryWire) ReleaseInput()                    {}
 
 // localCommands stand in for those of commands/admin.
 var localCommands = commands.Group{Name: "connection", Specs: []commands.Spec{

@@ -108,6 +108,8 @@ type wire interface {
 	SetAuthenticated(bool)
 	SetSubscriber(bool)
 	SetListener(bool)
+	Retain(bytes int) bool
+	ReleaseInput()
 	Gone() <-chan struct{}
 }
 
@@ -301,6 +303,7 @@ func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 	s.client.Running(spec)
 	if spec.Name == "reset" {
 		s.tx = transaction{}
+		s.wire.Retain(0)
 		s.leave(false) // first: messages are in the protocol that was spoken when they came
 	}
 	s.catchUpFor(spec)

@@ -15,6 +15,7 @@ type transaction struct {
 	spoiled bool // a command was refused: EXEC will be too
 	queue   []queued
 	bytes   int
+	memory  int                // of the queued commands
 	watched []commands.Watched // also outside of MULTI
 }
 
@@ -125,11 +126,14 @@ func (s *Session) watch(r *run, args []string) resp.Reply {
 // queue takes a command for EXEC.
 func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
 	s.tx.bytes += size(args)
+	s.tx.memory += size(args) + queuedCost + queuedArgCost*len(args)
 	switch {
 	case s.tx.bytes > s.cfg.MaxCommand:
-		s.tx.spoil()
 		s.turnedAway(args)
-		r.refuse("ERR " + s.tooLarge())
+		s.overflow(r, "ERR "+s.tooLarge())
+	case !s.wire.Retain(s.tx.memory):
+		s.turnedAway(args)
+		s.overflow(r, resp.ErrRequestTooLarge.Error())
 	case !s.layout.sole && spansGroups(spec):
 		s.tx.spoil()
 		s.turnedAway(args)
@@ -139,6 +143,20 @@ func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
 		s.showTransaction()
 		r.say(resp.Simple("QUEUED"))
 	}
+}
+
+// The memory of a queued command besides its text, and of each argument, in bytes.
+const (
+	queuedCost    = 128
+	queuedArgCost = 24
+)
+
+// overflow refuses a command for its size. An open transaction fails, and frees its queue.
+func (s *Session) overflow(r *run, text string) {
+	s.tx.spoil()
+	s.tx.queue = nil
+	s.wire.Retain(0)
+	r.refuse(text)
 }
 
 // cloneArgs copies arguments that outlive their pipeline, which they would keep in memory.
@@ -344,6 +362,7 @@ func (m *mixed) gather(s *Session, r *run) resp.Reply {
 // endTransaction forgets what was queued and watched.
 func (s *Session) endTransaction() {
 	s.tx = transaction{}
+	s.wire.Retain(0)
 	s.showTransaction()
 }
 

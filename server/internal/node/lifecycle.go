@@ -95,7 +95,7 @@ func (n *Node) serve() (err error) {
 		ln = n.opts.WrapListener(ln)
 	}
 	n.wire = resp.NewServer(ln, n.wireLimits(), n.handler)
-	n.wire.Log = n.log
+	n.wire.Log, n.wire.RequestMemory = n.log, n.budget.Bytes
 	n.watchSettings()
 	n.tasks.Go(func() { n.budget.run(n.running, n.raft) })
 	n.startReporting()
