@@ -26,13 +26,23 @@ func (g *Group) overlapsSync(logs []*raft.Log) bool {
 // appendCall sends the AppendEntries requests of all groups through one caller.
 func appendCall(c *peer.Caller) transport.CallFunc {
 	return func(id raft.ServerID, addr raft.ServerAddress, body []byte, done func([]byte, error)) {
-		c.Go(addresseeOf(id, addr), verbAppend, body, func(b []byte, err error) {
-			if err != nil && strings.HasSuffix(err.Error(), unknownVerbText) {
-				err = transport.ErrUnsupported
-			}
-			done(b, err)
-		})
+		c.Go(addresseeOf(id, addr), verbAppend, body, func(b []byte, err error) { done(b, appendError(err)) })
 	}
+}
+
+// directCall sends the large AppendEntries requests of one group. The caller has its own timeout.
+func directCall(c *peer.Caller) func(raft.ServerID, raft.ServerAddress, [][]byte) ([]byte, error) {
+	return func(id raft.ServerID, addr raft.ServerAddress, parts [][]byte) ([]byte, error) {
+		b, err := c.CallParts(addresseeOf(id, addr), verbAppend, parts)
+		return b, appendError(err)
+	}
+}
+
+func appendError(err error) error {
+	if err != nil && strings.HasSuffix(err.Error(), unknownVerbText) {
+		return transport.ErrUnsupported
+	}
+	return err
 }
 
 // serveAppend is the other end of appendCall.

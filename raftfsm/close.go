@@ -93,6 +93,7 @@ func closeAll(groups []*Group) []error {
 func (g *Group) stop() {
 	g.stopOnce.Do(func() {
 		close(g.closed)
+		g.direct.Close()
 		g.raftStopped = g.raft.Shutdown()
 	})
 }

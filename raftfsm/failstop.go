@@ -87,10 +87,10 @@ func (l failStopLog) DeleteRange(from, to uint64) error {
 	return l.Log.DeleteRange(from, to)
 }
 
-// GetLog substitutes a no-op for an unreadable entry, on which raft's processLogs would
-// panic. A failed node neither sends nor applies it.
+// GetLog returns stubs for large entries. It substitutes a no-op for an unreadable entry, on
+// which raft's processLogs would panic. A failed node neither sends nor applies it.
 func (l failStopLog) GetLog(index uint64, log *raft.Log) error {
-	err := l.Log.GetLog(index, log)
+	err := l.GetStub(index, log)
 	if err != nil && l.group.node.failure() != nil {
 		*log = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil

@@ -115,7 +115,7 @@ func (f *fsm) apply(logs []*raft.Log) error {
 			}
 		}
 		f.entries.Add(1)
-		f.bytes.Add(int64(len(l.Data)))
+		f.bytes.Add(int64(storage.EntrySize(l)))
 	}
 	f.work.Add(int64(time.Since(began)))
 	f.applied.set(logs[len(logs)-1].Index)
@@ -130,7 +130,11 @@ type planned struct {
 	fresh   int // how many of its commands are new
 }
 
-func (f *fsm) applyEntry(l *raft.Log) error {
+func (f *fsm) applyEntry(stub *raft.Log) error {
+	l, err := storage.Load(stub, f.group.logs.GetLog)
+	if err != nil {
+		return fmt.Errorf("cannot read entry %d of group %d: %w", stub.Index, f.group.ID, err)
+	}
 	e, err := parseEntry(l.Data)
 	if err != nil {
 		return fmt.Errorf("cannot apply entry %d of group %d: %w; a newer coordd may have written it", l.Index, f.group.ID, err)

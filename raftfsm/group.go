@@ -19,15 +19,16 @@ import (
 type Group struct {
 	ID uint32
 
-	node  *Node
-	raft  *raft.Raft
-	trans *transport.Transport
-	logs  *storage.Log
-	snaps *storage.SnapshotStore
-	fsm   *fsm
-	clock clock
-	route *Route
-	stats groupStats
+	node   *Node
+	raft   *raft.Raft
+	trans  *transport.Transport
+	direct *peer.Caller // for the transport's large requests
+	logs   *storage.Log
+	snaps  *storage.SnapshotStore
+	fsm    *fsm
+	clock  clock
+	route  *Route
+	stats  groupStats
 
 	replayEnd   uint64 // the last index of the log when the replica was opened
 	pipelining  pipelining

@@ -67,6 +67,7 @@ func (n *Node) newGroup(id uint32, nf storage.NodeFile) *Group {
 		closed:  make(chan struct{}),
 		origins: map[string]*peer.Frames{},
 	}
+	g.direct = peer.NewCaller(n.link, n.identity)
 	g.questions = newRounds(g.closed, g.askLeaderFor)
 	var machine Machine = n.registry
 	if id != MetaGroup {
@@ -205,7 +206,7 @@ func (g *Group) newTransport() *transport.Transport {
 	return transport.New(transport.Config{
 		Addr: n.cfg.PeerAdvertise, Log: g.logs, HeartbeatTimeout: n.cfg.HeartbeatTimeout,
 		Shared: n.shared, ID: raft.ServerID(n.id), Group: g.ID, Crashed: n.inbound.crashed, Applied: g.fsm.applied.value.Load,
-		OnReply: n.contacts.heard, Abstains: g.abstains.Load, Closed: g.closed, Logger: n.hclog,
+		OnReply: n.contacts.heard, Abstains: g.abstains.Load, Closed: g.closed, Logger: n.hclog, CallDirect: directCall(g.direct),
 		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
 			return n.link.Dial(addr, peer.Preamble{Kind: peer.Raft, Group: g.ID, From: n.identity(), To: id}, timeout)
 		},

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 var (
@@ -191,6 +193,7 @@ func (o *outbox) retarget(s sink) {
 func (o *outbox) resendAfter(age time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	age += 3 * storage.WriteTime(o.flying) // large commands are forwarded, replicated and synced
 	if o.sink != nil && o.handed > 0 && time.Since(o.sent) > age {
 		n := o.handed
 		o.takeBack()

@@ -75,6 +75,7 @@ const (
 	callTimeout = 5 * time.Second // of Call, where the caller names none; and of a line without any answer
 	maxWaiting  = 4096            // requests unanswered on one line: a paused peer costs no more
 	redialPause = 50 * time.Millisecond
+	partsRate   = 8 << 20 // bytes per second at which a slow peer takes and stores a large request
 )
 
 // errBusy is the answer to a request beyond maxWaiting.
@@ -105,6 +106,23 @@ func (c *Caller) Call(to Addressee, v Verb, body []byte, timeout time.Duration) 
 // goroutine of the Caller's: done must not block. It never waits for the
 // network itself.
 func (c *Caller) Go(to Addressee, v Verb, body []byte, done func([]byte, error)) {
+	c.ask(to, v, body, nil, done)
+}
+
+// CallParts is Call for a large body, whose parts are not copied and must never change. It waits
+// for as long as the connection lasts, which ends after 5 s without any answer plus a second for
+// every 8 MiB of the body.
+func (c *Caller) CallParts(to Addressee, v Verb, parts [][]byte) (body []byte, err error) {
+	answered := make(chan struct{})
+	c.ask(to, v, nil, parts, func(b []byte, e error) {
+		body, err = b, e
+		close(answered)
+	})
+	<-answered
+	return body, err
+}
+
+func (c *Caller) ask(to Addressee, v Verb, body []byte, parts [][]byte, done func([]byte, error)) {
 	c.mu.Lock()
 	if c.shut {
 		c.mu.Unlock()
@@ -118,7 +136,7 @@ func (c *Caller) Go(to Addressee, v Verb, body []byte, done func([]byte, error))
 		go c.run(l)
 	}
 	c.mu.Unlock()
-	l.ask(v, body, done)
+	l.ask(v, body, parts, done)
 }
 
 // Close ends all connections; what was not answered is told so.
@@ -189,15 +207,16 @@ func (l *line) receive(f *Frames) {
 type line struct {
 	to Addressee
 
-	mu      sync.Mutex // guards all below; held for no I/O
-	frames  *Frames    // nil while dialling
-	queued  [][]byte   // requests made while dialling
+	mu      sync.Mutex    // guards all below; held for no I/O
+	frames  *Frames       // nil while dialling
+	queued  [][][]byte    // requests made while dialling, in parts
+	extra   time.Duration // beyond callTimeout, for the large requests since the line was last idle
 	waiting map[uint64]func([]byte, error)
 	next    uint64
 	failed  error
 }
 
-func (l *line) ask(v Verb, body []byte, done func([]byte, error)) {
+func (l *line) ask(v Verb, body []byte, parts [][]byte, done func([]byte, error)) {
 	l.mu.Lock()
 	err := l.failed
 	if err == nil && len(l.waiting) >= maxWaiting {
@@ -210,19 +229,20 @@ func (l *line) ask(v Verb, body []byte, done func([]byte, error)) {
 	}
 	l.next++
 	l.waiting[l.next] = done
+	l.extra += time.Duration(totalSize(parts)) * time.Second / partsRate
 	request := func(dst []byte) []byte {
 		return append(binary.BigEndian.AppendUint64(append(dst, byte(v)), l.next), body...)
 	}
 	if l.frames == nil {
-		l.queued = append(l.queued, request(nil))
+		l.queued = append(l.queued, append([][]byte{request(nil)}, parts...))
 		l.mu.Unlock()
 		return
 	}
-	if len(l.waiting) == 1 {
-		l.frames.Within(callTimeout)
+	if len(l.waiting) == 1 || parts != nil {
+		l.frames.Within(callTimeout + l.extra)
 	}
 	// A failed send breaks the connection, which fails everybody who waits.
-	_ = l.frames.send(request, len(l.waiting) > 1)
+	_ = l.frames.send(request, len(l.waiting) > 1, parts...)
 	l.mu.Unlock()
 }
 
@@ -234,10 +254,10 @@ func (l *line) up(f *Frames) bool {
 	}
 	l.frames = f
 	for _, req := range l.queued {
-		_ = f.Send(func(dst []byte) []byte { return append(dst, req...) })
+		_ = f.SendParts(func(dst []byte) []byte { return dst }, req...)
 	}
 	if len(l.queued) > 0 {
-		f.Within(callTimeout)
+		f.Within(callTimeout + l.extra)
 	}
 	l.queued = nil
 	return true
@@ -248,8 +268,9 @@ func (l *line) answer(id uint64, ok bool, body []byte) {
 	done := l.waiting[id]
 	delete(l.waiting, id)
 	if len(l.waiting) > 0 {
-		l.frames.Within(callTimeout)
+		l.frames.Within(callTimeout + l.extra)
 	} else {
+		l.extra = 0
 		l.frames.Within(0)
 	}
 	l.mu.Unlock()

@@ -19,7 +19,7 @@ func TestALineWithoutAnswersIsGivenUp(t *testing.T) {
 		go func() { _, _ = io.Copy(io.Discard, there) }()
 		l := &line{waiting: map[uint64]func([]byte, error){}}
 		failed := make(chan error, 100)
-		ask := func() { l.ask(1, nil, func(_ []byte, err error) { failed <- err }) }
+		ask := func() { l.ask(1, nil, nil, func(_ []byte, err error) { failed <- err }) }
 		ask() // while it is being dialled
 		if !l.up(NewFrames(here)) {
 			t.Fatal("the line is not up")

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,8 +35,9 @@ type Frames struct {
 	more atomic.Bool // see send
 
 	mu     sync.Mutex // guards all below but the channels; held for no I/O
+	before [][]byte   // what waits to be written ahead of out; see SendParts
 	out    []byte     // what waits to be written
-	flying int        // bytes that are being written
+	unsent int        // bytes in both, and those that are being written
 	spare  []byte     // the buffer last written, to be used again
 	err    error
 	signal chan struct{} // capacity 1: there is something in out
@@ -52,7 +52,7 @@ const keepBuffer = 1 << 20
 func NewFrames(conn net.Conn) *Frames {
 	f := &Frames{
 		conn: conn, most: maxUnsent,
-		in:     bufio.NewReaderSize(conn, 64<<10),
+		in:     bufio.NewReaderSize(conn, largePart),
 		signal: make(chan struct{}, 1),
 		done:   make(chan struct{}),
 	}
@@ -65,11 +65,20 @@ func NewFrames(conn net.Conn) *Frames {
 // too much waits for the network the connection ends.
 func (f *Frames) Send(build func(dst []byte) []byte) error { return f.send(build, false) }
 
-// send is Send. If more frames are likely, the writer first lets other goroutines run.
-func (f *Frames) send(build func(dst []byte) []byte, more bool) error {
+// SendParts is Send for a body that goes on with parts. Large ones are not copied, and must
+// never change.
+func (f *Frames) SendParts(build func(dst []byte) []byte, parts ...[]byte) error {
+	return f.send(build, false, parts...)
+}
+
+// largePart is the size from which a part is written from where it is. Also see Receive.
+const largePart = 64 << 10
+
+// send is SendParts. If more frames are likely, the writer first lets other goroutines run.
+func (f *Frames) send(build func(dst []byte) []byte, more bool, parts ...[]byte) error {
 	f.more.Store(more)
 	f.mu.Lock()
-	if f.err == nil && len(f.out)+f.flying > f.most {
+	if f.err == nil && f.unsent > f.most {
 		f.err = errUnsent
 	}
 	if err := f.err; err != nil {
@@ -81,13 +90,29 @@ func (f *Frames) send(build func(dst []byte) []byte, more bool) error {
 	}
 	at := len(f.out)
 	f.out = build(append(f.out, 0, 0, 0, 0))
-	binary.BigEndian.PutUint32(f.out[at:], uint32(len(f.out)-at-4))
+	size := len(f.out) - at + totalSize(parts)
+	binary.BigEndian.PutUint32(f.out[at:], uint32(size-4))
+	f.unsent += size
+	for _, part := range parts {
+		if len(part) < largePart {
+			f.out = append(f.out, part...)
+		} else {
+			f.before, f.out = append(f.before, f.out, part), nil
+		}
+	}
 	f.mu.Unlock()
 	select {
 	case f.signal <- struct{}{}:
 	default:
 	}
 	return nil
+}
+
+func totalSize(parts [][]byte) (n int) {
+	for _, part := range parts {
+		n += len(part)
+	}
+	return n
 }
 
 func (f *Frames) write() {
@@ -101,17 +126,16 @@ func (f *Frames) write() {
 			runtime.Gosched()
 		}
 		f.mu.Lock()
-		b := f.out
-		if len(b) == 0 { // the last write took it
+		before, b, size := f.before, f.out, f.unsent
+		if size == 0 { // the last write took it
 			f.mu.Unlock()
 			continue
 		}
-		f.out, f.spare = f.spare[:0], nil
-		f.flying = len(b)
+		f.before, f.out, f.spare = nil, f.spare[:0], nil
 		f.mu.Unlock()
-		_, err := f.conn.Write(b)
+		err := f.writeAll(before, b)
 		f.mu.Lock()
-		f.flying = 0
+		f.unsent -= size
 		if cap(b) <= keepBuffer {
 			f.spare = b
 		}
@@ -126,11 +150,23 @@ func (f *Frames) write() {
 	}
 }
 
+func (f *Frames) writeAll(before [][]byte, last []byte) (err error) {
+	for _, b := range before {
+		if _, err := f.conn.Write(b); err != nil {
+			return err
+		}
+	}
+	if len(last) > 0 {
+		_, err = f.conn.Write(last)
+	}
+	return err
+}
+
 // Unsent is how many bytes wait for the network.
 func (f *Frames) Unsent() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.out) + f.flying
+	return f.unsent
 }
 
 // Within has Receive fail when nothing comes for so long from now on; 0: it waits for ever.
@@ -153,15 +189,14 @@ func (f *Frames) Receive() ([]byte, error) {
 	if n > MaxFrame {
 		return nil, fmt.Errorf("frame of %d bytes is over the limit of %d", n, MaxFrame)
 	}
-	if n <= keepBuffer {
-		body := make([]byte, n)
-		_, err := io.ReadFull(f.in, body)
-		return body, err
+	if n > keepBuffer { // a header alone reserves no memory
+		if _, err := f.in.Peek(largePart); err != nil {
+			return nil, err
+		}
 	}
-	// Memory is taken as bytes arrive, not on the word of a header.
-	var body bytes.Buffer
-	_, err := io.CopyN(&body, f.in, int64(n))
-	return body.Bytes(), err
+	body := make([]byte, n)
+	_, err := io.ReadFull(f.in, body)
+	return body, err
 }
 
 // Close ends the connection and the writer. It may be called more than once.

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"errors"
 	"net"
 	"testing"
@@ -31,5 +32,24 @@ func TestUnsentFramesAreBounded(t *testing.T) {
 	}
 	if err := f.Send(func(dst []byte) []byte { return dst }); err == nil {
 		t.Error("it sends on")
+	}
+}
+
+func TestFramesInPartsKeepTheirOrder(t *testing.T) {
+	near, far := net.Pipe()
+	out, in := NewFrames(near), NewFrames(far)
+	defer out.Close()
+	defer in.Close()
+	large := bytes.Repeat([]byte("0123456789"), keepBuffer/5)
+	frames := [][][]byte{{[]byte("a")}, {large, large, []byte("b"), large}, nil, {[]byte("c"), large}}
+	for _, parts := range frames {
+		if err := out.SendParts(func(dst []byte) []byte { return append(dst, '>') }, parts...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, parts := range frames {
+		if got, err := in.Receive(); err != nil || string(got) != ">"+string(bytes.Join(parts, nil)) {
+			t.Fatalf("frame %d has %d bytes, %v", i, len(got), err)
+		}
 	}
 }

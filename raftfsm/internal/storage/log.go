@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,6 +43,7 @@ type Log struct {
 
 	dir   string // for messages
 	queue writeQueue
+	stubs stubs
 	mark  *watermark
 	fatal func(error)
 
@@ -158,6 +158,7 @@ func (l *Log) DeleteRange(from, to uint64) error {
 		to = l.retention.limit(to, last, l.maxRetained)
 	}
 	if err == nil && to >= from {
+		l.stubs.deleteRange(from, to)
 		err = l.Backend.DeleteRange(from, to)
 	}
 	if err != nil && (newest || !errors.Is(err, unix.ENOSPC)) {
@@ -189,14 +190,16 @@ func (l *Log) cache(logs []*raft.Log) {
 	for _, log := range logs {
 		l.tail = append(l.tail, *log)
 		l.bytes += len(log.Data)
+		l.stubs.add(log)
 	}
-	l.trimCache(cmp.Or(int(l.cacheLimit.Load()), tailBytes/2), math.MaxUint64)
+	// A follower learns with these entries that the one before is committed, and applies it.
+	l.trimCache(cmp.Or(int(l.cacheLimit.Load()), tailBytes/2), logs[0].Index-1)
 	l.scheduleAging()
 }
 
 // scheduleAging drops the entries that are cached now after tailAge. The caller holds l.mu.
 func (l *Log) scheduleAging() {
-	if l.aging != nil || l.bytes <= oldTailBytes || len(l.tail) < 2 {
+	if l.aging != nil || l.bytes <= oldTailBytes {
 		return
 	}
 	end := l.first + uint64(len(l.tail))
@@ -209,11 +212,10 @@ func (l *Log) scheduleAging() {
 	})
 }
 
-// trimCache drops entries before index end until limit bytes remain, but keeps the
-// newest. The caller holds l.mu.
+// trimCache drops entries before index end until limit bytes remain. The caller holds l.mu.
 func (l *Log) trimCache(limit int, end uint64) {
 	drop := 0
-	for l.bytes > limit && drop < len(l.tail)-1 && l.tail[drop].Index < end || len(l.tail)-drop > tailEntries {
+	for l.bytes > limit && drop < len(l.tail) && l.tail[drop].Index < end || len(l.tail)-drop > tailEntries {
 		l.bytes -= len(l.tail[drop].Data)
 		drop++
 	}

@@ -31,3 +31,25 @@ func TestLogCacheDropsOldEntries(t *testing.T) {
 		check(9, 8)
 	})
 }
+
+func TestLogCacheKeepsALargeEntryOnlyUntilItIsApplied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l Log
+		l.LimitCache(1)
+		for index := range uint64(3) {
+			l.cache(logsFrom(index+1, 1, 2*oldTailBytes))
+		}
+		cached := func() int {
+			l.mu.RLock()
+			defer l.mu.RUnlock()
+			return len(l.tail)
+		}
+		if n := cached(); n != 2 {
+			t.Errorf("%d entries are cached, want the newest and the one that it commits", n)
+		}
+		time.Sleep(3 * tailAge)
+		if n := cached(); n != 0 {
+			t.Errorf("an idle log caches %d large entries", n)
+		}
+	})
+}

@@ -86,6 +86,7 @@ func (s *State) readEntries(logs *Log, snapshotTerm uint64, validate EntryValida
 		for i := s.First; i <= s.Last && i > 0; i++ {
 			var l raft.Log
 			err := logs.ReadFromDisk(i, &l)
+			logs.stubs.add(&l)
 			if errors.Is(err, raft.ErrLogNotFound) && i <= s.Snapshot {
 				continue
 			}

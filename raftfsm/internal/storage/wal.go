@@ -44,7 +44,7 @@ func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.L
 			return err
 		}
 		log.WAL, err = wal.Open(dir, wal.WithLogger(logger), wal.WithMetaStore(meta),
-			wal.WithSegmentFiler(segment.NewFiler(dir, recovered)))
+			wal.WithSegmentFiler(trimmingFiler{segment.NewFiler(dir, recovered)}))
 		return err
 	})
 	if err != nil {

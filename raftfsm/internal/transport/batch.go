@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // A follower that is behind gets one request per round trip, so requests are bounded by bytes
@@ -37,7 +39,7 @@ func (fs *followers) resizeBatch(id raft.ServerID, term uint64, took time.Durati
 // stopped at MaxAppendEntries. The first entry always stays. Raft continues after those sent.
 func fillBatch(req *raft.AppendEntriesRequest, log Log, last uint64, limit int) {
 	for i, e := range req.Entries {
-		if limit -= len(e.Data) + entryOverhead; limit < 0 && i > 0 {
+		if limit -= storage.EntrySize(e) + entryOverhead; limit < 0 && i > 0 {
 			req.Entries = req.Entries[:i]
 			return
 		}
@@ -55,4 +57,16 @@ func fillBatch(req *raft.AppendEntriesRequest, log Log, last uint64, limit int) 
 		}
 		req.Entries = append(req.Entries, e)
 	}
+}
+
+// loadStubs replaces the stubs that raft has put into a request.
+func loadStubs(req *raft.AppendEntriesRequest, log Log) error {
+	for i, e := range req.Entries {
+		whole, err := storage.Load(e, log.GetLog)
+		if err != nil {
+			return err
+		}
+		req.Entries[i] = whole
+	}
+	return nil
 }

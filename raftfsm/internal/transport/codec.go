@@ -17,12 +17,25 @@ func EncodeRequest(group uint32, req *raft.AppendEntriesRequest) []byte {
 	for _, e := range req.Entries {
 		size += 32 + len(e.Data) + len(e.Extensions)
 	}
-	b := binary.BigEndian.AppendUint32(make([]byte, 0, size), group)
+	return encodeRequest(make([]byte, 0, size), group, req, func(b, data []byte) []byte { return append(b, data...) })
+}
+
+// encodeInParts is EncodeRequest without a copy of the entries' data.
+func encodeInParts(group uint32, req *raft.AppendEntriesRequest) (parts [][]byte) {
+	end := encodeRequest(nil, group, req, func(b, data []byte) []byte {
+		parts = append(parts, b, data)
+		return b[len(b):]
+	})
+	return append(parts, end)
+}
+
+func encodeRequest(b []byte, group uint32, req *raft.AppendEntriesRequest, appendData func(b, data []byte) []byte) []byte {
+	b = binary.BigEndian.AppendUint32(b, group)
 	b = appendBytes(appendBytes(b, req.ID), req.Addr)
 	b = appendInts(b, uint64(req.ProtocolVersion), req.Term, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex)
 	for _, e := range req.Entries {
-		b = appendInts(b, e.Index, e.Term, uint64(e.Type))
-		b = appendBytes(appendBytes(b, e.Data), e.Extensions)
+		b = appendInts(b, e.Index, e.Term, uint64(e.Type), uint64(len(e.Data)))
+		b = appendBytes(appendData(b, e.Data), e.Extensions)
 	}
 	return b
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"net"
@@ -77,7 +78,8 @@ func newLeader(t *testing.T) *leaderFixture {
 	f := &leaderFixture{log: &fakeLog{}}
 	f.Transport = New(Config{
 		Group: 1, Log: f.log, Logger: hclog.NewNullLogger(), OnReply: func(string) {}, Closed: t.Context().Done(),
-		Shared: NewShared(f.entries.call, f.heartbeats.call, testHeartbeatTimeout),
+		Shared:     NewShared(f.entries.call, f.heartbeats.call, testHeartbeatTimeout),
+		CallDirect: func(raft.ServerID, raft.ServerAddress, [][]byte) ([]byte, error) { return nil, ErrUnsupported },
 		Dial: func(string, string, time.Duration) (net.Conn, error) {
 			f.dials++
 			return nil, net.ErrClosed
@@ -240,4 +242,30 @@ func TestIdleRequestsDoNotDelayEntries(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestLargeRequestsAvoidRaftsEncoding(t *testing.T) {
+	f, req := newLeader(t), appendRequest(1, 2*maxSharedBytes)
+	f.cfg.CallDirect = func(_ raft.ServerID, _ raft.ServerAddress, parts [][]byte) ([]byte, error) {
+		if !bytes.Equal(bytes.Join(parts, nil), EncodeRequest(1, req)) || &parts[1][0] != &req.Entries[0].Data[0] {
+			t.Error("the request is encoded differently, or its data was copied")
+		}
+		return encodeResponse(&raft.AppendEntriesResponse{Success: true}), nil
+	}
+	var resp raft.AppendEntriesResponse
+	if err := f.send("b", "b:1", req, &resp); err != nil || !resp.Success || f.dials > 0 {
+		t.Errorf("got %+v, %v after %d dials", resp, err, f.dials)
+	}
+}
+
+type compactedLog struct{ Log }
+
+func (compactedLog) GetLog(uint64, *raft.Log) error { return raft.ErrLogNotFound }
+
+func TestARequestWithACompactedStubGoesBackToRaft(t *testing.T) {
+	f, req := newLeader(t), appendRequest(1, 0)
+	f.cfg.Log, req.Entries[0] = compactedLog{f.log}, &raft.Log{Index: 1, Extensions: make([]byte, 8)}
+	if err := f.AppendEntries("b", "b:1", req, new(raft.AppendEntriesResponse)); !errors.Is(err, raft.ErrLogNotFound) {
+		t.Errorf("got %v", err)
+	}
 }

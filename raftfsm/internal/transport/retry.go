@@ -22,7 +22,7 @@ var errMoved = errors.New("the node has changed its address or left")
 func (t *Transport) retry(id raft.ServerID, addr raft.ServerAddress, term uint64, attempt func() error) error {
 	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
 		switch err := attempt(); {
-		case err == nil || !t.leads(term):
+		case err == nil || errors.Is(err, raft.ErrLogNotFound) || !t.leads(term):
 			return err
 		case t.moved(id, addr):
 			return errMoved

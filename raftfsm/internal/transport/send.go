@@ -39,11 +39,11 @@ func (t *Transport) prepare(id raft.ServerID, req *raft.AppendEntriesRequest) er
 		return ErrDiskStalled
 	}
 	r := t.served.Load()
-	if r == nil {
-		return nil
-	}
-	if len(req.Entries) > 0 {
+	if r != nil && len(req.Entries) > 0 {
 		fillBatch(req, t.cfg.Log, r.LastIndex(), t.Follower(id, req.Term).batchBytes())
+	}
+	if err := loadStubs(req, t.cfg.Log); err != nil || r == nil {
+		return err
 	}
 	if !isHeartbeat(req) {
 		// A request is retried for as long as the follower is down, and a restarted follower takes
@@ -123,8 +123,18 @@ func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.Ap
 	}
 }
 
-// sendDirect uses a connection of the group.
+// sendDirect uses a connection of the group. Raft's own encoding is only for nodes that know no
+// other: its decoder copies all it has of an entry for every 256 KB that it reads.
 func (t *Transport) sendDirect(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if t.cfg.Shared.supports(id) {
+		reply, err := t.cfg.CallDirect(id, addr, encodeInParts(t.cfg.Group, req))
+		if err == nil {
+			*resp, err = DecodeResponse(reply)
+		}
+		if !errors.Is(err, ErrUnsupported) {
+			return err
+		}
+	}
 	return retryStale(func() error { return t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp) })
 }
 

@@ -45,10 +45,15 @@ func NewShared(entries, heartbeats CallFunc, heartbeatTimeout time.Duration) *Sh
 
 // carries reports whether a request should use a shared connection.
 func (s *Shared) carries(id raft.ServerID, bytes int) bool {
+	return bytes <= maxSharedBytes && s.supports(id)
+}
+
+// supports reports whether a node is believed to understand EncodeRequest.
+func (s *Shared) supports(id raft.ServerID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	until, found := s.unsupported[id]
-	return bytes <= maxSharedBytes && (!found || time.Now().After(until))
+	return !found || time.Now().After(until)
 }
 
 // send calls done with the response. A heartbeat may wait for the next batch.

@@ -43,6 +43,9 @@ type Config struct {
 	// Crashed, if not nil, reports whether a node's process seems to have ended. It then counts as
 	// silent at once, so this must be false if leaders rely on leases.
 	Crashed func(id string) bool
+	// CallDirect sends an encoded request on a connection of the group, and returns the reply. It
+	// fails like a CallFunc, and once Closed is closed.
+	CallDirect func(id raft.ServerID, addr raft.ServerAddress, parts [][]byte) ([]byte, error)
 	// Applied returns the index that the state machine has reached.
 	Applied func() uint64
 

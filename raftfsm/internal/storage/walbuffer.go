@@ -1,0 +1,56 @@
+package storage
+
+import (
+	"reflect"
+
+	"github.com/hashicorp/raft-wal/types"
+)
+
+// keepWriteBuffer is the largest write buffer that an open segment keeps.
+const keepWriteBuffer = 2 << 20
+
+// trimmingFiler frees the write buffers of segments. raft-wal keeps each at the size of its
+// largest append, rounded up to a power of two, until the segment is deleted.
+type trimmingFiler struct{ types.SegmentFiler }
+
+// Create implements types.SegmentFiler.
+func (f trimmingFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
+	return newTrimmingWriter(f.SegmentFiler.Create(info))
+}
+
+// RecoverTail implements types.SegmentFiler.
+func (f trimmingFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
+	return newTrimmingWriter(f.SegmentFiler.RecoverTail(info))
+}
+
+type trimmingWriter struct {
+	types.SegmentWriter
+	buffer *[]byte // the library's, which is empty between appends
+}
+
+// newTrimmingWriter reaches for an unexported field, since the library has no way to release it.
+// TestSegmentsFreeTheirWriteBuffers checks this against the library.
+func newTrimmingWriter(w types.SegmentWriter, err error) (types.SegmentWriter, error) {
+	if err != nil {
+		return nil, err
+	}
+	field := reflect.ValueOf(w).Elem().FieldByName("writer").FieldByName("commitBuf")
+	return trimmingWriter{w, (*[]byte)(field.Addr().UnsafePointer())}, nil
+}
+
+// Append implements types.SegmentWriter. A large buffer gets its exact size.
+func (w trimmingWriter) Append(entries []types.LogEntry) error {
+	const frameBytes, indexBytes = 16, 256 << 10 // if these do not suffice, the library grows the buffer
+	size := len(*w.buffer)
+	for _, e := range entries {
+		size += len(e.Data) + frameBytes
+	}
+	if size > keepWriteBuffer {
+		*w.buffer = append(make([]byte, 0, size+indexBytes), *w.buffer...)
+	}
+	err := w.SegmentWriter.Append(entries)
+	if sealed, _, _ := w.Sealed(); len(*w.buffer) == 0 && (sealed || cap(*w.buffer) > keepWriteBuffer) {
+		*w.buffer = nil
+	}
+	return err
+}
