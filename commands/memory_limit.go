@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"strconv"
+
 	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
@@ -10,9 +12,43 @@ import (
 // entries are applied regardless of memory, or nodes would diverge. A script's
 // writes are not known in advance, so the result of the check is logged with it.
 //
-// Coordination commands are never refused, although some allocate a little. Freeing
-// memory may depend on renewing leases and acknowledging items, and leases, tickets
-// and reservations expire anyway.
+// Other shortages are logged in the same way. Only apply can tell a new lock from a
+// renewal, so the coordination commands check them there.
+
+// Shortage is the set of resources, besides memory for data, that a group's nodes have run out of.
+type Shortage = core.Shortage
+
+// The shortages.
+const (
+	DiskLow      = core.DiskLow      // no more data
+	DiskCritical = core.DiskCritical // no new coordination state either
+	ReserveFull  = core.ReserveFull  // coordination state has used up its share of maxmemory
+)
+
+// ErrDiskFull is the reply to a command that needs more disk space than a node can spare.
+var ErrDiskFull = core.ErrDiskFull
+
+// ShortageOf returns the Shortage that was logged with the running command.
+func ShortageOf(tx *store.Tx) Shortage { return core.ShortageOf(tx) }
+
+// FullError returns the reply to a growing command under Tx.Full.
+func FullError(tx *store.Tx) resp.Reply {
+	if ShortageOf(tx)&DiskLow != 0 {
+		return ErrDiskFull
+	}
+	return ErrOOM
+}
+
+// shortageName is the internal command "coordd.short shortage command arg...".
+const shortageName = "coordd.short"
+
+// ShortageFeatureVersion is the feature version from which every node can apply WhenShort.
+const ShortageFeatureVersion = store.FeatureV3
+
+// WhenShort wraps a command so that it runs under a Shortage.
+func WhenShort(s Shortage, args []string) []string {
+	return append([]string{shortageName, strconv.Itoa(int(s))}, args...)
+}
 
 // FullName is the internal command "coordd.full command arg...", which runs a
 // command that arrived while the node was over maxmemory (Tx.Full).
@@ -52,6 +88,10 @@ func (t *Table) oomGroup() Group {
 			Name: FullName, Arity: -2, Flags: Write | Internal, Since: "coordd", Data: t.whenFull,
 			Summary: "Runs a command that came when memory was short.",
 		},
+		{
+			Name: shortageName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.whenShort,
+			Summary: "Runs a command that arrived during a shortage of disk space or reserved memory.",
+		},
 	}}
 }
 
@@ -61,4 +101,11 @@ func (t *Table) whenFull(tx *store.Tx, args []string) resp.Reply {
 	tx.Done()
 	tx.SetFull(false)
 	return reply
+}
+
+func (t *Table) whenShort(tx *store.Tx, args []string) resp.Reply {
+	shortage, _ := strconv.ParseUint(args[1], 10, 8)
+	tx.SetShortage(uint8(shortage))
+	defer tx.SetShortage(0)
+	return t.Run(tx, args[2:])
 }

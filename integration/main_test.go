@@ -70,7 +70,7 @@ func seed(t testing.TB) uint64 {
 }
 
 // copySparse copies a data directory to a new path without writing the zeros
-// that make up most of each preallocated 64 MB WAL segment.
+// that make up most of each preallocated WAL segment.
 func copySparse(to, from string) error {
 	if out, err := exec.Command("cp", "-RT", "--sparse=always", from, to).CombinedOutput(); err != nil {
 		return fmt.Errorf("cp: %w: %s", err, out)

@@ -78,6 +78,8 @@ type fsm struct {
 	bytes      atomic.Int64 // the same
 	work       atomic.Int64 // the same; time spent applying them (ns)
 	stateBytes atomic.Int64 // size of the last snapshot
+
+	unsavedBytes atomic.Int64 // of log that only a running or failed snapshot covers
 }
 
 func newFSM(g *Group, m Machine) *fsm {
@@ -228,7 +230,7 @@ type snapshot struct {
 // Snapshot implements raft.FSM; it does not depend on the size of the state.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.entries.Store(0)
-	f.bytes.Store(0)
+	f.unsavedBytes.Add(f.bytes.Swap(0))
 	f.work.Store(0)
 	index, chain := f.marks.latest()
 	h := []byte{1}

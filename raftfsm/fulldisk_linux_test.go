@@ -1,16 +1,20 @@
 package raftfsm
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // mountSmall makes a folder a disk of its own of so many bytes.
@@ -132,5 +136,87 @@ func TestAFullDiskForSnapshots(t *testing.T) {
 	n.stop()
 	if got := len(read(t, start(t, cfg), "k")); got != 60 {
 		t.Errorf("%d words after a restart", got)
+	}
+}
+
+// allocateAllBut takes a disk's free space in one call, until free is called.
+func allocateAllBut(t *testing.T, dir string, left int64) (free func()) {
+	t.Helper()
+	space, _ := storage.DiskSpace(dir)
+	f, err := os.Create(filepath.Join(dir, "filler"))
+	if err == nil {
+		err = errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, space-left), f.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func() { _ = os.Remove(f.Name()) }
+}
+
+// padded is a toy on which "pad ..." has no effect, as a renewal or a delete adds no data.
+type padded struct{ *toy }
+
+func (p padded) Apply(index uint64, now int64, cmds [][]byte) [][]byte {
+	cmds = slices.Clone(cmds)
+	for i, c := range cmds {
+		if bytes.HasPrefix(c, []byte("pad ")) {
+			cmds[i] = nil
+		}
+	}
+	return p.toy.Apply(index, now, cmds)
+}
+
+// startOnSmallDisk starts a node that monitors a disk of 64 MB, with a reserve of 24 MB.
+func startOnSmallDisk(t *testing.T) (n *testNode, disk string) {
+	t.Helper()
+	disk = filepath.Join(t.TempDir(), "disk")
+	mountSmall(t, disk, 64<<20)
+	cfg := testConfig(t, filepath.Join(disk, "data"), freeAddr(t))
+	cfg.SnapshotBytes, cfg.DiskReserve = 1<<30, func() int64 { return 24 << 20 }
+	n = startWith(t, cfg, func(toy *toy) Machine { return padded{toy} })
+	waitReady(t, n)
+	return n, disk
+}
+
+// The node gives up its ballast, and then reuses that space by compacting its log.
+func TestNodeSurvivesADiskThatAnotherProgramFills(t *testing.T) {
+	n, disk := startOnSmallDisk(t)
+	free := allocateAllBut(t, disk, 0)
+	eventually(t, "the ballast is released", func() bool { s := n.Disk(); return s.Low && s.Free > 8<<20 })
+	for range 5 { // more than the ballast
+		propose(t, n, "pad "+strings.Repeat("x", storage.SegmentSize))
+		propose(t, n, "k word")
+		last := n.Group(1).Status().LastLog
+		eventually(t, "compaction", func() bool { s := n.Group(1).Status(); return s.FirstLog >= last && !s.Snapshotting })
+	}
+	free()
+	eventually(t, "recovery", func() bool { return !n.Disk().Low })
+}
+
+func TestNodeStartsOnAFullDisk(t *testing.T) {
+	n, disk := startOnSmallDisk(t)
+	propose(t, n, "k before")
+	n.stop()
+	fill(t, disk)
+	n = start(t, n.cfg)
+	if !n.Disk().Low {
+		t.Errorf("status at startup: %+v", n.Disk())
+	}
+	propose(t, n, "k after")
+	if got := read(t, n, "k"); len(got) != 2 {
+		t.Errorf("read %q", got)
+	}
+}
+
+// A snapshot stops short of the end of the disk, and its size still counts as required.
+func TestSnapshotLeavesSpaceForTheLog(t *testing.T) {
+	n, disk := startOnSmallDisk(t)
+	propose(t, n, "k "+strings.Repeat("x", 3<<20))
+	allocateAllBut(t, disk, 9<<20)
+	if err := n.Group(1).Snapshot(); err == nil || !strings.Contains(err.Error(), "does not fit") {
+		t.Fatalf("snapshot: %v", err)
+	}
+	if lost := 3<<20 - n.Group(1).fsm.unsavedBytes.Load(); lost > 0 {
+		t.Errorf("the estimate of the next snapshot has lost %d bytes", lost)
 	}
 }

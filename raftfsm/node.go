@@ -56,6 +56,11 @@ type Config struct {
 	// bounds the replay at the next start. A large state takes longer. 0 means no limit.
 	SnapshotApplyTime time.Duration
 
+	// DiskReserve, if not nil, returns the bytes of disk space to keep free, or 0 for the
+	// default. The node then reports Disk, and compacts its logs early when space is short
+	// and for Idle groups.
+	DiskReserve func() int64
+
 	// MaxFeatureVersion keeps the cluster from raising its feature version above this
 	// value, so that nodes can return to an older binary. 0 means no limit.
 	MaxFeatureVersion int
@@ -122,6 +127,7 @@ type Node struct {
 	witness       witness
 	discovery     discovery
 	drainFile     drainFile
+	disk          diskMonitor
 	broadcasts    broadcasts
 	lastSurvey    atomic.Pointer[survey]
 	lastPlacement atomic.Pointer[parsedPlacement]
@@ -181,6 +187,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.entryCaller, n.heartbeatCaller = peer.NewCaller(n.link, n.identity), peer.NewCaller(n.link, n.identity)
 	n.shared = transport.NewShared(appendCall(n.entryCaller), appendCall(n.heartbeatCaller), cfg.HeartbeatTimeout)
 	n.confirmer = newConfirmer(n)
+	n.disk = diskMonitor{dir: cfg.Dir, log: cfg.Log, reserve: cfg.DiskReserve, idle: cfg.Idle, groups: n.allGroups}
 	n.registry = newRegistry()
 	n.registry.changed = n.registryChanged
 	n.loadDrainFile()
@@ -205,6 +212,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.goFunc(func() { n.journal.Run(n.ctx.Done()) })
+	n.disk.start(n.ctx, n.goFunc)
 	n.goFunc(n.enableJournalWhenUseful)
 	n.goFunc(n.keepMembership)
 	n.goFunc(n.keepReplicas)

@@ -51,6 +51,7 @@ func (g *Group) Snapshot() error {
 		g.stats.snapshotFailures.Add(1)
 		return err
 	}
+	g.fsm.unsavedBytes.Store(0)
 	g.stats.timed(OpSnapshot, began)
 	return nil
 }
@@ -91,9 +92,13 @@ func (g *Group) Replaying() bool {
 // trailing is how many entries to keep behind a snapshot, for followers that
 // were away for a moment: as many as make a snapshot due, by number or by bytes.
 func (g *Group) trailing() uint64 {
-	keep := g.node.cfg.SnapshotEntries
-	if n, b := g.fsm.entries.Load(), g.fsm.bytes.Load(); n > 0 && b > 0 {
-		keep = min(keep, g.node.cfg.SnapshotBytes/(b/n+1))
+	keep, bytes := g.node.cfg.SnapshotEntries, g.node.cfg.SnapshotBytes
+	n, b := g.fsm.entries.Load(), g.fsm.bytes.Load()
+	if g.node.disk.savesSpace(g.ID) { // the size of entries before the last snapshot is unknown
+		keep, bytes = min(keep, n), min(bytes, tightTrailingBytes)
+	}
+	if n > 0 && b > 0 {
+		keep = min(keep, bytes/(b/n+1))
 	}
 	return uint64(max(keep, 1))
 }

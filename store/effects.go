@@ -29,6 +29,13 @@ func (tx *Tx) SetFull(full bool) { tx.turn.full = full }
 // Full tells whether memory was short when the running command came.
 func (tx *Tx) Full() bool { return tx.turn.full }
 
+// SetShortage records, until SetShortage(0), which other resources were short when the
+// following commands arrived. The store does not interpret it.
+func (tx *Tx) SetShortage(shortage uint8) { tx.turn.shortage = shortage }
+
+// Shortage returns the value given to SetShortage.
+func (tx *Tx) Shortage() uint8 { return tx.turn.shortage }
+
 // Answered adds to the bytes that the commands of this entry have answered, and
 // returns their sum. The store only keeps it. In a view nothing is counted, and
 // logged is false.

@@ -23,17 +23,18 @@ type turn struct {
 	opened []opened // collections that the running command may change
 	timed  bool     // a deadline was set, changed or lost
 
-	touched []Touch
-	emitted []any
-	classes uint32 // of events that somebody wants; see Listen
-	made    func(db int, key string) any
-	missed  func(db int, key string) // see Misses
-	author  string                   // of the running command; see By
-	caller  any                      // of the running command; see CalledBy
-	cleared string                   // by the running command; see Clear
-	full    bool                     // see SetFull
-	cost    Cost
-	access  commandAccess
+	touched  []Touch
+	emitted  []any
+	classes  uint32 // of events that somebody wants; see Listen
+	made     func(db int, key string) any
+	missed   func(db int, key string) // see Misses
+	author   string                   // of the running command; see By
+	caller   any                      // of the running command; see CalledBy
+	cleared  string                   // by the running command; see Clear
+	full     bool                     // see SetFull
+	shortage uint8                    // see SetShortage
+	cost     Cost
+	access   commandAccess
 
 	lease       string      // see UnderLease
 	ending      []string    // leases whose index is about to be deleted

@@ -121,6 +121,9 @@ func printStatus(stdout io.Writer, r health.Report) error {
 	row("State:", r.State+toleranceText(r))
 	row("Feature version:", r.FeatureVersion)
 	row("Replicas:", replicasText(r))
+	if n := fullestDisk(r.Nodes); n != nil {
+		row("Fullest disk:", fmt.Sprintf("%s (%s)", n.Disk, n.Name()))
+	}
 	if r.Reshard != nil {
 		row("Resharding:", reshardSummary(*r.Reshard))
 	}
@@ -158,6 +161,17 @@ func printStatus(stdout io.Writer, r health.Report) error {
 		row(g.ID, slots, leader, g.Term, g.Commit, fmt.Sprintf("%d/%d", g.HealthyVoters, g.Voters), g.FailureTolerance, votersText(r, g))
 	}
 	return w.Flush()
+}
+
+// fullestDisk returns the node that has the least disk space to spare, or nil if none is known.
+func fullestDisk(nodes []health.Node) (fullest *health.Node) {
+	spare := func(n *health.Node) int64 { return n.Disk.FreeBytes - n.Disk.RequiredBytes }
+	for i := range nodes {
+		if n := &nodes[i]; n.Disk != nil && (fullest == nil || spare(n) < spare(fullest)) {
+			fullest = n
+		}
+	}
+	return fullest
 }
 
 // votersText lists a group's voters, with + before future ones and - before those that leave.

@@ -23,7 +23,7 @@ func TestStatusObeysACLs(t *testing.T) {
 		}
 	}
 	table := output(t, "status", "-addr", addr, "--user", "monitor", "-a", "-secret")
-	for _, want := range []string{`healthy, tolerates 0 more failures`, addr + ` +up +leader +0-1 `, `\n1 +16384 +` + addr} {
+	for _, want := range []string{`healthy, tolerates 0 more failures`, `Fullest disk: +\d+ MB free, \d+ MB required`, addr + ` +up +leader +0-1 `, `\n1 +16384 +` + addr} {
 		if !regexp.MustCompile(want).MatchString(table) {
 			t.Errorf("no match for %s in:\n%s", want, table)
 		}

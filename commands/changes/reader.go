@@ -24,10 +24,11 @@ const (
 
 // reader collects the reply to one CHANGES from the groups.
 type reader struct {
-	cluster shard.Cluster
-	state   func(group int) GroupState // may be nil
-	client  *commands.Client
-	spec    *commands.Spec
+	cluster  shard.Cluster
+	state    func(group int) GroupState        // may be nil
+	shortage func(group int) commands.Shortage // may be nil
+	client   *commands.Client
+	spec     *commands.Spec
 	request
 	name string
 
@@ -80,6 +81,11 @@ func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupS
 			p := parsePage(reply)
 			if !p.refresh && (p.status != unwatched || len(r.cursor.groups) > 0) {
 				return p, nil
+			}
+			if !p.refresh && r.shortage != nil {
+				if refused := r.shortage(index).RefuseNewState(); refused.IsError() {
+					return page{}, refusal{refused}
+				}
 			}
 			if reply, err = r.register(ctx, g); p.refresh && err == nil && !reply.IsError() {
 				return p, nil

@@ -31,6 +31,8 @@ type Config struct {
 	ClusterID func() string
 	// State tells which groups a reader can do without. It is optional.
 	State func(group int) GroupState
+	// Shortage tells whether a group can take a new watch. It is optional.
+	Shortage func(group int) commands.Shortage
 	// Sleep shows a client as blocked until news has a value, which it reports, or until the wait ends.
 	// A deadline of zero is none. A wait that ends other than by a timeout has an error reply.
 	Sleep func(c *commands.Client, spec *commands.Spec, args []string, deadline time.Time,
@@ -100,7 +102,7 @@ func (r refusal) Error() string { return r.Str }
 
 // Changes implements session.Changes.
 func (s *Service) Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error) {
-	r := reader{cluster: s.cfg.Cluster, state: s.cfg.State, client: c, spec: spec}
+	r := reader{cluster: s.cfg.Cluster, state: s.cfg.State, shortage: s.cfg.Shortage, client: c, spec: spec}
 	err := s.serve(&r, db, args, timeout, gone)
 	if refused, ok := errors.AsType[refusal](err); ok {
 		return refused.Append(nil, resp.Wire), nil

@@ -222,6 +222,7 @@ var replication = []param{
 // if New is given a value for it.
 var own = map[string]param{
 	"client-list-scope":   {kind: oneOf("node", "cluster"), is: live},
+	"disk-reserve":        {kind: memory(0, maxLong), is: live},
 	"script-max-steps":    {kind: number(1000, maxLong/2), is: shared},
 	"script-max-memory":   {kind: memory(1<<16, maxLong), is: shared},
 	"request-max-memory":  {kind: memory(0, maxLong), is: shared},

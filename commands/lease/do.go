@@ -56,6 +56,10 @@ func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 	case !h.userOf(tx).Confirmed:
 		return commands.UnconfirmedLease()
 	}
+	// LOCK, RESERVE and PICK check for themselves.
+	if refusal := commands.ShortageOf(tx).RefuseNewState(); refusal.IsError() && h.Table().Grows(spec, inner) {
+		return refusal
+	}
 	tx.UnderLease(id)
 	defer tx.UnderLease("")
 	return spec.Data(tx, inner)

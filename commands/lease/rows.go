@@ -122,6 +122,9 @@ func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 	if tx.OwnedSlots().Len() == 0 {
 		return commands.WrongGroup()
 	}
+	if refusal := commands.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
+		return refusal
+	}
 	for {
 		if id := strconv.FormatUint(tx.NextToken(), 10); tx.Owns(id) {
 			tx.On(store.Leases).Set(id, r.encode())

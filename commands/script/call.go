@@ -24,7 +24,7 @@ func command(c *lua.Call, raises bool) {
 		if reply, why = r.carryOut(c, args); why == "" {
 			failed = reply.IsError()
 			v = r.fromReply(c.M, reply)
-			if failed && (commands.IsLimitError(reply) || !r.full && reply.Str == commands.ErrOOM.Str) {
+			if failed && (commands.IsLimitError(reply) || !r.full && isFullError(reply)) {
 				r.refusal = v
 			}
 		}
@@ -39,6 +39,10 @@ func command(c *lua.Call, raises bool) {
 		c.Throw(v)
 	}
 	c.Return(v)
+}
+
+func isFullError(reply resp.Reply) bool {
+	return reply.Str == commands.ErrOOM.Str || reply.Str == commands.ErrDiskFull.Str
 }
 
 // words are a command's arguments.
@@ -105,7 +109,7 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 		if why == "" {
 			r.relay(args, reply.IsError())
 		}
-	case why != "" || reply.IsError() && reply.Str == commands.ErrOOM.Str:
+	case why != "" || reply.IsError() && isFullError(reply):
 		r.Observer.Rejected(spec)
 	default:
 		r.Observer.ScriptCalled(r.tx.DB(), spec, args, reply.IsError())
@@ -133,7 +137,11 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 		return resp.Reply{}, why
 	}
 	r.noteUndeclared(spec, args)
-	if r.full && r.Table().Grows(spec, args) || r.Table().Overgrown(r.tx, spec, args) {
+	// A full disk stops the node, so its last reserve also binds scripts that have begun to write.
+	if (r.full || commands.ShortageOf(r.tx)&commands.DiskCritical != 0) && r.Table().Grows(spec, args) {
+		return commands.FullError(r.tx), ""
+	}
+	if r.Table().Overgrown(r.tx, spec, args) {
 		return commands.ErrOOM, ""
 	}
 	if spec.Flags&commands.Write != 0 {

@@ -42,7 +42,7 @@ func (h *host) evalText(tx *store.Tx, args []string, readOnly bool) resp.Reply {
 	if s == nil {
 		return refusal
 	}
-	if !readOnly {
+	if !readOnly && !commands.ShortageOf(tx).RefuseNewState().IsError() {
 		keep(tx.On(store.System), sha, args[1])
 	}
 	return h.runScript(tx, s, sha, keys, rest, readOnly)
@@ -115,6 +115,11 @@ func (h *host) scriptLoad(tx *store.Tx, args []string) resp.Reply {
 	sha := digest(args[2])
 	if s, refusal := h.compile(sha, args[2], maxSizeAt(tx)); s == nil {
 		return refusal
+	}
+	if refusal := commands.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
+		if _, ok := known(tx.On(store.System), sha); !ok {
+			return refusal
+		}
 	}
 	keepForGood(tx.On(store.System), sha, args[2])
 	return resp.Bulk(sha)

@@ -54,7 +54,7 @@ func (h *host) permit(tx *store.Tx, f flags, readOnly bool) resp.Reply {
 	case readOnly && !f.noWrites:
 		return errWriteFlag
 	case tx.Full() && !f.allowOOM:
-		return commands.ErrOOM
+		return commands.FullError(tx)
 	}
 	return resp.Reply{}
 }

@@ -84,7 +84,11 @@ func (s *Session) attempt(group int, spec *commands.Spec, args []string, gone fu
 	}
 	waiting, _ := s.blockingPart(spec, args)
 	_, args = s.judged(spec, args, false)
-	reply, err = s.blockInTurn(group, waiting, s.sign(s.number, spec, args), gone, again)
+	args = s.sign(s.number, spec, args)
+	if reply, ran, err := s.withoutWaiting(group, waiting, args); ran {
+		return reply, err
+	}
+	reply, err = s.blockInTurn(group, waiting, args, gone, again)
 	if err == nil && !reply.IsError() && spec.Flags&commands.Write == 0 {
 		err = s.sameRules(judge, calls)
 	}

@@ -140,6 +140,11 @@ type Config struct {
 	// GroupFull is Full for the nodes that host one group. If it is set, Full decides only
 	// for commands without keys.
 	GroupFull func(group int) bool
+	// Shortage returns what else the nodes that host a group have run out of; for a negative
+	// group, any node. It must not block. It is optional, and requires FeatureVersion.
+	Shortage func(group int) commands.Shortage
+	// FeatureVersion returns a version that the cluster has reached, without waiting.
+	FeatureVersion func() int
 	// Evictor is key eviction; nil means that there is none.
 	Evictor Evictor
 	// Ready tells whether the node can serve data yet.
@@ -196,6 +201,8 @@ func (c *Config) Validate() error {
 		return errors.New("session: several groups need an Owner")
 	case c.Scope != nil && c.LocalPubSub == nil:
 		return errors.New("session: Scope requires LocalPubSub")
+	case c.Shortage != nil && c.FeatureVersion == nil:
+		return errors.New("session: Shortage requires FeatureVersion")
 	case c.Unavailable == nil:
 		return errors.New("session: Unavailable must be set")
 	case c.RequestTimeout <= 0:

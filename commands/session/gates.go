@@ -24,6 +24,7 @@ var gates = [...]gate{
 	ours,
 	inTransaction,
 	inMemory,
+	withinReserves,
 	inSubscriptions,
 	room,
 	ready,

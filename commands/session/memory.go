@@ -1,6 +1,12 @@
 package session
 
-import "coordd/commands"
+import (
+	"slices"
+	"strings"
+
+	"coordd/commands"
+	"coordd/resp"
+)
 
 // inMemory refuses what may make memory grow while it is short. A transaction
 // may not even be queued then, since a queue takes memory too; it may be ended.
@@ -9,6 +15,41 @@ func inMemory(s *Session, spec *commands.Spec, args []string) string {
 		return ""
 	}
 	return commands.ErrOOM.Str
+}
+
+// maxUncheckedBytes is the largest script call or message that is logged while disk space is
+// low. They need not add data, but would take the space for snapshots through the log.
+const maxUncheckedBytes = 4 << 10
+
+// withinReserves refuses what a Shortage rules out, as far as that is known before apply.
+func withinReserves(s *Session, spec *commands.Spec, args []string) string {
+	if s.shortage(noGroup) == 0 {
+		return ""
+	}
+	short := s.shortage(s.growingGroup(spec, args))
+	grows := func(q queued) bool { return s.cfg.Table.Grows(q.spec, q.args) }
+	switch {
+	case short&commands.DiskLow != 0 && (grows(queued{spec: spec, args: args}) || spec.Name == "exec" && slices.ContainsFunc(s.tx.queue, grows)):
+		return commands.ErrDiskFull.Str
+	case short&commands.DiskLow != 0 && spec.Flags&commands.Write != 0 && size(args) > maxUncheckedBytes &&
+		(spec.Flags&commands.PubSub != 0 || spec.Name == "script|load" || s.cfg.Table.RunsProgram(spec, args)):
+		return commands.ErrDiskFull.Str
+	case s.state.Subscribed() && strings.HasSuffix(spec.Name, "subscribe") && !strings.HasSuffix(spec.Name, "unsubscribe"):
+		return short.RefuseNewState().Str // maxclients bounds the first subscriptions of connections
+	}
+	return ""
+}
+
+func (s *Session) shortage(group int) commands.Shortage {
+	if s.cfg.Shortage == nil {
+		return 0
+	}
+	return s.cfg.Shortage(group)
+}
+
+// logsShortages reports whether every node can apply commands.WhenShort.
+func (s *Session) logsShortages() bool {
+	return s.cfg.Shortage != nil && s.cfg.FeatureVersion() >= commands.ShortageFeatureVersion
 }
 
 func (s *Session) isFull(group int) bool {
@@ -20,7 +61,7 @@ func (s *Session) isFull(group int) bool {
 
 // growingGroup returns the group of a command's first key, or noGroup.
 func (s *Session) growingGroup(spec *commands.Spec, args []string) int {
-	if s.layout.sole || s.cfg.GroupFull == nil {
+	if s.layout.sole || s.cfg.GroupFull == nil && s.cfg.Shortage == nil {
 		return s.layout.first
 	}
 	if spec.Keys.First > 0 && spec.Keys.First < len(args) {
@@ -60,15 +101,42 @@ func (s *Session) mayGrow(spec *commands.Spec, args []string) bool {
 // withVerdict are calls as the log should have them: while memory is short each
 // bears that word, for scripts, of which nobody knows before what they will do.
 func (s *Session) withVerdict(group int, calls []call) []call {
-	if !s.isFull(group) {
+	short := s.shortage(group)
+	full := short&commands.DiskLow != 0 || s.isFull(group)
+	if short != 0 && !s.logsShortages() {
+		short = 0
+	}
+	if !full && short == 0 {
 		return calls
 	}
 	out := make([]call, len(calls))
 	for i, c := range calls {
 		out[i] = c
-		if c.spec.Flags&commands.Write != 0 {
-			out[i].args = commands.WhenFull(c.args)
+		if c.spec.Flags&commands.Write == 0 {
+			continue
+		}
+		if full {
+			out[i].args = commands.WhenFull(out[i].args)
+		}
+		if short != 0 {
+			out[i].args = commands.WhenShort(short, out[i].args)
 		}
 	}
 	return out
+}
+
+// withoutWaiting runs a LOCK or RESERVE that would block as a single attempt, if the group can
+// take no new coordination state. The attempt then either renews a lock or fails.
+func (s *Session) withoutWaiting(group int, waiting *commands.Spec, args []string) (reply resp.Reply, ran bool, err error) {
+	short := s.shortage(group)
+	if !short.RefuseNewState().IsError() || waiting.Name != "lock" && waiting.Name != "reserve" || !s.logsShortages() {
+		return reply, false, nil
+	}
+	s.order.Release()
+	cmd := commands.EncodeCommand(nil, s.state.DB, commands.WhenShort(short, args))
+	replies, err := s.cfg.Cluster.Group(group).Propose(s.requestContext(), [][]byte{cmd})
+	if err == nil {
+		reply, _, err = resp.Parse(replies[0])
+	}
+	return reply, true, err
 }

@@ -79,3 +79,42 @@ func TestShortMemoryIsInTheLog(t *testing.T) {
 	full = false
 	r.expect(t, "SEESFULL", ":0|")
 }
+
+func TestShortages(t *testing.T) {
+	const critical = commands.DiskLow | commands.DiskCritical
+	diskFull := "-" + commands.ErrDiskFull.Str + "|"
+	reserveFull := "-" + commands.ReserveFull.RefuseNewState().Str + "|"
+	const renewals = "LOCK held me 60000\n EXPIRE a 100\n GET a\n FENCE held 1 DEL a\n UNLOCK held me"
+	for _, c := range []struct {
+		short          commands.Shortage
+		version        int
+		pipeline, want string
+	}{
+		{commands.DiskLow, 3, "SET b 1\n FENCE held 1 SET b 1", diskFull + diskFull},
+		{commands.DiskLow, 3, "LOCK new me 60000", ":2|"},
+		{commands.DiskLow, 3, "MULTI\n DEL a\n EXEC", "+OK|+QUEUED|*1|:1|"},
+		{commands.DiskLow, 3, "MULTI\n SET b 1\n EXEC", "+OK|" + diskFull + "-EXECABORT Transaction discarded because of previous errors.|"},
+		{critical, 3, renewals, ":1|:1|$1|1|:1|:1|"},
+		{critical, 3, "LOCK new me 60000", diskFull},
+		{commands.ReserveFull, 3, renewals, ":1|:1|$1|1|:1|:1|"},
+		{commands.ReserveFull, 3, "LOCK new me 60000\n LOCK held other 60000\n SET b 1", reserveFull + reserveFull + "+OK|"},
+		{commands.ReserveFull, 3, "MULTI\n LOCK new me 60000\n LOCK held me 60000\n EXEC", "+OK|+QUEUED|+QUEUED|*2|" + reserveFull + ":1|"},
+		{commands.ReserveFull, 3, "RESERVE q w PX 1000\n PICK p LEAST\n PICK p RR", reserveFull + reserveFull + "$-1|"},
+		// Older nodes could not apply the verdict.
+		{critical, 2, "LOCK new me 60000\n SET b 1", ":2|" + diskFull},
+	} {
+		r := newRig(t, 1)
+		r.serve("SET a 1\n LOCK held me 60000")
+		r.cfg.Shortage = func(int) commands.Shortage { return c.short }
+		r.cfg.FeatureVersion = func() int { return c.version }
+		r.expect(t, c.pipeline, c.want)
+	}
+}
+
+func TestLowDiskAtExec(t *testing.T) {
+	r := newRig(t, 1)
+	r.serve("MULTI\n SET a 1")
+	r.cfg.Shortage = func(int) commands.Shortage { return commands.DiskLow }
+	r.cfg.FeatureVersion = func() int { return store.FeatureV3 }
+	r.expect(t, "EXEC\n GET a", "-EXECABORT Transaction discarded because of: "+commands.ErrDiskFull.Str+"|$-1|")
+}

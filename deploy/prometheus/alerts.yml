@@ -99,12 +99,12 @@ groups:
           description: The log grows meanwhile. Check disk space.
 
       - alert: CoorddRequestsFailing
-        expr: sum by (job, code) (rate(coordd_error_replies_total{code=~"CLUSTERDOWN|UNKNOWN|OOM"}[2m])) > 0
+        expr: sum by (job, code) (rate(coordd_error_replies_total{code=~"CLUSTERDOWN|UNKNOWN|OOM|DISKFULL"}[2m])) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "Clients of {{ $labels.job }} get {{ $labels.code }} errors."
-          description: Check quorum, load and maxmemory.
+          description: Check quorum, load, maxmemory and disk space.
 
       - alert: CoorddMemoryNearLimit
         expr: (coordd_memory_used_bytes / (coordd_memory_max_bytes > 0) unless coordd_memory_eviction_enabled == 1) > 0.9
@@ -113,6 +113,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses over 90% of maxmemory."
           description: Raise maxmemory or delete data before writes are refused.
+
+      - alert: CoorddDiskNearReserve
+        expr: 1 - (coordd_disk_free_bytes - coordd_disk_required_bytes) / coordd_disk_size_bytes > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has under 10% of its disk left for growth."
+          description: Free or add disk space, or delete data, before writes are refused.
+
+      - alert: CoorddDiskLow
+        expr: coordd_disk_low == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Growing writes fail because {{ $labels.instance }} is low on disk space."
+          description: Free or add disk space, or delete data. No restart is needed.
 
       - alert: CoorddClientsNearLimit
         expr: coordd_clients_connected / coordd_clients_max > 0.9

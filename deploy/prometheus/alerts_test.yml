@@ -119,7 +119,7 @@ tests:
         eval_time: 60m
         exp_alerts:
           - exp_labels: {severity: critical, job: "c", code: "OOM"}
-            exp_annotations: {summary: "Clients of c get OOM errors.", description: "Check quorum, load and maxmemory."}
+            exp_annotations: {summary: "Clients of c get OOM errors.", description: "Check quorum, load, maxmemory and disk space."}
 
   - interval: 1m
     input_series:
@@ -149,6 +149,26 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: "c", instance: "a"}
             exp_annotations: {summary: "a uses over 90% of maxclients.", description: "Look for leaked connections in CLIENT LIST."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_disk_free_bytes{job="c",instance="a"}', values: 500x20 250x20 100x20}
+      - {series: 'coordd_disk_required_bytes{job="c",instance="a"}', values: 200x60}
+      - {series: 'coordd_disk_size_bytes{job="c",instance="a"}', values: 1000x60}
+      - {series: 'coordd_disk_low{job="c",instance="a"}', values: 0x41 1x20}
+    alert_rule_test:
+      - {alertname: CoorddDiskNearReserve, eval_time: 20m}
+      - alertname: CoorddDiskNearReserve
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", instance: "a"}
+            exp_annotations: {summary: "a has under 10% of its disk left for growth.", description: "Free or add disk space, or delete data, before writes are refused."}
+      - {alertname: CoorddDiskLow, eval_time: 40m}
+      - alertname: CoorddDiskLow
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "c", instance: "a"}
+            exp_annotations: {summary: "Growing writes fail because a is low on disk space.", description: "Free or add disk space, or delete data. No restart is needed."}
 
   - interval: 1m
     input_series:

@@ -57,6 +57,9 @@ func (r *Report) Assess(views Views) {
 			r.Nodes[i].Role = "unknown"
 			r.Problems = append(r.Problems, fmt.Sprintf("node %s is unreachable: %s", n.Name(), n.Error))
 		}
+		if n.Disk != nil && n.Disk.Low {
+			r.Problems = append(r.Problems, fmt.Sprintf("node %s is low on disk space, so growing writes fail: %s", n.Name(), n.Disk))
+		}
 	}
 	if r.Reshard != nil && r.Reshard.Error != "" {
 		r.Problems = append(r.Problems, "resharding is held up: "+r.Reshard.Error)

@@ -82,3 +82,13 @@ func TestPlannedMoveIsHealthyUnlessReplicasAreMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestLowDiskDegradesTheCluster(t *testing.T) {
+	f := fixture{Views{}, map[string]Peer{"a": {Voter: true}}}
+	f.set("a", View{Leads: true, Term: 1})
+	r := Report{Nodes: []Node{{ID: "a", Up: true, Disk: &Disk{FreeBytes: 5 << 20, RequiredBytes: 9 << 20, Low: true}}}, Groups: []Group{{ID: 1}}}
+	const want = "node a is low on disk space, so growing writes fail: 5 MB free, 9 MB required"
+	if r.Assess(f.views); r.State != Degraded || strings.Join(r.Problems, ";") != want {
+		t.Errorf("%s: %q", r.State, r.Problems)
+	}
+}

@@ -2,6 +2,8 @@
 // the reply of CLUSTER STATUS and the output of coordd status --json.
 package health
 
+import "fmt"
+
 // States of a cluster.
 const (
 	Healthy     = "healthy"
@@ -50,11 +52,24 @@ type Node struct {
 	Version           string `json:"version,omitempty"`
 	MaxFeatureVersion int    `json:"max_feature_version,omitempty"` // the highest that it allows
 	UptimeSeconds     *int64 `json:"uptime_seconds"`                // nil if unknown
+	Disk              *Disk  `json:"disk,omitempty"`                // nil if unknown
 
 	Role  string  `json:"role"`  // "leader" of any data group, "follower", "nonvoter", or "unknown" while down
 	Leads []int   `json:"leads"` // group IDs
 	Hosts []int   `json:"hosts"` // the data groups of which it has a replica
 	Lag   *uint64 `json:"lag"`   // the highest of its replicas; nil if unknown
+}
+
+// Disk is the space on the file system of a node's data directory.
+type Disk struct {
+	FreeBytes     int64 `json:"free_bytes"`
+	RequiredBytes int64 `json:"required_bytes"` // the reserve plus the next snapshots
+	Low           bool  `json:"low"`            // growing writes are refused
+}
+
+// String describes the space in megabytes.
+func (d Disk) String() string {
+	return fmt.Sprintf("%d MB free, %d MB required", d.FreeBytes>>20, d.RequiredBytes>>20)
 }
 
 // Name is how messages refer to the node.

@@ -113,6 +113,7 @@ func LockDir(dir string) (*Dir, error) {
 		lock.Close()
 		return nil, fmt.Errorf("data directory %s is in use by another coordd (process %s)", dir, strings.TrimSpace(string(pid)))
 	}
+	releaseBallastIfFull(dir)
 	err = errors.Join(keepOwner(dir, "lock"), lock.Truncate(0))
 	if err == nil {
 		_, err = lock.WriteString(strconv.Itoa(os.Getpid()) + "\n")

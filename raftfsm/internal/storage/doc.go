@@ -3,6 +3,7 @@
 //
 //	lock                 Dir: held by the process that uses the directory
 //	node.json            NodeFile: identity and bootstrap state
+//	ballast              disk space that is given up when the disk is full
 //	stable/stable.db     StableDB: terms and votes of all groups
 //	group-N/log/         Log: raft-wal segments or a bbolt file
 //	group-N/watermark    highest index known to have been durable

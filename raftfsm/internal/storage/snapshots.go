@@ -7,9 +7,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"golang.org/x/sys/unix"
 )
 
 // snapshotsKept is how many snapshots of a group stay on disk.
@@ -19,11 +21,12 @@ const snapshotsKept = 2
 // silently falls back to an older snapshot when the newest is unreadable.
 type SnapshotStore struct {
 	*raft.FileSnapshotStore
-	quiet     *raft.FileSnapshotStore // the same files, without logging
-	dir       string                  // of the group
-	mark      *watermark
-	retention retention
-	order     snapshotOrder
+	quiet      *raft.FileSnapshotStore // the same files, without logging
+	dir        string                  // of the group
+	mark       *watermark
+	retention  retention
+	order      snapshotOrder
+	unfinished atomic.Int64 // bytes of the snapshots that are being written
 
 	mu      sync.Mutex           // guards all below, and is held while a snapshot begins
 	writing map[string]bool      // ids of snapshots that are being written
@@ -62,7 +65,7 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.newest = all[:min(len(all), 1)]
+		s.newest = append([]*raft.SnapshotMeta{}, all[:min(len(all), 1)]...) // an empty list is cached too
 	}
 	return s.newest, nil
 }
@@ -77,6 +80,31 @@ func (s *SnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 	}
 	s.writing[sink.ID()] = true
 	return &snapshotSink{SnapshotSink: sink, store: s, index: index}, nil
+}
+
+// SpaceNeeded estimates the bytes that the next snapshot has yet to write, given the bytes of
+// log since the last one.
+func (s *SnapshotStore) SpaceNeeded(logBytes int64) int64 {
+	if newest, _ := s.List(); len(newest) > 0 {
+		logBytes += newest[0].Size
+	}
+	return max(0, logBytes-s.unfinished.Load())
+}
+
+// DropOlder deletes all snapshots but the newest, unless one is being written. One that it
+// fails to delete goes with a later snapshot.
+func (s *SnapshotStore) DropOlder() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all, err := s.quiet.List()
+	if err != nil || len(all) < 2 || len(s.writing) > 0 {
+		return
+	}
+	for _, old := range all[1:] {
+		path := filepath.Join(s.dir, "snapshots", old.ID)
+		_ = os.Rename(path, path+".tmp") // so that a crash leaves no partial snapshot
+	}
+	_ = s.removeAbandoned()
 }
 
 // removeAbandoned deletes temporary snapshots that have no writer. The caller holds s.mu.
@@ -96,6 +124,21 @@ type snapshotSink struct {
 	store *SnapshotStore
 	index uint64
 	local bool // written by this node's state machine, not received from the leader
+	size  int64
+}
+
+// Write implements io.Writer. It fails before the snapshot takes the last space from the log.
+func (s *snapshotSink) Write(b []byte) (int, error) {
+	const checkEvery = 1 << 20
+	size := int64(len(b))
+	if (s.size+size)/checkEvery > s.size/checkEvery {
+		if free, total := DiskSpace(s.store.dir); total > 0 && free-size < logSpace {
+			return 0, fmt.Errorf("the snapshot does not fit beside the log: %w", unix.ENOSPC)
+		}
+	}
+	s.size += size
+	s.store.unfinished.Add(size)
+	return s.SnapshotSink.Write(b)
 }
 
 // Close implements raft.SnapshotSink. It makes the snapshot durable or discards it.
@@ -127,5 +170,7 @@ func (s *snapshotSink) end() error {
 	defer s.store.mu.Unlock()
 	delete(s.store.writing, s.ID())
 	s.store.newest = nil
+	s.store.unfinished.Add(-s.size)
+	s.size = 0
 	return s.store.removeAbandoned()
 }

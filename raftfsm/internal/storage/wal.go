@@ -44,7 +44,7 @@ func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.L
 			return err
 		}
 		log.WAL, err = wal.Open(dir, wal.WithLogger(logger), wal.WithMetaStore(meta),
-			wal.WithSegmentFiler(trimmingFiler{segment.NewFiler(dir, recovered)}))
+			wal.WithSegmentFiler(trimmingFiler{sizingFiler{segment.NewFiler(dir, recovered), dir}}))
 		return err
 	})
 	if err != nil {
@@ -56,6 +56,38 @@ func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.L
 	}
 	tracked.opened = nil
 	return log, nil
+}
+
+// SegmentSize is the disk space that a short log allocates, and frees, at a time.
+const SegmentSize = 4 << 20
+
+// sizingFiler starts a log with small segments. Each segment holds a file descriptor, so
+// the size doubles with every eighth, up to raft-wal's own limit, unless disk space is low.
+type sizingFiler struct {
+	types.SegmentFiler
+	dir string
+}
+
+// Create implements types.SegmentFiler.
+func (f sizingFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
+	return f.SegmentFiler.Create(f.sized(info))
+}
+
+// RecoverTail implements types.SegmentFiler. A tail that is already larger is sealed by the
+// next append.
+func (f sizingFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
+	return f.SegmentFiler.RecoverTail(f.sized(info))
+}
+
+func (f sizingFiler) sized(info types.SegmentInfo) types.SegmentInfo {
+	segments, _ := f.List() // the smallest size will do
+	delete(segments, info.ID)
+	doublings := min(len(segments)/8, 4)
+	if free, total := DiskSpace(f.dir); total > 0 && free < 4*lowSpace {
+		doublings = 0
+	}
+	info.SizeLimit = min(info.SizeLimit, SegmentSize<<doublings)
+	return info
 }
 
 // trackingFS records the existing segments that are opened, which wal.Open leaks if it

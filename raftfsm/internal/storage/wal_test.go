@@ -13,6 +13,7 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
+	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 )
 
@@ -198,6 +199,25 @@ func TestCompactedEntriesAreGone(t *testing.T) {
 	for index, want := range map[uint64]error{1: raft.ErrLogNotFound, 2: raft.ErrLogNotFound, 3: nil} {
 		if err := log.GetLog(index, new(raft.Log)); !errors.Is(err, want) {
 			t.Errorf("entry %d: %v, want %v", index, err, want)
+		}
+	}
+}
+
+func TestSegmentsGrowWithTheLog(t *testing.T) {
+	dir := t.TempDir()
+	if free, _ := DiskSpace(dir); free < 8*lowSpace {
+		t.Skip("segments stay small on a nearly full disk")
+	}
+	for _, want := range []int{4, 4, 4, 4, 4, 4, 4, 4, 8} {
+		segments, _ := filepath.Glob(filepath.Join(dir, "*.wal"))
+		info := types.SegmentInfo{ID: uint64(len(segments)), BaseIndex: 1, SizeLimit: 64 << 20}
+		w, err := sizingFiler{segment.NewFiler(dir, fs.New()), dir}.Create(info)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = w.Close()
+		if file, err := os.Stat(filepath.Join(dir, segment.FileName(info))); err != nil || file.Size() != int64(want)<<20 {
+			t.Fatalf("segment %d is not %d MB: %v, %v", info.ID, want, file, err)
 		}
 	}
 }

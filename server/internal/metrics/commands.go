@@ -11,7 +11,7 @@ import (
 
 // errorCodes have their own label value. A script can reply with any text, even a key name.
 var errorCodes = []string{
-	"BUSYGROUP", "BUSYKEY", "CLUSTERDOWN", "CROSSSLOT", "DEADLOCK", "ERR", "EXECABORT", "FENCED", "MOVED", "NOAUTH",
+	"BUSYGROUP", "BUSYKEY", "CLUSTERDOWN", "CROSSSLOT", "DEADLOCK", "DISKFULL", "ERR", "EXECABORT", "FENCED", "MOVED", "NOAUTH",
 	"NOGROUP", "NOPERM", "NOSCRIPT", "OOM", "UNKNOWN", "WRONGPASS", "WRONGTYPE", otherCode,
 }
 

@@ -17,7 +17,9 @@ const (
 
 func (n *Node) newChangeFeed() *changes.Service {
 	n.background(n.syncChangesLimits)
-	return changes.New(changes.Config{Cluster: n.shards, ClusterID: func() string { return n.raft.Cluster() }, State: n.groupState, Sleep: n.blocker.Sleep})
+	return changes.New(changes.Config{
+		Cluster: n.shards, ClusterID: func() string { return n.raft.Cluster() }, State: n.groupState, Shortage: n.shortage, Sleep: n.blocker.Sleep,
+	})
 }
 
 // groupState implements changes.Config.State.

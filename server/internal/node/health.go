@@ -32,6 +32,7 @@ type nodeHealth struct {
 	Version           string              `json:"version"`
 	MaxFeatureVersion int                 `json:"max_feature_version"`
 	UptimeSeconds     *int64              `json:"uptime_seconds"`
+	Disk              *health.Disk        `json:"disk,omitempty"`
 	Groups            map[int]health.View `json:"groups"` // empty while the node starts
 }
 
@@ -47,7 +48,7 @@ func (n *Node) Health(ctx context.Context) health.Report {
 		views[m.ID] = h.Groups
 		r.Nodes = append(r.Nodes, health.Node{
 			ID: m.ID, Addr: cmp.Or(h.Addr, m.ClientAddr), PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: n.raft.IsDrained(m.ID),
-			Zone: n.raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds,
+			Zone: n.raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds, Disk: h.Disk,
 		})
 	}
 	own := n.ownHealth(true)
@@ -104,6 +105,9 @@ func (n *Node) ownHealth(started bool) nodeHealth {
 		Groups:            map[int]health.View{},
 	}
 	if started {
+		if disk := n.raft.Disk(); disk.Total > 0 {
+			h.Disk = &health.Disk{FreeBytes: disk.Free, RequiredBytes: disk.Required, Low: disk.Low}
+		}
 		for id := range n.raft.Groups() + 1 {
 			if g := n.raft.Group(uint32(id)); g != nil {
 				h.Groups[id] = n.groupView(g)

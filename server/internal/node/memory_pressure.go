@@ -7,13 +7,17 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/commands"
+	"coordd/internal/wait"
 	"coordd/ring"
 )
 
 // With placement, a write can fill nodes other than the one that admits it. So a node that
-// is short of memory keeps telling the others which groups it hosts.
+// is short of memory keeps telling the others which groups it hosts. Disks differ
+// between nodes in any cluster, so a node that is short of disk space always does.
 const (
 	pressureCheck  = 20 * time.Millisecond
+	unplacedCheck  = 100 * time.Millisecond
 	pressureRepeat = 250 * time.Millisecond
 	pressureExpiry = 3 * time.Second
 )
@@ -22,12 +26,16 @@ const (
 type pressure struct {
 	Full    uint64 // a bit for each group, by index, that must not grow
 	Lagging bool   // writers outpace eviction
+
+	Shortage commands.Shortage `json:",omitempty"`
+	Short    uint64            `json:",omitempty"` // a bit for each group that Shortage applies to
 }
 
 // peerPressure combines the other nodes' reports.
 type peerPressure struct {
 	full    atomic.Uint64
 	lagging atomic.Bool
+	short   atomic.Pointer[[]pressure] // the reports that have a Shortage
 
 	mu      sync.Mutex                // guards reports
 	reports map[string]pressureReport // by node ID
@@ -57,15 +65,32 @@ func (p *peerPressure) combine() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var all pressure
+	var short []pressure
 	for id, r := range p.reports {
 		if time.Since(r.received) > pressureExpiry {
 			delete(p.reports, id)
-		} else {
-			all = pressure{all.Full | r.Full, all.Lagging || r.Lagging}
+			continue
+		}
+		all = pressure{Full: all.Full | r.Full, Lagging: all.Lagging || r.Lagging}
+		if r.Shortage != 0 {
+			short = append(short, r.pressure)
 		}
 	}
+	p.short.Store(&short)
 	p.full.Store(all.Full)
 	p.lagging.Store(all.Lagging)
+}
+
+// shortage combines the reports for a group by index, or for all groups if that is negative.
+func (p *peerPressure) shortage(index int) (all commands.Shortage) {
+	if reports := p.short.Load(); reports != nil {
+		for _, r := range *reports {
+			if index < 0 || r.Short>>index&1 != 0 {
+				all |= r.Shortage
+			}
+		}
+	}
+	return all
 }
 
 // fullWithout reports whether a full node hosts one group but not another, both by index.
@@ -73,46 +98,76 @@ func (p *peerPressure) fullWithout(hosted, other int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range p.reports {
-		if r.Full>>hosted&1 != 0 && r.Full>>other&1 == 0 {
+		full := r.Full
+		if r.Shortage&commands.DiskLow != 0 {
+			full |= r.Short
+		}
+		if full>>hosted&1 != 0 && full>>other&1 == 0 {
 			return true
 		}
 	}
 	return false
 }
 
-func (n *Node) ownPressure() pressure {
-	p := pressure{Lagging: n.evictor.Lagging()}
-	if n.memoryFull() {
+func (n *Node) ownPressure() (p pressure) {
+	hosted := func() (groups uint64) {
 		for r := range n.hosted() {
-			p.Full |= 1 << (r.ID - 1)
+			groups |= 1 << (r.ID - 1)
+		}
+		return groups
+	}
+	if p.Shortage = n.ownShortage(); p.Shortage != 0 {
+		p.Short = hosted()
+	}
+	if n.shards.Placed() {
+		if p.Lagging = n.evictor.Lagging(); n.memoryFull() {
+			p.Full = hosted()
 		}
 	}
 	return p
 }
 
-// sharePressure reports to the other nodes from the first placement until ctx ends.
-func (n *Node) sharePressure(ctx context.Context) {
-	for m := n.shards.Map(); !n.shards.Placed(); m = n.shards.Map() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-m.Replaced:
+func (n *Node) ownShortage() (s commands.Shortage) {
+	disk := n.raft.Disk()
+	if disk.Low {
+		s |= commands.DiskLow
+	}
+	if disk.Critical {
+		s |= commands.DiskCritical
+	}
+	return s
+}
+
+// shortage implements session.Config.Shortage.
+func (n *Node) shortage(index int) commands.Shortage {
+	own := n.ownShortage()
+	if own != 0 && index >= 0 {
+		if _, hosted := n.replica(index + 1); !hosted {
+			own = 0
 		}
 	}
+	return own | n.pressure.shortage(index)
+}
+
+// sharePressure reports to the other nodes until ctx ends.
+func (n *Node) sharePressure(ctx context.Context) {
 	var sent pressure
 	var sentAt time.Time
-	every(ctx, pressureCheck, func() {
+	for pause := pressureCheck; wait.Sleep(ctx, pause); {
+		if pause = unplacedCheck; n.shards.Placed() {
+			pause = pressureCheck
+		}
 		n.pressure.combine()
 		own := n.ownPressure()
 		if own == sent && (own == pressure{} || time.Since(sentAt) < pressureRepeat) {
-			return
+			continue
 		}
 		sent, sentAt = own, time.Now()
 		body, _ := json.Marshal(own) // numbers always encode
 		ctx, cancel := context.WithTimeout(ctx, pressureRepeat)
-		defer cancel()
 		n.raft.QueryPeers(ctx, pressureQuery, body, func(id string) bool { return n.raft.Silent(id) > ring.DownAfter })
-	})
+		cancel()
+	}
 }
 
 // groupFull reports whether a node that hosts the group with an index is out of memory.

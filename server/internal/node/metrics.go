@@ -56,6 +56,7 @@ func (n *Node) addNodeMetrics() {
 	r.AddCommands(n.observed)
 	r.Add(n.collectClients)
 	r.Add(n.collectMemory)
+	r.Add(n.collectDisk)
 	r.Add(n.collectBackups)
 }
 
@@ -87,6 +88,17 @@ func (n *Node) collectMemory(s *metrics.Scrape) {
 	s.Counter("keyspace_misses_total", "Lookups that did not find their key.", c.Misses)
 	s.Counter("keys_expired_total", "Keys deleted by their TTL.", c.Expired)
 	s.Counter("keys_evicted_total", "Keys evicted because of maxmemory.", c.Evicted)
+}
+
+func (n *Node) collectDisk(s *metrics.Scrape) {
+	disk := n.raft.Disk()
+	if disk.Total == 0 {
+		return
+	}
+	s.Gauge("disk_free_bytes", "Free space on the file system of the data directory.", float64(disk.Free))
+	s.Gauge("disk_size_bytes", "Size of that file system.", float64(disk.Total))
+	s.Gauge("disk_required_bytes", "Free space that growing writes need: disk-reserve plus the next snapshots.", float64(disk.Required))
+	s.Flag("disk_low", "Whether growing writes to this node's groups fail with DISKFULL.", disk.Low)
 }
 
 func (n *Node) collectBackups(s *metrics.Scrape) {

@@ -178,6 +178,7 @@ func (n *Node) nodeConfig() raftfsm.Config {
 		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", Zone: s.Zone,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,
+		DiskReserve: func() int64 { return n.live.Int("disk-reserve") },
 		NewMachine:  n.newMachine,
 		DropMachine: n.dropMachine, OnPlacement: n.shards.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.hooks.calls,
 		Queries: n.peerQueries(),
@@ -260,6 +261,8 @@ func (n *Node) sessionConfig() session.Config {
 		Protected:      n.protected,
 		Full:           n.memoryFull,
 		GroupFull:      n.groupFull,
+		Shortage:       n.shortage,
+		FeatureVersion: n.raft.FeatureVersion,
 		Evictor:        n.evictor,
 		Ready:          func() bool { return true },
 

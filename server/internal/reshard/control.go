@@ -27,7 +27,7 @@ type Cluster interface {
 	// Leads reports whether this node leads a group.
 	Leads(group int) bool
 	// Overfills reports whether a move from a group that this node hosts would add data to a
-	// node that is out of memory.
+	// node that is out of memory or disk space.
 	Overfills(from, to int) bool
 	// Prepare creates the groups up to count and readies one of them to receive slots.
 	Prepare(ctx context.Context, count, group int) error

@@ -138,7 +138,7 @@ func (d Driver) start(ctx context.Context, p Plan) (Plan, error) {
 	defer cancel()
 	m := *p.Move
 	if m.From > p.Groups && d.Cluster.Overfills(m.From, m.To) { // growing goes on, since it is how a full cluster gets room
-		return p, fmt.Errorf("a node of group %d has reached maxmemory; raise it, delete keys or cancel the reshard", m.To)
+		return p, fmt.Errorf("a node of group %d has reached maxmemory or disk-reserve; make space or cancel the reshard", m.To)
 	}
 	if err := d.Cluster.Prepare(ctx, p.Groups, m.To); err != nil {
 		return p, err

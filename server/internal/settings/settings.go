@@ -77,6 +77,7 @@ type Settings struct {
 	RaftLog          string // "wal" or "bolt"
 	SnapshotEntries  int
 	SnapshotBytes    int64
+	DiskReserve      int64
 	HeartbeatTimeout time.Duration
 	ElectionTimeout  time.Duration
 	LogLevel         string // "debug", "info", "warn" or "error"
@@ -244,6 +245,9 @@ func (s *Settings) raftRows() []setting {
 		{"snapshot-bytes", "", "SIZE", "64mb", size(&s.SnapshotBytes, 1<<10),
 			"Snapshot a group and compact its log after this many bytes; at least 1kb. Larger values mean fewer snapshots, more disk " +
 				"use and slower restarts."},
+		{"disk-reserve", "", "SIZE", "0", size(&s.DiskReserve, 0),
+			"Free disk space to keep, beyond that for the next snapshots. Below it, growing writes fail with DISKFULL. 0 means 256mb, " +
+				"or a quarter of the disk if that is less."},
 		{"heartbeat-timeout", "", "DURATION", "500ms", duration(&s.HeartbeatTimeout, 10*time.Millisecond, time.Minute),
 			"Time without contact from the leader before a follower starts an election, 10ms to 1m. Lower values replace a frozen or " +
 				"powered-off leader faster, but cause needless elections on slow disks or networks. A crashed leader is replaced at once, " +

@@ -148,6 +148,7 @@ func valueOf(t *testing.T, row setting) string {
 		"raft-log":                  "bolt",
 		"snapshot-entries":          "100",
 		"snapshot-bytes":            "2048",
+		"disk-reserve":              "4096",
 		"heartbeat-timeout":         "1s",
 		"election-timeout":          "2s",
 		"log-level":                 "debug",

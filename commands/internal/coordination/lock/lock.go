@@ -45,9 +45,11 @@ func lock(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	}
 	held, err := tx.Lock(r.name)
-	switch {
+	switch refusal := core.ShortageOf(tx).RefuseNewState(); {
 	case err != nil:
 		return errs.FromStore(err)
+	case refusal.IsError() && !r.renews(held):
+		return refusal
 	case !r.fits(held), !isTurn(tx, r, held):
 		return resp.Null
 	}

@@ -83,6 +83,12 @@ func (r lockRequest) fits(held *store.Lock) bool {
 	return renews || r.sharing().fits(held.Mode(), others)
 }
 
+// renews reports whether the owner is a holder and can be answered without waiting.
+func (r lockRequest) renews(held *store.Lock) bool {
+	_, holds := held.Holder(r.owner)
+	return holds && r.fits(held)
+}
+
 // take grants a compatible request. A renewal or a downgrade from exclusive keeps
 // its token. Any other mode change gets a new one, because other owners may have
 // been granted the lock in between.

@@ -47,6 +47,9 @@ func pick(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
+	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() && o.tickets() {
+		return refusal
+	}
 	p, refusal := poolAt(tx, args[1], !o.reads())
 	if refusal.IsError() {
 		return refusal

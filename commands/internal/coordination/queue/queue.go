@@ -113,6 +113,9 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
+	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
+		return refusal
+	}
 	register(tx, r.list)
 	// Requeue expired items before taking any.
 	if _, err := tx.Reserved().Hash(itemsPrefix + r.list); err != nil {
