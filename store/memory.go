@@ -114,15 +114,21 @@ look:
 	return int64(bytes)
 }
 
+const lapseBytes, ticketBytes, standingBytes = headBytes + 3*wordBytes, headBytes + 2*wordBytes, headBytes + 6*wordBytes
+
 // bytes takes the members to be shared with the collection.
 func (n *notes) bytes() int64 {
 	if n == nil {
 		return 0
 	}
-	const lapseBytes, ticketBytes, standingBytes = headBytes + 3*wordBytes, headBytes + 2*wordBytes, headBytes + 6*wordBytes
 	ends := n.lapses.n*lapseBytes + n.deadlines.len()*(headBytes+wordBytes)
 	picks := n.standings.len()*standingBytes + n.tickets.n*ticketBytes + n.holders.n*(headBytes+wordBytes)
 	return int64(slack(ends + picks))
+}
+
+// ticketBytes is the part of bytes that tickets take.
+func (n *notes) ticketBytes() int64 {
+	return int64(slack(n.tickets.n * (ticketBytes + lapseBytes + headBytes + wordBytes)))
 }
 
 // sampling is the mean size of the first elements of a collection.

@@ -11,6 +11,8 @@ type Meter struct {
 	pruned int                         // len(sizes) after the last prune
 	budget int                         // keys and elements that this call may still visit
 
+	coordination int64 // see Coordination
+
 	scaled    map[location]struct{} // collections changed since their last walk
 	revisitAt int64                 // log time at which those are walked again
 }
@@ -39,7 +41,7 @@ const (
 // Measure returns the size of all databases, hidden ones included. It does a bounded
 // amount of work; if complete is false, the size is too low and the next call continues.
 func (m *Meter) Measure(tx *Tx) (bytes int64, complete bool) {
-	m.budget = measureBudget
+	m.budget, m.coordination = measureBudget, 0
 	if tx.turn.now >= m.revisitAt {
 		m.revisit(tx.s)
 		m.revisitAt = tx.turn.now + maxSizeAge
@@ -47,6 +49,7 @@ func (m *Meter) Measure(tx *Tx) (bytes int64, complete bool) {
 	for db := range tx.s.dbs {
 		if root := tx.s.dbs[db].keys.root; root != nil {
 			bytes += int64(m.subtree(tx.On(db), root))
+			m.coordination += int64(root.coordination)
 		}
 	}
 	if len(m.sizes) > 2*m.pruned {
@@ -73,18 +76,21 @@ func (m *Meter) subtree(tx *Tx, n *node[entry, *entry]) float32 {
 	if n.bytes != 0 || m.budget <= 0 {
 		return n.bytes
 	}
-	var sum float64
+	var sum, coordination float64
 	for i := range n.items {
-		sum += float64(m.entry(tx, n.items[i].pos, &n.items[i].v))
+		size := m.entry(tx, n.items[i].pos, &n.items[i].v)
+		sum += float64(size)
+		coordination += float64(m.coordinationIn(tx, &n.items[i].v, size))
 	}
 	m.budget -= len(n.items)
 	for _, kid := range n.kids {
 		if kid != nil {
 			sum += float64(m.subtree(tx, kid))
+			coordination += float64(kid.coordination)
 		}
 	}
 	if n.kids == nil || m.budget > 0 {
-		n.bytes = float32(sum)
+		n.bytes, n.coordination = float32(sum), float32(coordination)
 	}
 	return float32(sum)
 }

@@ -54,11 +54,12 @@ type item[V any] struct {
 // next bits of the position; nil where there is nothing). Only the trie with the
 // same token may change it.
 type node[V any, P named[V]] struct {
-	own   *token
-	count int32   // items below
-	bytes float32 // their size, cached by Meter; 0: unknown
-	items []item[V]
-	kids  []*node[V, P]
+	own          *token
+	count        int32   // items below
+	bytes        float32 // their size, cached by Meter; 0: unknown
+	coordination float32 // the part of bytes that is coordination state
+	items        []item[V]
+	kids         []*node[V, P]
 }
 
 // clone copies the trie in O(1): from now on neither may change the nodes that exist.

@@ -14,7 +14,7 @@ import (
 	"coordd/store"
 )
 
-// Config connects an Evictor to its node. Every field is required.
+// Config connects an Evictor to its node. Every field but HeapFull is required.
 type Config struct {
 	Table          *commands.Table
 	RequestTimeout time.Duration
@@ -23,6 +23,8 @@ type Config struct {
 	Placed func() bool
 	// PeerLagging reports whether a node with other groups is Lagging.
 	PeerLagging func() bool
+	// HeapFull reports whether the heap is above maxmemory, under noeviction.
+	HeapFull func() bool
 	// SyncSettings tries to bring the settings up to date.
 	SyncSettings func(context.Context)
 	// View runs a read in the group of a key, wherever it is hosted.
@@ -57,7 +59,10 @@ type Evictor struct {
 	backlog atomic.Bool // far above the limit
 	stuck   atomic.Bool // above the limit, and eviction cannot help
 
-	lastUsed atomic.Int64
+	reserveFull atomic.Bool
+
+	lastUsed     atomic.Int64
+	coordination atomic.Int64 // the part of lastUsed that is coordination state
 
 	mu      sync.Mutex // guards both
 	groups  []*group
@@ -110,13 +115,18 @@ func (e *Evictor) supported() bool {
 
 // Used returns the estimated size of the data in bytes.
 func (e *Evictor) Used() (total int64) {
+	var coordination int64
 	for _, g := range e.hosted() {
-		var bytes int64
+		var bytes, part int64
 		for complete := false; !complete; {
-			g.withMeter(func(m *store.Meter, tx *store.Tx) { bytes, complete = m.Measure(tx) })
+			g.withMeter(func(m *store.Meter, tx *store.Tx) {
+				bytes, complete = m.Measure(tx)
+				part = m.Coordination()
+			})
 		}
-		total += bytes
+		total, coordination = total+bytes, coordination+part
 	}
+	e.coordination.Store(coordination)
 	e.lastUsed.Store(total)
 	return total
 }
@@ -180,7 +190,7 @@ func (e *Evictor) Run(ctx context.Context) {
 			continue
 		}
 		applied := e.cfg.Applied
-		if e.settings.Load().Policy == NoEviction {
+		if s := e.settings.Load(); s.Policy == NoEviction && s.MaxMemory == 0 {
 			applied = nil
 		}
 		select {
@@ -202,11 +212,13 @@ func (e *Evictor) round(ctx context.Context) (again bool, err error) {
 	}
 	if excess == 0 {
 		e.stuck.Store(false)
+		e.checkReserve(s)
 		return false, nil
 	}
 	if !e.anyEvictable(s) {
 		// The verdict is void if keys were evicted, or the settings changed, meanwhile.
 		e.stuck.Store(e.Stats().Evicted == evicted && e.settings.Load() == s)
+		e.checkReserve(s)
 		e.stalledSince = time.Time{}
 		return !e.stuck.Load(), nil
 	}
@@ -214,6 +226,7 @@ func (e *Evictor) round(ctx context.Context) (again bool, err error) {
 		e.stalledSince = time.Now()
 	}
 	e.stuck.Store(time.Since(e.stalledSince) > maxStall)
+	e.checkReserve(s)
 	groups := slices.DeleteFunc(e.hosted(), func(g *group) bool { return !g.Log.HasLeader() })
 	if !slices.ContainsFunc(groups, e.proposes) {
 		return true, nil

@@ -14,6 +14,9 @@ func inMemory(s *Session, spec *commands.Spec, args []string) string {
 	if s.cfg.Full == nil && s.cfg.GroupFull == nil || !s.mayGrow(spec, args) || !s.isFull(s.growingGroup(spec, args)) {
 		return ""
 	}
+	if spec.Name == "lease|do" && !s.tx.open && s.logsShortages() {
+		return "" // a registration counts against the coordination reserve
+	}
 	return commands.ErrOOM.Str
 }
 

@@ -21,6 +21,7 @@ func (n *Node) wireEviction() {
 	n.evictor = evict.New(evict.Config{
 		Table: n.table, RequestTimeout: n.settings.RequestTimeout, Applied: n.applied, ScriptSource: script.Source,
 		Placed: n.shards.Placed, PeerLagging: n.pressure.lagging.Load, SyncSettings: n.syncEvictionSettings,
+		HeapFull:       n.memory.Full,
 		FeatureVersion: func() int { return n.raft.FeatureVersion() },
 		Broadcast:      func(message []byte) { n.raft.Broadcast(message) },
 		View:           func(key string, args []string) resp.Reply { return n.viewSlot(ring.SlotOf(key), 0, args) },

@@ -135,6 +135,9 @@ func (n *Node) ownShortage() (s commands.Shortage) {
 	if disk.Critical {
 		s |= commands.DiskCritical
 	}
+	if n.evictor.ReserveFull() {
+		s |= commands.ReserveFull
+	}
 	return s
 }
 

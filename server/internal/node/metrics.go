@@ -84,6 +84,7 @@ func (n *Node) collectMemory(s *metrics.Scrape) {
 	s.Gauge("memory_used_bytes", "What counts against maxmemory: the live heap, or the data under an evicting policy.", used)
 	s.Gauge("memory_max_bytes", "The maxmemory setting; 0 means no limit.", float64(limit))
 	s.Flag("memory_eviction_enabled", "Whether there is a limit with an evicting policy.", evicting)
+	s.Flag("memory_reserve_full", "Whether new leases, locks and other coordination state fail with OOM.", n.evictor.ReserveFull())
 	s.Counter("keyspace_hits_total", "Lookups that found their key.", c.Hits)
 	s.Counter("keyspace_misses_total", "Lookups that did not find their key.", c.Misses)
 	s.Counter("keys_expired_total", "Keys deleted by their TTL.", c.Expired)

@@ -1,0 +1,46 @@
+package store
+
+// Coordination returns how much of the last complete Measure is coordination state: leases,
+// attachments with their values, locks, tickets, reservations, watches and all of System, which
+// holds scripts and subscriptions. Waiters, fence records and the change history have limits of
+// their own, and are left out.
+func (m *Meter) Coordination() int64 { return m.coordination }
+
+// coordinationIn returns that part of a key of the given size.
+func (m *Meter) coordinationIn(tx *Tx, e *entry, size int64) int64 {
+	switch db := tx.db.number; {
+	case db < Databases && e.kind() != LockType:
+		if e.obj == nil || e.obj.notes == nil {
+			return 0
+		}
+		return e.obj.notes.ticketBytes()
+	case db == Waiting, db == Fences, db == Feeds && e.kind() == ListType:
+		return 0
+	case tx.db.isReserved():
+		return size + m.attachedBytes(tx, e)
+	}
+	return size
+}
+
+// attachedBytes returns the size of the data that a record of attachments describes, or 0 for
+// other keys. Starting from the record spares all other keys a lookup.
+func (m *Meter) attachedBytes(tx *Tx, record *entry) int64 {
+	key, isRecord := recordOwner(record.name())
+	if !isRecord {
+		return 0
+	}
+	tx, pos := tx.On(tx.db.number-reserved), tx.s.position(key)
+	e := tx.db.keys.get(pos, key)
+	if e == nil || e.kind() == LockType {
+		return 0
+	}
+	size := m.entry(tx, pos, e)
+	if e.kind() == StringType || e.compact() {
+		return size
+	}
+	attached := 1 // a compact record has few, which hardly count in a larger collection
+	if !record.compact() {
+		attached = record.obj.self.Len()
+	}
+	return min(size, size*int64(attached)/int64(max(e.obj.self.Len(), 1)))
+}
