@@ -86,6 +86,9 @@ func (o *object) tidy(db *database, pos uint64) (timed bool) {
 	if o.notes == nil {
 		return false
 	}
+	if o.notes.loads > 0 {
+		db.keys.resized(pos) // tickets come and go without a new version
+	}
 	timed = db.reindex(pos, o)
 	if o.notes.empty() {
 		o.notes = nil

@@ -24,7 +24,7 @@ type location struct {
 
 // collectionSize is the result of walking a collection.
 type collectionSize struct {
-	bytes   int64
+	bytes   int64 // without its notes
 	version uint64
 	len     int
 	credit  int // elements paid for by changes since the walk
@@ -63,13 +63,18 @@ func (m *Meter) Measure(tx *Tx) (bytes int64, complete bool) {
 func (m *Meter) revisit(s *Store) {
 	for where := range m.scaled {
 		delete(m.sizes, where)
-		for n, p := s.dbs[where.db].keys.root, where.pos<<rootShift; n != nil; n, p = n.kids[n.kid(p)], p<<n.bits() {
-			if n.bytes = 0; n.kids == nil {
-				break
-			}
-		}
+		s.dbs[where.db].keys.resized(where.pos)
 	}
 	clear(m.scaled)
+}
+
+// resized drops the cached sizes that include the item at pos.
+func (t *trie[V, P]) resized(pos uint64) {
+	for n, p := t.root, pos<<rootShift; n != nil; n, p = n.kids[n.kid(p)], p<<n.bits() {
+		if n.bytes = 0; n.kids == nil {
+			break
+		}
+	}
 }
 
 func (m *Meter) subtree(tx *Tx, n *node[entry, *entry]) float32 {
@@ -111,7 +116,7 @@ func (m *Meter) entry(tx *Tx, pos uint64, e *entry) int64 {
 		size.credit += walkCredit
 		walk := min(n, longestWalk)
 		if size.credit >= walk || max(n-size.len, size.len-n) > n/8 {
-			size = collectionSize{bytes: e.memory(LatestFeatureVersion, walk), version: e.version, len: n}
+			size = collectionSize{bytes: e.memory(LatestFeatureVersion, walk) - e.obj.notes.bytes(), version: e.version, len: n}
 			m.budget -= walk
 			delete(m.scaled, where)
 		} else {
@@ -119,7 +124,7 @@ func (m *Meter) entry(tx *Tx, pos uint64, e *entry) int64 {
 		}
 		m.sizes[where] = size
 	}
-	return int64(float64(size.bytes) / float64(size.len) * float64(n))
+	return int64(float64(size.bytes)/float64(size.len)*float64(n)) + e.obj.notes.bytes()
 }
 
 // prune forgets the sizes of deleted collections.
