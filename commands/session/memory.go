@@ -43,6 +43,17 @@ func withinReserves(s *Session, spec *commands.Spec, args []string) string {
 	return ""
 }
 
+// growthRefusal returns the error of a growing write to a group, or "" if it may run.
+func (s *Session) growthRefusal(group int) string {
+	switch {
+	case s.isFull(group):
+		return commands.ErrOOM.Str
+	case s.shortage(group)&commands.DiskLow != 0:
+		return commands.ErrDiskFull.Str
+	}
+	return ""
+}
+
 func (s *Session) shortage(group int) commands.Shortage {
 	if s.cfg.Shortage == nil {
 		return 0

@@ -118,3 +118,10 @@ func TestLowDiskAtExec(t *testing.T) {
 	r.cfg.FeatureVersion = func() int { return store.FeatureV3 }
 	r.expect(t, "EXEC\n GET a", "-EXECABORT Transaction discarded because of: "+commands.ErrDiskFull.Str+"|$-1|")
 }
+
+func TestDiskSpaceIsCheckedWithinAPipeline(t *testing.T) {
+	r, short := newBatchRig(t), commands.Shortage(0)
+	r.cfg.Shortage, r.cfg.CheckMemory = func(int) commands.Shortage { return short }, func() { short = commands.DiskLow }
+	r.cfg.FeatureVersion = func() int { return store.FeatureV3 }
+	r.expect(t, "SETRANGE a 2000000 x\nSETRANGE b 2000000 x\nDEL a", ":2000001|-"+commands.ErrDiskFull.Str+"|:1|")
+}

@@ -92,14 +92,15 @@ func (s *Session) admitAgain(sh *share, calls []call) []call {
 	if sh.deferrals > 0 && s.replies.Wait(s.contextOf(sh), largeReply) { // it may have been deferred for memory
 		s.replies.Release(largeReply)
 	}
-	if !s.isFull(sh.group) {
+	refusal := s.growthRefusal(sh.group)
+	if refusal == "" {
 		return calls
 	}
 	switch grows := slices.IndexFunc(calls, s.grows); grows {
 	case -1:
 		return calls
 	case 0:
-		sh.refuseNext(commands.ErrOOM.Str)
+		sh.refuseNext(refusal)
 		return nil
 	default:
 		return calls[:grows]
