@@ -103,17 +103,22 @@ func (e *entry) append(dst []byte) []byte {
 
 // append adds the section's bytes to dst.
 func (s *section) append(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(s.origin)))
-	dst = append(dst, s.origin...)
-	dst = binary.AppendUvarint(dst, s.start)
-	dst = binary.AppendUvarint(dst, s.acked)
-	dst = binary.AppendUvarint(dst, s.first)
-	dst = binary.AppendUvarint(dst, uint64(len(s.cmds)))
+	dst = s.appendHead(dst)
 	for _, c := range s.cmds {
 		dst = binary.AppendUvarint(dst, uint64(len(c)))
 		dst = append(dst, c...)
 	}
 	return dst
+}
+
+// appendHead adds what precedes the section's commands.
+func (s *section) appendHead(dst []byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(s.origin)))
+	dst = append(dst, s.origin...)
+	dst = binary.AppendUvarint(dst, s.start)
+	dst = binary.AppendUvarint(dst, s.acked)
+	dst = binary.AppendUvarint(dst, s.first)
+	return binary.AppendUvarint(dst, uint64(len(s.cmds)))
 }
 
 // errEntry is the cause of every decoding failure.

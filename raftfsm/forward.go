@@ -23,13 +23,22 @@ func (f *forwardSink) push(s section) {
 		n := s.fit(entryBytes, entryCount)
 		part := s
 		part.cmds = s.cmds[:n]
-		if f.frames.Send(part.appendRequest) != nil {
+		if part.sendRequest(f.frames) != nil {
 			f.broken.Store(true)
 			return
 		}
 		s.first += uint64(n)
 		s.cmds = s.cmds[n:]
 	}
+}
+
+// sendRequest sends what appendRequest adds. A command that fills an entry is not copied.
+func (s *section) sendRequest(f *peer.Frames) error {
+	if len(s.cmds) > 1 || len(s.cmds[0]) < entryBytes {
+		return f.Send(s.appendRequest)
+	}
+	head := func(dst []byte) []byte { return binary.AppendUvarint(s.appendHead(dst), uint64(len(s.cmds[0]))) }
+	return f.SendParts(head, s.cmds[0], binary.AppendUvarint(nil, uint64(min(s.looping, 1))))
 }
 
 // appendRequest adds what a leader is sent: the section, and how much of it is worth
