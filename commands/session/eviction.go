@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/shard"
@@ -18,7 +19,8 @@ type Evictor interface {
 	Annotate(group *commands.Engine, db int, noTouch bool, args []string) []string
 }
 
-// throttle delays a batch that may grow the data while eviction is behind.
+// throttle delays a batch that may grow the data while eviction is behind. A large one waits
+// longer, because eviction queues behind such writes and a few of them would double the data.
 func (s *Session) throttle(calls []call) {
 	grows := func(c call) bool {
 		if c.spec.Name == commands.LeaseAsName { // a renewal must not wait
@@ -27,8 +29,14 @@ func (s *Session) throttle(calls []call) {
 		}
 		return s.runsOthers(c) || s.cfg.Table.Grows(c.spec, c.args)
 	}
-	if s.cfg.Evictor != nil && s.cfg.Evictor.Behind() && slices.ContainsFunc(calls, grows) {
-		s.cfg.Evictor.Throttle()
+	e := s.cfg.Evictor
+	if e == nil || !e.Behind() || !slices.ContainsFunc(calls, grows) {
+		return
+	}
+	began, large := time.Now(), sizeOf(calls) >= bulkBytes
+	e.Throttle()
+	for large && e.Behind() && time.Since(began) < s.cfg.RequestTimeout/2 {
+		e.Throttle()
 	}
 }
 

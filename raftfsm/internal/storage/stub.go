@@ -10,7 +10,7 @@ import (
 
 // Raft reads entries by count: 16 for a request, and up to 2,048 ahead of the state machine. It
 // also reads whole entries to compare their terms. So it gets large commands as stubs, which have
-// no data, and whoever needs the data loads one entry at a time.
+// no data, and the transport and the state machine load them as needed.
 
 // stubBytes is the size above which an entry has a stub.
 const stubBytes = oldTailBytes
