@@ -253,6 +253,9 @@ func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func())
 
 // deliver takes replies from the state machine to the node that waits for them.
 func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
+	if g.route == nil { // an offline replay
+		return
+	}
 	if own := g.route.laneOf(origin); own != nil {
 		g.checkOwn(own, start, first+uint64(len(replies)))
 		own.outbox.resolve(start, first, replies)
