@@ -36,6 +36,7 @@ type output struct {
 	watch  *time.Timer // looks at over again
 
 	inParts   bool   // see WriteInParts
+	unwritten int    // bytes of that reply
 	postponed []byte // what was pushed meanwhile
 
 	pushing    atomic.Bool // somebody is about to send what was pushed
@@ -100,6 +101,9 @@ func (c *Conn) appendLocked(p []byte, pushed bool) (fits bool) {
 	if c.out.buf == nil {
 		c.out.buf = c.server.writes.Get().(*writeBuffer)
 	}
+	if !pushed {
+		c.out.unwritten = max(0, c.out.unwritten-len(p))
+	}
 	if !c.fits(c.out.waiting() + len(p)) {
 		c.out.buf = nil
 		return false
@@ -159,9 +163,9 @@ func (c *Conn) outputLimit() OutputLimit {
 // waiting is how many bytes have not been sent yet; mu is held.
 func (o *output) waiting() int {
 	if o.buf == nil {
-		return o.flying + len(o.postponed)
+		return o.flying + o.unwritten + len(o.postponed)
 	}
-	return o.flying + len(o.postponed) + len(o.buf.b)
+	return o.flying + o.unwritten + len(o.postponed) + len(o.buf.b)
 }
 
 // Flush sends what has been written and waits until the kernel has taken it,

@@ -31,20 +31,16 @@ func (r Reply) AppendInParts(dst []byte, p Proto, size int, send func([]byte) []
 }
 
 // WriteInParts calls write, which sends one reply of about size bytes with several calls of
-// Write and Flush. What is pushed meanwhile follows that reply. A reply that exceeds the hard
-// output limit ends the connection, as if it had been written at once.
+// Write and Flush. What is pushed meanwhile follows that reply. All of it counts against the
+// output limits from the start, as if it had been written at once.
 func (c *Conn) WriteInParts(size int, write func()) {
-	if hard := c.outputLimit().Hard; hard > 0 && size-uncounted > hard {
-		c.overrun()
-		return
-	}
 	c.out.mu.Lock()
-	c.out.inParts = true
+	c.out.inParts, c.out.unwritten = true, size
 	c.out.mu.Unlock()
 	write()
 	c.out.mu.Lock()
 	pushed := c.out.postponed
-	c.out.inParts, c.out.postponed = false, nil
+	c.out.inParts, c.out.postponed, c.out.unwritten = false, nil, 0
 	fits := len(pushed) == 0 || c.appendLocked(pushed, true)
 	c.out.mu.Unlock()
 	if !fits {

@@ -22,7 +22,9 @@ func TestRequestBudgetFollowsTheSmallestNode(t *testing.T) {
 		t.Fatal("refused without a limit")
 	}
 	c.AddNode(servertest.WithSetting("request-max-memory", "2mb"))
-	eventually(t, "the new node's budget", func() bool { return db.Del(t.Context(), "k").Err() == nil && refused(setRange...) && refused(script...) })
+	eventually(t, "the new node's budget", func() bool {
+		return db.Del(t.Context(), "k").Err() == nil && refused(setRange...) && refused(script...)
+	})
 	must(t, db.ConfigSet(t.Context(), "request-max-memory", "8mb").Err())
 	eventually(t, "the cluster's budget", func() bool { return !refused(setRange...) && !refused(script...) })
 }

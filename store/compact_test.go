@@ -63,7 +63,7 @@ var smallTypes = map[string]struct {
 func observe(s *Store, key string) string {
 	tx := s.View(0)
 	deadline, _ := tx.Deadline(key)
-	seen := []any{s.Hash(), s.NextDeadline(), s.turn.grown, tx.Type(key), tx.Encoding(key), tx.Memory(key, 5), deadline}
+	seen := []any{s.Hash(), s.NextDeadline(), s.turn.cost, tx.Type(key), tx.Encoding(key), tx.Memory(key, 5), deadline}
 	see := func(v ...any) bool { seen = append(seen, v); return true }
 	l, _ := tx.List(key)
 	l.Range(0, l.Len(), func(v string) bool { return see(v, l.packed) })
