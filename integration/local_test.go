@@ -210,6 +210,10 @@ func TestLocalGroups(t *testing.T) {
 	slow(t)
 	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
+	const clusterPortOffset, firstEphemeral = 20000, 32768
+	for port+3+clusterPortOffset > firstEphemeral { // an outgoing connection could hold a cluster port
+		port = cluster.FreePorts(t, 3)
+	}
 	l := startLocal(t, dir, port, "--groups", "3")
 	cluster.Poll(t, cluster.LeaderWithin, "leaders on three nodes", func() error {
 		led := map[string]bool{}

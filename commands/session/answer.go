@@ -144,6 +144,11 @@ func (s *Session) writeView(r *run, spec *commands.Spec, reply resp.Reply) {
 		return
 	}
 	r.served++
+	s.streamView(r, reply, memory, size)
+}
+
+// streamView is a function of its own so that small replies do not escape to the heap.
+func (s *Session) streamView(r *run, reply resp.Reply, memory, size int) {
 	s.writeInParts(r, memory, size, func(send func([]byte) []byte) {
 		r.out = send(reply.AppendInParts(r.out, s.state.Proto, sendAt, send))
 	})

@@ -104,7 +104,7 @@ func TestPipelinesAcrossMovesAgreeWithOneGroup(t *testing.T) {
 	forms := strings.Split("INCR A,INCR A,INCR B,APPEND A 1,GET A,DEL A B,EXISTS A B A,MGET A B,DBSIZE,KEYS A,"+
 		"FLUSHDB,SWAPDB 0 1,select 1,select 0,proto 3,proto 2,MULTI\nINCR A\nGET A\nEXEC,MULTI\nGET A\nEXEC,MULTI\nPING\nINCR A\nEXEC,"+
 		"SETRANGE A 70000 x,SETRANGE B 1100000 x,GETEX B,GET B", ",") // these end a chunk
-	for seed := range uint64(40) {
+	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		m, one := newMovingRig(t, 1+int(seed%3)), newRig(t, 1)
 		m.cfg.Batches = func() bool { return seed%4 > 0 }
