@@ -89,13 +89,15 @@ func TestApplyStopsAndDefersBatches(t *testing.T) {
 
 func TestCommandsOverTheBudgetChangeNothing(t *testing.T) {
 	e := batchEngine()
+	enginetest.Apply(e, 1, "RPUSH names"+strings.Repeat(" ig", 100))
 	for _, line := range []string{
 		"SETRANGE k 3000000 x", "SETBIT k 24000000 1", "BITFIELD k SET u8 24000000 1", "SORT list STORE k",
 		"LPOP list 200000", "LMPOP 1 list LEFT COUNT 200000", "LRANGE list 0 -1", "SRANDMEMBER set -100000",
+		"SORT names BY nosort GET b* STORE k",
 	} {
 		_, replies := commands.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batchOf(commands.BatchHeader{}, line)})[0])
-		if want := "-" + errs.OverBudget.Str + "\r\n"; string(replies[0]) != want {
-			t.Errorf("%s: %.100q", line, replies[0])
+		if want := "-" + errs.OverBudget.Str + "\r\n"; len(replies) != 1 || string(replies[0]) != want {
+			t.Errorf("%s: %.100q", line, replies)
 		}
 	}
 	if got := enginetest.Apply(e, 3, "EXISTS k", "LLEN list"); fmt.Sprintf("%q", got) != `[":0\r\n" ":200000\r\n"]` {
@@ -124,7 +126,7 @@ func TestBudgetsBelongToOneTransaction(t *testing.T) {
 	for _, c := range []struct {
 		lines []string
 		want  int
-	}{{append(gets, "SET k v"), 5}, {grows, 1}} {
+	}{{append(gets, "GETDEL big", "SET k v"), 6}, {grows, 1}} {
 		batch := commands.EncodeCommand(batchOf(commands.BatchHeader{}), 0, transaction(false, c.lines...))
 		replies := batchEngine().Apply(2, 2, [][]byte{batch, batchOf(commands.BatchHeader{Class: commands.RenewalBatch}, "INCR n")})
 		_, own := commands.CutBatchReplies(nil, replies[0])

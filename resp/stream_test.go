@@ -2,6 +2,8 @@ package resp
 
 import (
 	"bytes"
+	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -23,7 +25,21 @@ func TestAppendInPartsEqualsAppend(t *testing.T) {
 	})
 }
 
-// partsSession answers each pipeline in two parts, between which a message is pushed.
+func TestAppendInPartsSendsOnTheWay(t *testing.T) {
+	const size = 100
+	for _, reply := range []Reply{Bulk(strings.Repeat("x", 10*size)), Array(slices.Repeat([]Reply{Int(1)}, 10*size)...)} {
+		longest := 0
+		send := func(part []byte) []byte {
+			longest = max(longest, len(part))
+			return part[:0]
+		}
+		if send(reply.AppendInParts(nil, RESP2, size, send)); longest > 2*size {
+			t.Errorf("kind %c: a part of %d bytes", reply.Kind, longest)
+		}
+	}
+}
+
+// partsSession answers each pipeline in two parts, between which a message is pushed twice.
 type partsSession struct {
 	clerk
 	size   int
@@ -39,6 +55,7 @@ func (s *partsSession) Serve([]Command) {
 	s.conn.WriteInParts(s.size, func() {
 		s.conn.Write([]byte("first "))
 		s.conn.Push([]byte(s.pushed))
+		s.conn.Push([]byte(s.pushed))
 		_ = s.conn.Flush()
 		s.conn.Write([]byte("second "))
 	})
@@ -52,9 +69,9 @@ func TestWriteInParts(t *testing.T) {
 		size         int
 		pushed, want string
 	}{
-		{"a push follows the reply", 13, "push", "first second push"},
+		{"a push follows the reply", 13, "push", "first second pushpush"},
 		{"the whole reply counts against the limit", uncounted + hard + 1, "push", ""},
-		{"so do the pushes that wait", 13, string(make([]byte, uncounted+hard)), ""},
+		{"so do the pushes that wait", 13, string(make([]byte, (uncounted+hard)/2)), ""},
 	} {
 		in := &tape{pieces: [][]byte{[]byte("PING\r\n")}}
 		server := NewServer(nil, Limits{Normal: OutputLimit{Hard: hard}}, &partsSession{size: c.size, pushed: c.pushed})

@@ -162,7 +162,7 @@ func TestSmallWritesPassLargeOnes(t *testing.T) {
 func TestStalledClientGivesUpReplyMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, killed := newBatchRig(t), make(chan struct{})
-		r.cfg.Budget = func() int { return 400_000 }
+		r.cfg.Budget = func() int { return 200_000 } // less than the stalled client holds
 		h, err := New(*r.cfg)
 		if err != nil {
 			t.Fatal(err)

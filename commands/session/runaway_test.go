@@ -15,13 +15,13 @@ import (
 
 const outOfSteps = "ERR too long (script-max-steps)"
 
-// newScriptRig stands in for scripts: those that begin with "loop" fail after two seconds. It
-// returns how often one has.
+// newScriptRig stands in for scripts: those that begin with "loop" fail after two seconds, unless
+// a key has their name. It returns how often one has.
 func newScriptRig(t *testing.T) (*rig, func() int) {
 	var mu sync.Mutex
 	failed, owed := 0, time.Duration(0)
 	eval := func(tx *store.Tx, args []string) resp.Reply {
-		if !strings.HasPrefix(args[1], "loop") {
+		if _, mended, _ := tx.Get(args[1]); mended || !strings.HasPrefix(args[1], "loop") {
 			return resp.OK
 		}
 		mu.Lock()
@@ -67,6 +67,9 @@ func TestRunawayScriptsPause(t *testing.T) {
 			{"on a new connection", r.another(), "EVAL loop1", failure, 6 * time.Second},
 			{"in a transaction", r.another(), "MULTI\nEVAL loop1\nEXEC", "+OK|+QUEUED|*1|" + failure, 6 * time.Second},
 			{"until one succeeds", r, "EVAL fine\nEVAL fine", "+OK|+OK|", 4 * time.Second},
+			{"a failed script succeeds", r.another(), "SET loop1 mended\nEVAL loop1", "+OK|+OK|", 0},
+			{"a new pause begins", r.another(), "EVAL loop3", failure, 2 * time.Second},
+			{"which holds neither that script nor that connection", r, "EVAL loop1", "+OK|", 0},
 		} {
 			began := time.Now()
 			if c.client.expect(t, c.pipeline, c.want); time.Since(began) != c.took {
@@ -85,8 +88,11 @@ func TestKillDropsScriptsThatAreNotLogged(t *testing.T) {
 					t.Errorf("the kill found %d scripts", scripts)
 				}
 			})
-			killed := "-" + scriptKilled + "|"
+			killed, began := "-"+scriptKilled+"|", time.Now()
 			r.expect(t, "EVAL loop1\nEVAL loop2\nINCR n\nEVAL loop3", "-"+outOfSteps+"|"+killed+":1|"+killed)
+			if want := max(at, 2*time.Second); time.Since(began) != want {
+				t.Errorf("answered after %v, want %v", time.Since(began), want)
+			}
 			r.expect(t, "EVAL loop1", killed) // sent before the kill, but read after it
 			if r.expect(t, "EVAL fine", "+OK|"); failed() != 1 {
 				t.Errorf("%d scripts ran to the limit", failed())
@@ -102,14 +108,16 @@ func TestHeldScriptsTimeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, failed := newScriptRig(t)
 		r.serve("EVAL loop")
-		replies := make(chan string)
+		replies, began := make(chan string), time.Now()
 		for range 5 {
 			go func() { replies <- r.another().serve("EVAL loop") }()
 		}
 		busy := 0
 		for range 5 {
 			if <-replies == "-"+scriptsBusy+"|" {
-				busy++
+				if busy++; time.Since(began) != r.cfg.RequestTimeout {
+					t.Errorf("refused after %v", time.Since(began))
+				}
 			}
 		}
 		if busy < 3 || busy+failed() != 6 {
