@@ -1,11 +1,15 @@
 package server_test
 
 import (
+	"context"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/server/servertest"
 )
 
@@ -34,19 +38,54 @@ func TestLargeRepliesOfAPipelineThroughAnyNode(t *testing.T) {
 	c := startPlaced(t, 2, [][]int{{0}})
 	value := strings.Repeat("v", 600_000)
 	for node := range c.Nodes {
+		for j := range 8 { // each value has its own length, which shows the order of the replies
+			must(t, c.client(0).Set(t.Context(), fmt.Sprint("k", j), value[j:], 0).Err())
+		}
 		cmds, err := c.client(node).Pipelined(t.Context(), func(p redis.Pipeliner) error {
 			for i := range 3 {
-				p.Set(t.Context(), "k", value[i:], 0)
-				for range 8 {
-					p.Get(t.Context(), "k")
+				p.Set(t.Context(), fmt.Sprint("k", i), value[100+i:], 0)
+				for j := range 8 {
+					p.Get(t.Context(), fmt.Sprint("k", j))
 				}
 			}
 			return nil
 		})
 		must(t, err)
 		for i, cmd := range cmds {
-			if get, ok := cmd.(*redis.StringCmd); ok && get.Val() != value[i/9:] {
-				t.Errorf("node %d, command %d: %d bytes", node, i, len(get.Val()))
+			get, ok := cmd.(*redis.StringCmd)
+			if !ok {
+				continue
+			}
+			round, key := i/9, i%9-1
+			want := value[key:]
+			if key <= round {
+				want = value[100+key:]
+			}
+			if get.Val() != want {
+				t.Errorf("node %d, command %d: %d bytes, want %d", node, i, len(get.Val()), len(want))
+			}
+		}
+	}
+}
+
+func TestOnlyAPartialRemoteViewStopsEarly(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 2, [][]int{{0}})
+	const size = 600_000 // two fill a message from the leader
+	must(t, c.client(0).Set(t.Context(), "k", strings.Repeat("v", size), 0).Err())
+	var reads [][]byte
+	for i := range 5 {
+		reads = append(reads, commands.EncodeCommand(nil, 0, []string{"GETRANGE", "k", fmt.Sprint(i), "-1"}))
+	}
+	group := c.Nodes[1].Server().Node().Shards().Group(0)
+	for want, ctx := range map[int]context.Context{5: t.Context(), 2: shard.Partial(t.Context())} {
+		replies, err := group.View(ctx, reads)
+		if must(t, err); len(replies) != want {
+			t.Errorf("%d replies, want %d", len(replies), want)
+		}
+		for i, reply := range replies {
+			if len(reply.Str) != size-i {
+				t.Errorf("reply %d of %d has %d bytes", i, want, len(reply.Str))
 			}
 		}
 	}

@@ -1,0 +1,71 @@
+package server_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/server"
+	"coordd/server/servertest"
+)
+
+// logHook is a log handler that passes each record to a function.
+type logHook func(slog.Record)
+
+func (h logHook) Enabled(context.Context, slog.Level) bool { return true }
+func (h logHook) WithAttrs([]slog.Attr) slog.Handler       { return h }
+func (h logHook) WithGroup(string) slog.Handler            { return h }
+
+func (h logHook) Handle(_ context.Context, r slog.Record) error {
+	h(r)
+	return nil
+}
+
+// The replay is held inside a script, by a logger that blocks on the script's message.
+func TestInfoShowsLoadingDuringReplay(t *testing.T) {
+	t.Parallel()
+	const message = "hold the replay"
+	var runs atomic.Int32
+	resumed := make(chan struct{})
+	resume := sync.OnceFunc(func() { close(resumed) })
+	defer resume()
+	hook := logHook(func(r slog.Record) {
+		text := r.Message
+		r.Attrs(func(a slog.Attr) bool { text += a.String(); return true })
+		if strings.Contains(text, message) && runs.Add(1) > 1 {
+			<-resumed
+		}
+	})
+	node := servertest.Start(t, func(cfg *server.Config) { cfg.Logger = slog.New(hook) })
+	db := connect(t, redis.Options{Addr: node.Addr()})
+	loading := func() string {
+		t.Helper()
+		info, err := db.InfoMap(t.Context()).Result()
+		must(t, err)
+		return info["Persistence"]["loading"]
+	}
+	must(t, db.Eval(t.Context(), fmt.Sprintf("redis.log(redis.LOG_WARNING, %q) return redis.call('incr', 'n')", message), nil).Err())
+	if got := loading(); got != "0" {
+		t.Errorf("loading:%s on a new node", got)
+	}
+
+	node.Kill() // a clean stop may take a snapshot
+	node.Restart()
+	db = connect(t, redis.Options{Addr: node.Addr()})
+	eventually(t, "the replay of the script", func() bool { return runs.Load() > 1 })
+	if got := loading(); got != "1" {
+		t.Errorf("loading:%s during the replay", got)
+	}
+
+	resume()
+	expectReplies(t, db, [][2]any{{"GET n", 1}}) // a read waits for the whole log
+	if got := loading(); got != "0" {
+		t.Errorf("loading:%s after the replay", got)
+	}
+}
