@@ -33,8 +33,10 @@ func TestRequestsOverTheMemoryBudgetAreRefused(t *testing.T) {
 		do(oom, last, "SET", "k")
 		do("EXECABORT", 0, "EXEC")
 	}
-	do("OK", 0, "MULTI")
-	do("QUEUED", 900_000, "SET", "k")
-	do("RESET", 0, "RESET")
-	do("OK", 200_000, "SET", "k")
+	for end, reply := range map[string]string{"RESET": "RESET", "DISCARD": "OK"} { // each frees the budget
+		do("OK", 0, "MULTI")
+		do("QUEUED", 900_000, "SET", "k")
+		do(reply, 0, end)
+		do("OK", 200_000, "SET", "k")
+	}
 }
