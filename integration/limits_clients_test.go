@@ -78,7 +78,7 @@ func TestAnOutputLimitOfNothing(t *testing.T) {
 func TestClientsLeaveFilesToTheLog(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	const files, room = 600, 600 - 64 - 256 - 64 - 32
+	const files, room = 600, 600 - 64 - 256 - 64 - 64
 	narrow := filepath.Join(t.TempDir(), "coordd")
 	script := fmt.Sprintf("#!/bin/sh\nulimit -n %d\nexec %s \"$@\"\n", files, binary(t))
 	if err := os.WriteFile(narrow, []byte(script), 0o700); err != nil {

@@ -14,7 +14,7 @@ import (
 // without a reserve clients could stop a node just by connecting.
 const (
 	reservedDescriptors = 64 + 256 + 64 // the process, unauthenticated peers, clients being evicted
-	groupDescriptors    = 32            // per group: files and connections to eight peers
+	groupDescriptors    = 24 + 8*5      // per group: files with 128 MB of log, and five connections to each of eight peers
 	minClients          = 128           // left to clients however many groups are added
 	maxHandshakes       = 4096          // enough for the reconnects after a node fails
 )
@@ -36,6 +36,12 @@ func newFDBudget(limit uint64, tls bool) fdBudget {
 	return f
 }
 
+// clientFloor is how many clients are admitted even if the groups' reserve does not fit. They may
+// take up to half of it, since a group seldom needs all of its descriptors.
+func (f fdBudget) clientFloor(groups int) int64 {
+	return min(minClients, f.clients-groupDescriptors/2*int64(groups))
+}
+
 // limitClients lowers maxclients to what there are descriptors for, as Redis does.
 func (n *Node) limitClients() error {
 	var limit syscall.Rlimit
@@ -48,9 +54,9 @@ func (n *Node) limitClients() error {
 	}
 	floor := int64(minClients) // growth must not keep a node from restarting
 	if !n.shards.Placed() {
-		floor = 0
+		floor = n.fdBudget.clientFloor(n.shards.Map().Groups)
 	}
-	if max(floor, n.allowedClients()) < 1 {
+	if floor < 1 {
 		return fmt.Errorf("the open file limit of %d (ulimit -n) is too low: raise it to at least 1024", limit.Cur)
 	}
 	n.lowerMaxClients(floor)
