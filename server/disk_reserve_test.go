@@ -95,3 +95,22 @@ func TestLowDiskAffectsOnlyTheGroupsOfItsNode(t *testing.T) {
 		eventually(t, "a write to the other group", func() bool { return db.Set(ctx, keyIn(2, 2, "k"), "v", 0).Err() == nil })
 	}
 }
+
+func TestShrinkWaitsForDiskSpace(t *testing.T) {
+	t.Parallel()
+	ctx, c := t.Context(), startPlaced(t, 2, [][]int{{0}, {1}}, servertest.WithSetting("disk-reserve", "1mb"))
+	low, db, moving := c.client(0), c.client(1), keyIn(2, 2, "k")
+	must(t, db.Set(ctx, moving, "v", 0).Err())
+	must(t, low.ConfigSet(ctx, "disk-reserve", hugeReserve).Err())
+	eventually(t, "DISKFULL", func() bool { return redis.HasErrorPrefix(db.Set(ctx, keyIn(1, 2, "k"), "v", 0).Err(), "DISKFULL") })
+	must(t, runLine(db, "CLUSTER RESHARD START 1").Err())
+	eventually(t, "the move to wait", func() bool {
+		if c.groupOf(moving) == 1 {
+			t.Fatal("slots moved to a node that is low on disk space")
+		}
+		return strings.Contains(runLine(db, "CLUSTER RESHARD STATUS").String(), "disk-reserve")
+	})
+	must(t, low.ConfigSet(ctx, "disk-reserve", "1mb").Err())
+	c.reshard(1)
+	must(t, db.Get(ctx, moving).Err())
+}
