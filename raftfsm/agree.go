@@ -54,14 +54,15 @@ func (g *Group) Checkpoint() error {
 func (n *Node) keepAgreement() {
 	t := time.NewTicker(agreeInterval)
 	defer t.Stop()
-	for {
+	for round := 0; ; round++ {
 		select {
 		case <-n.ctx.Done():
 			return
 		case <-t.C:
 		}
 		for _, g := range n.allGroups() {
-			if !g.standby.Load() { // its configuration may list nodes that are long gone
+			// The configuration of a replica on standby may list nodes that are long gone.
+			if !g.standby.Load() && n.idle.comparesIn(round, g.ID) {
 				g.compare()
 			}
 		}

@@ -54,7 +54,7 @@ type diskMonitor struct {
 	dir     string
 	log     *slog.Logger
 	reserve func() int64
-	idle    func(group uint32) bool // may be nil
+	idle    idleGroups
 	groups  func() []*Group
 
 	status atomic.Pointer[DiskStatus]
@@ -112,7 +112,7 @@ func (m *diskMonitor) check() {
 func (m *diskMonitor) savesSpace(group uint32) bool { return m.current().tight || m.isIdle(group) }
 
 func (m *diskMonitor) isIdle(group uint32) bool {
-	return m.reserve != nil && m.idle != nil && group != MetaGroup && m.idle(group)
+	return m.reserve != nil && m.idle.has(group)
 }
 
 // compact snapshots the groups that can free space, one at a time. paused holds the time

@@ -73,6 +73,7 @@ func (l failStopLog) StoreLogs(logs []*raft.Log) error {
 	if err := l.stable.beforeWrite(); err != nil {
 		return err
 	}
+	defer l.group.trans.Appended()
 	if l.group.overlapsSync(logs) {
 		l.StoreLogsAsync(logs)
 		return nil

@@ -110,7 +110,7 @@ func (g *Group) goFunc(f func()) {
 // steer keeps the outbox turned to the leader, and this node ready to serve
 // when it is the leader itself.
 func (g *Group) steer(changes <-chan raft.Observation) {
-	t := time.NewTicker(steerInterval)
+	t := time.NewTimer(steerInterval)
 	defer t.Stop()
 	for {
 		g.look()
@@ -118,6 +118,7 @@ func (g *Group) steer(changes <-chan raft.Observation) {
 		case <-changes:
 		case <-g.kick:
 		case <-t.C:
+			t.Reset(g.node.idle.pollDelay(g.ID, steerInterval))
 			g.route.resendOverdue()
 		case <-g.closed:
 			g.stepDown()

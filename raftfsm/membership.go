@@ -115,7 +115,7 @@ func (n *Node) register() error {
 // keepMembers brings the group's configuration to what the registry says, while
 // this node leads the group.
 func (g *Group) keepMembers() {
-	t := time.NewTicker(memberInterval)
+	t := time.NewTimer(memberInterval)
 	defer t.Stop()
 	succession, warned := succession{group: g, attempt: time.Now()}, time.Time{}
 	for {
@@ -123,6 +123,7 @@ func (g *Group) keepMembers() {
 		case <-g.closed:
 			return
 		case <-t.C:
+			t.Reset(g.node.idle.pollDelay(g.ID, memberInterval))
 		}
 		if g.ready.Load() == 0 {
 			succession.yieldIfReplaying()

@@ -80,8 +80,9 @@ type Config struct {
 	// so many data groups. Their routes exist by then.
 	OnPlacement func(groups int)
 
-	// Idle, if not nil, reports whether a data group holds nothing and is not about to. While
-	// such a group has no quorum, nodes are drained, removed and replaced without it.
+	// Idle, if not nil, reports whether a data group holds nothing and is not about to. Such
+	// a group does its periodic work less often. While it has no quorum, nodes are drained,
+	// removed and replaced without it. Idle is called often, possibly before Open returns.
 	Idle func(group uint32) bool
 
 	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed.
@@ -128,6 +129,7 @@ type Node struct {
 	discovery     discovery
 	drainFile     drainFile
 	disk          diskMonitor
+	idle          idleGroups
 	broadcasts    broadcasts
 	lastSurvey    atomic.Pointer[survey]
 	lastPlacement atomic.Pointer[parsedPlacement]
@@ -187,7 +189,8 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.entryCaller, n.heartbeatCaller = peer.NewCaller(n.link, n.identity), peer.NewCaller(n.link, n.identity)
 	n.shared = transport.NewShared(appendCall(n.entryCaller), appendCall(n.heartbeatCaller), cfg.HeartbeatTimeout)
 	n.confirmer = newConfirmer(n)
-	n.disk = diskMonitor{dir: cfg.Dir, log: cfg.Log, reserve: cfg.DiskReserve, idle: cfg.Idle, groups: n.allGroups}
+	n.idle = cfg.Idle
+	n.disk = diskMonitor{dir: cfg.Dir, log: cfg.Log, reserve: cfg.DiskReserve, idle: n.idle, groups: n.allGroups}
 	n.registry = newRegistry()
 	n.registry.changed = n.registryChanged
 	n.loadDrainFile()

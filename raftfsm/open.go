@@ -207,6 +207,7 @@ func (g *Group) newTransport() *transport.Transport {
 		Addr: n.cfg.PeerAdvertise, Log: g.logs, HeartbeatTimeout: n.cfg.HeartbeatTimeout,
 		Shared: n.shared, ID: raft.ServerID(n.id), Group: g.ID, Crashed: n.inbound.crashed, Applied: g.fsm.applied.value.Load,
 		OnReply: n.contacts.heard, Abstains: g.abstains.Load, Closed: g.closed, Logger: n.hclog, CallDirect: directCall(g.direct),
+		Idle: func() bool { return n.idle.has(g.ID) },
 		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
 			return n.link.Dial(addr, peer.Preamble{Kind: peer.Raft, Group: g.ID, From: n.identity(), To: id}, timeout)
 		},

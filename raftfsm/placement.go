@@ -73,7 +73,7 @@ func (n *Node) requiredRoutes() []*Route {
 // abandoned reports whether a group is idle and has too few live voters to elect a leader.
 func (r *Route) abandoned() bool {
 	n := r.node
-	if r.ID == MetaGroup || n.cfg.Idle == nil || r.leader().ID != "" || !n.cfg.Idle(r.ID) {
+	if r.leader().ID != "" || !n.idle.has(r.ID) {
 		return false
 	}
 	members, voters, live := n.Route(MetaGroup).Servers(), votersOf(r.Servers()), 0

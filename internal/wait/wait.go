@@ -1,4 +1,4 @@
-// Package wait has a sleep that can be cancelled.
+// Package wait has a sleep that can be cancelled, and aligns periodic wake-ups.
 package wait
 
 import (
@@ -14,4 +14,11 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	case <-time.After(d):
 		return true
 	}
+}
+
+// UntilTick returns the time until the clock's next multiple of interval. Goroutines that sleep
+// for it wake together, which costs far less CPU time than waking one by one.
+func UntilTick(interval time.Duration) time.Duration {
+	now := time.Now()
+	return now.Truncate(interval).Add(interval).Sub(now)
 }

@@ -100,6 +100,9 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendE
 		}
 	}
 	t.cfg.Shared.send(p.id, p.addr, EncodeRequest(t.cfg.Group, req), f.idle, f.resolve)
+	if f.idle {
+		t.idleGate.holdPipeline(req, p.closed)
+	}
 	return f, nil
 }
 

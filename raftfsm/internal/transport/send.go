@@ -16,6 +16,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 	if addr == SelfAddress {
 		return t.send(id, addr, req, resp)
 	}
+	if isHeartbeat(req) {
+		t.idleGate.holdHeartbeat(id)
+	}
 	return t.retry(id, addr, req.Term, func() error {
 		if err := t.prepare(id, req); err != nil {
 			return err

@@ -43,6 +43,8 @@ type Config struct {
 	// Crashed, if not nil, reports whether a node's process seems to have ended. It then counts as
 	// silent at once, so this must be false if leaders rely on leases.
 	Crashed func(id string) bool
+	// Idle, if not nil, reports whether the group is unused, and may send fewer requests.
+	Idle func() bool
 	// CallDirect sends an encoded request on a connection of the group, and returns the reply. It
 	// fails like a CallFunc, and once Closed is closed.
 	CallDirect func(id raft.ServerID, addr raft.ServerAddress, parts [][]byte) ([]byte, error)
@@ -75,6 +77,7 @@ type Transport struct {
 	transferTerm atomic.Uint64             // see TransferTerm
 	installing   bool                      // see logEndUnknown; used by Serve's goroutine only
 
+	idleGate  *idleGate
 	followers followers
 	backing   backing
 	replay    replay
@@ -88,7 +91,7 @@ func New(cfg Config) *Transport {
 		Stream: stream, MaxPool: maxPool, Timeout: RPCTimeout, Logger: cfg.Logger,
 	})
 	return &Transport{
-		NetworkTransport: network, cfg: cfg, stream: stream,
+		NetworkTransport: network, cfg: cfg, stream: stream, idleGate: newIdleGate(cfg),
 		inbox: make(chan raft.RPC), appends: make(chan inboundAppend, maxQueuedAppends),
 	}
 }

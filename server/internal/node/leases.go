@@ -13,7 +13,7 @@ func (n *Node) newLeaseFollower() *lease.Follower {
 	f := lease.NewFollower(lease.FollowerConfig{
 		Cluster: n.shards, RequestTimeout: n.settings.RequestTimeout,
 		Term: func(index int) uint64 {
-			if r, ok := n.replica(index + 1); ok {
+			if r, ok := n.replica(index + 1); ok && !n.isIdle(uint32(index+1)) { // an idle group has no attachments
 				return r.Raft.LeaderTerm()
 			}
 			return 0

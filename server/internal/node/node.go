@@ -182,7 +182,7 @@ func (n *Node) nodeConfig() raftfsm.Config {
 		NewMachine:  n.newMachine,
 		DropMachine: n.dropMachine, OnPlacement: n.shards.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.hooks.calls,
 		Queries: n.peerQueries(),
-		Idle:    func(group uint32) bool { return n.shards.Map().Epoch > 0 && int(group) > n.activeGroups() },
+		Idle:    n.isIdle,
 		Fatal:   n.fail,
 		Log:     n.log,
 	}

@@ -203,6 +203,11 @@ func (n *Node) activeGroups() int {
 	return m.Ring.Groups()
 }
 
+// isIdle reports whether a data group has no slots and is not about to receive any.
+func (n *Node) isIdle(group uint32) bool {
+	return n.shards.Map().Epoch > 0 && int(group) > n.activeGroups()
+}
+
 func (n *Node) runningReshard() (plan reshard.Plan, running bool) {
 	if latest := n.topology.reshard.Load(); latest != nil {
 		plan = *latest

@@ -15,7 +15,8 @@ const (
 	pollWait     = 2 * time.Second        // how long a leader holds a poll for which it has nothing
 	progressWait = 200 * time.Millisecond // the same while the log grows
 	pageBytes    = 1 << 20
-	replicaCheck = 50 * time.Millisecond // between checks whether a replica still serves
+	replicaCheck = 50 * time.Millisecond  // between checks whether a replica still serves
+	emptyCheck   = 500 * time.Millisecond // the same in a group without slots, which has no messages
 )
 
 // stream keeps effects coming whenever the local replica does not supply them, until ctx ends.
@@ -29,7 +30,7 @@ func (g *group) stream(ctx context.Context) {
 			_, err = g.catchUp(ctx) // adopts the replica
 		default:
 			r.history.expire()
-			wait.Sleep(ctx, replicaCheck)
+			g.awaitReplicaCheck(ctx)
 		}
 		if errors.Is(err, raftfsm.ErrUnavailable) {
 			wait.Sleep(ctx, retryPause)
@@ -37,6 +38,19 @@ func (g *group) stream(ctx context.Context) {
 			g.cluster.cfg.Log.Warn("cannot receive a group's messages", "group", g.id, "error", err)
 			wait.Sleep(ctx, pollWait)
 		}
+	}
+}
+
+// awaitReplicaCheck returns when the local replica should be checked again, or ctx has ended.
+func (g *group) awaitReplicaCheck(ctx context.Context) {
+	m, interval := g.cluster.Map(), replicaCheck
+	if int(g.id) > m.Ring.Groups() {
+		interval = emptyCheck
+	}
+	select {
+	case <-ctx.Done():
+	case <-m.Replaced:
+	case <-time.After(wait.UntilTick(interval)):
 	}
 }
 
