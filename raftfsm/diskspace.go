@@ -90,13 +90,20 @@ func (m *diskMonitor) current() DiskStatus {
 func (m *diskMonitor) check() {
 	free, total := storage.DiskSpace(m.dir)
 	previous := m.current()
-	// A program that is still filling the disk would take the ballast's space too.
-	if total > 0 && free >= previous.Free && storage.AdjustBallast(m.dir, free) {
-		m.log.Error("the disk is full; deleted the ballast file to keep the log writable", "dir", m.dir)
-	}
 	var snapshots int64
+	var inUse int
 	for _, g := range m.groups() {
 		snapshots += g.snaps.SpaceNeeded(g.fsm.bytes.Load() + g.fsm.unsavedBytes.Load())
+		if !m.idle.has(g.ID) {
+			inUse++
+		}
+	}
+	// A program that is still filling the disk would take the ballast's space too.
+	if total > 0 && free >= previous.Free {
+		if storage.ReleaseBallast(m.dir, free) {
+			m.log.Error("the disk is full; deleted the ballast file to keep the log writable", "dir", m.dir)
+		}
+		storage.SizeBallast(m.dir, free, inUse)
 	}
 	s := assessDisk(previous, free, total, m.reserve(), snapshots)
 	m.status.Store(&s)

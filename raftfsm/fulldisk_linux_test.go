@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -219,4 +220,24 @@ func TestSnapshotLeavesSpaceForTheLog(t *testing.T) {
 	if lost := 3<<20 - n.Group(1).fsm.unsavedBytes.Load(); lost > 0 {
 		t.Errorf("the estimate of the next snapshot has lost %d bytes", lost)
 	}
+}
+
+// Logs that grow evenly all need a new segment before any of them can free one.
+func TestBallastHoldsASegmentForEachLogInUse(t *testing.T) {
+	const groups = 6
+	disk := filepath.Join(t.TempDir(), "disk")
+	mountSmall(t, disk, 200<<20)
+	var active atomic.Uint32
+	active.Store(groups)
+	cfg := testConfig(t, filepath.Join(disk, "data"), freeAddr(t))
+	cfg.Groups, cfg.DiskReserve = groups, func() int64 { return 0 }
+	cfg.Idle = func(group uint32) bool { return group > active.Load() }
+	n := start(t, cfg)
+	waitReady(t, n)
+	ballastHas := func(segments int64) func() bool {
+		return func() bool { return directorySize(filepath.Join(cfg.Dir, "ballast")) == segments*storage.SegmentSize }
+	}
+	eventually(t, "a ballast for all groups", ballastHas(groups+3))
+	active.Store(1)
+	eventually(t, "a ballast for one group", ballastHas(4))
 }

@@ -48,32 +48,42 @@ func DiskSpace(path string) (free, total int64) {
 // another program has filled the disk.
 const (
 	ballastName = "ballast"
-	ballastSize = 16 << 20
+	minBallast  = 4 * SegmentSize
 )
 
-// AdjustBallast deletes a data directory's ballast if free bytes would not hold another log
-// segment, and reports that. It creates the ballast if there is ample space.
-func AdjustBallast(dir string, free int64) (released bool) {
+// ReleaseBallast deletes a data directory's ballast if free bytes would not hold another log
+// segment, and reports that.
+func ReleaseBallast(dir string, free int64) bool {
+	return free <= SegmentSize && os.Remove(filepath.Join(dir, ballastName)) == nil
+}
+
+// SizeBallast gives a data directory a ballast for so many groups, or the smallest one, if there
+// is ample space for it. Logs that grow evenly all need a new segment before any can free one, so
+// it has a segment for each group besides logSpace.
+func SizeBallast(dir string, free int64, groups int) {
 	path := filepath.Join(dir, ballastName)
-	if free <= SegmentSize {
-		return os.Remove(path) == nil
+	var current int64
+	if info, err := os.Stat(path); err == nil {
+		current = info.Size()
 	}
-	if free < 3*ballastSize {
-		return false
+	size := max(minBallast, logSpace+int64(groups)*SegmentSize)
+	if size > current && free < 3*size {
+		if size = minBallast; size <= current || free < 3*size {
+			return
+		}
 	}
-	if info, err := os.Stat(path); err == nil && info.Size() == ballastSize {
-		return false
+	if size == current {
+		return
 	}
-	_ = os.Remove(path) // an interrupted attempt
-	if f, err := fs.New().Create(dir, ballastName, ballastSize); err == nil {
+	_ = os.Remove(path)
+	if f, err := fs.New().Create(dir, ballastName, uint64(size)); err == nil {
 		_ = f.Close() // nothing was written
 	}
-	return false
 }
 
 // releaseBallastIfFull lets a node or an offline tool start on a full disk.
 func releaseBallastIfFull(dir string) {
-	if free, total := DiskSpace(dir); total > 0 && free <= SegmentSize {
-		AdjustBallast(dir, free)
+	if free, total := DiskSpace(dir); total > 0 {
+		ReleaseBallast(dir, free)
 	}
 }
