@@ -248,5 +248,5 @@ func (c *Conn) serveDiscarded() {
 func (c *Conn) outputStuck() bool {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
-	return c.out.flying > 0
+	return c.out.flying.bytes > 0
 }

@@ -101,6 +101,7 @@ func (c *Conn) Kill() {
 	if c.dead.CompareAndSwap(false, true) {
 		// An error here changes nothing: nobody will use the connection again.
 		_ = c.nc.Close()
+		c.discardOutput()
 	}
 	c.leave()
 }

@@ -8,10 +8,6 @@ import (
 	"time"
 )
 
-// keepOutput is how large a buffer the pool takes back; larger ones are left
-// to the garbage collector.
-const keepOutput = 64 << 10
-
 // sendPiece is how much is handed to the kernel at a time: what a slow client
 // has taken of a large buffer counts as sent at once.
 const sendPiece = 256 << 10
@@ -21,23 +17,20 @@ const sendPiece = 256 << 10
 // also end whoever comes to set it right.
 const uncounted = 16 << 10
 
-// writeBuffer is what the pool of output buffers holds.
-type writeBuffer struct{ b []byte }
-
 // output is what waits to be sent to one client.
 type output struct {
 	sending sync.Mutex // held while writing to the network: keeps the order
 	sink    sink       // used under sending
 
-	mu     sync.Mutex // guards all below; taken after sending
-	buf    *writeBuffer
-	flying int         // bytes of the buffer that is being sent
-	over   time.Time   // since when more waits than the soft limit allows; zero: it does not
-	watch  *time.Timer // looks at over again
+	mu      sync.Mutex  // guards all below; taken after sending
+	flying  queue       // what a flush is sending
+	pending queue       // what the next one will
+	over    time.Time   // since when more waits than the soft limit allows; zero: it does not
+	watch   *time.Timer // looks at over again
 
-	inParts   bool   // see WriteInParts
-	unwritten int    // bytes of that reply
-	postponed []byte // what was pushed meanwhile
+	inParts   bool  // see WriteInParts
+	unwritten int   // bytes of that reply
+	postponed queue // what was pushed meanwhile
 
 	pushing    atomic.Bool // somebody is about to send what was pushed
 	subscribed atomic.Bool // SetSubscriber
@@ -47,7 +40,14 @@ type output struct {
 // goroutine; what one call writes stays together. After the connection has
 // ended it does nothing, and a buffer that grows over the limits ends it.
 func (c *Conn) Write(p []byte) {
-	if !c.append(p, false) {
+	c.out.mu.Lock()
+	c.out.unwritten = max(0, c.out.unwritten-len(p))
+	fits := c.dead.Load() || c.fits(c.out.waiting()+len(p))
+	if fits && !c.dead.Load() {
+		c.server.copyTo(&c.out.pending, p)
+	}
+	c.out.mu.Unlock()
+	if !fits {
 		c.overrun()
 	}
 }
@@ -61,10 +61,43 @@ func (c *Conn) overrun() {
 
 // Push is Write for what the client did not ask for: somebody sends it soon,
 // though Serve may be waiting for something else. It does not wait.
-func (c *Conn) Push(p []byte) {
-	if !c.append(p, true) {
+func (c *Conn) Push(p []byte) { c.push(p, false) }
+
+// PushShared is Push for a message that the caller never changes again. A large one is not
+// copied, however many connections it is pushed to.
+func (c *Conn) PushShared(p []byte) { c.push(p, len(p) >= minShared) }
+
+func (c *Conn) push(p []byte, shared bool) {
+	if !c.enqueue(p, shared) {
 		c.overrun()
 	}
+	c.server.limitBacklog()
+	c.sendSoon()
+}
+
+func (c *Conn) enqueue(p []byte, shared bool) (fits bool) {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	if c.dead.Load() {
+		return true
+	}
+	if !c.fits(c.out.waiting() + len(p)) {
+		return false
+	}
+	q := &c.out.pending
+	if c.out.inParts {
+		q = &c.out.postponed
+	}
+	if shared {
+		q.add(&writeBuffer{b: p, shared: true})
+	} else {
+		c.server.copyTo(q, p)
+	}
+	c.server.backlog.add(q.tail, len(p))
+	return true
+}
+
+func (c *Conn) sendSoon() {
 	if c.out.pushing.CompareAndSwap(false, true) {
 		go c.sendPushed()
 	}
@@ -87,34 +120,6 @@ func (c *Conn) SetSubscriber(yes bool) { c.out.subscribed.Store(yes) }
 // silent for longer than Limits.IdleTimeout. It counts from the end of the Serve
 // that is running.
 func (c *Conn) SetListener(yes bool) { c.listens.Store(yes) }
-
-func (c *Conn) append(p []byte, pushed bool) (fits bool) {
-	c.out.mu.Lock()
-	defer c.out.mu.Unlock()
-	return c.appendLocked(p, pushed)
-}
-
-func (c *Conn) appendLocked(p []byte, pushed bool) (fits bool) {
-	if c.dead.Load() {
-		return true
-	}
-	if c.out.buf == nil {
-		c.out.buf = c.server.writes.Get().(*writeBuffer)
-	}
-	if !pushed {
-		c.out.unwritten = max(0, c.out.unwritten-len(p))
-	}
-	if !c.fits(c.out.waiting() + len(p)) {
-		c.out.buf = nil
-		return false
-	}
-	if pushed && c.out.inParts {
-		c.out.postponed = append(c.out.postponed, p...)
-	} else {
-		c.out.buf.b = append(c.out.buf.b, p...)
-	}
-	return true
-}
 
 // fits tells whether so many bytes may wait, and notes since when it is too
 // much for long; out.mu is held.
@@ -162,10 +167,29 @@ func (c *Conn) outputLimit() OutputLimit {
 
 // waiting is how many bytes have not been sent yet; mu is held.
 func (o *output) waiting() int {
-	if o.buf == nil {
-		return o.flying + o.unwritten + len(o.postponed)
+	return o.flying.bytes + o.pending.bytes + o.unwritten + o.postponed.bytes
+}
+
+// buffers yields what waits, oldest first; mu is held.
+func (o *output) buffers(yield func(*writeBuffer) bool) {
+	for _, q := range []*queue{&o.flying, &o.pending, &o.postponed} {
+		for buf := q.head; buf != nil; buf = buf.next {
+			if !yield(buf) {
+				return
+			}
+		}
 	}
-	return o.flying + o.unwritten + len(o.postponed) + len(o.buf.b)
+}
+
+// discardOutput frees the output of a connection that has ended. A flush that is still running
+// disposes of its own buffers.
+func (c *Conn) discardOutput() {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	for buf := range c.out.buffers {
+		c.server.backlog.remove(buf)
+	}
+	c.out.pending, c.out.postponed = queue{}, queue{}
 }
 
 // Flush sends what has been written and waits until the kernel has taken it,
@@ -185,14 +209,11 @@ func (c *Conn) Flush() error {
 func (c *Conn) flush() error {
 	last := c.closing.Load() // looked at first: what was written before it was set is in buf
 	c.out.mu.Lock()
-	buf := c.out.buf
-	c.out.buf = nil
-	if buf != nil {
-		c.out.flying = len(buf.b)
-	}
+	c.out.flying.moveFrom(&c.out.pending)
+	buf := c.out.flying.head
 	c.out.mu.Unlock()
-	if buf != nil {
-		c.send(buf)
+	for buf != nil {
+		buf = c.send(buf)
 	}
 	if last && !c.watch.busy() {
 		c.Kill()
@@ -203,24 +224,22 @@ func (c *Conn) flush() error {
 	return nil
 }
 
-// send writes a buffer and gives it back.
-func (c *Conn) send(buf *writeBuffer) {
-	for rest := buf.b; len(rest) > 0 && !c.dead.Load(); {
-		n, err := c.out.sink.write(rest[:min(len(rest), sendPiece)])
-		c.server.stat.bytesOut.Add(uint64(n))
-		rest = rest[n:]
-		if err != nil {
-			c.Kill()
+// send writes the first buffer that is flying, and returns the next one.
+func (c *Conn) send(buf *writeBuffer) *writeBuffer {
+	for rest := buf.b; ; {
+		n := len(rest)
+		if n > 0 && !c.dead.Load() {
+			var err error
+			n, err = c.out.sink.write(rest[:min(n, sendPiece)])
+			c.server.stat.bytesOut.Add(uint64(n))
+			if err != nil {
+				c.Kill()
+			}
 		}
-		c.sent(len(rest))
-	}
-	c.server.recycleOutput(buf)
-}
-
-func (s *Server) recycleOutput(buf *writeBuffer) {
-	if cap(buf.b) <= keepOutput {
-		buf.b = buf.b[:0]
-		s.writes.Put(buf)
+		rest = rest[n:]
+		if next := c.sent(n, len(rest) == 0); next != buf {
+			return next
+		}
 	}
 }
 
@@ -233,29 +252,35 @@ func (c *Conn) flushNow() bool {
 	defer o.sending.Unlock()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.buf == nil {
-		return true
+	for q := &o.pending; q.head != nil; c.server.recycleOutput(q.pop()) {
+		buf := q.head
+		if buf.shared {
+			return false
+		}
+		n := o.sink.(*polledSink).writeNow(buf.b)
+		c.server.stat.bytesOut.Add(uint64(n))
+		if q.bytes -= n; n < len(buf.b) {
+			buf.b = slices.Delete(buf.b, 0, n)
+			return false
+		}
 	}
-	n := o.sink.(*polledSink).writeNow(o.buf.b)
-	c.server.stat.bytesOut.Add(uint64(n))
-	if n < len(o.buf.b) {
-		o.buf.b = slices.Delete(o.buf.b, 0, n)
-		return false
-	}
-	c.server.recycleOutput(o.buf)
-	o.buf, o.over = nil, time.Time{}
+	o.over = time.Time{}
 	return true
 }
 
-// sent notes how much of the buffer is still to be sent.
-func (c *Conn) sent(left int) {
+// sent notes that n more bytes of the first flying buffer are sent, and whether that was all.
+// It returns the buffer to go on with.
+func (c *Conn) sent(n int, all bool) *writeBuffer {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
-	c.out.flying = left
+	if c.out.flying.bytes -= n; all {
+		c.server.recycleOutput(c.out.flying.pop())
+	}
 	c.claim.progress.Add(1)
 	if l := c.outputLimit(); c.out.waiting()-uncounted <= l.Soft {
 		c.out.over = time.Time{}
 	}
+	return c.out.flying.head
 }
 
 // OutputBuffer is how many bytes wait to be sent. Safe from any goroutine.

@@ -41,8 +41,8 @@ type Server struct {
 	Log *slog.Logger
 	// RequestMemory returns how many bytes one request may take (1 GB). A larger one is
 	// discarded and answered with ErrRequestTooLarge. All connections together buffer about
-	// 1.25 times as much of large requests, and read ahead as much again. It may be set before
-	// Serve is called.
+	// 1.25 times as much of large requests, and read ahead as much again. Twice as much of
+	// pushed messages may wait for them. It may be set before Serve is called.
 	RequestMemory func() int
 
 	ln      net.Listener
@@ -57,6 +57,7 @@ type Server struct {
 	stat      counters
 	strangers strangers
 	budget    budget
+	backlog   backlog
 
 	reads     sync.Pool // of *readBuffer
 	writes    sync.Pool // of *writeBuffer
@@ -72,6 +73,7 @@ func NewServer(ln net.Listener, limits Limits, h Handler) *Server {
 		closed: make(chan struct{}),
 	}
 	s.RequestMemory, s.budget.server = func() int { return 1 << 30 }, s
+	s.backlog.receivers = map[*byte]int{}
 	s.SetLimits(limits)
 	s.reads.New = func() any { return new(readBuffer) }
 	s.writes.New = func() any { return &writeBuffer{b: make([]byte, 0, 4096)} }

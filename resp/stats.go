@@ -10,7 +10,7 @@ type Stats struct {
 	TurnedAway     uint64 // of Total, refused by their Handler
 	AcceptErrors   uint64 // times that accepting failed and was waited out
 	ProtocolErrors uint64 // connections ended for what they sent
-	Overruns       uint64 // connections ended for Limits.MaxQuery or MaxOutput, or for stalling a large request
+	Overruns       uint64 // connections ended for Limits.MaxQuery or MaxOutput, or for holding memory that others need
 	Idle           uint64 // connections ended for Limits.IdleTimeout
 	Panics         uint64 // connections ended for a fault of the server
 	BytesIn        uint64 // read from clients

@@ -39,13 +39,11 @@ func (c *Conn) WriteInParts(size int, write func()) {
 	c.out.mu.Unlock()
 	write()
 	c.out.mu.Lock()
-	pushed := c.out.postponed
-	c.out.inParts, c.out.postponed, c.out.unwritten = false, nil, 0
-	fits := len(pushed) == 0 || c.appendLocked(pushed, true)
+	pushed := c.out.postponed.head != nil
+	c.out.pending.moveFrom(&c.out.postponed)
+	c.out.inParts, c.out.unwritten = false, 0
 	c.out.mu.Unlock()
-	if !fits {
-		c.overrun()
-	} else if len(pushed) > 0 {
-		c.Push(nil)
+	if pushed {
+		c.sendSoon()
 	}
 }

@@ -58,9 +58,9 @@ type ClientConfig struct {
 	Buffers func() (query, output int)
 	// FD returns the file descriptor of the socket; nil means that there is none.
 	FD func() int
-	// Push sends bytes that the client has not asked for, and does not wait. Kill
-	// ends the connection at once. Both are called from any goroutine; nil does
-	// nothing.
+	// Push sends bytes that the client has not asked for, and does not wait. It may keep
+	// them. Kill ends the connection at once. Both are called from any goroutine; nil
+	// does nothing.
 	Push func(p []byte)
 	Kill func()
 	// Stream is what Client.Stream returns.

@@ -31,7 +31,7 @@ func (c *Client) PushBy(author string, r resp.Reply) {
 }
 
 // PushInOrder is PushBy for an already encoded message that must stay in order with
-// other pushes. It does not retain p.
+// other pushes. The caller must not change p afterwards.
 func (c *Client) PushInOrder(author string, p []byte) { c.pushBehind(c.Wrote(author), p, true) }
 
 func (c *Client) pushBehind(number uint64, p []byte, inOrder bool) {
