@@ -41,7 +41,7 @@ func storeKeys(o *offender) {
 
 func clients(n int, p pipeline) []pipeline { return slices.Repeat([]pipeline{p}, n) }
 
-func mistakes() []mistake { return slices.Concat(largeReplies(), largeWrites(), slowCommands()) }
+func mistakes() []mistake { return slices.Concat(largeReplies(), fanOut(), largeWrites(), slowCommands()) }
 
 func largeReplies() []mistake {
 	set, gets := command("SET", "k", "1"), repeated(200, "GET", "blob")
@@ -54,6 +54,26 @@ func largeReplies() []mistake {
 		}},
 		{"1,400 LRANGEs of 20,000 elements, never read", 64, storeList(20_000), func(o *offender) { o.sendUnread(repeated(1400, "LRANGE", "list", "0", "-1")) }},
 		{"30 clients each LRANGE 500,000 elements", 64, storeList(500_000), func(o *offender) { o.send(clients(30, command("LRANGE", "list", "0", "-1"))...) }},
+	}
+}
+
+func fanOut() []mistake {
+	return []mistake{
+		{"100 subscribers stop reading 60 MB of messages", 64, nil, func(o *offender) {
+			for i := range 100 {
+				o.leaveUnread(command("PSUBSCRIBE", "news"+strings.Repeat("*", i+1)))
+			}
+			o.send(repeated(60_000, "PUBLISH", "news", strings.Repeat("x", 1000)))
+		}},
+		{"a message of 5 MB for 100 subscribers", 64, nil, func(o *offender) {
+			for range 100 {
+				o.leaveUnread(command("SUBSCRIBE", "news"))
+			}
+			o.sendUnread(command("PUBLISH", "news", megabytes(5)))
+		}},
+		{"100 clients each XREAD BLOCK 50,000 entries", 64, func(o *offender) {
+			o.send(repeated(50_000, "XADD", "stream", "*", "field", "value"))
+		}, func(o *offender) { o.send(clients(100, command("XREAD", "BLOCK", "0", "STREAMS", "stream", "0"))...) }},
 	}
 }
 

@@ -86,6 +86,13 @@ func (o *offender) sendUnread(pipelines ...pipeline) {
 	time.Sleep(4 * time.Second)
 }
 
+// leaveUnread sends a command on a new connection, and reads nothing after its reply.
+func (o *offender) leaveUnread(p pipeline) {
+	c := dial(o.t, o.addr)
+	_ = c.Write(p.bytes) // the read sees the failure too
+	o.note(c.Receive())
+}
+
 func (o *offender) note(reply resp.Reply, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

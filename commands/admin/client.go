@@ -35,9 +35,23 @@ func clientGetName(c *commands.Client, _ []string) resp.Reply {
 	return resp.Null
 }
 
+// maxNameBytes limits each name that a connection gives itself.
+const maxNameBytes = 16 << 10
+
+// checkName returns an error if a connection cannot have this name: notPlain for its characters.
+func checkName(name string, notPlain resp.Reply) resp.Reply {
+	switch {
+	case len(name) > maxNameBytes:
+		return resp.Error("ERR the name or version of a client may have at most 16 KB")
+	case !isPlain(name):
+		return notPlain
+	}
+	return resp.OK
+}
+
 func clientSetName(c *commands.Client, args []string) resp.Reply {
-	if !isPlain(args[2]) {
-		return errClientName
+	if refusal := checkName(args[2], errClientName); refusal.IsError() {
+		return refusal
 	}
 	c.Change(func(s *commands.ClientState) { s.Name = strings.Clone(args[2]) })
 	return resp.OK
@@ -53,8 +67,8 @@ func clientSetInfo(c *commands.Client, args []string) resp.Reply {
 	default:
 		return resp.Error("ERR Unrecognized option '" + oneLine(args[2]) + "'")
 	}
-	if !isPlain(args[3]) {
-		return resp.Error("ERR " + args[2] + " cannot contain spaces, newlines or special characters.")
+	if refusal := checkName(args[3], resp.Error("ERR "+args[2]+" cannot contain spaces, newlines or special characters.")); refusal.IsError() {
+		return refusal
 	}
 	c.Change(func(s *commands.ClientState) { *field(s) = strings.Clone(args[3]) })
 	return resp.OK

@@ -52,8 +52,8 @@ func parseHello(args []string) (g greeting, refusal resp.Reply) {
 			i += 2
 		case word == "SETNAME" && more >= 1:
 			g.named, g.name = true, args[i+1]
-			if !isPlain(g.name) {
-				return g, errClientName
+			if refusal := checkName(g.name, errClientName); refusal.IsError() {
+				return g, refusal
 			}
 			i++
 		default:

@@ -89,6 +89,18 @@ func TestHelloRole(t *testing.T) {
 	}
 }
 
+func TestNamesAreBounded(t *testing.T) {
+	r, longest := newRig(t), strings.Repeat("n", maxNameBytes)
+	for _, command := range []string{"CLIENT SETNAME ", "CLIENT SETINFO lib-ver ", "HELLO 2 SETNAME "} {
+		if got := r.ask(t, "", command+longest); strings.HasPrefix(got, "ERR") {
+			t.Errorf("%s: %s", command, got)
+		}
+		if got := r.ask(t, "", command+longest+"n"); !strings.HasSuffix(got, "at most 16 KB") {
+			t.Errorf("%s with one byte more: %.50q", command, got)
+		}
+	}
+}
+
 // CLIENT LIST shows everybody, or those asked for in the order asked for.
 func TestClientList(t *testing.T) {
 	r := newRig(t)

@@ -43,7 +43,7 @@ func (b *Blocker) watch(c *commands.Client, g *group, local *replica, db int, sp
 		})
 	}
 	if started {
-		reply = local.View(0, seed(), db, spec, args)
+		reply = local.ViewInTurn(0, seed(), db, spec, args)
 	}
 	if local.hasReply(r) && !isDisplaced(r.reply) {
 		return r.reply, nil

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // Readers all get what comes, on every node; nothing is taken.
@@ -124,5 +125,33 @@ func TestConsumers(t *testing.T) {
 		for i, id := range []string{"1-1", "2-1", "3-1"} {
 			all[i].expect(t, "s "+id+" f v")
 		}
+	})
+}
+
+func TestEqualReadersShareAReply(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n, reads := w.nodes[0], 0
+		a, b := w.block(n, "XREAD BLOCK 0 STREAMS s 0"), w.block(n, "XREAD BLOCK 0 STREAMS s 0")
+		a.expect(t, "")
+		rs := n.blocker.group(0).currentReplica().readers
+		rs.mu.Lock()
+		for _, r := range rs.byID {
+			counted, read := *r.spec, r.spec.Data
+			counted.Data = func(tx *store.Tx, args []string) resp.Reply { reads++; return read(tx, args) }
+			r.spec = &counted
+		}
+		rs.mu.Unlock()
+		w.do("XADD", "s", "1-1", "f", "one")
+		a.expect(t, "s 1-1 f one")
+		if b.expect(t, "s 1-1 f one"); reads != 1 {
+			t.Errorf("the stream was read %d times", reads)
+		}
+
+		first, both := w.block(n, "XREAD BLOCK 0 STREAMS s 1-1"), w.block(n, "XREAD BLOCK 0 STREAMS t s 0 1-1")
+		later := w.block(n, "XREAD BLOCK 0 STREAMS s 2-1")
+		w.do("XADD", "s", "2-1", "f", "two")
+		first.expect(t, "s 2-1 f two")
+		both.expect(t, "s 2-1 f two")
+		later.expect(t, "")
 	})
 }

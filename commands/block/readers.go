@@ -1,6 +1,7 @@
 package block
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -41,6 +42,7 @@ type readers struct {
 	byKey    map[keyRef]map[*reader]struct{}
 	expected map[*reader][]string // arguments of readers with explicit IDs that have not started
 	found    []*reader            // got a reply in the current entry
+	previous *reader              // the last one that got a reply from the current state
 	scanned  int                  // effects of the current entry that were searched for positions
 }
 
@@ -135,6 +137,7 @@ func (rs *readers) Watching() bool { return rs.count.Load() > 0 }
 func (rs *readers) Changed(view *store.Tx, touched []store.Touch, emitted []any) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	defer func() { rs.previous = nil }()
 	rs.startPositioned(emitted)
 	for _, t := range touched {
 		if !t.All {
@@ -163,10 +166,19 @@ func (rs *readers) read(view *store.Tx, r *reader) {
 	}
 	if !commands.Serves(view, r.spec, r.args) {
 		r.displace()
-	} else if reply := r.spec.Data(view.On(r.db), r.args); !isNothing(reply) && !reply.IsError() {
+	} else if reply := rs.replyOf(view, r); !isNothing(reply) && !reply.IsError() {
 		r.found, r.reply = true, reply
-		rs.found = append(rs.found, r)
+		rs.found, rs.previous = append(rs.found, r), r
 	}
+}
+
+// replyOf shares the reply of the previous reader if that sent the same command, as the many
+// readers of one stream usually have; mu is held.
+func (rs *readers) replyOf(view *store.Tx, r *reader) resp.Reply {
+	if p := rs.previous; p != nil && p.db == r.db && slices.Equal(p.args, r.args) {
+		return p.reply
+	}
+	return r.spec.Data(view.On(r.db), r.args)
 }
 
 // displace wakes a reader that this replica cannot serve any more.
@@ -197,6 +209,7 @@ func (rs *readers) readAll(view *store.Tx) {
 	for _, r := range rs.byID {
 		rs.read(view, r)
 	}
+	rs.previous = nil
 }
 
 // finishEntry wakes the readers that got a reply. The entry's cache invalidations have

@@ -53,9 +53,9 @@ func (m *monitors) broadcast(source string, db int, spec *commands.Spec, args []
 	if spec.Flags&commands.Admin != 0 {
 		return
 	}
-	line := resp.Simple(monitorLine(m.now(), source, db, redacted(spec, args)))
+	line := resp.Simple(monitorLine(m.now(), source, db, redacted(spec, args))).Append(nil, resp.RESP2) // the same in RESP3
 	for _, to := range m.present() {
-		to.Push(line)
+		to.PushInOrder("", line)
 	}
 }
 
@@ -68,10 +68,16 @@ func (m *monitors) present() []*commands.Client {
 	return slices.Clone(m.list)
 }
 
+// maxMonitorLine is where a command is cut off, in bytes. Escapes can make it four times as long.
+const maxMonitorLine = 1 << 20
+
 func monitorLine(now time.Time, source string, db int, args []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, source)
 	for _, arg := range args {
+		if b.Len()+len(arg) > maxMonitorLine {
+			return b.String() + " " + quoted(arg[:max(0, maxMonitorLine-b.Len())]) + " (truncated)"
+		}
 		b.WriteString(" " + quoted(arg))
 	}
 	return b.String()

@@ -325,3 +325,14 @@ func TestSecretsAreNotShown(t *testing.T) {
 		t.Error(shown)
 	}
 }
+
+func TestMonitorTruncatesLargeCommands(t *testing.T) {
+	const head = `0.000000 [0 here] "SET" "k"`
+	fits := strings.Repeat("x", maxMonitorLine-len(head))
+	for value, want := range map[string]string{fits: `" "" (truncated)`, fits + "y": `" (truncated)`} {
+		got := monitorLine(time.Unix(0, 0), "here", 0, []string{"SET", "k", value, "more"})
+		if rest := strings.TrimPrefix(got, head+` "`+fits); rest != want {
+			t.Errorf("the line ends with %.50q, want %q", rest, want)
+		}
+	}
+}

@@ -8,14 +8,14 @@ import (
 	"coordd/resp"
 )
 
-// A share is carried out in chunks, each when the client has been sent the replies before
+// A share runs in chunks, each when the client has been sent the replies before
 // it. So a pipeline holds a bounded amount of memory, however large its replies are.
 
 // largeReply is the memory in bytes from which replies are counted in Handler.replies, and
 // after which a chunk of reads ends.
 const largeReply = 64 << 10
 
-// noReplyMemory is the reply to a read that has waited for Handler.replies in vain.
+// noReplyMemory is the reply to a read whose wait for Handler.replies has timed out.
 const noReplyMemory = "OOM large replies to other clients use all of 'request-max-memory'; this command was not run"
 
 // carryOut does what is in the run, all groups side by side, and writes the

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"coordd/commands"
@@ -31,6 +32,7 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	s.announce()
 	waited := false // who was not looked at has not been seen to go
 	gone := func() <-chan struct{} { waited = true; return s.wire.Gone() }
+	defer func() { s.replies.Release(s.replies.Held()) }()
 	reply, err := s.attempt(group, spec, args, gone, again)
 	for wait := (moveWait{}); err == nil && commands.IsWrongGroup(reply); {
 		if err = s.awaitMove(&wait); err != nil {
@@ -67,7 +69,7 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	if left && err != nil {
 		return // as in Redis, a client that stops waiting gets no reply
 	}
-	s.write(r, spec, reply)
+	s.writeView(r, spec, reply)
 	s.follow(r, s.number)
 }
 
@@ -78,7 +80,7 @@ func (s *Session) attempt(group int, spec *commands.Spec, args []string, gone fu
 	if spec.Flags&commands.Write != 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), s.cfg.RequestTimeout)
 		defer cancel()
-		if err = s.abreast(ctx, group, calls); err != nil {
+		if err = s.confirmPermission(ctx, judge, group, calls); err != nil {
 			return reply, err
 		}
 	}
@@ -88,11 +90,33 @@ func (s *Session) attempt(group int, spec *commands.Spec, args []string, gone fu
 	if reply, ran, err := s.withoutWaiting(group, waiting, args); ran {
 		return reply, err
 	}
-	reply, err = s.blockInTurn(group, waiting, args, gone, again)
+	reply, err = s.blockWithinMemory(group, waiting, args, gone, again)
 	if err == nil && !reply.IsError() && spec.Flags&commands.Write == 0 {
 		err = s.sameRules(judge, calls)
 	}
 	return reply, err
+}
+
+// blockWithinMemory is blockInTurn, but drops a read's large reply for which the node has no
+// memory, and reads again when it has.
+func (s *Session) blockWithinMemory(group int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again func()) (resp.Reply, error) {
+	reply, err := s.blockInTurn(group, spec, args, gone, again)
+	if spec.Flags&commands.Write != 0 || slices.Contains(args, "$") { // a second "$" would skip entries
+		return reply, err
+	}
+	memory, _ := measure(&reply)
+	if memory < largeReply || s.replies.Try(memory) {
+		return reply, err
+	}
+	if !s.replies.Wait(s.requestContext(), memory) {
+		return resp.Error(noReplyMemory), nil
+	}
+	again()
+	waits := func() <-chan struct{} { // the entries were deleted meanwhile
+		s.replies.Release(s.replies.Held())
+		return gone()
+	}
+	return s.blockInTurn(group, spec, args, waits, again)
 }
 
 func isClosed(ch <-chan struct{}) bool {

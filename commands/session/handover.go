@@ -12,7 +12,7 @@ import (
 	"coordd/resp"
 )
 
-// do carries out the next chunk of one group's share of a run.
+// do runs the next chunk of one group's share of a run.
 func (s *Session) do(sh *share) {
 	g := s.cfg.Cluster.Group(sh.group)
 	if sh.writes {

@@ -146,7 +146,7 @@ func (s *Session) prepare(ctx context.Context, g shard.Group, sh *share, calls [
 	if !sh.resumed {
 		sh.judge = s.client.Judge()
 	}
-	if sh.err = s.abreastOf(ctx, sh.judge, sh.group, calls); sh.err != nil {
+	if sh.err = s.confirmPermission(ctx, sh.judge, sh.group, calls); sh.err != nil {
 		return nil
 	}
 	sh.v1, sh.batch, sh.sent = s.isV1(sh.group), s.h.batches(), len(calls)

@@ -15,8 +15,9 @@ type transaction struct {
 	spoiled bool // a command was refused: EXEC will be too
 	queue   []queued
 	bytes   int
-	memory  int                // of the queued commands
-	watched []commands.Watched // also outside of MULTI
+	memory  int                       // of the queued commands and watched keys
+	watched []commands.Watched        // also outside of MULTI
+	watches map[commands.Watched]bool // the same without their versions
 }
 
 // queued is a command that waits for EXEC.
@@ -79,7 +80,7 @@ func (s *Session) own(r *run, spec *commands.Spec, args []string) {
 	case "watch":
 		reply = s.watch(r, args)
 	case "unwatch":
-		s.tx.watched = nil
+		s.endTransaction() // none is open, or it would have been queued
 	}
 	r.answerWith(spec, args, reply)
 }
@@ -110,18 +111,29 @@ func (s *Session) watch(r *run, args []string) resp.Reply {
 	s.carryOut(r)
 	defer r.reset()
 	for _, key := range args[1:] {
-		has := func(w commands.Watched) bool { return w.Key == key && w.DB == s.state.DB }
-		if slices.ContainsFunc(s.tx.watched, has) {
+		if s.tx.watches[commands.Watched{DB: s.state.DB, Key: key}] {
 			continue
+		}
+		memory := s.tx.memory + len(key) + queuedCost
+		if !s.wire.Retain(memory) {
+			return errTooManyWatched
 		}
 		version := s.lookAtKey(r, commands.KeyVersion, key)
 		if version.IsError() {
 			return version
 		}
-		s.tx.watched = append(s.tx.watched, commands.Watched{DB: s.state.DB, Key: strings.Clone(key), Version: uint64(version.Int)})
+		if s.tx.watches == nil {
+			s.tx.watches = map[commands.Watched]bool{}
+		}
+		w := commands.Watched{DB: s.state.DB, Key: strings.Clone(key)}
+		s.tx.watches[w], s.tx.memory = true, memory
+		w.Version = uint64(version.Int)
+		s.tx.watched = append(s.tx.watched, w)
 	}
 	return resp.OK
 }
+
+var errTooManyWatched = resp.Error("OOM the watched keys take more than 'request-max-memory' allows; not all of these are watched")
 
 // queue takes a command for EXEC.
 func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
@@ -145,7 +157,7 @@ func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
 	}
 }
 
-// The memory of a queued command besides its text, and of each argument, in bytes.
+// The memory of a queued command or watched key besides its text, and of each argument, in bytes.
 const (
 	queuedCost    = 128
 	queuedArgCost = 24

@@ -22,6 +22,8 @@ var (
 	errCachingNo    = resp.Error("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
 )
 
+var errPrefixBytes = resp.Error("ERR the prefixes of one connection may take at most 256 KB")
+
 func errOverlap(prefix, which, other string) resp.Reply {
 	oneLine := strings.NewReplacer("\r", " ", "\n", " ")
 	return resp.Error(oneLine.Replace("ERR Prefix '" + prefix + "' overlaps with " + which + " prefix '" + other + "'. Prefixes for a single client must not overlap."))

@@ -21,6 +21,8 @@ type Config struct {
 	// MaxKeys is how many keys are remembered at most (Redis's
 	// tracking-table-max-keys); one is invalidated for another then. 0: any number.
 	MaxKeys func() int
+	// MaxBytes limits the estimated memory of those keys in the same way. nil: no limit.
+	MaxBytes func() int
 	// Cluster is needed if the node may lack a replica of some group, or slots may move.
 	Cluster shard.Cluster
 }
@@ -35,10 +37,17 @@ type Tracker struct {
 	mu       sync.Mutex // guards all below
 	clients  map[uint64]*tracked
 	readers  map[string]map[uint64]uint64   // by key: who has read it since it last changed, and by which of its commands
+	bytes    int                            // estimated memory of readers
 	prefixes map[string]map[uint64]struct{} // by prefix: who is told of all changes
 	feed     *feed                          // nil while nobody tracks
 	drained  sync.Cond                      // signals a decrease of moves
 }
+
+// The memory of a tracked key besides its name, and of each of its readers, in bytes.
+const (
+	keyCost    = 220
+	readerCost = 32
+)
 
 // tracked is a client that tracks.
 type tracked struct {
@@ -119,9 +128,11 @@ func (t *Tracker) Reading(c *commands.Client, number uint64, keys []string, cach
 		}
 		if t.readers[key] == nil {
 			t.readers[key] = map[uint64]uint64{}
+			t.bytes += keyCost + len(key)
 		}
 		if _, before := t.readers[key][c.ID()]; !before {
 			t.readers[key][c.ID()] = number
+			t.bytes += readerCost
 		}
 	}
 	t.makeRoom()
@@ -135,11 +146,11 @@ func (t *Tracker) Limit() {
 	t.makeRoom()
 }
 
-// makeRoom invalidates keys, whichever, while there are too many.
+// makeRoom invalidates keys, whichever, while there are too many or they take too much memory.
 func (t *Tracker) makeRoom() {
 	most := t.cfg.MaxKeys()
 	for key := range t.readers {
-		if most == 0 || len(t.readers) <= most {
+		if (most == 0 || len(t.readers) <= most) && (t.cfg.MaxBytes == nil || t.bytes <= t.cfg.MaxBytes()) {
 			return
 		}
 		t.tellReaders(key, "")
@@ -206,6 +217,7 @@ func (t *Tracker) Effects(group int, e *commands.Effects) {
 // flush tells everybody that nothing may be cached any longer.
 func (t *Tracker) flush(author string) {
 	clear(t.readers)
+	t.bytes = 0
 	for _, who := range t.clients {
 		number := who.client.Wrote(author)
 		for key, last := range who.reading {
@@ -223,6 +235,7 @@ func (t *Tracker) flush(author string) {
 // when that changes.
 func (t *Tracker) tellReaders(key, author string) {
 	readers := t.readers[key]
+	before := len(readers)
 	for id, since := range readers {
 		who := t.clients[id]
 		if who == nil || len(who.prefixes) > 0 { // it has turned to BCAST since
@@ -239,8 +252,9 @@ func (t *Tracker) tellReaders(key, author string) {
 			delete(readers, id)
 		}
 	}
-	if len(readers) == 0 {
+	if t.bytes -= (before - len(readers)) * readerCost; before > 0 && len(readers) == 0 {
 		delete(t.readers, key)
+		t.bytes -= keyCost + len(key)
 	}
 }
 

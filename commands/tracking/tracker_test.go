@@ -267,6 +267,36 @@ func TestBoundedTable(t *testing.T) {
 	}
 }
 
+func TestTableIsBoundedInBytes(t *testing.T) {
+	r, long := newRig(t), strings.Repeat("k", 1000)
+	r.tracker.cfg.MaxBytes = func() int { return 10 * (1001 + keyCost + 2*readerCost) }
+	c, d := r.on(t, "c", ""), r.on(t, "d", "")
+	for i := range 20 {
+		for _, reader := range []*conn{c, d} {
+			r.tracker.Reading(reader.Client, 1, []string{fmt.Sprintf("%s%c", long, 'a'+i)}, true)
+			r.tracker.Sent(reader.Client)
+		}
+	}
+	if s, told := r.tracker.Stats(), strings.Count(c.received(), "invalidate"); s.Keys != 10 || told < 10 {
+		t.Errorf("%+v after %d invalidations", s, told)
+	}
+	for i := range 20 {
+		r.write("", fmt.Sprintf("SET %s%c 1", long, 'a'+i))
+	}
+	if r.tracker.bytes != 0 {
+		t.Errorf("an empty table counts %d bytes", r.tracker.bytes)
+	}
+}
+
+func TestPrefixesAreBounded(t *testing.T) {
+	r := newRig(t)
+	c := r.on(t, "c", "BCAST PREFIX "+strings.Repeat("a", maxPrefixBytes/2))
+	got := r.tracker.on(c.Client, options{bcast: true, prefixes: []string{strings.Repeat("b", maxPrefixBytes/2)}})
+	if got.Str != errPrefixBytes.Str || r.tracker.Stats().Prefixes != 1 {
+		t.Errorf("got %q, and %+v", got.Str, r.tracker.Stats())
+	}
+}
+
 // Clients that go are told nothing, and leave nothing behind in the end.
 func TestLeave(t *testing.T) {
 	r := newRig(t)

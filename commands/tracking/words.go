@@ -108,7 +108,7 @@ func (t *Tracker) on(c *commands.Client, o options) resp.Reply {
 	if who != nil {
 		had = who.prefixes
 	}
-	if refusal := overlap(had, o.prefixes); refusal.IsError() {
+	if refusal := checkPrefixes(had, o.prefixes); refusal.IsError() {
 		t.leaveFeed()
 		return refusal
 	}
@@ -133,6 +133,20 @@ func (t *Tracker) on(c *commands.Client, o options) resp.Reply {
 	tracking := commands.Tracking{On: true, BCast: o.bcast, OptIn: o.optIn, OptOut: o.optOut, NoLoop: o.noLoop, Redirect: o.redirect}
 	c.Change(func(s *commands.ClientState) { s.Tracking = tracking })
 	return resp.OK
+}
+
+// maxPrefixBytes limits the BCAST prefixes of one connection, each counted with readerCost.
+const maxPrefixBytes = 256 << 10
+
+func checkPrefixes(had, more []string) resp.Reply {
+	bytes := 0
+	for _, p := range slices.Concat(had, more) {
+		bytes += len(p) + readerCost
+	}
+	if bytes > maxPrefixBytes {
+		return errPrefixBytes
+	}
+	return overlap(had, more)
 }
 
 // overlap refuses prefixes of which one begins with another: changes would be

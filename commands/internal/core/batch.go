@@ -34,7 +34,7 @@ const (
 // BatchHeader is what the sender of a batch decides for all replicas.
 type BatchHeader struct {
 	Class     BatchClass
-	Deferrals int // how often it was sent in vain; the batch with the most runs first
+	Deferrals int // how often apply has deferred it; the batch with the most runs first
 	Budget    int // bytes that each command may use
 }
 

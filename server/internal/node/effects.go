@@ -37,9 +37,10 @@ func (n *Node) pubsubCluster() pubsub.Cluster {
 
 func (n *Node) trackingConfig() tracking.Config {
 	return tracking.Config{
-		Cluster: n.shards,
-		Find:    n.clients.Find,
-		MaxKeys: func() int { return int(n.live.Int("tracking-table-max-keys")) },
+		Cluster:  n.shards,
+		Find:     n.clients.Find,
+		MaxKeys:  func() int { return int(n.live.Int("tracking-table-max-keys")) },
+		MaxBytes: n.budget.Bytes,
 	}
 }
 

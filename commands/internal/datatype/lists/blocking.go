@@ -59,5 +59,12 @@ func blmpop(tx *store.Tx, args []string) resp.Reply {
 	if _, refusal := handler.ParseBlockTimeout(args[1]); refusal.IsError() {
 		return refusal
 	}
+	if tx.Cost().Budget == 0 && tx.FeatureVersion() >= store.FeatureV3 {
+		o.count = min(o.count, maxBlockingPop)
+	}
 	return o.pop(tx)
 }
+
+// maxBlockingPop is the most elements that a BLMPOP takes if it can wait. It may be served by
+// any later command, so no request's budget applies.
+const maxBlockingPop = 250_000

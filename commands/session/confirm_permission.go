@@ -7,25 +7,19 @@ import (
 	"coordd/commands"
 )
 
-// A command is judged by what this node knows of its user. A node that was paused, or
-// cut off, may not know yet that the user is gone, and what is sent to it then would
-// be carried out as soon as it is back. So a write waits until the node is abreast
-// (Config.Abreast), and a read is abreast anyway when its state is recent enough; if the
-// rules turn out to be others by then, both are judged by those.
+// ACL rules are checked against this node's copy of them. A node that was paused or
+// partitioned may not know yet that a user was changed. So a write waits until the copy is
+// known to be current, which a linearizable read implies anyway. If the rules have changed by
+// then, the command is checked again.
 
 // errOtherRules says that a user may not do any more what it was let in with.
 var errOtherRules = errors.New("session: the rules of the user have changed")
 
 const otherRules = "NOPERM ACLs rules changed before the command was carried out; nothing was changed"
 
-// abreast returns an error if calls must not be proposed: nobody can tell whether
-// their client may still do that, or it may not.
-func (s *Session) abreast(ctx context.Context, group int, calls []call) error {
-	return s.abreastOf(ctx, s.client.Judge(), group, calls)
-}
-
-// abreastOf is abreast for calls that judge has let pass.
-func (s *Session) abreastOf(ctx context.Context, judge commands.Judge, group int, calls []call) (err error) {
+// confirmPermission returns an error if calls, which judge has allowed, must not be proposed:
+// the current rules are not known, or forbid them.
+func (s *Session) confirmPermission(ctx context.Context, judge commands.Judge, group int, calls []call) (err error) {
 	switch {
 	case s.cfg.ConfirmUsers != nil:
 		err = s.cfg.ConfirmUsers(ctx, group)
