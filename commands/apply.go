@@ -19,6 +19,8 @@ const (
 	batchWork   = core.EntryWork / 5
 	batchMemory = 1 << 20 // bytes of replies and of data beyond what was sent
 	entryMemory = 4 << 20
+	// renewalMemory replaces batchMemory for a renewal in an entry that has used up its memory.
+	renewalMemory = 4 << 10
 	// largeReply is the size in bytes from which a read is left to the sender's node.
 	largeReply = 64 << 10
 )
@@ -106,8 +108,11 @@ func (a *applier) runBatch(r request) {
 	if r.Class == core.SlowBatch && a.used.work >= core.EntryWork || r.Class != core.RenewalBatch && a.used.memory >= entryMemory {
 		return
 	}
-	var used share
-	for i := r.from; i < r.to && used.work < batchWork && used.memory < batchMemory; i++ {
+	used, memory := share{}, batchMemory
+	if a.used.memory >= entryMemory {
+		memory = renewalMemory
+	}
+	for i := r.from; i < r.to && used.work < batchWork && used.memory < memory; i++ {
 		reply, cost := a.runMetered(i, r.Budget)
 		if cost.Replies > largeReply && a.ranRead() {
 			a.replies[outcome] |= byte(core.StoppedAtRead)

@@ -78,6 +78,11 @@ func TestApplyStopsAndDefersBatches(t *testing.T) {
 			[][]byte{grow("a"), grow("b"), grow("c"), batchOf(fast, "INCR n"), batchOf(renewal, "LOCK l me 1000")},
 			[]string{"2 :1500000", "2 :1500000", "2 :1500000", "0", "0 :1"},
 		},
+		{
+			"but stops them early",
+			[][]byte{grow("a"), grow("b"), grow("c"), batchOf(renewal, "LOCK l me 1000", "GETEX big", "GETEX big")},
+			[]string{"2 :1500000", "2 :1500000", "2 :1500000", "0 :1 $100000"},
+		},
 		{"a deferred batch goes first", [][]byte{batchOf(slow, "WORK"), batchOf(senior, "WORK")}, []string{"0", "0 +OK"}},
 		{"SORT is work", [][]byte{batchOf(slow, "LTRIM list 0 59999", "SORT list LIMIT 0 0 STORE out", "INCR n")}, []string{"0 +OK :0"}},
 	} {
@@ -102,6 +107,25 @@ func TestCommandsOverTheBudgetChangeNothing(t *testing.T) {
 	}
 	if got := enginetest.Apply(e, 3, "EXISTS k", "LLEN list"); fmt.Sprintf("%q", got) != `[":0\r\n" ":200000\r\n"]` {
 		t.Errorf("the data has changed: %q", got)
+	}
+}
+
+func TestAWriteCannotRepeatValuesBeyondTheBudget(t *testing.T) {
+	e, value := batchEngine(), strings.Repeat("v", 100_000)
+	enginetest.Apply(e, 1, "RPUSH names"+strings.Repeat(" ig", 100), "HSET h f "+value, "XADD s 1-1 f "+value,
+		"XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >", "RPUSH large"+strings.Repeat(" "+value, 100))
+	for line, refused := range map[string]bool{
+		"SORT names BY nosort GET b*":                                                          true,
+		"HGETEX h FIELDS 100" + strings.Repeat(" f", 100):                                      true,
+		"XCLAIM s g c 0" + strings.Repeat(" 1-1", 100):                                         true,
+		"XREADGROUP GROUP g c STREAMS" + strings.Repeat(" s", 100) + strings.Repeat(" 0", 100): true,
+		"HGETEX h FIELDS 2 f f":                                                                false,
+		"LPOP large 100":                                                                       false, // the data would be lost
+	} {
+		_, replies := commands.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batchOf(commands.BatchHeader{}, line)})[0])
+		if got := string(replies[0]); (got == "-"+errs.RepeatedReply.Str+"\r\n") != refused || !refused && got[0] != '*' {
+			t.Errorf("%.30s: %.100q", line, got)
+		}
 	}
 }
 

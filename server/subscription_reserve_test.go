@@ -41,6 +41,7 @@ func TestFurtherSubscriptionsAreRefusedBeyondTheReserve(t *testing.T) {
 	eventually(t, "the reserve to be full", lockRefused)
 
 	const oom = "OOM command not allowed when leases, locks"
+	expect("SUBSCRIBE"+strings.Repeat(" channel", 1000), oom)
 	expect("SUBSCRIBE first", "subscribe")
 	for _, line := range []string{"SUBSCRIBE second", "PSUBSCRIBE s*", "SSUBSCRIBE second"} {
 		expect(line, oom)

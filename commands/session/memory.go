@@ -37,8 +37,9 @@ func withinReserves(s *Session, spec *commands.Spec, args []string) string {
 	case short&commands.DiskLow != 0 && spec.Flags&commands.Write != 0 && size(args) > maxUncheckedBytes &&
 		(spec.Flags&commands.PubSub != 0 || spec.Name == "script|load" || s.cfg.Table.RunsProgram(spec, args)):
 		return commands.ErrDiskFull.Str
-	case s.state.Subscribed() && strings.HasSuffix(spec.Name, "subscribe") && !strings.HasSuffix(spec.Name, "unsubscribe"):
-		return short.RefuseNewState().Str // maxclients bounds the first subscriptions of connections
+	case strings.HasSuffix(spec.Name, "subscribe") && !strings.HasSuffix(spec.Name, "unsubscribe") &&
+		(s.state.Subscribed() || size(args) > maxUncheckedBytes):
+		return short.RefuseNewState().Str // maxclients bounds the first, small subscriptions of connections
 	}
 	return ""
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"coordd/commands"
 	"coordd/internal/runaway"
@@ -15,6 +16,17 @@ const (
 
 // scriptRequest is a chunk's scripts while they wait or run. The zero value has none.
 type scriptRequest struct{ *runaway.Request }
+
+// scriptName is the text, digest or function of a call's script. A transaction's scripts share
+// their limit, so they are named together, and one that others use too is not blamed.
+func (c call) scriptName() string {
+	names := make([]string, 0, 1)
+	for rest, next := c.args, c.script; next > 0; next = commands.ScriptPosition(c.spec, rest) {
+		rest = rest[next:]
+		names = append(names, rest[0])
+	}
+	return strings.Join(names, "\n")
+}
 
 // admitScripts returns those of calls that may run now: up to the first script that is held
 // back, or that one alone once it is its turn. If there are none, it has answered.
@@ -29,7 +41,7 @@ func (s *Session) admitScripts(sh *share, calls []call) ([]call, scriptRequest) 
 		}
 	}
 	request := scriptRequest{guard.Begin(&s.runaway, waiting, sh.calls[len(sh.calls)-1].number)}
-	held := slices.IndexFunc(calls, func(c call) bool { return c.script > 0 && guard.Holds(&s.runaway, c.args[c.script]) })
+	held := slices.IndexFunc(calls, func(c call) bool { return c.script > 0 && guard.Holds(&s.runaway, c.scriptName()) })
 	switch {
 	case held < 0:
 		return calls, request
@@ -38,7 +50,7 @@ func (s *Session) admitScripts(sh *share, calls []call) ([]call, scriptRequest) 
 	}
 	s.shareQueued() // other connections must not wait for this one
 	c := calls[0]
-	switch err := request.AwaitTurn(s.contextOf(sh), c.args[c.script], c.number); {
+	switch err := request.AwaitTurn(s.contextOf(sh), c.scriptName(), c.number); {
 	case err == nil:
 		return calls[:1], request
 	case errors.Is(err, runaway.ErrKilled):
@@ -60,9 +72,9 @@ func (r scriptRequest) end(sh *share) {
 		switch {
 		case c.script == 0:
 		case sh.writes && commands.ExceededScriptLimitWire(sh.replies[i]), !sh.writes && commands.ExceededScriptLimit(sh.views[i]):
-			r.Failed(c.args[c.script])
+			r.Failed(c.scriptName())
 		default:
-			r.Succeeded(c.args[c.script])
+			r.Succeeded(c.scriptName())
 		}
 	}
 }

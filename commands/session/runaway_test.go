@@ -70,6 +70,8 @@ func TestRunawayScriptsPause(t *testing.T) {
 			{"a failed script succeeds", r.another(), "SET loop1 mended\nEVAL loop1", "+OK|+OK|", 0},
 			{"a new pause begins", r.another(), "EVAL loop3", failure, 2 * time.Second},
 			{"which holds neither that script nor that connection", r, "EVAL loop1", "+OK|", 0},
+			{"behind a common script", r.another(), "MULTI\nEVAL fine\nEVAL loop4\nEXEC", "+OK|+QUEUED|+QUEUED|*2|+OK|" + failure, 2 * time.Second},
+			{"which is not blamed", r.another(), "EVAL fine", "+OK|", 0},
 		} {
 			began := time.Now()
 			if c.client.expect(t, c.pipeline, c.want); time.Since(began) != c.took {

@@ -119,6 +119,11 @@ func (a *Account) Release(n int) {
 	if p.used -= n; a.bytes.Add(int64(-n)) == 0 {
 		p.holders = slices.DeleteFunc(p.holders, func(h *Account) bool { return h == a })
 	}
+	p.grant()
+}
+
+// grant serves the waiters that fit; mu is held.
+func (p *Pool) grant() {
 	for len(p.waiters) > 0 && p.fits(p.waiters[0].bytes) {
 		w := p.waiters[0]
 		p.waiters = slices.Delete(p.waiters, 0, 1)
@@ -176,6 +181,7 @@ func (p *Pool) watch() {
 func (p *Pool) sweep() {
 	var slow []*Account
 	p.mu.Lock()
+	p.grant() // the capacity may have grown
 	short := p.shortfall()
 	for _, a := range p.holders {
 		if short > 0 && !a.disconnected && !a.sending.IsZero() && a.lag+time.Since(a.sending) >= maxLag {

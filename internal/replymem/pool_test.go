@@ -69,3 +69,18 @@ func TestOnlySlowClientsAreDisconnected(t *testing.T) {
 		})
 	}
 }
+
+func TestAWaiterGetsAddedCapacity(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var capacity atomic.Int64
+		capacity.Store(100)
+		p := New(func() int { return int(capacity.Load()) })
+		p.Open(nil).Force(90)
+		time.AfterFunc(time.Second, func() { capacity.Store(1000) })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if !p.Open(nil).Wait(ctx, 50) {
+			t.Error("it has waited although there was room")
+		}
+	})
+}

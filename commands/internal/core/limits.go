@@ -3,6 +3,8 @@ package core
 import (
 	"cmp"
 	"math"
+	"slices"
+	"strings"
 
 	"coordd/commands/internal/errs"
 	"coordd/resp"
@@ -61,10 +63,32 @@ func runWithinBudget(s *Spec, tx *store.Tx, args []string) resp.Reply {
 	case !logged && cost.Replies == size: // a single read, which its node sends in parts
 	case cost.Replies > cost.Budget && s.Flags&Read != 0:
 		return errs.OverBudget
+	case size > cost.Budget && s.repeatsData(args):
+		return errs.RepeatedReply
 	case size > MaxReplyBytes:
 		return errs.LargeReply
 	}
 	return reply
+}
+
+// repeatsData reports whether the reply of a write may contain a stored value many times. The
+// replies of other writes are no larger than the data.
+func (s *Spec) repeatsData(args []string) bool {
+	var named []string
+	switch s.Name {
+	case "sort":
+		return slices.ContainsFunc(args[2:], func(arg string) bool { return strings.EqualFold(arg, "get") })
+	case "hgetex":
+		named = slices.Clone(args[4:])
+	case "xclaim":
+		named = slices.Clone(args[5:])
+	case "xreadgroup":
+		for i := range s.Keys.In(args) {
+			named = append(named, args[i])
+		}
+	}
+	slices.Sort(named)
+	return len(slices.Compact(named)) < len(named)
 }
 
 // onlyWrites reports whether a command returns no stored data. Writes to all groups

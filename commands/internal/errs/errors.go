@@ -42,6 +42,9 @@ var OOM = resp.Error("OOM command not allowed when used memory > 'maxmemory'.")
 // OverBudget is the reply to a command that needs more memory than one request may use.
 var OverBudget = resp.Error("OOM the request needs more memory than 'request-max-memory' allows; this command was not run")
 
+// RepeatedReply replaces the reply of a write that names large values too many times.
+var RepeatedReply = resp.Error("OOM the reply is larger than 'request-max-memory' allows; the command was run")
+
 // Arity is the reply to a command with too few or too many arguments; name is the
 // Spec's.
 func Arity(name string) resp.Reply {
