@@ -62,7 +62,11 @@ func (o *offender) send(pipelines ...pipeline) {
 	var clients sync.WaitGroup
 	for _, p := range pipelines {
 		c := dial(o.t, o.addr)
-		clients.Go(func() { _ = c.Write(p.bytes) }) // the reader sees the failure too
+		clients.Go(func() {
+			for part := range slices.Chunk(p.bytes, 1<<20) { // each has its own timeout
+				_ = c.Write(part) // the reader sees the failure too
+			}
+		})
 		clients.Go(func() {
 			defer c.Close()
 			for range p.count {
