@@ -91,7 +91,7 @@ func fetchStatus(conn *remote.Conn) (report health.Report, err error) {
 
 // upgradedNode returns a member that runs another version than conn's node, or nil.
 func upgradedNode(conn *remote.Conn) *remote.Conn {
-	reply, err := conn.Call("CLUSTER", "NODES")
+	reply, err := conn.ClusterNodes()
 	if err != nil {
 		return nil
 	}

@@ -56,6 +56,8 @@ type Config struct {
 
 	// Scoped, if not nil, replaces Cluster for connections with a scope.
 	Scoped ScopedView
+	// Standalone, which may be nil, reports whether a client is to see a Redis without cluster support.
+	Standalone func(*commands.Client) bool
 	// RemoteClients, if not nil, returns the lines that other nodes add to CLIENT LIST
 	// with these arguments. It may wait for them.
 	RemoteClients func(filter []string) string

@@ -23,8 +23,8 @@ func (a *admin) connection() []commands.Spec {
 // cluster are the words of Redis Cluster that concern the connection alone.
 func (a *admin) cluster() []commands.Spec {
 	return []commands.Spec{
-		{Name: "readonly", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Lets this connection's reads be answered from what this node has, which may be stale.", Conn: readOnly(true)},
-		{Name: "readwrite", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Takes READONLY back: reads are linearizable again.", Conn: readOnly(false)},
+		{Name: "readonly", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Lets this connection's reads be answered from what this node has, which may be stale.", Conn: a.readOnly(true)},
+		{Name: "readwrite", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Takes READONLY back: reads are linearizable again.", Conn: a.readOnly(false)},
 	}
 }
 
@@ -69,9 +69,9 @@ func selectDB(c *commands.Client, args []string) resp.Reply {
 	return resp.OK
 }
 
-func readOnly(on bool) func(*commands.Client, []string) resp.Reply {
-	return func(c *commands.Client, _ []string) resp.Reply {
+func (a *admin) readOnly(on bool) func(*commands.Client, []string) resp.Reply {
+	return commands.UnlessStandalone(a.standalone, func(c *commands.Client, _ []string) resp.Reply {
 		c.Change(func(s *commands.ClientState) { s.ReadOnly = on })
 		return resp.OK
-	}
+	})
 }

@@ -79,9 +79,8 @@ func (a *admin) info(c *commands.Client, args []string) resp.Reply {
 }
 
 func (a *admin) infoCluster(p *page) {
-	// Always 1: any client that speaks Redis Cluster is welcome (redis-py asks
-	// for this before it talks to a node).
-	p.line("cluster_enabled", 1)
+	// redis-py's Cluster client refuses a node that reports 0.
+	p.line("cluster_enabled", either(a.standalone(p.client), 0, 1))
 }
 
 func (a *admin) infoKeyspace(p *page) {

@@ -8,6 +8,8 @@ type ScopedView interface {
 	Status(tls bool) Status
 }
 
+func (a *admin) standalone(c *commands.Client) bool { return a.Standalone != nil && a.Standalone(c) }
+
 func (a *admin) statusFor(c *commands.Client) Status {
 	if a.Scoped != nil && c.Scope() != nil {
 		return a.Scoped.Status(c.TLS())

@@ -35,6 +35,9 @@ type Config struct {
 	Now func() time.Time
 	// PerMaster says that the advertised ports answer only for the groups that a node leads.
 	PerMaster bool
+	// Standalone, which may be nil, reports whether a client is to see a Redis without cluster
+	// support. It can then use only the subcommands that Redis does not have.
+	Standalone func(*commands.Client) bool
 	// Lost, which may be nil, reports whether a group has lost its quorum while the cluster goes on.
 	Lost func(group int) bool
 	// OnDiscovery, which may be nil, is called for CLUSTER SLOTS and CLUSTER SHARDS.
@@ -76,7 +79,13 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		}
 	}
 	c := &cluster{cfg}
-	return []commands.Group{{Name: "cluster", Specs: append(c.offered(), refused()...)}}, nil
+	specs := append(c.offered(), refused()...)
+	for i, spec := range specs {
+		if cfg.Standalone != nil && spec.Conn != nil && spec.Since != "coordd" {
+			specs[i].Conn = commands.UnlessStandalone(cfg.Standalone, spec.Conn)
+		}
+	}
+	return []commands.Group{{Name: "cluster", Specs: specs}}, nil
 }
 
 // The flags that many rows share.

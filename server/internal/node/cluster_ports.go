@@ -109,9 +109,10 @@ func (n *Node) hintClusterPort(tls bool) {
 	})
 }
 
-// withoutClusterPort returns the client addresses of the live nodes that lack a cluster port.
+// withoutClusterPort returns the client addresses of the live nodes that lack a cluster port,
+// unless Cluster clients need none or are not served at all.
 func (n *Node) withoutClusterPort() (addrs []string) {
-	if n.settings.Redirect == "yes" {
+	if n.settings.Redirect == "yes" || n.settings.Standalone() && n.ownClusterPorts() == (clusterPorts{}) {
 		return nil
 	}
 	for _, node := range n.currentTopology().Nodes {

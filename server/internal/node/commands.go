@@ -34,6 +34,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 		Now:  time.Now,
 
 		Scoped:        scopedView{n},
+		Standalone:    standaloneClients(&n.settings),
 		RemoteClients: n.remoteClients,
 		BlockingKeys:  n.blocker.BlockingKeys,
 		CachedBytes:   n.cachedBytes,

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/admin"
 	"coordd/ring"
+	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
 )
 
@@ -34,6 +35,18 @@ func (n *Node) scopeFor(localAddr string, tls bool) commands.Scope {
 		}
 	}
 	return scope
+}
+
+// standaloneClients returns the test for connections that see a Redis without cluster support,
+// or nil if there are none.
+func standaloneClients(s *settings.Settings) func(*commands.Client) bool {
+	if !s.Standalone() {
+		return nil
+	}
+	return func(c *commands.Client) bool {
+		name := c.State().Name
+		return c.Scope() == nil && name != commands.ToolClientName && name != commands.ImportClientName
+	}
 }
 
 // leaderOf takes a group counted from 0.

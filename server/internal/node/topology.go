@@ -158,7 +158,7 @@ func (n *Node) discoveryCommands() ([]commands.Group, error) {
 	forCluster, err := cluster.Groups(cluster.Config{
 		Topology: n.clusterTopology, Offset: offset, NodeOffset: n.nodeOffset, Status: n.healthJSON,
 		ScanSlot: n.scanSlot, CountSlot: n.countSlot, Forget: n.forget, Maintainer: maintainer{n}, Placer: placer{n}, Resharder: resharder{n},
-		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort, Lost: n.isLost,
+		Started: n.started, Now: time.Now, OnDiscovery: n.hintClusterPort, Lost: n.isLost, Standalone: standaloneClients(&n.settings),
 		PerMaster: n.ownClusterPorts() != clusterPorts{} || n.settings.Redirect == "yes",
 	})
 	if err != nil {

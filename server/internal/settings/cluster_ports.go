@@ -10,6 +10,9 @@ type ClusterPorts struct {
 
 func (s *Settings) clusterPortRows() []setting {
 	return []setting{
+		{"cluster-enabled", "", "yes|no", "yes", oneOf(&s.ClusterEnabled, "yes", "no"),
+			"With no, the ordinary ports answer CLUSTER, INFO and READONLY as a standalone Redis does, for programs that " +
+				"switch to a Cluster client when they detect one. Replication, cluster-port and the coordd subcommands work either way."},
 		{"cluster-port", "", "PORT", "0", integer(&s.ClusterPort, 0, 65535),
 			"Second client port, on which SCAN, KEYS, DBSIZE and the like cover only the groups that this node leads; 0 disables " +
 				"it. Cluster clients discover it by themselves. Set it on every node if there are several groups. It uses TLS if the " +
@@ -22,6 +25,9 @@ func (s *Settings) clusterPortRows() []setting {
 			"Port that Cluster clients using TLS are told to connect to; 0 means cluster-tls-port."},
 	}
 }
+
+// Standalone reports whether the ordinary ports hide Redis Cluster. They cannot if they reply MOVED.
+func (s *Settings) Standalone() bool { return s.ClusterEnabled == "no" && s.Redirect == "no" }
 
 func (s *Settings) checkClusterPorts(values Values) error {
 	if s.ClusterTLSPort > 0 && (s.TLSPort == 0 || s.PlainPort() == 0) {

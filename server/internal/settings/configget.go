@@ -18,6 +18,7 @@ func (s Settings) RedisConfig() map[string]string {
 			delete(config, row.name) // use the Redis default
 		}
 	}
+	config["cluster-enabled"] = "no" // like redis_mode: no client needs Cluster support
 	config["bind"], config["port"] = redisBind(s.Addr)
 	if s.Bind != "" {
 		config["bind"] = s.Bind

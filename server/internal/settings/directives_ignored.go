@@ -14,7 +14,7 @@ bio-cpulist bio_cpulist busy-reply-threshold cluster-allow-pubsubshard-when-down
 cluster-allow-replica-migration cluster-announce-bus-port cluster-announce-client-ipv4 cluster-announce-client-ipv6
 cluster-announce-client-port cluster-announce-client-tls-port cluster-announce-hostname cluster-announce-human-nodename
 cluster-announce-ip cluster-announce-port cluster-blacklist-ttl cluster-compatibility-sample-ratio cluster-config-file
-cluster-config-save-behavior cluster-enabled cluster-link-sendbuf-limit cluster-manual-failover-timeout
+cluster-config-save-behavior cluster-link-sendbuf-limit cluster-manual-failover-timeout
 cluster-message-gossip-perc cluster-migration-barrier cluster-node-timeout cluster-ping-interval
 cluster-preferred-endpoint-type cluster-replica-no-failover cluster-replica-validity-factor cluster-require-full-coverage
 cluster-slave-no-failover cluster-slave-validity-factor cluster-slot-migration-handoff-max-lag-bytes

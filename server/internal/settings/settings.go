@@ -35,6 +35,7 @@ type Settings struct {
 	AdvertiseLocal bool // each client is told the host that it connected to, not that of Advertise
 
 	ClusterPorts
+	ClusterEnabled  string // "yes" or "no"; see Standalone
 	ClientListScope string // "node" or "cluster"
 
 	BootstrapExpect int      // voters of a new cluster; 0: join one that exists

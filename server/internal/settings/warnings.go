@@ -23,6 +23,9 @@ func (s Settings) Warn(log *slog.Logger, values Values, environ []string) {
 	if names := values.ignored(s.rows()); len(names) > 0 {
 		log.Info("ignoring Redis settings that have no effect in coordd; every write is persisted and replicated through Raft", "settings", strings.Join(names, " "))
 	}
+	if s.ClusterEnabled == "no" && !s.Standalone() {
+		log.Warn("cluster-enabled no has no effect with redirect yes, whose MOVED replies only Cluster clients understand")
+	}
 	for _, row := range s.rows() {
 		if g := values[row.name]; g.unquoted && trailingComment.MatchString(g.Text) {
 			log.Warn("the unquoted value contains ' #', which does not start a comment: move the comment to its own line, or quote the value", "setting", g.From)

@@ -4,6 +4,9 @@ import (
 	"context"
 	"net"
 	"strings"
+
+	"coordd/commands"
+	"coordd/resp"
 )
 
 // ClusterDialer returns a function that connects to any node of c's cluster, a different one
@@ -16,9 +19,22 @@ func (c *Conn) ClusterDialer() func(context.Context) (*Conn, error) {
 	}
 }
 
+// ClusterNodes sends CLUSTER NODES. A node with cluster-enabled no answers it only after the
+// connection has identified itself.
+func (c *Conn) ClusterNodes() (resp.Reply, error) {
+	reply, err := c.Call("CLUSTER", "NODES")
+	if reply.Str != commands.ClusterDisabled {
+		return reply, err
+	}
+	if reply, err = c.Call("HELLO", "2", "SETNAME", commands.ToolClientName); err != nil { // no ACL rule denies HELLO
+		return reply, err
+	}
+	return c.Call("CLUSTER", "NODES")
+}
+
 // otherNodes returns the rest of c's cluster, or nothing if CLUSTER NODES fails.
 func (c *Conn) otherNodes() (endpoints []endpoint) {
-	if reply, err := c.Call("CLUSTER", "NODES"); err == nil {
+	if reply, err := c.ClusterNodes(); err == nil {
 		for line := range strings.Lines(reply.Str) {
 			if fields := strings.Fields(line); len(fields) > 2 && !strings.Contains(fields[2], "myself") {
 				e := c.endpoint

@@ -132,3 +132,15 @@ func TestFormatting(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestClusterNodesWithClusterEnabledNo(t *testing.T) {
+	node := servertest.Start(t, servertest.WithSetting("cluster-enabled", "no"))
+	conn, err := (&Options{Addr: node.Addr()}).Dial(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if reply, err := conn.ClusterNodes(); err != nil || !strings.Contains(reply.Str, "myself") {
+		t.Errorf("got %q, %v", reply.Str, err)
+	}
+}

@@ -1,0 +1,21 @@
+package commands
+
+import "coordd/resp"
+
+// ClusterDisabled is the error of a standalone Redis for the commands of Redis Cluster.
+const ClusterDisabled = "ERR This instance has cluster support disabled"
+
+// ToolClientName is the connection name with which coordd's subcommands can list the nodes
+// on a port that otherwise answers as a standalone Redis.
+const ToolClientName = "coordd-tool"
+
+// UnlessStandalone returns a handler that answers ClusterDisabled to the clients for which
+// standalone is true, and calls handler for the others.
+func UnlessStandalone(standalone func(*Client) bool, handler func(*Client, []string) resp.Reply) func(*Client, []string) resp.Reply {
+	return func(c *Client, args []string) resp.Reply {
+		if standalone(c) {
+			return resp.Error(ClusterDisabled)
+		}
+		return handler(c, args)
+	}
+}

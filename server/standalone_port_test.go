@@ -1,0 +1,41 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/commands"
+	"coordd/server/servertest"
+)
+
+func TestClusterEnabledNo(t *testing.T) {
+	srv := servertest.Start(t, servertest.WithSetting("cluster-enabled", "no"), servertest.WithSetting("groups", "2")).Server()
+	ordinary, clusterPort := connect(t, redis.Options{Addr: srv.Addr()}), connect(t, redis.Options{Addr: srv.ClusterAddr()})
+	const disabled = "ERR This instance has cluster support disabled"
+	for _, c := range []struct {
+		command               []any
+		ordinary, clusterPort string
+	}{
+		{[]any{"CLUSTER", "INFO"}, disabled, "cluster_state:"},
+		{[]any{"CLUSTER", "NODES"}, disabled, "myself"},
+		{[]any{"CLUSTER", "SLOTS"}, disabled, "16383"},
+		{[]any{"CLUSTER", "RESET"}, disabled, "not offered"},
+		{[]any{"ASKING"}, disabled, "OK"},
+		{[]any{"READONLY"}, disabled, "OK"},
+		{[]any{"READWRITE"}, disabled, "OK"},
+		{[]any{"INFO", "cluster"}, "cluster_enabled:0", "cluster_enabled:1"},
+		{[]any{"HELLO"}, "mode:standalone", "mode:standalone"},
+		{[]any{"CONFIG", "GET", "cluster-enabled"}, "cluster-enabled:no", "cluster-enabled:no"},
+		{[]any{"CLUSTER", "STATUS"}, `"groups"`, `"groups"`},
+	} {
+		for db, want := range map[*redis.Client]string{ordinary: c.ordinary, clusterPort: c.clusterPort} {
+			if got := fmt.Sprint(db.Do(t.Context(), c.command...).Result()); !strings.Contains(got, want) {
+				t.Errorf("%v at %s: got %s, want %s", c.command, db, got, want)
+			}
+		}
+	}
+	must(t, connect(t, redis.Options{Addr: srv.Addr(), ClientName: commands.ToolClientName}).ClusterNodes(t.Context()).Err())
+}
