@@ -6,7 +6,7 @@
 // transcode.go (the way back, and from one protocol to another), limits.go,
 // scan.go (where a command ends, and which may not pass), inline.go, guard.go
 // with segments.go and source.go (reading), budget.go (large requests), pipeline.go (parsing), server.go,
-// listen.go and tls.go (connections come), serve.go and ending.go (are served, and go),
+// listen.go and tls.go (connections come), serve.go, ending.go and drain.go (are served, and go),
 // conn.go, output.go and watch.go (one connection), batch.go, lend.go and
 // eventloop_linux.go (many connections at once), client.go.
 //

@@ -66,7 +66,7 @@ func (c *Conn) lend() {
 // registers it and starts the idle timeout.
 func (c *Conn) mayLend() bool {
 	p, g := &c.poll, c.guard
-	if p.loop == nil || c.over() || !g.empty() || !c.authenticated.Load() || !c.watch.quiet() || c.claim.retained > smallRequest {
+	if p.loop == nil || c.over() || c.Draining() || !g.empty() || !c.authenticated.Load() || !c.watch.quiet() || c.claim.retained > smallRequest {
 		return false
 	}
 	if p.declined >= maxDeclined {
@@ -146,7 +146,7 @@ func (c *Conn) readInto(batch Batch) {
 // offer passes the commands that were read to the batch, or else to the goroutine.
 func (c *Conn) offer(batch Batch) {
 	c.begin()
-	if batch.Add(c.session, c.pipeline.cmds) {
+	if !c.Draining() && batch.Add(c.session, c.pipeline.cmds) {
 		c.poll.declined = 0
 		return
 	}

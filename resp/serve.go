@@ -39,11 +39,13 @@ func (c *Conn) begin() {
 }
 
 func (c *Conn) serve() {
-	if len(c.pipeline.cmds) == 0 {
+	switch {
+	case c.Draining(): // the reply might not get out, so the commands must not run
+	case len(c.pipeline.cmds) == 0:
 		c.serveDiscarded()
-		return
+	default:
+		c.session.Serve(c.pipeline.cmds)
 	}
-	c.session.Serve(c.pipeline.cmds)
 }
 
 // answer runs what is left of serving the pipeline, and sends the replies.

@@ -52,6 +52,7 @@ type Server struct {
 
 	closed    chan struct{} // closed by Close
 	closeOnce sync.Once
+	draining  atomic.Bool    // Drain was called
 	open      sync.WaitGroup // connections whose Session is not closed yet
 	conns     sync.Map       // the same connections, as *Conn keys
 	stat      counters
@@ -97,15 +98,22 @@ func (s *Server) Serve() error {
 	defer s.startLoops()()
 	s.accept()
 	_ = s.ln.Close() // a listener with several sockets may have lost only one
-	for c := range s.conns.Range {
-		c.(*Conn).Kill()
+	if s.Draining() {
+		<-s.closed
 	}
+	s.killAll()
 	s.open.Wait()
 	select {
 	case <-s.closed:
 		return nil
 	default:
 		return net.ErrClosed
+	}
+}
+
+func (s *Server) killAll() {
+	for c := range s.conns.Range {
+		c.(*Conn).Kill()
 	}
 }
 

@@ -21,8 +21,8 @@ type watch struct {
 }
 
 // Gone returns a channel that is closed when the connection has ended: the
-// peer has gone away or closed its sending side, or Kill was called. While
-// Serve runs, the first call starts a goroutine that reads ahead, so a Session
+// peer has gone away or closed its sending side, or Kill or Drain was called.
+// While Serve runs, the first call starts a goroutine that reads ahead, so a Session
 // had better ask only when it has waited for a while; it costs nothing
 // otherwise. Safe from any goroutine.
 func (c *Conn) Gone() <-chan struct{} {

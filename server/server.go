@@ -190,17 +190,18 @@ func (s *Server) stopped() bool {
 	}
 }
 
-// Close disconnects clients, hands over leadership, and releases the node's ports, files
-// and goroutines. The node remains a cluster member. Close may be called more than once.
+// Close answers the running commands for up to 2 seconds, disconnects clients, hands over
+// leadership, and releases the node's ports, files and goroutines. The node remains a cluster
+// member. Close may be called more than once.
 func (s *Server) Close() error {
 	s.stop()
 	<-s.released
 	return s.closeErr
 }
 
-// Kill is Close without the leadership handover and final snapshot. To the other nodes
-// it looks like a crash.
+// Kill is Close without the last replies, the leadership handover and the final snapshot.
+// To clients and other nodes it looks like a crash.
 func (s *Server) Kill() error {
-	s.node.Raft().Abort()
+	s.node.Abort()
 	return s.Close()
 }

@@ -66,7 +66,7 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	}
 	r.began = time.Now() // to wait is not to work
 	s.note(r, spec, args)
-	if left && err != nil {
+	if left && (err != nil || reply.IsError() && s.wire.Draining()) {
 		return // as in Redis, a client that stops waiting gets no reply
 	}
 	s.writeView(r, spec, reply)

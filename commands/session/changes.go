@@ -30,6 +30,9 @@ func (s *Session) changes(r *run, spec *commands.Spec, args []string) {
 		r.began = time.Now() // waiting does not count as the command's time
 		if isClosed(s.wire.Gone()) {
 			s.end()
+			if s.wire.Draining() {
+				return // clients reconnect by themselves, but would report an error
+			}
 		}
 	}
 	s.note(r, spec, args)

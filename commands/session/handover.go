@@ -157,7 +157,9 @@ func (s *Session) whileWanted(parent context.Context) (context.Context, context.
 	go func() {
 		select {
 		case <-s.wire.Gone():
-			cancel()
+			if !s.wire.Draining() {
+				cancel()
+			}
 		case <-ctx.Done():
 		}
 	}()

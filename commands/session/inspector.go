@@ -95,6 +95,7 @@ func (w *replyBuffer) Write(p []byte)        { w.out = append(w.out, p...) }
 func (w *replyBuffer) Flush() error          { return w.ctx.Err() }
 func (w *replyBuffer) CloseAfterFlush()      { w.cancel() }
 func (w *replyBuffer) Gone() <-chan struct{} { return w.ctx.Done() }
+func (*replyBuffer) Draining() bool          { return false }
 func (*replyBuffer) SetAuthenticated(bool)   {}
 func (*replyBuffer) SetSubscriber(bool)      {}
 func (*replyBuffer) SetListener(bool)        {}

@@ -98,6 +98,7 @@ func (w *memoryWire) CloseAfterFlush()                 { w.closing = true }
 func (w *memoryWire) SetAuthenticated(b bool)          { w.authenticated = b }
 func (w *memoryWire) SetSubscriber(bool)               {}
 func (w *memoryWire) SetListener(b bool)               { w.listens = b }
+func (w *memoryWire) Draining() bool                   { return false }
 func (w *memoryWire) Gone() <-chan struct{}            { return w.gone }
 func (w *memoryWire) Retain(int) bool                  { return true }
 func (w *memoryWire) ReleaseInput()                    {}

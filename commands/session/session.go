@@ -111,6 +111,7 @@ type wire interface {
 	Retain(bytes int) bool
 	ReleaseInput()
 	Gone() <-chan struct{}
+	Draining() bool
 }
 
 // Session is one connection. Its methods are called by one goroutine at a time.

@@ -30,7 +30,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 		Read:    n.readKey,
 		Pauses:  n.pauses, Statistics: n.observed,
 		Save: n.saveAll,
-		Stop: func() { n.stop(ErrShutdown) },
+		Stop: n.shutDown,
 		Now:  time.Now,
 
 		Scoped:        scopedView{n},

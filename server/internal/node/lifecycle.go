@@ -174,8 +174,31 @@ func (n *Node) AwaitStop(ctx context.Context) error {
 	return context.Cause(n.running)
 }
 
-// Close disconnects the clients and releases the ports and the data directory. Call it once.
+// drainTimeout bounds how long a stopping node waits for running commands and for clients
+// to take their replies. It covers an election at the default timeouts.
+const drainTimeout = 2 * time.Second
+
+// shutDown runs SHUTDOWN. The running commands may still need the background tasks, and one of
+// them is the caller.
+func (n *Node) shutDown() {
+	n.tasks.Go(func() {
+		n.wire.Drain(drainTimeout)
+		n.stop(ErrShutdown)
+	})
+}
+
+// Abort makes the node fall silent as in a crash. The caller then calls Close.
+func (n *Node) Abort() {
+	n.wire.Close()
+	n.raft.Abort()
+}
+
+// Close disconnects the clients and releases the ports and the data directory. A node that has
+// not stopped by itself first answers the running commands. Call it once.
 func (n *Node) Close() error {
+	if n.wire != nil && n.running.Err() == nil {
+		n.wire.Drain(drainTimeout)
+	}
 	n.stop(nil)
 	defer n.closeHTTP()
 	if n.wire != nil {

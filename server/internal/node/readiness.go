@@ -17,7 +17,7 @@ const readyTimeout = 800 * time.Millisecond
 
 func (n *Node) checkServing() error {
 	switch {
-	case n.running.Err() != nil:
+	case n.running.Err() != nil, n.http.serving.Load() && n.wire.Draining():
 		return errors.New("shutting down")
 	case !n.http.serving.Load():
 		return errors.New("starting: loading data, or waiting for name resolution or for peers to bootstrap or join a cluster")
