@@ -46,7 +46,7 @@ nfpms:
     maintainer: The coordd authors
     license: MIT
     section: database
-    dependencies: [passwd]
+    dependencies: [passwd, procps] # useradd in postinst, /bin/kill in the unit
     suggests: [redis-tools]
     scripts:
       postinstall: deploy/package/postinst

@@ -2,6 +2,16 @@
 groups:
   - name: coordd
     rules:
+      # The other critical alerts need a node that reports. The second operand remembers for
+      # a day a cluster whose nodes cannot be scraped or whose targets are gone.
+      - alert: CoorddClusterDown
+        expr: (max by (job) (coordd_serving) or 0 * max by (job) (last_over_time(coordd_serving[1d]))) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} is known to serve clients."
+          description: Check the processes or pods, and whether Prometheus can reach them.
+
       - alert: CoorddNodeDown
         expr: (up and on (job, instance) last_over_time(coordd_build_info[1d])) == 0
         for: 2m

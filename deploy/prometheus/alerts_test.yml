@@ -3,6 +3,23 @@
 rule_files: [alerts.yml]
 evaluation_interval: 5m
 tests:
+  # A failed scrape and a removed target both make the series stale.
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_serving{job="gone",instance="a"}', values: 1x30 stale}
+      - {series: 'coordd_serving{job="starting",instance="a"}', values: 1x30 0x30}
+      - {series: 'coordd_serving{job="one-left",instance="a"}', values: 1x30 stale}
+      - {series: 'coordd_serving{job="one-left",instance="b"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: CoorddClusterDown, eval_time: 30m}
+      - alertname: CoorddClusterDown
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: gone}
+            exp_annotations: {summary: "No node of gone is known to serve clients.", description: "Check the processes or pods, and whether Prometheus can reach them."}
+          - exp_labels: {severity: critical, job: starting}
+            exp_annotations: {summary: "No node of starting is known to serve clients.", description: "Check the processes or pods, and whether Prometheus can reach them."}
+
   - interval: 1m
     input_series:
       - {series: 'up{job="c",instance="a"}', values: 1x30 0x30}

@@ -1,12 +1,18 @@
 package deploy
 
 import (
+	"fmt"
+	"io"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
+	"coordd/integration/cluster"
 	"coordd/server/standalone"
 )
 
@@ -33,6 +39,9 @@ func TestPackages(t *testing.T) {
 	}
 
 	deb := filepath.Join(dist, "coordd_"+strings.ReplaceAll(version, "-", "~")+"_"+runtime.GOARCH+".deb")
+	if depends := run(t, "dpkg-deb", "-f", deb, "Depends"); !strings.Contains(depends, "procps") {
+		t.Errorf("the unit runs /bin/kill, but the package depends only on %s", depends)
+	}
 	m := newMachines(t, "a", "b", "c")
 	for _, host := range m.hosts {
 		root := m.root(host)
@@ -54,5 +63,28 @@ func TestPackages(t *testing.T) {
 		if read(t, m.root("a")+"/usr/share/"+path) != run(t, archive+"/coordd", "completion", shell) {
 			t.Errorf("%s is not the completion script for %s", path, shell)
 		}
+	}
+}
+
+// SIGABRT takes the same way out of the Go runtime as a panic.
+func TestUnitRestartsAfterACrash(t *testing.T) {
+	requireTool(t, "sh")
+	t.Parallel()
+	unit := read(t, "../../deploy/package/coordd.service")
+	node := exec.CommandContext(t.Context(), "sh", "-c", `ulimit -c 0 && exec "$0" --dir data --port "$1"`, build(t), strconv.Itoa(cluster.FreePorts(t, 1)))
+	node.Dir, node.Env = t.TempDir(), []string{}
+	for _, match := range regexp.MustCompile(`(?m)^Environment=(.*)`).FindAllStringSubmatch(unit, -1) {
+		node.Env = append(node.Env, match[1])
+	}
+	log, err := node.StderrPipe()
+	must(t, err)
+	must(t, node.Start())
+	_, err = log.Read(make([]byte, 1))
+	must(t, err)
+	must(t, node.Process.Signal(syscall.SIGABRT))
+	_, err = io.Copy(io.Discard, log)
+	must(t, err)
+	if err := node.Wait(); err == nil || strings.Contains(unit, fmt.Sprintf("RestartPreventExitStatus=%d\n", node.ProcessState.ExitCode())) {
+		t.Errorf("systemd does not restart a node that ends with %s", node.ProcessState)
 	}
 }
