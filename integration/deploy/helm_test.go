@@ -1,15 +1,19 @@
 package deploy
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -29,7 +33,8 @@ type object struct {
 	Spec     struct {
 		ServiceName string `yaml:"serviceName"`
 		Template    struct {
-			Spec struct{ Containers []container }
+			Metadata struct{ Annotations map[string]string }
+			Spec     struct{ Containers []container }
 		}
 	}
 }
@@ -45,6 +50,9 @@ type container struct {
 		Name string
 		Path string `yaml:"mountPath"`
 	} `yaml:"volumeMounts"`
+	Lifecycle struct {
+		PreStop struct{ Exec struct{ Command []string } } `yaml:"preStop"`
+	}
 	Liveness  probe `yaml:"livenessProbe"`
 	Readiness probe `yaml:"readinessProbe"`
 }
@@ -56,8 +64,10 @@ type probe struct {
 // release is a rendered chart.
 type release struct {
 	container
-	hosts   []string                     // of the first three pods
-	volumes map[string]map[string]string // file contents, by volume and file name
+	annotations map[string]string            // of the pods
+	env         []string                     // from the ConfigMap
+	hosts       []string                     // of the first three pods
+	volumes     map[string]map[string]string // file contents, by volume and file name
 }
 
 func render(t *testing.T, values string) release {
@@ -78,8 +88,12 @@ func render(t *testing.T, values string) release {
 				must(t, err)
 				r.volumes["auth"][name] = string(content)
 			}
+		case "ConfigMap":
+			for name, value := range o.Data {
+				r.env = append(r.env, name+"="+value)
+			}
 		case "StatefulSet":
-			r.container = o.Spec.Template.Spec.Containers[0]
+			r.container, r.annotations = o.Spec.Template.Spec.Containers[0], o.Spec.Template.Metadata.Annotations
 			for i := range 3 {
 				r.hosts = append(r.hosts, fmt.Sprintf("%s-%d.%s.prod.svc.cluster.local", o.Metadata.Name, i, o.Spec.ServiceName))
 			}
@@ -98,7 +112,14 @@ func (r release) startPod(m *machines, host, binary string) *cluster.Process {
 	for _, arg := range r.Args {
 		args = append(args, strings.ReplaceAll(arg, "$(POD_NAME)", pod))
 	}
-	return m.start(host, binary, args, imageEnv(m.t))
+	return m.start(host, binary, args, append(imageEnv(m.t), r.env...))
+}
+
+// startPreStop runs a pod's preStop hook. Its sleep command writes a line to the log and returns.
+func (r release) startPreStop(m *machines, host string) *cluster.Process {
+	command := r.Lifecycle.PreStop.Exec.Command
+	script := `sleep() { echo "sleep $1"; }; ` + strings.ReplaceAll(command[2], "127.0.0.1:9379", m.addr(host, "9379"))
+	return cluster.Spawn(m.t, cluster.Spec{Name: "preStop", Path: command[0], Args: []string{command[1], script}}, filepath.Join(m.t.TempDir(), "log"))
 }
 
 func (r release) url(m *machines, host string, p probe) string {
@@ -113,6 +134,7 @@ func (r release) url(m *machines, host string, p probe) string {
 
 func TestChartBootstrapsAndRepairs(t *testing.T) {
 	requireTool(t, "helm")
+	requireTool(t, "wget")
 	t.Parallel()
 	r := render(t, "")
 	if want := "coordd:" + standalone.Version(); r.Image != want {
@@ -128,11 +150,43 @@ func TestChartBootstrapsAndRepairs(t *testing.T) {
 	m.expect(first, "OK", "SET", "old", "kept")
 
 	pod.Kill()
+	hook := r.startPreStop(m, r.hosts[2])
+	cluster.Poll(t, time.Minute, "the preStop hook to wait for the missing pod", func() error {
+		if out := hook.Output(); !strings.Contains(out, "sleep 1") {
+			return fmt.Errorf("its output is %q", out)
+		}
+		return nil
+	})
+	must(t, hook.Signal(syscall.SIGSTOP)) // it would poll without a pause
 	must(t, os.RemoveAll(m.root(first)))
 	r.startPod(m, first, binary)
 	requireHealthy(t, http.DefaultClient, r.url(m, first, r.Readiness))
 	m.expect(first, "kept", "GET", "old")
 	m.requireCluster(r.hosts)
+	must(t, hook.Signal(syscall.SIGCONT))
+	if code, err := hook.ExitCode(time.Minute); code != 0 || err != nil {
+		t.Errorf("the preStop hook in a healthy cluster: exit status %d, %v", code, err)
+	}
+}
+
+func TestChartRestartsPodsOnlyWhenNeeded(t *testing.T) {
+	requireTool(t, "helm")
+	t.Parallel()
+	podTemplate := func(values string) string {
+		set := run(t, "helm", "template", chart, "--show-only", "templates/statefulset.yaml", "--set", "auth.existingSecret=own,"+values)
+		_, template, _ := strings.Cut(set, "\n  template:\n")
+		return template
+	}
+	if before, after := podTemplate("replicaCount=3,groups=2"), podTemplate("replicaCount=5,groups=4"); before == "" || before != after {
+		t.Errorf("scaling changes the pod template from\n%s\nto\n%s", before, after)
+	}
+
+	r := render(t, "podAnnotations.team=a")
+	encoded := func(key string) string { return base64.StdEncoding.EncodeToString([]byte(r.volumes["auth"][key])) }
+	sum := sha256.Sum256(fmt.Appendf(nil, "cluster-secret: %s\npassword: %s", encoded("cluster-secret"), encoded("password")))
+	if want := map[string]string{"team": "a", "checksum/auth": fmt.Sprintf("%x", sum)}; !maps.Equal(r.annotations, want) {
+		t.Errorf("the pods' annotations are %v, want %v", r.annotations, want)
+	}
 }
 
 func TestChartScalesUp(t *testing.T) {
@@ -187,8 +241,8 @@ func TestChartRejectsBadValues(t *testing.T) {
 
 func TestChartAllowsManyNodesWithPlacement(t *testing.T) {
 	requireTool(t, "helm")
-	if args := strings.Join(render(t, "replicaCount=20,replicasPerGroup=3").Args, " "); !strings.Contains(args, "--bootstrap-expect=9 ") {
-		t.Errorf("the arguments are %s", args)
+	if env := render(t, "replicaCount=20,replicasPerGroup=3").env; !slices.Contains(env, "COORDD_BOOTSTRAP_EXPECT=9") {
+		t.Errorf("the environment is %s", env)
 	}
 	for _, values := range []string{"replicaCount=10", "replicaCount=10,replicasPerGroup=3,selfRepair=false"} {
 		out, err := exec.Command("helm", "template", "../../"+chart, "--set", values).CombinedOutput()

@@ -163,6 +163,19 @@ func (g *Group) addReplica(n *Node, best View, views Views) (problem string) {
 	return problem
 }
 
+// QuorumsThatNeed returns the groups that already lack a voter, and would lose their quorum if
+// the node stopped too. Groups without a quorum, and those too small to ever spare a voter, are
+// left out, since waiting would not help them.
+func (r *Report) QuorumsThatNeed(node string) (groups []int) {
+	for _, g := range r.Groups {
+		votes := slices.ContainsFunc(g.Replicas, func(x Replica) bool { return x.Node == node && x.Voter && x.Healthy })
+		if votes && g.HealthyVoters == g.Quorum && g.Voters > g.Quorum {
+			groups = append(groups, g.ID)
+		}
+	}
+	return groups
+}
+
 // Node returns the node with an ID, or nil.
 func (r *Report) Node(id string) *Node {
 	if i := slices.IndexFunc(r.Nodes, func(n Node) bool { return n.ID == id }); i >= 0 {

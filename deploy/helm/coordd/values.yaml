@@ -17,13 +17,15 @@ replicasPerGroup: 0
 zoneLabel: ""
 # Lets a pod that lost its volume rejoin while the others have a quorum.
 selfRepair: true
+# How long a deleted pod keeps running while another is down and the quorum needs it.
+terminationGracePeriodSeconds: 3600
 clusterDomain: cluster.local
 
 auth:
   # A Secret with the keys "password" and "cluster-secret". If empty, the chart generates one.
   # Set it if you deploy the output of "helm template", which would generate new values each time.
   existingSecret: ""
-  # Client password for the generated Secret; random if empty.
+  # Client password for the generated Secret; random if empty. A change restarts the pods.
   password: ""
 
 tls:

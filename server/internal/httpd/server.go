@@ -30,7 +30,9 @@ type Config struct {
 	Serving func() error
 	// Ready returns why a node that is serving should get no traffic, or nil.
 	Ready func(context.Context) error
-	Log   *slog.Logger
+	// Stoppable returns why a node that is serving should not be stopped now, or nil.
+	Stoppable func(context.Context) error
+	Log       *slog.Logger
 }
 
 // Server serves GET and HEAD requests. Handlers may be added while it runs.
@@ -61,6 +63,7 @@ func Listen(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s.public.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeProbe(w, nil) })
 	s.public.HandleFunc("/readyz", s.readyz)
+	s.public.HandleFunc("/stopz", s.stopz)
 	s.public.Handle("/", s.checkHost(s.Authenticated(&s.private)))
 	return s, nil
 }
@@ -124,6 +127,16 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 		err = s.cfg.Ready(r.Context())
 	}
 	writeProbe(w, err)
+}
+
+func (s *Server) stopz(w http.ResponseWriter, r *http.Request) {
+	if s.cfg.Serving() == nil {
+		if err := s.cfg.Stoppable(r.Context()); err != nil {
+			http.Error(w, "do not stop: "+err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+	}
+	writeProbe(w, nil)
 }
 
 func writeProbe(w http.ResponseWriter, err error) {

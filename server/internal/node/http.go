@@ -27,7 +27,7 @@ func (n *Node) listenHTTP() (err error) {
 	}
 	cfg := httpd.Config{
 		Addr: s.HTTPAddr, Hosts: slices.Clone(s.HTTPHosts), Auth: n.httpAuth(),
-		Serving: n.checkServing, Ready: n.checkReadable, Log: n.log,
+		Serving: n.checkServing, Ready: n.checkReadable, Stoppable: n.checkStoppable, Log: n.log,
 	}
 	for _, addr := range []string{s.HTTPAddr, s.Advertise, s.PeerAdvertise} {
 		if host, _, _ := net.SplitHostPort(addr); host != "" {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"coordd/internal/health"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/shards"
@@ -21,6 +22,14 @@ func (n *Node) checkServing() error {
 		return errors.New("shutting down")
 	case !n.http.serving.Load():
 		return errors.New("starting: loading data, or waiting for name resolution or for peers to bootstrap or join a cluster")
+	}
+	return nil
+}
+
+func (n *Node) checkStoppable(ctx context.Context) error {
+	report := n.Health(ctx)
+	if groups := report.QuorumsThatNeed(n.raft.ID()); len(groups) > 0 {
+		return fmt.Errorf("another voter is down, and the quorum needs this node (groups: %s)", health.FormatIDs(groups))
 	}
 	return nil
 }

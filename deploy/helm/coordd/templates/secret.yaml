@@ -1,5 +1,4 @@
 {{- if not .Values.auth.existingSecret }}
-{{- $current := (lookup "v1" "Secret" .Release.Namespace (include "coordd.name" .)).data | default dict }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -9,6 +8,5 @@ metadata:
     # Outlives the release, as the volumes do.
     helm.sh/resource-policy: keep
 data:
-  password: {{ coalesce (b64enc .Values.auth.password) (get $current "password") (randAlphaNum 32 | b64enc) | quote }}
-  cluster-secret: {{ coalesce (get $current "cluster-secret") (randAlphaNum 48 | b64enc) | quote }}
+  {{- include "coordd.authData" . | nindent 2 }}
 {{- end }}

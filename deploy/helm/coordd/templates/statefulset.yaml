@@ -3,14 +3,6 @@
 {{- $service := print $name "." .Release.Namespace }}
 {{- $tls := .Values.tls.existingSecret }}
 {{- $scheme := empty $tls | ternary "HTTP" "HTTPS" }}
-{{- /* With self-repair, bootstrap waits for all pods, so they agree on the nine initial voters. */}}
-{{- if and (gt (int .Values.replicaCount) 9) (not (and .Values.replicasPerGroup .Values.selfRepair)) }}
-{{- fail "a replicaCount above 9 needs replicasPerGroup and selfRepair" }}
-{{- end }}
-{{- $peers := list }}
-{{- range until (int .Values.replicaCount) }}
-{{- $peers = append $peers (printf "%s-%d.%s:16379" $name . $domain) }}
-{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -29,8 +21,14 @@ spec:
     metadata:
       labels:
         {{- include "coordd.selector" . | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      annotations:
+        # Nodes read the Secret at startup, so a change has to restart them.
+        checksum/auth: {{ include "coordd.authData" . | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
+      terminationGracePeriodSeconds: {{ int (.Values.terminationGracePeriodSeconds | default 3600) }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
@@ -74,9 +72,6 @@ spec:
             - --peer-advertise=$(POD_NAME).{{ $domain }}:16379
             - --http-addr=0.0.0.0:9379
             - --http-hosts={{ $name }},{{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Values.clusterDomain }}
-            - --bootstrap-expect={{ min 9 .Values.replicaCount }}
-            - --join={{ join "," $peers }}
-            - --groups={{ .Values.groups }}
             {{- if gt (int .Values.groups) 1 }}
             - --cluster-port=6380
             {{- end }}
@@ -95,6 +90,8 @@ spec:
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
+          envFrom:
+            - configMapRef: {name: {{ $name }}-bootstrap}
           env:
             - name: POD_NAME
               valueFrom:
@@ -111,11 +108,24 @@ spec:
             {{- if gt (int .Values.groups) 1 }}
             - {name: cluster, containerPort: 6380}
             {{- end }}
+          # With the Parallel policy, a rollout deletes the next pod even if a lower-numbered one is
+          # down. The hook keeps that pod voting until the quorum can spare it. The last sleep lets
+          # pods that are deleted together all pass the check, and the Service drop this pod.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - >-
+                    while timeout 5 wget -S -O /dev/null --no-check-certificate {{ lower $scheme }}://127.0.0.1:9379/stopz 2>&1
+                    | grep -q 'HTTP/1.1 503'; do sleep 1; done; sleep 3
           # /livez answers during bootstrap and log replay, so no startup probe is needed.
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 3
