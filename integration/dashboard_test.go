@@ -26,7 +26,7 @@ func TestDashboardInBrowser(t *testing.T) {
 	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	addr := fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1))
 	watched := c.Nodes[2]
-	watched.Args = append(watched.Args, "--http-addr", addr)
+	watched.Args = append(watched.Args, "--http-addr", addr, "--backup-dir", t.TempDir())
 	c.StartAll(t)
 	waitKnown(t, c, 3) // every node leads a group
 

@@ -49,15 +49,22 @@ type Node struct {
 	Drained  bool   `json:"drained"`
 	Zone     string `json:"zone,omitempty"`
 
-	Version           string `json:"version,omitempty"`
-	MaxFeatureVersion int    `json:"max_feature_version,omitempty"` // the highest that it allows
-	UptimeSeconds     *int64 `json:"uptime_seconds"`                // nil if unknown
-	Disk              *Disk  `json:"disk,omitempty"`                // nil if unknown
+	Version           string  `json:"version,omitempty"`
+	MaxFeatureVersion int     `json:"max_feature_version,omitempty"` // the highest that it allows
+	UptimeSeconds     *int64  `json:"uptime_seconds"`                // nil if unknown
+	Disk              *Disk   `json:"disk,omitempty"`                // nil if unknown
+	Backup            *Backup `json:"backup,omitempty"`              // nil if it knows of no attempt
 
 	Role  string  `json:"role"`  // "leader" of any data group, "follower", "nonvoter", or "unknown" while down
 	Leads []int   `json:"leads"` // group IDs
 	Hosts []int   `json:"hosts"` // the data groups of which it has a replica
 	Lag   *uint64 `json:"lag"`   // the highest of its replicas; nil if unknown
+}
+
+// Backup is what a node knows of the backups that it took or found in backup-dir.
+type Backup struct {
+	AgeSeconds *int64 `json:"age_seconds"` // of the newest complete one; nil if there is none
+	Failed     bool   `json:"failed"`      // the latest attempt
 }
 
 // Disk is the space on the file system of a node's data directory.

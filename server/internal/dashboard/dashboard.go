@@ -50,7 +50,7 @@ func New(cfg Config) http.Handler {
 		"cluster":  clusterReport,
 		"stats":    cfg.stats,
 		"locks":    listing("LOCKSCAN"),
-		"pools":    listing("POOLSCAN"),
+		"pools":    pools,
 		"queues":   listing("QUEUESCAN"),
 		"members":  poolMembers,
 		"reserved": reservedItems,

@@ -33,6 +33,7 @@ type nodeHealth struct {
 	MaxFeatureVersion int                 `json:"max_feature_version"`
 	UptimeSeconds     *int64              `json:"uptime_seconds"`
 	Disk              *health.Disk        `json:"disk,omitempty"`
+	Backup            *health.Backup      `json:"backup,omitempty"`
 	Groups            map[int]health.View `json:"groups"` // empty while the node starts
 }
 
@@ -48,7 +49,7 @@ func (n *Node) Health(ctx context.Context) health.Report {
 		views[m.ID] = h.Groups
 		r.Nodes = append(r.Nodes, health.Node{
 			ID: m.ID, Addr: cmp.Or(h.Addr, m.ClientAddr), PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: n.raft.IsDrained(m.ID),
-			Zone: n.raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds, Disk: h.Disk,
+			Zone: n.raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds, Disk: h.Disk, Backup: h.Backup,
 		})
 	}
 	own := n.ownHealth(true)
@@ -102,6 +103,7 @@ func (n *Node) ownHealth(started bool) nodeHealth {
 	h := nodeHealth{
 		Addr: n.settings.Advertise, Version: Version, UptimeSeconds: new(int64(time.Since(n.started).Seconds())),
 		MaxFeatureVersion: min(cmp.Or(int(n.live.Int("max-feature-version")), store.LatestFeatureVersion), store.LatestFeatureVersion),
+		Backup:            backupHealth(n.BackupStats()),
 		Groups:            map[int]health.View{},
 	}
 	if started {
@@ -119,6 +121,16 @@ func (n *Node) ownHealth(started bool) nodeHealth {
 		}
 	}
 	return h
+}
+
+func backupHealth(stats BackupStats) *health.Backup {
+	switch {
+	case !stats.LastSuccess.IsZero():
+		return &health.Backup{AgeSeconds: new(max(int64(time.Since(stats.LastSuccess).Seconds()), 0)), Failed: stats.LastFailed}
+	case stats.LastFailed:
+		return &health.Backup{Failed: true}
+	}
+	return nil
 }
 
 // outsideView lists a group's last known voters, or else those assigned. Its term is 0, so

@@ -41,6 +41,7 @@ async function overview() {
   assert.match(response?.headers()["content-security-policy"] ?? "", /default-src 'none'/);
   await see("#banner", /Healthy 3 of 3 nodes up.*tolerates 1 node failure/);
   await see("#ring", "16,384");
+  await see("#storage", /Lowest free disk[\d.]+ .iB.*Last backup.+ ago/);
   await see("#throughput .u-series", /Commands[1-9]/);
   await see("#latency .u-series", /p99\d/);
   if (screenshots) await page.waitForTimeout(30_000); // fills the charts
@@ -74,6 +75,7 @@ async function locks() {
 
 async function poolsAndQueues() {
   await open("Pools");
+  await see("#lists tr", /backends2 up1 down/);
   await see("#lists tr", /10\.0\.0\.1:80.*75\.0%75\.0%/);
   await screenshot("pools");
   await page.locator("#theme").click();
@@ -100,11 +102,13 @@ async function leases() {
 
 async function narrowScreen() {
   await page.setViewportSize({ width: 375, height: 700 });
-  await screenshot("narrow-queues");
-  await open("Overview");
-  await see("#nodes", "this node");
-  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
-  await screenshot("narrow-overview");
+  for (const [view, text] of Object.entries({ Locks: "billing-1", Pools: "10.0.0.1:80", Queues: "mail", Leases: "worker-9", Overview: "this node" })) {
+    await open(view);
+    await see("tr:visible", text);
+    const clipped = await page.locator("html, .scroll").evaluateAll((all) => all.filter((e) => e.scrollWidth > e.clientWidth).length);
+    assert.equal(clipped, 0, `${view} scrolls sideways`);
+    await screenshot(`narrow-${view.toLowerCase()}`);
+  }
   await page.setViewportSize(desktop);
 }
 

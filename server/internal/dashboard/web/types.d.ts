@@ -8,7 +8,8 @@ type Named = { name: string; id?: string };
 
 type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64 };
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[] };
-type Pool = Named & { members: number; outstanding: number };
+/** states is absent if the members were not read. */
+type Pool = Named & { members: number; outstanding: number; states?: Record<PoolMember["state"], number> };
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number };
 type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64 };
 type Lease = { id: string; name: string; user: string; "granted-ttl": Int64; ttl: Int64 };
@@ -50,6 +51,8 @@ interface ClusterNode {
   drained: boolean;
   version?: string;
   uptime_seconds: number | null;
+  disk?: { free_bytes: number; low: boolean };
+  backup?: { age_seconds: number | null; failed: boolean };
   role: string;
   zone?: string;
   leads: number[];

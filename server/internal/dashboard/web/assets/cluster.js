@@ -1,5 +1,5 @@
-import { badge, byId, el, small, table, update } from "./dom.js";
-import { count, duration, plural } from "./format.js";
+import { badge, byId, el, small, table, tile, update } from "./dom.js";
+import { bytes, count, duration, plural } from "./format.js";
 import { poll } from "./poll.js";
 import { groupColour, slotCount, slotRing } from "./ring.js";
 
@@ -29,6 +29,20 @@ function placement({ replicas, rebalancing, reshard }) {
   return `${text} ${action} to ${plural(reshard.groups, "group")}: ${count(reshard.moved_slots)} of ${plural(reshard.total_slots, "slot")} moved.`;
 }
 
+/** @param {ClusterNode["disk"]} disk */
+const freeDisk = (disk) => (disk ? [bytes(disk.free_bytes), " ", disk.low ? badge("low", "bad") : ""] : ["–"]);
+
+/** @param {ClusterNode[]} nodes */
+function storageTiles(nodes) {
+  const [fullest] = nodes.flatMap((n) => n.disk ?? []).sort((a, b) => Number(b.low) - Number(a.low) || a.free_bytes - b.free_bytes);
+  const age = Math.min(...nodes.map((n) => n.backup?.age_seconds ?? Infinity));
+  const failed = nodes.some((n) => n.backup?.failed) ? badge("attempt failed", "bad") : "";
+  return [
+    tile("Lowest free disk", ...freeDisk(fullest)),
+    tile("Last backup", age === Infinity ? "none" : `${duration(Math.max(age, 1) * 1000)} ago`, " ", failed),
+  ];
+}
+
 /** @type {(report: ClusterReport) => Column<ClusterNode>[]} */
 const nodeColumns = (report) => [
   { title: "Address", cell: (n) => [n.addr || "unknown", " ", small(n.id === report.reported_by ? "this node" : "")] },
@@ -40,6 +54,7 @@ const nodeColumns = (report) => [
   { title: "ID", cell: (n) => el("span", { title: n.id }, n.id.slice(0, 8)) },
   { title: "Version", cell: (n) => n.version ?? "–" },
   { title: "Lag (entries)", number: true, cell: (n) => (n.lag === null ? "–" : count(n.lag)) },
+  { title: "Free disk", number: true, cell: (n) => freeDisk(n.disk) },
   { title: "Uptime", number: true, cell: (n) => (n.uptime_seconds === null ? "–" : duration(n.uptime_seconds * 1000)) },
 ];
 
@@ -82,6 +97,7 @@ export function watchCluster() {
     const [tone, title] = states[report.state];
     lastUpdate = `Last updated at ${new Date().toLocaleTimeString()}.`;
     showBanner(tone, title, summary(report) + placement(report), report.problems);
+    update(byId("storage"), ...storageTiles(report.nodes));
     update(byId("nodes"), table(nodeColumns(report), report.nodes));
     update(byId("groups"), table(groupColumns(report), report.groups));
     update(byId("ring"), slotRing(report.groups));
@@ -93,5 +109,6 @@ export function watchCluster() {
     else showBanner("bad", "Disconnected", `${message} Retrying. ${lastUpdate}`);
     byId("cluster").classList.add("stale");
     byId("cluster").hidden = denied;
+    update(byId("storage"));
   });
 }

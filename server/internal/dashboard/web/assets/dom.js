@@ -57,10 +57,14 @@ export const small = (text) => el("small", {}, text);
 /** @param {string} text */
 export const placeholder = (text) => el("p", { class: "empty" }, text);
 
+/** @type {(label: string, ...value: Content[]) => HTMLElement} */
+export const tile = (label, ...value) => el("div", { class: "card" }, el("dt", {}, label), el("dd", {}, ...value));
+
 /** @type {<T>(columns: Column<T>[], rows: T[]) => HTMLElement} */
 export function table(columns, rows) {
   const classes = columns.map((c) => ({ class: c.number ? "number" : "" }));
   const head = el("tr", {}, ...columns.map((c, i) => el("th", { scope: "col", ...classes[i] }, c.title)));
-  const body = rows.map((row) => el("tr", {}, ...columns.map((c, i) => el("td", classes[i], ...[c.cell(row)].flat()))));
+  const cells = columns.map((c, i) => ({ ...classes[i], "data-title": c.title })); // narrow screens show the title in each cell
+  const body = rows.map((row) => el("tr", {}, ...columns.map((c, i) => el("td", cells[i], ...[c.cell(row)].flat()))));
   return el("table", {}, el("thead", {}, head), el("tbody", {}, ...body));
 }

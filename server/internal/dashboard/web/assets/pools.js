@@ -14,8 +14,19 @@ function shareBar({ actual, target }) {
   return bar;
 }
 
+/** @param {Pool} pool */
+function health({ states }) {
+  if (!states) return "–";
+  const { up, down, drained } = states;
+  const badges = [up > 0 ? badge(`${count(up)} up`, "good") : badge("none up", "bad")];
+  if (down > 0) badges.push(badge(`${count(down)} down`, "bad"));
+  if (drained > 0) badges.push(badge(`${count(drained)} drained`, "warn"));
+  return el("div", { class: "badges" }, ...badges);
+}
+
 /** @type {Column<Pool>[]} */
 const columns = [
+  { title: "Health", cell: health },
   { title: "Members", number: true, cell: (pool) => count(pool.members) },
   { title: "Tickets", number: true, cell: (pool) => count(pool.outstanding) },
 ];

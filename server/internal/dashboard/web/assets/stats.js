@@ -1,5 +1,5 @@
 import { liveChart } from "./chart.js";
-import { byId, el, update } from "./dom.js";
+import { byId, tile, update } from "./dom.js";
 import { bytes, compact, count, duration } from "./format.js";
 import { poll } from "./poll.js";
 
@@ -34,8 +34,7 @@ function rates(before, after) {
 }
 
 /** @type {(label: string, value: number | null, format: (n: number) => string) => HTMLElement} */
-const tile = (label, value, format) =>
-  el("div", { class: "card" }, el("dt", {}, label), el("dd", {}, value === null ? "–" : format(value)));
+const figure = (label, value, format) => tile(label, value === null ? "–" : format(value));
 
 /** Keeps the tiles and charts up to date. */
 export function watchStats() {
@@ -52,12 +51,12 @@ export function watchStats() {
     addLatency([p50, p99]);
     update(
       byId("tiles"),
-      tile("Commands/s", commands, count),
-      tile("Latency, p99", p99, duration),
-      tile("Clients on this node", stats.clients, count),
-      tile("Blocked clients", stats.blocked, count),
-      tile("Keys", stats.keys, count),
-      tile("Memory", stats.memory, bytes),
+      figure("Commands/s", commands, count),
+      figure("Latency, p99", p99, duration),
+      figure("Clients, this node", stats.clients, count),
+      figure("Blocked clients", stats.blocked, count),
+      figure("Keys", stats.keys, count),
+      figure("Memory", stats.memory, bytes),
     );
     update(byId("stats-notice"));
     byId("stats").classList.remove("stale");

@@ -1,0 +1,94 @@
+package dashboard
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"coordd/resp"
+)
+
+// A page of pools reads about maxHealthMembers members to count their states. Each pool adds
+// poolCost for its command.
+const (
+	maxHealthMembers = 20_000
+	poolCost         = 100
+)
+
+// pools pages through the pools, with the number of members in each state. That is left out if
+// PICKINFO is refused, or the page has too many members.
+func pools(r request) (any, error) {
+	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
+		return r.do("POOLSCAN", cursor, "MATCH", match, "COUNT", count)
+	})
+	if err != nil {
+		return nil, err
+	}
+	p, budget := page{[]any{}, cursor}, int64(maxHealthMembers)
+	for _, pool := range found {
+		item := toObject(pool)
+		if cost := field(pool, "members").Int + poolCost; cost <= budget {
+			budget -= cost
+			if info, err := r.do("PICKINFO", field(pool, "name").Str); err == nil {
+				item["states"] = countStates(info)
+			}
+		}
+		p.Items = append(p.Items, item)
+	}
+	return p, nil
+}
+
+func countStates(info resp.Reply) map[string]int {
+	states := map[string]int{"up": 0, "down": 0, "drained": 0}
+	for member := range slices.Chunk(info.Elems, 2) {
+		states[field(member[1], "state").Str]++
+	}
+	return states
+}
+
+// poolMembers pages through a pool by name. A member's target is its share of the eligible
+// weight, and actual its share of the picks.
+func poolMembers(r request) (any, error) {
+	pool, err := r.key()
+	if err != nil {
+		return nil, err
+	}
+	from, to, err := r.window()
+	if err != nil {
+		return nil, err
+	}
+	info, err := r.do("PICKINFO", pool)
+	if err != nil {
+		return nil, err
+	}
+	members := slices.SortedFunc(slices.Chunk(info.Elems, 2), func(a, b []resp.Reply) int { return cmp.Compare(a[0].Str, b[0].Str) })
+	var weights, picks float64
+	for _, m := range members {
+		weights += eligibleWeight(m[1])
+		picks += float64(field(m[1], "picks").Int)
+	}
+	p := page{[]any{}, offsetCursor(to, len(members))}
+	for _, m := range members[min(from, len(members)):min(to, len(members))] {
+		item := toObject(m[1])
+		item["name"] = display(m[0].Str)
+		item["target"] = fraction(eligibleWeight(m[1]), weights)
+		item["actual"] = fraction(float64(field(m[1], "picks").Int), picks)
+		p.Items = append(p.Items, item)
+	}
+	return p, nil
+}
+
+func eligibleWeight(member resp.Reply) float64 {
+	if field(member, "state").Str != "up" {
+		return 0
+	}
+	return field(member, "weight").Float
+}
+
+// fraction avoids NaN, which JSON cannot hold.
+func fraction(part, total float64) float64 {
+	if total == 0 || math.IsInf(total, 0) {
+		return 0
+	}
+	return part / total
+}
