@@ -66,7 +66,8 @@ func (s *Server) newConn(nc net.Conn) *Conn {
 	c.active.Store(c.created.UnixMilli())
 	c.guard = &guard{conn: c, src: newSource(nc, &s.reads), progress: -1}
 	c.watch.news.L = &c.watch.mu
-	c.out.sink = newSink(nc, func() { c.Gone() })
+	c.out.sink = newSink(nc, c.noteStuck)
+	c.out.delivery.changed.L = &c.out.mu
 	if socket, ok := c.guard.src.(*polledSource); ok && len(s.loops) > 0 && isTCP(nc) {
 		c.guard.socket = socket
 		c.poll.loop, c.poll.wake = s.loops[c.id%uint64(len(s.loops))], make(chan func(), 1)

@@ -28,6 +28,8 @@ type output struct {
 	over    time.Time   // since when more waits than the soft limit allows; zero: it does not
 	watch   *time.Timer // looks at over again
 
+	delivery delivery
+
 	inParts   bool  // see WriteInParts
 	unwritten int   // bytes of that reply
 	postponed queue // what was pushed meanwhile
@@ -94,6 +96,9 @@ func (c *Conn) enqueue(p []byte, shared bool) (fits bool) {
 		c.server.copyTo(q, p)
 	}
 	c.server.backlog.add(q.tail, len(p))
+	if o := &c.out; !o.inParts {
+		o.delivery.lastPush = o.delivery.sent + int64(o.flying.bytes+o.pending.bytes)
+	}
 	return true
 }
 
@@ -190,6 +195,7 @@ func (c *Conn) discardOutput() {
 		c.server.backlog.remove(buf)
 	}
 	c.out.pending, c.out.postponed = queue{}, queue{}
+	c.out.delivery.changed.Broadcast()
 }
 
 // Flush sends what has been written and waits until the kernel has taken it,
@@ -259,6 +265,7 @@ func (c *Conn) flushNow() bool {
 		}
 		n := o.sink.(*polledSink).writeNow(buf.b)
 		c.server.stat.bytesOut.Add(uint64(n))
+		o.delivery.advance(n)
 		if q.bytes -= n; n < len(buf.b) {
 			buf.b = slices.Delete(buf.b, 0, n)
 			return false
@@ -277,6 +284,7 @@ func (c *Conn) sent(n int, all bool) *writeBuffer {
 		c.server.recycleOutput(c.out.flying.pop())
 	}
 	c.claim.progress.Add(1)
+	c.out.delivery.advance(n)
 	if l := c.outputLimit(); c.out.waiting()-uncounted <= l.Soft {
 		c.out.over = time.Time{}
 	}

@@ -52,7 +52,7 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	if text := s.failure(err, spec.Flags&commands.Write != 0); text != "" {
 		reply = resp.Error(text)
 	}
-	if s.state.Told() {
+	if s.state.Told() || err == nil && spec.Flags&commands.Write != 0 && s.h.anyTracks() {
 		ctx, cancel := context.WithTimeout(context.Background(), s.cfg.RequestTimeout)
 		s.layout = s.h.currentLayout() // the keys may have moved during the wait
 		var owners commands.GroupSet

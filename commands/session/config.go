@@ -80,6 +80,8 @@ type Config struct {
 	// Delivered returns when what this node has applied so far has been pushed to
 	// its subscribers. nil: there are none.
 	Delivered func()
+	// Invalidations, if set, are sent before the reply to the write that causes them.
+	Invalidations Invalidations
 	// Subscriptions orders subscription changes across connections. If it is nil, only a
 	// reply establishes order.
 	Subscriptions Subscriptions
@@ -177,6 +179,14 @@ type Tracker interface {
 	Sent(c *commands.Client)
 	// Unsent tells that nothing will be sent of what Reading announced.
 	Unsent(c *commands.Client)
+}
+
+// Invalidations lets a write wait until the node's clients have been told of it.
+type Invalidations interface {
+	// Active reports whether any client tracks.
+	Active() bool
+	// AwaitSent returns when the invalidations of what this node has applied have been sent.
+	AwaitSent()
 }
 
 // Blocker carries out the commands that wait until keys are there (BLPOP ...).

@@ -127,7 +127,9 @@ func (j *jointRequest) propose(g shard.Group) {
 		return
 	}
 	replies, err := g.Propose(ctx, cmds)
-	j.h.proposed(len(cmds), replies, err)
+	if j.h.proposed(len(cmds), replies, err); err == nil {
+		j.h.awaitInvalidations(ctx, g)
+	}
 	for _, m := range j.members {
 		sh := m.share
 		if !sh.done || sh.err != nil {

@@ -61,6 +61,8 @@ func (s *Session) propose(g shard.Group, sh *share) {
 	s.accept(sh, replies, err)
 	if s.state.Told() || s.monitorsScripts(calls) {
 		s.awaitMessages(ctx, g)
+	} else if err == nil {
+		s.h.awaitInvalidations(ctx, g)
 	}
 }
 
@@ -211,6 +213,21 @@ func (h *Handler) proposed(n int, replies [][]byte, err error) {
 func (s *Session) awaitMessages(ctx context.Context, g shard.Group) {
 	if _, err := g.ReadIndex(ctx); err == nil && s.cfg.Delivered != nil {
 		s.cfg.Delivered()
+	}
+	if s.h.anyTracks() {
+		s.cfg.Invalidations.AwaitSent()
+	}
+}
+
+// anyTracks reports whether a client of this node caches keys.
+func (h *Handler) anyTracks() bool { return h.cfg.Invalidations != nil && h.cfg.Invalidations.Active() }
+
+// awaitInvalidations returns when this node's clients have been told of the writes that a group has
+// acknowledged. A program that caches on one connection and writes on another relies on that.
+func (h *Handler) awaitInvalidations(ctx context.Context, g shard.Group) {
+	if h.anyTracks() {
+		_, _ = g.ReadIndex(ctx) // the write stands, so its reply does too
+		h.cfg.Invalidations.AwaitSent()
 	}
 }
 

@@ -89,7 +89,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 	client := commands.NewClient(commands.ClientConfig{
 		ID: c.ID(), Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), TLS: c.Encrypted(), Created: c.CreatedAt(),
 		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
-		Push:    c.PushShared, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
+		Push:    c.PushShared, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
 		Origin:        h.cfg.Users.Origin(),
 		Authenticated: h.cfg.Users.Open(),
 		Scope:         h.scopeOf(c),

@@ -1,6 +1,9 @@
 package tracking
 
 import (
+	"maps"
+	"slices"
+
 	"coordd/commands"
 	"coordd/resp"
 )
@@ -22,11 +25,28 @@ func (t *Tracker) send(who *tracked, keys resp.Reply, author string) {
 		}
 		state = to.State()
 	}
+	t.told[to] = struct{}{}
 	switch {
 	case state.Proto == resp.RESP3:
 		to.PushBy(author, resp.Push(resp.Bulk("invalidate"), keys))
 	case redirect != 0 && state.Subscribed():
 		to.PushBy(author, resp.Push(resp.Bulk("message"), resp.Bulk(Channel), keys))
+	}
+}
+
+// Active reports whether any client tracks.
+func (t *Tracker) Active() bool { return t.active.Load() > 0 }
+
+// AwaitSent returns when the invalidations so far have been sent to the clients that keep up.
+func (t *Tracker) AwaitSent() {
+	t.awaiting.Lock()
+	defer t.awaiting.Unlock()
+	t.mu.Lock()
+	told := slices.Collect(maps.Keys(t.told))
+	clear(t.told)
+	t.mu.Unlock()
+	for _, c := range told {
+		c.AwaitPushed()
 	}
 }
 

@@ -34,7 +34,10 @@ type Tracker struct {
 	active atomic.Int64 // how many clients track
 	moves  atomic.Int32 // running calls of drain; written under mu
 
-	mu       sync.Mutex // guards all below
+	awaiting sync.Mutex // held by AwaitSent, so that a second call waits for the clients of the first
+
+	mu       sync.Mutex                    // guards all below
+	told     map[*commands.Client]struct{} // who was sent something since the last AwaitSent
 	clients  map[uint64]*tracked
 	readers  map[string]map[uint64]uint64   // by key: who has read it since it last changed, and by which of its commands
 	bytes    int                            // estimated memory of readers
@@ -63,7 +66,7 @@ func New(cfg Config) (*Tracker, error) {
 		return nil, errors.New("tracking: Find and MaxKeys must be set")
 	}
 	t := &Tracker{
-		cfg: cfg, clients: map[uint64]*tracked{},
+		cfg: cfg, clients: map[uint64]*tracked{}, told: map[*commands.Client]struct{}{},
 		readers: map[string]map[uint64]uint64{}, prefixes: map[string]map[uint64]struct{}{},
 	}
 	t.drained.L = &t.mu
@@ -93,6 +96,7 @@ func (t *Tracker) Leave(c *commands.Client) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	delete(t.told, c)
 	t.forget(c.ID())
 }
 
@@ -108,7 +112,9 @@ func (t *Tracker) forget(id uint64) {
 		}
 	}
 	delete(t.clients, id)
-	t.active.Add(-1)
+	if t.active.Add(-1) == 0 {
+		clear(t.told)
+	}
 	t.leaveFeed()
 }
 

@@ -19,17 +19,18 @@ const DefaultUser = "default"
 // changes it; other connections read it at any time (CLIENT LIST), so all methods
 // are safe for concurrent use.
 type Client struct {
-	id        uint64
-	addr      string
-	localAddr string
-	tls       bool
-	created   time.Time
-	origin    string
-	buffers   func() (query, output int)
-	fd        func() int
-	push      func(p []byte)
-	kill      func()
-	stream    io.Writer
+	id          uint64
+	addr        string
+	localAddr   string
+	tls         bool
+	created     time.Time
+	origin      string
+	buffers     func() (query, output int)
+	fd          func() int
+	push        func(p []byte)
+	kill        func()
+	awaitPushed func()
+	stream      io.Writer
 
 	scope      Scope
 	usedGroups atomic.Uint64 // a GroupSet
@@ -63,6 +64,8 @@ type ClientConfig struct {
 	// does nothing.
 	Push func(p []byte)
 	Kill func()
+	// AwaitPushed returns when what Push was given has been sent; nil does nothing.
+	AwaitPushed func()
 	// Stream is what Client.Stream returns.
 	Stream io.Writer
 	// Authenticated says that no password is asked for.
@@ -140,7 +143,7 @@ const (
 func NewClient(c ClientConfig) *Client {
 	client := &Client{
 		id: c.ID, addr: c.Addr, localAddr: c.LocalAddr, tls: c.TLS, created: c.Created, origin: c.Origin,
-		buffers: c.Buffers, fd: c.FD, push: c.Push, kill: c.Kill, stream: c.Stream, scope: c.Scope,
+		buffers: c.Buffers, fd: c.FD, push: c.Push, kill: c.Kill, awaitPushed: c.AwaitPushed, stream: c.Stream, scope: c.Scope,
 		state: ClientState{User: DefaultUser, Authenticated: c.Authenticated, Proto: resp.RESP2},
 	}
 	client.seen.Store(c.Created.UnixMilli())

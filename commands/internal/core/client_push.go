@@ -34,6 +34,14 @@ func (c *Client) PushBy(author string, r resp.Reply) {
 // other pushes. The caller must not change p afterwards.
 func (c *Client) PushInOrder(author string, p []byte) { c.pushBehind(c.Wrote(author), p, true) }
 
+// AwaitPushed returns when the messages that are not held back have been sent, unless the client
+// is behind with reading.
+func (c *Client) AwaitPushed() {
+	if c.awaitPushed != nil {
+		c.awaitPushed()
+	}
+}
+
 func (c *Client) pushBehind(number uint64, p []byte, inOrder bool) {
 	c.pushes.mu.Lock()
 	defer c.pushes.mu.Unlock()

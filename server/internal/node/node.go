@@ -237,6 +237,7 @@ func (n *Node) sessionConfig() session.Config {
 		HasLeader:      func(group int) bool { return n.raft.Route(uint32(group + 1)).Ready() },
 		Leave:          n.leave,
 		Tracker:        n.tracker,
+		Invalidations:  n.tracker,
 		Ahead:          n.hub.Ahead,
 		Delivered:      n.hub.Delivered,
 		Subscriptions:  n.hub,
