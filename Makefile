@@ -21,13 +21,15 @@ test test-all race: export COORDD_SEED ?= 1
 test test-all race: export COORDD_ACL_SEED ?= 1
 
 # The Redis version that replies are compared with, and where "make redis" installs it.
-REDIS_VERSION = 7.2
+REDIS_VERSION = 7.4
 CACHE_DIR = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/coordd
 REDIS_DIR = $(CACHE_DIR)/redis-$(REDIS_VERSION)
 
 # Tools, nested modules and the builds that tests start all use one toolchain and one
 # set of flags, so that they share the build cache.
 export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/deploy-tools/bin
+# The published benchmarks compare with Redis 7.2.
+bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(PATH)
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
@@ -106,8 +108,8 @@ docs:
 
 ### test        run the quick tests (go test -short); needs only Go
 test:
-	@redis-server --version 2>/dev/null | grep -q 'v=7\.[02]\.' || \
-	  echo 'Redis 7.0 or 7.2 not found: skipping the comparisons with it ("make redis" installs it)'
+	@redis-server --version 2>/dev/null | grep -q 'v=7\.[024]\.' || \
+	  echo 'Redis 7 not found: skipping the comparisons with it ("make redis" installs it)'
 	@$(call run-tests,-short)
 
 ### test-all    run every test; installs Redis and client libraries, and needs root for disk faults
@@ -244,10 +246,11 @@ conda-install = dir="$(CACHE_DIR)/$(1)"; \
 deploy-tools:
 	@$(call conda-install,deploy-tools,helm,goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
 
-# The fallback for Redis 7.2 is apt's Redis; if that is older, the replies that changed in
-# 7.2 are not compared. Package internal/redistest finds the other two.
+# The fallback for Redis 7.4 is apt's Redis; if that is older, the replies that changed since
+# 7.0 are not compared. Package internal/redistest finds Redis 8.8 and Valkey.
 redis-conda:
 	@$(call conda-install,redis-$(REDIS_VERSION),redis-server,redis-server=$(REDIS_VERSION))
+	@$(call conda-install,redis-7.2,redis-server,redis-server=7.2)
 	@$(call conda-install,redis-8.8,redis-server,redis-server=8.8)
 	@$(call conda-install,valkey-9,valkey-server,valkey-server=9.1)
 

@@ -1,6 +1,6 @@
 package commands
 
-// Difference is something that a command of Redis 7.2 does differently here,
+// Difference is something that a command of Redis 7.4 does differently here,
 // on purpose. The compatibility page is made of them, and the differential test
 // lets pass what they explain and nothing else.
 type Difference struct {
@@ -44,7 +44,6 @@ var Differences = []Difference{
 	{"eval", "math.random has a new seed for each call, and math.randomseed gives different sequences from Redis; cjson settings last for one script; string.dump is rejected; NaN always prints the same way", "a script leaves no state except data and gives the same result on every CPU", ""},
 	{"eval", "a newline in a script's error message becomes a space", "Redis 7.2 sends it unchanged, which desynchronizes clients", ""},
 	{"eval_ro", "does not cache the script for EVALSHA_RO", "the script cache is replicated, and reads do not write to the log", ""},
-	{"evalsha", "only the last 500 scripts sent with EVAL stay cached; those from SCRIPT LOAD are all kept", "as in Redis 7.4, this stops generated scripts from filling memory", ""},
 	{"fcall", "a library's variables last for one call", "they are not stored, so a restarted node would not have them", ""},
 	{"function|dump", "the payload is not compressed", "Redis can still read it", ""},
 	{"function|kill", "drops only functions that have not started", "all replicas must stop at the same step; see EVAL", ""},
@@ -57,7 +56,8 @@ var Differences = []Difference{
 	{"hscan", "the cursor is a position in the order of the fields", "the server keeps no scan state, and every field present throughout is returned", ""},
 	{"info", "adds a raft section; fork and replication buffer fields are 0 or omitted", "they do not apply to coordd", ""},
 	{"info", "keyspace_hits and keyspace_misses include logged reads sent to other nodes; the instantaneous rates are averages since they were last requested", "every node runs logged commands, and nothing samples in the background", ""},
-	{"info", "commandstats counts a script's calls but not their time, and errorstats counts only its final error", "the time and the error belong to the script", ""},
+	{"info", "subexpiry also counts sets and sorted sets with EXPIREMEMBERAT deadlines, and counts a key twice if it has both relative and absolute ones", "it is read from the expiry index", ""},
+	{"info", "commandstats counts a script's calls but not their time, and errorstats misses its calls' errors on a node without a replica of its group", "the time belongs to the script", ""},
 	{"latency|histogram", "a command's duration is its share of its pipeline's, including replication", "that is what the client waits for, and each pipeline is timed once", ""},
 	{"latency|latest", "reports only the command and fast-command events", "the others concern Redis's event loop, forks and files", ""},
 	{"lolwut", "prints only the version", "the artwork is not implemented", ""},
@@ -78,6 +78,7 @@ var Differences = []Difference{
 	{"role", "reports master on the leader of the first Raft group and slave on other nodes, which still accept writes", "Redis has one master; coordd has a leader for each group", ""},
 	{"save", "snapshots every Raft group on this node, in coordd's format, without blocking other clients", "snapshots are written from a frozen view", ""},
 	{"scan", "the cursor is a position in the order of the keys", "the server keeps no scan state, and every key present throughout is returned", ""},
+	{"scan", "the cursors -1 and the empty string are accepted, and leading spaces are not, as in Redis 7.2; the same applies to HSCAN, SSCAN and ZSCAN", "programs that send them keep working", ""},
 	{"script|kill", "drops only scripts that have not started", "all replicas must stop at the same step; see EVAL", ""},
 	{"shutdown", "transfers leadership first; takes a snapshot with SAVE, or if that shortens the next startup", "acknowledged writes are already on disk on a majority", ""},
 	{"slowlog|get", "a command's duration is its share of its pipeline's, including replication", "that is what the client waits for, and each pipeline is timed once", ""},
@@ -91,12 +92,12 @@ var Differences = []Difference{
 	{"sync", "sends an RDB file and closes the connection; needs read access to all keys; replicas are refused", whyRaft, ""},
 	{"unsubscribe", "in a transaction it runs after the other commands, and SUBSCRIBE then does too; the same applies to the pattern and shard variants", "transactions run in the log, but the client's node ends subscriptions", ""},
 	{"wait", "returns at once and counts all other voters", "a write is on disk on a majority before it is acknowledged, and any future leader sends it to the rest", ""},
-	{"waitaof", "returns at once, because acknowledged writes are already on disk", "a write is acknowledged only when a majority has synced it", ""},
+	{"waitaof", "returns at once, because acknowledged writes are already on disk; it is not allowed in scripts", "a write is acknowledged only when a majority has synced it", ""},
 	{"watch", "SWAPDB modifies every watched key, even one that is in neither database", "missing keys are tracked per database", "swapping-changes-all"},
 	{"watch", "XGROUP DESTROY and PFDEBUG TODENSE modify a watched key, unlike in Redis; other consumer group operations do not", "WATCH follows the key's contents", "unsaid-changes"},
 	{"watch", "a write that changes nothing does not modify a watched key, unlike in Redis: for example LTRIM that keeps everything, or EXPIREAT with the current expiry", "WATCH follows the key's contents", "unchanging-writes"},
 	{"zincrby", "a score is never -0, also for ZADD INCR", "Redis first returns -0, then 0 or -0 depending on the encoding", "no-negative-zero"},
-	{"zlexcount", "if scores differ, only members with the lowest score are considered, also by ZRANGEBYLEX, ZRANGE BYLEX and ZREMRANGEBYLEX; Redis leaves this undefined", "the result depends only on the members, not on insertion order", "unequal-scores"},
+	{"zlexcount", "if the scores put members out of lexicographic order, the result may differ, also for ZRANGEBYLEX, ZRANGE BYLEX and ZREMRANGEBYLEX; Redis leaves this undefined", "the result depends only on the members, not on insertion order", "unequal-scores"},
 	{"zrandmember", "a negative count returns at most 1,048,576 members and 512 MB; more is out of range", "a short command must not exhaust a node's memory", ""},
 	{"zscan", "the cursor is a position in the order of the members", "the server keeps no scan state, and every member present throughout is returned", ""},
 }

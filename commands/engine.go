@@ -172,6 +172,13 @@ func (e *Engine) Keys(db int) (keys, expires int) {
 	return e.store.Keys(db)
 }
 
+// KeysWithExpiringMembers is store.Store.KeysWithExpiringMembers.
+func (e *Engine) KeysWithExpiringMembers(db int) int {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	return e.store.KeysWithExpiringMembers(db)
+}
+
 // TotalTTL is store.Store.TotalTTL.
 func (e *Engine) TotalTTL(db int, now int64) float64 {
 	e.mu.RLock()

@@ -24,7 +24,7 @@ type Refusal struct {
 	Instead string // what to do
 }
 
-// Refusals are all commands of Redis 7.2 that are refused. NewTable panics at
+// Refusals are all commands of Redis 7.4 that are refused. NewTable panics at
 // one that has a row as well.
 var Refusals = []Refusal{
 	{"failover", "leaders are elected by Raft", "SENTINEL FAILOVER with the master's name hands the first group to another node"},

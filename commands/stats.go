@@ -1,5 +1,7 @@
 package commands
 
+import "strings"
+
 // Tally is how often one command was carried out in a stretch of a connection's
 // work.
 type Tally struct {
@@ -30,3 +32,13 @@ type LatencyStat struct {
 
 // LatencyPoint says that Percentile of 100 calls took no longer than Micros.
 type LatencyPoint struct{ Percentile, Micros float64 }
+
+// ErrorCode returns what an error counts as in ErrorStat. Scripts may reply with any text, and
+// one that does not begin with a code is an ERR.
+func ErrorCode(text string) string {
+	const longest = 30 // as in Redis
+	if at := strings.IndexByte(text[:min(len(text), longest+1)], ' '); at >= 0 {
+		return text[:at]
+	}
+	return "ERR"
+}

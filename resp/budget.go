@@ -168,6 +168,7 @@ func (b *budget) sweep() {
 		stuck := c.outputStuck()
 		if b.stalled(&c.claim, stuck || !c.watch.busy(), aheadFull && stuck && c.watch.aheadSize() > smallRequest) {
 			b.server.stat.overruns.Add(1)
+			b.server.stat.inputOverruns.Add(1)
 			b.server.Log.Warn("connection closed: the client stalled while its input used up request-max-memory", "client", c.id, "addr", c.RemoteAddr())
 			c.Kill()
 		} else if stuck {

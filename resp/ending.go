@@ -40,6 +40,7 @@ func (c *Conn) explain(why error) {
 		s.Log.Warn("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 	case errors.Is(why, errQueryOverrun):
 		s.stat.overruns.Add(1)
+		s.stat.inputOverruns.Add(1)
 		s.Log.Warn("connection closed", "error", why, "client", c.id, "addr", c.RemoteAddr())
 		c.sendLastError(why)
 	case errors.Is(why, os.ErrDeadlineExceeded):

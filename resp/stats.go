@@ -11,6 +11,7 @@ type Stats struct {
 	AcceptErrors   uint64 // times that accepting failed and was waited out
 	ProtocolErrors uint64 // connections ended for what they sent
 	Overruns       uint64 // connections ended for Limits.MaxQuery or MaxOutput, or for holding memory that others need
+	InputOverruns  uint64 // of Overruns, those for what the client sent
 	Idle           uint64 // connections ended for Limits.IdleTimeout
 	Panics         uint64 // connections ended for a fault of the server
 	BytesIn        uint64 // read from clients
@@ -26,6 +27,7 @@ type counters struct {
 	acceptErrors   atomic.Uint64
 	protocolErrors atomic.Uint64
 	overruns       atomic.Uint64
+	inputOverruns  atomic.Uint64
 	idle           atomic.Uint64
 	panics         atomic.Uint64
 	bytesIn        atomic.Uint64
@@ -35,6 +37,7 @@ type counters struct {
 // Stats returns the counters. Safe from any goroutine.
 func (s *Server) Stats() Stats {
 	c := &s.stat
+	inputOverruns := c.inputOverruns.Load() // first, so that it never exceeds Overruns
 	return Stats{
 		Connections:    c.connections.Load(),
 		Total:          c.total.Load(),
@@ -43,6 +46,7 @@ func (s *Server) Stats() Stats {
 		AcceptErrors:   c.acceptErrors.Load(),
 		ProtocolErrors: c.protocolErrors.Load(),
 		Overruns:       c.overruns.Load(),
+		InputOverruns:  inputOverruns,
 		Idle:           c.idle.Load(),
 		Panics:         c.panics.Load(),
 		BytesIn:        c.bytesIn.Load(),

@@ -22,3 +22,9 @@ func (s *Store) TotalTTL(db int, now int64) (total float64) {
 	}
 	return total
 }
+
+// KeysWithExpiringMembers estimates how many collections of a database have a field or member
+// whose deadline does not pause like a lease. One with both kinds of those counts twice.
+func (s *Store) KeysWithExpiringMembers(db int) int {
+	return s.dbs[db].lapses[LogClock].n + s.dbs[db].lapses[WallClock].n
+}

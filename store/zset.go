@@ -1,6 +1,9 @@
 package store
 
-import "strings"
+import (
+	"sort"
+	"strings"
+)
 
 // ZSet is a set of members ordered by (score, member). A nil *ZSet is an empty
 // one. The methods that change it are for one got from MakeZSet. Ranks are
@@ -163,6 +166,18 @@ func (z *ZSet) SeekLex(m string, after bool) int {
 	}
 	lowest := z.ranks.at(0).score
 	return z.seek(func(r ranked) bool { return r.score == lowest && (r.m < m || after && r.m == m) })
+}
+
+// SeekMember is SeekLex for any scores. The result is exact if members and scores are in the same
+// order, and otherwise still a function of the members.
+func (z *ZSet) SeekMember(m string, after bool) int {
+	if n := z.Len(); n == 0 || z.ranks.at(0).score == z.ranks.at(n-1).score {
+		return z.SeekLex(m, after)
+	}
+	return sort.Search(z.Len(), func(rank int) bool { // by rank, since replicas may have different trees
+		at := z.ranks.at(rank).m
+		return at > m || !after && at == m
+	})
 }
 
 func (z *ZSet) seek(before func(ranked) bool) int {

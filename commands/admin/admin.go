@@ -12,7 +12,7 @@ import (
 
 // RedisVersion is the version whose commands and replies coordd follows, as
 // HELLO and INFO say it.
-const RedisVersion = "7.2.0"
+const RedisVersion = "7.4.0"
 
 // Config is what the commands of this package need. All functions are called
 // by many connections at once, and soon after a client has asked: they must

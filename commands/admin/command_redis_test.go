@@ -11,7 +11,7 @@ import (
 	"coordd/resp"
 )
 
-// differences are all there may be between COMMAND here and in Redis 7.2: "+x"
+// differences are all there may be between COMMAND here and in Redis 7.4: "+x"
 // is said here only, "-x" there only. Rows that Redis has not at all are coordd's
 // own.
 var differences = []difference{
@@ -23,19 +23,11 @@ var differences = []difference{
 	{"persist pttl ttl", "arity -2 not 2", "a member may be named, as in KeyDB"},
 	{"swapdb", "+tip request_policy:all_shards", "every group swaps its part of the databases"},
 	{"swapdb", "+tip response_policy:all_succeeded", "the same"},
-}
-
-// changed are what there is besides to a Redis before 7.2.
-var changed = []difference{
-	{"blmove blpop brpop brpoplpush bzpopmax bzpopmin wait", "-noscript", "7.2 lets scripts try what would wait"},
-	{"client|no-touch client|setinfo waitaof", "+row", "came with 7.2"},
-	{"client|setname", "+tip request_policy:all_nodes", "said since 7.2"},
-	{"client|setname", "+tip response_policy:all_succeeded", "the same"},
-	{"command|getkeys command|getkeysandflags", "arity -3 not -4", "7.2 asks for one argument less"},
-	{"msetnx", "-tip request_policy:multi_shard", "7.2 does not split it either"},
-	{"msetnx", "-tip response_policy:agg_min", "the same"},
-	{"randomkey scan", "+tip response_policy:special", "said since 7.2"},
-	{"zrank zrevrank", "arity -3 not 3", "7.2 takes WITHSCORE"},
+	{"hexpire hexpireat hpexpire hpexpireat", "-denyoom", "as in Redis 8, a TTL can be set when memory is full"},
+	{"hpttl httl", "+tip nondeterministic_output", "as in Redis 8"},
+	{"wait waitaof", "-blocking", "they never wait"},
+	{"wait waitaof", "-@blocking", "the same"},
+	{"waitaof", "+noscript", "nodes differ in what they know of each other"},
 }
 
 type difference struct{ commands, difference, why string }
@@ -47,11 +39,11 @@ func TestCommandRowsAgainstRedis(t *testing.T) {
 	if !ok {
 		return
 	}
-	expected, explained := map[string]bool{}, differences
 	if transcript.OldRedis() {
-		explained = slices.Concat(differences, changed)
+		t.Skip("needs Redis 7.4")
 	}
-	for _, d := range explained {
+	expected := map[string]bool{}
+	for _, d := range differences {
 		for _, name := range strings.Fields(d.commands) {
 			expected[name+" "+d.difference] = true
 		}

@@ -88,7 +88,7 @@ func (a *admin) infoKeyspace(p *page) {
 	for db, c := range a.keysFor(p.client) {
 		if c.Keys > 0 {
 			average := int64(min(c.TotalTTL/float64(max(c.Expires, 1)), largest))
-			fmt.Fprintf(p, "db%d:keys=%d,expires=%d,avg_ttl=%d\r\n", db, c.Keys, c.Expires, average)
+			fmt.Fprintf(p, "db%d:keys=%d,expires=%d,avg_ttl=%d,subexpiry=%d\r\n", db, c.Keys, c.Expires, average, c.Subexpiry)
 		}
 	}
 }

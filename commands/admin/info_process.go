@@ -36,11 +36,20 @@ func (a *admin) infoServer(p *page) {
 }
 
 func (a *admin) infoClients(p *page) {
-	p.line("connected_clients", len(a.Clients()))
+	clients, subscribed, watching := a.Clients(), 0, 0
+	for _, c := range clients {
+		state := c.State()
+		subscribed += either(state.Subscribed(), 1, 0)
+		watching += min(state.Watched, 1)
+	}
+	p.line("connected_clients", len(clients))
 	n := a.Node()
 	p.line("maxclients", n.MaxClients)
 	p.line("blocked_clients", n.Blocked)
 	p.line("tracking_clients", n.Audience.Tracking)
+	p.line("pubsub_clients", subscribed)
+	p.line("watching_clients", watching)
+	p.line("total_watched_keys", n.WatchedKeys)
 	if a.BlockingKeys != nil {
 		total, onDeletion := a.BlockingKeys()
 		p.line("total_blocking_keys", total)
@@ -147,6 +156,7 @@ func (a *admin) infoStats(p *page) {
 	p.line("expired_subkeys", n.ExpiredMembers)
 	p.line("expired_keys", n.Expired)
 	p.line("evicted_keys", n.Evicted)
+	p.line("evicted_scripts", n.EvictedScripts)
 	p.line("keyspace_hits", n.Hits)
 	p.line("keyspace_misses", n.Misses)
 	p.line("pubsub_channels", n.Audience.Channels)
@@ -156,6 +166,8 @@ func (a *admin) infoStats(p *page) {
 	p.line("tracking_total_items", n.Audience.TrackedItems)
 	p.line("tracking_total_prefixes", n.Audience.TrackedPrefixes)
 	p.line("total_error_replies", n.Errors)
+	p.line("client_query_buffer_limit_disconnections", n.InputOverruns)
+	p.line("client_output_buffer_limit_disconnections", n.OutputOverruns)
 	p.line("acl_access_denied_auth", n.Denied.Auth)
 	p.line("acl_access_denied_cmd", n.Denied.Command)
 	p.line("acl_access_denied_key", n.Denied.Key)

@@ -40,7 +40,7 @@ func TestInfoFields(t *testing.T) {
 	r.ask(t, "", "SETEX b 100 1")
 	got := fields(t, r.ask(t, "", "INFO"))
 	for name, want := range map[string]string{
-		"redis_version": "7.2.0", "redis_mode": "standalone", "arch_bits": "64", "tcp_port": "7001", "run_id": "abc",
+		"redis_version": "7.4.0", "redis_mode": "standalone", "arch_bits": "64", "tcp_port": "7001", "run_id": "abc",
 		"uptime_in_seconds": "90000", "uptime_in_days": "1", "coordd_version": "1.2.3",
 		"connected_clients": "1", "maxclients": "77", "blocked_clients": "3",
 		"maxmemory": "3145728", "maxmemory_human": "3.00M", "maxmemory_policy": "noeviction",
@@ -48,7 +48,7 @@ func TestInfoFields(t *testing.T) {
 		"total_connections_received": "5", "rejected_connections": "1", "total_commands_processed": "100",
 		"total_error_replies": "3", "total_net_input_bytes": "11", "total_net_output_bytes": "12", "expired_keys": "4",
 		"role": "master", "connected_slaves": "0", "master_repl_offset": "42",
-		"cluster_enabled": "1", "db0": "keys=2,expires=1,avg_ttl=0",
+		"cluster_enabled": "1", "db0": "keys=2,expires=1,avg_ttl=0,subexpiry=0",
 	} {
 		if got[name] != want {
 			t.Errorf("%s:%s, want %s", name, got[name], want)

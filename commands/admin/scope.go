@@ -21,6 +21,7 @@ func (a *admin) statusFor(c *commands.Client) Status {
 type KeyCounts [databases]struct {
 	Keys, Expires int
 	TotalTTL      float64 // milliseconds
+	Subexpiry     int     // keys with fields that expire
 }
 
 func (a *admin) keysFor(c *commands.Client) (counts KeyCounts) {

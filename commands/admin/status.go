@@ -110,6 +110,10 @@ type Node struct {
 	UnsavedEntries uint64 // log entries of data groups since their last snapshots
 	ExpiredMembers uint64 // hash fields and members of sets and sorted sets
 	Backups        Backups
+
+	WatchedKeys                   int    // distinct keys of WATCH
+	EvictedScripts                uint64 // from the cache of EVAL
+	InputOverruns, OutputOverruns uint64 // connections closed for a buffer limit
 }
 
 // Backups describes the backups that this node has written.

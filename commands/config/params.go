@@ -8,7 +8,7 @@ const (
 	maxLong = math.MaxInt64
 )
 
-// params lists the settings of Redis 7.2 that mean something here, or that
+// params lists the settings of Redis 7.4 that mean something here, or that
 // clients and their tests ask for. Settings of coordd's own come from whoever
 // makes the Settings. Aliases have no rows.
 var params = [...][]param{connections, encryption, cluster, observation, persistence, memoryUse, encodings, scripting, process, replication}
@@ -188,6 +188,9 @@ var process = []param{
 	{"io-threads", "1", nil, immutable, ""},
 	{"io-threads-do-reads", "no", nil, immutable, ""},
 	{"disable-thp", "yes", nil, immutable, ""},
+	{"hide-user-data-from-log", "no", yesNo, kept, ""},
+	{"max-new-connections-per-cycle", "10", number(1, 1000), kept, ""},
+	{"max-new-tls-connections-per-cycle", "1", number(1, 1000), kept, ""},
 	{"hz", "10", number(0, maxInt), kept, ""},
 	{"dynamic-hz", "yes", yesNo, kept, ""},
 }

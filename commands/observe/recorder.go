@@ -22,6 +22,8 @@ type Recorder struct {
 	once  sync.Once // guards the making of stats
 	stats map[*commands.Spec]*stat
 
+	scriptErrors atomic.Uint64
+
 	tracking    atomic.Bool // whether histograms are filled
 	percentiles atomic.Pointer[[]float64]
 

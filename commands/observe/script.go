@@ -18,3 +18,12 @@ func (r *Recorder) ScriptCalled(db int, spec *commands.Spec, args []string, fail
 		r.monitors.broadcast("lua", db, spec, args)
 	}
 }
+
+// ScriptFailed implements script.ErrorObserver.
+func (r *Recorder) ScriptFailed(code string) {
+	r.scriptErrors.Add(1)
+	r.Failed(code)
+}
+
+// ScriptErrors returns how often ScriptFailed was called. Reset does not change it.
+func (r *Recorder) ScriptErrors() uint64 { return r.scriptErrors.Load() }

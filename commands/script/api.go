@@ -7,11 +7,14 @@ import (
 	"coordd/commands/script/lua"
 )
 
-// The version that programs are told: whose semantics they may count on.
-const (
-	redisVersion    = "7.2.0"
-	redisVersionNum = 0x070200
-)
+// redisVersion is the version whose semantics scripts may count on. All replicas must give the
+// same, so it follows the feature version.
+func redisVersion(v3 bool) (text string, number int) {
+	if v3 {
+		return "7.4.0", 0x070400
+	}
+	return "7.2.0", 0x070200
+}
 
 // apiFunctions are programs' table "redis".
 var apiFunctions = map[string]func(c *lua.Call){
@@ -41,15 +44,18 @@ const (
 	stepsPerDigest = 200
 )
 
-var apiValues = map[string]lua.Value{
-	"LOG_DEBUG": 0.0, "LOG_VERBOSE": 1.0, "LOG_NOTICE": 2.0, "LOG_WARNING": 3.0,
-	"REPL_NONE": 0.0, "REPL_AOF": 1.0, "REPL_SLAVE": 2.0, "REPL_REPLICA": 2.0, "REPL_ALL": 3.0,
-	"REDIS_VERSION": redisVersion, "REDIS_VERSION_NUM": float64(redisVersionNum),
+func apiValues(v3 bool) map[string]lua.Value {
+	version, number := redisVersion(v3)
+	return map[string]lua.Value{
+		"LOG_DEBUG": 0.0, "LOG_VERBOSE": 1.0, "LOG_NOTICE": 2.0, "LOG_WARNING": 3.0,
+		"REPL_NONE": 0.0, "REPL_AOF": 1.0, "REPL_SLAVE": 2.0, "REPL_REPLICA": 2.0, "REPL_ALL": 3.0,
+		"REDIS_VERSION": version, "REDIS_VERSION_NUM": float64(number),
+	}
 }
 
 // openAPI gives a machine the table.
-func openAPI(m *lua.Machine) {
-	m.Set(m.Globals, "redis", lua.Library(apiFunctions, apiValues))
+func openAPI(m *lua.Machine, v3 bool) {
+	m.Set(m.Globals, "redis", lua.Library(apiFunctions, apiValues(v3)))
 	// Their places among the globals are the same in every run, and a function finds
 	// nothing there, whether the machine is new or not.
 	for _, name := range []string{"KEYS", "ARGV"} {
@@ -131,6 +137,9 @@ func apiLog(c *lua.Call) {
 	}
 	level := lua.ToInt64(n)
 	if level < logDebug || level > logWarning {
+		if isV3(running(c).tx) {
+			raise(c, "Invalid log level.")
+		}
 		raise(c, "Invalid debug level.")
 	}
 	if level >= logNotice || !c.M.V2 { // lower levels are not usually written

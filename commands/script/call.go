@@ -33,7 +33,8 @@ func command(c *lua.Call, raises bool) {
 		v = errorTable(c.M, "ERR "+why)
 	}
 	if failed && len(args) > 0 {
-		c.M.Set(v.(*lua.Table), "ignore_error_stats_update", true)
+		c.M.Set(v.(*lua.Table), countedField, true)
+		r.callFailed(v.(*lua.Table))
 	}
 	if failed && raises {
 		c.Throw(v)
@@ -130,7 +131,7 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 		return r.local(spec, args)
 	case spec.Flags&commands.Write != 0 && r.readOnly:
 		return resp.Reply{}, textReadOnly
-	case spec.Flags&commands.Blocking != 0 && commands.HasBlock(args):
+	case spec.Flags&commands.Blocking != 0 && commands.HasBlock(args) && !isV3(r.tx):
 		return resp.Reply{}, args[0] + textBlock
 	}
 	if why := r.foreign(spec, args); why != "" {

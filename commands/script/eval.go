@@ -43,7 +43,9 @@ func (h *host) evalText(tx *store.Tx, args []string, readOnly bool) resp.Reply {
 		return refusal
 	}
 	if !readOnly && !commands.ShortageOf(tx).RefuseNewState().IsError() {
-		keep(tx.On(store.System), sha, args[1])
+		if keep(tx.On(store.System), sha, args[1]) && h.Evicted != nil && !commands.Replaying(tx) {
+			h.Evicted()
+		}
 	}
 	return h.runScript(tx, s, sha, keys, rest, readOnly)
 }

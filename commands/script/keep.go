@@ -38,19 +38,20 @@ func known(system *store.Tx, sha string) (body string, ok bool) {
 	return field(system, evaluatedKey, sha)
 }
 
-// keep makes a script known for a while.
-func keep(system *store.Tx, sha, body string) {
+// keep makes a script known for a while, and reports whether another had to go for it.
+func keep(system *store.Tx, sha, body string) (evicted bool) {
 	if _, ok := known(system, sha); ok || len(body) > longestEvaluated {
-		return
+		return false
 	}
 	bodies, order := open(system.MakeHash(evaluatedKey)), open(system.MakeList(orderKey))
 	bodies.Put(sha, body)
 	order.PushBack(sha)
-	if order.Len() > keepEvaluated {
+	if evicted = order.Len() > keepEvaluated; evicted {
 		oldest, _ := order.PopFront()
 		bodies.Remove(oldest)
 	}
 	system.Done()
+	return evicted
 }
 
 // keepForGood makes a script known until all are forgotten.

@@ -99,20 +99,22 @@ func (h *host) compileLibrary(text string, maxSize int) (*script, resp.Reply) {
 }
 
 // loadGlobals are what a library's text sees while it is run: hardly anything
-// but redis.register_function.
-var loadGlobals = func() *lua.Table {
-	api := lua.Library(map[string]func(c *lua.Call){"register_function": apiRegister, "log": apiLog}, apiValues)
+// but redis.register_function. The key is isV3.
+var loadGlobals = map[bool]*lua.Table{false: newLoadGlobals(false), true: newLoadGlobals(true)}
+
+func newLoadGlobals(v3 bool) *lua.Table {
+	api := lua.Library(map[string]func(c *lua.Call){"register_function": apiRegister, "log": apiLog}, apiValues(v3))
 	api.Guard()
 	g := lua.Library(nil, map[string]lua.Value{"redis": api})
 	g.Guard()
 	return g
-}()
+}
 
 // load runs the text of a library. Whatever it keeps in variables of its own is
 // new in every run: what lasts belongs into keys, where all nodes have it.
 func (r *run) load(m *lua.Machine, s *script) *loading {
 	all := m.Globals
-	r.library, m.Globals = &loading{}, loadGlobals
+	r.library, m.Globals = &loading{}, loadGlobals[isV3(r.tx)]
 	defer func() { m.Globals = all }()
 	m.Call(m.Load(s.program))
 	done := r.library

@@ -92,3 +92,5 @@ func limitAdvice(e *lua.Error) string {
 	}
 	return " (a limit of coordd); nothing was changed"
 }
+
+func isV3(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV3 }

@@ -94,7 +94,7 @@ func TestCursorsSurviveLuaNumbers(t *testing.T) {
 
 func TestInfoAndWait(t *testing.T) {
 	r := newRig(t)
-	r.expect("return redis.call('info', 'SERVER'):match('redis_version:(%S+)')", `"`+redisVersion+`"`)
+	r.expect("return redis.call('info', 'SERVER'):match('redis_version:(%S+)')", `"7.4.0"`)
 	r.expect("return redis.call('info') == redis.call('info', 'memory', 'server')", "(integer) 1")
 	r.expect("return redis.call('info', 'memory')", `""`)
 	r.expect("return redis.call('wait', 5, 0)", "(integer) 0")

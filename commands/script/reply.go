@@ -133,6 +133,7 @@ const sizeReply = 96
 // tableReply makes a reply of a table: its fields say of which kind.
 func (r *run) tableReply(m *lua.Machine, t *lua.Table, level int) resp.Reply {
 	if s, ok := t.Get("err").(string); ok {
+		r.repliesWith(t, level)
 		return failure(s)
 	}
 	if s, ok := t.Get("ok").(string); ok {

@@ -27,10 +27,11 @@ type run struct {
 	library  *loading // whose text is being run, if that is so
 	// inCommand is set while a command of the table is at work.
 	inCommand bool
-	crossSlot bool      // see noteUndeclared
-	wrote     bool      // it has called a write command
-	stored    int       // bytes by which it has made the data grow
-	refusal   lua.Value // the last error of a command that exceeded a limit of coordd
+	crossSlot bool       // see noteUndeclared
+	wrote     bool       // it has called a write command
+	stored    int        // bytes by which it has made the data grow
+	refusal   lua.Value  // the last error of a command that exceeded a limit of coordd
+	lastError *lua.Table // of the last failed call, if it has not been counted
 }
 
 // noGroup is the group of a script that declares no keys, where there are
@@ -95,12 +96,16 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 }
 
 func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo bool) {
+	defer r.countLastError()
 	err := r.on(func(m *lua.Machine) { reply = r.toReply(m, f(m), 0) })
 	if err == nil {
 		if commands.IsWrongGroup(reply) && isV2(r.tx) { // it would be run again
 			reply.Str += " (from a script)"
 		}
 		return reply, false
+	}
+	if raised, ok := err.Value.(*lua.Table); ok {
+		r.repliesWith(raised, 0)
 	}
 	err.Limit = err.Limit || r.refusal != nil && err.Value == r.refusal
 	return r.failure(err), err.Limit && r.wrote
@@ -112,7 +117,7 @@ func (r *run) on(f func(m *lua.Machine)) (err *lua.Error) {
 		r.views <- struct{}{}
 		defer func() { <-r.views }()
 	}
-	m := r.machines.Get().(*lua.Machine)
+	m := r.machines[isV3(r.tx)].Get().(*lua.Machine)
 	defer r.survive(m, &err)
 	r.begin(m)
 	err = m.Protect(func() { f(m) })
@@ -153,7 +158,7 @@ func (r *run) end(m *lua.Machine) {
 	m.Set(m.Globals, "ARGV", nil)
 	m.Reset(lua.Limits{})
 	m.Host, m.Rand = nil, nil
-	r.machines.Put(m)
+	r.machines[isV3(r.tx)].Put(m)
 }
 
 // failure is the reply to a program that has stopped with an error.

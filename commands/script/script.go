@@ -30,6 +30,8 @@ type Config struct {
 	// an undeclared key (keys[1]) outside the slot of its first key (keys[0]), or the whole
 	// keyspace (both empty). It must not block or keep the strings.
 	Undeclared func(keys [2]string, readOnly bool)
+	// Evicted is optional. It is called when a script leaves the cache of EVAL to make room.
+	Evicted func()
 	// Kill is optional. It drops the slow scripts that are not in the log yet. It returns how
 	// many slow ones it has found in all, and how many requests with one are in the log.
 	Kill func() (scripts, logged int)
@@ -38,10 +40,10 @@ type Config struct {
 // host runs programs.
 type host struct {
 	Config
-	machines  sync.Pool     // of *lua.Machine, as long as they are not used
-	compiled  programs      // scripts, by digest
-	libraries programs      // by text
-	views     chan struct{} // as many as may run beside one another
+	machines  map[bool]*sync.Pool // of unused *lua.Machine, by isV3
+	compiled  programs            // scripts, by digest
+	libraries programs            // by text
+	views     chan struct{}       // as many as may run beside one another
 }
 
 // Groups returns the commands of this package.
@@ -50,16 +52,19 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		return nil, errors.New("script: Config needs Table, Owner and Groups")
 	}
 	h := &host{Config: cfg, views: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
-	h.machines.New = func() any { return newMachine() }
+	h.machines = map[bool]*sync.Pool{
+		false: {New: func() any { return newMachine(false) }},
+		true:  {New: func() any { return newMachine(true) }},
+	}
 	specs := slices.Concat(h.specs(), h.functionSpecs(), h.internalSpecs())
 	return []commands.Group{{Name: "scripting", Specs: specs, SlotStates: []commands.SlotState{slotState}}}, nil
 }
 
 // newMachine makes a machine that no program can tell from one that was used.
-func newMachine() *lua.Machine {
+func newMachine(v3 bool) *lua.Machine {
 	m := lua.NewMachine()
 	codec.Open(m)
-	openAPI(m)
+	openAPI(m, v3)
 	return m
 }
 

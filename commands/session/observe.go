@@ -1,7 +1,6 @@
 package session
 
 import (
-	"strings"
 	"time"
 
 	"coordd/commands"
@@ -78,25 +77,14 @@ func (s *Session) wrong(r *run, spec *commands.Spec, text string) {
 			r.tallies[i].Failed++
 		}
 	}
-	s.cfg.Observer.Failed(codeOf(text))
-}
-
-// longestCode is the length in bytes up to which Redis takes a first word for a code.
-const longestCode = 30
-
-// codeOf is what an error counts as. Programs may answer any text, and one that does
-// not begin with a code is an ERR.
-func codeOf(text string) string {
-	if at := strings.IndexByte(text[:min(len(text), longestCode+1)], ' '); at >= 0 {
-		return text[:at]
-	}
-	return "ERR"
+	s.cfg.Observer.Failed(commands.ErrorCode(text))
 }
 
 // wrongInside counts the errors among the replies of a transaction.
 func (s *Session) wrongInside(r *run, queue []queued, replies []resp.Reply) {
 	for i := range replies {
 		if i < len(queue) && replies[i].IsError() {
+			r.failed++
 			s.wrong(r, queue[i].spec, replies[i].Str)
 		}
 	}

@@ -26,6 +26,7 @@ type Handler struct {
 	order   *arrival.Order
 	pushes  atomic.Int64 // since the last blocking command; see orderedPushes
 	scans   scanScopes
+	watched watchedKeys
 	scripts scriptChecks
 	grants  atomic.Uint64 // see grantingGroup
 
@@ -51,7 +52,9 @@ type counters struct{ commands, errors atomic.Uint64 }
 // Stats counts what the sessions of a node have done since it started.
 type Stats struct {
 	Commands uint64 // commands answered
-	Errors   uint64 // of them with an error
+	Errors   uint64 // of them with an error, and errors inside transactions
+
+	WatchedKeys int // distinct keys of WATCH, now
 }
 
 // New makes a Handler. The Config is checked by Validate.
@@ -77,7 +80,7 @@ func New(cfg Config) (*Handler, error) {
 
 // Stats returns the counters. Safe for many goroutines.
 func (h *Handler) Stats() Stats {
-	return Stats{Commands: h.stat.commands.Load(), Errors: h.stat.errors.Load()}
+	return Stats{Commands: h.stat.commands.Load(), Errors: h.stat.errors.Load(), WatchedKeys: h.watched.len()}
 }
 
 // Open implements resp.Handler.
@@ -153,6 +156,7 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 func (s *Session) Close() {
 	defer s.order.Close()
 	s.replies.Release(s.replies.Held()) // after a panic
+	s.h.watched.remove(s.tx.watches)
 	s.client.End()
 	s.leave(true)
 	s.cfg.Clients.remove(s.client)
@@ -303,8 +307,7 @@ func (s *Session) join(r *run, spec *commands.Spec, args []string) {
 func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 	s.client.Running(spec)
 	if spec.Name == "reset" {
-		s.tx = transaction{}
-		s.wire.Retain(0)
+		s.endTransaction()
 		s.leave(false) // first: messages are in the protocol that was spoken when they came
 	}
 	s.catchUpFor(spec)

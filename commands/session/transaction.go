@@ -110,6 +110,7 @@ func (s *Session) watch(r *run, args []string) resp.Reply {
 	}
 	s.carryOut(r)
 	defer r.reset()
+	defer s.showTransaction()
 	for _, key := range args[1:] {
 		if s.tx.watches[commands.Watched{DB: s.state.DB, Key: key}] {
 			continue
@@ -127,6 +128,7 @@ func (s *Session) watch(r *run, args []string) resp.Reply {
 		}
 		w := commands.Watched{DB: s.state.DB, Key: strings.Clone(key)}
 		s.tx.watches[w], s.tx.memory = true, memory
+		s.h.watched.add(w)
 		w.Version = uint64(version.Int)
 		s.tx.watched = append(s.tx.watched, w)
 	}
@@ -373,6 +375,7 @@ func (m *mixed) gather(s *Session, r *run) resp.Reply {
 
 // endTransaction forgets what was queued and watched.
 func (s *Session) endTransaction() {
+	s.h.watched.remove(s.tx.watches)
 	s.tx = transaction{}
 	s.wire.Retain(0)
 	s.showTransaction()
@@ -382,6 +385,7 @@ func (s *Session) endTransaction() {
 func (s *Session) showTransaction() {
 	s.client.Change(func(state *commands.ClientState) {
 		state.InMulti, state.Queued, state.QueuedBytes = s.tx.open, len(s.tx.queue), s.tx.bytes
+		state.Watched = len(s.tx.watched)
 	})
 	s.state = s.client.State()
 }

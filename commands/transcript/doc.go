@@ -29,8 +29,8 @@
 //	                    here on, in replies and as an argument of commands
 //	! reason            the next reply differs from Redis on purpose
 //	!! reason           so does every reply of the file
-//	!7.2 reason         the next reply is that of Redis since 7.2, and no older one
-//	!!7.2 reason        so is every reply of the file
+//	!7.4 reason         the next reply is that of Redis 7.4, and is not compared with an older one
+//	!!7.4 reason        so is every reply of the file
 //	!!redis8 reason     the file is compared with Redis 8.8 instead of Redis 7
 //	!!valkey9 reason    the same for Valkey 9
 //	anything else       a line of the reply, until a blank line or one of the above

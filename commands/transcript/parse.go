@@ -17,7 +17,7 @@ type File struct {
 	// OnPurpose is the reason why nothing in the file is compared with a real
 	// Redis ("!!"), or "".
 	OnPurpose string
-	// Changed is why nothing is with one before 7.2 ("!!7.2"), or "".
+	// Changed is why nothing is with one before 7.4 ("!!7.4"), or "".
 	Changed string
 	// Server is "redis8" or "valkey9" if the file needs that server, or "".
 	Server string
@@ -40,7 +40,7 @@ type Step struct {
 	Within    int64  // ~100
 	Shape     bool   // ?
 	OnPurpose string // the reason of !
-	Changed   string // that of !7.2
+	Changed   string // that of !7.4
 
 	lead []string // the lines before the command or the clock, as written
 	text string   // its own line
@@ -62,7 +62,7 @@ const (
 	clockLine
 	looseLine   // ~
 	shapeLine   // ?
-	purposeLine // ! and !!, !7.2 and !!7.2
+	purposeLine // ! and !!, !7.4 and !!7.4
 	serverLine  // !!redis8 and !!valkey9
 )
 
@@ -73,7 +73,7 @@ var (
 	looseForm   = regexp.MustCompile(`^~([0-9]*)$`)
 	shapeForm   = regexp.MustCompile(`^\? .+$`)
 	serverForm  = regexp.MustCompile(`^!!(redis8|valkey9) .+$`)
-	purposeForm = regexp.MustCompile(`^(!!?)(7\.2)? (.+)$`)
+	purposeForm = regexp.MustCompile(`^(!!?)(7\.4)? (.+)$`)
 )
 
 func lineKind(line string) kind {

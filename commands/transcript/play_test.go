@@ -129,14 +129,14 @@ func TestWholeFileOnPurpose(t *testing.T) {
 	}
 }
 
-// What 7.2 has changed is compared with every Redis but an older one.
+// What has changed since 7.0 is compared with every Redis but an older one.
 func TestVersions(t *testing.T) {
-	for version, old := range map[string]bool{"7.0.15": true, "6.2.14": true, "7.2.0": false, "7.2.11": false, "8.0.1": false, "": false} {
+	for version, old := range map[string]bool{"7.0.15": true, "6.2.14": true, "7.2.11": true, "7.4.0": false, "8.0.1": false, "": false} {
 		if isOld(version) != old {
 			t.Errorf("%q is old: %v", version, !old)
 		}
 	}
-	f, err := Parse(writeFile(t, "!!7.2 all\n!7.2 one\n> ONE a\n\"b\"\n"))
+	f, err := Parse(writeFile(t, "!!7.4 all\n!7.4 one\n> ONE a\n\"b\"\n"))
 	if err != nil || f.Changed != "all" || f.Steps[0].Changed != "one" || f.OnPurpose+f.Steps[0].OnPurpose != "" {
 		t.Errorf("%+v, %v", f, err)
 	}

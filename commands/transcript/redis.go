@@ -15,12 +15,12 @@ import (
 // interface, without persistence, and returns its address. It ends with the
 // test. Where none is installed the test fails, unless COORDD_NO_REDIS=1 says
 // that this is known: then ok is false, and the log says what was left out.
-// Under go test -short the same happens unless Redis 7.0 or 7.2 is installed.
+// Under go test -short the same happens unless Redis 7 is installed.
 // args come first on its command line, such as the name of a config file.
 func StartRedis(t *testing.T, args ...string) (addr string, ok bool) {
 	t.Helper()
-	if v := RedisVersion(); testing.Short() && !strings.HasPrefix(v, "7.0.") && !strings.HasPrefix(v, "7.2.") {
-		t.Log("NOT COMPARED with a real Redis: neither 7.0 nor 7.2 is installed")
+	if v := RedisVersion(); testing.Short() && !strings.HasPrefix(v, "7.") {
+		t.Log("NOT COMPARED with a real Redis: Redis 7 is not installed")
 		return "", false
 	}
 	program, err := exec.LookPath("redis-server")

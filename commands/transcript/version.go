@@ -20,8 +20,8 @@ var RedisVersion = sync.OnceValue(func() string {
 
 var versionForm = regexp.MustCompile(` v=([0-9.]+)`)
 
-// OldRedis tells whether that is older than the 7.2 whose replies coordd promises.
-// What 7.2 has changed is not compared then.
+// OldRedis tells whether that is older than the 7.4 whose replies coordd promises.
+// What has changed since 7.0 is not compared then.
 func OldRedis() bool { return isOld(RedisVersion()) }
 
 func isOld(version string) bool {
@@ -29,5 +29,5 @@ func isOld(version string) bool {
 	if n, _ := fmt.Sscanf(version, "%d.%d", &major, &minor); n < 2 {
 		return false // unknown: everything is compared
 	}
-	return major < 7 || major == 7 && minor < 2
+	return major < 7 || major == 7 && minor < 4
 }

@@ -34,8 +34,7 @@ func allowances() []allowance {
 	}
 }
 
-// changed are what a Redis before 7.2 may answer otherwise: there are no differences
-// to 7.2 in them.
+// changed are what Redis 7.0 may answer otherwise: there are no differences to 7.4 in them.
 var changed = []func(h history, args []string, redis, coordd Node) bool{
 	sameDoubles,    // it printed 17 digits of a score
 	newEncoding,    // short lists were quicklists, short sets hashtables
@@ -50,7 +49,7 @@ var changed = []func(h history, args []string, redis, coordd Node) bool{
 
 // history is what is known of the commands before.
 type history struct {
-	old       bool // the Redis is older than 7.2
+	old       bool // the Redis is older than 7.4
 	sorted    bool // something was sorted
 	foreseen  bool // more members were given at once than a listpack takes, maybe some of them twice
 	measured  bool // distances were stored

@@ -34,7 +34,7 @@ func TestInfoReportsMeasuredValues(t *testing.T) {
 	for _, step := range [][2]string{
 		{"SET a 1 EX 10000", "OK"},
 		{"SET b 1 EX 30000", "OK"},
-		{"INFO keyspace", `expires=2,avg_ttl=(199\d{5}|20000000)\r`},
+		{"INFO keyspace", `expires=2,avg_ttl=(199\d{5}|20000000),subexpiry=0\r`},
 		{"HSET h x 1 y 1 z 1", ": 3"},
 		{"HPEXPIRE h 1 FIELDS 2 x y", `\[1 1\]`},
 		{"INFO stats", `expired_subkeys:2\r`},

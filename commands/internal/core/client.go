@@ -94,6 +94,7 @@ type ClientState struct {
 	InMulti       bool       // between MULTI and EXEC
 	Queued        int        // commands that wait for EXEC
 	QueuedBytes   int        // their size
+	Watched       int        // keys of WATCH
 	Blocked       bool       // a command of it waits (BLPOP ...)
 	Closing       bool       // the connection ends after the reply in progress
 	Quiet         Quiet      // CLIENT REPLY
@@ -247,7 +248,7 @@ func (c *Client) Seen(now time.Time) { c.seen.Store(now.UnixMilli()) }
 // Running notes the command that is being run.
 func (c *Client) Running(s *Spec) { c.running.Store(s) }
 
-// Line returns the connection's CLIENT LIST line in the format of Redis 7.2, without
+// Line returns the connection's CLIENT LIST line in the format of Redis 7.4, without
 // a line break. Fields for features that coordd lacks have their unused values.
 func (c *Client) Line(now time.Time) string {
 	s := c.State()
@@ -272,11 +273,11 @@ func (c *Client) Line(now time.Time) string {
 	if backlog > 0 {
 		events = "rw"
 	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d"+
+	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d"+
 		" qbuf=%d qbuf-free=0 argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=%d oll=%d omem=%d tot-mem=%d"+
 		" events=%s cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.addr, c.localAddr, fd, s.Name, int(now.Sub(c.created).Seconds()), (now.UnixMilli()-c.seen.Load())/1000,
-		s.flags(), s.DB, s.Channels, s.Patterns, s.Shards, multi, query, s.QueuedBytes,
+		s.flags(), s.DB, s.Channels, s.Patterns, s.Shards, multi, s.Watched, query, s.QueuedBytes,
 		output-backlog, (backlog+replyBlock-1)/replyBlock, backlog, query+output+s.QueuedBytes,
 		events, cmd, s.User, redirect, s.Proto, s.LibName, s.LibVer)
 }

@@ -1,4 +1,4 @@
-// Package compat writes docs/COMPATIBILITY.md: every command of Redis 7.2, and
+// Package compat writes docs/COMPATIBILITY.md: every command of Redis 7.4, and
 // whether coordd has it. The page is derived from the table of commands, the
 // refusals and the differences; only the names of Redis's commands are kept
 // here, since no code of coordd knows those that it has not.
@@ -12,8 +12,8 @@ import (
 	"coordd/commands"
 )
 
-//go:embed redis72.txt
-var redis72 string
+//go:embed redis74.txt
+var redis74 string
 
 // awaited names the commands that are being written: neither offered nor
 // refused as yet. It may only shrink.
@@ -21,13 +21,13 @@ var redis72 string
 //go:embed awaited.txt
 var awaited string
 
-// command is a line of redis72.txt.
+// command is a line of redis74.txt.
 type command struct{ group, name string }
 
-// ofRedis lists all commands of Redis 7.2, by group and name.
+// ofRedis lists all commands of Redis 7.4, by group and name.
 func ofRedis() []command {
 	var all []command
-	for _, line := range lines(redis72) {
+	for _, line := range lines(redis74) {
 		group, name, _ := strings.Cut(line, " ")
 		all = append(all, command{group, name})
 	}
@@ -99,7 +99,7 @@ func (b *book) judge(name string) (status, string) {
 	return offered, ""
 }
 
-// Missing lists the commands of Redis 7.2 that are neither offered nor refused.
+// Missing lists the commands of Redis 7.4 that are neither offered nor refused.
 func Missing(t *commands.Table) []string {
 	b := newBook(t)
 	var names []string
@@ -134,7 +134,7 @@ func Stray(t *commands.Table) []string {
 	return stray
 }
 
-// own lists the rows that Redis 7.2 does not have, but for internal ones and
+// own lists the rows that Redis 7.4 does not have, but for internal ones and
 // the containers of others, by group.
 func (b *book) own() map[string][]*commands.Spec {
 	redis := map[string]bool{}

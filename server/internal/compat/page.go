@@ -19,8 +19,8 @@ func Page(t *commands.Table) string {
 		count[s]++
 	}
 	var w strings.Builder
-	w.WriteString("<!-- Written by `make docs`; a test fails when it is stale. Do not edit. -->\n\n# Compatibility with Redis 7.2\n\n")
-	fmt.Fprintf(&w, "Of the %d commands and subcommands in Redis 7.2, coordd supports %d; %d of these differ "+
+	w.WriteString("<!-- Written by `make docs`; a test fails when it is stale. Do not edit. -->\n\n# Compatibility with Redis 7.4\n\n")
+	fmt.Fprintf(&w, "Of the %d commands and subcommands in Redis 7.4, coordd supports %d; %d of these differ "+
 		"as noted below. %d are refused, with an error that says why and what to use instead.",
 		len(all), count[offered]+count[differs], count[differs], count[refused])
 	if n := count[missing]; n > 0 {
@@ -43,9 +43,9 @@ func Page(t *commands.Table) string {
 
 var statusWords = map[status]string{offered: "yes", differs: "differs", refused: "no", missing: "not yet"}
 
-// writeOwn writes the section on commands that Redis 7.2 does not have.
+// writeOwn writes the section on commands that Redis 7.4 does not have.
 func (b *book) writeOwn(w *strings.Builder) {
-	w.WriteString("\n## Commands not in Redis 7.2\n\n" +
+	w.WriteString("\n## Commands not in Redis 7.4\n\n" +
 		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands, and [NEWER-COMMANDS.md](NEWER-COMMANDS.md) those from " +
 		"Redis 8 and Valkey 9. The SENTINEL commands serve Sentinel clients.\n\n| command | arguments | summary |\n|---|---|---|\n")
 	own := b.own()

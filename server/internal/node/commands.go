@@ -78,6 +78,7 @@ func (n *Node) scripting() ([]commands.Group, error) {
 		Undeclared: n.countUndeclared,
 		Kill:       func() (scripts, logged int) { return n.scripts.killEverywhere(n.running, n.raft) },
 		Observer:   n.observed,
+		Evicted:    func() { n.info.evictedScripts.Add(1) },
 		Table:      func() *commands.Table { return n.table },
 		Owner:      func(slot uint16) int { return n.shards.InitialRing().Owner(slot) - 1 },
 		Groups:     func() int { return n.shards.InitialRing().Groups() },

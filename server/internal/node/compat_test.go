@@ -44,7 +44,7 @@ func TestCompatibilityPage(t *testing.T) {
 	}
 }
 
-// Every command of Redis 7.2 is offered, or refused with a reason.
+// Every command of Redis 7.4 is offered, or refused with a reason.
 func TestNoCommandIsForgotten(t *testing.T) {
 	missing := compat.Missing(fullTable(t))
 	awaited := compat.Awaited()

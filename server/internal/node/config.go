@@ -84,7 +84,9 @@ func (n *Node) counters() (stats admin.Node) {
 	wire, done := n.wire.Stats(), n.handler.Stats()
 	stats.Connections, stats.Rejected = wire.Total+wire.Rejected, wire.Rejected+wire.TurnedAway
 	stats.BytesIn, stats.BytesOut = wire.BytesIn, wire.BytesOut
-	stats.Commands, stats.Errors = done.Commands, done.Errors
+	stats.Commands, stats.Errors = done.Commands, done.Errors+n.observed.ScriptErrors()
+	stats.InputOverruns, stats.OutputOverruns = wire.InputOverruns, wire.Overruns-wire.InputOverruns
+	stats.WatchedKeys, stats.EvictedScripts = done.WatchedKeys, n.info.evictedScripts.Load()
 	cache := n.evictor.Stats()
 	stats.Hits, stats.Misses, stats.Evicted, stats.Expired = cache.Hits, cache.Misses, cache.Evicted, n.expired.Load()
 	stats.ExpiredMembers = n.info.expiredMembers.Load()
@@ -102,6 +104,9 @@ func (n *Node) countersSinceReset() admin.Node {
 		stats.BytesOut -= was.BytesOut
 		stats.Commands -= was.Commands
 		stats.Errors -= was.Errors
+		stats.InputOverruns -= was.InputOverruns
+		stats.OutputOverruns -= was.OutputOverruns
+		stats.EvictedScripts -= was.EvictedScripts
 		stats.Hits -= was.Hits
 		stats.Misses -= was.Misses
 		stats.Evicted -= was.Evicted

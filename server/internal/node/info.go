@@ -17,6 +17,7 @@ type infoState struct {
 	started        atomic.Bool // peers' queries may use the whole node
 	sample         func(counters admin.Node)
 	expiredMembers atomic.Uint64
+	evictedScripts atomic.Uint64
 }
 
 // startReporting runs before the first client is served. It replaces the values in

@@ -66,6 +66,7 @@ func serveJSON[Q, A any](n *Node, query replicaQuery[Q, A]) raftfsm.GroupCall {
 func countKeys(_ context.Context, r shards.Replica, _ struct{}) (counts admin.KeyCounts, _ error) {
 	for db := range counts {
 		c := &counts[db]
+		c.Subexpiry = r.Engine.KeysWithExpiringMembers(db)
 		if c.Keys, c.Expires = r.Engine.Keys(db); c.Expires > 0 {
 			c.TotalTTL = r.Engine.TotalTTL(db, r.Raft.Now())
 		}
@@ -97,6 +98,7 @@ func (n *Node) keyCounts(groups commands.GroupSet) (total admin.KeyCounts) {
 			total[db].Keys += c.Keys
 			total[db].Expires += c.Expires
 			total[db].TotalTTL += c.TotalTTL
+			total[db].Subexpiry += c.Subexpiry
 		}
 	}
 	return total

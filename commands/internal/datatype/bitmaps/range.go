@@ -13,6 +13,9 @@ import (
 // bitCount checks its arguments only where the key has a string, and at the unit
 // only where the range may hold something, as Redis 7 does.
 func bitCount(tx *store.Tx, args []string) resp.Reply {
+	if refusal := checkBitCountRange(args[2:]); refusal.IsError() && tx.FeatureVersion() >= store.FeatureV3 {
+		return refusal
+	}
 	v, exists, err := tx.StringValue(args[1])
 	switch {
 	case err != nil:
@@ -42,7 +45,24 @@ func bitCount(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(int64(countOnes(v, from, to)))
 }
 
-// bitPos checks a range only where the key has a string.
+// checkBitCountRange returns the error for an invalid [start end [BYTE | BIT]].
+func checkBitCountRange(args []string) resp.Reply {
+	if len(args) == 0 {
+		return resp.OK
+	}
+	if len(args) == 1 || len(args) > 3 {
+		return errs.Syntax
+	}
+	_, ok1 := handler.ParseInt(args[0])
+	if _, ok2 := handler.ParseInt(args[1]); !ok1 || !ok2 {
+		return errs.NotInteger
+	}
+	if _, ok := parseUnit(args[2:]); !ok {
+		return errs.Syntax
+	}
+	return resp.OK
+}
+
 func bitPos(tx *store.Tx, args []string) resp.Reply {
 	bit, ok := handler.ParseInt(args[2])
 	if !ok {
@@ -51,6 +71,10 @@ func bitPos(tx *store.Tx, args []string) resp.Reply {
 	if bit != 0 && bit != 1 {
 		return errBitSought
 	}
+	start, end, unit, refusal := parseBitPosRange(args[3:])
+	if refusal.IsError() && tx.FeatureVersion() >= store.FeatureV3 { // before that, only for a string
+		return refusal
+	}
 	v, exists, err := tx.StringValue(args[1])
 	if err != nil {
 		return errs.FromStore(err)
@@ -58,7 +82,6 @@ func bitPos(tx *store.Tx, args []string) resp.Reply {
 	if !exists {
 		return resp.Int(-bit) // a missing key is all zeros
 	}
-	start, end, unit, refusal := parseBitPosRange(args[3:])
 	if refusal.IsError() {
 		return refusal
 	}

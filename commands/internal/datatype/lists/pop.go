@@ -1,6 +1,7 @@
 package lists
 
 import (
+	"math"
 	"slices"
 
 	"coordd/commands/internal/core"
@@ -120,10 +121,15 @@ func ltrim(tx *store.Tx, args []string) resp.Reply {
 	return resp.OK
 }
 
+var errCountRange = resp.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
+
 func lrem(tx *store.Tx, args []string) resp.Reply {
 	count, ok := handler.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
+	}
+	if count == math.MinInt64 && tx.FeatureVersion() >= store.FeatureV3 {
+		return errCountRange
 	}
 	l, err := tx.List(args[1])
 	if err != nil {

@@ -65,8 +65,11 @@ func parseLexEnd(s string) (lexEnd, bool) {
 	return lexEnd{s[0], s[1:]}, true
 }
 
-// lexRange is a range of strings, for sorted sets whose scores are all equal.
-type lexRange struct{ min, max lexEnd }
+// lexRange is a range of strings, for sorted sets whose members are in lexicographic order.
+type lexRange struct {
+	min, max  lexEnd
+	anyScores bool // before feature version 3, only members with the lowest score were searched
+}
 
 func parseLexRange(min, max string) (r lexRange, ok bool) {
 	var ok1, ok2 bool
@@ -77,18 +80,21 @@ func parseLexRange(min, max string) (r lexRange, ok bool) {
 
 // ranks is the range within a sorted set: from <= rank < to.
 func (r lexRange) ranks(z *store.ZSet) (from, to int) {
-	from = r.min.seek(z, '(')
-	return from, max(from, r.max.seek(z, '['))
+	from = r.seek(z, r.min, '(')
+	return from, max(from, r.seek(z, r.max, '['))
 }
 
 // seek is the rank where the end is: after a member that is the text if the mark is
 // past, else before it.
-func (e lexEnd) seek(z *store.ZSet, past byte) int {
+func (r lexRange) seek(z *store.ZSet, e lexEnd, past byte) int {
 	switch e.mark {
 	case '-':
 		return 0
 	case '+':
 		return z.Len()
+	}
+	if r.anyScores {
+		return z.SeekMember(e.text, e.mark == past)
 	}
 	return z.SeekLex(e.text, e.mark == past)
 }

@@ -57,7 +57,7 @@ func zremRangeByLex(tx *store.Tx, args []string) resp.Reply {
 }
 
 func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp.Reply {
-	span, refusal := o.parseSpan(args[2], args[3])
+	span, refusal := o.parseSpan(tx, args[2], args[3])
 	if refusal.IsError() {
 		return refusal
 	}

@@ -67,7 +67,7 @@ type zspan func(z *store.ZSet) (from, to int)
 
 // parseSpan reads the ends. A range of scores or strings that is asked for in
 // reverse has its highest end first.
-func (o zrangeOptions) parseSpan(first, second string) (zspan, resp.Reply) {
+func (o zrangeOptions) parseSpan(tx *store.Tx, first, second string) (zspan, resp.Reply) {
 	if o.kind == byRank {
 		start, ok1 := handler.ParseInt(first)
 		stop, ok2 := handler.ParseInt(second)
@@ -96,6 +96,7 @@ func (o zrangeOptions) parseSpan(first, second string) (zspan, resp.Reply) {
 	if !ok {
 		return nil, errMinMaxLex
 	}
+	r.anyScores = tx.FeatureVersion() >= store.FeatureV3
 	return r.ranks, resp.Reply{}
 }
 
@@ -162,7 +163,7 @@ func rangeReply(tx *store.Tx, args []string, o zrangeOptions, free bool) resp.Re
 	if refusal := o.readRest(args[4:], free, false); refusal.IsError() {
 		return refusal
 	}
-	span, refusal := o.parseSpan(args[2], args[3])
+	span, refusal := o.parseSpan(tx, args[2], args[3])
 	if refusal.IsError() {
 		return refusal
 	}
@@ -190,7 +191,7 @@ func zrangeStore(tx *store.Tx, args []string) resp.Reply {
 	if refusal := o.readRest(args[5:], true, true); refusal.IsError() {
 		return refusal
 	}
-	span, refusal := o.parseSpan(args[3], args[4])
+	span, refusal := o.parseSpan(tx, args[3], args[4])
 	if refusal.IsError() {
 		return refusal
 	}
@@ -221,7 +222,7 @@ func zlexCount(tx *store.Tx, args []string) resp.Reply {
 }
 
 func countSpan(tx *store.Tx, args []string, o zrangeOptions) resp.Reply {
-	span, refusal := o.parseSpan(args[2], args[3])
+	span, refusal := o.parseSpan(tx, args[2], args[3])
 	if refusal.IsError() {
 		return refusal
 	}
