@@ -103,3 +103,14 @@ func TestNestedErrorsAreCounted(t *testing.T) {
 		}
 	})
 }
+
+func TestTheInvalidationOfAFlushPrecedesItsReply(t *testing.T) {
+	besideRedis74(t, func(t *testing.T, dial func() *resp.Client) {
+		c := dial()
+		first := sendEach(t, c, "HELLO 3", "CLIENT TRACKING ON", "FLUSHDB")
+		second, err := c.Receive()
+		if must(t, err); first.Kind != resp.PushKind || second.Str != "OK" {
+			t.Errorf("got %v, then %v", first, second)
+		}
+	})
+}

@@ -22,6 +22,9 @@ func (tx *Tx) Touched() []Touch { return tx.turn.touched }
 // name may alias the entry.
 func (tx *Tx) By(author string) { tx.turn.author = author }
 
+// Author returns what By has set.
+func (tx *Tx) Author() string { return tx.turn.author }
+
 // SetFull notes, until SetFull(false), that the commands from now on came when
 // memory was short. The store only keeps it for who asks with Full.
 func (tx *Tx) SetFull(full bool) { tx.turn.full = full }

@@ -41,7 +41,9 @@ func storeKeys(o *offender) {
 
 func clients(n int, p pipeline) []pipeline { return slices.Repeat([]pipeline{p}, n) }
 
-func mistakes() []mistake { return slices.Concat(largeReplies(), fanOut(), largeWrites(), slowCommands()) }
+func mistakes() []mistake {
+	return slices.Concat(largeReplies(), fanOut(), largeWrites(), slowCommands())
+}
 
 func largeReplies() []mistake {
 	set, gets := command("SET", "k", "1"), repeated(200, "GET", "blob")

@@ -138,6 +138,7 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 		return resp.Reply{}, why
 	}
 	r.noteUndeclared(spec, args)
+	r.noteReads(spec, args)
 	// A full disk stops the node, so its last reserve also binds scripts that have begun to write.
 	if (r.full || commands.ShortageOf(r.tx)&commands.DiskCritical != 0) && r.Table().Grows(spec, args) {
 		return commands.FullError(r.tx), ""

@@ -57,7 +57,10 @@ func ReportRelayed(o Observer, table *commands.Table, e *commands.Effects) {
 
 // EffectDecoders returns the decoders of this package's effects, by name.
 func EffectDecoders() map[string]func([]byte) (any, error) {
-	return map[string]func([]byte) (any, error){relayedCall{}.EffectName(): decodeRelayed}
+	return map[string]func([]byte) (any, error){
+		relayedCall{}.EffectName():          decodeRelayed,
+		commands.ScriptReads{}.EffectName(): commands.DecodeScriptReads,
+	}
 }
 
 func (relayedCall) EffectName() string { return "script.call" }

@@ -32,6 +32,7 @@ type run struct {
 	stored    int        // bytes by which it has made the data grow
 	refusal   lua.Value  // the last error of a command that exceeded a limit of coordd
 	lastError *lua.Table // of the last failed call, if it has not been counted
+	reads     reads
 }
 
 // noGroup is the group of a script that declares no keys, where there are
@@ -84,6 +85,9 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 		kept = !undo
 		return reply, undo
 	})
+	if kept {
+		r.emitReads()
+	}
 	// Only some replicas run a script that is undone in the pass that counts.
 	cost := r.tx.Cost()
 	if cost.Work = before.Work + r.limits.Steps; kept {

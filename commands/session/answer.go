@@ -47,7 +47,9 @@ func (s *Session) answer(r *run, mayWait bool) bool {
 		if r.unfinished(st) {
 			return false
 		}
-		s.follow(r, st.number-1)
+		if s.follow(r, st.number-1); s.state.Tracking.On && st.spec != nil && (st.spec.Name == "flushdb" || st.spec.Name == "flushall") {
+			s.follow(r, st.number) // as in Redis, this invalidation comes before its reply
+		}
 		r.tallyStep(st)
 		s.reply(r, st)
 		if st.many = nil; mayWait && len(r.out) >= sendAt {

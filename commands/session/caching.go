@@ -5,12 +5,13 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/store"
 )
 
 // reading is keys that a client which caches is about to read.
 type reading struct {
-	number uint64 // of the command that reads them
-	keys   []string
+	number uint64   // of the command that reads them
+	keys   []string // nil: those that its scripts will read
 	cached bool
 }
 
@@ -41,12 +42,16 @@ func (s *Session) rememberKeys(spec *commands.Spec, args []string) {
 	if spec.Data == nil || spec.Flags&(commands.PubSub|commands.NotKeys) != 0 || spec.Flags&commands.Read == 0 && !scripts[spec.Name] {
 		return
 	}
+	t := s.state.Tracking
+	cached := !t.BCast && !(t.OptIn && !t.Caching) && !(t.OptOut && t.Caching)
+	if s.cfg.Table.RunsProgram(spec, args) && s.scriptTracker() != nil {
+		s.reads = append(s.reads, reading{s.number, nil, cached})
+		return
+	}
 	var keys []string
 	for i := range spec.Keys.In(args) {
 		keys = append(keys, args[i])
 	}
-	t := s.state.Tracking
-	cached := !t.BCast && !(t.OptIn && !t.Caching) && !(t.OptOut && t.Caching)
 	if len(keys) > 0 {
 		s.reads = append(s.reads, reading{s.number, keys, cached})
 	}
@@ -60,7 +65,11 @@ func (s *Session) announce() {
 		return // also where groups are asked side by side, which come here at once
 	}
 	for _, r := range s.reads {
-		s.cfg.Tracker.Reading(s.client, r.number, r.keys, r.cached)
+		if r.keys == nil {
+			s.cfg.Tracker.(ScriptTracker).Scripting(s.client, r.number, r.cached)
+		} else {
+			s.cfg.Tracker.Reading(s.client, r.number, r.keys, r.cached)
+		}
 	}
 	clear(s.reads)
 	s.reads = s.reads[:0]
@@ -82,6 +91,14 @@ func (s *Session) reannounce() func() {
 // tracks tells whether the client is told of changes.
 func (s *Session) tracks() bool { return s.state.Tracking.On && s.cfg.Tracker != nil }
 
+// scriptTracker returns nil unless the client tracks, and scripts report what they read.
+func (s *Session) scriptTracker() ScriptTracker {
+	if t, ok := s.cfg.Tracker.(ScriptTracker); ok && s.state.Tracking.On && s.cfg.FeatureVersion != nil && s.cfg.FeatureVersion() >= store.FeatureV3 {
+		return t
+	}
+	return nil
+}
+
 // sendAll passes all replies to the connection, so that what was read is sent.
 func (s *Session) sendAll(r *run) {
 	s.finishSubscriptions(r)
@@ -100,7 +117,11 @@ func (s *Session) signed(calls []call) []call {
 	out := make([]call, len(calls))
 	for i, c := range calls {
 		out[i] = c
-		out[i].args = s.sign(c.number, c.spec, c.args)
+		if c.script > 0 && s.scriptTracker() != nil { // also one that only reads
+			out[i].args = commands.By(s.client.Author(c.number), c.args)
+		} else {
+			out[i].args = s.sign(c.number, c.spec, c.args)
+		}
 	}
 	return out
 }

@@ -181,6 +181,15 @@ type Tracker interface {
 	Unsent(c *commands.Client)
 }
 
+// ScriptTracker is a Tracker that learns from a script which keys it has read. Other trackers
+// are told of the keys that it declares.
+type ScriptTracker interface {
+	// Scripting is Reading for a command with scripts.
+	Scripting(c *commands.Client, number uint64, cached bool)
+	// ScriptRead takes the keys of a script that has run outside the log.
+	ScriptRead(commands.ScriptReads)
+}
+
 // Invalidations lets a write wait until the node's clients have been told of it.
 type Invalidations interface {
 	// Active reports whether any client tracks.

@@ -94,7 +94,13 @@ func (s *Session) viewLocal(e *commands.Engine, sh *share, calls []call) {
 		if i%commands.WarmAtOnce == 0 {
 			s.lookAhead(e, calls[i:])
 		}
-		reply := e.ViewInTurn(sh.now, rand.Uint64(), s.state.DB, s.viewSpec(c.spec), c.args)
+		spec := s.viewSpec(c.spec)
+		if c.script > 0 {
+			if t := s.scriptTracker(); t != nil {
+				spec = commands.WithScriptReads(spec, s.client.Author(c.number), t.ScriptRead)
+			}
+		}
+		reply := e.ViewInTurn(sh.now, rand.Uint64(), s.state.DB, spec, c.args)
 		memory, _ := measure(&reply)
 		if memory >= largeReply && !sameCommand {
 			if !s.replies.Try(memory) {

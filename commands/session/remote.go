@@ -50,9 +50,9 @@ func (s *Session) viewBatch(ctx context.Context, g shard.Group, calls []call) ([
 }
 
 // needsLog reports whether a read runs a script whose calls may have to appear in this
-// node's ACL LOG or MONITOR. Only log entries have effects that reach other nodes.
+// node's ACL LOG or MONITOR, or be tracked. Only log entries have effects that reach other nodes.
 func (s *Session) needsLog(c call) bool {
-	if s.client.Judge() == nil && (s.cfg.Observer == nil || s.cfg.Observer.Monitor() == nil) {
+	if s.client.Judge() == nil && (s.cfg.Observer == nil || s.cfg.Observer.Monitor() == nil) && s.scriptTracker() == nil {
 		return false
 	}
 	return slices.ContainsFunc(innerCalls(c.args), func(inner commands.Call) bool {
@@ -83,7 +83,7 @@ func (s *Session) viewThroughLog(ctx context.Context, g shard.Group, calls []cal
 			}
 		}
 	}
-	replies, err := g.Propose(ctx, s.withOrigin(g, encode(s.state.DB, s.annotated(g, calls))))
+	replies, err := g.Propose(ctx, s.withOrigin(g, encode(s.state.DB, s.annotated(g, s.signed(calls)))))
 	if err != nil {
 		return nil, err
 	}

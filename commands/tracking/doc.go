@@ -18,5 +18,7 @@
 // reads before it reads (Reading), and when the replies are sent (Sent);
 // invalidations of those keys that came meanwhile are then sent once more.
 //
+// The keys of a script are those that its read-only commands use (scripts.go).
+//
 // Keys count by their names alone, in whichever database, as in Redis.
 package tracking

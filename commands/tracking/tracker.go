@@ -58,6 +58,9 @@ type tracked struct {
 	prefixes []string          // of BCAST
 	reading  map[string]uint64 // keys whose values are on their way to it, and the last of its commands that reads them
 	again    []string          // those that were invalidated meanwhile
+
+	scripts    map[uint64]bool // its commands with scripts whose replies are on their way, and whether it caches them
+	flushAgain bool            // some of what those have read is not known
 }
 
 // New makes a Tracker. It is an error to leave Find or MaxKeys empty.
@@ -122,13 +125,17 @@ func (t *Tracker) forget(id uint64) {
 func (t *Tracker) Reading(c *commands.Client, number uint64, keys []string, cached bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	who := t.clients[c.ID()]
-	if who == nil {
-		return
+	if who := t.clients[c.ID()]; who != nil {
+		t.register(who, number, keys, cached)
 	}
+}
+
+// register is Reading with mu held.
+func (t *Tracker) register(who *tracked, number uint64, keys []string, cached bool) {
+	c := who.client
 	for _, key := range keys {
 		key = strings.Clone(key)
-		who.reading[key] = number
+		who.reading[key] = max(who.reading[key], number)
 		if !cached {
 			continue
 		}
@@ -136,7 +143,9 @@ func (t *Tracker) Reading(c *commands.Client, number uint64, keys []string, cach
 			t.readers[key] = map[uint64]uint64{}
 			t.bytes += keyCost + len(key)
 		}
-		if _, before := t.readers[key][c.ID()]; !before {
+		if since, before := t.readers[key][c.ID()]; before {
+			t.readers[key][c.ID()] = min(since, number)
+		} else {
 			t.readers[key][c.ID()] = number
 			t.bytes += readerCost
 		}
@@ -171,10 +180,13 @@ func (t *Tracker) Sent(c *commands.Client) {
 	if who == nil {
 		return
 	}
-	again := who.again
-	who.again = nil
+	again, flush := who.again, who.flushAgain
+	who.again, who.flushAgain = nil, false
 	clear(who.reading)
-	if len(again) > 0 {
+	clear(who.scripts)
+	if flush {
+		t.send(who, resp.Null, "")
+	} else if len(again) > 0 {
 		t.send(who, keyList(again), "")
 	}
 }
@@ -194,7 +206,10 @@ func (t *Tracker) Unsent(c *commands.Client) {
 // goroutines that apply logs.
 func (t *Tracker) Effects(group int, e *commands.Effects) {
 	t.observeMoves(group, e.Emitted)
-	if t.active.Load() == 0 || len(e.Touched) == 0 && !e.Restored {
+	if t.active.Load() == 0 {
+		return
+	}
+	if t.observeScripts(e.Emitted); len(e.Touched) == 0 && !e.Restored {
 		return
 	}
 	t.mu.Lock()
@@ -225,6 +240,7 @@ func (t *Tracker) flush(author string) {
 	clear(t.readers)
 	t.bytes = 0
 	for _, who := range t.clients {
+		who.flushAgain = who.flushAgain || author == "" && len(who.scripts) > 0 // their effects may have been skipped
 		number := who.client.Wrote(author)
 		for key, last := range who.reading {
 			if last >= number {

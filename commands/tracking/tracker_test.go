@@ -288,6 +288,40 @@ func TestTableIsBoundedInBytes(t *testing.T) {
 	}
 }
 
+func TestAwaitSentWaitsForThoseWhoWereTold(t *testing.T) {
+	r, awaited := newRig(t), 0
+	c := commands.NewClient(commands.ClientConfig{ID: 99, Push: func([]byte) {}, AwaitPushed: func() { awaited++ }})
+	r.tracker.on(c, options{})
+	r.tracker.Reading(c, 1, []string{"k"}, true)
+	r.tracker.Sent(c)
+	for _, step := range []struct {
+		write string
+		want  int
+	}{{"SET other 1", 0}, {"SET k 1", 1}, {"SET k 2", 1}} {
+		r.write("", step.write)
+		if r.tracker.AwaitSent(); awaited != step.want {
+			t.Errorf("after %s: %d waits, want %d", step.write, awaited, step.want)
+		}
+	}
+}
+
+// A cache is flushed if the node cannot know all the keys that a script has read.
+func TestUnknownReadsOfAScriptFlushTheCache(t *testing.T) {
+	for name, meanwhile := range map[string]func(*rig, *conn){
+		"too many": func(r *rig, c *conn) { r.tracker.ScriptRead(commands.ScriptReads{Author: c.Author(1), Overflow: true}) },
+		"snapshot": func(r *rig, _ *conn) { r.tracker.Effects(0, &commands.Effects{Restored: true}) },
+	} {
+		r := newRig(t)
+		c := r.on(t, "c", "")
+		r.tracker.Scripting(c.Client, 1, true)
+		meanwhile(r, c)
+		c.received() // this may precede the script's reply
+		if r.tracker.Sent(c.Client); !strings.Contains(c.received(), "invalidate") {
+			t.Errorf("%s: no invalidation follows the reply", name)
+		}
+	}
+}
+
 func TestPrefixesAreBounded(t *testing.T) {
 	r := newRig(t)
 	c := r.on(t, "c", "BCAST PREFIX "+strings.Repeat("a", maxPrefixBytes/2))

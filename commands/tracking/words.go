@@ -114,7 +114,7 @@ func (t *Tracker) on(c *commands.Client, o options) resp.Reply {
 	}
 	c.Hold() // nothing may come before the reply
 	if who == nil {
-		who = &tracked{client: c, reading: map[string]uint64{}}
+		who = &tracked{client: c, reading: map[string]uint64{}, scripts: map[uint64]bool{}}
 		t.clients[c.ID()] = who
 		t.active.Add(1)
 	} else {
