@@ -26,7 +26,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if cmd.Name() == "serve" {
 		args = joinRedisArgs(cmd.Flags(), args)
 	}
-	root.SetArgs(normalizeFlags(flagsBelow(cmd), args))
+	args, err := normalizeFlags(cmd, args)
+	if err != nil {
+		return err
+	}
+	root.SetArgs(args)
 	return root.ExecuteContext(ctx)
 }
 
@@ -91,10 +95,11 @@ func flagsBelow(cmd *cobra.Command) *pflag.FlagSet {
 
 // normalizeFlags translates the syntax of Go's flag package for pflag: a long flag may
 // have a single dash, and whatever follows a help flag is ignored.
-func normalizeFlags(flags *pflag.FlagSet, args []string) []string {
+func normalizeFlags(cmd *cobra.Command, args []string) ([]string, error) {
 	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
-		return args
+		return args, nil
 	}
+	flags := flagsBelow(cmd)
 	args = slices.Clone(args)
 	for i := 0; i < len(args) && args[i] != "--"; i++ {
 		arg, isFlag := strings.CutPrefix(args[i], "-")
@@ -103,8 +108,13 @@ func normalizeFlags(flags *pflag.FlagSet, args []string) []string {
 		}
 		arg = strings.TrimPrefix(arg, "-")
 		name, _, hasValue := strings.Cut(arg, "=")
-		if name == "h" || name == "help" {
-			return append(args[:i], "--help")
+		if name == "help" || args[i] == "--h" || args[i] == "-h" && asksForHelp(cmd, args[:i], args[i+1:]) {
+			return append(args[:i], "--help"), nil
+		}
+		if name == "h" {
+			if err := checkHostFlag(cmd, hasValue || i+1 < len(args) && !strings.HasPrefix(args[i+1], "-")); err != nil {
+				return nil, err
+			}
 		}
 		if len(name) > 1 {
 			args[i] = "--" + arg
@@ -117,7 +127,29 @@ func normalizeFlags(flags *pflag.FlagSet, args []string) []string {
 			i++ // the value may start with a dash
 		}
 	}
-	return args
+	return args, nil
+}
+
+func connects(cmd *cobra.Command) bool { return cmd.LocalFlags().Lookup("host") != nil }
+
+// asksForHelp decides what an -h between two parts of a command line means. Help exits with
+// status 0, so it must not be the answer to redis-cli's -h HOST, even if HOST is missing.
+func asksForHelp(cmd *cobra.Command, before, after []string) bool {
+	_, operands, _ := cmd.Root().Find(before)
+	return len(after) == 0 && (len(operands) == 0 || !connects(cmd))
+}
+
+// checkHostFlag explains an -h that is neither a request for help nor a usable host.
+func checkHostFlag(cmd *cobra.Command, hasValue bool) error {
+	switch {
+	case !cmd.HasParent() || cmd.Name() == "serve":
+		return usagef(cmd, "-h HOST and other connection options go after the subcommand")
+	case !connects(cmd):
+		return usagef(cmd, "%s does not connect to a server, so it takes no -h HOST", cmd.CommandPath())
+	case !hasValue:
+		return usagef(cmd, "-h needs a host")
+	}
+	return nil
 }
 
 func noSubcommand(cmd *cobra.Command, args []string) error {

@@ -55,7 +55,11 @@ func givenSettings(cmd *cobra.Command, args []string) (map[string]string, error)
 // parseServeFlags parses the arguments of coordd serve without running it.
 func parseServeFlags(args []string) (map[string]string, error) {
 	cmd := serveCommand()
-	if err := cmd.ParseFlags(normalizeFlags(cmd.Flags(), joinRedisArgs(cmd.Flags(), args))); errors.Is(err, pflag.ErrHelp) {
+	args, err := normalizeFlags(cmd, joinRedisArgs(cmd.Flags(), args))
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.ParseFlags(args); errors.Is(err, pflag.ErrHelp) {
 		return nil, err
 	} else if err != nil {
 		return nil, flagError(cmd, err)

@@ -19,6 +19,7 @@ import (
 )
 
 const (
+	defaultHost = "127.0.0.1"
 	defaultPort = "6379"
 	// defaultTimeout exceeds the server's default request timeout, whose error says more.
 	defaultTimeout = 30 * time.Second
@@ -43,6 +44,8 @@ type Options struct {
 	// Only AddFlags reads the environment, so that the cluster's password is not sent to
 	// another server, such as the source of an import.
 	envAddr, envPassword string
+
+	host, port string // redis-cli's -h and -p
 }
 
 // AddFlags binds o to the shared flags and environment variables.
@@ -50,6 +53,10 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	o.envAddr = os.Getenv("COORDD_ADDR")
 	o.envPassword = cmp.Or(os.Getenv("COORDD_PASSWORD"), os.Getenv("REDISCLI_AUTH"))
 	flags.StringVar(&o.Addr, "addr", "", "a node as `HOST:PORT` or a redis:// or rediss:// URL; a comma-separated list is tried in order (default $COORDD_ADDR or 127.0.0.1:6379)")
+	flags.StringVarP(&o.Addr, "uri", "u", "", "same as --addr `URL`")
+	flags.FuncP("host", "h", "a node's `HOST`, instead of --addr (default 127.0.0.1)", o.setHost)
+	flags.FuncP("port", "p", "a node's `PORT`, instead of --addr (default 6379)", o.setPort)
+	flags.Bool("help", false, "show this help, as does -h alone") // cobra's own would claim -h
 	flags.StringVar(&o.User, "user", "", "ACL user `NAME`")
 	flags.StringVarP(&o.Password, "password", "a", "", "`PASSWORD` to log in with (default $COORDD_PASSWORD or $REDISCLI_AUTH)")
 	flags.StringVar(&o.Password, "pass", "", "same as --password")
@@ -63,6 +70,38 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.Insecure, "insecure", false, "do not verify the server's certificate")
 	flags.DurationVar(&o.Timeout, "timeout", cmp.Or(o.Timeout, defaultTimeout), "how long to wait for each reply; 0 means no limit")
 	flags.BoolVar(&o.JSON, "json", false, "print the result as JSON")
+}
+
+func (o *Options) setHost(text string) error {
+	o.host = strings.Trim(text, "[]")
+	if o.host == "" || strings.ContainsAny(o.host, ",/@=") || strings.Count(o.host, ":") == 1 {
+		return errors.New("it needs a host name or IP address without a port; --addr takes HOST:PORT")
+	}
+	return nil
+}
+
+func (o *Options) setPort(text string) error {
+	if !validPort(text) {
+		return errors.New("it needs a port from 1 to 65535")
+	}
+	o.port = text
+	return nil
+}
+
+func validPort(text string) bool {
+	port, err := strconv.ParseUint(text, 10, 16)
+	return err == nil && port != 0
+}
+
+// addrList returns the comma-separated addresses to try.
+func (o *Options) addrList() (string, error) {
+	switch {
+	case o.host == "" && o.port == "":
+		return cmp.Or(o.Addr, o.envAddr, defaultHost), nil
+	case o.Addr != "":
+		return "", fmt.Errorf("%w: give either -h and -p, or --addr or -u", ErrInvalid)
+	}
+	return net.JoinHostPort(cmp.Or(o.host, defaultHost), cmp.Or(o.port, defaultPort)), nil
 }
 
 // endpoint is one server, with everything needed to log in.
@@ -84,8 +123,12 @@ func (o *Options) endpoints() ([]endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
+	addrs, err := o.addrList()
+	if err != nil {
+		return nil, err
+	}
 	var list []endpoint
-	for text := range strings.SplitSeq(cmp.Or(o.Addr, o.envAddr, "127.0.0.1"), ",") {
+	for text := range strings.SplitSeq(addrs, ",") {
 		u, err := parseAddr(strings.TrimSpace(text))
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -96,7 +139,7 @@ func (o *Options) endpoints() ([]endpoint, error) {
 			user, inURL = "", user // redis://PASSWORD@HOST, as in redis-cli
 		}
 		e := endpoint{
-			addr: net.JoinHostPort(cmp.Or(u.Hostname(), "127.0.0.1"), cmp.Or(u.Port(), defaultPort)),
+			addr: net.JoinHostPort(cmp.Or(u.Hostname(), defaultHost), cmp.Or(u.Port(), defaultPort)),
 			user: cmp.Or(o.User, user), password: cmp.Or(password, inURL, o.envPassword), timeout: o.Timeout,
 		}
 		if u.Scheme == "rediss" || o.TLS || o.Insecure || o.CACert+o.Cert+o.SNI != "" {
@@ -120,7 +163,7 @@ func parseAddr(text string) (*url.URL, error) {
 	if err != nil || strings.Trim(u.Host, "0123456789") == "" || u.Scheme != "redis" && u.Scheme != "rediss" {
 		return nil, fmt.Errorf("%s must have the form HOST:PORT or redis[s]://[USER:PASSWORD@]HOST:PORT", what)
 	}
-	if port, err := strconv.ParseUint(cmp.Or(u.Port(), defaultPort), 10, 16); err != nil || port == 0 {
+	if !validPort(cmp.Or(u.Port(), defaultPort)) {
 		return nil, fmt.Errorf("%s needs a port from 1 to 65535", what)
 	}
 	if db := strings.TrimPrefix(u.Path, "/"); db != "" && db != "0" || u.RawQuery != "" || u.Fragment != "" {
