@@ -26,6 +26,7 @@ type importFlags struct {
 	dryRun bool
 	source follow.Source
 	follow bool
+	resume bool
 }
 
 func importCommand() *cobra.Command {
@@ -83,7 +84,22 @@ func (f *importFlags) importFile(cmd *cobra.Command, path string) error {
 		}
 	}
 	progress.Clear()
+	if err == nil {
+		f.adviseStandalone(cmd)
+	}
 	return f.printReport(cmd.OutOrStdout(), report, write, err)
+}
+
+// adviseStandalone is conditional, because a file does not say what kind of server saved it.
+func (f *importFlags) adviseStandalone(cmd *cobra.Command) {
+	conn, err := f.cluster.Dial(cmd.Context())
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	if migrate.ReportsCluster(conn) {
+		cmd.PrintErrln("unless the file is from a Redis Cluster, " + migrate.StandaloneAdvice)
+	}
 }
 
 // printReport prints the outcome of an import and returns failure.

@@ -1,17 +1,14 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"errors"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
+	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -23,22 +20,23 @@ import (
 
 const importFromHelp = `
 
---from copies a running server instead, by connecting as its replica. With --follow,
-later writes are copied too. To cut over, stop the writers, then press Enter or send
-SIGINT or SIGTERM: the import catches up, compares both sides, and exits with status 0
-only if they are equal. A second signal aborts.`
-
-// repeatedSignalWindow merges the copies of one signal, which wrappers such as timeout
-// and sudo send to both the process and its group.
-const repeatedSignalWindow = 20 * time.Millisecond
+--from copies a running server instead, or all shards of a Redis Cluster, by connecting
+as a replica. With --follow, later writes are copied too. To cut over, stop the writers,
+then press Enter or send SIGINT or SIGTERM: the import catches up, compares both sides,
+and exits with status 0 only if they are equal. If the source is written meanwhile, or
+on SIGHUP, it goes back to following. A second signal during the cut-over aborts.
+After any failure, the same command with --resume continues.`
 
 func (f *importFlags) addSourceFlags(flags *pflag.FlagSet) {
 	s := &f.source
 	flags.StringVar(&s.Addr, "from", "", "copy the running server at `URL`: redis[s]://[USER:PASSWORD@]HOST:PORT")
 	flags.BoolVar(&f.follow, "follow", false, "keep copying the source's writes until the cut-over")
+	flags.BoolVar(&f.resume, "resume", false, "with --follow, continue an unfinished import that had the same --from and --addr")
 	flags.StringVar(&s.Master, "from-master", "", "--from is a comma-separated list of Sentinels; copy their master `NAME`")
 	flags.StringVar(&s.User, "from-user", "", "ACL user `NAME` at the source")
 	flags.StringVar(&s.PasswordFile, "from-password-file", "", "read the source's password from `FILE`")
+	flags.StringVar(&s.SentinelUser, "from-sentinel-user", "", "ACL user `NAME` at the Sentinels, if their credentials are not the master's")
+	flags.StringVar(&s.SentinelPasswordFile, "from-sentinel-password-file", "", "read the Sentinels' password from `FILE`")
 	flags.StringVar(&s.CACert, "from-cacert", "", "CA certificate `FILE` to verify the source with")
 	flags.StringVar(&s.Cert, "from-cert", "", "client certificate `FILE` for the source")
 	flags.StringVar(&s.Key, "from-key", "", "private key `FILE` of that certificate")
@@ -52,6 +50,10 @@ func (f *importFlags) checkArguments(cmd *cobra.Command, args []string) error {
 		return usagef(cmd, "the URL of a running server goes in --from")
 	case f.source.Addr == "" && (f.follow || f.source != follow.Source{}):
 		return usagef(cmd, "--follow and the --from-* flags need --from")
+	case f.resume && !f.follow:
+		return usagef(cmd, "--resume needs --follow; to finish another import, use --skip-existing or --replace")
+	case f.source.Master == "" && f.source.SentinelUser+f.source.SentinelPasswordFile != "":
+		return usagef(cmd, "the --from-sentinel-* flags need --from-master")
 	case f.source.Addr == "":
 		return oneRDBFile(cmd, args)
 	case len(args) > 0:
@@ -76,51 +78,44 @@ func (f *importFlags) importFrom(cmd *cobra.Command) error {
 		}
 		return f.printReport(cmd.OutOrStdout(), report, out.written, out.explain(err))
 	}
-	// The first signal ends the command's context, but only begins the cut-over.
-	cutOver, beginCutOver := context.WithCancel(cmd.Context())
-	defer beginCutOver()
-	ctx, stop := abortOnSignal(cutOver, func() {
-		out.notice("cutting over: catching up, then comparing both sides; another signal aborts")
-	})
-	out.trigger = "send SIGINT or SIGTERM"
-	if in := cmd.InOrStdin(); isForegroundTerminal(in) {
-		out.trigger = "press Enter"
-		go func() { // a read of standard input cannot be interrupted
-			if _, err := bufio.NewReader(in).ReadString('\n'); err == nil {
-				beginCutOver()
-			}
-		}()
+	journal, err := f.journalPath()
+	if err != nil {
+		return err
 	}
-	cfg.CutOver = cutOver.Done()
+	ctx, abort := context.WithCancelCause(context.WithoutCancel(cmd.Context()))
+	control := &cutOverControl{notice: out.notice, abort: abort}
+	out.trigger = "send SIGINT or SIGTERM"
+	var keyboard io.Reader
+	if in := cmd.InOrStdin(); isForegroundTerminal(in) {
+		out.trigger, keyboard = "press Enter", in
+	}
+	wait := control.watch(ctx, cmd.Context().Done(), keyboard)
+	cfg.CutOver, cfg.Journal, cfg.Resume = &control.requested, journal, f.resume
 	v, err := follow.Follow(ctx, cfg)
-	stop()
-	if err == nil {
-		err = cutOverError(v)
+	abort(nil)
+	wait()
+	if err == nil && !v.Equal {
+		err = fmt.Errorf("verification failed: coordd differs from the source (differences: %d)", v.Differences)
 	}
 	return out.result(v, out.explain(err))
 }
 
-// abortOnSignal returns a context that is canceled by a signal after cutOver has ended.
-func abortOnSignal(cutOver context.Context, announce func()) (ctx context.Context, stop func()) {
-	ctx, abort := context.WithCancelCause(context.WithoutCancel(cutOver))
-	var watcher sync.WaitGroup
-	watcher.Go(func() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-cutOver.Done():
-		}
-		time.Sleep(repeatedSignalWindow)
-		signaled, release := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-		defer release()
-		announce()
-		<-signaled.Done()
-		abort(errors.New("aborted: the copy is not verified"))
-	})
-	return ctx, func() {
-		abort(nil)
-		watcher.Wait()
+// journalPath names the file that lists the keys of an import between these two servers.
+func (f *importFlags) journalPath() (string, error) {
+	from, err := f.source.Addrs()
+	if err != nil {
+		return "", fmt.Errorf("source: %w", err)
 	}
+	to, err := f.cluster.Addrs()
+	if err != nil {
+		return "", fmt.Errorf("target: %w", err)
+	}
+	dir := os.Getenv("XDG_STATE_HOME")
+	if dir == "" {
+		dir = filepath.Join("/", os.Getenv("HOME"), ".local", "state")
+	}
+	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", from, f.source.Master, to))
+	return filepath.Join(dir, "coordd", fmt.Sprintf("import-%x", id[:8])), nil
 }
 
 // isForegroundTerminal excludes a background job, which a read of the terminal would suspend.
@@ -131,14 +126,4 @@ func isForegroundTerminal(in io.Reader) bool {
 	}
 	group, err := unix.IoctlGetInt(int(file.Fd()), unix.TIOCGPGRP)
 	return err == nil && group == syscall.Getpgrp()
-}
-
-func cutOverError(v *follow.Verification) error {
-	switch {
-	case v.SourceWrites > 0:
-		return fmt.Errorf("the source is still being written (%d writes during the cut-over); stop its clients before cutting over", v.SourceWrites)
-	case !v.Equal:
-		return fmt.Errorf("verification failed: coordd differs from the source (differences: %d)", v.Differences)
-	}
-	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 func TestImportFrom(t *testing.T) {
 	source := redistest.Start(t, redistest.Redis8, "--repl-diskless-sync", "no")
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	target := servertest.Start(t).Addr()
 	c, err := (&remote.Options{Addr: source}).DialRedis(t.Context())
 	if err != nil {
@@ -33,6 +34,9 @@ func TestImportFrom(t *testing.T) {
 		{"--from " + source, "--from-password-file"},
 		{"--from redis://:s3cret@" + source, "authentication failed"},
 		{"--from " + target, "is a coordd node"},
+		{"--resume --from " + url, "needs --follow"},
+		{"--from-sentinel-user u --from " + url, "need --from-master"},
+		{"--dry-run --from " + url, "--cluster-enabled no"},
 		{"--dry-run --from " + url, "would import 1 key"},
 		{"--from " + url, "imported 1 key"},
 		{"--from " + url, "nothing was written"},

@@ -26,7 +26,9 @@ type followOutput struct {
 	progress       *remote.Progress
 	lines          bool // print the status as lines instead of redrawing it
 	jsonLines      bool
-	trigger        string // how the user starts the cut-over; cleared once shown
+	following      bool
+	trigger        string // how the user starts the cut-over
+	phase          string // of the previous call of status
 
 	mu      sync.Mutex // guards the rest and the writers
 	last    follow.Status
@@ -40,7 +42,7 @@ func newFollowOutput(stdout, stderr io.Writer, following, asJSON bool) *followOu
 		return ok && term.IsTerminal(int(file.Fd())) && os.Getenv("TERM") != "dumb"
 	}
 	return &followOutput{
-		stdout: stdout, stderr: stderr, progress: remote.NewProgress(stderr),
+		stdout: stdout, stderr: stderr, following: following, progress: remote.NewProgress(stderr),
 		lines: following && (asJSON || !terminal(stdout) || !terminal(stderr)), jsonLines: following && asJSON,
 	}
 }
@@ -68,10 +70,10 @@ func (o *followOutput) notice(text string) {
 }
 
 func (o *followOutput) status(s follow.Status) {
-	if s.Phase == follow.Following && o.trigger != "" {
+	if s.Phase == follow.Following && o.phase != follow.Following {
 		o.notice("to cut over, stop writing to the source and " + o.trigger)
-		o.trigger = ""
 	}
+	o.phase = s.Phase
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.written = o.written || s.Phase == follow.Loading
@@ -114,6 +116,9 @@ func describeImport(s follow.Status) string {
 func (o *followOutput) explain(err error) error {
 	if err == nil || !o.written {
 		return err
+	}
+	if o.following {
+		return fmt.Errorf("%w\nthe copied keys remain in coordd; to continue, run the same command with --resume", err)
 	}
 	return fmt.Errorf("%w\nthe copied keys remain in coordd; to start again, delete them (--replace also works, but keeps keys that the source has deleted since)", err)
 }

@@ -53,6 +53,13 @@ type Findings []Finding
 // Add counts one occurrence. The example may be empty.
 func (all *Findings) Add(reason, example string) { all.add(reason, 1, example) }
 
+// Merge counts the occurrences in other.
+func (all *Findings) Merge(other Findings) {
+	for _, f := range other {
+		all.add(f.Reason, f.Count, f.Examples...)
+	}
+}
+
 func (all *Findings) add(reason string, count int64, examples ...string) {
 	if len(*all) >= maxFindings {
 		reason = "other reasons"

@@ -24,7 +24,7 @@ func (f *follower) flush(ctx context.Context) error {
 	byGroup := map[int][]op{}
 	for _, o := range ops {
 		if !o.mayBeExpiry() {
-			f.writes++
+			f.countWrite(o)
 		}
 		group := f.layout.group(o.keys[0].name)
 		if o.recopy || slices.ContainsFunc(o.keys, func(k key) bool {
@@ -54,7 +54,7 @@ func (f *follower) replay(ctx context.Context, group int, ops []op) error {
 	}
 	for k := range exists {
 		if !f.owns(k) {
-			f.owned[k] = expiry{}
+			f.own(k, expiry{})
 		}
 		exists[k] = req.add(k.db, "EXISTS", k.name)
 	}
@@ -79,7 +79,7 @@ func (f *follower) replay(ctx context.Context, group int, ops []op) error {
 	for k, i := range exists {
 		// A key that expired here is remembered, as the source may have extended it.
 		if replies[i].Kind == resp.IntKind && replies[i].Int == 0 && !f.owned[k].due(now) {
-			delete(f.owned, k)
+			f.disown(k)
 		}
 	}
 	return nil
@@ -89,7 +89,7 @@ func (f *follower) replay(ctx context.Context, group int, ops []op) error {
 // same effect as at the source.
 func (f *follower) checkResult(o op, reply resp.Reply, now int64) {
 	if o.mayBeExpiry() && reply.Int > 0 && !f.owned[o.keys[0]].due(now) {
-		f.writes++
+		f.countWrite(o)
 	}
 	switch {
 	case slices.ContainsFunc(o.keys, f.isStale), f.mayHaveExpired(o, now):
@@ -101,6 +101,8 @@ func (f *follower) checkResult(o op, reply resp.Reply, now int64) {
 		f.track(o)
 	}
 }
+
+func (f *follower) countWrite(o op) { f.writes, f.lastWrite = f.writes+1, o }
 
 func (f *follower) noticeRefusal(e replyError) {
 	f.noticeOnce(e.command, fmt.Sprintf("coordd refused %s (%s): copying its keys from the source instead", e.command, e.text))

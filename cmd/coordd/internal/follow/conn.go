@@ -59,16 +59,20 @@ func (c *conn) pipeline(ctx context.Context, commands [][]string) ([]resp.Reply,
 		}
 		c.client = client
 	}
-	send := c.client.Pipeline
-	if c.pinned {
-		send = c.client.Client.Pipeline
-	}
-	replies, err := send(commands)
+	replies, err := c.send(commands)
 	if err != nil {
 		c.close()
 		return nil, networkError{err}
 	}
 	return replies, nil
+}
+
+func (c *conn) send(commands [][]string) ([]resp.Reply, error) {
+	if !c.pinned {
+		return c.client.Pipeline(commands)
+	}
+	replies, err := c.client.Client.Pipeline(commands)
+	return replies, c.client.Explain(err)
 }
 
 // all is pipeline for commands that must all succeed.

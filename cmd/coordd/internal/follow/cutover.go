@@ -14,14 +14,9 @@ const (
 	quietPeriod = 500 * time.Millisecond
 )
 
-func (f *follower) cuttingOver() bool {
-	select {
-	case <-f.cfg.CutOver:
-		return true
-	default:
-		return false
-	}
-}
+func (f *follower) cuttingOver() bool { return f.cfg.CutOver != nil && f.cfg.CutOver.Load() }
+
+func (f *follower) endOutage() { f.outageBegan = time.Time{} }
 
 // waitingFor reports a temporary failure. It returns an error once a cut-over has made
 // no progress for outageLimit.
@@ -50,49 +45,52 @@ func (f *follower) retry(ctx context.Context, server string, request func() erro
 	}
 }
 
-// cutOver catches up with the source and compares both sides.
-func (f *follower) cutOver(ctx context.Context) (*Verification, error) {
-	f.source.close() // makes Sentinel name the master again
+// comparison is a verification, and where the follower stood when it began.
+type comparison struct {
+	*Verification
+	history *history
+	writes  int64
+}
+
+// compare catches up with the source and compares both sides.
+func (f *follower) compare(ctx context.Context) (comparison, error) {
+	f.source.close() // makes Sentinel or the Redis Cluster name the master again
 	for {
 		f.enter(Draining)
-		if err := f.drain(ctx); err != nil {
-			return nil, err
-		}
-		history, writes, began := f.history, f.writes, time.Now()
-		for !f.settled() && f.writes == writes {
-			if err := f.stepWhileLinked(ctx, noLimit); err != nil {
-				return nil, err
-			}
-		}
-		f.enter(Verifying)
-		v, err := f.verify(ctx)
-		if temporary(err) {
-			if err = errors.Join(f.waitingFor("a server", err), pause(ctx, retryDelay)); err == nil {
-				continue
-			}
+		err := f.drain(ctx)
+		c, began := comparison{history: f.history, writes: f.writes}, time.Now()
+		for err == nil && !f.settled() && f.writes == c.writes {
+			err = f.stepWhileLinked(ctx, noLimit)
 		}
 		if err != nil {
-			return nil, err
+			return c, err
 		}
-		if err := pause(ctx, quietPeriod-time.Since(began)); err != nil {
-			return nil, err
+		f.enter(Verifying)
+		if c.Verification, err = f.verify(ctx); err == nil {
+			return c, pause(ctx, quietPeriod-time.Since(began))
 		}
-		if err := f.drain(ctx); err != nil {
-			return nil, err
+		if temporary(err) {
+			err = errors.Join(f.waitingFor("a server", err), f.watchSlots(ctx), pause(ctx, retryDelay))
 		}
-		if f.history == history {
-			v.SourceWrites = f.writes - writes
-			v.Equal = v.Differences == 0 && v.SourceWrites == 0
-			return v, nil
+		if err != nil {
+			return c, err
 		}
 	}
+}
+
+// drainShard is drain, after which the shard must still have the slots it began with.
+func (f *follower) drainShard(ctx context.Context) error {
+	if err := f.drain(ctx); err != nil {
+		return err
+	}
+	return f.retry(ctx, "the source", func() error { return f.checkSlots(ctx) })
 }
 
 // drain applies the stream up to the source's current offset. While the source is
 // unreachable it applies what has been received.
 func (f *follower) drain(ctx context.Context) error {
 	for {
-		goal, err := f.sampleSource(ctx, nil)
+		goal, err := f.sourcePosition(ctx)
 		if err == nil && goal.detached {
 			err = networkError{errors.New("it is a replica that has lost its master")}
 		}
@@ -115,6 +113,14 @@ func (f *follower) drain(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+func (f *follower) sourcePosition(ctx context.Context) (*sample, error) {
+	samples, err := f.sampleSource(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	return samples[0], nil
 }
 
 // stepWhileLinked is step for callers that need more of the stream and cannot wait forever.

@@ -1,5 +1,9 @@
 // Package follow copies a running Redis or Valkey server into coordd as its replica.
 //
+// The importer (importer.go) runs one follower for each shard of a Redis Cluster
+// (topology.go), or one for any other source. A journal on the local disk (journal.go) lets
+// a later run take over the imported keys.
+//
 // A link (link.go) receives the snapshot and the replication stream into temporary
 // files, however slow coordd is. The follower (follow.go) loads the snapshot and replays
 // the stream in transactions (apply.go).

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
+	"strings"
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
 	"coordd/resp"
+	"coordd/ring"
 )
 
 // The limits of one transaction at the source.
@@ -28,6 +32,14 @@ type dump struct {
 func (d dump) exists() bool { return d.kind != "none" }
 
 func (d dump) decode() (rdb.Value, error) { return rdb.Decode(d.payload, math.MaxInt32) }
+
+func keysOf(dumps []dump) []key {
+	keys := make([]key, len(dumps))
+	for i, d := range dumps {
+		keys[i] = d.key
+	}
+	return keys
+}
 
 // sample is the state of some keys at one point of the source's history.
 type sample struct {
@@ -85,33 +97,75 @@ func (f *follower) fitSample(ctx context.Context, keys []key) ([]key, error) {
 	return keys, nil
 }
 
-// sampleSource reads keys and the replication offset in one transaction.
-func (f *follower) sampleSource(ctx context.Context, keys []key) (*sample, error) {
+// bySlot splits keys into the groups that one transaction at the source may read. There is
+// always at least one.
+func (f *follower) bySlot(keys []key) [][]key {
+	if f.shard == nil || len(keys) == 0 {
+		return [][]key{keys}
+	}
+	groups := map[uint16][]key{}
+	for _, k := range keys {
+		slot := ring.SlotOf(k.name)
+		groups[slot] = append(groups[slot], k)
+	}
+	return slices.Collect(maps.Values(groups))
+}
+
+// requestSample returns a transaction that reads keys and the replication offset, and a parser
+// for the reply to its EXEC.
+func (f *follower) requestSample(keys []key) ([][]string, func([]resp.Reply) (*sample, error)) {
 	var req request
 	clock := req.add(0, "TIME")
 	parse := requestDumps(&req, keys, f.ttlCommand)
 	position := req.add(req.db, "INFO", "replication")
-	replies, err := f.source.all(ctx, req.transaction()...)
+	return req.transaction(), func(replies []resp.Reply) (*sample, error) {
+		if len(replies) != len(req.commands) {
+			return nil, fmt.Errorf("%w: wrong number of replies to EXEC", errProtocol)
+		}
+		info, now := remote.ParseInfo(replies[position].Str), unixMillis(replies[clock])
+		return &sample{
+			dumps: parse(replies, now), id: info["master_replid"], offset: integer(info["master_repl_offset"]),
+			now: now, detached: info["master_link_status"] == "down",
+		}, nil
+	}
+}
+
+// sampleSource reads keys in one round trip. It returns at least one sample: a Redis Cluster
+// needs one for each slot.
+func (f *follower) sampleSource(ctx context.Context, keys []key) ([]*sample, error) {
+	var (
+		commands [][]string
+		ends     []int
+		parsers  []func([]resp.Reply) (*sample, error)
+	)
+	for _, group := range f.bySlot(keys) {
+		transaction, parse := f.requestSample(group)
+		commands = append(commands, transaction...)
+		ends, parsers = append(ends, len(commands)-1), append(parsers, parse)
+	}
+	replies, err := f.source.all(ctx, commands...)
 	if err != nil {
+		if reply, ok := errors.AsType[replyError](err); ok && strings.HasPrefix(reply.text, "ASK ") {
+			return nil, errResharding
+		}
+		f.source.close() // after MOVED, the next connection goes to the new master
 		return nil, err
 	}
-	if replies = replies[len(replies)-1].Elems; len(replies) != len(req.commands) {
-		return nil, fmt.Errorf("%w: wrong number of replies to EXEC", errProtocol)
-	}
-	info, now := remote.ParseInfo(replies[position].Str), unixMillis(replies[clock])
-	s := &sample{
-		dumps: parse(replies, now), id: info["master_replid"], offset: integer(info["master_repl_offset"]),
-		now: now, detached: info["master_link_status"] == "down",
-	}
-	if f.history != nil && (s.id != f.history.id.Load() || s.offset < f.applied) {
-		// One of the two connections predates a failover.
-		f.source.close()
-		if f.link.current.Load() == f.history {
-			f.link.reconnect()
+	samples := make([]*sample, len(parsers))
+	for i, parse := range parsers {
+		if samples[i], err = parse(replies[ends[i]].Elems); err != nil {
+			return nil, err
 		}
-		return nil, networkError{errors.New("its replication ID has changed")}
+		if s := samples[i]; f.history != nil && (s.id != f.history.id.Load() || s.offset < f.applied) {
+			// One of the two connections predates a failover.
+			f.source.close()
+			if f.link.current.Load() == f.history {
+				f.link.reconnect()
+			}
+			return nil, networkError{errors.New("its replication ID has changed")}
+		}
 	}
-	return s, nil
+	return samples, nil
 }
 
 // dumpTarget reads keys from coordd and returns them with its time.

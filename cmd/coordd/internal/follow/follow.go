@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"coordd/cmd/coordd/internal/migrate"
 	"coordd/commands"
+	"coordd/ring"
 )
 
 const (
@@ -19,22 +19,15 @@ const (
 	batchBytes     = 4 << 20
 	idleInterval   = 20 * time.Millisecond
 	statusInterval = 100 * time.Millisecond
+	slotsInterval  = time.Second
 	noLimit        = math.MaxInt64
 )
 
-// Config describes an import. The callbacks are required and never run concurrently.
-type Config struct {
-	Source  Source
-	Target  migrate.Dialer
-	Options migrate.Options
-	CutOver <-chan struct{} // Follow cuts over when it is closed
-	Status  func(Status)    // called several times a second
-	Notice  func(string)
-}
-
-// follower is the state of an import. One goroutine uses it.
+// follower copies one server, or one shard of a Redis Cluster. One goroutine uses it at a time.
 type follower struct {
 	cfg            Config
+	shard          *shard // nil unless the source is a Redis Cluster
+	journal        *journal
 	source, target conn
 	writers        map[int]*conn // by group
 	link           *link
@@ -42,8 +35,11 @@ type follower struct {
 	table          *commands.Table
 	layout         layout
 	ttlCommand     string
-	workers        sync.WaitGroup // they stop when fail is called
+	workers        *sync.WaitGroup // they stop when fail is called
 	fail           context.CancelCauseFunc
+
+	next         *history // received, but not loaded yet
+	nextContents inventory
 
 	history     *history
 	stopDecoder context.CancelFunc
@@ -53,79 +49,72 @@ type follower struct {
 	db          int    // selected in the stream
 	queue       []op
 	writes      int64 // commands of the source's clients, as opposed to expiry
+	lastWrite   op
 
 	keyset
-	pending        *sample
+	pending        []*sample // in the order of their offsets
 	nextSample     time.Time
 	libraries      map[string]bool // imported function libraries
 	functionsStale bool
 	noticed        map[string]bool
 	outageBegan    time.Time
+	slotsChecked   time.Time
 }
 
-// Copy imports one snapshot of the source or, with dryRun, only checks it.
-func Copy(ctx context.Context, cfg Config, dryRun bool) (report *migrate.Report, err error) {
-	err = run(ctx, cfg, true, func(ctx context.Context, f *follower, h *history) error {
-		defer h.snapshot.Close()
-		if report, err = f.check(ctx, h, cfg.Options); err == nil && !dryRun {
-			report, err = migrate.Load(ctx, cfg.Target, f.readSnapshot(h, Loading), cfg.Options)
-		}
-		return err
-	})
-	return report, err
-}
-
-// Follow imports a snapshot and all later writes until cfg.CutOver is closed. It then
-// catches up and compares both sides.
-func Follow(ctx context.Context, cfg Config) (v *Verification, err error) {
-	err = run(ctx, cfg, false, func(ctx context.Context, f *follower, h *history) error {
-		for err = f.adopt(ctx, h); err == nil && !f.cuttingOver(); {
-			err = f.step(ctx, noLimit)
-		}
-		if err == nil {
-			v, err = f.cutOver(ctx)
-		}
-		return err
-	})
-	return v, err
-}
-
-// run starts the link and calls work with its first snapshot.
-func run(ctx context.Context, cfg Config, once bool, work func(context.Context, *follower, *history) error) error {
-	ctx, fail := context.WithCancelCause(ctx)
-	m := &monitor{onStatus: cfg.Status, onNotice: cfg.Notice, status: Status{Phase: Receiving}}
+// newFollower returns the follower of a shard, or of a whole server if s is nil.
+func (im *importer) newFollower(dial migrate.Dialer, s *shard, j *journal) *follower {
 	f := &follower{
-		cfg: cfg, source: conn{dial: cfg.Source.dial}, target: conn{dial: cfg.Target.Open}, monitor: m, fail: fail,
-		link:  &link{source: cfg.Source, once: once, monitor: m, histories: make(chan *history, 1)},
+		cfg: im.cfg, shard: s, journal: j, workers: &im.workers, fail: im.fail, monitor: im.display.newMonitor(),
+		source: conn{dial: dial, pinned: true}, target: conn{dial: im.cfg.Target.Open},
 		table: commands.NewTable(commands.DataGroups()...), stopDecoder: func() {},
 		writers: map[int]*conn{}, keyset: newKeyset(), libraries: map[string]bool{}, noticed: map[string]bool{},
 	}
-	defer f.workers.Wait()
-	defer fail(nil) // also closes all connections
-	if err := f.preflight(ctx); err != nil {
-		return err
+	f.link = &link{dial: dial, once: im.once, monitor: f.monitor, histories: make(chan *history, 1)}
+	if s != nil {
+		f.monitor.prefix = "shard " + s.addr + ": "
+		f.fail = func(err error) { im.fail(fmt.Errorf("shard %s: %w", s.addr, err)) }
 	}
+	return f
+}
+
+func (f *follower) startLink(ctx context.Context) {
 	f.workers.Go(func() {
 		if err := f.link.run(ctx); err != nil {
-			fail(err)
+			f.fail(err)
 		}
 		<-ctx.Done()
 		f.link.discard()
 	})
 	f.workers.Go(func() {
 		for pause(ctx, statusInterval) == nil {
-			m.report(f.link)
+			f.monitor.report(f.link)
 		}
 	})
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case h := <-f.link.histories:
-		if err := work(ctx, f, h); err != nil {
-			return cmp.Or(context.Cause(ctx), err)
-		}
+}
+
+// covers reports whether a key belongs to this follower's part of the source.
+func (f *follower) covers(k key) bool {
+	return f.shard == nil || f.shard.slots.Has(ring.SlotOf(k.name))
+}
+
+// checkSlots fails if the follower's shard is gaining or losing slots.
+func (f *follower) checkSlots(ctx context.Context) error {
+	if f.shard == nil {
 		return nil
 	}
+	return checkSlots(ctx, &f.source, f.shard.slots)
+}
+
+// watchSlots is checkSlots at intervals. The link reports a master that cannot be reached.
+func (f *follower) watchSlots(ctx context.Context) error {
+	if time.Since(f.slotsChecked) < slotsInterval {
+		return nil
+	}
+	err := f.checkSlots(ctx)
+	if f.slotsChecked = time.Now(); temporary(err) {
+		return nil
+	}
+	return err
 }
 
 func (f *follower) enter(phase string) {
@@ -170,14 +159,17 @@ func (f *follower) step(ctx context.Context, limit int64) error {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case h := <-f.link.histories:
-			return f.adopt(ctx, h)
+		case f.next = <-f.link.histories:
+			return f.resync(ctx)
 		case f.backlog = <-f.batches:
 		case <-time.After(idleInterval):
 		}
 	}
-	if f.pending != nil {
-		limit = min(limit, f.pending.offset)
+	if err := f.watchSlots(ctx); err != nil {
+		return err
+	}
+	if len(f.pending) > 0 {
+		limit = min(limit, f.pending[0].offset)
 	}
 	for ; len(f.backlog) > 0 && f.applied < limit; f.backlog = f.backlog[1:] {
 		for _, args := range f.backlog[0].commands {
@@ -191,7 +183,7 @@ func (f *follower) step(ctx context.Context, limit int64) error {
 		if err := f.flush(ctx); err != nil {
 			return err
 		}
-		f.outageBegan = time.Time{}
+		f.endOutage()
 	}
 	if err := f.recopy(ctx); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -206,19 +207,79 @@ func TestVerificationFindsDifferences(t *testing.T) {
 	}
 }
 
-func TestWriteDuringCutOver(t *testing.T) {
+func TestCutOverGoesBackToFollowing(t *testing.T) {
 	t.Parallel()
 	source, target := startRedis(t), startCoordd(t)
-	source.do("SET k v")
+	whileVerifying := make(chan func(), 1)
 	addr := proxy(t, source.addr, func(data string, _, _ net.Conn) bool {
-		if strings.Contains(data, "keyspace") {
-			source.try("SET k v")
+		if strings.Contains(data, "keyspace") && len(whileVerifying) > 0 {
+			(<-whileVerifying)()
 		}
 		return false
 	})
-	if v := start(t, addr, target.addr).finish(); v.Equal || v.Differences != 0 || v.SourceWrites != 1 {
-		t.Errorf("want one write: %+v", v)
+	j := start(t, addr, target.addr).following()
+	whileVerifying <- func() { source.try("INCR late") }
+	j.cutOver.Store(true)
+	j.await("it follows after a late write", func(s *Status) bool { return s.FailedCutOvers == 1 && s.Phase == Following })
+
+	whileVerifying <- func() { j.cutOver.Store(false) }
+	j.cutOver.Store(true)
+	j.await("the cut-over is canceled", func(s *Status) bool { return len(whileVerifying) == 0 && s.Phase == Following })
+
+	source.do("INCR late")
+	j.wantEqual()
+	target.want("GET late", "2")
+}
+
+func TestResume(t *testing.T) {
+	t.Parallel()
+	source, target := startRedis(t), startCoordd(t)
+	path := filepath.Join(t.TempDir(), "state", "journal")
+	fresh := func(c *Config) { c.Journal = path }
+	resume := func(c *Config) { c.Journal, c.Resume = path, true }
+	source.do("MSET gone 1 changed 1 reused 1;" + library("gone"))
+	j := start(t, source.addr, target.addr, resume).following()
+	source.do("DEL reused; SET two·|words 1; SET streamed 1")
+	target.await("GET streamed", "1")
+	start(t, source.addr, target.addr, resume).wantError(fmt.Sprint("already running as process ", os.Getpid()))
+	j.abort()
+	j.wantError("canceled")
+
+	source.do("DEL gone two·|words; INCR changed; INCR streamed; FUNCTION FLUSH")
+	target.do("MSET mine 1 reused mine")
+	start(t, source.addr, target.addr, fresh).wantError("--resume continues it")
+	start(t, source.addr, target.addr, resume).wantEqual()
+	target.want("MGET gone two·|words changed streamed mine reused", ",,2,2,1,mine,")
+	target.want("FUNCTION LIST", "")
+	// A verified import hands its keys over to the application.
+	start(t, source.addr, target.addr, resume).wantError("already exists")
+}
+
+func TestSentinelCredentials(t *testing.T) {
+	t.Parallel()
+	master, target := startRedis(t), startCoordd(t)
+	master.do("ACL SETUSER importer on >master-pw ~* +@all; SET k v")
+	config, password := filepath.Join(t.TempDir(), "sentinel.conf"), filepath.Join(t.TempDir(), "password")
+	monitor := "sentinel monitor m " + strings.Replace(master.addr, ":", " ", 1) + " 1\n"
+	if err := errors.Join(os.WriteFile(config, []byte(monitor), 0o600), os.WriteFile(password, []byte("sentinel-pw\n"), 0o600)); err != nil {
+		t.Fatal(err)
 	}
+	sentinel := startRedis(t, config, "--sentinel")
+	master.do("ACL SETUSER default off")
+	cfg := copyConfig(t, "redis://importer:master-pw@"+sentinel.addr, target.addr)
+	cfg.Source.Master = "m"
+	if _, err := Copy(t.Context(), cfg, true); err != nil {
+		t.Errorf("a Sentinel without a password: %v", err)
+	}
+	sentinel.do("ACL SETUSER default >sentinel-pw")
+	if _, err := Copy(t.Context(), cfg, true); err == nil || !strings.Contains(err.Error(), "--from-sentinel-password-file") {
+		t.Errorf("without the Sentinel's password: %v", err)
+	}
+	cfg.Source.SentinelPasswordFile = password
+	if _, err := Copy(t.Context(), cfg, false); err != nil {
+		t.Error(err)
+	}
+	target.want("GET k", "v")
 }
 
 func TestConflictsAndUnsupportedKeys(t *testing.T) {

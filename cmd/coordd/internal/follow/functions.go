@@ -46,18 +46,19 @@ func (f *follower) copyFunctions(ctx context.Context) error {
 			}
 		}
 		if source[name] == "" {
-			delete(f.libraries, name)
+			f.disownLibrary(name)
 		}
 	}
 	for name, code := range source {
 		existing, exists := target[name]
 		if existing == code {
+			f.ownLibrary(name) // another shard may have loaded it
 			continue
 		}
 		if exists && !f.libraries[name] && !f.cfg.Options.Replace {
 			return fmt.Errorf("the source loaded function library %q, which already exists in coordd; --replace overwrites it", name)
 		}
-		f.libraries[name] = true
+		f.ownLibrary(name)
 		if _, err := f.ask(ctx, &f.target, []string{"FUNCTION", "LOAD", "REPLACE", code}); err != nil {
 			return fmt.Errorf("function library %q: %w", name, err)
 		}

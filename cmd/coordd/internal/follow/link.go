@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/cmd/coordd/internal/migrate"
 	"coordd/resp"
 )
 
@@ -39,7 +40,7 @@ func (h *history) received() int64 { return h.start + h.stream.size() }
 
 // link is the replication connection.
 type link struct {
-	source    Source
+	dial      migrate.Dialer
 	once      bool // stop after the snapshot
 	monitor   *monitor
 	histories chan *history // holds the newest history until the follower takes it
@@ -96,7 +97,7 @@ func (l *link) discard() {
 }
 
 func (l *link) connect(ctx context.Context) error {
-	c, err := l.source.dial(ctx)
+	c, err := l.dial(ctx)
 	if err != nil {
 		return err
 	}

@@ -15,12 +15,12 @@ import (
 // the load on the source.
 const sampleRest = 3
 
-// recopy writes the pending sample once the stream has reached it, or takes the next.
+// recopy writes the pending samples that the stream has reached, or takes the next ones.
 func (f *follower) recopy(ctx context.Context) error {
-	if f.pending != nil && f.pending.id != f.history.id.Load() {
+	if len(f.pending) > 0 && f.pending[0].id != f.history.id.Load() {
 		f.pending = nil // a failover may have discarded writes that it shows
 	}
-	if f.pending == nil && (len(f.stale) > 0 || f.functionsStale) && time.Now().After(f.nextSample) {
+	if len(f.pending) == 0 && (len(f.stale) > 0 || f.functionsStale) && time.Now().After(f.nextSample) {
 		if err := f.sampleStale(ctx); temporary(err) {
 			f.nextSample = time.Now().Add(retryDelay)
 			return f.waitingFor("the source", err)
@@ -28,11 +28,13 @@ func (f *follower) recopy(ctx context.Context) error {
 			return fmt.Errorf("copying from the source: %w", err)
 		}
 	}
-	if f.pending == nil || f.applied < f.pending.offset {
+	var dumps []dump
+	for ; len(f.pending) > 0 && f.applied >= f.pending[0].offset; f.pending = f.pending[1:] {
+		dumps = append(dumps, f.pending[0].dumps...)
+	}
+	if len(dumps) == 0 {
 		return nil
 	}
-	dumps := f.pending.dumps
-	f.pending = nil
 	return f.writeDumps(ctx, dumps)
 }
 
@@ -67,11 +69,7 @@ type replacement struct {
 }
 
 func (f *follower) writeDumps(ctx context.Context, dumps []dump) error {
-	keys := make([]key, len(dumps))
-	for i, d := range dumps {
-		keys[i] = d.key
-	}
-	foreign, err := f.foreignKeys(ctx, keys)
+	foreign, err := f.foreignKeys(ctx, keysOf(dumps))
 	if err != nil {
 		return err
 	}
@@ -87,7 +85,7 @@ func (f *follower) writeDumps(ctx context.Context, dumps []dump) error {
 		case foreign[d.key] && !f.cfg.Options.Replace:
 			return fmt.Errorf("the source wrote %v, which already exists in coordd; --replace overwrites such keys", d.key)
 		case value != nil:
-			f.owned[d.key] = expiry{d.deadline, earliest(value.Deadlines...)}
+			f.own(d.key, expiry{d.deadline, earliest(value.Deadlines...)})
 		}
 		group := f.layout.group(d.name)
 		byGroup[group] = append(byGroup[group], replacement{d, value})
@@ -157,7 +155,7 @@ func (f *follower) replace(ctx context.Context, group int, list []replacement) e
 
 func (f *follower) copied(r replacement) {
 	if r.value == nil {
-		delete(f.owned, r.key)
+		f.disown(r.key)
 	}
 	if again := f.stale[r.key]; !again {
 		delete(f.stale, r.key)

@@ -123,28 +123,36 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	}
 }
 
+func copyConfig(t *testing.T, from, to string) Config {
+	return Config{
+		Source: Source{Options: remote.Options{Addr: from}}, Target: (&remote.Options{Addr: to}).Dial,
+		Status: func(Status) {}, Notice: func(text string) { t.Log(text) },
+	}
+}
+
 // job is a running Follow.
 type job struct {
-	t             *testing.T
-	status        atomic.Pointer[Status]
-	cutOver, done chan struct{}
-	result        *Verification
-	err           error
+	t       *testing.T
+	status  atomic.Pointer[Status]
+	cutOver atomic.Bool
+	abort   context.CancelFunc
+	done    chan struct{}
+	result  *Verification
+	err     error
 }
 
 func start(t *testing.T, from, to string, change ...func(*Config)) *job {
-	j := &job{t: t, cutOver: make(chan struct{}), done: make(chan struct{})}
+	ctx, abort := context.WithCancel(t.Context())
+	j := &job{t: t, abort: abort, done: make(chan struct{})}
 	j.status.Store(&Status{})
-	cfg := Config{
-		Source: Source{Options: remote.Options{Addr: from}}, Target: (&remote.Options{Addr: to}).Dial, CutOver: j.cutOver,
-		Status: func(s Status) { j.status.Store(&s) }, Notice: func(text string) { t.Log(text) },
-	}
+	cfg := copyConfig(t, from, to)
+	cfg.CutOver, cfg.Status = &j.cutOver, func(s Status) { j.status.Store(&s) }
 	for _, apply := range change {
 		apply(&cfg)
 	}
 	go func() {
 		defer close(j.done)
-		j.result, j.err = Follow(t.Context(), cfg)
+		j.result, j.err = Follow(ctx, cfg)
 	}()
 	t.Cleanup(func() { <-j.done })
 	return j
@@ -176,7 +184,7 @@ func (j *job) following() *job {
 
 func (j *job) finish() *Verification {
 	j.t.Helper()
-	close(j.cutOver)
+	j.cutOver.Store(true)
 	if eventually(j.t, "the cut-over ends", j.ended); j.err != nil {
 		j.t.Fatal(j.err)
 	}

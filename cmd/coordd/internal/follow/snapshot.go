@@ -2,7 +2,6 @@ package follow
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -13,17 +12,29 @@ import (
 	"coordd/internal/rdb"
 )
 
-func (f *follower) readSnapshot(h *history, phase string) io.Reader {
-	f.enter(phase)
-	return readMeter{io.NewSectionReader(h.snapshot, 0, math.MaxInt64), f.monitor}
+func (f *follower) awaitSnapshot(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case f.next = <-f.link.histories:
+		return nil
+	}
 }
 
-func (f *follower) check(ctx context.Context, h *history, opts migrate.Options) (*migrate.Report, error) {
-	report, err := migrate.Check(ctx, f.cfg.Target, f.readSnapshot(h, Checking), opts)
-	if err != nil && f.history == nil {
-		err = fmt.Errorf("%w\nnothing was written", err)
+func (f *follower) dropSnapshot() {
+	if f.next != nil {
+		f.next.snapshot.Close()
 	}
-	return report, err
+	f.next, f.nextContents = nil, inventory{}
+}
+
+func (f *follower) readSnapshot(phase string) io.Reader {
+	f.enter(phase)
+	return readMeter{io.NewSectionReader(f.next.snapshot, 0, math.MaxInt64), f.monitor}
+}
+
+func (f *follower) check(ctx context.Context, opts migrate.Options) (*migrate.Report, error) {
+	return migrate.Check(ctx, f.cfg.Target, f.readSnapshot(Checking), opts)
 }
 
 // inventory lists the contents of a snapshot.
@@ -71,25 +82,47 @@ func (inv inventory) expired() (keys []key) {
 	return keys
 }
 
-// adopt replaces all imported data with the snapshot of h and starts on its stream.
-func (f *follower) adopt(ctx context.Context, h *history) error {
-	defer h.snapshot.Close()
-	f.stopDecoder()
+// loadOptions let a snapshot overwrite what the import has written.
+func (f *follower) loadOptions() migrate.Options {
 	opts := f.cfg.Options
 	opts.Owned = func(db int, name string) bool {
 		return db == migrate.LibraryDB && f.libraries[name] || f.owns(key{db, name})
 	}
-	if _, err := f.check(ctx, h, opts); err != nil {
+	return opts
+}
+
+// resync replaces all imported data with the snapshot of a full resync.
+func (f *follower) resync(ctx context.Context) error {
+	f.stopDecoder()
+	if err := f.checkSnapshot(ctx); err != nil {
 		return err
 	}
-	inv, err := takeInventory(ctx, f.readSnapshot(h, Checking))
-	if err != nil {
+	if err := f.loadSnapshot(ctx); err != nil {
 		return err
 	}
+	f.enter(Following)
+	return nil
+}
+
+func (f *follower) checkSnapshot(ctx context.Context) (err error) {
+	if _, err = f.check(ctx, f.loadOptions()); err == nil {
+		f.nextContents, err = takeInventory(ctx, f.readSnapshot(Checking))
+	}
+	return err
+}
+
+// loadSnapshot writes the snapshot that checkSnapshot has accepted, and starts on its stream.
+func (f *follower) loadSnapshot(ctx context.Context) error {
+	defer f.dropSnapshot()
+	h, inv := f.next, f.nextContents
 	if err := f.prepareLoad(ctx, inv); err != nil {
 		return err
 	}
-	report, err := migrate.Load(ctx, f.cfg.Target, f.readSnapshot(h, Loading), opts)
+	for k := range inv.keys {
+		f.journal.add(k)
+	}
+	f.journal.flush()
+	report, err := migrate.Load(ctx, f.cfg.Target, f.readSnapshot(Loading), f.loadOptions())
 	if err != nil {
 		return err
 	}
@@ -112,7 +145,6 @@ func (f *follower) adopt(ctx context.Context, h *history) error {
 		}
 	})
 	f.monitor.update(func(s *Status) { s.Offset, s.PendingKeys = f.applied, len(f.stale) })
-	f.enter(Following)
 	return nil
 }
 
@@ -158,7 +190,7 @@ func (f *follower) takeOwnership(ctx context.Context, inv inventory) error {
 		libraries, err := listLibraries(ctx, &f.target)
 		for name, code := range libraries {
 			if inv.code[code] {
-				f.libraries[name] = true
+				f.ownLibrary(name)
 			}
 		}
 		return err

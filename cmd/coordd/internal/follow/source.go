@@ -12,27 +12,42 @@ import (
 type Source struct {
 	remote.Options
 	Master string // if set, Addr lists Sentinels that monitor this master
+
+	// The Sentinels' credentials, if they differ from the master's.
+	SentinelUser, SentinelPasswordFile string
 }
 
 // dial returns a connection to the data server.
 func (s Source) dial(ctx context.Context) (*remote.Conn, error) {
-	c, err := s.DialRedis(ctx)
-	if err != nil || s.Master == "" {
-		return c, err
+	if s.Master == "" {
+		return s.DialRedis(ctx)
 	}
-	r, err := c.Call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", s.Master)
-	if err == nil && len(r.Elems) != 2 {
-		err = fmt.Errorf("%s monitors no master named %q", c.Addr, s.Master)
+	c, err := s.dialSentinel(ctx)
+	if code := remote.Code(err); code == "NOAUTH" || code == "WRONGPASS" {
+		// Not wrapped: the advice for the master's password does not apply.
+		return nil, fmt.Errorf("logging in to Sentinel: %v; see --from-sentinel-user and --from-sentinel-password-file", err)
 	}
 	if err != nil {
-		c.Close()
 		return nil, err
 	}
-	return moveTo(c, net.JoinHostPort(r.Elems[0].Str, r.Elems[1].Str))
+	defer c.Close()
+	r, err := c.Call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", s.Master)
+	if err != nil {
+		return nil, err
+	}
+	if len(r.Elems) != 2 {
+		return nil, fmt.Errorf("%s monitors no master named %q", c.Addr, s.Master)
+	}
+	return s.DialOther(ctx, net.JoinHostPort(r.Elems[0].Str, r.Elems[1].Str))
 }
 
-// moveTo replaces c with a connection to addr that has the same credentials.
-func moveTo(c *remote.Conn, addr string) (*remote.Conn, error) {
-	c.Close()
-	return c.Node(addr)
+func (s Source) dialSentinel(ctx context.Context) (*remote.Conn, error) {
+	if s.SentinelUser != "" || s.SentinelPasswordFile != "" {
+		return s.WithLogin(s.SentinelUser, s.SentinelPasswordFile).DialRedis(ctx)
+	}
+	c, err := s.DialRedis(ctx)
+	if remote.Code(err) == "WRONGPASS" { // a Sentinel without a password does not know the master's user
+		return s.WithLogin("", "").DialRedis(ctx)
+	}
+	return c, err
 }

@@ -33,12 +33,14 @@ type Status struct {
 	VerifiedKeys   int64   `json:"verified_keys"`
 	FullSyncs      int     `json:"full_syncs"`
 	PartialResyncs int     `json:"partial_resyncs"`
+	FailedCutOvers int     `json:"failed_cut_overs"` // because the source was written
 }
 
-// monitor collects the status and serializes the callbacks of Config.
+// monitor collects the status of one follower.
 type monitor struct {
 	onStatus func(Status)
 	onNotice func(string)
+	prefix   string // of notices
 
 	mu       sync.Mutex // guards the rest
 	status   Status
@@ -63,7 +65,7 @@ func (m *monitor) notice(format string, args ...any) {
 	defer m.mu.Unlock()
 	if text := fmt.Sprintf(format, args...); !slices.Contains(m.recent[:], text) {
 		m.recent = [2]string{text, m.recent[0]}
-		m.onNotice(text)
+		m.onNotice(m.prefix + text)
 	}
 }
 

@@ -60,7 +60,8 @@ func (f *follower) newWriter(guard string) *conn {
 		}
 		r, _ := c.Do("EXISTS", guard) // a broken connection fails again in use
 		if words := strings.Fields(r.Str); len(words) == 3 && words[0] == "MOVED" {
-			return moveTo(c, words[2])
+			c.Close()
+			return c.Node(words[2])
 		}
 		return c, nil
 	}}
@@ -68,6 +69,7 @@ func (f *follower) newWriter(guard string) *conn {
 
 // transact runs req atomically in one group, at most once, and returns its replies.
 func (f *follower) transact(ctx context.Context, group int, req *request) ([]resp.Reply, error) {
+	f.journal.flush()
 	guard, writer := f.layout.guards[group], f.writers[group]
 	for {
 		if _, err := f.ask(ctx, writer, []string{"SELECT", "0"}, []string{"WATCH", guard}); err != nil {

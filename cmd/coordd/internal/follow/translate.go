@@ -15,6 +15,14 @@ type op struct {
 	recopy bool // copy the keys instead of replaying the command
 }
 
+// String names the command and its first key in messages.
+func (o op) String() string {
+	if len(o.keys) == 0 {
+		return o.args[0]
+	}
+	return fmt.Sprintf("%.40s of %v", o.args[0], o.keys[0])
+}
+
 func deleteOp(k key) op { return op{args: []string{"DEL", k.name}, keys: []key{k}} }
 
 // overwrites reports whether the result is independent of the key's previous state.
@@ -47,11 +55,13 @@ func (f *follower) translate(ctx context.Context, args []string) error {
 	}
 	f.monitor.update(func(s *Status) { s.Commands++ })
 	switch name := args[0]; {
+	case name == "RESTORE-ASKING" && f.shard != nil: // how MIGRATE delivers a key
+		return errResharding
 	case name == "FUNCTION":
-		f.writes++
+		f.countWrite(op{args: args})
 		f.functionsStale = true
 	case name == "FLUSHALL", name == "FLUSHDB", name == "SWAPDB" && len(args) == 3:
-		f.writes++
+		f.countWrite(op{args: args})
 		return f.applyToDatabases(ctx, args)
 	case name == "DEL", name == "UNLINK":
 		for _, name := range args[1:] {

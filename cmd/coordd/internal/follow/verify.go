@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/commands"
@@ -21,12 +20,12 @@ const (
 
 // Verification is the result of comparing both sides at cut-over.
 type Verification struct {
-	Equal        bool     `json:"equal"` // no differences and no source writes
+	Equal        bool     `json:"equal"`
 	Keys         int64    `json:"keys"`
 	Functions    int      `json:"functions"`
 	Differences  int64    `json:"differences"`
 	Examples     []string `json:"examples,omitempty"`
-	SourceWrites int64    `json:"source_writes"` // since the cut-over began
+	SourceWrites int64    `json:"source_writes"` // always 0: a write makes the import follow again
 	SkippedKeys  int      `json:"skipped_keys"`
 	OtherKeys    int64    `json:"other_keys"` // in coordd, but not from this import
 }
@@ -35,6 +34,16 @@ func (v *Verification) differs(subject any, how string) {
 	if v.Differences++; len(v.Examples) < maxExamples {
 		v.Examples = append(v.Examples, fmt.Sprintf("%v: %s", subject, how))
 	}
+}
+
+// add includes the result of one shard. Every shard has the same function libraries.
+func (v *Verification) add(shard *Verification) {
+	v.Keys += shard.Keys
+	v.Functions = max(v.Functions, shard.Functions)
+	v.Differences += shard.Differences
+	v.Examples = append(v.Examples, shard.Examples[:min(len(shard.Examples), maxExamples-len(v.Examples))]...)
+	v.SkippedKeys += shard.SkippedKeys
+	v.OtherKeys += shard.OtherKeys
 }
 
 // verify compares every imported key, every key of the source and the function libraries.
@@ -60,7 +69,8 @@ func (f *follower) verify(ctx context.Context) (*Verification, error) {
 			return nil, err
 		}
 	}
-	for rest := slices.AppendSeq(slices.Collect(maps.Keys(f.owned)), maps.Keys(missed)); len(rest) > 0; {
+	all := slices.AppendSeq(slices.Collect(maps.Keys(f.owned)), maps.Keys(missed))
+	for rest := slices.Concat(f.bySlot(all)...); len(rest) > 0; {
 		keys, err := f.fitSample(ctx, rest[:min(len(rest), sampleKeys)])
 		if err != nil {
 			return nil, err
@@ -72,7 +82,7 @@ func (f *follower) verify(ctx context.Context) (*Verification, error) {
 	}
 	for db := range commands.Databases {
 		err := scan(ctx, &f.target, db, func(k key) {
-			if !f.owns(k) && !missed[k] {
+			if f.covers(k) && !f.owns(k) && !missed[k] {
 				v.OtherKeys++
 			}
 		})
@@ -84,11 +94,15 @@ func (f *follower) verify(ctx context.Context) (*Verification, error) {
 }
 
 func (f *follower) compareKeys(ctx context.Context, v *Verification, keys []key) error {
-	source, err := f.sampleSource(ctx, keys)
+	samples, err := f.sampleSource(ctx, keys)
 	if err != nil {
 		return err
 	}
-	target, now, err := f.dumpTarget(ctx, keys)
+	var source []dump
+	for _, s := range samples {
+		source = append(source, s.dumps...)
+	}
+	target, now, err := f.dumpTarget(ctx, keysOf(source))
 	if err != nil {
 		return err
 	}
@@ -96,15 +110,15 @@ func (f *follower) compareKeys(ctx context.Context, v *Verification, keys []key)
 	if f.ttlCommand == "PTTL" {
 		tolerance = relativeTTLTolerance
 	}
-	for i, d := range source.dumps {
+	for i, d := range source {
 		if d.exists() {
 			v.Keys++
 		}
-		if how := difference(d, target[i], max(now, source.now), tolerance); how != "" {
+		if how := difference(d, target[i], max(now, samples[len(samples)-1].now), tolerance); how != "" {
 			v.differs(d.key, how)
 		}
 	}
-	f.outageBegan = time.Time{}
+	f.endOutage()
 	f.monitor.update(func(s *Status) { s.VerifiedKeys = v.Keys })
 	return nil
 }

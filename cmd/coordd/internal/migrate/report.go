@@ -19,6 +19,23 @@ type Report struct {
 	Aux       map[string]string `json:"-"` // the file's properties, such as redis-ver
 }
 
+// Sum combines the reports of a Redis Cluster's shards, which all have the same function
+// libraries. It ignores nil reports.
+func Sum(reports []*Report) *Report {
+	total := &Report{}
+	for _, r := range reports {
+		if r != nil {
+			total.Keys += r.Keys
+			total.Functions = max(total.Functions, r.Functions)
+			total.Expired += r.Expired
+			total.Skipped += r.Skipped
+			total.Problems.Merge(r.Problems)
+			total.Warnings.Merge(r.Warnings)
+		}
+	}
+	return total
+}
+
 func (r *Report) err() error {
 	if len(r.Problems) == 0 {
 		return nil

@@ -32,6 +32,15 @@ func (d Dialer) Open(ctx context.Context) (*remote.Conn, error) {
 	return c, nil
 }
 
+// StandaloneAdvice is for users whose clients do not expect a Redis Cluster.
+const StandaloneAdvice = "start coordd's nodes with --cluster-enabled no, or clients that detect a cluster will behave differently"
+
+// ReportsCluster reports whether the node at c presents itself as part of a Redis Cluster.
+func ReportsCluster(c *remote.Conn) bool {
+	r, err := c.Call("INFO", "cluster")
+	return err == nil && remote.ParseInfo(r.Str)["cluster_enabled"] == "1"
+}
+
 const (
 	outageLimit = time.Minute // how long a failing operation is retried
 	outagePause = 200 * time.Millisecond

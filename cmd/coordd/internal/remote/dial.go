@@ -39,6 +39,21 @@ func (o *Options) DialRedis(ctx context.Context) (*Conn, error) {
 	return dialFirst(ctx, endpoints)
 }
 
+// DialOther is DialRedis for servers that were discovered. It logs in to the first of addrs
+// that answers, with the credentials and TLS options of o's first address.
+func (o *Options) DialOther(ctx context.Context, addrs ...string) (*Conn, error) {
+	given, err := o.endpoints()
+	if err != nil {
+		return nil, err
+	}
+	others := make([]endpoint, len(addrs))
+	for i, addr := range addrs {
+		others[i] = given[0]
+		others[i].addr = addr
+	}
+	return dialFirst(ctx, others)
+}
+
 func dialFirst(ctx context.Context, endpoints []endpoint) (*Conn, error) {
 	type result struct {
 		conn *Conn

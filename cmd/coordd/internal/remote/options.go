@@ -46,6 +46,7 @@ type Options struct {
 	envAddr, envPassword string
 
 	host, port string // redis-cli's -h and -p
+	ownLogin   bool   // see WithLogin
 }
 
 // AddFlags binds o to the shared flags and environment variables.
@@ -104,6 +105,21 @@ func (o *Options) addrList() (string, error) {
 	return net.JoinHostPort(cmp.Or(o.host, defaultHost), cmp.Or(o.port, defaultPort)), nil
 }
 
+// WithLogin returns o with other credentials, which also replace those in its URLs.
+func (o Options) WithLogin(user, passwordFile string) *Options {
+	o.User, o.Password, o.PasswordFile, o.envPassword, o.ownLogin = user, "", passwordFile, "", true
+	return &o
+}
+
+// Addrs returns the HOST:PORT of each server, without credentials.
+func (o *Options) Addrs() (addrs []string, err error) {
+	endpoints, err := o.endpoints()
+	for _, e := range endpoints {
+		addrs = append(addrs, e.addr)
+	}
+	return addrs, err
+}
+
 // endpoint is one server, with everything needed to log in.
 type endpoint struct {
 	addr, user, password string
@@ -135,7 +151,9 @@ func (o *Options) endpoints() ([]endpoint, error) {
 		}
 		user := u.User.Username()
 		inURL, hasColon := u.User.Password()
-		if !hasColon && password == "" {
+		if o.ownLogin {
+			user, inURL = "", ""
+		} else if !hasColon && password == "" {
 			user, inURL = "", user // redis://PASSWORD@HOST, as in redis-cli
 		}
 		e := endpoint{
