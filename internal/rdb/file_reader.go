@@ -37,7 +37,7 @@ type RecordType uint8
 // The types of records.
 const (
 	KeyRecord         RecordType = iota
-	UnsupportedRecord            // a key of a type that coordd lacks, which Text names
+	UnsupportedRecord            // a key of a type that coordd lacks, or an inconsistent one; Text says which
 	FunctionRecord               // Text is the source of a library
 	AuxRecord                    // Key and Text are a property of the file
 	IgnoredRecord                // Text describes data that is not a key and was skipped
@@ -170,9 +170,13 @@ func (f *FileReader) readKey(rec *Record, form byte) (empty bool, err error) {
 		rec.Type, rec.Text = UnsupportedRecord, "type array"
 		r.skipArray()
 	default:
+		r.flaw = ""
 		v.read(r, form)
 		empty = !r.fault && v.Kind != String && v.Kind != StreamKind && len(v.Elems) == 0
-		r.demand(empty || !r.fault && v.Valid())
+		r.expect(empty || r.fault || v.Valid(), "value with a repeated or invalid element")
+		if r.flaw != "" {
+			rec.Type, rec.Text, *v = UnsupportedRecord, r.flaw, Value{}
+		}
 	}
 	return empty, nil
 }

@@ -67,10 +67,9 @@ func TestBadFiles(t *testing.T) {
 		"REDIS0009\x00\x01k" + petabyte: "truncated",
 		"REDIS0009\x04\x01k" + petabyte: "truncated",
 		"REDIS0009\x00\x01k\xc3\x01" + petabyte + "x": `malformed record at byte 9 (key "k")`,
-		"REDIS0009\x02\x01k\x02\x01a\x01a":            "malformed",
-		"REDIS0009\x63":                               "unknown type 99",
-		"REDIS0009\xff12345678":                       "wrong checksum",
-		"REDIS0009" + uncheckedEnd + "*1\r\n":         "append-only file",
+		"REDIS0009\x63":                       "unknown type 99",
+		"REDIS0009\xff12345678":               "wrong checksum",
+		"REDIS0009" + uncheckedEnd + "*1\r\n": "append-only file",
 	} {
 		if _, err := readRecords(strings.NewReader(file)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", file, err, want)
@@ -144,4 +143,25 @@ func FuzzFile(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestInconsistentValueIsNamedAndSkipped(t *testing.T) {
+	const (
+		noNodes, zeroID = "\x00", "\x00\x00"
+		pending         = "\x01" + "0123456789abcdef" + "01234567" + "\x01"
+	)
+	for _, c := range []struct{ value, want string }{
+		{"\x0f\x03bad" + noNodes + "\x02" + zeroID + "\x00", "stream whose stored length is wrong"},
+		{"\x0f\x03bad" + noNodes + "\x00" + zeroID + "\x01\x01g" + zeroID + pending + "\x00", "stream with an inconsistent consumer group"},
+		{"\x02\x03bad\x02\x01a\x01a", "value with a repeated or invalid element"},
+	} {
+		all, err := readRecords(strings.NewReader("REDIS0009" + c.value + "\x00\x04good\x01v" + uncheckedEnd))
+		if err != nil || len(all) != 2 {
+			t.Errorf("%s: %d records, %v", c.want, len(all), err)
+			continue
+		}
+		if bad, good := all[0], all[1]; bad.Type != UnsupportedRecord || bad.Key != "bad" || bad.Text != c.want || good.Type != KeyRecord {
+			t.Errorf("%s: got %+v and %+v", c.want, bad, good)
+		}
+	}
 }

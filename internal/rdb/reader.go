@@ -13,6 +13,7 @@ type reader struct {
 	src    *source // refills rest; nil if rest is the whole input
 	room   int     // bytes that may yet be made by decompression
 	spare  int     // bytes that may yet be made of elements: see afford
+	flaw   string  // see expect
 	fault  bool
 	valkey bool // types are numbered as in Valkey 9
 	v1     bool // see DecodeV1
@@ -46,6 +47,16 @@ func (r *reader) fail() {
 func (r *reader) demand(holds bool) {
 	if !holds {
 		r.fail()
+	}
+}
+
+// expect is demand for a condition whose failure leaves the rest of the input readable. In a
+// file it only notes the value's first flaw, so that one bad key does not spoil the others.
+func (r *reader) expect(holds bool, flaw string) {
+	if r.src == nil {
+		r.demand(holds)
+	} else if !holds && r.flaw == "" {
+		r.flaw = flaw
 	}
 }
 

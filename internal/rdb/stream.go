@@ -11,6 +11,13 @@ const (
 	smallestGroup  = smallestString + 4
 )
 
+// The flaws of a stream that can still be read to its end.
+const (
+	flawedLength  = "stream whose stored length is wrong"
+	flawedEntries = "stream with inconsistent entries"
+	flawedGroup   = "stream with an inconsistent consumer group"
+)
+
 // stream reads a stream: its nodes, what is known of all entries that there ever
 // were, and its groups. The forms after the first know more of both.
 func (r *reader) stream(form byte) *Stream {
@@ -24,7 +31,7 @@ func (r *reader) stream(form byte) *Stream {
 		r.demand(!key.fault && key.rest == "")
 		n := &nodeReader{elems: r.listpack(), of: r}
 		n.read(s, base)
-		r.demand(!n.fault)
+		r.expect(!n.fault, flawedEntries)
 	}
 	length := r.length()
 	s.Last = ID{r.length(), r.length()}
@@ -35,12 +42,13 @@ func (r *reader) stream(form byte) *Stream {
 		s.Deleted = ID{r.length(), r.length()}
 		s.Added = r.length()
 	}
-	r.demand(length == uint64(len(s.Entries)) && s.Added >= length && s.Added < 1<<63)
+	r.expect(length == uint64(len(s.Entries)), flawedLength)
+	r.expect(s.Added >= length && s.Added < 1<<63, flawedEntries)
 	for i, e := range s.Entries {
-		r.demand(i == 0 || s.Entries[i-1].ID.Less(e.ID))
+		r.expect(i == 0 || s.Entries[i-1].ID.Less(e.ID), flawedEntries)
 	}
 	if n := len(s.Entries); n > 0 {
-		r.demand(!s.Last.Less(s.Entries[n-1].ID))
+		r.expect(!s.Last.Less(s.Entries[n-1].ID), flawedEntries)
 	}
 	names := make(map[string]bool)
 	for range r.count(smallestGroup) {
@@ -51,7 +59,7 @@ func (r *reader) stream(form byte) *Stream {
 		if form == stream1Form && !r.v1 {
 			g.Read = s.entriesUpTo(g.Last)
 		}
-		r.demand(!names[g.Name])
+		r.expect(!names[g.Name], flawedGroup)
 		names[g.Name] = true
 		s.Groups = append(s.Groups, g)
 	}
@@ -192,7 +200,7 @@ func (r *reader) group(form byte) Group {
 		}
 		p := Pending{ID: r.id(), Delivered: r.signed(timeBytes), Times: r.length()}
 		_, again := owned[p.ID]
-		r.demand(!again && p.Times < 1<<63)
+		r.expect(!again && p.Times < 1<<63, flawedGroup)
 		owned[p.ID] = false
 		g.Pending = append(g.Pending, p)
 	}
@@ -202,7 +210,7 @@ func (r *reader) group(form byte) Group {
 			return g
 		}
 		c := r.consumer(form, owned)
-		r.demand(!names[c.Name])
+		r.expect(!names[c.Name], flawedGroup)
 		names[c.Name] = true
 		g.Consumers = append(g.Consumers, c)
 	}
@@ -210,7 +218,7 @@ func (r *reader) group(form byte) Group {
 		g.Released = r.pendingIDs(owned)
 	}
 	for _, has := range owned {
-		r.demand(has)
+		r.expect(has, flawedGroup)
 	}
 	return g
 }
@@ -233,7 +241,7 @@ func (r *reader) pendingIDs(owned map[ID]bool) (ids []ID) {
 		}
 		id := r.id()
 		has, known := owned[id]
-		r.demand(known && !has)
+		r.expect(known && !has, flawedGroup)
 		owned[id] = true
 		ids = append(ids, id)
 	}
