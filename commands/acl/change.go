@@ -212,12 +212,12 @@ func (u *Users) parseFile(file, content string) (rules map[string]string, wrong 
 			wrong += fmt.Sprintf("%s:%d: Unmatched parenthesis in selector definition.", file, number)
 		}
 		user, told := newUser(words[1], g.allChannels), false
-		for _, rule := range each {
+		for i, rule := range each {
 			switch why := g.apply(user, rule); {
 			case why == wrongName: // which is no password
 				wrong += fmt.Sprintf("%s:%d: Error in applying operation '%s': %s. ", file, number, rule, why)
 			case why != "" && !told: // what comes after it may be wrong only because of it
-				wrong += fmt.Sprintf("%s:%d: %s. ", file, number, why)
+				wrong += fmt.Sprintf("%s:%d: %s. See %s. ", file, number, why, nameRule(user.name, each, i))
 				told = true
 			}
 		}
@@ -227,4 +227,24 @@ func (u *Users) parseFile(file, content string) (rules map[string]string, wrong 
 		rules[commands.DefaultUser] = "on nopass sanitize-payload ~* &* +@all"
 	}
 	return rules, wrong
+}
+
+// nameRule identifies rules[i] in an error, which may be logged. It never shows a password, nor
+// an unknown word: that may be a password without its ">", or the rest of one with a space.
+func nameRule(user string, rules []string, i int) string {
+	rule, position := rules[i], 1
+	for _, earlier := range rules[:i] {
+		if earlier != "" {
+			position++
+		}
+	}
+	name := fmt.Sprintf("rule %d of user '%s'", position, user)
+	const passwordMarks = "><#!"
+	switch first := rule[:1]; {
+	case strings.Contains(passwordMarks, first):
+		return name + ", '" + first + "...'"
+	case strings.Contains("+-~%&(", first) && !strings.ContainsAny(rule, passwordMarks):
+		return name + ", '" + rule + "'"
+	}
+	return name + ", which may hold a password"
 }

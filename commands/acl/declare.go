@@ -24,7 +24,7 @@ func (u *Users) Declare(users []Declaration) error {
 		user := newUser(d.Name, g.allChannels)
 		for i, rule := range rules {
 			if why := g.apply(user, rule); why != "" {
-				return fmt.Errorf("%s: rule %d: %s", d.Source, i+1, why) // the rule may hold a password
+				return fmt.Errorf("%s: %s: %s", d.Source, nameRule(d.Name, rules, i), why)
 			}
 		}
 		u.own[d.Name], u.filed = user.String(), true

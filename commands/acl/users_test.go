@@ -421,7 +421,7 @@ func TestFile(t *testing.T) {
 	r.expect(`a: ACL LOAD -> OK`)
 	r.file = "nonsense\nuser eve +nosuch <secret frob -nosuch\nuser eve\nuser x (\n"
 	got := r.do("a", "ACL LOAD")
-	for _, part := range []string{"users.acl:1 should start with user keyword", "users.acl:2: Error in applying operation '+nosuch': Unknown command or category name in ACL. users.acl:2: The password you are trying to remove from the user does not exist. users.acl:2: Error in applying operation '-nosuch'", "Duplicate user 'eve' found on line 3", "users.acl:4: Unmatched parenthesis", "no change to the previously active"} {
+	for _, part := range []string{"users.acl:1 should start with user keyword", "users.acl:2: Error in applying operation '+nosuch': Unknown command or category name in ACL. users.acl:2: The password you are trying to remove from the user does not exist. See rule 2 of user 'eve', '<...'. users.acl:2: Error in applying operation '-nosuch'", "Duplicate user 'eve' found on line 3", "users.acl:4: Unmatched parenthesis", "no change to the previously active"} {
 		if !strings.Contains(got, part) {
 			t.Errorf("%s does not say %s", got, part)
 		}
@@ -489,5 +489,22 @@ func TestTheRemovedDecideNothing(t *testing.T) {
 func TestConfigIsChecked(t *testing.T) {
 	if _, err := New(Config{}); err == nil {
 		t.Error("an incomplete Config was accepted")
+	}
+}
+
+func TestFileErrorsNameTheRuleButNoPassword(t *testing.T) {
+	for rules, want := range map[string]string{
+		"on  allkeys ~app:*":  "See rule 3 of user 'eve', '~app:*'.",
+		"%X~key":              "See rule 1 of user 'eve', '%X~key'.",
+		"on (+get nonsense)":  "See rule 2 of user 'eve', '(+get nonsense)'.",
+		"#secret":             "See rule 1 of user 'eve', '#...'.",
+		"on (+get >secret)":   "See rule 2 of user 'eve', which may hold a password.",
+		"on >top secret ~a:*": "See rule 3 of user 'eve', which may hold a password.",
+	} {
+		r := newRig(t)
+		r.file = "user eve " + rules + "\n"
+		if got := r.do("a", "ACL LOAD"); !strings.Contains(got, want) || strings.Contains(got, "secret") {
+			t.Errorf("%s: got %s, want %s", rules, got, want)
+		}
 	}
 }
