@@ -56,7 +56,7 @@ type lease struct {
 
 	ctx     context.Context // ends, with the cause, when renewals do
 	stop    context.CancelCauseFunc
-	renewer sync.WaitGroup
+	workers sync.WaitGroup
 	// renewed holds the latest confirmed renewal, until it is read, as the time it was sent.
 	// The lease cannot expire within a TTL of that.
 	renewed chan time.Time
@@ -72,7 +72,7 @@ func (c *Config) grant(ctx context.Context, session *remote.Session, purpose str
 	}
 	l := &lease{cfg: c, session: session, id: reply.Str, renewed: make(chan time.Time, 1)}
 	l.ctx, l.stop = context.WithCancelCause(ctx)
-	l.renewer.Go(l.keepAlive)
+	l.workers.Go(l.keepAlive)
 	return l, nil
 }
 
@@ -120,7 +120,7 @@ func (l *lease) call(args ...string) (resp.Reply, error) {
 // revoke ends the lease and whatever is attached to it. During an outage it soon gives up.
 func (l *lease) revoke() {
 	l.stop(nil)
-	l.renewer.Wait()
+	l.workers.Wait()
 	if errors.Is(context.Cause(l.ctx), errLeaseEnded) {
 		return
 	}

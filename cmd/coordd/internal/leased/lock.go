@@ -11,6 +11,7 @@ import (
 
 	"coordd/cmd/coordd/internal/job"
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/wait"
 	"coordd/resp"
 )
 
@@ -25,6 +26,9 @@ const (
 	statusNotAcquired = 75 // EX_TEMPFAIL of sysexits.h
 	statusLost        = 76
 )
+
+// quietWait is how long a wait for the lock goes unreported.
+const quietWait = time.Second
 
 var (
 	errHeld        = errors.New("it is held by another owner")
@@ -128,6 +132,8 @@ func (l *Lock) acquire(ctx context.Context, session *remote.Session) (*hold, err
 
 func (l *Lock) take(lease *lease, waitEnd time.Time) (*hold, error) {
 	owner := processName() + "/" + lease.id
+	waiting, stopWaiting := context.WithCancel(lease.ctx)
+	lease.workers.Go(func() { l.explainWait(waiting, lease) })
 	reply, err := lease.retry(l.Wait, func(c *remote.Conn) (resp.Reply, error) {
 		args := []string{"LEASE", "DO", lease.id, "LOCK", l.Name, owner, "0"}
 		if left := time.Until(waitEnd); l.Wait < 0 || left > 0 {
@@ -135,6 +141,7 @@ func (l *Lock) take(lease *lease, waitEnd time.Time) (*hold, error) {
 		}
 		return c.Call(args...)
 	})
+	stopWaiting()
 	if err != nil {
 		return nil, err
 	}
@@ -148,6 +155,35 @@ func (l *Lock) take(lease *lease, waitEnd time.Time) (*hold, error) {
 	}
 	h.confirmed, err = lease.renew() // the last one may date from before an outage
 	return h, err
+}
+
+// explainWait says what the wait is for, unless it ends soon. The holders are left out if
+// the user may not run LOCKINFO.
+func (l *Lock) explainWait(waiting context.Context, lease *lease) {
+	if !wait.Sleep(waiting, quietWait) {
+		return
+	}
+	text := "waiting for lock " + remote.Printable(l.Name)
+	info, _ := lease.call("LOCKINFO", l.Name)
+	if holders := field(info, "holders").Elems; len(holders) > 0 {
+		text += ", which is held by " + remote.Printable(field(holders[0], "owner").Str)
+		if len(holders) > 1 {
+			text += fmt.Sprintf(" and %d more", len(holders)-1)
+		}
+	}
+	if waiting.Err() == nil {
+		l.Log.Print(text)
+	}
+}
+
+// field returns a value of a map in RESP2.
+func field(pairs resp.Reply, name string) resp.Reply {
+	for i := 0; i+1 < len(pairs.Elems); i += 2 {
+		if pairs.Elems[i].Str == name {
+			return pairs.Elems[i+1]
+		}
+	}
+	return resp.Reply{}
 }
 
 // follow reads the lock's changes until it is no longer held or the lease ends. With

@@ -97,7 +97,7 @@ func (r *Registration) followHealth(ctx context.Context) error {
 	)
 	r.Check.run(ctx, func(problem error) {
 		if problem != nil {
-			r.Log.Printf("health check failed: %v", problem)
+			r.Log.Printf("health check failed: %v; waiting for it to pass", problem)
 			endPeriod()
 			keeper.Wait()
 			return
