@@ -51,7 +51,7 @@ func checkBackup(cmd *cobra.Command, path string, asJSON bool) (err error) {
 	})
 	if err != nil {
 		if asJSON {
-			err = errors.Join(err, remote.WriteJSON(cmd.OutOrStdout(), map[string]any{"file": path, "ok": false, "error": err.Error()}))
+			err = errors.Join(reportedError{err}, remote.WriteJSON(cmd.OutOrStdout(), map[string]any{"file": path, "ok": false, "error": err.Error()}))
 		}
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -87,7 +87,7 @@ func checkDirectory(stdout io.Writer, dir string, asJSON bool) error {
 	}
 	report := map[string]any{"dir": dir, "ok": err == nil, "startable": startable, "findings": list}
 	if err != nil {
-		report["error"] = err.Error()
+		report["error"], err = err.Error(), reportedError{err}
 	}
 	return errors.Join(err, remote.WriteJSON(stdout, report))
 }

@@ -26,12 +26,12 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if cmd.Name() == "serve" {
 		args = joinRedisArgs(cmd.Flags(), args)
 	}
-	args, err := normalizeFlags(cmd, args)
-	if err != nil {
-		return err
+	normalized, err := normalizeFlags(cmd, args)
+	if err == nil {
+		root.SetArgs(normalized)
+		err = root.ExecuteContext(ctx)
 	}
-	root.SetArgs(args)
-	return root.ExecuteContext(ctx)
+	return reportAsJSON(cmd, args, err)
 }
 
 func rootCommand(stdout, stderr io.Writer) *cobra.Command {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 const replicasHelp = `Sets the number of nodes that hold each group, including its leader, and returns
 when the replicas have moved. N is 1 to 9, or "all" for every node. 3 tolerates
 one failure and 5 tolerates two. Without N, it shows the current number.
+At a terminal, it asks before lowering the number to 1 or 2.
 
 The cluster moves the replicas by itself, so interrupting this command does not
 stop them. The value overrides the --replicas setting of every node.`
@@ -28,35 +30,70 @@ const (
 )
 
 func replicasCommand(opts *remote.Options) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "replicas [N|all]", Short: "Show or set the number of nodes that hold each group", Long: replicasHelp,
 		Example: "  coordd cluster replicas --addr a:6379 3", ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return usagef(cmd.Parent(), "replicas takes one number, or all")
-			}
-			conn, err := opts.Dial(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer conn.Close()
-			report, err := fetchStatus(conn) // also checks the permission before anything changes
-			if err == nil && len(args) == 1 {
-				report, err = setReplicas(conn, args[0], remote.NewProgress(cmd.ErrOrStderr()))
-			}
-			if err != nil {
-				return err
-			}
-			for _, problem := range report.Problems {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", remote.Printable(problem))
-			}
-			if opts.JSON {
-				return remote.WriteJSON(cmd.OutOrStdout(), map[string]any{"replicas": report.Replicas, "rebalancing": report.Rebalancing})
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "replicas: %s\ncluster: %s\n", replicasText(report), remote.Printable(report.State)+toleranceText(report))
-			return err
-		},
 	}
+	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 1 {
+			return usagef(cmd.Parent(), "replicas takes one number, or all")
+		}
+		if len(args) == 1 && !*yes && isForegroundTerminal(cmd.InOrStdin()) && isForegroundTerminal(cmd.ErrOrStderr()) {
+			if err := confirmFewReplicas(cmd, opts, args[0]); err != nil {
+				return err
+			}
+		}
+		return runReplicas(cmd, opts, args)
+	}
+	return cmd
+}
+
+// confirmFewReplicas asks before a reduction after which no node may fail. It has its own
+// connection, because the answer may outlast the server's idle timeout.
+func confirmFewReplicas(cmd *cobra.Command, opts *remote.Options, count string) error {
+	risk := map[int]string{
+		1: "With 1 replica, a node that is down takes its keys with it, and a lost disk loses them.",
+		2: "With 2 replicas, a group is unavailable while either of its nodes is down.",
+	}
+	n, _ := strconv.Atoi(count)
+	if risk[n] == "" {
+		return nil
+	}
+	conn, err := opts.Dial(cmd.Context())
+	if err != nil {
+		return err
+	}
+	report, err := fetchStatus(conn)
+	conn.Close()
+	if err != nil || n >= min(cmp.Or(report.Replicas, len(report.Nodes)), len(report.Nodes)) {
+		return err
+	}
+	cmd.PrintErrf("Now: %s.\n%s\n", replicasText(report), risk[n])
+	return confirm(cmd, cmd.ErrOrStderr())
+}
+
+func runReplicas(cmd *cobra.Command, opts *remote.Options, args []string) error {
+	conn, err := opts.Dial(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	report, err := fetchStatus(conn) // also checks the permission before anything changes
+	if err == nil && len(args) == 1 {
+		report, err = setReplicas(conn, args[0], remote.NewProgress(cmd.ErrOrStderr()))
+	}
+	if err != nil {
+		return err
+	}
+	for _, problem := range report.Problems {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", remote.Printable(problem))
+	}
+	if opts.JSON {
+		return remote.WriteJSON(cmd.OutOrStdout(), map[string]any{"replicas": report.Replicas, "rebalancing": report.Rebalancing})
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "replicas: %s\ncluster: %s\n", replicasText(report), remote.Printable(report.State)+toleranceText(report))
+	return err
 }
 
 // setReplicas returns the first report in which nothing is left to move.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -107,12 +108,14 @@ func (f *importFlags) printReport(w io.Writer, report *migrate.Report, written b
 	if f.cluster.JSON {
 		result := struct {
 			*migrate.Report
-			OK      bool `json:"ok"`
-			Written bool `json:"written"`
-		}{report, failure == nil, written}
-		if err := remote.WriteJSON(w, result); failure == nil {
-			return err
+			OK      bool   `json:"ok"`
+			Written bool   `json:"written"`
+			Error   string `json:"error,omitempty"`
+		}{Report: report, OK: failure == nil, Written: written}
+		if failure != nil {
+			result.Error, failure = failure.Error(), reportedError{failure}
 		}
+		return errors.Join(failure, remote.WriteJSON(w, result))
 	}
 	if failure != nil {
 		return failure

@@ -8,11 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/sys/unix"
 
 	"coordd/cmd/coordd/internal/follow"
 	"coordd/cmd/coordd/internal/migrate"
@@ -80,7 +78,7 @@ func (f *importFlags) importFrom(cmd *cobra.Command) error {
 	}
 	journal, err := f.journalPath()
 	if err != nil {
-		return err
+		return out.result(nil, err)
 	}
 	ctx, abort := context.WithCancelCause(context.WithoutCancel(cmd.Context()))
 	control := &cutOverControl{notice: out.notice, abort: abort}
@@ -116,14 +114,4 @@ func (f *importFlags) journalPath() (string, error) {
 	}
 	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", from, f.source.Master, to))
 	return filepath.Join(dir, "coordd", fmt.Sprintf("import-%x", id[:8])), nil
-}
-
-// isForegroundTerminal excludes a background job, which a read of the terminal would suspend.
-func isForegroundTerminal(in io.Reader) bool {
-	file, ok := in.(*os.File)
-	if !ok {
-		return false
-	}
-	group, err := unix.IoctlGetInt(int(file.Fd()), unix.TIOCGPGRP)
-	return err == nil && group == syscall.Getpgrp()
 }

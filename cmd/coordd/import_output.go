@@ -129,7 +129,7 @@ func (o *followOutput) result(v *follow.Verification, failure error) error {
 	if o.jsonLines {
 		e := followEvent{Event: "result", OK: new(failure == nil), Verification: v}
 		if failure != nil {
-			e.Message = failure.Error()
+			e.Message, failure = failure.Error(), reportedError{failure}
 		}
 		return cmp.Or(failure, o.emit(e))
 	}

@@ -43,10 +43,14 @@ func exit(err error) {
 		os.Exit(int(status))
 	}
 	printError(os.Stderr, os.Args[1:], err)
+	os.Exit(int(exitStatusOf(err)))
+}
+
+func exitStatusOf(err error) exitStatus {
 	if isUsageError(err) {
-		os.Exit(exitUsage)
+		return exitUsage
 	}
-	os.Exit(exitFailure)
+	return exitFailure
 }
 
 // exitStatus ends the process with this status and no message.

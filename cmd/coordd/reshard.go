@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -127,26 +125,8 @@ func (r *reshardRun) review() (proceed bool, err error) {
 		return !r.dryRun, nil
 	}
 	r.disconnect() // the answer may outlast the server's idle timeout
-	fmt.Fprint(out, "Continue? [y/N] ")
-	if answer := strings.ToLower(readAnswer(r.cmd)); answer != "y" && answer != "yes" {
-		return false, errors.New("not confirmed, so nothing was changed; --yes skips the question")
-	}
-	return true, nil
-}
-
-// readAnswer returns a line of input, or "" after an interrupt.
-func readAnswer(cmd *cobra.Command) string {
-	lines := make(chan string, 1)
-	go func() {
-		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
-		lines <- strings.TrimSpace(line)
-	}()
-	select {
-	case line := <-lines:
-		return line
-	case <-cmd.Context().Done():
-		return ""
-	}
+	err = confirm(r.cmd, out)
+	return err == nil, err
 }
 
 // follow shows the progress of a plan until it ends, and reconnects if a node fails.

@@ -71,7 +71,7 @@ func runStatus(ctx context.Context, opts *remote.Options, stdout io.Writer) erro
 		err = printStatus(stdout, report)
 	}
 	if err == nil && report.State == health.Unavailable {
-		return fmt.Errorf("the cluster is unavailable: %s", remote.Printable(strings.Join(report.Problems, "; ")))
+		return reportedError{fmt.Errorf("the cluster is unavailable: %s", remote.Printable(strings.Join(report.Problems, "; ")))}
 	}
 	return err
 }
