@@ -65,6 +65,7 @@ func (c *cutOverControl) begin() bool {
 
 // hangUp cancels a cut-over, whose result nobody would see once the terminal is gone.
 func (c *cutOverControl) hangUp() {
+	signal.Ignore(syscall.SIGPIPE) // a reader of the output, such as tee, has gone too
 	if c.requested.Swap(false) {
 		c.notice("SIGHUP: the cut-over is canceled; following again")
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -124,6 +123,7 @@ func (o *followOutput) explain(err error) error {
 }
 
 // result prints the outcome of --follow and returns failure. v is nil without a verification.
+// After a hang-up nothing can be printed, which must not make a verified import fail.
 func (o *followOutput) result(v *follow.Verification, failure error) error {
 	o.progress.Clear()
 	if o.jsonLines {
@@ -131,7 +131,8 @@ func (o *followOutput) result(v *follow.Verification, failure error) error {
 		if failure != nil {
 			e.Message, failure = failure.Error(), reportedError{failure}
 		}
-		return cmp.Or(failure, o.emit(e))
+		o.emit(e)
+		return failure
 	}
 	if v == nil {
 		return failure
@@ -143,7 +144,7 @@ func (o *followOutput) result(v *follow.Verification, failure error) error {
 		fmt.Fprintf(o.stdout, "not compared: %d unsupported keys at the source, %d keys in coordd from elsewhere\n", v.SkippedKeys, v.OtherKeys)
 	}
 	if failure == nil {
-		_, failure = fmt.Fprintf(o.stdout, "verified: %d keys and %d function libraries are equal on both sides; clients can switch to coordd\n", v.Keys, v.Functions)
+		fmt.Fprintf(o.stdout, "verified: %d keys and %d function libraries are equal on both sides; clients can switch to coordd\n", v.Keys, v.Functions)
 	}
 	return failure
 }
