@@ -146,6 +146,21 @@ const (
 	ModuleEvents  = core.ModuleEvents  // d; there are no modules
 )
 
+// The channels of subkey notifications, each with its letter in notify-keyspace-events.
+const (
+	SubkeysByKey        = core.SubkeysByKey        // S
+	SubkeysByName       = core.SubkeysByName       // T
+	SubkeysByItem       = core.SubkeysByItem       // I
+	SubkeysByNameAndKey = core.SubkeysByNameAndKey // V
+	SubkeyChannels      = core.SubkeyChannels      // all four
+)
+
+// SubkeyEvent is an effect: the hash fields that the Event before it concerns.
+type SubkeyEvent = core.SubkeyEvent
+
+// DecodeSubkeyEvent is the inverse of SubkeyEvent.AppendBinary.
+func DecodeSubkeyEvent(b []byte) (any, error) { return core.DecodeSubkeyEvent(b) }
+
 // Event is an effect: something that happened to a key.
 type Event = core.Event
 

@@ -57,6 +57,9 @@ func sign(effects []any, author string) {
 		case Message:
 			e.Author = author
 			effects[i] = e
+		case SubkeyEvent:
+			e.Author = author
+			effects[i] = e
 		case Event:
 			e.Author = author
 			effects[i] = e

@@ -9,6 +9,9 @@ type Lapsed struct {
 	Gone bool // and the key with them: no member is left
 }
 
+// LapsedFields precedes the Lapsed of a hash from feature version 3 on, and names its fields.
+type LapsedFields []string
+
 // lapse ends what is due in an entry's collection: members, marks and tickets,
 // at most so many of them. A key that is left without members is deleted. left is
 // the key's entry from then on, nil when there is none.
@@ -27,6 +30,13 @@ func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 			return h.Remove(field)
 		}
 	}
+	var fields LapsedFields
+	if h, ok := o.self.(*Hash); ok && tx.turn.classes != 0 && tx.db.number < Databases && tx.FeatureVersion() >= FeatureV3 {
+		remove = func(field string) bool {
+			fields = append(fields, field)
+			return h.Remove(field)
+		}
+	}
 	o.announceExpiries(&tx.s.head, most)
 	kinds := o.notes.lapse(&tx.s.head, most, remove)
 	o.open, o.dirty = false, false
@@ -38,6 +48,9 @@ func (tx *Tx) lapse(pos uint64, e *entry, most int) (left *entry, ended int) {
 	tx.turn.timed = true
 	e = tx.db.keys.ref(pos, e.name())
 	gone, key := o.self.Len() == 0, e.name()
+	if fields != nil {
+		tx.Emit(fields)
+	}
 	if members > 0 && tx.turn.classes != 0 && tx.db.number < Databases {
 		tx.Emit(Lapsed{tx.db.number, key, e.kind(), gone})
 	}

@@ -272,11 +272,11 @@ func TestLapsedIsTold(t *testing.T) {
 	first := tx.Emitted()
 	tx = s.Begin(3, 101)
 	second := tx.Emitted()
-	told := func(gone bool) []any {
-		return []any{Lapsed{0, "set", SetType, gone}, Lapsed{0, "zset", ZSetType, gone}, Lapsed{3, "hash", HashType, gone}}
+	told := func(gone bool, field string) []any {
+		return []any{Lapsed{0, "set", SetType, gone}, Lapsed{0, "zset", ZSetType, gone}, LapsedFields{field}, Lapsed{3, "hash", HashType, gone}}
 	}
 	for i, got := range [][]any{first, second} {
-		want := told(i == 1)
+		want := told(i == 1, []string{"m0", "m1"}[i])
 		if s.position("set") > s.position("zset") {
 			want[0], want[1] = want[1], want[0]
 		}

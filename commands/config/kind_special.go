@@ -9,7 +9,7 @@ import (
 )
 
 // eventLetters are the classes of keyspace events in the order in which Redis
-// shows them. A stands for all that are no misses, no new keys and no K or E.
+// shows them. A stands for all that are no misses, no new keys and no kind of channel.
 var eventLetters = []struct {
 	letter byte
 	class  commands.EventClass
@@ -18,6 +18,7 @@ var eventLetters = []struct {
 	{'h', commands.HashEvents}, {'z', commands.ZSetEvents}, {'x', commands.ExpiredEvents}, {'e', commands.EvictedEvents},
 	{'t', commands.StreamEvents}, {'d', commands.ModuleEvents}, {'n', commands.NewKeyEvents},
 	{'K', commands.EventsByKey}, {'E', commands.EventsByName}, {'m', commands.MissEvents},
+	{'S', commands.SubkeysByKey}, {'T', commands.SubkeysByName}, {'I', commands.SubkeysByItem}, {'V', commands.SubkeysByNameAndKey},
 }
 
 const allEvents = commands.GenericEvents | commands.StringEvents | commands.ListEvents | commands.SetEvents |
@@ -42,7 +43,7 @@ func Events(value string) (classes commands.EventClass, ok bool) {
 }
 
 // eventAlphabet are the letters of eventLetters.
-const eventAlphabet = "g$lshzxetdnKEm"
+const eventAlphabet = "g$lshzxetdnKEmSTIV"
 
 // eventClasses is the kind of notify-keyspace-events.
 func eventClasses(text, _ string) (value, wrong string) {

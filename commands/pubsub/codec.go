@@ -17,8 +17,9 @@ var errBadEffect = errors.New("pubsub: malformed effect")
 // EffectDecoders returns the decoders of this package's effects, by name.
 func EffectDecoders() map[string]func([]byte) (any, error) {
 	return map[string]func([]byte) (any, error){
-		registered{}.EffectName(): decoder(decodeRegistered),
-		entering{}.EffectName():   decoder(decodeEntering),
+		commands.SubkeyEvent{}.EffectName(): commands.DecodeSubkeyEvent,
+		registered{}.EffectName():           decoder(decodeRegistered),
+		entering{}.EffectName():             decoder(decodeEntering),
 		forgotten{}.EffectName(): decoder(func(r registered, _ []string) (any, error) {
 			return forgotten{r.node, r.start}, nil
 		}),

@@ -34,7 +34,7 @@ type queue struct {
 	paused  bool // handing out waits for another group, so age is no sign of overload
 }
 
-// item is something to be handed out: a commands.Message, a commands.Event,
+// item is something to be handed out: a commands.Message, a commands.Event or SubkeyEvent,
 // *commands.SlotsChanged, registered, entering, renewal or gap.
 type item struct {
 	what any
@@ -147,6 +147,10 @@ func (p *part) effects(e *commands.Effects) {
 			if effect.Class&events != 0 && p.wanted() {
 				p.event(effect)
 			}
+		case commands.SubkeyEvent:
+			if p.wanted() {
+				p.subkeyEvent(effect)
+			}
 		case commands.SlotsChanged:
 			p.queueMove(effect)
 		case registered:
@@ -186,6 +190,10 @@ func (p *part) handOut() {
 			case commands.Event:
 				if !p.followsGap(what.Key) && p.screenReplay() {
 					p.deliverEvent(what)
+				}
+			case commands.SubkeyEvent:
+				if !p.followsGap(what.Key) && p.screenReplay() {
+					p.deliverSubkeys(what)
 				}
 			case *commands.SlotsChanged:
 				if what.Gained.Len() > 0 {

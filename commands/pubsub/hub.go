@@ -230,5 +230,5 @@ func (h *Hub) isOwn(t topicName) bool { return t.kind == channels && h.cfg.Own(t
 
 // isEventChannel tells whether keyspace events are published on a channel.
 func isEventChannel(name string) bool {
-	return strings.HasPrefix(name, keyspacePrefix) || strings.HasPrefix(name, keyeventPrefix)
+	return strings.HasPrefix(name, keyspacePrefix) || strings.HasPrefix(name, keyeventPrefix) || strings.HasPrefix(name, subkeyPrefix)
 }

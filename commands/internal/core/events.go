@@ -72,7 +72,12 @@ func ExpiryEvents(effects []any, wanted EventClass) []any {
 		return effects
 	}
 	kept := make([]any, 0, 2*len(effects)) // one may become two
+	var fields store.LapsedFields
 	for _, effect := range effects {
+		if names, is := effect.(store.LapsedFields); is {
+			fields = names
+			continue
+		}
 		lapsed, is := effect.(store.Lapsed)
 		if !is {
 			kept = append(kept, effect)
@@ -88,7 +93,10 @@ func ExpiryEvents(effects []any, wanted EventClass) []any {
 		if wanted&class != 0 {
 			kept = append(kept, Event{Class: class, Name: event, DB: lapsed.DB, Key: lapsed.Key})
 		}
-		if lapsed.Gone && lapsed.Type != store.LockType && wanted&GenericEvents != 0 {
+		if fields != nil && wantsSubkeys(wanted) {
+			kept = append(kept, SubkeyEvent{Name: event, Key: lapsed.Key, DB: lapsed.DB, Fields: fields})
+		}
+		if fields = nil; lapsed.Gone && lapsed.Type != store.LockType && wanted&GenericEvents != 0 {
 			kept = append(kept, Event{Class: GenericEvents, Name: "del", DB: lapsed.DB, Key: lapsed.Key})
 		}
 	}

@@ -58,7 +58,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 	settings, err := config.Groups(config.Config{
 		Table:    func() *commands.Table { return n.table },
 		Settings: n.live, Decide: n.proposeShared, SetPassword: n.users.SetPassword, Still: n.reauthorize, Prepare: n.prepare, Rewrite: n.settings.Rewrite, ResetStats: n.resetStats,
-		PrepareShared: n.prepareShared, PrepareValue: n.prepareEviction,
+		PrepareShared: n.prepareShared, PrepareValue: n.prepareValue,
 	})
 	if err != nil {
 		return nil, err

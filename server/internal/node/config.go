@@ -10,6 +10,7 @@ import (
 	"coordd/commands/config"
 	"coordd/commands/observe"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // watchSettings applies CONFIG SET changes to the node's components.
@@ -30,12 +31,22 @@ func (n *Node) watchSettings() {
 	n.live.Watch("loglevel", func(word string) { n.level.Set(n.slogLevel(word)) })
 	n.live.Watch("notify-keyspace-events", func(value string) {
 		classes, _ := config.Events(value) // already validated
-		if classes&(commands.EventsByKey|commands.EventsByName) == 0 {
-			classes = 0 // neither K nor E, so nothing is published
+		if classes&(commands.EventsByKey|commands.EventsByName|commands.SubkeyChannels) == 0 {
+			classes = 0 // no kind of channel, so nothing is published
 		}
 		n.shards.Listen(classes)
 		n.hub.SetEvents(classes)
 	})
+}
+
+// prepareValue implements config.Config.PrepareValue.
+func (n *Node) prepareValue(name, value string) (done func(), refusal string) {
+	if classes, _ := config.Events(value); name == "notify-keyspace-events" && classes&commands.SubkeyChannels != 0 {
+		if err := n.requireFeatureVersion(store.FeatureV3); err != nil { // older nodes could not read the value
+			return nil, err.Error()
+		}
+	}
+	return n.prepareEviction(name, value)
 }
 
 func (n *Node) wireLimits() resp.Limits {

@@ -21,10 +21,17 @@ const (
 
 // fieldEditor applies one kind of change to existing fields of a hash.
 type fieldEditor struct {
-	tx    *store.Tx
-	key   string
-	hash  *store.Hash // nil if the key does not exist
-	event string      // "" until a field has changed
+	tx      *store.Tx
+	key     string
+	hash    *store.Hash // nil if the key does not exist
+	event   string      // "" until a field has changed
+	changed []string    // the fields, if subkey notifications need them
+}
+
+func (e *fieldEditor) note(event, field string) {
+	if e.event = event; core.WantsSubkeys(e.tx) {
+		e.changed = append(e.changed, field)
+	}
 }
 
 // editFields opens a key, which must be a hash or absent, without creating it.
@@ -38,7 +45,7 @@ func editFields(tx *store.Tx, key string) fieldEditor {
 
 func (e *fieldEditor) remove(field string) {
 	e.hash.Remove(field)
-	e.event = "hdel"
+	e.note("hdel", field)
 }
 
 func (e *fieldEditor) expire(field string, d fieldDeadline) int64 {
@@ -47,7 +54,7 @@ func (e *fieldEditor) expire(field string, d fieldDeadline) int64 {
 		return fieldDeleted
 	}
 	e.hash.SetMemberExpiry(field, e.tx.ExpiryAt(d.clock, d.at))
-	e.event = "hexpire"
+	e.note("hexpire", field)
 	return fieldUpdated
 }
 
@@ -56,14 +63,14 @@ func (e *fieldEditor) persist(field string) int64 {
 		return fieldNoTTL
 	}
 	e.hash.SetMemberExpiry(field, store.Expiry{})
-	e.event = "hpersist"
+	e.note("hpersist", field)
 	return fieldUpdated
 }
 
 // notify emits the keyspace events for the changes made.
 func (e *fieldEditor) notify() {
 	if e.event != "" {
-		core.Notify(e.tx, core.HashEvents, e.event, e.key)
+		core.NotifyFields(e.tx, e.event, e.key, e.changed...)
 		core.NotifyIfEmpty(e.tx, e.key, e.hash.Len())
 	}
 }
@@ -208,7 +215,7 @@ func hsetEx(tx *store.Tx, args []string) resp.Reply {
 			e.expire(pair[0], o.deadline)
 		}
 	}
-	core.Notify(tx, core.HashEvents, "hset", args[1])
+	notifySet(tx, args[1], o.fields)
 	e.notify()
 	return resp.Int(1)
 }

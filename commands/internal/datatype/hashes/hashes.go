@@ -177,8 +177,19 @@ func setFields(tx *store.Tx, args []string, name string) resp.Reply {
 			added++
 		}
 	}
-	core.Notify(tx, core.HashEvents, "hset", args[1])
+	notifySet(tx, args[1], args[2:])
 	return resp.Int(added)
+}
+
+// notifySet emits the events for pairs of field and value that were set.
+func notifySet(tx *store.Tx, key string, pairs []string) {
+	var fields []string
+	if core.WantsSubkeys(tx) {
+		for i := 0; i < len(pairs); i += 2 {
+			fields = append(fields, pairs[i])
+		}
+	}
+	core.NotifyFields(tx, "hset", key, fields...)
 }
 
 func hsetNX(tx *store.Tx, args []string) resp.Reply {
@@ -191,7 +202,7 @@ func hsetNX(tx *store.Tx, args []string) resp.Reply {
 	}
 	h, _ = tx.MakeHash(args[1]) // it is a hash, or absent
 	h.Put(args[2], args[3])
-	core.Notify(tx, core.HashEvents, "hset", args[1])
+	core.NotifyFields(tx, "hset", args[1], args[2])
 	return resp.Int(1)
 }
 
@@ -203,16 +214,14 @@ func hdel(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	removed := int64(0)
+	e, removed := fieldEditor{tx: tx, key: args[1], hash: h}, int64(0)
 	for _, field := range args[2:] {
 		if h.Remove(field) {
+			e.note("hdel", field)
 			removed++
 		}
 	}
-	if removed > 0 {
-		core.Notify(tx, core.HashEvents, "hdel", args[1])
-		core.NotifyIfEmpty(tx, args[1], h.Len())
-	}
+	e.notify()
 	return resp.Int(removed)
 }
 

@@ -30,7 +30,7 @@ func hincrBy(tx *store.Tx, args []string) resp.Reply {
 	n += by
 	h, _ := tx.MakeHash(args[1]) // it is a hash, or absent
 	h.Put(args[2], strconv.FormatInt(n, 10))
-	core.Notify(tx, core.HashEvents, "hincrby", args[1])
+	core.NotifyFields(tx, "hincrby", args[1], args[2])
 	return resp.Int(n)
 }
 
@@ -57,7 +57,7 @@ func hincrByFloat(tx *store.Tx, args []string) resp.Reply {
 	text := handler.FormatLongDouble(sum)
 	h, _ := tx.MakeHash(args[1]) // it is a hash, or absent
 	h.Put(args[2], text)
-	core.Notify(tx, core.HashEvents, "hincrbyfloat", args[1])
+	core.NotifyFields(tx, "hincrbyfloat", args[1], args[2])
 	return resp.Bulk(text)
 }
 

@@ -112,8 +112,11 @@ func setMemberDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply
 		return resp.Int(1)
 	}
 	class, event := core.RemovalEvent(tx.Type(key))
-	c.Remove(m)
-	core.Notify(tx, class, event, key)
+	if c.Remove(m); class == core.HashEvents {
+		core.NotifyFields(tx, event, key, m)
+	} else {
+		core.Notify(tx, class, event, key)
+	}
 	if c.Len() == 0 {
 		core.Notify(tx, core.GenericEvents, "del", key)
 	}
