@@ -91,7 +91,7 @@ var Differences = []Difference{
 	{"sscan", "the cursor is a position in the order of the members", "the server keeps no scan state, and every member present throughout is returned", ""},
 	{"sync", "sends an RDB file and closes the connection; needs read access to all keys; replicas are refused", whyRaft, ""},
 	{"unsubscribe", "in a transaction it runs after the other commands, and SUBSCRIBE then does too; the same applies to the pattern and shard variants", "transactions run in the log, but the client's node ends subscriptions", ""},
-	{"wait", "returns at once and counts all other voters", "a write is on disk on a majority before it is acknowledged, and any future leader sends it to the rest", ""},
+	{"wait", "returns at once, counts all other voters, and like WAITAOF is not in the ACL category @blocking", "a write is on disk on a majority before it is acknowledged, and any future leader sends it to the rest", ""},
 	{"waitaof", "returns at once, because acknowledged writes are already on disk; it is not allowed in scripts", "a write is acknowledged only when a majority has synced it", ""},
 	{"watch", "SWAPDB modifies every watched key, even one that is in neither database", "missing keys are tracked per database", "swapping-changes-all"},
 	{"watch", "XGROUP DESTROY and PFDEBUG TODENSE modify a watched key, unlike in Redis; other consumer group operations do not", "WATCH follows the key's contents", "unsaid-changes"},

@@ -210,7 +210,7 @@ func (m *maker) pattern() string {
 // cursor begins a walk; one that begins elsewhere means nothing to another server.
 func (m *maker) cursor() string {
 	if m.IntN(10) == 0 {
-		return m.pick("abc", "", "-1", " 0", "0 ", "18446744073709551616", "1.5", "00", "+0", "0x0")
+		return m.pick("abc", "x", "-", "0-", "0 ", "18446744073709551616", "1.5", "00", "+0", "0x0") // see the differences of SCAN for others
 	}
 	return "0"
 }

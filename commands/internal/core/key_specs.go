@@ -59,14 +59,13 @@ var uniformKeyFlags = byCommand(map[string]string{
 var keySpecs = byCommand(map[string][]KeySpec{
 	"blmove brpoplpush lmove rpoplpush smove": {keyAt(1, keyPop), keyAt(2, "RW insert")},
 
-	"rename":      {keyAt(1, keyPop), keyAt(2, keyOverwrite)},
-	"renamenx":    {keyAt(1, keyPop), keyAt(2, "OW insert")},
-	"copy":        {keyAt(1, keyRead), keyAt(2, keyOverwrite)},
-	"bitop":       {keyAt(2, keyOverwrite), keysFrom(3, keyRead)},
-	"pfmerge":     {keyAt(1, "RW access insert"), keysFrom(2, keyRead)},
-	"sinterstore": {keyAt(1, "RW update"), keysFrom(2, keyRead)},
+	"rename":   {keyAt(1, keyPop), keyAt(2, keyOverwrite)},
+	"renamenx": {keyAt(1, keyPop), keyAt(2, "OW insert")},
+	"copy":     {keyAt(1, keyRead), keyAt(2, keyOverwrite)},
+	"bitop":    {keyAt(2, keyOverwrite), keysFrom(3, keyRead)},
+	"pfmerge":  {keyAt(1, "RW access insert"), keysFrom(2, keyRead)},
 
-	"sdiffstore sunionstore":             {keyAt(1, keyOverwrite), keysFrom(2, keyRead)},
+	"sdiffstore sinterstore sunionstore": {keyAt(1, keyOverwrite), keysFrom(2, keyRead)},
 	"geosearchstore zrangestore":         {keyAt(1, keyOverwrite), keyAt(2, keyRead)},
 	"zdiffstore zinterstore zunionstore": {keyAt(1, keyOverwrite), keyCountAt(2, keyRead)},
 

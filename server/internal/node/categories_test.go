@@ -27,7 +27,9 @@ func TestCategoriesAgainstRedis(t *testing.T) {
 			}
 			var want []string
 			for _, c := range theirs.Elems[0].Elems[6].Elems {
-				want = append(want, strings.TrimPrefix(c.Str, "@"))
+				if c.Str != "@blocking" || !strings.HasPrefix(spec.Name, "wait") { // users with -@blocking keep WAIT, which never waits
+					want = append(want, strings.TrimPrefix(c.Str, "@"))
+				}
 			}
 			if got := table.Categories(spec); strings.Join(got, " ") != strings.Join(want, " ") {
 				t.Errorf("%s is of %v, in Redis of %v", spec.Name, got, want)

@@ -44,7 +44,7 @@ func rendered(r resp.Reply) string {
 func TestKeySpecsAndFlagsAgainstRedis(t *testing.T) {
 	redis7, ok := transcript.RedisClient(t)
 	if !ok || transcript.OldRedis() {
-		t.Skip("needs Redis 7.2")
+		t.Skip("needs Redis 7.4")
 	}
 	table := fullTable(t)
 	calls := sampleCalls(t, table)
