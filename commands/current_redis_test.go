@@ -74,6 +74,11 @@ var workloads = []workload{
 		"?XDELEX $key $refs $ids", "?XACKDEL $key (g|h) $refs $ids", "XACK k (g|h) 1-(0|1|2) 1-(3|4|5)",
 		"XREADGROUP GROUP (g|h) c COUNT (2|5) (|NOACK) STREAMS k >", "XPENDING k (g|h) - + 100", "XRANGE k - +", "XREAD (|COUNT 2) STREAMS $key +",
 	}},
+	{"idempotency", redistest.Redis8, []string{"XADD k 99999999999999-0 f v", "COPY k other"}, []string{ // IDs do not follow the clock
+		"XADD $key (|NOMKSTREAM) (IDMP (p|q) (a|b|c)|IDMPAUTO (p|q)) (|||MAXLEN 2) (*|*|*|*|1-1) (f v|f w|f v g w|g w f v)",
+		"XADD k IDMP p (a|b|c) * f v", "XADD k IDMP p (a|b|c) (||||IDMPAUTO p) * f v", "(XLEN k|XTRIM k MAXLEN 0|COPY k other REPLACE)",
+		"?XCFGSET (k|k|list|missing) (|IDMP-DURATION (0|100|500|86401)) (|IDMP-MAXSIZE (0|1|2|2|10001))",
+	}},
 	{"claims", redistest.Redis8, streamSetup(8), []string{
 		"(XADD k 1-* f v|XDEL k 1-(1|3|5)|XACK k g 1-(0|2|4)|XGROUP DELCONSUMER k g c|XGROUP SETID k g 1-2|COPY k other REPLACE)",
 		"?XNACK $key g (SILENT|FAIL|FATAL) $ids (||RETRYCOUNT (0|5|-1)) (|FORCE)",

@@ -65,8 +65,23 @@ func (n *Node) allowedFeatureVersion() int {
 // RequireFeatureVersion returns nil if this node's groups have reached version v. Otherwise
 // the error names the nodes that hold the cluster back, and reads well after the name of the
 // feature. It is ErrUnavailable if a group has no leader to ask.
+//
+// Beyond version 2 one group is enough: it shows that every node supports the version, and the
+// others follow once they have a leader. A group without one must not hold up the rest.
 func (n *Node) RequireFeatureVersion(ctx context.Context, v int) error {
 	if n.FeatureVersion() >= v {
+		return nil
+	}
+	if _, highest := n.featureVersions(); v > featureV2 && highest < v {
+		meta := n.replica(MetaGroup)
+		if meta == nil {
+			return ErrUnavailable
+		}
+		if err := meta.requireFeatureVersion(ctx, v); err != nil {
+			return err
+		}
+	}
+	if v = min(v, featureV2); n.FeatureVersion() >= v {
 		return nil
 	}
 	for _, g := range n.allGroups() {

@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -94,6 +95,19 @@ func TestPlacedGroupIsRaisedAfterTheMetaGroup(t *testing.T) {
 	}
 	nodes[1].SetMaxFeatureVersion(0)
 	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
+}
+
+func TestVersion3DoesNotWaitForALeaderlessGroup(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 2, nil)
+	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
+	nodes[1].stop()
+	nodes[0].Group(1).fsm.feature.Store(featureV2) // as if it had not replayed the raise yet
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // any wait fails
+	if err := nodes[0].RequireFeatureVersion(ctx, featureV3); err != nil {
+		t.Error(err)
+	}
 }
 
 // A new replica starts at version 1 and replays the raises.

@@ -133,6 +133,47 @@ func TestUsersWorkWithoutTheFirstGroup(t *testing.T) {
 	}
 }
 
+// wantTrimmed adds 9 entries to a new stream and checks how many approximate trimming to 4 removes.
+func wantTrimmed(t *testing.T, db *redis.Client, key string, want int64) {
+	t.Helper()
+	for range 9 {
+		must(t, runLine(db, "XADD "+key+" * f v").Err())
+	}
+	if got, err := db.XTrimMaxLenApprox(t.Context(), key, 4, 0).Result(); got != want || err != nil {
+		t.Errorf("%s: trimmed %d entries (%v), want %d", key, got, err, want)
+	}
+}
+
+func TestStreamStateAndSettingsReachNewGroups(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 1, [][]int{nil}, servertest.WithSetting("stream-node-max-entries", "3"))
+	db, add := c.client(0), "XADD "+keyIn(2, 2, "moved")+" IDMP p a * f v"
+	first := runLine(db, add)
+	must(t, first.Err())
+	c.reshard(2)
+	if again := runLine(db, add); again.Val() != first.Val() {
+		t.Errorf("after the move: %v, before: %v", again, first)
+	}
+	wantTrimmed(t, db, keyIn(2, 2, "started"), 3)
+	must(t, db.ConfigSet(t.Context(), "stream-node-max-entries", "2").Err())
+	wantTrimmed(t, db, keyIn(2, 2, "set"), 4)
+}
+
+func TestStreamSettingsWaitForFeatureVersion3(t *testing.T) {
+	t.Parallel()
+	db := connect(t, redis.Options{Addr: servertest.Start(t, servertest.WithSetting("max-feature-version", "2")).Addr()})
+	must(t, db.ConfigSet(t.Context(), "stream-node-max-entries", "1").Err())
+	wantTrimmed(t, db, "s", 0)
+	wantRefusal(t, runLine(db, "XCFGSET s IDMP-MAXSIZE 5").Err(), "requires cluster feature version 3")
+	must(t, db.ConfigSet(t.Context(), "max-feature-version", "0").Err())
+	eventually(t, "nodes of one entry", func() bool {
+		must(t, runLine(db, "XADD raised MAXLEN ~ 1 * f v").Err())
+		must(t, runLine(db, "XADD raised MAXLEN ~ 1 * f v").Err())
+		return db.XLen(t.Context(), "raised").Val() == 1
+	})
+	must(t, runLine(db, "XCFGSET s IDMP-MAXSIZE 5").Err())
+}
+
 func TestNewGroupsReceiveLoggedSettings(t *testing.T) {
 	t.Parallel()
 	c := startPlaced(t, 1, [][]int{nil})

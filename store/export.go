@@ -37,6 +37,10 @@ const (
 	opDropConsumer // group, consumer
 	opPending      // group, ID, consumer, time, deliveries, order, unowned
 	opDropPending  // group, ID
+	opWindow       // seconds, messages per producer, messages added, duplicates
+	opDropWindow   // no arguments
+	opMessage      // producer, name, number, deadline, entry ID
+	opDropMessage  // producer, name
 )
 
 // A chunk ends after the operation that reaches one of these limits.

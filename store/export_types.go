@@ -167,6 +167,7 @@ func (x *SlotExporter) stream(old, s *Stream) {
 			x.group(*old, *g)
 		}
 	})
+	x.window(old.window, s.window)
 }
 
 func (x *SlotExporter) group(old, g *Group) {

@@ -152,6 +152,8 @@ func (l *loader) editStream(s *Stream, code byte) bool {
 		s.OpenGroup(name).SetLast(last, read)
 	case opDropGroup:
 		s.RemoveGroup(l.string())
+	case opWindow, opDropWindow, opMessage, opDropMessage:
+		return l.editWindow(s, code)
 	default:
 		g := s.OpenGroup(l.string())
 		return g != nil && l.editGroup(g, code)

@@ -73,8 +73,12 @@ func (e *entry) memory(feature, samples int) int64 {
 	case *Lock:
 		c.Each(func(h Holder) bool { return n.add(slack(headBytes+3*wordBytes) + textBytes(len(h.Owner))) })
 	}
-	return bytes + e.obj.notes.bytes() + n.of(e.obj.self.Len())
+	return bytes + e.obj.sideBytes() + n.of(e.obj.self.Len())
 }
+
+// sideBytes is the size of what a collection keeps beside its elements, which does not scale
+// with their number.
+func (o *object) sideBytes() int64 { return o.notes.bytes() + o.window().bytes() }
 
 // sample looks at members; what it returns are bytes that need no sampling.
 func (f setForm) sample(s *Set, n *sampling) int64 {

@@ -24,7 +24,7 @@ type location struct {
 
 // collectionSize is the result of walking a collection.
 type collectionSize struct {
-	bytes   int64 // without its notes
+	bytes   int64 // without sideBytes
 	version uint64
 	len     int
 	credit  int // elements paid for by changes since the walk
@@ -116,7 +116,7 @@ func (m *Meter) entry(tx *Tx, pos uint64, e *entry) int64 {
 		size.credit += walkCredit
 		walk := min(n, longestWalk)
 		if size.credit >= walk || max(n-size.len, size.len-n) > n/8 {
-			size = collectionSize{bytes: e.memory(LatestFeatureVersion, walk) - e.obj.notes.bytes(), version: e.version, len: n}
+			size = collectionSize{bytes: e.memory(LatestFeatureVersion, walk) - e.obj.sideBytes(), version: e.version, len: n}
 			m.budget -= walk
 			delete(m.scaled, where)
 		} else {
@@ -124,7 +124,7 @@ func (m *Meter) entry(tx *Tx, pos uint64, e *entry) int64 {
 		}
 		m.sizes[where] = size
 	}
-	return int64(float64(size.bytes)/float64(size.len)*float64(n)) + e.obj.notes.bytes()
+	return int64(float64(size.bytes)/float64(size.len)*float64(n)) + e.obj.sideBytes()
 }
 
 // prune forgets the sizes of deleted collections.

@@ -35,7 +35,13 @@ func (tx *Tx) MakeHash(key string) (*Hash, error) { return open[*Hash](tx, key, 
 
 // MakeStream is the stream at key, for writing; made when the key is absent. It
 // stays though it is empty.
-func (tx *Tx) MakeStream(key string) (*Stream, error) { return open[*Stream](tx, key, newStream) }
+func (tx *Tx) MakeStream(key string) (*Stream, error) {
+	s, err := open[*Stream](tx, key, newStream)
+	if err == nil {
+		s.nodeLimits = tx.StreamNodeLimits()
+	}
+	return s, err
+}
 
 // MakeLock is the lock at key, for writing; made when the key is absent.
 func (tx *Tx) MakeLock(key string) (*Lock, error) { return open[*Lock](tx, key, newLock) }

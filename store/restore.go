@@ -125,6 +125,9 @@ func decodeEntry(d *decoder, kind Type) entry {
 		e.obj = decodeZSet(d)
 	case StreamType:
 		e.obj = decodeStream(d)
+	case windowedStream:
+		e.obj = decodeStream(d)
+		e.obj.self.(*Stream).window = decodeWindow(d)
 	case LockType:
 		e.obj = decodeLock(d, &e)
 	default:

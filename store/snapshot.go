@@ -66,7 +66,11 @@ func (f *Frozen) encodeHead(w *encoder) {
 }
 
 func (e *entry) encode(w *encoder) {
-	w.byte(byte(e.kind()))
+	kind := e.kind()
+	if e.obj.window() != nil {
+		kind = windowedStream
+	}
+	w.byte(byte(kind))
 	w.string(e.name())
 	w.int(e.deadline)
 	if e.deadline != 0 && w.version > featureV1Snapshot {

@@ -22,6 +22,10 @@ type Stream struct {
 	added   int64    // entries ever, or as SetID says
 
 	groups seq[*Group] // by name
+
+	window *messageWindow // nil until the stream uses idempotency
+
+	nodeLimits StreamNodeLimits // the store's, as of MakeStream; no part of the state
 }
 
 // newStream makes a stream that has changed: to be there is something already.
@@ -45,6 +49,7 @@ func (s *Stream) clone() *object {
 		deleted: s.deleted,
 		added:   s.added,
 		groups:  s.groups.clone(),
+		window:  s.window.clone(),
 	}
 	s.own = new(token)
 	c.self = c

@@ -7,13 +7,6 @@ import (
 	"strings"
 )
 
-// Redis's stream-node-max-entries and stream-node-max-bytes: a node that has
-// reached one of them takes no more.
-const (
-	nodeMaxEntries = 100
-	nodeMaxBytes   = 4096
-)
-
 // streamNode is a run of entries. Most entries of a stream have the same fields,
 // so those of the first are kept once, and entries that have them too keep
 // their values only.
@@ -59,12 +52,12 @@ func (n *streamNode) copyFor(own *token) *streamNode {
 }
 
 // full tells whether an entry with these fields needs another node.
-func (n *streamNode) full(fields []string) bool {
+func (n *streamNode) full(fields []string, limits StreamNodeLimits) bool {
 	size := 0
 	for _, word := range fields {
 		size += len(word)
 	}
-	return n.bytes+size >= nodeMaxBytes || len(n.entries)+n.gone >= nodeMaxEntries
+	return limits.exceededBy(len(n.entries)+n.gone+1, n.bytes+size)
 }
 
 // add puts an entry behind the others; it is cloned.

@@ -31,7 +31,7 @@ func decodeNode(d *decoder) *streamNode {
 	}
 	d.demand(len(n.fields) > 0, "node without fields")
 	entries := d.size()
-	d.demand(entries+n.gone <= nodeMaxEntries, "too many entries in a node")
+	d.demand(entries+n.gone <= maxNodeBytes, "too many entries in a node")
 	above := n.first
 	for i := 0; i < entries && d.err == nil; i++ {
 		e := streamEntry{id: StreamID{n.first.Millis + d.uint(), d.uint()}}

@@ -5,6 +5,7 @@ package store
 //	last id, highest deleted id, entries ever added
 //	count, nodes: first id, last id, size, entries gone; fields; entries
 //	count, groups: name, last id, entries read; consumers; what is pending
+//	the message window, if there is one: see windowedStream
 //
 // Lists have their length first. An id of an entry is the ms since the node's
 // first id, and its number; a pending entry names its consumer by rank. Since
@@ -19,6 +20,9 @@ func (s *Stream) encode(w *encoder) {
 	}
 	w.uint(uint64(s.groups.n))
 	s.EachGroup(func(g *Group) { g.encode(w) })
+	if s.window != nil {
+		s.window.encode(w)
+	}
 }
 
 func (e *encoder) id(id StreamID) {

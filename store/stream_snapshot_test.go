@@ -53,7 +53,7 @@ func badStreams(one func(kind Type, fields ...any) []byte) map[string][]byte {
 		"a last id too low":           {0, uint64(8)},
 		"nodes that overlap":          {8, uint64(6)},
 		"no fields":                   {12, uint64(0)},
-		"a node with too many":        {11, uint64(100)},
+		"a node with too many":        {11, uint64(maxNodeBytes)},
 		"an entry behind its node":    {15, uint64(3)},
 		"a word too long":             {17, "\x00\x02v"},
 		"a word too short":            {17, "\x00\x01vv"},

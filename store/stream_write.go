@@ -18,7 +18,7 @@ func (s *Stream) Append(id StreamID, fields []string) {
 		panic("store: ids of a stream must rise")
 	}
 	last := len(s.nodes) - 1
-	if last < 0 || s.nodes[last].full(fields) {
+	if last < 0 || s.nodes[last].full(fields, s.nodeLimits) {
 		if last >= 0 {
 			s.seal(last)
 		}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
 	"coordd/commands/transcript"
 	"coordd/internal/redistest"
 	"coordd/resp"
@@ -37,7 +36,7 @@ func TestNewCommandRowsAgainstCurrentServers(t *testing.T) {
 	defer valkey.Close()
 	table := newRig(t).table
 	for _, spec := range table.All() {
-		if spec.Flags&commands.SinceV2 == 0 || spec.Since == "coordd" {
+		if spec.FeatureVersion() == 1 || spec.Since == "coordd" {
 			continue
 		}
 		server, shape := redis, docShape(doc(table, spec))

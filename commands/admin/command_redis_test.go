@@ -55,7 +55,7 @@ func TestCommandRowsAgainstRedis(t *testing.T) {
 			if err != nil || len(theirs.Elems) != 1 {
 				t.Fatalf("COMMAND INFO %s: %v %v", spec.Name, theirs, err)
 			}
-			if (spec.Since == "coordd" || spec.Flags&commands.SinceV2 != 0) && theirs.Elems[0].Kind == resp.NullKind {
+			if (spec.Since == "coordd" || spec.FeatureVersion() > 1) && theirs.Elems[0].Kind == resp.NullKind {
 				continue
 			}
 			for _, d := range compareRows(row(table, spec), theirs.Elems[0]) {

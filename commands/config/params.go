@@ -169,8 +169,8 @@ var encodings = []param{
 	{"zset-max-listpack-value", "64", memory(0, maxLong), kept, ""},
 	{"list-max-listpack-size", "-2", number(math.MinInt32, maxInt), kept, ""},
 	{"list-compress-depth", "0", number(0, maxInt), kept, ""},
-	{"stream-node-max-bytes", "4096", memory(0, maxLong), kept, ""},
-	{"stream-node-max-entries", "100", number(0, maxLong), kept, ""},
+	{"stream-node-max-bytes", "4096", memory(0, maxLong), shared, ""},
+	{"stream-node-max-entries", "100", number(0, maxLong), shared, ""},
 	{"hll-sparse-max-bytes", "3000", memory(0, maxLong), kept, ""},
 }
 

@@ -55,7 +55,7 @@ func NewGenerator(groups []commands.Group) (*Generator, error) {
 		}
 		made := group{family: f}
 		for _, spec := range from.Specs {
-			if _, left := f.leaveOut[spec.Name]; left || spec.Since == "coordd" || spec.Data == nil || spec.Flags&(commands.Internal|commands.SinceV2) != 0 {
+			if _, left := f.leaveOut[spec.Name]; left || spec.Since == "coordd" || spec.Data == nil || spec.Flags&(commands.Internal|commands.SinceV2|commands.SinceV3) != 0 {
 				continue
 			}
 			w := word{args: strings.Split(spec.Name, "|"), form: parseForm(f.syntax(spec.Name, spec.Syntax))}

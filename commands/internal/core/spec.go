@@ -57,6 +57,7 @@ const (
 	NotKeys                                 // Keys locates channels, which are used only for routing
 	SinceV2                                 // new in feature version 2: below it, sessions refuse the command and apply does not know it
 	Exports                                 // streams the whole data set (Client.Stream): needs read access to all keys; sessions run it at any feature version
+	SinceV3                                 // like SinceV2, for feature version 3
 )
 
 // Keys says which arguments are keys. The zero value means none.
@@ -100,7 +101,10 @@ func (s *Spec) Shown() Flags {
 
 // FeatureVersion returns the feature version that introduced the command.
 func (s *Spec) FeatureVersion() int {
-	if s.Flags&SinceV2 != 0 {
+	switch {
+	case s.Flags&SinceV3 != 0:
+		return store.FeatureV3
+	case s.Flags&SinceV2 != 0:
 		return store.FeatureV2
 	}
 	return store.FeatureV1

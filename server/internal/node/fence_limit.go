@@ -31,26 +31,32 @@ func (n *Node) prepareShared(name string) (done func(), refusal string) {
 		propose = n.proposeScriptLimits
 	case changesRetentionSetting, changesBytesSetting:
 		propose = n.proposeChangesLimits
+	case streamEntriesSetting, streamBytesSetting:
+		// Earlier releases accept these too, so they are stored until the version allows them.
+		return func() { n.proposeInAllGroups(n.proposeStreamLimits) }, ""
 	default:
 		return func() {}, ""
 	}
 	if err := n.requireFeatureVersion(store.FeatureV2); err != nil {
 		return nil, err.Error()
 	}
-	return func() {
-		ctx, cancel := n.requestContext()
-		defer cancel()
-		var proposals sync.WaitGroup
-		for _, group := range shards.Active(n.shards.Map()) {
-			proposals.Go(func() { _ = propose(ctx, group) }) // on failure the group's leader does it
-		}
-		proposals.Wait()
-	}, ""
+	return func() { n.proposeInAllGroups(propose) }, ""
+}
+
+func (n *Node) proposeInAllGroups(propose func(ctx context.Context, group int) error) {
+	ctx, cancel := n.requestContext()
+	defer cancel()
+	var proposals sync.WaitGroup
+	for _, group := range shards.Active(n.shards.Map()) {
+		proposals.Go(func() { _ = propose(ctx, group) }) // on failure the group's leader does it
+	}
+	proposals.Wait()
 }
 
 // syncGroupSettings logs the current limits in a group that is about to receive slots.
 func (n *Node) syncGroupSettings(ctx context.Context, group int) error {
-	return errors.Join(n.proposeFenceLimit(ctx, group), n.proposeScriptLimits(ctx, group), n.proposeChangesLimits(ctx, group))
+	return errors.Join(n.proposeFenceLimit(ctx, group), n.proposeScriptLimits(ctx, group), n.proposeChangesLimits(ctx, group),
+		n.proposeStreamLimits(ctx, group))
 }
 
 // trimFences keeps the groups that this node leads within the limit, until ctx ends.

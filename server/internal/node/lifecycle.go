@@ -103,7 +103,7 @@ func (n *Node) serve() (err error) {
 	for _, loop := range n.hooks.loops {
 		n.tasks.Go(func() { loop(n.running) })
 	}
-	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.sentinel.run, n.memory.Run, n.scheduleBackups, n.watchRemoval, n.disconnectWhenLeaving} {
+	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.syncStreamLimits, n.sentinel.run, n.memory.Run, n.scheduleBackups, n.watchRemoval, n.disconnectWhenLeaving} {
 		n.tasks.Go(func() { task(n.running) })
 	}
 	n.tasks.Go(func() {

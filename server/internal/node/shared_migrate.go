@@ -66,8 +66,8 @@ func (n *Node) migrateShared(ctx context.Context) error {
 	return n.shared.Create(ctx, n.raft, settings, users)
 }
 
-// prepareGroup returns once a group is at feature version 2 and has logged the settings that
-// apply reads.
+// prepareGroup returns once a group is at the cluster's feature version, 2 or higher, and has
+// logged the settings that apply reads.
 func (n *Node) prepareGroup(ctx context.Context, id uint32) error {
 	if err := n.syncSettings(ctx); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (n *Node) prepareGroup(ctx context.Context, id uint32) error {
 const prepareCall = "prepare"
 
 func (n *Node) servePrepare(ctx context.Context, g *raftfsm.Group, _ string, _ []byte) ([]byte, error) {
-	if g.FeatureVersion() < store.FeatureV2 {
+	if g.FeatureVersion() < max(store.FeatureV2, n.raft.RegistryFeatureVersion()) {
 		return nil, raftfsm.ErrUnavailable // the call is repeated
 	}
 	return nil, n.syncGroupSettings(ctx, int(g.ID))

@@ -42,6 +42,12 @@ func (s *Settings) redisRows() []setting {
 			"How slowly LFU counters grow, as in Redis. CONFIG SET overrides it cluster-wide."),
 		row("lfu-decay-time", "MINUTES", "1",
 			"Idle time that lowers an LFU counter by one; 0 for no decay. CONFIG SET overrides it cluster-wide."),
+		row("stream-node-max-entries", "N", "100",
+			"Most entries in a stream node, the unit that trimming with ~ removes; 0 for no limit. "+
+				"The leader's value applies until CONFIG SET gives the cluster another."),
+		row("stream-node-max-bytes", "SIZE", "4096",
+			"Size at which a stream node is full; 0 or more than 1mb means 1mb. "+
+				"The leader's value applies until CONFIG SET gives the cluster another."),
 		row("tracking-table-max-keys", "N", "1000000",
 			"Maximum number of keys tracked for CLIENT TRACKING; 0 for no limit. Excess keys are invalidated."),
 		row("acllog-max-len", "N", "128",

@@ -58,6 +58,7 @@ func TestDefaults(t *testing.T) {
 			"latency-tracking": "yes", "enable-debug-command": "no", "maxmemory": "0", "protected-mode": "yes",
 			"maxmemory-policy": "noeviction", "maxmemory-samples": "5", "lfu-log-factor": "10", "lfu-decay-time": "1",
 			"tls-auth-clients": "yes", "tracking-table-max-keys": "1000000", "acllog-max-len": "128", "acl-pubsub-default": "resetchannels",
+			"stream-node-max-entries": "100", "stream-node-max-bytes": "4096",
 		},
 	}
 	if got := mustParse(t, nil); !reflect.DeepEqual(got, want) {
@@ -184,6 +185,8 @@ func valueOf(t *testing.T, row setting) string {
 		"notify-keyspace-events":            "AKE",
 		"client-output-buffer-limit":        "normal 0 0 0 slave 1 2 3 pubsub 4 5 6",
 		"tracking-table-max-keys":           "13",
+		"stream-node-max-entries":           "7",
+		"stream-node-max-bytes":             "512",
 		"acllog-max-len":                    "14",
 		"acl-pubsub-default":                "allchannels",
 		"enable-debug-command":              "local",

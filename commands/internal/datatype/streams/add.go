@@ -20,12 +20,14 @@ type addOptions struct {
 	id     store.StreamID
 	anySeq bool // of the id only the ms were given
 	rest   int  // XADD: the index of what follows the id
+
+	idempotency idempotencyOption
 }
 
 // parseAddOptions reads the options of XADD (add) or XTRIM.
-func parseAddOptions(args []string, add bool, version int) (o addOptions, refusal resp.Reply) {
+func parseAddOptions(tx *store.Tx, args []string, add bool) (o addOptions, refusal resp.Reply) {
 	limit, limited := int64(0), false
-	takesPolicy := version >= store.FeatureV2
+	takesPolicy := tx.FeatureVersion() >= store.FeatureV2
 	i := 2
 options:
 	for ; i < len(args); i++ {
@@ -50,10 +52,16 @@ options:
 			limited = true
 		case add && handler.IsKeyword(args[i], "NOMKSTREAM"):
 			o.noMake = true
+		case add && tx.FeatureVersion() >= store.FeatureV3 && isIdempotencyOption(args[i:]):
+			if i, refusal = o.idempotency.parse(args, i); refusal.IsError() {
+				return o, refusal
+			}
 		case add:
 			var ok bool
 			if o.id, o.anySeq, ok = parseNewID(args[i]); !ok {
 				return o, errStreamID
+			} else if o.idempotency.given() {
+				return o, errIdempotencyID
 			}
 			o.fixed = true
 			break options
@@ -62,7 +70,7 @@ options:
 		}
 	}
 	o.rest = i + 1
-	refusal = o.setLimit(limit, limited, add)
+	refusal = o.setLimit(tx, limit, limited, add)
 	return o, refusal
 }
 
@@ -97,9 +105,8 @@ func (o *addOptions) parseThreshold(args []string, i int) (last int, refusal res
 	return i, resp.Reply{}
 }
 
-// setLimit takes the limit, or the one of Redis: a hundred nodes.
-func (o *addOptions) setLimit(limit int64, limited, add bool) (refusal resp.Reply) {
-	const usual = 100 * 100
+// setLimit takes the limit, or the default.
+func (o *addOptions) setLimit(tx *store.Tx, limit int64, limited, add bool) (refusal resp.Reply) {
 	switch {
 	case limit > 0 && !o.trims:
 		return errLimitAlone
@@ -110,7 +117,7 @@ func (o *addOptions) setLimit(limit int64, limited, add bool) (refusal resp.Repl
 	case limited:
 		o.trim.Limit = int(limit)
 	case o.trim.About:
-		o.trim.Limit = usual
+		o.trim.Limit = defaultTrimLimit(tx)
 	}
 	return resp.Reply{}
 }
@@ -139,7 +146,7 @@ func (o *addOptions) next(last store.StreamID, now int64) (id store.StreamID, ok
 }
 
 func xadd(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := parseAddOptions(args, true, tx.FeatureVersion())
+	o, refusal := parseAddOptions(tx, args, true)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -155,7 +162,14 @@ func xadd(tx *store.Tx, args []string) resp.Reply {
 		return errs.FromStore(err)
 	case s == nil && o.noMake:
 		return resp.Null
-	case s.Last() == store.MaxStreamID:
+	}
+	message := o.idempotency.key(args[o.rest:])
+	if id, duplicate := s.Remembered(tx, message); duplicate {
+		s, _ = tx.MakeStream(args[1]) // it is a stream
+		s.CountDuplicate()
+		return idReply(id)
+	}
+	if s.Last() == store.MaxStreamID {
 		return errAddLast
 	}
 	id, ok := o.next(s.Last(), tx.Now())
@@ -164,6 +178,10 @@ func xadd(tx *store.Tx, args []string) resp.Reply {
 	}
 	s, _ = tx.MakeStream(args[1]) // it is a stream, or nothing yet
 	s.Append(id, args[o.rest:])
+	s.ForgetExpired(tx)
+	if o.idempotency.given() {
+		s.Remember(tx, message, id)
+	}
 	core.Notify(tx, core.StreamEvents, "xadd", args[1])
 	if o.trims && s.Trim(o.trim) > 0 {
 		core.Notify(tx, core.StreamEvents, "xtrim", args[1])
@@ -172,7 +190,7 @@ func xadd(tx *store.Tx, args []string) resp.Reply {
 }
 
 func xtrim(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := parseAddOptions(args, false, tx.FeatureVersion())
+	o, refusal := parseAddOptions(tx, args, false)
 	if refusal.IsError() {
 		return refusal
 	}

@@ -53,6 +53,13 @@ var (
 	errReadTop         = resp.Error(strings.ReplaceAll(errReadLast.Str, "$", "+"))
 	errMinIdle         = resp.Error("ERR min-idle-time is not an integer or out of range")
 	errMinIdleNegative = resp.Error("ERR min-idle-time must be a positive integer")
+
+	errIdempotencyTwice    = resp.Error("ERR syntax error, IDMP/IDMPAUTO specified multiple times")
+	errIdempotencyID       = resp.Error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
+	errIdempotentIDEmpty   = resp.Error("ERR syntax error, IDMP requires a non-empty idempotent ID")
+	errIdempotencyDuration = resp.Error("ERR IDMP-DURATION must be between 1 and 86400 seconds")
+	errIdempotencySize     = resp.Error("ERR IDMP-MAXSIZE must be between 1 and 10000 entries")
+	errNoParameter         = resp.Error("ERR At least one parameter must be specified")
 )
 
 // errNoGroup is the reply when a consumer group or its stream does not exist.

@@ -7,7 +7,7 @@ import (
 	"coordd/store"
 )
 
-// streamOf is a stream that must be there, for XINFO.
+// streamOf is a stream that must be there.
 func streamOf(tx *store.Tx, key string) (s *store.Stream, refusal resp.Reply) {
 	s, err := tx.Stream(key)
 	switch {
@@ -99,6 +99,7 @@ func xinfoStream(tx *store.Tx, args []string) resp.Reply {
 		resp.Bulk("entries-added"), resp.Int(s.Added()),
 		resp.Bulk("recorded-first-entry-id"), idReply(s.First()),
 	}
+	info = append(info, idempotencyInfo(tx, s)...)
 	if full {
 		return resp.Map(append(info, fullInfo(s, count)...)...)
 	}

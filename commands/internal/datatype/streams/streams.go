@@ -28,13 +28,18 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 	},
 	{
 		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xadd,
-		Syntax:  "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
+		Syntax:  "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO producer-id | IDMP producer-id idempotent-id] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
 		Summary: "Adds an entry to a stream, creating it if needed.",
 	},
 	{
 		Name: "xautoclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "6.2.0", Data: xautoClaim,
 		Syntax:  "key group consumer min-idle-time start [COUNT count] [JUSTID]",
 		Summary: "Scans for idle pending entries and transfers them to a consumer.",
+	},
+	{
+		Name: "xcfgset", Arity: -2, Flags: core.Write | core.Fast | core.SinceV3, Keys: core.OneKey, Since: "8.6.0", Data: xcfgSet,
+		Syntax:  "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
+		Summary: "Sets how long a stream remembers the messages of idempotent producers.",
 	},
 	{
 		Name: "xclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xclaim,
@@ -151,6 +156,10 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Name: "xtrim", Arity: -4, Flags: core.Write | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xtrim,
 		Syntax:  "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
 		Summary: "Removes the oldest entries of a stream.",
+	},
+	{
+		Name: setNodeLimitsName, Arity: 3, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: setNodeLimits,
+		Summary: "Sets the size of a group's stream nodes.",
 	},
 }}
 
