@@ -8,9 +8,11 @@ import (
 	"coordd/store"
 )
 
+// ScriptReadsFeatureVersion is the first in which scripts emit ScriptReads.
+const ScriptReadsFeatureVersion = store.FeatureV3
+
 // ScriptReads is an effect: the keys that a signed script (By) has passed to read-only commands.
-// Client-side caching tracks those, whether or not the script declares them. It is new in
-// feature version 3.
+// Client-side caching tracks those, whether or not the script declares them.
 type ScriptReads struct {
 	Author   string
 	Keys     []string

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/store"
 )
 
 // reading is keys that a client which caches is about to read.
@@ -93,7 +92,7 @@ func (s *Session) tracks() bool { return s.state.Tracking.On && s.cfg.Tracker !=
 
 // scriptTracker returns nil unless the client tracks, and scripts report what they read.
 func (s *Session) scriptTracker() ScriptTracker {
-	if t, ok := s.cfg.Tracker.(ScriptTracker); ok && s.state.Tracking.On && s.cfg.FeatureVersion != nil && s.cfg.FeatureVersion() >= store.FeatureV3 {
+	if t, ok := s.cfg.Tracker.(ScriptTracker); ok && s.state.Tracking.On && s.cfg.FeatureVersion != nil && s.cfg.FeatureVersion() >= commands.ScriptReadsFeatureVersion {
 		return t
 	}
 	return nil
