@@ -247,7 +247,7 @@ deploy-tools:
 	@$(call conda-install,deploy-tools,helm,goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
 
 # The fallback for Redis 7.4 is apt's Redis; if that is older, the replies that changed since
-# 7.0 are not compared. Package internal/redistest finds Redis 8.8 and Valkey.
+# 7.0 are not compared. Package internal/redistest finds the others.
 redis-conda:
 	@$(call conda-install,redis-$(REDIS_VERSION),redis-server,redis-server=$(REDIS_VERSION))
 	@$(call conda-install,redis-7.2,redis-server,redis-server=7.2)

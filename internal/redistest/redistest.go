@@ -19,8 +19,9 @@ import (
 // Server is a build that "make redis" installs, as a path within the cache directory.
 type Server string
 
-// The current releases. The Redis 7 that most tests compare with is found on PATH.
+// The Redis 7.4 that most tests compare with is found on PATH.
 const (
+	Redis72 Server = "redis-7.2/bin/redis-server"
 	Redis8  Server = "redis-8.8/bin/redis-server"
 	Valkey9 Server = "valkey-9/bin/valkey-server"
 )

@@ -43,9 +43,9 @@ redis.call('SELECT', 15)
 redis.call('SET', '', '\0\255')`
 
 func TestRoundTripWithRealServers(t *testing.T) {
-	for target, server := range map[string]redistest.Server{"redis-7.2": "", "redis-8.8": redistest.Redis8, "valkey-9.1": redistest.Valkey9} {
+	for target, server := range map[string]redistest.Server{"redis-7.2": redistest.Redis72, "redis-8.8": redistest.Redis8, "valkey-9.1": redistest.Valkey9} {
 		t.Run(target, func(t *testing.T) {
-			redis := startRedis(t, server, "--maxmemory-policy", map[bool]string{true: "allkeys-lru", false: "allkeys-lfu"}[server == ""])
+			redis := startRedis(t, server, "--maxmemory-policy", map[bool]string{true: "allkeys-lru", false: "allkeys-lfu"}[server == redistest.Redis72])
 			must(redis.conn.Call("EVAL", fill, "0"))
 			must(redis.conn.Call("FUNCTION", "LOAD", library(7)))
 			state := func() string {
