@@ -168,6 +168,8 @@ func drawSyntax(t *rapid.T, words []string) (args, rest []string) {
 func drawValue(t *rapid.T, word string) string {
 	kinds := [][]string{someNumbers, someNumbers, someValues, someBounds}
 	switch {
+	case word == "serialized-value":
+		kinds = [][]string{somePayloads()}
 	case word == "group" || word == "consumer":
 		kinds = [][]string{someNames}
 	case word == "id" || word == "lastid" || strings.HasSuffix(word, "-id"):

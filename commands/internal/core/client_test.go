@@ -22,7 +22,7 @@ func newTestClient(t *testing.T) *Client {
 // The line is parsed by monitoring tools: fields, order and form are a contract.
 func TestClientLine(t *testing.T) {
 	c := newTestClient(t)
-	const fresh = "id=7 addr=10.0.0.1:5000 laddr=10.0.0.2:6379 fd=-1 name= age=9 idle=9 flags=N db=0 sub=0 psub=0 ssub=0 multi=-1" +
+	const fresh = "id=7 addr=10.0.0.1:5000 laddr=10.0.0.2:6379 fd=-1 name= age=9 idle=9 flags=N db=0 sub=0 psub=0 ssub=0 multi=-1 watch=0" +
 		" qbuf=26 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=5 oll=0 omem=0 tot-mem=31" +
 		" events=r cmd=NULL user=default redir=-1 resp=2 lib-name= lib-ver="
 	if got := c.Line(clientBorn.Add(9900 * time.Millisecond)); got != fresh {
