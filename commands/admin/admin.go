@@ -71,6 +71,8 @@ type Config struct {
 	CachedBytes func() (bytes uint64, ok bool)
 	// KeyCounts, if set, replaces Keys in INFO. It may wait briefly for other nodes.
 	KeyCounts func(groups commands.GroupSet) KeyCounts
+	// Keyspace, if set, replaces KeyCounts.
+	Keyspace func(groups commands.GroupSet) Keyspace
 	// SetSampler, if set, receives a function to call about twice a second. Otherwise
 	// rates and the memory peak are sampled only when a client asks for them.
 	SetSampler func(sample func(counters Node))

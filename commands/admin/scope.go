@@ -21,18 +21,30 @@ func (a *admin) statusFor(c *commands.Client) Status {
 type KeyCounts [databases]struct {
 	Keys, Expires int
 	TotalTTL      float64 // milliseconds
-	Subexpiry     int     // keys with fields that expire
 }
 
-func (a *admin) keysFor(c *commands.Client) (counts KeyCounts) {
-	switch {
-	case a.KeyCounts == nil:
-		for db := range counts {
-			counts[db].Keys, counts[db].Expires = a.Keys(db)
-		}
-		return counts
-	case c.Scope() != nil:
-		return a.KeyCounts(c.Scope().Groups())
+// Keyspace is KeyCounts, and how many keys of each database have fields that expire.
+type Keyspace [databases]struct {
+	Keys, Expires, Subexpiry int
+	TotalTTL                 float64
+}
+
+func (a *admin) keysFor(c *commands.Client) (all Keyspace) {
+	groups := commands.AllGroups
+	if c.Scope() != nil {
+		groups = c.Scope().Groups()
 	}
-	return a.KeyCounts(commands.AllGroups)
+	switch {
+	case a.Keyspace != nil:
+		return a.Keyspace(groups)
+	case a.KeyCounts != nil:
+		for db, n := range a.KeyCounts(groups) {
+			all[db].Keys, all[db].Expires, all[db].TotalTTL = n.Keys, n.Expires, n.TotalTTL
+		}
+	default:
+		for db := range all {
+			all[db].Keys, all[db].Expires = a.Keys(db)
+		}
+	}
+	return all
 }

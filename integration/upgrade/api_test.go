@@ -10,8 +10,8 @@ import (
 	"coordd/integration/internal/build"
 )
 
-// onlyFeatureVersion matches the report of the one constant that is meant to change.
-var onlyFeatureVersion = regexp.MustCompile(`^(\S+: LatestFeatureVersion: value changed .*\n)+$`)
+// onlyVersions matches the report of the constants that are meant to change.
+var onlyVersions = regexp.MustCompile(`^(\S+: (LatestFeatureVersion|RedisVersion): value changed .*\n)+$`)
 
 func TestGoAPI(t *testing.T) {
 	if testing.Short() {
@@ -24,7 +24,7 @@ func TestGoAPI(t *testing.T) {
 	for _, release := range build.Releases() {
 		t.Run(release.Version, func(t *testing.T) {
 			out, err := exec.Command(apidiff, release.Source(t).Root, build.Current(t).Root).CombinedOutput()
-			if err != nil && !onlyFeatureVersion.Match(out) {
+			if err != nil && !onlyVersions.Match(out) {
 				t.Errorf("apidiff: %v\n%s", err, out)
 			}
 		})

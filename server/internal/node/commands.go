@@ -38,7 +38,7 @@ func (n *Node) commandTable() (*commands.Table, error) {
 		RemoteClients: n.remoteClients,
 		BlockingKeys:  n.blocker.BlockingKeys,
 		CachedBytes:   n.cachedBytes,
-		KeyCounts:     n.keyCounts,
+		Keyspace:      n.keyCounts,
 		SetSampler:    func(sample func(admin.Node)) { n.info.sample = sample },
 		SharedProcess: n.opts.GC == nil,
 		WallTime:      n.wallTime,

@@ -63,7 +63,7 @@ func serveJSON[Q, A any](n *Node, query replicaQuery[Q, A]) raftfsm.GroupCall {
 	}
 }
 
-func countKeys(_ context.Context, r shards.Replica, _ struct{}) (counts admin.KeyCounts, _ error) {
+func countKeys(_ context.Context, r shards.Replica, _ struct{}) (counts admin.Keyspace, _ error) {
 	for db := range counts {
 		c := &counts[db]
 		c.Subexpiry = r.Engine.KeysWithExpiringMembers(db)
@@ -74,13 +74,13 @@ func countKeys(_ context.Context, r shards.Replica, _ struct{}) (counts admin.Ke
 	return counts, nil
 }
 
-// keyCounts implements admin.Config.KeyCounts. INFO must work during an outage, so groups
+// keyCounts implements admin.Config.Keyspace. INFO must work during an outage, so groups
 // without a local replica or a reachable leader are left out. So are those that are replaying
 // their log, since a slow entry holds the engine's lock.
-func (n *Node) keyCounts(groups commands.GroupSet) (total admin.KeyCounts) {
+func (n *Node) keyCounts(groups commands.GroupSet) (total admin.Keyspace) {
 	ctx, cancel := context.WithTimeout(n.running, healthTimeout)
 	defer cancel()
-	parts := make([]admin.KeyCounts, n.activeGroups())
+	parts := make([]admin.Keyspace, n.activeGroups())
 	var wg sync.WaitGroup
 	for i := range parts {
 		count := func() { parts[i], _ = askReplica(ctx, n, i+1, keyCountsCall, countKeys, struct{}{}) }
