@@ -77,15 +77,16 @@ func (tx *Tx) Type(key string) Type {
 
 // Encoding is the word of OBJECT ENCODING, "" when the key is absent.
 func (tx *Tx) Encoding(key string) string {
+	if e := tx.find(key); e != nil {
+		return e.encoding()
+	}
+	return ""
+}
+
+// HasExpiringFields reports whether a key is a hash in which a field has a deadline.
+func (tx *Tx) HasExpiringFields(key string) bool {
 	e := tx.find(key)
-	if e == nil {
-		return ""
-	}
-	encoding := e.encoding()
-	if encoding == "listpack" && e.kind() == HashType && e.obj.notes != nil && e.obj.notes.deadlines.len() > 0 && tx.FeatureVersion() >= FeatureV3 {
-		return "listpackex"
-	}
-	return encoding
+	return e != nil && e.kind() == HashType && e.obj.notes != nil && e.obj.notes.deadlines.len() > 0
 }
 
 // Version changes whenever the key is written. Two states of a key with the same

@@ -38,7 +38,7 @@ var uniformKeyFlags = byCommand(map[string]string{
 
 	"expire expireat persist pexpire pexpireat geoadd lset setrange zadd":       "RW update",
 	"hexpire hexpireat hmset hpersist hpexpire hpexpireat hset hsetex":          "RW update",
-	"xack xadd xclaim xgroup|setid xnack xsetid":                                "RW update",
+	"xack xadd xclaim xgroup|setid xnack xcfgset xsetid":                        "RW update",
 	"expiremember expirememberat pexpiremember pexpirememberat":                 "RW update",
 	"ack extend fence lock nack pickdone pickmark unlock":                       "RW update",
 	"hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore": "RW delete",

@@ -9,7 +9,13 @@ import (
 var errNoLRU = resp.Error("ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
 
 func objectEncoding(tx *store.Tx, args []string) resp.Reply {
-	return ofKey(tx, args[2], func(key string) resp.Reply { return resp.Bulk(tx.Encoding(key)) })
+	return ofKey(tx, args[2], func(key string) resp.Reply {
+		encoding := tx.Encoding(key)
+		if encoding == "listpack" && tx.FeatureVersion() >= store.FeatureV3 && tx.HasExpiringFields(key) {
+			encoding = "listpackex"
+		}
+		return resp.Bulk(encoding)
+	})
 }
 
 func objectFreq(tx *store.Tx, args []string) resp.Reply {
