@@ -21,7 +21,7 @@ func newScriptRig(t *testing.T) (*rig, func() int) {
 	var mu sync.Mutex
 	failed, owed := 0, time.Duration(0)
 	eval := func(tx *store.Tx, args []string) resp.Reply {
-		if _, mended, _ := tx.Get(args[1]); mended || !strings.HasPrefix(args[1], "loop") {
+		if _, fixed, _ := tx.Get(args[1]); fixed || !strings.HasPrefix(args[1], "loop") {
 			return resp.OK
 		}
 		mu.Lock()
@@ -67,7 +67,7 @@ func TestRunawayScriptsPause(t *testing.T) {
 			{"on a new connection", r.another(), "EVAL loop1", failure, 6 * time.Second},
 			{"in a transaction", r.another(), "MULTI\nEVAL loop1\nEXEC", "+OK|+QUEUED|*1|" + failure, 6 * time.Second},
 			{"until one succeeds", r, "EVAL fine\nEVAL fine", "+OK|+OK|", 4 * time.Second},
-			{"a failed script succeeds", r.another(), "SET loop1 mended\nEVAL loop1", "+OK|+OK|", 0},
+			{"a failed script succeeds", r.another(), "SET loop1 fixed\nEVAL loop1", "+OK|+OK|", 0},
 			{"a new pause begins", r.another(), "EVAL loop3", failure, 2 * time.Second},
 			{"which holds neither that script nor that connection", r, "EVAL loop1", "+OK|", 0},
 			{"behind a common script", r.another(), "MULTI\nEVAL fine\nEVAL loop4\nEXEC", "+OK|+QUEUED|+QUEUED|*2|+OK|" + failure, 2 * time.Second},
