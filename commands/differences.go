@@ -25,7 +25,7 @@ var Differences = []Difference{
 	{"client|no-evict", "sets the flag but has no effect", "connections are never evicted", ""},
 	{"client|no-touch", "does not apply to blocking commands", "they are served from a replicated wait queue", ""},
 	{"client|pause", "pauses only this node's clients, and does not pause expiry", "every node accepts commands; send it to each to stop all writes", ""},
-	{"client|tracking", "takes effect after EXEC when it is queued in a transaction; the invalidation of a key that a woken BLMOVE changes may precede the reply to the push that woke it", "the node applies these outside the command", ""},
+	{"client|tracking", "the invalidation of a key that a woken BLMOVE changes may precede the reply to the push that woke it", "it is sent before either client is answered", ""},
 	{"client|tracking", "with BCAST, invalidations for a client's own writes follow each reply; Redis batches them until the end of the pipeline", "the cache would be stale until then", ""},
 	{"client|tracking", "may send extra invalidations: for a key read and written in one transaction or script, and a duplicate while a value is in flight", "an extra invalidation is harmless, a missing one is not", ""},
 	{"client|tracking", "a REDIRECT target receives invalidations for its own writes before the reply, unless it tracks or subscribes", "only such clients tag their writes in the log", ""},

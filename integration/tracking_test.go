@@ -340,3 +340,26 @@ func TestTrackingTableIsLimited(t *testing.T) {
 		t.Errorf("INFO: %s", info)
 	}
 }
+
+// A pool caches on one connection and writes on another. When the write is answered, the
+// invalidation is already in the first connection's socket, also at a follower.
+func TestInvalidationPrecedesTheReplyToAnotherConnection(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 3})
+	follower := c.Others(c.Leader(t))[0]
+	reader, writer := dialCaching(t, follower), follower.Dial(t)
+	for i := range 200 {
+		if _, err := reader.get("k"); err != nil {
+			t.Fatal(err)
+		}
+		if reply, err := writer.Do("SET", "k", strconv.Itoa(i)); err != nil || reply.IsError() {
+			t.Fatalf("SET: %+v %v", reply, err)
+		}
+		if !reader.Readable() {
+			t.Fatalf("write %d was answered before its invalidation was sent", i)
+		}
+		if err := reader.catchUp(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -17,20 +17,62 @@ type reading struct {
 // remember notes which keys a command is about to read, for a client that caches
 // them. In MULTI, the commands read when EXEC carries them out.
 func (s *Session) remember(spec *commands.Spec, args []string) {
-	t := &s.state.Tracking
 	switch {
 	case s.tx.open && !immediate[spec.Name], spec.Name == "multi":
 		return
 	case spec.Name == "exec":
-		for _, q := range s.tx.queue {
-			s.rememberKeys(q.spec, q.args)
-		}
+		rememberQueue(s, s.tx.queue)
 	default:
 		s.rememberKeys(spec, args)
 	}
-	if t.Caching && !strings.HasPrefix(spec.Name, "client|") { // it was said of this command
+	if !strings.HasPrefix(spec.Name, "client|") {
+		endCaching(s)
+	}
+}
+
+// rememberQueue is remember for the commands of a transaction. A queued CLIENT CACHING
+// applies to all that follow it.
+func rememberQueue(s *Session, queue []queued) {
+	t := &s.state.Tracking
+	for _, q := range queue {
+		if q.spec.Name == "client|caching" && strings.EqualFold(q.args[2], "yes") == t.OptIn {
+			t.Caching = true
+		}
+		s.rememberKeys(q.spec, q.args)
+	}
+}
+
+// endCaching ends the effect of CLIENT CACHING, which lasts for one command or transaction.
+func endCaching(s *Session) {
+	if s.state.Tracking.Caching {
 		s.client.Change(func(state *commands.ClientState) { state.Tracking.Caching = false })
-		t.Caching = false
+		s.state.Tracking.Caching = false
+	}
+}
+
+// startTracking runs a transaction's CLIENT TRACKING commands before its data commands if the
+// client does not track yet, because keys must be registered before they are read.
+func (m *mixed) startTracking(s *Session) {
+	if s.tracks() {
+		return
+	}
+	first := len(m.queue)
+	for i, q := range m.queue {
+		if q.spec.Name == "client|tracking" && q.denied == "" {
+			reply := s.local(q.spec, q.args)
+			m.queue[i].early, first = &reply, min(first, i)
+		}
+	}
+	if m.startedTracking = s.tracks(); m.startedTracking {
+		rememberQueue(s, m.queue[first:])
+	}
+}
+
+// finishTracking undoes startTracking if the transaction did not run.
+func (m *mixed) finishTracking(s *Session, ran bool) {
+	endCaching(s)
+	if m.startedTracking && !ran {
+		s.local(s.cfg.Table.Lookup("client|tracking"), []string{"CLIENT", "TRACKING", "OFF"})
 	}
 }
 

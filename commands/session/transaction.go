@@ -27,6 +27,7 @@ type queued struct {
 	judge  commands.Judge // which has let it pass
 	denied string         // why it is not permitted any more, "" if it is
 	ahead  bool           // a local one that has a word in the log, too
+	early  *resp.Reply    // of a local one that has run before the data commands
 }
 
 // spoil notes that a command was refused. It changes nothing outside of MULTI.
@@ -233,7 +234,9 @@ func (s *Session) exec(r *run) resp.Reply {
 		r.put(step{spec: spec, args: args, callRef: ref, queue: t.queue, watched: t.watched})
 		return resp.OK
 	}
-	r.put(step{spec: spec, many: &mixed{transaction: t, callRef: ref}})
+	m := &mixed{transaction: t, callRef: ref}
+	m.startTracking(s)
+	r.put(step{spec: spec, many: m})
 	s.carryOut(r)
 	return resp.OK
 }
@@ -321,7 +324,8 @@ func (s *Session) groupOfTransaction(queue []queued, watched []commands.Watched)
 type mixed struct {
 	transaction
 	callRef
-	separated bool // a move has put its keys into several groups
+	separated       bool // a move has put its keys into several groups
+	startedTracking bool
 }
 
 func (m *mixed) collect(r *run) bool { return !m.separated && r.refused(m.callRef) }
@@ -336,6 +340,12 @@ func (m *mixed) reroute(s *Session, r *run) {
 }
 
 func (m *mixed) gather(s *Session, r *run) resp.Reply {
+	reply := m.reply(s, r)
+	m.finishTracking(s, reply.Kind == resp.ArrayKind)
+	return reply
+}
+
+func (m *mixed) reply(s *Session, r *run) resp.Reply {
 	if m.separated {
 		return resp.Error(crossSlot)
 	}
@@ -356,6 +366,9 @@ func (m *mixed) gather(s *Session, r *run) resp.Reply {
 			all[i] = resp.Error(q.denied)
 		case q.spec.Data != nil:
 			all[i], data = data[0], data[1:]
+		case q.early != nil:
+			s.note(r, q.spec, q.args)
+			all[i] = *q.early
 		case q.spec.Conn != nil:
 			if q.ahead {
 				data = data[1:]

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"coordd/resp"
@@ -42,6 +43,17 @@ func newClient(nc net.Conn) *Client {
 
 // Close ends the connection.
 func (c *Client) Close() error { return c.nc.Close() }
+
+// Readable reports, without waiting, whether anything has arrived. It needs a plain TCP connection.
+func (c *Client) Readable() bool {
+	n := c.r.Buffered()
+	if raw, err := c.nc.(*net.TCPConn).SyscallConn(); err == nil && n == 0 {
+		_ = raw.Control(func(fd uintptr) { // n stays 0 on a closed connection
+			n, _, _ = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+		})
+	}
+	return n > 0
+}
 
 // Do sends one command and waits for its reply. An error reply is a Reply;
 // error means that the connection is of no more use.
