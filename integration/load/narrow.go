@@ -37,13 +37,14 @@ func narrow(model porcupine.Model, ops []porcupine.Operation) (narrowed []porcup
 		w.most, w.steps = 2*w.most+1, 0
 		clear(w.seen)
 	}
-	for i := range w.ops { // what took no effect comes last
-		w.ops[i].Call = int64(2 * len(ops))
-	}
+	// Operations with an unknown outcome that took no effect are left out: each would multiply
+	// the states of a nondeterministic model.
 	for at, i := range w.order {
-		w.ops[i].Call, w.ops[i].Return = int64(2*at), int64(2*at+1)
+		op := w.ops[i]
+		op.Call, op.Return = int64(2*at), int64(2*at+1)
+		narrowed = append(narrowed, op)
 	}
-	return w.ops, true
+	return narrowed, true
 }
 
 // isOpen tells whether an operation may take effect at any later time, or never.

@@ -135,3 +135,13 @@ func TestForeseen(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestNarrowLeavesOutUnknownOutcomesWithoutEffect(t *testing.T) {
+	ops := []porcupine.Operation{
+		{Input: []string{"LPUSH", "l", "lost"}, Output: outcome{unknown: true}, Call: 0, Return: math.MaxInt64},
+		{Input: []string{"LPUSH", "l", "a"}, Output: outcome{reply: resp.Int(1)}, Call: 1, Return: 2},
+	}
+	if narrowed, ok := narrow(Lists().model, ops); !ok || len(narrowed) != 1 {
+		t.Fatalf("narrowed to %v, %v", narrowed, ok)
+	}
+}
