@@ -66,6 +66,7 @@ type release struct {
 	container
 	annotations map[string]string            // of the pods
 	env         []string                     // from the ConfigMap
+	service     string                       // the DNS name for clients
 	hosts       []string                     // of the first three pods
 	volumes     map[string]map[string]string // file contents, by volume and file name
 }
@@ -87,6 +88,10 @@ func render(t *testing.T, values string) release {
 				content, err := base64.StdEncoding.DecodeString(encoded)
 				must(t, err)
 				r.volumes["auth"][name] = string(content)
+			}
+		case "Service":
+			if !strings.HasSuffix(o.Metadata.Name, "-headless") {
+				r.service = o.Metadata.Name + ".prod.svc.cluster.local"
 			}
 		case "ConfigMap":
 			for name, value := range o.Data {
@@ -116,9 +121,13 @@ func (r release) startPod(m *machines, host, binary string) *cluster.Process {
 }
 
 // startPreStop runs a pod's preStop hook. Its sleep command writes a line to the log and returns.
-func (r release) startPreStop(m *machines, host string) *cluster.Process {
+// Its nslookup prints dnsAnswer for the release's Service, and NXDOMAIN for any other name.
+func (r release) startPreStop(m *machines, host, dnsAnswer string) *cluster.Process {
+	mocks := m.t.TempDir()
+	nslookup := fmt.Sprintf("#!/bin/sh\n[ \"$1\" = %s. ] && echo %q || echo NXDOMAIN\n", r.service, dnsAnswer)
+	must(m.t, os.WriteFile(filepath.Join(mocks, "nslookup"), []byte(nslookup), 0o700))
 	command := r.Lifecycle.PreStop.Exec.Command
-	script := `sleep() { echo "sleep $1"; }; ` + strings.ReplaceAll(command[2], "127.0.0.1:9379", m.addr(host, "9379"))
+	script := `PATH="` + mocks + `:$PATH"; sleep() { echo "sleep $1"; }; ` + strings.ReplaceAll(command[2], "127.0.0.1:9379", m.addr(host, "9379"))
 	return cluster.Spawn(m.t, cluster.Spec{Name: "preStop", Path: command[0], Args: []string{command[1], script}}, filepath.Join(m.t.TempDir(), "log"))
 }
 
@@ -150,22 +159,32 @@ func TestChartBootstrapsAndRepairs(t *testing.T) {
 	m.expect(first, "OK", "SET", "old", "kept")
 
 	pod.Kill()
-	hook := r.startPreStop(m, r.hosts[2])
-	cluster.Poll(t, time.Minute, "the preStop hook to wait for the missing pod", func() error {
-		if out := hook.Output(); !strings.Contains(out, "sleep 1") {
-			return fmt.Errorf("its output is %q", out)
-		}
-		return nil
-	})
-	must(t, hook.Signal(syscall.SIGSTOP)) // it would poll without a pause
+	var waiting []*cluster.Process
+	for _, dnsAnswer := range []string{"Address: 10.96.0.7", ";; connection timed out", "** server can't find it: SERVFAIL"} {
+		hook := r.startPreStop(m, r.hosts[2], dnsAnswer)
+		cluster.Poll(t, time.Minute, "the preStop hook to wait for the missing pod", func() error {
+			if out := hook.Output(); !strings.Contains(out, "sleep 1") {
+				return fmt.Errorf("after the DNS answer %q its output is %q", dnsAnswer, out)
+			}
+			return nil
+		})
+		must(t, hook.Signal(syscall.SIGSTOP)) // it would poll without a pause
+		waiting = append(waiting, hook)
+	}
+	uninstalled := r.startPreStop(m, r.hosts[2], "** server can't find it: NXDOMAIN")
+	if code, err := uninstalled.ExitCode(time.Minute); code != 0 || err != nil {
+		t.Fatalf("the preStop hook without the Service: exit status %d, %v", code, err)
+	}
 	must(t, os.RemoveAll(m.root(first)))
 	r.startPod(m, first, binary)
 	requireHealthy(t, http.DefaultClient, r.url(m, first, r.Readiness))
 	m.expect(first, "kept", "GET", "old")
 	m.requireCluster(r.hosts)
-	must(t, hook.Signal(syscall.SIGCONT))
-	if code, err := hook.ExitCode(time.Minute); code != 0 || err != nil {
-		t.Errorf("the preStop hook in a healthy cluster: exit status %d, %v", code, err)
+	for _, hook := range waiting {
+		must(t, hook.Signal(syscall.SIGCONT))
+		if code, err := hook.ExitCode(time.Minute); code != 0 || err != nil {
+			t.Errorf("the preStop hook in a healthy cluster: exit status %d, %v", code, err)
+		}
 	}
 }
 
