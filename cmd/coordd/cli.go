@@ -18,6 +18,7 @@ import (
 // run executes a command line.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	root := rootCommand(stdout, stderr)
+	given := args
 	args = withCommand(args)
 	cmd, _, _ := root.Find(args[:1])
 	if cmd == root && !strings.HasPrefix(args[0], "-") && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
@@ -31,7 +32,27 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		root.SetArgs(normalized)
 		err = root.ExecuteContext(ctx)
 	}
+	if isUsageError(err) {
+		if sub := subcommandAfterFlags(root, given); sub != nil {
+			cmd, err = sub, usagef(sub, "options go after the subcommand, as in %s [OPTIONS]", sub.CommandPath())
+		}
+	}
 	return reportAsJSON(cmd, args, err)
+}
+
+// subcommandAfterFlags returns the subcommand of a command line that begins with that
+// subcommand's flags, which is the order of redis-cli. It returns nil for any other.
+func subcommandAfterFlags(root *cobra.Command, args []string) *cobra.Command {
+	for _, sub := range root.Commands() {
+		if i := slices.Index(args, sub.Name()); i > 0 {
+			flags := flagsBelow(sub)
+			flags.SetOutput(io.Discard)
+			if flags.Parse(args[:i]) == nil && flags.NArg() == 0 {
+				return sub
+			}
+		}
+	}
+	return nil
 }
 
 func rootCommand(stdout, stderr io.Writer) *cobra.Command {
