@@ -188,6 +188,7 @@ func (f *follower) step(ctx context.Context, limit int64) error {
 	if err := f.recopy(ctx); err != nil {
 		return err
 	}
+	f.journal.flush() // a killed import must not go on claiming the keys that it has deleted
 	f.monitor.update(func(s *Status) { s.Offset, s.PendingKeys = f.applied, len(f.stale) })
 	if f.settled() {
 		f.history.settled.Store(f.applied)

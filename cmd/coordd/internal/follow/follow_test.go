@@ -239,8 +239,13 @@ func TestResume(t *testing.T) {
 	resume := func(c *Config) { c.Journal, c.Resume = path, true }
 	source.do("MSET gone 1 changed 1 reused 1;" + library("gone"))
 	j := start(t, source.addr, target.addr, resume).following()
-	source.do("DEL reused; SET two·|words 1; SET streamed 1")
+	source.do("SET two·|words 1; SET streamed 1")
 	target.await("GET streamed", "1")
+	source.do("DEL reused")
+	eventually(t, "the deletion is in the file, where it survives SIGKILL", func() bool {
+		keys, err := (&journal{path: path}).read()
+		return err == nil && !keys[key{0, "reused"}]
+	})
 	start(t, source.addr, target.addr, resume).wantError(fmt.Sprint("already running as process ", os.Getpid()))
 	j.abort()
 	j.wantError("canceled")
