@@ -2,6 +2,7 @@ package commands_test
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -29,19 +30,53 @@ func TestIdempotencyRunsOnLogTime(t *testing.T) {
 	expectReply(l, 101_000, "XADD s IDMP p a * f v", `"601000-0"`)
 }
 
-func TestStreamNodeLimitsAgainstRedis(t *testing.T) {
+// startRedis8 returns a function that sends a command, which must succeed, to a new Redis 8.
+func startRedis8(t *testing.T) func(line string) resp.Reply {
 	server := transcript.NewTCP(redistest.Start(t, redistest.Redis8))
 	t.Cleanup(server.Close)
-	do := func(line string) resp.Reply {
+	return func(line string) resp.Reply {
 		reply, err := server.Do("", resp.RESP2, strings.Fields(line))
 		if err != nil || reply.IsError() {
 			t.Fatalf("%s: %v %v", line, reply, err)
 		}
 		return reply
 	}
+}
+
+func TestIdempotencySettingsAgainstRedis(t *testing.T) {
+	do, l := startRedis8(t), enginetest.NewLog(t)
+	both := func(lines ...string) {
+		for _, line := range lines {
+			do(line)
+			l.Do(1, strings.Fields(line)...)
+		}
+	}
+	configure := func(seconds, size int64) {
+		do(fmt.Sprintf("CONFIG SET stream-idmp-duration %d stream-idmp-maxsize %d", seconds, size))
+		l.Do(1, commands.SetStreamLimits(store.StreamLimits{Idempotency: store.IdempotencyLimits{Seconds: seconds, PerProducer: size}})...)
+		l = l.Restored()
+	}
+	both("XADD old * f v")
+	configure(700, 2)
+	both("XADD new * f v", "XGROUP CREATE grouped g 0 MKSTREAM", "COPY old copied", "XADD changed * f v", "XCFGSET changed IDMP-DURATION 900")
+	configure(800, 1)
+	for _, key := range []string{"old", "new", "grouped", "copied", "changed", "newest"} {
+		for _, name := range []string{"a", "b", "c", "b", "a"} {
+			both("XADD " + key + " IDMP p " + name + " * f v")
+		}
+		const first, end = 14, 26 // from idmp-duration to iids-duplicates
+		got, want := l.Do(1, "XINFO", "STREAM", key).Elems[first:end], do("XINFO STREAM " + key).Elems[first:end]
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %v, want %v", key, got, want)
+		}
+	}
+}
+
+func TestStreamNodeLimitsAgainstRedis(t *testing.T) {
+	do := startRedis8(t)
 	for _, limits := range []store.StreamNodeLimits{{Entries: 1}, {Entries: 7, Bytes: 4096}, {Bytes: 200}, {Entries: 150}, {}} {
 		l := enginetest.NewLog(t)
-		l.Do(1, commands.SetStreamNodeLimits(limits)...)
+		l.Do(1, commands.SetStreamLimits(store.StreamLimits{Node: limits, Idempotency: store.IdempotencyLimits{Seconds: 100, PerProducer: 100}})...)
 		do("FLUSHALL")
 		do(fmt.Sprintf("CONFIG SET stream-node-max-entries %d stream-node-max-bytes %d", limits.Entries, limits.Bytes))
 		for range 320 {

@@ -5,6 +5,6 @@ import (
 	"coordd/store"
 )
 
-// SetStreamNodeLimits returns the log command that sets the size of a group's stream nodes.
+// SetStreamLimits returns the log command that sets a group's limits for streams.
 // It requires feature version 3.
-func SetStreamNodeLimits(l store.StreamNodeLimits) []string { return streams.SetNodeLimits(l) }
+func SetStreamLimits(l store.StreamLimits) []string { return streams.SetLimits(l) }

@@ -15,6 +15,7 @@ import (
 	"coordd/server"
 	"coordd/server/internal/shared"
 	"coordd/server/servertest"
+	"coordd/server/standalone"
 )
 
 func hasMigrated(srv *server.Server) bool {
@@ -146,7 +147,7 @@ func wantTrimmed(t *testing.T, db *redis.Client, key string, want int64) {
 
 func TestStreamStateAndSettingsReachNewGroups(t *testing.T) {
 	t.Parallel()
-	c := startPlaced(t, 1, [][]int{nil}, servertest.WithSetting("stream-node-max-entries", "3"))
+	c := startPlaced(t, 1, [][]int{nil}, servertest.WithSetting("stream-node-max-entries", "3"), servertest.WithSetting("stream-idmp-duration", "600"))
 	db, add := c.client(0), "XADD "+keyIn(2, 2, "moved")+" IDMP p a * f v"
 	first := runLine(db, add)
 	must(t, first.Err())
@@ -157,6 +158,39 @@ func TestStreamStateAndSettingsReachNewGroups(t *testing.T) {
 	wantTrimmed(t, db, keyIn(2, 2, "started"), 3)
 	must(t, db.ConfigSet(t.Context(), "stream-node-max-entries", "2").Err())
 	wantTrimmed(t, db, keyIn(2, 2, "set"), 4)
+
+	wantRefusal(t, db.ConfigSet(t.Context(), "stream-idmp-duration", "0").Err(), "between 1 and 86400 inclusive")
+	wantRefusal(t, db.ConfigSet(t.Context(), "stream-idmp-maxsize", "10001").Err(), "between 1 and 10000 inclusive")
+	must(t, db.ConfigSet(t.Context(), "stream-idmp-maxsize", "5").Err())
+	must(t, runLine(db, "XADD "+keyIn(2, 2, "limited")+" * f v").Err())
+	info := fmt.Sprint(runLine(db, "XINFO STREAM "+keyIn(2, 2, "limited")).Val())
+	if want := "idmp-duration:600 idmp-maxsize:5 "; !strings.Contains(info, want) {
+		t.Errorf("no %q in %s", want, info)
+	}
+}
+
+func TestIdempotentMessagesSurviveARestartAndABackup(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 1, [][]int{nil})
+	db := c.client(0)
+	const add = "XADD s IDMP p a * f v"
+	must(t, runLine(db, "XGROUP CREATE s g 0 MKSTREAM").Err())
+	must(t, runLine(db, "XCFGSET s IDMP-DURATION 86400").Err())
+	first, err := runLine(db, add).Text()
+	must(t, err)
+	file, err := dumpAll(t.Context(), c.Nodes[0].Addr())
+	must(t, err)
+
+	must(t, runLine(db, "SAVE").Err())
+	c.Nodes[0].Stop()
+	c.Nodes[0].Restart()
+	expect(t, runLine(c.client(0), add), first)
+
+	dir := filepath.Join(t.TempDir(), "restored")
+	_, err = standalone.Restore(dir, savedLog, file)
+	must(t, err)
+	db = dial(t, start(t, server.Config{Dir: dir, Settings: map[string]string{"request-timeout": "30s", "raft-log": savedLog}}))
+	expect(t, runLine(db, add), first)
 }
 
 func TestStreamSettingsWaitForFeatureVersion3(t *testing.T) {

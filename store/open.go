@@ -36,9 +36,16 @@ func (tx *Tx) MakeHash(key string) (*Hash, error) { return open[*Hash](tx, key, 
 // MakeStream is the stream at key, for writing; made when the key is absent. It
 // stays though it is empty.
 func (tx *Tx) MakeStream(key string) (*Stream, error) {
-	s, err := open[*Stream](tx, key, newStream)
+	limits := tx.StreamLimits()
+	s, err := open[*Stream](tx, key, func() *object {
+		o := newStream()
+		if limits.Idempotency != defaultIdempotencyLimits() { // as in Redis, they are fixed at creation
+			o.self.(*Stream).window = &messageWindow{limits: limits.Idempotency}
+		}
+		return o
+	})
 	if err == nil {
-		s.nodeLimits = tx.StreamNodeLimits()
+		s.nodeLimits = limits.Node
 	}
 	return s, err
 }

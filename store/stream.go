@@ -23,7 +23,7 @@ type Stream struct {
 
 	groups seq[*Group] // by name
 
-	window *messageWindow // nil until the stream uses idempotency
+	window *messageWindow // nil until the stream uses idempotency, unless it began with other limits than the default
 
 	nodeLimits StreamNodeLimits // the store's, as of MakeStream; no part of the state
 }

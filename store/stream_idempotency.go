@@ -167,7 +167,7 @@ func (s *Stream) ForgetExpired(tx *Tx) {
 	}
 }
 
-// Idempotency returns the deduplication state, or false if the stream has never used it.
+// Idempotency returns the deduplication state, or false if the stream has no message window.
 func (s *Stream) Idempotency(tx *Tx) (state Idempotency, used bool) {
 	w := s.window
 	if w == nil {

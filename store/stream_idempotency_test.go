@@ -62,6 +62,17 @@ func TestMessageKeepsItsTimeInAMove(t *testing.T) {
 	}
 }
 
+// The source can be raised to feature version 3 during a move, before the destination is.
+func TestMessagesMoveToAGroupAtFeatureVersion2(t *testing.T) {
+	source, c := New(testSlot), newSmallChunkMove(t, 1000, chunkOps)
+	for _, s := range c.replicas {
+		s.SetFeatureVersion(FeatureV2)
+	}
+	produce(source.Begin(1, 1000), "s", MessageKey{"p", "a"})
+	c.round(source)
+	c.finish(source)
+}
+
 func TestMessageWindowIsHashedAndRolledBack(t *testing.T) {
 	s := New(testSlot)
 	tx := s.Begin(1, 1000)

@@ -171,6 +171,8 @@ var encodings = []param{
 	{"list-compress-depth", "0", number(0, maxInt), kept, ""},
 	{"stream-node-max-bytes", "4096", memory(0, maxLong), shared, ""},
 	{"stream-node-max-entries", "100", number(0, maxLong), shared, ""},
+	{"stream-idmp-duration", "100", number(1, 86400), shared, ""},
+	{"stream-idmp-maxsize", "100", number(1, 10000), shared, ""},
 	{"hll-sparse-max-bytes", "3000", memory(0, maxLong), kept, ""},
 }
 

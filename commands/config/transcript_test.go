@@ -35,6 +35,9 @@ var leftOut = []string{
 	"aof-rewrite-cpulist", "bgsave-cpulist", "bio-cpulist", "server-cpulist",
 }
 
+// fromRedis8 are settings that no Redis 7 has.
+var fromRedis8 = []string{"stream-idmp-duration", "stream-idmp-maxsize"}
+
 // newer are settings that came after Redis 7.0.
 var newer = []string{
 	"cluster-announce-human-nodename", "set-max-listpack-entries", "set-max-listpack-value",
@@ -73,7 +76,7 @@ func TestSettingsAgainstRedis(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
-		if _, there := theirs[name]; !there && !(transcript.OldRedis() && slices.Contains(newer, name)) {
+		if _, there := theirs[name]; !there && !slices.Contains(fromRedis8, name) && !(transcript.OldRedis() && slices.Contains(newer, name)) {
 			t.Errorf("%s: in Redis %s %v", name, transcript.RedisVersion(), there)
 		}
 	}
@@ -106,7 +109,7 @@ func TestValuesAgainstRedis(t *testing.T) {
 		"pubsub 1mb 2mb 3", "pubsub 1mb 2mb", "replica 1 2 3 normal 4 5 6", "other 1 2 3", "pubsub x 1 2", "verbose"}
 	for _, list := range params {
 		for _, p := range list {
-			if p.is == immutable || p.is == fixed || slices.Contains(passedOver, p.name) {
+			if p.is == immutable || p.is == fixed || slices.Contains(passedOver, p.name) || slices.Contains(fromRedis8, p.name) {
 				continue
 			}
 			for _, value := range values {

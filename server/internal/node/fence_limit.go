@@ -31,8 +31,8 @@ func (n *Node) prepareShared(name string) (done func(), refusal string) {
 		propose = n.proposeScriptLimits
 	case changesRetentionSetting, changesBytesSetting:
 		propose = n.proposeChangesLimits
-	case streamEntriesSetting, streamBytesSetting:
-		// Earlier releases accept these too, so they are stored until the version allows them.
+	case streamEntriesSetting, streamBytesSetting, idmpDurationSetting, idmpSizeSetting:
+		// Earlier releases accept the first two, so these are stored until the version allows them.
 		return func() { n.proposeInAllGroups(n.proposeStreamLimits) }, ""
 	default:
 		return func() {}, ""

@@ -43,7 +43,7 @@ replica-serve-stale-data sanitize-dump-payload server-cpulist server_cpulist set
 set-max-listpack-value set-proc-title shutdown-on-sigint shutdown-on-sigterm shutdown-timeout slave-announce-ip
 slave-announce-port slave-ignore-maxmemory slave-lazy-flush slave-priority slave-read-only slave-serve-stale-data
 slot-migration-max-failover-repl-bytes slowlog-entry-max-argc slowlog-entry-max-string-len socket-mark-id
-stop-writes-on-bgsave-error stream-idmp-duration stream-idmp-maxsize supervised
+stop-writes-on-bgsave-error supervised
 syslog-enabled syslog-facility syslog-ident tcp-backlog tls-auto-reload-interval tls-client-cert-file tls-client-key-file
 tls-client-key-file-pass tls-dh-params-file tls-prefer-server-ciphers tls-replication tls-session-cache-size
 tls-session-cache-timeout tls-session-caching use-exit-on-panic vset-force-single-threaded-execution watchdog-period

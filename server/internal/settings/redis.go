@@ -48,6 +48,12 @@ func (s *Settings) redisRows() []setting {
 		row("stream-node-max-bytes", "SIZE", "4096",
 			"Size at which a stream node is full; 0 or more than 1mb means 1mb. "+
 				"The leader's value applies until CONFIG SET gives the cluster another."),
+		row("stream-idmp-duration", "SECONDS", "100",
+			"How long a new stream remembers the messages of idempotent producers, from 1 to 86400. "+
+				"The leader's value applies until CONFIG SET gives the cluster another."),
+		row("stream-idmp-maxsize", "N", "100",
+			"How many messages of each idempotent producer a new stream remembers, from 1 to 10000. "+
+				"The leader's value applies until CONFIG SET gives the cluster another."),
 		row("tracking-table-max-keys", "N", "1000000",
 			"Maximum number of keys tracked for CLIENT TRACKING; 0 for no limit. Excess keys are invalidated."),
 		row("acllog-max-len", "N", "128",

@@ -58,7 +58,7 @@ func TestDefaults(t *testing.T) {
 			"latency-tracking": "yes", "enable-debug-command": "no", "maxmemory": "0", "protected-mode": "yes",
 			"maxmemory-policy": "noeviction", "maxmemory-samples": "5", "lfu-log-factor": "10", "lfu-decay-time": "1",
 			"tls-auth-clients": "yes", "tracking-table-max-keys": "1000000", "acllog-max-len": "128", "acl-pubsub-default": "resetchannels",
-			"stream-node-max-entries": "100", "stream-node-max-bytes": "4096",
+			"stream-node-max-entries": "100", "stream-node-max-bytes": "4096", "stream-idmp-duration": "100", "stream-idmp-maxsize": "100",
 		},
 	}
 	if got := mustParse(t, nil); !reflect.DeepEqual(got, want) {
@@ -187,6 +187,8 @@ func valueOf(t *testing.T, row setting) string {
 		"tracking-table-max-keys":           "13",
 		"stream-node-max-entries":           "7",
 		"stream-node-max-bytes":             "512",
+		"stream-idmp-duration":              "60",
+		"stream-idmp-maxsize":               "15",
 		"acllog-max-len":                    "14",
 		"acl-pubsub-default":                "allchannels",
 		"enable-debug-command":              "local",

@@ -120,7 +120,8 @@ func parseLimit(limit *int64, option []string, most int64, outOfRange resp.Reply
 	return resp.Reply{}
 }
 
-// idempotencyInfo returns the fields that XINFO STREAM adds once a stream has used idempotency.
+// idempotencyInfo returns the fields that XINFO STREAM adds once a stream has used idempotency,
+// or has other limits than the default.
 func idempotencyInfo(tx *store.Tx, s *store.Stream) []resp.Reply {
 	state, used := s.Idempotency(tx)
 	if !used {

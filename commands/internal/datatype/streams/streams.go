@@ -158,8 +158,8 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Removes the oldest entries of a stream.",
 	},
 	{
-		Name: setNodeLimitsName, Arity: 3, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: setNodeLimits,
-		Summary: "Sets the size of a group's stream nodes.",
+		Name: setLimitsName, Arity: 5, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: setLimits,
+		Summary: "Sets a group's limits for stream nodes and idempotent producers.",
 	},
 }}
 

@@ -1,0 +1,47 @@
+package streams
+
+import (
+	"strconv"
+
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+const setLimitsName = "coordd.stream-limits"
+
+// SetLimits returns the log command that sets a group's limits for streams.
+func SetLimits(l store.StreamLimits) []string {
+	args := []string{setLimitsName}
+	for _, limit := range []int64{l.Node.Entries, l.Node.Bytes, l.Idempotency.Seconds, l.Idempotency.PerProducer} {
+		args = append(args, strconv.FormatInt(limit, 10))
+	}
+	return args
+}
+
+func setLimits(tx *store.Tx, args []string) resp.Reply {
+	var l store.StreamLimits
+	for i, limit := range []*int64{&l.Node.Entries, &l.Node.Bytes, &l.Idempotency.Seconds, &l.Idempotency.PerProducer} {
+		var ok bool
+		if *limit, ok = handler.ParseInt(args[i+1]); !ok || *limit < 0 {
+			return errs.NotInteger
+		}
+	}
+	if l.Idempotency.Seconds == 0 || l.Idempotency.PerProducer == 0 { // a snapshot could not hold them
+		return errs.NotInteger
+	}
+	tx.SetStreamLimits(l)
+	return resp.OK
+}
+
+// defaultTrimLimit returns the most entries that trimming with ~ removes unless LIMIT is
+// given: as in Redis, a hundred nodes, within bounds.
+func defaultTrimLimit(tx *store.Tx) int {
+	const nodes, assumedEntries, mostEntries = 100, 100, 10_000
+	entries := tx.StreamLimits().Node.Entries
+	if entries == 0 {
+		entries = assumedEntries
+	}
+	return nodes * int(min(entries, mostEntries))
+}

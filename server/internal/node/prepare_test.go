@@ -1,0 +1,59 @@
+package node
+
+import (
+	"errors"
+	"net"
+	"strconv"
+	"testing"
+	"time"
+
+	"coordd/raftfsm"
+	"coordd/store"
+)
+
+// startAtVersion returns a cluster of one node that has reached a feature version and stays there.
+func startAtVersion(t *testing.T, version int) *Node {
+	t.Helper()
+	listen := func() net.Listener {
+		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ln
+	}
+	opts := Options{Listener: listen(), PeerListener: listen()}
+	n, err := New(mustParse(t, []string{
+		"--dir", t.TempDir(), "--max-feature-version", strconv.Itoa(version),
+		"--addr", opts.Listener.Addr().String(), "--peer-addr", opts.PeerListener.Addr().String(),
+	}), opts)
+	if err == nil {
+		err = n.Start(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = n.Close()
+		n.Wait()
+	})
+	for began := time.Now(); n.raft.FeatureVersion() < version; time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			t.Fatalf("feature version %d was not reached", version)
+		}
+	}
+	return n
+}
+
+// Slots can hold state of the cluster's version, such as the messages of idempotent producers.
+func TestSlotsWaitForTheDestinationsFeatureVersion(t *testing.T) {
+	v2, v3 := startAtVersion(t, store.FeatureV2), startAtVersion(t, store.FeatureV3)
+	for _, c := range []struct {
+		registry, group *Node
+		want            error
+	}{{v2, v2, nil}, {v3, v3, nil}, {v3, v2, raftfsm.ErrUnavailable}} {
+		g := c.group.raft.Group(firstGroup)
+		if _, err := c.registry.servePrepare(t.Context(), g, "", nil); !errors.Is(err, c.want) {
+			t.Errorf("cluster at %d, group at %d: got %v, want %v", c.registry.raft.FeatureVersion(), g.FeatureVersion(), err, c.want)
+		}
+	}
+}
