@@ -62,7 +62,7 @@ func linearizable(name, reads string, init any,
 
 // judge has porcupine say whether a history is linearizable.
 func judge(model porcupine.Model, ops []porcupine.Operation, limit time.Duration) (porcupine.LinearizationInfo, error) {
-	if narrowed, ok := narrow(model, ops); ok && porcupine.CheckOperationsTimeout(model, narrowed, limit) == porcupine.Ok {
+	if narrowed, ok := narrow(model, ops); ok && porcupine.CheckOperationsTimeout(model, narrowed, narrowWithin) == porcupine.Ok {
 		return porcupine.LinearizationInfo{}, nil
 	}
 	result, info := porcupine.CheckOperationsVerbose(model, ops, limit)
