@@ -39,7 +39,8 @@ func TestAppendInPartsSendsOnTheWay(t *testing.T) {
 	}
 }
 
-// partsSession answers each pipeline in two parts, between which a message is pushed twice.
+// partsSession answers each pipeline in two parts, and pushes a message twice once that reply has
+// begun. A push flushes in the background, so nothing is written before it.
 type partsSession struct {
 	clerk
 	size   int
@@ -53,9 +54,9 @@ func (s *partsSession) Open(c *Conn) Session {
 
 func (s *partsSession) Serve([]Command) {
 	s.conn.WriteInParts(s.size, func() {
+		s.conn.Push([]byte(s.pushed))
+		s.conn.Push([]byte(s.pushed))
 		s.conn.Write([]byte("first "))
-		s.conn.Push([]byte(s.pushed))
-		s.conn.Push([]byte(s.pushed))
 		_ = s.conn.Flush()
 		s.conn.Write([]byte("second "))
 	})
