@@ -77,7 +77,7 @@ func ownImport(from, to string, test bool) string {
 	if to == "internal/slots" && (a == "store" || a == "ring" || within(a, "commands")) {
 		return ""
 	}
-	if to == "internal/wait" && (a == "raftfsm" || within(a, "commands")) {
+	if (to == "internal/wait" || to == "internal/varint") && (a == "raftfsm" || within(a, "commands")) {
 		return ""
 	}
 	allowed, named := mayImport[a]
