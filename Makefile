@@ -102,9 +102,10 @@ platforms:
 	  go vet "$${flags[@]}" ./...; \
 	done
 
-### docs        generate docs/COMPATIBILITY.md from the command table
+### docs        generate the compatibility and settings pages in docs/reference
 docs:
 	@go test -count=1 -run '^Test(CompatibilityPage|NoCommandIsForgotten)$$' ./server/internal/node -update
+	@go test -count=1 -run '^TestReferencePage$$' ./server/internal/settings -update
 
 ### test        run the quick tests (go test -short); needs only Go
 test:
@@ -244,7 +245,7 @@ conda-install = dir="$(CACHE_DIR)/$(1)"; \
 	fi
 
 deploy-tools:
-	@$(call conda-install,deploy-tools,helm,goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
+	@$(call conda-install,deploy-tools,actionlint,actionlint=1.7 goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
 
 # The fallback for Redis 7.4 is apt's Redis; if that is older, the replies that changed since
 # 7.0 are not compared. Package internal/redistest finds the others.

@@ -14,7 +14,7 @@ import (
 )
 
 // cost is what one measurement has taken of the processor, for one request: the
-// constants that docs/SCALE.md counts with.
+// constants that docs/operations/SCALE.md counts with.
 type cost struct {
 	asked    float64 // us, of the node that the load is sent to
 	others   float64 // us, of each other node of the system; NaN: there is none

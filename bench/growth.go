@@ -146,7 +146,7 @@ func (c *curves) run(ctx context.Context, p *curvePoint, name, addr string, clie
 	return nil
 }
 
-// costExtras are the columns of runCosted: the constants of docs/SCALE.md.
+// costExtras are the columns of runCosted: the constants of docs/operations/SCALE.md.
 var costExtras = []extra{{"CPU of the receiving node", "us per SET", "%.1f"}, {"CPU of each other node", "us per SET", "%.1f"}, {"SETs", "per entry", "%.1f"}}
 
 // runCosted is run, and keeps what it has cost the nodes.

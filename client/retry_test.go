@@ -181,7 +181,7 @@ func TestUnsentCommandIsRetried(t *testing.T) {
 	r.expect(int64(1), "LLEN", "jobs")
 }
 
-// The settings that docs/CLIENTS.md gives for commands sent without this package.
+// The settings that docs/start/CLIENTS.md gives for commands sent without this package.
 func TestDocumentedRetrySettings(t *testing.T) {
 	t.Parallel()
 	addrs := []string{start(t, 1).Nodes[0].Addr}

@@ -1,4 +1,4 @@
-# Three nodes. See docs/DEPLOYMENT.md.
+# Three nodes. See docs/operations/DEPLOYMENT.md.
 name: coordd
 
 x-node: &node

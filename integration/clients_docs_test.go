@@ -19,7 +19,7 @@ var snippet = regexp.MustCompile("(?m)^<!-- (\\S+) (\\S+) -->\n```(\\w*)\n((?s:.
 // The pages of docs/ show parts of programs that the tests run, and nothing else.
 func TestPagesShowWhatIsTested(t *testing.T) {
 	root := moduleRoot(t)
-	for _, name := range []string{"CLIENTS.md", "LOCKS.md", "SERVICE-DISCOVERY.md"} {
+	for _, name := range []string{"start/CLIENTS.md", "guides/LOCKS.md", "guides/SERVICE-DISCOVERY.md"} {
 		page := filepath.Join(root, "docs", name)
 		text, err := os.ReadFile(page)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"coordd/integration/cluster"
 )
 
-// What docs/CLIENTS.md shows of go-redis runs as it stands there.
+// What docs/start/CLIENTS.md shows of go-redis runs as it stands there.
 func TestGoRedisAsShown(t *testing.T) {
 	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {

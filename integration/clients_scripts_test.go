@@ -12,7 +12,7 @@ import (
 )
 
 // Where the programs are that drive clients of other languages. What each
-// requires stands in it; docs/CLIENTS.md shows parts of them.
+// requires stands in it; docs/start/CLIENTS.md shows parts of them.
 const (
 	goPrograms     = "clients/go"
 	nodePrograms   = "clients/node"

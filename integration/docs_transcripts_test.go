@@ -48,12 +48,12 @@ func replayDocTranscript(t *testing.T, want string) {
 }
 
 func TestDocsCoverCoordinationCommands(t *testing.T) {
-	page := markdownPages(t)["docs/COMMANDS.md"]
+	page := markdownPages(t)["docs/reference/COMMANDS.md"]
 	examples := strings.Join(docTranscript.FindAllString(page, -1), "")
 	for _, spec := range commands.Coordination.Specs {
 		name := strings.ToUpper(spec.Name)
 		if !strings.Contains(page, "\n"+name+" ") || !strings.Contains(examples, "\n> "+name+" ") {
-			t.Errorf("docs/COMMANDS.md needs the syntax and an example of %s", name)
+			t.Errorf("docs/reference/COMMANDS.md needs the syntax and an example of %s", name)
 		}
 	}
 }

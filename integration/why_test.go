@@ -13,7 +13,7 @@ import (
 	"coordd/resp"
 )
 
-// The comparisons of docs/WHY.md: one job done by a Redis recipe on a real
+// The comparisons of docs/start/WHY.md: one job done by a Redis recipe on a real
 // redis-server and by coordd on three nodes, under the same fault. A comparison
 // fails when the recipe does not go wrong, as well as when coordd does; and what
 // it saw is the table that the page shows under its name.
@@ -72,14 +72,14 @@ func TestWhyPageIsWhole(t *testing.T) {
 		made = append(made, c.name)
 	}
 	if !slices.Equal(shown, made) {
-		t.Errorf("docs/WHY.md shows %q, but what is compared is %q", shown, made)
+		t.Errorf("docs/start/WHY.md shows %q, but what is compared is %q", shown, made)
 	}
 	if tables := strings.Count(readWhy(t), "\n| --- |"); tables != len(shown) {
-		t.Errorf("docs/WHY.md has %d tables, of which %d are what a test has seen", tables, len(shown))
+		t.Errorf("docs/start/WHY.md has %d tables, of which %d are what a test has seen", tables, len(shown))
 	}
 }
 
-func whyPage(t *testing.T) string { return filepath.Join(moduleRoot(t), "docs", "WHY.md") }
+func whyPage(t *testing.T) string { return filepath.Join(moduleRoot(t), "docs", "start", "WHY.md") }
 
 func readWhy(t *testing.T) string {
 	t.Helper()
@@ -105,7 +105,7 @@ func requireShown(t *testing.T, name, seen string) {
 	case fresh == page:
 		return
 	case !*update:
-		t.Fatalf("docs/WHY.md shows something else (go test ./integration -run TestWhy -update) than what was seen:\n%s", seen)
+		t.Fatalf("docs/start/WHY.md shows something else (go test ./integration -run TestWhy -update) than what was seen:\n%s", seen)
 	}
 	if err := os.WriteFile(whyPage(t), []byte(fresh), 0o644); err != nil {
 		t.Fatal(err)

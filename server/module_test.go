@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestOutsideModule follows docs/EMBEDDING.md in a new module next to a clone of HEAD:
+// TestOutsideModule follows docs/guides/EMBEDDING.md in a new module next to a clone of HEAD:
 // it saves every Go block and runs every shell block.
 func TestOutsideModule(t *testing.T) {
 	if testing.Short() {
@@ -17,7 +17,7 @@ func TestOutsideModule(t *testing.T) {
 	}
 	root, err := filepath.Abs("..")
 	must(t, err)
-	guide, err := os.ReadFile("../docs/EMBEDDING.md")
+	guide, err := os.ReadFile("../docs/guides/EMBEDDING.md")
 	must(t, err)
 	app := t.TempDir()
 	run := func(args ...string) string {

@@ -2,7 +2,7 @@
 //
 // An embedded node is the same server as the coordd command and can form a cluster with
 // standalone nodes. A process can run several. The package never exits, handles signals,
-// reads the environment or tunes the Go runtime. See docs/EMBEDDING.md for a guide, and
+// reads the environment or tunes the Go runtime. See docs/guides/EMBEDDING.md for a guide, and
 // package servertest for tests.
 package server
 

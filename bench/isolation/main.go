@@ -46,7 +46,7 @@ func main() {
 	}
 }
 
-// capFor is the memory, in MB, that docs/ISOLATION.md asks for.
+// capFor is the memory, in MB, that docs/operations/ISOLATION.md asks for.
 func capFor(maxMemory int) int { return maxMemory*5/2 + 96 }
 
 // result is what one mistake has done to one system.

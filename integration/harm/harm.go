@@ -1,7 +1,7 @@
 // Package harm damages the files of a coordd node that does not run, by a seed:
 // as disks do that flip bits, and as crashes do in the middle of a write.
 //
-// What a node has to do with such a folder stands in docs/RECOVERY.md. Whatever
+// What a node has to do with such a folder stands in docs/operations/RECOVERY.md. Whatever
 // was hit, it must either end with one line that says what is damaged and where,
 // or start with all that it had. It must never start with something else.
 package harm

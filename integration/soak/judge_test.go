@@ -50,19 +50,19 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// docs/TESTING.md shows the tolerances that hold.
+// docs/internals/TESTING.md shows the tolerances that hold.
 func TestTolerancesAreDocumented(t *testing.T) {
 	root, err := cluster.ModuleRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "TESTING.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "internals", "TESTING.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range measures {
 		if row := fmt.Sprintf("| %s | %s |", m.name, m.tolerance); !strings.Contains(string(page), row) {
-			t.Errorf("docs/TESTING.md has no row %s", row)
+			t.Errorf("docs/internals/TESTING.md has no row %s", row)
 		}
 	}
 }

@@ -1,7 +1,7 @@
 // Soak has clients work on a cluster of real processes at half of what it can do, for
 // as long as it is told to, and looks whether anything grows: memory, goroutines, file
 // descriptors, disk. Nothing is hurt; integration/torture does that. See
-// docs/TESTING.md.
+// docs/internals/TESTING.md.
 //
 //	go run ./integration/soak --minutes 120
 //	go run ./integration/soak --help

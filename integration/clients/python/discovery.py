@@ -1,4 +1,4 @@
-"""Service discovery with LEASE and CHANGES: the snippets of docs/SERVICE-DISCOVERY.md."""
+"""Service discovery with LEASE and CHANGES: the snippets of docs/guides/SERVICE-DISCOVERY.md."""
 
 import threading
 import time

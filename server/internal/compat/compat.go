@@ -1,4 +1,4 @@
-// Package compat writes docs/COMPATIBILITY.md: every command of Redis 7.4, and
+// Package compat writes docs/reference/COMPATIBILITY.md: every command of Redis 7.4, and
 // whether coordd has it. The page is derived from the table of commands, the
 // refusals and the differences; only the names of Redis's commands are kept
 // here, since no code of coordd knows those that it has not.

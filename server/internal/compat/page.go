@@ -9,7 +9,7 @@ import (
 	"coordd/commands"
 )
 
-// Page writes docs/COMPATIBILITY.md.
+// Page writes docs/reference/COMPATIBILITY.md.
 func Page(t *commands.Table) string {
 	b := newBook(t)
 	all := ofRedis()

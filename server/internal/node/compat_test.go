@@ -12,10 +12,10 @@ import (
 	"coordd/server/internal/compat"
 )
 
-var updateDocs = flag.Bool("update", false, "write docs/COMPATIBILITY.md (make docs)")
+var updateDocs = flag.Bool("update", false, "write docs/reference/COMPATIBILITY.md (make docs)")
 
 const (
-	compatibilityPage = "../../../docs/COMPATIBILITY.md"
+	compatibilityPage = "../../../docs/reference/COMPATIBILITY.md"
 	awaitedList       = "../compat/awaited.txt"
 )
 

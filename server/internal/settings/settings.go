@@ -153,7 +153,7 @@ func (s *Settings) addressRows() []setting {
 				"peer-addr."},
 		{"config", "", "FILE", "", text(&s.Config),
 			"Config file in redis.conf syntax, which may also be given as the first argument; the argument - reads standard input. " +
-				"Redis directives are accepted in it and as flags (see docs/CONFIGURATION.md). Default: none."},
+				"Redis directives are accepted in it and as flags (see docs/operations/CONFIGURATION.md). Default: none."},
 	}
 }
 
