@@ -216,13 +216,9 @@ bench-backup: redis build
 bench-reshard: redis build
 	@go run ./bench/reshard -coordd ./coordd $(RESHARD)
 
-### bench-watch measure leases and CHANGES beside etcd (about 7 minutes; WATCH="-run latency,events"; BEFORE=commit for the SET rows)
-bench-watch: BEFORE ?= bc4811c
+### bench-watch measure leases and CHANGES beside etcd (about 7 minutes; WATCH="-run latency,events")
 bench-watch: etcd build
-	@set -e -o pipefail; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
-	  git archive '$(BEFORE)' | tar -x -C "$$dir"; \
-	  go build -C "$$dir" -buildvcs=false -o coordd ./cmd/coordd; \
-	  go run -C bench/etcd ./watch -coordd "$(CURDIR)/coordd" -before "$$dir/coordd" $(WATCH)
+	@go run -C bench/etcd ./watch -coordd "$(CURDIR)/coordd" $(WATCH)
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)

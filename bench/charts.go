@@ -106,3 +106,13 @@ func latencyLine(name string, byQuantile []float64) chart.Series {
 
 // rarity is one in how many operations is slower than a quantile.
 func rarity(q float64) float64 { return 1 / math.Max(1-q, 1e-9) }
+
+// whileSaving is a quantile (an index into quantiles) of each turn with snapshots, in ms.
+func (r *report) whileSaving(quantile int) (millis []float64) {
+	for _, row := range r.crowd {
+		if len(row.saves) > 0 {
+			millis = append(millis, row.quantileMillis[quantile])
+		}
+	}
+	return millis
+}

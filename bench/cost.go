@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// cost is what one measurement has taken of the processor, for one request: the
-// constants that docs/operations/SCALE.md counts with.
+// cost is the CPU time per request of one measurement.
 type cost struct {
 	asked    float64 // us, of the node that the load is sent to
 	others   float64 // us, of each other node of the system; NaN: there is none

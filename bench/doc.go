@@ -1,5 +1,5 @@
 // Command bench measures coordd beside real Redis, etcd and uhaha on one machine,
-// and writes a page of figures, ratios and goals, with pictures. The load is
+// and writes a page of figures and ratios, with charts. The load is
 // redis-benchmark where that can express it, otherwise a loop of its own, and for
 // etcd etcd's own Go client, in bench/etcd, a module of its own, as bench/uhaha is.
 //
@@ -22,7 +22,6 @@
 // Reading order: main.go (the flow), systems.go, etcd.go and uhaha.go (what is
 // started), run.go (what is measured: workload.go by redis-benchmark, jobs.go and
 // handover.go by load.go), large.go, crowd.go and pauses.go (what comes
-// after the rounds), results.go, cost.go, goals.go, report.go and charts.go (what is written).
-// growth.go and its neighbours are how cost grows. reasons.go says why a goal is
-// not reached, and why a line bends.
+// after the rounds), results.go, cost.go, summary.go, report.go and charts.go (what is written).
+// growth.go and its neighbours are how cost grows. growth_notes.go explains each series.
 package main

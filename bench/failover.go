@@ -17,9 +17,6 @@ const (
 	failoverTrials = 30
 	failoverWarmUp = 10               // writes before each fault
 	failoverLimit  = 60 * time.Second // of one trial
-
-	failoverMedianGoal = 150 * time.Millisecond
-	failoverP95Goal    = 400 * time.Millisecond
 )
 
 // failoverFault is what happens to the leader.
@@ -40,7 +37,6 @@ type failoverCluster struct {
 type failoverRow struct {
 	system string
 	fault  failoverFault
-	goal   bool
 	pauses []time.Duration
 }
 
@@ -69,7 +65,7 @@ func failover(ctx context.Context, cfg config, root, dir, binary string) (err er
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
 		for _, f := range failoverFaults {
-			rows = append(rows, failoverRow{c.name, f, c.binary == binary && f.signal == syscall.SIGKILL, pauses[f]})
+			rows = append(rows, failoverRow{c.name, f, pauses[f]})
 		}
 		fmt.Fprintln(os.Stderr, "measured:", c.name)
 	}
@@ -176,18 +172,11 @@ func (r *report) renderFailover(rows []failoverRow) []byte {
 		"its request every %v, because etcd drops those that it has forwarded to the old leader.\n\n",
 		r.date.Format(time.DateOnly), etcdRetry)
 	r.renderMachine(&b)
-	fmt.Fprintf(&b, "| system | fault | trials | median, s | p95, s | longest, s | goal: median %.2f s, p95 %.2f s |\n"+
-		"| --- | --- | ---: | ---: | ---: | ---: | --- |\n", failoverMedianGoal.Seconds(), failoverP95Goal.Seconds())
+	fmt.Fprintf(&b, "| system | fault | trials | median, s | p95, s | longest, s |\n| --- | --- | ---: | ---: | ---: | ---: |\n")
 	for _, row := range rows {
-		p50, p95, verdict := percentile(row.pauses, 0.5), percentile(row.pauses, 0.95), "-"
-		if row.goal {
-			verdict = "reached"
-			if p50 > failoverMedianGoal || p95 > failoverP95Goal {
-				verdict = "not reached"
-			}
-		}
-		fmt.Fprintf(&b, "| %s | %s | %d | %.3f | %.3f | %.3f | %s |\n",
-			row.system, row.fault.name, len(row.pauses), p50.Seconds(), p95.Seconds(), percentile(row.pauses, 1).Seconds(), verdict)
+		seconds := func(p float64) float64 { return percentile(row.pauses, p).Seconds() }
+		fmt.Fprintf(&b, "| %s | %s | %d | %.3f | %.3f | %.3f |\n",
+			row.system, row.fault.name, len(row.pauses), seconds(0.5), seconds(0.95), seconds(1))
 	}
 	return b.Bytes()
 }

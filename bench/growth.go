@@ -146,7 +146,7 @@ func (c *curves) run(ctx context.Context, p *curvePoint, name, addr string, clie
 	return nil
 }
 
-// costExtras are the columns of runCosted: the constants of docs/operations/SCALE.md.
+// costExtras are the columns of runCosted.
 var costExtras = []extra{{"CPU of the receiving node", "us per SET", "%.1f"}, {"CPU of each other node", "us per SET", "%.1f"}, {"SETs", "per entry", "%.1f"}}
 
 // runCosted is run, and keeps what it has cost the nodes.
@@ -208,7 +208,7 @@ func (c *curves) render(b *bytes.Buffer, text string, failed error) {
 		return
 	}
 	b.WriteString(c.summary)
-	if why := knees[c.name]; why != "" {
+	if why := growthNotes[c.name]; why != "" {
 		fmt.Fprintf(b, "%s\n\n", why)
 	}
 	for _, p := range c.pictures() {

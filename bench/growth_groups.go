@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// The groups series has goals, so it is measured more carefully than the others: the clusters
-// take short turns, and redis-benchmark is the client because it needs little CPU. A cluster is
-// suspended between its turns, because the heartbeats of idle groups would slow the others.
+// The groups series reports ratios, so it is measured more carefully than the others: the
+// clusters take short turns, and redis-benchmark is the client because it needs little CPU. A
+// cluster is suspended between its turns, because idle groups' heartbeats would slow the others.
 
-// groupCounts is in the order of the turns: those with a goal are next to the single group.
+// groupCounts is in the order of the turns: 4 and 16 are next to the single group.
 var groupCounts = []int{2, 4, 1, 16, 8}
 
 const (
@@ -187,7 +187,6 @@ func (c *curves) keepGroups(res *results) {
 		p.extras[costExtras[1].name] = res.medianCost(id, func(c cost) float64 { return c.others })
 	}
 	fmt.Fprintln(&b)
-	(&report{results: res}).renderGoalTable(&b, groupGoals())
 	c.summary = b.String()
 }
 

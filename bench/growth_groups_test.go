@@ -20,8 +20,7 @@ func TestGroupsAreComparedWithOneGroup(t *testing.T) {
 	for _, want := range []string{
 		"| 4 | 17000 | 1.00 | 2.00 | - |",
 		"| 4 | 0.85 | 0.85 | 0.85 | 0.85 |\n",
-		"| SET -P 1, 4 groups, to 1 group | rate / rate | >= 0.70 | 0.85 | reached |\n",
-		"| SET -P 1, 16 groups, to 1 group | rate / rate | >= 0.40 | 0.25 | not reached",
+		"| 16 | 0.25 | 0.25 | 0.25 | 0.25 |\n",
 	} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %q:\n%s", want, &page)

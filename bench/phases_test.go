@@ -127,14 +127,10 @@ func TestPhasesAreShownWhenMeasured(t *testing.T) {
 	page := string(rep.render())
 	for _, want := range []string{
 		"| Redis | 120 (100) | 2.00 (0 %) |\n| coordd, 1 node | 150 (110) | 1.00 (0 %) |\n",
-		"| memory of 1,000,000 small strings, to Redis | resident / resident | <= 1.30 | 1.25 | reached |\n",
-		"| restart with 1,000,000 keys, to Redis | time / time | <= 1.00 | 0.50 (0 %) | reached |\n",
-		"| during snapshots of 1,000,000 keys | p99.9 | <= 20.00 ms | 25.00 ms | not reached: three simultaneous snapshots",
-		"| 0 | - | 10000 |", "| 2 | 2.00 | 9000 |",
+		"| 0 | - | 10000 |", "| 2 | 2.00 | 9000 |", " 25.00 |",
 		"| p50 | p75 | p90 | p95 | p99 | p99.5 | p99.9 | slowest |\n",
 	} {
-		// The goals' names are long: their last words are enough.
-		if !strings.Contains(page, want) && !strings.Contains(page, strings.TrimPrefix(want, "| ")) {
+		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)
 		}
 	}

@@ -37,8 +37,7 @@ func (r *report) render() []byte {
 		"Compare only within one page: figures move by tens of per cent between machines and between runs.\n\n",
 		clients, keyspace, r.config.requests, r.config.requests*10, count(r.results.done, "round"))
 	r.renderMachine(&b)
-	r.renderGoals(&b)
-	r.renderRedis8(&b)
+	r.renderSummary(&b)
 	if r.config.charts != "" {
 		renderCharts(&b)
 	}
@@ -84,16 +83,6 @@ func (r *report) renderMachine(b *bytes.Buffer) {
 	fmt.Fprintf(b, "| fdatasync of 512 bytes | median %s, p99 %s |\n",
 		micros(percentile(r.results.syncs, 0.5)), micros(percentile(r.results.syncs, 0.99)))
 	fmt.Fprintf(b, "| coordd | %s |\n| Redis | %s |\n| etcd | %s |\n| uhaha | %s |\n| Go | %s |\n\n", m.coordd, m.redis, m.etcd, m.uhaha, m.goVersion)
-}
-
-// renderRedis8 repeats the comparisons of the goals with the newer Redis.
-func (r *report) renderRedis8(b *bytes.Buffer) {
-	fmt.Fprintf(b, "The same rates as ratios to %s (version %s).\n\n| | measured |\n| --- | ---: |\n", redis8Replicas, orUnknown(r.machine.redis8))
-	for _, g := range rateGoals {
-		ratios := r.results.ratios(cell{g.workload, g.depth, coorddThree}, cell{g.workload, g.depth, redis8Replicas})
-		fmt.Fprintf(b, "| %s -P %d | %s |\n", g.workload, g.depth, withSpread(ratios, asRatio))
-	}
-	fmt.Fprintln(b)
 }
 
 func (r *report) renderDepth(b *bytes.Buffer, depth int) {

@@ -56,7 +56,8 @@ func (r *report) renderJobs(b *bytes.Buffer) {
 
 // renderLone holds one client's write against what it has to wait for.
 func (r *report) renderLone(b *bytes.Buffer) {
-	sync, trip, least := millis(percentile(r.results.syncs, 0.5)), millis(percentile(r.results.trips, 0.5)), r.leastWrite()
+	sync, trip := millis(percentile(r.results.syncs, 0.5)), millis(percentile(r.results.trips, 0.5))
+	least := 2*sync + trip
 	fmt.Fprintf(b, "The median fdatasync took %.3f ms and the median loopback round trip %.3f ms. Two syncs in sequence\n"+
 		"and one round trip take %.3f ms.", sync, trip, least)
 	p50 := median(r.results.column(cell{loneClient, 1, coorddThree}, func(s sample) float64 { return s.p50Millis }))

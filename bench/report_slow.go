@@ -20,8 +20,6 @@ func (r *slowRun) render() []byte {
 	r.renderMachine(&b)
 	fmt.Fprintf(&b, "The delays, timed on the idle machine before each round: fdatasync %s ms, round trip %s ms (p50, p99).\n\n",
 		p50AndP99(r.results.syncs), p50AndP99(r.results.trips))
-	fmt.Fprintf(&b, "## Goals\n\n")
-	r.renderGoalTable(&b, slowGoals())
 	r.renderLoads(&b)
 	r.renderRatios(&b)
 	r.renderFailures(&b)

@@ -21,9 +21,7 @@ func TestSlowPage(t *testing.T) {
 	}
 	page := string(r.render())
 	for _, want := range []string{
-		"| <= 1.30 | 1.20 | reached |\n",
-		"| SET, 50 clients, to etcd, 3 nodes | rate / rate | >= 1.50 | 3.00 | reached |\n",
-		"| SET, 500 clients, to etcd, 3 nodes | rate / rate | >= 4.00 | 3.00 | not reached",
+		"| 50 clients | etcd, 3 nodes | 3.00 | 0.50 | 0.25 |\n",
 		"| 1 client | etcd, 3 nodes | 1000 | 7.20, 20.00 | 2.00, 2.00 | - |\n",
 		"| 1000 SET/s, open loop | etcd, 3 nodes | 3.00 | 0.50 | 0.25 |\n",
 	} {

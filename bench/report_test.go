@@ -55,13 +55,11 @@ func TestRender(t *testing.T) {
 		"and one round trip take 0.450 ms. A single client's SET on coordd, 3 nodes takes 2.0 times that.\n",
 		"| etcd, 3 nodes: concurrency.Mutex | 200 (0 %) | 4.00 | 9.00 |\n",
 		"| coordd, 1 node | 50 |\n| Redis | - |\n",
-		"| SET -P 1, to Redis, 2 replicas | rate / rate | >= 0.90 | 0.25 (0 %) | not reached",
-		"| GET -P 16, to Redis, 2 replicas | rate / rate | >= 0.90 | - | not measured |\n",
-		"| SET, a single client, to two fdatasync and one round trip | p50 / their medians | <= 3.00 | 2.00 (0 %) | reached |\n",
-		"| false elections under load | elections in a round | <= 0 | 0 | reached |\n",
-		"| GET -P 1 | 0.75 (0 %) |\n",
+		"| SET -P 1 | 0.25 (0 %) | - |\n",
+		"| GET -P 1 | - | 0.75 (0 %) |\n",
+		"| GET -P 16 | - | - |\n",
 		"| 50 clients, -P 16 | 200 (0 %) | 3.00, 4.00 | 600 (0 %) | 1.00, 2.00 | 3.00 (0 %) |\n",
-		"Load ran for 1m30s in all.",
+		"Load ran for 1m30s in all. The largest number of elections in a round was 0.\n",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)

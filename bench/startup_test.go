@@ -12,7 +12,7 @@ import (
 )
 
 // BenchmarkEmbeddedStart measures the time from server.Start on an empty directory to
-// the first acknowledged write over TCP. The goal is 100 ms.
+// the first acknowledged write over TCP.
 func BenchmarkEmbeddedStart(b *testing.B) {
 	var millis []float64
 	for b.Loop() {

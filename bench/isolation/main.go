@@ -2,7 +2,7 @@
 
 // Isolation makes one client's mistakes against three coordd nodes under a memory cap, and
 // against Redis, while a bystander renews a lock and a lease. It prints a Markdown table, and
-// exits with 1 if coordd misses a target.
+// exits with 1 if coordd harms a bystander.
 //
 //	go run ./bench/isolation -coordd ./coordd -run pipeline
 package main

@@ -31,8 +31,7 @@ func (b *benchmark) expiry() {
 	work := fmt.Sprintf("%d leases ending together", n)
 	coordd, etcd, ok := compare(b, work, func(t cluster.T, s system) massExpiry { return measureExpiry(t, s, n) })
 	if ok {
-		met := coordd.took <= 2*time.Second && max(coordd.reads.percentile(99), coordd.writes.percentile(99)) < 50*time.Millisecond
-		row(work, coordd.String(), "etcd: "+etcd.String(), "within 2 s; other clients' p99 under 50 ms", met)
+		row(work, coordd.String(), "etcd: "+etcd.String())
 	}
 }
 

@@ -101,7 +101,7 @@ func (b *benchmark) failover() {
 	work := fmt.Sprintf("%d leases of %v, renewed every %v, through a leader kill", n, leaseTTL, renewInterval)
 	coordd, etcd, ok := compare(b, work, func(t cluster.T, s system) survival { return measureFailover(t, s, n) })
 	if ok {
-		row(work, coordd.String(), "etcd: "+etcd.String(), "none lost", coordd.lost == 0)
+		row(work, coordd.String(), "etcd: "+etcd.String())
 	}
 }
 

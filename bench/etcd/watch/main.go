@@ -3,8 +3,7 @@
 //
 //	make bench-watch WATCH="-run latency,events"
 //
-// The exit code is 1 if a measurement failed and 2 for a bad command line. A missed target
-// shows only in the table.
+// The exit code is 1 if a measurement failed and 2 for a bad command line.
 package main
 
 import (
@@ -14,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
 
@@ -30,11 +28,11 @@ const (
 )
 
 type benchmark struct {
-	coordd, before, etcd string // paths of binaries
-	run                  []string
-	scale                float64
-	rounds               int
-	failed               bool
+	coordd, etcd string // paths of binaries
+	run          []string
+	scale        float64
+	rounds       int
+	failed       bool
 }
 
 func main() {
@@ -44,7 +42,6 @@ func main() {
 	}
 	const all = "latency,events,failover,expiry,set"
 	flag.StringVar(&b.coordd, "coordd", "", "`path` of the coordd binary")
-	flag.StringVar(&b.before, "before", "", "`path` of the older coordd that the set rows compare with")
 	flag.StringVar(&b.etcd, "etcd", "etcd", "`path` of the etcd binary")
 	flag.Float64Var(&b.scale, "scale", 1, "`factor` for the numbers of watchers, writes and leases, for a quick trial")
 	flag.IntVar(&b.rounds, "rounds", 30, "rounds of the set rows")
@@ -81,9 +78,6 @@ func (b *benchmark) validate() error {
 	if _, err := exec.LookPath(b.coordd); err != nil {
 		return fmt.Errorf("-coordd: %w", err)
 	}
-	if _, err := exec.LookPath(b.before); err != nil && slices.Contains(b.run, "set") {
-		return fmt.Errorf("-before, which the set rows need: %w", err)
-	}
 	return nil
 }
 
@@ -94,16 +88,12 @@ func (b *benchmark) printHeader() error {
 	}
 	version, _, _ := strings.Cut(strings.TrimPrefix(string(out), "etcd Version: "), "\n")
 	fmt.Printf("etcd %s, %d nodes each, %d CPUs, %s/%s.\n\n", version, nodes, runtime.NumCPU(), runtime.GOOS, runtime.GOARCH)
-	fmt.Print("| work | coordd | compared with | target | met |\n|---|---|---|---|---|\n")
+	fmt.Print("| work | coordd | compared with |\n|---|---|---|\n")
 	return nil
 }
 
-func row(work, coordd, other, target string, met bool) {
-	answer := "no"
-	if met {
-		answer = "yes"
-	}
-	fmt.Printf("| %s | %s | %s | %s | %s |\n", work, coordd, other, target, answer)
+func row(work, coordd, other string) {
+	fmt.Printf("| %s | %s | %s |\n", work, coordd, other)
 }
 
 func (b *benchmark) scaled(n int) int { return max(1, int(float64(n)*b.scale)) }
@@ -130,7 +120,7 @@ func compare[R fmt.Stringer](b *benchmark, work string, measure func(cluster.T, 
 		if etcdOK {
 			theirs = etcd.String()
 		}
-		row(work, ours, "etcd: "+theirs, "", false)
+		row(work, ours, "etcd: "+theirs)
 	}
 	return coordd, etcd, ok
 }

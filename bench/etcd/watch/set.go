@@ -22,38 +22,21 @@ const (
 
 // A setVariant is a cluster whose SET throughput is measured.
 type setVariant struct {
-	name, binary string
-	watchers     int
-	target       float64        // least share of the older binary's rate
-	rates        map[int][]rate // of each round, by pipeline depth
+	watchers int
+	rates    map[int][]rate // of each round, by pipeline depth
 }
 
-// set compares SET throughput with the older binary's. The clusters take short turns in rotating
-// order, and each round gives a ratio, so that a machine whose speed drifts affects all alike.
+// set compares SET throughput with and without idle watchers. The clusters take short turns in
+// alternating order, so that a machine whose speed drifts affects both alike.
 func (b *benchmark) set() {
-	watchers, depths := b.scaled(10_000), []int{1, 16}
-	variants := []*setVariant{
-		{name: "before", binary: b.before},
-		{name: "nobody uses CHANGES", binary: b.coordd, target: 0.97},
-		{name: fmt.Sprintf("%d idle watchers", watchers), binary: b.coordd, watchers: watchers, target: 0.9},
-	}
-	if !b.isolated("set", func(t cluster.T) { measureSet(t, variants, depths, b.rounds) }) {
-		row("SET", "failed", "", "", false)
+	plain, watched, depths := &setVariant{}, &setVariant{watchers: b.scaled(10_000)}, []int{1, 16}
+	if !b.isolated("set", func(t cluster.T) { measureSet(t, b.coordd, []*setVariant{plain, watched}, depths, b.rounds) }) {
+		row("SET", "failed", "")
 		return
 	}
-	for _, v := range variants[1:] {
-		for _, depth := range depths {
-			now, before := v.rates[depth], variants[0].rates[depth]
-			ratios := make([]rate, len(now))
-			for i := range now {
-				ratios[i] = now[i] / before[i]
-			}
-			slices.Sort(ratios)
-			ratio, quarter := float64(median(ratios)), len(ratios)/4
-			row(fmt.Sprintf("SET, pipeline %d, %s", depth, v.name),
-				fmt.Sprintf("%v, %.2f of before (quartiles %.2f and %.2f)", median(now), ratio, ratios[quarter], ratios[len(ratios)-1-quarter]),
-				fmt.Sprintf("before: %v", median(before)), fmt.Sprintf("at least %v of before", v.target), ratio >= v.target)
-		}
+	for _, depth := range depths {
+		row(fmt.Sprintf("SET, pipeline %d, %d idle watchers", depth, watched.watchers),
+			median(watched.rates[depth]).String(), "no watchers: "+median(plain.rates[depth]).String())
 	}
 }
 
@@ -62,10 +45,10 @@ func median(rates []rate) rate {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-func measureSet(t cluster.T, variants []*setVariant, depths []int, rounds int) {
+func measureSet(t cluster.T, binary string, variants []*setVariant, depths []int, rounds int) {
 	leaders, watchers := make([]*cluster.Node, len(variants)), make([][]*cluster.Client, len(variants))
 	for i, v := range variants {
-		c := startCoordd(t, v.binary)
+		c := startCoordd(t, binary)
 		leaders[i], watchers[i], v.rates = c.Leader(t), startIdleWatchers(t, c.Cluster, v.watchers), map[int][]rate{}
 	}
 	for _, depth := range depths {
