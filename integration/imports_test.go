@@ -141,7 +141,7 @@ func outsideImport(from, library string, test bool) string {
 	return ""
 }
 
-// judgeImport is the whole law of STYLE.md 3.1.
+// judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
 	if imported == module+"/internal/slots" || imported == module+"/commands/shard" && strings.HasPrefix(from, "commands/") {
 		return ""

@@ -55,8 +55,7 @@ func startApart(t *testing.T, args ...string) (c *cluster.Cluster, alone func(n 
 }
 
 // A leader that is cut off from the others and is then asked to remove them removes nobody,
-// then or later, and what the others have acknowledged meanwhile is not lost (redisraft's
-// issues 17, 28 and 44).
+// then or later, and what the others have acknowledged meanwhile is not lost.
 func TestALeaderAloneRemovesNobody(t *testing.T) {
 	slow(t)
 	t.Parallel()

@@ -17,7 +17,7 @@ const (
 )
 
 // A leader that is stopped, replaced, and woken up never answers a read with
-// what was true before it was stopped (redisraft's issue 19, etcd's 20418).
+// what was true before it was stopped.
 // Reads are sent before the pause, during it, after the new leader has
 // acknowledged a write, and after the old one has woken up.
 func TestPausedLeaderNeverAnswersStale(t *testing.T) {

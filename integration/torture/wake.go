@@ -17,8 +17,7 @@ const (
 
 // wake pauses the leader with reads on their way to it, and has another one
 // acknowledge a write meanwhile. When it wakes up it still takes itself for the
-// leader; what it then answers to reads that were sent after that write must show it
-// (redisraft's issue 19, etcd's 20418).
+// leader; what it then answers to reads that were sent after that write must show it.
 func (r *run) wake() *injury {
 	node := r.leader()
 	if node < 0 {
