@@ -31,13 +31,13 @@ func (s *Settings) redisRows() []setting {
 			"Reject remote clients while no password is set. With no and no password, anyone who can reach addr can read and write."),
 		row("maxmemory", "SIZE", "0",
 			"Memory limit, in bytes or with kb, mb or gb; 0 for none. With noeviction it limits the live heap, and growing writes "+
-				"fail with OOM above it. Otherwise it limits the data. Leave 50% headroom for garbage collection. CONFIG SET "+
+				"fail with OOM above it. Otherwise it limits the data. Give the process 2.5 times this plus 96mb. CONFIG SET "+
 				"overrides it cluster-wide."),
 		row("maxmemory-policy", "WORD", "noeviction",
 			"What to evict above maxmemory: noeviction, volatile-ttl, or allkeys- or volatile- followed by lru, lfu, lrm or random. "+
 				"Use the same value on all nodes. CONFIG SET overrides it cluster-wide."),
 		row("maxmemory-samples", "N", "5",
-			"Keys examined for each evicted key. CONFIG SET overrides it cluster-wide."),
+			"Keys examined for each evicted key; values above 64 act as 64. CONFIG SET overrides it cluster-wide."),
 		row("lfu-log-factor", "N", "10",
 			"How slowly LFU counters grow, as in Redis. CONFIG SET overrides it cluster-wide."),
 		row("lfu-decay-time", "MINUTES", "1",

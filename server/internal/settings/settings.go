@@ -242,7 +242,7 @@ func (s *Settings) raftRows() []setting {
 			"Storage format of the Raft log. wal is faster. It cannot be changed for an existing data directory."},
 		{"snapshot-entries", "", "N", "16384", integer(&s.SnapshotEntries, 1, 1<<30),
 			"Snapshot a group and compact its log after this many entries. Larger values mean fewer snapshots, more disk use and " +
-				"slower restarts."},
+				"slower restarts. A snapshot also follows 5 s spent applying entries, or a second per 32 MB of data if that is longer."},
 		{"snapshot-bytes", "", "SIZE", "64mb", size(&s.SnapshotBytes, 1<<10),
 			"Snapshot a group and compact its log after this many bytes; at least 1kb. Larger values mean fewer snapshots, more disk " +
 				"use and slower restarts."},
