@@ -92,7 +92,7 @@ func showGoRedisTransaction(ctx context.Context, nodes []string) error {
 		_, err = tx.TxPipelined(ctx, func(pipe redis.Pipeliner) error {
 			return pipe.Set(ctx, "go:n", n*2, 0).Err()
 		})
-		return err // redis.TxFailedErr: somebody was faster, try again
+		return err // redis.TxFailedErr: another client changed the key, try again
 	}, "go:n")
 	// end
 	return errors.Join(err, expected(client.Get(ctx, "go:n").Val(), "42"))

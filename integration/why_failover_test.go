@@ -37,11 +37,11 @@ func compareFailover(t *testing.T) table {
 	expect(t, "coordd: the queue's item", oursNext.item, "job-1")
 	return table{
 		{"", "Redis, replica promoted", "coordd, three nodes"},
-		{"A takes the lock for a minute; the leader dies; B asks", "B has it too", "nil: A has it"},
+		{"A locks for a minute, the leader dies, B tries to lock", "B has it too", "nil: A has it"},
 		{"fencing tokens", fmt.Sprintf("A has %s, and B has %s", redis.lock, redisNext.lock), "A's stays the same when A renews"},
 		{"`INCR` before and after", redis.ticket + ", " + redisNext.ticket, ours.ticket + ", " + oursNext.ticket},
-		{"an item that `LPUSH` put into a queue is", "gone: " + redisNext.item, "there: " + oursNext.item},
-		{"`WAIT 1 100` after a write, before the kill", redis.wait + " copies; the write stays all the same", "not needed"},
+		{"an item queued with `LPUSH`", "gone: " + redisNext.item, "there: " + oursNext.item},
+		{"`WAIT 1 100` after a write, before the kill", redis.wait + " copies; the write is not undone", "not needed"},
 	}
 }
 

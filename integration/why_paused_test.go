@@ -34,7 +34,7 @@ func comparePausedHolder(t *testing.T) table {
 	expect(t, "coordd: A's release", columns[2].got.release, "no")
 	expect(t, "coordd: the balance", columns[2].got.balance, "110")
 	expect(t, "coordd: A's late write", columns[2].got.write, "error `FENCED`")
-	rows := table{{""}, {"A wakes up and writes"}, {"the balance, 100 at first, is"}, {"A releases the lock: was it its own?"}}
+	rows := table{{""}, {"A wakes up and writes"}, {"final balance (initially 100)"}, {"A still held the lock when it released it"}}
 	for _, c := range columns {
 		for i, text := range []string{c.name, c.got.write, c.got.balance, c.got.release} {
 			rows[i] = append(rows[i], text)

@@ -54,9 +54,9 @@ func compareKilledWorker(t *testing.T) table {
 	expect(t, "RESERVE: the next worker", second(next), "job-2")
 	expect(t, "RESERVE: the list at the end", left, "0")
 	return append(rows,
-		[]string{"the next worker waits and gets", popNext, moveNext, fmt.Sprintf("%s, by itself, when its time was over", second(next))},
-		[]string{"`job-2` of the killed worker is", "nowhere", fmt.Sprintf("in `busy`, which is `%s`", moveLeft), "with the next worker, as try " + strings.Fields(next)[2]},
-		[]string{"somebody puts back what is in `busy`, and workers get", "nothing", fmt.Sprintf("`%s`: the first is done twice", moveAgain), "nobody needs to"})
+		[]string{"the next worker waits and gets", popNext, moveNext, fmt.Sprintf("%s, after the timeout", second(next))},
+		[]string{"the killed worker's `job-2` is", "nowhere", fmt.Sprintf("in `busy`, which is `%s`", moveLeft), "with the next worker, as delivery " + strings.Fields(next)[2]},
+		[]string{"after `busy` is requeued, workers get", "nothing", fmt.Sprintf("`%s`: the first is done twice", moveAgain), "not needed"})
 }
 
 // second is the value in a reply of RESERVE: ticket, value, tries.
