@@ -1,4 +1,5 @@
-// Package server embeds a coordd node in a Go program.
+// Package server embeds a coordd node in a Go program. It is meant for users, as are packages
+// servertest and client.
 //
 // An embedded node is the same server as the coordd command and can form a cluster with
 // standalone nodes. A process can run several. The package never exits, handles signals,
@@ -190,9 +191,9 @@ func (s *Server) stopped() bool {
 	}
 }
 
-// Close answers the running commands for up to 2 seconds, disconnects clients, hands over
-// leadership, and releases the node's ports, files and goroutines. The node remains a cluster
-// member. Close may be called more than once.
+// Close is a graceful shutdown. It answers the running commands for up to 2 seconds, disconnects
+// clients, hands over leadership, and releases the node's ports, files and goroutines. The node
+// remains a cluster member. Close may be called more than once.
 func (s *Server) Close() error {
 	s.stop()
 	<-s.released

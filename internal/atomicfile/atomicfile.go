@@ -1,4 +1,4 @@
-// Package atomicfile writes large private files so that a failure leaves the old content.
+// Package atomicfile replaces files so that a failure leaves the old content.
 package atomicfile
 
 import (
@@ -12,8 +12,7 @@ import (
 // TempInfix follows the final name in the name of a file that is still being written.
 const TempInfix = ".partial-"
 
-// Write durably creates or replaces path, with mode 0600, once write has succeeded. It
-// follows a symbolic link, and refuses to replace anything but a regular file.
+// Write is Replace, but follows a symbolic link and refuses to replace anything but a regular file.
 func Write(path string, write func(*os.File) error) error {
 	if info, err := os.Stat(path); err == nil {
 		if !info.Mode().IsRegular() {
@@ -23,6 +22,11 @@ func Write(path string, write func(*os.File) error) error {
 			return err
 		}
 	}
+	return Replace(path, write)
+}
+
+// Replace durably creates or replaces path once write has succeeded. The file starts with mode 0600.
+func Replace(path string, write func(*os.File) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+TempInfix+"*")
 	if err != nil {
 		if e, ok := errors.AsType[*fs.PathError](err); ok {

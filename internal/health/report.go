@@ -2,7 +2,17 @@
 // the reply of CLUSTER STATUS and the output of coordd status --json.
 package health
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	// Query is the peer query for a node's own state.
+	Query = "health"
+	// QueryTimeout is how long a report waits for a node that is not known to be down.
+	QueryTimeout = time.Second
+)
 
 // States of a cluster.
 const (

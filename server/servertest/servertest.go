@@ -1,5 +1,6 @@
 // Package servertest runs real coordd nodes inside a test process, on free loopback
-// ports and in temporary directories. They are closed when the test ends.
+// ports and in temporary directories. They are closed when the test ends. The package is
+// meant for users' tests.
 //
 // Everything here fails the test on error, so call it from the test's goroutine.
 package servertest

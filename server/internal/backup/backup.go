@@ -1,4 +1,7 @@
-// Package backup implements the backup file format and the schedule of periodic backups.
+// Package backup takes backups and RDB exports of a running cluster, and reads backup files.
+//
+// Both start from one frozen view per group, on this node or at the group's leader, and are paced
+// while the node serves clients. Package offline restores a backup.
 //
 // A file is "COORDDBK", the format version, and frames. A frame is the length of its payload,
 // the payload, and the CRC-32C of the file so far without earlier checksums. These numbers

@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"coordd/ring"
+	"coordd/server/internal/shards"
 	"coordd/store"
 )
 
@@ -64,8 +65,8 @@ func NewReader(r io.Reader) (*Reader, error) {
 func (h Header) slotMap() (ring.Ring, error) {
 	var ranges []ring.Range
 	for i, g := range h.Groups {
-		if g.ID != i+1 {
-			return ring.Ring{}, fmt.Errorf("group %d is missing", i+1)
+		if g.ID != shards.ID(i) {
+			return ring.Ring{}, fmt.Errorf("group %d is missing", shards.ID(i))
 		}
 		for _, slots := range g.Slots {
 			ranges = append(ranges, ring.Range{From: slots[0], To: slots[1], Group: g.ID})

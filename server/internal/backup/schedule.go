@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"coordd/internal/atomicfile"
+	"coordd/internal/wait"
 )
 
 const (
@@ -45,17 +46,13 @@ type Schedule struct {
 // Run follows the schedule until ctx ends.
 func (s *Schedule) Run(ctx context.Context) {
 	for {
-		wait, err := s.step()
+		pause, err := s.step()
 		if err != nil && ctx.Err() == nil {
-			wait = min(s.Interval, pollInterval)
-			s.Log.Error("scheduled backup failed", "dir", s.Dir, "error", err, "retry_in", wait)
+			pause = min(s.Interval, pollInterval)
+			s.Log.Error("scheduled backup failed", "dir", s.Dir, "error", err, "retry_in", pause)
 			s.Done(time.Time{}, err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(wait, pollInterval)):
-		}
-		if ctx.Err() != nil {
+		if !wait.Sleep(ctx, min(pause, pollInterval)) || ctx.Err() != nil {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/internal/rdb"
+	"coordd/internal/wait"
 	"coordd/server/internal/export"
 )
 
@@ -45,14 +46,7 @@ func NewRemote(ctx context.Context, h Handle, ask Ask) *Remote {
 	r := &Remote{handle: h, ask: ask}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	r.keepAlive.Go(func() {
-		for tick := time.Tick(idleLimit / 6); ; {
-			select {
-			case <-r.ctx.Done():
-				return
-			case <-tick:
-				_, _ = r.send(r.ctx, request{}) // Write reports a lost view
-			}
-		}
+		wait.Every(r.ctx, idleLimit/6, func() { _, _ = r.send(r.ctx, request{}) }) // Write reports a lost view
 	})
 	return r
 }

@@ -1,14 +1,20 @@
 package memory
 
 import (
+	"context"
 	"maps"
 	"math"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"coordd/commands"
+	"coordd/internal/wait"
+	"coordd/raftfsm"
 )
 
 // MaxBudget is the budget of a node without memory limits.
@@ -86,4 +92,42 @@ func (b *Budget) change(f func()) {
 		least = min(least, bytes)
 	}
 	b.least.Store(least)
+}
+
+// BudgetQuery is the peer query by which a node announces its budget, in decimal.
+const BudgetQuery = "request-budget"
+
+// Peers is the part of shards.Raft that a Budget uses.
+type Peers interface {
+	Members() []raftfsm.Member
+	Query(ctx context.Context, timeout time.Duration, name string, request []byte, skip func(string) bool) []raftfsm.QueryResult
+}
+
+// Serve answers BudgetQuery.
+func (b *Budget) Serve(from string, request []byte) ([]byte, error) {
+	bytes, err := strconv.ParseInt(string(request), 10, 64)
+	if err == nil {
+		b.SetPeer(from, bytes)
+	}
+	return nil, err
+}
+
+// Announce sends this node's budget every second, until ctx ends. A node without a limit stops
+// once every peer has heard that.
+func (b *Budget) Announce(ctx context.Context, peers Peers) {
+	unlimited := map[string]bool{} // the peers that know this node to have no limit
+	announce := func() {
+		members, own := peers.Members(), b.Own()
+		b.KeepPeers(func(id string) bool {
+			return slices.ContainsFunc(members, func(m raftfsm.Member) bool { return m.ID == id })
+		})
+		if own < MaxBudget {
+			clear(unlimited)
+		}
+		for _, r := range peers.Query(ctx, time.Second, BudgetQuery, strconv.AppendInt(nil, own, 10), func(id string) bool { return unlimited[id] }) {
+			unlimited[r.Node.ID] = r.Err == nil && own == MaxBudget
+		}
+	}
+	announce()
+	wait.Every(ctx, time.Second, announce)
 }

@@ -2,6 +2,7 @@
 package memory
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 // Limiter reports whether the live heap of the process exceeds maxmemory.
@@ -23,7 +26,7 @@ type Limiter struct {
 	log  *slog.Logger
 	full atomic.Bool
 
-	changed chan struct{} // signals a new limit
+	changed wait.Signal // signals a new limit
 
 	mu      sync.Mutex // guards the rest
 	limit   uint64     // bytes; 0: none
@@ -55,7 +58,7 @@ const (
 // the runtime's soft memory limit; both are nil if the node does not own the process.
 func NewLimiter(log *slog.Logger, collect func(), setGCLimit func(bytes int64)) *Limiter {
 	return &Limiter{
-		log: log, changed: make(chan struct{}, 1), gcLimit: math.MaxInt64,
+		log: log, changed: wait.NewSignal(), gcLimit: math.MaxInt64,
 		read: readHeap, collect: collect, setGCLimit: setGCLimit, now: time.Now,
 		evicting: func() bool { return false },
 	}
@@ -79,10 +82,7 @@ func (l *Limiter) SetLimit(bytes uint64) {
 	l.setFull(bytes > 0 && h.all > bytes && h.live > bytes && !l.evicting(), h)
 	l.updateGCLimit(h)
 	l.mu.Unlock()
-	select {
-	case l.changed <- struct{}{}:
-	default:
-	}
+	l.changed.Notify()
 }
 
 // Run checks memory use until ctx ends.
@@ -171,4 +171,20 @@ func readHeap() heap {
 		h.overhead -= min(h.overhead, s[heapClass].Value.Uint64())
 	}
 	return h
+}
+
+// Refresh compares the limit with the result of the last GC now, rather than at the next
+// periodic check. It forces no GC.
+func (l *Limiter) Refresh() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if h := l.read(); l.limit > 0 && h.all > l.limit && h.live > l.limit && !l.evicting() {
+		l.setFull(true, h)
+	}
+}
+
+// Used returns the live heap in bytes, or the whole heap before the first GC.
+func Used() uint64 {
+	h := readHeap()
+	return cmp.Or(h.live, h.all)
 }

@@ -20,18 +20,18 @@ type CountFunc func(proceed func() bool) (totals commands.Totals, complete bool)
 // Keyspace exports the totals of keys, locks, queues and pools. Run counts them when a scrape
 // asks, and then rests in proportion to the work done, so frequent scrapes add no load.
 type Keyspace struct {
-	groups func() map[uint32]CountFunc
+	groups func() map[int]CountFunc
 	wanted chan struct{} // capacity 1
 
 	mu        sync.Mutex    // guards all below
 	pending   chan struct{} // closed when the requested count ends; nil if there is none
-	totals    map[uint32]commands.Totals
+	totals    map[int]commands.Totals
 	counted   time.Time
 	restUntil time.Time
 }
 
 // NewKeyspace returns a Keyspace over the groups that are hosted at each count.
-func NewKeyspace(groups func() map[uint32]CountFunc) *Keyspace {
+func NewKeyspace(groups func() map[int]CountFunc) *Keyspace {
 	return &Keyspace{groups: groups, wanted: make(chan struct{}, 1)}
 }
 
@@ -49,7 +49,7 @@ func (k *Keyspace) Run(ctx context.Context) {
 
 func (k *Keyspace) count(ctx context.Context) {
 	var rest time.Duration
-	totals := map[uint32]commands.Totals{}
+	totals := map[int]commands.Totals{}
 	for id, count := range k.groups() {
 		t, complete := count(func() bool {
 			rest += restPerPage
@@ -69,7 +69,7 @@ func (k *Keyspace) count(ctx context.Context) {
 }
 
 // latest requests a count if one is due, and returns the newest that is complete.
-func (k *Keyspace) latest() (totals map[uint32]commands.Totals, counted time.Time) {
+func (k *Keyspace) latest() (totals map[int]commands.Totals, counted time.Time) {
 	k.mu.Lock()
 	if k.pending == nil && !time.Now().Before(k.restUntil) {
 		k.pending = make(chan struct{})

@@ -11,7 +11,7 @@ import (
 func TestSlowCountNeitherBlocksScrapesNorRepeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counts := 0
-		groups := map[uint32]CountFunc{1: func(proceed func() bool) (commands.Totals, bool) {
+		groups := map[int]CountFunc{1: func(proceed func() bool) (commands.Totals, bool) {
 			for range 1000 { // takes 1 s and earns 8 s of rest
 				time.Sleep(time.Millisecond)
 				proceed()
@@ -19,7 +19,7 @@ func TestSlowCountNeitherBlocksScrapesNorRepeats(t *testing.T) {
 			counts++
 			return commands.Totals{Keys: counts}, true
 		}}
-		k := NewKeyspace(func() map[uint32]CountFunc { return groups })
+		k := NewKeyspace(func() map[int]CountFunc { return groups })
 		go k.Run(t.Context())
 		for i, want := range []int{0, 1, 1, 1, 1, 1, 2} {
 			began := time.Now()

@@ -8,20 +8,21 @@ import (
 
 	"coordd/raftfsm"
 	"coordd/ring"
+	"coordd/server/internal/shards"
 )
 
 // AddRaft exports this node's view of the cluster, and of the groups up to highest().
-func (r *Registry) AddRaft(node *raftfsm.Node, highest func() int) {
+func (r *Registry) AddRaft(node *shards.Raft, highest func() int) {
 	r.Add(func(s *Scrape) {
 		s.Gauge("feature_version", "Cluster feature version.", float64(node.FeatureVersion()))
 		if offset, ok := node.ClockOffset(); ok {
 			s.Gauge("clock_offset_seconds", "How far this node's clock is ahead of the majority's.", offset.Seconds())
 		}
-		for id := range uint32(highest() + 1) {
+		for id := range highest() + 1 {
 			// Nodes without a replica report this too, since all that have one may be down.
-			leader, _ := node.Route(id).Leader()
-			s.Flag("raft_has_leader", "Whether this node is the leader or is connected to it.", leader != "" && node.Route(id).Ready(), groupLabel(id)...)
-			if g := node.Group(id); g != nil {
+			leader, _ := node.Leader(id)
+			s.Flag("raft_has_leader", "Whether this node is the leader or is connected to it.", leader != "" && node.HasLeader(id), groupLabel(id)...)
+			if g := node.Local(id); g != nil {
 				collectGroup(s, g)
 				collectFollowers(s, g)
 			}
@@ -29,13 +30,13 @@ func (r *Registry) AddRaft(node *raftfsm.Node, highest func() int) {
 	})
 }
 
-func groupLabel(id uint32) []string { return []string{"group", strconv.Itoa(int(id))} }
+func groupLabel(id int) []string { return []string{"group", strconv.Itoa(id)} }
 
 // ObserveReplicas times the operations of the node's current replicas. Call it again, from
 // one goroutine at a time, when they may have changed.
-func (r *Registry) ObserveReplicas(node *raftfsm.Node) {
-	for id := range uint32(node.Groups() + 1) {
-		if g := node.Group(id); g != nil {
+func (r *Registry) ObserveReplicas(node *shards.Raft) {
+	for id := range node.Groups() + 1 {
+		if g := node.Local(id); g != nil {
 			if r.timings[id] == nil {
 				r.timings[id] = r.addTimings(id)
 			}
@@ -46,10 +47,10 @@ func (r *Registry) ObserveReplicas(node *raftfsm.Node) {
 
 type timingObserver func(raftfsm.Operation, time.Duration)
 
-func (r *Registry) addTimings(group uint32) timingObserver {
+func (r *Registry) addTimings(group int) timingObserver {
 	histogram := func(name, help string, buckets []float64) prometheus.Histogram {
 		h := prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: prefix + name, Help: help, Buckets: buckets, ConstLabels: prometheus.Labels{"group": strconv.Itoa(int(group))},
+			Name: prefix + name, Help: help, Buckets: buckets, ConstLabels: prometheus.Labels{"group": strconv.Itoa(group)},
 		})
 		r.registry.MustRegister(h)
 		return h
@@ -64,7 +65,7 @@ func (r *Registry) addTimings(group uint32) timingObserver {
 }
 
 func collectGroup(s *Scrape, g *raftfsm.Group) {
-	status, counters, label := g.Status(), g.Counters(), groupLabel(g.ID)
+	status, counters, label := g.Status(), g.Counters(), groupLabel(int(g.ID))
 	voters := 0
 	for _, server := range status.Servers {
 		if server.Voter {
@@ -87,7 +88,7 @@ func collectGroup(s *Scrape, g *raftfsm.Group) {
 func collectFollowers(s *Scrape, g *raftfsm.Group) {
 	commit := g.Status().Commit
 	for _, f := range g.Followers() {
-		labels := append(groupLabel(g.ID), "follower", f.ID, "peer_addr", f.PeerAddr)
+		labels := append(groupLabel(int(g.ID)), "follower", f.ID, "peer_addr", f.PeerAddr)
 		s.Flag("raft_follower_up", "Whether a follower answers this leader.", time.Since(f.LastReply) < ring.DownAfter, labels...)
 		if f.Match > 0 { // otherwise unknown
 			s.Gauge("raft_follower_lag_entries", "Committed entries that a follower lacks.", float64(commit-min(commit, f.Match)), labels...)

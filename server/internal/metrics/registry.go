@@ -22,12 +22,12 @@ const (
 type Registry struct {
 	http.Handler
 	registry *prometheus.Registry
-	timings  map[uint32]timingObserver // by group
+	timings  map[int]timingObserver // by group
 }
 
 // New returns a Registry with the metrics of the process, which need no started node.
 func New(version string, log *slog.Logger) *Registry {
-	r := &Registry{registry: prometheus.NewRegistry(), timings: map[uint32]timingObserver{}}
+	r := &Registry{registry: prometheus.NewRegistry(), timings: map[int]timingObserver{}}
 	r.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	r.Add(func(s *Scrape) {
 		s.Gauge("build_info", "Always 1; the labels give the version.", 1, "version", version, "goversion", runtime.Version())

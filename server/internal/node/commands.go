@@ -1,7 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -9,81 +12,153 @@ import (
 	"coordd/commands"
 	"coordd/commands/admin"
 	"coordd/commands/changes"
+	"coordd/commands/cluster"
 	"coordd/commands/config"
 	"coordd/commands/evict"
+	"coordd/commands/lease"
 	"coordd/commands/move"
 	"coordd/commands/script"
+	"coordd/commands/sentinel"
 	"coordd/commands/session"
+	"coordd/raftfsm"
+	"coordd/ring"
+	"coordd/server/internal/keyspace"
+	"coordd/server/internal/shards"
 	"coordd/server/internal/shared"
+	"coordd/server/internal/status"
+	"coordd/server/internal/topology"
+	"coordd/store"
 )
 
-// commandTable joins the commands of all packages.
-func (n *Node) commandTable() (*commands.Table, error) {
-	own, err := admin.Groups(admin.Config{
-		Table:   func() *commands.Table { return n.table },
-		Clients: n.clients.All,
-		Unblock: n.blocker.Unblock,
-		Users:   n.users,
-		Cluster: clusterView{n},
-		Node:    n.nodeInfo,
-		Keys:    n.keys,
-		Read:    n.readKey,
-		Pauses:  n.pauses, Statistics: n.observed,
-		Save: n.saveAll,
-		Stop: n.shutDown,
-		Now:  time.Now,
-
-		Scoped:        scopedView{n},
-		Standalone:    standaloneClients(&n.settings),
-		RemoteClients: n.remoteClients,
-		BlockingKeys:  n.blocker.BlockingKeys,
-		CachedBytes:   n.cachedBytes,
-		Keyspace:      n.keyCounts,
-		SetSampler:    func(sample func(admin.Node)) { n.info.sample = sample },
-		SharedProcess: n.opts.GC == nil,
-		WallTime:      n.wallTime,
-		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },
+// buildTable joins the commands of all packages.
+func (n *Node) buildTable() error {
+	own, errAdmin := admin.Groups(n.adminConfig())
+	forCluster, errCluster := cluster.Groups(n.clusterConfig())
+	forSentinel, errSentinel := sentinel.Groups(n.sentinelConfig())
+	scripting, errScript := script.Groups(n.scriptConfig())
+	forConfig, errConfig := config.Groups(config.Config{
+		Table: n.commandTable, Settings: n.live, Decide: n.shared.Propose, SetPassword: n.users.SetPassword, Still: n.shared.Reauthorize,
+		Prepare: n.prepare, PrepareShared: n.logged.Prepare, PrepareValue: n.prepareValue, Rewrite: n.settings.Rewrite,
+		ResetStats: func() { n.counters.Reset(); n.observed.Reset() },
 	})
-	if err != nil {
-		return nil, err
+	if err := cmp.Or(errAdmin, errCluster, errSentinel, errScript, errConfig); err != nil {
+		return err
 	}
-	discoveryCommands, err := n.discoveryCommands()
-	if err != nil {
-		return nil, err
-	}
-	scripting, err := n.scripting()
-	if err != nil {
-		return nil, err
-	}
-	settings, err := config.Groups(config.Config{
-		Table:    func() *commands.Table { return n.table },
-		Settings: n.live, Decide: n.proposeShared, SetPassword: n.users.SetPassword, Still: n.reauthorize, Prepare: n.prepare, Rewrite: n.settings.Rewrite, ResetStats: n.resetStats,
-		PrepareShared: n.prepareShared, PrepareValue: n.prepareValue,
-	})
-	if err != nil {
-		return nil, err
-	}
-	own = append(own, shared.Commands(func() *commands.Table { return n.table }))
-	own = append(own, n.syncCommands()...)
-	own = append(own, move.Commands(func() *commands.Table { return n.table }))
-	own = append(own, scriptFlagCommands())
-	eviction := evict.Groups(func() *commands.Table { return n.table }, script.Source)
-	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{session.Transactions(), n.backupCommands(), changes.Commands(), n.leaseCommands()}, n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own, discoveryCommands, scripting, shared.Guard(settings), eviction, n.observed.Groups())...), nil
+	leases := lease.Commands(lease.Config{Table: n.commandTable, FailWaiters: n.blocker.FailWaiters})
+	n.table = commands.NewTable(slices.Concat(
+		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases},
+		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own,
+		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), keyspace.Commands()},
+		forCluster, forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source), n.observed.Groups(),
+	)...)
+	return nil
 }
 
-// scripting returns the script and function commands.
-func (n *Node) scripting() ([]commands.Group, error) {
+func (n *Node) adminConfig() admin.Config {
+	return admin.Config{
+		Table: n.commandTable, Users: n.users, Pauses: n.pauses, Statistics: n.observed, Now: time.Now, WallTime: n.wallTime,
+		Clients: n.clients.All, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
+		Cluster: n.status, Scoped: status.Scoped{Reporter: n.status}, Standalone: topology.StandaloneClients(&n.settings),
+		Keys: n.keyspace.LocalKeys, Keyspace: n.keyspace.Counts, Read: n.keyspace.ReadKey,
+		Node: n.nodeInfo, CachedBytes: n.cachedBytes, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,
+		SetSampler:   func(sample func(admin.Node)) { n.sampleInfo = sample },
+		DebugCommand: func() string { return n.live.Get("enable-debug-command") },
+	}
+}
+
+// saveAll snapshots every local replica in turn and returns when all are on disk.
+func (n *Node) saveAll() (err error) {
+	for _, g := range n.raft.Locals() {
+		err = errors.Join(err, g.Snapshot())
+	}
+	return err
+}
+
+// wallTime is the cluster's time of day. Every group keeps it within milliseconds.
+func (n *Node) wallTime() time.Time {
+	for r := range n.raft.Hosted() {
+		return r.Raft.WallTime()
+	}
+	return n.raft.Local(shards.Registry).WallTime()
+}
+
+func (n *Node) clusterConfig() cluster.Config {
+	return cluster.Config{
+		Topology: n.topology.ForCluster, Lost: n.topology.IsLost, OnDiscovery: n.topology.HintClusterPort,
+		Standalone: topology.StandaloneClients(&n.settings), PerMaster: n.topology.HasClusterPort() || n.settings.Redirect == "yes",
+		Offset: n.offset, NodeOffset: n.status.NodeOffset, ScanSlot: n.keyspace.ScanSlot, CountSlot: n.keyspace.CountSlot,
+		Forget: n.maintainer.Forget, Maintainer: n.maintainer, Placer: n.rebalancer, Resharder: n.resharder, Started: n.started, Now: time.Now,
+		Status: func() ([]byte, error) { return json.Marshal(n.status.Health(n.running)) },
+	}
+}
+
+func (n *Node) offset() uint64 { return n.status.NodeOffset(n.raft.ID()) }
+
+func (n *Node) sentinelConfig() sentinel.Config {
+	return sentinel.Config{
+		MasterName: n.settings.MasterName, Topology: n.sentinel.Topology, Offset: n.offset, NodeOffset: n.status.NodeOffset,
+		Failover: n.maintainer.Failover, FailoverTimeout: n.settings.RequestTimeout,
+		Drained: func(id string) bool { return n.raft.IsDrained(id) },
+		Info:    func(c *commands.Client) string { return n.table.Lookup("info").Conn(c, []string{"info"}).Str },
+	}
+}
+
+func (n *Node) scriptConfig() script.Config {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
-	return script.Groups(script.Config{
-		Undeclared: n.countUndeclared,
-		Kill:       func() (scripts, logged int) { return n.scripts.killEverywhere(n.running, n.raft) },
-		Observer:   n.observed,
-		Evicted:    func() { n.info.evictedScripts.Add(1) },
-		Table:      func() *commands.Table { return n.table },
-		Owner:      func(slot uint16) int { return n.shards.InitialRing().Owner(slot) - 1 },
-		Groups:     func() int { return n.shards.InitialRing().Groups() },
+	return script.Config{
+		Table: n.commandTable, Observer: n.observed, Undeclared: n.countUndeclared, Kill: n.killScripts,
+		Evicted: func() { n.counters.EvictedScripts.Add(1) },
+		Owner:   func(slot uint16) int { return shards.Index(n.raft.InitialRing().Owner(slot)) },
+		Groups:  func() int { return n.raft.InitialRing().Groups() },
 		Log: func(level int, message string) {
 			n.log.Log(context.Background(), levels[level], message, "from", "script")
 		},
-	})
+	}
+}
+
+// countUndeclared implements script.Config.Undeclared. Every replica runs a script that
+// may write, so only the leader counts it.
+func (n *Node) countUndeclared(keys [2]string, readOnly bool) {
+	if !n.wired.Load() {
+		return
+	}
+	if leader, _ := n.raft.Leader(n.raft.Map().Ring.Owner(ring.SlotOf(keys[1]))); readOnly || leader == n.raft.ID() {
+		n.handler.CountUndeclared(keys)
+	}
+}
+
+// maxCommand is the largest client command. The margin is for what a log entry adds:
+// wrapper arguments and batched subscriptions.
+const maxCommand = raftfsm.MaxEntryBytes - 2<<20
+
+func (n *Node) sessionConfig() session.Config {
+	cfg := session.Config{
+		Table: n.table, Clients: n.clients, Pauses: n.pauses, Observer: n.observed, MaxCommand: maxCommand, Scope: n.topology.ScopeFor,
+
+		Cluster: n.raft.Cluster, HasLeader: shards.ByIndex(n.raft.HasLeader), RequestTimeout: n.settings.RequestTimeout,
+		Looping: raftfsm.Looping, Readers: raftfsm.Readers, Renewal: raftfsm.Renewal, Unavailable: raftfsm.ErrUnavailable,
+		FeatureVersion: n.raft.FeatureVersion, RequireFeatureVersion: n.raft.RequireVersion,
+		Batches: func() bool { return n.raft.RegistryFeatureVersion() >= store.FeatureV3 },
+		Ready:   func() bool { return true },
+
+		Subscriptions: n.hub, LocalPubSub: n.hub.LocalReply, Ahead: n.hub.Ahead, Delivered: n.hub.Delivered,
+		Tracker: n.tracker, Invalidations: n.tracker, Blocker: n.blocker, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,
+		Runaways: n.runaways, ReadOnlyScript: n.keyspace.ReadOnlyScript,
+		Leave: func(c *commands.Client, ended bool) { n.tracker.Leave(c); n.hub.Leave(c, ended) },
+
+		Users: n.users, Protected: n.protected,
+		ConfirmUsers: func(ctx context.Context, index int) error { return n.shared.Confirm(ctx, shards.ID(index)) },
+
+		Budget: n.budget.Bytes, CheckMemory: n.memory.Refresh, Evictor: n.evictor,
+		Full: n.pressure.Full, GroupFull: shards.ByIndex(n.pressure.GroupFull), Shortage: shards.ByIndex(n.pressure.Shortage),
+	}
+	if n.settings.Redirect != "no" {
+		cfg.Redirect = n.topology.Redirect
+	}
+	return cfg
+}
+
+// protected reports whether protected mode rejects remote clients.
+func (n *Node) protected() bool {
+	return n.live.Get("protected-mode") == "yes" && n.users.Passwordless()
 }

@@ -1,15 +1,17 @@
 package node
 
 import (
+	"fmt"
 	"log/slog"
 	"math"
+	"strconv"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/admin"
 	"coordd/commands/config"
 	"coordd/commands/observe"
 	"coordd/resp"
+	"coordd/server/internal/settings"
 	"coordd/store"
 )
 
@@ -20,29 +22,42 @@ func (n *Node) watchSettings() {
 	} {
 		n.live.Watch(name, func(string) { n.wire.SetLimits(n.wireLimits()) })
 	}
-	for _, name := range []string{requestBudgetSetting, "maxmemory"} {
-		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int(requestBudgetSetting), n.live.Int("maxmemory")) })
+	for _, name := range []string{"request-max-memory", "maxmemory"} {
+		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int("request-max-memory"), n.live.Int("maxmemory")) })
 	}
 	for _, name := range observe.Settings {
 		n.live.Watch(name, func(value string) { n.observed.Set(name, value) })
 	}
 	n.live.Watch("tracking-table-max-keys", func(string) { n.tracker.Limit() })
 	n.live.Watch("max-feature-version", func(string) { n.raft.SetMaxFeatureVersion(int(n.live.Int("max-feature-version"))) })
-	n.live.Watch("loglevel", func(word string) { n.level.Set(n.slogLevel(word)) })
+	n.live.Watch("loglevel", func(name string) { n.level.Set(n.slogLevel(name)) })
 	n.live.Watch("notify-keyspace-events", func(value string) {
 		classes, _ := config.Events(value) // already validated
 		if classes&(commands.EventsByKey|commands.EventsByName|commands.SubkeyChannels) == 0 {
 			classes = 0 // no kind of channel, so nothing is published
 		}
-		n.shards.Listen(classes)
+		n.raft.Listen(classes)
 		n.hub.SetEvents(classes)
 	})
+}
+
+// prepare validates the node-local part of a CONFIG SET.
+func (n *Node) prepare(values map[string]string) (done func(), refusal string) {
+	if requested, err := strconv.ParseInt(values["maxclients"], 10, 64); err == nil && requested > n.clientLimit.Allowed() {
+		return nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", n.clientLimit.Allowed())
+	}
+	for _, name := range settings.ClientTLSPolicy() {
+		if _, set := values[name]; set && n.opts.ClientTLS != nil {
+			return nil, name + " is determined by the TLS config of the embedding program"
+		}
+	}
+	return n.certs.Prepare(values)
 }
 
 // prepareValue implements config.Config.PrepareValue.
 func (n *Node) prepareValue(name, value string) (done func(), refusal string) {
 	if classes, _ := config.Events(value); name == "notify-keyspace-events" && classes&commands.SubkeyChannels != 0 {
-		if err := n.requireFeatureVersion(store.FeatureV3); err != nil { // older nodes could not read the value
+		if err := n.raft.RequireVersion(store.FeatureV3); err != nil { // older nodes could not read the value
 			return nil, err.Error()
 		}
 	}
@@ -68,11 +83,11 @@ func outputLimit(l config.OutputLimit) resp.OutputLimit {
 }
 
 // slogLevel converts a Redis log level.
-func (n *Node) slogLevel(word string) slog.Level {
-	if word == n.settings.RedisConfig()["loglevel"] {
+func (n *Node) slogLevel(name string) slog.Level {
+	if name == n.settings.RedisConfig()["loglevel"] {
 		return n.settings.Level()
 	}
-	switch word {
+	switch name {
 	case "debug":
 		return slog.LevelDebug
 	case "warning":
@@ -81,52 +96,4 @@ func (n *Node) slogLevel(word string) slog.Level {
 		return slog.LevelError // fatal errors are always logged
 	}
 	return slog.LevelInfo
-}
-
-// resetStats implements CONFIG RESETSTAT.
-func (n *Node) resetStats() {
-	counters := n.counters()
-	n.statsBase.Store(&counters)
-	n.observed.Reset()
-}
-
-// counters returns the INFO counters since the node started.
-func (n *Node) counters() (stats admin.Node) {
-	wire, done := n.wire.Stats(), n.handler.Stats()
-	stats.Connections, stats.Rejected = wire.Total+wire.Rejected, wire.Rejected+wire.TurnedAway
-	stats.BytesIn, stats.BytesOut = wire.BytesIn, wire.BytesOut
-	stats.Commands, stats.Errors = done.Commands, done.Errors+n.observed.ScriptErrors()
-	stats.InputOverruns, stats.OutputOverruns = wire.InputOverruns, wire.Overruns-wire.InputOverruns
-	stats.WatchedKeys, stats.EvictedScripts = done.WatchedKeys, n.info.evictedScripts.Load()
-	cache := n.evictor.Stats()
-	stats.Hits, stats.Misses, stats.Evicted, stats.Expired = cache.Hits, cache.Misses, cache.Evicted, n.expired.Load()
-	stats.ExpiredMembers = n.info.expiredMembers.Load()
-	stats.Denied = admin.Denied(n.users.Stats())
-	return stats
-}
-
-// countersSinceReset are those since the last CONFIG RESETSTAT.
-func (n *Node) countersSinceReset() admin.Node {
-	stats := n.counters()
-	if was := n.statsBase.Load(); was != nil {
-		stats.Connections -= was.Connections
-		stats.Rejected -= was.Rejected
-		stats.BytesIn -= was.BytesIn
-		stats.BytesOut -= was.BytesOut
-		stats.Commands -= was.Commands
-		stats.Errors -= was.Errors
-		stats.InputOverruns -= was.InputOverruns
-		stats.OutputOverruns -= was.OutputOverruns
-		stats.EvictedScripts -= was.EvictedScripts
-		stats.Hits -= was.Hits
-		stats.Misses -= was.Misses
-		stats.Evicted -= was.Evicted
-		stats.Expired -= was.Expired
-		stats.ExpiredMembers -= was.ExpiredMembers
-		stats.Denied.Auth -= was.Denied.Auth
-		stats.Denied.Command -= was.Denied.Command
-		stats.Denied.Key -= was.Denied.Key
-		stats.Denied.Channel -= was.Denied.Channel
-	}
-	return stats
 }

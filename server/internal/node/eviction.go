@@ -5,58 +5,44 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands"
 	"coordd/commands/evict"
 	"coordd/commands/script"
 	"coordd/commands/shard"
-	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/server/internal/shards"
 	"coordd/store"
 )
 
 const policySetting = "maxmemory-policy"
 
-func (n *Node) wireEviction() {
+func (n *Node) buildEviction() {
 	n.evictor = evict.New(evict.Config{
 		Table: n.table, RequestTimeout: n.settings.RequestTimeout, Applied: n.applied, ScriptSource: script.Source,
-		Placed: n.shards.Placed, PeerLagging: n.pressure.lagging.Load, SyncSettings: n.syncEvictionSettings,
-		HeapFull:       n.memory.Full,
+		Placed: n.raft.Placed, PeerLagging: n.pressure.PeerLagging, SyncSettings: n.syncEvictionSettings, HeapFull: n.memory.Full,
 		FeatureVersion: func() int { return n.raft.FeatureVersion() },
 		Broadcast:      func(message []byte) { n.raft.Broadcast(message) },
-		View:           func(key string, args []string) resp.Reply { return n.viewSlot(ring.SlotOf(key), 0, args) },
+		View:           func(key string, args []string) resp.Reply { return n.keyspace.ViewSlot(ring.SlotOf(key), 0, args) },
 	})
-	n.onEngine(func(id int, e *commands.Engine) {
-		n.evictor.Add(evict.Group{Index: id - 1, Log: evictionLog{n.shard(id), n, id}, Engine: e})
-	})
-	n.background(n.sharePressure)
-	n.background(func(ctx context.Context) { every(ctx, time.Second, n.limitLogCaches) }) // replicas come and go
+	n.pressure.Raft, n.pressure.Evictor, n.pressure.HeapFull = n.raft, n.evictor, n.memory.Full
 }
 
 // evictionLog implements evict.Log.
 type evictionLog struct {
 	shard.Group
-	node *Node
+	raft *shards.Raft
 	id   int
 }
 
-func (l evictionLog) Serves() bool {
-	_, ok := l.node.replica(l.id)
-	return ok
-}
-
-func (l evictionLog) HasLeader() bool { return l.node.raft.Route(uint32(l.id)).Ready() }
-
-func (l evictionLog) Leads() bool {
-	r, ok := l.node.replica(l.id)
-	return ok && r.Raft.Leads()
-}
+func (l evictionLog) Serves() bool    { _, ok := l.raft.Replica(l.id); return ok }
+func (l evictionLog) HasLeader() bool { return l.raft.HasLeader(l.id) }
+func (l evictionLog) Leads() bool     { return l.Serves() && l.raft.Leads(l.id) }
 
 // syncEvictionSettings does not wait for an election in the registry: nobody can change the
 // settings meanwhile, and the data would outgrow the limit.
 func (n *Node) syncEvictionSettings(ctx context.Context) {
-	if n.raft.Route(raftfsm.MetaGroup).Ready() {
-		_ = n.readIndex(ctx, raftfsm.MetaGroup)
+	if n.raft.HasLeader(shards.Registry) {
+		_ = n.raft.ReadIndex(ctx, shards.Registry)
 	}
 }
 
@@ -66,9 +52,8 @@ func (n *Node) startEviction() {
 	for _, name := range []string{"maxmemory", policySetting, "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"} {
 		n.live.Watch(name, func(string) { n.configureMemory() })
 	}
-	for _, task := range []func(context.Context){n.evictor.Run, n.evictor.ShareReads, n.receiveReads} {
-		n.tasks.Go(func() { task(n.running) })
-	}
+	n.background(n.evictor.Run, n.evictor.ShareReads, n.receiveReads)
+	n.every(time.Second, n.limitLogCaches) // replicas come and go
 }
 
 func (n *Node) configureMemory() {
@@ -83,12 +68,12 @@ func (n *Node) configureMemory() {
 
 // limitLogCaches keeps the replicas' caches of entries and effects from dwarfing a small maxmemory.
 func (n *Node) limitLogCaches() {
-	replicas := slices.Collect(n.hosted())
+	replicas := slices.Collect(n.raft.Hosted())
 	var bytes int64 // the default
 	if limit := n.live.Int("maxmemory"); limit > 0 && len(replicas) > 0 {
 		bytes = max(1<<20, limit/16/int64(len(replicas)))
 	}
-	n.shards.LimitHistory(bytes)
+	n.raft.LimitHistory(bytes)
 	for _, r := range replicas {
 		r.Raft.LimitLogCache(bytes)
 	}
@@ -105,33 +90,6 @@ func (n *Node) receiveReads(ctx context.Context) {
 	}
 }
 
-// noteApplied wakes the evictor, and counts expired keys except during log replay.
-func (n *Node) noteApplied(group int, e *commands.Effects) {
-	if n.shards.Group(group).Engine() == nil {
-		return
-	}
-	for i := range e.Touched {
-		if e.Touched[i].Expired && e.Now >= n.started.UnixMilli() {
-			n.expired.Add(1)
-		}
-		if members := e.Touched[i].ExpiredMembers; members > 0 && e.Now >= n.started.UnixMilli() {
-			n.info.expiredMembers.Add(uint64(members))
-		}
-	}
-	select {
-	case n.applied <- struct{}{}:
-	default:
-	}
-}
-
-// memoryFull reports whether growing writes are refused with OOM.
-func (n *Node) memoryFull() bool {
-	if n.evictor.Enabled() {
-		return n.evictor.Full()
-	}
-	return n.memory.Full()
-}
-
 // prepareEviction refuses an evicting policy until every node supports it. Otherwise
 // CONFIG SET lets eviction catch up before it answers.
 func (n *Node) prepareEviction(name, value string) (done func(), refusal string) {
@@ -139,7 +97,7 @@ func (n *Node) prepareEviction(name, value string) (done func(), refusal string)
 		return func() {}, ""
 	}
 	if name == policySetting && value != evict.NoEviction {
-		if err := n.requireFeatureVersion(store.FeatureV2); err != nil {
+		if err := n.raft.RequireVersion(store.FeatureV2); err != nil {
 			return nil, err.Error()
 		}
 	}

@@ -2,12 +2,14 @@ package node
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"sync/atomic"
 
+	"coordd/server/internal/dashboard"
 	"coordd/server/internal/httpd"
 	"coordd/server/internal/metrics"
 )
@@ -27,7 +29,7 @@ func (n *Node) listenHTTP() (err error) {
 	}
 	cfg := httpd.Config{
 		Addr: s.HTTPAddr, Hosts: slices.Clone(s.HTTPHosts), Auth: n.httpAuth(),
-		Serving: n.checkServing, Ready: n.checkReadable, Stoppable: n.checkStoppable, Log: n.log,
+		Serving: n.checkServing, Ready: n.status.CheckReadable, Stoppable: n.status.CheckStoppable, Log: n.log,
 	}
 	for _, addr := range []string{s.HTTPAddr, s.Advertise, s.PeerAdvertise} {
 		if host, _, _ := net.SplitHostPort(addr); host != "" {
@@ -51,23 +53,49 @@ func (n *Node) listenHTTP() (err error) {
 	return nil
 }
 
-// mountHTTP adds the handlers that need a started node.
+// mountMetrics serves /metrics, at first only with those of the process.
+func (n *Node) mountMetrics() {
+	r, server := metrics.New(Version, n.log), n.http.server
+	n.http.metrics = r
+	r.Add(func(s *metrics.Scrape) {
+		s.Flag("serving", "Whether the node has started and accepts clients.", n.checkServing() == nil)
+	})
+	if n.settings.MetricsAuth == "yes" {
+		server.HandlePublic("/metrics", server.Authenticated(server.Require(r, "INFO")))
+	} else {
+		server.HandlePublic("/metrics", r)
+	}
+}
+
+// mountHTTP adds the handlers and metrics that need a started node.
 func (n *Node) mountHTTP() {
 	if n.http.server == nil {
 		return
 	}
-	n.addNodeMetrics()
+	r, keys := n.http.metrics, metrics.NewKeyspace(n.status.KeyCounters)
+	n.background(keys.Run)
+	r.AddRaft(n.raft, n.topology.ActiveGroups)
+	r.ObserveReplicas(n.raft)
+	n.every(sampleInterval, func() { r.ObserveReplicas(n.raft) })
+	r.AddCommands(n.observed)
+	for _, collect := range []func(*metrics.Scrape){keys.Collect, n.status.Collect, n.collectClients, n.collectMemory} {
+		r.Add(collect)
+	}
 	if s := n.http.server; n.settings.Pprof == "yes" {
 		s.Handle("/debug/pprof/", s.Require(httpd.Profiles(), "CONFIG", "SET", "pprof", "yes"))
 	}
-	n.http.server.Handle("/", n.dashboard())
+	n.http.server.Handle("/", dashboard.New(dashboard.Config{Sessions: n.handler.Inspector(), Latency: n.observed.OverallLatency}))
 	n.http.serving.Store(true)
 }
 
-func (n *Node) closeHTTP() {
-	if n.http.server != nil {
-		n.http.server.Close()
+func (n *Node) checkServing() error {
+	switch {
+	case n.running.Err() != nil, n.http.serving.Load() && n.wire.Draining():
+		return errors.New("shutting down")
+	case !n.http.serving.Load():
+		return errors.New("starting: loading data, or waiting for name resolution or for peers to bootstrap or join a cluster")
 	}
+	return nil
 }
 
 func (n *Node) httpAuth() httpd.Auth {

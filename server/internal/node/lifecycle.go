@@ -5,14 +5,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/block"
+	"coordd/commands/pubsub"
 	"coordd/commands/session"
+	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/resp"
+	"coordd/server/internal/listen"
+	"coordd/server/internal/reshard"
+	"coordd/server/internal/shards"
+	"coordd/server/internal/topology"
 )
 
 // Reasons for which a healthy node stops by itself.
@@ -27,16 +37,23 @@ type lifecycle struct {
 	stop    context.CancelCauseFunc
 	tasks   sync.WaitGroup // background goroutines; all end after Close
 	fatal   atomic.Pointer[error]
-	remover atomic.Pointer[commands.Client] // who asked this node to remove itself
-	http    httpPort
-	wired   atomic.Bool // every component exists
+	wired   atomic.Bool // every component has started
+}
+
+// background runs loops until the node stops.
+func (l *lifecycle) background(loops ...func(context.Context)) {
+	for _, loop := range loops {
+		l.tasks.Go(func() { loop(l.running) })
+	}
+}
+
+func (l *lifecycle) every(interval time.Duration, f func()) {
+	l.tasks.Go(func() { wait.Every(l.running, interval, f) })
 }
 
 // Start opens the data directory, bootstraps or joins a cluster, and starts serving.
-// ctx bounds only the start. The client ports open last, so that clients of a node
-// that is waiting for peers are refused and try another node.
+// ctx bounds only the start.
 func (n *Node) Start(ctx context.Context) (err error) {
-	n.running, n.stop = context.WithCancelCause(context.Background())
 	detach := context.AfterFunc(ctx, func() { n.stop(ctx.Err()) })
 	defer func() {
 		if !detach() {
@@ -47,9 +64,9 @@ func (n *Node) Start(ctx context.Context) (err error) {
 			n.Wait()
 		}
 	}()
-	n.warnAboutUsers()
+	n.shared.WarnAboutUsers()
 	if n.settings.UsesTLSFiles() {
-		n.tasks.Go(func() { every(n.running, certCheckInterval, n.certs.ReloadIfChanged) })
+		n.every(certCheckInterval, n.certs.ReloadIfChanged)
 	}
 	if err = n.listenHTTP(); err != nil {
 		return err
@@ -57,37 +74,76 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	if err = n.awaitListenNames(); err != nil {
 		return err
 	}
-	if err = n.checkPorts(); err != nil {
+	ports := listen.Ports{Settings: &n.settings, Plain: n.opts.Listener, TLS: n.opts.TLSListener, Cluster: n.opts.ClusterListener, TLSConfig: n.clientTLS, Log: n.log}
+	if err = ports.Check(); err != nil {
 		return err
 	}
-	if n.raft, err = raftfsm.Open(n.running, n.nodeConfig()); err != nil {
+	if n.raft.Node, err = raftfsm.Open(n.running, n.raftConfig()); err != nil {
 		return err
 	}
-	n.shards.Attach(n.raft)
-	n.tasks.Go(func() { n.settingsCache.writeLoop(n.log) })
+	n.raft.Attach(n.raft.Node)
+	n.background(n.shared.KeepSaved)
 	n.warnAboutRedisFiles()
 	if err = n.awaitRegistry(); err != nil {
 		return err
 	}
-	return n.serve()
+	return n.serve(ports)
+}
+
+// awaitListenNames waits for the names of the ports that the node opens itself. Advertised
+// names are left out, because they may resolve only on other machines.
+func (n *Node) awaitListenNames() error {
+	var addrs []string
+	if n.opts.Listener == nil && n.opts.TLSListener == nil {
+		addrs = append(addrs, n.settings.Addr)
+	}
+	if n.opts.PeerListener == nil {
+		addrs = append(addrs, n.settings.PeerAddr)
+	}
+	return listen.AwaitOwnNames(n.running, n.log, net.DefaultResolver.LookupNetIP, addrs...)
+}
+
+// awaitRegistry keeps a node that has just joined, and so has no cached users, from accepting
+// clients before it has the registry.
+func (n *Node) awaitRegistry() error {
+	servers := n.raft.Servers(shards.Registry)
+	votes := slices.ContainsFunc(servers, func(s raftfsm.Server) bool { return s.ID == n.raft.ID() && s.Voter })
+	if votes || len(servers) > 0 && n.raft.Start() > 1 {
+		return nil
+	}
+	for n.running.Err() == nil {
+		ctx, cancel := context.WithTimeout(n.running, n.settings.RequestTimeout)
+		err := n.raft.ReadIndex(ctx, shards.Registry)
+		cancel()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-n.raft.Left():
+			return ErrRemoved
+		case <-n.running.Done():
+		default:
+			n.log.Warn("waiting for the cluster's users before accepting clients; the other nodes must be able to reach this node's peer address")
+		}
+	}
+	return context.Cause(n.running)
 }
 
 // serve starts everything that sits on top of Raft.
-func (n *Node) serve() (err error) {
-	n.blocker.Start(n.blockerConfig())
+func (n *Node) serve(ports listen.Ports) (err error) {
+	id, start, groups := n.raft.ID(), n.raft.Start(), n.raft.Cluster
+	n.blocker.Start(block.Node{ID: id, Start: start, Cluster: groups, RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable})
 	n.startEviction()
-	cfg := n.sessionConfig()
-	if n.handler, err = session.New(cfg); err != nil {
+	if n.handler, err = session.New(n.sessionConfig()); err != nil {
 		return err
 	}
-	n.hub.Start(n.pubsubCluster())
-	if err = n.limitClients(); err != nil {
+	n.hub.Start(pubsub.Cluster{Origin: id, Start: start, Cluster: groups, HasLeader: shards.ByIndex(n.raft.HasLeader)})
+	if ports.Handshakes, err = n.clientLimit.Start(&n.settings); err != nil {
 		return err
 	}
-	n.exchangeClusterPorts()
-	n.tasks.Go(func() { every(n.running, portExchangeInterval, n.exchangeClusterPorts) })
-	n.tasks.Go(func() { every(n.running, addressBookInterval, n.saveMembers) })
-	ln, err := n.listen()
+	n.topology.ExchangePorts()
+	ports.Order = n.handler.Listen
+	ln, err := ports.Open()
 	if err != nil {
 		return err
 	}
@@ -97,15 +153,12 @@ func (n *Node) serve() (err error) {
 	n.wire = resp.NewServer(ln, n.wireLimits(), n.handler)
 	n.wire.Log, n.wire.RequestMemory = n.log, n.budget.Bytes
 	n.watchSettings()
-	n.tasks.Go(func() { n.budget.run(n.running, n.raft) })
-	n.startReporting()
+	n.rebalancer.Reflect()
+	if limit, err := os.ReadFile("/proc/sys/net/core/somaxconn"); err == nil { // Go listens with the maximum
+		n.live.Reflect("tcp-backlog", strings.TrimSpace(string(limit)))
+	}
 	n.wired.Store(true)
-	for _, loop := range n.hooks.loops {
-		n.tasks.Go(func() { loop(n.running) })
-	}
-	for _, task := range []func(context.Context){n.cleanUpFailedNodes, n.trimFences, n.syncScriptLimits, n.syncStreamLimits, n.sentinel.run, n.memory.Run, n.scheduleBackups, n.watchRemoval, n.disconnectWhenLeaving} {
-		n.tasks.Go(func() { task(n.running) })
-	}
+	n.startTasks()
 	n.tasks.Go(func() {
 		if err := n.wire.Serve(); err != nil {
 			n.stop(fmt.Errorf("client port: %w", err))
@@ -115,32 +168,41 @@ func (n *Node) serve() (err error) {
 	return nil
 }
 
+func (n *Node) startTasks() {
+	n.background(
+		n.raft.Run, n.shared.Run, n.logged.Run, n.leases.Run, n.memory.Run, n.pressure.Run, n.clientLimit.Run,
+		n.topology.SaveMembers, n.sentinel.Run, n.rebalancer.FollowReplicas, n.rebalancer.Run,
+		n.maintainer.DropFailedClients, n.maintainer.DisconnectWhenLeaving, n.watchRemoval, n.backups.ExpireViews,
+		reshard.Driver{Cluster: n.resharder, Log: n.log, Changed: n.planChanged, Activity: n.commandsServed}.Run,
+		func(ctx context.Context) { n.budget.Announce(ctx, n.raft) },
+		func(ctx context.Context) { n.backups.RunSchedule(ctx, n.settings.Backups) },
+	)
+	n.every(topology.ExchangeInterval, n.topology.ExchangePorts)
+	n.every(sampleInterval, func() { n.sampleInfo(n.counters.SinceReset()) })
+}
+
+// WaitReady waits until this node can read the registry and every group that owns slots.
+// On failure it returns the group that it was waiting for.
+func (n *Node) WaitReady(ctx context.Context) (group int, err error) {
+	if err := n.raft.ReadIndex(ctx, shards.Registry); err != nil {
+		return shards.Registry, err
+	}
+	for _, id := range n.topology.GroupsWithSlots() {
+		if err := n.raft.ReadIndex(ctx, id); err != nil {
+			return id, err
+		}
+	}
+	return 0, nil
+}
+
 func (n *Node) watchRemoval(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-n.raft.Left():
 		n.log.Error("this node was removed from the cluster (CLUSTER FORGET) and is stopping; to add it again, keep its data directory and start it with --join and another --dir")
-		n.awaitRemover(ctx)
+		n.maintainer.AwaitRemover(ctx)
 		n.stop(ErrRemoved)
 	}
-}
-
-// disconnectWhenLeaving closes the connections that wait for other clients' commands, from
-// the moment at which a node that is being removed may no longer hear of those.
-func (n *Node) disconnectWhenLeaving(ctx context.Context) {
-	const interval = 100 * time.Millisecond
-	disconnectBlocked := sync.OnceFunc(n.blocker.DisconnectAll)
-	every(ctx, interval, func() {
-		if !n.raft.Leaving() {
-			return
-		}
-		disconnectBlocked()
-		for _, c := range n.clients.All() {
-			if s := c.State(); s.Told() && !s.Blocked && c != n.remover.Load() {
-				c.Kill()
-			}
-		}
-	})
 }
 
 // fail handles an error after which Raft acknowledges nothing more.
@@ -160,9 +222,6 @@ func (n *Node) FatalError() error {
 	}
 	return nil
 }
-
-// Raft returns the Raft layer of a started node.
-func (n *Node) Raft() *raftfsm.Node { return n.raft }
 
 // AwaitStop blocks until ctx ends, and returns nil, or until the node has to stop, and
 // returns why. The caller then calls Close.
@@ -193,36 +252,27 @@ func (n *Node) Abort() {
 	n.raft.Abort()
 }
 
-// Close disconnects the clients and releases the ports and the data directory. A node that has
-// not stopped by itself first answers the running commands. Call it once.
+// Close is the graceful shutdown. A node that has not stopped by itself first answers the running
+// commands. Then it disconnects the clients and releases its ports and data directory. Call it once.
 func (n *Node) Close() error {
 	if n.wire != nil && n.running.Err() == nil {
 		n.wire.Drain(drainTimeout)
 	}
 	n.stop(nil)
-	defer n.closeHTTP()
+	if n.http.server != nil {
+		defer n.http.server.Close()
+	}
 	if n.wire != nil {
 		n.wire.Close()
 	}
-	if n.raft == nil {
+	if n.raft.Node == nil {
 		return nil
 	}
 	n.hub.Close()
 	n.blocker.Close()
-	defer n.settingsCache.flush()
+	defer n.shared.Flush()
 	return n.raft.Close()
 }
 
 // Wait waits for the commands and background tasks that were running at Close.
 func (n *Node) Wait() { n.tasks.Wait() }
-
-// every calls f after each interval until ctx ends.
-func every(ctx context.Context, interval time.Duration, f func()) {
-	for tick := time.Tick(interval); ; f() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick:
-		}
-	}
-}

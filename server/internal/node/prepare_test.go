@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/raftfsm"
+	"coordd/server/internal/shards"
 	"coordd/store"
 )
 
@@ -51,8 +52,8 @@ func TestSlotsWaitForTheDestinationsFeatureVersion(t *testing.T) {
 		registry, group *Node
 		want            error
 	}{{v2, v2, nil}, {v3, v3, nil}, {v3, v2, raftfsm.ErrUnavailable}} {
-		g := c.group.raft.Group(firstGroup)
-		if _, err := c.registry.servePrepare(t.Context(), g, "", nil); !errors.Is(err, c.want) {
+		g := c.group.raft.Local(shards.First)
+		if _, err := c.registry.logged.ServePrepare(t.Context(), g, "", nil); !errors.Is(err, c.want) {
 			t.Errorf("cluster at %d, group at %d: got %v, want %v", c.registry.raft.FeatureVersion(), g.FeatureVersion(), err, c.want)
 		}
 	}

@@ -31,7 +31,7 @@ const (
 
 var errSuperseded = errors.New("the move has ended")
 
-// Driver carries out the moves whose source group this node leads.
+// Driver executes the moves whose source group this node leads.
 type Driver struct {
 	Cluster Cluster
 	Log     *slog.Logger
@@ -221,6 +221,6 @@ func (d Driver) updateMove(ctx context.Context, id uint64, change func(*Plan, ri
 func (d Driver) move(p Plan) *move.Move {
 	m := p.Move
 	return &move.Move{
-		ID: p.MoveID, Slots: m.Slots, From: m.From - 1, To: m.To - 1, Source: d.Cluster.Log(m.From), Dest: d.Cluster.Log(m.To),
+		ID: p.MoveID, Slots: m.Slots, From: shards.Index(m.From), To: shards.Index(m.To), Source: d.Cluster.Log(m.From), Dest: d.Cluster.Log(m.To),
 	}
 }

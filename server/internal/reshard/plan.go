@@ -1,7 +1,7 @@
-// Package reshard moves slots between groups until the slot map is the ring of a given size.
+// Package reshard drives slot migration until the slot map is the ring of a given size.
 //
-// The Plan in the registry names one Move at a time. The leader of its source group carries
-// it out, and any later leader can repeat it from the state of the two groups.
+// The Plan in the registry names one Move at a time. The leader of its source group executes
+// it with package move, and any later leader can repeat it from the state of the two groups.
 package reshard
 
 import (

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"coordd/internal/varint"
 	"coordd/raftfsm"
 )
 
@@ -37,7 +38,7 @@ func (c *Cluster) Calls() map[string]raftfsm.GroupCall {
 	return map[string]raftfsm.GroupCall{
 		viewCall: c.handler(c.serveView), readIndexCall: c.handler(serveReadIndex), pollCall: c.handler(servePoll),
 		chunkCall: func(_ context.Context, _ *raftfsm.Group, _ string, body []byte) ([]byte, error) {
-			if rest := c.parked.take((&reader{rest: body}).number()); rest != nil {
+			if rest := c.parked.take((&varint.Reader{Rest: body}).Uint()); rest != nil {
 				return c.parked.firstChunk(rest), nil
 			}
 			return nil, nil
@@ -47,10 +48,10 @@ func (c *Cluster) Calls() map[string]raftfsm.GroupCall {
 
 func (c *Cluster) handler(serve func(context.Context, request) ([]byte, error)) raftfsm.GroupCall {
 	return func(ctx context.Context, log *raftfsm.Group, from string, body []byte) ([]byte, error) {
-		if log.ID == raftfsm.MetaGroup {
-			return nil, errMalformed
+		if log.ID == Registry {
+			return nil, varint.ErrMalformed
 		}
-		r, current := c.groups[log.ID-1].local()
+		r, current := c.groups[Index(int(log.ID))].local()
 		if current != log {
 			return nil, raftfsm.ErrUnavailable
 		}
@@ -66,22 +67,22 @@ func (c *Cluster) handler(serve func(context.Context, request) ([]byte, error)) 
 // call returns the leader's whole reply. It starts over if a chunk is lost, as in a failover.
 func (g *group) call(ctx context.Context, name string, body []byte) (reply []byte, err error) {
 	for token := uint64(0); ; {
-		var in reader
+		var in varint.Reader
 		if token == 0 {
 			reply = nil
-			in.rest, err = g.route().Call(ctx, name, body)
+			in.Rest, err = g.route().Call(ctx, name, body)
 		} else {
-			in.rest, err = g.route().Call(ctx, chunkCall, appendNumbers(nil, token))
+			in.Rest, err = g.route().Call(ctx, chunkCall, appendNumbers(nil, token))
 		}
 		if err != nil {
 			return nil, err
 		}
-		if token = in.number(); reply == nil {
-			reply = in.rest
+		if token = in.Uint(); reply == nil {
+			reply = in.Rest
 		} else {
-			reply = append(reply, in.rest...)
+			reply = append(reply, in.Rest...)
 		}
-		if token == 0 && in.err == nil {
+		if token == 0 && in.Err == nil {
 			return reply, nil
 		}
 	}

@@ -2,7 +2,12 @@
 // one and through the group's leader otherwise. It implements the interfaces of package shard.
 //
 // The node receives each group's effects once and in log order. Every replica of a placed
-// group keeps a short history of them, which other nodes poll by log index.
+// group keeps a short history of them, which other nodes poll by log index. A node without a
+// replica batches its reads to the leader.
+//
+// Throughout package server a group is an int ID, as in package ring and in what users see:
+// Registry is 0 and data groups count from First. Raft converts it to raftfsm's uint32, and
+// Index and ID to and from the indexes of package commands, which count data groups from 0.
 package shards
 
 import (
@@ -33,7 +38,7 @@ type Config struct {
 	Log        *slog.Logger
 }
 
-// Cluster implements shard.Cluster. Its methods take Raft group IDs, except for Group.
+// Cluster implements shard.Cluster. Its methods take group IDs, except for Group.
 type Cluster struct {
 	cfg     Config
 	raft    atomic.Pointer[raftfsm.Node] // nil until Attach
@@ -59,7 +64,7 @@ func New() *Cluster {
 	c.LimitHistory(0)
 	for i := range c.groups {
 		g := &c.groups[i]
-		g.cluster, g.id = c, uint32(i+1)
+		g.cluster, g.id = c, ID(i)
 		g.views.send, g.marks.send = g.sendViews, g.sendMarks
 	}
 	return c
@@ -96,12 +101,15 @@ func (c *Cluster) Run(ctx context.Context) {
 // Group implements shard.Cluster.
 func (c *Cluster) Group(index int) shard.Group { return &c.groups[index] }
 
+// Shard returns the data group with an ID, hosted or not.
+func (c *Cluster) Shard(id int) shard.Group { return c.Group(Index(id)) }
+
 // Open registers the engine of a new replica, before its first entry.
-func (c *Cluster) Open(id uint32, e *commands.Engine) {
-	if int(id) > c.Map().Groups {
-		c.SetPlaced(int(id))
+func (c *Cluster) Open(id int, e *commands.Engine) {
+	if id > c.Map().Groups {
+		c.SetPlaced(id)
 	}
-	g, r := &c.groups[id-1], &replica{engine: e}
+	g, r := &c.groups[Index(id)], &replica{engine: e}
 	e.Observe(func(done *commands.Effects) { g.applied(r, done) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -113,8 +121,8 @@ func (c *Cluster) Open(id uint32, e *commands.Engine) {
 }
 
 // Drop forgets the engine of a replica that has closed.
-func (c *Cluster) Drop(id uint32) {
-	g := &c.groups[id-1]
+func (c *Cluster) Drop(id int) {
+	g := &c.groups[Index(id)]
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.replica.Store(nil)
@@ -148,10 +156,10 @@ type Replica struct {
 
 // Replica returns the local replica of a data group, unless it is still catching up.
 func (c *Cluster) Replica(id int) (Replica, bool) {
-	if id < 1 || id > len(c.groups) {
+	if id < First || id > len(c.groups) {
 		return Replica{}, false
 	}
-	r, log := c.groups[id-1].local()
+	r, log := c.groups[Index(id)].local()
 	if r == nil {
 		return Replica{}, false
 	}
@@ -161,10 +169,17 @@ func (c *Cluster) Replica(id int) (Replica, bool) {
 // Hosted yields what Replica returns, in order of ID.
 func (c *Cluster) Hosted() iter.Seq[Replica] {
 	return func(yield func(Replica) bool) {
-		for id := 1; id <= c.Map().Groups; id++ {
+		for id := First; id <= c.Map().Groups; id++ {
 			if r, ok := c.Replica(id); ok && !yield(r) {
 				return
 			}
 		}
+	}
+}
+
+// Led yields the replicas that lead their group.
+func (c *Cluster) Led() iter.Seq[Replica] {
+	return func(yield func(Replica) bool) {
+		c.Hosted()(func(r Replica) bool { return !r.Raft.Leads() || yield(r) })
 	}
 }

@@ -2,10 +2,12 @@ package shards
 
 import (
 	"encoding"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 
 	"coordd/commands"
+	"coordd/internal/varint"
 	"coordd/store"
 )
 
@@ -69,9 +71,9 @@ func encodeValue(b []byte, value any) (name string, body []byte) {
 }
 
 // nextItemFor skips the items for other nodes. name is nil at the end.
-func (r *reader) nextItemFor(node string) (name, body []byte) {
-	for r.more() {
-		if to, name, body := r.field(), r.field(), r.field(); len(to) == 0 || string(to) == node {
+func nextItemFor(r *varint.Reader, node string) (name, body []byte) {
+	for r.More() {
+		if to, name, body := r.Bytes(), r.Bytes(), r.Bytes(); len(to) == 0 || string(to) == node {
 			return name, body
 		}
 	}
@@ -79,23 +81,23 @@ func (r *reader) nextItemFor(node string) (name, body []byte) {
 }
 
 func concerns(items []byte, node string) bool {
-	name, _ := (&reader{rest: items}).nextItemFor(node)
+	name, _ := nextItemFor(&varint.Reader{Rest: items}, node)
 	return name != nil
 }
 
 // appendItemsFor copies a node's items without their addressee.
 func appendItemsFor(b, items []byte, node string) []byte {
-	in := reader{rest: items}
-	for name, body := in.nextItemFor(node); name != nil; name, body = in.nextItemFor(node) {
+	in := varint.Reader{Rest: items}
+	for name, body := nextItemFor(&in, node); name != nil; name, body = nextItemFor(&in, node) {
 		b = appendFields(b, name, body)
 	}
 	return b
 }
 
 func (d Decoders) decodeItems(e *commands.Effects, items []byte) (err error) {
-	in := reader{rest: items}
-	for in.more() {
-		name, body := in.text(), in.field()
+	in := varint.Reader{Rest: items}
+	for in.More() {
+		name, body := in.Text(), in.Bytes()
 		if name != expiredItem {
 			var value any
 			value, err = d.decodeValue(name, body)
@@ -107,27 +109,27 @@ func (d Decoders) decodeItems(e *commands.Effects, items []byte) (err error) {
 			return fmt.Errorf("effect %q of entry %d: %w", name, e.Index, err)
 		}
 	}
-	return in.err
+	return in.Err
 }
 
 func (d Decoders) decodeValue(name string, body []byte) (value any, err error) {
-	in := reader{rest: body}
+	in := varint.Reader{Rest: body}
 	switch name {
 	case messageItem:
-		value = commands.Message{Shard: in.flag(), Channel: in.text(), Author: in.text(), Payload: in.text()}
+		value = commands.Message{Shard: in.Uint() != 0, Channel: in.Text(), Author: in.Text(), Payload: in.Text()}
 	case eventItem:
-		value = commands.Event{Class: commands.EventClass(in.number()), DB: int(in.number()), Name: in.text(), Key: in.text(), Author: in.text()}
+		value = commands.Event{Class: commands.EventClass(in.Uint()), DB: int(in.Uint()), Name: in.Text(), Key: in.Text(), Author: in.Text()}
 	case slotsItem:
 		var changed commands.SlotsChanged
-		in.err = json.Unmarshal(body, &changed)
+		in.Err = json.Unmarshal(body, &changed)
 		value = changed
 	default:
 		if decode := d[name]; decode != nil {
 			return decode(body)
 		}
-		in.fail()
+		in.Fail()
 	}
-	return value, in.err
+	return value, in.Err
 }
 
 func appendTouched(b []byte, touched []store.Touch) []byte {
@@ -140,18 +142,18 @@ func appendTouched(b []byte, touched []store.Touch) []byte {
 }
 
 func decodeTouched(b []byte) (touched []store.Touch, err error) {
-	in := reader{rest: b}
-	for in.more() {
-		head := in.number()
+	in := varint.Reader{Rest: b}
+	for in.More() {
+		head := in.Uint()
 		if head>>2 >= commands.Databases {
-			return nil, errMalformed
+			return nil, varint.ErrMalformed
 		}
 		touched = append(touched, store.Touch{
 			DB: int(head >> 2), All: head&2 != 0, Expired: head&1 != 0,
-			ExpiredMembers: int32(in.number()), Key: in.text(), Author: in.text(),
+			ExpiredMembers: int32(in.Uint()), Key: in.Text(), Author: in.Text(),
 		})
 	}
-	return touched, in.err
+	return touched, in.Err
 }
 
 // touchEverything stands in for touched keys that are no longer known.
@@ -161,4 +163,25 @@ func touchEverything() []store.Touch {
 		touched[db] = store.Touch{DB: db, All: true}
 	}
 	return touched
+}
+
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}
+
+func appendFields[T string | []byte](b []byte, fields ...T) []byte {
+	for _, f := range fields {
+		b = varint.AppendBytes(b, f)
+	}
+	return b
+}
+
+func bit(set bool) uint64 {
+	if set {
+		return 1
+	}
+	return 0
 }

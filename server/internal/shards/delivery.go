@@ -47,7 +47,7 @@ func (g *group) logGap(cause string, through uint64) {
 	g.cluster.cfg.Log.Info("gap in a group's messages", "group", g.id, "cause", cause, "after", g.delivered, "through", through)
 }
 
-func (g *group) deliver(e *commands.Effects) { g.cluster.cfg.Deliver(int(g.id)-1, e) }
+func (g *group) deliver(e *commands.Effects) { g.cluster.cfg.Deliver(Index(g.id), e) }
 
 // adopt makes r the source, unless it is behind the delivered effects or lacks later ones.
 func (g *group) adopt(r *replica) bool {
@@ -66,7 +66,7 @@ func (g *group) adopt(r *replica) bool {
 	}
 	g.deliverPage(p, from)
 	g.source.Store(r)
-	g.cluster.cfg.EngineChanged(int(g.id) - 1)
+	g.cluster.cfg.EngineChanged(Index(g.id))
 	g.gapSince = time.Time{}
 	g.abandonPoll()
 	return true
@@ -76,7 +76,7 @@ func (g *group) adopt(r *replica) bool {
 func (g *group) detach() {
 	if g.source.Swap(nil) != nil {
 		g.touching = g.wanted.Load() > 0
-		g.cluster.cfg.EngineChanged(int(g.id) - 1)
+		g.cluster.cfg.EngineChanged(Index(g.id))
 	}
 }
 

@@ -18,7 +18,7 @@ const retryPause = 2 * time.Millisecond
 // group implements shard.Group.
 type group struct {
 	cluster *Cluster
-	id      uint32
+	id      int
 
 	replica atomic.Pointer[replica] // nil unless one is open
 	source  atomic.Pointer[replica] // the replica while it supplies the effects; changed under mu
@@ -40,13 +40,13 @@ type replica struct {
 	history history
 }
 
-func (g *group) route() *raftfsm.Route { return g.cluster.raft.Load().Route(g.id) }
+func (g *group) route() *raftfsm.Route { return g.cluster.raft.Load().Route(uint32(g.id)) }
 
 // local returns the replica and its log if they can serve reads, or else nil.
 func (g *group) local() (*replica, *raftfsm.Group) {
 	r, raft := g.replica.Load(), g.cluster.raft.Load()
 	if r != nil && raft != nil {
-		if log := raft.Group(g.id); log != nil && g.replica.Load() == r {
+		if log := raft.Group(uint32(g.id)); log != nil && g.replica.Load() == r {
 			return r, log
 		}
 	}
@@ -99,7 +99,7 @@ func (g *group) ReadIndex(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return now, g.cluster.cfg.AfterRead(ctx, int(g.id))
+	return now, g.cluster.cfg.AfterRead(ctx, g.id)
 }
 
 // catchUp receives the effects of all acknowledged writes, from the replica if possible.

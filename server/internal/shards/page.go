@@ -2,6 +2,7 @@ package shards
 
 import (
 	"coordd/commands"
+	"coordd/internal/varint"
 )
 
 // cursor asks for the effects after a log index.
@@ -13,9 +14,9 @@ type cursor struct {
 func (c cursor) encode() []byte { return appendNumbers(nil, c.after, bit(c.touched)) }
 
 func decodeCursor(b []byte) (cursor, error) {
-	in := reader{rest: b}
-	c := cursor{in.number(), in.flag()}
-	return c, in.err
+	in := varint.Reader{Rest: b}
+	c := cursor{in.Uint(), in.Uint() != 0}
+	return c, in.Err
 }
 
 // bounds places a page in the log.
@@ -59,17 +60,17 @@ func encodePage(b bounds, node string, emitted, touched []record) []byte {
 }
 
 func (d Decoders) page(b []byte) (p page, err error) {
-	in := reader{rest: b}
-	p.bounds = bounds{in.number(), in.number(), in.number(), in.number()}
-	for in.more() {
-		e := commands.Effects{Index: in.number(), Now: int64(in.number())}
-		if e.Touched, err = decodeTouched(in.field()); err != nil {
+	in := varint.Reader{Rest: b}
+	p.bounds = bounds{in.Uint(), in.Uint(), in.Uint(), in.Uint()}
+	for in.More() {
+		e := commands.Effects{Index: in.Uint(), Now: int64(in.Uint())}
+		if e.Touched, err = decodeTouched(in.Bytes()); err != nil {
 			return p, err
 		}
-		if err = d.decodeItems(&e, in.field()); err != nil {
+		if err = d.decodeItems(&e, in.Bytes()); err != nil {
 			return p, err
 		}
 		p.entries = append(p.entries, e)
 	}
-	return p, in.err
+	return p, in.Err
 }

@@ -2,11 +2,11 @@ package shards
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
 
+	"coordd/internal/varint"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 )
@@ -44,7 +44,7 @@ func (g *group) stream(ctx context.Context) {
 // awaitReplicaCheck returns when the local replica should be checked again, or ctx has ended.
 func (g *group) awaitReplicaCheck(ctx context.Context) {
 	m, interval := g.cluster.Map(), replicaCheck
-	if int(g.id) > m.Ring.Groups() {
+	if g.id > m.Ring.Groups() {
 		interval = emptyCheck
 	}
 	select {
@@ -78,9 +78,9 @@ func (g *group) fetch(ctx context.Context, call string) (p page, used bool, err 
 	if err != nil {
 		return p, false, err
 	}
-	in := reader{rest: reply}
-	now := int64(in.number())
-	if p, err = g.cluster.cfg.Decoders.page(in.rest); err != nil {
+	in := varint.Reader{Rest: reply}
+	now := int64(in.Uint())
+	if p, err = g.cluster.cfg.Decoders.page(in.Rest); err != nil {
 		return p, false, err
 	}
 	p.now = now
@@ -146,5 +146,5 @@ func serveReadIndex(ctx context.Context, r request) ([]byte, error) {
 }
 
 func (r request) page(now int64, from cursor) []byte {
-	return append(binary.AppendUvarint(nil, uint64(now)), r.history.read(r.from, from, pageBytes)...)
+	return append(appendNumbers(nil, uint64(now)), r.history.read(r.from, from, pageBytes)...)
 }

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/varint"
 	"coordd/resp"
 )
 
@@ -25,7 +26,7 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 	if err != nil {
 		return nil, err
 	}
-	return replies, g.cluster.cfg.AfterRead(ctx, int(g.id))
+	return replies, g.cluster.cfg.AfterRead(ctx, g.id)
 }
 
 // views is a copy of one caller's commands, since the caller may give up before they are sent.
@@ -41,23 +42,23 @@ func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply
 		body = append(body, r.body...)
 	}
 	var wire []byte
-	unanswered := reader{rest: body}
+	unanswered := varint.Reader{Rest: body}
 	answers := make([][]resp.Reply, len(requests))
 	for i, r := range requests {
 		answers[i] = make([]resp.Reply, 0, r.count)
 		received := 0
 		for range r.count {
 			if len(wire) == 0 && r.partial && received >= pageBytes {
-				unanswered.field()
+				unanswered.Bytes()
 				continue
 			}
 			if len(wire) == 0 {
 				var err error
-				if wire, err = g.call(ctx, viewCall, unanswered.rest); err != nil {
+				if wire, err = g.call(ctx, viewCall, unanswered.Rest); err != nil {
 					return nil, err
 				}
 			}
-			unanswered.field()
+			unanswered.Bytes()
 			reply, n, err := resp.ParseDeep(wire)
 			if err != nil {
 				return nil, fmt.Errorf("reply from the leader of group %d: %w", g.id, err)
@@ -73,11 +74,11 @@ func (c *Cluster) serveView(ctx context.Context, r request) (wire []byte, err er
 	if err != nil {
 		return nil, err
 	}
-	for in := (reader{rest: r.body}); in.more() && len(wire) < pageBytes; { // the caller sends the rest again
+	for in := (varint.Reader{Rest: r.body}); in.More() && len(wire) < pageBytes; { // the caller sends the rest again
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		wire = c.view(r.engine, now, in.field()).Append(wire, resp.Wire)
+		wire = c.view(r.engine, now, in.Bytes()).Append(wire, resp.Wire)
 	}
 	return wire, nil
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 const (
@@ -65,22 +67,12 @@ func (l *Lease) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer close(l.stopped)
-	tasks.Go(func() { repeat(ctx, func() { l.sync(ctx) }) })
-	repeat(ctx, func() {
-		if time.Since(*l.synced.Load()) > askPeersAfter {
-			l.askPeers(ctx, &tasks)
-		}
+	tasks.Go(func() {
+		l.sync(ctx)
+		wait.Every(ctx, renewInterval, func() { l.sync(ctx) })
 	})
-}
-
-func repeat(ctx context.Context, f func()) {
-	for tick := time.Tick(renewInterval); ctx.Err() == nil; {
-		f()
-		select {
-		case <-ctx.Done():
-		case <-tick:
-		}
-	}
+	l.askPeers(ctx, &tasks)
+	wait.Every(ctx, renewInterval, func() { l.askPeers(ctx, &tasks) })
 }
 
 func (l *Lease) sync(ctx context.Context) {
@@ -91,9 +83,12 @@ func (l *Lease) sync(ctx context.Context) {
 	}
 }
 
-// askPeers runs one round. It waits for all peers rather than for a majority, because any of
-// them may know more. An exchange that outlasts the round still counts when it ends.
+// askPeers runs one round if the registry is late. It waits for all peers rather than a majority,
+// because any of them may know more. An exchange that outlasts the round still counts when it ends.
 func (l *Lease) askPeers(ctx context.Context, tasks *sync.WaitGroup) {
+	if time.Since(*l.synced.Load()) <= askPeersAfter {
+		return
+	}
 	began, nodes := time.Now(), l.cfg.Nodes()
 	done, asked := make(chan struct{}, len(nodes)), 0
 	l.mu.Lock()
@@ -105,12 +100,12 @@ func (l *Lease) askPeers(ctx context.Context, tasks *sync.WaitGroup) {
 		}
 	}
 	l.mu.Unlock()
-	wait, cancel := context.WithTimeout(ctx, roundWait)
+	round, cancel := context.WithTimeout(ctx, roundWait)
 	defer cancel()
 	for range asked {
 		select {
 		case <-done:
-		case <-wait.Done():
+		case <-round.Done():
 		}
 	}
 	l.update(func() { l.round = began })

@@ -1,15 +1,8 @@
-// Package shared stores the cluster's users and settings in the registry (group 0), and moves
-// them there from group 1, which holds them at feature version 1.
-//
-// The move has two idempotent steps that any node can repeat: a log entry seals group 1's
-// copy, and one registry change stores it unless that was done before. Versions continue
-// from group 1's log indexes, so a node can apply the two logs in any order and keep the newest.
 package shared
 
 import (
 	"context"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -99,14 +92,6 @@ func (ts Tables) Encode(settings, users Content) map[string]string {
 	values[ts.Settings.versionName()] = strconv.FormatUint(settings.Version, 10)
 	values[ts.Users.versionName()] = strconv.FormatUint(users.Version, 10)
 	return values
-}
-
-// Load observes all values of a registry.
-func (ts Tables) Load(values map[string]string) {
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		ts.Settings.Observe(name, values[name])
-		ts.Users.Observe(name, values[name])
-	}
 }
 
 // Create stores the tables in the registry, unless they exist.

@@ -5,11 +5,12 @@ package textfile
 import (
 	"bytes"
 	"encoding/binary"
-	"io/fs"
+	"encoding/json"
 	"os"
-	"path/filepath"
 	"strings"
 	"unicode/utf16"
+
+	"coordd/internal/atomicfile"
 )
 
 const utf8BOM = "\uFEFF"
@@ -45,44 +46,24 @@ func DecodeUTF16(content []byte) string {
 	return string(content)
 }
 
-// Replace replaces a file's content atomically and durably.
-func Replace(path, content string) (err error) {
-	mode := fs.FileMode(0o600)
-	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new-*")
-	if err != nil {
+// Replace replaces a file's content atomically and durably, and keeps its mode.
+func Replace(path, content string) error {
+	return atomicfile.Replace(path, func(f *os.File) error {
+		_, err := f.WriteString(content)
+		if info, missing := os.Stat(path); err == nil && missing == nil {
+			err = f.Chmod(info.Mode().Perm())
+		}
 		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = f.Close()
-			_ = os.Remove(f.Name())
-		}
-	}()
-	for _, step := range []func() error{
-		func() error { _, err := f.WriteString(content); return err },
-		func() error { return f.Chmod(mode) },
-		f.Sync, f.Close,
-		func() error { return os.Rename(f.Name(), path) },
-		func() error { return syncDir(filepath.Dir(path)) },
-	} {
-		if err = step(); err != nil {
-			return err
-		}
-	}
-	return nil
+	})
 }
 
-// syncDir makes a rename in the directory durable.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
+// WriteJSON is Replace with an indented JSON value.
+func WriteJSON(path string, value any) error {
+	content, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		return err
 	}
-	defer dir.Close()
-	return dir.Sync()
+	return Replace(path, string(content)+"\n")
 }
 
 // Lines returns the trimmed, non-empty lines of text.

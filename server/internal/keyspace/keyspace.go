@@ -1,0 +1,263 @@
+// Package keyspace reads keys for commands that run outside a session's routing, such as INFO and
+// CLUSTER COUNTKEYSINSLOT. It uses the local replica of a group, or else the group's leader.
+package keyspace
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/admin"
+	"coordd/commands/script"
+	"coordd/commands/shard"
+	"coordd/raftfsm"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/server/internal/shards"
+	"coordd/server/internal/topology"
+	"coordd/store"
+)
+
+const (
+	keyCountsCall = "key-counts"
+	slotKeysCall  = "slot-keys"
+	// noWritesName is the internal read "coordd.no-writes command script".
+	noWritesName = "coordd.no-writes"
+
+	countTimeout = time.Second
+)
+
+// Reader reads from any group.
+type Reader struct {
+	Raft     *shards.Raft
+	Topology *topology.View
+	Table    func() *commands.Table
+	Running  context.Context // ends when the node stops
+}
+
+// Calls returns the handlers for raftfsm.Config.GroupCalls.
+func (k *Reader) Calls() map[string]raftfsm.GroupCall {
+	return map[string]raftfsm.GroupCall{keyCountsCall: serveJSON(k.Raft, countKeys), slotKeysCall: serveJSON(k.Raft, readSlot)}
+}
+
+// replicaQuery computes an answer from a replica.
+type replicaQuery[Q, A any] func(context.Context, shards.Replica, Q) (A, error)
+
+// askReplica runs query on the local replica of a group, or else as the named call on its leader.
+func askReplica[Q, A any](ctx context.Context, raft *shards.Raft, group int, call string, query replicaQuery[Q, A], q Q) (answer A, err error) {
+	if r, ok := raft.Replica(group); ok {
+		if answer, err = query(ctx, r, q); err == nil || ctx.Err() != nil { // otherwise the replica has closed
+			return answer, err
+		}
+	}
+	body, err := json.Marshal(q)
+	if err == nil {
+		body, err = raft.Route(group).Call(ctx, call, body)
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &answer)
+	}
+	return answer, err
+}
+
+// serveJSON is the leader's side of askReplica.
+func serveJSON[Q, A any](raft *shards.Raft, query replicaQuery[Q, A]) raftfsm.GroupCall {
+	return func(ctx context.Context, g *raftfsm.Group, _ string, body []byte) ([]byte, error) {
+		r, ok := raft.Replica(int(g.ID))
+		if !ok {
+			return nil, raftfsm.ErrUnavailable
+		}
+		var q Q
+		if err := json.Unmarshal(body, &q); err != nil {
+			return nil, err
+		}
+		answer, err := query(ctx, r, q)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(answer)
+	}
+}
+
+func countKeys(_ context.Context, r shards.Replica, _ struct{}) (counts admin.Keyspace, _ error) {
+	for db := range counts {
+		c := &counts[db]
+		c.Subexpiry = r.Engine.KeysWithExpiringMembers(db)
+		if c.Keys, c.Expires = r.Engine.Keys(db); c.Expires > 0 {
+			c.TotalTTL = r.Engine.TotalTTL(db, r.Raft.Now())
+		}
+	}
+	return counts, nil
+}
+
+// Counts implements admin.Config.Keyspace. INFO must work during an outage, so groups
+// without a local replica or a reachable leader are left out. So are those that are replaying
+// their log, since a slow entry holds the engine's lock.
+func (k *Reader) Counts(groups commands.GroupSet) (total admin.Keyspace) {
+	ctx, cancel := context.WithTimeout(k.Running, countTimeout)
+	defer cancel()
+	parts := make([]admin.Keyspace, k.Topology.ActiveGroups())
+	var wg sync.WaitGroup
+	for i := range parts {
+		id := shards.ID(i)
+		count := func() { parts[i], _ = askReplica(ctx, k.Raft, id, keyCountsCall, countKeys, struct{}{}) }
+		switch r, hosted := k.Raft.Replica(id); {
+		case !groups.Has(i), hosted && r.Raft.Replaying():
+		case hosted:
+			count()
+		case k.Raft.HasLeader(id) || k.Topology.ExpectsLeader(id):
+			wg.Go(count)
+		}
+	}
+	wg.Wait()
+	for _, part := range parts {
+		for db, c := range part {
+			total[db].Keys += c.Keys
+			total[db].Expires += c.Expires
+			total[db].TotalTTL += c.TotalTTL
+			total[db].Subexpiry += c.Subexpiry
+		}
+	}
+	return total
+}
+
+type slotQuery struct {
+	DB    int
+	Slot  uint16
+	Limit int
+	Names bool // otherwise the keys are only counted
+}
+
+type slotAnswer struct {
+	Served bool
+	Count  int
+	Names  [][]byte // JSON strings are not binary-safe
+}
+
+func readSlot(ctx context.Context, r shards.Replica, q slotQuery) (a slotAnswer, err error) {
+	if _, err := r.Raft.Read(ctx); err != nil {
+		return a, err
+	}
+	r.Engine.Inspect(0, func(tx *store.Tx) {
+		served, restricted := tx.Slots()
+		if a.Served = !restricted || served.Has(q.Slot); !a.Served {
+			return
+		}
+		tx.On(q.DB).ScanSlots(q.Slot, q.Slot, 0, q.Limit, func(key string, _ store.Type) {
+			if a.Count++; q.Names {
+				a.Names = append(a.Names, []byte(key))
+			}
+		})
+	})
+	return a, nil
+}
+
+// querySlot reads a slot with the usual consistency, following it if it moves.
+func (k *Reader) querySlot(q slotQuery) (slotAnswer, error) {
+	ctx, cancel := k.Raft.RequestContext()
+	defer cancel()
+	for {
+		m := k.Raft.Map()
+		a, err := askReplica(ctx, k.Raft, m.Ring.Owner(q.Slot), slotKeysCall, readSlot, q)
+		if err != nil || a.Served {
+			return a, err
+		}
+		if err := k.Raft.AwaitMap(ctx, m); err != nil {
+			return a, err
+		}
+	}
+}
+
+// ScanSlot calls f for up to limit keys of a slot.
+func (k *Reader) ScanSlot(db int, slot uint16, limit int, f func(key string)) error {
+	a, err := k.querySlot(slotQuery{DB: db, Slot: slot, Limit: limit, Names: true})
+	for _, name := range a.Names {
+		f(string(name))
+	}
+	return err
+}
+
+// CountSlot counts the keys of a slot.
+func (k *Reader) CountSlot(db int, slot uint16) (int, error) {
+	a, err := k.querySlot(slotQuery{DB: db, Slot: slot, Limit: math.MaxInt})
+	return a.Count, err
+}
+
+// LocalKeys counts the keys of a database in this node's replicas, and those with a deadline.
+func (k *Reader) LocalKeys(db int) (keys, expires int) {
+	for r := range k.Raft.Hosted() {
+		all, expiring := r.Engine.Keys(db)
+		keys, expires = keys+all, expires+expiring
+	}
+	return keys, expires
+}
+
+// ReadKey runs a single-key read with the usual consistency.
+func (k *Reader) ReadKey(db int, args []string) resp.Reply {
+	spec, refusal := k.Table().Resolve(args)
+	if spec == nil {
+		return refusal
+	}
+	return k.ViewSlot(slotOfKeys(spec, args), db, args)
+}
+
+// slotOfKeys returns the slot of a command's first key, or 0.
+func slotOfKeys(spec *commands.Spec, args []string) uint16 {
+	for i := range spec.Keys.In(args) {
+		return ring.SlotOf(args[i])
+	}
+	return 0
+}
+
+// ViewSlot runs a read in the group that serves a slot, and waits while the slot moves.
+func (k *Reader) ViewSlot(slot uint16, db int, args []string) resp.Reply {
+	ctx, cancel := k.Raft.RequestContext()
+	defer cancel()
+	cmds := [][]byte{commands.EncodeCommand(nil, db, args)}
+	for {
+		m := k.Raft.Map()
+		replies, err := readGroup(ctx, k.Raft.Shard(m.Ring.Owner(slot)), cmds)
+		if err == nil && !commands.IsWrongGroup(replies[0]) {
+			return replies[0]
+		}
+		if err != nil || k.Raft.AwaitMap(ctx, m) != nil {
+			return k.Raft.NoLeader()
+		}
+	}
+}
+
+// readGroup is Group.View at the configured read consistency.
+func readGroup(ctx context.Context, g shard.Group, cmds [][]byte) ([]resp.Reply, error) {
+	if g.Engine() != nil {
+		now, err := g.Read(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if e := g.Engine(); e != nil {
+			return e.ViewEncoded(now, rand.Uint64(), cmds)
+		}
+	}
+	return g.View(ctx, cmds)
+}
+
+// Commands returns the read that ReadOnlyScript uses.
+func Commands() commands.Group {
+	return commands.Group{Name: "script flags", Specs: []commands.Spec{{
+		Name: noWritesName, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd",
+		Summary: "Reports whether a script or function declares no-writes.",
+		Data:    func(tx *store.Tx, args []string) resp.Reply { return resp.Bool(script.NoWrites(tx, args[1], args[2])) },
+	}}}
+}
+
+// ReadOnlyScript implements session.Config.ReadOnlyScript.
+func (k *Reader) ReadOnlyScript(spec *commands.Spec, args []string) bool {
+	ctx, cancel := k.Raft.RequestContext()
+	defer cancel()
+	cmd := commands.EncodeCommand(nil, 0, []string{noWritesName, spec.Name, args[1]})
+	replies, err := k.Raft.Shard(k.Raft.Map().Ring.Owner(slotOfKeys(spec, args))).View(ctx, [][]byte{cmd})
+	return err == nil && replies[0].Int == 1
+}

@@ -1,0 +1,143 @@
+package node
+
+import (
+	"maps"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/acl"
+	"coordd/commands/block"
+	"coordd/commands/changes"
+	"coordd/commands/evict"
+	"coordd/commands/lease"
+	"coordd/commands/pubsub"
+	"coordd/commands/script"
+	"coordd/raftfsm"
+	"coordd/ring"
+	"coordd/server/internal/reshard"
+	"coordd/server/internal/shards"
+	"coordd/store"
+)
+
+// snapshotApplyTime bounds the replay of entries that are small but slow, such as scripts.
+const snapshotApplyTime = 5 * time.Second
+
+func (n *Node) raftConfig() raftfsm.Config {
+	s := n.settings
+	reads, err := raftfsm.ParseReadLevel(s.Reads)
+	if err != nil {
+		panic(err) // the settings have been checked
+	}
+	return raftfsm.Config{
+		Dir: s.Dir, PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
+		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: s.MaxFeatureVersion,
+		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
+		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", Zone: s.Zone,
+		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
+		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,
+		DiskReserve: func() int64 { return n.live.Int("disk-reserve") },
+		NewMachine:  n.newMachine,
+		DropMachine: n.dropMachine, OnPlacement: n.raft.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.groupCalls(),
+		Queries: n.peerQueries(),
+		Idle:    func(group uint32) bool { return n.topology.IsIdle(int(group)) },
+		Fatal:   n.fail,
+		Log:     n.log,
+	}
+}
+
+// newStore also records the initial groups, because scripts need them during log replay.
+func (n *Node) newStore(group, groups int) *store.Store {
+	n.raft.SetInitialGroups(groups)
+	s := store.New(ring.SlotOf)
+	s.SetGroup(shards.Index(group), n.raft.InitialRing().SlotsOf(group))
+	return s
+}
+
+func (n *Node) newEngine(s *store.Store) *commands.Engine {
+	e := commands.NewEngine(n.table, s)
+	e.Wake(n.blocker.Wake)
+	return e
+}
+
+// newMachine opens a replica, possibly before Raft has opened.
+func (n *Node) newMachine(raftID uint32, groups int) raftfsm.Machine {
+	id := int(raftID)
+	s := n.newStore(id, groups)
+	s.CountFrom(n.started.UnixMilli())
+	e := n.newEngine(s)
+	e.LimitViews(n.budget.Bytes)
+	e.OnMiss(func(missed []any) { n.hub.Missed(shards.Index(id), missed) })
+	n.evictor.Add(evict.Group{Index: shards.Index(id), Log: evictionLog{n.raft.Shard(id), n.raft, id}, Engine: e})
+	n.raft.Open(id, e)
+	return shards.Machine{Engine: e}
+}
+
+// dropMachine releases a replica that has moved elsewhere. An idle node might not collect its
+// data for minutes.
+func (n *Node) dropMachine(group uint32) {
+	n.raft.Drop(int(group))
+	n.evictor.Drop(shards.Index(int(group)))
+	if n.opts.GC != nil {
+		time.AfterFunc(time.Second, n.opts.GC)
+	}
+}
+
+// metaChanged runs in the registry's apply, possibly before Raft has opened.
+func (n *Node) metaChanged(name, value string) {
+	switch name {
+	case shards.MapName:
+		if err := n.raft.SetMap(value); err != nil {
+			n.fail(err)
+		}
+	case reshard.RegistryName:
+		if plan, err := reshard.Parse(value); err == nil {
+			n.topology.SetReshard(plan)
+		}
+		n.planChanged.Notify()
+	default:
+		n.shared.OnMeta(name, value)
+	}
+}
+
+// buildEffects connects the consumers of effects.
+func (n *Node) buildEffects() {
+	n.leases = lease.NewFollower(lease.FollowerConfig{
+		Cluster: n.raft.Cluster, RequestTimeout: n.settings.RequestTimeout,
+		Term: shards.ByIndex(func(id int) uint64 {
+			if r, ok := n.raft.Replica(id); ok && !n.topology.IsIdle(id) { // an idle group has no attachments
+				return r.Raft.LeaderTerm()
+			}
+			return 0
+		}),
+	})
+	n.changes = changes.New(changes.Config{
+		Cluster: n.raft.Cluster, ClusterID: n.raft.ClusterID, Sleep: n.blocker.Sleep,
+		State: shards.ByIndex(n.topology.FeedState), Shortage: shards.ByIndex(n.pressure.Shortage),
+	})
+	decoders := shards.Decoders{} // for every emitted value that travels to nodes without a replica
+	for _, d := range []shards.Decoders{
+		acl.EffectDecoders(), block.EffectDecoders(), changes.EffectDecoders(), lease.EffectDecoders(), pubsub.EffectDecoders(), script.EffectDecoders(),
+	} {
+		maps.Copy(decoders, d)
+	}
+	n.raft.Configure(shards.Config{
+		Deliver: n.deliver, EngineChanged: n.blocker.ReplicaChanged, AfterRead: n.shared.ConfirmRead,
+		Decoders: decoders, StaleReads: n.settings.Reads == "stale", Log: n.log,
+	})
+}
+
+func (n *Node) deliver(index int, e *commands.Effects) {
+	id := shards.ID(index)
+	n.shared.Effects(id, e)
+	n.users.Effects(e)
+	n.tracker.Effects(index, e) // invalidations must precede replies
+	n.hub.Effects(index, e)
+	script.ReportRelayed(n.observed, n.table, e)
+	n.blocker.Observe(index, e)
+	n.changes.Effects(index, e)
+	n.leases.Effects(index, e)
+	if n.raft.Shard(id).Engine() != nil {
+		n.counters.CountExpired(e)
+		n.applied.Notify()
+	}
+}

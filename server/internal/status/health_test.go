@@ -1,0 +1,28 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"coordd/commands/admin"
+	"coordd/commands/config"
+	"coordd/raftfsm"
+	"coordd/server/internal/settings"
+)
+
+// Peers ask before Raft has opened.
+func TestHealthOfAStartingNode(t *testing.T) {
+	live, err := config.New(map[string]string{"max-feature-version": "2"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := Reporter{
+		Settings: &settings.Settings{Advertise: "a:1"}, Live: live, Version: "v", Started: time.Now(),
+		HasStarted: func() bool { return false }, Backups: func() admin.Backups { return admin.Backups{LastFailed: true} },
+	}
+	reply, err := r.ServeHealth("", nil)
+	h, failure := r.peerHealth(raftfsm.QueryResult{Reply: reply, Err: err}, nodeHealth{})
+	if failure != "" || h.Addr != "a:1" || h.Version != "v" || h.MaxFeatureVersion != 2 || !h.Backup.Failed || len(h.Groups) != 0 {
+		t.Errorf("got %s, failure %q", reply, failure)
+	}
+}

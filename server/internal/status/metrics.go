@@ -1,0 +1,76 @@
+package status
+
+import (
+	"strconv"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/changes"
+	"coordd/commands/lease"
+	"coordd/server/internal/metrics"
+	"coordd/server/internal/shards"
+	"coordd/store"
+)
+
+// Collect adds the metrics of placement, disk space and backups to a scrape.
+func (r *Reporter) Collect(s *metrics.Scrape) {
+	r.collectPlacement(s)
+	r.collectDisk(s)
+	r.collectBackups(s)
+}
+
+func (r *Reporter) collectPlacement(s *metrics.Scrape) {
+	replicas, nodes, current := r.Rebalancer.Replicas(), len(r.Topology.Current().Nodes), r.Raft.Placement()
+	s.Gauge("replication_factor", "Nodes that should hold each group; 0 means all.", float64(replicas))
+	for _, g := range r.groupSlots()[shards.First:] {
+		label := []string{"group", strconv.Itoa(g.ID)}
+		live, _ := r.Topology.LiveVoters(g.ID)
+		_, hosted := r.Raft.Replica(g.ID)
+		adding, removing := r.Rebalancer.ReplicaMoves(current, g.ID)
+		s.Gauge("group_slots", "Slots that the group owns.", float64(g.SlotCount()), label...)
+		s.Flag("group_hosted", "Whether this node has a replica of the group.", hosted, label...)
+		s.Flag("group_under_replicated", "Whether the group has fewer live voters than the replication factor calls for.", live < min(replicas, nodes), label...)
+		s.Flag("group_replicas_moving", "Whether the group is gaining or losing a replica.", len(adding)+len(removing) > 0, label...)
+	}
+	plan := r.Topology.Reshard()
+	s.Flag("reshard_running", "Whether slots are being moved.", plan.Running())
+	s.Gauge("reshard_slots_planned", "Slots that the latest reshard set out to move.", float64(plan.TotalSlots))
+	s.Gauge("reshard_slots_moved", "Slots that the latest reshard has moved.", float64(plan.MovedSlots))
+}
+
+func (r *Reporter) collectDisk(s *metrics.Scrape) {
+	disk := r.Raft.Disk()
+	if disk.Total == 0 {
+		return
+	}
+	s.Gauge("disk_free_bytes", "Free space on the file system of the data directory.", float64(disk.Free))
+	s.Gauge("disk_size_bytes", "Size of that file system.", float64(disk.Total))
+	s.Gauge("disk_required_bytes", "Free space that growing writes need: disk-reserve plus the next snapshots.", float64(disk.Required))
+	s.Flag("disk_low", "Whether growing writes to this node's groups fail with DISKFULL.", disk.Low)
+}
+
+func (r *Reporter) collectBackups(s *metrics.Scrape) {
+	b := r.Backups()
+	s.Counter("backups_total", "Backups that this node completed.", b.Completed)
+	s.Counter("backup_failures_total", "Backups that failed on this node.", b.Failed)
+	s.Timestamp("backup_last_success_timestamp_seconds", "When this node's newest complete backup began, or 0.", b.LastSuccess)
+	if !b.LastSuccess.IsZero() {
+		s.Gauge("backup_age_seconds", "Age of this node's newest complete backup.", time.Since(b.LastSuccess).Seconds())
+	}
+}
+
+// KeyCounters returns the functions that count the keys of this node's replicas, by group.
+func (r *Reporter) KeyCounters() map[int]metrics.CountFunc {
+	counters := map[int]metrics.CountFunc{}
+	for replica := range r.Raft.Hosted() {
+		counters[replica.ID] = func(proceed func() bool) (commands.Totals, bool) {
+			t, complete := replica.Engine.Totals(proceed)
+			replica.Engine.Inspect(0, func(tx *store.Tx) {
+				t.Leases = lease.Count(tx)
+				t.Watches, t.HistoryBytes = changes.Usage(tx)
+			})
+			return t, complete
+		}
+	}
+	return counters
+}

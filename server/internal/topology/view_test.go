@@ -1,0 +1,78 @@
+package topology
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"coordd/commands/shard"
+	"coordd/raftfsm"
+	"coordd/ring"
+	"coordd/server/internal/settings"
+)
+
+// fakeRaft is node "a". Group 1 is on b and c, and group 2 on a and b. Node c is down.
+type fakeRaft struct {
+	Raft
+	leaders [3]string
+	members []raftfsm.Member
+}
+
+func (*fakeRaft) ID() string                    { return "a" }
+func (*fakeRaft) Groups() int                   { return 2 }
+func (*fakeRaft) Placed() bool                  { return true }
+func (*fakeRaft) Removed() []string             { return nil }
+func (*fakeRaft) KnownIndex(int, string) uint64 { return 1 }
+func (*fakeRaft) Map() *shard.Map               { return &shard.Map{Ring: ring.New(2), Groups: 2} }
+func (*fakeRaft) Servers(int) []raftfsm.Server {
+	return []raftfsm.Server{{ID: "a"}, {ID: "b"}, {ID: "c"}}
+}
+func (r *fakeRaft) Members() []raftfsm.Member      { return slices.Clone(r.members) }
+func (r *fakeRaft) Leader(id int) (string, uint64) { return r.leaders[id], 1 }
+func (r *fakeRaft) HasLeader(id int) bool          { return r.leaders[id] != "" }
+func (*fakeRaft) Silent(node string) time.Duration {
+	return map[string]time.Duration{"c": time.Minute}[node]
+}
+
+func (r *fakeRaft) Info(id int) ring.GroupInfo {
+	return ring.GroupInfo{ID: id, LeaderID: r.leaders[id], Voters: [][]string{{"a", "b", "c"}, {"b", "c"}, {"a", "b"}}[id]}
+}
+
+func TestLostGroupIsNotTheMaster(t *testing.T) {
+	for leaders, want := range map[[3]string]int{{"a", "b", "a"}: 1, {"a", "", "a"}: 2, {"", "", "a"}: 1} {
+		v := &View{Raft: &fakeRaft{leaders: leaders}, Settings: &settings.Settings{}}
+		if got := v.MasterGroup(); got != want {
+			t.Errorf("leaders %q: group %d, want %d", leaders, got, want)
+		}
+	}
+}
+
+func TestRedirectUsesTheClusterPort(t *testing.T) {
+	raft := &fakeRaft{leaders: [3]string{"a", "b", "a"}, members: []raftfsm.Member{{ID: "b", ClientAddr: "b:1"}}}
+	v := &View{Raft: raft, Settings: &settings.Settings{}}
+	if _, err := v.ServePorts("b", []byte(`{"port":2}`)); err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range ring.New(2).Ranges() {
+		if got, want := v.Redirect(r.From, false), map[int]string{1: "b:2"}[r.Group]; got != want {
+			t.Fatalf("group %d: %q, want %q", r.Group, got, want)
+		}
+	}
+}
+
+func TestAddressesSurviveARestartWithoutQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &settings.Settings{Dir: t.TempDir()}
+		before := &View{Raft: &fakeRaft{leaders: [3]string{"a"}, members: []raftfsm.Member{{ID: "b", ClientAddr: "b:1"}}}, Settings: s}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		before.SaveMembers(ctx)
+		after := &View{Raft: &fakeRaft{}, Settings: s}
+		after.LoadMembers()
+		if b, _ := after.Current().Node("b"); b.ClientAddr != "b:1" {
+			t.Errorf("node b is at %q", b.ClientAddr)
+		}
+	})
+}
