@@ -6,17 +6,12 @@ import (
 	"context"
 	"encoding/json"
 	"math"
-	"math/rand/v2"
 	"sync"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/admin"
-	"coordd/commands/script"
-	"coordd/commands/shard"
 	"coordd/raftfsm"
-	"coordd/resp"
-	"coordd/ring"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"
 	"coordd/store"
@@ -25,8 +20,6 @@ import (
 const (
 	keyCountsCall = "key-counts"
 	slotKeysCall  = "slot-keys"
-	// noWritesName is the internal read "coordd.no-writes command script".
-	noWritesName = "coordd.no-writes"
 
 	countTimeout = time.Second
 )
@@ -194,70 +187,4 @@ func (k *Reader) LocalKeys(db int) (keys, expires int) {
 		keys, expires = keys+all, expires+expiring
 	}
 	return keys, expires
-}
-
-// ReadKey runs a single-key read with the usual consistency.
-func (k *Reader) ReadKey(db int, args []string) resp.Reply {
-	spec, refusal := k.Table().Resolve(args)
-	if spec == nil {
-		return refusal
-	}
-	return k.ViewSlot(slotOfKeys(spec, args), db, args)
-}
-
-// slotOfKeys returns the slot of a command's first key, or 0.
-func slotOfKeys(spec *commands.Spec, args []string) uint16 {
-	for i := range spec.Keys.In(args) {
-		return ring.SlotOf(args[i])
-	}
-	return 0
-}
-
-// ViewSlot runs a read in the group that serves a slot, and waits while the slot moves.
-func (k *Reader) ViewSlot(slot uint16, db int, args []string) resp.Reply {
-	ctx, cancel := k.Raft.RequestContext()
-	defer cancel()
-	cmds := [][]byte{commands.EncodeCommand(nil, db, args)}
-	for {
-		m := k.Raft.Map()
-		replies, err := readGroup(ctx, k.Raft.Shard(m.Ring.Owner(slot)), cmds)
-		if err == nil && !commands.IsWrongGroup(replies[0]) {
-			return replies[0]
-		}
-		if err != nil || k.Raft.AwaitMap(ctx, m) != nil {
-			return k.Raft.NoLeader()
-		}
-	}
-}
-
-// readGroup is Group.View at the configured read consistency.
-func readGroup(ctx context.Context, g shard.Group, cmds [][]byte) ([]resp.Reply, error) {
-	if g.Engine() != nil {
-		now, err := g.Read(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if e := g.Engine(); e != nil {
-			return e.ViewEncoded(now, rand.Uint64(), cmds)
-		}
-	}
-	return g.View(ctx, cmds)
-}
-
-// Commands returns the read that ReadOnlyScript uses.
-func Commands() commands.Group {
-	return commands.Group{Name: "script flags", Specs: []commands.Spec{{
-		Name: noWritesName, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd",
-		Summary: "Reports whether a script or function declares no-writes.",
-		Data:    func(tx *store.Tx, args []string) resp.Reply { return resp.Bool(script.NoWrites(tx, args[1], args[2])) },
-	}}}
-}
-
-// ReadOnlyScript implements session.Config.ReadOnlyScript.
-func (k *Reader) ReadOnlyScript(spec *commands.Spec, args []string) bool {
-	ctx, cancel := k.Raft.RequestContext()
-	defer cancel()
-	cmd := commands.EncodeCommand(nil, 0, []string{noWritesName, spec.Name, args[1]})
-	replies, err := k.Raft.Shard(k.Raft.Map().Ring.Owner(slotOfKeys(spec, args))).View(ctx, [][]byte{cmd})
-	return err == nil && replies[0].Int == 1
 }

@@ -133,7 +133,7 @@ func (r *Raft) RequireVersion(v int) error {
 	return r.RequireFeatureVersion(ctx, v)
 }
 
-// IsDown reports whether a node has been silent for long. Most queries skip such nodes.
+// IsDown reports whether a node has been silent for long. Some queries skip such nodes.
 func (r *Raft) IsDown(node string) bool { return r.Silent(node) > ring.DownAfter }
 
 // Query is raftfsm.Node.QueryPeers with a timeout. The names of queries and of group calls are

@@ -39,7 +39,7 @@ type Config struct {
 	// AwaitDenied waits until the blocked clients that have lost a permission are released.
 	AwaitDenied func(context.Context)
 	Running     context.Context // ends when the node stops
-	Started     func() bool     // whether Run has been or is being called
+	Started     func() bool     // whether the node has started
 	Log         *slog.Logger
 }
 

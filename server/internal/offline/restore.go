@@ -1,0 +1,109 @@
+package offline
+
+import (
+	"io"
+	"slices"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/block"
+	"coordd/commands/move"
+	"coordd/commands/pubsub"
+	"coordd/raftfsm"
+	"coordd/server/internal/backup"
+	"coordd/server/internal/shards"
+	"coordd/server/internal/shared"
+	"coordd/store"
+)
+
+// Restored describes a data directory made from a backup.
+type Restored struct {
+	Dir      string        `json:"dir"`
+	Cluster  string        `json:"cluster"`
+	Node     string        `json:"node"`
+	Warnings []string      `json:"warnings,omitempty"`
+	Backup   backup.Header `json:"backup"`
+}
+
+const (
+	clockWarning = "this machine's clock is earlier than the data, so fencing tokens were advanced as if the data were a year old; check the clock"
+	authWarning  = "the old cluster's password came from requirepass or aclfile, which a backup does not contain; " +
+		"start every node with that setting, or clients will need no password"
+)
+
+func (r *Restored) warn(text string) {
+	if !slices.Contains(r.Warnings, text) {
+		r.Warnings = append(r.Warnings, text)
+	}
+}
+
+// Restore makes dir, which must be empty or missing, the first node of a new cluster.
+func (es Engines) Restore(dir, raftLog string, src io.Reader) (*Restored, error) {
+	r, err := backup.NewReader(src)
+	if err != nil {
+		return nil, err
+	}
+	result := &Restored{Dir: dir, Backup: r.Header}
+	var caches shared.Copy
+	result.Cluster, result.Node, err = raftfsm.Restore(raftfsm.RestoreConfig{
+		Dir: dir, RaftLog: raftLog, Groups: len(r.Header.Groups), FromCluster: r.Header.Cluster, FromNode: r.Header.Node,
+		Meta: withSlotMap(r.Registry, r.Ring, len(r.Header.Groups)),
+		Seed: func(group uint32) (raftfsm.Seed, error) { return es.seed(int(group), r, result, &caches) },
+		Finish: func(dir string) error {
+			if err := r.Finish(); err != nil {
+				return err
+			}
+			return caches.WriteCache(dir)
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	if r.Header.AuthRequired && caches.Users.Users[commands.DefaultUser] == "" {
+		result.warn(authWarning)
+	}
+	return result, nil
+}
+
+// seed streams the next group of a backup. The group's engine gets its internal state only.
+func (es Engines) seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy) (raftfsm.Seed, error) {
+	at, err := r.Next()
+	if err != nil {
+		return raftfsm.Seed{}, err
+	}
+	floor, clockBehind, err := backup.TokenFloor(at, time.Now())
+	if clockBehind {
+		result.warn(clockWarning)
+	}
+	return raftfsm.Seed{
+		Index: at.Index, LogTime: at.LogTime, WallOffset: at.WallOffset, FeatureVersion: at.FeatureVersion,
+		Write: func(w io.Writer) ([][]byte, error) {
+			internal, err := r.Copy(w, floor)
+			if err != nil {
+				return nil, err
+			}
+			e := commands.NewEngine(es.Table, internal)
+			if group == shards.First {
+				var found bool
+				if *caches, found = shared.FromRegistry(r.Registry); !found {
+					*caches, _ = shared.StoredIn(e, es.Table)
+				}
+			}
+			first := forgetClients(e)
+			if r.Header.Resharded {
+				first = slices.Insert(first, 0, move.Reset(r.Ring.SlotsOf(group)))
+			}
+			return first, nil
+		},
+	}, err
+}
+
+// forgetClients returns the log commands that drop all of a group's waiters and subscribers.
+func forgetClients(e *commands.Engine) (cmds [][]byte) {
+	e.Inspect(0, func(tx *store.Tx) {
+		for _, args := range append(block.ForgetAll(tx), pubsub.ForgetAll(tx)...) {
+			cmds = append(cmds, commands.EncodeCommand(nil, 0, args))
+		}
+	})
+	return cmds
+}
