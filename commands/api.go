@@ -217,6 +217,9 @@ const (
 // Keys says which arguments are keys. The zero value means none.
 type Keys = core.Keys
 
+// KeySpec says where a command has keys and what it does with them.
+type KeySpec = core.KeySpec
+
 // Group is a family of commands, as in Redis's documentation.
 type Group = core.Group
 

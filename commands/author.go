@@ -5,31 +5,17 @@ import (
 	"coordd/store"
 )
 
-// ByName is a word of the log, of every table: coordd.by author command arg...
-// carries the command out and marks all that it causes with its author, for
-// clients that are told of their own changes behind the reply, or not at all.
+// ByName is the internal command "coordd.by author command arg...". It tags the command's effects
+// with their author, so that the pushes which a client causes follow its reply, or are dropped.
 const ByName = "coordd.by"
 
-// By is a command under its author's name.
+// By wraps a command in ByName.
 func By(author string, args []string) []string {
-	return append([]string{ByName, author}, args...)
+	return Request{Author: author, Command: args}.Encode()
 }
 
-// Unsigned is the command inside By and a wrapped LEASE DO, if there are any.
-func Unsigned(args []string) []string {
-	args = withoutAuthor(args)
-	if _, inner := cutLeaseDo(args); inner != nil {
-		return inner
-	}
-	return args
-}
-
-func withoutAuthor(args []string) []string {
-	if len(args) > 2 && args[0] == ByName {
-		return args[2:]
-	}
-	return args
-}
+// Unsigned returns Request.Leased.
+func Unsigned(args []string) []string { return DecodeRequest(args).Leased }
 
 func (t *Table) authors() Group {
 	return Group{Name: "authors", Specs: []Spec{

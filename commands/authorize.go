@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -19,22 +20,16 @@ const AsHead = 5
 
 // As wraps a command to run as a user; name is AsName or AsViewName.
 func As(name string, j Judge, origin, client string, args []string) []string {
-	return append([]string{name, j.Name(), j.Rules(), origin, client}, args...)
+	return Request{User: []string{j.Name(), j.Rules(), origin, client}, View: name == AsViewName, Command: args}.Encode()
 }
 
 // RunsProgram reports whether a command runs a script, whose calls need
 // authorization.
 func (t *Table) RunsProgram(spec *Spec, args []string) bool {
-	if inner := Fenced(spec, args); inner != nil {
-		if spec, _ = t.Resolve(inner); spec == nil {
-			return false
-		}
+	if spec.Is(trait.Fence) {
+		spec, _ = t.Resolve(args[fencedAt:])
 	}
-	switch spec.Name {
-	case "eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro":
-		return true
-	}
-	return false
+	return spec != nil && spec.Is(trait.Script)
 }
 
 // Caller is the user that a script runs as (store.Tx.Caller).

@@ -1,6 +1,9 @@
 package commands
 
-import "coordd/commands/internal/core"
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/trait"
+)
 
 // BatchHeader makes the encoded commands that follow it one log command, of which apply may
 // run only the first few. It requires feature version 3 of the cluster.
@@ -35,14 +38,10 @@ func CutBatchReplies(dst [][]byte, reply []byte) (BatchOutcome, [][]byte) {
 
 // ClassOf returns the class of a batch that has only this command.
 func ClassOf(spec *Spec) BatchClass {
-	switch spec.Name {
-	case "lease|renew", "lock", "expiremember", "pexpiremember", "expirememberat", "pexpirememberat", "extend",
-		"unlock": // or a LOCK could overtake its owner's UNLOCK that has timed out
+	switch {
+	case spec.Is(trait.Renews): // including UNLOCK, or a LOCK could overtake its owner's UNLOCK that has timed out
 		return RenewalBatch
-	case "set", "setex", "psetex", "mset", "del": // not Fast in Redis, but their size shows their work
-		return FastBatch
-	}
-	if spec.Flags&Fast != 0 {
+	case spec.Is(trait.CheapWrite), spec.Flags&Fast != 0:
 		return FastBatch
 	}
 	return SlowBatch

@@ -32,7 +32,7 @@ func TransactionCalls(args []string) []Call {
 
 // WithoutTouch returns a read command for Engine.View that leaves key usage alone.
 func WithoutTouch(spec *Spec) *Spec {
-	return &Spec{Name: spec.Name, Flags: spec.Flags | Internal, Data: func(tx *store.Tx, args []string) resp.Reply {
+	return &Spec{Name: spec.Name, Flags: spec.Flags | Internal, Traits: spec.Traits, Data: func(tx *store.Tx, args []string) resp.Reply {
 		tx.SetNoTouch(true)
 		return viewIfServed(tx, spec, args)
 	}}

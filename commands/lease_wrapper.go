@@ -48,10 +48,7 @@ func (t *Table) NewLeaseUser(name string, j Judge) LeaseUser {
 
 // Wrap puts a LEASE command into LeaseAsName or, for a view, LeaseAsViewName.
 func (u LeaseUser) Wrap(view bool, args []string) []string {
-	name, flags := LeaseAsName, ""
-	if view {
-		name = LeaseAsViewName
-	}
+	flags := ""
 	if u.Admin {
 		flags += "a"
 	}
@@ -61,9 +58,9 @@ func (u LeaseUser) Wrap(view bool, args []string) []string {
 	if u.Confirmed {
 		flags += "c"
 	}
-	wrapped := append([]string{name, u.Name, flags}, args...)
-	if _, inner := cutLeaseDo(wrapped); inner != nil {
-		copy(inner, UnderLease(inner)) // blocked clients are matched against the inner command
+	wrapped := Request{LeaseUser: []string{u.Name, flags}, View: view, Command: args}.Encode()
+	if r := DecodeRequest(wrapped); len(r.Leased) < len(r.Command) {
+		copy(r.Leased, UnderLease(r.Leased)) // blocked clients are matched against the inner command
 	}
 	return wrapped
 }
@@ -74,28 +71,8 @@ func UnwrapLease(wrapped []string) (u LeaseUser, args []string) {
 	return LeaseUser{wrapped[1], strings.Contains(flags, "a"), strings.Contains(flags, "r"), strings.Contains(flags, "c")}, wrapped[leaseAsHead:]
 }
 
-// cutLeaseDo returns the lease and the inner command of a wrapped LEASE DO, or nil.
-func cutLeaseDo(args []string) (id string, inner []string) {
-	const head = leaseAsHead + leaseDoHead
-	if len(args) <= head || args[0] != LeaseAsName || !handler.IsKeyword(args[leaseAsHead+1], "DO") {
-		return "", nil
-	}
-	return args[head-1], args[head:]
-}
-
-// LeaseOfWaiter returns the lease under which a blocked client's command runs, or "".
-func LeaseOfWaiter(args []string) string {
-	id, _ := cutLeaseDo(withoutAuthor(args))
-	return id
-}
-
-// LeaseDoOfWaiter returns the LEASE DO that a blocked client sent, or nil if it sent another command.
-func LeaseDoOfWaiter(args []string) []string {
-	if LeaseOfWaiter(args) == "" {
-		return nil
-	}
-	return withoutAuthor(args)[leaseAsHead:]
-}
+// LeaseOfWaiter returns Request.Lease.
+func LeaseOfWaiter(args []string) string { return DecodeRequest(args).Lease }
 
 // Inner returns the command inside FENCE or LEASE DO, or nil. The arity must have been checked.
 func Inner(spec *Spec, args []string) []string {

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/core"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -42,37 +43,22 @@ func FullError(tx *store.Tx) resp.Reply {
 // shortageName is the internal command "coordd.short shortage command arg...".
 const shortageName = "coordd.short"
 
-// ShortageFeatureVersion is the feature version from which every node can apply WhenShort.
+// ShortageFeatureVersion is the feature version from which every node can apply Request.Shortage.
 const ShortageFeatureVersion = store.FeatureV3
-
-// WhenShort wraps a command so that it runs under a Shortage.
-func WhenShort(s Shortage, args []string) []string {
-	return append([]string{shortageName, strconv.Itoa(int(s))}, args...)
-}
 
 // FullName is the internal command "coordd.full command arg...", which runs a
 // command that arrived while the node was over maxmemory (Tx.Full).
 const FullName = "coordd.full"
 
 // WhenFull wraps a command in FullName.
-func WhenFull(args []string) []string {
-	return append([]string{FullName}, args...)
-}
+func WhenFull(args []string) []string { return Request{Full: true, Command: args}.Encode() }
 
 // Grows reports whether a command, or the command inside FENCE or LEASE DO, is DenyOOM.
 func (t *Table) Grows(spec *Spec, args []string) bool {
-	if spec.Name == "lease|do" {
-		args = Inner(spec, args)
-		if spec, _ = t.Resolve(args); spec == nil {
-			return false // LEASE DO reports the error
-		}
+	if spec.Is(trait.Fence | trait.LeaseDo) {
+		spec = t.ResolveFenced(spec, DecodeRequest(args).Inner)
 	}
-	if inner := Fenced(spec, args); inner != nil {
-		if spec = t.ResolveFenced(spec, inner); spec == nil {
-			return false // FENCE reports the error
-		}
-	}
-	return spec.Flags&DenyOOM != 0
+	return spec != nil && spec.Flags&DenyOOM != 0 // the wrapper reports an unknown command
 }
 
 // Overgrown reports whether a command must be refused because its entry has reached

@@ -43,7 +43,7 @@ func DecodeScriptReads(b []byte) (any, error) {
 // WithScriptReads returns a variant of a read that is signed by author, and calls report for
 // each of its scripts before anything else can change the keys.
 func WithScriptReads(spec *Spec, author string, report func(ScriptReads)) *Spec {
-	return &Spec{Name: spec.Name, Flags: spec.Flags | Internal, Data: func(tx *store.Tx, args []string) resp.Reply {
+	return &Spec{Name: spec.Name, Flags: spec.Flags | Internal, Traits: spec.Traits, Data: func(tx *store.Tx, args []string) resp.Reply {
 		tx.By(author)
 		reply := viewIfServed(tx, spec, args)
 		for _, effect := range tx.Emitted() {

@@ -7,6 +7,7 @@ import (
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
+	"coordd/commands/trait"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
@@ -94,10 +95,10 @@ func servesKeys(tx *store.Tx, spec *Spec, args []string) bool {
 			return false
 		}
 	}
-	switch spec.Name {
-	case "scan", "lockscan", "poolscan", "queuescan", "lease|list":
+	switch {
+	case spec.Is(trait.Scan | trait.Listing):
 		return tx.Scoped()
-	case "sort", "sort_ro", "fence":
+	case spec.Is(trait.Patterns | trait.Fence):
 		return !slices.ContainsFunc(SortPatterns(spec, args), func(pattern string) bool {
 			prefix, _, _ := strings.Cut(pattern, "*")
 			_, tagged, _ := strings.Cut(prefix, "{")
@@ -135,12 +136,7 @@ func (t *Table) servesTransaction(tx *store.Tx, work *Transaction) bool {
 		return true
 	}
 	for _, c := range work.Calls {
-		args := c.Args
-		if len(args) > AsHead && (args[0] == AsName || args[0] == AsViewName) {
-			args = args[AsHead:]
-		} else if len(args) > leaseAsHead && (args[0] == LeaseAsName || args[0] == LeaseAsViewName) {
-			args = args[leaseAsHead:]
-		}
+		args := DecodeRequest(c.Args).Command
 		if spec, _ := t.resolve(args, tx.FeatureVersion()); spec != nil && !Serves(tx, spec, args) {
 			return false
 		}

@@ -59,7 +59,9 @@ func NewTable(groups ...Group) *Table {
 		if reason := t.fault(s); reason != "" {
 			panic(fmt.Sprintf("commands: row %q: %s", name, reason))
 		}
-		if len(t.subs[name]) == 0 && !strings.Contains(name, "|") {
+		if container, _, isSub := strings.Cut(name, "|"); isSub && t.byName[container].Traits&^s.Traits != 0 {
+			s.Traits |= t.byName[container].Traits
+		} else if !isSub && len(t.subs[name]) == 0 {
 			t.simple[name], t.simple[strings.ToUpper(name)] = s, s
 		}
 	}

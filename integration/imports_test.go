@@ -143,6 +143,9 @@ func outsideImport(from, library string, test bool) string {
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
+	if imported == module+"/commands/trait" && within(from, "commands") { // constants that every row may name
+		return ""
+	}
 	if imported == module+"/internal/slots" || imported == module+"/commands/shard" && strings.HasPrefix(from, "commands/") {
 		return ""
 	}

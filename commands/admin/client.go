@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
 func (a *admin) client() []commands.Spec {
 	return []commands.Spec{
-		{Name: "client", Arity: -2, Since: "2.4.0", Summary: "Concerns connections."},
+		{Name: "client", Arity: -2, Traits: trait.KeepsCaching, Since: "2.4.0", Summary: "Concerns connections."},
 		{Name: "client|getname", Arity: 2, Flags: local, Since: "2.6.9", Summary: "Returns the connection's name.", Conn: clientGetName},
 		{Name: "client|help", Arity: 2, Flags: always, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: a.help("client")},
 		{Name: "client|id", Arity: 2, Flags: local, Since: "5.0.0", Summary: "Returns the connection's number.", Conn: clientID},

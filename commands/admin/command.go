@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
@@ -103,31 +104,31 @@ func (a *admin) commandList(_ *commands.Client, args []string) resp.Reply {
 }
 
 // keysOf finds the keys of the command that follows COMMAND GETKEYS.
-func (a *admin) keysOf(args []string) (s *commands.Spec, keys []string, refusal resp.Reply) {
+func (a *admin) keysOf(args []string) (keys []string, refusal resp.Reply) {
 	t := a.Table()
-	if s = t.Lookup(args[0]); s != nil && len(args) > 1 && len(t.Subs(s.Name)) > 0 {
+	s := t.Lookup(args[0])
+	if s != nil && len(args) > 1 && len(t.Subs(s.Name)) > 0 {
 		s = t.LookupSub(args[0], args[1])
 	}
 	switch {
 	case s == nil:
-		return nil, nil, errNoCommand
+		return nil, errNoCommand
 	case s.Keys.First == 0 && s.Keys.Find == nil || s.Flags&commands.NotKeys != 0:
-		return nil, nil, errNoKeys
+		return nil, errNoKeys
 	case s.Arity > 0 && len(args) != s.Arity || len(args) < -s.Arity:
-		return nil, nil, errCommandArity
+		return nil, errCommandArity
 	}
 	for i := range s.Keys.In(args) {
 		keys = append(keys, args[i])
 	}
-	optional := strings.HasPrefix(s.Name, "eval") || strings.HasPrefix(s.Name, "fcall")
-	if len(keys) == 0 && !optional {
-		return nil, nil, errCommandArgs
+	if len(keys) == 0 && !s.Is(trait.Script) {
+		return nil, errCommandArgs
 	}
-	return s, keys, resp.Reply{}
+	return keys, resp.Reply{}
 }
 
 func (a *admin) commandGetKeys(_ *commands.Client, args []string) resp.Reply {
-	_, keys, refusal := a.keysOf(args[2:])
+	keys, refusal := a.keysOf(args[2:])
 	if refusal.IsError() {
 		return refusal
 	}
@@ -135,29 +136,25 @@ func (a *admin) commandGetKeys(_ *commands.Client, args []string) resp.Reply {
 }
 
 func (a *admin) commandGetKeysAndFlags(_ *commands.Client, args []string) resp.Reply {
-	s, keys, refusal := a.keysOf(args[2:])
+	keys, refusal := a.keysOf(args[2:])
 	if refusal.IsError() {
 		return refusal
 	}
 	rows := bulks(keys)
 	for i := range rows {
-		rows[i] = resp.Array(rows[i], keyFlags(a.flagsOfKey(s, args[2:], i)))
+		rows[i] = resp.Array(rows[i], keyFlags(a.flagsOfKey(args[2:], i)))
 	}
 	return resp.Array(rows...)
 }
 
 // flagsOfKey is Spec.KeyFlags that also sees into the command of FENCE or LEASE DO.
-func (a *admin) flagsOfKey(s *commands.Spec, args []string, nth int) string {
-	if s.Name == "lease|do" { // it has keys, so its command resolves
-		args = commands.Inner(s, args)
-		s, _ = a.Table().Resolve(args)
+func (a *admin) flagsOfKey(args []string, nth int) string {
+	r := commands.DecodeRequest(args)
+	if len(r.Inner) < len(r.Leased) && nth > 0 { // the first key is FENCE's own
+		r.Leased, nth = r.Inner, nth-1
 	}
-	if inner := commands.Fenced(s, args); inner != nil && nth > 0 {
-		if spec, _ := a.Table().Resolve(inner); spec != nil {
-			return spec.KeyFlags(inner, nth-1)
-		}
-	}
-	return s.KeyFlags(args, nth)
+	s, _ := a.Table().Resolve(r.Leased) // it has a key, so it resolves
+	return s.KeyFlags(r.Leased, nth)
 }
 
 func bulks(texts []string) []resp.Reply {

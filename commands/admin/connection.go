@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -13,10 +14,10 @@ func (a *admin) connection() []commands.Spec {
 		{Name: "auth", Arity: -2, Flags: local | commands.Fast | commands.NoAuth, Since: "1.0.0", Syntax: "[username] password", Summary: "Shows the password.", Conn: a.auth},
 		{Name: "echo", Arity: 2, Flags: always | commands.Fast, Since: "1.0.0", Syntax: "message", Summary: "Returns the message.", Conn: echo},
 		{Name: "hello", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Since: "6.0.0", Syntax: "[protover [AUTH username password] [SETNAME clientname]]", Summary: "Opens the conversation: chooses the protocol, shows the password, gives a name.", Conn: a.hello},
-		{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards | commands.AllSucceeded, Since: "1.0.0", Syntax: "[message]", Summary: "Answers PONG, or the message.", Conn: ping},
-		{Name: "quit", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Since: "1.0.0", Summary: "Ends the connection.", Conn: quit},
-		{Name: "reset", Arity: 1, Flags: local | commands.Fast | commands.NoAuth, Since: "6.2.0", Summary: "Makes the connection as if it had just been opened.", Conn: a.reset},
-		{Name: "select", Arity: 2, Flags: always | commands.Fast, Since: "1.0.0", Syntax: "index", Summary: "Turns to another database.", Conn: selectDB},
+		{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards | commands.AllSucceeded, Traits: trait.WhileSubscribed | trait.FollowsPushes, Since: "1.0.0", Syntax: "[message]", Summary: "Answers PONG, or the message.", Conn: ping},
+		{Name: "quit", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Traits: trait.NotQueued | trait.EndsTransaction | trait.WhileSubscribed, Since: "1.0.0", Summary: "Ends the connection.", Conn: quit},
+		{Name: "reset", Arity: 1, Flags: local | commands.Fast | commands.NoAuth, Traits: trait.NotQueued | trait.EndsTransaction | trait.Resets | trait.WhileSubscribed, Since: "6.2.0", Summary: "Makes the connection as if it had just been opened.", Conn: a.reset},
+		{Name: "select", Arity: 2, Flags: always | commands.Fast, Traits: trait.SelectsDB, Since: "1.0.0", Syntax: "index", Summary: "Turns to another database.", Conn: selectDB},
 	}
 }
 

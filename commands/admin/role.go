@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
 func (a *admin) server() []commands.Spec {
 	return []commands.Spec{
-		{Name: "info", Arity: -1, Flags: always | commands.Dangerous | commands.NonDeterministic | commands.AllShards, Since: "1.0.0", Syntax: "[section [section ...]]", Summary: "Tells how this node is.", Conn: a.info},
+		{Name: "info", Arity: -1, Flags: always | commands.Dangerous | commands.NonDeterministic | commands.AllShards, Traits: trait.ShowsApplied, Since: "1.0.0", Syntax: "[section [section ...]]", Summary: "Tells how this node is.", Conn: a.info},
 		{Name: "lolwut", Arity: -1, Flags: commands.Read | commands.Fast, Since: "5.0.0", Syntax: "[VERSION version]", Summary: "Tells the version, without a picture.", Conn: a.lolwut},
 		{Name: "role", Arity: 1, Flags: local | commands.Fast | commands.Dangerous, Since: "2.8.12", Summary: "Tells whether this node leads the first group of keys.", Conn: a.role},
 		{Name: "time", Arity: 1, Flags: always | commands.Fast | commands.NonDeterministic, Since: "2.6.0", Summary: "Returns the cluster's wall time.", Conn: a.time},

@@ -152,7 +152,7 @@ func (b *Blocker) Block(c *commands.Client, group, db int, spec *commands.Spec, 
 // has blocked follows its keys to other groups.
 func (b *Blocker) BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error) {
 	g := b.group(group)
-	signed, args := args, commands.Unsigned(args) // whenever it is served, what it takes is its client's doing
+	signed, args := args, commands.DecodeRequest(args).Leased // whenever it is served, what it takes is its client's doing
 	limit, _ := commands.BlockTimeout(spec, args)
 	began := time.Now()
 	if spec.Flags&commands.Write == 0 {

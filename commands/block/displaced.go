@@ -161,7 +161,7 @@ func splitByKey(spec *commands.Spec, signed []string) (parts [][]string) {
 	if spec.Name == "blmove" || spec.Name == "brpoplpush" {
 		return [][]string{signed}
 	}
-	args := commands.Unsigned(signed)
+	args := commands.DecodeRequest(signed).Leased
 	keys := slices.Collect(spec.Keys.In(args))
 	head, tail := slices.Clone(signed[:len(signed)-len(args)+keys[0]]), args[keys[0]+len(keys):]
 	for _, at := range keys {

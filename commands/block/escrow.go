@@ -30,7 +30,7 @@ func (s *serving) settleWithEscrow(q queue) {
 // runWaiter runs the command of a queued waiter, and reports whether it had a result.
 // The waiter has then left its queues.
 func (s *serving) runWaiter(w *waiter) bool {
-	tx, args, qs := s.root.On(w.db), commands.Unsigned(w.args), queuesOf(s.table, w.db, w.args)
+	tx, args, qs := s.root.On(w.db), commands.DecodeRequest(w.args).Leased, queuesOf(s.table, w.db, w.args)
 	finish := prepareUndo(tx, args, qs)
 	reply, got := s.attempt(w)
 	if !got {
@@ -97,7 +97,7 @@ func (s *serving) releaseConfirmed(q queue) {
 // release delivers an escrow. The timeout of a reservation starts here.
 func (s *serving) release(e *escrow) {
 	w := s.waiting(e.place)
-	if args := commands.Unsigned(w.args); s.table.Lookup(args[0]).Name == "reserve" {
+	if args := commands.DecodeRequest(w.args).Leased; s.table.Lookup(args[0]).Name == "reserve" {
 		if tx, text := findUndo(s.root, e.place); tx != nil {
 			commands.RenewReserved(tx, args, parseUndo(text).data, 0)
 		}

@@ -21,7 +21,7 @@ const (
 // pollIdleEntries polls for a client that enrolled in initial, if its command has CLAIM,
 // until stop is called.
 func (b *Blocker) pollIdleEntries(initial *group, w *local, spec *commands.Spec) (stop func()) {
-	args := commands.Unsigned(w.args)
+	args := commands.DecodeRequest(w.args).Leased
 	if commands.ClaimProbe(spec, args) == nil {
 		return func() {}
 	}
@@ -76,7 +76,7 @@ func (p *claimPoll) poll(g *group) {
 
 // canClaim reports whether a command has CLAIM and would claim an entry.
 func canClaim(table *commands.Table, tx *store.Tx, args []string) bool {
-	args = commands.Unsigned(args)
+	args = commands.DecodeRequest(args).Leased
 	claimable := commands.ClaimProbe(table.Lookup(args[0]), args)
 	return claimable != nil && claimable(tx)
 }

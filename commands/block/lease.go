@@ -23,7 +23,7 @@ func (b *Blocker) FailWaiters(tx *store.Tx, places []string, reply resp.Reply) {
 
 // attach ties a waiter of LEASE DO to its lease.
 func (p places) attach(w *waiter) {
-	if id := commands.LeaseOfWaiter(w.args); id != "" {
+	if id := commands.DecodeRequest(w.args).Lease; id != "" {
 		p.tx.Attachments().AddWaiter(id, w.place)
 	}
 }
@@ -34,7 +34,7 @@ func (p places) detach(place string) {
 		return
 	}
 	if w := p.waiting(place); w != nil {
-		if id := commands.LeaseOfWaiter(w.args); id != "" {
+		if id := commands.DecodeRequest(w.args).Lease; id != "" {
 			p.tx.Attachments().RemoveWaiter(id, place)
 		}
 	}

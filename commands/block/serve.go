@@ -104,7 +104,7 @@ func isNothing(r resp.Reply) bool { return r.Kind == resp.NullKind || r.Kind == 
 
 // turns are those of a client's command, if it has any, and the command for them.
 func (s *serving) turns(w *waiter) (t commands.Turns, args []string, inTurn bool) {
-	args = commands.Unsigned(w.args)
+	args = commands.DecodeRequest(w.args).Leased
 	t, inTurn = commands.TurnsOf(s.table.Lookup(args[0]))
 	return t, args, inTurn
 }

@@ -41,7 +41,10 @@ const (
 // fallAsleep shows a client as waiting. limit counts from began; 0 is for ever.
 func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, signed []string, limit time.Duration, began time.Time) *sleeper {
 	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, dropped: b.dropped, client: c, spec: spec, db: c.State().DB}
-	s.args, s.leaseDo = commands.Unsigned(signed), commands.LeaseDoOfWaiter(signed)
+	request := commands.DecodeRequest(signed)
+	if s.args = request.Leased; request.Lease != "" {
+		s.leaseDo = request.Command
+	}
 	if limit > 0 {
 		s.setAlarm(limit - time.Since(began))
 	}

@@ -12,7 +12,7 @@ import (
 
 // keySlots yields the slots of a command's keys.
 func keySlots(table *commands.Table, args []string) iter.Seq[uint16] {
-	args = commands.Unsigned(args)
+	args = commands.DecodeRequest(args).Leased
 	return func(yield func(uint16) bool) {
 		spec := table.Lookup(args[0])
 		if spec == nil {
@@ -36,7 +36,7 @@ func homeSlot(table *commands.Table, args []string) uint16 {
 }
 
 func (s *serving) servesKeys(w *waiter) bool {
-	args := commands.Unsigned(w.args)
+	args := commands.DecodeRequest(w.args).Leased
 	spec := s.table.Lookup(args[0])
 	return spec == nil || commands.Serves(s.root, spec, args)
 }

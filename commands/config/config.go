@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
@@ -67,7 +68,7 @@ func (w *words) config() []commands.Spec {
 		{Name: "config", Arity: -2, Since: "2.0.0", Summary: "Concerns the settings of this node and of the cluster."},
 		{Name: "config|get", Arity: -3, Flags: hidden, Since: "2.0.0", Syntax: "parameter [parameter ...]", Summary: "Returns the settings whose names fit a pattern.", Conn: w.get},
 		{Name: "config|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: w.help},
-		{Name: "config|resetstat", Arity: 2, Flags: hidden, Since: "2.0.0", Summary: "Sets the statistics of this node back.", Conn: w.resetStat},
+		{Name: "config|resetstat", Arity: 2, Flags: hidden, Traits: trait.ShowsApplied, Since: "2.0.0", Summary: "Sets the statistics of this node back.", Conn: w.resetStat},
 		{Name: "config|rewrite", Arity: 2, Flags: hidden, Since: "2.8.0", Summary: "Writes what was changed on this node into its config file.", Conn: w.rewrite},
 		{Name: "config|set", Arity: -4, Flags: hidden, Since: "2.0.0", Syntax: "parameter value [parameter value ...]", Summary: "Changes settings, all or none.", Conn: w.set},
 	}

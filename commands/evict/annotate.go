@@ -7,27 +7,21 @@ import (
 	"sync"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // Key usage differs between nodes, so a transaction or script that may call OBJECT IDLETIME
-// or FREQ carries the proposer's values into the log:
-//
-//	coordd.usage algorithm n (db key idle freq)... command arg...
-//	coordd.notouch command arg...
-//
-// A proposer without a replica reads them from the leader:
+// or FREQ carries the proposer's values into the log (commands.Request.Usage). A proposer
+// without a replica reads them from the leader:
 //
 //	coordd.usage-of (db key)...
 //	coordd.asks-usage script is-function
 const (
 	usageOfName = "coordd.usage-of"
 	asksName    = "coordd.asks-usage"
-	usageName   = "coordd.usage"
-	noTouchName = "coordd.notouch"
 
-	usageFields   = 4
 	maxUsageBytes = 256 << 10 // fits in the margin between a command and a log entry
 )
 
@@ -38,39 +32,22 @@ func (e *Evictor) Annotate(engine *commands.Engine, db int, noTouch bool, args [
 	if !e.supported() {
 		return args
 	}
-	if keys, asks := e.askedKeys(engine, db, commands.Unsigned(args)); asks {
-		args = e.withUsage(engine, keys, args)
+	request := commands.Request{NoTouch: noTouch, Command: args}
+	if keys, asks := e.askedKeys(engine, db, args); asks {
+		request.Usage = e.usage(engine, keys)
 	}
-	if noTouch {
-		args = append([]string{noTouchName}, args...)
-	}
-	return args
+	return request.Encode()
 }
 
 // askedKeys reports whether a command may ask for key usage, and of which keys.
 func (e *Evictor) askedKeys(engine *commands.Engine, db int, args []string) (keys []store.DBKey, asks bool) {
-	switch args[0] {
-	case commands.AsName, commands.AsViewName:
-		return e.askedKeys(engine, db, args[commands.AsHead:])
-	case commands.ExecName, commands.ViewName:
-		for _, c := range commands.TransactionCalls(args) {
-			more, also := e.askedKeys(engine, c.DB, c.Args)
-			keys, asks = append(keys, more...), asks || also
-		}
-		return keys, asks
-	}
-	spec, _ := e.cfg.Table.Resolve(args)
-	if spec == nil {
-		return nil, false
-	}
-	if inner := commands.Fenced(spec, args); inner != nil {
-		return e.askedKeys(engine, db, inner)
-	}
-	asks = spec.Name == "object|idletime" || spec.Name == "object|freq" ||
-		e.cfg.Table.RunsProgram(spec, args) && e.scriptAsks(engine, spec, args)
-	if asks {
-		for i := range spec.Keys.In(args) {
-			keys = append(keys, store.DBKey{DB: db, Key: args[i]})
+	for db, r := range commands.Requests(db, args) {
+		spec, _ := e.cfg.Table.Resolve(r.Inner)
+		if spec != nil && (spec.Name == "object|idletime" || spec.Name == "object|freq" || spec.Is(trait.Script) && e.scriptAsks(engine, spec, r.Inner)) {
+			asks = true
+			for i := range spec.Keys.In(r.Inner) {
+				keys = append(keys, store.DBKey{DB: db, Key: r.Inner[i]})
+			}
 		}
 	}
 	return keys, asks
@@ -149,7 +126,8 @@ func (s ScriptSource) asks(tx *store.Tx, args []string) resp.Reply {
 	return resp.Bool(mentionsUsage(source))
 }
 
-func (e *Evictor) withUsage(engine *commands.Engine, keys []store.DBKey, args []string) []string {
+// usage returns commands.Request.Usage for keys.
+func (e *Evictor) usage(engine *commands.Engine, keys []store.DBKey) []string {
 	const numberBytes = 24
 	query, room := []string{usageOfName}, maxUsageBytes
 	for _, k := range keys {
@@ -164,11 +142,11 @@ func (e *Evictor) withUsage(engine *commands.Engine, keys []store.DBKey, args []
 	} else if len(query) > 1 {
 		usage = e.cfg.View(keys[0].Key, query)
 	}
-	wrapped := []string{usageName, e.settings.Load().algorithm(), strconv.Itoa(len(usage.Elems) / usageFields)}
+	fields := []string{e.settings.Load().algorithm(), strconv.Itoa(len(usage.Elems) / commands.UsageFields)}
 	for _, field := range usage.Elems {
-		wrapped = append(wrapped, field.Str)
+		fields = append(fields, field.Str)
 	}
-	return append(wrapped, args...)
+	return fields
 }
 
 // usageOf replies with the fields of coordd.usage.
@@ -186,11 +164,11 @@ func usageOf(tx *store.Tx, args []string) resp.Reply {
 func runWithUsage(table *commands.Table, tx *store.Tx, args []string) resp.Reply {
 	n, err := strconv.Atoi(args[2])
 	rest := args[3:]
-	if err != nil || n < 0 || n > (len(rest)-1)/usageFields {
+	if err != nil || n < 0 || n > (len(rest)-1)/commands.UsageFields {
 		return resp.Error("ERR malformed key usage in the log")
 	}
 	assumed := store.AssumedUsage{LFU: args[1] == "lfu", WritesOnly: args[1] == "lrm", Keys: map[store.DBKey]store.Usage{}}
-	for f := range slices.Chunk(rest[:n*usageFields], usageFields) {
+	for f := range slices.Chunk(rest[:n*commands.UsageFields], commands.UsageFields) {
 		db, _ := strconv.Atoi(f[0])
 		idle, _ := strconv.ParseInt(f[2], 10, 64)
 		freq, _ := strconv.Atoi(f[3])
@@ -198,5 +176,5 @@ func runWithUsage(table *commands.Table, tx *store.Tx, args []string) resp.Reply
 	}
 	tx.AssumeUsage(&assumed)
 	defer tx.AssumeUsage(nil)
-	return table.Run(tx, rest[n*usageFields:])
+	return table.Run(tx, rest[n*commands.UsageFields:])
 }

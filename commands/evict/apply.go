@@ -26,14 +26,14 @@ func Groups(table func() *commands.Table, source ScriptSource) []commands.Group 
 	return []commands.Group{{Name: "eviction", Specs: []commands.Spec{
 		{Name: evictName, Arity: -5, Flags: flags, Since: "coordd", Summary: "Evicts keys.", Data: applyEviction},
 		{
-			Name: noTouchName, Arity: -2, Flags: flags, Since: "coordd", Summary: "Runs a command under CLIENT NO-TOUCH.",
+			Name: commands.NoTouchName, Arity: -2, Flags: flags, Since: "coordd", Summary: "Runs a command under CLIENT NO-TOUCH.",
 			Data: func(tx *store.Tx, args []string) resp.Reply {
 				defer tx.SetNoTouch(tx.SetNoTouch(true))
 				return table().Run(tx, args[1:])
 			},
 		},
 		{
-			Name: usageName, Arity: -4, Flags: flags, Since: "coordd", Summary: "Runs a command with its proposer's key usage.",
+			Name: commands.UsageName, Arity: -4, Flags: flags, Since: "coordd", Summary: "Runs a command with its proposer's key usage.",
 			Data: func(tx *store.Tx, args []string) resp.Reply { return runWithUsage(table(), tx, args) },
 		},
 		{Name: usageOfName, Arity: -3, Flags: read, Since: "coordd", Summary: "Returns the usage of keys.", Data: usageOf},

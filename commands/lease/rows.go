@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -38,27 +39,27 @@ func Commands(cfg Config) commands.Group {
 	specs := []commands.Spec{
 		{Name: "lease", Arity: -2, Flags: commands.SinceV2, Summary: "Keeps keys, members, locks and reservations alive with one renewal."},
 		{
-			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | direct, Data: h.grant,
+			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | direct, Traits: trait.Lease | trait.GrantsLease, Data: h.grant,
 			Syntax: "ttl-ms [NAME text]", Summary: "Creates a lease and returns its ID.",
 		},
 		{
-			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Keys: id, Data: h.renew,
+			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Traits: trait.Lease | trait.Renews, Keys: id, Data: h.renew,
 			Syntax: "id", Summary: "Restarts the TTL of a lease and returns it.",
 		},
 		{
-			Name: "lease|revoke", Arity: 3, Flags: commands.Write | byID, Keys: id, Data: h.revoke,
+			Name: "lease|revoke", Arity: 3, Flags: commands.Write | byID, Traits: trait.Lease | trait.FollowsLease, Keys: id, Data: h.revoke,
 			Syntax: "id", Summary: "Ends a lease and all that is attached to it.",
 		},
 		{
-			Name: "lease|info", Arity: 3, Flags: commands.Read | commands.NonDeterministic | byID, Keys: id, Data: h.info,
+			Name: "lease|info", Arity: 3, Flags: commands.Read | commands.NonDeterministic | byID, Traits: trait.Lease | trait.FollowsLease, Keys: id, Data: h.info,
 			Syntax: "id", Summary: "Returns a lease's name, user, time left and attachments.",
 		},
 		{
-			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | direct, Data: h.list,
+			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | direct, Traits: trait.Listing | trait.Lease, Data: h.list,
 			Syntax: "cursor [COUNT count]", Summary: "Iterates over the leases.",
 		},
 		{
-			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable | commands.SinceV2, Keys: commands.Keys{Find: h.keysOfDo}, Data: h.do,
+			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable | commands.SinceV2, Traits: trait.LeaseDo | trait.Lease, Keys: commands.Keys{Find: h.keysOfDo}, Data: h.do,
 			Syntax: "id command [arg ...]", Summary: "Runs SET, SADD, ZADD, HSET, LOCK, RESERVE or PICK and attaches the result to a lease.",
 		},
 		{Name: "lease|help", Arity: 2, Flags: commands.Loading | commands.Stale | commands.SinceV2, Conn: h.help, Summary: "Lists the subcommands."},

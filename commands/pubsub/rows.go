@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
@@ -53,16 +54,16 @@ func (h *Hub) data() []commands.Spec {
 		ask     = commands.Read | always
 	)
 	return []commands.Spec{
-		{Name: "publish", Arity: 3, Flags: publish, Keys: commands.Keys{Find: channelsFrom(1, 1)}, Since: "2.0.0", Syntax: "channel message", Summary: "Sends a message to all who listen to a channel, on any node.", Data: h.publish},
-		{Name: "spublish", Arity: 3, Flags: publish, Keys: commands.Keys{First: 1, Last: 1, Step: 1}, Since: "7.0.0", Syntax: "shardchannel message", Summary: "Sends a message to all who listen to a shard channel.", Data: h.publishShard},
+		{Name: "publish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{Find: channelsFrom(1, 1)}, Since: "2.0.0", Syntax: "channel message", Summary: "Sends a message to all who listen to a channel, on any node.", Data: h.publish},
+		{Name: "spublish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{First: 1, Last: 1, Step: 1}, Since: "7.0.0", Syntax: "shardchannel message", Summary: "Sends a message to all who listen to a shard channel.", Data: h.publishShard},
 
-		{Name: "pubsub", Arity: -2, Since: "2.8.0", Summary: "Tells who listens to what, on all nodes."},
+		{Name: "pubsub", Arity: -2, Traits: trait.ReadsSubscribers, Since: "2.8.0", Summary: "Tells who listens to what, on all nodes."},
 		{Name: "pubsub|channels", Arity: -2, Flags: ask | commands.AllShards, Since: "2.8.0", Syntax: "[pattern]", Summary: "Lists the channels that somebody listens to.", Data: names(channels)},
 		{Name: "pubsub|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: help},
 		{Name: "pubsub|numpat", Arity: 2, Flags: ask, Since: "2.8.0", Summary: "Counts the patterns that somebody listens to.", Data: numPat},
-		{Name: "pubsub|numsub", Arity: -2, Flags: ask | commands.NotKeys, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "2.8.0", Syntax: "[channel [channel ...]]", Summary: "Counts those who listen to channels, patterns left out.", Data: numSub(channels)},
+		{Name: "pubsub|numsub", Arity: -2, Flags: ask | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "2.8.0", Syntax: "[channel [channel ...]]", Summary: "Counts those who listen to channels, patterns left out.", Data: numSub(channels)},
 		{Name: "pubsub|shardchannels", Arity: -2, Flags: ask | commands.AllShards, Since: "7.0.0", Syntax: "[pattern]", Summary: "Lists the shard channels that somebody listens to.", Data: names(shards)},
-		{Name: "pubsub|shardnumsub", Arity: -2, Flags: ask | commands.NotKeys, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Counts those who listen to shard channels.", Data: numSub(shards)},
+		{Name: "pubsub|shardnumsub", Arity: -2, Flags: ask | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Counts those who listen to shard channels.", Data: numSub(shards)},
 
 		{Name: registerName, Arity: -4, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Tells how many subscribers a node has.", Data: register},
 		{Name: aheadName, Arity: -6, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Lets a client listen from its place in a transaction on.", Data: enter},

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/failure"
+	"coordd/commands/session/internal/output"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -58,7 +60,7 @@ func TestLargeReadsLeaveTheLogAndKeepTheirOrder(t *testing.T) {
 	if want := ":1|" + bigReply + "$1|1|" + bigReply + ":2|" + bigReply + ":1|$-1|"; got != want {
 		t.Errorf("got %q", strings.ReplaceAll(got, "\x00", ""))
 	}
-	if logged > 100 || r.wire.most > 3*sendAt || r.replies.Held() > 0 {
+	if logged > 100 || r.wire.most > 3*output.SendAt || r.replies.Held() > 0 {
 		t.Errorf("%d bytes of replies in the log, %d unsent at once, %d still held", logged, r.wire.most, r.replies.Held())
 	}
 }
@@ -90,7 +92,7 @@ func TestRulesAreCheckedWithinAPipeline(t *testing.T) {
 	for _, rest := range []string{"GET big", "DEL big"} {
 		r := newBatchRig(t)
 		r.Session.wire = hookedWire{r.wire, func() error { r.client.SetJudge(refuseAll{}); return nil }}
-		if got := strings.TrimPrefix(r.serve("INCR n\nGET big\n"+rest), ":1|"+bigReply); got != "-"+otherRules+"|" {
+		if got := strings.TrimPrefix(r.serve("INCR n\nGET big\n"+rest), ":1|"+bigReply); got != "-"+failure.ErrRulesChanged.Error()+"|" {
 			t.Errorf("%s after the permission was lost: %.40q", rest, got)
 		}
 	}

@@ -2,9 +2,9 @@ package session
 
 import (
 	"slices"
-	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
@@ -30,25 +30,26 @@ func (h *Handler) NewBatch() resp.Batch {
 // Add implements resp.Batch. It is the first half of Serve, for a pipeline that makes one run.
 func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	s, ok := session.(*Session)
-	if !ok || len(cmds) > maxBatchedCommands || !s.mayBatch() || !b.resolve(s, cmds) {
+	if !ok || len(cmds) > maxBatchedCommands || !s.mayBatch() || !b.resolve(cmds) {
 		return false
 	}
-	s.skipTurn()
-	r := s.beginPipeline(time.Now())
+	s.turn.Skip()
+	r := b.h.runs.Get().(*run)
+	s.beginPipeline(r)
 	for i := range cmds {
 		s.advance(r)
-		spec, refusal := s.admitResolved(b.specs[i], cmds[i].Args)
+		spec, refusal := s.admission.admit(b.specs[i], cmds[i].Args)
 		s.dispatch(r, spec, cmds[i].Args, refusal)
 	}
 	s.batched.run = r
-	if !s.canJoin(r) {
+	if !b.canJoin(r) {
 		b.alone = append(b.alone, s)
 		return true
 	}
 	for g := range r.shares {
 		if sh := &r.shares[g]; sh.pending() {
 			s.batched.left.Add(1)
-			j := b.requestFor(requestKind{g, sh.writes, sh.class() == commands.RenewalBatch, s.loop.on()})
+			j := b.requestFor(requestKind{g, sh.writes, sh.class() == commands.RenewalBatch, s.exec.loop.on()})
 			j.members = append(j.members, member{s, sh})
 		}
 	}
@@ -86,18 +87,18 @@ func (b *batch) requestFor(kind requestKind) *jointRequest {
 // mayBatch reports whether the state of the connection and the node lets plain commands run
 // without waiting for anything but their group.
 func (s *Session) mayBatch() bool {
-	return !s.tx.open && !s.state.Told() && !s.paused() && !s.evictionMayBlock()
+	return !s.tx.Open && !s.state.Told() && !s.cfg.Pauses.active() && !s.cfg.evictionMayBlock()
 }
 
 // resolve fills b.specs, and reports whether all commands are plain.
-func (b *batch) resolve(s *Session, cmds []resp.Command) bool {
+func (b *batch) resolve(cmds []resp.Command) bool {
 	b.specs = b.specs[:0]
 	for i := range cmds {
-		spec, _ := s.cfg.Table.Resolve(cmds[i].Args)
+		spec, _ := b.h.cfg.Table.Resolve(cmds[i].Args)
 		if spec == nil {
 			return false
 		}
-		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !s.isPlain(spec) || s.blocks(spec, cmds[i].Args) {
+		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.cfg.blocks(spec, cmds[i].Args) {
 			return false
 		}
 		b.specs = append(b.specs, spec)
@@ -107,21 +108,21 @@ func (b *batch) resolve(s *Session, cmds []resp.Command) bool {
 
 // isPlain reports whether a command is admitted without waiting, and joins any run of other
 // plain commands. Those without keys are excluded because choosing their group may wait.
-func (s *Session) isPlain(spec *commands.Spec) bool {
+func (b *batch) isPlain(spec *commands.Spec) bool {
 	const special = commands.AllShards | commands.InSession | commands.Exports | commands.PubSub | commands.NotKeys
 	if spec.Data == nil || spec.Conn != nil || spec.Flags&special != 0 || spec.Keys.First == 0 || spec.Keys.Find != nil {
 		return false
 	}
-	known := spec.FeatureVersion() == 1 || int64(spec.FeatureVersion()) <= s.h.featureVersion.Load()
-	return known && !isSlowRead(spec) && !isLeaseCommand(spec) && spec.Name != "changes" && !s.needsTurn(spec)
+	known := spec.FeatureVersion() == 1 || int64(spec.FeatureVersion()) <= b.h.featureVersion.Load()
+	return known && !isSlowRead(spec) && !spec.Is(trait.Lease|trait.ChangeFeed) && !b.h.order.NeedsTurn(spec)
 }
 
 // canJoin reports whether joint requests can do all the work of a run. They do not combine
 // the replies of several groups, or read from another node.
-func (s *Session) canJoin(r *run) (anyWork bool) {
+func (b *batch) canJoin(r *run) (anyWork bool) {
 	for g := range r.shares {
 		if sh := &r.shares[g]; sh.pending() {
-			if !sh.writes && s.cfg.Cluster.Group(g).Engine() == nil {
+			if !sh.writes && b.h.routes.Cluster.Group(g).Engine() == nil {
 				return false
 			}
 			anyWork = true

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/failure"
+	"coordd/commands/session/internal/output"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
@@ -140,14 +142,14 @@ func TestBatchDoesNotWaitForAnotherGroup(t *testing.T) {
 		if took := time.Since(began); took != r.cfg.RequestTimeout {
 			t.Errorf("the read failed after %v, want %v", took, r.cfg.RequestTimeout)
 		}
-		expectResults(t, clients[:1], "-"+unknownOutcome+"|:1|")
+		expectResults(t, clients[:1], "-"+failure.UnknownOutcome+"|:1|")
 	})
 }
 
 func TestBatchLeavesLongRepliesToTheConnection(t *testing.T) {
 	r := newRig(t, 1)
-	r.expect(t, fmt.Sprint("SETRANGE big ", sendAt-1, " x"), fmt.Sprint(":", sendAt, "|"))
-	expectResults(t, r.submit(t, "GET big", "GET none"), fmt.Sprint("resumed $", sendAt, "|", strings.Repeat("\x00", sendAt-1), "x|"), "$-1|")
+	r.expect(t, fmt.Sprint("SETRANGE big ", output.SendAt-1, " x"), fmt.Sprint(":", output.SendAt, "|"))
+	expectResults(t, r.submit(t, "GET big", "GET none"), fmt.Sprint("resumed $", output.SendAt, "|", strings.Repeat("\x00", output.SendAt-1), "x|"), "$-1|")
 }
 
 func TestBatchReroutesOnTheConnection(t *testing.T) {
@@ -171,7 +173,7 @@ func TestBatchChecksRulesAgain(t *testing.T) {
 		}
 		b.Submit()
 		b.Close()
-		expectResults(t, clients, "-"+otherRules+"|", c[1])
+		expectResults(t, clients, "-"+failure.ErrRulesChanged.Error()+"|", c[1])
 	}
 }
 

@@ -88,7 +88,8 @@ func BenchmarkAdmit(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				r.admit(args)
+				spec, _ := r.cfg.Table.Resolve(args)
+				r.admission.admit(spec, args)
 			}
 		})
 	}

@@ -3,120 +3,202 @@ package session
 import (
 	"context"
 	"slices"
-	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/output"
+	"coordd/commands/session/internal/routing"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
-// blocks tells whether a command is one that may wait.
-func (s *Session) blocks(spec *commands.Spec, args []string) bool {
-	spec, args = s.blockingPart(spec, args)
-	return spec.Flags&commands.Blocking != 0 && s.cfg.Blocker != nil && s.cfg.Blocker.Blocks(spec, args)
+// notifyingBlocker is a Blocker that reports when a command has its position in the log.
+type notifyingBlocker interface {
+	BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error)
+	// Flush puts the blocking reads that have begun ahead of later proposals.
+	Flush()
 }
 
-// block carries out a command that may wait. What was answered before it is
-// sent first: its client may wait for that to go on.
+// blocks reports whether a command may wait.
+func (c *Config) blocks(spec *commands.Spec, args []string) bool {
+	spec, args = c.blockingPart(spec, args)
+	return spec.Flags&commands.Blocking != 0 && c.Blocker != nil && c.Blocker.Blocks(spec, args)
+}
+
+// blockingPart returns the command that waits, which for LEASE DO is the inner one.
+func (c *Config) blockingPart(spec *commands.Spec, args []string) (*commands.Spec, []string) {
+	if spec.Is(trait.LeaseDo) {
+		inner := commands.UnderLease(commands.DecodeRequest(args).Leased)
+		if innerSpec, _ := c.Table.Resolve(inner); innerSpec != nil && innerSpec.Is(trait.Acquires) {
+			return innerSpec, inner
+		}
+	}
+	return spec, args
+}
+
+// beforeWait sends the replies so far, since the client may need them to end the wait.
+func (s *Session) beforeWait(r *run) {
+	s.sendAll(r)
+	_ = s.wire.Flush() // an error has ended the connection, which Gone reports
+}
+
+// block runs a command that may wait. The run must be empty.
 func (s *Session) block(r *run, spec *commands.Spec, args []string) {
-	group, one := s.groupOf(spec, args)
+	group, one := s.router.GroupOf(spec, args)
 	if !one {
-		s.write(r, spec, resp.Error(crossSlot))
+		r.out.Write(spec, resp.Error(routing.CrossSlot))
 		return
 	}
-	s.h.crossSlot.command(spec, args)
-	s.sendAll(r)
-	_ = s.wire.Flush() // an error has ended the connection, which gone tells
+	s.h.crossSlot.Command(spec, args)
+	s.beforeWait(r)
 	s.wire.ReleaseInput()
 	s.client.Running(spec)
-	again := s.reannounce()
-	s.announce()
-	waited := false // who was not looked at has not been seen to go
-	gone := func() <-chan struct{} { waited = true; return s.wire.Gone() }
 	defer func() { s.replies.Release(s.replies.Held()) }()
-	reply, err := s.attempt(group, spec, args, gone, again)
-	for wait := (moveWait{}); err == nil && commands.IsWrongGroup(reply); {
-		if err = s.awaitMove(&wait); err != nil {
-			break
-		}
-		if group, one = s.groupOf(spec, args); !one {
-			reply = resp.Error(crossSlot)
-			break
-		}
-		again()
-		reply, err = s.attempt(group, spec, args, gone, again)
-	}
-	left := waited && isClosed(s.wire.Gone())
+	b := &blocked{executor: &s.exec, call: call{number: s.number, spec: spec, args: args}, again: s.reads.AnnounceBlocking()}
+	_, wrapped := s.auth.wrap(s.auth.judge, spec, args, false)
+	b.logged = s.exec.withAuthor(&call{number: s.number, spec: spec, args: wrapped})
+	reply, err := b.run(group)
+	left := b.waited && isClosed(s.wire.Gone())
 	if left {
-		s.end() // it may have counted on what it was waiting for
+		s.end() // its next commands may depend on what it waited for
 	}
-	if text := s.failure(err, spec.Flags&commands.Write != 0); text != "" {
-		reply = resp.Error(text)
+	if err != nil {
+		reply = s.cfg.failures().Reply(err, b.writes())
 	}
-	if s.state.Told() || err == nil && spec.Flags&commands.Write != 0 && s.h.anyTracks() {
-		ctx, cancel := context.WithTimeout(context.Background(), s.cfg.RequestTimeout)
-		s.layout = s.h.currentLayout() // the keys may have moved during the wait
-		var owners commands.GroupSet
-		for i := range spec.Keys.In(args) {
-			if g := s.owner(args[i]); !owners.Has(g) {
-				owners |= 1 << g
-				s.awaitMessages(ctx, s.cfg.Cluster.Group(g))
-			}
-		}
-		cancel()
+	if s.state.Told() || err == nil && b.writes() && s.h.backend.anyTracks() {
+		b.awaitPushes()
 	}
-	r.began = time.Now() // to wait is not to work
-	s.note(r, spec, args)
+	r.stats.SkipWait()
+	r.stats.Note(spec, args)
 	if left && (err != nil || reply.IsError() && s.wire.Draining()) {
 		return // as in Redis, a client that stops waiting gets no reply
 	}
-	s.writeView(r, spec, reply)
-	s.follow(r, s.number)
+	if r.out.WriteView(spec, reply); s.state.Told() {
+		r.out.Follow(s.number)
+	}
 }
 
-// attempt has the Blocker carry the command out, unless its client may not send it any
-// more. What was read meanwhile is kept from who may not.
-func (s *Session) attempt(group int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again func()) (reply resp.Reply, err error) {
-	calls, judge := []call{{spec: spec, args: args}}, s.client.Judge()
-	if spec.Flags&commands.Write != 0 {
-		ctx, cancel := context.WithTimeout(context.Background(), s.cfg.RequestTimeout)
-		defer cancel()
-		if err = s.confirmPermission(ctx, judge, group, calls); err != nil {
+// blocked is one blocking command in progress.
+type blocked struct {
+	*executor
+	call
+	logged []string // args with their metadata
+	again  func()   // see Blocker
+	waited bool     // a client that was answered at once may only have closed its sending side
+}
+
+func (b *blocked) gone() <-chan struct{} {
+	b.waited = true
+	return b.wire.Gone()
+}
+
+// run follows the command's keys from group to group until one answers.
+func (b *blocked) run(group int) (resp.Reply, error) {
+	for wait, one := (routing.MoveWait{}), true; ; b.again() {
+		if reply, err := b.attempt(group); err != nil || !commands.IsWrongGroup(reply) {
 			return reply, err
 		}
+		if err := b.router.AwaitMove(&wait); err != nil {
+			return resp.Reply{}, err
+		}
+		if group, one = b.router.GroupOf(b.spec, b.args); !one {
+			return resp.Error(routing.CrossSlot), nil
+		}
 	}
-	waiting, _ := s.blockingPart(spec, args)
-	_, args = s.judged(spec, args, false)
-	args = s.sign(s.number, spec, args)
-	if reply, ran, err := s.withoutWaiting(group, waiting, args); ran {
+}
+
+// attempt runs the command in a group. It checks the ACL rules again before a write, and after a read.
+func (b *blocked) attempt(group int) (reply resp.Reply, err error) {
+	calls, judge := []call{b.call}, b.client.Judge()
+	if !b.writes() {
+		if reply, err = b.readWithinMemory(group); err == nil && !reply.IsError() {
+			err = b.recheck(judge, calls)
+		}
 		return reply, err
 	}
-	reply, err = s.blockWithinMemory(group, waiting, args, gone, again)
-	if err == nil && !reply.IsError() && spec.Flags&commands.Write == 0 {
-		err = s.sameRules(judge, calls)
+	ctx, cancel := context.WithTimeout(context.Background(), b.cfg.RequestTimeout)
+	defer cancel()
+	if err = b.confirmRules(ctx, judge, group, calls); err != nil {
+		return reply, err
+	}
+	waiting, _ := b.cfg.blockingPart(b.spec, b.args)
+	short := b.cfg.shortage(group)
+	if !short.RefuseNewState().IsError() || !waiting.Is(trait.Acquires) || !b.cfg.logsShortages() {
+		return b.wait(group, waiting, b.gone)
+	}
+	// The group takes no new coordination state, so one attempt either renews a lock or fails.
+	b.turn.Release()
+	cmd := commands.EncodeCommand(nil, b.state.DB, commands.Request{Shortage: short, Command: b.logged}.Encode())
+	replies, err := b.router.Cluster.Group(group).Propose(b.requestContext(), [][]byte{cmd})
+	if err == nil {
+		reply, _, err = resp.Parse(replies[0])
 	}
 	return reply, err
 }
 
-// blockWithinMemory is blockInTurn, but drops a read's large reply for which the node has no
-// memory, and reads again when it has.
-func (s *Session) blockWithinMemory(group int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again func()) (resp.Reply, error) {
-	reply, err := s.blockInTurn(group, spec, args, gone, again)
-	if spec.Flags&commands.Write != 0 || slices.Contains(args, "$") { // a second "$" would skip entries
+// readWithinMemory drops a large reply for which the node has no memory, and reads again when it has.
+func (b *blocked) readWithinMemory(group int) (resp.Reply, error) {
+	reply, err := b.wait(group, b.spec, b.gone)
+	memory, _ := output.Measure(&reply)
+	if slices.Contains(b.args, "$") || memory < largeReply || b.replies.Try(memory) { // a second "$" would skip entries
 		return reply, err
 	}
-	memory, _ := measure(&reply)
-	if memory < largeReply || s.replies.Try(memory) {
-		return reply, err
-	}
-	if !s.replies.Wait(s.requestContext(), memory) {
+	if !b.replies.Wait(b.requestContext(), memory) {
 		return resp.Error(noReplyMemory), nil
 	}
-	again()
-	waits := func() <-chan struct{} { // the entries were deleted meanwhile
-		s.replies.Release(s.replies.Held())
-		return gone()
+	b.again()
+	return b.wait(group, b.spec, func() <-chan struct{} { // the entries were deleted meanwhile
+		b.replies.Release(b.replies.Held())
+		return b.gone()
+	})
+}
+
+// wait passes the command to the Blocker, and lets other connections continue once it is queued.
+func (b *blocked) wait(group int, spec *commands.Spec, gone func() <-chan struct{}) (resp.Reply, error) {
+	if blocker, ok := b.cfg.Blocker.(notifyingBlocker); ok {
+		return blocker.BlockNotify(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.turn.Release)
 	}
-	return s.blockInTurn(group, spec, args, waits, again)
+	b.turn.Release()
+	return b.cfg.Blocker.Block(b.client, group, b.state.DB, spec, b.logged, gone, b.again)
+}
+
+// awaitPushes waits for the pushes from the groups of the keys, which may have moved meanwhile.
+func (b *blocked) awaitPushes() {
+	ctx, cancel := context.WithTimeout(context.Background(), b.cfg.RequestTimeout)
+	defer cancel()
+	b.router.Refresh()
+	var done commands.GroupSet
+	for i := range b.spec.Keys.In(b.args) {
+		if g := b.router.GroupOfKey(b.args[i]); !done.Has(g) {
+			done |= 1 << g
+			b.backend.awaitPushes(ctx, b.router.Cluster.Group(g), true)
+		}
+	}
+}
+
+// changes runs CHANGES, which may wait.
+func (s *Session) changes(r *run, spec *commands.Spec, args []string) {
+	s.execute(r)
+	s.beforeWait(r)
+	s.wire.ReleaseInput()
+	s.turn.Release()
+	s.client.Running(spec)
+	b := &blocked{executor: &s.exec}
+	wire, err := s.cfg.Changes.Changes(s.client, s.state.DB, spec, args, b.requestContext, b.gone)
+	if b.waited {
+		if r.stats.SkipWait(); isClosed(s.wire.Gone()) {
+			if s.end(); s.wire.Draining() {
+				return // clients reconnect by themselves, but would report an error
+			}
+		}
+	}
+	if r.stats.Note(spec, args); err != nil {
+		r.out.Write(spec, s.cfg.failures().Reply(err, false))
+	} else {
+		r.out.WriteWire(spec, wire)
+	}
+	if r.report(); r.out.Buffered() >= output.SendAt {
+		r.out.Send()
+	}
 }
 
 func isClosed(ch <-chan struct{}) bool {

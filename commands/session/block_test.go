@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/failure"
+	"coordd/commands/session/internal/routing"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -95,11 +97,11 @@ func TestBlockInMulti(t *testing.T) {
 // Its keys are in one group, and an error of the log is told as for any write.
 func TestBlockFailures(t *testing.T) {
 	r, b := newBlockingRig(t, 4)
-	r.expect(t, "WAITFOR a b c d e f", "-"+crossSlot+"|")
+	r.expect(t, "WAITFOR a b c d e f", "-"+routing.CrossSlot+"|")
 	b.err = errUnavailable
 	r.expect(t, "WAITFOR k", "-CLUSTERDOWN no leader has taken it within 10 s: none could be reached, or it has too much to do; nothing was changed|")
 	b.err = errLost
-	r.expect(t, "WAITFOR k", "-"+unknownOutcome+"|")
+	r.expect(t, "WAITFOR k", "-"+failure.UnknownOutcome+"|")
 }
 
 // What the waiting has caused (a client that caches is told) comes before its reply.
@@ -112,7 +114,7 @@ func TestBlockedReplyComesLast(t *testing.T) {
 		t.Error("a client that is told nothing was held up")
 	}
 	r.client.Change(func(s *commands.ClientState) { s.Tracking.On = true })
-	r.learn()
+	r.refresh()
 	r.expect(t, "WAITFOR k", "+waited|")
 	if delivered != 1 || r.logs[0].reads != 1 {
 		t.Errorf("%d deliveries were waited for, %d reads", delivered, r.logs[0].reads)

@@ -27,10 +27,10 @@ func (m *memoryTracker) Unsent(*commands.Client) { m.told = append(m.told, "unse
 func newTrackingRig(t *testing.T, groups int, as commands.Tracking) (*rig, *memoryTracker) {
 	t.Helper()
 	r, m := newRig(t, groups), &memoryTracker{}
-	r.cfg.Tracker = m
+	r.reads.Tracker = m
 	as.On = true
 	r.client.Change(func(s *commands.ClientState) { s.Tracking = as })
-	r.learn()
+	r.refresh()
 	return r, m
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
@@ -33,7 +34,7 @@ func TestInfoSeesOwnWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &laggingLog{}
 		r := newRigOf(t, 1, "", commands.Group{Name: "statistics", Specs: []commands.Spec{{
-			Name: "info", Arity: 1, Since: "1.0.0", Summary: "Counts unapplied writes.",
+			Name: "info", Arity: 1, Traits: trait.ShowsApplied, Since: "1.0.0", Summary: "Counts unapplied writes.",
 			Conn: func(*commands.Client, []string) resp.Reply { return resp.Int(log.unapplied) },
 		}}})
 		log.Log = r.logs[0]
@@ -54,7 +55,7 @@ func TestTrackingStartsAfterEarlierWrites(t *testing.T) {
 	log := &laggingLog{Log: r.logs[0]}
 	r.setLog(0, log)
 	r.serve("FLUSHALL")
-	r.local(&commands.Spec{Name: "client|tracking", Conn: func(*commands.Client, []string) resp.Reply {
+	r.local(&commands.Spec{Name: "client|tracking", Traits: trait.ShowsApplied, Conn: func(*commands.Client, []string) resp.Reply {
 		if log.unapplied > 0 {
 			t.Error("the client would get an invalidation for the earlier FLUSHALL")
 		}

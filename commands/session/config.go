@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/caching"
+	"coordd/commands/session/internal/failure"
+	"coordd/commands/session/internal/stats"
 	"coordd/commands/shard"
 	"coordd/internal/runaway"
 	"coordd/resp"
@@ -22,9 +25,9 @@ type Log interface {
 	// ReadIndex returns when this node's engine holds everything that was
 	// acknowledged before the call, with the leader's time in ms since 1970.
 	ReadIndex(ctx context.Context) (nowMillis int64, err error)
-	// Read is ReadIndex for what clients read: it may be set to be content with less.
+	// Read is ReadIndex for client reads, at the configured read consistency.
 	Read(ctx context.Context) (nowMillis int64, err error)
-	// Now is this node's idea of that time.
+	// Now estimates that time.
 	Now() int64
 }
 
@@ -62,20 +65,18 @@ type Config struct {
 	Scope       func(localAddr string, tls bool) commands.Scope
 	LocalPubSub func(spec *commands.Spec, args []string) resp.Reply
 
-	// Blocker carries out commands that may wait for keys; nil means that none
-	// ever waits.
+	// Blocker is optional. Without it no command waits.
 	Blocker Blocker
 
 	// Leases is required if Table has LEASE, and Changes if it has CHANGES.
 	Leases  Leases
 	Changes Changes
 
-	// Leave ends what features hold for a connection (its subscriptions): it has
-	// ended, or else said RESET, and waits. nil: nothing.
+	// Leave ends the subscriptions and tracking of a connection that has ended or sent RESET.
+	// It is optional.
 	Leave func(c *commands.Client, ended bool)
-	// Ahead is the word of the log that lets a client listen from its place in a
-	// transaction on, where SUBSCRIBE and its like stand; nil: none. author is the
-	// client's for EXEC, group an index into Groups.
+	// Ahead returns the internal command, if any, that starts a queued subscription at its position
+	// in a transaction. author is that of EXEC. It is optional.
 	Ahead func(c *commands.Client, group int, author string, spec *commands.Spec, args []string) []string
 	// Delivered returns when what this node has applied so far has been pushed to
 	// its subscribers. nil: there are none.
@@ -88,7 +89,7 @@ type Config struct {
 
 	// Tracker is client-side caching; nil means that no client tracks.
 	Tracker Tracker
-	// Observer is told what the sessions do; nil means that nobody looks.
+	// Observer is optional.
 	Observer Observer
 	// Pauses is CLIENT PAUSE; nil means that there is none.
 	Pauses *Pauses
@@ -96,8 +97,7 @@ type Config struct {
 	// so runs during CLIENT PAUSE WRITE. It is optional.
 	ReadOnlyScript func(spec *commands.Spec, args []string) bool
 
-	// Looping marks a context of what a client in a loop asks: the log may answer it
-	// together with what others like it ask. nil: it makes no difference.
+	// Looping marks the context of a closed-loop client, whose requests the log may batch. It is optional.
 	Looping func(context.Context) context.Context
 
 	// Renewal marks the context of a proposal that renews a lock or lease. It is optional.
@@ -116,28 +116,23 @@ type Config struct {
 	// Readers marks the context of a read confirmation that n clients share. It is optional.
 	Readers func(ctx context.Context, n int) context.Context
 
-	// Unavailable is the error by which a Log says that nothing was changed.
+	// Unavailable is the error by which a Log reports that nothing was changed.
 	Unavailable error
-	// RequestTimeout bounds how long a run of commands waits for its groups.
-	// Clients see a pause of up to this while a leader is elected, and then an
-	// error.
+	// RequestTimeout bounds how long a run waits for its groups, as during an election.
 	RequestTimeout time.Duration
-	// MaxCommand is the largest command (commands.EncodeCommand) that clients may
-	// send. The log must take some more: a command may stand behind its author's name.
+	// MaxCommand is the largest command (commands.EncodeCommand) that clients may send. The log
+	// must accept somewhat more, for the wrappers of commands.Request.
 	MaxCommand int
 
-	// Users says who clients are and what they may do.
 	Users Users
-	// Abreast returns when this node knows all that was decided about users until a
-	// moment ago, or why it can not; nil: it always does.
+	// Abreast returns when this node's users are up to date, or else an error. It is optional.
 	Abreast func(ctx context.Context) error
 	// ConfirmUsers is Abreast for the commands of one group. If it is set, Abreast is ignored.
 	ConfirmUsers func(ctx context.Context, group int) error
-	// Protected tells whether only clients of this machine are let in: no password
-	// is asked for. nil: nobody is turned away.
+	// Protected reports whether protected mode admits only local clients. It is optional.
 	Protected func() bool
-	// Full tells whether memory is short, so that what makes it grow is refused. It
-	// is asked for every command that might. nil: it never is.
+	// Full reports whether the node is above maxmemory. It is optional, and is called for every
+	// command that may add data.
 	Full func() bool
 	// GroupFull is Full for the nodes that host one group. If it is set, Full decides only
 	// for commands without keys.
@@ -149,48 +144,69 @@ type Config struct {
 	FeatureVersion func() int
 	// Evictor is key eviction; nil means that there is none.
 	Evictor Evictor
-	// Ready tells whether the node can serve data yet.
+	// Ready reports whether the node can serve data yet.
 	Ready func() bool
 	// RequireFeatureVersion returns why the cluster has not reached a feature version,
 	// or nil. A nil function allows every command.
 	RequireFeatureVersion func(version int) error
 }
 
-// Users says who clients are and what they may do (commands.Client.Judge). It may
-// change at any time.
+// Users authenticates clients and sets their permissions (commands.Client.Judge), which may change
+// at any time.
 type Users interface {
-	// Open tells whether clients are let in without a password.
+	// Open reports whether clients need no password.
 	Open() bool
-	// Enter makes a connection, which is in Config.Clients, one of the user that
-	// all are at first.
+	// Enter assigns a connection, which is in Config.Clients, to the default user.
 	Enter(c *commands.Client)
-	// Denied notes that a command of a client was refused, in MULTI or outside.
+	// Denied records that a command was refused, inside MULTI or not.
 	Denied(c *commands.Client, multi bool, user string, why commands.Denial)
-	// Origin says by which name the log knows this start of this node.
+	// Origin returns the name of this process in the log.
 	Origin() string
 }
 
-// Tracker tells clients when keys change that they may have cached.
-type Tracker interface {
-	// Reading tells that a command of a client, by its number, is about to read the
-	// values of keys; cached says that it will be told when they change.
-	Reading(c *commands.Client, number uint64, keys []string, cached bool)
-	// Sent tells that all has been sent that Reading announced.
-	Sent(c *commands.Client)
-	// Unsent tells that nothing will be sent of what Reading announced.
-	Unsent(c *commands.Client)
+// Tracker notifies clients when keys change that they may have cached.
+type Tracker = caching.Tracker
+
+// ScriptTracker is a Tracker that learns from a script which keys it has read.
+type ScriptTracker = caching.ScriptTracker
+
+// Observer receives what the sessions of a node do, for INFO, SLOWLOG, LATENCY and MONITOR.
+type Observer = stats.Observer
+
+// Subscriptions is what sessions need to order subscription changes with the commands of
+// other connections. *pubsub.Hub implements it.
+type Subscriptions interface {
+	// Defer makes a client's subscription commands return before they commit.
+	Defer(c *commands.Client)
+	// Finish ends Defer and waits for those commands.
+	Finish(c *commands.Client)
+	// Flush queues all changes made so far ahead of later proposals.
+	Flush()
+	// Sync waits until all changes made so far have committed, or ctx ends.
+	Sync(ctx context.Context)
+	// EventsEnabled reports whether writes publish keyspace events.
+	EventsEnabled() bool
 }
 
-// ScriptTracker is a Tracker that learns from a script which keys it has read. Other trackers
-// are told of the keys that it declares.
-type ScriptTracker interface {
-	// Scripting is Reading for a command with scripts.
-	Scripting(c *commands.Client, number uint64, cached bool)
-	// ScriptRead takes the keys of a script that has run outside the log.
-	ScriptRead(commands.ScriptReads)
+// Evictor is the part of key eviction that sessions take part in.
+type Evictor interface {
+	// Behind reports whether writers are outpacing eviction.
+	Behind() bool
+	// Throttle waits, for a bounded time, while Behind holds.
+	Throttle()
+	// Annotate wraps a command for a group's log with node-local facts about key usage.
+	// group is nil if this node has no replica.
+	Annotate(group *commands.Engine, db int, noTouch bool, args []string) []string
 }
 
-// Invalidations lets a write wait until the node's clients have been told of it.
+// Changes serves the change feed.
+type Changes interface {
+	// Changes runs CHANGES, which may block, and returns its reply in resp.Wire form. timeout bounds each
+	// request to the groups, and gone is as for Blocker. An error is a group's.
+	Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error)
+}
+
+// Invalidations lets a write wait until the node's clients have been sent its invalidations.
 type Invalidations interface {
 	// Active reports whether any client tracks.
 	Active() bool
@@ -198,18 +214,17 @@ type Invalidations interface {
 	AwaitSent()
 }
 
-// Blocker carries out the commands that wait until keys are there (BLPOP ...).
+// Blocker runs the commands that wait for keys, such as BLPOP.
 type Blocker interface {
-	// Blocks tells whether this command may wait: XREAD does only with BLOCK.
+	// Blocks reports whether a command may wait. XREAD does only with BLOCK.
 	Blocks(spec *commands.Spec, args []string) bool
-	// Block carries it out on a group (an index into Config.Groups) and a database,
-	// and waits as long as it takes. args may be signed (commands.By). gone returns a channel that is closed when
-	// the connection has ended; asking costs a goroutine. again is called before
-	// the keys are looked at once more. An error is the Log's.
+	// Block runs it on a group and a database, and waits as long as it takes. args may be wrapped
+	// (commands.Request). gone returns a channel that is closed when the connection ends; calling
+	// it costs a goroutine. again is called before the keys are read once more. An error is the Log's.
 	Block(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again func()) (resp.Reply, error)
 }
 
-// Validate says what is missing or senseless.
+// Validate reports a missing or invalid field.
 func (c *Config) Validate() error {
 	switch {
 	case c.Table == nil || c.Clients == nil || c.Users == nil || c.Ready == nil:
@@ -230,4 +245,28 @@ func (c *Config) Validate() error {
 		return errors.New("session: MaxCommand must be positive")
 	}
 	return nil
+}
+
+// cluster returns Cluster, or its equivalent made of Groups and Owner.
+func (c *Config) cluster() shard.Cluster {
+	if c.Cluster != nil {
+		return c.Cluster
+	}
+	groups := make([]shard.Group, len(c.Groups))
+	for i, g := range c.Groups {
+		groups[i] = shard.Local(g.Log, g.Engine)
+	}
+	return shard.Fixed(groups, c.Owner)
+}
+
+func (c *Config) failures() failure.Classifier {
+	return failure.Classifier{Unavailable: c.Unavailable, Timeout: c.RequestTimeout}
+}
+
+// monitor returns the function that feeds MONITOR, or nil.
+func (c *Config) monitor() func(*commands.Client, int, *commands.Spec, []string) {
+	if c.Observer == nil {
+		return nil
+	}
+	return c.Observer.Monitor()
 }

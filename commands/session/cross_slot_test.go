@@ -30,7 +30,7 @@ func TestAllocationsOfCrossSlotCounts(t *testing.T) {
 	r := newRigOf(t, 1, "", commands.Lists, commands.Streams)
 	for _, command := range []string{"MSET a 1 b 1", "LMPOP 2 a b LEFT", "XREADGROUP GROUP g c STREAMS a >", "FENCE a 1 SET b 1"} {
 		args := strings.Fields(command)
-		if n := testing.AllocsPerRun(100, func() { r.handler.crossSlot.command(r.cfg.Table.Lookup(args[0]), args) }); n > 0 {
+		if n := testing.AllocsPerRun(100, func() { r.handler.crossSlot.Command(r.cfg.Table.Lookup(args[0]), args) }); n > 0 {
 			t.Errorf("%s: %v allocations", command, n)
 		}
 	}

@@ -1,14 +1,22 @@
-// Package session is one connection's side of the server: it takes a pipeline
-// as the wire delivers it, lets each command through the gates, finds the
-// group that owns its keys, hands neighbouring commands to the log together,
-// and writes the replies in the order of the commands.
+// Package session serves one connection: it takes a pipeline from package resp, admits each
+// command, finds the group that owns its keys, executes adjacent commands together, and writes the
+// replies in order.
 //
-// Reading order: config.go (what a session is given), session.go (a pipeline),
-// gates.go (what may pass), run.go (what is handed over together), route.go
-// (where to), split.go, keyspace.go and scan.go (commands that several groups
-// answer), reroute.go (slots that move), propose.go and handover.go (one chunk
-// of writes or reads), answer.go (chunks on demand),
-// reply.go (what the client sees), caching.go (what it may keep).
+// Adjacent data commands form a run. A run has one step for each command, and one share of calls
+// for each group. A share is executed in chunks, each when its replies are needed, and a run whose
+// slots move takes several rounds. A local or blocking command ends a run.
+//
+// # Components
+//
+// Session dispatches commands by their traits (package trait) to these:
+//
+//   - admission.go, authorization.go, limits.go: the checks that a command must pass.
+//   - executor.go, propose.go, read.go, block.go: one chunk of a share, or one blocking command.
+//   - pause.go: CLIENT PAUSE.
+//   - internal/routing, fanout: the group of a command, and commands that need several.
+//   - internal/txn, caching, scripts: transactions, client-side caching, EVALSHA on all groups.
+//   - internal/ordering: the order of dependent commands across connections.
+//   - internal/output, failure, stats: replies, error replies for failed groups, statistics.
 //
 // # Batches
 //
@@ -19,32 +27,13 @@
 // client wait for another continues on the connection's goroutine: a slow read
 // confirmation, a moved slot, long replies.
 //
-// # Promises
+// # Guarantees
 //
-// Replies are in pipeline order, always one for each command. Commands of one
-// pipeline on one group are carried out in their order. Commands of one run on
-// different groups are carried out side by side: their order among each other
-// is not promised, just as it is not between two connections. A slot that
-// moves counts as being in a different group from those that stay.
+// Each command gets one reply, in pipeline order. Commands on one group run in that order. Those of
+// one run on different groups run in parallel, and a slot that moves counts as a different group.
+// A write that was proposed continues if its client disconnects; a read does not.
 //
-// A write that was handed to the log goes on when its client goes; a read does
-// not. A write that failed is told apart into "nothing was changed" and "not
-// known" (reply.go); in doubt it is the latter.
-//
-// # What is not a reply
-//
-// A client with subscriptions, or one that caches, is also sent what it has not
-// asked for, by others and at any time. A message does not overtake the reply to
-// the SUBSCRIBE that began it (commands.Client.Hold). Messages and invalidations
-// that a command of the client itself has caused come behind the reply to it and
-// before the next (signed, follow); those that others have caused before it, before
-// its reply (awaitMessages). Invalidations do not come later than a value that is
-// newer, nor only before one that is older (caching.go).
-//
-// # What joins here
-//
-// MULTI, pub/sub and blocking are gates and ends of runs, nothing else: a
-// queued command stops at a gate, EXEC is one command of the log, and a
-// command that waits (block.go) ends a run as a local one does: what comes
-// behind it in the pipeline waits too.
+// A message does not overtake the reply to its SUBSCRIBE. The pushes that a client's own command
+// causes follow its reply, and those that others caused earlier precede it. An invalidation is
+// never later than a newer value, and is repeated if it might have overtaken an older one.
 package session

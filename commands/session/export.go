@@ -20,18 +20,18 @@ var errStreamStalled = errors.New("the client stopped reading")
 
 // export runs a command that streams its reply.
 func (s *Session) export(r *run, spec *commands.Spec, args []string) {
-	s.carryOut(r)
-	s.note(r, spec, args)
+	s.execute(r)
+	r.stats.Note(spec, args)
 	if s.state.Listens() || s.state.Told() || s.state.Quiet != commands.Loud { // pushes would corrupt the stream
-		s.write(r, spec, resp.Error("ERR '"+spec.Name+"' is not allowed with subscriptions, MONITOR, CLIENT TRACKING or CLIENT REPLY"))
+		r.out.Write(spec, resp.Error("ERR '"+spec.Name+"' is not allowed with subscriptions, MONITOR, CLIENT TRACKING or CLIENT REPLY"))
 		return
 	}
 	s.sendAll(r)
-	s.write(r, spec, s.local(spec, args))
-	s.fold(r)
+	r.out.Write(spec, s.local(spec, args))
+	r.report()
 }
 
-// streamWriter writes to a connection with back-pressure.
+// streamWriter writes to a connection with backpressure.
 type streamWriter struct {
 	conn interface {
 		Write(p []byte)

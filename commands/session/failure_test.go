@@ -7,12 +7,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/commands/session/internal/failure"
 )
 
 const (
 	unavailableLine = "-CLUSTERDOWN no leader has taken it within 10 s: none could be reached, or it has too much to do; nothing was changed|"
-	unknownLine     = "-" + unknownOutcome + "|"
-	partlyLine      = "-" + partlyDone + "|"
+	unknownLine     = "-" + failure.UnknownOutcome + "|"
+	partlyLine      = "-" + failure.PartlyApplied + "|"
 )
 
 // What a client is told when groups fail. The codes decide whether its library
@@ -74,8 +76,8 @@ func TestStaleReads(t *testing.T) {
 		r.logs[0].hang = true
 		begin := time.Now()
 		r.expect(t, "readonly x\nGET a", "+OK|$-1|")
-		if took := time.Since(begin); took != watchAfter {
-			t.Errorf("a leader that is silent is waited for %v, want %v", took, watchAfter)
+		if took := time.Since(begin); took != firstReadAttempt {
+			t.Errorf("a leader that is silent is waited for %v, want %v", took, firstReadAttempt)
 		}
 	})
 }
@@ -92,7 +94,7 @@ func TestTimeouts(t *testing.T) {
 		{"read", "GET a", 0, 10 * time.Second},
 		{"write", "SET a 1", 0, 10 * time.Second},
 		{"read without its client", "GET a", 3 * time.Second, 3 * time.Second},
-		{"read whose client goes at once", "GET a", time.Millisecond, watchAfter},
+		{"read whose client goes at once", "GET a", time.Millisecond, firstReadAttempt},
 		{"write without its client", "SET a 1", 3 * time.Second, 10 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync/atomic"
-	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/output"
 	"coordd/commands/shard"
 )
 
@@ -39,7 +39,7 @@ type completer interface {
 	Resume(rest func())
 }
 
-// batched is a session's pipeline while joint requests carry it out. Each of them uses only
+// batched is a session's pipeline while joint requests execute it. Each of them uses only
 // its own share, and the last to end completes the pipeline.
 type batched struct {
 	conn  completer
@@ -48,9 +48,9 @@ type batched struct {
 	fault atomic.Pointer[string] // a panic, to be raised on the connection's goroutine
 }
 
-// run carries out the request and fills j.answered.
+// run executes the request and fills j.answered.
 func (j *jointRequest) run() {
-	g := j.h.cfg.Cluster.Group(j.group)
+	g := j.h.routes.Cluster.Group(j.group)
 	if j.writes {
 		j.confine(j.members, func() { j.propose(g) })
 	} else {
@@ -59,9 +59,9 @@ func (j *jointRequest) run() {
 	for i, m := range j.members {
 		if m.share.confirmed {
 			if i%commands.WarmAtOnce == 0 {
-				lookAheadAcross(g.Engine(), j.members[i:])
+				prefetchAcross(g.Engine(), j.members[i:])
 			}
-			j.confine(j.members[i:i+1], func() { m.s.view(g, m.share) })
+			j.confine(j.members[i:i+1], func() { m.s.exec.read(g, m.share) })
 			m.share.done = true
 		}
 		if m.s.batched.left.Add(-1) == 0 && m.s.complete() {
@@ -70,8 +70,8 @@ func (j *jointRequest) run() {
 	}
 }
 
-// lookAheadAcross is lookAhead for the next members that have a single read.
-func lookAheadAcross(e *commands.Engine, members []member) {
+// prefetchAcross is executor.prefetch for the next members that have a single read.
+func prefetchAcross(e *commands.Engine, members []member) {
 	var keys [commands.WarmAtOnce]string
 	n, db := 0, members[0].s.state.DB
 	for _, m := range members[:min(len(members), len(keys))] {
@@ -112,14 +112,11 @@ func (b *batched) fail(v any) {
 
 // propose commits the commands of all members in one call. They share its error, if any.
 func (j *jointRequest) propose(g shard.Group) {
-	ctx := j.h.requests.from(time.Now(), j.looping)
-	if j.renewal {
-		ctx = j.h.inLane(ctx, commands.RenewalBatch)
-	}
+	ctx := j.h.backend.inLane(j.h.backend.requests.begin(j.looping), j.renewal)
 	cmds := make([][]byte, 0, len(j.members))
 	for i, m := range j.members {
 		j.confine(j.members[i:i+1], func() {
-			cmds = append(cmds, m.s.prepare(ctx, g, m.share, m.share.calls)...)
+			cmds = append(cmds, m.s.exec.prepare(ctx, g, m.share, m.share.calls)...)
 			m.share.done = true
 		})
 	}
@@ -127,8 +124,8 @@ func (j *jointRequest) propose(g shard.Group) {
 		return
 	}
 	replies, err := g.Propose(ctx, cmds)
-	if j.h.proposed(len(cmds), replies, err); err == nil {
-		j.h.awaitInvalidations(ctx, g)
+	if j.h.backend.proposed(len(cmds), replies, err); err == nil {
+		j.h.backend.awaitPushes(ctx, g, false)
 	}
 	for _, m := range j.members {
 		sh := m.share
@@ -136,7 +133,7 @@ func (j *jointRequest) propose(g shard.Group) {
 			continue // it was left out
 		}
 		n := min(sh.logCommands(), len(replies))
-		m.s.accept(sh, replies[:n], err)
+		m.s.exec.accept(sh, replies[:n], err)
 		replies = replies[n:]
 	}
 }
@@ -157,7 +154,7 @@ func (j *jointRequest) confirm(g shard.Group) {
 }
 
 func (j *jointRequest) readContext() context.Context {
-	ctx := j.h.reads.from(time.Now(), j.looping)
+	ctx := j.h.backend.reads.begin(j.looping)
 	if j.looping && len(j.members) > 1 && j.h.cfg.Readers != nil {
 		return j.h.cfg.Readers(ctx, len(j.members))
 	}
@@ -195,7 +192,7 @@ func (s *Session) answerNow(r *run) (ended bool) {
 			size += len(reply)
 		}
 	}
-	if size >= sendAt || r.collect() {
+	if size >= output.SendAt || r.collect() {
 		return false
 	}
 	s.answer(r, false)
@@ -211,7 +208,7 @@ func (s *Session) resume() {
 		if fault := s.batched.fault.Load(); fault != nil {
 			panic(*fault)
 		}
-		s.carryOut(r)
+		s.execute(r)
 		s.endPipeline(r)
 	})
 }

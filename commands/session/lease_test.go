@@ -17,7 +17,7 @@ func TestLeaseDoDuringTheFirstSplit(t *testing.T) {
 			table := func() *commands.Table { return m.cfg.Table }
 			m.rig = newRigOf(t, 1, "", shardtest.Commands(table), lease.Commands(lease.Config{Table: table}))
 			m.cluster = shardtest.New(m.cfg.Table, 1, nil)
-			m.Node, m.known, m.cfg.Cluster = m.cluster.Node(nil, 0), m.cluster.Map(), m
+			m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil, 0), m.cluster.Map(), m
 			m.cfg.Leases = lease.Router{Cluster: m.Node}
 			id := m.cluster.Do(0, "LEASE", "GRANT", "60000").Str
 			if ended {

@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/output"
+	"coordd/commands/session/internal/txn"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -25,15 +27,15 @@ func (w *retainingWire) Retain(bytes int) bool {
 
 func TestWatchedKeysCountAgainstTheBudget(t *testing.T) {
 	r := newBatchRig(t)
-	w := &retainingWire{memoryWire: r.wire, most: 2 * (queuedCost + 1)}
-	r.Session.wire = w
-	r.expect(t, "WATCH a b a b\nWATCH c", "+OK|-"+errTooManyWatched.Str+"|")
+	w := &retainingWire{memoryWire: r.wire, most: 2 * (txn.ItemCost + 1)}
+	r.tx.Budget = w
+	r.expect(t, "WATCH a b a b\nWATCH c", "+OK|-"+txn.ErrTooManyWatched.Str+"|")
 	if r.expect(t, "UNWATCH", "+OK|"); w.retained != 0 {
 		t.Errorf("%d bytes are retained after UNWATCH", w.retained)
 	}
 	r.expect(t, "WATCH a c", "+OK|")
-	if len(r.tx.watched) != 2 {
-		t.Errorf("watched: %v", r.tx.watched)
+	if len(r.tx.Watched) != 2 {
+		t.Errorf("watched: %v", r.tx.Watched)
 	}
 }
 
@@ -61,7 +63,7 @@ func TestABlockingReadWaitsForReplyMemory(t *testing.T) {
 			go func() { got <- r.serve("AWAIT k " + from) }()
 			synctest.Wait()
 			other.Release(other.Held())
-			if <-got != bigReply || b.calls != reads || r.wire.most > 3*sendAt || r.replies.Held() > 0 {
+			if <-got != bigReply || b.calls != reads || r.wire.most > 3*output.SendAt || r.replies.Held() > 0 {
 				t.Errorf("from %s: %d reads, %d bytes unsent at once, %d still held", from, b.calls, r.wire.most, r.replies.Held())
 			}
 		})

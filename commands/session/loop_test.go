@@ -35,8 +35,8 @@ func TestLoopingClients(t *testing.T) {
 			log := &heedfulLog{Log: r.logs[0]}
 			r.setLog(0, log)
 			mark := func(ctx context.Context) context.Context { return context.WithValue(ctx, marked{}, true) }
-			r.handler.requests.looping, r.handler.reads.looping = mark, mark
-			for _, pause := range []time.Duration{0, 0, 0, atOnce, 0, 0, atOnce + 1, 0} {
+			r.handler.backend.requests.looping, r.handler.backend.reads.looping = mark, mark
+			for _, pause := range []time.Duration{0, 0, 0, loopGap, 0, 0, loopGap + 1, 0} {
 				time.Sleep(pause)
 				r.serve(cmd)
 			}
@@ -50,12 +50,12 @@ func TestLoopingClients(t *testing.T) {
 
 func TestALongLoopSurvivesTwoSlowTurns(t *testing.T) {
 	now := time.Now()
-	l := loop{answered: now}
+	l := closedLoop{answered: now}
 	for range 100 {
-		l.asks(now)
+		l.request(now)
 	}
 	for turn, want := range []bool{true, true, false} {
-		if l.asks(now.Add(atOnce + 1)); l.on() != want {
+		if l.request(now.Add(loopGap + 1)); l.on() != want {
 			t.Errorf("after slow turn %d: on = %v", turn+1, l.on())
 		}
 	}

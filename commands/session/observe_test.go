@@ -144,7 +144,7 @@ func TestListenersMayBeSilent(t *testing.T) {
 		set("monitoring", func(s *commands.ClientState, arg string) { s.Monitoring = arg == "on" }),
 	}})
 	r.client.Change(func(s *commands.ClientState) { s.Proto = resp.RESP3 })
-	r.learn()
+	r.refresh()
 	for _, c := range []struct {
 		command string
 		listens bool

@@ -37,7 +37,7 @@ func TestPartialRemoteReadsAreResumed(t *testing.T) {
 	paged := &pagedCluster{movingRig: m}
 	m.Host(0, false)
 	m.serve("MSET a 1 c 3 d 4 e 5\nSETRANGE big 299999 x")
-	m.cfg.Cluster = paged
+	m.handler.routes.Cluster = paged
 	m.expect(t, "GET a\nGET big\nMGET c a\nGET d\nGET e", "$1|1|"+bigReply+"*2|$1|3|$1|1|$1|4|$1|5|")
 	if want := []int{5, 3, 1}; !slices.Equal(paged.asked, want) {
 		t.Fatalf("views of %v commands, want %v", paged.asked, want)

@@ -1,18 +1,20 @@
 package session
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/txn"
+	"coordd/commands/trait"
 )
 
-// Pauses is CLIENT PAUSE on a node: until it is over, commands wait. It is made
-// before the table of commands, since CLIENT PAUSE changes it. Safe for many
-// goroutines; nil never pauses.
+// Pauses is the CLIENT PAUSE state of a node. It is made before the command table, because
+// CLIENT PAUSE changes it. It is safe for concurrent use, and nil never pauses.
 type Pauses struct {
-	on      atomic.Bool  // there may be a pause: so much is looked at for every command
+	on      atomic.Bool  // there may be a pause; checked for every command
 	waiting atomic.Int64 // clients whose command is postponed
 
 	mu      sync.Mutex // guards all below
@@ -21,11 +23,10 @@ type Pauses struct {
 	changed chan struct{} // closed when any of it changes
 }
 
-// NewPauses makes one that is over.
+// NewPauses returns a Pauses with no pause in effect.
 func NewPauses() *Pauses { return &Pauses{changed: make(chan struct{})} }
 
-// Pause has commands wait for d, or only those that may write. A pause that
-// lasts longer already is not made shorter.
+// Pause postpones all commands, or only writes, for d. It never shortens a pause.
 func (p *Pauses) Pause(d time.Duration, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -68,71 +69,46 @@ func (p *Pauses) left(writes bool) (d time.Duration, changed <-chan struct{}) {
 	return left, p.changed
 }
 
-// paused tells whether a command may have to wait.
-func (s *Session) paused() bool { return s.cfg.Pauses != nil && s.cfg.Pauses.on.Load() }
+func (p *Pauses) active() bool { return p != nil && p.on.Load() }
 
-// pause waits while the node is paused for this command, and tells whether it had
-// to. What was answered before it is sent first. When the client goes meanwhile,
-// nothing more of it is carried out.
-func (s *Session) pause(r *run, spec *commands.Spec, args []string) (waited bool) {
-	writes := s.mayWrite(spec, args)
-	for ; !s.state.Closing; waited = true {
-		left, changed := s.cfg.Pauses.left(writes)
-		if left <= 0 {
-			break
-		}
-		if !waited {
-			s.carryOut(r)
-			s.sendAll(r)
-			_ = s.wire.Flush() // an error has ended the connection, which Gone tells
-			s.order.Release()
-			s.setPaused(true)
-		}
-		over := time.NewTimer(left)
+// wait returns true when a command may run, or false if gone is closed first. Meanwhile INFO and
+// CLIENT LIST show the client as blocked.
+func (p *Pauses) wait(c *commands.Client, writes bool, gone <-chan struct{}) bool {
+	c.Change(func(state *commands.ClientState) { state.Blocked = true })
+	defer c.Change(func(state *commands.ClientState) { state.Blocked = false })
+	p.waiting.Add(1)
+	defer p.waiting.Add(-1)
+	for left, changed := p.left(writes); left > 0; left, changed = p.left(writes) {
 		select {
-		case <-over.C:
+		case <-time.After(left):
 		case <-changed:
-		case <-s.wire.Gone():
-			s.end()
+		case <-gone:
+			return false
 		}
-		over.Stop()
-		r.began = time.Now() // to wait is not to work
 	}
-	if waited {
-		s.setPaused(false)
-	}
-	return waited
+	return true
 }
 
-// setPaused shows a paused client as blocked in INFO and CLIENT LIST.
-func (s *Session) setPaused(paused bool) {
-	s.client.Change(func(state *commands.ClientState) { state.Blocked = paused })
-	if paused {
-		s.cfg.Pauses.waiting.Add(1)
-	} else {
-		s.cfg.Pauses.waiting.Add(-1)
-	}
-}
-
-// mayWriteByHand are commands that are no writes by their flags and may change
-// data or reach other clients.
-var mayWriteByHand = map[string]bool{
-	"publish": true, "spublish": true, "pfcount": true,
-}
-
-// mayWrite tells whether a command waits in a pause of writes.
-func (s *Session) mayWrite(spec *commands.Spec, args []string) bool {
-	switch spec.Name {
-	case "script|load", "script|flush": // replicated, but they change no data
+// pause waits while the node is paused for a command, and reports whether it was.
+func (s *Session) pause(r *run, spec *commands.Spec, args []string) (waited bool) {
+	writes := s.cfg.pausesAsWrite(txn.Command{Spec: spec, Args: args}) || spec.Is(trait.Exec) && slices.ContainsFunc(s.tx.Queue, s.cfg.pausesAsWrite)
+	if left, _ := s.cfg.Pauses.left(writes); left <= 0 {
 		return false
-	case "eval", "evalsha", "fcall":
-		return s.cfg.ReadOnlyScript == nil || !s.cfg.ReadOnlyScript(spec, args)
-	case "exec":
-		for _, q := range s.tx.queue {
-			if s.mayWrite(q.spec, q.args) {
-				return true
-			}
-		}
 	}
-	return spec.Flags&commands.Write != 0 || mayWriteByHand[spec.Name]
+	s.execute(r)
+	s.beforeWait(r)
+	s.turn.Release()
+	if !s.cfg.Pauses.wait(s.client, writes, s.wire.Gone()) {
+		s.end()
+	}
+	r.stats.SkipWait()
+	return true
+}
+
+// pausesAsWrite reports whether a command waits during CLIENT PAUSE WRITE.
+func (c *Config) pausesAsWrite(q txn.Command) bool {
+	if q.Spec.Flags&commands.Write == 0 || q.Spec.Is(trait.PausesAsRead) {
+		return q.Spec.Is(trait.PausesAsWrite)
+	}
+	return !q.Spec.Is(trait.Script) || c.ReadOnlyScript == nil || !c.ReadOnlyScript(q.Spec, q.Args)
 }

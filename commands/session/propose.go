@@ -3,7 +3,6 @@ package session
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -26,53 +25,51 @@ const (
 	renewalBytes = 16 << 10
 )
 
-// propose hands the share's next chunk to the log. It waits on when the client
-// goes: what was proposed will be carried out.
-func (s *Session) propose(g shard.Group, sh *share) {
-	calls := s.nextWrites(sh)
-	if s.throttle(calls); sh.resumed {
-		if calls = s.admitAgain(sh, calls); len(calls) == 0 {
+// propose commits the share's next chunk. It keeps waiting if the client disconnects.
+func (x *executor) propose(g shard.Group, sh *share) {
+	calls := x.nextWrites(sh)
+	if x.throttle(calls); sh.resumed {
+		if calls = x.admitAgain(sh, calls); len(calls) == 0 {
 			return
 		}
 	}
-	calls, scripts := s.admitScripts(sh, calls)
-	defer scripts.end(sh)
+	calls, scripts := x.admitScripts(sh, calls)
+	defer sh.endScripts(scripts)
 	if len(calls) == 0 {
 		return
 	}
-	ctx := s.contextOf(sh)
-	if sh.err = s.provideScripts(g, sh, calls); sh.err != nil {
+	ctx := x.contextOf(sh)
+	if sh.err = x.provideScripts(g, sh, calls); sh.err != nil {
 		return
 	}
 	if size := int64(min(sizeOf(calls), bulkInFlight)); size >= bulkBytes {
-		bulk := s.h.bulk[sh.group]
+		bulk := x.backend.bulk[sh.group]
 		if bulk.Acquire(ctx, size) != nil {
-			sh.err = s.cfg.Unavailable
+			sh.err = x.cfg.Unavailable
 			return
 		}
 		defer bulk.Release(size)
 	}
-	cmds := s.prepare(ctx, g, sh, calls)
+	cmds := x.prepare(ctx, g, sh, calls)
 	if sh.err != nil {
 		return
 	}
-	replies, err := s.submit(s.h.inLane(ctx, sh.class()), g, cmds)
-	s.h.proposed(len(cmds), replies, err)
-	s.accept(sh, replies, err)
-	if s.state.Told() || s.monitorsScripts(calls) {
-		s.awaitMessages(ctx, g)
-	} else if err == nil {
-		s.h.awaitInvalidations(ctx, g)
+	replies, err := x.turn.Propose(x.backend.inLane(ctx, sh.class() == commands.RenewalBatch), g, cmds)
+	x.backend.proposed(len(cmds), replies, err)
+	x.accept(sh, replies, err)
+	// The MONITOR lines of a script's calls must precede those of the connection's next request.
+	if messages := x.state.Told() || x.cfg.monitor() != nil && slices.ContainsFunc(calls, x.runsOthers); messages || err == nil {
+		x.backend.awaitPushes(ctx, g, messages)
 	}
 }
 
 // nextWrites returns the calls of a share's next chunk.
-func (s *Session) nextWrites(sh *share) []call {
+func (x *executor) nextWrites(sh *share) []call {
 	calls := sh.rest()
 	if sh.window > 0 {
 		calls = calls[:min(len(calls), sh.window)]
 	}
-	if sh.bytes <= chunkBytes || !s.h.batches() {
+	if sh.bytes <= chunkBytes || !x.backend.batches() {
 		return calls
 	}
 	room := chunkBytes
@@ -86,19 +83,19 @@ func (s *Session) nextWrites(sh *share) []call {
 
 // admitAgain repeats the checks whose result may have changed since the pipeline was admitted.
 // It returns the calls that may be proposed now; if there are none, it has answered.
-func (s *Session) admitAgain(sh *share, calls []call) []call {
-	if sh.deferrals > 0 && time.Since(sh.deferred) > s.cfg.RequestTimeout {
-		sh.err = s.cfg.Unavailable
+func (x *executor) admitAgain(sh *share, calls []call) []call {
+	if sh.deferrals > 0 && time.Since(sh.deferred) > x.cfg.RequestTimeout {
+		sh.err = x.cfg.Unavailable
 		return nil
 	}
-	if sh.deferrals > 0 && s.replies.Wait(s.contextOf(sh), largeReply) { // it may have been deferred for memory
-		s.replies.Release(largeReply)
+	if sh.deferrals > 0 && x.replies.Wait(x.contextOf(sh), largeReply) { // it may have been deferred for memory
+		x.replies.Release(largeReply)
 	}
-	refusal := s.growthRefusal(sh.group)
+	refusal := x.cfg.growthRefusal(sh.group)
 	if refusal == "" {
 		return calls
 	}
-	switch grows := slices.IndexFunc(calls, s.grows); grows {
+	switch grows := slices.IndexFunc(calls, x.grows); grows {
 	case -1:
 		return calls
 	case 0:
@@ -110,14 +107,36 @@ func (s *Session) admitAgain(sh *share, calls []call) []call {
 }
 
 // grows reports whether a call, or a command of its transaction, is refused above maxmemory.
-func (s *Session) grows(c call) bool {
+// A command with a wrapper is left to apply.
+func (x *executor) grows(c call) bool {
 	if c.spec.Name != commands.ExecName {
-		return s.cfg.Table.Grows(c.spec, c.args)
+		return x.cfg.Table.Grows(c.spec, c.args)
 	}
 	return slices.ContainsFunc(commands.TransactionCalls(c.args), func(inner commands.Call) bool {
-		spec, _ := s.cfg.Table.Resolve(inner.Args)
-		return spec != nil && s.cfg.Table.Grows(spec, inner.Args)
+		spec, _ := x.cfg.Table.Resolve(inner.Args)
+		return spec != nil && x.cfg.Table.Grows(spec, inner.Args)
 	})
+}
+
+// throttle applies backpressure to a chunk that may grow the data while eviction is behind. A large
+// one waits longer, because eviction queues behind such writes and a few would double the data.
+func (x *executor) throttle(calls []call) {
+	grows := func(c call) bool {
+		if r := commands.DecodeRequest(c.args); r.LeaseUser != nil { // a renewal must not wait
+			c.spec, _ = x.cfg.Table.Resolve(r.Command)
+			c.args = r.Command
+		}
+		return x.runsOthers(c) || x.cfg.Table.Grows(c.spec, c.args)
+	}
+	e := x.cfg.Evictor
+	if e == nil || !e.Behind() || !slices.ContainsFunc(calls, grows) {
+		return
+	}
+	began, large := time.Now(), sizeOf(calls) >= bulkBytes
+	e.Throttle()
+	for large && e.Behind() && time.Since(began) < x.cfg.RequestTimeout/2 {
+		e.Throttle()
+	}
 }
 
 // class is that of the share's batches.
@@ -131,38 +150,27 @@ func (sh *share) class() commands.BatchClass {
 	return commands.FastBatch
 }
 
-// inLane marks the context of renewals.
-func (h *Handler) inLane(ctx context.Context, class commands.BatchClass) context.Context {
-	if class != commands.RenewalBatch || h.cfg.Renewal == nil {
-		return ctx
-	}
-	return h.cfg.Renewal(ctx)
-}
-
-// batches reports whether the log takes batches.
-func (h *Handler) batches() bool { return h.cfg.Batches != nil && h.cfg.Batches() }
-
 // prepare returns calls as the log takes them, or sets sh.err.
-func (s *Session) prepare(ctx context.Context, g shard.Group, sh *share, calls []call) [][]byte {
-	s.announce()
+func (x *executor) prepare(ctx context.Context, g shard.Group, sh *share, calls []call) [][]byte {
+	x.reads.Announce()
 	if !sh.resumed {
-		sh.judge = s.client.Judge()
+		sh.judge = x.client.Judge()
 	}
-	if sh.err = s.confirmPermission(ctx, sh.judge, sh.group, calls); sh.err != nil {
+	if sh.err = x.confirmRules(ctx, sh.judge, sh.group, calls); sh.err != nil {
 		return nil
 	}
-	sh.v1, sh.batch, sh.sent = s.isV1(sh.group), s.h.batches(), len(calls)
-	wrapped := s.withVerdict(sh.group, s.annotated(g, s.signed(calls)))
+	sh.v1, sh.batch, sh.sent = x.router.IsV1(sh.group), x.backend.batches(), len(calls)
+	wrapped := x.withMetadata(g, sh.group, calls)
 	if !sh.batch {
-		return s.withOrigin(g, encode(s.state.DB, wrapped))
+		return x.encodeWithOrigin(g, wrapped)
 	}
-	header := commands.BatchHeader{Class: sh.class(), Deferrals: sh.deferrals, Budget: s.cfg.Budget()}
+	header := commands.BatchHeader{Class: sh.class(), Deferrals: sh.deferrals, Budget: x.cfg.Budget()}
 	if sh.scripts > 0 {
-		return [][]byte{bytes.Join(slices.Insert(s.withOrigin(g, encode(s.state.DB, wrapped)), 0, header.Append(nil)), nil)}
+		return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, wrapped), 0, header.Append(nil)), nil)}
 	}
 	batch := header.Append(make([]byte, 0, commands.MaxBatchHeader+sizeOf(wrapped)))
 	for i := range wrapped {
-		batch = commands.EncodeCommand(batch, s.state.DB, wrapped[i].args)
+		batch = commands.EncodeCommand(batch, x.state.DB, wrapped[i].args)
 	}
 	return [][]byte{batch}
 }
@@ -176,7 +184,7 @@ func (sh *share) logCommands() int {
 }
 
 // accept takes the log's answer to a chunk. It does not block.
-func (s *Session) accept(sh *share, replies [][]byte, err error) {
+func (x *executor) accept(sh *share, replies [][]byte, err error) {
 	if sh.err = err; err != nil {
 		return
 	}
@@ -185,69 +193,13 @@ func (s *Session) accept(sh *share, replies [][]byte, err error) {
 		return
 	}
 	sh.outcome, sh.replies = commands.CutBatchReplies(sh.replies, replies[0])
-	s.hold(sh, len(replies[0]))
-	if sh.outcome&commands.GrewData != 0 && s.cfg.CheckMemory != nil {
-		s.cfg.CheckMemory()
+	x.hold(sh, len(replies[0]))
+	if sh.outcome&commands.GrewData != 0 && x.cfg.CheckMemory != nil {
+		x.cfg.CheckMemory()
 	}
 	if len(sh.replies) > 0 || sh.outcome&commands.StoppedAtRead != 0 {
 		sh.window, sh.deferrals = max(minWindow, 2*len(sh.replies)), 0
 	} else if sh.deferrals++; sh.deferrals == 1 {
 		sh.deferred = time.Now()
 	}
-}
-
-// proposed checks and counts the outcome of proposing n commands.
-func (h *Handler) proposed(n int, replies [][]byte, err error) {
-	if err != nil {
-		return
-	}
-	if len(replies) != n {
-		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), n))
-	}
-	h.acknowledged.Add(1)
-}
-
-// awaitMessages returns when the messages and invalidations that came before a
-// reply are on their way, since the client may count on their order. On a node
-// that does not lead, the reply can be quicker than the entry.
-func (s *Session) awaitMessages(ctx context.Context, g shard.Group) {
-	if _, err := g.ReadIndex(ctx); err == nil && s.cfg.Delivered != nil {
-		s.cfg.Delivered()
-	}
-	if s.h.anyTracks() {
-		s.cfg.Invalidations.AwaitSent()
-	}
-}
-
-// anyTracks reports whether a client of this node caches keys.
-func (h *Handler) anyTracks() bool { return h.cfg.Invalidations != nil && h.cfg.Invalidations.Active() }
-
-// awaitInvalidations returns when this node's clients have been told of the writes that a group has
-// acknowledged. A program that caches on one connection and writes on another relies on that.
-func (h *Handler) awaitInvalidations(ctx context.Context, g shard.Group) {
-	if h.anyTracks() {
-		_, _ = g.ReadIndex(ctx) // the write stands, so its reply does too
-		h.cfg.Invalidations.AwaitSent()
-	}
-}
-
-// encode puts the calls into the log's form, all in one buffer. The buffer is a
-// new one each time, because the log keeps it.
-func encode(db int, calls []call) [][]byte {
-	buf := make([]byte, 0, sizeOf(calls))
-	cmds := make([][]byte, len(calls))
-	for i := range calls {
-		from := len(buf)
-		buf = commands.EncodeCommand(buf, db, calls[i].args)
-		cmds[i] = buf[from:len(buf):len(buf)]
-	}
-	return cmds
-}
-
-// sizeOf is how many bytes calls take in a log entry.
-func sizeOf(calls []call) (n int) {
-	for i := range calls {
-		n += size(calls[i].args)
-	}
-	return n
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/failure"
+	"coordd/commands/session/internal/routing"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/slots"
@@ -38,7 +40,7 @@ func newMovingRig(t *testing.T, groups int) *movingRig {
 	m := &movingRig{}
 	m.rig = newRigOf(t, 1, "", shardtest.Commands(func() *commands.Table { return m.cfg.Table }))
 	m.cluster = shardtest.New(m.cfg.Table, groups, nil)
-	m.Node, m.known, m.cfg.Cluster = m.cluster.Node(nil, 0, 2), m.cluster.Map(), m
+	m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil, 0, 2), m.cluster.Map(), m
 	return m
 }
 
@@ -124,7 +126,7 @@ func TestPipelinesAcrossMovesAgreeWithOneGroup(t *testing.T) {
 }
 
 func TestCommandsDuringTheFirstSplit(t *testing.T) {
-	const cross = "-" + crossSlot + "|"
+	const cross = "-" + routing.CrossSlot + "|"
 	for _, c := range []struct{ before, during, want string }{ // a moves, b stays
 		{"MSET a 1 b 1", "DEL a b\nINCR b\nINCR a\nMGET a b", ":2|:1|:1|*2|$1|1|$1|1|"},
 		{"MSET a 1 b 1", "FLUSHALL\nINCR b\nINCR a\nDBSIZE", "+OK|:1|:1|:2|"},
@@ -156,7 +158,7 @@ func TestRefusedCommandDoesNotRunAfterALaterOne(t *testing.T) {
 	m := newMovingRig(t, 1)
 	m.cluster.Move(shardtest.SlotsOf("a"), 1)
 	m.pending = []func(){func() { m.cluster.Move(shardtest.SlotsOf("b"), 1) }}
-	m.expect(t, "MSET a 1 b 1\nSET b 2\nGET b", "-"+crossSlot+"|+OK|$1|2|")
+	m.expect(t, "MSET a 1 b 1\nSET b 2\nGET b", "-"+routing.CrossSlot+"|+OK|$1|2|")
 }
 
 func TestFreezeEndsAtTheRequestTimeout(t *testing.T) {
@@ -164,8 +166,8 @@ func TestFreezeEndsAtTheRequestTimeout(t *testing.T) {
 		m := newMovingRig(t, 1)
 		m.cluster.Release(shardtest.SlotsOf("a"), 1)
 		for command, want := range map[string]string{
-			"INCR a": stillMoving, "GET a": stillMoving, "WATCH a": stillMoving, "SCAN 0": stillMoving,
-			"LOCKSCAN 0": stillMoving, "DBSIZE": stillMoving, "DEL a b": partlyDone, "FLUSHALL": partlyDone,
+			"INCR a": failure.ErrMoving.Error(), "GET a": failure.ErrMoving.Error(), "WATCH a": failure.ErrMoving.Error(), "SCAN 0": failure.ErrMoving.Error(),
+			"LOCKSCAN 0": failure.ErrMoving.Error(), "DBSIZE": failure.ErrMoving.Error(), "DEL a b": failure.PartlyApplied, "FLUSHALL": failure.PartlyApplied,
 		} {
 			start := time.Now()
 			if m.expect(t, command, "-"+want+"|"); time.Since(start) != m.cfg.RequestTimeout {
@@ -177,9 +179,9 @@ func TestFreezeEndsAtTheRequestTimeout(t *testing.T) {
 
 func TestUnknownOutcomeIsNotRerouted(t *testing.T) {
 	m := newMovingRig(t, 1)
-	m.cluster.Move(allSlots, 1)
+	m.cluster.Move(slots.All(), 1)
 	m.cluster.Fail(0, errLost)
-	m.expect(t, "INCR a", "-"+unknownOutcome+"|")
+	m.expect(t, "INCR a", "-"+failure.UnknownOutcome+"|")
 	m.known = m.cluster.Map() // the failed group has no slots, so nothing needs it
 	m.expect(t, "DBSIZE\nFLUSHALL\nRANDOMKEY\nSCAN 0\nLOCKSCAN 0\nMULTI\nEXEC", ":0|+OK|$-1|*2|$1|0|*0|*2|$1|0|*0|+OK|*0|")
 }
@@ -197,7 +199,7 @@ func TestKeylessCommandsAvoidAGroupThatStaysDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, start := newMovingRig(t, 3), time.Now()
 		m.cluster.Fail(0, errUnavailable)
-		m.cfg.HasLeader = func(group int) bool { return group != 0 }
+		m.handler.routes.HasLeader = func(group int) bool { return group != 0 }
 		for range 2 {
 			if m.expect(t, "MULTI\nEXEC", "+OK|*0|"); time.Since(start) != ring.DownAfter {
 				t.Errorf("waited for %v in total", time.Since(start))
@@ -239,7 +241,7 @@ func TestScansAcrossMoves(t *testing.T) {
 			random, m := rand.New(rand.NewPCG(seed, 0)), newMovingRig(t, 1+int(seed%3))
 			want := m.fill("LOCK %s owner 3600000")
 			got := m.walk(t, command, func(page int, cursor uint64) {
-				if command == "SCAN" && cursor >= shortEnd {
+				if command == "SCAN" && cursor >= 1<<36 {
 					t.Errorf("cursor %d is too long", cursor)
 				}
 				if page > 20 && page < 36 && page%3 == 0 {
@@ -264,7 +266,7 @@ func TestScopedScanAcrossAMove(t *testing.T) {
 	owned := func() []string {
 		return slices.DeleteFunc(slices.Clone(all), func(key string) bool { return m.owner(key) != own })
 	}
-	move := sync.OnceFunc(func() { m.release(m.layout.owned[own].Minus(slots.Range(0, 0)), 2) })
+	move := sync.OnceFunc(func() { m.release(m.router.Owned[own].Minus(slots.Range(0, 0)), 2) })
 	for i, keys := range []func() []string{owned, func() []string { return all }, owned} {
 		if want, got := keys(), m.walk(t, "SCAN", func(int, uint64) { move() }); !slices.Equal(got, want) {
 			t.Errorf("scan %d returned %d keys, want %d", i, len(got), len(want))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -105,18 +106,18 @@ func (w *memoryWire) ReleaseInput()                    {}
 
 // localCommands stand in for those of commands/admin.
 var localCommands = commands.Group{Name: "connection", Specs: []commands.Spec{
-	{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards, Since: "1.0.0", Summary: "Answers.", Conn: func(*commands.Client, []string) resp.Reply { return resp.Simple("PONG") }},
-	{Name: "select", Arity: 2, Flags: commands.Fast, Since: "1.0.0", Summary: "Turns to a database.", Conn: change(func(s *commands.ClientState, arg string) { s.DB = int(arg[0] - '0') })},
+	{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards, Traits: trait.WhileSubscribed | trait.FollowsPushes, Since: "1.0.0", Summary: "Answers.", Conn: func(*commands.Client, []string) resp.Reply { return resp.Simple("PONG") }},
+	{Name: "select", Arity: 2, Flags: commands.Fast, Traits: trait.SelectsDB, Since: "1.0.0", Summary: "Turns to a database.", Conn: change(func(s *commands.ClientState, arg string) { s.DB = int(arg[0] - '0') })},
 	{Name: "proto", Arity: 2, Flags: commands.Fast, Since: "1.0.0", Summary: "Chooses the protocol.", Conn: change(func(s *commands.ClientState, arg string) { s.Proto = resp.Proto(arg[0] - '0') })},
 	{Name: "auth", Arity: 2, Flags: commands.NoAuth | commands.Loading, Since: "1.0.0", Summary: "Lets anybody in.", Conn: change(func(s *commands.ClientState, _ string) { s.Authenticated = true })},
 	{Name: "readonly", Arity: 2, Flags: commands.Fast, Since: "3.0.0", Summary: "Lets reads be stale.", Conn: change(func(s *commands.ClientState, _ string) { s.ReadOnly = true })},
-	{Name: "quit", Arity: 2, Flags: commands.NoAuth, Since: "1.0.0", Summary: "Ends the connection.", Conn: change(func(s *commands.ClientState, _ string) { s.Closing = true })},
-	{Name: "reset", Arity: 1, Since: "6.2.0", Summary: "Begins anew.", Conn: func(c *commands.Client, _ []string) resp.Reply {
+	{Name: "quit", Arity: 2, Flags: commands.NoAuth, Traits: trait.NotQueued | trait.EndsTransaction, Since: "1.0.0", Summary: "Closes the connection.", Conn: change(func(s *commands.ClientState, _ string) { s.Closing = true })},
+	{Name: "reset", Arity: 1, Traits: trait.NotQueued | trait.EndsTransaction | trait.Resets, Since: "6.2.0", Summary: "Begins anew.", Conn: func(c *commands.Client, _ []string) resp.Reply {
 		c.Change(func(s *commands.ClientState) { s.Proto = resp.RESP2 })
 		return resp.Simple("RESET")
 	}},
 	{Name: "fails", Arity: 1, Since: "1.0.0", Summary: "Fails.", Conn: func(*commands.Client, []string) resp.Reply { return resp.Error("ERR failed") }},
-	{Name: "client", Arity: -2, Since: "1.0.0", Summary: "Has subcommands."},
+	{Name: "client", Arity: -2, Traits: trait.KeepsCaching, Since: "1.0.0", Summary: "Has subcommands."},
 	{Name: "client|id", Arity: 2, Since: "1.0.0", Summary: "Returns the number.", Conn: func(c *commands.Client, _ []string) resp.Reply { return resp.Int(int64(c.ID())) }},
 }}
 
@@ -183,8 +184,10 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 // setLog replaces the log of a group.
 func (r *rig) setLog(group int, log Log) {
 	r.cfg.Groups[group].Log, r.cfg.Cluster = log, nil
-	r.cfg.Cluster = r.cfg.cluster()
+	r.handler.routes.Cluster = r.cfg.cluster()
 }
+
+func (r *rig) owner(key string) int { return r.router.GroupOfKey(key) }
 
 // rigUsers are the users of a rig: there is one, with a password or without.
 type rigUsers rig

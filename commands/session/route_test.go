@@ -10,10 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
-	"coordd/commands/shard"
-	"coordd/internal/slots"
 	"coordd/resp"
-	"coordd/ring"
 )
 
 func newClient(id uint64) *commands.Client {
@@ -179,17 +176,6 @@ func TestScanBesideWrites(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Older nodes continue the same scan, so the order at feature version 1 is fixed.
-func TestScanOrderV1(t *testing.T) {
-	owners := ring.New(1).Assign(slots.Range(10, 19), 3).Assign(slots.Range(30, ring.Slots-1), 2)
-	l := layout{Map: &shard.Map{Ring: owners, Groups: 3}}
-	for slot, want := range map[uint16]uint16{5: 6, 9: 20, 29: 10, 19: 30, ring.Slots - 1: ring.Slots} {
-		if got := l.nextSlotV1(slot); got != want {
-			t.Errorf("slot %d is followed by %d, want %d", slot, got, want)
-		}
-	}
 }
 
 // Groups without keys cost no round trip.

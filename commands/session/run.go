@@ -2,10 +2,14 @@ package session
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/fanout"
+	"coordd/commands/session/internal/output"
+	"coordd/commands/session/internal/stats"
+	"coordd/commands/session/internal/txn"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
@@ -14,57 +18,47 @@ import (
 const (
 	runCommands = 4096
 	runBytes    = 16 << 20 // of arguments; one command alone may have more
-	sendAt      = 64 << 10 // bytes of replies that are passed on before a run has ended
-	keepOut     = 64 << 10 // bytes of room for replies that a run keeps when it is idle
-	keepCalls   = 512      // the same, in commands
+	keepCalls   = 512      // the capacity that an idle run keeps
 )
 
-// run is what is handed over together: neighbouring commands of a pipeline,
-// with the place of each one's reply. A run either only reads, or it writes and
-// its reads are cheap: those ride the log with the writes, so that they see
-// what was written before them without another round.
+// run is adjacent commands of a pipeline that are executed together. Either it only reads, or it
+// writes and its reads are cheap. Those go through the log with the writes, so that they see them
+// without another round trip. It implements fanout.Run.
 type run struct {
-	number  uint64 // of the client's command that is being taken in
-	steps   []step
-	shares  []share // by round, then by group
-	round   int     // where the current round begins in shares
-	lookup  share   // reused by look
-	writes  bool
-	slow    bool // has a read that must not ride the log
-	bytes   int
-	classes uint8 // a bit for each commands.BatchClass of its commands
+	// Of the pipeline.
+	specs []*commands.Spec // nil for an unknown command
+	exec  *executor
+	out   output.Writer
+	stats stats.Recorder
 
-	answered int  // steps whose replies have been written
-	gone     bool // the client has
-
-	tallies []commands.Tally // of the present stretch
-	noted   []noted
-	began   time.Time // when the stretch did
-
-	out            []byte // replies on their way to the wire
-	served, failed uint64 // commands answered, and those of them with an error
+	number   uint64 // of the command that is being added
+	steps    []step
+	answered int     // steps whose replies have been written
+	shares   []share // by round, then by group
+	round    int     // where the current round begins in shares
+	lookup   share   // reused by Read
+	writes   bool
+	slow     bool // has a read that must not go through the log
+	bytes    int
+	classes  uint8 // a bit for each commands.BatchClass of its commands
 }
 
-// step is one command of a run: where its reply comes from.
+// step is one command of a run, and where its reply comes from.
 type step struct {
-	number  uint64   // of the client's command
-	said    string   // not "": this line, which needed no group
-	many    gatherer // not nil: several groups answer it
-	spec    *commands.Spec
-	args    []string
-	callRef                    // else: this call
-	queue   []queued           // of EXEC: what the call consists of
-	watched []commands.Watched // of EXEC
+	number     uint64
+	spec       *commands.Spec // nil if the command was refused or queued
+	args       []string
+	tx         txn.Transaction // of EXEC
+	line       string          // if set, the reply: a type byte and a text
+	many       fanout.Gatherer // if set, builds the reply
+	fanout.Ref                 // otherwise, the call that has it
 }
 
-// callRef locates a call in a run.
-type callRef struct{ share, call int }
+func (st *step) isSingle() bool   { return st.line == "" && st.many == nil }
+func (st *step) fail(text string) { st.line = "-" + text }
 
-// gatherer makes the reply to a command that several groups answer, once all
-// shares of the run have been carried out.
-type gatherer interface {
-	gather(s *Session, r *run) resp.Reply
-}
+// counted reports whether the step appears in statistics. EXEC counts itself and its commands.
+func (st *step) counted() bool { return st.spec != nil && st.spec.Flags&commands.Internal == 0 }
 
 // share is what one group does for a run. It has the replies of one chunk of its calls at a time.
 type share struct {
@@ -77,10 +71,10 @@ type share struct {
 	scripts int             // calls that run one
 
 	// Set by a batch.
-	done  bool // its first chunk has been carried out
+	done  bool // its first chunk has been executed
 	asked bool // the first attempt at a read confirmation was made
 
-	// Filled in by carrying it out.
+	// Set by the executor.
 	judge     commands.Judge // the client's before the first attempt
 	err       error          // of all calls from the chunk on
 	v1        bool           // the group refuses nothing, but a script can imitate a refusal
@@ -89,7 +83,7 @@ type share struct {
 	from      int          // where the chunk begins in calls
 	replies   [][]byte     // of a chunk that writes
 	views     []resp.Reply // of one that only reads
-	held      int          // the chunk's bytes in Session.replies
+	held      int          // the chunk's bytes in the node's reply memory
 	needs     int          // the same for the read that has ended it
 	resumed   bool         // it is not the first chunk
 	abandoned bool         // the calls after the chunk count as refused, and are rerouted
@@ -114,7 +108,18 @@ func (sh *share) stopped() bool { return sh.err == nil && !sh.abandoned && len(s
 // ran reports whether a call from the chunk on has a reply.
 func (sh *share) ran(call int) bool { return call < len(sh.calls)-len(sh.rest()) }
 
-// call is a command, or the part of one, that one group carries out.
+// refuseNext makes a chunk that answers the next command with an error.
+func (sh *share) refuseNext(text string) {
+	for rest := sh.rest(); sh.stopped() && sh.rest()[0].number == rest[0].number; {
+		if sh.writes {
+			sh.replies = append(sh.replies, resp.Error(text).Append(nil, resp.Wire))
+		} else {
+			sh.views = append(sh.views, resp.Error(text))
+		}
+	}
+}
+
+// call is a command, or the part of one, that one group executes.
 type call struct {
 	number uint64 // of the client's command
 	spec   *commands.Spec
@@ -132,11 +137,10 @@ func (r *run) shareOf(group int) *share {
 	return &r.shares[r.round+group]
 }
 
-// nextRound gives every group a new share. Earlier ones keep their replies.
-func (r *run) nextRound() { r.round = len(r.shares) }
+// NextRound gives every group a new share. Earlier ones keep their replies.
+func (r *run) NextRound() { r.round = len(r.shares) }
 
-// fits tells whether the run may take this command as well; if not, it must be
-// carried out first. An empty run takes anything.
+// fits reports whether the run can take a command without being executed first.
 func (r *run) fits(spec *commands.Spec, args []string) bool {
 	switch {
 	case len(r.steps) == 0:
@@ -149,7 +153,7 @@ func (r *run) fits(spec *commands.Spec, args []string) bool {
 	return !isSlowRead(spec) || !r.writes
 }
 
-// count takes note of a command that the run will hold.
+// count accounts for a command that is about to be added.
 func (r *run) count(spec *commands.Spec, args []string) {
 	r.bytes += size(args)
 	r.writes = r.writes || spec.Flags&commands.Write != 0
@@ -157,108 +161,99 @@ func (r *run) count(spec *commands.Spec, args []string) {
 	r.classes |= 1 << commands.ClassOf(spec)
 }
 
-// isSlowRead tells whether a command is a read that takes long, or that answers with
-// many values: on the log it would hold up the writes of everybody, on every node.
+// isSlowRead reports whether a command is a read that takes long or returns many values. In the
+// log it would delay all writes, on every node.
 func isSlowRead(spec *commands.Spec) bool {
-	const fastRead = commands.Read | commands.Fast
-	switch spec.Flags & fastRead {
-	case commands.Read:
-		return true
-	case fastRead:
-		return spec.Name == "mget" || spec.Name == "hmget"
-	}
-	return false
+	return spec.Flags&commands.Read != 0 && (spec.Flags&commands.Fast == 0 || spec.Is(trait.ManyValues))
 }
 
-// refuse takes the place of a command that did not get through the gates.
-func (r *run) refuse(text string) { r.say(resp.Error(text)) }
-
-// say answers with a simple string or an error, when the turn comes.
-func (r *run) say(reply resp.Reply) {
-	r.put(step{said: string(reply.Kind) + reply.Str})
-}
-
-// put adds the step of the command that is being taken in.
+// put adds the step of the current command.
 func (r *run) put(st step) {
 	st.number = r.number
 	r.steps = append(r.steps, st)
 }
 
-// answerWith is say for a command that passed the gates.
+// answerWith adds a step whose reply is a simple string or an error.
 func (r *run) answerWith(spec *commands.Spec, args []string, reply resp.Reply) {
-	r.say(reply)
-	st := &r.steps[len(r.steps)-1]
-	st.spec, st.args = spec, args
+	r.put(step{spec: spec, args: args, line: string(reply.Kind) + reply.Str})
 }
 
-// add has one group carry out a command, or the part of one.
-func (r *run) add(group int, spec *commands.Spec, args []string) callRef {
+func (r *run) refuse(text string) { r.answerWith(nil, nil, resp.Error(text)) }
+
+func (r *run) Add(group int, spec *commands.Spec, args []string) fanout.Ref {
 	sh := r.shareOf(group)
 	c := call{r.number, spec, args, commands.ScriptPosition(spec, args)}
 	sh.calls = append(sh.calls, c)
 	sh.writes, sh.bytes, sh.classes = sh.writes || c.writes(), r.bytes, r.classes
 	sh.scripts += min(c.script, 1)
-	return callRef{r.round + group, len(sh.calls) - 1}
+	return fanout.Ref{Share: r.round + group, Call: len(sh.calls) - 1}
 }
 
-// handOver has every group do its share, on this goroutine if it is only one.
-func (s *Session) handOver(r *run) {
-	busy, last := 0, 0
-	for g := r.round; g < len(r.shares); g++ {
-		if r.shares[g].pending() {
-			busy++
-			last = g
-		}
+func (r *run) Result(ref fanout.Ref) fanout.Result {
+	sh := &r.shares[ref.Share]
+	if sh.err != nil {
+		return fanout.Result{Err: sh.err}
 	}
-	switch busy {
-	case 0: // all commands were refused
-	case 1:
-		s.do(&r.shares[last])
+	result := fanout.Result{Refused: r.refused(ref), Partial: r.partlyRefused(ref)}
+	switch {
+	case !sh.ran(ref.Call):
+		result.Reply = commands.WrongGroup()
+	case sh.writes:
+		result.Reply = parseLogReply(sh.replies[ref.Call-sh.from])
 	default:
-		s.announce() // all at once, before each goes its own way
-		s.sideBySide(r)
+		result.Reply = sh.views[ref.Call-sh.from]
 	}
+	return result
 }
 
-// sideBySide has several groups do their shares at once. A panic of any of them
-// comes out here, on the connection's own goroutine, where it ends no more
-// than the connection.
-func (s *Session) sideBySide(r *run) {
-	var groups sync.WaitGroup
-	faults := make(chan any, len(r.shares))
-	var ctx context.Context
-	answered := func() {}
-	if len(r.steps) == 1 && needsAnyGroup(r.steps[0].spec) {
-		var giveUp context.CancelFunc
-		ctx, giveUp = context.WithCancel(s.requestContext())
-		defer giveUp()
-		answered = sync.OnceFunc(func() { time.AfterFunc(scriptWait, giveUp) })
+// Read confirms a local replica only once per round.
+func (r *run) Read(group int, spec *commands.Spec, args []string) resp.Reply {
+	sh, one := r.shareOf(group), &r.lookup
+	*one = share{
+		group: group, now: sh.now, confirmed: sh.confirmed,
+		calls: append(one.calls[:0], call{spec: spec, args: args}), views: one.views[:0],
 	}
-	for g := r.round; g < len(r.shares); g++ {
-		sh := &r.shares[g]
-		if !sh.pending() {
-			continue
+	defer func() { clear(one.calls); clear(one.views) }()
+	for r.exec.do(one); one.stopped(); {
+		r.exec.resume(one, false)
+	}
+	if r.exec.replies.Release(one.held); one.err != nil {
+		return r.exec.cfg.failures().Reply(one.err, false)
+	}
+	sh.now, sh.confirmed = one.now, one.confirmed
+	return one.views[0]
+}
+
+// start executes the first chunks of the current round.
+func (r *run) start() {
+	spec := r.steps[0].spec
+	r.exec.start(r.shares[r.round:], len(r.steps) == 1 && spec != nil && spec.Is(trait.BestEffort))
+}
+
+// firstStopped returns the index of the share with the earliest call that has not run, or -1.
+func (r *run) firstStopped() int {
+	first := -1
+	for i := range r.shares {
+		if sh := &r.shares[i]; sh.stopped() && (first < 0 || sh.rest()[0].number < r.shares[first].rest()[0].number) {
+			first = i
 		}
-		groups.Go(func() {
-			defer func() {
-				if fault := recover(); fault != nil {
-					faults <- fault
-				}
-			}()
-			sh.ctx = ctx
-			if s.do(sh); sh.err == nil {
-				answered()
-			}
-		})
 	}
-	groups.Wait()
-	close(faults)
-	for fault := range faults {
-		panic(fault)
+	return first
+}
+
+// report ends an interval of the statistics.
+func (r *run) report() { r.stats.Report(r) }
+
+// Counted implements stats.Commands.
+func (r *run) Counted(yield func(*commands.Spec, []string) bool) {
+	for i := range r.steps {
+		if st := &r.steps[i]; st.counted() && !yield(st.spec, st.args) {
+			return
+		}
 	}
 }
 
-// reset empties the run and lets go of what it referred to.
+// reset empties the run and drops its references.
 func (r *run) reset() {
 	clear(r.steps)
 	r.steps = trimmed(r.steps)
@@ -272,10 +267,10 @@ func (r *run) reset() {
 		clear(sh.replies)
 		*sh = share{group: g, calls: trimmed(sh.calls), views: trimmed(sh.views), replies: trimmed(sh.replies)}
 	}
-	r.writes, r.slow, r.bytes, r.classes, r.answered, r.gone = false, false, 0, 0, 0, false
+	r.writes, r.slow, r.bytes, r.classes, r.answered = false, false, 0, 0, 0
 }
 
-// trimmed is a list made empty, without its room if that is large.
+// trimmed empties a list, and frees it if it is large.
 func trimmed[T any](list []T) []T {
 	if cap(list) > keepCalls {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/commands/session/internal/output"
 	"coordd/resp"
 )
 
@@ -72,14 +73,11 @@ func TestRunsAreBounded(t *testing.T) {
 // thousands of idle connections.
 func TestIdleSessionIsSmall(t *testing.T) {
 	r := new(run)
-	r.out = make([]byte, 0, keepOut+1)
 	r.steps = make([]step, 1, keepCalls+1)
 	r.shareOf(0).calls = make([]call, 1, keepCalls+1)
 	r.shares[0].views = make([]resp.Reply, 1, keepCalls+1)
-	s := newRig(t, 1).Session
-	s.send(r)
 	r.reset()
-	if cap(r.out)+cap(r.steps)+cap(r.shares[0].calls)+cap(r.shares[0].views) != 0 {
+	if cap(r.steps)+cap(r.shares[0].calls)+cap(r.shares[0].views) != 0 {
 		t.Error("a large buffer was kept")
 	}
 }
@@ -139,11 +137,11 @@ func TestLargeReplies(t *testing.T) {
 	r := newRig(t, 1)
 	value := strings.Repeat("v", 900)
 	r.serve("SET a " + value)
-	n := 4*sendAt/len(value) + 1
+	n := 4*output.SendAt/len(value) + 1
 	want := strings.Repeat(fmt.Sprintf("$%d|%s|", len(value), value), n) + "+PONG|"
 	r.expect(t, strings.Repeat("GET a\n", n)+"PING", want)
-	if r.wire.most > 2*sendAt {
-		t.Errorf("%d bytes waited for the client, want at most %d", r.wire.most, 2*sendAt)
+	if r.wire.most > 2*output.SendAt {
+		t.Errorf("%d bytes waited for the client, want at most %d", r.wire.most, 2*output.SendAt)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -38,7 +39,7 @@ func newScriptRig(t *testing.T) (*rig, func() int) {
 		time.Sleep(d)
 	}
 	r := newBatchRig(t, commands.Group{Name: "scripting", Specs: []commands.Spec{
-		{Name: "eval", Arity: 2, Flags: commands.Write | commands.NoScript, Since: "2.6.0", Summary: "Runs.", Data: eval},
+		{Name: "eval", Arity: 2, Flags: commands.Write | commands.NoScript, Traits: trait.Script, Since: "2.6.0", Summary: "Runs.", Data: eval},
 	}})
 	r.setLog(0, hookedLog{r.logs[0], func(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 		defer pay()

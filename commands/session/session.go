@@ -1,351 +1,249 @@
 package session
 
 import (
-	"cmp"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"coordd/commands"
-	"coordd/internal/arrival"
+	"coordd/commands/session/internal/caching"
+	"coordd/commands/session/internal/fanout"
+	"coordd/commands/session/internal/ordering"
+	"coordd/commands/session/internal/output"
+	"coordd/commands/session/internal/routing"
+	"coordd/commands/session/internal/txn"
+	"coordd/commands/trait"
 	"coordd/internal/replymem"
-	"coordd/internal/runaway"
 	"coordd/resp"
-	"coordd/ring"
 )
-
-// Handler makes a Session for each connection; it implements resp.Handler.
-type Handler struct {
-	cfg   Config
-	runs  sync.Pool // of *run: an idle connection holds none
-	joint sync.Pool // of *jointRequest
-	stat  counters
-
-	order   *arrival.Order
-	pushes  atomic.Int64 // since the last blocking command; see orderedPushes
-	scans   scanScopes
-	watched watchedKeys
-	scripts scriptChecks
-	grants  atomic.Uint64 // see grantingGroup
-
-	layout       atomic.Pointer[layout]    // see currentLayout
-	lastFallback atomic.Pointer[time.Time] // see availableGroup
-	crossSlot    crossSlotCounters
-
-	replies *replymem.Pool
-	bulk    [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
-
-	featureVersion atomic.Int64 // one that the cluster is known to have reached
-
-	acknowledged atomic.Uint64 // successful proposals
-	caughtUp     atomic.Uint64 // how many of them catchUp has waited for
-
-	requests patience // of who waits for the log
-	reads    patience // of who reads, until somebody looks whether he is there
-}
-
-// counters feed Stats.
-type counters struct{ commands, errors atomic.Uint64 }
-
-// Stats counts what the sessions of a node have done since it started.
-type Stats struct {
-	Commands uint64 // commands answered
-	Errors   uint64 // of them with an error, and errors inside transactions
-
-	WatchedKeys int // distinct keys of WATCH, now
-}
-
-// New makes a Handler. The Config is checked by Validate.
-func New(cfg Config) (*Handler, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
-	cfg.Cluster = cfg.cluster()
-	if cfg.Budget == nil {
-		cfg.Budget = func() int { return commands.MaxBudget }
-	}
-	cfg.Runaways = cmp.Or(cfg.Runaways, runaway.NewGuard())
-	h := &Handler{cfg: cfg, order: arrival.New(maxOrderWait), crossSlot: newCrossSlotCounters(cfg.Table), replies: replymem.New(cfg.Budget)}
-	for g := range h.bulk {
-		h.bulk[g] = semaphore.NewWeighted(bulkInFlight)
-	}
-	h.requests.lasts, h.reads.lasts = cfg.RequestTimeout, min(watchAfter, cfg.RequestTimeout)
-	h.requests.looping, h.reads.looping = cfg.Looping, cfg.Looping
-	h.runs.New = func() any { return new(run) }
-	h.joint.New = func() any { return &jointRequest{h: h} }
-	return h, nil
-}
-
-// Stats returns the counters. Safe for many goroutines.
-func (h *Handler) Stats() Stats {
-	return Stats{Commands: h.stat.commands.Load(), Errors: h.stat.errors.Load(), WatchedKeys: h.watched.len()}
-}
-
-// Open implements resp.Handler.
-func (h *Handler) Open(c *resp.Conn) resp.Session {
-	if h.protects(c.RemoteAddr()) {
-		c.TurnAway(errProtected)
-		return turnedAway{}
-	}
-	client := commands.NewClient(commands.ClientConfig{
-		ID: c.ID(), Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), TLS: c.Encrypted(), Created: c.CreatedAt(),
-		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
-		Push:    c.PushShared, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
-		Origin:        h.cfg.Users.Origin(),
-		Authenticated: h.cfg.Users.Open(),
-		Scope:         h.scopeOf(c),
-	})
-	s := h.open(c, client)
-	s.order.Conn, s.batched.conn = h.order.Conn(c.NetConn()), c
-	return s
-}
 
 // wire is what a session needs of its connection; *resp.Conn has it.
 type wire interface {
-	Write(p []byte)
-	Flush() error
-	WriteInParts(size int, write func())
+	output.Conn
+	txn.Budget
 	CloseAfterFlush()
 	SetAuthenticated(bool)
 	SetSubscriber(bool)
 	SetListener(bool)
-	Retain(bytes int) bool
 	ReleaseInput()
 	Gone() <-chan struct{}
 	Draining() bool
 }
 
-// Session is one connection. Its methods are called by one goroutine at a time.
-type Session struct {
+// connection identifies the client to the components of its session.
+type connection struct {
 	cfg     *Config
-	h       *Handler
 	wire    wire
 	client  *commands.Client
 	state   commands.ClientState // the client's, as of the last local command
-	tx      transaction
-	number  uint64         // of the present command, from 1
-	reads   []reading      // for announce
-	judge   commands.Judge // which has let the present command pass
-	loop    loop
-	order   ordering
-	batched batched
-	replies *replymem.Account // the memory of large replies
-	runaway runaway.Conn
-
-	confirmed []string // the leases that the present command has found in their groups
-
-	layout    *layout // changes only between the rounds of a run
-	scanEpoch uint64  // of the slot map when the connection opened or last began a SCAN
+	replies *replymem.Account    // the memory of its large replies
 }
 
-func (h *Handler) open(w wire, client *commands.Client) *Session {
-	h.cfg.Clients.add(client)
-	h.cfg.Users.Enter(client) // it is registered by now, so no change of users misses it
-	s := &Session{cfg: &h.cfg, h: h, wire: w, client: client, state: client.State()}
-	s.order.Conn = h.order.Conn(nil)
-	s.replies = h.replies.Open(client.Kill)
-	s.layout = h.currentLayout()
-	s.scanEpoch = s.layout.Epoch
-	w.SetAuthenticated(s.state.Authenticated)
-	return s
+// Session is one connection. Its methods are called by one goroutine at a time.
+type Session struct {
+	connection
+	h *Handler
+
+	admission admission
+	auth      authorizer
+	exec      executor
+	router    routing.Router
+	fanout    fanout.Planner
+	tx        txn.State
+	reads     caching.Reads
+	turn      ordering.Turn
+
+	number      uint64        // of the current command, from 1
+	subscribing []txn.Command // adjacent subscription changes that commit together
+	batched     batched
+}
+
+var _ resp.BudgetSession = (*Session)(nil)
+
+// Serve implements resp.Session. It ignores what follows a command that ends the connection.
+func (s *Session) Serve(cmds []resp.Command) {
+	r := s.h.runs.Get().(*run)
+	r.specs = r.specs[:0]
+	for i := range cmds {
+		spec, _ := s.cfg.Table.Resolve(cmds[i].Args)
+		r.specs = append(r.specs, spec)
+	}
+	anonymous := !s.awaitTurn(r.specs, cmds)
+	s.beginPipeline(r)
+	for i := range cmds {
+		if s.take(r, r.specs[i], cmds[i].Args); s.state.Closing {
+			break
+		}
+		if anonymous && s.state.Authenticated {
+			anonymous = !s.awaitTurn(r.specs[i+1:], cmds[i+1:])
+		}
+		if len(r.steps) == 0 {
+			s.turn.Pass(s.number + 1)
+		} else {
+			s.turn.Pass(r.steps[0].number)
+		}
+	}
+	s.execute(r)
+	s.endPipeline(r)
+}
+
+// Discarded implements resp.BudgetSession.
+func (s *Session) Discarded() {
+	s.turn.Skip()
+	r := s.h.runs.Get().(*run)
+	s.beginPipeline(r)
+	s.advance(r)
+	s.tx.Overflow()
+	r.refuse(resp.ErrRequestTooLarge.Error())
+	s.execute(r)
+	s.endPipeline(r)
+}
+
+// Suspend implements resp.BudgetSession. Other connections must not wait for the unread input.
+func (s *Session) Suspend(wait func()) {
+	s.turn.Begin(0)
+	defer s.turn.End()
+	wait()
 }
 
 // Close implements resp.Session.
 func (s *Session) Close() {
-	defer s.order.Close()
+	defer s.turn.Close()
 	s.replies.Release(s.replies.Held()) // after a panic
-	s.h.watched.remove(s.tx.watches)
+	s.tx.Close()
 	s.client.End()
-	s.leave(true)
+	if s.cfg.Leave != nil {
+		s.cfg.Leave(s.client, true)
+	}
 	s.cfg.Clients.remove(s.client)
 }
 
-// leave ends what features hold for the connection.
-func (s *Session) leave(ended bool) {
-	if s.cfg.Leave != nil {
-		s.cfg.Leave(s.client, ended)
+// awaitTurn orders commands with those of other connections. It reports false for an
+// unauthenticated client, which must not be able to delay others.
+func (s *Session) awaitTurn(specs []*commands.Spec, cmds []resp.Command) bool {
+	if s.cfg.Subscriptions != nil && !s.state.Authenticated && !s.cfg.Users.Open() {
+		s.turn.Skip()
+		return false
 	}
+	blocks := len(specs) > 0 && specs[0] != nil && specs[0].Is(trait.AwaitsData) && !s.tx.Open && s.cfg.blocks(specs[0], cmds[0].Args)
+	s.turn.Await(s.number+1, specs, s.tx.Queue, blocks)
+	return true
 }
 
-// Serve implements resp.Session: it carries out one pipeline. Commands on data
-// are gathered into runs; a local command is carried out on the spot, after
-// the run before it. What follows a command that ends the connection is not
-// looked at.
-func (s *Session) Serve(cmds []resp.Command) {
-	s.awaitTurn(cmds)
-	r := s.beginPipeline(time.Now())
-	for i := range cmds {
-		s.take(r, cmds[i].Args)
-		if s.state.Closing {
-			break
-		}
-		s.passTurn(r, cmds[i+1:])
-	}
-	s.carryOut(r)
-	s.endPipeline(r)
-}
-
-func (s *Session) beginPipeline(now time.Time) *run {
+func (s *Session) beginPipeline(r *run) {
+	now := time.Now()
 	s.client.Seen(now)
-	r := s.h.runs.Get().(*run)
-	r.began = now
-	s.loop.asks(now)
-	return r
+	s.exec.loop.request(now)
+	r.exec = &s.exec
+	r.stats.Begin(s.cfg.Observer, s.client, now)
+	r.out.Begin(output.Target{Conn: s.wire, Client: s.client, State: &s.state, Memory: s.replies, Errors: &r.stats})
 }
 
 // endPipeline passes the remaining replies to the connection, and recycles the empty run.
 func (s *Session) endPipeline(r *run) {
-	if len(r.noted) > 0 {
-		s.fold(r)
+	if r.stats.HasNotes() {
+		r.report()
 	}
-	s.sendAll(r)
-	s.endTurn()
-	if s.state.Closing {
+	if s.sendAll(r); s.state.Closing {
+		s.turn.Closing()
+	}
+	if s.turn.End(); s.state.Closing {
 		s.wire.CloseAfterFlush()
 	}
-	s.h.stat.commands.Add(r.served)
-	s.h.stat.errors.Add(r.failed)
-	r.served, r.failed = 0, 0
-	s.loop.answered = r.began // the last stretch has ended by then
+	s.h.commands.Add(r.out.Served)
+	s.h.errors.Add(r.stats.Errors)
+	s.exec.loop.answered = r.stats.Began // the last interval has ended by then
 	s.h.runs.Put(r)
+}
+
+// sendAll passes all replies to the connection.
+func (s *Session) sendAll(r *run) {
+	s.finishSubscriptions(r)
+	r.out.Send()
+	s.reads.Sent()
 }
 
 // advance prepares the run for the next command.
 func (s *Session) advance(r *run) {
 	s.number++
-	r.number, s.confirmed = s.number, nil
+	r.number, s.auth.leases = s.number, nil
 	if len(r.steps) >= runCommands { // refusals count, too
-		s.carryOut(r)
+		s.execute(r)
 	}
 	if len(r.steps) == 0 {
-		s.layout = s.h.currentLayout()
+		s.router.Refresh()
 	}
 }
 
-// take admits one command and puts it into the run, or carries it out if it
-// is a local one.
-func (s *Session) take(r *run, args []string) {
+// take admits one command and dispatches it. resolved is nil if it is unknown.
+func (s *Session) take(r *run, resolved *commands.Spec, args []string) {
 	s.advance(r)
-	spec, refusal := s.admit(args)
-	if s.interruptsDeferred(spec) {
+	spec, refusal := s.admission.admit(resolved, args)
+	if s.interruptsSubscribing(spec) {
 		if s.sendAll(r); s.state.Closing {
 			return
 		}
 	}
-	if spec != nil && s.paused() && s.pause(r, spec, args) {
+	if spec != nil && s.cfg.Pauses.active() && s.pause(r, spec, args) {
 		if s.state.Closing {
 			return
 		}
-		spec, refusal = s.admit(args) // what it may do can have changed
+		spec, refusal = s.admission.admit(resolved, args) // its permissions may have changed
 	}
 	s.dispatch(r, spec, args, refusal)
 }
 
-// dispatch acts on the result of admit.
-func (s *Session) dispatch(r *run, spec *commands.Spec, args []string, refusal resp.Reply) {
+// dispatch puts a command into the run, or runs it after the run. spec is nil if it was refused.
+func (s *Session) dispatch(r *run, spec *commands.Spec, args []string, refusal string) {
 	if spec == nil {
-		s.turnedAway(args)
-		r.refuse(s.rejected(args, refusal.Str))
+		s.reject(r, args, s.tx.Refuse(args, refusal))
 		return
 	}
-	if s.tracks() {
-		s.remember(spec, args)
+	if len(r.steps) == 0 && r.stats.HasNotes() && spec.Conn == nil {
+		r.report() // the run is timed apart from the fast local commands before it
 	}
-	s.show(spec, args)
-	if len(r.steps) == 0 && len(r.noted) > 0 && spec.Conn == nil {
-		s.fold(r) // quick local commands came before: the run has its own time
-	}
-	switch {
-	case s.tx.open && !immediate[spec.Name]:
+	if s.tx.Queues(spec) {
 		s.queue(r, spec, args)
-	case spec.Name == "changes":
+		return
+	}
+	if s.reads.Active() {
+		s.reads.Add(s.number, spec, args, s.tx.Queue)
+	}
+	switch s.monitor(spec, args); {
+	case spec.Is(trait.ChangeFeed):
 		s.changes(r, spec, args)
-	case isLeaseCommand(spec):
+	case spec.Is(trait.Lease):
 		s.lease(r, spec, args)
 	case spec.Flags&commands.InSession != 0:
-		s.own(r, spec, args)
-	case s.defers(spec):
-		s.deferSubscription(r, spec, args)
+		s.transaction(r, spec, args)
+	case spec.Is(trait.Subscribes|trait.Unsubscribes) && s.cfg.Subscriptions != nil:
+		s.subscribe(r, spec, args)
 	case spec.Flags&commands.Exports != 0:
 		s.export(r, spec, args)
 	case spec.Conn != nil:
-		s.carryOut(r)
-		s.note(r, spec, args)
-		s.write(r, spec, s.local(spec, args))
-		if spec.Flags&commands.PubSub != 0 {
-			s.stillPermitted(spec, args)
-			s.sendAll(r) // messages wait until it is confirmed
-		}
-		if spec.Flags&commands.Fast == 0 {
-			s.fold(r)
-		}
-	case s.blocks(spec, args):
-		s.carryOut(r)
+		s.answerLocal(r, spec, args)
+	case s.cfg.blocks(spec, args):
+		s.execute(r)
 		s.block(r, spec, args)
 	default:
 		s.join(r, spec, args)
 	}
 }
 
-// join puts a command on data into the run.
-func (s *Session) join(r *run, spec *commands.Spec, args []string) {
-	alone := changesPrograms(spec) || needsAnyGroup(spec) && !s.layout.sole
-	if alone || !r.fits(spec, args) {
-		s.carryOut(r)
-	}
-	r.count(spec, args)
-	s.client.Running(spec)
-	s.route(r, spec, args)
-	if alone {
-		s.carryOut(r)
-	}
+// reject answers a command that will not run.
+func (s *Session) reject(r *run, args []string, text string) {
+	r.stats.Rejected(s.cfg.Table, args)
+	r.refuse(text)
 }
 
-// local carries out a command on the connection or the node.
-func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
-	s.client.Running(spec)
-	if spec.Name == "reset" {
-		s.endTransaction()
-		s.leave(false) // first: messages are in the protocol that was spoken when they came
+// monitor feeds a command to MONITOR. Queued commands appear just before their EXEC.
+func (s *Session) monitor(spec *commands.Spec, args []string) {
+	show := s.cfg.monitor()
+	if show == nil {
+		return
 	}
-	s.catchUpFor(spec)
-	reply := spec.Conn(s.client, args)
-	s.learn()
-	return reply
-}
-
-// learn takes over what a local command has changed.
-func (s *Session) learn() {
-	was := s.state
-	s.state = s.client.State()
-	if s.state.Authenticated != was.Authenticated {
-		s.wire.SetAuthenticated(s.state.Authenticated)
+	if spec.Is(trait.Exec) && !s.tx.Aborted {
+		for _, q := range s.tx.Queue {
+			show(s.client, s.state.DB, q.Spec, q.Args)
+		}
 	}
-	if s.state.Subscribed() != was.Subscribed() {
-		s.wire.SetSubscriber(s.state.Subscribed())
-	}
-	if s.state.Listens() != was.Listens() {
-		s.wire.SetListener(s.state.Listens())
-	}
-}
-
-// end has the connection end after the replies so far; nothing further is carried
-// out.
-func (s *Session) end() {
-	s.client.Change(func(state *commands.ClientState) { state.Closing = true })
-	s.learn()
-}
-
-// send passes the replies so far to the connection.
-func (s *Session) send(r *run) {
-	if len(r.out) > 0 {
-		s.wire.Write(r.out)
-	}
-	s.client.Release()
-	r.out = r.out[:0]
-	if cap(r.out) > keepOut {
-		r.out = nil
-	}
+	show(s.client, s.state.DB, spec, args)
 }

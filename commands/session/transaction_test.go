@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
@@ -96,11 +97,11 @@ func TestFenceInGroups(t *testing.T) {
 // SUBSCRIBE in a transaction has a word of the log in its place, whose reply nobody
 // sees. Who does not know what became of it cannot know what he listens to either.
 func TestSubscribingGoesAhead(t *testing.T) {
-	listen := func(name string) commands.Spec {
-		return commands.Spec{Name: name, Arity: -2, Flags: commands.PubSub, Since: "2.0.0", Summary: "Stands for that.",
+	listen := func(name string, traits trait.Set) commands.Spec {
+		return commands.Spec{Name: name, Arity: -2, Flags: commands.PubSub, Traits: traits, Since: "2.0.0", Summary: "Stands for that.",
 			Conn: func(*commands.Client, []string) resp.Reply { return resp.Simple(name) }}
 	}
-	r := newRigWith(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{listen("subscribe"), listen("unsubscribe")}})
+	r := newRigWith(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{listen("subscribe", trait.Subscribes), listen("unsubscribe", trait.Unsubscribes)}})
 	r.cfg.Ahead = func(_ *commands.Client, _ int, _ string, _ *commands.Spec, args []string) []string {
 		return []string{"APPEND", "joined", args[1]}
 	}
@@ -115,6 +116,6 @@ func TestSubscribingGoesAhead(t *testing.T) {
 		}
 		r.wire.closing = false
 		r.client.Change(func(s *commands.ClientState) { s.Closing = false })
-		r.learn()
+		r.refresh()
 	}
 }

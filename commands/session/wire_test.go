@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/output"
 	"coordd/resp"
 )
 
@@ -141,7 +142,7 @@ func TestRefusalsAreSentOnTheWay(t *testing.T) {
 	r.cfg.Ready = func() bool { answered = len(r.wire.out); return false }
 	const refusal = "-LOADING Redis is loading the dataset in memory|"
 	r.expect(t, strings.Repeat("GET a\n", 3*runCommands), strings.Repeat(refusal, 3*runCommands))
-	if waited := len(r.wire.out) - answered; waited > runCommands*(len(refusal)+1)+sendAt {
+	if waited := len(r.wire.out) - answered; waited > runCommands*(len(refusal)+1)+output.SendAt {
 		t.Errorf("%d bytes of refusals waited at once", waited)
 	}
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -11,6 +12,7 @@ type Spec struct {
 	Name    string // lower case; a subcommand is "client|id"
 	Arity   int    // with the name; -n means at least n
 	Flags   Flags
+	Traits  trait.Set
 	Keys    Keys
 	Since   string // the Redis version that added it, or "coordd"
 	Syntax  string // its arguments, as Redis's documentation writes them
@@ -23,6 +25,9 @@ type Spec struct {
 	// Conn runs on the node that the client is connected to.
 	Conn func(c *Client, args []string) resp.Reply
 }
+
+// Is reports whether the command has any of the traits.
+func (s *Spec) Is(traits trait.Set) bool { return s.Traits&traits != 0 }
 
 // Flags are the properties of a command, as COMMAND shows them, and how a
 // command is spread over groups (Redis's request and response policies).

@@ -3,6 +3,7 @@ package pick
 import (
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/core"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -30,7 +31,7 @@ var Specs = []core.Spec{
 		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{
-		Name: "poolscan", Arity: -2, Flags: listing.Flags, Since: "coordd", Data: poolScan.Run,
+		Name: "poolscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Since: "coordd", Data: poolScan.Run,
 		Syntax:  "cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the sets and sorted sets that are used as pools.",
 	},

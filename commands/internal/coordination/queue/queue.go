@@ -8,6 +8,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -20,12 +21,12 @@ var Specs = []core.Spec{
 		Summary: "Acknowledges reserved items and removes them permanently.",
 	},
 	{
-		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: extend,
+		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, Since: "coordd", Data: extend,
 		Syntax:  "list ticket PX ms",
 		Summary: "Resets the timeout of a reservation.",
 	},
 	{
-		Name: "nack", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: nack,
+		Name: "nack", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "coordd", Data: nack,
 		Syntax:  "list ticket [DELAY ms]",
 		Summary: "Returns a reserved item to its queue, immediately or after a delay.",
 	},
@@ -35,12 +36,12 @@ var Specs = []core.Spec{
 		Summary: "Counts a queue's ready, reserved, delayed and dead-lettered items.",
 	},
 	{
-		Name: "queuescan", Arity: -2, Flags: listing.Flags, Since: "coordd", Data: queueScan.Run,
+		Name: "queuescan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Since: "coordd", Data: queueScan.Run,
 		Syntax:  "cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the queues, with their item counts.",
 	},
 	{
-		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Keys: core.OneKey, Since: "coordd", Data: reserve,
+		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Since: "coordd", Data: reserve,
 		Syntax:  "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n]",
 		Summary: "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",
 	},

@@ -10,57 +10,48 @@ import (
 	"coordd/store"
 )
 
-// bitCount checks its arguments only where the key has a string, and at the unit
-// only where the range may hold something, as Redis 7 does.
+// bitCount reports invalid arguments first. Before feature version 3 it does so only if the key
+// has a string, and an invalid unit only if the range may hold something, as Redis 7 does.
 func bitCount(tx *store.Tx, args []string) resp.Reply {
-	if refusal := checkBitCountRange(args[2:]); refusal.IsError() && tx.FeatureVersion() >= store.FeatureV3 {
+	start, end, unit, refusal := parseBitCountRange(args[2:])
+	if refusal.IsError() && tx.FeatureVersion() >= store.FeatureV3 {
 		return refusal
 	}
 	v, exists, err := tx.StringValue(args[1])
 	switch {
 	case err != nil:
 		return errs.FromStore(err)
-	case !exists:
+	case !exists, start < 0 && end < 0 && start > end:
 		return resp.Int(0)
-	case len(args) == 2:
-		searched(tx, 8*v.Len())
-		return resp.Int(int64(countOnes(v, 0, 8*v.Len())))
-	case len(args) == 3 || len(args) > 5:
-		return errs.Syntax
+	case refusal.IsError():
+		return refusal
 	}
-	start, ok1 := handler.ParseInt(args[2])
-	end, ok2 := handler.ParseInt(args[3])
-	if !ok1 || !ok2 {
-		return errs.NotInteger
+	from, to := 0, 8*v.Len()
+	if len(args) > 2 {
+		from, to = unit.span(start, end, v)
 	}
-	if start < 0 && end < 0 && start > end {
-		return resp.Int(0)
-	}
-	unit, ok := parseUnit(args[4:])
-	if !ok {
-		return errs.Syntax
-	}
-	from, to := unit.span(start, end, v)
 	searched(tx, to-from)
 	return resp.Int(int64(countOnes(v, from, to)))
 }
 
-// checkBitCountRange returns the error for an invalid [start end [BYTE | BIT]].
-func checkBitCountRange(args []string) resp.Reply {
+// parseBitCountRange reads [start end [BYTE | BIT]]. start and end are 0 unless both are valid.
+func parseBitCountRange(args []string) (start, end int64, unit bitUnit, refusal resp.Reply) {
 	if len(args) == 0 {
-		return resp.OK
+		return 0, 0, unit, refusal
 	}
 	if len(args) == 1 || len(args) > 3 {
-		return errs.Syntax
+		return 0, 0, unit, errs.Syntax
 	}
-	_, ok1 := handler.ParseInt(args[0])
-	if _, ok2 := handler.ParseInt(args[1]); !ok1 || !ok2 {
-		return errs.NotInteger
+	start, ok1 := handler.ParseInt(args[0])
+	end, ok2 := handler.ParseInt(args[1])
+	if !ok1 || !ok2 {
+		return 0, 0, unit, errs.NotInteger
 	}
-	if _, ok := parseUnit(args[2:]); !ok {
-		return errs.Syntax
+	unit, ok := parseUnit(args[2:])
+	if !ok {
+		refusal = errs.Syntax
 	}
-	return resp.OK
+	return start, end, unit, refusal
 }
 
 func bitPos(tx *store.Tx, args []string) resp.Reply {

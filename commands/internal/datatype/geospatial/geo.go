@@ -9,6 +9,7 @@ import (
 	"coordd/commands/internal/datatype/zsets"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 	"coordd/store/geo"
@@ -18,7 +19,7 @@ import (
 // coordinates (store/geo).
 var Group = core.Group{Name: "geo", Specs: []core.Spec{
 	{
-		Name: "geoadd", Arity: -5, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "3.2.0", Data: geoAdd,
+		Name: "geoadd", Arity: -5, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.OneKey, Since: "3.2.0", Data: geoAdd,
 		Syntax:  "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
 		Summary: "Adds members with coordinates to a geospatial index, or updates them.",
 	},
@@ -38,7 +39,7 @@ var Group = core.Group{Name: "geo", Specs: []core.Spec{
 		Summary: "Returns the longitudes and latitudes of members.",
 	},
 	{
-		Name: "georadius", Arity: -6, Flags: core.Write | core.DenyOOM | core.Movable | core.MayRead, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: RadiusKeys}, Since: "3.2.0", Data: geoRadius,
+		Name: "georadius", Arity: -6, Flags: core.Write | core.DenyOOM | core.Movable | core.MayRead, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: RadiusKeys}, Since: "3.2.0", Data: geoRadius,
 		Syntax:  "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
 		Summary: "Finds or stores the members within a distance of a point.",
 	},
@@ -48,7 +49,7 @@ var Group = core.Group{Name: "geo", Specs: []core.Spec{
 		Summary: "Finds the members within a distance of a point.",
 	},
 	{
-		Name: "georadiusbymember", Arity: -5, Flags: core.Write | core.DenyOOM | core.Movable | core.MayRead, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: RadiusByMemberKeys}, Since: "3.2.0", Data: geoRadiusByMember,
+		Name: "georadiusbymember", Arity: -5, Flags: core.Write | core.DenyOOM | core.Movable | core.MayRead, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: RadiusByMemberKeys}, Since: "3.2.0", Data: geoRadiusByMember,
 		Syntax:  "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
 		Summary: "Finds or stores the members within a distance of another member.",
 	},
@@ -63,7 +64,7 @@ var Group = core.Group{Name: "geo", Specs: []core.Spec{
 		Summary: "Finds the members within a circle or a box.",
 	},
 	{
-		Name: "geosearchstore", Arity: -8, Flags: core.Write | core.DenyOOM, Keys: core.TwoKeys, Since: "6.2.0", Data: geoSearchStore,
+		Name: "geosearchstore", Arity: -8, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: geoSearchStore,
 		Syntax:  "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
 		Summary: "Stores the members within a circle or a box.",
 	},

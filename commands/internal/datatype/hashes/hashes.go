@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -76,7 +77,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the number of fields of a hash.",
 	},
 	{
-		Name: "hmget", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hmget,
+		Name: "hmget", Arity: -3, Flags: core.Read | core.Fast, Traits: trait.ManyValues, Keys: core.OneKey, Since: "2.0.0", Data: hmget,
 		Syntax:  "key field [field ...]",
 		Summary: "Returns the values of several fields.",
 	},

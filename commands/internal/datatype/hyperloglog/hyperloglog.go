@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 	"coordd/store/hll"
@@ -17,7 +18,7 @@ var Group = core.Group{Name: "hyperloglog", Specs: []core.Spec{
 		Summary: "Adds elements to a HyperLogLog, creating it if needed.",
 	},
 	{
-		Name: "pfcount", Arity: -2, Flags: core.Read, Keys: core.AllKeys, Since: "2.8.9", Data: pfCount,
+		Name: "pfcount", Arity: -2, Flags: core.Read, Traits: trait.PausesAsWrite, Keys: core.AllKeys, Since: "2.8.9", Data: pfCount,
 		Syntax:  "key [key ...]",
 		Summary: "Estimates the number of distinct elements in the union of HyperLogLogs.",
 	},

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -10,12 +11,12 @@ import (
 // GenericGroup holds the commands on keys of any type.
 var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 	{
-		Name: "copy", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.TwoKeys, Since: "6.2.0", Data: copyKey,
+		Name: "copy", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: copyKey,
 		Syntax:  "source destination [DB destination-db] [REPLACE]",
 		Summary: "Copies a key.",
 	},
 	{
-		Name: "del", Arity: -2, Flags: core.Write | core.MultiShard | core.AggSum, Keys: core.AllKeys, Since: "1.0.0", Data: del,
+		Name: "del", Arity: -2, Flags: core.Write | core.MultiShard | core.AggSum, Traits: trait.CheapWrite, Keys: core.AllKeys, Since: "1.0.0", Data: del,
 		Syntax:  "key [key ...]",
 		Summary: "Deletes keys.",
 	},
@@ -50,7 +51,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 		Summary: "Lists the keys that match a pattern.",
 	},
 	{
-		Name: "move", Arity: 3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: moveKey,
+		Name: "move", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.0.0", Data: moveKey,
 		Syntax:  "key db",
 		Summary: "Moves a key to another database.",
 	},
@@ -108,36 +109,36 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 		Summary: "Returns the TTL of a key or member in milliseconds.",
 	},
 	{
-		Name: "randomkey", Arity: 1, Flags: core.Read | core.AllShards | core.NonDeterministic, Since: "1.0.0", Data: randomKey,
+		Name: "randomkey", Arity: 1, Flags: core.Read | core.AllShards | core.NonDeterministic, Traits: trait.RandomKey, Since: "1.0.0", Data: randomKey,
 		Summary: "Returns a random key.",
 	},
 	{
-		Name: "rename", Arity: 3, Flags: core.Write, Keys: core.TwoKeys, Since: "1.0.0", Data: rename,
+		Name: "rename", Arity: 3, Flags: core.Write, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "1.0.0", Data: rename,
 		Syntax:  "key newkey",
 		Summary: "Renames a key, replacing any key with the new name.",
 	},
 	{
-		Name: "renamenx", Arity: 3, Flags: core.Write | core.Fast, Keys: core.TwoKeys, Since: "1.0.0", Data: renameNX,
+		Name: "renamenx", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "1.0.0", Data: renameNX,
 		Syntax:  "key newkey",
 		Summary: "Renames a key if the new name is free.",
 	},
 	{
-		Name: "restore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Dangerous, Keys: core.OneKey, Since: "2.6.0", Data: restore,
+		Name: "restore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Dangerous, Traits: trait.AddsData, Keys: core.OneKey, Since: "2.6.0", Data: restore,
 		Syntax:  "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
 		Summary: "Creates a key from a DUMP payload.",
 	},
 	{
-		Name: "scan", Arity: -2, Flags: core.Read | core.NonDeterministic, Since: "2.8.0", Data: scan,
+		Name: "scan", Arity: -2, Flags: core.Read | core.NonDeterministic, Traits: trait.Scan, Since: "2.8.0", Data: scan,
 		Syntax:  "cursor [MATCH pattern] [COUNT count] [TYPE type]",
 		Summary: "Iterates over the keys with a cursor.",
 	},
 	{
-		Name: "sort", Arity: -2, Flags: core.Write | core.DenyOOM | core.Dangerous | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: sortKeys}, Since: "1.0.0", Data: sortKey,
+		Name: "sort", Arity: -2, Flags: core.Write | core.DenyOOM | core.Dangerous | core.Movable, Traits: trait.AddsData | trait.Patterns, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: sortKeys}, Since: "1.0.0", Data: sortKey,
 		Syntax:  "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] [STORE destination]",
 		Summary: "Sorts a list, a set or a sorted set, and may store the result.",
 	},
 	{
-		Name: "sort_ro", Arity: -2, Flags: core.Read | core.Dangerous | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: sortROKeys}, Since: "7.0.0", Data: sortRO,
+		Name: "sort_ro", Arity: -2, Flags: core.Read | core.Dangerous | core.Movable, Traits: trait.Patterns, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: sortROKeys}, Since: "7.0.0", Data: sortRO,
 		Syntax:  "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]",
 		Summary: "Sorts a list, a set or a sorted set.",
 	},

@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -16,12 +17,12 @@ var ServerGroup = core.Group{Name: "server", Specs: []core.Spec{
 		Summary: "Counts the keys of the database.",
 	},
 	{
-		Name: "flushall", Arity: -1, Flags: core.Write | core.Dangerous | core.AllShards | core.AllSucceeded, Since: "1.0.0", Data: flushAll,
+		Name: "flushall", Arity: -1, Flags: core.Write | core.Dangerous | core.AllShards | core.AllSucceeded, Traits: trait.Flushes, Since: "1.0.0", Data: flushAll,
 		Syntax:  "[ASYNC | SYNC]",
 		Summary: "Deletes all keys of all databases.",
 	},
 	{
-		Name: "flushdb", Arity: -1, Flags: core.Write | core.Dangerous | core.AllShards | core.AllSucceeded, Since: "1.0.0", Data: flushDB,
+		Name: "flushdb", Arity: -1, Flags: core.Write | core.Dangerous | core.AllShards | core.AllSucceeded, Traits: trait.Flushes, Since: "1.0.0", Data: flushDB,
 		Syntax:  "[ASYNC | SYNC]",
 		Summary: "Deletes all keys of the database.",
 	},
@@ -35,7 +36,7 @@ var ServerGroup = core.Group{Name: "server", Specs: []core.Spec{
 		Summary: "Estimates how many bytes a key takes here.",
 	},
 	{
-		Name: "swapdb", Arity: 3, Flags: core.Write | core.Fast | core.Dangerous | core.AllShards | core.AllSucceeded, Since: "4.0.0", Data: swapDB,
+		Name: "swapdb", Arity: 3, Flags: core.Write | core.Fast | core.Dangerous | core.AllShards | core.AllSucceeded, Traits: trait.AddsData | trait.Unscoped, Since: "4.0.0", Data: swapDB,
 		Syntax:  "index1 index2",
 		Summary: "Exchanges the keys of two databases.",
 	},

@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -11,27 +12,27 @@ import (
 // Group holds the commands on lists.
 var Group = core.Group{Name: "list", Specs: []core.Spec{
 	{
-		Name: "blmove", Arity: 6, Flags: core.Write | core.DenyOOM | core.Blocking, Keys: core.TwoKeys, Since: "6.2.0", Data: blmove,
+		Name: "blmove", Arity: 6, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.AwaitsData, Keys: core.TwoKeys, Since: "6.2.0", Data: blmove,
 		Syntax:  "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
 		Summary: "Moves an element between lists; blocks while the source is empty.",
 	},
 	{
-		Name: "blmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: blmpop,
+		Name: "blmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: blmpop,
 		Syntax:  "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
 		Summary: "Pops elements from the first non-empty list; blocks while all are empty.",
 	},
 	{
-		Name: "blpop", Arity: -3, Flags: core.Write | core.Blocking, Keys: core.KeysThenTimeout, Since: "2.0.0", Data: blpop,
+		Name: "blpop", Arity: -3, Flags: core.Write | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, Since: "2.0.0", Data: blpop,
 		Syntax:  "key [key ...] timeout",
 		Summary: "Pops the head of the first non-empty list; blocks while all are empty.",
 	},
 	{
-		Name: "brpop", Arity: -3, Flags: core.Write | core.Blocking, Keys: core.KeysThenTimeout, Since: "2.0.0", Data: brpop,
+		Name: "brpop", Arity: -3, Flags: core.Write | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, Since: "2.0.0", Data: brpop,
 		Syntax:  "key [key ...] timeout",
 		Summary: "Pops the tail of the first non-empty list; blocks while all are empty.",
 	},
 	{
-		Name: "brpoplpush", Arity: 4, Flags: core.Write | core.DenyOOM | core.Blocking, Keys: core.TwoKeys, Since: "2.2.0", Data: brpoplpush,
+		Name: "brpoplpush", Arity: 4, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.AwaitsData, Keys: core.TwoKeys, Since: "2.2.0", Data: brpoplpush,
 		Syntax:  "source destination timeout",
 		Summary: "Moves the tail of one list to the head of another; blocks while the source is empty.",
 	},
@@ -51,7 +52,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Returns the length of a list.",
 	},
 	{
-		Name: "lmove", Arity: 5, Flags: core.Write | core.DenyOOM, Keys: core.TwoKeys, Since: "6.2.0", Data: lmove,
+		Name: "lmove", Arity: 5, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: lmove,
 		Syntax:  "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
 		Summary: "Moves an element from an end of one list to an end of another.",
 	},
@@ -71,7 +72,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Returns the indexes at which a list has an element.",
 	},
 	{
-		Name: "lpush", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: lpush,
+		Name: "lpush", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.0.0", Data: lpush,
 		Syntax:  "key element [element ...]",
 		Summary: "Prepends elements to a list, creating it if needed.",
 	},
@@ -106,12 +107,12 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Pops elements from the tail of a list.",
 	},
 	{
-		Name: "rpoplpush", Arity: 3, Flags: core.Write | core.DenyOOM, Keys: core.TwoKeys, Since: "1.2.0", Data: rpoplpush,
+		Name: "rpoplpush", Arity: 3, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "1.2.0", Data: rpoplpush,
 		Syntax:  "source destination",
 		Summary: "Moves the tail of one list to the head of another.",
 	},
 	{
-		Name: "rpush", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: rpush,
+		Name: "rpush", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.0.0", Data: rpush,
 		Syntax:  "key element [element ...]",
 		Summary: "Appends elements to a list, creating it if needed.",
 	},

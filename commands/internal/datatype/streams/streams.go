@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -27,7 +28,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Acknowledges entries and removes them from the stream.",
 	},
 	{
-		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xadd,
+		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Traits: trait.AddsData, Keys: core.OneKey, Since: "5.0.0", Data: xadd,
 		Syntax:  "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO producer-id | IDMP producer-id idempotent-id] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
 		Summary: "Adds an entry to a stream, creating it if needed.",
 	},
@@ -133,12 +134,12 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Returns the entries in a range of IDs.",
 	},
 	{
-		Name: "xread", Arity: -4, Flags: core.Read | core.Blocking | core.Movable, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xread,
+		Name: "xread", Arity: -4, Flags: core.Read | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xread,
 		Syntax:  "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
 		Summary: "Reads the entries after the given IDs from streams; can block.",
 	},
 	{
-		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
+		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
 		Syntax:  "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
 		Summary: "Reads new or pending entries as a consumer in a group; can block.",
 	},

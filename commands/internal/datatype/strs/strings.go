@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -94,12 +95,12 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Finds the longest common subsequence of two strings.",
 	},
 	{
-		Name: "mget", Arity: -2, Flags: core.Read | core.Fast | core.MultiShard, Keys: core.AllKeys, Since: "1.0.0", Data: mget,
+		Name: "mget", Arity: -2, Flags: core.Read | core.Fast | core.MultiShard, Traits: trait.ManyValues, Keys: core.AllKeys, Since: "1.0.0", Data: mget,
 		Syntax:  "key [key ...]",
 		Summary: "Returns the strings at several keys.",
 	},
 	{
-		Name: "mset", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: pairedKeys, Since: "1.0.1", Data: mset,
+		Name: "mset", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: pairedKeys, Since: "1.0.1", Data: mset,
 		Syntax:  "key value [key value ...]",
 		Summary: "Sets several strings at once.",
 	},
@@ -114,17 +115,17 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Sets several strings at once, if none of the keys exists.",
 	},
 	{
-		Name: "psetex", Arity: 4, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "2.6.0", Data: psetEx,
+		Name: "psetex", Arity: 4, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, Since: "2.6.0", Data: psetEx,
 		Syntax:  "key milliseconds value",
 		Summary: "Sets a string with a TTL in milliseconds.",
 	},
 	{
-		Name: "set", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "1.0.0", Data: set,
+		Name: "set", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, Since: "1.0.0", Data: set,
 		Syntax:  "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 		Summary: "Sets a string, whatever the key held before.",
 	},
 	{
-		Name: "setex", Arity: 4, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "2.0.0", Data: setEx,
+		Name: "setex", Arity: 4, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, Since: "2.0.0", Data: setEx,
 		Syntax:  "key seconds value",
 		Summary: "Sets a string with a TTL in seconds.",
 	},

@@ -5,6 +5,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -12,22 +13,22 @@ import (
 // Group holds the commands on sorted sets.
 var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	{
-		Name: "bzmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: bzmpop,
+		Name: "bzmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: bzmpop,
 		Syntax:  "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]",
 		Summary: "Pops the lowest or highest members from the first non-empty sorted set; blocks while all are empty.",
 	},
 	{
-		Name: "bzpopmax", Arity: -3, Flags: core.Write | core.Fast | core.Blocking, Keys: core.KeysThenTimeout, Since: "5.0.0", Data: bzpopMax,
+		Name: "bzpopmax", Arity: -3, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, Since: "5.0.0", Data: bzpopMax,
 		Syntax:  "key [key ...] timeout",
 		Summary: "Pops the member with the highest score from the first non-empty sorted set; blocks while all are empty.",
 	},
 	{
-		Name: "bzpopmin", Arity: -3, Flags: core.Write | core.Fast | core.Blocking, Keys: core.KeysThenTimeout, Since: "5.0.0", Data: bzpopMin,
+		Name: "bzpopmin", Arity: -3, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, Since: "5.0.0", Data: bzpopMin,
 		Syntax:  "key [key ...] timeout",
 		Summary: "Pops the member with the lowest score from the first non-empty sorted set; blocks while all are empty.",
 	},
 	{
-		Name: "zadd", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: zadd,
+		Name: "zadd", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.2.0", Data: zadd,
 		Syntax:  "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
 		Summary: "Adds members to a sorted set or changes their scores.",
 	},
@@ -47,12 +48,12 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns the difference between a sorted set and others.",
 	},
 	{
-		Name: "zdiffstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "6.2.0", Data: zdiffStore,
+		Name: "zdiffstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "6.2.0", Data: zdiffStore,
 		Syntax:  "destination numkeys key [key ...]",
 		Summary: "Stores the difference between a sorted set and others.",
 	},
 	{
-		Name: "zincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: zincrBy,
+		Name: "zincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.2.0", Data: zincrBy,
 		Syntax:  "key increment member",
 		Summary: "Adds to the score of a member.",
 	},
@@ -67,7 +68,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Counts the members in the intersection of sorted sets.",
 	},
 	{
-		Name: "zinterstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zinterStore,
+		Name: "zinterstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zinterStore,
 		Syntax:  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
 		Summary: "Stores the intersection of sorted sets.",
 	},
@@ -117,7 +118,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns the members in a range of scores.",
 	},
 	{
-		Name: "zrangestore", Arity: -5, Flags: core.Write | core.DenyOOM, Keys: core.TwoKeys, Since: "6.2.0", Data: zrangeStore,
+		Name: "zrangestore", Arity: -5, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: zrangeStore,
 		Syntax:  "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
 		Summary: "Stores the members in a range of another sorted set.",
 	},
@@ -182,7 +183,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns the union of sorted sets.",
 	},
 	{
-		Name: "zunionstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zunionStore,
+		Name: "zunionstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zunionStore,
 		Syntax:  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
 		Summary: "Stores the union of sorted sets.",
 	},

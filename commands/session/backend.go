@@ -1,0 +1,159 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"coordd/commands"
+	"coordd/commands/session/internal/routing"
+	"coordd/commands/session/internal/scripts"
+	"coordd/commands/shard"
+	"coordd/ring"
+)
+
+// backend is what the executors of a node share. It is safe for concurrent use.
+type backend struct {
+	cfg      *Config
+	requests timeouts                            // the request timeout
+	reads    timeouts                            // the first attempt at a read confirmation
+	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
+	scripts  scripts.Copier
+
+	acknowledged atomic.Uint64 // successful proposals
+	caughtUp     atomic.Uint64 // how many of them catchUp has waited for
+}
+
+func newBackend(cfg *Config) *backend {
+	b := &backend{
+		cfg:      cfg,
+		requests: timeouts{after: cfg.RequestTimeout, looping: cfg.Looping},
+		reads:    timeouts{after: min(firstReadAttempt, cfg.RequestTimeout), looping: cfg.Looping},
+	}
+	for g := range b.bulk {
+		b.bulk[g] = semaphore.NewWeighted(bulkInFlight)
+	}
+	return b
+}
+
+// batches reports whether the log takes batches.
+func (b *backend) batches() bool { return b.cfg.Batches != nil && b.cfg.Batches() }
+
+// inLane marks the context of renewals.
+func (b *backend) inLane(ctx context.Context, renewal bool) context.Context {
+	if !renewal || b.cfg.Renewal == nil {
+		return ctx
+	}
+	return b.cfg.Renewal(ctx)
+}
+
+// proposed checks and counts the outcome of proposing n commands.
+func (b *backend) proposed(n int, replies [][]byte, err error) {
+	if err != nil {
+		return
+	}
+	if len(replies) != n {
+		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), n))
+	}
+	b.acknowledged.Add(1)
+}
+
+// anyTracks reports whether a client of this node caches keys.
+func (b *backend) anyTracks() bool { return b.cfg.Invalidations != nil && b.cfg.Invalidations.Active() }
+
+// awaitPushes returns when this node has sent the invalidations, and optionally the messages, of
+// the writes that a group has acknowledged. On a follower the reply can arrive before the entry, and
+// an application that caches on one connection and writes on another relies on the order.
+func (b *backend) awaitPushes(ctx context.Context, g shard.Group, messages bool) {
+	if !messages && !b.anyTracks() {
+		return
+	}
+	if _, err := g.ReadIndex(ctx); err == nil && messages && b.cfg.Delivered != nil { // a write stands even after an error
+		b.cfg.Delivered()
+	}
+	if b.anyTracks() {
+		b.cfg.Invalidations.AwaitSent()
+	}
+}
+
+// catchUp waits for this node to apply the writes that it has acknowledged, for commands that
+// read its state outside the read path. After a timeout it does not wait for the same writes again.
+func (b *backend) catchUp(routes *routing.Node) {
+	const timeout = 250 * time.Millisecond // INFO and PING must work without a leader
+	acknowledged := b.acknowledged.Load()
+	if b.caughtUp.Load() >= acknowledged {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	var reads sync.WaitGroup
+	for groups := routes.Current().Active; groups != 0; groups &= groups - 1 {
+		g := routes.Cluster.Group(routing.Lowest(groups))
+		reads.Go(func() { _, _ = g.ReadIndex(ctx) }) // a stale reply is better than none
+	}
+	reads.Wait()
+	b.caughtUp.Store(acknowledged) // a lost update only costs another wait
+}
+
+// firstReadAttempt is how long a read waits before the session checks that its client is still
+// connected, which costs a goroutine. After READONLY the read then uses the local state.
+const firstReadAttempt = commands.StaleAfter
+
+// timeouts makes contexts with a fixed timeout. Requests that begin at about the same time share
+// one, because a timer costs as much as a read.
+type timeouts struct {
+	after   time.Duration
+	looping func(context.Context) context.Context // Config.Looping
+	current atomic.Pointer[sharedContext]
+}
+
+type sharedContext struct {
+	plain, looping context.Context
+	until          time.Time // for requests that begin before
+}
+
+// earlyFraction is the inverse of the part of its timeout by which a context may end early.
+const earlyFraction = 16
+
+// begin returns the context for a request. looping marks it as that of a closed-loop client.
+func (t *timeouts) begin(looping bool) context.Context {
+	now, s := time.Now(), t.current.Load()
+	if s == nil || now.After(s.until) {
+		ctx, cancel := context.WithCancel(context.Background())
+		time.AfterFunc(t.after, cancel)
+		s = &sharedContext{ctx, ctx, now.Add(t.after / earlyFraction)}
+		if t.looping != nil {
+			s.looping = t.looping(ctx)
+		}
+		t.current.Store(s)
+	}
+	if looping {
+		return s.looping
+	}
+	return s.plain
+}
+
+// closedLoop detects a client that sends its next request as soon as it has a reply.
+type closedLoop struct {
+	answered time.Time // the last reply
+	turns    int       // recent requests that followed a reply at once
+}
+
+const (
+	loopGap   = 5 * time.Millisecond // allows for scheduling delays on a busy machine
+	loopTurns = 4
+)
+
+func (l *closedLoop) request(now time.Time) {
+	if now.Sub(l.answered) > loopGap {
+		l.turns = max(0, l.turns-loopTurns)
+	} else {
+		l.turns = min(l.turns+1, 3*loopTurns) // a long loop survives two slow turns
+	}
+}
+
+func (l *closedLoop) on() bool { return l.turns >= loopTurns }

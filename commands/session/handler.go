@@ -1,0 +1,132 @@
+package session
+
+import (
+	"cmp"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/session/internal/caching"
+	"coordd/commands/session/internal/failure"
+	"coordd/commands/session/internal/fanout"
+	"coordd/commands/session/internal/ordering"
+	"coordd/commands/session/internal/routing"
+	"coordd/commands/session/internal/stats"
+	"coordd/commands/session/internal/txn"
+	"coordd/internal/arrival"
+	"coordd/internal/replymem"
+	"coordd/internal/runaway"
+	"coordd/resp"
+)
+
+// Handler makes a Session for each connection; it implements resp.Handler.
+type Handler struct {
+	cfg   Config
+	runs  sync.Pool // of *run: an idle connection holds none
+	joint sync.Pool // of *jointRequest
+
+	routes    routing.Node
+	backend   *backend
+	order     ordering.Node
+	scans     fanout.ScanScopes
+	watchers  txn.Watchers
+	crossSlot *stats.CrossSlot
+	replies   *replymem.Pool
+
+	featureVersion   atomic.Int64 // one that the cluster is known to have reached
+	commands, errors atomic.Uint64
+}
+
+// New makes a Handler. The Config is checked by Validate.
+func New(cfg Config) (*Handler, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	cfg.Cluster, cfg.Runaways = cfg.cluster(), cmp.Or(cfg.Runaways, runaway.NewGuard())
+	if cfg.Budget == nil {
+		cfg.Budget = func() int { return commands.MaxBudget }
+	}
+	h := &Handler{
+		cfg: cfg, crossSlot: stats.NewCrossSlot(cfg.Table), replies: replymem.New(cfg.Budget),
+		routes: routing.Node{Cluster: cfg.Cluster, HasLeader: cfg.HasLeader, Timeout: cfg.RequestTimeout},
+		order:  ordering.Node{Order: arrival.New(ordering.MaxWait), Subscriptions: cfg.Subscriptions},
+	}
+	if b, ok := cfg.Blocker.(notifyingBlocker); ok {
+		h.order.FlushBlocked = b.Flush
+	}
+	h.backend = newBackend(&h.cfg)
+	h.runs.New = func() any { return new(run) }
+	h.joint.New = func() any { return &jointRequest{h: h} }
+	return h, nil
+}
+
+// Listen wraps a TCP listener so that subscription changes and publishes on its connections
+// are ordered by when they arrived rather than by when they were read. secure says that TLS
+// will be layered on top. Any other listener is returned as it is.
+func (h *Handler) Listen(ln net.Listener, secure bool) (net.Listener, error) {
+	return h.order.Listen(ln, secure)
+}
+
+// Open implements resp.Handler.
+func (h *Handler) Open(c *resp.Conn) resp.Session {
+	if h.protects(c.RemoteAddr()) {
+		c.TurnAway(errProtected)
+		return turnedAway{}
+	}
+	client := commands.ClientConfig{
+		ID: c.ID(), Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), TLS: c.Encrypted(), Created: c.CreatedAt(),
+		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
+		Push:    c.PushShared, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
+		Origin: h.cfg.Users.Origin(), Authenticated: h.cfg.Users.Open(),
+	}
+	if h.cfg.Scope != nil {
+		client.Scope = h.cfg.Scope(c.LocalAddr(), c.Encrypted())
+	}
+	s := h.open(c, commands.NewClient(client))
+	s.turn.Conn, s.batched.conn = h.order.Conn(c.NetConn()), c
+	return s
+}
+
+// open connects the components of a session.
+func (h *Handler) open(w wire, client *commands.Client) *Session {
+	cfg := &h.cfg
+	cfg.Clients.add(client)
+	cfg.Users.Enter(client) // it is registered by now, so no change of users misses it
+	s := &Session{h: h, connection: connection{cfg, w, client, client.State(), h.replies.Open(client.Kill)}}
+	s.router = routing.Router{Node: &h.routes, Layout: h.routes.Current(), Scope: client.Scope(), State: &s.state}
+	s.fanout = fanout.Planner{Router: &s.router, Table: cfg.Table, Failures: cfg.failures(), Scans: &h.scans, ScanEpoch: s.router.Epoch}
+	s.tx = txn.State{Budget: w, Watchers: &h.watchers, Client: client, ClientState: &s.state}
+	s.reads = caching.Reads{Tracker: cfg.Tracker, FeatureVersion: cfg.FeatureVersion, Client: client, State: &s.state}
+	s.turn = ordering.Turn{Conn: h.order.Conn(nil), Node: &h.order}
+	s.auth = authorizer{connection: &s.connection}
+	s.admission = admission{&s.connection, &s.auth, &s.tx, &s.router, &h.featureVersion}
+	s.exec = executor{connection: &s.connection, backend: h.backend, router: &s.router, reads: &s.reads, turn: &s.turn}
+	w.SetAuthenticated(s.state.Authenticated)
+	return s
+}
+
+// Stats counts what the sessions of a node have done since it started.
+type Stats struct {
+	Commands uint64 // commands answered
+	Errors   uint64 // of them with an error, and errors inside transactions
+
+	WatchedKeys int // distinct keys of WATCH, now
+}
+
+// Stats returns the counters. It is safe for concurrent use.
+func (h *Handler) Stats() Stats { return Stats{h.commands.Load(), h.errors.Load(), h.watchers.Keys()} }
+
+// CrossSlotCount counts the calls of a command that may fail with CROSSSLOT after resharding.
+type CrossSlotCount = stats.CrossSlotCount
+
+// CrossSlot returns the counts since the Handler was made, sorted by command. It is
+// safe for concurrent use.
+func (h *Handler) CrossSlot() []CrossSlotCount { return h.crossSlot.Counts() }
+
+// CountUndeclared adds to CrossSlot a script that used keys which a session cannot see.
+func (h *Handler) CountUndeclared(example [2]string) { h.crossSlot.Undeclared(example) }
+
+// NoLeader returns the error text for a request that no leader accepted within the timeout.
+func NoLeader(waited time.Duration) string { return failure.NoLeader(waited) }

@@ -1,0 +1,33 @@
+package caching
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"coordd/commands"
+)
+
+type fakeTracker struct {
+	Tracker
+	calls []string
+}
+
+func (f *fakeTracker) Unsent(*commands.Client) { f.calls = append(f.calls, "unsent") }
+
+func (f *fakeTracker) Reading(_ *commands.Client, number uint64, keys []string, cached bool) {
+	f.calls = append(f.calls, fmt.Sprint(number, keys, cached))
+}
+
+func TestABlockingReadIsAnnouncedForEachAttempt(t *testing.T) {
+	tracker, state := &fakeTracker{}, &commands.ClientState{Tracking: commands.Tracking{On: true, OptIn: true, Caching: true}}
+	r := &Reads{Tracker: tracker, Client: commands.NewClient(commands.ClientConfig{}), State: state}
+	get := commands.NewTable(commands.Strings).Lookup("get")
+	r.Add(1, get, []string{"GET", "a"}, nil)
+	r.AnnounceBlocking()()
+	r.Add(2, get, []string{"GET", "b"}, nil)
+	r.Announce()
+	if want := []string{"1 [a] true", "unsent", "1 [a] true", "2 [b] false"}; !slices.Equal(tracker.calls, want) {
+		t.Errorf("got %q, want %q", tracker.calls, want)
+	}
+}

@@ -1,0 +1,54 @@
+// Package failure turns the errors of a group into error replies.
+//
+// The prefix tells a client whether it may retry. Libraries resend a command after CLUSTERDOWN,
+// so that is only for a read, or a write that is known not to have been applied. Any other
+// failed write is UNKNOWN.
+package failure
+
+import (
+	"errors"
+	"strconv"
+	"time"
+
+	"coordd/resp"
+)
+
+// Errors after which nothing was changed. Each text is the reply.
+var (
+	ErrMoving       = errors.New("CLUSTERDOWN the slot did not finish moving to another group within the request timeout; nothing was changed")
+	ErrRulesChanged = errors.New("NOPERM ACLs rules changed before the command was carried out; nothing was changed")
+)
+
+// Replies to a write that may have changed data.
+const (
+	UnknownOutcome = "UNKNOWN the outcome of this write is not known: the leader was lost, or too slow, while committing it; it was applied once or not at all"
+	PartlyApplied  = "UNKNOWN this write was applied to some of its keys only: no leader could be reached for the others"
+)
+
+// NoLeader returns the error text for a request that no leader accepted within the timeout.
+func NoLeader(timeout time.Duration) string {
+	seconds := strconv.FormatFloat(timeout.Seconds(), 'f', -1, 64)
+	return "CLUSTERDOWN no leader has taken it within " + seconds + " s: none could be reached, or it has too much to do; nothing was changed"
+}
+
+// Classifier interprets the errors of a node's groups.
+type Classifier struct {
+	Unavailable error         // the error by which a log reports that nothing was changed
+	Timeout     time.Duration // of a request
+}
+
+// Unknown reports whether a write that failed with err may have been applied.
+func (c Classifier) Unknown(err error) bool {
+	return !errors.Is(err, c.Unavailable) && !errors.Is(err, ErrRulesChanged) && !errors.Is(err, ErrMoving)
+}
+
+// Reply returns the reply to a command that failed with err.
+func (c Classifier) Reply(err error, write bool) resp.Reply {
+	switch {
+	case errors.Is(err, ErrRulesChanged), errors.Is(err, ErrMoving):
+		return resp.Error(err.Error())
+	case write && c.Unknown(err):
+		return resp.Error(UnknownOutcome)
+	}
+	return resp.Error(NoLeader(c.Timeout))
+}

@@ -1,0 +1,28 @@
+package failure
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+func TestOnlyAWriteThatMayHaveRunIsUnknown(t *testing.T) {
+	unavailable, lost := errors.New("unavailable"), errors.New("lost")
+	c := Classifier{unavailable, time.Second}
+	for _, test := range []struct {
+		err   error
+		write bool
+		want  string
+	}{
+		{lost, true, UnknownOutcome},
+		{lost, false, NoLeader(time.Second)},
+		{fmt.Errorf("group 1: %w", unavailable), true, NoLeader(time.Second)},
+		{ErrMoving, true, ErrMoving.Error()},
+		{ErrRulesChanged, true, ErrRulesChanged.Error()},
+	} {
+		if got := c.Reply(test.err, test.write).Str; got != test.want {
+			t.Errorf("%v, write %v: got %q, want %q", test.err, test.write, got, test.want)
+		}
+	}
+}

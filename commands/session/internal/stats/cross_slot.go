@@ -1,0 +1,182 @@
+package stats
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"coordd/commands"
+	"coordd/commands/session/internal/routing"
+	"coordd/commands/session/internal/txn"
+	"coordd/commands/trait"
+	"coordd/ring"
+)
+
+// CrossSlotCount counts the calls of a command that were accepted only because their
+// slots were in one group. After resharding they may fail with CROSSSLOT.
+type CrossSlotCount struct {
+	Command string // "exec" for transactions
+	Count   uint64
+	// Keys is an example, shortened if it is long. It is empty if the calls only used
+	// the whole keyspace.
+	Keys [2]string
+}
+
+// CrossSlot holds the counts of a node. It is safe for concurrent use.
+type CrossSlot struct {
+	table  *commands.Table
+	byName map[string]*crossSlotCounter // never changes
+}
+
+type crossSlotCounter struct {
+	keys    commands.KeySpec // of a command that has only one
+	calls   atomic.Uint64
+	example atomic.Pointer[[2]string]
+}
+
+// undeclaredKeys is the Command under which Undeclared counts.
+const undeclaredKeys = "script with undeclared keys"
+
+// NewCrossSlot returns zero counts for the commands of a table.
+func NewCrossSlot(table *commands.Table) *CrossSlot {
+	c := &CrossSlot{table, map[string]*crossSlotCounter{undeclaredKeys: {}}}
+	for _, container := range table.All() {
+		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
+			c.byName[spec.Name] = new(crossSlotCounter)
+			if keys := spec.KeySpecs(); len(keys) == 1 {
+				c.byName[spec.Name].keys = keys[0]
+			}
+		}
+	}
+	return c
+}
+
+// Counts returns the counts that are not zero, sorted by command.
+func (c *CrossSlot) Counts() (counts []CrossSlotCount) {
+	for name, counter := range c.byName {
+		count := CrossSlotCount{Command: name, Count: counter.calls.Load()}
+		if keys := counter.example.Load(); keys != nil {
+			count.Keys = *keys
+		}
+		if count.Count > 0 {
+			counts = append(counts, count)
+		}
+	}
+	slices.SortFunc(counts, func(a, b CrossSlotCount) int { return strings.Compare(a.Command, b.Command) })
+	return counts
+}
+
+// Undeclared counts a script that used keys which a session cannot see.
+func (c *CrossSlot) Undeclared(example [2]string) {
+	pair := keyPair{keys: example}
+	if example != [2]string{} {
+		pair.n = len(example)
+	}
+	c.byName[undeclaredKeys].count(&pair)
+}
+
+// Command counts a command if it depends on two slots being in one group.
+func (c *CrossSlot) Command(spec *commands.Spec, args []string) {
+	if spec.Keys.Find == nil && spec.Keys.First == spec.Keys.Last || spec.Flags&(commands.MultiShard|commands.NotKeys) != 0 {
+		return
+	}
+	var pair keyPair
+	if c.addKeys(&pair, spec, args); pair.found() {
+		c.byName[spec.Name].count(&pair)
+	}
+}
+
+// Transaction is Command for a transaction.
+func (c *CrossSlot) Transaction(t *txn.Transaction) {
+	var pair keyPair
+	for _, w := range t.Watched {
+		pair.add(w.Key)
+	}
+	wide := false
+	for _, q := range t.Queue {
+		c.addKeys(&pair, q.Spec, q.Args)
+		wide = wide || routing.SpansGroups(q.Spec)
+	}
+	if wide || pair.found() {
+		c.byName["exec"].count(&pair)
+	}
+}
+
+// addKeys adds the keys of a command. It avoids Keys.Find for frequent commands, because that allocates.
+func (c *CrossSlot) addKeys(p *keyPair, spec *commands.Spec, args []string) {
+	var keys commands.KeySpec
+	if spec.Keys.Find != nil {
+		keys = c.byName[spec.Name].keys
+	}
+	switch {
+	case keys.Counted && keys.Step == 1:
+		p.addCounted(args, keys.Index)
+	case keys.Keyword == "STREAMS":
+		p.addStreams(args[keys.Index:])
+	case spec.Is(trait.MayPublish) && spec.Flags&commands.NotKeys != 0:
+		p.add(args[1])
+	case spec.Is(trait.Fence):
+		p.add(args[1])
+		inner := commands.DecodeRequest(args).Inner
+		if spec, _ := c.table.Resolve(inner); spec != nil && !spec.Is(trait.Fence) {
+			c.addKeys(p, spec, inner)
+		}
+	default:
+		for i := range spec.Keys.In(args) {
+			p.add(args[i])
+		}
+		p.add(commands.SortPatterns(spec, args)...)
+	}
+}
+
+func (c *crossSlotCounter) count(pair *keyPair) {
+	const maxExample = 128
+	if pair.found() && c.example.Load() == nil {
+		var example [2]string
+		for i, key := range pair.keys {
+			example[i] = strings.Clone(key[:min(len(key), maxExample)])
+		}
+		c.example.Store(&example)
+	}
+	c.calls.Add(1)
+}
+
+// keyPair looks for two keys in different slots.
+type keyPair struct {
+	keys [2]string
+	n    int
+}
+
+func (p *keyPair) found() bool { return p.n == len(p.keys) }
+
+func (p *keyPair) add(keys ...string) {
+	for _, key := range keys {
+		if p.found() {
+			return
+		}
+		if p.n == 0 || key != p.keys[0] && ring.SlotOf(key) != ring.SlotOf(p.keys[0]) {
+			p.keys[p.n] = key
+			p.n++
+		}
+	}
+}
+
+// addCounted adds the keys of "numkeys key...", which begins at a position.
+func (p *keyPair) addCounted(args []string, at int) {
+	if at >= len(args) {
+		return
+	}
+	args = args[at:]
+	if n, err := strconv.Atoi(args[0]); err == nil && n > 0 && n < len(args) {
+		p.add(args[1 : 1+n]...)
+	}
+}
+
+// addStreams adds the keys of "option... STREAMS key... id...".
+func (p *keyPair) addStreams(args []string) {
+	if at := slices.IndexFunc(args, func(arg string) bool { return strings.EqualFold(arg, "streams") }); at >= 0 {
+		rest := args[at+1:]
+		p.add(rest[:len(rest)/2]...)
+	}
+}

@@ -1,0 +1,91 @@
+package session
+
+import (
+	"coordd/commands"
+	"coordd/commands/session/internal/txn"
+	"coordd/commands/trait"
+	"coordd/resp"
+)
+
+// answerLocal runs a command on the connection or the node, after the run.
+func (s *Session) answerLocal(r *run, spec *commands.Spec, args []string) {
+	s.execute(r)
+	r.stats.Note(spec, args)
+	r.out.Write(spec, s.local(spec, args))
+	if spec.Flags&commands.PubSub != 0 {
+		s.recheckChannels(s.auth.judge, spec, args)
+		s.sendAll(r) // messages wait until it is confirmed
+	}
+	if spec.Flags&commands.Fast == 0 {
+		r.report()
+	}
+}
+
+// local calls the handler of a local command.
+func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
+	s.client.Running(spec)
+	if spec.Is(trait.Resets) {
+		if s.tx.End(); s.cfg.Leave != nil {
+			s.cfg.Leave(s.client, false) // first, so that the last messages are in the old protocol
+		}
+	}
+	if pushes := spec.Is(trait.FollowsPushes) && s.state.Told(); pushes || spec.Is(trait.ShowsApplied) {
+		if s.h.backend.catchUp(&s.h.routes); pushes && s.cfg.Delivered != nil {
+			s.cfg.Delivered()
+		}
+	}
+	reply := spec.Conn(s.client, args)
+	s.refresh()
+	return reply
+}
+
+// refresh copies the client's state after a local command may have changed it.
+func (c *connection) refresh() {
+	was := c.state
+	c.state = c.client.State()
+	if c.state.Authenticated != was.Authenticated {
+		c.wire.SetAuthenticated(c.state.Authenticated)
+	}
+	if c.state.Subscribed() != was.Subscribed() {
+		c.wire.SetSubscriber(c.state.Subscribed())
+	}
+	if c.state.Listens() != was.Listens() {
+		c.wire.SetListener(c.state.Listens())
+	}
+}
+
+// end closes the connection after the replies so far. No further command runs.
+func (c *connection) end() {
+	c.client.Change(func(state *commands.ClientState) { state.Closing = true })
+	c.refresh()
+}
+
+// subscribe starts a subscription change. Its reply is sent after finishSubscriptions.
+func (s *Session) subscribe(r *run, spec *commands.Spec, args []string) {
+	s.execute(r)
+	s.cfg.Subscriptions.Defer(s.client)
+	s.subscribing = append(s.subscribing, txn.Command{Spec: spec, Args: args, Judge: s.auth.judge})
+	r.stats.Note(spec, args)
+	r.out.Write(spec, s.local(spec, args))
+	r.report()
+}
+
+// interruptsSubscribing reports whether subscription changes must be answered before a command,
+// which is nil if it was refused. Subscribing and unsubscribing never commit together: a
+// message could then follow the confirmation that ends its subscription.
+func (s *Session) interruptsSubscribing(spec *commands.Spec) bool {
+	return len(s.subscribing) > 0 && (spec == nil || !spec.Is(s.subscribing[0].Spec.Traits&(trait.Subscribes|trait.Unsubscribes)))
+}
+
+// finishSubscriptions waits for subscription changes to commit.
+func (s *Session) finishSubscriptions(r *run) {
+	if len(s.subscribing) == 0 {
+		return
+	}
+	s.cfg.Subscriptions.Finish(s.client)
+	for _, q := range s.subscribing {
+		s.recheckChannels(q.Judge, q.Spec, q.Args)
+	}
+	s.subscribing = nil
+	r.stats.SkipWait()
+}

@@ -1,0 +1,82 @@
+package session
+
+import (
+	"slices"
+
+	"coordd/commands"
+	"coordd/commands/shard"
+)
+
+// withMetadata returns calls as the log takes them (commands.Request). It does not modify them.
+//
+// The state of memory and disk goes with every write, because only apply knows what a script
+// writes, and whether a lock is new.
+func (x *executor) withMetadata(g shard.Group, group int, calls []call) []call {
+	short := x.cfg.shortage(group)
+	full := short&commands.DiskLow != 0 || x.cfg.isFull(group)
+	if short != 0 && !x.cfg.logsShortages() {
+		short = 0
+	}
+	out := calls
+	for i := range calls {
+		c := &calls[i]
+		args := c.args
+		if x.state.Told() {
+			args = x.withAuthor(c)
+		}
+		if x.cfg.Evictor != nil && (x.state.NoTouch || x.runsOthers(*c)) {
+			args = x.cfg.Evictor.Annotate(g.Engine(), x.state.DB, x.state.NoTouch, args)
+		}
+		if (full || short != 0) && c.writes() {
+			args = commands.Request{Shortage: short, Full: full, Command: args}.Encode()
+		}
+		if len(args) != len(c.args) {
+			if &out[0] == &calls[0] {
+				out = slices.Clone(calls)
+			}
+			out[i].args = args
+		}
+	}
+	return out
+}
+
+// withAuthor tags the writes of a client that receives pushes, so that those which it causes
+// follow its reply. A script that reports what it reads is tagged even if it does not write.
+func (x *executor) withAuthor(c *call) []string {
+	if x.state.Told() && (c.writes() || c.script > 0 && x.reads.Scripts() != nil) {
+		return commands.By(x.client.Author(c.number), c.args)
+	}
+	return c.args
+}
+
+// runsOthers reports whether a call is a script, or an internal command such as a transaction.
+func (x *executor) runsOthers(c call) bool {
+	return c.spec.Flags&commands.Internal != 0 || x.cfg.Table.RunsProgram(c.spec, c.args)
+}
+
+// encodeWithOrigin is encode for the log. It marks scripts, so that this node reports their
+// calls when it applies them.
+func (x *executor) encodeWithOrigin(g shard.Group, calls []call) [][]byte {
+	cmds := encode(x.state.DB, calls)
+	if observer, ok := x.cfg.Observer.(interface{ Origin() string }); ok {
+		switch e := g.Engine(); {
+		case e == nil && x.cfg.monitor() != nil:
+			commands.MarkScripts(cmds, shard.RelayPrefix+observer.Origin())
+		case e == nil || e.FeatureVersion() > 1:
+			commands.MarkScripts(cmds, observer.Origin())
+		}
+	}
+	return cmds
+}
+
+// encode puts calls into one new buffer, which the log keeps.
+func encode(db int, calls []call) [][]byte {
+	buf := make([]byte, 0, sizeOf(calls))
+	cmds := make([][]byte, len(calls))
+	for i := range calls {
+		from := len(buf)
+		buf = commands.EncodeCommand(buf, db, calls[i].args)
+		cmds[i] = buf[from:len(buf):len(buf)]
+	}
+	return cmds
+}
