@@ -2,7 +2,8 @@ package resp
 
 import (
 	"strconv"
-	"strings"
+
+	"github.com/tidwall/redcon"
 )
 
 // Proto is a way to encode replies.
@@ -25,12 +26,14 @@ const (
 // inside a simple string or an error become spaces, for they would end it.
 func (r Reply) Append(dst []byte, p Proto) []byte {
 	switch r.Kind {
-	case SimpleKind, ErrorKind:
-		return appendLine(dst, byte(r.Kind), r.Str)
+	case SimpleKind:
+		return redcon.AppendString(dst, r.Str)
+	case ErrorKind:
+		return redcon.AppendError(dst, r.Str)
 	case IntKind:
-		return appendHead(dst, ':', r.Int)
+		return redcon.AppendInt(dst, r.Int)
 	case BulkKind:
-		return appendBulk(dst, r.Str)
+		return redcon.AppendBulkString(dst, r.Str)
 	case NullKind:
 		return appendNull(dst, p)
 	case NullArrayKind:
@@ -48,19 +51,21 @@ func (r Reply) Append(dst []byte, p Proto) []byte {
 		return appendBool(dst, r.Int != 0, p)
 	case BigNumberKind:
 		if p == RESP2 {
-			return appendBulk(dst, r.Str)
+			return redcon.AppendBulkString(dst, r.Str)
 		}
-		return appendLine(dst, '(', r.Str)
+		line := redcon.AppendString(dst, r.Str)
+		line[len(dst)] = '('
+		return line
 	case VerbatimKind:
 		if p == RESP2 {
-			return appendBulk(dst, r.Str)
+			return redcon.AppendBulkString(dst, r.Str)
 		}
 		dst = appendHead(dst, '=', int64(len(verbatimText)+len(r.Str)))
 		dst = append(dst, verbatimText...)
 		dst = append(dst, r.Str...)
 		return append(dst, '\r', '\n')
 	}
-	return appendLine(dst, '-', "ERR a reply without a kind")
+	return redcon.AppendError(dst, "ERR a reply without a kind")
 }
 
 // verbatimText marks a verbatim string as plain text, the only format sent.
@@ -68,9 +73,9 @@ const verbatimText = "txt:"
 
 // AppendCommand encodes a command, as a client sends it, behind dst.
 func AppendCommand(dst []byte, args ...string) []byte {
-	dst = appendHead(dst, '*', int64(len(args)))
+	dst = redcon.AppendArray(dst, len(args))
 	for _, arg := range args {
-		dst = appendBulk(dst, arg)
+		dst = redcon.AppendBulkString(dst, arg)
 	}
 	return dst
 }
@@ -83,31 +88,11 @@ func appendHead(dst []byte, kind byte, n int64) []byte {
 	return append(dst, '\r', '\n')
 }
 
-func appendBulk(dst []byte, s string) []byte {
-	dst = appendHead(dst, '$', int64(len(s)))
-	dst = append(dst, s...)
-	return append(dst, '\r', '\n')
-}
-
-func appendLine(dst []byte, kind byte, s string) []byte {
-	dst = append(dst, kind)
-	from := len(dst)
-	dst = append(dst, s...)
-	if strings.ContainsAny(s, "\r\n") {
-		for i, c := range dst[from:] {
-			if c == '\r' || c == '\n' {
-				dst[from+i] = ' '
-			}
-		}
-	}
-	return append(dst, '\r', '\n')
-}
-
 func appendNull(dst []byte, p Proto) []byte {
 	if p == RESP3 {
 		return append(dst, "_\r\n"...)
 	}
-	return append(dst, "$-1\r\n"...)
+	return redcon.AppendNull(dst)
 }
 
 func appendNullArray(dst []byte, p Proto) []byte {

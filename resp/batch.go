@@ -27,7 +27,7 @@ type Batch interface {
 // what the socket does not take at once is left to the connection's goroutine.
 func (c *Conn) Complete() {
 	if c.flushNow() && c.watch.endServing() && !c.over() && c.guard.renewDeadline() {
-		c.recycle()
+		c.recycle(&c.pipeline)
 		c.ReleaseInput()
 		c.guard.socket.drained()
 		c.release()

@@ -76,7 +76,7 @@ func BenchmarkGuard(b *testing.B) {
 			for b.Loop() {
 				g.intake(input)
 				g.conn.pipeline = g.take()
-				g.conn.recycle()
+				g.conn.recycle(&g.conn.pipeline)
 			}
 		})
 	}

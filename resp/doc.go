@@ -5,23 +5,22 @@
 // append.go and double.go (how it looks on the wire), token.go, parse.go and
 // transcode.go (the way back, and from one protocol to another), limits.go,
 // scan.go (where a command ends, and which may not pass), inline.go, guard.go
-// with segments.go and source.go (reading), budget.go (large requests), pipeline.go (parsing), server.go,
+// with segments.go and source.go (reading), budget.go (large requests), pipeline.go (arguments), server.go,
 // listen.go and tls.go (connections come), serve.go, ending.go and drain.go (are served, and go),
 // conn.go, output.go and watch.go (one connection), batch.go, lend.go and
 // eventloop_linux.go (many connections at once), client.go.
 //
-// # Why there is a guard
+// # Parsing
 //
-// Commands are parsed by redcon.ReadNextCommand, which trusts its input: a negative
-// or huge length makes it panic, it has no limits, and it starts over each time that
-// a command is incomplete. So a guard checks the head of every frame first, and the
-// parser sees only whole commands within the limits. The guard looks at a command
-// once, however many reads it takes to arrive.
+// The scanner reads each request once, however many reads it takes to arrive. It checks every
+// length against the limits and records it, and pipeline.go slices the arguments by those lengths.
+// redcon encodes the RESP2 types but does not parse: its parser panics on a negative or huge
+// length, has no limits, and starts over each time that a command is incomplete.
 //
 // # Life of a pipeline
 //
 // The guard reads once (up to 64 KB). The commands that are whole are copied into one
-// allocation and parsed. Session.Serve gets all of them as one slice, on the
+// allocation. Session.Serve gets all of them as one slice, on the
 // connection's own goroutine; then the replies are written with one system call.
 //
 // # Event loops

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// guard reads a connection and lets only whole commands within the limits through to the
-// parser. One goroutine uses it at a time.
+// guard reads a connection and releases only whole commands within the limits. One goroutine
+// uses it at a time.
 type guard struct {
 	conn   *Conn
 	src    source
@@ -18,11 +18,10 @@ type guard struct {
 
 	lent     bool     // ready may point into the source's buffer
 	held     segments // bytes of a command that is not whole
-	ready    segments // whole commands, for the parser
+	ready    segments // whole commands
 	released int      // how many commands ready holds
 
-	discarding bool // the present command is too large, and none of it is kept
-	discarded  bool // it has ended, and is the one command in ready
+	discarded bool // the one command in ready was too large, and has no bytes
 
 	failed  error  // how the connection ends when the batch has been served
 	recheck bool   // rest must be looked at before the next read
@@ -87,21 +86,26 @@ func (g *guard) accept(b []byte, err error) {
 	}
 	g.intake(b)
 	if g.released == 0 {
-		g.giveBack()
+		if g.giveBack(); len(g.scan.out.sizes) == 0 || g.scan.discarding {
+			g.conn.recycle(&g.scan.out)
+		}
 	}
 	if g.failed == nil && !g.recheck { // else the next read fails again
 		g.failed = err
 	}
 }
 
-// take parses the commands that are whole. Their arguments share one new allocation,
+// take returns the commands that are whole. Their arguments share one new allocation,
 // because the read buffer is reused. The pipeline of a discarded command is empty.
 func (g *guard) take() *pipeline {
 	frames := g.ready.join()
 	g.giveBack()
-	p := g.conn.server.pipelines.Get().(*pipeline)
-	if !g.discarded {
-		p.parse(frames, g.released)
+	p := g.scan.out
+	if g.scan.out = nil; !g.discarded {
+		if rest := p.cut(frames, g.released); len(rest) > 0 && !g.scan.discarding {
+			g.scan.out = g.conn.server.pipelines.Get().(*pipeline)
+			g.scan.out.sizes = append(g.scan.out.sizes, rest...)
+		}
 	}
 	g.released, g.discarded = 0, false
 	c := g.conn
@@ -190,12 +194,15 @@ func (g *guard) giveBack() {
 // point into b; the beginning of a further command is copied to held.
 func (g *guard) intake(b []byte) {
 	g.scan.authenticated, g.scan.limits = g.conn.authenticated.Load(), g.conn.server.limits.Load()
+	if g.scan.out == nil {
+		g.scan.out = g.conn.server.pipelines.Get().(*pipeline)
+	}
 	run := 0   // b[run:] is neither in ready nor dropped
 	begin := 0 // where the present command begins, as far as it is in b
 	for at := 0; ; {
 		n, ev, err := g.scan.next(b[at:])
 		at += n
-		if ev == ended && (g.discarding || g.held.size > readSize) {
+		if ev == ended && (g.scan.discarding || g.held.size > readSize) {
 			g.releaseLarge(b[:at], b[at:])
 			break
 		}
@@ -231,11 +238,11 @@ func (g *guard) intake(b []byte) {
 // releaseLarge ends a command that took several reads. It is served alone, so that it is not
 // copied again, and not kept while a command behind it waits.
 func (g *guard) releaseLarge(end, behind []byte) {
-	if !g.discarding {
+	if !g.scan.discarding {
 		g.held.copyIn(end)
 	}
 	g.ready, g.held = g.held, segments{}
-	g.released, g.discarded, g.discarding = 1, g.discarding, false
+	g.released, g.discarded, g.scan.discarding = 1, g.scan.discarding, false
 	if len(behind) > 0 {
 		g.postpone(bytes.Clone(behind))
 	}
@@ -243,19 +250,24 @@ func (g *guard) releaseLarge(end, behind []byte) {
 
 // passTyped puts an inline command into the form that all others have.
 func (g *guard) passTyped() error {
-	frame, err := appendInline(nil, g.scan.inline)
-	g.scan.inline = nil // it may keep a large buffer alive
-	if len(frame) > 0 {
-		g.ready.push(frame)
-		g.released++
+	words, err := parseInline(g.scan.inline)
+	if g.scan.inline = nil; len(words) == 0 { // it may keep a large buffer alive
+		return err
 	}
-	return err
+	p := g.scan.out
+	p.sizes = append(p.sizes, len(words))
+	for _, word := range words {
+		p.sizes = append(p.sizes, len(word))
+	}
+	g.ready.push(AppendCommand(nil, words...))
+	g.released++
+	return nil
 }
 
 // hold keeps the beginning of a command. The scanner itself keeps what is
 // typed, until it is a line.
 func (g *guard) hold(b []byte) {
-	if g.scan.stage == inInline || g.discarding {
+	if g.scan.stage == inInline || g.scan.discarding {
 		return
 	}
 	g.held.copyIn(b)
@@ -263,7 +275,7 @@ func (g *guard) hold(b []byte) {
 	case g.held.size > g.conn.server.limits.Load().MaxQuery:
 		g.failed = errQueryOverrun
 	case g.held.size > smallRequest && g.scan.authenticated && g.cost() > g.conn.server.RequestMemory():
-		g.held, g.discarding = segments{}, true
+		g.held, g.scan.discarding = segments{}, true
 		g.conn.ReleaseInput()
 	}
 }

@@ -353,9 +353,8 @@ func againstRedcon(t failer, limits Limits, whole []byte) {
 	}
 }
 
-// A long command is looked at once, however small its pieces: redcon sees
-// nothing of it before it is whole, and the guard does not begin again. If one
-// of them did, 70,000 pieces would take minutes.
+// A long command is looked at once, however small its pieces. If the guard began
+// again with each, 70,000 pieces would take minutes.
 func TestGuardLooksOnce(t *testing.T) {
 	whole := AppendCommand(nil, make([]string, 180_000)...)
 	in := &tape{}
@@ -368,7 +367,7 @@ func TestGuardLooksOnce(t *testing.T) {
 	g.conn.SetAuthenticated(true)
 	began := time.Now()
 	if err := g.next(); err != nil || g.ready.size != len(whole) {
-		t.Errorf("redcon was given %d of %d bytes, %v", g.ready.size, len(whole), err)
+		t.Errorf("the guard released %d of %d bytes, %v", g.ready.size, len(whole), err)
 	}
 	if took := time.Since(began); took > patience {
 		t.Errorf("took %v", took)

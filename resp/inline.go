@@ -5,22 +5,13 @@ import (
 	"strings"
 )
 
-// appendInline appends to dst the frame of an inline command: the words of a
-// line that somebody has typed. An empty line appends nothing.
-//
-// It is done here and not by redcon, because redcon knows only a part of
-// Redis's quoting (no \x41, no tabs, no quotes within a word) and takes as much
-// memory for each word as the rest of the line is long: 64 KB of one-letter
-// words would cost a gigabyte.
-func appendInline(dst, line []byte) ([]byte, error) {
+// parseInline returns the arguments of an inline command, which an empty line does not have.
+func parseInline(line []byte) ([]string, error) {
 	words, err := splitWords(line)
-	if err != nil || len(words) == 0 {
-		return dst, err
+	if len(words) > 0 && isWebRequest(words[0]) {
+		return nil, errWebRequest
 	}
-	if isWebRequest(words[0]) {
-		return dst, errWebRequest
-	}
-	return AppendCommand(dst, words...), nil
+	return words, err
 }
 
 // errWebRequest is about a request that somebody's page may have had a browser send to

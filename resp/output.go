@@ -42,14 +42,20 @@ type output struct {
 // goroutine; what one call writes stays together. After the connection has
 // ended it does nothing, and a buffer that grows over the limits ends it.
 func (c *Conn) Write(p []byte) {
+	c.withinLimits(len(p), len(p), func() { c.server.copyTo(&c.out.pending, p) })
+}
+
+// withinLimits calls add, with out.mu held, if n more bytes may wait, and otherwise ends the
+// connection. Up to announced of them may have been counted by WriteInParts already.
+func (c *Conn) withinLimits(n, announced int, add func()) {
 	c.out.mu.Lock()
-	c.out.unwritten = max(0, c.out.unwritten-len(p))
-	fits := c.dead.Load() || c.fits(c.out.waiting()+len(p))
-	if fits && !c.dead.Load() {
-		c.server.copyTo(&c.out.pending, p)
+	c.out.unwritten = max(0, c.out.unwritten-announced)
+	live := !c.dead.Load()
+	fits := live && c.fits(c.out.waiting()+n)
+	if fits {
+		add()
 	}
-	c.out.mu.Unlock()
-	if !fits {
+	if c.out.mu.Unlock(); live && !fits {
 		c.overrun()
 	}
 }
@@ -70,22 +76,13 @@ func (c *Conn) Push(p []byte) { c.push(p, false) }
 func (c *Conn) PushShared(p []byte) { c.push(p, len(p) >= minShared) }
 
 func (c *Conn) push(p []byte, shared bool) {
-	if !c.enqueue(p, shared) {
-		c.overrun()
-	}
+	c.withinLimits(len(p), 0, func() { c.enqueue(p, shared) })
 	c.server.limitBacklog()
 	c.sendSoon()
 }
 
-func (c *Conn) enqueue(p []byte, shared bool) (fits bool) {
-	c.out.mu.Lock()
-	defer c.out.mu.Unlock()
-	if c.dead.Load() {
-		return true
-	}
-	if !c.fits(c.out.waiting() + len(p)) {
-		return false
-	}
+// enqueue adds a push; out.mu is held.
+func (c *Conn) enqueue(p []byte, shared bool) {
 	q := &c.out.pending
 	if c.out.inParts {
 		q = &c.out.postponed
@@ -99,7 +96,6 @@ func (c *Conn) enqueue(p []byte, shared bool) (fits bool) {
 	if o := &c.out; !o.inParts {
 		o.delivery.lastPush = o.delivery.sent + int64(o.flying.bytes+o.pending.bytes)
 	}
-	return true
 }
 
 func (c *Conn) sendSoon() {

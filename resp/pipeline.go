@@ -1,49 +1,50 @@
 package resp
 
-import (
-	"fmt"
-	"unsafe"
-
-	"github.com/tidwall/redcon"
-)
+import "unsafe"
 
 // pipeline is the commands of one read, on their way to the session.
 type pipeline struct {
-	cmds []Command
-	args []string // what the Args of cmds are cut from
-	raw  [][]byte // scratch space of the parser
+	cmds  []Command
+	args  []string // what the Args of cmds are cut from
+	sizes []int    // from the scanner: each command's number of arguments, then their lengths
 }
 
-// parse appends the n commands in frames, which the guard has validated. The arguments
-// alias frames, so it must never change.
-func (p *pipeline) parse(frames []byte, n int) {
+// cut appends the n commands in frames without parsing them again, and returns the sizes of an
+// incomplete one behind them. The arguments alias frames, so it must never change.
+func (p *pipeline) cut(frames []byte, n int) (rest []int) {
+	text, rest := unsafe.String(unsafe.SliceData(frames), len(frames)), p.sizes
 	for range n {
-		whole, raw, _, rest, err := redcon.ReadNextCommand(frames, p.raw)
-		if !whole {
-			panic(fmt.Sprintf("resp: a validated command does not parse: %v", err))
+		count, from := rest[0], len(p.args)
+		text = text[headLength(count):]
+		for _, size := range rest[1 : 1+count] {
+			text = text[headLength(size):]
+			p.args, text = append(p.args, text[:size]), text[size+len("\r\n"):]
 		}
-		from := len(p.args)
-		for i, arg := range raw {
-			p.args = append(p.args, unsafe.String(unsafe.SliceData(arg), len(arg)))
-			raw[i] = nil
-		}
-		p.cmds = append(p.cmds, Command{Args: p.args[from:len(p.args):len(p.args)]})
-		p.raw, frames = raw, rest
+		p.cmds, rest = append(p.cmds, Command{Args: p.args[from:len(p.args):len(p.args)]}), rest[1+count:]
 	}
+	return rest
+}
+
+// headLength is the length of the line that announces n. The scanner allows no leading zeros.
+func headLength(n int) int {
+	length := len("$0\r\n")
+	for ; n > 9; n /= 10 {
+		length++
+	}
+	return length
 }
 
 // keepArgs is how many arguments a pipeline may have had to be used again.
 const keepArgs = 16 << 10
 
-// recycle gives the pipeline back when nobody uses it any more.
-func (c *Conn) recycle() {
-	p := c.pipeline
-	c.pipeline = nil
-	if cap(p.args) > keepArgs || cap(p.cmds) > keepArgs {
+// recycle returns a pipeline to the pool and clears the reference to it.
+func (c *Conn) recycle(ref **pipeline) {
+	p := *ref
+	if *ref = nil; cap(p.args) > keepArgs || cap(p.cmds) > keepArgs || cap(p.sizes) > 2*keepArgs {
 		return
 	}
 	clear(p.args)
 	clear(p.cmds)
-	p.args, p.cmds = p.args[:0], p.cmds[:0]
+	p.args, p.cmds, p.sizes = p.args[:0], p.cmds[:0], p.sizes[:0]
 	c.server.pipelines.Put(p)
 }

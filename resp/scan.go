@@ -58,13 +58,14 @@ const (
 // CR LF.
 const maxHead = 32
 
-// scanner finds where commands end, byte by byte at most once, and refuses
-// those that break a limit. It keeps no bytes but those of a line that is cut
-// in two by reads. One goroutine uses it at a time.
+// scanner parses requests incrementally: it records the sizes of their arguments, and refuses
+// those that break a limit. It keeps no bytes except those of a line that spans reads.
 type scanner struct {
 	limits *Limits
 	// authenticated lifts the limits that hold before.
 	authenticated bool
+	out           *pipeline // receives the sizes; nil while no input is pending
+	discarding    bool      // the current command is too large, and none of it is kept
 
 	stage  stage
 	count  int    // arguments of this command
@@ -174,6 +175,7 @@ func (s *scanner) judgeCount(line []byte, n int64, ok bool) (event, error) {
 		return ignored, nil
 	}
 	s.count, s.args, s.sum, s.stage = int(n), int(n), 0, inLength
+	s.out.sizes = append(s.out.sizes, int(n))
 	return needMore, nil
 }
 
@@ -185,7 +187,9 @@ func (s *scanner) judgeLength(line []byte, n int64, ok bool) (event, error) {
 		s.keep(line)
 		return refused, errUnauthBulk
 	}
-	s.body, s.sum, s.stage = int(n)+2, s.sum+int(n), inBody
+	if s.body, s.sum, s.stage = int(n)+2, s.sum+int(n), inBody; !s.discarding {
+		s.out.sizes = append(s.out.sizes, int(n))
+	}
 	return needMore, nil
 }
 

@@ -53,7 +53,7 @@ func (c *Conn) answer(rest func()) {
 	served := len(c.pipeline.cmds)
 	rest()
 	c.watch.setServed()
-	c.recycle()
+	c.recycle(&c.pipeline)
 	c.ReleaseInput()
 	// An error has ended the connection, which is seen at the next read.
 	_ = c.Flush()

@@ -20,7 +20,7 @@ func Transcode(dst, wire []byte, p Proto) []byte {
 		}
 		t, err := nextToken(wire[done:])
 		if err != nil {
-			return appendLine(dst[:start], '-', "ERR a reply was damaged on its way between nodes")
+			return Error("ERR a reply was damaged on its way between nodes").Append(dst[:start], RESP2)
 		}
 		if t.differs(p) {
 			dst = append(dst, wire[copied:done]...)
