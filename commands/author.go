@@ -21,7 +21,7 @@ func (t *Table) authors() Group {
 	return Group{Name: "authors", Specs: []Spec{
 		{
 			Name: ByName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.by,
-			Summary: "Runs a command under its author's name.",
+			Summary: "Runs a command and tags its effects with their author.",
 		},
 	}}
 }

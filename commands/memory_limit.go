@@ -72,7 +72,7 @@ func (t *Table) oomGroup() Group {
 	return Group{Name: "verdicts", Specs: []Spec{
 		{
 			Name: FullName, Arity: -2, Flags: Write | Internal, Since: "coordd", Data: t.whenFull,
-			Summary: "Runs a command that came when memory was short.",
+			Summary: "Runs a command that arrived while its node was above maxmemory.",
 		},
 		{
 			Name: shortageName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.whenShort,

@@ -75,8 +75,8 @@ func (u *Users) internal() []commands.Spec {
 	return []commands.Spec{
 		{Name: PutName, Arity: -4, Flags: write, Since: "coordd", Summary: "Changes users.", Data: put},
 		{Name: GetName, Arity: 1, Flags: read, Since: "coordd", Summary: "Reads the users.", Data: decisions.Reply},
-		{Name: commands.AsName, Arity: -commands.AsHead - 1, Flags: write, Since: "coordd", Summary: "Carries out a command for a user.", Data: u.as(false)},
-		{Name: commands.AsViewName, Arity: -commands.AsHead - 1, Flags: read, Since: "coordd", Summary: "Carries out a read for a user.", Data: u.as(true)},
+		{Name: commands.AsName, Arity: -commands.AsHead - 1, Flags: write, Since: "coordd", Summary: "Runs a command under a user's ACL rules.", Data: u.as(false)},
+		{Name: commands.AsViewName, Arity: -commands.AsHead - 1, Flags: read, Since: "coordd", Summary: "Runs a read under a user's ACL rules.", Data: u.as(true)},
 	}
 }
 

@@ -24,18 +24,18 @@ func (u *Users) Groups() []commands.Group {
 
 func (u *Users) specs() []commands.Spec {
 	return []commands.Spec{
-		{Name: "acl", Arity: -2, Since: "6.0.0", Summary: "Concerns users and what they may do."},
+		{Name: "acl", Arity: -2, Since: "6.0.0", Summary: "Manages users and their permissions."},
 		{Name: "acl|cat", Arity: -2, Flags: local, Since: "6.0.0", Syntax: "[category]", Summary: "Lists the categories of commands, or the commands of one.", Conn: u.cat},
-		{Name: "acl|deluser", Arity: -3, Flags: hidden, Since: "6.0.0", Syntax: "username [username ...]", Summary: "Removes users and ends their connections.", Conn: u.delUser},
-		{Name: "acl|dryrun", Arity: -4, Flags: hidden, Since: "7.0.0", Syntax: "username command [arg [arg ...]]", Summary: "Tells whether a user may send a command.", Conn: u.dryRun},
-		{Name: "acl|genpass", Arity: -2, Flags: local, Since: "6.0.0", Syntax: "[bits]", Summary: "Makes up a password.", Conn: genPass},
+		{Name: "acl|deluser", Arity: -3, Flags: hidden, Since: "6.0.0", Syntax: "username [username ...]", Summary: "Deletes users and closes their connections.", Conn: u.delUser},
+		{Name: "acl|dryrun", Arity: -4, Flags: hidden, Since: "7.0.0", Syntax: "username command [arg [arg ...]]", Summary: "Checks whether a user may run a command.", Conn: u.dryRun},
+		{Name: "acl|genpass", Arity: -2, Flags: local, Since: "6.0.0", Syntax: "[bits]", Summary: "Generates a random password.", Conn: genPass},
 		{Name: "acl|getuser", Arity: 3, Flags: hidden, Since: "6.0.0", Syntax: "username", Summary: "Describes a user.", Conn: u.getUser},
 		{Name: "acl|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.0.0", Summary: "Lists the subcommands.", Conn: u.help},
 		{Name: "acl|list", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Lists the users with their rules.", Conn: u.list},
 		{Name: "acl|load", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Replaces the users of the cluster by those in this node's aclfile.", Conn: u.load},
-		{Name: "acl|log", Arity: -2, Flags: hidden, Since: "6.0.0", Syntax: "[count | RESET]", Summary: "Lists what this node has refused lately.", Conn: u.showLog},
+		{Name: "acl|log", Arity: -2, Flags: hidden, Since: "6.0.0", Syntax: "[count | RESET]", Summary: "Lists this node's recent ACL denials.", Conn: u.showLog},
 		{Name: "acl|save", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Writes the users into this node's aclfile.", Conn: u.save},
-		{Name: "acl|setuser", Arity: -3, Flags: hidden, Since: "6.0.0", Syntax: "username [rule [rule ...]]", Summary: "Makes a user, or changes its rules.", Conn: u.setUser},
+		{Name: "acl|setuser", Arity: -3, Flags: hidden, Since: "6.0.0", Syntax: "username [rule [rule ...]]", Summary: "Creates a user or changes its rules.", Conn: u.setUser},
 		{Name: "acl|users", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Lists the names of the users.", Conn: u.names},
 		{Name: "acl|whoami", Arity: 2, Flags: local, Since: "6.0.0", Summary: "Returns the name of the connection's user.", Conn: whoAmI},
 	}
@@ -178,15 +178,7 @@ func (u *Users) showLog(_ *commands.Client, args []string) resp.Reply {
 	return u.log.show(u.cfg.Now(), count)
 }
 
-// help is made of the rows of the table.
-func (u *Users) help(*commands.Client, []string) resp.Reply {
-	lines := []resp.Reply{resp.Simple("ACL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
-	for _, s := range u.cfg.Table().Subs("acl") {
-		_, name, _ := strings.Cut(s.Name, "|")
-		lines = append(lines, resp.Simple(strings.TrimSpace(strings.ToUpper(name)+" "+s.Syntax)), resp.Simple("    "+s.Summary))
-	}
-	return resp.Array(lines...)
-}
+func (u *Users) help(*commands.Client, []string) resp.Reply { return u.cfg.Table().Help("acl") }
 
 var errNotInteger = resp.Error("ERR value is not an integer or out of range")
 

@@ -13,17 +13,17 @@ import (
 
 func (a *admin) client() []commands.Spec {
 	return []commands.Spec{
-		{Name: "client", Arity: -2, Traits: trait.KeepsCaching, Since: "2.4.0", Summary: "Concerns connections."},
+		{Name: "client", Arity: -2, Traits: trait.KeepsCaching, Since: "2.4.0", Summary: "Manages client connections."},
 		{Name: "client|getname", Arity: 2, Flags: local, Since: "2.6.9", Summary: "Returns the connection's name.", Conn: clientGetName},
 		{Name: "client|help", Arity: 2, Flags: always, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: a.help("client")},
-		{Name: "client|id", Arity: 2, Flags: local, Since: "5.0.0", Summary: "Returns the connection's number.", Conn: clientID},
+		{Name: "client|id", Arity: 2, Flags: local, Since: "5.0.0", Summary: "Returns the connection's ID.", Conn: clientID},
 		{Name: "client|info", Arity: 2, Flags: local | commands.NonDeterministic, Since: "6.2.0", Summary: "Describes this connection.", Conn: a.clientInfo},
 		{Name: "client|list", Arity: -2, Flags: hidden | commands.NonDeterministic, Since: "2.4.0", Syntax: "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]", Summary: "Describes the connections of this node, or of all nodes (client-list-scope).", Conn: a.clientList},
-		{Name: "client|no-evict", Arity: 3, Flags: hidden, Since: "7.0.0", Syntax: "<ON | OFF>", Summary: "Accepted and shown; connections are never evicted here.", Conn: clientSwitch(func(s *commands.ClientState, on bool) { s.NoEvict = on })},
+		{Name: "client|no-evict", Arity: 3, Flags: hidden, Since: "7.0.0", Syntax: "<ON | OFF>", Summary: "Sets the no-evict flag, which has no effect because connections are never evicted.", Conn: clientSwitch(func(s *commands.ClientState, on bool) { s.NoEvict = on })},
 		{Name: "client|no-touch", Arity: 3, Flags: local, Since: "7.2.0", Syntax: "<ON | OFF>", Summary: "Stops commands from updating LRU and LFU data.", Conn: clientSwitch(func(s *commands.ClientState, on bool) { s.NoTouch = on })},
-		{Name: "client|setinfo", Arity: 4, Flags: local, Since: "7.2.0", Syntax: "<LIB-NAME libname | LIB-VER libver>", Summary: "Names the client's library.", Conn: clientSetInfo},
-		{Name: "client|setname", Arity: 3, Flags: local, Since: "2.6.9", Syntax: "connection-name", Summary: "Names the connection.", Conn: clientSetName},
-		{Name: "client|unblock", Arity: -3, Flags: hidden, Since: "5.0.0", Syntax: "client-id [TIMEOUT | ERROR]", Summary: "Ends the waiting of a connection of this node.", Conn: a.clientUnblock},
+		{Name: "client|setinfo", Arity: 4, Flags: local, Since: "7.2.0", Syntax: "<LIB-NAME libname | LIB-VER libver>", Summary: "Sets the name or version of the client library.", Conn: clientSetInfo},
+		{Name: "client|setname", Arity: 3, Flags: local, Since: "2.6.9", Syntax: "connection-name", Summary: "Sets the connection's name.", Conn: clientSetName},
+		{Name: "client|unblock", Arity: -3, Flags: hidden, Since: "5.0.0", Syntax: "client-id [TIMEOUT | ERROR]", Summary: "Unblocks a blocked client of this node.", Conn: a.clientUnblock},
 	}
 }
 

@@ -21,8 +21,8 @@ type Pauses interface {
 // or its own replies.
 func (a *admin) clientControl() []commands.Spec {
 	return []commands.Spec{
-		{Name: "client|kill", Arity: -3, Flags: hidden, Since: "2.4.0", Syntax: "<ip:port | [ID client-id] [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds]>", Summary: "Ends connections of this node.", Conn: a.clientKill},
-		{Name: "client|pause", Arity: -3, Flags: hidden, Since: "2.9.50", Syntax: "timeout [WRITE | ALL]", Summary: "Has the commands of this node's clients wait.", Conn: a.clientPause},
+		{Name: "client|kill", Arity: -3, Flags: hidden, Since: "2.4.0", Syntax: "<ip:port | [ID client-id] [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds]>", Summary: "Closes connections to this node.", Conn: a.clientKill},
+		{Name: "client|pause", Arity: -3, Flags: hidden, Since: "2.9.50", Syntax: "timeout [WRITE | ALL]", Summary: "Suspends the commands of this node's clients.", Conn: a.clientPause},
 		{Name: "client|reply", Arity: 3, Flags: local, Since: "3.2.0", Syntax: "<ON | OFF | SKIP>", Summary: "Chooses whether this connection gets replies.", Conn: clientReply},
 		{Name: "client|unpause", Arity: 2, Flags: hidden, Since: "6.2.0", Summary: "Ends CLIENT PAUSE.", Conn: a.clientUnpause},
 	}

@@ -14,9 +14,9 @@ func (a *admin) command() []commands.Spec {
 	return []commands.Spec{
 		{Name: "command", Arity: -1, Flags: unordered, Since: "2.8.13", Summary: "Describes all commands.", Conn: a.commandAll},
 		{Name: "command|count", Arity: 2, Flags: always, Since: "2.8.13", Summary: "Counts the commands.", Conn: a.commandCount},
-		{Name: "command|docs", Arity: -2, Flags: unordered, Since: "7.0.0", Syntax: "[command-name [command-name ...]]", Summary: "Returns what is documented of commands.", Conn: a.commandDocs},
+		{Name: "command|docs", Arity: -2, Flags: unordered, Since: "7.0.0", Syntax: "[command-name [command-name ...]]", Summary: "Returns the documentation of commands.", Conn: a.commandDocs},
 		{Name: "command|getkeys", Arity: -3, Flags: always, Since: "2.8.13", Syntax: "command [arg [arg ...]]", Summary: "Finds the keys in a command.", Conn: a.commandGetKeys},
-		{Name: "command|getkeysandflags", Arity: -3, Flags: always, Since: "7.0.0", Syntax: "command [arg [arg ...]]", Summary: "Finds the keys in a command, and what it does with them.", Conn: a.commandGetKeysAndFlags},
+		{Name: "command|getkeysandflags", Arity: -3, Flags: always, Since: "7.0.0", Syntax: "command [arg [arg ...]]", Summary: "Finds the keys in a command, with their access flags.", Conn: a.commandGetKeysAndFlags},
 		{Name: "command|help", Arity: 2, Flags: always, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: a.help("command")},
 		{Name: "command|info", Arity: -2, Flags: unordered, Since: "2.8.13", Syntax: "[command-name [command-name ...]]", Summary: "Describes commands.", Conn: a.commandInfo},
 		{Name: "command|list", Arity: -2, Flags: unordered, Since: "7.0.0", Syntax: "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]", Summary: "Lists the names of commands.", Conn: a.commandList},

@@ -11,21 +11,21 @@ import (
 
 func (a *admin) connection() []commands.Spec {
 	return []commands.Spec{
-		{Name: "auth", Arity: -2, Flags: local | commands.Fast | commands.NoAuth, Since: "1.0.0", Syntax: "[username] password", Summary: "Shows the password.", Conn: a.auth},
+		{Name: "auth", Arity: -2, Flags: local | commands.Fast | commands.NoAuth, Since: "1.0.0", Syntax: "[username] password", Summary: "Authenticates the connection.", Conn: a.auth},
 		{Name: "echo", Arity: 2, Flags: always | commands.Fast, Since: "1.0.0", Syntax: "message", Summary: "Returns the message.", Conn: echo},
-		{Name: "hello", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Since: "6.0.0", Syntax: "[protover [AUTH username password] [SETNAME clientname]]", Summary: "Opens the conversation: chooses the protocol, shows the password, gives a name.", Conn: a.hello},
-		{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards | commands.AllSucceeded, Traits: trait.WhileSubscribed | trait.FollowsPushes, Since: "1.0.0", Syntax: "[message]", Summary: "Answers PONG, or the message.", Conn: ping},
-		{Name: "quit", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Traits: trait.NotQueued | trait.EndsTransaction | trait.WhileSubscribed, Since: "1.0.0", Summary: "Ends the connection.", Conn: quit},
-		{Name: "reset", Arity: 1, Flags: local | commands.Fast | commands.NoAuth, Traits: trait.NotQueued | trait.EndsTransaction | trait.Resets | trait.WhileSubscribed, Since: "6.2.0", Summary: "Makes the connection as if it had just been opened.", Conn: a.reset},
-		{Name: "select", Arity: 2, Flags: always | commands.Fast, Traits: trait.SelectsDB, Since: "1.0.0", Syntax: "index", Summary: "Turns to another database.", Conn: selectDB},
+		{Name: "hello", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Since: "6.0.0", Syntax: "[protover [AUTH username password] [SETNAME clientname]]", Summary: "Selects the protocol version, and optionally authenticates and names the connection.", Conn: a.hello},
+		{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards | commands.AllSucceeded, Traits: trait.WhileSubscribed | trait.FollowsPushes, Since: "1.0.0", Syntax: "[message]", Summary: "Returns PONG, or the message.", Conn: ping},
+		{Name: "quit", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Traits: trait.NotQueued | trait.EndsTransaction | trait.WhileSubscribed, Since: "1.0.0", Summary: "Closes the connection.", Conn: quit},
+		{Name: "reset", Arity: 1, Flags: local | commands.Fast | commands.NoAuth, Traits: trait.NotQueued | trait.EndsTransaction | trait.Resets | trait.WhileSubscribed, Since: "6.2.0", Summary: "Resets the connection to its initial state.", Conn: a.reset},
+		{Name: "select", Arity: 2, Flags: always | commands.Fast, Traits: trait.SelectsDB, Since: "1.0.0", Syntax: "index", Summary: "Selects a database.", Conn: selectDB},
 	}
 }
 
 // cluster are the words of Redis Cluster that concern the connection alone.
 func (a *admin) cluster() []commands.Spec {
 	return []commands.Spec{
-		{Name: "readonly", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Lets this connection's reads be answered from what this node has, which may be stale.", Conn: a.readOnly(true)},
-		{Name: "readwrite", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Takes READONLY back: reads are linearizable again.", Conn: a.readOnly(false)},
+		{Name: "readonly", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Allows this connection to read possibly stale data from this node.", Conn: a.readOnly(true)},
+		{Name: "readwrite", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Ends READONLY, so that reads are linearizable again.", Conn: a.readOnly(false)},
 	}
 }
 

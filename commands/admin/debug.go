@@ -21,17 +21,17 @@ func (a *admin) debug() []commands.Spec {
 // debugWords are those that suites of client libraries use. Those that set up
 // the insides of Redis are accepted and do nothing.
 var debugWords = [...]debugWord{
-	{"CHANGE-REPL-ID", 0, "", "Accepted; there is no such id.", debugNothing},
-	{"ERROR", 1, "<text>", "Answers the text as an error.", debugError},
-	{"LOADAOF", 0, "", "Accepted; all that was answered is in the log.", debugNothing},
+	{"CHANGE-REPL-ID", 0, "", "Has no effect; there is no replication ID to change.", debugNothing},
+	{"ERROR", 1, "<text>", "Returns the text as an error.", debugError},
+	{"LOADAOF", 0, "", "Has no effect; all acknowledged writes are in the log.", debugNothing},
 	{"LOG", 1, "<text>", "Accepted.", debugNothing},
-	{"OBJECT", 1, "<key>", "Tells how the value of a key is kept.", (*admin).debugObject},
-	{"PROTOCOL", 1, "<type>", "Answers a value of a type of the protocol.", debugProtocol},
+	{"OBJECT", 1, "<key>", "Describes how the value of a key is stored.", (*admin).debugObject},
+	{"PROTOCOL", 1, "<type>", "Returns a sample value of a RESP type.", debugProtocol},
 	{"QUICKLIST-PACKED-THRESHOLD", 1, "<size>", "Accepted.", debugNothing},
 	{"RELOAD", -1, "[option ...]", "Takes a snapshot as SAVE does; nothing needs to be read back.", (*admin).debugReload},
-	{"SET-ACTIVE-EXPIRE", 1, "<0|1>", "Accepted; keys expire by the log's time in any case.", debugNothing},
+	{"SET-ACTIVE-EXPIRE", 1, "<0|1>", "Has no effect; keys always expire by log time.", debugNothing},
 	{"SET-DISABLE-DENY-SCRIPTS", 1, "<0|1>", "Accepted.", debugNothing},
-	{"SLEEP", 1, "<seconds>", "Answers after so long, a minute at most; others are served meanwhile.", debugSleep},
+	{"SLEEP", 1, "<seconds>", "Blocks this connection for up to a minute.", debugSleep},
 }
 
 // debugWord is a word of DEBUG.

@@ -13,11 +13,11 @@ import (
 // memory are the words about this process's memory; MEMORY USAGE is about data.
 func (a *admin) memory() []commands.Spec {
 	return []commands.Spec{
-		{Name: "memory|doctor", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Says whether this node's memory looks healthy.", Conn: a.memoryDoctor},
+		{Name: "memory|doctor", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Reports memory problems of this node.", Conn: a.memoryDoctor},
 		{Name: "memory|help", Arity: 2, Flags: always, Since: "4.0.0", Summary: "Lists the subcommands.", Conn: a.help("memory")},
-		{Name: "memory|malloc-stats", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Lists the figures of the Go runtime's memory.", Conn: mallocStats},
-		{Name: "memory|purge", Arity: 2, Flags: commands.AllShards | commands.AllSucceeded, Since: "4.0.0", Summary: "Gives memory that is not in use back to the system.", Conn: a.memoryPurge},
-		{Name: "memory|stats", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Tells what this node's memory is used for.", Conn: a.memoryStats},
+		{Name: "memory|malloc-stats", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Returns the memory statistics of the Go runtime.", Conn: mallocStats},
+		{Name: "memory|purge", Arity: 2, Flags: commands.AllShards | commands.AllSucceeded, Since: "4.0.0", Summary: "Releases unused memory to the operating system.", Conn: a.memoryPurge},
+		{Name: "memory|stats", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Returns a breakdown of this node's memory usage.", Conn: a.memoryStats},
 	}
 }
 
@@ -109,11 +109,11 @@ func (a *admin) memoryDoctor(*commands.Client, []string) resp.Reply {
 	m, _ := a.seeMemory()
 	var advice []string
 	if m.mapped > small && ratio(m.mapped, m.used) > 3 {
-		advice = append(advice, fmt.Sprintf("The process holds %s and uses %s of it. It had more to keep once; MEMORY PURGE gives the rest back.", human(m.mapped), human(m.used)))
+		advice = append(advice, fmt.Sprintf("The process holds %s and uses %s of it. MEMORY PURGE releases the rest to the operating system.", human(m.mapped), human(m.used)))
 	}
 	for _, c := range a.Clients() {
 		if query, output := c.Buffers(); query+output > waiting {
-			advice = append(advice, fmt.Sprintf("Client id=%d has %s in its buffers: it sends more, or reads less, than is good. CLIENT LIST shows it.", c.ID(), human(uint64(query+output))))
+			advice = append(advice, fmt.Sprintf("Client id=%d has %s in its buffers: it sends requests faster than it reads replies. See CLIENT LIST.", c.ID(), human(uint64(query+output))))
 		}
 	}
 	if advice == nil {

@@ -208,10 +208,10 @@ func (r *rig) run(c *commands.Client, args []string) resp.Reply {
 
 // elsewhere are subcommands of CLIENT that other packages bring, for CLIENT HELP.
 var elsewhere = commands.Group{Name: "connection", Specs: []commands.Spec{
-	stub("client|caching", 3, "<YES | NO>", "Says whether the keys of the next command are tracked, in OPTIN or OPTOUT mode."),
+	stub("client|caching", 3, "<YES | NO>", "Sets whether the keys of the next command are tracked, in OPTIN or OPTOUT mode."),
 	stub("client|getredir", 2, "", "Returns the id of the connection that invalidations go to."),
-	stub("client|tracking", -3, "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", "Has the connection told when keys that it may have cached are changed."),
-	stub("client|trackinginfo", 2, "", "Describes how the connection tracks."),
+	stub("client|tracking", -3, "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", "Enables or disables invalidation messages for client-side caching."),
+	stub("client|trackinginfo", 2, "", "Returns the connection's tracking settings."),
 }}
 
 func stub(name string, arity int, syntax, summary string) commands.Spec {

@@ -8,7 +8,7 @@ import (
 
 // selfTests are commands that look at no data.
 var selfTests = []commands.Spec{
-	{Name: "pfselftest", Arity: 1, Flags: commands.Admin, Since: "2.8.9", Summary: "Checks that HyperLogLogs count well.", Conn: pfSelfTest},
+	{Name: "pfselftest", Arity: 1, Flags: commands.Admin, Since: "2.8.9", Summary: "Tests the accuracy of the HyperLogLog implementation.", Conn: pfSelfTest},
 }
 
 func pfSelfTest(*commands.Client, []string) resp.Reply {

@@ -220,7 +220,7 @@ func (b *Blocker) await(g *group, w *local, s *sleeper, gone func() <-chan struc
 
 // errLeft is for a client that cannot be told what became of its command: it has
 // gone itself, or its node ends or is cut off.
-var errLeft = errors.New("block: nobody waits any more for what the log says")
+var errLeft = errors.New("block: the blocker is closed")
 
 // nothing is the reply of a client that waited in vain.
 func (b *Blocker) nothing(s *sleeper, why cause) resp.Reply {
@@ -230,7 +230,7 @@ func (b *Blocker) nothing(s *sleeper, why cause) resp.Reply {
 	case forbidden:
 		return resp.Error(s.refusal)
 	case left: // of those who read: their time is not over, so nil would be wrong
-		return resp.Error("UNBLOCKED force unblock from blocking operation, this node ends; ask another one")
+		return resp.Error("UNBLOCKED force unblock from blocking operation, this node is shutting down; use another one")
 	}
 	switch classOf(b.table(), s.spec, s.args) {
 	case lockClass, ownClass:

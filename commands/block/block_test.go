@@ -316,6 +316,6 @@ func TestTheEndOfANodeIsNoAnswer(t *testing.T) {
 		unknown := "UNKNOWN " + errLeft.Error()
 		taker.expect(t, unknown)
 		waiter.expect(t, unknown)
-		reader.expect(t, "UNBLOCKED force unblock from blocking operation, this node ends; ask another one")
+		reader.expect(t, "UNBLOCKED force unblock from blocking operation, this node is shutting down; use another one")
 	})
 }

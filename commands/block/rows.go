@@ -50,13 +50,13 @@ func (b *Blocker) Groups() []commands.Group {
 		return commands.Spec{Name: name, Arity: arity, Flags: flags, Since: "coordd", Summary: summary, Data: data}
 	}
 	return []commands.Group{{Name: "blocking", SlotStates: []commands.SlotState{b.slotState()}, Specs: []commands.Spec{
-		row(waitName, -5, "Carries out a command, or has its client wait.", b.wait),
-		row(rejoinName, -5, "Has a client wait again.", b.rejoin),
-		row(claimName, -5, "Says that clients which wait are there.", b.claim),
-		row(lateName, -4, "Ends the waiting of clients for whom there is nothing.", b.late),
-		row(unwaitName, -4, "Ends the waiting of clients.", b.unwait),
-		row(heardName, -4, "Says that replies have arrived.", b.heard),
-		row(ForgetName, 3, "Ends the waiting of a node's clients.", b.forget),
+		row(waitName, -5, "Runs a blocking command, or adds its client to the wait queue.", b.wait),
+		row(rejoinName, -5, "Returns a client to the wait queue.", b.rejoin),
+		row(claimName, -5, "Confirms that blocked clients are still connected.", b.claim),
+		row(lateName, -4, "Times out blocked clients that have no result.", b.late),
+		row(unwaitName, -4, "Removes clients from the wait queue.", b.unwait),
+		row(heardName, -4, "Acknowledges the replies to blocked clients.", b.heard),
+		row(ForgetName, 3, "Removes a node's clients from the wait queues.", b.forget),
 		{
 			Name: positionName, Arity: -4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.position,
 			Summary: "Resolves the starting position of a blocking XREAD.",

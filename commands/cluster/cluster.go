@@ -97,14 +97,14 @@ const (
 
 func (c *cluster) offered() []commands.Spec {
 	specs := []commands.Spec{
-		{Name: "asking", Arity: 1, Flags: commands.Fast, Since: "3.0.0", Summary: "Accepted, and without effect: slots move without ASK redirects.", Conn: asking},
-		{Name: "cluster", Arity: -2, Since: "3.0.0", Summary: "Concerns the nodes and their slots, as Redis Cluster sees them."},
+		{Name: "asking", Arity: 1, Flags: commands.Fast, Since: "3.0.0", Summary: "Has no effect, because slots move without ASK redirects.", Conn: asking},
+		{Name: "cluster", Arity: -2, Since: "3.0.0", Summary: "Inspects and manages nodes and slots in the manner of Redis Cluster."},
 		{Name: "cluster|count-failure-reports", Arity: 3, Flags: hidden | commands.NonDeterministic, Since: "3.0.0", Syntax: "node-id", Summary: "Counts the other nodes that report a node as failed: always 0, since nodes do not vote on that.", Conn: c.failureReports},
 		{Name: "cluster|countkeysinslot", Arity: 3, Flags: stale, Since: "3.0.0", Syntax: "slot", Summary: "Counts the keys of a slot in the connection's database.", Conn: c.countKeys},
-		{Name: "cluster|forget", Arity: 3, Flags: hidden, Since: "3.0.0", Syntax: "node-id", Summary: "Removes a node from the cluster for good.", Conn: c.forget},
+		{Name: "cluster|forget", Arity: 3, Flags: hidden, Since: "3.0.0", Syntax: "node-id", Summary: "Removes a node from the cluster permanently.", Conn: c.forget},
 		{Name: "cluster|getkeysinslot", Arity: 4, Flags: varying, Since: "3.0.0", Syntax: "slot count", Summary: "Lists some keys of a slot in the connection's database.", Conn: c.getKeys},
 		{Name: "cluster|help", Arity: 2, Flags: stale | commands.Loading, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: c.help},
-		{Name: "cluster|info", Arity: 2, Flags: varying, Since: "3.0.0", Summary: "Tells how the cluster is.", Conn: c.info},
+		{Name: "cluster|info", Arity: 2, Flags: varying, Since: "3.0.0", Summary: "Returns the state of the cluster.", Conn: c.info},
 		{Name: "cluster|keyslot", Arity: 3, Flags: stale, Since: "3.0.0", Syntax: "key", Summary: "Returns the slot of a key.", Conn: keySlot},
 		{Name: "cluster|links", Arity: 2, Flags: varying, Since: "7.0.0", Summary: "Lists the connections between this node and the others.", Conn: c.links},
 		{Name: "cluster|myid", Arity: 2, Flags: stale, Since: "3.0.0", Summary: "Returns the id of this node.", Conn: c.myID},

@@ -65,12 +65,12 @@ const hidden = commands.Admin | commands.NoScript | commands.Loading | commands.
 
 func (w *words) config() []commands.Spec {
 	return []commands.Spec{
-		{Name: "config", Arity: -2, Since: "2.0.0", Summary: "Concerns the settings of this node and of the cluster."},
-		{Name: "config|get", Arity: -3, Flags: hidden, Since: "2.0.0", Syntax: "parameter [parameter ...]", Summary: "Returns the settings whose names fit a pattern.", Conn: w.get},
+		{Name: "config", Arity: -2, Since: "2.0.0", Summary: "Manages the settings of this node and of the cluster."},
+		{Name: "config|get", Arity: -3, Flags: hidden, Since: "2.0.0", Syntax: "parameter [parameter ...]", Summary: "Returns the settings whose names match a pattern.", Conn: w.get},
 		{Name: "config|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: w.help},
-		{Name: "config|resetstat", Arity: 2, Flags: hidden, Traits: trait.ShowsApplied, Since: "2.0.0", Summary: "Sets the statistics of this node back.", Conn: w.resetStat},
-		{Name: "config|rewrite", Arity: 2, Flags: hidden, Since: "2.8.0", Summary: "Writes what was changed on this node into its config file.", Conn: w.rewrite},
-		{Name: "config|set", Arity: -4, Flags: hidden, Since: "2.0.0", Syntax: "parameter value [parameter value ...]", Summary: "Changes settings, all or none.", Conn: w.set},
+		{Name: "config|resetstat", Arity: 2, Flags: hidden, Traits: trait.ShowsApplied, Since: "2.0.0", Summary: "Resets this node's statistics.", Conn: w.resetStat},
+		{Name: "config|rewrite", Arity: 2, Flags: hidden, Since: "2.8.0", Summary: "Saves the settings that were changed on this node to its config file.", Conn: w.rewrite},
+		{Name: "config|set", Arity: -4, Flags: hidden, Since: "2.0.0", Syntax: "parameter value [parameter value ...]", Summary: "Changes settings atomically.", Conn: w.set},
 	}
 }
 
@@ -111,16 +111,7 @@ func (w *words) rewrite(*commands.Client, []string) resp.Reply {
 	return resp.OK
 }
 
-// help is made of the rows of the table.
-func (w *words) help(*commands.Client, []string) resp.Reply {
-	lines := []resp.Reply{resp.Simple("CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
-	for _, s := range w.Table().Subs("config") {
-		_, name, _ := strings.Cut(s.Name, "|")
-		call := strings.TrimSpace(strings.ToUpper(name) + " " + s.Syntax)
-		lines = append(lines, resp.Simple(call), resp.Simple("    "+s.Summary))
-	}
-	return resp.Array(lines...)
-}
+func (w *words) help(*commands.Client, []string) resp.Reply { return w.Table().Help("config") }
 
 // oneLine makes foreign bytes fit for an error reply.
 func oneLine(s string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(s) }

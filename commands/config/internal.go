@@ -27,7 +27,7 @@ type Decided struct {
 
 func internal() []commands.Spec {
 	return []commands.Spec{
-		{Name: SetName, Arity: -3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Sets settings of the cluster.", Data: decide},
+		{Name: SetName, Arity: -3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Changes cluster-wide settings.", Data: decide},
 		{Name: GetName, Arity: 1, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Reads the settings of the cluster.", Data: decisions.Reply},
 	}
 }

@@ -33,9 +33,9 @@ var connections = []param{
 }
 
 const (
-	whyCiphers = "what both sides know best is taken, and what is known to be weak is never offered"
-	whyKeyPass = "a key that needs a password is not read: let nobody else read the file"
-	whyOneCert = "nodes show one certificate, whether they dial or are dialled"
+	whyCiphers = "cipher suites are negotiated automatically, and weak ones are never offered"
+	whyKeyPass = "encrypted keys are not supported; restrict the file's permissions instead"
+	whyOneCert = "a node uses one certificate for incoming and outgoing connections"
 )
 
 // What names files is read again with each CONFIG SET, also of the same value.
@@ -62,7 +62,7 @@ var encryption = []param{
 	{"tls-session-cache-timeout", "300", number(0, maxInt), kept, ""},
 }
 
-const whyAnnounced = "others know a node by what it was started with (advertise, peer-advertise)"
+const whyAnnounced = "a node's addresses are set at startup (advertise, peer-advertise)"
 
 var cluster = []param{
 	{"notify-keyspace-events", "", eventClasses, shared, ""},
@@ -102,7 +102,7 @@ var observation = []param{
 	{"enable-protected-configs", "no", nil, immutable, ""},
 }
 
-const whySynced = "every write is on the disks of a majority before it is answered"
+const whySynced = "every write is on disk on a majority before it is acknowledged"
 
 var persistence = []param{
 	{"appendonly", "yes", yesNo, fixed, whySynced},
@@ -147,7 +147,7 @@ var memoryUse = []param{
 	{"lazyfree-lazy-user-del", "no", yesNo, kept, ""},
 	{"lazyfree-lazy-user-flush", "no", yesNo, kept, ""},
 	{"activerehashing", "yes", yesNo, kept, ""},
-	{"activedefrag", "no", yesNo, fixed, "memory is the Go runtime's concern"},
+	{"activedefrag", "no", yesNo, fixed, "the Go runtime manages memory"},
 	{"active-defrag-ignore-bytes", "104857600", memory(1, maxLong), kept, ""},
 	{"active-defrag-threshold-lower", "10", number(0, 1000), kept, ""},
 	{"active-defrag-threshold-upper", "100", number(0, 1000), kept, ""},
@@ -202,14 +202,14 @@ const whyRaft = "coordd replicates through Raft"
 var replication = []param{
 	{"replicaof", "", nil, immutable, ""},
 	{"replica-read-only", "no", yesNo, fixed, "every node takes writes"},
-	{"replica-serve-stale-data", "no", yesNo, fixed, "reads asks for that, or READONLY on a connection"},
+	{"replica-serve-stale-data", "no", yesNo, fixed, "use the reads setting, or READONLY on a connection"},
 	{"replica-priority", "100", number(0, maxInt), kept, ""},
 	{"replica-announced", "yes", yesNo, kept, ""},
 	{"replica-announce-ip", "", anyText, kept, ""},
 	{"replica-announce-port", "0", number(0, 65535), kept, ""},
 	{"replica-ignore-maxmemory", "yes", yesNo, kept, ""},
 	{"replica-lazy-flush", "no", yesNo, kept, ""},
-	{"min-replicas-to-write", "0", number(0, maxInt), fixed, "a write is answered when a majority has it, never with fewer"},
+	{"min-replicas-to-write", "0", number(0, maxInt), fixed, "a write is always acknowledged by a majority"},
 	{"min-replicas-max-lag", "10", number(0, maxInt), kept, ""},
 	{"repl-backlog-size", "1048576", memory(1, maxLong), kept, ""},
 	{"repl-backlog-ttl", "3600", number(0, maxLong), kept, ""},

@@ -110,12 +110,12 @@ func (r *Recorder) latencyReset(_ *commands.Client, args []string) resp.Reply {
 func (r *Recorder) latencyDoctor(*commands.Client, []string) resp.Reply {
 	m := &r.latency
 	if m.threshold.Load() == 0 {
-		return resp.Verbatim("Nothing is watched: latency-monitor-threshold is 0. CONFIG SET gives it the milliseconds from which on an event is kept.\n")
+		return resp.Verbatim("Latency monitoring is off. Set latency-monitor-threshold to a number of milliseconds to enable it.\n")
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.events) == 0 {
-		return resp.Verbatim("No command took as long as latency-monitor-threshold says.\n")
+		return resp.Verbatim("No command has reached latency-monitor-threshold.\n")
 	}
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(m.events)) {
@@ -126,8 +126,8 @@ func (r *Recorder) latencyDoctor(*commands.Client, []string) resp.Reply {
 		}
 		fmt.Fprintf(&b, "%s: %d samples, %d ms on average, %d ms at most.\n", name, len(e.samples), sum/int64(len(e.samples)), e.max)
 	}
-	b.WriteString("A command's time includes its way through the log: look at the disks (fsync), at the network between the nodes, " +
-		"and at SLOWLOG GET. A slow fast-command points at those, a slow command also at its own size.\n")
+	b.WriteString("A command's time includes replication: check the disks (fsync), the network between the nodes " +
+		"and SLOWLOG GET. A fast-command event suggests the disks or the network; a command event may also be due to a large command.\n")
 	return resp.Verbatim(b.String())
 }
 

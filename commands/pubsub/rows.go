@@ -54,21 +54,21 @@ func (h *Hub) data() []commands.Spec {
 		ask     = commands.Read | always
 	)
 	return []commands.Spec{
-		{Name: "publish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{Find: channelsFrom(1, 1)}, Since: "2.0.0", Syntax: "channel message", Summary: "Sends a message to all who listen to a channel, on any node.", Data: h.publish},
-		{Name: "spublish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{First: 1, Last: 1, Step: 1}, Since: "7.0.0", Syntax: "shardchannel message", Summary: "Sends a message to all who listen to a shard channel.", Data: h.publishShard},
+		{Name: "publish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{Find: channelsFrom(1, 1)}, Since: "2.0.0", Syntax: "channel message", Summary: "Sends a message to a channel's subscribers on all nodes.", Data: h.publish},
+		{Name: "spublish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{First: 1, Last: 1, Step: 1}, Since: "7.0.0", Syntax: "shardchannel message", Summary: "Sends a message to a shard channel's subscribers.", Data: h.publishShard},
 
-		{Name: "pubsub", Arity: -2, Traits: trait.ReadsSubscribers, Since: "2.8.0", Summary: "Tells who listens to what, on all nodes."},
-		{Name: "pubsub|channels", Arity: -2, Flags: ask | commands.AllShards, Since: "2.8.0", Syntax: "[pattern]", Summary: "Lists the channels that somebody listens to.", Data: names(channels)},
+		{Name: "pubsub", Arity: -2, Traits: trait.ReadsSubscribers, Since: "2.8.0", Summary: "Inspects the subscriptions of all nodes."},
+		{Name: "pubsub|channels", Arity: -2, Flags: ask | commands.AllShards, Since: "2.8.0", Syntax: "[pattern]", Summary: "Lists the channels that have subscribers.", Data: names(channels)},
 		{Name: "pubsub|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: help},
-		{Name: "pubsub|numpat", Arity: 2, Flags: ask, Since: "2.8.0", Summary: "Counts the patterns that somebody listens to.", Data: numPat},
-		{Name: "pubsub|numsub", Arity: -2, Flags: ask | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "2.8.0", Syntax: "[channel [channel ...]]", Summary: "Counts those who listen to channels, patterns left out.", Data: numSub(channels)},
-		{Name: "pubsub|shardchannels", Arity: -2, Flags: ask | commands.AllShards, Since: "7.0.0", Syntax: "[pattern]", Summary: "Lists the shard channels that somebody listens to.", Data: names(shards)},
-		{Name: "pubsub|shardnumsub", Arity: -2, Flags: ask | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Counts those who listen to shard channels.", Data: numSub(shards)},
+		{Name: "pubsub|numpat", Arity: 2, Flags: ask, Since: "2.8.0", Summary: "Counts the patterns that have subscribers.", Data: numPat},
+		{Name: "pubsub|numsub", Arity: -2, Flags: ask | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "2.8.0", Syntax: "[channel [channel ...]]", Summary: "Counts the subscribers of channels, excluding pattern subscriptions.", Data: numSub(channels)},
+		{Name: "pubsub|shardchannels", Arity: -2, Flags: ask | commands.AllShards, Since: "7.0.0", Syntax: "[pattern]", Summary: "Lists the shard channels that have subscribers.", Data: names(shards)},
+		{Name: "pubsub|shardnumsub", Arity: -2, Flags: ask | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Counts the subscribers of shard channels.", Data: numSub(shards)},
 
-		{Name: registerName, Arity: -4, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Tells how many subscribers a node has.", Data: register},
-		{Name: aheadName, Arity: -6, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Lets a client listen from its place in a transaction on.", Data: enter},
-		{Name: ForgetName, Arity: 3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Forgets the subscribers of a node that is gone.", Data: forget},
-		{Name: missedName, Arity: -3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Tells of keys that reads have missed.", Data: missed},
+		{Name: registerName, Arity: -4, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Records a node's subscriber counts.", Data: register},
+		{Name: aheadName, Arity: -6, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Starts a subscription at its position in a transaction.", Data: enter},
+		{Name: ForgetName, Arity: 3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Removes the subscribers of a node that is down.", Data: forget},
+		{Name: missedName, Arity: -3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Publishes the keymiss events of reads.", Data: missed},
 	}
 }
 

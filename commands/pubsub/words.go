@@ -19,12 +19,12 @@ func (h *Hub) words() []commands.Spec {
 	const flags = commands.PubSub | commands.NoScript | commands.Loading | commands.Stale
 	sharded := commands.Keys{First: 1, Last: -1, Step: 1}
 	return []commands.Spec{
-		{Name: "psubscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "pattern [pattern ...]", Summary: "Listens to all channels that match patterns.", Conn: h.subscribe(patterns)},
-		{Name: "punsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[pattern [pattern ...]]", Summary: "Stops listening to patterns, or to all of them.", Conn: h.unsubscribe(patterns)},
-		{Name: "ssubscribe", Arity: -2, Flags: flags | commands.NotKeys, Traits: trait.Subscribes, Keys: sharded, Since: "7.0.0", Syntax: "shardchannel [shardchannel ...]", Summary: "Listens to shard channels.", Conn: h.subscribe(shards)},
-		{Name: "subscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "channel [channel ...]", Summary: "Listens to channels.", Conn: h.subscribe(channels)},
-		{Name: "sunsubscribe", Arity: -1, Flags: flags | commands.NotKeys, Traits: trait.Unsubscribes, Keys: sharded, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Stops listening to shard channels, or to all of them.", Conn: h.unsubscribe(shards)},
-		{Name: "unsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[channel [channel ...]]", Summary: "Stops listening to channels, or to all of them.", Conn: h.unsubscribe(channels)},
+		{Name: "psubscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "pattern [pattern ...]", Summary: "Subscribes to the channels that match patterns.", Conn: h.subscribe(patterns)},
+		{Name: "punsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[pattern [pattern ...]]", Summary: "Unsubscribes from the given patterns, or from all.", Conn: h.unsubscribe(patterns)},
+		{Name: "ssubscribe", Arity: -2, Flags: flags | commands.NotKeys, Traits: trait.Subscribes, Keys: sharded, Since: "7.0.0", Syntax: "shardchannel [shardchannel ...]", Summary: "Subscribes to shard channels.", Conn: h.subscribe(shards)},
+		{Name: "subscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "channel [channel ...]", Summary: "Subscribes to channels.", Conn: h.subscribe(channels)},
+		{Name: "sunsubscribe", Arity: -1, Flags: flags | commands.NotKeys, Traits: trait.Unsubscribes, Keys: sharded, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Unsubscribes from the given shard channels, or from all.", Conn: h.unsubscribe(shards)},
+		{Name: "unsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[channel [channel ...]]", Summary: "Unsubscribes from the given channels, or from all.", Conn: h.unsubscribe(channels)},
 	}
 }
 

@@ -163,12 +163,5 @@ func (h *host) kill(*commands.Client, []string) resp.Reply {
 
 // help is the HELP of a container, made of the rows of its subcommands.
 func (h *host) help(container string) func(*commands.Client, []string) resp.Reply {
-	return func(*commands.Client, []string) resp.Reply {
-		lines := []resp.Reply{resp.Simple(strings.ToUpper(container) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
-		for _, s := range h.Table().Subs(container) {
-			_, name, _ := strings.Cut(s.Name, "|")
-			lines = append(lines, resp.Simple(strings.TrimSpace(strings.ToUpper(name)+" "+s.Syntax)), resp.Simple("    "+s.Summary))
-		}
-		return resp.Array(lines...)
-	}
+	return func(*commands.Client, []string) resp.Reply { return h.Table().Help(container) }
 }

@@ -92,13 +92,13 @@ func (h *host) specs() []commands.Spec {
 	return []commands.Spec{
 		{Name: "eval", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script, Keys: afterCount, Since: "2.6.0", Syntax: "script numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a script.", Data: h.eval},
 		{Name: "eval_ro", Arity: -3, Flags: runsRead, Traits: trait.Script, Keys: afterCount, Since: "7.0.0", Syntax: "script numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a script that only reads.", Data: h.evalRO},
-		{Name: "evalsha", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script | trait.ByDigest, Keys: afterCount, Since: "2.6.0", Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a script that is known, by the SHA1 of its text.", Data: h.evalSHA},
-		{Name: "evalsha_ro", Arity: -3, Flags: runsRead, Traits: trait.Script | trait.ByDigest, Keys: afterCount, Since: "7.0.0", Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a script that is known and only reads.", Data: h.evalSHARO},
-		{Name: "script", Arity: -2, Since: "2.6.0", Summary: "Concerns the scripts that are known."},
-		{Name: "script|exists", Arity: -3, Flags: commands.Read | commands.NoScript | commands.AllShards | commands.AggLogicalAnd, Traits: trait.BestEffort, Since: "2.6.0", Syntax: "sha1 [sha1 ...]", Summary: "Tells which scripts are known.", Data: scriptExists},
-		{Name: "script|flush", Arity: -2, Flags: changes, Traits: trait.ReplacesScripts | trait.PausesAsRead, Since: "2.6.0", Syntax: "[ASYNC | SYNC]", Summary: "Forgets all scripts.", Data: scriptFlush},
+		{Name: "evalsha", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script | trait.ByDigest, Keys: afterCount, Since: "2.6.0", Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a cached script by its SHA1 digest.", Data: h.evalSHA},
+		{Name: "evalsha_ro", Arity: -3, Flags: runsRead, Traits: trait.Script | trait.ByDigest, Keys: afterCount, Since: "7.0.0", Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a cached read-only script by its SHA1 digest.", Data: h.evalSHARO},
+		{Name: "script", Arity: -2, Since: "2.6.0", Summary: "Manages the script cache."},
+		{Name: "script|exists", Arity: -3, Flags: commands.Read | commands.NoScript | commands.AllShards | commands.AggLogicalAnd, Traits: trait.BestEffort, Since: "2.6.0", Syntax: "sha1 [sha1 ...]", Summary: "Checks which scripts are cached.", Data: scriptExists},
+		{Name: "script|flush", Arity: -2, Flags: changes, Traits: trait.ReplacesScripts | trait.PausesAsRead, Since: "2.6.0", Syntax: "[ASYNC | SYNC]", Summary: "Empties the script cache.", Data: scriptFlush},
 		{Name: "script|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: h.help("script")},
 		{Name: "script|kill", Arity: 2, Flags: commands.NoScript, Since: "2.6.0", Summary: "Drops runaway scripts that have not started yet.", Conn: h.kill},
-		{Name: "script|load", Arity: 3, Flags: changes | commands.Stale, Traits: trait.StoresScript | trait.BestEffort | trait.Unscoped | trait.PausesAsRead, Since: "2.6.0", Syntax: "script", Summary: "Makes a script known without running it.", Data: h.scriptLoad},
+		{Name: "script|load", Arity: 3, Flags: changes | commands.Stale, Traits: trait.StoresScript | trait.BestEffort | trait.Unscoped | trait.PausesAsRead, Since: "2.6.0", Syntax: "script", Summary: "Caches a script without running it.", Data: h.scriptLoad},
 	}
 }

@@ -146,7 +146,7 @@ func TestFailover(t *testing.T) {
 	r := newRig(t, three(idA))
 	requirePage(t, r.ask(t, "FAILOVER", "mymaster"), "OK")
 	r.failover = func() error { return errors.New("nobody\nelse") }
-	requirePage(t, r.ask(t, "FAILOVER", "mymaster"), "(error) ERR the master stays: nobody else")
+	requirePage(t, r.ask(t, "FAILOVER", "mymaster"), "(error) ERR the master was not changed: nobody else")
 }
 
 func TestInfoCacheOfThree(t *testing.T) {

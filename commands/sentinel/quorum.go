@@ -29,7 +29,7 @@ func (s *sentinel) failover(v view) resp.Reply {
 		return errNoReplica
 	}
 	if err := s.Failover(); err != nil {
-		return resp.Error("ERR the master stays: " + oneLine(err.Error()))
+		return resp.Error("ERR the master was not changed: " + oneLine(err.Error()))
 	}
 	return resp.OK
 }

@@ -9,10 +9,10 @@ import (
 
 // Why some words of Redis Sentinel are not offered, and what to do instead.
 const (
-	whySettings = "a node's settings are its flags, its variables and its config file; CONFIG GET shows them"
+	whySettings = "configure a node with flags, environment variables or its config file; CONFIG GET shows the settings"
 	whyMaster   = "there is one master, the leader of this cluster, and its name is the setting master-name"
-	whyFlush    = "there is nothing to write: what nodes know of one another is in the log, on disk on every node"
-	whySimulate = "end the process instead: nothing that was answered is lost"
+	whyFlush    = "there is nothing to save: the membership is in the log, on disk on every node"
+	whySimulate = "kill the process instead; no acknowledged write is lost"
 )
 
 // refused are the words that would set up by hand what a cluster knows of

@@ -53,19 +53,19 @@ func Groups(cfg Config) ([]commands.Group, error) {
 func (s *sentinel) offered() []commands.Spec {
 	const admin = commands.Admin
 	return []commands.Spec{
-		{Name: "sentinel", Arity: -2, Flags: admin, Since: "2.8.4", Summary: "Tells which node is the master, as Redis Sentinel does."},
-		{Name: "sentinel|ckquorum", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Tells whether enough nodes answer to elect a leader.", Conn: s.named(s.ckQuorum)},
+		{Name: "sentinel", Arity: -2, Flags: admin, Since: "2.8.4", Summary: "Reports the master and its replicas in the manner of Redis Sentinel."},
+		{Name: "sentinel|ckquorum", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Checks whether enough nodes are reachable to elect a leader.", Conn: s.named(s.ckQuorum)},
 		{Name: "sentinel|failover", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Makes another node the master.", Conn: s.named(s.failover)},
 		{Name: "sentinel|get-master-addr-by-name", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Returns host and port of the master.", Conn: s.masterAddr},
 		{Name: "sentinel|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: s.help},
-		{Name: "sentinel|info-cache", Arity: -3, Flags: admin, Since: "3.2.0", Syntax: "master-name [master-name ...]", Summary: "Returns the INFO of this node, the only one that is kept here.", Conn: s.infoCache},
-		{Name: "sentinel|is-master-down-by-addr", Arity: 6, Flags: admin, Since: "2.8.4", Syntax: "ip port current-epoch runid", Summary: "Tells whether the node at an address is down, as far as this one knows; nobody is voted for.", Conn: s.isDown},
+		{Name: "sentinel|info-cache", Arity: -3, Flags: admin, Since: "3.2.0", Syntax: "master-name [master-name ...]", Summary: "Returns the INFO of this node only.", Conn: s.infoCache},
+		{Name: "sentinel|is-master-down-by-addr", Arity: 6, Flags: admin, Since: "2.8.4", Syntax: "ip port current-epoch runid", Summary: "Reports whether this node considers the node at an address down; it never votes.", Conn: s.isDown},
 		{Name: "sentinel|master", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Describes the master.", Conn: s.named(s.master)},
 		{Name: "sentinel|masters", Arity: 2, Flags: admin, Since: "2.8.4", Summary: "Describes all masters, of which there is one.", Conn: s.masters},
 		{Name: "sentinel|myid", Arity: 2, Flags: admin, Since: "6.2.0", Summary: "Returns the id of this node.", Conn: s.myID},
-		{Name: "sentinel|pending-scripts", Arity: 2, Flags: admin, Since: "2.8.4", Summary: "Lists the scripts that wait to be run: there never are any.", Conn: pendingScripts},
+		{Name: "sentinel|pending-scripts", Arity: 2, Flags: admin, Since: "2.8.4", Summary: "Returns an empty list of pending scripts.", Conn: pendingScripts},
 		{Name: "sentinel|replicas", Arity: 3, Flags: admin, Since: "5.0.0", Syntax: "master-name", Summary: "Describes the nodes that are not master.", Conn: s.named(s.replicas)},
-		{Name: "sentinel|reset", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "pattern", Summary: "Counts the masters whose name fits a pattern; there is nothing to reset.", Conn: s.reset},
+		{Name: "sentinel|reset", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "pattern", Summary: "Counts the masters whose name matches a pattern; there is nothing to reset.", Conn: s.reset},
 		{Name: "sentinel|sentinels", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Describes the other nodes as Sentinels.", Conn: s.named(s.sentinels)},
 		{Name: "sentinel|slaves", Arity: 3, Flags: admin, Since: "2.8.0", Syntax: "master-name", Summary: "The old name of SENTINEL REPLICAS.", Conn: s.named(s.replicas)},
 	}

@@ -21,7 +21,7 @@ func (l laterLog) Read(ctx context.Context) (int64, error) {
 // Commands that were judged by a node that did not know yet what had been decided are
 // judged once more when it does; who asks for nothing forbidden notices nothing.
 func TestRulesFromBeforeTheNodeWasAway(t *testing.T) {
-	changed, nobody := "-"+failure.ErrRulesChanged.Error()+"|", "-CLUSTERDOWN no leader has taken it within 10 s: none could be reached, or it has too much to do; nothing was changed|"
+	changed, nobody := "-"+failure.ErrRulesChanged.Error()+"|", "-CLUSTERDOWN no leader accepted the request within 10 s: it is unreachable or overloaded; nothing was changed|"
 	r := newRig(t, 1)
 	r.expect(t, "SET my 1", "+OK|")
 	old, now := &guest{[]string{"get", "set", "mget", "multi", "exec"}}, &guest{[]string{"mget", "set", "exec"}}

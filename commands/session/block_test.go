@@ -99,7 +99,7 @@ func TestBlockFailures(t *testing.T) {
 	r, b := newBlockingRig(t, 4)
 	r.expect(t, "WAITFOR a b c d e f", "-"+routing.CrossSlot+"|")
 	b.err = errUnavailable
-	r.expect(t, "WAITFOR k", "-CLUSTERDOWN no leader has taken it within 10 s: none could be reached, or it has too much to do; nothing was changed|")
+	r.expect(t, "WAITFOR k", "-CLUSTERDOWN no leader accepted the request within 10 s: it is unreachable or overloaded; nothing was changed|")
 	b.err = errLost
 	r.expect(t, "WAITFOR k", "-"+failure.UnknownOutcome+"|")
 }

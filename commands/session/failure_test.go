@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	unavailableLine = "-CLUSTERDOWN no leader has taken it within 10 s: none could be reached, or it has too much to do; nothing was changed|"
+	unavailableLine = "-CLUSTERDOWN no leader accepted the request within 10 s: it is unreachable or overloaded; nothing was changed|"
 	unknownLine     = "-" + failure.UnknownOutcome + "|"
 	partlyLine      = "-" + failure.PartlyApplied + "|"
 )

@@ -63,7 +63,7 @@ func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
 	case refusal != "":
 		s.reject(r, args, refusal)
 	case !s.router.Sole && routing.SpansGroups(spec):
-		s.reject(r, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' concerns all groups of keys, which no transaction spans"))
+		s.reject(r, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' runs on all Raft groups, but a transaction is limited to one"))
 	default:
 		s.tx.Add(spec, args, s.auth.judge)
 		r.answerWith(nil, nil, resp.Simple("QUEUED"))

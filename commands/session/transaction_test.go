@@ -38,8 +38,8 @@ func TestTransactionOverGroups(t *testing.T) {
 		{"MULTI\n SET A0 1\n SET A1 2\n EXEC", "+OK|+QUEUED|+QUEUED|*2|+OK|+OK|"},
 		{"MULTI\n SET A0 1\n SET B0 2\n EXEC", "+OK|+QUEUED|+QUEUED|" + cross},
 		{"WATCH B0\n MULTI\n SET A0 1\n EXEC", "+OK|+OK|+QUEUED|" + cross},
-		{"MULTI\n SCAN 0\n EXEC", "+OK|-CROSSSLOT 'scan' concerns all groups of keys, which no transaction spans|-EXECABORT Transaction discarded because of previous errors.|"},
-		{"MULTI\n DBSIZE\n EXEC", "+OK|-CROSSSLOT 'dbsize' concerns all groups of keys, which no transaction spans|-EXECABORT Transaction discarded because of previous errors.|"},
+		{"MULTI\n SCAN 0\n EXEC", "+OK|-CROSSSLOT 'scan' runs on all Raft groups, but a transaction is limited to one|-EXECABORT Transaction discarded because of previous errors.|"},
+		{"MULTI\n DBSIZE\n EXEC", "+OK|-CROSSSLOT 'dbsize' runs on all Raft groups, but a transaction is limited to one|-EXECABORT Transaction discarded because of previous errors.|"},
 		{"MULTI\n PING\n SET A0 1\n EXEC", "+OK|+QUEUED|+QUEUED|*2|+PONG|+OK|"},
 		{"WATCH B0\n MULTI\n SET B0 3\n EXEC", "+OK|+OK|+QUEUED|*1|+OK|"},
 	} {

@@ -42,7 +42,7 @@ func newRig(t testing.TB) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := commands.Group{Name: "connection", Specs: []commands.Spec{{Name: "client", Arity: -2, Since: "2.4.0", Summary: "Concerns connections."}}}
+	client := commands.Group{Name: "connection", Specs: []commands.Spec{{Name: "client", Arity: -2, Since: "2.4.0", Summary: "Manages client connections."}}}
 	r.table = commands.NewTable(append(commands.DataGroups(), append(r.tracker.Groups(), client)...)...)
 	r.engine = commands.NewEngine(r.table, store.New(ring.SlotOf))
 	r.engine.Observe(func(e *commands.Effects) { r.tracker.Effects(0, e) })

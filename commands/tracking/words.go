@@ -14,10 +14,10 @@ import (
 func (t *Tracker) Groups() []commands.Group {
 	const flags = commands.NoScript | commands.Loading | commands.Stale
 	return []commands.Group{{Name: "connection", Specs: []commands.Spec{
-		{Name: "client|caching", Arity: 3, Flags: flags, Traits: trait.SetsCaching, Since: "6.0.0", Syntax: "<YES | NO>", Summary: "Says whether the keys of the next command are tracked, in OPTIN or OPTOUT mode.", Conn: caching},
+		{Name: "client|caching", Arity: 3, Flags: flags, Traits: trait.SetsCaching, Since: "6.0.0", Syntax: "<YES | NO>", Summary: "Sets whether the keys of the next command are tracked, in OPTIN or OPTOUT mode.", Conn: caching},
 		{Name: "client|getredir", Arity: 2, Flags: flags, Since: "6.0.0", Summary: "Returns the id of the connection that invalidations go to.", Conn: getRedir},
-		{Name: "client|tracking", Arity: -3, Flags: flags, Traits: trait.SetsTracking | trait.ShowsApplied, Since: "6.0.0", Syntax: "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", Summary: "Has the connection told when keys that it may have cached are changed.", Conn: t.tracking},
-		{Name: "client|trackinginfo", Arity: 2, Flags: flags, Since: "6.2.0", Summary: "Describes how the connection tracks.", Conn: t.info},
+		{Name: "client|tracking", Arity: -3, Flags: flags, Traits: trait.SetsTracking | trait.ShowsApplied, Since: "6.0.0", Syntax: "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", Summary: "Enables or disables invalidation messages for client-side caching.", Conn: t.tracking},
+		{Name: "client|trackinginfo", Arity: 2, Flags: flags, Since: "6.2.0", Summary: "Returns the connection's tracking settings.", Conn: t.info},
 	}}}
 }
 

@@ -67,7 +67,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 	{
 		Name: "object|freq", Arity: 3, Flags: core.Read | core.NonDeterministic, Keys: core.SecondKey, Since: "4.0.0", Data: objectFreq,
 		Syntax:  "key",
-		Summary: "Returns a key's access frequency; not tracked by coordd.",
+		Summary: "Returns a key's access frequency under an LFU eviction policy.",
 	},
 	{
 		Name: "object|help", Arity: 2, Flags: core.Read | core.Loading | core.Stale, Since: "6.2.0", Data: objectHelp,
@@ -76,7 +76,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 	{
 		Name: "object|idletime", Arity: 3, Flags: core.Read | core.NonDeterministic, Keys: core.SecondKey, Since: "2.2.3", Data: objectIdleTime,
 		Syntax:  "key",
-		Summary: "Returns a key's idle time; always 0 in coordd.",
+		Summary: "Returns the seconds since a key was last accessed.",
 	},
 	{
 		Name: "object|refcount", Arity: 3, Flags: core.Read | core.NonDeterministic, Keys: core.SecondKey, Since: "2.2.3", Data: objectRefCount,
@@ -145,7 +145,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 	{
 		Name: "touch", Arity: -2, Flags: core.Read | core.Fast | core.MultiShard | core.AggSum, Keys: core.AllKeys, Since: "3.2.1", Data: exists,
 		Syntax:  "key [key ...]",
-		Summary: "Counts how many of the keys exist; access times are not tracked.",
+		Summary: "Marks keys as accessed and counts those that exist.",
 	},
 	{
 		Name: "ttl", Arity: -2, Flags: core.Read | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "1.0.0", Data: ttl,

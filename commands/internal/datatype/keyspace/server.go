@@ -33,7 +33,7 @@ var ServerGroup = core.Group{Name: "server", Specs: []core.Spec{
 	{
 		Name: "memory|usage", Arity: -3, Flags: core.Read, Keys: core.SecondKey, Since: "4.0.0", Data: memoryUsage,
 		Syntax:  "key [SAMPLES count]",
-		Summary: "Estimates how many bytes a key takes here.",
+		Summary: "Estimates the memory of a key in bytes.",
 	},
 	{
 		Name: "swapdb", Arity: 3, Flags: core.Write | core.Fast | core.Dangerous | core.AllShards | core.AllSucceeded, Traits: trait.AddsData | trait.Unscoped, Since: "4.0.0", Data: swapDB,

@@ -94,7 +94,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 	{
 		Name: "lset", Arity: 4, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "1.0.0", Data: lset,
 		Syntax:  "key index element",
-		Summary: "Remembers an element of a list.",
+		Summary: "Replaces the element at an index of a list.",
 	},
 	{
 		Name: "ltrim", Arity: 4, Flags: core.Write, Keys: core.OneKey, Since: "1.0.0", Data: ltrim,

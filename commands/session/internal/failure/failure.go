@@ -16,7 +16,7 @@ import (
 // Errors after which nothing was changed. Each text is the reply.
 var (
 	ErrMoving       = errors.New("CLUSTERDOWN the slot did not finish moving to another group within the request timeout; nothing was changed")
-	ErrRulesChanged = errors.New("NOPERM ACLs rules changed before the command was carried out; nothing was changed")
+	ErrRulesChanged = errors.New("NOPERM ACL rules changed before the command ran; nothing was changed")
 )
 
 // Replies to a write that may have changed data.
@@ -28,7 +28,7 @@ const (
 // NoLeader returns the error text for a request that no leader accepted within the timeout.
 func NoLeader(timeout time.Duration) string {
 	seconds := strconv.FormatFloat(timeout.Seconds(), 'f', -1, 64)
-	return "CLUSTERDOWN no leader has taken it within " + seconds + " s: none could be reached, or it has too much to do; nothing was changed"
+	return "CLUSTERDOWN no leader accepted the request within " + seconds + " s: it is unreachable or overloaded; nothing was changed"
 }
 
 // Classifier interprets the errors of a node's groups.
