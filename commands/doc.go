@@ -2,7 +2,8 @@
 // to a store.
 //
 // A command is one row of the [Table] (a [Spec]) and one handler. COMMAND, ACL
-// categories, routing and the compatibility page are derived from the row.
+// categories, routing and the compatibility page are derived from the row. A
+// [Request] is a command with the metadata that travels with it through the log.
 //
 // This package holds the table, the [Engine] and the commands that wrap other
 // commands, such as transactions and FENCE. The rest is under internal:

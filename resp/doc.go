@@ -5,7 +5,7 @@
 // append.go and double.go (how it looks on the wire), token.go, parse.go and
 // transcode.go (the way back, and from one protocol to another), limits.go,
 // scan.go (where a command ends, and which may not pass), inline.go, guard.go
-// with segments.go and source.go (reading), budget.go (large requests), pipeline.go (arguments), server.go,
+// with segments.go and source.go (reading), budget.go (backpressure on large requests), pipeline.go (arguments), server.go,
 // listen.go and tls.go (connections come), serve.go, ending.go and drain.go (are served, and go),
 // conn.go, output.go and watch.go (one connection), batch.go, lend.go and
 // eventloop_linux.go (many connections at once), client.go.

@@ -44,7 +44,7 @@ func (u *Users) change(c *commands.Client, args []string, f func(users map[strin
 			return reply
 		}
 	}
-	return resp.Error("ERR too many concurrent changes to the users; nothing was changed")
+	return resp.Error("ERR the users are being changed by others all the time, and nothing was changed")
 }
 
 // Still refuses a client that may not send its command any more, by what this node

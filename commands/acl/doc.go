@@ -1,4 +1,4 @@
-// Package acl holds users and what they may do: ACL, and the judging of commands.
+// Package acl holds the users, the ACL command, and the authorization of commands.
 //
 // A user is a text of rules, in the form of ACL LIST, with passwords as SHA-256
 // alone. All users lie in the hidden database of the first group: ACL SETUSER is

@@ -200,7 +200,7 @@ func TestChangesAtTheSameTime(t *testing.T) {
 		t.Errorf("eve is %s", got)
 	}
 	r.decide = func(args []string) resp.Reply { return resp.Int(0) }
-	if got := r.do("a", "ACL SETUSER eve off"); !strings.HasPrefix(got, "ERR too many concurrent changes") {
+	if got := r.do("a", "ACL SETUSER eve off"); !strings.HasPrefix(got, "ERR the users are being changed") {
 		t.Error(got)
 	}
 }

@@ -1,4 +1,4 @@
-// Package move moves hash slots from one group to another while both serve clients.
+// Package move is slot migration: it moves hash slots between groups while both serve clients.
 //
 //	destination  begin     stages the slots, under a new attempt that fences all earlier ones
 //	source       begin     records the attempt
