@@ -18,8 +18,8 @@ func TestCrossSlotCounts(t *testing.T) {
 		"FENCE a 1 SET b 1\nMULTI\nDBSIZE\nEXEC\nWATCH a\nMULTI\nGET b\nEXEC\nMULTI\nDEL a b\nEXEC")
 	ab := [2]string{"a", "b"}
 	want := []CrossSlotCount{
-		{"blpop", 1, ab}, {"exec", 3, ab}, {"fence", 1, ab}, {"lmpop", 1, ab}, {"mset", 2, ab},
-		{"sort_ro", 1, [2]string{"a", "w*"}}, {"xread", 1, ab},
+		{Command: "blpop", Count: 1, Keys: ab}, {Command: "exec", Count: 3, Keys: ab}, {Command: "fence", Count: 1, Keys: ab}, {Command: "lmpop", Count: 1, Keys: ab}, {Command: "mset", Count: 2, Keys: ab},
+		{Command: "sort_ro", Count: 1, Keys: [2]string{"a", "w*"}}, {Command: "xread", Count: 1, Keys: ab},
 	}
 	if got := r.handler.CrossSlot(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
