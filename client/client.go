@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -53,31 +52,6 @@ func typed(err error) error {
 	}
 	return err
 }
-
-// passing are the codes of errors that go away by themselves. Any other error
-// reply is an answer to the request, and would be the same again.
-var passing = []string{"UNKNOWN", "CLUSTERDOWN", "LOADING", "MOVED", "ASK", "TRYAGAIN", "READONLY", "MASTERDOWN"}
-
-// isFinal tells whether to ask again would be of no use.
-func isFinal(err error) bool {
-	if errors.Is(err, redis.ErrClosed) {
-		return true // by the program itself
-	}
-	var reply redis.Error
-	if !errors.As(err, &reply) || errors.Is(err, redis.Nil) {
-		return false
-	}
-	for _, code := range passing {
-		if strings.HasPrefix(reply.Error(), code+" ") {
-			return false
-		}
-	}
-	return true
-}
-
-// mayHaveDone tells whether a request with this error may yet have been carried
-// out.
-func mayHaveDone(err error) bool { return !errors.Is(err, redis.Nil) && !isFinal(err) }
 
 // The longest that one request waits at the server. A client that goes away is
 // noticed there at once in any case; this bounds how late this side notices that
@@ -136,18 +110,6 @@ func (p pool) isCrowded() bool {
 // millis is a duration as the server takes it: rounded up, at least 1.
 func millis(d time.Duration) int64 {
 	return max(1, int64((d+time.Millisecond-1)/time.Millisecond))
-}
-
-// sleep waits, and tells whether ctx let it.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // await runs request and returns early if ctx ends: go-redis does not interrupt a

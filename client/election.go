@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/wait"
 )
 
 // ElectionConfig says how a candidate stands for an election. The zero value is
@@ -147,7 +149,7 @@ func (e *Election) Watch(ctx context.Context) <-chan Leader {
 					return
 				}
 			}
-			if !sleep(ctx, e.cfg.TTL/3) {
+			if !wait.Sleep(ctx, e.cfg.TTL/3) {
 				return
 			}
 		}

@@ -86,7 +86,7 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 	switch {
 	case errors.Is(g.err, redis.Nil):
 		return nil, ErrHeld
-	case g.err != nil && mayHaveDone(g.err):
+	case g.err != nil && mayHaveRun(g.err):
 		go l.giveUp() // ends within a TTL, or with the Lease
 	}
 	if g.err != nil {
@@ -186,7 +186,7 @@ func (l *Lock) request(listening context.Context, wait time.Duration, answers ch
 	select {
 	case answers <- g:
 	case <-listening.Done():
-		if !l.isHeld() && (g.err == nil || mayHaveDone(g.err)) {
+		if !l.isHeld() && (g.err == nil || mayHaveRun(g.err)) {
 			l.late()
 		}
 	}
@@ -265,7 +265,7 @@ func (l *Lock) giveUp() {
 	}
 	if l.cfg.Lease != nil { // the lock does not expire while the lease is renewed
 		ctx := l.cfg.Lease.renewal.ctx
-		retry(ctx, func() error { return doOnce(ctx, l.db, "UNLOCK", l.name, l.cfg.Owner).Err() })
+		repeat(ctx, func() error { return doOnce(ctx, l.db, "UNLOCK", l.name, l.cfg.Owner).Err() })
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
@@ -303,14 +303,10 @@ func (l *Lock) Context(ctx context.Context) context.Context { return l.lease.und
 func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	all := append([]any{"FENCE", l.name, l.token}, args...)
 	if err := l.Err(); errors.Is(err, ErrLost) {
-		cmd := redis.NewCmd(ctx, all...)
-		cmd.SetErr(err)
-		return cmd
+		return failedCmd(ctx, all, err)
 	}
 	cmd := doOnce(ctx, l.db, all...)
-	if err := cmd.Err(); err != nil {
-		cmd.SetErr(typed(err))
-	}
+	cmd.SetErr(typed(cmd.Err()))
 	return cmd
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/wait"
 )
 
 // Pool is a pool of members, usually the addresses of servers: who is alive is in
@@ -104,7 +106,7 @@ func (m *Member) beat(ctx context.Context) error {
 func (m *Member) run(ctx context.Context) {
 	defer close(m.idle)
 	every := m.cfg.TTL / 3
-	for pause := every; sleep(ctx, pause); {
+	for pause := every; wait.Sleep(ctx, pause); {
 		err := m.beat(ctx)
 		if pause = every; err != nil {
 			pause = every / 4

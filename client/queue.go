@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/retry"
+	"coordd/internal/wait"
 )
 
 // QueueConfig says how a queue is worked off. The zero value is a good one.
@@ -105,21 +108,20 @@ func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx conte
 // work is one worker. A request to reserve is never left alone: what it was given
 // is handled, also when ctx has ended meanwhile.
 func (q *Queue) work(ctx context.Context, handle func(ctx context.Context, item Item) error) error {
-	const first, most = 50 * time.Millisecond, 2 * time.Second
-	pause := first
-	for ctx.Err() == nil {
+	backoff := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+	for failures := 0; ctx.Err() == nil; {
 		item, sent, err := q.reserve(context.WithoutCancel(ctx))
 		switch {
 		case errors.Is(err, redis.Nil):
-			pause = first
+			failures = 0
 		case err != nil && isFinal(err):
 			return err
 		case err != nil:
 			q.cfg.OnError(err)
-			sleep(ctx, pause)
-			pause = min(most, 2*pause)
+			backoff.Wait(ctx, failures)
+			failures++
 		default:
-			pause = first
+			failures = 0
 			q.handle(context.WithoutCancel(ctx), item, sent, handle)
 		}
 	}
@@ -180,6 +182,6 @@ func (q *Queue) settle(ctx context.Context, l *lease, end []any) error {
 		case err == nil || isFinal(err) || l.err() != nil:
 			return err
 		}
-		sleep(l.ctx, q.cfg.Lease/20)
+		wait.Sleep(l.ctx, q.cfg.Lease/20)
 	}
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"io"
 	"testing"
 	"time"
 
@@ -28,6 +29,25 @@ func TestRequestsWaitLessThanTheirConnection(t *testing.T) {
 	} {
 		if got := waitOf(c.db); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestWhichErrorsAreRetried(t *testing.T) {
+	type retried struct{ atMostOnce, blockingWrite, idempotent bool }
+	for err, want := range map[error]retried{
+		errorReply("CLUSTERDOWN no leader"):             {true, true, true},
+		errorReply("ERR max number of clients reached"): {true, true, true},
+		errorReply("UNKNOWN outcome"):                   {false, true, true},
+		errorReply("MOVED 1 a:1"):                       {false, true, true},
+		io.EOF:                                          {false, true, true},
+		errorReply("UNBLOCKED by an operator"):          {false, false, true},
+		errorReply("BUSY script"):                       {},
+		errorReply("NOPERM denied"):                     {},
+		redis.ErrClosed:                                 {},
+	} {
+		if got := (retried{safeToRetry(err), !isFinal(err), isTemporary(err)}); got != want {
+			t.Errorf("%v: got %+v, want %+v", err, got, want)
 		}
 	}
 }

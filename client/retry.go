@@ -8,15 +8,13 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/retry"
 )
 
-const (
-	defaultRetries = 3 // as in go-redis
-	minBackoff     = 20 * time.Millisecond
-	maxBackoff     = 500 * time.Millisecond
-)
+const defaultRetries = 3 // as in go-redis
 
-func backoff(attempt int) time.Duration { return min(maxBackoff, minBackoff<<min(attempt, 8)) }
+var backoff = retry.Backoff{Min: 20 * time.Millisecond, Max: 500 * time.Millisecond}
 
 // noRetryCmd is a command that go-redis does not resend after a failure. A
 // ClusterClient still follows MOVED and ASK for it.
@@ -45,19 +43,25 @@ func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 	default:
 		return markUnknown(db.Do(ctx, args...))
 	}
-	for attempt := 0; ; attempt++ {
-		cmd := redis.NewCmd(ctx, args...)
-		if err := ctx.Err(); err != nil {
-			cmd.SetErr(err)
-			return cmd
+	for attempt := range backoff.Attempts(ctx) {
+		if ctx.Err() != nil {
+			break
 		}
+		cmd := redis.NewCmd(ctx, args...)
 		err := process(ctx, noRetryCmd{cmd})
 		reloadSlots(ctx, db, err)
 		if err == nil || !safeToRetry(err) || attempt >= retries {
 			return markUnknown(cmd)
 		}
-		sleep(ctx, backoff(attempt))
 	}
+	return failedCmd(ctx, args, ctx.Err())
+}
+
+// failedCmd returns the result of a command that was not run.
+func failedCmd(ctx context.Context, args []any, err error) *redis.Cmd {
+	cmd := redis.NewCmd(ctx, args...)
+	cmd.SetErr(err)
+	return cmd
 }
 
 // doIdempotent runs a command that go-redis may resend.
@@ -75,22 +79,37 @@ func reloadSlots(ctx context.Context, db Doer, err error) {
 	}
 }
 
-// isTemporary reports whether err is a failure that a later attempt may not have.
-// A node that shuts down replies UNBLOCKED to the requests that wait on it.
-func isTemporary(err error) bool {
-	if err == nil || errors.Is(err, ErrNoMember) {
-		return false
-	}
-	return mayHaveDone(err) || safeToRetry(err) || redis.HasErrorPrefix(err, "UNBLOCKED")
+// isReply reports whether err is an error reply of one of the given kinds.
+func isReply(err error, kinds retry.Kind) bool {
+	reply, ok := errors.AsType[redis.Error](err)
+	return ok && kinds.Matches(reply.Error())
 }
 
-// retry repeats request after temporary errors until ctx ends, and returns its last error.
-func retry(ctx context.Context, request func() error) error {
-	for attempt := 0; ; attempt++ {
-		if err := request(); !isTemporary(err) || !sleep(ctx, backoff(attempt)) {
-			return err
+// isFinal reports whether err ends a wait for a lock or an item. That includes UNBLOCKED,
+// which a blocked write gets only from an operator's CLIENT UNBLOCK.
+func isFinal(err error) bool {
+	_, replied := errors.AsType[redis.Error](err)
+	return errors.Is(err, redis.ErrClosed) || replied && !errors.Is(err, redis.Nil) && !isReply(err, retry.Failover)
+}
+
+// mayHaveRun reports whether a request that failed with err, or an earlier attempt at it
+// by go-redis, may have taken effect.
+func mayHaveRun(err error) bool { return !errors.Is(err, redis.Nil) && !isFinal(err) }
+
+// isTemporary reports whether err is a failure that a later attempt may not have.
+// A node that shuts down replies UNBLOCKED to the reads that wait on it.
+func isTemporary(err error) bool {
+	return err != nil && !errors.Is(err, ErrNoMember) && (mayHaveRun(err) || isReply(err, retry.Unblocked))
+}
+
+// repeat runs request again after temporary errors until ctx ends, and returns its last error.
+func repeat(ctx context.Context, request func() error) (err error) {
+	for range backoff.Attempts(ctx) {
+		if err = request(); !isTemporary(err) {
+			break
 		}
 	}
+	return err
 }
 
 // safeToRetry reports whether err is temporary and the command did not run.
@@ -98,8 +117,7 @@ func safeToRetry(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Op == "dial"
 	}
-	return errors.Is(err, redis.ErrPoolTimeout) || redis.IsMaxClientsError(err) || redis.IsClusterDownError(err) ||
-		redis.IsLoadingError(err) || redis.IsTryAgainError(err) || redis.IsReadOnlyError(err) || redis.IsMasterDownError(err)
+	return errors.Is(err, redis.ErrPoolTimeout) || isReply(err, retry.Unavailable)
 }
 
 // markUnknown adds ErrUnknownOutcome to the error of a command that may have run.
@@ -108,7 +126,7 @@ func markUnknown(cmd *redis.Cmd) *redis.Cmd {
 	if err == nil || safeToRetry(err) || errors.Is(err, redis.ErrClosed) {
 		return cmd
 	}
-	if _, replied := errors.AsType[redis.Error](err); !replied || redis.HasErrorPrefix(err, "UNKNOWN ") {
+	if _, replied := errors.AsType[redis.Error](err); !replied || isReply(err, retry.Unknown) {
 		cmd.SetErr(fmt.Errorf("%w (%w)", err, ErrUnknownOutcome))
 	}
 	return cmd
@@ -140,7 +158,7 @@ func (r *releaseCmd) send(ctx context.Context) (released bool, err error) {
 			return err == nil && (held || r.mayHaveRun), err
 		}
 		r.mayHaveRun = true
-		if attempt >= defaultRetries || !sleep(ctx, backoff(attempt)) {
+		if attempt >= defaultRetries || !backoff.Wait(ctx, attempt) {
 			return false, err
 		}
 	}

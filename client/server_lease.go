@@ -87,9 +87,7 @@ func (l *Lease) Do(ctx context.Context, args ...any) *redis.Cmd {
 func (l *Lease) attach(ctx context.Context, db Doer, send func(context.Context, Doer, ...any) *redis.Cmd, args []any) *redis.Cmd {
 	args = append([]any{"LEASE", "DO", l.id}, args...)
 	if err := l.Err(); err != nil {
-		cmd := redis.NewCmd(ctx, args...)
-		cmd.SetErr(err)
-		return cmd
+		return failedCmd(ctx, args, err)
 	}
 	cmd := send(ctx, db, args...)
 	if err := cmd.Err(); isNoLease(err) {

@@ -120,7 +120,7 @@ func (t *Transport) pick(ctx context.Context, except []string) (*Load, error) {
 	return await(ctx, func() (load *Load, err error) {
 		retrying, cancel := context.WithTimeout(ctx, poolTimeout)
 		defer cancel()
-		err = retry(retrying, func() (err error) {
+		err = repeat(retrying, func() (err error) {
 			if t.cfg.Least {
 				load, err = t.pool.PickLeast(retrying, t.cfg.TicketTTL, except...)
 			} else {
@@ -159,7 +159,7 @@ func (t *Transport) markDown(ctx context.Context, member string) {
 func (t *Transport) maintain(action, member string, command func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.Background(), poolTimeout)
 	defer cancel()
-	if err := retry(ctx, func() error { return command(ctx) }); err != nil && t.cfg.OnError != nil {
+	if err := repeat(ctx, func() error { return command(ctx) }); err != nil && t.cfg.OnError != nil {
 		t.cfg.OnError(fmt.Errorf("client: %s member %q of pool %q: %w", action, member, t.pool.name, err))
 	}
 }

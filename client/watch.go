@@ -126,7 +126,7 @@ func (w watch) next(ctx context.Context, cursor string, block bool) (Update, err
 		if w.cfg.OnError != nil {
 			w.cfg.OnError(err)
 		}
-		sleep(ctx, backoff(failures))
+		backoff.Wait(ctx, failures)
 		failures++
 	}
 }

@@ -141,8 +141,19 @@ func outsideImport(from, library string, test bool) string {
 	return ""
 }
 
+// sharedWithClient lists the internal packages that client may import. They may import only
+// each other and the standard library.
+var sharedWithClient = []string{module + "/internal/retry", module + "/internal/wait"}
+
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
+	shared := slices.Contains(sharedWithClient, module+"/"+from)
+	if (shared || from == "client") && slices.Contains(sharedWithClient, imported) {
+		return ""
+	}
+	if shared && (within(imported, module) || strings.Contains(top(imported), ".")) {
+		return "client depends on " + from + ", which must add no dependency to it"
+	}
 	if imported == module+"/commands/trait" && within(from, "commands") { // constants that every row may name
 		return ""
 	}
@@ -229,6 +240,10 @@ func TestImportsLawBites(t *testing.T) {
 		{"client", "github.com/redis/go-redis/v9", false, true},
 		{"client", "golang.org/x/sys/unix", false, false},
 		{"client", "coordd/resp", false, false},
+		{"client", "coordd/internal/retry", false, true},
+		{"client", "coordd/internal/rdb", false, false},
+		{"internal/retry", "coordd/resp", false, false},
+		{"internal/wait", "golang.org/x/sys/unix", false, false},
 		{"client", "coordd/integration/cluster", true, true},
 		{"client", "coordd/integration/cluster", false, false},
 		{"commands", "github.com/redis/go-redis/v9", false, false},

@@ -5,15 +5,20 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"coordd/cmd/coordd/internal/migrate"
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/retry"
 	"coordd/resp"
 )
 
 const retryDelay = 250 * time.Millisecond
+
+var (
+	requestBackoff = retry.Backoff{Min: retryDelay, Max: retryDelay}
+	linkBackoff    = retry.Backoff{Min: retryDelay, Max: 2 * time.Second}
+)
 
 // replyError is an error reply of either server.
 type replyError struct{ command, text string }
@@ -30,8 +35,7 @@ func (e networkError) Unwrap() error { return e.error }
 // temporary reports whether a request that failed with err may succeed later.
 func temporary(err error) bool {
 	if reply, ok := errors.AsType[replyError](err); ok {
-		code, _, _ := strings.Cut(reply.text, " ")
-		return slices.Contains([]string{"UNKNOWN", "CLUSTERDOWN", "MOVED", "TRYAGAIN", "LOADING", "BUSY", "MASTERDOWN", "NOMASTERLINK"}, code)
+		return (retry.Failover | retry.Busy).Matches(reply.text)
 	}
 	return errors.As(err, new(networkError)) && !errors.Is(err, context.Canceled)
 }
@@ -123,13 +127,4 @@ func unixMillis(r resp.Reply) int64 {
 		return 0
 	}
 	return integer(r.Elems[0].Str)*1000 + integer(r.Elems[1].Str)/1000
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
 }

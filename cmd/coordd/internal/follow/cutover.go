@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 const (
@@ -34,15 +36,16 @@ func (f *follower) waitingFor(server string, cause error) error {
 
 // retry repeats an idempotent request while it fails temporarily.
 func (f *follower) retry(ctx context.Context, server string, request func() error) error {
-	for {
+	for range requestBackoff.Attempts(ctx) {
 		err := request()
 		if !temporary(err) || ctx.Err() != nil {
 			return err
 		}
-		if err := errors.Join(f.waitingFor(server, err), pause(ctx, retryDelay)); err != nil {
+		if err := f.waitingFor(server, err); err != nil {
 			return err
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // comparison is a verification, and where the follower stood when it began.
@@ -55,7 +58,7 @@ type comparison struct {
 // compare catches up with the source and compares both sides.
 func (f *follower) compare(ctx context.Context) (comparison, error) {
 	f.source.close() // makes Sentinel or the Redis Cluster name the master again
-	for {
+	for range requestBackoff.Attempts(ctx) {
 		f.enter(Draining)
 		err := f.drain(ctx)
 		c, began := comparison{history: f.history, writes: f.writes}, time.Now()
@@ -67,15 +70,17 @@ func (f *follower) compare(ctx context.Context) (comparison, error) {
 		}
 		f.enter(Verifying)
 		if c.Verification, err = f.verify(ctx); err == nil {
-			return c, pause(ctx, quietPeriod-time.Since(began))
+			wait.Sleep(ctx, quietPeriod-time.Since(began))
+			return c, context.Cause(ctx)
 		}
 		if temporary(err) {
-			err = errors.Join(f.waitingFor("a server", err), f.watchSlots(ctx), pause(ctx, retryDelay))
+			err = errors.Join(f.waitingFor("a server", err), f.watchSlots(ctx))
 		}
 		if err != nil {
 			return c, err
 		}
 	}
+	return comparison{}, context.Cause(ctx)
 }
 
 // drainShard is drain, after which the shard must still have the slots it began with.

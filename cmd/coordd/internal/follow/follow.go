@@ -11,6 +11,7 @@ import (
 
 	"coordd/cmd/coordd/internal/migrate"
 	"coordd/commands"
+	"coordd/internal/wait"
 	"coordd/ring"
 )
 
@@ -86,7 +87,7 @@ func (f *follower) startLink(ctx context.Context) {
 		f.link.discard()
 	})
 	f.workers.Go(func() {
-		for pause(ctx, statusInterval) == nil {
+		for wait.Sleep(ctx, statusInterval) {
 			f.monitor.report(f.link)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"coordd/cmd/coordd/internal/migrate"
+	"coordd/internal/wait"
 	"coordd/resp"
 )
 
@@ -52,8 +53,7 @@ type link struct {
 
 // run reconnects until ctx ends or an error is permanent.
 func (l *link) run(ctx context.Context) error {
-	delay := retryDelay
-	for attempt := 1; ; attempt++ {
+	for attempt, failures := 1, 0; ; attempt, failures = attempt+1, failures+1 {
 		began := time.Now()
 		err := l.connect(ctx)
 		if err == nil || ctx.Err() != nil {
@@ -68,12 +68,11 @@ func (l *link) run(ctx context.Context) error {
 		}
 		l.monitor.notice("link to the source is down, reconnecting: %v", err)
 		if time.Since(began) > time.Second {
-			delay = retryDelay
+			failures = 0
 		}
-		if pause(ctx, delay) != nil {
+		if !linkBackoff.Wait(ctx, failures) {
 			return nil
 		}
-		delay = min(2*delay, 2*time.Second)
 	}
 }
 
@@ -182,7 +181,7 @@ func (l *link) receive(ctx context.Context, c *resp.Client, r io.Reader, h *hist
 		defer c.Close()
 		for {
 			err := errors.Join(c.Send("REPLCONF", "ACK", strconv.FormatInt(h.settled.Load(), 10)), c.Flush())
-			if err != nil || pause(ctx, ackInterval) != nil {
+			if err != nil || !wait.Sleep(ctx, ackInterval) {
 				return
 			}
 		}

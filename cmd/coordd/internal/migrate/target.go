@@ -11,6 +11,7 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/commands"
+	"coordd/internal/retry"
 	"coordd/resp"
 )
 
@@ -41,10 +42,9 @@ func ReportsCluster(c *remote.Conn) bool {
 	return err == nil && remote.ParseInfo(r.Str)["cluster_enabled"] == "1"
 }
 
-const (
-	outageLimit = time.Minute // how long a failing operation is retried
-	outagePause = 200 * time.Millisecond
-)
+const outageLimit = time.Minute // how long a failing operation is retried
+
+var outageBackoff = retry.Backoff{Min: 200 * time.Millisecond, Max: 200 * time.Millisecond}
 
 // errUnavailable marks a failure that a retry may fix. The commands may have run.
 var errUnavailable = errors.New("the cluster is unavailable")
@@ -64,17 +64,16 @@ func (c *clusterConn) close() {
 
 // retry runs op until it returns anything but errUnavailable, each time on a new connection.
 func (c *clusterConn) retry(ctx context.Context, op func(repeated bool) error) error {
-	err := c.attempt(ctx, func() error { return op(false) })
-	for since := time.Now(); errors.Is(err, errUnavailable) && time.Since(since) < outageLimit; {
-		c.close()
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(outagePause):
+	var firstFailure time.Time
+	for n := range outageBackoff.Attempts(ctx) {
+		err := c.attempt(ctx, func() error { return op(n > 0) })
+		firstFailure = cmp.Or(firstFailure, time.Now())
+		if !errors.Is(err, errUnavailable) || time.Since(firstFailure) >= outageLimit {
+			return err
 		}
-		err = c.attempt(ctx, func() error { return op(true) })
+		c.close()
 	}
-	return err
+	return context.Cause(ctx)
 }
 
 func (c *clusterConn) attempt(ctx context.Context, op func() error) (err error) {
@@ -93,11 +92,9 @@ func (c *clusterConn) pipeline(commands ...[]string) ([]resp.Reply, error) {
 
 // checkAvailable turns I/O errors and the replies of a failover into errUnavailable.
 func checkAvailable(replies []resp.Reply, err error) ([]resp.Reply, error) {
-	for i := range replies {
-		for _, code := range []string{"CLUSTERDOWN", "UNKNOWN", "TRYAGAIN", "LOADING", "MOVED"} {
-			if refusedWith(replies[i], code) {
-				err = errors.New(replies[i].Str)
-			}
+	for _, r := range replies {
+		if r.IsError() && retry.Failover.Matches(r.Str) {
+			err = errors.New(r.Str)
 		}
 	}
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,15 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/internal/wait"
+	"coordd/internal/retry"
 	"coordd/resp"
 )
 
-// The pause between attempts doubles from the first value to the second.
-const (
-	minRetryDelay = 25 * time.Millisecond
-	maxRetryDelay = 500 * time.Millisecond
-)
+var sessionBackoff = retry.Backoff{Min: 25 * time.Millisecond, Max: 500 * time.Millisecond, Jitter: true}
 
 // SessionConfig adapts a Session to its subcommand.
 type SessionConfig struct {
@@ -83,7 +78,7 @@ func (s *Session) Retry(ctx context.Context, block time.Duration, attempt func(*
 	if block < 0 || s.cfg.Timeout == 0 {
 		timeout = 0
 	}
-	for delay := minRetryDelay; ; delay = min(2*delay, maxRetryDelay) {
+	for range sessionBackoff.Attempts(ctx) {
 		reply, err := s.try(ctx, timeout, attempt)
 		switch {
 		case err == nil:
@@ -98,19 +93,14 @@ func (s *Session) Retry(ctx context.Context, block time.Duration, attempt func(*
 		case !errors.Is(err, context.Canceled) && !s.failing.Swap(true):
 			s.cfg.Log.Printf("%s; retrying", strings.ReplaceAll(err.Error(), "\n", "; "))
 		}
-		if !wait.Sleep(ctx, delay/2+rand.N(delay/2)) {
-			return reply, interrupted(ctx)
-		}
 	}
+	return resp.Reply{}, interrupted(ctx)
 }
 
 // temporary reports whether a later attempt or another node may succeed.
 func temporary(err error) bool {
-	switch Code(err) {
-	case "", "CLUSTERDOWN", "UNKNOWN", "UNBLOCKED", "LOADING", "TRYAGAIN", "MOVED", "BUSY":
-		return true
-	}
-	return strings.Contains(err.Error(), "max number of clients")
+	reply, ok := errors.AsType[*ReplyError](err)
+	return !ok || (retry.Failover | retry.Unblocked | retry.Busy).Matches(reply.Reply)
 }
 
 func (s *Session) try(ctx context.Context, timeout time.Duration, attempt func(*Conn) (resp.Reply, error)) (reply resp.Reply, err error) {
