@@ -9,33 +9,34 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Doer is what this package needs of a connection. The clients of go-redis have
-// it: *redis.Client (also one for Sentinel), *redis.ClusterClient, *redis.Ring.
-// Any other implementation, including a wrapper around one of those, must not
-// resend a command whose reply was lost.
+// Doer is the part of a go-redis client that this package uses. *redis.Client (also with
+// Sentinel), *redis.ClusterClient and *redis.Ring implement it. Any other implementation,
+// including a wrapper around one of those, must not resend a command whose reply was lost.
 type Doer interface {
 	Do(ctx context.Context, args ...any) *redis.Cmd
 }
 
-// Errors that callers can tell apart with errors.Is. What a server answers
-// otherwise is passed on as go-redis has it.
+// Errors to test for with errors.Is. Other error replies are returned as go-redis reports
+// them.
 var (
-	// ErrHeld is TryAcquire's: somebody else has the lock.
-	ErrHeld = errors.New("client: the lock is held by another")
-	// ErrNotHeld is of an Unlock, Resign or Revoke that comes too late: it was lost before.
-	ErrNotHeld = errors.New("client: not held any more")
-	// ErrLost is why a context ends before its work: what the work relied on was
-	// lost, or could not be renewed in time.
-	ErrLost = errors.New("client: lost")
-	// ErrReleased is why a context ends when what it relied on was given back.
+	// ErrHeld is returned by TryAcquire if another owner holds the lock.
+	ErrHeld = errors.New("client: the lock is held by another owner")
+	// ErrNotHeld is returned by Unlock, Resign and Revoke if the lock or lease was already
+	// lost.
+	ErrNotHeld = errors.New("client: no longer held")
+	// ErrLost means that a lock, lease or reservation was lost or could not be renewed in
+	// time. It is also the cause of the contexts that depend on it.
+	ErrLost = errors.New("client: ownership lost")
+	// ErrReleased means that the caller released a lock or lease. It is also the cause of the
+	// contexts that depend on it.
 	ErrReleased = errors.New("client: released")
-	// ErrFenced is of a write that came too late: its token counts no more.
-	ErrFenced = errors.New("client: the token counts no more")
-	// ErrDeadlock is of an Acquire that would wait for somebody who waits for it.
+	// ErrFenced means that a write was rejected because its fencing token is stale.
+	ErrFenced = errors.New("client: fencing token is stale")
+	// ErrDeadlock is returned by Acquire if waiting for the lock would deadlock.
 	ErrDeadlock = errors.New("client: deadlock")
-	// ErrNoLeader is Election.Leader's when nobody leads.
-	ErrNoLeader = errors.New("client: nobody leads")
-	// ErrNoMember is of a pool that is empty, or has nobody in rotation.
+	// ErrNoLeader is returned by Election.Leader if there is no leader.
+	ErrNoLeader = errors.New("client: the election has no leader")
+	// ErrNoMember means that a pool is empty or has no member in rotation.
 	ErrNoMember = errors.New("client: no member to pick")
 	// ErrUnknownOutcome means that a command ran once or not at all: its reply was
 	// lost, or the server answered UNKNOWN. The error also wraps that cause.
@@ -143,7 +144,7 @@ func await[T any](ctx context.Context, request func() (T, error), discard func(T
 // scan reads an array of texts, integers and arrays. An *any takes any element.
 func scan(reply []any, into ...any) error {
 	if len(reply) != len(into) {
-		return fmt.Errorf("client: a reply of %d elements, where %d belong", len(reply), len(into))
+		return fmt.Errorf("client: reply has %d elements, expected %d", len(reply), len(into))
 	}
 	for i, element := range reply {
 		var ok bool
@@ -158,7 +159,7 @@ func scan(reply []any, into ...any) error {
 			*p, ok = element, true
 		}
 		if !ok {
-			return fmt.Errorf("client: element %d of a reply is a %T", i, element)
+			return fmt.Errorf("client: reply element %d has unexpected type %T", i, element)
 		}
 	}
 	return nil

@@ -1,5 +1,7 @@
 // Package client provides locks, elections, leases, watches, server pools, HTTP load
 // balancing and queues on coordd, over a go-redis client that the program supplies.
+// It is one of the three packages meant for users, with [coordd/server] and
+// [coordd/server/servertest].
 //
 //	lock, err := client.Acquire(ctx, db, "nightly-report", client.LockConfig{})
 //	if err != nil {
@@ -8,17 +10,15 @@
 //	defer lock.Unlock()
 //	return report(lock.Context(ctx))
 //
-// Everything here that holds something for a time (a Lock, a Lease, a leadership,
-// a reserved Item) keeps it by itself, and counts it as lost while the server
-// still holds it: a tenth of the time before that is over, by this machine's
-// monotonic clock, counted from before the request was sent that was last
-// answered. So a process whose connection fails stops in time. Two things no
-// client can see: that it was stopped as a whole (a signal, a suspended machine)
-// until it goes on, and that a server's clock was set forward. Lock.Fence is for
-// those: it has the server refuse a write that comes too late.
+// A Lock, a Lease, a leadership term and a reserved Item are renewed automatically.
+// Each is reported as lost before the server expires it: once 90% of its TTL has
+// passed, on the local monotonic clock, since the last confirmed renewal was sent.
+// A process that loses its connection therefore stops in time. A client cannot detect
+// that it is suspended until it resumes, or that a server's clock jumped forward.
+// Lock.Fence covers both cases: the server rejects a write with a stale token.
 //
-// The connection is any client of go-redis. Its ReadTimeout bounds for how long
-// a request waits at the server at a time, and is respected.
+// Any go-redis client can be used. Blocking requests wait for less than its
+// ReadTimeout and are then sent again.
 //
 // The default retry options of go-redis are safe here. When a reply is lost,
 // Lock.Fence, Lease.Do, Queue.Push, Pool.Pick and Pool.PickLeast are not sent again
@@ -26,10 +26,10 @@
 // OnError; that item returns after its lease and has used one try. All other
 // operations are safe to repeat and are retried.
 //
-// An Acquire that waits has a connection or two to itself, unless half of the pool
-// is in use: then it waits here and asks now and then, behind those who wait in
-// the server. An idle worker of Queue.Work, a watch and a PoolView have one each. So
-// where many wait, PoolSize should be more than twice their number.
+// A waiting Acquire occupies one or two connections. If half of the connection pool
+// is in use it polls instead, and callers in the server's wait queue go first. Each
+// idle worker of Queue.Work, watch and PoolView occupies one connection. Set PoolSize
+// to more than twice the number of concurrent waiters.
 //
-// All types are safe for many goroutines.
+// All types are safe for concurrent use.
 package client

@@ -13,18 +13,17 @@ import (
 	"coordd/internal/wait"
 )
 
-// ElectionConfig says how a candidate stands for an election. The zero value is
-// a good one.
+// ElectionConfig configures a candidate. The zero value is valid.
 type ElectionConfig struct {
-	// ID is what others see of the candidate (Leader), as a host and port. Empty:
-	// a random name. It need not be unique.
+	// ID identifies the candidate in Leader, for example as host:port. It need not be unique.
+	// Empty means a random name.
 	ID string
-	// TTL is how long a leader that is silent stays leader. 0 means 10 s.
+	// TTL is how long a leader keeps its term without a renewal. 0 means 10 s.
 	TTL time.Duration
 }
 
-// Election is a candidate in an election: of all who campaign under one name one
-// leads at a time. It is a lock whose holder others can see.
+// Election is a candidate in a leader election. At most one of the candidates that use the
+// same name leads at a time. It is built on a Lock whose owner others can read.
 type Election struct {
 	db   Doer
 	name string
@@ -34,7 +33,7 @@ type Election struct {
 	term *Lock      // the latest that this candidate has won; nil: none yet
 }
 
-// NewElection makes a candidate. It asks nothing of the server.
+// NewElection returns a candidate. It does not contact the server.
 func NewElection(db Doer, name string, cfg ElectionConfig) *Election {
 	if cfg.ID == "" {
 		cfg.ID = rand.Text()
@@ -45,10 +44,10 @@ func NewElection(db Doer, name string, cfg ElectionConfig) *Election {
 	return &Election{db: db, name: name, cfg: cfg}
 }
 
-// Campaign waits until this candidate leads, in the order of those who came, or
-// until ctx ends. The term that it returns is a lock: its Context ends when
-// another may lead, its Token is larger than those of all leaders before, and its
-// Fence carries out writes that a leader of the past cannot make.
+// Campaign waits until this candidate is elected or ctx ends. Candidates are elected in order
+// of arrival. The term is returned as a Lock: its Context ends when another candidate may
+// lead, its Token exceeds those of all earlier leaders, and its Fence rejects the writes of a
+// former leader.
 func (e *Election) Campaign(ctx context.Context) (*Lock, error) {
 	// Each term has an owner of its own: a process that was started again must not
 	// share the token of one that is still about.
@@ -63,11 +62,11 @@ func (e *Election) Campaign(ctx context.Context) (*Lock, error) {
 	return term, nil
 }
 
-// Run campaigns and leads, term after term, until ctx ends, the servers refuse the
-// campaign, or lead returns something other than what ended its term. While no
-// server can be reached it goes on trying. lead is called when this candidate
-// leads; its ctx ends when it no longer does, and it must return then. Between
-// its return and the next term others may lead.
+// Run campaigns, calls lead once elected, and campaigns again if the term is lost or lead
+// returns ErrFenced. It returns when ctx ends, the server rejects the campaign, or lead
+// returns for another reason. It retries while no server can be reached. The context passed to
+// lead ends with the term, and lead must then return. Other candidates may lead between two
+// terms.
 func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, term *Lock) error) error {
 	for {
 		term, err := e.Campaign(ctx)
@@ -93,8 +92,8 @@ func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, term 
 	}
 }
 
-// Resign gives up the term that this candidate leads in: the next in the row
-// leads at once. It returns ErrNotHeld when this one leads no more, or never has.
+// Resign ends this candidate's term, so that the next waiting candidate is elected at once. It
+// returns ErrNotHeld if the term was lost or the candidate was never elected.
 func (e *Election) Resign() error {
 	e.mu.Lock()
 	term := e.term
@@ -105,13 +104,13 @@ func (e *Election) Resign() error {
 	return term.Unlock()
 }
 
-// Leader is who leads.
+// Leader identifies the leader of an election.
 type Leader struct {
-	ID    string // the candidate's
-	Token int64  // of its term
+	ID    string // its ElectionConfig.ID
+	Token int64  // the fencing token of its term
 }
 
-// Leader asks who leads now. ErrNoLeader: nobody does.
+// Leader returns the current leader, or ErrNoLeader if there is none.
 func (e *Election) Leader(ctx context.Context) (Leader, error) {
 	reply, err := e.db.Do(ctx, "LOCKINFO", e.name).Result()
 	if errors.Is(err, redis.Nil) {
@@ -132,9 +131,9 @@ func (e *Election) Leader(ctx context.Context) (Leader, error) {
 	return Leader{owner, token}, nil
 }
 
-// Watch tells who leads: now, and whenever that changes. While nobody leads, or
-// nobody can be asked, it tells nothing. It asks every third of the TTL; a term
-// that is shorter may go unseen. The channel is closed when ctx ends.
+// Watch sends the current leader and then each new one. It sends nothing while there is no
+// leader or no server can be reached. It polls every third of the TTL, so it may miss a
+// shorter term. The channel is closed when ctx ends.
 func (e *Election) Watch(ctx context.Context) <-chan Leader {
 	told := make(chan Leader)
 	go func() {

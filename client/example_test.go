@@ -31,10 +31,10 @@ func Example() {
 	}
 }
 
-// report is a job that must not be done by two at a time. Its context ends when
-// the lock is lost.
+// report is a job that must not run concurrently. Its context ends when the lock
+// is lost.
 func report(ctx context.Context) error {
-	fmt.Println("reporting, alone:", ctx.Err() == nil)
+	fmt.Println("reporting with the lock held:", ctx.Err() == nil)
 	return nil
 }
 
@@ -49,7 +49,7 @@ func ExampleLock_Fence() {
 	err = lock.Fence(ctx, "HSET", "{ledger}:balance", "ann", 100).Err()
 	switch {
 	case errors.Is(err, client.ErrFenced), errors.Is(err, client.ErrLost):
-		fmt.Println("somebody else has taken over")
+		fmt.Println("another owner has the lock")
 	case err != nil:
 		log.Fatal(err)
 	default:
@@ -62,12 +62,12 @@ func ExampleTryAcquire() {
 	db := redis.NewClient(&redis.Options{Addr: addr})
 	lock, err := client.TryAcquire(ctx, db, "cleanup", client.LockConfig{})
 	if errors.Is(err, client.ErrHeld) {
-		return // another is at it
+		return // another process is running the job
 	}
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("it is ours")
+	fmt.Println("acquired")
 	if err := lock.Unlock(); err != nil {
 		log.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func ExampleElection_Run() {
 		}
 		fmt.Println(leader.ID, "leads")
 		stop()       // as an interrupt would
-		<-ctx.Done() // lead, until another may
+		<-ctx.Done() // lead until the term ends
 		return nil
 	})
 	fmt.Println(err)
@@ -167,9 +167,9 @@ func TestExamples(t *testing.T) {
 		name, want string
 		run        func()
 	}{
-		{"", "reporting, alone: true\n", Example},
+		{"", "reporting with the lock held: true\n", Example},
 		{"Lock_Fence", "written\n", ExampleLock_Fence},
-		{"TryAcquire", "it is ours\n", ExampleTryAcquire},
+		{"TryAcquire", "acquired\n", ExampleTryAcquire},
 		{"Election_Run", "node-1 leads\ncontext canceled\n", ExampleElection_Run},
 		{"Pool", "a request goes to 10.0.0.1:8080\n", ExamplePool},
 		{"Queue", "sending to ann\n<nil>\n", ExampleQueue},

@@ -12,24 +12,24 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// LockConfig says how a lock is taken. The zero value is a good one.
+// LockConfig configures a Lock. The zero value is valid.
 type LockConfig struct {
-	// TTL is how long the server keeps the lock for a holder that it does not hear
-	// of. 0 means 10 s. A short one finds a dead holder sooner; one below some
-	// seconds is lost when a leader of the servers dies.
+	// TTL is how long the server keeps the lock without a renewal. 0 means 10 s. A shorter TTL
+	// frees a dead owner's lock sooner, but one below a few seconds may not outlast a
+	// failover.
 	TTL time.Duration
-	// Owner is who takes the lock, as LOCKINFO shows it. Empty: a random name, one
-	// for each Lock. The same owner taking the lock twice has it twice, as one: that
-	// is for a program that takes it up again after a restart.
+	// Owner is the holder's name in LOCKINFO. Empty means a random name for each Lock.
+	// Acquiring a lock again with the same owner shares the existing hold, which lets a
+	// program resume after a restart.
 	Owner string
-	// Shared takes it together with others who share it, for reading.
+	// Shared acquires a read lock, which other shared owners can hold at the same time.
 	Shared bool
-	// Permits is for how many at a time the lock is, where it is not for one. All
-	// must say the same. The server refuses it together with Shared.
+	// Permits, if set, makes the lock a semaphore for that many owners. All owners must use
+	// the same value. The server rejects it together with Shared.
 	Permits int
-	// Lease, if set, holds the lock until Unlock or the end of the lease; TTL must be
-	// 0. Owner gets a random suffix. The lock is not renewed by itself, so only Fence
-	// notices if somebody deletes it.
+	// Lease, if set, holds the lock until Unlock or the end of the lease; TTL must be 0. Owner
+	// gets a random suffix. The lock has no renewals of its own, so only Fence notices if it
+	// is deleted.
 	Lease *Lease
 }
 
@@ -39,8 +39,7 @@ const defaultTTL = 10 * time.Second
 // many connections are in use, and half of what it waits at most.
 const crowdedPause = 250 * time.Millisecond
 
-// Lock is a lock that was acquired and is being kept: it is renewed at a third
-// of its TTL until Unlock, or until it is lost.
+// Lock is an acquired lock. It is renewed every third of its TTL until it is unlocked or lost.
 type Lock struct {
 	db     Doer
 	name   string
@@ -55,10 +54,9 @@ type Lock struct {
 	unlocked error // what Unlock has returned
 }
 
-// Acquire takes the lock name, and waits for it in the server until it has it or
-// ctx ends: in the order of those who came, as long as the pool of connections has
-// room. Servers that cannot be reached are asked again, for a TTL. ctx has no part
-// in what becomes of the lock afterwards.
+// Acquire waits until it holds the named lock or ctx ends. Waiters are served in order of
+// arrival unless half of the connection pool is in use. If no server can be reached, it
+// retries for one TTL. ctx applies only to this call, not to the Lock.
 func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, error) {
 	if cfg.Lease != nil {
 		if cfg.TTL != 0 {
@@ -75,7 +73,7 @@ func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, 
 	return l, nil
 }
 
-// TryAcquire is Acquire that does not wait: ErrHeld when another has the lock.
+// TryAcquire is Acquire without waiting. It returns ErrHeld if another owner holds the lock.
 func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, error) {
 	if cfg.Lease != nil && cfg.TTL != 0 {
 		return nil, errTTLWithLease
@@ -273,33 +271,32 @@ func (l *Lock) giveUp() {
 	l.db.Do(ctx, "UNLOCK", l.name, l.cfg.Owner) // what fails here, the server's clock does
 }
 
-// Token is the fencing token: larger than those of all who had the lock before.
-// It stays the same as long as the lock is held.
+// Token returns the fencing token, which exceeds those of all earlier holders. It does not
+// change while the lock is held.
 func (l *Lock) Token() int64 { return l.token }
 
-// Name is the name of the lock.
+// Name returns the name of the lock.
 func (l *Lock) Name() string { return l.name }
 
-// Owner is the name under which the lock is held.
+// Owner returns the name under which the lock is held.
 func (l *Lock) Owner() string { return l.cfg.Owner }
 
-// Done is closed when the lock is no longer held: it was lost, or unlocked.
+// Done is closed when the lock is lost or unlocked.
 func (l *Lock) Done() <-chan struct{} { return l.lease.ctx.Done() }
 
-// Err is nil while the lock is held, ErrLost after it was lost, ErrReleased after
-// Unlock. It asks the clock, not the server.
+// Err returns nil while the lock is held, ErrLost after it was lost, and ErrReleased after
+// Unlock. It does not contact the server.
 func (l *Lock) Err() error { return l.lease.err() }
 
-// Context returns a context for the work that the lock is for. It ends with ctx,
-// or with the lock; context.Cause then tells which: ErrLost or ErrReleased.
+// Context returns a context that ends with ctx or with the lock. In the second case,
+// context.Cause returns ErrLost or ErrReleased.
 func (l *Lock) Context(ctx context.Context) context.Context { return l.lease.under(ctx) }
 
-// Fence carries out a write under the lock's token: it is refused, with ErrFenced,
-// when anybody has taken the lock since, even if this process has not found out
-// yet. The first write of all under a name is refused as soon as the lock has
-// ended. args are those of the command, as for Do of go-redis; its keys must be of
-// the group of the lock's name. The write runs at most once: if its reply is lost,
-// the error is ErrUnknownOutcome.
+// Fence runs a write under the lock's fencing token. It fails with ErrFenced if another owner
+// has acquired the lock since, even if this process has not noticed yet. The first fenced
+// write under a name also fails once the lock has expired or been released. args are the
+// command, as for Do in go-redis; its keys must be in the same Raft group as the lock. The
+// write runs at most once: if its reply is lost, the error is ErrUnknownOutcome.
 func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	all := append([]any{"FENCE", l.name, l.token}, args...)
 	if err := l.Err(); errors.Is(err, ErrLost) {
@@ -310,10 +307,10 @@ func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	return cmd
 }
 
-// Unlock gives the lock back. It returns ErrNotHeld when it was lost before: what
-// was done last may have been done beside another holder. Without a server it
-// fails after some time, and the lock ends by itself; under a Lease, the release is
-// retried in the background. To call it again is allowed, and does nothing.
+// Unlock releases the lock. It returns ErrNotHeld if the lock was already lost, in which case
+// the caller's last work may have overlapped with another holder's. If no server can be
+// reached, it fails and the lock expires by itself; under a Lease, the release is retried in
+// the background. Later calls return the same result.
 func (l *Lock) Unlock() error {
 	l.unlock.Do(func() {
 		if l.Err() != nil {

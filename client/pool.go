@@ -11,30 +11,30 @@ import (
 	"coordd/internal/wait"
 )
 
-// Pool is a pool of members, usually the addresses of servers: who is alive is in
-// it, and clients pick one at a time, in one sequence for all of them. It is an
-// ordinary set, or a sorted set with weights for scores.
+// Pool is a set of live members, usually server addresses. Clients pick members from one
+// rotation that they all share. It is stored as an ordinary set, or as a sorted set whose
+// scores are weights.
 type Pool struct {
 	db   Doer
 	name string
 }
 
-// NewPool makes a Pool. It asks nothing of the server.
+// NewPool returns a Pool. It does not contact the server.
 func NewPool(db Doer, name string) *Pool { return &Pool{db, name} }
 
-// MemberConfig says how a member is registered. The zero value is a good one.
+// MemberConfig configures a Member. The zero value is valid.
 type MemberConfig struct {
-	// Weight is the member's share of picks, against the others'. 0 means that all
-	// are alike; then none in the pool may have a weight.
+	// Weight is the member's relative share of picks. 0 means an unweighted pool, in which no
+	// member may have a weight.
 	Weight float64
-	// TTL is how long a member that is silent stays in the pool. 0 means 10 s.
+	// TTL is how long the member stays in the pool without a heartbeat. 0 means 10 s.
 	TTL time.Duration
 	// Lease, if set, keeps the member in the pool instead of a heartbeat; TTL must be
 	// 0. The member is not registered again after the lease ends or it is removed.
 	Lease *Lease
 }
 
-// Member is a membership that is being kept alive.
+// Member is a registration in a Pool that is kept alive.
 type Member struct {
 	pool *Pool
 	name string
@@ -59,9 +59,9 @@ end
 redis.call('PEXPIREMEMBER', KEYS[1], ARGV[1], ARGV[2])
 return 1`
 
-// Register puts a member into the pool and keeps it there, with a heartbeat at a
-// third of its TTL, until Leave, or until this process falls silent. One that was
-// away too long is registered again. ctx is for the first registration alone.
+// Register adds a member to the pool and sends a heartbeat every third of its TTL until Leave.
+// A member that has expired is added again by the next heartbeat. ctx applies only to this
+// call.
 func (p *Pool) Register(ctx context.Context, member string, cfg MemberConfig) (*Member, error) {
 	if cfg.Lease != nil {
 		return p.registerLeased(ctx, member, cfg)
@@ -117,9 +117,8 @@ func (m *Member) run(ctx context.Context) {
 	}
 }
 
-// Err is the error of the last heartbeat, nil if it went well. A member whose
-// heartbeats fail for its TTL has left the pool until one succeeds. Under a
-// Lease, it is the lease's Err.
+// Err returns the error of the last heartbeat, or nil. If heartbeats fail for a whole TTL, the
+// member is out of the pool until one succeeds. Under a Lease, Err returns the lease's Err.
 func (m *Member) Err() error {
 	if m.cfg.Lease != nil {
 		return m.cfg.Lease.Err()
@@ -129,8 +128,8 @@ func (m *Member) Err() error {
 	return m.err
 }
 
-// Leave takes the member out of the pool at once. When it fails, the member
-// leaves by itself after its TTL, or with its Lease. Leave is called once.
+// Leave removes the member from the pool. If it fails, the member expires after its TTL or
+// with its Lease. Call it only once.
 func (m *Member) Leave(ctx context.Context) error {
 	if m.cfg.Lease == nil {
 		m.stop()
@@ -149,15 +148,15 @@ func (m *Member) Leave(ctx context.Context) error {
 	return m.pool.db.Do(ctx, word, m.pool.name, m.name).Err()
 }
 
-// Pick answers the member whose turn it is, by weight, leaving some out: those
-// that the caller has just found unreachable, say. ErrNoMember: there is none.
-// It takes at most one turn: if the reply is lost, the error is ErrUnknownOutcome.
+// Pick returns the next member by weighted round robin, or ErrNoMember if there is none. It
+// skips the members in except, such as those that the caller could not reach. It advances the
+// rotation at most once: if the reply is lost, the error is ErrUnknownOutcome.
 func (p *Pool) Pick(ctx context.Context, except ...string) (string, error) {
 	return picked(doOnce(ctx, p.db, p.args(nil, except)...))
 }
 
-// PickFor answers the same member for the same subject as long as that is in the
-// pool: when another leaves, only its subjects move.
+// PickFor returns the same member for a subject while that member is in the pool. When a
+// member leaves, only its subjects move.
 func (p *Pool) PickFor(ctx context.Context, subject string, except ...string) (string, error) {
 	return picked(p.db.Do(ctx, p.args([]any{"HASH", subject}, except)...))
 }
@@ -192,18 +191,16 @@ func (p *Pool) markDown(ctx context.Context, member string, d time.Duration) err
 	return doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "DOWN", "PX", millis(d)).Err()
 }
 
-// Load is a member that was picked because it had the least to do, and has this
-// to do now.
+// Load is a pick made by PickLeast. It counts towards its member's load until Done.
 type Load struct {
 	Member string
 	ticket int64
 	pool   *Pool
 }
 
-// PickLeast answers the member with the fewest picks under way for its weight.
-// Done tells that this one is over; it is taken for over after most, 0 meaning
-// 30 s, so a caller that dies is no load for ever. The same goes for a pick whose
-// reply is lost (ErrUnknownOutcome).
+// PickLeast returns the member with the fewest open picks for its weight. The pick stays open
+// until Load.Done, or expires after most (0 means 30 s) in case the caller dies. A pick whose
+// reply is lost (ErrUnknownOutcome) expires in the same way.
 func (p *Pool) PickLeast(ctx context.Context, most time.Duration, except ...string) (*Load, error) {
 	how := []any{"LEAST"}
 	if most != 0 {
@@ -223,8 +220,7 @@ func (p *Pool) PickLeast(ctx context.Context, most time.Duration, except ...stri
 	return load, nil
 }
 
-// Done gives the pick back. That it has lapsed, or was given back before, is no
-// error.
+// Done closes the pick. It is not an error if the pick has expired or is already closed.
 func (l *Load) Done(ctx context.Context) error {
 	return doIdempotent(ctx, l.pool.db, "PICKDONE", l.pool.name, l.ticket).Err()
 }

@@ -14,34 +14,33 @@ import (
 	"coordd/internal/wait"
 )
 
-// QueueConfig says how a queue is worked off. The zero value is a good one.
+// QueueConfig configures a Queue. The zero value is valid.
 type QueueConfig struct {
-	// Lease is how long an item is kept for a worker that is silent; then another
-	// gets it. A handler may take longer: it is prolonged meanwhile. 0 means 30 s.
+	// Lease is how long an item stays reserved without a renewal, before another worker can
+	// get it. It is renewed while the handler runs. 0 means 30 s.
 	Lease time.Duration
-	// MaxTries is how often an item is tried before it goes to the list of the dead.
-	// 0: for ever.
+	// MaxTries is how many times an item is delivered before it moves to the dead-letter list.
+	// 0 means no limit.
 	MaxTries int
-	// RetryDelay is after how long an item comes back whose handler failed. 0 means 1 s.
+	// RetryDelay is how long an item waits after its handler fails. 0 means 1 s.
 	RetryDelay time.Duration
-	// Worker is this worker's name. Empty: a random one.
+	// Worker is this worker's name. Empty means a random name.
 	Worker string
-	// OnError is told of what goes wrong beside handlers: a server that cannot be
-	// reached, an item that was lost (ErrLost). It must not wait. nil: nobody is.
+	// OnError, if set, is called with errors other than those of handlers, such as an
+	// unreachable server or a lost reservation (ErrLost). It must not block.
 	OnError func(error)
 }
 
-// Queue is a queue of texts that loses nothing: an item is gone when its handler
-// has succeeded, and not before. Every item is handled at least once; twice when
-// a worker dies, or loses sight of the servers, before it has said that it is
-// done. The queue is an ordinary list.
+// Queue is a work queue of strings with at-least-once delivery. An item is removed only after
+// its handler has succeeded. It is delivered again if its worker dies or is disconnected
+// before acknowledging it. The queue is stored as an ordinary list.
 type Queue struct {
 	db   Doer
 	list string
 	cfg  QueueConfig
 }
 
-// NewQueue makes a Queue. It asks nothing of the server.
+// NewQueue returns a Queue. It does not contact the server.
 func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 	if cfg.Lease == 0 {
 		cfg.Lease = 30 * time.Second
@@ -58,9 +57,8 @@ func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 	return &Queue{db, list, cfg}
 }
 
-// Push puts items behind those that are there. When it has returned nil they are
-// kept on a majority of the servers. After ErrUnknownOutcome they were pushed once
-// or not at all.
+// Push adds items to the end of the queue. If it returns nil, a majority of the servers has
+// stored them. After ErrUnknownOutcome they were pushed once or not at all.
 func (q *Queue) Push(ctx context.Context, items ...string) error {
 	args := []any{"LPUSH", q.list}
 	for _, item := range items {
@@ -72,17 +70,16 @@ func (q *Queue) Push(ctx context.Context, items ...string) error {
 // Item is an item that is reserved for this worker.
 type Item struct {
 	Value  string
-	Tries  int64 // how often it has been handed out, this time included
+	Tries  int64 // the number of deliveries, including this one
 	ticket int64
 }
 
-// Work hands items to handle, so many at a time (the pool of connections should be
-// more than twice as large), until ctx ends; then it takes no
-// more, waits for the handlers that run, and returns nil. An item whose handler
-// returns nil is done; with an error it comes back after RetryDelay. A handler's
-// own ctx does not end with Work's, but with its item's reservation (ErrLost):
-// another worker may have it then. What the server refuses (WRONGTYPE ...) ends
-// Work with that error, in the same way.
+// Work calls handle for each item, up to concurrency at a time. The connection pool should be
+// more than twice that size. An item is removed if handle returns nil, and otherwise delivered
+// again after RetryDelay. When ctx ends, Work stops reserving items, waits for the running
+// handlers and returns nil. An error reply such as WRONGTYPE stops it in the same way, and is
+// returned. A handler's context does not end with ctx, but when its reservation is lost
+// (ErrLost) and another worker may have the item.
 func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx context.Context, item Item) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -178,7 +175,7 @@ func (q *Queue) settle(ctx context.Context, l *lease, end []any) error {
 		released, err := cmd.send(ctx)
 		switch {
 		case err == nil && !released:
-			return fmt.Errorf("%w: the reservation of an item of %s", ErrLost, q.list)
+			return fmt.Errorf("%w: reservation of an item in %s", ErrLost, q.list)
 		case err == nil || isFinal(err) || l.err() != nil:
 			return err
 		}

@@ -63,7 +63,7 @@ func TestWatchRequestsAndUpdates(t *testing.T) {
 		"compaction drops a partial state": {"old",
 			[]any{errCompacted, page("p1", a), errCompacted, page("c1", b, syncedEvent), denied},
 			"old, 0, p1, 0, c1 BLOCK 1500", "reset set:b @c1, NOPERM denied"},
-		"malformed reply": {"", []any{"OK"}, "0", "client: a reply of 0 elements, where 2 belong (CHANGES)"},
+		"malformed reply": {"", []any{"OK"}, "0", "client: reply has 0 elements, expected 2 (CHANGES)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

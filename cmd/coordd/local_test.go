@@ -519,7 +519,7 @@ func TestAnswersThatAreNone(t *testing.T) {
 		err   error
 		want  string
 	}{
-		{resp.Error("LOADING soon"), nil, `ROLE: unexpected answer "LOADING soon"`},
+		{resp.Error("LOADING soon"), nil, `ROLE: unexpected reply "LOADING soon"`},
 		{resp.Error("NOAUTH Authentication required."), nil, errRefused.Error()},
 		{resp.Error("NOPERM User default has no permissions to run the 'role' command"), nil, errRefused.Error()},
 		{resp.Reply{}, io.EOF, "ROLE: EOF"},

@@ -106,7 +106,7 @@ func (w clusterWatch) ask(ctx context.Context, addr string) (info string, err er
 		return "", answerError("ROLE", r, err)
 	}
 	if role := r.Elems[0].Str; role != "master" && role != "slave" {
-		return "", fmt.Errorf("ROLE answers %q", role)
+		return "", fmt.Errorf("unexpected role %q", role)
 	}
 	r, err = client.Do("INFO", "raft")
 	if err != nil || r.Kind != resp.BulkKind && r.Kind != resp.VerbatimKind {
@@ -122,7 +122,7 @@ func answerError(command string, r resp.Reply, err error) error {
 	if r.IsError() && (strings.HasPrefix(r.Str, "NOAUTH ") || strings.HasPrefix(r.Str, "NOPERM ")) {
 		return errRefused
 	}
-	return fmt.Errorf("%s: unexpected answer %q", command, r.Str)
+	return fmt.Errorf("%s: unexpected reply %q", command, r.Str)
 }
 
 // roleIn reads a node's part out of its INFO raft: "leader" or "follower" where

@@ -13,7 +13,7 @@ import (
 	"coordd/cmd/coordd/internal/remote"
 )
 
-// discover returns the shards of the source, or nil if it is no Redis Cluster.
+// discover returns the shards of the source, or nil if it is not a Redis Cluster.
 func (im *importer) discover(ctx context.Context) (*topology, error) {
 	target, err := im.cfg.Target(ctx)
 	if err != nil {
@@ -34,7 +34,7 @@ func (im *importer) discover(ctx context.Context) (*topology, error) {
 		t, err := readTopology(im.cfg.Source, source)
 		return t, sourceError(err)
 	case migrate.ReportsCluster(target):
-		im.display.notice("the source is no Redis Cluster: " + migrate.StandaloneAdvice)
+		im.display.notice("the source is not a Redis Cluster: " + migrate.StandaloneAdvice)
 	}
 	return nil, nil
 }
