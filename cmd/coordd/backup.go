@@ -79,14 +79,8 @@ type backupReport struct {
 }
 
 func describeBackup(b standalone.BackupInfo) string {
-	count := func(n int, noun string) string {
-		if n != 1 {
-			noun += "s"
-		}
-		return fmt.Sprint(n, " ", noun)
-	}
 	return fmt.Sprintf("%s in %s, taken %s from cluster %.12s",
-		count(b.Keys, "key"), count(len(b.Groups), "group"), b.Created.Format(time.RFC3339), remote.Printable(b.Cluster))
+		countOf(b.Keys, "key"), countOf(len(b.Groups), "group"), b.Created.Format(time.RFC3339), remote.Printable(b.Cluster))
 }
 
 // bulkReader concatenates bulk string replies up to the first other reply.

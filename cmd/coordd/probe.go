@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"coordd/internal/wait"
 	"coordd/resp"
 )
 
@@ -43,10 +44,8 @@ func (w clusterWatch) awaitReady(ctx context.Context) ([]string, error) {
 		if end, _ := ctx.Deadline(); missing == nil || time.Now().Before(end) || time.Since(asked) > probePatience {
 			missing = err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, probePause) {
 			return nil, fmt.Errorf("the cluster was not ready within %v: %w", time.Since(began).Round(time.Second), missing)
-		case <-time.After(probePause):
 		}
 	}
 }

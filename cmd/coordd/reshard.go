@@ -12,6 +12,7 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/reshardplan"
+	"coordd/internal/wait"
 	"coordd/ring"
 )
 
@@ -137,10 +138,8 @@ func (r *reshardRun) follow(plan reshardplan.Plan) (reshardplan.Plan, error) {
 	}
 	for heard := time.Now(); plan.Running(); {
 		progress.show(plan, time.Now())
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, reshardPoll) {
 			return plan, fmt.Errorf("interrupted: %s: %w", reshardContinues, context.Cause(ctx))
-		case <-time.After(reshardPoll):
 		}
 		switch latest, err := r.plan("STATUS"); {
 		case err == nil && latest.ID != plan.ID && latest.Groups != plan.Groups:
