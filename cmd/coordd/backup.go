@@ -51,7 +51,9 @@ func runBackup(cmd *cobra.Command, opts *remote.Options, path string) error {
 	if err := conn.Send("DUMPALL", "STREAM"); err != nil { // buffered until the file is open
 		return conn.Explain(err)
 	}
-	src := &meteredReader{r: &bulkReader{conn: conn}, progress: remote.NewProgress(cmd.ErrOrStderr())}
+	progress := remote.NewProgress(cmd.ErrOrStderr())
+	meter := &transferMeter{show: func(done int64) { progress.Update("received %s", remote.Bytes(done)) }}
+	src := io.TeeReader(&bulkReader{conn: conn}, meter)
 	report := backupReport{File: path, OK: true}
 	if path == stdio {
 		report.BackupInfo, err = standalone.CopyBackup(out, src)
@@ -59,14 +61,14 @@ func runBackup(cmd *cobra.Command, opts *remote.Options, path string) error {
 	} else {
 		report.BackupInfo, err = standalone.SaveBackup(path, src)
 	}
-	src.progress.Clear()
+	progress.Clear()
 	if err != nil {
 		return fmt.Errorf("backup failed: %w", err)
 	}
-	if report.Bytes = src.read; opts.JSON {
+	if report.Bytes = meter.done; opts.JSON {
 		return remote.WriteJSON(out, report)
 	}
-	_, err = fmt.Fprintf(out, "wrote %s (%s): %s\n", path, remote.Bytes(src.read), describeBackup(report.BackupInfo))
+	_, err = fmt.Fprintf(out, "wrote %s (%s): %s\n", path, remote.Bytes(meter.done), describeBackup(report.BackupInfo))
 	return err
 }
 
@@ -106,22 +108,4 @@ func (b *bulkReader) Read(p []byte) (int, error) {
 	n := copy(p, b.unread)
 	b.unread = b.unread[n:]
 	return n, nil
-}
-
-// meteredReader shows how much has been read.
-type meteredReader struct {
-	r           io.Reader
-	progress    *remote.Progress
-	read, total int64 // total is 0 if unknown
-}
-
-// Read implements io.Reader.
-func (m *meteredReader) Read(p []byte) (int, error) {
-	n, err := m.r.Read(p)
-	if m.read += int64(n); m.total > 0 {
-		m.progress.Update("read %s of %s", remote.Bytes(m.read), remote.Bytes(m.total))
-	} else {
-		m.progress.Update("received %s", remote.Bytes(m.read))
-	}
-	return n, err
 }

@@ -56,12 +56,7 @@ func importCommand() *cobra.Command {
 	return cmd
 }
 
-func oneRDBFile(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 || args[0] == "" {
-		return usagef(cmd, "%s needs the name of an RDB file", cmd.CommandPath())
-	}
-	return noArguments(cmd, args[1:])
-}
+var oneRDBFile = onePath("the name of an RDB file")
 
 func (f *importFlags) importFile(cmd *cobra.Command, path string) error {
 	file, size, err := openRereadable(cmd.Context(), path, cmd.InOrStdin())

@@ -64,8 +64,9 @@ func restoreCommand() *cobra.Command {
 func readBackup(cmd *cobra.Command, path string, read func(io.Reader) error) (int64, error) {
 	pipe, feed := io.Pipe()
 	defer pipe.Close()
-	src := &meteredReader{r: pipe, progress: remote.NewProgress(cmd.ErrOrStderr())}
-	defer src.progress.Clear()
+	progress := remote.NewProgress(cmd.ErrOrStderr())
+	defer progress.Clear()
+	meter := &transferMeter{show: func(done int64) { progress.Update("received %s", remote.Bytes(done)) }}
 	input := cmd.InOrStdin()
 	if path != stdio {
 		f, err := os.Open(path)
@@ -73,8 +74,8 @@ func readBackup(cmd *cobra.Command, path string, read func(io.Reader) error) (in
 			return 0, err
 		}
 		defer f.Close()
-		if info, err := f.Stat(); err == nil {
-			src.total = info.Size()
+		if info, err := f.Stat(); err == nil && info.Size() > 0 {
+			meter.show = func(done int64) { progress.Update("read %s of %s", remote.Bytes(done), remote.Bytes(info.Size())) }
 		}
 		input = f
 	}
@@ -83,6 +84,6 @@ func readBackup(cmd *cobra.Command, path string, read func(io.Reader) error) (in
 		_, err := io.Copy(feed, input)
 		feed.CloseWithError(err)
 	}()
-	err := read(src)
-	return src.read, err
+	err := read(io.TeeReader(pipe, meter))
+	return meter.done, err
 }
