@@ -36,16 +36,16 @@ func TestLeaderReplicatesWhileItSyncsButCommitsAfterwards(t *testing.T) {
 	leader := nodes[leaderOf(t, nodes, 1)]
 	propose(t, leader, "other v")
 	g := leader.Group(1)
-	term, durable := g.raft.CurrentTerm(), g.raft.LastIndex()
+	term, durable := g.replica.Raft.CurrentTerm(), g.replica.Raft.LastIndex()
 	resume := hangWrite(t, leader, diskOf(leader))
 	for _, n := range nodes {
-		eventually(t, "every node has the entry", func() bool { return n.Group(1).raft.LastIndex() > durable })
+		eventually(t, "every node has the entry", func() bool { return n.Group(1).replica.Raft.LastIndex() > durable })
 	}
 	if _, err := g.ReadIndex(t.Context()); err != nil { // the replies have had a round trip's time
 		t.Error(err)
 	}
-	if commit := g.raft.CommitIndex(); commit > g.logs.Watermark() && g.raft.CurrentTerm() == term {
-		t.Errorf("entry %d is committed, but the leader has synced only %d", commit, g.logs.Watermark())
+	if commit := g.replica.Raft.CommitIndex(); commit > g.replica.Log.Watermark() && g.replica.Raft.CurrentTerm() == term {
+		t.Errorf("entry %d is committed, but the leader has synced only %d", commit, g.replica.Log.Watermark())
 	}
 	resume()
 	requireValues(t, leader, []string{"v"})
@@ -58,8 +58,8 @@ func TestSoleVoterSyncsBeforeItAppends(t *testing.T) {
 	propose(t, n, "other v")
 	g := n.Group(1)
 	resume := hangWrite(t, n, disk)
-	if last := g.raft.LastIndex(); last > g.logs.Watermark() {
-		t.Errorf("raft counts entry %d, but only %d is synced", last, g.logs.Watermark())
+	if last := g.replica.Raft.LastIndex(); last > g.replica.Log.Watermark() {
+		t.Errorf("raft counts entry %d, but only %d is synced", last, g.replica.Log.Watermark())
 	}
 	resume()
 }
@@ -80,13 +80,13 @@ func TestFormerLeaderAcknowledgesOnlyDurableEntries(t *testing.T) {
 	g := startScripted(t, cfg).node.Group(1)
 	gate := make(chan struct{})
 	disk.hang.Store(&gate)
-	g.logs.StoreLogsAsync(bootstrapLog().withWrites(2, 1)[1:]) // left over from its own term
+	g.replica.Log.StoreLogsAsync(bootstrapLog().withWrites(2, 1)[1:]) // left over from its own term
 	synced := make(chan uint64)
 	go func() {
-		_ = g.trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
+		_ = g.replica.Transport.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
 			RPCHeader: scriptedHeader("a"), Term: 3, PrevLogEntry: 2, PrevLogTerm: 2,
 		}, new(raft.AppendEntriesResponse))
-		synced <- g.logs.Watermark()
+		synced <- g.replica.Log.Watermark()
 	}()
 	time.AfterFunc(50*time.Millisecond, func() { close(gate) }) // a correct node passes with any delay
 	if got := <-synced; got != 2 {

@@ -43,7 +43,7 @@ func TestANodeOnASlowLinkCatchesUp(t *testing.T) {
 // outrun writes until the leader's log no longer has what an absent follower needs.
 func outrun(leader *simHost, word string) {
 	g := leader.group(1)
-	for absent := g.raft.LastIndex(); g.Status().FirstLog <= absent+1; {
+	for absent := g.replica.Raft.LastIndex(); g.Status().FirstLog <= absent+1; {
 		leader.mustWrite("k "+word, time.Second)
 	}
 }
@@ -127,14 +127,14 @@ func TestADeposedLeaderPassesOnNoEntries(t *testing.T) {
 		old.mustWrite("k 1", time.Second)
 		time.Sleep(100 * time.Millisecond)
 		old.mustWrite("k 2", time.Second)
-		if err := old.group(1).transfer(next.node.Load().self()); err != nil {
+		if err := old.group(1).leadership.Transfer(next.node.Load().self); err != nil {
 			s.t.Fatal(err)
 		}
 		next.mustWrite("k 3", time.Second)
-		before := cutOff.group(1).raft.LastIndex()
+		before := cutOff.group(1).replica.Raft.LastIndex()
 		s.net.SetRefused(old.addr, cutOff.addr, false)
 		time.Sleep(2 * time.Second)
-		if last := cutOff.group(1).raft.LastIndex(); last != before {
+		if last := cutOff.group(1).replica.Raft.LastIndex(); last != before {
 			s.t.Errorf("the former leader has sent entries %d to %d", before+1, last)
 		}
 	})
@@ -149,7 +149,7 @@ func TestALogAheadOfTheStoredTermStarts(t *testing.T) {
 	p.node.stop()
 	requireHealthyDir(t, cfg.Dir)
 	p = startScripted(t, cfg)
-	if term := p.node.replica(1).raft.CurrentTerm(); term != 3 {
+	if term := p.node.host.get(1).replica.Raft.CurrentTerm(); term != 3 {
 		t.Errorf("it starts in term %d", term)
 	}
 	if p.requestVote(scriptedHeader("b"), 3, log) {

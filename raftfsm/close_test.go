@@ -13,6 +13,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/replica"
 )
 
 // requireNoLeaks fails if goroutines or descriptors outlive the test, which must not be parallel.
@@ -89,8 +92,8 @@ func TestAwaitFutureIsCancelled(t *testing.T) {
 	defer n.toys[1].mu.Unlock()
 	cancel := make(chan struct{})
 	close(cancel)
-	f := n.Group(1).raft.Apply((&entry{kind: tickEntry}).append(nil), 0)
-	if err := awaitFuture(f, cancel); !errors.Is(err, raft.ErrRaftShutdown) {
+	f := n.Group(1).replica.Raft.Apply((&entry.Entry{Kind: entry.Tick}).Encode(), 0)
+	if err := replica.AwaitFuture(f, cancel); !errors.Is(err, raft.ErrRaftShutdown) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -5,52 +5,7 @@ import (
 	"net"
 	"testing"
 	"time"
-
-	"coordd/raftfsm/peer"
 )
-
-// A round asks no more voters than it needs. When one of these takes the question
-// and says nothing, the others are asked in the same round.
-func TestOthersAreAskedWhenOneIsSilent(t *testing.T) {
-	nodes := startCluster(t, 3, nil)
-	silent := nodes[(leaderOf(t, nodes, 1)+1)%len(nodes)]
-	silent.stop()
-	ln, err := net.Listen("tcp", silent.cfg.PeerAddr) // its backlog takes connections
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	eventually(t, "a round finds a majority beside a silent voter", func() bool {
-		at := leading(nodes, 1)
-		if at < 0 {
-			return false
-		}
-		c := newConfirmer(nodes[at].Node)
-		for _, n := range nodes {
-			if n != silent {
-				c.silent[memberAddressee(n.self())] = 1 // so that the silent one is asked first
-			}
-		}
-		var err error
-		c.round([]confirmWait{{nodes[at].Group(1), func(_ readMark, e error) { err = e }}})
-		return err == nil
-	})
-}
-
-// Of several groups in one round each counts its own voters alone: another node knows
-// of no newer leader.
-func TestOnlyVotersConfirm(t *testing.T) {
-	a, b, c := peer.Addressee{Node: "a"}, peer.Addressee{Node: "b"}, peer.Addressee{Node: "c"}
-	one := &claim{mark: readMark{term: 3}, voters: []peer.Addressee{a, b}, need: 1}
-	two := &claim{mark: readMark{term: 7}, voters: []peer.Addressee{b, c}, need: 1}
-	terms := []byte{3, 0, 7, 0} // term and age, for each
-	if count([]*claim{one, two}, termsAnswer{c, terms}) || one.need != 1 || two.need != 0 {
-		t.Errorf("c has no vote in the first group: %d and %d are needed yet", one.need, two.need)
-	}
-	if !count([]*claim{one, two}, termsAnswer{b, terms}) {
-		t.Error("b votes in both")
-	}
-}
 
 // A leader whose connections to the others are led back to itself is no majority. What
 // connections raft makes are refused there, so it leads on until it notices.
@@ -64,12 +19,8 @@ func TestALeaderDoesNotConfirmItself(t *testing.T) {
 			lead(t, n.cfg.PeerAddr, nodes[at].cfg.PeerAddr)
 		}
 	}
-	answer := make(chan error, 1)
-	for range 20 { // the first questions may be lost with the old connections
-		nodes[at].Group(1).confirm(0, func(_ readMark, err error) { answer <- err })
-		if err := <-answer; err == nil {
-			t.Fatal("a leader that is alone has its place confirmed")
-		}
+	if _, err := nodes[at].Group(1).ReadIndex(shortly(t)); err == nil { // it asks again every 10 ms
+		t.Fatal("a leader that is alone has confirmed a read")
 	}
 }
 

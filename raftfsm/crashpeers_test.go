@@ -12,6 +12,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/fsm"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
 )
@@ -57,7 +60,7 @@ func startScripted(t *testing.T, cfg Config) scriptedPeers {
 func (p scriptedPeers) requestVote(from raft.RPCHeader, term uint64, l scriptedLog) (granted bool) {
 	p.t.Helper()
 	var resp raft.RequestVoteResponse
-	err := p.node.replica(1).trans.RequestVote("f", transport.SelfAddress, &raft.RequestVoteRequest{
+	err := p.node.host.get(1).replica.Transport.RequestVote("f", transport.SelfAddress, &raft.RequestVoteRequest{
 		RPCHeader: from, Term: term, LastLogIndex: l.last().Index, LastLogTerm: l.last().Term, LeadershipTransfer: true,
 	}, &resp)
 	if err != nil {
@@ -70,7 +73,7 @@ func (p scriptedPeers) requestVote(from raft.RPCHeader, term uint64, l scriptedL
 func (p scriptedPeers) appendEntries(term uint64, l scriptedLog, prev, commit uint64) (accepted bool) {
 	p.t.Helper()
 	var resp raft.AppendEntriesResponse
-	err := p.node.replica(1).trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
+	err := p.node.host.get(1).replica.Transport.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
 		RPCHeader: scriptedHeader("a"), Term: term, LeaderCommitIndex: commit,
 		PrevLogEntry: prev, PrevLogTerm: l[:prev].last().Term, Entries: l[prev:],
 	}, &resp)
@@ -84,16 +87,14 @@ func (p scriptedPeers) appendEntries(term uint64, l scriptedLog, prev, commit ui
 // until it has applied the entries up to commit.
 func (p scriptedPeers) replicate(term uint64, l scriptedLog, commit uint64) {
 	p.t.Helper()
-	g := p.node.replica(1)
-	for prev := min(g.raft.LastIndex(), l.last().Index); !p.appendEntries(term, l, prev, commit); prev-- {
+	g := p.node.host.get(1)
+	for prev := min(g.replica.Raft.LastIndex(), l.last().Index); !p.appendEntries(term, l, prev, commit); prev-- {
 		if prev == 0 {
 			p.t.Fatalf("the node accepts no entries: %+v", g.Status())
 		}
 	}
-	applied := make(chan struct{})
-	g.fsm.applied.when(commit, func() { close(applied) })
 	select {
-	case <-applied:
+	case <-g.replica.AwaitApplied(commit):
 	case <-time.After(patience):
 		p.t.Fatalf("entry %d is not applied: %+v", commit, g.Status())
 	}
@@ -102,8 +103,8 @@ func (p scriptedPeers) replicate(term uint64, l scriptedLog, commit uint64) {
 // installSnapshot sends a snapshot of all of l.
 func (p scriptedPeers) installSnapshot(term uint64, l scriptedLog) {
 	p.t.Helper()
-	f := offlineFSM(1, newToy())
-	if err := f.apply(l); err != nil {
+	f := fsm.NewOffline(1, newToy())
+	if err := f.Apply(l); err != nil {
 		p.t.Fatal(err)
 	}
 	state, err := f.Snapshot()
@@ -114,7 +115,7 @@ func (p scriptedPeers) installSnapshot(term uint64, l scriptedLog) {
 	var data bytes.Buffer
 	err = state.Persist(&writerSink{to: &data})
 	var resp raft.InstallSnapshotResponse
-	err = errors.Join(err, p.node.replica(1).trans.InstallSnapshot("f", transport.SelfAddress, &raft.InstallSnapshotRequest{
+	err = errors.Join(err, p.node.host.get(1).replica.Transport.InstallSnapshot("f", transport.SelfAddress, &raft.InstallSnapshotRequest{
 		RPCHeader: scriptedHeader("a"), SnapshotVersion: raft.SnapshotVersionMax, Term: term,
 		LastLogIndex: l.last().Index, LastLogTerm: l.last().Term, Size: int64(data.Len()),
 		Configuration: l.configuration().Data, ConfigurationIndex: l.configuration().Index,
@@ -148,7 +149,7 @@ func (l scriptedLog) with(term uint64, kind raft.LogType, data []byte) scriptedL
 }
 
 func (l scriptedLog) withMembers(term uint64, ids string) scriptedLog {
-	return l.with(term, raft.LogConfiguration, raft.EncodeConfiguration(raft.Configuration{Servers: servers(scriptedMembers(ids))}))
+	return l.with(term, raft.LogConfiguration, raft.EncodeConfiguration(cluster.Configuration(scriptedMembers(ids)...)))
 }
 
 // withWrites adds n entries that each append a value to the list "k".
@@ -156,8 +157,8 @@ func (l scriptedLog) withWrites(term uint64, n int) scriptedLog {
 	for range n {
 		index := l.last().Index + 1
 		cmd := []byte("k " + paddedValue(index, term))
-		e := entry{kind: batchEntry, now: 1, sections: []section{{origin: "a", start: index, acked: 1, first: 1, cmds: [][]byte{cmd}}}}
-		l = l.with(term, raft.LogCommand, e.append(nil))
+		e := entry.Entry{Kind: entry.Batch, Now: 1, Sections: []entry.Section{{Origin: "a", Start: index, Acked: 1, First: 1, Cmds: [][]byte{cmd}}}}
+		l = l.with(term, raft.LogCommand, e.Encode())
 	}
 	return l
 }

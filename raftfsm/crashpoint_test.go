@@ -45,7 +45,7 @@ func crashConfig(t *testing.T, dir, kind string) Config {
 func useJournal(t *testing.T, n *testNode) {
 	t.Helper()
 	if strings.HasSuffix(t.Name(), "/"+withJournal) {
-		if err := n.enableJournal(); err != nil {
+		if err := enableJournal(n); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,7 +53,7 @@ func useJournal(t *testing.T, n *testNode) {
 
 func checkpointJournal(t *testing.T, n *testNode) {
 	t.Helper()
-	if err := n.journal.Checkpoint(); err != nil {
+	if err := n.env.Journal.Checkpoint(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -126,7 +126,7 @@ func requireHealthyDir(t *testing.T, dir string) {
 // snapshotAndCompact takes a snapshot of group 1 and keeps one entry of the log.
 func snapshotAndCompact(t *testing.T, n *testNode) {
 	t.Helper()
-	r := n.Group(1).raft
+	r := n.Group(1).replica.Raft
 	rc := r.ReloadableConfig()
 	rc.TrailingLogs = 1
 	if err := errors.Join(r.ReloadConfig(rc), r.Snapshot().Error()); err != nil {
@@ -247,7 +247,7 @@ func TestCrashPointsOfAFollower(t *testing.T) {
 		if got := p.node.toys[1].list("k"); !slices.Equal(got, log.values()) {
 			t.Errorf("after catching up: %.6q, want %.6q", got, log.values())
 		}
-		got, want := p.node.Group(1).raft.GetConfiguration().Configuration(), raft.DecodeConfiguration(log.configuration().Data)
+		got, want := p.node.Group(1).replica.Raft.GetConfiguration().Configuration(), raft.DecodeConfiguration(log.configuration().Data)
 		if !slices.Equal(got.Servers, want.Servers) {
 			t.Errorf("members: %v, want %v", got, want)
 		}
@@ -255,7 +255,7 @@ func TestCrashPointsOfAFollower(t *testing.T) {
 }
 
 func requireVotesKept(p scriptedPeers, done []followerStep) {
-	term, stable := p.node.Group(1).raft.CurrentTerm(), p.node.stable.Group(1, p.node.fatal)
+	term, stable := p.node.Group(1).replica.Raft.CurrentTerm(), p.node.env.Stable.Group(1, p.node.fatal)
 	voteTerm, termErr := stable.GetUint64(keyVoteTerm)
 	candidate, err := stable.Get(keyVoteFor)
 	if err = errors.Join(err, termErr); err != nil {
@@ -280,7 +280,7 @@ func requireEntriesKept(p scriptedPeers, acked, next scriptedLog) {
 	g := p.node.Group(1)
 	for i := int(g.Status().Snapshot); i < min(len(acked), len(next)) && acked[i] == next[i]; i++ {
 		var got raft.Log
-		if err := g.logs.GetLog(acked[i].Index, &got); err != nil || got.Term != acked[i].Term || !bytes.Equal(got.Data, acked[i].Data) {
+		if err := g.replica.Log.GetLog(acked[i].Index, &got); err != nil || got.Term != acked[i].Term || !bytes.Equal(got.Data, acked[i].Data) {
 			p.t.Errorf("acknowledged entry %d of term %d is lost: term %d, %v", acked[i].Index, acked[i].Term, got.Term, err)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 
+	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -39,7 +40,7 @@ func wholeFolder(t *testing.T, kind string) Config {
 		}
 	}
 	eventually(t, "the log was cut between two snapshots", func() bool {
-		list, err := n.Group(1).snaps.FileSnapshotStore.List()
+		list, err := n.Group(1).replica.Snapshots.FileSnapshotStore.List()
 		s := n.Group(1).Status()
 		return err == nil && len(list) == 2 && s.FirstLog > 1 && s.FirstLog <= list[1].Index+1
 	})
@@ -175,7 +176,7 @@ func futureEntry(t *testing.T, dir string) {
 		last, _ := logs.LastIndex()
 		var l raft.Log
 		if err := errors.Join(logs.GetLog(last, &l), logs.StoreLog(&raft.Log{
-			Index: last + 1, Term: l.Term, Type: raft.LogCommand, Data: []byte{entryVersion + 1, 'b'},
+			Index: last + 1, Term: l.Term, Type: raft.LogCommand, Data: []byte{entry.LatestFeature + 1, 'b'},
 		})); err != nil {
 			t.Fatal(err)
 		}
@@ -191,7 +192,7 @@ func futureSnapshot(t *testing.T, dir string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = sink.Write([]byte{0, 0, 0, 1, snapshotVersion + 1})
+		_, err = sink.Write([]byte{0, 0, 0, 1, storage.SnapshotVersion + 1})
 		if err = errors.Join(err, sink.Close()); err != nil {
 			t.Fatal(err)
 		}

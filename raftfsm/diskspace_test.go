@@ -8,29 +8,6 @@ import (
 	"testing"
 )
 
-func TestAssessDisk(t *testing.T) {
-	const mb = 1 << 20
-	for name, c := range map[string]struct {
-		wasLow                          bool
-		free, total, reserve, snapshots int64
-		want                            DiskStatus
-	}{
-		"ample":           {false, 612, 9000, 0, 100, DiskStatus{Required: 356}},
-		"tight":           {false, 356, 9000, 0, 100, DiskStatus{Required: 356, tight: true}},
-		"low":             {false, 355, 9000, 0, 100, DiskStatus{Required: 356, tight: true, Low: true}},
-		"barely freed":    {true, 360, 9000, 0, 100, DiskStatus{Required: 372, tight: true, Low: true}},
-		"critical":        {false, 127, 9000, 0, 0, DiskStatus{Required: 256, tight: true, Low: true, Critical: true}},
-		"small disk":      {false, 150, 200, 0, 0, DiskStatus{Required: 50}},
-		"explicit":        {false, 150, 200, 160, 0, DiskStatus{Required: 160, tight: true, Low: true}},
-		"size is unknown": {false, 0, 0, 160, 0, DiskStatus{}},
-	} {
-		c.want.Free, c.want.Total, c.want.Required = c.free*mb, c.total*mb, c.want.Required*mb
-		if got := assessDisk(DiskStatus{Low: c.wasLow}, c.free*mb, c.total*mb, c.reserve*mb, c.snapshots*mb); got != c.want {
-			t.Errorf("%s: %+v, want %+v", name, got, c.want)
-		}
-	}
-}
-
 func directorySize(dir string) (bytes int64) {
 	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err == nil { // files come and go

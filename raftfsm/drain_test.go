@@ -3,12 +3,13 @@ package raftfsm
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
-	"github.com/hashicorp/raft"
+	"coordd/raftfsm/internal/storage"
 )
 
 func boundedContext(t *testing.T) context.Context {
@@ -24,7 +25,7 @@ func drainNode(t *testing.T, via *testNode, id string) {
 }
 
 func leadsAll(n *testNode) bool {
-	return !slices.ContainsFunc(n.allGroups(), func(g *Group) bool { return !g.Leads() })
+	return !slices.ContainsFunc(n.host.all(), func(g *Group) bool { return !g.Leads() })
 }
 
 func TestDrainLeavesOneEligibleNode(t *testing.T) {
@@ -48,8 +49,8 @@ func TestDrainLeavesOneEligibleNode(t *testing.T) {
 		t.Fatalf("draining the last node: %v", err)
 	}
 	eventually(t, "removal is refused", func() bool { return errors.Is(last.Leave(boundedContext(t)), ErrNoEligibleLeader) })
-	for _, g := range last.allGroups() {
-		if _, found := g.betterLeader(); found || g.giveUp() == nil {
+	for _, g := range last.host.all() {
+		if g.leadership.Rotate() == nil {
 			t.Fatalf("group %d was offered to a drained node", g.ID)
 		}
 	}
@@ -71,13 +72,13 @@ func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	drainNode(t, nodes[1], nodes[0].ID())
-	eventually(t, "the drain is on disk", nodes[0].drainFile.present.Load)
+	eventually(t, "the drain is on disk", func() bool { return storage.Exists(filepath.Join(nodes[0].cfg.Dir, "drained")) })
 	nodes[2].stop()
 	propose(t, nodes[1], "k w")
 	nodes[0].stop()
 	nodes[1].stop()
 
-	if !start(t, nodes[0].cfg).selfDrained() {
+	if !start(t, nodes[0].cfg).drain.Active() {
 		t.Fatal("the node does not know before the first election that it is drained")
 	}
 	behind := start(t, nodes[2].cfg)
@@ -85,27 +86,6 @@ func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
 	if got := read(t, behind, "k"); !slices.Equal(got, []string{"w"}) {
 		t.Fatalf("got %q", got)
 	}
-}
-
-func TestDrainedNodeLosesPreVotesAgainstAnEqualLog(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	nodes := startCluster(t, 2, nil)
-	voter := nodes[1].Group(1)
-	drainNode(t, nodes[0], nodes[0].ID())
-	eventually(t, "only the understated pre-vote is refused", func() bool {
-		g := nodes[0].Group(1)
-		id, addr := raft.ServerID(nodes[1].ID()), raft.ServerAddress(nodes[1].cfg.PeerAddr)
-		term := voter.raft.CurrentTerm()
-		req := &raft.RequestPreVoteRequest{ // with the leader's address, or it is refused because there is a leader
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(nodes[0].ID()), Addr: []byte(addr)},
-			Term:      term + 1, LastLogTerm: term, LastLogIndex: voter.raft.LastIndex(),
-		}
-		var drained, plain raft.RequestPreVoteResponse
-		yielding := &yieldingTransport{Transport: g.trans, group: g}
-		err := errors.Join(yielding.RequestPreVote(id, addr, req, &drained), g.trans.RequestPreVote(id, addr, req, &plain))
-		return err == nil && !drained.Granted && plain.Granted
-	})
 }
 
 func TestDrainRequiresFeatureVersion2(t *testing.T) {

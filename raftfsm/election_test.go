@@ -14,11 +14,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/simnet"
 	"coordd/raftfsm/internal/transport"
 )
 
-func (h *simHost) term() uint64 { return h.group(1).raft.CurrentTerm() }
+func (h *simHost) term() uint64 { return h.group(1).replica.Raft.CurrentTerm() }
 
 func (h *simHost) awaitStart() {
 	h.sim.t.Helper()
@@ -47,7 +49,7 @@ func TestAnInterruptedRemovalLeavesAnElectableMajority(t *testing.T) {
 		leader, followers := s.roles()
 		removed, other := followers[0], followers[1]
 		s.net.SetCut(leader.addr, other.addr, true)
-		leader.group(1).raft.RemoveServer(raft.ServerID(removed.id), 0, 0)
+		leader.group(1).replica.Raft.RemoveServer(raft.ServerID(removed.id), 0, 0)
 		time.Sleep(100 * time.Millisecond)
 		leader.kill()
 		other.mustWrite("k v", 5*time.Second)
@@ -61,14 +63,14 @@ func TestVoteAgainstASilentLeader(t *testing.T) {
 		voter, g := followers[0], followers[0].group(1)
 		voter.setIsolated(true)
 		time.Sleep(100 * time.Millisecond)
-		header, term, silent := scriptedHeader(followers[1].id), voter.term()+1, g.raft.LastContact().Add(leader.cfg.HeartbeatTimeout)
+		header, term, silent := scriptedHeader(followers[1].id), voter.term()+1, g.replica.Raft.LastContact().Add(leader.cfg.HeartbeatTimeout)
 		for _, at := range []time.Time{silent.Add(-1), silent} {
 			time.Sleep(time.Until(at))
 			var pre raft.RequestPreVoteResponse
 			var vote raft.RequestVoteResponse
 			err := errors.Join(
-				g.trans.RequestPreVote("", transport.SelfAddress, &raft.RequestPreVoteRequest{RPCHeader: header, Term: term, LastLogTerm: term}, &pre),
-				g.trans.RequestVote("", transport.SelfAddress, &raft.RequestVoteRequest{RPCHeader: header, Term: term, LastLogTerm: term}, &vote),
+				g.replica.Transport.RequestPreVote("", transport.SelfAddress, &raft.RequestPreVoteRequest{RPCHeader: header, Term: term, LastLogTerm: term}, &pre),
+				g.replica.Transport.RequestVote("", transport.SelfAddress, &raft.RequestVoteRequest{RPCHeader: header, Term: term, LastLogTerm: term}, &vote),
 			)
 			if want := at.Equal(silent); err != nil || pre.Granted != want || vote.Granted != want {
 				s.t.Errorf("%v before the timeout: pre-vote %v, vote %v, %v", silent.Sub(at), pre.Granted, vote.Granted, err)
@@ -98,7 +100,7 @@ func TestElectionsEndOnSlowDisks(t *testing.T) {
 				}
 				followers[0].mustWrite("k v", c.limit)
 				time.Sleep(time.Second)
-				if got := followers[0].group(1).raft.ReloadableConfig().HeartbeatTimeout; got != leader.cfg.HeartbeatTimeout {
+				if got := followers[0].group(1).replica.Raft.ReloadableConfig().HeartbeatTimeout; got != leader.cfg.HeartbeatTimeout {
 					s.t.Errorf("the heartbeat timeout stays at %v", got)
 				}
 			})
@@ -153,7 +155,7 @@ func TestALiveLeaderIsNotReplacedEarly(t *testing.T) {
 		"one follower takes it for crashed": func(s *sim, leader *simHost, followers []*simHost) {
 			s.refuse(followers[0], leader)
 			s.refuse(leader, followers[0])
-			s.await(100*time.Millisecond, "the follower suspects a crash", func() bool { return followers[0].node.Load().inbound.crashed(leader.id) })
+			s.await(100*time.Millisecond, "the follower suspects a crash", func() bool { return followers[0].node.Load().monitor.Inbound.Crashed(leader.id) })
 		},
 		"its accept queue is full": func(s *sim, leader *simHost, followers []*simHost) {
 			for _, h := range followers {
@@ -206,7 +208,7 @@ func TestALeaderThatCannotBeDialedResigns(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader, followers := s.roles()
 		leader.refuseInbound()
-		followers[0].mustWrite("k v", 2*unpolledAfter)
+		followers[0].mustWrite("k v", 2*monitor.UnpolledAfter)
 	})
 }
 
@@ -236,7 +238,7 @@ func TestLeadershipDoesNotGoToAVoterThatCannotWin(t *testing.T) {
 					loser = followers[1]
 				}
 				c.fault(s, leader, loser)
-				time.Sleep(2 * unheardAfter)
+				time.Sleep(6 * monitor.SurveyInterval)
 				term, placement := leader.term(), n.Placement()
 				for _, h := range s.hosts {
 					placement.Replicas[1] = append(placement.Replicas[1], h.id)
@@ -245,11 +247,11 @@ func TestLeadershipDoesNotGoToAVoterThatCannotWin(t *testing.T) {
 				if _, err := n.SetPlacement(s.ctx, n.Placement(), placement); err != nil {
 					s.t.Fatal(err)
 				}
-				time.Sleep(3 * transferPause)
+				time.Sleep(9 * time.Second)
 				if got := leader.term(); got != term {
 					s.t.Fatalf("the term rose from %d to %d", term, got)
 				}
-				if _, found := leader.group(1).successor([]Member{loser.node.Load().self()}); found {
+				if !n.monitor.Progress(1, loser.node.Load().self).CutOff {
 					s.t.Error("it would succeed a leader that stops")
 				}
 				for _, other := range s.others(loser) {
@@ -266,7 +268,7 @@ func TestAFailedTransferCanBeRepeated(t *testing.T) {
 	simulate(t, 2, nil, func(s *sim) {
 		leader, followers := s.roles()
 		n, term := leader.node.Load(), leader.term()
-		leader.group(1).trans.CloseStreams()
+		leader.group(1).replica.Transport.CloseStreams()
 		s.net.SetRefused(leader.addr, followers[0].addr, true)
 		for range 3 {
 			if n.Transfer(context.Background(), 1) == nil {
@@ -319,7 +321,7 @@ func TestFollowersPauseBetweenDialsOfALeaderThatIsNotReady(t *testing.T) {
 			h.mustWrite("k v", 2*time.Second)
 		}
 		took := time.Since(began)
-		if n := dials.Load() - before; n > int64(len(followers))*int64(took/readRetry) {
+		if n := dials.Load() - before; n > int64(len(followers))*int64(took/cluster.RetryDelay) {
 			s.t.Errorf("%d connections in %v", n, took)
 		}
 	})
@@ -364,7 +366,7 @@ func TestAReplayingNodeDoesNotStallTheGroup(t *testing.T) {
 				for range 500 {
 					ready.mustWrite("k v", 100*time.Millisecond)
 				}
-				if !replaying.group(1).trans.Replaying() {
+				if !replaying.group(1).replica.Transport.Replaying() {
 					s.t.Fatal("the replay ended too early for this test")
 				}
 				if !replaying.reads(1, time.Minute) || !slices.Equal(replaying.list(1, "k"), ready.list(1, "k")) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
 )
@@ -61,7 +62,7 @@ func failingConfig(t *testing.T) (Config, func(n *testNode, cause string)) {
 		if err := <-reported; !strings.Contains(err.Error(), cause) {
 			t.Errorf("Fatal got %q, want %q", err, cause)
 		}
-		for _, g := range n.allGroups() {
+		for _, g := range n.host.all() {
 			_, writeErr := g.Propose(t.Context(), [][]byte{nil})
 			_, readErr := g.Read(t.Context())
 			if writeErr != ErrUnavailable || readErr != ErrUnavailable || g.Leads() || g.Status().Ready || g.Snapshot() == nil {
@@ -77,11 +78,11 @@ func failingConfig(t *testing.T) (Config, func(n *testNode, cause string)) {
 
 func TestFailStopOnStateMachineErrors(t *testing.T) {
 	for cause, trigger := range map[string]func(*Group) error{
-		"Apply":               func(g *Group) error { return g.commit(entry{kind: tickEntry}) },
+		"Apply":               func(g *Group) error { return g.replica.Commit(entry.Tick, 0, 0) },
 		"Freeze":              (*Group).Snapshot,
 		"WriteTo":             (*Group).Snapshot,
 		"Hash":                (*Group).Checkpoint,
-		"malformed log entry": func(g *Group) error { return g.await(g.raft.Apply([]byte("?"), 0)) },
+		"malformed log entry": func(g *Group) error { return g.replica.Await(g.replica.Raft.Apply([]byte("?"), 0)) },
 	} {
 		t.Run(cause, func(t *testing.T) {
 			cfg, requireStopped := failingConfig(t)
@@ -100,11 +101,11 @@ func TestFailStopOnStateMachineErrors(t *testing.T) {
 func TestFailStopOnTermWriteError(t *testing.T) {
 	cfg, requireStopped := failingConfig(t)
 	n := startScripted(t, cfg).node
-	if err := n.stable.Close(); err != nil {
+	if err := n.env.Stable.Close(); err != nil {
 		t.Fatal(err)
 	}
 	var resp raft.AppendEntriesResponse
-	_ = n.Group(1).trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
+	_ = n.Group(1).replica.Transport.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
 		RPCHeader: scriptedHeader("a"), Term: 2, Entries: bootstrapLog().withWrites(2, 1),
 	}, &resp)
 	if resp.Success {
@@ -126,8 +127,8 @@ func TestFailStopOnLogReadError(t *testing.T) {
 	p.node.stop() // empties the log cache
 	n := startScripted(t, cfg).node
 	g := n.Group(1)
-	g.logs.Backend = unreadableLog{g.logs.Backend}
-	_ = g.trans.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
+	g.replica.Log.Backend = unreadableLog{g.replica.Log.Backend}
+	_ = g.replica.Transport.AppendEntries("f", transport.SelfAddress, &raft.AppendEntriesRequest{
 		RPCHeader: scriptedHeader("a"), Term: 2, PrevLogEntry: 3, PrevLogTerm: 2, LeaderCommitIndex: 3,
 	}, &raft.AppendEntriesResponse{})
 	requireStopped(n, "bad sector")

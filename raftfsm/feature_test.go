@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -9,6 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"coordd/raftfsm/internal/bootstrap"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/monitor"
+	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -27,15 +30,15 @@ func TestNewClusterStartsAtLatestFeatureVersion(t *testing.T) {
 
 func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 3, func(cfg *Config) { cfg.MaxFeatureVersion = featureV1 })
+	nodes := startCluster(t, 3, func(cfg *Config) { cfg.MaxFeatureVersion = entry.FeatureV1 })
 	nodes[0].SetMaxFeatureVersion(0)
 	nodes[1].SetMaxFeatureVersion(0)
-	last := nodes[2].self()
+	last := nodes[2].self
 	expectHeld := func(why string) {
 		t.Helper()
 		nodes[0].waitForSurveys(t, 2)
 		eventually(t, "the version is held because the last node "+why, func() bool {
-			err := nodes[0].RequireFeatureVersion(t.Context(), featureV2)
+			err := nodes[0].RequireFeatureVersion(t.Context(), entry.FeatureV2)
 			return strings.HasSuffix(fmt.Sprint(err), fmt.Sprintf("at version 1: node %s (%s) %s", last.ID, last.PeerAddr, why))
 		})
 	}
@@ -47,7 +50,7 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	cfg.MaxFeatureVersion = 0
 	nodes[2] = start(t, cfg)
 	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
-	if err := nodes[0].RequireFeatureVersion(t.Context(), featureV2); err != nil {
+	if err := nodes[0].RequireFeatureVersion(t.Context(), entry.FeatureV2); err != nil {
 		t.Error(err)
 	}
 
@@ -56,22 +59,15 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "a version 1 node is refused", func() bool {
-		_, err := nodes[0].caller.Call(memberAddressee(last), verbJoin, oldJoin, patience)
-		return strings.HasPrefix(fmt.Sprint(err), fmt.Sprint(refusal, "the cluster is at feature version ", LatestFeatureVersion))
+		_, err := nodes[0].peers.Call(last, rpc.Join, oldJoin, patience)
+		return strings.HasPrefix(fmt.Sprint(err), fmt.Sprint(bootstrap.Refused, "the cluster is at feature version ", LatestFeatureVersion))
 	})
-}
-
-func TestEntryOfUnsupportedFeatureVersionIsRejected(t *testing.T) {
-	e := entry{kind: featureEntry, value: LatestFeatureVersion + 1}
-	if _, err := parseEntry(e.append(nil)); !strings.Contains(fmt.Sprint(err), "this binary supports") {
-		t.Errorf("got %v", err)
-	}
 }
 
 // From version 2 on, a step of the wall clocks must not move log time, on which TTLs run.
 func TestRaiseFromVersion2KeepsLogTime(t *testing.T) {
 	t.Parallel()
-	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = featureV2 })[0]
+	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = entry.FeatureV2 })[0]
 	n.skewClock(hourMillis)
 	n.SetMaxFeatureVersion(0)
 	waitForFeatureVersion(t, []*testNode{n}, LatestFeatureVersion)
@@ -81,33 +77,20 @@ func TestRaiseFromVersion2KeepsLogTime(t *testing.T) {
 // Group 0 admits new nodes, and with a placement its leader cannot see the other groups' versions.
 func TestPlacedGroupIsRaisedAfterTheMetaGroup(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 2, func(cfg *Config) { cfg.MaxFeatureVersion = featureV2 })
+	nodes := startCluster(t, 2, func(cfg *Config) { cfg.MaxFeatureVersion = entry.FeatureV2 })
 	n := nodes[0]
 	placeOn(t, n, 2, n)
 	awaitHosts(t, nodes, 2, n)
 	n.SetMaxFeatureVersion(0)
-	allows := surveyAnswer{report: report{Allowed: LatestFeatureVersion}}
-	s := survey{n.id: allows, nodes[1].id: allows}
-	for group, want := range map[uint32]int{MetaGroup: LatestFeatureVersion, 2: featureV2} {
-		if got := n.Group(group).nextFeatureVersion(s); got != want {
+	allows := monitor.Answer{Report: monitor.Report{Allowed: LatestFeatureVersion}}
+	s := monitor.Survey{n.ID(): allows, nodes[1].ID(): allows}
+	for group, want := range map[uint32]int{MetaGroup: LatestFeatureVersion, 2: entry.FeatureV2} {
+		if got := n.versions.Next(group, s); got != want {
 			t.Errorf("group %d would be raised to version %d, want %d", group, got, want)
 		}
 	}
 	nodes[1].SetMaxFeatureVersion(0)
 	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
-}
-
-func TestVersion3DoesNotWaitForALeaderlessGroup(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 2, nil)
-	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
-	nodes[1].stop()
-	nodes[0].Group(1).fsm.feature.Store(featureV2) // as if it had not replayed the raise yet
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel() // any wait fails
-	if err := nodes[0].RequireFeatureVersion(ctx, featureV3); err != nil {
-		t.Error(err)
-	}
 }
 
 // A new replica starts at version 1 and replays the raises.

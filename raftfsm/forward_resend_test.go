@@ -1,33 +1,31 @@
 package raftfsm
 
 import (
-	"sync"
+	"sync/atomic"
 	"testing"
 )
 
 func TestLostReplyReachesANodeWithoutAReplica(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 2, nil)
+	var proxied atomic.Bool
+	var losing atomic.Pointer[toy] // replies are lost until one is that follows the second write
+	nodes := startCluster(t, 2, func(c *Config) {
+		if !proxied.Swap(true) {
+			behindProxy(t, c, func(kind string) bool {
+				m := losing.Load()
+				if m != nil && kind == "group2-Forward" && len(m.list("k")) == 2 {
+					losing.Store(nil)
+				}
+				return m == nil || kind != "group2-Forward"
+			})
+		}
+	})
 	host, outsider := nodes[0], nodes[1]
 	placeOn(t, host, 2, host)
 	awaitHosts(t, nodes, 2, host)
 	appendVia(t, outsider, 2, "k")
-
-	g := host.Group(2)
-	g.mu.Lock()
-	stream := g.origins[outsider.ID()]
-	delete(g.origins, outsider.ID()) // replies are lost from here on
-	g.mu.Unlock()
-	before := g.Status().Applied
-	var writer sync.WaitGroup
-	defer writer.Wait()
-	writer.Go(func() {
-		if got := appendVia(t, outsider, 2, "k"); got != 2 {
-			t.Errorf("the second write was answered as number %d", got)
-		}
-	})
-	eventually(t, "the write is applied", func() bool { return g.Status().Applied > before })
-	if stream != nil {
-		stream.Close()
+	losing.Store(host.Group(2).replica.Machine.(*toy))
+	if got := appendVia(t, outsider, 2, "k"); got != 2 || losing.Load() != nil {
+		t.Errorf("the second write was answered as number %d; a reply was lost: %v", got, losing.Load() == nil)
 	}
 }

@@ -217,7 +217,7 @@ func TestSnapshotLeavesSpaceForTheLog(t *testing.T) {
 	if err := n.Group(1).Snapshot(); err == nil || !strings.Contains(err.Error(), "does not fit") {
 		t.Fatalf("snapshot: %v", err)
 	}
-	if lost := 3<<20 - n.Group(1).fsm.unsavedBytes.Load(); lost > 0 {
+	if lost := 3<<20 - n.Group(1).replica.Backlog().UnsavedBytes; lost > 0 {
 		t.Errorf("the estimate of the next snapshot has lost %d bytes", lost)
 	}
 }

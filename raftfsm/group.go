@@ -2,245 +2,134 @@ package raftfsm
 
 import (
 	"context"
-	"errors"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"coordd/raftfsm/internal/longlock"
+	"coordd/internal/wait"
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/compaction"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/fsm"
+	"coordd/raftfsm/internal/leadership"
+	"coordd/raftfsm/internal/logtime"
+	"coordd/raftfsm/internal/membership"
+	"coordd/raftfsm/internal/proposal"
+	"coordd/raftfsm/internal/replica"
+	"coordd/raftfsm/internal/route"
 	"coordd/raftfsm/internal/storage"
-	"coordd/raftfsm/internal/transport"
-	"coordd/raftfsm/peer"
 )
 
-// Group is one Raft group as this node takes part in it. Safe for many goroutines.
+// Group is this node's replica of one Raft group. It is safe for concurrent use.
 type Group struct {
 	ID uint32
 
-	node   *Node
-	raft   *raft.Raft
-	trans  *transport.Transport
-	direct *peer.Caller // for the transport's large requests
-	logs   *storage.Log
-	snaps  *storage.SnapshotStore
-	fsm    *fsm
-	clock  clock
-	route  *Route
-	stats  groupStats
-
-	replayEnd   uint64 // the last index of the log when the replica was opened
-	pipelining  pipelining
-	pause       appendPause
-	backoff     electionBackoff // used by steer only
-	campaigning atomic.Bool     // see replaceCrashedLeader
-
-	ready     atomic.Uint64 // the term in which this node leads and may serve; 0: it may not
-	deadline  chan struct{} // capacity 1: the machine's next deadline may have changed
-	wantSnap  chan struct{} // capacity 1: enough was applied for a snapshot
-	kick      chan struct{} // capacity 1: look at raft's state again
-	committed chan struct{} // capacity 1: entries were applied that followers may not know to be committed
-	notices   chan readMark // capacity 1: what the leader has said to be committed
-	surveyed  chan struct{} // capacity 1: the node has a new survey
-	closed    chan struct{} // ends the group's goroutines
-	running   sync.WaitGroup
-	lastCheck atomic.Pointer[Checkpoint]
-	questions *rounds[func(readMark, error)] // a follower's reads, which the leader confirms
-	answers   allowance                      // of the leader, in these rounds
-
-	standby   atomic.Bool // see standby.go
-	abstains  atomic.Bool // likewise
-	floor     uint64      // the log index at which it stops abstaining
-	retiring  atomic.Bool // see retire
-	reloading sync.Mutex  // held while raft's settings are changed
-
-	lease   lease
-	ticking longlock.Mutex // held while a tick is in flight
-
-	stopOnce    sync.Once
-	raftStopped raft.Future // set by stop
-
-	mu       sync.Mutex              // guards all below
-	proposer *proposer               // not nil while ready
-	origins  map[string]*peer.Frames // streams from nodes that forward to us
-	starting bool                    // a start entry is on its way
+	replica    *replica.Replica
+	local      *route.Local // the replica with its read and write paths
+	routes     *route.Table
+	route      *Route
+	time       *logtime.Keeper
+	snapshots  *compaction.Snapshotter
+	leadership *leadership.Group
+	balancer   *leadership.Balancer
+	reconciler *membership.Reconciler
+	staleReads bool
 }
 
-// steerInterval is how often a group looks at raft's state without being told:
-// observations can be dropped, and a flap of leadership must not be missed.
-const steerInterval = 50 * time.Millisecond
+// openGroup constructs a group's components and opens its replica.
+func (n *Node) openGroup(id uint32, file storage.NodeFile) (*Group, error) {
+	g := &Group{ID: id, routes: n.routes, route: n.Route(id), staleReads: n.cfg.Reads == ReadStale}
+	var machine Machine = n.registry.Registry
+	if id != MetaGroup {
+		machine = n.cfg.NewMachine(id, file.Groups)
+	}
+	sender := n.routes.Sender(id)
+	r := n.env.New(id, machine, fsm.Hooks{
+		Deliver: func(origin string, start, first uint64, replies [][]byte) {
+			g.local.Writes.Deliver(origin, start, first, replies)
+		},
+		Applied: g.applied, Restored: sender.Restored,
+	})
+	g.replica = r
+	g.time = logtime.NewKeeper(r, logtime.Config{Surveys: n.monitor, NextVersion: n.versions.Next, Placed: n.routes.Placed})
+	g.snapshots = compaction.NewSnapshotter(r, compaction.Limits{Entries: n.cfg.SnapshotEntries, Bytes: n.cfg.SnapshotBytes, ApplyTime: n.cfg.SnapshotApplyTime}, n.disk)
+	g.leadership = &leadership.Group{Replica: r, Registry: n.registry.Registry, Progress: n.monitor.Progress}
+	g.balancer = leadership.NewBalancer(g.leadership, &n.monitor.Inbound, func() bool { return n.Groups() > 1 && !n.routes.Placed() })
+	g.reconciler = &membership.Reconciler{View: n.view, Replica: r, Leadership: g.leadership}
+	g.local = &route.Local{
+		Replica: r, Reads: n.confirmer.NewReader(r, g.time.TickWhile),
+		Writes: proposal.NewLeader(r, sender, proposal.LeaderConfig{Prepare: g.startTerm, OnServe: g.time.Reschedule.Notify, Placed: n.routes.Placed}),
+		Handler: func(name string) route.Handler {
+			if call := n.cfg.GroupCalls[name]; call != nil {
+				return func(ctx context.Context, from string, body []byte) ([]byte, error) { return call(ctx, g, from, body) }
+			}
+			return nil
+		},
+	}
+	return g, r.Open(file, func(found storage.State) error { return n.checkFiles(id, found) })
+}
 
-// resendAge is how long an answer may be overdue before commands are sent again.
-const resendAge = 2 * time.Second
-
+// run starts the group's goroutines, which end with the replica.
 func (g *Group) run() {
-	changes := make(chan raft.Observation, 16)
-	watch := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
-		switch o.Data.(type) {
-		case raft.LeaderObservation, raft.RaftState:
-			g.stats.count(o)
-			return true
-		}
-		return false
-	})
-	g.raft.RegisterObserver(watch)
-	g.goFunc(func() {
-		defer g.raft.DeregisterObserver(watch)
-		g.steer(changes)
-	})
-	g.goFunc(func() { g.trans.Serve(g.raft) })
-	g.goFunc(g.standAlone)
-	g.goFunc(g.keepTime)
-	g.goFunc(g.followSurveys)
-	g.goFunc(g.keepSnapshots)
-	g.goFunc(g.keepNotified)
-	g.goFunc(g.takeNotices)
-	g.goFunc(g.keepMembers)
+	g.replica.Start()
+	g.time.Start()
+	for _, task := range []func(){g.followRaft, g.maintain, g.snapshots.Run, g.local.Writes.AnnounceCommits} {
+		g.replica.Go(task)
+	}
 }
 
-func (g *Group) goFunc(f func()) {
-	g.running.Add(1)
-	go func() {
-		defer g.running.Done()
-		f()
-	}()
-}
-
-// steer keeps the outbox turned to the leader, and this node ready to serve
-// when it is the leader itself.
-func (g *Group) steer(changes <-chan raft.Observation) {
-	t := time.NewTimer(steerInterval)
-	defer t.Stop()
+// followRaft keeps the components in step with raft's role and leader.
+func (g *Group) followRaft() {
+	r, elections, timer := g.replica, leadership.Elections{Group: g.leadership}, time.NewTimer(cluster.PollInterval)
+	defer timer.Stop()
+	defer g.local.Writes.StepDown()
 	for {
-		g.look()
+		g.routes.UpdateStandby(g.local)
+		if elections.Update(); !g.local.Writes.Update() {
+			g.routes.Follow(g.ID)
+		}
 		select {
-		case <-changes:
-		case <-g.kick:
-		case <-t.C:
-			t.Reset(g.node.idle.pollDelay(g.ID, steerInterval))
-			g.route.resendOverdue()
-		case <-g.closed:
-			g.stepDown()
+		case <-r.Changed:
+		case <-timer.C:
+			timer.Reset(r.Env.Idle.PollDelay(g.ID, cluster.PollInterval))
+			g.routes.Sender(g.ID).ResendOverdue()
+		case <-r.Context.Done():
 			return
 		}
 	}
 }
 
-func (g *Group) look() {
-	g.updateStandby()
-	g.adjustTimeouts()
-	g.replaceCrashedLeader()
-	leads, term := g.raft.State() == raft.Leader, g.raft.CurrentTerm()
-	if r := g.ready.Load(); r != 0 && (!leads || r != term) {
-		g.stepDown()
-	}
-	if leads {
-		if g.ready.Load() == 0 {
-			g.begin(term)
+// maintain does a leader's periodic work on membership and leadership.
+func (g *Group) maintain() {
+	r := g.replica
+	for next := time.Now().Add(cluster.MembershipInterval); wait.Sleep(r.Context, time.Until(next)) && !r.Closed(); {
+		if next = time.Now().Add(r.Env.Idle.PollDelay(g.ID, cluster.MembershipInterval)); r.ServingTerm() == 0 {
+			g.balancer.YieldIfReplaying()
+		} else if g.balancer.YieldIfUnreachable(); g.reconciler.Step() {
+			g.balancer.Spread()
 		}
-		return
-	}
-	g.route.follow(g.route.leader())
-}
-
-// begin commits the first entry of a term that this node leads. Once it is
-// applied, everything of earlier terms is too, and the node may serve.
-func (g *Group) begin(term uint64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.starting || g.ready.Load() != 0 { // it may have begun since look has looked
-		return
-	}
-	g.starting = true
-	g.route.follow(Member{})
-	g.goFunc(func() {
-		if g.trans.Backlogged() {
-			g.yieldToReadyVoter()
-		}
-		g.trans.AllowCommits(term)
-		err := g.startTerm()
-		if err != nil {
-			select {
-			case <-time.After(20 * time.Millisecond):
-			case <-g.closed:
-			}
-		}
-		g.begun(term, err == nil)
-	})
-}
-
-func (g *Group) begun(term uint64, ok bool) {
-	defer g.lookAgain()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.starting = false
-	// Terms only grow: if it is still the same one, the entry is of this term.
-	if !ok || g.raft.CurrentTerm() != term || g.raft.State() != raft.Leader || g.isClosed() {
-		return
-	}
-	var p *proposer
-	p = newProposer(g.raft, g.clock.now, func() { g.lost(p) })
-	p.stats, p.pipelining, p.pause, p.flush = &g.stats, &g.pipelining, &g.pause, g.logs.Flush
-	g.standby.Store(false)
-	g.proposer = p
-	g.ready.Store(term)
-	g.goFunc(p.run)
-	g.route.lead(p)
-	poke(g.deadline) // of the leader before
-}
-
-// lookAgain asks steer to look again.
-func (g *Group) lookAgain() {
-	select {
-	case g.kick <- struct{}{}:
-	default:
 	}
 }
 
-func (g *Group) isClosed() bool {
-	select {
-	case <-g.closed:
-		return true
-	default:
-		return false
+// startTerm prepares a new leader for serving.
+func (g *Group) startTerm(term uint64) error {
+	if g.replica.Transport.Backlogged() {
+		g.leadership.YieldToReadyVoter()
 	}
+	g.replica.Transport.AllowCommits(term)
+	return g.time.StartTerm()
 }
 
-// lost ends the service of a proposer whose entry was refused. If this node
-// still leads, it begins anew, and all origins send again in their order.
-func (g *Group) lost(p *proposer) {
-	g.mu.Lock()
-	current := g.proposer == p
-	g.mu.Unlock()
-	if current {
-		g.stepDown()
+// applied runs on raft's goroutine after each batch of entries.
+func (g *Group) applied() {
+	if g.replica.ServingTerm() != 0 {
+		g.time.Reschedule.Notify()
+		g.local.Writes.Applied()
 	}
-	g.lookAgain()
+	g.snapshots.Applied()
 }
 
-func (g *Group) stepDown() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.ready.Store(0)
-	if g.proposer == nil {
-		return
-	}
-	g.proposer.end()
-	g.proposer = nil
-	g.route.lead(nil)
-	for node, f := range g.origins {
-		f.Close()
-		delete(g.origins, node)
-	}
-}
-
-// Propose sends commands to the group's leader, whoever that is, and waits
-// until they are committed and applied: their replies come in order. Across
-// changes of leader each is applied exactly once. When ctx ends before, the
-// error is ErrUnavailable (nothing was applied) or ErrUnknownOutcome; it is
-// ErrTooLarge, and nothing is applied, when one of them fits no entry. The bytes of
-// cmds must not be changed afterwards.
+// Propose sends commands to the group's leader, and returns their replies once they are committed
+// and applied. Each is applied exactly once, also across leader changes. If ctx ends first, the
+// error is ErrUnavailable or ErrUnknownOutcome. The bytes of cmds must not be changed afterwards.
 func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	return g.route.Propose(ctx, cmds)
 }
@@ -252,71 +141,34 @@ func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func())
 	return g.route.ProposeNotify(ctx, cmds, queued)
 }
 
-// deliver takes replies from the state machine to the node that waits for them.
-func (g *Group) deliver(origin string, start, first uint64, replies [][]byte) {
-	if g.route == nil { // an offline replay
-		return
+// Read is ReadIndex, except that it returns at once with ReadStale.
+func (g *Group) Read(ctx context.Context) (now int64, err error) {
+	if g.staleReads && !g.replica.Closed() {
+		return g.Now(), nil
 	}
-	if own := g.route.laneOf(origin); own != nil {
-		g.checkOwn(own, start, first+uint64(len(replies)))
-		own.outbox.resolve(start, first, replies)
-		return
-	}
-	g.mu.Lock()
-	f := g.origins[origin]
-	g.mu.Unlock()
-	if f != nil {
-		sendReplies(f, start, first, replies)
-	}
+	return g.ReadIndex(ctx)
 }
 
-// checkOwn stops the node when the log has commands under this node's name, numbered up to next
-// and of a start of it, that it has never sent. Its own would be taken for those.
-func (g *Group) checkOwn(own *lane, start, next uint64) {
-	if own.outbox.foreign(start, next) {
-		g.node.fatal(g.node.outdated("the log of group %d contains commands from this node that are newer than this directory: "+
-			"an old copy of the directory was restored, or another copy has run", g.ID))
-	}
+// ReadIndex returns when this node's machine has applied all that was acknowledged before. now is
+// the leader's log time in ms. Without a leader it waits until ctx ends, and returns ErrUnavailable.
+func (g *Group) ReadIndex(ctx context.Context) (now int64, err error) {
+	return g.local.Reads.ReadIndex(ctx)
 }
 
-// afterApply runs on raft's goroutine after each batch of entries.
-func (g *Group) afterApply() {
-	if g.ready.Load() != 0 {
-		poke(g.deadline)
-		poke(g.committed)
-	}
-	if g.fsm.entries.Load() >= g.node.cfg.SnapshotEntries || g.fsm.bytes.Load() >= g.node.cfg.SnapshotBytes ||
-		g.fsm.replayExceeds(g.node.cfg.SnapshotApplyTime) {
-		poke(g.wantSnap)
-	}
-}
+// Now returns this node's estimate of log time in ms. WallTime gives the time of day.
+func (g *Group) Now() int64 { return g.replica.Clock.Now() }
 
-// afterRestore answers what the state restored from a snapshot had answered.
-func (g *Group) afterRestore(ws windows) {
-	if g.route != nil {
-		for _, own := range []*lane{g.route.commands, g.route.renewals} {
-			if w := ws[own.outbox.origin]; w != nil {
-				g.checkOwn(own, w.start, w.next)
-				own.outbox.resolve(w.start, w.acked, w.replies)
-			}
-		}
-	}
-	poke(g.deadline)
-}
+// WallTime returns the time of day by which the group interprets absolute deadlines.
+func (g *Group) WallTime() time.Time { return g.time.WallTime() }
 
-// poke fills a channel of capacity 1.
-func poke(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
-}
+// Snapshot takes a snapshot of the group on this node and truncates its log. It
+// returns when the snapshot is on disk; writes go on meanwhile.
+func (g *Group) Snapshot() error { return g.snapshots.Take() }
 
-// commit appends an entry without commands and waits until it is applied.
-func (g *Group) commit(e entry) error {
-	g.pause.wait()
-	return g.await(g.raft.Apply(e.append(nil), 0))
-}
+// Checkpoint makes all nodes hash their whole state at one index; Status shows
+// the result on each. Only the group's leader can do it.
+func (g *Group) Checkpoint() error { return g.replica.Commit(entry.Checkpoint, g.Now(), 0) }
 
-// errNotLeader says that this node does not lead the group, or may not serve yet.
-var errNotLeader = errors.New("not the leader of this group")
+// LimitLogCache lowers the bytes of recent entries that the group keeps in memory, from the
+// next append on. Older entries are read from disk. 0 restores the default.
+func (g *Group) LimitLogCache(bytes int64) { g.replica.Log.LimitCache(bytes) }

@@ -14,20 +14,20 @@ func TestALateHandoverIsNotObeyed(t *testing.T) {
 	at := leaderOf(t, nodes, 1)
 	past, heir := nodes[at].Group(1), nodes[(at+1)%3]
 	say := func(term uint64) error {
-		return past.trans.StartElection(raft.ServerID(heir.id), raft.ServerAddress(heir.cfg.PeerAdvertise), term)
+		return past.replica.Transport.StartElection(raft.ServerID(heir.ID()), raft.ServerAddress(heir.cfg.PeerAdvertise), term)
 	}
-	term := heir.Group(1).raft.CurrentTerm()
+	term := heir.Group(1).replica.Raft.CurrentTerm()
 	if err := say(term - 1); err == nil || !strings.Contains(err.Error(), "leader has been elected") {
 		t.Errorf("the word of an earlier term: %v", err)
 	}
-	if err := say(heir.Group(1).raft.CurrentTerm()); err != nil {
+	if err := say(heir.Group(1).replica.Raft.CurrentTerm()); err != nil {
 		t.Errorf("the word of this term: %v", err)
 	}
 	// A node whose log is behind loses the election, so it is told again once it follows a leader.
 	eventually(t, "the heir leads", func() bool {
 		g := heir.Group(1)
-		if _, leader := g.raft.LeaderWithID(); leader != "" && g.raft.State() == raft.Follower && g.raft.LastIndex() == past.raft.LastIndex() {
-			_ = say(g.raft.CurrentTerm())
+		if _, leader := g.replica.Raft.LeaderWithID(); leader != "" && g.replica.Raft.State() == raft.Follower && g.replica.Raft.LastIndex() == past.replica.Raft.LastIndex() {
+			_ = say(g.replica.Raft.CurrentTerm())
 		}
 		return g.Leads()
 	})

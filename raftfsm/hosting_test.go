@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -13,14 +14,14 @@ import (
 
 // deleteScripted deletes the node's replica of group 1, as if it had left at index.
 func deleteScripted(p scriptedPeers, index uint64) {
-	err := p.node.updateFolder(func(f *storage.NodeFile) { f.SetPlaced(1) })
-	if err = errors.Join(err, p.node.replica(1).deleteReplica(index)); err != nil {
+	err := p.node.dir.Update(func(f *storage.NodeFile) { f.SetPlaced(1) })
+	if err = errors.Join(err, p.node.host.delete(p.node.host.get(1).replica, index)); err != nil {
 		p.t.Fatal(err)
 	}
 }
 
 func createScripted(p scriptedPeers) {
-	if err := p.node.Route(1).createReplica(); err != nil {
+	if err := p.node.host.create(1); err != nil {
 		p.t.Fatal(err)
 	}
 }
@@ -36,15 +37,14 @@ func TestReturningReplicaAbstainsUntilItHasCaughtUp(t *testing.T) {
 	p.node.stop()
 
 	p.node = start(t, cfg)
-	g := p.node.replica(1)
-	g.standAlone()
+	g := p.node.host.get(1)
 	var vote raft.RequestVoteResponse
-	err := g.trans.RequestVote("f", transport.SelfAddress, &raft.RequestVoteRequest{RPCHeader: scriptedHeader("b"), Term: 9, LastLogTerm: 8}, &vote)
-	if err == nil || g.raft.CurrentTerm() != 2 || g.raft.ReloadableConfig().HeartbeatTimeout != noElection || p.node.Group(1) != nil {
+	err := g.replica.Transport.RequestVote("f", transport.SelfAddress, &raft.RequestVoteRequest{RPCHeader: scriptedHeader("b"), Term: 9, LastLogTerm: 8}, &vote)
+	if err == nil || g.replica.Raft.CurrentTerm() != 2 || g.replica.Raft.ReloadableConfig().HeartbeatTimeout < time.Hour || p.node.Group(1) != nil {
 		t.Fatalf("it takes part in elections or serves: %+v, %v", g.Status(), err)
 	}
 	p.replicate(2, log, 5)
-	eventually(t, "it campaigns", func() bool { return g.raft.State() == raft.Candidate })
+	eventually(t, "it campaigns", func() bool { return g.replica.Raft.State() == raft.Candidate })
 }
 
 func TestMissingReplicaIsDamageOnlyIfHosted(t *testing.T) {
@@ -55,7 +55,7 @@ func TestMissingReplicaIsDamageOnlyIfHosted(t *testing.T) {
 	requireHealthyDir(t, cfg.Dir)
 	p = startScripted(t, cfg)
 	createScripted(p)
-	dir := p.node.folder.GroupPath(1)
+	dir := p.node.dir.GroupPath(1)
 	p.node.stop()
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
@@ -79,15 +79,15 @@ func TestCrashPointsOfDeletingAndCreatingAReplica(t *testing.T) {
 	}, func(t *testing.T, cfg Config, done int) {
 		p := startScripted(t, cfg)
 		defer p.node.stop()
-		if p.node.replica(1) == nil {
-			if storage.Exists(p.node.folder.GroupPath(1)) {
+		if p.node.host.get(1) == nil {
+			if storage.Exists(p.node.dir.GroupPath(1)) {
 				t.Error("files of a group that is not hosted remain")
 			}
 			createScripted(p)
 		}
-		g := p.node.replica(1)
-		voted, err := p.node.stable.Group(1, p.node.fatal).GetUint64(keyVoteTerm)
-		if done > 0 && (err != nil || voted != 2 || g.raft.CurrentTerm() != 2 || g.raft.LastIndex() < 2 && !g.abstains.Load()) {
+		g := p.node.host.get(1)
+		voted, err := p.node.env.Stable.Group(1, p.node.fatal).GetUint64(keyVoteTerm)
+		if done > 0 && (err != nil || voted != 2 || g.replica.Raft.CurrentTerm() != 2 || g.replica.Raft.LastIndex() < 2 && !g.replica.Abstains()) {
 			t.Errorf("vote of term %d, %+v, %v", voted, g.Status(), err)
 		}
 		p.replicate(2, log, 2)

@@ -30,7 +30,7 @@ func contactsIn(d time.Duration, follower *raft.Raft) (count int) {
 func TestAnIdleGroupSendsFewRequests(t *testing.T) {
 	simulateIdle(t, func(s *sim, idle *atomic.Bool) {
 		leader, followers := s.roles()
-		term, follower := leader.group(1).LeaderTerm(), followers[0].group(1).raft
+		term, follower := leader.group(1).LeaderTerm(), followers[0].group(1).replica.Raft
 		const seconds, limit = 10, 7*10 + 1 // six heartbeats and one commit index per second
 		for _, want := range []bool{true, false} {
 			idle.Store(want)

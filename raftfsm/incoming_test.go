@@ -18,12 +18,12 @@ func TestALeaderThatVanishesMidwayIsReplaced(t *testing.T) {
 	leader, taker, other := nodes[at].Group(1), nodes[(at+1)%3], nodes[(at+2)%3]
 	data, rest := io.Pipe()
 	t.Cleanup(func() { rest.Close() })
-	self := leader.trans.EncodePeer(raft.ServerID(leader.node.id), leader.trans.LocalAddr())
+	self := leader.replica.Transport.EncodePeer(raft.ServerID(leader.replica.Env.NodeID), leader.replica.Transport.LocalAddr())
 	go func() {
-		_ = leader.trans.InstallSnapshot(raft.ServerID(taker.ID()), raft.ServerAddress(taker.cfg.PeerAddr), &raft.InstallSnapshotRequest{
-			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.node.id), Addr: self},
+		_ = leader.replica.Transport.InstallSnapshot(raft.ServerID(taker.ID()), raft.ServerAddress(taker.cfg.PeerAddr), &raft.InstallSnapshotRequest{
+			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.replica.Env.NodeID), Addr: self},
 			SnapshotVersion: raft.SnapshotVersionMax, Term: leader.Status().Term, Leader: self, LastLogIndex: 1 << 20, LastLogTerm: 1,
-			Configuration: raft.EncodeConfiguration(leader.raft.GetConfiguration().Configuration()), Size: 1 << 20,
+			Configuration: raft.EncodeConfiguration(leader.replica.Raft.GetConfiguration().Configuration()), Size: 1 << 20,
 		}, &raft.InstallSnapshotResponse{}, data)
 	}()
 	incomplete := func() bool {
@@ -31,7 +31,7 @@ func TestALeaderThatVanishesMidwayIsReplaced(t *testing.T) {
 		return len(found) > 0
 	}
 	eventually(t, "the snapshot is being taken", incomplete)
-	if err := leader.raft.Shutdown().Error(); err != nil {
+	if err := leader.replica.Raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "another leads", func() bool { return other.Group(1).Leads() || taker.Group(1).Leads() })

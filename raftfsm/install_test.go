@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -76,7 +77,7 @@ func divergedCluster(t *testing.T, kind string, beyond uint64) diverged {
 	withStorage(t, d.cfg.Dir, kind, func(logs *storage.Log, _ *storage.SnapshotStore) {
 		d.common, _ = logs.LastIndex()
 		for i := d.common + 1; i <= d.snapshot+beyond; i++ {
-			if err := logs.StoreLog(&raft.Log{Index: i, Term: d.term, Type: raft.LogCommand, Data: (&entry{kind: tickEntry, now: 1}).append(nil)}); err != nil {
+			if err := logs.StoreLog(&raft.Log{Index: i, Term: d.term, Type: raft.LogCommand, Data: (&entry.Entry{Kind: entry.Tick, Now: 1}).Encode()}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -125,7 +126,7 @@ func (d diverged) requireCaughtUp(t *testing.T) (back *testNode, restored int32)
 	requireEqualHashes(t, nodes)
 	for i := d.common + 1; i <= g.Status().LastLog; i++ {
 		var l raft.Log
-		if g.logs.GetLog(i, &l) == nil && l.Term == d.term {
+		if g.replica.Log.GetLog(i, &l) == nil && l.Term == d.term {
 			t.Fatalf("the log still has entry %d of a term in which nobody followed", i)
 		}
 	}
@@ -189,20 +190,20 @@ func TestASnapshotThatComesAgain(t *testing.T) {
 	d := divergedCluster(t, "wal", 0)
 	back, restored := d.requireCaughtUp(t)
 	leader := d.others[leaderOf(t, d.others, 1)].Group(1)
-	snaps, err := leader.snaps.List()
+	snaps, err := leader.replica.Snapshots.List()
 	if err != nil || len(snaps) == 0 {
 		t.Fatal(snaps, err)
 	}
 	before := back.Group(1).Status()
 	for range 3 {
-		meta, r, err := leader.snaps.Open(snaps[0].ID)
+		meta, r, err := leader.replica.Snapshots.Open(snaps[0].ID)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var resp raft.InstallSnapshotResponse
-		self := leader.trans.EncodePeer(raft.ServerID(leader.node.id), leader.trans.LocalAddr())
-		err = leader.trans.InstallSnapshot(raft.ServerID(back.ID()), raft.ServerAddress(back.cfg.PeerAddr), &raft.InstallSnapshotRequest{
-			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.node.id), Addr: self},
+		self := leader.replica.Transport.EncodePeer(raft.ServerID(leader.replica.Env.NodeID), leader.replica.Transport.LocalAddr())
+		err = leader.replica.Transport.InstallSnapshot(raft.ServerID(back.ID()), raft.ServerAddress(back.cfg.PeerAddr), &raft.InstallSnapshotRequest{
+			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.replica.Env.NodeID), Addr: self},
 			SnapshotVersion: meta.Version, Term: leader.Status().Term, Leader: self,
 			LastLogIndex: meta.Index, LastLogTerm: meta.Term,
 			Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex, Size: meta.Size,

@@ -17,12 +17,12 @@ func crashedWithJournal(t *testing.T) Config {
 	n := start(t, cfg)
 	waitReady(t, n)
 	propose(t, n, "k old")
-	if n.nodeFile().Format != storage.DirFormat || storage.Exists(filepath.Join(cfg.Dir, storage.JournalDir)) {
+	if n.dir.File().Format != storage.DirFormat || storage.Exists(filepath.Join(cfg.Dir, storage.JournalDir)) {
 		t.Fatal("release 0.1.0 could not open the directory at feature version 1")
 	}
 	n.SetMaxFeatureVersion(0)
-	eventually(t, "the journal is created", func() bool { return n.nodeFile().Format == storage.JournalDirFormat })
-	if err := n.enableJournal(); err != nil { // waits for the node's own call
+	eventually(t, "the journal is created", func() bool { return n.dir.File().Format == storage.JournalDirFormat })
+	if err := enableJournal(n); err != nil { // waits for the node's own call
 		t.Fatal(err)
 	}
 	propose(t, n, "k new")
@@ -68,4 +68,8 @@ func TestRecoveryReadsTheJournal(t *testing.T) {
 		t.Fatalf("the old journal is not in %s: %v", backup, err)
 	}
 	requireValues(t, start(t, cfg), []string{"old", "new"})
+}
+
+func enableJournal(n *testNode) error {
+	return n.env.Journal.Enable(func() error { return n.dir.Update(func(f *storage.NodeFile) { f.Format = storage.JournalDirFormat }) })
 }

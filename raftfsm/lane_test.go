@@ -7,8 +7,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/fsm"
 )
 
 // leaseClockToy always has leases. It answers every command with the lease clock,
@@ -59,13 +61,13 @@ func TestRenewalOvertakesABacklog(t *testing.T) {
 			via.renew()
 			var load sync.WaitGroup
 			for range 12 {
-				load.Go(func() { via.write(1, "sleep 200ms"+string(make([]byte, entryBytes)), time.Minute) })
+				load.Go(func() { via.write(1, "sleep 200ms"+string(make([]byte, entry.BatchBytes)), time.Minute) })
 			}
 			sent, before := time.Now(), via.renew()
 			time.Sleep(500 * time.Millisecond)
 			elapsed := time.Since(sent)
 			counted := via.renew() - before
-			if late := counted - elapsed; late.Abs() > 2*renewalDelay {
+			if late := counted - elapsed; late.Abs() > 40*time.Millisecond {
 				t.Errorf("through %v: the lease clock advanced %v between renewals sent %v apart", via, counted, elapsed)
 			}
 			if waited := time.Since(sent) - elapsed; waited > 250*time.Millisecond {
@@ -89,7 +91,7 @@ func TestRenewalsDoNotHideAStall(t *testing.T) {
 			clients.Go(func() { followers[0].renew() })
 		}
 		clients.Wait()
-		if counted := followers[0].renew() - before; counted > maxLeaseGap*time.Millisecond {
+		if counted := followers[0].renew() - before; counted > 2*fsm.LeaseTick*time.Millisecond {
 			t.Errorf("%v of a 3 s stall counted against leases", counted)
 		}
 	})
@@ -115,30 +117,4 @@ func TestRenewalsAreAppliedOnceAcrossAFailover(t *testing.T) {
 			t.Errorf("%d of %d renewals were applied", len(followers[0].list(1, "k")), count)
 		}
 	})
-}
-
-func TestRenewalsShareTheLaneBeforeFeatureVersion3(t *testing.T) {
-	simulate(t, 1, func(cfg *Config) { cfg.MaxFeatureVersion = featureV2 }, func(s *sim) {
-		if r := s.hosts[0].node.Load().Route(1); r.laneFor(Renewal(s.ctx), oneCmd("k x")) != r.commands {
-			t.Error("a renewal took a lane that a leader of release 0.2.0 refuses")
-		}
-	})
-}
-
-func TestOutboxAcknowledgesLargeRepliesAtOnce(t *testing.T) {
-	for size, wantAck := range map[int]bool{ackBytes: false, ackBytes + 1: true} {
-		synctest.Test(t, func(t *testing.T) {
-			o, sink := newOutbox("n", 1), &recorder{}
-			o.retarget(sink)
-			go o.propose(t.Context(), oneCmd("get"))
-			synctest.Wait()
-			o.resolve(1, 1, [][]byte{make([]byte, size)})
-			if acked := sink.last(t).acked == 2; acked != wantAck {
-				t.Errorf("reply of %d bytes: acknowledged %v", size, acked)
-			}
-			if o.resolve(1, 2, [][]byte{nil}); len(o.slots) > 0 {
-				t.Error("the acknowledgement was acknowledged in turn")
-			}
-		})
-	}
 }

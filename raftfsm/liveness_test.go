@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/simnet"
 )
 
@@ -210,7 +211,7 @@ func (h *history) operate(what string, request func(ctx context.Context, n *Node
 }
 
 func (h *history) remove(host *simHost) {
-	h.operate("remove "+host.id, func(ctx context.Context, n *Node) error { return n.requestRemoval(ctx, host.id) })
+	h.operate("remove "+host.id, func(ctx context.Context, n *Node) error { return n.admin.RequestRemoval(ctx, host.id) })
 }
 
 func (h *history) drain(host *simHost) {
@@ -249,9 +250,9 @@ func (h *history) noteConfigs() {
 	synctest.Wait()
 	for _, host := range h.hosts {
 		if g := host.group(h.group); g != nil {
-			last, _ := g.logs.LastIndex()
+			last, _ := g.replica.Log.LastIndex()
 			h.latest[host] = configAt(g, last)
-			if c := configAt(g, g.raft.CommitIndex()); c.index > h.committed.index {
+			if c := configAt(g, g.replica.Raft.CommitIndex()); c.index > h.committed.index {
 				h.committed = c
 			}
 		}
@@ -261,12 +262,12 @@ func (h *history) noteConfigs() {
 // configAt returns the configuration that is in force at an index of a replica's log.
 func configAt(g *Group, index uint64) (c config) {
 	var found raft.Configuration
-	if snapshots, _ := g.snaps.List(); len(snapshots) > 0 {
+	if snapshots, _ := g.replica.Snapshots.List(); len(snapshots) > 0 {
 		c.index, found = snapshots[0].ConfigurationIndex, snapshots[0].Configuration
 	}
 	for ; index > c.index; index-- {
 		var e raft.Log
-		if g.logs.GetLog(index, &e) != nil {
+		if g.replica.Log.GetLog(index, &e) != nil {
 			break
 		}
 		if e.Type == raft.LogConfiguration {
@@ -376,9 +377,9 @@ func (h *history) problem() string {
 		return "no leader"
 	}
 	h.via.Store(leader)
-	servers, serving := leader.group(h.group).servers(), 0
+	servers, serving := leader.group(h.group).replica.Servers(), 0
 	for _, host := range h.hosts {
-		if host.cancel == nil || !hasServer(servers, host.id) || !h.net.Connected(leader.addr, host.addr) {
+		if host.cancel == nil || !cluster.HasServer(servers, host.id) || !h.net.Connected(leader.addr, host.addr) {
 			continue
 		}
 		var acked []string
@@ -397,11 +398,11 @@ func (h *history) problem() string {
 				h.t.Fatalf("%v has the acknowledged write %s %d times", host, word, counts[word])
 			}
 		}
-		if hasVoter(servers, host.id) {
+		if cluster.HasVoter(servers, host.id) {
 			serving++
 		}
 	}
-	if serving <= len(votersOf(servers))/2 {
+	if serving <= len(cluster.Voters(servers))/2 {
 		return fmt.Sprintf("%v leads, but only %d voters serve", leader, serving)
 	}
 	return ""

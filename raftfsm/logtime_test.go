@@ -9,6 +9,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/clock"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/fsm"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -16,13 +19,13 @@ const hourMillis = 3_600_000
 
 // skewedClock is the system clock with an adjustable error in its wall time.
 type skewedClock struct {
-	systemClock
+	clock.System
 	skew atomic.Int64 // ms
 }
 
-func (c *skewedClock) wall() int64 { return c.systemClock.wall() + c.skew.Load() }
+func (c *skewedClock) Wall() int64 { return c.System.Wall() + c.skew.Load() }
 
-func withSkewedClock(cfg *Config) { cfg.clock = &skewedClock{systemClock: systemClock{time.Now()}} }
+func withSkewedClock(cfg *Config) { cfg.clock = &skewedClock{System: clock.System{Start: time.Now()}} }
 
 func (n *testNode) skewClock(ms int64) { n.cfg.clock.(*skewedClock).skew.Store(ms) }
 
@@ -34,16 +37,16 @@ func (n *testNode) waitForClocks(t *testing.T, logHours, wallHours int) {
 	eventually(t, fmt.Sprintf("log time is %d h ahead and wall time %d h", logHours, wallHours), func() bool {
 		propose(t, n, "k v")
 		read(t, n, "k")
-		f := n.Group(1).fsm
-		return hoursAhead(f.logTime.Load()) == logHours && hoursAhead(f.logTime.Load()+f.wallOffset.Load()) == wallHours
+		f := n.Group(1).replica
+		return hoursAhead(f.LogTime()) == logHours && hoursAhead(f.LogTime()+f.WallOffset()) == wallHours
 	})
 }
 
 func (n *testNode) waitForSurveys(t *testing.T, count int) {
 	t.Helper()
 	for range count {
-		last := n.lastSurvey.Load()
-		eventually(t, "another survey", func() bool { return n.lastSurvey.Load() != last })
+		last := n.monitor.Latest()
+		eventually(t, "another survey", func() bool { return n.monitor.Latest() != last })
 	}
 }
 
@@ -78,7 +81,7 @@ func TestRestartTakesTimeFromTheWallClock(t *testing.T) {
 func TestFutureLogTimeOfVersion1Heals(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = featureV1 })[0]
+	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = entry.FeatureV1 })[0]
 	n.skewClock(hourMillis)
 	n.waitForClocks(t, 1, 1)
 	n.skewClock(0)
@@ -86,29 +89,6 @@ func TestFutureLogTimeOfVersion1Heals(t *testing.T) {
 	n.SetMaxFeatureVersion(0)
 	eventually(t, "the deadline passes", func() bool { return n.toys[1].NextDeadline() == 0 })
 	n.waitForClocks(t, 1, 0)
-}
-
-func TestMajorityWall(t *testing.T) {
-	for _, c := range []struct {
-		walls  []int64 // 0: no answer
-		lo, hi int64   // 0: no majority
-	}{
-		{[]int64{50}, 50, 51},
-		{[]int64{50, 90}, 50, 91},
-		{[]int64{90, 10, 50}, 50, 51},
-		{[]int64{90, 0, 50}, 50, 91},
-		{[]int64{90, 0, 0}, 0, 0},
-		{[]int64{90, 50, 0, 52, 10}, 50, 53},
-	} {
-		s, voters := survey{"non-voter": {report: report{Wall: 99}}}, []Member{}
-		for i, wall := range c.walls {
-			voters = append(voters, Member{ID: fmt.Sprint(i)})
-			s[fmt.Sprint(i)] = surveyAnswer{report: report{Wall: wall}}
-		}
-		if got, ok := s.majorityWall(voters); ok != (c.lo != 0) || got != (span{c.lo * 1000, c.hi * 1000}) {
-			t.Errorf("%v: got %v, %v; want %d to %d ms", c.walls, got, ok, c.lo, c.hi)
-		}
-	}
 }
 
 // leaseToy always has leases, and records how its clocks were adjusted.
@@ -126,23 +106,23 @@ func (m *leaseToy) AdjustClocks(outage, wallOffset int64) {
 func TestGapsInTheLogAreOutages(t *testing.T) {
 	m := &leaseToy{toy: newToy()}
 	m.until = []int64{30_000, 30_000, 30_000} // more than one entry removes
-	f := offlineFSM(1, m)
+	f := fsm.NewOffline(1, m)
 	for i, step := range []struct {
 		why                string
-		entry              entry
+		entry              entry.Entry
 		outage, wallOffset int64
 	}{
-		{"version 1 has no outages", entry{kind: startEntry, now: 5000}, 0, 0},
-		{"nor before the raise", entry{kind: featureEntry, now: 10_000, value: featureV2}, 0, 0},
-		{"a regular tick", entry{kind: tickEntry, now: 10_250}, 0, 0},
-		{"an election", entry{kind: startEntry, now: 17_250}, 7000, 0},
-		{"a late stamp", entry{kind: startEntry, now: 17_000}, 0, 0},
-		{"a stalled leader", entry{kind: batchEntry, now: 30_000}, 12_250, 0},
-		{"no step back while keys await deletion", entry{kind: wallEntry, now: 30_001, value: -900}, 0, 0},
-		{"a step back", entry{kind: wallEntry, now: 30_002, value: -900}, 0, -900},
+		{"version 1 has no outages", entry.Entry{Kind: entry.Start, Now: 5000}, 0, 0},
+		{"nor before the raise", entry.Entry{Kind: entry.Feature, Now: 10_000, Value: entry.FeatureV2}, 0, 0},
+		{"a regular tick", entry.Entry{Kind: entry.Tick, Now: 10_250}, 0, 0},
+		{"an election", entry.Entry{Kind: entry.Start, Now: 17_250}, 7000, 0},
+		{"a late stamp", entry.Entry{Kind: entry.Start, Now: 17_000}, 0, 0},
+		{"a stalled leader", entry.Entry{Kind: entry.Batch, Now: 30_000}, 12_250, 0},
+		{"no step back while keys await deletion", entry.Entry{Kind: entry.Wall, Now: 30_001, Value: -900}, 0, 0},
+		{"a step back", entry.Entry{Kind: entry.Wall, Now: 30_002, Value: -900}, 0, -900},
 	} {
 		m.outage = 0
-		f.applyEntry(&raft.Log{Index: uint64(i + 1), Data: step.entry.append(nil)})
+		f.Apply([]*raft.Log{{Index: uint64(i + 1), Data: step.entry.Encode()}})
 		if m.outage != step.outage || m.wallOffset != step.wallOffset {
 			t.Errorf("%s: outage %d, wall offset %d; want %d, %d", step.why, m.outage, m.wallOffset, step.outage, step.wallOffset)
 		}
@@ -169,20 +149,19 @@ func TestReadsDuringAStallShareOneTick(t *testing.T) {
 	n := start(t, cfg)
 	propose(t, n, "k v")
 	g, gate := n.Group(1), make(chan struct{})
-	before := g.raft.LastIndex()
+	before := g.replica.Raft.LastIndex()
 	logs[1].hang.Store(&gate)
 	n.toys[1].Apply(0, 0, [][]byte{[]byte("until 1")}) // overdue
 
 	const reads = 50
 	var answered sync.WaitGroup
-	answered.Add(reads)
 	for range reads {
-		g.confirm(0, func(readMark, error) { answered.Done() })
+		answered.Go(func() { read(t, n, "k") })
 	}
 	eventually(t, "a tick is stuck", func() bool { return logs[1].waits.Load() > 0 })
 	close(gate)
 	answered.Wait()
-	if ticks := g.raft.LastIndex() - before; ticks != 1 {
+	if ticks := g.replica.Raft.LastIndex() - before; ticks != 1 {
 		t.Errorf("%d reads caused %d ticks", reads, ticks)
 	}
 }

@@ -58,7 +58,7 @@ func compactedLeader(t *testing.T, store string, filter replyFilter) (leader *te
 	}
 	write(2)
 	// This must be the only snapshot: a later one would rescue a follower that is stuck.
-	r := leader.Group(1).raft
+	r := leader.Group(1).replica.Raft
 	conf := r.ReloadableConfig()
 	conf.TrailingLogs = 1
 	if err := errors.Join(r.ReloadConfig(conf), r.Snapshot().Error()); err != nil {
@@ -88,7 +88,7 @@ func runLifecycle(t *testing.T, filter replyFilter) {
 		requireValues(t, second, values)
 	}
 	eventually(t, "the new node catches up and votes", func() bool {
-		return len(second.Group(MetaGroup).voters()) == 2 && len(second.Group(1).voters()) == 2
+		return len(second.Group(MetaGroup).replica.Voters()) == 2 && len(second.Group(1).replica.Voters()) == 2
 	})
 	write("joined")
 
@@ -165,7 +165,7 @@ func TestTwoVotersOnASlowLink(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	runLifecycle(t, func(string) bool {
-		time.Sleep(2 * silentAfter)
+		time.Sleep(20 * time.Millisecond) // twice the time after which a read asks other voters
 		return true
 	})
 }

@@ -32,13 +32,14 @@ func TestTheLossOfTheMajorityIsSaid(t *testing.T) {
 	t.Parallel()
 	var log journal
 	nodes := startCluster(t, 3, func(cfg *Config) { cfg.Log = slog.New(slog.NewTextHandler(&log, nil)) })
+	voters := nodes[0].Group(1).replica.Voters()
 	left, gone := nodes[0], []string{nodes[1].cfg.PeerAddr, nodes[2].cfg.PeerAddr}
-	if line := left.lacks(); line != "" {
-		t.Errorf("of a whole cluster: %s", line)
+	if missing := left.bootstrap.Unreachable(voters); len(missing) != 0 {
+		t.Errorf("missing from a whole cluster: %v", missing)
 	}
 	nodes[1].stop()
-	if line := left.lacks(); line != "" {
-		t.Errorf("of a majority: %s", line)
+	if missing := left.bootstrap.Unreachable(voters); len(missing) != 1 {
+		t.Errorf("missing from a majority: %v", missing)
 	}
 	nodes[2].stop()
 	const says = "no majority: 1 of 3 nodes can be reached"

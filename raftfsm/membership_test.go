@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/raftfsm/peer"
+	"coordd/raftfsm/internal/monitor"
+	"coordd/raftfsm/internal/rpc"
 )
 
 // A transfer may be asked of any node, and the old leader knows it has happened
@@ -61,7 +62,7 @@ func TestRemoveIsForGoodAndTwiceIsNoError(t *testing.T) {
 		}
 	}
 	eventually(t, "two voters are left", func() bool {
-		return len(nodes[0].Group(1).voters()) == 2 && len(nodes[1].Members()) == 2
+		return len(nodes[0].Group(1).replica.Voters()) == 2 && len(nodes[1].Members()) == 2
 	})
 }
 
@@ -80,7 +81,7 @@ func TestASilentNodeIsNoticed(t *testing.T) {
 	}
 	nodes[2].stop()
 	eventually(t, "one has gone silent, and no other", func() bool {
-		return slices.Equal(nodes[0].SilentFor(3*agreeInterval), []string{b}) && nodes[0].Silent(b) >= 3*agreeInterval
+		return slices.Equal(nodes[0].SilentFor(3*monitor.SurveyInterval), []string{b}) && nodes[0].Silent(b) >= 3*monitor.SurveyInterval
 	})
 }
 
@@ -96,31 +97,25 @@ func TestAFounderThatNeverRegistered(t *testing.T) {
 	lost.stop()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if err := n.change(ctx, change{Name: nodePrefix + id}); err != nil {
-		t.Fatal(err)
-	}
+	setRegistry(t, n, "node/"+id, nil)
 	eventually(t, "it is not registered", func() bool { return len(n.Members()) == 2 }) // n may have lost its leadership
-	if err := n.admissible(Member{ID: "newcomer", PeerAddr: addr}); err == nil || !strings.Contains(err.Error(), id) {
+	if err := askToJoin(n, Member{ID: "newcomer", PeerAddr: addr}, false); err == nil || !strings.Contains(err.Error(), id) {
 		t.Errorf("its address is free: %v", err)
 	}
 	if err := n.Remove(ctx, id); err != nil {
 		t.Errorf("it cannot be removed: %v", err)
 	}
 	eventually(t, "its address is free", func() bool {
-		return n.admissible(Member{ID: "newcomer", PeerAddr: addr}) == nil
+		return askToJoin(n, Member{ID: "newcomer", PeerAddr: addr}, false) == nil
 	})
 }
 
 // A node may register itself once more while it is removed. The removal counts.
 func TestWhoRegistersWhileItIsRemovedIsGone(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir(), freeAddr(t)))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
 	waitReady(t, n)
-	mark := "removed"
-	if err := errors.Join(n.change(ctx, change{Name: gonePrefix + "late", Value: &mark}), n.put(ctx, nodePrefix+"late", Member{ID: "late", PeerAddr: "127.0.0.1:1"})); err != nil {
-		t.Fatal(err)
-	}
+	setRegistry(t, n, "gone/late", "removed")
+	setRegistry(t, n, "node/late", `{"id":"late","peer":"127.0.0.1:1"}`)
 	eventually(t, "the node itself is the only member", func() bool {
 		members := n.Members()
 		return len(members) == 1 && members[0].ID == n.ID()
@@ -185,7 +180,7 @@ func TestAMajorityMoves(t *testing.T) {
 				}
 			}
 			eventually(t, "the registry has all addresses", func() bool {
-				return !slices.ContainsFunc(nodes, func(n *testNode) bool { return !slices.Contains(nodes[0].Members(), n.self()) })
+				return !slices.ContainsFunc(nodes, func(n *testNode) bool { return !slices.Contains(nodes[0].Members(), n.self) })
 			})
 		})
 	}
@@ -205,7 +200,7 @@ func TestTwoNodesChangePlaces(t *testing.T) {
 	for _, n := range []*testNode{start(t, one), start(t, other)} {
 		propose(t, n, "k w")
 		eventually(t, "it has both addresses right", func() bool {
-			for _, s := range n.Group(1).raft.GetConfiguration().Configuration().Servers {
+			for _, s := range n.Group(1).replica.Raft.GetConfiguration().Configuration().Servers {
 				if !slices.ContainsFunc(n.Members(), func(m Member) bool { return m.ID == string(s.ID) && m.PeerAddr == string(s.Address) }) {
 					return false
 				}
@@ -219,11 +214,11 @@ func TestTwoNodesChangePlaces(t *testing.T) {
 // left their addresses to that.
 func TestAMemberDoesNotJoinAnotherCluster(t *testing.T) {
 	one, other := startCluster(t, 1, nil)[0], startCluster(t, 1, nil)[0]
-	body, err := json.Marshal(one.self())
+	body, err := json.Marshal(one.self)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := one.caller.Call(peer.Addressee{Addr: other.cfg.PeerAddr}, verbJoin, body, patience); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {
+	if _, err := one.peers.Call(Member{PeerAddr: other.cfg.PeerAddr}, rpc.Join, body, patience); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {
 		t.Errorf("it was answered with %v", err)
 	}
 }

@@ -1,300 +1,241 @@
 package raftfsm
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"net"
-	"sync"
-	"sync/atomic"
+	"maps"
+	"slices"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
-	"coordd/raftfsm/internal/longlock"
-	"coordd/raftfsm/internal/storage"
-	"coordd/raftfsm/internal/transport"
-	"coordd/raftfsm/peer"
+	"coordd/internal/wait"
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/membership"
+	"coordd/raftfsm/internal/registry"
+	"coordd/raftfsm/internal/rpc"
 )
 
-// Config is what a node needs to take part in a cluster.
-type Config struct {
-	Dir           string // data folder; made if absent, held by one process at a time
-	PeerAddr      string // HOST:PORT to listen on for other nodes
-	PeerAdvertise string // HOST:PORT at which other nodes reach it; resolved at each dial
-	ClientAddr    string // HOST:PORT told to clients
-	TLSPort       int    // told to clients that speak TLS, on the same host; 0: none
-	Groups        int    // Raft groups for keys, when the cluster is bootstrapped; 1..64
-	Zone          string // the failure domain of this node; may be empty
+// ID returns the node's ID: 40 hexadecimal digits, kept in its data directory.
+func (n *Node) ID() string { return n.self.ID }
 
-	// PeerListener, if not nil, is used instead of listening on PeerAddr. The node owns
-	// it: Close closes it, and so does an Open that fails.
-	PeerListener net.Listener
+// Start returns how often the node has been started, including this time.
+func (n *Node) Start() uint64 { return n.dir.File().Starts }
 
-	BootstrapExpect int      // nodes that found the cluster together; 1: this one alone; 0: it joins one that exists
-	Join            []string // peer addresses of nodes to found a cluster with, or to join
-
-	// SelfRepair lets a node on an empty directory replace the member at its peer address,
-	// once that member is gone and every group has a quorum without it.
-	SelfRepair bool
-
-	// Proof is how nodes prove to one another that they belong together; nil: they
-	// do not, and whoever reaches the peer port may do everything.
-	Proof *peer.Proof
-
-	RaftLog string    // "wal" or "bolt"
-	Reads   ReadLevel // the same on all nodes
-
-	HeartbeatTimeout time.Duration // without a word from the leader for so long (to twice that), elect
-	ElectionTimeout  time.Duration // the same for a candidate; not below HeartbeatTimeout
-	SnapshotEntries  int64         // log entries after which a snapshot is taken
-	SnapshotBytes    int64         // bytes of log after which a snapshot is taken
-
-	// SnapshotApplyTime is the time spent applying entries after which a snapshot is taken, which
-	// bounds the replay at the next start. A large state takes longer. 0 means no limit.
-	SnapshotApplyTime time.Duration
-
-	// DiskReserve, if not nil, returns the bytes of disk space to keep free, or 0 for the
-	// default. The node then reports Disk, and compacts its logs early when space is short
-	// and for Idle groups.
-	DiskReserve func() int64
-
-	// MaxFeatureVersion keeps the cluster from raising its feature version above this
-	// value, so that nodes can return to an older binary. 0 means no limit.
-	MaxFeatureVersion int
-
-	// Queries are the handlers for other nodes' QueryPeers calls, by name.
-	Queries map[string]QueryHandler
-
-	// GroupCalls are the handlers for Route.Call, by name.
-	GroupCalls map[string]GroupCall
-
-	// OnMeta, if not nil, is called after a value of Node.Meta has changed ("" if it was
-	// removed), and for every name after a snapshot is restored. It runs in the meta group's
-	// apply, possibly before Open returns, and must not wait for that group.
-	OnMeta func(name, value string)
-
-	// OnPlacement, if not nil, is called like OnMeta when the node learns of a placement of
-	// so many data groups. Their routes exist by then.
-	OnPlacement func(groups int)
-
-	// Idle, if not nil, reports whether a data group holds nothing and is not about to. Such
-	// a group does its periodic work less often. While it has no quorum, nodes are drained,
-	// removed and replaced without it. Idle is called often, possibly before Open returns.
-	Idle func(group uint32) bool
-
-	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed.
-	DropMachine func(group uint32)
-	// NewMachine makes the empty state for each replica of a data group that is opened. It is
-	// told Node.InitialGroups, since entries are applied before Open returns.
-	NewMachine func(group uint32, groups int) Machine
-	// Fatal is called at most once, after an unrecoverable error has stopped the node: it
-	// no longer votes, acknowledges, applies or serves anything. Fatal may exit the
-	// process or return, but must not wait for Close. If it is called during Open, Open
-	// fails with the same error.
-	Fatal func(error)
-	// Log takes what an operator should know; raft's own log goes there too, from
-	// level Warn on.
-	Log *slog.Logger
-
-	// Tests replace parts of the machine with these. They are nil otherwise.
-	breakLog        func(group uint32, s storage.Backend) storage.Backend
-	beforeVoteWrite func()
-	dial            peer.DialFunc
-	clock           timeSource
-}
-
-// Node is this process's part in a cluster: the peer port, the stores and all groups.
-type Node struct {
-	cfg   Config
-	log   *slog.Logger
-	hclog hclog.Logger
-	id    string
-
-	folder        *storage.Dir
-	stable        *storage.StableDB
-	journal       *storage.Journal
-	shared        *transport.Shared
-	link          *peer.Link
-	listener      *peer.Listener
-	caller        *peer.Caller
-	groupCaller   *peer.Caller // for Route.Call, whose volume must not delay read confirmation
-	confirmer     *confirmer
-	registry      *registry
-	contacts      contacts
-	inbound       inboundPeers
-	witness       witness
-	discovery     discovery
-	drainFile     drainFile
-	disk          diskMonitor
-	idle          idleGroups
-	broadcasts    broadcasts
-	lastSurvey    atomic.Pointer[survey]
-	lastPlacement atomic.Pointer[parsedPlacement]
-	maxFeature    atomic.Int64         // see Config.MaxFeatureVersion
-	reached       map[uint32]testimony // what others remember of this node, by group; while it starts
-
-	entryCaller, heartbeatCaller *peer.Caller // for shared; entries must not delay heartbeats
-
-	boot  string // made at each start
-	start uint64 // which start of this node it is: 1, 2, ...
-
-	fatalOnce sync.Once
-	fatalErr  atomic.Pointer[error]
-	failed    chan struct{} // closed once fatalErr is set
-
-	admitting longlock.Mutex // held from the check of a removal or drain until it is in the registry
-	left      chan struct{}  // see Left
-
-	routes   atomic.Pointer[[]*Route] // by group; nil until the node belongs to a cluster
-	growing  sync.Mutex               // held while routes are added or closed
-	hosting  longlock.Mutex           // held while a replica is created or deleted
-	placed   atomic.Bool              // the cluster is known to have a placement
-	rehost   chan struct{}            // capacity 1: a replica may have to be created or deleted
-	rerouted chan struct{}            // capacity 1: a route may have lost its leader
-
-	mu      sync.RWMutex // guards cluster and folder.Node
-	cluster string
-
-	ctx    context.Context // ends with Close
-	cancel context.CancelFunc
-	wg     sync.WaitGroup // the node's own goroutines
-}
-
-// Open starts the node. It returns once the node belongs to a cluster and its
-// groups run, which on a fresh folder with Join may mean waiting for others
-// until ctx ends. It does not wait for a leader (WaitReady does).
-func Open(ctx context.Context, cfg Config) (*Node, error) {
-	f, err := storage.OpenDir(cfg.Dir)
-	if err != nil {
-		if cfg.PeerListener != nil {
-			err = errors.Join(err, cfg.PeerListener.Close())
-		}
-		return nil, err
-	}
-	if cfg.clock == nil {
-		cfg.clock = systemClock{time.Now()}
-	}
-	n := &Node{cfg: cfg, log: cfg.Log, id: f.Node.ID, boot: storage.NewID(), start: f.Node.Starts, folder: f, cluster: f.Node.Cluster}
-	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.hclog = newRaftLogger(cfg.Log, n.ctx.Done())
-	n.link = peer.NewLink(cfg.Proof, cfg.Log)
-	if cfg.dial != nil {
-		n.link.Connect = cfg.dial
-	}
-	n.caller = peer.NewCaller(n.link, n.identity)
-	n.groupCaller = peer.NewCaller(n.link, n.identity)
-	n.entryCaller, n.heartbeatCaller = peer.NewCaller(n.link, n.identity), peer.NewCaller(n.link, n.identity)
-	n.shared = transport.NewShared(appendCall(n.entryCaller), appendCall(n.heartbeatCaller), cfg.HeartbeatTimeout)
-	n.confirmer = newConfirmer(n)
-	n.idle = cfg.Idle
-	n.disk = diskMonitor{dir: cfg.Dir, log: cfg.Log, reserve: cfg.DiskReserve, idle: n.idle, groups: n.allGroups}
-	n.registry = newRegistry()
-	n.registry.changed = n.registryChanged
-	n.loadDrainFile()
-	n.left, n.failed = make(chan struct{}), make(chan struct{})
-	n.rehost, n.rerouted = make(chan struct{}, 1), make(chan struct{}, 1)
-	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)
-	n.reached = map[uint32]testimony{}
-	if cfg.PeerListener != nil {
-		n.listener = peer.NewListener(cfg.PeerListener, n.link, n.accept)
-	} else if n.listener, err = peer.Listen(cfg.PeerAddr, n.link, n.accept); err != nil {
-		return nil, errors.Join(fmt.Errorf("peer port: %w", err), n.Close())
-	}
-	if n.stable, err = storage.OpenStable(cfg.Dir, f.Node.Founded); err != nil {
-		return nil, errors.Join(err, n.Close())
-	}
-	if err := n.openJournal(); err != nil {
-		return nil, errors.Join(err, n.Close())
-	}
-	n.listener.Serve()
-	err = n.enter(ctx)
-	if err = cmp.Or(n.failure(), err); err != nil {
-		return nil, errors.Join(err, n.Close())
-	}
-	n.goFunc(func() { n.journal.Run(n.ctx.Done()) })
-	n.disk.start(n.ctx, n.goFunc)
-	n.goFunc(n.enableJournalWhenUseful)
-	n.goFunc(n.keepMembership)
-	n.goFunc(n.keepReplicas)
-	n.goFunc(n.watchRemoval)
-	n.goFunc(n.enforceDrain)
-	n.goFunc(n.keepAgreement)
-	n.goFunc(n.keepSurveying)
-	n.goFunc(n.keepVigil)
-	n.goFunc(n.watchEvents)
-	return n, nil
-}
-
-func (n *Node) goFunc(f func()) {
-	n.wg.Add(1)
-	go func() {
-		defer n.wg.Done()
-		f()
-	}()
-}
-
-// ID is this node's id: 40 hexadecimal digits, made once and kept in its folder.
-func (n *Node) ID() string { return n.id }
-
-// Start tells which start of this node it is: 1, 2, ...
-func (n *Node) Start() uint64 { return n.start }
-
-// Cluster is the id of the cluster that the node belongs to.
-func (n *Node) Cluster() string {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.cluster
-}
+// Cluster returns the ID of the node's cluster.
+func (n *Node) Cluster() string { return n.dir.File().Cluster }
 
 // Group returns this node's replica of a group, or nil if it has none. With a placement, a
 // replica appears once it has caught up, and its reads fail with ErrUnavailable once it has
 // moved elsewhere. Every node hosts the meta group.
 func (n *Node) Group(id uint32) *Group {
-	if r := n.Route(id); r != nil {
-		return r.local()
+	if g := n.host.get(id); g != nil && !g.replica.Standby.Load() {
+		return g
 	}
 	return nil
 }
 
-// Groups is how many groups hold keys, on any node: their ids are 1..Groups. It never decreases.
-func (n *Node) Groups() int { return len(n.allRoutes()) - 1 }
+// Route returns the route to a group, or nil if this node knows of no such group.
+func (n *Node) Route(id uint32) *Route { return n.routes.Route(id) }
 
-func (n *Node) identity() peer.Identity {
-	return peer.Identity{Cluster: n.Cluster(), Node: n.id}
-}
+// Groups returns the number of data groups in the cluster. It never decreases.
+func (n *Node) Groups() int { return n.routes.DataGroups() }
 
-// accept takes a connection on the peer port.
-func (n *Node) accept(conn net.Conn, p peer.Preamble) error {
-	n.noteCluster(p.From.Cluster, "")
-	other := fmt.Errorf("this is node %q, not %q", n.id, p.To)
-	if p.Kind == peer.Calls {
-		if p.To != "" && p.To != n.id {
-			return other
+// InitialGroups returns the number of data groups that the cluster was bootstrapped with.
+func (n *Node) InitialGroups() int { return n.dir.File().Groups }
+
+const readyPoll = 5 * time.Millisecond
+
+// WaitReady waits until every group has a leader that this node can reach.
+func (n *Node) WaitReady(ctx context.Context) error {
+	if n.routes.Placed() { // the registry may have more groups
+		if err := n.registry.Sync(ctx); err != nil {
+			return err
 		}
-		n.goFunc(func() { n.serveCalls(conn, p.From) })
-		return nil
 	}
-	if c := n.Cluster(); p.From.Cluster != c || c == "" {
-		return fmt.Errorf("this node belongs to cluster %q, not %q", c, p.From.Cluster)
+	for !n.allReady() {
+		if n.ctx.Err() != nil || !wait.Sleep(ctx, readyPoll) {
+			return ErrUnavailable
+		}
 	}
-	if p.To != n.id {
-		return other
-	}
-	g := n.replica(p.Group)
-	switch {
-	case g == nil:
-		return fmt.Errorf("this node has no group %d yet", p.Group)
-	case p.Kind == peer.Raft:
-		return g.trans.Accept(conn)
-	case p.Kind == peer.Forward:
-		n.goFunc(func() { g.serveForward(conn, p.From.Node) })
-		return nil
-	case p.Kind == peer.Renewals:
-		n.goFunc(func() { g.serveForward(conn, p.From.Node+renewalSuffix) })
-		return nil
-	}
-	return fmt.Errorf("unknown kind of connection %q", byte(p.Kind))
+	return nil
 }
+
+func (n *Node) allReady() bool {
+	return !slices.ContainsFunc(n.routes.All(), func(r *Route) bool { return !r.Ready() })
+}
+
+// Disk returns the result of the latest check of free space. See Config.DiskReserve.
+func (n *Node) Disk() DiskStatus { return n.disk.Status() }
+
+// Members returns the nodes in this node's registry, ordered by ID.
+func (n *Node) Members() []Member { return n.registry.Members() }
+
+// Zone returns the Config.Zone of a node, or "".
+func (n *Node) Zone(id string) string { return n.registry.Zone(id) }
+
+// Silent returns how long another node has not answered this one. It is 0 for this node and for
+// untracked ones, which without a placement are those that have no vote yet.
+func (n *Node) Silent(id string) time.Duration { return n.monitor.Silent(id) }
+
+// SilentFor returns the tracked nodes, registered or not, that have been silent for so long.
+func (n *Node) SilentFor(d time.Duration) []string { return n.monitor.SilentFor(d) }
+
+// ClockOffset returns how far this node's clock is ahead of the majority's, beyond what
+// network delay can explain. ok is false unless a majority answered in the last second or two.
+func (n *Node) ClockOffset() (offset time.Duration, ok bool) { return n.monitor.ClockOffset() }
+
+// QueryPeers sends a query to the handler of that name (Config.Queries) on all other nodes,
+// except those for which skip, if not nil, is true. It needs no quorum. It returns one
+// result per node asked, ordered by ID, once all have answered or ctx ends.
+func (n *Node) QueryPeers(ctx context.Context, name string, request []byte, skip func(id string) bool) []QueryResult {
+	nodes := slices.DeleteFunc(slices.Collect(maps.Values(n.routes.Nodes())), func(m Member) bool {
+		return m.ID == n.self.ID || skip != nil && skip(m.ID)
+	})
+	return n.peers.Query(ctx, nodes, name, request)
+}
+
+// Broadcast sends a message to the other members, outside the log, without waiting. A slow
+// or unreachable member misses it. The message must not be modified afterwards.
+func (n *Node) Broadcast(message []byte) {
+	n.broadcasts.Send(cluster.Without(n.Members(), n.self.ID), message)
+}
+
+// Broadcasts returns the messages of other members. Those not read promptly are dropped.
+func (n *Node) Broadcasts() <-chan []byte { return n.broadcasts.Inbox }
+
+// Meta returns an application value from this node's registry, which may lag. Call
+// ReadIndex on the meta group first for the latest.
+func (n *Node) Meta(name string) (string, bool) { return n.registry.Get(registry.MetaPrefix + name) }
+
+// MetaList returns the application values whose names begin with prefix, by the rest of
+// their names.
+func (n *Node) MetaList(prefix string) map[string]string {
+	return n.registry.List(registry.MetaPrefix + prefix)
+}
+
+// SwapMeta sets an application value if it equals old, and reports whether it did. ""
+// stands for an absent value. Unless there is an error, this node's registry then reflects
+// the outcome. It requires feature version 2 and UTF-8 text.
+func (n *Node) SwapMeta(ctx context.Context, name, old, value string) (bool, error) {
+	return n.SwapMetaWith(ctx, name, old, value, nil)
+}
+
+// SwapMetaWith is SwapMeta, and atomically sets other values too if it succeeds.
+// Config.OnMeta receives those first, ordered by name.
+func (n *Node) SwapMetaWith(ctx context.Context, name, old, value string, others map[string]string) (bool, error) {
+	if err := n.versions.RequireIn(ctx, n.routes.Local(MetaGroup), entry.FeatureV2); err != nil {
+		return false, err
+	}
+	return n.registry.SwapMeta(ctx, name, old, value, others)
+}
+
+// FeatureVersion returns the lowest feature version of this node's groups.
+func (n *Node) FeatureVersion() int {
+	lowest, _ := n.versions.Range()
+	return lowest
+}
+
+// RegistryFeatureVersion returns the feature version of group 0. Every node of the cluster
+// supports it, even if some groups have not been raised yet.
+func (n *Node) RegistryFeatureVersion() int { return n.routes.MetaFeatureVersion() }
+
+// SetMaxFeatureVersion changes Config.MaxFeatureVersion on the running node.
+func (n *Node) SetMaxFeatureVersion(v int) { n.versions.Limit.Store(int64(v)) }
+
+// RequireFeatureVersion returns nil if this node's groups have reached version v. Otherwise
+// the error names the nodes that hold the cluster back, and reads well after the name of the
+// feature. It is ErrUnavailable if a group has no leader to ask.
+//
+// Beyond version 2 one group is enough: it shows that every node supports the version, and the
+// others follow once they have a leader. A group without one must not hold up the rest.
+func (n *Node) RequireFeatureVersion(ctx context.Context, v int) error {
+	return n.versions.Require(ctx, v)
+}
+
+// Placement returns a copy of the placement in this node's registry. Its maps are not nil.
+// Route.Servers shows how far a group has come toward it.
+func (n *Node) Placement() Placement { return n.registry.Placement().Copy() }
+
+// SetPlacement replaces the placement if it equals old, and reports whether it did. It
+// does not wait for replicas to move. It requires feature version 2.
+func (n *Node) SetPlacement(ctx context.Context, old, next Placement) (bool, error) {
+	if err := n.versions.Require(ctx, entry.FeatureV2); err != nil {
+		return false, fmt.Errorf("placement: %w", err)
+	}
+	return membership.Placer{View: n.view}.Set(ctx, old, next)
+}
+
+// NotePlacement tells the node of a committed placement of so many data groups, so that it
+// can route to them even if its own registry lags.
+func (n *Node) NotePlacement(groups int) {
+	if n.routes.Grow(groups); n.cfg.OnPlacement != nil {
+		n.cfg.OnPlacement(groups)
+	}
+	n.routes.SetPlaced()
+}
+
+// Transfer has the leader of a group hand its leadership to a voter that has caught up and is not
+// drained. It returns an error if the leader stays. With several groups the leaders are spread over
+// the nodes again before long.
+func (n *Node) Transfer(ctx context.Context, group uint32) error {
+	if n.Route(group) == nil {
+		return fmt.Errorf("there is no group %d", group)
+	}
+	if err := n.routes.ConfirmQuorum(ctx, group); err != nil { // a new leader is known before it is ready
+		return err
+	}
+	if g := n.Group(group); g != nil && g.Leads() {
+		return g.leadership.Rotate()
+	}
+	leader, _ := n.routes.Leader(group)
+	if leader.ID == "" || leader.ID == n.self.ID {
+		return ErrUnavailable
+	}
+	_, err := n.peers.Call(leader, rpc.Transfer, rpc.GroupBody(group), cluster.ChangeLimit(ctx))
+	return err
+}
+
+// Drain keeps a node from leading until Undrain, and returns once it leads no group. The
+// node still votes and serves clients, and leads while no other node can. If ctx ends
+// first the node may have been marked; calling Drain again waits for the handover.
+func (n *Node) Drain(ctx context.Context, id string) error {
+	return n.changeDrain(ctx, id, n.admin.Drain)
+}
+
+// Undrain lets a drained node lead again. It is not an error if the node is not drained.
+func (n *Node) Undrain(ctx context.Context, id string) error {
+	return n.changeDrain(ctx, id, n.admin.Undrain)
+}
+
+func (n *Node) changeDrain(ctx context.Context, id string, change func(context.Context, string) error) error {
+	if err := n.versions.Require(ctx, entry.FeatureV2); err != nil {
+		return fmt.Errorf("draining: %w", err)
+	}
+	return change(ctx, id)
+}
+
+// IsDrained reports whether this node's registry marks a node as drained.
+func (n *Node) IsDrained(id string) bool { return n.registry.IsDrained(id) }
+
+// Remove takes a node out of the cluster permanently. It returns nil once every group
+// has committed a configuration without the node, which can then be stopped. If ctx
+// ends first the removal may still complete; calling Remove again waits for it. To remove
+// this node, use Leave.
+func (n *Node) Remove(ctx context.Context, id string) error { return n.admin.Remove(ctx, id) }
+
+// Leave is Remove for this node. It returns nil once no group needs the node's vote.
+func (n *Node) Leave(ctx context.Context) error { return n.admin.Leave(ctx) }
+
+// Leaving reports whether this node is being removed and has no replicas left to hand over.
+// The groups may stop sending it their entries at any moment from then on.
+func (n *Node) Leaving() bool { return n.departure.Leaving() }
+
+// Left is closed once this node has been removed from the cluster and no group needs
+// its vote. The node can serve nothing from then on and should be closed.
+func (n *Node) Left() <-chan struct{} { return n.departure.Left }
+
+// Removed returns the IDs of the nodes whose removal has been decided.
+func (n *Node) Removed() []string { return n.registry.Removed() }
+
+// Departed returns those of Removed that have left group 0, which is the last step of a removal.
+func (n *Node) Departed() []string { return n.view.Departed() }

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,11 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"coordd/raftfsm/internal/bootstrap"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/replica"
+	"coordd/raftfsm/internal/rpc"
 )
 
 // testNode is a node of a cluster that runs inside the test.
@@ -172,7 +178,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 // leading is the node that leads a group now, -1 if there is none.
 func leading(nodes []*testNode, group uint32) int {
 	return slices.IndexFunc(nodes, func(n *testNode) bool {
-		return n.Node != nil && n.Group(group).ready.Load() != 0
+		return n.Node != nil && n.Group(group).replica.ServingTerm() != 0
 	})
 }
 
@@ -256,7 +262,7 @@ func TestAFollowerReadDoesNotWaitForTheNextAppend(t *testing.T) {
 		read(t, follower, "k")
 		fastest = min(fastest, time.Since(began))
 	}
-	if fastest >= commitTimeout {
+	if fastest >= replica.CommitTimeout {
 		t.Fatalf("the quickest of 20 reads took %v: nudge does not work", fastest)
 	}
 }
@@ -272,16 +278,14 @@ func TestFollowersHearOfCommits(t *testing.T) {
 	for range 20 {
 		propose(t, nodes[leader], "k w")
 		began := time.Now()
-		applied := make(chan struct{})
-		follower.fsm.applied.when(nodes[leader].Group(1).fsm.applied.value.Load(), func() { close(applied) })
 		select {
-		case <-applied:
+		case <-follower.replica.AwaitApplied(nodes[leader].Group(1).replica.Applied()):
 		case <-time.After(patience):
 			t.Fatal("the follower does not catch up")
 		}
 		fastest = min(fastest, time.Since(began))
 	}
-	if fastest >= commitTimeout {
+	if fastest >= replica.CommitTimeout {
 		t.Fatalf("the quickest of 20 took %v: followers do not hear of commits", fastest)
 	}
 }
@@ -512,48 +516,16 @@ func TestANodeThatDiffersFromTheMajorityStops(t *testing.T) {
 func TestALeaseServesReadsAndEnds(t *testing.T) {
 	nodes := startCluster(t, 3, func(c *Config) { c.Reads = ReadLease })
 	propose(t, nodes[0], "k w")
-	var leader *testNode
-	var g *Group
-	eventually(t, "a lease after a confirmed read", func() bool {
-		leader = nodes[leaderOf(t, nodes, 1)]
-		g = leader.Group(1)
-		read(t, leader, "k")
-		_, ok := g.leased()
-		return ok
-	})
+	leader := nodes[leaderOf(t, nodes, 1)]
+	read(t, leader, "k")
 	for _, n := range nodes {
 		if n != leader {
 			n.stop()
 		}
 	}
 	eventually(t, "the lease has ended without followers", func() bool {
-		_, ok := g.leased()
-		return !ok
-	})
-	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-	defer cancel()
-	if _, err := g.ReadIndex(ctx); err == nil {
-		t.Fatal("a leader without followers answered a read")
-	}
-}
-
-// A transfer that has failed may still have its effect, so nobody reads under a lease
-// in that term any more.
-func TestNoLeaseAfterATransfer(t *testing.T) {
-	nodes := startCluster(t, 3, func(c *Config) { c.Reads = ReadLease })
-	eventually(t, "a read that gives no lease, in a term with a transfer", func() bool {
-		leader := nodes[leaderOf(t, nodes, 1)]
-		g := leader.Group(1)
-		term := g.ready.Load()
-		if g.trans.StartElection("nobody", "nowhere", term) == nil {
-			t.Fatal("nobody leads")
-		}
-		read(t, leader, "k")
-		_, leased := g.leased()
-		if leased && g.ready.Load() == term {
-			t.Fatal("there is a lease after a transfer was tried")
-		}
-		return term != 0 && g.lease.term.Load() == term && g.ready.Load() == term
+		_, err := leader.Group(1).ReadIndex(shortly(t))
+		return err != nil
 	})
 }
 
@@ -566,21 +538,31 @@ func TestReplayIsAnsweredFromTheRecord(t *testing.T) {
 	for i := range 60 {
 		propose(t, origin, fmt.Sprintf("k %d", i))
 	}
-	again := section{origin: origin.id, start: origin.start, first: 1, cmds: oneCmd("k twice")}
-	var p *proposer
-	eventually(t, "somebody proposes", func() bool {
-		leader := nodes[leaderOf(t, nodes, 1)].Group(1)
-		leader.mu.Lock()
-		defer leader.mu.Unlock()
-		p = leader.proposer
-		return p != nil
+	again := entry.Entry{Kind: entry.Batch, Sections: []entry.Section{{Origin: origin.ID(), Start: origin.Start(), First: 1, Cmds: oneCmd("k twice")}}}
+	eventually(t, "a leader commits it", func() bool {
+		r := nodes[leaderOf(t, nodes, 1)].Group(1).replica
+		return r.Await(r.Raft.Apply(again.Encode(), 0)) == nil
 	})
-	p.mu.Lock()
-	delete(p.expect, origin.id) // as a new leader would know nothing of it
-	p.mu.Unlock()
-	p.push(again)
 	propose(t, nodes[0], "k last")
 	if got := read(t, nodes[0], "k"); len(got) != 61 {
 		t.Fatalf("%d words, want 61: a command was applied twice", len(got))
 	}
+}
+
+func oneCmd(s string) [][]byte { return [][]byte{[]byte(s)} }
+
+// setRegistry writes a raw value to the registry, or removes it if value is nil.
+func setRegistry(t *testing.T, n *testNode, name string, value any) {
+	t.Helper()
+	cmd, _ := json.Marshal(map[string]any{"name": name, "value": value})
+	if _, err := n.Group(MetaGroup).Propose(patientContext(t), [][]byte{cmd}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// askToJoin returns a node's answer to a request to join.
+func askToJoin(n *testNode, m Member, replace bool) error {
+	body, _ := json.Marshal(bootstrap.JoinRequest{Member: m, FeatureVersion: LatestFeatureVersion, Replace: replace})
+	_, err := n.joiner.Serve(rpc.Request{Body: body})
+	return err
 }

@@ -1,215 +1,300 @@
 package raftfsm
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"net"
-	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
+	"coordd/raftfsm/internal/bootstrap"
+	"coordd/raftfsm/internal/clock"
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/compaction"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/eventlog"
+	"coordd/raftfsm/internal/feature"
+	"coordd/raftfsm/internal/leadership"
+	"coordd/raftfsm/internal/membership"
+	"coordd/raftfsm/internal/monitor"
+	"coordd/raftfsm/internal/readindex"
+	"coordd/raftfsm/internal/registry"
+	"coordd/raftfsm/internal/replica"
+	"coordd/raftfsm/internal/route"
+	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/internal/storage"
-	"coordd/raftfsm/internal/transport"
 	"coordd/raftfsm/peer"
 )
 
-// Settings of raft that nobody needs to turn.
-const (
-	commitTimeout = 50 * time.Millisecond // how long followers may not know of a commit when nothing follows; reads do not wait for it (read.go, nudge)
-	never         = 24 * time.Hour        // raft's own snapshot timer: ours decide (snapshots.go)
-	noElection    = 10000 * never         // the election timeout of a replica that abstains (standby.go)
-)
+// Node is this process's part in a cluster: the peer port, the data directory and all groups.
+// It is safe for concurrent use.
+type Node struct {
+	cfg  Config
+	self Member
+	dir  *storage.Dir
 
-// openGroups starts raft for group 0 and the hosted data groups, as node.json stood when it
-// began: a founder may repeat itself meanwhile. Of new groups a first voter writes the
-// first configuration.
-func (n *Node) openGroups(nf storage.NodeFile) error {
-	if n.cfg.Reads == ReadLease && n.start > 1 {
-		// A lease may rest on a word from this node that it has forgotten.
-		time.Sleep(n.cfg.HeartbeatTimeout)
-	}
-	n.growRoutes(nf.Groups)
-	if nf.PlacedGroups > 0 {
-		n.NotePlacement(nf.PlacedGroups)
-	}
-	var opened []*Group
-	for id := range uint32(nf.AllGroups() + 1) {
-		if !nf.Hosts(id) {
-			continue
-		}
-		g, err := n.openGroup(id, nf)
-		if err != nil {
-			return errors.Join(append([]error{err}, closeAll(opened)...)...)
-		}
-		g.standby.Store(id != MetaGroup && nf.PlacedGroups > 0 && !g.votes())
-		opened = append(opened, g)
-	}
-	if err := n.journal.DropUnclaimed(); err != nil {
-		return errors.Join(append([]error{err}, closeAll(opened)...)...)
-	}
-	for _, g := range slices.Backward(opened) { // the meta group last: it shows that the node has started
-		g.route.replica.Store(g)
-	}
-	for _, g := range opened {
-		g.run()
-	}
-	return nil
+	dialer   rpc.Dialer
+	listener *peer.Listener
+	server   *rpc.Server
+	peers    rpc.Client
+
+	env        *replica.Env
+	registry   *registry.Client
+	monitor    *monitor.Monitor
+	routes     *route.Table
+	host       *host
+	confirmer  *readindex.Confirmer
+	versions   *feature.Versions
+	disk       *compaction.DiskMonitor
+	drain      *leadership.Drain
+	broadcasts *rpc.Broadcaster
+	bootstrap  *bootstrap.Bootstrap
+	view       *membership.View
+	departure  *membership.Departure
+	admin      *membership.Admin
+	joiner     *membership.Joiner
+
+	ctx      context.Context // ends when the node begins to stop
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	closed   chan struct{} // closed once it serves no more reads
+	haltOnce sync.Once
+	fatalErr atomic.Pointer[error]
+	failed   chan struct{} // closed once fatalErr is set
 }
 
-func (n *Node) newGroup(id uint32, nf storage.NodeFile) *Group {
-	g := &Group{
-		ID: id, node: n,
-		route: n.Route(id), floor: nf.Replicas[id].Floor,
-		deadline: make(chan struct{}, 1), wantSnap: make(chan struct{}, 1), kick: make(chan struct{}, 1),
-		committed: make(chan struct{}, 1), notices: make(chan readMark, 1),
-		clock: clock{source: n.cfg.clock}, surveyed: make(chan struct{}, 1),
-		closed:  make(chan struct{}),
-		origins: map[string]*peer.Frames{},
-	}
-	g.direct = peer.NewCaller(n.link, n.identity)
-	g.questions = newRounds(g.closed, g.askLeaderFor)
-	var machine Machine = n.registry
-	if id != MetaGroup {
-		machine = n.cfg.NewMachine(id, nf.Groups)
-	}
-	g.fsm = newFSM(g, machine)
-	return g
-}
-
-func (n *Node) openStorage(id uint32, mustExist bool) (*storage.Log, *storage.SnapshotStore, error) {
-	return storage.Open(n.folder.GroupPath(id), storage.Config{
-		Kind: n.cfg.RaftLog, MustExist: mustExist, Logger: n.hclog, Fatal: n.fatal, SnapshotEntries: uint64(n.cfg.SnapshotEntries),
-		Journal: n.journal, Group: id,
-	})
-}
-
-func (n *Node) openGroup(id uint32, nf storage.NodeFile) (_ *Group, err error) {
-	g := n.newGroup(id, nf)
-	stable := n.stable.Group(id, n.fatal)
-	stable.BeforeWrite = n.cfg.beforeVoteWrite
-	logs, snaps, err := n.openStorage(id, nf.Founded)
+// Open starts the node. It returns once the node belongs to a cluster and its groups run, which
+// on an empty directory may mean waiting for other nodes until ctx ends. It does not wait for a
+// leader; WaitReady does.
+func Open(ctx context.Context, cfg Config) (*Node, error) {
+	dir, err := storage.OpenDir(cfg.Dir)
 	if err != nil {
+		if cfg.PeerListener != nil {
+			err = errors.Join(err, cfg.PeerListener.Close())
+		}
 		return nil, err
 	}
-	g.logs, g.snaps = logs, snaps
-	logs.OnWrite = func(began time.Time) {
-		g.pipelining.sync.add(time.Since(began))
-		g.stats.timed(OpFsync, began)
+	if cfg.ElectionTimeout = max(cfg.ElectionTimeout, cfg.HeartbeatTimeout); cfg.clock == nil {
+		cfg.clock = clock.System{Start: time.Now()}
 	}
-	if n.cfg.breakLog != nil {
-		logs.Backend = n.cfg.breakLog(id, logs.Backend)
+	n := &Node{cfg: cfg, dir: dir, closed: make(chan struct{}), failed: make(chan struct{})}
+	n.self = Member{ID: dir.Node.ID, PeerAddr: cfg.PeerAdvertise, ClientAddr: cfg.ClientAddr, TLSPort: cfg.TLSPort}
+	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.wirePeers()
+	n.wireReplicas()
+	n.wireMembership()
+	err = n.start(ctx)
+	if err = cmp.Or(n.failure(), err); err != nil {
+		return nil, errors.Join(err, n.Close())
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, g.logs.Close())
-		}
-	}()
-	found, err := storage.Verify(logs, snaps, stable, validateEntry)
-	if err != nil {
-		return nil, err
+	events := eventlog.Watcher{
+		Log: cfg.Log, NodeID: n.self.ID, Groups: n.routes, Silent: n.monitor.Silent, Unreachable: n.bootstrap.Unreachable,
+		ShouldVote:   func(id string) bool { return n.registry.Placement().Assigns(MetaGroup, id) },
+		ElectionTime: cfg.HeartbeatTimeout + cfg.ElectionTimeout,
 	}
-	if id == MetaGroup { // before raft says a word for this node
-		if err := n.checkPeers(found.Members); err != nil {
-			return nil, err
-		}
-		if err := n.cleanUnhosted(nf); err != nil {
-			return nil, err
-		}
-	}
-	if err := n.checkReached(id, found); err != nil {
-		return nil, err
-	}
-	if err := found.Repair(logs, snaps, stable); err != nil {
-		return nil, err
-	}
-	if found.Term < found.LastTerm {
-		n.log.Warn("raised the stored term to that of the log", "group", id, "from", found.Term, "to", found.LastTerm)
-	}
-	for _, b := range found.Broken {
-		n.log.Warn("moved a damaged snapshot aside; the log covers its contents", "snapshot", b.Path, "error", b.Reason())
-	}
-	if g.replayEnd = found.Last; found.Last > found.Snapshot {
-		g.traceReplay(found.Last)
-	}
-	g.trans = g.newTransport()
-	founders := nf.Voters
-	if nf.Founded {
-		founders = nil
-	}
-	if err := g.openRaft(stable, found, founders); err != nil {
-		return nil, errors.Join(err, g.trans.Close())
-	}
-	return g, nil
-}
-
-// openRaft starts the group's raft on what was found on disk.
-func (g *Group) openRaft(stable storage.Stable, found storage.State, founders []Member) error {
-	conf := g.node.raftConfig()
-	if max(found.Last, found.Snapshot) < g.floor {
-		g.abstains.Store(true)
-		conf.HeartbeatTimeout, conf.ElectionTimeout = noElection, noElection
-	}
-	if len(founders) > 0 {
-		if err := found.UndoPartialBootstrap(stable); err != nil {
-			return err
-		}
-		err := raft.BootstrapCluster(conf, g.logs, stable, g.snaps, g.trans, raft.Configuration{Servers: servers(founders)})
-		if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
-			return err
-		}
-	}
-	votes, err := stable.ForRaft()
-	if err != nil {
-		return err
-	}
-	dir := g.node.folder.GroupPath(g.ID)
-	return storage.CatchPanic(dir, func() (err error) {
-		stable := failStopStable{votes, g.node}
-		g.raft, err = raft.NewRaft(conf, failStopFSM{g}, failStopLog{g.logs, g, stable},
-			stable, failStopSnapshots{g.snaps, stable}, &yieldingTransport{Transport: g.trans, group: g})
-		if err != nil && g.fsm.refused != nil {
-			return fmt.Errorf("the newest snapshot in %s has a valid checksum but cannot be restored: %w; "+
-				"a newer coordd may have written it", dir, g.fsm.refused)
-		}
-		return err
-	})
-}
-
-func (n *Node) raftConfig() *raft.Config {
-	c := raft.DefaultConfig()
-	c.LocalID = raft.ServerID(n.id)
-	c.HeartbeatTimeout = n.cfg.HeartbeatTimeout
-	c.ElectionTimeout = n.electionTimeout()
-	c.LeaderLeaseTimeout = n.cfg.HeartbeatTimeout
-	c.CommitTimeout = commitTimeout
-	c.MaxAppendEntries = transport.MaxAppendEntries
-	c.SnapshotInterval = never
-	c.SnapshotThreshold = 1 << 62
-	c.ShutdownOnRemove = false
-	c.NoLegacyTelemetry = true
-	c.Logger = n.hclog
-	return c
-}
-
-func servers(members []Member) []raft.Server {
-	out := make([]raft.Server, len(members))
-	for i, m := range members {
-		out[i] = raft.Server{ID: raft.ServerID(m.ID), Address: raft.ServerAddress(m.PeerAddr)}
-	}
-	return out
-}
-
-// newTransport connects the group's raft to the peer port.
-func (g *Group) newTransport() *transport.Transport {
-	n := g.node
-	return transport.New(transport.Config{
-		Addr: n.cfg.PeerAdvertise, Log: g.logs, HeartbeatTimeout: n.cfg.HeartbeatTimeout,
-		Shared: n.shared, ID: raft.ServerID(n.id), Group: g.ID, Crashed: n.inbound.crashed, Applied: g.fsm.applied.value.Load,
-		OnReply: n.contacts.heard, Abstains: g.abstains.Load, Closed: g.closed, Logger: n.hclog, CallDirect: directCall(g.direct),
-		Idle: func() bool { return n.idle.has(g.ID) },
-		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
-			return n.link.Dial(addr, peer.Preamble{Kind: peer.Raft, Group: g.ID, From: n.identity(), To: id}, timeout)
+	n.disk.Start(n.ctx, n.running.Go)
+	for _, task := range []func(){
+		n.joiner.Run, n.departure.Run, n.monitor.Run, n.host.run,
+		func() { n.env.Journal.Run(n.ctx.Done()) },
+		func() { // no node can return to release 0.1.0 from feature version 2
+			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.FeatureVersion() >= entry.FeatureV2 })
 		},
+		func() { n.drain.Enforce(n.ctx, n.leaderships) },
+		func() { events.WatchEvents(n.ctx) },
+		func() { events.WatchQuorum(n.ctx) },
+	} {
+		n.running.Go(task)
+	}
+	return n, nil
+}
+
+// wirePeers constructs the components that reach other nodes.
+func (n *Node) wirePeers() {
+	cfg := &n.cfg
+	n.dialer = rpc.Dialer{Link: peer.NewLink(cfg.Proof, cfg.Log), Self: func() peer.Identity { return peer.Identity{Cluster: n.Cluster(), Node: n.self.ID} }}
+	if cfg.dial != nil {
+		n.dialer.Link.Connect = cfg.dial
+	}
+	n.peers, n.server = n.dialer.NewClient(), rpc.NewServer(n.Cluster, n.running.Go)
+	n.server.HandleQueries(cfg.Queries)
+	n.broadcasts = rpc.NewBroadcaster(n.server, n.peers)
+	n.registry = &registry.Client{
+		Registry: registry.New(),
+		Propose: func(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+			return n.Route(MetaGroup).Propose(ctx, cmds)
+		},
+		Sync: func(ctx context.Context) error { return n.routes.ConfirmQuorum(ctx, MetaGroup) },
+	}
+	n.registry.OnChange, n.registry.InitialGroups = n.registryChanged, n.InitialGroups
+	n.versions = &feature.Versions{Survey: func() monitor.Survey { return n.monitor.Survey(monitor.SurveyInterval, nil) }}
+	n.monitor = monitor.New(monitor.Config{
+		Context: n.ctx, Self: n.self, Peers: n.peers, Clock: cfg.clock, Idle: cfg.Idle, Log: cfg.Log,
+		Nodes: func() map[string]Member { return n.routes.Nodes() },
+		Replicas: func() []*replica.Replica {
+			return collect(n.host, func(g *Group) *replica.Replica { return g.replica })
+		},
+		Placed:  func() bool { return n.routes.Placed() },
+		Allowed: n.versions.Allowed, OnSurvey: n.surveyed,
+		OnDivergence: func(group uint32) {
+			n.fatal(storage.Damaged(n.dir.Path, "the state of group %d on this node differs from that of the majority", group))
+		},
+	}, n.server)
+	n.routes = route.NewTable(route.Config{
+		Context: n.ctx, Self: n.self, Start: n.Start(), Dialer: n.dialer, Registry: n.registry.Registry, Monitor: n.monitor,
+		Idle: cfg.Idle, Go: n.running.Go, HeartbeatTimeout: cfg.HeartbeatTimeout,
+		OnForeign: func(group uint32) {
+			n.fatal(n.bootstrap.MarkOutdated(fmt.Sprintf("the log of group %d contains commands from this node that are newer than this directory: "+
+				"an old copy of the directory was restored, or another copy has run", group)))
+		},
+	}, n.server)
+	n.versions.Groups = n.routes
+	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)
+}
+
+// wireReplicas constructs the components that the node's replicas share.
+func (n *Node) wireReplicas() {
+	cfg := &n.cfg
+	n.drain = leadership.NewDrain(cfg.Dir, n.self.ID, n.registry, cfg.Log)
+	n.env = &replica.Env{
+		NodeID: n.self.ID, Addr: cfg.PeerAdvertise, Dir: n.dir, Dialer: n.dialer, Clock: cfg.clock, Idle: cfg.Idle,
+		Log: cfg.Log, Raft: eventlog.RaftLogger(cfg.Log, n.ctx.Done()),
+		LogKind: cfg.RaftLog, HeartbeatTimeout: cfg.HeartbeatTimeout, ElectionTimeout: cfg.ElectionTimeout, SnapshotEntries: cfg.SnapshotEntries,
+		Fatal: n.fatal, Failure: n.failure, Drained: n.drain.Active, Crashed: n.monitor.Inbound.Crashed, Heard: n.monitor.Heard,
+		WrapLog: cfg.breakLog, BeforeVoteWrite: cfg.beforeVoteWrite,
+	}
+	n.host = &host{ctx: n.ctx, env: n.env, routes: n.routes, registry: n.registry, spawn: n.running.Go, open: n.openGroup, dropped: cfg.DropMachine}
+	n.disk = &compaction.DiskMonitor{
+		Dir: cfg.Dir, Log: cfg.Log, Reserve: cfg.DiskReserve, Idle: cfg.Idle,
+		Groups: func() []*compaction.Snapshotter {
+			return collect(n.host, func(g *Group) *compaction.Snapshotter { return g.snapshots })
+		},
+	}
+	reads := readindex.Config{Peers: n.peers, Quit: n.closed, Reader: func(group uint32) *readindex.Reader {
+		if l := n.routes.Local(group); l != nil {
+			return l.Reads
+		}
+		return nil
+	}}
+	if cfg.Reads == ReadLease {
+		reads.Lease = cfg.HeartbeatTimeout
+	}
+	n.confirmer = readindex.NewConfirmer(reads, n.server)
+	n.server.HandleInline(rpc.Append, func(r rpc.Request, respond peer.Respond) {
+		if l := n.routes.Local(rpc.GroupOf(r.Body)); l != nil {
+			l.Transport.Receive(r.Body, respond)
+		} else {
+			respond(nil, cluster.ErrNoReplica)
+		}
 	})
+	n.server.Handle(rpc.Transfer, func(r rpc.Request) ([]byte, error) {
+		if g := n.Group(rpc.GroupOf(r.Body)); g != nil && g.Leads() {
+			return nil, g.leadership.Rotate()
+		}
+		return nil, cluster.ErrNotLeader
+	})
+}
+
+// wireMembership constructs the components that change who belongs to the cluster.
+func (n *Node) wireMembership() {
+	cfg := &n.cfg
+	n.bootstrap = bootstrap.New(bootstrap.Config{
+		Dir: n.dir, Self: n.self, Zone: cfg.Zone, Groups: cfg.Groups, Expect: cfg.BootstrapExpect, Join: cfg.Join, Repair: cfg.SelfRepair,
+		Peers: n.peers, Applied: n.monitor.Witness.Applied, Log: cfg.Log,
+	}, n.server)
+	n.view = &membership.View{
+		Context: n.ctx, Self: n.self, Join: cfg.Join, Registry: n.registry, Groups: n.routes, Health: n.monitor, Peers: n.peers, Log: cfg.Log,
+	}
+	n.departure = membership.NewDeparture(n.view, n.server)
+	n.admin = membership.NewAdmin(n.view, n.departure, n.drain.Sync, func() bool {
+		meta := n.routes.Local(MetaGroup)
+		return meta != nil && meta.Leads()
+	}, n.server)
+	n.joiner = &membership.Joiner{
+		Admin: n.admin, Zone: cfg.Zone, Moved: n.dialer.Link.Moved,
+		FeatureVersion: func() int {
+			_, highest := n.versions.Range()
+			return highest
+		},
+		Form: func() bootstrap.Form {
+			f := bootstrap.Form{Cluster: n.Cluster(), Groups: n.InitialGroups()}
+			if n.routes.Placed() {
+				f.PlacedGroups = n.Groups()
+			}
+			return f
+		},
+	}
+	n.server.Handle(rpc.Join, n.joiner.Serve)
+}
+
+// start opens the peer port and the files, enters a cluster and starts the hosted groups.
+func (n *Node) start(ctx context.Context) (err error) {
+	if n.cfg.PeerListener != nil {
+		n.listener = peer.NewListener(n.cfg.PeerListener, n.dialer.Link, n.accept)
+	} else if n.listener, err = peer.Listen(n.cfg.PeerAddr, n.dialer.Link, n.accept); err != nil {
+		return fmt.Errorf("peer port: %w", err)
+	}
+	if err := n.env.Open(); err != nil {
+		return err
+	}
+	n.listener.Serve()
+	if err := n.bootstrap.Enter(ctx); err != nil {
+		return err
+	}
+	file := n.dir.File()
+	n.peers.Redial() // as a member from here on
+	if n.cfg.Reads == ReadLease && file.Starts > 1 {
+		time.Sleep(n.cfg.HeartbeatTimeout) // a leader lease may rest on a reply that this node has forgotten
+	}
+	if n.routes.Grow(file.Groups); file.PlacedGroups > 0 {
+		n.NotePlacement(file.PlacedGroups)
+	}
+	if err := n.host.openAll(file); err != nil {
+		return err
+	}
+	return n.dir.Update(func(f *storage.NodeFile) { f.Founded = true })
+}
+
+// checkFiles refuses a group's files that do not fit what the peers know. The meta group is first.
+func (n *Node) checkFiles(group uint32, found storage.State) error {
+	if group == MetaGroup {
+		if err := n.bootstrap.CheckPeers(cluster.Servers(found.Members)); err != nil {
+			return err
+		}
+		if err := n.host.removeUnhosted(); err != nil {
+			return err
+		}
+	}
+	return n.bootstrap.CheckLog(group, max(found.Last, found.Snapshot))
+}
+
+func (n *Node) leaderships() []*leadership.Group {
+	return collect(n.host, func(g *Group) *leadership.Group { return g.leadership })
+}
+
+func (n *Node) registryChanged(name, value string) {
+	if name == registry.PlacementName && value != "" {
+		n.NotePlacement(n.registry.Placement().Groups)
+	}
+	if rest, ok := strings.CutPrefix(name, registry.MetaPrefix); ok && n.cfg.OnMeta != nil {
+		n.cfg.OnMeta(rest, value)
+	}
+	// A node that restarts while group 0 has no leader applies only its snapshot. With a
+	// placement the data groups may be up then, and need a recent registry.
+	if g := n.Group(MetaGroup); g != nil && n.routes.Placed() {
+		g.snapshots.Wanted.Notify()
+	}
+}
+
+func (n *Node) surveyed(s monitor.Survey) {
+	for _, a := range s {
+		if a.Supported == 0 {
+			n.bootstrap.Introduce(a.Node.PeerAddr)
+		}
+	}
+	for _, g := range n.host.all() {
+		g.time.Surveyed.Notify()
+	}
 }

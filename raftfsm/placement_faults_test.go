@@ -6,7 +6,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"coordd/raftfsm/peer"
+	"coordd/raftfsm/internal/membership"
+	"coordd/raftfsm/internal/monitor"
+	"coordd/raftfsm/internal/rpc"
 )
 
 func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
@@ -18,7 +20,7 @@ func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
 			return
 		}
 		behindProxy(t, c, func(kind string) bool {
-			if frozen.Load() && slices.Contains([]string{"group2-Forward", fmt.Sprint("verb", verbLeads), fmt.Sprint("verb", verbGroupCall)}, kind) {
+			if frozen.Load() && slices.Contains([]string{"group2-Forward", fmt.Sprint("verb", rpc.Status), fmt.Sprint("verb", rpc.GroupCall)}, kind) {
 				<-t.Context().Done() // the connection stays open
 			}
 			return true
@@ -31,17 +33,18 @@ func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
 	awaitHosts(t, nodes, 2, nodes[:2]...)
 	appendVia(t, outsider, 2, "k")
 	eventually(t, "the first node leads, and its successor will not need its clock", func() bool {
-		_, synced := nodes[1].replica(2).clock.micros()
-		if nodes[1].replica(2).Leads() {
-			_ = nodes[1].replica(2).resign() // repeated until it works
+		_, synced := nodes[1].host.get(2).replica.Clock.Micros()
+		if nodes[1].host.get(2).Leads() {
+			_ = nodes[1].host.get(2).leadership.Resign() // repeated until it works
 		}
-		return synced && outsider.Route(2).leader().ID == nodes[0].ID()
+		leader, _ := outsider.Route(2).Leader()
+		return synced && leader == nodes[0].ID()
 	})
 	frozen.Store(true)
 	placeOn(t, nodes[0], 2, nodes[1])
 	length := make(chan int)
 	go func() { length <- appendVia(t, outsider, 2, "k") }()
-	err := outsider.Route(2).confirmQuorum(patientContext(t))
+	err := outsider.routes.ConfirmQuorum(patientContext(t), 2)
 	if got := <-length; err != nil || got != 2 {
 		t.Errorf("the second write was applied as number %d; call: %v", got, err)
 	}
@@ -54,9 +57,10 @@ func TestVoterStaysWhileItsReplacementIsDown(t *testing.T) {
 	awaitHosts(t, nodes, 2, nodes[:2]...)
 	nodes[2].Abort()
 	leader := nodes[leaderOf(t, nodes[:2], 2)]
-	p := Placement{Replicas: map[uint32][]string{2: {leader.ID(), nodes[2].ID()}}}
-	if changed, err := leader.Group(2).dropReplica(p); changed || err != nil {
-		t.Errorf("dropReplica: %v, %v", changed, err)
+	placeOn(t, leader, 2, leader, nodes[2])
+	g := leader.Group(2)
+	if (&membership.Reconciler{View: leader.view, Replica: g.replica, Leadership: g.leadership}).Step(); len(g.replica.Voters()) != 2 {
+		t.Errorf("the configuration is %+v", g.replica.Servers())
 	}
 }
 
@@ -71,7 +75,7 @@ func TestDrainAndSelfRepairWithPartialHosting(t *testing.T) {
 	appendVia(t, outsider, 1, "k")
 	drainNode(t, outsider, lost)
 	cfg := loseVolume(t, nodes[0])
-	eventually(t, "the non-voter is seen to be down", func() bool { return slices.Contains(outsider.SilentFor(replaceAfter), lost) })
+	eventually(t, "the non-voter is seen to be down", func() bool { return slices.Contains(outsider.SilentFor(monitor.DownAfter), lost) })
 	nodes[0] = start(t, cfg)
 	waitReady(t, nodes[0])
 	if got := appendVia(t, nodes[0], 1, "k"); got != 2 {
@@ -87,14 +91,5 @@ func TestOnlyReplicaHasAWitness(t *testing.T) {
 	awaitHosts(t, nodes, 1, nodes[0])
 	_, again := goesOn(t, nodes[0])
 	applied := again.Group(1).KnownIndex(again.ID())
-	eventually(t, "a node without the group knows how far it has come", func() bool { return nodes[1].witness.of(again.ID())[1] >= applied })
-}
-
-func TestFirstReadRoundCoversEveryGroup(t *testing.T) {
-	v := []peer.Addressee{{Node: "a"}, {Node: "b"}, {Node: "c"}, {Node: "d"}}
-	order := slices.Clone(v)
-	front := frontQuorums([]*claim{{need: 1, voters: v[:2]}, {need: 1, voters: v[2:]}, {need: 1, voters: v[1:3]}}, order)
-	if front != 2 || !slices.Equal(order, []peer.Addressee{v[0], v[2], v[1], v[3]}) {
-		t.Errorf("asks the first %d of %v", front, order)
-	}
+	eventually(t, "a node without the group knows how far it has come", func() bool { return nodes[1].monitor.Witness.Applied(again.ID())[1] >= applied })
 }

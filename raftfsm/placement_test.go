@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -41,8 +42,8 @@ func awaitHosts(t *testing.T, nodes []*testNode, group uint32, hosts ...*testNod
 		eventually(t, fmt.Sprintf("node %d follows the placement of group %d", i, group), func() bool {
 			r, votes := n.Route(group), slices.Contains(hosts, n)
 			hosted := votes || group == MetaGroup
-			return r != nil && len(votersOf(r.Servers())) == len(hosts) && hasVoter(r.Servers(), n.ID()) == votes &&
-				(n.Group(group) != nil) == hosted && storage.Exists(n.folder.GroupPath(group)) == hosted
+			return r != nil && len(cluster.Voters(r.Servers())) == len(hosts) && cluster.HasVoter(r.Servers(), n.ID()) == votes &&
+				(n.Group(group) != nil) == hosted && storage.Exists(n.dir.GroupPath(group)) == hosted
 		})
 	}
 }
@@ -160,8 +161,8 @@ func TestRemovalHandsTheOnlyReplicaToANewcomer(t *testing.T) {
 	cfg.BootstrapExpect, cfg.Join, cfg.Zone = 0, []string{first.cfg.PeerAddr}, "east"
 	second := start(t, cfg)
 	waitReady(t, second)
-	if second.Groups() != 2 || second.InitialGroups() != 1 || len(second.nodeFile().Replicas) > 0 || first.Zone(second.ID()) != "east" {
-		t.Fatalf("the newcomer has %+v and zone %q", second.nodeFile(), first.Zone(second.ID()))
+	if second.Groups() != 2 || second.InitialGroups() != 1 || len(second.dir.File().Replicas) > 0 || first.Zone(second.ID()) != "east" {
+		t.Fatalf("the newcomer has %+v and zone %q", second.dir.File(), first.Zone(second.ID()))
 	}
 	eventually(t, "the removal is complete", func() bool { return second.Remove(patientContext(t), first.ID()) == nil })
 	select {

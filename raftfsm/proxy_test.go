@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/internal/transport"
 	"coordd/raftfsm/peer"
 )
@@ -77,7 +78,7 @@ func proxyFrames(in, out net.Conn, p peer.Preamble, filter replyFilter) {
 }
 
 func callKind(request, reply []byte) string {
-	if peer.Verb(request[0]) != verbAppend || reply[0] != 0 {
+	if peer.Verb(request[0]) != rpc.Append || reply[0] != 0 {
 		return fmt.Sprint("verb", request[0])
 	}
 	req, _ := transport.DecodeRequest(request[9:])
@@ -109,25 +110,25 @@ func proxyRaft(in, out net.Conn, group uint32, filter replyFilter, done <-chan s
 		select {
 		case <-done:
 			return
-		case rpc := <-trans.Consumer():
-			kind, reply, err := repeatRPC(trans, rpc)
+		case call := <-trans.Consumer():
+			kind, reply, err := repeatRPC(trans, call)
 			if err != nil || !filter(fmt.Sprintf("group%d-%s", group, kind)) {
 				return
 			}
-			rpc.Respond(reply, nil)
+			call.Respond(reply, nil)
 		}
 	}
 }
 
-func repeatRPC(trans *raft.NetworkTransport, rpc raft.RPC) (kind string, reply any, err error) {
-	switch req := rpc.Command.(type) {
+func repeatRPC(trans *raft.NetworkTransport, call raft.RPC) (kind string, reply any, err error) {
+	switch req := call.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		resp := new(raft.AppendEntriesResponse)
 		err := trans.AppendEntries("", "", req, resp)
 		return appendKind(req, resp), resp, err
 	case *raft.InstallSnapshotRequest:
 		resp := new(raft.InstallSnapshotResponse)
-		return "InstallSnapshot", resp, trans.InstallSnapshot("", "", req, resp, rpc.Reader)
+		return "InstallSnapshot", resp, trans.InstallSnapshot("", "", req, resp, call.Reader)
 	case *raft.RequestPreVoteRequest:
 		resp := new(raft.RequestPreVoteResponse)
 		return "RequestPreVote", resp, trans.RequestPreVote("", "", req, resp)
@@ -138,5 +139,5 @@ func repeatRPC(trans *raft.NetworkTransport, rpc raft.RPC) (kind string, reply a
 		resp := new(raft.TimeoutNowResponse)
 		return "TimeoutNow", resp, trans.TimeoutNow("", "", req, resp)
 	}
-	panic(fmt.Sprintf("unknown RPC %T", rpc.Command))
+	panic(fmt.Sprintf("unknown RPC %T", call.Command))
 }

@@ -1,10 +1,13 @@
 package raftfsm
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestRemovalLimitsConcurrentCopies(t *testing.T) {
 	t.Parallel()
-	const groups = maxHandoverCopies + 2
+	const maxHandoverCopies, groups = 2, 4
 	first := startCluster(t, 1, nil)[0]
 	for group := range uint32(groups + 1) {
 		placeOn(t, first, group, first)
@@ -14,10 +17,17 @@ func TestRemovalLimitsConcurrentCopies(t *testing.T) {
 	second := start(t, cfg)
 	waitReady(t, second)
 	func() {
-		second.hosting.Lock() // no copy can finish
-		defer second.hosting.Unlock()
-		eventually(t, "the removal is accepted", func() bool { return first.requestRemoval(patientContext(t), first.ID()) == nil })
-		copies := func() int { return first.copiesTo(first.Placement(), second.ID()) }
+		second.host.changing.Lock() // no copy can finish
+		defer second.host.changing.Unlock()
+		eventually(t, "the removal is accepted", func() bool { return first.admin.RequestRemoval(patientContext(t), first.ID()) == nil })
+		copies := func() (count int) {
+			for group, ids := range first.Placement().Replicas {
+				if group != MetaGroup && slices.Contains(ids, second.ID()) {
+					count++
+				}
+			}
+			return count
+		}
 		eventually(t, "copies begin", func() bool { return copies() > 0 })
 		if got := copies(); got > maxHandoverCopies {
 			t.Errorf("%d copies run at once", got)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/raftfsm/internal/offline"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -213,17 +214,14 @@ func TestRecoveryMayBeInterrupted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := r.build(noteBeside); err != nil {
-			t.Fatal(err)
-		}
 		left := steps
-		r.rename = func(from, to string) error {
+		offline.SetRename(r, func(from, to string) error {
 			if left--; left < 0 {
 				return os.ErrClosed
 			}
 			return os.Rename(from, to)
-		}
-		_, err = r.install()
+		})
+		_, err = r.Commit(noteBeside)
 		r.Close()
 		if err == nil {
 			if steps < 4 {
@@ -244,7 +242,7 @@ func TestRecoveryMayBeInterrupted(t *testing.T) {
 		}
 		n.stop()
 		for _, file := range []string{"group-1/watermark", "note"} {
-			if kept, _ := filepath.Glob(filepath.Join(cfg.Dir, backupPrefix+"*", file)); len(kept) != 1 {
+			if kept, _ := filepath.Glob(filepath.Join(cfg.Dir, "before-recovery-*", file)); len(kept) != 1 {
 				t.Errorf("interrupted after %d steps: backups %v of %s", steps, kept, file)
 			}
 		}

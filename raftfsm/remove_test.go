@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -10,6 +11,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/rpc"
 )
 
 func removeNode(t *testing.T, via *testNode, id string) error {
@@ -27,16 +31,6 @@ func requireLeft(t *testing.T, n *testNode) {
 	}
 }
 
-// writeTombstone removes a node as older versions do, without a quorum check.
-func writeTombstone(t *testing.T, via *testNode, id string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	if err := via.put(ctx, gonePrefix+id, "removed"); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestRemoveReturnsOnceTheNodeCanBeStopped(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -48,7 +42,7 @@ func TestRemoveReturnsOnceTheNodeCanBeStopped(t *testing.T) {
 		if err := removeNode(t, nodes[0], leader.ID()); err != nil {
 			t.Fatal(err)
 		}
-		if nodes[0].Group(MetaGroup).includes(leader.ID()) || nodes[0].inDataGroup(leader.ID()) {
+		if slices.ContainsFunc(nodes[0].routes.All(), func(r *Route) bool { return cluster.HasServer(r.Servers(), leader.ID()) }) {
 			t.Fatal("Remove returned while the node was in a configuration")
 		}
 		leader.stop()
@@ -98,16 +92,19 @@ func TestConcurrentRemovalsKeepTheQuorum(t *testing.T) {
 func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	nodes := startCluster(t, 3, nil)
+	var log journal
+	nodes := startCluster(t, 3, func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 	dead := nodes[2].ID()
 	nodes[2].stop()
-	writeTombstone(t, nodes[0], nodes[1].ID())
-	eventually(t, "the leader postpones the removal", func() bool {
-		g := nodes[0].Group(1)
-		_, err := g.dropRemoved()
-		return g.Leads() && errors.Is(err, ErrQuorumLoss)
-	})
-	if nodes[1].hasLeft() || nodes[1].peerConfirmsRemoval() {
+	setRegistry(t, nodes[0], "gone/"+nodes[1].ID(), "removed") // as release 0.1.0 does, without a quorum check
+	eventually(t, "the leader postpones the removal", func() bool { return strings.Contains(log.String(), "keeps its vote for now: "+ErrQuorumLoss.Error()) })
+	_, err := nodes[1].peers.Call(nodes[0].self, rpc.HasLeft, nil, patience)
+	select {
+	case <-nodes[1].Left():
+		err = nil
+	default:
+	}
+	if err == nil {
 		t.Fatal("a node that the quorum needs would exit")
 	}
 	propose(t, nodes[0], "k w")
@@ -127,11 +124,11 @@ func TestUncommittedRemovalDoesNotCount(t *testing.T) {
 	gate := make(chan struct{})
 	logOf(nodes[(at+2)%3]).hang.Store(&gate)
 	defer close(gate)
-	g.raft.RemoveServer(raft.ServerID(target), 0, patience)
+	g.replica.Raft.RemoveServer(raft.ServerID(target), 0, patience)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	for ; ctx.Err() == nil; time.Sleep(readRetry) {
-		if g.committedWithout(ctx, target) {
+	for ; ctx.Err() == nil; time.Sleep(cluster.RetryDelay) {
+		if g.local.Reads.CommittedWithout(ctx, target) {
 			t.Fatal("a configuration that only the leader has acknowledged counts as committed")
 		}
 	}

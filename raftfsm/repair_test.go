@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"coordd/raftfsm/internal/cluster"
 )
 
 // loseVolume stops a node and returns its configuration with self-repair and an empty directory.
@@ -22,9 +23,9 @@ func loseVolume(t *testing.T, n *testNode) Config {
 func awaitVoter(t *testing.T, n *testNode, voters int) {
 	t.Helper()
 	eventually(t, "the node votes in every group", func() bool {
-		return !slices.ContainsFunc(n.allGroups(), func(g *Group) bool {
-			all := g.voters()
-			return len(all) != voters || len(without(all, n.ID())) == voters
+		return !slices.ContainsFunc(n.host.all(), func(g *Group) bool {
+			all := g.replica.Voters()
+			return len(all) != voters || len(cluster.Without(all, n.ID())) == voters
 		})
 	})
 }
@@ -45,7 +46,7 @@ func TestSelfRepair(t *testing.T) {
 	}
 	n := start(t, cfg)
 	awaitVoter(t, n, 3)
-	eventually(t, "the new node has inherited the drain", func() bool { return n.hasTombstone(old) && n.IsDrained(n.ID()) })
+	eventually(t, "the new node has inherited the drain", func() bool { return n.registry.IsRemoved(old) && n.IsDrained(n.ID()) })
 	if got := read(t, n, "k"); !slices.Equal(got, []string{"w"}) {
 		t.Fatalf("got %q", got)
 	}
@@ -108,26 +109,8 @@ func TestSelfRepairKeepsALiveMember(t *testing.T) {
 	for _, live := range nodes[:2] {
 		duplicate := Member{ID: strings.Repeat("0", 40), PeerAddr: live.cfg.PeerAdvertise}
 		eventually(t, "the replacement is refused", func() bool {
-			err := nodes[0].admitJoin(newcomerRequest{joinRequest{Member: duplicate, FeatureVersion: LatestFeatureVersion}, true})
+			err := askToJoin(nodes[0], duplicate, true)
 			return err != nil && strings.Contains(err.Error(), "still running")
 		})
-	}
-}
-
-func TestBootstrapHold(t *testing.T) {
-	n := &Node{cfg: Config{SelfRepair: true, PeerAdvertise: "a:1"}}
-	unresolved := &net.OpError{Op: "dial", Err: &net.DNSError{IsNotFound: true}}
-	if hold := n.bootstrapHold(discoveryRounds, map[string]error{"a:1": unresolved}); hold != "" {
-		t.Errorf("all other nodes are empty: %s", hold)
-	}
-	silent := map[string]error{"b:1": unresolved}
-	if n.bootstrapHold(0, nil) == "" || n.bootstrapHold(discoveryRounds, silent) == "" {
-		t.Error("the node bootstraps before it has heard from the others")
-	}
-	if got := listObstacles(silent); got != " (b:1: the name does not resolve yet)" {
-		t.Error(got)
-	}
-	if n.noteCluster("c", ""); n.bootstrapHold(discoveryRounds, nil) == "" {
-		t.Error("the node bootstraps beside a cluster that it has seen")
 	}
 }

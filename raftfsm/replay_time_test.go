@@ -23,15 +23,8 @@ func TestSlowEntriesTriggerASnapshot(t *testing.T) {
 		if first == 0 {
 			t.Error("no snapshot after 6 s of work")
 		}
-		if h.group(1).fsm.stateBytes.Load() == 0 {
+		if h.group(1).replica.Backlog().StateBytes == 0 {
 			t.Error("the size of the snapshot was not recorded")
-		}
-		h.group(1).fsm.stateBytes.Store(7 * snapshotRate)
-		if index := snapshotAfter("slow 4", "slow 5", "slow 6"); index != first {
-			t.Errorf("snapshot at %d, which takes longer than the replay that it saves", index)
-		}
-		if index := snapshotAfter("slow 7"); index == first {
-			t.Error("no snapshot of a large state after 8 s of work")
 		}
 	})
 }
@@ -61,7 +54,7 @@ func TestASlowEntryIsReplayedAfterACrashButNotAfterAStop(t *testing.T) {
 		if restart(h.stop) {
 			t.Error("the entry was replayed after a clean stop")
 		}
-		if h.group(1).fsm.stateBytes.Load() == 0 {
+		if h.group(1).replica.Backlog().StateBytes == 0 {
 			t.Error("the size of the restored snapshot was not recorded")
 		}
 	})

@@ -256,7 +256,7 @@ func (s *sim) others(except ...*simHost) []*simHost {
 // group returns the node's replica, or nil.
 func (h *simHost) group(id uint32) *Group {
 	if n := h.node.Load(); n != nil {
-		return n.replica(id)
+		return n.host.get(id)
 	}
 	return nil
 }
@@ -332,7 +332,7 @@ func (s *sim) awaitVoters(limit time.Duration, count int) {
 	for group := range uint32(2) {
 		s.await(limit, fmt.Sprintf("group %d has %d voters", group, count), func() bool {
 			leader := s.leading(group)
-			return leader != nil && len(leader.group(group).voters()) == count && leader.write(group, "{}", time.Second)
+			return leader != nil && len(leader.group(group).replica.Voters()) == count && leader.write(group, "{}", time.Second)
 		})
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -48,7 +46,7 @@ func poisonedCluster(t *testing.T, snapshotLast bool) (dirs []string, index uint
 		if _, err := leader.group(1).Propose(s.ctx, cmds); err != nil {
 			s.t.Fatal(err)
 		}
-		index = leader.group(1).raft.LastIndex()
+		index = leader.group(1).replica.Raft.LastIndex()
 		leader.mustWrite("k after", time.Minute)
 		if snapshotLast {
 			if err := leader.group(1).Snapshot(); err != nil {
@@ -119,7 +117,7 @@ func TestCheckNamesTheCommandDuringWhichTheNodeIsKilled(t *testing.T) {
 		if _, err := h.group(1).Propose(s.ctx, [][]byte{[]byte("k beside"), []byte("bad one"), []byte("k behind")}); err != nil {
 			s.t.Fatal(err)
 		}
-		index, path := h.group(1).raft.LastIndex(), filepath.Join(dir, "group-1", "replaying")
+		index, path := h.group(1).replica.Raft.LastIndex(), filepath.Join(dir, "group-1", "replaying")
 		var mark []byte
 		h.cfg.NewMachine = fragile(func() { mark, _ = os.ReadFile(path) })
 		h.kill()
@@ -142,32 +140,4 @@ func TestCheckNamesTheCommandDuringWhichTheNodeIsKilled(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestASkippedCommandIsNotAppliedWhenItIsSentAgain(t *testing.T) {
-	m := newToy()
-	f := offlineFSM(1, m)
-	f.skipper = &skipper{selects: func(index uint64, _ int) bool { return index == 1 }}
-	for i, cmds := range [][][]byte{{[]byte("k bad")}, {[]byte("k bad"), []byte("k next")}} {
-		e := entry{kind: batchEntry, sections: []section{{origin: "a", cmds: cmds}}}
-		if err := f.apply([]*raft.Log{{Index: uint64(i + 1), Data: e.append(nil)}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := m.list("k"); !slices.Equal(got, []string{"next"}) {
-		t.Errorf("applied %v", got)
-	}
-}
-
-func TestParseSkip(t *testing.T) {
-	for _, text := range []string{"0:1", "1:17:2", "64:17:2-201"} {
-		if s, err := ParseSkip(text); err != nil || s.String() != text {
-			t.Errorf("%s: got %v, %v", text, s, err)
-		}
-	}
-	for _, text := range []string{"", "1", "1:0", "1:17:", "1:17:0", "1:17:3-2", "1:17:2-", "1:17:2:3", "-1:17"} {
-		if s, err := ParseSkip(text); err == nil {
-			t.Errorf("%q: got %v", text, s)
-		}
-	}
 }

@@ -40,10 +40,10 @@ func TestSnapshotOrderDiscardsALateLocalSnapshot(t *testing.T) {
 	if err := <-result; err != nil {
 		t.Error(err)
 	}
-	if got := g.raft.Stats()["last_snapshot_index"]; got != "10" {
+	if got := g.replica.Raft.Stats()["last_snapshot_index"]; got != "10" {
 		t.Errorf("snapshot index %s, want 10", got)
 	}
-	if left, _ := filepath.Glob(filepath.Join(p.node.folder.GroupPath(1), "snapshots", "*")); len(left) != 1 {
+	if left, _ := filepath.Glob(filepath.Join(p.node.dir.GroupPath(1), "snapshots", "*")); len(left) != 1 {
 		t.Errorf("snapshots on disk: %v", left)
 	}
 }

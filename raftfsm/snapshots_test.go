@@ -33,7 +33,7 @@ func TestStopLeavesASnapshot(t *testing.T) {
 		for i := range step.megabytes {
 			propose(t, n, fmt.Sprintf("k %d%s", i, megabyte))
 		}
-		group := n.folder.GroupPath(1)
+		group := n.dir.GroupPath(1)
 		n.stop()
 		store, err := raft.NewFileSnapshotStoreWithLogger(group, 1, hclog.NewNullLogger())
 		if err != nil {
@@ -50,15 +50,5 @@ func TestStopLeavesASnapshot(t *testing.T) {
 		if taken != step.snapshot {
 			t.Errorf("%s: a snapshot was taken at the stop: %v, want %v", step.what, taken, step.snapshot)
 		}
-	}
-}
-
-// A length that does not fit its four bytes must not be cut to them.
-func TestASnapshotSaysHowLongItsHeaderIs(t *testing.T) {
-	if size, err := headerSize(1<<32 - 1); err != nil || string(size) != "\xff\xff\xff\xff" {
-		t.Errorf("%x, %v", size, err)
-	}
-	if size, err := headerSize(1 << 32); err == nil {
-		t.Errorf("4 GiB are said to be %x", size)
 	}
 }

@@ -16,9 +16,9 @@ func TestShutdownTransfersToALiveVoter(t *testing.T) {
 	}
 	leader := nodes[leaderOf(t, nodes, 1)]
 	g := leader.Group(1)
-	dead := slices.DeleteFunc(g.voters(), func(m Member) bool { return m.ID == leader.ID() })[0].ID
+	dead := slices.DeleteFunc(g.replica.Voters(), func(m Member) bool { return m.ID == leader.ID() })[0].ID
 	nodes[slices.IndexFunc(nodes, func(n *testNode) bool { return n.ID() == dead })].stop()
-	if err := g.resign(); err != nil {
+	if err := g.leadership.Resign(); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the leader has handed over", func() bool { return !g.Leads() })
@@ -33,7 +33,7 @@ func TestTransferToARestartedNode(t *testing.T) {
 	follower.stop()
 	follower = start(t, follower.cfg)
 	propose(t, follower, "k v")
-	if err := g.transfer(follower.self()); err != nil {
+	if err := g.leadership.Transfer(follower.self); err != nil {
 		t.Error(err)
 	}
 }

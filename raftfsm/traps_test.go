@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/peer"
 )
 
@@ -186,11 +187,11 @@ func TestALeaderThatIsRemovedGoesQuietly(t *testing.T) {
 	}
 	eventually(t, "two voters, one of which leads", func() bool {
 		next := leading(nodes, 1)
-		return next >= 0 && next != leader && len(nodes[next].Group(1).voters()) == 2 && len(nodes[next].Group(0).voters()) == 2
+		return next >= 0 && next != leader && len(nodes[next].Group(1).replica.Voters()) == 2 && len(nodes[next].Group(0).replica.Voters()) == 2
 	})
 	requireLeft(t, gone)
 	requireSteady(t, left, "while a removed node runs,")
-	if gone.Group(1).ready.Load() != 0 {
+	if gone.Group(1).replica.ServingTerm() != 0 {
 		t.Error("the removed node still serves as a leader")
 	}
 	if _, err := gone.Group(1).ReadIndex(shortly(t)); err == nil {
@@ -217,12 +218,12 @@ func TestANodeRemovedWhileAwayGoesQuietly(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "two voters in both groups", func() bool {
-		return len(left.Group(1).voters()) == 2 && len(left.Group(0).voters()) == 2
+		return len(left.Group(1).replica.Voters()) == 2 && len(left.Group(0).replica.Voters()) == 2
 	})
 	back := start(t, cfg)
 	requireLeft(t, back)
 	requireSteady(t, left, "while a node that was removed runs again,")
-	if back.Group(1).ready.Load() != 0 {
+	if back.Group(1).replica.ServingTerm() != 0 {
 		t.Error("the removed node serves as a leader")
 	}
 	if _, err := back.Group(1).ReadIndex(shortly(t)); err == nil {
@@ -231,18 +232,18 @@ func TestANodeRemovedWhileAwayGoesQuietly(t *testing.T) {
 }
 
 // TestWhatWasForwardedIsNotForwardedAgain: a node that does not lead ends the stream of one
-// that thinks it does, rather than send on what comes (redisraft's issue 13).
+// that thinks it does, rather than send on what comes.
 func TestWhatWasForwardedIsNotForwardedAgain(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	lead := leaderOf(t, nodes, 1)
 	from, to := nodes[(lead+1)%3], nodes[(lead+2)%3]
-	conn, err := from.link.Dial(to.cfg.PeerAddr, peer.Preamble{Kind: peer.Forward, Group: 1, From: from.identity(), To: to.ID()}, patience)
+	conn, err := from.dialer.Dial(peer.Forward, 1, to.self, patience)
 	switch {
 	case err == nil:
 		f := peer.NewFrames(conn)
 		defer f.Close()
-		s := section{origin: from.ID(), start: from.start + 1, first: 1, cmds: oneCmd("k forwarded")}
-		_ = f.Send(s.append) // or the stream is over already
+		s := entry.Section{Origin: from.ID(), Start: from.Start() + 1, First: 1, Cmds: oneCmd("k forwarded")}
+		_ = f.Send(s.Append) // or the stream is over already
 		if b, err := f.Receive(); err == nil {
 			t.Errorf("a node that does not lead answers %q", b)
 		}

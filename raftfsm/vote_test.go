@@ -31,7 +31,7 @@ func TestVoteThatWasHalfStoredIsNotGranted(t *testing.T) {
 		t.Fatal("the first candidate gets no vote")
 	}
 	p.replicate(2, bootstrapLog().withWrites(2, 1), 2)
-	stable := p.node.stable.Group(1, p.node.fatal)
+	stable := p.node.env.Stable.Group(1, p.node.fatal)
 	if err := errors.Join(stable.SetUint64(keyTerm, 3), stable.SetUint64(keyVoteTerm, 3)); err != nil {
 		t.Fatal(err)
 	}

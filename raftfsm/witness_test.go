@@ -34,9 +34,9 @@ func TestAnOldCopyOfAFolder(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	old, again := goesOn(t, nodes[0])
-	last := again.Group(1).fsm.applied.value.Load()
+	last := again.Group(1).replica.Applied()
 	eventually(t, "the others know how far it has come", func() bool {
-		return nodes[1].witness.of(again.ID())[1] >= last && nodes[2].witness.of(again.ID())[1] >= last
+		return nodes[1].monitor.Witness.Applied(again.ID())[1] >= last && nodes[2].monitor.Witness.Applied(again.ID())[1] >= last
 	})
 	again.stop()
 	for _, join := range [][]string{old.Join, nil} {

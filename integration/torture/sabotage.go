@@ -23,7 +23,7 @@ func (s *sabotage) patch() build.Patch { return build.Patch{Edits: s.edits, File
 // that forgets: what is not synced is not even written when the process is killed.
 var sabotages = []sabotage{
 	{name: "read-unconfirmed", what: "a leader reads without asking whether it still leads", edits: []build.Edit{{
-		File: "raftfsm/confirm.go", Old: "\t\tc.gather(claims, voters, body)\n",
+		File: "raftfsm/internal/readindex/confirm.go", Old: "\t\tc.gather(claims, voters, body)\n",
 		New: "\t\tfor _, cl := range claims {\n\t\t\tcl.need = 0\n\t\t}\n\t\t_ = body\n",
 	}}},
 	{name: "reply-before-fsync", what: "the log says that entries are on the disk some time before they are", edits: []build.Edit{{
@@ -46,16 +46,16 @@ var sabotages = []sabotage{
 		New: "\tb, err := s.store.Get(key)\n\tif v, ok := votes.Load(string(key)); ok {\n\t\tb, err = v.([]byte), nil\n\t}\n",
 	}}, files: map[string]string{"raftfsm/internal/storage/later.go": laterFile}},
 	{name: "no-dedup", what: "what is sent again after a change of leader is applied again", edits: []build.Edit{{
-		File: "raftfsm/fsm.go", Old: "\tfresh   int // how many of its commands are new\n", New: "\tfresh   int\n\tagain   int\n",
+		File: "raftfsm/internal/fsm/fsm.go", Old: "\tfresh   int // how many of its commands are new\n", New: "\tfresh   int\n\tagain   int\n",
 	}, {
-		File: "raftfsm/fsm.go", Old: "\t\tif s.next() > w.next {\n",
-		New: "\t\tif old := s.cmds[:min(w.next, s.next())-s.first]; len(old) > 0 {\n\t\t\tp.again = len(old)\n" +
-			"\t\t\tfresh = append(fresh[:len(fresh):len(fresh)], old...)\n\t\t}\n\t\tif s.next() > w.next {\n",
+		File: "raftfsm/internal/fsm/fsm.go", Old: "\t\tif s.Next() > w.Next {\n",
+		New: "\t\tif old := s.Cmds[:min(w.Next, s.Next())-s.First]; len(old) > 0 {\n\t\t\tp.again = len(old)\n" +
+			"\t\t\tfresh = append(fresh[:len(fresh):len(fresh)], old...)\n\t\t}\n\t\tif s.Next() > w.Next {\n",
 	}, {
-		File: "raftfsm/fsm.go", Old: "\t\tp.window.answer(", New: "\t\treplies = replies[p.again:]\n\t\tp.window.answer(",
+		File: "raftfsm/internal/fsm/fsm.go", Old: "\t\tw.Record(", New: "\t\treplies = replies[p.again:]\n\t\tw.Record(",
 	}}},
 	{name: "wall-clock-time", what: "log time follows the leader's wall clock", edits: []build.Edit{{
-		File: "raftfsm/clock.go", Old: "max(c.last, c.microsLocked()/1000)", New: "max(c.last, c.source.wall())",
+		File: "raftfsm/internal/clock/clock.go", Old: "max(c.last, c.microsLocked()/1000)", New: "max(c.last, c.Source.Wall())",
 	}}},
 	{name: "move-loses-writes", what: "a slot move leaves out the last changes before the switch", edits: []build.Edit{{
 		File: "commands/move/transfer.go", Old: ".encode(hooks)\n\tif err := a.export(ctx, f); err != nil {\n",

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sys/unix"
@@ -67,11 +68,12 @@ type Member struct {
 	TLSPort    int    `json:"tls,omitempty"` // for clients, on the host of ClientAddr; 0: none
 }
 
-// Dir is a data directory. It is not safe for concurrent use.
+// Dir is a data directory. File and Update are safe for concurrent use.
 type Dir struct {
 	Path string
 	Node NodeFile
 
+	mu   sync.RWMutex // guards Node
 	lock *os.File
 }
 
@@ -176,6 +178,8 @@ func ReadNodeFile(dir string) (n NodeFile, err error) {
 
 // Update changes node.json durably.
 func (d *Dir) Update(change func(*NodeFile)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	next := d.Node
 	change(&next)
 	next.Checksum = next.sum()
@@ -188,6 +192,13 @@ func (d *Dir) Update(change func(*NodeFile)) error {
 	}
 	d.Node = next
 	return nil
+}
+
+// File returns the contents of node.json.
+func (d *Dir) File() NodeFile {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return d.Node
 }
 
 // GroupPath returns the directory of a group's log and snapshots.

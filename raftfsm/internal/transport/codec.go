@@ -2,10 +2,11 @@ package transport
 
 import (
 	"encoding/binary"
-	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/internal/varint"
 )
 
 // On a shared connection a request is the group in four bytes, followed by varints and
@@ -31,11 +32,11 @@ func encodeInParts(group uint32, req *raft.AppendEntriesRequest) (parts [][]byte
 
 func encodeRequest(b []byte, group uint32, req *raft.AppendEntriesRequest, appendData func(b, data []byte) []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, group)
-	b = appendBytes(appendBytes(b, req.ID), req.Addr)
+	b = varint.AppendBytes(varint.AppendBytes(b, req.ID), req.Addr)
 	b = appendInts(b, uint64(req.ProtocolVersion), req.Term, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex)
 	for _, e := range req.Entries {
 		b = appendInts(b, e.Index, e.Term, uint64(e.Type), uint64(len(e.Data)))
-		b = appendBytes(appendData(b, e.Data), e.Extensions)
+		b = varint.AppendBytes(appendData(b, e.Data), e.Extensions)
 	}
 	return b
 }
@@ -43,17 +44,23 @@ func encodeRequest(b []byte, group uint32, req *raft.AppendEntriesRequest, appen
 // DecodeRequest reverses EncodeRequest. Entries get the local time as AppendedAt.
 func DecodeRequest(b []byte) (*raft.AppendEntriesRequest, error) {
 	if len(b) < 4 {
-		return nil, errMalformed
+		return nil, varint.ErrMalformed
 	}
-	d, req := decoder{b: b[4:]}, new(raft.AppendEntriesRequest)
-	req.ID, req.Addr, req.ProtocolVersion = d.bytes(), d.bytes(), raft.ProtocolVersion(d.int())
-	req.Term, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = d.int(), d.int(), d.int(), d.int()
-	for now := time.Now(); len(d.b) > 0; {
+	d, req := varint.Reader{Rest: b[4:]}, new(raft.AppendEntriesRequest)
+	field := func() []byte { // nil if it is empty, as it was sent
+		if b := d.Bytes(); len(b) > 0 {
+			return b
+		}
+		return nil
+	}
+	req.ID, req.Addr, req.ProtocolVersion = field(), field(), raft.ProtocolVersion(d.Uint())
+	req.Term, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = d.Uint(), d.Uint(), d.Uint(), d.Uint()
+	for now := time.Now(); d.More(); {
 		req.Entries = append(req.Entries, &raft.Log{
-			Index: d.int(), Term: d.int(), Type: raft.LogType(d.int()), Data: d.bytes(), Extensions: d.bytes(), AppendedAt: now,
+			Index: d.Uint(), Term: d.Uint(), Type: raft.LogType(d.Uint()), Data: field(), Extensions: field(), AppendedAt: now,
 		})
 	}
-	return req, d.err
+	return req, d.Err
 }
 
 const (
@@ -74,11 +81,11 @@ func encodeResponse(resp *raft.AppendEntriesResponse) []byte {
 
 // DecodeResponse reads the reply to an encoded request.
 func DecodeResponse(b []byte) (raft.AppendEntriesResponse, error) {
-	d := decoder{b: b}
-	term, last, flags := d.int(), d.int(), d.int()
+	d := varint.Reader{Rest: b}
+	term, last, flags := d.Uint(), d.Uint(), d.Uint()
 	return raft.AppendEntriesResponse{
 		Term: term, LastLog: last, Success: flags&flagSuccess != 0, NoRetryBackoff: flags&flagNoRetryBackoff != 0,
-	}, d.err
+	}, d.Err
 }
 
 func appendInts(b []byte, values ...uint64) []byte {
@@ -86,37 +93,4 @@ func appendInts(b []byte, values ...uint64) []byte {
 		b = binary.AppendUvarint(b, v)
 	}
 	return b
-}
-
-func appendBytes(b, value []byte) []byte { return append(appendInts(b, uint64(len(value))), value...) }
-
-var errMalformed = errors.New("malformed AppendEntries message")
-
-// decoder returns zero values after an error.
-type decoder struct {
-	b   []byte
-	err error
-}
-
-func (d *decoder) int() uint64 {
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 {
-		d.b, d.err = nil, errMalformed
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *decoder) bytes() []byte {
-	n := d.int()
-	if n > uint64(len(d.b)) {
-		d.b, d.err = nil, errMalformed
-	}
-	if n == 0 || d.err != nil {
-		return nil
-	}
-	value := d.b[:n:n]
-	d.b = d.b[n:]
-	return value
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/rpc"
 )
 
 // fakeLog is durable unless synced is open.
@@ -79,7 +81,7 @@ func newLeader(t *testing.T) *leaderFixture {
 	f.Transport = New(Config{
 		Group: 1, Log: f.log, Logger: hclog.NewNullLogger(), OnReply: func(string) {}, Closed: t.Context().Done(),
 		Shared:     NewShared(f.entries.call, f.heartbeats.call, testHeartbeatTimeout),
-		CallDirect: func(raft.ServerID, raft.ServerAddress, [][]byte) ([]byte, error) { return nil, ErrUnsupported },
+		CallDirect: func(raft.ServerID, raft.ServerAddress, [][]byte) ([]byte, error) { return nil, rpc.ErrUnsupported },
 		Dial: func(string, string, time.Duration) (net.Conn, error) {
 			f.dials++
 			return nil, net.ErrClosed

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -114,7 +115,7 @@ func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.Ap
 	defer timeout.Stop()
 	select {
 	case r := <-replies:
-		if errors.Is(r.err, ErrUnsupported) {
+		if errors.Is(r.err, rpc.ErrUnsupported) {
 			return t.sendDirect(id, addr, req, resp)
 		}
 		*resp = r.resp
@@ -134,7 +135,7 @@ func (t *Transport) sendDirect(id raft.ServerID, addr raft.ServerAddress, req *r
 		if err == nil {
 			*resp, err = DecodeResponse(reply)
 		}
-		if !errors.Is(err, ErrUnsupported) {
+		if !errors.Is(err, rpc.ErrUnsupported) {
 			return err
 		}
 	}

@@ -6,14 +6,13 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/rpc"
 )
 
 // CallFunc sends an encoded request to a node without blocking, and calls done once. Requests
 // to one node arrive in order. done does not block.
 type CallFunc func(id raft.ServerID, addr raft.ServerAddress, body []byte, done func(reply []byte, err error))
-
-// ErrUnsupported is a CallFunc's error for a node that predates shared connections.
-var ErrUnsupported = errors.New("the node runs an older coordd")
 
 const (
 	// maxSharedBytes is the largest request on a shared connection. Others use a connection of
@@ -63,7 +62,7 @@ func (s *Shared) send(id raft.ServerID, addr raft.ServerAddress, body []byte, he
 			done(DecodeResponse(reply))
 			return
 		}
-		if errors.Is(err, ErrUnsupported) {
+		if errors.Is(err, rpc.ErrUnsupported) {
 			s.mu.Lock()
 			s.unsupported[id] = time.Now().Add(probeInterval)
 			s.mu.Unlock()

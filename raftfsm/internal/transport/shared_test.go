@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/internal/varint"
+	"coordd/raftfsm/internal/rpc"
 )
 
 func TestHeartbeatsOfAllGroupsLeaveTogether(t *testing.T) {
@@ -39,7 +42,7 @@ func TestAnOlderNodeGetsTheGroupsOwnConnection(t *testing.T) {
 			go func() { _ = f.send("b", "b:1", appendRequest(1, 1), new(raft.AppendEntriesResponse)) }()
 			return f.entries.take()
 		}
-		send()[0].done(nil, ErrUnsupported)
+		send()[0].done(nil, rpc.ErrUnsupported)
 		synctest.Wait()
 		if shared := send(); len(shared) != 0 || f.dials != 2 {
 			t.Errorf("%d further shared requests and %d dials, want 0 and 2", len(shared), f.dials)
@@ -92,7 +95,7 @@ func TestRequestEncoding(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	for end := range b { // a cut between two entries is a valid request
-		if got, err := DecodeRequest(b[:end]); !errors.Is(err, errMalformed) && len(got.Entries) == len(want.Entries) {
+		if got, err := DecodeRequest(b[:end]); !errors.Is(err, varint.ErrMalformed) && len(got.Entries) == len(want.Entries) {
 			t.Errorf("%d of %d bytes were accepted", end, len(b))
 		}
 	}

@@ -1,0 +1,126 @@
+package raftfsm
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"time"
+
+	"coordd/raftfsm/internal/clock"
+	"coordd/raftfsm/internal/storage"
+	"coordd/raftfsm/peer"
+)
+
+// Config is what a node needs to take part in a cluster.
+type Config struct {
+	Dir           string // data directory; created if missing, and locked
+	PeerAddr      string // HOST:PORT to listen on for other nodes
+	PeerAdvertise string // HOST:PORT at which other nodes reach it; resolved at each dial
+	ClientAddr    string // HOST:PORT advertised to clients
+	TLSPort       int    // advertised to TLS clients, on the same host; 0: none
+	Groups        int    // Raft groups for keys, when the cluster is bootstrapped; 1..64
+	Zone          string // the failure domain of this node; may be empty
+
+	// PeerListener, if not nil, is used instead of listening on PeerAddr. The node owns
+	// it: Close closes it, and so does an Open that fails.
+	PeerListener net.Listener
+
+	BootstrapExpect int      // nodes that bootstrap the cluster together; 1: this one alone; 0: it joins one that exists
+	Join            []string // peer addresses of nodes to bootstrap with, or to join
+
+	// SelfRepair lets a node on an empty directory replace the member at its peer address,
+	// once that member is gone and every group has a quorum without it.
+	SelfRepair bool
+
+	// Proof authenticates peers with mutual TLS. If it is nil, any client of the peer port is trusted.
+	Proof *peer.Proof
+
+	RaftLog string    // "wal" or "bolt"
+	Reads   ReadLevel // the same on all nodes
+
+	HeartbeatTimeout time.Duration // a follower campaigns after one to two times this much silence
+	ElectionTimeout  time.Duration // the same for a candidate; not below HeartbeatTimeout
+	SnapshotEntries  int64         // log entries after which a snapshot is taken
+	SnapshotBytes    int64         // bytes of log after which a snapshot is taken
+
+	// SnapshotApplyTime is the time spent applying entries after which a snapshot is taken, which
+	// bounds the replay at the next start. A large state takes longer. 0 means no limit.
+	SnapshotApplyTime time.Duration
+
+	// DiskReserve, if not nil, returns the bytes of disk space to keep free, or 0 for the
+	// default. The node then reports Disk, and compacts its logs early when space is short
+	// and for Idle groups.
+	DiskReserve func() int64
+
+	// MaxFeatureVersion keeps the cluster from raising its feature version above this
+	// value, so that nodes can return to an older binary. 0 means no limit.
+	MaxFeatureVersion int
+
+	// Queries are the handlers for other nodes' QueryPeers calls, by name.
+	Queries map[string]QueryHandler
+
+	// GroupCalls are the handlers for Route.Call, by name.
+	GroupCalls map[string]GroupCall
+
+	// OnMeta, if not nil, is called after a value of Node.Meta has changed ("" if it was
+	// removed), and for every name after a snapshot is restored. It runs in the meta group's
+	// apply, possibly before Open returns, and must not wait for that group.
+	OnMeta func(name, value string)
+
+	// OnPlacement, if not nil, is called like OnMeta when the node learns of a placement of
+	// so many data groups. Their routes exist by then.
+	OnPlacement func(groups int)
+
+	// Idle, if not nil, reports whether a data group holds nothing and is not about to. Such
+	// a group does its periodic work less often. While it has no quorum, nodes are drained,
+	// removed and replaced without it. Idle is called often, possibly before Open returns.
+	Idle func(group uint32) bool
+
+	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed.
+	DropMachine func(group uint32)
+	// NewMachine returns the empty state for each replica of a data group that is opened. It is
+	// told Node.InitialGroups, since entries are applied before Open returns.
+	NewMachine func(group uint32, groups int) Machine
+	// Fatal is called at most once, after an unrecoverable error has stopped the node: it
+	// no longer votes, acknowledges, applies or serves anything. Fatal may exit the
+	// process or return, but must not wait for Close. If it is called during Open, Open
+	// fails with the same error.
+	Fatal func(error)
+	// Log also receives raft's warnings and errors.
+	Log *slog.Logger
+
+	// Tests replace the disk, network and clock with these. They are nil otherwise.
+	breakLog        func(group uint32, s storage.Backend) storage.Backend
+	beforeVoteWrite func()
+	dial            peer.DialFunc
+	clock           clock.Source
+}
+
+// ReadLevel is the consistency of Group.Read.
+type ReadLevel int
+
+// The read levels.
+const (
+	// ReadQuorum has a majority confirm the leader after the read has arrived. It is
+	// linearizable, whatever clocks do and however long a node was paused.
+	ReadQuorum ReadLevel = iota
+	// ReadLease relies on the leader lease. It is linearizable if clock rates are similar.
+	ReadLease
+	// ReadStale answers from what this node has applied.
+	ReadStale
+)
+
+// ParseReadLevel accepts "quorum", "lease" and "stale".
+func ParseReadLevel(s string) (ReadLevel, error) {
+	if i := slices.Index([]string{"quorum", "lease", "stale"}, s); i >= 0 {
+		return ReadLevel(i), nil
+	}
+	return 0, fmt.Errorf("%q is not quorum, lease or stale", s)
+}
+
+// GroupCall serves Route.Call on the leader of g, for the node with ID from. Leadership is
+// not confirmed: a handler that reads calls g.Read first. ctx ends at the caller's deadline
+// or when this node stops leading. The call is repeated after ErrUnavailable.
+type GroupCall = func(ctx context.Context, g *Group, from string, body []byte) ([]byte, error)

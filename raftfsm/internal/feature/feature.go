@@ -1,0 +1,132 @@
+// Package feature decides which feature version a cluster may have. Every group starts at
+// version 1. Its leader raises that once every node allows it, and it is never lowered.
+package feature
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/monitor"
+	"coordd/raftfsm/internal/route"
+)
+
+// Groups is a node's view of its groups; see route.Table.
+type Groups interface {
+	Locals() []*route.Local
+	Local(group uint32) *route.Local
+	Nodes() map[string]cluster.Member
+	Placed() bool
+}
+
+// Versions answers questions about feature versions on one node.
+type Versions struct {
+	Groups Groups
+	Survey func() monitor.Survey
+	Limit  atomic.Int64 // the highest version that this node allows; 0 for no limit
+}
+
+// Allowed returns the highest version that this node allows.
+func (v *Versions) Allowed() int {
+	if limit := int(v.Limit.Load()); limit > 0 {
+		return min(limit, entry.LatestFeature)
+	}
+	return entry.LatestFeature
+}
+
+// Range returns the lowest and highest version of this node's groups.
+func (v *Versions) Range() (lowest, highest int) {
+	lowest, highest = entry.LatestFeature, entry.FeatureV1
+	for _, g := range v.Groups.Locals() {
+		at := g.FeatureVersion()
+		if highest = max(highest, at); !g.Standby.Load() { // a new replica starts at version 1
+			lowest = min(lowest, at)
+		}
+	}
+	if v.Groups.Placed() { // all groups had version 2 by then, though a restarted replica may replay from 1
+		return max(lowest, entry.FeatureV2), max(highest, entry.FeatureV2)
+	}
+	return lowest, highest
+}
+
+// Next returns the highest version that every node allowed in s, or that another group has
+// reached: from then on no node can roll back anyway.
+func (v *Versions) Next(group uint32, s monitor.Survey) int {
+	_, reached := v.Range()
+	// With a placement the meta group goes first. Its leader may not host this group, and
+	// would go on admitting nodes that cannot apply its log.
+	if group != cluster.MetaGroup && v.Groups.Placed() {
+		return reached
+	}
+	allowed := v.Allowed()
+	for id := range v.Groups.Nodes() { // includes nodes that joined since the survey
+		allowed = min(allowed, s[id].Allowed)
+	}
+	return max(allowed, reached)
+}
+
+// Require implements raftfsm.Node.RequireFeatureVersion.
+func (v *Versions) Require(ctx context.Context, version int) error {
+	if _, highest := v.Range(); version > entry.FeatureV2 && highest < version {
+		if err := v.RequireIn(ctx, v.Groups.Local(cluster.MetaGroup), version); err != nil {
+			return err
+		}
+	}
+	version = min(version, entry.FeatureV2)
+	if lowest, _ := v.Range(); lowest >= version {
+		return nil
+	}
+	for _, g := range v.Groups.Locals() {
+		if !g.Standby.Load() {
+			if err := v.RequireIn(ctx, g, version); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// RequireIn is Require for one group, which is nil while the node is starting.
+func (v *Versions) RequireIn(ctx context.Context, g *route.Local, version int) error {
+	if g == nil {
+		return cluster.ErrUnavailable
+	}
+	if g.FeatureVersion() >= version {
+		return nil
+	}
+	if _, err := g.Reads.ReadIndex(ctx); err != nil { // this replica may lag
+		return err
+	}
+	if at := g.FeatureVersion(); at < version {
+		return fmt.Errorf("requires cluster feature version %d, but the cluster is at version %d: %s", version, at, obstacles(v.Survey(), version))
+	}
+	return nil
+}
+
+// obstacles says why the cluster is not at a version yet.
+func obstacles(s monitor.Survey, version int) string {
+	var reasons []string
+	for _, a := range s {
+		var why string
+		switch {
+		case a.Supported == 0:
+			why = "does not answer"
+		case a.Supported < version:
+			why = "runs an older coordd"
+		case a.Allowed < version:
+			why = fmt.Sprintf("has max-feature-version %d", a.Allowed)
+		default:
+			continue
+		}
+		reasons = append(reasons, fmt.Sprintf("node %s (%s) %s", a.Node.ID, a.Node.PeerAddr, why))
+	}
+	if len(reasons) == 0 {
+		return "the version is being raised, try again"
+	}
+	slices.Sort(reasons)
+	return strings.Join(reasons, "; ")
+}

@@ -1,0 +1,272 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/clock"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/storage"
+)
+
+// While a group has leases its leader commits an entry at least every LeaseTick. A longer gap
+// in the log is therefore an outage, which does not count against leases.
+const (
+	LeaseTick   = 250           // ms
+	maxLeaseGap = 2 * LeaseTick // ms of a gap between entries that count against leases
+)
+
+// Hooks connect an FSM to its running replica. They are called on the goroutine that applies.
+type Hooks struct {
+	Load       func(index uint64, l *raft.Log) error // reads a large entry, of which raft has only a stub
+	Failure    func() error                          // not nil once the node has stopped
+	Background func(func())                          // runs slow work while entries are applied
+	Deliver    func(origin string, start, first uint64, replies [][]byte)
+	Applied    func() // after each batch of entries
+	Restored   func(entry.Windows)
+}
+
+// FSM is the replicated state of one group. Apply, Snapshot and Restore belong to one goroutine;
+// the other methods are safe for concurrent use.
+type FSM struct {
+	Machine Machine
+	Clock   clock.Log
+	// Filter, if not nil, may empty new commands before they are applied.
+	Filter func(index uint64, cmds [][]byte)
+
+	group     uint32
+	hooks     Hooks
+	versioned VersionedMachine // the same machine, or nil
+	windows   entry.Windows
+	trace     applyTrace
+	hashes    hashChain
+	applied   index
+
+	logTime    atomic.Int64 // ms
+	feature    atomic.Int64
+	wallOffset atomic.Int64 // wall time minus log time (ms)
+
+	entries, bytes, work atomic.Int64 // see Backlog
+	stateBytes, unsaved  atomic.Int64
+}
+
+// New returns the FSM of an empty machine.
+func New(group uint32, m Machine, source clock.Source, hooks Hooks) *FSM {
+	f := &FSM{Machine: m, Clock: clock.Log{Source: source}, group: group, hooks: hooks, windows: entry.Windows{}}
+	f.versioned, _ = m.(VersionedMachine)
+	if traced, ok := m.(TracedMachine); ok {
+		traced.OnCommand(f.trace.command)
+	}
+	f.raiseFeatureVersion(entry.FeatureV1)
+	return f
+}
+
+// NewOffline is New for a group that is not running.
+func NewOffline(group uint32, m Machine) *FSM {
+	return New(group, m, nil, Hooks{
+		Failure: func() error { return nil }, Background: func(work func()) { work() },
+		Deliver: func(string, uint64, uint64, [][]byte) {}, Applied: func() {}, Restored: func(entry.Windows) {},
+	})
+}
+
+// Seed positions an offline FSM whose machine got its state in some other way.
+func (f *FSM) Seed(index uint64, featureVersion int, logTime, wallOffset int64) {
+	f.raiseFeatureVersion(int64(featureVersion))
+	f.wallOffset.Store(wallOffset)
+	f.setLogTime(logTime)
+	f.applied.set(index)
+}
+
+// Applied returns the index of the last entry that was applied.
+func (f *FSM) Applied() uint64 { return f.applied.value.Load() }
+
+// AwaitApplied returns a channel that is closed once an index has been applied.
+func (f *FSM) AwaitApplied(index uint64) <-chan struct{} { return f.applied.await(index) }
+
+// FeatureVersion returns the group's feature version.
+func (f *FSM) FeatureVersion() int { return int(f.feature.Load()) }
+
+// LogTime returns the time (ms) of the last entry.
+func (f *FSM) LogTime() int64 { return f.logTime.Load() }
+
+// WallOffset returns wall time minus log time, in ms.
+func (f *FSM) WallOffset() int64 { return f.wallOffset.Load() }
+
+// HasLeases reports whether an outage would extend any deadline.
+func (f *FSM) HasLeases() bool {
+	return f.FeatureVersion() >= entry.FeatureV2 && f.versioned != nil && f.versioned.HasLeases()
+}
+
+// Due reports whether the machine has a deadline at or before a log time.
+func (f *FSM) Due(now int64) bool {
+	next := f.Machine.NextDeadline()
+	return next != 0 && next <= now
+}
+
+// Apply applies committed entries. It also takes configuration changes, so that the applied
+// index reaches them. An error is fatal.
+func (f *FSM) Apply(logs []*raft.Log) error {
+	defer f.trace.annotatePanic()
+	began := time.Now()
+	for _, l := range logs {
+		if err := f.hooks.Failure(); err != nil {
+			return err
+		}
+		if l.Type == raft.LogCommand {
+			if err := f.applyEntry(l); err != nil {
+				return err
+			}
+		}
+		f.entries.Add(1)
+		f.bytes.Add(int64(storage.EntrySize(l)))
+	}
+	f.work.Add(int64(time.Since(began)))
+	f.applied.set(logs[len(logs)-1].Index)
+	f.hooks.Applied()
+	return nil
+}
+
+func (f *FSM) applyEntry(stub *raft.Log) error {
+	l, err := storage.Load(stub, f.hooks.Load)
+	if err != nil {
+		return fmt.Errorf("cannot read entry %d of group %d: %w", stub.Index, f.group, err)
+	}
+	e, err := entry.Parse(l.Data)
+	if err != nil {
+		return fmt.Errorf("cannot apply entry %d of group %d: %w; a newer coordd may have written it", l.Index, f.group, err)
+	}
+	f.adjustClocks(&e)
+	if e.Kind == entry.Feature {
+		f.raiseFeatureVersion(e.Value)
+	}
+	f.setLogTime(max(f.LogTime(), e.Now))
+	plan, fresh := f.deduplicate(&e)
+	if f.Filter != nil {
+		f.Filter(l.Index, fresh)
+	}
+	f.trace.begin(l.Index)
+	replies := f.Machine.Apply(l.Index, f.LogTime(), fresh)
+	f.hashes.link(l, replies)
+	if e.Kind == entry.Checkpoint {
+		f.checkpoint(l.Index)
+	}
+	for _, p := range plan {
+		s, w := p.section, p.window
+		w.Record(s.Next()-uint64(p.fresh), replies[:p.fresh])
+		replies = replies[p.fresh:]
+		if first, next := max(s.First, w.Acked), min(s.Next(), w.Next); first < next { // old replies too
+			f.hooks.Deliver(s.Origin, s.Start, first, w.Replies[first-w.Acked:next-w.Acked])
+		}
+	}
+	f.trace.end()
+	return nil
+}
+
+// admitted is a section that continues or repeats its origin's commands.
+type admitted struct {
+	section *entry.Section
+	window  *entry.Window
+	fresh   int // how many of its commands are new
+}
+
+// deduplicate returns the new commands of an entry, and counts them as applied.
+func (f *FSM) deduplicate(e *entry.Entry) (plan []admitted, fresh [][]byte) {
+	plan = make([]admitted, 0, len(e.Sections))
+	for i := range e.Sections {
+		s := &e.Sections[i]
+		w := f.windows.Admit(s)
+		if w == nil || s.First > w.Next {
+			continue // an earlier start of its node, or a gap that will be filled
+		}
+		p := admitted{section: s, window: w}
+		if s.Next() > w.Next {
+			cmds := s.Cmds[w.Next-s.First:]
+			p.fresh = len(cmds)
+			w.Expect(p.fresh)
+			if fresh == nil {
+				fresh = cmds
+			} else {
+				fresh = append(fresh[:len(fresh):len(fresh)], cmds...)
+			}
+		}
+		plan = append(plan, p)
+	}
+	return plan, fresh
+}
+
+func (f *FSM) raiseFeatureVersion(v int64) {
+	if v <= f.feature.Load() {
+		return
+	}
+	if f.versioned != nil {
+		f.versioned.SetFeatureVersion(int(v))
+	}
+	f.feature.Store(v)
+}
+
+// adjustClocks tells the machine about the outage before e and the wall step in it.
+func (f *FSM) adjustClocks(e *entry.Entry) {
+	var outage int64
+	if f.HasLeases() {
+		if outage = e.Now - f.LogTime(); e.Kind != entry.Start {
+			outage -= maxLeaseGap
+		}
+	}
+	step := e.Kind == entry.Wall
+	if step && e.Value < f.WallOffset() && f.Due(f.LogTime()) {
+		step = false // it would revive expired keys that await deletion; the leader retries
+	}
+	if step {
+		f.wallOffset.Store(e.Value)
+	}
+	if f.versioned != nil && (step || outage > 0) {
+		f.versioned.AdjustClocks(max(outage, 0), f.WallOffset())
+	}
+}
+
+func (f *FSM) setLogTime(ms int64) {
+	f.logTime.Store(ms)
+	f.Clock.Observe(ms, f.FeatureVersion() >= entry.FeatureV2)
+}
+
+// index is a log index that only grows, and can be waited for.
+type index struct {
+	value atomic.Uint64
+
+	mu      sync.Mutex // guards waiters, and is held while value changes
+	waiters []indexWaiter
+}
+
+type indexWaiter struct {
+	index   uint64
+	reached chan struct{}
+}
+
+func (x *index) set(index uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.value.Store(max(index, x.value.Load()))
+	x.waiters = slices.DeleteFunc(x.waiters, func(w indexWaiter) bool {
+		if w.index <= index {
+			close(w.reached)
+		}
+		return w.index <= index
+	})
+}
+
+func (x *index) await(index uint64) <-chan struct{} {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	reached := make(chan struct{})
+	if x.value.Load() >= index {
+		close(reached)
+	} else {
+		x.waiters = append(x.waiters, indexWaiter{index, reached})
+	}
+	return reached
+}

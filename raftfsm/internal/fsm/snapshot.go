@@ -1,0 +1,144 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/internal/varint"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/storage"
+)
+
+// A snapshot is the length of a header, the header, and the machine's state. The header starts
+// with the group's feature version, which is also its format. Version 2 adds the wall offset.
+
+// Backlog describes what has been applied since the last snapshot began.
+type Backlog struct {
+	Entries, Bytes int64
+	Work           time.Duration // spent applying them
+	StateBytes     int64         // size of the last snapshot
+	UnsavedBytes   int64         // of earlier entries that only a running or failed snapshot covers
+}
+
+// Backlog returns the current Backlog.
+func (f *FSM) Backlog() Backlog {
+	return Backlog{f.entries.Load(), f.bytes.Load(), time.Duration(f.work.Load()), f.stateBytes.Load(), f.unsaved.Load()}
+}
+
+// SnapshotSaved must be called when a snapshot is on disk.
+func (f *FSM) SnapshotSaved() { f.unsaved.Store(0) }
+
+// snapshot is written while entries are applied.
+type snapshot struct {
+	Frozen
+	header []byte
+	fsm    *FSM
+}
+
+// Snapshot implements raft.FSM. Its cost does not depend on the size of the state.
+func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
+	f.entries.Store(0)
+	f.unsaved.Add(f.bytes.Swap(0))
+	f.work.Store(0)
+	chain := f.Hashes().Latest
+	h := []byte{byte(f.FeatureVersion())}
+	if f.FeatureVersion() > entry.FeatureV1 {
+		h = binary.AppendUvarint(h, uint64(f.FeatureVersion()))
+		h = binary.AppendUvarint(h, uint64(f.WallOffset()))
+	}
+	h = binary.AppendUvarint(h, uint64(f.LogTime()))
+	h = binary.AppendUvarint(h, f.Applied())
+	h = binary.AppendUvarint(h, chain.Index)
+	h = binary.BigEndian.AppendUint64(h, chain.Hash)
+	return &snapshot{f.Machine.Freeze(), f.windows.Append(h), f}, nil
+}
+
+// Persist implements raft.FSMSnapshot. Raft closes or cancels the sink.
+func (s *snapshot) Persist(sink raft.SnapshotSink) error {
+	w := storage.NewSnapshotWriter(sink, s.fsm.Applied)
+	defer w.Close()
+	size, err := headerSize(uint64(len(s.header)))
+	if err != nil {
+		return err
+	}
+	for _, b := range [][]byte{size, s.header} {
+		if _, err := w.Write(b); err != nil {
+			return err
+		}
+	}
+	n, err := s.WriteTo(w)
+	if err == nil {
+		s.fsm.stateBytes.Store(n)
+	}
+	return err
+}
+
+func headerSize(n uint64) ([]byte, error) {
+	if n > math.MaxUint32 {
+		return nil, fmt.Errorf("unacknowledged replies make the snapshot header %d bytes long, which exceeds the 4 GiB limit", n)
+	}
+	return binary.BigEndian.AppendUint32(nil, uint32(n)), nil
+}
+
+type header struct {
+	feature, applied    uint64
+	logTime, wallOffset int64
+	chain               Checkpoint
+	windows             entry.Windows
+}
+
+func readHeader(src io.Reader) (h header, err error) {
+	var size [4]byte
+	if _, err := io.ReadFull(src, size[:]); err != nil {
+		return h, err
+	}
+	b, err := io.ReadAll(io.LimitReader(src, int64(binary.BigEndian.Uint32(size[:]))))
+	if err != nil {
+		return h, err
+	}
+	if len(b) == 0 || b[0] == 0 || b[0] > storage.SnapshotVersion {
+		return h, errors.New("unsupported version")
+	}
+	r := varint.Reader{Rest: b[1:]}
+	if h.feature = entry.FeatureV1; b[0] > 1 {
+		h.feature, h.wallOffset = r.Uint(), int64(r.Uint())
+	}
+	if h.feature > entry.LatestFeature {
+		return h, fmt.Errorf("feature version %d, this binary supports %d", h.feature, entry.LatestFeature)
+	}
+	h.logTime, h.applied, h.chain.Index = int64(r.Uint()), r.Uint(), r.Uint()
+	if hash := r.Next(8); r.Err == nil {
+		h.chain.Hash = binary.BigEndian.Uint64(hash)
+	}
+	h.windows = entry.ReadWindows(&r)
+	return h, r.Err
+}
+
+// Restore implements raft.FSM.
+func (f *FSM) Restore(src io.ReadCloser) error {
+	defer src.Close()
+	h, err := readHeader(src)
+	if err != nil {
+		return fmt.Errorf("snapshot header: %w", err)
+	}
+	state := &io.LimitedReader{R: src, N: math.MaxInt64}
+	if err := f.Machine.Restore(state); err != nil {
+		return fmt.Errorf("snapshot state: %w", err)
+	}
+	f.stateBytes.Store(math.MaxInt64 - state.N)
+	f.work.Store(0)
+	f.windows = h.windows
+	f.feature.Store(int64(h.feature))
+	f.wallOffset.Store(h.wallOffset)
+	f.setLogTime(h.logTime)
+	f.hashes.add(h.chain, true)
+	f.applied.set(h.applied)
+	f.hooks.Restored(h.windows)
+	return nil
+}

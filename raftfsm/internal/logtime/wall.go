@@ -1,0 +1,129 @@
+package logtime
+
+import (
+	"math"
+	"time"
+
+	"coordd/raftfsm/internal/clock"
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/monitor"
+)
+
+// wallTolerance is the ms by which wall time may differ from the majority's clocks.
+const wallTolerance = 10
+
+// WallTime returns the time of day by which the group interprets absolute deadlines.
+func (k *Keeper) WallTime() time.Time {
+	us, synced := k.replica.Clock.Micros()
+	if !synced {
+		return time.Now()
+	}
+	return time.UnixMicro(us + k.replica.WallOffset()*1000)
+}
+
+// followSurveys has a follower set its clock, and the leader raise the feature version and
+// correct wall time.
+func (k *Keeper) followSurveys() {
+	var pending int64 // the step that the previous survey called for
+	for r := k.replica; ; {
+		select {
+		case <-r.Context.Done():
+			return
+		case <-k.Surveyed:
+		}
+		s := *k.cfg.Surveys.Latest()
+		if !r.Leads() {
+			if pending = 0; !r.IsLeader() {
+				k.syncClock(s)
+			}
+			continue
+		}
+		err := k.raiseFeatureVersion(s)
+		// Two surveys in a row must call for a step, so that a brief glitch has no effect.
+		step := k.wallError(s)
+		if err == nil && abs(step-pending) < abs(step)/2 {
+			err, step = k.stepWallTime(step), 0
+		}
+		if pending = step; err != nil {
+			r.Env.Log.Debug("feature version or wall time not updated", "group", r.ID, "error", err)
+		}
+	}
+}
+
+// syncClock sets the clock by the leader's or, if it is not in sync yet, by that of any node
+// that is. It reports whether the clock is in sync.
+func (k *Keeper) syncClock(s monitor.Survey) bool {
+	r := k.replica
+	_, synced := r.Clock.Micros()
+	for id, a := range s {
+		if span, ok := a.LogTime(r.ID); ok && id != r.Env.NodeID && (a.Groups[r.ID].Leader || !synced) {
+			r.Clock.Sync(span)
+			synced = true
+		}
+	}
+	return synced
+}
+
+// advanceTo moves log time forward, never back, until wall time has reached wall.
+func (k *Keeper) advanceTo(wall clock.Span) {
+	k.replica.Clock.Sync(clock.Span{Lo: wall.Lo - k.replica.WallOffset()*1000, Hi: math.MaxInt64})
+}
+
+// wallError returns the step (ms) that the majority's clocks call for, or 0.
+func (k *Keeper) wallError(s monitor.Survey) int64 {
+	r := k.replica
+	wall, ok := s.MajorityWall(r.Voters())
+	if step := r.Clock.Distance(r.WallOffset(), wall); ok && r.FeatureVersion() >= entry.FeatureV2 && abs(step) > wallTolerance {
+		return step
+	}
+	return 0
+}
+
+func (k *Keeper) stepWallTime(ms int64) error {
+	r := k.replica
+	if ms == 0 {
+		return nil
+	}
+	if abs(ms) >= monitor.SkewWarning {
+		r.Env.Log.Warn("stepping cluster wall time to match the majority of clocks; relative TTLs and leases are not affected",
+			"group", r.ID, "step", time.Duration(ms)*time.Millisecond)
+	}
+	return r.Commit(entry.Wall, r.Clock.Now(), r.WallOffset()+ms)
+}
+
+// raiseFeatureVersion raises the group as far as s permits. Leaving version 1 also takes log time
+// off the leader's wall clock, and so needs the clocks of a majority to start from.
+func (k *Keeper) raiseFeatureVersion(s monitor.Survey) error {
+	r, from := k.replica, k.replica.FeatureVersion()
+	if from == entry.LatestFeature {
+		return nil
+	}
+	to := k.cfg.NextVersion(r.ID, s)
+	wall, ok := s.MajorityWall(r.Voters())
+	if to <= from || from == entry.FeatureV1 && !ok {
+		return nil
+	}
+	if from == entry.FeatureV1 {
+		k.advanceTo(wall)
+	}
+	isNew := r.LogTime() == 0
+	us, _ := r.Clock.Micros()
+	if err := r.Commit(entry.Feature, us/1000, int64(to)); err != nil {
+		return err
+	}
+	if !isNew && r.ID == cluster.MetaGroup+1 { // all groups are raised together, so one speaks for them
+		r.Env.Log.Info("feature version raised; older binaries can no longer be used", "from", from, "to", to)
+	}
+	if from > entry.FeatureV1 {
+		return nil
+	}
+	step := k.wallError(s)
+	if step <= -monitor.SkewWarning {
+		r.Env.Log.Warn("log time was in the future before the upgrade; existing deadlines keep their TTL, so set absolute ones again",
+			"group", r.ID, "ahead", time.Duration(-step)*time.Millisecond)
+	}
+	return k.stepWallTime(step)
+}
+
+func abs(v int64) int64 { return max(v, -v) }

@@ -1,0 +1,188 @@
+package membership
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/registry"
+	"coordd/raftfsm/internal/replica"
+)
+
+// Leadership is what a Reconciler needs of a group's leadership; see leadership.Group.
+type Leadership interface {
+	CaughtUp(cluster.Member) bool
+	Resign() error
+	ResignToPreferred() error
+}
+
+// Reconciler moves the configuration of a group toward the registry while this node leads it.
+// A new node is a learner until it has caught up. One goroutine uses it.
+type Reconciler struct {
+	*View
+	Replica    *replica.Replica
+	Leadership Leadership
+
+	warned time.Time
+}
+
+// Step makes at most one change, and reports whether there was nothing to do.
+func (c *Reconciler) Step() (settled bool) {
+	changed, err := c.dropRemoved()
+	if postponed := err; !changed { // a removal that has to wait must not hold up a replacement
+		changed, err = c.reconcile()
+		err = cmp.Or(err, postponed)
+	}
+	if c.Replica.ID == meta {
+		err = cmp.Or(err, Placer{c.View}.reassignRemoved())
+	}
+	if err != nil && !leaderChanged(err) && time.Since(c.warned) > cluster.ChangeTimeout {
+		c.Log.Warn("membership could not be changed", "group", c.Replica.ID, "error", err)
+		c.warned = time.Now()
+	}
+	return !changed && err == nil
+}
+
+// leaderChanged reports whether err only means that the next leader has to make the change.
+func leaderChanged(err error) bool {
+	return errors.Is(err, raft.ErrLeadershipTransferInProgress) || errors.Is(err, raft.ErrLeadershipLost) ||
+		errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrRaftShutdown)
+}
+
+// dropRemoved takes out one node with a tombstone. It checks the quorum again: a voter may have
+// died since the tombstone was written, and release 0.1.0 writes it unchecked.
+func (c *Reconciler) dropRemoved() (changed bool, err error) {
+	r := c.Replica
+	for _, id := range c.Registry.Removed() {
+		// The meta group goes last: a node that leads another group needs the registry to
+		// learn that it must resign.
+		if id == c.Self.ID || !cluster.HasServer(r.Servers(), id) || r.ID == meta && c.inDataGroup(id) || c.awaitsHandover(id) {
+			continue
+		}
+		if err = c.checkQuorumWithout(r.ID, id, r.Voters()); err == nil {
+			return true, r.Await(r.Raft.RemoveServer(raft.ServerID(id), 0, cluster.ChangeTimeout))
+		}
+		err = fmt.Errorf("node %s keeps its vote for now: %w", id, err)
+	}
+	if c.Registry.IsRemoved(c.Self.ID) && !c.awaitsHandover(c.Self.ID) {
+		err = c.Leadership.Resign()
+		return err == nil, err
+	}
+	return false, err
+}
+
+// awaitsHandover reports whether a node that is being removed is up and has not been replaced yet.
+func (c *Reconciler) awaitsHandover(id string) bool {
+	r := c.Replica
+	return !c.Registry.AssignedVote(c.Registry.Placement(), r.ID, r.Servers()) && c.responds(r.ID, c.Groups.Nodes()[id])
+}
+
+// reconcile makes at most one change toward the registry's members and placement.
+func (c *Reconciler) reconcile() (changed bool, err error) {
+	r, term := c.Replica, c.Replica.ServingTerm()
+	// A lagging registry would undo the changes of an earlier leader.
+	if c.matches() || r.ID != meta && r.FeatureVersion() >= entry.FeatureV2 && c.Registry.SyncBriefly(c.Context) != nil {
+		return false, nil
+	}
+	if s, found := nextAddressChange(r.Servers(), c.Registry.Members()); found {
+		return true, c.setServer(s)
+	}
+	p := c.Registry.Placement()
+	if s, found := c.nextAddition(p, term); found {
+		return true, c.setServer(s)
+	}
+	return c.dropReplica(p)
+}
+
+func (c *Reconciler) setServer(s cluster.Server) error {
+	add := c.Replica.Raft.AddNonvoter
+	if s.Voter {
+		add = c.Replica.Raft.AddVoter
+	}
+	return c.Replica.Await(add(raft.ServerID(s.ID), raft.ServerAddress(s.PeerAddr), 0, cluster.ChangeTimeout))
+}
+
+// matches reports whether the configuration matches the local registry.
+func (c *Reconciler) matches() bool {
+	group, p, servers, members := c.Replica.ID, c.Registry.Placement(), c.Replica.Servers(), c.Registry.Members()
+	_, moved := nextAddressChange(servers, members)
+	return !moved && len(c.surplus(p)) == 0 && !slices.ContainsFunc(members, func(m cluster.Member) bool {
+		return p.Assigns(group, m.ID) && !cluster.HasVoter(servers, m.ID) || group == meta && !cluster.HasServer(servers, m.ID)
+	})
+}
+
+// nextAddressChange returns a server with the address that it should get next. Raft takes no
+// address twice, and two nodes may have swapped theirs, so one that still has an address which it
+// has left gets an unreachable one first.
+func nextAddressChange(servers []cluster.Server, members []cluster.Member) (_ cluster.Server, found bool) {
+	byID := map[string]cluster.Server{}
+	for _, s := range servers {
+		byID[s.ID] = s
+	}
+	for _, m := range members {
+		s, included := byID[m.ID]
+		if !included || s.PeerAddr == m.PeerAddr {
+			continue
+		}
+		s.PeerAddr = m.PeerAddr
+		for _, other := range members {
+			if displaced := byID[other.ID]; displaced.PeerAddr == m.PeerAddr && other.PeerAddr != m.PeerAddr {
+				displaced.PeerAddr = cluster.Unreachable + m.PeerAddr
+				return displaced, true
+			}
+		}
+		return s, true
+	}
+	return cluster.Server{}, false
+}
+
+// nextAddition returns a learner to add, or a voter that has caught up as a learner in this term.
+func (c *Reconciler) nextAddition(p *registry.Record, term uint64) (_ cluster.Server, found bool) {
+	r, servers := c.Replica, c.Replica.Servers()
+	for _, m := range c.Registry.Members() {
+		switch assigned := p.Assigns(r.ID, m.ID); {
+		case !cluster.HasServer(servers, m.ID):
+			// With a placement, the node first has to create its replica.
+			if r.ID == meta || assigned && (!c.Groups.Placed() || c.responds(r.ID, m)) {
+				return cluster.Server{ID: m.ID, PeerAddr: m.PeerAddr}, true
+			}
+		case assigned && !cluster.HasVoter(servers, m.ID) && c.Leadership.CaughtUp(m) && r.ServingTerm() == term:
+			return cluster.Server{ID: m.ID, PeerAddr: m.PeerAddr, Voter: true}, true
+		}
+	}
+	return cluster.Server{}, false
+}
+
+// surplus returns the servers to be removed or, in the meta group, demoted.
+func (c *Reconciler) surplus(p *registry.Record) []cluster.Server {
+	group := c.Replica.ID
+	return slices.DeleteFunc(c.Replica.Servers(), func(s cluster.Server) bool { return p.Assigns(group, s.ID) || group == meta && !s.Voter })
+}
+
+// dropReplica takes out one surplus server. A voter stays until its replacements vote and a
+// majority of the others is up. The leader goes last, by transferring leadership.
+func (c *Reconciler) dropReplica(p *registry.Record) (changed bool, err error) {
+	r := c.Replica
+	replaced, drop := c.Registry.AssignedVote(p, r.ID, r.Servers()), r.Raft.RemoveServer
+	if r.ID == meta {
+		drop = r.Raft.DemoteVoter
+	}
+	for _, s := range c.surplus(p) {
+		if s.ID == c.Self.ID || s.Voter && !replaced {
+			continue
+		}
+		if err = c.checkQuorumWithout(r.ID, s.ID, r.Voters()); err == nil {
+			return true, r.Await(drop(raft.ServerID(s.ID), 0, cluster.ChangeTimeout))
+		}
+	}
+	if err != nil || !replaced || p.Assigns(r.ID, c.Self.ID) {
+		return false, err
+	}
+	return true, c.Leadership.ResignToPreferred()
+}

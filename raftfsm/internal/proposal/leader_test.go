@@ -1,0 +1,92 @@
+package proposal
+
+import (
+	"context"
+	"net"
+	"reflect"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"coordd/internal/varint"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/replica/replicatest"
+	"coordd/raftfsm/peer"
+)
+
+// A request says how many of its commands are from closed-loop clients. Older nodes neither send nor read that.
+func TestRequests(t *testing.T) {
+	plain := sec("a", 4, "4", "5", "6", "7")
+	s := plain
+	s.ClosedLoop = 3
+	here, there := net.Pipe()
+	out, in := peer.NewFrames(here), peer.NewFrames(there)
+	defer out.Close()
+	defer in.Close()
+	go sendRequest(out, s)
+	b, _ := in.Receive()
+	if got, err := parseRequest(b); err != nil || !reflect.DeepEqual(got, s) {
+		t.Errorf("%+v came as %+v, %v", s, got, err)
+	}
+	if got, err := parseRequest(plain.Append(nil)); err != nil || !reflect.DeepEqual(got, plain) {
+		t.Errorf("from an older node came %+v, %v", got, err)
+	}
+	if got := entry.ReadSection(&varint.Reader{Rest: b}); !reflect.DeepEqual(got, plain) {
+		t.Errorf("an older node read %+v", got)
+	}
+}
+
+func TestRenewalsShareTheLaneBeforeFeatureVersion3(t *testing.T) {
+	for _, known := range []bool{false, true} {
+		s := NewSender(SenderConfig{NodeID: "n", Start: 1, RenewalLane: func() bool { return known }, Recheck: func() {}})
+		sink := &recorder{}
+		s.lead(sink)
+		ctx, cancel := context.WithCancel(WithRenewal(t.Context()))
+		_, _ = s.Propose(ctx, oneCmd("k x"), cancel)
+		if _, own := nodeOf(sink.last(t).Origin); own != known {
+			t.Errorf("the lane is known: %v, and used: %v", known, own)
+		}
+	}
+}
+
+// withLeader runs a test on a Leader that serves. terms counts the calls of Prepare.
+func withLeader(t *testing.T, heard func(string), test func(l *Leader, n *replicatest.Node, terms *int)) {
+	replicatest.Run(t, 1, func(n *replicatest.Node) { n.Env.Heard = heard }, func(_ *testing.T, nodes []*replicatest.Node) {
+		terms := 0
+		l := NewLeader(nodes[0].Replica, NewSender(SenderConfig{}), LeaderConfig{
+			Prepare: func(uint64) error { terms++; return nil }, OnServe: func() {}, Placed: func() bool { return false },
+		})
+		defer l.StepDown()
+		l.Update()
+		synctest.Wait()
+		test(l, nodes[0], &terms)
+	})
+}
+
+// Of two proposers, one would be forgotten and never stop.
+func TestATermIsBegunOnce(t *testing.T) {
+	withLeader(t, nil, func(l *Leader, _ *replicatest.Node, terms *int) {
+		l.Update()
+		if synctest.Wait(); *terms != 1 {
+			t.Errorf("the term was begun %d times", *terms)
+		}
+	})
+}
+
+func TestAForwardedCommandIsAppliedAndIsASignOfLife(t *testing.T) {
+	var heard string
+	withLeader(t, func(id string) { heard = id }, func(l *Leader, n *replicatest.Node, _ *int) {
+		here, there := net.Pipe()
+		go l.Serve(there, "other", peer.Forward)
+		out := peer.NewFrames(here)
+		defer out.Close()
+		s := sec("other", 1, "k word")
+		s.Acked = 1
+		err := sendRequest(out, s)
+		time.Sleep(time.Second)
+		if synctest.Wait(); err != nil || heard != "other" || !slices.Equal(n.Machine.Commands, []string{"k word"}) {
+			t.Errorf("heard %q, applied %q, error %v", heard, n.Machine.Commands, err)
+		}
+	})
+}

@@ -1,0 +1,211 @@
+// Package replica is one node's member of one Raft group: hashicorp/raft with its log, transport
+// and state machine. It has no policy. The other components of a group are built on it.
+package replica
+
+import (
+	"context"
+	"reflect"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"coordd/internal/wait"
+	"coordd/raftfsm/internal/cluster"
+	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/fsm"
+	"coordd/raftfsm/internal/rpc"
+	"coordd/raftfsm/internal/storage"
+	"coordd/raftfsm/internal/transport"
+)
+
+// Replica is safe for concurrent use once it is open.
+type Replica struct {
+	*fsm.FSM
+	ID        uint32
+	Env       *Env
+	Raft      *raft.Raft
+	Transport *transport.Transport
+	Log       *storage.Log
+	Snapshots *storage.SnapshotStore
+	Stats     Stats
+	Pause     Pause           // of new entries
+	Changed   wait.Signal     // the role or the leader may have changed
+	Context   context.Context // ends with Stop
+
+	Standby  atomic.Bool // it is catching up or has been replaced, so reads go to the leader
+	Retiring atomic.Bool // it is about to be deleted, and must not be promoted
+
+	serving   atomic.Uint64 // see ServingTerm
+	abstains  atomic.Bool
+	floor     uint64 // the log index at which it stops abstaining
+	replayEnd uint64 // the last index of the log when it was opened
+	commits   chan commitNotice
+	direct    rpc.Client // for the transport's large requests
+	reloading sync.Mutex // held while raft's settings are changed
+
+	cancel   context.CancelFunc
+	closed   chan struct{} // Context.Done, in the type that raft's futures need
+	running  sync.WaitGroup
+	stopOnce sync.Once
+	stopped  raft.Future
+}
+
+// Go runs f on a goroutine that Close waits for.
+func (r *Replica) Go(f func()) { r.running.Go(f) }
+
+// Closed reports whether Stop has been called.
+func (r *Replica) Closed() bool { return r.Context.Err() != nil }
+
+// Term returns the current term.
+func (r *Replica) Term() uint64 { return r.Raft.CurrentTerm() }
+
+// IsLeader reports whether raft considers this node the leader.
+func (r *Replica) IsLeader() bool { return r.Raft.State() == raft.Leader }
+
+// Leader returns the group's leader, or the zero Member if none is known.
+func (r *Replica) Leader() cluster.Member {
+	addr, id := r.Raft.LeaderWithID()
+	return member(id, addr)
+}
+
+// ServingTerm returns the term that this node leads and has applied an entry of, or 0.
+func (r *Replica) ServingTerm() uint64 { return r.serving.Load() }
+
+// SetServingTerm changes ServingTerm.
+func (r *Replica) SetServingTerm(term uint64) { r.serving.Store(term) }
+
+// Leads reports whether this node leads the group and serves it.
+func (r *Replica) Leads() bool { return r.ServingTerm() != 0 && !r.Closed() }
+
+// Servers returns the latest configuration, committed or not.
+func (r *Replica) Servers() []cluster.Server {
+	return cluster.Servers(r.Raft.GetConfiguration().Configuration().Servers)
+}
+
+// Voters returns the voters of Servers.
+func (r *Replica) Voters() []cluster.Member { return cluster.Voters(r.Servers()) }
+
+// SoleVoter reports whether this node is the only voter.
+func (r *Replica) SoleVoter() (voter bool) {
+	for _, s := range r.Raft.GetConfiguration().Configuration().Servers {
+		if s.Suffrage == raft.Voter && string(s.ID) != r.Env.NodeID {
+			return false
+		}
+		voter = voter || s.Suffrage == raft.Voter
+	}
+	return voter
+}
+
+// Abstains reports whether the replica must neither vote nor campaign. A node that hosts a group
+// for the second time has forgotten entries that it once acknowledged, and replays configurations
+// in which it voted. So it abstains until its log has reached the index at which it had left.
+func (r *Replica) Abstains() bool { return r.abstains.Load() }
+
+// Votes ends the abstention if it is over, and reports whether this node is a voter.
+func (r *Replica) Votes() bool {
+	if r.Abstains() && r.Raft.LastIndex() >= r.floor {
+		r.abstains.Store(false)
+	}
+	return !r.Abstains() && cluster.HasVoter(r.Servers(), r.Env.NodeID)
+}
+
+// Replaying reports whether the replica is applying committed entries that were in its log when
+// it was opened.
+func (r *Replica) Replaying() bool { return r.Applied() < min(r.replayEnd, r.Raft.CommitIndex()) }
+
+// Reload changes raft's settings.
+func (r *Replica) Reload(change func(*raft.ReloadableConfig)) error {
+	r.reloading.Lock()
+	defer r.reloading.Unlock()
+	c := r.Raft.ReloadableConfig()
+	change(&c)
+	return r.Raft.ReloadConfig(c)
+}
+
+// Commit appends an entry without commands and waits until it is applied.
+func (r *Replica) Commit(kind entry.Kind, now, value int64) error {
+	r.Pause.Wait()
+	e := entry.Entry{Kind: kind, Now: now, Value: value}
+	return r.Await(r.Raft.Apply(e.Encode(), 0))
+}
+
+// Await waits for a raft request, or until the replica stops.
+func (r *Replica) Await(f raft.Future) error {
+	err := AwaitFuture(f, r.closed)
+	if r.Closed() {
+		return raft.ErrRaftShutdown // a failed node skips entries that raft reports as applied
+	}
+	return err
+}
+
+// AwaitFuture waits for f, or until cancel is closed. At shutdown raft never resolves the
+// futures still queued for the state machine, so a plain wait would leak its goroutine.
+// Futures have a ShutdownCh field for this, but raft sets it only on internal ones and
+// does not export their types. TestAwaitFutureIsCancelled checks this against the library.
+func AwaitFuture(f raft.Future, cancel chan struct{}) error {
+	if v := reflect.ValueOf(f); v.Kind() == reflect.Pointer { // the others are already resolved
+		v.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(cancel))
+	}
+	return f.Error()
+}
+
+// AdvanceCommit tells a follower's raft that its leader has committed an entry, which it would
+// otherwise learn up to CommitTimeout later. It passes raft the empty AppendEntries that the
+// leader could have sent. Raft ignores that if the term is over or the log differs.
+func (r *Replica) AdvanceCommit(term, index uint64) {
+	addr, id := r.Raft.LeaderWithID()
+	self := raft.ServerID(r.Env.NodeID)
+	if id == "" || id == self || r.Raft.LastIndex() < index || r.Term() != term || r.Raft.CommitIndex() >= index {
+		return
+	}
+	_ = r.Transport.AppendEntries(self, transport.SelfAddress, &raft.AppendEntriesRequest{ // only a hint
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: r.Transport.EncodePeer(id, addr)},
+		Term:      term, PrevLogEntry: index, PrevLogTerm: term, LeaderCommitIndex: index,
+	}, &raft.AppendEntriesResponse{})
+}
+
+type commitNotice struct{ term, index uint64 }
+
+// NoteCommit is AdvanceCommit without waiting. It replaces a notice that is still pending.
+func (r *Replica) NoteCommit(term, index uint64) {
+	select {
+	case <-r.commits:
+	default:
+	}
+	select {
+	case r.commits <- commitNotice{term, index}:
+	default:
+	}
+}
+
+func (r *Replica) applyCommitNotices() {
+	for {
+		select {
+		case <-r.closed:
+			return
+		case n := <-r.commits:
+			if r.Applied() < n.index {
+				r.AdvanceCommit(n.term, n.index)
+			}
+		}
+	}
+}
+
+// Pause holds back new entries during a leadership transfer. The zero value is not paused.
+type Pause struct {
+	over atomic.Pointer[chan struct{}] // nil unless paused
+}
+
+// Begin returns false if the log is already paused. Otherwise End must follow.
+func (p *Pause) Begin() bool { return p.over.CompareAndSwap(nil, new(make(chan struct{}))) }
+
+// End lets entries be appended again.
+func (p *Pause) End() { close(*p.over.Swap(nil)) }
+
+// Wait returns when entries may be appended.
+func (p *Pause) Wait() {
+	if over := p.over.Load(); over != nil {
+		<-*over
+	}
+}
