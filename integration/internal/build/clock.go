@@ -3,6 +3,7 @@ package build
 import (
 	"fmt"
 	"os"
+	"path"
 	"time"
 )
 
@@ -19,25 +20,26 @@ func (c Clock) Env() string { return clockVariable + "=" + string(c) }
 // Set steps the clock to real time plus offset. From then on it gains drift seconds
 // per second. The change is in effect when Set returns.
 func (c Clock) Set(offset time.Duration, drift float64) error {
-	path := string(c)
+	file := string(c)
 	text := fmt.Appendf(nil, "%d %d %g", offset.Milliseconds(), time.Now().UnixMilli(), drift)
-	if err := os.WriteFile(path+".new", text, 0o644); err != nil {
+	if err := os.WriteFile(file+".new", text, 0o644); err != nil {
 		return err
 	}
-	err := os.Rename(path+".new", path)
+	err := os.Rename(file+".new", file)
 	time.Sleep(6 * time.Millisecond) // wallClockSource caches the file for 5 ms
 	return err
 }
 
 // ClockPatch makes the server read its wall clock through a Clock.
 func (s Source) ClockPatch() Patch {
+	dir := path.Dir(s.clockFile)
 	return Patch{
 		Edits: []Edit{{s.clockFile, "time.Now().UnixMilli()", "WallClock(time.Now())"}},
-		Files: map[string]string{"raftfsm/wallclock.go": wallClockSource},
+		Files: map[string]string{dir + "/wallclock.go": "package " + path.Base(dir) + wallClockSource},
 	}
 }
 
-const wallClockSource = `package raftfsm
+const wallClockSource = `
 
 import (
 	"fmt"

@@ -48,7 +48,7 @@ func Current(t cluster.T) Source {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Source{root, "raftfsm/clock.go"}
+	return Source{root, "raftfsm/internal/clock/clock.go"}
 }
 
 // Source returns the release's tree. It is extracted from git history once, into the user's
