@@ -54,8 +54,8 @@ run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
-.PHONY: help build run cluster check lint-web platforms docs test test-all race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools
+.PHONY: help build run cluster check lint-web platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis
 
 ### help        list the targets
 help:
@@ -119,12 +119,20 @@ test-all: test-deps
 	@$(call run-tests)
 	@cd bench/etcd && $(GO_TEST) ./...
 
-### race        run the quick in-process tests under the race detector
+### race        run the quick tests, the Go client and real servers under the race detector
 # These packages and their tests start no goroutines, or only drive other processes, so the
 # detector would only slow them.
 race: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/script/codec|store/|ring)
 race:
 	@$(GO_TEST) -short -race $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
+	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
+	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -count=1 -run '^TestLinearizableOverGroups$$' ./integration
+
+### test-release run the slow checks before a release: planted bugs, packages and cross-compilation
+test-release: export COORDD_RELEASE = 1
+test-release: TEST_TIMEOUT = 2h
+test-release: test-deps platforms
+	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|SabotagesAreCaught)$$' ./integration/deploy ./integration/torture
 
 ### fuzz        run every fuzz target (FUZZ_TIME=10s each)
 fuzz:
@@ -225,7 +233,7 @@ bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand
 bench-micro:
 	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./raftfsm/... ./ring ./store
 
-test-deps: redis deploy-tools monitoring-tools $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
+test-deps: redis deploy-tools monitoring-tools python-redis $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
 
 # A failure is left for the tests that need these modules to report.
 %/node_modules/.package-lock.json: %/package.json
@@ -264,16 +272,20 @@ etcd: SERVICE = etcd
 monitoring-tools: PROGRAMS = prometheus promtool chromium
 monitoring-tools: PACKAGES = prometheus chromium
 monitoring-tools: SERVICE = prometheus
-redis etcd monitoring-tools:
+python-redis: PROGRAMS = /usr/bin/python3
+python-redis: PACKAGES = python3-redis
+python-redis: FOUND = "$$program" -c 'import redis' 2>/dev/null
+FOUND = command -v $$program >/dev/null
+redis etcd monitoring-tools python-redis:
 	@missing=; for program in $(PROGRAMS); do \
-	  command -v $$program >/dev/null || missing="$$missing $$program"; \
+	  $(FOUND) || missing="$$missing $$program"; \
 	done; \
 	if [ -z "$$missing" ]; then exit 0; fi; \
 	sudo=; if [ "$$(id -u)" != 0 ]; then sudo="sudo -n"; fi; \
 	echo "installing $(PACKAGES)"; \
 	if command -v apt-get >/dev/null && $$sudo apt-get update -qq >/dev/null && \
 	  $$sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $(PACKAGES) >/dev/null; then \
-	  if [ -d /run/systemd/system ]; then $$sudo systemctl disable --now $(SERVICE) >/dev/null 2>&1 || true; fi; \
+	  if [ -n "$(SERVICE)" ] && [ -d /run/systemd/system ]; then $$sudo systemctl disable --now $(SERVICE) >/dev/null 2>&1 || true; fi; \
 	else \
 	  echo "could not install$$missing (packages $(PACKAGES)); tests and benchmarks that need them will fail" >&2; \
 	fi

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -239,29 +238,12 @@ func TestGoRedisLosesTheMaster(t *testing.T) {
 	})
 }
 
-// requirePython returns the path of Debian's Python with its redis package,
-// which is installed where it is missing and that can be done.
+// requirePython returns the path of Debian's Python, which must have its redis package.
 func requirePython(t *testing.T) string {
 	t.Helper()
 	python := cluster.Require(t, "/usr/bin/python3", "python3-redis")
-	hasRedis := func() bool {
-		_, _, code, err := cluster.Run(cluster.Spec{Path: python, Args: []string{"-c", "import redis"}}, "", clientsWithin)
-		return err == nil && code == 0
-	}
-	if hasRedis() {
-		return python
-	}
-	if os.Geteuid() == 0 {
-		apt := cluster.Spec{Path: "/usr/bin/apt-get", Env: []string{"DEBIAN_FRONTEND=noninteractive"}}
-		for _, args := range [][]string{{"update", "-qq"}, {"install", "-y", "-qq", "--no-install-recommends", "python3-redis"}} {
-			apt.Args = args
-			if _, diag, code, err := cluster.Run(apt, "", 5*time.Minute); err != nil || code != 0 {
-				t.Logf("apt-get %v: exit code %d, %v\n%s", args, code, err, diag)
-			}
-		}
-	}
-	if !hasRedis() {
-		t.Fatalf("%s cannot import redis, and it could not be installed: install the package python3-redis", python)
+	if _, diag, code, err := cluster.Run(cluster.Spec{Path: python, Args: []string{"-c", "import redis"}}, "", clientsWithin); err != nil || code != 0 {
+		t.Fatalf("run make test-deps, or install the package python3-redis: %v %s", err, diag)
 	}
 	return python
 }

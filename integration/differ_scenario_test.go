@@ -12,16 +12,26 @@ import (
 // sequencesPerScenario scales COORDD_DIFFER_SEQUENCES, since a scenario cannot be pipelined.
 const sequencesPerScenario = 600
 
-// runScenario returns a difference only if it persists. After a stall, an election may
-// legitimately flush client caches or make blocked clients enroll again.
-func runScenario(t *testing.T, s differ.Scenario, redis, coordd string) (err error) {
-	for _, timeout := range []time.Duration{5 * time.Second, 10 * time.Second, 30 * time.Second} {
+// scenarioStall is a stall of the machine that can make a scenario's timeouts differ.
+const scenarioStall = 250 * time.Millisecond
+
+// runScenario repeats a scenario only after an election, which flushes client caches and makes
+// blocked clients enroll again, or after a stall.
+func runScenario(t *testing.T, clock *loadClock, s differ.Scenario, redis string, node *cluster.Node) (err error) {
+	term := func() uint64 {
+		r, err := node.Raft(1)
 		if err != nil {
-			t.Logf("repeating a scenario after:\n%v", err)
+			t.Fatal(err)
 		}
-		if err = s.Run(redis, coordd, timeout); err == nil {
+		return r.Term
+	}
+	for range 3 {
+		before := term()
+		clock.stall.Store(0)
+		if err = s.Run(redis, node.Addr, 10*time.Second); err == nil || term() == before && clock.longestStall() < scenarioStall {
 			break
 		}
+		t.Logf("repeating a scenario after a stall of %v, in term %d to %d:\n%v", clock.longestStall(), before, term(), err)
 	}
 	return err
 }
@@ -46,14 +56,14 @@ func TestSameAsRedisAcrossConnections(t *testing.T) {
 	count := max(1, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)/sequencesPerScenario)
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 3})
 	c.WaitUpgraded(t)
-	leader, redis := c.Leader(t), cluster.StartRedis(t)
+	leader, redis, clock := c.Leader(t), cluster.StartRedis(t), startLoadClock(t)
 	for role, node := range map[string]*cluster.Node{"leader": leader, "follower": c.Others(leader)[0]} {
 		t.Run(role, func(t *testing.T) {
-			if err := runScenario(t, fixedScenario, redis, node.Addr); err != nil {
+			if err := runScenario(t, clock, fixedScenario, redis, node); err != nil {
 				t.Fatal(err)
 			}
 			for n := first; n < first+count; n++ {
-				if err := runScenario(t, differ.NewScenario(seed, n), redis, node.Addr); err != nil {
+				if err := runScenario(t, clock, differ.NewScenario(seed, n), redis, node); err != nil {
 					t.Fatalf("COORDD_DIFFER_SEED=%d COORDD_DIFFER_FIRST=%d:\n%v", seed, n, err)
 				}
 			}

@@ -20,9 +20,7 @@ import (
 func onDisks(t *testing.T, c *cluster.Cluster, o faultfs.Options) []*faultfs.FS {
 	t.Helper()
 	slow(t)
-	if err := faultfs.Probe(); err != nil {
-		t.Skipf("NOT RUN: %v", err)
-	}
+	faultfs.Require(t)
 	var disks []*faultfs.FS
 	for _, n := range c.Nodes {
 		disk, err := faultfs.Mount(n.Dir, o)

@@ -60,7 +60,7 @@ var nemesisFaults = []struct {
 
 // Registers, counters, lists, locks, leases, queues and pools stay linearizable
 // while the leader is killed and paused and while all nodes are killed at once;
-// clients of nodes that were not hurt see no error (promises P1 to P8).
+// clients of nodes that were not hurt see no error.
 func TestLinearizable(t *testing.T) {
 	slow(t)
 	hurt(t, 1, runTime(t, shortRun))
@@ -91,7 +91,14 @@ func hurt(t *testing.T, groups int, limit time.Duration, args ...string) {
 		addrs = append(addrs, n.Addr)
 	}
 	n := &nemesis{Cluster: c, load: load.Start(t, s, nil, addrs...), rand: rand.New(rand.NewPCG(s, 1<<32))}
-	defer finish(t, n.load)
+	defer func() {
+		v := finish(t, n.load)
+		for _, kind := range load.Kinds(nil) {
+			if v.Judged[kind.Name] == 0 {
+				t.Errorf("no operation on a %s was checked", kind.Name)
+			}
+		}
+	}()
 	end := time.Now().Add(limit)
 	var order []int
 	for time.Now().Before(end) {

@@ -80,8 +80,8 @@ func TestRecoverySkipsCommandsThatPanic(t *testing.T) {
 	if _, err := OpenRecovery(dirs[1], panics); err == nil || !strings.Contains(err.Error(), "boom") {
 		t.Errorf("recovery without a skip: %v", err)
 	}
-	skips := []Skip{{1, index, 2, 3}}
-	if _, err := OpenRecoverySkipping(dirs[0], dirs[1:], append(skips, Skip{1, index, 5, 5}), panics); err == nil {
+	skips := []Skip{{Group: 1, Index: index, First: 2, Last: 3}}
+	if _, err := OpenRecoverySkipping(dirs[0], dirs[1:], append(skips, Skip{Group: 1, Index: index, First: 5, Last: 5}), panics); err == nil {
 		t.Error("a skip that matches nothing was accepted")
 	}
 	r, err := OpenRecoverySkipping(dirs[0], dirs[1:], skips, panics)
@@ -102,7 +102,7 @@ func TestRecoverySkipsCommandsThatPanic(t *testing.T) {
 
 func TestRecoveryCannotSkipWhatASnapshotHolds(t *testing.T) {
 	dirs, index := poisonedCluster(t, true)
-	_, err := OpenRecoverySkipping(dirs[2], dirs[:2], []Skip{{1, index, 2, 3}}, toyMachine)
+	_, err := OpenRecoverySkipping(dirs[2], dirs[:2], []Skip{{Group: 1, Index: index, First: 2, Last: 3}}, toyMachine)
 	if err == nil || !strings.Contains(err.Error(), "cannot skip") {
 		t.Errorf("got %v", err)
 	}

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -39,27 +40,40 @@ func TestSubscriptionChangesKeepArrivalOrder(t *testing.T) {
 	checkOrderCases(t, c, orderCases)
 }
 
-// checkOrderCases requires each script to pass many times in a row. Single misses prove
-// nothing: a node stops waiting for a stalled connection, and the kernel itself may
-// reorder two. Without arrival order, about half of the rounds miss.
+// checkOrderCases requires each script to pass many times; without arrival order, about half of the
+// rounds miss. A round is repeated only after an election, or if it was slow enough for a stall: a
+// node stops waiting for a stalled connection.
 func checkOrderCases(t *testing.T, c *servertest.Cluster, cases map[string][]string) {
-	const streak, maxMisses = 12, 10
+	const rounds, maxRepeats, stall = 12, 9, 100 * time.Millisecond
 	round := 0
 	for name, script := range cases {
-		for passed, misses := 0, 0; passed < streak; {
+		for passed, repeats := 0, 0; passed < rounds; {
 			round++
-			failed := playOrderCase(t, c.Nodes[round%len(c.Nodes)].Addr(), script, strconv.Itoa(round)+".")
-			if passed++; failed == "" {
+			addr := c.Nodes[round%len(c.Nodes)].Addr()
+			before, began := raftTerms(t, addr), time.Now()
+			failed := playOrderCase(t, addr, script, strconv.Itoa(round)+".")
+			if failed == "" {
+				passed++
 				continue
 			}
-			t.Logf("%s, round %d: %s", name, round, failed)
-			if passed, misses = 0, misses+1; misses == maxMisses {
-				t.Errorf("%s: never in order %d times in a row", name, streak)
+			took, after := time.Since(began), raftTerms(t, addr)
+			t.Logf("%s, round %d, in %v and terms %s to %s: %s", name, round, took, before, after, failed)
+			if repeats++; took < stall && before == after || repeats > maxRepeats {
+				t.Errorf("%s: out of order", name)
 				break
 			}
-			time.Sleep(10 * time.Millisecond << misses) // one disturbance must not use up all attempts
 		}
 	}
+}
+
+// raftTerms returns the terms of a node's groups.
+func raftTerms(t *testing.T, addr string) string {
+	c, err := resp.Dial(t.Context(), addr)
+	must(t, err)
+	defer c.Close()
+	info, err := c.Do("INFO", "raft")
+	must(t, err)
+	return strings.Join(regexp.MustCompile(`term=\d+`).FindAllString(info.Str, -1), " ")
 }
 
 // playOrderCase describes the first check that fails, or returns "".

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"testing"
 	"time"
 )
 
@@ -42,6 +43,13 @@ func Build(root, dir string, flags ...string) (string, error) {
 		return "", fmt.Errorf("go build ./cmd/coordd: %w\n%s", err, out)
 	}
 	return binary, nil
+}
+
+// ReleaseOnly leaves a test to make test-release.
+func ReleaseOnly(t testing.TB) {
+	if t.Helper(); os.Getenv("COORDD_RELEASE") != "1" {
+		t.Skip("run make test-release")
+	}
 }
 
 // Options say what cluster Start makes.

@@ -53,6 +53,7 @@ func fields(text, between, inside string) map[string]string {
 type Raft struct {
 	Role      string // "leader", "follower", "candidate" or "nonvoter"
 	Leader    string // node ID
+	Term      uint64
 	Applied   uint64 // index that the state machine has reached
 	FirstLog  uint64 // oldest entry still in the log
 	Snapshot  uint64 // index of the newest snapshot; 0: none
@@ -72,7 +73,7 @@ func (n *Node) Raft(g int) (Raft, error) {
 		Role: f["role"], Leader: f["leader"], StateHash: f["state_hash"],
 		Voters: list(f["voters"]), Nonvoters: list(f["nonvoters"]),
 	}
-	for name, into := range map[string]*uint64{"applied": &r.Applied, "first_log": &r.FirstLog, "snapshot": &r.Snapshot} {
+	for name, into := range map[string]*uint64{"term": &r.Term, "applied": &r.Applied, "first_log": &r.FirstLog, "snapshot": &r.Snapshot} {
 		if *into, err = strconv.ParseUint(f[name], 10, 64); err != nil {
 			return Raft{}, fmt.Errorf("%s: INFO raft, group %d, %s: %w", n.Name, g, name, err)
 		}

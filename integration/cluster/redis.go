@@ -2,41 +2,21 @@ package cluster
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 )
 
-// installWithin is how long a package manager may take.
-const installWithin = 5 * time.Minute
-
-// Require returns the path of a program, and installs its package where it is
-// missing and that can be done: as root, with apt-get. Otherwise the test
-// fails. Under go test -short nothing is installed and the test is skipped.
+// Require returns the path of a program. If it is missing the test fails, or is skipped under
+// go test -short.
 func Require(t T, program, debianPackage string) string {
 	t.Helper()
-	if path, err := exec.LookPath(program); err == nil {
-		return path
-	}
-	if test, ok := t.(testing.TB); ok && testing.Short() {
+	path, err := exec.LookPath(program)
+	if test, ok := t.(testing.TB); err != nil && ok && testing.Short() {
 		test.Skipf("%s is not installed (package %s)", program, debianPackage)
 	}
-	apt, err := exec.LookPath("apt-get")
-	if err != nil || os.Geteuid() != 0 {
-		t.Fatalf("%s is missing, and installing it needs root and apt-get: install the package %s", program, debianPackage)
-	}
-	quiet := []string{"DEBIAN_FRONTEND=noninteractive"}
-	for _, args := range [][]string{{"update", "-qq"}, {"install", "-y", "-qq", "--no-install-recommends", debianPackage}} {
-		_, diag, code, err := Run(Spec{Name: "apt-get", Path: apt, Args: args, Env: quiet}, "", installWithin)
-		if err != nil || code != 0 {
-			t.Logf("apt-get %v: exit code %d, %v\n%s", args, code, err, diag)
-		}
-	}
-	path, err := exec.LookPath(program)
 	if err != nil {
-		t.Fatalf("%s is missing and could not be installed: %v", program, err)
+		t.Fatalf("%s is missing: run make test-deps, or install the package %s", program, debianPackage)
 	}
 	return path
 }

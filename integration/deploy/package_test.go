@@ -27,6 +27,7 @@ func makeDist(t *testing.T) string {
 }
 
 func TestPackages(t *testing.T) {
+	cluster.ReleaseOnly(t)
 	requireTool(t, "goreleaser")
 	requireTool(t, "dpkg-deb")
 	t.Parallel()

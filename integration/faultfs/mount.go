@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fs"
@@ -182,6 +183,16 @@ func (f *FS) SyncDelay(pattern string, by time.Duration) *Fault {
 
 // Heal ends all faults.
 func (f *FS) Heal() { f.disk.faults.healAll() }
+
+// Require fails a test if nothing can be mounted, unless COORDD_NO_FUSE=1 lets it be skipped.
+func Require(t testing.TB) {
+	if t.Helper(); os.Getenv("COORDD_NO_FUSE") == "1" {
+		t.Skip("COORDD_NO_FUSE=1")
+	}
+	if err := Probe(); err != nil {
+		t.Fatalf("the disk fault tests need root and FUSE; COORDD_NO_FUSE=1 skips them: %v", err)
+	}
+}
 
 // Probe says why no file system can be mounted here; nil means that one can.
 var Probe = sync.OnceValue(func() error {

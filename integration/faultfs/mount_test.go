@@ -16,16 +16,16 @@ import (
 	"time"
 )
 
-// requireMounts says so loudly when nothing can be mounted.
 func requireMounts(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("needs FUSE")
 	}
-	if err := Probe(); err != nil {
-		t.Skipf("NOT RUN: %v", err)
-	}
+	Require(t)
 }
+
+// .ci/run asks this test whether the machine can run the disk fault tests.
+func TestMountsArePossible(t *testing.T) { requireMounts(t) }
 
 func mounted(t *testing.T) *FS {
 	t.Helper()

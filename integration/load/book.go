@@ -26,6 +26,8 @@ const (
 	unknownPerKey = 4    // and earlier when so many outcomes are open, for each doubles the search,
 	opsAfter      = 150  // but not before so many more, which may show what became of them,
 	mostUnknown   = 8    // unless so many are open
+
+	undecidedShare = 50 // one history in so many may take too long to check
 )
 
 // A track is one key under test, with its history.
@@ -229,5 +231,8 @@ func (b *book) finish() []string {
 	}
 	close(b.full)
 	b.judges.Wait()
+	if n := int(b.undecided.Load()); n > b.made/undecidedShare {
+		b.fault("%d of %d histories could not be checked in time", n, b.made)
+	}
 	return b.faults
 }

@@ -3,10 +3,6 @@
 package main
 
 import (
-	"maps"
-	"os/exec"
-	"path"
-	"slices"
 	"strings"
 	"testing"
 
@@ -14,44 +10,34 @@ import (
 	"coordd/integration/internal/build"
 )
 
-// Every sabotage, and the clock, still fit the source: what they change is there
-// once, and what comes of it compiles.
+// Each edit of a sabotage, and of the clock patch, matches the source exactly once.
 func TestSabotagesApply(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles every sabotage")
-	}
-	root, err := cluster.ModuleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, s := range append([]sabotage{{name: "none"}}, sabotages...) {
-		t.Run(s.name, func(t *testing.T) {
-			clock := build.Current(t).ClockPatch()
-			overlay, err := build.WriteOverlay(root, t.TempDir(), clock, s.patch())
-			if err != nil {
-				t.Fatal(err)
-			}
-			cmd := exec.Command("go", append([]string{"build", "-overlay", overlay}, changed(clock, s.patch())...)...)
-			cmd.Dir = root
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Errorf("%v\n%s", err, out)
-			}
-		})
+	source := build.Current(t)
+	for _, s := range sabotages {
+		if _, err := build.WriteOverlay(source.Root, t.TempDir(), source.ClockPatch(), s.patch()); err != nil {
+			t.Errorf("%s: %v", s.name, err)
+		}
 	}
 }
 
-// changed lists the packages that an overlay changes.
-func changed(patches ...build.Patch) []string {
-	packages := map[string]bool{}
-	for _, p := range patches {
-		for _, e := range p.Edits {
-			packages["./"+path.Dir(e.File)] = true
-		}
-		for file := range p.Files {
-			packages["./"+path.Dir(file)] = true
-		}
+func TestSabotagesAreCaught(t *testing.T) {
+	cluster.ReleaseOnly(t)
+	source := build.Current(t)
+	for _, s := range sabotages {
+		t.Run(s.name, func(t *testing.T) {
+			source.Build(t, source.ClockPatch(), s.patch()) // a compile error must not count as a catch
+			c, err := parse(append(strings.Fields(s.run), "--sabotage", s.name, "--minutes", "10"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Setenv("COORDD_ARTIFACTS", t.TempDir())
+			p := cluster.NewProgram(s.name)
+			if p.Run(func() { torture(p, c, &report{}) }); !p.Failed() {
+				t.Fatal("torture passed")
+			}
+			t.Logf("caught by: %.300s", p.Errors()[0])
+		})
 	}
-	return slices.Collect(maps.Keys(packages))
 }
 
 // What cannot be changed is said so.
