@@ -27,4 +27,23 @@
 // A new command needs a row, a handler and a transcript in testdata/<name>.txt.
 // Transcripts run against the engine, a real Redis and, in the integration tests,
 // coordd over TCP. The property tests pick up new rows automatically.
+//
+// # Batches
+//
+// From feature version 3 a client's commands for a group are one log command, whose header carries the
+// sender's memory budget. Apply counts work and memory as it goes, because a script's cost depends on
+// the data. It stops a batch that has had its share, or before a read with a large reply, and defers
+// whole batches once the entry has had its share. The reply then covers fewer commands, and the
+// session sends the rest again.
+//
+// # Transactions
+//
+// MULTI ... EXEC is one log command that carries the versions of the watched keys. Versions are
+// replicated, so WATCH works on any node and across a failover. A read-only transaction is one view.
+//
+// # Shortages
+//
+// Memory and disk use differ between nodes, so sessions check them before they propose, and committed
+// entries always apply. A write that is proposed during a shortage carries that into the log, so that
+// all replicas refuse the same parts of it.
 package commands

@@ -34,4 +34,17 @@
 // collection bears the epoch in which it was made, and is copied in a later one.
 // Its copy shares its nodes in turn, so the first change of a key with a million
 // members costs a table of parts at most.
+//
+// Large strings that are edited in parts (paged.go) and the indexes of PICK and QUEUEINFO (derived.go)
+// also differ between replicas. No such representation may affect a reply, a snapshot or the hash.
+//
+// # Hidden state
+//
+// Replicated state that is not a client's key lives in hidden databases: System, Waiting, Fences,
+// Leases, Feeds, and one per database for reservations and lease attachments, which are flushed,
+// swapped and moved with their keys. Member deadlines and PICK state hang off their collection
+// (notes.go). Leases and CHANGES see every write through tap.go, so handlers need no code for them.
+//
+// A watched key that is created and deleted again is detected through 16,384 shared buckets
+// (creations.go). A collision aborts EXEC needlessly.
 package store

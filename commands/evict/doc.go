@@ -8,4 +8,8 @@
 //
 // The limit applies to the estimated size of the data rather than to the heap, so garbage,
 // snapshots and a host program's memory cause no eviction.
+//
+// Each key has a node-local LRU or LFU stamp, outside snapshots and the state hash. A logged command
+// that asks for one carries its proposer's value. If several replicas propose victims, a round number
+// in the log lets one proposal win.
 package evict

@@ -10,4 +10,9 @@
 //
 // Each step is a logged command that does no harm when it is repeated or late. The driver
 // keeps no state that matters, so any node with a replica of the source can take over.
+//
+// The slot map is only a hint: each group's log records the slots that it serves, and apply refuses
+// others. Comparing two views skips the trie nodes that they share, so writes record nothing for a
+// move. Moves are sequential, which lets a recovery give each slot to the replica with the newest
+// claim.
 package move

@@ -9,4 +9,7 @@
 // Redis tells what a processor was busy with.
 //
 // Reading order: recorder.go, histogram.go, slowlog.go, latency.go, monitor.go.
+//
+// Sessions report once per batch, and a command's time is its share of the batch's. A scrape never
+// takes the engine lock.
 package observe

@@ -21,4 +21,9 @@
 // Reading order: script.go (the rows), eval.go and keep.go (programs by their
 // digest), run.go (one run), api.go, call.go and reply.go (what a program sees
 // of Redis), then library.go and function.go (functions).
+//
+// Undoing returns the store to a copy-on-write savepoint, which about a second of entries share, and
+// applies them again without the script. Code in apply that acts on the node directly must therefore
+// check commands.Replaying. A function library runs again for each call, since variables that outlived
+// a call would be unreplicated state.
 package script

@@ -19,4 +19,8 @@
 // not made yet.
 //
 // The package knows neither Raft nor commands: it moves bytes.
+//
+// For mutual TLS, the CA is the operator's, or an Ed25519 key derived from the cluster secret with
+// PBKDF2, which signs a fresh key at each start. A PAKE would prevent offline guessing, but Go's
+// standard library has none.
 package peer

@@ -2,7 +2,7 @@
 // that they can do no harm and come out the same on every node.
 //
 // It is a language of its own rather than a library because of three things
-// that cannot be added from outside (see ARCHITECTURE.md for figures):
+// that cannot be added from outside:
 //
 //   - Every step and every byte is counted (Machine.Step, Machine.Alloc), also
 //     inside of library functions: in a pattern that backtracks, a table that
@@ -18,4 +18,7 @@
 // scan.go (tokens), parser.go with parse_*.go (a program becomes a tree of Go
 // functions at once, without a syntax tree between), machine.go, call.go and
 // operate.go (how it runs), error.go, coroutine.go, then the libraries lib_*.go.
+//
+// gopher-lua cannot be metered: in v1.1.2 the single instruction t[67108863] = 1 allocates 5.9 GB in
+// 20 s, and its patterns and parser are just as unbounded.
 package lua

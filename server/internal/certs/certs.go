@@ -1,4 +1,6 @@
 // Package certs loads TLS certificates and sets up peer authentication.
+//
+// Each reload creates a new TLS configuration, so a resumed session cannot outlive its CA.
 package certs
 
 import (

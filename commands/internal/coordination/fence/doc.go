@@ -8,4 +8,7 @@
 // name, and each later grant updates it (records.go). A name without a
 // record accepts only a current holder, so dropping the record of a released lock
 // never admits a stale writer (trim.go).
+//
+// FENCE is one command without connection state, so it works through pools and retries. A separate
+// check would race, and MULTI continues after errors.
 package fence

@@ -12,7 +12,7 @@ import (
 
 // Two holders never hold a lock, whatever clients do and whenever it expires,
 // and every grant's token is larger than all before, also after a restore. The
-// model knows nothing but the words of DESIGN: who holds what until when.
+// model knows only who holds what until when.
 func TestLockModel(t *testing.T) {
 	type held struct {
 		owner string

@@ -1,3 +1,6 @@
 // Package pick implements PICK and related commands, which balance load over the
 // members of a set or sorted set.
+//
+// round_robin.go shows why the smooth weighted round robin is exact. Tickets come from the store's
+// counter, so a recreated pool never accepts old ones. RANDOM and HASH are routed as reads.
 package pick
