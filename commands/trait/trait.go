@@ -16,6 +16,7 @@ const (
 	Resets                          // ends the transaction and all subscriptions
 
 	// Order across connections.
+	Quits // closes the connection, which drops its subscriptions
 	Subscribes
 	Unsubscribes
 	WhileSubscribed  // also allowed while a RESP2 client has subscriptions

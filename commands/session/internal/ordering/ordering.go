@@ -27,7 +27,7 @@ const (
 	// workload that never blocks soon stops paying.
 	orderedPushes = 10_000
 
-	changes = trait.Subscribes | trait.Unsubscribes | trait.Resets
+	changes = trait.Subscribes | trait.Unsubscribes | trait.Resets | trait.Quits
 	ordered = changes | trait.MayPublish | trait.ReadsSubscribers | trait.Exec
 )
 
