@@ -19,7 +19,7 @@ import (
 func (n *Node) ID() string { return n.self.ID }
 
 // Start returns how often the node has been started, including this time.
-func (n *Node) Start() uint64 { return n.dir.File().Starts }
+func (n *Node) Start() uint64 { return n.starts }
 
 // Cluster returns the ID of the node's cluster.
 func (n *Node) Cluster() string { return n.dir.File().Cluster }

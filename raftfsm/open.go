@@ -32,9 +32,10 @@ import (
 // Node is this process's part in a cluster: the peer port, the data directory and all groups.
 // It is safe for concurrent use.
 type Node struct {
-	cfg  Config
-	self Member
-	dir  *storage.Dir
+	cfg    Config
+	self   Member
+	starts uint64
+	dir    *storage.Dir
 
 	dialer   rpc.Dialer
 	listener *peer.Listener
@@ -80,7 +81,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if cfg.ElectionTimeout = max(cfg.ElectionTimeout, cfg.HeartbeatTimeout); cfg.clock == nil {
 		cfg.clock = clock.System{Start: time.Now()}
 	}
-	n := &Node{cfg: cfg, dir: dir, closed: make(chan struct{}), failed: make(chan struct{})}
+	n := &Node{cfg: cfg, dir: dir, starts: dir.Node.Starts, closed: make(chan struct{}), failed: make(chan struct{})}
 	n.self = Member{ID: dir.Node.ID, PeerAddr: cfg.PeerAdvertise, ClientAddr: cfg.ClientAddr, TLSPort: cfg.TLSPort}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.wirePeers()

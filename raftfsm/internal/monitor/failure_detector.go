@@ -8,8 +8,8 @@ import (
 	"coordd/raftfsm/internal/cluster"
 )
 
-// FailureDetector tracks how long other nodes have been silent. Raft does not use it: it has its
-// own heartbeats. Answers to surveys and heartbeats, and forwarded commands, count as signs of life.
+// FailureDetector tracks how long other nodes have been silent. Answers to surveys and heartbeats,
+// and forwarded commands, count as signs of life. Raft does not use this failure detector.
 //
 // Only silence that this node has observed counts, so the time between two requests is capped at
 // SurveyInterval. Otherwise a node that was paused would find all others dead.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"coordd/internal/varint"
@@ -67,15 +68,22 @@ func (m *Monitor) askLegacy(node cluster.Member, req Request, timeout time.Durat
 	} else if err != nil {
 		return report, err
 	}
-	for group, hashes := range req.Hashes {
-		body, _ := binary.Append(nil, binary.BigEndian, legacyHashes{group, hashes}) // the size is fixed
-		reply, err := m.cfg.Peers.Call(node, rpc.Agree, body, timeout)
-		if err != nil || len(reply) != 1 || report.Groups == nil {
-			break
+	groups := slices.Collect(maps.Keys(req.Hashes))
+	type verdict struct {
+		group uint32
+		reply []byte
+	}
+	verdicts := rpc.FanOut(groups, func(group uint32) verdict { // one by one they could outlast the survey
+		body, _ := binary.Append(nil, binary.BigEndian, legacyHashes{group, req.Hashes[group]}) // the size is fixed
+		reply, _ := m.cfg.Peers.Call(node, rpc.Agree, body, timeout)
+		return verdict{group, reply}
+	})
+	for range groups {
+		if v := <-verdicts; len(v.reply) == 1 && report.Groups != nil {
+			g := report.Groups[v.group]
+			g.Verdict = fsm.Verdict(v.reply[0])
+			report.Groups[v.group] = g
 		}
-		g := report.Groups[group]
-		g.Verdict = fsm.Verdict(reply[0])
-		report.Groups[group] = g
 	}
 	return report, nil
 }
