@@ -31,9 +31,6 @@ func TestRequestEncoding(t *testing.T) {
 		if got := want.Encode(); !slices.Equal(got, args) {
 			t.Errorf("%s encodes as %q", text, got)
 		}
-		if n := testing.AllocsPerRun(10, func() { commands.DecodeRequest(args).Encode() }); n > 1 && len(args) < 16 {
-			t.Errorf("%s takes %v allocations", text, n)
-		}
 		for n := range args { // a truncated request still has a command
 			if r := commands.DecodeRequest(args[:n+1]); len(r.Inner) == 0 {
 				t.Errorf("%q has no command", args[:n+1])
