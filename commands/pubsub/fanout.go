@@ -184,15 +184,15 @@ func (p *part) handOut() {
 			switch what := items[0].what.(type) {
 			case commands.Message:
 				n = sameChannel(items, what)
-				if !p.followsGap(what.Channel) && p.screenReplay() {
+				if p.admits(what.Channel) {
 					p.deliver(what.Channel, what.Shard, items[:n], nil)
 				}
 			case commands.Event:
-				if !p.followsGap(what.Key) && p.screenReplay() {
+				if p.admits(what.Key) {
 					p.deliverEvent(what)
 				}
 			case commands.SubkeyEvent:
-				if !p.followsGap(what.Key) && p.screenReplay() {
+				if p.admits(what.Key) {
 					p.deliverSubkeys(what)
 				}
 			case *commands.SlotsChanged:

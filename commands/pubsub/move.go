@@ -99,8 +99,7 @@ func (p *part) gain(move *commands.SlotsChanged) {
 	}
 	p.reassign(causeMissedMove, func(missed clientSet) {
 		if !inOrder {
-			from.serves, from.known, from.silent = from.serves.Minus(move.Gained), false, true
-			from.announce()
+			p.overtake(from, move.Gained)
 			from = nil
 		}
 		if p.known { // slots that are still homed here were away during a gap
@@ -111,6 +110,31 @@ func (p *part) gain(move *commands.SlotsChanged) {
 			p.serve(p.serves.Union(move.Gained))
 		}
 	})
+}
+
+// overtake gives up waiting for the release of some slots. If the source has not received them
+// yet, the group that still seems to serve them lags too. It runs in rearrange.
+func (p *part) overtake(from *part, set slots.Set) {
+	from.silent = true
+	fresh := set.Minus(p.place.overtaken)
+	for _, other := range p.place.parts() {
+		if other == from || other != p && p.known && other.serves.Intersect(fresh).Len() > 0 {
+			other.serves, other.known = other.serves.Minus(set), false
+			other.announce()
+		}
+	}
+	p.place.overtaken = p.place.overtaken.Union(set)
+}
+
+// admits reports whether the next message, for a key or channel, may be delivered.
+func (p *part) admits(name string) bool {
+	if p.followsGap(name) || !p.screenReplay() {
+		return false
+	}
+	slot := p.place.slotOf(name)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.place.overtaken.Has(slot) || p.homed.Has(slot)
 }
 
 // replays reports whether an activation had happened before this node started.

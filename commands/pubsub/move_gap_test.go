@@ -106,3 +106,35 @@ func TestSlotThatLeftAndReturnedWithinAGap(t *testing.T) {
 		r.expect(other)
 	})
 }
+
+func TestOldMessagesDoNotFollowNewOnesAfterAMissedRelease(t *testing.T) {
+	for name, moves := range map[string]int{"one move": 1, "two moves": 2} {
+		t.Run(name, func(t *testing.T) {
+			withMoveRig(t, 1, func(r *moveRig) {
+				first := r.dial("PSUBSCRIBE *")
+				for group := range moves {
+					r.link.Hold(group)
+				}
+				r.run(0, "PUBLISH c old", "1")
+				for group := range moves {
+					r.Move(slotOfC, group+1)
+				}
+				time.Sleep(moveTimeout + time.Second)
+				r.expect(first, "disconnected")
+				r.hub.Leave(first.Client, true)
+
+				again := r.dial("PSUBSCRIBE *")
+				r.run(moves, "PUBLISH c new", "1")
+				r.run(0, "PUBLISH d stays", "1")
+				for group := range moves {
+					r.link.Resume(group)
+				}
+				r.expect(again, "pmessage * c new", "pmessage * d stays")
+
+				r.Move(slotOfC, 0)
+				r.run(0, "PUBLISH c back", "1")
+				r.expect(again, "pmessage * c back")
+			})
+		})
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/slots"
 	"coordd/ring"
 )
 
@@ -32,6 +33,10 @@ type place struct {
 	// taken before any part.mu.
 	mu      sync.RWMutex
 	changed chan struct{} // closed and replaced by rearrange
+	// overtaken has the slots that changed their home before the release arrived. Their
+	// messages in any other group are older than those already delivered, and are dropped.
+	// It changes only in rearrange, so any part.mu also protects a read.
+	overtaken slots.Set
 }
 
 func newPlace(h *Hub, c Cluster) *place {
