@@ -86,7 +86,7 @@ func parseApplied(info string) (int, error) {
 
 // processorTime is what a process has used of all processors, in steps of 10 ms.
 func (p *process) processorTime() (time.Duration, error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.cmd.Process.Pid))
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Cmd.Process.Pid))
 	if err != nil {
 		return 0, err
 	}

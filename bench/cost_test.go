@@ -24,7 +24,7 @@ func TestProcessorTimeGrows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer p.stop()
+	defer p.Stop()
 	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
 		if used, err := p.processorTime(); err != nil {
 			t.Fatal(err)

@@ -11,13 +11,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"coordd/bench/internal/launch"
 )
 
 // startEtcd starts an etcd cluster of n nodes with default settings. load is the
 // program that will do its jobs.
 func startEtcd(sys *system, dir, load string, n int) error {
 	sys.name, sys.kind, sys.load = etcdThree, etcdKind, load
-	addrs, err := freeAddrs(2 * n)
+	addrs, err := launch.FreeAddrs(2 * n)
 	if err != nil {
 		return err
 	}

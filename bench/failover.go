@@ -109,17 +109,17 @@ func (c *failoverCluster) trial(ctx context.Context, f failoverFault, round int)
 		return 0, err
 	}
 	victim, began := c.nodes[leader], time.Now()
-	if err := victim.cmd.Process.Signal(f.signal); err != nil {
+	if err := victim.Cmd.Process.Signal(f.signal); err != nil {
 		return 0, err
 	}
 	if f.signal == syscall.SIGKILL {
-		<-victim.done
+		<-victim.Done()
 	} else {
 		time.Sleep(10 * time.Millisecond) // until the signal has stopped every thread
 	}
 	err = put()
 	pause := time.Since(began)
-	victim.kill()
+	victim.Kill()
 	if err != nil {
 		return 0, errors.Join(ctx.Err(), err)
 	}

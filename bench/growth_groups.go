@@ -126,7 +126,7 @@ func (g *groupCluster) takeTurn(ctx context.Context, res *results, round int) er
 
 func (s *system) signal(sig syscall.Signal) {
 	for _, node := range s.nodes {
-		_ = node.cmd.Process.Signal(sig) // a node that has ended fails the next request
+		_ = node.Cmd.Process.Signal(sig) // a node that has ended fails the next request
 	}
 }
 
@@ -140,7 +140,7 @@ func (g *groupCluster) awaitCalm(ctx context.Context) (target, error) {
 		case <-time.After(groupCalm / 6):
 		}
 		for _, node := range g.nodes {
-			if err := node.ended(); err != nil {
+			if err := node.Ended(); err != nil {
 				return target{}, err
 			}
 		}

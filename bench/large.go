@@ -117,7 +117,7 @@ func parseInfo(info, field string) (float64, error) {
 
 // restart stops a server and times until it has all its keys again.
 func restart(ctx context.Context, sys *system) (time.Duration, error) {
-	sys.nodes[0].stop()
+	sys.nodes[0].Stop()
 	began := time.Now()
 	node, err := sys.nodes[0].again()
 	if err != nil {
@@ -132,8 +132,8 @@ func restart(ctx context.Context, sys *system) (time.Duration, error) {
 		select {
 		case <-ctx.Done():
 			return 0, errors.Join(ctx.Err(), err)
-		case <-node.done:
-			return 0, node.ended()
+		case <-node.Done():
+			return 0, node.Ended()
 		case <-time.After(startPoll):
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"coordd/bench/internal/launch"
 	"coordd/resp"
 )
 
@@ -71,7 +72,7 @@ func measurePauses(ctx context.Context, dir, binary string) (rows []pauseRow, er
 func measurePause(ctx context.Context, dir, binary string, entries int, load func(int) [][]string) (pauseRow, error) {
 	ctx, cancel := context.WithTimeout(ctx, pauseLimit)
 	defer cancel()
-	addrs, err := freeAddrs(2)
+	addrs, err := launch.FreeAddrs(2)
 	if err != nil {
 		return pauseRow{}, err
 	}
@@ -80,7 +81,7 @@ func measurePause(ctx context.Context, dir, binary string, entries int, load fun
 	if err != nil {
 		return pauseRow{}, err
 	}
-	defer node.stop()
+	defer node.Stop()
 	sys := &system{name: "coordd", nodes: []*process{node}}
 	if err := sys.await(ctx); err != nil {
 		return pauseRow{}, err

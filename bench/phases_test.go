@@ -63,13 +63,13 @@ func TestProcessStartsAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.kill()
+	p.Kill()
 	again, err := p.again()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer again.stop()
-	if again.cmd.Process.Pid == p.cmd.Process.Pid || again.ended() != nil {
+	defer again.Stop()
+	if again.Cmd.Process.Pid == p.Cmd.Process.Pid || again.Ended() != nil {
 		t.Error("it does not run anew")
 	}
 	if again.residentBytes() <= 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/bench/internal/delay"
+	"coordd/bench/internal/launch"
 )
 
 // startWait is how long a system has to be ready for use.
@@ -123,7 +124,7 @@ func startAll(ctx context.Context, dir string, have programs) ([]*system, error)
 func stopAll(systems []*system) {
 	for _, sys := range systems {
 		for _, node := range slices.Backward(sys.nodes) {
-			node.stop()
+			node.Stop()
 		}
 		for _, proxy := range sys.proxies {
 			proxy.Close()
@@ -136,7 +137,7 @@ func stopAll(systems []*system) {
 // already holds everything.
 func startRedis(sys *system, dir, name, binary string, replicas int) error {
 	sys.name, sys.kind = name, redisKind
-	addrs, err := freeAddrs(1 + replicas)
+	addrs, err := launch.FreeAddrs(1 + replicas)
 	if err != nil {
 		return err
 	}
@@ -172,7 +173,7 @@ func startRedis(sys *system, dir, name, binary string, replicas int) error {
 // those given.
 func startCoordd(sys *system, dir, name, binary string, n int, settings ...string) error {
 	sys.name = name
-	addrs, err := freeAddrs(2 * n)
+	addrs, err := launch.FreeAddrs(2 * n)
 	if err != nil {
 		return err
 	}
@@ -207,7 +208,7 @@ func (s *system) await(ctx context.Context) error {
 			return nil
 		}
 		for _, node := range s.nodes {
-			if dead := node.ended(); dead != nil {
+			if dead := node.Ended(); dead != nil {
 				return dead
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"coordd/bench/internal/launch"
 	"coordd/resp"
 )
 
@@ -24,7 +25,7 @@ const (
 // cluster, so it must be up before the others join.
 func startUhaha(ctx context.Context, sys *system, dir, binary string, n int) error {
 	sys.name, sys.kind = uhahaThree, uhahaKind
-	addrs, err := freeAddrs(n)
+	addrs, err := launch.FreeAddrs(n)
 	if err != nil {
 		return err
 	}

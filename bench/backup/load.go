@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os/exec"
 	"slices"
 	"sync"
@@ -13,59 +12,33 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/bench/internal/launch"
 )
 
 const writers = 8
 
-// commandLine returns a server's binary and arguments for two free ports.
-type commandLine func(port, peerPort string) []string
+// commandLine returns a server's binary and arguments for two free addresses.
+type commandLine func(addr, peerAddr string) []string
 
 // withServer starts a server, waits until it has that many keys, calls use if set, and kills it.
-func withServer(ctx context.Context, command commandLine, keys int, use func(*redis.Client) error) error {
-	ports, err := freePorts()
+func (b *benchmark) withServer(ctx context.Context, command commandLine, keys int, use func(*redis.Client) error) error {
+	addrs, err := launch.FreeAddrs(2)
 	if err != nil {
 		return err
 	}
-	args, addr := command(ports[0], ports[1]), "127.0.0.1:"+ports[0]
-	cmd := exec.Command(args[0], args[1:]...)
-	if err := cmd.Start(); err != nil {
+	args := command(addrs[0], addrs[1])
+	p, err := launch.Start(args[0], b.dir, exec.Command(args[0], args[1:]...))
+	if err != nil {
 		return err
 	}
-	defer cmd.Wait()
-	defer cmd.Process.Kill()
-	db := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute, MaxRetries: -1})
+	defer p.Kill()
+	db := redis.NewClient(&redis.Options{Addr: addrs[0], ReadTimeout: time.Minute, MaxRetries: -1})
 	defer db.Close()
-	for began := time.Now(); !serves(ctx, db, keys); time.Sleep(5 * time.Millisecond) {
-		if ctx.Err() != nil || time.Since(began) > time.Minute {
-			return fmt.Errorf("%q did not come up with %d keys", args, keys)
-		}
-	}
-	if use == nil {
-		return nil
+	if err := p.AwaitKeys(ctx, db, keys); err != nil || use == nil {
+		return err
 	}
 	return use(db)
-}
-
-func freePorts() (ports [2]string, err error) {
-	for i := range ports {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return ports, err
-		}
-		defer ln.Close()
-		_, ports[i], _ = net.SplitHostPort(ln.Addr().String())
-	}
-	return ports, nil
-}
-
-func serves(ctx context.Context, db *redis.Client, keys int) bool {
-	probe, err := net.Dial("tcp", db.Options().Addr) // go-redis would back off
-	if err != nil {
-		return false
-	}
-	probe.Close()
-	size, err := db.DBSize(ctx).Result()
-	return err == nil && size == int64(keys)
 }
 
 // record returns a key and a partly compressible value.

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/bench/internal/launch"
 )
 
 type benchmark struct {
@@ -54,10 +56,10 @@ func (b *benchmark) run() (err error) {
 }
 
 func (b *benchmark) measureRedis(ctx context.Context) error {
-	command := func(port, _ string) []string {
-		return []string{b.redis, "--dir", b.dir, "--bind", "127.0.0.1", "--port", port, "--save", ""}
+	command := func(addr, _ string) []string {
+		return []string{b.redis, "--dir", b.dir, "--bind", "127.0.0.1", "--port", launch.Port(addr), "--save", ""}
 	}
-	if err := withServer(ctx, command, 0, func(db *redis.Client) error {
+	if err := b.withServer(ctx, command, 0, func(db *redis.Client) error {
 		if err := fill(ctx, db, b.keys); err != nil {
 			return err
 		}
@@ -66,12 +68,12 @@ func (b *benchmark) measureRedis(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(printSize("RDB file", filepath.Join(b.dir, "dump.rdb")),
-		timed("Redis start, load and exit", func(int) error { return withServer(ctx, command, b.keys, nil) }))
+		timed("Redis start, load and exit", func(int) error { return b.withServer(ctx, command, b.keys, nil) }))
 }
 
 func (b *benchmark) measureCoordd(ctx context.Context) error {
 	file := filepath.Join(b.dir, "coordd.backup")
-	if err := withServer(ctx, b.serve("source"), 0, func(db *redis.Client) error {
+	if err := b.withServer(ctx, b.serve("source"), 0, func(db *redis.Client) error {
 		if err := errors.Join(fill(ctx, db, b.keys), db.Save(ctx).Err()); err != nil { // SAVE waits for running snapshots
 			return err
 		}
@@ -89,12 +91,12 @@ func (b *benchmark) measureCoordd(ctx context.Context) error {
 	})); err != nil {
 		return err
 	}
-	return timed("coordd start, load and exit", func(run int) error { return withServer(ctx, b.serve(fmt.Sprint(run)), b.keys, nil) })
+	return timed("coordd start, load and exit", func(run int) error { return b.withServer(ctx, b.serve(fmt.Sprint(run)), b.keys, nil) })
 }
 
 func (b *benchmark) serve(dir string) commandLine {
-	return func(port, peerPort string) []string {
-		return []string{b.coordd, "--dir", filepath.Join(b.dir, dir), "--addr", "127.0.0.1:" + port, "--peer-addr", "127.0.0.1:" + peerPort}
+	return func(addr, peerAddr string) []string {
+		return []string{b.coordd, "--dir", filepath.Join(b.dir, dir), "--addr", addr, "--peer-addr", peerAddr}
 	}
 }
 

@@ -2,16 +2,14 @@ package main
 
 import (
 	"context"
-	"errors"
 	"log/slog"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/bench/internal/launch"
 	"coordd/internal/redistest"
 	"coordd/server"
 )
@@ -52,17 +50,9 @@ func startRedis(ctx context.Context, dir string) (db *redis.Client, stop func(),
 	if err != nil {
 		return nil, nil, err
 	}
-	socket := filepath.Join(dir, "redis.sock")
-	cmd := exec.CommandContext(ctx, program, "--port", "0", "--unixsocket", socket, "--dir", dir, "--save", "")
-	if err := cmd.Start(); err != nil {
+	p, socket, err := launch.Redis(ctx, program, dir)
+	if err != nil {
 		return nil, nil, err
 	}
-	stop = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
-	for began := time.Now(); time.Since(began) < startTimeout; time.Sleep(10 * time.Millisecond) {
-		if _, err := os.Stat(socket); err == nil {
-			return redis.NewClient(&redis.Options{Network: "unix", Addr: socket}), stop, nil
-		}
-	}
-	stop()
-	return nil, nil, errors.New("redis-server did not start")
+	return redis.NewClient(&redis.Options{Network: "unix", Addr: socket}), p.Kill, nil
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"syscall"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/bench/internal/launch"
 	"coordd/commands"
 	"coordd/resp"
 	"coordd/store"
@@ -58,20 +57,11 @@ func withRedis(ctx context.Context, program string, f func(system) error) error 
 		return err
 	}
 	defer os.RemoveAll(dir)
-	socket := filepath.Join(dir, "redis.sock")
-	server := exec.Command(program, "--port", "0", "--unixsocket", socket, "--dir", dir, "--save", "")
-	if err := server.Start(); err != nil {
+	server, socket, err := launch.Redis(ctx, program, dir)
+	if err != nil {
 		return err
 	}
-	defer server.Wait()
-	defer server.Process.Kill()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		if _, err := os.Stat(socket); err == nil {
-			break
-		} else if time.Now().After(deadline) {
-			return fmt.Errorf("%s did not start: %w", program, err)
-		}
-	}
+	defer server.Kill()
 	client := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, ReadTimeout: time.Minute})
 	defer client.Close()
 	return f(func(cmds [][]string) (time.Duration, error) { return runOnRedis(ctx, client, cmds) })

@@ -1,88 +1,66 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/bench/internal/launch"
 )
 
-const timeout = time.Minute // of a start and of a reply
+const replyTimeout = time.Minute
 
 // server is a coordd or Redis process with its data directory.
 type server struct {
 	binary string
 	args   func(*server) []string
 
-	dir   string
-	ports [2]string // for clients and peers
-	cmd   *exec.Cmd // nil while stopped
-	db    *redis.Client
+	dir     string
+	addrs   []string        // for clients and peers
+	process *launch.Process // nil while stopped
+	db      *redis.Client
 }
 
 // usage is memory in bytes, as the server and the kernel report it.
 type usage struct{ used, rss float64 }
 
 func coorddArgs(s *server) []string {
-	return []string{"serve", "--dir", s.dir, "--addr", "127.0.0.1:" + s.ports[0], "--peer-addr", "127.0.0.1:" + s.ports[1]}
+	return []string{"serve", "--dir", filepath.Join(s.dir, "data"), "--addr", s.addrs[0], "--peer-addr", s.addrs[1]}
 }
 
 func redisArgs(s *server) []string {
-	return []string{"--dir", s.dir, "--bind", "127.0.0.1", "--port", s.ports[0], "--save", ""}
+	return []string{"--dir", s.dir, "--bind", "127.0.0.1", "--port", launch.Port(s.addrs[0]), "--save", ""}
 }
 
 // prepare picks free ports and creates the data directory.
 func (s *server) prepare() (err error) {
-	for i := range s.ports {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return err
-		}
-		defer ln.Close()
-		s.ports[i] = strconv.Itoa(ln.Addr().(*net.TCPAddr).Port)
+	if s.addrs, err = launch.FreeAddrs(2); err != nil {
+		return err
 	}
 	s.dir, err = os.MkdirTemp("", "footprint")
 	return err
 }
 
 // start runs the process and waits until it serves the given number of keys.
-func (s *server) start(ctx context.Context, keys int) error {
-	var output bytes.Buffer
-	cmd := exec.Command(s.binary, s.args(s)...)
-	cmd.Stdout, cmd.Stderr = &output, &output
-	if err := cmd.Start(); err != nil {
+func (s *server) start(ctx context.Context, keys int) (err error) {
+	if s.process, err = launch.Start(s.binary, s.dir, exec.Command(s.binary, s.args(s)...)); err != nil {
 		return err
 	}
-	addr := "127.0.0.1:" + s.ports[0]
-	s.cmd, s.db = cmd, redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: timeout, MaxRetries: -1})
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-		conn, err := net.Dial("tcp", addr) // go-redis would log each failed dial
-		if err != nil {
-			continue
-		}
-		conn.Close()
-		if n, err := s.db.DBSize(ctx).Result(); err == nil && n == int64(keys) {
-			return nil
-		}
-	}
-	s.stop()
-	return fmt.Errorf("waiting for a server with %d keys: %w\n%s", keys, ctx.Err(), &output)
+	s.db = redis.NewClient(&redis.Options{Addr: s.addrs[0], ReadTimeout: replyTimeout, MaxRetries: -1})
+	return s.process.AwaitKeys(ctx, s.db, keys)
 }
 
 func (s *server) stop() {
-	if s.cmd != nil {
+	if s.process != nil {
 		_ = s.db.Close()
-		_ = s.cmd.Process.Kill()
-		_ = s.cmd.Wait()
-		s.cmd = nil
+		s.process.Kill()
+		s.process = nil
 	}
 }
 
@@ -123,7 +101,7 @@ func (s *server) usage(ctx context.Context) (u usage, err error) {
 	if u.used, err = strconv.ParseFloat(info["Memory"]["used_memory"], 64); err != nil {
 		return u, fmt.Errorf("reading used_memory: %w", err)
 	}
-	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", s.cmd.Process.Pid))
+	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", s.process.Cmd.Process.Pid))
 	if err != nil {
 		return u, err
 	}
