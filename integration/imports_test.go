@@ -86,7 +86,7 @@ func ownImport(from, to string, test bool) string {
 	}
 	if test && within(a, "commands") {
 		// Tests of commands run whole tables over real stores, and play transcripts.
-		allowed = append(slices.Clone(allowed), "commands", "resp", "store", "ring", "commands/transcript", "commands/move")
+		allowed = append(slices.Clone(allowed), "commands", "resp", "store", "ring", "commands/transcript", "commands/commandtest", "commands/move")
 	}
 	if slices.Contains(allowed, b) {
 		return ""
@@ -204,6 +204,7 @@ func TestImportsLawBites(t *testing.T) {
 		{"commands", "coordd/store/rdb", false, true},
 		{"commands", "coordd/ring", false, false},
 		{"commands", "coordd/raftfsm", true, false},
+		{"commands/admin", "coordd/commands/commandtest", false, false},
 		{"commands", "coordd/commands/transcript", false, false},
 		{"commands", "coordd/commands/transcript", true, true},
 		{"commands/session", "coordd/ring", false, true},

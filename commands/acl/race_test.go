@@ -21,7 +21,7 @@ func TestEverythingAtOnce(t *testing.T) {
 	r.users.cfg.Find = func(id int64) *commands.Client { return clients[id%8] }
 	r.users.cfg.Refresh = func() {}
 	const rounds = 200
-	get := r.table.Lookup("get")
+	get := r.Table.Lookup("get")
 	var all sync.WaitGroup
 	for _, c := range clients {
 		all.Go(func() {

@@ -8,21 +8,18 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/commands/transcript"
 	"coordd/resp"
-	"coordd/ring"
-	"coordd/store"
 )
 
 // rig is a node without a network or a log: what the log would carry is applied at
 // once, and a connection is judged as a session does it. It plays transcripts.
 type rig struct {
+	commandtest.Node
 	t       testing.TB
-	table   *commands.Table
-	engine  *commands.Engine
 	users   *Users
 	now     time.Time
-	index   uint64
 	lastID  uint64
 	clients map[string]*commands.Client // by name and protocol of the connection
 	killed  map[uint64]bool
@@ -52,7 +49,7 @@ func (r *rig) Reset() (err error) {
 	r.now, r.clients, r.killed, r.topics = time.Unix(summer2024, 0), map[string]*commands.Client{}, map[uint64]bool{}, map[uint64][2][]string{}
 	r.waits = map[uint64][]string{}
 	r.users, err = New(Config{
-		Table:   func() *commands.Table { return r.table },
+		Table:   func() *commands.Table { return r.Table },
 		Clients: r.open,
 		Find:    r.find,
 		Topics: func(c *commands.Client) (channels, patterns []string) {
@@ -62,7 +59,7 @@ func (r *rig) Reset() (err error) {
 			if r.waits[c.ID()] == nil || c.Judge() == nil {
 				return why, false
 			}
-			spec, _ := r.table.Resolve(r.waits[c.ID()])
+			spec, _ := r.Table.Resolve(r.waits[c.ID()])
 			why, ok := c.Judge().Judge(spec, r.waits[c.ID()])
 			return why, !ok
 		},
@@ -91,9 +88,8 @@ func (r *rig) Reset() (err error) {
 	if err != nil {
 		return err
 	}
-	r.table = commands.NewTable(append(commands.DataGroups(), append(r.users.Groups(), r.others())...)...)
-	r.engine = commands.NewEngine(r.table, store.New(ring.SlotOf))
-	r.engine.Observe(func(e *commands.Effects) {
+	r.Node = commandtest.NewNode(append(r.users.Groups(), r.others())...)
+	r.Engine.Observe(func(e *commands.Effects) {
 		r.users.Effects(e)
 		for _, effect := range e.Emitted {
 			if d, ok := effect.(Decided); ok {
@@ -168,13 +164,7 @@ func (r *rig) setPassword(password string) resp.Reply {
 }
 
 func (r *rig) apply(db int, args []string) resp.Reply {
-	r.index++
-	wire := r.engine.Apply(r.index, r.now.UnixMilli(), [][]byte{commands.EncodeCommand(nil, db, args)})[0]
-	reply, _, err := resp.Parse(wire)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return reply
+	return r.Apply(r.now.UnixMilli(), db, args)
 }
 
 // client is the connection of that name, which is opened if need be.
@@ -204,7 +194,7 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 
 // run does what a session does.
 func (r *rig) run(c *commands.Client, args []string) resp.Reply {
-	spec, refusal := r.table.Resolve(args)
+	spec, refusal := r.Table.Resolve(args)
 	switch {
 	case spec == nil:
 		return refusal
@@ -217,10 +207,7 @@ func (r *rig) run(c *commands.Client, args []string) resp.Reply {
 			return resp.Error(why.Error(j.Name()))
 		}
 	}
-	if spec.Conn != nil {
-		return spec.Conn(c, args)
-	}
-	return r.apply(c.State().DB, args)
+	return r.Run(c, r.now.UnixMilli(), args)
 }
 
 // do sends one command over a connection and shows the reply in one line.

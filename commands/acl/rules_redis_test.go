@@ -112,7 +112,7 @@ func shownAlike(t *testing.T, r *rig, redis transcript.Player, name string) {
 // sameAgain compares what two makings of a user may do.
 func sameAgain(t *testing.T, r *rig, name string, again *User, words []string) {
 	t.Helper()
-	spec, _ := r.table.Resolve(words)
+	spec, _ := r.Table.Resolve(words)
 	was := r.users.find(name)
 	if (again.judge == nil) != (was.judge == nil) {
 		t.Errorf("%s is restricted or not", was)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -55,7 +56,7 @@ func TestRemovedUsers(t *testing.T) {
 	if two.Judge() == nil {
 		t.Fatal("a later change gave the connection the default user's permissions")
 	}
-	if _, ok := two.Judge().Judge(r.table.Lookup("get"), []string{"GET", "k"}); ok {
+	if _, ok := two.Judge().Judge(r.Table.Lookup("get"), []string{"GET", "k"}); ok {
 		t.Error("what it has sent already is carried out as somebody else")
 	}
 	if s := two.State(); s.Authenticated || s.User != "default" {
@@ -215,7 +216,7 @@ func TestUsersAreState(t *testing.T) {
 	if got := r.do("a", "coordd.acl.get"); !strings.HasPrefix(got, "ERR unknown command") {
 		t.Errorf("a client read them: %s", got)
 	}
-	read := Stored(r.engine.View(0, 0, 0, r.table.Lookup(GetName), []string{GetName}))
+	read := Stored(r.Engine.View(0, 0, 0, r.Table.Lookup(GetName), []string{GetName}))
 	if read.Index != 1 || len(read.Users) != 1 {
 		t.Errorf("the state holds %v", read)
 	}
@@ -341,7 +342,7 @@ func TestPrograms(t *testing.T) {
 		if !ok {
 			return resp.Simple("unjudged")
 		}
-		spec, _ := r.table.Resolve(args[1:])
+		spec, _ := r.Table.Resolve(args[1:])
 		why, ok := caller.Judge(spec, args[1:])
 		if ok {
 			return resp.OK
@@ -350,9 +351,8 @@ func TestPrograms(t *testing.T) {
 		seen = append(seen, why.Object)
 		return resp.Error(why.Error(caller.Name()))
 	}}}}
-	r.table = commands.NewTable(append(commands.DataGroups(), append(r.users.Groups(), r.others(), program)...)...)
-	r.engine = commands.NewEngine(r.table, store.New(func(string) uint16 { return 0 }))
-	r.engine.Observe(r.users.Effects)
+	r.Node = commandtest.NewNode(append(r.users.Groups(), r.others(), program)...)
+	r.Engine.Observe(r.users.Effects)
 	as := func(origin, rules string, args ...string) resp.Reply {
 		return r.apply(0, append([]string{commands.AsName, "eve", rules, origin, "1"}, args...))
 	}
@@ -371,7 +371,7 @@ func TestPrograms(t *testing.T) {
 	if len(seen) != 3 || len(rows) != 1 || rows[0].Elems[1].Int != 2 || rows[0].Elems[5].Str != "lua" || rows[0].Elems[9].Str != "eve" {
 		t.Errorf("kept is %v", rows)
 	}
-	view := r.engine.View(0, 0, 0, r.table.Lookup(commands.AsViewName), []string{commands.AsViewName, "eve", "resetchannels -@all", "start", "1", "EVAL", "GET", "k"})
+	view := r.Engine.View(0, 0, 0, r.Table.Lookup(commands.AsViewName), []string{commands.AsViewName, "eve", "resetchannels -@all", "start", "1", "EVAL", "GET", "k"})
 	if !view.IsError() || r.users.Stats().Command != 1 {
 		t.Errorf("a view: %v", view)
 	}

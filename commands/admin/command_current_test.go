@@ -34,7 +34,7 @@ func TestNewCommandRowsAgainstCurrentServers(t *testing.T) {
 	redis, valkey := transcript.NewTCP(redistest.Start(t, redistest.Redis8)), transcript.NewTCP(redistest.Start(t, redistest.Valkey9))
 	defer redis.Close()
 	defer valkey.Close()
-	table := newRig(t).table
+	table := newRig(t).Table
 	for _, spec := range table.All() {
 		if spec.FeatureVersion() == 1 || spec.Since == "coordd" {
 			continue

@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/commands/transcript"
 	"coordd/resp"
-	"coordd/ring"
-	"coordd/store"
 )
 
 // testStart is when the node of a rig started; its clock stands a minute later.
@@ -20,9 +19,7 @@ var testStart = time.UnixMilli(1_720_000_000_000)
 // rig is a node without a network, a cluster or a log. It plays transcripts:
 // what the log would carry is applied at once.
 type rig struct {
-	table  *commands.Table
-	engine *commands.Engine
-	index  uint64
+	commandtest.Node
 
 	clock sync.Mutex // guards now against snapshots that end in the background
 	now   time.Time
@@ -53,16 +50,16 @@ func newRig(t testing.TB) *rig {
 		status: Status{NodeID: "n1", Leads: true, LeaderAddr: "10.0.0.1:6379", Voters: 1, Offset: 42},
 	}
 	groups, err := Groups(Config{
-		Table:   func() *commands.Table { return r.table },
+		Table:   func() *commands.Table { return r.Table },
 		Clients: r.openClients,
 		Unblock: func(client uint64, withError bool) bool { return r.blocked[client] },
 		Users:   rigUsers{r},
 		Cluster: r,
 		Node:    func() Node { return r.node },
-		Keys:    func(db int) (keys, expires int) { return r.engine.Keys(db) },
+		Keys:    func(db int) (keys, expires int) { return r.Engine.Keys(db) },
 		Read: func(db int, args []string) resp.Reply {
-			spec, _ := r.table.Resolve(args)
-			return r.engine.View(r.now.UnixMilli(), 1, db, spec, args)
+			spec, _ := r.Table.Resolve(args)
+			return r.Engine.View(r.now.UnixMilli(), 1, db, spec, args)
 		},
 		Pauses:       r,
 		Statistics:   &r.stats,
@@ -74,7 +71,7 @@ func newRig(t testing.TB) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.table = commands.NewTable(append(commands.DataGroups(), append(groups, elsewhere)...)...)
+	r.Node = commandtest.NewNode(append(groups, elsewhere)...)
 	if err := r.Reset(); err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +131,7 @@ func (r *rig) openClients() []*commands.Client {
 
 // Reset implements transcript.Player.
 func (r *rig) Reset() error {
-	r.engine = commands.NewEngine(r.table, store.New(ring.SlotOf))
+	r.Clear()
 	r.clients = map[string]*commands.Client{}
 	r.clock.Lock()
 	defer r.clock.Unlock()
@@ -187,7 +184,7 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 
 // run does what a session does.
 func (r *rig) run(c *commands.Client, args []string) resp.Reply {
-	spec, refusal := r.table.Resolve(args)
+	spec, refusal := r.Table.Resolve(args)
 	switch {
 	case spec == nil:
 		return refusal
@@ -195,15 +192,8 @@ func (r *rig) run(c *commands.Client, args []string) resp.Reply {
 		return resp.Error("NOAUTH Authentication required.")
 	case spec.Conn != nil:
 		c.Running(spec)
-		return spec.Conn(c, args)
 	}
-	r.index++
-	wire := r.engine.Apply(r.index, r.now.UnixMilli(), [][]byte{commands.EncodeCommand(nil, c.State().DB, args)})[0]
-	reply, _, err := resp.Parse(wire)
-	if err != nil {
-		panic(err)
-	}
-	return reply
+	return r.Run(c, r.now.UnixMilli(), args)
 }
 
 // elsewhere are subcommands of CLIENT that other packages bring, for CLIENT HELP.

@@ -63,7 +63,7 @@ func TestParseSyntax(t *testing.T) {
 // Every row's syntax is one that can be read: no word of it is lost, and
 // brackets close.
 func TestEverySyntaxParses(t *testing.T) {
-	table := newRig(t).table
+	table := newRig(t).Table
 	words := func(s string) int {
 		return len(strings.FieldsFunc(s, func(c rune) bool { return strings.ContainsRune(" []<>|.", c) }))
 	}

@@ -27,7 +27,7 @@ func TestTranscriptsAgainstRedis(t *testing.T) {
 // Every local command has a transcript named after it (or after its
 // container) in which it is called.
 func TestEveryRowHasATranscript(t *testing.T) {
-	table := newRig(t).table
+	table := newRig(t).Table
 	called := map[*commands.Spec]bool{}
 	for _, path := range transcript.Files(t, "testdata") {
 		file, err := transcript.Parse(path)

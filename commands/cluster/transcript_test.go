@@ -89,12 +89,12 @@ func TestEveryRowHasATranscript(t *testing.T) {
 			if step.Args == nil {
 				continue
 			}
-			if spec, _ := r.table.Resolve(step.Args); spec != nil && strings.Replace(spec.Name, "|", "-", 1) == name {
+			if spec, _ := r.Table.Resolve(step.Args); spec != nil && strings.Replace(spec.Name, "|", "-", 1) == name {
 				called[spec] = true
 			}
 		}
 	}
-	for _, s := range append(r.table.Subs("cluster"), r.table.Lookup("asking")) {
+	for _, s := range append(r.Table.Subs("cluster"), r.Table.Lookup("asking")) {
 		if !called[s] && s.Name != "cluster|help" { // its page depends on the Config
 			t.Errorf("no transcript named after %s calls it", s.Name)
 		}
@@ -111,7 +111,7 @@ func TestRowsAgainstRedis(t *testing.T) {
 		return
 	}
 	r := newRig(t, alone())
-	for _, s := range append(r.table.Subs("cluster"), r.table.Lookup("asking")) {
+	for _, s := range append(r.Table.Subs("cluster"), r.Table.Lookup("asking")) {
 		if s.Since == "7.2.0" {
 			continue
 		}

@@ -5,21 +5,18 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/commands/transcript"
 	"coordd/resp"
-	"coordd/ring"
-	"coordd/store"
 )
 
 // rig is a node without a network or a log: what the log would carry is applied
 // at once. It plays transcripts.
 type rig struct {
+	commandtest.Node
 	t        testing.TB
 	start    map[string]string
-	table    *commands.Table
-	engine   *commands.Engine
 	settings *Settings
-	index    uint64
 
 	refusal resp.Reply // what Decide answers instead, if it is an error
 	written map[string]string
@@ -46,7 +43,7 @@ func (r *rig) Reset() (err error) {
 		return err
 	}
 	groups, err := Groups(Config{
-		Table:    func() *commands.Table { return r.table },
+		Table:    func() *commands.Table { return r.Table },
 		Settings: r.settings,
 		Decide: func(args []string) resp.Reply {
 			if r.refusal.IsError() {
@@ -69,9 +66,8 @@ func (r *rig) Reset() (err error) {
 	if err != nil {
 		return err
 	}
-	r.table = commands.NewTable(append(commands.DataGroups(), groups...)...)
-	r.engine = commands.NewEngine(r.table, store.New(ring.SlotOf))
-	r.engine.Observe(func(e *commands.Effects) {
+	r.Node = commandtest.NewNode(groups...)
+	r.Engine.Observe(func(e *commands.Effects) {
 		for _, effect := range e.Emitted {
 			r.settings.SetShared(effect.(Decided))
 		}
@@ -82,15 +78,7 @@ func (r *rig) Reset() (err error) {
 // Advance implements transcript.Player: nothing here knows the time.
 func (r *rig) Advance(int64) {}
 
-func (r *rig) apply(args []string) resp.Reply {
-	r.index++
-	wire := r.engine.Apply(r.index, int64(r.index), [][]byte{commands.EncodeCommand(nil, 0, args)})[0]
-	reply, _, err := resp.Parse(wire)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return reply
-}
+func (r *rig) apply(args []string) resp.Reply { return r.Apply(1, 0, args) }
 
 // Do implements transcript.Player.
 func (r *rig) Do(_ string, proto resp.Proto, args []string) (resp.Reply, error) {
@@ -99,12 +87,5 @@ func (r *rig) Do(_ string, proto resp.Proto, args []string) (resp.Reply, error) 
 }
 
 func (r *rig) run(args []string) resp.Reply {
-	spec, refusal := r.table.Resolve(args)
-	switch {
-	case spec == nil:
-		return refusal
-	case spec.Conn != nil:
-		return spec.Conn(nil, args)
-	}
-	return r.apply(args)
+	return r.Run(commands.NewClient(commands.ClientConfig{}), 1, args)
 }

@@ -84,17 +84,17 @@ func TestDecidedSettingsAreState(t *testing.T) {
 	r.do("CONFIG SET notify-keyspace-events KEA timeout 9")
 	r.do("FLUSHALL")
 	read := func(e *commands.Engine) Decided {
-		return Stored(e.View(0, 0, 0, r.table.Lookup(GetName), []string{GetName}))
+		return Stored(e.View(0, 0, 0, r.Table.Lookup(GetName), []string{GetName}))
 	}
 	want := Decided{1, map[string]string{"notify-keyspace-events": "AKE"}}
-	if got := read(r.engine); !reflect.DeepEqual(got, want) {
+	if got := read(r.Engine); !reflect.DeepEqual(got, want) {
 		t.Errorf("the state holds %v, want %v", got, want)
 	}
 	if got := r.do("coordd.config.get"); !strings.HasPrefix(got, "ERR unknown command") {
 		t.Errorf("a client read them: %s", got)
 	}
 	fresh := newRig(t, nil)
-	fresh.settings.SetShared(read(r.engine))
+	fresh.settings.SetShared(read(r.Engine))
 	if got := fresh.settings.Get("notify-keyspace-events") + fresh.settings.Get("timeout"); got != "AKE0" {
 		t.Errorf("another node has %s", got)
 	}
@@ -135,7 +135,7 @@ func TestBrokenDecision(t *testing.T) {
 	if got := r.apply([]string{SetName, "notify-keyspace-events", "x", "timeout"}); !got.IsError() {
 		t.Error("a name without a value was taken")
 	}
-	if keys := r.engine.View(0, 0, store.System, r.table.Lookup("dbsize"), []string{"DBSIZE"}); keys.Int != 0 {
+	if keys := r.Engine.View(0, 0, store.System, r.Table.Lookup("dbsize"), []string{"DBSIZE"}); keys.Int != 0 {
 		t.Error("something was kept")
 	}
 }

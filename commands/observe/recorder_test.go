@@ -43,8 +43,8 @@ func TestCounters(t *testing.T) {
 	for _, command := range []string{"SET a x", "SET b 1", "INCR a", "INCR b", "GET a", "NOSUCH", "PICK pool RANDOM", "PICK pool"} {
 		r.do("1", command)
 	}
-	r.Rejected(r.table.Lookup("get"))
-	r.Rejected(r.table.Lookup("del"))
+	r.Rejected(r.Table.Lookup("get"))
+	r.Rejected(r.Table.Lookup("del"))
 	r.Ran([]commands.Tally{{Spec: &commands.Spec{Name: "of another table"}, Calls: 1}}, 0)
 	want := []commands.CommandStat{
 		{Name: "del", Rejected: 1},

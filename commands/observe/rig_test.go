@@ -5,10 +5,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/commands/transcript"
 	"coordd/resp"
-	"coordd/ring"
-	"coordd/store"
 )
 
 // testStart is what the clock of a rig shows at first.
@@ -18,10 +17,8 @@ var testStart = time.UnixMilli(1_720_000_000_000)
 // stretch of its own that takes as long as the rig is told.
 type rig struct {
 	*Recorder
+	commandtest.Node
 	t       testing.TB
-	table   *commands.Table
-	engine  *commands.Engine
-	index   uint64
 	clock   time.Time
 	takes   time.Duration
 	clients map[string]*commands.Client
@@ -41,9 +38,8 @@ func newRig(t testing.TB) *rig {
 // Reset implements transcript.Player.
 func (r *rig) Reset() error {
 	r.clock, r.takes = testStart, time.Microsecond
-	r.Recorder = New(func() *commands.Table { return r.table }, func() time.Time { return r.clock })
-	r.table = commands.NewTable(append(commands.DataGroups(), r.Recorder.Groups()...)...)
-	r.engine = commands.NewEngine(r.table, store.New(ring.SlotOf))
+	r.Recorder = New(func() *commands.Table { return r.Table }, func() time.Time { return r.clock })
+	r.Node = commandtest.NewNode(r.Recorder.Groups()...)
 	r.clients, r.pushed = map[string]*commands.Client{}, map[string]string{}
 	return nil
 }
@@ -70,7 +66,7 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 }
 
 func (r *rig) run(c *commands.Client, args []string) (reply resp.Reply) {
-	spec, refusal := r.table.Resolve(args)
+	spec, refusal := r.Table.Resolve(args)
 	if spec == nil {
 		r.Failed("ERR")
 		return refusal
@@ -78,16 +74,9 @@ func (r *rig) run(c *commands.Client, args []string) (reply resp.Reply) {
 	if show := r.Monitor(); show != nil {
 		show(c, c.State().DB, spec, args)
 	}
+	reply = r.Run(c, r.clock.UnixMilli(), args)
 	if spec.Conn != nil {
-		reply = spec.Conn(c, args)
 		c.Release() // as a session does when the reply is sent
-	} else {
-		r.index++
-		wire := r.engine.Apply(r.index, r.clock.UnixMilli(), [][]byte{commands.EncodeCommand(nil, c.State().DB, args)})[0]
-		var err error
-		if reply, _, err = resp.Parse(wire); err != nil {
-			r.t.Fatal(err)
-		}
 	}
 	done := commands.Tally{Spec: spec, Calls: 1}
 	if reply.IsError() {

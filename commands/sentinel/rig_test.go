@@ -7,48 +7,18 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/commands/transcript"
 	"coordd/resp"
 	"coordd/ring"
 )
 
-// Ids of nodes, in the form that they have.
-var (
-	idA = strings.Repeat("a", 40)
-	idB = strings.Repeat("b", 40)
-	idC = strings.Repeat("c", 40)
-)
+const idA, idB, idC = commandtest.NodeA, commandtest.NodeB, commandtest.NodeC
 
-// alone is a cluster of one node.
-func alone() ring.Topology {
-	return ring.Topology{
-		Epoch: 7, Self: idA,
-		Nodes:  []ring.Node{{ID: idA, ClientAddr: "10.0.0.1:6379", PeerAddr: "10.0.0.1:16379"}},
-		Groups: []ring.GroupInfo{{ID: 1, LeaderID: idA, Voters: []string{idA}}},
-		Ring:   ring.New(1),
-	}
-}
+var alone, three = commandtest.OneNode, commandtest.ThreeNodes
 
-// three is a cluster of three nodes, seen from the second.
-func three(leader string) ring.Topology {
-	return ring.Topology{
-		Epoch: 9, Self: idB,
-		Nodes: []ring.Node{
-			{ID: idA, ClientAddr: "10.0.0.1:6379", PeerAddr: "10.0.0.1:16379", Silent: 200 * time.Millisecond},
-			{ID: idB, ClientAddr: "10.0.0.2:6380", PeerAddr: "10.0.0.2:16380"},
-			{ID: idC, ClientAddr: "10.0.0.3:6381", PeerAddr: "10.0.0.3:16381", Silent: 300 * time.Millisecond},
-		},
-		Groups: []ring.GroupInfo{{ID: 1, LeaderID: leader, Voters: []string{idA, idB, idC}}},
-		Ring:   ring.New(1),
-	}
-}
-
-// cutOff is three without a leader, after the other nodes have been silent for so long.
 func cutOff(lastMaster string, since time.Duration) ring.Topology {
-	t := three("")
-	t.Groups = append(t.Groups, ring.GroupInfo{ID: 0, Voters: []string{idA, idB, idC}})
-	t.Nodes[0].Silent, t.Nodes[2].Silent, t.LastMaster = since, since, lastMaster
-	return t
+	return commandtest.CutOff(1, lastMaster, since)
 }
 
 // rig is a node without a network or data. It plays transcripts.
@@ -90,11 +60,7 @@ func (r *rig) Do(_ string, proto resp.Proto, args []string) (resp.Reply, error) 
 	if spec != nil {
 		reply = spec.Conn(commands.NewClient(commands.ClientConfig{}), args)
 	}
-	read, n, err := resp.Parse(reply.Append(nil, proto))
-	if err == nil && n == 0 {
-		err = resp.ErrIncomplete
-	}
-	return read, err
+	return transcript.Read(reply, proto)
 }
 
 // ask is SENTINEL with some words, on a RESP3 connection, as redis-cli would

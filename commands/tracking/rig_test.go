@@ -8,10 +8,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/commands/transcript"
 	"coordd/resp"
-	"coordd/ring"
-	"coordd/store"
 )
 
 var update = flag.Bool("update", false, "write the replies into testdata; read the diff before you keep it")
@@ -19,11 +18,10 @@ var update = flag.Bool("update", false, "write the replies into testdata; read t
 // rig is a node without a network or a log, and clients that do what a session
 // does for them.
 type rig struct {
+	commandtest.Node
 	tracker *Tracker
-	table   *commands.Table
-	engine  *commands.Engine
-	index   uint64
 	mostKey int
+	now     int64 // log time, which each write advances
 	conns   map[string]*conn
 	lastID  uint64
 }
@@ -43,9 +41,8 @@ func newRig(t testing.TB) *rig {
 		t.Fatal(err)
 	}
 	client := commands.Group{Name: "connection", Specs: []commands.Spec{{Name: "client", Arity: -2, Since: "2.4.0", Summary: "Manages client connections."}}}
-	r.table = commands.NewTable(append(commands.DataGroups(), append(r.tracker.Groups(), client)...)...)
-	r.engine = commands.NewEngine(r.table, store.New(ring.SlotOf))
-	r.engine.Observe(func(e *commands.Effects) { r.tracker.Effects(0, e) })
+	r.Node = commandtest.NewNode(append(r.tracker.Groups(), client)...)
+	r.Engine.Observe(func(e *commands.Effects) { r.tracker.Effects(0, e) })
 	return r
 }
 
@@ -84,13 +81,13 @@ func (r *rig) write(author, line string) {
 	if author != "" {
 		args = commands.By(author, args)
 	}
-	r.index++
-	r.engine.Apply(r.index, int64(r.index), [][]byte{commands.EncodeCommand(nil, 0, args)})
+	r.now++
+	r.Apply(r.now, 0, args)
 }
 
 // get is what a key holds.
 func (r *rig) get(key string) string {
-	return r.engine.View(0, 0, 0, r.table.Lookup("get"), []string{"GET", key}).Str
+	return r.Engine.View(0, 0, 0, r.Table.Lookup("get"), []string{"GET", key}).Str
 }
 
 // received is what a client has got since it was last looked at.
@@ -116,14 +113,14 @@ func (r *rig) Advance(int64) {}
 // Do implements transcript.Player.
 func (r *rig) Do(name string, proto resp.Proto, args []string) (resp.Reply, error) {
 	c := r.open(name, proto)
-	spec, refusal := r.table.Resolve(args)
+	spec, refusal := r.Table.Resolve(args)
 	if spec == nil {
 		return refusal, nil
 	}
 	if spec.Conn == nil {
 		return resp.Reply{}, errors.New("the rig plays words about connections only")
 	}
-	reply, _, err := resp.Parse(spec.Conn(c.Client, args).Append(nil, proto))
+	reply, err := transcript.Read(spec.Conn(c.Client, args), proto)
 	c.Release() // as the session does when the reply is sent
 	return reply, err
 }

@@ -61,7 +61,7 @@ func TestNothingIsLostWhileValuesAreOnTheirWay(t *testing.T) {
 func TestNothingComesBeforeTheReply(t *testing.T) {
 	r := newRig(t)
 	c := r.open("early", resp.RESP3)
-	spec, _ := r.table.Resolve(strings.Fields("CLIENT TRACKING ON BCAST"))
+	spec, _ := r.Table.Resolve(strings.Fields("CLIENT TRACKING ON BCAST"))
 	if reply := spec.Conn(c.Client, strings.Fields("CLIENT TRACKING ON BCAST")); reply.Str != "OK" {
 		t.Fatal(reply)
 	}
