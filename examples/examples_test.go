@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -116,10 +115,13 @@ func folders(t *testing.T) []string {
 func buildAll(t *testing.T) string {
 	t.Helper()
 	bin := t.TempDir()
-	build := exec.Command("go", "build", "-ldflags=-w", "-o", bin+string(os.PathSeparator), "./cmd/coordd", "./examples/...")
-	build.Dir = ".."
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	if _, err := cluster.Build("..", bin); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range folders(t) {
+		if err := cluster.BuildProgram(".", "./"+name, filepath.Join(bin, name)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	return bin
 }

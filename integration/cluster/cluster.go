@@ -12,8 +12,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-
 	"testing"
 	"time"
 )
@@ -30,19 +30,26 @@ const (
 
 // Build compiles cmd/coordd of the module at root into dir and returns the
 // binary's path. With COORDD_RACE=1 in the environment the server is built
-// with the race detector. flags are further ones of go build.
+// with the race detector. flags are further build flags.
 func Build(root, dir string, flags ...string) (string, error) {
-	binary := filepath.Join(dir, "coordd")
-	args := []string{"build", "-ldflags=-w", "-o", binary} // linking is faster without DWARF
 	if os.Getenv("COORDD_RACE") == "1" {
-		args = append(args, "-race")
+		flags = append([]string{"-race"}, flags...)
 	}
-	cmd := exec.Command("go", append(append(args, flags...), "./cmd/coordd")...)
+	binary := filepath.Join(dir, "coordd")
+	return binary, BuildProgram(root, "./cmd/coordd", binary, flags...)
+}
+
+// BuildProgram compiles a main package of the module at root to the absolute path binary.
+//
+// Unlike go build, go run keeps the executable in Go's build cache, keyed by source and
+// flags. So all test packages share one link step, and none gets a stale binary.
+func BuildProgram(root, program, binary string, flags ...string) error {
+	cmd := exec.Command("go", slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{program, binary})...)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build ./cmd/coordd: %w\n%s", err, out)
+		return fmt.Errorf("building %s: %w\n%s", program, err, out)
 	}
-	return binary, nil
+	return nil
 }
 
 // ReleaseOnly leaves a test to make test-release.

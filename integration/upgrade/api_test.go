@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
 )
 
@@ -18,8 +19,8 @@ func TestGoAPI(t *testing.T) {
 		t.Skip("needs the releases from git history")
 	}
 	apidiff := filepath.Join(t.TempDir(), "apidiff")
-	if out, err := exec.Command("go", "build", "-C", "../apidiff", "-buildvcs=false", "-o", apidiff).CombinedOutput(); err != nil {
-		t.Fatalf("building apidiff: %v\n%s", err, out)
+	if err := cluster.BuildProgram("../apidiff", ".", apidiff); err != nil {
+		t.Fatal(err)
 	}
 	for _, release := range build.Releases() {
 		t.Run(release.Version, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
 	"coordd/store"
 )
@@ -45,9 +46,8 @@ func buildReplay(t *testing.T, source build.Source) string {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(t.TempDir(), "replay")
-	cmd := exec.Command("go", "build", "-C", source.Root, "-buildvcs=false", "-o", binary, program)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	if err := cluster.BuildProgram(source.Root, program, binary); err != nil {
+		t.Fatal(err)
 	}
 	return binary
 }

@@ -108,7 +108,7 @@ func (s Source) Build(t cluster.T, patches ...Patch) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	binary, err := cluster.Build(s.Root, dir, "-buildvcs=false", "-overlay", overlay)
+	binary, err := cluster.Build(s.Root, dir, "-overlay", overlay)
 	if err != nil {
 		t.Fatal(err)
 	}
