@@ -39,6 +39,8 @@ MODULES = . bench/etcd integration/apidiff integration/clients/go
 # the server's source has changed.
 PROCESS_PACKAGES = ./integration/... ./examples/... ./client/...
 UNIT_PACKAGES = $$(comm -23 <(go list ./... | sort) <(go list $(PROCESS_PACKAGES) | sort))
+# Listed first so that they start first, and no core is idle while they finish.
+LONGEST_PACKAGES = ./raftfsm ./server
 
 WEB = server/internal/dashboard/web
 
@@ -49,8 +51,10 @@ UNOPTIMIZED = '-gcflags=coordd/...=-N -l -dwarf=false'
 GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 
 # $(call run-tests,FLAGS) tests both sets of packages at once: one mostly computes while
-# the other mostly waits.
-run-tests = $(GO_TEST) $(1) $(UNIT_PACKAGES) & unit=$$!; \
+# the other mostly waits. It first puts the server into Go's build cache, where the tests
+# find it; otherwise both sets would compile the same packages at the same time.
+run-tests = go run -exec true ./cmd/coordd || exit; \
+	$(GO_TEST) $(1) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
@@ -124,7 +128,7 @@ test-all: test-deps
 # detector would only slow them.
 race: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/script/codec|store/|ring)
 race:
-	@$(GO_TEST) -short -race $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
+	@$(GO_TEST) -short -race $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -count=1 -run '^TestLinearizableOverGroups$$' ./integration
 
@@ -136,15 +140,17 @@ test-release: test-deps platforms
 
 ### fuzz        run every fuzz target (FUZZ_TIME=10s each)
 fuzz:
-	@set -e; grep -rn --include='*_test.go' -o '^func Fuzz[A-Za-z]*' . | sort | while IFS=: read -r file _ function; do \
-	  package=$$(dirname $$file) target=$${function#func }; \
-	  echo "$$package $$target"; \
-	  go test -vet=off $(FUZZ_FLAGS) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 100x $$package </dev/null; \
-	done
+	@$(MAKE) $$(grep -r --include='*_test.go' -o '^func Fuzz[A-Za-z]*' . | sort | sed 's|^\.|fuzz|; s|[^/]*:func ||')
+
+# fuzz/PACKAGE/FuzzName runs one fuzz target.
+fuzz/%:
+	@echo "./$(*D) $(*F)"
+	@go test -vet=off $(FUZZ_FLAGS) -run '^$$' -fuzz '^$(*F)$$' -fuzztime $(FUZZ_TIME) -fuzzminimizetime 100x ./$(*D) </dev/null
 
 ### fuzz-short  run every fuzz target for 1,000 iterations
+# Most of such a run is linking and startup, which use one core, so two targets run at once.
 fuzz-short:
-	@$(MAKE) fuzz FUZZ_TIME=1000x FUZZ_FLAGS="$(UNOPTIMIZED)"
+	@$(MAKE) -j 2 fuzz FUZZ_TIME=1000x FUZZ_FLAGS="$(UNOPTIMIZED) -parallel 1"
 
 ### vuln        scan dependencies with govulncheck and the source with gosec
 vuln: TOOLCHAIN = $$(awk '$$1 == "toolchain" { print $$2 }' go.mod)
