@@ -137,6 +137,7 @@ func TestTidyText(t *testing.T) {
 
 // gofmt's form, and only it.
 func TestTidyFormat(t *testing.T) {
+	slow(t)
 	for _, f := range sourceTree(t) {
 		formatted, err := format.Source(f.text)
 		if err != nil {

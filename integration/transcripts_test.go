@@ -58,7 +58,9 @@ func TestTranscriptsOnThreeNodes(t *testing.T) {
 	})
 	t.Run("data", func(t *testing.T) {
 		defer spread.Close()
-		transcript.PlayAll(t, &spread, dataTranscripts, wallClock)
+		for _, path := range transcript.Sample(t, dataTranscripts) {
+			t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) { transcript.Play(t, &spread, path, wallClock) })
+		}
 	})
 	t.Run("script", func(t *testing.T) { transcript.PlayAll(t, withoutScripts{&spread}, scriptTranscripts, wallClock) })
 	for i, p := range spread.players {

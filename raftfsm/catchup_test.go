@@ -51,6 +51,10 @@ func outrun(leader *simHost, word string) {
 func fewSnapshotEntries(c *Config) { c.SnapshotEntries = 20 }
 
 func TestAReturningNodeIsServedAtOnce(t *testing.T) {
+	absences := []time.Duration{15 * time.Second, 400 * time.Second}
+	if testing.Short() {
+		absences = absences[:1]
+	}
 	for name, meanwhile := range map[string]func(leader *simHost){
 		"entries":    func(leader *simHost) { leader.mustWrite("k v", time.Second) },
 		"a snapshot": func(leader *simHost) { outrun(leader, "v") },
@@ -58,7 +62,7 @@ func TestAReturningNodeIsServedAtOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 3, fewSnapshotEntries, func(s *sim) {
 				leader, followers := s.roles()
-				for _, away := range []time.Duration{15 * time.Second, 400 * time.Second} {
+				for _, away := range absences {
 					followers[0].kill()
 					meanwhile(leader)
 					time.Sleep(away)

@@ -340,6 +340,9 @@ func TestAReplayingNodeDoesNotStallTheGroup(t *testing.T) {
 		"it missed the entries":    {missed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.entries > 0 && !c.longest {
+				skipIfShort(t) // "both" also fills the queue
+			}
 			simulate(t, 3, nil, func(s *sim) {
 				leader, followers := s.roles()
 				replaying, ready := followers[0], followers[1]

@@ -26,7 +26,7 @@ func TestTranscriptsWithoutReplica(t *testing.T) {
 	db, tcp := c.client(1), transcript.NewTCP(c.Nodes[1].Addr())
 	defer tcp.Close()
 	for _, dir := range []string{".", "script", "session", "pubsub", "tracking"} {
-		for _, path := range transcript.Files(t, filepath.Join("../commands", dir, "testdata")) {
+		for _, path := range transcript.Sample(t, filepath.Join("../commands", dir, "testdata")) {
 			file, err := transcript.Parse(path)
 			must(t, err)
 			if slices.ContainsFunc(file.Steps, func(s transcript.Step) bool { return s.Advance > 0 }) {

@@ -141,6 +141,18 @@ func Files(t *testing.T, folder string) []string {
 	return paths
 }
 
+// Sample is Files, but only every fourth of them under go test -short. It is for slow
+// players of transcripts that another test plays in full.
+func Sample(t *testing.T, folder string) (paths []string) {
+	t.Helper()
+	for i, path := range Files(t, folder) {
+		if i%4 == 0 || !testing.Short() {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 // agrees compares a reply with the one that the step wants.
 func (s *Step) agrees(got, want []string, rules Rules) bool {
 	switch {

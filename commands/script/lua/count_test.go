@@ -114,6 +114,9 @@ func TestWorkIsCounted(t *testing.T) {
 // Go ends the process when a stack gets longer than a gigabyte. The deepest
 // calls that programs may make stay far from that.
 func TestStacksStayShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("grows very large stacks")
+	}
 	defer debug.SetMaxStack(debug.SetMaxStack(512 << 20))
 	m := newTestMachine()
 	for before, after := range map[string]string{"id(1, 2, 3, ": ")", "{": "}", "{[1] = ": "}", "#{id{": "}}"} {

@@ -114,6 +114,9 @@ func numbered(format string, n int) (lines []string) {
 func id(key string) string { return "id=" + base64.RawURLEncoding.EncodeToString([]byte(key)) }
 
 func TestPagingThrough100000Locks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes 100,000 locks")
+	}
 	r := start(t, "3")
 	for batch := range slices.Chunk(numbered("LOCK job:%d w 3600000", 100_000), 5000) {
 		r.run(batch...)

@@ -22,6 +22,10 @@ func largePool(t *testing.T, n, heaviest int) (*picker, map[string]int) {
 }
 
 func TestUpdatedPoolMatchesRebuiltPool(t *testing.T) {
+	steps := 2000
+	if testing.Short() {
+		steps = 400
+	}
 	for _, version := range []int{store.FeatureV1, store.FeatureV2} {
 		for _, add := range [][]string{{"SADD", "pool"}, {"ZADD", "pool", "2"}} {
 			p, rng := newPicker(t), rand.New(rand.NewPCG(1, 2))
@@ -30,7 +34,7 @@ func TestUpdatedPoolMatchesRebuiltPool(t *testing.T) {
 			for i := range 160 {
 				p.do(append(add, fmt.Sprint("m", i))...)
 			}
-			for step := range 2000 {
+			for step := range steps {
 				p.do(randomPoolCommand(rng, step)...)
 				if p.now++; step%8 == 0 {
 					if p.steady.Engine.Hash() != p.fresh.Engine.Hash() {
