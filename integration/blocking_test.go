@@ -104,6 +104,7 @@ func list(t *testing.T, n *cluster.Node, key string) string {
 
 // One cluster serves the tests that harm no node.
 func TestBlocking(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	for _, test := range []struct {
 		name string

@@ -324,6 +324,7 @@ func TestClusterTools(t *testing.T) {
 
 // What the pages of one node look like stands in transcripts.
 func TestTranscriptsOfFaces(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	player := transcript.NewTCP(n.Addr)
 	t.Cleanup(player.Close)
@@ -454,6 +455,7 @@ func TestPagesAgreeOnTheMaster(t *testing.T) {
 
 // A node that is forgotten is gone for every node, whichever was told.
 func TestClusterForget(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	waitKnown(t, c, 1)
 	gone := c.Others(c.Leader(t))[0]

@@ -112,6 +112,7 @@ func TestPasswordOfTheCluster(t *testing.T) {
 
 // CONFIG REWRITE writes what the next start reads.
 func TestConfigRewrite(t *testing.T) {
+	t.Parallel()
 	conf := filepath.Join(t.TempDir(), "coordd.conf")
 	if err := os.WriteFile(conf, []byte("# mine\ntimeout 55\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -43,6 +43,7 @@ func awaitFenceRecords(t *testing.T, n *cluster.Node, tokens map[string]string, 
 }
 
 func TestFenceLimitAcrossGroups(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3", "--fence-max-released", "4"}})
 	awaitFenceRecords(t, c.Nodes[1], fenceAndRelease(t, c.Nodes[0], 30), 4)
 
@@ -55,6 +56,7 @@ func TestFenceLimitAcrossGroups(t *testing.T) {
 }
 
 func TestFenceLimitWaitsForFeatureVersion(t *testing.T) {
+	t.Parallel()
 	args := []string{"--max-feature-version", "1", "--fence-max-released", "2"}
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args}).Nodes[0]
 	// The password must not be set either: later commands do not authenticate.

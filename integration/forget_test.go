@@ -21,6 +21,7 @@ func requireRemovedExit(t *testing.T, n *cluster.Node) {
 
 func TestForgetKeepsQuorumAndRemovedNodesExit(t *testing.T) {
 	slow(t)
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	stays, live, dead := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	liveID, deadID := live.Do(t, "CLUSTER", "MYID").Str, dead.Do(t, "CLUSTER", "MYID").Str
@@ -39,6 +40,7 @@ func TestForgetKeepsQuorumAndRemovedNodesExit(t *testing.T) {
 
 func TestLocalRunsWithoutRemovedNodes(t *testing.T) {
 	slow(t)
+	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
 	l := startLocal(t, dir, port)
 	for _, n := range l.nodes[1:] {

@@ -43,6 +43,7 @@ func awaitHTTPPage(t *testing.T, cfg *tls.Config, url string, status int, text s
 }
 
 func TestHTTPSProbesFromBootstrapOn(t *testing.T) {
+	t.Parallel()
 	ca, next, end := cluster.NewCA(t), cluster.NewCA(t), time.Now().Add(time.Hour)
 	cert := ca.Issue(t, end)
 	c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 2})

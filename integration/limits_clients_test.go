@@ -122,6 +122,7 @@ func figure(info, field string) (n int) {
 
 // Who has not shown the password is believed little, and all else from then on.
 func TestLimitsBeforeAuth(t *testing.T) {
+	t.Parallel()
 	n := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--requirepass", "sesame"}}).Nodes[0]
 	n.Start(t)
 	cluster.Poll(t, cluster.ReadyWithin, "an answer", func() error {

@@ -128,6 +128,7 @@ func farAddress(t *testing.T) string {
 // A node that listens on every address lets in nobody from elsewhere until it is
 // told to, or has a password.
 func TestProtectedMode(t *testing.T) {
+	t.Parallel()
 	host := farAddress(t)
 	if host == "" {
 		t.Skip("this machine has no address but the loopback's; TestProtectedMode of commands/session needs none")

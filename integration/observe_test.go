@@ -57,6 +57,7 @@ func TestObservation(t *testing.T) {
 // MONITOR shows what others send, CLIENT KILL ends a connection, CLIENT PAUSE
 // holds others up.
 func TestOperatorsOverClients(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	dial := func() *cluster.Client {
 		c, err := cluster.Dial(n.Addr)

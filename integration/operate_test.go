@@ -10,6 +10,7 @@ import (
 
 // SAVE puts a snapshot of every group on disk, and LASTSAVE and the log tell.
 func TestSave(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "2"}}).Nodes[0]
 	for range 100 {
 		n.Do(t, "INCR", "a")
@@ -57,6 +58,7 @@ func TestShutdownCommand(t *testing.T) {
 
 // DEBUG is there for who allows it.
 func TestDebugCommand(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--enable-debug-command", "local"}}).Nodes[0]
 	n.Do(t, "SET", "k", "12")
 	if got := n.Do(t, "DEBUG", "OBJECT", "k").Str; !strings.Contains(got, " encoding:int ") {

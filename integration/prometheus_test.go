@@ -24,6 +24,7 @@ func promtool(t *testing.T, stdin string, args ...string) {
 
 func TestPrometheusAlertRules(t *testing.T) {
 	slow(t)
+	t.Parallel()
 	promtool(t, "", "check", "config", "prometheus.yml")
 	promtool(t, "", "test", "rules", "alerts_test.yml")
 }
@@ -81,6 +82,7 @@ func startPrometheus(t *testing.T, targets []string) (hasData func(query string)
 
 func TestPrometheusQueriesHaveData(t *testing.T) {
 	slow(t)
+	t.Parallel()
 	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--maxmemory", "1gb", "--backup-interval", "1s"}})
 	var targets []string
 	for _, n := range c.Nodes {

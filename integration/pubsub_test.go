@@ -57,6 +57,7 @@ func publish(t testing.TB, n *cluster.Node, channel, payload string, receivers i
 // wherever one asks.
 func TestPubSubOverAllNodes(t *testing.T) {
 	slow(t)
+	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
 		const each, messages = 30, 40
 		var all []*cluster.Client

@@ -15,6 +15,7 @@ import (
 // page of INFO, SLOWLOG, MONITOR or CLIENT LIST, and not by the list of
 // processes. What is on disk only the server's own user can read.
 func TestPasswordsAreShownToNobody(t *testing.T) {
+	t.Parallel()
 	const first, wrong, second = "first-secret", "wrong-secret", "second-secret"
 	file := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(file, []byte(first+"\n"), 0o600); err != nil {

@@ -43,6 +43,7 @@ func requireEntries(t *testing.T, node *cluster.Node, prefix string, n int) {
 // entries or so many bytes, and what is left on disk is enough to start from.
 func TestLogIsCut(t *testing.T) {
 	slow(t)
+	t.Parallel()
 	for _, flags := range [][]string{often, {"--snapshot-bytes", "64kb"}} {
 		t.Run(flags[0][2:], func(t *testing.T) {
 			n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: flags}).Nodes[0]

@@ -74,6 +74,7 @@ func requireReply(t *testing.T, c *cluster.Client, want string, args ...string) 
 // address a page or a message of Sentinel tells them, it is where TLS is spoken.
 func TestTLSClients(t *testing.T) {
 	slow(t)
+	t.Parallel()
 	c := startTLS(t, 3)
 	config := c.ca.Client(t, c.own)
 	plain := redis.NewClient(&redis.Options{Addr: c.secure[0], TLSConfig: config})
@@ -181,6 +182,7 @@ func TestSwitchMasterNamesTheRightPort(t *testing.T) {
 // The clients of other languages, over TLS alone.
 func TestTLSOtherLanguages(t *testing.T) {
 	slow(t)
+	t.Parallel()
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")
 	if diag := nodeModules(); diag != "" {
@@ -220,6 +222,7 @@ func requireTurnedAway(t *testing.T, what, addr string, config *tls.Config) {
 // Whoever cannot prove what the node asks for gets no answer, and nobody else
 // notices.
 func TestTLSRefusals(t *testing.T) {
+	t.Parallel()
 	c := startTLS(t, 1)
 	good := c.dial(t, 0, c.ca.Client(t, c.own))
 	requireReply(t, good, "PONG", "PING")
@@ -310,6 +313,7 @@ func TestTLSReload(t *testing.T) {
 // A client that goes while it waits is noticed over TLS, too: nothing is taken
 // for it.
 func TestTLSClientGoesWhileItWaits(t *testing.T) {
+	t.Parallel()
 	c := startTLS(t, 1)
 	n := c.Nodes[0]
 	waiting := c.dial(t, 0, c.ca.Client(t, c.own))
@@ -337,6 +341,7 @@ func TestTLSClientGoesWhileItWaits(t *testing.T) {
 
 // A node may speak nothing but TLS.
 func TestTLSAlone(t *testing.T) {
+	t.Parallel()
 	c := newTLS(t, 1)
 	n := c.Nodes[0]
 	n.Args = append(n.Args, "--addr", "127.0.0.1:0")

@@ -320,6 +320,7 @@ func TestNoLoopOfAWaitingClient(t *testing.T) {
 // CONFIG SET tracking-table-max-keys has keys that have no room go at once, which
 // their readers are told.
 func TestTrackingTableIsLimited(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	if got := n.Do(t, "CONFIG", "GET", "tracking-table-max-keys"); got.Elems[1].Str != "1000000" {
 		t.Errorf("%+v", got)

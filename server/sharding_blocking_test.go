@@ -20,6 +20,7 @@ type coordinationCheck func(t *testing.T, dbs []*redis.Client, key string) (veri
 
 // The keys move from group 1 to a new group and back, while each node gains or loses a replica.
 func TestCoordinationSurvivesMoves(t *testing.T) {
+	t.Parallel()
 	c := startPlaced(t, 3, [][]int{{0}})
 	dbs := []*redis.Client{c.client(0), c.client(1), c.client(2)}
 	for round, move := range []func(){
@@ -44,6 +45,7 @@ func TestCoordinationSurvivesMoves(t *testing.T) {
 
 // The destination drops the moved clients of a dead node that hosts neither group.
 func TestItemOfDeadNodeSurvivesMove(t *testing.T) {
+	t.Parallel()
 	c := startPlaced(t, 3, [][]int{{0}})
 	key, db := keyIn(2, 2, "list"), c.client(1)
 	dead := startBlocked(t, c.client(2), "BLPOP", key, 0)

@@ -71,6 +71,7 @@ func copyRegistryValue(t *testing.T, c reshard.Cluster, from, to string) {
 
 // The node is killed after each logged step of a move in turn, and finishes it from its files.
 func TestMoveCrashPoints(t *testing.T) {
+	t.Parallel()
 	c := startPlaced(t, 1, [][]int{nil})
 	cluster := func() reshard.Cluster { return c.Nodes[0].Server().Node().ReshardCluster() }
 	counter, lock, queue := keyIn(2, 2, "counter"), keyIn(2, 2, "lock"), keyIn(2, 2, "queue")

@@ -121,6 +121,7 @@ func (p *pushConn) expectRounds(total int) {
 }
 
 func TestSubscribersFollowSlotsAndReplicas(t *testing.T) {
+	t.Parallel()
 	c := startPlaced(t, 3, [][]int{{0}}, servertest.WithSetting("notify-keyspace-events", "K$"))
 	names := []string{keyIn(1, 3, "c"), keyIn(2, 3, "c"), keyIn(3, 3, "c")}
 	var subscribers []*pushConn
@@ -179,6 +180,7 @@ func (p *pushConn) call(command string) (invalidated []string) {
 }
 
 func TestCachesFollowSlotsAndReplicas(t *testing.T) {
+	t.Parallel()
 	c := startPlaced(t, 3, [][]int{{0}})
 	key, own, writer := keyIn(2, 2, "cached"), keyIn(2, 2, "own"), c.client(0)
 	writer.Incr(t.Context(), key)
@@ -212,6 +214,7 @@ func TestCachesFollowSlotsAndReplicas(t *testing.T) {
 }
 
 func TestPushesWithoutAReplicaBesideADeadGroup(t *testing.T) {
+	t.Parallel()
 	c := startPlaced(t, 3, [][]int{{0}, {1}}, servertest.WithSetting("notify-keyspace-events", "Exm"))
 	key, db, ctx := keyIn(2, 2, "k"), c.client(2), t.Context()
 	events := c.pushConn(2, "PSUBSCRIBE __keyevent*")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestKeyStateSurvivesMoves(t *testing.T) {
+	t.Parallel()
 	c := startPlaced(t, 1, [][]int{nil})
 	ctx, db := t.Context(), c.client(0)
 	key, absent, large := keyIn(2, 2, "large"), keyIn(2, 2, "absent"), strings.Repeat("0123456789", 300_000)
