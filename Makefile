@@ -150,7 +150,7 @@ fuzz/%:
 ### fuzz-short  run every fuzz target for 1,000 iterations
 # Most of such a run is linking and startup, which use one core, so two targets run at once.
 fuzz-short:
-	@$(MAKE) -j 2 fuzz FUZZ_TIME=1000x FUZZ_FLAGS="$(UNOPTIMIZED) -parallel 1"
+	@$(MAKE) -j 2 fuzz FUZZ_TIME=1000x FUZZ_FLAGS="$(UNOPTIMIZED)"
 
 ### vuln        scan dependencies with govulncheck and the source with gosec
 vuln: TOOLCHAIN = $$(awk '$$1 == "toolchain" { print $$2 }' go.mod)
