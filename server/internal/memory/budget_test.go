@@ -27,12 +27,11 @@ func TestBudgetFollowsTheLimits(t *testing.T) {
 func TestBudgetIsThatOfTheSmallestMember(t *testing.T) {
 	b := NewBudget(math.MaxInt64)
 	b.Configure(300<<20, 0)
-	b.SetPeer("small", 100<<20)
-	b.SetPeer("medium", 200<<20)
+	b.SetPeers(100 << 20)
 	if b.Bytes() != 100<<20 || b.Own() != 300<<20 {
 		t.Errorf("cluster %d, own %d; want 100 and 300 MiB", b.Bytes(), b.Own())
 	}
-	if b.KeepPeers(func(id string) bool { return id != "small" }); b.Bytes() != 200<<20 {
-		t.Errorf("after the removal: %d, want 200 MiB", b.Bytes())
+	if b.SetPeers(MaxBudget); b.Bytes() != 300<<20 {
+		t.Errorf("after the removal: %d, want 300 MiB", b.Bytes())
 	}
 }

@@ -22,9 +22,6 @@ func (n *Node) watchSettings() {
 	} {
 		n.live.Watch(name, func(string) { n.wire.SetLimits(n.wireLimits()) })
 	}
-	for _, name := range []string{"request-max-memory", "maxmemory"} {
-		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int("request-max-memory"), n.live.Int("maxmemory")) })
-	}
 	for _, name := range observe.Settings {
 		n.live.Watch(name, func(value string) { n.observed.Set(name, value) })
 	}

@@ -46,11 +46,14 @@ func (n *Node) syncEvictionSettings(ctx context.Context) {
 	}
 }
 
-// startEviction ties the evictor and the heap limiter to the settings.
+// startEviction ties the evictor, the heap limiter and the request budget to the settings.
 func (n *Node) startEviction() {
 	n.memory.YieldTo(n.evictor.Enabled)
 	for _, name := range []string{"maxmemory", policySetting, "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"} {
 		n.live.Watch(name, func(string) { n.configureMemory() })
+	}
+	for _, name := range []string{"request-max-memory", "maxmemory"} {
+		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int("request-max-memory"), n.live.Int("maxmemory")) })
 	}
 	n.background(n.evictor.Run, n.evictor.ShareReads, n.receiveReads)
 	n.every(time.Second, n.limitLogCaches) // replicas come and go

@@ -22,7 +22,6 @@ import (
 	"coordd/server/internal/listen"
 	"coordd/server/internal/reshard"
 	"coordd/server/internal/shards"
-	"coordd/server/internal/topology"
 )
 
 // Reasons for which a healthy node stops by itself.
@@ -141,7 +140,7 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 	if ports.Handshakes, err = n.clientLimit.Start(&n.settings); err != nil {
 		return err
 	}
-	n.topology.ExchangePorts()
+	n.exchange.Swap(n.running)
 	ports.Order = n.handler.Listen
 	ln, err := ports.Open()
 	if err != nil {
@@ -170,14 +169,12 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 
 func (n *Node) startTasks() {
 	n.background(
-		n.raft.Run, n.shared.Run, n.logged.Run, n.leases.Run, n.memory.Run, n.pressure.Run, n.clientLimit.Run,
+		n.raft.Run, n.shared.Run, n.logged.Run, n.leases.Run, n.memory.Run, n.exchange.Run, n.clientLimit.Run,
 		n.topology.SaveMembers, n.sentinel.Run, n.rebalancer.FollowReplicas, n.rebalancer.Run,
 		n.maintainer.DropFailedClients, n.maintainer.DisconnectWhenLeaving, n.watchRemoval, n.backups.ExpireViews,
 		reshard.Driver{Cluster: n.resharder, Log: n.log, Changed: n.planChanged, Activity: n.commandsServed}.Run,
-		func(ctx context.Context) { n.budget.Announce(ctx, n.raft) },
 		func(ctx context.Context) { n.backups.RunSchedule(ctx, n.settings.Backups) },
 	)
-	n.every(topology.ExchangeInterval, n.topology.ExchangePorts)
 	n.every(sampleInterval, func() { n.sampleInfo(n.counters.SinceReset()) })
 }
 

@@ -35,6 +35,7 @@ import (
 	"coordd/server/internal/listen"
 	"coordd/server/internal/logged"
 	"coordd/server/internal/memory"
+	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/pressure"
 	"coordd/server/internal/rebalance"
 	"coordd/server/internal/reshard"
@@ -59,6 +60,7 @@ type Node struct {
 	raft        *shards.Raft
 	shared      *shared.State
 	logged      *logged.Syncer
+	exchange    *peerstatus.Exchange
 	topology    *topology.View
 	sentinel    *topology.Sentinel
 	rebalancer  *rebalance.Rebalancer
@@ -156,6 +158,10 @@ func (n *Node) buildCluster() (err error) {
 	n.users = n.shared.Users
 	n.logged = &logged.Syncer{Raft: n.raft, Value: n.live.Int, Sync: n.shared.Sync, Budget: n.budget.Bytes, RequestTimeout: s.RequestTimeout}
 	n.topology = &topology.View{Raft: n.raft, Settings: s, Started: n.started, Running: n.running, Log: n.log}
+	n.exchange = peerstatus.New(peerstatus.Config{
+		Raft: n.raft, RunID: n.runID, Ports: n.topology.OwnPorts(), Budget: n.budget.Own, Pressure: n.pressure.Own, OnBudget: n.budget.SetPeers,
+	})
+	n.topology.PeerPorts, n.pressure.Peers = n.exchange.PeerPorts, n.exchange.PeerPressure
 	n.topology.LoadMembers()
 	n.sentinel = topology.NewSentinel(n.topology, n.hub.PublishHere)
 	n.rebalancer = &rebalance.Rebalancer{Raft: n.raft, Topology: n.topology, Settings: s, Live: n.live, Migrate: n.shared.Migrate, Log: n.log}

@@ -13,11 +13,8 @@ import (
 	"coordd/raftfsm"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/logged"
-	"coordd/server/internal/memory"
-	"coordd/server/internal/pressure"
 	"coordd/server/internal/rebalance"
 	"coordd/server/internal/shared"
-	"coordd/server/internal/topology"
 )
 
 const (
@@ -29,18 +26,17 @@ const (
 
 // peerQueries returns the handlers of queries from other nodes, which may arrive during Start.
 func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
-	return map[string]raftfsm.QueryHandler{
+	queries := map[string]raftfsm.QueryHandler{
 		backup.ViewQuery:         n.backups.ServeView,
 		health.Query:             n.status.ServeHealth,
-		memory.BudgetQuery:       n.budget.Serve,
-		pressure.Query:           n.pressure.Serve,
 		rebalance.CrossSlotQuery: n.serveCrossSlot,
 		shared.StateQuery:        n.shared.ServeState,
 		shared.SyncQuery:         n.shared.ServeSync,
-		topology.PortsQuery:      n.topology.ServePorts,
 		clientListQuery:          n.serveClientList,
 		scriptKillQuery:          n.serveScriptKill,
 	}
+	maps.Copy(queries, n.exchange.Queries())
+	return queries
 }
 
 // groupCalls returns the handlers of calls to a group's leader. Callers retry until this node's

@@ -45,6 +45,7 @@ type Raft interface {
 	RequireFeatureVersion(ctx context.Context, v int) error
 	Meta(name string) (string, bool)
 	SwapMeta(ctx context.Context, name, old, value string) (bool, error)
+	Query(ctx context.Context, timeout time.Duration, name string, request []byte, skip func(string) bool) []raftfsm.QueryResult
 	SetPlacement(ctx context.Context, old, next raftfsm.Placement) (bool, error)
 }
 

@@ -2,71 +2,29 @@ package topology
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
 	"net"
 	"slices"
 	"strconv"
-	"time"
 
-	"coordd/raftfsm"
 	"coordd/ring"
+	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/shards"
 )
 
-// PortsQuery is the peer query by which two nodes swap their cluster ports.
-const PortsQuery = "cluster-ports"
-
-const (
-	// ExchangeInterval is how often to call ExchangePorts.
-	ExchangeInterval = time.Second
-	exchangeTimeout  = 500 * time.Millisecond // also delays the start if a peer hangs
-)
-
-// clusterPorts are the ports that a node advertises to Cluster clients; 0 means none.
-type clusterPorts struct {
-	Main int `json:"port,omitempty"`
-	TLS  int `json:"tls,omitempty"`
-}
-
-func (v *View) ownPorts() (p clusterPorts) {
+// OwnPorts returns the cluster ports that this node advertises.
+func (v *View) OwnPorts() (p peerstatus.Ports) {
 	p.Main, p.TLS = v.Settings.AdvertisedClusterPorts()
 	return p
 }
 
 // HasClusterPort reports whether this node advertises a cluster port.
-func (v *View) HasClusterPort() bool { return v.ownPorts() != clusterPorts{} }
+func (v *View) HasClusterPort() bool { return v.OwnPorts() != peerstatus.Ports{} }
 
-func (v *View) portsOf(id string) clusterPorts {
+func (v *View) portsOf(id string) peerstatus.Ports {
 	if id == v.Raft.ID() {
-		return v.ownPorts()
+		return v.OwnPorts()
 	}
-	value, _ := v.ports.Load(id)
-	ports, _ := value.(clusterPorts)
-	return ports
-}
-
-// ExchangePorts swaps ports with each peer, unless neither side is known to have any.
-func (v *View) ExchangePorts() {
-	request, _ := json.Marshal(v.ownPorts()) // numbers always marshal
-	skip := func(id string) bool { return !v.HasClusterPort() && v.portsOf(id) == clusterPorts{} }
-	for _, r := range v.Raft.Query(v.Running, exchangeTimeout, PortsQuery, request, skip) {
-		if r.Err == nil {
-			_, _ = v.ServePorts(r.Node.ID, r.Reply) // a bad reply leaves the known ports
-		} else if errors.Is(r.Err, raftfsm.ErrUnknownQuery) {
-			v.ports.Delete(r.Node.ID)
-		}
-	}
-}
-
-// ServePorts answers PortsQuery.
-func (v *View) ServePorts(from string, request []byte) ([]byte, error) {
-	var ports clusterPorts
-	if err := json.Unmarshal(request, &ports); err != nil {
-		return nil, err
-	}
-	v.ports.Store(from, ports)
-	return json.Marshal(v.ownPorts())
+	return v.PeerPorts(id)
 }
 
 // WithClusterPorts replaces the ports of the nodes that have cluster ports. A node that is cut
@@ -107,7 +65,7 @@ func (v *View) WithoutClusterPort() (addrs []string) {
 		return nil
 	}
 	for _, node := range v.Current().Nodes {
-		if !node.Down() && v.portsOf(node.ID) == (clusterPorts{}) {
+		if !node.Down() && v.portsOf(node.ID) == (peerstatus.Ports{}) {
 			addrs = append(addrs, node.ClientAddr)
 		}
 	}

@@ -25,6 +25,7 @@ import (
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"
+	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/textfile"
@@ -53,7 +54,6 @@ type Raft interface {
 	HasLeader(group int) bool
 	Servers(group int) []raftfsm.Server
 	KnownIndex(group int, node string) uint64
-	Query(ctx context.Context, timeout time.Duration, name string, request []byte, skip func(string) bool) []raftfsm.QueryResult
 }
 
 // View answers questions about the cluster. It is safe for concurrent use.
@@ -64,11 +64,12 @@ type View struct {
 	Running  context.Context // ends when the node stops
 	Log      *slog.Logger
 
+	PeerPorts func(id string) peerstatus.Ports
+
 	owners     atomic.Pointer[slotOwners]
 	plan       atomic.Pointer[reshardplan.Plan] // nil if there never was one
 	lastMaster atomic.Value                     // a string; see ring.Topology.LastMaster
 	saved      atomic.Value                     // the []raftfsm.Member in membersFile
-	ports      sync.Map                         // the other nodes' clusterPorts, by ID
 	portHint   sync.Once
 
 	mu     sync.Mutex // guards all below

@@ -10,6 +10,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/raftfsm"
 	"coordd/ring"
+	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/settings"
 )
 
@@ -52,9 +53,7 @@ func TestLostGroupIsNotTheMaster(t *testing.T) {
 func TestRedirectUsesTheClusterPort(t *testing.T) {
 	raft := &fakeRaft{leaders: [3]string{"a", "b", "a"}, members: []raftfsm.Member{{ID: "b", ClientAddr: "b:1"}}}
 	v := &View{Raft: raft, Settings: &settings.Settings{}}
-	if _, err := v.ServePorts("b", []byte(`{"port":2}`)); err != nil {
-		t.Fatal(err)
-	}
+	v.PeerPorts = func(id string) peerstatus.Ports { return map[string]peerstatus.Ports{"b": {Main: 2}}[id] }
 	for _, r := range ring.New(2).Ranges() {
 		if got, want := v.Redirect(r.From, false), map[int]string{1: "b:2"}[r.Group]; got != want {
 			t.Fatalf("group %d: %q, want %q", r.Group, got, want)

@@ -1,0 +1,140 @@
+package peerstatus
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"coordd/commands"
+	"coordd/raftfsm"
+)
+
+// node is an Exchange with one peer, whose ID is "peer".
+type node struct {
+	*Exchange
+	least atomic.Int64
+
+	mu      sync.Mutex // guards all below
+	status  Status
+	remote  map[string]raftfsm.QueryHandler
+	removed bool
+	sent    []string
+}
+
+func newNode(s Status) *node {
+	n := &node{status: s}
+	n.Exchange = New(Config{
+		Raft: n, RunID: "run", Ports: s.Ports, OnBudget: n.least.Store,
+		Budget:   func() (b int64) { n.locked(func() { b = n.status.Budget }); return b },
+		Pressure: func() (p Pressure) { n.locked(func() { p = n.status.Pressure }); return p },
+	})
+	return n
+}
+
+func (n *node) locked(f func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f()
+}
+
+func (*node) Placed() bool       { return true }
+func (*node) IsDown(string) bool { return false }
+
+func (n *node) Members() []raftfsm.Member {
+	if n.removed {
+		return nil
+	}
+	return []raftfsm.Member{{ID: "peer"}}
+}
+
+func (n *node) Query(_ context.Context, _ time.Duration, name string, body []byte, skip func(string) bool) []raftfsm.QueryResult {
+	if n.removed || skip("peer") {
+		return nil
+	}
+	n.locked(func() { n.sent = append(n.sent, name+" "+string(body)) })
+	r := raftfsm.QueryResult{Node: raftfsm.Member{ID: "peer"}, Err: raftfsm.ErrUnknownQuery}
+	if serve := n.remote[name]; serve != nil {
+		r.Reply, r.Err = serve("peer", body)
+	}
+	return []raftfsm.QueryResult{r}
+}
+
+func TestSwapInformsBothSides(t *testing.T) {
+	a, b := newNode(Status{Ports: Ports{Main: 1}, Budget: 100}), newNode(Status{Ports: Ports{TLS: 2}, Budget: 200})
+	a.remote, b.remote = b.Queries(), a.Queries()
+	if a.Swap(t.Context()); a.PeerPorts("peer").TLS != 2 || b.PeerPorts("peer").Main != 1 || b.least.Load() != 100 {
+		t.Errorf("a knows %+v, and b knows %+v", a.peers, b.peers)
+	}
+	b.removed = true
+	if b.Swap(t.Context()); b.least.Load() != commands.MaxBudget {
+		t.Errorf("the budget of a removed node still counts: %d", b.least.Load())
+	}
+}
+
+func TestPressureLastsWhileItIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newNode(Status{Budget: commands.MaxBudget}), newNode(Status{})
+		a.remote = b.Queries()
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		go a.Run(ctx)
+		time.Sleep(time.Minute)
+		a.locked(func() {
+			if len(a.sent) != 1 {
+				t.Errorf("a node with nothing to report sent %q", a.sent)
+			}
+			a.status.Pressure.Full = 4
+		})
+		for _, pause := range []time.Duration{2 * placedCheck, 2 * pressureExpiry} {
+			time.Sleep(pause)
+			if b.sample(); !slices.Equal(b.PeerPressure(), []Pressure{{Full: 4}}) {
+				t.Errorf("after %v: %+v", pause, b.PeerPressure())
+			}
+		}
+		stop()
+		time.Sleep(pressureExpiry + time.Second)
+		if b.sample(); len(b.PeerPressure()) > 0 {
+			t.Error("the report did not expire")
+		}
+	})
+}
+
+func TestOvertakenStatusIsIgnored(t *testing.T) {
+	n := newNode(Status{})
+	for _, c := range []struct {
+		body string
+		want int64
+	}{
+		{`{"Run":"1","Version":2,"Budget":20}`, 20},
+		{`{"Run":"1","Version":1,"Budget":10}`, 20},
+		{`{"Run":"2"}`, 20}, // it is still starting
+		{`{"Run":"2","Version":1,"Budget":30}`, 30},
+	} {
+		if _, err := n.serve("peer", []byte(c.body)); err != nil || n.least.Load() != c.want {
+			t.Errorf("%s: budget %d (%v), want %d", c.body, n.least.Load(), err, c.want)
+		}
+	}
+}
+
+func TestOlderReleases(t *testing.T) {
+	n := newNode(Status{Ports: Ports{Main: 1}, Pressure: Pressure{Full: 2}})
+	n.remote = map[string]raftfsm.QueryHandler{"cluster-ports": func(string, []byte) ([]byte, error) { return []byte(`{"port":7}`), nil }}
+	n.Swap(t.Context())
+	if want := []string{`memory-pressure {"Full":2,"Lagging":false}`, `cluster-ports {"port":1}`}; !slices.Equal(n.sent[1:], want) || n.PeerPorts("peer").Main != 7 {
+		t.Errorf("to 0.2.0: sent %q, learned %+v", n.sent, n.PeerPorts("peer"))
+	}
+	if reply, _ := n.Queries()["cluster-ports"]("peer", []byte(`{"tls":8}`)); string(reply) != `{"port":1}` || n.PeerPorts("peer") != (Ports{TLS: 8}) {
+		t.Errorf("from 0.2.0: replied %s, learned %+v", reply, n.PeerPorts("peer"))
+	}
+	if _, err := n.Queries()["memory-pressure"]("peer", []byte(`{"Full":4,"Lagging":true}`)); !slices.Equal(n.PeerPressure(), []Pressure{{Full: 4, Lagging: true}}) {
+		t.Errorf("from 0.2.0: pressure %+v (%v)", n.PeerPressure(), err)
+	}
+	n.remote = nil
+	if n.Swap(t.Context()); n.PeerPorts("peer") != (Ports{}) {
+		t.Error("a node that went back to 0.1.0 keeps its cluster ports")
+	}
+}
