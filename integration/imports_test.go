@@ -80,6 +80,9 @@ func ownImport(from, to string, test bool) string {
 	if (to == "internal/wait" || to == "internal/varint") && (a == "raftfsm" || within(a, "commands")) {
 		return ""
 	}
+	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {
+		return ""
+	}
 	allowed, named := mayImport[a]
 	if !named && within(a, "commands") {
 		allowed = []string{"commands", "commands/shard", "resp", "store", "ring"}

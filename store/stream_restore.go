@@ -1,6 +1,10 @@
 package store
 
-import "encoding/binary"
+import (
+	"cmp"
+
+	"coordd/internal/varint"
+)
 
 func decodeStream(d *decoder) *object {
 	s := &Stream{last: d.id(), deleted: d.id(), added: d.int()}
@@ -55,25 +59,16 @@ func (d *decoder) size() int {
 }
 
 // wellPacked tells whether streamNode.fieldsAt may trust a text.
-func wellPacked(rest []byte, fields int) bool {
-	next := func() (uint64, bool) {
-		u, n := binary.Uvarint(rest)
-		rest = rest[max(n, 0):]
-		return u, n > 0
+func wellPacked(text []byte, fields int) bool {
+	r := varint.Reader{Rest: text}
+	pairs := r.Uint()
+	if pairs > uint64(len(r.Rest)) {
+		return false
 	}
-	words, ok := next()
-	ok = ok && words <= uint64(len(rest))
-	if words *= 2; words == 0 {
-		words = uint64(fields)
+	for words := cmp.Or(2*pairs, uint64(fields)); words > 0 && r.Err == nil; words-- {
+		r.Bytes()
 	}
-	for ; words > 0 && ok; words-- {
-		var size uint64
-		if size, ok = next(); ok {
-			ok = size <= uint64(len(rest))
-			rest = rest[min(size, uint64(len(rest))):]
-		}
-	}
-	return ok && len(rest) == 0
+	return r.Err == nil && !r.More()
 }
 
 func decodeGroup(d *decoder) *Group {

@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 // idleGC returns memory to the OS when a busy node goes idle. Otherwise Go keeps about
@@ -28,14 +30,7 @@ func newIdleGC(activity func() uint64) *idleGC {
 	return &idleGC{activity: activity, reclaimable: reclaimableMemory, release: debug.FreeOSMemory}
 }
 
-func (g *idleGC) run(ctx context.Context) {
-	for range time.Tick(idleInterval) {
-		if ctx.Err() != nil {
-			return
-		}
-		g.check()
-	}
-}
+func (g *idleGC) run(ctx context.Context) { wait.Every(ctx, idleInterval, g.check) }
 
 // check releases memory once after each busy period, if enough is reclaimable.
 func (g *idleGC) check() {

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -25,7 +26,7 @@ type displacedClient struct {
 	db      int
 	args    []string
 	gone    func() <-chan struct{}
-	changed chan struct{}     // signals the next look
+	changed wait.Signal       // signals the next look
 	touched map[*group]func() // releases WantTouched
 	poll    bool              // the next look must not wait for a key to change
 }
@@ -59,7 +60,7 @@ func (d *displacedClient) sleep() cause {
 		return why // even if its keys change all the time
 	}
 	if d.poll {
-		defer time.AfterFunc(rerouteAfter, func() { signal(d.changed) }).Stop()
+		defer time.AfterFunc(rerouteAfter, func() { d.changed.Notify() }).Stop()
 	}
 	return d.s.sleep(d.changed, d.gone)
 }
@@ -78,7 +79,7 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 			return displaced(), nil
 		}
 		if d.s.spec.Flags&commands.Write == 0 {
-			signal(d.changed) // see maxKeptRead
+			d.changed.Notify() // see maxKeptRead
 		}
 		return b.await(g, b.enrollAgain(g, d.db, d.args), d.s, d.gone)
 	}

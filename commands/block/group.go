@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/wait"
 	"coordd/resp"
 )
 
@@ -17,9 +18,9 @@ import (
 type group struct {
 	shard.Group
 	b    *Blocker
-	v2   atomic.Bool   // see hasV2
-	wake chan struct{} // capacity 1: there is something to tell
-	news news          // guarded by the Blocker's clientsMu
+	v2   atomic.Bool // see hasV2
+	wake wait.Signal // there is something to tell
+	news news        // guarded by the Blocker's clientsMu
 
 	replica   atomic.Pointer[replica] // nil if this node has none
 	replicaMu sync.Mutex              // held to change replica
@@ -40,14 +41,7 @@ const (
 	heardAfter  = time.Second
 )
 
-func (g *group) poke() { signal(g.wake) }
-
-func signal(wake chan<- struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
-	}
-}
+func (g *group) poke() { g.wake.Notify() }
 
 // query runs a read-only command linearizably.
 func (g *group) query(db int, args []string) (resp.Reply, error) {
@@ -91,7 +85,7 @@ func (b *Blocker) addGroups(count int) {
 	defer b.groupsMu.Unlock()
 	started := b.knownGroups() != nil
 	for i := len(b.knownGroups()); i < count; i++ {
-		g := &group{Group: b.node.Cluster.Group(i), b: b, wake: make(chan struct{}, 1)}
+		g := &group{Group: b.node.Cluster.Group(i), b: b, wake: wait.NewSignal()}
 		g.news = news{arrived: true, compare: started || g.Engine() == nil}
 		g.poke()
 		groups := append(slices.Clone(b.knownGroups()), g)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -28,18 +29,7 @@ func (b *Blocker) pollIdleEntries(initial *group, w *local, spec *commands.Spec)
 	// The goroutine may outlive the buffer that args point into.
 	p := &claimPoll{w: w, probe: parseRecord(encodeRecord(probeCommand(args)))}
 	ctx, stop := context.WithCancel(b.ctx)
-	go func() {
-		ticker := time.NewTicker(claimPollInterval)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-ticker.C:
-				p.poll(b.owner(w.slot, initial))
-			}
-		}
-	}()
+	go wait.Every(ctx, claimPollInterval, func() { p.poll(b.owner(w.slot, initial)) })
 	return stop
 }
 

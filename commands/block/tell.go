@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/slots"
+	"coordd/internal/wait"
 	"coordd/resp"
 )
 
@@ -113,10 +114,8 @@ func (g *group) tell(r report) bool {
 			}
 			return true
 		}
-		select {
-		case <-g.b.ctx.Done():
+		if !wait.Sleep(g.b.ctx, proposeAgain) {
 			return false
-		case <-time.After(proposeAgain):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"coordd/internal/wait"
 	"coordd/store"
 )
 
@@ -14,21 +15,21 @@ type touches struct {
 	count atomic.Int64 // of clients
 
 	mu    sync.Mutex // guards byKey
-	byKey map[keyRef]map[chan struct{}]bool
+	byKey map[keyRef]map[wait.Signal]bool
 }
 
 // watch signals changes to the keys of qs until stop is called.
-func (t *touches) watch(qs []queue) (changed chan struct{}, stop func()) {
-	changed = make(chan struct{}, 1)
+func (t *touches) watch(qs []queue) (changed wait.Signal, stop func()) {
+	changed = wait.NewSignal()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.count.Add(1) == 1 {
-		t.byKey = map[keyRef]map[chan struct{}]bool{}
+		t.byKey = map[keyRef]map[wait.Signal]bool{}
 	}
 	for _, q := range qs {
 		at := keyRef{q.db, strings.Clone(q.key)}
 		if t.byKey[at] == nil {
-			t.byKey[at] = map[chan struct{}]bool{}
+			t.byKey[at] = map[wait.Signal]bool{}
 		}
 		t.byKey[at][changed] = true
 	}
@@ -57,7 +58,7 @@ func (t *touches) wake(touched []store.Touch) {
 	defer t.mu.Unlock()
 	for _, touch := range touched {
 		for changed := range t.byKey[keyRef{touch.DB, touch.Key}] {
-			signal(changed)
+			changed.Notify()
 		}
 	}
 }
@@ -67,7 +68,7 @@ func (t *touches) wakeAll() {
 	defer t.mu.Unlock()
 	for _, clients := range t.byKey {
 		for changed := range clients {
-			signal(changed)
+			changed.Notify()
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"strings"
 
+	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -60,9 +61,7 @@ func (c *cursor) appendBinary(b []byte) []byte {
 	}
 	b = append(b, 1)
 	for _, p := range c.groups {
-		for _, n := range [...]uint64{p.revision, uint64(p.phase), p.key, p.member} {
-			b = binary.AppendUvarint(b, n)
-		}
+		b = varint.AppendUints(b, p.revision, uint64(p.phase), p.key, p.member)
 	}
 	return b
 }
@@ -71,19 +70,15 @@ func parseBinaryCursor(b []byte) (c cursor, ok bool) {
 	if len(b) == 0 || b[0] > 1 {
 		return c, false
 	}
-	c.syncing, b, ok = b[0] == 1, b[1:], true
-	next := func() uint64 {
-		n, size := binary.Uvarint(b)
-		ok, b = ok && size > 0, b[max(size, 0):]
-		return n
-	}
-	for ok && len(b) > 0 {
-		p := position{revision: next()}
+	r := varint.Reader{Rest: b[1:]}
+	c.syncing, ok = b[0] == 1, true
+	for ok && r.More() {
+		p := position{revision: r.Uint()}
 		if c.syncing {
-			p.phase, p.key, p.member = phase(next()), next(), next()
+			p.phase, p.key, p.member = phase(r.Uint()), r.Uint(), r.Uint()
 		}
 		c.groups = append(c.groups, p)
-		ok = ok && p.phase <= rescanning && len(c.groups) <= ring.MaxGroups
+		ok = r.Err == nil && p.phase <= rescanning && len(c.groups) <= ring.MaxGroups
 	}
 	return c, ok
 }

@@ -6,25 +6,19 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/internal/wait"
 )
 
 // waiter is a blocked CHANGES.
 type waiter struct {
-	news   chan struct{} // capacity 1
+	news   wait.Signal
 	groups atomic.Uint64 // a commands.GroupSet: those with new records
 	unsure atomic.Bool   // any group may have some, even one whose replica does not show them yet
 }
 
-func (w *waiter) wake() {
-	select {
-	case w.news <- struct{}{}:
-	default:
-	}
-}
-
 func (w *waiter) doubt() {
 	w.unsure.Store(true)
-	w.wake()
+	w.news.Notify()
 }
 
 // waiters are a node's blocked clients, by watch.
@@ -34,7 +28,7 @@ type waiters struct {
 }
 
 func (ws *waiters) add(name string) *waiter {
-	w := &waiter{news: make(chan struct{}, 1)}
+	w := &waiter{news: wait.NewSignal()}
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if ws.byWatch[name] == nil {
@@ -78,7 +72,7 @@ func (s *Service) Effects(group int, e *commands.Effects) {
 		for _, name := range names {
 			for w := range ws.byWatch[name] {
 				if w.groups.Or(1<<group) == 0 {
-					w.wake()
+					w.news.Notify()
 				}
 			}
 		}

@@ -53,8 +53,8 @@ const (
 type Evictor struct {
 	cfg      Config
 	settings atomic.Pointer[Settings]
-	changed  chan struct{} // signals new settings
-	upgraded atomic.Bool   // the cluster is known to be at feature version 2
+	changed  wait.Signal // signals new settings
+	upgraded atomic.Bool // the cluster is known to be at feature version 2
 
 	backlog atomic.Bool // far above the limit
 	stuck   atomic.Bool // above the limit, and eviction cannot help
@@ -78,8 +78,8 @@ type Evictor struct {
 
 // New returns an Evictor with no replicas and the noeviction policy.
 func New(cfg Config) *Evictor {
-	e := &Evictor{cfg: cfg, changed: make(chan struct{}, 1)}
-	e.reads.ready = make(chan struct{}, 1)
+	e := &Evictor{cfg: cfg, changed: wait.NewSignal()}
+	e.reads.ready = wait.NewSignal()
 	e.settings.Store(&Settings{Policy: NoEviction})
 	return e
 }
@@ -93,14 +93,7 @@ func (e *Evictor) Configure(s Settings) {
 	}
 	e.settings.Store(&s)
 	e.stuck.Store(false)
-	signal(e.changed)
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	e.changed.Notify()
 }
 
 // Enabled reports whether an evicting policy is in effect.

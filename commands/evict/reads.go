@@ -23,8 +23,8 @@ const (
 
 // readBuffer holds the next message.
 type readBuffer struct {
-	ready   chan struct{} // signals the first record
-	mu      sync.Mutex    // guards message
+	ready   wait.Signal // signals the first record
+	mu      sync.Mutex  // guards message
 	message []byte
 }
 
@@ -32,7 +32,7 @@ func (b *readBuffer) add(group int, a store.Access) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.message) == 0 {
-		signal(b.ready)
+		b.ready.Notify()
 	}
 	if len(b.message) < maxRecords*recordBytes {
 		b.message = binary.LittleEndian.AppendUint64(append(b.message, byte(group), a.DB), a.Position)

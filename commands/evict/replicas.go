@@ -55,7 +55,7 @@ func (e *Evictor) Drop(index int) {
 		addStats(&e.dropped, e.groups[i])
 		e.groups = slices.Delete(e.groups, i, i+1)
 	}
-	signal(e.changed)
+	e.changed.Notify()
 }
 
 func (e *Evictor) track(g Group, s *Settings) {

@@ -44,7 +44,7 @@ type following struct {
 	ended    []string            // to release
 	doubtful map[string]struct{} // to ask for at home
 	asking   commands.GroupSet   // homes with a question under way
-	wake     chan struct{}
+	wake     wait.Signal
 }
 
 // NewFollower returns a Follower that does nothing until Run.
@@ -81,15 +81,8 @@ func (f *Follower) tell(add func(index int, w *following)) {
 	for index, w := range f.groups[:f.cfg.Cluster.Map().Groups] {
 		if w != nil {
 			add(index, w)
-			w.poke()
+			w.wake.Notify()
 		}
-	}
-}
-
-func (w *following) poke() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
 	}
 }
 
@@ -102,7 +95,7 @@ func (f *Follower) Run(ctx context.Context) {
 			term := f.cfg.Term(index)
 			f.mu.Lock()
 			if term != 0 && f.groups[index] == nil {
-				w := &following{missed: true, doubtful: map[string]struct{}{}, wake: make(chan struct{}, 1)}
+				w := &following{missed: true, doubtful: map[string]struct{}{}, wake: wait.NewSignal()}
 				f.groups[index] = w
 				leaders.Go(func() { f.lead(ctx, index, term, w) })
 			}
@@ -230,6 +223,6 @@ func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following
 		answered = true
 	}
 	if answered { // a failure waits for the next tick
-		w.poke()
+		w.wake.Notify()
 	}
 }

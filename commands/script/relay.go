@@ -2,12 +2,12 @@ package script
 
 import (
 	"encoding/binary"
-	"errors"
 	"slices"
 	"strings"
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -74,10 +74,8 @@ func (c relayedCall) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func decodeRelayed(b []byte) (any, error) {
-	head, n := binary.Uvarint(b)
-	if n <= 0 || head>>1 > uint64(len(b)-n) {
-		return nil, errors.New("script: malformed effect")
-	}
-	end := n + int(head>>1)
-	return relayedCall{origin: string(b[n:end]), failed: head&1 != 0, command: b[end:]}, nil
+	r := varint.Reader{Rest: b}
+	head := r.Uint()
+	origin := r.Next(head >> 1)
+	return relayedCall{origin: string(origin), failed: head&1 != 0, command: r.Rest}, r.Err
 }

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/wait"
 )
 
 // A node without a replica of a group is sent the changed keys only while it has clients
@@ -106,9 +107,7 @@ func (t *Tracker) ask(f *feed, index int) {
 		if _, err := g.ReadIndex(f.ctx); err == nil {
 			break
 		}
-		select {
-		case <-time.After(retryAfter):
-		case <-f.ctx.Done():
+		if !wait.Sleep(f.ctx, retryAfter) {
 			return
 		}
 	}

@@ -34,6 +34,11 @@ func Replace(path string, write func(*os.File) error) error {
 		}
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
+	return Commit(f, path, write)
+}
+
+// Commit is Replace through an empty temporary file in the same directory, which it closes.
+func Commit(f *os.File, path string, write func(*os.File) error) (err error) {
 	if err = write(f); err == nil {
 		err = f.Sync()
 	}
@@ -43,9 +48,14 @@ func Replace(path string, write func(*os.File) error) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	dir, err := os.Open(filepath.Dir(path))
+	return Sync(filepath.Dir(path))
+}
+
+// Sync syncs a file or a directory.
+func Sync(path string) error {
+	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return errors.Join(f.Sync(), f.Close())
 }

@@ -10,6 +10,14 @@ import (
 // ErrMalformed means that a message ended early or has an invalid field.
 var ErrMalformed = errors.New("malformed message")
 
+// AppendUints appends each number.
+func AppendUints(dst []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
+}
+
 // AppendBytes appends b with its length.
 func AppendBytes[T string | []byte](dst []byte, b T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)

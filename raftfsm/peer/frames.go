@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 // maxUnsent bounds what waits for the network, in bytes: the other side has
@@ -40,7 +42,7 @@ type Frames struct {
 	unsent int        // bytes in both, and those that are being written
 	spare  []byte     // the buffer last written, to be used again
 	err    error
-	signal chan struct{} // capacity 1: there is something in out
+	signal wait.Signal   // there is something in out
 	done   chan struct{} // closed by Close; ends the writer
 	once   sync.Once
 }
@@ -53,7 +55,7 @@ func NewFrames(conn net.Conn) *Frames {
 	f := &Frames{
 		conn: conn, most: maxUnsent,
 		in:     bufio.NewReaderSize(conn, largePart),
-		signal: make(chan struct{}, 1),
+		signal: wait.NewSignal(),
 		done:   make(chan struct{}),
 	}
 	go f.write()
@@ -101,10 +103,7 @@ func (f *Frames) send(build func(dst []byte) []byte, more bool, parts ...[]byte)
 		}
 	}
 	f.mu.Unlock()
-	select {
-	case f.signal <- struct{}{}:
-	default:
-	}
+	f.signal.Notify()
 	return nil
 }
 

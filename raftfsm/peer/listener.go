@@ -42,13 +42,7 @@ func NewListener(ln net.Listener, link *Link, accept Accept) *Listener {
 func (l *Listener) Addr() net.Addr { return l.ln.Addr() }
 
 // Serve accepts in the background until Close.
-func (l *Listener) Serve() {
-	l.wg.Add(1)
-	go func() {
-		defer l.wg.Done()
-		l.loop()
-	}()
-}
+func (l *Listener) Serve() { l.wg.Go(l.loop) }
 
 func (l *Listener) loop() {
 	for {
@@ -63,16 +57,14 @@ func (l *Listener) loop() {
 		if !l.conns.add(conn) {
 			return
 		}
-		l.wg.Add(1)
-		go func() {
-			defer l.wg.Done()
+		l.wg.Go(func() {
 			if !l.link.lobby.Enter(conn) {
 				l.conns.remove(conn)
 				return
 			}
 			defer l.link.lobby.Leave(conn)
 			l.handshake(conn)
-		}()
+		})
 	}
 }
 

@@ -1,6 +1,10 @@
 package core
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"coordd/internal/varint"
+)
 
 // A batch is one client's pipeline, or a part of it, as a single log command:
 //
@@ -49,31 +53,25 @@ func IsBatch(cmd []byte) bool { return len(cmd) > 1 && cmd[0] == batchMark }
 
 // DecodeBatch appends the commands of a batch to cmds. They alias it.
 func DecodeBatch(cmds [][]byte, batch []byte) (BatchHeader, [][]byte, error) {
-	deferrals, rest, _ := cutUvarint(batch[2:])
-	budget, rest, ok := cutUvarint(rest)
-	for ok && len(rest) > 0 {
-		var cmd []byte
-		cmd, rest, ok = cutCommand(rest)
-		cmds = append(cmds, cmd)
+	r := varint.Reader{Rest: batch[2:]}
+	deferrals, budget := r.Uint(), r.Uint()
+	for r.More() {
+		cmds = append(cmds, nextCommand(&r))
 	}
-	if !ok {
+	if r.Err != nil {
 		return BatchHeader{}, nil, errBadCommand
 	}
 	return BatchHeader{BatchClass(batch[1]), int(deferrals), int(budget) << 10}, cmds, nil
 }
 
-// cutCommand splits b after its first encoded command.
-func cutCommand(b []byte) (cmd, rest []byte, ok bool) {
-	_, rest, _ = cutUvarint(b) // database
-	count, rest, ok := cutUvarint(rest)
-	for ; ok && count > 0; count-- {
-		var size uint64
-		if size, rest, ok = cutUvarint(rest); size > uint64(len(rest)) {
-			return nil, nil, false
-		}
-		rest = rest[size:]
+// nextCommand reads one encoded command.
+func nextCommand(r *varint.Reader) []byte {
+	b := r.Rest
+	r.Uint() // database
+	for count := r.Uint(); count > 0 && r.Err == nil; count-- {
+		r.Bytes()
 	}
-	return b[:len(b)-len(rest)], rest, ok
+	return b[:len(b)-len(r.Rest)]
 }
 
 // BatchOutcome is what the sender of a batch must know besides the replies.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"unsafe"
 
+	"coordd/internal/varint"
 	"coordd/store"
 )
 
@@ -24,8 +25,7 @@ func EncodeCommand(dst []byte, db int, args []string) []byte {
 	dst = binary.AppendUvarint(dst, uint64(db))
 	dst = binary.AppendUvarint(dst, uint64(len(args)))
 	for _, a := range args {
-		dst = binary.AppendUvarint(dst, uint64(len(a)))
-		dst = append(dst, a...)
+		dst = varint.AppendBytes(dst, a)
 	}
 	return dst
 }
@@ -38,36 +38,18 @@ func DecodeCommand(b []byte) (db int, args []string, err error) {
 
 // DecodeCommandInto is DecodeCommand with a reusable slice.
 func DecodeCommandInto(into []string, b []byte) (db int, args []string, err error) {
-	head, b, ok := cutUvarint(b)
-	if !ok || head >= store.Databases {
+	r := varint.Reader{Rest: b}
+	head, count := r.Uint(), r.Uint()
+	if head >= store.Databases || count == 0 || count > uint64(len(r.Rest)) { // an argument takes a byte at least
 		return 0, nil, errBadCommand
 	}
-	count, b, ok := cutUvarint(b)
-	if !ok || count == 0 || count > uint64(len(b)) { // an argument takes a byte at least
-		return 0, nil, errBadCommand
+	for args = into[:0]; count > 0 && r.Err == nil; count-- {
+		args = append(args, UnsafeString(r.Bytes()))
 	}
-	args = into[:0]
-	for range count {
-		var size uint64
-		size, b, ok = cutUvarint(b)
-		if !ok || size > uint64(len(b)) {
-			return 0, nil, errBadCommand
-		}
-		args = append(args, UnsafeString(b[:size]))
-		b = b[size:]
-	}
-	if len(b) != 0 {
+	if r.Err != nil || r.More() {
 		return 0, nil, errBadCommand
 	}
 	return int(head), args, nil
-}
-
-func cutUvarint(b []byte) (v uint64, rest []byte, ok bool) {
-	v, n := binary.Uvarint(b)
-	if n <= 0 {
-		return 0, nil, false
-	}
-	return v, b[n:], true
 }
 
 // UnsafeString converts b without copying. b must never be written again, which
@@ -79,21 +61,10 @@ func UnsafeString(b []byte) string {
 
 // FirstArgument is what follows the name in an encoded command.
 func FirstArgument(cmd []byte) (db int, arg string, ok bool) {
-	head, b, ok := cutUvarint(cmd)
-	if !ok || head >= store.Databases {
+	r := varint.Reader{Rest: cmd}
+	head, count, _, first := r.Uint(), r.Uint(), r.Bytes(), r.Bytes()
+	if r.Err != nil || head >= store.Databases || count < 2 {
 		return 0, "", false
 	}
-	count, b, ok := cutUvarint(b)
-	if !ok || count < 2 {
-		return 0, "", false
-	}
-	for range 2 {
-		var size uint64
-		size, b, ok = cutUvarint(b)
-		if !ok || size > uint64(len(b)) {
-			return 0, "", false
-		}
-		arg, b = UnsafeString(b[:size]), b[size:]
-	}
-	return int(head), arg, true
+	return int(head), UnsafeString(first), true
 }

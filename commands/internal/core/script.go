@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
+
+	"coordd/internal/varint"
 )
 
 // FromName is the internal command "coordd.from origin command arg...".
@@ -21,22 +23,19 @@ func MayRunScript(cmd []byte) bool {
 }
 
 func commandMayRunScript(cmd []byte) bool {
-	_, cmd, _ = cutUvarint(cmd) // database
-	_, cmd, _ = cutUvarint(cmd) // number of arguments
-	for first := true; ; first = false {
-		size, rest, ok := cutUvarint(cmd)
-		if !ok || size > uint64(len(rest)) {
-			return false
-		}
-		arg := UnsafeString(rest[:size])
+	r := varint.Reader{Rest: cmd}
+	r.Uint() // database
+	r.Uint() // number of arguments
+	for first := true; r.More(); first = false {
+		arg := UnsafeString(r.Bytes())
 		if isScriptCommand(arg) {
 			return true
 		}
 		if first && !strings.HasPrefix(arg, "coordd.") && !strings.EqualFold(arg, "fence") {
 			return false
 		}
-		cmd = rest[size:]
 	}
+	return false
 }
 
 // ScriptPosition is MayRunScript for a command that is not encoded. It returns where the text,
@@ -62,12 +61,8 @@ func isScriptCommand(name string) bool {
 
 // WithOrigin wraps an encoded command in FromName.
 func WithOrigin(cmd []byte, origin string) []byte {
-	db, rest, _ := cutUvarint(cmd)
-	count, rest, _ := cutUvarint(rest)
-	out := make([]byte, 0, len(cmd)+len(FromName)+len(origin)+binary.MaxVarintLen32)
-	out = binary.AppendUvarint(binary.AppendUvarint(out, db), count+2)
-	for _, arg := range [...]string{FromName, origin} {
-		out = append(binary.AppendUvarint(out, uint64(len(arg))), arg...)
-	}
-	return append(out, rest...)
+	r := varint.Reader{Rest: cmd}
+	db, count := r.Uint(), r.Uint()
+	out := varint.AppendUints(make([]byte, 0, len(cmd)+len(FromName)+len(origin)+binary.MaxVarintLen32), db, count+2)
+	return append(varint.AppendBytes(varint.AppendBytes(out, FromName), origin), r.Rest...)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/atomicfile"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/fsm"
@@ -140,7 +141,7 @@ func createGroup(dir, logKind string, self cluster.Member, state *replayed) (_ *
 	if err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
-	return logs, errors.Join(sink.Close(), storage.SyncPath(filepath.Join(dir, "snapshots")), storage.SyncPath(dir))
+	return logs, errors.Join(sink.Close(), atomicfile.Sync(filepath.Join(dir, "snapshots")), atomicfile.Sync(dir))
 }
 
 // completeDir adds the terms, the caller's files and finally node.json to a directory of groups.
@@ -154,7 +155,7 @@ func completeDir(dir *storage.Dir, node storage.NodeFile, term uint64, finish fu
 			return errors.Join(err, stable.Close())
 		}
 	}
-	if err := errors.Join(stable.Close(), finish(dir.Path), storage.SyncPath(filepath.Dir(storage.StablePath(dir.Path))), storage.SyncPath(dir.Path)); err != nil {
+	if err := errors.Join(stable.Close(), finish(dir.Path), atomicfile.Sync(filepath.Dir(storage.StablePath(dir.Path))), atomicfile.Sync(dir.Path)); err != nil {
 		return err
 	}
 	return dir.Update(func(n *storage.NodeFile) { *n = node })

@@ -161,6 +161,7 @@ func (t *Table) HasLeft(ctx context.Context, group uint32, id string) bool {
 // LeftAt asks a group's leader for a committed index at which a node is not in the group.
 func (t *Table) LeftAt(ctx context.Context, group uint32, id string) (index uint64, left bool) {
 	reply, err := t.Route(group).Call(ctx, callLeftAt, []byte(id))
-	index, size := binary.Uvarint(reply)
-	return index, err == nil && size > 0
+	r := varint.Reader{Rest: reply}
+	index = r.Uint()
+	return index, err == nil && r.Err == nil
 }

@@ -32,18 +32,13 @@ func openBolt(path string, o bbolt.Options) (*boltdb.BoltStore, error) {
 // createBolt creates an empty bbolt file atomically. A partial file left by a crash or a
 // failed fsync would look like corruption.
 func createBolt(path string) error {
-	tmp := path + ".tmp"
-	if err := os.RemoveAll(tmp); err != nil {
-		return err
-	}
-	db, err := bbolt.Open(tmp, 0o600, nil)
-	if err != nil {
-		return err
-	}
-	if err := db.Close(); err != nil {
-		return err
-	}
-	return commitTemp(path)
+	return replaceFile(path, func(f *os.File) error {
+		db, err := bbolt.Open(f.Name(), 0o600, nil)
+		if err != nil {
+			return err
+		}
+		return db.Close()
+	})
 }
 
 // Offsets in a bbolt meta page. A file starts with two, which are written alternately.

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/internal/wait"
 )
 
 // JournalDir is the subdirectory of a data directory that holds the Journal.
@@ -38,9 +40,9 @@ type Journal struct {
 	cfg Config
 
 	enabled  atomic.Bool
-	buffered atomic.Int64  // bytes in the groups' buffers
-	dirty    chan struct{} // capacity 1: records were written
-	full     chan struct{} // capacity 1: buffered has reached checkpointBytes
+	buffered atomic.Int64 // bytes in the groups' buffers
+	dirty    wait.Signal  // records were written
+	full     wait.Signal  // buffered has reached checkpointBytes
 
 	writing sync.Mutex // held during a write; guards log, last and err
 	log     *Log       // nil until it is created
@@ -65,7 +67,7 @@ type journalBatch struct {
 func OpenJournal(dataDir string, c Config) (*Journal, error) {
 	j := &Journal{
 		dir: filepath.Join(dataDir, JournalDir), cfg: c,
-		dirty: make(chan struct{}, 1), full: make(chan struct{}, 1),
+		dirty: wait.NewSignal(), full: wait.NewSignal(),
 		groups: map[uint32]*journaledLog{}, unclaimed: map[uint32][]*raft.Log{},
 	}
 	if !c.MustExist {
@@ -202,16 +204,9 @@ func (j *Journal) commit(b *journalBatch) {
 		return
 	}
 	j.last += uint64(len(b.records))
-	signal(j.dirty)
+	j.dirty.Notify()
 	if j.buffered.Load() >= checkpointBytes {
-		signal(j.full)
-	}
-}
-
-func signal(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
+		j.full.Notify()
 	}
 }
 

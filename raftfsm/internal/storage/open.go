@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
+
+	"coordd/internal/atomicfile"
 )
 
 // Config configures a group's storage.
@@ -79,7 +81,7 @@ func openLogDir(dir string, c Config) (*Log, error) {
 
 // syncNewDirs makes dir, its log directory and their entries durable.
 func syncNewDirs(dir string) error {
-	return errors.Join(SyncPath(filepath.Join(dir, "log")), SyncPath(dir), SyncPath(filepath.Dir(dir)))
+	return errors.Join(atomicfile.Sync(filepath.Join(dir, "log")), atomicfile.Sync(dir), atomicfile.Sync(filepath.Dir(dir)))
 }
 
 // logDatabase is the path of the bbolt file that every log of a kind has.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"coordd/internal/atomicfile"
 )
 
 // RecoveringDir is the subdirectory in which a recovery builds the new data directory. It
@@ -43,7 +45,7 @@ func (d *Dir) InstallRecovered(backup string, rename func(from, to string) error
 			}
 		}
 	}
-	if err := errors.Join(SyncPath(backup), SyncPath(d.Path)); err != nil {
+	if err := errors.Join(atomicfile.Sync(backup), atomicfile.Sync(d.Path)); err != nil {
 		return err
 	}
 	for _, name := range slices.Backward(names) {
@@ -51,7 +53,7 @@ func (d *Dir) InstallRecovered(backup string, rename func(from, to string) error
 			return err
 		}
 	}
-	return errors.Join(os.Remove(d.join(RecoveringDir)), SyncPath(d.Path))
+	return errors.Join(os.Remove(d.join(RecoveringDir)), atomicfile.Sync(d.Path))
 }
 
 // surplusGroups returns the directories of groups that the recovered cluster does not have.

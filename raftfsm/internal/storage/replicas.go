@@ -3,6 +3,8 @@ package storage
 import (
 	"maps"
 	"os"
+
+	"coordd/internal/atomicfile"
 )
 
 // Replica is a node's record of a data group that it hosts or once hosted.
@@ -50,5 +52,5 @@ func (d *Dir) RemoveGroup(id uint32) error {
 	if err := os.RemoveAll(d.GroupPath(id)); err != nil {
 		return err
 	}
-	return SyncPath(d.Path)
+	return atomicfile.Sync(d.Path)
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"coordd/internal/atomicfile"
 )
 
 // restoringDir is the subdirectory in which a restore builds the data directory, which may be
@@ -46,7 +48,7 @@ func Populate(path string, build func(*Dir) error) (err error) {
 		return err
 	}
 	for _, p := range created {
-		err = errors.Join(err, SyncPath(filepath.Dir(p)))
+		err = errors.Join(err, atomicfile.Sync(filepath.Dir(p)))
 	}
 	return err
 }
@@ -106,11 +108,11 @@ func (d *Dir) buildAndInstall(build func(*Dir) error) error {
 			err = errors.Join(err, os.Rename(staging.join(name), d.join(name)))
 		}
 	}
-	if err = errors.Join(err, SyncPath(d.Path)); err != nil {
+	if err = errors.Join(err, atomicfile.Sync(d.Path)); err != nil {
 		return err
 	}
 	if err := os.Rename(staging.join(NodeFileName), d.join(NodeFileName)); err != nil {
 		return err
 	}
-	return errors.Join(os.Remove(staging.Path), SyncPath(d.Path))
+	return errors.Join(os.Remove(staging.Path), atomicfile.Sync(d.Path))
 }

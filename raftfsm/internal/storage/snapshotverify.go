@@ -14,6 +14,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
+
+	"coordd/internal/atomicfile"
 )
 
 // SnapshotVersion is the newest snapshot format. A snapshot starts with the four-byte length
@@ -150,7 +152,7 @@ func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken [
 		}
 		if err == nil {
 			// A killed process may have left these directory entries unsynced.
-			if err := errors.Join(SyncPath(f.Path), SyncPath(filepath.Dir(f.Path))); err != nil {
+			if err := errors.Join(atomicfile.Sync(f.Path), atomicfile.Sync(filepath.Dir(f.Path))); err != nil {
 				return newest, nil, err
 			}
 			newest = f.SnapshotMeta
@@ -194,5 +196,5 @@ func (s *SnapshotStore) cleanUp(newest uint64, broken []BrokenSnapshot) error {
 			return err
 		}
 	}
-	return errors.Join(SyncPath(aside), SyncPath(filepath.Join(s.dir, "snapshots")))
+	return errors.Join(atomicfile.Sync(aside), atomicfile.Sync(filepath.Join(s.dir, "snapshots")))
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+
+	"coordd/internal/atomicfile"
 )
 
 // openWAL opens or creates a raft-wal log and recovers it from a crash.
@@ -33,7 +35,7 @@ func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.L
 	if Exists(head) {
 		// A killed process may have left its last change in the page cache only.
 		// The other bbolt files are written, and so synced, whenever they are opened.
-		if err := errors.Join(checkBolt(head), SyncPath(head)); err != nil {
+		if err := errors.Join(checkBolt(head), atomicfile.Sync(head)); err != nil {
 			return nil, err
 		}
 	}

@@ -33,9 +33,9 @@ func encodeInParts(group uint32, req *raft.AppendEntriesRequest) (parts [][]byte
 func encodeRequest(b []byte, group uint32, req *raft.AppendEntriesRequest, appendData func(b, data []byte) []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, group)
 	b = varint.AppendBytes(varint.AppendBytes(b, req.ID), req.Addr)
-	b = appendInts(b, uint64(req.ProtocolVersion), req.Term, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex)
+	b = varint.AppendUints(b, uint64(req.ProtocolVersion), req.Term, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex)
 	for _, e := range req.Entries {
-		b = appendInts(b, e.Index, e.Term, uint64(e.Type), uint64(len(e.Data)))
+		b = varint.AppendUints(b, e.Index, e.Term, uint64(e.Type), uint64(len(e.Data)))
 		b = varint.AppendBytes(appendData(b, e.Data), e.Extensions)
 	}
 	return b
@@ -76,7 +76,7 @@ func encodeResponse(resp *raft.AppendEntriesResponse) []byte {
 	if resp.NoRetryBackoff {
 		flags |= flagNoRetryBackoff
 	}
-	return appendInts(make([]byte, 0, 16), resp.Term, resp.LastLog, flags)
+	return varint.AppendUints(make([]byte, 0, 16), resp.Term, resp.LastLog, flags)
 }
 
 // DecodeResponse reads the reply to an encoded request.
@@ -86,11 +86,4 @@ func DecodeResponse(b []byte) (raft.AppendEntriesResponse, error) {
 	return raft.AppendEntriesResponse{
 		Term: term, LastLog: last, Success: flags&flagSuccess != 0, NoRetryBackoff: flags&flagNoRetryBackoff != 0,
 	}, d.Err
-}
-
-func appendInts(b []byte, values ...uint64) []byte {
-	for _, v := range values {
-		b = binary.AppendUvarint(b, v)
-	}
-	return b
 }
