@@ -19,6 +19,7 @@ import (
 	"coordd/server/internal/inproc"
 	"coordd/server/internal/node"
 	"coordd/server/internal/settings"
+	"coordd/server/internal/shards"
 	"coordd/server/internal/textfile"
 )
 
@@ -151,7 +152,7 @@ func (s *Server) ID() string { return s.node.Raft().ID() }
 // IsLeader reports whether this node believes that it is the Raft leader of the first data
 // group. It gives no mutual exclusion: elect an application leader with client.Election.
 func (s *Server) IsLeader() bool {
-	first := s.node.Raft().Group(1)
+	first := s.node.Raft().Group(shards.First)
 	return !s.stopped() && first != nil && first.Leads()
 }
 

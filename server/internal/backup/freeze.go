@@ -39,8 +39,13 @@ const (
 
 // frozenCluster is one view per group, such that exactly one serves each slot.
 type frozenCluster struct {
-	views []frozen.View // from the first group to the last with slots
+	views []groupView // from the first group to the last with slots
 	ring  ring.Ring
+}
+
+type groupView struct {
+	frozen.View
+	id int
 }
 
 // freezeGroups returns views that contain every write acknowledged before the call. The
@@ -74,19 +79,20 @@ func (s *Service) endExport(cut frozenCluster) {
 
 func (s *Service) freezeOnce(ctx context.Context) (cut frozenCluster, err error) {
 	cut.ring = s.Raft.Map().Ring
-	cut.views = make([]frozen.View, cut.ring.Groups())
-	for i := range cut.views {
-		if err := s.Raft.ReadIndex(ctx, shards.ID(i)); err != nil {
+	cut.views = make([]groupView, cut.ring.Groups())
+	for id, view := range shards.ByID(cut.views) {
+		view.id = id
+		if err := s.Raft.ReadIndex(ctx, id); err != nil {
 			return cut, err
 		}
 	}
 	var calls sync.WaitGroup
 	failures := make([]error, len(cut.views))
-	for i := range cut.views { // a second loop keeps the views close in time
-		if e := s.Raft.Shard(shards.ID(i)).Engine(); e != nil {
-			cut.views[i] = frozen.Take(e)
+	for i, view := range cut.views { // a second loop keeps the views close in time
+		if e := s.Raft.Shard(view.id).Engine(); e != nil {
+			cut.views[i].View = frozen.Take(e)
 		} else {
-			calls.Go(func() { cut.views[i], failures[i] = s.freezeRemote(ctx, shards.ID(i)) })
+			calls.Go(func() { cut.views[i].View, failures[i] = s.freezeRemote(ctx, view.id) })
 		}
 	}
 	calls.Wait()
@@ -95,8 +101,8 @@ func (s *Service) freezeOnce(ctx context.Context) (cut frozenCluster, err error)
 
 // matchesRing is false if slots changed their owner while the views were taken.
 func (c frozenCluster) matchesRing(initial ring.Ring) bool {
-	for i, view := range c.views {
-		id, info := shards.ID(i), view.Info()
+	for _, view := range c.views {
+		id, info := view.id, view.Info()
 		if !info.Restricted {
 			info.Slots = initial.SlotsOf(id)
 		}
@@ -110,7 +116,7 @@ func (c frozenCluster) matchesRing(initial ring.Ring) bool {
 func (c frozenCluster) release() {
 	var releases sync.WaitGroup
 	for _, view := range c.views {
-		if view != nil {
+		if view.View != nil {
 			releases.Go(view.Release)
 		}
 	}

@@ -64,9 +64,9 @@ func NewReader(r io.Reader) (*Reader, error) {
 // slotMap verifies that each slot belongs to one group.
 func (h Header) slotMap() (ring.Ring, error) {
 	var ranges []ring.Range
-	for i, g := range h.Groups {
-		if g.ID != shards.ID(i) {
-			return ring.Ring{}, fmt.Errorf("group %d is missing", shards.ID(i))
+	for id, g := range shards.ByID(h.Groups) {
+		if g.ID != id {
+			return ring.Ring{}, fmt.Errorf("group %d is missing", id)
 		}
 		for _, slots := range g.Slots {
 			ranges = append(ranges, ring.Range{From: slots[0], To: slots[1], Group: g.ID})

@@ -88,17 +88,17 @@ func (s *Service) writeBackup(w io.Writer) error {
 	}
 	defer s.endExport(cut)
 	h.AuthRequired = !s.Users.Open()
-	for i, view := range cut.views {
-		id, info := shards.ID(i), view.Info()
+	for _, view := range cut.views {
+		id, info := view.id, view.Info()
 		h.Keys += info.Keys
 		h.FeatureVersion = max(h.FeatureVersion, info.Position.FeatureVersion)
 		h.Resharded = h.Resharded || info.Restricted
 		h.Groups = append(h.Groups, Group{ID: id, Index: info.Position.Index, Keys: info.Keys, Slots: Slots(cut.ring, id)})
 	}
 	return Write(w, h, registry, func(w io.Writer) error {
-		for i, view := range cut.views {
+		for _, view := range cut.views {
 			if _, err := view.Write(s.paced(w), nil); err != nil {
-				return fmt.Errorf("group %d: %w", shards.ID(i), err)
+				return fmt.Errorf("group %d: %w", view.id, err)
 			}
 		}
 		return nil

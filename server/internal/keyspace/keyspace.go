@@ -95,11 +95,10 @@ func (k *Reader) Counts(groups commands.GroupSet) (total admin.Keyspace) {
 	defer cancel()
 	parts := make([]admin.Keyspace, k.Topology.ActiveGroups())
 	var wg sync.WaitGroup
-	for i := range parts {
-		id := shards.ID(i)
-		count := func() { parts[i], _ = askReplica(ctx, k.Raft, id, keyCountsCall, countKeys, struct{}{}) }
+	for id, part := range shards.ByID(parts) {
+		count := func() { *part, _ = askReplica(ctx, k.Raft, id, keyCountsCall, countKeys, struct{}{}) }
 		switch r, hosted := k.Raft.Replica(id); {
-		case !groups.Has(i), hosted && r.Raft.Replaying():
+		case !shards.Set(groups).Has(id), hosted && r.Raft.Replaying():
 		case hosted:
 			count()
 		case k.Raft.HasLeader(id) || k.Topology.ExpectsLeader(id):

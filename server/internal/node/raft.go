@@ -62,12 +62,13 @@ func (n *Node) newEngine(s *store.Store) *commands.Engine {
 // newMachine opens a replica, possibly before Raft has opened.
 func (n *Node) newMachine(raftID uint32, groups int) raftfsm.Machine {
 	id := int(raftID)
+	index := shards.Index(id)
 	s := n.newStore(id, groups)
 	s.CountFrom(n.started.UnixMilli())
 	e := n.newEngine(s)
 	e.LimitViews(n.budget.Bytes)
-	e.OnMiss(func(missed []any) { n.hub.Missed(shards.Index(id), missed) })
-	n.evictor.Add(evict.Group{Index: shards.Index(id), Log: evictionLog{n.raft.Shard(id), n.raft, id}, Engine: e})
+	e.OnMiss(func(missed []any) { n.hub.Missed(index, missed) })
+	n.evictor.Add(evict.Group{Index: index, Log: evictionLog{n.raft.Shard(id), n.raft, id}, Engine: e})
 	n.raft.Open(id, e)
 	return shards.Machine{Engine: e}
 }
@@ -75,8 +76,9 @@ func (n *Node) newMachine(raftID uint32, groups int) raftfsm.Machine {
 // dropMachine releases a replica that has moved elsewhere. An idle node might not collect its
 // data for minutes.
 func (n *Node) dropMachine(group uint32) {
-	n.raft.Drop(int(group))
-	n.evictor.Drop(shards.Index(int(group)))
+	id := int(group)
+	n.raft.Drop(id)
+	n.evictor.Drop(shards.Index(id))
 	if n.opts.GC != nil {
 		time.AfterFunc(time.Second, n.opts.GC)
 	}

@@ -18,6 +18,7 @@ import (
 	"coordd/commands"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
+	"coordd/server/internal/shards"
 )
 
 const (
@@ -50,11 +51,11 @@ type Ports struct {
 
 // Pressure is what a node is short of. The zero value means that all is well.
 type Pressure struct {
-	Full    commands.GroupSet // the groups that must not grow
-	Lagging bool              // writers outpace eviction
+	Full    shards.Set // the groups that must not grow
+	Lagging bool       // writers outpace eviction
 
 	Shortage commands.Shortage `json:",omitempty"`
-	Short    commands.GroupSet `json:",omitempty"` // the groups that Shortage applies to
+	Short    shards.Set        `json:",omitempty"` // the groups that Shortage applies to
 }
 
 // message is both the request and the reply of statusQuery, which can overtake each other.

@@ -47,9 +47,9 @@ func (m *Monitor) Own() (r peerstatus.Pressure) {
 	return r
 }
 
-func (m *Monitor) hosted() (groups commands.GroupSet) {
+func (m *Monitor) hosted() (groups shards.Set) {
 	for r := range m.Raft.Hosted() {
-		groups |= 1 << shards.Index(r.ID)
+		groups.Add(r.ID)
 	}
 	return groups
 }
@@ -80,7 +80,7 @@ func (m *Monitor) Shortage(group int) commands.Shortage {
 		s = 0
 	}
 	for _, r := range m.Peers() {
-		if all || r.Short.Has(shards.Index(group)) {
+		if all || r.Short.Has(group) {
 			s |= r.Shortage
 		}
 	}
@@ -97,7 +97,7 @@ func (m *Monitor) Full() bool {
 
 // GroupFull reports whether any host of a group is Full.
 func (m *Monitor) GroupFull(group int) bool {
-	full := func(r peerstatus.Pressure) bool { return r.Full.Has(shards.Index(group)) }
+	full := func(r peerstatus.Pressure) bool { return r.Full.Has(group) }
 	return slices.ContainsFunc(m.Peers(), full) || m.Full() && m.hosts(group)
 }
 
@@ -113,7 +113,7 @@ func (m *Monitor) Overfills(from, to int) bool {
 		if r.Shortage&commands.DiskLow != 0 {
 			r.Full |= r.Short
 		}
-		if r.Full.Has(shards.Index(to)) && !r.Full.Has(shards.Index(from)) {
+		if r.Full.Has(to) && !r.Full.Has(from) {
 			return true
 		}
 	}

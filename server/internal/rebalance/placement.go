@@ -174,6 +174,11 @@ func (b *Rebalancer) nextPlacement(state placement.Cluster) raftfsm.Placement {
 	return next
 }
 
+func assignment(p raftfsm.Placement, group int) placement.Assignment {
+	id := uint32(group)
+	return placement.Assignment{Nodes: p.Replicas[id], Preferred: p.Leaders[id]}
+}
+
 // placementState is the planner's input for a cluster that is to use at least that many groups.
 func (b *Rebalancer) placementState(current raftfsm.Placement, groups int) (state placement.Cluster, err error) {
 	state.Replicas = b.Replicas()
@@ -192,7 +197,7 @@ func (b *Rebalancer) placementState(current raftfsm.Placement, groups int) (stat
 	for id := range max(groups, current.Groups) + 1 {
 		info := b.Raft.Info(id)
 		state.Groups = append(state.Groups, placement.Group{
-			Assignment: placement.Assignment{Nodes: current.Replicas[uint32(id)], Preferred: current.Leaders[uint32(id)]},
+			Assignment: assignment(current, id),
 			Voters:     info.Voters, Leader: info.LeaderID,
 			New: id > current.Groups, Empty: id > withSlots, Idle: id > active,
 		})
@@ -217,7 +222,7 @@ func (b *Rebalancer) Describe(r *health.Report) {
 	r.Rebalancing = err != nil || !reflect.DeepEqual(b.nextPlacement(state), current)
 	for id := range r.Groups {
 		g := &r.Groups[id]
-		g.Assigned = current.Replicas[uint32(id)]
+		g.Assigned = assignment(current, id).Nodes
 		g.Adding, g.Removing = b.ReplicaMoves(current, id)
 		r.Rebalancing = r.Rebalancing || len(g.Adding)+len(g.Removing) > 0
 	}
@@ -229,7 +234,7 @@ func (b *Rebalancer) Describe(r *health.Report) {
 
 // ReplicaMoves returns the live nodes that are to get a vote in a group, and the voters that are to lose theirs.
 func (b *Rebalancer) ReplicaMoves(p raftfsm.Placement, group int) (adding, removing []string) {
-	voters, assigned := b.Raft.Info(group).Voters, p.Replicas[uint32(group)]
+	voters, assigned := b.Raft.Info(group).Voters, assignment(p, group).Nodes
 	if len(voters) == 0 && b.Topology.IsLost(group) { // they are unknown, not missing
 		return nil, nil
 	}

@@ -8,6 +8,7 @@
 // Throughout package server a group is an int ID, as in package ring and in what users see:
 // Registry is 0 and data groups count from First. Raft converts it to raftfsm's uint32, and
 // Index and ID to and from the indexes of package commands, which count data groups from 0.
+// ByIndex, ByID and Set do the latter for callbacks, slices and sets.
 package shards
 
 import (

@@ -2,6 +2,7 @@ package shards
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"coordd/commands"
@@ -27,6 +28,23 @@ func ID(index int) int { return index + First }
 func ByIndex[T any](f func(id int) T) func(index int) T {
 	return func(index int) T { return f(ID(index)) }
 }
+
+// ByID yields the elements of a slice that has one for each data group, with the group's ID.
+func ByID[T any](perGroup []T) iter.Seq2[int, *T] {
+	return func(yield func(int, *T) bool) {
+		for i := 0; i < len(perGroup) && yield(ID(i), &perGroup[i]); i++ {
+		}
+	}
+}
+
+// Set is a commands.GroupSet that takes the IDs of data groups.
+type Set commands.GroupSet
+
+// Has reports whether the set contains a group.
+func (s Set) Has(id int) bool { return commands.GroupSet(s).Has(Index(id)) }
+
+// Add adds a group.
+func (s *Set) Add(id int) { *s |= 1 << Index(id) }
 
 // Machine adapts an engine to raftfsm.
 type Machine struct{ *commands.Engine }

@@ -28,9 +28,9 @@ func (v *View) ScopeFor(localAddr string, tls bool) commands.Scope {
 		return nil
 	}
 	scope := &masterScope{view: v, tls: tls, epoch: m.Epoch, terms: make([]uint64, m.Groups)}
-	for index := range scope.terms {
-		if leader, term := v.Raft.Leader(shards.ID(index)); leader != "" {
-			scope.terms[index] = term
+	for id, seen := range shards.ByID(scope.terms) {
+		if leader, term := v.Raft.Leader(id); leader != "" {
+			*seen = term
 		}
 	}
 	return scope
@@ -49,13 +49,13 @@ func StandaloneClients(s *settings.Settings) func(*commands.Client) bool {
 }
 
 // leadership returns the groups with slots that this node leads, and those without a known leader.
-func (v *View) leadership() (led, leaderless commands.GroupSet) {
+func (v *View) leadership() (led, leaderless shards.Set) {
 	for _, id := range v.GroupsWithSlots() {
 		switch leader, _ := v.Raft.Leader(id); leader {
 		case v.Raft.ID():
-			led |= 1 << shards.Index(id)
+			led.Add(id)
 		case "":
-			leaderless |= 1 << shards.Index(id)
+			leaderless.Add(id)
 		}
 	}
 	return led, leaderless
@@ -68,7 +68,7 @@ func (s *masterScope) Groups() commands.GroupSet {
 	if led == 0 {
 		return commands.AllGroups
 	}
-	return led | leaderless
+	return commands.GroupSet(led | leaderless)
 }
 
 func (s *masterScope) AwaitLeaders() {
