@@ -1,8 +1,4 @@
-// Package compat writes docs/reference/COMPATIBILITY.md: every command of Redis 7.4, and
-// whether coordd has it. The page is derived from the table of commands, the
-// refusals and the differences; only the names of Redis's commands are kept
-// here, since no code of coordd knows those that it has not.
-package compat
+package node
 
 import (
 	_ "embed"
@@ -12,14 +8,11 @@ import (
 	"coordd/commands"
 )
 
-//go:embed redis74.txt
-var redis74 string
-
-// awaited names the commands that are being written: neither offered nor
-// refused as yet. It may only shrink.
+// redis74 names the commands of Redis 7.4. The rest of docs/reference/COMPATIBILITY.md derives
+// from the command table, the refusals and the differences.
 //
-//go:embed awaited.txt
-var awaited string
+//go:embed testdata/redis74.txt
+var redis74 string
 
 // command is a line of redis74.txt.
 type command struct{ group, name string }
@@ -45,11 +38,11 @@ func lines(text string) []string {
 	return out
 }
 
-// status is how far a command of Redis is offered.
-type status int
+// support is how far a command of Redis is offered.
+type support int
 
 const (
-	offered status = iota
+	offered support = iota
 	differs
 	refused
 	missing
@@ -74,7 +67,7 @@ func newBook(t *commands.Table) *book {
 }
 
 // judge tells how far a command is offered, and what there is to say about it.
-func (b *book) judge(name string) (status, string) {
+func (b *book) judge(name string) (support, string) {
 	spec := b.table.Lookup(name)
 	container, _, _ := strings.Cut(name, "|")
 	why, isRefused := b.refusals[name]
@@ -99,8 +92,8 @@ func (b *book) judge(name string) (status, string) {
 	return offered, ""
 }
 
-// Missing lists the commands of Redis 7.4 that are neither offered nor refused.
-func Missing(t *commands.Table) []string {
+// missingCommands lists the commands of Redis 7.4 that are neither offered nor refused.
+func missingCommands(t *commands.Table) []string {
 	b := newBook(t)
 	var names []string
 	for _, c := range ofRedis() {
@@ -111,11 +104,8 @@ func Missing(t *commands.Table) []string {
 	return names
 }
 
-// Awaited lists the commands that may be missing.
-func Awaited() []string { return lines(awaited) }
-
-// Stray lists what refusals and differences say of commands that do not exist.
-func Stray(t *commands.Table) []string {
+// strayNotes lists what refusals and differences say of commands that do not exist.
+func strayNotes(t *commands.Table) []string {
 	names := map[string]bool{}
 	for _, c := range ofRedis() {
 		names[c.name] = true

@@ -1,4 +1,4 @@
-package compat
+package node
 
 import (
 	"fmt"
@@ -9,11 +9,11 @@ import (
 	"coordd/commands"
 )
 
-// Page writes docs/reference/COMPATIBILITY.md.
-func Page(t *commands.Table) string {
+// compatibilityText writes docs/reference/COMPATIBILITY.md.
+func compatibilityText(t *commands.Table) string {
 	b := newBook(t)
 	all := ofRedis()
-	count := map[status]int{}
+	count := map[support]int{}
 	for _, c := range all {
 		s, _ := b.judge(c.name)
 		count[s]++
@@ -41,7 +41,7 @@ func Page(t *commands.Table) string {
 	return w.String()
 }
 
-var statusWords = map[status]string{offered: "yes", differs: "differs", refused: "no", missing: "not yet"}
+var statusWords = map[support]string{offered: "yes", differs: "differs", refused: "no", missing: "not yet"}
 
 // writeOwn writes the section on commands that Redis 7.4 does not have.
 func (b *book) writeOwn(w *strings.Builder) {
