@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands/internal/errs"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -24,14 +25,14 @@ func errUnknownCommand(args []string) resp.Reply {
 		}
 		b.WriteString("'" + errs.CText(a, room) + "' ")
 	}
-	return resp.Error(errs.OneLine("ERR unknown command '" + errs.CText(args[0], errs.Shown) +
+	return resp.Error(resputil.OneLine("ERR unknown command '" + errs.CText(args[0], errs.Shown) +
 		"', with args beginning with: " + b.String()))
 }
 
 // errUnknownSubcommand is the answer to a container called with a word it
 // does not know; container and sub are as the client wrote them.
 func errUnknownSubcommand(container, sub string) resp.Reply {
-	return resp.Error(errs.OneLine("ERR unknown subcommand '" + errs.CText(sub, errs.Shown) +
+	return resp.Error(resputil.OneLine("ERR unknown subcommand '" + errs.CText(sub, errs.Shown) +
 		"'. Try " + strings.ToUpper(container) + " HELP."))
 }
 

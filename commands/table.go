@@ -1,8 +1,9 @@
 package commands
 
 import (
+	"cmp"
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 
 	"coordd/commands/internal/coordination/pick"
@@ -71,12 +72,10 @@ func NewTable(groups ...Group) *Table {
 		}
 		t.refused[r.Name] = r
 	}
-	byName := func(list []*Spec) func(i, j int) bool {
-		return func(i, j int) bool { return list[i].Name < list[j].Name }
-	}
-	sort.Slice(t.sorted, byName(t.sorted))
+	byName := func(a, b *Spec) int { return cmp.Compare(a.Name, b.Name) }
+	slices.SortFunc(t.sorted, byName)
 	for _, list := range t.subs {
-		sort.Slice(list, byName(list))
+		slices.SortFunc(list, byName)
 	}
 	return t
 }

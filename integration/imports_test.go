@@ -80,6 +80,9 @@ func ownImport(from, to string, test bool) string {
 	if (to == "internal/wait" || to == "internal/varint") && (a == "raftfsm" || within(a, "commands")) {
 		return ""
 	}
+	if to == "internal/resputil" && within(a, "commands") {
+		return ""
+	}
 	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {
 		return ""
 	}

@@ -16,7 +16,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"coordd/server/internal/inproc"
+	"coordd/server/internal/listen"
 	"coordd/server/internal/node"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
@@ -36,7 +36,7 @@ var (
 type Server struct {
 	node     *node.Node
 	settings settings.Settings
-	listener *inproc.Listener
+	listener *listen.Merged
 
 	stop     context.CancelFunc
 	done     chan struct{} // closed once err is set
@@ -79,7 +79,7 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 		Listener: cfg.Listener, PeerListener: cfg.PeerListener, ClusterListener: cfg.ClusterListener,
 		ClientTLS: cfg.TLSConfig, PeerTLS: cfg.PeerTLSConfig,
 		WrapListener: func(ln net.Listener) net.Listener {
-			s.listener = inproc.Wrap(ln)
+			s.listener = listen.Merge(ln)
 			return s.listener
 		},
 	}

@@ -44,11 +44,7 @@ const maxLine = 64 << 10
 
 func (p *prefixed) Write(b []byte) (int, error) {
 	p.partial = append(p.partial, b...)
-	for {
-		end := bytes.IndexByte(p.partial, '\n')
-		if end < 0 {
-			break
-		}
+	for end := bytes.IndexByte(p.partial, '\n'); end >= 0; end = bytes.IndexByte(p.partial, '\n') {
 		p.console.line(p.name, string(p.partial[:end]))
 		p.partial = p.partial[end+1:]
 	}

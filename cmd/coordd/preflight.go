@@ -37,8 +37,7 @@ func (o localOptions) preflight(nodes []localNode) error {
 func existingGroups(nodes []localNode) (groups int, err error) {
 	for _, n := range nodes {
 		found, err := raftfsm.Founded(n.dir)
-		var broken *raftfsm.DamageError
-		if errors.As(err, &broken) { // that node reports it, and the others can start
+		if errors.As(err, new(*raftfsm.DamageError)) { // that node reports it, and the others can start
 			continue
 		}
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -72,7 +73,7 @@ func (u *Users) setUser(c *commands.Client, args []string) resp.Reply {
 	}
 	rules, bad := joinSelectors(args[3:])
 	if bad != "" {
-		return resp.Error("ERR Unmatched parenthesis in acl selector starting at '" + oneLine(bad) + "'.")
+		return resp.Error("ERR Unmatched parenthesis in acl selector starting at '" + resputil.OneLine(bad) + "'.")
 	}
 	g := u.grammar()
 	reply := u.change(c, args, func(users map[string]*User) (map[string]string, resp.Reply) {
@@ -82,7 +83,7 @@ func (u *Users) setUser(c *commands.Client, args []string) resp.Reply {
 		}
 		for _, rule := range rules {
 			if wrong := g.apply(user, rule); wrong != "" {
-				return nil, resp.Error("ERR Error in ACL SETUSER modifier '" + oneLine(rule) + "': " + wrong)
+				return nil, resp.Error("ERR Error in ACL SETUSER modifier '" + resputil.OneLine(rule) + "': " + wrong)
 			}
 		}
 		return map[string]string{name: user.String()}, resp.Reply{}
@@ -151,7 +152,7 @@ func (u *Users) save(*commands.Client, []string) resp.Reply {
 	case err == ErrNoFile:
 		return resp.Error(noFile)
 	case err != nil:
-		return resp.Error("ERR There was an error trying to save the ACLs: " + oneLine(err.Error()))
+		return resp.Error("ERR There was an error trying to save the ACLs: " + resputil.OneLine(err.Error()))
 	}
 	return resp.OK
 }
@@ -165,11 +166,11 @@ func (u *Users) load(c *commands.Client, args []string) resp.Reply {
 	case err == ErrNoFile:
 		return resp.Error(noFile)
 	case err != nil:
-		return resp.Error("ERR Error loading ACLs: " + oneLine(err.Error()))
+		return resp.Error("ERR Error loading ACLs: " + resputil.OneLine(err.Error()))
 	}
 	loaded, wrong := u.parseFile(file, content)
 	if wrong != "" {
-		return resp.Error("ERR " + oneLine(wrong) + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
+		return resp.Error("ERR " + resputil.OneLine(wrong) + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
 	reply := u.change(c, args, func(users map[string]*User) (map[string]string, resp.Reply) {
 		rules := maps.Clone(loaded)

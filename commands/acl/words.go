@@ -4,10 +4,10 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"slices"
-	"strconv"
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -67,13 +67,7 @@ func (u *Users) getUser(_ *commands.Client, args []string) resp.Reply {
 	if user == nil {
 		return resp.Null
 	}
-	flags, passwords, selectors := []resp.Reply{}, []resp.Reply{}, []resp.Reply{}
-	for _, flag := range user.flags() {
-		flags = append(flags, resp.Bulk(flag))
-	}
-	for _, hash := range user.passwords {
-		passwords = append(passwords, resp.Bulk(hash))
-	}
+	flags, passwords, selectors := resputil.Bulks(user.flags()), resputil.Bulks(user.passwords), []resp.Reply{}
 	for _, s := range user.selectors[1:] {
 		selectors = append(selectors, resp.Map(s.fields()...))
 	}
@@ -100,15 +94,11 @@ func (u *Users) cat(_ *commands.Client, args []string) resp.Reply {
 	default:
 		category := strings.ToLower(args[2])
 		if !slices.Contains(commands.ACLCategories, category) {
-			return resp.Error("ERR Unknown category '" + oneLine(args[2][:min(len(args[2]), 128)]) + "'")
+			return resp.Error("ERR Unknown category '" + resputil.OneLine(args[2][:min(len(args[2]), 128)]) + "'")
 		}
 		names = u.words().members(category)
 	}
-	list := []resp.Reply{}
-	for _, name := range names {
-		list = append(list, resp.Bulk(name))
-	}
-	return resp.Array(list...)
+	return resp.Array(resputil.Bulks(names)...)
 }
 
 func genPass(_ *commands.Client, args []string) resp.Reply {
@@ -118,9 +108,9 @@ func genPass(_ *commands.Client, args []string) resp.Reply {
 		return errSyntaxOf(args[1])
 	}
 	if len(args) == 3 {
-		n, ok := integer(args[2])
+		n, ok := commands.ParseInt(args[2])
 		if !ok {
-			return errNotInteger
+			return resputil.ErrNotInteger
 		}
 		bits = n
 	}
@@ -136,14 +126,14 @@ func genPass(_ *commands.Client, args []string) resp.Reply {
 func (u *Users) dryRun(_ *commands.Client, args []string) resp.Reply {
 	user, words := u.find(args[2]), args[3:]
 	if user == nil {
-		return resp.Error("ERR User '" + oneLine(args[2]) + "' not found")
+		return resp.Error("ERR User '" + resputil.OneLine(args[2]) + "' not found")
 	}
 	spec, refusal := u.cfg.Table().Resolve(words)
 	switch {
 	case spec == nil && strings.HasPrefix(refusal.Str, "ERR wrong number of arguments"):
 		return refusal
 	case spec == nil:
-		return resp.Error("ERR Command '" + oneLine(words[0]) + "' not found")
+		return resp.Error("ERR Command '" + resputil.OneLine(words[0]) + "' not found")
 	case user.judge == nil:
 		return resp.OK
 	}
@@ -169,9 +159,9 @@ func (u *Users) showLog(_ *commands.Client, args []string) resp.Reply {
 		u.log.reset()
 		return resp.OK
 	case len(args) == 3:
-		n, ok := integer(args[2])
+		n, ok := commands.ParseInt(args[2])
 		if !ok {
-			return errNotInteger
+			return resputil.ErrNotInteger
 		}
 		count = n
 	}
@@ -180,18 +170,7 @@ func (u *Users) showLog(_ *commands.Client, args []string) resp.Reply {
 
 func (u *Users) help(*commands.Client, []string) resp.Reply { return u.cfg.Table().Help("acl") }
 
-var errNotInteger = resp.Error("ERR value is not an integer or out of range")
-
 // errSyntaxOf is the answer to a subcommand with too many arguments.
 func errSyntaxOf(sub string) resp.Reply {
-	return resp.Error("ERR unknown subcommand or wrong number of arguments for '" + oneLine(sub[:min(len(sub), 128)]) + "'. Try ACL HELP.")
+	return resp.Error("ERR unknown subcommand or wrong number of arguments for '" + resputil.OneLine(sub[:min(len(sub), 128)]) + "'. Try ACL HELP.")
 }
-
-// integer reads a number as Redis does: no sign, blank or zero too many.
-func integer(text string) (n int64, ok bool) {
-	n, err := strconv.ParseInt(text, 10, 64)
-	return n, err == nil && strconv.FormatInt(n, 10) == text
-}
-
-// oneLine makes a client's bytes fit for an error reply.
-func oneLine(s string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(s) }

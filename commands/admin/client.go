@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -66,7 +67,7 @@ func clientSetInfo(c *commands.Client, args []string) resp.Reply {
 	case "lib-ver":
 		field = func(s *commands.ClientState) *string { return &s.LibVer }
 	default:
-		return resp.Error("ERR Unrecognized option '" + oneLine(args[2]) + "'")
+		return resp.Error("ERR Unrecognized option '" + resputil.OneLine(args[2]) + "'")
 	}
 	if refusal := checkName(args[3], resp.Error("ERR "+args[2]+" cannot contain spaces, newlines or special characters.")); refusal.IsError() {
 		return refusal
@@ -80,7 +81,7 @@ func clientSwitch(set func(s *commands.ClientState, on bool)) func(*commands.Cli
 	return func(c *commands.Client, args []string) resp.Reply {
 		word := strings.ToUpper(args[2])
 		if word != "ON" && word != "OFF" {
-			return errSyntax
+			return resputil.ErrSyntax
 		}
 		c.Change(func(s *commands.ClientState) { set(s, word == "ON") })
 		return resp.OK
@@ -89,7 +90,7 @@ func clientSwitch(set func(s *commands.ClientState, on bool)) func(*commands.Cli
 
 func (a *admin) clientUnblock(_ *commands.Client, args []string) resp.Reply {
 	if len(args) > 4 {
-		return resp.Error("ERR unknown subcommand or wrong number of arguments for '" + oneLine(args[1]) + "'. Try CLIENT HELP.")
+		return resp.Error("ERR unknown subcommand or wrong number of arguments for '" + resputil.OneLine(args[1]) + "'. Try CLIENT HELP.")
 	}
 	withError := false
 	if len(args) == 4 {
@@ -101,10 +102,10 @@ func (a *admin) clientUnblock(_ *commands.Client, args []string) resp.Reply {
 			return resp.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 		}
 	}
-	id, ok := integer(args[2])
+	id, ok := commands.ParseInt(args[2])
 	switch {
 	case !ok:
-		return errNotInteger
+		return resputil.ErrNotInteger
 	case id >= 0 && a.Unblock(uint64(id), withError):
 		return resp.Int(1)
 	}
@@ -154,7 +155,7 @@ func filterClients(all []*commands.Client, filter []string) ([]*commands.Client,
 	case option == "ID" && len(filter) > 1:
 		var listed []*commands.Client
 		for _, arg := range filter[1:] {
-			id, ok := integer(arg)
+			id, ok := commands.ParseInt(arg)
 			if !ok {
 				return nil, errClientID
 			}
@@ -165,5 +166,5 @@ func filterClients(all []*commands.Client, filter []string) ([]*commands.Client,
 		}
 		return listed, resp.Reply{}
 	}
-	return nil, errSyntax
+	return nil, resputil.ErrSyntax
 }

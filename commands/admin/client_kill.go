@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -66,7 +67,7 @@ func end(c, self *commands.Client) {
 // killFilter reads the filters, all of which must fit.
 func (a *admin) killFilter(self *commands.Client, words []string) (wanted func(*commands.Client) bool, refusal resp.Reply) {
 	if len(words)%2 != 0 {
-		return nil, errSyntax
+		return nil, resputil.ErrSyntax
 	}
 	skipMe := true
 	var filters []func(*commands.Client) bool
@@ -89,12 +90,12 @@ func (a *admin) killFilter(self *commands.Client, words []string) (wanted func(*
 		case "SKIPME":
 			word := strings.ToUpper(value)
 			if word != "YES" && word != "NO" {
-				return nil, errSyntax
+				return nil, resputil.ErrSyntax
 			}
 			skipMe = word == "YES"
 			continue
 		default:
-			return nil, errSyntax
+			return nil, resputil.ErrSyntax
 		}
 		if refusal.IsError() {
 			return nil, refusal
@@ -108,7 +109,7 @@ func (a *admin) killFilter(self *commands.Client, words []string) (wanted func(*
 }
 
 func byID(text string) (func(*commands.Client) bool, resp.Reply) {
-	id, ok := integer(text)
+	id, ok := commands.ParseInt(text)
 	if !ok || id < 1 {
 		return nil, resp.Error("ERR client-id should be greater than 0")
 	}
@@ -116,7 +117,7 @@ func byID(text string) (func(*commands.Client) bool, resp.Reply) {
 }
 
 func (a *admin) byAge(text string) (func(*commands.Client) bool, resp.Reply) {
-	seconds, ok := integer(text)
+	seconds, ok := commands.ParseInt(text)
 	switch {
 	case !ok:
 		return nil, resp.Error("ERR maxage is not an integer or out of range")
@@ -130,7 +131,7 @@ func (a *admin) byAge(text string) (func(*commands.Client) bool, resp.Reply) {
 // byUser refuses a user that does not exist.
 func (a *admin) byUser(name string) (func(*commands.Client) bool, resp.Reply) {
 	if !a.Users.Has(name) {
-		return nil, resp.Error("ERR No such user '" + oneLine(name) + "'")
+		return nil, resp.Error("ERR No such user '" + resputil.OneLine(name) + "'")
 	}
 	return func(c *commands.Client) bool {
 		s := c.State()
@@ -150,13 +151,13 @@ func byType(word string) (func(*commands.Client) bool, resp.Reply) {
 	case "master", "replica", "slave": // no connection is of these kinds
 		return func(*commands.Client) bool { return false }, resp.Reply{}
 	}
-	return nil, resp.Error("ERR Unknown client type '" + oneLine(word) + "'")
+	return nil, resp.Error("ERR Unknown client type '" + resputil.OneLine(word) + "'")
 }
 
 func (a *admin) clientPause(_ *commands.Client, args []string) resp.Reply {
 	all := true
 	if len(args) > 4 {
-		return errSyntax
+		return resputil.ErrSyntax
 	}
 	if len(args) == 4 {
 		switch strings.ToUpper(args[3]) {
@@ -171,7 +172,7 @@ func (a *admin) clientPause(_ *commands.Client, args []string) resp.Reply {
 		return refusal
 	}
 	const longest = int64(1 << 40) // milliseconds: more years than anybody waits
-	millis, _ := integer(args[2])
+	millis, _ := commands.ParseInt(args[2])
 	a.Pauses.Pause(time.Duration(min(millis, longest))*time.Millisecond, all)
 	return resp.OK
 }
@@ -196,7 +197,7 @@ func clientReply(c *commands.Client, args []string) resp.Reply {
 			}
 		})
 	default:
-		return errSyntax
+		return resputil.ErrSyntax
 	}
 	return resp.OK
 }

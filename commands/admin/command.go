@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -85,7 +86,7 @@ func (a *admin) commandList(_ *commands.Client, args []string) resp.Reply {
 	wanted := func(*commands.Spec) bool { return true }
 	if len(args) > 2 {
 		if len(args) != 5 || !strings.EqualFold(args[2], "FILTERBY") {
-			return errSyntax
+			return resputil.ErrSyntax
 		}
 		switch by := args[4]; strings.ToUpper(args[3]) {
 		case "MODULE": // there are no modules
@@ -97,7 +98,7 @@ func (a *admin) commandList(_ *commands.Client, args []string) resp.Reply {
 			pattern := strings.ToLower(by)
 			wanted = func(s *commands.Spec) bool { return commands.Match(pattern, s.Name) }
 		default:
-			return errSyntax
+			return resputil.ErrSyntax
 		}
 	}
 	return everyName(a.Table(), wanted)
@@ -132,7 +133,7 @@ func (a *admin) commandGetKeys(_ *commands.Client, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	return resp.Array(bulks(keys)...)
+	return resp.Array(resputil.Bulks(keys)...)
 }
 
 func (a *admin) commandGetKeysAndFlags(_ *commands.Client, args []string) resp.Reply {
@@ -140,7 +141,7 @@ func (a *admin) commandGetKeysAndFlags(_ *commands.Client, args []string) resp.R
 	if refusal.IsError() {
 		return refusal
 	}
-	rows := bulks(keys)
+	rows := resputil.Bulks(keys)
 	for i := range rows {
 		rows[i] = resp.Array(rows[i], keyFlags(a.flagsOfKey(args[2:], i)))
 	}
@@ -155,14 +156,6 @@ func (a *admin) flagsOfKey(args []string, nth int) string {
 	}
 	s, _ := a.Table().Resolve(r.Leased) // it has a key, so it resolves
 	return s.KeyFlags(r.Leased, nth)
-}
-
-func bulks(texts []string) []resp.Reply {
-	out := make([]resp.Reply, len(texts))
-	for i, t := range texts {
-		out[i] = resp.Bulk(t)
-	}
-	return out
 }
 
 func simples(texts []string) []resp.Reply {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -79,21 +80,17 @@ func row(t *commands.Table, s *commands.Spec) resp.Reply {
 			subs.Elems = append(subs.Elems, row(t, sub))
 		}
 	}
-	first, last, step := triple(s.Keys)
 	return resp.Array(
 		resp.Bulk(s.Name),
 		resp.Int(int64(s.Arity)),
 		resp.Set(simples(words(flagWords[:], s.Shown()))...),
-		resp.Int(int64(first)), resp.Int(int64(last)), resp.Int(int64(step)),
+		resp.Int(int64(s.Keys.First)), resp.Int(int64(s.Keys.Last)), resp.Int(int64(s.Keys.Step)),
 		resp.Set(simples(cats)...),
-		resp.Set(bulks(append(words(tipWords[:], s.Flags), tipsByHand[s.Name]...))...),
+		resp.Set(resputil.Bulks(append(words(tipWords[:], s.Flags), tipsByHand[s.Name]...))...),
 		resp.Set(keySpecs(s)...),
 		subs,
 	)
 }
-
-// triple is first, last and step as COMMAND shows them.
-func triple(k commands.Keys) (first, last, step int) { return k.First, k.Last, k.Step }
 
 func keyFlags(flags string) resp.Reply { return resp.Set(simples(strings.Fields(flags))...) }
 

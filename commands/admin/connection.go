@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -57,10 +58,10 @@ func (a *admin) reset(c *commands.Client, _ []string) resp.Reply {
 }
 
 func selectDB(c *commands.Client, args []string) resp.Reply {
-	db, ok := integer(args[1])
+	db, ok := commands.ParseInt(args[1])
 	switch {
 	case !ok:
-		return errNotInteger
+		return resputil.ErrNotInteger
 	case int64(int32(db)) != db:
 		return errIntRange
 	case db < 0 || db >= store.Databases:

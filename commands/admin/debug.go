@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -56,7 +57,7 @@ func (a *admin) debugCommand(c *commands.Client, args []string) resp.Reply {
 			return w.run(a, c, rest)
 		}
 	}
-	return resp.Error("ERR unknown subcommand or wrong number of arguments for '" + oneLine(args[1]) + "'. Try DEBUG HELP.")
+	return resp.Error("ERR unknown subcommand or wrong number of arguments for '" + resputil.OneLine(args[1]) + "'. Try DEBUG HELP.")
 }
 
 // mayDebug goes by enable-debug-command.

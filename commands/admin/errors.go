@@ -4,8 +4,6 @@ import "coordd/resp"
 
 // Error texts of Redis 7.2, byte for byte.
 var (
-	errSyntax       = resp.Error("ERR syntax error")
-	errNotInteger   = resp.Error("ERR value is not an integer or out of range")
 	errIntRange     = resp.Error("ERR value is out of range, value must between -2147483648 and 2147483647")
 	errDBIndex      = resp.Error("ERR DB index is out of range")
 	errNotPositive  = resp.Error("ERR value is out of range, must be positive")

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -11,7 +12,7 @@ func (a *admin) auth(c *commands.Client, args []string) resp.Reply {
 	user, password := commands.DefaultUser, args[1]
 	switch {
 	case len(args) > 3:
-		return errSyntax
+		return resputil.ErrSyntax
 	case len(args) == 3:
 		user, password = args[1], args[2]
 	case a.Users.Passwordless():
@@ -36,7 +37,7 @@ func parseHello(args []string) (g greeting, refusal resp.Reply) {
 	if len(args) == 1 {
 		return g, resp.Reply{}
 	}
-	version, ok := integer(args[1])
+	version, ok := commands.ParseInt(args[1])
 	if !ok {
 		return g, errProtoInt
 	}
@@ -57,7 +58,7 @@ func parseHello(args []string) (g greeting, refusal resp.Reply) {
 			}
 			i++
 		default:
-			return g, resp.Error("ERR Syntax error in HELLO option '" + oneLine(args[i]) + "'")
+			return g, resp.Error("ERR Syntax error in HELLO option '" + resputil.OneLine(args[i]) + "'")
 		}
 	}
 	return g, resp.Reply{}

@@ -38,13 +38,10 @@ func inName(text string) string {
 
 func (a *admin) infoLatencyStats(p *page) {
 	for _, l := range a.Statistics.Latencies() {
-		text := ""
-		for i, at := range l.Points {
-			if i > 0 {
-				text += ","
-			}
-			text += "p" + strconv.FormatFloat(at.Percentile, 'f', -1, 64) + "=" + fmt.Sprintf("%.3f", at.Micros)
+		var points []string
+		for _, at := range l.Points {
+			points = append(points, fmt.Sprintf("p%s=%.3f", strconv.FormatFloat(at.Percentile, 'f', -1, 64), at.Micros))
 		}
-		p.line("latency_percentiles_usec_"+l.Name, text)
+		p.line("latency_percentiles_usec_"+l.Name, strings.Join(points, ","))
 	}
 }

@@ -3,6 +3,8 @@ package admin
 import (
 	"cmp"
 	"fmt"
+
+	"coordd/ring"
 )
 
 func (a *admin) infoReplication(p *page) {
@@ -15,7 +17,7 @@ func (a *admin) infoReplication(p *page) {
 	}
 	p.line("connected_slaves", len(st.Replicas))
 	for i, r := range st.Replicas {
-		host, port := splitAddr(r.Addr)
+		host, port := ring.Node{ClientAddr: r.Addr}.Client()
 		link := st.Links[r.Addr]
 		fmt.Fprintf(p, "slave%d:ip=%s,port=%d,state=%s,offset=%d,lag=%d\r\n",
 			i, host, port, either(link.Syncing, "send_bulk", "online"), r.Offset, int(link.Idle.Seconds()))
@@ -25,7 +27,7 @@ func (a *admin) infoReplication(p *page) {
 }
 
 func infoFollower(p *page, st Status) {
-	host, port := splitAddr(cmp.Or(st.LeaderAddr, st.StandInAddr))
+	host, port := ring.Node{ClientAddr: cmp.Or(st.LeaderAddr, st.StandInAddr)}.Client()
 	up, idle, received := st.LeaderAddr != "", int(st.LeaderLink.Idle.Seconds()), st.Offset
 	if len(st.Groups) > 0 {
 		received = max(received, st.Groups[0].LastLog)

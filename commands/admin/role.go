@@ -2,14 +2,15 @@ package admin
 
 import (
 	"cmp"
-	"net"
 	"strconv"
 	"strings"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/resputil"
 	"coordd/resp"
+	"coordd/ring"
 )
 
 func (a *admin) server() []commands.Spec {
@@ -55,12 +56,12 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 		} else if st.LeaderLink.Syncing {
 			link = "sync"
 		}
-		host, port := splitAddr(cmp.Or(st.LeaderAddr, st.StandInAddr))
+		host, port := ring.Node{ClientAddr: cmp.Or(st.LeaderAddr, st.StandInAddr)}.Client()
 		return resp.Array(resp.Bulk("slave"), resp.Bulk(host), resp.Int(int64(port)), resp.Bulk(link), resp.Int(offset))
 	}
 	replicas := []resp.Reply{}
 	for _, r := range st.Replicas {
-		host, port := splitAddr(r.Addr)
+		host, port := ring.Node{ClientAddr: r.Addr}.Client()
 		replicas = append(replicas, resp.Array(
 			resp.Bulk(host), resp.Bulk(strconv.Itoa(port)), resp.Bulk(strconv.FormatUint(r.Offset, 10))))
 	}
@@ -71,8 +72,8 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 // it on disk; the others get it from the leader, and from any leader to come, as
 // long as they live. So all voters but the one that answers are counted.
 func (a *admin) wait(_ *commands.Client, args []string) resp.Reply {
-	if _, ok := integer(args[1]); !ok {
-		return errNotInteger
+	if _, ok := commands.ParseInt(args[1]); !ok {
+		return resputil.ErrNotInteger
 	}
 	if refusal := checkTimeout(args[2]); refusal.IsError() {
 		return refusal
@@ -81,14 +82,14 @@ func (a *admin) wait(_ *commands.Client, args []string) resp.Reply {
 }
 
 func (a *admin) waitAOF(_ *commands.Client, args []string) resp.Reply {
-	local, ok := integer(args[1])
+	local, ok := commands.ParseInt(args[1])
 	switch {
 	case !ok:
-		return errNotInteger
+		return resputil.ErrNotInteger
 	case local < 0 || local > 1:
 		return errZeroOrOne
 	}
-	if replicas, ok := integer(args[2]); !ok || replicas < 0 {
+	if replicas, ok := commands.ParseInt(args[2]); !ok || replicas < 0 {
 		return errNotPositive
 	}
 	if refusal := checkTimeout(args[3]); refusal.IsError() {
@@ -100,7 +101,7 @@ func (a *admin) waitAOF(_ *commands.Client, args []string) resp.Reply {
 func (a *admin) otherVoters() int64 { return int64(max(a.Cluster.Status(false).Voters-1, 0)) }
 
 func checkTimeout(arg string) resp.Reply {
-	timeout, ok := integer(arg)
+	timeout, ok := commands.ParseInt(arg)
 	switch {
 	case !ok:
 		return errTimeout
@@ -112,22 +113,9 @@ func checkTimeout(arg string) resp.Reply {
 
 func (a *admin) lolwut(_ *commands.Client, args []string) resp.Reply {
 	if len(args) > 2 && strings.EqualFold(args[1], "VERSION") {
-		if _, ok := integer(args[2]); !ok {
-			return errNotInteger
+		if _, ok := commands.ParseInt(args[2]); !ok {
+			return resputil.ErrNotInteger
 		}
 	}
 	return resp.Verbatim("Redis ver. " + RedisVersion + " (coordd " + a.Node().Version + ")\n")
-}
-
-// splitAddr parts host:port; of what is no such thing it makes "" and 0.
-func splitAddr(addr string) (host string, port int) {
-	host, text, err := net.SplitHostPort(addr)
-	if err != nil {
-		return "", 0
-	}
-	port, err = strconv.Atoi(text)
-	if err != nil {
-		return "", 0
-	}
-	return host, port
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -87,7 +88,7 @@ func (a *admin) inBackground() bool {
 func (a *admin) bgSave(_ *commands.Client, args []string) resp.Reply {
 	switch {
 	case len(args) > 2 || len(args) == 2 && !strings.EqualFold(args[1], "SCHEDULE"):
-		return errSyntax
+		return resputil.ErrSyntax
 	case !a.inBackground():
 		return errSaving
 	}
@@ -128,12 +129,12 @@ func (a *admin) shutdown(c *commands.Client, args []string) resp.Reply {
 		case "SAVE", "NOSAVE", "NOW", "FORCE", "ABORT":
 			asked[word] = true
 		default:
-			return errSyntax
+			return resputil.ErrSyntax
 		}
 	}
 	switch {
 	case asked["ABORT"] && len(args) > 2, asked["SAVE"] && asked["NOSAVE"]:
-		return errSyntax
+		return resputil.ErrSyntax
 	case asked["ABORT"]:
 		return resp.Error("ERR No shutdown in progress.")
 	case asked["SAVE"] && a.saves.begin() && a.takeSnapshot() != nil && !asked["FORCE"]:

@@ -60,7 +60,7 @@ func inRig(t *testing.T, name string, f func(r *rig)) {
 
 func (r *rig) checkNothingLeft() {
 	for group := range r.Map().Groups {
-		view(r.Engine(group), func(tx *store.Tx) {
+		r.Engine(group).Inspect(0, func(tx *store.Tx) {
 			tx.On(store.Waiting).Each(func(key string, _ store.Type) bool {
 				r.t.Errorf("group %d still has the record %q", group, key)
 				return true

@@ -30,7 +30,7 @@ func (b *Blocker) Observe(group int, done *commands.Effects) {
 	b.touches.wake(done.Touched)
 	if local := g.replica.Load(); local != nil {
 		if replaced {
-			view(local.Engine, local.readers.readAll)
+			local.Engine.Inspect(0, local.readers.readAll)
 		}
 		local.readers.finishEntry(done)
 	}

@@ -36,7 +36,7 @@ func (b *Blocker) watch(c *commands.Client, g *group, local *replica, db int, sp
 	}
 	reply, started := displaced(), false
 	if g.currentReplica() == local {
-		view(local.Engine, func(tx *store.Tx) {
+		local.Engine.Inspect(0, func(tx *store.Tx) {
 			if started = commands.Serves(tx, spec, args); started {
 				args = local.readers.start(r, pinned(tx.On(db), spec, args))
 			}

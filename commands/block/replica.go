@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
-	"coordd/resp"
 	"coordd/store"
 )
 
@@ -48,15 +47,6 @@ func (g *group) currentReplica() *replica {
 	return current
 }
 
-// view calls f with the state of an engine.
-func view(e *commands.Engine, f func(tx *store.Tx)) {
-	spec := commands.Spec{Name: "coordd.view", Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
-		f(tx)
-		return resp.OK
-	}}
-	e.View(0, 0, 0, &spec, []string{spec.Name})
-}
-
 // hasV2 reports whether the group has reached feature version 2. From then on it does
 // not wait for the engine, which would let a later write overtake the caller.
 func (g *group) hasV2() bool {
@@ -67,6 +57,6 @@ func (g *group) hasV2() bool {
 	if engine == nil {
 		return true // at version 1, every node hosts every group
 	}
-	view(engine, func(tx *store.Tx) { g.v2.Store(tx.Index() > 0 && tx.FeatureVersion() >= store.FeatureV2) })
+	engine.Inspect(0, func(tx *store.Tx) { g.v2.Store(tx.Index() > 0 && tx.FeatureVersion() >= store.FeatureV2) })
 	return g.v2.Load()
 }

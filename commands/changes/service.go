@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/crc32"
@@ -89,9 +90,7 @@ func parseRequest(db int, args []string) (r request, refusal resp.Reply) {
 			return r, errSyntax
 		}
 	}
-	if r.count == 0 {
-		r.count = defaultCount
-	}
+	r.count = cmp.Or(r.count, defaultCount)
 	return r, resp.Reply{}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -27,8 +28,8 @@ func (c *cluster) forget(_ *commands.Client, args []string) resp.Reply {
 	case errors.Is(err, ErrUnknownNode):
 		return errUnknownNode(id)
 	case errors.As(err, &RefusedError{}):
-		return resp.Error("ERR " + oneLine(err.Error()))
+		return resp.Error("ERR " + resputil.OneLine(err.Error()))
 	default:
-		return resp.Error("ERR the node may not have been forgotten, and the command may be repeated: " + oneLine(err.Error()))
+		return resp.Error("ERR the node may not have been forgotten, and the command may be repeated: " + resputil.OneLine(err.Error()))
 	}
 }

@@ -1,9 +1,8 @@
 package cluster
 
 import (
-	"strconv"
-
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -17,10 +16,10 @@ func keySlot(_ *commands.Client, args []string) resp.Reply {
 
 // countKeys counts over the whole cluster: any node answers for any slot.
 func (c *cluster) countKeys(client *commands.Client, args []string) resp.Reply {
-	slot, ok := integer(args[2])
+	slot, ok := commands.ParseInt(args[2])
 	switch {
 	case !ok:
-		return errNotInteger
+		return resputil.ErrNotInteger
 	case slot < 0 || slot >= ring.Slots:
 		return errSlot
 	}
@@ -32,14 +31,14 @@ func (c *cluster) countKeys(client *commands.Client, args []string) resp.Reply {
 }
 
 func (c *cluster) getKeys(client *commands.Client, args []string) resp.Reply {
-	slot, ok := integer(args[2])
+	slot, ok := commands.ParseInt(args[2])
 	if !ok {
-		return errNotInteger
+		return resputil.ErrNotInteger
 	}
-	limit, ok := integer(args[3])
+	limit, ok := commands.ParseInt(args[3])
 	switch {
 	case !ok:
-		return errNotInteger
+		return resputil.ErrNotInteger
 	case slot < 0 || slot >= ring.Slots || limit < 0:
 		return errSlotOrCount
 	case limit == 0:
@@ -55,11 +54,4 @@ func (c *cluster) getKeys(client *commands.Client, args []string) resp.Reply {
 		return errNoLeader
 	}
 	return resp.Array(keys...)
-}
-
-// integer reads a number as strictly as Redis does: no sign but '-', no
-// leading zero, no space.
-func integer(s string) (n int64, ok bool) {
-	n, err := strconv.ParseInt(s, 10, 64)
-	return n, err == nil && strconv.FormatInt(n, 10) == s
 }

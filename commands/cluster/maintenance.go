@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -56,7 +57,7 @@ func (c *cluster) maintain(client *commands.Client, name string, act func(*comma
 
 func changeFailed(err error) resp.Reply {
 	if errors.As(err, &RefusedError{}) {
-		return resp.Error("ERR " + oneLine(err.Error()))
+		return resp.Error("ERR " + resputil.OneLine(err.Error()))
 	}
-	return resp.Error("ERR the change is not confirmed, and the command may be repeated: " + oneLine(err.Error()))
+	return resp.Error("ERR the change is not confirmed, and the command may be repeated: " + resputil.OneLine(err.Error()))
 }

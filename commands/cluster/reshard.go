@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -60,7 +61,7 @@ func jsonReply(result any, err error) resp.Reply {
 		text, err = json.Marshal(result)
 	}
 	if err != nil {
-		return resp.Error("ERR " + oneLine(err.Error()))
+		return resp.Error("ERR " + resputil.OneLine(err.Error()))
 	}
 	return resp.Verbatim(string(text))
 }

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -105,13 +106,10 @@ func (w *words) rewrite(*commands.Client, []string) resp.Reply {
 	case errors.Is(err, ErrNoFile):
 		return resp.Error("ERR The server is running without a config file")
 	case err != nil:
-		return resp.Error("ERR Rewriting config file: " + oneLine(err.Error()))
+		return resp.Error("ERR Rewriting config file: " + resputil.OneLine(err.Error()))
 	}
 	w.Settings.file(changed)
 	return resp.OK
 }
 
 func (w *words) help(*commands.Client, []string) resp.Reply { return w.Table().Help("config") }
-
-// oneLine makes foreign bytes fit for an error reply.
-func oneLine(s string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(s) }

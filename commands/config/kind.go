@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"coordd/commands"
 )
 
 // A kind reads a value as a client writes it and returns it as CONFIG GET shows
@@ -25,9 +27,9 @@ func yesNo(text, _ string) (value, wrong string) {
 // number is a whole number within bounds.
 func number(least, most int64) kind {
 	return func(text, _ string) (value, wrong string) {
-		n, err := strconv.ParseInt(text, 10, 64)
+		n, ok := commands.ParseInt(text)
 		switch {
-		case err != nil || strconv.FormatInt(n, 10) != text:
+		case !ok:
 			return "", "argument couldn't be parsed into an integer"
 		case n < least || n > most:
 			return "", outOfBounds(least, most)

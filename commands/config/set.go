@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -97,7 +98,7 @@ func (w *words) prepare(changes []change, here, everywhere map[string]string) (f
 // name finds the settings that are named.
 func (w *words) name(pairs []string) ([]change, resp.Reply) {
 	if len(pairs)%2 != 0 {
-		return nil, resp.Error("ERR syntax error")
+		return nil, resputil.ErrSyntax
 	}
 	var changes []change
 	for i := 0; i < len(pairs); i += 2 {
@@ -105,7 +106,7 @@ func (w *words) name(pairs []string) ([]change, resp.Reply) {
 		again := func(c change) bool { return strings.EqualFold(c.asked, pairs[i]) }
 		switch {
 		case !known:
-			return nil, resp.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + oneLine(pairs[i]) + "'")
+			return nil, resp.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + resputil.OneLine(pairs[i]) + "'")
 		case p.is == immutable:
 			return nil, failed(pairs[i], "can't set immutable config")
 		case slices.ContainsFunc(changes, again):
@@ -118,7 +119,7 @@ func (w *words) name(pairs []string) ([]change, resp.Reply) {
 
 // failed is the answer to a setting that is not changed.
 func failed(name, why string) resp.Reply {
-	return resp.Error("ERR CONFIG SET failed (possibly related to argument '" + oneLine(name) + "') - " + oneLine(why))
+	return resp.Error("ERR CONFIG SET failed (possibly related to argument '" + resputil.OneLine(name) + "') - " + resputil.OneLine(why))
 }
 
 // setHere changes settings of this node.

@@ -2,6 +2,7 @@ package observe
 
 import (
 	"cmp"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -168,11 +169,7 @@ func (r *Recorder) Reset() {
 // each calls f for the counters of every command, by name.
 func (r *Recorder) each(f func(name string, s *stat)) {
 	r.statOf(nil)
-	specs := make([]*commands.Spec, 0, len(r.stats))
-	for spec := range r.stats {
-		specs = append(specs, spec)
-	}
-	slices.SortFunc(specs, func(a, b *commands.Spec) int { return cmp.Compare(a.Name, b.Name) })
+	specs := slices.SortedFunc(maps.Keys(r.stats), func(a, b *commands.Spec) int { return cmp.Compare(a.Name, b.Name) })
 	for _, spec := range specs {
 		f(spec.Name, r.stats[spec])
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -104,10 +105,7 @@ func (r *Recorder) slowGet(_ *commands.Client, args []string) resp.Reply {
 	}
 	rows := []resp.Reply{}
 	for _, e := range l.entries[:count] {
-		words := make([]resp.Reply, len(e.args))
-		for i, arg := range e.args {
-			words[i] = resp.Bulk(arg)
-		}
+		words := resputil.Bulks(e.args)
 		rows = append(rows, resp.Array(resp.Int(e.id), resp.Int(e.at.Unix()), resp.Int(e.micros), resp.Array(words...), resp.Bulk(e.addr), resp.Bulk(e.name)))
 	}
 	return resp.Array(rows...)

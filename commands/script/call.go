@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script/lua"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -267,7 +268,7 @@ func (r *run) choose(arg string) resp.Reply {
 	db, err := strconv.Atoi(arg)
 	switch {
 	case err != nil:
-		return errNotInteger
+		return resputil.ErrNotInteger
 	case db < 0 || db >= commands.Databases:
 		return resp.Error("ERR DB index is out of range")
 	}

@@ -3,12 +3,12 @@ package script
 import (
 	"strings"
 
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
 // Error texts of Redis 7.2, byte for byte.
 var (
-	errNotInteger   = resp.Error("ERR value is not an integer or out of range")
 	errKeysNegative = resp.Error("ERR Number of keys can't be negative")
 	errKeysTooMany  = resp.Error("ERR Number of keys can't be greater than number of args")
 	errNoScript     = resp.Error("NOSCRIPT No matching script. Please use EVAL.")
@@ -34,12 +34,9 @@ const (
 	textAllGroups = "This command concerns all groups of keys, which no script spans"
 )
 
-// oneLine makes a client's bytes fit for an error reply.
-func oneLine(s string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(s) }
-
 // failure is an error reply of a text that holds a client's bytes. As in Redis it
 // ends at a zero byte.
 func failure(text string) resp.Reply {
 	text, _, _ = strings.Cut(text, "\x00")
-	return resp.Error(oneLine(text))
+	return resp.Error(resputil.OneLine(text))
 }

@@ -3,10 +3,10 @@ package script
 import (
 	"crypto/sha1"
 	"encoding/hex"
-	"strconv"
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -77,22 +77,16 @@ func (h *host) runScript(tx *store.Tx, s *script, sha string, keys, rest []strin
 
 // cutKeys parts what follows the script, "numkeys key ... arg ...".
 func cutKeys(args []string) (keys, rest []string, refusal resp.Reply) {
-	n, ok := integer(args[2])
+	n, ok := commands.ParseInt(args[2])
 	switch {
 	case !ok:
-		return nil, nil, errNotInteger
+		return nil, nil, resputil.ErrNotInteger
 	case n > int64(len(args)-3):
 		return nil, nil, errKeysTooMany
 	case n < 0:
 		return nil, nil, errKeysNegative
 	}
 	return args[3 : 3+n], args[3+n:], resp.Reply{}
-}
-
-// integer parses an argument as strictly as Redis does.
-func integer(arg string) (int64, bool) {
-	n, err := strconv.ParseInt(arg, 10, 64)
-	return n, err == nil && strconv.FormatInt(n, 10) == arg
 }
 
 // keysAfterCount finds the keys for routing.

@@ -7,6 +7,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/script/lua"
 	"coordd/commands/trait"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 	"coordd/store/rdb"
@@ -52,7 +53,7 @@ func (h *host) callFunction(tx *store.Tx, args []string, readOnly bool) resp.Rep
 	}
 	keys, rest, refusal := cutKeys(args)
 	switch {
-	case refusal.Str == errNotInteger.Str:
+	case refusal.Str == resputil.ErrNotInteger.Str:
 		return errNumKeys
 	case refusal.IsError():
 		return refusal

@@ -35,11 +35,7 @@ func setLimits(tx *store.Tx, args []string) resp.Reply {
 // LimitsOf returns the limits in effect in a group, and whether its feature version
 // allows changing them.
 func LimitsOf(e *commands.Engine) (l lua.Limits, settable bool) {
-	read := commands.Spec{Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
-		l, settable = limitsAt(tx), isV2(tx)
-		return resp.OK
-	}}
-	e.View(0, 0, 0, &read, []string{setLimitsName})
+	e.Inspect(0, func(tx *store.Tx) { l, settable = limitsAt(tx), isV2(tx) })
 	return l, settable
 }
 

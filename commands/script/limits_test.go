@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"coordd/internal/resputil"
 )
 
 func TestGarbageDoesNotCountAsMemory(t *testing.T) {
@@ -99,7 +101,7 @@ func TestInfoAndWait(t *testing.T) {
 	r.expect("return redis.call('info', 'memory')", `""`)
 	r.expect("return redis.call('wait', 5, 0)", "(integer) 0")
 	r.expect("return redis.pcall('wait', 1, -1)", "(error) ERR timeout is negative")
-	r.expect("return redis.pcall('wait', 'x', 0)", "(error) "+errNotInteger.Str)
+	r.expect("return redis.pcall('wait', 'x', 0)", "(error) "+resputil.ErrNotInteger.Str)
 }
 
 // The numbers were measured on Redis 7.2.

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands/script/lua"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -138,13 +139,13 @@ func (r *run) tableReply(m *lua.Machine, t *lua.Table, level int) resp.Reply {
 	}
 	if s, ok := t.Get("ok").(string); ok {
 		s, _, _ = strings.Cut(s, "\x00") // as in Redis
-		return resp.Simple(oneLine(s))
+		return resp.Simple(resputil.OneLine(s))
 	}
 	if f, ok := t.Get("double").(float64); ok {
 		return resp.Double(f)
 	}
 	if s, ok := t.Get("big_number").(string); ok {
-		return resp.Reply{Kind: resp.BigNumberKind, Str: oneLine(s)}
+		return resp.Reply{Kind: resp.BigNumberKind, Str: resputil.OneLine(s)}
 	}
 	if text, ok := t.Get("verbatim_string").(*lua.Table); ok {
 		_, formatted := text.Get("format").(string)

@@ -3,9 +3,9 @@ package sentinel
 import (
 	"fmt"
 	"net"
-	"strconv"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -29,7 +29,7 @@ func (s *sentinel) failover(v view) resp.Reply {
 		return errNoReplica
 	}
 	if err := s.Failover(); err != nil {
-		return resp.Error("ERR the master was not changed: " + oneLine(err.Error()))
+		return resp.Error("ERR the master was not changed: " + resputil.OneLine(err.Error()))
 	}
 	return resp.OK
 }
@@ -38,8 +38,8 @@ func (s *sentinel) failover(v view) resp.Reply {
 // and epoch 0.
 func (s *sentinel) isDown(client *commands.Client, args []string) resp.Reply {
 	for _, number := range []string{args[3], args[4]} {
-		if n, err := strconv.ParseInt(number, 10, 64); err != nil || strconv.FormatInt(n, 10) != number {
-			return errNotInteger
+		if _, ok := commands.ParseInt(number); !ok {
+			return resputil.ErrNotInteger
 		}
 	}
 	down := int64(0)

@@ -8,8 +8,6 @@ import (
 
 // Error texts of Redis 7.2, byte for byte.
 var (
-	errSyntax       = resp.Error("ERR syntax error")
-	errNotInteger   = resp.Error("ERR value is not an integer or out of range")
 	errTwoRedirects = resp.Error("ERR A client can only redirect to a single other client")
 	errNoTarget     = resp.Error("ERR The client ID you want redirect to does not exist")
 	errPrefixAlone  = resp.Error("ERR PREFIX option requires BCAST mode to be enabled")

@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -331,10 +332,4 @@ func (t *Tracker) tell(who *tracked, keys []string, author string) {
 	t.send(who, keyList(keys), author)
 }
 
-func keyList(keys []string) resp.Reply {
-	list := make([]resp.Reply, len(keys))
-	for i, key := range keys {
-		list[i] = resp.Bulk(key)
-	}
-	return resp.Array(list...)
-}
+func keyList(keys []string) resp.Reply { return resp.Array(resputil.Bulks(keys)...) }

@@ -2,11 +2,11 @@ package tracking
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -37,9 +37,9 @@ func (t *Tracker) parse(args []string) (o options, refusal resp.Reply) {
 			if o.redirect != 0 {
 				return o, errTwoRedirects
 			}
-			n, err := strconv.ParseInt(args[i], 10, 64)
-			if err != nil || strconv.FormatInt(n, 10) != args[i] {
-				return o, errNotInteger
+			n, ok := commands.ParseInt(args[i])
+			if !ok {
+				return o, resputil.ErrNotInteger
 			}
 			if o.redirect = n; t.cfg.Find(n) == nil {
 				return o, errNoTarget
@@ -56,7 +56,7 @@ func (t *Tracker) parse(args []string) (o options, refusal resp.Reply) {
 		case word == "NOLOOP":
 			o.noLoop = true
 		default:
-			return o, errSyntax
+			return o, resputil.ErrSyntax
 		}
 	}
 	return o, resp.Reply{}
@@ -96,7 +96,7 @@ func (t *Tracker) tracking(c *commands.Client, args []string) resp.Reply {
 		c.Change(func(s *commands.ClientState) { s.Tracking = commands.Tracking{} })
 		return resp.OK
 	}
-	return errSyntax
+	return resputil.ErrSyntax
 }
 
 // on begins to track, or adds to the prefixes of a client that does.
@@ -185,7 +185,7 @@ func caching(c *commands.Client, args []string) resp.Reply {
 			return errCachingNo
 		}
 	default:
-		return errSyntax
+		return resputil.ErrSyntax
 	}
 	c.Change(func(s *commands.ClientState) { s.Tracking.Caching = true })
 	return resp.OK

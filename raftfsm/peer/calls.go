@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -83,21 +84,17 @@ var errBusy = fmt.Errorf("%w: too many pending requests", ErrLost)
 
 // Call asks a node and waits for its answer, at most timeout (0: 5 s).
 func (c *Caller) Call(to Addressee, v Verb, body []byte, timeout time.Duration) ([]byte, error) {
-	if timeout == 0 {
-		timeout = callTimeout
-	}
+	timeout = cmp.Or(timeout, callTimeout)
 	type answer struct {
 		body []byte
 		err  error
 	}
 	ch := make(chan answer, 1)
 	c.Go(to, v, body, func(b []byte, err error) { ch <- answer{b, err} })
-	t := time.NewTimer(timeout)
-	defer t.Stop()
 	select {
 	case a := <-ch:
 		return a.body, a.err
-	case <-t.C:
+	case <-time.After(timeout):
 		return nil, fmt.Errorf("%w: %s did not answer within %v", ErrLost, to.Addr, timeout)
 	}
 }

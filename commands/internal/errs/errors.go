@@ -3,6 +3,7 @@ package errs
 import (
 	"strings"
 
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -10,8 +11,8 @@ import (
 // Error replies. Clients match on these texts, and all nodes must agree on them.
 var (
 	WrongType       = resp.Error("WRONGTYPE Operation against a key holding the wrong kind of value")
-	Syntax          = resp.Error("ERR syntax error")
-	NotInteger      = resp.Error("ERR value is not an integer or out of range")
+	Syntax          = resputil.ErrSyntax
+	NotInteger      = resputil.ErrNotInteger
 	NotFloat        = resp.Error("ERR value is not a valid float")
 	NotPositive     = resp.Error("ERR value is out of range, must be positive")
 	OutOfRange      = resp.Error("ERR value is out of range")
@@ -60,11 +61,6 @@ func CText(s string, limit int) string {
 	return s[:min(len(s), limit)]
 }
 
-// OneLine removes line breaks, which would end an error reply, from client input.
-func OneLine(s string) string {
-	return strings.NewReplacer("\r", " ", "\n", " ").Replace(s)
-}
-
 // FromStore converts a store error to a reply. Anything other than a wrong type is a
 // broken invariant and stops the node.
 func FromStore(err error) resp.Reply {
@@ -76,7 +72,7 @@ func FromStore(err error) resp.Reply {
 
 // Printable formats a client's argument for an error message.
 func Printable(word string) string {
-	return "'" + OneLine(word[:min(len(word), Shown)]) + "'"
+	return "'" + resputil.OneLine(word[:min(len(word), Shown)]) + "'"
 }
 
 // Option is the reply to an unexpected argument of one of coordd's own commands. It

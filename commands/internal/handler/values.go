@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/resp"
 	"coordd/store"
 )
 
@@ -14,6 +16,18 @@ func DeleteKey(tx *store.Tx, key string) bool {
 	}
 	core.Notify(tx, core.GenericEvents, "del", key)
 	return true
+}
+
+// WithValue returns the handler of a command that only reads the value of its first key. open is
+// the method of store.Tx for the value's type. For a missing key, read gets nil.
+func WithValue[V any](open func(*store.Tx, string) (V, error), read func(v V, args []string) resp.Reply) func(*store.Tx, []string) resp.Reply {
+	return func(tx *store.Tx, args []string) resp.Reply {
+		v, err := open(tx, args[1])
+		if err != nil {
+			return errs.FromStore(err)
+		}
+		return read(v, args)
+	}
 }
 
 // MustCutUvarint splits a leading uvarint off stored state, and panics if there is

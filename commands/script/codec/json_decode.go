@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -43,9 +44,7 @@ func jsonDecode(c *lua.Call, s *jsonSettings) {
 
 func (d *jsonDecoder) expected(what string) {
 	found := d.kind
-	if found == "" {
-		found = d.wrong
-	}
+	found = cmp.Or(found, d.wrong)
 	d.c.Errorf("Expected %s but found %s at character %d", what, found, d.from+1)
 }
 

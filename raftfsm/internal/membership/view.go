@@ -36,7 +36,6 @@ type Groups interface {
 	Servers(group uint32) []cluster.Server
 	Nodes() map[string]cluster.Member
 	Placed() bool
-	DataGroups() int
 	ConfirmQuorum(ctx context.Context, group uint32) error
 	HasLeft(ctx context.Context, group uint32, id string) bool
 }

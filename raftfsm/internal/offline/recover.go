@@ -69,8 +69,7 @@ func (r *Recovery) gather(others []string) error {
 	}
 	r.checkNode()
 	if _, err := storage.ReadNodeFile(r.dataDir.Path); err != nil {
-		var newer *storage.VersionError
-		if errors.As(err, &newer) {
+		if errors.As(err, new(*storage.VersionError)) {
 			return err
 		}
 	}

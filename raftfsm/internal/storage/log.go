@@ -115,8 +115,7 @@ func (l *Log) GetLog(index uint64, log *raft.Log) error {
 	}
 	l.mu.RUnlock()
 	err := l.ReadFromDisk(index, log)
-	var broken *DamageError
-	if errors.As(err, &broken) {
+	if errors.As(err, new(*DamageError)) {
 		l.fatal(err) // it must not be replicated or applied
 	}
 	return err

@@ -146,8 +146,7 @@ func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken [
 			continue
 		}
 		err := s.Check(&f)
-		var newer *VersionError
-		if errors.As(err, &newer) {
+		if errors.As(err, new(*VersionError)) {
 			return newest, nil, err
 		}
 		if err == nil {

@@ -14,6 +14,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/admin"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/server/internal/frozen"
 	"coordd/server/internal/settings"
@@ -123,7 +124,7 @@ func (s *Service) Specs() commands.Group {
 // dumpAll sends a backup file as any number of bulk strings, followed by OK or an error.
 func (s *Service) dumpAll(c *commands.Client, args []string) resp.Reply {
 	if !strings.EqualFold(args[1], "stream") {
-		return resp.Error("ERR syntax error")
+		return resputil.ErrSyntax
 	}
 	began := time.Now()
 	if refusal := s.Authorize(c, args); refusal.IsError() {

@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/rdb"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/server/internal/export"
 )
@@ -17,7 +18,7 @@ const noReplicas = "ERR Redis cannot be a replica of coordd, which replicates th
 
 func replconf(c *commands.Client, args []string) resp.Reply {
 	if len(args)%2 == 0 {
-		return resp.Error("ERR syntax error")
+		return resputil.ErrSyntax
 	}
 	for pair := range slices.Chunk(args[1:], 2) {
 		switch value := pair[1]; strings.ToLower(pair[0]) {

@@ -1,4 +1,4 @@
-// Package certs loads TLS certificates and sets up peer authentication.
+// Package certs loads TLS certificates and sets up mutual TLS between nodes.
 //
 // Each reload creates a new TLS configuration, so a resumed session cannot outlive its CA.
 package certs

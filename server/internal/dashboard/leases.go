@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -22,14 +23,14 @@ func leases(r request) (any, error) {
 		}
 		reply.Elems[1].Elems = slices.DeleteFunc(reply.Elems[1].Elems, func(lease resp.Reply) bool {
 			steps := maxMatchSteps
-			return !commands.MatchWithin(match, field(lease, "name").Str, &steps) && !commands.MatchWithin(match, field(lease, "id").Str, &steps)
+			return !commands.MatchWithin(match, resputil.Field(lease, "name").Str, &steps) && !commands.MatchWithin(match, resputil.Field(lease, "id").Str, &steps)
 		})
 		return reply, nil
 	})
 	p := page{[]any{}, cursor}
 	for _, lease := range found {
-		id, item := field(lease, "id").Str, toObject(lease)
-		item["id"], item["name"] = id, display(cmp.Or(field(lease, "name").Str, id))
+		id, item := resputil.Field(lease, "id").Str, toObject(lease)
+		item["id"], item["name"] = id, display(cmp.Or(resputil.Field(lease, "name").Str, id))
 		p.Items = append(p.Items, item)
 	}
 	return p, err
@@ -49,12 +50,12 @@ func leaseAttachments(r request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	attached := field(info, "attached").Elems
+	attached := resputil.Field(info, "attached").Elems
 	result := struct {
 		page
 		Notice string `json:"notice,omitempty"`
 	}{page: page{[]any{}, offsetCursor(to, len(attached))}}
-	if total := field(info, "attachments").Int; total > int64(len(attached)) {
+	if total := resputil.Field(info, "attachments").Int; total > int64(len(attached)) {
 		result.Notice = fmt.Sprintf("Only %d of %d attachments are listed.", len(attached), total)
 	}
 	for _, a := range attached[min(from, len(attached)):min(to, len(attached))] {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -71,7 +72,7 @@ func (r request) collect(call func(cursor, match, count string) (resp.Reply, err
 		count = min(count*4, maxScanCount)
 	}
 	slices.SortFunc(found, func(a, b resp.Reply) int {
-		return cmp.Or(cmp.Compare(field(a, "name").Str, field(b, "name").Str), cmp.Compare(field(a, "ticket").Int, field(b, "ticket").Int))
+		return cmp.Or(cmp.Compare(resputil.Field(a, "name").Str, resputil.Field(b, "name").Str), cmp.Compare(resputil.Field(a, "ticket").Int, resputil.Field(b, "ticket").Int))
 	})
 	return found, cursor, nil
 }
@@ -107,9 +108,9 @@ func deadItems(r request) (any, error) {
 		return nil, err
 	}
 	var items resp.Reply
-	total := int(field(info, "dead").Int)
+	total := int(resputil.Field(info, "dead").Int)
 	if total > 0 {
-		items, err = r.do("LRANGE", field(info, "dead-list").Str, strconv.Itoa(from), strconv.Itoa(to-1))
+		items, err = r.do("LRANGE", resputil.Field(info, "dead-list").Str, strconv.Itoa(from), strconv.Itoa(to-1))
 	}
 	return page{toList(items.Elems), offsetCursor(to, total)}, err
 }

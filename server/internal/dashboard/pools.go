@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -27,9 +28,9 @@ func pools(r request) (any, error) {
 	p, budget := page{[]any{}, cursor}, int64(maxHealthMembers)
 	for _, pool := range found {
 		item := toObject(pool)
-		if cost := field(pool, "members").Int + poolCost; cost <= budget {
+		if cost := resputil.Field(pool, "members").Int + poolCost; cost <= budget {
 			budget -= cost
-			if info, err := r.do("PICKINFO", field(pool, "name").Str); err == nil {
+			if info, err := r.do("PICKINFO", resputil.Field(pool, "name").Str); err == nil {
 				item["states"] = countStates(info)
 			}
 		}
@@ -41,7 +42,7 @@ func pools(r request) (any, error) {
 func countStates(info resp.Reply) map[string]int {
 	states := map[string]int{"up": 0, "down": 0, "drained": 0}
 	for member := range slices.Chunk(info.Elems, 2) {
-		states[field(member[1], "state").Str]++
+		states[resputil.Field(member[1], "state").Str]++
 	}
 	return states
 }
@@ -65,24 +66,24 @@ func poolMembers(r request) (any, error) {
 	var weights, picks float64
 	for _, m := range members {
 		weights += eligibleWeight(m[1])
-		picks += float64(field(m[1], "picks").Int)
+		picks += float64(resputil.Field(m[1], "picks").Int)
 	}
 	p := page{[]any{}, offsetCursor(to, len(members))}
 	for _, m := range members[min(from, len(members)):min(to, len(members))] {
 		item := toObject(m[1])
 		item["name"] = display(m[0].Str)
 		item["target"] = fraction(eligibleWeight(m[1]), weights)
-		item["actual"] = fraction(float64(field(m[1], "picks").Int), picks)
+		item["actual"] = fraction(float64(resputil.Field(m[1], "picks").Int), picks)
 		p.Items = append(p.Items, item)
 	}
 	return p, nil
 }
 
 func eligibleWeight(member resp.Reply) float64 {
-	if field(member, "state").Str != "up" {
+	if resputil.Field(member, "state").Str != "up" {
 		return 0
 	}
-	return field(member, "weight").Float
+	return resputil.Field(member, "weight").Float
 }
 
 // fraction avoids NaN, which JSON cannot hold.

@@ -71,16 +71,6 @@ func toObject(m resp.Reply) map[string]any {
 	return object
 }
 
-// field returns a value of a map reply, or the zero Reply.
-func field(m resp.Reply, name string) resp.Reply {
-	for i := 0; i+1 < len(m.Elems); i += 2 {
-		if m.Elems[i].Str == name {
-			return m.Elems[i+1]
-		}
-	}
-	return resp.Reply{}
-}
-
 // key returns the key that the id parameter names.
 func (r request) key() (string, error) {
 	key, err := base64.RawURLEncoding.DecodeString(r.FormValue("id"))

@@ -3,18 +3,18 @@ package listen
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
+	"sync"
 )
 
-// mergedListener accepts from two listeners and has the address of the first. Its
-// goroutines end with Close.
-type mergedListener struct {
-	net.Listener
-	second   net.Listener
+// Merged accepts the connections of several listeners, and those made by Dial. It has the
+// address of the first.
+type Merged struct {
+	all      []net.Listener
 	accepted chan accepted
-	open     context.Context
-	stop     context.CancelFunc
+	closed   chan struct{}
+	once     sync.Once
+	loops    sync.WaitGroup // one for each listener; they end with Close
 }
 
 type accepted struct {
@@ -22,42 +22,65 @@ type accepted struct {
 	err  error
 }
 
+// Merge takes ownership of one or more listeners.
+func Merge(all ...net.Listener) *Merged {
+	m := &Merged{all: all, accepted: make(chan accepted), closed: make(chan struct{})}
+	for _, ln := range all {
+		m.loops.Go(func() {
+			for {
+				conn, err := ln.Accept()
+				if m.deliver(context.Background(), accepted{conn, err}) != nil {
+					return
+				}
+			}
+		})
+	}
+	return m
+}
+
 // mergeListeners joins two listeners, either of which may be nil.
 func mergeListeners(first, second net.Listener) net.Listener {
 	if first == nil || second == nil {
 		return cmp.Or(first, second)
 	}
-	m := &mergedListener{Listener: first, second: second, accepted: make(chan accepted)}
-	m.open, m.stop = context.WithCancel(context.Background())
-	go m.forward(first)
-	go m.forward(second)
-	return m
+	return Merge(first, second)
 }
 
-func (m *mergedListener) forward(ln net.Listener) {
-	for {
-		conn, err := ln.Accept()
-		select {
-		case m.accepted <- accepted{conn, err}:
-		case <-m.open.Done():
-			if err == nil {
-				_ = conn.Close() // it was never used
-			}
-			return
-		}
+// deliver passes a to Accept, or closes its connection.
+func (m *Merged) deliver(ctx context.Context, a accepted) (err error) {
+	select {
+	case m.accepted <- a:
+		return nil
+	case <-m.closed:
+		err = net.ErrClosed
+	case <-ctx.Done():
+		err = ctx.Err()
 	}
+	if a.err == nil {
+		_ = a.conn.Close() // it was never used
+	}
+	return err
 }
 
-func (m *mergedListener) Accept() (net.Conn, error) {
+// Addr implements net.Listener.
+func (m *Merged) Addr() net.Addr { return m.all[0].Addr() }
+
+// Accept implements net.Listener.
+func (m *Merged) Accept() (net.Conn, error) {
 	select {
 	case a := <-m.accepted:
 		return a.conn, a.err
-	case <-m.open.Done():
+	case <-m.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-func (m *mergedListener) Close() error {
-	m.stop()
-	return errors.Join(m.Listener.Close(), m.second.Close())
+// Close implements net.Listener.
+func (m *Merged) Close() (err error) {
+	m.once.Do(func() {
+		close(m.closed)
+		err = closeAfter(nil, m.all...)
+		m.loops.Wait()
+	})
+	return err
 }

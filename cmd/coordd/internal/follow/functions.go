@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"coordd/internal/resputil"
 )
 
 // listLibraries returns the code of each function library, by name.
@@ -15,11 +17,7 @@ func listLibraries(ctx context.Context, c *conn) (map[string]string, error) {
 	}
 	libraries := map[string]string{}
 	for _, library := range r.Elems {
-		fields := map[string]string{}
-		for i := 0; i+1 < len(library.Elems); i += 2 {
-			fields[library.Elems[i].Str] = library.Elems[i+1].Str
-		}
-		libraries[fields["library_name"]] = fields["library_code"]
+		libraries[resputil.Field(library, "library_name").Str] = resputil.Field(library, "library_code").Str
 	}
 	return libraries, err
 }

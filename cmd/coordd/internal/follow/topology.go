@@ -12,6 +12,7 @@ import (
 
 	"coordd/cmd/coordd/internal/migrate"
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/resputil"
 	"coordd/internal/slots"
 	"coordd/resp"
 )
@@ -39,8 +40,7 @@ func isCluster(c *remote.Conn) bool {
 		return cmp.Or(c.Info["redis_mode"], c.Info["server_mode"]) == "cluster"
 	}
 	r, _ := c.Call("HELLO", "2")
-	i := slices.IndexFunc(r.Elems, func(field resp.Reply) bool { return field.Str == "mode" })
-	return i >= 0 && i+1 < len(r.Elems) && r.Elems[i+1].Str == "cluster"
+	return resputil.Field(r, "mode").Str == "cluster"
 }
 
 func readTopology(source Source, c *remote.Conn) (*topology, error) {

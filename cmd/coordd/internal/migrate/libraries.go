@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+
+	"coordd/internal/resputil"
 )
 
 // function imports a library. An identical one is no conflict: every shard of a Redis
@@ -35,12 +37,9 @@ func (p *filePass) listLibraries(ctx context.Context) error {
 	list, err := p.conn.do(ctx, "FUNCTION", "LIST", "WITHCODE")
 	p.libraries = map[string]string{}
 	for _, library := range list.Elems {
-		for f := library.Elems; len(f) >= 2; f = f[2:] {
-			if f[0].Str == "library_code" {
-				_, name := parseShebang(f[1].Str)
-				p.libraries[name] = f[1].Str
-			}
-		}
+		code := resputil.Field(library, "library_code").Str
+		_, name := parseShebang(code)
+		p.libraries[name] = code
 	}
 	return err
 }

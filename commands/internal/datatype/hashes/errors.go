@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands/internal/errs"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -33,7 +34,7 @@ func errExpiryRange(command string) resp.Reply {
 }
 
 func errUnknownArgument(arg string) resp.Reply {
-	return resp.Error("ERR unknown argument: " + errs.OneLine(errs.CText(arg, len(arg))))
+	return resp.Error("ERR unknown argument: " + resputil.OneLine(errs.CText(arg, len(arg))))
 }
 
 func errTTLOptions(last string) resp.Reply {

@@ -17,7 +17,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Removes fields from a hash.",
 	},
 	{
-		Name: "hexists", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hexists,
+		Name: "hexists", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: handler.WithValue((*store.Tx).Hash, hexists),
 		Syntax:  "key field",
 		Summary: "Checks whether a hash has a field.",
 	},
@@ -37,7 +37,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the expiry of fields as a Unix time in seconds.",
 	},
 	{
-		Name: "hget", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hget,
+		Name: "hget", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: handler.WithValue((*store.Tx).Hash, hget),
 		Syntax:  "key field",
 		Summary: "Returns the value of a field.",
 	},
@@ -72,12 +72,12 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the names of all fields of a hash.",
 	},
 	{
-		Name: "hlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hlen,
+		Name: "hlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: handler.WithValue((*store.Tx).Hash, hlen),
 		Syntax:  "key",
 		Summary: "Returns the number of fields of a hash.",
 	},
 	{
-		Name: "hmget", Arity: -3, Flags: core.Read | core.Fast, Traits: trait.ManyValues, Keys: core.OneKey, Since: "2.0.0", Data: hmget,
+		Name: "hmget", Arity: -3, Flags: core.Read | core.Fast, Traits: trait.ManyValues, Keys: core.OneKey, Since: "2.0.0", Data: handler.WithValue((*store.Tx).Hash, hmget),
 		Syntax:  "key field [field ...]",
 		Summary: "Returns the values of several fields.",
 	},
@@ -137,7 +137,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Sets a field if the hash does not have it.",
 	},
 	{
-		Name: "hstrlen", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "3.2.0", Data: hstrLen,
+		Name: "hstrlen", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "3.2.0", Data: handler.WithValue((*store.Tx).Hash, hstrLen),
 		Syntax:  "key field",
 		Summary: "Returns the length of the value of a field.",
 	},
@@ -226,19 +226,11 @@ func hdel(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(removed)
 }
 
-func hget(tx *store.Tx, args []string) resp.Reply {
-	h, err := tx.Hash(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func hget(h *store.Hash, args []string) resp.Reply {
 	return handler.BulkOrNull(h.Get(args[2]))
 }
 
-func hmget(tx *store.Tx, args []string) resp.Reply {
-	h, err := tx.Hash(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func hmget(h *store.Hash, args []string) resp.Reply {
 	values := make([]resp.Reply, 0, len(args)-2)
 	for _, field := range args[2:] {
 		values = append(values, handler.BulkOrNull(h.Get(field)))
@@ -246,28 +238,16 @@ func hmget(tx *store.Tx, args []string) resp.Reply {
 	return resp.Array(values...)
 }
 
-func hexists(tx *store.Tx, args []string) resp.Reply {
-	h, err := tx.Hash(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func hexists(h *store.Hash, args []string) resp.Reply {
 	_, exists := h.Get(args[2])
 	return handler.OneOrZero(exists)
 }
 
-func hlen(tx *store.Tx, args []string) resp.Reply {
-	h, err := tx.Hash(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func hlen(h *store.Hash, _ []string) resp.Reply {
 	return resp.Int(int64(h.Len()))
 }
 
-func hstrLen(tx *store.Tx, args []string) resp.Reply {
-	h, err := tx.Hash(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func hstrLen(h *store.Hash, args []string) resp.Reply {
 	v, _ := h.Get(args[2])
 	return resp.Int(int64(len(v)))
 }

@@ -2,6 +2,7 @@ package hyperloglog
 
 import (
 	"coordd/commands/internal/errs"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -15,5 +16,5 @@ var (
 
 // errPFDebugSubcommand is the reply to an unknown PFDEBUG subcommand.
 func errPFDebugSubcommand(word string) resp.Reply {
-	return resp.Error(errs.OneLine("ERR Unknown PFDEBUG subcommand '" + errs.CText(word, len(word)) + "'"))
+	return resp.Error(resputil.OneLine("ERR Unknown PFDEBUG subcommand '" + errs.CText(word, len(word)) + "'"))
 }

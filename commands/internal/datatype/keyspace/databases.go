@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"math"
 
 	"coordd/commands/internal/core"
@@ -68,9 +69,7 @@ func memoryUsage(tx *store.Tx, args []string) resp.Reply {
 		if samples < 0 {
 			return errs.Syntax
 		}
-		if samples == 0 {
-			samples = math.MaxInt64
-		}
+		samples = cmp.Or(samples, math.MaxInt64)
 	}
 	return ofKey(tx, args[2], func(key string) resp.Reply { return resp.Int(tx.Memory(key, int(samples))) })
 }

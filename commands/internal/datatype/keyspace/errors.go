@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"coordd/commands/internal/errs"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -29,5 +30,5 @@ var (
 
 // errUnsupportedOption is EXPIRE's reply to an option it does not know.
 func errUnsupportedOption(word string) resp.Reply {
-	return resp.Error(errs.OneLine("ERR Unsupported option " + errs.CText(word, len(word))))
+	return resp.Error(resputil.OneLine("ERR Unsupported option " + errs.CText(word, len(word))))
 }

@@ -37,7 +37,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Moves the tail of one list to the head of another; blocks while the source is empty.",
 	},
 	{
-		Name: "lindex", Arity: 3, Flags: core.Read, Keys: core.OneKey, Since: "1.0.0", Data: lindex,
+		Name: "lindex", Arity: 3, Flags: core.Read, Keys: core.OneKey, Since: "1.0.0", Data: handler.WithValue((*store.Tx).List, lindex),
 		Syntax:  "key index",
 		Summary: "Returns an element of a list.",
 	},
@@ -47,7 +47,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Inserts an element before or after another one.",
 	},
 	{
-		Name: "llen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: llen,
+		Name: "llen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: handler.WithValue((*store.Tx).List, llen),
 		Syntax:  "key",
 		Summary: "Returns the length of a list.",
 	},
@@ -172,20 +172,12 @@ func listIndex(i int64, n int) (int, bool) {
 	return int(i), i >= 0 && i < int64(n)
 }
 
-func llen(tx *store.Tx, args []string) resp.Reply {
-	l, err := tx.List(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func llen(l *store.List, _ []string) resp.Reply {
 	return resp.Int(int64(l.Len()))
 }
 
 // lindex does not look at the index of a list that is not there, as in Redis.
-func lindex(tx *store.Tx, args []string) resp.Reply {
-	l, err := tx.List(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func lindex(l *store.List, args []string) resp.Reply {
 	if l == nil {
 		return resp.Null
 	}

@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -91,7 +92,7 @@ func srandMembers(tx *store.Tx, args []string) resp.Reply {
 	case s == nil:
 		return resp.Array()
 	case count >= int64(s.Len()):
-		return resp.Array(bulks(members(s))...)
+		return resp.Array(resputil.Bulks(members(s))...)
 	}
 	drawn, refusal := handler.Draw(tx, s.Len(), count, func(i int) int { return len(s.At(i)) })
 	if refusal.IsError() {

@@ -5,6 +5,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -17,7 +18,7 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 		Summary: "Adds members to a set, creating it if needed.",
 	},
 	{
-		Name: "scard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: scard,
+		Name: "scard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: handler.WithValue((*store.Tx).SetOf, scard),
 		Syntax:  "key",
 		Summary: "Returns the number of members of a set.",
 	},
@@ -47,17 +48,17 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 		Summary: "Stores the intersection of sets.",
 	},
 	{
-		Name: "sismember", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: sisMember,
+		Name: "sismember", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: handler.WithValue((*store.Tx).SetOf, sisMember),
 		Syntax:  "key member",
 		Summary: "Checks whether a set has a member.",
 	},
 	{
-		Name: "smembers", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "1.0.0", Data: smembers,
+		Name: "smembers", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "1.0.0", Data: handler.WithValue((*store.Tx).SetOf, smembers),
 		Syntax:  "key",
 		Summary: "Returns all members of a set.",
 	},
 	{
-		Name: "smismember", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "6.2.0", Data: smisMember,
+		Name: "smismember", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "6.2.0", Data: handler.WithValue((*store.Tx).SetOf, smisMember),
 		Syntax:  "key member [member ...]",
 		Summary: "Checks whether each of several members is in a set.",
 	},
@@ -136,27 +137,15 @@ func srem(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(removed)
 }
 
-func scard(tx *store.Tx, args []string) resp.Reply {
-	s, err := tx.SetOf(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func scard(s *store.Set, _ []string) resp.Reply {
 	return resp.Int(int64(s.Len()))
 }
 
-func sisMember(tx *store.Tx, args []string) resp.Reply {
-	s, err := tx.SetOf(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func sisMember(s *store.Set, args []string) resp.Reply {
 	return handler.OneOrZero(s.Has(args[2]))
 }
 
-func smisMember(tx *store.Tx, args []string) resp.Reply {
-	s, err := tx.SetOf(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func smisMember(s *store.Set, args []string) resp.Reply {
 	has := make([]resp.Reply, 0, len(args)-2)
 	for _, m := range args[2:] {
 		has = append(has, handler.OneOrZero(s.Has(m)))
@@ -164,11 +153,7 @@ func smisMember(tx *store.Tx, args []string) resp.Reply {
 	return resp.Array(has...)
 }
 
-func smembers(tx *store.Tx, args []string) resp.Reply {
-	s, err := tx.SetOf(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func smembers(s *store.Set, _ []string) resp.Reply {
 	return memberSet(members(s))
 }
 
@@ -183,15 +168,7 @@ func members(s *store.Set) []string {
 }
 
 // memberSet is the reply that shows members in no order that means anything.
-func memberSet(list []string) resp.Reply { return resp.Set(bulks(list)...) }
-
-func bulks(list []string) []resp.Reply {
-	replies := make([]resp.Reply, len(list))
-	for i, v := range list {
-		replies[i] = resp.Bulk(v)
-	}
-	return replies
-}
+func memberSet(list []string) resp.Reply { return resp.Set(resputil.Bulks(list)...) }
 
 func smove(tx *store.Tx, args []string) resp.Reply {
 	source, destination, m := args[1], args[2], args[3]

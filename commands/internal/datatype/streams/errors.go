@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands/internal/errs"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -64,12 +65,12 @@ var (
 
 // errNoGroup is the reply when a consumer group or its stream does not exist.
 func errNoGroup(key, group, where string) resp.Reply {
-	return resp.Error(errs.OneLine("NOGROUP No such key '" + errs.CText(key, len(key)) + "' or consumer group '" + errs.CText(group, len(group)) + "'" + where))
+	return resp.Error(resputil.OneLine("NOGROUP No such key '" + errs.CText(key, len(key)) + "' or consumer group '" + errs.CText(group, len(group)) + "'" + where))
 }
 
 // errNoGroupOfKey is errNoGroup where the stream exists.
 func errNoGroupOfKey(key, group string) resp.Reply {
-	return resp.Error(errs.OneLine("NOGROUP No such consumer group '" + errs.CText(group, len(group)) + "' for key name '" + errs.CText(key, len(key)) + "'"))
+	return resp.Error(resputil.OneLine("NOGROUP No such consumer group '" + errs.CText(group, len(group)) + "' for key name '" + errs.CText(key, len(key)) + "'"))
 }
 
 // errUnbalanced is the reply when the numbers of keys and IDs differ; id is the
@@ -80,11 +81,11 @@ func errUnbalanced(name, id string) resp.Reply {
 
 // errOption is a command's reply to an option that it does not know.
 func errOption(command, word string) resp.Reply {
-	return resp.Error(errs.OneLine("ERR Unrecognized " + command + " option '" + errs.CText(word, len(word)) + "'"))
+	return resp.Error(resputil.OneLine("ERR Unrecognized " + command + " option '" + errs.CText(word, len(word)) + "'"))
 }
 
 // errSubcommandSyntax is the reply to a subcommand whose options make no sense.
 func errSubcommandSyntax(container, sub string) resp.Reply {
-	return resp.Error(errs.OneLine("ERR unknown subcommand or wrong number of arguments for '" + errs.CText(sub, errs.Shown) +
+	return resp.Error(resputil.OneLine("ERR unknown subcommand or wrong number of arguments for '" + errs.CText(sub, errs.Shown) +
 		"'. Try " + strings.ToUpper(container) + " HELP."))
 }

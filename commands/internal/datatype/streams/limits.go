@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"strconv"
 
 	"coordd/commands/internal/errs"
@@ -40,8 +41,6 @@ func setLimits(tx *store.Tx, args []string) resp.Reply {
 func defaultTrimLimit(tx *store.Tx) int {
 	const nodes, assumedEntries, mostEntries = 100, 100, 10_000
 	entries := tx.StreamLimits().Node.Entries
-	if entries == 0 {
-		entries = assumedEntries
-	}
+	entries = cmp.Or(entries, assumedEntries)
 	return nodes * int(min(entries, mostEntries))
 }

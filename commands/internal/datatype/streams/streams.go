@@ -5,6 +5,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -114,7 +115,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Describes a stream.",
 	},
 	{
-		Name: "xlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xlen,
+		Name: "xlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: handler.WithValue((*store.Tx).Stream, xlen),
 		Syntax:  "key",
 		Summary: "Returns the number of entries of a stream.",
 	},
@@ -164,21 +165,13 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 	},
 }}
 
-func xlen(tx *store.Tx, args []string) resp.Reply {
-	s, err := tx.Stream(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func xlen(s *store.Stream, _ []string) resp.Reply {
 	return resp.Int(int64(s.Len()))
 }
 
 // entryReply formats an entry as its ID followed by its fields and values.
 func entryReply(id store.StreamID, fields []string) resp.Reply {
-	words := make([]resp.Reply, len(fields))
-	for i, word := range fields {
-		words[i] = resp.Bulk(word)
-	}
-	return resp.Array(idReply(id), resp.Array(words...))
+	return resp.Array(idReply(id), resp.Array(resputil.Bulks(fields)...))
 }
 
 // entryAt is the entry of an id, which must be there.

@@ -33,7 +33,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Adds members to a sorted set or changes their scores.",
 	},
 	{
-		Name: "zcard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: zcard,
+		Name: "zcard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: handler.WithValue((*store.Tx).ZSet, zcard),
 		Syntax:  "key",
 		Summary: "Returns the number of members of a sorted set.",
 	},
@@ -83,7 +83,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Pops the lowest or highest members from the first non-empty sorted set.",
 	},
 	{
-		Name: "zmscore", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "6.2.0", Data: zmScore,
+		Name: "zmscore", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "6.2.0", Data: handler.WithValue((*store.Tx).ZSet, zmScore),
 		Syntax:  "key member [member ...]",
 		Summary: "Returns the scores of several members.",
 	},
@@ -173,7 +173,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Iterates over the members and scores of a sorted set with a cursor.",
 	},
 	{
-		Name: "zscore", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: zscore,
+		Name: "zscore", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: handler.WithValue((*store.Tx).ZSet, zscore),
 		Syntax:  "key member",
 		Summary: "Returns the score of a member.",
 	},
@@ -189,27 +189,15 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 }}
 
-func zcard(tx *store.Tx, args []string) resp.Reply {
-	z, err := tx.ZSet(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func zcard(z *store.ZSet, _ []string) resp.Reply {
 	return resp.Int(int64(z.Len()))
 }
 
-func zscore(tx *store.Tx, args []string) resp.Reply {
-	z, err := tx.ZSet(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func zscore(z *store.ZSet, args []string) resp.Reply {
 	return scoreOf(z, args[2])
 }
 
-func zmScore(tx *store.Tx, args []string) resp.Reply {
-	z, err := tx.ZSet(args[1])
-	if err != nil {
-		return errs.FromStore(err)
-	}
+func zmScore(z *store.ZSet, args []string) resp.Reply {
 	scores := make([]resp.Reply, 0, len(args)-2)
 	for _, m := range args[2:] {
 		scores = append(scores, scoreOf(z, m))
