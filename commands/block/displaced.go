@@ -60,7 +60,7 @@ func (d *displacedClient) sleep() cause {
 		return why // even if its keys change all the time
 	}
 	if d.poll {
-		defer time.AfterFunc(rerouteAfter, func() { d.changed.Notify() }).Stop()
+		defer time.AfterFunc(rerouteAfter, d.changed.Notify).Stop()
 	}
 	return d.s.sleep(d.changed, d.gone)
 }

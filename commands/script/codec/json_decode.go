@@ -43,8 +43,7 @@ func jsonDecode(c *lua.Call, s *jsonSettings) {
 }
 
 func (d *jsonDecoder) expected(what string) {
-	found := d.kind
-	found = cmp.Or(found, d.wrong)
+	found := cmp.Or(d.kind, d.wrong)
 	d.c.Errorf("Expected %s but found %s at character %d", what, found, d.from+1)
 }
 

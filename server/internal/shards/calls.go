@@ -72,7 +72,7 @@ func (g *group) call(ctx context.Context, name string, body []byte) (reply []byt
 			reply = nil
 			in.Rest, err = g.route().Call(ctx, name, body)
 		} else {
-			in.Rest, err = g.route().Call(ctx, chunkCall, appendNumbers(nil, token))
+			in.Rest, err = g.route().Call(ctx, chunkCall, varint.AppendUints(nil, token))
 		}
 		if err != nil {
 			return nil, err
@@ -101,7 +101,7 @@ func (p *parkedReplies) firstChunk(reply []byte) []byte {
 		time.AfterFunc(chunkExpiry, func() { p.take(token) })
 		reply = reply[:chunkBytes]
 	}
-	return append(appendNumbers(nil, token), reply...)
+	return append(varint.AppendUints(nil, token), reply...)
 }
 
 func (p *parkedReplies) take(token uint64) []byte {

@@ -2,7 +2,6 @@ package shards
 
 import (
 	"encoding"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 
@@ -54,9 +53,9 @@ func appendEmitted(b []byte, emitted []any, expired []store.Touch) []byte {
 func encodeValue(b []byte, value any) (name string, body []byte) {
 	switch v := value.(type) {
 	case commands.Message:
-		return messageItem, appendFields(appendNumbers(b, bit(v.Shard)), v.Channel, v.Author, v.Payload)
+		return messageItem, appendFields(varint.AppendUints(b, bit(v.Shard)), v.Channel, v.Author, v.Payload)
 	case commands.Event:
-		return eventItem, appendFields(appendNumbers(b, uint64(v.Class), uint64(v.DB)), v.Name, v.Key, v.Author)
+		return eventItem, appendFields(varint.AppendUints(b, uint64(v.Class), uint64(v.DB)), v.Name, v.Key, v.Author)
 	case commands.SlotsChanged:
 		body, _ = json.Marshal(v) // numbers and slot sets always encode
 		return slotsItem, body
@@ -135,7 +134,7 @@ func (d Decoders) decodeValue(name string, body []byte) (value any, err error) {
 func appendTouched(b []byte, touched []store.Touch) []byte {
 	for i := range touched {
 		t := &touched[i]
-		b = appendNumbers(b, uint64(t.DB)<<2|bit(t.All)<<1|bit(t.Expired), uint64(t.ExpiredMembers))
+		b = varint.AppendUints(b, uint64(t.DB)<<2|bit(t.All)<<1|bit(t.Expired), uint64(t.ExpiredMembers))
 		b = appendFields(b, t.Key, t.Author)
 	}
 	return b
@@ -163,13 +162,6 @@ func touchEverything() []store.Touch {
 		touched[db] = store.Touch{DB: db, All: true}
 	}
 	return touched
-}
-
-func appendNumbers(b []byte, numbers ...uint64) []byte {
-	for _, n := range numbers {
-		b = binary.AppendUvarint(b, n)
-	}
-	return b
 }
 
 func appendFields[T string | []byte](b []byte, fields ...T) []byte {

@@ -11,7 +11,7 @@ type cursor struct {
 	touched bool
 }
 
-func (c cursor) encode() []byte { return appendNumbers(nil, c.after, bit(c.touched)) }
+func (c cursor) encode() []byte { return varint.AppendUints(nil, c.after, bit(c.touched)) }
 
 func decodeCursor(b []byte) (cursor, error) {
 	in := varint.Reader{Rest: b}
@@ -35,7 +35,7 @@ type page struct {
 
 // encodePage merges the two kinds of records by index.
 func encodePage(b bounds, node string, emitted, touched []record) []byte {
-	out := appendNumbers(nil, b.through, b.last, b.lost, b.lostTouched)
+	out := varint.AppendUints(nil, b.through, b.last, b.lost, b.lostTouched)
 	var items []byte
 	for len(emitted)+len(touched) > 0 {
 		var next record
@@ -53,7 +53,7 @@ func encodePage(b bounds, node string, emitted, touched []record) []byte {
 			break
 		}
 		if len(keys)+len(items) > 0 {
-			out = appendFields(appendNumbers(out, next.index, uint64(next.now)), keys, items)
+			out = appendFields(varint.AppendUints(out, next.index, uint64(next.now)), keys, items)
 		}
 	}
 	return out

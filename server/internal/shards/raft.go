@@ -32,7 +32,10 @@ func ByIndex[T any](f func(id int) T) func(index int) T {
 // ByID yields the elements of a slice that has one for each data group, with the group's ID.
 func ByID[T any](perGroup []T) iter.Seq2[int, *T] {
 	return func(yield func(int, *T) bool) {
-		for i := 0; i < len(perGroup) && yield(ID(i), &perGroup[i]); i++ {
+		for i := range perGroup {
+			if !yield(ID(i), &perGroup[i]) {
+				return
+			}
 		}
 	}
 }

@@ -146,5 +146,5 @@ func serveReadIndex(ctx context.Context, r request) ([]byte, error) {
 }
 
 func (r request) page(now int64, from cursor) []byte {
-	return append(appendNumbers(nil, uint64(now)), r.history.read(r.from, from, pageBytes)...)
+	return append(varint.AppendUints(nil, uint64(now)), r.history.read(r.from, from, pageBytes)...)
 }

@@ -40,7 +40,6 @@ func setLimits(tx *store.Tx, args []string) resp.Reply {
 // given: as in Redis, a hundred nodes, within bounds.
 func defaultTrimLimit(tx *store.Tx) int {
 	const nodes, assumedEntries, mostEntries = 100, 100, 10_000
-	entries := tx.StreamLimits().Node.Entries
-	entries = cmp.Or(entries, assumedEntries)
+	entries := cmp.Or(tx.StreamLimits().Node.Entries, assumedEntries)
 	return nodes * int(min(entries, mostEntries))
 }
