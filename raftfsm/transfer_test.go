@@ -37,3 +37,23 @@ func TestTransferToARestartedNode(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// When the log pauses, a successor with a slower disk than the leader's has several entries in
+// flight, and syncs each. That takes longer than two election timeouts.
+func TestTransferWithSlowDisks(t *testing.T) {
+	t.Parallel()
+	simulate(t, 3, nil, func(s *sim) {
+		s.keepWriting(s.hosts[0], "k v", 100*time.Millisecond)
+		for i := range 6 {
+			leader, followers := s.roles()
+			leader.setSyncTime(150 * time.Millisecond)
+			for _, h := range followers {
+				h.setSyncTime(300 * time.Millisecond)
+			}
+			time.Sleep(5*time.Second + time.Duration(i)*50*time.Millisecond) // at another point of a sync each time
+			if err := leader.group(1).leadership.Transfer(followers[0].node.Load().self); err != nil {
+				s.t.Fatalf("transfer %d: %v", i, err)
+			}
+		}
+	})
+}

@@ -37,7 +37,7 @@ const (
 )
 
 // Transfer hands leadership to a voter. It returns nil once this node no longer leads, and pauses
-// writes for at most four election timeouts.
+// writes for at most six election timeouts.
 //
 // There is no leader lease in this term afterwards: the election does not wait for it, and may
 // start even if the transfer seems to have failed.
@@ -52,11 +52,16 @@ func (g *Group) Transfer(to cluster.Member) error {
 	defer g.Pause.End()
 	id := raft.ServerID(to.ID)
 	deposed := func() bool { return !g.IsLeader() || g.Term() != term }
+	match := func() uint64 { return g.Transport.Follower(id, term).Match }
 	upToDate := func() bool {
 		last, err := g.Log.LastIndex()
-		return err == nil && g.Transport.Follower(id, term).Match >= last
+		return deposed() || err == nil && match() >= last
 	}
-	if !wait.Until(g.Context, 2*timeout, transferPoll, func() bool { return deposed() || upToDate() }) {
+	// With slow disks the entries in flight take several syncs, so a successor that is making
+	// progress gets a second wait.
+	before := match()
+	if !wait.Until(g.Context, 2*timeout, transferPoll, upToDate) &&
+		(match() == before || !wait.Until(g.Context, 2*timeout, transferPoll, upToDate)) {
 		return fmt.Errorf("node %s has not received the whole log in time", to.ID)
 	}
 	if deposed() {
