@@ -35,9 +35,8 @@ func Unreserve(tx *store.Tx, list string, tickets []string) (returned bool) {
 		items.Remove(ticket)
 		l, _ := tx.MakeList(list)
 		l.PushBack(i.value)
-		if i.tries--; i.tries > 0 {
-			saveTries(tx, list, i, l)
-		}
+		i.tries--
+		saveTries(tx, list, i, l)
 		returned = true
 	}
 	if returned {

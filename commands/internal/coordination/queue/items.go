@@ -2,6 +2,7 @@ package queue
 
 import (
 	"encoding/binary"
+	"strconv"
 	"strings"
 
 	"coordd/commands/internal/core"
@@ -33,16 +34,24 @@ type item struct {
 	tries    uint64 // deliveries, including this one
 	maxTries uint64 // 0: no limit
 	delayed  bool   // not held by a worker; requeued after the NACK delay
-	worker   string
-	value    string
+	// From feature version 3 on, and only with maxTries: an item that has timed out may have killed
+	// its worker, so it is delivered alone. A timeout in a batch proves nothing against any one item.
+	batched, suspect bool
+	worker           string
+	value            string
 }
 
 func (i item) encode() string {
 	b := binary.AppendUvarint(nil, i.tries)
 	b = binary.AppendUvarint(b, i.maxTries)
 	state := byte('r')
-	if i.delayed {
+	switch {
+	case i.delayed:
 		state = 'd'
+	case i.batched:
+		state = 'b'
+	case i.suspect:
+		state = 's'
 	}
 	b = append(b, state)
 	b = binary.AppendUvarint(b, uint64(len(i.worker)))
@@ -55,7 +64,7 @@ func parseItem(text string) (i item) {
 	var n uint64
 	i.tries, text = handler.MustCutUvarint(text)
 	i.maxTries, text = handler.MustCutUvarint(text)
-	i.delayed, text = text[0] == 'd', text[1:]
+	i.delayed, i.batched, i.suspect, text = text[0] == 'd', text[0] == 'b', text[0] == 's', text[1:]
 	n, text = handler.MustCutUvarint(text)
 	i.worker, i.value = text[:n], text[n:]
 	return i
@@ -76,8 +85,15 @@ func OnExpiry(hidden *store.Tx, key, field, text string) {
 	event := "lapse"
 	if i.delayed {
 		event = "delayed"
+	} else if i.suspect = isolates(hidden, i.maxTries); i.batched {
+		i.tries, i.batched = min(i.tries, i.maxTries-1), false
 	}
 	requeue(hidden.Visible(), list, field, i, event)
+}
+
+// isolates reports whether items that time out are delivered alone afterwards.
+func isolates(tx *store.Tx, maxTries uint64) bool {
+	return maxTries != 0 && tx.FeatureVersion() >= store.FeatureV3
 }
 
 // requeue returns an unacknowledged item to the right end of its list. An item with
@@ -111,8 +127,17 @@ func requeue(tx *store.Tx, list, ticket string, i item, event string) {
 // maxEqualItems limits the delivery counts kept per value; the latest are kept.
 const maxEqualItems = 64
 
+// suspectBit is item.suspect in a stored delivery count.
+const suspectBit = 1 << 62
+
 // saveTries records the delivery count of a requeued item.
 func saveTries(tx *store.Tx, list string, i item, l *store.List) {
+	if i.suspect {
+		i.tries |= suspectBit
+	}
+	if i.tries == 0 {
+		return
+	}
 	known, _ := tx.Reserved().MakeHash(triesPrefix + list)
 	before, _ := known.Get(i.value)
 	known.Put(i.value, firstUvarints(string(binary.AppendUvarint(nil, i.tries))+before, maxEqualItems))
@@ -149,20 +174,36 @@ func firstUvarints(text string, n int) string {
 	return text[:len(text)-len(rest)]
 }
 
-// takeTries removes and returns the delivery count of an item that was just popped.
-func takeTries(tx *store.Tx, list, value string) uint64 {
+// triesOf returns the delivery count of an item in the list, and the counts of its equals.
+func triesOf(tx *store.Tx, list, value string) (tries uint64, suspect bool, rest string) {
 	found, _ := tx.Reserved().Hash(triesPrefix + list)
-	if found == nil {
-		return 0
+	if all, ok := found.Get(value); ok {
+		tries, rest = handler.MustCutUvarint(all)
 	}
-	all, ok := found.Get(value)
-	if !ok {
-		return 0
+	return tries &^ suspectBit, tries&suspectBit != 0, rest
+}
+
+// takeItems pops up to count items for delivery, and dead-letters those that have no try left.
+func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
+	for taken := int64(0); taken < r.count && l.Len() > 0; {
+		i := item{maxTries: r.most, worker: r.worker, value: l.At(l.Len() - 1)}
+		var rest string
+		if i.tries, i.suspect, rest = triesOf(tx, r.list, i.value); i.suspect && taken > 0 {
+			return
+		}
+		if l.PopBack(); i.tries != 0 || i.suspect {
+			known, _ := tx.Reserved().MakeHash(triesPrefix + r.list)
+			putTries(known, i.value, rest)
+		}
+		if i.maxTries != 0 && i.tries >= i.maxTries {
+			requeue(tx, r.list, strconv.FormatUint(tx.NextToken(), 10), i, "")
+			continue
+		}
+		i.tries, i.batched, taken = i.tries+1, taken > 0 && isolates(tx, r.most), taken+1
+		if deliver(i); i.suspect {
+			return
+		}
 	}
-	known, _ := tx.Reserved().MakeHash(triesPrefix + list)
-	tries, rest := handler.MustCutUvarint(all)
-	putTries(known, value, rest)
-	return tries
 }
 
 func putTries(known *store.Hash, value, tries string) {

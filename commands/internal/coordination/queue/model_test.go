@@ -25,6 +25,7 @@ type queueModel struct {
 	out   map[string]*modelItem // by ticket
 	dead  []string              // left to right
 	acked map[string]bool
+	alone map[string]bool // the items whose last delivery timed out with MAXTRIES
 	taken int // by others
 }
 
@@ -33,6 +34,7 @@ type modelItem struct {
 	until   int64
 	most    int64
 	delayed bool
+	batched bool
 }
 
 // pass lets time go on: what is due comes back, the earliest last, so that it is the
@@ -54,6 +56,9 @@ func (m *queueModel) pass(now int64) {
 		}
 		i := m.out[last]
 		delete(m.out, last)
+		if m.alone[i.value] = i.most != 0 && !i.delayed; m.alone[i.value] && i.batched {
+			m.tries[i.value] = min(m.tries[i.value], i.most-1)
+		}
 		m.back(i)
 	}
 }
@@ -75,7 +80,7 @@ func TestQueueModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table := commands.NewTable(commands.DataGroups()...)
 		e := commands.NewEngine(table, store.New(enginetest.Slot))
-		m := &queueModel{now: 1000, tries: map[string]int64{}, out: map[string]*modelItem{}, acked: map[string]bool{}}
+		m := &queueModel{now: 1000, tries: map[string]int64{}, out: map[string]*modelItem{}, acked: map[string]bool{}, alone: map[string]bool{}}
 		var index uint64
 		do := func(args ...string) resp.Reply {
 			index++
@@ -149,7 +154,7 @@ func TestQueueModel(t *testing.T) {
 					args = append(args, "DELAY", fmt.Sprint(delay))
 				}
 				if i != nil && !i.delayed {
-					want = 1
+					want, m.alone[i.value] = 1, false
 					if delay == 0 || i.most != 0 && m.tries[i.value] >= i.most {
 						delete(m.out, ticket)
 						m.back(i)
@@ -192,6 +197,9 @@ func (m *queueModel) reserve(t *rapid.T, reply resp.Reply, px int64, n int, most
 	for n > 0 && len(m.list) > 0 {
 		last := len(m.list) - 1
 		value := m.list[last]
+		if m.alone[value] && len(taken) < len(reply.Elems) {
+			break
+		}
 		m.list = m.list[:last]
 		if most != 0 && m.tries[value] >= most {
 			m.dead = append([]string{value}, m.dead...)
@@ -206,8 +214,10 @@ func (m *queueModel) reserve(t *rapid.T, reply resp.Reply, px int64, n int, most
 		if got[1].Str != value || got[2].Int != m.tries[value] {
 			t.Fatalf("RESERVE gave %s at try %d, want %s at %d", got[1].Str, got[2].Int, value, m.tries[value])
 		}
-		m.out[strconv.FormatInt(got[0].Int, 10)] = &modelItem{value: value, until: m.now + px, most: most}
-		n--
+		m.out[strconv.FormatInt(got[0].Int, 10)] = &modelItem{value: value, until: m.now + px, most: most, batched: len(reply.Elems) > 1}
+		if n--; m.alone[value] {
+			break
+		}
 	}
 	if len(taken) > 0 {
 		t.Fatalf("RESERVE gave too much: %v", taken)

@@ -27,8 +27,8 @@ var Specs = []core.Spec{
 	},
 	{
 		Name: "nack", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "coordd", Data: nack,
-		Syntax:  "list ticket [DELAY ms]",
-		Summary: "Returns a reserved item to its queue, immediately or after a delay.",
+		Syntax:  "list ticket [DELAY ms | UNTRIED]",
+		Summary: "Returns a reserved item to its queue, immediately or after a delay. UNTRIED does not count the delivery.",
 	},
 	{
 		Name: "queueinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "coordd", Data: queueInfo,
@@ -131,16 +131,9 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	}
 	l, _ = tx.MakeList(r.list)
 	var taken []resp.Reply
-	for int64(len(taken)) < r.count && l.Len() > 0 {
-		value, _ := l.PopBack()
-		i := item{maxTries: r.most, worker: r.worker, value: value}
-		i.tries = takeTries(tx, r.list, i.value)
-		if i.maxTries != 0 && i.tries >= i.maxTries {
-			requeue(tx, r.list, strconv.FormatUint(tx.NextToken(), 10), i, "")
-			continue
-		}
-		i.tries++
-		taken = append(taken, reserveItem(tx, r, i))
+	takeItems(tx, r, l, func(i item) { taken = append(taken, reserveItem(tx, r, i)) })
+	if len(taken) > 1 && isolates(tx, r.most) {
+		markBatched(tx, r, strconv.FormatInt(taken[0].Elems[0].Int, 10))
 	}
 	if len(taken) > 0 {
 		core.Notify(tx, core.ListEvents, "reserve", r.list)
@@ -165,6 +158,13 @@ func reserveItem(tx *store.Tx, r reservation, i item) resp.Reply {
 	putItem(items, ticket, i)
 	items.SetMemberExpiry(ticket, core.HoldExpiry(tx, r.px))
 	return resp.Array(resp.Int(int64(id)), resp.Bulk(i.value), resp.Int(int64(i.tries)))
+}
+
+// markBatched updates the first item of a batch, which was reserved before it had company.
+func markBatched(tx *store.Tx, r reservation, ticket string) {
+	items, i, _ := reservedItem(tx, r.list, ticket)
+	i.batched = true
+	items.Put(ticket, i.encode())
 }
 
 // reservedItem looks up a ticket. If it has expired, ok is false and items is nil.
@@ -211,8 +211,10 @@ func ack(tx *store.Tx, args []string) resp.Reply {
 }
 
 func nack(tx *store.Tx, args []string) resp.Reply {
-	delay := int64(0)
+	delay, untried := int64(0), false
 	switch {
+	case len(args) == 4 && handler.IsKeyword(args[3], "UNTRIED") && tx.FeatureVersion() >= store.FeatureV3:
+		untried = true
 	case len(args) == 5 && handler.IsKeyword(args[3], "DELAY"):
 		var ok bool
 		if delay, ok = handler.ParseInt(args[4]); !ok || delay <= 0 || delay > math.MaxInt64-tx.Now() {
@@ -230,6 +232,9 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 	items, i, ok := reservedItem(tx, list, ticket)
 	if !ok {
 		return resp.Int(0)
+	}
+	if i.batched, i.suspect = false, i.suspect && untried; untried {
+		i.tries--
 	}
 	if delay == 0 || i.maxTries != 0 && i.tries >= i.maxTries {
 		items.Remove(ticket)
