@@ -30,6 +30,8 @@ type LeaseUser struct {
 	// Confirmed says that the sender of a LEASE DO has just seen the lease in its own group, and
 	// that the user may use it.
 	Confirmed bool
+	// Seed, unless 0, is the sender's random number for the ID of a new lease.
+	Seed uint64
 }
 
 // NewLeaseUser describes a user with the given authorizer, which is nil without restrictions.
@@ -58,6 +60,9 @@ func (u LeaseUser) Wrap(view bool, args []string) []string {
 	if u.Confirmed {
 		flags += "c"
 	}
+	if u.Seed != 0 {
+		flags += "," + strconv.FormatUint(u.Seed, 10) // earlier releases look only for letters
+	}
 	wrapped := Request{LeaseUser: []string{u.Name, flags}, View: view, Command: args}.Encode()
 	if r := DecodeRequest(wrapped); len(r.Leased) < len(r.Command) {
 		copy(r.Leased, UnderLease(r.Leased)) // blocked clients are matched against the inner command
@@ -67,8 +72,12 @@ func (u LeaseUser) Wrap(view bool, args []string) []string {
 
 // UnwrapLease is the inverse of Wrap.
 func UnwrapLease(wrapped []string) (u LeaseUser, args []string) {
-	flags := wrapped[2]
-	return LeaseUser{wrapped[1], strings.Contains(flags, "a"), strings.Contains(flags, "r"), strings.Contains(flags, "c")}, wrapped[leaseAsHead:]
+	flags, seed, seeded := strings.Cut(wrapped[2], ",")
+	u = LeaseUser{Name: wrapped[1], Admin: strings.Contains(flags, "a"), ReadsAll: strings.Contains(flags, "r"), Confirmed: strings.Contains(flags, "c")}
+	if seeded {
+		u.Seed, _ = strconv.ParseUint(seed, 10, 64)
+	}
+	return u, wrapped[leaseAsHead:]
 }
 
 // LeaseOfWaiter returns Request.Lease.

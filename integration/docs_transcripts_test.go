@@ -19,6 +19,9 @@ var (
 	changesPosition = regexp.MustCompile(`(FROM \S+\n1\) )"\S+"|\d+(\n *2\) "(?:set|synced)")`)
 )
 
+// docLease stands for the ID of the last LEASE GRANT, which is random.
+const docLease = "4816302957713406"
+
 // Each transcript gets a new server, so its tokens and tickets are reproducible.
 // Transcripts must use TTLs of minutes, which a slow machine does not outlast.
 func TestDocsTranscripts(t *testing.T) {
@@ -33,10 +36,14 @@ func TestDocsTranscripts(t *testing.T) {
 func replayDocTranscript(t *testing.T, want string) {
 	node := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	var got strings.Builder
+	lease := docLease
 	for line := range strings.Lines(want) {
 		if command, ok := strings.CutPrefix(line, "> "); ok {
-			got.WriteString(line)
-			got.WriteString(tool(t, node, time.Minute, "", "redis-cli", strings.Fields("--no-raw "+command)...))
+			output := tool(t, node, time.Minute, "", "redis-cli", strings.Fields("--no-raw "+strings.ReplaceAll(command, docLease, lease))...)
+			if strings.HasPrefix(command, "LEASE GRANT") {
+				lease = strings.Trim(output, "\"\n")
+			}
+			got.WriteString(line + strings.ReplaceAll(output, lease, docLease))
 		}
 	}
 	stable := func(text string) string {

@@ -103,8 +103,6 @@ func (h *handlers) lookUp(tx *store.Tx, id string, allowed func(commands.LeaseUs
 	}
 }
 
-// grant draws tokens until one hashes to a slot of this group. A slot's next owner continues above
-// the tokens of the last, so no ID is ever issued twice.
 func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 	ttl, ok := commands.ParseInt(args[2])
 	if !ok || ttl <= 0 || ttl > commands.MaxLeaseTTL {
@@ -126,11 +124,26 @@ func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 	if refusal := commands.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
 		return refusal
 	}
+	id := newID(tx, h.userOf(tx).Seed)
+	tx.On(store.Leases).Set(id, r.encode())
+	schedule(tx, id, ttl)
+	return resp.Bulk(id)
+}
+
+// newID draws numbers until one is free and hashes to a slot of this group. They are random, so that
+// an ID from another cluster, or from before a restore, names no lease. Up to feature version 2
+// they are fencing tokens, which are unique only within one history.
+func newID(tx *store.Tx, seed uint64) string {
+	const limit = 1 << 53 // exact as a float, for clients that convert it
+	draw := tx.NextToken
+	if seed != 0 && tx.FeatureVersion() >= store.FeatureV3 {
+		tx.Seed(seed)
+		draw = func() uint64 { return uint64(tx.Intn(limit)) }
+	}
 	for {
-		if id := strconv.FormatUint(tx.NextToken(), 10); tx.Owns(id) {
-			tx.On(store.Leases).Set(id, r.encode())
-			schedule(tx, id, ttl)
-			return resp.Bulk(id)
+		id := strconv.FormatUint(draw(), 10)
+		if _, taken := find(tx, id); !taken && tx.Owns(id) {
+			return id
 		}
 	}
 }

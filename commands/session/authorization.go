@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 
@@ -71,6 +72,9 @@ func (a *authorizer) wrap(judge commands.Judge, spec *commands.Spec, args []stri
 	case spec.Is(trait.Lease):
 		user := a.cfg.Table.NewLeaseUser(a.state.User, judge)
 		user.Confirmed = spec.Is(trait.LeaseDo) && slices.Contains(a.leases, args[2])
+		if spec.Is(trait.GrantsLease) {
+			user.Seed = rand.Uint64()
+		}
 		args = user.Wrap(view, args)
 	case judge != nil && (spec.Is(trait.Listing) || a.cfg.Table.RunsProgram(spec, args)):
 		user := []string{judge.Name(), judge.Rules(), a.cfg.Users.Origin(), strconv.FormatUint(a.client.ID(), 10)}
