@@ -24,6 +24,9 @@ func (t *Table) addHooks(g Group) {
 	if g.CommitChanges != nil {
 		t.commitHook = g.CommitChanges
 	}
+	if g.EndWait != nil {
+		t.endWait = g.EndWait
+	}
 }
 
 // OnCommand makes Apply call begin before it runs cmds[i] of an entry. Call it before the first Apply.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/handler"
+	"coordd/commands/internal/once"
 )
 
 // The internal commands "coordd.usage algorithm n (db key idle freq)... command arg..." and
@@ -22,8 +23,8 @@ const (
 // the fields below. Apply runs them from the outside in, each by its own row, because the rows
 // belong to different features and feature versions. All other code uses DecodeRequest.
 //
-// A new wrapper needs a field here, a case in decodeWrapper and Encode, and a row. One that clients
-// send, like FENCE, is decoded in DecodeRequest instead, and is added to Inner.
+// A new wrapper needs a field here, a case in decodeWrapper and Encode, and a row. One that is logged
+// as the client sent it, like FENCE, is decoded in DecodeRequest instead, and is added to Inner.
 type Request struct {
 	Origin    string   // FromName: the process that reports the calls of a script
 	Shortage  Shortage // what the group's nodes have run out of
@@ -32,6 +33,7 @@ type Request struct {
 	Usage     []string // UsageName: its arguments
 	Author    string   // ByName
 	Slots     string   // SlotsName: the slots to run on
+	Once      string   // once.Name: the session and seq of ONCE
 	User      []string // AsName: name, rules, origin and client ID
 	LeaseUser []string // LeaseAsName: name and flags
 	View      bool     // the wrappers are in their read-only form
@@ -87,6 +89,8 @@ func (r *Request) decodeWrapper(args []string) (n int) {
 		n, r.Author = 2, args[1]
 	case (name == SlotsName || name == SlotsViewName) && left >= 2:
 		n, r.Slots, r.View = 2, args[1], name == SlotsViewName
+	case name == once.Name && left >= 2:
+		n, r.Once = 2, args[1]
 	case (name == AsName || name == AsViewName) && left >= AsHead:
 		n, r.User, r.View = AsHead, args[1:AsHead], name == AsViewName
 	case (name == LeaseAsName || name == LeaseAsViewName) && left >= leaseAsHead:
@@ -114,6 +118,7 @@ func (r Request) Encode() []string {
 	wrap(r.Usage != nil, UsageName, UsageName, r.Usage...)
 	wrap(r.Author != "", ByName, ByName, r.Author)
 	wrap(r.Slots != "", SlotsName, SlotsViewName, r.Slots)
+	wrap(r.Once != "", once.Name, once.Name, r.Once)
 	wrap(r.User != nil, AsName, AsViewName, r.User...)
 	wrap(r.LeaseUser != nil, LeaseAsName, LeaseAsViewName, r.LeaseUser...)
 	if len(head) == 0 {

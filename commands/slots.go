@@ -7,6 +7,7 @@ import (
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/once"
 	"coordd/commands/trait"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -16,7 +17,7 @@ import (
 // SlotState moves a feature's hidden state along with slots; see Group.SlotStates.
 type SlotState = core.SlotState
 
-// SlotStates returns the hooks of fences and queues, then those of the table's groups. The
+// SlotStates returns the hooks of fences, queues and ONCE, then those of the table's groups. The
 // caller must not change the slice.
 func (t *Table) SlotStates() []SlotState { return t.slotStates }
 
@@ -24,7 +25,7 @@ func (t *Table) SlotStates() []SlotState { return t.slotStates }
 func (e *Engine) SlotStates() []SlotState { return e.table.slotStates }
 
 func slotStatesOf(groups []Group) []SlotState {
-	all := []SlotState{fence.SlotState, queue.SlotState}
+	all := []SlotState{fence.SlotState, queue.SlotState, once.SlotState}
 	for _, g := range groups {
 		all = append(all, g.SlotStates...)
 	}

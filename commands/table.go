@@ -34,6 +34,7 @@ type Table struct {
 	slotStates []SlotState
 	beginHooks []func(*store.Tx)
 	commitHook func(*store.Tx)
+	endWait    func(tx *store.Tx, id string)
 }
 
 // NewTable builds the table. A duplicate or incomplete row is a fault of the
@@ -50,7 +51,7 @@ func NewTable(groups ...Group) *Table {
 
 		slotStates: slotStatesOf(groups),
 	}
-	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup()) {
+	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup()) {
 		t.addHooks(g)
 		for i := range g.Specs {
 			t.add(&g.Specs[i], g.Name)

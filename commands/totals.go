@@ -14,6 +14,7 @@ type Totals struct {
 	Queue              QueueTotals
 
 	Leases, Watches, HistoryBytes int // left to the packages of those features
+	OnceSessions, OnceBytes       int // see OnceUsage
 }
 
 // QueueTotals are sums of what QUEUEINFO reports.

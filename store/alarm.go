@@ -8,7 +8,7 @@ const alarmKey = "alarm"
 func (tx *Tx) LeaseTime() int64 { return tx.turn.now + tx.s.head.offsets[LeaseClock] }
 
 // SetAlarm makes NextDeadline ask for an entry at a time on the lease clock, unless the alarm of
-// this database, Leases or Feeds, is already set for earlier. A feature that keeps its own
+// this database, Leases, Feeds or Once, is already set for earlier. A feature that keeps its own
 // deadlines behind one alarm can spread a backlog over entries without holding up reads.
 func (tx *Tx) SetAlarm(at int64) {
 	if h, _ := tx.Hash(alarmKey); h != nil && h.MemberDeadline("") <= at {

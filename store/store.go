@@ -23,9 +23,10 @@ const (
 	Fences  = reserved + Databases // the newest tokens that FENCE has seen
 	Leases  = Fences + 1           // leases, each under its ID, and the index of their attachments
 	Feeds   = Fences + 2           // watches and their history
+	Once    = Fences + 3           // the sessions of ONCE; empty below feature version 3
 
 	reserved     = Databases + 2
-	allDatabases = Feeds + 1
+	allDatabases = Once + 1
 )
 
 // MaxExpirePerEntry bounds what one Begin ends because it is due: keys, members

@@ -57,7 +57,7 @@ type opened struct {
 }
 
 // On is the same transaction on another database: 0..Databases-1, System,
-// Waiting, Fences, Leases or Feeds.
+// Waiting, Fences, Leases, Feeds or Once.
 func (tx *Tx) On(db int) *Tx {
 	if tx.turn.writes {
 		return &tx.s.txs[db]

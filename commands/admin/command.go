@@ -148,8 +148,9 @@ func (a *admin) commandGetKeysAndFlags(_ *commands.Client, args []string) resp.R
 	return resp.Array(rows...)
 }
 
-// flagsOfKey is Spec.KeyFlags that also sees into the command of FENCE or LEASE DO.
+// flagsOfKey is Spec.KeyFlags that also sees into the command of ONCE, FENCE or LEASE DO.
 func (a *admin) flagsOfKey(args []string, nth int) string {
+	_, args = commands.CutOnce(args)
 	r := commands.DecodeRequest(args)
 	if len(r.Inner) < len(r.Leased) && nth > 0 { // the first key is FENCE's own
 		r.Leased, nth = r.Inner, nth-1

@@ -64,6 +64,8 @@
 // whom it finds waiting it claims, whose reply it finds it answers, who is
 // missing it enrolls again. Enrolling twice is the same as once.
 //
+// For a client that repeats its command with ONCE, see once.go.
+//
 // # Not in the queue
 //
 // XREAD takes nothing, so any number may be served and none has a place: it

@@ -30,6 +30,10 @@ func (s *serving) settleWithEscrow(q queue) {
 // runWaiter runs the command of a queued waiter, and reports whether it had a result.
 // The waiter has then left its queues.
 func (s *serving) runWaiter(w *waiter) bool {
+	if reply, done := s.recorded(w); done { // it takes nothing, so it has no undo
+		s.serve(w, reply)
+		return true
+	}
 	tx, args, qs := s.root.On(w.db), commands.DecodeRequest(w.args).Leased, queuesOf(s.table, w.db, w.args)
 	finish := prepareUndo(tx, args, qs)
 	reply, got := s.attempt(w)
@@ -102,7 +106,11 @@ func (s *serving) release(e *escrow) {
 			commands.RenewReserved(tx, args, parseUndo(text).data, 0)
 		}
 	}
-	s.tellWire(w, s.escrows.remove(e))
+	wire := s.escrows.remove(e)
+	if _, ok := w.once(); ok {
+		s.recordReply(w, parseReply(wire))
+	}
+	s.tellWire(w, wire)
 	s.look(e.queues...)
 }
 

@@ -49,7 +49,7 @@ func (b *Blocker) Groups() []commands.Group {
 	row := func(name string, arity int, summary string, data func(tx *store.Tx, args []string) resp.Reply) commands.Spec {
 		return commands.Spec{Name: name, Arity: arity, Flags: flags, Since: "coordd", Summary: summary, Data: data}
 	}
-	return []commands.Group{{Name: "blocking", SlotStates: []commands.SlotState{b.slotState()}, Specs: []commands.Spec{
+	return []commands.Group{{Name: "blocking", EndWait: b.endWait, SlotStates: []commands.SlotState{b.slotState()}, Specs: []commands.Spec{
 		row(waitName, -5, "Runs a blocking command, or adds its client to the wait queue.", b.wait),
 		row(rejoinName, -5, "Returns a client to the wait queue.", b.rejoin),
 		row(claimName, -5, "Confirms that blocked clients are still connected.", b.claim),
@@ -95,6 +95,9 @@ func (b *Blocker) wait(tx *store.Tx, args []string) resp.Reply {
 	if !s.servesKeys(w) {
 		return commands.WrongGroup()
 	}
+	if reply, done := s.supersede(w); done {
+		return reply
+	}
 	qs := queuesOf(s.table, w.db, w.args)
 	if len(qs) > 0 && qs[0].class == readClass {
 		return s.waitToRead(w)
@@ -109,6 +112,7 @@ func (b *Blocker) wait(tx *store.Tx, args []string) resp.Reply {
 	if _, behind := s.source(w.db, w.args); !behind {
 		reply, got := s.attempt(w)
 		if got || len(qs) == 0 {
+			s.recordReply(w, reply)
 			return reply
 		}
 		w.claimed = 0
@@ -144,19 +148,20 @@ func (b *Blocker) rejoin(tx *store.Tx, args []string) resp.Reply {
 	return resp.OK
 }
 
-// reenter queues a client that is already blocked, or tells it why that is refused.
+// reenter queues a client that is already blocked, or gives it the reply that ends its wait.
 func (s *serving) reenter(w *waiter) (queued bool) {
-	refusal := displaced()
+	reply, done := displaced(), true
 	if s.servesKeys(w) {
-		refusal = s.enter(w)
-	} else {
+		reply, done = s.supersede(w)
+	}
+	if done {
 		w.place = s.behindAll()
+	} else if reply = s.enter(w); !reply.IsError() {
+		return true
 	}
-	if refusal.IsError() {
-		s.add(w)
-		s.tell(w, refusal)
-	}
-	return !refusal.IsError()
+	s.add(w)
+	s.tell(w, reply)
+	return false
 }
 
 // now tells whether a newcomer is served at once. That it is there counts for

@@ -94,7 +94,10 @@ func (s *serving) settleInTurn(q queue) {
 
 // attempt runs a client's command; got is false when there is nothing for it.
 func (s *serving) attempt(w *waiter) (reply resp.Reply, got bool) {
-	reply = s.table.Run(s.root.On(w.db), w.args)
+	if reply, done := s.recorded(w); done {
+		return reply, true
+	}
+	reply = s.table.Run(s.root.On(w.db), withoutOnce(w.args))
 	s.root.Done()
 	return reply, !isNothing(reply)
 }
@@ -146,7 +149,7 @@ func (s *serving) end(w *waiter) {
 // serve gives a client its reply.
 func (s *serving) serve(w *waiter, reply resp.Reply) {
 	s.leave(w)
-	if w.place == s.self {
+	if s.recordReply(w, reply); w.place == s.self {
 		s.answer = reply
 		s.drop(w.id, w.place)
 		return

@@ -138,6 +138,30 @@ func (p places) add(w *waiter) {
 	p.attach(w)
 }
 
+// attach lets the lease of LEASE DO, and the repeats of ONCE, find a waiter.
+func (p places) attach(w *waiter) {
+	if id := commands.DecodeRequest(w.args).Lease; id != "" {
+		p.tx.Attachments().AddWaiter(id, w.place)
+	}
+	if r, ok := w.once(); ok {
+		p.tx.Set(oncePrefix+r.ID(), w.place)
+	}
+}
+
+// detach reverts attach, before the waiter's record is deleted.
+func (p places) detach(place string) {
+	w := p.waiting(place)
+	if w == nil {
+		return
+	}
+	if id := commands.DecodeRequest(w.args).Lease; id != "" && p.tx.On(store.Leases).Len() > 0 {
+		p.tx.Attachments().RemoveWaiter(id, place)
+	}
+	if r, ok := w.once(); ok {
+		p.tx.Delete(oncePrefix + r.ID())
+	}
+}
+
 // index lets find return a place.
 func (p places) index(id waiterID, place string) {
 	opened(p.tx, originPrefix+id.origin).Put(number(id.start)+number(id.number)+place, 0)

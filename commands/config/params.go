@@ -233,6 +233,8 @@ var own = map[string]param{
 	"request-max-memory":  {kind: memory(0, maxLong), is: shared},
 	"changes-retention":   {kind: number(1, maxInt), is: shared},
 	"changes-max-bytes":   {kind: memory(1<<10, maxLong), is: shared},
+	"once-retention":      {kind: number(1, maxInt), is: shared},
+	"once-max-memory":     {kind: memory(1<<10, maxLong/2), is: shared},
 	"fence-max-released":  {kind: number(0, maxInt), is: shared},
 	"max-feature-version": {kind: number(0, maxInt), is: live},
 }

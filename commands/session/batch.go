@@ -6,6 +6,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // maxBatchedCommands is the longest pipeline that joins a batch. A longer one is worth a
@@ -38,8 +39,9 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	s.beginPipeline(r)
 	for i := range cmds {
 		s.advance(r)
-		spec, refusal := s.admission.admit(b.specs[i], cmds[i].Args)
-		s.dispatch(r, spec, cmds[i].Args, refusal)
+		head, args := commands.CutOnce(cmds[i].Args)
+		_, refusal := s.admission.admit(b.specs[i], args)
+		s.dispatch(r, head, b.specs[i], args, refusal)
 	}
 	s.batched.run = r
 	if !b.canJoin(r) {
@@ -94,11 +96,12 @@ func (s *Session) mayBatch() bool {
 func (b *batch) resolve(cmds []resp.Command) bool {
 	b.specs = b.specs[:0]
 	for i := range cmds {
-		spec, _ := b.h.cfg.Table.Resolve(cmds[i].Args)
-		if spec == nil {
+		head, args := commands.CutOnce(cmds[i].Args)
+		spec, _ := b.h.cfg.Table.Resolve(args)
+		if spec == nil || head != nil && b.h.featureVersion.Load() < store.FeatureV3 {
 			return false
 		}
-		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.cfg.blocks(spec, cmds[i].Args) {
+		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.cfg.blocks(spec, args) {
 			return false
 		}
 		b.specs = append(b.specs, spec)

@@ -45,7 +45,7 @@ func (s *Session) beforeWait(r *run) {
 func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	group, one := s.router.GroupOf(spec, args)
 	if !one {
-		r.out.Write(spec, resp.Error(routing.CrossSlot))
+		s.reject(r, args, routing.CrossSlot)
 		return
 	}
 	s.h.crossSlot.Command(spec, args)
@@ -55,7 +55,8 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	defer func() { s.replies.Release(s.replies.Held()) }()
 	b := &blocked{executor: &s.exec, call: call{number: s.number, spec: spec, args: args}, again: s.reads.AnnounceBlocking()}
 	_, wrapped := s.auth.wrap(s.auth.judge, spec, args, false)
-	b.logged = s.exec.withAuthor(&call{number: s.number, spec: spec, args: wrapped})
+	logged := call{number: s.number, spec: spec, args: wrapped}
+	b.logged = s.exec.withAuthor(&logged, r.once.wrap(logged))
 	reply, err := b.run(group)
 	left := b.waited && isClosed(s.wire.Gone())
 	if left {

@@ -12,7 +12,7 @@
 //
 //   - admission.go, authorization.go, limits.go: the checks that a command must pass.
 //   - executor.go, propose.go, read.go, block.go: one chunk of a share, or one blocking command.
-//   - pause.go: CLIENT PAUSE.
+//   - pause.go, once.go: CLIENT PAUSE and ONCE.
 //   - internal/routing, fanout: the group of a command, and commands that need several.
 //   - internal/txn, caching, scripts: transactions, client-side caching, EVALSHA on all groups.
 //   - internal/ordering: the order of dependent commands across connections.

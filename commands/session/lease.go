@@ -26,7 +26,11 @@ func (s *Session) lease(r *run, spec *commands.Spec, args []string) {
 	if blocks {
 		s.execute(r)
 	}
-	switch refusal := s.leaseRefusal(spec, args); {
+	switch refusal, err := s.confirmLease(spec, args); {
+	case err != nil:
+		r.answerWith(spec, args, s.cfg.failures().Reply(err, false))
+	case refusal.IsError() && r.once != nil:
+		s.reject(r, args, refusal.Str)
 	case refusal.IsError():
 		r.answerWith(spec, args, refusal)
 	case blocks:
@@ -49,15 +53,6 @@ func (s *Session) confirmLease(spec *commands.Spec, args []string) (refusal resp
 		s.auth.leases = append(s.auth.leases, args[2])
 	}
 	return refusal, err
-}
-
-// leaseRefusal is confirmLease, with a failure as an error reply too.
-func (s *Session) leaseRefusal(spec *commands.Spec, args []string) resp.Reply {
-	refusal, err := s.confirmLease(spec, args)
-	if err != nil {
-		return s.cfg.failures().Reply(err, false)
-	}
-	return refusal
 }
 
 // followLease runs a LEASE REVOKE or INFO in the lease's group, and then in the others.

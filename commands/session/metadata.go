@@ -20,9 +20,9 @@ func (x *executor) withMetadata(g shard.Group, group int, calls []call) []call {
 	out := calls
 	for i := range calls {
 		c := &calls[i]
-		args := c.args
+		args := c.once.wrap(*c)
 		if x.state.Told() {
-			args = x.withAuthor(c)
+			args = x.withAuthor(c, args)
 		}
 		if x.cfg.Evictor != nil && (x.state.NoTouch || x.runsOthers(*c)) {
 			args = x.cfg.Evictor.Annotate(g.Engine(), x.state.DB, x.state.NoTouch, args)
@@ -42,11 +42,11 @@ func (x *executor) withMetadata(g shard.Group, group int, calls []call) []call {
 
 // withAuthor tags the writes of a client that receives pushes, so that those which it causes
 // follow its reply. A script that reports what it reads is tagged even if it does not write.
-func (x *executor) withAuthor(c *call) []string {
+func (x *executor) withAuthor(c *call, args []string) []string {
 	if x.state.Told() && (c.writes() || c.script > 0 && x.reads.Scripts() != nil) {
-		return commands.By(x.client.Author(c.number), c.args)
+		return commands.By(x.client.Author(c.number), args)
 	}
-	return c.args
+	return args
 }
 
 // runsOthers reports whether a call is a script, or an internal command such as a transaction.

@@ -30,12 +30,12 @@ func (s *Session) rerouteRest(r *run, wait *routing.MoveWait) {
 	r.failOvertaken()
 	err := s.router.AwaitMove(wait)
 	r.NextRound()
-	number := r.number
+	number, once := r.number, r.once
 	for i := r.answered; i < len(r.steps); i++ {
-		r.number = r.steps[i].number
+		r.number, r.once = r.steps[i].number, r.steps[i].once
 		s.reroute(r, &r.steps[i])
 	}
-	r.number = number
+	r.number, r.once = number, once
 	if err != nil {
 		for i := r.round; i < len(r.shares); i++ {
 			r.shares[i].err = err
@@ -59,21 +59,35 @@ func (s *Session) reroute(r *run, st *step) {
 	switch c := r.shares[st.Share].calls[st.Call]; {
 	case r.partlyRefused(st.Ref):
 		st.many = s.fanout.SplitByKey(r, st.spec, st.args, &st.Ref)
+	case isRefusal(c.spec):
+		st.Ref = r.Add(s.router.Owner(st.once.Slot), c.spec, c.args)
 	case st.spec.Is(trait.LeaseDo): // with one group it was sent without confirmation
-		if refusal := s.leaseRefusal(st.spec, st.args); refusal.IsError() {
-			st.fail(refusal.Str)
+		if refusal, err := s.confirmLease(st.spec, st.args); err != nil {
+			st.fail(s.cfg.failures().Reply(err, false).Str)
+		} else if refusal.IsError() {
+			r.failStep(st, refusal.Str)
 		} else if spec, args := s.auth.wrap(s.auth.judge, st.spec, st.args, false); !s.place(r, st, spec, args) {
 			st.fail(routing.CrossSlot)
 		}
 	case st.spec.Flags&commands.Internal != 0: // EXEC
-		if group, one := st.tx.Group(&s.router); one {
+		if group, one := r.groupOf(&st.tx); one {
 			st.Ref = r.Add(group, c.spec, c.args)
 		} else {
-			st.fail(routing.CrossSlot)
+			r.failStep(st, routing.CrossSlot)
 		}
 	case !s.place(r, st, c.spec, c.args):
 		st.fail(routing.CrossSlot)
 	}
+}
+
+// failStep answers a step with an error, or with the record of its ONCE.
+func (r *run) failStep(st *step, text string) {
+	if st.once == nil {
+		st.fail(text)
+		return
+	}
+	spec, args := refusalCommand(r.exec.cfg.Table, text)
+	st.Ref = r.Add(r.exec.router.Owner(st.once.Slot), spec, args)
 }
 
 // collect reports whether the last round has left work.
@@ -141,7 +155,7 @@ func (r *run) failOvertaken() {
 			covered, _ := fanout.Unwrap(r.Result(st.Ref).Reply)
 			ran = ran.Union(used.Intersect(covered))
 		case used.Intersect(ran).Len() == 0:
-		case used.Len() > 1:
+		case used.Len() > 1 && st.once == nil:
 			st.fail(routing.CrossSlot)
 		default:
 			st.fail(overtaken)

@@ -35,6 +35,13 @@ func (s *Session) join(r *run, spec *commands.Spec, args []string) {
 func (s *Session) place(r *run, st *step, wrapper *commands.Spec, wrapped []string) bool {
 	spec, args := st.spec, st.args
 	switch {
+	case r.once != nil:
+		group, one := r.once.groupOf(s.router.Layout, spec, args)
+		if !one {
+			wrapper, wrapped = refusalCommand(s.cfg.Table, routing.CrossSlot)
+		}
+		st.Ref = r.Add(group, wrapper, wrapped)
+		return true
 	case spec.Is(trait.ReadsSubscribers) && s.client.Scope() != nil:
 		st.many = fanout.GatherFunc(func() resp.Reply { return s.cfg.LocalPubSub(spec, args) })
 	case spec.Is(trait.Listing) && s.router.Groups > 1:

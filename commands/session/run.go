@@ -31,7 +31,8 @@ type run struct {
 	out   output.Writer
 	stats stats.Recorder
 
-	number   uint64 // of the command that is being added
+	number   uint64       // of the command that is being added
+	once     *onceRequest // of that command, or nil
 	steps    []step
 	answered int     // steps whose replies have been written
 	shares   []share // by round, then by group
@@ -46,6 +47,7 @@ type run struct {
 // step is one command of a run, and where its reply comes from.
 type step struct {
 	number     uint64
+	once       *onceRequest
 	spec       *commands.Spec // nil if the command was refused or queued
 	args       []string
 	tx         txn.Transaction // of EXEC
@@ -124,7 +126,8 @@ type call struct {
 	number uint64 // of the client's command
 	spec   *commands.Spec
 	args   []string
-	script int // commands.ScriptPosition
+	script int          // commands.ScriptPosition
+	once   *onceRequest // may be nil
 }
 
 func (c call) writes() bool { return c.spec.Flags&commands.Write != 0 }
@@ -169,7 +172,7 @@ func isSlowRead(spec *commands.Spec) bool {
 
 // put adds the step of the current command.
 func (r *run) put(st step) {
-	st.number = r.number
+	st.number, st.once = r.number, r.once
 	r.steps = append(r.steps, st)
 }
 
@@ -182,7 +185,7 @@ func (r *run) refuse(text string) { r.answerWith(nil, nil, resp.Error(text)) }
 
 func (r *run) Add(group int, spec *commands.Spec, args []string) fanout.Ref {
 	sh := r.shareOf(group)
-	c := call{r.number, spec, args, commands.ScriptPosition(spec, args)}
+	c := call{r.number, spec, args, commands.ScriptPosition(spec, args), r.once}
 	sh.calls = append(sh.calls, c)
 	sh.writes, sh.bytes, sh.classes = sh.writes || c.writes(), r.bytes, r.classes
 	sh.scripts += min(c.script, 1)

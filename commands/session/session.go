@@ -63,7 +63,8 @@ func (s *Session) Serve(cmds []resp.Command) {
 	r := s.h.runs.Get().(*run)
 	r.specs = r.specs[:0]
 	for i := range cmds {
-		spec, _ := s.cfg.Table.Resolve(cmds[i].Args)
+		_, args := commands.CutOnce(cmds[i].Args)
+		spec, _ := s.cfg.Table.Resolve(args)
 		r.specs = append(r.specs, spec)
 	}
 	anonymous := !s.awaitTurn(r.specs, cmds)
@@ -123,7 +124,11 @@ func (s *Session) awaitTurn(specs []*commands.Spec, cmds []resp.Command) bool {
 		s.turn.Skip()
 		return false
 	}
-	blocks := len(specs) > 0 && specs[0] != nil && specs[0].Is(trait.AwaitsData) && !s.tx.Open && s.cfg.blocks(specs[0], cmds[0].Args)
+	blocks := len(specs) > 0 && specs[0] != nil && specs[0].Is(trait.AwaitsData) && !s.tx.Open
+	if blocks {
+		_, args := commands.CutOnce(cmds[0].Args)
+		blocks = s.cfg.blocks(specs[0], args)
+	}
 	s.turn.Await(s.number+1, specs, s.tx.Queue, blocks)
 	return true
 }
@@ -164,7 +169,7 @@ func (s *Session) sendAll(r *run) {
 // advance prepares the run for the next command.
 func (s *Session) advance(r *run) {
 	s.number++
-	r.number, s.auth.leases = s.number, nil
+	r.number, r.once, s.auth.leases = s.number, nil, nil
 	if len(r.steps) >= runCommands { // refusals count, too
 		s.execute(r)
 	}
@@ -176,8 +181,9 @@ func (s *Session) advance(r *run) {
 // take admits one command and dispatches it. resolved is nil if it is unknown.
 func (s *Session) take(r *run, resolved *commands.Spec, args []string) {
 	s.advance(r)
+	head, args := commands.CutOnce(args)
 	spec, refusal := s.admission.admit(resolved, args)
-	if s.interruptsSubscribing(spec) {
+	if s.interruptsSubscribing(spec) || head != nil && len(s.subscribing) > 0 {
 		if s.sendAll(r); s.state.Closing {
 			return
 		}
@@ -186,14 +192,18 @@ func (s *Session) take(r *run, resolved *commands.Spec, args []string) {
 		if s.state.Closing {
 			return
 		}
-		spec, refusal = s.admission.admit(resolved, args) // its permissions may have changed
+		_, refusal = s.admission.admit(resolved, args) // its permissions may have changed
 	}
-	s.dispatch(r, spec, args, refusal)
+	s.dispatch(r, head, resolved, args, refusal)
 }
 
-// dispatch puts a command into the run, or runs it after the run. spec is nil if it was refused.
-func (s *Session) dispatch(r *run, spec *commands.Spec, args []string, refusal string) {
-	if spec == nil {
+// dispatch puts a command into the run, or runs it after the run, unless it was refused. head is
+// its ONCE, or nil.
+func (s *Session) dispatch(r *run, head []string, spec *commands.Spec, args []string, refusal string) {
+	if head != nil {
+		r.once, refusal = s.admission.admitOnce(head, spec, args, refusal)
+	}
+	if refusal != "" {
 		s.reject(r, args, s.tx.Refuse(args, refusal))
 		return
 	}
@@ -230,8 +240,12 @@ func (s *Session) dispatch(r *run, spec *commands.Spec, args []string, refusal s
 
 // reject answers a command that will not run.
 func (s *Session) reject(r *run, args []string, text string) {
-	r.stats.Rejected(s.cfg.Table, args)
-	r.refuse(text)
+	if r.stats.Rejected(s.cfg.Table, args); r.once == nil {
+		r.refuse(text)
+		return
+	}
+	spec, args := refusalCommand(s.cfg.Table, text)
+	s.join(r, spec, args)
 }
 
 // monitor feeds a command to MONITOR. Queued commands appear just before their EXEC.

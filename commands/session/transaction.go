@@ -37,6 +37,9 @@ func (s *Session) transaction(r *run, spec *commands.Spec, args []string) {
 	case "exec":
 		if reply = s.execTransaction(r, spec); !reply.IsError() {
 			return // it has added its own step
+		} else if r.once != nil && reply.Str == routing.CrossSlot {
+			s.reject(r, args, reply.Str)
+			return
 		}
 	case "discard":
 		reply = s.tx.Discard()
@@ -90,21 +93,27 @@ func (s *Session) execTransaction(r *run, exec *commands.Spec) resp.Reply {
 			t.Queue[i].Denied = refusal.Str
 		}
 	}
+	if r.once != nil {
+		r.once.identify(s.state.DB, t.Queue)
+	}
 	mixed := t.Mixed()
 	if mixed {
 		s.execute(r)
 	}
-	group, one := t.Group(&s.router)
+	group, one := r.groupOf(&t)
 	if !one {
 		return resp.Error(routing.CrossSlot)
 	}
 	spec, args := s.encodeTransaction(&t, group)
+	if r.once != nil {
+		r.once.identify(s.state.DB, t.Queue) // encoding has marked the logged subscriptions
+	}
 	if spec.Flags&commands.Write != 0 && size(args) > s.cfg.MaxCommand { // with the watched keys and ACL rules
 		return resp.Error("EXECABORT Transaction discarded because of: " + txn.TooLarge(s.cfg.MaxCommand))
 	}
 	if routed := s.router.Layout; !r.fits(spec, args) {
 		if s.execute(r); s.router.Layout != routed {
-			if group, one = t.Group(&s.router); !one {
+			if group, one = r.groupOf(&t); !one {
 				return resp.Error(routing.CrossSlot)
 			}
 		}
@@ -125,6 +134,16 @@ func (s *Session) execTransaction(r *run, exec *commands.Spec) resp.Reply {
 	return resp.OK
 }
 
+// groupOf finds the group of the current command's transaction. With ONCE, one without keys
+// runs in the group of its session.
+func (r *run) groupOf(t *txn.Transaction) (group int, one bool) {
+	group = routing.NoGroup
+	if r.once != nil {
+		group = r.exec.router.Owner(r.once.Slot)
+	}
+	return t.Group(r.exec.router, group)
+}
+
 func (s *Session) encodeTransaction(t *txn.Transaction, group int) (*commands.Spec, []string) {
 	args := t.Encode(s.state.DB, func(q *txn.Command, readOnly bool) (args []string) {
 		if q.Spec.Data != nil {
@@ -141,7 +160,7 @@ func (s *Session) encodeTransaction(t *txn.Transaction, group int) (*commands.Sp
 func (s *Session) execMixed(r *run, t txn.Transaction, spec *commands.Spec, ref fanout.Ref) {
 	tracking := s.startTracking(t.Queue)
 	resend := func() (fanout.Ref, bool) {
-		group, one := t.Group(&s.router)
+		group, one := r.groupOf(&t)
 		if !one {
 			return ref, false
 		}

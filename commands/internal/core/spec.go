@@ -93,6 +93,9 @@ type Group struct {
 	// CommitChanges consumes store.Tx.TakeChanges after each atomic step that has any. At most
 	// one group sets it.
 	CommitChanges func(tx *store.Tx)
+	// EndWait removes a ONCE request from its wait queues, before another attempt at it runs. At
+	// most one group sets it.
+	EndWait func(tx *store.Tx, id string)
 }
 
 // Shown returns the flags that clients see. Publishing goes through the log like a

@@ -90,6 +90,16 @@ func (s *Syncer) settings() []setting {
 			r.Engine.Inspect(0, func(tx *store.Tx) { outdated = tx.FeatureVersion() >= store.FeatureV3 && tx.StreamLimits() != want })
 			return outdated
 		},
+	}, {
+		names: []string{"once-retention", "once-max-memory"}, needsV3: true,
+		command: func(int) []string { return s.onceLimits().Command() },
+		outdated: func(r shards.Replica) (outdated bool) {
+			r.Engine.Inspect(0, func(tx *store.Tx) {
+				limits, _, _ := commands.OnceUsage(tx)
+				outdated = tx.FeatureVersion() >= store.FeatureV3 && limits != s.onceLimits()
+			})
+			return outdated
+		},
 	}}
 }
 
@@ -109,6 +119,14 @@ func (s *Syncer) scriptLimits() lua.Limits {
 
 func (s *Syncer) changesLimits() changes.Limits {
 	return changes.Limits{Retention: s.Value("changes-retention"), MaxBytes: s.Value("changes-max-bytes")}
+}
+
+func (s *Syncer) onceLimits() commands.OnceLimits {
+	l := commands.OnceLimits{Retention: s.Value("once-retention"), MaxBytes: s.Value("once-max-memory")}
+	if l.MaxBytes == commands.DefaultOnceMaxBytes {
+		l.MaxBytes = min(l.MaxBytes, int64(s.Budget()))
+	}
+	return l
 }
 
 func (s *Syncer) streamLimits() store.StreamLimits {

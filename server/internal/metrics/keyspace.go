@@ -113,5 +113,7 @@ func (k *Keyspace) Collect(s *Scrape) {
 		gauge("leases", "Leases that the group keeps.", t.Leases)
 		gauge("watches", "Keys and prefixes whose changes are recorded.", t.Watches)
 		gauge("changes_history_bytes", "Size of the history of CHANGES.", t.HistoryBytes)
+		gauge("once_sessions", "Sessions of ONCE.", t.OnceSessions)
+		gauge("once_bytes", "Size of the sessions of ONCE and their unacknowledged replies.", t.OnceBytes)
 	}
 }

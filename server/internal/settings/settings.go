@@ -53,6 +53,8 @@ type Settings struct {
 	RequestMaxMemory  int64 // 0: derived from the memory limits
 	ChangesRetention  int   // seconds
 	ChangesMaxBytes   int64
+	OnceRetention     int // seconds
+	OnceMaxMemory     int64
 	MaxFeatureVersion int // 0: no limit
 
 	TLSPort         int    // on the host of Addr; 0: none
@@ -194,6 +196,12 @@ func (s *Settings) clusterRows() []setting {
 		{"changes-max-bytes", "", "SIZE", strconv.Itoa(changes.DefaultMaxBytes>>20) + "mb", size(&s.ChangesMaxBytes, 1<<10),
 			"Most history that each group keeps for CHANGES; the oldest events are dropped. " +
 				"The leader's value applies until CONFIG SET gives the cluster another."},
+		{"once-retention", "", "SECONDS", strconv.Itoa(commands.DefaultOnceRetention), integer(&s.OnceRetention, 1, math.MaxInt32),
+			"How long an idle session of ONCE is kept, and so for how long a client can repeat a write. " +
+				"The leader's value applies until CONFIG SET gives the cluster another."},
+		{"once-max-memory", "", "SIZE", strconv.Itoa(commands.DefaultOnceMaxBytes>>20) + "mb", size(&s.OnceMaxMemory, 1<<10),
+			"Size of a group's ONCE sessions and unacknowledged replies from which it refuses new sessions. " +
+				"The default is lowered to request-max-memory. The leader's value applies until CONFIG SET gives the cluster another."},
 		{"fence-max-released", "", "N", strconv.Itoa(commands.DefaultFenceMaxReleased), integer(&s.FenceMaxReleased, 0, math.MaxInt32),
 			"Most FENCE records kept for released locks, divided evenly among the groups; the least recently used are dropped, and 0 keeps none. " +
 				"A name without a record accepts only a current holder. The leader's value applies until CONFIG SET gives the cluster another."},

@@ -68,6 +68,7 @@ func (r *Reporter) KeyCounters() map[int]metrics.CountFunc {
 			replica.Engine.Inspect(0, func(tx *store.Tx) {
 				t.Leases = lease.Count(tx)
 				t.Watches, t.HistoryBytes = changes.Usage(tx)
+				_, t.OnceSessions, t.OnceBytes = commands.OnceUsage(tx)
 			})
 			return t, complete
 		}

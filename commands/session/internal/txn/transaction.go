@@ -36,12 +36,12 @@ func (t *Transaction) Mixed() bool {
 	return slices.ContainsFunc(t.Queue, func(q Command) bool { return q.Spec.Data == nil || q.Denied != "" })
 }
 
-// Group finds the group of all keys that are watched or queued.
-func (t *Transaction) Group(r *routing.Router) (group int, one bool) {
+// Group finds the group of all keys that are watched or queued. They must be in group, unless
+// that is routing.NoGroup.
+func (t *Transaction) Group(r *routing.Router, group int) (_ int, one bool) {
 	if r.Sole {
 		return r.First, true
 	}
-	group = routing.NoGroup
 	for _, w := range t.Watched {
 		g := r.GroupOfKey(w.Key)
 		if group != routing.NoGroup && g != group {

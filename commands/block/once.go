@@ -1,0 +1,84 @@
+package block
+
+import (
+	"coordd/commands"
+	"coordd/commands/internal/once"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// A command that was sent with ONCE has at most one waiter, that of its latest attempt. Its reply
+// is recorded when it leaves escrow, and cannot be reverted from then on, since a repeat may have
+// read it. Timeouts and errors change nothing, and are not recorded.
+
+// oncePrefix, in store.Waiting, is followed by once.Logged.ID and holds the place of its waiter.
+const oncePrefix = "n"
+
+var errSuperseded = resp.Error("TRYAGAIN another attempt at this ONCE request is waiting in its place")
+
+func (w *waiter) once() (r once.Logged, ok bool) {
+	if text := commands.DecodeRequest(w.args).Once; text != "" {
+		return once.Decode(text), true
+	}
+	return r, false
+}
+
+// endWait implements commands.Group.EndWait.
+func (b *Blocker) endWait(tx *store.Tx, id string) {
+	newServing(b.table(), tx).endWait(id)
+	tx.Done()
+}
+
+// endWait removes the waiter of an earlier attempt. What it has in escrow becomes the record.
+func (s *serving) endWait(id string) {
+	place, ok, _ := s.places.tx.Get(oncePrefix + id)
+	if !ok {
+		return
+	}
+	if e := s.escrows.get(place); e != nil {
+		s.release(e)
+	} else {
+		s.serve(s.waiting(place), errSuperseded)
+	}
+	s.run()
+}
+
+// supersede prepares a new waiter, and returns its reply if it must not wait.
+func (s *serving) supersede(w *waiter) (reply resp.Reply, done bool) {
+	r, ok := w.once()
+	if !ok {
+		return reply, false
+	}
+	s.endWait(r.ID())
+	if reply, done = once.Begin(s.root, r); !done {
+		once.Acknowledge(s.root, r)
+	}
+	s.root.Done()
+	return reply, done
+}
+
+// recorded returns the reply of a waiter whose command must not run.
+func (s *serving) recorded(w *waiter) (reply resp.Reply, done bool) {
+	if r, ok := w.once(); ok {
+		return once.Begin(s.root, r)
+	}
+	return reply, false
+}
+
+// recordReply makes a waiter's reply final.
+func (s *serving) recordReply(w *waiter, reply resp.Reply) {
+	if r, ok := w.once(); ok && !reply.IsError() {
+		once.Record(s.root, r, reply)
+		dropUndo(s.root, w.place)
+	}
+}
+
+// withoutOnce returns the command of a waiter for an attempt, which records nothing.
+func withoutOnce(args []string) []string {
+	r := commands.DecodeRequest(args)
+	if r.Once == "" {
+		return args
+	}
+	r.Once = ""
+	return r.Encode()
+}

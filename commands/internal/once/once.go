@@ -1,0 +1,72 @@
+package once
+
+import (
+	"encoding/binary"
+
+	"coordd/commands/internal/core"
+	"coordd/resp"
+	"coordd/store"
+)
+
+var (
+	errStale    = resp.Error("STALE this seq of the session has been acknowledged; the command was not run again")
+	errMismatch = resp.Error("ERR this seq of the session has been used for a different command")
+	errFull     = resp.Error("OOM ONCE records exceed 'once-max-memory'; the command was not run. Acknowledge replies and reuse sessions")
+	errShortage = resp.Error("OOM ONCE takes no new session while memory or disk space is short; the command was not run")
+)
+
+// Begin returns the reply to a request that must not run: the recorded one, or an error.
+func Begin(tx *store.Tx, r Logged) (reply resp.Reply, done bool) {
+	db := tx.On(store.Once)
+	s := load(db, r.key)
+	switch record, found := s.find(r.seq); {
+	case r.seq <= max(s.acked, r.acked):
+		reply = errStale
+	case found && record[seqBytes:recordHead] != r.digest:
+		reply = errMismatch
+	case found:
+		reply = parseReply(record[recordHead:])
+	default:
+		if reply = admit(db, s, r); !reply.IsError() {
+			return reply, false
+		}
+	}
+	if s.exists() {
+		Acknowledge(tx, r)
+	}
+	return reply, true
+}
+
+// admit refuses a request for which there is no memory. At the limit, a session may go on if it
+// has no more than an equal share. Only large replies can then reach twice the limit.
+func admit(db *store.Tx, s session, r Logged) resp.Reply {
+	if !s.exists() && core.ShortageOf(db).RefuseNewState().IsError() {
+		return errShortage
+	}
+	t := loadTotals(db)
+	if t.bytes < t.MaxBytes {
+		return resp.Reply{}
+	}
+	kept := s.bytesAfter(r.acked)
+	if !s.exists() || kept > t.MaxBytes/int64(Sessions(db)) || t.bytes-s.bytes+kept >= 2*t.MaxBytes {
+		return errFull
+	}
+	return resp.Reply{}
+}
+
+// Record keeps the reply to a request, unless that has a record or has been acknowledged.
+func Record(tx *store.Tx, r Logged, reply resp.Reply) {
+	record := append(binary.BigEndian.AppendUint64(make([]byte, 0, recordHead+reply.Size()), r.seq), r.digest...)
+	update(tx.On(store.Once), r.key, r.acked, tx.LeaseTime(), core.UnsafeString(reply.Append(record, resp.Wire)))
+}
+
+// Acknowledge drops the records that a request acknowledges, and keeps its session alive.
+func Acknowledge(tx *store.Tx, r Logged) { update(tx.On(store.Once), r.key, r.acked, tx.LeaseTime()) }
+
+func parseReply(wire string) resp.Reply {
+	reply, _, err := resp.ParseDeep([]byte(wire))
+	if err != nil {
+		panic("once: corrupt record: " + err.Error())
+	}
+	return reply
+}

@@ -1,0 +1,87 @@
+package commands
+
+import (
+	"coordd/commands/internal/handler"
+	"coordd/commands/internal/once"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// onceHead is where the command stands in the arguments of ONCE.
+const onceHead = 4
+
+// OnceLimits bound what a group keeps for ONCE. Their Command requires feature version 3.
+type OnceLimits = once.Limits
+
+// The defaults of once-retention, in seconds, and once-max-memory.
+const (
+	DefaultOnceRetention = once.DefaultRetention
+	DefaultOnceMaxBytes  = once.DefaultMaxBytes
+)
+
+// OnceUsage returns a group's limits, its number of sessions, and their size in bytes.
+func OnceUsage(tx *store.Tx) (limits OnceLimits, sessions, bytes int) {
+	limits, size := once.Usage(tx)
+	return limits, once.Sessions(tx), int(size)
+}
+
+// CutOnce splits ONCE into "session seq acked" and its command. For anything else it returns nil and args.
+func CutOnce(args []string) (head, command []string) {
+	if len(args) > onceHead && handler.IsKeyword(args[0], "ONCE") {
+		return args[1:onceHead], args[onceHead:]
+	}
+	return nil, args
+}
+
+// onceGroup has the row that describes ONCE to clients, and those that a session turns it into.
+func (t *Table) onceGroup() Group {
+	const internal = Write | Internal | SinceV3
+	return Group{Name: "coordination", BeginEntry: once.Expire, Specs: []Spec{
+		{
+			Name: "once", Arity: -onceHead - 1, Flags: Write | InSession | NoScript | Movable | SinceV3, Keys: Keys{Find: t.onceKeys}, Since: "coordd",
+			Syntax:  "session seq acked command [arg ...]",
+			Summary: "Runs a write exactly once, and answers its repeats with the same reply.",
+		},
+		{Name: once.Name, Arity: -3, Flags: internal, Since: "coordd", Data: t.runOnce, Summary: "Runs a command unless it has a record."},
+		{
+			Name: once.RefuseName, Arity: 2, Flags: internal, Since: "coordd", Summary: "Replies with an error.",
+			Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Error(args[1]) },
+		},
+		{Name: once.LimitsName, Arity: 3, Flags: internal, Since: "coordd", Data: once.SetLimits, Summary: "Sets the limits of ONCE."},
+	}}
+}
+
+func (t *Table) onceKeys(args []string) (keys []int) {
+	_, command := CutOnce(args)
+	if nested, _ := CutOnce(command); nested != nil || len(command) == len(args) {
+		return nil
+	}
+	if spec, _ := t.Resolve(command); spec != nil {
+		for i := range spec.Keys.In(command) {
+			keys = append(keys, onceHead+i)
+		}
+	}
+	return keys
+}
+
+// runOnce records every reply but those after which the sender routes the command again.
+func (t *Table) runOnce(tx *store.Tx, args []string) resp.Reply {
+	r, command := once.Decode(args[1]), args[2:]
+	if served, restricted := tx.Slots(); restricted {
+		// Run would apply a DEL to those of its keys that are still here.
+		if spec, _ := t.resolve(command, tx.FeatureVersion()); !served.Has(r.Slot) || spec != nil && !Serves(tx, spec, command) {
+			return WrongGroup()
+		}
+	}
+	if r.Waits && t.endWait != nil {
+		t.endWait(tx, r.ID())
+	}
+	if reply, done := once.Begin(tx, r); done {
+		return reply
+	}
+	reply := t.Run(tx, command)
+	if !IsWrongGroup(reply) && !(reply.IsError() && reply.Str == unconfirmedLease && command[0] == LeaseAsName) {
+		once.Record(tx, r, reply)
+	}
+	return reply
+}

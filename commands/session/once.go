@@ -1,0 +1,99 @@
+package session
+
+import (
+	"strconv"
+
+	"github.com/cespare/xxhash/v2"
+
+	"coordd/commands"
+	"coordd/commands/internal/once"
+	"coordd/commands/session/internal/routing"
+	"coordd/commands/session/internal/txn"
+	"coordd/commands/trait"
+	"coordd/ring"
+	"coordd/store"
+)
+
+// A session takes ONCE off a command first, so that admission, ordering and statistics see the
+// command itself, and puts it back on as metadata for the log.
+//
+// A refusal that depends on changing state, such as OOM, also goes through the log, because an
+// earlier attempt may have run. The group then answers with that attempt's record.
+
+// onceRequest is the ONCE of a write or of EXEC.
+type onceRequest struct{ once.Request }
+
+// admitOnce checks "session seq acked" for a command that admit has accepted or refused. It returns
+// nil for a read, and for a refusal that concerns only this attempt.
+func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string, refusal string) (*onceRequest, string) {
+	if refusal != "" && (a.tx.Open || refusal != commands.ErrOOM.Str && refusal != commands.ErrDiskFull.Str) {
+		return nil, refusal
+	}
+	request, invalid := once.Parse(a.state.User, head)
+	switch exec := spec.Is(trait.Exec); {
+	case invalid.IsError():
+		return nil, invalid.Str
+	case !exec && (spec.Data == nil || spec.Is(trait.ChangeFeed)):
+		return nil, "ERR ONCE cannot wrap '" + spec.Name + "': it is not a command on data"
+	case !exec && a.tx.Open:
+		return nil, "ERR inside MULTI, ONCE can wrap only EXEC"
+	}
+	if a.featureVersion.Load() < store.FeatureV3 {
+		if text := a.enabled(a.cfg.Table.Lookup("once"), nil); text != "" {
+			return nil, text
+		}
+	}
+	if spec.Flags&commands.Read != 0 {
+		return nil, refusal
+	}
+	o := &onceRequest{request}
+	o.identify(a.state.DB, []txn.Command{{Spec: spec, Args: args}})
+	o.Waits = a.cfg.blocks(spec, args)
+	return o, refusal
+}
+
+// identify sets the digest of commands, and the slot of their first key or else of the session.
+func (o *onceRequest) identify(db int, cmds []txn.Command) {
+	var sum xxhash.Digest
+	sum.ResetWithSeed(uint64(db))
+	first, hasKey := o.Session, false
+	for _, c := range cmds {
+		var room [24]byte
+		_, _ = sum.WriteString(c.Spec.Name)
+		for _, arg := range c.Args[1:] {
+			_, _ = sum.Write(append(strconv.AppendInt(append(room[:0], ' '), int64(len(arg)), 10), ':'))
+			_, _ = sum.WriteString(arg)
+		}
+		// These decide which commands of a transaction have a reply in its record.
+		_, _ = sum.Write(strconv.AppendBool(strconv.AppendBool(room[:0], c.Denied != ""), c.Logged))
+		for i := range c.Spec.Keys.In(c.Args) {
+			if !hasKey {
+				first, hasKey = c.Args[i], true
+			}
+			break
+		}
+	}
+	o.Digest, o.Slot = sum.Sum64(), ring.SlotOf(first)
+}
+
+// groupOf returns the group for a command. one is false if the command needs others too.
+func (o *onceRequest) groupOf(l *routing.Layout, spec *commands.Spec, args []string) (group int, one bool) {
+	group = l.Owner(o.Slot)
+	_, one = l.GroupOfKeys(group, spec, args)
+	return group, one && (l.Sole || !routing.SpansGroups(spec))
+}
+
+// wrap returns a write as the log takes it. o may be nil.
+func (o *onceRequest) wrap(c call) []string {
+	if o == nil || !c.writes() {
+		return c.args
+	}
+	return commands.Request{Once: o.Encode(), Command: c.args}.Encode()
+}
+
+// refusalCommand returns the write that stands in for a refused command.
+func refusalCommand(table *commands.Table, text string) (*commands.Spec, []string) {
+	return table.Lookup(once.RefuseName), []string{once.RefuseName, text}
+}
+
+func isRefusal(spec *commands.Spec) bool { return spec.Name == once.RefuseName }
