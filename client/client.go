@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/client/internal/failover"
 )
 
-// Doer is the part of a go-redis client that this package uses. *redis.Client (also with
-// Sentinel), *redis.ClusterClient and *redis.Ring implement it. Any other implementation,
-// including a wrapper around one of those, must not resend a command whose reply was lost.
+// Doer is the part of a go-redis client that this package uses. *Client, *redis.Client
+// (also with Sentinel), *redis.ClusterClient and *redis.Ring implement it. Any other
+// implementation, including a wrapper around a go-redis client, must not resend a command
+// whose reply was lost.
 type Doer interface {
 	Do(ctx context.Context, args ...any) *redis.Cmd
 }
@@ -40,7 +43,7 @@ var (
 	ErrNoMember = errors.New("client: no member to pick")
 	// ErrUnknownOutcome means that a command ran once or not at all: its reply was
 	// lost, or the server answered UNKNOWN. The error also wraps that cause.
-	ErrUnknownOutcome = errors.New("client: the command may or may not have run")
+	ErrUnknownOutcome = failover.ErrUnknownOutcome
 )
 
 // typed gives an error of the server that has a meaning here its own kind.
@@ -57,7 +60,7 @@ func typed(err error) error {
 // The longest that one request waits at the server. A client that goes away is
 // noticed there at once in any case; this bounds how late this side notices that
 // its caller has given up.
-const longestWait = 5 * time.Second
+const longestWait = 2500 * time.Millisecond
 
 // waitOf is for how long one request may wait at the server: well below the time
 // after which the connection gives up a reply.
@@ -65,6 +68,8 @@ func waitOf(db Doer) time.Duration {
 	const usual = 3 * time.Second
 	timeout := usual
 	switch db := db.(type) {
+	case *Client:
+		timeout = db.Options().ReadTimeout
 	case *redis.Client:
 		timeout = db.Options().ReadTimeout
 	case *redis.ClusterClient:
@@ -88,6 +93,8 @@ type pool struct {
 
 func poolOf(db Doer) pool {
 	switch db := db.(type) {
+	case *Client:
+		return poolOf(db.Client)
 	case *redis.Client:
 		return pool{db.Options().PoolSize, db.PoolStats}
 	case *redis.ClusterClient:

@@ -112,7 +112,7 @@ type Leader struct {
 
 // Leader returns the current leader, or ErrNoLeader if there is none.
 func (e *Election) Leader(ctx context.Context) (Leader, error) {
-	reply, err := e.db.Do(ctx, "LOCKINFO", e.name).Result()
+	reply, err := doIdempotent(ctx, e.db, "LOCKINFO", e.name).Result()
 	if errors.Is(err, redis.Nil) {
 		return Leader{}, ErrNoLeader
 	}

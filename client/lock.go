@@ -233,7 +233,7 @@ func (l *Lock) lockArgs(wait time.Duration) []any {
 // renew keeps the lock. Another token means that it was somebody else's
 // meanwhile. The lease does the retrying: a retry by go-redis could follow Unlock.
 func (l *Lock) renew(ctx context.Context) (held bool, err error) {
-	token, err := doOnce(ctx, l.db, l.lockArgs(0)...).Int64()
+	token, err := doUrgent(ctx, l.db, l.lockArgs(0)...).Int64()
 	switch {
 	case errors.Is(err, redis.Nil):
 		return false, nil

@@ -158,7 +158,7 @@ func (p *Pool) Pick(ctx context.Context, except ...string) (string, error) {
 // PickFor returns the same member for a subject while that member is in the pool. When a
 // member leaves, only its subjects move.
 func (p *Pool) PickFor(ctx context.Context, subject string, except ...string) (string, error) {
-	return picked(p.db.Do(ctx, p.args([]any{"HASH", subject}, except)...))
+	return picked(doIdempotent(ctx, p.db, p.args([]any{"HASH", subject}, except)...))
 }
 
 func picked(cmd *redis.Cmd) (string, error) {

@@ -150,7 +150,7 @@ func (q *Queue) reserve(ctx context.Context) (item Item, sent time.Time, err err
 }
 
 func (q *Queue) extend(ctx context.Context, item Item) (held bool, err error) {
-	return q.db.Do(ctx, "EXTEND", q.list, item.ticket, "PX", millis(q.cfg.Lease)).Bool()
+	return doUrgent(ctx, q.db, "EXTEND", q.list, item.ticket, "PX", millis(q.cfg.Lease)).Bool()
 }
 
 // handle has an item handled while its reservation is prolonged.

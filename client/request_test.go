@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/client/internal/failover"
 )
 
 // No request waits for as long as its connection waits for a reply.
@@ -46,7 +48,7 @@ func TestWhichErrorsAreRetried(t *testing.T) {
 		errorReply("NOPERM denied"):                     {},
 		redis.ErrClosed:                                 {},
 	} {
-		if got := (retried{safeToRetry(err), !isFinal(err), isTemporary(err)}); got != want {
+		if got := (retried{failover.SafeToRetry(err), !isFinal(err), isTemporary(err)}); got != want {
 			t.Errorf("%v: got %+v, want %+v", err, got, want)
 		}
 	}

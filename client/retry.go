@@ -3,12 +3,11 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/client/internal/failover"
 	"coordd/internal/retry"
 )
 
@@ -23,25 +22,47 @@ type noRetryCmd struct{ *redis.Cmd }
 // NoRetry implements redis.Cmder.
 func (noRetryCmd) NoRetry() bool { return true }
 
-// doOnce runs a command at most once, whatever retries db is configured for. The
-// retries are spent only on failures that prove the command did not run. If it
-// may have run, the error wraps ErrUnknownOutcome.
+// doOnce runs a command at most once, whatever retries db is configured for. If it may have
+// run but there is no reply, the error wraps ErrUnknownOutcome.
 func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
-	var process func(context.Context, redis.Cmder) error
+	return markUnknown(doSingle(ctx, db, false, args))
+}
+
+// doUrgent is doOnce for a renewal or release, which must not wait behind blocked commands.
+func doUrgent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	defer findLeader(db, 0)()
+	return markUnknown(doSingle(failover.Urgent.With(ctx), db, true, args))
+}
+
+// doSingle spends the retries of db only on failures that prove the command did not run. With
+// pipelined it uses the separate connections that go-redis keeps for pipelines.
+func doSingle(ctx context.Context, db Doer, pipelined bool, args []any) *redis.Cmd {
+	var via interface {
+		Process(context.Context, redis.Cmder) error
+		Pipeline() redis.Pipeliner
+	}
 	var retries int
 	// Concrete types, because a wrapper that embeds a client has Process too, and
 	// calling it would bypass the wrapper's own Do.
 	switch db := db.(type) {
 	case *redis.Client:
-		process, retries = db.Process, db.Options().MaxRetries
+		via, retries = db, db.Options().MaxRetries
 	case *redis.ClusterClient:
-		process, retries = db.Process, db.Options().MaxRedirects
+		via, retries = db, db.Options().MaxRedirects
 	case *redis.Ring:
-		process, retries = db.Process, db.Options().MaxRetries
+		via, retries = db, db.Options().MaxRetries
 	case *redis.Conn:
-		process, retries = db.Process, defaultRetries
+		via, retries = db, defaultRetries
 	default:
-		return markUnknown(db.Do(ctx, args...))
+		return db.Do(ctx, args...)
+	}
+	process := via.Process
+	if pipelined {
+		process = func(ctx context.Context, cmd redis.Cmder) error {
+			_, err := via.Pipeline().Pipelined(ctx, func(p redis.Pipeliner) error { return p.Process(ctx, cmd) })
+			cmd.SetErr(err)
+			return err
+		}
 	}
 	for attempt := range backoff.Attempts(ctx) {
 		if ctx.Err() != nil {
@@ -50,8 +71,8 @@ func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 		cmd := redis.NewCmd(ctx, args...)
 		err := process(ctx, noRetryCmd{cmd})
 		reloadSlots(ctx, db, err)
-		if err == nil || !safeToRetry(err) || attempt >= retries {
-			return markUnknown(cmd)
+		if err == nil || !failover.SafeToRetry(err) || attempt >= retries {
+			return cmd
 		}
 	}
 	return failedCmd(ctx, args, ctx.Err())
@@ -66,30 +87,16 @@ func failedCmd(ctx context.Context, args []any, err error) *redis.Cmd {
 
 // doIdempotent runs a command that go-redis may resend.
 func doIdempotent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
-	cmd := db.Do(ctx, args...)
+	cmd := db.Do(failover.Idempotent.With(ctx), args...)
 	reloadSlots(ctx, db, cmd.Err())
 	return cmd
-}
-
-// reloadSlots makes a ClusterClient look for a new leader, in the background, after
-// a temporary error. By itself it keeps using a dead node for up to a minute.
-func reloadSlots(ctx context.Context, db Doer, err error) {
-	if cluster, ok := db.(*redis.ClusterClient); ok && ctx.Err() == nil && isTemporary(err) {
-		cluster.ReloadState(ctx)
-	}
-}
-
-// isReply reports whether err is an error reply of one of the given kinds.
-func isReply(err error, kinds retry.Kind) bool {
-	reply, ok := errors.AsType[redis.Error](err)
-	return ok && kinds.Matches(reply.Error())
 }
 
 // isFinal reports whether err ends a wait for a lock or an item. That includes UNBLOCKED,
 // which a blocked write gets only from an operator's CLIENT UNBLOCK.
 func isFinal(err error) bool {
 	_, replied := errors.AsType[redis.Error](err)
-	return errors.Is(err, redis.ErrClosed) || replied && !errors.Is(err, redis.Nil) && !isReply(err, retry.Failover)
+	return errors.Is(err, redis.ErrClosed) || replied && !errors.Is(err, redis.Nil) && !failover.IsReply(err, retry.Failover)
 }
 
 // mayHaveRun reports whether a request that failed with err, or an earlier attempt at it
@@ -99,7 +106,7 @@ func mayHaveRun(err error) bool { return !errors.Is(err, redis.Nil) && !isFinal(
 // isTemporary reports whether err is a failure that a later attempt may not have.
 // A node that shuts down replies UNBLOCKED to the reads that wait on it.
 func isTemporary(err error) bool {
-	return err != nil && !errors.Is(err, ErrNoMember) && (mayHaveRun(err) || isReply(err, retry.Unblocked))
+	return err != nil && !errors.Is(err, ErrNoMember) && (mayHaveRun(err) || failover.IsReply(err, retry.Unblocked))
 }
 
 // repeat runs request again after temporary errors until ctx ends, and returns its last error.
@@ -112,22 +119,14 @@ func repeat(ctx context.Context, request func() error) (err error) {
 	return err
 }
 
-// safeToRetry reports whether err is temporary and the command did not run.
-func safeToRetry(err error) bool {
-	if op, ok := errors.AsType[*net.OpError](err); ok {
-		return op.Op == "dial"
-	}
-	return errors.Is(err, redis.ErrPoolTimeout) || isReply(err, retry.Unavailable)
-}
-
 // markUnknown adds ErrUnknownOutcome to the error of a command that may have run.
 func markUnknown(cmd *redis.Cmd) *redis.Cmd {
 	err := cmd.Err()
-	if err == nil || safeToRetry(err) || errors.Is(err, redis.ErrClosed) {
+	if err == nil || failover.SafeToRetry(err) || errors.Is(err, redis.ErrClosed) || errors.Is(err, ErrUnknownOutcome) {
 		return cmd
 	}
-	if _, replied := errors.AsType[redis.Error](err); !replied || isReply(err, retry.Unknown) {
-		cmd.SetErr(fmt.Errorf("%w (%w)", err, ErrUnknownOutcome))
+	if _, replied := errors.AsType[redis.Error](err); !replied || failover.IsReply(err, retry.Unknown) {
+		cmd.SetErr(failover.UnknownOutcome(err))
 	}
 	return cmd
 }
@@ -153,7 +152,7 @@ type releaseCmd struct {
 // be called again after an error.
 func (r *releaseCmd) send(ctx context.Context) (released bool, err error) {
 	for attempt := 0; ; attempt++ {
-		held, err := wasHeld(doOnce(ctx, r.db, r.args...))
+		held, err := wasHeld(doUrgent(ctx, r.db, r.args...))
 		if !errors.Is(err, ErrUnknownOutcome) {
 			return err == nil && (held || r.mayHaveRun), err
 		}

@@ -58,7 +58,7 @@ func Grant(ctx context.Context, db Doer, cfg LeaseConfig) (*Lease, error) {
 }
 
 func (l *Lease) renew(ctx context.Context) (held bool, err error) {
-	return wasHeld(doOnce(ctx, l.db, "LEASE", "RENEW", l.id))
+	return wasHeld(doUrgent(ctx, l.db, "LEASE", "RENEW", l.id))
 }
 
 // ID returns the lease's id, as the LEASE commands take it.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -133,10 +134,14 @@ func (w watch) next(ctx context.Context, cursor string, block bool) (Update, err
 
 func (w watch) request(ctx context.Context, cursor string, block bool) (any, error) {
 	args := []any{"CHANGES", w.scope, w.name, "FROM", cursor}
+	var wait time.Duration
 	if block {
-		args = append(args, "BLOCK", millis(waitOf(w.db)))
+		wait = waitOf(w.db)
+		args = append(args, "BLOCK", millis(wait))
 	}
-	return await(ctx, func() (any, error) { return doIdempotent(ctx, w.db, args...).Result() }, nil)
+	defer findLeader(w.db, wait)()
+	// The caller retries. go-redis would wait for a frozen node a second time.
+	return await(ctx, func() (any, error) { return doSingle(ctx, w.db, false, args).Result() }, nil)
 }
 
 // add appends a CHANGES reply to u, and reports whether it ends the initial state.

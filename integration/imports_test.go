@@ -154,7 +154,7 @@ var sharedWithClient = []string{module + "/internal/retry", module + "/internal/
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
 	shared := slices.Contains(sharedWithClient, module+"/"+from)
-	if (shared || from == "client") && slices.Contains(sharedWithClient, imported) {
+	if (shared || within(from, "client")) && slices.Contains(sharedWithClient, imported) {
 		return ""
 	}
 	if shared && (within(imported, module) || strings.Contains(top(imported), ".")) {

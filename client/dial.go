@@ -1,0 +1,133 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/client/internal/failover"
+)
+
+const (
+	defaultReadTimeout = 15 * time.Second // above the server's default request-timeout
+	defaultPoolSize    = 256
+)
+
+// DialConfig configures a Client. The zero value is valid.
+type DialConfig struct {
+	// Username and Password are those of an ACL user. An empty Username means the default user.
+	Username, Password string
+	// DB is the number of the database to use.
+	DB int
+	// TLS, if set, encrypts all connections. Without a ServerName, a node's certificate must
+	// be valid for the host in its address.
+	TLS *tls.Config
+	// Dialer opens the connections, beneath TLS. nil means TCP.
+	Dialer func(ctx context.Context, network, addr string) (net.Conn, error)
+	// ReadTimeout is how long to wait for a reply before a command is sent again. 0 means 15 s,
+	// and -1 no limit. A failed node is noticed sooner. A blocking command that is sent with Do
+	// must wait for less than this.
+	ReadTimeout time.Duration
+	// PoolSize limits the connections for commands, which are opened on demand. 0 means 256.
+	PoolSize int
+	// OnOutage, if set, is called with the reason when the node in use fails, and with nil
+	// when a node serves again. It must not block or call Close.
+	OnOutage func(error)
+}
+
+// Client is a go-redis client for a whole cluster. It uses one node at a time, and moves to
+// another within about a second when that one dies, freezes or is cut off from the majority.
+//
+// Commands, pipelines and transactions that fail with their node are sent again, for up to 30 s
+// or until their context ends. Writes are sent with ONCE, so they are applied once. A write
+// that is given up, and may have run, fails with ErrUnknownOutcome. So does one whose reply is
+// lost if ONCE cannot cover it:
+//   - the cluster is below feature version 3;
+//   - it is sent through Watch or Conn, which depend on their connection;
+//   - it spans several Raft groups, as FLUSHALL or a DEL of several keys can.
+//
+// A read in a repeated pipeline may see that pipeline's later writes. Commands on a connection
+// or a node, such as SELECT, CLIENT and CONFIG, are not repeated, nor is a pipeline that
+// contains one. Subscriptions resume on the new node, and miss the messages in between.
+//
+// Renewals and releases have connections of their own, which other commands cannot occupy.
+type Client struct {
+	*redis.Client
+	monitor *failover.Monitor
+}
+
+// Dial connects to the cluster that the nodes at addrs (host:port) belong to. It fails if none
+// of them answers. ctx applies only to this call.
+//
+// The other nodes are discovered if the user may run SENTINEL or CLUSTER NODES. Otherwise only
+// addrs are used.
+func Dial(ctx context.Context, addrs []string, cfg DialConfig) (*Client, error) {
+	if err := cfg.check(addrs); err != nil {
+		return nil, fmt.Errorf("client: %w", err)
+	}
+	if cfg.OnOutage == nil {
+		cfg.OnOutage = func(error) {}
+	}
+	if cfg.Dialer == nil {
+		cfg.Dialer = new(net.Dialer).DialContext
+	}
+	monitor, err := failover.Start(ctx, failover.Config{
+		Addrs: slices.Clone(addrs), Username: cfg.Username, Password: cfg.Password, Dial: cfg.dial, OnOutage: cfg.OnOutage,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("client: cannot connect: %w", err)
+	}
+	return &Client{monitor: monitor, Client: failover.NewClient(monitor, redis.Options{
+		Username: cfg.Username, Password: cfg.Password, DB: cfg.DB,
+		ReadTimeout: cmp.Or(cfg.ReadTimeout, defaultReadTimeout), PoolSize: cmp.Or(cfg.PoolSize, defaultPoolSize),
+	})}, nil
+}
+
+// Close closes all connections. Locks and leases are not released: they expire.
+func (c *Client) Close() error {
+	defer c.monitor.Close()
+	return c.Client.Close()
+}
+
+func (cfg DialConfig) check(addrs []string) error {
+	for _, addr := range addrs {
+		if _, port, err := net.SplitHostPort(addr); err != nil || port == "" {
+			return fmt.Errorf("the address %q does not have the form host:port", addr)
+		}
+	}
+	switch {
+	case len(addrs) == 0:
+		return errors.New("no node address was given")
+	case cfg.DB < 0 || cfg.PoolSize < 0:
+		return errors.New("DB and PoolSize must not be negative")
+	case cfg.ReadTimeout < -1:
+		return fmt.Errorf("the ReadTimeout %v is negative", cfg.ReadTimeout)
+	case cfg.Username != "" && cfg.Password == "": // go-redis would silently act as the default user
+		return fmt.Errorf("the user %q needs a Password; any will do if it has nopass", cfg.Username)
+	}
+	return nil
+}
+
+func (cfg DialConfig) dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := cfg.Dialer(ctx, "tcp", addr)
+	if err != nil || cfg.TLS == nil {
+		return conn, err
+	}
+	config := cfg.TLS.Clone()
+	if config.ServerName == "" {
+		config.ServerName, _, _ = net.SplitHostPort(addr)
+	}
+	secure := tls.Client(conn, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, fmt.Errorf("TLS handshake: %w", err)
+	}
+	return secure, nil
+}

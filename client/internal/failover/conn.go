@@ -1,0 +1,84 @@
+package failover
+
+import (
+	"context"
+	"net"
+	"syscall"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
+)
+
+// newPool returns a go-redis client that gets its connections from dial and repeats nothing.
+func newPool(opt redis.Options, dial func(context.Context) (net.Conn, error)) *redis.Client {
+	opt.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }
+	opt.MaxRetries, opt.DialerRetries, opt.ContextTimeoutEnabled = -1, 1, true
+	opt.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
+	return redis.NewClient(&opt)
+}
+
+// node is one period of use of a server. Its end closes the connections made during it.
+type node struct {
+	addr  string
+	ctx   context.Context
+	leave context.CancelCauseFunc
+}
+
+// connect returns a connection to addr that lasts no longer than n.
+func (n *node) connect(ctx context.Context, cfg Config, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(n.ctx, cancel)()
+	c, err := cfg.Dial(ctx, addr)
+	if err != nil {
+		if op, ok := err.(*net.OpError); !ok || op.Op != "dial" {
+			err = &net.OpError{Op: "dial", Net: "tcp", Err: err} // as SafeToRetry expects
+		}
+		return nil, err
+	}
+	return &conn{c, n.ctx, context.AfterFunc(n.ctx, func() { c.Close() })}, nil
+}
+
+// conn is a connection that fails once its node has been left.
+type conn struct {
+	net.Conn
+	node   context.Context
+	detach func() bool
+}
+
+func (c *conn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if err != nil && c.node.Err() != nil {
+		err = context.Cause(c.node)
+	}
+	return n, err
+}
+
+func (c *conn) Write(b []byte) (int, error) {
+	if c.node.Err() != nil { // it may not be closed yet
+		return 0, context.Cause(c.node)
+	}
+	return c.Conn.Write(b)
+}
+
+func (c *conn) Close() error {
+	if !c.detach() {
+		return nil // closed before, or with its node
+	}
+	return c.Conn.Close()
+}
+
+// SyscallConn is how go-redis checks an idle connection. An error makes it take another.
+func (c *conn) SyscallConn() (syscall.RawConn, error) {
+	if socket, ok := c.Conn.(syscall.Conn); ok && c.node.Err() == nil {
+		return socket.SyscallConn()
+	}
+	return noSocket{}, context.Cause(c.node)
+}
+
+// noSocket stands in for the socket under TLS, which go-redis must not peek into.
+type noSocket struct{}
+
+func (noSocket) Control(func(uintptr)) error    { return nil }
+func (noSocket) Read(func(uintptr) bool) error  { return nil }
+func (noSocket) Write(func(uintptr) bool) error { return nil }

@@ -1,0 +1,102 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/retry"
+)
+
+// request is a command, or a transaction from MULTI to EXEC, with the history of its attempts.
+type request struct {
+	cmds       []redis.Cmder
+	kind       kind
+	once       []any // ONCE session seq acked; nil without ONCE
+	mayHaveRun bool  // in an attempt whose reply was lost
+	unfinished bool  // another attempt is allowed and could succeed
+}
+
+// onceCmd sends a command under ONCE and leaves the reply to it.
+type onceCmd struct {
+	redis.Cmder
+	once []any
+}
+
+// Args implements redis.Cmder.
+func (c onceCmd) Args() []any { return slices.Concat(c.once, c.Cmder.Args()) }
+
+func (r *request) last() redis.Cmder { return r.cmds[len(r.cmds)-1] }
+
+// err returns the outcome of the latest attempt.
+func (r *request) err() error { return r.last().Err() }
+
+func (r *request) setErr(err error) {
+	for _, cmd := range r.cmds {
+		cmd.SetErr(err)
+	}
+}
+
+// appendTo adds the commands of the next attempt to batch.
+func (r *request) appendTo(batch []redis.Cmder) []redis.Cmder {
+	r.setErr(nil)
+	batch = append(batch, r.cmds...)
+	if r.once != nil {
+		batch[len(batch)-1] = onceCmd{r.last(), r.once}
+	}
+	return batch
+}
+
+// review takes note of the latest attempt, and reports whether to make another.
+func (r *request) review() (again bool) {
+	switch err := r.err(); {
+	case err == nil || pinned(err):
+		return false
+	case SafeToRetry(err):
+		return true
+	case connectionFailed(err) || IsReply(err, retry.Unknown):
+		r.mayHaveRun = true
+		return (r.once != nil || r.kind == repeatable) && !streams(r.last())
+	case r.once != nil && r.refusesOnce(err):
+		r.once = nil
+		return !r.mayHaveRun
+	}
+	return false
+}
+
+// refusesOnce reports whether the command did not run, but might without ONCE. That excludes
+// the CROSSSLOT of a script, which may have written before it failed.
+func (r *request) refusesOnce(err error) bool {
+	return lacksOnce(err) || hasPrefix(err, "ONCE cannot wrap") || r.kind == spanningWrite && hasPrefix(err, "CROSSSLOT")
+}
+
+// streams reports whether cmd passes its reply on as it arrives, so that it cannot start over.
+func streams(cmd redis.Cmder) bool {
+	_, ok := cmd.(*redis.RawWriteToCmd)
+	return ok
+}
+
+// finish completes the error of a request that will not be sent again.
+func (r *request) finish(ctx context.Context) {
+	if r.unfinished && ctx.Err() != nil {
+		r.setErr(fmt.Errorf("%w: %w", ctx.Err(), r.err()))
+	}
+	if err := r.err(); err != nil && r.mayHaveRun && r.kind != repeatable && (r.once == nil || !isCommandResult(err)) {
+		r.setErr(UnknownOutcome(err))
+	}
+}
+
+// stillPending reviews an attempt and returns the requests to send again. It leaves out those
+// before a write that was answered, because they would now run out of order.
+func stillPending(sent []*request) (pending []*request) {
+	for _, r := range sent {
+		if r.unfinished = r.review(); r.unfinished {
+			pending = append(pending, r)
+		} else if r.kind != repeatable {
+			pending = nil
+		}
+	}
+	return pending
+}

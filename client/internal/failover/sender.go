@@ -1,0 +1,173 @@
+package failover
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/retry"
+)
+
+// retryFor limits how long a command is repeated. It is well below the server's once-retention.
+const retryFor = 30 * time.Second
+
+var backoff = retry.Backoff{Min: 10 * time.Millisecond, Max: 250 * time.Millisecond, Jitter: true}
+
+// Mode tells a Sender what the caller knows about a command.
+type Mode uint8
+
+const (
+	// Idempotent commands are repeated without ONCE.
+	Idempotent Mode = iota + 1
+	// Urgent commands have connections of their own. They are sent without ONCE, so that a lock
+	// does not depend on the server's memory for sessions, and repeated only if they did not run.
+	Urgent
+)
+
+type modeKey struct{}
+
+// With returns a context for commands of mode m.
+func (m Mode) With(ctx context.Context) context.Context { return context.WithValue(ctx, modeKey{}, m) }
+
+func modeOf(ctx context.Context) Mode {
+	m, _ := ctx.Value(modeKey{}).(Mode)
+	return m
+}
+
+// Sender is a redis.Hook that repeats commands through the failures of nodes.
+type Sender struct {
+	monitor   *Monitor
+	urgent    *redis.Client
+	redirects *redirects
+	sessions  sessions
+}
+
+// NewClient returns a go-redis client that follows m. It must be closed together with m.
+func NewClient(m *Monitor, opt redis.Options) *redis.Client {
+	opt.Addr = m.current().addr // only a label: the dialer chooses
+	s := &Sender{monitor: m, urgent: newPool(opt, m.dial), redirects: &redirects{monitor: m, opt: opt}}
+	context.AfterFunc(m.ctx, func() {
+		s.urgent.Close()
+		s.redirects.close()
+	})
+	db := newPool(opt, m.dial)
+	db.AddHook(s)
+	return db
+}
+
+// DialHook implements redis.Hook.
+func (s *Sender) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+// ProcessHook implements redis.Hook. go-redis calls it again for each redis.Tx and redis.Conn.
+func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	var queuing atomic.Bool // the caller has sent a MULTI of its own
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		switch name := cmd.Name(); name {
+		case "multi", "exec", "discard", "reset":
+			queuing.Store(name == "multi")
+		}
+		if kindOf(cmd) == direct || queuing.Load() {
+			return next(ctx, cmd)
+		}
+		process := next
+		if modeOf(ctx) == Urgent {
+			process = s.urgent.Process
+		}
+		s.run(ctx, []*request{{cmds: []redis.Cmder{cmd}, kind: kindOf(cmd)}}, func(ctx context.Context, cmds []redis.Cmder) error {
+			return s.redirects.follow(ctx, cmds[0], process)
+		})
+		return cmd.Err()
+	}
+}
+
+// ProcessPipelineHook implements redis.Hook.
+func (s *Sender) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		isDirect := func(cmd redis.Cmder) bool { return kindOf(cmd) == direct }
+		switch last := len(cmds) - 1; {
+		case last > 0 && cmds[0].Name() == "multi" && cmds[last].Name() == "exec" && !slices.ContainsFunc(cmds[1:last], isDirect):
+			s.run(ctx, []*request{{cmds: cmds}}, next)
+		case slices.ContainsFunc(cmds, isDirect):
+			return next(ctx, cmds)
+		default:
+			s.runPipeline(ctx, cmds, next)
+		}
+		return firstErr(cmds)
+	}
+}
+
+// runPipeline waits for the reply to each spanning write before it sends the commands after it,
+// which would otherwise overtake one that has to be sent again without ONCE.
+func (s *Sender) runPipeline(ctx context.Context, cmds []redis.Cmder, send redis.ProcessPipelineHook) {
+	var part []*request
+	for i, cmd := range cmds {
+		r := &request{cmds: cmds[i : i+1], kind: kindOf(cmd)}
+		if part = append(part, r); r.kind != spanningWrite && i < len(cmds)-1 {
+			continue
+		}
+		s.run(ctx, part, send)
+		if err := r.err(); r.unfinished || err != nil && !replied(err) {
+			(&request{cmds: cmds[i+1:]}).setErr(err)
+			return
+		}
+		part = nil
+	}
+}
+
+// run sends requests until each has its result, ctx ends or retryFor has passed.
+func (s *Sender) run(ctx context.Context, requests []*request, send redis.ProcessPipelineHook) {
+	switch mode := modeOf(ctx); {
+	case mode == Idempotent:
+		for _, r := range requests {
+			r.kind = repeatable
+		}
+	case mode != Urgent && s.monitor.hasOnce.Load() && slices.ContainsFunc(requests, func(r *request) bool { return r.kind != repeatable }):
+		session := s.sessions.take()
+		defer s.sessions.put(session)
+		session.number(requests)
+	}
+	pending, began := requests, time.Now()
+	for attempt := range backoff.Attempts(ctx) {
+		if attempt > 0 && time.Since(began) > retryFor {
+			break
+		}
+		s.attempt(ctx, pending, send)
+		if attempt == 0 && blocks(requests[0].last()) {
+			began = time.Now()
+		}
+		if pending = stillPending(pending); len(pending) == 0 {
+			break
+		}
+		if r := pending[0]; len(r.cmds) > 1 && replied(r.err()) {
+			// EXEC has ended any WATCH, so the transaction must not be repeated on its connection.
+			s.monitor.reconnect()
+		}
+	}
+	for _, r := range requests {
+		r.finish(ctx)
+	}
+}
+
+func (s *Sender) attempt(ctx context.Context, requests []*request, send redis.ProcessPipelineHook) {
+	var batch []redis.Cmder
+	for _, r := range requests {
+		batch = r.appendTo(batch)
+	}
+	err := send(ctx, batch)
+	if err != nil && firstErr(batch) == nil { // go-redis does not pass a failed login on to the commands
+		(&request{cmds: batch}).setErr(err)
+	}
+	s.monitor.observe(err)
+}
+
+func firstErr(cmds []redis.Cmder) error {
+	for _, cmd := range cmds {
+		if err := cmd.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
