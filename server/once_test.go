@@ -169,6 +169,8 @@ func TestOnceBlockingCommands(t *testing.T) {
 		ONCE s 4 0 BLPOP q 0 -> [q b]
 		ONCE s 4 0 BLPOP q 0 -> [q b]
 		ONCE s 5 4 BLPOP q 0.01 -> redis: nil
+		RPUSH q c -> 1
+		ONCE s 5 4 BLPOP q 0.01 -> redis: nil
 		ONCE s 4 0 BLPOP q 0 -> STALE`, db)
 }
 

@@ -232,7 +232,11 @@ func (b *Blocker) nothing(s *sleeper, why cause) resp.Reply {
 	case left: // of those who read: their time is not over, so nil would be wrong
 		return resp.Error("UNBLOCKED force unblock from blocking operation, this node is shutting down; use another one")
 	}
-	switch classOf(b.table(), s.spec, s.args) {
+	return timeoutReply(b.table(), s.spec, s.args)
+}
+
+func timeoutReply(table *commands.Table, spec *commands.Spec, args []string) resp.Reply {
+	switch classOf(table, spec, args) {
 	case lockClass, ownClass:
 		return resp.Null
 	}

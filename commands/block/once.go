@@ -9,7 +9,7 @@ import (
 
 // A command that was sent with ONCE has at most one waiter, that of its latest attempt. Its reply
 // is recorded when it leaves escrow, and cannot be reverted from then on, since a repeat may have
-// read it. Timeouts and errors change nothing, and are not recorded.
+// read it. A timeout is recorded too, or a late attempt could take what nobody waits for. Errors are not.
 
 // oncePrefix, in store.Waiting, is followed by once.Logged.ID and holds the place of its waiter.
 const oncePrefix = "n"
@@ -70,6 +70,13 @@ func (s *serving) recordReply(w *waiter, reply resp.Reply) {
 	if r, ok := w.once(); ok && !reply.IsError() {
 		once.Record(s.root, r, reply)
 		dropUndo(s.root, w.place)
+	}
+}
+
+// recordTimeout records that a waiter has timed out.
+func (s *serving) recordTimeout(w *waiter) {
+	if r := commands.DecodeRequest(w.args); r.Once != "" {
+		s.recordReply(w, timeoutReply(s.table, s.table.Lookup(r.Leased[0]), r.Leased))
 	}
 }
 

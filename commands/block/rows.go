@@ -221,6 +221,7 @@ func (b *Blocker) late(tx *store.Tx, args []string) resp.Reply {
 		if _, kept := s.source(w.db, w.args); kept || s.mayInherit(w) {
 			return undecided
 		}
+		s.recordTimeout(w)
 		s.end(w)
 		return resp.Null
 	})
