@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/integration/cluster"
-
 	"github.com/anishathalye/porcupine"
 )
 
@@ -68,9 +66,9 @@ type book struct {
 	judges sync.WaitGroup
 }
 
-func newBook(t cluster.T, kinds []Kind) *book {
+func newBook(artifacts func() string, kinds []Kind) *book {
 	b := &book{
-		artifacts: sync.OnceValue(func() string { return cluster.Artifacts(t) }),
+		artifacts: artifacts,
 		judged:    map[string]int{},
 		full:      make(chan *track, 1024),
 	}

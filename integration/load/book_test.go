@@ -12,7 +12,7 @@ func TestHistoriesThatAreNotCheckedFailTheRun(t *testing.T) {
 		check := func([]porcupine.Operation, time.Duration) (porcupine.LinearizationInfo, error) {
 			return porcupine.LinearizationInfo{}, verdict
 		}
-		if faults := newBook(t, []Kind{{Name: "kind", check: check}}).finish(); (len(faults) > 0) != (verdict != nil) {
+		if faults := newBook(t.TempDir, []Kind{{Name: "kind", check: check}}).finish(); (len(faults) > 0) != (verdict != nil) {
 			t.Errorf("with the verdict %v: %q", verdict, faults)
 		}
 	}

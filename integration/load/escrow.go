@@ -34,7 +34,7 @@ func withEscrow(ops []porcupine.Operation) (marked []porcupine.Operation) {
 		for _, j := range blocking {
 			if b := ops[j]; j != i && b.Call <= op.Return && op.Call <= b.Return {
 				items += reserveCount(b.Input.([]string))
-				interrupted = interrupted || b.Output.(outcome).refused || time.Duration(b.Return-b.Call) > interruptedAfter
+				interrupted = interrupted || b.Output.(outcome).refused || b.Output.(outcome).repeated || time.Duration(b.Return-b.Call) > interruptedAfter
 			}
 		}
 		if interrupted {

@@ -16,10 +16,11 @@ import (
 // An outcome is what a client knows of an operation afterwards: the reply, or
 // that it was applied once or not at all.
 type outcome struct {
-	unknown bool
-	reply   resp.Reply
-	refused bool // a blocking RESERVE that took nothing, but may have had items in escrow
-	escrow  int  // how many items may have been in escrow for others meanwhile
+	unknown  bool
+	reply    resp.Reply
+	refused  bool // a blocking RESERVE that took nothing, but may have had items in escrow
+	repeated bool // sent again with ONCE, so an earlier attempt may have had items in escrow
+	escrow   int  // how many items may have been in escrow for others meanwhile
 }
 
 // is tells whether the outcome may be this reply.

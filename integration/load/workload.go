@@ -60,7 +60,8 @@ func New(t cluster.T, seed uint64, kinds []Kind, addrs ...string) *Workload {
 		kinds = Kinds(clock)
 	}
 	return &Workload{
-		addrs: addrs, Board: newBoard(len(addrs)), Clock: clock, book: newBook(t, kinds), seed: seed,
+		addrs: addrs, Board: newBoard(len(addrs)), Clock: clock, seed: seed,
+		book:    newBook(sync.OnceValue(func() string { return cluster.Artifacts(t) }), kinds),
 		perNode: clientsPerNode, start: start, stop: make(chan struct{}), done: make([]atomic.Int64, len(addrs)),
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/integration/load"
 	"coordd/store"
 )
 
@@ -71,21 +72,24 @@ func (r *run) finishUpgrade() {
 			n.Do(r, "CONFIG", "SET", "max-feature-version", "0")
 		}
 	}
-	if r.startsAtVersion1() {
-		founders := slices.Clone(r.Nodes[:r.nodes])
-		r.beside.Go(func() { r.joinAfterRaise(founders) })
-	}
+	founders := slices.Clone(r.Nodes[:r.nodes])
+	r.beside.Go(func() { r.joinAfterRaise(founders) })
 }
 
 // joinAfterRaise starts the remaining clients once each node has reported the raise.
 func (r *run) joinAfterRaise(nodes []*cluster.Node) {
 	for ; len(nodes) > 0 && !r.ended(); time.Sleep(cluster.PollEvery) {
-		if active, _, err := nodes[0].FeatureVersion(); err == nil && active > r.oldRelease.FeatureVersion {
+		if active, _, err := nodes[0].FeatureVersion(); err == nil && active >= store.FeatureV3 {
 			nodes = nodes[1:]
 		}
 	}
+	join := func() {
+		if r.load.Join(load.Resenders()); r.startsAtVersion1() {
+			r.joinVersion2Crews()
+		}
+	}
 	select {
-	case r.todo <- r.joinVersion2Crews:
+	case r.todo <- join:
 	case <-r.over:
 	}
 }

@@ -157,6 +157,9 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	if !r.startsAtVersion1() {
 		r.joinVersion2Crews()
 	}
+	if !r.upgrading {
+		r.load.Join(load.Resenders())
+	}
 	if c.sharded {
 		r.startResharding()
 	}
