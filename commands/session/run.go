@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"coordd/commands"
@@ -161,7 +162,15 @@ func (r *run) count(spec *commands.Spec, args []string) {
 	r.bytes += size(args)
 	r.writes = r.writes || spec.Flags&commands.Write != 0
 	r.slow = r.slow || isSlowRead(spec)
-	r.classes |= 1 << commands.ClassOf(spec)
+	r.classes |= 1 << classOf(spec, args)
+}
+
+// classOf counts a LOCK under a lease as a renewal, like any other LOCK.
+func classOf(spec *commands.Spec, args []string) commands.BatchClass {
+	if spec.Is(trait.LeaseDo) && len(args) > 3 && strings.EqualFold(args[3], "lock") {
+		return commands.RenewalBatch
+	}
+	return commands.ClassOf(spec)
 }
 
 // isSlowRead reports whether a command is a read that takes long or returns many values. In the
