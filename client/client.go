@@ -42,7 +42,8 @@ var (
 	// ErrNoMember means that a pool is empty or has no member in rotation.
 	ErrNoMember = errors.New("client: no member to pick")
 	// ErrUnknownOutcome means that a command ran once or not at all: its reply was
-	// lost, or the server answered UNKNOWN. The error also wraps that cause.
+	// lost, or the server answered UNKNOWN. The error also wraps that cause. A Client
+	// avoids it by asking again, with the exceptions that its documentation lists.
 	ErrUnknownOutcome = failover.ErrUnknownOutcome
 )
 

@@ -1,14 +1,20 @@
-// Package client provides locks, elections, leases, watches, server pools, HTTP load
-// balancing and queues on coordd, over a go-redis client that the program supplies.
-// It is one of the three packages meant for users, with [coordd/server] and
-// [coordd/server/servertest].
+// Package client connects to a coordd cluster, and provides locks, elections, leases, watches,
+// server pools, HTTP load balancing and queues on it. It is one of the three packages meant for
+// users, with [coordd/server] and [coordd/server/servertest].
 //
+//	db, err := client.Dial(ctx, []string{"a:6379", "b:6379", "c:6379"}, client.DialConfig{})
+//	if err != nil {
+//		return err
+//	}
+//	defer db.Close()
 //	lock, err := client.Acquire(ctx, db, "nightly-report", client.LockConfig{})
 //	if err != nil {
 //		return err
 //	}
 //	defer lock.Unlock()
 //	return report(lock.Context(ctx))
+//
+// A [Client] is a go-redis client that outlives the failure of a node and applies each write once.
 //
 // A Lock, a Lease, a leadership term and a reserved Item are renewed automatically.
 // Each is reported as lost before the server expires it: once 90% of its TTL has
@@ -17,19 +23,21 @@
 // that it is suspended until it resumes, or that a server's clock jumped forward.
 // Lock.Fence covers both cases: the server rejects a write with a stale token.
 //
-// Any go-redis client can be used. Blocking requests wait for less than its
-// ReadTimeout and are then sent again.
-//
-// The default retry options of go-redis are safe here. When a reply is lost,
-// Lock.Fence, Lease.Do, Queue.Push, Pool.Pick and Pool.PickLeast are not sent again
-// and return ErrUnknownOutcome. Queue.Work reports a lost reservation reply to
-// OnError; that item returns after its lease and has used one try. All other
-// operations are safe to repeat and are retried.
-//
 // A waiting Acquire occupies one or two connections. If half of the connection pool
 // is in use it polls instead, and callers in the server's wait queue go first. Each
-// idle worker of Queue.Work, watch and PoolView occupies one connection. Set PoolSize
+// call of Queue.Work, watch and PoolView occupies one connection. Set PoolSize
 // to more than twice the number of concurrent waiters.
+//
+// # Other go-redis clients
+//
+// Any go-redis client can be used instead of a Client, with its default retry options.
+// Blocking requests wait for less than its ReadTimeout and are then sent again. Renewals
+// use the connections that it keeps for pipelines.
+//
+// When a reply is lost, Lock.Fence, Lease.Do, Queue.Push, Pool.Pick and Pool.PickLeast
+// are not sent again and return ErrUnknownOutcome. Queue.Work reports a lost reservation
+// reply to OnError; that item returns after its lease and has used one try. All other
+// operations are safe to repeat and are retried.
 //
 // All types are safe for concurrent use.
 package client

@@ -62,11 +62,11 @@ func (e *Election) Campaign(ctx context.Context) (*Lock, error) {
 	return term, nil
 }
 
-// Run campaigns, calls lead once elected, and campaigns again if the term is lost or lead
-// returns ErrFenced. It returns when ctx ends, the server rejects the campaign, or lead
-// returns for another reason. It retries while no server can be reached. The context passed to
-// lead ends with the term, and lead must then return. Other candidates may lead between two
-// terms.
+// Run campaigns, calls lead once elected, and campaigns again if the term is lost, or if lead
+// returns ErrFenced, ErrUnknownOutcome or the error of a Fence that found no server. It returns
+// when ctx ends, the server rejects the campaign, or lead returns for another reason. It retries
+// while no server can be reached. The context passed to lead ends with the term, and lead must
+// then return. Other candidates may lead between two terms.
 func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, term *Lock) error) error {
 	for {
 		term, err := e.Campaign(ctx)
@@ -83,7 +83,7 @@ func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, term 
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case lost || errors.Is(err, ErrFenced): // it could not go on
+		case lost || errors.Is(err, ErrFenced) || errors.Is(err, ErrUnknownOutcome) || errors.As(err, new(outageError)):
 		case err != nil:
 			return err
 		default:

@@ -20,7 +20,15 @@ var addr = "127.0.0.1:6379"
 
 func Example() {
 	ctx := context.Background()
-	db := redis.NewClient(&redis.Options{Addr: addr})
+	// doc: dial-go
+	db, err := client.Dial(ctx, []string{addr}, client.DialConfig{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer db.Close()
+	if err := db.Incr(ctx, "reports").Err(); err != nil { // applied once, even if a node fails
+		log.Fatal(err)
+	}
 	lock, err := client.Acquire(ctx, db, "nightly-report", client.LockConfig{})
 	if err != nil {
 		log.Fatal(err)
@@ -29,6 +37,7 @@ func Example() {
 	if err := report(lock.Context(ctx)); err != nil {
 		log.Fatal(err)
 	}
+	// end
 }
 
 // report is a job that must not run concurrently. Its context ends when the lock

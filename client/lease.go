@@ -9,12 +9,13 @@ import (
 // lease is something that the server gives for a time, and that is kept by
 // asking for more again and again. Its context ends with it.
 type lease struct {
-	ttl time.Duration
+	ttl   time.Duration
+	every time.Duration // between renewals
 	// renew asks for another ttl. held false: it is gone. An error: not known.
 	renew func(ctx context.Context) (held bool, err error)
 	// late is called when a renewal may have been granted after the end. May be nil.
 	late func()
-	// parent is set by follow. Such a lease has no renewals and no timer of its own.
+	// parent, if set, ends this lease when it ends.
 	parent *lease
 
 	ctx      context.Context
@@ -37,7 +38,11 @@ type outcome struct {
 // keep begins to keep a lease that was granted by a request sent at sent. The
 // lease ends with release, or by itself.
 func (l *lease) keep(sent time.Time) {
-	l.ctx, l.cancel = context.WithCancelCause(context.Background())
+	ctx := context.Background()
+	if l.parent != nil {
+		ctx = l.parent.ctx
+	}
+	l.ctx, l.cancel = context.WithCancelCause(ctx)
 	l.outcomes = make(chan outcome)
 	l.mu.Lock()
 	l.until = l.end(sent)
@@ -46,22 +51,14 @@ func (l *lease) keep(sent time.Time) {
 	go l.run(sent)
 }
 
-// follow is keep for something that lasts as long as parent does.
-func (l *lease) follow(parent *lease) {
-	l.parent = parent
-	l.ctx, l.cancel = context.WithCancelCause(parent.ctx)
-}
-
 // end is when a lease that was granted by a request sent at sent counts as lost:
 // before the server can think so.
 func (l *lease) end(sent time.Time) time.Time { return sent.Add(l.ttl - l.ttl/10) }
 
-// run asks for more at a third of the ttl. What has no answer by the next third
-// is asked again beside it: the connection may find another node. It ends with
-// the lease.
+// run renews until the lease ends. It does not wait for an unanswered renewal before it sends
+// the next, which may find another node.
 func (l *lease) run(sent time.Time) {
-	third := l.ttl / 3
-	next := time.NewTimer(time.Until(sent.Add(third)))
+	next := time.NewTimer(time.Until(sent.Add(l.every)))
 	defer next.Stop()
 	for {
 		select {
@@ -69,16 +66,16 @@ func (l *lease) run(sent time.Time) {
 			return
 		case <-next.C:
 			l.attempts.Go(l.attempt)
-			next.Reset(third)
+			next.Reset(l.every)
 		case o := <-l.outcomes:
 			switch {
 			case o.err != nil:
-				next.Reset(third / 4)
+				next.Reset(l.every / 4)
 			case !o.held:
 				l.stop(ErrLost)
 			default:
 				l.prolong(o.sent)
-				next.Reset(time.Until(o.sent.Add(third)))
+				next.Reset(time.Until(o.sent.Add(l.every)))
 			}
 		}
 	}
@@ -141,7 +138,6 @@ func (l *lease) release() {
 func (l *lease) err() error {
 	if l.parent != nil {
 		l.parent.err() // ends l.ctx too if the parent's time is up
-		return context.Cause(l.ctx)
 	}
 	l.mu.Lock()
 	over := !time.Now().Before(l.until)
@@ -150,6 +146,18 @@ func (l *lease) err() error {
 		l.cancel(ErrLost)
 	}
 	return context.Cause(l.ctx)
+}
+
+// deadline is when the lease counts as lost unless it is renewed.
+func (l *lease) deadline() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.parent != nil {
+		if until := l.parent.deadline(); until.Before(l.until) {
+			return until
+		}
+	}
+	return l.until
 }
 
 // under is a context that ends with ctx or with the lease, whichever is first.

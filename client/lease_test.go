@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"runtime"
 	"slices"
 	"strings"
@@ -287,5 +289,27 @@ func electionOutlivesAnOutage(t *testing.T) {
 			t.Errorf("%v ends it with %v", refusal, err)
 		}
 		cancel()
+	}
+}
+
+func TestElectionOutlivesAFailedFence(t *testing.T) {
+	refused := &net.OpError{Op: "dial", Err: errors.New("connection refused")}
+	for _, failure := range []error{io.EOF, refused, errorReply("CLUSTERDOWN no leader"), errorReply("UNKNOWN outcome")} {
+		s := play(func(_ int, request string) (any, error) {
+			if strings.HasPrefix(request, "FENCE") {
+				return nil, failure
+			}
+			return int64(7), nil
+		})
+		terms := 0
+		err := NewElection(s, "chief", ElectionConfig{}).Run(t.Context(), func(ctx context.Context, term *Lock) error {
+			if terms++; terms == 1 {
+				return term.Fence(ctx, "SET", "plan", 1).Err()
+			}
+			return refused // by another service
+		})
+		if err != refused || terms != 2 {
+			t.Errorf("%v: Run returned %v after %d terms", failure, err, terms)
+		}
 	}
 }

@@ -1,15 +1,19 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	crand "crypto/rand"
 	"errors"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/client/internal/failover"
 )
 
 // LockConfig configures a Lock. The zero value is valid.
@@ -27,9 +31,8 @@ type LockConfig struct {
 	// Permits, if set, makes the lock a semaphore for that many owners. All owners must use
 	// the same value. The server rejects it together with Shared.
 	Permits int
-	// Lease, if set, holds the lock until Unlock or the end of the lease; TTL must be 0. Owner
-	// gets a random suffix. The lock has no renewals of its own, so only Fence notices if it
-	// is deleted.
+	// Lease, if set, ends the lock together with the lease, and gives it the lease's TTL; TTL
+	// must be 0. Owner gets a random suffix, unless it ends in "/" and the lease's ID.
 	Lease *Lease
 }
 
@@ -80,12 +83,12 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 	}
 	l := newLock(db, name, cfg)
 	g := grant{sent: time.Now()}
-	g.token, g.err = l.lock(ctx, 0)
+	g.token, g.err = l.lock(ctx, doIdempotent, 0)
 	switch {
 	case errors.Is(g.err, redis.Nil):
 		return nil, ErrHeld
 	case g.err != nil && mayHaveRun(g.err):
-		go l.giveUp() // ends within a TTL, or with the Lease
+		go l.giveUp() // ends within a TTL
 	}
 	if g.err != nil {
 		return nil, g.err
@@ -96,15 +99,16 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 
 func newLock(db Doer, name string, cfg LockConfig) *Lock {
 	l := &Lock{db: db, name: name, cfg: cfg}
+	l.cfg.TTL = cmp.Or(cfg.TTL, defaultTTL)
+	l.lease.every = l.cfg.TTL / 3
 	if cfg.Lease != nil {
-		l.cfg.TTL = cfg.Lease.renewal.ttl // for timeouts only
-		if cfg.Owner != "" {
-			// An abandoned grant would not expire, and giveUp needs a unique owner.
+		// The lock has a TTL of its own as well. Without one, a request that is granted after
+		// its caller has given up would hold the lock for as long as the lease is renewed.
+		l.lease.parent = &cfg.Lease.renewal
+		l.cfg.TTL, l.lease.every = l.lease.parent.ttl, l.lease.parent.every
+		if cfg.Owner != "" && !strings.HasSuffix(cfg.Owner, "/"+cfg.Lease.id) {
 			l.cfg.Owner, l.unique = cfg.Owner+"/"+crand.Text(), true
 		}
-	}
-	if l.cfg.TTL == 0 {
-		l.cfg.TTL = defaultTTL
 	}
 	if l.cfg.Owner == "" {
 		l.cfg.Owner, l.unique = crand.Text(), true
@@ -157,7 +161,7 @@ func (l *Lock) acquire(ctx context.Context) error {
 				answered = time.Now()
 			}
 			switch {
-			case g.err == nil && (l.cfg.Lease != nil || time.Since(g.sent) < l.cfg.TTL/3):
+			case g.err == nil && time.Since(g.sent) < l.lease.every:
 				l.hold(g)
 				return nil
 			case g.err == nil: // some of its time is over: it is renewed at once
@@ -180,7 +184,9 @@ func (l *Lock) acquire(ctx context.Context) error {
 // cannot take the lock again after Unlock.
 func (l *Lock) request(listening context.Context, wait time.Duration, answers chan<- grant) {
 	g := grant{sent: time.Now()}
-	g.token, g.err = l.lock(listening, wait)
+	stop := findLeader(l.db, wait)
+	g.token, g.err = l.lock(listening, doIdempotent, wait)
+	stop()
 	select {
 	case answers <- g:
 	case <-listening.Done():
@@ -193,31 +199,23 @@ func (l *Lock) request(listening context.Context, wait time.Duration, answers ch
 // hold begins to keep what was granted.
 func (l *Lock) hold(g grant) {
 	l.token = g.token
-	if l.cfg.Lease != nil {
-		l.lease.follow(&l.cfg.Lease.renewal)
-	} else {
-		l.lease.keep(g.sent)
-	}
+	l.lease.keep(g.sent)
 	l.held.Store(true)
 }
 
 func (l *Lock) isHeld() bool { return l.held.Load() && l.lease.ctx.Err() == nil }
 
 // lock is LOCK, waiting for so long at the server.
-func (l *Lock) lock(ctx context.Context, wait time.Duration) (token int64, err error) {
+func (l *Lock) lock(ctx context.Context, send sender, wait time.Duration) (token int64, err error) {
 	if l.cfg.Lease != nil {
-		return l.cfg.Lease.attach(ctx, l.db, doIdempotent, l.lockArgs(wait)).Int64()
+		return l.cfg.Lease.attach(ctx, l.db, send, l.lockArgs(wait)).Int64()
 	}
-	token, err = doIdempotent(ctx, l.db, l.lockArgs(wait)...).Int64()
+	token, err = send(ctx, l.db, l.lockArgs(wait)...).Int64()
 	return token, typed(err)
 }
 
 func (l *Lock) lockArgs(wait time.Duration) []any {
-	ttl := millis(l.cfg.TTL)
-	if l.cfg.Lease != nil {
-		ttl = 0 // as long as the lease
-	}
-	args := []any{"LOCK", l.name, l.cfg.Owner, ttl}
+	args := []any{"LOCK", l.name, l.cfg.Owner, millis(l.cfg.TTL)}
 	if wait > 0 {
 		args = append(args, "WAIT", millis(wait))
 	}
@@ -233,7 +231,7 @@ func (l *Lock) lockArgs(wait time.Duration) []any {
 // renew keeps the lock. Another token means that it was somebody else's
 // meanwhile. The lease does the retrying: a retry by go-redis could follow Unlock.
 func (l *Lock) renew(ctx context.Context) (held bool, err error) {
-	token, err := doUrgent(ctx, l.db, l.lockArgs(0)...).Int64()
+	token, err := l.lock(ctx, doUrgent, 0)
 	switch {
 	case errors.Is(err, redis.Nil):
 		return false, nil
@@ -261,14 +259,9 @@ func (l *Lock) giveUp() {
 	if !l.unique {
 		return
 	}
-	if l.cfg.Lease != nil { // the lock does not expire while the lease is renewed
-		ctx := l.cfg.Lease.renewal.ctx
-		repeat(ctx, func() error { return doOnce(ctx, l.db, "UNLOCK", l.name, l.cfg.Owner).Err() })
-		return
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
 	defer cancel()
-	l.db.Do(ctx, "UNLOCK", l.name, l.cfg.Owner) // what fails here, the server's clock does
+	doIdempotent(ctx, l.db, "UNLOCK", l.name, l.cfg.Owner) // if this fails, the lock expires
 }
 
 // Token returns the fencing token, which exceeds those of all earlier holders. It does not
@@ -288,6 +281,10 @@ func (l *Lock) Done() <-chan struct{} { return l.lease.ctx.Done() }
 // Unlock. It does not contact the server.
 func (l *Lock) Err() error { return l.lease.err() }
 
+// Deadline returns when the lock counts as lost unless a renewal is confirmed first. That is
+// a tenth of the TTL before the server can expire it.
+func (l *Lock) Deadline() time.Time { return l.lease.deadline() }
+
 // Context returns a context that ends with ctx or with the lock. In the second case,
 // context.Cause returns ErrLost or ErrReleased.
 func (l *Lock) Context(ctx context.Context) context.Context { return l.lease.under(ctx) }
@@ -296,21 +293,30 @@ func (l *Lock) Context(ctx context.Context) context.Context { return l.lease.und
 // has acquired the lock since, even if this process has not noticed yet. The first fenced
 // write under a name also fails once the lock has expired or been released. args are the
 // command, as for Do in go-redis; its keys must be in the same Raft group as the lock. The
-// write runs at most once: if its reply is lost, the error is ErrUnknownOutcome.
+// write runs at most once; see ErrUnknownOutcome.
 func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	all := append([]any{"FENCE", l.name, l.token}, args...)
 	if err := l.Err(); errors.Is(err, ErrLost) {
 		return failedCmd(ctx, all, err)
 	}
 	cmd := doOnce(ctx, l.db, all...)
-	cmd.SetErr(typed(cmd.Err()))
+	if err := cmd.Err(); failover.SafeToRetry(err) || errors.Is(err, ErrUnknownOutcome) {
+		cmd.SetErr(outageError{err})
+	} else {
+		cmd.SetErr(typed(err))
+	}
 	return cmd
 }
 
+// outageError is a Fence that failed because the cluster was unavailable. It lets Election.Run
+// tell that from a network error of the leader's other work.
+type outageError struct{ error }
+
+func (e outageError) Unwrap() error { return e.error }
+
 // Unlock releases the lock. It returns ErrNotHeld if the lock was already lost, in which case
 // the caller's last work may have overlapped with another holder's. If no server can be
-// reached, it fails and the lock expires by itself; under a Lease, the release is retried in
-// the background. Later calls return the same result.
+// reached, it fails and the lock expires by itself. Later calls return the same result.
 func (l *Lock) Unlock() error {
 	l.unlock.Do(func() {
 		if l.Err() != nil {
@@ -325,9 +331,6 @@ func (l *Lock) Unlock() error {
 		released, err := unlock.send(ctx)
 		if l.unlocked = err; err == nil && !released {
 			l.unlocked = ErrNotHeld
-		}
-		if err != nil && l.cfg.Lease != nil {
-			go l.giveUp() // ends with the Lease at the latest
 		}
 	})
 	return l.unlocked

@@ -3,12 +3,9 @@ package client
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-
-	"coordd/internal/wait"
 )
 
 // Pool is a set of live members, usually server addresses. Clients pick members from one
@@ -22,135 +19,9 @@ type Pool struct {
 // NewPool returns a Pool. It does not contact the server.
 func NewPool(db Doer, name string) *Pool { return &Pool{db, name} }
 
-// MemberConfig configures a Member. The zero value is valid.
-type MemberConfig struct {
-	// Weight is the member's relative share of picks. 0 means an unweighted pool, in which no
-	// member may have a weight.
-	Weight float64
-	// TTL is how long the member stays in the pool without a heartbeat. 0 means 10 s.
-	TTL time.Duration
-	// Lease, if set, keeps the member in the pool instead of a heartbeat; TTL must be
-	// 0. The member is not registered again after the lease ends or it is removed.
-	Lease *Lease
-}
-
-// Member is a registration in a Pool that is kept alive.
-type Member struct {
-	pool *Pool
-	name string
-	cfg  MemberConfig
-	stop context.CancelFunc
-	idle chan struct{} // closed when no heartbeat is on its way any more
-
-	mu  sync.Mutex
-	err error // of the last heartbeat
-}
-
-// heartbeat gives a member more time, and registers it where it is not in the
-// pool; in one step, or it might stay for good. A weight that was changed by hand
-// stays. KEYS: the pool; ARGV: member, ms, weight or "".
-const heartbeat = `
-if redis.call('PEXPIREMEMBER', KEYS[1], ARGV[1], ARGV[2]) == 1 then return 0 end
-if ARGV[3] == '' then
-	redis.call('SADD', KEYS[1], ARGV[1])
-else
-	redis.call('ZADD', KEYS[1], ARGV[3], ARGV[1])
-end
-redis.call('PEXPIREMEMBER', KEYS[1], ARGV[1], ARGV[2])
-return 1`
-
-// Register adds a member to the pool and sends a heartbeat every third of its TTL until Leave.
-// A member that has expired is added again by the next heartbeat. ctx applies only to this
-// call.
-func (p *Pool) Register(ctx context.Context, member string, cfg MemberConfig) (*Member, error) {
-	if cfg.Lease != nil {
-		return p.registerLeased(ctx, member, cfg)
-	}
-	if cfg.TTL == 0 {
-		cfg.TTL = defaultTTL
-	}
-	m := &Member{pool: p, name: member, cfg: cfg, idle: make(chan struct{})}
-	if err := m.beat(ctx); err != nil {
-		return nil, err
-	}
-	beating, stop := context.WithCancel(context.Background())
-	m.stop = stop
-	go m.run(beating)
-	return m, nil
-}
-
-func (p *Pool) registerLeased(ctx context.Context, member string, cfg MemberConfig) (*Member, error) {
-	if cfg.TTL != 0 {
-		return nil, errTTLWithLease
-	}
-	args := []any{"SADD", p.name, member}
-	if cfg.Weight != 0 {
-		args = []any{"ZADD", p.name, cfg.Weight, member}
-	}
-	if err := cfg.Lease.attach(ctx, p.db, doIdempotent, args).Err(); err != nil {
-		return nil, err
-	}
-	return &Member{pool: p, name: member, cfg: cfg}, nil
-}
-
-// beat is one heartbeat.
-func (m *Member) beat(ctx context.Context) error {
-	weight := any("")
-	if m.cfg.Weight != 0 {
-		weight = m.cfg.Weight
-	}
-	return m.pool.db.Do(ctx, "EVAL", heartbeat, 1, m.pool.name, m.name, millis(m.cfg.TTL), weight).Err()
-}
-
-// run ends with Leave. After a failure it is quicker to try again.
-func (m *Member) run(ctx context.Context) {
-	defer close(m.idle)
-	every := m.cfg.TTL / 3
-	for pause := every; wait.Sleep(ctx, pause); {
-		err := m.beat(ctx)
-		if pause = every; err != nil {
-			pause = every / 4
-		}
-		m.mu.Lock()
-		m.err = err
-		m.mu.Unlock()
-	}
-}
-
-// Err returns the error of the last heartbeat, or nil. If heartbeats fail for a whole TTL, the
-// member is out of the pool until one succeeds. Under a Lease, Err returns the lease's Err.
-func (m *Member) Err() error {
-	if m.cfg.Lease != nil {
-		return m.cfg.Lease.Err()
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.err
-}
-
-// Leave removes the member from the pool. If it fails, the member expires after its TTL or
-// with its Lease. Call it only once.
-func (m *Member) Leave(ctx context.Context) error {
-	if m.cfg.Lease == nil {
-		m.stop()
-		select {
-		case <-m.idle:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	} else if m.cfg.Lease.Err() != nil {
-		return nil // it goes with the lease, and the name may be a successor's by now
-	}
-	word := "SREM"
-	if m.cfg.Weight != 0 {
-		word = "ZREM"
-	}
-	return m.pool.db.Do(ctx, word, m.pool.name, m.name).Err()
-}
-
 // Pick returns the next member by weighted round robin, or ErrNoMember if there is none. It
 // skips the members in except, such as those that the caller could not reach. It advances the
-// rotation at most once: if the reply is lost, the error is ErrUnknownOutcome.
+// rotation at most once; see ErrUnknownOutcome.
 func (p *Pool) Pick(ctx context.Context, except ...string) (string, error) {
 	return picked(doOnce(ctx, p.db, p.args(nil, except)...))
 }
@@ -181,14 +52,46 @@ func (p *Pool) args(how []any, except []string) []any {
 	return args
 }
 
-// markDown takes a member out of rotation for d. It leaves an existing mark alone,
-// which may be an operator's that must not expire.
-func (p *Pool) markDown(ctx context.Context, member string, d time.Duration) error {
-	info, err := doIdempotent(ctx, p.db, "PICKINFO", p.name).Result()
-	if err != nil || fields(fields(info)[member])["state"] == "down" {
+// info returns the reply to PICKINFO, by member.
+func (p *Pool) info(ctx context.Context) (map[string]any, error) {
+	reply, err := doIdempotent(ctx, p.db, "PICKINFO", p.name).Result()
+	return fields(reply), err
+}
+
+// markDown takes a member out of rotation for d, unless too few would be left. It leaves an
+// existing mark alone, which may be an operator's that must not expire.
+//
+// If the member has received the request, the request may be what is faulty, and half of the
+// members stay. Otherwise one does, in case the fault is in this client's network.
+func (p *Pool) markDown(ctx context.Context, member string, d time.Duration, received bool) error {
+	enough := func(up, all int) bool { return up > 0 && (!received || 2*up >= all) }
+	info, err := p.info(ctx)
+	if up, all := countRotation(info); err != nil || fields(info[member])["state"] != "up" || !enough(up-1, all) {
 		return err
 	}
-	return doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "DOWN", "PX", millis(d)).Err()
+	if err := doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "DOWN", "PX", millis(d)).Err(); err != nil {
+		return err
+	}
+	// Other clients may have marked the rest meanwhile.
+	info, err = p.info(ctx)
+	if upIn, _ := fields(info[member])["up-in"].(int64); err != nil || upIn <= 0 || enough(countRotation(info)) {
+		return err
+	}
+	return doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "UP").Err()
+}
+
+// countRotation returns how many members are up, and how many will be once their marks expire.
+func countRotation(info map[string]any) (up, all int) {
+	for _, member := range info {
+		member := fields(member)
+		if upIn, _ := member["up-in"].(int64); member["state"] == "up" {
+			up++
+			all++
+		} else if upIn > 0 {
+			all++
+		}
+	}
+	return up, all
 }
 
 // Load is a pick made by PickLeast. It counts towards its member's load until Done.

@@ -15,7 +15,8 @@ import (
 // discovers. It delivers a chosen command and drops the reply.
 type lossyProxy struct {
 	next    atomic.Pointer[loss]
-	refused atomic.Int32 // how many dials are still to fail
+	refused atomic.Int32         // how many dials are still to fail
+	onWrite func(request string) // may be nil; set before use
 }
 
 // loss is one reply to drop.
@@ -64,6 +65,9 @@ type lossyConn struct {
 }
 
 func (c *lossyConn) Write(b []byte) (int, error) {
+	if c.proxy.onWrite != nil {
+		c.proxy.onWrite(string(b))
+	}
 	l := c.proxy.next.Load()
 	if l != nil && bytes.Contains(b, []byte("\n"+l.command+"\r")) && c.proxy.next.CompareAndSwap(l, nil) {
 		c.loss.Store(l)

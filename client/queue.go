@@ -74,20 +74,24 @@ type Item struct {
 	ticket int64
 }
 
-// Work calls handle for each item, up to concurrency at a time. The connection pool should be
-// more than twice that size. An item is removed if handle returns nil, and otherwise delivered
-// again after RetryDelay. When ctx ends, Work stops reserving items, waits for the running
-// handlers and returns nil. An error reply such as WRONGTYPE stops it in the same way, and is
-// returned. A handler's context does not end with ctx, but when its reservation is lost
-// (ErrLost) and another worker may have the item.
+// Work calls handle for each item, up to concurrency at a time. It occupies one connection
+// while the queue is empty. An item is removed if handle returns nil, and otherwise delivered
+// again after RetryDelay. A handler's context does not end with ctx, but when its reservation is
+// lost (ErrLost) and another worker may have the item.
+//
+// When ctx ends, Work stops reserving items, waits for the running handlers and returns nil. An
+// item that arrives after that, or whose handler returns ctx's error, is handed back without
+// using up a try (from feature version 3). An error reply such as WRONGTYPE stops Work in the
+// same way, and is returned.
 func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx context.Context, item Item) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	waiter := make(chan struct{}, 1)
 	var workers sync.WaitGroup
 	failed := make(chan error, max(1, concurrency))
 	for range max(1, concurrency) {
 		workers.Go(func() {
-			if err := q.work(ctx, handle); err != nil {
+			if err := q.work(ctx, waiter, handle); err != nil {
 				failed <- err
 				stop(err)
 			}
@@ -102,12 +106,12 @@ func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx conte
 	}
 }
 
-// work is one worker. A request to reserve is never left alone: what it was given
-// is handled, also when ctx has ended meanwhile.
-func (q *Queue) work(ctx context.Context, handle func(ctx context.Context, item Item) error) error {
+// work is one worker. It never abandons a request to reserve, which may be given an item.
+func (q *Queue) work(ctx context.Context, waiter chan struct{}, handle func(ctx context.Context, item Item) error) error {
 	backoff := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
-	for failures := 0; ctx.Err() == nil; {
-		item, sent, err := q.reserve(context.WithoutCancel(ctx))
+	for failures, idle := 0, true; ctx.Err() == nil; {
+		item, sent, err := q.next(ctx, waiter, idle)
+		idle = err != nil
 		switch {
 		case errors.Is(err, redis.Nil):
 			failures = 0
@@ -119,17 +123,33 @@ func (q *Queue) work(ctx context.Context, handle func(ctx context.Context, item 
 			failures++
 		default:
 			failures = 0
-			q.handle(context.WithoutCancel(ctx), item, sent, handle)
+			q.handle(ctx, item, sent, handle)
 		}
 	}
 	return nil
 }
 
-// reserve asks for an item, waiting in the server; sent is when the request went
-// off that its time is counted from. Waiting has cost some of that, so an item
-// that came late is given more at once.
-func (q *Queue) reserve(ctx context.Context) (item Item, sent time.Time, err error) {
-	args := []any{"RESERVE", q.list, q.cfg.Worker, "PX", millis(q.cfg.Lease), "BLOCK", millis(waitOf(q.db))}
+// next reserves an item. Idle workers take turns to wait in the server, by holding waiter, so
+// that they need one connection between them. A worker that has just had an item does not wait.
+func (q *Queue) next(ctx context.Context, waiter chan struct{}, idle bool) (Item, time.Time, error) {
+	if !idle {
+		return q.reserve(context.WithoutCancel(ctx), 0)
+	}
+	waiter <- struct{}{}
+	defer func() { <-waiter }()
+	if ctx.Err() != nil {
+		return Item{}, time.Time{}, redis.Nil
+	}
+	return q.reserve(context.WithoutCancel(ctx), waitOf(q.db))
+}
+
+// reserve asks for an item. Its lease is counted from sent, so one that took long is extended.
+func (q *Queue) reserve(ctx context.Context, wait time.Duration) (item Item, sent time.Time, err error) {
+	defer findLeader(q.db, wait)()
+	args := []any{"RESERVE", q.list, q.cfg.Worker, "PX", millis(q.cfg.Lease)}
+	if wait > 0 {
+		args = append(args, "BLOCK", millis(wait))
+	}
 	if q.cfg.MaxTries != 0 {
 		args = append(args, "MAXTRIES", q.cfg.MaxTries)
 	}
@@ -141,8 +161,14 @@ func (q *Queue) reserve(ctx context.Context) (item Item, sent time.Time, err err
 	if err != nil || time.Since(sent) < q.cfg.Lease/3 {
 		return item, sent, err
 	}
-	sent = time.Now()
-	held, err := q.extend(ctx, item)
+	var held bool
+	extending, cancel := context.WithTimeout(ctx, q.cfg.Lease)
+	defer cancel()
+	err = repeat(extending, func() (err error) {
+		sent = time.Now()
+		held, err = q.extend(extending, item)
+		return err
+	})
 	if err == nil && !held {
 		err = redis.Nil // somebody else's by now
 	}
@@ -153,18 +179,39 @@ func (q *Queue) extend(ctx context.Context, item Item) (held bool, err error) {
 	return doUrgent(ctx, q.db, "EXTEND", q.list, item.ticket, "PX", millis(q.cfg.Lease)).Bool()
 }
 
-// handle has an item handled while its reservation is prolonged.
-func (q *Queue) handle(ctx context.Context, item Item, sent time.Time, handle func(ctx context.Context, item Item) error) {
-	l := lease{ttl: q.cfg.Lease, renew: func(ctx context.Context) (bool, error) { return q.extend(ctx, item) }}
+// handle runs the handler and renews the reservation meanwhile. working is the context of Work.
+func (q *Queue) handle(working context.Context, item Item, sent time.Time, handle func(ctx context.Context, item Item) error) {
+	ctx := context.WithoutCancel(working)
+	l := lease{ttl: q.cfg.Lease, every: q.cfg.Lease / 3, renew: func(ctx context.Context) (bool, error) { return q.extend(ctx, item) }}
 	l.keep(sent)
 	defer l.release()
+	// An older server would count the try, so there the item is handled after all.
+	if working.Err() != nil && q.handBack(ctx, &l, item) {
+		return
+	}
 	end := []any{"ACK", q.list, item.ticket}
 	if err := handle(l.under(ctx), item); err != nil {
+		stopped := working.Err() != nil && (errors.Is(err, working.Err()) || errors.Is(err, context.Cause(working)))
+		if stopped && q.handBack(ctx, &l, item) {
+			return
+		}
 		end = []any{"NACK", q.list, item.ticket, "DELAY", millis(q.cfg.RetryDelay)}
 	}
 	if err := q.settle(ctx, &l, end); err != nil {
 		q.cfg.OnError(err)
 	}
+}
+
+// handBack returns an item without using up a try. It reports false if the server refuses that.
+func (q *Queue) handBack(ctx context.Context, l *lease, item Item) bool {
+	err := q.settle(ctx, l, []any{"NACK", q.list, item.ticket, "UNTRIED"})
+	if isRefusal(err) {
+		return false
+	}
+	if err != nil {
+		q.cfg.OnError(err)
+	}
+	return true
 }
 
 // settle ends a reservation. Its lease may be lost by this clock and yet not be

@@ -270,3 +270,52 @@ func TestWorkEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleWorkersShareAConnection(t *testing.T) {
+	t.Parallel()
+	ctx, n := bounded(t), start(t, 1).Nodes[0]
+	db := connect(t, n)
+	q := client.NewQueue(db, "jobs", client.QueueConfig{})
+	stop := work(t, q, 100, func(context.Context, client.Item) error { return nil })
+	if err := q.Push(ctx, "one"); err != nil {
+		t.Fatal(err)
+	}
+	cluster.Poll(t, within, "the item to be done", queue(ctx, db, "0 0 0 0"))
+	if err := stop(); err != nil || db.PoolStats().TotalConns > 4 {
+		t.Errorf("error %v, %d connections", err, db.PoolStats().TotalConns)
+	}
+}
+
+func TestShutdownUsesNoTry(t *testing.T) {
+	t.Parallel()
+	ctx, n := bounded(t), start(t, 1).Nodes[0]
+	db := connect(t, n)
+	q := client.NewQueue(db, "jobs", client.QueueConfig{MaxTries: 1})
+	if err := q.Push(ctx, "interrupted"); err != nil {
+		t.Fatal(err)
+	}
+	working, stop := context.WithCancel(ctx)
+	defer stop()
+	err := q.Work(working, 1, func(context.Context, client.Item) error {
+		stop()
+		return working.Err()
+	})
+	if err := errors.Join(err, queue(ctx, db, "1 0 0 0")()); err != nil {
+		t.Error("an interrupted handler:", err)
+	}
+
+	proxy := new(lossyProxy)
+	slow := proxy.connect("plain", n.Addr)
+	defer slow.Close()
+	working, stop = context.WithCancel(ctx)
+	defer stop()
+	proxy.onWrite = func(request string) {
+		if strings.Contains(request, "RESERVE") {
+			stop()
+		}
+	}
+	err = client.NewQueue(slow, "jobs", client.QueueConfig{MaxTries: 1}).Work(working, 1, func(context.Context, client.Item) error { return nil })
+	if err := errors.Join(err, queue(ctx, db, "1 0 0 0")()); err != nil {
+		t.Error("an item that arrives after the stop:", err)
+	}
+}

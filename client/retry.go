@@ -22,6 +22,9 @@ type noRetryCmd struct{ *redis.Cmd }
 // NoRetry implements redis.Cmder.
 func (noRetryCmd) NoRetry() bool { return true }
 
+// sender runs a command, and decides about retries.
+type sender func(ctx context.Context, db Doer, args ...any) *redis.Cmd
+
 // doOnce runs a command at most once, whatever retries db is configured for. If it may have
 // run but there is no reply, the error wraps ErrUnknownOutcome.
 func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
@@ -32,6 +35,15 @@ func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 func doUrgent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 	defer findLeader(db, 0)()
 	return markUnknown(doSingle(failover.Urgent.With(ctx), db, true, args))
+}
+
+// doWithin returns a doUrgent that stops waiting after a time, even if db ignores contexts.
+func doWithin(limit time.Duration) sender {
+	return func(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		return redis.NewCmdResult(await(ctx, func() (any, error) { return doUrgent(ctx, db, args...).Result() }, nil))
+	}
 }
 
 // doSingle spends the retries of db only on failures that prove the command did not run. With
@@ -95,9 +107,16 @@ func doIdempotent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 // isFinal reports whether err ends a wait for a lock or an item. That includes UNBLOCKED,
 // which a blocked write gets only from an operator's CLIENT UNBLOCK.
 func isFinal(err error) bool {
-	_, replied := errors.AsType[redis.Error](err)
-	return errors.Is(err, redis.ErrClosed) || replied && !errors.Is(err, redis.Nil) && !failover.IsReply(err, retry.Failover)
+	return errors.Is(err, redis.ErrClosed) || isRefusal(err)
 }
+
+// isRefusal reports whether err is an error reply that has nothing to do with a failover.
+func isRefusal(err error) bool {
+	_, replied := errors.AsType[redis.Error](err)
+	return replied && !errors.Is(err, redis.Nil) && !failover.IsReply(err, retry.Failover)
+}
+
+func isDenied(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") }
 
 // mayHaveRun reports whether a request that failed with err, or an earlier attempt at it
 // by go-redis, may have taken effect.

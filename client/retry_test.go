@@ -84,7 +84,7 @@ func (r *lossyRig) election(ctx context.Context, name string) {
 func (r *lossyRig) pool(ctx context.Context, name string) {
 	pool := client.NewPool(r.db, name)
 	var member *client.Member
-	r.lose("EVAL", nil, func() (err error) {
+	r.lose("SADD", nil, func() (err error) {
 		member, err = pool.Register(ctx, "a", client.MemberConfig{TTL: time.Minute})
 		return err
 	})
@@ -96,7 +96,7 @@ func (r *lossyRig) pool(ctx context.Context, name string) {
 	r.lose("PICK", client.ErrUnknownOutcome, func() error { _, err := pool.PickLeast(ctx, 0); return err })
 	load := must[*client.Load](r.t)(pool.PickLeast(ctx, 0))
 	r.lose("PICKDONE", nil, func() error { return load.Done(ctx) })
-	r.lose("SREM", nil, func() error { return member.Leave(ctx) })
+	r.lose("REVOKE", nil, func() error { return member.Leave(ctx) })
 	r.expect(int64(1), "SCARD", name)
 }
 

@@ -18,9 +18,12 @@ type LeaseConfig struct {
 	TTL time.Duration
 	// Name labels the lease in LEASE INFO and LEASE LIST. It need not be unique.
 	Name string
+	// RenewInterval is the time between renewals of the lease and of its locks. 0 means a third
+	// of the TTL, which is also the most. A shorter one outlasts longer outages.
+	RenewInterval time.Duration
 }
 
-// Lease is a server-side lease that is renewed every third of its TTL until it is
+// Lease is a server-side lease that is renewed in the background until it is
 // revoked or lost. Everything attached to it, with Do, MemberConfig.Lease or
 // LockConfig.Lease, is removed when it ends. A lost lease never recovers: grant a
 // new one and attach again.
@@ -39,22 +42,29 @@ func Grant(ctx context.Context, db Doer, cfg LeaseConfig) (*Lease, error) {
 		return nil, fmt.Errorf("client: the lease TTL %v is negative", cfg.TTL)
 	}
 	ttl := cmp.Or(cfg.TTL, defaultTTL)
-	args := []any{"LEASE", "GRANT", millis(ttl)}
-	if cfg.Name != "" {
-		args = append(args, "NAME", cfg.Name)
+	if cfg.RenewInterval < 0 || cfg.RenewInterval > ttl/3 {
+		return nil, fmt.Errorf("client: the RenewInterval %v is not between 0 and a third of the TTL", cfg.RenewInterval)
 	}
 	sent := time.Now()
-	id, err := doIdempotent(ctx, db, args...).Text() // a duplicate is empty and expires
+	id, err := grantLease(ctx, db, ttl, cfg.Name)
 	if err != nil {
 		return nil, err
 	}
 	l := &Lease{db: db, id: id}
-	l.renewal.ttl, l.renewal.renew = ttl, l.renew
+	l.renewal.ttl, l.renewal.every, l.renewal.renew = ttl, cmp.Or(cfg.RenewInterval, ttl/3), l.renew
 	l.renewal.keep(sent)
 	if err := l.Err(); err != nil {
 		return nil, fmt.Errorf("%w: granting a lease of %v took %v", err, ttl, time.Since(sent))
 	}
 	return l, nil
+}
+
+func grantLease(ctx context.Context, db Doer, ttl time.Duration, name string) (id string, err error) {
+	args := []any{"LEASE", "GRANT", millis(ttl)}
+	if name != "" {
+		args = append(args, "NAME", name)
+	}
+	return doIdempotent(ctx, db, args...).Text() // a duplicate is empty and expires
 }
 
 func (l *Lease) renew(ctx context.Context) (held bool, err error) {
@@ -78,13 +88,13 @@ func (l *Lease) Context(ctx context.Context) context.Context { return l.renewal.
 
 // Do runs a command with LEASE DO, which attaches its result to the lease. If the
 // lease has ended, nothing is done and the error matches Err. The command runs at
-// most once: if its reply is lost, the error is ErrUnknownOutcome.
+// most once; see ErrUnknownOutcome.
 func (l *Lease) Do(ctx context.Context, args ...any) *redis.Cmd {
 	return l.attach(ctx, l.db, doOnce, args)
 }
 
 // attach sends a command under the lease with send, which decides about retries.
-func (l *Lease) attach(ctx context.Context, db Doer, send func(context.Context, Doer, ...any) *redis.Cmd, args []any) *redis.Cmd {
+func (l *Lease) attach(ctx context.Context, db Doer, send sender, args []any) *redis.Cmd {
 	args = append([]any{"LEASE", "DO", l.id}, args...)
 	if err := l.Err(); err != nil {
 		return failedCmd(ctx, args, err)

@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,38 +97,31 @@ func TestTTLWithLeaseIsRefused(t *testing.T) {
 	}
 }
 
-// A lock under a lease never expires by itself, so its release must not be dropped.
-func TestLeasedLockIsReleasedAfterAnOutage(t *testing.T) {
-	for _, how := range []string{"unlocked", "abandoned"} {
-		t.Run(how, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				began := time.Now()
-				var released atomic.Bool
-				l, s := grantScripted(t, func(_ int, request string) (any, error) {
-					switch {
-					case strings.HasPrefix(request, "LEASE DO 7 LOCK door me/"):
-						time.Sleep(time.Second)
-					case strings.HasPrefix(request, "UNLOCK") && time.Since(began) < time.Minute:
-						return nil, io.EOF
-					case strings.HasPrefix(request, "UNLOCK"):
-						released.Store(true)
-					}
-					return int64(1), nil
-				})
-				timeout := map[string]time.Duration{"unlocked": time.Hour, "abandoned": time.Millisecond}[how]
-				ctx, cancel := context.WithTimeout(t.Context(), timeout)
-				defer cancel()
-				lock, err := Acquire(ctx, s, "door", LockConfig{Lease: l, Owner: "me"})
-				if err == nil {
-					err = lock.Unlock()
-				}
-				time.Sleep(2 * time.Minute)
-				if err == nil || !released.Load() {
-					t.Errorf("error %v, released %v", err, released.Load())
-				}
-			})
-		})
-	}
+// A request that the server grants after its caller has given up must not hold the lock for good.
+func TestLeasedLockHasATTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, s := grantScripted(t, func(int, string) (any, error) { return int64(1), nil })
+		if _, err := TryAcquire(t.Context(), s, "door", LockConfig{Lease: l, Owner: "me/7"}); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := s.asked()[1], "LEASE DO 7 LOCK door me/7 9000"; got != want {
+			t.Errorf("sent %q, want %q", got, want)
+		}
+	})
+}
+
+func TestLeasedLockNoticesItsDeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, s := grantScripted(t, func(n int, _ string) (any, error) { return int64(n), nil }) // a new token each time
+		lock, err := TryAcquire(t.Context(), s, "door", LockConfig{Lease: l})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(4 * time.Second)
+		if lock.Err() != ErrLost || l.Err() != nil || !slices.Contains(s.asked(), "UNLOCK door "+lock.Owner()) {
+			t.Errorf("lock: %v, lease: %v, requests %q", lock.Err(), l.Err(), s.asked())
+		}
+	})
 }
 
 func TestAcquireEndsWithItsLease(t *testing.T) {

@@ -46,6 +46,8 @@ type TransportConfig struct {
 // A member that cannot be reached, or fails before it has sent response headers, is
 // marked down for all clients of the pool. A response is never a failure, whatever
 // its status, and neither is the caller's cancellation, deadline or invalid request.
+// The last member is never marked, and failures after a connection was made mark at
+// most half of the members, because the request itself may be the cause.
 //
 // A failed request is sent to another member if no connection was made or if it is
 // idempotent by net/http's rule: GET, HEAD, OPTIONS, TRACE or an Idempotency-Key
@@ -94,7 +96,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		if attempt.memberFailed(err) {
-			t.markDown(req.Context(), load.Member)
+			t.markDown(req.Context(), load.Member, attempt.connected.Load())
 		}
 		tried = append(tried, load.Member)
 		failures = errors.Join(failures, fmt.Errorf("member %q: %w", load.Member, err))
@@ -141,12 +143,12 @@ func (t *Transport) release(load *Load) {
 }
 
 // markDown returns when the member is marked or ctx ends. Marking continues then.
-func (t *Transport) markDown(ctx context.Context, member string) {
+func (t *Transport) markDown(ctx context.Context, member string, received bool) {
 	marked := make(chan struct{})
 	go func() {
 		defer close(marked)
 		t.maintain("marking down", member, func(ctx context.Context) error {
-			return t.pool.markDown(ctx, member, t.cfg.DownFor)
+			return t.pool.markDown(ctx, member, t.cfg.DownFor, received)
 		})
 	}()
 	select {

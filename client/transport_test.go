@@ -105,6 +105,7 @@ func TestTransport(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *redis.Client){
 		"retries": testRetries, "caller faults": testCallerFaults, "tickets": testTickets, "upgrade": testUpgrade,
 		"responses": testResponses, "attempts": testAttempts, "reused connection": testReusedConnection, "operator mark": testOperatorMark,
+		"last members": testLastMembers,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, db) })
 	}
@@ -233,12 +234,31 @@ func testAttempts(t *testing.T, db *redis.Client) {
 	if _, err := b.send(b.request("GET", nil)); !errors.Is(err, io.EOF) || hits.Load() != 2 {
 		t.Errorf("%v after %d attempts", err, hits.Load())
 	}
-	if _, err := b.send(b.request("GET", nil)); !errors.Is(err, io.EOF) || !errors.Is(err, client.ErrNoMember) {
-		t.Errorf("with one member left: %v", err)
-	}
+	db.Del(t.Context(), b.pool)
 	body := &closeRecorder{Reader: strings.NewReader("x")}
 	if _, err := b.send(b.request("POST", body)); !errors.Is(err, client.ErrNoMember) || !body.closed {
 		t.Errorf("with no member left: %v, body closed: %v", err, body.closed)
+	}
+}
+
+func testLastMembers(t *testing.T, db *redis.Client) {
+	refusing := func() string { return fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1)) }
+	for name, c := range map[string]struct {
+		member func() string
+		want   int
+	}{
+		"faulty request": {func() string { return serve(t, hangUp) }, 2},
+		"unreachable":    {refusing, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBalancer(t, db, client.TransportConfig{Attempts: 4}, c.member(), c.member(), c.member(), c.member())
+			if _, err := b.send(b.request("GET", nil)); err == nil {
+				t.Error("the request succeeded")
+			}
+			if up, _ := db.Do(t.Context(), "PICK", b.pool, "COUNT", 4).Slice(); len(up) != c.want {
+				t.Errorf("%d members are in rotation, want %d", len(up), c.want)
+			}
+		})
 	}
 }
 
@@ -248,7 +268,7 @@ func testReusedConnection(t *testing.T, db *redis.Client) {
 			hangUp(w, r)
 		}
 	})
-	b := newBalancer(t, db, client.TransportConfig{Base: &http.Transport{MaxConnsPerHost: 1}}, member)
+	b := newBalancer(t, db, client.TransportConfig{Base: &http.Transport{MaxConnsPerHost: 1}}, member, "b:80")
 	must[string](t)(b.send(b.request("GET", nil)))
 	if _, err := b.send(b.request("POST", strings.NewReader("x"))); err == nil {
 		t.Error("the POST succeeded")
@@ -262,7 +282,7 @@ func testOperatorMark(t *testing.T, db *redis.Client) {
 		db.Do(r.Context(), "PICKMARK", t.Name(), r.Context().Value(http.LocalAddrContextKey).(fmt.Stringer).String(), "DOWN")
 		hangUp(w, r)
 	})
-	b := newBalancer(t, db, client.TransportConfig{}, member)
+	b := newBalancer(t, db, client.TransportConfig{Attempts: 1}, member, "b:80", "c:80")
 	if _, err := b.send(b.request("GET", nil)); err == nil || b.info(member, "up-in") != int64(-1) {
 		t.Errorf("error %v, up-in %v", err, b.info(member, "up-in"))
 	}

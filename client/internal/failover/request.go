@@ -54,7 +54,7 @@ func (r *request) review() (again bool) {
 	switch err := r.err(); {
 	case err == nil || pinned(err):
 		return false
-	case SafeToRetry(err):
+	case SafeToRetry(err), r.kind == repeatable && hasPrefix(err, "UNBLOCKED force"): // the node is shutting down
 		return true
 	case connectionFailed(err) || IsReply(err, retry.Unknown):
 		r.mayHaveRun = true

@@ -134,8 +134,9 @@ func (s *Sender) run(ctx context.Context, requests []*request, send redis.Proces
 		if attempt > 0 && time.Since(began) > retryFor {
 			break
 		}
+		sent := time.Now()
 		s.attempt(ctx, pending, send)
-		if attempt == 0 && blocks(requests[0].last()) {
+		if blocks(pending[0].last()) && time.Since(sent) > retryFor/2 { // it was waiting, not failing
 			began = time.Now()
 		}
 		if pending = stillPending(pending); len(pending) == 0 {
