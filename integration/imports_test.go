@@ -114,7 +114,7 @@ var owners = []struct {
 	{"github.com/hashicorp", []string{"raftfsm"}, "nobody else may know which Raft runs"},
 	{"go.etcd.io/bbolt", []string{"raftfsm"}, "the log's files have one owner"},
 	{"github.com/cespare/xxhash", []string{"ring", "store", "raftfsm"}, "hashes that nodes must agree on are made in three places"},
-	{"github.com/redis/go-redis", append(slices.Clone(proofs), "client"), "a client library is for programs and proofs, not for the server"},
+	{"github.com/redis/go-redis", append(slices.Clone(proofs), "client", "cmd/coordd/internal/remote"), "a client library is for programs and proofs, not for the server"},
 	{"github.com/anishathalye/porcupine", []string{"integration/load"}, "how histories are judged is the secret of the workload"},
 	{"github.com/spf13", []string{"cmd"}, "a program that embeds the server has its own command line"},
 	{"pgregory.net/rapid", proofs, "a generator is for proofs"},

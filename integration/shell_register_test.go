@@ -33,6 +33,26 @@ func TestShellRegisterFollowsHealth(t *testing.T) {
 	member.expectExit(0)
 }
 
+func TestShellRegisterKeepsADrain(t *testing.T) {
+	t.Parallel()
+	node := singleNode(t)
+	var status atomic.Int64
+	status.Store(http.StatusOK)
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
+	defer service.Close()
+	member := startShell(t, node, "register", "web", "a", "--ttl", "1h", "--check", service.URL, "--check-interval", "200ms", "--check-failures", "5")
+	member.await("registered")
+	node.Do(t, "PICKMARK", "web", "a", "DOWN")
+	node.Do(t, "ZADD", "web", "7", "a")
+	status.Store(http.StatusInternalServerError)
+	awaitReply(t, node, "EXISTS web", "= 0")
+	status.Store(http.StatusOK)
+	awaitReply(t, node, "ZSCORE web a", "= 7")
+	if picked := node.Do(t, "PICK", "web").Str; picked != "" {
+		t.Errorf("picked the drained member %s", picked)
+	}
+}
+
 func TestShellRegisterRecovers(t *testing.T) {
 	t.Parallel()
 	node := singleNode(t)

@@ -158,7 +158,7 @@ func TestShellCommandsSurviveTheirNode(t *testing.T) {
 	waiter.expectExit(0)
 }
 
-// A frozen node keeps its connections open, so only timeouts can reveal it.
+// A frozen node keeps its connections open, so only probes can reveal it.
 func TestShellCommandsLeaveAFrozenNode(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})

@@ -3,7 +3,6 @@ package main
 import (
 	"math"
 	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,7 +52,7 @@ func registerCommand() *cobra.Command {
 			return usagef(cmd, "--check-interval and --check-failures must be positive")
 		}
 		if flags.Changed("weight") {
-			r.Weight = strconv.FormatFloat(*weight, 'g', -1, 64)
+			r.Weight = weight
 		}
 		return runWrapper(&r.Config, r.Run)
 	}

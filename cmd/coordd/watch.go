@@ -31,7 +31,7 @@ member_base64 or value_base64. The last line of each batch has a cursor, which
 const watchExample = `  coordd watch web
   coordd watch --prefix config: --from now | jq -r .key`
 
-// watchTimeout is short because a frozen node delays events for as long.
+// watchTimeout is short because a lost reply delays events for as long.
 const watchTimeout = 5 * time.Second
 
 func watchCommand() *cobra.Command {
@@ -62,6 +62,7 @@ func watchCommand() *cobra.Command {
 		feed.Key = args[0]
 		if feed.Session, err = cluster.OpenSession(ctx, remote.SessionConfig{DB: db, Timeout: cluster.Timeout, Log: logger}); err == nil {
 			defer feed.Session.Close()
+			defer context.AfterFunc(ctx, func() { feed.Session.Close() })()
 			err = printChanges(ctx, &feed, cmd.OutOrStdout(), logger)
 		}
 		if ctx.Err() != nil {

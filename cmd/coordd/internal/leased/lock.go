@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"sync"
+	"strings"
 	"time"
 
+	"coordd/client"
 	"coordd/cmd/coordd/internal/job"
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/wait"
-	"coordd/resp"
 )
 
 // The environment variables that a command under a lock receives.
@@ -27,12 +27,16 @@ const (
 	statusLost        = 76
 )
 
-// quietWait is how long a wait for the lock goes unreported.
-const quietWait = time.Second
+const (
+	// quietWait is how long a wait for the lock goes unreported.
+	quietWait    = time.Second
+	maxLeaseName = 256 // bytes; the server's limit
+	// checksPerTTL is how often the lock's deadline is passed on to the command's guard.
+	checksPerTTL = 50
+)
 
 var (
 	errHeld        = errors.New("it is held by another owner")
-	errNoAnswer    = errors.New("the cluster did not answer in time")
 	errRemoved     = errors.New("it was deleted, or its lease ended")
 	errUnconfirmed = errors.New("no renewal was confirmed in time")
 )
@@ -47,11 +51,12 @@ type Lock struct {
 
 // hold is an acquired lock.
 type hold struct {
-	*lease
-	token     string
-	feed      remote.Feed // of the lock's key, from when it was known to be held
-	confirmed time.Time   // when the last confirmed renewal was sent
+	lease *client.Lease
+	lock  *client.Lock
+	feed  remote.Feed // of the lock's key, from when it was known to be held
 }
+
+func (h *hold) token() string { return strconv.FormatInt(h.lock.Token(), 10) }
 
 // Run returns the exit status for this process.
 func (l *Lock) Run() (int, error) {
@@ -64,7 +69,7 @@ func (l *Lock) Run() (int, error) {
 	if err == nil {
 		defer session.Close()
 		if h, err = l.acquire(ctx, session); err == nil {
-			defer h.revoke()
+			defer l.revoke(h.lease)
 		}
 	}
 	switch sig := interruption(); {
@@ -108,65 +113,99 @@ func cancelOnSignal(signals <-chan os.Signal, cancel func()) func() os.Signal {
 func (l *Lock) acquire(ctx context.Context, session *remote.Session) (*hold, error) {
 	waitEnd := time.Now().Add(l.Wait)
 	if l.Wait >= 0 {
-		// The server ends the wait. This timer is for a cluster that does not answer.
-		var cancel context.CancelCauseFunc
-		ctx, cancel = context.WithCancelCause(ctx)
-		defer time.AfterFunc(l.Wait+revokeAttempts*l.replyTimeout(), func() { cancel(errNoAnswer) }).Stop()
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, l.Wait+releaseAttempts*l.replyTimeout(), errNoAnswer)
+		defer cancel()
+	}
+	name := processName() + " lock " + l.Name
+	cfg := client.LeaseConfig{
+		TTL: l.TTL, RenewInterval: l.renewInterval(), Name: strings.ToValidUTF8(name[:min(len(name), maxLeaseName)], ""),
 	}
 	for {
-		lease, err := l.grant(ctx, session, "lock "+l.Name)
-		if err == nil {
-			var h *hold
-			if h, err = l.take(lease, waitEnd); err == nil {
-				return h, nil
-			}
-			lease.revoke()
-		} else if ctx.Err() != nil {
-			err = context.Cause(ctx)
+		h := &hold{feed: remote.Feed{Session: session, Key: l.Name, Cursor: remote.FromState}}
+		err := session.Retry(ctx, func() (err error) {
+			h.lease, err = client.Grant(ctx, session.Client, cfg)
+			return err
+		})
+		if err != nil {
+			return nil, err
 		}
-		if !errors.Is(err, errLeaseEnded) && !errors.Is(err, errRemoved) {
+		if err = l.take(h.lease.Context(ctx), h, waitEnd); err == nil {
+			return h, nil
+		}
+		lost := h.lease.Err() != nil || errors.Is(err, errRemoved) || errors.Is(err, client.ErrLost)
+		l.revoke(h.lease)
+		if !lost {
 			return nil, err
 		}
 	}
 }
 
-func (l *Lock) take(lease *lease, waitEnd time.Time) (*hold, error) {
-	owner := processName() + "/" + lease.id
-	waiting, stopWaiting := context.WithCancel(lease.ctx)
-	lease.workers.Go(func() { l.explainWait(waiting, lease) })
-	reply, err := lease.retry(l.Wait, func(c *remote.Conn) (resp.Reply, error) {
-		args := []string{"LEASE", "DO", lease.id, "LOCK", l.Name, owner, "0"}
-		if left := time.Until(waitEnd); l.Wait < 0 || left > 0 {
-			args = append(args, "WAIT", millis(max(left, 0)))
-		}
-		return c.Call(args...)
+// revoke releases the lock too.
+func (l *Lock) revoke(lease *client.Lease) {
+	l.release("lease "+lease.ID(), func(context.Context) error { return lease.Revoke() })
+}
+
+func (l *Lock) take(ctx context.Context, h *hold, waitEnd time.Time) error {
+	session := h.feed.Session
+	waiting, stopWaiting := context.WithCancel(ctx)
+	go l.explainWait(waiting, session)
+	err := session.Retry(ctx, func() (err error) {
+		h.lock, err = l.lock(ctx, session.Client, client.LockConfig{Owner: processName() + "/" + h.lease.ID(), Lease: h.lease}, waitEnd)
+		return err
 	})
 	stopWaiting()
+	if errors.Is(err, client.ErrHeld) {
+		return errHeld
+	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if reply.Kind != resp.IntKind {
-		return nil, errHeld
+	ctx = h.lock.Context(ctx)
+	if err := h.follow(ctx, true); err != nil {
+		return err
 	}
-	h := &hold{lease: lease, token: strconv.FormatInt(reply.Int, 10)}
-	h.feed = remote.Feed{Session: lease.session, Key: l.Name, Cursor: remote.FromState}
-	if err := h.follow(true); err != nil {
-		return nil, err
+	// After an outage, the command must not start until a renewal has given it time.
+	for time.Until(h.lock.Deadline()) < l.Grace+l.TTL/10 {
+		if !wait.Sleep(ctx, l.TTL/checksPerTTL) {
+			return context.Cause(ctx)
+		}
 	}
-	h.confirmed, err = lease.renew() // the last one may date from before an outage
-	return h, err
+	return nil
+}
+
+// lock waits until waitEnd, and then asks once more, to tell a held lock from an outage.
+func (l *Lock) lock(ctx context.Context, db *client.Client, cfg client.LockConfig, waitEnd time.Time) (*client.Lock, error) {
+	if l.Wait < 0 {
+		return client.Acquire(ctx, db, l.Name, cfg)
+	}
+	if time.Now().Before(waitEnd) {
+		waiting, cancel := context.WithDeadline(ctx, waitEnd)
+		defer cancel()
+		if lock, err := client.Acquire(waiting, db, l.Name, cfg); err == nil || time.Now().Before(waitEnd) {
+			return lock, err
+		}
+	}
+	return client.TryAcquire(ctx, db, l.Name, cfg)
+}
+
+// processName tells an operator where to find this process.
+func processName() string {
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%s:%d", host, os.Getpid())
 }
 
 // explainWait says what the wait is for, unless it ends soon. The holders are left out if
 // the user may not run LOCKINFO.
-func (l *Lock) explainWait(waiting context.Context, lease *lease) {
+func (l *Lock) explainWait(waiting context.Context, session *remote.Session) {
 	if !wait.Sleep(waiting, quietWait) {
 		return
 	}
 	text := "waiting for lock " + remote.Printable(l.Name)
-	info, _ := lease.call("LOCKINFO", l.Name)
-	if holders := field(info, "holders").Elems; len(holders) > 0 {
-		text += ", which is held by " + remote.Printable(field(holders[0], "owner").Str)
+	info, _ := session.Do(waiting, "LOCKINFO", l.Name).Val().(map[any]any)
+	if holders, _ := info["holders"].([]any); len(holders) > 0 {
+		holder, _ := holders[0].(map[any]any)
+		text += ", which is held by " + remote.Printable(fmt.Sprint(holder["owner"]))
 		if len(holders) > 1 {
 			text += fmt.Sprintf(" and %d more", len(holders)-1)
 		}
@@ -176,24 +215,14 @@ func (l *Lock) explainWait(waiting context.Context, lease *lease) {
 	}
 }
 
-// field returns a value of a map in RESP2.
-func field(pairs resp.Reply, name string) resp.Reply {
-	for i := 0; i+1 < len(pairs.Elems); i += 2 {
-		if pairs.Elems[i].Str == name {
-			return pairs.Elems[i+1]
-		}
-	}
-	return resp.Reply{}
-}
-
-// follow reads the lock's changes until it is no longer held or the lease ends. With
+// follow reads the lock's changes until it is no longer held or ctx ends. With
 // untilSynced it returns nil once the current state has shown the lock as held.
-func (h *hold) follow(untilSynced bool) error {
+func (h *hold) follow(ctx context.Context, untilSynced bool) error {
 	held, synced := !untilSynced, !untilSynced
 	for {
-		events, err := h.feed.Next(h.ctx)
-		if h.ctx.Err() != nil {
-			return context.Cause(h.ctx)
+		events, err := h.feed.Next(ctx)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
 		}
 		if err != nil {
 			return err
@@ -205,7 +234,7 @@ func (h *hold) follow(untilSynced bool) error {
 			case remote.KindSynced:
 				synced = true
 			default: // an exclusive lock changes only when its holder does
-				held = e.Kind == remote.KindSet && e.Value != nil && *e.Value == h.token
+				held = e.Kind == remote.KindSet && e.Value != nil && *e.Value == h.token()
 			}
 		}
 		if synced && !held {
@@ -217,25 +246,16 @@ func (h *hold) follow(untilSynced bool) error {
 	}
 }
 
-// killTime is when the command must be gone. It leaves a tenth of the TTL for clock drift
-// and for SIGKILL to take effect.
-func (l *Lock) killTime(h *hold) time.Time { return h.confirmed.Add(l.TTL - l.TTL/10) }
-
 func (l *Lock) runCommand(h *hold, signals <-chan os.Signal) (int, error) {
-	j, err := job.Start(l.Command, []string{LockNameVariable + "=" + l.Name, LockTokenVariable + "=" + h.token})
+	j, err := job.Start(l.Command, []string{LockNameVariable + "=" + l.Name, LockTokenVariable + "=" + h.token()})
 	if err != nil {
 		return 0, err
 	}
-	var follower sync.WaitGroup
-	follower.Go(func() { h.stop(h.follow(false)) })
-	defer follower.Wait()
-	defer h.stop(nil)
-
 	lost := l.supervise(h, j, signals)
 	if lost != nil {
 		l.Log.Printf("lost lock %s: %v; stopping the command", remote.Printable(l.Name), lost)
 	}
-	if err := j.Stop(min(l.Grace, time.Until(l.killTime(h)))); err != nil {
+	if err := j.Stop(min(l.Grace, time.Until(h.lock.Deadline()))); err != nil {
 		return 0, fmt.Errorf("stopping the command: %w", err)
 	}
 	if lost != nil {
@@ -244,28 +264,36 @@ func (l *Lock) runCommand(h *hold, signals <-chan os.Signal) (int, error) {
 	return j.Status(), nil
 }
 
-// supervise returns nil when the command ends, or else why the lock is lost.
+// supervise returns nil when the command ends, or else why the lock is lost. The command must
+// be gone by the lock's deadline, which leaves time for clock drift and for SIGKILL to act.
 func (l *Lock) supervise(h *hold, j *job.Job, signals <-chan os.Signal) error {
-	j.KillAt(l.killTime(h))
+	ctx, stop := context.WithCancelCause(context.Background())
+	defer stop(nil)
+	go func() { stop(h.follow(ctx, false)) }() // ends with the session at the latest
+	var killTime time.Time
 	for exited := false; ; {
-		switch {
-		case !time.Now().Before(l.killTime(h)): // this process was suspended, and the guard has fired
+		if !killTime.IsZero() && !time.Now().Before(killTime) { // this process was suspended, and the guard has fired
 			return errUnconfirmed
-		case exited:
-			return context.Cause(h.ctx)
+		}
+		if deadline := h.lock.Deadline(); deadline.After(killTime) {
+			killTime = deadline
+			j.KillAt(killTime)
+		}
+		left := time.Until(killTime) - l.Grace
+		switch {
+		case h.lock.Err() != nil && time.Now().Before(killTime):
+			return errRemoved
+		case exited || ctx.Err() != nil:
+			return context.Cause(ctx)
+		case left <= 0:
+			return errUnconfirmed
 		}
 		select {
 		case sig := <-signals:
 			j.Forward(sig)
-		case sent := <-h.renewed:
-			if sent.After(h.confirmed) && time.Now().Before(l.killTime(h)) {
-				h.confirmed = sent
-				j.KillAt(l.killTime(h))
-			}
-		case <-time.After(time.Until(l.killTime(h)) - l.Grace):
-			return errUnconfirmed
-		case <-h.ctx.Done():
-			return context.Cause(h.ctx)
+		case <-time.After(min(left, l.TTL/checksPerTTL)):
+		case <-h.lock.Done():
+		case <-ctx.Done():
 		case <-j.Exited():
 			exited = true
 		}

@@ -1,7 +1,6 @@
 package leased
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"coordd/client"
 	"coordd/cmd/coordd/internal/job"
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/wait"
@@ -22,11 +22,11 @@ const registerGrace = 5 * time.Second
 type Registration struct {
 	Config
 	Pool, Member string
-	Weight       string // "" means 1, or none if the pool is a set
+	Weight       *float64 // nil means 1, or none if the pool is a set
 	Check        Check
 
-	session    *remote.Session
-	registered bool // at least once
+	session *remote.Session
+	member  *client.Member // the latest registration; nil before the first
 }
 
 // Run returns the exit status for this process.
@@ -115,57 +115,55 @@ func (r *Registration) followHealth(ctx context.Context) error {
 	return failure
 }
 
-// keepRegistered takes a new lease whenever one is lost, until ctx ends. It fails only if
-// the member has never been registered: later errors are no reason to stop a service.
+// keepRegistered keeps the member in the pool until ctx ends. It fails only if the member has
+// never been registered: later errors are no reason to stop a service.
 func (r *Registration) keepRegistered(ctx context.Context) error {
 	for {
-		l, err := r.grant(ctx, r.session, "register "+r.Pool+" "+r.Member)
-		if err == nil {
-			err = r.keepMember(l)
-			l.revoke()
-		}
-		switch {
+		switch err := r.session.Retry(ctx, func() error { return r.register(ctx) }); {
+		case err == nil:
+			r.logRegistered()
+			<-ctx.Done()
+			r.release("member "+remote.Printable(r.Member), r.member.Leave)
+			return nil
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, errLeaseEnded):
-			r.Log.Printf("%v; registering again", err)
-		case !r.registered:
-			return err
-		default:
+		case r.member != nil:
 			r.Log.Printf("%v; retrying", err)
 			wait.Sleep(ctx, r.renewInterval())
-		}
-	}
-}
-
-// keepMember adds the member, and adds it again if it disappears, until the lease ends.
-func (r *Registration) keepMember(l *lease) error {
-	for first := true; ; first = false {
-		reply, err := l.call("PTTL", r.Pool, r.Member)
-		if err != nil {
+		case r.Weight != nil && remote.Code(err) == "WRONGTYPE":
+			return fmt.Errorf("--weight needs a pool that is a sorted set: %w", err)
+		default:
 			return err
 		}
-		if missing := reply.Int == -2; missing || first {
-			if err := r.add(l); err != nil {
-				return err
-			}
-			r.registered = true
-			r.Log.Printf("registered %s in %s", remote.Printable(r.Member), remote.Printable(r.Pool))
-		}
-		if !wait.Sleep(l.ctx, r.renewInterval()) {
-			return context.Cause(l.ctx)
-		}
 	}
 }
 
-func (r *Registration) add(l *lease) error {
-	_, err := l.call("LEASE", "DO", l.id, "ZADD", r.Pool, cmp.Or(r.Weight, "1"), r.Member)
-	if remote.Code(err) != "WRONGTYPE" {
-		return err
+func (r *Registration) register(ctx context.Context) (err error) {
+	var member *client.Member
+	if r.member != nil {
+		member, err = r.member.Rejoin(ctx)
+	} else {
+		cfg := client.MemberConfig{Weight: 1, TTL: r.TTL, OnError: r.logHeartbeat}
+		if r.Weight != nil {
+			cfg.Weight, cfg.Drained = *r.Weight, *r.Weight == 0
+		}
+		member, err = client.NewPool(r.session.Client, r.Pool).Register(ctx, r.Member, cfg)
 	}
-	if r.Weight != "" {
-		return fmt.Errorf("--weight needs a pool that is a sorted set: %w", err)
+	if err == nil {
+		r.member = member
 	}
-	_, err = l.call("LEASE", "DO", l.id, "SADD", r.Pool, r.Member)
 	return err
+}
+
+func (r *Registration) logRegistered() {
+	r.Log.Printf("registered %s in %s", remote.Printable(r.Member), remote.Printable(r.Pool))
+}
+
+// logHeartbeat leaves outages to the session, which reports each once.
+func (r *Registration) logHeartbeat(err error) {
+	if errors.Is(err, client.ErrLost) {
+		r.logRegistered()
+	} else if !remote.Temporary(err) {
+		r.Log.Printf("%v; retrying", r.session.Explain(err))
+	}
 }

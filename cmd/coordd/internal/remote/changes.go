@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"coordd/resp"
@@ -25,7 +24,7 @@ const (
 	KindReset = "reset"
 )
 
-// maxBlock bounds each CHANGES call, so that a frozen node is noticed.
+// maxBlock bounds each CHANGES call, so that a lost reply is noticed.
 const maxBlock = 5 * time.Second
 
 // Event is one change. Parts that do not apply are nil.
@@ -44,19 +43,23 @@ type Feed struct {
 }
 
 // Next waits for the next events. If the cursor is too old it returns one of KindReset and
-// starts again from the current state.
+// starts again from the current state. Only closing the session interrupts a request.
 func (f *Feed) Next(ctx context.Context) ([]Event, error) {
 	scope := "KEY"
 	if f.Prefix {
 		scope = "PREFIX"
 	}
-	block := min(cmp.Or(f.Session.cfg.Timeout, maxBlock), maxBlock)
+	block := min(cmp.Or(f.Session.Options().ReadTimeout/2, maxBlock), maxBlock)
 	for {
-		args := []string{"CHANGES", scope, f.Key, "FROM", f.Cursor}
+		args := []any{"CHANGES", scope, f.Key, "FROM", f.Cursor}
 		if f.Cursor != FromNow { // a retry of that one would skip changes, so it must be brief
-			args = append(args, "BLOCK", strconv.FormatInt(max(block.Milliseconds(), 1), 10))
+			args = append(args, "BLOCK", max(block.Milliseconds(), 1))
 		}
-		reply, err := f.Session.Retry(ctx, block, func(c *Conn) (resp.Reply, error) { return c.Call(args...) })
+		var reply []any
+		err := f.Session.Retry(ctx, func() (err error) {
+			reply, err = f.Session.Do(ctx, args...).Slice()
+			return err
+		})
 		if Code(err) == "COMPACTED" {
 			f.Cursor = FromState
 			return []Event{{Kind: KindReset}}, nil
@@ -64,33 +67,37 @@ func (f *Feed) Next(ctx context.Context) ([]Event, error) {
 		if err != nil {
 			return nil, err
 		}
-		events, ok := parseEvents(reply)
+		cursor, events, ok := parseEvents(reply)
 		if !ok {
 			return nil, fmt.Errorf("invalid reply to CHANGES: %w", resp.ErrMalformed)
 		}
-		f.Cursor = reply.Elems[0].Str
+		f.Cursor = cursor
 		if len(events) > 0 {
 			return events, nil
 		}
 	}
 }
 
-func parseEvents(reply resp.Reply) (events []Event, ok bool) {
-	if len(reply.Elems) != 2 {
-		return nil, false
+func parseEvents(reply []any) (cursor string, events []Event, ok bool) {
+	if len(reply) != 2 {
+		return "", nil, false
 	}
-	text := func(r resp.Reply) *string {
-		if r.Kind == resp.NullKind {
-			return nil
+	text := func(v any) *string {
+		if s, ok := v.(string); ok {
+			return &s
 		}
-		return &r.Str
+		return nil
 	}
-	for _, event := range reply.Elems[1].Elems {
-		e := event.Elems
+	list, _ := reply[1].([]any)
+	for _, event := range list {
+		e, _ := event.([]any)
 		if len(e) < 6 {
-			return nil, false
+			return "", nil, false
 		}
-		events = append(events, Event{e[0].Int, e[1].Str, text(e[2]), text(e[3]), text(e[4]), text(e[5])})
+		revision, _ := e[0].(int64)
+		kind, _ := e[1].(string)
+		events = append(events, Event{revision, kind, text(e[2]), text(e[3]), text(e[4]), text(e[5])})
 	}
-	return events, true
+	cursor, ok = reply[0].(string)
+	return cursor, events, ok
 }

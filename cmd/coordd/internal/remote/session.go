@@ -1,16 +1,18 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log"
+	"net"
 	"slices"
-	"strconv"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+
+	"coordd/client"
 	"coordd/internal/retry"
 	"coordd/resp"
 )
@@ -20,31 +22,14 @@ var sessionBackoff = retry.Backoff{Min: 25 * time.Millisecond, Max: 500 * time.M
 // SessionConfig adapts a Session to its subcommand.
 type SessionConfig struct {
 	DB      int
-	Timeout time.Duration // how long a node may take to reply before another is tried; 0 means no limit
+	Timeout time.Duration // how long a reply may take before the command is repeated; 0 means no limit
 	Log     *log.Logger   // gets one line when an outage starts and one when it ends
 }
 
 // Session runs commands through node failures and elections. It is safe for concurrent use.
-// All calls use one node and leave it together, so any call that finds the node frozen also
-// rescues those that are blocked on it.
 type Session struct {
-	cfg     SessionConfig
-	given   []endpoint // from the options
-	failing atomic.Bool
-
-	turn  chan struct{} // a mutex that can be given up; guards node and known
-	node  *node         // the node last connected to
-	known []endpoint    // given and discovered, in the order in which to try them
-}
-
-// node holds the connections to one server.
-type node struct {
-	endpoint endpoint
-	ctx      context.Context // its end closes the connections
-	leave    context.CancelFunc
-
-	mu   sync.Mutex // guards idle
-	idle []*Conn
+	*client.Client
+	first *Conn // closed; it describes the cluster in errors
 }
 
 // OpenSession fails if no node can be reached now. Later outages are waited out.
@@ -53,146 +38,65 @@ func (o *Options) OpenSession(ctx context.Context, cfg SessionConfig) (*Session,
 	if err != nil {
 		return nil, err
 	}
-	c, err := o.Dial(ctx)
+	first, err := o.Dial(ctx) // its errors name the flag to change
 	if err != nil {
 		return nil, err
 	}
-	s := &Session{cfg: cfg, given: given, known: given, turn: make(chan struct{}, 1)}
-	s.adopt(c)
-	return s, nil
-}
-
-// Close closes the connections. No call may be in progress.
-func (s *Session) Close() { s.node.leave() }
-
-// Call repeats a command until it succeeds, fails for a lasting reason or ctx ends. The
-// command may run more than once.
-func (s *Session) Call(ctx context.Context, args ...string) (resp.Reply, error) {
-	return s.Retry(ctx, 0, func(c *Conn) (resp.Reply, error) { return c.Call(args...) })
-}
-
-// Retry is Call for a function that makes one attempt. The server may hold back its reply
-// for block; a negative value means indefinitely.
-func (s *Session) Retry(ctx context.Context, block time.Duration, attempt func(*Conn) (resp.Reply, error)) (resp.Reply, error) {
-	timeout := s.cfg.Timeout + block
-	if block < 0 || s.cfg.Timeout == 0 {
-		timeout = 0
+	first.Close()
+	login, addrs := first.endpoint, []string{first.Addr}
+	for _, e := range given {
+		addrs = append(addrs, e.addr)
 	}
-	for range sessionBackoff.Attempts(ctx) {
-		reply, err := s.try(ctx, timeout, attempt)
-		switch {
-		case err == nil:
-			if s.failing.Swap(false) {
-				s.cfg.Log.Print("the cluster is answering again")
+	if login.user != "" {
+		login.password = cmp.Or(login.password, "nopass") // the user has logged in without one
+	}
+	logging.Disable() // OnOutage says the same once
+	db, err := client.Dial(ctx, addrs, client.DialConfig{
+		Username: login.user, Password: login.password, DB: cfg.DB, ReadTimeout: cmp.Or(cfg.Timeout, -1),
+		Dialer: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			e := login
+			if i := slices.IndexFunc(given, func(e endpoint) bool { return e.addr == addr }); i >= 0 {
+				e = given[i] // each URL has its own scheme
 			}
-			return reply, nil
-		case ctx.Err() != nil:
-			return reply, interrupted(ctx)
-		case !temporary(err):
-			return reply, err
-		case !errors.Is(err, context.Canceled) && !s.failing.Swap(true):
-			s.cfg.Log.Printf("%s; retrying", strings.ReplaceAll(err.Error(), "\n", "; "))
-		}
-	}
-	return resp.Reply{}, interrupted(ctx)
-}
-
-// temporary reports whether a later attempt or another node may succeed.
-func temporary(err error) bool {
-	reply, ok := errors.AsType[*ReplyError](err)
-	return !ok || (retry.Failover | retry.Unblocked | retry.Busy).Matches(reply.Reply)
-}
-
-func (s *Session) try(ctx context.Context, timeout time.Duration, attempt func(*Conn) (resp.Reply, error)) (reply resp.Reply, err error) {
-	n, err := s.connect(ctx)
+			e.addr = addr
+			return e.connect(ctx)
+		},
+		OnOutage: func(err error) {
+			if err != nil {
+				cfg.Log.Printf("%s; retrying", Printable(err.Error()))
+			} else {
+				cfg.Log.Print("the cluster is answering again")
+			}
+		},
+	})
 	if err != nil {
-		return reply, err
+		return nil, err
 	}
-	defer context.AfterFunc(ctx, n.leave)()
-	c, err := n.take(s.cfg.DB)
-	if err == nil {
-		c.setTimeout(timeout)
-		reply, err = attempt(c)
-		n.put(c)
-	}
-	if err != nil && temporary(err) {
-		n.leave()
-	}
-	return reply, err
+	return &Session{db, first}, nil
 }
 
-// connect returns the current node, or connects to the next one if that has been left.
-func (s *Session) connect(ctx context.Context) (*node, error) {
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return nil, interrupted(ctx)
-	}
-	if s.node.ctx.Err() != nil {
-		c, err := dialFirst(ctx, s.known)
-		if err != nil {
-			return nil, err
-		}
-		s.adopt(c)
-	}
-	return s.node, nil
-}
-
-// adopt makes c's node the current one, and the last to try after it fails.
-func (s *Session) adopt(c *Conn) {
-	c.setTimeout(s.cfg.Timeout)
-	candidates := s.known
-	if others := c.otherNodes(); len(others) > 0 {
-		candidates = slices.Concat(s.given, others)
-	}
-	// Rotating keeps two failing nodes from hiding a third.
-	candidates = slices.Concat(candidates, []endpoint{c.endpoint})
-	slices.SortStableFunc(candidates, func(a, b endpoint) int { return strings.Compare(a.addr, b.addr) })
-	candidates = slices.CompactFunc(candidates, func(a, b endpoint) bool { return a.addr == b.addr })
-	next := 1 + slices.IndexFunc(candidates, func(e endpoint) bool { return e.addr == c.Addr })
-	s.known = slices.Concat(candidates[next:], candidates[:next])
-	for i := range s.known {
-		s.known[i].timeout = s.cfg.Timeout
-	}
-
-	s.node = &node{endpoint: c.endpoint, idle: []*Conn{c}}
-	s.node.ctx, s.node.leave = context.WithCancel(context.Background())
-	c.stopWatching()
-	c.closeWith(s.node.ctx)
-}
-
-// take returns a connection to database db for exclusive use.
-func (n *node) take(db int) (c *Conn, err error) {
-	n.mu.Lock()
-	if last := len(n.idle) - 1; last >= 0 {
-		c, n.idle = n.idle[last], n.idle[:last]
-	}
-	n.mu.Unlock()
-	if c == nil {
-		if c, err = n.endpoint.dial(n.ctx); err != nil {
-			return nil, err
+// Retry calls attempt until it succeeds, fails for a lasting reason or ctx ends.
+func (s *Session) Retry(ctx context.Context, attempt func() error) error {
+	for range sessionBackoff.Attempts(ctx) {
+		if err := attempt(); err == nil || !Temporary(err) {
+			return s.Explain(err)
 		}
 	}
-	if db != 0 && c.db == "" {
-		if _, err := c.Call("SELECT", strconv.Itoa(db)); err != nil {
-			c.Close()
-			return nil, err
-		}
-	}
-	return c, nil
+	return context.Cause(ctx)
 }
 
-func (n *node) put(c *Conn) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.idle = append(n.idle, c)
+// Explain turns an error reply into a *ReplyError.
+func (s *Session) Explain(err error) error {
+	if reply, ok := errors.AsType[redis.Error](err); ok {
+		return s.first.Check(resp.Error(reply.Error()))
+	}
+	return err
 }
 
-// setTimeout also applies to the connections that redirects open.
-func (c *Conn) setTimeout(d time.Duration) {
-	c.Timeout, c.endpoint.timeout = d, d
-	for _, other := range c.others {
-		other.setTimeout(d)
+// Temporary reports whether a later attempt or another node may succeed.
+func Temporary(err error) bool {
+	if reply, ok := errors.AsType[redis.Error](err); ok {
+		return (retry.Failover | retry.Unblocked | retry.Busy).Matches(reply.Error())
 	}
+	return !errors.Is(err, redis.ErrClosed) && !errors.Is(err, client.ErrHeld)
 }
