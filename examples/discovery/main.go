@@ -13,19 +13,17 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strings"
 	"sync"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
 )
 
 func main() {
 	flag.Parse()
-	db := redis.NewClient(&redis.Options{Addr: cmp.Or(flag.Arg(0), os.Getenv("COORDD_ADDR"), "127.0.0.1:6379")})
-	defer db.Close()
-	if err := run(context.Background(), db); err != nil {
+	addr := cmp.Or(flag.Arg(0), os.Getenv("COORDD_ADDR"), "127.0.0.1:6379")
+	if err := run(context.Background(), addr); err != nil {
 		fmt.Fprintln(os.Stderr, "discovery:", err)
 		os.Exit(1)
 	}
@@ -103,7 +101,12 @@ func expectAnswers(pool *client.Pool, when, want string) error {
 	return nil
 }
 
-func run(ctx context.Context, db *redis.Client) error {
+func run(ctx context.Context, addr string) error {
+	db, err := client.Dial(ctx, strings.Split(addr, ","), client.DialConfig{})
+	if err != nil {
+		return err
+	}
+	defer db.Close()
 	const name = "example:web"
 	if err := db.Del(ctx, name).Err(); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -34,23 +35,27 @@ func main() {
 	as := flag.String("as", "", "be this candidate, until killed")
 	flag.Parse()
 	addr := cmp.Or(flag.Arg(0), os.Getenv("COORDD_ADDR"), "127.0.0.1:6379")
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
-	err := error(nil)
-	if *as != "" {
-		err = candidate(context.Background(), db, *as)
-	} else {
-		err = run(context.Background(), db, addr)
-	}
-	if err != nil {
+	if err := start(context.Background(), addr, *as); err != nil {
 		fmt.Fprintln(os.Stderr, "election:", err)
 		os.Exit(1)
 	}
 }
 
+func start(ctx context.Context, addr, as string) error {
+	db, err := client.Dial(ctx, strings.Split(addr, ","), client.DialConfig{})
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	if as != "" {
+		return candidate(ctx, db, as)
+	}
+	return run(ctx, db, addr)
+}
+
 // candidate campaigns, and writes a plan whenever it leads. It tells its parent,
 // and ends when that does: then nothing is at the other end of its input.
-func candidate(ctx context.Context, db *redis.Client, id string) error {
+func candidate(ctx context.Context, db *client.Client, id string) error {
 	ctx, stop := context.WithCancel(ctx)
 	go func() {
 		io.Copy(io.Discard, os.Stdin)
@@ -71,10 +76,7 @@ func candidate(ctx context.Context, db *redis.Client, id string) error {
 	// end
 }
 
-func run(ctx context.Context, db *redis.Client, addr string) error {
-	if err := db.Ping(ctx).Err(); err != nil { // candidates would wait for the server
-		return err
-	}
+func run(ctx context.Context, db *client.Client, addr string) error {
 	first, killFirst, err := begin(addr, "first")
 	if err != nil {
 		return err
