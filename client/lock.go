@@ -231,7 +231,7 @@ func (l *Lock) lockArgs(wait time.Duration) []any {
 // renew keeps the lock. Another token means that it was somebody else's
 // meanwhile. The lease does the retrying: a retry by go-redis could follow Unlock.
 func (l *Lock) renew(ctx context.Context) (held bool, err error) {
-	token, err := l.lock(ctx, doUrgent, 0)
+	token, err := l.lock(ctx, doRenewal, 0)
 	switch {
 	case errors.Is(err, redis.Nil):
 		return false, nil

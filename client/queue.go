@@ -176,7 +176,7 @@ func (q *Queue) reserve(ctx context.Context, wait time.Duration) (item Item, sen
 }
 
 func (q *Queue) extend(ctx context.Context, item Item) (held bool, err error) {
-	return doUrgent(ctx, q.db, "EXTEND", q.list, item.ticket, "PX", millis(q.cfg.Lease)).Bool()
+	return doRenewal(ctx, q.db, "EXTEND", q.list, item.ticket, "PX", millis(q.cfg.Lease)).Bool()
 }
 
 // handle runs the handler and renews the reservation meanwhile. working is the context of Work.

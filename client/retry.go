@@ -37,12 +37,17 @@ func doUrgent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 	return markUnknown(doSingle(failover.Urgent.With(ctx), db, true, args))
 }
 
-// doWithin returns a doUrgent that stops waiting after a time, even if db ignores contexts.
+// doRenewal is doUrgent for a command that may run twice.
+func doRenewal(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	return withStandby(ctx, db, 0, func(db Doer) *redis.Cmd { return doUrgent(ctx, db, args...) })
+}
+
+// doWithin returns a doRenewal that stops waiting after a time, even if db ignores contexts.
 func doWithin(limit time.Duration) sender {
 	return func(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		return redis.NewCmdResult(await(ctx, func() (any, error) { return doUrgent(ctx, db, args...).Result() }, nil))
+		return redis.NewCmdResult(await(ctx, func() (any, error) { return doRenewal(ctx, db, args...).Result() }, nil))
 	}
 }
 
@@ -99,6 +104,7 @@ func failedCmd(ctx context.Context, args []any, err error) *redis.Cmd {
 
 // doIdempotent runs a command that go-redis may resend.
 func doIdempotent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	standbyOf(db) // to know the nodes before the first renewal
 	cmd := db.Do(failover.Idempotent.With(ctx), args...)
 	reloadSlots(ctx, db, cmd.Err())
 	return cmd

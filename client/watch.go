@@ -141,7 +141,8 @@ func (w watch) request(ctx context.Context, cursor string, block bool) (any, err
 	}
 	defer findLeader(w.db, wait)()
 	// The caller retries. go-redis would wait for a frozen node a second time.
-	return await(ctx, func() (any, error) { return doSingle(ctx, w.db, false, args).Result() }, nil)
+	send := func(db Doer) *redis.Cmd { return doSingle(ctx, db, false, args) }
+	return await(ctx, func() (any, error) { return withStandby(ctx, w.db, wait, send).Result() }, nil)
 }
 
 // add appends a CHANGES reply to u, and reports whether it ends the initial state.
