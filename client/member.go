@@ -33,9 +33,6 @@ type MemberConfig struct {
 	// Lease, if set, removes the member when the lease ends, and gives it the lease's TTL; TTL
 	// must be 0.
 	Lease *Lease
-	// OnError, if set, is called when a heartbeat fails, and with ErrLost when one has had to
-	// add the member again. It must not block.
-	OnError func(error)
 }
 
 // Member is a registration in a Pool that is kept alive.
@@ -55,8 +52,9 @@ type Member struct {
 	noTTL    bool     // the user may not run PEXPIREMEMBER
 	standing standing // to restore with the next add
 
-	mu  sync.Mutex // guards err
-	err error      // of the last heartbeat
+	mu      sync.Mutex // guards err and onError
+	err     error      // of the last heartbeat
+	onError func(error)
 }
 
 // standing is what has been done to a member since it was registered.
@@ -96,9 +94,6 @@ func (p *Pool) Register(ctx context.Context, member string, cfg MemberConfig) (*
 		cfg.TTL = cfg.Lease.renewal.ttl
 	}
 	cfg.TTL = cmp.Or(cfg.TTL, defaultTTL)
-	if cfg.OnError == nil {
-		cfg.OnError = func(error) {}
-	}
 	return (&Member{pool: p, name: member, cfg: cfg}).start(ctx)
 }
 
@@ -229,16 +224,32 @@ func (m *Member) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		m.mu.Lock()
-		m.err = err
-		m.mu.Unlock()
+		m.report(added, err)
 		if pause = every; err != nil {
 			pause = every / 4
-			m.cfg.OnError(err)
-		} else if added {
-			m.cfg.OnError(fmt.Errorf("%w: %q was missing from pool %q and has been added again", ErrLost, m.name, m.pool.name))
 		}
 	}
+}
+
+func (m *Member) report(added bool, err error) {
+	m.mu.Lock()
+	onError := m.onError
+	m.err = err
+	m.mu.Unlock()
+	if added && err == nil {
+		err = fmt.Errorf("%w: %q was missing from pool %q and has been added again", ErrLost, m.name, m.pool.name)
+	}
+	if onError != nil && err != nil {
+		onError(err)
+	}
+}
+
+// OnError sets a function that is called when a heartbeat fails, and with ErrLost when one has
+// had to add the member again. It must not block.
+func (m *Member) OnError(f func(error)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.onError = f
 }
 
 // beat is one heartbeat. It leaves a member that is in the pool as it is, with its weight and lease.

@@ -58,6 +58,7 @@ func TestShellRegisterRecovers(t *testing.T) {
 	node := singleNode(t)
 	member := startShell(t, node, "register", "--ttl", "2s", "web", "a", "--", "sh", "-c", stubbornScript)
 	command, child := member.awaitPID("command"), member.awaitPID("child")
+	member.await("registered")
 	for _, disturb := range []func(){
 		func() {},
 		func() { node.Do(t, "DEL", "web") },
@@ -70,6 +71,7 @@ func TestShellRegisterRecovers(t *testing.T) {
 		disturb()
 		awaitReply(t, node, "ZSCORE web a", "= 1")
 	}
+	member.await("(?s)registered a in web.*registered a in web")
 	if !cluster.Alive(command) {
 		t.Fatal("the command was stopped")
 	}

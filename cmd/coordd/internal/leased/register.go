@@ -143,7 +143,7 @@ func (r *Registration) register(ctx context.Context) (err error) {
 	if r.member != nil {
 		member, err = r.member.Rejoin(ctx)
 	} else {
-		cfg := client.MemberConfig{Weight: 1, TTL: r.TTL, OnError: r.logHeartbeat}
+		cfg := client.MemberConfig{Weight: 1, TTL: r.TTL}
 		if r.Weight != nil {
 			cfg.Weight, cfg.Drained = *r.Weight, *r.Weight == 0
 		}
@@ -151,6 +151,7 @@ func (r *Registration) register(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		r.member = member
+		member.OnError(r.logHeartbeat)
 	}
 	return err
 }
