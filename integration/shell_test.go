@@ -194,4 +194,13 @@ func TestShellCommandsLogIn(t *testing.T) {
 			t.Errorf("%s: status %d, %q, %q, %v; want %q", line, code, stdout, stderr, err, want)
 		}
 	}
+	member := startShell(t, node, "register", "--user", "app", "-a", "pw", "app:web", "a")
+	member.await("registered")
+	node.Do(t, "DEL", "app:web")
+	awaitReply(t, node, "ZSCORE app:web a", "= 1")
+	member.signal(syscall.SIGTERM)
+	member.expectExit(0)
+	if node.Do(t, "EXISTS", "app:web").Int != 0 || strings.Contains(member.Output(), "NOPERM") {
+		t.Errorf("a user with the fewest permissions did not leave cleanly: %q", member.Output())
+	}
 }
