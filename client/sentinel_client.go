@@ -65,6 +65,7 @@ func (s *standby) listNodes(db *redis.Client) {
 	ctx, cancel := context.WithTimeout(context.Background(), nodeListAge)
 	defer cancel()
 	var addrs []string
+	//lint:ignore SA1019 unlike SHARDS, SLOTS gives the one port that suits this connection
 	for _, slots := range db.ClusterSlots(ctx).Val() {
 		for _, node := range slots.Nodes {
 			addrs = append(addrs, node.Addr)
