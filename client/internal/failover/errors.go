@@ -59,7 +59,9 @@ func connectionFailed(err error) bool {
 func pinned(err error) bool { return strings.HasPrefix(err.Error(), "redis: Conn is in a bad state") }
 
 // lacksOnce reports whether err comes from a cluster that is too old for ONCE.
-func lacksOnce(err error) bool { return hasPrefix(err, "unknown command 'ONCE'", "'once' ") }
+func lacksOnce(err error) bool {
+	return hasPrefix(err, "unknown command 'ONCE'", "'once' ", "EXECABORT Transaction discarded because of: 'once' ")
+}
 
 // isCommandResult reports whether err is the command's own reply to a request with ONCE. Other
 // errors say nothing about earlier attempts.
