@@ -1,8 +1,8 @@
 package commands
 
 import (
+	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/once"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -10,7 +10,29 @@ import (
 // onceHead is where the command stands in the arguments of ONCE.
 const onceHead = 4
 
-// OnceLimits bound what a group keeps for ONCE. Their Command requires feature version 3.
+// OnceFeatureVersion is the feature version from which every node can apply Request.Once.
+const OnceFeatureVersion = store.FeatureV3
+
+// RefuseName is the internal command "coordd.refuse text", which replies with an error. Under
+// Request.Once it stands in for a command that its node has refused.
+const RefuseName = once.RefuseName
+
+type (
+	// OnceRequest identifies a write that was sent with ONCE. Its Encode gives Request.Once.
+	OnceRequest = once.Request
+	// LoggedOnce is an OnceRequest in apply.
+	LoggedOnce = once.Logged
+)
+
+// ParseOnce reads the head that CutOnce returns.
+func ParseOnce(user string, head []string) (r OnceRequest, invalid resp.Reply) {
+	return once.Parse(user, head)
+}
+
+// DecodeOnce reads Request.Once.
+func DecodeOnce(text string) LoggedOnce { return once.Decode(text) }
+
+// OnceLimits bound what a group keeps for ONCE.
 type OnceLimits = once.Limits
 
 // The defaults of once-retention, in seconds, and once-max-memory.
@@ -76,12 +98,12 @@ func (t *Table) runOnce(tx *store.Tx, args []string) resp.Reply {
 	if r.Waits && t.endWait != nil {
 		t.endWait(tx, r.ID())
 	}
-	if reply, done := once.Begin(tx, r); done {
+	if reply, done := r.Begin(tx); done {
 		return reply
 	}
 	reply := t.Run(tx, command)
 	if !IsWrongGroup(reply) && !(reply.IsError() && reply.Str == unconfirmedLease && command[0] == LeaseAsName) {
-		once.Record(tx, r, reply)
+		r.Record(tx, reply)
 	}
 	return reply
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/once"
 )
 
 // The internal commands "coordd.usage algorithm n (db key idle freq)... command arg..." and

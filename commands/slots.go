@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"coordd/commands/internal/coordination/fence"
+	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
-	"coordd/commands/internal/once"
 	"coordd/commands/trait"
 	"coordd/internal/slots"
 	"coordd/resp"

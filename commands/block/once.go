@@ -2,7 +2,6 @@ package block
 
 import (
 	"coordd/commands"
-	"coordd/commands/internal/once"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -11,14 +10,14 @@ import (
 // is recorded when it leaves escrow, and cannot be reverted from then on, since a repeat may have
 // read it. A timeout is recorded too, or a late attempt could take what nobody waits for. Errors are not.
 
-// oncePrefix, in store.Waiting, is followed by once.Logged.ID and holds the place of its waiter.
+// oncePrefix, in store.Waiting, is followed by commands.LoggedOnce.ID and holds the place of its waiter.
 const oncePrefix = "n"
 
 var errSuperseded = resp.Error("TRYAGAIN another attempt at this ONCE request is waiting in its place")
 
-func (w *waiter) once() (r once.Logged, ok bool) {
+func (w *waiter) once() (r commands.LoggedOnce, ok bool) {
 	if text := commands.DecodeRequest(w.args).Once; text != "" {
-		return once.Decode(text), true
+		return commands.DecodeOnce(text), true
 	}
 	return r, false
 }
@@ -50,8 +49,8 @@ func (s *serving) supersede(w *waiter) (reply resp.Reply, done bool) {
 		return reply, false
 	}
 	s.endWait(r.ID())
-	if reply, done = once.Begin(s.root, r); !done {
-		once.Acknowledge(s.root, r)
+	if reply, done = r.Begin(s.root); !done {
+		r.Acknowledge(s.root)
 	}
 	s.root.Done()
 	return reply, done
@@ -60,7 +59,7 @@ func (s *serving) supersede(w *waiter) (reply resp.Reply, done bool) {
 // recorded returns the reply of a waiter whose command must not run.
 func (s *serving) recorded(w *waiter) (reply resp.Reply, done bool) {
 	if r, ok := w.once(); ok {
-		return once.Begin(s.root, r)
+		return r.Begin(s.root)
 	}
 	return reply, false
 }
@@ -68,7 +67,7 @@ func (s *serving) recorded(w *waiter) (reply resp.Reply, done bool) {
 // recordReply makes a waiter's reply final.
 func (s *serving) recordReply(w *waiter, reply resp.Reply) {
 	if r, ok := w.once(); ok && !reply.IsError() {
-		once.Record(s.root, r, reply)
+		r.Record(s.root, reply)
 		dropUndo(s.root, w.place)
 	}
 }

@@ -5,39 +5,38 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/once"
+	"coordd/ring"
 	"coordd/store"
 )
 
 // The first attempt comes from node a, which never confirms its client unless a step says so.
 func TestRepeatOfAServedCommand(t *testing.T) {
-	request := once.Request{Session: "s", Seq: 1, Waits: true}
-	expand := strings.NewReplacer("$once", once.Name+" $request", "$first", "coordd.wait a 1 1 "+once.Name+" $request BLPOP q 0")
+	request := commands.OnceRequest{Session: "s", Seq: 1, Waits: true}
+	expand := strings.NewReplacer("$once", "coordd.once $request", "$first", "coordd.wait a 1 1 coordd.once $request BLPOP q 0")
 	const waits, gotX, gotY = ">0\r\n", "*2\r\n$1\r\nq\r\n$1\r\nx\r\n", "*2\r\n$1\r\nq\r\n$1\r\ny\r\n"
 	for name, test := range map[string]struct {
 		between      []string
 		repeat, want string
-		left         int64
+		left         string
 	}{
-		"in escrow":            {nil, "coordd.wait b 1 1 $once BLPOP q 0", gotX, 1},
-		"in escrow, refused":   {nil, "$once coordd.refuse OOM", gotX, 1},
-		"delivered, then gone": {[]string{"coordd.claim a 1 1 99", "coordd.unwait a 1 1"}, "coordd.wait b 1 1 $once BLPOP q 0", gotX, 1},
-		"reverted and taken":   {[]string{"coordd.forget a 0", "LPOP q"}, "coordd.wait b 1 1 $once BLPOP q 0", gotY, 0},
+		"in escrow":            {nil, "coordd.wait b 1 1 $once BLPOP q 0", gotX, "1"},
+		"in escrow, refused":   {nil, "$once coordd.refuse OOM", gotX, "1"},
+		"delivered, then gone": {[]string{"coordd.claim a 1 1 99", "coordd.unwait a 1 1"}, "coordd.wait b 1 1 $once BLPOP q 0", gotX, "1"},
+		"reverted and taken":   {[]string{"coordd.forget a 0", "LPOP q"}, "coordd.wait b 1 1 $once BLPOP q 0", gotY, "0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var table *commands.Table
 			b := New(func() *commands.Table { return table })
 			table = commands.NewTable(append(commands.DataGroups(), b.Groups()...)...)
-			log := &enginetest.Log{T: t, Engine: commands.NewEngine(table, store.New(enginetest.Slot))}
-			log.Engine.Wake(b.Wake)
+			engine, index := commands.NewEngine(table, store.New(ring.SlotOf)), uint64(0)
+			engine.Wake(b.Wake)
 			do := func(line string) string {
 				args := strings.Fields(expand.Replace(line))
 				for i := range args {
 					args[i] = strings.Replace(args[i], "$request", request.Encode(), 1)
 				}
-				log.Index++
-				return string(log.Engine.Apply(log.Index, 1000, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
+				index++
+				return string(engine.Apply(index, 1000, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
 			}
 			if got := do("$first"); got != waits {
 				t.Fatalf("the first attempt: %q", got)
@@ -49,8 +48,8 @@ func TestRepeatOfAServedCommand(t *testing.T) {
 				t.Errorf("the repeat: %q, want %q", got, test.want)
 			}
 			do("coordd.forget a 0")
-			if left := log.Do(1000, "LLEN", "q").Int; left != test.left {
-				t.Errorf("%d elements are left, want %d", left, test.left)
+			if left := do("LLEN q"); left != ":"+test.left+"\r\n" {
+				t.Errorf("%q elements are left, want %s", left, test.left)
 			}
 		})
 	}

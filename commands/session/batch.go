@@ -6,7 +6,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // maxBatchedCommands is the longest pipeline that joins a batch. A longer one is worth a
@@ -98,7 +97,7 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 	for i := range cmds {
 		head, args := commands.CutOnce(cmds[i].Args)
 		spec, _ := b.h.cfg.Table.Resolve(args)
-		if spec == nil || head != nil && b.h.featureVersion.Load() < store.FeatureV3 {
+		if spec == nil || head != nil && b.h.featureVersion.Load() < commands.OnceFeatureVersion {
 			return false
 		}
 		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.cfg.blocks(spec, args) {

@@ -3,15 +3,11 @@ package session
 import (
 	"strconv"
 
-	"github.com/cespare/xxhash/v2"
-
 	"coordd/commands"
-	"coordd/commands/internal/once"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // A session takes ONCE off a command first, so that admission, ordering and statistics see the
@@ -21,7 +17,7 @@ import (
 // earlier attempt may have run. The group then answers with that attempt's record.
 
 // onceRequest is the ONCE of a write or of EXEC.
-type onceRequest struct{ once.Request }
+type onceRequest struct{ commands.OnceRequest }
 
 // admitOnce checks "session seq acked" for a command that admit has accepted or refused. It returns
 // nil for a read, and for a refusal that concerns only this attempt.
@@ -29,7 +25,7 @@ func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string,
 	if refusal != "" && (a.tx.Open || refusal != commands.ErrOOM.Str && refusal != commands.ErrDiskFull.Str) {
 		return nil, refusal
 	}
-	request, invalid := once.Parse(a.state.User, head)
+	request, invalid := commands.ParseOnce(a.state.User, head)
 	switch exec := spec.Is(trait.Exec); {
 	case invalid.IsError():
 		return nil, invalid.Str
@@ -38,7 +34,7 @@ func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string,
 	case !exec && a.tx.Open:
 		return nil, "ERR inside MULTI, ONCE can wrap only EXEC"
 	}
-	if a.featureVersion.Load() < store.FeatureV3 {
+	if a.featureVersion.Load() < commands.OnceFeatureVersion {
 		if text := a.enabled(a.cfg.Table.Lookup("once"), nil); text != "" {
 			return nil, text
 		}
@@ -54,18 +50,16 @@ func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string,
 
 // identify sets the digest of commands, and the slot of their first key or else of the session.
 func (o *onceRequest) identify(db int, cmds []txn.Command) {
-	var sum xxhash.Digest
-	sum.ResetWithSeed(uint64(db))
+	o.Digest = uint64(db)
 	first, hasKey := o.Session, false
 	for _, c := range cmds {
-		var room [24]byte
-		_, _ = sum.WriteString(c.Spec.Name)
+		o.Hash(c.Spec.Name)
 		for _, arg := range c.Args[1:] {
-			_, _ = sum.Write(append(strconv.AppendInt(append(room[:0], ' '), int64(len(arg)), 10), ':'))
-			_, _ = sum.WriteString(arg)
+			o.Hash(arg)
 		}
-		// These decide which commands of a transaction have a reply in its record.
-		_, _ = sum.Write(strconv.AppendBool(strconv.AppendBool(room[:0], c.Denied != ""), c.Logged))
+		if o.Digest += uint64(len(c.Args)); c.Denied != "" || c.Logged { // these change the replies in a transaction's record
+			o.Hash(strconv.FormatBool(c.Logged))
+		}
 		for i := range c.Spec.Keys.In(c.Args) {
 			if !hasKey {
 				first, hasKey = c.Args[i], true
@@ -73,7 +67,7 @@ func (o *onceRequest) identify(db int, cmds []txn.Command) {
 			break
 		}
 	}
-	o.Digest, o.Slot = sum.Sum64(), ring.SlotOf(first)
+	o.Slot = ring.SlotOf(first)
 }
 
 // groupOf returns the group for a command. one is false if the command needs others too.
@@ -93,7 +87,7 @@ func (o *onceRequest) wrap(c call) []string {
 
 // refusalCommand returns the write that stands in for a refused command.
 func refusalCommand(table *commands.Table, text string) (*commands.Spec, []string) {
-	return table.Lookup(once.RefuseName), []string{once.RefuseName, text}
+	return table.Lookup(commands.RefuseName), []string{commands.RefuseName, text}
 }
 
-func isRefusal(spec *commands.Spec) bool { return spec.Name == once.RefuseName }
+func isRefusal(spec *commands.Spec) bool { return spec.Name == commands.RefuseName }

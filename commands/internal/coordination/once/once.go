@@ -16,7 +16,7 @@ var (
 )
 
 // Begin returns the reply to a request that must not run: the recorded one, or an error.
-func Begin(tx *store.Tx, r Logged) (reply resp.Reply, done bool) {
+func (r Logged) Begin(tx *store.Tx) (reply resp.Reply, done bool) {
 	db := tx.On(store.Once)
 	s := load(db, r.key)
 	switch record, found := s.find(r.seq); {
@@ -32,7 +32,7 @@ func Begin(tx *store.Tx, r Logged) (reply resp.Reply, done bool) {
 		}
 	}
 	if s.exists() {
-		Acknowledge(tx, r)
+		r.Acknowledge(tx)
 	}
 	return reply, true
 }
@@ -55,13 +55,13 @@ func admit(db *store.Tx, s session, r Logged) resp.Reply {
 }
 
 // Record keeps the reply to a request, unless that has a record or has been acknowledged.
-func Record(tx *store.Tx, r Logged, reply resp.Reply) {
+func (r Logged) Record(tx *store.Tx, reply resp.Reply) {
 	record := append(binary.BigEndian.AppendUint64(make([]byte, 0, recordHead+reply.Size()), r.seq), r.digest...)
 	update(tx.On(store.Once), r.key, r.acked, tx.LeaseTime(), core.UnsafeString(reply.Append(record, resp.Wire)))
 }
 
 // Acknowledge drops the records that a request acknowledges, and keeps its session alive.
-func Acknowledge(tx *store.Tx, r Logged) { update(tx.On(store.Once), r.key, r.acked, tx.LeaseTime()) }
+func (r Logged) Acknowledge(tx *store.Tx) { update(tx.On(store.Once), r.key, r.acked, tx.LeaseTime()) }
 
 func parseReply(wire string) resp.Reply {
 	reply, _, err := resp.ParseDeep([]byte(wire))

@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/once"
 	"coordd/resp"
 	"coordd/store"
 )

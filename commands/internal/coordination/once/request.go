@@ -10,6 +10,8 @@ import (
 	"encoding/binary"
 	"strconv"
 
+	"github.com/zeebo/xxh3"
+
 	"coordd/commands/internal/handler"
 	"coordd/internal/varint"
 	"coordd/resp"
@@ -47,6 +49,9 @@ func Parse(user string, args []string) (r Request, invalid resp.Reply) {
 	}
 	return Request{User: user, Session: args[0], Seq: uint64(seq), Acked: uint64(acked)}, resp.Reply{}
 }
+
+// Hash adds a part of the command to Digest. All nodes must compute the same.
+func (r *Request) Hash(part string) { r.Digest = xxh3.HashStringSeed(part, r.Digest) }
 
 // Encode returns the form of a request in the log. It ends with the key of its session.
 func (r *Request) Encode() string {

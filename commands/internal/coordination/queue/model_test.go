@@ -26,7 +26,7 @@ type queueModel struct {
 	dead  []string              // left to right
 	acked map[string]bool
 	alone map[string]bool // the items whose last delivery timed out with MAXTRIES
-	taken int // by others
+	taken int             // by others
 }
 
 type modelItem struct {
