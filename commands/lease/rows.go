@@ -36,6 +36,8 @@ func Commands(cfg Config) commands.Group {
 		byID   = direct | commands.NotKeys
 	)
 	id := commands.Keys{First: 2, Last: 2, Step: 1}
+	// Every command that DO accepts starts with a key. redis-py routes a subcommand only by this position.
+	keysOfDo := commands.Keys{First: doHead + 1, Last: doHead + 1, Step: 1, Find: h.keysOfDo}
 	specs := []commands.Spec{
 		{Name: "lease", Arity: -2, Flags: commands.SinceV2, Summary: "Keeps keys, members, locks and reservations alive with one renewal."},
 		{
@@ -59,7 +61,7 @@ func Commands(cfg Config) commands.Group {
 			Syntax: "cursor [COUNT count]", Summary: "Iterates over the leases.",
 		},
 		{
-			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable | commands.SinceV2, Traits: trait.LeaseDo | trait.Lease, Keys: commands.Keys{Find: h.keysOfDo}, Data: h.do,
+			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable | commands.SinceV2, Traits: trait.LeaseDo | trait.Lease, Keys: keysOfDo, Data: h.do,
 			Syntax: "id command [arg ...]", Summary: "Runs SET, SADD, ZADD, HSET, LOCK, RESERVE or PICK and attaches the result to a lease.",
 		},
 		{Name: "lease|help", Arity: 2, Flags: commands.Loading | commands.Stale | commands.SinceV2, Conn: h.help, Summary: "Lists the subcommands."},
