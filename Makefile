@@ -58,8 +58,8 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
-.PHONY: help build run cluster check lint-web platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis
+.PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools
 
 ### help        list the targets
 help:
@@ -95,6 +95,11 @@ check:
 ### lint-web    type-check and lint the dashboard; needs Node.js
 lint-web: $(WEB)/node_modules/.package-lock.json
 	@cd $(WEB) && npm run --silent lint
+
+### lint-python lint and type-check the Python package; needs micromamba
+lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
+lint-python: python-tools
+	@cd client/python && ruff check --no-cache --quiet . && ruff format --no-cache --quiet --diff . && mypy --cache-dir /dev/null
 
 ### platforms   build and vet for linux/amd64, linux/arm64 and darwin/arm64
 platforms:
@@ -239,7 +244,7 @@ bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand
 bench-micro:
 	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./raftfsm/... ./ring ./store
 
-test-deps: redis deploy-tools monitoring-tools python-redis $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
+test-deps: redis deploy-tools monitoring-tools python-redis python-tools $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
 
 # A failure is left for the tests that need these modules to report.
 %/node_modules/.package-lock.json: %/package.json
@@ -256,6 +261,10 @@ conda-install = dir="$(CACHE_DIR)/$(1)"; \
 
 deploy-tools:
 	@$(call conda-install,deploy-tools,actionlint,actionlint=1.7 goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
+
+# The current redis-py, and the tools that check and build client/python. Debian has the oldest supported redis-py.
+python-tools:
+	@$(call conda-install,python,mypy,python=3.11 redis-py=7.4 pytest=9.1 ruff=0.16 mypy=2.3 flit-core=3.12 pip)
 
 # The fallback for Redis 7.4 is apt's Redis; if that is older, the replies that changed since
 # 7.0 are not compared. Package internal/redistest finds the others.
@@ -279,8 +288,8 @@ monitoring-tools: PROGRAMS = prometheus promtool chromium
 monitoring-tools: PACKAGES = prometheus chromium
 monitoring-tools: SERVICE = prometheus
 python-redis: PROGRAMS = /usr/bin/python3
-python-redis: PACKAGES = python3-redis
-python-redis: FOUND = "$$program" -c 'import redis' 2>/dev/null
+python-redis: PACKAGES = python3-redis python3-pytest
+python-redis: FOUND = "$$program" -c 'import redis, pytest' 2>/dev/null
 FOUND = command -v $$program >/dev/null
 redis etcd monitoring-tools python-redis:
 	@missing=; for program in $(PROGRAMS); do \

@@ -110,7 +110,7 @@ func TestRedisPy(t *testing.T) {
 	t.Parallel()
 	python := requirePython(t)
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, groups int) {
-		for _, program := range []string{"discovery.py", "modes.py", "recipes.py", "election.py"} {
+		for _, program := range []string{"modes.py", "recipes.py"} {
 			waitKnown(t, c, groups) // leaders move back after a program has killed one
 			t.Run(program, func(t *testing.T) { runScript(t, c, pythonPrograms, python, program) })
 		}

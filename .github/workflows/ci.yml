@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [check, lint-web, vuln, test-all, race, fuzz-short]
+        target: [check, lint-web, lint-python, vuln, test-all, race, fuzz-short]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -33,8 +33,8 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 22
-      # make test-deps installs Redis, Valkey and the deployment tools with micromamba.
-      - if: matrix.target == 'test-all'
+      # make test-deps installs Redis, Valkey, Python and the deployment tools with micromamba.
+      - if: matrix.target == 'test-all' || matrix.target == 'lint-python'
         uses: mamba-org/setup-micromamba@v2
       # The disk fault tests mount a FUSE file system, which needs root.
       - if: matrix.target == 'test-all'

@@ -1,0 +1,265 @@
+"""The synchronous forms of the classes in coordd.asyncio, which hold the logic."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, Generic, Self, TypeVar
+
+import redis
+
+from . import asyncio as aio
+from ._sender import Sender
+from ._thread import Background, LoopThread
+from .asyncio import _held
+from .errors import FencedError, LostError
+
+T = TypeVar("T")
+H = TypeVar("H", bound=_held.Held)
+R = TypeVar("R", bound=_held.Releasable)
+
+
+class _Owned(Generic[T]):
+    """Wraps an object that stays with the process that made it."""
+
+    def __init__(self, background: Background, inner: T) -> None:
+        self._background = background  # keeps the thread running
+        self._thread = background.thread
+        self._inner = inner
+
+
+class _Named(Generic[T]):
+    """Wraps an object that holds nothing at the server, so that a forked child can make its own."""
+
+    def __init__(self, background: Background, make: Callable[[Sender], T]) -> None:
+        self._background, self._make = background, make
+        self._bound = background.thread, make(background.thread.sender)
+
+    def _bind(self) -> tuple[LoopThread, T]:
+        if self._bound[0] is not (thread := self._background.thread):
+            self._bound = thread, self._make(thread.sender)
+        return self._bound
+
+
+class _Held(_Owned[H]):
+    @property
+    def lost(self) -> bool:
+        """Whether it was lost or could not be renewed in time. It turns true before the server expires it."""
+        return self._thread.inherited or self._inner.lost
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until it is lost or released, or for timeout seconds. Returns lost."""
+        return self.lost or self._thread.run(self._inner.wait_lost(timeout))
+
+
+class _Releasable(_Held[R]):
+    def release(self) -> None:
+        """Gives it back. Raises LostError if it was lost before, so that work may have overlapped another holder's."""
+        self._thread.run(self._inner.release())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if not self._thread.inherited:
+            with contextlib.suppress(redis.RedisError) if error else contextlib.nullcontext():
+                self.release()
+
+
+class Lock(_Releasable[aio.Lock]):
+    """An acquired lock that renews itself until it is released or lost."""
+
+    @property
+    def token(self) -> int:
+        """The fencing token, which exceeds those of all earlier holders."""
+        return self._inner.token
+
+    @property
+    def owner(self) -> str:
+        return self._inner.owner
+
+    def fence(self, *command: Any) -> Any:
+        """Runs a write under the token. Raises FencedError if another owner has acquired the lock since."""
+        return self._thread.run(self._inner.fence(*command))
+
+
+class Lease(_Releasable[aio.Lease]):
+    """A lease that renews itself. Everything attached to it is removed when it is released or lost."""
+
+    @property
+    def id(self) -> str:
+        return self._inner.id
+
+    def do(self, *command: Any) -> Any:
+        """Runs SET, SADD, ZADD, HSET or the like, and attaches its result to the lease."""
+        return self._thread.run(self._inner.do(*command))
+
+
+class Election(_Named[aio.Election]):
+    """A candidate. At most one of those that use the same name leads at a time."""
+
+    def campaign(self) -> Lock:
+        """Waits until elected, also through outages. The term is a lock: release it to resign."""
+        thread, election = self._bind()
+        return Lock(self._background, thread.open(election.campaign))
+
+    def run(self, lead: Callable[[Lock], T]) -> T:
+        """Calls lead once elected, and returns its result. If the term is lost, campaigns again when lead ends."""
+        while True:
+            with contextlib.suppress(LostError, FencedError), self.campaign() as term:
+                return lead(term)
+
+    def leader(self) -> aio.Leader | None:
+        """Returns the current leader."""
+        thread, election = self._bind()
+        return thread.run(election.leader())
+
+    def leaders(self) -> Iterator[aio.Leader]:
+        """Yields the current leader, if there is one, and then each new one."""
+        thread, election = self._bind()
+        yield from thread.iterate(election.leaders())
+
+
+class Item(_Held[aio.Item]):
+    """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
+
+    @property
+    def value(self) -> Any:
+        """A str with decode_responses, and otherwise bytes."""
+        return self._inner.value
+
+    @property
+    def tries(self) -> int:
+        """The number of deliveries, including this one."""
+        return self._inner.tries
+
+
+class Queue(_Named[aio.Queue]):
+    """A list with at-least-once delivery: an item is removed only after its handler has returned."""
+
+    def push(self, *items: str | bytes) -> None:
+        """Adds items to the end of the queue."""
+        thread, queue = self._bind()
+        thread.run(queue.push(*items))
+
+    def stop(self) -> None:
+        """Makes work return once its running handlers have. Any thread or signal handler may call it."""
+        self._bind()[1].stop()
+
+    def work(self, handle: Callable[[Item], object], concurrency: int = 1) -> None:
+        """Calls handle for each item, on up to concurrency threads, until stop.
+
+        If handle raises, the error is logged and the item returns after retry_delay. KeyboardInterrupt and SystemExit
+        stop the queue, and are raised once the running handlers have returned.
+        """
+        thread, queue = self._bind()
+        exits: list[BaseException] = []
+
+        def call(item: aio.Item) -> None:
+            try:
+                handle(Item(self._background, item))
+            except (KeyboardInterrupt, SystemExit, StopIteration) as error:  # these would stall the event loop
+                if not isinstance(error, StopIteration):
+                    exits.append(error)
+                    queue.stop()
+                raise RuntimeError(f"the handler raised {error!r}") from error
+
+        with concurrent.futures.ThreadPoolExecutor(max(1, concurrency), "coordd-worker") as executor:
+            working = thread.submit(queue._work(lambda i: asyncio.wrap_future(executor.submit(call, i)), concurrency))
+            try:
+                thread.result(working)
+            except (KeyboardInterrupt, SystemExit):
+                queue.stop()
+                thread.result(working)
+                raise
+        if exits:
+            raise exits[0]
+
+
+class Member(_Owned[aio.Member]):
+    """A registration that is kept alive until leave."""
+
+    @property
+    def error(self) -> redis.RedisError | None:
+        """Why the member may be out of the pool."""
+        return self._inner.error
+
+    def leave(self) -> None:
+        """Removes the member, unless a successor has registered the same name. If that fails, it expires."""
+        self._thread.run(self._inner.leave())
+
+    def rejoin(self) -> None:
+        """Undoes leave. The member gets back the weight and mark that it had, so an operator's drain survives."""
+        self._thread.run(self._inner.rejoin())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if not self._thread.inherited:
+            self._thread.run(self._inner.__aexit__(kind, error, traceback))
+
+
+class PoolView(_Owned[aio.PoolView]):
+    """A local copy of a pool. It always shows a state that the pool has had, including members marked down."""
+
+    @property
+    def members(self) -> dict[str, float]:
+        """The members and their weights, which are 1 in a set."""
+        self._thread.check_owner()
+        return self._inner.members
+
+    @property
+    def error(self) -> redis.RedisError | None:
+        """Why members is out of date: no node can serve, the key is not a pool, or the view has stopped."""
+        return self._inner.error
+
+    def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: float | None = None) -> bool:
+        """Waits until ready(members) is true. Returns False after timeout, and raises error if the view stops.
+
+        ready runs on the client's thread, so it must not block.
+        """
+        return self._thread.run(self._inner.wait_for(ready, timeout))
+
+    def close(self) -> None:
+        """Stops following the pool. members keeps the last state."""
+        if not self._thread.inherited and not self._thread.closed:
+            self._thread.run(self._inner.close())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self.close()
+
+
+class Pool(_Named[aio.Pool]):
+    """A set of live members, usually server addresses, with one rotation for all clients."""
+
+    def register(
+        self, member: str, *, weight: float | None = None, ttl: float | None = None, lease: Lease | None = None
+    ) -> Member:
+        """Adds a member. If this process dies, it is removed after ttl (by default 10) or with the lease."""
+        thread, pool = self._bind()
+        inner = lease._inner if lease else None
+        return Member(self._background, thread.open(lambda: pool.register(member, weight=weight, ttl=ttl, lease=inner)))
+
+    def pick(self, *, subject: str | None = None, exclude: Iterable[str] = ()) -> str:
+        """Returns the next member by weighted round robin, or always the same one for a subject."""
+        thread, pool = self._bind()
+        return thread.run(pool.pick(subject=subject, exclude=exclude))
+
+    @contextlib.contextmanager
+    def pick_least(self, *, ttl: float = 30, exclude: Iterable[str] = ()) -> Iterator[str]:
+        """Yields the member with the least load. It counts as load until the block ends, or for at most ttl."""
+        thread, pool = self._bind()
+        member, ticket = thread.run(pool._take(ttl, exclude))
+        try:
+            yield member
+        finally:
+            thread.run(pool._done(ticket))
+
+    def view(self) -> PoolView:
+        """Loads the pool and keeps the copy current."""
+        thread, pool = self._bind()
+        return PoolView(self._background, thread.open(pool.view))

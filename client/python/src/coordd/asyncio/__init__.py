@@ -1,0 +1,28 @@
+"""The asyncio interface of coordd. The synchronous one runs the same code on a thread of its own."""
+
+from ._client import Client, Pipeline, connect
+from ._election import Election, Leader
+from ._lease import Lease
+from ._lock import Lock
+from ._member import Member
+from ._pool import Pool
+from ._queue import Item, Queue
+from ._view import PoolView
+from ._watch import Event, Update
+
+__all__ = [
+    "Client",
+    "Election",
+    "Event",
+    "Item",
+    "Leader",
+    "Lease",
+    "Lock",
+    "Member",
+    "Pipeline",
+    "Pool",
+    "PoolView",
+    "Queue",
+    "Update",
+    "connect",
+]

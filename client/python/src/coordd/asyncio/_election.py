@@ -1,0 +1,68 @@
+"""Leader election."""
+
+import contextlib
+import secrets
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from typing import NamedTuple, TypeVar
+
+from .._nodes import log
+from .._protocol import fields, millis, text
+from .._sender import Sender
+from ..errors import FencedError, LostError, UnavailableError
+from ._held import Opening
+from ._lock import Lock
+from ._watch import watch
+
+T = TypeVar("T")
+
+
+class Leader(NamedTuple):
+    candidate: str
+    token: int
+
+
+def _leader(owner: bytes, token: bytes | int) -> Leader:
+    return Leader(text(owner).rsplit("/", 1)[0], int(token))
+
+
+class Election:
+    """A candidate. At most one of those that use the same name leads at a time."""
+
+    def __init__(self, sender: Sender, name: str, candidate: str | None, ttl: float) -> None:
+        millis("ttl", ttl)
+        self._sender, self._name, self._ttl = sender, name, ttl
+        self._candidate = candidate or secrets.token_hex(8)
+
+    def campaign(self) -> Opening[Lock]:
+        """Waits until elected, also through outages. The term is a lock: release it to resign."""
+        return Opening(self._campaign())
+
+    async def _campaign(self) -> Lock:
+        while True:
+            try:
+                # Each term has its own owner, so that a restarted process does not share its predecessor's token.
+                owner = f"{self._candidate}/{secrets.token_hex(16)}"
+                return await Lock(self._sender, self._name, self._ttl, owner, unique=True)._acquire(None)
+            except UnavailableError as error:
+                log.warning("the election %r is waiting for the cluster: %s", self._name, error)
+
+    async def run(self, lead: Callable[[Lock], Awaitable[T]]) -> T:
+        """Calls lead once elected, and returns its result. If the term is lost, cancels lead and campaigns again."""
+        while True:
+            with contextlib.suppress(LostError, FencedError):
+                async with self.campaign() as term:
+                    return await term.run(lead(term))
+
+    async def leader(self) -> Leader | None:
+        """Returns the current leader."""
+        info = fields(await self._sender.call("LOCKINFO", self._name) or [])
+        return _leader(info["owner"], info["token"]) if "owner" in info else None
+
+    async def leaders(self) -> AsyncGenerator[Leader, None]:
+        """Yields the current leader, if there is one, and then each new one."""
+        last = None
+        async for update in watch(self._sender, "KEY", self._name, None, lambda raw: raw):
+            for event in update.events:
+                if event.kind == "set" and event.type == "lock" and _leader(event.member, event.value) != last:
+                    last = _leader(event.member, event.value)
+                    yield last

@@ -1,0 +1,181 @@
+"""What locks, leases and reserved items share: renewal, and knowing of a loss in time."""
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Awaitable, Coroutine, Generator
+from typing import Any, Generic, Protocol, Self, TypeVar
+
+import redis
+
+from .._nodes import log
+from .._protocol import millis
+from .._sender import Sender
+from ..errors import LostError
+
+T = TypeVar("T")
+
+DEFAULT_TTL = 10.0
+
+
+class Held:
+    """Something that the server grants for a TTL, and that is renewed every third of it."""
+
+    def __init__(self, sender: Sender, what: str, ttl: float, parent: "Held | None" = None) -> None:
+        self._sender = sender
+        self._what = what  # for messages
+        self._ttl, self._ttl_ms = ttl, millis("ttl", ttl)
+        self._parent = parent  # ends this too when it ends
+        self._children: set[Held] = set()
+        self._deadline = 0.0
+        self._lost = False
+        self._ended = asyncio.Event()
+
+    async def _renew(self) -> bool:
+        """Returns whether it is still held."""
+        raise NotImplementedError
+
+    def _start(self, sent: float) -> None:
+        """Starts renewing what a request that was sent at that time has granted."""
+        self._deadline = sent + 0.9 * self._ttl
+        self._renewer = self._sender.nodes.spawn(self._keep(sent))
+        self._renewer.add_done_callback(lambda _: self._end(lost=True))
+        if self._parent:
+            self._parent._children.add(self)
+            if self._parent._ended.is_set():
+                self._end(lost=True)
+
+    async def _keep(self, sent: float) -> None:
+        due = sent + self._ttl / 3
+        while True:
+            await asyncio.sleep(min(due, self._deadline) - time.monotonic())
+            if self.lost:
+                return
+            sent = time.monotonic()
+            try:
+                async with asyncio.timeout(min(self._ttl / 3, self._deadline - sent)):
+                    if not await self._renew() or self.lost:
+                        return
+            except TimeoutError:
+                continue
+            except LostError:
+                return
+            except redis.RedisError as error:
+                log.warning("renewing %s failed: %s", self._what, error)
+                due = time.monotonic() + self._ttl / 12
+            else:
+                self._deadline, due = sent + 0.9 * self._ttl, sent + self._ttl / 3
+
+    def _end(self, lost: bool) -> None:
+        """Stops renewing. The first call counts."""
+        if self._ended.is_set():
+            return
+        self._lost = self.lost or lost
+        self._ended.set()
+        self._renewer.cancel()
+        if self._parent:
+            self._parent._children.discard(self)
+        for child in list(self._children):
+            child._end(lost=True)
+
+    @property
+    def lost(self) -> bool:
+        """Whether it was lost, or 90% of the TTL has passed since the last confirmed renewal was sent."""
+        # It reads the clock, because a process that was suspended resumes before its timers fire.
+        if not self._ended.is_set() and (time.monotonic() >= self._deadline or (self._parent and self._parent.lost)):
+            self._lost = True
+        return self._lost
+
+    def _lost_error(self) -> LostError:
+        return LostError(f"{self._what} was {'lost' if self.lost else 'released'}")
+
+    @property
+    def _over(self) -> bool:
+        return self.lost or self._ended.is_set()
+
+    def _check(self) -> None:
+        if self._over:
+            raise self._lost_error()
+
+    async def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until it is lost or released, or for timeout seconds. Returns lost."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(timeout):
+                await self._ended.wait()
+        return self.lost
+
+    async def run(self, work: Awaitable[T]) -> T:
+        """Awaits work. If this is lost meanwhile, it cancels work and raises LostError."""
+        scope = asyncio.timeout(None)
+
+        async def interrupt() -> None:
+            if await self.wait_lost():
+                scope.reschedule(0)
+
+        try:
+            async with scope:
+                interrupter = asyncio.create_task(interrupt())
+                try:
+                    return await work
+                finally:
+                    interrupter.cancel()
+        except TimeoutError:
+            if scope.expired():
+                raise self._lost_error() from None
+            raise
+
+
+class Releasable(Held):
+    """A Held that the caller gives back, usually by leaving a with block."""
+
+    _releasing: "asyncio.Task[bool] | None" = None
+
+    async def _give_back(self) -> bool:
+        """Returns whether the server still had it."""
+        raise NotImplementedError
+
+    async def release(self) -> None:
+        """Gives it back. Raises LostError if it was lost before, so that work may have overlapped another holder's."""
+        if self._releasing is None:
+            self._end(lost=False)
+            self._releasing = self._sender.nodes.spawn(self._give_back())
+            self._releasing.add_done_callback(lambda task: task.cancelled() or task.exception())
+        if not self._lost:  # otherwise no node may be in reach, and the caller need not wait for one
+            await asyncio.wait([self._releasing])  # it continues if the caller is cancelled
+            self._lost = self._releasing.cancelled() or not self._releasing.result()
+        if self._lost:
+            raise self._lost_error()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        try:
+            await self.release()
+        except redis.RedisError:
+            if error is None:
+                raise
+
+
+class _Resource(Protocol):
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None: ...
+
+
+R = TypeVar("R", bound=_Resource)
+
+
+class Opening(Generic[R]):
+    """Await it to get the object, or use it in async with to also release the object."""
+
+    def __init__(self, opening: Coroutine[Any, Any, R]) -> None:
+        self._opening = opening
+
+    def __await__(self) -> Generator[Any, None, R]:
+        return self._opening.__await__()
+
+    async def __aenter__(self) -> R:
+        self._resource = await self._opening
+        return self._resource
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self._resource.__aexit__(kind, error, traceback)

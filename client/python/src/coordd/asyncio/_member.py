@@ -1,0 +1,207 @@
+"""Registration in a pool. It uses the same commands as the Go client and "coordd register"."""
+
+import asyncio
+import contextlib
+import os
+import socket
+from typing import Any, Self
+
+import redis
+
+from .._nodes import log
+from .._protocol import code_of, fields, millis, text
+from .._sender import Request, Sender
+from ..errors import ClosedError, LostError, NoLeaseError
+from ._held import DEFAULT_TTL
+from ._lease import Lease
+
+_MAX_HEARTBEAT_INTERVAL = 5.0
+_MAX_LEASES_SEARCHED = 1000
+
+
+class Member:
+    """A registration that is kept alive until leave.
+
+    It is attached to a lease, which tells it from a successor of the same name. It also has a TTL, so that it
+    expires even after an operator's ZADD has detached it.
+    """
+
+    def __init__(
+        self, sender: Sender, pool: str, name: str, weight: float | None, ttl: float | None, lease: Lease | None
+    ) -> None:
+        if lease and ttl is not None:
+            raise ValueError("ttl and lease cannot both be given")
+        self._sender, self._pool, self._name, self._weight = sender, pool, name, weight
+        self._ttl = lease._ttl if lease else DEFAULT_TTL if ttl is None else ttl
+        self._ttl_ms = millis("ttl", self._ttl)
+        self._callers_lease = lease
+        # A lease of its own is renewed by the heartbeat. Unlike a Lease, it continues after a long outage.
+        self._lease_id = lease.id if lease else ""
+        self._down_ms = 0  # of the mark that it had when it left; -1 if that was permanent
+        self._heartbeat: asyncio.Task[None] | None = None
+        self.error: redis.RedisError | None = None
+        """Why the member may be out of the pool."""
+
+    async def _join(self) -> Self:
+        if self._callers_lease:
+            self._callers_lease._check()
+        else:
+            await self._grant()
+        try:
+            await self._add()
+        except BaseException:
+            self._sender.nodes.spawn(self._revoke())
+            raise
+        self._heartbeat, self.error = self._sender.nodes.spawn(self._keep()), None
+        return self
+
+    async def _grant(self) -> None:
+        label = f"{socket.gethostname()}:{os.getpid()} register {self._pool} {self._name}".encode()[:256]
+        grant = ("LEASE", "GRANT", self._ttl_ms, "NAME", label.decode(errors="ignore"))
+        self._lease_id = text(await self._sender.renew(*grant))  # a duplicate expires
+
+    async def _add(self) -> None:
+        to_set = ("SADD", self._pool, self._name)
+        to_sorted_set = ("ZADD", self._pool, 1 if self._weight is None else self._weight, self._name)
+        first, second = (to_set, to_sorted_set) if self._weight is None else (to_sorted_set, to_set)
+        try:
+            await self._add_with(first)
+        except redis.ResponseError as error:
+            if code_of(error) != "WRONGTYPE" or self._weight not in (None, 1):
+                raise
+            await self._add_with(second)
+        self._down_ms = 0
+        await self._extend()
+
+    async def _add_with(self, add: tuple[Any, ...]) -> None:
+        add = ("LEASE", "DO", self._lease_id, *add)
+        if not self._down_ms:
+            await self._sender.result(Request(add, idempotent=True))
+            return
+        # In one step, so that no client picks it between the two.
+        mark = ("PICKMARK", self._pool, self._name, "DOWN", *(("PX", self._down_ms) if self._down_ms > 0 else ()))
+        for reply in await self._sender.result(Request(("EXEC",), [add, mark])):
+            if isinstance(reply, Exception):
+                raise reply
+
+    async def _extend(self) -> bool:
+        """Resets the member's TTL, if the user may, and returns whether it is in the pool."""
+        try:
+            return bool(await self._sender.renew("PEXPIREMEMBER", self._pool, self._name, self._ttl_ms))
+        except redis.exceptions.NoPermissionError:
+            return await self._present()
+
+    async def _present(self) -> bool:
+        """Whether the member is in the pool, or True if the user may not ask."""
+        try:
+            return bool(await self._sender.renew("PTTL", self._pool, self._name) != -2)
+        except redis.exceptions.NoPermissionError:
+            return True
+
+    async def _beat(self) -> None:
+        """Leaves a member that is in the pool as it is, with its weight and lease."""
+        if not self._callers_lease:
+            try:
+                await self._sender.renew("LEASE", "RENEW", self._lease_id)
+            except NoLeaseError:
+                await self._grant()
+        if not await self._extend():
+            await self._add()
+
+    async def _keep(self) -> None:
+        interval = min(self._ttl / 3, _MAX_HEARTBEAT_INTERVAL)
+        while True:
+            pause = interval / 4 if self.error else interval
+            if not self._callers_lease:
+                await asyncio.sleep(pause)
+            elif await self._callers_lease.wait_lost(pause) or self._callers_lease._over:
+                self.error = self._callers_lease._lost_error()
+                return
+            try:
+                async with asyncio.timeout(self._ttl / 3):
+                    await self._beat()
+                self.error = None
+            except (TimeoutError, redis.RedisError) as error:
+                self.error = error if isinstance(error, redis.RedisError) else redis.TimeoutError("no node answered")
+                log.warning("the heartbeat of %r in %r failed: %s", self._name, self._pool, self.error)
+
+    async def leave(self) -> None:
+        """Removes the member, unless a successor has registered the same name. If that fails, it expires."""
+        if self._heartbeat:
+            self._sender.nodes.bind()
+            self._heartbeat.cancel()
+            self._heartbeat, self.error = None, LostError(f"{self._name!r} has left the pool {self._pool!r}")
+            leaving = self._sender.nodes.spawn(self._remove())
+            await asyncio.wait([leaving])  # it continues if the caller is cancelled
+            if leaving.cancelled():
+                raise ClosedError("the client was closed during the call")
+            leaving.result()
+
+    async def rejoin(self) -> None:
+        """Undoes leave. The member gets back the weight and mark that it had, so an operator's drain survives."""
+        if not self._heartbeat:
+            await self._join()
+
+    async def _remove(self) -> None:
+        if self._callers_lease and self._callers_lease._over:
+            return  # it ends with the lease, and the name may be a successor's by now
+        with contextlib.suppress(redis.exceptions.NoPermissionError):
+            if info := fields(await self._sender.call("PICKINFO", self._pool)).get(self._name):
+                self._weight, self._down_ms = float(fields(info)["weight"]), fields(info)["up-in"]
+        await self._revoke()
+        with contextlib.suppress(redis.exceptions.NoPermissionError):  # then it expires
+            if await self._present():
+                await self._remove_unless_replaced()
+
+    async def _revoke(self) -> None:
+        if not self._callers_lease:
+            with contextlib.suppress(redis.RedisError):  # then it expires
+                await self._sender.release("LEASE", "REVOKE", self._lease_id)
+
+    async def _remove_unless_replaced(self) -> None:
+        holders = await self._holders([self._lease_id]) or await self._holders(await self._all_leases())
+        if holders is None:
+            return  # it expires, unless a successor renews it
+        if holders and holders != [self._lease_id]:
+            # The TTL may be this instance's, and end before the successor's next heartbeat.
+            await self._sender.call("PERSIST", self._pool, self._name)
+            return
+        try:
+            await self._sender.call("SREM", self._pool, self._name)
+        except redis.ResponseError as error:
+            if code_of(error) != "WRONGTYPE":
+                raise
+            await self._sender.call("ZREM", self._pool, self._name)
+
+    async def _all_leases(self) -> list[str]:
+        """Returns their IDs, but stops soon after more than are searched."""
+        cursor = b""
+        ids: list[str] = []
+        while cursor != b"0" and len(ids) <= _MAX_LEASES_SEARCHED:
+            cursor, page = await self._sender.call("LEASE", "LIST", cursor or 0, "COUNT", _MAX_LEASES_SEARCHED)
+            ids += [text(fields(lease)["id"]) for lease in page]
+        return ids
+
+    async def _holders(self, ids: list[str]) -> list[str] | None:
+        """Returns the one of these leases that the member is attached to, if any. None means too many to tell."""
+        if len(ids) > _MAX_LEASES_SEARCHED:
+            return None
+        requests = [Request(("LEASE", "INFO", id_), wrap=False, idempotent=True) for id_ in ids]
+        await self._sender.send(requests)
+        wanted, complete = [str(self._sender.nodes.options.get("db", 0)), self._pool, self._name], True
+        for id_, request in zip(ids, requests, strict=True):
+            if isinstance(request.reply, Exception):
+                complete &= code_of(request.reply) == "NOLEASE"
+                continue
+            info = fields(request.reply)
+            if any([text(part) for part in attached[1:]] == wanted for attached in info["attached"]):
+                return [id_]
+            complete &= len(info["attached"]) == info["attachments"]
+        return [] if complete else None
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        with contextlib.suppress(redis.RedisError) if error else contextlib.nullcontext():
+            await self.leave()

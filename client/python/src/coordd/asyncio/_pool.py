@@ -1,0 +1,64 @@
+"""Pools of servers."""
+
+import contextlib
+from collections.abc import AsyncIterator, Iterable
+from typing import Any
+
+import redis
+
+from .._nodes import log
+from .._protocol import millis, text
+from .._sender import Sender
+from ..errors import NoMemberError
+from ._held import Opening
+from ._lease import Lease
+from ._member import Member
+from ._view import PoolView
+
+
+class Pool:
+    """A set of live members, usually server addresses, with one rotation for all clients."""
+
+    def __init__(self, sender: Sender, name: str) -> None:
+        self._sender, self._name = sender, name
+
+    def register(
+        self, member: str, *, weight: float | None = None, ttl: float | None = None, lease: Lease | None = None
+    ) -> Opening[Member]:
+        """Adds a member. If this process dies, it is removed after ttl (by default 10) or with the lease."""
+        return Opening(Member(self._sender, self._name, member, weight, ttl, lease)._join())
+
+    async def _pick(self, exclude: Iterable[str], *strategy: Any) -> Any:
+        skipped = [exclude] if isinstance(exclude, str) else list(exclude)
+        options = ("EXCLUDE", len(skipped), *skipped) if skipped else ()
+        reply = await self._sender.call("PICK", self._name, *strategy, *options)
+        if reply is None:
+            raise NoMemberError(f"the pool {self._name!r} has no member to pick")
+        return reply
+
+    async def pick(self, *, subject: str | None = None, exclude: Iterable[str] = ()) -> str:
+        """Returns the next member by weighted round robin, or always the same one for a subject."""
+        return text(await self._pick(exclude, *(() if subject is None else ("HASH", subject))))
+
+    @contextlib.asynccontextmanager
+    async def pick_least(self, *, ttl: float = 30, exclude: Iterable[str] = ()) -> AsyncIterator[str]:
+        """Yields the member with the least load. It counts as load until the block ends, or for at most ttl."""
+        member, ticket = await self._take(ttl, exclude)
+        try:
+            yield member
+        finally:
+            await self._done(ticket)
+
+    async def _take(self, ttl: float, exclude: Iterable[str]) -> tuple[str, int]:
+        member, ticket = await self._pick(exclude, "LEAST", "PX", millis("ttl", ttl))
+        return text(member), ticket
+
+    async def _done(self, ticket: int) -> None:
+        try:
+            await self._sender.call("PICKDONE", self._name, ticket)
+        except redis.RedisError as error:  # the caller's work is done, and the ticket expires
+            log.warning("returning a ticket of %r failed: %s", self._name, error)
+
+    def view(self) -> Opening[PoolView]:
+        """Loads the pool and keeps the copy current."""
+        return Opening(PoolView(self._sender, self._name)._open())

@@ -1,0 +1,130 @@
+"""Work queues."""
+
+import asyncio
+import secrets
+import time
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+import redis
+
+from .._nodes import log
+from .._protocol import millis
+from .._sender import Request, Sender
+from ..errors import UnavailableError, UnknownOutcomeError
+from ._held import Held
+
+_BLOCK_MS = 1000  # also how long an idle worker takes to stop
+
+
+class Item(Held):
+    """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
+
+    def __init__(self, queue: "Queue", ticket: int, value: bytes, tries: int) -> None:
+        super().__init__(queue._sender, f"the reservation of an item in {queue._name!r}", queue._ttl)
+        self._list, self._ticket, self._value = queue._name, ticket, value
+        self.tries = tries
+        """The number of deliveries, including this one."""
+
+    @property
+    def value(self) -> Any:
+        """A str with decode_responses, and otherwise bytes."""
+        return self._sender.decode(self._value)
+
+    async def _renew(self) -> bool:
+        return bool(await self._sender.renew("EXTEND", self._list, self._ticket, "PX", self._ttl_ms))
+
+    async def _settle(self, command: str, *options: Any) -> None:
+        try:
+            if not await self._sender.release(command, self._list, self._ticket, *options):
+                log.warning("%s was lost", self._what)
+        except redis.RedisError as error:
+            if options == ("UNTRIED",) and isinstance(error, redis.ResponseError):  # an older server
+                await self._settle(command)
+            else:
+                log.warning("ending %s failed: %s", self._what, error)
+
+
+class Queue:
+    """A list with at-least-once delivery: an item is removed only after its handler has returned."""
+
+    def __init__(self, sender: Sender, name: str, ttl: float, max_tries: int | None, retry_delay: float) -> None:
+        self._sender, self._name, self._ttl = sender, name, ttl
+        self._delay_ms = millis("retry_delay", retry_delay)
+        self._reserve = ("RESERVE", name, secrets.token_hex(8), "PX", millis("ttl", ttl))
+        self._limit = () if max_tries is None else ("MAXTRIES", max_tries)
+        self._stopped = False
+
+    async def push(self, *items: str | bytes) -> None:
+        """Adds items to the end of the queue."""
+        await self._sender.call("LPUSH", self._name, *items)
+
+    def stop(self) -> None:
+        """Makes work return once its running handlers have. A stopped queue does not work again."""
+        self._stopped = True
+
+    async def work(self, handle: Callable[[Item], Awaitable[object]], concurrency: int = 1) -> None:
+        """Calls handle for each item, up to concurrency at a time, until stop.
+
+        If handle raises, the error is logged and the item returns after retry_delay. It is cancelled if its item is
+        lost. Cancelling work cancels the handlers, and returns their items without using up a try.
+        """
+        await self._work(lambda item: item.run(handle(item)), concurrency)
+
+    async def _work(self, handle: Callable[[Item], Awaitable[object]], concurrency: int) -> None:
+        if concurrency < 1:
+            raise ValueError(f"concurrency must be at least 1, not {concurrency!r}")
+        errors: list[redis.RedisError] = []
+        waiting = asyncio.Lock()  # only one idle worker blocks at the server
+
+        def running() -> bool:
+            return not self._stopped and not errors
+
+        async def worker() -> None:
+            item = None
+            while running():
+                try:
+                    if item:
+                        item = await self._next()
+                    else:
+                        async with waiting:
+                            item = await self._next("BLOCK", _BLOCK_MS) if running() else None
+                    if item:
+                        await self._handle(item, handle)
+                except (UnavailableError, UnknownOutcomeError) as error:
+                    log.warning("reserving an item in %r failed: %s", self._name, error)
+                except redis.RedisError as error:
+                    errors.append(error)
+
+        async with asyncio.TaskGroup() as workers:
+            for _ in range(concurrency):
+                workers.create_task(worker())
+        if errors:
+            raise errors[0]
+
+    async def _next(self, *options: Any) -> Item | None:
+        sent = time.monotonic()
+        reply = await self._sender.result(Request((*self._reserve, *self._limit, *options)))
+        if reply is None:
+            return None
+        item = Item(self, *reply)
+        if time.monotonic() - sent > self._ttl / 3:  # part of the reservation may be over
+            sent = time.monotonic()
+            if not await item._renew():
+                return None
+        item._start(sent)
+        return item
+
+    async def _handle(self, item: Item, handle: Callable[[Item], Awaitable[object]]) -> None:
+        outcome: tuple[Any, ...] = ("NACK", "UNTRIED")
+        try:
+            if not self._stopped:
+                await handle(item)
+                outcome = ("ACK",)
+        except Exception:
+            log.exception("the handler of an item in %r failed", self._name)
+            outcome = ("NACK", "DELAY", self._delay_ms)
+        finally:
+            settling = self._sender.nodes.spawn(item._settle(*outcome))
+            settling.add_done_callback(lambda _: item._end(lost=False))
+            await asyncio.wait([settling])

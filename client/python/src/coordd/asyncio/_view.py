@@ -1,0 +1,101 @@
+"""Live copies of pools."""
+
+import asyncio
+import contextlib
+from collections.abc import Callable
+from typing import Self
+
+import redis
+
+from .._protocol import text
+from .._sender import Sender
+from ..errors import ClosedError
+from ._watch import Update, watch
+
+
+class PoolView:
+    """A local copy of a pool. It always shows a state that the pool has had, including members marked down."""
+
+    def __init__(self, sender: Sender, name: str) -> None:
+        self._sender, self._name = sender, name
+        self._members: dict[str, float] = {}  # replaced, never changed, so that any thread can read it
+        self._error: redis.RedisError | None = None
+        self._wrong_type: redis.RedisError | None = None
+        self._changed = asyncio.Event()  # set and replaced at each change
+
+    @property
+    def members(self) -> dict[str, float]:
+        """The members and their weights, which are 1 in a set."""
+        return dict(self._members)
+
+    @property
+    def error(self) -> redis.RedisError | None:
+        """Why members is out of date: no node can serve, the key is not a pool, or the view has stopped."""
+        return self._error or self._wrong_type or self._sender.nodes.outage
+
+    async def _open(self) -> Self:
+        self._follower = self._sender.nodes.spawn(self._follow())
+        self._follower.add_done_callback(lambda _: self._fail(self._error or ClosedError("the view is closed")))
+        try:
+            await self._changed.wait()
+            if error := self._error or self._wrong_type:
+                raise error
+        except BaseException:
+            self._follower.cancel()
+            raise
+        return self
+
+    async def _follow(self) -> None:
+        try:
+            async for update in watch(self._sender, "KEY", self._name, None, lambda raw: raw, self._fail):
+                self._apply(update)
+        except redis.RedisError as error:
+            self._error = error
+
+    def _fail(self, error: redis.RedisError) -> None:
+        self._error = error
+        self._notify()
+
+    def _notify(self) -> None:
+        self._changed.set()
+        self._changed = asyncio.Event()
+
+    def _apply(self, update: Update) -> None:
+        self._error = None
+        if not update.reset and not update.events:
+            return
+        members, wrong_type = ({}, None) if update.reset else (self.members, self._wrong_type)
+        for event in update.events:
+            if event.kind not in ("del", "expire"):
+                if event.type in ("set", "zset"):
+                    members[text(event.member)] = float(event.value or 1)
+                else:
+                    wrong_type = redis.ResponseError(f"WRONGTYPE the pool {self._name!r} is a {event.type}")
+            elif event.member is None:
+                members, wrong_type = {}, None
+            else:
+                members.pop(text(event.member), None)
+        self._members, self._wrong_type = members, wrong_type
+        self._notify()
+
+    async def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: float | None = None) -> bool:
+        """Waits until ready(members) is true. Returns False after timeout, and raises error if the view stops."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(timeout):
+                while not ready(self.members):
+                    if self._follower.done() and self._error:
+                        raise self._error
+                    await self._changed.wait()
+                return True
+        return False
+
+    async def close(self) -> None:
+        """Stops following the pool. members keeps the last state."""
+        self._follower.cancel()
+        await asyncio.wait([self._follower])
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self.close()

@@ -1,0 +1,132 @@
+"""Helpers of the tests."""
+
+import asyncio
+import contextlib
+import functools
+import socket
+import threading
+import time
+
+from coordd._protocol import fields
+
+WITHIN = 20  # seconds; only a failing test waits that long
+
+
+def eventually(check):
+    deadline = time.monotonic() + WITHIN
+    while not (result := check()):
+        assert time.monotonic() < deadline, "the condition did not come true"
+        time.sleep(0.02)
+    return result
+
+
+def in_asyncio(test):
+    @functools.wraps(test)
+    def run(*args, **kwargs):
+        asyncio.run(test(*args, **kwargs))
+
+    return run
+
+
+def info(db, *command):
+    return fields(db.execute_command(*command) or [])
+
+
+def bulk(name):
+    return b"$%d\r\n%s\r\n" % (len(name), name.encode())
+
+
+class Proxy:
+    """Passes connections on to a node and injects faults. It hides the other nodes."""
+
+    def __init__(self, node):
+        host, port = node.rsplit(":", 1)
+        self._node = host, int(port)
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"127.0.0.1:{self._listener.getsockname()[1]}"
+        self._sockets = []
+        self._faults = []
+        self.without_once = False  # acts as a server of an older release
+        self.silent = False  # drops everything
+        self.delayed = []
+
+    def __enter__(self):
+        threading.Thread(target=self._accept, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        _close(self._listener, *self._sockets)
+        assert not self._faults, "a fault was not injected"
+
+    def lose_reply(self, command):
+        """Lets the next such command run, and closes its connection instead of passing on the reply."""
+        self._faults.append((bulk(command), "lose"))
+
+    def delay(self, command):
+        """Keeps the next such command in delayed, and closes its connection."""
+        self._faults.append((bulk(command), "delay"))
+
+    def answer(self, command, *replies):
+        """Answers the next request that holds the command, without running it."""
+        self._faults.append((bulk(command), "".join(f"{reply}\r\n" for reply in replies).encode()))
+
+    def recover(self):
+        """Ends the silence. The connections that have lost data break."""
+        _close(*self._sockets)
+        self.silent = False
+
+    def deliver_delayed(self):
+        with socket.create_connection(self._node) as node:
+            node.sendall(self.delayed.pop())
+            return node.recv(4096)
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                client, node = self._listener.accept()[0], socket.create_connection(self._node)
+                self._sockets += client, node
+                losing = threading.Event()
+                for direction in self._requests, self._replies:
+                    threading.Thread(target=direction, args=(client, node, losing), daemon=True).start()
+
+    def _requests(self, client, node, losing):
+        with contextlib.suppress(OSError):
+            while data := client.recv(1 << 16):
+                if self.without_once:
+                    data = data.replace(bulk("ONCE"), bulk("ONCX")).replace(bulk("UNTRIED"), bulk("UNKNOWN"))
+                fault = (
+                    self._faults.pop(0)[1]
+                    if self._faults and self._faults[0][0] in data and b"ONCX" not in data
+                    else None
+                )
+                if bulk("SENTINEL") in data or bulk("NODES") in data:
+                    fault = b"-NOPERM hidden\r\n"
+                if fault == "delay":
+                    self.delayed.append(data)
+                    break
+                if fault == "lose":
+                    losing.set()
+                    node.sendall(data + b"ECHO done\r\n")
+                elif fault:
+                    client.sendall(fault)
+                elif not self.silent:
+                    node.sendall(data)
+        _close(client, node)
+
+    def _replies(self, client, node, losing):
+        with contextlib.suppress(OSError):
+            while data := node.recv(1 << 16):
+                if self.silent:
+                    continue
+                if not losing.is_set():
+                    client.sendall(data.replace(b"'ONCX'", b"'ONCE'"))
+                elif data.endswith(bulk("done")):
+                    break
+        _close(client, node)
+
+
+def _close(*sockets):
+    for sock in sockets:
+        with contextlib.suppress(OSError):
+            sock.shutdown(socket.SHUT_RDWR)
+        sock.close()

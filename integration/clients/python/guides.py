@@ -1,0 +1,139 @@
+"""The snippets of the manual that use the package coordd."""
+
+import asyncio
+import threading
+import time
+
+import coordd
+
+from rig import ADDRS, eventually, main, require
+
+NODES = ",".join(f"{host}:{port}" for host, port in ADDRS)
+
+
+def connecting():
+    # doc: connect-py
+    db = coordd.connect(NODES, decode_responses=True)  # NODES is "a:6379,b:6379,c:6379"
+    db.incr("visits")  # applied once, even if a node fails before it replies
+    with db.fenced_lock("{report}", ttl=10) as lock:  # renews itself
+        lock.fence("SET", "{report}:status", "running")
+    # end
+    require(db.get("{report}:status") == "running", "the fenced write")
+
+
+def connecting_in_asyncio():
+    # doc: connect-asyncio-py
+    async def report():
+        async with coordd.asyncio.connect(NODES) as db, db.fenced_lock("{report}", ttl=10) as lock:
+            await lock.fence("SET", "{report}:status", "done")
+
+    asyncio.run(report())
+    # end
+    require(db.get("{report}:status") == "done", "the fenced write")
+
+
+def locking():
+    rows = ["a", "b"]
+    # doc: lock-py
+    with db.fenced_lock("{export}", ttl=10, wait=60) as lock:  # HeldError after 60 s
+        for row in rows:
+            lock.fence("RPUSH", "{export}:rows", row)  # LostError or FencedError once it is lost
+    # end
+    require(db.lrange("{export}:rows", 0, -1) == rows, "the rows")
+
+
+def electing():
+    stop, reelected = threading.Event(), threading.Event()
+
+    def interfere():
+        try:  # it leads again after it has lost its first term
+            eventually("a plan", lambda: db.exists("{leader}:plan"))
+            leaders = db.election("{leader}").leaders()
+            next(leaders)
+            db.pipeline().delete("{leader}").execute_command("LOCK", "{leader}", "other", 100).execute()
+            if [next(leaders).candidate, next(leaders).candidate] == ["other", "node-1"]:
+                reelected.set()
+        finally:
+            stop.set()
+
+    threading.Thread(target=interfere, daemon=True).start()
+
+    # doc: election-py
+    def lead(term):
+        while not term.lost and not stop.is_set():
+            term.fence("SET", "{leader}:plan", "the plan of node-1")
+            time.sleep(0.1)
+
+    db.election("{leader}", candidate="node-1", ttl=10).run(lead)
+    # end
+    require(reelected.is_set(), "a second term")
+
+
+def balancing():
+    def call(address):
+        require(address == "10.0.0.1:80", address)
+
+    def serve():
+        # doc: pick-py
+        pool = db.pool("web")
+        call(pool.pick())  # weighted round robin; NoMemberError if no member is in rotation
+        call(pool.pick(subject="user:7"))  # always the same member
+        with pool.pick_least() as address:  # counts as load until the block ends
+            call(address)
+        # end
+        # doc: view-py
+        with db.pool("web").view() as view:
+            view.wait_for(lambda members: len(members) >= 1)
+            print(view.members)  # {"10.0.0.1:80": 1.0}, kept current in the background
+        # end
+
+    # doc: register-py
+    with db.pool("web").register("10.0.0.1:80", ttl=10):
+        serve()
+    # end
+    require(not db.exists("web"), "the member has left")
+
+
+def watching():
+    class Done(Exception):
+        pass
+
+    def use(config):
+        if config == {"config:a": "1"}:
+            db.delete("config:a")
+        elif not config:
+            raise Done
+
+    db.set("config:a", 1)
+    try:
+        # doc: watch-py
+        config = {}
+        for update in db.watch_prefix("config:"):
+            if update.reset:  # the events are the whole state: at the start and after COMPACTED
+                config.clear()
+            for event in update.events:
+                if event.kind == "set":
+                    config[event.key] = event.value
+                else:
+                    config.pop(event.key, None)
+            use(config)
+        # end
+    except Done:
+        pass
+
+
+def working():
+    def send_mail(value):
+        require(value == "welcome:ann", value)
+        queue.stop()
+
+    # doc: queue-py
+    queue = db.queue("mail", max_tries=5)
+    queue.push("welcome:ann")
+    queue.work(lambda item: send_mail(item.value), concurrency=4)  # until queue.stop() or Ctrl-C
+    # end
+    require(db.execute_command("QUEUEINFO", "mail")[1:8:2] == [0, 0, 0, 0], "the queue is empty")
+
+
+db = coordd.connect(NODES, decode_responses=True)
+main(connecting, connecting_in_asyncio, locking, electing, balancing, watching, working)

@@ -1,0 +1,119 @@
+package integration
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"coordd/integration/cluster"
+)
+
+const pythonPackage = "../client/python"
+
+// condaPython returns the Python with the current redis-py that make test-deps installs.
+func condaPython(t *testing.T) string {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	python := filepath.Join(cache, "coordd", "python", "bin", "python")
+	if _, err := os.Stat(python); err != nil {
+		t.Fatalf("run make test-deps with micromamba installed: %v", err)
+	}
+	return python
+}
+
+// eachPython runs a test with the oldest supported redis-py and with the current one.
+func eachPython(t *testing.T, test func(t *testing.T, python string)) {
+	for name, find := range map[string]func(*testing.T) string{"Debian": requirePython, "conda-forge": condaPython} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, find(t))
+		})
+	}
+}
+
+// pythonEnv lets a program import the package from the checkout.
+func pythonEnv(t *testing.T) []string {
+	return []string{"PYTHONPATH=" + filepath.Join(moduleRoot(t), "client", "python", "src"), "PYTHONDONTWRITEBYTECODE=1"}
+}
+
+func mustRun(t *testing.T, spec cluster.Spec) string {
+	t.Helper()
+	out, diag, code, err := cluster.Run(spec, "", scriptWithin)
+	if err != nil || code != 0 {
+		t.Fatalf("%s %s: exit code %d, %v\n%s%s", spec.Path, strings.Join(spec.Args, " "), code, err, out, diag)
+	}
+	return out
+}
+
+// TestPythonPackage runs the package's own tests. PYTEST_ADDOPTS passes options to pytest.
+func TestPythonPackage(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	secure := startTLS(t, 1)
+	c.WaitUpgraded(t)
+	secure.WaitUpgraded(t)
+	waitKnown(t, c, 3)
+	env := append(pythonEnv(t), "TEST_NODES="+strings.Join(addrs(c), ","), "TEST_TLS_NODE="+secure.secure[0],
+		"TEST_CA="+secure.ca.File, "TEST_CERT="+secure.own.File, "TEST_KEY="+secure.own.KeyFile)
+	eachPython(t, func(t *testing.T, python string) {
+		args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider"}
+		t.Log(mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: env}))
+	})
+}
+
+// The Python snippets of the manual, and redis-py's RedisCluster with coordd's commands.
+func TestPythonGuides(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	c.WaitUpgraded(t)
+	waitKnown(t, c, 3)
+	for _, python := range []string{requirePython(t), condaPython(t)} {
+		for _, program := range []string{"guides.py", "cluster_commands.py"} {
+			c.Nodes[0].Do(t, "FLUSHALL")
+			args := append([]string{program, masterName}, addrs(c)...)
+			mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPrograms, Env: pythonEnv(t)})
+		}
+	}
+}
+
+// The package works outside the checkout, installed from a wheel or from a git URL.
+func TestPythonPackageInstalls(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	python := condaPython(t)
+	node := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	dir := t.TempDir()
+	pip := func(command string, args ...string) {
+		t.Helper()
+		args = append([]string{"-m", "pip", command, "--quiet", "--no-index", "--no-build-isolation", "--no-deps", "--no-cache-dir"}, args...)
+		mustRun(t, cluster.Spec{Path: python, Args: args, Dir: dir})
+	}
+
+	// A repository of its own has the files as they are now, committed or not.
+	repository := filepath.Join(dir, "repository")
+	if err := os.CopyFS(filepath.Join(repository, "client", "python"), os.DirFS(pythonPackage)); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range []string{"init", "add .", "-c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -m package"} {
+		mustRun(t, cluster.Spec{Path: "git", Args: strings.Fields(args), Dir: repository})
+	}
+	pip("install", "--target", "from-git", "git+file://"+repository+"#subdirectory=client/python")
+	pip("wheel", "--wheel-dir", "wheels", filepath.Join(repository, "client", "python"))
+	pip("install", "--target", "from-wheel", "--find-links", "wheels", "--pre", "coordd")
+
+	const program = `
+import coordd, pathlib, sys
+assert pathlib.Path(coordd.__file__).with_name("py.typed").samefile(sys.argv[2] + "/coordd/py.typed")
+with coordd.connect(sys.argv[1]) as db, db.fenced_lock("report", ttl=10) as lock:
+    assert lock.fence("SET", "status", "done") == b"OK"
+`
+	for _, target := range []string{"from-git", "from-wheel"} {
+		mustRun(t, cluster.Spec{Path: python, Args: []string{"-c", program, node.Addr, target}, Dir: dir, Env: []string{"PYTHONPATH=" + target}})
+	}
+}
