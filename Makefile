@@ -59,7 +59,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools
 
 ### help        list the targets
 help:
@@ -98,8 +98,9 @@ lint-web: $(WEB)/node_modules/.package-lock.json
 
 ### lint-python lint and type-check the Python package; needs micromamba
 lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
+lint-python: FILES = --no-cache --quiet --config pyproject.toml . $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver guides)
 lint-python: python-tools
-	@cd client/python && ruff check --no-cache --quiet . && ruff format --no-cache --quiet --diff . && mypy --cache-dir /dev/null
+	@cd client/python && ruff check $(FILES) && ruff format --diff $(FILES) && mypy --cache-dir /dev/null
 
 ### platforms   build and vet for linux/amd64, linux/arm64 and darwin/arm64
 platforms:
@@ -238,6 +239,10 @@ bench-reshard: redis build
 ### bench-watch measure leases and CHANGES beside etcd (about 7 minutes; WATCH="-run latency,events")
 bench-watch: etcd build
 	@go run -C bench/etcd ./watch -coordd "$(CURDIR)/coordd" $(WATCH)
+
+### bench-once  measure the cost of ONCE beside a script on Redis (about 12 minutes; ONCE="-soak 0")
+bench-once: redis build
+	@go run ./bench/once -coordd ./coordd $(ONCE)
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)

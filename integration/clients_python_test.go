@@ -55,11 +55,12 @@ func TestPythonPackage(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	secure := startTLS(t, 1)
+	pinned := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--max-feature-version", "2"}})
 	c.WaitUpgraded(t)
 	secure.WaitUpgraded(t)
 	waitKnown(t, c, 3)
 	env := append(pythonEnv(t), "TEST_NODES="+strings.Join(addrs(c), ","), "TEST_TLS_NODE="+secure.secure[0],
-		"TEST_CA="+secure.ca.File, "TEST_CERT="+secure.own.File, "TEST_KEY="+secure.own.KeyFile)
+		"TEST_CA="+secure.ca.File, "TEST_CERT="+secure.own.File, "TEST_KEY="+secure.own.KeyFile, "TEST_V2_NODE="+pinned.Nodes[0].Addr)
 	eachPython(t, func(t *testing.T, python string) {
 		args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider"}
 		t.Log(mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: env}))

@@ -99,6 +99,12 @@ def test_an_older_server_gets_bare_commands(proxy, proxied, key):
     assert proxied.get(key) == "5"
 
 
+def test_below_feature_version_3(key):
+    with coordd.connect(os.environ["TEST_V2_NODE"]) as db:
+        assert db.pipeline().incr(key).execute() == [1]
+        assert db.incr(key) == 2
+
+
 @pytest.mark.parametrize("error", ["CLUSTERDOWN", "UNKNOWN", "TRYAGAIN", "LOADING", "BUSY"])
 def test_temporary_errors_are_retried(proxy, proxied, key, error):
     proxy.answer("INCRBY", f"-{error} not now")

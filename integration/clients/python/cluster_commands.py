@@ -1,7 +1,6 @@
 """LEASE and CHANGES through redis-py's RedisCluster."""
 
 from redis.cluster import RedisCluster
-
 from rig import ADDRS, main, require
 
 

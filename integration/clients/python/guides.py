@@ -4,9 +4,9 @@ import asyncio
 import threading
 import time
 
-import coordd
-
 from rig import ADDRS, eventually, main, require
+
+import coordd
 
 NODES = ",".join(f"{host}:{port}" for host, port in ADDRS)
 
