@@ -95,7 +95,18 @@ func start(t *testing.T, nodes int) *cluster.Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return cluster.Start(t, cluster.Options{Binary: binary, Nodes: nodes})
+	c := cluster.Start(t, cluster.Options{Binary: binary, Nodes: nodes})
+	// For a moment after the first election a node lists only itself, and a client that asks
+	// then has no other node to turn to.
+	cluster.Poll(t, within, "every node to list the others", func() error {
+		for _, n := range c.Nodes {
+			if slots := n.Do(t, "CLUSTER", "SLOTS").Elems; len(slots) == 0 || len(slots[0].Elems) < 2+nodes {
+				return fmt.Errorf("%s does not", n.Addr)
+			}
+		}
+		return nil
+	})
+	return c
 }
 
 // connect makes a connection to a node, as a program would.

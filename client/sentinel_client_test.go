@@ -16,12 +16,6 @@ func TestSentinelClientOutlivesAFrozenSentinel(t *testing.T) {
 	ctx, c := bounded(t), start(t, 3)
 	leader := c.Leader(t)
 	admin := connect(t, c.Others(leader)[0])
-	cluster.Poll(t, within, "the leader to list all nodes", func() error {
-		if slots := leader.Do(t, "CLUSTER", "SLOTS").Elems; len(slots) == 0 || len(slots[0].Elems) < 2+3 {
-			return errors.New("some are missing")
-		}
-		return nil
-	})
 	db := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: []string{leader.Addr}, ReadTimeout: time.Hour})
 	defer db.Close()
 	pool := client.NewPool(db, "web")
