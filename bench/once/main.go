@@ -22,13 +22,15 @@ const dedupScript = `local r = redis.call('GET', KEYS[2])
 if not r then r = redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], r, 'EX', 300) end
 return r`
 
-// A request builds the command with number seq of a session that has acknowledged up to acked.
-type request func(session string, seq, acked int) []string
+// A request appends the command with number seq of a session that has acknowledged up to acked.
+type request func(out []byte, session string, seq, acked int) []byte
 
-func plain(string, int, int) []string { return []string{"INCR", "counter"} }
+func plain(out []byte, _ string, _, _ int) []byte {
+	return cluster.AppendCommand(out, "INCR", "counter")
+}
 
-func withOnce(session string, seq, acked int) []string {
-	return []string{"ONCE", session, strconv.Itoa(seq), strconv.Itoa(acked), "INCR", "counter"}
+func withOnce(out []byte, session string, seq, acked int) []byte {
+	return cluster.AppendCommand(out, "ONCE", session, strconv.Itoa(seq), strconv.Itoa(acked), "INCR", "counter")
 }
 
 func main() {
@@ -57,8 +59,8 @@ func rates(t cluster.T, coordd string, rounds int, length time.Duration) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	scripted := func(session string, seq, _ int) []string {
-		return []string{"EVALSHA", digest.Str, "2", "counter", session + ":" + strconv.Itoa(seq)}
+	scripted := func(out []byte, session string, seq, _ int) []byte {
+		return cluster.AppendCommand(out, "EVALSHA", digest.Str, "2", "counter", session+":"+strconv.Itoa(seq))
 	}
 	fmt.Println("| server | pipeline | INCR per second | exactly once | ratio | lowest and highest ratio |\n| --- | ---: | ---: | ---: | ---: | ---: |")
 	for _, server := range []struct {
@@ -133,7 +135,7 @@ func drive(addr, session string, build request, pipeline int, until time.Time) (
 	for out := []byte{}; time.Now().Before(until); done += pipeline {
 		out = out[:0]
 		for i := range pipeline {
-			out = cluster.AppendCommand(out, build(session, done+i+1, done)...)
+			out = build(out, session, done+i+1, done)
 		}
 		if err := conn.Write(out); err != nil {
 			return done, err

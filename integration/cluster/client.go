@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidwall/redcon"
+
 	"coordd/resp"
 )
 
@@ -82,9 +84,9 @@ func (c *Client) Receive() (resp.Reply, error) {
 
 // AppendCommand encodes a command as clients send it.
 func AppendCommand(dst []byte, args ...string) []byte {
-	dst = fmt.Appendf(dst, "*%d\r\n", len(args))
+	dst = redcon.AppendArray(dst, len(args))
 	for _, arg := range args {
-		dst = fmt.Appendf(dst, "$%d\r\n%s\r\n", len(arg), arg)
+		dst = redcon.AppendBulkString(dst, arg)
 	}
 	return dst
 }

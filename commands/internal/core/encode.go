@@ -3,6 +3,7 @@ package core
 import (
 	"encoding/binary"
 	"errors"
+	"strings"
 	"unsafe"
 
 	"coordd/internal/varint"
@@ -59,11 +60,11 @@ func UnsafeString(b []byte) string {
 	return unsafe.String(unsafe.SliceData(b), len(b))
 }
 
-// FirstArgument is what follows the name in an encoded command.
+// FirstArgument is what follows the name in an encoded command that is not internal.
 func FirstArgument(cmd []byte) (db int, arg string, ok bool) {
 	r := varint.Reader{Rest: cmd}
-	head, count, _, first := r.Uint(), r.Uint(), r.Bytes(), r.Bytes()
-	if r.Err != nil || head >= store.Databases || count < 2 {
+	head, count, name, first := r.Uint(), r.Uint(), r.Bytes(), r.Bytes()
+	if r.Err != nil || head >= store.Databases || count < 2 || strings.HasPrefix(UnsafeString(name), "coordd.") {
 		return 0, "", false
 	}
 	return int(head), UnsafeString(first), true

@@ -60,7 +60,7 @@ func (r *Request) Encode() string {
 		slot++
 	}
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, 96), r.Digest)
-	b = varint.AppendBytes(append(varint.AppendUints(b, r.Seq, r.Acked, slot), sessionPrefix), r.User)
+	b = varint.AppendBytes(append(varint.AppendUints(b, r.Seq, r.Acked, slot), sessionPrefix...), r.User)
 	return string(append(b, r.Session...))
 }
 

@@ -12,13 +12,13 @@ import (
 
 // The keys of store.Once, beside its alarm. They are part of the snapshot format.
 //
-//	s<user><session>   list of records by seq, then the session's header
+//	{s}<user><session> list of records by seq, then the session's header
 //	idle               sorted set of sessions by a time at which they were in use
 //	totals             the limits, and the bytes of all sessions
 //
 // A record is seq and digest in 8 bytes each, then the reply in Wire form.
 const (
-	sessionPrefix = 's'
+	sessionPrefix = "{s}" // a hash tag, so that a lookup needs no CRC of the whole key
 	idleKey       = "idle"
 	totalsKey     = "totals"
 
