@@ -20,7 +20,12 @@ from .errors import ClosedError, UnavailableError, UnknownOutcomeError
 DEFAULT_TIMEOUT = 30.0
 _REPLY_TIMEOUT = 15.0  # above the server's request-timeout
 _MAX_CALLS = 64  # at a time, and as many renewals; calls that block at the server do not count
-_NO_ONCE = ("unknown command 'ONCE'", "'once' ", "ONCE cannot wrap")
+_NO_ONCE = (
+    "unknown command 'ONCE'",
+    "'once' ",
+    "EXECABORT Transaction discarded because of: 'once' ",
+    "ONCE cannot wrap",
+)
 
 
 @dataclasses.dataclass
