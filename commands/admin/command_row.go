@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -80,11 +81,17 @@ func row(t *commands.Table, s *commands.Spec) resp.Reply {
 			subs.Elems = append(subs.Elems, row(t, sub))
 		}
 	}
+	keys, flags := s.Keys, s.Shown()
+	if s.Is(trait.Keyless) {
+		// redis-py's RedisCluster sends a command that it does not know only if it finds a key.
+		// Any node serves this one, so any argument will do.
+		keys, flags = commands.Keys{First: 2, Last: 2, Step: 1}, flags&^commands.Movable
+	}
 	return resp.Array(
 		resp.Bulk(s.Name),
 		resp.Int(int64(s.Arity)),
-		resp.Set(simples(words(flagWords[:], s.Shown()))...),
-		resp.Int(int64(s.Keys.First)), resp.Int(int64(s.Keys.Last)), resp.Int(int64(s.Keys.Step)),
+		resp.Set(simples(words(flagWords[:], flags))...),
+		resp.Int(int64(keys.First)), resp.Int(int64(keys.Last)), resp.Int(int64(keys.Step)),
 		resp.Set(simples(cats)...),
 		resp.Set(resputil.Bulks(append(words(tipWords[:], s.Flags), tipsByHand[s.Name]...))...),
 		resp.Set(keySpecs(s)...),

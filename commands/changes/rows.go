@@ -30,7 +30,7 @@ func Commands() commands.Group {
 		Name: "coordination", SlotStates: []commands.SlotState{slotState}, BeginEntry: maintain, CommitChanges: commit,
 		Specs: []commands.Spec{
 			{
-				Name: "changes", Arity: -5, Traits: trait.ChangeFeed, Keys: commands.Keys{Find: keyOf}, Since: "coordd",
+				Name: "changes", Arity: -5, Traits: trait.ChangeFeed | trait.Keyless, Keys: commands.Keys{Find: keyOf}, Since: "coordd",
 				Flags: commands.Read | commands.Blocking | commands.Movable | commands.InSession | commands.NoScript | commands.NoMulti |
 					commands.NonDeterministic | commands.SinceV2,
 				Syntax:  "KEY key | PREFIX prefix FROM cursor [COUNT count] [BLOCK ms]",

@@ -41,7 +41,7 @@ func Commands(cfg Config) commands.Group {
 	specs := []commands.Spec{
 		{Name: "lease", Arity: -2, Flags: commands.SinceV2, Summary: "Keeps keys, members, locks and reservations alive with one renewal."},
 		{
-			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | direct, Traits: trait.Lease | trait.GrantsLease, Data: h.grant,
+			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | direct, Traits: trait.Lease | trait.GrantsLease | trait.Keyless, Data: h.grant,
 			Syntax: "ttl-ms [NAME text]", Summary: "Creates a lease and returns its ID.",
 		},
 		{
@@ -57,7 +57,7 @@ func Commands(cfg Config) commands.Group {
 			Syntax: "id", Summary: "Returns a lease's name, user, time left and attachments.",
 		},
 		{
-			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | direct, Traits: trait.Listing | trait.Lease, Data: h.list,
+			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | direct, Traits: trait.Listing | trait.Lease | trait.Keyless, Data: h.list,
 			Syntax: "cursor [COUNT count]", Summary: "Iterates over the leases.",
 		},
 		{

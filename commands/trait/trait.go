@@ -1,6 +1,6 @@
 // Package trait lists the properties of a command that decide how a session treats it. They
 // are declared in the command's row (Spec.Traits), and a subcommand also has those of its
-// container. Unlike Spec.Flags, they never appear in the replies of COMMAND.
+// container. Unlike Spec.Flags, they are not listed in the replies of COMMAND.
 package trait
 
 // Set is a set of traits.
@@ -57,6 +57,7 @@ const (
 	FollowsLease // starts in the lease's group and continues in the others
 	Acquires     // may wait for a lock or reservation, also under LEASE DO
 	ChangeFeed   // is served by Config.Changes of package session
+	Keyless      // may have no key; COMMAND names its second argument for clients to route by
 
 	// Scheduling.
 	Renews        // apply never defers it
