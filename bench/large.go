@@ -91,6 +91,11 @@ func memoryAtRest(ctx context.Context, node *process) (resident, used float64, e
 			return 0, 0, ctx.Err()
 		case <-time.After(3 * time.Second):
 		}
+		// A throttled snapshot holds on to old data while the resident size hardly changes.
+		if info, _ := ask(ctx, node.addr, "INFO", "persistence"); strings.Contains(info, "rdb_bgsave_in_progress:1") {
+			deadline = time.Now().Add(restWithin)
+			continue
+		}
 		now := node.residentBytes()
 		if now >= last-last/100 && now <= last+last/100 {
 			break
