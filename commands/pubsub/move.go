@@ -118,7 +118,7 @@ func (p *part) overtake(from *part, set slots.Set) {
 	from.silent = true
 	fresh := set.Minus(p.place.overtaken)
 	for _, other := range p.place.parts() {
-		if other == from || other != p && p.known && other.serves.Intersect(fresh).Len() > 0 {
+		if other == from || other != p && other.serves.Intersect(fresh).Len() > 0 {
 			other.serves, other.known = other.serves.Minus(set), false
 			other.announce()
 		}

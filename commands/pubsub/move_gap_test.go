@@ -108,10 +108,13 @@ func TestSlotThatLeftAndReturnedWithinAGap(t *testing.T) {
 }
 
 func TestOldMessagesDoNotFollowNewOnesAfterAMissedRelease(t *testing.T) {
-	for name, moves := range map[string]int{"one move": 1, "two moves": 2} {
+	for name, moves := range map[string]int{"one move": 1, "two moves": 2, "two moves before the node registers": 2} {
 		t.Run(name, func(t *testing.T) {
 			withMoveRig(t, 1, func(r *moveRig) {
-				first := r.dial("PSUBSCRIBE *")
+				first, showGroups := r.dial("PSUBSCRIBE *"), func() {}
+				if strings.HasSuffix(name, "registers") {
+					showGroups = r.link.HoldMap()
+				}
 				for group := range moves {
 					r.link.Hold(group)
 				}
@@ -119,6 +122,7 @@ func TestOldMessagesDoNotFollowNewOnesAfterAMissedRelease(t *testing.T) {
 				for group := range moves {
 					r.Move(slotOfC, group+1)
 				}
+				showGroups()
 				time.Sleep(moveTimeout + time.Second)
 				r.expect(first, "disconnected")
 				r.hub.Leave(first.Client, true)
