@@ -11,8 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tidwall/redcon"
-
 	"coordd/resp"
 )
 
@@ -84,11 +82,7 @@ func (c *Client) Receive() (resp.Reply, error) {
 
 // AppendCommand encodes a command as clients send it.
 func AppendCommand(dst []byte, args ...string) []byte {
-	dst = redcon.AppendArray(dst, len(args))
-	for _, arg := range args {
-		dst = redcon.AppendBulkString(dst, arg)
-	}
-	return dst
+	return resp.AppendCommand(dst, args...)
 }
 
 // Do connects, sends one command, and returns the reply.
