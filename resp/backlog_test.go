@@ -4,6 +4,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 )
 
 // listeners opens n connections without socket buffers, which read nothing until the test does.
@@ -12,7 +13,14 @@ func listeners(t *testing.T, n int) (s *Server, clients []*Client, conns []*Conn
 	s = NewServer(ln, Limits{}, p)
 	s.RequestMemory = func() int { return testBudget }
 	t.Cleanup(func() {
-		if b := &s.backlog; b.bytes.Load() != 0 || len(b.receivers) != 0 {
+		// A sender that has just killed its connection may still be freeing the output when Serve returns.
+		b := &s.backlog
+		for end := time.Now().Add(patience); b.bytes.Load() != 0 && time.Now().Before(end); {
+			time.Sleep(time.Millisecond)
+		}
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.bytes.Load() != 0 || len(b.receivers) != 0 {
 			t.Errorf("left in the backlog: %d bytes, %d shared messages", b.bytes.Load(), len(b.receivers))
 		}
 	})

@@ -136,8 +136,8 @@ func (s *stream) suffers() time.Duration {
 		s.hangUp()
 	}
 	if s.answers && n.chance(e.Unheard) {
+		n.count(func(c *Counts) { c.Unheard++ }) // first, so that a test that sees the hang-up sees the count
 		s.hangUp()
-		n.count(func(c *Counts) { c.Unheard++ })
 	}
 	if n.chance(e.Stray) {
 		late += n.upTo(strayFor)
