@@ -104,7 +104,7 @@ func (a *applier) decode(index uint64, cmds [][]byte) {
 // runBatch runs as much of a batch as its share and that of the entry allow.
 func (a *applier) runBatch(r request) {
 	outcome := len(a.replies)
-	a.replies = append(a.replies, 0)
+	a.replies = r.AppendOutcome(a.replies, a.root.Index())
 	if r.Class == core.SlowBatch && a.used.work >= core.EntryWork || r.Class != core.RenewalBatch && a.used.memory >= entryMemory {
 		return
 	}

@@ -23,6 +23,10 @@ func (t *Table) authors() Group {
 			Name: ByName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.by,
 			Summary: "Runs a command and tags its effects with their author.",
 		},
+		{
+			Name: afterName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.after,
+			Summary: "Runs a command whose messages follow earlier ones of its connection.",
+		},
 	}}
 }
 

@@ -36,6 +36,9 @@ func CutBatchReplies(dst [][]byte, reply []byte) (BatchOutcome, [][]byte) {
 	return core.CutBatchReplies(dst, reply)
 }
 
+// BatchIndex returns the log index in the reply to a batch with WantsIndex, or else 0.
+func BatchIndex(reply []byte) uint64 { return core.BatchIndex(reply) }
+
 // ClassOf returns the class of a batch that has only this command.
 func ClassOf(spec *Spec) BatchClass {
 	switch {

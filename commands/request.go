@@ -27,6 +27,7 @@ const (
 // as the client sent it, like FENCE, is decoded in DecodeRequest instead, and is added to Inner.
 type Request struct {
 	Origin    string   // FromName: the process that reports the calls of a script
+	After     string   // afterName: an encoded Ordered
 	Shortage  Shortage // what the group's nodes have run out of
 	Full      bool     // FullName: the node was above maxmemory
 	NoTouch   bool     // NoTouchName: CLIENT NO-TOUCH
@@ -73,6 +74,8 @@ func (r *Request) decodeWrapper(args []string) (n int) {
 	switch name, left := args[0], len(args)-1; {
 	case name == FromName && left >= 2:
 		n, r.Origin = 2, args[1]
+	case name == afterName && left >= 2:
+		n, r.After = 2, args[1]
 	case name == shortageName && left >= 2:
 		shortage, _ := strconv.ParseUint(args[1], 10, 8)
 		n, r.Shortage = 2, Shortage(shortage)
@@ -112,6 +115,7 @@ func (r Request) Encode() []string {
 		}
 	}
 	wrap(r.Origin != "", FromName, FromName, r.Origin)
+	wrap(r.After != "", afterName, afterName, r.After)
 	wrap(r.Shortage != 0, shortageName, shortageName, strconv.Itoa(int(r.Shortage)))
 	wrap(r.Full, FullName, FullName)
 	wrap(r.NoTouch, NoTouchName, NoTouchViewName)

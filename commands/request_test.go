@@ -17,6 +17,7 @@ func TestRequestEncoding(t *testing.T) {
 		"coordd.from o coordd.short 4 coordd.full coordd.notouch coordd.usage lru 1 0 k 5 0 coordd.by me coordd.as u r o 7 SET k v": {
 			Origin: "o", Shortage: commands.ReserveFull, Full: true, NoTouch: true, Usage: words("lru 1 0 k 5 0"), Author: "me", User: words("u r o 7"),
 		},
+		"coordd.after a SET k v":      {After: "a"},
 		"coordd.slots 0-9 SET k v":    {Slots: "0-9"},
 		"coordd.lease-as u a SET k v": {LeaseUser: words("u a")},
 		"coordd.notouch-view coordd.slots-view 0-9 coordd.as-view u r o 7 SET k v": {NoTouch: true, Slots: "0-9", User: words("u r o 7"), View: true},

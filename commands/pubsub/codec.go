@@ -18,6 +18,7 @@ var errBadEffect = errors.New("pubsub: malformed effect")
 func EffectDecoders() map[string]func([]byte) (any, error) {
 	return map[string]func([]byte) (any, error){
 		commands.SubkeyEvent{}.EffectName(): commands.DecodeSubkeyEvent,
+		commands.Ordered{}.EffectName():     commands.DecodeOrdered,
 		registered{}.EffectName():           decoder(decodeRegistered),
 		entering{}.EffectName():             decoder(decodeEntering),
 		forgotten{}.EffectName(): decoder(func(r registered, _ []string) (any, error) {

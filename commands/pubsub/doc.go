@@ -31,6 +31,10 @@
 // waits for it, so the queue is bounded by work alone: when it is full, applying
 // waits, as Redis publishes before it goes on.
 //
+// A connection that changes groups tags its command with its earlier ones
+// (commands.MessageOrder), and each node holds the messages back until it has
+// delivered those (sequencer.go).
+//
 // When a slot moves, its counts move inside the logs (slot_state.go), and each node
 // moves its subscribers between the same two entries (move.go).
 //

@@ -23,23 +23,26 @@ const (
 // queue is what the outlet of a group leaves for the goroutine that hands out.
 type queue struct {
 	wanted atomic.Bool // somebody listens to something
+	entry  uint64      // log index of the items that are being added; used only by the outlet
 
 	mu      sync.Mutex // guards all below
 	news    sync.Cond  // of all below; its lock is mu
 	items   []item
 	taken   int // of items: those that are being handed out
 	bytes   int
+	needs   int    // bytes of an item that waits to be added
 	put     uint64 // items that were ever put
 	closing bool
 	paused  bool // handing out waits for another group, so age is no sign of overload
 }
 
 // item is something to be handed out: a commands.Message, a commands.Event or SubkeyEvent,
-// *commands.SlotsChanged, registered, entering, renewal or gap.
+// *commands.SlotsChanged, registered, entering, renewal, gap, *barrier or stepEnd.
 type item struct {
-	what any
-	size int
-	at   time.Time
+	what  any
+	size  int
+	at    time.Time
+	index uint64 // of its entry
 }
 
 // renewal says that the state may have lost this node's registrations.
@@ -63,18 +66,19 @@ func (q *queue) add(what any, size int) {
 	defer q.mu.Unlock()
 	now := time.Now()
 	for len(q.items) > 0 && !q.closing && (q.bytes+size > queueBytes || !q.paused && now.Sub(q.items[0].at) > queueAge) {
+		q.needs = size
 		q.news.Wait()
-		now = time.Now()
+		q.needs, now = 0, time.Now()
 	}
-	q.items = append(q.items, item{what, size, now})
+	q.items = append(q.items, item{what, size, now, q.entry})
 	q.bytes += size
 	q.put++
 	q.news.Broadcast()
 }
 
 // take waits for items and returns the first ones; nil at the end. What it has
-// returned before has been handed out by then.
-func (q *queue) take() []item {
+// returned before has been handed out by then; it calls removed once that is gone.
+func (q *queue) take(removed func()) []item {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, i := range q.items[:q.taken] {
@@ -83,6 +87,7 @@ func (q *queue) take() []item {
 	clear(q.items[:q.taken])
 	q.items = q.items[q.taken:]
 	q.taken = 0
+	removed()
 	q.news.Broadcast()
 	for len(q.items) == 0 && !q.closing {
 		q.items = nil // with its room
@@ -93,6 +98,31 @@ func (q *queue) take() []item {
 	}
 	q.taken = min(len(q.items), takenItems)
 	return q.items[:q.taken:q.taken]
+}
+
+// oldest returns the log index of the first item, if there is one.
+func (q *queue) oldest() (index uint64, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.items) == 0 {
+		return 0, false
+	}
+	return q.items[0].index, true
+}
+
+// from returns the items from a position in those taken, to the end of the queue. They are valid
+// until the next take.
+func (q *queue) from(position int) []item {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.items[position:]
+}
+
+// full reports whether applying waits for space.
+func (q *queue) full() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.needs > 0 && q.bytes+q.needs > queueBytes
 }
 
 // settle waits until what is in the queue now has been handed out.
@@ -124,6 +154,7 @@ func (p *part) wanted() bool { return p.incoming.Load() > 0 || p.queue.wanted.Lo
 
 // effects puts what somebody may want to hear into the queue.
 func (p *part) effects(e *commands.Effects) {
+	p.queue.entry = e.Index
 	if e.Restored {
 		p.queue.add(gap{}, 0)
 		return
@@ -151,6 +182,8 @@ func (p *part) effects(e *commands.Effects) {
 			if p.wanted() {
 				p.subkeyEvent(effect)
 			}
+		case commands.Ordered:
+			p.order.enqueue(effect)
 		case commands.SlotsChanged:
 			p.queueMove(effect)
 		case registered:
@@ -168,6 +201,8 @@ func (p *part) effects(e *commands.Effects) {
 			}
 		}
 	}
+	p.order.received.Store(e.Index)
+	p.place.progress.signal()
 }
 
 func (p *part) event(e commands.Event) {
@@ -178,23 +213,15 @@ func (p *part) event(e commands.Event) {
 // handOut pushes what is in the queue to its subscribers, until the queue is
 // closed.
 func (p *part) handOut() {
-	for items := p.queue.take(); items != nil; items = p.queue.take() {
-		for len(items) > 0 {
-			n := 1
-			switch what := items[0].what.(type) {
-			case commands.Message:
-				n = sameChannel(items, what)
-				if p.admits(what.Channel) {
-					p.deliver(what.Channel, what.Shard, items[:n], nil)
-				}
-			case commands.Event:
-				if p.admits(what.Key) {
-					p.deliverEvent(what)
-				}
-			case commands.SubkeyEvent:
-				if p.admits(what.Key) {
-					p.deliverSubkeys(what)
-				}
+	for items := p.queue.take(p.place.progress.signal); items != nil; items = p.queue.take(p.place.progress.signal) {
+		for at, n := 0, 0; at < len(items); at += n {
+			p.order.current.Store(items[at].index)
+			n = 1
+			switch what := items[at].what.(type) {
+			case *barrier:
+				p.order.await(what, items[at].at, at)
+			case stepEnd:
+				p.order.endStep()
 			case *commands.SlotsChanged:
 				if what.Gained.Len() > 0 {
 					p.gain(what)
@@ -213,10 +240,34 @@ func (p *part) handOut() {
 			case gap:
 				p.cutOff()
 				p.renew()
+			default:
+				if !p.order.skips() {
+					n = p.handOutMessages(items[at:])
+				}
 			}
-			items = items[n:]
 		}
 	}
+}
+
+// handOutMessages delivers the event or the messages that items begin with, and returns their number.
+func (p *part) handOutMessages(items []item) (n int) {
+	switch what := items[0].what.(type) {
+	case commands.Message:
+		n = sameChannel(items, what)
+		if p.admits(what.Channel) {
+			p.deliver(what.Channel, what.Shard, items[:n], nil)
+		}
+		return n
+	case commands.Event:
+		if p.admits(what.Key) {
+			p.deliverEvent(what)
+		}
+	case commands.SubkeyEvent:
+		if p.admits(what.Key) {
+			p.deliverSubkeys(what)
+		}
+	}
+	return 1
 }
 
 // sameChannel is how many of the first items are messages of one author on the same

@@ -267,16 +267,16 @@ func TestQueueIsBounded(t *testing.T) {
 				q.add("second", 1)
 				close(added)
 			}()
-			if items := q.take(); len(items) != 1 || items[0].what != "first" {
+			if items := q.take(func() {}); len(items) != 1 || items[0].what != "first" {
 				t.Errorf("%v: the second must wait", items)
 			}
-			if items := q.take(); len(items) != 1 || items[0].what != "second" {
+			if items := q.take(func() {}); len(items) != 1 || items[0].what != "second" {
 				t.Errorf("then %v", items)
 			}
 			<-added
 			q.close()
 			q.settle()
-			if items := q.take(); items != nil {
+			if items := q.take(func() {}); items != nil {
 				t.Errorf("after the end: %v", items)
 			}
 		})

@@ -53,6 +53,7 @@ type part struct {
 	queue *queue
 
 	misses misses
+	order  sequencer
 
 	mu       sync.Mutex // guards all below
 	topics   map[topicName]*topic
@@ -70,7 +71,7 @@ type topic struct {
 }
 
 func newPart(h *Hub, p *place, group int) *part {
-	return &part{
+	added := &part{
 		hub: h, place: p, group: group, queue: newQueue(),
 		topics: map[topicName]*topic{}, patterns: map[string]*topic{},
 		registrar: registrar{
@@ -78,6 +79,8 @@ func newPart(h *Hub, p *place, group int) *part {
 			inFlight: map[chan struct{}]struct{}{}, ctx: p.ctx,
 		},
 	}
+	added.order.part = added
+	return added
 }
 
 // start has the part hand out and register until the hub is closed; mu is held.

@@ -39,8 +39,9 @@ type executor struct {
 	reads   *caching.Reads
 	turn    *ordering.Turn
 
-	runaway runaway.Conn
-	loop    closedLoop
+	runaway  runaway.Conn
+	loop     closedLoop
+	messages commands.MessageOrder
 }
 
 // requestContext ends after the request timeout.

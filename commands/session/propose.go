@@ -165,6 +165,7 @@ func (x *executor) prepare(ctx context.Context, g shard.Group, sh *share, calls 
 		return x.encodeWithOrigin(g, wrapped)
 	}
 	header := commands.BatchHeader{Class: sh.class(), Deferrals: sh.deferrals, Budget: x.cfg.Budget()}
+	wrapped, header.WantsIndex = x.withMessageOrder(sh.group, calls, wrapped)
 	if sh.scripts > 0 {
 		return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, wrapped), 0, header.Append(nil)), nil)}
 	}
@@ -193,6 +194,7 @@ func (x *executor) accept(sh *share, replies [][]byte, err error) {
 		return
 	}
 	sh.outcome, sh.replies = commands.CutBatchReplies(sh.replies, replies[0])
+	x.recordMessages(sh.group, sh.calls[sh.from:][:len(sh.replies)], replies[0])
 	x.hold(sh, len(replies[0]))
 	if sh.outcome&commands.GrewData != 0 && x.cfg.CheckMemory != nil {
 		x.cfg.CheckMemory()

@@ -9,7 +9,7 @@ import (
 // A batch is one client's pipeline, or a part of it, as a single log command:
 //
 //	byte     0xff, which no plain command starts with
-//	byte     class
+//	byte     class, plus wantsIndex
 //	uvarint  deferrals
 //	uvarint  budget in KiB
 //	each     a command (EncodeCommand)
@@ -17,10 +17,14 @@ import (
 // Its reply has those of the commands that ran, which may be fewer:
 //
 //	byte     BatchOutcome
+//	8 bytes  with HasIndex: the log index, little-endian
 //	each     4 bytes of length, little-endian, then the reply
 //
 // Both are new in feature version 3.
-const batchMark = 0xff
+const (
+	batchMark  = 0xff
+	wantsIndex = 0x80
+)
 
 // MaxBatchHeader is the largest size of an encoded BatchHeader.
 const MaxBatchHeader = 2 + 2*binary.MaxVarintLen32
@@ -37,14 +41,19 @@ const (
 
 // BatchHeader is what the sender of a batch decides for all replicas.
 type BatchHeader struct {
-	Class     BatchClass
-	Deferrals int // how often apply has deferred it; the batch with the most runs first
-	Budget    int // bytes that each command may use
+	Class      BatchClass
+	Deferrals  int  // how often apply has deferred it; the batch with the most runs first
+	Budget     int  // bytes that each command may use
+	WantsIndex bool // see BatchIndex
 }
 
 // Append appends the header, which the commands follow.
 func (h BatchHeader) Append(dst []byte) []byte {
-	dst = binary.AppendUvarint(append(dst, batchMark, byte(h.Class)), uint64(h.Deferrals))
+	class := byte(h.Class)
+	if h.WantsIndex {
+		class |= wantsIndex
+	}
+	dst = binary.AppendUvarint(append(dst, batchMark, class), uint64(h.Deferrals))
 	return binary.AppendUvarint(dst, uint64(h.Budget>>10))
 }
 
@@ -61,7 +70,7 @@ func DecodeBatch(cmds [][]byte, batch []byte) (BatchHeader, [][]byte, error) {
 	if r.Err != nil {
 		return BatchHeader{}, nil, errBadCommand
 	}
-	return BatchHeader{BatchClass(batch[1]), int(deferrals), int(budget) << 10}, cmds, nil
+	return BatchHeader{BatchClass(batch[1] &^ wantsIndex), int(deferrals), int(budget) << 10, batch[1]&wantsIndex != 0}, cmds, nil
 }
 
 // nextCommand reads one encoded command.
@@ -81,11 +90,32 @@ type BatchOutcome byte
 const (
 	StoppedAtRead BatchOutcome = 1 << iota // the next command is a read with a large reply
 	GrewData                               // by so much that memory should be checked again
+	HasIndex                               // see BatchIndex
 )
+
+// AppendOutcome begins the reply to a batch that is applied at a log index.
+func (h BatchHeader) AppendOutcome(dst []byte, index uint64) []byte {
+	if !h.WantsIndex {
+		return append(dst, 0)
+	}
+	return binary.LittleEndian.AppendUint64(append(dst, byte(HasIndex)), index)
+}
+
+// BatchIndex returns the log index in a batch's reply, or 0 if the batch did not ask for it.
+func BatchIndex(reply []byte) uint64 {
+	if BatchOutcome(reply[0])&HasIndex == 0 {
+		return 0
+	}
+	return binary.LittleEndian.Uint64(reply[1:])
+}
 
 // CutBatchReplies appends the replies in a batch's reply to dst. They alias it.
 func CutBatchReplies(dst [][]byte, reply []byte) (BatchOutcome, [][]byte) {
-	for rest := reply[1:]; len(rest) > 0; {
+	rest := reply[1:]
+	if BatchOutcome(reply[0])&HasIndex != 0 {
+		rest = rest[8:]
+	}
+	for len(rest) > 0 {
 		end := 4 + binary.LittleEndian.Uint32(rest)
 		dst, rest = append(dst, rest[4:end]), rest[end:]
 	}
