@@ -63,7 +63,7 @@ func (tx *Tx) SetNoTouch(on bool) (was bool) {
 
 // peek is find without side effects.
 func (tx *Tx) peek(key string) (pos uint64, e *entry) {
-	pos = tx.s.position(key)
+	pos = tx.position(key)
 	if e = tx.db.keys.get(pos, key); e != nil && tx.expired(e) {
 		return pos, nil
 	}

@@ -62,7 +62,7 @@ func parseAttachment(text string) Attachment {
 }
 
 // ForeignLease is an effect: something was attached to a lease that has no key in Leases and had
-// no attachments. Another group keeps that lease, or it has ended.
+// no attachments, or slots are moving. Another group keeps that lease, or it has ended.
 type ForeignLease struct{ ID string }
 
 // UnderLease attaches what is written from now on to a lease, until UnderLease("").
@@ -117,9 +117,15 @@ func (as Attachments) RemoveWaiter(id, name string) {
 func (as Attachments) index(id string, a Attachment) {
 	leases := as.tx.On(Leases)
 	index, _ := leases.MakeSet(indexPrefix + id)
-	if index.Len() == 0 && leases.find(id) == nil {
+	if (index.Len() == 0 || as.moving()) && leases.find(id) == nil {
 		leases.Emit(ForeignLease{strings.Clone(id)})
 	}
+	index.Add(a.encode())
+}
+
+// add is index without the effect.
+func (as Attachments) add(id string, a Attachment) {
+	index, _ := as.tx.On(Leases).MakeSet(indexPrefix + id)
 	index.Add(a.encode())
 }
 
@@ -132,7 +138,7 @@ func (as Attachments) unindex(id string, a Attachment) {
 
 // discard is Delete for a record or index, without expanding it.
 func (tx *Tx) discard(key string) {
-	pos := tx.s.position(key)
+	pos := tx.position(key)
 	if e := tx.db.keys.get(pos, key); e != nil {
 		tx.db.drop(pos, e)
 	}
@@ -141,6 +147,9 @@ func (tx *Tx) discard(key string) {
 // Count returns how many attachments a lease has.
 func (as Attachments) Count(id string) int {
 	index, _ := as.tx.On(Leases).SetOf(indexPrefix + id)
+	if as.filtered() {
+		return index.Len() - len(as.unserved(id))
+	}
 	return index.Len()
 }
 
@@ -154,6 +163,11 @@ func (as Attachments) Of(id string, limit int) (found []Attachment) {
 }
 
 func (as Attachments) each(id string, f func(Attachment) bool) {
+	filtered := as.filtered()
+	as.eachIndexed(id, func(a Attachment) bool { return filtered && !as.serves(a) || f(a) })
+}
+
+func (as Attachments) eachIndexed(id string, f func(Attachment) bool) {
 	if index := as.tx.On(Leases).find(indexPrefix + id); index != nil {
 		index.eachMember(func(text string) bool { return f(parseAttachment(text)) })
 	}
@@ -163,7 +177,7 @@ func (as Attachments) each(id string, f func(Attachment) bool) {
 func (as Attachments) ScanForeign(cursor uint64, count int, f func(id string)) (next uint64) {
 	leases := as.tx.On(Leases)
 	return leases.Scan(cursor, count, func(key string, _ Type) {
-		if id, ok := strings.CutPrefix(key, indexPrefix); ok && leases.db.keys.get(leases.s.position(id), id) == nil {
+		if id, ok := strings.CutPrefix(key, indexPrefix); ok && leases.db.keys.get(leases.position(id), id) == nil {
 			f(id)
 		}
 	})
@@ -182,7 +196,7 @@ func (s *Store) recordOf(db *database, key string) *entry {
 		return nil
 	}
 	key = prefix + key
-	return hidden.keys.get(s.position(key), key)
+	return hidden.keys.get(s.positionIn(hidden.number, key), key)
 }
 
 // detachKey detaches a key of a client's database and all that is in it.
@@ -217,15 +231,23 @@ func (tx *Tx) attachCopy(key string, all []leased) {
 
 func eachInRecord(db int, record *entry, f func(id string, a Attachment)) {
 	record.eachField(func(field, id string) bool {
-		f(id, Attachment{AttachmentKind(field[0]), db, record.name()[1:], field[1:]})
+		f(id, attachmentOf(db, record, field))
 		return true
 	})
+}
+
+func attachmentOf(db int, record *entry, field string) Attachment {
+	return Attachment{AttachmentKind(field[0]), db, record.name()[1:], field[1:]}
+}
+
+func isRecord(key string) bool {
+	return strings.HasPrefix(key, recordPrefix) || strings.HasPrefix(key, reservedRecordPrefix)
 }
 
 // eachAttachment visits the records among keys, which belong beside the client's database db.
 func eachAttachment(db int, keys *keyTrie, f func(id string, a Attachment)) {
 	keys.ascend(0, func(_ uint64, e *entry) bool {
-		if name := e.name(); strings.HasPrefix(name, recordPrefix) || strings.HasPrefix(name, reservedRecordPrefix) {
+		if isRecord(e.name()) {
 			eachInRecord(db, e, f)
 		}
 		return true

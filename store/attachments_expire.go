@@ -20,7 +20,7 @@ func (as Attachments) Expire(ids []string, fail func(waiters []string)) int {
 	as.expire(all)
 	as.tx.turn.ending = nil
 	for _, id := range ids {
-		as.tx.On(Leases).discard(indexPrefix + id)
+		as.dropIndex(id)
 	}
 	return len(all) + len(waiters)
 }

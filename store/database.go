@@ -12,7 +12,7 @@ type database struct {
 
 	// stale is 1<<n if the indexes may still have deadlines of the keys that were released from
 	// database n. It is node-local.
-	stale uint16
+	stale uint64
 }
 
 func newDatabase(number int) database {

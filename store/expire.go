@@ -51,7 +51,7 @@ func (s *Store) earliest() (first firstDeadline, leased bool) {
 			continue
 		}
 		for c := range numClocks {
-			if db.due[c].n > 0 {
+			if db.due[c].n > 0 && i != Leases { // see SetLeaseDeadline
 				consider(db, &db.due[c], c, false)
 			}
 			if db.lapses[c].n > 0 {

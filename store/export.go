@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"errors"
 
 	"coordd/internal/slots"
 )
@@ -54,8 +55,9 @@ const longString = 1 << 20
 
 // SlotExporter turns successive views of a store into chunks for Mover.Load.
 type SlotExporter struct {
-	slots slots.Set
-	sent  *[allDatabases]*keyNode // what the chunks so far add up to
+	slots   slots.Set
+	feature int                     // of the views
+	sent    *[allDatabases]*keyNode // what the chunks so far add up to
 
 	w     *encoder
 	chunk bytes.Buffer
@@ -82,8 +84,11 @@ func (x *SlotExporter) Export(f *Frozen, send func(chunk []byte) error) error {
 	x.send = send
 	released := f.slots.released
 	if x.sent == nil {
-		x.sent = new([allDatabases]*keyNode)
+		x.sent, x.feature = new([allDatabases]*keyNode), f.head.feature
 		x.clocks(&f.head, released)
+	}
+	if f.head.feature != x.feature { // the positions of hidden keys may have changed
+		return errors.New("the feature version changed during the copy")
 	}
 	for db := range f.keys {
 		switch {
@@ -91,6 +96,8 @@ func (x *SlotExporter) Export(f *Frozen, send func(chunk []byte) error) error {
 			x.database(db, released.dbs[db].keys.root)
 		case db < Databases:
 			x.database(db, selectSlots(f.keys[db].root, &x.slots))
+		case f.head.hiddenBySlot(db):
+			x.database(db, selectHidden(f.keys[db].root, &x.slots))
 		case db >= reserved && db < Fences:
 			x.database(db, f.reservedIn.selectFrom(&f.keys[db], &x.slots).root)
 		}

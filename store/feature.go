@@ -14,7 +14,12 @@ const (
 // SetFeatureVersion sets the version under which later entries run. A new Store has the
 // latest version; ReadFrom adopts the snapshot's. Only an empty store may be set to a
 // lower version. Writer only, between entries.
-func (s *Store) SetFeatureVersion(v int) { s.head.feature = v }
+func (s *Store) SetFeatureVersion(v int) {
+	old := s.head.feature
+	if s.head.feature = v; old < FeatureV3 && v >= FeatureV3 {
+		s.positionBySlot()
+	}
+}
 
 // FeatureVersion returns the feature version in effect.
 func (tx *Tx) FeatureVersion() int { return tx.s.head.feature }

@@ -5,7 +5,7 @@ import "math"
 // find is the entry of a key for reading, nil when it is absent or due. In an
 // entry of the log nothing is left in it that is due. A view cannot remove that,
 // so whoever reads sees to it that nothing is due (NextDeadline).
-func (tx *Tx) find(key string) *entry { return tx.findAt(tx.s.position(key), key) }
+func (tx *Tx) find(key string) *entry { return tx.findAt(tx.position(key), key) }
 
 // findAt is find for a key whose position is known.
 func (tx *Tx) findAt(pos uint64, key string) *entry {
@@ -24,7 +24,9 @@ func (tx *Tx) findAt(pos uint64, key string) *entry {
 }
 
 // expired tells whether a key's own deadline has come.
-func (tx *Tx) expired(e *entry) bool { return e.deadline != 0 && tx.s.head.reached(e.expiry()) }
+func (tx *Tx) expired(e *entry) bool {
+	return e.deadline != 0 && tx.db.number != Leases && tx.s.head.reached(e.expiry())
+}
 
 // leaseExpired reports whether e is a compact lock whose lease has expired.
 func (tx *Tx) leaseExpired(e *entry) bool {
@@ -40,7 +42,7 @@ func (tx *Tx) due(e *entry) bool {
 // seen by a Frozen; what changes it takes keys.ref. It is never compact.
 func (tx *Tx) live(key string) (pos uint64, e *entry) {
 	tx.mustWrite()
-	pos = tx.s.position(key)
+	pos = tx.position(key)
 	e = tx.expand(pos, tx.db.keys.get(pos, key))
 	switch {
 	case e == nil:
@@ -98,7 +100,7 @@ func (tx *Tx) Version(key string) uint64 {
 	if e := tx.find(key); e != nil {
 		return e.version
 	}
-	return tx.s.versionAbsent(tx.db, tx.s.position(key))
+	return tx.s.versionAbsent(tx.db, tx.position(key))
 }
 
 // Delete removes a key and tells whether it was there.

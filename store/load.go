@@ -33,6 +33,7 @@ func (m Mover) Load(chunk io.Reader) error {
 		}
 	}
 	l.close()
+	m.s.txs[0].Done() // for the index of attachments
 	return l.err
 }
 
@@ -44,10 +45,16 @@ func (l *loader) apply(code byte) {
 		l.raiseCounters()
 	case opFlush:
 		l.selectDatabase()
+		if l.db.isReserved() {
+			l.db.keys.ascend(0, func(_ uint64, e *entry) bool {
+				l.unindex(e)
+				return true
+			})
+		}
 		*l.db = newDatabase(l.db.number)
 	case opDelete:
 		l.selectDatabase()
-		l.take(l.string())
+		l.unindex(new(l.take(l.string())))
 	case opString:
 		e := l.keyHeader()
 		l.more(l.uint())
@@ -103,7 +110,7 @@ func (l *loader) raiseCounters() {
 
 func (l *loader) selectDatabase() {
 	n := l.uint()
-	l.demand(n < Databases || n >= reserved && n < Fences, "database does not move")
+	l.demand(n < Databases || n >= reserved && n < Fences || n < allDatabases && l.s.head.hiddenBySlot(int(n)), "database does not move")
 	l.db = &l.data.dbs[n%allDatabases]
 }
 
@@ -113,7 +120,11 @@ func (l *loader) keyHeader() entry {
 	deadline, stamp := l.int(), Stamp(l.int())
 	e := entry{meta: uint32(stamp.shifted(l.data.shift[LogClock]))}
 	e.setAbsolute(l.bool())
-	e.deadline, e.version = l.deadline(e.clock(), deadline), l.uint()
+	clock := e.clock()
+	if l.db.number == Leases {
+		clock = LeaseClock
+	}
+	e.deadline, e.version = l.deadline(clock, deadline), l.uint()
 	e.keyLen = uint32(len(l.bytes(l.uint())))
 	l.s.head.changes = max(l.s.head.changes, e.version)
 	return e
@@ -133,7 +144,7 @@ func (s Stamp) shifted(ms int64) Stamp {
 
 // take removes a key, and returns its entry or the zero value.
 func (l *loader) take(key string) (old entry) {
-	l.pos = l.s.position(key)
+	l.pos = l.s.positionIn(l.db.number, key)
 	l.demand(l.db.number >= Databases || l.data.slots.Has(slotAt(l.pos)), "key outside the moving slots")
 	if e := l.db.keys.get(l.pos, key); e != nil {
 		old = *e
@@ -148,6 +159,7 @@ func (l *loader) open() {
 	kind, empty, old := Type(l.byte()), l.bool(), l.take(e.text)
 	switch {
 	case empty:
+		l.unindex(&old)
 		e.obj = newObject(kind)
 	case old.kind() != kind:
 	case old.obj == nil: // a snapshot does not keep pages

@@ -64,11 +64,16 @@ func (l *loader) editSet(c *Set, code byte) bool {
 func (l *loader) editHash(c *Hash, code byte) bool {
 	switch code {
 	case opForm:
+		l.unindex(&l.e)
 		c.large, c.list, c.table = l.bool(), nil, dict[string]{}
 	case opPut:
-		c.put(l.string(), l.string())
+		field, value := l.string(), l.string()
+		l.reindex(c, field, value)
+		c.put(field, value)
 	case opRemove:
-		c.remove(l.string())
+		field := l.string()
+		l.reindex(c, field, "")
+		c.remove(field)
 	default:
 		return code == opDeadline && l.editNotes(c.noted(), code)
 	}

@@ -24,6 +24,9 @@ func (m Mover) Restrict(set slots.Set) {
 
 // Stage prepares to Load slots that are not served, and discards what was staged before.
 func (m Mover) Stage(set slots.Set) {
+	if m.s.slots.staged != nil {
+		m.Discard()
+	}
 	m.s.slots.staged = newSlotData(set)
 	m.s.slots.staged.began = m.s.head.now
 	m.s.deadlinesChanged()
@@ -32,30 +35,44 @@ func (m Mover) Stage(set slots.Set) {
 // Discard drops the staged data.
 func (m Mover) Discard() {
 	m.s.slots.staged = nil
+	if m.s.head.feature >= FeatureV3 {
+		m.s.txs[0].Attachments().unindexUnserved()
+	}
 	m.s.deadlinesChanged()
 }
 
-// leaseGrace is how long (ms) leases keep running while no store serves their slot.
+// leaseGrace is how long (ms) locks and the like keep running while no store serves their slot.
 const leaseGrace = 500
 
-// Activate serves the staged slots. Their leases could not be renewed since the release,
-// so a long pause counts as an outage, which extends every lease in the store.
+// Activate serves the staged slots. Their locks could not be renewed since the release,
+// so a long pause counts as an outage, which extends everything on the store's lease clock.
+// If keys of Leases are among them, all of the pause does, so that they keep their time left.
 func (m Mover) Activate() {
 	s, staged := m.s, m.s.slots.staged
-	if outage := s.head.reading(LeaseClock) - staged.lease - leaseGrace; outage > 0 {
-		s.head.offsets[LeaseClock] -= outage
-		s.nextOffsets[LeaseClock] -= outage
+	if staged.hasLeases() {
+		m.countOutage(staged.lease)
+	} else {
+		m.countOutage(staged.lease + leaseGrace)
 	}
 	s.slots.staged = nil
+	if s.head.feature < FeatureV3 {
+		s.indexAttachments(staged, s.txs[0].Attachments().index)
+	}
 	m.serve(staged)
+}
+
+func (d *slotData) hasLeases() bool { return d.dbs[Leases].keys.len() > 0 }
+
+// countOutage sets the lease clock back to a reading that it has passed.
+func (m Mover) countOutage(since int64) {
+	if outage := m.s.head.reading(LeaseClock) - since; outage > 0 {
+		m.s.head.offsets[LeaseClock] -= outage
+		m.s.nextOffsets[LeaseClock] -= outage
+	}
 }
 
 func (m Mover) serve(data *slotData) {
 	s := m.s
-	for i := range Databases {
-		eachAttachment(i, &data.dbs[reserved+i].keys, s.txs[0].Attachments().index)
-	}
-	s.txs[0].Done()
 	for i := range s.dbs {
 		s.merge(&s.dbs[i], &data.dbs[i])
 	}
@@ -68,13 +85,20 @@ func (m Mover) serve(data *slotData) {
 func (m Mover) Release(set slots.Set) {
 	s, released := m.s, newSlotData(set)
 	released.lease = s.head.reading(LeaseClock)
-	for i := range Databases {
-		released.dbs[i].keys = s.dbs[i].cut(&set)
-		released.dbs[reserved+i].keys = s.cutReserved(&s.dbs[reserved+i], &set)
+	for i := range s.dbs {
+		switch db := &s.dbs[i]; {
+		case i < Databases:
+			released.dbs[i].keys = db.cut(&set)
+		case s.head.hiddenBySlot(i):
+			released.dbs[i].keys = db.cutHidden(&set)
+		case db.isReserved():
+			released.dbs[i].keys = s.cutReserved(db, &set)
+		}
 		s.dbs[i].stale = 1 << i
-		eachAttachment(i, &released.dbs[reserved+i].keys, s.txs[0].Attachments().unindex)
 	}
-	s.txs[0].Done()
+	if s.head.feature < FeatureV3 {
+		s.indexAttachments(released, s.txs[0].Attachments().unindex)
+	}
 	served := s.slots.served.Minus(set)
 	s.slots.served, s.slots.released = &served, released
 	s.deadlinesChanged()
@@ -91,23 +115,32 @@ func (m Mover) Reclaim() {
 		data.dbs[i].keys = sharedTrie(released.dbs[i].keys.root)
 		data.dbs[i].buildIndexes()
 	}
+	if released.hasLeases() {
+		m.countOutage(released.lease)
+	}
+	m.s.indexAttachments(data, m.s.txs[0].Attachments().index)
 	m.serve(data)
 }
 
 // The work of one Purge, in visited keys.
 const (
-	purgeBudget  = 1 << 15
-	deadlineCost = 16
+	purgeBudget    = 1 << 15
+	deadlineCost   = 16
+	attachmentCost = 64
 )
 
 // Purge does a bounded part of deleting the released keys, which is to remove their deadlines
-// from the indexes. Its cursor works like Scan's.
+// and attachments from the indexes. Its cursor works like Scan's.
 func (m Mover) Purge(cursor uint64) (next uint64) {
 	s, budget := m.s, purgeBudget
 	defer s.deadlinesChanged()
-	for db, from := cursor>>positionBits, cursor%(1<<positionBits); db < Databases; db, from = db+1, 0 {
+	defer s.txs[0].Done()
+	for db, from := cursor>>positionBits, cursor%(1<<positionBits); db < allDatabases; db, from = db+1, 0 {
+		if db >= Databases && !s.head.hiddenBySlot(int(db)) {
+			continue
+		}
 		indexes := &database{} // none are left after a flush or a restore
-		for i := range Databases {
+		for i := range s.dbs {
 			if s.dbs[i].stale == 1<<db {
 				indexes = &s.dbs[i]
 			}
@@ -122,6 +155,12 @@ func (m Mover) Purge(cursor uint64) (next uint64) {
 				budget -= deadlineCost
 				index.remove(ms, pos)
 			})
+			if s.dbs[db].isReserved() && isRecord(e.name()) {
+				eachInRecord(int(db-reserved), e, func(id string, a Attachment) {
+					budget -= attachmentCost
+					s.txs[0].Attachments().unindex(id, a)
+				})
+			}
 			return true
 		})
 		if next != 0 {
@@ -135,7 +174,8 @@ func (m Mover) Purge(cursor uint64) (next uint64) {
 // dropStale removes the earliest deadline if it belongs to a released key. Replicas differ
 // in which of those they still have, so it must not count as an expiry.
 func (s *Store) dropStale(first firstDeadline) bool {
-	if s.slots.released == nil || first.db.number >= Databases {
+	hidden := first.db.number >= Databases
+	if s.slots.released == nil || hidden && !s.head.hiddenBySlot(first.db.number) {
 		return false
 	}
 	index := &first.db.due[first.clock]
@@ -145,7 +185,7 @@ func (s *Store) dropStale(first firstDeadline) bool {
 	before := index.n
 	for index.n > 0 {
 		d := index.first()
-		if !s.slots.released.slots.Has(slotAt(d.pos)) || !s.head.reached(Expiry{first.clock, d.ms}) {
+		if !s.slots.isReleased(d.pos) || hidden && d.pos < groupKeysEnd || !s.head.reached(Expiry{first.clock, d.ms}) {
 			break
 		}
 		index.remove(d.ms, d.pos)

@@ -54,7 +54,7 @@ func (tx *Tx) MakeStream(key string) (*Stream, error) {
 func (tx *Tx) MakeLock(key string) (*Lock, error) { return open[*Lock](tx, key, newLock) }
 
 func read[C collection](tx *Tx, key string) (c C, err error) {
-	pos := tx.s.position(key)
+	pos := tx.position(key)
 	e := tx.findAt(pos, key)
 	if e == nil {
 		return c, nil

@@ -88,7 +88,7 @@ func (db *database) decode(d *decoder, s *Store, keep bool) {
 		if d.err != nil {
 			return
 		}
-		pos := s.position(e.name())
+		pos := s.positionIn(db.number, e.name())
 		inOrder := first || pos > lastPos || pos == lastPos && e.name() > last
 		d.demand(inOrder, "keys out of order")
 		d.demand(e.version <= s.head.changes, "version out of range")

@@ -43,6 +43,11 @@ func (st *slotState) clone() slotState {
 	return c
 }
 
+// isReleased reports whether a position is in a slot that is released and not yet purged.
+func (st *slotState) isReleased(pos uint64) bool {
+	return st.released != nil && st.released.slots.Has(slotAt(pos))
+}
+
 func slotAt(pos uint64) uint16 { return uint16(pos >> slotShift) }
 
 // SlotOf returns the hash slot of a key.
@@ -99,7 +104,7 @@ func (tx *Tx) keysInScope() *keyTrie {
 // OnReservedKey sets the function that maps a key of a Reserved database to the client's
 // key whose slot it moves with. Other keys stay where they are, except that the fields of
 // the hash named index are client keys, which a partial Flush or Swap includes. It must be
-// called before the first entry.
+// called before the first entry. From feature version 3 on, owner must agree with ItemsPrefix and TriesPrefix.
 func (s *Store) OnReservedKey(owner func(key string) (string, bool), index string) {
 	s.reservedIndex = index
 	s.reservedIn = func(key string, set *slots.Set) bool {

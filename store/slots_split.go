@@ -93,7 +93,7 @@ func (d *database) cut(set *slots.Set) keyTrie {
 // reservedFilter reports whether a key of a Reserved database moves with a set of slots.
 type reservedFilter func(key string, set *slots.Set) bool
 
-// selectFrom visits every key, since their positions are unrelated to those slots.
+// selectFrom visits every key, since before feature version 3 their positions are unrelated to those slots.
 func (in reservedFilter) selectFrom(keys *keyTrie, set *slots.Set) keyTrie {
 	selected := sharedTrie(nil)
 	keys.ascend(0, func(pos uint64, e *entry) bool {

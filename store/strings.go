@@ -30,7 +30,7 @@ func (tx *Tx) PutText(text string, keyLen int) bool {
 // setString takes the text of an entry. It walks to one that is there once.
 func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 	tx.mustWrite()
-	pos := tx.s.position(key)
+	pos := tx.position(key)
 	e := tx.db.keys.ref(pos, key)
 	if e != nil && (e.deadline != 0 || e.obj != nil) { // it may be due, or something in it
 		if _, e = tx.live(key); e != nil {

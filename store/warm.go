@@ -16,7 +16,7 @@ const WarmAtOnce = 16
 func (s *Store) Warm(db int, keys []string) (touched byte) {
 	var walks [WarmAtOnce]walk[entry, *entry]
 	for i, key := range keys {
-		pos := s.position(key)
+		pos := s.positionIn(db, key)
 		walks[i] = walk[entry, *entry]{s.dbs[db].keys.root, pos << rootShift, pos}
 	}
 	return warm(walks[:len(keys)])

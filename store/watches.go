@@ -1,5 +1,7 @@
 package store
 
+import "strings"
+
 // watchesKey, in Feeds, is a sorted set of watch names by when they expire.
 const watchesKey = "watches"
 
@@ -17,6 +19,13 @@ func (w Watch) Name() string {
 		kind = "p"
 	}
 	return kind + string(rune('a'+w.DB)) + w.Key
+}
+
+// Pinned reports whether all keys of the watch are in the slot of its Key: it is a key, or a
+// prefix with a hash tag.
+func (w Watch) Pinned() bool {
+	_, tagged, _ := strings.Cut(w.Key, "{")
+	return !w.Prefix || strings.IndexByte(tagged, '}') > 0
 }
 
 // ParseWatch is the inverse of Name.

@@ -10,17 +10,19 @@ import (
 // Keys in store.Feeds, beside those of the store. They are part of the snapshot format, and
 // numbers in them are 8 bytes, big-endian.
 //
-//	f<watch>  the floor: the history is complete after this revision
+//	f<watch>  the summary; up to feature version 2 only its floor
 //	h<watch>  list of records, oldest first: revision, number of events, lease clock, events
 //	oldest    sorted set of the watches that have records, by the time of their first
 //	bytes     the size of all records
+//	outbox    list of the pinned watches in released slots: name and summary of each
 //
 // A record without events is a gain of slots. It continues with their source and its revision.
 const (
 	floorPrefix   = "f"
-	historyPrefix = "h"
+	historyPrefix = store.HistoryPrefix
 	oldestKey     = "oldest"
 	bytesKey      = "bytes"
+	outboxKey     = "outbox"
 
 	recordHead     = 24
 	recordOverhead = 32 // in memory
@@ -70,6 +72,49 @@ func (h history) number(key string) uint64 {
 
 func (h history) floor(name string) uint64 { return h.number(floorPrefix + name) }
 
+// summary describes the records of a watch, so that a slot move need not visit them.
+type summary struct {
+	floor  uint64 // the history is complete after this revision
+	offset int64  // turns the times in records into this group's lease clock
+	size   int64
+}
+
+func (s summary) encode() string { return numbers(s.floor, uint64(s.offset), uint64(s.size)) }
+
+func parseSummary(text string) summary {
+	return summary{numberAt(text, 0), int64(numberAt(text, 1)), int64(numberAt(text, 2))}
+}
+
+func (h history) isV2() bool { return h.tx.FeatureVersion() < store.FeatureV3 }
+
+// summary returns the zero value at feature version 2.
+func (h history) summary(name string) summary {
+	if h.isV2() {
+		return summary{}
+	}
+	if text, _, _ := h.tx.Get(floorPrefix + name); len(text) > 8 {
+		return parseSummary(text)
+	}
+	return summary{floor: h.floor(name), size: h.measure(name)}
+}
+
+func (h history) setSummary(name string, s summary) {
+	if h.isV2() {
+		h.tx.Set(floorPrefix+name, numbers(s.floor))
+	} else {
+		h.tx.Set(floorPrefix+name, s.encode())
+	}
+}
+
+// measure adds up the sizes of a watch's records.
+func (h history) measure(name string) (size int64) {
+	h.after(name, 0, func(record string) bool {
+		size += sizeOf(record)
+		return true
+	})
+	return size
+}
+
 func (h history) list(key string) *store.List {
 	l, _ := h.tx.List(key)
 	return l
@@ -92,6 +137,10 @@ func (h history) keep(w store.Watch, floor uint64) {
 	if name := w.Name(); !h.exists(name) {
 		h.restart(name, floor)
 	}
+	h.renew(w)
+}
+
+func (h history) renew(w store.Watch) {
 	until := h.tx.LeaseTime() + 2*limitsOf(h.tx).retentionMillis()
 	h.tx.AddWatch(w, float64(until))
 	h.tx.SetAlarm(until)
@@ -100,16 +149,11 @@ func (h history) keep(w store.Watch, floor uint64) {
 // restart forgets the records of a watch.
 func (h history) restart(name string, floor uint64) {
 	if h.list(historyPrefix+name).Len() > 0 {
-		bytes := h.bytes()
-		h.after(name, 0, func(record string) bool {
-			bytes -= sizeOf(record)
-			return true
-		})
-		h.setBytes(bytes)
+		h.setBytes(h.bytes() - h.measure(name))
 		h.tx.Delete(historyPrefix + name)
-		h.fileOldest(name, nil)
+		h.fileOldest(name, nil, 0)
 	}
-	h.tx.Set(floorPrefix+name, numbers(floor))
+	h.setSummary(name, summary{floor: floor})
 }
 
 func (h history) drop(name string) {
@@ -130,11 +174,11 @@ func (h history) setBytes(n int64) {
 }
 
 // fileOldest follows a change of a watch's first record.
-func (h history) fileOldest(name string, records *store.List) {
+func (h history) fileOldest(name string, records *store.List, offset int64) {
 	if oldest, _ := h.tx.MakeZSet(oldestKey); records.Len() == 0 {
 		oldest.Remove(name)
 	} else {
-		oldest.Put(name, float64(int64(numberAt(records.At(0), timeField))))
+		oldest.Put(name, float64(int64(numberAt(records.At(0), timeField))+offset))
 	}
 }
 
@@ -155,9 +199,16 @@ func (h history) add(name, record string, limits Limits) {
 		h.restart(name, numberAt(record, revisionField))
 		return
 	}
+	s, stored := h.summary(name), record
+	if s.size += size; !h.isV2() {
+		h.setSummary(name, s)
+	}
+	if s.offset != 0 {
+		stored = shifted(record, -s.offset)
+	}
 	records, _ := h.tx.MakeList(historyPrefix + name)
-	if records.PushBack(record); records.Len() == 1 {
-		h.fileOldest(name, records)
+	if records.PushBack(stored); records.Len() == 1 {
+		h.fileOldest(name, records, s.offset)
 		h.tx.SetAlarm(max(int64(numberAt(record, timeField))+limits.retentionMillis(), h.tx.LeaseTime()+1))
 	}
 	// A backlog after the limit was lowered is left to maintain.
@@ -172,10 +223,11 @@ func (h history) add(name, record string, limits Limits) {
 // dropOldest removes the oldest record and returns its size.
 func (h history) dropOldest() (size int64) {
 	name, _, _ := h.oldest()
+	s := h.summary(name)
 	records, _ := h.tx.MakeList(historyPrefix + name)
 	record, _ := records.PopFront()
-	h.fileOldest(name, records)
-	h.tx.Set(floorPrefix+name, numbers(numberAt(record, revisionField)))
+	h.fileOldest(name, records, s.offset)
+	h.setSummary(name, summary{numberAt(record, revisionField), s.offset, s.size - sizeOf(record)})
 	return sizeOf(record)
 }
 

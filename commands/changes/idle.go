@@ -44,7 +44,7 @@ func (c cursor) withoutUnknown() *cursor {
 // new cursor waits for an election: without a position in the group, it would become invalid if
 // that got slots before the cursor's next use.
 func (r *reader) idleState(part int) (idle, down bool) {
-	if r.state == nil || pinned(r.watch) {
+	if r.state == nil || r.watch.Pinned() {
 		return false, false
 	}
 	s := r.state(part)
@@ -89,7 +89,7 @@ func (r *reader) findUnknown(ctx context.Context) (map[int]position, error) {
 		switch p, ok, err := fresh.fetchUnlessDown(ctx, part, new(commands.GroupSet)); {
 		case err != nil:
 			return nil, err
-		case p.slots > 0 || pinned(r.watch):
+		case p.slots > 0 || r.watch.Pinned():
 			return nil, refusal{errCompacted}
 		case ok:
 			found[part] = p.position

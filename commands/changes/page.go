@@ -68,7 +68,7 @@ func readPage(tx *store.Tx, args []string) resp.Reply {
 	switch {
 	case !isWatch || !isCursor || !isCount:
 		return errInternal
-	case pinned(w) && !tx.Owns(w.Key):
+	case w.Pinned() && !tx.Owns(w.Key):
 		return commands.WrongGroup()
 	}
 	r := pageReader{tx: tx.On(w.DB), watch: w, name: args[1], from: from, limit: int(count), whole: args[4] == "1"}
@@ -90,7 +90,7 @@ type pageReader struct {
 
 func (r *pageReader) read() {
 	tx, h := r.tx, historyOf(r.tx)
-	if r.position = r.from.at(0); !pinned(r.watch) {
+	if r.position = r.from.at(0); !r.watch.Pinned() {
 		r.position, r.slots, r.lastGain = r.from.at(tx.Group()), tx.OwnedSlots().Len(), tx.LastGain()
 	}
 	r.retention = limitsOf(tx).retentionMillis()
@@ -175,7 +175,7 @@ func (r *pageReader) nextKeys() (keys []string, next uint64) {
 			keys = append(keys, key)
 		}
 	}
-	if slot := r.tx.SlotOf(r.watch.Key); pinned(r.watch) {
+	if slot := r.tx.SlotOf(r.watch.Key); r.watch.Pinned() {
 		next = r.tx.ScanSlots(slot, slot, r.key, scanChunk, visit)
 	} else {
 		next = r.tx.Scan(r.key, scanChunk, visit)

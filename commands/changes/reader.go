@@ -44,7 +44,7 @@ func (r *reader) recheckAfter() time.Duration {
 
 // parts returns the number of positions in the cursor.
 func (r *reader) parts() int {
-	if pinned(r.watch) {
+	if r.watch.Pinned() {
 		return 1
 	}
 	return r.cluster.Map().Groups
@@ -52,7 +52,7 @@ func (r *reader) parts() int {
 
 // groupOf returns the group that has a position.
 func (r *reader) groupOf(m *shard.Map, part int) int {
-	if pinned(r.watch) {
+	if r.watch.Pinned() {
 		return m.Owner(ring.SlotOf(r.watch.Key))
 	}
 	return part
@@ -153,7 +153,7 @@ func (r *reader) start(ctx context.Context) error {
 		}
 		unmoved := func(a, b page) bool { return a.slots == b.slots && a.lastGain == b.lastGain }
 		switch {
-		case !pinned(r.watch) && owned != slots.Count:
+		case !r.watch.Pinned() && owned != slots.Count:
 			if err := r.cluster.AwaitMap(ctx, m); err != nil {
 				return err
 			}
@@ -202,7 +202,7 @@ func (r *reader) confirmHosted(ctx context.Context) (confirmed commands.GroupSet
 func (r *reader) startAt(pages []page) {
 	r.cursor.syncing = r.from == "0"
 	for part, p := range pages {
-		if r.cursor.syncing && (pinned(r.watch) || p.slots > 0) {
+		if r.cursor.syncing && (r.watch.Pinned() || p.slots > 0) {
 			p.phase = scanning
 		}
 		r.cursor.set(part, p.position)
@@ -250,7 +250,7 @@ func (r *reader) read(ctx context.Context) error {
 			return err
 		case !r.unfinished && !r.cursor.syncing, r.full():
 			return nil
-		case !r.unfinished && (pinned(r.watch) || owned == slots.Count):
+		case !r.unfinished && (r.watch.Pinned() || owned == slots.Count):
 			r.cursor.syncing = false
 			r.found.addSynced(slices.MaxFunc(r.cursor.withoutUnknown().groups, byRevision).revision)
 			return nil

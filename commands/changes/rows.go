@@ -6,7 +6,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/resp"
-	"coordd/ring"
 	"coordd/store"
 )
 
@@ -50,16 +49,13 @@ func keyOf(args []string) []int {
 	return nil
 }
 
-// pinned reports whether all keys of a watch are in the slot of its Key.
-func pinned(w store.Watch) bool { return !w.Prefix || ring.HashTag(w.Key) != w.Key }
-
 func watch(tx *store.Tx, args []string) resp.Reply {
 	w, ok := store.ParseWatch(args[1])
 	h := historyOf(tx)
 	switch {
 	case !ok:
 		return errInternal
-	case pinned(w) && !tx.Owns(w.Key):
+	case w.Pinned() && !tx.Owns(w.Key):
 		return commands.WrongGroup()
 	case tx.Watches().Len() >= maxWatches && !h.exists(args[1]):
 		return errManyWatches

@@ -64,6 +64,8 @@ func (f *Follower) Effects(group int, e *commands.Effects) {
 					w.ended = append(w.ended, ids...)
 				}
 			})
+		case commands.SlotsChanged: // the leases of attachments that arrived may have ended on the way
+			f.tell(func(index int, w *following) { w.missed = w.missed || index == group && effect.Gained.Len() > 0 })
 		case store.ForeignLease:
 			f.tell(func(index int, w *following) {
 				if index == group {

@@ -10,13 +10,16 @@ import (
 )
 
 // slotState moves each lease with the slot of its ID. Its TTL does not run in between. The store
-// moves attachments with their keys.
+// moves attachments with their keys and, from feature version 3 on, the leases too. The outbox is
+// empty then, unless the slots were released before.
 var slotState = commands.SlotState{Name: "leases", Release: releaseSlots, Export: exportOutbox, Import: importLeases, Purge: purgeOutbox}
 
 func releaseSlots(tx *store.Tx, set *slots.Set) {
-	leases := tx.On(store.Leases)
+	if !isV2(tx) {
+		return
+	}
+	leases, due := tx.On(store.Leases), dueV2(tx)
 	var moving []string
-	due, _ := leases.ZSet(dueKey)
 	due.Range(0, due.Len(), func(id string, _ float64) bool {
 		if set.Has(tx.SlotOf(id)) {
 			moving = append(moving, id)
@@ -47,6 +50,9 @@ func importLeases(tx *store.Tx, _ *slots.Set, data []string) {
 		left, _ := commands.ParseInt(f[2])
 		tx.On(store.Leases).Set(f[0], f[1])
 		schedule(tx, f[0], left)
+	}
+	if _, at := tx.FirstLease(); at != 0 {
+		tx.On(store.Leases).SetAlarm(max(at, tx.LeaseTime()+1))
 	}
 }
 

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"sync"
@@ -8,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -51,44 +53,77 @@ func (r Router) Confirm(ctx context.Context, id string, user commands.LeaseUser)
 func (r Router) Revoked(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(ctx, revokeWait)
 	defer cancel()
-	r.eachGroup(func(_ int, g shard.Group) {
-		if found, err := view(ctx, g, presentName, id); err == nil && len(found.Elems) > 0 {
-			_ = release(ctx, g, []string{id})
+	_, _ = r.everySlot(ctx, func(g shard.Group, set slots.Set) part {
+		p := viewSlots(ctx, g, set, presentName, id)
+		if len(p.reply.Elems) == 0 {
+			return p
 		}
+		if err := release(ctx, g, []string{id}); err != nil {
+			return part{err: err}
+		}
+		return viewSlots(ctx, g, p.covered, presentName, id) // slots may have left before the release
 	})
 }
 
 // CompleteInfo replaces the attachments in a reply of LEASE INFO by those of all groups.
 func (r Router) CompleteInfo(ctx context.Context, id string, info resp.Reply) (resp.Reply, error) {
-	var (
-		parts [ring.MaxGroups]resp.Reply
-		errs  [ring.MaxGroups]error
-	)
-	r.eachGroup(func(i int, g shard.Group) { parts[i], errs[i] = view(ctx, g, attachedName, id) })
+	replies, err := r.everySlot(ctx, func(g shard.Group, set slots.Set) part { return viewSlots(ctx, g, set, attachedName, id) })
+	if err != nil {
+		return resp.Reply{}, err
+	}
 	count, rows := resp.Int(0), []resp.Reply(nil)
-	for i, part := range parts {
-		if errs[i] != nil || part.IsError() {
-			return part, errs[i]
+	for _, reply := range replies {
+		if reply.IsError() {
+			return reply, nil
 		}
-		if len(part.Elems) > 0 {
-			count.Int, rows = count.Int+part.Elems[0].Int, append(rows, part.Elems[1].Elems...)
-		}
+		count.Int, rows = count.Int+reply.Elems[0].Int, append(rows, reply.Elems[1].Elems...)
 	}
 	last := len(info.Elems) - 1
 	info.Elems[last-2], info.Elems[last] = count, resp.Array(rows[:min(len(rows), maxListed)]...)
 	return info, nil
 }
 
-// eachGroup calls f for all groups with slots at once.
-func (r Router) eachGroup(f func(index int, g shard.Group)) {
-	var calls sync.WaitGroup
-	m := r.Cluster.Map()
-	for i := range m.Groups {
-		if m.Ring.SlotsOf(i+1).Len() > 0 {
-			calls.Go(func() { f(i, r.Cluster.Group(i)) })
+// part is a group's answer for some slots.
+type part struct {
+	covered slots.Set
+	reply   resp.Reply
+	err     error
+}
+
+// everySlot asks all groups for their slots at once, and returns replies that cover each slot once.
+// Slots that are moving are asked for again.
+func (r Router) everySlot(ctx context.Context, ask func(shard.Group, slots.Set) part) (replies []resp.Reply, err error) {
+	for left := slots.All(); err == nil; {
+		var calls sync.WaitGroup
+		m := r.Cluster.Map()
+		parts := make([]part, m.Groups)
+		for i := range parts {
+			if set := left.Intersect(m.Ring.SlotsOf(i + 1)); set.Len() > 0 {
+				calls.Go(func() { parts[i] = ask(r.Cluster.Group(i), set) })
+			}
 		}
+		calls.Wait()
+		for _, p := range parts {
+			if err = cmp.Or(err, p.err); p.covered.Len() > 0 {
+				left, replies = left.Minus(p.covered), append(replies, p.reply)
+			}
+		}
+		if err != nil || left.Len() == 0 {
+			break
+		}
+		err = r.Cluster.AwaitMap(ctx, m)
 	}
-	calls.Wait()
+	return replies, err
+}
+
+// viewSlots runs a read on those slots of a set that g serves.
+func viewSlots(ctx context.Context, g shard.Group, set slots.Set, args ...string) part {
+	wrapped, err := view(ctx, g, commands.InSlots(set, true, args)...)
+	covered, reply, _ := commands.Covered(wrapped)
+	if reply.IsError() {
+		covered = set
+	}
+	return part{covered, reply, err}
 }
 
 func view(ctx context.Context, g shard.Group, args ...string) (resp.Reply, error) {

@@ -10,7 +10,10 @@ import (
 
 // Keys in store.Leases, beside those of the store. They are part of the snapshot format.
 //
-//	<id>    the record, encoded like a command
+//	<id>    the record, encoded like a command; its deadline is store.Tx.LeaseDeadline
+//
+// Up to feature version 2, deadlines are kept apart and the store does not move records:
+//
 //	due     sorted set of IDs by deadline on the lease clock
 //	outbox  list of the leases in released slots: ID, record and time left of each
 const (
@@ -58,48 +61,61 @@ func find(tx *store.Tx, id string) (r record, ok bool) {
 
 // Count returns the number of leases that a group keeps.
 func Count(tx *store.Tx) int {
-	due, _ := tx.On(store.Leases).ZSet(dueKey)
-	return due.Len()
+	if isV2(tx) {
+		return dueV2(tx).Len()
+	}
+	return tx.CountLeases()
 }
 
 // schedule makes a lease end ms from now.
 func schedule(tx *store.Tx, id string, ms int64) {
 	leases, at := tx.On(store.Leases), tx.LeaseTime()+ms
-	due, _ := leases.MakeZSet(dueKey)
-	due.Put(id, float64(at))
+	if isV2(tx) {
+		due, _ := leases.MakeZSet(dueKey)
+		due.Put(id, float64(at))
+	} else {
+		tx.SetLeaseDeadline(id, at)
+	}
 	leases.SetAlarm(max(at, tx.LeaseTime()+1))
 }
 
 // timeLeft is 0 for a lease that waits for its turn to end. Until then it can be renewed.
 func timeLeft(tx *store.Tx, id string) int64 {
-	due, _ := tx.On(store.Leases).ZSet(dueKey)
-	at, _ := due.Score(id)
-	return max(0, int64(at)-tx.LeaseTime())
+	at := tx.LeaseDeadline(id)
+	if at == 0 {
+		score, _ := dueV2(tx).Score(id)
+		at = int64(score)
+	}
+	return max(0, at-tx.LeaseTime())
 }
 
 // forget deletes a lease's record and deadline.
 func forget(tx *store.Tx, id string) {
 	leases := tx.On(store.Leases)
-	leases.Delete(id)
-	due, _ := leases.MakeZSet(dueKey)
-	due.Remove(id)
+	if leases.Delete(id); isV2(tx) {
+		due, _ := leases.MakeZSet(dueKey)
+		due.Remove(id)
+	}
 }
 
 // expire ends a bounded number of the leases that are due.
 func (h *handlers) expire(tx *store.Tx) {
 	leases := tx.On(store.Leases)
-	if leases.Len() == 0 || leases.AlarmPending() {
+	if leases.Len() == 0 {
+		return
+	}
+	if upgrade(tx); leases.AlarmPending() {
 		return
 	}
 	for ended, attachments := 0, 0; ; {
-		ids, next := nextDue(tx)
-		switch {
-		case len(ids) == 0 && next != 0:
+		switch next := nextDeadline(tx); {
+		case next == 0:
+		case next > tx.LeaseTime():
 			leases.SetAlarm(next)
-		case len(ids) == 0:
 		case ended >= batchLeases || attachments >= batchAttachments:
 			leases.SetAlarm(tx.LeaseTime() + batchInterval)
 		default:
+			ids := takeDue(tx)
 			ended, attachments = ended+len(ids), attachments+h.end(tx, ids...)
 			continue
 		}
@@ -108,17 +124,31 @@ func (h *handlers) expire(tx *store.Tx) {
 	}
 }
 
-// nextDue returns the first few leases that are due or, if there are none, the next deadline or 0.
-func nextDue(tx *store.Tx) (ids []string, next int64) {
-	due, _ := tx.On(store.Leases).ZSet(dueKey)
-	ids = make([]string, 0, store.WarmAtOnce)
-	due.Range(0, min(due.Len(), store.WarmAtOnce), func(id string, at float64) bool {
-		if next = int64(at); next <= tx.LeaseTime() {
-			ids = append(ids, id)
+// nextDeadline returns the earliest deadline, or 0.
+func nextDeadline(tx *store.Tx) int64 {
+	if due := dueV2(tx); due.Len() > 0 {
+		_, at := due.At(0)
+		return int64(at)
+	}
+	_, at := tx.FirstLease()
+	return at
+}
+
+// takeDue returns the first few leases that are due, which the caller must end.
+func takeDue(tx *store.Tx) []string {
+	if isV2(tx) {
+		return firstDueV2(tx)
+	}
+	ids := make([]string, 0, store.WarmAtOnce)
+	for len(ids) < cap(ids) {
+		id, at := tx.FirstLease()
+		if at == 0 || at > tx.LeaseTime() {
+			break
 		}
-		return next <= tx.LeaseTime()
-	})
-	return ids, next
+		tx.SetLeaseDeadline(id, 0)
+		ids = append(ids, id)
+	}
+	return ids
 }
 
 // end ends leases that this group keeps, and returns how many attachments they had.

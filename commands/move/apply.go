@@ -246,6 +246,11 @@ func (s *step) release() error {
 			s.tx.Done()
 		}
 	}
+	for _, hook := range s.hooks {
+		if hook.Detach != nil {
+			hook.Detach(s.tx, &out.Slots)
+		}
+	}
 	s.tx.Mover().Release(out.Slots)
 	return nil
 }

@@ -6,12 +6,14 @@ import (
 )
 
 // SlotState moves a feature's hidden state along with slots. Clients of those slots wait for
-// all hooks but Purge. Each tx is on database 0.
+// all hooks but Purge, so large state belongs in the keys that store.Mover copies ahead. Each tx is on database 0.
 type SlotState struct {
 	// Name identifies the data in the log.
 	Name string
 	// Release, if set, runs once at the source, just before it stops serving the slots.
 	Release func(tx *store.Tx, set *slots.Set)
+	// Detach, if set, follows the Release of all hooks, and so sees the keys that those changed.
+	Detach func(tx *store.Tx, set *slots.Set)
 	// Export reads a view of the source between Release and Purge, perhaps more than once.
 	Export func(view *store.Tx, set *slots.Set) []string
 	// Import runs once at the destination, just after it starts serving the slots.

@@ -22,8 +22,8 @@ import (
 
 // Key prefixes in the companion database. They are part of the snapshot format.
 const (
-	itemsPrefix = "i" // hash of ticket to item
-	triesPrefix = "t" // hash of requeued value to delivery counts, latest first
+	itemsPrefix = store.ItemsPrefix // hash of ticket to item
+	triesPrefix = store.TriesPrefix // hash of requeued value to delivery counts, latest first
 )
 
 // ListOfItems returns the list whose reservations are under a key of the companion database.

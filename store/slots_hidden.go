@@ -1,0 +1,141 @@
+package store
+
+import (
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"coordd/internal/slots"
+)
+
+// From feature version 3 on, the Reserved databases, Leases and Feeds move like a client's
+// database. A key that belongs to a slot is positioned in that slot. The others belong to the
+// group. They are positioned below groupKeysEnd, which is the first half of slot 0.
+const groupKeysEnd = 1 << (slotShift - 1)
+
+// The prefixes of the hidden keys that move, beside leases and the records of attachments.
+const (
+	ItemsPrefix   = "i" // Reserved: followed by the key of a list
+	TriesPrefix   = "t" // likewise
+	HistoryPrefix = "h" // Feeds: followed by the name of a watch; moves if that is Pinned
+)
+
+// hiddenBySlot reports whether a database is one of those.
+func (h *head) hiddenBySlot(db int) bool {
+	return db >= reserved && (db < Fences || db == Leases || db == Feeds) && h.feature >= FeatureV3
+}
+
+func (tx *Tx) position(key string) uint64 { return tx.s.positionIn(tx.db.number, key) }
+
+// positionIn is position for any database.
+func (s *Store) positionIn(db int, key string) uint64 {
+	if !s.head.hiddenBySlot(db) {
+		return s.position(key)
+	}
+	hash := xxhash.Sum64String(key) >> (64 - slotShift)
+	owner, moves := ownerOf(db, key)
+	if !moves {
+		return hash >> 1
+	}
+	return max(uint64(s.slotOf(owner))<<slotShift, groupKeysEnd) | hash
+}
+
+// ownerOf returns the name whose slot a hidden key belongs to, if it has one.
+func ownerOf(db int, key string) (owner string, ok bool) {
+	switch db {
+	case Leases:
+		return key, key != "" && '0' <= key[0] && key[0] <= '9'
+	case Feeds:
+		name, isHistory := strings.CutPrefix(key, HistoryPrefix)
+		w, ok := ParseWatch(name)
+		return w.Key, isHistory && ok && w.Pinned()
+	}
+	if key, ok = recordOwner(key); ok {
+		return key, true
+	}
+	if list, ok := strings.CutPrefix(key, ItemsPrefix); ok {
+		return list, true
+	}
+	return strings.CutPrefix(key, TriesPrefix)
+}
+
+// splitGroupKeys divides a node on the path to groupKeysEnd, without changing it. shift is as in putIn.
+func splitGroupKeys(n *keyNode, shift uint) (ofGroup, ofSlots *keyNode) {
+	if n == nil {
+		return nil, nil
+	}
+	low, high := &keyNode{}, &keyNode{}
+	for i := range n.items {
+		it, part := &n.items[i], high
+		if it.pos < groupKeysEnd {
+			part = low
+		}
+		part.items = append(part.items, item[entry]{it.pos, it.v.load()})
+		part.count++
+	}
+	if n.kids != nil {
+		at := n.kid(uint64(groupKeysEnd) << shift)
+		low.kids, high.kids = make([]*keyNode, len(n.kids)), make([]*keyNode, len(n.kids))
+		copy(low.kids, n.kids[:at])
+		copy(high.kids[at:], n.kids[at:])
+		if shift < rootShift+wideBits { // further down, the boundary is between two kids
+			low.kids[at], high.kids[at] = splitGroupKeys(n.kids[at], shift+n.bits())
+		}
+		for _, kid := range low.kids {
+			if kid != nil {
+				low.count += kid.count
+			}
+		}
+		high.count = n.count - low.count
+	}
+	switch low.count {
+	case 0:
+		return nil, n
+	case n.count:
+		return n, nil
+	}
+	return low, high
+}
+
+// selectHidden is selectSlots for a hidden database.
+func selectHidden(root *keyNode, set *slots.Set) *keyNode {
+	_, ofSlots := splitGroupKeys(root, rootShift)
+	return selectSlots(ofSlots, set)
+}
+
+// cutHidden is cut for a hidden database.
+func (d *database) cutHidden(set *slots.Set) keyTrie {
+	ofGroup, ofSlots := splitGroupKeys(d.keys.root, rootShift)
+	d.keys = sharedTrie(ofSlots)
+	taken := d.cut(set)
+	d.keys.root = d.keys.union(d.keys.root, ofGroup, rootShift)
+	return taken
+}
+
+// positionBySlot converts the hidden databases when feature version 3 takes effect.
+func (s *Store) positionBySlot() {
+	convert := func(dbs *[allDatabases]database) {
+		for i := range dbs {
+			if !s.head.hiddenBySlot(i) {
+				continue
+			}
+			old := dbs[i].keys
+			dbs[i] = newDatabase(i)
+			old.ascend(0, func(_ uint64, e *entry) bool {
+				dbs[i].keys.put(s.positionIn(i, e.name()), e.name(), e.load())
+				return true
+			})
+			dbs[i].buildIndexes()
+		}
+	}
+	convert(&s.dbs)
+	if s.slots.released != nil {
+		released := *s.slots.released // views share it
+		convert(&released.dbs)
+		s.slots.released = &released
+	}
+	if staged := s.slots.staged; staged != nil {
+		convert(&staged.dbs)
+		s.indexAttachments(staged, s.txs[0].Attachments().add)
+	}
+}
