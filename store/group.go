@@ -32,5 +32,9 @@ func (tx *Tx) Owns(key string) bool { return tx.OwnedSlots().Has(tx.s.slotOf(key
 // HadInitialSlots reports whether the group had slots when the cluster was created.
 func (tx *Tx) HadInitialSlots() bool { return tx.s.group.initial != slots.Set{} }
 
+// Purging reports whether released keys are still to be purged. Until then, counts of deadlines
+// may include theirs.
+func (tx *Tx) Purging() bool { return tx.s.slots.released != nil }
+
 // LastGain returns the value of Changes when the group last gained slots, or 0.
 func (tx *Tx) LastGain() uint64 { return tx.s.slots.arrived }

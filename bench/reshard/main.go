@@ -24,7 +24,7 @@ type benchmark struct {
 }
 
 func main() {
-	const all = "resize,capacity,move,large-slot,redis"
+	const all = "resize,capacity,move,large-slot,leases,redis"
 	b := &benchmark{data: traffic.Dataset{Prefix: "account"}}
 	flag.StringVar(&b.coordd, "coordd", "./coordd", "coordd binary")
 	flag.IntVar(&b.data.Keys, "keys", 1_000_000, "number of string keys, with values of about 100 bytes")
@@ -37,7 +37,7 @@ func main() {
 		os.Exit(2)
 	}
 	measurements := map[string]func(cluster.T){
-		"resize": b.resize, "capacity": b.capacity, "move": b.move, "large-slot": b.largeSlot, "redis": b.redis,
+		"resize": b.resize, "capacity": b.capacity, "move": b.move, "large-slot": b.largeSlot, "leases": b.leases, "redis": b.redis,
 	}
 	for name := range strings.SplitSeq(*run, ",") {
 		if measurements[name] == nil {

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"coordd/integration/cluster"
 	"coordd/integration/traffic"
@@ -31,6 +35,30 @@ func (b *benchmark) largeSlot(t cluster.T) {
 	}
 	large.Write(t, c.Nodes[0].Addr)
 	b.moveUnderLoad(t, c, "all keys in one slot", 2, large, others)
+}
+
+// leases moves half of a group's leases, each with an attached key.
+func (b *benchmark) leases(t cluster.T) {
+	const leases, batch = 100_000, 1000
+	c, ctx, data := b.start(t, 3), context.Background(), traffic.Dataset{Prefix: "other", Keys: 1000}
+	client := redis.NewClient(&redis.Options{Addr: c.Nodes[0].Addr})
+	defer client.Close()
+	for range leases / batch {
+		grants, attach := client.Pipeline(), client.Pipeline()
+		for range batch {
+			grants.Do(ctx, "LEASE", "GRANT", time.Hour.Milliseconds())
+		}
+		granted, err := grants.Exec(ctx)
+		for _, reply := range granted {
+			id := reply.(*redis.Cmd).Val()
+			attach.Do(ctx, "LEASE", "DO", id, "SET", fmt.Sprint("leased", id), "v")
+		}
+		if _, attachErr := attach.Exec(ctx); err != nil || attachErr != nil {
+			t.Fatalf("granting leases: %v", errors.Join(err, attachErr))
+		}
+	}
+	data.Write(t, c.Nodes[0].Addr)
+	b.moveUnderLoad(t, c, "100,000 leases", 2, data, data)
 }
 
 // inLastGroup selects the keys that move when the ring grows by one to that many groups.

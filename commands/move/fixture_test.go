@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/changes"
+	"coordd/commands/lease"
 	"coordd/commands/script"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -37,13 +39,17 @@ type group struct {
 // moving has the slot of {m}, and not that of {s}.
 var moving = slots.Range(8000, slots.Count-1)
 
-func newWorld(t *testing.T) *world {
+func newWorld(t *testing.T) *world { return newWorldAt(t, store.LatestFeatureVersion) }
+
+func newWorldAt(t *testing.T, version int) *world {
 	w := &world{t: t, now: 1_000_000_000}
 	table := func() *commands.Table { return w.table }
 	scripts, err := script.Groups(script.Config{Table: table, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
 	w.must(err)
-	w.table = commands.NewTable(append(append(commands.DataGroups(), scripts...), Commands(table))...)
+	w.table = commands.NewTable(append(append(commands.DataGroups(), scripts...), changes.Commands(), lease.Commands(lease.Config{Table: table}), Commands(table))...)
 	w.a, w.b = w.group(0), w.group(70_000)
+	w.a.engine.SetFeatureVersion(version)
+	w.b.engine.SetFeatureVersion(version)
 	w.must(Init(t.Context(), w.a, slots.All()))
 	w.must(Init(t.Context(), w.b, slots.Set{}))
 	return w

@@ -35,7 +35,7 @@ func (s *Session) lease(r *run, spec *commands.Spec, args []string) {
 		r.answerWith(spec, args, refusal)
 	case blocks:
 		s.block(r, spec, args)
-	case spec.Is(trait.FollowsLease) && s.router.Groups > 1:
+	case spec.Is(trait.FollowsLease) && (s.router.Groups > 1 || spec.Flags&commands.Write == 0): // the map may be stale
 		s.followLease(r, spec, args)
 	default:
 		s.join(r, spec, args)

@@ -6,11 +6,8 @@ import (
 	"context"
 	"encoding/json"
 	"math"
-	"sync"
-	"time"
 
 	"coordd/commands"
-	"coordd/commands/admin"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"
@@ -20,8 +17,6 @@ import (
 const (
 	keyCountsCall = "key-counts"
 	slotKeysCall  = "slot-keys"
-
-	countTimeout = time.Second
 )
 
 // Reader reads from any group.
@@ -74,47 +69,6 @@ func serveJSON[Q, A any](raft *shards.Raft, query replicaQuery[Q, A]) raftfsm.Gr
 		}
 		return json.Marshal(answer)
 	}
-}
-
-func countKeys(_ context.Context, r shards.Replica, _ struct{}) (counts admin.Keyspace, _ error) {
-	for db := range counts {
-		c := &counts[db]
-		c.Subexpiry = r.Engine.KeysWithExpiringMembers(db)
-		if c.Keys, c.Expires = r.Engine.Keys(db); c.Expires > 0 {
-			c.TotalTTL = r.Engine.TotalTTL(db, r.Raft.Now())
-		}
-	}
-	return counts, nil
-}
-
-// Counts implements admin.Config.Keyspace. INFO must work during an outage, so groups
-// without a local replica or a reachable leader are left out. So are those that are replaying
-// their log, since a slow entry holds the engine's lock.
-func (k *Reader) Counts(groups commands.GroupSet) (total admin.Keyspace) {
-	ctx, cancel := context.WithTimeout(k.Running, countTimeout)
-	defer cancel()
-	parts := make([]admin.Keyspace, k.Topology.ActiveGroups())
-	var wg sync.WaitGroup
-	for id, part := range shards.ByID(parts) {
-		count := func() { *part, _ = askReplica(ctx, k.Raft, id, keyCountsCall, countKeys, struct{}{}) }
-		switch r, hosted := k.Raft.Replica(id); {
-		case !shards.Set(groups).Has(id), hosted && r.Raft.Replaying():
-		case hosted:
-			count()
-		case k.Raft.HasLeader(id) || k.Topology.ExpectsLeader(id):
-			wg.Go(count)
-		}
-	}
-	wg.Wait()
-	for _, part := range parts {
-		for db, c := range part {
-			total[db].Keys += c.Keys
-			total[db].Expires += c.Expires
-			total[db].TotalTTL += c.TotalTTL
-			total[db].Subexpiry += c.Subexpiry
-		}
-	}
-	return total
 }
 
 type slotQuery struct {
