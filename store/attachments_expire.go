@@ -16,13 +16,29 @@ func (as Attachments) Expire(ids []string, fail func(waiters []string)) int {
 		all, _ = as.ofAll(ids) // reverting a waiter's command detaches what it took
 	}
 	as.tx.Done()
+	all, held := as.withoutHeld(all)
 	as.tx.turn.ending = ids
 	as.expire(all)
 	as.tx.turn.ending = nil
 	for _, id := range ids {
 		as.dropIndex(id)
 	}
+	for _, a := range held { // Unhold reports their leases as foreign, which has them ended again
+		as.add(as.LeaseOf(a), a)
+		as.tx.Done()
+	}
 	return len(all) + len(waiters)
+}
+
+func (as Attachments) withoutHeld(all []Attachment) (free, held []Attachment) {
+	free = slices.DeleteFunc(all, func(a Attachment) bool {
+		isHeld := as.tx.s.isHeld(&as.tx.s.dbs[a.database()], a.Key)
+		if isHeld {
+			held = append(held, a)
+		}
+		return isHeld
+	})
+	return free, held
 }
 
 func (as Attachments) ofAll(ids []string) (all []Attachment, waiters []string) {

@@ -40,6 +40,9 @@ func (m *Meter) Candidates(tx *Tx, rank, n int, volatileOnly bool, f func(Candid
 
 // Evict deletes a key if it is still evictable, and reports whether it did.
 func (tx *Tx) Evict(key string, volatileOnly bool) bool {
+	if tx.Held(key) {
+		return false
+	}
 	pos, e := tx.live(key)
 	if e == nil || !e.evictable(volatileOnly) || tx.Attachments().AnyIn(key) {
 		return false

@@ -10,7 +10,7 @@ func (s *Store) expire() {
 		}
 		first, _ := s.earliest()
 		db := first.db
-		if db == nil || first.ms > s.head.now || s.dropStale(first) { // next was a released key's
+		if db == nil || first.ms > s.head.now || s.dropStale(first) || s.suspendHeld(first) { // next was a released or held key's
 			s.deadlinesChanged()
 			continue
 		}

@@ -29,6 +29,9 @@ func (tx *Tx) OwnedSlots() *slots.Set {
 // Owns reports whether a key is in OwnedSlots.
 func (tx *Tx) Owns(key string) bool { return tx.OwnedSlots().Has(tx.s.slotOf(key)) }
 
+// OwnsAll reports whether OwnedSlots is every slot.
+func (tx *Tx) OwnsAll() bool { return *tx.OwnedSlots() == slots.All() }
+
 // HadInitialSlots reports whether the group had slots when the cluster was created.
 func (tx *Tx) HadInitialSlots() bool { return tx.s.group.initial != slots.Set{} }
 

@@ -10,7 +10,7 @@ func (tx *Tx) find(key string) *entry { return tx.findAt(tx.position(key), key) 
 // findAt is find for a key whose position is known.
 func (tx *Tx) findAt(pos uint64, key string) *entry {
 	e := tx.db.keys.get(pos, key)
-	if tx.turn.writes && e != nil && (tx.lapsing(e) || tx.leaseExpired(e)) && !tx.expired(e) {
+	if tx.turn.writes && e != nil && (tx.lapsing(e) || tx.leaseExpired(e)) && !tx.expired(e) && !tx.s.isHeld(tx.db, key) {
 		e, _ = tx.lapse(pos, tx.expand(pos, e), math.MaxInt)
 	}
 	if e == nil || tx.due(e) {

@@ -24,6 +24,12 @@ type loader struct {
 func (m Mover) Load(chunk io.Reader) error {
 	m.s.absorbDeadlines(chunkOps / 2) // keeps up with a series of moves into an idle store
 	l := loader{decoder: newDecoder(chunk), s: m.s, data: m.s.slots.staged}
+	l.chunk()
+	m.s.txs[0].Done() // for the index of attachments
+	return l.err
+}
+
+func (l *loader) chunk() {
 	for code := l.byte(); code != opEnd && l.err == nil; code = l.byte() {
 		if code <= opOpen {
 			l.close()
@@ -33,8 +39,6 @@ func (m Mover) Load(chunk io.Reader) error {
 		}
 	}
 	l.close()
-	m.s.txs[0].Done() // for the index of attachments
-	return l.err
 }
 
 func (l *loader) apply(code byte) {

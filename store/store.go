@@ -25,8 +25,11 @@ const (
 	Feeds   = Fences + 2           // watches and their history
 	Once    = Fences + 3           // the sessions of ONCE; empty below feature version 3
 
+	Holds        = Fences + 4 // the keys that transactions across groups hold; see Hold
+	Transactions = Fences + 5 // the records of those transactions, and their wait queues
+
 	reserved     = Databases + 2
-	allDatabases = Once + 1
+	allDatabases = Transactions + 1
 )
 
 // MaxExpirePerEntry bounds what one Begin ends because it is due: keys, members
@@ -61,7 +64,8 @@ type Store struct {
 
 	onReturn func(tx *Tx, key, field, value string)
 	onLoss   func(tx *Tx, list string)
-	attached any // see Attach
+	onNeed   func(Need) // only in a Scratch
+	attached any        // see Attach
 
 	// The writer's transaction, kept for the next one.
 	turn turn

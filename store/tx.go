@@ -56,8 +56,8 @@ type opened struct {
 	obj *object
 }
 
-// On is the same transaction on another database: 0..Databases-1, System,
-// Waiting, Fences, Leases, Feeds or Once.
+// On is the same transaction on another database: 0..Databases-1, or a hidden one
+// such as System.
 func (tx *Tx) On(db int) *Tx {
 	if tx.turn.writes {
 		return &tx.s.txs[db]
@@ -151,6 +151,9 @@ func (tx *Tx) nextVersion() uint64 {
 	tx.s.head.changes++
 	return tx.s.head.changes
 }
+
+// IsWriter reports whether tx belongs to an entry of the log, and not to a view.
+func (tx *Tx) IsWriter() bool { return tx.turn.writes }
 
 // mustWrite stops a handler that writes in a view: nodes would part.
 func (tx *Tx) mustWrite() {

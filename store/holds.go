@@ -1,0 +1,201 @@
+package store
+
+import ()
+
+// A transaction across groups holds its keys from its first step in a group to its last. Nothing
+// changes a held key: callers refuse commands on it (Use), and the store neither expires nor evicts
+// it, nor ends its attachments. A hold covers the keys of that name in all databases.
+//
+// Holds has a string for each held key, with what Defer has added.
+
+// Use reports whether the running command may use a key, which it may unless that is held. In a
+// Scratch it also records that the command needs the key.
+func (tx *Tx) Use(key string) bool {
+	tx.Need(NeedsKey, key)
+	return !tx.Held(key)
+}
+
+// Guarded reports whether Use needs to be called.
+func (tx *Tx) Guarded() bool { return tx.AnyHeld() || tx.IsScratch() }
+
+// AnyHeld reports whether any key is held.
+func (tx *Tx) AnyHeld() bool { return tx.s.dbs[Holds].keys.len() > 0 }
+
+// Held reports whether a key is held.
+func (tx *Tx) Held(key string) bool {
+	return tx.AnyHeld() && tx.s.dbs[Holds].keys.get(tx.s.position(key), key) != nil
+}
+
+// Hold holds a key. It requires FeatureV3.
+func (tx *Tx) Hold(key string) {
+	if !tx.Held(key) {
+		tx.On(Holds).Set(key, "")
+	}
+}
+
+// Deferred returns the text that Defer has collected for a held key.
+func (tx *Tx) Deferred(key string) string {
+	text, _, _ := tx.On(Holds).Get(key)
+	return text
+}
+
+// Defer appends to the text that Unhold returns for a held key.
+func (tx *Tx) Defer(key, text string) { tx.On(Holds).Set(key, tx.Deferred(key)+text) }
+
+// Unhold ends the hold on a key. What is due in it expires with the next entry, or when a command
+// looks it up outside AsOf.
+func (tx *Tx) Unhold(key string) (deferred string) {
+	deferred = tx.Deferred(key)
+	tx.On(Holds).Delete(key)
+	for db := range Databases {
+		if tx.s.dbs[db].keys.len()+tx.s.dbs[reserved+db].keys.len() == 0 {
+			continue
+		}
+		for _, part := range tx.On(db).partsOf(key) {
+			part.resume()
+		}
+	}
+	return deferred
+}
+
+// LogTime returns the log time (ms) of the entry, for AsOf.
+func (tx *Tx) LogTime() int64 { return tx.turn.now }
+
+// AsOf runs f such that nothing counts as expired whose deadline is after an earlier log time.
+func (tx *Tx) AsOf(logTime int64, f func()) {
+	now := tx.s.head.now
+	tx.s.head.now = min(now, logTime)
+	f()
+	tx.Done()
+	tx.s.head.now = now
+}
+
+// keyPart is a client's key, or a key of the Reserved database that belongs to it.
+type keyPart struct {
+	*Tx
+	key      string
+	isRecord bool // of attachments
+}
+
+// partsOf returns all that makes up a key. The key itself is last, because looking up its
+// reservations may return items to it.
+func (tx *Tx) partsOf(key string) []keyPart {
+	hidden := tx.Reserved()
+	if hidden.db.keys.len() == 0 {
+		return []keyPart{{tx, key, false}}
+	}
+	return tx.allPartsOf(key)
+}
+
+// allPartsOf is partsOf with those that cannot exist now.
+func (tx *Tx) allPartsOf(key string) (parts []keyPart) {
+	hidden := tx.Reserved()
+	for _, prefix := range []string{ItemsPrefix, TriesPrefix} {
+		parts = append(parts, keyPart{hidden, prefix + key, false}, keyPart{hidden, reservedRecordPrefix + prefix + key, true})
+	}
+	return append(parts, keyPart{hidden, recordPrefix + key, true}, keyPart{tx, key, false})
+}
+
+// resume does for an unheld part what was put off.
+func (p keyPart) resume() {
+	pos := p.position(p.key)
+	e := p.db.keys.get(pos, p.key)
+	switch {
+	case e == nil:
+	case p.isRecord:
+		e.eachField(func(_, id string) bool {
+			if p.On(Leases).find(id) == nil { // it may have ended meanwhile
+				p.Emit(ForeignLease{id})
+			}
+			return true
+		})
+	case e.deadline != 0 || e.obj != nil && (e.obj.notes != nil || e.kind() == LockType):
+		p.db.eachDeadlineAt(pos, (*deadlines).remove)
+		p.db.eachDeadlineAt(pos, (*deadlines).add)
+		p.turn.timed = true
+	}
+}
+
+// isHeld reports whether a key of db is a part of a held key.
+func (s *Store) isHeld(db *database, key string) bool {
+	ofClient := db.number < Databases
+	if db.isReserved() {
+		key, ofClient = ownerOf(db.number, key)
+	}
+	return ofClient && s.txs[0].Held(key)
+}
+
+// suspendHeld takes the earliest deadline out of the index if it is that of a held key, until Unhold.
+// A replica that has loaded a snapshot does so again, so it must not count as an expiry.
+func (s *Store) suspendHeld(first firstDeadline) (held bool) {
+	if !s.txs[0].AnyHeld() {
+		return false
+	}
+	index := &first.db.due[first.clock]
+	if first.inside {
+		index = &first.db.lapses[first.clock]
+	}
+	pos := index.first().pos
+	first.db.keys.ascend(pos, func(at uint64, e *entry) bool {
+		held = at == pos && s.isHeld(first.db, e.name())
+		return at == pos && !held
+	})
+	if held {
+		first.db.eachDeadlineAt(pos, (*deadlines).remove)
+	}
+	return held
+}
+
+// eachDeadlineAt is eachDeadline for all keys at a position, which the indexes cannot tell apart.
+func (d *database) eachDeadlineAt(pos uint64, f func(index *deadlines, ms int64, pos uint64)) {
+	d.keys.ascend(pos, func(at uint64, e *entry) bool {
+		if at == pos {
+			d.eachDeadline(pos, e, f)
+		}
+		return at == pos
+	})
+}
+
+// expiring is a collection whose members can have deadlines.
+type expiring interface {
+	MemberExpiry(m string) Expiry
+	SetMemberExpiry(m string, e Expiry)
+}
+
+// leaseOf finds a lock holder, member or reservation of a key that has a deadline on the lease clock.
+func (tx *Tx) leaseOf(key, member string) (in keyPart, at int64) {
+	for _, part := range tx.partsOf(key) {
+		if e := part.db.keys.get(part.position(part.key), part.key); e != nil && e.obj != nil {
+			if c, ok := e.collection().self.(expiring); ok && c.MemberExpiry(member).Clock == LeaseClock && c.MemberExpiry(member).At != 0 {
+				return part, c.MemberExpiry(member).At
+			}
+		}
+	}
+	return in, 0
+}
+
+// HasLease reports whether a lock holder, member or reservation of a key has a deadline on the lease clock.
+func (tx *Tx) HasLease(key, member string) bool {
+	_, at := tx.leaseOf(key, member)
+	return at != 0
+}
+
+// ExtendLease makes such a deadline, if it has not expired, at least ms away.
+func (tx *Tx) ExtendLease(key, member string, ms int64) {
+	part, at := tx.leaseOf(key, member)
+	if at == 0 || at >= tx.LeaseTime()+ms || tx.s.head.reached(Expiry{LeaseClock, at}) {
+		return
+	}
+	if pos, e := part.live(part.key); e != nil {
+		o := part.own(pos, e)
+		part.markOpen(pos, e.name(), o)
+		o.self.(expiring).SetMemberExpiry(member, Expiry{LeaseClock, tx.LeaseTime() + ms})
+	}
+}
+
+// DropTransactions removes Transactions from a view in which no key is held.
+func (f *Frozen) DropTransactions() {
+	if f.keys[Holds].len() == 0 {
+		f.keys[Transactions] = newDatabase(Transactions).keys
+	}
+}

@@ -1,0 +1,287 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"math"
+	"strings"
+
+	"coordd/internal/slots"
+)
+
+// A command on the keys of several stores runs in a Scratch, on copies. ExportKey makes a copy,
+// Scratch.Patch returns what the command has changed, and PatchKey applies that to the original.
+//
+// Copy and patch have one form: how to shift the deadlines of the lease and log clocks, a bit for
+// each of allPartsOf that follows, and chunks of a SlotExporter.
+
+// NeedKind is a kind of state that a command in a Scratch needs from another store.
+type NeedKind byte
+
+// The kinds. The values are in logs.
+const (
+	NeedsKey      NeedKind = 'k'
+	NeedsChannel  NeedKind = 'c' // its number of subscribers
+	NeedsLease    NeedKind = 'l'
+	NeedsScript   NeedKind = 's' // by digest
+	NeedsFunction NeedKind = 'f'
+	NeedsSettings NeedKind = 'g' // of a group; it has no name
+)
+
+// Need names such state.
+type Need struct {
+	Kind NeedKind
+	DB   int
+	Name string
+}
+
+// Need tells a Scratch that the running command depends on some state. Other stores ignore it.
+func (tx *Tx) Need(kind NeedKind, name string) {
+	if tx.s.onNeed != nil {
+		tx.s.onNeed(Need{kind, tx.db.number, name})
+	}
+}
+
+// IsScratch reports whether the store is a Scratch.
+func (tx *Tx) IsScratch() bool { return tx.s.onNeed != nil }
+
+// Scratch is a temporary store, all of whose clocks show wall time.
+type Scratch struct {
+	*Store
+	shifts map[DBKey]clockShift // by which each key was imported
+	before *Frozen
+}
+
+type clockShift struct{ lease, log int64 }
+
+// NewScratch returns an empty Scratch. The name given to need may alias a command's arguments.
+func NewScratch(slotOf func(key string) uint16, need func(Need)) *Scratch {
+	s := New(slotOf)
+	s.onNeed = need
+	return &Scratch{Store: s, shifts: map[DBKey]clockShift{}}
+}
+
+// ExportKey returns a copy of a key with its reservations and attachments, or false if that has
+// more than limit bytes. All replicas return the same.
+func (tx *Tx) ExportKey(key string, limit int) (data string, ok bool) {
+	const mostOverhead = 16 // of memory over the encoding; a huge key is refused without a visit
+	offsets := &tx.s.head.offsets
+	w := newKeyWriter(clockShift{offsets[WallClock] - offsets[LeaseClock], offsets[WallClock]}, limit)
+	for i, part := range tx.allPartsOf(key) {
+		if part.Memory(part.key, 8) > mostOverhead*int64(limit) {
+			return "", false
+		}
+		if e := part.find(part.key); e != nil {
+			w.write(i, part, nil, e)
+		}
+	}
+	return w.finish()
+}
+
+// Import adds the result of ExportKey, in an entry before Mark.
+func (s *Scratch) Import(db int, key, data string) (err error) {
+	s.shifts[DBKey{db, key}], err = s.txs[db].load(key, data, false)
+	return err
+}
+
+// Mark ends the imports. Patch is relative to this state.
+func (s *Scratch) Mark() { s.before = s.Freeze() }
+
+// Patch returns how a key has changed since Mark, or "". ok is false if that takes more than limit
+// bytes. A key that was touched has changed even if it is absent as before.
+func (s *Scratch) Patch(db int, key string, touched bool, limit int) (patch string, ok bool) {
+	shift := s.shifts[DBKey{db, key}]
+	w := newKeyWriter(clockShift{-shift.lease, -shift.log}, limit)
+	for i, part := range s.txs[db].allPartsOf(key) {
+		pos := part.position(part.key)
+		old, e := s.before.keys[part.db.number].get(pos, part.key), part.db.keys.get(pos, part.key)
+		switch {
+		case old == nil && e == nil && !(touched && part.db.number == db):
+		case old == nil || e == nil || old.version != e.version || old.obj != e.obj: // PICK and consumer groups change no version
+			w.write(i, part, old, e)
+		}
+	}
+	if w.parts == 0 {
+		return "", true
+	}
+	return w.finish()
+}
+
+// PatchKey applies a result of Scratch.Patch to the key that was exported, which must not have
+// changed since. Watches and WATCH see it as a write.
+func (tx *Tx) PatchKey(key, patch string) error {
+	before := tx.s.head.changes
+	_, err := tx.load(key, patch, true)
+	tx.NoteWrite(key, before)
+	return err
+}
+
+// DrawTokens makes all further tokens larger than last, which a Scratch has drawn for this store.
+func (tx *Tx) DrawTokens(last uint64) { tx.mustWrite(); tx.s.SkipTokens(last) }
+
+var errTooLarge = errors.New("the key is too large")
+
+// keyWriter encodes a copy or a patch.
+type keyWriter struct {
+	*SlotExporter
+	shift  clockShift
+	parts  uint64
+	chunks []byte
+}
+
+func newKeyWriter(shift clockShift, limit int) *keyWriter {
+	w := &keyWriter{SlotExporter: NewSlotExporter(slots.Set{}), shift: shift}
+	w.limit, w.send = math.MaxInt, func(chunk []byte) error {
+		if len(w.chunks)+len(chunk) > limit {
+			return errTooLarge
+		}
+		w.chunks = append(w.chunks, chunk...)
+		return nil
+	}
+	return w
+}
+
+// write adds the change from old to e of part number i. Either may be nil.
+func (w *keyWriter) write(i int, part keyPart, old, e *entry) {
+	w.parts, w.db = w.parts|1<<i, part.db.number
+	if e == nil {
+		w.op(opDelete).uint(uint64(w.db))
+		w.w.string(part.key)
+		return
+	}
+	unstamped := e.load() // stamps differ between replicas
+	unstamped.setStamp(0)
+	w.entry(old, &unstamped)
+}
+
+func (w *keyWriter) finish() (string, bool) {
+	w.endChunk()
+	var out bytes.Buffer
+	head := newEncoder(&out)
+	head.ints(w.shift.lease, w.shift.log)
+	head.uint(w.parts)
+	head.flush()
+	return out.String() + string(w.chunks), w.w.err == nil
+}
+
+// load applies a copy or a patch. It edits copies of the parts, and replaces them if that succeeds.
+func (tx *Tx) load(key, data string, isPatch bool) (shift clockShift, err error) {
+	tx.Done()
+	r := strings.NewReader(data)
+	l := loader{decoder: newDecoder(r), s: tx.s}
+	shift = clockShift{l.int(), l.int()}
+	selected := l.uint()
+	if selected == 0 {
+		return shift, l.err
+	}
+	l.data = newSlotData(slots.All())
+	l.data.shift[LeaseClock], l.data.shift[LogClock] = shift.lease, shift.log
+	var parts []keyPart
+	for i, part := range tx.allPartsOf(key) {
+		if selected&(1<<i) == 0 {
+			continue
+		}
+		parts = append(parts, part)
+		if pos, e := part.live(part.key); e != nil {
+			l.data.dbs[part.db.number].insert(pos, e.asPaged(tx.s.epoch).copyAs(part.key, tx.s.epoch))
+		}
+	}
+	tx.Done()
+	changes := tx.s.head.changes
+	for r.Len() > 0 && l.err == nil {
+		l.chunk()
+	}
+	if isPatch {
+		tx.s.head.changes = changes // it gives versions of its own
+	}
+	if l.err != nil {
+		return shift, l.err
+	}
+	for _, part := range parts {
+		part.install(l.data.dbs[part.db.number].keys.get(part.position(part.key), part.key), isPatch)
+	}
+	return shift, nil
+}
+
+// install replaces a part by loaded, which may be nil.
+func (p keyPart) install(loaded *entry, isPatch bool) {
+	pos, old := p.live(p.key)
+	written := isPatch && (old == nil || loaded == nil || old.version != loaded.version)
+	if written && p.watched(p.key) {
+		p.recordDifference(old, loaded)
+	}
+	var stamp Stamp
+	if old != nil {
+		if stamp = old.stamp(); p.isRecord {
+			eachInRecord(p.db.number-reserved, old, p.Attachments().unindex)
+		}
+		p.db.drop(pos, old)
+	}
+	var version uint64
+	if written {
+		version = p.nextVersion()
+		if p.turn.touch(p.db, strings.Clone(p.key), false); old == nil {
+			p.s.remade(p.db, pos, version)
+		}
+	}
+	if loaded != nil {
+		e := loaded.unindexed(p.s.epoch)
+		if e.setStamp(stamp); written {
+			e.version = version
+		}
+		if p.db.insert(pos, e); p.isRecord {
+			eachInRecord(p.db.number-reserved, &e, p.Attachments().index)
+		}
+	}
+	p.turn.timed = true
+	p.Done()
+}
+
+// unindexed prepares an entry of a database that is discarded for insertion into another.
+func (e *entry) unindexed(epoch uint32) entry {
+	moved := *e
+	if e.compact() {
+		moved.text, moved.obj = e.name(), e.collection()
+	}
+	if o := moved.obj; o != nil {
+		o.epoch = epoch
+		if o.derived.Store(nil); o.notes != nil { // the loader does not keep it up to date
+			o.notes.indexed = [numClocks]int64{}
+		}
+	}
+	return moved
+}
+
+// recordDifference records the changes that turn old into e. Either may be nil.
+func (tx *Tx) recordDifference(old, e *entry) {
+	if old != nil && (e == nil || e.kind() != old.kind()) {
+		tx.recordRemoval(old, false)
+		old = nil
+	}
+	if e == nil {
+		return
+	}
+	each := func(of *entry, f func(Change)) {
+		const page = 1024
+		for cursor := tx.describe(of, 0, page, f); cursor != 0; {
+			cursor = tx.describe(of, cursor, page, f)
+		}
+	}
+	unseen := map[string]Change{}
+	if old != nil {
+		each(old, func(c Change) { unseen[c.Member] = c })
+	}
+	each(e, func(c Change) {
+		if c != unseen[c.Member] || c.Kind == Modified {
+			tx.turn.record(c)
+		}
+		delete(unseen, c.Member)
+	})
+	if len(unseen) > 0 {
+		each(old, func(c Change) {
+			if _, gone := unseen[c.Member]; gone {
+				tx.turn.record(Change{Kind: Removed, Type: c.Type, HasMember: true, DB: c.DB, Key: c.Key, Member: c.Member})
+			}
+		})
+	}
+}
