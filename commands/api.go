@@ -158,6 +158,9 @@ const (
 // SubkeyEvent is an effect: the hash fields that the Event before it concerns.
 type SubkeyEvent = core.SubkeyEvent
 
+// WantsSubkeys reports whether subkey notifications are enabled.
+func WantsSubkeys(tx *store.Tx) bool { return core.WantsSubkeys(tx) }
+
 // DecodeSubkeyEvent is the inverse of SubkeyEvent.AppendBinary.
 func DecodeSubkeyEvent(b []byte) (any, error) { return core.DecodeSubkeyEvent(b) }
 

@@ -130,7 +130,9 @@ func (a *applier) runBatch(r request) {
 		if used.memory += size + generated; generated > 0 && used.memory >= batchMemory {
 			a.replies[outcome] |= byte(core.GrewData)
 		}
-		used.work += cost.Work + cost.Toil.Steps
+		if used.work += cost.Work + cost.Toil.Steps; IsWrongGroup(reply) {
+			break // later commands must not overtake it
+		}
 	}
 	a.used = share{a.used.work + used.work, a.used.memory + used.memory}
 }

@@ -29,7 +29,25 @@ func (t *Table) fences() Group {
 			Syntax:  "[limit]",
 			Summary: "Trims the fence records of released locks.",
 		},
+		{
+			Name: CheckFenceName, Arity: 3, Flags: Write | Internal | SinceV3, Since: "coordd", Data: checkFence,
+			Summary: "Checks the token of a FENCE whose command runs in other groups.",
+		},
 	}}
+}
+
+// CheckFenceName is the internal command "coordd.check-fence name token", which is FENCE without a command.
+const CheckFenceName = "coordd.check-fence"
+
+func checkFence(tx *store.Tx, args []string) resp.Reply {
+	n, ok := handler.ParseInt(args[2])
+	if !ok || n <= 0 {
+		return errFenceToken
+	}
+	if refusal := fence.Check(tx, args[1], uint64(n)); refusal.IsError() {
+		return refusal
+	}
+	return resp.OK
 }
 
 // Fenced is the command in the arguments of FENCE, or nil where spec, which has

@@ -95,6 +95,9 @@ func (t *Table) runOnce(tx *store.Tx, args []string) resp.Reply {
 			return WrongGroup()
 		}
 	}
+	if tx.AnyHeld() && tx.Held(r.ID()) { // by an attempt across groups that has not recorded its reply yet
+		return Held(r.ID())
+	}
 	if r.Waits && t.endWait != nil {
 		t.endWait(tx, r.ID())
 	}
@@ -102,7 +105,7 @@ func (t *Table) runOnce(tx *store.Tx, args []string) resp.Reply {
 		return reply
 	}
 	reply := t.Run(tx, command)
-	if !IsWrongGroup(reply) && !(reply.IsError() && reply.Str == unconfirmedLease && command[0] == LeaseAsName) {
+	if !IsWrongGroup(reply) && !(IsUnconfirmedLease(reply) && command[0] == LeaseAsName) {
 		r.Record(tx, reply)
 	}
 	return reply

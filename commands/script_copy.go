@@ -5,6 +5,6 @@ package commands
 const (
 	// ScriptKnownName replies 1 if EVALSHA would find the script, or else 0.
 	ScriptKnownName = "coordd.script-known"
-	// ScriptSourceName replies with the source if SCRIPT LOAD has stored it, or else null.
+	// ScriptSourceName replies with the source, or null.
 	ScriptSourceName = "coordd.script-source"
 )

@@ -80,6 +80,9 @@ func (t *Table) inSlots(tx *store.Tx, args []string) resp.Reply {
 	}
 	reply := resp.Null
 	covered := tx.Within(set, func() { reply = t.Run(tx, args[2:]) })
+	if _, held := HeldName(reply); held {
+		return reply
+	}
 	return resp.Array(resp.Bulk(covered.String()), reply)
 }
 
@@ -110,9 +113,10 @@ func servesKeys(tx *store.Tx, spec *Spec, args []string) bool {
 }
 
 // runServedPart answers a command that Serves rejects. One that adds up a result per key runs
-// on the served keys, or else the next command of a pipeline could overtake it on those.
+// on the served keys, or else the next command of a pipeline could overtake it on those. A
+// batch, which is what has a budget, stops instead.
 func runServedPart(tx *store.Tx, spec *Spec, args []string) resp.Reply {
-	if spec.Flags&(MultiShard|AggSum) != MultiShard|AggSum {
+	if spec.Flags&(MultiShard|AggSum) != MultiShard|AggSum || tx.Cost().Budget > 0 || tx.AnyHeld() {
 		return WrongGroup()
 	}
 	keys := slices.DeleteFunc(slices.Clone(args[1:]), func(key string) bool { return !tx.Serves(key) })
@@ -127,6 +131,11 @@ func runServedPart(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 func viewIfServed(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 	if !Serves(tx, spec, args) {
 		return WrongGroup()
+	}
+	if tx.AnyHeld() {
+		if refusal := RefuseHeld(tx, spec, args); refusal.IsError() {
+			return refusal
+		}
 	}
 	return spec.Run(tx, args)
 }
@@ -143,4 +152,25 @@ func (t *Table) servesTransaction(tx *store.Tx, work *Transaction) bool {
 		}
 	}
 	return !slices.ContainsFunc(work.Watched, func(w Watched) bool { return !tx.Serves(w.Key) })
+}
+
+// refuseHeldIn is RefuseHeld for everything that is watched or queued.
+func (t *Table) refuseHeldIn(tx *store.Tx, work *Transaction) resp.Reply {
+	if !tx.AnyHeld() {
+		return resp.Reply{}
+	}
+	for _, c := range work.Calls {
+		args := DecodeRequest(c.Args).Command
+		if spec, _ := t.resolve(args, tx.FeatureVersion()); spec != nil {
+			if refusal := RefuseHeld(tx.On(c.DB), spec, args); refusal.IsError() {
+				return refusal
+			}
+		}
+	}
+	for _, w := range work.Watched {
+		if tx.Held(w.Key) {
+			return Held(w.Key)
+		}
+	}
+	return resp.Reply{}
 }

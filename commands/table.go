@@ -32,6 +32,7 @@ type Table struct {
 	refused map[string]Refusal // what Refusals say, by name
 
 	slotStates []SlotState
+	keyStates  []KeyState
 	beginHooks []func(*store.Tx)
 	commitHook func(*store.Tx)
 	endWait    func(tx *store.Tx, id string)
@@ -50,8 +51,9 @@ func NewTable(groups ...Group) *Table {
 		refused: make(map[string]Refusal),
 
 		slotStates: slotStatesOf(groups),
+		keyStates:  keyStatesOf(groups),
 	}
-	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup()) {
+	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), holdsGroup()) {
 		t.addHooks(g)
 		for i := range g.Specs {
 			t.add(&g.Specs[i], g.Name)
@@ -230,6 +232,10 @@ func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
 		return ErrOOM
 	case !core.MayGrow(tx, tx.Grown(0)) && spec.Flags&AllShards == 0 && t.Grows(spec, args):
 		return errs.OverBudget
+	case tx.Guarded():
+		if refusal := RefuseHeld(tx, spec, args); refusal.IsError() {
+			return refusal
+		}
 	}
 	return core.RunLimited(spec, tx, args)
 }

@@ -1,9 +1,11 @@
 package commands
 
 import (
+	"slices"
 	"strconv"
 
 	"coordd/commands/internal/core"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -77,6 +79,9 @@ func parseTransaction(args []string) (t Transaction, ok bool) {
 	return t, !p.bad
 }
 
+// DecodeTransaction is the inverse of Encode.
+func DecodeTransaction(args []string) (t Transaction, ok bool) { return parseTransaction(args[1:]) }
+
 // argReader takes one word after another; bad says that one was missing or wrong.
 type argReader struct {
 	args []string
@@ -127,18 +132,48 @@ func (t *Table) transact(tx *store.Tx, args []string) resp.Reply {
 	if !t.servesTransaction(tx, &work) {
 		return WrongGroup()
 	}
-	for _, w := range work.Watched {
-		if !tx.On(w.DB).Unchanged(w.Key, w.Version) {
-			return resp.NullArray
-		}
+	if refusal := t.refuseHeldIn(tx, &work); refusal.IsError() {
+		return refusal
 	}
-	replies := make([]resp.Reply, len(work.Calls))
-	room := core.MaxReplyBytes - core.ShortReplyBytes*len(work.Calls)
-	for i, c := range work.Calls {
+	if !Unchanged(tx, work.Watched) {
+		return resp.NullArray
+	}
+	if !t.mayBeRefusedLater(tx, work.Calls) {
+		reply, _ := t.runCalls(tx, work.Calls)
+		return reply
+	}
+	return RunUndoable(tx, func() (resp.Reply, bool) { return t.runCalls(tx, work.Calls) })
+}
+
+// Unchanged reports whether all watched keys still have their versions.
+func Unchanged(tx *store.Tx, watched []Watched) bool {
+	return !slices.ContainsFunc(watched, func(w Watched) bool { return !tx.On(w.DB).Unchanged(w.Key, w.Version) })
+}
+
+// mayBeRefusedLater reports whether a call after the first may reach a key that it does not declare,
+// and find it held or in another group.
+func (t *Table) mayBeRefusedLater(tx *store.Tx, calls []Call) bool {
+	if len(calls) < 2 || tx.FeatureVersion() < store.FeatureV3 || !tx.AnyHeld() && tx.OwnsAll() {
+		return false
+	}
+	return slices.ContainsFunc(calls[1:], func(c Call) bool {
+		spec := t.Lookup(DecodeRequest(c.Args).Inner[0])
+		return spec != nil && spec.Is(trait.Script|trait.Patterns)
+	})
+}
+
+// runCalls returns the replies of a transaction's calls, or the refusal of one. undo says that others
+// have run before that.
+func (t *Table) runCalls(tx *store.Tx, calls []Call) (reply resp.Reply, undo bool) {
+	replies := make([]resp.Reply, len(calls))
+	room := core.MaxReplyBytes - core.ShortReplyBytes*len(calls)
+	for i, c := range calls {
 		before, _ := tx.Answered(0)
 		on := tx.On(c.DB)
 		replies[i] = t.Run(on, c.Args)
-		on.Done()
+		if on.Done(); endsTransaction(tx, replies[i]) {
+			return replies[i], i > 0
+		}
 		after, _ := tx.Answered(0)
 		switch size := after - before; {
 		case size <= core.ShortReplyBytes: // there is room for it
@@ -148,5 +183,11 @@ func (t *Table) transact(tx *store.Tx, args []string) resp.Reply {
 			room -= size
 		}
 	}
-	return resp.Array(replies...)
+	return resp.Array(replies...), false
+}
+
+// endsTransaction reports whether a call's reply is a refusal that holds for all calls. That of
+// LEASE GRANT in a group without slots does not.
+func endsTransaction(tx *store.Tx, reply resp.Reply) bool {
+	return IsWrongGroup(reply) && reply.Str != wrongGroup && tx.FeatureVersion() >= store.FeatureV3
 }

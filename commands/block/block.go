@@ -151,10 +151,25 @@ func (b *Blocker) Block(c *commands.Client, group, db int, spec *commands.Spec, 
 // Both reply commands.WrongGroup if the group refuses the first attempt. A client that
 // has blocked follows its keys to other groups.
 func (b *Blocker) BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error) {
+	return b.BlockAcross(c, group, db, spec, args, gone, again, queued, nil)
+}
+
+// BlockAcross is BlockNotify for a command whose keys may be in several groups, now or after a move.
+// try runs a command without wrappers on all its keys at once; last says that the client's time is over.
+func (b *Blocker) BlockAcross(c *commands.Client, group, db int, spec *commands.Spec, args []string,
+	gone func() <-chan struct{}, again, queued func(), try func(args []string, last bool) (resp.Reply, error),
+) (resp.Reply, error) {
 	g := b.group(group)
 	signed, args := args, commands.DecodeRequest(args).Leased // whenever it is served, what it takes is its client's doing
 	limit, _ := commands.BlockTimeout(spec, args)
 	began := time.Now()
+	if try != nil && b.groupOf(b.node.Cluster.Map(), args) == nil {
+		queued()
+		s := b.fallAsleep(c, spec, signed, limit, began)
+		defer b.wakeUp(c, s)
+		s.try, s.again = try, again
+		return b.awaitSeparated(s, db, signed, gone)
+	}
 	if spec.Flags&commands.Write == 0 {
 		if local := g.currentReplica(); local != nil {
 			return b.watch(c, g, local, db, spec, args, gone, again, queued)
@@ -169,6 +184,7 @@ func (b *Blocker) BlockNotify(c *commands.Client, group, db int, spec *commands.
 	}
 	s := b.fallAsleep(c, spec, signed, limit, began)
 	defer b.wakeUp(c, s)
+	s.try = try
 	if reply, err = b.await(g, w, s, gone); isDisplaced(reply) {
 		return b.awaitDisplaced(s, db, w.args, gone)
 	}

@@ -13,31 +13,65 @@ import (
 )
 
 // displaced is the outcome of a client that is still blocked, but has no record and no
-// reader: a move has separated its keys, or its XREAD must run elsewhere.
+// reader: its keys are in several groups, or its XREAD must run elsewhere.
 func displaced() resp.Reply { return commands.WrongGroup() }
 
 func isDisplaced(reply resp.Reply) bool { return commands.IsWrongGroup(reply) }
 
-// displacedClient watches its keys from its own node. While they are in several groups,
-// it runs its command on one key at a time, so it cannot get two results.
+// displacedClient watches its keys from its own node. While they are in several groups, it runs its
+// command on one key at a time, so it cannot get two results. That keeps the escrow, and does not make
+// the consumers of a queue take turns. A transaction runs what must see all keys at once.
 type displacedClient struct {
 	b       *Blocker
 	s       *sleeper
 	db      int
 	args    []string
 	gone    func() <-chan struct{}
-	changed wait.Signal       // signals the next look
+	watcher *watcher
 	touched map[*group]func() // releases WantTouched
 	poll    bool              // the next look must not wait for a key to change
+	first   bool              // its command has not run yet
+}
+
+// awaitSeparated returns the outcome of a new client whose keys are in several groups.
+func (b *Blocker) awaitSeparated(s *sleeper, db int, args []string, gone func() <-chan struct{}) (resp.Reply, error) {
+	if s.spec.Flags&commands.Write == 0 {
+		var err error
+		if args, err = pinnedAcross(s); err != nil {
+			return resp.Reply{}, err
+		}
+	}
+	return (&displacedClient{b: b, s: s, db: db, args: args, gone: gone, first: true}).await(answered)
+}
+
+// pinnedAcross is pinned for streams in several groups.
+func pinnedAcross(s *sleeper) ([]string, error) {
+	args, keys := slices.Clone(s.args), slices.Collect(s.spec.Keys.In(s.args))
+	for _, at := range keys {
+		if id := at + len(keys); args[id] == "$" {
+			top, err := s.try([]string{"XREVRANGE", args[at], "+", "-", "COUNT", "1"}, false)
+			if err != nil {
+				return nil, err
+			}
+			if args[id] = "0-0"; len(top.Elems) > 0 {
+				args[id] = top.Elems[0].Elems[0].Str
+			}
+		}
+	}
+	return args, nil
 }
 
 // awaitDisplaced returns the outcome of a displaced client.
 func (b *Blocker) awaitDisplaced(s *sleeper, db int, args []string, gone func() <-chan struct{}) (resp.Reply, error) {
-	changed, stop := b.touches.watch(queuesOf(b.table(), db, args))
-	defer stop()
-	d := &displacedClient{b: b, s: s, db: db, args: args, gone: gone, changed: changed, touched: map[*group]func(){}}
+	return (&displacedClient{b: b, s: s, db: db, args: args, gone: gone}).await(s.interrupted(gone))
+}
+
+func (d *displacedClient) await(why cause) (resp.Reply, error) {
+	b, s := d.b, d.s
+	d.watcher, d.touched = &watcher{queues: queuesOf(b.table(), d.db, d.args), changed: wait.NewSignal()}, map[*group]func(){}
+	b.touches.watch(d.watcher)
+	defer b.touches.stop(d.watcher)
 	defer d.releaseTouched()
-	why := s.interrupted(gone)
 	for ; why == answered || why == timedOut; why = d.sleep() {
 		if why == timedOut {
 			s.setAlarm(0)
@@ -60,63 +94,119 @@ func (d *displacedClient) sleep() cause {
 		return why // even if its keys change all the time
 	}
 	if d.poll {
-		defer time.AfterFunc(rerouteAfter, d.changed.Notify).Stop()
+		defer time.AfterFunc(rerouteAfter, d.watcher.changed.Notify).Stop()
 	}
-	return d.s.sleep(d.changed, d.gone)
+	return d.s.sleep(d.watcher.changed, d.gone)
 }
 
 // look returns the client's outcome, or displaced if there is none yet. If its keys are
 // in one group, it waits in their queues. last says that its time is over.
 func (d *displacedClient) look(last bool) (resp.Reply, error) {
 	b, m := d.b, d.b.node.Cluster.Map()
-	if g := d.groupOf(m, d.args); g != nil {
-		d.releaseTouched()
-		reply, ok := d.probe(g, d.args)
-		if d.poll = true; d.s.served {
-			return reply, nil
-		}
-		if !ok && !last {
-			return displaced(), nil
-		}
-		if d.s.spec.Flags&commands.Write == 0 {
-			d.changed.Notify() // see maxKeptRead
-		}
-		return b.await(g, b.enrollAgain(g, d.db, d.args), d.s, d.gone)
+	if g := b.groupOf(m, d.args); g != nil && !d.first {
+		return d.lookIn(g, last)
+	}
+	parts := splitByKey(d.s.spec, d.args)
+	for _, part := range parts {
+		d.wantTouched(d.home(m, part))
+	}
+	if d.s.again != nil {
+		d.s.again()
 	}
 	d.poll = commands.ClaimProbe(d.s.spec, d.s.args) != nil
-	for _, part := range splitByKey(d.s.spec, d.args) {
-		g := b.group(m.Owner(homeSlot(b.table(), part)))
-		d.wantTouched(g)
-		reply, ok := d.probe(g, part)
-		switch {
+	once := d.s.try != nil && commands.DecodeRequest(d.args).Once != "" // its record is in one group
+	first := d.first
+	if d.first = false; once && (first || last) || first && b.table().GroupOf(d.s.spec) == "stream" {
+		return d.try(last)
+	}
+	for from := 0; from < len(parts); from++ {
+		var reply resp.Reply
+		switch from, reply = d.find(m, parts, from, first); {
+		case from < 0:
+			return displaced(), nil
 		case d.s.served:
 			return reply, nil
-		case !ok:
-			d.poll = true
+		case d.s.try != nil && (once || reply.Int <= 0 || b.groupOf(m, parts[from]) == nil):
+			return d.try(last)
 		case reply.Int == 0:
-		case d.groupOf(m, part) == nil: // BLMOVE cannot be atomic any more
+			continue
+		case b.groupOf(m, parts[from]) == nil: // BLMOVE, for a client that sees Redis Cluster
 			d.s.served = true
 			return resp.Error("CROSSSLOT Keys in request don't hash to the same slot"), nil
-		default:
-			w := b.enrollAgain(g, d.db, part)
-			b.timeOut(w)
-			if reply, err := b.await(g, w, d.s, d.gone); !isDisplaced(reply) {
-				return reply, err
-			}
+		}
+		g := d.home(m, parts[from])
+		w := b.enrollAgain(g, d.db, parts[from])
+		b.timeOut(w)
+		if reply, err := b.await(g, w, d.s, d.gone); !isDisplaced(reply) {
+			return reply, err
 		}
 	}
 	return displaced(), nil
 }
 
+// lookIn is look for keys that are in one group.
+func (d *displacedClient) lookIn(g *group, last bool) (resp.Reply, error) {
+	b := d.b
+	d.releaseTouched()
+	reply, ok := d.probe(g, d.args)
+	if d.poll = true; d.s.served {
+		return reply, nil
+	}
+	if !ok && !last {
+		return displaced(), nil
+	}
+	if d.s.spec.Flags&commands.Write == 0 {
+		d.watcher.changed.Notify() // see maxKeptRead
+	}
+	b.touches.stop(d.watcher) // those behind it must not wait for its turn
+	defer b.touches.watch(d.watcher)
+	return b.await(g, b.enrollAgain(g, d.db, d.args), d.s, d.gone)
+}
+
+// find returns the first of parts, from one on, whose key has something or is held, or -1. With wrongType that
+// includes a key of another type. It looks at the earlier keys again after it has found one, so that
+// it does not prefer a later key to one that was filled before, or by the same transaction.
+func (d *displacedClient) find(m *shard.Map, parts [][]string, from int, wrongType bool) (at int, found resp.Reply) {
+	at = -1
+	for pass, end := 0, len(parts); pass == 0 || pass == 1 && at > from; pass, end = pass+1, at {
+		for i := from; i < end; i++ {
+			reply, ok := d.probe(d.home(m, parts[i]), parts[i])
+			if d.s.served {
+				return i, reply
+			}
+			_, held := commands.HeldName(reply)
+			if d.poll = d.poll || !ok; held || reply.Int > 0 || reply.Int < 0 && wrongType {
+				at, found = i, reply
+				break
+			}
+		}
+	}
+	return at, found
+}
+
+// try runs the command on all its keys at once.
+func (d *displacedClient) try(last bool) (resp.Reply, error) {
+	reply, err := d.s.try(commands.DecodeRequest(d.args).Leased, last)
+	if err == nil && isNothing(reply) {
+		return displaced(), nil
+	}
+	d.s.served = true
+	return reply, err
+}
+
+func (d *displacedClient) home(m *shard.Map, args []string) *group {
+	return d.b.group(m.Owner(homeSlot(d.b.table(), args)))
+}
+
 // groupOf returns the group that owns all keys of a command, or nil.
-func (d *displacedClient) groupOf(m *shard.Map, args []string) *group {
-	owner := m.Owner(homeSlot(d.b.table(), args))
-	for slot := range keySlots(d.b.table(), args) {
+func (b *Blocker) groupOf(m *shard.Map, args []string) *group {
+	owner := m.Owner(homeSlot(b.table(), args))
+	for slot := range keySlots(b.table(), args) {
 		if m.Owner(slot) != owner {
 			return nil
 		}
 	}
-	return d.b.group(owner)
+	return b.group(owner)
 }
 
 // probe runs coordd.probe for a write. An XREAD runs itself, and may serve the client.
@@ -177,21 +267,29 @@ func splitByKey(spec *commands.Spec, signed []string) (parts [][]string) {
 	return parts
 }
 
-// coordd.probe command... replies 1 if a blocked command would get a result, else 0.
+// coordd.probe command... replies 1 if a blocked command would get a result, else -1 if a key has
+// another type than it pops from, else 0.
 const probeName = "coordd.probe"
 
 func probeCommand(args []string) []string { return append([]string{probeName}, args...) }
 
 func (b *Blocker) probe(tx *store.Tx, args []string) resp.Reply {
-	found := false
+	found, wrongType := false, false
 	for _, q := range queuesOf(b.table(), tx.DB(), args[1:]) {
 		if !tx.Serves(q.key) {
 			return commands.WrongGroup()
 		}
+		if tx.Held(q.key) {
+			return commands.Held(q.key)
+		}
 		found = found || holds(tx, q) > 0
+		wrongType = wrongType || (q.class == listClass || q.class == zsetClass) && tx.Type(q.key) != store.NoneType
 	}
 	if found || canClaim(b.table(), tx, args[1:]) {
 		return resp.Int(1)
+	}
+	if wrongType {
+		return resp.Int(-1)
 	}
 	return resp.Int(0)
 }

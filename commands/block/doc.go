@@ -82,6 +82,9 @@
 // record; a request that reaches another is parked and sent again. A node compares after
 // every move, as after a snapshot (compare.go).
 //
-// A client whose keys a move separates loses its place. Its node watches the keys and
-// runs the command on one at a time (displaced.go).
+// # Keys in several groups
+//
+// Such a client has no place in the log, and loses it when a move separates its keys. Its node
+// watches the keys, wakes its clients in their order, and runs the command on one key at a time
+// or as a transaction across groups (displaced.go). Nobody is served from a held key (holds.go).
 package block

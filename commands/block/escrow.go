@@ -157,6 +157,10 @@ func (s *serving) takeBack(id waiterID, place string) {
 
 // revert applies an undo and, if that succeeds, deletes it.
 func (s *serving) revert(tx *store.Tx, place string, u *undo) bool {
+	if deferUndo(tx, u) {
+		tx.Reserved().Delete(undoPrefix + place)
+		return true
+	}
 	recreates := tx.Type(u.keys[0]) == store.NoneType
 	if !u.apply(tx) {
 		return false

@@ -70,6 +70,7 @@ func (b *Blocker) Groups() []commands.Group {
 			Summary: "Reports whether a blocking command would get a result.",
 		},
 		stateOf,
+		b.afterHoldRow(),
 	}}}
 }
 
@@ -94,6 +95,9 @@ func (b *Blocker) wait(tx *store.Tx, args []string) resp.Reply {
 	w := newcomer(tx, args)
 	if !s.servesKeys(w) {
 		return commands.WrongGroup()
+	}
+	if refusal := s.refuseHeld(w); refusal.IsError() {
+		return refusal
 	}
 	if reply, done := s.supersede(w); done {
 		return reply

@@ -98,7 +98,9 @@ func (s *serving) attempt(w *waiter) (reply resp.Reply, got bool) {
 		return reply, true
 	}
 	reply = s.table.Run(s.root.On(w.db), withoutOnce(w.args))
-	s.root.Done()
+	if s.root.Done(); commands.IsWrongGroup(reply) && s.lookAfterHold(w) {
+		return resp.Null, false
+	}
 	return reply, !isNothing(reply)
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/resp"
 )
 
 // sleeper is a client that waits, as its own node sees it.
@@ -21,6 +22,9 @@ type sleeper struct {
 	leaseDo []string // the LEASE DO around args, or nil
 	db      int
 	refusal string // written before forbidden is sent
+
+	try   func(args []string, last bool) (resp.Reply, error) // see BlockAcross; may be nil
+	again func()                                             // see session.Blocker; may be nil
 
 	awake  chan struct{} // closed when the client is no longer blocked
 	served bool          // written before awake is closed

@@ -1,6 +1,7 @@
 package block
 
 import (
+	"container/list"
 	"slices"
 	"strings"
 	"sync"
@@ -10,38 +11,56 @@ import (
 	"coordd/store"
 )
 
-// touches wakes displaced clients when their keys change in any group.
+// touches wakes displaced clients when their keys change in any group. Of those that pop from a key it
+// wakes the one that came first, and the next when that one stops waiting.
 type touches struct {
 	count atomic.Int64 // of clients
 
-	mu    sync.Mutex // guards byKey
-	byKey map[keyRef]map[wait.Signal]bool
+	mu    sync.Mutex                       // guards byKey and the watchers' places
+	byKey map[keyRef]map[string]*list.List // of *watcher, by class
 }
 
-// watch signals changes to the keys of qs until stop is called.
-func (t *touches) watch(qs []queue) (changed wait.Signal, stop func()) {
-	changed = wait.NewSignal()
+// watcher is a displaced client in the queues of its node.
+type watcher struct {
+	queues  []queue
+	changed wait.Signal
+	places  []*list.Element // by queue
+}
+
+func (t *touches) watch(w *watcher) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.count.Add(1) == 1 {
-		t.byKey = map[keyRef]map[wait.Signal]bool{}
+		t.byKey = map[keyRef]map[string]*list.List{}
 	}
-	for _, q := range qs {
+	w.places = nil
+	for _, q := range w.queues {
 		at := keyRef{q.db, strings.Clone(q.key)}
 		if t.byKey[at] == nil {
-			t.byKey[at] = map[wait.Signal]bool{}
+			t.byKey[at] = map[string]*list.List{}
 		}
-		t.byKey[at][changed] = true
+		if t.byKey[at][q.class] == nil {
+			t.byKey[at][q.class] = list.New()
+		}
+		w.places = append(w.places, t.byKey[at][q.class].PushBack(w))
 	}
-	return changed, func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.count.Add(-1)
-		for _, q := range qs {
-			at := keyRef{q.db, q.key}
-			if delete(t.byKey[at], changed); len(t.byKey[at]) == 0 {
+}
+
+func (t *touches) stop(w *watcher) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.count.Add(-1)
+	for i, q := range w.queues {
+		at := keyRef{q.db, q.key}
+		waiting := t.byKey[at][q.class]
+		wasFirst := waiting.Front() == w.places[i]
+		switch waiting.Remove(w.places[i]); {
+		case waiting.Len() == 0:
+			if delete(t.byKey[at], q.class); len(t.byKey[at]) == 0 {
 				delete(t.byKey, at)
 			}
+		case wasFirst:
+			waiting.Front().Value.(*watcher).changed.Notify()
 		}
 	}
 }
@@ -57,8 +76,8 @@ func (t *touches) wake(touched []store.Touch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, touch := range touched {
-		for changed := range t.byKey[keyRef{touch.DB, touch.Key}] {
-			changed.Notify()
+		for class, waiting := range t.byKey[keyRef{touch.DB, touch.Key}] {
+			notify(waiting, class != listClass && class != zsetClass)
 		}
 	}
 }
@@ -66,9 +85,15 @@ func (t *touches) wake(touched []store.Touch) {
 func (t *touches) wakeAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, clients := range t.byKey {
-		for changed := range clients {
-			changed.Notify()
+	for _, classes := range t.byKey {
+		for _, waiting := range classes {
+			notify(waiting, true)
 		}
+	}
+}
+
+func notify(waiting *list.List, all bool) {
+	for e := waiting.Front(); e != nil && (all || e == waiting.Front()); e = e.Next() {
+		e.Value.(*watcher).changed.Notify()
 	}
 }

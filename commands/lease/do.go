@@ -42,7 +42,7 @@ func (h *handlers) keysOfDo(args []string) (keys []int) {
 func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 	id, inner := args[2], commands.UnderLease(args[doHead:])
 	spec, refusal := h.resolveInner(inner)
-	switch {
+	switch tx.Need(store.NeedsLease, id); {
 	case spec == nil:
 		return refusal
 	case commands.IsPickWithoutTickets(spec, inner):
@@ -63,4 +63,17 @@ func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 	tx.UnderLease(id)
 	defer tx.UnderLease("")
 	return spec.Data(tx, inner)
+}
+
+// keyState gives a Scratch the record of a lease, for do.
+var keyState = commands.KeyState{
+	Name: "lease", Kind: store.NeedsLease,
+	Export: func(tx *store.Tx, id string) string {
+		if !isID(id) {
+			return ""
+		}
+		text, _, _ := tx.On(store.Leases).Get(id)
+		return text
+	},
+	Import: func(tx *store.Tx, id, text string) { tx.On(store.Leases).Set(id, text) },
 }

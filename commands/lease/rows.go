@@ -70,7 +70,7 @@ func Commands(cfg Config) commands.Group {
 	for i := range specs {
 		specs[i].Since = "coordd"
 	}
-	return commands.Group{Name: "coordination", Specs: specs, SlotStates: []commands.SlotState{slotState}, BeginEntry: h.expire}
+	return commands.Group{Name: "coordination", Specs: specs, SlotStates: []commands.SlotState{slotState}, KeyStates: []commands.KeyState{keyState}, BeginEntry: h.expire}
 }
 
 func (h *handlers) help(*commands.Client, []string) resp.Reply { return h.Table().Help("lease") }

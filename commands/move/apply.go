@@ -236,6 +236,8 @@ func (s *step) release() error {
 		return errStale
 	case out.Phase != Copying:
 		return nil
+	case s.tx.AnyHeld():
+		return errHeld
 	}
 	out.Phase, out.Release = Released, s.tx.Index()
 	put(s.tx, outKey, out)

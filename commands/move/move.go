@@ -30,6 +30,8 @@ type Move struct {
 	Source, Dest Log
 	// Pace, if set, is called after each chunk of the first copy, and may wait.
 	Pace func()
+	// AwaitHolds, if set, returns when no transaction holds keys in the source, and keeps them out until leave.
+	AwaitHolds func() (leave func(), err error)
 }
 
 // Init makes a group refuse all slots but set, unless it is restricted already.
@@ -118,7 +120,7 @@ func refusal(reply resp.Reply) error {
 		return nil
 	}
 	text := strings.TrimPrefix(reply.Str, "ERR ")
-	for _, known := range []error{ErrAborted, ErrReleased, errStale, errMore} {
+	for _, known := range []error{ErrAborted, ErrReleased, errStale, errMore, errHeld} {
 		if text == known.Error() {
 			return known
 		}

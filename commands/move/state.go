@@ -18,6 +18,7 @@ var (
 	errBusy         = errors.New("another move is in progress")
 	errUnrestricted = errors.New("the group has not recorded its slots")
 	errOwner        = errors.New("the source must serve all slots of a move, and the destination none")
+	errHeld         = errors.New("a transaction holds keys in the source")
 	errOrder        = errors.New("an earlier step of the move is missing")
 )
 

@@ -66,10 +66,23 @@ func (a *attempt) run(ctx context.Context) error {
 	if err := a.catchUp(ctx); err != nil {
 		return err
 	}
-	if err := propose(ctx, a.Source, r.command(stepRelease, "")); err != nil {
+	if err := a.release(ctx, r.command(stepRelease, "")); err != nil {
 		return err
 	}
 	return a.finish(ctx)
+}
+
+// release waits for transactions across groups if there are any, so that holds never move.
+func (a *attempt) release(ctx context.Context, step []byte) error {
+	if err := propose(ctx, a.Source, step); !errors.Is(err, errHeld) || a.AwaitHolds == nil {
+		return err
+	}
+	leave, err := a.AwaitHolds()
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return propose(ctx, a.Source, step)
 }
 
 // catchUp copies in rounds until few changes are left. Batches stay small, for the sake of the

@@ -97,6 +97,7 @@ func (h *Hub) publishShard(tx *store.Tx, args []string) resp.Reply {
 
 // send is all that publishing is: the message leaves with the entry's effects.
 func send(tx *store.Tx, m commands.Message) resp.Reply {
+	tx.Need(store.NeedsChannel, m.Channel)
 	n, ok := censusOf(tx).receivers(m)
 	if !ok {
 		return errCostly

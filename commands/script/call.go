@@ -135,7 +135,9 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	case spec.Flags&commands.Blocking != 0 && commands.HasBlock(args) && !isV3(r.tx):
 		return resp.Reply{}, args[0] + textBlock
 	}
-	if why := r.foreign(spec, args); why != "" {
+	if isV3(r.tx) {
+		r.checkKeys(m, spec, args)
+	} else if why := r.foreign(spec, args); why != "" {
 		return resp.Reply{}, why
 	}
 	r.noteUndeclared(spec, args)
@@ -162,7 +164,9 @@ func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	r.inCommand = true
 	reply := spec.Run(r.tx, args)
 	r.tx.Done()
-	r.inCommand = false
+	if r.inCommand = false; reply.IsError() && isV3(r.tx) {
+		r.checkReply(m, reply)
+	}
 	m.Step((r.tx.Toil().Steps - toil) / toilPerStep)
 	return reply
 }

@@ -33,10 +33,11 @@ type run struct {
 	refusal   lua.Value  // the last error of a command that exceeded a limit of coordd
 	lastError *lua.Table // of the last failed call, if it has not been counted
 	reads     reads
+	refused   resp.Reply // see refuse
 }
 
-// noGroup is the group of a script that declares no keys, where there are
-// several: it may run in any of them, and no key is owned by it.
+// noGroup is the group, below feature version 3, of a script that declares no keys, where
+// there are several: it may run in any of them, and no key is owned by it.
 const noGroup = -1
 
 // groupOf is the group of the keys that a script declares. They are of one
@@ -45,6 +46,8 @@ func (h *host) groupOf(tx *store.Tx, keys []string) int {
 	switch {
 	case h.servesAll(tx):
 		return 0
+	case len(keys) == 0 && isV3(tx):
+		return tx.Group()
 	case len(keys) == 0:
 		return noGroup
 	}
@@ -56,7 +59,7 @@ func (h *host) servesAll(tx *store.Tx) bool {
 	if served, restricted := tx.Slots(); restricted {
 		return *served == slots.All()
 	}
-	return h.Groups() == 1
+	return tx.IsScratch() || h.Groups() == 1
 }
 
 // owns reports whether the script may use the keys of a slot.
@@ -103,16 +106,19 @@ func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo 
 	defer r.countLastError()
 	err := r.on(func(m *lua.Machine) { reply = r.toReply(m, f(m), 0) })
 	if err == nil {
-		if commands.IsWrongGroup(reply) && isV2(r.tx) { // it would be run again
-			reply.Str += " (from a script)"
-		}
-		return reply, false
+		return disguised(r.tx, reply), false
+	}
+	if r.refused.IsError() {
+		return r.refused, r.wrote
 	}
 	if raised, ok := err.Value.(*lua.Table); ok {
 		r.repliesWith(raised, 0)
 	}
 	err.Limit = err.Limit || r.refusal != nil && err.Value == r.refusal
-	return r.failure(err), err.Limit && r.wrote
+	if reply = r.failure(err); isV3(r.tx) {
+		reply = disguised(r.tx, reply)
+	}
+	return reply, err.Limit && r.wrote
 }
 
 // on runs f on a machine, which is empty before and after.

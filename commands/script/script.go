@@ -58,7 +58,7 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		true:  {New: func() any { return newMachine(true) }},
 	}
 	specs := slices.Concat(h.specs(), h.functionSpecs(), h.internalSpecs())
-	return []commands.Group{{Name: "scripting", Specs: specs, SlotStates: []commands.SlotState{slotState}}}, nil
+	return []commands.Group{{Name: "scripting", Specs: specs, SlotStates: []commands.SlotState{slotState}, KeyStates: keyStates}}, nil
 }
 
 // newMachine makes a machine that no program can tell from one that was used.
@@ -84,7 +84,7 @@ func (h *host) internalSpecs() []commands.Spec {
 		{Name: commands.FromName, Arity: -3, Flags: commands.Write | internal, Since: "coordd", Summary: "Runs a command for the process that proposed it.", Data: h.from},
 		{Name: setLimitsName, Arity: 3, Flags: commands.Write | internal, Since: "coordd", Summary: "Sets the limits of a group's scripts.", Data: setLimits},
 		{Name: commands.ScriptKnownName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Reports whether a group has a script.", Data: scriptKnown},
-		{Name: commands.ScriptSourceName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Returns a script that SCRIPT LOAD has stored.", Data: scriptSource},
+		{Name: commands.ScriptSourceName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Returns a cached script.", Data: scriptSource},
 	}
 }
 

@@ -43,7 +43,7 @@ func scriptKnown(tx *store.Tx, args []string) resp.Reply {
 }
 
 func scriptSource(tx *store.Tx, args []string) resp.Reply {
-	if source, ok := field(tx.On(store.System), scriptsKey, strings.ToLower(args[1])); ok {
+	if source, ok := known(tx.On(store.System), strings.ToLower(args[1])); ok {
 		return resp.Bulk(source)
 	}
 	return resp.Null

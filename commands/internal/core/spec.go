@@ -87,6 +87,8 @@ type Group struct {
 
 	// SlotStates move the hidden state of these commands when slots change groups.
 	SlotStates []SlotState
+	// KeyStates copy it for a command that runs on the keys of several groups.
+	KeyStates []KeyState
 
 	// BeginEntry, if set, runs in apply before the commands of every entry, on database 0.
 	BeginEntry func(tx *store.Tx)

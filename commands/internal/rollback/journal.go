@@ -138,10 +138,12 @@ func (j *Journal) record(w *window, e Entry) {
 }
 
 // Run runs a script and returns its reply. If the script asks to be undone, the entry
-// has the result that it would have had without the script.
+// has the result that it would have had without the script. It may be a transaction that
+// has scripts.
 func (j *Journal) Run(tx *store.Tx, script func() (reply resp.Reply, undo bool)) resp.Reply {
 	tx.Done()
 	j.scripts++
+	number := j.scripts
 	var before *store.Savepoint
 	switch {
 	case j.phase == abandoned:
@@ -150,16 +152,16 @@ func (j *Journal) Run(tx *store.Tx, script func() (reply resp.Reply, undo bool))
 		j.phase = exact // however many more fail, the entry runs only twice
 		j.store.SetReplaying(false)
 		return j.failure
-	case j.phase == exact:
+	case j.phase == exact, j.phase == retrying: // it may contain the script that failed
 		before = j.store.Savepoint()
 	}
 	reply, undo := script()
 	switch {
-	case !undo:
+	case !undo, j.phase == abandoned:
 	case j.phase == exact:
 		j.store.Rollback(before)
 	case j.phase == optimistic:
-		j.phase, j.failed, j.failure = abandoned, j.scripts, reply
+		j.phase, j.failed, j.failure = abandoned, number, reply
 		j.store.SetReplaying(true)
 	default:
 		panic("rollback: a script failed only when it was replayed")

@@ -2,6 +2,7 @@ package fence
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"coordd/commands/internal/core"
@@ -80,4 +81,19 @@ func purgeRecords(tx *store.Tx, set *slots.Set, cursor uint64) uint64 {
 		}
 	}
 	return next
+}
+
+// KeyState copies the record of one lock. Like a moved one it becomes active, until the end of the
+// step finds the lock released.
+var KeyState = core.KeyState{
+	Name: "fence", Kind: store.NeedsKey,
+	Export: func(tx *store.Tx, name string) string {
+		if token := fenceRecordsOf(tx).token(fenceKey(tx.DB(), name)); token != 0 {
+			return strconv.FormatUint(token, 10)
+		}
+		return ""
+	},
+	Import: func(tx *store.Tx, name, token string) {
+		fenceRecordsOf(tx).activate(fenceKey(tx.DB(), name), fenceNumber(token, true))
+	},
 }

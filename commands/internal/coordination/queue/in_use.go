@@ -62,3 +62,16 @@ func InUse(tx *store.Tx, list string) bool {
 	}
 	return isQueue(tx, list)
 }
+
+// KeyState copies whether a list is registered as a queue.
+var KeyState = core.KeyState{
+	Name: "queue", Kind: store.NeedsKey,
+	Export: func(tx *store.Tx, list string) string {
+		names, _ := tx.Reserved().Hash(registryKey)
+		if _, registered := names.Get(list); registered {
+			return "registered"
+		}
+		return ""
+	},
+	Import: func(tx *store.Tx, list, _ string) { register(tx, list) },
+}

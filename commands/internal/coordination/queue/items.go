@@ -98,7 +98,7 @@ func isolates(tx *store.Tx, maxTries uint64) bool {
 
 // requeue returns an unacknowledged item to the right end of its list. An item with
 // MAXTRIES goes to the dead-letter list if its tries are used up or the list's key
-// has another type. If no list can take the item, it stays hidden and requeue is
+// has another type. If no list can take the item, or that is held, it stays hidden and requeue is
 // retried later.
 func requeue(tx *store.Tx, list, ticket string, i item, event string) {
 	dead := i.maxTries != 0 && i.tries >= i.maxTries && !i.delayed
@@ -110,15 +110,16 @@ func requeue(tx *store.Tx, list, ticket string, i item, event string) {
 			return
 		}
 	}
+	again := int64(60_000) // ms
 	if i.maxTries != 0 {
-		name, _ := core.DeadLetterKey(list)
-		if l, err := tx.MakeList(name); err == nil {
+		if name, _ := core.DeadLetterKey(list); !tx.Use(name) {
+			again = 10
+		} else if l, err := tx.MakeList(name); err == nil {
 			l.PushFront(i.value)
 			core.Notify(tx, core.ListEvents, "dead", list)
 			return
 		}
 	}
-	const again = 60_000 // ms
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + list)
 	putItem(items, ticket, i)
 	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, again))

@@ -281,6 +281,7 @@ func queueInfo(tx *store.Tx, args []string) resp.Reply {
 
 func queueCounts(tx *store.Tx, list string, items *store.Hash, ready *store.List) []resp.Reply {
 	name, _ := core.DeadLetterKey(list)
+	tx.Need(store.NeedsKey, name)
 	dead, err := tx.List(name)
 	if err != nil {
 		dead = nil

@@ -22,6 +22,7 @@ func moveKey(tx *store.Tx, args []string) resp.Reply {
 	if dst == tx { // On gives one Tx for each database
 		return errSameObject
 	}
+	dst.Need(store.NeedsKey, key)
 	t := tx.Type(key)
 	if t == store.NoneType || dst.Type(key) != store.NoneType {
 		return resp.Int(0)

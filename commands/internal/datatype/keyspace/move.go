@@ -81,6 +81,7 @@ func copyTo(tx, dst *store.Tx, from, to string, replace bool) resp.Reply {
 	if t == store.NoneType {
 		return resp.Int(0)
 	}
+	dst.Need(store.NeedsKey, to)
 	over := dst.Type(to)
 	if over != store.NoneType && !replace {
 		return resp.Int(0)

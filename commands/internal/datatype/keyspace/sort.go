@@ -13,11 +13,8 @@ import (
 	"coordd/store"
 )
 
-// SORT may read keys that it does not name: BY and GET make them out of
-// patterns. With one group that is exact. With several it sees those of them
-// that live in the group of the key that is sorted, and takes the others to be
-// absent; a hash tag in the pattern that is the key's keeps them together.
-// (Redis Cluster refuses such patterns altogether.)
+// SORT may read keys that it does not name: BY and GET make them out of patterns. Unless a hash tag
+// keeps those in the group of the sorted key, the command runs in a store.Scratch.
 
 // maxSortValues is how many values several GETs may make: there may be as many of them as
 // elements.
@@ -42,6 +39,9 @@ func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
 	if !o.affordable(tx, len(elems)) {
 		return errs.OverBudget
 	}
+	if refusal := o.refuseHeld(tx, elems); refusal.IsError() {
+		return refusal
+	}
 	if o.unsorted && t == store.SetType && o.stores {
 		o.unsorted, o.by, o.alpha = false, sortPattern{}, true // the stored result must not depend on set order
 	}
@@ -62,6 +62,18 @@ func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
 		return o.store(tx, elems)
 	}
 	return resp.Array(o.output(tx, elems)...)
+}
+
+// refuseHeld is commands.RefuseHeld for the keys that the patterns make of elems.
+func (o *sortOptions) refuseHeld(tx *store.Tx, elems []string) resp.Reply {
+	for _, p := range append([]sortPattern{o.by}, o.get...) {
+		for i := 0; i < len(elems) && p.star && !p.itself && tx.Guarded(); i++ {
+			if key := p.prefix + elems[i] + p.suffix; !tx.Use(key) {
+				return core.Held(key)
+			}
+		}
+	}
+	return resp.Reply{}
 }
 
 // affordable reports whether the request may sort n elements, and counts that as work.

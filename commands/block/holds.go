@@ -1,0 +1,67 @@
+package block
+
+import (
+	"slices"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Nobody is served from a held key or into one, and nothing is put back. Both are deferred to the end
+// of the hold, as "coordd.after-hold look key" and "coordd.after-hold undo record".
+const (
+	afterHoldName = "coordd.after-hold"
+	lookStep      = "look"
+	undoStep      = "undo"
+)
+
+func (b *Blocker) afterHoldRow() commands.Spec {
+	return commands.Spec{
+		Name: afterHoldName, Arity: 3, Flags: commands.Write | commands.Internal | commands.SinceV3, Since: "coordd",
+		Summary: "Serves or reverts blocked clients after a hold.",
+		Data: func(tx *store.Tx, args []string) resp.Reply {
+			s := newServing(b.table(), tx)
+			if args[1] == undoStep {
+				s.revert(tx, "", parseUndo(args[2]))
+			} else {
+				s.look(s.at(tx.DB(), args[2])...)
+			}
+			s.run()
+			return resp.OK
+		},
+	}
+}
+
+// refuseHeld is commands.RefuseHeld for a client's first attempt.
+func (s *serving) refuseHeld(w *waiter) resp.Reply {
+	args := commands.DecodeRequest(w.args).Leased
+	if spec := s.table.Lookup(args[0]); spec != nil {
+		return commands.RefuseHeld(s.root.On(w.db), spec, args)
+	}
+	return resp.Reply{}
+}
+
+// lookAfterHold reports whether a key of a waiter is held, and if so has its queues looked at later.
+func (s *serving) lookAfterHold(w *waiter) bool {
+	tx, args := s.root.On(w.db), commands.DecodeRequest(w.args).Leased
+	for i := range s.table.Lookup(args[0]).Keys.In(args) {
+		if tx.Held(args[i]) {
+			for _, q := range queuesOf(s.table, w.db, w.args) {
+				commands.DeferOnce(tx, args[i], []string{afterHoldName, lookStep, q.key})
+			}
+			return true
+		}
+	}
+	return false
+}
+
+// deferUndo reports whether a key of an undo is held, and if so applies it later. If later writes
+// have made it impossible by then, the elements stay taken, as after a disconnect in Redis.
+func deferUndo(tx *store.Tx, u *undo) bool {
+	at := slices.IndexFunc(u.keys, tx.Held)
+	if at >= 0 {
+		commands.Defer(tx, u.keys[at], []string{afterHoldName, undoStep, u.encode()})
+	}
+	return at >= 0
+}

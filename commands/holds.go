@@ -1,0 +1,90 @@
+package commands
+
+import (
+	"strings"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/trait"
+	"coordd/internal/varint"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// While a transaction across groups holds a key (store.Tx.Hold), other commands on it are refused,
+// and their node sends them again after the hold. What apply would do by itself is deferred.
+
+// CrossGroupFeatureVersion is the feature version from which every node can apply such transactions.
+const CrossGroupFeatureVersion = store.FeatureV3
+
+// AllKeys is the HoldName that stands for every key of a group.
+const AllKeys = "*"
+
+// HoldName returns the short name under which requests wait for a key.
+func HoldName(key string) string { return core.HoldName(key) }
+
+// renewalGrace is the time (ms) that is left after a hold for a renewal that it has kept out.
+const renewalGrace = 1000
+
+// graceName is the internal command "coordd.grace key member".
+const graceName = "coordd.grace"
+
+func holdsGroup() Group {
+	return Group{Name: "holds", Specs: []Spec{{
+		Name: graceName, Arity: 3, Flags: Write | Internal | SinceV3, Since: "coordd",
+		Summary: "Extends a lease whose renewal has met a held key.",
+		Data: func(tx *store.Tx, args []string) resp.Reply {
+			tx.ExtendLease(args[1], args[2], renewalGrace)
+			return resp.OK
+		},
+	}}}
+}
+
+// RefuseHeld returns the refusal of a command that needs a held key, or the zero Reply.
+func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+	switch {
+	case !tx.Guarded() || spec.Flags&(Internal|NotKeys) != 0:
+		return resp.Reply{}
+	case ReplacesKeyspace(spec) && tx.AnyHeld():
+		return HeldAll()
+	}
+	for i := range spec.Keys.In(args) {
+		if tx.Use(args[i]) {
+			continue
+		}
+		if spec.Is(trait.Renews) && tx.IsWriter() && tx.HasLease(args[1], args[2]) {
+			DeferOnce(tx, args[1], []string{graceName, args[1], args[2]})
+		}
+		return Held(args[i])
+	}
+	return resp.Reply{}
+}
+
+// ReplacesKeyspace reports whether a command writes to all keys, as FLUSHALL and SWAPDB do.
+func ReplacesKeyspace(spec *Spec) bool {
+	return spec.Data != nil && spec.Flags&(AllShards|Write) == AllShards|Write && !spec.Is(trait.StoresScript|trait.ReplacesScripts)
+}
+
+// Defer runs an internal command, on the database of tx, when the hold on a key ends.
+func Defer(tx *store.Tx, key string, args []string) { tx.Defer(key, deferred(tx, args)) }
+
+// DeferOnce is Defer unless the same command is deferred already.
+func DeferOnce(tx *store.Tx, key string, args []string) {
+	if text := deferred(tx, args); !strings.Contains(tx.Deferred(key), text) {
+		tx.Defer(key, text)
+	}
+}
+
+func deferred(tx *store.Tx, args []string) string {
+	return string(varint.AppendBytes(nil, EncodeCommand(nil, tx.DB(), args)))
+}
+
+// RunDeferred runs the commands that store.Tx.Unhold has returned.
+func (t *Table) RunDeferred(tx *store.Tx, deferred string) {
+	for r := (varint.Reader{Rest: []byte(deferred)}); r.More(); tx.Done() {
+		db, args, err := DecodeCommand(r.Bytes())
+		if err != nil {
+			panic("commands: corrupt deferred command: " + err.Error())
+		}
+		t.Run(tx.On(db), args)
+	}
+}

@@ -1,0 +1,52 @@
+package commands
+
+import (
+	"coordd/commands/internal/coordination/fence"
+	"coordd/commands/internal/coordination/lock"
+	"coordd/commands/internal/coordination/queue"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/datatype/streams"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// KeyState copies a feature's hidden state into a store.Scratch; see Group.KeyStates.
+type KeyState = core.KeyState
+
+// KeyStates returns the hooks of all features. The caller must not change the slice.
+func (t *Table) KeyStates() []KeyState { return t.keyStates }
+
+func keyStatesOf(groups []Group) []KeyState {
+	all := []KeyState{fence.KeyState, lock.KeyState, queue.KeyState, streams.LimitsState}
+	for _, g := range groups {
+		all = append(all, g.KeyStates...)
+	}
+	return all
+}
+
+// ScratchRun is a command for RunScratch.
+type ScratchRun struct {
+	Now    int64 // wall time (ms)
+	Seed   uint64
+	Budget int // bytes
+	Call
+}
+
+// RunScratch calls load to fill an empty Scratch, and runs a command in it. It returns the effects
+// with the keyspace events of all classes, and a transaction for reading the result.
+func (t *Table) RunScratch(s *store.Scratch, r ScratchRun, load func(tx *store.Tx)) (resp.Reply, Effects, *store.Tx) {
+	const everyEvent = ^EventClass(0)
+	e := NewEngine(t, s.Store)
+	tx := s.Begin(1, r.Now)
+	load(tx)
+	tx.Done()
+	s.Mark()
+	e.Listen(everyEvent)
+	e.listen()
+	tx = s.Begin(2, r.Now)
+	tx.Seed(r.Seed)
+	tx.Cost().Budget = r.Budget
+	reply := t.Run(tx.On(r.DB), r.Args)
+	tx.Done()
+	return reply, Effects{Touched: tx.Touched(), Emitted: core.ExpiryEvents(tx.Emitted(), everyEvent)}, tx
+}
