@@ -71,6 +71,9 @@ func ownImport(from, to string, test bool) string {
 	if test && a == "commands/session" && b == "commands/lease" { // LEASE DO is rerouted after a move
 		return ""
 	}
+	if from == "internal/crossgroup" && (within(b, "commands") && (test || b == "commands" || b == "commands/shard" || b == "commands/trait") || b == "store" || b == "ring") {
+		return "" // a feature, but the session and the server both call it
+	}
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}

@@ -1,0 +1,248 @@
+package crossgroup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"coordd/commands"
+	"coordd/internal/wait"
+	"coordd/resp"
+)
+
+// renewInterval separates an attempt's signs of life. It also asks for its turn that often, because
+// effects can be lost.
+const renewInterval = 400 * time.Millisecond
+
+// Why an attempt has ended without a result. Another one follows.
+var (
+	errMoved = errors.New("crossgroup: a slot has moved")
+	errTaken = errors.New("crossgroup: a key was held out of order, or has changed")
+	errAgain = errors.New("crossgroup: the attempt is obsolete")
+)
+
+// attempt is one ID's way through the steps.
+type attempt struct {
+	*Coordinator
+	terms terms // without keys
+	turn  wait.Signal
+
+	mu      sync.Mutex        // guards all below
+	entered commands.GroupSet // where it may have a record that it is responsible for
+	renewal *time.Timer
+}
+
+func (c *Coordinator) begin(decider int) *attempt {
+	a := &attempt{Coordinator: c, terms: terms{ID: c.newID(), Decider: decider, Epoch: c.epochs[decider].Load()}, turn: wait.NewSignal()}
+	c.mu.Lock()
+	c.turns[a.terms.ID] = a.turn
+	c.mu.Unlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.renewal = time.AfterFunc(renewInterval, a.renew)
+	return a
+}
+
+func (a *attempt) renew() {
+	a.mu.Lock()
+	groups := a.entered
+	if a.renewal != nil {
+		a.renewal.Reset(renewInterval)
+	}
+	a.mu.Unlock()
+	for group := range members(groups) {
+		a.post(group, commands.EncodeCommand(nil, 0, []string{renewName, a.terms.ID}), true)
+	}
+	a.turn.Notify()
+}
+
+func (a *attempt) setEntered(change func(commands.GroupSet) commands.GroupSet) (before commands.GroupSet) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	before, a.entered = a.entered, change(a.entered)
+	return before
+}
+
+// disown leaves the records to complete or to recovery, and returns their groups.
+func (a *attempt) disown() commands.GroupSet {
+	return a.setEntered(func(commands.GroupSet) commands.GroupSet { return 0 })
+}
+
+// end drops the attempt's records, and reports whether there were any.
+func (a *attempt) end() (dropped bool) {
+	a.mu.Lock()
+	a.renewal.Stop()
+	a.renewal = nil
+	a.mu.Unlock()
+	a.Coordinator.mu.Lock()
+	delete(a.turns, a.terms.ID)
+	a.Coordinator.mu.Unlock()
+	groups := a.disown()
+	for group := range members(groups) {
+		a.post(group, dropCommand(a.terms.ID), false)
+	}
+	return groups != 0
+}
+
+// enter proposes a step with a share's claim until it is not told to wait. Only errors of the group
+// leave open whether the step was applied.
+func (a *attempt) enter(ctx context.Context, s *share, how entry, step func(claim string) (resp.Reply, error)) (resp.Reply, error) {
+	s.ID, s.Decider, s.Epoch, s.Entry = a.terms.ID, a.terms.Decider, a.terms.Epoch, how
+	a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
+	for text := encode(&s.claim); ; {
+		switch reply, err := step(text); {
+		case err != nil:
+			return reply, err
+		case reply.IsError(): // or the group is about to get feature version 3
+			return reply, errMoved
+		case reply.Kind != notYet.Kind:
+			return reply, nil
+		case how != inTurn:
+			return reply, errTaken
+		}
+		select {
+		case <-a.turn:
+		case <-ctx.Done():
+			return resp.Reply{}, ErrHeld
+		}
+	}
+}
+
+// hold holds the keys of shares, one group after another if how is inTurn. unchanged is the result of WATCH.
+func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed replies, unchanged bool, err error) {
+	holdOne := func(s *share) (resp.Reply, error) {
+		return a.enter(ctx, s, how, func(claim string) (resp.Reply, error) {
+			reply, err := a.send(ctx, s.group, holdName, claim)
+			if err != nil && err != errTooLong {
+				err = a.cfg.Unavailable // whatever became of the hold, no data has changed
+			}
+			return reply, err
+		})
+	}
+	atOnce := max(1, len(shares))
+	if how == inTurn {
+		atOnce = 1
+	}
+	probed, unchanged = replies{}, true
+	for next := range slices.Chunk(shares, atOnce) {
+		results, errs := inParallel(next, holdOne)
+		if err := cmp.Or(errs...); err != nil {
+			return nil, false, err
+		}
+		for i, s := range next {
+			probed[s.group], unchanged = results[i].Elems[1:], unchanged && results[i].Elems[0].Int == 1
+			if slices.ContainsFunc(probed[s.group], func(r resp.Reply) bool { return r.Str == commands.WrongGroup().Str && r.IsError() }) {
+				return nil, false, errMoved
+			}
+		}
+	}
+	return probed, unchanged, nil
+}
+
+// errUnknown is the result of a transaction that may have committed, or has and lacks its reply.
+var errUnknown = errors.New("crossgroup: the outcome or reply of a transaction is not known")
+
+// commit decides and completes a transaction whose keys are held, except for those of the decider
+// unless how is entered. If WATCH fails there, the reply is the null array.
+func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outcome) (resp.Reply, error) {
+	// From here on the end of the request would cost the reply, and leave keys held for longer.
+	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*a.cfg.RequestTimeout)
+	defer cancel()
+	own := &o.Parts[slices.IndexFunc(o.Parts, func(p part) bool { return p.Group == decider.group })]
+	command := own.Command
+	own.Command = nil
+	logged := encode(o)
+	reply, err := a.enter(ctx, decider, how, func(claim string) (resp.Reply, error) {
+		reply, err := a.send(detached, decider.group, append([]string{decideName, claim, logged}, command...)...)
+		if err != nil && err != errTooLong && !errors.Is(err, a.cfg.Unavailable) {
+			a.disown()
+		}
+		return reply, err
+	})
+	switch {
+	case err != nil, reply.Kind == resp.NullArrayKind:
+		return reply, err
+	case reply.Kind == resp.IntKind:
+		a.epochs[decider.group].Store(uint64(reply.Int))
+		return reply, errAgain
+	}
+	defer a.disown()
+	if a.committed.Add(1); o.messages != nil {
+		o.messages.Commit()
+	}
+	reply, known, err := complete(detached, a.send, a.terms.ID, o, replies{decider.group: reply.Elems[0].Elems})
+	if err == nil && o.Once != "" {
+		a.forget(a.terms.ID, o.groups())
+	} else if err == nil {
+		a.forget(a.terms.ID, 1<<decider.group)
+	}
+	if !known {
+		return reply, errUnknown
+	}
+	return reply, nil
+}
+
+// sender proposes a step to a group.
+type sender func(ctx context.Context, group int, args ...string) (resp.Reply, error)
+
+// complete runs the parts of a committed transaction for which there are no replies yet, and records
+// its reply for ONCE. known says that it has the reply. After an error the records must stay.
+func complete(ctx context.Context, send sender, id string, o *outcome, parts replies) (reply resp.Reply, known bool, err error) {
+	left := slices.DeleteFunc(slices.Clone(o.Parts), func(p part) bool { _, done := parts[p.Group]; return done })
+	keep := ""
+	if o.Once != "" {
+		keep = "keep"
+	}
+	results, errs := inParallel(left, func(p part) (resp.Reply, error) {
+		return send(ctx, p.Group, append([]string{finishName, id, keep}, p.Command...)...)
+	})
+	for i, p := range left {
+		parts[p.Group] = results[i].Elems
+	}
+	reply, known = o.reply(parts)
+	if err = cmp.Or(errs...); err != nil || o.Once == "" {
+		return reply, known, err
+	}
+	wire := ""
+	if known && !(o.SkipNull && isNull(reply)) {
+		wire = string(reply.Append(nil, resp.Wire))
+	}
+	if _, err = send(ctx, o.OnceGroup, recordName, id, wire); err == errTooLong {
+		_, err = send(ctx, o.OnceGroup, recordName, id, "-ERR the command was applied, but its reply is too large for ONCE to keep\r\n")
+	}
+	return reply, known, err
+}
+
+// Place is a position in the queues of held keys. Once it is reached, no transaction holds them until Leave.
+type Place struct{ a *attempt }
+
+// Await returns when the transactions that hold any of names (commands.HoldName) in the groups, or
+// wait to, have finished. After an error there is nothing to leave.
+func (c *Coordinator) Await(ctx context.Context, groups commands.GroupSet, names ...string) (Place, error) {
+	var shares []*share
+	for group := range members(groups) {
+		shares = append(shares, &share{group: group, claim: claim{terms: terms{Awaits: names}}})
+	}
+	a := c.begin(0)
+	if _, _, err := a.hold(ctx, shares, inTurn); err != nil {
+		a.end()
+		return Place{}, err
+	}
+	return Place{a}, nil
+}
+
+// Kept reports whether the place has been kept in all groups until now. A leader drops one whose node
+// has been silent.
+func (p Place) Kept(ctx context.Context) bool {
+	groups := p.a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set })
+	results, _ := inParallel(slices.Collect(members(groups)), func(group int) (resp.Reply, error) {
+		return p.a.send(ctx, group, renewName, p.a.terms.ID)
+	})
+	return !slices.ContainsFunc(results, func(r resp.Reply) bool { return r.Int != 1 })
+}
+
+// Leave gives up the place, behind what this node has proposed so far. Call it once.
+func (p Place) Leave() { p.a.end() }

@@ -1,0 +1,84 @@
+package crossgroup
+
+import (
+	"coordd/commands"
+	"coordd/internal/varint"
+)
+
+// message is a struct that is stored or logged. Its fields method lists them for both directions,
+// in an order that is part of the log and snapshot formats.
+type message interface{ fields(c *codec) }
+
+// codec reads if in is set, and otherwise writes.
+type codec struct {
+	in  *varint.Reader
+	out []byte
+}
+
+func encode(m message) string {
+	c := codec{out: make([]byte, 0, 128)}
+	m.fields(&c)
+	return string(c.out)
+}
+
+// decode stops the node at a malformed message, since only this package writes them.
+func decode[T any, P interface {
+	*T
+	message
+}](text string) P {
+	m, c := P(new(T)), codec{in: &varint.Reader{Rest: []byte(text)}}
+	if m.fields(&c); c.in.Err != nil || c.in.More() {
+		panic("crossgroup: malformed message")
+	}
+	return m
+}
+
+func number[T ~int | ~int64 | ~uint64 | ~uint8](c *codec, p *T) {
+	if c.in != nil {
+		*p = T(c.in.Uint())
+	} else {
+		c.out = varint.AppendUints(c.out, uint64(*p))
+	}
+}
+
+func list[T any](c *codec, p *[]T, each func(*T)) {
+	n := len(*p)
+	if number(c, &n); c.in != nil && (n < 0 || n > len(c.in.Rest)) {
+		c.in.Fail()
+	} else if c.in != nil {
+		*p = make([]T, n)
+	}
+	for i := range *p {
+		each(&(*p)[i])
+	}
+}
+
+func (c *codec) bool(p *bool) {
+	n := 0
+	if *p {
+		n = 1
+	}
+	number(c, &n)
+	*p = n == 1
+}
+
+func (c *codec) text(p *string) {
+	if c.in != nil {
+		*p = c.in.Text()
+	} else {
+		c.out = varint.AppendBytes(c.out, *p)
+	}
+}
+
+func (c *codec) texts(p *[]string) { list(c, p, c.text) }
+
+func (c *codec) call(p *commands.Call) {
+	number(c, &p.DB)
+	c.texts(&p.Args)
+}
+
+func (c *codec) watched(p *commands.Watched) {
+	number(c, &p.DB)
+	c.text(&p.Key)
+	number(c, &p.Version)
+}

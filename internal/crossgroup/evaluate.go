@@ -1,0 +1,228 @@
+package crossgroup
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"coordd/commands"
+	"coordd/commands/trait"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/store"
+)
+
+const (
+	// MaxCopyBytes limits the values that a transaction copies from its groups, and its changes to them.
+	MaxCopyBytes = 16 << 20
+	// MaxRounds limits how often a transaction runs again because it has reached further keys.
+	MaxRounds = 16
+)
+
+// Replies to what cannot run across groups.
+const (
+	useHashTag = "; nothing was changed. Give its keys a common hash tag, as in {order:7}:items"
+
+	textTooLarge      = "CROSSSLOT this command would copy more than 16 MB between Raft groups" + useHashTag
+	textTooManyRounds = "CROSSSLOT this command still reached new undeclared keys of other Raft groups after 16 rounds" + useHashTag
+)
+
+func errNotEvaluated(name string) resp.Reply {
+	return resp.Error("CROSSSLOT '" + name + "' cannot share a transaction with a script or another command that " +
+		"copies values between Raft groups; nothing was changed")
+}
+
+var errOverLimit = errors.New("the copies exceed their limit")
+
+// evaluation runs a transaction on copies of its keys. It has no I/O.
+type evaluation struct {
+	table *commands.Table
+	needs []store.Need // all that are known, in the order in which they were found
+	known map[store.Need]bool
+
+	// Of the current attempt.
+	copies    []*stateCopy
+	bytes     int
+	now       int64 // wall time
+	lastToken uint64
+}
+
+// newEvaluation returns the refusal of a call that needs a real group, if there is one.
+func newEvaluation(table *commands.Table, calls []commands.Call) (*evaluation, resp.Reply) {
+	e := &evaluation{table: table, known: map[store.Need]bool{}}
+	e.need(store.Need{Kind: store.NeedsSettings})
+	for _, call := range calls {
+		c := parse(table, call)
+		switch {
+		case c.spec == nil:
+			continue
+		case c.spec.Flags&commands.AllShards != 0, c.spec.Is(trait.PerChannel), c.spec.Is(trait.Lease) && !c.spec.Is(trait.LeaseDo):
+			return nil, errNotEvaluated(c.spec.Name)
+		case table.RunsProgram(c.spec, c.args):
+			e.need(sourceOf(table, commands.DecodeRequest(c.args).Inner))
+		}
+		kind := store.NeedsKey
+		if c.spec.Flags&commands.NotKeys != 0 {
+			kind = store.NeedsChannel
+		}
+		for _, at := range c.keys {
+			e.need(store.Need{Kind: kind, DB: c.DB, Name: c.args[at]})
+		}
+	}
+	return e, resp.Reply{}
+}
+
+// sourceOf names the script or function that a command runs.
+func sourceOf(table *commands.Table, args []string) store.Need {
+	switch spec := table.Lookup(args[0]); {
+	case spec.Is(trait.UsesFunctions):
+		return store.Need{Kind: store.NeedsFunction, Name: args[1]}
+	case spec.Is(trait.ByDigest):
+		return store.Need{Kind: store.NeedsScript, Name: strings.ToLower(args[1])}
+	}
+	digest := sha1.Sum([]byte(args[1]))
+	return store.Need{Kind: store.NeedsScript, Name: hex.EncodeToString(digest[:])}
+}
+
+func (e *evaluation) need(n store.Need) {
+	if n.Kind != store.NeedsKey {
+		n.DB = 0
+	}
+	if !e.known[n] {
+		n.Name = strings.Clone(n.Name)
+		e.known[n], e.needs = true, append(e.needs, n)
+	}
+}
+
+// restart forgets the copies of an earlier attempt.
+func (e *evaluation) restart() { e.copies, e.bytes, e.now, e.lastToken = nil, 0, 0, 0 }
+
+// complete reports whether there is a copy for every need.
+func (e *evaluation) complete() bool { return len(e.copies) == len(e.needs) }
+
+func hasSlot(n store.Need) bool {
+	return n.Kind == store.NeedsKey || n.Kind == store.NeedsChannel || n.Kind == store.NeedsLease
+}
+
+func (p *plan) shareFor(n store.Need) *share {
+	if hasSlot(n) {
+		return p.share(p.groupOf(n.Name))
+	}
+	return p.share(p.home)
+}
+
+// order adds the probes for the missing copies to a plan. limit is for all copies together.
+func (e *evaluation) order(p *plan, limit int) (probes []ref) {
+	orders := map[*share]*order{}
+	for _, n := range e.needs[len(e.copies):] {
+		if hasSlot(n) {
+			p.hold(n.DB, n.Name)
+		}
+		s := p.shareFor(n)
+		if orders[s] == nil {
+			orders[s] = &order{Limit: limit - e.bytes}
+		}
+		orders[s].Needs = append(orders[s].Needs, n)
+	}
+	for _, s := range p.shares {
+		if o := orders[s]; o != nil {
+			probes = append(probes, s.probe(0, exportName, encode(o)))
+		}
+	}
+	return probes
+}
+
+// accept takes the replies to those probes.
+func (e *evaluation) accept(probes []ref, probed replies, limit int) error {
+	for _, r := range probes {
+		reply := probed.at(r)
+		if reply.IsError() {
+			return errOverLimit
+		}
+		e.now, e.lastToken = max(e.now, reply.Elems[0].Int), max(e.lastToken, uint64(reply.Elems[1].Int))
+		for _, text := range reply.Elems[2:] {
+			s := decode[stateCopy](text.Str)
+			e.copies, e.bytes = append(e.copies, s), e.bytes+len(s.Key)
+		}
+	}
+	if e.bytes > limit {
+		return errOverLimit
+	}
+	return nil
+}
+
+// result is one run of an evaluation. It counts only if the evaluation is complete afterwards: keys
+// without a copy looked absent, and the run went on to find as many of them as it could.
+type result struct {
+	reply   resp.Reply
+	effects commands.Effects
+	scratch *store.Scratch
+	tx      *store.Tx
+}
+
+func (e *evaluation) run(run commands.ScratchRun) (r result) {
+	run.Now, r.scratch = e.now, store.NewScratch(ring.SlotOf, e.need)
+	r.reply, r.effects, r.tx = e.table.RunScratch(r.scratch, run, func(tx *store.Tx) {
+		tx.DrawTokens(e.lastToken)
+		for _, s := range e.copies {
+			if s.Kind == store.NeedsKey {
+				if err := r.scratch.Import(s.DB, s.Name, s.Key); err != nil {
+					panic("crossgroup: malformed copy of a key: " + err.Error())
+				}
+			}
+			s.importHidden(e.table, tx)
+		}
+	})
+	return r
+}
+
+// writeBack adds the calls to a plan that make a result take effect.
+func (e *evaluation) writeBack(p *plan, r result, events bool) error {
+	touched := map[store.DBKey]bool{}
+	for _, t := range r.effects.Touched {
+		touched[store.DBKey{DB: t.DB, Key: t.Key}] = true
+	}
+	drawn, room := "0", MaxCopyBytes
+	if last := r.tx.LastToken(); last > e.lastToken {
+		drawn = strconv.FormatUint(last, 10)
+	}
+	for _, s := range e.copies {
+		changed, fits := stateCopy{Need: s.Need}, true
+		if s.Kind == store.NeedsKey {
+			changed.Key, fits = r.scratch.Patch(s.DB, s.Name, touched[store.DBKey{DB: s.DB, Key: s.Name}], room)
+			room -= len(changed.Key)
+		}
+		if !fits {
+			return errOverLimit
+		}
+		changed.Hidden = slices.DeleteFunc(exportHidden(e.table, r.tx, s.Need), func(h hiddenState) bool { return slices.Contains(s.Hidden, h) })
+		if changed.Key != "" || len(changed.Hidden) > 0 {
+			p.add(p.shareFor(s.Need), 0, importName, encode(&changed), drawn)
+		}
+	}
+	for _, effect := range r.effects.Emitted {
+		if _, message := effect.(commands.Message); message || events {
+			p.replay(effect)
+		}
+	}
+	return nil
+}
+
+// replay adds the call that has an effect in its real group.
+func (p *plan) replay(effect any) {
+	switch e := effect.(type) {
+	case commands.Event:
+		p.add(p.share(p.groupOf(e.Key)), e.DB, eventName, strconv.FormatUint(uint64(e.Class), 10), e.Name, e.Key)
+	case commands.SubkeyEvent:
+		p.add(p.share(p.groupOf(e.Key)), e.DB, append([]string{eventName, "0", e.Name, e.Key}, e.Fields...)...)
+	case commands.Message:
+		name := "publish"
+		if e.Shard {
+			name = "spublish"
+		}
+		p.add(p.share(p.groupOf(e.Channel)), 0, name, e.Channel, e.Payload)
+	}
+}

@@ -1,0 +1,203 @@
+package crossgroup
+
+import (
+	"slices"
+
+	"coordd/commands"
+	"coordd/commands/shard"
+	"coordd/commands/trait"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/store"
+)
+
+// plan is what one attempt at a transaction asks of each group, under one slot map.
+type plan struct {
+	table *commands.Table
+	slots *shard.Map
+	home  int // runs the calls without keys
+
+	shares  []*share        // in ascending order of their groups
+	claimed map[string]bool // by key: whether an earlier call may write it
+	flushed bool            // an earlier call may write every key
+	pending []pendingCall
+	calls   []ref // of all shares, in the order of the transaction
+}
+
+// share is one group's part of a plan.
+type share struct {
+	group int
+	claim
+	used  []store.DBKey // its keys with their databases
+	calls []commands.Call
+}
+
+// pendingCall adds the parts of a call once its probes are answered. It returns false if the
+// transaction must be evaluated after all.
+type pendingCall func(probed replies) (merge, bool)
+
+// command is a call of the transaction.
+type command struct {
+	commands.Call // with its wrappers
+	spec          *commands.Spec
+	args          []string // without them
+	keys          []int    // positions in args
+}
+
+func (p *plan) groupOf(key string) int { return p.slots.Owner(ring.SlotOf(key)) }
+
+func (p *plan) share(group int) *share {
+	at, found := slices.BinarySearchFunc(p.shares, group, func(s *share, g int) int { return s.group - g })
+	if !found {
+		p.shares = slices.Insert(p.shares, at, &share{group: group})
+	}
+	return p.shares[at]
+}
+
+func (p *plan) hold(db int, key string) *share {
+	s := p.share(p.groupOf(key))
+	if _, claimed := p.claimed[key]; !claimed {
+		p.claimed[key], s.Keys = false, append(s.Keys, key)
+	}
+	s.used = append(s.used, store.DBKey{DB: db, Key: key})
+	return s
+}
+
+func (s *share) probe(db int, args ...string) ref {
+	s.Probes = append(s.Probes, commands.Call{DB: db, Args: args})
+	return ref{s.group, len(s.Probes) - 1}
+}
+
+func (p *plan) add(s *share, db int, args ...string) ref {
+	r := ref{s.group, len(s.calls)}
+	s.calls, p.calls = append(s.calls, commands.Call{DB: db, Args: args}), append(p.calls, r)
+	return r
+}
+
+// orderMessages tags the calls that may cause messages, which with events is all of them.
+func (p *plan) orderMessages(steps *commands.MessageSteps, events bool) {
+	for _, r := range p.calls {
+		call := &p.share(r.Group).calls[r.Call]
+		if spec := p.table.Lookup(commands.DecodeRequest(call.Args).Inner[0]); events || spec != nil && spec.Is(trait.MayPublish) {
+			call.Args = steps.Tag(r.Group, call.Args)
+		}
+	}
+}
+
+func (p *plan) hasProbes() bool {
+	return slices.ContainsFunc(p.shares, func(s *share) bool { return len(s.Probes) > 0 })
+}
+
+func (p *plan) groups() (set commands.GroupSet) {
+	for _, s := range p.shares {
+		set |= 1 << s.group
+	}
+	return set
+}
+
+// parse returns a command whose spec is nil if it is internal.
+func parse(table *commands.Table, call commands.Call) command {
+	c := command{Call: call, args: commands.DecodeRequest(call.Args).Command}
+	if c.spec, _ = table.Resolve(c.args); c.spec != nil {
+		c.keys = slices.Collect(c.spec.Keys.In(c.args))
+	}
+	return c
+}
+
+// split plans calls such that no value leaves its group, and reports whether that is possible.
+func (p *plan) split(calls []commands.Call) bool {
+	for _, call := range calls {
+		c := parse(p.table, call)
+		for _, at := range c.keys {
+			p.hold(c.DB, c.args[at])
+		}
+		pending := p.splitCommand(c)
+		if pending == nil {
+			return false
+		}
+		p.pending = append(p.pending, pending)
+		p.noteWrites(c)
+	}
+	return true
+}
+
+// splitCommand returns nil if a command must be evaluated.
+func (p *plan) splitCommand(c command) pendingCall {
+	switch {
+	case c.spec == nil:
+	case p.table.RunsProgram(c.spec, c.args) || len(commands.SortPatterns(c.spec, c.args)) > 0:
+		return nil // it may reach any key
+	case c.spec.Flags&commands.AllShards != 0:
+		return p.splitBySlots(c)
+	}
+	group := p.home
+	for i, at := range c.keys {
+		if g := p.groupOf(c.args[at]); i == 0 {
+			group = g
+		} else if g != group {
+			return p.splitByRule(c)
+		}
+	}
+	s := p.share(group)
+	return func(replies) (merge, bool) { return merge{Kind: first, Of: []ref{p.add(s, c.DB, c.Args...)}}, true }
+}
+
+func (p *plan) noteWrites(c command) {
+	if c.spec == nil || c.spec.Flags&commands.Write == 0 || c.spec.Flags&commands.NotKeys != 0 {
+		return
+	}
+	p.flushed = p.flushed || commands.ReplacesKeyspace(c.spec)
+	for i, at := range c.keys {
+		if i > 0 || !c.spec.Is(trait.Fence) { // FENCE only reads its lock
+			p.claimed[c.args[at]] = true
+		}
+	}
+}
+
+// mayProbe reports whether a call will find a key as it was held.
+func (p *plan) mayProbe(key string) bool { return !p.flushed && !p.claimed[key] }
+
+// splitBySlots plans a command on the whole keyspace. It excludes other transactions, but like the
+// command alone it is not ordered with plain commands on keys that are not held.
+func (p *plan) splitBySlots(c command) pendingCall {
+	texts := map[*share]string{}
+	for group := range p.slots.Groups {
+		if set := p.slots.Ring.SlotsOf(group + 1); set.Len() > 0 {
+			s := p.share(group)
+			if texts[s] = set.String(); !s.All {
+				s.All = true
+				s.probe(0, partName, texts[s])
+			}
+		}
+	}
+	m := merge{Kind: concatenation}
+	switch flags := c.spec.Flags; {
+	case flags&commands.AggSum != 0:
+		m.Kind = sum
+	case flags&commands.AggLogicalAnd != 0: // a script that one group has is copied to the others
+		m.Kind = disjunction
+	case flags&commands.AllSucceeded != 0, c.spec.Is(trait.RandomKey):
+		m.Kind = first
+	}
+	return func(replies) (merge, bool) {
+		for _, s := range p.shares {
+			if text, active := texts[s]; active {
+				m.Of = append(m.Of, p.add(s, c.DB, append([]string{partName, text}, c.args...)...))
+			}
+		}
+		return m, true
+	}
+}
+
+// merges adds the calls of a split plan to its shares.
+func (p *plan) merges(probed replies) (all []merge, ok bool) {
+	all = make([]merge, len(p.pending))
+	for i, pending := range p.pending {
+		if all[i], ok = pending(probed); !ok {
+			return nil, false
+		}
+	}
+	return all, true
+}
+
+func (rs replies) at(r ref) resp.Reply { return rs[r.Group][r.Call] }

@@ -1,0 +1,140 @@
+package crossgroup
+
+import (
+	"encoding/binary"
+	"math"
+	"strings"
+
+	"coordd/commands"
+	"coordd/store"
+)
+
+// The queues are a table of FIFO reader-writer locks, one for each commands.HoldName. A record enters
+// all its queues in one step and with one position, so those of a group cannot wait in a circle.
+//
+// A transaction locks its keys exclusively and commands.AllKeys shared. A barrier locks AllKeys
+// exclusively. A Place locks keys shared: it keeps later transactions out, but no plain command.
+
+// mode is the first byte of a member of a queue. Position and ID follow.
+type mode string
+
+const (
+	shared    mode = "s"
+	exclusive mode = "x"
+
+	memberHead = 9
+	nobody     = math.MaxUint64
+)
+
+type lock struct {
+	name string
+	mode mode
+}
+
+func (r *record) locks() (locks []lock) {
+	for _, name := range r.Awaits {
+		if locks = append(locks, lock{name, shared}); name == commands.AllKeys {
+			return []lock{{name, exclusive}}
+		}
+	}
+	if len(locks) > 0 || r.Phase == applied && r.Once == "" {
+		return locks
+	}
+	for _, key := range r.heldKeys() {
+		locks = append(locks, lock{commands.HoldName(key), exclusive})
+	}
+	if r.All {
+		return append(locks, lock{commands.AllKeys, exclusive})
+	}
+	return append(locks, lock{commands.AllKeys, shared})
+}
+
+func (r *record) member(m mode) string {
+	return string(binary.BigEndian.AppendUint64([]byte(m), r.Seq)) + r.ID
+}
+
+// queue is a sorted set of members, or nil.
+type queue struct{ *store.ZSet }
+
+func (rs records) queue(name string) queue {
+	z, _ := rs.db.ZSet(queuePrefix + name)
+	return queue{z}
+}
+
+// each visits the members of a mode in order, while f returns true.
+func (q queue) each(m mode, f func(seq uint64, id string) bool) {
+	q.Range(q.SeekLex(string(m), false), q.Len(), func(member string, _ float64) bool {
+		return strings.HasPrefix(member, string(m)) && f(binary.BigEndian.Uint64([]byte(member[1:memberHead])), member[memberHead:])
+	})
+}
+
+// first returns the earliest member of a mode, or nobody.
+func (q queue) first(m mode) (seq uint64, id string) {
+	seq = nobody
+	q.each(m, func(s uint64, i string) bool {
+		seq, id = s, i
+		return false
+	})
+	return seq, id
+}
+
+// ready reports whether no earlier record conflicts with r, which need not be in the queues.
+func (rs records) ready(r *record) bool {
+	for _, l := range r.locks() {
+		q := rs.queue(l.name)
+		writer, _ := q.first(exclusive)
+		reader, _ := q.first(shared)
+		if writer < r.Seq || l.mode == exclusive && reader < r.Seq {
+			return false
+		}
+	}
+	return true
+}
+
+func (rs records) enqueue(r *record) {
+	for _, l := range r.locks() {
+		z, _ := rs.db.MakeZSet(queuePrefix + l.name)
+		z.Put(r.member(l.mode), 0)
+	}
+}
+
+// dequeue also tells the nodes of those who may be ready now.
+func (rs records) dequeue(r *record) {
+	var next []string
+	for _, l := range r.locks() {
+		z, _ := rs.db.MakeZSet(queuePrefix + l.name)
+		z.Remove(r.member(l.mode))
+		writer, id := queue{z}.first(exclusive)
+		if reader, _ := (queue{z}).first(shared); writer < reader {
+			next = append(next, id)
+		} else if l.mode == exclusive {
+			queue{z}.each(shared, func(seq uint64, id string) bool {
+				if seq < writer {
+					next = append(next, id)
+				}
+				return seq < writer
+			})
+		}
+	}
+	if next != nil {
+		rs.db.Emit(&turn{next})
+	}
+}
+
+// turn is an effect: these records should ask again.
+type turn struct{ IDs []string }
+
+func (t *turn) fields(c *codec) { c.texts(&t.IDs) }
+
+// EffectName names the effect for nodes without a replica.
+func (*turn) EffectName() string { return "crossgroup.turn" }
+
+// AppendBinary implements encoding.BinaryAppender.
+func (t *turn) AppendBinary(b []byte) ([]byte, error) { return append(b, encode(t)...), nil }
+
+// EffectDecoders returns the decoders of this package's effects, by name.
+func EffectDecoders() map[string]func([]byte) (any, error) {
+	return map[string]func([]byte) (any, error){
+		new(turn).EffectName(): func(b []byte) (any, error) { return decode[turn](string(b)), nil },
+	}
+}

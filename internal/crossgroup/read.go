@@ -1,0 +1,90 @@
+package crossgroup
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// read runs the calls of a plan without holds, and returns errTaken unless their keys stayed unchanged
+// from before the first group was confirmed.
+func (t *transaction) read(ctx context.Context, p *plan) (replies, error) {
+	t.groups = p.groups()
+	var remote []*share
+	for _, s := range p.shares {
+		if e := t.cfg.Cluster.Group(s.group).Engine(); e == nil {
+			remote = append(remote, s)
+		} else {
+			e.Inspect(0, func(tx *store.Tx) {
+				for _, k := range s.used {
+					s.Watched = append(s.Watched, commands.Watched{DB: k.DB, Key: k.Key, Version: tx.On(k.DB).WatchVersion(k.Key)})
+				}
+			})
+		}
+	}
+	if _, errs := inParallel(remote, func(s *share) (resp.Reply, error) { return resp.Reply{}, t.watchRemote(ctx, s) }); errors.Join(errs...) != nil {
+		return nil, t.cfg.Unavailable
+	}
+	results, errs := inParallel(p.shares, func(s *share) (resp.Reply, error) { return t.view(ctx, s) })
+	if errors.Join(errs...) != nil {
+		return nil, t.cfg.Unavailable
+	}
+	parts := replies{}
+	for i, s := range p.shares {
+		switch _, held := commands.HeldName(results[i]); {
+		case held || results[i].Kind == resp.NullArrayKind:
+			t.reads--
+			return nil, errTaken
+		case commands.IsWrongGroup(results[i]) || slices.ContainsFunc(results[i].Elems, commands.IsWrongGroup):
+			return nil, errMoved
+		case results[i].IsError(): // the replies are too large to be sent together
+			results[i].Elems = slices.Repeat(results[i:i+1], len(s.calls))
+		}
+		parts[s.group] = results[i].Elems
+	}
+	return parts, nil
+}
+
+func (t *transaction) watchRemote(ctx context.Context, s *share) error {
+	if len(s.used) == 0 {
+		return nil
+	}
+	cmds := make([][]byte, len(s.used))
+	for i, k := range s.used {
+		cmds[i] = commands.EncodeCommand(nil, k.DB, []string{commands.KeyVersion.Name, k.Key})
+	}
+	versions, err := t.cfg.Cluster.Group(s.group).View(ctx, cmds)
+	for i, v := range versions {
+		s.Watched = append(s.Watched, commands.Watched{DB: s.used[i].DB, Key: s.used[i].Key, Version: uint64(v.Int)})
+	}
+	return err
+}
+
+func (t *transaction) view(ctx context.Context, s *share) (resp.Reply, error) {
+	args := (&commands.Transaction{Watched: s.Watched, Calls: s.calls}).Encode(true)
+	if t.ReadBudget > 0 {
+		args = append([]string{withinName, strconv.Itoa(t.ReadBudget)}, args...)
+	}
+	g, cmds := t.cfg.Cluster.Group(s.group), [][]byte{commands.EncodeCommand(nil, 0, commands.Request{NoTouch: t.meta.NoTouch, View: true, Command: args}.Encode())}
+	var views []resp.Reply
+	var now int64
+	var err error
+	if g.Engine() != nil {
+		now, err = g.Read(ctx)
+	}
+	if e := g.Engine(); err == nil && e != nil && now != 0 {
+		views, err = e.ViewEncoded(now, rand.Uint64(), cmds)
+	} else if err == nil {
+		views, err = g.View(ctx, cmds)
+	}
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	return views[0], nil
+}

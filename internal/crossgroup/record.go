@@ -1,0 +1,134 @@
+package crossgroup
+
+import (
+	"slices"
+	"strconv"
+
+	"coordd/commands"
+	"coordd/store"
+)
+
+// The keys of store.Transactions. They are part of the snapshot format.
+//
+//	records   hash of ID to record
+//	epoch     the lowest epoch under which this group decides
+//	o<ID>     the outcome, at the decider
+//	r<ID>     the replies of this group's part, until ONCE has recorded the whole reply
+//	q<name>   see queue
+const (
+	recordsKey    = "records"
+	epochKey      = "epoch"
+	outcomePrefix = "o"
+	repliesPrefix = "r"
+	queuePrefix   = "q"
+)
+
+// phase is how far a transaction has come in a group.
+type phase uint8
+
+const (
+	waiting phase = iota // in the queues
+	holding
+	applied // its part has run; the record stays at the decider, and for ONCE
+)
+
+// terms are what a transaction asks of a group, and who decides about it.
+type terms struct {
+	ID      string
+	Decider int
+	Epoch   uint64   // of the decider, as the coordinator knows it
+	Keys    []string // and channels, which keeps the order of messages
+	All     bool     // no other transaction may hold anything, because of a call such as FLUSHDB
+	Once    string   // commands.Request.Once, in the group that records the reply
+	// Awaits makes it a Place: it waits for these commands.HoldNames, and never holds.
+	Awaits []string
+}
+
+func (t *terms) fields(c *codec) {
+	c.text(&t.ID)
+	number(c, &t.Decider)
+	number(c, &t.Epoch)
+	c.texts(&t.Keys)
+	c.bool(&t.All)
+	c.text(&t.Once)
+	c.texts(&t.Awaits)
+}
+
+// record is a transaction's state in one group.
+type record struct {
+	Version uint64 // rises with every step, which shows that the coordinator is alive
+	Phase   phase
+	Seq     uint64 // its position in the queues
+	HeldAt  int64  // log time
+	terms
+}
+
+func (r *record) fields(c *codec) {
+	number(c, &r.Version)
+	number(c, &r.Phase)
+	number(c, &r.Seq)
+	number(c, &r.HeldAt)
+	r.terms.fields(c)
+}
+
+// heldKeys returns what the store holds for a record. A ONCE request counts as a key, which keeps
+// its repeats waiting.
+func (r *record) heldKeys() []string {
+	if r.Once == "" {
+		return r.Keys
+	}
+	return append(slices.Clip(r.Keys), commands.DecodeOnce(r.Once).ID())
+}
+
+// records are the transactions of one group.
+type records struct{ db *store.Tx }
+
+func recordsOf(tx *store.Tx) records { return records{tx.On(store.Transactions)} }
+
+// get returns nil if there is no such record.
+func (rs records) get(id string) *record {
+	all, _ := rs.db.Hash(recordsKey)
+	if text, ok := all.Get(id); ok {
+		return decode[record](text)
+	}
+	return nil
+}
+
+func (rs records) all() (found []*record) {
+	all, _ := rs.db.Hash(recordsKey)
+	all.Each(func(_, text string) bool {
+		found = append(found, decode[record](text))
+		return true
+	})
+	return found
+}
+
+func (rs records) put(r *record) {
+	r.Version++
+	all, _ := rs.db.MakeHash(recordsKey)
+	all.Put(r.ID, encode(r))
+}
+
+func (rs records) delete(id string) {
+	all, _ := rs.db.MakeHash(recordsKey)
+	all.Remove(id)
+	rs.db.Delete(outcomePrefix + id)
+	rs.db.Delete(repliesPrefix + id)
+}
+
+func (rs records) text(key string) (text string, ok bool) {
+	text, ok, _ = rs.db.Get(key)
+	return text, ok
+}
+
+func (rs records) epoch() uint64 {
+	text, _ := rs.text(epochKey)
+	epoch, _ := strconv.ParseUint(text, 10, 64) // 0 if absent
+	return epoch
+}
+
+func (rs records) raiseEpoch(above uint64) {
+	if above >= rs.epoch() {
+		rs.db.Set(epochKey, strconv.FormatUint(above+1, 10))
+	}
+}

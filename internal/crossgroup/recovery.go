@@ -1,0 +1,119 @@
+package crossgroup
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands"
+	"coordd/internal/wait"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// A record is abandoned once a leader has seen it unchanged in abandonedAfter scans. Counting scans
+// rather than time allows for a leader that was stalled itself.
+const (
+	scanInterval   = 250 * time.Millisecond
+	abandonedAfter = 8
+)
+
+// sighting is a record as a leader has last seen it.
+type sighting struct {
+	version  uint64
+	scans    int
+	settling atomic.Bool
+}
+
+// Recover settles abandoned transactions in the groups that this node leads, until ctx ends.
+func (c *Coordinator) Recover(ctx context.Context) {
+	var settling sync.WaitGroup
+	defer settling.Wait()
+	seen := map[int]map[string]*sighting{}
+	wait.Every(ctx, scanInterval, func() {
+		for group := range c.cfg.Cluster.Map().Groups {
+			if ids := c.takeFinished(group); ids != nil {
+				settling.Go(func() { c.post(group, dropCommand(ids...), false) })
+			}
+			before, e := seen[group], c.cfg.Cluster.Group(group).Engine()
+			if delete(seen, group); e == nil || !c.cfg.Leads(group) {
+				continue
+			}
+			seen[group] = map[string]*sighting{}
+			for _, r := range recordsIn(e) {
+				s := before[r.ID]
+				if s == nil || s.version != r.Version {
+					s = &sighting{version: r.Version}
+				}
+				if seen[group][r.ID], s.scans = s, s.scans+1; s.scans > abandonedAfter && !s.settling.Swap(true) {
+					settling.Go(func() { c.recoverRecord(ctx, group, r); s.settling.Store(false) })
+				}
+			}
+		}
+	})
+}
+
+func (c *Coordinator) recoverRecord(ctx context.Context, group int, r *record) {
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.RequestTimeout)
+	defer cancel()
+	if settle(ctx, c.send, group, r) == nil { // or else the next scan tries again
+		c.recovered.Add(1)
+	}
+}
+
+func recordsIn(e *commands.Engine) (all []*record) {
+	e.Inspect(0, func(tx *store.Tx) { all = recordsOf(tx).all() })
+	return all
+}
+
+// settle completes the transaction of a record if it has committed, and otherwise aborts it.
+func settle(ctx context.Context, send sender, group int, r *record) error {
+	decision := resp.Null
+	if r.Phase != waiting { // a record that has never held cannot have been decided on
+		var err error
+		if decision, err = send(ctx, r.Decider, resolveName, r.ID, strconv.FormatUint(r.Epoch, 10)); err != nil {
+			return err
+		}
+	}
+	if decision.Kind == resp.NullKind {
+		_, err := send(ctx, group, expireName, r.ID, strconv.FormatUint(r.Version, 10))
+		return err
+	}
+	if decision.IsError() {
+		return errors.New(decision.Str)
+	}
+	o := decode[outcome](decision.Str)
+	if _, _, err := complete(ctx, send, r.ID, o, replies{}); err != nil {
+		return err
+	}
+	_, errs := inParallel(o.Parts, func(p part) (resp.Reply, error) { return send(ctx, p.Group, dropName, r.ID) })
+	return errors.Join(errs...)
+}
+
+// Settle ends all transactions in the engines of a stopped cluster, which are indexed by group and nil
+// for one that is lost. A transaction whose decider is lost is aborted.
+func Settle(engines []*commands.Engine) {
+	send := func(_ context.Context, group int, args ...string) (resp.Reply, error) {
+		if group >= len(engines) || engines[group] == nil {
+			return resp.Reply{}, errors.New("the group is lost")
+		}
+		view := engines[group].Freeze()
+		at := view.Position()
+		view.Release()
+		return parseReply(string(engines[group].Apply(at.Index, at.LogTime, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])), nil
+	}
+	ctx := context.Background()
+	for group, e := range engines {
+		if e == nil {
+			continue
+		}
+		for _, r := range recordsIn(e) {
+			if settle(ctx, send, group, r) != nil {
+				_, _ = send(ctx, group, dropName, r.ID) // the group is not lost
+			}
+		}
+	}
+}

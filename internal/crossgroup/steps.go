@@ -1,0 +1,317 @@
+package crossgroup
+
+import (
+	"slices"
+	"strconv"
+
+	"coordd/commands"
+	"coordd/internal/slots"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// The steps, and their replies. The names are in logs and never change. A part is a command.
+const (
+	holdName    = "coordd.txn-hold"    // claim: whether WATCH holds and the probes' replies, or notYet
+	decideName  = "coordd.txn-decide"  // claim outcome [part]: the part's reply in an array, notYet, a null array for WATCH, or a newer epoch
+	finishName  = "coordd.txn-finish"  // id keep [part]: the part's reply, or null if that is no longer known
+	recordName  = "coordd.txn-record"  // id reply
+	dropName    = "coordd.txn-drop"    // id...
+	renewName   = "coordd.txn-renew"   // id: 1 if there is such a record
+	resolveName = "coordd.txn-resolve" // id epoch: the outcome, or null once there can be none
+	expireName  = "coordd.txn-expire"  // id version: drops a record unless it has changed
+
+	// Calls within parts.
+	partName   = "coordd.txn-part"   // slots [command...]
+	withinName = "coordd.txn-within" // bytes command...
+)
+
+var notYet = resp.Simple("WAIT")
+
+// entry is how a claim enters the queues.
+type entry uint8
+
+const (
+	inTurn    entry = iota // it waits for earlier ones
+	ifFree                 // it leaves nothing behind unless it is granted at once
+	extending              // the same, but ahead of all that wait: it has keys out of order already
+	entered                // not at all, since a hold step was granted
+)
+
+// claim is the argument of a hold step.
+type claim struct {
+	terms
+	Entry   entry
+	Watched []commands.Watched
+	Probes  []commands.Call
+}
+
+func (cl *claim) fields(c *codec) {
+	cl.terms.fields(c)
+	number(c, &cl.Entry)
+	list(c, &cl.Watched, c.watched)
+	list(c, &cl.Probes, c.call)
+}
+
+// Commands returns the internal commands of this package. table returns the table that they become
+// part of.
+func Commands(table func() *commands.Table) commands.Group {
+	row := func(name string, arity int, flag commands.Flags, summary string, run func(machine, []string) resp.Reply) commands.Spec {
+		return commands.Spec{
+			Name: name, Arity: arity, Flags: flag | commands.Internal | commands.SinceV3, Since: "coordd", Summary: summary,
+			Data: func(tx *store.Tx, args []string) resp.Reply {
+				return run(machine{table(), tx, recordsOf(tx)}, args[1:])
+			},
+		}
+	}
+	return commands.Group{Name: "crossgroup", Specs: []commands.Spec{
+		row(holdName, 2, commands.Write, "Holds keys for a transaction.", machine.hold),
+		row(decideName, -3, commands.Write, "Commits a transaction.", machine.decide),
+		row(finishName, -3, commands.Write, "Runs a group's part of a committed transaction.", machine.finish),
+		row(recordName, 3, commands.Write, "Records the reply to a transaction for ONCE.", machine.recordReply),
+		row(dropName, -2, commands.Write, "Aborts or forgets transactions.", machine.drop),
+		row(renewName, 2, commands.Write, "Keeps a transaction from being recovered.", machine.renew),
+		row(resolveName, 3, commands.Write, "Returns the outcome of a transaction, or rules one out.", machine.resolve),
+		row(expireName, 3, commands.Write, "Drops an abandoned transaction.", machine.expire),
+		row(partName, -2, commands.Write, "Runs a group's part of one command.", machine.part),
+		row(withinName, -3, commands.Read, "Runs a read with a smaller memory budget.", machine.within),
+		row(exportName, 2, commands.Read, "Returns copies of keys.", machine.export),
+		row(importName, 3, commands.Write, "Applies what a command has changed in a copy.", machine.importCopy),
+		row(eventName, -4, commands.Write, "Emits a keyspace event of a command that ran on copies.", machine.event),
+	}}
+}
+
+// machine is the state machine of one group, during one step. It is deterministic.
+type machine struct {
+	table *commands.Table
+	tx    *store.Tx
+	records
+}
+
+func (m machine) hold(args []string) resp.Reply {
+	c := decode[claim](args[0])
+	r, refusal := m.enter(c)
+	if r == nil {
+		return refusal
+	}
+	replies := []resp.Reply{resp.Bool(commands.Unchanged(m.tx, c.Watched))}
+	for _, probe := range c.Probes { // they count as no read, and miss no key
+		reply := m.table.Lookup(probe.Args[0]).Data(m.tx.On(probe.DB), probe.Args)
+		m.tx.Done()
+		replies = append(replies, reply)
+	}
+	m.grant(r, c)
+	return resp.Array(replies...)
+}
+
+// enter returns the record of a claim whose turn it is, or else the reply to the step. The record is
+// not stored yet if it is new.
+func (m machine) enter(c *claim) (*record, resp.Reply) {
+	if slices.ContainsFunc(c.Keys, func(key string) bool { return !m.tx.Serves(key) }) {
+		return nil, commands.WrongGroup()
+	}
+	r := m.get(c.ID)
+	if c.Entry == extending {
+		barrier, _ := m.queue(commands.AllKeys).first(exclusive)
+		if slices.ContainsFunc(c.Keys, m.tx.Held) || r == nil && barrier != nobody {
+			return nil, notYet
+		}
+	}
+	if r == nil {
+		r = &record{terms: c.terms, Seq: m.tx.NextRevision()}
+		if len(r.Keys)+len(r.Awaits) == 0 {
+			r.Keys = []string{r.ID} // slot moves and backups wait while the store holds anything
+		}
+	}
+	switch {
+	case c.Entry == extending, m.ready(r):
+		return r, resp.Reply{}
+	case c.Entry == inTurn:
+		m.enqueue(r)
+		m.put(r)
+	}
+	return nil, notYet
+}
+
+// grant holds the keys of a record that enter has returned.
+func (m machine) grant(r *record, c *claim) {
+	if c.Entry == extending {
+		if r.Version > 0 {
+			m.dequeue(r)
+			r.Keys = append(r.Keys, c.Keys...)
+		}
+		r.Seq = 0
+	}
+	if len(r.Awaits) == 0 {
+		if r.Phase == waiting {
+			r.Phase, r.HeldAt = holding, m.tx.LogTime()
+		}
+		m.holdKeys(r)
+	}
+	m.enqueue(r)
+	m.put(r)
+}
+
+func (m machine) holdKeys(r *record) {
+	for _, key := range r.heldKeys() {
+		m.tx.Hold(key)
+	}
+}
+
+func (m machine) decide(args []string) resp.Reply {
+	c, part := decode[claim](args[0]), args[2:]
+	r := m.get(c.ID)
+	switch epoch := m.epoch(); {
+	case r != nil && r.Phase == applied:
+		return resp.Null
+	case c.Epoch < epoch, c.Entry == entered && r == nil:
+		return resp.Int(int64(epoch))
+	}
+	if c.Entry != entered {
+		var refusal resp.Reply
+		if r, refusal = m.enter(c); r == nil {
+			return refusal
+		}
+		if !commands.Unchanged(m.tx, c.Watched) {
+			return resp.NullArray
+		}
+	}
+	m.db.Set(outcomePrefix+c.ID, args[1])
+	reply := m.apply(r, part, decode[outcome](args[1]).Once != "")
+	m.put(r)
+	return resp.Array(reply)
+}
+
+func (m machine) finish(args []string) resp.Reply {
+	r, keep := m.get(args[0]), args[1] != ""
+	if r == nil || r.Phase != holding {
+		if wire, kept := m.text(repliesPrefix + args[0]); kept {
+			return parseReply(wire)
+		}
+		return resp.Null
+	}
+	reply := m.apply(r, args[2:], keep)
+	if keep {
+		m.put(r)
+	} else {
+		m.delete(r.ID)
+	}
+	return reply
+}
+
+// apply runs a group's part, and releases all but the ONCE request.
+func (m machine) apply(r *record, part []string, keepReply bool) resp.Reply {
+	reply := m.release(r, part)
+	r.Phase, r.Keys, r.All = applied, nil, false
+	m.holdKeys(r)
+	if m.enqueue(r); keepReply {
+		m.db.Set(repliesPrefix+r.ID, string(reply.Append(nil, resp.Wire)))
+	}
+	return reply
+}
+
+// release takes a record out of the queues and runs its part, if any, on the keys as they were held.
+func (m machine) release(r *record, part []string) resp.Reply {
+	if r.Version > 0 {
+		m.dequeue(r)
+	}
+	var deferred []string
+	asOf := m.tx.LogTime()
+	if r.Phase != waiting {
+		asOf = r.HeldAt
+		for _, key := range r.heldKeys() {
+			deferred = append(deferred, m.tx.Unhold(key))
+		}
+	}
+	reply := resp.Array()
+	m.tx.AsOf(asOf, func() {
+		if m.tx.Done(); len(part) > 0 {
+			reply = m.table.Run(m.tx, part)
+			m.tx.Done()
+		}
+		for _, text := range deferred {
+			m.table.RunDeferred(m.tx, text)
+		}
+	})
+	return reply
+}
+
+func (m machine) recordReply(args []string) resp.Reply {
+	if r := m.get(args[0]); r != nil && r.Phase == applied && r.Once != "" {
+		if args[1] != "" {
+			commands.DecodeOnce(r.Once).Record(m.tx, parseReply(args[1]))
+		}
+		m.release(r, nil)
+		r.Once = ""
+		m.put(r)
+	}
+	return resp.OK
+}
+
+func (m machine) drop(ids []string) resp.Reply {
+	for _, id := range ids {
+		if r := m.get(id); r != nil {
+			m.release(r, nil)
+			m.delete(id)
+		}
+	}
+	return resp.OK
+}
+
+func (m machine) renew(args []string) resp.Reply {
+	r := m.get(args[0])
+	if r == nil {
+		return resp.Int(0)
+	}
+	m.put(r)
+	return resp.Int(1)
+}
+
+func (m machine) resolve(args []string) resp.Reply {
+	if outcome, decided := m.text(outcomePrefix + args[0]); decided {
+		return resp.Bulk(outcome)
+	}
+	epoch, _ := strconv.ParseUint(args[1], 10, 64)
+	m.raiseEpoch(epoch)
+	return resp.Null
+}
+
+func (m machine) expire(args []string) resp.Reply {
+	if r := m.get(args[0]); r != nil && strconv.FormatUint(r.Version, 10) == args[1] {
+		return m.drop(args[:1])
+	}
+	return resp.OK
+}
+
+// part runs a command on the given slots, or on its keys if there are none. Without a command it only
+// checks the slots. No limit applies to a write, because the other groups run their parts too.
+func (m machine) part(args []string) (reply resp.Reply) {
+	run := func() {
+		if len(args) == 1 {
+			reply = resp.OK
+		} else if spec, _ := m.table.Resolve(args[1:]); spec != nil && spec.Flags&commands.Write != 0 {
+			reply = spec.Run(m.tx, args[1:])
+		} else {
+			reply = m.table.Run(m.tx, args[1:])
+		}
+	}
+	if args[0] == "" {
+		run()
+	} else if set, err := slots.Parse(args[0]); err != nil || m.tx.Within(set, run) != set {
+		return commands.WrongGroup()
+	}
+	return reply
+}
+
+func (m machine) within(args []string) resp.Reply {
+	m.tx.Cost().Budget, _ = strconv.Atoi(args[0])
+	return m.table.Run(m.tx, args[1:])
+}
+
+func parseReply(wire string) resp.Reply {
+	reply, _, err := resp.ParseDeep([]byte(wire))
+	if err != nil {
+		panic("crossgroup: malformed reply: " + err.Error())
+	}
+	return reply
+}

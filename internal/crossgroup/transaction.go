@@ -1,0 +1,374 @@
+package crossgroup
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"coordd/commands"
+	"coordd/internal/wait"
+	"coordd/resp"
+)
+
+// Request is a command for Coordinator.Run.
+type Request struct {
+	// Call is a command or commands.Transaction as a log would take it, with its wrappers.
+	commands.Call
+	// Home is the group that runs calls without keys, and that has the scripts.
+	Home int
+	// NoWait returns ErrBusy rather than wait for keys or leaders, or hold keys for a read.
+	NoWait bool
+	// ReadBudget, unless 0, lowers the memory budget of a read in each group.
+	ReadBudget int
+	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
+	SkipNull bool
+	// Events says that keyspace events are enabled. Messages must be set if the call may cause any, or
+	// publishes, and begins an attempt.
+	Events   bool
+	Messages func() *commands.MessageSteps
+	// ScriptReads, if set, is told what a script has read while the keys are still held.
+	ScriptReads func(commands.ScriptReads)
+}
+
+// Result is the reply to a Request.
+type Result struct {
+	Reply  resp.Reply
+	Groups commands.GroupSet // that took part
+}
+
+const (
+	// readAttempts is how often a read is tried before it holds its keys.
+	readAttempts = 2
+	// smallCopies is the limit in bytes under which an evaluation is tried first, so that many fit
+	// into copyMemory.
+	smallCopies = 256 << 10
+
+	leaderPoll = 5 * time.Millisecond
+)
+
+// transaction is a Request in progress. What an attempt finds out carries over to the next.
+type transaction struct {
+	*Coordinator
+	Request
+	table *commands.Table
+	meta  commands.Request // the wrappers that every part gets
+	once  string
+	work  commands.Transaction
+	alone bool // work is a single command
+
+	reads      int  // attempts that are left without holds
+	contended  bool // its keys are held one group after another
+	unsplit    bool // a rule has given up
+	evaluation *evaluation
+	limit      int // of the evaluation's copies, and its share of copyMemory
+	rounds     int
+	groups     commands.GroupSet
+}
+
+// Run executes a request atomically. After an error other than Config.Unavailable, ErrHeld and ErrBusy
+// it may have taken effect.
+func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
+	t := c.newTransaction(r)
+	defer t.reserve(ctx, 0)
+	for {
+		stale := c.cfg.Cluster.Map()
+		reply, err := t.attempt(ctx)
+		switch {
+		case err == errTooLong:
+			reply, err = resp.Error("ERR this command is too large for a transaction across Raft groups"+useHashTag), nil
+		case err == errOverLimit && t.limit == MaxCopyBytes:
+			reply, err = resp.Error(textTooLarge), nil
+		case err == errOverLimit:
+			err = cmp.Or(t.reserve(ctx, MaxCopyBytes), errAgain)
+		case r.NoWait && (err == errMoved || err == errTaken && t.reads == 0):
+			err = ErrBusy
+		case err == errMoved:
+			err = cmp.Or(c.cfg.Cluster.AwaitMap(ctx, stale), errAgain)
+		}
+		if err == nil && t.reads > 0 {
+			c.committed.Add(1)
+		}
+		if err != errAgain && err != errTaken {
+			return Result{reply, t.groups}, err
+		}
+		if ctx.Err() != nil {
+			return Result{}, c.cfg.Unavailable
+		}
+	}
+}
+
+func (c *Coordinator) newTransaction(r Request) *transaction {
+	t := &transaction{Coordinator: c, Request: r, table: c.cfg.Table(), meta: commands.DecodeRequest(r.Args)}
+	inner := commands.Request{User: t.meta.User, LeaseUser: t.meta.LeaseUser, View: t.meta.View, Command: t.meta.Command}
+	t.once, t.meta.Once, t.meta.User, t.meta.LeaseUser, t.meta.View = t.meta.Once, "", nil, nil, false
+	if name := inner.Command[0]; name == commands.ExecName || name == commands.ViewName {
+		t.work, _ = commands.DecodeTransaction(inner.Command)
+	} else {
+		t.work.Calls, t.alone = []commands.Call{{DB: r.DB, Args: inner.Encode()}}, true
+	}
+	if t.once == "" && !slices.ContainsFunc(t.work.Calls, t.needsHolds) {
+		t.reads = readAttempts
+	}
+	return t
+}
+
+// needsHolds reports whether a call writes, or reads what changes without a new version of its key.
+// So does a script whose reads are tracked, since its keys are registered after it has run.
+func (t *transaction) needsHolds(call commands.Call) bool {
+	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
+	if spec == nil || spec.Flags&commands.Read == 0 {
+		return true
+	}
+	unversioned := spec.Since == "coordd" || t.table.GroupOf(spec) == "stream" && (spec.Name == "xpending" || spec.Keys.First == 2)
+	return unversioned || t.table.GroupOf(spec) == "scripting" && t.meta.Author != ""
+}
+
+// reserve changes the transaction's share of copyMemory.
+func (t *transaction) reserve(ctx context.Context, limit int) error {
+	t.copies.Release(int64(t.limit))
+	if t.limit = 0; limit > 0 && t.copies.Acquire(ctx, int64(limit)) != nil {
+		return t.cfg.Unavailable
+	}
+	t.limit = limit
+	return nil
+}
+
+// newPlan returns a plan with the watched keys.
+func (t *transaction) newPlan() *plan {
+	p := &plan{table: t.table, slots: t.cfg.Cluster.Map(), home: t.Home, claimed: map[string]bool{}}
+	for _, w := range t.work.Watched {
+		s := p.hold(w.DB, w.Key)
+		s.Watched = append(s.Watched, w)
+	}
+	return p
+}
+
+func (t *transaction) attempt(ctx context.Context) (resp.Reply, error) {
+	p := t.newPlan()
+	switch {
+	case t.evaluation != nil:
+		return t.runEvaluated(ctx, p)
+	case t.unsplit || !p.split(t.work.Calls):
+		return t.evaluateNext(ctx)
+	case len(p.shares) == 0:
+		p.share(p.home)
+	}
+	if t.reads > 0 { // the only probes of reads check slots, which their calls do too
+		merges, _ := p.merges(nil)
+		parts, err := t.read(ctx, p)
+		reply, _ := t.outcome(p, merges).reply(parts)
+		return reply, err
+	}
+	if t.once == "" && !p.hasProbes() {
+		return t.runDirect(ctx, p)
+	}
+	return t.runHeld(ctx, p, func(_ *attempt, probed replies) (*outcome, error) {
+		merges, ok := p.merges(probed)
+		if !ok {
+			t.unsplit = true
+			return nil, errAgain
+		}
+		return t.outcome(p, merges), nil
+	})
+}
+
+// evaluateNext makes the following attempts evaluate the transaction, or refuses it.
+func (t *transaction) evaluateNext(ctx context.Context) (refusal resp.Reply, err error) {
+	if t.evaluation, refusal = newEvaluation(t.table, t.work.Calls); refusal.IsError() {
+		return refusal, nil
+	}
+	return refusal, cmp.Or(t.reserve(ctx, smallCopies), errAgain)
+}
+
+// outcome packs the calls of a plan.
+func (t *transaction) outcome(p *plan, merges []merge) *outcome {
+	o := &outcome{Merges: merges, Single: t.alone, Once: t.once, SkipNull: t.SkipNull}
+	if t.Messages != nil {
+		o.messages = t.Messages()
+		p.orderMessages(o.messages, t.Events)
+	}
+	for _, s := range p.shares {
+		next := part{Group: s.group}
+		if len(s.calls) > 0 {
+			r := t.meta
+			r.Command = (&commands.Transaction{Calls: s.calls}).Encode(false)
+			next.Command = r.Encode()
+		}
+		if o.Parts = append(o.Parts, next); s.Once != "" {
+			o.OnceGroup = s.group
+		}
+	}
+	return o
+}
+
+// answer is an outcome with a reply that is known beforehand.
+func (t *transaction) answer(p *plan, reply resp.Reply) *outcome {
+	o := t.outcome(p, []merge{constantMerge(reply)})
+	o.Single = true
+	return o
+}
+
+// begin starts an attempt that holds keys, once all groups of a plan have leaders. Without that wait, a
+// group that is down would have keys held in the others.
+func (t *transaction) begin(ctx context.Context, p *plan) (*attempt, error) {
+	t.groups = p.groups()
+	for slices.ContainsFunc(p.shares, func(s *share) bool { return !t.cfg.HasLeader(s.group) }) {
+		if t.NoWait {
+			return nil, ErrBusy
+		}
+		if !wait.Sleep(ctx, leaderPoll) {
+			return nil, t.cfg.Unavailable
+		}
+	}
+	return t.Coordinator.begin(p.shares[len(p.shares)-1].group), nil
+}
+
+func (t *transaction) end(a *attempt) {
+	if a.end() {
+		t.aborted.Add(1)
+	}
+}
+
+// hold tries several groups at once, unless that has failed before.
+func (t *transaction) hold(ctx context.Context, a *attempt, shares []*share) (probed replies, unchanged bool, err error) {
+	how := ifFree
+	if !t.NoWait && (t.contended || len(shares) == 1) {
+		how = inTurn
+	}
+	probed, unchanged, err = a.hold(ctx, shares, how)
+	t.contended = t.contended || err == errTaken
+	return probed, unchanged, err
+}
+
+// runDirect runs a plan whose calls are known before any key is held.
+func (t *transaction) runDirect(ctx context.Context, p *plan) (resp.Reply, error) {
+	a, err := t.begin(ctx, p)
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	defer t.end(a)
+	last, how := len(p.shares)-1, inTurn
+	if _, unchanged, err := t.hold(ctx, a, p.shares[:last]); err != nil || !unchanged {
+		return resp.NullArray, err
+	}
+	if t.NoWait {
+		how = ifFree
+	}
+	merges, _ := p.merges(nil)
+	return a.commit(ctx, p.shares[last], how, t.outcome(p, merges))
+}
+
+// runHeld holds all keys of a plan, and commits the outcome that decide makes of its probes.
+func (t *transaction) runHeld(ctx context.Context, p *plan, decide func(*attempt, replies) (*outcome, error)) (resp.Reply, error) {
+	var recorded ref
+	unrecorded := commands.Spans("") // ONCE records no refusal
+	if t.once != "" {
+		s := p.share(p.slots.Owner(commands.DecodeOnce(t.once).Slot))
+		s.Once = t.once
+		recorded = s.probe(0, commands.Request{Once: t.once, Command: []string{commands.RefuseName, unrecorded.Str}}.Encode()...)
+	}
+	a, err := t.begin(ctx, p)
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	defer t.end(a)
+	probed, unchanged, err := t.hold(ctx, a, p.shares)
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	if t.once != "" && !commands.IsWrongGroup(probed.at(recorded)) {
+		return probed.at(recorded), nil
+	}
+	var o *outcome
+	switch {
+	case unchanged:
+		if o, err = decide(a, probed); err != nil {
+			return resp.Reply{}, err
+		}
+	case t.once == "":
+		return resp.NullArray, nil
+	default:
+		o = t.answer(p, resp.NullArray)
+	}
+	t.groups = o.groups()
+	return a.commit(ctx, &share{group: a.terms.Decider}, entered, o)
+}
+
+func (t *transaction) runEvaluated(ctx context.Context, p *plan) (resp.Reply, error) {
+	e := t.evaluation
+	if t.rounds > MaxRounds {
+		return resp.Error(textTooManyRounds), nil
+	}
+	e.restart()
+	probes := e.order(p, t.limit)
+	if t.reads > 0 {
+		for _, s := range p.shares {
+			s.calls = s.Probes
+		}
+		copies, err := t.read(ctx, p)
+		if err != nil {
+			return resp.Reply{}, err
+		}
+		r, err := t.evaluate(ctx, probes, copies)
+		if err == nil && !e.complete() {
+			err = errAgain
+		}
+		return r.reply, err
+	}
+	return t.runHeld(ctx, p, func(a *attempt, probed replies) (*outcome, error) {
+		r, err := t.evaluate(ctx, probes, probed)
+		for ; err == nil && !e.complete(); r, err = t.evaluate(ctx, probes, probed) {
+			if t.rounds > MaxRounds {
+				return nil, errAgain
+			}
+			// The keys so far stay held, or other clients could change which further ones it needs.
+			more := &plan{slots: p.slots, home: p.home, claimed: p.claimed}
+			probes = e.order(more, t.limit)
+			if probed, _, err = a.hold(ctx, more.shares, extending); err != nil {
+				t.contended = true
+				return nil, err
+			}
+			for _, s := range more.shares {
+				p.share(s.group)
+			}
+		}
+		if err == nil {
+			err = e.writeBack(p, r, t.Events)
+		}
+		return t.answer(p, r.reply), err
+	})
+}
+
+// evaluate runs one round with further copies.
+func (t *transaction) evaluate(ctx context.Context, probes []ref, copies replies) (result, error) {
+	e := t.evaluation
+	if err := e.accept(probes, copies, t.limit); err != nil {
+		return result{}, err
+	}
+	if t.running.Acquire(ctx, 1) != nil {
+		return result{}, t.cfg.Unavailable
+	}
+	defer t.running.Release(1)
+	request := t.meta
+	if request.Origin = t.cfg.ScriptOrigin; t.alone {
+		request.Command = t.work.Calls[0].Args
+	} else {
+		request.Command = (&commands.Transaction{Calls: t.work.Calls}).Encode(false)
+	}
+	r := e.run(commands.ScratchRun{Seed: rand.Uint64(), Budget: t.cfg.Budget(), Call: commands.Call{DB: t.DB, Args: request.Encode()}})
+	if !e.complete() {
+		t.rounds++
+		return r, nil
+	}
+	for _, effect := range r.effects.Emitted {
+		if reads, ok := effect.(commands.ScriptReads); ok && t.ScriptReads != nil {
+			t.ScriptReads(reads)
+		}
+	}
+	if t.cfg.Evaluated != nil {
+		t.cfg.Evaluated(&r.effects)
+	}
+	return r, nil
+}
