@@ -226,6 +226,7 @@ var replication = []param{
 // own are the settings of coordd's own that CONFIG SET can change. Each exists only
 // if New is given a value for it.
 var own = map[string]param{
+	"pipeline-order":      {kind: oneOf("yes", "no"), is: live},
 	"client-list-scope":   {kind: oneOf("node", "cluster"), is: live},
 	"disk-reserve":        {kind: memory(0, maxLong), is: live},
 	"script-max-steps":    {kind: number(1000, maxLong/2), is: shared},

@@ -6,12 +6,11 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
-	"coordd/commands/session/internal/routing"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
 
-// execute runs the run on all its groups in parallel, and writes the replies in the order of the
+// execute runs the run on its groups, and writes the replies in the order of the
 // commands. The run is empty afterwards.
 func (s *Session) execute(r *run) {
 	if len(r.steps) == 0 {
@@ -23,12 +22,15 @@ func (s *Session) execute(r *run) {
 			proposals++
 		}
 	}
+	if r.crosses || r.needsOrder() {
+		proposals = 0 // their number is not known
+	}
 	s.turn.PassWhenQueued(r.steps[len(r.steps)-1].number, proposals)
 	r.start()
-	var wait routing.MoveWait
+	var wait retry
 	for before := 0; !s.answer(r, true); before = r.answered {
 		if r.answered > before { // the client may have been slow to read
-			wait.Deadline = time.Time{}
+			wait.Deadline, wait.held = time.Time{}, nil
 		}
 		s.rerouteRest(r, &wait)
 	}
@@ -39,8 +41,8 @@ func (s *Session) execute(r *run) {
 func (s *Session) answer(r *run, mayWait bool) bool {
 	for stopped := r.firstStopped(); r.answered < len(r.steps); r.answered++ {
 		st := &r.steps[r.answered]
-		for stopped >= 0 && r.shares[stopped].rest()[0].number <= st.number {
-			s.exec.resume(&r.shares[stopped], r.out.Gone)
+		if stopped >= 0 && r.shares[stopped].rest()[0].number <= st.number {
+			r.executeThrough(st, true)
 			stopped = r.firstStopped()
 		}
 		if r.unfinished(st) {

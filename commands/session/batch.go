@@ -120,7 +120,7 @@ func (b *batch) isPlain(spec *commands.Spec) bool {
 }
 
 // canJoin reports whether joint requests can do all the work of a run. They do not combine
-// the replies of several groups, or read from another node.
+// the replies of several groups, keep their order, or read from another node.
 func (b *batch) canJoin(r *run) (anyWork bool) {
 	for g := range r.shares {
 		if sh := &r.shares[g]; sh.pending() {
@@ -130,5 +130,5 @@ func (b *batch) canJoin(r *run) (anyWork bool) {
 			anyWork = true
 		}
 	}
-	return anyWork && !slices.ContainsFunc(r.steps, func(st step) bool { return st.many != nil })
+	return anyWork && !r.needsOrder() && !slices.ContainsFunc(r.steps, func(st step) bool { return st.many != nil })
 }

@@ -8,6 +8,7 @@ import (
 	"coordd/commands/session/internal/output"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/trait"
+	"coordd/internal/crossgroup"
 	"coordd/resp"
 )
 
@@ -16,6 +17,13 @@ type notifyingBlocker interface {
 	BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error)
 	// Flush puts the blocking reads that have begun ahead of later proposals.
 	Flush()
+}
+
+// crossingBlocker is a Blocker that also waits for keys of several groups. try runs a command, which
+// has no wrappers, on all of them without waiting.
+type crossingBlocker interface {
+	BlockAcross(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func(),
+		try func(args []string, last bool) (resp.Reply, error)) (resp.Reply, error)
 }
 
 // blocks reports whether a command may wait.
@@ -43,8 +51,8 @@ func (s *Session) beforeWait(r *run) {
 
 // block runs a command that may wait. The run must be empty.
 func (s *Session) block(r *run, spec *commands.Spec, args []string) {
-	group, one := s.router.GroupOf(spec, args)
-	if !one {
+	group, possible := s.exec.blockingGroup(spec, args)
+	if !possible {
 		s.reject(r, args, routing.CrossSlot)
 		return
 	}
@@ -53,7 +61,7 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 	s.wire.ReleaseInput()
 	s.client.Running(spec)
 	defer func() { s.replies.Release(s.replies.Held()) }()
-	b := &blocked{executor: &s.exec, call: call{number: s.number, spec: spec, args: args}, again: s.reads.AnnounceBlocking()}
+	b := &blocked{executor: &s.exec, call: call{number: s.number, spec: spec, args: args, once: r.once}, again: s.reads.AnnounceBlocking()}
 	_, wrapped := s.auth.wrap(s.auth.judge, spec, args, false)
 	logged := call{number: s.number, spec: spec, args: wrapped}
 	b.logged = s.exec.withAuthor(&logged, r.once.wrap(logged))
@@ -84,7 +92,8 @@ type blocked struct {
 	call
 	logged []string // args with their metadata
 	again  func()   // see Blocker
-	waited bool     // a client that was answered at once may only have closed its sending side
+	retry  retry
+	waited bool // a client that was answered at once may only have closed its sending side
 }
 
 func (b *blocked) gone() <-chan struct{} {
@@ -94,17 +103,28 @@ func (b *blocked) gone() <-chan struct{} {
 
 // run follows the command's keys from group to group until one answers.
 func (b *blocked) run(group int) (resp.Reply, error) {
-	for wait, one := (routing.MoveWait{}), true; ; b.again() {
-		if reply, err := b.attempt(group); err != nil || !commands.IsWrongGroup(reply) {
+	for possible := true; ; b.again() {
+		reply, err := b.attempt(group)
+		if b.retry.leave(); err != nil || !commands.IsWrongGroup(reply) {
 			return reply, err
 		}
-		if err := b.router.AwaitMove(&wait); err != nil {
+		if err := b.retry.await(b.executor, group, reply); err != nil {
 			return resp.Reply{}, err
 		}
-		if group, one = b.router.GroupOf(b.spec, b.args); !one {
+		if group, possible = b.blockingGroup(b.spec, b.args); !possible {
+			b.retry.leave()
 			return resp.Error(routing.CrossSlot), nil
 		}
 	}
+}
+
+// blockingGroup returns the group of a blocking command, or the lowest of several.
+func (x *executor) blockingGroup(spec *commands.Spec, args []string) (group int, possible bool) {
+	if group, one := x.router.GroupOf(spec, args); one {
+		return group, true
+	}
+	_, across := x.cfg.Blocker.(crossingBlocker)
+	return routing.Lowest(x.declaredGroups(call{args: args})), across && x.mayCross()
 }
 
 // attempt runs the command in a group. It checks the ACL rules again before a write, and after a read.
@@ -155,11 +175,29 @@ func (b *blocked) readWithinMemory(group int) (resp.Reply, error) {
 
 // wait passes the command to the Blocker, and lets other connections continue once it is queued.
 func (b *blocked) wait(group int, spec *commands.Spec, gone func() <-chan struct{}) (resp.Reply, error) {
-	if blocker, ok := b.cfg.Blocker.(notifyingBlocker); ok {
-		return blocker.BlockNotify(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.turn.Release)
+	if blocker, ok := b.cfg.Blocker.(crossingBlocker); ok && b.mayCross() {
+		return blocker.BlockAcross(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.queued, b.tryAcross)
 	}
-	b.turn.Release()
+	if blocker, ok := b.cfg.Blocker.(notifyingBlocker); ok {
+		return blocker.BlockNotify(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.queued)
+	}
+	b.queued()
 	return b.cfg.Blocker.Block(b.client, group, b.state.DB, spec, b.logged, gone, b.again)
+}
+
+// queued may be called from any goroutine, and more than once.
+func (b *blocked) queued() {
+	b.turn.Release()
+	b.retry.leave()
+}
+
+// tryAcross runs the command once, as a transaction across groups. ONCE records a null reply only if it is the last.
+func (b *blocked) tryAcross(args []string, last bool) (resp.Reply, error) {
+	c := b.call
+	c.args = args
+	b.router.Refresh()
+	result := b.across(c, crossgroup.Request{SkipNull: !last})
+	return result.Reply, result.Err
 }
 
 // awaitPushes waits for the pushes from the groups of the keys, which may have moved meanwhile.

@@ -10,6 +10,7 @@ import (
 	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/stats"
 	"coordd/commands/shard"
+	"coordd/internal/crossgroup"
 	"coordd/internal/runaway"
 	"coordd/resp"
 )
@@ -64,6 +65,13 @@ type Config struct {
 	// optional, and requires LocalPubSub, which answers PUBSUB for scoped connections.
 	Scope       func(localAddr string, tls bool) commands.Scope
 	LocalPubSub func(spec *commands.Spec, args []string) resp.Reply
+
+	// Transactions runs commands on the keys of several groups. It is optional, and requires Batches.
+	// Without either they fail with CROSSSLOT.
+	Transactions *crossgroup.Coordinator
+	// PipelineOrder reports whether a pipeline takes effect in order across groups, for the clients that
+	// can use Transactions. nil means that it does not.
+	PipelineOrder func() bool
 
 	// Blocker is optional. Without it no command waits.
 	Blocker Blocker
@@ -237,6 +245,8 @@ func (c *Config) Validate() error {
 		return errors.New("session: Scope requires LocalPubSub")
 	case c.Shortage != nil && c.FeatureVersion == nil:
 		return errors.New("session: Shortage requires FeatureVersion")
+	case c.Transactions != nil && c.Batches == nil:
+		return errors.New("session: Transactions requires Batches")
 	case c.Unavailable == nil:
 		return errors.New("session: Unavailable must be set")
 	case c.RequestTimeout <= 0:

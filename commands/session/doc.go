@@ -12,6 +12,7 @@
 //
 //   - admission.go, authorization.go, limits.go: the checks that a command must pass.
 //   - executor.go, propose.go, read.go, block.go: one chunk of a share, or one blocking command.
+//   - across.go, order.go: commands on several groups (package crossgroup), and a pipeline's order over them.
 //   - pause.go, once.go: CLIENT PAUSE and ONCE.
 //   - internal/routing, fanout: the group of a command, and commands that need several.
 //   - internal/txn, caching, scripts: transactions, client-side caching, EVALSHA on all groups.
@@ -29,8 +30,9 @@
 //
 // # Guarantees
 //
-// Each command gets one reply, in pipeline order. Commands on one group run in that order. Those of
-// one run on different groups run in parallel, and a slot that moves counts as a different group.
+// Each command gets one reply, in pipeline order. Commands on one group run in that order. So do those
+// on different groups with Config.PipelineOrder; otherwise they run in parallel, and a slot that moves
+// counts as a different group.
 // A write that was proposed continues if its client disconnects; a read does not.
 //
 // A message does not overtake the reply to its SUBSCRIBE. The pushes that a client's own command

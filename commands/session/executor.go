@@ -121,11 +121,7 @@ func (x *executor) do(sh *share) {
 // client has disconnected.
 func (x *executor) resume(sh *share, gone bool) {
 	rest := sh.rest()
-	x.replies.Release(sh.held)
-	clear(sh.views)
-	clear(sh.replies)
-	sh.from, sh.views, sh.replies, sh.held = len(sh.calls)-len(rest), sh.views[:0], sh.replies[:0], 0
-	if sh.resumed = true; sh.writes {
+	if x.nextChunk(sh); sh.writes {
 		sh.confirmed, sh.asked = false, false
 	}
 	sh.writes = rest[0].writes() || sh.writes && sh.outcome&commands.StoppedAtRead == 0
@@ -141,6 +137,15 @@ func (x *executor) resume(sh *share, gone bool) {
 		defer x.replies.Release(needs)
 	}
 	x.do(sh)
+}
+
+// nextChunk drops a share's chunk, which has been answered.
+func (x *executor) nextChunk(sh *share) {
+	x.replies.Release(sh.held)
+	from := len(sh.calls) - len(sh.rest())
+	clear(sh.views)
+	clear(sh.replies)
+	sh.from, sh.views, sh.replies, sh.held, sh.resumed = from, sh.views[:0], sh.replies[:0], 0, true
 }
 
 // hold counts the memory of a chunk that cannot be made again.

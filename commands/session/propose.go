@@ -65,7 +65,7 @@ func (x *executor) propose(g shard.Group, sh *share) {
 
 // nextWrites returns the calls of a share's next chunk.
 func (x *executor) nextWrites(sh *share) []call {
-	calls := sh.rest()
+	calls := sh.next()
 	if sh.window > 0 {
 		calls = calls[:min(len(calls), sh.window)]
 	}

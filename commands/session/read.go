@@ -18,7 +18,7 @@ func (x *executor) read(g shard.Group, sh *share) {
 	if !sh.asked && !sh.resumed {
 		sh.judge = x.client.Judge()
 	}
-	calls := sh.rest()
+	calls := sh.next()
 	if write := slices.IndexFunc(calls, call.writes); write >= 0 {
 		calls = calls[:write]
 	}
@@ -51,7 +51,7 @@ func (x *executor) read(g shard.Group, sh *share) {
 	// The reads after a refused one are repeated with it, so that they are not older.
 	for i := 1; i < len(sh.views) && !sh.v1; i++ {
 		if commands.IsWrongGroup(sh.views[i-1]) {
-			sh.views[i] = sh.views[i-1]
+			sh.views[i] = commands.WrongGroup()
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"math"
 	"slices"
 
 	"coordd/commands"
@@ -13,8 +14,8 @@ import (
 	"coordd/ring"
 )
 
-// During a slot migration, a group refuses commands for slots that it does not serve. Only that
-// refusal proves that a write was not applied, so nothing else is ever sent to a second group.
+// A group refuses commands for slots that it does not serve, for held keys, and scripts that need other
+// groups. Only a refusal proves that a write was not applied, so nothing else is ever sent again.
 //
 // A run proceeds in rounds. Each round routes what is left, in pipeline order, by one map,
 // so all commands on a slot reach one group in their order.
@@ -22,13 +23,15 @@ import (
 const overtaken = "TRYAGAIN the slot moved while the pipeline was running; this command was not run"
 
 // rerouteRest runs another round for the steps that are refused or have not run.
-func (s *Session) rerouteRest(r *run, wait *routing.MoveWait) {
+func (s *Session) rerouteRest(r *run, wait *retry) {
+	group, refusal := r.firstRefusal()
 	for i := range r.shares {
 		r.shares[i].abandoned = true
 	}
 	r.collect()
 	r.failOvertaken()
-	err := s.router.AwaitMove(wait)
+	err := wait.await(&s.exec, group, refusal)
+	defer wait.leave()
 	r.NextRound()
 	number, once := r.number, r.once
 	for i := r.answered; i < len(r.steps); i++ {
@@ -46,6 +49,20 @@ func (s *Session) rerouteRest(r *run, wait *routing.MoveWait) {
 		s.cfg.Subscriptions.Flush() // earlier subscriptions reach the new owner first
 	}
 	r.start()
+	r.executeThrough(&r.steps[r.answered], false)
+}
+
+// firstRefusal returns the refusal of the earliest call that has one, and its group.
+func (r *run) firstRefusal() (group int, refusal resp.Reply) {
+	first := uint64(math.MaxUint64)
+	for i := r.round; i < len(r.shares); i++ {
+		sh := &r.shares[i]
+		at := max(slices.IndexFunc(sh.replies, commands.IsWrongGroupWire), slices.IndexFunc(sh.views, commands.IsWrongGroup))
+		if at >= 0 && sh.calls[sh.from+at].number < first {
+			first, group, refusal = sh.calls[sh.from+at].number, sh.group, r.Result(fanout.Ref{Share: i, Call: sh.from + at}).Reply
+		}
+	}
+	return group, refusal
 }
 
 // reroute adds what is left of a step to the next round.
@@ -56,7 +73,12 @@ func (s *Session) reroute(r *run, st *step) {
 	if !st.isSingle() || !r.refused(st.Ref) {
 		return
 	}
+	failure, spans := commands.SpansFailure(r.Result(st.Ref).Reply)
 	switch c := r.shares[st.Share].calls[st.Call]; {
+	case spans && s.mayCrossWith(&st.tx):
+		r.cross(st, c.spec, c.args)
+	case spans:
+		r.failStep(st, failure)
 	case r.partlyRefused(st.Ref):
 		st.many = s.fanout.SplitByKey(r, st.spec, st.args, &st.Ref)
 	case isRefusal(c.spec):
@@ -70,8 +92,8 @@ func (s *Session) reroute(r *run, st *step) {
 			st.fail(routing.CrossSlot)
 		}
 	case st.spec.Flags&commands.Internal != 0: // EXEC
-		if group, one := r.groupOf(&st.tx); one {
-			st.Ref = r.Add(group, c.spec, c.args)
+		if group, possible := s.placeTransaction(r, &st.tx); possible {
+			r.addTo(st, group, c.spec, c.args)
 		} else {
 			r.failStep(st, routing.CrossSlot)
 		}
@@ -183,20 +205,28 @@ type followUp struct {
 	ref      fanout.Ref
 	resend   func() (ref fanout.Ref, one bool)
 	complete func(fanout.Result) resp.Reply
+	across   func(failure string) fanout.Result // runs it in several groups, or fails
 
-	separated bool // a move has put its keys into several groups
+	separated string // the failure, once it needs several groups
 }
 
-func (f *followUp) Collect() bool { return !f.separated && f.run.refused(f.ref) }
+func (f *followUp) Collect() bool { return f.separated == "" && f.run.refused(f.ref) }
 
 func (f *followUp) Reroute() {
-	ref, one := f.resend()
-	f.ref, f.separated = ref, !one
+	var spans, one bool
+	if f.across != nil {
+		if f.separated, spans = commands.SpansFailure(f.run.Result(f.ref).Reply); spans {
+			return
+		}
+	}
+	if f.ref, one = f.resend(); !one {
+		f.separated = routing.CrossSlot
+	}
 }
 
 func (f *followUp) Gather() resp.Reply {
-	if f.separated {
-		return f.complete(fanout.Result{Reply: resp.Error(routing.CrossSlot)})
+	if f.separated != "" {
+		return f.complete(f.across(f.separated))
 	}
 	return f.complete(f.run.Result(f.ref))
 }

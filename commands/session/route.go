@@ -37,11 +37,16 @@ func (s *Session) place(r *run, st *step, wrapper *commands.Spec, wrapped []stri
 	switch {
 	case r.once != nil:
 		group, one := r.once.groupOf(s.router.Layout, spec, args)
-		if !one {
+		if !one && s.mayCross() {
+			r.cross(st, wrapper, wrapped)
+			return true
+		} else if !one {
 			wrapper, wrapped = refusalCommand(s.cfg.Table, routing.CrossSlot)
 		}
 		st.Ref = r.Add(group, wrapper, wrapped)
 		return true
+	case commands.ReplacesKeyspace(spec) && !s.router.Sole && s.mayCross():
+		r.cross(st, wrapper, wrapped)
 	case spec.Is(trait.ReadsSubscribers) && s.client.Scope() != nil:
 		st.many = fanout.GatherFunc(func() resp.Reply { return s.cfg.LocalPubSub(spec, args) })
 	case spec.Is(trait.Listing) && s.router.Groups > 1:
@@ -57,8 +62,11 @@ func (s *Session) place(r *run, st *step, wrapper *commands.Spec, wrapped []stri
 	switch group, one := s.router.GroupOf(spec, args); {
 	case one:
 		st.Ref = r.Add(group, wrapper, wrapped)
-	case spec.Flags&commands.MultiShard != 0, spec.Is(trait.PerChannel):
+	case spec.Is(trait.PerChannel),
+		spec.Flags&commands.MultiShard != 0 && (!s.mayCross() || s.state.ReadOnly && spec.Flags&commands.Read != 0): // also without a leader
 		st.many = s.fanout.SplitByKey(r, spec, args, nil)
+	case s.mayCross():
+		r.cross(st, wrapper, wrapped)
 	default:
 		return false
 	}

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"sort"
 	"strings"
 	"time"
 
@@ -43,6 +44,10 @@ type run struct {
 	slow     bool // has a read that must not go through the log
 	bytes    int
 	classes  uint8 // a bit for each commands.BatchClass of its commands
+
+	crosses bool   // it has a crossing
+	ordered bool   // see order.go
+	tried   uint64 // the last command that must not begin a stretch
 }
 
 // step is one command of a run, and where its reply comes from.
@@ -72,9 +77,10 @@ type share struct {
 	bytes   int             // at least those of its arguments
 	classes uint8           // see run
 	scripts int             // calls that run one
+	horizon uint64          // the number of the last command that the next chunk may have; 0: any
 
 	// Set by a batch.
-	done  bool // its first chunk has been executed
+	done  bool // its first chunk has been executed, or has to wait for other shares
 	asked bool // the first attempt at a read confirmation was made
 
 	// Set by the executor.
@@ -104,6 +110,15 @@ func (sh *share) pending() bool { return len(sh.calls) > 0 && !sh.done }
 
 // rest returns the calls after the chunk.
 func (sh *share) rest() []call { return sh.calls[sh.from+len(sh.replies)+len(sh.views):] }
+
+// next returns those of rest that are within the horizon.
+func (sh *share) next() []call {
+	calls := sh.rest()
+	if sh.horizon == 0 {
+		return calls
+	}
+	return calls[:sort.Search(len(calls), func(i int) bool { return calls[i].number > sh.horizon })]
+}
 
 // stopped reports whether the share needs another chunk.
 func (sh *share) stopped() bool { return sh.err == nil && !sh.abandoned && len(sh.rest()) > 0 }
@@ -192,9 +207,13 @@ func (r *run) answerWith(spec *commands.Spec, args []string, reply resp.Reply) {
 
 func (r *run) refuse(text string) { r.answerWith(nil, nil, resp.Error(text)) }
 
+// call returns a call of the current command.
+func (r *run) call(spec *commands.Spec, args []string) call {
+	return call{r.number, spec, args, commands.ScriptPosition(spec, args), r.once}
+}
+
 func (r *run) Add(group int, spec *commands.Spec, args []string) fanout.Ref {
-	sh := r.shareOf(group)
-	c := call{r.number, spec, args, commands.ScriptPosition(spec, args), r.once}
+	sh, c := r.shareOf(group), r.call(spec, args)
 	sh.calls = append(sh.calls, c)
 	sh.writes, sh.bytes, sh.classes = sh.writes || c.writes(), r.bytes, r.classes
 	sh.scripts += min(c.script, 1)
@@ -236,8 +255,15 @@ func (r *run) Read(group int, spec *commands.Spec, args []string) resp.Reply {
 	return one.views[0]
 }
 
-// start executes the first chunks of the current round.
+// start executes the first chunks of the current round, as far as they may run in parallel.
 func (r *run) start() {
+	r.ordered = r.needsOrder()
+	for i := r.round; i < len(r.shares) && (r.ordered || r.crosses); i++ {
+		if sh := &r.shares[i]; sh.pending() {
+			sh.horizon, sh.judge = r.horizon(sh), r.exec.client.Judge()
+			sh.done = r.ordered || len(sh.next()) == 0
+		}
+	}
 	spec := r.steps[0].spec
 	r.exec.start(r.shares[r.round:], len(r.steps) == 1 && spec != nil && spec.Is(trait.BestEffort))
 }
@@ -280,6 +306,7 @@ func (r *run) reset() {
 		*sh = share{group: g, calls: trimmed(sh.calls), views: trimmed(sh.views), replies: trimmed(sh.replies)}
 	}
 	r.writes, r.slow, r.bytes, r.classes, r.answered = false, false, 0, 0, 0
+	r.crosses, r.ordered, r.tried = false, false, 0
 }
 
 // trimmed empties a list, and frees it if it is large.

@@ -8,6 +8,7 @@ import (
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
+	"coordd/internal/crossgroup"
 	"coordd/resp"
 )
 
@@ -65,7 +66,9 @@ func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
 	switch refusal := s.tx.Reserve(args, size(args), s.cfg.MaxCommand); {
 	case refusal != "":
 		s.reject(r, args, refusal)
-	case !s.router.Sole && routing.SpansGroups(spec):
+	case !s.router.Sole && iterates(spec):
+		s.reject(r, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' visits one Raft group after another, which a transaction cannot"))
+	case !s.router.Sole && routing.SpansGroups(spec) && !s.mayCross():
 		s.reject(r, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' runs on all Raft groups, but a transaction is limited to one"))
 	default:
 		s.tx.Add(spec, args, s.auth.judge)
@@ -100,8 +103,8 @@ func (s *Session) execTransaction(r *run, exec *commands.Spec) resp.Reply {
 	if mixed {
 		s.execute(r)
 	}
-	group, one := r.groupOf(&t)
-	if !one {
+	group, possible := s.placeTransaction(r, &t)
+	if !possible {
 		return resp.Error(routing.CrossSlot)
 	}
 	spec, args := s.encodeTransaction(&t, group)
@@ -113,7 +116,7 @@ func (s *Session) execTransaction(r *run, exec *commands.Spec) resp.Reply {
 	}
 	if routed := s.router.Layout; !r.fits(spec, args) {
 		if s.execute(r); s.router.Layout != routed {
-			if group, one = r.groupOf(&t); !one {
+			if group, possible = s.placeTransaction(r, &t); !possible {
 				return resp.Error(routing.CrossSlot)
 			}
 		}
@@ -126,12 +129,35 @@ func (s *Session) execTransaction(r *run, exec *commands.Spec) resp.Reply {
 		}
 	}
 	r.count(spec, args)
-	if ref := r.Add(group, spec, args); mixed {
-		s.execMixed(r, t, spec, ref)
-	} else {
-		r.put(step{spec: spec, args: args, Ref: ref, tx: t})
+	if mixed {
+		s.execMixed(r, t, group, spec, args)
+		return resp.OK
 	}
+	st := step{spec: spec, args: args, tx: t}
+	r.addTo(&st, group, spec, args)
+	r.put(st)
 	return resp.OK
+}
+
+// placeTransaction returns the group of a transaction, or routing.NoGroup if it runs across groups.
+func (s *Session) placeTransaction(r *run, t *txn.Transaction) (group int, possible bool) {
+	if group, one := r.groupOf(t); one {
+		return group, true
+	}
+	return routing.NoGroup, s.mayCrossWith(t)
+}
+
+func (c *connection) mayCrossWith(t *txn.Transaction) bool {
+	return c.mayCross() && !slices.ContainsFunc(t.Queue, func(q txn.Command) bool { return iterates(q.Spec) })
+}
+
+// addTo makes a step run a call in a group or, for routing.NoGroup, across groups.
+func (r *run) addTo(st *step, group int, spec *commands.Spec, args []string) {
+	if group == routing.NoGroup {
+		r.cross(st, spec, args)
+	} else {
+		st.Ref = r.Add(group, spec, args)
+	}
 }
 
 // groupOf finds the group of the current command's transaction. With ONCE, one without keys
@@ -148,7 +174,7 @@ func (s *Session) encodeTransaction(t *txn.Transaction, group int) (*commands.Sp
 	args := t.Encode(s.state.DB, func(q *txn.Command, readOnly bool) (args []string) {
 		if q.Spec.Data != nil {
 			_, args = s.auth.wrap(s.auth.judge, q.Spec, q.Args, readOnly)
-		} else if s.cfg.Ahead != nil {
+		} else if s.cfg.Ahead != nil && group != routing.NoGroup {
 			args = s.cfg.Ahead(s.client, group, s.client.Author(s.number), q.Spec, q.Args)
 		}
 		return args
@@ -156,13 +182,20 @@ func (s *Session) encodeTransaction(t *txn.Transaction, group int) (*commands.Sp
 	return s.cfg.Table.Lookup(args[0]), args
 }
 
-// execMixed executes a transaction whose call is at ref, and runs its local commands in their order.
-func (s *Session) execMixed(r *run, t txn.Transaction, spec *commands.Spec, ref fanout.Ref) {
-	tracking := s.startTracking(t.Queue)
+// execMixed executes a transaction, and runs its local commands in their order.
+func (s *Session) execMixed(r *run, t txn.Transaction, group int, spec *commands.Spec, args []string) {
+	tracking, exec := s.startTracking(t.Queue), r.call(spec, args)
+	across := func(failure string) fanout.Result {
+		if !s.mayCrossWith(&t) {
+			return fanout.Result{Reply: resp.Error(failure)}
+		}
+		exec.spec, exec.args = s.encodeTransaction(&t, routing.NoGroup)
+		return s.exec.across(exec, crossgroup.Request{})
+	}
 	resend := func() (fanout.Ref, bool) {
 		group, one := r.groupOf(&t)
 		if !one {
-			return ref, false
+			return fanout.Ref{}, false
 		}
 		spec, args := s.encodeTransaction(&t, group)
 		return r.Add(group, spec, args), true
@@ -183,7 +216,11 @@ func (s *Session) execMixed(r *run, t txn.Transaction, spec *commands.Spec, ref 
 		}
 		return reply
 	}
-	r.put(step{spec: spec, many: &followUp{run: r, ref: ref, resend: resend, complete: complete}})
+	f := &followUp{run: r, resend: resend, complete: complete, across: across, separated: routing.CrossSlot}
+	if group != routing.NoGroup {
+		f.ref, f.separated = r.Add(group, spec, args), ""
+	}
+	r.put(step{spec: spec, many: f})
 	s.execute(r)
 }
 

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"coordd/commands"
+	"coordd/internal/crossgroup"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"
@@ -77,13 +79,29 @@ func (s *Service) endExport(cut frozenCluster) {
 	s.exports.Add(-1)
 }
 
+// freezeOnce keeps transactions across groups out meanwhile, so that each is in all views or in none.
 func (s *Service) freezeOnce(ctx context.Context) (cut frozenCluster, err error) {
 	cut.ring = s.Raft.Map().Ring
 	cut.views = make([]groupView, cut.ring.Groups())
+	if len(cut.views) == 1 || s.Raft.RegistryFeatureVersion() < commands.CrossGroupFeatureVersion {
+		return cut, s.takeViews(ctx, cut)
+	}
+	barrier, err := s.Transactions.Await(ctx, commands.AllGroups>>(64-len(cut.views)), commands.AllKeys)
+	if err != nil {
+		return cut, err
+	}
+	defer barrier.Leave()
+	if err = s.takeViews(ctx, cut); err == nil && !barrier.Kept(ctx) {
+		err = crossgroup.ErrHeld
+	}
+	return cut, err
+}
+
+func (s *Service) takeViews(ctx context.Context, cut frozenCluster) error {
 	for id, view := range shards.ByID(cut.views) {
 		view.id = id
 		if err := s.Raft.ReadIndex(ctx, id); err != nil {
-			return cut, err
+			return err
 		}
 	}
 	var calls sync.WaitGroup
@@ -96,7 +114,7 @@ func (s *Service) freezeOnce(ctx context.Context) (cut frozenCluster, err error)
 		}
 	}
 	calls.Wait()
-	return cut, cmp.Or(failures...)
+	return cmp.Or(failures...)
 }
 
 // matchesRing is false if slots changed their owner while the views were taken.

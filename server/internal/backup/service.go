@@ -14,6 +14,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/admin"
+	"coordd/internal/crossgroup"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/server/internal/frozen"
@@ -33,6 +34,8 @@ type Service struct {
 	Registry func() (map[string]string, error)
 	Commands func() uint64 // counts the commands that the node has answered
 	Log      *slog.Logger
+
+	Transactions *crossgroup.Coordinator
 
 	exports atomic.Int32 // running backups and exports
 	lent    frozen.Host

@@ -32,10 +32,12 @@ type View interface {
 // Local is the View of a replica on this node.
 type Local struct{ *store.Frozen }
 
-// Take freezes a replica, without the copies of keys that are moving in or have moved out.
+// Take freezes a replica, without the copies of keys that are moving in or have moved out, and
+// without the queues for held keys.
 func Take(e *commands.Engine) Local {
 	view := e.Freeze()
 	view.DropMoving()
+	view.DropTransactions()
 	return Local{view}
 }
 

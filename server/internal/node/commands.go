@@ -20,6 +20,8 @@ import (
 	"coordd/commands/script"
 	"coordd/commands/sentinel"
 	"coordd/commands/session"
+	"coordd/commands/shard"
+	"coordd/internal/crossgroup"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/keyspace"
@@ -48,7 +50,7 @@ func (n *Node) buildTable() error {
 	n.table = commands.NewTable(slices.Concat(
 		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases},
 		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own,
-		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), keyspace.Commands()},
+		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable), keyspace.Commands()},
 		forCluster, forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source), n.observed.Groups(),
 	)...)
 	return nil
@@ -131,6 +133,20 @@ func (n *Node) countUndeclared(keys [2]string, readOnly bool) {
 // wrapper arguments and batched subscriptions.
 const maxCommand = raftfsm.MaxEntryBytes - 2<<20
 
+func (n *Node) transactionConfig() crossgroup.Config {
+	return crossgroup.Config{
+		Cluster: n.raft.Cluster, Table: n.commandTable, Budget: n.budget.Bytes, MaxStep: maxCommand + 1<<20,
+		HasLeader:      shards.ByIndex(func(id int) bool { return n.raft.HasLeader(id) }),
+		Leads:          shards.ByIndex(func(id int) bool { return n.raft.Leads(id) }),
+		RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable, Renewal: raftfsm.Renewal,
+		ScriptOrigin: shard.RelayPrefix + n.observed.Origin(),
+		Evaluated: func(e *commands.Effects) {
+			n.users.Effects(e)
+			script.ReportRelayed(n.observed, n.table, e)
+		},
+	}
+}
+
 func (n *Node) sessionConfig() session.Config {
 	cfg := session.Config{
 		Table: n.table, Clients: n.clients, Pauses: n.pauses, Observer: n.observed, MaxCommand: maxCommand, Scope: n.topology.ScopeFor,
@@ -140,6 +156,8 @@ func (n *Node) sessionConfig() session.Config {
 		FeatureVersion: n.raft.FeatureVersion, RequireFeatureVersion: n.raft.RequireVersion,
 		Batches: func() bool { return n.raft.RegistryFeatureVersion() >= store.FeatureV3 },
 		Ready:   func() bool { return true },
+
+		Transactions: n.transactions, PipelineOrder: n.pipelineOrder.Load,
 
 		Subscriptions: n.hub, LocalPubSub: n.hub.LocalReply, Ahead: n.hub.Ahead, Delivered: n.hub.Delivered,
 		Tracker: n.tracker, Invalidations: n.tracker, Blocker: n.blocker, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,

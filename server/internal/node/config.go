@@ -27,6 +27,7 @@ func (n *Node) watchSettings() {
 	}
 	n.live.Watch("tracking-table-max-keys", func(string) { n.tracker.Limit() })
 	n.live.Watch("max-feature-version", func(string) { n.raft.SetMaxFeatureVersion(int(n.live.Int("max-feature-version"))) })
+	n.live.Watch("pipeline-order", func(value string) { n.pipelineOrder.Store(value == "yes") })
 	n.live.Watch("loglevel", func(name string) { n.level.Set(n.slogLevel(name)) })
 	n.live.Watch("notify-keyspace-events", func(value string) {
 		classes, _ := config.Events(value) // already validated

@@ -74,6 +74,13 @@ func newRunID() string {
 	return hex.EncodeToString(b[:])
 }
 
+func (n *Node) collectTransactions(s *metrics.Scrape) {
+	stats := n.transactions.Stats()
+	s.Counter("cross_group_transactions_total", "Commands of this node's clients that ran atomically in several Raft groups.", stats.Committed)
+	s.Counter("cross_group_aborts_total", "Attempts at them that gave up their keys. Most are repeated.", stats.Aborted)
+	s.Counter("cross_group_recoveries_total", "Transactions of silent nodes that this node completed or aborted, once for each group.", stats.Recovered)
+}
+
 func (n *Node) collectClients(s *metrics.Scrape) {
 	c := n.counters.Total()
 	s.Gauge("node_info", "Always 1; the labels give the node ID, client address and zone.", 1, "id", n.raft.ID(), "addr", n.settings.Advertise, "zone", n.settings.Zone)

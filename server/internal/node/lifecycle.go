@@ -169,10 +169,10 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 
 func (n *Node) startTasks() {
 	n.background(
-		n.raft.Run, n.shared.Run, n.logged.Run, n.leases.Run, n.memory.Run, n.exchange.Run, n.clientLimit.Run,
+		n.raft.Run, n.shared.Run, n.logged.Run, n.leases.Run, n.transactions.Recover, n.memory.Run, n.exchange.Run, n.clientLimit.Run,
 		n.topology.SaveMembers, n.sentinel.Run, n.rebalancer.FollowReplicas, n.rebalancer.Run,
 		n.maintainer.DropFailedClients, n.maintainer.DisconnectWhenLeaving, n.watchRemoval, n.backups.ExpireViews,
-		reshard.Driver{Cluster: n.resharder, Log: n.log, Changed: n.planChanged, Activity: n.commandsServed}.Run,
+		reshard.Driver{Cluster: n.resharder, Log: n.log, Changed: n.planChanged, Activity: n.commandsServed, Transactions: n.transactions}.Run,
 		func(ctx context.Context) { n.backups.RunSchedule(ctx, n.settings.Backups) },
 	)
 	n.every(sampleInterval, func() { n.sampleInfo(n.counters.SinceReset()) })

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"coordd/commands"
@@ -24,6 +25,7 @@ import (
 	"coordd/commands/sentinel"
 	"coordd/commands/session"
 	"coordd/commands/tracking"
+	"coordd/internal/crossgroup"
 	"coordd/internal/runaway"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -84,6 +86,9 @@ type Node struct {
 	tracker  *tracking.Tracker
 	leases   *lease.Follower
 	changes  *changes.Service
+
+	transactions  *crossgroup.Coordinator
+	pipelineOrder atomic.Bool // the setting
 
 	memory   *memory.Limiter
 	budget   *memory.Budget
@@ -164,6 +169,7 @@ func (n *Node) buildCluster() (err error) {
 	n.topology.PeerPorts, n.pressure.Peers = n.exchange.PeerPorts, n.exchange.PeerPressure
 	n.topology.LoadMembers()
 	n.sentinel = topology.NewSentinel(n.topology, n.hub.PublishHere)
+	n.transactions = crossgroup.New(n.transactionConfig())
 	n.rebalancer = &rebalance.Rebalancer{Raft: n.raft, Topology: n.topology, Settings: s, Live: n.live, Migrate: n.shared.Migrate, Log: n.log}
 	n.resharder = &rebalance.Resharder{
 		Raft: n.raft, Rebalancer: n.rebalancer, SyncShared: n.shared.Sync, Pressure: &n.pressure,
@@ -173,7 +179,7 @@ func (n *Node) buildCluster() (err error) {
 	n.keyspace = &keyspace.Reader{Raft: n.raft, Topology: n.topology, Table: n.commandTable, Running: n.running}
 	n.backups = &backup.Service{
 		Raft: n.raft, Running: n.running, Version: Version, Users: n.users, Authorize: n.shared.Reauthorize,
-		Registry: n.shared.RegistryValues, Commands: n.commandsServed, Log: n.log,
+		Registry: n.shared.RegistryValues, Commands: n.commandsServed, Transactions: n.transactions, Log: n.log,
 	}
 	n.status = &status.Reporter{
 		Raft: n.raft, Topology: n.topology, Rebalancer: n.rebalancer, Settings: s, Live: n.live, Version: Version, Started: n.started,

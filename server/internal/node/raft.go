@@ -12,6 +12,7 @@ import (
 	"coordd/commands/lease"
 	"coordd/commands/pubsub"
 	"coordd/commands/script"
+	"coordd/internal/crossgroup"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/reshard"
@@ -118,7 +119,7 @@ func (n *Node) buildEffects() {
 	})
 	decoders := shards.Decoders{} // for every emitted value that travels to nodes without a replica
 	for _, d := range []shards.Decoders{
-		acl.EffectDecoders(), block.EffectDecoders(), changes.EffectDecoders(), lease.EffectDecoders(), pubsub.EffectDecoders(), script.EffectDecoders(),
+		acl.EffectDecoders(), block.EffectDecoders(), changes.EffectDecoders(), lease.EffectDecoders(), pubsub.EffectDecoders(), script.EffectDecoders(), crossgroup.EffectDecoders(),
 	} {
 		maps.Copy(decoders, d)
 	}
@@ -138,6 +139,7 @@ func (n *Node) deliver(index int, e *commands.Effects) {
 	n.blocker.Observe(index, e)
 	n.changes.Effects(index, e)
 	n.leases.Effects(index, e)
+	n.transactions.Effects(e)
 	if n.raft.Shard(id).Engine() != nil {
 		n.counters.CountExpired(e)
 		n.applied.Notify()

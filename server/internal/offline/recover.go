@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/crossgroup"
 	"coordd/raftfsm"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/shards"
@@ -54,6 +55,11 @@ func (es Engines) Recover(dir string, opts RecoverOptions, confirm func([]raftfs
 
 func (r *recovery) prepare(dir string) error {
 	registry := r.recoverShared(append([]string{dir}, r.With...))
+	engines := make([]*commands.Engine, r.Groups())
+	for id, e := range shards.ByID(engines) {
+		*e = r.engine(id)
+	}
+	crossgroup.Settle(engines)
 	owners, err := r.recoverSlots()
 	if err != nil {
 		return err

@@ -8,7 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"coordd/commands"
 	"coordd/commands/move"
+	"coordd/internal/crossgroup"
 	"coordd/internal/wait"
 	"coordd/ring"
 	"coordd/server/internal/shards"
@@ -39,6 +41,8 @@ type Driver struct {
 	Changed <-chan struct{}
 	// Activity, if set, grows while this node serves clients. Copying then slows down.
 	Activity func() uint64
+	// Transactions, if set, lets a move wait for those that hold keys in its source.
+	Transactions *crossgroup.Coordinator
 }
 
 // Run drives moves until ctx ends.
@@ -112,7 +116,14 @@ func (d Driver) execute(ctx context.Context, p Plan) (err error) {
 		return err
 	}
 	m, began := d.move(p), time.Now()
-	m.Pace = pacer(ctx, d.Activity)
+	if m.Pace = pacer(ctx, d.Activity); d.Transactions != nil {
+		m.AwaitHolds = func() (func(), error) {
+			ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
+			defer cancel()
+			barrier, err := d.Transactions.Await(ctx, 1<<m.From, commands.AllKeys)
+			return barrier.Leave, err
+		}
+	}
 	switch err = m.Transfer(ctx); {
 	case errors.Is(err, move.ErrAborted):
 		err = m.Abort(ctx) // the destination may not have heard of it yet

@@ -37,6 +37,7 @@ type Settings struct {
 	ClusterPorts
 	ClusterEnabled  string // "yes" or "no"; see Standalone
 	ClientListScope string // "node" or "cluster"
+	PipelineOrder   string // "yes" or "no"
 
 	BootstrapExpect int      // voters of a new cluster; 0: join one that exists
 	Join            []string // peer addresses, HOST:PORT
@@ -234,6 +235,9 @@ func (s *Settings) clientRows() []setting {
 		{"redirect", "", "yes|no", "no", oneOf(&s.Redirect, "yes", "no"),
 			"Reply with MOVED when another node leads a key's group, as Redis Cluster does. This saves cluster clients a hop and " +
 				"breaks other clients. With several groups, all client ports then act as cluster-port. With no, every node accepts every command."},
+		{"pipeline-order", "", "yes|no", "yes", oneOf(&s.PipelineOrder, "yes", "no"),
+			"With several groups, a pipeline takes effect in the order of its commands, as in Redis. With no, the groups run their " +
+				"commands in parallel, which is faster and is what cluster ports always do. CONFIG SET changes it on one node only."},
 		{"client-list-scope", "", "node|cluster", "node", oneOf(&s.ClientListScope, "node", "cluster"),
 			"Connections that CLIENT LIST shows: this node's, or those of all reachable nodes, which BullMQ needs to find its " +
 				"workers. CONFIG SET changes it on one node only."},

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"coordd/internal/crossgroup"
 	"coordd/resp"
 )
 
@@ -39,13 +40,17 @@ type Classifier struct {
 
 // Unknown reports whether a write that failed with err may have been applied.
 func (c Classifier) Unknown(err error) bool {
-	return !errors.Is(err, c.Unavailable) && !errors.Is(err, ErrRulesChanged) && !errors.Is(err, ErrMoving)
+	return !errors.Is(err, c.Unavailable) && !isReply(err)
+}
+
+func isReply(err error) bool {
+	return errors.Is(err, ErrRulesChanged) || errors.Is(err, ErrMoving) || errors.Is(err, crossgroup.ErrHeld)
 }
 
 // Reply returns the reply to a command that failed with err.
 func (c Classifier) Reply(err error, write bool) resp.Reply {
 	switch {
-	case errors.Is(err, ErrRulesChanged), errors.Is(err, ErrMoving):
+	case isReply(err):
 		return resp.Error(err.Error())
 	case write && c.Unknown(err):
 		return resp.Error(UnknownOutcome)

@@ -245,7 +245,7 @@ func (b *bySlot) Gather() resp.Reply {
 			continue
 		}
 		for i := range all {
-			all[i].Int = min(all[i].Int, done.reply.Elems[i].Int)
+			all[i].Int = max(all[i].Int, done.reply.Elems[i].Int) // EVALSHA copies a script from any group
 		}
 	}
 	return resp.Array(all...)

@@ -137,13 +137,18 @@ type MoveWait struct {
 	repeats  int       // attempts that the current map has failed
 }
 
-// AwaitMove prepares another attempt after a refusal, or returns failure.ErrMoving. A refusal
-// normally means that a new map is coming, so attempts with the same map back off.
-func (r *Router) AwaitMove(w *MoveWait) error {
+// Until returns a context that ends with the request's time for waiting.
+func (r *Router) Until(w *MoveWait) (context.Context, context.CancelFunc) {
 	if w.Deadline.IsZero() {
 		w.Deadline = time.Now().Add(r.Timeout)
 	}
-	ctx, cancel := context.WithDeadline(context.Background(), w.Deadline)
+	return context.WithDeadline(context.Background(), w.Deadline)
+}
+
+// AwaitMove prepares another attempt after a refusal, or returns failure.ErrMoving. A refusal
+// normally means that a new map is coming, so attempts with the same map back off.
+func (r *Router) AwaitMove(w *MoveWait) error {
+	ctx, cancel := r.Until(w)
 	defer cancel()
 	stale := r.Map
 	for range 1 << w.repeats {

@@ -94,7 +94,7 @@ func (c *Copier) missing(ctx context.Context, g shard.Group, group int, digests 
 	return missing, err
 }
 
-// find returns the sources of those digests that one of groups has from SCRIPT LOAD.
+// find returns the sources of those digests that one of groups has.
 func find(ctx context.Context, cluster shard.Cluster, groups commands.GroupSet, digests []string) (sources []string) {
 	ctx, cancel := context.WithTimeout(ctx, Wait)
 	defer cancel()

@@ -1,0 +1,157 @@
+package session
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"coordd/commands"
+	"coordd/commands/session/internal/fanout"
+	"coordd/commands/session/internal/routing"
+	"coordd/commands/session/internal/txn"
+	"coordd/commands/trait"
+	"coordd/internal/crossgroup"
+	"coordd/resp"
+)
+
+// mayCross reports whether the connection's commands may be atomic over several groups. A client that
+// sees Redis Cluster gets its CROSSSLOT instead.
+func (c *connection) mayCross() bool {
+	return c.cfg.Transactions != nil && c.cfg.Redirect == nil && c.client.Scope() == nil && c.cfg.Batches()
+}
+
+// crossing is a step that is a transaction across groups. It runs when its reply is due, and no later
+// step runs before it.
+type crossing struct {
+	run *run
+	call
+	queue []txn.Command // of EXEC
+}
+
+// cross makes a step run a command as its group would take it.
+func (r *run) cross(st *step, spec *commands.Spec, args []string) {
+	st.many, r.crosses = &crossing{r, r.call(spec, args), st.tx.Queue}, true
+}
+
+func (c *crossing) Gather() resp.Reply {
+	result := c.run.exec.across(c.call, crossgroup.Request{})
+	if result.Err != nil {
+		return c.run.exec.cfg.failures().Reply(result.Err, c.writes())
+	}
+	c.run.stats.ErrorsInside(c.queue, result.Reply.Elems)
+	return result.Reply
+}
+
+// across runs a call as a transaction across groups, with the options of request.
+func (x *executor) across(c call, request crossgroup.Request) fanout.Result {
+	ctx, groups := x.requestContext(), x.declaredGroups(c)
+	if groups == 0 {
+		groups = 1 << x.router.Available(x.router.Active)
+	}
+	home := routing.Lowest(groups)
+	g, calls := x.router.Cluster.Group(home), []call{c}
+	if c.writes() {
+		x.throttle(calls)
+		x.refuseGrowth(&calls[0], groups)
+	}
+	if err := x.confirmRules(ctx, x.client.Judge(), home, calls); err != nil {
+		return fanout.Result{Err: err}
+	}
+	if err := x.provideScripts(g, &share{group: home, scripts: c.script}, calls); err != nil {
+		return fanout.Result{Err: err}
+	}
+	x.reads.Announce()
+	request.Call, request.Home = commands.Call{DB: x.state.DB, Args: x.withMetadata(g, home, calls)[0].args}, home
+	if tracker := x.reads.Scripts(); tracker != nil {
+		request.ScriptReads = tracker.ScriptRead
+	}
+	if x.mayPublish(c) {
+		request.Events = x.cfg.Subscriptions.EventsEnabled()
+		request.Messages = func() *commands.MessageSteps { return x.messages.Begin(x.client.Author(0)) }
+	}
+	result, err := x.cfg.Transactions.Run(ctx, request)
+	if err == nil {
+		x.afterCrossing(c, result)
+	}
+	return fanout.Result{Reply: result.Reply, Err: err}
+}
+
+// refuseGrowth replaces a call that may add data if any of its groups is full. Admission has checked
+// only the first. The refusal is a call too, because of ONCE.
+func (x *executor) refuseGrowth(c *call, groups commands.GroupSet) {
+	for ; groups != 0; groups &= groups - 1 {
+		if text := x.cfg.growthRefusal(routing.Lowest(groups)); text != "" && x.grows(*c) {
+			c.spec, c.args = refusalCommand(x.cfg.Table, text)
+			c.script = 0
+			return
+		}
+	}
+}
+
+// afterCrossing waits for what precedes the reply to any command: invalidations and messages.
+func (x *executor) afterCrossing(c call, result crossgroup.Result) {
+	if c.writes() {
+		x.backend.acknowledged.Add(1)
+	}
+	for groups := result.Groups; groups != 0 && (c.writes() || x.state.Told()); groups &= groups - 1 {
+		g := x.router.Cluster.Group(routing.Lowest(groups))
+		x.backend.awaitPushes(x.requestContext(), g, x.state.Told())
+		if e := g.Engine(); e != nil && x.state.Tracking.On {
+			e.Settle()
+		}
+	}
+	x.reads.AwaitMoves()
+}
+
+// declaredGroups returns the groups of the keys that a command or transaction names.
+func (x *executor) declaredGroups(c call) (groups commands.GroupSet) {
+	for _, r := range commands.Requests(0, c.args) {
+		if spec, _ := x.cfg.Table.Resolve(r.Command); spec != nil {
+			for i := range spec.Keys.In(r.Command) {
+				groups |= 1 << x.router.GroupOfKey(r.Command[i])
+			}
+		}
+	}
+	return groups
+}
+
+// iterates reports whether a command visits one group after another, and so cannot be part of a
+// transaction across groups.
+func iterates(spec *commands.Spec) bool { return spec.Is(trait.Scan | trait.Listing) }
+
+// retry is the state of a request whose commands a group has refused.
+type retry struct {
+	routing.MoveWait
+	held  []string // the commands.HoldNames that it has met in group
+	group int
+	place atomic.Pointer[crossgroup.Place] // keeps transactions off them until the next attempt
+}
+
+// await prepares another attempt after a refusal. leave must follow that attempt.
+func (w *retry) await(x *executor, group int, refusal resp.Reply) error {
+	if _, spans := commands.SpansFailure(refusal); spans {
+		return nil
+	}
+	name, held := commands.HeldName(refusal)
+	if !held || x.cfg.Transactions == nil {
+		return x.router.AwaitMove(&w.MoveWait)
+	}
+	if group != w.group {
+		w.held, w.group = nil, group
+	}
+	if !slices.Contains(w.held, name) {
+		w.held = append(w.held, name)
+	}
+	ctx, cancel := x.router.Until(&w.MoveWait)
+	defer cancel()
+	place, err := x.cfg.Transactions.Await(ctx, 1<<group, w.held...)
+	if err == nil {
+		w.place.Store(&place)
+	}
+	return err
+}
+
+func (w *retry) leave() {
+	if place := w.place.Swap(nil); place != nil {
+		place.Leave()
+	}
+}
