@@ -59,7 +59,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools
 
 ### help        list the targets
 help:
@@ -243,6 +243,10 @@ bench-watch: etcd build
 ### bench-once  measure the cost of ONCE beside a script on Redis (about 12 minutes; ONCE="-soak 0")
 bench-once: redis build
 	@go run ./bench/once -coordd ./coordd $(ONCE)
+
+### bench-crossgroup measure commands across groups, beside one group and Redis (about 3 minutes; CROSSGROUP="-run multi")
+bench-crossgroup: redis build
+	@go run ./bench/crossgroup -coordd ./coordd $(CROSSGROUP)
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)

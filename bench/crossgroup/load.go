@@ -1,0 +1,128 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"coordd/integration/cluster"
+	"coordd/resp"
+)
+
+// A request returns the commands that a client sends in one write.
+type request func() [][]string
+
+// tally is what one client has done.
+type tally struct {
+	latencies series // of the requests that succeeded, in ms
+	failed    int
+	failure   string // the last one
+}
+
+// load runs closed-loop clients for one round. They are spread over addrs.
+func (b *benchmark) load(addrs []string, clients int, next request) (tallies []tally, took time.Duration) {
+	tallies = make([]tally, clients)
+	var running sync.WaitGroup
+	began := time.Now()
+	for i := range tallies {
+		running.Go(func() {
+			if err := tallies[i].drive(addrs[i%len(addrs)], next, began.Add(b.length)); err != nil {
+				b.Errorf("client %d: %v", i, err)
+			}
+		})
+	}
+	running.Wait()
+	return tallies, time.Since(began)
+}
+
+func (t *tally) drive(addr string, next request, until time.Time) error {
+	conn, err := cluster.Dial(addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for time.Now().Before(until) {
+		commands := next()
+		began := time.Now()
+		switch failure, err := exchange(conn, commands); {
+		case err != nil:
+			return err
+		case failure != "":
+			t.failed, t.failure = t.failed+1, failure
+		default:
+			t.latencies = append(t.latencies, time.Since(began).Seconds()*1000)
+		}
+	}
+	return nil
+}
+
+// exchange describes the last reply that is or contains an error or a null. All keys that the
+// benchmark reads exist.
+func exchange(conn *cluster.Client, commands [][]string) (failure string, err error) {
+	var out []byte
+	for _, args := range commands {
+		out = cluster.AppendCommand(out, args...)
+	}
+	if err := conn.Write(out); err != nil {
+		return "", err
+	}
+	bad := func(r resp.Reply) bool { return r.IsError() || r.Kind == resp.NullKind || r.Kind == resp.NullArrayKind }
+	for _, args := range commands {
+		reply, err := conn.Receive()
+		if err != nil {
+			return "", err
+		}
+		if bad(reply) || slices.ContainsFunc(reply.Elems, bad) {
+			failure = fmt.Sprintf("%s: %q", args[0], reply.Append(nil, resp.Wire))
+		}
+	}
+	return failure, nil
+}
+
+// latencies is load for requests that must succeed.
+func (b *benchmark) latencies(addrs []string, clients int, next request) (all series, took time.Duration) {
+	tallies, took := b.load(addrs, clients, next)
+	for _, t := range tallies {
+		if all = append(all, t.latencies...); t.failed > 0 {
+			b.Fatal(t.failure)
+		}
+	}
+	if len(all) == 0 {
+		b.Fatal("no request was answered")
+	}
+	return all, took
+}
+
+// rate measures the requests per second of all clients.
+func (b *benchmark) rate(addrs []string, next request) func() float64 {
+	return func() float64 {
+		all, took := b.latencies(addrs, clients, next)
+		return float64(len(all)) / took.Seconds()
+	}
+}
+
+// latency measures the median latency of one client, in ms.
+func (b *benchmark) latency(addrs []string, next request) func() float64 {
+	return func() float64 {
+		all, _ := b.latencies(addrs, 1, next)
+		return all.median()
+	}
+}
+
+// prepare sends commands that must succeed to each address.
+func (b *benchmark) prepare(addrs []string, commands ...[]string) {
+	for _, addr := range addrs {
+		conn, err := cluster.Dial(addr)
+		if err != nil {
+			b.Fatal(err)
+		}
+		defer conn.Close()
+		for chunk := range slices.Chunk(commands, 100) {
+			if failure, err := exchange(conn, chunk); err != nil || failure != "" {
+				b.Fatal(errors.Join(err, errors.New(failure)))
+			}
+		}
+	}
+}
