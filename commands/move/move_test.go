@@ -54,7 +54,7 @@ func TestRefusals(t *testing.T) {
 	}
 	w.a.expect("GET {s}", "$1 1")
 	w.a.expect("SORT {s}l GET {s}*", "*0")
-	w.a.expect("EVAL redis.call('SET','{m}',2) 1 {s}", "-ERR")
+	w.a.expect("EVAL redis.call('SET','{m}',2) 1 {s}", "-WRONGGROUP other groups are needed")
 	w.a.expect("DEL {m} {s}", "*2 $6 0-7999 :1")
 	for _, text := range []string{commands.WrongGroup().Str, strings.Replace(commands.WrongGroup().Str, " ", "\n", 1)} {
 		if commands.IsWrongGroup(w.a.call(0, "EVAL", "return {err=ARGV[1]}", "0", text)) {

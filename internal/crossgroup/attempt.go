@@ -148,15 +148,12 @@ var errUnknown = errors.New("crossgroup: the outcome or reply of a transaction i
 // commit decides and completes a transaction whose keys are held, except for those of the decider
 // unless how is entered. If WATCH fails there, the reply is the null array.
 func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outcome) (resp.Reply, error) {
-	// From here on the end of the request would cost the reply, and leave keys held for longer.
-	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*a.cfg.RequestTimeout)
-	defer cancel()
 	own := &o.Parts[slices.IndexFunc(o.Parts, func(p part) bool { return p.Group == decider.group })]
 	command := own.Command
 	own.Command = nil
 	logged := encode(o)
 	reply, err := a.enter(ctx, decider, how, func(claim string) (resp.Reply, error) {
-		reply, err := a.send(detached, decider.group, append([]string{decideName, claim, logged}, command...)...)
+		reply, err := a.sendDetached(ctx, decider.group, append([]string{decideName, claim, logged}, command...)...)
 		if err != nil && err != errTooLong && !errors.Is(err, a.cfg.Unavailable) {
 			a.disown()
 		}
@@ -173,7 +170,7 @@ func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outc
 	if a.committed.Add(1); o.messages != nil {
 		o.messages.Commit()
 	}
-	reply, known, err := complete(detached, a.send, a.terms.ID, o, replies{decider.group: reply.Elems[0].Elems})
+	reply, known, err := complete(ctx, a.sendDetached, a.terms.ID, o, replies{decider.group: reply.Elems[0].Elems})
 	if err == nil && o.Once != "" {
 		a.forget(a.terms.ID, o.groups())
 	} else if err == nil {
@@ -183,6 +180,14 @@ func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outc
 		return reply, errUnknown
 	}
 	return reply, nil
+}
+
+// sendDetached gives a step a timeout of its own. From decide on, the end of the request would cost the
+// reply, and leave keys held for longer.
+func (a *attempt) sendDetached(ctx context.Context, group int, args ...string) (resp.Reply, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.cfg.RequestTimeout)
+	defer cancel()
+	return a.send(ctx, group, args...)
 }
 
 // sender proposes a step to a group.

@@ -56,28 +56,29 @@ func (cl *claim) fields(c *codec) {
 // Commands returns the internal commands of this package. table returns the table that they become
 // part of.
 func Commands(table func() *commands.Table) commands.Group {
-	row := func(name string, arity int, flag commands.Flags, summary string, run func(machine, []string) resp.Reply) commands.Spec {
+	row := func(name string, arity int, flags commands.Flags, summary string, run func(machine, []string) resp.Reply) commands.Spec {
 		return commands.Spec{
-			Name: name, Arity: arity, Flags: flag | commands.Internal | commands.SinceV3, Since: "coordd", Summary: summary,
+			Name: name, Arity: arity, Flags: flags | commands.Internal, Since: "coordd", Summary: summary,
 			Data: func(tx *store.Tx, args []string) resp.Reply {
 				return run(machine{table(), tx, recordsOf(tx)}, args[1:])
 			},
 		}
 	}
+	const step = commands.Write | commands.SinceV3 // the others also serve reads, of a group that is still being upgraded
 	return commands.Group{Name: "crossgroup", Specs: []commands.Spec{
-		row(holdName, 2, commands.Write, "Holds keys for a transaction.", machine.hold),
-		row(decideName, -3, commands.Write, "Commits a transaction.", machine.decide),
-		row(finishName, -3, commands.Write, "Runs a group's part of a committed transaction.", machine.finish),
-		row(recordName, 3, commands.Write, "Records the reply to a transaction for ONCE.", machine.recordReply),
-		row(dropName, -2, commands.Write, "Aborts or forgets transactions.", machine.drop),
-		row(renewName, 2, commands.Write, "Keeps a transaction from being recovered.", machine.renew),
-		row(resolveName, 3, commands.Write, "Returns the outcome of a transaction, or rules one out.", machine.resolve),
-		row(expireName, 3, commands.Write, "Drops an abandoned transaction.", machine.expire),
+		row(holdName, 2, step, "Holds keys for a transaction.", machine.hold),
+		row(decideName, -3, step, "Commits a transaction.", machine.decide),
+		row(finishName, -3, step, "Runs a group's part of a committed transaction.", machine.finish),
+		row(recordName, 3, step, "Records the reply to a transaction for ONCE.", machine.recordReply),
+		row(dropName, -2, step, "Aborts or forgets transactions.", machine.drop),
+		row(renewName, 2, step, "Keeps a transaction from being recovered.", machine.renew),
+		row(resolveName, 3, step, "Returns the outcome of a transaction, or rules one out.", machine.resolve),
+		row(expireName, 3, step, "Drops an abandoned transaction.", machine.expire),
 		row(partName, -2, commands.Write, "Runs a group's part of one command.", machine.part),
 		row(withinName, -3, commands.Read, "Runs a read with a smaller memory budget.", machine.within),
 		row(exportName, 2, commands.Read, "Returns copies of keys.", machine.export),
-		row(importName, 3, commands.Write, "Applies what a command has changed in a copy.", machine.importCopy),
-		row(eventName, -4, commands.Write, "Emits a keyspace event of a command that ran on copies.", machine.event),
+		row(importName, 3, step, "Applies what a command has changed in a copy.", machine.importCopy),
+		row(eventName, -4, step, "Emits a keyspace event of a command that ran on copies.", machine.event),
 	}}
 }
 
