@@ -55,8 +55,8 @@ func testNestedCommands(t *testing.T, c *redis.Client) {
 			}
 		}
 	}
-	if cmd := c.Do(ctx, commandArgs("MSETEX 6 a 1 b 1 c 1 d 1 e 1 f 1")...); !redis.HasErrorPrefix(cmd.Err(), "CROSSSLOT") {
-		t.Errorf("%v, want CROSSSLOT", cmd)
+	if cmd := c.Do(ctx, commandArgs("MSETEX 6 a 1 b 1 c 1 d 1 e 1 f 1")...); cmd.Val() != int64(1) {
+		t.Errorf("%v, want 1", cmd)
 	}
 }
 

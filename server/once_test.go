@@ -119,9 +119,10 @@ func TestOnceSurvivesReshardAndRestart(t *testing.T) {
 		play(t, repeats+"\n"+transaction, singleConn(t, c.Nodes[0]))
 	}
 	play(t, fmt.Sprintf(`
-		ONCE s 10 9 MSET %s 1 %s 1 -> CROSSSLOT
-		ONCE s 11 9 FLUSHALL -> CROSSSLOT
-		DBSIZE -> 1`, keyIn(1, 2, "x"), keyIn(2, 2, "y")), singleConn(t, c.Nodes[0]))
+		ONCE s 10 9 MSET %s 1 %s 1 -> OK
+		ONCE s 11 9 FLUSHALL -> OK
+		ONCE s 10 9 MSET %[1]s 1 %[2]s 1 -> OK
+		DBSIZE -> 0`, keyIn(1, 2, "x"), keyIn(2, 2, "y")), singleConn(t, c.Nodes[0]))
 }
 
 func TestOnceRepeatIsAnsweredWhenMemoryIsFull(t *testing.T) {

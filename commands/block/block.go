@@ -154,21 +154,29 @@ func (b *Blocker) BlockNotify(c *commands.Client, group, db int, spec *commands.
 	return b.BlockAcross(c, group, db, spec, args, gone, again, queued, nil)
 }
 
+// tryFunc runs a command without wrappers on all its keys at once. last says that the client's time is over.
+type tryFunc = func(args []string, last bool) (resp.Reply, error)
+
 // BlockAcross is BlockNotify for a command whose keys may be in several groups, now or after a move.
-// try runs a command without wrappers on all its keys at once; last says that the client's time is over.
 func (b *Blocker) BlockAcross(c *commands.Client, group, db int, spec *commands.Spec, args []string,
-	gone func() <-chan struct{}, again, queued func(), try func(args []string, last bool) (resp.Reply, error),
+	gone func() <-chan struct{}, again, queued func(), try tryFunc,
 ) (resp.Reply, error) {
 	g := b.group(group)
 	signed, args := args, commands.DecodeRequest(args).Leased // whenever it is served, what it takes is its client's doing
 	limit, _ := commands.BlockTimeout(spec, args)
 	began := time.Now()
 	if try != nil && b.groupOf(b.node.Cluster.Map(), args) == nil {
+		if spec.Flags&commands.Write == 0 {
+			var err error
+			if signed, err = pinnedAcross(spec, args, try); err != nil {
+				return resp.Reply{}, err
+			}
+		}
 		queued()
 		s := b.fallAsleep(c, spec, signed, limit, began)
 		defer b.wakeUp(c, s)
 		s.try, s.again = try, again
-		return b.awaitSeparated(s, db, signed, gone)
+		return (&displacedClient{b: b, s: s, db: db, args: signed, gone: gone, first: true}).await(answered)
 	}
 	if spec.Flags&commands.Write == 0 {
 		if local := g.currentReplica(); local != nil {

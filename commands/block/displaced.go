@@ -33,23 +33,13 @@ type displacedClient struct {
 	first   bool              // its command has not run yet
 }
 
-// awaitSeparated returns the outcome of a new client whose keys are in several groups.
-func (b *Blocker) awaitSeparated(s *sleeper, db int, args []string, gone func() <-chan struct{}) (resp.Reply, error) {
-	if s.spec.Flags&commands.Write == 0 {
-		var err error
-		if args, err = pinnedAcross(s); err != nil {
-			return resp.Reply{}, err
-		}
-	}
-	return (&displacedClient{b: b, s: s, db: db, args: args, gone: gone, first: true}).await(answered)
-}
-
 // pinnedAcross is pinned for streams in several groups.
-func pinnedAcross(s *sleeper) ([]string, error) {
-	args, keys := slices.Clone(s.args), slices.Collect(s.spec.Keys.In(s.args))
+func pinnedAcross(spec *commands.Spec, args []string, try tryFunc) ([]string, error) {
+	keys := slices.Collect(spec.Keys.In(args))
+	args = slices.Clone(args)
 	for _, at := range keys {
 		if id := at + len(keys); args[id] == "$" {
-			top, err := s.try([]string{"XREVRANGE", args[at], "+", "-", "COUNT", "1"}, false)
+			top, err := try([]string{"XREVRANGE", args[at], "+", "-", "COUNT", "1"}, false)
 			if err != nil {
 				return nil, err
 			}

@@ -46,6 +46,22 @@ func TestDisplaced(t *testing.T) {
 		c.expect("j x")
 		r.expect("LRANGE k 0 -1", "in-escrow")
 	})
+	inRig(t, "is served in the order of its node", func(r *rig) {
+		n := r.node("a")
+		r.move(1, "k")
+		var clients []*rigClient
+		for range 8 {
+			clients = append(clients, n.blockAcross("BLPOP j k 0"))
+		}
+		clients[0].leave()
+		r.do("RPUSH k 1 2 3 4 5")
+		for i, c := range clients[1:6] {
+			c.expect(fmt.Sprint("k ", i+1))
+		}
+		r.do("RPUSH j 6 7")
+		clients[6].expect("j 6")
+		clients[7].expect("j 7")
+	})
 	inRig(t, "ends like any wait", func(r *rig) {
 		n := r.node("a")
 		timed, unblocked, gone := n.block("BLPOP j k 10"), n.block("BLPOP j k 0"), n.block("BLPOP j k 0")

@@ -186,7 +186,14 @@ type rigClient struct {
 	reply atomic.Pointer[string]
 }
 
-func (n *rigNode) block(line string) *rigClient {
+func (n *rigNode) block(line string) *rigClient { return n.blockWith(line, nil) }
+
+// blockAcross is block for a command that needs no transaction.
+func (n *rigNode) blockAcross(line string) *rigClient {
+	return n.blockWith(line, func([]string, bool) (resp.Reply, error) { return resp.Error("TRANSACTION"), nil })
+}
+
+func (n *rigNode) blockWith(line string, try tryFunc) *rigClient {
 	defer synctest.Wait()
 	n.clients++
 	connected, disconnect := context.WithCancel(context.Background())
@@ -194,7 +201,7 @@ func (n *rigNode) block(line string) *rigClient {
 	spec, args := fieldsOf(n.blocker, line)
 	group := n.Map().Owner(homeSlot(n.blocker.table(), args))
 	go func() {
-		reply, err := n.blocker.Block(commands.NewClient(commands.ClientConfig{ID: c.id}), group, 0, spec, args, connected.Done, func() {})
+		reply, err := n.blocker.BlockAcross(commands.NewClient(commands.ClientConfig{ID: c.id}), group, 0, spec, args, connected.Done, func() {}, func() {}, try)
 		text := flat(reply)
 		if err != nil {
 			text = "failed"

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/resp"
 )
 
 // sleeper is a client that waits, as its own node sees it.
@@ -23,8 +22,8 @@ type sleeper struct {
 	db      int
 	refusal string // written before forbidden is sent
 
-	try   func(args []string, last bool) (resp.Reply, error) // see BlockAcross; may be nil
-	again func()                                             // see session.Blocker; may be nil
+	try   tryFunc // may be nil
+	again func()  // see session.Blocker; may be nil
 
 	awake  chan struct{} // closed when the client is no longer blocked
 	served bool          // written before awake is closed

@@ -77,7 +77,7 @@ func (r *run) stretch() (steps []*step, writes, saves bool) {
 		if st.line != "" {
 			continue
 		}
-		if st.many != nil || r.shares[st.Share].err != nil {
+		if st.many != nil || st.Share < r.round || r.shares[st.Share].err != nil {
 			break
 		}
 		c := r.shares[st.Share].calls[st.Call]

@@ -66,7 +66,7 @@ func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
 	switch refusal := s.tx.Reserve(args, size(args), s.cfg.MaxCommand); {
 	case refusal != "":
 		s.reject(r, args, refusal)
-	case !s.router.Sole && iterates(spec):
+	case !s.router.Sole && iterates(spec) && s.mayCross():
 		s.reject(r, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' visits one Raft group after another, which a transaction cannot"))
 	case !s.router.Sole && routing.SpansGroups(spec) && !s.mayCross():
 		s.reject(r, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' runs on all Raft groups, but a transaction is limited to one"))
