@@ -25,22 +25,30 @@ const (
 // masterName is the default of --master-name.
 const masterName = "mymaster"
 
-// eachGrouping runs a test on three nodes with one group of keys, and with three.
+// eachGrouping runs a test on three nodes with one group of keys, and with six.
 func eachGrouping(t *testing.T, test func(t *testing.T, c *cluster.Cluster, groups int)) {
-	for _, groups := range []int{1, 3} {
-		t.Run(fmt.Sprint(groups, " groups"), func(t *testing.T) {
-			c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", fmt.Sprint(groups)}})
-			waitKnown(t, c, groups)
-			test(t, c, groups)
-		})
+	for _, groups := range []int{1, manyGroups} {
+		t.Run(fmt.Sprint(groups, " groups"), func(t *testing.T) { test(t, startGroups(t, 3, groups), groups) })
 	}
 }
 
-// waitKnown waits until every node knows all of them, and so many masters:
-// leaders of several groups move to different nodes soon after the start.
-func waitKnown(t *testing.T, c *cluster.Cluster, masters int) {
+// manyGroups is enough groups that untagged keys are rarely in the same one.
+const manyGroups = 6
+
+// startGroups starts a cluster, and waits until its commands may span groups and its leaders stay put.
+func startGroups(t *testing.T, nodes, groups int) *cluster.Cluster {
 	t.Helper()
-	waitNodes(t, c, masters, func(n *cluster.Node) string { return n.Addr })
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: nodes, Args: []string{"--groups", fmt.Sprint(groups)}})
+	c.WaitUpgraded(t)
+	waitKnown(t, c, groups)
+	return c
+}
+
+// waitKnown waits until every node knows all of them, and the leaders of the groups:
+// they move to different nodes soon after the start.
+func waitKnown(t *testing.T, c *cluster.Cluster, groups int) {
+	t.Helper()
+	waitNodes(t, c, groups, func(n *cluster.Node) string { return n.Addr })
 }
 
 // waitMasters is waitKnown for nodes that announce localhost.
@@ -52,8 +60,9 @@ func waitMasters(t *testing.T, c *cluster.Cluster, masters int) {
 	})
 }
 
-func waitNodes(t *testing.T, c *cluster.Cluster, masters int, name func(n *cluster.Node) string) {
+func waitNodes(t *testing.T, c *cluster.Cluster, groups int, name func(n *cluster.Node) string) {
 	t.Helper()
+	masters := min(groups, len(c.Nodes))
 	cluster.Poll(t, cluster.LeaderWithin, "all nodes to know one another", func() error {
 		for _, n := range c.Nodes {
 			page, err := cluster.Do(n.Addr, "CLUSTER", "NODES")
@@ -73,7 +82,7 @@ func waitNodes(t *testing.T, c *cluster.Cluster, masters int, name func(n *clust
 				return fmt.Errorf("%s: %s", n.Name, info.Str)
 			}
 			if masters > 1 {
-				if err := leadersPlaced(n, masters); err != nil {
+				if err := leadersPlaced(n, groups); err != nil {
 					return err
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,6 +40,24 @@ func TestTranscriptsOnOneNode(t *testing.T) {
 	t.Parallel()
 	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	playBoth(t, transcript.NewTCP(n.Addr), transcript.NewTCP(n.Addr), wallClock)
+}
+
+func TestTranscriptsOnSixGroups(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	n := startGroups(t, 1, manyGroups).Nodes[0]
+	player := transcript.NewTCP(n.Addr)
+	t.Cleanup(player.Close)
+	// A listing takes a call for each group, and each group sends an invalidation for FLUSHDB.
+	oneGroupOnly := []string{"lockscan.txt", "poolscan.txt", "queuescan.txt", "tracking.txt"}
+	t.Run("script", func(t *testing.T) { transcript.PlayAll(t, withoutScripts{player}, scriptTranscripts, wallClock) })
+	for _, dir := range []string{dataTranscripts, sessionTranscripts, pubsubTranscripts} {
+		for _, path := range transcript.Files(t, dir) {
+			if name := filepath.Base(path); !slices.Contains(oneGroupOnly, name) {
+				t.Run(name, func(t *testing.T) { transcript.Play(t, player, path, wallClock) })
+			}
+		}
+	}
 }
 
 // On three nodes, commands on data go to one node after the other, in the

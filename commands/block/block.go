@@ -166,6 +166,9 @@ func (b *Blocker) BlockAcross(c *commands.Client, group, db int, spec *commands.
 	limit, _ := commands.BlockTimeout(spec, args)
 	began := time.Now()
 	if try != nil && b.groupOf(b.node.Cluster.Map(), args) == nil {
+		if refusal := b.checkOptions(spec, args); refusal.IsError() {
+			return refusal, nil
+		}
 		if spec.Flags&commands.Write == 0 {
 			var err error
 			if signed, err = pinnedAcross(spec, args, try); err != nil {

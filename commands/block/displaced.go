@@ -9,6 +9,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/internal/wait"
 	"coordd/resp"
+	"coordd/ring"
 	"coordd/store"
 )
 
@@ -31,6 +32,17 @@ type displacedClient struct {
 	touched map[*group]func() // releases WantTouched
 	poll    bool              // the next look must not wait for a key to change
 	first   bool              // its command has not run yet
+}
+
+// checkOptions returns the error of a pop with bad options, which would otherwise wait for its keys
+// before it ran. On an empty keyspace a pop has no other errors.
+func (b *Blocker) checkOptions(spec *commands.Spec, args []string) resp.Reply {
+	if spec.Name != "blmpop" && spec.Name != "bzmpop" && spec.Name != "blmove" {
+		return resp.Reply{}
+	}
+	run := commands.ScratchRun{Call: commands.Call{Args: args}}
+	reply, _, _ := b.table().RunScratch(store.NewScratch(ring.SlotOf, func(store.Need) {}), run, func(*store.Tx) {})
+	return reply
 }
 
 // pinnedAcross is pinned for streams in several groups.

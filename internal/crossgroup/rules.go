@@ -21,6 +21,8 @@ func (p *plan) splitByRule(c command) pendingCall {
 		return p.perKey(c, concatenation, 2)
 	case c.spec.Flags&commands.MultiShard != 0 && c.spec.Flags&commands.AggSum != 0: // DEL, EXISTS
 		return p.perKey(c, sum, 1)
+	case lacksArguments(c):
+		return nil
 	case name == "xread":
 		return func(replies) (merge, bool) { return p.perStream(c), true }
 	case c.spec.Is(trait.Fence | trait.LeaseDo):
@@ -46,6 +48,17 @@ func (p *plan) splitByRule(c command) pendingCall {
 		return p.readGroup(c)
 	}
 	return nil
+}
+
+// lacksArguments reports whether a command is malformed in a way that its parts would not show.
+func lacksArguments(c command) bool {
+	switch after := len(c.args) - c.keys[0] - len(c.keys); c.spec.Name {
+	case "xread", "xreadgroup":
+		return after != len(c.keys)
+	case "lmpop", "zmpop", "blmpop", "bzmpop":
+		return after == 0
+	}
+	return false
 }
 
 // probe and call take a command whose first argument is its key.

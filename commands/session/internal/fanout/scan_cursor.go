@@ -38,7 +38,8 @@ type scanScope struct {
 func (c command) decodeCursor() (scope scanScope, position uint64) {
 	scope = scanScope{allSlots, c.IsV1(c.Owner(0))}
 	scoped := c.Scope != nil
-	cursor, err := strconv.ParseUint(cmp.Or(strings.TrimPrefix(c.args[1], "+"), "0"), 10, 64)
+	text, _, _ := strings.Cut(c.args[1], "\x00") // as the handler does
+	cursor, err := strconv.ParseUint(cmp.Or(strings.TrimPrefix(text, "+"), "0"), 10, 64)
 	switch {
 	case err != nil, cursor >= scanEnd+2*shortEnd, cursor >= scanEnd && !scoped:
 		return scope, scanEnd
