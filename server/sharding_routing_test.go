@@ -151,16 +151,3 @@ func TestRoutingAcrossReshards(t *testing.T) {
 	}
 	replyHas(t, tx, "[2]", "EXEC")
 }
-
-func TestRoutingCountsUndeclaredScriptKeys(t *testing.T) {
-	t.Parallel()
-	db := startPlaced(t, 1, [][]int{nil}).client(0).Conn()
-	const script = "redis.call('PING') redis.call('GET', ARGV[1]) return redis.call('STRLEN', ARGV[1])"
-	replyHas(t, db, "0 <nil>", "EVAL", script, 1, "a", "{a}safe")
-	replyHas(t, db, "0 <nil>", "EVAL", script, 2, "a", "declared", "declared")
-	replyHas(t, db, "[] <nil>", "EVAL_RO", "return redis.call('KEYS', '*')", 0)
-	replyHas(t, db, "0 <nil>", "EVAL", script, 1, "a", "hidden")
-	replyHas(t, db, "0 <nil>", "EVAL", script, 0, "a")
-	replyHas(t, db, `"command":"script with undeclared keys","count":3,"example_keys":["a","hidden"]`, "CLUSTER", "RESHARD", "PLAN", 2)
-	replyHas(t, db, `"command":"eval","count":1,"example_keys":["a","declared"]`, "CLUSTER", "RESHARD", "PLAN", 2)
-}

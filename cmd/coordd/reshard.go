@@ -22,8 +22,8 @@ plan, asks for confirmation, and returns when all slots have moved.
 The cluster does the work, so it continues if this command ends. Run the command
 again to follow it, or with --cancel to stop it. Slots that have moved stay moved.
 
-With more than one group, keys that are used together need a common {hash tag}.
-The plan lists the commands that clients have sent without one.`
+On plain connections, commands, transactions and scripts may use keys of several
+groups. The plan lists the calls that clients have sent and that could then fail.`
 
 const (
 	reshardPoll = 100 * time.Millisecond

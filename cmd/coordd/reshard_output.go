@@ -30,18 +30,8 @@ func formatPreview(p reshardplan.Preview) string {
 	if p.FullReplication && p.Groups > p.CurrentGroups {
 		b.WriteString("Every node holds every group. More groups add capacity only with: coordd cluster replicas N\n")
 	}
-	if len(p.CrossSlot) > 0 {
-		b.WriteString("Warning: these commands used keys of different slots together since the nodes started.\n" +
-			"They can fail with CROSSSLOT after the reshard unless their keys share a {hash tag}:\n")
-	} else if p.Groups > 1 {
-		b.WriteString("No command has used keys of different slots together since the nodes started.\n")
-	}
-	for _, c := range p.CrossSlot {
-		fmt.Fprintf(&b, "  %s: %s", remote.Printable(strings.ToUpper(c.Command)), countOf(c.Count, "call"))
-		if len(c.Example) > 0 {
-			fmt.Fprintf(&b, ", for example on %.60q", c.Example)
-		}
-		b.WriteByte('\n')
+	if p.Groups > 1 {
+		b.WriteString(formatCrossSlot(p.CrossSlot))
 	}
 	for _, addr := range p.Uncounted {
 		fmt.Fprintf(&b, "Warning: %s did not answer, so its commands are not counted.\n", remote.Printable(addr))
@@ -51,6 +41,27 @@ func formatPreview(p reshardplan.Preview) string {
 			remote.Printable(strings.Join(p.NoClusterPort, ", ")))
 	}
 	return b.String()
+}
+
+func formatCrossSlot(counts []reshardplan.CrossSlot) string {
+	const limits = "Not counted: a call fails if it copies more than 16 MB between groups, or needs more than\n" +
+		"16 rounds to find its undeclared keys. Keys with a common {hash tag} have no such limits.\n"
+	if len(counts) == 0 {
+		return "No call since the nodes started is known to fail after the reshard.\n" + limits
+	}
+	var b strings.Builder
+	b.WriteString("Warning: these calls since the nodes started can fail after the reshard:\n")
+	for _, c := range counts {
+		fmt.Fprintf(&b, "  %s: %s", remote.Printable(strings.ToUpper(c.Command)), countOf(c.Count, "call"))
+		if len(c.Example) > 0 {
+			fmt.Fprintf(&b, ", for example on %.60q", c.Example)
+		}
+		b.WriteByte('\n')
+	}
+	b.WriteString("On a cluster port, with --redirect yes and below feature version 3, keys that are used together\n" +
+		"need a common {hash tag}. On every connection, send SCAN, listings, keyspace-wide commands and\n" +
+		"LEASE commands other than DO outside MULTI and scripts.\n")
+	return b.String() + limits
 }
 
 func reshardOutcome(p reshardplan.Plan) string {

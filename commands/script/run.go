@@ -27,13 +27,14 @@ type run struct {
 	library  *loading // whose text is being run, if that is so
 	// inCommand is set while a command of the table is at work.
 	inCommand bool
-	crossSlot bool       // see noteUndeclared
 	wrote     bool       // it has called a write command
 	stored    int        // bytes by which it has made the data grow
 	refusal   lua.Value  // the last error of a command that exceeded a limit of coordd
 	lastError *lua.Table // of the last failed call, if it has not been counted
 	reads     reads
 	refused   resp.Reply // see refuse
+
+	undeclared undeclared
 }
 
 // noGroup is the group, below feature version 3, of a script that declares no keys, where
@@ -104,6 +105,7 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 
 func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo bool) {
 	defer r.countLastError()
+	defer r.reportUndeclared()
 	err := r.on(func(m *lua.Machine) { reply = r.toReply(m, f(m), 0) })
 	if err == nil {
 		return disguised(r.tx, reply), false

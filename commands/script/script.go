@@ -28,8 +28,8 @@ type Config struct {
 	// Observer is told of the commands that programs call; it may be nil.
 	Observer Observer
 	// Undeclared is optional. It is called, on every node that runs a program, if that uses
-	// an undeclared key (keys[1]) outside the slot of its first key (keys[0]), or the whole
-	// keyspace (both empty). It must not block or keep the strings.
+	// an undeclared key, SORT pattern or lease (keys[1]) outside the slot of its first key (keys[0]),
+	// or the whole keyspace (both empty). It must not block or keep the strings.
 	Undeclared func(keys [2]string, readOnly bool)
 	// Evicted is optional. It is called when a script leaves the cache of EVAL to make room.
 	Evicted func()

@@ -4,29 +4,50 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/ring"
 )
 
-// noteUndeclared reports the first call of a run that resharding could make fail.
+// undeclared is what a run has done that resharding could make fail.
+type undeclared struct {
+	wholeKeyspace bool
+	found         bool
+	key           string // the first key, SORT pattern or lease outside the slot of the first declared key
+}
+
+// noteUndeclared records a call for reportUndeclared.
 func (r *run) noteUndeclared(spec *commands.Spec, args []string) {
-	if r.Undeclared == nil || r.crossSlot || spec.Data == nil {
+	u := &r.undeclared
+	u.wholeKeyspace = u.wholeKeyspace || spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan)
+	if r.Undeclared == nil || u.found {
 		return
 	}
-	var keys [2]string
-	if len(r.keys) > 0 {
-		keys[0] = r.keys[0]
-	}
-	for i := range spec.Keys.In(args) {
-		if key := args[i]; len(r.keys) == 0 || key != keys[0] && ring.SlotOf(key) != ring.SlotOf(keys[0]) {
-			r.crossSlot, keys[1] = true, key
-			break
+	note := func(key string, oneSlot bool) {
+		if !u.found && (!oneSlot || len(r.keys) == 0 || key != r.keys[0] && ring.SlotOf(key) != ring.SlotOf(r.keys[0])) {
+			u.found, u.key = true, key
 		}
 	}
-	if spec.Flags&commands.AllShards != 0 || spec.Name == "scan" {
-		r.crossSlot, keys = true, [2]string{}
+	for i := range spec.Keys.In(args) {
+		note(args[i], true)
 	}
-	// Sessions count the scripts whose declared keys are in several slots.
-	if r.crossSlot && !slices.Contains(r.keys, keys[1]) && !commands.Replaying(r.tx) {
-		r.Undeclared(keys, r.readOnly)
+	for _, pattern := range commands.SortPatterns(spec, args) {
+		_, one := ring.SlotOfPattern(pattern)
+		note(pattern, one)
+	}
+	if spec.Is(trait.LeaseDo) {
+		note(args[2], true)
+	}
+}
+
+// reportUndeclared ends a run. One that was refused or ran on copies already spans groups.
+func (r *run) reportUndeclared() {
+	switch u := r.undeclared; {
+	case r.Undeclared == nil, !u.wholeKeyspace && !u.found, r.refused.IsError(), r.tx.IsScratch(), commands.Replaying(r.tx):
+	case u.wholeKeyspace:
+		r.Undeclared([2]string{}, r.readOnly)
+	case len(r.keys) == 0:
+		r.Undeclared([2]string{"", u.key}, r.readOnly)
+	case !slices.Contains(r.keys, u.key): // sessions count the scripts whose declared keys are in several slots
+		r.Undeclared([2]string{r.keys[0], u.key}, r.readOnly)
 	}
 }

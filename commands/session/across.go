@@ -15,9 +15,13 @@ import (
 
 // mayCross reports whether the connection's commands may be atomic over several groups. A client that
 // sees Redis Cluster gets its CROSSSLOT instead.
-func (c *connection) mayCross() bool {
-	return c.cfg.Transactions != nil && c.cfg.Redirect == nil && c.client.Scope() == nil && c.cfg.Batches()
-}
+func (c *connection) mayCross() bool { return !c.isStrict() && c.cfg.crosses() }
+
+// isStrict reports whether the client sees Redis Cluster.
+func (c *connection) isStrict() bool { return c.cfg.Redirect != nil || c.client.Scope() != nil }
+
+// crosses reports whether the cluster runs transactions across groups.
+func (c *Config) crosses() bool { return c.Transactions != nil && c.Batches() }
 
 // crossing is a step that is a transaction across groups. It runs when its reply is due, and no later
 // step runs before it.

@@ -56,7 +56,7 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 		s.reject(r, args, routing.CrossSlot)
 		return
 	}
-	s.h.crossSlot.Command(spec, args)
+	s.h.crossSlot.Command(spec, args, s.isStrict())
 	s.beforeWait(r)
 	s.wire.ReleaseInput()
 	s.client.Running(spec)

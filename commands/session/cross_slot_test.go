@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/stats"
 )
 
 func TestCrossSlotCounts(t *testing.T) {
@@ -30,8 +31,24 @@ func TestAllocationsOfCrossSlotCounts(t *testing.T) {
 	r := newRigOf(t, 1, "", commands.Lists, commands.Streams)
 	for _, command := range []string{"MSET a 1 b 1", "LMPOP 2 a b LEFT", "XREADGROUP GROUP g c STREAMS a >", "FENCE a 1 SET b 1"} {
 		args := strings.Fields(command)
-		if n := testing.AllocsPerRun(100, func() { r.handler.crossSlot.Command(r.cfg.Table.Lookup(args[0]), args) }); n > 0 {
+		if n := testing.AllocsPerRun(100, func() { r.handler.crossSlot.Command(r.cfg.Table.Lookup(args[0]), args, true) }); n > 0 {
 			t.Errorf("%s: %v allocations", command, n)
 		}
+	}
+}
+
+func TestCrossSlotCountsAfterUpgrade(t *testing.T) {
+	table, v3 := newRig(t, 1).cfg.Table, false
+	counts := stats.NewCrossSlot(table, func() bool { return v3 })
+	counts.Command(table.Lookup("mset"), strings.Fields("MSET a 1 b 1"), false)
+	counts.Command(table.Lookup("rename"), strings.Fields("RENAME a b"), true)
+	ab := [2]string{"a", "b"}
+	want := []CrossSlotCount{{Command: "mset", Count: 1, Keys: ab}, {Command: "rename", Count: 1, Keys: ab}}
+	if got := counts.Counts(); !slices.Equal(got, want) {
+		t.Errorf("below version 3: got %v, want %v", got, want)
+	}
+	v3 = true
+	if got := counts.Counts(); !slices.Equal(got, want[1:]) {
+		t.Errorf("at version 3: got %v, want %v", got, want[1:])
 	}
 }

@@ -49,7 +49,7 @@ func New(cfg Config) (*Handler, error) {
 		cfg.Budget = func() int { return commands.MaxBudget }
 	}
 	h := &Handler{
-		cfg: cfg, crossSlot: stats.NewCrossSlot(cfg.Table), replies: replymem.New(cfg.Budget),
+		cfg: cfg, crossSlot: stats.NewCrossSlot(cfg.Table, cfg.crosses), replies: replymem.New(cfg.Budget),
 		routes: routing.Node{Cluster: cfg.Cluster, HasLeader: cfg.HasLeader, Timeout: cfg.RequestTimeout},
 		order:  ordering.Node{Order: arrival.New(ordering.MaxWait), Subscriptions: cfg.Subscriptions},
 	}
@@ -118,8 +118,15 @@ type Stats struct {
 // Stats returns the counters. It is safe for concurrent use.
 func (h *Handler) Stats() Stats { return Stats{h.commands.Load(), h.errors.Load(), h.watchers.Keys()} }
 
-// CrossSlotCount counts the calls of a command that may fail with CROSSSLOT after resharding.
+// CrossSlotCount counts the calls of a command that may fail after resharding.
 type CrossSlotCount = stats.CrossSlotCount
+
+// Values of CrossSlotCount.Command that are not commands. From feature version 3, only as many of
+// the scripts with undeclared keys can fail as came from connections that keep CROSSSLOT.
+const (
+	UndeclaredKeys = stats.UndeclaredKeys
+	StrictScripts  = stats.StrictScripts
+)
 
 // CrossSlot returns the counts since the Handler was made, sorted by command. It is
 // safe for concurrent use.

@@ -20,7 +20,7 @@ func (s *Session) join(r *run, spec *commands.Spec, args []string) {
 	st := step{spec: spec, args: args}
 	// A read that is wrapped is slow, so it never goes through the log with a write.
 	if wrapper, wrapped := s.auth.wrap(s.auth.judge, spec, args, spec.Flags&commands.Read != 0); s.place(r, &st, wrapper, wrapped) {
-		s.h.crossSlot.Command(spec, args)
+		s.h.crossSlot.Command(spec, args, s.isStrict())
 		r.put(st)
 	} else {
 		s.reject(r, args, routing.CrossSlot)

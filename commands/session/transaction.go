@@ -121,7 +121,7 @@ func (s *Session) execTransaction(r *run, exec *commands.Spec) resp.Reply {
 			}
 		}
 	}
-	s.h.crossSlot.Transaction(&t)
+	s.h.crossSlot.Transaction(&t, s.isStrict())
 	r.stats.Note(exec, []string{"EXEC"})
 	for _, q := range t.Queue {
 		if q.Spec.Conn == nil && q.Denied == "" { // local commands are counted when they run

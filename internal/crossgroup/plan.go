@@ -17,6 +17,8 @@ type plan struct {
 	slots *shard.Map
 	home  int // runs the calls without keys
 
+	groupPerSlot bool // overrides slots, for MayRefuse
+
 	shares  []*share        // in ascending order of their groups
 	claimed map[string]bool // by key: whether an earlier call may write it
 	flushed bool            // an earlier call may write every key
@@ -44,7 +46,12 @@ type command struct {
 	keys          []int    // positions in args
 }
 
-func (p *plan) groupOf(key string) int { return p.slots.Owner(ring.SlotOf(key)) }
+func (p *plan) groupOf(key string) int {
+	if p.groupPerSlot {
+		return int(ring.SlotOf(key))
+	}
+	return p.slots.Owner(ring.SlotOf(key))
+}
 
 func (p *plan) share(group int) *share {
 	at, found := slices.BinarySearchFunc(p.shares, group, func(s *share, g int) int { return s.group - g })

@@ -47,7 +47,7 @@ type Preview struct {
 	NoClusterPort []string `json:"nodes_without_cluster_port,omitempty"`
 }
 
-// CrossSlot counts the calls of a command that used keys of different slots together.
+// CrossSlot counts the calls of a command that can fail once their keys are in different groups.
 type CrossSlot struct {
 	Command string   `json:"command"`
 	Count   uint64   `json:"count"`

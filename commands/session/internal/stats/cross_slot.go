@@ -10,11 +10,12 @@ import (
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
+	"coordd/internal/crossgroup"
 	"coordd/ring"
 )
 
 // CrossSlotCount counts the calls of a command that were accepted only because their
-// slots were in one group. After resharding they may fail with CROSSSLOT.
+// slots were in one group. After resharding they may fail.
 type CrossSlotCount struct {
 	Command string // "exec" for transactions
 	Count   uint64
@@ -23,27 +24,43 @@ type CrossSlotCount struct {
 	Keys [2]string
 }
 
-// CrossSlot holds the counts of a node. It is safe for concurrent use.
+// Values of CrossSlotCount.Command that are not commands.
+const (
+	// UndeclaredKeys counts scripts where they are applied, and so on connections of every kind.
+	UndeclaredKeys = "script with undeclared keys"
+	// StrictScripts counts all scripts of strict connections, from feature version 3. Only
+	// those can fail because of undeclared keys.
+	StrictScripts = "script of a strict connection"
+
+	wholeKeyspace = "script with a keyspace-wide command"
+)
+
+// CrossSlot holds the counts of a node. It is safe for concurrent use. A strict connection is
+// one that keeps Redis Cluster's CROSSSLOT at every feature version.
 type CrossSlot struct {
 	table  *commands.Table
-	byName map[string]*crossSlotCounter // never changes
+	isV3   func() bool
+	byName map[string]*crossSlotRow // never changes
+}
+
+type crossSlotRow struct {
+	keys    commands.KeySpec // of a command that has only one
+	always  crossSlotCounter
+	belowV3 crossSlotCounter // calls that feature version 3 runs across groups
 }
 
 type crossSlotCounter struct {
-	keys    commands.KeySpec // of a command that has only one
 	calls   atomic.Uint64
 	example atomic.Pointer[[2]string]
 }
 
-// undeclaredKeys is the Command under which Undeclared counts.
-const undeclaredKeys = "script with undeclared keys"
-
-// NewCrossSlot returns zero counts for the commands of a table.
-func NewCrossSlot(table *commands.Table) *CrossSlot {
-	c := &CrossSlot{table, map[string]*crossSlotCounter{undeclaredKeys: {}}}
+// NewCrossSlot returns zero counts for the commands of a table. isV3 reports whether
+// connections that are not strict can use several groups at once.
+func NewCrossSlot(table *commands.Table, isV3 func() bool) *CrossSlot {
+	c := &CrossSlot{table, isV3, map[string]*crossSlotRow{UndeclaredKeys: {}, StrictScripts: {}, wholeKeyspace: {}}}
 	for _, container := range table.All() {
 		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
-			c.byName[spec.Name] = new(crossSlotCounter)
+			c.byName[spec.Name] = new(crossSlotRow)
 			if keys := spec.KeySpecs(); len(keys) == 1 {
 				c.byName[spec.Name].keys = keys[0]
 			}
@@ -54,12 +71,13 @@ func NewCrossSlot(table *commands.Table) *CrossSlot {
 
 // Counts returns the counts that are not zero, sorted by command.
 func (c *CrossSlot) Counts() (counts []CrossSlotCount) {
-	for name, counter := range c.byName {
-		count := CrossSlotCount{Command: name, Count: counter.calls.Load()}
-		if keys := counter.example.Load(); keys != nil {
-			count.Keys = *keys
+	v3 := c.isV3()
+	for name, row := range c.byName {
+		count := CrossSlotCount{Command: name}
+		if !v3 {
+			row.belowV3.addTo(&count)
 		}
-		if count.Count > 0 {
+		if row.always.addTo(&count); count.Count > 0 && (v3 || name != StrictScripts) {
 			counts = append(counts, count)
 		}
 	}
@@ -67,39 +85,67 @@ func (c *CrossSlot) Counts() (counts []CrossSlotCount) {
 	return counts
 }
 
-// Undeclared counts a script that used keys which a session cannot see.
+// Undeclared counts a script that used keys which a session cannot see, or without an example
+// the whole keyspace.
 func (c *CrossSlot) Undeclared(example [2]string) {
-	pair := keyPair{keys: example}
-	if example != [2]string{} {
-		pair.n = len(example)
+	if example == [2]string{} {
+		c.byName[wholeKeyspace].always.count(&keyPair{})
+	} else {
+		c.byName[UndeclaredKeys].always.count(&keyPair{example, len(example)})
 	}
-	c.byName[undeclaredKeys].count(&pair)
 }
 
 // Command counts a command if it depends on two slots being in one group.
-func (c *CrossSlot) Command(spec *commands.Spec, args []string) {
-	if spec.Keys.Find == nil && spec.Keys.First == spec.Keys.Last || spec.Flags&(commands.MultiShard|commands.NotKeys) != 0 {
+func (c *CrossSlot) Command(spec *commands.Spec, args []string, strict bool) {
+	c.countScript(spec, args, strict)
+	if spec.Keys.Find == nil && spec.Keys.First == spec.Keys.Last || spec.Flags&(commands.MultiShard|commands.NotKeys) != 0 || !strict && c.isV3() {
 		return
 	}
 	var pair keyPair
 	if c.addKeys(&pair, spec, args); pair.found() {
-		c.byName[spec.Name].count(&pair)
+		c.byName[spec.Name].counter(strict).count(&pair)
 	}
 }
 
 // Transaction is Command for a transaction.
-func (c *CrossSlot) Transaction(t *txn.Transaction) {
+func (c *CrossSlot) Transaction(t *txn.Transaction, strict bool) {
+	wide, mayFail := false, false
+	for _, q := range t.Queue {
+		c.countScript(q.Spec, q.Args, strict)
+		wide = wide || routing.SpansGroups(q.Spec)
+		mayFail = mayFail || wide || q.Spec.Is(trait.Lease) && !q.Spec.Is(trait.LeaseDo)
+	}
+	if !mayFail && !strict && c.isV3() {
+		return
+	}
 	var pair keyPair
 	for _, w := range t.Watched {
 		pair.add(w.Key)
 	}
-	wide := false
 	for _, q := range t.Queue {
 		c.addKeys(&pair, q.Spec, q.Args)
-		wide = wide || routing.SpansGroups(q.Spec)
 	}
 	if wide || pair.found() {
-		c.byName["exec"].count(&pair)
+		c.byName["exec"].counter(strict || mayFail && c.cannotCross(t)).count(&pair)
+	}
+}
+
+func (c *CrossSlot) cannotCross(t *txn.Transaction) bool {
+	var calls []commands.Call
+	for _, q := range t.Queue {
+		if q.Spec.Is(trait.Scan | trait.Listing) {
+			return true
+		}
+		if q.Spec.Data != nil && q.Denied == "" {
+			calls = append(calls, commands.Call{Args: q.Args})
+		}
+	}
+	return crossgroup.MayRefuse(c.table, calls)
+}
+
+func (c *CrossSlot) countScript(spec *commands.Spec, args []string, strict bool) {
+	if strict && c.table.RunsProgram(spec, args) {
+		c.byName[StrictScripts].always.calls.Add(1)
 	}
 }
 
@@ -127,6 +173,20 @@ func (c *CrossSlot) addKeys(p *keyPair, spec *commands.Spec, args []string) {
 			p.add(args[i])
 		}
 		p.add(commands.SortPatterns(spec, args)...)
+	}
+}
+
+func (r *crossSlotRow) counter(always bool) *crossSlotCounter {
+	if always {
+		return &r.always
+	}
+	return &r.belowV3
+}
+
+func (c *crossSlotCounter) addTo(sum *CrossSlotCount) {
+	sum.Count += c.calls.Load()
+	if keys := c.example.Load(); keys != nil {
+		sum.Keys = *keys
 	}
 }
 

@@ -1,0 +1,113 @@
+package integration
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"coordd/integration/cluster"
+	"coordd/internal/reshardplan"
+	"coordd/resp"
+	"coordd/ring"
+)
+
+const (
+	undeclaredRow = "script with undeclared keys"
+	keyspaceRow   = "script with a keyspace-wide command"
+)
+
+// planCases are calls, with the row of the plan that counts them on a plain connection and on one that
+// keeps CROSSSLOT. $a and $b are keys of different groups after the reshard. $far is the one that is not
+// in the group of $lease.
+var planCases = []struct{ calls, plain, strict string }{
+	{"MGET $a $b", "", ""},
+	{"MSET $a 1 $a:2 1", "", ""},
+	{"MSET $a 1 $b 1", "", "mset"},
+	{"BLPOP $a:l $b:l 0.001", "", "blpop"},
+	{"MULTI; INCR $a; INCR $b; EXEC", "", "exec"},
+	{"MULTI; DBSIZE; MSET $a 1 $b 1; EXEC", "", "exec"},
+	{"MULTI; DBSIZE; SUNION $a:s $a:t; EXEC", "", "exec"},
+	{"MULTI; DBSIZE; SUNION $a:s $b:s; EXEC", "exec", "exec"},
+	{"MULTI; DBSIZE; EVAL return(1) 0; EXEC", "exec", "exec"},
+	{"MULTI; SCAN 0; EXEC", "exec", "exec"},
+	{"MULTI; LOCKSCAN 0; EXEC", "exec", "exec"},
+	{"MULTI; LEASE RENEW $lease; INCR $far; EXEC", "", "exec"},
+	{"MULTI; LEASE RENEW $lease; EVAL return(1) 1 $far; EXEC", "exec", "exec"},
+	{"EVAL $call 1 $a GET $a:2", "", ""},
+	{"EVAL $call 2 $a $b GET $b", "", "eval"},
+	{"EVAL $call 1 $a GET $b", "", undeclaredRow},
+	{"EVAL $call 1 $a:l SORT $a:l BY $a:*", "", ""},
+	{"EVAL $call 1 $a:l SORT $a:l BY w*", "", undeclaredRow},
+	{"EVAL $call 1 $far LEASE DO $lease SET $far 1", "", undeclaredRow},
+	{"EVAL_RO $call 0 KEYS *", keyspaceRow, keyspaceRow},
+	{"EVAL redis.call('GET',ARGV[1])return(redis.call('DBSIZE')) 1 $a $b", keyspaceRow, keyspaceRow},
+}
+
+// The plan counts a call if and only if it fails after the reshard.
+func TestReshardPlanCountsWhatFails(t *testing.T) {
+	t.Parallel()
+	for name, args := range map[string][]string{"plain": nil, "redirect": {"--redirect", "yes"}, "version 2": {"--max-feature-version", "2"}} {
+		t.Run(name, func(t *testing.T) {
+			c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
+			if name == "version 2" {
+				c.RequireFeatureVersion(t, 2)
+			} else {
+				c.WaitUpgraded(t)
+			}
+			n, rows := c.Nodes[0], make([]string, len(planCases))
+			fails := planPlayer(t, n)
+			want := map[string]uint64{}
+			for i, pc := range planCases {
+				if rows[i] = pc.strict; args == nil {
+					rows[i] = pc.plain
+				}
+				if fails(pc.calls) {
+					t.Fatalf("%s fails on one group", pc.calls)
+				}
+				if rows[i] != "" {
+					want[rows[i]]++
+				}
+				if got := planCounts(t, n); !maps.Equal(got, want) {
+					t.Fatalf("after %s the plan has %v, want %v", pc.calls, got, want)
+				}
+			}
+			n.Admin(t, "reshard", "--groups", "2", "--yes")
+			for i, pc := range planCases {
+				if got := fails(pc.calls); got != (rows[i] != "") {
+					t.Errorf("%s fails: %v, but the plan counted it as %q", pc.calls, got, rows[i])
+				}
+			}
+		})
+	}
+}
+
+// planPlayer returns a function that runs the calls of a case, and reports whether one got an error.
+func planPlayer(t *testing.T, n *cluster.Node) func(calls string) bool {
+	conn, keys, lease := n.Dial(t), keysOfGroups(2), n.Do(t, "LEASE", "GRANT", "900000").Str
+	far := keys[2-ring.New(2).Owner(ring.SlotOf(lease))]
+	names := strings.NewReplacer("$a", keys[0], "$b", keys[1], "$far", far, "$lease", lease, "$call", "return(redis.call(unpack(ARGV)))")
+	return func(calls string) (failed bool) {
+		for call := range strings.SplitSeq(names.Replace(calls), ";") {
+			reply, err := conn.Do(strings.Fields(call)...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			failed = failed || reply.IsError() || slices.ContainsFunc(reply.Elems, resp.Reply.IsError)
+		}
+		return failed
+	}
+}
+
+func planCounts(t *testing.T, n *cluster.Node) map[string]uint64 {
+	var preview reshardplan.Preview
+	if err := json.Unmarshal([]byte(n.Do(t, "CLUSTER", "RESHARD", "PLAN", "2").Str), &preview); err != nil {
+		t.Fatal(err)
+	}
+	counts := map[string]uint64{}
+	for _, row := range preview.CrossSlot {
+		counts[row.Command] = row.Count
+	}
+	return counts
+}
