@@ -17,21 +17,24 @@ const scenarioStall = 250 * time.Millisecond
 
 // runScenario repeats a scenario only after an election, which flushes client caches and makes
 // blocked clients enroll again, or after a stall.
-func runScenario(t *testing.T, clock *loadClock, s differ.Scenario, redis string, node *cluster.Node) (err error) {
-	term := func() uint64 {
-		r, err := node.Raft(1)
-		if err != nil {
-			t.Fatal(err)
+func runScenario(t *testing.T, clock *loadClock, s differ.Scenario, redis string, node *cluster.Node, groups int) (err error) {
+	term := func() (sum uint64) {
+		for group := 1; group <= groups; group++ {
+			r, err := node.Raft(group)
+			if err != nil {
+				t.Fatal(err)
+			}
+			sum += r.Term
 		}
-		return r.Term
+		return sum
 	}
 	for range 3 {
 		before := term()
 		clock.stall.Store(0)
-		if err = s.Run(redis, node.Addr, 10*time.Second); err == nil || term() == before && clock.longestStall() < scenarioStall {
+		if err = s.Run(redis, node.Addr, groups > 1, 10*time.Second); err == nil || term() == before && clock.longestStall() < scenarioStall {
 			break
 		}
-		t.Logf("repeating a scenario after a stall of %v, in term %d to %d:\n%v", clock.longestStall(), before, term(), err)
+		t.Logf("repeating a scenario after a stall of %v, with terms that sum to %d, then %d:\n%v", clock.longestStall(), before, term(), err)
 	}
 	return err
 }
@@ -52,19 +55,20 @@ func TestSameAsRedisAcrossConnections(t *testing.T) {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
 		return
 	}
-	seed, first := numberSetting(t, "COORDD_DIFFER_SEED", differSeed), numberSetting(t, "COORDD_DIFFER_FIRST", 0)
-	count := max(1, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)/sequencesPerScenario)
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 3})
-	c.WaitUpgraded(t)
+	splitDiffer(t, max(1, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)/sequencesPerScenario), compareScenarios)
+}
+
+func compareScenarios(t *testing.T, groups int, seed, first, count uint64) {
+	c := startGroups(t, 3, groups)
 	leader, redis, clock := c.Leader(t), cluster.StartRedis(t), startLoadClock(t)
 	for role, node := range map[string]*cluster.Node{"leader": leader, "follower": c.Others(leader)[0]} {
 		t.Run(role, func(t *testing.T) {
-			if err := runScenario(t, clock, fixedScenario, redis, node); err != nil {
+			if err := runScenario(t, clock, fixedScenario, redis, node, groups); err != nil {
 				t.Fatal(err)
 			}
 			for n := first; n < first+count; n++ {
-				if err := runScenario(t, clock, differ.NewScenario(seed, n), redis, node); err != nil {
-					t.Fatalf("COORDD_DIFFER_SEED=%d COORDD_DIFFER_FIRST=%d:\n%v", seed, n, err)
+				if err := runScenario(t, clock, differ.NewScenario(seed, n), redis, node, groups); err != nil {
+					t.Fatalf("COORDD_DIFFER_GROUPS=%d COORDD_DIFFER_SEED=%d COORDD_DIFFER_FIRST=%d:\n%v", groups, seed, n, err)
 				}
 			}
 		})

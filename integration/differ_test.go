@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"os"
 	"strconv"
 	"testing"
@@ -34,13 +35,32 @@ func TestSameAsRedis(t *testing.T) {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
 		return
 	}
-	seed, sequences := numberSetting(t, "COORDD_DIFFER_SEED", differSeed), numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)
-	first := numberSetting(t, "COORDD_DIFFER_FIRST", 0)
+	splitDiffer(t, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences), compareSequences)
+}
+
+// splitDiffer divides total cases, numbered from COORDD_DIFFER_FIRST, between one group and six.
+// Six get a quarter, because a case takes longer there. COORDD_DIFFER_GROUPS gives all to one layout.
+func splitDiffer(t *testing.T, total uint64, compare func(t *testing.T, groups int, seed, first, count uint64)) {
+	seed, first := numberSetting(t, "COORDD_DIFFER_SEED", differSeed), numberSetting(t, "COORDD_DIFFER_FIRST", 0)
+	run := func(groups, first, count uint64) {
+		if count > 0 {
+			t.Run(fmt.Sprint(groups, " groups"), func(t *testing.T) { compare(t, int(groups), seed, first, count) })
+		}
+	}
+	if groups := numberSetting(t, "COORDD_DIFFER_GROUPS", 0); groups != 0 {
+		run(groups, first, total)
+		return
+	}
+	run(1, first, total-total/4)
+	run(manyGroups, first+total-total/4, total/4)
+}
+
+func compareSequences(t *testing.T, groups int, seed, first, sequences uint64) {
 	generator, err := differ.NewGenerator(commands.DataGroups())
 	if err != nil {
 		t.Fatal(err)
 	}
-	pair := dialPair(t)
+	pair := dialPair(t, groups)
 	t.Logf("compared with Redis %s", transcript.RedisVersion())
 	began, shown := time.Now(), map[string]int{}
 	for at := first; at < first+sequences; {
@@ -50,7 +70,7 @@ func TestSameAsRedis(t *testing.T) {
 		}
 		found, err := pair.Run(batch)
 		if err != nil {
-			t.Fatalf("COORDD_DIFFER_SEED=%d, in the sequences before %d: %v", seed, at, err)
+			t.Fatalf("COORDD_DIFFER_GROUPS=%d COORDD_DIFFER_SEED=%d, in the sequences before %d: %v", groups, seed, at, err)
 		}
 		for _, m := range found {
 			shown[m.Signature()]++
@@ -58,7 +78,7 @@ func TestSameAsRedis(t *testing.T) {
 				continue
 			}
 			small, err := pair.Shrink(m)
-			t.Errorf("COORDD_DIFFER_SEED=%d, in the %d sequences before %d:\n%s", seed, len(batch), at, small)
+			t.Errorf("COORDD_DIFFER_GROUPS=%d COORDD_DIFFER_SEED=%d, in the %d sequences before %d:\n%s", groups, seed, len(batch), at, small)
 			if err != nil {
 				t.Fatalf("a server went away while the sequence was shrunk: %v", err)
 			}
@@ -72,11 +92,11 @@ func TestSameAsRedis(t *testing.T) {
 }
 
 // dialPair starts both servers and connects to them.
-func dialPair(t *testing.T) *differ.Pair {
+func dialPair(t *testing.T, groups int) *differ.Pair {
 	t.Helper()
-	coordd := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	coordd := startGroups(t, 1, groups).Nodes[0]
 	redis, _ := cluster.SpawnRedis(t, "--client-output-buffer-limit", "normal 1gb 0 0") // a runaway reply must not take the machine with it
-	pair, err := differ.Dial(redis, coordd.Addr)
+	pair, err := differ.Dial(redis, coordd.Addr, groups > 1)
 	if err != nil {
 		t.Fatal(err)
 	}

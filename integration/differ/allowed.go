@@ -31,6 +31,9 @@ func allowances() []allowance {
 		{"second-store", secondStore},
 		{"index-of-32-bits", shortIndex},
 		{"no-negative-zero", noNegativeZero},
+		{"keyspace-in-script", keyspaceInScript},
+		{"keyspace-with-copies", keyspaceWithCopies},
+		{"scan-in-transaction", scanInTransaction},
 	}
 }
 
@@ -50,6 +53,7 @@ var changed = []func(h history, args []string, redis, coordd Node) bool{
 // history is what is known of the commands before.
 type history struct {
 	old       bool // the Redis is older than 7.4
+	sharded   bool // coordd has several groups
 	sorted    bool // something was sorted
 	foreseen  bool // more members were given at once than a listpack takes, maybe some of them twice
 	measured  bool // distances were stored
@@ -75,6 +79,24 @@ func allowed(h history, args []string, redis, coordd Node) bool {
 	}
 	inner := forwards(args)
 	return inner != nil && allowed(h, inner, redis, coordd)
+}
+
+// usesKeyspace reports whether a word names a command on the whole keyspace.
+func usesKeyspace(word string) bool {
+	return slices.Contains([]string{"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan", "swapdb"}, strings.ToLower(word))
+}
+
+func keyspaceInScript(h history, args []string, _, coordd Node) bool {
+	return h.sharded && strings.HasPrefix(name(args), "eval") && slices.ContainsFunc(args, usesKeyspace) &&
+		strings.HasPrefix(coordd.Text, "ERR This command concerns all groups")
+}
+
+func keyspaceWithCopies(h history, args []string, _, coordd Node) bool {
+	return h.sharded && name(args) == "exec" && strings.HasPrefix(coordd.Text, "CROSSSLOT") && strings.Contains(coordd.Text, "cannot share a transaction")
+}
+
+func scanInTransaction(h history, args []string, redis, coordd Node) bool {
+	return h.sharded && name(args) == "scan" && redis.Text == "QUEUED" && strings.HasPrefix(coordd.Text, "CROSSSLOT")
 }
 
 // sameDoubles lets numbers be written in two ways.

@@ -62,8 +62,8 @@ type comparer struct {
 }
 
 // compare finds the first mismatch among the replies to a sequence, or nil.
-func compare(seq *Sequence, calls []call, redis, coordd [][]byte) *Mismatch {
-	c := comparer{history: history{old: transcript.OldRedis()}}
+func compare(seq *Sequence, sharded bool, calls []call, redis, coordd [][]byte) *Mismatch {
+	c := comparer{history: history{old: transcript.OldRedis(), sharded: sharded}}
 	for i := range calls {
 		why, ok := c.agrees(calls, i, redis, coordd)
 		if ok {

@@ -117,7 +117,7 @@ func TestTransactionsAreFollowed(t *testing.T) {
 		"*2\r\n*2\r\n+b\r\n+a\r\n+y\r\n": false,
 		"*-1\r\n":                        false,
 	} {
-		m := compare(&Sequence{}, calls, redis, [][]byte{ok, queued, queued, []byte(reply)})
+		m := compare(&Sequence{}, false, calls, redis, [][]byte{ok, queued, queued, []byte(reply)})
 		if (m == nil) != agrees {
 			t.Errorf("EXEC answers %q: mismatch %v", reply, m)
 		}
@@ -141,7 +141,7 @@ func TestSidesMayPart(t *testing.T) {
 		{"SET s 5e-324", "SORT l BY s* STORE k", "-ERR One or more scores can't be converted into double\r\n", ":2\r\n", true},
 	} {
 		calls := []call{{args: strings.Fields(c.first)}, {args: strings.Fields(c.second)}, {args: []string{"GET", "k"}}}
-		m := compare(&Sequence{}, calls, [][]byte{[]byte(ok), []byte(c.redis), []byte("+a\r\n")}, [][]byte{[]byte(ok), []byte(c.coordd), []byte("+b\r\n")})
+		m := compare(&Sequence{}, false, calls, [][]byte{[]byte(ok), []byte(c.redis), []byte("+a\r\n")}, [][]byte{[]byte(ok), []byte(c.coordd), []byte("+b\r\n")})
 		if (m == nil) != c.agree {
 			t.Errorf("%s, %s: %q and %q: mismatch %v, want agreement %v", c.first, c.second, c.redis, c.coordd, m, c.agree)
 		}

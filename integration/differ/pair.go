@@ -11,10 +11,11 @@ import (
 // concurrent use.
 type Pair struct {
 	redis, coordd *server
+	sharded       bool
 }
 
-// Dial connects to both.
-func Dial(redisAddr, coorddAddr string) (*Pair, error) {
+// Dial connects to both. sharded says that coordd has several groups.
+func Dial(redisAddr, coorddAddr string, sharded bool) (*Pair, error) {
 	redis, err := dial(redisAddr)
 	if err != nil {
 		return nil, err
@@ -24,7 +25,7 @@ func Dial(redisAddr, coorddAddr string) (*Pair, error) {
 		redis.nc.Close()
 		return nil, err
 	}
-	return &Pair{redis, coordd}, nil
+	return &Pair{redis, coordd, sharded}, nil
 }
 
 // Close ends both connections.
@@ -66,7 +67,7 @@ func (p *Pair) Run(seqs []Sequence) ([]*Mismatch, error) {
 		calls := seqs[i].calls()
 		at += len(seqs[i].prologue())
 		end := at + len(calls)
-		if m := compare(&seqs[i], calls, redis[at:end], coordd[at:end]); m != nil {
+		if m := compare(&seqs[i], p.sharded, calls, redis[at:end], coordd[at:end]); m != nil {
 			found = append(found, m)
 		}
 		at = end
@@ -103,7 +104,7 @@ func (p *Pair) runSteps(seq *Sequence) (*Mismatch, error) {
 		}
 		redis, coordd = append(redis, a...), append(coordd, b...)
 	}
-	return compare(seq, calls, redis, coordd), nil
+	return compare(seq, p.sharded, calls, redis, coordd), nil
 }
 
 // alone runs the step that a call begins.

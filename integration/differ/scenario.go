@@ -2,6 +2,7 @@ package differ
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 )
 
@@ -19,6 +20,22 @@ const (
 type Action struct {
 	Conn     int
 	Pipeline string
+}
+
+// waitsOn returns how many different keys an action blocks on.
+func (a Action) waitsOn() int {
+	words := strings.Fields(a.Pipeline)
+	if words[0][0] != 'B' {
+		return 0
+	}
+	words = slices.DeleteFunc(words, func(w string) bool { return w[0] != 'l' && w[0] != 'z' })
+	slices.Sort(words)
+	return len(slices.Compact(words))
+}
+
+// takesBack reports whether an action adds an element and removes it again, outside a transaction.
+func (a Action) takesBack() bool {
+	return strings.Contains(a.Pipeline, ";") && (strings.HasPrefix(a.Pipeline, "RPUSH") || strings.HasPrefix(a.Pipeline, "ZADD"))
 }
 
 // Scenario is a sequence of actions on several connections.
@@ -62,7 +79,8 @@ var pubsubTemplates = []string{
 var trackingTemplates = []string{
 	"CLIENT TRACKING ON", "CLIENT TRACKING ON NOLOOP", "CLIENT TRACKING ON OPTIN", "CLIENT TRACKING ON OPTOUT",
 	"CLIENT TRACKING ON BCAST PREFIX s1 PREFIX s2 PREFIX z", "CLIENT TRACKING ON BCAST PREFIX s NOLOOP", "CLIENT TRACKING OFF",
-	"CLIENT CACHING YES ; GET $string", "CLIENT CACHING NO ; GET $string", "GET $string", "FLUSHALL",
+	"CLIENT CACHING YES ; GET $string", "CLIENT CACHING NO ; GET $string", "GET $string",
+	"FLUSHALL ASYNC", // without ASYNC, Redis counts the client as blocked for a moment
 }
 
 var watchTemplates = []string{

@@ -78,7 +78,7 @@ func (c *scenarioConn) isPending() bool {
 // observe describes what has arrived, and forgets it if consume is set. Invalidations form
 // a set, because coordd may repeat them. Messages keep their position among replies only
 // on the connection that acted.
-func (c *scenarioConn) observe(acted, consume bool) string {
+func (c *scenarioConn) observe(acted, byKey, consume bool) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.pending {
@@ -92,6 +92,9 @@ func (c *scenarioConn) observe(acted, consume bool) string {
 		case frame.Kind == '>' && frame.Elems[0].Text == "invalidate":
 			keys := describeAll(frame.Elems[1].Elems)
 			slices.Sort(keys)
+			for byKey && len(keys) > 1 {
+				invalidations, keys = append(invalidations, fmt.Sprint("invalidate", keys[:1])), keys[1:]
+			}
 			invalidations = append(invalidations, fmt.Sprint("invalidate", keys))
 		case frame.Kind == '>' && !acted:
 			messages = append(messages, describe(frame))

@@ -9,9 +9,10 @@ import (
 
 // Run plays the scenario on both servers, which it flushes first, and returns the first
 // difference with the actions that led to it. After each action Redis settles, and coordd
-// has until the timeout to reach the same state on every connection.
-func (s Scenario) Run(redisAddr, coorddAddr string, timeout time.Duration) (err error) {
-	redis, coordd := &target{addr: redisAddr, timeout: timeout}, &target{addr: coorddAddr, timeout: timeout}
+// has until the timeout to reach the same state on every connection. sharded says that coordd has
+// several groups.
+func (s Scenario) Run(redisAddr, coorddAddr string, sharded bool, timeout time.Duration) (err error) {
+	redis, coordd := &target{addr: redisAddr, timeout: timeout, byKey: sharded}, &target{addr: coorddAddr, timeout: timeout, byKey: sharded}
 	defer func() {
 		redis.close()
 		coordd.close()
@@ -25,6 +26,9 @@ func (s Scenario) Run(redisAddr, coorddAddr string, timeout time.Duration) (err 
 			return fmt.Errorf("a server failed after:\n%s", &history)
 		}
 		if redis.conns[a.Conn].isPending() && a.Pipeline != reconnect {
+			continue
+		}
+		if sharded && redis.racesAcrossGroups(a) {
 			continue
 		}
 		fmt.Fprintf(&history, "  %d> %s\n", a.Conn, a.Pipeline)
@@ -46,9 +50,11 @@ func (s Scenario) Run(redisAddr, coorddAddr string, timeout time.Duration) (err 
 type target struct {
 	addr    string
 	timeout time.Duration
+	byKey   bool    // invalidations are compared key by key, since each group sends its own
 	control *server // inspects the server
 	conns   [scenarioClients + 1]*scenarioConn
-	err     error // the first failure, after which nothing more is sent
+	last    [scenarioClients + 1]Action // of each connection
+	err     error                       // the first failure, after which nothing more is sent
 }
 
 func (t *target) fail(err error) {
@@ -109,7 +115,22 @@ func (t *target) ask(args ...string) string {
 // invalidations, as it must before it answers a tracking client's read.
 func (t *target) catchUp() { t.ask("DBSIZE") }
 
+// racesAcrossGroups reports whether an action could compete for an element with a client that waits
+// on several groups. Such a client has no place in the order of service; see commands.Differences.
+func (t *target) racesAcrossGroups(a Action) bool {
+	for i, c := range t.conns {
+		if !c.isPending() {
+			continue
+		}
+		if keys := t.last[i].waitsOn(); keys > 0 && a.waitsOn() > 1 || keys > 1 && (a.waitsOn() > 0 || a.takesBack()) {
+			return true
+		}
+	}
+	return false
+}
+
 func (t *target) perform(a Action) {
+	t.last[a.Conn] = a
 	if a.Pipeline == reconnect {
 		t.disconnect(a.Conn)
 		t.connect(a.Conn)
@@ -155,7 +176,7 @@ func (t *target) quiescent() bool {
 func (t *target) observe(a Action, consume bool) string {
 	var text strings.Builder
 	for i, c := range t.conns {
-		fmt.Fprintf(&text, "  %d< %s\n", i, c.observe(i == a.Conn, consume))
+		fmt.Fprintf(&text, "  %d< %s\n", i, c.observe(i == a.Conn, t.byKey, consume))
 	}
 	return text.String()
 }
