@@ -333,7 +333,7 @@ func blockedGoRedis(t *testing.T, c *cluster.Cluster) {
 	}
 }
 
-// Each key waits in its own group; keys of several groups are refused.
+// Each key waits in its own group; a client may wait for keys of several.
 func TestBlockingOverGroups(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
@@ -347,9 +347,12 @@ func TestBlockingOverGroups(t *testing.T) {
 	for i, b := range waiting {
 		b.expect(t, fmt.Sprint("k", i), "x")
 	}
-	reply, err := c.Nodes[0].Dial(t).Do("BLPOP", "k1", "k2", "k3", "k4", "k5", "k6", "0")
-	if err != nil || !strings.HasPrefix(reply.Str, "CROSSSLOT") {
-		t.Errorf("keys of several groups: %v %v", reply, err)
+	c.WaitUpgraded(t)
+	keys := keysOfGroups(3)
+	for i, key := range keys {
+		b := block(t, c.Nodes[i], "BLPOP", keys[0], keys[1], keys[2], "0")
+		c.Nodes[(i+1)%3].Do(t, "RPUSH", key, "x")
+		b.expect(t, key, "x")
 	}
 }
 

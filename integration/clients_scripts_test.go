@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -88,7 +89,7 @@ func TestNodeClients(t *testing.T) {
 	})
 }
 
-// The libraries on top of them, whose keys are all of one group.
+// The libraries on top of them, on six groups.
 func TestNodeLibraries(t *testing.T) {
 	slow(t)
 	t.Parallel()
@@ -97,8 +98,7 @@ func TestNodeLibraries(t *testing.T) {
 	if diag := nodeModules(); diag != "" {
 		t.Fatal(diag)
 	}
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	waitKnown(t, c, 1)
+	c := startGroups(t, 3, manyGroups)
 	for _, program := range []string{"redlock.mjs", "bullmq.mjs", "socketio.mjs"} {
 		t.Run(program, func(t *testing.T) { runScript(t, c, nodePrograms, node, program) })
 	}
@@ -117,8 +117,17 @@ func TestRedisPy(t *testing.T) {
 	})
 }
 
+// Code written for one Redis keeps working after a reshard.
+func TestRedisPyAfterReshard(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	python, c := requirePython(t), startGroups(t, 3, 1)
+	c.Nodes[0].Admin(t, "reshard", "--groups", fmt.Sprint(manyGroups), "--yes")
+	runScript(t, c, pythonPrograms, python, "unchanged.py")
+}
+
 // The libraries for Go that stand on a client of their own choice, built from
-// their module. Their keys are all of one group.
+// their module. They run on six groups.
 func TestGoLibraries(t *testing.T) {
 	slow(t)
 	t.Parallel()
@@ -127,8 +136,7 @@ func TestGoLibraries(t *testing.T) {
 	if out, diag, code, err := cluster.Run(build, "", 5*time.Minute); err != nil || code != 0 {
 		t.Fatalf("go build: %v\n%s%s", err, out, diag)
 	}
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	waitKnown(t, c, 1)
+	c := startGroups(t, 3, manyGroups)
 	for _, program := range []string{"rueidis", "redsync", "redislock", "asynq"} {
 		t.Run(program, func(t *testing.T) { runScript(t, c, goPrograms, filepath.Join(dir, program)) })
 	}

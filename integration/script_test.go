@@ -41,9 +41,10 @@ func TestScriptsOutliveTheirNodes(t *testing.T) {
 		}
 	}
 	bump(10)
+	c.WaitUpgraded(t)
 	foreign := fmt.Sprintf("return redis.call('GET', '%s')", keys[1])
-	if reply, err := cluster.Do(c.Nodes[0].Addr, "EVAL", foreign, "1", keys[0]); err != nil || !reply.IsError() {
-		t.Errorf("a key of another group: %v, %+v", err, reply)
+	if reply, err := cluster.Do(c.Nodes[0].Addr, "EVAL", foreign, "1", keys[0]); err != nil || reply.Str != "10" {
+		t.Errorf("an undeclared key of another group: %v, %+v", err, reply)
 	}
 	c.KillAll(t)
 	c.StartAll(t)
@@ -53,8 +54,8 @@ func TestScriptsOutliveTheirNodes(t *testing.T) {
 	}
 }
 
-// EVAL makes a script known to the group of its keys. SCRIPT EXISTS says so only
-// when EVALSHA would find it whatever key it is given.
+// After an EVAL in one group, SCRIPT EXISTS reports the script, and EVALSHA finds it
+// whatever key it is given.
 func TestScriptsAreKnownEverywhereOrNot(t *testing.T) {
 	t.Parallel()
 	const groups = 2
@@ -73,20 +74,16 @@ func TestScriptsAreKnownEverywhereOrNot(t *testing.T) {
 		}
 	}
 	exists("0 0")
-	for i, key := range keys {
+	for _, key := range keys {
 		if reply, err := cluster.Do(n.Addr, "EVALSHA", sha, "1", key, "v"); err != nil || !strings.HasPrefix(reply.Str, "NOSCRIPT ") {
-			t.Errorf("EVALSHA before EVAL with a key of group %d: %v, %+v", i, err, reply)
-		}
-		for _, args := range [][]string{{"EVAL", script, "1", key, "v"}, {"EVALSHA", sha, "1", key, "v"}} {
-			if reply, err := cluster.Do(n.Addr, args...); err != nil || reply.Str != "OK" {
-				t.Errorf("%q: %v, %+v", args, err, reply)
-			}
-		}
-		if i < groups-1 {
-			exists("0 0")
+			t.Errorf("EVALSHA before EVAL with %s: %v, %+v", key, err, reply)
 		}
 	}
+	n.Do(t, "EVAL", script, "1", keys[0], "v")
 	exists("1 0")
+	for _, key := range keys {
+		n.Do(t, "EVALSHA", sha, "1", key, "v")
+	}
 	n.Do(t, "SCRIPT", "FLUSH")
 	exists("0 0")
 	n.Do(t, "SCRIPT", "LOAD", script)

@@ -31,11 +31,11 @@ async function mutualExclusion () {
 
 async function extendAndRefuse () {
   const [a, b] = nodes.map((node) => new Redlock([new Redis(node)], { retryCount: 0 }))
-  const lock = await a.lock(['locks:{x}:1', 'locks:{x}:2'], 1000)
-  await assert.rejects(b.lock('locks:{x}:2', 1000), { name: 'LockError' })
+  const lock = await a.lock(['locks:1', 'locks:2'], 1000)
+  await assert.rejects(b.lock('locks:2', 1000), { name: 'LockError' })
   const extended = await lock.extend(5000)
   await extended.unlock()
-  const next = await b.lock('locks:{x}:2', 1000)
+  const next = await b.lock('locks:2', 1000)
   await next.unlock()
 }
 
