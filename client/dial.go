@@ -51,7 +51,8 @@ type DialConfig struct {
 // lost if ONCE cannot cover it:
 //   - the cluster is below feature version 3;
 //   - it is sent through Watch or Conn, which depend on their connection;
-//   - it spans several Raft groups, as FLUSHALL or a DEL of several keys can.
+//   - it spans several Raft groups, as FLUSHALL or a DEL of several keys can, on a cluster
+//     port or with --redirect yes.
 //
 // A read in a repeated pipeline may see that pipeline's later writes. Commands on a connection
 // or a node, such as SELECT, CLIENT and CONFIG, are not repeated, nor is a pipeline that

@@ -112,6 +112,18 @@ func TestDialWrapsEveryWriteAndNoRead(t *testing.T) {
 	}
 }
 
+// With --redirect yes, ONCE is limited to one group, so these commands are sent again without it.
+func TestDialSpansGroupsWithoutOnce(t *testing.T) {
+	t.Parallel()
+	ctx := bounded(t)
+	c := cluster.Start(t, cluster.Options{Binary: must[string](t)(build()), Nodes: 1, Args: []string{"--groups", "3", "--redirect", "yes"}})
+	c.WaitUpgraded(t)
+	db := dial(t, client.DialConfig{}, c.Nodes[0].Addr)
+	if err := errors.Join(db.Del(ctx, strings.Fields("a b c d e f")...).Err(), db.FlushAll(ctx).Err()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestDialWithSeveralGroups(t *testing.T) {
 	t.Parallel()
 	ctx := bounded(t)

@@ -50,12 +50,12 @@ func report(ctx context.Context) error {
 func ExampleLock_Fence() {
 	ctx := context.Background()
 	db := redis.NewClient(&redis.Options{Addr: addr})
-	lock, err := client.Acquire(ctx, db, "{ledger}", client.LockConfig{TTL: 5 * time.Second})
+	lock, err := client.Acquire(ctx, db, "ledger", client.LockConfig{TTL: 5 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer lock.Unlock()
-	err = lock.Fence(ctx, "HSET", "{ledger}:balance", "ann", 100).Err()
+	err = lock.Fence(ctx, "HSET", "ledger:balance", "ann", 100).Err()
 	switch {
 	case errors.Is(err, client.ErrFenced), errors.Is(err, client.ErrLost):
 		fmt.Println("another owner has the lock")

@@ -292,7 +292,7 @@ func (l *Lock) Context(ctx context.Context) context.Context { return l.lease.und
 // Fence runs a write under the lock's fencing token. It fails with ErrFenced if another owner
 // has acquired the lock since, even if this process has not noticed yet. The first fenced
 // write under a name also fails once the lock has expired or been released. args are the
-// command, as for Do in go-redis; its keys must be in the same Raft group as the lock. The
+// command, as for Do in go-redis; with a Cluster client, its keys need the lock's hash tag. The
 // write runs at most once; see ErrUnknownOutcome.
 func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	all := append([]any{"FENCE", l.name, l.token}, args...)

@@ -12,7 +12,8 @@ type kind uint8
 const (
 	// write is sent with ONCE. Commands that this package does not know count as writes.
 	write kind = iota
-	// spanningWrite may need several Raft groups, and ONCE then refuses it.
+	// spanningWrite may need several Raft groups, and ONCE then refuses it on a cluster port
+	// or with --redirect yes.
 	spanningWrite
 	// repeatable has no effect that a repeat would change.
 	repeatable

@@ -15,31 +15,31 @@ def connecting():
     # doc: connect-py
     db = coordd.connect(NODES, decode_responses=True)  # NODES is "a:6379,b:6379,c:6379"
     db.incr("visits")  # applied once, even if a node fails before it replies
-    with db.fenced_lock("{report}", ttl=10) as lock:  # renews itself
-        lock.fence("SET", "{report}:status", "running")
+    with db.fenced_lock("report", ttl=10) as lock:  # renews itself
+        lock.fence("SET", "report:status", "running")
     # end
-    require(db.get("{report}:status") == "running", "the fenced write")
+    require(db.get("report:status") == "running", "the fenced write")
 
 
 def connecting_in_asyncio():
     # doc: connect-asyncio-py
     async def report():
-        async with coordd.asyncio.connect(NODES) as db, db.fenced_lock("{report}", ttl=10) as lock:
-            await lock.fence("SET", "{report}:status", "done")
+        async with coordd.asyncio.connect(NODES) as db, db.fenced_lock("report", ttl=10) as lock:
+            await lock.fence("SET", "report:status", "done")
 
     asyncio.run(report())
     # end
-    require(db.get("{report}:status") == "done", "the fenced write")
+    require(db.get("report:status") == "done", "the fenced write")
 
 
 def locking():
     rows = ["a", "b"]
     # doc: lock-py
-    with db.fenced_lock("{export}", ttl=10, wait=60) as lock:  # HeldError after 60 s
+    with db.fenced_lock("export", ttl=10, wait=60) as lock:  # HeldError after 60 s
         for row in rows:
-            lock.fence("RPUSH", "{export}:rows", row)  # LostError or FencedError once it is lost
+            lock.fence("RPUSH", "export:rows", row)  # LostError or FencedError once it is lost
     # end
-    require(db.lrange("{export}:rows", 0, -1) == rows, "the rows")
+    require(db.lrange("export:rows", 0, -1) == rows, "the rows")
 
 
 def electing():
@@ -47,10 +47,10 @@ def electing():
 
     def interfere():
         try:  # it leads again after it has lost its first term
-            eventually("a plan", lambda: db.exists("{leader}:plan"))
-            leaders = db.election("{leader}").leaders()
+            eventually("a plan", lambda: db.exists("leader:plan"))
+            leaders = db.election("leader").leaders()
             next(leaders)
-            db.pipeline().delete("{leader}").execute_command("LOCK", "{leader}", "other", 100).execute()
+            db.pipeline().delete("leader").execute_command("LOCK", "leader", "other", 100).execute()
             if [next(leaders).candidate, next(leaders).candidate] == ["other", "node-1"]:
                 reelected.set()
         finally:
@@ -61,10 +61,10 @@ def electing():
     # doc: election-py
     def lead(term):
         while not term.lost and not stop.is_set():
-            term.fence("SET", "{leader}:plan", "the plan of node-1")
+            term.fence("SET", "leader:plan", "the plan of node-1")
             time.sleep(0.1)
 
-    db.election("{leader}", candidate="node-1", ttl=10).run(lead)
+    db.election("leader", candidate="node-1", ttl=10).run(lead)
     # end
     require(reelected.is_set(), "a second term")
 

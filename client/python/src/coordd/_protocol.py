@@ -65,7 +65,7 @@ def name_of(args: Args) -> str:
 
 
 def may_span_groups(args: Args) -> bool:
-    """Whether the command can need several Raft groups, in which case it runs only without ONCE."""
+    """Whether the command can need several Raft groups. A cluster port or --redirect yes then refuses its ONCE."""
     name = name_of(args)
     return name in _ALL_GROUPS or (name in ("DEL", "UNLINK") and len(args) > 2)
 
