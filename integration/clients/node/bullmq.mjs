@@ -19,7 +19,8 @@ async function quickstart () {
 // 1,000 jobs with retries, delays and priorities; the leader is killed in the
 // middle. Every job is completed, those that fail at first by their retry.
 async function thousandJobs () {
-  const queue = new Queue('jobs', { connection, defaultJobOptions: { attempts: 5, backoff: { type: 'fixed', delay: 20 } } })
+  const prefix = '{bull}' // across groups, so many jobs take minutes
+  const queue = new Queue('jobs', { connection, prefix, defaultJobOptions: { attempts: 5, backoff: { type: 'fixed', delay: 20 } } })
   const completed = new Map()
   let retried = 0
   const handle = async (job) => {
@@ -29,7 +30,7 @@ async function thousandJobs () {
     }
     return job.data.i
   }
-  const workers = nodes.slice(0, 2).map(({ host, port }) => new Worker('jobs', handle, { connection: { ...connection, host, port }, concurrency: 20 }))
+  const workers = nodes.slice(0, 2).map(({ host, port }) => new Worker('jobs', handle, { connection: { ...connection, host, port }, prefix, concurrency: 20 }))
   for (const worker of workers) {
     worker.on('completed', (job, result) => completed.set(result, (completed.get(result) ?? 0) + 1))
     worker.on('error', () => {})
