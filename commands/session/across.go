@@ -14,8 +14,17 @@ import (
 )
 
 // mayCross reports whether the connection's commands may be atomic over several groups. A client that
-// sees Redis Cluster gets its CROSSSLOT instead.
-func (c *connection) mayCross() bool { return !c.isStrict() && c.cfg.crosses() }
+// sees Redis Cluster gets its CROSSSLOT instead. A restarted node first waits to learn the feature
+// version. If it cannot, the command is routed across groups, where it fails as without a leader.
+func (c *connection) mayCross() bool {
+	if c.isStrict() || c.cfg.Transactions == nil {
+		return false
+	}
+	return c.cfg.Batches() || c.cfg.ConfirmBatches != nil && (c.cfg.ConfirmBatches() != nil || c.cfg.Batches())
+}
+
+// isKnownToCross is mayCross for commands that can run in single groups, and so must not wait.
+func (c *connection) isKnownToCross() bool { return !c.isStrict() && c.cfg.crosses() }
 
 // isStrict reports whether the client sees Redis Cluster.
 func (c *connection) isStrict() bool { return c.cfg.Redirect != nil || c.client.Scope() != nil }
@@ -47,6 +56,9 @@ func (c *crossing) Gather() resp.Reply {
 
 // across runs a call as a transaction across groups, with the options of request.
 func (x *executor) across(c call, request crossgroup.Request) fanout.Result {
+	if !x.cfg.Batches() { // see mayCross
+		return fanout.Result{Err: x.cfg.Unavailable}
+	}
 	ctx, groups := x.requestContext(), x.declaredGroups(c)
 	if groups == 0 {
 		groups = 1 << x.router.Available(x.router.Active)

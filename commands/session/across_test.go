@@ -204,6 +204,26 @@ func TestCommandsWaitForHeldKeys(t *testing.T) {
 	}
 }
 
+func TestRestartedNodeLearnsTheVersionBeforeItRefuses(t *testing.T) {
+	noLeader := "-" + NoLeader(newCrossingRig(t, 3).cfg.RequestTimeout) + "|"
+	for _, c := range []struct{ request, atVersion3, withoutLeader string }{
+		{"MSET A 1 B 2", "+OK|", noLeader},
+		{"DEL A B", ":0|", noLeader},
+		{"MULTI\nINCR A\nINCR B\nEXEC", "+OK|+QUEUED|+QUEUED|*2|:1|:1|", "+OK|+QUEUED|+QUEUED|" + noLeader},
+		{"INCR A\nINCR B", ":1|:1|", ":1|:1|"},
+	} {
+		for want, err := range map[*string]error{&c.atVersion3: nil, &c.withoutLeader: errUnavailable} {
+			r, confirmed := newCrossingRig(t, 3), false
+			r.cfg.Batches = func() bool { return confirmed }
+			r.cfg.ConfirmBatches = func() error {
+				confirmed = err == nil
+				return err
+			}
+			r.check(t, c.request, *want)
+		}
+	}
+}
+
 func TestClusterClientsKeepCrossSlot(t *testing.T) {
 	const cross = "-" + routing.CrossSlot + "|"
 	for name, change := range map[string]func(r *crossingRig){

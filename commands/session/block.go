@@ -175,7 +175,8 @@ func (b *blocked) readWithinMemory(group int) (resp.Reply, error) {
 
 // wait passes the command to the Blocker, and lets other connections continue once it is queued.
 func (b *blocked) wait(group int, spec *commands.Spec, gone func() <-chan struct{}) (resp.Reply, error) {
-	if blocker, ok := b.cfg.Blocker.(crossingBlocker); ok && b.mayCross() {
+	_, one := b.router.GroupOf(b.spec, b.args)
+	if blocker, ok := b.cfg.Blocker.(crossingBlocker); ok && (b.isKnownToCross() || !one && b.mayCross()) {
 		return blocker.BlockAcross(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.queued, b.tryAcross)
 	}
 	if blocker, ok := b.cfg.Blocker.(notifyingBlocker); ok {

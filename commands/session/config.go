@@ -113,6 +113,8 @@ type Config struct {
 	// Batches reports whether the cluster has feature version 3, and so takes a pipeline as one
 	// log command (commands.BatchHeader). nil means that it does not.
 	Batches func() bool
+	// ConfirmBatches returns once Batches is no longer false just because the node has restarted. It is optional.
+	ConfirmBatches func() error
 	// Budget returns the memory that one request may use, in bytes. It is optional.
 	Budget func() int
 	// CheckMemory brings Full up to date after a write has added much data. It is optional,

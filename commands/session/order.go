@@ -34,7 +34,7 @@ func (r *run) needsOrder() bool {
 		busy += min(len(r.shares[i].calls), 1)
 	}
 	order := r.exec.cfg.PipelineOrder
-	return busy > 1 && order != nil && order() && r.exec.mayCross()
+	return busy > 1 && order != nil && order() && r.exec.isKnownToCross()
 }
 
 // horizon returns the number of the last command that a share may run now.

@@ -63,7 +63,7 @@ func (s *Session) place(r *run, st *step, wrapper *commands.Spec, wrapped []stri
 	case one:
 		st.Ref = r.Add(group, wrapper, wrapped)
 	case spec.Is(trait.PerChannel),
-		spec.Flags&commands.MultiShard != 0 && (!s.mayCross() || s.state.ReadOnly && spec.Flags&commands.Read != 0): // also without a leader
+		spec.Flags&commands.MultiShard != 0 && (s.state.ReadOnly && spec.Flags&commands.Read != 0 || !s.mayCross()): // also without a leader
 		st.many = s.fanout.SplitByKey(r, spec, args, nil)
 	case s.mayCross():
 		r.cross(st, wrapper, wrapped)

@@ -157,7 +157,7 @@ func (n *Node) sessionConfig() session.Config {
 		Batches: func() bool { return n.raft.RegistryFeatureVersion() >= store.FeatureV3 },
 		Ready:   func() bool { return true },
 
-		Transactions: n.transactions, PipelineOrder: n.pipelineOrder.Load,
+		Transactions: n.transactions, PipelineOrder: n.pipelineOrder.Load, ConfirmBatches: n.raft.AwaitRegistry,
 
 		Subscriptions: n.hub, LocalPubSub: n.hub.LocalReply, Ahead: n.hub.Ahead, Delivered: n.hub.Delivered,
 		Tracker: n.tracker, Invalidations: n.tracker, Blocker: n.blocker, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,
