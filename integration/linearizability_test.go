@@ -67,7 +67,7 @@ func TestLinearizable(t *testing.T) {
 }
 
 // The same over three groups, each with its leader on another node, so that
-// every node that is lost is a leader.
+// every node that is lost is a leader. Transactions across them stay atomic.
 func TestLinearizableOverGroups(t *testing.T) {
 	slow(t)
 	hurt(t, 3, runTime(t, groupsRun))
@@ -100,6 +100,10 @@ func hurt(t *testing.T, groups int, limit time.Duration, args ...string) {
 		}
 	}()
 	end := time.Now().Add(limit)
+	if groups > 1 {
+		c.WaitUpgraded(t)
+		n.load.Join(load.CrossGroupCrews()...)
+	}
 	var order []int
 	for time.Now().Before(end) {
 		if len(order) == 0 { // every fault once, then every fault again in another order

@@ -16,6 +16,7 @@ import (
 const (
 	appendersPerNode = 2
 	appendKeys       = 4    // that a transaction chooses from
+	untaggedKeys     = 12   // of a generation across groups, so that several transactions hold keys at once
 	appendOps        = 4    // in a transaction, at most, beside what WATCH guards
 	appendEach       = 1200 // transactions over the same keys
 )
@@ -24,7 +25,8 @@ const (
 // scripts. Their histories must be strictly serializable, and a transaction of
 // unknown outcome must be there wholly or not at all (promises P2 and P3).
 type appends struct {
-	w *Workload
+	w      *Workload
+	across bool // the keys have no hash tag, and some requests use ONCE
 
 	mu      sync.Mutex
 	current *generation
@@ -35,10 +37,10 @@ type appends struct {
 	judges sync.WaitGroup
 }
 
-// A generation is some keys of one slot with the history of all the
+// A generation is some keys with the history of all the
 // transactions on them, so it can be judged by itself.
 type generation struct {
-	number   int
+	name     string // of its file
 	keys     []string
 	value    int // the last that was given out; under appends.mu, like all below
 	history  []listappend.Transaction
@@ -47,18 +49,43 @@ type generation struct {
 	kept     bool // in a file
 }
 
-// Appends makes the crew.
+func readAll(keys []string) (ops []listappend.Op) {
+	for _, key := range keys {
+		ops = append(ops, listappend.Read(key))
+	}
+	return ops
+}
+
+// Appends makes the crew, with the keys of each transaction in one slot.
 func Appends() Crew { return &appends{full: make(chan *generation, 64)} }
 
-func (*appends) name() string { return "transaction of appends" }
+func appendsAcrossGroups() Crew { return &appends{across: true, full: make(chan *generation, 64)} }
+
+func (a *appends) name() string {
+	if a.across {
+		return "untagged transaction"
+	}
+	return "transaction of appends"
+}
 
 func (a *appends) join(w *Workload) {
 	a.w, a.current = w, a.fresh()
-	for i := range appendersPerNode * len(w.addrs) {
+	perNode := appendersPerNode
+	if a.across {
+		perNode = 1 // each transaction keeps others waiting for several commits
+	}
+	for i := range perNode * len(w.addrs) {
 		c := &appender{worker: w.recruit(i%len(w.addrs), 1<<40), crew: a}
-		w.wg.Go(func() { c.run(c.transact) })
+		w.wg.Go(func() {
+			if a.across {
+				c.crosses, c.once = true, w.newResender(c.home)
+				defer c.once.leave()
+			}
+			c.run(c.transact)
+		})
 	}
 	judge := w.recruit(0, 1<<41)
+	judge.crosses = a.across
 	a.judges.Go(func() { // ends in finish
 		defer judge.leave()
 		for g := range a.full {
@@ -71,11 +98,10 @@ func (a *appends) join(w *Workload) {
 // is alone.
 func (a *appends) fresh() *generation {
 	a.made++
-	g := &generation{number: a.made}
-	for i := range appendKeys {
-		g.keys = append(g.keys, fmt.Sprintf("{append:%d}:%d", a.made, i))
+	if a.across {
+		return &generation{name: fmt.Sprint("untagged-", a.made), keys: numbered(fmt.Sprintf("append:%d:", a.made), untaggedKeys)}
 	}
-	return g
+	return &generation{name: fmt.Sprint("append-", a.made), keys: numbered(fmt.Sprintf("{append:%d}:", a.made), appendKeys)}
 }
 
 // begin opens a transaction, and gives it values of its own to append: those
@@ -108,13 +134,8 @@ func (a *appends) end(g *generation, t *listappend.Transaction) {
 // judge reads all keys of a generation for the last time, checks its history,
 // and removes the keys.
 func (a *appends) judge(c *worker, g *generation) {
-	last := listappend.Transaction{Client: c.id, Call: c.now()}
-	commands := [][]string{{"MULTI"}}
-	for _, key := range g.keys {
-		last.Ops = append(last.Ops, listappend.Read(key))
-		commands = append(commands, []string{"LRANGE", key, "0", "-1"})
-	}
-	if reply, done := c.insist(cluster.OpTimeout, append(commands, []string{"EXEC"})...); done && c.fill(&last, reply) {
+	last := listappend.Transaction{Client: c.id, Call: c.now(), Ops: readAll(g.keys)}
+	if reply, done := c.insist(cluster.OpTimeout, inMulti(last.Ops)...); done && c.fill(&last, reply) {
 		last.Return = c.now()
 		g.history = append(g.history, last)
 	}
@@ -140,7 +161,7 @@ func (a *appends) keep(g *generation, found []listappend.Anomaly) string {
 	for i, t := range g.history {
 		fmt.Fprintf(&text, "T%d: %v\n", i, t)
 	}
-	name := filepath.Join(a.w.book.artifacts(), fmt.Sprintf("append-%d.txt", g.number))
+	name := filepath.Join(a.w.book.artifacts(), g.name+".txt")
 	if err := os.WriteFile(name, []byte(text.String()), 0o644); err != nil {
 		return err.Error()
 	}
@@ -164,14 +185,16 @@ func (a *appends) finish() int {
 type appender struct {
 	*worker
 	crew *appends
+	once *resender // nil unless the crew works across groups
 }
 
 // transact does one transaction, of one of the forms there are.
 func (c *appender) transact() {
 	g, value := c.crew.begin()
+	keys := g.keys[c.rand.IntN(len(g.keys)-appendKeys+1):][:appendKeys]
 	t := &listappend.Transaction{Client: c.id, Call: c.now()}
 	for range 1 + c.rand.IntN(appendOps) {
-		key := g.keys[c.rand.IntN(len(g.keys))]
+		key := keys[c.rand.IntN(len(keys))]
 		if c.rand.IntN(2) == 0 {
 			t.Ops = append(t.Ops, listappend.Read(key))
 			continue
@@ -182,16 +205,18 @@ func (c *appender) transact() {
 	var reply resp.Reply
 	var f fate
 	switch n := c.rand.IntN(20); {
+	case c.crew.across && c.rand.IntN(2) == 0:
+		reply, f = c.acrossGroups(keys, t)
 	case n < 11:
 		reply, f = c.exec(inMulti(t.Ops)...)
 	case n < 15:
-		reply, f = c.exec(inScript(g.keys, t.Ops))
+		reply, f = c.exec(inScript("EVAL", keys, t.Ops))
 	case n < 17:
 		t.Ops = t.Ops[:1]
 		reply, f = c.exec(command(t.Ops[0]))
 		reply = resp.Array(reply)
 	case n < 19:
-		key := g.keys[c.rand.IntN(len(g.keys))]
+		key := keys[c.rand.IntN(len(keys))]
 		t.Ops = append([]listappend.Op{listappend.Read(key), listappend.Append(key, value, 0)}, t.Ops...)
 		reply, f = c.guarded(t.Ops)
 	default:
@@ -212,6 +237,28 @@ func (c *appender) transact() {
 		t = nil
 	}
 	c.crew.end(g, t)
+}
+
+// acrossGroups does a transaction in one of the forms that take a path of their own across groups.
+func (c *appender) acrossGroups(keys []string, t *listappend.Transaction) (resp.Reply, fate) {
+	declared := keys[:c.rand.IntN(len(keys))]
+	switch c.rand.IntN(10) {
+	case 0, 1:
+		return c.exec(inScript("EVAL", declared, t.Ops))
+	case 2:
+		return c.once.exactlyOnce(inScript("EVAL", declared, t.Ops))
+	case 3, 4:
+		return c.once.exactlyOnce(inMulti(t.Ops)...)
+	case 5:
+		t.Ops = readAll(keys)
+		return c.exec(inMulti(t.Ops)...)
+	case 6:
+		t.Ops = readAll(keys)
+		return c.exec(inScript("EVAL_RO", declared, t.Ops))
+	}
+	t.Ops = []listappend.Op{listappend.Read(t.Ops[0].Key)} // it must wait while the key is held
+	reply, f := c.exec(command(t.Ops[0]))
+	return resp.Array(reply), f
 }
 
 // guarded does operations of which the first, a read, comes before MULTI, under
@@ -238,11 +285,11 @@ func command(op listappend.Op) []string {
 }
 
 func inMulti(ops []listappend.Op) [][]string {
-	commands := [][]string{{"MULTI"}}
+	var commands [][]string
 	for _, op := range ops {
 		commands = append(commands, command(op))
 	}
-	return append(commands, []string{"EXEC"})
+	return transaction(commands...)
 }
 
 // appendScript does operations: a key and a value to append, or a key and "" to
@@ -257,8 +304,8 @@ for i = 1, #ARGV, 2 do
 end
 return replies`
 
-func inScript(keys []string, ops []listappend.Op) []string {
-	args := append([]string{"EVAL", appendScript, strconv.Itoa(len(keys))}, keys...)
+func inScript(name string, keys []string, ops []listappend.Op) []string {
+	args := append([]string{name, appendScript, strconv.Itoa(len(keys))}, keys...)
 	for _, op := range ops {
 		value := ""
 		if op.Append != 0 {
@@ -279,12 +326,7 @@ func (c *worker) fill(t *listappend.Transaction, reply resp.Reply) bool {
 			op.Length, ok = int(r.Int), r.Kind == resp.IntKind && r.Int > 0
 			continue
 		}
-		ok = r.Kind == resp.ArrayKind
-		op.Values = make([]int, len(r.Elems))
-		for j, e := range r.Elems {
-			n, err := strconv.Atoi(e.Str)
-			op.Values[j], ok = n, ok && err == nil
-		}
+		op.Values, ok = integers(r)
 	}
 	if !ok {
 		c.book.fault("client %d: %v was answered with %s", t.Client, *t, describe(outcome{reply: reply}))

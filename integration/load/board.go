@@ -11,6 +11,7 @@ import (
 type Board struct {
 	nodes []nodeFaults
 	still stillness
+	ended atomic.Int64 // the last fault, in ns since 1970
 }
 
 // nodeFaults counts the faults of one node.
@@ -39,6 +40,7 @@ func (b *Board) End(node int, down bool) {
 	if down {
 		n.down.Add(-1)
 	}
+	b.ended.Store(time.Now().UnixNano())
 	n.now.Add(-1)
 }
 
@@ -60,6 +62,9 @@ func (b *Board) anyHurt() bool {
 	}
 	return up <= len(b.nodes)/2
 }
+
+// anyHurtSince is anyHurt, but also true if a fault has ended after a time.
+func (b *Board) anyHurtSince(t time.Time) bool { return b.anyHurt() || b.ended.Load() > t.UnixNano() }
 
 // A sight is what the board showed of a node at some moment.
 type sight struct {

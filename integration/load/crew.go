@@ -22,6 +22,9 @@ type Crew interface {
 // Crews are those that work at every feature version.
 func Crews() []Crew { return []Crew{Appends(), Notifications(), Turns()} }
 
+// CrossGroupCrews use keys of several groups at once. They need feature version 3.
+func CrossGroupCrews() []Crew { return []Crew{appendsAcrossGroups(), newBank()} }
+
 // Join adds crews to a workload that runs, each once. The nodes that are not down
 // must be well.
 func (w *Workload) Join(crews ...Crew) {
@@ -60,6 +63,11 @@ func (c *worker) exchange(commands ...[]string) ([]resp.Reply, error) {
 	return replies, nil
 }
 
+// transaction puts commands between MULTI and EXEC.
+func transaction(commands ...[]string) [][]string {
+	return slices.Concat([][]string{{"MULTI"}}, commands, [][]string{{"EXEC"}})
+}
+
 // A fate is what is known of a request beside its reply.
 type fate uint8
 
@@ -71,7 +79,7 @@ const (
 
 // exec sends commands that belong together and tells what came of them, with the
 // last reply, or the first error. Only who talks to a node under a fault may
-// learn nothing, or be refused.
+// learn nothing, or be refused; see worker.crosses for the exception.
 func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
 	before, call := c.Board.look(c.node), c.now()
 	replies, err := c.exchange(commands...)
@@ -84,10 +92,11 @@ func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
 		}
 	}
 	switch {
-	case err == nil && (!last.IsError() || isNoLease(last)):
+	case err == nil && (!last.IsError() || isNoLease(last) || isNothingToRename(commands[0], last)):
 		c.done[c.node].Add(1)
 		return last, answered
-	case touched && err == nil && (nothingChanged(last) || isInterruptedWatch(commands[0], last)):
+	case touched && err == nil && (nothingChanged(last) || isInterruptedWatch(commands[0], last)),
+		c.crosses && nothingChanged(last) && c.Board.anyHurtSince(before.at):
 		c.book.refused.Add(1)
 		return last, refused
 	case !touched || err == nil && !strings.HasPrefix(last.Str, "UNKNOWN "):

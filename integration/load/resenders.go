@@ -2,6 +2,7 @@ package load
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,9 @@ const (
 	resenderCount = 4
 	// attemptTimeout is short, so that attempts at one request are alive on several nodes.
 	attemptTimeout = time.Second
+	// longestAttempt is what it doubles up to for requests across groups. An attempt that its client has
+	// left still queues for the keys, so without a backoff the repeats alone would keep the queues full.
+	longestAttempt = 8 * attemptTimeout
 	// answerWithin is how long a request may stay unanswered after the faults have ended.
 	answerWithin = time.Minute
 )
@@ -40,8 +44,8 @@ func (n *resenders) join(w *Workload) {
 	}
 	n.w, n.book = w, newBook(w.book.artifacts, kinds)
 	for i := range resenderCount {
-		c := &resender{worker: w.recruit(i%len(w.addrs), 1<<47), own: n.book}
-		c.owner = fmt.Sprint("once-", i)
+		c := w.newResender(i % len(w.addrs))
+		c.own = n.book
 		w.wg.Go(func() { c.run(c.operate) })
 	}
 }
@@ -61,7 +65,34 @@ func (n *resenders) keepLast() { n.book.keepLast() }
 // resender is one client. Its owner name is also its session.
 type resender struct {
 	*worker
-	own *book
+	own *book // for operate
+}
+
+func (w *Workload) newResender(home int) *resender {
+	c := &resender{worker: w.recruit(home, 1<<47)}
+	c.owner = fmt.Sprint("once-", c.id)
+	return c
+}
+
+// withOnce wraps the last of commands as the request with number c.count.
+func (c *resender) withOnce(commands ...[]string) [][]string {
+	last := len(commands) - 1
+	once := []string{"ONCE", c.owner, strconv.Itoa(c.count), strconv.Itoa(c.count - 1)}
+	return append(commands[:last:last], append(once, commands[last]...))
+}
+
+// exactlyOnce is worker.exec for the clients of other crews. Only a fault of the run leaves the outcome open.
+func (c *resender) exactlyOnce(commands ...[]string) (resp.Reply, fate) {
+	c.held.RUnlock() // as in operate
+	defer c.held.RLock()
+	c.count++
+	request := c.withOnce(commands...)
+	reply, _, err := c.untilAnswered(request, longestAttempt)
+	if err != nil {
+		c.book.fault("%q: %v", request, err)
+		return reply, open
+	}
+	return reply, answered
 }
 
 func (c *resender) operate() {
@@ -70,18 +101,17 @@ func (c *resender) operate() {
 	tr := c.own.begin(c.rand)
 	c.count++
 	args := tr.kind.next(c.rand, tr.key, c.owner, fmt.Sprintf("%s.%d", c.owner, c.count))
-	once := []string{"ONCE", c.owner, strconv.Itoa(c.count), strconv.Itoa(c.count - 1)}
-	request := [][]string{slices.Concat(once, args)}
+	request := c.withOnce(args)
 	if !slices.Contains(args, "BLOCK") && !slices.Contains(args, "WAIT") && c.rand.IntN(4) == 0 {
-		request = [][]string{{"MULTI"}, args, append(once, "EXEC")}
+		request = c.withOnce(transaction(args)...)
 	}
 	op := porcupine.Operation{ClientId: c.id, Input: args, Call: c.now()}
-	reply, attempts, err := c.untilAnswered(request)
+	reply, attempts, err := c.untilAnswered(request, attemptTimeout)
 	op.Return = c.now()
 	if err == nil && !slices.Contains(strings.Fields(tr.kind.reads), args[0]) && c.rand.IntN(10) == 0 {
 		c.moveOn()
 		var again resp.Reply
-		if again, _, err = c.untilAnswered(request); err == nil && describe(outcome{reply: again}) != describe(outcome{reply: reply}) {
+		if again, _, err = c.untilAnswered(request, attemptTimeout); err == nil && describe(outcome{reply: again}) != describe(outcome{reply: reply}) {
 			err = fmt.Errorf("the reply was %v, and that of a repeat %v", reply, again)
 		}
 	}
@@ -90,6 +120,9 @@ func (c *resender) operate() {
 		c.own.drop(tr)
 		return
 	}
+	if len(request) > 1 {
+		reply = normal(reply.Elems[0])
+	}
 	out := outcome{reply: reply, repeated: attempts > 1}
 	if op.Output = out; tr.kind.learn != nil {
 		tr.kind.learn(c.owner, args, out)
@@ -97,14 +130,11 @@ func (c *resender) operate() {
 	c.own.end(tr, &op)
 }
 
-// untilAnswered repeats a request at one node after another.
-func (c *resender) untilAnswered(request [][]string) (reply resp.Reply, attempts int, err error) {
-	stop, deadline := c.stop, time.Time{}
+// untilAnswered repeats a request at one node after another. Each timeout doubles the next, up to longest.
+func (c *resender) untilAnswered(request [][]string, longest time.Duration) (reply resp.Reply, attempts int, err error) {
+	stop, deadline, timeout := c.stop, time.Time{}, attemptTimeout
 	for attempts = 1; ; attempts++ {
-		if reply, err = c.attempt(request); err == nil && !reply.IsError() {
-			if len(request) > 1 {
-				reply = reply.Elems[0]
-			}
+		if reply, err = c.attempt(request, timeout); err == nil && !reply.IsError() {
 			return normal(reply), attempts, nil
 		}
 		switch code, _, _ := strings.Cut(reply.Str, " "); {
@@ -115,7 +145,9 @@ func (c *resender) untilAnswered(request [][]string) (reply resp.Reply, attempts
 		case stop == nil && (time.Now().After(deadline) || c.Failed()):
 			return reply, attempts, fmt.Errorf("no outcome at the end of the run: %v %s", err, reply.Str)
 		}
-		c.moveOn()
+		if c.moveOn(); os.IsTimeout(err) {
+			timeout = min(2*timeout, longest)
+		}
 		select {
 		case <-stop:
 			stop, deadline = nil, time.Now().Add(answerWithin)
@@ -125,7 +157,7 @@ func (c *resender) untilAnswered(request [][]string) (reply resp.Reply, attempts
 }
 
 // attempt returns the first error reply to a request, or else its last reply.
-func (c *resender) attempt(request [][]string) (_ resp.Reply, err error) {
+func (c *resender) attempt(request [][]string, timeout time.Duration) (_ resp.Reply, err error) {
 	c.held.RLock()
 	defer c.held.RUnlock()
 	if c.conn == nil {
@@ -134,7 +166,7 @@ func (c *resender) attempt(request [][]string) (_ resp.Reply, err error) {
 		}
 		c.node, c.dialled = c.home, c.Board.look(c.home)
 	}
-	c.conn.Timeout = attemptTimeout
+	c.conn.Timeout = timeout
 	replies, err := c.exchange(request...)
 	if err != nil {
 		return resp.Reply{}, err

@@ -21,6 +21,9 @@ type worker struct {
 	owner string
 	rand  *rand.Rand
 	id    int // in the history; a new one after each unknown outcome
+	// crosses says that transactions across groups hold its keys. A fault of any node may then
+	// time its requests out, because that node holds keys for longer.
+	crosses bool
 
 	conn    *cluster.Client
 	node    int   // that conn leads to

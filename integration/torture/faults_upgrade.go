@@ -8,7 +8,6 @@ import (
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
-	"coordd/integration/load"
 	"coordd/store"
 )
 
@@ -84,7 +83,7 @@ func (r *run) joinAfterRaise(nodes []*cluster.Node) {
 		}
 	}
 	join := func() {
-		if r.load.Join(load.Resenders()); r.startsAtVersion1() {
+		if r.joinVersion3Crews(); r.startsAtVersion1() {
 			r.joinVersion2Crews()
 		}
 	}

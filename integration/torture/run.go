@@ -158,7 +158,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 		r.joinVersion2Crews()
 	}
 	if !r.upgrading {
-		r.load.Join(load.Resenders())
+		r.joinVersion3Crews()
 	}
 	if c.sharded {
 		r.startResharding()
@@ -182,6 +182,11 @@ func (r *run) joinVersion2Crews() {
 	if !r.report.Lasting {
 		r.load.Join(load.LeaseHolders())
 	}
+}
+
+func (r *run) joinVersion3Crews() {
+	r.load.Join(load.Resenders())
+	r.load.Join(load.CrossGroupCrews()...)
 }
 
 // equip gives every node its clock, makes it known to the network, and lets some run

@@ -70,8 +70,8 @@ var sabotages = []sabotage{
 		}}},
 	{name: "local-expiry", what: "a node goes by its own clock when it looks whether a key is past its deadline",
 		run: "--seed 21", edits: []build.Edit{{
-			File: "store/keys.go", Old: "tx.s.head.reached(e.expiry()) }",
-			New: "(tx.s.head.reached(e.expiry()) || tx.WallTime(e.expiry()) <= raftfsm.WallClock(time.Now())) }",
+			File: "store/keys.go", Old: "Leases && tx.s.head.reached(e.expiry())\n",
+			New: "Leases && (tx.s.head.reached(e.expiry()) || tx.WallTime(e.expiry()) <= raftfsm.WallClock(time.Now()))\n",
 		}, {
 			File: "store/keys.go", Old: "import \"math\"\n", New: "import (\n\t\"math\"\n\t\"time\"\n\n\t\"coordd/raftfsm\"\n)\n",
 		}}, files: map[string]string{"raftfsm/wallclock.go": "package raftfsm\n\nimport \"coordd/raftfsm/internal/clock\"\n\nvar WallClock = clock.WallClock\n"}},
@@ -82,6 +82,14 @@ var sabotages = []sabotage{
 	{name: "lease-end-missed", what: "a group's new leader does not ask which leases have ended elsewhere",
 		run: "--seed 2 --groups 3 --faults kill-leader,transfer", edits: []build.Edit{{
 			File: "commands/lease/follower.go", Old: "missed && !f.doubtAll(ctx, g, w)", New: "missed && false",
+		}}},
+	{name: "recovery-aborts", what: "recovery drops the holds of a transaction across groups without asking its decider",
+		run: "--seed 1 --groups 3 --faults kill-one,kill-all", edits: []build.Edit{{
+			File: "internal/crossgroup/recovery.go", Old: "if r.Phase != waiting {", New: "if false {",
+		}}},
+	{name: "holds-ignored", what: "reads and writes do not wait for a transaction across groups that holds their keys",
+		run: "--seed 1 --groups 3 --faults delay", edits: []build.Edit{{
+			File: "internal/crossgroup/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "\t\t_ = key\n",
 		}}},
 }
 

@@ -46,7 +46,7 @@ func shortTorture(t *testing.T, c config) {
 	torture(t, c, rep)
 	rep.end(time.Since(began), nil) // what is wrong, t has been told
 	rep.print(t.Output())
-	kinds := []string{"register", "queue", "pool", "change event", "request sent with ONCE"}
+	kinds := []string{"register", "queue", "pool", "change event", "request sent with ONCE", "untagged transaction", "audit of the bank"}
 	if !rep.Lasting {
 		kinds = append(kinds, "mortal register", "expiring key", "LEASE request")
 	}
