@@ -55,7 +55,8 @@ func TestSameAsRedisAcrossConnections(t *testing.T) {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
 		return
 	}
-	splitDiffer(t, max(1, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)/sequencesPerScenario), compareScenarios)
+	total := max(1, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)/sequencesPerScenario)
+	splitDiffer(t, total, total/2, compareScenarios)
 }
 
 func compareScenarios(t *testing.T, groups int, seed, first, count uint64) {

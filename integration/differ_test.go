@@ -35,12 +35,13 @@ func TestSameAsRedis(t *testing.T) {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
 		return
 	}
-	splitDiffer(t, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences), compareSequences)
+	total := numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)
+	splitDiffer(t, total, total/10, compareSequences) // a sequence takes three times as long on six groups
 }
 
-// splitDiffer divides total cases, numbered from COORDD_DIFFER_FIRST, between one group and six.
-// Six get a quarter, because a case takes longer there. COORDD_DIFFER_GROUPS gives all to one layout.
-func splitDiffer(t *testing.T, total uint64, compare func(t *testing.T, groups int, seed, first, count uint64)) {
+// splitDiffer runs total cases, numbered from COORDD_DIFFER_FIRST: the last sharded of them on six
+// groups, and the others on one. COORDD_DIFFER_GROUPS gives all to one layout.
+func splitDiffer(t *testing.T, total, sharded uint64, compare func(t *testing.T, groups int, seed, first, count uint64)) {
 	seed, first := numberSetting(t, "COORDD_DIFFER_SEED", differSeed), numberSetting(t, "COORDD_DIFFER_FIRST", 0)
 	run := func(groups, first, count uint64) {
 		if count > 0 {
@@ -51,8 +52,8 @@ func splitDiffer(t *testing.T, total uint64, compare func(t *testing.T, groups i
 		run(groups, first, total)
 		return
 	}
-	run(1, first, total-total/4)
-	run(manyGroups, first+total-total/4, total/4)
+	run(1, first, total-sharded)
+	run(manyGroups, first+total-sharded, sharded)
 }
 
 func compareSequences(t *testing.T, groups int, seed, first, sequences uint64) {
