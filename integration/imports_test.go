@@ -65,7 +65,7 @@ func ownImport(from, to string, test bool) string {
 	if a == "server" && (test || b != "client") && b != "examples" {
 		return ""
 	}
-	if test && a == "commands/move" && b == "commands/script" { // scripts move too
+	if test && a == "commands/move" && (b == "commands/script" || b == "commands/lease" || b == "commands/changes") { // their state moves too
 		return ""
 	}
 	if test && a == "commands/session" && b == "commands/lease" { // LEASE DO is rerouted after a move

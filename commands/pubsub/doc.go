@@ -32,7 +32,7 @@
 // waits, as Redis publishes before it goes on.
 //
 // A connection that changes groups tags its command with its earlier ones
-// (commands.MessageOrder), and each node holds the messages back until it has
+// (shard.MessageOrder), and each node holds the messages back until it has
 // delivered those (sequencer.go).
 //
 // When a slot moves, its counts move inside the logs (slot_state.go), and each node

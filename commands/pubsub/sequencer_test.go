@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -16,7 +17,7 @@ import (
 
 // publisher tags the commands of one connection as a session does.
 type publisher struct {
-	commands.MessageOrder
+	shard.MessageOrder
 	rig *moveRig
 }
 

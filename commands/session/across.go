@@ -8,6 +8,7 @@ import (
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
+	"coordd/commands/shard"
 	"coordd/commands/trait"
 	"coordd/internal/crossgroup"
 	"coordd/resp"
@@ -82,7 +83,7 @@ func (x *executor) across(c call, request crossgroup.Request) fanout.Result {
 	}
 	if x.mayPublish(c) {
 		request.Events = x.cfg.Subscriptions.EventsEnabled()
-		request.Messages = func() *commands.MessageSteps { return x.messages.Begin(x.client.Author(0)) }
+		request.Messages = func() *shard.MessageSteps { return x.messages.Begin(x.client.Author(0)) }
 	}
 	result, err := x.cfg.Transactions.Run(ctx, request)
 	if err == nil {

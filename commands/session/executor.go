@@ -41,7 +41,7 @@ type executor struct {
 
 	runaway  runaway.Conn
 	loop     closedLoop
-	messages commands.MessageOrder
+	messages shard.MessageOrder
 }
 
 // requestContext ends after the request timeout.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 )
 
@@ -18,7 +19,7 @@ type outcome struct {
 	OnceGroup int
 	SkipNull  bool // see Request
 
-	messages *commands.MessageSteps // not logged; may be nil
+	messages *shard.MessageSteps // not logged; may be nil
 }
 
 // part is the command that a group runs, if any.

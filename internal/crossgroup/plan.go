@@ -82,7 +82,7 @@ func (p *plan) add(s *share, db int, args ...string) ref {
 }
 
 // orderMessages tags the calls that may cause messages, which with events is all of them.
-func (p *plan) orderMessages(steps *commands.MessageSteps, events bool) {
+func (p *plan) orderMessages(steps *shard.MessageSteps, events bool) {
 	for _, r := range p.calls {
 		call := &p.share(r.Group).calls[r.Call]
 		if spec := p.table.Lookup(commands.DecodeRequest(call.Args).Inner[0]); events || spec != nil && spec.Is(trait.MayPublish) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/internal/wait"
 	"coordd/resp"
 )
@@ -27,7 +28,7 @@ type Request struct {
 	// Events says that keyspace events are enabled. Messages must be set if the call may cause any, or
 	// publishes, and begins an attempt.
 	Events   bool
-	Messages func() *commands.MessageSteps
+	Messages func() *shard.MessageSteps
 	// ScriptReads, if set, is told what a script has read while the keys are still held.
 	ScriptReads func(commands.ScriptReads)
 }
