@@ -26,6 +26,7 @@ type Predecessor struct {
 	Group int
 	Index uint64 // of its entry, which was committed before the successor was proposed
 	Step  uint64
+	Done  bool // the step is of an earlier transaction, and so was committed before too
 }
 
 // EffectName is the name under which the effect reaches nodes without a replica.
@@ -35,7 +36,11 @@ func (Ordered) EffectName() string { return "ordered" }
 func (o Ordered) AppendBinary(b []byte) ([]byte, error) {
 	b = varint.AppendUints(varint.AppendBytes(b, o.Sender), o.Step)
 	for _, p := range o.After {
-		b = varint.AppendUints(b, uint64(p.Group), p.Index, p.Step)
+		done := uint64(0)
+		if p.Done {
+			done = 1
+		}
+		b = varint.AppendUints(b, uint64(p.Group), p.Index, p.Step, done)
 	}
 	return b, nil
 }
@@ -49,7 +54,7 @@ func DecodeOrdered(b []byte) (any, error) {
 		if AllGroups>>group == 0 {
 			return nil, varint.ErrMalformed
 		}
-		o.After = append(o.After, Predecessor{int(group), in.Uint(), in.Uint()})
+		o.After = append(o.After, Predecessor{int(group), in.Uint(), in.Uint(), in.Uint() == 1})
 	}
 	return o, in.Err
 }

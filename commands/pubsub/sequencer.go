@@ -29,9 +29,11 @@ type sequencer struct {
 	step *barrier // whose items are next in the queue, or nil
 	late bool     // the last wait gave up
 
-	mu           sync.Mutex        // guards the fields below
-	steps, older map[string]uint64 // the last step that was handed out, by sender
+	mu           sync.Mutex           // guards the fields below
+	steps, older map[string]lastSteps // by sender
 }
+
+type lastSteps struct{ queued, handedOut uint64 }
 
 // maxSenders bounds each of a sequencer's two generations of steps.
 const maxSenders = 1 << 14
@@ -58,6 +60,9 @@ func (s *sequencer) enqueue(o commands.Ordered) {
 	if !slices.ContainsFunc(p.place.parts(), (*part).wanted) {
 		o.After = nil
 	}
+	if o.Step != 0 {
+		s.note(o.Sender, lastSteps{queued: o.Step})
+	}
 	if o.Step != 0 || o.After != nil {
 		p.queue.add(&barrier{Ordered: o, number: p.place.barriers.Add(1)}, len(o.Sender)+predecessorBytes*len(o.After))
 	}
@@ -70,6 +75,9 @@ func (s *sequencer) await(b *barrier, arrived time.Time, position int) {
 	p := s.part
 	if b.Step != 0 {
 		s.step = b
+	}
+	if !p.replay.ended { // the transaction's other parts may be in snapshots
+		b.After = slices.DeleteFunc(slices.Clone(b.After), func(before commands.Predecessor) bool { return before.Step != 0 && !before.Done })
 	}
 	if b.handedOut || s.missing(b) == nil {
 		return
@@ -120,9 +128,17 @@ func (s *sequencer) missing(b *barrier) (first *sequencer) {
 // passed reports whether a predecessor in this group has been handed out.
 func (s *sequencer) passed(b *barrier, before commands.Predecessor) bool {
 	if before.Step != 0 {
+		covered := s.covered.Load() >= b.number
 		s.mu.Lock()
-		defer s.mu.Unlock()
-		return max(s.steps[b.Sender], s.older[b.Sender]) >= before.Step
+		last := s.last(b.Sender)
+		s.mu.Unlock()
+		if last.queued >= before.Step || !before.Done {
+			return last.handedOut >= before.Step
+		}
+		if !covered {
+			s.readIndex()
+		}
+		return covered // it was before this node started, in a gap, or long ago
 	}
 	queued := s.received.Load() >= before.Index || s.covered.Load() >= b.number
 	if oldest, ok := s.part.queue.oldest(); ok {
@@ -164,13 +180,24 @@ func (s *sequencer) endStep() {
 func (s *sequencer) skips() bool { return s.step != nil && s.step.handedOut }
 
 // record notes that a step has been handed out.
-func (s *sequencer) record(b *barrier) {
+func (s *sequencer) record(b *barrier) { s.note(b.Sender, lastSteps{handedOut: b.Step}) }
+
+func (s *sequencer) note(sender string, now lastSteps) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	last := s.last(sender)
 	if s.steps == nil || len(s.steps) >= maxSenders {
-		s.steps, s.older = map[string]uint64{}, s.steps
+		s.steps, s.older = map[string]lastSteps{}, s.steps
 	}
-	s.steps[b.Sender] = max(s.steps[b.Sender], b.Step)
+	s.steps[sender] = lastSteps{max(last.queued, now.queued), max(last.handedOut, now.handedOut)}
+}
+
+// last requires mu.
+func (s *sequencer) last(sender string) lastSteps {
+	if last, ok := s.steps[sender]; ok {
+		return last
+	}
+	return s.older[sender]
 }
 
 // broadcast wakes any number of goroutines. While none waits, signal costs one atomic load.

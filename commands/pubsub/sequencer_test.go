@@ -173,12 +173,33 @@ func TestTransactionOrderWhicheverPartCommitsFirst(t *testing.T) {
 			p.Begin("aborted").Tag(0, []string{"PUBLISH", "c", "never"})
 			apply := p.transaction("t", 0, 1, 0)
 			apply(first)
-			p.publish(1-first, "after") // the client is answered before all parts are applied
 			synctest.Wait()
 			apply(1 - first)
+			p.publish(1-first, "after")
 			r.expectPayloads(c, "before t0 t1 t2 after")
 		})
 	}
+}
+
+func TestStepThatTheNodeHasMissedHoldsNothingBack(t *testing.T) {
+	withMoveRig(t, 2, func(r *moveRig) {
+		c, p := r.dial("PSUBSCRIBE *"), &publisher{rig: r}
+		p.transaction("t", 0) // as if it were in a snapshot
+		p.publish(1, "after")
+		r.expectPayloads(c, "after")
+	})
+}
+
+func TestStepInALaggingGroupHoldsTheNextCallBack(t *testing.T) {
+	withMoveRig(t, 2, func(r *moveRig) {
+		c, p := r.dial("PSUBSCRIBE *"), &publisher{rig: r}
+		r.link.Hold(0)
+		p.transaction("t", 0)(0)
+		p.publish(1, "after")
+		r.expectPayloads(c, "")
+		r.link.Resume(0)
+		r.expectPayloads(c, "t0 after")
+	})
 }
 
 func TestTransactionsAppliedInOppositeOrders(t *testing.T) {

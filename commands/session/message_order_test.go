@@ -50,10 +50,10 @@ func TestOnlyPublishersThatChangeGroupsAreTagged(t *testing.T) {
 		{pipeline: "SET $1 x"},
 		{pipeline: "MULTI\nSET $1 x\nEXEC"},
 		{pipeline: "PUBLISH $0 x"},
-		{pipeline: "SET $1 x\nPUBLISH $1 x\nPUBLISH $1 x", want: "[{0 2 0}]"},
+		{pipeline: "SET $1 x\nPUBLISH $1 x\nPUBLISH $1 x", want: "[{0 2 0 false}]"},
 		{pipeline: "PUBLISH $1 x"},
-		{pipeline: "MULTI\nSET $0 x\nPUBLISH $0 x\nEXEC", want: "[{1 4 0}]"},
-		{pipeline: "SET $1 x", events: true, want: "[{0 3 0}]"},
+		{pipeline: "MULTI\nSET $0 x\nPUBLISH $0 x\nEXEC", want: "[{1 4 0 false}]"},
+		{pipeline: "SET $1 x", events: true, want: "[{0 3 0 false}]"},
 	} {
 		events.enabled, tags = c.events, ""
 		replies := r.serve(strings.NewReplacer("$0", keys[0], "$1", keys[1]).Replace(c.pipeline))

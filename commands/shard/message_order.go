@@ -3,14 +3,9 @@ package shard
 import (
 	"slices"
 	"sync"
-	"time"
 
 	"coordd/commands"
 )
-
-// stepLifetime is how long later calls name a step. A node that has started since, or has
-// forgotten the step, would wait for it in vain.
-const stepLifetime = 10 * time.Second
 
 // MessageOrder tags those calls of one connection that may cause messages, so that subscribers
 // receive them in order although each group delivers its own. A call names the connection's last
@@ -33,10 +28,9 @@ type calls struct {
 
 type lastCall struct {
 	commands.Predecessor
-	recorded uint64    // the clock after it; 0 if there is no call
-	follows  uint64    // the clock when it was tagged: it is delivered after all calls up to that
-	tagged   uint64    // the same for the call in flight
-	expires  time.Time // of a step
+	recorded uint64 // the clock after it; 0 if there is no call
+	follows  uint64 // the clock when it was tagged: it is delivered after all calls up to that
+	tagged   uint64 // the same for the call in flight
 }
 
 // Tag returns args, wrapped if necessary, for a group. It covers the later calls of the same batch.
@@ -53,11 +47,11 @@ func (o *MessageOrder) Tag(group int, args []string) []string {
 func (o *MessageOrder) Applied(group int, index uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.record(commands.Predecessor{Group: group, Index: index}, time.Time{})
+	o.record(commands.Predecessor{Group: group, Index: index})
 }
 
 // next returns the tag for a call in a group. The log alone does not order a step within its
-// group: it may be applied after the connection's next call, or be delivered ahead of its position.
+// group: it may be delivered ahead of its position.
 func (c *calls) next(group int, step bool) (tag commands.Ordered) {
 	for len(c.last) <= group {
 		c.last = append(c.last, lastCall{})
@@ -66,7 +60,7 @@ func (c *calls) next(group int, step bool) (tag commands.Ordered) {
 	own.tagged = c.clock
 	for g := range c.last {
 		switch l := &c.last[g]; {
-		case l.recorded <= own.follows, l.Step != 0 && time.Now().After(l.expires):
+		case l.recorded <= own.follows:
 		case l.Step != 0:
 			tag.Sender, tag.After = c.sender, append(tag.After, l.Predecessor)
 		case g != group || step:
@@ -76,10 +70,10 @@ func (c *calls) next(group int, step bool) (tag commands.Ordered) {
 	return tag
 }
 
-func (c *calls) record(p commands.Predecessor, expires time.Time) {
+func (c *calls) record(p commands.Predecessor) {
 	c.clock++
 	l := &c.last[p.Group]
-	*l = lastCall{Predecessor: p, recorded: c.clock, follows: l.tagged, expires: expires}
+	*l = lastCall{Predecessor: p, recorded: c.clock, follows: l.tagged}
 }
 
 // MessageSteps tags the calls of one cross-group transaction, whose groups apply them in any order.
@@ -104,12 +98,15 @@ func (s *MessageSteps) Tag(group int, args []string) []string {
 	s.clock = s.order.clock // an attempt with an unknown outcome must not share numbers with the next
 	s.order.clock++
 	tag.Sender, tag.Step = s.sender, s.order.clock
-	s.record(commands.Predecessor{Group: group, Step: tag.Step}, time.Now().Add(stepLifetime))
+	s.record(commands.Predecessor{Group: group, Step: tag.Step})
 	return tag.Wrap(args)
 }
 
-// Commit orders the connection's later calls after the transaction, which is certain to run.
+// Commit orders the connection's later calls after the transaction, which must be applied by then.
 func (s *MessageSteps) Commit() {
+	for i := range s.last {
+		s.last[i].Done = s.last[i].Step != 0
+	}
 	s.order.mu.Lock()
 	defer s.order.mu.Unlock()
 	s.order.sender, s.order.last = s.sender, s.last
