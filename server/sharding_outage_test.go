@@ -58,12 +58,13 @@ func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 	c.place(2, host)
 	c.reshard(2)
 	key := keyIn(2, 2, "k")
+	across := "MSET " + keyIn(1, 2, "k") + " v " + key + " v"
 	lease, err := runLine(c.login(host, "app"), "LEASE GRANT 600000").Text()
 	must(t, err)
 	check := func(node int) {
 		t.Helper()
 		app := c.login(node, "app")
-		for _, line := range []string{"LEASE RENEW " + lease, "LEASE DO " + lease + " SET " + key + " v", "GET " + key, "LOCK job me 600000", "DBSIZE"} {
+		for _, line := range []string{"LEASE RENEW " + lease, "LEASE DO " + lease + " SET " + key + " v", "GET " + key, "LOCK job me 600000", "DBSIZE", across} {
 			if err := runLine(app, line).Err(); err != nil {
 				t.Fatalf("node %d: %s: %v", node, line, err)
 			}

@@ -34,7 +34,16 @@ func (r *run) needsOrder() bool {
 		busy += min(len(r.shares[i].calls), 1)
 	}
 	order := r.exec.cfg.PipelineOrder
-	return busy > 1 && order != nil && order() && r.exec.isKnownToCross()
+	return busy > 1 && order != nil && order() && (r.exec.isKnownToCross() || r.hasWrites() && r.exec.mayCross())
+}
+
+func (r *run) hasWrites() bool {
+	for i := r.round; i < len(r.shares); i++ {
+		if slices.ContainsFunc(r.shares[i].calls, call.writes) {
+			return true
+		}
+	}
+	return false
 }
 
 // horizon returns the number of the last command that a share may run now.

@@ -26,6 +26,9 @@ const (
 	withinName = "coordd.txn-within" // bytes command...
 )
 
+// ReadyName is a read without arguments that fails unless its group can apply the steps.
+const ReadyName = "coordd.txn-ready"
+
 var notYet = resp.Simple("WAIT")
 
 // entry is how a claim enters the queues.
@@ -74,6 +77,7 @@ func Commands(table func() *commands.Table) commands.Group {
 		row(renewName, 2, step, "Keeps a transaction from being recovered.", machine.renew),
 		row(resolveName, 3, step, "Returns the outcome of a transaction, or rules one out.", machine.resolve),
 		row(expireName, 3, step, "Drops an abandoned transaction.", machine.expire),
+		row(ReadyName, 1, commands.Read|commands.SinceV3, "Does nothing.", func(machine, []string) resp.Reply { return resp.OK }),
 		row(partName, -2, commands.Write, "Runs a group's part of one command.", machine.part),
 		row(withinName, -3, commands.Read, "Runs a read with a smaller memory budget.", machine.within),
 		row(exportName, 2, commands.Read, "Returns copies of keys.", machine.export),

@@ -29,7 +29,6 @@ import (
 	"coordd/server/internal/shared"
 	"coordd/server/internal/status"
 	"coordd/server/internal/topology"
-	"coordd/store"
 )
 
 // buildTable joins the commands of all packages.
@@ -148,16 +147,17 @@ func (n *Node) transactionConfig() crossgroup.Config {
 }
 
 func (n *Node) sessionConfig() session.Config {
+	version3 := &shards.Version3{Raft: n.raft}
 	cfg := session.Config{
 		Table: n.table, Clients: n.clients, Pauses: n.pauses, Observer: n.observed, MaxCommand: maxCommand, Scope: n.topology.ScopeFor,
 
 		Cluster: n.raft.Cluster, HasLeader: shards.ByIndex(n.raft.HasLeader), RequestTimeout: n.settings.RequestTimeout,
 		Looping: raftfsm.Looping, Readers: raftfsm.Readers, Renewal: raftfsm.Renewal, Unavailable: raftfsm.ErrUnavailable,
 		FeatureVersion: n.raft.FeatureVersion, RequireFeatureVersion: n.raft.RequireVersion,
-		Batches: func() bool { return n.raft.RegistryFeatureVersion() >= store.FeatureV3 },
+		Batches: version3.Known,
 		Ready:   func() bool { return true },
 
-		Transactions: n.transactions, PipelineOrder: n.pipelineOrder.Load, ConfirmBatches: n.raft.AwaitRegistry,
+		Transactions: n.transactions, PipelineOrder: n.pipelineOrder.Load, ConfirmBatches: version3.Confirm,
 
 		Subscriptions: n.hub, LocalPubSub: n.hub.LocalReply, Ahead: n.hub.Ahead, Delivered: n.hub.Delivered,
 		Tracker: n.tracker, Invalidations: n.tracker, Blocker: n.blocker, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,

@@ -3,7 +3,6 @@ package shards
 import (
 	"context"
 	"iter"
-	"sync/atomic"
 	"time"
 
 	"coordd/commands"
@@ -63,8 +62,6 @@ type Raft struct {
 	*raftfsm.Node
 	*Cluster
 	RequestTimeout time.Duration
-
-	registryRead atomic.Bool // see AwaitRegistry
 }
 
 // ClusterID is raftfsm.Node.Cluster.
@@ -155,20 +152,6 @@ func (r *Raft) RequireVersion(v int) error {
 	ctx, cancel := r.RequestContext()
 	defer cancel()
 	return r.RequireFeatureVersion(ctx, v)
-}
-
-// AwaitRegistry waits until this node's registry has caught up once since the node started.
-func (r *Raft) AwaitRegistry() error {
-	if r.registryRead.Load() {
-		return nil
-	}
-	ctx, cancel := r.RequestContext()
-	defer cancel()
-	err := r.ReadIndex(ctx, Registry)
-	if err == nil {
-		r.registryRead.Store(true)
-	}
-	return err
 }
 
 // IsDown reports whether a node has been silent for long. Some queries skip such nodes.
