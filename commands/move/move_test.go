@@ -54,7 +54,11 @@ func TestRefusals(t *testing.T) {
 	}
 	w.a.expect("GET {s}", "$1 1")
 	w.a.expect("SORT {s}l GET {s}*", "*0")
-	w.a.expect("EVAL redis.call('SET','{m}',2) 1 {s}", "-WRONGGROUP other groups are needed")
+	reply := w.a.call(0, "EVAL", "redis.call('SET','{s}',2) redis.call('SET','{m}',2)", "1", "{s}")
+	if _, spans := commands.SpansFailure(reply); !spans {
+		t.Errorf("a script on a moved key got %s", show(reply))
+	}
+	w.a.expect("GET {s}", "$1 1")
 	w.a.expect("DEL {m} {s}", "*2 $6 0-7999 :1")
 	for _, text := range []string{commands.WrongGroup().Str, strings.Replace(commands.WrongGroup().Str, " ", "\n", 1)} {
 		if commands.IsWrongGroup(w.a.call(0, "EVAL", "return {err=ARGV[1]}", "0", text)) {

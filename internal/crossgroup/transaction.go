@@ -299,8 +299,14 @@ func (t *transaction) runHeld(ctx context.Context, p *plan, decide func(*attempt
 
 func (t *transaction) runEvaluated(ctx context.Context, p *plan) (resp.Reply, error) {
 	e := t.evaluation
-	if t.rounds > MaxRounds {
+	switch {
+	case t.rounds > MaxRounds && t.reads > 0: // without holds, others may have changed which keys it reaches
+		t.rounds, t.reads = 0, 0
+		return t.evaluateNext(ctx)
+	case t.rounds > MaxRounds:
 		return resp.Error(textTooManyRounds), nil
+	case t.reads == 0:
+		t.rounds = 0
 	}
 	e.restart()
 	probes := e.order(p, t.limit)

@@ -181,6 +181,19 @@ func TestLimits(t *testing.T) {
 			r.Error("memory for copies is still reserved")
 		}
 	})
+	inRig(t, "do not count the rounds that other clients cause", func(r *rig) {
+		for i := range 100 {
+			r.plain(fmt.Sprintf("SET @c%d found", i))
+		}
+		r.plain("SET @anext @c0")
+		n, moves := r.newNode(), 0
+		n.beforeView = func(int) {
+			synctest.Wait() // for the view of @anext
+			moves++
+			r.plain(fmt.Sprintf("SET @anext @c%d", moves))
+		}
+		n.check(`EVAL_RO "return redis.call('get',redis.call('get',KEYS[1]))" 2 @anext @c`, "found")
+	})
 	inRig(t, "large values stay in their groups", func(r *rig) {
 		r.expect("LOCK @clock me 5000", "1")
 		for _, fill := range []string{"RPUSH @al", "SADD @as", "HSET @bh"} {
