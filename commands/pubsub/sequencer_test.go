@@ -190,6 +190,18 @@ func TestStepThatTheNodeHasMissedHoldsNothingBack(t *testing.T) {
 	})
 }
 
+func TestReplayedStepDoesNotWaitForItsTransaction(t *testing.T) {
+	withMoveRig(t, 2, func(r *moveRig) {
+		r.dial("SUBSCRIBE " + r.channelIn(0))
+		(&publisher{rig: r}).transaction("t", 0, 1)(1) // as if the first part were in a snapshot
+		began := time.Now()
+		r.dial("SUBSCRIBE " + r.channelIn(1))
+		if waited := time.Since(began); waited >= queueAge {
+			r.t.Errorf("SUBSCRIBE took %v", waited)
+		}
+	})
+}
+
 func TestStepInALaggingGroupHoldsTheNextCallBack(t *testing.T) {
 	withMoveRig(t, 2, func(r *moveRig) {
 		c, p := r.dial("PSUBSCRIBE *"), &publisher{rig: r}
