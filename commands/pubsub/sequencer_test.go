@@ -191,9 +191,12 @@ func TestStepThatTheNodeHasMissedHoldsNothingBack(t *testing.T) {
 }
 
 func TestReplayedStepDoesNotWaitForItsTransaction(t *testing.T) {
-	withMoveRig(t, 2, func(r *moveRig) {
-		r.dial("SUBSCRIBE " + r.channelIn(0))
+	withUnstartedRig(t, 2, func(r *moveRig) {
+		r.link.Hold(1)
 		(&publisher{rig: r}).transaction("t", 0, 1)(1) // as if the first part were in a snapshot
+		r.start()
+		r.dial("SUBSCRIBE " + r.channelIn(0))
+		r.link.Resume(1)
 		began := time.Now()
 		r.dial("SUBSCRIBE " + r.channelIn(1))
 		if waited := time.Since(began); waited >= queueAge {
