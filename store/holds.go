@@ -1,10 +1,10 @@
 package store
 
-import ()
-
-// A transaction across groups holds its keys from its first step in a group to its last. Nothing
-// changes a held key: callers refuse commands on it (Use), and the store neither expires nor evicts
-// it, nor ends its attachments. A hold covers the keys of that name in all databases.
+// A transaction across groups holds its keys from its first step in a group to its last. A hold
+// covers the keys of that name in all databases. Nothing changes a held key:
+//
+//   - callers refuse commands on it (Use);
+//   - the store neither expires nor evicts it, nor ends its attachments.
 //
 // Holds has a string for each held key, with what Defer has added.
 
