@@ -11,7 +11,8 @@ import (
 )
 
 func TestReshard(t *testing.T) {
-	nodes := servertest.StartCluster(t, 2, servertest.WithSetting("request-timeout", "20s")).Nodes
+	crossSlotFails := servertest.WithSetting("max-feature-version", "2")
+	nodes := servertest.StartCluster(t, 2, servertest.WithSetting("request-timeout", "20s"), crossSlotFails).Nodes
 	for _, n := range nodes {
 		conn, err := (&remote.Options{Addr: n.Addr()}).Dial(t.Context())
 		if err != nil {
