@@ -26,7 +26,7 @@ const (
 	withinName = "coordd.txn-within" // bytes command...
 )
 
-// ReadyName is a read without arguments that fails unless its group can apply the steps.
+// ReadyName is a read without arguments that replies 1 if its group can apply the steps.
 const ReadyName = "coordd.txn-ready"
 
 var notYet = resp.Simple("WAIT")
@@ -77,7 +77,7 @@ func Commands(table func() *commands.Table) commands.Group {
 		row(renewName, 2, step, "Keeps a transaction from being recovered.", machine.renew),
 		row(resolveName, 3, step, "Returns the outcome of a transaction, or rules one out.", machine.resolve),
 		row(expireName, 3, step, "Drops an abandoned transaction.", machine.expire),
-		row(ReadyName, 1, commands.Read|commands.SinceV3, "Does nothing.", func(machine, []string) resp.Reply { return resp.OK }),
+		row(ReadyName, 1, commands.Read, "Tells whether the group can apply these steps.", machine.canApply),
 		row(partName, -2, commands.Write, "Runs a group's part of one command.", machine.part),
 		row(withinName, -3, commands.Read, "Runs a read with a smaller memory budget.", machine.within),
 		row(exportName, 2, commands.Read, "Returns copies of keys.", machine.export),
@@ -91,6 +91,10 @@ type machine struct {
 	table *commands.Table
 	tx    *store.Tx
 	records
+}
+
+func (m machine) canApply([]string) resp.Reply {
+	return resp.Bool(m.tx.FeatureVersion() >= commands.CrossGroupFeatureVersion)
 }
 
 func (m machine) hold(args []string) resp.Reply {

@@ -35,7 +35,7 @@ func (v *Version3) Confirm() (err error) {
 	for id := First; id <= groups; id++ {
 		go func() {
 			replies, err := v.Raft.Shard(id).View(ctx, [][]byte{commands.EncodeCommand(nil, 0, []string{crossgroup.ReadyName})})
-			if err == nil && !replies[0].IsError() {
+			if err == nil && replies[0].Int == 1 { // an older binary replies with an error
 				v.seen.Store(true)
 			}
 			answers <- err
