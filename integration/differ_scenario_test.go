@@ -28,10 +28,14 @@ func runScenario(t *testing.T, clock *loadClock, s differ.Scenario, redis string
 		}
 		return sum
 	}
+	run := s.Run
+	if groups > 1 {
+		run = s.RunSharded
+	}
 	for range 3 {
 		before := term()
 		clock.stall.Store(0)
-		if err = s.Run(redis, node.Addr, groups > 1, 10*time.Second); err == nil || term() == before && clock.longestStall() < scenarioStall {
+		if err = run(redis, node.Addr, 10*time.Second); err == nil || term() == before && clock.longestStall() < scenarioStall {
 			break
 		}
 		t.Logf("repeating a scenario after a stall of %v, with terms that sum to %d, then %d:\n%v", clock.longestStall(), before, term(), err)

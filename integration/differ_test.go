@@ -97,11 +97,12 @@ func dialPair(t *testing.T, groups int) *differ.Pair {
 	t.Helper()
 	coordd := startGroups(t, 1, groups).Nodes[0]
 	redis, _ := cluster.SpawnRedis(t, "--client-output-buffer-limit", "normal 1gb 0 0") // a runaway reply must not take the machine with it
-	pair, err := differ.Dial(redis, coordd.Addr, groups > 1)
+	pair, err := differ.Dial(redis, coordd.Addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(pair.Close)
+	pair.Sharded = groups > 1
 	return pair
 }
 

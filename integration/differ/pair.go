@@ -10,12 +10,14 @@ import (
 // Pair is a real redis-server and coordd, side by side. It is not safe for
 // concurrent use.
 type Pair struct {
+	// Sharded says that coordd has several groups.
+	Sharded bool
+
 	redis, coordd *server
-	sharded       bool
 }
 
-// Dial connects to both. sharded says that coordd has several groups.
-func Dial(redisAddr, coorddAddr string, sharded bool) (*Pair, error) {
+// Dial connects to both.
+func Dial(redisAddr, coorddAddr string) (*Pair, error) {
 	redis, err := dial(redisAddr)
 	if err != nil {
 		return nil, err
@@ -25,7 +27,7 @@ func Dial(redisAddr, coorddAddr string, sharded bool) (*Pair, error) {
 		redis.nc.Close()
 		return nil, err
 	}
-	return &Pair{redis, coordd, sharded}, nil
+	return &Pair{redis: redis, coordd: coordd}, nil
 }
 
 // Close ends both connections.
@@ -67,7 +69,7 @@ func (p *Pair) Run(seqs []Sequence) ([]*Mismatch, error) {
 		calls := seqs[i].calls()
 		at += len(seqs[i].prologue())
 		end := at + len(calls)
-		if m := compare(&seqs[i], p.sharded, calls, redis[at:end], coordd[at:end]); m != nil {
+		if m := compare(&seqs[i], p.Sharded, calls, redis[at:end], coordd[at:end]); m != nil {
 			found = append(found, m)
 		}
 		at = end
@@ -104,7 +106,7 @@ func (p *Pair) runSteps(seq *Sequence) (*Mismatch, error) {
 		}
 		redis, coordd = append(redis, a...), append(coordd, b...)
 	}
-	return compare(seq, p.sharded, calls, redis, coordd), nil
+	return compare(seq, p.Sharded, calls, redis, coordd), nil
 }
 
 // alone runs the step that a call begins.

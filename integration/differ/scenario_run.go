@@ -9,9 +9,17 @@ import (
 
 // Run plays the scenario on both servers, which it flushes first, and returns the first
 // difference with the actions that led to it. After each action Redis settles, and coordd
-// has until the timeout to reach the same state on every connection. sharded says that coordd has
-// several groups.
-func (s Scenario) Run(redisAddr, coorddAddr string, sharded bool, timeout time.Duration) (err error) {
+// has until the timeout to reach the same state on every connection.
+func (s Scenario) Run(redisAddr, coorddAddr string, timeout time.Duration) error {
+	return s.run(redisAddr, coorddAddr, false, timeout)
+}
+
+// RunSharded is Run for a coordd with several groups.
+func (s Scenario) RunSharded(redisAddr, coorddAddr string, timeout time.Duration) error {
+	return s.run(redisAddr, coorddAddr, true, timeout)
+}
+
+func (s Scenario) run(redisAddr, coorddAddr string, sharded bool, timeout time.Duration) (err error) {
 	redis, coordd := &target{addr: redisAddr, timeout: timeout, byKey: sharded}, &target{addr: coorddAddr, timeout: timeout, byKey: sharded}
 	defer func() {
 		redis.close()
