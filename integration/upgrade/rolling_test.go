@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -57,6 +58,23 @@ func (c loadedCluster) switchTo(t *testing.T, binary string, nodes ...int) {
 	}
 }
 
+// lead makes a node the leader. That pauses the other follower, which is a fault until it has caught
+// up: on a fast machine it misses enough entries to need a snapshot.
+func (c loadedCluster) lead(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	leader := c.Leader(t)
+	if leader == n {
+		c.serve(t)
+		return
+	}
+	paused := slices.IndexFunc(c.Nodes, func(other *cluster.Node) bool { return other != n && other != leader })
+	c.load.Board.Begin(paused, false)
+	c.MakeLeader(t, n)
+	c.Nodes[paused].Do(t, "DBSIZE")
+	c.load.Board.End(paused, false)
+	c.serve(t)
+}
+
 func (b binaries) testRollingUnderLoad(t *testing.T) {
 	c := startLoaded(t, b.old)
 	first, last := c.Nodes[0], c.Nodes[2]
@@ -67,8 +85,7 @@ func (b binaries) testRollingUnderLoad(t *testing.T) {
 	for i := range 2 {
 		c.switchTo(t, b.new, i)
 		for _, leader := range []*cluster.Node{first, last} {
-			c.MakeLeader(t, leader)
-			c.serve(t)
+			c.lead(t, leader)
 		}
 	}
 	c.switchTo(t, b.new, 2)
