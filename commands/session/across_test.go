@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,12 +17,16 @@ import (
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/crossgroup"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // crossingRig is a session that may use transactions across groups. Its node hosts the even groups.
 type crossingRig struct {
 	*movingRig
 	names *strings.Replacer // of A, B and C by keys in the first three groups
+
+	replaying *commands.Engine // see replayingGroup
+	replayed  atomic.Bool
 
 	mu     sync.Mutex // guards all below
 	before func(group int, proposal string)
@@ -47,7 +52,29 @@ func newCrossingRig(t *testing.T, groups int) *crossingRig {
 }
 
 func (r *crossingRig) Group(index int) shard.Group {
-	return observedGroup{r.Node.Group(index), r, index}
+	g := observedGroup{r.Node.Group(index), r, index}
+	if r.replaying != nil {
+		return replayingGroup{g, r}
+	}
+	return g
+}
+
+// replayingGroup has a replica that is at feature version 1 until a read index is confirmed.
+type replayingGroup struct {
+	shard.Group
+	rig *crossingRig
+}
+
+func (g replayingGroup) Engine() *commands.Engine {
+	if !g.rig.replayed.Load() {
+		return g.rig.replaying
+	}
+	return g.Group.Engine()
+}
+
+func (g replayingGroup) ReadIndex(ctx context.Context) (int64, error) {
+	g.rig.replayed.Store(true)
+	return g.Group.ReadIndex(ctx)
 }
 
 func (r *crossingRig) check(t *testing.T, pipeline, want string) {
@@ -166,6 +193,25 @@ func TestPipelineOrderOfReads(t *testing.T) {
 	})
 }
 
+// holdAFor increments A and B in a transaction that holds A for a time.
+func (r *crossingRig) holdAFor(held time.Duration) <-chan struct{} {
+	done := make(chan struct{})
+	r.before = func(_ int, proposal string) {
+		if strings.Contains(proposal, "txn-finish") && strings.Contains(proposal, "INCRBY") {
+			time.Sleep(held)
+		}
+	}
+	work := commands.Transaction{Calls: []commands.Call{
+		{Args: []string{"INCRBY", keyIn(r.rig, 0, 0), "1"}}, {Args: []string{"INCRBY", keyIn(r.rig, 1, 0), "1"}},
+	}}
+	go func() {
+		defer close(done)
+		_, _ = r.cfg.Transactions.Run(context.Background(), crossgroup.Request{Call: commands.Call{Args: work.Encode(false)}})
+	}()
+	synctest.Wait()
+	return done
+}
+
 func TestCommandsWaitForHeldKeys(t *testing.T) {
 	for pipeline, want := range map[string]string{
 		"GET A":                                  "$1|1|",
@@ -177,20 +223,8 @@ func TestCommandsWaitForHeldKeys(t *testing.T) {
 	} {
 		for _, held := range []time.Duration{time.Second, time.Minute} {
 			synctest.Test(t, func(t *testing.T) {
-				r, done := newCrossingRig(t, 3), make(chan struct{})
-				r.before = func(_ int, proposal string) {
-					if strings.Contains(proposal, "txn-finish") && strings.Contains(proposal, "INCRBY") {
-						time.Sleep(held)
-					}
-				}
-				work := commands.Transaction{Calls: []commands.Call{
-					{Args: []string{"INCRBY", keyIn(r.rig, 0, 0), "1"}}, {Args: []string{"INCRBY", keyIn(r.rig, 1, 0), "1"}},
-				}}
-				go func() {
-					defer close(done)
-					_, _ = r.cfg.Transactions.Run(context.Background(), crossgroup.Request{Call: commands.Call{Args: work.Encode(false)}})
-				}()
-				synctest.Wait()
+				r := newCrossingRig(t, 3)
+				done := r.holdAFor(held)
 				began := time.Now()
 				switch got := r.serve(r.names.Replace(pipeline)); {
 				case held == time.Second && (got != want || time.Since(began) != held):
@@ -201,6 +235,19 @@ func TestCommandsWaitForHeldKeys(t *testing.T) {
 				<-done
 			})
 		}
+	}
+}
+
+func TestRestartedNodeHidesRefusals(t *testing.T) {
+	for pipeline, want := range map[string]string{"INCR A": ":2|", "MULTI\nINCR A\nEXEC": "+OK|+QUEUED|*1|:2|"} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newCrossingRig(t, 3)
+			r.replaying = r.logs[0].engine
+			r.replaying.SetFeatureVersion(store.FeatureV1)
+			done := r.holdAFor(time.Second)
+			r.check(t, pipeline, want)
+			<-done
+		})
 	}
 }
 

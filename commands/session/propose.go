@@ -42,6 +42,12 @@ func (x *executor) propose(g shard.Group, sh *share) {
 	if sh.err = x.provideScripts(g, sh, calls); sh.err != nil {
 		return
 	}
+	if x.mayImitateRefusal(sh.group, calls) { // or else the replica is only replaying its log
+		if _, err := g.ReadIndex(ctx); err != nil {
+			sh.err = x.cfg.Unavailable
+			return
+		}
+	}
 	if size := int64(min(sizeOf(calls), bulkInFlight)); size >= bulkBytes {
 		bulk := x.backend.bulk[sh.group]
 		if bulk.Acquire(ctx, size) != nil {
@@ -150,6 +156,11 @@ func (sh *share) class() commands.BatchClass {
 	return commands.FastBatch
 }
 
+// mayImitateRefusal reports whether a reply that looks like a refusal would be a script's own.
+func (x *executor) mayImitateRefusal(group int, calls []call) bool {
+	return x.router.IsV1(group) && slices.ContainsFunc(calls, x.runsOthers)
+}
+
 // prepare returns calls as the log takes them, or sets sh.err.
 func (x *executor) prepare(ctx context.Context, g shard.Group, sh *share, calls []call) [][]byte {
 	x.reads.Announce()
@@ -159,7 +170,7 @@ func (x *executor) prepare(ctx context.Context, g shard.Group, sh *share, calls 
 	if sh.err = x.confirmRules(ctx, sh.judge, sh.group, calls); sh.err != nil {
 		return nil
 	}
-	sh.v1, sh.batch, sh.sent = x.router.IsV1(sh.group), x.backend.batches(), len(calls)
+	sh.v1, sh.batch, sh.sent = x.mayImitateRefusal(sh.group, calls), x.backend.batches(), len(calls)
 	wrapped := x.withMetadata(g, sh.group, calls)
 	if !sh.batch {
 		return x.encodeWithOrigin(g, wrapped)
