@@ -40,14 +40,19 @@ func (t *Table) fences() Group {
 const CheckFenceName = "coordd.check-fence"
 
 func checkFence(tx *store.Tx, args []string) resp.Reply {
-	n, ok := handler.ParseInt(args[2])
-	if !ok || n <= 0 {
+	token, ok := parseFenceToken(args[2])
+	if !ok {
 		return errFenceToken
 	}
-	if refusal := fence.Check(tx, args[1], uint64(n)); refusal.IsError() {
+	if refusal := fence.Check(tx, args[1], token); refusal.IsError() {
 		return refusal
 	}
 	return resp.OK
+}
+
+func parseFenceToken(text string) (token uint64, ok bool) {
+	n, ok := handler.ParseInt(text)
+	return uint64(n), ok && n > 0
 }
 
 // Fenced is the command in the arguments of FENCE, or nil where spec, which has
@@ -107,16 +112,15 @@ func (t *Table) fenced(args []string, featureVersion int) (*Spec, resp.Reply) {
 // fence answers what its command answers. If that fails, the record is
 // updated all the same.
 func (t *Table) fence(tx *store.Tx, args []string) resp.Reply {
-	name := args[1]
-	n, ok := handler.ParseInt(args[2])
-	if !ok || n <= 0 {
+	token, ok := parseFenceToken(args[2])
+	if !ok {
 		return errFenceToken
 	}
 	spec, refusal := t.fenced(args[fencedAt:], tx.FeatureVersion())
 	if spec == nil {
 		return refusal
 	}
-	if refusal := fence.Check(tx, name, uint64(n)); refusal.IsError() {
+	if refusal := fence.Check(tx, args[1], token); refusal.IsError() {
 		return refusal
 	}
 	return spec.Data(tx, args[fencedAt:])
