@@ -160,7 +160,7 @@ func (w *retry) await(x *executor, group int, refusal resp.Reply) error {
 	}
 	ctx, cancel := x.router.Until(&w.MoveWait)
 	defer cancel()
-	place, err := x.cfg.Transactions.Await(ctx, 1<<group, w.held...)
+	place, err := x.cfg.Transactions.Await(ctx, w.Deadline.Add(-x.router.Timeout), 1<<group, w.held...)
 	if err == nil {
 		w.place.Store(&place)
 	}

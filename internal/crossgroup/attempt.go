@@ -27,7 +27,8 @@ var (
 // attempt is one ID's way through the steps.
 type attempt struct {
 	*Coordinator
-	terms terms // without keys
+	terms terms     // without keys
+	since time.Time // when its request began
 	turn  wait.Signal
 
 	mu      sync.Mutex        // guards all below
@@ -35,8 +36,9 @@ type attempt struct {
 	renewal *time.Timer
 }
 
-func (c *Coordinator) begin(decider int) *attempt {
-	a := &attempt{Coordinator: c, terms: terms{ID: c.newID(), Decider: decider, Epoch: c.epochs[decider].Load()}, turn: wait.NewSignal()}
+func (c *Coordinator) begin(decider int, since time.Time) *attempt {
+	a := &attempt{Coordinator: c, since: since, turn: wait.NewSignal()}
+	a.terms = terms{ID: c.newID(), Decider: decider, Epoch: c.epochs[decider].Load()}
 	c.mu.Lock()
 	c.turns[a.terms.ID] = a.turn
 	c.mu.Unlock()
@@ -91,9 +93,12 @@ func (a *attempt) end() (dropped bool) {
 // leave open whether the step was applied.
 func (a *attempt) enter(ctx context.Context, s *share, how entry, step func(claim string) (resp.Reply, error)) (resp.Reply, error) {
 	s.ID, s.Decider, s.Epoch, s.Entry = a.terms.ID, a.terms.Decider, a.terms.Epoch, how
+	s.Age = time.Since(a.since).Milliseconds()
 	a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
-	for text := encode(&s.claim); ; {
+	for text, queued := encode(&s.claim), false; ; queued = true {
 		switch reply, err := step(text); {
+		case queued && ctx.Err() != nil && err == a.cfg.Unavailable:
+			return reply, ErrHeld
 		case err != nil:
 			return reply, err
 		case reply.IsError(): // or the group is about to get feature version 3
@@ -225,13 +230,13 @@ func complete(ctx context.Context, send sender, id string, o *outcome, parts rep
 type Place struct{ a *attempt }
 
 // Await returns when the transactions that hold any of names (commands.HoldName) in the groups, or
-// wait to, have finished. After an error there is nothing to leave.
-func (c *Coordinator) Await(ctx context.Context, groups commands.GroupSet, names ...string) (Place, error) {
+// have waited for them since an earlier time, have finished. After an error there is nothing to leave.
+func (c *Coordinator) Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (Place, error) {
 	var shares []*share
 	for group := range members(groups) {
 		shares = append(shares, &share{group: group, claim: claim{terms: terms{Awaits: names}}})
 	}
-	a := c.begin(0)
+	a := c.begin(0, since)
 	if _, _, err := a.hold(ctx, shares, inTurn); err != nil {
 		a.end()
 		return Place{}, err

@@ -11,9 +11,9 @@
 //	record  with ONCE                    keeps the reply
 //	drop    later                        deletes what is left; before decide, it aborts
 //
-// The ascending order rules out deadlock, and the FIFO queues starvation. Without probes the decider
-// holds and decides in one step, so two groups take three log entries. With more holds, all are first
-// tried at once.
+// The ascending order rules out deadlock, and queues that serve the oldest request first rule out
+// starvation. Without probes the decider holds and decides in one step, so two groups take three log
+// entries. With more holds, all are first tried at once.
 //
 // The coordinator renews its records. A leader that sees one unchanged for two seconds asks the
 // decider for the outcome, and completes the transaction or drops the record. A decider without an

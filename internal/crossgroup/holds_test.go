@@ -192,7 +192,7 @@ func TestMoveWaitsForHolds(t *testing.T) {
 				r.Error("held keys have moved")
 			}
 			m.AwaitHolds = func() (func(), error) {
-				barrier, err := r.Await(r.Context(), 1, commands.AllKeys)
+				barrier, err := r.Await(r.Context(), time.Now(), 1, commands.AllKeys)
 				return barrier.Leave, err
 			}
 			go func() { done <- m.Transfer(r.Context()) }()

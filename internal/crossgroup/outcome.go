@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -104,7 +105,7 @@ func constantMerge(reply resp.Reply) merge {
 
 func (m merge) of(parts []resp.Reply) resp.Reply {
 	if m.Kind == constant {
-		return parseReply(m.Constant)
+		return resputil.Recorded(m.Constant)
 	}
 	if at := slices.IndexFunc(parts, resp.Reply.IsError); at >= 0 {
 		return parts[at]

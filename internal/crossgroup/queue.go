@@ -9,8 +9,11 @@ import (
 	"coordd/store"
 )
 
-// The queues are a table of FIFO reader-writer locks, one for each commands.HoldName. A record enters
-// all its queues in one step and with one position, so those of a group cannot wait in a circle.
+// The queues are a table of reader-writer locks, one for each commands.HoldName. A record enters all
+// its queues in one step and with one position, so those of a group cannot wait in a circle.
+//
+// The oldest request comes first. In arrival order, a request would go to the back in each group, and
+// again after each slot move and each undeclared key, and could time out while later ones are served.
 //
 // A transaction locks its keys exclusively and commands.AllKeys shared. A barrier locks AllKeys
 // exclusively. A Place locks keys shared: it keeps later transactions out, but no plain command.
@@ -24,7 +27,14 @@ const (
 
 	memberHead = 9
 	nobody     = math.MaxUint64
+	granted    = 0 // the position of a record that no longer waits
 )
+
+// position returns the place of a request that began age milliseconds ago. The revision breaks ties.
+func position(tx *store.Tx, age int64) uint64 {
+	const tieBits = 20
+	return uint64(max(1, tx.LogTime()-age))<<tieBits | tx.NextRevision()&(1<<tieBits-1)
+}
 
 type lock struct {
 	name string
@@ -96,6 +106,16 @@ func (rs records) enqueue(r *record) {
 		z, _ := rs.db.MakeZSet(queuePrefix + l.name)
 		z.Put(r.member(l.mode), 0)
 	}
+}
+
+// promote moves a record to the front of its queues, where older requests cannot overtake it.
+func (rs records) promote(r *record) {
+	for _, l := range r.locks() {
+		z, _ := rs.db.MakeZSet(queuePrefix + l.name)
+		z.Remove(r.member(l.mode))
+	}
+	r.Seq = granted
+	rs.enqueue(r)
 }
 
 // dequeue also tells the nodes of those who may be ready now.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
@@ -103,7 +104,7 @@ func Settle(engines []*commands.Engine) {
 		view := engines[group].Freeze()
 		at := view.Position()
 		view.Release()
-		return parseReply(string(engines[group].Apply(at.Index, at.LogTime, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])), nil
+		return resputil.Recorded(string(engines[group].Apply(at.Index, at.LogTime, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])), nil
 	}
 	ctx := context.Background()
 	for group, e := range engines {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
@@ -35,7 +36,7 @@ var notYet = resp.Simple("WAIT")
 type entry uint8
 
 const (
-	inTurn    entry = iota // it waits for earlier ones
+	inTurn    entry = iota // it waits for older ones
 	ifFree                 // it leaves nothing behind unless it is granted at once
 	extending              // the same, but ahead of all that wait: it has keys out of order already
 	entered                // not at all, since a hold step was granted
@@ -45,6 +46,7 @@ const (
 type claim struct {
 	terms
 	Entry   entry
+	Age     int64 // of the request, in milliseconds
 	Watched []commands.Watched
 	Probes  []commands.Call
 }
@@ -52,6 +54,7 @@ type claim struct {
 func (cl *claim) fields(c *codec) {
 	cl.terms.fields(c)
 	number(c, &cl.Entry)
+	number(c, &cl.Age)
 	list(c, &cl.Watched, c.watched)
 	list(c, &cl.Probes, c.call)
 }
@@ -127,7 +130,7 @@ func (m machine) enter(c *claim) (*record, resp.Reply) {
 		}
 	}
 	if r == nil {
-		r = &record{terms: c.terms, Seq: m.tx.NextRevision()}
+		r = &record{terms: c.terms, Seq: position(m.tx, c.Age)}
 		if len(r.Keys)+len(r.Awaits) == 0 {
 			r.Keys = []string{r.ID} // slot moves and backups wait while the store holds anything
 		}
@@ -144,12 +147,8 @@ func (m machine) enter(c *claim) (*record, resp.Reply) {
 
 // grant holds the keys of a record that enter has returned.
 func (m machine) grant(r *record, c *claim) {
-	if c.Entry == extending {
-		if r.Version > 0 {
-			m.dequeue(r)
-			r.Keys = append(r.Keys, c.Keys...)
-		}
-		r.Seq = 0
+	if c.Entry == extending && r.Version > 0 {
+		r.Keys = append(r.Keys, c.Keys...)
 	}
 	if len(r.Awaits) == 0 {
 		if r.Phase == waiting {
@@ -157,7 +156,7 @@ func (m machine) grant(r *record, c *claim) {
 		}
 		m.holdKeys(r)
 	}
-	m.enqueue(r)
+	m.promote(r)
 	m.put(r)
 }
 
@@ -195,7 +194,7 @@ func (m machine) finish(args []string) resp.Reply {
 	r, keep := m.get(args[0]), args[1] != ""
 	if r == nil || r.Phase != holding {
 		if wire, kept := m.text(repliesPrefix + args[0]); kept {
-			return parseReply(wire)
+			return resputil.Recorded(wire)
 		}
 		return resp.Null
 	}
@@ -248,7 +247,7 @@ func (m machine) release(r *record, part []string) resp.Reply {
 func (m machine) recordReply(args []string) resp.Reply {
 	if r := m.get(args[0]); r != nil && r.Phase == applied && r.Once != "" {
 		if args[1] != "" {
-			commands.DecodeOnce(r.Once).Record(m.tx, parseReply(args[1]))
+			commands.DecodeOnce(r.Once).Record(m.tx, resputil.Recorded(args[1]))
 		}
 		m.release(r, nil)
 		r.Once = ""
@@ -315,12 +314,4 @@ func (m machine) part(args []string) (reply resp.Reply) {
 func (m machine) within(args []string) resp.Reply {
 	m.tx.Cost().Budget, _ = strconv.Atoi(args[0])
 	return m.table.Run(m.tx, args[1:])
-}
-
-func parseReply(wire string) resp.Reply {
-	reply, _, err := resp.ParseDeep([]byte(wire))
-	if err != nil {
-		panic("crossgroup: malformed reply: " + err.Error())
-	}
-	return reply
 }

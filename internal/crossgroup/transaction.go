@@ -53,6 +53,7 @@ const (
 type transaction struct {
 	*Coordinator
 	Request
+	since time.Time
 	table *commands.Table
 	meta  commands.Request // the wrappers that every part gets
 	once  string
@@ -94,14 +95,16 @@ func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 		if err != errAgain && err != errTaken {
 			return Result{reply, t.groups}, err
 		}
-		if ctx.Err() != nil {
+		if ctx.Err() != nil && err == errTaken {
+			return Result{}, ErrHeld
+		} else if ctx.Err() != nil {
 			return Result{}, c.cfg.Unavailable
 		}
 	}
 }
 
 func (c *Coordinator) newTransaction(r Request) *transaction {
-	t := &transaction{Coordinator: c, Request: r, table: c.cfg.Table(), meta: commands.DecodeRequest(r.Args)}
+	t := &transaction{Coordinator: c, Request: r, since: time.Now(), table: c.cfg.Table(), meta: commands.DecodeRequest(r.Args)}
 	inner := commands.Request{User: t.meta.User, LeaseUser: t.meta.LeaseUser, View: t.meta.View, Command: t.meta.Command}
 	t.once, t.meta.Once, t.meta.User, t.meta.LeaseUser, t.meta.View = t.meta.Once, "", nil, nil, false
 	if name := inner.Command[0]; name == commands.ExecName || name == commands.ViewName {
@@ -223,7 +226,7 @@ func (t *transaction) begin(ctx context.Context, p *plan) (*attempt, error) {
 			return nil, t.cfg.Unavailable
 		}
 	}
-	return t.Coordinator.begin(p.shares[len(p.shares)-1].group), nil
+	return t.Coordinator.begin(p.shares[len(p.shares)-1].group, t.since), nil
 }
 
 func (t *transaction) end(a *attempt) {

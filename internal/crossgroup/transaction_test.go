@@ -265,12 +265,71 @@ func TestQueues(t *testing.T) {
 			}
 		}
 	})
+	for _, c := range []struct {
+		name, older string
+		moves       bool
+	}{
+		{"in the next group", "INCR @an ; RPUSH @cl older", false},
+		{"after a slot move", "INCR @an ; RPUSH @cl older", true},
+		{"after an undeclared key", `EVAL "redis.call('incr',KEYS[1]) redis.call('rpush','@cl','older')" 1 @an`, false},
+	} {
+		inRig(t, "keep a request's place "+c.name, func(r *rig) {
+			first, _ := r.Await(r.Context(), time.Now(), 0b001, commands.AllKeys)
+			last, _ := r.Await(r.Context(), time.Now(), 0b100, commands.AllKeys)
+			older := r.newNode().start(c.older)
+			time.Sleep(100 * time.Millisecond)
+			newer := r.newNode().start("RPUSH @cl newer")
+			if time.Sleep(100 * time.Millisecond); c.moves {
+				r.cluster.Move(shardtest.SlotsOf(tags.Replace("@a")), 1)
+			}
+			first.Leave()
+			synctest.Wait()
+			last.Leave()
+			older()
+			newer()
+			r.expect("LRANGE @cl 0 -1", "[older newer]")
+		})
+	}
+	inRig(t, "do not let an older request pass a holder", func(r *rig) {
+		first, _ := r.Await(r.Context(), time.Now(), 0b001, commands.AllKeys)
+		older := r.newNode().start("INCR @an ; INCR @bn")
+		time.Sleep(100 * time.Millisecond)
+		newer := r.holding("INCR @bn ; INCR @cn", func() {
+			first.Leave()
+			synctest.Wait()
+		})
+		if got := older(); got != "[1 2]" || newer != "[1 1]" {
+			r.Errorf("got %s and %s", got, newer)
+		}
+	})
+	for name, c := range map[string]struct {
+		line  string
+		holds int // that are answered before the timeout
+	}{"in a queue": {"INCR @an ; INCR @bn", 1}, "between attempts": {"INCR @an ; INCR @bn ; INCR @cn", 0}} {
+		inRig(t, "are named as the cause of a timeout "+name, func(r *rig) {
+			barrier, _ := r.Await(r.Context(), time.Now(), 0b001, commands.AllKeys)
+			defer barrier.Leave()
+			client, holds := r.newNode(), 0
+			client.on(func(step string, group int, apply func() ([][]byte, error)) ([][]byte, error) {
+				if step == holdName && group == 0 {
+					if holds++; holds > c.holds {
+						time.Sleep(requestTimeout + time.Second)
+					}
+					if holds > 1 {
+						return nil, errUnavailable
+					}
+				}
+				return apply()
+			})
+			client.check(c.line, "error: "+ErrHeld.Error())
+		})
+	}
 	inRig(t, "give a plain command its turn", func(r *rig) {
 		resume := r.pauseAt(decideName)
 		r.start("INCR @an ; INCR @bn")
 		placed := make(chan Place, 1)
 		go func() {
-			place, _ := r.Await(r.Context(), 1, commands.HoldName(tags.Replace("@an")))
+			place, _ := r.Await(r.Context(), time.Now(), 1, commands.HoldName(tags.Replace("@an")))
 			placed <- place
 		}()
 		synctest.Wait()
@@ -289,7 +348,7 @@ func TestQueues(t *testing.T) {
 			r.Error(show(got))
 		}
 		time.AfterFunc(time.Second, resume)
-		barrier, err := r.Await(r.Context(), 0b111, commands.AllKeys)
+		barrier, err := r.Await(r.Context(), time.Now(), 0b111, commands.AllKeys)
 		if r.expect("GET @an", "1"); err != nil {
 			r.Fatal(err)
 		}
@@ -333,7 +392,7 @@ func TestTransfers(t *testing.T) {
 		for i := range 2 * accounts {
 			key := fmt.Sprint("k", i%accounts)
 			from := r.cluster.Map().Owner(ring.SlotOf(key))
-			barrier, err := r.Await(context.Background(), 1<<from, commands.AllKeys)
+			barrier, err := r.Await(context.Background(), time.Now(), 1<<from, commands.AllKeys)
 			if err != nil {
 				r.Fatal(err)
 			}

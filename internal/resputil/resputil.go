@@ -16,6 +16,15 @@ var (
 // OneLine removes line breaks, which would end an error reply, from client input.
 func OneLine(s string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(s) }
 
+// Recorded parses a reply that this program has encoded. A malformed one stops the node.
+func Recorded(wire string) resp.Reply {
+	reply, _, err := resp.ParseDeep([]byte(wire))
+	if err != nil {
+		panic("malformed recorded reply: " + err.Error())
+	}
+	return reply
+}
+
 // Bulks returns a bulk string for each text.
 func Bulks(texts []string) []resp.Reply {
 	replies := make([]resp.Reply, len(texts))

@@ -86,7 +86,7 @@ func (s *Service) freezeOnce(ctx context.Context) (cut frozenCluster, err error)
 	if len(cut.views) == 1 || s.Raft.RegistryFeatureVersion() < commands.CrossGroupFeatureVersion {
 		return cut, s.takeViews(ctx, cut)
 	}
-	barrier, err := s.Transactions.Await(ctx, commands.AllGroups>>(64-len(cut.views)), commands.AllKeys)
+	barrier, err := s.Transactions.Await(ctx, time.Now(), commands.AllGroups>>(64-len(cut.views)), commands.AllKeys)
 	if err != nil {
 		return cut, err
 	}

@@ -120,7 +120,7 @@ func (d Driver) execute(ctx context.Context, p Plan) (err error) {
 		m.AwaitHolds = func() (func(), error) {
 			ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 			defer cancel()
-			barrier, err := d.Transactions.Await(ctx, 1<<m.From, commands.AllKeys)
+			barrier, err := d.Transactions.Await(ctx, time.Now(), 1<<m.From, commands.AllKeys)
 			return barrier.Leave, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"coordd/commands/internal/core"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -25,7 +26,7 @@ func (r Logged) Begin(tx *store.Tx) (reply resp.Reply, done bool) {
 	case found && record[seqBytes:recordHead] != r.digest:
 		reply = errMismatch
 	case found:
-		reply = parseReply(record[recordHead:])
+		reply = resputil.Recorded(record[recordHead:])
 	default:
 		if reply = admit(db, s, r); !reply.IsError() {
 			return reply, false
@@ -62,11 +63,3 @@ func (r Logged) Record(tx *store.Tx, reply resp.Reply) {
 
 // Acknowledge drops the records that a request acknowledges, and keeps its session alive.
 func (r Logged) Acknowledge(tx *store.Tx) { update(tx.On(store.Once), r.key, r.acked, tx.LeaseTime()) }
-
-func parseReply(wire string) resp.Reply {
-	reply, _, err := resp.ParseDeep([]byte(wire))
-	if err != nil {
-		panic("once: corrupt record: " + err.Error())
-	}
-	return reply
-}
