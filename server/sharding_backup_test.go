@@ -19,6 +19,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/move"
+	"coordd/internal/crossgroup"
 	"coordd/internal/rdb"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -27,6 +28,7 @@ import (
 	"coordd/server/internal/shards"
 	"coordd/server/servertest"
 	"coordd/server/standalone"
+	"coordd/store"
 )
 
 const (
@@ -277,6 +279,35 @@ func TestRecoverGroupThatLostItsMajority(t *testing.T) {
 		t.Error("the idle group was kept")
 	}
 	checkSaved(t, dir, ring.New(2), everySlot("v"))
+}
+
+func TestRecoverEndsOpenTransactions(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 2, [][]int{{0}, {1}})
+	anyHeld := func(srv *server.Server) (held bool) {
+		srv.Node().Shards().Group(0).Engine().Inspect(0, func(tx *store.Tx) { held = tx.AnyHeld() })
+		return held
+	}
+	barrier, err := crossgroup.New(crossgroup.Config{
+		Cluster: c.Nodes[1].Server().Node().Shards(), Budget: func() int { return commands.MaxBudget }, MaxStep: 1 << 20, RequestTimeout: time.Minute,
+	}).Await(t.Context(), time.Now(), 1<<1, commands.AllKeys)
+	must(t, err)
+	first := keyIn(1, 2, "k")
+	go c.client(0).MSet(t.Context(), first, "v", keyIn(2, 2, "k"), "v")
+	eventually(t, "a key to be held", func() bool { return anyHeld(c.Nodes[0].Server()) })
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	barrier.Leave()
+
+	must(t, recoverFrom(c.Nodes[0].Dir(), false, c.Nodes[1].Dir()))
+	srv := start(t, server.Config{Dir: c.Nodes[0].Dir()})
+	if anyHeld(srv) {
+		t.Error("the key is still held")
+	}
+	if got, err := connect(t, redis.Options{Dialer: srv.Dial}).Get(t.Context(), first).Result(); err != redis.Nil {
+		t.Errorf("half of the MSET was applied: %q, %v", got, err)
+	}
 }
 
 // Surviving replicas may lag, so the two groups of a move can be at any two of its steps.

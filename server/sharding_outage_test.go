@@ -87,6 +87,25 @@ func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 	awaitPage(t, c.Nodes[host].Server(), "/readyz", "200")
 }
 
+// A restarted node has only its snapshot of group 0, which may be older than the upgrade.
+func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
+	t.Parallel()
+	const host, registry = 0, 1
+	c := startPlaced(t, 2, [][]int{{host}, {host}}, servertest.WithSetting("max-feature-version", "2"))
+	c.isolateRegistry(registry)
+	for _, node := range c.running() {
+		c.raft(node).SetMaxFeatureVersion(3)
+	}
+	eventually(t, "feature version 3", func() bool { return c.raft(host).FeatureVersion() == 3 })
+	c.Nodes[registry].Kill()
+	c.Nodes[host].Kill()
+	c.Nodes[host].Restart()
+	if got := c.raft(host).RegistryFeatureVersion(); got != 2 {
+		t.Fatalf("group 0 has feature version %d, so the test shows nothing", got)
+	}
+	must(t, c.client(host).MSet(t.Context(), keyIn(1, 2, "k"), "v", keyIn(2, 2, "k"), "v").Err())
+}
+
 // runAll runs commands, in which @ stands for a key, and fails if one returns an error.
 func runAll(t *testing.T, db *redis.Client, key string, lines ...string) {
 	t.Helper()
