@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"coordd/bench/internal/rounds"
 	"coordd/integration/cluster"
 )
 
@@ -19,18 +20,18 @@ const openingBalance = 1_000_000
 // singleKey measures SET and GET of random keys.
 func (b *benchmark) singleKey() {
 	keys := newKeyspace("string")
-	b.prepare(b.coordd[:1], keys.each("SET", "value")...)
+	b.Prepare(b.coordd[:1], keys.each("SET", "value")...)
 	var before []string
 	if b.before != "" {
-		before = b.startCoordd(b.before)
-		b.prepare(before[:1], keys.each("SET", "value")...)
+		before = b.start(b.before)
+		b.Prepare(before[:1], keys.each("SET", "value")...)
 	}
-	header("command", "depth", "pipeline-order", "per second", "before", "ratio")
+	rounds.Header("command", "depth", "pipeline-order", "per second", "before", "ratio")
 	for _, command := range [][]string{{"SET", "value"}, {"GET"}} {
 		b.pipelines(keys, command, before, 1, "yes")
 		b.pipelines(keys, command, before, 16, "yes", "no")
 	}
-	b.prepare(b.coordd, []string{"CONFIG", "SET", "pipeline-order", "yes"})
+	b.Prepare(b.coordd, []string{"CONFIG", "SET", "pipeline-order", "yes"})
 }
 
 // pipelines prints a row for each value of pipeline-order. The command lacks its key.
@@ -45,38 +46,38 @@ func (b *benchmark) pipelines(keys *keyspace, command, before []string, depth in
 	var measures []func() float64
 	for _, order := range orders {
 		measures = append(measures, func() float64 {
-			b.prepare(b.coordd, []string{"CONFIG", "SET", "pipeline-order", order})
-			return b.rate(b.coordd, next)()
+			b.Prepare(b.coordd, []string{"CONFIG", "SET", "pipeline-order", order})
+			return b.Rate(b.coordd, next)()
 		})
 	}
 	if before != nil {
-		measures = append(measures, b.rate(before, next))
+		measures = append(measures, b.Rate(before, next))
 	}
-	rates := b.alternate(measures...)
+	rates := b.Alternate(measures...)
 	for i, order := range orders {
 		comparison := "|"
 		if old := rates[len(rates)-1]; before != nil {
-			comparison = fmt.Sprintf("%.0f | %s", old.median()*float64(depth), rates[i].over(old))
+			comparison = fmt.Sprintf("%.0f | %s", old.Median()*float64(depth), rates[i].Over(old))
 		}
-		fmt.Printf("| %s | %d | %s | %.0f | %s |\n", command[0], depth, order, rates[i].median()*float64(depth), comparison)
+		fmt.Printf("| %s | %d | %s | %.0f | %s |\n", command[0], depth, order, rates[i].Median()*float64(depth), comparison)
 	}
 }
 
 // multi measures a transaction of two INCRs.
 func (b *benchmark) multi() {
-	keys, redis := newKeyspace("counter"), []string{b.startRedis()}
-	over := func(span int) request {
+	keys, redis := newKeyspace("counter"), []string{b.StartRedis()}
+	over := func(span int) rounds.Request {
 		return func() [][]string {
 			pair := keys.pick(2, span)
 			return [][]string{{"MULTI"}, {"INCR", pair[0]}, {"INCR", pair[1]}, {"EXEC"}}
 		}
 	}
-	rates := b.alternate(b.rate(b.coordd, over(1)), b.rate(b.coordd, over(2)), b.rate(redis, over(2)))
-	latencies := b.alternate(b.latency(b.coordd, over(1)), b.latency(b.coordd, over(2)), b.latency(redis, over(2)))
-	header("MULTI with two INCRs", "per second", "ratio to one group", "one client's median, ms", "ratio to one group")
+	rates := b.Alternate(b.Rate(b.coordd, over(1)), b.Rate(b.coordd, over(2)), b.Rate(redis, over(2)))
+	latencies := b.Alternate(b.Latency(b.coordd, over(1)), b.Latency(b.coordd, over(2)), b.Latency(redis, over(2)))
+	rounds.Header("MULTI with two INCRs", "per second", "ratio to one group", "one client's median, ms", "ratio to one group")
 	for i, name := range []string{"one group", "two groups", "Redis, appendfsync always, two replicas"} {
-		fmt.Printf("| %s | %.0f | %s | %.2f | %s |\n", name, rates[i].median(), rates[i].over(rates[0]),
-			latencies[i].median(), latencies[i].over(latencies[0]))
+		fmt.Printf("| %s | %.0f | %s | %.2f | %s |\n", name, rates[i].Median(), rates[i].Over(rates[0]),
+			latencies[i].Median(), latencies[i].Over(latencies[0]))
 	}
 }
 
@@ -87,7 +88,7 @@ func (b *benchmark) transfers() {
 		name     string
 		commands func(from, to string) [][]string
 		accounts []string
-		done     [clients]int
+		done     [rounds.Clients]int
 		failed   int
 	}{
 		{name: "MULTI", commands: func(from, to string) [][]string { return [][]string{{"MULTI"}, {"DECR", from}, {"INCR", to}, {"EXEC"}} }},
@@ -98,26 +99,26 @@ func (b *benchmark) transfers() {
 		f := &forms[i]
 		f.accounts = newKeyspace(f.name).pick(10, groups)
 		for _, key := range f.accounts {
-			b.prepare(b.coordd[:1], []string{"SET", key, strconv.Itoa(openingBalance)})
+			b.Prepare(b.coordd[:1], []string{"SET", key, strconv.Itoa(openingBalance)})
 		}
 		measures = append(measures, func() float64 {
-			tallies, took := b.load(b.coordd, clients, func() [][]string {
+			tallies, took := b.Load(b.coordd, rounds.Clients, func() [][]string {
 				order := rand.Perm(len(f.accounts))
 				return f.commands(f.accounts[order[0]], f.accounts[order[1]])
 			})
 			total := 0
 			for client, t := range tallies {
-				f.done[client] += len(t.latencies)
-				total, f.failed = total+len(t.latencies), f.failed+t.failed
+				f.done[client] += len(t.Latencies)
+				total, f.failed = total+len(t.Latencies), f.failed+t.Failed
 			}
 			return float64(total) / took.Seconds()
 		})
 	}
-	header("transfers among 10 keys", "per second", "errors", "sum before", "sum after", "fewest of a client", "most of a client")
-	for i, rates := range b.alternate(measures...) {
+	rounds.Header("transfers among 10 keys", "per second", "errors", "sum before", "sum after", "fewest of a client", "most of a client")
+	for i, rates := range b.Alternate(measures...) {
 		f := &forms[i]
 		want, sum := openingBalance*len(f.accounts), b.sum(f.accounts)
-		fmt.Printf("| %s | %.0f | %d | %d | %d | %d | %d |\n", f.name, rates.median(), f.failed, want, sum, slices.Min(f.done[:]), slices.Max(f.done[:]))
+		fmt.Printf("| %s | %.0f | %d | %d | %d | %d | %d |\n", f.name, rates.Median(), f.failed, want, sum, slices.Min(f.done[:]), slices.Max(f.done[:]))
 		if sum != want {
 			b.Errorf("transfers by %s have changed the sum", f.name)
 		}
@@ -147,9 +148,9 @@ func (b *benchmark) sum(keys []string) (sum int) {
 // commands measures one command for each kind of plan: a read, a rule with probes, and an evaluation.
 func (b *benchmark) commands() {
 	digest, numbers, lists := b.loadScript(), newKeyspace("number"), newKeyspace("list")
-	b.prepare(b.coordd[:1], numbers.each("SET", strconv.Itoa(openingBalance))...)
-	b.prepare(b.coordd[:1], lists.each("RPUSH", slices.Repeat([]string{"item"}, 200)...)...)
-	header("command", "groups", "per second", "in one group", "ratio")
+	b.Prepare(b.coordd[:1], numbers.each("SET", strconv.Itoa(openingBalance))...)
+	b.Prepare(b.coordd[:1], lists.each("RPUSH", slices.Repeat([]string{"item"}, 200)...)...)
+	rounds.Header("command", "groups", "per second", "in one group", "ratio")
 	for _, c := range []struct {
 		name       string
 		keys       *keyspace
@@ -161,9 +162,9 @@ func (b *benchmark) commands() {
 		{"script on two keys", numbers, 2, 2, []string{"EVALSHA", digest, "2"}, nil},
 	} {
 		over := func(span int) func() float64 {
-			return b.rate(b.coordd, func() [][]string { return [][]string{slices.Concat(c.head, c.keys.pick(c.n, span), c.tail)} })
+			return b.Rate(b.coordd, func() [][]string { return [][]string{slices.Concat(c.head, c.keys.pick(c.n, span), c.tail)} })
 		}
-		rates := b.alternate(over(c.span), over(1))
-		fmt.Printf("| %s | %d | %.0f | %.0f | %s |\n", c.name, c.span, rates[0].median(), rates[1].median(), rates[0].over(rates[1]))
+		rates := b.Alternate(over(c.span), over(1))
+		fmt.Printf("| %s | %d | %.0f | %.0f | %s |\n", c.name, c.span, rates[0].Median(), rates[1].Median(), rates[0].Over(rates[1]))
 	}
 }

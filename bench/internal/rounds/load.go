@@ -1,4 +1,4 @@
-package main
+package rounds
 
 import (
 	"errors"
@@ -11,24 +11,24 @@ import (
 	"coordd/resp"
 )
 
-// A request returns the commands that a client sends in one write.
-type request func() [][]string
+// A Request returns the commands that a client sends in one write.
+type Request func() [][]string
 
-// tally is what one client has done.
-type tally struct {
-	latencies series // of the requests that succeeded, in ms
-	failed    int
+// Tally is what one client has done.
+type Tally struct {
+	Latencies Series // of the requests that succeeded, in ms
+	Failed    int
 	failure   string // the last one
 }
 
-// load runs closed-loop clients for one round. They are spread over addrs.
-func (b *benchmark) load(addrs []string, clients int, next request) (tallies []tally, took time.Duration) {
-	tallies = make([]tally, clients)
+// Load runs closed-loop clients for one round. They are spread over addrs.
+func (b *Bench) Load(addrs []string, clients int, next Request) (tallies []Tally, took time.Duration) {
+	tallies = make([]Tally, clients)
 	var running sync.WaitGroup
 	began := time.Now()
 	for i := range tallies {
 		running.Go(func() {
-			if err := tallies[i].drive(addrs[i%len(addrs)], next, began.Add(b.length)); err != nil {
+			if err := tallies[i].drive(addrs[i%len(addrs)], next, began.Add(b.Length)); err != nil {
 				b.Errorf("client %d: %v", i, err)
 			}
 		})
@@ -37,7 +37,7 @@ func (b *benchmark) load(addrs []string, clients int, next request) (tallies []t
 	return tallies, time.Since(began)
 }
 
-func (t *tally) drive(addr string, next request, until time.Time) error {
+func (t *Tally) drive(addr string, next Request, until time.Time) error {
 	conn, err := cluster.Dial(addr)
 	if err != nil {
 		return err
@@ -50,9 +50,9 @@ func (t *tally) drive(addr string, next request, until time.Time) error {
 		case err != nil:
 			return err
 		case failure != "":
-			t.failed, t.failure = t.failed+1, failure
+			t.Failed, t.failure = t.Failed+1, failure
 		default:
-			t.latencies = append(t.latencies, time.Since(began).Seconds()*1000)
+			t.Latencies = append(t.Latencies, time.Since(began).Seconds()*1000)
 		}
 	}
 	return nil
@@ -81,11 +81,11 @@ func exchange(conn *cluster.Client, commands [][]string) (failure string, err er
 	return failure, nil
 }
 
-// latencies is load for requests that must succeed.
-func (b *benchmark) latencies(addrs []string, clients int, next request) (all series, took time.Duration) {
-	tallies, took := b.load(addrs, clients, next)
+// Latencies is Load for requests that must succeed.
+func (b *Bench) Latencies(addrs []string, clients int, next Request) (all Series, took time.Duration) {
+	tallies, took := b.Load(addrs, clients, next)
 	for _, t := range tallies {
-		if all = append(all, t.latencies...); t.failed > 0 {
+		if all = append(all, t.Latencies...); t.Failed > 0 {
 			b.Fatal(t.failure)
 		}
 	}
@@ -95,24 +95,24 @@ func (b *benchmark) latencies(addrs []string, clients int, next request) (all se
 	return all, took
 }
 
-// rate measures the requests per second of all clients.
-func (b *benchmark) rate(addrs []string, next request) func() float64 {
+// Rate measures the requests per second of all clients.
+func (b *Bench) Rate(addrs []string, next Request) func() float64 {
 	return func() float64 {
-		all, took := b.latencies(addrs, clients, next)
+		all, took := b.Latencies(addrs, Clients, next)
 		return float64(len(all)) / took.Seconds()
 	}
 }
 
-// latency measures the median latency of one client, in ms.
-func (b *benchmark) latency(addrs []string, next request) func() float64 {
+// Latency measures the median latency of one client, in ms.
+func (b *Bench) Latency(addrs []string, next Request) func() float64 {
 	return func() float64 {
-		all, _ := b.latencies(addrs, 1, next)
-		return all.median()
+		all, _ := b.Latencies(addrs, 1, next)
+		return all.Median()
 	}
 }
 
-// prepare sends commands that must succeed to each address.
-func (b *benchmark) prepare(addrs []string, commands ...[]string) {
+// Prepare sends commands that must succeed to each address.
+func (b *Bench) Prepare(addrs []string, commands ...[]string) {
 	for _, addr := range addrs {
 		conn, err := cluster.Dial(addr)
 		if err != nil {
