@@ -27,7 +27,7 @@ REDIS_DIR = $(CACHE_DIR)/redis-$(REDIS_VERSION)
 
 # Tools, nested modules and the builds that tests start all use one toolchain and one
 # set of flags, so that they share the build cache.
-export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/deploy-tools/bin
+export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/deploy-tools/bin:$(CACHE_DIR)/nginx/sbin:$(CACHE_DIR)/nginx/bin
 # The published benchmarks compare with Redis 7.2.
 bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(PATH)
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
@@ -59,7 +59,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -253,7 +253,7 @@ bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand
 bench-micro:
 	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./raftfsm/... ./ring ./store
 
-test-deps: redis deploy-tools monitoring-tools python-redis python-tools $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
+test-deps: redis deploy-tools monitoring-tools python-redis python-tools nginx $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
 
 # A failure is left for the tests that need these modules to report.
 %/node_modules/.package-lock.json: %/package.json
@@ -270,6 +270,9 @@ conda-install = dir="$(CACHE_DIR)/$(1)"; \
 
 deploy-tools:
 	@$(call conda-install,deploy-tools,actionlint,actionlint=1.7 goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
+
+nginx:
+	@$(call conda-install,nginx,nginx,nginx=1.31 jq=1.8)
 
 # The current redis-py, and the tools that check and build client/python. Debian has the oldest supported redis-py.
 python-tools:
