@@ -52,6 +52,8 @@ type Lock struct {
 	held   atomic.Bool // token and lease are there
 	lease  lease
 
+	keepUntil atomic.Pointer[time.Time] // set by KeepUntil
+
 	returned atomic.Bool // Unlock has asked for its end, or is about to
 	unlock   sync.Once
 	unlocked error // what Unlock has returned
@@ -207,15 +209,20 @@ func (l *Lock) isHeld() bool { return l.held.Load() && l.lease.ctx.Err() == nil 
 
 // lock is LOCK, waiting for so long at the server.
 func (l *Lock) lock(ctx context.Context, send sender, wait time.Duration) (token int64, err error) {
-	if l.cfg.Lease != nil {
-		return l.cfg.Lease.attach(ctx, l.db, send, l.lockArgs(wait)).Int64()
+	var keep time.Duration
+	if until := l.keepUntil.Load(); until != nil {
+		keep = time.Until(*until)
 	}
-	token, err = send(ctx, l.db, l.lockArgs(wait)...).Int64()
+	args := l.lockArgs(max(l.cfg.TTL, keep), wait)
+	if l.cfg.Lease != nil && keep <= 0 {
+		return l.cfg.Lease.attach(ctx, l.db, send, args).Int64()
+	}
+	token, err = send(ctx, l.db, args...).Int64() // detaches the lock from its lease
 	return token, typed(err)
 }
 
-func (l *Lock) lockArgs(wait time.Duration) []any {
-	args := []any{"LOCK", l.name, l.cfg.Owner, millis(l.cfg.TTL)}
+func (l *Lock) lockArgs(ttl, wait time.Duration) []any {
+	args := []any{"LOCK", l.name, l.cfg.Owner, millis(ttl)}
 	if wait > 0 {
 		args = append(args, "WAIT", millis(wait))
 	}
@@ -228,10 +235,12 @@ func (l *Lock) lockArgs(wait time.Duration) []any {
 	return args
 }
 
-// renew keeps the lock. Another token means that it was somebody else's
-// meanwhile. The lease does the retrying: a retry by go-redis could follow Unlock.
-func (l *Lock) renew(ctx context.Context) (held bool, err error) {
-	token, err := l.lock(ctx, doRenewal, 0)
+// renew leaves the retrying to the lease: a retry by go-redis could follow Unlock.
+func (l *Lock) renew(ctx context.Context) (held bool, err error) { return l.extend(ctx, doRenewal) }
+
+// extend resets the lock's TTL. Another token means that the lock was lost meanwhile.
+func (l *Lock) extend(ctx context.Context, send sender) (held bool, err error) {
+	token, err := l.lock(ctx, send, 0)
 	switch {
 	case errors.Is(err, redis.Nil):
 		return false, nil
@@ -262,6 +271,21 @@ func (l *Lock) giveUp() {
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
 	defer cancel()
 	doIdempotent(ctx, l.db, "UNLOCK", l.name, l.cfg.Owner) // if this fails, the lock expires
+}
+
+// KeepUntil makes the server hold the lock until t at least, even if this process dies or the
+// lock's Lease ends first. Unlock still releases it. It returns ErrLost if the lock was lost.
+func (l *Lock) KeepUntil(ctx context.Context, t time.Time) error {
+	if err := l.Err(); err != nil {
+		return err
+	}
+	l.keepUntil.Store(&t)
+	held, err := l.extend(ctx, doIdempotent)
+	if err == nil && !held {
+		l.lease.stop(ErrLost)
+		return ErrLost
+	}
+	return err
 }
 
 // Token returns the fencing token, which exceeds those of all earlier holders. It does not

@@ -80,6 +80,31 @@ func TestLockIsRenewed(t *testing.T) {
 	}
 }
 
+func TestKeepUntilOutlastsRenewalsAndTheLease(t *testing.T) {
+	t.Parallel()
+	ctx, db := bounded(t), connect(t, start(t, 1).Nodes[0])
+	lease := must[*client.Lease](t)(client.Grant(ctx, db, client.LeaseConfig{TTL: time.Minute, RenewInterval: 10 * time.Millisecond}))
+	lock := must[*client.Lock](t)(client.Acquire(ctx, db, "door", client.LockConfig{Lease: lease, Shared: true}))
+	until := time.Now().Add(time.Hour)
+	if err := lock.KeepUntil(ctx, until); err != nil {
+		t.Fatal(err)
+	}
+	later := time.Now().Add(time.Minute - time.Minute/10) // the deadline of a renewal that is sent now
+	cluster.Poll(t, time.Minute, "a renewal", func() error {
+		if !lock.Deadline().After(later) {
+			return errors.New("none yet")
+		}
+		return nil
+	})
+	if err := lease.Revoke(); err != nil {
+		t.Fatal(err)
+	}
+	if left := db.PTTL(ctx, "door").Val(); left < time.Until(until)-time.Second {
+		t.Errorf("the lock is held for another %v", left)
+	}
+	must[*client.Lock](t)(client.TryAcquire(ctx, db, "door", client.LockConfig{Shared: true})).Unlock()
+}
+
 // A server that is stopped does not answer. The lock is lost before the server can
 // think so, measured on one clock: the server's, which goes on where it stopped.
 func TestLockIsLostWithItsServer(t *testing.T) {

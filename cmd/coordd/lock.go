@@ -1,6 +1,8 @@
 package main
 
 import (
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/leased"
@@ -15,6 +17,10 @@ If the lock is lost, the command and its children get SIGTERM, and SIGKILL after
 --grace. If renewals fail, both happen before the lock can expire. They are also
 killed if this process is.
 
+With --min-hold, the lock stays held until that long after it was acquired, even if
+the command fails or this process is killed. This process still exits with the
+command. --wait then defaults to 0, so that other callers skip the command.
+
 Exit status: the command's (128+N after signal N), or
   75        the lock was not acquired within --wait
   76        the lock was lost
@@ -23,8 +29,10 @@ Exit status: the command's (128+N after signal N), or
 
 const lockExample = `  coordd lock migrations -- ./migrate.sh
 
-  # From cron on several hosts: skip the job while another host is running it.
-  coordd lock --wait 0 nightly-report -- ./report.sh`
+  # From cron on several hosts: run the job on only one of them.
+  coordd lock --min-hold 10m nightly-report -- ./report.sh`
+
+const maxMinHold = 366 * 24 * time.Hour
 
 func lockCommand() *cobra.Command {
 	var lock leased.Lock
@@ -33,7 +41,8 @@ func lockCommand() *cobra.Command {
 	}
 	addWrapperFlags(cmd, &lock.Config)
 	flags := cmd.Flags()
-	flags.DurationVar(&lock.Wait, "wait", 0, "how long to wait for the lock; 0 tries once (default: no limit)")
+	flags.DurationVar(&lock.Wait, "wait", 0, "how long to wait for the lock; 0 tries once (default: no limit, or 0 with --min-hold)")
+	flags.DurationVar(&lock.MinHold, "min-hold", 0, "keep the lock for at least this long, even after the command has ended")
 	flags.DurationVar(&lock.Grace, "grace", 0, "time between SIGTERM and SIGKILL, at most half of --ttl (default: a quarter)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch err := parseWrapperArgs(cmd, args, &lock.Config, "a lock name", &lock.Name); {
@@ -43,10 +52,12 @@ func lockCommand() *cobra.Command {
 			return usagef(cmd, "lock needs a command after --")
 		case lock.Wait < 0:
 			return usagef(cmd, "--wait must not be negative")
+		case lock.MinHold < 0 || lock.MinHold > maxMinHold:
+			return usagef(cmd, "--min-hold must be from 0 to 8784h (366 days)")
 		case lock.Grace < 0 || lock.Grace > lock.TTL/2:
 			return usagef(cmd, "--grace must be from 0 to half of --ttl (%v)", lock.TTL/2)
 		}
-		if !flags.Changed("wait") {
+		if !flags.Changed("wait") && lock.MinHold == 0 {
 			lock.Wait = -1
 		}
 		if !flags.Changed("grace") {

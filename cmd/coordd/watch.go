@@ -5,11 +5,12 @@ import (
 	"context"
 	"io"
 	"log"
+	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"coordd/cmd/coordd/internal/reload"
 	"coordd/cmd/coordd/internal/remote"
 )
 
@@ -26,10 +27,16 @@ kind is one of:
 
 A key, member or value that is not valid UTF-8 is printed as key_base64,
 member_base64 or value_base64. The last line of each batch has a cursor, which
---from accepts to continue after that line.`
+--from accepts to continue after that line.
+
+With --exec, KEY is a pool and no events are printed. The command runs at the start
+and whenever the live members or their weights change, never twice at once. It gets
+them on standard input, as in [{"member":"10.0.0.5:8080","weight":2}]. Members that
+are marked down or drained are left out. A command that fails is run again.`
 
 const watchExample = `  coordd watch web
-  coordd watch --prefix config: --from now | jq -r .key`
+  coordd watch --prefix config: --from now | jq -r .key
+  coordd watch web --exec ./update-nginx.sh`
 
 // watchTimeout is short because a lost reply delays events for as long.
 const watchTimeout = 5 * time.Second
@@ -39,17 +46,23 @@ func watchCommand() *cobra.Command {
 		cluster = remote.Options{Timeout: watchTimeout}
 		db      int
 		feed    remote.Feed
+		command string
 	)
 	cmd := &cobra.Command{Use: "watch [flags] KEY", Short: "Print the changes to a key or prefix as JSON lines", Long: watchHelp, Example: watchExample}
 	addSessionFlags(cmd, &cluster, &db)
 	cmd.Flags().BoolVar(&feed.Prefix, "prefix", false, "watch all keys that begin with KEY")
 	cmd.Flags().StringVar(&feed.Cursor, "from", remote.FromState, "a `CURSOR` from earlier output; 0 starts with the current state, and now without it")
+	cmd.Flags().StringVar(&command, "exec", "", "run the shell line `CMD` with the pool's live members as JSON on standard input")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		switch {
 		case len(args) == 0:
 			return usagef(cmd, "watch needs a key")
 		case len(args) > 1:
 			return noArguments(cmd, args[1:])
+		case cmd.Flags().Changed("exec") && strings.TrimSpace(command) == "":
+			return usagef(cmd, "--exec needs a command")
+		case command != "" && (feed.Prefix || cmd.Flags().Changed("from")):
+			return usagef(cmd, "--exec follows the current state of one pool, so it takes neither --prefix nor --from")
 		case feed.Cursor == "":
 			return usagef(cmd, "--from needs a cursor, 0 or now")
 		case feed.Cursor == "now":
@@ -63,7 +76,11 @@ func watchCommand() *cobra.Command {
 		if feed.Session, err = cluster.OpenSession(ctx, remote.SessionConfig{DB: db, Timeout: cluster.Timeout, Log: logger}); err == nil {
 			defer feed.Session.Close()
 			defer context.AfterFunc(ctx, func() { feed.Session.Close() })()
-			err = printChanges(ctx, &feed, cmd.OutOrStdout(), logger)
+			if command == "" {
+				err = printChanges(ctx, &feed, cmd.OutOrStdout(), logger)
+			} else {
+				err = runOnChanges(ctx, reload.Watcher{Session: feed.Session, Pool: feed.Key, Command: command, Log: logger})
+			}
 		}
 		if ctx.Err() != nil {
 			return nil
@@ -71,6 +88,14 @@ func watchCommand() *cobra.Command {
 		return err
 	}
 	return cmd
+}
+
+func runOnChanges(ctx context.Context, w reload.Watcher) error {
+	status, err := w.Run(ctx)
+	if err != nil {
+		return err
+	}
+	return exitStatus(status)
 }
 
 func printChanges(ctx context.Context, feed *remote.Feed, out io.Writer, logger *log.Logger) error {
@@ -130,16 +155,8 @@ type watchLine struct {
 
 func newWatchLine(e remote.Event) watchLine {
 	line := watchLine{Kind: e.Kind, Type: e.Type, Revision: e.Revision}
-	line.Key, line.KeyBase64 = textOrBytes(e.Key)
-	line.Member, line.MemberBase64 = textOrBytes(e.Member)
-	line.Value, line.ValueBase64 = textOrBytes(e.Value)
+	line.Key, line.KeyBase64 = remote.TextOrBytes(e.Key)
+	line.Member, line.MemberBase64 = remote.TextOrBytes(e.Member)
+	line.Value, line.ValueBase64 = remote.TextOrBytes(e.Value)
 	return line
-}
-
-// textOrBytes returns s as bytes if a JSON string cannot hold it.
-func textOrBytes(s *string) (*string, []byte) {
-	if s == nil || utf8.ValidString(*s) {
-		return s, nil
-	}
-	return nil, []byte(*s)
 }

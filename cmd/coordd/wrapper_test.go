@@ -19,6 +19,9 @@ func TestShellUsageErrors(t *testing.T) {
 		"lock a --wait -1s -- true":            "--wait must",
 		"lock a --grace 8s -- true":            "half of --ttl (7.5s)",
 		"lock a --db 16 -- true":               "--db must",
+		"lock a --min-hold -1s -- true":        "--min-hold must",
+		"lock a --min-hold 9000h -- true":      "--min-hold must",
+		"lock a --min-hold 5 -- true":          "--min-hold",
 		"register web":                         "a pool and a member",
 		"register web a --weight NaN":          "--weight must",
 		"register web a --weight -1":           "--weight must",
@@ -26,10 +29,13 @@ func TestShellUsageErrors(t *testing.T) {
 		"register web a --check=":              "--check must",
 		"register web a --check-failures 3":    "need --check",
 		"register web a --check http://127.0.0.1:1 --check-interval 0": "must be positive",
-		"watch":           "needs a key",
-		"watch a b":       `unexpected argument "b"`,
-		"watch a --from=": "--from needs",
-		"watch a --db -1": "--db must",
+		"watch":                         "needs a key",
+		"watch a b":                     `unexpected argument "b"`,
+		"watch a --from=":               "--from needs",
+		"watch a --exec=":               "--exec needs a command",
+		"watch a --exec cat --prefix":   "one pool",
+		"watch a --exec cat --from now": "one pool",
+		"watch a --db -1":               "--db must",
 	} {
 		err := run(t.Context(), strings.Split(line, " "), io.Discard, io.Discard)
 		if !isUsageError(err) || !strings.Contains(err.Error(), want) {

@@ -50,7 +50,7 @@ func (g *guard) dismiss() {
 func Guard(input io.Reader) error {
 	var group int64
 	if err := binary.Read(input, binary.BigEndian, &group); err != nil || group <= 1 {
-		return errors.New(GuardCommand + " is started by coordd lock and coordd register only")
+		return errors.New(GuardCommand + " is started by coordd lock, register and watch only")
 	}
 	deadlines := make(chan time.Duration)
 	go func() { // ends with input

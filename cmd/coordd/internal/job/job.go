@@ -39,6 +39,9 @@ func (e StartError) Status() int {
 	return statusCannotRun
 }
 
+// NotStarted reports whether a shell's exit status means that it could not start a command.
+func NotStarted(status int) bool { return status == statusCannotRun || status == statusNotFound }
+
 // Find returns a StartError if program is missing or not executable.
 func Find(program string) error {
 	if _, err := exec.LookPath(program); err != nil {
@@ -80,18 +83,21 @@ type Job struct {
 	terminal terminal
 }
 
-// Start runs argv with this process's standard streams and environment, plus env.
-func Start(argv, env []string) (*Job, error) {
+// discarded receives the signals that Start catches, however many jobs there are. Nothing reads it.
+var discarded = make(chan os.Signal, 1)
+
+// Start runs argv with this process's output streams and environment, plus env.
+func Start(argv, env []string, stdin *os.File) (*Job, error) {
 	g, err := startGuard()
 	if err != nil {
 		return nil, fmt.Errorf("starting the guard process: %w", err)
 	}
 	// Neither Ctrl-Z nor a closed standard error may keep this process from supervising.
 	// Unlike ignoring them, catching them does not affect the command.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP, syscall.SIGPIPE)
+	signal.Notify(discarded, syscall.SIGTSTP, syscall.SIGPIPE)
 
 	cmd := exec.Command(argv[0], argv[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), env...)
 	cmd.SysProcAttr = Attributes()
 	j := &Job{guard: g, exited: make(chan struct{})}

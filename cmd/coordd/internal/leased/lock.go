@@ -47,6 +47,8 @@ type Lock struct {
 	Name  string
 	Wait  time.Duration // how long to wait for the lock; negative means no limit
 	Grace time.Duration // between SIGTERM and SIGKILL; at most half of TTL
+	// MinHold is how long after its acquisition the lock stays held, however the command ends.
+	MinHold time.Duration
 }
 
 // hold is an acquired lock.
@@ -54,6 +56,9 @@ type hold struct {
 	lease *client.Lease
 	lock  *client.Lock
 	feed  remote.Feed // of the lock's key, from when it was known to be held
+
+	keepUntil time.Time // the end of MinHold
+	keep      bool      // the command has started, and nobody has removed the lock
 }
 
 func (h *hold) token() string { return strconv.FormatInt(h.lock.Token(), 10) }
@@ -69,7 +74,7 @@ func (l *Lock) Run() (int, error) {
 	if err == nil {
 		defer session.Close()
 		if h, err = l.acquire(ctx, session); err == nil {
-			defer l.revoke(h.lease)
+			defer l.finish(h)
 		}
 	}
 	switch sig := interruption(); {
@@ -134,16 +139,30 @@ func (l *Lock) acquire(ctx context.Context, session *remote.Session) (*hold, err
 			return h, nil
 		}
 		lost := h.lease.Err() != nil || errors.Is(err, errRemoved) || errors.Is(err, client.ErrLost)
-		l.revoke(h.lease)
+		l.finish(h)
 		if !lost {
 			return nil, err
 		}
 	}
 }
 
-// revoke releases the lock too.
-func (l *Lock) revoke(lease *client.Lease) {
-	l.release("lease "+lease.ID(), func(context.Context) error { return lease.Revoke() })
+// finish revokes the lease, which releases the lock unless MinHold has detached it. The lock
+// is then left to expire at the end of MinHold, or released here.
+func (l *Lock) finish(h *hold) {
+	send := func(args ...any) {
+		l.release("lock "+remote.Printable(l.Name), func(ctx context.Context) error {
+			if err := h.feed.Session.Do(ctx, args...).Err(); !errors.Is(err, remote.ErrNull) {
+				return err
+			}
+			return client.ErrNotHeld
+		})
+	}
+	if left := time.Until(h.keepUntil); h.keep && left > 0 {
+		send("LOCK", l.Name, h.lock.Owner(), left.Milliseconds()+1) // the last renewal may reach further
+	} else if !h.keepUntil.IsZero() {
+		defer send("UNLOCK", l.Name, h.lock.Owner()) // after the renewals have stopped
+	}
+	l.release("lease "+h.lease.ID(), func(context.Context) error { return h.lease.Revoke() })
 }
 
 func (l *Lock) take(ctx context.Context, h *hold, waitEnd time.Time) error {
@@ -162,6 +181,12 @@ func (l *Lock) take(ctx context.Context, h *hold, waitEnd time.Time) error {
 		return err
 	}
 	ctx = h.lock.Context(ctx)
+	if l.MinHold > 0 {
+		h.keepUntil = time.Now().Add(l.MinHold)
+		if err := session.Retry(ctx, func() error { return h.lock.KeepUntil(ctx, h.keepUntil) }); err != nil {
+			return err
+		}
+	}
 	if err := h.follow(ctx, true); err != nil {
 		return err
 	}
@@ -247,11 +272,12 @@ func (h *hold) follow(ctx context.Context, untilSynced bool) error {
 }
 
 func (l *Lock) runCommand(h *hold, signals <-chan os.Signal) (int, error) {
-	j, err := job.Start(l.Command, []string{LockNameVariable + "=" + l.Name, LockTokenVariable + "=" + h.token()})
+	j, err := job.Start(l.Command, []string{LockNameVariable + "=" + l.Name, LockTokenVariable + "=" + h.token()}, os.Stdin)
 	if err != nil {
 		return 0, err
 	}
 	lost := l.supervise(h, j, signals)
+	h.keep = !errors.Is(lost, errRemoved)
 	if lost != nil {
 		l.Log.Printf("lost lock %s: %v; stopping the command", remote.Printable(l.Name), lost)
 	}

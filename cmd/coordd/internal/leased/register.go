@@ -53,7 +53,7 @@ func (r *Registration) Run() (int, error) {
 }
 
 func (r *Registration) runCommand(signals <-chan os.Signal) (int, error) {
-	j, err := job.Start(r.Command, nil)
+	j, err := job.Start(r.Command, nil, os.Stdin)
 	if err != nil {
 		return 0, err
 	}

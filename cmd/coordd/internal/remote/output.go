@@ -24,6 +24,14 @@ func Printable(s string) string {
 	return strconv.Quote(s)
 }
 
+// TextOrBytes returns s as bytes if a JSON string cannot hold it.
+func TextOrBytes(s *string) (*string, []byte) {
+	if s == nil || utf8.ValidString(*s) {
+		return s, nil
+	}
+	return nil, []byte(*s)
+}
+
 // NewJSONEncoder returns an encoder that also escapes the unprintable characters that JSON
 // allows in strings, such as C1 controls and bidirectional overrides.
 func NewJSONEncoder(w io.Writer) *json.Encoder {

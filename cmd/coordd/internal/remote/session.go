@@ -17,6 +17,9 @@ import (
 	"coordd/resp"
 )
 
+// ErrNull is the error of a command whose reply is null.
+const ErrNull = redis.Nil
+
 var sessionBackoff = retry.Backoff{Min: 25 * time.Millisecond, Max: 500 * time.Millisecond, Jitter: true}
 
 // SessionConfig adapts a Session to its subcommand.
