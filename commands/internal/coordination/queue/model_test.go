@@ -38,7 +38,7 @@ type modelItem struct {
 }
 
 // pass lets time go on: what is due comes back, the earliest last, so that it is the
-// first to be taken.
+// first to be taken. Within a millisecond, timeouts count as earlier than delays.
 func (m *queueModel) pass(now int64) {
 	m.now = now
 	for {
@@ -47,7 +47,7 @@ func (m *queueModel) pass(now int64) {
 			if i.until > now {
 				continue
 			}
-			if l := m.out[last]; l == nil || i.until > l.until || i.until == l.until && greater(ticket, last) {
+			if l := m.out[last]; l == nil || i.until > l.until || i.until == l.until && (i.delayed && !l.delayed || i.delayed == l.delayed && greater(ticket, last)) {
 				last = ticket
 			}
 		}
