@@ -31,6 +31,7 @@ var typesByHand = map[string][]string{
 	"sort": {"set", "sortedset", "list"}, "sort_ro": {"set", "sortedset", "list"}, "memory|usage": {},
 	"pick": {"set", "sortedset"}, "pickdone": {"set", "sortedset"}, "pickinfo": {"set", "sortedset"}, "pickmark": {"set", "sortedset"},
 	"reserve": {"list"}, "ack": {"list"}, "nack": {"list"}, "extend": {"list"}, "queueinfo": {"list"},
+	"schedule": {"list"}, "unschedule": {"list"}, "schedulescan": {"list"},
 	"lock": {"keyspace"}, "unlock": {"keyspace"}, "lockinfo": {"keyspace"},
 	"lockscan": {"keyspace"}, "poolscan": {"set", "sortedset"}, "queuescan": {"list"}, "reservedscan": {"list"},
 	"expiremember": {"keyspace"}, "expirememberat": {"keyspace"}, "pexpiremember": {"keyspace"}, "pexpirememberat": {"keyspace"},

@@ -33,6 +33,8 @@ func TestEachDeadlineUsesItsClock(t *testing.T) {
 		{"LPUSH k job; RESERVE k w PX 60000", "QUEUEINFO k", lease},
 		{"LPUSH k job; RESERVE k w PX 1; EXTEND k 1 PX 60000", "QUEUEINFO k", lease},
 		{"LPUSH k job; RESERVE k w PX 1; NACK k 1 DELAY 60000", "QUEUEINFO k", relative},
+		{"SCHEDULE k job DELAY 60000", "QUEUEINFO k", relative},
+		{"SCHEDULE k job AT 210000", "SCHEDULESCAN k 0", absolute},
 	} {
 		e := enginetest.NewEngine()
 		e.AdjustClocks(3000, 50_000)

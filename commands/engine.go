@@ -50,6 +50,7 @@ type Engine struct {
 // engine from then on.
 func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnReturn(queue.OnExpiry)
+	s.OnScheduled(queue.PushScheduled)
 	s.OnLoss(queue.ClearTries)
 	queue.MoveWithLists(s)
 	e := &Engine{table: t, store: s, journal: rollback.New(s), views: newViewLimits(), onCommand: func(uint64, int) {}}

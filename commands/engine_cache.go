@@ -21,7 +21,7 @@ func (e *Engine) Track(t store.Tracking) { e.store.Track(t) }
 // CacheStats is store.Store.CacheStats.
 func (e *Engine) CacheStats() store.CacheStats { return e.store.CacheStats() }
 
-// QueueInUse reports whether a list is a queue that RESERVE uses, or its dead-letter list.
+// QueueInUse reports whether a list is a queue that RESERVE or SCHEDULE uses, or its dead-letter list.
 func QueueInUse(tx *store.Tx, list string) bool { return queue.InUse(tx, list) }
 
 // TransactionCalls returns the queued commands of an encoded Transaction.

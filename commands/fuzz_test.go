@@ -32,6 +32,7 @@ func FuzzApply(f *testing.F) {
 		"LOCK l me 1000 PERMITS 2\nLOCK l you 1000 WAIT 5\nFENCE l 1 SET a 2\nUNLOCK l me\nLOCKINFO l",
 		"SADD p a b\nPICK p LEAST PX 5\nPICK p HASH x BOUND 110\nPICKMARK p a DOWN PX 5\nPICKINFO p\nPICKDONE p 1",
 		"RPUSH q a\nRESERVE q w PX 10 COUNT 2 MAXTRIES 1\nNACK q 1 DELAY 5\nEXTEND q 1 PX 5\nACK q 1\nQUEUEINFO q",
+		"SCHEDULE q a DELAY 5 EVERY 3 ID j\nSCHEDULE q b AT 1\nSCHEDULESCAN q 0\nQUEUEINFO q\nUNSCHEDULE q j",
 		"COPY a b DB 3\nMOVE a 1\nSWAPDB 0 1\nOBJECT ENCODING a\nDUMP a\nRESTORE b 0 x\nSCAN 0 MATCH * COUNT 1 TYPE string",
 		"coordd.exec 1 0 a 5 0 3 SET a 1\ncoordd.by me SET a 1\ncoordd.full coordd.by me INCR a\nFENCE n 1 FENCE n 1 DEL a",
 	} {

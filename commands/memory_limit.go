@@ -3,6 +3,7 @@ package commands
 import (
 	"strconv"
 
+	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -39,6 +40,14 @@ func FullError(tx *store.Tx) resp.Reply {
 	}
 	return ErrOOM
 }
+
+// PauseRepeats returns the internal command that stops or resumes a group's repeating SCHEDULE items.
+func PauseRepeats(paused bool) []string {
+	return []string{queue.PauseRepeatsName, strconv.FormatBool(paused)}
+}
+
+// RepeatsPaused reports the state that PauseRepeats has set.
+func RepeatsPaused(tx *store.Tx) bool { return queue.RepeatsPaused(tx) }
 
 // shortageName is the internal command "coordd.short shortage command arg...".
 const shortageName = "coordd.short"

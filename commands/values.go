@@ -17,6 +17,9 @@ func PutValue(tx *store.Tx, key string, v *rdb.Value) { keyspace.PutValue(tx, ke
 // HasMemberState reports whether a set or sorted set has member TTLs or DOWN marks.
 func HasMemberState(tx *store.Tx, key string) bool { return keyspace.HasMemberState(tx, key) }
 
+// ScheduledLists returns the lists of a database that have scheduled items.
+func ScheduledLists(tx *store.Tx) []string { return queue.ScheduledLists(tx) }
+
 // HiddenItems returns the reserved and delayed items of a database by list, in the order
 // in which to append them.
 func HiddenItems(tx *store.Tx) map[string][]string { return queue.HiddenItems(tx) }

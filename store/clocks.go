@@ -21,6 +21,23 @@ const (
 	numClocks
 )
 
+// The paced clocks read the same as LogClock and WallClock. They are for scheduled members
+// (schedule.go), from feature version 3 on.
+const (
+	PacedLogClock = numClocks + iota
+	PacedWallClock
+
+	allClocks
+)
+
+// base returns the clock whose reading c has.
+func (c Clock) base() Clock {
+	if c >= numClocks {
+		return c - PacedLogClock + LogClock
+	}
+	return c
+}
+
 // Expiry is a deadline on one of the clocks. The zero value means never.
 type Expiry struct {
 	Clock Clock
@@ -58,7 +75,7 @@ func (tx *Tx) WallTime(e Expiry) int64 { return tx.s.head.convert(e, WallClock) 
 // convert returns the reading of clock to when e is due. It saturates, so that a
 // deadline neither wraps around nor turns into 0, which means never.
 func (h *head) convert(e Expiry, to Clock) int64 {
-	shift := h.offsets[to] - h.offsets[e.Clock]
+	shift := h.offsets[to.base()] - h.offsets[e.Clock.base()]
 	switch {
 	case shift == 0 || e.At == 0:
 		return e.At

@@ -8,7 +8,7 @@ type database struct {
 	number int
 	keys   trie[entry, *entry]
 	due    [numClocks]deadlines // of keys
-	lapses [numClocks]deadlines // of what is in collections: the earliest of each
+	lapses [allClocks]deadlines // of what is in collections: the earliest of each
 
 	// stale is 1<<n if the indexes may still have deadlines of the keys that were released from
 	// database n. It is node-local.
@@ -58,8 +58,8 @@ func (d *database) reindex(pos uint64, o *object) bool {
 	if o.notes == nil {
 		return false
 	}
-	var next [numClocks]int64
-	for c := range numClocks {
+	var next [allClocks]int64
+	for c := range allClocks {
 		next[c] = o.notes.firstOn(c).ms
 	}
 	if next == o.notes.indexed {

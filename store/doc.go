@@ -41,7 +41,7 @@
 // # Hidden state
 //
 // Replicated state that is not a client's key lives in hidden databases: System, Waiting, Fences,
-// Leases, Feeds, Once, Holds, Transactions, and one per database for reservations and lease attachments, which are flushed,
+// Leases, Feeds, Once, Holds, Transactions, and one per database for reservations, schedules and lease attachments, which are flushed,
 // swapped and moved with their keys. Member deadlines and PICK state hang off their collection
 // (notes.go). Leases and CHANGES see every write through tap.go, so handlers need no code for them.
 //

@@ -62,7 +62,7 @@ func (e *entry) copyAs(key string, epoch uint32) entry {
 		n.obj = e.obj.self.clone()
 		n.obj.epoch = epoch
 		if n.obj.notes != nil {
-			n.obj.notes.indexed = [numClocks]int64{}
+			n.obj.notes.indexed = [allClocks]int64{}
 		}
 	}
 	return n

@@ -5,12 +5,12 @@ package store
 // members.
 func (s *Store) expire() {
 	for left := MaxExpirePerEntry; left > 0; {
-		if next := s.next.Load(); next == 0 || next > s.head.now {
+		if s.nextExpiry == 0 || s.nextExpiry > s.head.now {
 			return
 		}
 		first, _ := s.earliest()
 		db := first.db
-		if db == nil || first.ms > s.head.now || s.dropStale(first) || s.suspendHeld(first) { // next was a released or held key's
+		if db == nil || first.ms > s.head.now || s.dropStale(first) || s.suspendHeld(first) { // it was a released or held key's
 			s.deadlinesChanged()
 			continue
 		}
@@ -35,6 +35,13 @@ type firstDeadline struct {
 	db     *database // nil if there are no deadlines
 	clock  Clock
 	inside bool // it belongs to something in a collection, not to a key
+}
+
+func (f firstDeadline) index() *deadlines {
+	if f.inside {
+		return &f.db.lapses[f.clock]
+	}
+	return &f.db.due[f.clock]
 }
 
 // earliest finds the earliest deadline and reports whether any is on the lease clock.
@@ -65,6 +72,12 @@ func (s *Store) earliest() (first firstDeadline, leased bool) {
 
 func (s *Store) deadlinesChanged() {
 	first, leased := s.earliest()
-	s.next.Store(first.ms)
+	s.nextExpiry, s.nextScheduled = first.ms, s.firstScheduled().ms
+	next := first.ms
+	// A backlog of scheduled members is never due yet, or reads would wait for all of it.
+	if paced := max(s.nextScheduled, s.head.now+1); s.nextScheduled != 0 && (next == 0 || paced < next) {
+		next = paced
+	}
+	s.next.Store(next)
 	s.leased.Store(leased || s.slots.staged != nil) // staged leases run on this clock too
 }

@@ -93,7 +93,7 @@ func (tx *Tx) allPartsOf(key string) (parts []keyPart) {
 	for _, prefix := range []string{ItemsPrefix, TriesPrefix} {
 		parts = append(parts, keyPart{hidden, prefix + key, false}, keyPart{hidden, reservedRecordPrefix + prefix + key, true})
 	}
-	return append(parts, keyPart{hidden, recordPrefix + key, true}, keyPart{tx, key, false})
+	return append(parts, keyPart{hidden, SchedulePrefix + key, false}, keyPart{hidden, recordPrefix + key, true}, keyPart{tx, key, false})
 }
 
 // resume does for an unheld part what was put off.
@@ -131,10 +131,7 @@ func (s *Store) suspendHeld(first firstDeadline) (held bool) {
 	if !s.txs[0].AnyHeld() {
 		return false
 	}
-	index := &first.db.due[first.clock]
-	if first.inside {
-		index = &first.db.lapses[first.clock]
-	}
+	index := first.index()
 	pos := index.first().pos
 	first.db.keys.ascend(pos, func(at uint64, e *entry) bool {
 		held = at == pos && s.isHeld(first.db, e.name())

@@ -89,7 +89,7 @@ func (l *loader) alignClocks(now, leaseOffset, wallOffset, paused int64) {
 
 // deadline converts a time on one of the source's clocks. It keeps 0 and Down.
 func (l *loader) deadline(c Clock, at int64) int64 {
-	shift := l.data.shift[c]
+	shift := l.data.shift[c.base()]
 	switch {
 	case at <= 0:
 		return at
@@ -187,7 +187,7 @@ func (l *loader) close() {
 	}
 	o.open, o.dirty = false, false
 	if o.notes != nil {
-		if o.notes.indexed = [numClocks]int64{}; o.notes.empty() {
+		if o.notes.indexed = [allClocks]int64{}; o.notes.empty() {
 			o.notes = nil
 		}
 	}

@@ -117,7 +117,7 @@ func (l *loader) editNotes(n *notes, code byte) bool {
 	switch code {
 	case opDeadline:
 		m, c := l.string(), Clock(l.byte())
-		if c >= numClocks {
+		if c >= allClocks {
 			return false
 		}
 		n.setDeadline(m, Expiry{c, l.deadline(c, l.int())})

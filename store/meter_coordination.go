@@ -1,9 +1,11 @@
 package store
 
+import "strings"
+
 // Coordination returns how much of the last complete Measure is coordination state: leases,
 // attachments with their values, locks, tickets, reservations, watches and all of System, which
 // holds scripts and subscriptions. Waiters, fence and ONCE records and the change history have
-// limits of their own, and are left out.
+// limits of their own, and are left out. Scheduled items count as data.
 func (m *Meter) Coordination() int64 { return m.coordination }
 
 // coordinationIn returns that part of a key of the given size.
@@ -15,6 +17,8 @@ func (m *Meter) coordinationIn(tx *Tx, e *entry, size int64) int64 {
 		}
 		return e.obj.notes.ticketBytes()
 	case db == Waiting, db == Fences, db == Once, db == Feeds && e.kind() == ListType:
+		return 0
+	case tx.db.isReserved() && strings.HasPrefix(e.name(), SchedulePrefix):
 		return 0
 	case tx.db.isReserved():
 		return size + m.attachedBytes(tx, e)

@@ -178,10 +178,7 @@ func (s *Store) dropStale(first firstDeadline) bool {
 	if s.slots.released == nil || hidden && !s.head.hiddenBySlot(first.db.number) {
 		return false
 	}
-	index := &first.db.due[first.clock]
-	if first.inside {
-		index = &first.db.lapses[first.clock]
-	}
+	index := first.index()
 	before := index.n
 	for index.n > 0 {
 		d := index.first()

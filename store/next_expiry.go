@@ -6,5 +6,5 @@ func (tx *Tx) NextFieldExpiry(h *Hash) int64 {
 	if h == nil || h.notes == nil {
 		return 0
 	}
-	return tx.WallTime(h.notes.first(&tx.s.head).expiry())
+	return tx.WallTime(h.notes.firstBelow(&tx.s.head, allClocks).expiry())
 }

@@ -14,7 +14,7 @@ type notes struct {
 	holders   seq[holder]    // the same by member and ID
 	lapses    seq[lapse]     // all of these that end some day, by clock, the earliest first
 
-	indexed [numClocks]int64 // the times under which the database's index has the collection, 0: it has not
+	indexed [allClocks]int64 // the times under which the database's index has the collection, 0: it has not
 	loads   uint64           // counts changes of tickets; no part of the state
 	tap     *tap             // the collection's
 	marked  int              // standings with a Mark
@@ -106,9 +106,11 @@ func (n *notes) lastOn(c Clock) lapse {
 	return n.lapses.at(n.lapses.index(n.lapses.search(func(l lapse) bool { return l.clock <= c })) - 1)
 }
 
-// first returns what expires first on any clock, or the zero value.
-func (n *notes) first(h *head) (first lapse) {
-	for c := range numClocks {
+// first returns what expires first on any but the paced clocks, or the zero value.
+func (n *notes) first(h *head) lapse { return n.firstBelow(h, numClocks) }
+
+func (n *notes) firstBelow(h *head, clocks Clock) (first lapse) {
+	for c := range clocks {
 		l := n.firstOn(c)
 		if l.ms != 0 && (first.ms == 0 || h.convert(l.expiry(), first.clock) < first.ms) {
 			first = l

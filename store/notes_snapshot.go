@@ -54,7 +54,7 @@ func decodeNotes(d *decoder, kind Type, isMember func(string) bool) *notes {
 			n.decodeCredits(d, isMember)
 		}
 	} else if d.bool() {
-		n.decode(d, isMember)
+		n.decode(d, kind, isMember)
 		d.demand(!n.empty(), "notes of nothing")
 		isPool := kind == SetType || kind == ZSetType
 		d.demand(isPool || n.standings.len() == 0 && n.clock == 0 && n.rotation == "", "pool of what is none")
@@ -74,12 +74,12 @@ func (n *notes) decodeCredits(d *decoder, isMember func(string) bool) {
 	}
 }
 
-func (n *notes) decode(d *decoder, isMember func(string) bool) {
+func (n *notes) decode(d *decoder, kind Type, isMember func(string) bool) {
 	for left := d.uint(); left > 0 && d.err == nil; left-- {
 		m, e := d.string(), Expiry{At: d.int()}
 		if d.version > featureV1Snapshot {
 			e.Clock = Clock(d.byte())
-			d.demand(e.Clock < numClocks, "unknown clock")
+			d.demand(e.Clock < numClocks || e.Clock < allClocks && kind == HashType, "unknown clock")
 		}
 		d.demand(e.At > 0 && isMember(m), "deadline of nobody, or of never")
 		if d.demand(n.deadlines.setKept(m, e), "deadline twice"); d.err == nil {

@@ -62,7 +62,10 @@ func (d *database) clone() database {
 	c := *d
 	c.keys = d.keys.clone()
 	for clock := range numClocks {
-		c.due[clock], c.lapses[clock] = d.due[clock].clone(), d.lapses[clock].clone()
+		c.due[clock] = d.due[clock].clone()
+	}
+	for clock := range allClocks {
+		c.lapses[clock] = d.lapses[clock].clone()
 	}
 	return c
 }

@@ -246,7 +246,7 @@ func (e *entry) unindexed(epoch uint32) entry {
 	if o := moved.obj; o != nil {
 		o.epoch = epoch
 		if o.derived.Store(nil); o.notes != nil { // the loader does not keep it up to date
-			o.notes.indexed = [numClocks]int64{}
+			o.notes.indexed = [allClocks]int64{}
 		}
 	}
 	return moved

@@ -104,7 +104,7 @@ func (tx *Tx) keysInScope() *keyTrie {
 // OnReservedKey sets the function that maps a key of a Reserved database to the client's
 // key whose slot it moves with. Other keys stay where they are, except that the fields of
 // the hash named index are client keys, which a partial Flush or Swap includes. It must be
-// called before the first entry. From feature version 3 on, owner must agree with ItemsPrefix and TriesPrefix.
+// called before the first entry. From feature version 3 on, owner must agree with ListOf.
 func (s *Store) OnReservedKey(owner func(key string) (string, bool), index string) {
 	s.reservedIndex = index
 	s.reservedIn = func(key string, set *slots.Set) bool {

@@ -15,9 +15,10 @@ const groupKeysEnd = 1 << (slotShift - 1)
 
 // The prefixes of the hidden keys that move, beside leases and the records of attachments.
 const (
-	ItemsPrefix   = "i" // Reserved: followed by the key of a list
-	TriesPrefix   = "t" // likewise
-	HistoryPrefix = "h" // Feeds: followed by the name of a watch; moves if that is Pinned
+	ItemsPrefix    = "i" // Reserved: followed by the key of a list
+	TriesPrefix    = "t" // likewise
+	SchedulePrefix = "s" // likewise
+	HistoryPrefix  = "h" // Feeds: followed by the name of a watch; moves if that is Pinned
 )
 
 // hiddenBySlot reports whether a database is one of those.
@@ -53,10 +54,17 @@ func ownerOf(db int, key string) (owner string, ok bool) {
 	if key, ok = recordOwner(key); ok {
 		return key, true
 	}
-	if list, ok := strings.CutPrefix(key, ItemsPrefix); ok {
-		return list, true
+	return ListOf(key)
+}
+
+// ListOf returns the list that a key of a Reserved database belongs to, if it is a queue's.
+func ListOf(key string) (list string, ok bool) {
+	for _, prefix := range [...]string{ItemsPrefix, TriesPrefix, SchedulePrefix} {
+		if list, ok = strings.CutPrefix(key, prefix); ok {
+			break
+		}
 	}
-	return strings.CutPrefix(key, TriesPrefix)
+	return list, ok
 }
 
 // splitGroupKeys divides a node on the path to groupKeysEnd, without changing it. shift is as in putIn.

@@ -124,6 +124,8 @@ func (s *Store) merge(d, from *database) {
 	d.keys.root = d.keys.union(d.keys.root, from.keys.root, rootShift)
 	for c := range numClocks {
 		d.due[c].adopt(&from.due[c])
+	}
+	for c := range allClocks {
 		d.lapses[c].adopt(&from.lapses[c])
 	}
 	s.adopting = true
@@ -136,7 +138,10 @@ func (s *Store) absorbDeadlines(n int) {
 	}
 	for i := range s.dbs {
 		for c := range numClocks {
-			n = s.dbs[i].lapses[c].absorb(s.dbs[i].due[c].absorb(n))
+			n = s.dbs[i].due[c].absorb(n)
+		}
+		for c := range allClocks {
+			n = s.dbs[i].lapses[c].absorb(n)
 		}
 	}
 	s.adopting = n == 0

@@ -44,8 +44,10 @@ type Store struct {
 	head   head
 	dbs    [allDatabases]database
 	epoch  uint32       // raised by Freeze; a collection of an earlier one is not changed
-	next   atomic.Int64 // the earliest deadline, 0: none
+	next   atomic.Int64 // see NextDeadline
 	leased atomic.Bool  // see HasLeases
+
+	nextExpiry, nextScheduled int64 // log times that are not after the earliest deadlines; 0: none
 
 	nextOffsets [numClocks]int64 // head.offsets from the next Begin on
 
@@ -62,10 +64,11 @@ type Store struct {
 
 	compactor compactor
 
-	onReturn func(tx *Tx, key, field, value string)
-	onLoss   func(tx *Tx, list string)
-	onNeed   func(Need) // only in a Scratch
-	attached any        // see Attach
+	onReturn    func(tx *Tx, key, field, value string)
+	onLoss      func(tx *Tx, list string)
+	onScheduled func(tx *Tx, key, member string) int
+	onNeed      func(Need) // only in a Scratch
+	attached    any        // see Attach
 
 	// The writer's transaction, kept for the next one.
 	turn turn
@@ -116,6 +119,7 @@ func (s *Store) Begin(index uint64, now int64) *Tx {
 	s.loadWatches()
 	s.absorbDeadlines(absorbPerEntry)
 	s.expire()
+	s.runScheduled()
 	return &s.txs[0]
 }
 

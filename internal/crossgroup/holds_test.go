@@ -34,6 +34,8 @@ func TestHeldKeysDoNotExpire(t *testing.T) {
 		{"SADD @ak m n ; PEXPIREMEMBER @ak m 100", "SCARD @ak ; INCR @bn", "[2 1]", "SCARD @ak", "1"},
 		{"LOCK @ak me 100", "UNLOCK @ak me ; INCR @bn", "[1 1]", "EXISTS @ak", "0"},
 		{"RPUSH @ak x y ; RESERVE @ak w PX 100", "LMOVE @ak @bl RIGHT LEFT", "x", "LRANGE @ak 0 -1", "[y]"},
+		{"SCHEDULE @ak x DELAY 100", "LLEN @ak ; INCR @bn", "[0 1]", "LRANGE @ak 0 -1", "[x]"},
+		{"SCHEDULE @ak x DELAY 100", `EVAL "redis.call('schedule',KEYS[1],'y','at',1) redis.call('schedule',KEYS[1],'z','delay',200) return 1" 2 @ak @bn`, "1", "LRANGE @ak 0 -1", "[z x y]"},
 		{"RPUSH @ak x ; RESERVE @ak w PX 100 MAXTRIES 1", "LLEN @ak:dead ; INCR @bn", "[0 1]", "LLEN @ak:dead", "1"},
 	} {
 		for _, restarts := range []bool{false, true} {

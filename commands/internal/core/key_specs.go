@@ -40,9 +40,9 @@ var uniformKeyFlags = byCommand(map[string]string{
 	"hexpire hexpireat hmset hpersist hpexpire hpexpireat hset hsetex":          "RW update",
 	"xack xadd xclaim xgroup|setid xnack xcfgset xsetid":                        "RW update",
 	"expiremember expirememberat pexpiremember pexpirememberat":                 "RW update",
-	"ack extend fence lock nack pickdone pickmark unlock":                       "RW update",
+	"ack extend fence lock nack pickdone pickmark schedule unlock":              "RW update",
 	"hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore": "RW delete",
-	"xautoclaim xdel xdelex xgroup|delconsumer xgroup|destroy xtrim":            "RW delete",
+	"xautoclaim xdel xdelex xgroup|delconsumer xgroup|destroy xtrim unschedule": "RW delete",
 
 	"blpop brpop bzpopmax bzpopmin getdel hgetdel lpop rpop spop zpopmax zpopmin": keyPop,
 

@@ -25,6 +25,7 @@ var missReportingWrites = map[string]struct{ from, to int }{
 // silentReads report no misses: they read metadata or run other commands.
 var silentReads = map[string]bool{
 	"eval_ro": true, "evalsha_ro": true, "fcall_ro": true, "memory|usage": true, "queuescan": true, "reservedscan": true,
+	"schedulescan":    true,
 	"object|encoding": true, "object|freq": true, "object|idletime": true, "object|refcount": true,
 }
 

@@ -115,6 +115,9 @@ func (e *exporter) database(view *store.Tx) {
 	for _, key := range failed {
 		e.omit("replies on their way to blocked clients", view, key)
 	}
+	for _, list := range commands.ScheduledLists(view) {
+		e.omit("scheduled items", view, list)
+	}
 	hidden := commands.HiddenItems(view)
 	view.Each(func(key string, t store.Type) bool {
 		if (t == store.SetType || t == store.ZSetType) && commands.HasMemberState(view, key) {

@@ -47,6 +47,7 @@ type Syncer struct {
 	Value          func(name string) int64     // returns a setting
 	Sync           func(context.Context) error // waits until Value reflects all committed changes
 	Budget         func() int                  // the memory that one request may use
+	Full           func(group int) bool        // reports whether a group refuses growing writes
 	RequestTimeout time.Duration
 }
 
@@ -196,10 +197,26 @@ func (s *Syncer) Run(ctx context.Context) {
 		}
 		loops.Go(func() { update(); wait.Every(ctx, checkInterval, update) })
 	}
+	loops.Go(func() { wait.Every(ctx, checkInterval, func() { s.pauseRepeats(ctx) }) })
 	wait.Every(ctx, checkInterval, func() {
 		for ctx.Err() == nil && s.trimFences(ctx) {
 		}
 	})
+}
+
+// pauseRepeats keeps repeating SCHEDULE items paused in the groups that are full, and only there.
+func (s *Syncer) pauseRepeats(ctx context.Context) {
+	for r := range s.Raft.Led() {
+		full, outdated := s.Full(r.ID), false
+		r.Engine.Inspect(0, func(tx *store.Tx) {
+			outdated = tx.FeatureVersion() >= store.FeatureV3 && commands.RepeatsPaused(tx) != full
+		})
+		if outdated {
+			ctx, cancel := context.WithTimeout(ctx, s.RequestTimeout)
+			_, _ = s.Raft.Do(ctx, r.ID, commands.PauseRepeats(full)...) // retried in the next round
+			cancel()
+		}
+	}
 }
 
 // trimFences proposes one step in each group that is over its limit, and reports whether it did.

@@ -101,8 +101,8 @@ func (k *Keyspace) Collect(s *Scrape) {
 		gauge("locks", "Locks that are held.", t.Locks)
 		gauge("lock_holders", "Holders, summed over all locks.", t.LockHolders)
 		gauge("lock_waiters", "Waiting owners, summed over all locks.", t.LockWaiters)
-		gauge("queues", "Lists that RESERVE uses.", t.Queue.Queues)
-		for state, n := range map[string]int{"ready": t.Queue.Ready, "reserved": t.Queue.Reserved, "delayed": t.Queue.Delayed, "dead": t.Queue.Dead} {
+		gauge("queues", "Lists that RESERVE or SCHEDULE uses.", t.Queue.Queues)
+		for state, n := range map[string]int{"ready": t.Queue.Ready, "reserved": t.Queue.Reserved, "delayed": t.Queue.Delayed, "dead": t.Queue.Dead, "scheduled": t.Queue.Scheduled} {
 			gauge("queue_items", "Items in all queues.", n, "state", state)
 		}
 		gauge("pools", "Sets and sorted sets with PICK state or member deadlines.", t.Pools)

@@ -161,7 +161,7 @@ func (n *Node) buildCluster() (err error) {
 		return err
 	}
 	n.users = n.shared.Users
-	n.logged = &logged.Syncer{Raft: n.raft, Value: n.live.Int, Sync: n.shared.Sync, Budget: n.budget.Bytes, RequestTimeout: s.RequestTimeout}
+	n.logged = &logged.Syncer{Raft: n.raft, Value: n.live.Int, Sync: n.shared.Sync, Budget: n.budget.Bytes, Full: n.pressure.RefusesGrowth, RequestTimeout: s.RequestTimeout}
 	n.topology = &topology.View{Raft: n.raft, Settings: s, Started: n.started, Running: n.running, Log: n.log}
 	n.exchange = peerstatus.New(peerstatus.Config{
 		Raft: n.raft, RunID: n.runID, Ports: n.topology.OwnPorts(), Budget: n.budget.Own, Pressure: n.pressure.Own, OnBudget: n.budget.SetPeers,

@@ -101,6 +101,11 @@ func (m *Monitor) GroupFull(group int) bool {
 	return slices.ContainsFunc(m.Peers(), full) || m.Full() && m.hosts(group)
 }
 
+// RefusesGrowth reports whether any host of a group is short of memory or disk space for more data.
+func (m *Monitor) RefusesGrowth(group int) bool {
+	return m.GroupFull(group) || m.Shortage(group)&commands.DiskLow != 0
+}
+
 // PeerLagging reports whether writers outpace eviction on another node.
 func (m *Monitor) PeerLagging() bool {
 	return slices.ContainsFunc(m.Peers(), func(r peerstatus.Pressure) bool { return r.Lagging })

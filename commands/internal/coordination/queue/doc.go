@@ -1,3 +1,3 @@
 // Package queue implements reliable queues on lists: RESERVE, ACK, NACK, EXTEND,
-// QUEUEINFO, QUEUESCAN and RESERVEDSCAN.
+// SCHEDULE, UNSCHEDULE, QUEUEINFO, QUEUESCAN, RESERVEDSCAN and SCHEDULESCAN.
 package queue

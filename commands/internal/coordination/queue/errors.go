@@ -12,4 +12,11 @@ var (
 	errDelay       = resp.Error("ERR DELAY is not a positive integer or out of range")
 	errBlockMillis = resp.Error("ERR BLOCK is not an integer, or negative")
 	errPX          = resp.Error("ERR PX is not a positive integer or out of range")
+
+	errScheduleTime  = resp.Error("ERR exactly one of DELAY and AT must be given")
+	errScheduleDelay = resp.Error("ERR DELAY is not an integer of milliseconds from 0 to 100 years")
+	errScheduleAt    = resp.Error("ERR AT is not a Unix time in milliseconds, or is more than 100 years ahead")
+	errScheduleEvery = resp.Error("ERR EVERY is not an integer of milliseconds from 1 to 100 years")
+	errScheduleID    = resp.Error("ERR ID must not be empty")
+	errRepeatedSize  = resp.Error("ERR an item with EVERY must not be larger than 1 MB")
 )

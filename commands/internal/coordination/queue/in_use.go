@@ -8,7 +8,7 @@ import (
 )
 
 // A list disappears whenever it is drained, so eviction needs a separate record of which
-// names are queues. RESERVE registers the name with a deadline, at which the record is
+// names are queues. RESERVE and SCHEDULE register the name with a deadline, at which the record is
 // renewed if the queue holds any item, and dropped otherwise.
 const (
 	registryKey     = "q"         // hash of queue names in the companion database
@@ -39,7 +39,7 @@ func registrationExpired(tx *store.Tx, list string) {
 
 func hasHiddenState(tx *store.Tx, list string) bool {
 	hidden := tx.Reserved()
-	return hidden.Type(itemsPrefix+list) != store.NoneType || hidden.Type(triesPrefix+list) != store.NoneType
+	return hidden.Type(itemsPrefix+list) != store.NoneType || hidden.Type(triesPrefix+list) != store.NoneType || scheduledIn(tx, list) != nil
 }
 
 func isQueue(tx *store.Tx, list string) bool {
@@ -48,7 +48,7 @@ func isQueue(tx *store.Tx, list string) bool {
 	return registered || hasHiddenState(tx, list)
 }
 
-// InUse reports whether a list is a queue that RESERVE uses, or the dead-letter list of one.
+// InUse reports whether a list is a queue that RESERVE or SCHEDULE uses, or the dead-letter list of one.
 func InUse(tx *store.Tx, list string) bool {
 	if tx.Reserved().Len() == 0 {
 		return false

@@ -3,22 +3,14 @@ package queue
 import (
 	"slices"
 	"strconv"
-	"strings"
 
 	"coordd/commands/internal/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )
 
-// MoveWithLists makes reservations and delivery counts move with the slot of their list.
-func MoveWithLists(s *store.Store) {
-	s.OnReservedKey(func(key string) (string, bool) {
-		if list, ok := strings.CutPrefix(key, itemsPrefix); ok {
-			return list, true
-		}
-		return strings.CutPrefix(key, triesPrefix)
-	}, registryKey)
-}
+// MoveWithLists makes reservations, delivery counts and scheduled items move with the slot of their list.
+func MoveWithLists(s *store.Store) { s.OnReservedKey(store.ListOf, registryKey) }
 
 // SlotState moves the entries of the queue registry.
 var SlotState = core.SlotState{Name: "queues", Release: releaseNames, Export: exportNames, Import: importNames, Purge: purgeNames}

@@ -33,7 +33,7 @@ var Specs = []core.Spec{
 	{
 		Name: "queueinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "coordd", Data: queueInfo,
 		Syntax:  "list",
-		Summary: "Counts a queue's ready, reserved, delayed and dead-lettered items.",
+		Summary: "Counts a queue's ready, reserved, delayed, dead-lettered and scheduled items.",
 	},
 	{
 		Name: "queuescan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Since: "coordd", Data: queueScan.Run,
@@ -49,6 +49,25 @@ var Specs = []core.Spec{
 		Name: "reservedscan", Arity: -3, Flags: listing.Flags, Keys: core.OneKey, Since: "coordd", Data: reservedScan,
 		Syntax:  "list cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over a queue's reserved and delayed items, with their workers.",
+	},
+	{
+		Name: "schedule", Arity: -5, Flags: core.Write | core.Fast | core.DenyOOM | core.SinceV3, Traits: trait.AddsData, Keys: core.OneKey, Since: "coordd", Data: schedule,
+		Syntax:  "list item (DELAY ms | AT unix-ms) [EVERY ms] [ID id]",
+		Summary: "Pushes an item to a list later, once or repeatedly.",
+	},
+	{
+		Name: "schedulescan", Arity: -3, Flags: listing.Flags | core.SinceV3, Keys: core.OneKey, Since: "coordd", Data: scheduleScan,
+		Syntax:  "list cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over a queue's scheduled items.",
+	},
+	{
+		Name: "unschedule", Arity: 3, Flags: core.Write | core.Fast | core.SinceV3, Keys: core.OneKey, Since: "coordd", Data: unschedule,
+		Syntax:  "list id",
+		Summary: "Cancels a scheduled item.",
+	},
+	{
+		Name: PauseRepeatsName, Arity: 2, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: pauseRepeats,
+		Summary: "Pauses or resumes the repeating items of a group.",
 	},
 }
 
@@ -269,7 +288,7 @@ func extend(tx *store.Tx, args []string) resp.Reply {
 }
 
 // queueInfo counts items by state. next-ms is the time until the next hidden item is
-// requeued, or -1.
+// due, or -1. scheduled is left out while it is 0, so that queues without any reply as in 0.2.0.
 func queueInfo(tx *store.Tx, args []string) resp.Reply {
 	items, _ := tx.Reserved().Hash(itemsPrefix + args[1]) // first, because it requeues expired items
 	ready, err := tx.List(args[1])
@@ -288,12 +307,16 @@ func queueCounts(tx *store.Tx, list string, items *store.Hash, ready *store.List
 	}
 	delayed := int64(len(delayedIn(items)))
 	reserved, next := int64(items.Len())-delayed, tx.NextFieldExpiry(items)
+	scheduled := scheduledIn(tx, list)
+	if due := tx.NextFieldExpiry(scheduled); due != 0 && (next == 0 || due < next) {
+		next = due
+	}
 	if next == 0 || next == math.MaxInt64 {
 		next = -1
 	} else {
 		next = max(0, next-tx.Now())
 	}
-	return []resp.Reply{
+	counts := []resp.Reply{
 		resp.Bulk("ready"), resp.Int(int64(ready.Len())),
 		resp.Bulk("reserved"), resp.Int(reserved),
 		resp.Bulk("delayed"), resp.Int(delayed),
@@ -301,6 +324,10 @@ func queueCounts(tx *store.Tx, list string, items *store.Hash, ready *store.List
 		resp.Bulk("dead-list"), resp.Bulk(name),
 		resp.Bulk("next-ms"), resp.Int(next),
 	}
+	if scheduled.Len() > 0 {
+		counts = append(counts, resp.Bulk("scheduled"), resp.Int(int64(scheduled.Len())))
+	}
+	return counts
 }
 
 // BlockTimeout reports whether a RESERVE blocks, and for how long.

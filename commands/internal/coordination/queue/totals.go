@@ -8,7 +8,7 @@ import (
 )
 
 // Totals are sums of what QUEUEINFO reports.
-type Totals struct{ Queues, Ready, Reserved, Delayed, Dead int }
+type Totals struct{ Queues, Ready, Reserved, Delayed, Dead, Scheduled int }
 
 // AddRegistered adds a page of the queue registry.
 func (t *Totals) AddRegistered(tx *store.Tx, cursor uint64, count int) (next uint64) {
@@ -39,4 +39,5 @@ func (t *Totals) add(tx *store.Tx, list string) {
 	t.Reserved += items.Len() - delayed
 	t.Delayed += delayed
 	t.Dead += dead.Len()
+	t.Scheduled += scheduledIn(tx, list).Len()
 }

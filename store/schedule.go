@@ -1,0 +1,50 @@
+package store
+
+// The members of a hash under SchedulePrefix have deadlines on the paced clocks. Those are stored, moved
+// and held like any other, but no command and no read waits for them. Each entry passes a bounded
+// number to the function given to OnScheduled, earliest first, so a backlog stalls nobody.
+
+const (
+	// MaxScheduledPerEntry bounds the scheduled members that one Begin handles.
+	MaxScheduledPerEntry = 500
+	// scheduledBytes is the size for which a member counts once more against that limit.
+	scheduledBytes = 512
+)
+
+// OnScheduled sets the function that handles a member that is due. It gets the Reserved database, and
+// must remove the member or give it a later deadline. It returns the bytes that it has copied. For the
+// rest it is as OnReturn.
+func (s *Store) OnScheduled(f func(tx *Tx, key, member string) (bytes int)) { s.onScheduled = f }
+
+// runScheduled handles an entry's share of the members that are due. A Scratch leaves them to the
+// stores that it has copied.
+func (s *Store) runScheduled() {
+	for left := MaxScheduledPerEntry; left > 0 && s.nextScheduled != 0 && s.nextScheduled <= s.head.now && s.onNeed == nil; {
+		first := s.firstScheduled()
+		if first.db == nil || first.ms > s.head.now || s.dropStale(first) || s.suspendHeld(first) {
+			s.deadlinesChanged()
+			continue
+		}
+		tx := &s.txs[first.db.number]
+		_, e := first.db.firstLapse(first.clock)
+		left -= 1 + s.onScheduled(tx, e.name(), e.obj.notes.firstOn(first.clock).name)/scheduledBytes
+		s.turn.timed = true
+		tx.Done()
+	}
+}
+
+// firstScheduled finds the earliest deadline on the paced clocks.
+func (s *Store) firstScheduled() (first firstDeadline) {
+	for i := reserved; i < Fences; i++ {
+		db := &s.dbs[i]
+		for c := numClocks; c < allClocks && db.keys.len() > 0; c++ {
+			if db.lapses[c].n == 0 {
+				continue
+			}
+			if ms := s.head.convert(Expiry{c, db.lapses[c].first().ms}, LogClock); first.db == nil || ms < first.ms {
+				first = firstDeadline{ms, db, c, true}
+			}
+		}
+	}
+	return first
+}
