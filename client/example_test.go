@@ -135,6 +135,18 @@ func ExampleQueue() {
 	fmt.Println(err)
 }
 
+func ExampleQueue_Schedule() {
+	ctx := context.Background()
+	queue := client.NewQueue(redis.NewClient(&redis.Options{Addr: addr}), "reports", client.QueueConfig{})
+	// doc: schedule-go
+	id, err := queue.Schedule(ctx, "digest", client.ScheduleConfig{Delay: time.Minute, Every: 24 * time.Hour, ID: "daily-digest"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// end
+	fmt.Println(queue.Unschedule(ctx, id))
+}
+
 func ExampleWatchPrefix() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

@@ -4,6 +4,7 @@ import concurrent.futures
 import signal
 import sys
 import threading
+from datetime import UTC, datetime, timedelta
 
 import pytest
 import redis
@@ -29,6 +30,22 @@ def test_items_are_handled_concurrently_and_kept_beyond_their_ttl(db, key):
     queue.work(handle, concurrency=2)
     assert sorted(seen) == [("a", 1, False), ("b", 1, False)]
     assert backlog(db, key) == 0
+
+
+def test_scheduled_items_arrive_unless_they_are_cancelled(db, key):
+    queue, in_an_hour = db.queue(key), datetime.now(UTC) + timedelta(hours=1)
+    cancelled = queue.schedule("never", at=in_an_hour)
+    assert 3_500_000 < info(db, "QUEUEINFO", key)["next-ms"] <= 3_600_001
+    assert (queue.unschedule(cancelled), queue.unschedule(cancelled)) == (True, False)
+
+    queue.schedule("later", delay=3600)
+    assert queue.schedule("tick", every=0.05, id="ticker") == "ticker"
+    assert [db.brpop(key, WITHIN)[1] for _ in range(3)] == ["tick"] * 3
+    assert info(db, "QUEUEINFO", key)["scheduled"] == 2
+    assert queue.unschedule("ticker")
+    for bad in ({"delay": -1}, {"every": 0}, {"delay": 1, "at": in_an_hour}):
+        with pytest.raises(ValueError, match="delay|every"):
+            queue.schedule("bad", **bad)
 
 
 def test_a_failing_item_is_retried_and_dead_lettered(nodes, key, caplog):

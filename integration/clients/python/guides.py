@@ -134,6 +134,13 @@ def working():
     # end
     require(db.execute_command("QUEUEINFO", "mail")[1:8:2] == [0, 0, 0, 0], "the queue is empty")
 
+    # doc: schedule-py
+    reminder = queue.schedule("reminder:ann", delay=3600)
+    queue.unschedule(reminder)
+    queue.schedule("digest", delay=60, every=24 * 3600, id="daily-digest")  # at the start of every host
+    # end
+    require(db.execute_command("QUEUEINFO", "mail")[-2:] == ["scheduled", 1], "the digest is scheduled")
+
 
 db = coordd.connect(NODES, decode_responses=True)
 main(connecting, connecting_in_asyncio, locking, electing, balancing, watching, working)

@@ -47,16 +47,17 @@ func New(cfg Config) http.Handler {
 		http.ServeFileFS(w, r, files, "web"+r.URL.Path) // #nosec G703 -- only embedded files are reachable
 	})
 	for name, e := range map[string]endpoint{
-		"cluster":  clusterReport,
-		"stats":    cfg.stats,
-		"locks":    listing("LOCKSCAN"),
-		"pools":    pools,
-		"queues":   listing("QUEUESCAN"),
-		"members":  poolMembers,
-		"reserved": reservedItems,
-		"dead":     deadItems,
-		"leases":   leases,
-		"attached": leaseAttachments,
+		"cluster":   clusterReport,
+		"stats":     cfg.stats,
+		"locks":     listing("LOCKSCAN"),
+		"pools":     pools,
+		"queues":    listing("QUEUESCAN"),
+		"members":   poolMembers,
+		"reserved":  queueItems("RESERVEDSCAN"),
+		"scheduled": queueItems("SCHEDULESCAN"),
+		"dead":      deadItems,
+		"leases":    leases,
+		"attached":  leaseAttachments,
 	} {
 		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) {
 			result, err := cfg.run(e, r)

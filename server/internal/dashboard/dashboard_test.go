@@ -141,6 +141,9 @@ func TestPoolsAndQueues(t *testing.T) {
 	r.expectAll("/api/queues?", 100, numbered("q%d", 2000)...)
 	r.run(append(numbered("LPUSH big %d", 1000), "RESERVE big w PX 3600000 COUNT 1000")...)
 	r.expectAll("/api/reserved?"+id("big"), 100, numbered("%d", 1000)...)
+	r.run(numbered("SCHEDULE big %d DELAY 3600000", 1000)...)
+	r.expectAll("/api/scheduled?"+id("big"), 100, numbered("%d", 1000)...)
+	r.expect("/api/queues?match=big", 200, `"scheduled":1000`)
 	r.run("LPUSH {big}:dead a b c")
 	r.expect("/api/dead?limit=2&"+id("big"), 200, `["c","b"],"cursor":"2"`)
 	r.expect("/api/dead?limit=2&cursor=2&"+id("big"), 200, `["a"],"cursor":"0"`)
@@ -211,7 +214,7 @@ func TestPermissions(t *testing.T) {
 			r.expectAll("/api/pools?", 50, "mine:p")
 			r.expectAll("/api/queues?", 50, "mine:q")
 			r.expectAll("/api/reserved?"+id("mine:q"), 50, "a")
-			for _, path := range []string{"stats", "cluster", "members?" + id("secret:p"), "reserved?" + id("writable:q"), "dead?" + id("mine:q")} {
+			for _, path := range []string{"stats", "cluster", "members?" + id("secret:p"), "reserved?" + id("writable:q"), "scheduled?" + id("writable:q"), "dead?" + id("mine:q")} {
 				r.expect("/api/"+path, 403, "NOPERM")
 			}
 			r.run("ACL SETUSER app -lockscan -pickinfo")

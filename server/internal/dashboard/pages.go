@@ -31,12 +31,15 @@ func listing(command string) endpoint {
 	return func(r request) (any, error) { return r.scan(command) }
 }
 
-func reservedItems(r request) (any, error) {
-	queue, err := r.key()
-	if err != nil {
-		return nil, err
+// queueItems is listing for a cursor command on one queue.
+func queueItems(command string) endpoint {
+	return func(r request) (any, error) {
+		queue, err := r.key()
+		if err != nil {
+			return nil, err
+		}
+		return r.scan(command, queue)
 	}
-	return r.scan("RESERVEDSCAN", queue)
 }
 
 // scan returns a page of a cursor command that has MATCH and COUNT.

@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import contextlib
 from collections.abc import Callable, Iterable, Iterator
+from datetime import datetime
 from typing import Any, Generic, Self, TypeVar
 
 import redis
@@ -141,6 +142,28 @@ class Queue(_Named[aio.Queue]):
         """Adds items to the end of the queue."""
         thread, queue = self._bind()
         thread.run(queue.push(*items))
+
+    def schedule(
+        self,
+        item: str | bytes,
+        *,
+        delay: float = 0,
+        at: datetime | None = None,
+        every: float | None = None,
+        id: str | None = None,
+    ) -> str:
+        """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
+
+        Returns the ID for unschedule. An ID that exists replaces its entry, but a repeating entry whose item and period
+        are unchanged keeps its next push. It needs feature version 3.
+        """
+        thread, queue = self._bind()
+        return thread.run(queue.schedule(item, delay=delay, at=at, every=every, id=id))
+
+    def unschedule(self, id: str) -> bool:
+        """Cancels a scheduled entry, and returns whether it existed."""
+        thread, queue = self._bind()
+        return thread.run(queue.unschedule(id))
 
     def stop(self) -> None:
         """Makes work return once its running handlers have. Any thread or signal handler may call it."""

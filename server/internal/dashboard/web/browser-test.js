@@ -83,6 +83,7 @@ async function poolsAndQueues() {
   await open("Queues");
   await page.getByRole("button", { name: "mail" }).press("Enter");
   await see("[aria-label='In flight'] tr", /welcome:ann.*mailer-1/);
+  await see("[aria-label='Scheduled'] tr", /<i>digest.*daily.*every 1d 0h/);
   await see("[aria-label='Dead letters']", "bad-address");
   await screenshot("queues");
 }

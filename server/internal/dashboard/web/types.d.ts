@@ -10,7 +10,8 @@ type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64 };
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[] };
 /** states is absent if the members were not read. */
 type Pool = Named & { members: number; outstanding: number; states?: Record<PoolMember["state"], number> };
-type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number };
+type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number };
+type Scheduled = { id: string; item: string; every: number; ttl: Int64 };
 type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64 };
 type Lease = { id: string; name: string; user: string; "granted-ttl": Int64; ttl: Int64 };
 /** name is absent for a key. */

@@ -1,15 +1,17 @@
 """Work queues."""
 
 import asyncio
+import math
 import secrets
 import time
 from collections.abc import Awaitable, Callable
+from datetime import datetime
 from typing import Any
 
 import redis
 
 from .._nodes import log
-from .._protocol import millis
+from .._protocol import millis, text
 from .._sender import Request, Sender
 from ..errors import UnavailableError, UnknownOutcomeError
 from ._held import Held
@@ -58,6 +60,36 @@ class Queue:
     async def push(self, *items: str | bytes) -> None:
         """Adds items to the end of the queue."""
         await self._sender.call("LPUSH", self._name, *items)
+
+    async def schedule(
+        self,
+        item: str | bytes,
+        *,
+        delay: float = 0,
+        at: datetime | None = None,
+        every: float | None = None,
+        id: str | None = None,
+    ) -> str:
+        """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
+
+        Returns the ID for unschedule. An ID that exists replaces its entry, but a repeating entry whose item and period
+        are unchanged keeps its next push. It needs feature version 3.
+        """
+        if at is None:
+            options: list[Any] = ["DELAY", millis("delay", delay) if delay else 0]
+        elif delay:
+            raise ValueError("give either delay or at, not both")
+        else:
+            options = ["AT", math.ceil(at.timestamp() * 1000)]
+        if every is not None:
+            options += ["EVERY", millis("every", every)]
+        if id is not None:
+            options += ["ID", id]
+        return text(await self._sender.call("SCHEDULE", self._name, item, *options))
+
+    async def unschedule(self, id: str) -> bool:
+        """Cancels a scheduled entry, and returns whether it existed."""
+        return bool(await self._sender.call("UNSCHEDULE", self._name, id))
 
     def stop(self) -> None:
         """Makes work return once its running handlers have. A stopped queue does not work again."""

@@ -1,0 +1,50 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// ScheduleConfig says when Queue.Schedule pushes an item. The zero value pushes it once, now.
+type ScheduleConfig struct {
+	// Delay is the time until the first push.
+	Delay time.Duration
+	// At is the time of the first push, by the servers' clocks. It excludes Delay.
+	At time.Time
+	// Every repeats the push. Periods that an outage has missed produce one item.
+	Every time.Duration
+	// ID names the entry, and replaces an earlier one of that name. A repeating entry whose item and
+	// period are unchanged keeps its next push. Empty means a new ID.
+	ID string
+}
+
+// Schedule has the servers push an item later, and returns the ID for Unschedule. It needs feature
+// version 3.
+func (q *Queue) Schedule(ctx context.Context, item string, cfg ScheduleConfig) (id string, err error) {
+	args := []any{"SCHEDULE", q.list, item}
+	switch {
+	case cfg.Every < 0:
+		return "", errors.New("client: ScheduleConfig.Every is negative")
+	case cfg.Delay != 0 && !cfg.At.IsZero():
+		return "", errors.New("client: ScheduleConfig has both Delay and At")
+	case !cfg.At.IsZero():
+		args = append(args, "AT", cfg.At.Add(time.Millisecond-1).UnixMilli())
+	case cfg.Delay > 0:
+		args = append(args, "DELAY", millis(cfg.Delay))
+	default:
+		args = append(args, "DELAY", 0)
+	}
+	if cfg.Every != 0 {
+		args = append(args, "EVERY", millis(cfg.Every))
+	}
+	if cfg.ID != "" {
+		args = append(args, "ID", cfg.ID)
+	}
+	return doOnce(ctx, q.db, args...).Text()
+}
+
+// Unschedule cancels an entry, and reports whether it existed. Items that it has pushed stay in the queue.
+func (q *Queue) Unschedule(ctx context.Context, id string) (bool, error) {
+	return doOnce(ctx, q.db, "UNSCHEDULE", q.list, id).Bool()
+}
