@@ -29,7 +29,8 @@ var alsoInCategory = map[string]string{
 // gives them, and what the words of our own work on.
 var typesByHand = map[string][]string{
 	"sort": {"set", "sortedset", "list"}, "sort_ro": {"set", "sortedset", "list"}, "memory|usage": {},
-	"pick": {"set", "sortedset"}, "pickdone": {"set", "sortedset"}, "pickinfo": {"set", "sortedset"}, "pickmark": {"set", "sortedset"},
+	"cl.throttle": {"string"},
+	"pick":        {"set", "sortedset"}, "pickdone": {"set", "sortedset"}, "pickinfo": {"set", "sortedset"}, "pickmark": {"set", "sortedset"},
 	"reserve": {"list"}, "ack": {"list"}, "nack": {"list"}, "extend": {"list"}, "queueinfo": {"list"},
 	"schedule": {"list"}, "unschedule": {"list"}, "schedulescan": {"list"},
 	"lock": {"keyspace"}, "unlock": {"keyspace"}, "lockinfo": {"keyspace"},

@@ -22,6 +22,7 @@ func TestEachDeadlineUsesItsClock(t *testing.T) {
 		{"SET k v EXAT 210; EXPIRE k 60", "PTTL k", relative},
 		{"SET k v; PEXPIREAT k 210000", "PTTL k", absolute},
 		{"SET k v; GETEX k PXAT 210000", "PTTL k", absolute},
+		{"CL.THROTTLE k 0 1 60", "PTTL k", relative},
 		{"LOCK k me 60000", "LOCKINFO k", lease},
 		{"LOCK k me 1; EXPIRE k 60", "PTTL k", lease},
 		{"LOCK k me 1; EXPIREAT k 210", "LOCKINFO k", absolute},

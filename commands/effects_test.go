@@ -70,6 +70,7 @@ func TestEffectsTellOfMembersAndPools(t *testing.T) {
 		{[]string{"SADD s x y", "PEXPIREMEMBER s x 0", "PEXPIREMEMBER s y -1"}, commands.SetEvents | commands.GenericEvents, []string{"sadd", "srem", "srem", "del"}},
 		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 0", "PEXPIREMEMBER h x 0"}, commands.HashEvents, []string{"hset", "hdel"}},
 		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 500", "PERSIST z x", "PERSIST z x"}, commands.GenericEvents, []string{"expiremember", "persist"}},
+		{[]string{"CL.THROTTLE t 0 1 60", "CL.THROTTLE t 0 1 60", "CL.THROTTLE t 0 1 60 0"}, commands.StringEvents, []string{"cl.throttle"}},
 		{[]string{"SADD s x", "PICK s", "PICK s LEAST", "PICK s RANDOM", "PICK nosuch"}, commands.GenericEvents, []string{"pick", "pick"}},
 		{[]string{"SADD s x", "PICK s LEAST", "PICKDONE s 1", "PICKDONE s 1"}, commands.GenericEvents, []string{"pick", "pickdone"}},
 		{[]string{"SADD s x", "PICKMARK s x DOWN", "PICKMARK s y DOWN", "PICKMARK s x UP", "PICKMARK s x UP"}, commands.GenericEvents, []string{"pickmark", "pickmark"}},

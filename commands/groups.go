@@ -7,6 +7,7 @@ import (
 	"coordd/commands/internal/coordination/lock"
 	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/coordination/queue"
+	"coordd/commands/internal/coordination/throttle"
 	"coordd/commands/internal/datatype/bitmaps"
 	"coordd/commands/internal/datatype/geospatial"
 	"coordd/commands/internal/datatype/hashes"
@@ -26,8 +27,8 @@ func DataGroups() []Group {
 }
 
 // Coordination are the commands that Redis does not have: locks, load balancing,
-// queues and KeyDB's member expiry.
-var Coordination = Group{Name: "coordination", Specs: sortedSpecs(lock.Specs, pick.Specs, queue.Specs, keyspace.MemberExpirySpecs)}
+// queues, rate limits and KeyDB's member expiry.
+var Coordination = Group{Name: "coordination", Specs: sortedSpecs(lock.Specs, pick.Specs, queue.Specs, throttle.Specs, keyspace.MemberExpirySpecs)}
 
 func sortedSpecs(parts ...[]Spec) []Spec {
 	specs := slices.Concat(parts...)

@@ -15,6 +15,8 @@ var (
 	docTranscript = regexp.MustCompile("(?ms)^```redis\n(.*?)^```$")
 	// remainingTime is a reply field whose value depends on how fast the test runs.
 	remainingTime = regexp.MustCompile(`("(?:ttl|up-in|next-ms)"\n *\d+\) \(integer\) )[1-9]\d*`)
+	// throttleTimes are the last two fields of a reply to CL.THROTTLE, which do too.
+	throttleTimes = regexp.MustCompile(`(> CL\.THROTTLE .*\n(?:\d\) .*\n){3}4\) \(integer\) (?:-1)?)\d*\n5\) .*`)
 	// changesPosition is a cursor or revision of CHANGES, which depend on the cluster.
 	changesPosition = regexp.MustCompile(`(FROM \S+\n1\) )"\S+"|\d+(\n *2\) "(?:set|synced)")`)
 )
@@ -47,6 +49,7 @@ func replayDocTranscript(t *testing.T, want string) {
 		}
 	}
 	stable := func(text string) string {
+		text = throttleTimes.ReplaceAllString(text, "$1")
 		return changesPosition.ReplaceAllString(remainingTime.ReplaceAllString(text, "$1"), "$1$2")
 	}
 	if stable(got.String()) != stable(want) {

@@ -208,6 +208,7 @@ func TestDeadlinesKeepTheirTimeLeft(t *testing.T) {
 		w.a.ahead -= min(skew, 0)
 		w.a.expect("SET {m} v PX 60000", "+OK")
 		w.a.expect("LOCK {m}lock me 2000", ":1")
+		w.a.call(0, "CL.THROTTLE", "{m}limit", "9", "1", "60", "5")
 		stall := func() error { w.now += 10_000; return nil }
 		m := w.plan(w.a, w.b, moving)
 		w.once(stepActivate, func() error { return errors.Join(stall(), errCrash) })
@@ -219,6 +220,9 @@ func TestDeadlinesKeepTheirTimeLeft(t *testing.T) {
 		w.b.expect("PTTL {m}lock", ":1500")
 		if left := w.b.call(0, "PTTL", "{m}").Int; left < 40_000 || left > 50_000 || skew == 0 && left != 40_000 {
 			t.Errorf("skew %d: %d ms left", skew, left)
+		}
+		if reply := w.b.call(0, "CL.THROTTLE", "{m}limit", "9", "1", "60"); reply.Elems[2].Int != 4 {
+			t.Errorf("skew %d: CL.THROTTLE replied %s, want 4 remaining", skew, show(reply))
 		}
 	}
 }

@@ -22,7 +22,7 @@ var writes = []string{
 	"rename h# h#", "copy z# z# replace", "move s# 1", "swapdb 0 1",
 	"hset c% f# %", "lock c% o# %", "rename big# big#", "getex big# px %", "memory usage c%", "pickmark z# m# down px %",
 	"zadd z# % " + strings.Repeat("long", 20) + "%", "pick z# least px %", "pick z# hash % bound 120",
-	"xadd x# idmp p# m# * f %", "xadd x# idmpauto p * f #", "xcfgset x# idmp-maxsize 1#",
+	"xadd x# idmp p# m# * f %", "xadd x# idmpauto p * f #", "xcfgset x# idmp-maxsize 1#", "cl.throttle t# 3 7 60",
 }
 
 func randomWrite(rng *rand.Rand) string {

@@ -97,6 +97,11 @@ func TestSameAsOneGroup(t *testing.T) {
 			FCALL f 2 @a1 @c1
 			INCR @c1 ; EVAL "return redis.call('get','@c1')" 1 @b1 ; PUBLISH @achannel x
 			EVAL "#!lua flags=no-cluster¶return 1" 2 @a1 @b1`,
+		"rate limits": `CL.THROTTLE @auser 1 7 3600 ; CL.THROTTLE @bsite 9 1 60
+			EVAL "return {redis.call('cl.throttle',KEYS[1],1,7,3600),redis.call('cl.throttle',KEYS[2],9,1,60,3)}" 2 @auser @bsite
+			CL.THROTTLE @auser 1 7 3600 ; CL.THROTTLE @bsite 9 1 60
+			RENAME @auser @cuser
+			CL.THROTTLE @cuser 1 7 3600`,
 		"coordination": `LOCK @alock me 5000
 			FENCE @alock 1 SET @b1 x
 			FENCE @alock 2 SET @b1 y
