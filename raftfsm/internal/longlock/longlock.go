@@ -6,10 +6,11 @@ package longlock
 
 import "sync"
 
-// Mutex is a mutual exclusion lock. The zero value is unlocked.
+// Mutex is a mutual exclusion lock that is granted in arrival order, so a goroutine that takes it in a
+// loop cannot starve the others. The zero value is unlocked.
 type Mutex struct {
-	mu       sync.Mutex // guards held
-	held     bool
+	mu       sync.Mutex // guards wanted
+	wanted   int        // the holder and those who wait
 	released sync.Cond
 }
 
@@ -20,16 +21,15 @@ func (m *Mutex) Lock() {
 	if m.released.L == nil {
 		m.released.L = &m.mu
 	}
-	for m.held {
-		m.released.Wait()
+	if m.wanted++; m.wanted > 1 {
+		m.released.Wait() // Signal wakes the longest waiter, and nothing else does
 	}
-	m.held = true
 }
 
 // Unlock implements sync.Locker.
 func (m *Mutex) Unlock() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.held = false
+	m.wanted--
 	m.released.Signal()
 }

@@ -25,3 +25,25 @@ func TestHoldersTakeTurnsInSimulatedTime(t *testing.T) {
 		}
 	})
 }
+
+func TestALoopDoesNotStarveAWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m Mutex
+		var loop sync.WaitGroup
+		loop.Go(func() {
+			for range 100 {
+				m.Lock()
+				time.Sleep(time.Second)
+				m.Unlock()
+			}
+		})
+		synctest.Wait()
+		began := time.Now()
+		m.Lock()
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("waited for %v, behind turns of a second", took)
+		}
+		m.Unlock()
+		loop.Wait()
+	})
+}
