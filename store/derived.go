@@ -53,10 +53,10 @@ func (o *object) announceExpiries(h *head, limit int) {
 		switch {
 		case !h.reached(l.expiry()):
 			return false
-		case l.what == markLapses:
+		case l.what() == markLapses:
 			o.memberChanged(l.name)
-		case l.what == ticketLapses && index != nil:
-			at, _ := n.find(l.id)
+		case l.what() == ticketLapses && index != nil:
+			at, _ := n.find(l.ticket())
 			index.MemberChanged(n.tickets.parts[at.part].items[at.off].Member)
 		}
 		return true

@@ -1,7 +1,5 @@
 package store
 
-import "strings"
-
 // notes are what a collection keeps of single members beside themselves: when
 // they go, and what PICK knows of them. They belong to the key's state. Nearly
 // all collections have none, and then none of this costs anything.
@@ -22,11 +20,27 @@ type notes struct {
 
 // lapse is something of a collection that ends at a time.
 type lapse struct {
-	ms    int64
-	clock Clock
-	what  lapsing
-	name  string // the member
-	id    uint64 // of the ticket
+	ms   int64
+	name string // the member
+	tag  uint64 // clock<<1 | what, or else ticketTag plus the ID of a ticket; one word saves a fifth of the size
+}
+
+const ticketTag = uint64(allClocks) << 1
+
+func (a lapse) ticket() uint64 { return a.tag - ticketTag }
+
+func (a lapse) clock() Clock {
+	if a.tag >= ticketTag {
+		return LeaseClock
+	}
+	return Clock(a.tag >> 1)
+}
+
+func (a lapse) what() lapsing {
+	if a.tag >= ticketTag {
+		return ticketLapses
+	}
+	return lapsing(a.tag & 1)
 }
 
 // lapsing is what ends. The order counts: a member that goes takes the rest along.
@@ -39,25 +53,29 @@ const (
 )
 
 func memberLapse(m string, e Expiry) lapse {
-	return lapse{ms: e.At, clock: e.Clock, what: memberLapses, name: m}
+	return lapse{e.At, m, uint64(e.Clock)<<1 | uint64(memberLapses)}
 }
 
-func (a lapse) expiry() Expiry { return Expiry{a.clock, a.ms} }
+func markLapse(m string, ms int64) lapse { return lapse{ms, m, uint64(markLapses)} }
+
+func ticketLapse(t Ticket) lapse { return lapse{ms: t.Deadline, tag: ticketTag + t.ID} }
+
+func (a lapse) expiry() Expiry { return Expiry{a.clock(), a.ms} }
 
 func (a lapse) before(b lapse) bool {
 	switch {
-	case a.clock != b.clock:
-		return a.clock < b.clock
+	case a.clock() != b.clock():
+		return a.clock() < b.clock()
 	case a.ms != b.ms:
 		return a.ms < b.ms
-	case a.what != b.what:
-		return a.what < b.what
+	case a.what() != b.what():
+		return a.what() < b.what()
 	case len(a.name) != len(b.name): // names that are numbers go up
 		return len(a.name) < len(b.name)
 	case a.name != b.name:
 		return a.name < b.name
 	}
-	return a.id < b.id
+	return a.tag < b.tag
 }
 
 func (n *notes) clone() *notes {
@@ -88,11 +106,11 @@ func (n *notes) firstOn(c Clock) lapse {
 		return lapse{}
 	}
 	l := n.lapses.parts[0].items[0]
-	if end := n.lapses.end(); l.clock < c && n.lapses.parts[end.part].items[end.off-1].clock >= c {
-		at := n.lapses.search(func(l lapse) bool { return l.clock < c })
+	if end := n.lapses.end(); l.clock() < c && n.lapses.parts[end.part].items[end.off-1].clock() >= c {
+		at := n.lapses.search(func(l lapse) bool { return l.clock() < c })
 		l = n.lapses.parts[at.part].items[at.off]
 	}
-	if l.clock != c {
+	if l.clock() != c {
 		return lapse{}
 	}
 	return l
@@ -103,7 +121,7 @@ func (n *notes) lastOn(c Clock) lapse {
 	if n.firstOn(c).ms == 0 {
 		return lapse{}
 	}
-	return n.lapses.at(n.lapses.index(n.lapses.search(func(l lapse) bool { return l.clock <= c })) - 1)
+	return n.lapses.at(n.lapses.index(n.lapses.search(func(l lapse) bool { return l.clock() <= c })) - 1)
 }
 
 // first returns what expires first on any but the paced clocks, or the zero value.
@@ -112,7 +130,7 @@ func (n *notes) first(h *head) lapse { return n.firstBelow(h, numClocks) }
 func (n *notes) firstBelow(h *head, clocks Clock) (first lapse) {
 	for c := range clocks {
 		l := n.firstOn(c)
-		if l.ms != 0 && (first.ms == 0 || h.convert(l.expiry(), first.clock) < first.ms) {
+		if l.ms != 0 && (first.ms == 0 || h.convert(l.expiry(), first.clock()) < first.ms) {
 			first = l
 		}
 	}
@@ -145,14 +163,13 @@ func (n *notes) cancel(l lapse) {
 	n.lapses.remove(n.lapses.search(func(at lapse) bool { return at.before(l) }))
 }
 
-// setDeadline gives a member its deadline; the zero value removes it.
+// setDeadline gives a member its deadline, and keeps m; the zero value removes it.
 func (n *notes) setDeadline(m string, e Expiry) {
 	if old, ok := n.deadlines.value(m); ok {
 		n.cancel(memberLapse(m, old))
 		n.deadlines.forget(m)
 	}
 	if e.At != 0 {
-		m = strings.Clone(m)
 		n.deadlines.setKept(m, e)
 		n.schedule(memberLapse(m, e))
 	}
@@ -178,14 +195,14 @@ func (n *notes) forget(m string) {
 func (n *notes) lapse(h *head, most int, remove func(m string) bool) (ended [ticketLapses + 1]int) {
 	for ; most > 0 && n.due(h); most-- {
 		l := n.first(h)
-		ended[l.what]++
-		switch l.what {
+		ended[l.what()]++
+		switch l.what() {
 		case memberLapses:
 			remove(l.name)
 		case markLapses:
 			n.setMark(l.name, 0)
 		case ticketLapses:
-			n.giveBack(l.id)
+			n.giveBack(l.ticket())
 		}
 	}
 	return ended

@@ -94,7 +94,7 @@ func (n *notes) decode(d *decoder, kind Type, isMember func(string) bool) {
 			n.marked++
 		}
 		if d.demand(n.standings.setKept(m, s), "standing twice"); d.err == nil && s.Mark > 0 {
-			n.schedule(lapse{ms: s.Mark, what: markLapses, name: m})
+			n.schedule(markLapse(m, s.Mark))
 		}
 	}
 	n.clock = d.int()

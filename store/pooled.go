@@ -1,5 +1,7 @@
 package store
 
+import "strings"
+
 // timed is embedded in collections whose members may have deadlines of their
 // own: sets, sorted sets, hashes, and locks, whose members are the holders.
 // Unlike theirs, its methods are not for nil.
@@ -33,7 +35,17 @@ func (c *timed) SetMemberExpiry(m string, e Expiry) {
 		return
 	}
 	c.dirty = true
-	c.noted().setDeadline(m, e)
+	c.noted().setDeadline(c.keep(m), e)
+}
+
+// keep returns a member's name as a string that may be kept. A large hash shares its own.
+func (c *timed) keep(m string) string {
+	if h, ok := c.self.(*Hash); ok && h.large {
+		if field := h.table.get(hash53(m), m); field != nil {
+			return field.key
+		}
+	}
+	return strings.Clone(m)
 }
 
 // SetMemberDeadline is SetMemberExpiry on the lease clock; 0 means never.

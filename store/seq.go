@@ -5,8 +5,9 @@ import (
 	"sort"
 )
 
-// partMax is the number of items in a part of a seq.
-const partMax = 128
+// partMax is the number of items in a part of a seq. With the allocator's header, 128 would just miss
+// the size classes.
+const partMax = 127
 
 // blockParts is the number of parts that a search by rank skips at once.
 const blockParts = 64

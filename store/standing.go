@@ -55,10 +55,10 @@ func (n *notes) keep(m string, s Standing) {
 func (n *notes) setMark(m string, mark int64) {
 	s, _ := n.standings.value(m)
 	if s.Mark > 0 {
-		n.cancel(lapse{ms: s.Mark, what: markLapses, name: m})
+		n.cancel(markLapse(m, s.Mark))
 	}
 	if mark > 0 {
-		n.schedule(lapse{ms: mark, what: markLapses, name: strings.Clone(m)})
+		n.schedule(markLapse(strings.Clone(m), mark))
 	}
 	if s.Mark != 0 {
 		n.marked--
@@ -81,7 +81,7 @@ func (n *notes) giveAt(at place, t Ticket) {
 	n.tickets.insert(at, t)
 	h := holder{t.Member, t.ID}
 	n.holders.insert(n.holders.search(func(at holder) bool { return at.before(h) }), h)
-	n.schedule(lapse{ms: t.Deadline, what: ticketLapses, id: t.ID})
+	n.schedule(ticketLapse(t))
 	n.loads++
 }
 
@@ -102,7 +102,7 @@ func (n *notes) giveBack(id uint64) (m string, ok bool) {
 	t := n.tickets.remove(at)
 	h := holder{t.Member, t.ID}
 	n.holders.remove(n.holders.search(func(at holder) bool { return at.before(h) }))
-	n.cancel(lapse{ms: t.Deadline, what: ticketLapses, id: t.ID})
+	n.cancel(ticketLapse(t))
 	s, _ := n.standings.value(t.Member)
 	s.Out--
 	n.keep(t.Member, s)

@@ -36,7 +36,8 @@ type scheduled struct {
 }
 
 func (s scheduled) encode() string {
-	return string(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(s.every)), uint64(s.postponed))) + s.value
+	head := make([]byte, 0, 2*binary.MaxVarintLen64)
+	return string(binary.AppendUvarint(binary.AppendUvarint(head, uint64(s.every)), uint64(s.postponed))) + s.value
 }
 
 func parseScheduled(text string) scheduled {
