@@ -59,7 +59,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -251,6 +251,10 @@ bench-crossgroup: redis build
 ### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")
 bench-schedule: redis build
 	@go run ./bench/schedule -coordd ./coordd $(SCHEDULE)
+
+### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
+bench-throttle: redis build
+	@go run ./bench/throttle -coordd ./coordd $(THROTTLE)
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)

@@ -89,6 +89,7 @@ func (b *benchmark) do(conn *cluster.Client, args ...string) resp.Reply {
 func (b *benchmark) memory(s system) (bytes [2]float64) {
 	conn := b.dial(s.addrs[0])
 	defer conn.Close()
+	b.do(conn, "SAVE") // a snapshot in progress keeps old copies of what has changed
 	b.do(conn, "MEMORY", "PURGE")
 	info := b.do(conn, "INFO", "memory").Str
 	for i, match := range regexp.MustCompile(`used_memory(?:_rss)?:(\d+)`).FindAllStringSubmatch(info, len(bytes)) {
