@@ -120,6 +120,7 @@ var owners = []struct {
 	{"github.com/redis/go-redis", append(slices.Clone(proofs), "client", "cmd/coordd/internal/remote"), "a client library is for programs and proofs, not for the server"},
 	{"github.com/anishathalye/porcupine", []string{"integration/load"}, "how histories are judged is the secret of the workload"},
 	{"github.com/spf13", []string{"cmd"}, "a program that embeds the server has its own command line"},
+	{"github.com/miekg/dns", append(slices.Clone(proofs), "server/internal/dns"), "one package speaks DNS"},
 	{"pgregory.net/rapid", proofs, "a generator is for proofs"},
 	{"github.com/hanwen/go-fuse", []string{"integration/faultfs"}, "one package knows how a file system is made"},
 	{"go.etcd.io/etcd", []string{"bench/etcd"}, "etcd's client stays in a module of its own"},

@@ -65,14 +65,20 @@ func shippedQueries(t *testing.T) (queries []string) {
 
 // startPrometheus scrapes the targets. Its result fails unless a query yields a number.
 func startPrometheus(t *testing.T, targets []string) (hasData func(query string) error) {
-	dir, addr := t.TempDir(), fmt.Sprint("127.0.0.1:", cluster.FreePorts(t, 1))
+	dir := t.TempDir()
 	config := "scrape_configs: [{job_name: test/cluster, scrape_interval: 500ms, static_configs: [{targets: ['" + strings.Join(targets, "', '") + "']}]}]"
 	if err := os.WriteFile(filepath.Join(dir, "config.yml"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	return runPrometheus(t, dir, "config.yml")
+}
+
+// runPrometheus is startPrometheus for a configuration file in dir.
+func runPrometheus(t *testing.T, dir, config string) (hasData func(query string) error) {
+	addr := fmt.Sprint("127.0.0.1:", cluster.FreePorts(t, 1))
 	cluster.Spawn(t, cluster.Spec{
 		Name: "prometheus", Path: cluster.Require(t, "prometheus", "prometheus"), Dir: dir,
-		Args: []string{"--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address=" + addr, "--scrape.discovery-reload-interval=100ms"},
+		Args: []string{"--config.file=" + config, "--storage.tsdb.path=data", "--web.listen-address=" + addr, "--scrape.discovery-reload-interval=100ms"},
 	}, filepath.Join(dir, "log"))
 	return func(query string) error {
 		_, err := fetchPage(nil, "http://"+addr+"/api/v1/query?query="+url.QueryEscape("("+query+") < Inf"), 200, `"value":`) // drops NaN
@@ -83,7 +89,7 @@ func startPrometheus(t *testing.T, targets []string) (hasData func(query string)
 func TestPrometheusQueriesHaveData(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--maxmemory", "1gb", "--backup-interval", "1s"}})
+	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--maxmemory", "1gb", "--backup-interval", "1s", "--dns-addr", "127.0.0.1:0"}})
 	var targets []string
 	for _, n := range c.Nodes {
 		targets = append(targets, enableHTTPPort(t, n))

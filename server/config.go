@@ -35,6 +35,9 @@ type Config struct {
 	// HTTPAddr is the HOST:PORT to serve the dashboard, metrics and probes on. Port 0 picks
 	// a free port. With the setting http-tls it uses TLSConfig, if set. Default: none.
 	HTTPAddr string
+	// DNSAddr is the HOST:PORT to answer DNS queries for pools on, over UDP and TCP. Port 0
+	// picks a free port. Default: none.
+	DNSAddr string
 
 	// BootstrapExpect is the number of nodes that form a new cluster together. Leave it
 	// 0 for a single node, or to join an existing cluster.
@@ -102,6 +105,7 @@ func (c *Config) values() (settings.Values, error) {
 		{"Advertise", "advertise", c.Advertise},
 		{"PeerAdvertise", "peer-advertise", c.PeerAdvertise},
 		{"HTTPAddr", "http-addr", c.HTTPAddr},
+		{"DNSAddr", "dns-addr", c.DNSAddr},
 		{"BootstrapExpect", "bootstrap-expect", nonZero(c.BootstrapExpect)},
 		{"Join", "join", strings.Join(c.Join, ",")},
 		{"Groups", "groups", nonZero(c.Groups)},

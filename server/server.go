@@ -146,6 +146,9 @@ func (s *Server) PeerAddr() string { return s.settings.PeerAdvertise }
 // HTTPAddr returns the HOST:PORT of the dashboard, metrics and probes, or "" if they are off.
 func (s *Server) HTTPAddr() string { return s.node.HTTPAddr() }
 
+// DNSAddr returns the HOST:PORT that answers DNS queries, or "" if there is none.
+func (s *Server) DNSAddr() string { return s.node.DNSAddr() }
+
 // ID returns the node ID, as in CLUSTER MYID.
 func (s *Server) ID() string { return s.node.Raft().ID() }
 

@@ -64,6 +64,12 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 	return &Inspection{i, h.open(w, client), w}, nil
 }
 
+// RequireLeader undoes READONLY: without a leader, reads fail rather than show the local replica.
+func (i *Inspection) RequireLeader() {
+	i.session.client.Change(func(s *commands.ClientState) { s.ReadOnly = false })
+	i.session.state = i.session.client.State()
+}
+
 // Do runs a command. An error means that the context ended or the client was killed.
 func (i *Inspection) Do(args ...string) (resp.Reply, error) {
 	i.wire.out = nil

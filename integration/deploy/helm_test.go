@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
 	"go.yaml.in/yaml/v3"
 
 	"coordd/integration/cluster"
@@ -32,6 +33,7 @@ type object struct {
 	Data     map[string]string
 	Spec     struct {
 		ServiceName string `yaml:"serviceName"`
+		Ports       []servicePort
 		Template    struct {
 			Metadata struct{ Annotations map[string]string }
 			Spec     struct{ Containers []container }
@@ -39,12 +41,19 @@ type object struct {
 	}
 }
 
+type servicePort struct {
+	Port     string
+	Target   string `yaml:"targetPort"`
+	Protocol string
+}
+
 type container struct {
 	Image string
 	Args  []string
 	Ports []struct {
-		Name   string
-		Number string `yaml:"containerPort"`
+		Name     string
+		Number   string `yaml:"containerPort"`
+		Protocol string
 	}
 	Mounts []struct {
 		Name string
@@ -64,11 +73,12 @@ type probe struct {
 // release is a rendered chart.
 type release struct {
 	container
-	annotations map[string]string            // of the pods
-	env         []string                     // from the ConfigMap
-	service     string                       // the DNS name for clients
-	hosts       []string                     // of the first three pods
-	volumes     map[string]map[string]string // file contents, by volume and file name
+	annotations  map[string]string // of the pods
+	env          []string          // from the ConfigMap
+	service      string            // the DNS name for clients
+	servicePorts []servicePort
+	hosts        []string                     // of the first three pods
+	volumes      map[string]map[string]string // file contents, by volume and file name
 }
 
 func render(t *testing.T, values string) release {
@@ -91,7 +101,7 @@ func render(t *testing.T, values string) release {
 			}
 		case "Service":
 			if !strings.HasSuffix(o.Metadata.Name, "-headless") {
-				r.service = o.Metadata.Name + ".prod.svc.cluster.local"
+				r.service, r.servicePorts = o.Metadata.Name+".prod.svc.cluster.local", o.Spec.Ports
 			}
 		case "ConfigMap":
 			for name, value := range o.Data {
@@ -226,7 +236,12 @@ func TestChartOptions(t *testing.T) {
 	requireTool(t, "helm")
 	t.Parallel()
 	r := render(t, "replicaCount=1,groups=2,tls.existingSecret=cert,backup.existingClaim=nfs,backup.interval=1s,"+
-		"podMonitor.enabled=true,podMonitor.labels.team=a,extraArgs={--maxmemory=1gb}")
+		"podMonitor.enabled=true,podMonitor.labels.team=a,extraArgs={--maxmemory=1gb},dns.enabled=true,dns.prefix=pool:")
+	listen := slices.Index(r.Args, "--dns-addr=0.0.0.0:8653")
+	if ports := fmt.Sprint(r.Ports, r.servicePorts); listen < 0 || !strings.Contains(ports, "{dns 8653 UDP} {dns-tcp 8653 TCP}") || !strings.Contains(ports, "{53 dns UDP} {53 dns-tcp TCP}") {
+		t.Fatalf("no DNS port in %s and %s", r.Args, ports)
+	}
+	r.Args[listen] = "--dns-addr=0.0.0.0:0" // cluster.FreePorts occupies the UDP ports that it hands out
 	ca := cluster.NewCA(t)
 	cert := ca.Issue(t, time.Now().Add(time.Hour))
 	r.volumes["tls"] = map[string]string{"tls.crt": read(t, cert.File), "tls.key": read(t, cert.KeyFile)}
@@ -240,6 +255,13 @@ func TestChartOptions(t *testing.T) {
 	if reply, err := c.Do("AUTH", password); reply.Str != "OK" {
 		t.Errorf("AUTH over TLS: %q, %v", reply.Str, err)
 	}
+	_, err = c.Do("SADD", "pool:web", "10.0.0.1")
+	must(t, err)
+	setting, err := c.Do("CONFIG", "GET", "dns-addr")
+	must(t, err)
+	if reply, err := dns.Exchange(new(dns.Msg).SetQuestion("web.coordd.", dns.TypeA), setting.Elems[1].Str); err != nil || len(reply.Answer) != 1 {
+		t.Errorf("DNS: %v, %v", reply, err)
+	}
 	cluster.Poll(t, time.Minute, "a scheduled backup", func() error {
 		if files, err := os.ReadDir(m.root(host) + "/backups"); len(files) == 0 {
 			return fmt.Errorf("no files: %v", err)
@@ -250,7 +272,7 @@ func TestChartOptions(t *testing.T) {
 
 func TestChartRejectsBadValues(t *testing.T) {
 	requireTool(t, "helm")
-	for name, value := range map[string]string{"replicaCount": "0", "groups": "many", "selfrepair": "false"} {
+	for name, value := range map[string]string{"replicaCount": "0", "groups": "many", "selfrepair": "false", "dns": "true"} {
 		out, err := exec.Command("helm", "template", "../../"+chart, "--set", name+"="+value).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), name) {
 			t.Errorf("%s=%s: got %v, want an error that names it\n%s", name, value, err, out)

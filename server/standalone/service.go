@@ -74,6 +74,9 @@ func (s service) ready(n *node.Node, stdout io.Writer) {
 		if addr := n.HTTPAddr(); addr != "" {
 			attrs = append(attrs, "http_addr", addr)
 		}
+		if addr := n.DNSAddr(); addr != "" {
+			attrs = append(attrs, "dns_addr", addr)
+		}
 		s.log.Info("Ready to accept connections", attrs...) // test fixtures for Redis wait for these words
 	}
 	if !isJSON {

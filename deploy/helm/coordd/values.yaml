@@ -42,6 +42,11 @@ backup:
   interval: 1h
   keep: 24
 
+# Answers DNS queries for pools on the Service's port 53, over UDP and TCP and without authentication.
+dns:
+  enabled: false
+  prefix: "svc:"
+
 # Creates a PodMonitor for the Prometheus Operator.
 podMonitor:
   enabled: false

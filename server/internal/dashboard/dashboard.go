@@ -1,4 +1,4 @@
-// Package dashboard serves the read-only web interface and the JSON that it polls.
+// Package dashboard serves the read-only web interface and the JSON that it and Prometheus poll.
 // Each request runs ordinary commands as its user, so permissions are those of RESP.
 package dashboard
 
@@ -29,8 +29,11 @@ const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 
 // Config connects a dashboard to its node.
 type Config struct {
 	Sessions *session.Inspector
+	Table    *commands.Table
 	// Latency is shown to users who may run INFO.
 	Latency func() []observe.TimeCount
+	// PoolPrefix selects the pools that Prometheus discovers by default.
+	PoolPrefix string
 }
 
 // New returns the handler for "/". The caller checks the Host header.
@@ -58,6 +61,7 @@ func New(cfg Config) http.Handler {
 		"dead":      deadItems,
 		"leases":    leases,
 		"attached":  leaseAttachments,
+		"targets":   cfg.targets,
 	} {
 		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) {
 			result, err := cfg.run(e, r)

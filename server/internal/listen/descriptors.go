@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"coordd/commands/config"
+	"coordd/server/internal/dns"
 	"coordd/server/internal/httpd"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
@@ -62,6 +63,9 @@ func (l *ClientLimit) Start(s *settings.Settings) (handshakes int, err error) {
 	}
 	if l.budget = newFDBudget(limit.Cur, s.TLSPort > 0); s.HTTPAddr != "" {
 		l.budget.clients -= httpd.MaxConns
+	}
+	if s.DNSAddr != "" {
+		l.budget.clients -= dns.MaxConns
 	}
 	floor := int64(minClients) // growth must not keep a node from restarting
 	if !l.Groups.Placed() {

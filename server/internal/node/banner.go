@@ -29,6 +29,9 @@ func (n *Node) PrintBanner(w io.Writer) {
 	} else if s.HTTPAddr != "" {
 		web = "  http     http://" + n.HTTPAddr() + "/\n"
 	}
+	if s.DNSAddr != "" {
+		web += "  dns      " + n.DNSAddr() + "\n"
+	}
 	fmt.Fprintf(w, "coordd %s, node %s\n"+
 		"  clients  %s\n"+
 		"  peers    %s\n%s"+

@@ -24,6 +24,7 @@ import (
 	"coordd/internal/crossgroup"
 	"coordd/raftfsm"
 	"coordd/ring"
+	"coordd/server/internal/dns"
 	"coordd/server/internal/keyspace"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/shared"
@@ -49,7 +50,7 @@ func (n *Node) buildTable() error {
 	n.table = commands.NewTable(slices.Concat(
 		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases},
 		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own,
-		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable), keyspace.Commands()},
+		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable), keyspace.Commands(), dns.Commands()},
 		forCluster, forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source), n.observed.Groups(),
 	)...)
 	return nil

@@ -84,7 +84,9 @@ func (n *Node) mountHTTP() {
 	if s := n.http.server; n.settings.Pprof == "yes" {
 		s.Handle("/debug/pprof/", s.Require(httpd.Profiles(), "CONFIG", "SET", "pprof", "yes"))
 	}
-	n.http.server.Handle("/", dashboard.New(dashboard.Config{Sessions: n.handler.Inspector(), Latency: n.observed.OverallLatency}))
+	n.http.server.Handle("/", dashboard.New(dashboard.Config{
+		Sessions: n.handler.Inspector(), Table: n.table, Latency: n.observed.OverallLatency, PoolPrefix: n.settings.DNSPrefix,
+	}))
 	n.http.serving.Store(true)
 }
 
@@ -123,9 +125,14 @@ func (n *Node) HTTPAddr() string {
 	if n.http.server == nil {
 		return ""
 	}
-	host, _, _ := net.SplitHostPort(n.settings.HTTPAddr) // already validated
+	return n.reachable(n.settings.HTTPAddr, n.http.server.Port())
+}
+
+// reachable returns the host of a listen address, or the advertised one for a wildcard, with a port.
+func (n *Node) reachable(addr string, port int) string {
+	host, _, _ := net.SplitHostPort(addr) // already validated
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host, _, _ = net.SplitHostPort(n.settings.Advertise)
 	}
-	return net.JoinHostPort(host, strconv.Itoa(n.http.server.Port()))
+	return net.JoinHostPort(host, strconv.Itoa(port))
 }

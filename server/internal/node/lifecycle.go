@@ -140,6 +140,9 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 	if ports.Handshakes, err = n.clientLimit.Start(&n.settings); err != nil {
 		return err
 	}
+	if err = n.startDNS(); err != nil {
+		return err
+	}
 	n.exchange.Swap(n.running)
 	ports.Order = n.handler.Listen
 	ln, err := ports.Open()
@@ -258,6 +261,9 @@ func (n *Node) Close() error {
 	n.stop(nil)
 	if n.http.server != nil {
 		defer n.http.server.Close()
+	}
+	if n.dns != nil {
+		n.dns.Close()
 	}
 	if n.wire != nil {
 		n.wire.Close()

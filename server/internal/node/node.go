@@ -33,6 +33,7 @@ import (
 	"coordd/resp"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/certs"
+	"coordd/server/internal/dns"
 	"coordd/server/internal/keyspace"
 	"coordd/server/internal/listen"
 	"coordd/server/internal/logged"
@@ -102,6 +103,7 @@ type Node struct {
 	handler     *session.Handler
 	wire        *resp.Server
 	http        httpPort
+	dns         *dns.Server // nil if there is no DNS port
 }
 
 // New builds a node without starting anything.

@@ -70,11 +70,16 @@ func (s *Settings) checkHTTP(values Values) error {
 	case strings.HasSuffix(s.HTTPAddr, ":0"):
 		return nil
 	}
-	switch s.HTTPAddr {
+	return s.checkUnused(values["http-addr"], s.HTTPAddr)
+}
+
+// checkUnused refuses an address on which the node serves peers or clients.
+func (s *Settings) checkUnused(origin Value, addr string) error {
+	switch addr {
 	case s.PeerAddr:
-		return values["http-addr"].invalid("%s is already the peer address", s.HTTPAddr)
+		return origin.invalid("%s is already the peer address", addr)
 	case s.Addr, s.ClientAddress(s.TLSPort), s.ClientAddress(s.ClusterPort), s.ClientAddress(s.ClusterTLSPort):
-		return values["http-addr"].invalid("%s is already a client address", s.HTTPAddr)
+		return origin.invalid("%s is already a client address", addr)
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ type Settings struct {
 	Config        string // the config file that was read, or ""
 
 	HTTP
+	DNS
 	AdvertiseLocal bool // each client is told the host that it connected to, not that of Advertise
 
 	ClusterPorts
@@ -120,6 +121,7 @@ func (s *Settings) sections() []section {
 		{"Redis Cluster clients", s.clusterPortRows()},
 		{"TLS and peer authentication", s.tlsRows()},
 		{"Monitoring", s.httpRows()},
+		{"Service discovery", s.dnsRows()},
 		{"Log, snapshots and elections", s.raftRows()},
 		{"Backups", s.backupRows()},
 		{"Logging and process", s.processRows()},

@@ -19,6 +19,7 @@ func (s *Settings) complete(values Values) error {
 		s.completeAddr,
 		s.completePeerAddr,
 		s.checkHTTP,
+		s.checkDNS,
 		s.completeTLS,
 		s.checkClusterPorts,
 		s.completeAdvertise,

@@ -9,6 +9,10 @@ spec:
   ports:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: http, port: 9379, targetPort: http}
+    {{- if (.Values.dns).enabled }}
+    - {name: dns, port: 53, targetPort: dns, protocol: UDP}
+    - {name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

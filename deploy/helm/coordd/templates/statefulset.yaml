@@ -75,6 +75,10 @@ spec:
             {{- if gt (int .Values.groups) 1 }}
             - --cluster-port=6380
             {{- end }}
+            {{- if (.Values.dns).enabled }}
+            - --dns-addr=0.0.0.0:8653
+            - {{ print "--dns-prefix=" (.Values.dns.prefix | default "svc:") | quote }}
+            {{- end }}
             {{- with .Values.replicasPerGroup }}
             - --replicas={{ . }}
             {{- end }}
@@ -105,6 +109,10 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: peer, containerPort: 16379}
             - {name: http, containerPort: 9379}
+            {{- if (.Values.dns).enabled }}
+            - {name: dns, containerPort: 8653, protocol: UDP}
+            - {name: dns-tcp, containerPort: 8653, protocol: TCP}
+            {{- end }}
             {{- if gt (int .Values.groups) 1 }}
             - {name: cluster, containerPort: 6380}
             {{- end }}

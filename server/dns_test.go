@@ -1,0 +1,119 @@
+package server_test
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"coordd/server"
+	"coordd/server/servertest"
+)
+
+// lookUp returns the response code and the sorted data of the answers.
+func lookUp(srv *server.Server, name string, kind uint16) string {
+	reply, _, err := (&dns.Client{Timeout: time.Minute}).Exchange(new(dns.Msg).SetQuestion(name, kind), srv.DNSAddr())
+	if err != nil {
+		return err.Error()
+	}
+	var data []string
+	for _, rr := range reply.Answer {
+		data = append(data, " "+strings.TrimPrefix(rr.String(), rr.Header().String()))
+	}
+	slices.Sort(data)
+	return dns.RcodeToString[reply.Rcode] + strings.Join(data, "")
+}
+
+func expectAddresses(t *testing.T, srv *server.Server, name, want string) {
+	t.Helper()
+	if got := lookUp(srv, name, dns.TypeA); got != want {
+		t.Errorf("%s: got %q, want %q", name, got, want)
+	}
+}
+
+func TestDNSShowsEligibleMembers(t *testing.T) {
+	t.Parallel()
+	srv := start(t, server.Config{DNSAddr: anyPort, HTTPAddr: anyPort, Settings: map[string]string{"dns-prefix": "p[:"}})
+	db := dial(t, srv)
+	for _, line := range []string{
+		"ZADD p[:web 1 10.0.0.1 inf 10.0.0.2 0 10.0.0.3 -1 10.0.0.4 1 10.0.0.5 1 10.0.0.6", "PICKMARK p[:web 10.0.0.5 DOWN",
+		"SADD p[:set 10.0.0.1 10.0.0.2", "PICKMARK p[:set 10.0.0.2 DOWN", "SET p[:text 10.0.0.1", "SADD svc:other 10.0.0.1",
+		"SADD p[:moved 10.0.0.1", "MOVE p[:moved 1", "SADD p[:Upper 10.0.0.1", "EXPIREMEMBER p[:web 10.0.0.6 1 ms",
+	} {
+		must(t, runLine(db, line).Err())
+	}
+	eventually(t, "the member to expire", func() bool { return lookUp(srv, "web.coordd.", dns.TypeA) == "NOERROR 10.0.0.1 10.0.0.2" })
+	expectAddresses(t, srv, "set.coordd.", "NOERROR 10.0.0.1")
+	for _, name := range []string{"text", "other", "moved", "Upper"} {
+		expectAddresses(t, srv, name+".coordd.", "NXDOMAIN")
+	}
+	awaitPage(t, srv, "/metrics", `coordd_dns_replies_total{code="NXDOMAIN"} 4`)
+	awaitPage(t, srv, "/api/targets", `"__meta_coordd_service":"set"`)
+
+	huge := []any{"ZADD", "p[:huge", 1, "10.0.0.1"} // lighter than the members that a read examines
+	for i := range 4096 {
+		huge = append(huge, 2, fmt.Sprint("junk/", i))
+	}
+	must(t, db.Do(t.Context(), huge...).Err())
+	expectAddresses(t, srv, "huge.coordd.", "NXDOMAIN")
+	if err := runLine(db, "coordd.eligible p[:web").Err(); err == nil {
+		t.Error("a client ran the internal read")
+	}
+
+	must(t, srv.Close())
+	udp, err := net.ListenPacket("udp", srv.DNSAddr())
+	must(t, err)
+	defer udp.Close()
+	if _, err := server.Start(t.Context(), server.Config{Dir: t.TempDir(), Addr: anyPort, DNSAddr: srv.DNSAddr()}); !strings.Contains(fmt.Sprint(err), "DNS port") {
+		t.Errorf("with the UDP port taken: %v", err)
+	}
+}
+
+func TestDNSIsFreshOnEveryNodeDuringAReshard(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 3, [][]int{{0}, {1}}, servertest.WithSetting("dns-addr", anyPort))
+	db, resharded, done := c.client(0), make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		for i, left := 0, 24; left > 0 && !t.Failed(); i++ {
+			pool, ip := fmt.Sprint("p", i%24), fmt.Sprint("10.0.", i/256%256, ".", i%256)
+			if err := db.Eval(t.Context(), "redis.call('DEL', KEYS[1]) return redis.call('SADD', KEYS[1], ARGV[1])", []string{"svc:" + pool}, ip).Err(); err != nil {
+				t.Error(err)
+			}
+			for _, n := range c.Nodes {
+				expectAddresses(t, n.Server(), pool+".coordd.", "NOERROR "+ip)
+			}
+			select {
+			case <-resharded:
+				left--
+			default:
+			}
+		}
+	}()
+	defer func() { close(resharded); <-done }()
+	c.reshard(6)
+}
+
+func TestDiscoveryWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	set := servertest.WithSetting
+	c := servertest.StartCluster(t, 2, set("dns-addr", anyPort), set("http-addr", anyPort), set("request-timeout", "2s"))
+	srv := c.Nodes[0].Server()
+	must(t, runLine(dial(t, srv), "SADD svc:web 10.0.0.1").Err())
+	expectAddresses(t, srv, "web.coordd.", "NOERROR 10.0.0.1")
+	c.Nodes[1].Kill()
+	expectAddresses(t, srv, "web.coordd.", "NOERROR 10.0.0.1")
+	expectAddresses(t, srv, "none.coordd.", "NXDOMAIN")
+	awaitPage(t, srv, "/metrics", "coordd_dns_stale_reads_total 2")
+	httpCall{url: "http://" + srv.HTTPAddr() + "/api/targets"}.expect(t, "503")
+
+	c.Nodes[0].Kill()
+	again, err := server.Start(t.Context(), server.Config{Dir: c.Nodes[0].Dir(), Addr: srv.Addr(), PeerAddr: srv.PeerAddr(), DNSAddr: anyPort})
+	must(t, err)
+	defer again.Close()
+	expectAddresses(t, again, "web.coordd.", "SERVFAIL")
+}

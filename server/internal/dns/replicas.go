@@ -1,0 +1,91 @@
+package dns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"coordd/commands"
+	"coordd/internal/wait"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/server/internal/shards"
+)
+
+const (
+	// readTimeout bounds a read in a group that has a leader. Resolvers have asked elsewhere by then.
+	readTimeout = 2 * time.Second
+	// electionWait is how long a read waits for a group's next leader.
+	electionWait = 250 * time.Millisecond
+	leaderPoll   = 25 * time.Millisecond
+)
+
+var errNoLeader = errors.New("the pool's group has no leader")
+
+// Replicas reads pools linearizably, or from the local replica while their group has no leader.
+type Replicas struct {
+	Raft  *shards.Raft
+	Stale atomic.Uint64 // reads without a leader
+
+	unconfirmed [ring.MaxGroups + 1]atomic.Bool // by group: the last linearizable read failed
+}
+
+// Read implements Config.Read. It follows the key's slot if that moves.
+func (r *Replicas) Read(ctx context.Context, key string) (resp.Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	cmds := [][]byte{commands.EncodeCommand(nil, 0, []string{eligibleName, key})}
+	for {
+		m := r.Raft.Map()
+		replies, err := r.view(ctx, m.Ring.Owner(ring.SlotOf(key)), cmds)
+		switch {
+		case err != nil:
+			return resp.Reply{}, err
+		case !replies[0].IsError():
+			return replies[0], nil
+		case !commands.IsWrongGroup(replies[0]):
+			return resp.Reply{}, errors.New(replies[0].Str)
+		}
+		if err := r.Raft.AwaitMap(ctx, m); err != nil {
+			return resp.Reply{}, err
+		}
+	}
+}
+
+func (r *Replicas) view(ctx context.Context, group int, cmds [][]byte) ([]resp.Reply, error) {
+	if r.Raft.HasLeader(group) || !r.unconfirmed[group].Load() {
+		replies, err := r.viewWhileLed(ctx, group, cmds)
+		if r.unconfirmed[group].Store(err != nil); err == nil || err != errNoLeader && r.Raft.HasLeader(group) {
+			return replies, err
+		}
+	}
+	// After a restart a replica needs a leader to replay its log. Until then it would deny pools
+	// that exist, and proxies would drop their servers.
+	replica, ok := r.Raft.Replica(group)
+	if !ok || replica.Raft.Counters().LeaderChanges == 0 || replica.Raft.Replaying() {
+		return nil, errNoLeader
+	}
+	r.Stale.Add(1)
+	return replica.Engine.ViewEncoded(replica.Engine.LogTime(), 0, cmds) // nothing expires without a leader
+}
+
+// viewWhileLed returns errNoLeader once the group has had no leader for electionWait.
+func (r *Replicas) viewWhileLed(ctx context.Context, group int, cmds [][]byte) ([]resp.Reply, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer time.AfterFunc(leaderPoll, func() {
+		for led := time.Now(); time.Since(led) < electionWait && wait.Sleep(ctx, leaderPoll); {
+			if r.Raft.HasLeader(group) {
+				led = time.Now()
+			}
+		}
+		cancel(errNoLeader)
+	}).Stop()
+	replies, err := r.Raft.Shard(group).View(ctx, cmds)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	return replies, nil
+}

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"fmt"
+	"net"
+	"strconv"
+
+	"coordd/server/internal/dns"
+	"coordd/server/internal/metrics"
+)
+
+// startDNS opens dns-addr, if it is set.
+func (n *Node) startDNS() (err error) {
+	s, replicas := n.settings, &dns.Replicas{Raft: n.raft}
+	if s.DNSAddr == "" {
+		return nil
+	}
+	if n.dns, err = dns.Start(dns.Config{Addr: s.DNSAddr, Prefix: s.DNSPrefix, Read: replicas.Read, Log: n.log}); err != nil {
+		return fmt.Errorf("DNS port: %w", err)
+	}
+	host, _, _ := net.SplitHostPort(s.DNSAddr) // already validated
+	n.live.Reflect("dns-addr", net.JoinHostPort(host, strconv.Itoa(n.dns.Port())))
+	if n.http.server != nil {
+		n.http.metrics.Add(func(s *metrics.Scrape) {
+			n.dns.Replies(func(code string, count uint64) { s.Counter("dns_replies_total", "DNS replies.", count, "code", code) })
+			s.Counter("dns_dropped_total", "Packets on the DNS port that were not queries.", n.dns.Dropped.Load())
+			s.Counter("dns_stale_reads_total", "Pools read from the local replica for lack of a leader.", replicas.Stale.Load())
+		})
+	}
+	return nil
+}
+
+// DNSAddr returns a HOST:PORT that reaches the DNS port, or "" if there is none.
+func (n *Node) DNSAddr() string {
+	if n.dns == nil {
+		return ""
+	}
+	return n.reachable(n.settings.DNSAddr, n.dns.Port())
+}
