@@ -27,7 +27,7 @@ REDIS_DIR = $(CACHE_DIR)/redis-$(REDIS_VERSION)
 
 # Tools, nested modules and the builds that tests start all use one toolchain and one
 # set of flags, so that they share the build cache.
-export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/deploy-tools/bin:$(CACHE_DIR)/nginx/sbin:$(CACHE_DIR)/nginx/bin
+export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/deploy-tools/bin:$(CACHE_DIR)/nginx/sbin:$(CACHE_DIR)/nginx/bin:/usr/sbin
 # The published benchmarks compare with Redis 7.2.
 bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(PATH)
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
@@ -59,7 +59,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-dns bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -256,12 +256,16 @@ bench-schedule: redis build
 bench-throttle: redis build
 	@go run ./bench/throttle -coordd ./coordd $(THROTTLE)
 
+### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
+bench-dns: dns-tools build
+	@go run ./bench/dns -coordd ./coordd $(DNS)
+
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)
 bench-micro:
 	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./raftfsm/... ./ring ./store
 
-test-deps: redis deploy-tools monitoring-tools python-redis python-tools nginx $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
+test-deps: redis deploy-tools monitoring-tools dns-tools python-redis python-tools nginx $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
 
 # A failure is left for the tests that need these modules to report.
 %/node_modules/.package-lock.json: %/package.json
@@ -307,11 +311,14 @@ etcd: SERVICE = etcd
 monitoring-tools: PROGRAMS = prometheus promtool chromium
 monitoring-tools: PACKAGES = prometheus chromium
 monitoring-tools: SERVICE = prometheus
+dns-tools: PROGRAMS = dig haproxy dnsmasq
+dns-tools: PACKAGES = bind9-dnsutils haproxy dnsmasq-base
+dns-tools: SERVICE = haproxy
 python-redis: PROGRAMS = /usr/bin/python3
 python-redis: PACKAGES = python3-redis python3-pytest
 python-redis: FOUND = "$$program" -c 'import redis, pytest' 2>/dev/null
 FOUND = command -v $$program >/dev/null
-redis etcd monitoring-tools python-redis:
+redis etcd monitoring-tools dns-tools python-redis:
 	@missing=; for program in $(PROGRAMS); do \
 	  $(FOUND) || missing="$$missing $$program"; \
 	done; \
