@@ -47,11 +47,13 @@ func TestDNSShowsEligibleMembers(t *testing.T) {
 		must(t, runLine(db, line).Err())
 	}
 	eventually(t, "the member to expire", func() bool { return lookUp(srv, "web.coordd.", dns.TypeA) == "NOERROR 10.0.0.1 10.0.0.2" })
-	expectAddresses(t, srv, "set.coordd.", "NOERROR 10.0.0.1")
-	for _, name := range []string{"text", "other", "moved", "Upper"} {
+	for _, name := range []string{"set", "SET", "upper", "Upper", "uPPER"} {
+		expectAddresses(t, srv, name+".coordd.", "NOERROR 10.0.0.1")
+	}
+	for _, name := range []string{"text", "other", "moved"} {
 		expectAddresses(t, srv, name+".coordd.", "NXDOMAIN")
 	}
-	awaitPage(t, srv, "/metrics", `coordd_dns_replies_total{code="NXDOMAIN"} 4`)
+	awaitPage(t, srv, "/metrics", `coordd_dns_replies_total{code="NXDOMAIN"} 3`)
 	awaitPage(t, srv, "/api/targets", `"__meta_coordd_service":"set"`)
 
 	huge := []any{"ZADD", "p[:huge", 1, "10.0.0.1"} // lighter than the members that a read examines
@@ -96,6 +98,12 @@ func TestDNSIsFreshOnEveryNodeDuringAReshard(t *testing.T) {
 	}()
 	defer func() { close(resharded); <-done }()
 	c.reshard(6)
+	for i := range 24 {
+		must(t, db.SAdd(t.Context(), fmt.Sprint("svc:Api", i), "10.0.0.1").Err())
+	}
+	for i := range 24 {
+		expectAddresses(t, c.Nodes[2].Server(), fmt.Sprint("api", i, ".coordd."), "NOERROR 10.0.0.1")
+	}
 }
 
 func TestDiscoveryWithoutQuorum(t *testing.T) {
@@ -108,7 +116,7 @@ func TestDiscoveryWithoutQuorum(t *testing.T) {
 	c.Nodes[1].Kill()
 	expectAddresses(t, srv, "web.coordd.", "NOERROR 10.0.0.1")
 	expectAddresses(t, srv, "none.coordd.", "NXDOMAIN")
-	awaitPage(t, srv, "/metrics", "coordd_dns_stale_reads_total 2")
+	awaitPage(t, srv, "/metrics", "coordd_dns_stale_reads_total 3") // one is the scan for other spellings
 	httpCall{url: "http://" + srv.HTTPAddr() + "/api/targets"}.expect(t, "503")
 
 	c.Nodes[0].Kill()

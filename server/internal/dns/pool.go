@@ -21,11 +21,14 @@ const eligibleName = "coordd.eligible"
 // No DNS message has room for more.
 const maxMembers = 4096
 
-// Commands returns the read behind Replicas.
+// Commands returns the reads behind Replicas.
 func Commands() commands.Group {
 	return commands.Group{Name: "dns", Specs: []commands.Spec{{
 		Name: eligibleName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Data: eligible,
 		Summary: "Returns the members of a pool that are neither marked nor drained, heaviest first.",
+	}, {
+		Name: capitalizedName, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd", Data: capitalized,
+		Summary: "Iterates over the pools whose keys have capitals after a prefix.",
 	}}}
 }
 

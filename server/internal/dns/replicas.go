@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,19 +27,50 @@ var errNoLeader = errors.New("the pool's group has no leader")
 
 // Replicas reads pools linearizably, or from the local replica while their group has no leader.
 type Replicas struct {
-	Raft  *shards.Raft
 	Stale atomic.Uint64 // reads without a leader
 
+	raft        *shards.Raft
+	spellings   *spellings
 	unconfirmed [ring.MaxGroups + 1]atomic.Bool // by group: the last linearizable read failed
 }
 
-// Read implements Config.Read. It follows the key's slot if that moves.
+// NewReplicas returns a Replicas for the keys with a prefix.
+func NewReplicas(raft *shards.Raft, prefix string) *Replicas {
+	r := &Replicas{raft: raft}
+	page := func(ctx context.Context, group int, cursor string) (keys []string, next string, err error) {
+		ctx, cancel := context.WithTimeout(ctx, 2*electionWait)
+		defer cancel()
+		replies, err := r.view(ctx, group, [][]byte{commands.EncodeCommand(nil, 0, []string{capitalizedName, prefix, cursor})})
+		if err != nil || replies[0].IsError() {
+			return nil, "", cmp.Or(err, errors.ErrUnsupported) // by an older release
+		}
+		for _, key := range replies[0].Elems[1:] {
+			keys = append(keys, strings.Clone(key.Str))
+		}
+		return keys, replies[0].Elems[0].Str, nil
+	}
+	r.spellings = newSpellings(prefix, func() int { return raft.Map().Ring.Groups() }, page)
+	return r
+}
+
+// Read implements Config.Read. A key with capitals stands in for a pool without eligible members.
 func (r *Replicas) Read(ctx context.Context, key string) (resp.Reply, error) {
+	members, err := r.readPool(ctx, key)
+	if err == nil && len(members.Elems) == 0 {
+		if other := r.spellings.find(ctx, key); other != "" {
+			return r.readPool(ctx, other)
+		}
+	}
+	return members, err
+}
+
+// readPool follows the key's slot if that moves.
+func (r *Replicas) readPool(ctx context.Context, key string) (resp.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	cmds := [][]byte{commands.EncodeCommand(nil, 0, []string{eligibleName, key})}
 	for {
-		m := r.Raft.Map()
+		m := r.raft.Map()
 		replies, err := r.view(ctx, m.Ring.Owner(ring.SlotOf(key)), cmds)
 		switch {
 		case err != nil:
@@ -48,22 +80,22 @@ func (r *Replicas) Read(ctx context.Context, key string) (resp.Reply, error) {
 		case !commands.IsWrongGroup(replies[0]):
 			return resp.Reply{}, errors.New(replies[0].Str)
 		}
-		if err := r.Raft.AwaitMap(ctx, m); err != nil {
+		if err := r.raft.AwaitMap(ctx, m); err != nil {
 			return resp.Reply{}, err
 		}
 	}
 }
 
 func (r *Replicas) view(ctx context.Context, group int, cmds [][]byte) ([]resp.Reply, error) {
-	if r.Raft.HasLeader(group) || !r.unconfirmed[group].Load() {
+	if r.raft.HasLeader(group) || !r.unconfirmed[group].Load() {
 		replies, err := r.viewWhileLed(ctx, group, cmds)
-		if r.unconfirmed[group].Store(err != nil); err == nil || err != errNoLeader && r.Raft.HasLeader(group) {
+		if r.unconfirmed[group].Store(err != nil); err == nil || err != errNoLeader && r.raft.HasLeader(group) {
 			return replies, err
 		}
 	}
 	// After a restart a replica needs a leader to replay its log. Until then it would deny pools
 	// that exist, and proxies would drop their servers.
-	replica, ok := r.Raft.Replica(group)
+	replica, ok := r.raft.Replica(group)
 	if !ok || replica.Raft.Counters().LeaderChanges == 0 || replica.Raft.Replaying() {
 		return nil, errNoLeader
 	}
@@ -77,13 +109,13 @@ func (r *Replicas) viewWhileLed(ctx context.Context, group int, cmds [][]byte) (
 	defer cancel(nil)
 	defer time.AfterFunc(leaderPoll, func() {
 		for led := time.Now(); time.Since(led) < electionWait && wait.Sleep(ctx, leaderPoll); {
-			if r.Raft.HasLeader(group) {
+			if r.raft.HasLeader(group) {
 				led = time.Now()
 			}
 		}
 		cancel(errNoLeader)
 	}).Stop()
-	replies, err := r.Raft.Shard(group).View(ctx, cmds)
+	replies, err := r.raft.Shard(group).View(ctx, cmds)
 	if err != nil {
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}

@@ -11,7 +11,7 @@ import (
 
 // startDNS opens dns-addr, if it is set.
 func (n *Node) startDNS() (err error) {
-	s, replicas := n.settings, &dns.Replicas{Raft: n.raft}
+	s, replicas := n.settings, dns.NewReplicas(n.raft, n.settings.DNSPrefix)
 	if s.DNSAddr == "" {
 		return nil
 	}
@@ -24,7 +24,7 @@ func (n *Node) startDNS() (err error) {
 		n.http.metrics.Add(func(s *metrics.Scrape) {
 			n.dns.Replies(func(code string, count uint64) { s.Counter("dns_replies_total", "DNS replies.", count, "code", code) })
 			s.Counter("dns_dropped_total", "Packets on the DNS port that were not queries.", n.dns.Dropped.Load())
-			s.Counter("dns_stale_reads_total", "Pools read from the local replica for lack of a leader.", replicas.Stale.Load())
+			s.Counter("dns_stale_reads_total", "Reads for DNS from the local replica for lack of a leader.", replicas.Stale.Load())
 		})
 	}
 	return nil
