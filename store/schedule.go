@@ -6,7 +6,7 @@ package store
 
 const (
 	// MaxScheduledPerEntry bounds the scheduled members that one Begin handles.
-	MaxScheduledPerEntry = 500
+	MaxScheduledPerEntry = 200
 	// scheduledBytes is the size for which a member counts once more against that limit.
 	scheduledBytes = 512
 )
