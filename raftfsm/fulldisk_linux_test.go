@@ -143,12 +143,18 @@ func TestAFullDiskForSnapshots(t *testing.T) {
 // allocateAllBut takes a disk's free space in one call, until free is called.
 func allocateAllBut(t *testing.T, dir string, left int64) (free func()) {
 	t.Helper()
-	space, _ := storage.DiskSpace(dir)
 	f, err := os.Create(filepath.Join(dir, "filler"))
-	if err == nil {
-		err = errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, space-left), f.Close())
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	for measured := int64(-1); ; { // the node may take space between the two calls
+		space, _ := storage.DiskSpace(dir)
+		if err = unix.Fallocate(int(f.Fd()), 0, 0, space-left); err != unix.ENOSPC || space == measured {
+			break
+		}
+		measured = space
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return func() { _ = os.Remove(f.Name()) }
