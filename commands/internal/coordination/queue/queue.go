@@ -52,7 +52,7 @@ var Specs = []core.Spec{
 	},
 	{
 		Name: "schedule", Arity: -5, Flags: core.Write | core.Fast | core.DenyOOM | core.SinceV3, Traits: trait.AddsData, Keys: core.OneKey, Since: "coordd", Data: schedule,
-		Syntax:  "list item (DELAY ms | AT unix-ms) [EVERY ms] [ID id]",
+		Syntax:  "list item <DELAY ms | AT unix-time-milliseconds> [EVERY ms] [ID id]",
 		Summary: "Pushes an item to a list later, once or repeatedly.",
 	},
 	{
