@@ -174,6 +174,8 @@ func drawValue(t *rapid.T, word string) string {
 		kinds = [][]string{someNames}
 	case word == "id" || word == "lastid" || strings.HasSuffix(word, "-id"):
 		kinds = [][]string{someIDs}
+	case word == "numids": // it must match the IDs that follow
+		kinds = [][]string{{"1"}, {"1"}, someNumbers}
 	case slices.Contains(someAmounts, word):
 		kinds = [][]string{someNumbers}
 	}
