@@ -44,7 +44,7 @@ def test_scheduled_items_arrive_unless_they_are_cancelled(db, key):
     assert info(db, "QUEUEINFO", key)["scheduled"] == 2
     assert queue.unschedule("ticker")
     for bad in ({"delay": -1}, {"every": 0}, {"delay": 1, "at": in_an_hour}):
-        with pytest.raises(ValueError, match="delay|every"):
+        with pytest.raises(ValueError, match=r"delay|every"):
             queue.schedule("bad", **bad)
 
 
