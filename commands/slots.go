@@ -89,8 +89,7 @@ func (t *Table) inSlots(tx *store.Tx, args []string) resp.Reply {
 // Serves reports whether the group serves all slots that a command names. Outside InSlots, a
 // keyspace-wide command names every slot.
 func Serves(tx *store.Tx, spec *Spec, args []string) bool {
-	set, restricted := tx.Slots()
-	return !restricted || servesKeys(tx, spec, args) || *set == slots.All()
+	return tx.ServesAll() || servesKeys(tx, spec, args)
 }
 
 func servesKeys(tx *store.Tx, spec *Spec, args []string) bool {

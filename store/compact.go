@@ -4,7 +4,8 @@ import "sync/atomic"
 
 // A small collection that is not being written is stored compactly: serialized into
 // entry.text behind its key, like a string value, with a marker in entry.obj. Commands
-// never see that form. A write expands the entry in place, and a read decodes a copy.
+// never see that form. A write expands the entry in place, except in compact_hash.go, and a
+// read decodes a copy.
 //
 // Which entries are compact differs between replicas, for example after a restore, so
 // no reply, hash or snapshot may depend on it.

@@ -54,6 +54,15 @@ func (e *entry) compactLease() Expiry {
 	return r.expiry()
 }
 
+// compactLen counts the elements of a compact entry that is not a lock.
+func (e *entry) compactLen() int {
+	r := compactReader{text: e.value()}
+	if e.obj == &markers[SetType] {
+		r.uint() // form
+	}
+	return int(r.uint())
+}
+
 // eachMember is Set.Each for an entry, and builds no collection if it can.
 func (e *entry) eachMember(f func(m string) bool) {
 	r := compactReader{text: e.value()}
@@ -129,7 +138,8 @@ func (r *compactReader) hash() *object {
 }
 
 func (r *compactReader) zset() *object {
-	ranks := make([]ranked, r.uint())
+	n := r.uint()
+	ranks := make([]ranked, n, n+1) // a write often follows
 	for i := range ranks {
 		ranks[i] = ranked{m: r.string(), score: r.float()}
 	}

@@ -195,3 +195,22 @@ func TestConcurrentViewsOfCompactKeys(t *testing.T) {
 	}
 	views.Wait()
 }
+
+func TestSizeOfEitherForm(t *testing.T) {
+	for name, typ := range smallTypes {
+		s, want := New(testSlot), 3
+		tx := s.Begin(1, 1)
+		for i := range want {
+			typ.add(tx, "k", strconv.Itoa(i), 5)
+		}
+		if tx.Done(); name == "lock" {
+			want = 0
+		}
+		for _, form := range []string{"expanded", "compact"} {
+			if bytes, elements := tx.Size("k"); bytes != 0 || elements != want {
+				t.Errorf("%s %s: %d bytes and %d elements, want %d elements", form, name, bytes, elements, want)
+			}
+			coolDown(s)
+		}
+	}
+}

@@ -97,12 +97,16 @@ func (w *compactWriter) set(s *Set) bool {
 }
 
 func (w *compactWriter) hash(h *Hash) bool {
-	w.uint(uint64(h.Len()))
-	for _, f := range h.list {
+	w.fields(h.list)
+	return !h.large
+}
+
+func (w *compactWriter) fields(list []field) {
+	w.uint(uint64(len(list)))
+	for _, f := range list {
 		w.string(f.name)
 		w.string(f.value)
 	}
-	return !h.large
 }
 
 func (w *compactWriter) zset(z *ZSet) bool {

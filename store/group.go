@@ -30,7 +30,7 @@ func (tx *Tx) OwnedSlots() *slots.Set {
 func (tx *Tx) Owns(key string) bool { return tx.OwnedSlots().Has(tx.s.slotOf(key)) }
 
 // OwnsAll reports whether OwnedSlots is every slot.
-func (tx *Tx) OwnsAll() bool { return *tx.OwnedSlots() == slots.All() }
+func (tx *Tx) OwnsAll() bool { return *tx.OwnedSlots() == allSlots }
 
 // HadInitialSlots reports whether the group had slots when the cluster was created.
 func (tx *Tx) HadInitialSlots() bool { return tx.s.group.initial != slots.Set{} }

@@ -77,6 +77,20 @@ func (tx *Tx) Type(key string) Type {
 	return NoneType
 }
 
+// Size returns the bytes of a string, or the elements of a collection that is not a lock.
+func (tx *Tx) Size(key string) (bytes, elements int) {
+	switch e := tx.find(key); {
+	case e == nil || e.kind() == LockType:
+		return 0, 0
+	case e.kind() == StringType:
+		return e.stringValue().Len(), 0
+	case e.compact():
+		return 0, e.compactLen()
+	default:
+		return 0, e.obj.self.Len()
+	}
+}
+
 // Encoding is the word of OBJECT ENCODING, "" when the key is absent.
 func (tx *Tx) Encoding(key string) string {
 	if e := tx.find(key); e != nil {

@@ -16,7 +16,7 @@ func (tx *Tx) Mover() Mover {
 
 // Restrict makes an unrestricted store serve only set, in which all its keys must be.
 func (m Mover) Restrict(set slots.Set) {
-	m.s.slots.served = &set
+	m.s.slots.served = keptSlots(set)
 	latest := m.s.slots.arrived
 	m.s.made.each(func(_, change uint64) { latest = max(latest, change) })
 	m.s.createdIn(&set, latest)
@@ -77,7 +77,7 @@ func (m Mover) serve(data *slotData) {
 		s.merge(&s.dbs[i], &data.dbs[i])
 	}
 	served := s.slots.served.Union(*data.slots)
-	s.slots.served, s.slots.arrived = &served, s.txs[0].nextVersion()
+	s.slots.served, s.slots.arrived = keptSlots(served), s.txs[0].nextVersion()
 	s.deadlinesChanged()
 }
 
@@ -100,7 +100,7 @@ func (m Mover) Release(set slots.Set) {
 		s.indexAttachments(released, s.txs[0].Attachments().unindex)
 	}
 	served := s.slots.served.Minus(set)
-	s.slots.served, s.slots.released = &served, released
+	s.slots.served, s.slots.released = keptSlots(served), released
 	s.deadlinesChanged()
 }
 

@@ -65,7 +65,24 @@ func (tx *Tx) Slots() (set *slots.Set, restricted bool) {
 // Serves reports whether a key is in one of Slots.
 func (tx *Tx) Serves(key string) bool {
 	set, restricted := tx.Slots()
-	return !restricted || set.Has(tx.s.slotOf(key))
+	return !restricted || set == &allSlots || set.Has(tx.s.slotOf(key))
+}
+
+// ServesAll reports whether Slots is every slot.
+func (tx *Tx) ServesAll() bool {
+	set, restricted := tx.Slots()
+	return !restricted || set == &allSlots
+}
+
+// allSlots never changes. A store has no other set of every slot, so its address identifies that.
+var allSlots = slots.All()
+
+// keptSlots returns the address under which a store keeps a set.
+func keptSlots(set slots.Set) *slots.Set {
+	if set == allSlots {
+		return &allSlots
+	}
+	return &set
 }
 
 // Within calls f with Slots narrowed to set, unless that leaves none, and returns the
@@ -81,7 +98,7 @@ func (tx *Tx) Within(set slots.Set, f func()) (covered slots.Set) {
 	}
 	t := tx.turn
 	scope, partial := t.scope, t.partial
-	t.scope, t.partial = &covered, partial || covered != served
+	t.scope, t.partial = keptSlots(covered), partial || covered != served
 	f()
 	t.scope, t.partial = scope, partial
 	return covered

@@ -26,7 +26,12 @@ func (h *head) hiddenBySlot(db int) bool {
 	return db >= reserved && (db < Fences || db == Leases || db == Feeds) && h.feature >= FeatureV3
 }
 
-func (tx *Tx) position(key string) uint64 { return tx.s.positionIn(tx.db.number, key) }
+func (tx *Tx) position(key string) uint64 {
+	if tx.turn.writes && tx.db.number < Databases {
+		return tx.s.recent.position(tx.s, key)
+	}
+	return tx.s.positionIn(tx.db.number, key)
+}
 
 // positionIn is position for any database.
 func (s *Store) positionIn(db int, key string) uint64 {

@@ -33,8 +33,7 @@ func (d *slotData) times() []*int64 {
 }
 
 func (s *Store) decodeSlots(d *decoder, keep func(db int) bool) {
-	served := d.slots()
-	s.slots.served = &served
+	s.slots.served = keptSlots(d.slots())
 	s.slots.created.decode(d, &s.mineBySlot, s.head.changes)
 	s.slots.arrived = d.uint()
 	d.staged = true

@@ -63,6 +63,8 @@ type Store struct {
 	reservedIndex string
 
 	compactor compactor
+	recent    recentKey // the writer's
+	batching  bool      // see Batch
 
 	onReturn    func(tx *Tx, key, field, value string)
 	onLoss      func(tx *Tx, list string)
@@ -121,6 +123,15 @@ func (s *Store) Begin(index uint64, now int64) *Tx {
 	s.expire()
 	s.runScheduled()
 	return &s.txs[0]
+}
+
+// Batch calls run, which runs commands of the current entry. NextDeadline and HasLeases are brought up
+// to date when it returns, rather than by each Done. Writer only.
+func (s *Store) Batch(run func()) {
+	s.batching = true
+	run()
+	s.batching = false
+	s.txs[0].Done()
 }
 
 // View makes a Tx for reading, for database 0 (see On). Its methods that write

@@ -111,7 +111,7 @@ func (t *trie[V, P]) mutable(at **node[V, P]) *node[V, P] {
 		*at = &node[V, P]{own: t.own}
 	case n.own != t.own:
 		*at = n.copyFor(t.own)
-	default:
+	case n.bytes != 0: // a needless write would take the node out of other cores' caches
 		n.bytes = 0
 	}
 	return *at

@@ -130,7 +130,7 @@ func (tx *Tx) Done() {
 	}
 	clear(t.opened)
 	t.opened, t.cleared = t.opened[:0], ""
-	if t.timed {
+	if t.timed && !tx.s.batching {
 		t.timed = false
 		tx.s.deadlinesChanged()
 	}

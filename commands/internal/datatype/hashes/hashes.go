@@ -168,18 +168,12 @@ func setFields(tx *store.Tx, args []string, name string) resp.Reply {
 	if len(args)%2 != 0 {
 		return errs.Arity(name)
 	}
-	h, err := tx.MakeHash(args[1])
+	added, err := tx.SetFields(args[1], args[2:])
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	added := int64(0)
-	for i := 2; i < len(args); i += 2 {
-		if h.Set(args[i], args[i+1]) {
-			added++
-		}
-	}
 	notifySet(tx, args[1], args[2:])
-	return resp.Int(added)
+	return resp.Int(int64(added))
 }
 
 // notifySet emits the events for pairs of field and value that were set.

@@ -1,0 +1,86 @@
+package store
+
+import "slices"
+
+// SetFields is MakeHash, and Hash.Set for each pair of field and value. It returns how many fields
+// are new. From feature version 3 on, it is followed by Done unless other collections are open.
+//
+// That lets it rewrite a compact hash without expanding it. Replicas differ in which hashes are
+// compact, so both ways must give the key its version at the same moment.
+func (tx *Tx) SetFields(key string, pairs []string) (added int, err error) {
+	tx.mustWrite()
+	alone := len(tx.turn.opened) == 0 && tx.FeatureVersion() >= FeatureV3
+	if alone {
+		if added, ok := tx.setCompactFields(key, pairs); ok {
+			return added, nil
+		}
+	}
+	h, err := tx.MakeHash(key)
+	if err != nil {
+		return 0, err
+	}
+	for i := 0; i < len(pairs); i += 2 {
+		if h.Set(pairs[i], pairs[i+1]) {
+			added++
+		}
+	}
+	if alone {
+		tx.Done()
+	}
+	return added, nil
+}
+
+// setCompactFields does nothing, and reports false, unless the key is absent or a compact hash, stays
+// compact, and concerns no watch or lease.
+func (tx *Tx) setCompactFields(key string, pairs []string) (added int, ok bool) {
+	pos, marker := tx.position(key), &markers[HashType]
+	e := tx.db.keys.get(pos, key)
+	if e != nil && (e.obj != marker || tx.expired(e)) || len(pairs) == 0 || tx.newTap(key, marker) != nil {
+		return 0, false
+	}
+	text, added, ok := compactHashWith(key, e, pairs)
+	if !ok {
+		return 0, false
+	}
+	written := entry{text: text, keyLen: uint32(len(key)), obj: marker, version: tx.nextVersion()}
+	name := written.ownName()
+	if e == nil {
+		tx.db.keys.put(pos, name, written)
+		tx.s.remade(tx.db, pos, written.version)
+		tx.turn.makes(tx.db, name)
+	} else {
+		e = tx.db.keys.ref(pos, key)
+		e.text, e.version = text, written.version
+	}
+	tx.turn.touch(tx.db, name, false)
+	return added, true
+}
+
+// compactHashWith returns the text of a compact hash, or of a new one if e is nil, after pairs are set.
+// ok is false if it would have no compact form.
+func compactHashWith(key string, e *entry, pairs []string) (text string, added int, ok bool) {
+	fields := make([]field, 0, compactMaxElements)
+	if e != nil {
+		r := compactReader{text: e.value()}
+		for n := r.uint(); n > 0; n-- {
+			fields = append(fields, field{r.string(), r.string()})
+		}
+	}
+	for i := 0; i < len(pairs); i += 2 {
+		set := field{pairs[i], pairs[i+1]}
+		switch at := slices.IndexFunc(fields, func(f field) bool { return f.name == set.name }); {
+		case max(len(set.name), len(set.value)) > listWordMax, at < 0 && len(fields) == compactMaxElements:
+			return "", 0, false
+		case at < 0:
+			fields, added = append(fields, set), added+1
+		default:
+			fields[at] = set
+		}
+	}
+	var w compactWriter
+	w.raw(key)
+	if w.fields(fields); !w.fits() {
+		return "", 0, false
+	}
+	return string(w.buf[:w.n]), added, true
+}
