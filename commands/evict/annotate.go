@@ -54,7 +54,7 @@ func (e *Evictor) askedKeys(engine *commands.Engine, db int, args []string) (key
 }
 
 func isUsageWord(word string) bool {
-	return strings.EqualFold(word, "idletime") || strings.EqualFold(word, "freq")
+	return len(word) == len("idletime") && strings.EqualFold(word, "idletime") || len(word) == len("freq") && strings.EqualFold(word, "freq")
 }
 
 func mentionsUsage(source string) bool {

@@ -47,12 +47,15 @@ func isFullError(reply resp.Reply) bool {
 	return reply.Str == commands.ErrOOM.Str || reply.Str == commands.ErrDiskFull.Str
 }
 
-// words are a command's arguments.
+// words are a command's arguments. They are valid until the next call.
 func words(c *lua.Call) (args []string, why string) {
 	if len(c.Args) == 0 {
 		return nil, textNoCommand
 	}
-	args = make([]string, len(c.Args))
+	r := running(c)
+	clear(r.args)
+	args = slices.Grow(r.args[:0], len(c.Args))[:len(c.Args)]
+	r.args = args
 	for i, v := range c.Args {
 		switch v := v.(type) {
 		case string:
@@ -63,7 +66,7 @@ func words(c *lua.Call) (args []string, why string) {
 			return nil, textArguments
 		}
 	}
-	return args, ""
+	return slices.Clip(args), ""
 }
 
 // numberArg writes a number so that none of it is lost, and whole ones without an
@@ -107,7 +110,7 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 	}
 	reply, why = r.dispatch(c.M, spec, args)
 	switch {
-	case !r.observed():
+	case !r.observed:
 		if why == "" {
 			r.relay(args, reply.IsError())
 		}

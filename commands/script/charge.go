@@ -20,16 +20,24 @@ func (w weight) size() int {
 	return w.bytes + perElement*w.elements
 }
 
-// slow are the steps for 64 elements of the keys of a command that does more to
-// each than pass it.
-var slow = map[string]int{
-	"linsert": 16, "lpos": 16, "lrem": 16, "memory|usage": 16, "pick": 16,
-	"sdiff": 64, "sinter": 64, "sintercard": 64, "sunion": 64,
-	"zrangestore": 128, "sdiffstore": 256, "sinterstore": 256, "sunionstore": 256,
-	"zdiff": 256, "zinter": 256, "zintercard": 256, "zunion": 256,
-	"sort": 512, "sort_ro": 512, "zdiffstore": 512, "zinterstore": 512, "zunionstore": 512,
-	"georadius": 1024, "georadius_ro": 1024, "georadiusbymember": 1024, "georadiusbymember_ro": 1024,
-	"geosearch": 1024, "geosearchstore": 1024,
+// slow returns the steps for 64 elements of the keys of a command that does more to
+// each than pass it, and 0 for other commands.
+func slow(name string) int {
+	switch name {
+	case "linsert", "lpos", "lrem", "memory|usage", "pick":
+		return 16
+	case "sdiff", "sinter", "sintercard", "sunion":
+		return 64
+	case "zrangestore":
+		return 128
+	case "sdiffstore", "sinterstore", "sunionstore", "zdiff", "zinter", "zintercard", "zunion":
+		return 256
+	case "sort", "sort_ro", "zdiffstore", "zinterstore", "zunionstore":
+		return 512
+	case "georadius", "georadius_ro", "georadiusbymember", "georadiusbymember_ro", "geosearch", "geosearchstore":
+		return 1024
+	}
+	return 0
 }
 
 // charge counts what a command may have to look at. The commands themselves know
@@ -109,10 +117,10 @@ func (r *run) work(spec *commands.Spec, args []string, w weight) int {
 	if spec.Flags&commands.Fast != 0 {
 		return steps
 	}
-	each := max(1, slow[spec.Name])
+	each := max(1, slow(spec.Name))
 	for _, a := range args {
 		if (spec.Name == "sort" || spec.Name == "sort_ro") && strings.EqualFold(a, "get") {
-			each += slow[spec.Name]
+			each += slow(spec.Name)
 		}
 	}
 	return steps + w.elements*each/elementsPerStep
@@ -167,25 +175,6 @@ func (r *run) weigh(spec *commands.Spec, args []string) (w weight) {
 }
 
 func (r *run) weighKey(key string) (w weight) {
-	switch r.tx.Type(key) {
-	case store.StringType:
-		v, _, _ := r.tx.StringValue(key)
-		w.bytes += v.Len()
-	case store.ListType:
-		l, _ := r.tx.List(key)
-		w.elements += l.Len()
-	case store.SetType:
-		s, _ := r.tx.SetOf(key)
-		w.elements += s.Len()
-	case store.HashType:
-		h, _ := r.tx.Hash(key)
-		w.elements += h.Len()
-	case store.ZSetType:
-		z, _ := r.tx.ZSet(key)
-		w.elements += z.Len()
-	case store.StreamType:
-		s, _ := r.tx.Stream(key)
-		w.elements += s.Len()
-	}
+	w.bytes, w.elements = r.tx.Size(key)
 	return w
 }

@@ -35,7 +35,7 @@ func (r *run) countLastError() {
 }
 
 func (r *run) countError(err *lua.Table) {
-	if o, ok := r.Observer.(ErrorObserver); ok && r.observed() {
+	if o, ok := r.Observer.(ErrorObserver); ok && r.observed {
 		o.ScriptFailed(commands.ErrorCode(errorText(err)))
 	}
 }

@@ -51,8 +51,12 @@ func (h *host) evalText(tx *store.Tx, args []string, readOnly bool) resp.Reply {
 }
 
 func (h *host) evalKnown(tx *store.Tx, args []string, readOnly bool) resp.Reply {
-	sha := strings.ToLower(args[1])
+	sha := args[1]
 	body, ok := known(tx.On(store.System), sha)
+	if !ok {
+		sha = strings.ToLower(sha)
+		body, ok = known(tx.On(store.System), sha)
+	}
 	if !ok {
 		return errNoScript
 	}
@@ -71,8 +75,7 @@ func (h *host) runScript(tx *store.Tx, s *script, sha string, keys, rest []strin
 	if refusal := h.permit(tx, s.flags, readOnly); refusal.IsError() {
 		return refusal
 	}
-	r := run{host: h, tx: tx, limits: limitsAt(tx), name: sha, readOnly: readOnly || s.flags.noWrites, full: tx.Full() && !s.flags.allowOOM, keys: keys, group: h.groupOf(tx, keys)}
-	return r.script(s, keys, rest)
+	return h.runFor(tx, sha, s.flags, keys, readOnly).script(s, keys, rest)
 }
 
 // cutKeys parts what follows the script, "numkeys key ... arg ...".

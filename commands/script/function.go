@@ -66,7 +66,7 @@ func (h *host) callFunction(tx *store.Tx, args []string, readOnly bool) resp.Rep
 	if s == nil {
 		return refusal
 	}
-	r := run{host: h, tx: tx, limits: limitsAt(tx), name: f.name, readOnly: readOnly || f.flags.noWrites, full: tx.Full() && !f.flags.allowOOM, keys: keys, group: h.groupOf(tx, keys)}
+	r := h.runFor(tx, f.name, f.flags, keys, readOnly)
 	return r.with(func(m *lua.Machine) lua.Value {
 		callback := r.load(m, s).find(f.name).callback
 		return first(m.Call(callback, array(m, keys), array(m, rest)))

@@ -129,7 +129,8 @@ func (h *host) inspect(tx *store.Tx, text string, budget *lua.Limits) (*loading,
 	if s == nil {
 		return nil, refusal
 	}
-	r := run{host: h, tx: tx, limits: *budget}
+	r := h.newRun(tx, *budget)
+	defer r.release()
 	var l *loading
 	err := r.on(func(m *lua.Machine) { l = r.load(m, s) })
 	tx.Cost().Work += r.used.Steps

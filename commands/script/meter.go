@@ -104,7 +104,7 @@ func (r *run) estimate(spec *commands.Spec, args []string, w weight) int {
 	case "swapdb":
 		return perSwap
 	}
-	if slow[spec.Name] > 0 {
+	if slow(spec.Name) > 0 {
 		return perLookup*r.work(spec, args, w) + r.texts(spec, args)/textPerStep
 	}
 	units := r.work(spec, args, weight{bytes: w.bytes})

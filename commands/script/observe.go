@@ -27,7 +27,7 @@ func (h *host) from(tx *store.Tx, args []string) resp.Reply {
 	return h.Table().RunFrom(tx, args)
 }
 
-// observed reports whether the Observer is to be told of this run.
-func (r *run) observed() bool {
-	return r.Observer != nil && commands.SentBy(r.tx, r.Observer.Origin()) && !commands.Replaying(r.tx)
+// observes reports whether the Observer is to be told of the script that begins.
+func (h *host) observes(tx *store.Tx) bool {
+	return h.Observer != nil && commands.SentBy(tx, h.Observer.Origin()) && !commands.Replaying(tx)
 }

@@ -15,7 +15,7 @@ func (r *run) fromReply(m *lua.Machine, reply resp.Reply) lua.Value {
 	m.Surcharge(2 * stepsPerElement)
 	switch reply.Kind {
 	case resp.IntKind:
-		return float64(reply.Int)
+		return lua.Number(float64(reply.Int))
 	case resp.BulkKind:
 		return reply.Str
 	case resp.SimpleKind:
@@ -53,7 +53,7 @@ func (r *run) fromReply(m *lua.Machine, reply resp.Reply) lua.Value {
 	return r.fromElements(m, reply)
 }
 
-func wrapped(m *lua.Machine, field string, v lua.Value) *lua.Table {
+func wrapped(m *lua.Machine, field, v lua.Value) *lua.Table {
 	t := m.NewTable(0)
 	m.Set(t, field, v)
 	return t

@@ -3,10 +3,10 @@ package script
 import (
 	"fmt"
 	"strings"
+	"sync"
 
 	"coordd/commands"
 	"coordd/commands/script/lua"
-	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -15,11 +15,14 @@ import (
 // run is one program at work.
 type run struct {
 	*host
-	tx       *store.Tx // of the database that is selected
+	m        *lua.Machine // nil after a fault of the interpreter
+	args     []string     // reused for the commands that it calls
+	tx       *store.Tx    // of the database that is selected
 	limits   lua.Limits
 	used     lua.Limits // once it is over
 	name     string     // of the script or function, for errors
 	readOnly bool
+	observed bool     // the Observer is told of its calls
 	full     bool     // memory was short when it came: it may not begin to make it grow
 	resp3    bool     // replies come as RESP3 has them
 	group    int      // whose keys it may use; noGroup: none
@@ -35,6 +38,49 @@ type run struct {
 	refused   resp.Reply // see refuse
 
 	undeclared undeclared
+}
+
+// newRun returns a run with a machine, usually those of an earlier script. release should follow.
+func (h *host) newRun(tx *store.Tx, limits lua.Limits) *run {
+	r, ok := h.runsAt(tx).Get().(*run)
+	if !ok {
+		r = &run{host: h, m: newMachine(isV3(tx))}
+		r.m.Host, r.m.Rand = r, func() int { return r.tx.Intn(1 << 31) }
+		r.m.Recycle()
+	}
+	r.tx, r.limits = tx, limits
+	return r
+}
+
+// runFor is newRun for a client's script or function.
+func (h *host) runFor(tx *store.Tx, name string, f flags, keys []string, readOnly bool) *run {
+	r := h.newRun(tx, limitsAt(tx))
+	r.name, r.keys, r.group = name, keys, h.groupOf(tx, keys)
+	r.readOnly, r.full = readOnly || f.noWrites, tx.Full() && !f.allowOOM
+	r.observed = h.observes(tx)
+	return r
+}
+
+func (h *host) runsAt(tx *store.Tx) *sync.Pool {
+	if isV3(tx) {
+		return &h.runsV3
+	}
+	return &h.runsV2
+}
+
+// release ends the use of a run, and of all Lua values that it has made.
+func (r *run) release() {
+	const keepArgs = 64
+	if r.m == nil {
+		return
+	}
+	if r.m.Recycle(); cap(r.args) > keepArgs {
+		r.args = nil
+	}
+	clear(r.args)
+	pool := r.runsAt(r.tx)
+	*r = run{host: r.host, m: r.m, args: r.args}
+	pool.Put(r)
 }
 
 // noGroup is the group, below feature version 3, of a script that declares no keys, where
@@ -57,8 +103,8 @@ func (h *host) groupOf(tx *store.Tx, keys []string) int {
 
 // servesAll reports whether every key belongs to the group of tx.
 func (h *host) servesAll(tx *store.Tx) bool {
-	if served, restricted := tx.Slots(); restricted {
-		return *served == slots.All()
+	if _, restricted := tx.Slots(); restricted {
+		return tx.ServesAll()
 	}
 	return tx.IsScratch() || h.Groups() == 1
 }
@@ -71,17 +117,19 @@ func (r *run) owns(slot uint16) bool {
 	return r.Owner(slot) == r.group
 }
 
+var keysGlobal, argvGlobal = lua.NewField("KEYS"), lua.NewField("ARGV")
+
 // script runs a script with its globals KEYS and ARGV.
 func (r *run) script(s *script, keys, args []string) resp.Reply {
 	return r.with(func(m *lua.Machine) lua.Value {
-		m.Set(m.Globals, "KEYS", array(m, keys))
-		m.Set(m.Globals, "ARGV", array(m, args))
+		m.SetField(m.Globals, keysGlobal, array(m, keys))
+		m.SetField(m.Globals, argvGlobal, array(m, args))
 		return first(m.Call(m.Load(s.program)))
 	})
 }
 
 // with runs f on a machine and makes a reply of what it returns, or of its
-// error. If it exceeds a limit, its writes are undone.
+// error. If it exceeds a limit, its writes are undone. It releases the run.
 func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 	before, kept := *r.tx.Cost(), false
 	reply := commands.RunUndoable(r.tx, func() (resp.Reply, bool) {
@@ -100,6 +148,7 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 	if kept && cost.Budget > 0 { // what the script has removed again does not count
 		cost.Grown = before.Grown + max(r.stored, 0)
 	}
+	r.release()
 	return reply
 }
 
@@ -123,13 +172,13 @@ func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo 
 	return reply, err.Limit && r.wrote
 }
 
-// on runs f on a machine, which is empty before and after.
+// on runs f on the machine, which is empty before and after.
 func (r *run) on(f func(m *lua.Machine)) (err *lua.Error) {
 	if r.readOnly { // views run side by side: their memory must not add up
 		r.views <- struct{}{}
 		defer func() { <-r.views }()
 	}
-	m := r.machines[isV3(r.tx)].Get().(*lua.Machine)
+	m := r.m
 	defer r.survive(m, &err)
 	r.begin(m)
 	err = m.Protect(func() { f(m) })
@@ -148,7 +197,7 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 	if r.inCommand {
 		panic(fault)
 	}
-	*err = &lua.Error{Value: "the script met a fault of the interpreter", Source: "=?", Line: -1, Limit: true}
+	r.m, *err = nil, &lua.Error{Value: "the script met a fault of the interpreter", Source: "=?", Line: -1, Limit: true}
 	defer func() {
 		if recover() != nil {
 			return // what is left of the machine is left to the garbage collector
@@ -160,17 +209,13 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 func (r *run) begin(m *lua.Machine) {
 	m.V2 = isV2(r.tx)
 	m.Reset(r.limits)
-	m.Host = r
-	m.Rand = func() int { return r.tx.Intn(1 << 31) }
 }
 
 func (r *run) end(m *lua.Machine) {
 	r.used = m.Used()
-	m.Set(m.Globals, "KEYS", nil)
-	m.Set(m.Globals, "ARGV", nil)
+	m.SetField(m.Globals, keysGlobal, nil)
+	m.SetField(m.Globals, argvGlobal, nil)
 	m.Reset(lua.Limits{})
-	m.Host, m.Rand = nil, nil
-	r.machines[isV3(r.tx)].Put(m)
 }
 
 // failure is the reply to a program that has stopped with an error.

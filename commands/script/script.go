@@ -41,10 +41,10 @@ type Config struct {
 // host runs programs.
 type host struct {
 	Config
-	machines  map[bool]*sync.Pool // of unused *lua.Machine, by isV3
-	compiled  programs            // scripts, by digest
-	libraries programs            // by text
-	views     chan struct{}       // as many as may run beside one another
+	runsV2, runsV3 sync.Pool     // of unused *run, by the API that its machine has
+	compiled       programs      // scripts, by digest
+	libraries      programs      // by text
+	views          chan struct{} // as many as may run beside one another
 }
 
 // Groups returns the commands of this package.
@@ -53,10 +53,6 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		return nil, errors.New("script: Config needs Table, Owner and Groups")
 	}
 	h := &host{Config: cfg, views: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
-	h.machines = map[bool]*sync.Pool{
-		false: {New: func() any { return newMachine(false) }},
-		true:  {New: func() any { return newMachine(true) }},
-	}
 	specs := slices.Concat(h.specs(), h.functionSpecs(), h.internalSpecs())
 	return []commands.Group{{Name: "scripting", Specs: specs, SlotStates: []commands.SlotState{slotState}, KeyStates: keyStates}}, nil
 }

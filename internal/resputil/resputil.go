@@ -14,7 +14,7 @@ var (
 )
 
 // OneLine removes line breaks, which would end an error reply, from client input.
-func OneLine(s string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(s) }
+func OneLine(s string) string { return strings.ReplaceAll(strings.ReplaceAll(s, "\r", " "), "\n", " ") }
 
 // Recorded parses a reply that this program has encoded. A malformed one stops the node.
 func Recorded(wire string) resp.Reply {

@@ -47,14 +47,14 @@ func (d *jsonDecoder) expected(what string) {
 	d.c.Errorf("Expected %s but found %s at character %d", what, found, d.from+1)
 }
 
-var jsonSigns = map[byte]string{
+var jsonSigns = [256]string{
 	'{': "T_OBJ_BEGIN", '}': "T_OBJ_END", '[': "T_ARR_BEGIN", ']': "T_ARR_END", ':': "T_COLON", ',': "T_COMMA",
 }
 
 // next goes to the next token.
 func (d *jsonDecoder) next() {
 	d.c.M.Step(1)
-	for d.pos < len(d.s) && strings.IndexByte(" \t\n\r", d.s[d.pos]) >= 0 {
+	for d.pos < len(d.s) && d.s[d.pos] <= ' ' && strings.IndexByte(" \t\n\r", d.s[d.pos]) >= 0 {
 		d.pos++
 	}
 	d.from = d.pos
@@ -281,7 +281,7 @@ func (d *jsonDecoder) value() lua.Value {
 	case "T_STRING":
 		return d.text
 	case "T_NUMBER":
-		return d.number
+		return lua.Number(d.number)
 	case "T_BOOLEAN":
 		return d.truth
 	case "T_NULL":

@@ -18,7 +18,8 @@ func jsonEncode(c *lua.Call, s *jsonSettings) {
 	if len(c.Args) != 1 {
 		c.ArgError(1, "expected 1 argument")
 	}
-	e := jsonEncoder{jsonSettings: s, c: c}
+	const usualSize = 128
+	e := jsonEncoder{jsonSettings: s, c: c, b: make([]byte, 0, usualSize)}
 	e.value(c.Args[0], 0)
 	c.Return(string(e.b))
 }
@@ -71,7 +72,7 @@ func (e *jsonEncoder) number(f float64) {
 }
 
 // escapes are the short forms of control characters, and of others.
-var escapes = map[byte]string{
+var escapes = [256]string{
 	'"': `\"`, '\\': `\\`, '/': `\/`, '\b': `\b`, '\t': `\t`, '\n': `\n`, '\f': `\f`, '\r': `\r`,
 }
 
@@ -82,13 +83,9 @@ func (e *jsonEncoder) text(s string) {
 	e.b = append(e.b, '"')
 	for i := range len(s) {
 		c := s[i]
-		short, ok := "", false
-		if c < '0' || c == '\\' {
-			short, ok = escapes[c]
-		}
 		switch {
-		case ok:
-			e.b = append(e.b, short...)
+		case escapes[c] != "":
+			e.b = append(e.b, escapes[c]...)
 		case c < ' ' || c == 127:
 			e.c.M.Alloc(worst)
 			e.b = append(e.b, `\u00`...)

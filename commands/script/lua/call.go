@@ -209,7 +209,8 @@ func (c *Call) argTable() *Table {
 func (c *Call) declare(l *local, v Value) {
 	if l.captured {
 		c.M.Alloc(sizeCell)
-		v = &cell{v: v}
+		captured := c.M.recycler.cell()
+		captured.v, v = v, captured
 	}
 	c.slots[l.slot] = v
 }
@@ -226,8 +227,8 @@ func (c *Call) store(l *local, v Value) {
 // closure makes a function, with the variables that it captures.
 func (c *Call) closure(p *proto) *Function {
 	c.M.Alloc(sizeFunction + 8*len(p.ups))
-	f := &Function{proto: p}
-	if len(p.ups) > 0 {
+	f := c.M.recycler.function()
+	if f.proto = p; len(p.ups) > 0 {
 		f.up = make([]*cell, len(p.ups))
 	}
 	for i, u := range p.ups {

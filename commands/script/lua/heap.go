@@ -34,6 +34,9 @@ func (m *Machine) reserve(n int) {
 	if n < 0 || n > m.limits.Bytes {
 		m.Abort(byteLimitText)
 	}
+	if m.recycler.on && m.limits.Bytes-m.bytes+n > recycledBytes {
+		m.recycler = recycler{}
+	}
 	if m.bytes -= n; m.bytes < 0 {
 		m.collect(n)
 	}

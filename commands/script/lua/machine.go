@@ -33,12 +33,13 @@ type Machine struct {
 
 	rules
 	heap
-	strings *Table // metatable of strings
-	steps   int
-	bytes   int
-	limits  Limits
-	serials int
-	seed    *uint64 // of math.random, once the program has set it
+	recycler recycler
+	strings  *Table // metatable of strings
+	steps    int
+	bytes    int
+	limits   Limits
+	serials  int
+	seed     *uint64 // of math.random, once the program has set it
 
 	stack []Value // arguments and variables of the calls under way
 	rets  []Value // results of the last call, until the next one
@@ -64,7 +65,7 @@ func (m *Machine) Reset(limits Limits) {
 	for _, t := range m.threads {
 		t.kill()
 	}
-	const keep = 4096
+	const keep = 512 // values, all of which each Reset clears
 	if cap(m.stack) > keep {
 		m.stack = nil
 	}
@@ -75,7 +76,10 @@ func (m *Machine) Reset(limits Limits) {
 	clear(m.rets[:cap(m.rets)])
 	m.stack, m.rets = m.stack[:0], m.rets[:0]
 	m.limits, m.steps, m.bytes = limits, limits.Steps, limits.Bytes
-	m.threads, m.thread, m.top, m.seed, m.Kept = nil, nil, nil, nil, nil
+	m.threads, m.thread, m.top, m.seed = nil, nil, nil, nil
+	if len(m.Kept) > 0 {
+		clear(m.Kept)
+	}
 	m.depths, m.below, m.serials = depths{}, depths{}, 0
 	m.rules, m.heap = rulesV1, heap{}
 	if m.V2 {
@@ -119,7 +123,11 @@ func (m *Machine) Used() Limits {
 }
 
 // Load makes a function of a program.
-func (m *Machine) Load(p *Program) *Function { return &Function{proto: p.main} }
+func (m *Machine) Load(p *Program) *Function {
+	f := m.recycler.function()
+	f.proto = p.main
+	return f
+}
 
 // Protect runs f, which uses the machine. An error of Lua's is returned, a limit
 // among them; a panic of Go's passes through.

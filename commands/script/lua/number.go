@@ -31,6 +31,9 @@ func FormatG(f float64, precision int) string {
 // ParseNumber reads a text as Lua does where a number is wanted: what C's
 // strtod takes, blanks around it, and nothing else.
 func ParseNumber(s string) (float64, bool) {
+	if n, ok := parseDigits(s); ok {
+		return n, true
+	}
 	s = strings.Trim(s, blanks)
 	body := strings.TrimLeft(s, "+-")
 	if len(s)-len(body) > 1 || body == "" {
@@ -56,6 +59,22 @@ func ParseNumber(s string) (float64, bool) {
 		return 0, false
 	}
 	return f, true
+}
+
+// parseDigits reads the usual case: digits alone, few enough to be exact.
+func parseDigits(s string) (float64, bool) {
+	const exact = 15
+	if s == "" || len(s) > exact {
+		return 0, false
+	}
+	var n int64
+	for i := range len(s) {
+		if !isDigit(s[i]) {
+			return 0, false
+		}
+		n = 10*n + int64(s[i]-'0')
+	}
+	return float64(n), true
 }
 
 // effort is how many steps it takes to read a number, apart from those for its

@@ -153,7 +153,7 @@ func (c *Call) construct(items []item, line int) Value {
 	if list := m.stack[base:]; len(list) > 0 {
 		m.Alloc(sizeValue * len(list))
 		entries, before := t.entries, t.list
-		t.list = append(make([]Value, 0, max(len(list), len(before))), list...)
+		t.list = append(m.recycler.list(max(len(list), len(before))), list...)
 		if len(before) > len(list) {
 			t.list = append(t.list, before[len(list):]...)
 		}

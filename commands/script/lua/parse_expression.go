@@ -209,12 +209,12 @@ func (p *parser) variable(name string) *expr {
 
 func (p *parser) global(name string) *expr {
 	e := &expr{kind: isGlobal, name: name}
-	var key Value = name
+	field := NewField(name)
 	e.get = func(c *Call) Value {
-		if v := c.M.get(c.M.Globals, key); v != nil {
+		if v := c.M.getField(c.M.Globals, field); v != nil {
 			return v
 		}
-		return c.index(c.M.Globals, key, nil, e.line)
+		return c.index(c.M.Globals, field.key, nil, e.line)
 	}
 	return p.node(e)
 }
@@ -228,20 +228,40 @@ func (p *parser) field(obj *expr) *expr {
 func (p *parser) index(obj, key *expr) *expr {
 	e := &expr{kind: isField, obj: obj, key: key}
 	if s, ok := key.constant.(string); ok {
-		e.name = s
+		e.name, e.get = s, e.byName(NewField(s))
+	} else {
+		e.get = e.byKey()
 	}
-	o, k, pin := obj.get, key.get, obj.needsPin(key)
-	e.get = func(c *Call) Value {
-		value := o(c)
+	return p.node(e, obj, key)
+}
+
+// byName reads a field whose key is a constant string.
+func (e *expr) byName(field *Field) func(c *Call) Value {
+	obj := e.obj.get
+	return func(c *Call) Value {
+		value := obj(c)
+		if t, ok := value.(*Table); ok {
+			if v := c.M.getField(t, field); v != nil || t.meta == nil {
+				return v
+			}
+		}
+		return c.index(value, field.key, e.obj, e.line)
+	}
+}
+
+// byKey reads any other field.
+func (e *expr) byKey() func(c *Call) Value {
+	obj, k, pin := e.obj.get, e.key.get, e.obj.needsPin(e.key)
+	return func(c *Call) Value {
+		value := obj(c)
 		key := c.getAfter(value, pin, k)
 		if t, ok := value.(*Table); ok {
 			if v := c.M.get(t, key); v != nil || t.meta == nil {
 				return v
 			}
 		}
-		return c.index(value, key, obj, e.line)
+		return c.index(value, key, e.obj, e.line)
 	}
-	return p.node(e, obj, key)
 }
 
 // item is a part of a constructor; those of the list have no key.

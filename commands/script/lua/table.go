@@ -42,9 +42,9 @@ func (m *Machine) NewTable(room int) *Table {
 		size = sizeBareTable
 	}
 	m.Alloc(size + sizeValue*room)
-	t := &Table{}
+	t := m.recycler.table()
 	if room > 0 {
-		t.list = make([]Value, 0, room)
+		t.list = m.recycler.list(room)
 	}
 	return t
 }
@@ -75,9 +75,13 @@ func (m *Machine) get(t *Table, key Value) Value {
 func (m *Machine) lookUp(key Value) {
 	steps := 0
 	if s, ok := key.(string); ok {
-		steps = m.lookupSteps + len(s)/64*m.unitSteps
+		steps = m.stringLookup(s)
 	}
 	m.Spend(steps)
+}
+
+func (m *Machine) stringLookup(key string) (steps int) {
+	return m.lookupSteps + len(key)/64*m.unitSteps
 }
 
 // reading is how many steps it takes to go through a value once, as looking for
@@ -160,9 +164,7 @@ func (m *Machine) push(t *Table, value Value) {
 	if len(t.list) == cap(t.list) {
 		grown := max(4, 2*cap(t.list))
 		m.Alloc(sizeValue * grown)
-		list := make([]Value, len(t.list), grown)
-		copy(list, t.list)
-		t.list = list
+		t.list = append(m.recycler.list(grown), t.list...)
 	}
 	t.list = append(t.list, value)
 }
@@ -227,7 +229,7 @@ func (m *Machine) growEntries(t *Table) {
 			m.Alloc(sizeEntry * room)
 		}
 	}
-	entries := make([]entry, 0, room)
+	entries := m.recycler.entryList(room)
 	for _, e := range t.entries {
 		if e.value != nil {
 			entries = append(entries, e)

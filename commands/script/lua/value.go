@@ -73,6 +73,9 @@ func number(f float64) Value {
 	return f
 }
 
+// Number returns a number as a Value, which for small whole ones takes no allocation.
+func Number(f float64) Value { return number(f) }
+
 // ToNumber is a number, or a string that reads as one.
 func (m *Machine) ToNumber(v Value) (float64, bool) {
 	switch v := v.(type) {
