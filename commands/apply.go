@@ -40,8 +40,8 @@ type request struct {
 type applier struct {
 	*Engine
 	requests []request
-	cmds     [][]byte
-	args     []string
+	cmds     []core.Command
+	args     []string // of all cmds
 
 	// Of the running entry.
 	root    *store.Tx
@@ -50,33 +50,27 @@ type applier struct {
 	used    share
 }
 
+// apply runs an entry, which may have been decoded already.
 func (a *applier) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte, done Effects) {
 	const usualReply = 16
-	a.decode(index, cmds)
+	if len(a.requests) == 0 {
+		a.decode(index, cmds)
+	}
 	a.listen()
 	a.root = a.store.Begin(index, now)
-	a.table.beginEntry(a.root)
-	a.woken, a.used = a.wake(a.root, 0), share{}
 	a.replies, replies = make([]byte, 0, usualReply*len(a.cmds)), make([][]byte, len(cmds))
-	for _, r := range a.requests {
-		from := len(a.replies)
-		if len(cmds[r.position]) == 0 { // its client gave up before it was committed
-			continue
+	a.store.Batch(func() {
+		a.table.beginEntry(a.root)
+		a.woken, a.used = a.wake(a.root, 0), share{}
+		for i := range a.requests {
+			if r := &a.requests[i]; len(cmds[r.position]) > 0 { // or its client gave up before it was committed
+				replies[r.position] = a.runRequest(r)
+			}
 		}
-		if a.onCommand(index, r.position); r.batch {
-			a.runBatch(r)
-		} else {
-			a.appendReply(a.run(r.from))
-			a.endCommand()
+		if fence.Maintain(a.root) {
+			a.wake(a.root, a.woken) // looking a lock up expires its overdue leases
 		}
-		replies[r.position] = slices.Clip(a.replies[from:])
-		if len(a.replies)-from > largeReply {
-			a.replies = nil // later replies must not keep this one in memory
-		}
-	}
-	if fence.Maintain(a.root) {
-		a.wake(a.root, a.woken) // looking a lock up expires its overdue leases
-	}
+	})
 	a.forget()
 	emitted := core.ExpiryEvents(a.root.Emitted(), EventClass(a.root.Wanted()))
 	return replies, Effects{Index: index, Now: a.store.Time(), Touched: a.root.Touched(), Emitted: emitted}
@@ -87,10 +81,8 @@ func (a *applier) decode(index uint64, cmds [][]byte) {
 	deferred := false
 	for i, cmd := range cmds {
 		r := request{batch: core.IsBatch(cmd), position: i, from: len(a.cmds)}
-		var err error
-		if !r.batch {
-			a.cmds = append(a.cmds, cmd)
-		} else if r.BatchHeader, a.cmds, err = core.DecodeBatch(a.cmds, cmd); err != nil {
+		if err := a.decodeRequest(&r, cmd); err != nil {
+			a.onCommand(index, i)
 			panic(fmt.Sprintf("entry %d, command %d: %v", index, i, err))
 		}
 		r.to, deferred = len(a.cmds), deferred || r.Deferrals > 0
@@ -101,8 +93,45 @@ func (a *applier) decode(index uint64, cmds [][]byte) {
 	}
 }
 
+func (a *applier) decodeRequest(r *request, b []byte) (err error) {
+	var c core.Command
+	switch {
+	case r.batch:
+		for r.BatchHeader, b, err = core.CutBatchHeader(b); len(b) > 0 && err == nil; b = b[c.Size:] {
+			c, a.args, err = core.CutCommand(a.args, b)
+			a.cmds = append(a.cmds, c)
+		}
+		return err
+	case len(b) > 0: // an empty command has a place too, on which the random seeds of others depend
+		c.DB, c.Args, err = core.DecodeCommand(b)
+	}
+	a.cmds = append(a.cmds, c)
+	return err
+}
+
+// mayRunScript reports whether the decoded entry may have a script.
+func (a *applier) mayRunScript() bool {
+	return slices.ContainsFunc(a.cmds, func(c core.Command) bool { return len(c.Args) > 0 && core.MayRunScript(c.Args) })
+}
+
+func (a *applier) runRequest(r *request) (reply []byte) {
+	from := len(a.replies)
+	if a.onCommand(a.root.Index(), r.position); r.batch {
+		a.journal.Origin = r.Origin
+		a.runBatch(r)
+		a.journal.Origin = ""
+	} else {
+		a.appendReply(new(a.run(r.from)))
+		a.endCommand()
+	}
+	if reply = slices.Clip(a.replies[from:]); len(reply) > largeReply {
+		a.replies = nil // later replies must not keep this one in memory
+	}
+	return reply
+}
+
 // runBatch runs as much of a batch as its share and that of the entry allow.
-func (a *applier) runBatch(r request) {
+func (a *applier) runBatch(r *request) {
 	outcome := len(a.replies)
 	a.replies = r.AppendOutcome(a.replies, a.root.Index())
 	if r.Class == core.SlowBatch && a.used.work >= core.EntryWork || r.Class != core.RenewalBatch && a.used.memory >= entryMemory {
@@ -113,38 +142,30 @@ func (a *applier) runBatch(r request) {
 		memory = renewalMemory
 	}
 	for i := r.from; i < r.to && used.work < batchWork && used.memory < memory; i++ {
-		reply, cost := a.runMetered(i, r.Budget)
-		if cost.Replies > largeReply && a.ranRead() {
+		ofEntry := *a.root.Cost() // each command has a budget of its own
+		*a.root.Cost() = store.Cost{Budget: r.Budget}
+		reply := a.run(i)
+		cost := *a.root.Cost()
+		if *a.root.Cost() = ofEntry; cost.Replies > largeReply && a.isRead(i) {
 			a.replies[outcome] |= byte(core.StoppedAtRead)
 			a.endCommand()
 			break
 		}
 		length := len(a.replies)
 		a.replies = append(a.replies, 0, 0, 0, 0)
-		a.appendReply(reply)
+		a.appendReply(&reply)
 		size := len(a.replies) - length - 4
 		binary.LittleEndian.PutUint32(a.replies[length:], uint32(size))
 		a.endCommand()
-
-		generated := max(0, cost.Grown-len(a.cmds[i]))
+		generated := max(0, cost.Grown-a.cmds[i].Size)
 		if used.memory += size + generated; generated > 0 && used.memory >= batchMemory {
 			a.replies[outcome] |= byte(core.GrewData)
 		}
-		if used.work += cost.Work + cost.Toil.Steps; IsWrongGroup(reply) {
+		if used.work += cost.Work + cost.Toil.Steps; reply.Kind == resp.ErrorKind && IsWrongGroup(reply) {
 			break // later commands must not overtake it
 		}
 	}
 	a.used = share{a.used.work + used.work, a.used.memory + used.memory}
-}
-
-// runMetered runs a command under a budget of its own, and returns what it has used.
-func (a *applier) runMetered(i, budget int) (reply resp.Reply, used store.Cost) {
-	cost := a.root.Cost()
-	ofEntry := *cost
-	*cost = store.Cost{Budget: budget}
-	reply = a.run(i)
-	used, *cost = *cost, ofEntry
-	return reply, used
 }
 
 // run runs a.cmds[i]. endCommand must follow.
@@ -152,14 +173,9 @@ func (a *applier) run(i int) resp.Reply {
 	if i%WarmAtOnce == 0 {
 		a.lookAhead(a.cmds[i:])
 	}
-	db, args, err := core.DecodeCommandInto(a.args, a.cmds[i])
-	if err != nil {
-		panic(fmt.Sprintf("entry %d, command %d: %v", a.root.Index(), i, err))
-	}
-	a.args = args
-	tx := a.root.On(db)
+	tx := a.root.On(a.cmds[i].DB)
 	tx.Seed(core.Seed(tx.Index(), uint64(i)))
-	return a.table.Run(tx, args)
+	return a.table.Run(tx, a.cmds[i].Args)
 }
 
 func (a *applier) endCommand() {
@@ -167,13 +183,13 @@ func (a *applier) endCommand() {
 	a.woken = a.wake(a.root, a.woken)
 }
 
-// ranRead reports whether the last command can run again on the read path.
-func (a *applier) ranRead() bool {
-	spec, _ := a.table.resolvePublic(a.args, a.root.FeatureVersion())
+// isRead reports whether a.cmds[i] can run again on the read path.
+func (a *applier) isRead(i int) bool {
+	spec, _ := a.table.resolvePublic(a.cmds[i].Args, a.root.FeatureVersion())
 	return spec != nil && spec.Flags&Read != 0
 }
 
-func (a *applier) appendReply(reply resp.Reply) {
+func (a *applier) appendReply(reply *resp.Reply) {
 	if size := reply.Size(); size > largeReply {
 		a.replies = slices.Grow(a.replies, size) // growing it in steps would make several copies
 	}
@@ -182,12 +198,11 @@ func (a *applier) appendReply(reply resp.Reply) {
 
 // forget drops the references to the entry, and the slices that it has made large.
 func (a *applier) forget() {
-	a.requests, a.replies = a.requests[:0], nil
-	a.cmds, a.args = emptied(a.cmds), emptied(a.args[:cap(a.args)])
+	a.requests, a.cmds, a.args, a.replies = emptied(a.requests), emptied(a.cmds), emptied(a.args), nil
 }
 
 func emptied[T any](list []T) []T {
-	const keep = 8192
+	const keep = 16 << 10
 	if cap(list) > keep {
 		return nil
 	}

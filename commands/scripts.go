@@ -21,7 +21,7 @@ const FromName = core.FromName
 // be at feature version 2 or later.
 func MarkScripts(cmds [][]byte, origin string) {
 	for i, cmd := range cmds {
-		if core.MayRunScript(cmd) {
+		if _, args, err := core.DecodeCommand(cmd); err == nil && core.MayRunScript(args) {
 			cmds[i] = core.WithOrigin(cmd, origin)
 		}
 	}
@@ -91,7 +91,8 @@ func IsLimitError(reply resp.Reply) bool {
 func (e *Engine) applyJournaled(index uint64, now int64, cmds [][]byte) (replies [][]byte, done Effects) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.journal.Apply(rollback.Entry{Index: index, Now: now, Commands: cmds}, func(entry rollback.Entry) {
+	e.applier.decode(index, cmds)
+	e.journal.Apply(rollback.Entry{Index: index, Now: now, Commands: cmds}, e.applier.mayRunScript, func(entry rollback.Entry) {
 		replies, done = e.applier.apply(entry.Index, entry.Now, entry.Commands)
 	})
 	return replies, done

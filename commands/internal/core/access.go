@@ -39,9 +39,9 @@ func (s *Spec) runTracked(tx *store.Tx, args []string) resp.Reply {
 
 func (s *Spec) runTrackedWrite(tx *store.Tx, args []string) resp.Reply {
 	if s.reportsMisses(args) {
-		sources := missReportingWrites[s.Name]
+		from, to := missSources(s.Name)
 		for i := range s.Keys.In(args) {
-			if i >= sources.from && (i <= sources.to || sources.to < 0) {
+			if i >= from && (i <= to || to < 0) {
 				tx.NoteRead(args[i], false)
 			}
 		}

@@ -9,9 +9,10 @@ import (
 // A batch is one client's pipeline, or a part of it, as a single log command:
 //
 //	byte     0xff, which no plain command starts with
-//	byte     class, plus wantsIndex
+//	byte     class, plus wantsIndex and hasOrigin
 //	uvarint  deferrals
 //	uvarint  budget in KiB
+//	bytes    with hasOrigin: the origin, after its uvarint length
 //	each     a command (EncodeCommand)
 //
 // Its reply has those of the commands that ran, which may be fewer:
@@ -24,10 +25,11 @@ import (
 const (
 	batchMark  = 0xff
 	wantsIndex = 0x80
+	hasOrigin  = 0x40
 )
 
-// MaxBatchHeader is the largest size of an encoded BatchHeader.
-const MaxBatchHeader = 2 + 2*binary.MaxVarintLen32
+// MaxBatchHeader is the largest size of an encoded BatchHeader, besides its Origin.
+const MaxBatchHeader = 2 + 3*binary.MaxVarintLen32
 
 // BatchClass says when apply may defer a batch. The values are in the log.
 type BatchClass byte
@@ -42,9 +44,10 @@ const (
 // BatchHeader is what the sender of a batch decides for all replicas.
 type BatchHeader struct {
 	Class      BatchClass
-	Deferrals  int  // how often apply has deferred it; the batch with the most runs first
-	Budget     int  // bytes that each command may use
-	WantsIndex bool // see BatchIndex
+	Deferrals  int    // how often apply has deferred it; the batch with the most runs first
+	Budget     int    // bytes that each command may use
+	WantsIndex bool   // see BatchIndex
+	Origin     string // as in FromName, for all its commands
 }
 
 // Append appends the header, which the commands follow.
@@ -53,34 +56,28 @@ func (h BatchHeader) Append(dst []byte) []byte {
 	if h.WantsIndex {
 		class |= wantsIndex
 	}
-	dst = binary.AppendUvarint(append(dst, batchMark, class), uint64(h.Deferrals))
-	return binary.AppendUvarint(dst, uint64(h.Budget>>10))
+	if h.Origin != "" {
+		class |= hasOrigin
+	}
+	dst = varint.AppendUints(append(dst, batchMark, class), uint64(h.Deferrals), uint64(h.Budget>>10))
+	if h.Origin != "" {
+		dst = varint.AppendBytes(dst, h.Origin)
+	}
+	return dst
 }
 
 // IsBatch reports whether a log command is a batch.
 func IsBatch(cmd []byte) bool { return len(cmd) > 1 && cmd[0] == batchMark }
 
-// DecodeBatch appends the commands of a batch to cmds. They alias it.
-func DecodeBatch(cmds [][]byte, batch []byte) (BatchHeader, [][]byte, error) {
-	r := varint.Reader{Rest: batch[2:]}
-	deferrals, budget := r.Uint(), r.Uint()
-	for r.More() {
-		cmds = append(cmds, nextCommand(&r))
+// CutBatchHeader splits a batch into its header and its commands. Both alias it.
+func CutBatchHeader(batch []byte) (h BatchHeader, cmds []byte, err error) {
+	r, class := varint.Reader{Rest: batch[2:]}, batch[1]
+	h.Class, h.WantsIndex = BatchClass(class&^(wantsIndex|hasOrigin)), class&wantsIndex != 0
+	h.Deferrals, h.Budget = int(r.Uint()), int(r.Uint())<<10
+	if class&hasOrigin != 0 {
+		h.Origin = UnsafeString(r.Bytes())
 	}
-	if r.Err != nil {
-		return BatchHeader{}, nil, errBadCommand
-	}
-	return BatchHeader{BatchClass(batch[1] &^ wantsIndex), int(deferrals), int(budget) << 10, batch[1]&wantsIndex != 0}, cmds, nil
-}
-
-// nextCommand reads one encoded command.
-func nextCommand(r *varint.Reader) []byte {
-	b := r.Rest
-	r.Uint() // database
-	for count := r.Uint(); count > 0 && r.Err == nil; count-- {
-		r.Bytes()
-	}
-	return b[:len(b)-len(r.Rest)]
+	return h, r.Rest, r.Err
 }
 
 // BatchOutcome is what the sender of a batch must know besides the replies.

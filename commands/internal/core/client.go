@@ -246,7 +246,11 @@ func (c *Client) Ended() bool { return c.ended.Load() }
 func (c *Client) Seen(now time.Time) { c.seen.Store(now.UnixMilli()) }
 
 // Running notes the command that is being run.
-func (c *Client) Running(s *Spec) { c.running.Store(s) }
+func (c *Client) Running(s *Spec) {
+	if c.running.Load() != s { // much cheaper than a store
+		c.running.Store(s)
+	}
+}
 
 // Line returns the connection's CLIENT LIST line in the format of Redis 7.4, without
 // a line break. Fields for features that coordd lacks have their unused values.

@@ -3,7 +3,7 @@ package core
 import (
 	"encoding/binary"
 	"errors"
-	"strings"
+	"slices"
 	"unsafe"
 
 	"coordd/internal/varint"
@@ -34,23 +34,50 @@ func EncodeCommand(dst []byte, db int, args []string) []byte {
 // DecodeCommand is the inverse of EncodeCommand. The arguments alias b, which must
 // not change while they are in use. It fails unless b is exactly one command.
 func DecodeCommand(b []byte) (db int, args []string, err error) {
-	return DecodeCommandInto(nil, b)
+	c, _, err := CutCommand(nil, b)
+	if err != nil || c.Size != len(b) {
+		return 0, nil, errBadCommand
+	}
+	return c.DB, c.Args, nil
 }
 
-// DecodeCommandInto is DecodeCommand with a reusable slice.
-func DecodeCommandInto(into []string, b []byte) (db int, args []string, err error) {
-	r := varint.Reader{Rest: b}
-	head, count := r.Uint(), r.Uint()
-	if head >= store.Databases || count == 0 || count > uint64(len(r.Rest)) { // an argument takes a byte at least
-		return 0, nil, errBadCommand
+// Command is a decoded command of the log.
+type Command struct {
+	DB   int
+	Args []string
+	Size int // of its encoding
+}
+
+// CutCommand decodes the command that b begins with, and appends its arguments to all.
+func CutCommand(all []string, b []byte) (Command, []string, error) {
+	db, at := uvarintAt(b, 0)
+	count, at := uvarintAt(b, at)
+	if at > len(b) || db >= store.Databases || count == 0 || count > uint64(len(b)-at) { // an argument takes a byte at least
+		return Command{}, nil, errBadCommand
 	}
-	for args = into[:0]; count > 0 && r.Err == nil; count-- {
-		args = append(args, UnsafeString(r.Bytes()))
+	text, from := UnsafeString(b), len(all)
+	for all = slices.Grow(all, int(count)); count > 0; count-- {
+		var size uint64
+		if at < len(b) && b[at] < 0x80 {
+			size, at = uint64(b[at]), at+1
+		} else {
+			size, at = uvarintAt(b, at)
+		}
+		if at > len(b) || size > uint64(len(b)-at) {
+			return Command{}, nil, errBadCommand
+		}
+		all, at = append(all, text[at:at+int(size)]), at+int(size)
 	}
-	if r.Err != nil || r.More() {
-		return 0, nil, errBadCommand
+	return Command{int(db), slices.Clip(all[from:]), at}, all, nil
+}
+
+// uvarintAt returns a number and where it ends, which is beyond b if there is none.
+func uvarintAt(b []byte, at int) (v uint64, end int) {
+	v, n := binary.Uvarint(b[min(at, len(b)):])
+	if n <= 0 {
+		return 0, len(b) + 1
 	}
-	return int(head), args, nil
+	return v, at + n
 }
 
 // UnsafeString converts b without copying. b must never be written again, which
@@ -58,14 +85,4 @@ func DecodeCommandInto(into []string, b []byte) (db int, args []string, err erro
 // clones the strings that it keeps.
 func UnsafeString(b []byte) string {
 	return unsafe.String(unsafe.SliceData(b), len(b))
-}
-
-// FirstArgument is what follows the name in an encoded command that is not internal.
-func FirstArgument(cmd []byte) (db int, arg string, ok bool) {
-	r := varint.Reader{Rest: cmd}
-	head, count, name, first := r.Uint(), r.Uint(), r.Bytes(), r.Bytes()
-	if r.Err != nil || head >= store.Databases || count < 2 || strings.HasPrefix(UnsafeString(name), "coordd.") {
-		return 0, "", false
-	}
-	return int(head), UnsafeString(first), true
 }

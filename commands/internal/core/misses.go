@@ -12,14 +12,23 @@ import (
 // is one of the entry's effects. Views have none, so the engine passes their misses
 // to the OnMiss callback.
 
-// missReportingWrites are the writes that report misses in Redis, with the argument
-// positions of their source keys; -1 is the last argument.
-var missReportingWrites = map[string]struct{ from, to int }{
-	"bitfield": {1, 1}, "bitop": {3, -1}, "copy": {1, 1}, "delex": {1, 1}, "getdel": {1, 1}, "getex": {1, 1}, "getset": {1, 1}, "set": {1, 1}, "sort": {1, 1},
-	"georadius": {1, 1}, "georadiusbymember": {1, 1}, "geosearchstore": {2, 2}, "pfmerge": {1, -1},
-	"sdiffstore": {2, -1}, "sinterstore": {2, -1}, "sunionstore": {2, -1},
-	"xack": {1, 1}, "xackdel": {1, 1}, "xautoclaim": {1, 1}, "xclaim": {1, 1}, "xreadgroup": {1, -1},
-	"zdiffstore": {2, -1}, "zinterstore": {2, -1}, "zrangestore": {2, 2}, "zunionstore": {2, -1},
+// missSources returns the argument positions of the keys for which a write reports misses in Redis.
+// from is 0 if it reports none, and to is -1 for the last argument.
+func missSources(write string) (from, to int) {
+	switch write {
+	case "bitfield", "copy", "delex", "getdel", "getex", "getset", "set", "sort", "georadius", "georadiusbymember",
+		"xack", "xackdel", "xautoclaim", "xclaim":
+		return 1, 1
+	case "pfmerge", "xreadgroup":
+		return 1, -1
+	case "geosearchstore", "zrangestore":
+		return 2, 2
+	case "sdiffstore", "sinterstore", "sunionstore", "zdiffstore", "zinterstore", "zunionstore":
+		return 2, -1
+	case "bitop":
+		return 3, -1
+	}
+	return 0, 0
 }
 
 // silentReads report no misses: they read metadata or run other commands.
@@ -43,8 +52,8 @@ func (s *Spec) reportsMisses(args []string) bool {
 	case s.Name == "bitfield":
 		return !hasKeyword(args, "set") && !hasKeyword(args, "incrby")
 	}
-	_, looks := missReportingWrites[s.Name]
-	return looks
+	from, _ := missSources(s.Name)
+	return from > 0
 }
 
 func hasKeyword(args []string, word string) bool {
@@ -78,10 +87,10 @@ func (s *Spec) dedupeMisses(db int, missed []Event, args []string) (once []any) 
 			first[e.Key] = i
 		}
 	}
-	sources, some := missReportingWrites[s.Name]
+	from, to := missSources(s.Name)
 	for i := range s.Keys.In(args) {
 		told[args[i]] = true
-		if some && (i < sources.from || i > sources.to && sources.to >= 0) {
+		if from > 0 && (i < from || i > to && to >= 0) {
 			continue
 		}
 		if at, is := first[args[i]]; is {

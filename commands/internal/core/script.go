@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/commands/trait"
 	"coordd/internal/varint"
 )
 
@@ -13,46 +14,32 @@ const FromName = "coordd.from"
 
 // MayRunScript reports whether a log command is a script or contains one. Inside a
 // wrapper, a key or value that is named like a script command also counts.
-func MayRunScript(cmd []byte) bool {
-	if IsBatch(cmd) {
-		var room [8][]byte
-		_, cmds, _ := DecodeBatch(room[:0], cmd)
-		return slices.ContainsFunc(cmds, commandMayRunScript)
+func MayRunScript(args []string) bool {
+	if strings.HasPrefix(args[0], "coordd.") || len(args[0]) == len("fence") && strings.EqualFold(args[0], "fence") {
+		return slices.ContainsFunc(args, IsScriptCommand)
 	}
-	return commandMayRunScript(cmd)
+	return IsScriptCommand(args[0])
 }
 
-func commandMayRunScript(cmd []byte) bool {
-	r := varint.Reader{Rest: cmd}
-	r.Uint() // database
-	r.Uint() // number of arguments
-	for first := true; r.More(); first = false {
-		arg := UnsafeString(r.Bytes())
-		if isScriptCommand(arg) {
-			return true
-		}
-		if first && !strings.HasPrefix(arg, "coordd.") && !strings.EqualFold(arg, "fence") {
-			return false
-		}
-	}
-	return false
-}
-
-// ScriptPosition is MayRunScript for a command that is not encoded. It returns where the text,
-// digest or function name of the first script is, or 0.
+// ScriptPosition returns where the text, digest or function name of the first script is, or 0. It
+// errs like MayRunScript.
 func ScriptPosition(spec *Spec, args []string) int {
 	if spec.Flags&Internal == 0 && spec.Name != "fence" {
-		args = args[:min(len(args), 2)]
+		if len(args) > 1 && spec.Is(trait.Script) {
+			return 1
+		}
+		return 0
 	}
-	return slices.IndexFunc(args[:len(args)-1], isScriptCommand) + 1
+	return slices.IndexFunc(args[:len(args)-1], IsScriptCommand) + 1
 }
 
-func isScriptCommand(name string) bool {
+// IsScriptCommand reports whether a name is that of EVAL, EVALSHA or FCALL, or of their read-only forms.
+func IsScriptCommand(name string) bool {
 	if name == "" || name[0]|0x20 != 'e' && name[0]|0x20 != 'f' {
 		return false
 	}
 	for _, script := range [...]string{"evalsha", "eval", "fcall", "evalsha_ro", "eval_ro", "fcall_ro"} {
-		if strings.EqualFold(name, script) {
+		if len(name) == len(script) && strings.EqualFold(name, script) {
 			return true
 		}
 	}

@@ -9,10 +9,8 @@ package rollback
 
 import (
 	"bytes"
-	"slices"
 	"weak"
 
-	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -81,9 +79,10 @@ func Of(tx *store.Tx) *Journal {
 func (j *Journal) Reset() { j.window = weak.Pointer[window]{} }
 
 // Apply calls apply for the entry. If a script is undone, it calls apply again, for
-// earlier entries too. Only the replies and effects of the last call count.
-func (j *Journal) Apply(e Entry, apply func(Entry)) {
-	w := j.windowFor(e)
+// earlier entries too. Only the replies and effects of the last call count. The first is
+// for e, and mayRunScript is asked before it.
+func (j *Journal) Apply(e Entry, mayRunScript func() bool, apply func(Entry)) {
+	w := j.windowFor(e, mayRunScript)
 	if w == nil {
 		apply(e)
 		return
@@ -106,12 +105,12 @@ func (j *Journal) Apply(e Entry, apply func(Entry)) {
 }
 
 // windowFor returns the open window, a new one if the entry needs it, or nil.
-func (j *Journal) windowFor(e Entry) *window {
+func (j *Journal) windowFor(e Entry, mayRunScript func() bool) *window {
 	if w := j.window.Value(); w != nil && e.Now-w.began < windowMillis {
 		return w
 	}
 	j.Reset()
-	if j.store.FeatureVersion() < store.FeatureV2 || !slices.ContainsFunc(e.Commands, core.MayRunScript) {
+	if j.store.FeatureVersion() < store.FeatureV2 || !mayRunScript() {
 		return nil
 	}
 	w := &window{start: j.store.Savepoint(), began: e.Now}
