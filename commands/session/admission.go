@@ -22,6 +22,7 @@ type admission struct {
 	tx             *txn.State
 	router         *routing.Router
 	featureVersion *atomic.Int64 // see Handler
+	noShortage     bool          // the nodes had none earlier in this run
 }
 
 // checks return the error text for a command, or "". Clients can observe their order, which is
@@ -132,7 +133,10 @@ func (a *admission) withinMemory(spec *commands.Spec, args []string) string {
 func (a *admission) withinReserves(spec *commands.Spec, args []string) string {
 	// Larger scripts and messages need not add data, but would use up the disk through the log.
 	const maxUncheckedBytes = 4 << 10
-	if a.cfg.shortage(routing.NoGroup) == 0 {
+	if spec.Flags&commands.Read != 0 {
+		return ""
+	}
+	if a.noShortage = a.noShortage || a.cfg.shortage(routing.NoGroup) == 0; a.noShortage {
 		return ""
 	}
 	short, large := a.cfg.shortage(a.growingGroup(spec, args)), size(args) > maxUncheckedBytes

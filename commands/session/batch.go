@@ -12,7 +12,7 @@ import (
 // goroutine of its own.
 const maxBatchedCommands = 128
 
-// batch takes the pipelines of plain data commands from one event loop, and sorts their
+// batch takes the pipelines of plain data commands and scripts from one event loop, and sorts their
 // shares into joint requests. It implements resp.Batch, so nothing here may block.
 type batch struct {
 	h        *Handler
@@ -33,7 +33,7 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	if !ok || len(cmds) > maxBatchedCommands || !s.mayBatch() || !b.resolve(cmds) {
 		return false
 	}
-	s.turn.Skip()
+	ordered := s.turn.Register(s.number+1, b.specs)
 	r := b.h.runs.Get().(*run)
 	s.beginPipeline(r)
 	for i := range cmds {
@@ -43,15 +43,16 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 		s.dispatch(r, head, b.specs[i], args, refusal)
 	}
 	s.batched.run = r
-	if !b.canJoin(r) {
+	gated := ordered || slices.ContainsFunc(b.specs, func(spec *commands.Spec) bool { return spec.Is(trait.Script) })
+	if !b.canJoin(r, gated) {
 		b.alone = append(b.alone, s)
 		return true
 	}
 	for g := range r.shares {
 		if sh := &r.shares[g]; sh.pending() {
 			s.batched.left.Add(1)
-			j := b.requestFor(requestKind{g, sh.writes, sh.class() == commands.RenewalBatch, s.exec.loop.on()})
-			j.members = append(j.members, member{s, sh})
+			j := b.requestFor(requestKind{g, sh.writes, sh.class() == commands.RenewalBatch, s.exec.loop.on(), gated})
+			j.members = append(j.members, member{s: s, share: sh})
 		}
 	}
 	return true
@@ -103,32 +104,50 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.cfg.blocks(spec, args) {
 			return false
 		}
+		if spec.Is(trait.Script) && !hasKeys(spec, args) {
+			return false
+		}
 		b.specs = append(b.specs, spec)
 	}
 	return true
+}
+
+func hasKeys(spec *commands.Spec, args []string) bool {
+	for range spec.Keys.In(args) {
+		return true
+	}
+	return false
 }
 
 // isPlain reports whether a command is admitted without waiting, and joins any run of other
 // plain commands. Those without keys are excluded because choosing their group may wait.
 func (b *batch) isPlain(spec *commands.Spec) bool {
 	const special = commands.AllShards | commands.InSession | commands.Exports | commands.PubSub | commands.NotKeys
-	if spec.Data == nil || spec.Conn != nil || spec.Flags&special != 0 || spec.Keys.First == 0 || spec.Keys.Find != nil {
+	if spec.Data == nil || spec.Conn != nil || spec.Flags&special != 0 {
+		return false
+	}
+	if !spec.Is(trait.Script) && (spec.Keys.First == 0 || spec.Keys.Find != nil) {
 		return false
 	}
 	known := spec.FeatureVersion() == 1 || int64(spec.FeatureVersion()) <= b.h.featureVersion.Load()
-	return known && !isSlowRead(spec) && !spec.Is(trait.Lease|trait.ChangeFeed) && !b.h.order.NeedsTurn(spec)
+	return known && !isSlowRead(spec) && !spec.Is(trait.Lease|trait.ChangeFeed)
 }
 
 // canJoin reports whether joint requests can do all the work of a run. They do not combine
-// the replies of several groups, keep their order, or read from another node.
-func (b *batch) canJoin(r *run) (anyWork bool) {
+// the replies of several groups, keep their order, or read from another node. A gated run must
+// be a single proposal.
+func (b *batch) canJoin(r *run, gated bool) bool {
+	shares := 0
 	for g := range r.shares {
 		if sh := &r.shares[g]; sh.pending() {
-			if !sh.writes && b.h.routes.Cluster.Group(g).Engine() == nil {
+			if !sh.writes && (gated || b.h.routes.Cluster.Group(g).Engine() == nil) {
 				return false
 			}
-			anyWork = true
+			shares++
 		}
 	}
-	return anyWork && !r.needsOrder() && !slices.ContainsFunc(r.steps, func(st step) bool { return st.many != nil })
+	if shares == 0 || shares > 1 && gated {
+		return false
+	}
+	return !r.needsOrder() && !slices.ContainsFunc(r.steps, func(st step) bool { return st.many != nil })
 }

@@ -22,11 +22,11 @@
 // # Batches
 //
 // An event loop of package resp offers its pipelines to batch.go. Those that consist of
-// plain commands on keys are admitted and routed there, by the code that Serve uses. The
+// plain commands or scripts on keys are admitted and routed there, by the code that Serve uses. The
 // shares of all these sessions then make one proposal or read confirmation per group
 // (joint.go), whose worker also writes the replies (workers.go). Whatever would make one
 // client wait for another continues on the connection's goroutine: a slow read
-// confirmation, a moved slot, long replies.
+// confirmation, a moved slot, long replies, its turn behind a SUBSCRIBE (gate.go).
 //
 // # Guarantees
 //

@@ -14,6 +14,7 @@ import (
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/scripts"
 	"coordd/commands/shard"
+	"coordd/commands/trait"
 	"coordd/internal/runaway"
 	"coordd/resp"
 )
@@ -161,12 +162,7 @@ func (x *executor) provideScripts(g shard.Group, sh *share, calls []call) error 
 	if x.router.Sole || sh.scripts == 0 {
 		return nil
 	}
-	var digests []string
-	for _, c := range calls {
-		if c.script > 0 {
-			digests = scripts.AppendDigests(digests, x.cfg.Table, c.args)
-		}
-	}
+	digests := x.digests(calls)
 	var known func(digest string) bool
 	if e := g.Engine(); e != nil && sh.confirmed {
 		spec := x.cfg.Table.Lookup(commands.ScriptKnownName)
@@ -178,6 +174,33 @@ func (x *executor) provideScripts(g shard.Group, sh *share, calls []call) error 
 	return nil
 }
 
+// digests returns those of the scripts that calls run by digest.
+func (x *executor) digests(calls []call) (digests []string) {
+	for _, c := range calls {
+		if c.script > 0 {
+			digests = scripts.AppendDigests(digests, x.cfg.Table, c.args)
+		}
+	}
+	return digests
+}
+
+// beginScripts registers a share's scripts for SCRIPT KILL, or returns nil if it has none.
+func (x *executor) beginScripts(sh *share) *runaway.Request {
+	if sh.scripts == 0 {
+		return nil
+	}
+	waiting := 0
+	for _, c := range sh.rest() {
+		waiting += min(c.script, 1)
+	}
+	return x.cfg.Runaways.Begin(&x.runaway, waiting, sh.calls[len(sh.calls)-1].number)
+}
+
+// isHeld reports whether a call runs a script that is held back as a runaway.
+func (x *executor) isHeld(c call) bool {
+	return c.script > 0 && x.cfg.Runaways.Holds(&x.runaway, c.scriptName())
+}
+
 // admitScripts returns those of calls that may run now: up to the first script that is held
 // back as a runaway, or that one alone once it is its turn. If there are none, it has answered.
 // endScripts must follow.
@@ -185,12 +208,7 @@ func (x *executor) admitScripts(sh *share, calls []call) ([]call, *runaway.Reque
 	if sh.scripts == 0 {
 		return calls, nil
 	}
-	guard, waiting := x.cfg.Runaways, 0
-	for _, c := range sh.rest() {
-		waiting += min(c.script, 1)
-	}
-	request := guard.Begin(&x.runaway, waiting, sh.calls[len(sh.calls)-1].number)
-	held := slices.IndexFunc(calls, func(c call) bool { return c.script > 0 && guard.Holds(&x.runaway, c.scriptName()) })
+	request, held := x.beginScripts(sh), slices.IndexFunc(calls, x.isHeld)
 	switch {
 	case held < 0:
 		return calls, request
@@ -230,7 +248,10 @@ func (sh *share) endScripts(request *runaway.Request) {
 // scriptName is the text, digest or function of a call's script. A transaction's scripts share
 // their limit, so they are named together, and one that others use too is not blamed.
 func (c call) scriptName() string {
-	names := make([]string, 0, 1)
+	if c.spec.Is(trait.Script) {
+		return c.args[c.script]
+	}
+	var names []string
 	for rest, next := c.args, c.script; next > 0; next = commands.ScriptPosition(c.spec, rest) {
 		rest = rest[next:]
 		names = append(names, rest[0])

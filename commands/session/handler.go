@@ -101,7 +101,7 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	s.reads = caching.Reads{Tracker: cfg.Tracker, FeatureVersion: cfg.FeatureVersion, Client: client, State: &s.state}
 	s.turn = ordering.Turn{Conn: h.order.Conn(nil), Node: &h.order}
 	s.auth = authorizer{connection: &s.connection}
-	s.admission = admission{&s.connection, &s.auth, &s.tx, &s.router, &h.featureVersion}
+	s.admission = admission{&s.connection, &s.auth, &s.tx, &s.router, &h.featureVersion, false}
 	s.exec = executor{connection: &s.connection, backend: h.backend, router: &s.router, reads: &s.reads, turn: &s.turn}
 	w.SetAuthenticated(s.state.Authenticated)
 	return s

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/shard"
+	"coordd/internal/runaway"
 )
 
 // jointRequest is one proposal, or one read confirmation, for the shares of many sessions.
@@ -26,11 +27,13 @@ type requestKind struct {
 	writes  bool
 	renewal bool
 	looping bool // the batch delay counts closed-loop clients only
+	gated   bool // see gate.go
 }
 
 type member struct {
-	s     *Session
-	share *share
+	s       *Session
+	share   *share
+	scripts *runaway.Request // nil unless it is proposing some
 }
 
 // completer is the part of *resp.Conn that ends a batched pipeline.
@@ -51,6 +54,9 @@ type batched struct {
 // run executes the request and fills j.answered.
 func (j *jointRequest) run() {
 	g := j.h.routes.Cluster.Group(j.group)
+	if j.gated {
+		j.gate(g)
+	}
 	if j.writes {
 		j.confine(j.members, func() { j.propose(g) })
 	} else {
@@ -64,7 +70,7 @@ func (j *jointRequest) run() {
 			j.confine(j.members[i:i+1], func() { m.s.exec.read(g, m.share) })
 			m.share.done = true
 		}
-		if m.s.batched.left.Add(-1) == 0 && m.s.complete() {
+		if m.share.endScripts(m.scripts); m.s.batched.left.Add(-1) == 0 && m.s.complete() {
 			j.answered = append(j.answered, m.s.batched.conn)
 		}
 	}
@@ -123,7 +129,7 @@ func (j *jointRequest) propose(g shard.Group) {
 	if len(cmds) == 0 {
 		return
 	}
-	replies, err := g.Propose(ctx, cmds)
+	replies, err := j.commit(ctx, g, cmds)
 	if j.h.backend.proposed(len(cmds), replies, err); err == nil {
 		j.h.backend.awaitPushes(ctx, g, false)
 	}
@@ -208,6 +214,7 @@ func (s *Session) resume() {
 		if fault := s.batched.fault.Load(); fault != nil {
 			panic(*fault)
 		}
+		s.turn.Wait()
 		s.execute(r)
 		s.endPipeline(r)
 	})

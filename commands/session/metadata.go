@@ -58,15 +58,23 @@ func (x *executor) runsOthers(c call) bool {
 // calls when it applies them.
 func (x *executor) encodeWithOrigin(g shard.Group, calls []call) [][]byte {
 	cmds := encode(x.state.DB, calls)
+	if origin := x.origin(g); origin != "" {
+		commands.MarkScripts(cmds, origin)
+	}
+	return cmds
+}
+
+// origin returns the name under which this node reports the calls of its scripts in a group, or "".
+func (x *executor) origin(g shard.Group) string {
 	if observer, ok := x.cfg.Observer.(interface{ Origin() string }); ok {
 		switch e := g.Engine(); {
 		case e == nil && x.cfg.monitor() != nil:
-			commands.MarkScripts(cmds, shard.RelayPrefix+observer.Origin())
+			return shard.RelayPrefix + observer.Origin()
 		case e == nil || e.FeatureVersion() > 1:
-			commands.MarkScripts(cmds, observer.Origin())
+			return observer.Origin()
 		}
 	}
-	return cmds
+	return ""
 }
 
 // encode puts calls into one new buffer, which the log keeps.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"coordd/commands"
@@ -178,9 +179,12 @@ func (x *executor) prepare(ctx context.Context, g shard.Group, sh *share, calls 
 	header := commands.BatchHeader{Class: sh.class(), Deferrals: sh.deferrals, Budget: x.cfg.Budget()}
 	wrapped, header.WantsIndex = x.withMessageOrder(sh.group, calls, wrapped)
 	if sh.scripts > 0 {
-		return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, wrapped), 0, header.Append(nil)), nil)}
+		if header.Origin = x.origin(g); strings.HasPrefix(header.Origin, shard.RelayPrefix) { // that takes a wrapper
+			header.Origin = ""
+			return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, wrapped), 0, header.Append(nil)), nil)}
+		}
 	}
-	batch := header.Append(make([]byte, 0, commands.MaxBatchHeader+sizeOf(wrapped)))
+	batch := header.Append(make([]byte, 0, commands.MaxBatchHeader+len(header.Origin)+sizeOf(wrapped)))
 	for i := range wrapped {
 		batch = commands.EncodeCommand(batch, x.state.DB, wrapped[i].args)
 	}

@@ -175,6 +175,7 @@ func (s *Session) advance(r *run) {
 	}
 	if len(r.steps) == 0 {
 		s.router.Refresh()
+		s.admission.noShortage = false
 	}
 }
 
@@ -192,6 +193,7 @@ func (s *Session) take(r *run, resolved *commands.Spec, args []string) {
 		if s.state.Closing {
 			return
 		}
+		s.admission.noShortage = false
 		_, refusal = s.admission.admit(resolved, args) // its permissions may have changed
 	}
 	s.dispatch(r, head, resolved, args, refusal)

@@ -50,6 +50,34 @@ func (c *Conn) Begin(kind Kind) {
 	}
 }
 
+// Register is Begin without the wait. The pipeline may run after Await, or if Ready reports true.
+func (c *Conn) Register(kind Kind) { c.register(kind) }
+
+// Await is the wait of Begin.
+func (c *Conn) Await() {
+	if t := c.current(); t != nil {
+		c.order.await(t)
+	}
+}
+
+// Ready reports whether Await would find no earlier pipeline. It waits for sockets to be read, but
+// never for a ticket, so one goroutine may ask for several connections.
+func (c *Conn) Ready() bool {
+	t := c.current()
+	if t == nil {
+		return true
+	}
+	c.order.sweeper.sweep(t.arrived, c.order.maxWait)
+	earlier, _ := c.order.predecessor(t)
+	return earlier == nil
+}
+
+func (c *Conn) current() *ticket {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ticket
+}
+
 func (c *Conn) register(kind Kind) *ticket {
 	c.mu.Lock()
 	defer c.mu.Unlock()

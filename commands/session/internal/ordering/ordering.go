@@ -47,10 +47,15 @@ type Node struct {
 	pushes atomic.Int64 // since the last blocking command
 }
 
-// NeedsTurn reports whether Await might wait for a pipeline with this non-blocking command.
-func (n *Node) NeedsTurn(spec *commands.Spec) bool {
-	return n.Subscriptions != nil &&
-		(spec.Is(ordered) || n.isOrderedPush(spec) || spec.Flags&commands.Write != 0 && n.Subscriptions.EventsEnabled())
+// Flush queues the subscription changes and blocking reads that have had their turn, so that a
+// pipeline which may publish follows them in the log.
+func (n *Node) Flush() {
+	if n.FlushBlocked != nil {
+		n.FlushBlocked()
+	}
+	if n.Subscriptions != nil {
+		n.Subscriptions.Flush()
+	}
 }
 
 func (n *Node) isOrderedPush(spec *commands.Spec) bool {
@@ -96,16 +101,32 @@ func (t *Turn) Await(first uint64, specs []*commands.Spec, queue []txn.Command, 
 	if blocks {
 		t.Node.pushes.Store(0)
 	}
-	if t.Begin(kind); roles&trait.MayPublish != 0 && t.Node.FlushBlocked != nil {
-		t.Node.FlushBlocked()
+	if t.Begin(kind); roles&trait.MayPublish != 0 {
+		t.Node.Flush()
 	}
-	switch {
-	case roles&trait.ReadsSubscribers != 0: // a read does not queue behind proposals
+	if roles&trait.ReadsSubscribers != 0 { // a read does not queue behind proposals
 		ctx, cancel := context.WithTimeout(context.Background(), MaxWait)
 		defer cancel()
 		t.Node.Subscriptions.Sync(ctx)
-	case roles&trait.MayPublish != 0:
-		t.Node.Subscriptions.Flush()
+	}
+}
+
+// Register is Await without the wait, for a pipeline of commands that at most publish. If it reports
+// true, either Wait, or Ready and Node.Flush, must precede their proposal.
+func (t *Turn) Register(first uint64, specs []*commands.Spec) (ordered bool) {
+	if t.classify(first, specs, nil) == 0 {
+		t.Begin(0)
+		return false
+	}
+	t.Conn.Register(arrival.Observes)
+	return true
+}
+
+// Wait completes Register, unless the turn has been passed on.
+func (t *Turn) Wait() {
+	if t.last != 0 {
+		t.Conn.Await()
+		t.Node.Flush()
 	}
 }
 

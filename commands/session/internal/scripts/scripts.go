@@ -69,6 +69,11 @@ func (c *Copier) Provide(ctx context.Context, r *routing.Router, group int, dige
 	return load(ctx, r, group, find(ctx, r.Cluster, r.Active&^(1<<group), digests))
 }
 
+// Checked reports whether a recent Provide has found all the scripts in a group. It modifies digests.
+func (c *Copier) Checked(group int, digests []string) bool {
+	return !slices.ContainsFunc(slices.Compact(digests), func(digest string) bool { return !c.holds(group, digest) })
+}
+
 func (c *Copier) holds(group int, digest string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
