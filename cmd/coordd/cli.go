@@ -55,24 +55,33 @@ func subcommandAfterFlags(root *cobra.Command, args []string) *cobra.Command {
 	return nil
 }
 
+// runRoot handles --version itself. A custom cobra template would make the linker keep every exported
+// method of every package, which is a quarter of the binary and of an idle node's RSS.
+func runRoot(cmd *cobra.Command, args []string) error {
+	if asked, _ := cmd.Flags().GetBool("version"); asked {
+		return printVersion(cmd, args)
+	}
+	return runServe(cmd, args)
+}
+
+func printVersion(cmd *cobra.Command, _ []string) error {
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "coordd %s (%s, %s/%s)\n", standalone.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return err
+}
+
 func rootCommand(stdout, stderr io.Writer) *cobra.Command {
-	version := fmt.Sprintf("coordd %s (%s, %s/%s)\n", standalone.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	root := &cobra.Command{
-		Use: "coordd", Long: rootHelp, Example: rootExample, Version: standalone.Version(),
-		Args: noSubcommand, RunE: runServe,
+		Use: "coordd", Long: rootHelp, Example: rootExample,
+		Args: noSubcommand, RunE: runRoot,
 		SilenceErrors: true, SilenceUsage: true,
 	}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	root.SetVersionTemplate(version)
 	root.SetFlagErrorFunc(flagError)
 	addSettingFlags(root)
+	root.Flags().BoolP("version", "v", false, "version for coordd")
 	root.AddCommand(serveCommand(), localCommand(), statusCommand(), checkCommand(), recoverCommand(), &cobra.Command{
-		Use: "version", Short: "Print the version", DisableFlagParsing: true,
-		RunE: func(*cobra.Command, []string) error {
-			_, err := io.WriteString(stdout, version)
-			return err
-		},
+		Use: "version", Short: "Print the version", DisableFlagParsing: true, RunE: printVersion,
 	})
 	root.AddCommand(importCommand(), exportCommand())
 	root.AddCommand(backupCommand(), restoreCommand())
