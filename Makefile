@@ -193,16 +193,16 @@ soak:
 	@go test -count=1 -v -timeout $$((COORDD_OVERLOAD_SECONDS + 600))s -run '^TestOverload$$' ./integration
 	@go run ./integration/soak --minutes $$COORDD_SOAK_MINUTES
 
-# Without micromamba there is no Redis 8, and its columns stay empty.
+# Without micromamba there is no Redis 8, and the benchmark leaves it out.
 REDIS8_FLAG = $(shell server='$(CACHE_DIR)/redis-8.8/bin/redis-server'; [ ! -x "$$server" ] || echo "-redis8 '$$server'")
 
-### bench       benchmark against Redis, etcd and uhaha; writes bench/RESULTS.md (about 30 minutes; BENCH="-rounds 3")
-bench: redis etcd
+### bench       benchmark against Redis, etcd and uhaha; writes bench/RESULTS.md (about 20 minutes; needs Node.js; BENCH="-run script")
+bench: redis etcd integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench $(REDIS8_FLAG) $(BENCH)
 
-### bench-quick print the main benchmark figures (about 2 minutes)
-bench-quick: redis etcd
-	@go run ./bench $(REDIS8_FLAG) -quick
+### bench-quick print the summary of the main benchmark from one round (about 2 minutes)
+bench-quick: redis integration/clients/node/node_modules/.package-lock.json
+	@go run ./bench -quick
 
 ### bench-scale measure scaling; writes bench/SCALE-RESULTS.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
 bench-scale: SCALE ?= all

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,35 +10,34 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // cost is the CPU time per request of one measurement.
 type cost struct {
+	total    float64 // us, of all nodes
 	asked    float64 // us, of the node that the load is sent to
 	others   float64 // us, of each other node of the system; NaN: there is none
 	perEntry float64 // requests in an entry of the log; NaN: the system has none that we know of
 }
 
-// costRows are the rows whose cost is shown, at every depth.
-var costRows = []string{"SET", "GET", leaseGet, "INCR"}
-
-// costColumns are the systems it is shown of.
-var costColumns = []string{redisReplicas, coorddOne, coorddThree, coorddFollower}
+func unknownCost() cost { return cost{math.NaN(), math.NaN(), math.NaN(), math.NaN()} }
 
 // counters are what a system has used up so far.
 type counters struct {
-	processor []time.Duration // by node
-	entries   int
+	cpu     []time.Duration // by node
+	entries int
 }
 
 // readCounters asks the kernel, and coordd how long its log is.
 func readCounters(ctx context.Context, to target) (c counters, err error) {
 	for _, node := range to.sys.nodes {
-		used, err := node.processorTime()
+		used, err := node.cpuTime()
 		if err != nil {
 			return c, err
 		}
-		c.processor = append(c.processor, used)
+		c.cpu = append(c.cpu, used)
 	}
 	if to.sys.kind != coorddKind {
 		return c, nil
@@ -54,16 +52,17 @@ func readCounters(ctx context.Context, to target) (c counters, err error) {
 
 // costOf compares the counters before and after so many requests.
 func costOf(to target, before, after counters, requests int) cost {
-	c := cost{asked: math.NaN(), others: math.NaN(), perEntry: math.NaN()}
+	c := unknownCost()
 	others, n := 0.0, 0
 	for i, node := range to.sys.nodes {
-		used := float64(after.processor[i]-before.processor[i]) / float64(time.Microsecond) / float64(requests)
+		used := float64(after.cpu[i]-before.cpu[i]) / float64(time.Microsecond) / float64(requests)
 		if node.addr == to.addr {
 			c.asked = used
 		} else {
 			others, n = others+used, n+1
 		}
 	}
+	c.total = c.asked + others
 	if n > 0 {
 		c.others = others / float64(n)
 	}
@@ -84,77 +83,50 @@ func parseApplied(info string) (int, error) {
 	return strconv.Atoi(found[1])
 }
 
-// processorTime is what a process has used of all processors, in steps of 10 ms.
-func (p *process) processorTime() (time.Duration, error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Cmd.Process.Pid))
+// cpuTime is the CPU time of the process and of its children that have ended, such as Redis's
+// AOF rewrites. It works only on Linux.
+func (p *process) cpuTime() (time.Duration, error) {
+	pid := p.Cmd.Process.Pid
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0, err
 	}
-	return parseProcessorTime(string(stat))
+	children, err := parseChildrenTime(string(stat))
+	if err != nil {
+		return 0, err
+	}
+	var own unix.Timespec
+	err = unix.ClockGettime(int32(^pid<<3|2), &own) // the ID that clock_getcpuclockid(3) returns
+	return time.Duration(own.Nano()) + children, err
 }
 
-// parseProcessorTime adds up the fields utime and stime of /proc/PID/stat, which
-// count hundredths of a second. The name before them may hold blanks and brackets.
-func parseProcessorTime(stat string) (time.Duration, error) {
-	const utime, stime = 11, 12 // after the name
+// parseChildrenTime adds the fields cutime and cstime of /proc/PID/stat, which count hundredths
+// of a second. The name before them may contain spaces and parentheses.
+func parseChildrenTime(stat string) (time.Duration, error) {
+	const cutime, cstime = 13, 14 // after the name
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(fields) <= stime {
+	if len(fields) <= cstime {
 		return 0, errors.New("/proc/PID/stat has too few fields")
 	}
-	user, err := strconv.ParseInt(fields[utime], 10, 64)
-	if err != nil {
-		return 0, err
-	}
-	system, err := strconv.ParseInt(fields[stime], 10, 64)
-	return time.Duration(user+system) * 10 * time.Millisecond, err
+	user, userErr := strconv.ParseInt(fields[cutime], 10, 64)
+	system, systemErr := strconv.ParseInt(fields[cstime], 10, 64)
+	return time.Duration(user+system) * 10 * time.Millisecond, errors.Join(userErr, systemErr)
 }
 
-// measureCost is measure, and keeps what it has cost. Where the kernel does not
-// tell, there is a figure without a cost.
-func (t turn) measureCost(ctx context.Context, to target, w workload, requests int) (sample, error) {
+// measureCost runs a load, and adds the CPU time that the system uses until it is idle again.
+// Where the kernel does not report that, the cost is unknown.
+func measureCost(ctx context.Context, to target, run func() (sample, error)) (sample, error) {
 	before, beforeErr := readCounters(ctx, to)
-	s, err := measure(ctx, to, w, t.depth, requests)
-	if err != nil || beforeErr != nil {
+	s, err := run()
+	if err == nil {
+		err = to.sys.awaitIdle(ctx)
+	}
+	if err != nil {
 		return s, err
 	}
-	if after, err := readCounters(ctx, to); err == nil {
-		id := cell{w.name, t.depth, to.name}
-		t.res.costs[id] = append(t.res.costs[id], costOf(to, before, after, requests))
+	s.cost = unknownCost()
+	if after, err := readCounters(ctx, to); err == nil && beforeErr == nil {
+		s.cost = costOf(to, before, after, s.operations)
 	}
 	return s, nil
-}
-
-func (r *report) renderCosts(b *bytes.Buffer) {
-	fmt.Fprintf(b, "## CPU time\n\nUser and system CPU microseconds per request, on the node that receives the load and on each other node.\n"+
-		"Requests per log entry are in parentheses.\n\n| | %s |\n| --- |%s\n",
-		strings.Join(costColumns, " | "), strings.Repeat(" ---: |", len(costColumns)))
-	for _, depth := range depths {
-		for _, row := range costRows {
-			fmt.Fprintf(b, "| %s -P %d |", row, depth)
-			for _, column := range costColumns {
-				fmt.Fprintf(b, " %s |", r.cost(cell{row, depth, column}))
-			}
-			fmt.Fprintln(b)
-		}
-	}
-	fmt.Fprintln(b)
-}
-
-// cost is the text of one cell.
-func (r *report) cost(id cell) string {
-	middle := func(value func(cost) float64) float64 { return r.results.medianCost(id, value) }
-	return figure(middle(func(c cost) float64 { return c.asked }), "%.1f") +
-		ifKnown(middle(func(c cost) float64 { return c.others }), ", %.1f") +
-		ifKnown(middle(func(c cost) float64 { return c.perEntry }), " (%.0f)")
-}
-
-// medianCost is the median of one value over the rounds in which it is known.
-func (r *results) medianCost(id cell, value func(cost) float64) float64 {
-	var all []float64
-	for _, c := range r.costs[id] {
-		if v := value(c); !math.IsNaN(v) {
-			all = append(all, v)
-		}
-	}
-	return median(all)
 }

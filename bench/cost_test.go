@@ -2,37 +2,45 @@ package main
 
 import (
 	"math"
-	"strings"
 	"testing"
 	"time"
 )
 
-func TestParseProcessorTime(t *testing.T) {
-	const stat = "4711 (redis (7) server) S 1 4711 4711 0 -1 4194560 1234 0 0 0 250 150 0 0 20 0 5 0 99 1 2\n"
-	if got, err := parseProcessorTime(stat); err != nil || got != 4*time.Second {
+func TestParseChildrenTime(t *testing.T) {
+	const stat = "4711 (redis (7) server) S 1 4711 4711 0 -1 4194560 1234 0 0 0 7 9 250 150 20 0 5 0 99 1 2\n"
+	if got, err := parseChildrenTime(stat); err != nil || got != 4*time.Second {
 		t.Errorf("%s, %v, want 4s", got, err)
 	}
-	for _, bad := range []string{"", "1 (a) S 1", "1 (a) S 1 2 3 4 5 6 7 8 9 10 x y 0"} {
-		if _, err := parseProcessorTime(bad); err == nil {
+	for _, bad := range []string{"", "1 (a) S 1", "1 (a) S 1 2 3 4 5 6 7 8 9 10 11 12 x y 0"} {
+		if _, err := parseChildrenTime(bad); err == nil {
 			t.Errorf("no error for %q", bad)
 		}
 	}
 }
 
-func TestProcessorTimeGrows(t *testing.T) {
-	p, err := start("busy", "", t.TempDir(), "sh", "-c", "while :; do :; done")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Stop()
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
-		if used, err := p.processorTime(); err != nil {
+// The child works until its CPU limit of a second ends it. Its parent then only waits.
+func TestCPUTimeIncludesEndedChildren(t *testing.T) {
+	for name, c := range map[string]struct {
+		script string
+		want   time.Duration
+	}{
+		"own":   {"while :; do :; done", 20 * time.Millisecond},
+		"child": {"(ulimit -t 1; while :; do :; done); exec sleep 60", 900 * time.Millisecond},
+	} {
+		p, err := start(name, "", t.TempDir(), "sh", "-c", c.script)
+		if err != nil {
 			t.Fatal(err)
-		} else if used > 0 {
-			return
+		}
+		var used time.Duration
+		for deadline := time.Now().Add(30 * time.Second); err == nil && used < c.want && time.Now().Before(deadline); {
+			time.Sleep(5 * time.Millisecond)
+			used, err = p.cpuTime()
+		}
+		p.Kill()
+		if err != nil || used < c.want {
+			t.Errorf("%s: %s, error %v, want at least %s", name, used, err, c.want)
 		}
 	}
-	t.Error("a process that does nothing but work has used no time")
 }
 
 func TestParseApplied(t *testing.T) {
@@ -50,17 +58,11 @@ func TestCostIsByRequest(t *testing.T) {
 	before := counters{[]time.Duration{time.Second, 0, 0}, 100}
 	after := counters{[]time.Duration{time.Second + 40*time.Millisecond, 10 * time.Millisecond, 20 * time.Millisecond}, 140}
 	got := costOf(target{addr: "a", sys: sys}, before, after, 1000)
-	if got != (cost{asked: 40, others: 15, perEntry: 25}) {
+	if got != (cost{total: 70, asked: 40, others: 15, perEntry: 25}) {
 		t.Errorf("%+v", got)
 	}
 	alone := costOf(target{addr: "a", sys: &system{nodes: sys.nodes[:1]}}, before, after, 1000)
 	if alone.asked != 40 || !math.IsNaN(alone.others) {
 		t.Errorf("%+v", alone)
-	}
-	rep := testReport()
-	rep.results.costs[cell{"SET", 1, coorddThree}] = []cost{got, {44, 17, 27}, {90, 16, math.NaN()}}
-	rep.results.costs[cell{"SET", 1, coorddOne}] = []cost{alone}
-	if page := string(rep.render()); !strings.Contains(page, "| SET -P 1 | - | 40.0 (25) | 44.0, 16.0 (26) | - |\n") {
-		t.Errorf("the costs are not on the page:\n%s", page)
 	}
 }

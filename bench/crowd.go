@@ -12,7 +12,7 @@ import (
 // How long snapshots hold up many clients: three nodes hold 1,000,000 keys, 50
 // clients write, and meanwhile all nodes take one snapshot after another, or none.
 const (
-	crowdTurns = 3               // of both, one after the other
+	crowdTurns = 2               // of both, one after the other
 	crowdTime  = 8 * time.Second // of each row
 	crowdLimit = 3 * time.Minute
 )

@@ -119,9 +119,12 @@ func etcdPut(ctx context.Context, addr string) error {
 	return ctx.Err()
 }
 
-// etcdJob does one of the jobs of bench/etcd.
-func (s *system) etcdJob(ctx context.Context, job string, clients, requests int) (sample, error) {
-	return s.runLoad(ctx, "-job", job, "-endpoints", s.etcdEndpoints(), "-clients", strconv.Itoa(clients), "-requests", strconv.Itoa(requests))
+// etcdDriver runs one of the jobs of bench/etcd.
+func etcdDriver(job string, clients int) driver {
+	turn := func(ctx context.Context, to target, requests int, _ time.Duration) (sample, error) {
+		return to.sys.runLoad(ctx, "-job", job, "-endpoints", to.sys.etcdEndpoints(), "-clients", strconv.Itoa(clients), "-requests", strconv.Itoa(requests))
+	}
+	return driver{first: 100, open: func(context.Context, target, programs) (turnFunc, error) { return turn, nil }}
 }
 
 func (s *system) etcdEndpoints() string {
@@ -144,20 +147,20 @@ func (s *system) runLoad(ctx context.Context, args ...string) (sample, error) {
 	case err != nil:
 		return sample{}, err
 	}
-	return parseEtcdOutcome(out)
+	return parseOutcome(out)
 }
 
-// parseEtcdOutcome reads what bench/etcd prints: times in nanoseconds.
-func parseEtcdOutcome(out []byte) (sample, error) {
+// parseOutcome reads what bench/etcd and bullmq.mjs print: times in nanoseconds.
+func parseOutcome(out []byte) (sample, error) {
 	var got struct {
 		Elapsed time.Duration   `json:"elapsed"`
 		Took    []time.Duration `json:"took"`
 	}
 	if err := json.Unmarshal(out, &got); err != nil {
-		return sample{}, fmt.Errorf("bench/etcd: %w", err)
+		return sample{}, fmt.Errorf("the load's output: %w", err)
 	}
 	if got.Elapsed <= 0 || len(got.Took) == 0 {
-		return sample{}, fmt.Errorf("bench/etcd: no times in %q", lastLine(string(out)))
+		return sample{}, fmt.Errorf("the load's output has no times: %q", lastLine(string(out)))
 	}
 	return summarize([][]time.Duration{got.Took}, len(got.Took), got.Elapsed), nil
 }

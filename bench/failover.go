@@ -29,7 +29,7 @@ var failoverFaults = []failoverFault{{"kill -9", syscall.SIGKILL}, {"SIGSTOP", s
 
 // failoverCluster is three nodes with default settings, of coordd or of etcd.
 type failoverCluster struct {
-	groupCluster
+	system
 	binary string // of coordd; "": etcd
 }
 
@@ -43,11 +43,11 @@ type failoverRow struct {
 // failover measures one system after the other, and writes the page.
 func failover(ctx context.Context, cfg config, root, dir, binary string) (err error) {
 	rep := report{date: time.Now(), config: cfg, machine: readMachine(ctx, root, dir), results: newResults(1)}
-	if rep.results.syncs, err = measureDisk(dir, syncsPerRound); err != nil {
+	if rep.results.syncs, err = measureDisk(dir, syncsPerProbe); err != nil {
 		return err
 	}
 	cluster := func(name, binary string, groups int) failoverCluster {
-		return failoverCluster{groupCluster{system: system{name: name}, groups: groups}, binary}
+		return failoverCluster{system{name: name, groups: groups}, binary}
 	}
 	clusters := []failoverCluster{cluster("coordd, 1 group", binary, 1), cluster("coordd, 16 groups", binary, 16), cluster(etcdThree, "", 1)}
 	if cfg.before != "" {

@@ -30,6 +30,19 @@ func fill(ctx context.Context, addr string, n int, command func(i int) []string)
 	return nil
 }
 
+// fillKeyspace writes all keys that redis-benchmark uses.
+func fillKeyspace(ctx context.Context, to target) error {
+	if to.sys.groups > 1 { // a pipeline keeps its order, so it would wait at every change of group
+		return addKeys(ctx, to.addr, 0, keyspace)
+	}
+	return fill(ctx, to.addr, keyspace, setKey)
+}
+
+// sendAll runs commands that must succeed.
+func sendAll(ctx context.Context, addr string, cmds [][]string) error {
+	return fill(ctx, addr, len(cmds), func(i int) []string { return cmds[i] })
+}
+
 // ask does one command on a connection of its own and gives the reply's text.
 func ask(ctx context.Context, addr string, cmd ...string) (string, error) {
 	conns, closeAll, err := dialAll(ctx, addr, 1)

@@ -7,58 +7,101 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"coordd/bench/internal/rounds"
 )
 
 // parseFlags reads the command line. The flag set decides what a syntax error does.
 func parseFlags(flags *flag.FlagSet, args []string) (config, error) {
 	cfg := config{}
-	flags.BoolVar(&cfg.quick, "quick", false, "the rounds alone: one, of two thirds of the requests")
+	flags.BoolVar(&cfg.quick, "quick", false, "one round of the summary's rows")
 	flags.StringVar(&cfg.scale, "scale", "", "measure how cost grows instead: all, or some of "+strings.Join(growthNames(), ","))
-	flags.IntVar(&cfg.rounds, "rounds", 5, "rounds; the page shows medians over them")
-	flags.IntVar(&cfg.requests, "requests", 15_000, "requests of one measurement at -P 1 (ten times as many at -P 16)")
+	flags.Func("run", mainOnly+"measure only the rows and phases whose names match `regexp`", func(expr string) (err error) {
+		cfg.run, err = regexp.Compile(expr)
+		return err
+	})
+	flags.IntVar(&cfg.rounds, "rounds", 5, "rounds; in the main benchmark, the minimum")
+	flags.IntVar(&cfg.maxRounds, "max-rounds", 60, mainOnly+"maximum rounds of a row")
+	flags.Float64Var(&cfg.within, "within", 7, mainOnly+"repeat a row until the 95% interval of its ratios is within this `percent`")
+	flags.DurationVar(&cfg.budget, "budget", 16*time.Minute, mainOnly+"time for all rows; one that has used its share stops after the minimum rounds")
+	flags.DurationVar(&cfg.turn, "turn", 1200*time.Millisecond, "length of one load on one system; in the main benchmark, one under 5/6 of it is repeated")
 	flags.DurationVar(&cfg.timeout, "timeout", time.Minute, "limit of one measurement")
-	flags.DurationVar(&cfg.budget, "budget", 25*time.Minute, "limit of all rounds; none begins that would take longer")
 	flags.DurationVar(&cfg.limit, "limit", time.Hour, "limit of the whole run")
 	flags.StringVar(&cfg.dir, "dir", "", "directory for the servers' data, on the disk to be measured (default bench/tmp)")
-	flags.StringVar(&cfg.out, "out", "", "the page to write, - for standard output (default bench/RESULTS.md, or - with -quick, -coordd or -before)")
+	flags.StringVar(&cfg.out, "out", "", "the page to write, - for standard output (default bench/RESULTS.md, or - with -quick, -run, -coordd or -before)")
 	flags.Func("coordd", "the coordd `binary` to measure (default: built from this tree)", binaryFlag(&cfg.coordd))
-	flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: its columns stay empty)", binaryFlag(&cfg.redis8))
+	flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: it is left out)", binaryFlag(&cfg.redis8))
 	flags.BoolVar(&cfg.failover, "failover", false, "measure the loss of a leader instead; with -quick, three trials")
-	flags.Func("before", "with -slow or -failover: a second coordd `binary` to compare with", binaryFlag(&cfg.before))
+	flags.Func("before", "a second coordd `binary` to compare with", binaryFlag(&cfg.before))
 	cfg.slow.addFlags(flags)
 	if err := flags.Parse(args); err != nil {
 		return cfg, err
 	}
-	switch {
-	case flags.NArg() > 0:
-		return cfg, fmt.Errorf("unexpected argument %q", flags.Arg(0))
-	case cfg.rounds < 1 || cfg.requests < 1 || cfg.slow.turn <= 0:
-		return cfg, errors.New("-rounds, -requests and -turn must be positive")
-	case cfg.slow.fsync < 0 || cfg.slow.rtt < 0 || cfg.slow.rate < 0:
-		return cfg, errors.New("-fsync, -rtt and -rate must not be negative")
-	case cfg.slow.on && cfg.scale != "", cfg.failover && (cfg.slow.on || cfg.scale != ""):
-		return cfg, errors.New("-slow, -scale and -failover cannot be combined")
-	case cfg.before != "" && !cfg.slow.on && !cfg.failover:
-		return cfg, errors.New("-before needs -slow or -failover")
-	case cfg.slow.on && cfg.quick:
-		cfg.rounds, cfg.slow.turn = 3, cfg.slow.turn/3
-	case cfg.quick:
-		cfg.rounds, cfg.requests = 1, max(1, cfg.requests*2/3)
+	if err := cmp.Or(cfg.checkUnused(flags), cfg.check()); err != nil {
+		return cfg, err
 	}
-	if cfg.quick || cfg.coordd != "" || cfg.before != "" {
+	switch {
+	case cfg.slow.on && cfg.quick:
+		cfg.rounds, cfg.turn = 3, cfg.turn/3
+	case cfg.quick:
+		cfg.rounds, cfg.maxRounds = 1, 1
+	}
+	if cfg.quick || cfg.run != nil || cfg.coordd != "" || cfg.before != "" {
 		cfg.out = cmp.Or(cfg.out, "-")
 	}
-	return cfg, cfg.slow.checkUnused(flags)
+	return cfg, nil
+}
+
+func (cfg config) check() error {
+	switch {
+	case cfg.rounds < 1 || !(cfg.within > 0) || cfg.turn <= 0 || cfg.budget <= 0:
+		return errors.New("-rounds, -within, -turn and -budget must be positive")
+	case cfg.timeout <= cfg.turn:
+		return errors.New("-timeout must be longer than -turn")
+	case cfg.isMain() && cfg.maxRounds < cfg.rounds:
+		return fmt.Errorf("-max-rounds %d is less than -rounds %d", cfg.maxRounds, cfg.rounds)
+	case cfg.slow.fsync < 0 || cfg.slow.rtt < 0 || cfg.slow.rate < 0:
+		return errors.New("-fsync, -rtt and -rate must not be negative")
+	case cfg.slow.on && cfg.scale != "", cfg.failover && (cfg.slow.on || cfg.scale != ""):
+		return errors.New("-slow, -scale and -failover cannot be combined")
+	case cfg.before != "" && cfg.scale != "":
+		return errors.New("-before and -scale cannot be combined")
+	case cfg.run != nil && len(chosenRows(cfg))+len(chosenPhases(cfg)) == 0:
+		var names []string
+		for _, r := range slices.Concat(primaryRows(), secondaryRows()) {
+			names = append(names, r.name)
+		}
+		for _, p := range phases {
+			names = append(names, p.name)
+		}
+		return fmt.Errorf("-run %q selects nothing. The WAITAOF rows need -redis8. The names are:\n  %s", cfg.run, strings.Join(names, "\n  "))
+	}
+	return nil
+}
+
+func (cfg config) isMain() bool { return !cfg.slow.on && !cfg.failover && cfg.scale == "" }
+
+func (cfg config) rule() rounds.Rule {
+	return rounds.Rule{Min: cfg.rounds, Max: cfg.maxRounds, Within: cfg.within / 100}
+}
+
+// selects reports whether a row or phase of the main benchmark is measured.
+func (cfg config) selects(name string, primary bool) bool {
+	if cfg.run != nil {
+		return cfg.run.MatchString(name)
+	}
+	return primary || !cfg.quick
 }
 
 func (c *slowConfig) addFlags(flags *flag.FlagSet) {
 	flags.BoolVar(&c.on, "slow", false, "measure with slow disks and links instead; with -quick, three rounds of shorter turns")
 	flags.DurationVar(&c.fsync, "fsync", 2*time.Millisecond, slowOnly+"time of one fsync")
 	flags.DurationVar(&c.rtt, "rtt", time.Millisecond, slowOnly+"round trip between nodes")
-	flags.DurationVar(&c.turn, "turn", 1200*time.Millisecond, slowOnly+"length of one load on one system")
 	flags.IntVar(&c.rate, "rate", 1000, slowOnly+"SETs per second of the open loop; 0 skips it")
 	flags.BoolVar(&c.etcd, "etcd", true, slowOnly+"compare with etcd")
 	c.clients = []int{1, 50, 500}
@@ -75,14 +118,25 @@ func (c *slowConfig) addFlags(flags *flag.FlagSet) {
 	})
 }
 
-// slowOnly starts the usage text of a flag that only the slow profile reads.
-const slowOnly = "with -slow: "
+// These start the usage text of a flag that only one benchmark reads.
+const (
+	mainOnly = "main benchmark: "
+	slowOnly = "with -slow: "
+)
 
-// checkUnused rejects flags that would be ignored.
-func (c *slowConfig) checkUnused(flags *flag.FlagSet) (err error) {
+// checkUnused rejects arguments that would be ignored.
+func (cfg config) checkUnused(flags *flag.FlagSet) (err error) {
+	if flags.NArg() > 0 {
+		return fmt.Errorf("unexpected argument %q", flags.Arg(0))
+	}
 	flags.Visit(func(f *flag.Flag) {
-		if !c.on && strings.HasPrefix(f.Usage, slowOnly) {
+		switch {
+		case !cfg.slow.on && strings.HasPrefix(f.Usage, slowOnly):
 			err = fmt.Errorf("-%s needs -slow", f.Name)
+		case !cfg.isMain() && strings.HasPrefix(f.Usage, mainOnly):
+			err = fmt.Errorf("-%s cannot be combined with -slow, -scale or -failover", f.Name)
+		case f.Name == "turn" && (cfg.failover || cfg.scale != ""):
+			err = errors.New("-turn cannot be combined with -scale or -failover")
 		}
 	})
 	return err

@@ -46,8 +46,7 @@ func (l groupLoad) cell(groups int) cell { return cell{l.name, l.depth, count(gr
 // groupCluster is a point of the series.
 type groupCluster struct {
 	system
-	groups int
-	rates  []float64 // of the last turn, by load
+	rates []float64 // of the last turn, by load
 }
 
 func growGroups(ctx context.Context, c *curves, dir, binary string) error {
@@ -59,7 +58,7 @@ func growGroups(ctx context.Context, c *curves, dir, binary string) error {
 		}
 	}()
 	for _, n := range groupCounts {
-		g := &groupCluster{groups: n}
+		g := &groupCluster{system: system{groups: n}}
 		clusters = append(clusters, g)
 		if err := g.start(ctx, filepath.Join(dir, strconv.Itoa(n)), binary); err != nil {
 			return fmt.Errorf("%s: %w", g.name, err)
@@ -91,7 +90,7 @@ func (g *groupCluster) start(ctx context.Context, dir, binary string) error {
 	if err != nil {
 		return err
 	}
-	if err := fill(ctx, to.addr, keyspace, setKey); err != nil {
+	if err := fillKeyspace(ctx, to); err != nil {
 		return err
 	}
 	for _, l := range groupLoads {
@@ -114,7 +113,7 @@ func (g *groupCluster) takeTurn(ctx context.Context, res *results, round int) er
 	}
 	for i, l := range groupLoads {
 		requests := max(clients*l.depth, int(g.rates[i]*l.time.Seconds()))
-		s, err := turn{res: res, depth: l.depth}.measureCost(ctx, to, l.workload, requests)
+		s, err := measureCost(ctx, to, func() (sample, error) { return measure(ctx, to, l.workload, l.depth, requests) })
 		if err != nil {
 			return fmt.Errorf("%s: %w", l, err)
 		}
@@ -132,24 +131,24 @@ func (s *system) signal(sig syscall.Signal) {
 
 // awaitCalm waits until the leaders have stayed evenly spread for groupCalm: a resumed cluster
 // holds elections. It returns the node to send the load to.
-func (g *groupCluster) awaitCalm(ctx context.Context) (target, error) {
+func (s *system) awaitCalm(ctx context.Context) (target, error) {
 	for since := time.Now(); time.Since(since) < groupCalm; {
 		select {
 		case <-ctx.Done():
 			return target{}, fmt.Errorf("waiting for the leaders to be spread evenly: %w", ctx.Err())
 		case <-time.After(groupCalm / 6):
 		}
-		for _, node := range g.nodes {
+		for _, node := range s.nodes {
 			if err := node.Ended(); err != nil {
 				return target{}, err
 			}
 		}
-		if !leadersAreSpread(ctx, &g.system, g.groups) {
+		if !leadersAreSpread(ctx, s, s.groups) {
 			since = time.Now()
 		}
 	}
-	leader, err := g.leader(ctx)
-	return target{g.name, g.nodes[leader].addr, &g.system}, err
+	leader, err := s.leader(ctx)
+	return target{s.nodes[leader].addr, s}, err
 }
 
 func leadersAreSpread(ctx context.Context, sys *system, groups int) bool {
@@ -183,8 +182,8 @@ func (c *curves) keepGroups(res *results) {
 		}
 		fmt.Fprintln(&b)
 		id := groupLoads[0].cell(n)
-		p.extras[costExtras[0].name] = res.medianCost(id, func(c cost) float64 { return c.asked })
-		p.extras[costExtras[1].name] = res.medianCost(id, func(c cost) float64 { return c.others })
+		p.extras[costExtras[0].name] = median(res.column(id, func(s sample) float64 { return s.cost.asked }))
+		p.extras[costExtras[1].name] = median(res.column(id, func(s sample) float64 { return s.cost.others }))
 	}
 	fmt.Fprintln(&b)
 	c.summary = b.String()

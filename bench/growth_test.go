@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -25,6 +26,14 @@ func TestGrowthsAreChosenByName(t *testing.T) {
 	for _, names := range []string{"", "blocked,", "none"} {
 		if _, err := chosenGrowths(names); err == nil || !strings.Contains(err.Error(), "there are clients,") {
 			t.Errorf("%q: error %v", names, err)
+		}
+	}
+}
+
+func TestGrowthNotesNameTheirSeries(t *testing.T) {
+	for name := range growthNotes {
+		if !slices.Contains(growthNames(), name) {
+			t.Errorf("there is a note on %q, which is not a series", name)
 		}
 	}
 }

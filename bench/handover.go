@@ -10,13 +10,10 @@ import (
 	"coordd/resp"
 )
 
-// handover is the name of the row group: many clients want one lock, and what
-// is timed is from the release by one until the next knows that it has it.
-const handover = "hand-over"
-
+// The lock handoff row: many clients want one lock, and the time runs from a release until the
+// next client knows that it has the lock.
 const (
 	handoverWaiters = 100
-	handoverShare   = 100 // one hand-over for so many requests of the other rows
 	handoverKey     = "bench:handover"
 	pollEvery       = 5 * time.Millisecond // Redis's recipe that asks again and again
 	handoverWait    = "60000"              // ms: how long a waiter waits at most
@@ -24,32 +21,31 @@ const (
 
 // lockWay is one way to want a lock until one has it, and to release it.
 type lockWay struct {
-	name    string // as the page calls it
-	system  string // the column whose server is asked
 	prepare []string
 	acquire func(c *resp.Client, owner string) error
 	release func(owner string) []string
 }
 
-var lockWays = []lockWay{
-	{
-		name: "Redis, 2 replicas: SET NX PX, polled every 5 ms", system: redisReplicas, acquire: pollSetNX,
-		release: func(owner string) []string {
-			return []string{"EVALSHA", compareAndDelete.sha, "1", handoverKey, owner}
-		},
-	},
-	{
-		name: "Redis, 2 replicas: BLPOP of a token (lost with its holder)", system: redisReplicas,
+var (
+	polledLock = lockWay{
+		prepare: unlockScript.load(),
+		acquire: pollSetNX,
+		release: func(owner string) []string { return unlockScript.call("1", handoverKey, owner) },
+	}
+	tokenLock = lockWay{
 		prepare: []string{"RPUSH", handoverKey, "token"},
 		acquire: func(c *resp.Client, _ string) error { return done(c, "BLPOP", handoverKey, "0") },
 		release: func(string) []string { return []string{"RPUSH", handoverKey, "token"} },
-	},
-	{name: coorddThree + ": LOCK ... WAIT", system: coorddThree, acquire: lockWait, release: unlockHandover},
-	{name: coorddFollower + ": LOCK ... WAIT", system: coorddFollower, acquire: lockWait, release: unlockHandover},
-}
+	}
+	waitingLock = lockWay{acquire: lockWait, release: unlockHandover}
+)
 
-// etcdHandover is the row of etcd's own lock, concurrency.Mutex.
-const etcdHandover = etcdThree + ": concurrency.Mutex"
+func (w lockWay) driver() driver {
+	turn := func(ctx context.Context, to target, requests int, _ time.Duration) (sample, error) {
+		return w.measure(ctx, to.addr, requests)
+	}
+	return driver{first: 100, noCost: true, open: func(context.Context, target, programs) (turnFunc, error) { return turn, nil }}
+}
 
 func pollSetNX(c *resp.Client, owner string) error {
 	for {

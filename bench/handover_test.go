@@ -8,11 +8,13 @@ import (
 	"coordd/resp"
 )
 
+var lockWays = map[string]lockWay{"polled": polledLock, "token": tokenLock, "waiting": waitingLock}
+
 // Every way that needs no server of a certain kind is tried on a lock of our
 // own: a channel that holds one thing.
 func TestHandoverCountsEachChange(t *testing.T) {
 	const requests = 250
-	for _, way := range lockWays {
+	for name, way := range lockWays {
 		free := make(chan string, 1)
 		free <- "token"
 		var grants, refused atomic.Int64
@@ -44,17 +46,17 @@ func TestHandoverCountsEachChange(t *testing.T) {
 		})
 		got, err := way.measure(t.Context(), addr, requests)
 		if err != nil {
-			t.Fatalf("%s: %v", way.name, err)
+			t.Fatalf("%s: %v", name, err)
 		}
 		if got.perSecond <= 0 || got.p50Millis <= 0 {
-			t.Errorf("%s: %+v", way.name, got)
+			t.Errorf("%s: %+v", name, got)
 		}
 		// Those who wait when it is over get the lock once more.
 		if n := grants.Load(); n < handoverWaiters+requests || n > 2*handoverWaiters+requests {
-			t.Errorf("%s: %d grants", way.name, n)
+			t.Errorf("%s: %d grants", name, n)
 		}
-		if polls := refused.Load() > 0; polls != strings.Contains(way.name, "polled") {
-			t.Errorf("%s: %d times refused", way.name, refused.Load())
+		if polls := refused.Load() > 0; polls != strings.Contains(name, "polled") {
+			t.Errorf("%s: %d times refused", name, refused.Load())
 		}
 	}
 }
@@ -66,9 +68,9 @@ func TestHandoverTellsOfRefusal(t *testing.T) {
 		}
 		return resp.Int(1)
 	})
-	for _, way := range lockWays {
+	for name, way := range lockWays {
 		if _, err := way.measure(t.Context(), addr, 10); err == nil || !strings.Contains(err.Error(), "syntax") {
-			t.Errorf("%s: error %v", way.name, err)
+			t.Errorf("%s: error %v", name, err)
 		}
 	}
 }

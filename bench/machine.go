@@ -21,7 +21,6 @@ type machine struct {
 	filesystem string
 	coordd     string // commit, with "+" when files have been changed since
 	redis      string
-	redis8     string // set only by the comparison that runs it
 	etcd       string
 	uhaha      string
 	goVersion  string

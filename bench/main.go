@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -17,21 +18,24 @@ import (
 
 // config is what the command line decides.
 type config struct {
-	quick    bool          // the rounds alone: one, of two thirds of the requests
-	scale    string        // series of growth, which are measured in place of all else; "": none
-	rounds   int           // how often everything is measured; figures are medians over rounds
-	requests int           // requests of one measurement at -P 1; at -P 16 ten times as many
-	timeout  time.Duration // of one measurement; a slower one is given up and shown as missing
-	budget   time.Duration // of all rounds; no round begins that would take longer
-	limit    time.Duration // of the whole run
-	dir      string        // where the servers' data go; a new folder is made inside and removed at the end
-	out      string        // the page that is written; "-" is standard output
-	charts   string        // the folder of its pictures; "": none
-	coordd   string        // the binary to measure; "": built from this tree
-	redis8   string        // the server of Redis 8; "": not measured
-	before   string        // a second coordd binary; "": none
-	failover bool          // measured in place of all else
-	slow     slowConfig
+	quick     bool           // a short run, to standard output
+	scale     string         // series of growth, which are measured in place of all else; "": none
+	run       *regexp.Regexp // selects rows and phases; nil: all
+	rounds    int            // in the main benchmark, the minimum
+	maxRounds int
+	within    float64       // the precision at which a row stops, in percent
+	turn      time.Duration // of one load on one system
+	timeout   time.Duration // of one measurement; a slower one is given up and shown as missing
+	budget    time.Duration // of all rows
+	limit     time.Duration // of the whole run
+	dir       string        // where the servers' data go; a new folder is made inside and removed at the end
+	out       string        // the page that is written; "-" is standard output
+	charts    string        // the folder of its pictures; "": none
+	coordd    string        // the binary to measure; "": built from this tree
+	redis8    string        // the server of Redis 8; "": not measured
+	before    string        // a second coordd binary; "": none
+	failover  bool          // measured in place of all else
+	slow      slowConfig
 }
 
 func main() {
@@ -117,7 +121,7 @@ func scale(ctx context.Context, cfg config, root, dir, binary string) error {
 		return err
 	}
 	rep := report{date: time.Now(), config: cfg, machine: readMachine(ctx, root, dir), results: newResults(1)}
-	if rep.results.syncs, err = measureDisk(dir, syncsPerRound); err != nil {
+	if rep.results.syncs, err = measureDisk(dir, syncsPerProbe); err != nil {
 		return err
 	}
 	page, failed := measureGrowth(ctx, chosen, &rep, dir, binary, cfg.charts)
@@ -128,73 +132,6 @@ func scale(ctx context.Context, cfg config, root, dir, binary string) error {
 	return errors.Join(write(cfg.out, page), failed)
 }
 
-// compare measures coordd beside the others.
-func compare(ctx context.Context, cfg config, root, dir, binary string) error {
-	if err := findPeers(); err != nil {
-		return err
-	}
-	have := programs{coordd: binary, redis8: cfg.redis8, etcdLoad: filepath.Join(dir, "etcd-load"), kvdb: filepath.Join(dir, "kvdb")}
-	if err := build(ctx, filepath.Join(root, "bench", "etcd"), ".", have.etcdLoad); err != nil {
-		return err
-	}
-	if err := build(ctx, filepath.Join(root, "bench", "uhaha"), kvdb, have.kvdb); err != nil {
-		return err
-	}
-	rep := report{date: time.Now(), config: cfg, machine: readMachine(ctx, root, dir)}
-	if cfg.redis8 != "" {
-		rep.machine.redis8 = parseRedisVersion(output(ctx, root, cfg.redis8, "--version"))
-	}
-	if err := rep.measureRounds(ctx, dir, have); err != nil {
-		return err
-	}
-	if !cfg.quick {
-		rep.measurePhases(ctx, dir, binary)
-	}
-	if cfg.charts != "" {
-		if err := rep.writeCharts(cfg.charts); err != nil {
-			return err
-		}
-	}
-	if err := write(cfg.out, rep.render()); err != nil {
-		return err
-	}
-	return rep.results.failed()
-}
-
-// measureRounds has all systems up at once.
-func (r *report) measureRounds(ctx context.Context, dir string, have programs) error {
-	systems, err := startAll(ctx, dir, have)
-	defer func() { stopAll(systems) }() // the next phase wants the machine alone
-	if err != nil {
-		return err
-	}
-	if r.results, err = run(ctx, r.config, dir, systems); err != nil {
-		return err
-	}
-	r.memory = peakMemory(systems)
-	return nil
-}
-
-// measurePhases does what has the machine for itself. A phase that fails is
-// recorded, and the next begins.
-func (r *report) measurePhases(ctx context.Context, dir, binary string) {
-	for _, phase := range []struct {
-		name string
-		run  func(dir string) error
-	}{
-		{"1,000,000 keys", func(dir string) (err error) { r.large, err = measureLarge(ctx, dir, binary); return err }},
-		{"snapshots and 50 clients", func(dir string) (err error) { r.crowd, err = measureCrowd(ctx, dir, binary); return err }},
-		{"snapshots and a single client", func(dir string) (err error) { r.pauses, err = measurePauses(ctx, dir, binary); return err }},
-	} {
-		began, phaseDir := time.Now(), filepath.Join(dir, "phase")
-		if err := phase.run(phaseDir); err != nil {
-			r.results.failures = append(r.results.failures, fmt.Sprintf("%s: %v", phase.name, err))
-		}
-		fmt.Fprintf(os.Stderr, "%s: %s\n", phase.name, time.Since(began).Round(time.Second))
-		_ = os.RemoveAll(phaseDir) // makes room on the disk; what is left goes with dir
-	}
-}
-
 func write(file string, page []byte) error {
 	if file == "-" {
 		_, err := os.Stdout.Write(page)
@@ -202,15 +139,6 @@ func write(file string, page []byte) error {
 	}
 	fmt.Fprintln(os.Stderr, "written:", file)
 	return os.WriteFile(file, page, 0o644)
-}
-
-func findPeers() error {
-	for _, name := range []string{"redis-server", "redis-benchmark", "etcd"} {
-		if _, err := exec.LookPath(name); err != nil {
-			return fmt.Errorf("%s is not installed (Debian, Ubuntu: apt-get install redis-server redis-tools etcd-server)", name)
-		}
-	}
-	return nil
 }
 
 // moduleRoot is the folder of go.mod, whatever folder bench is started from.

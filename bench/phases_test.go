@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -132,45 +130,6 @@ func TestPhasesAreShownWhenMeasured(t *testing.T) {
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)
-		}
-	}
-}
-
-func TestChartsShowTheFigures(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), chartsDir)
-	rep := testReport()
-	if err := rep.writeCharts(dir); err != nil {
-		t.Fatal(err)
-	}
-	rep.config.charts = dir
-	page := string(rep.render())
-	for _, p := range pictures {
-		text, err := os.ReadFile(filepath.Join(dir, p.file))
-		if err != nil || !strings.Contains(string(text), p.title) {
-			t.Errorf("%s: %v", p.file, err)
-		}
-		if !strings.Contains(page, "]("+chartsDir+"/"+p.file+")") {
-			t.Errorf("the page does not show %s", p.file)
-		}
-	}
-	text, err := os.ReadFile(filepath.Join(dir, pictures[0].file))
-	if err != nil || !strings.Contains(string(text), ">37.5k<") || !strings.Contains(string(text), ">150k<") {
-		t.Errorf("the rates of SET are not in the picture: %v\n%s", err, text)
-	}
-}
-
-func TestLatencyLineLeavesTheEndsOut(t *testing.T) {
-	byQuantile := make([]float64, len(quantiles))
-	for i := range byQuantile {
-		byQuantile[i] = float64(i)
-	}
-	s := latencyLine("x", byQuantile)
-	if len(s.X) != len(quantiles)-2 || s.Y[0] != 1 {
-		t.Errorf("%+v", s)
-	}
-	for i := 1; i < len(s.X); i++ {
-		if s.X[i] <= s.X[i-1] {
-			t.Errorf("rarities %v do not rise", s.X)
 		}
 	}
 }

@@ -16,7 +16,7 @@ func (r *slowRun) render() []byte {
 		"Clients connect to the leader without delay. All servers and the load share one machine, and one program generates\n"+
 		"the load for all systems. They take turns of %s, for %s. Figures are medians, ratios are taken within a\n"+
 		"round, and the spread between rounds is in parentheses.\n\n",
-		r.date.Format(time.DateOnly), cfg.fsync, cfg.rtt, cfg.turn, count(r.results.done, "round"))
+		r.date.Format(time.DateOnly), cfg.fsync, cfg.rtt, r.config.turn, count(r.results.done, "round"))
 	r.renderMachine(&b)
 	fmt.Fprintf(&b, "The delays, timed on the idle machine before each round: fdatasync %s ms, round trip %s ms (p50, p99).\n\n",
 		p50AndP99(r.results.syncs), p50AndP99(r.results.trips))

@@ -17,19 +17,16 @@ type cell struct {
 // results holds the samples of a run, by round. A round in which a cell could
 // not be measured has the zero sample there.
 type results struct {
-	rounds    int // that were asked for
-	done      int // that there was time for
-	samples   map[cell][]sample
-	costs     map[cell][]cost
-	failures  []string
-	syncs     []time.Duration // single fdatasync calls of all rounds
-	trips     []time.Duration // single round trips over loopback of all rounds
-	elections []float64       // of three nodes of coordd during the load, by round
-	loaded    time.Duration   // how long they were under load
+	rounds   int // that were asked for
+	done     int // that there was time for
+	samples  map[cell][]sample
+	failures []string
+	syncs    []time.Duration // single fdatasync calls of all rounds
+	trips    []time.Duration // single round trips over loopback of all rounds
 }
 
 func newResults(rounds int) *results {
-	return &results{rounds: rounds, samples: map[cell][]sample{}, costs: map[cell][]cost{}}
+	return &results{rounds: rounds, samples: map[cell][]sample{}}
 }
 
 func (r *results) add(id cell, round int, s sample) {
@@ -60,12 +57,6 @@ func (r *results) column(id cell, value func(sample) float64) []float64 {
 		}
 	}
 	return all
-}
-
-// ratio is the median over rounds of this cell's rate divided by the rate that
-// another target had in the same round. NaN when no round has both.
-func (r *results) ratio(id cell, to string) float64 {
-	return median(r.ratios(id, cell{id.workload, id.depth, to}))
 }
 
 // ratios are one cell's rates divided by another's of the same round, for the

@@ -57,19 +57,19 @@ func TestPercentile(t *testing.T) {
 // in one round must not show.
 func TestRatioIsTakenRoundByRound(t *testing.T) {
 	res := newResults(3)
-	own, other := cell{"SET", 1, coorddThree}, cell{"SET", 1, baseline}
+	own, other := cell{"SET", 1, coorddThree}, cell{"SET", 1, redisReplicas}
 	for round, pace := range []float64{100, 50, 1000} {
 		res.add(own, round, sample{perSecond: pace / 2})
 		res.add(other, round, sample{perSecond: pace})
 	}
-	if got := res.ratio(own, baseline); got != 0.5 {
+	if got := median(res.ratios(own, other)); got != 0.5 {
 		t.Errorf("ratio = %v, want 0.5", got)
 	}
 }
 
 func TestRoundsWithoutAFigureDoNotCount(t *testing.T) {
 	res := newResults(3)
-	own, other := cell{"SET", 1, coorddThree}, cell{"SET", 1, baseline}
+	own, other := cell{"SET", 1, coorddThree}, cell{"SET", 1, redisReplicas}
 	res.add(own, 0, sample{perSecond: 10})
 	res.fail(own, 1, errors.New("took too long"))
 	res.add(own, 2, sample{perSecond: 30})
@@ -78,10 +78,10 @@ func TestRoundsWithoutAFigureDoNotCount(t *testing.T) {
 	if len(rates) != 2 || median(rates) != 20 {
 		t.Errorf("rates %v, want 10 and 30", rates)
 	}
-	if got := res.ratio(own, baseline); got != 0.5 {
+	if got := median(res.ratios(own, other)); got != 0.5 {
 		t.Errorf("ratio = %v, want that of the third round", got)
 	}
-	if got := res.ratio(cell{"PICK", 1, coorddThree}, baseline); !math.IsNaN(got) {
+	if got := median(res.ratios(cell{"PICK", 1, coorddThree}, other)); !math.IsNaN(got) {
 		t.Errorf("ratio without figures = %v", got)
 	}
 	if len(res.failures) != 1 || res.failures[0] != "SET -P 1, coordd, 3 nodes, round 2: took too long" {

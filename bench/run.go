@@ -5,222 +5,134 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
+	"path/filepath"
+	"strconv"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"coordd/bench/internal/rounds"
 )
 
-// How many appends the disk, and how many round trips the loopback is measured
-// with before a round.
-const (
-	syncsPerRound = 300
-	tripsPerRound = 1000
-)
+// syncsPerProbe is the number of appends with which the disk is timed.
+const syncsPerProbe = 300
 
-// run measures everything, round by round, until the rounds are done or their
-// time is over. Measurements that fail are recorded and the run goes on; an error
-// means that a round could not be set up.
-func run(ctx context.Context, cfg config, dir string, systems []*system) (*results, error) {
-	res := newResults(cfg.rounds)
-	start, longest := time.Now(), time.Duration(0)
-	for round := range cfg.rounds {
-		if round > 0 && time.Since(start)+longest > cfg.budget {
-			fmt.Fprintf(os.Stderr, "no time is left for more than %s\n", count(round, "round"))
-			break
-		}
-		roundStart := time.Now()
-		syncs, err := measureDisk(dir, syncsPerRound)
-		if err != nil {
-			return nil, fmt.Errorf("measuring the disk: %w", err)
-		}
-		res.syncs = append(res.syncs, syncs...)
-		trips, err := measureRoundTrip(tripsPerRound, nil)
-		if err != nil {
-			return nil, fmt.Errorf("measuring the loopback: %w", err)
-		}
-		res.trips = append(res.trips, trips...)
-		for _, depth := range depths {
-			began := time.Now()
-			if err := runDepth(ctx, cfg, res, round, depth, systems); err != nil {
-				return nil, err
-			}
-			fmt.Fprintf(os.Stderr, "round %d of %d, -P %d: %s\n", round+1, cfg.rounds, depth, time.Since(began).Round(time.Second))
-		}
-		res.done = round + 1
-		longest = max(longest, time.Since(roundStart))
-	}
-	return res, nil
+// rowResult is what has been measured of a row.
+type rowResult struct {
+	row
+	samples   [][]sample // by contender and round; only complete rounds
+	peakBytes []int64    // by contender: the RSS of its largest process
+	elections int
 }
 
-// runDepth measures everything at one pipeline depth, system after system.
-func runDepth(ctx context.Context, cfg config, res *results, round, depth int, systems []*system) error {
-	order, err := targets(ctx, systems)
-	if err != nil {
-		return err
+func (r *rowResult) rounds() int { return len(r.samples[0]) }
+
+func (r *rowResult) series(contender int, value func(sample) float64) (all rounds.Series) {
+	for _, s := range r.samples[contender] {
+		all = append(all, value(s))
 	}
-	for _, sys := range systems {
-		if err := prepare(ctx, sys, order); err != nil {
-			return fmt.Errorf("%s: %w", sys.name, err)
+	return all
+}
+
+// ratio compares the first contender with another.
+func (r *rowResult) ratio(m metric, other int) rounds.Ratio {
+	if m.own && !r.contenders[other].isBefore() {
+		return rounds.Estimate(r.series(0, m.value))
+	}
+	return r.series(0, m.value).Over(r.series(other, m.value))
+}
+
+func (r *rowResult) decidingRatios() (all []rounds.Ratio) {
+	for _, m := range r.deciding {
+		for other := 1; other < len(r.contenders); other++ {
+			all = append(all, r.ratio(m, other))
 		}
 	}
-	// The first place moves on from round to round.
-	first := round % len(order)
-	t := turn{cfg, res, round, depth, slices.Concat(order[first:], order[:first])}
-	before, err := terms(ctx, systems)
+	return all
+}
+
+// repeat adds rounds until the rule is met. After the deadline it adds only the rule's minimum.
+func (r *rowResult) repeat(rule rounds.Rule, deadline time.Time, turn func(contender int) (sample, error)) error {
+	for n := 0; !rule.Done(n, r.decidingRatios()) && (n < rule.Min || time.Now().Before(deadline)); n++ {
+		round := make([]sample, len(r.contenders))
+		for _, i := range rounds.Order(n, len(round)) {
+			var err error
+			if round[i], err = turn(i); err != nil {
+				return fmt.Errorf("%s, round %d: %w", r.contenders[i].name, n+1, err)
+			}
+		}
+		for i, s := range round {
+			r.samples[i] = append(r.samples[i], s)
+		}
+	}
+	return nil
+}
+
+// measureRows gives each row its share of what is left of the budget. A row that fails is
+// recorded with the rounds that it has completed, and the next one begins.
+func (r *report) measureRows(ctx context.Context, chosen []row, dir string, have programs) {
+	end, weights := time.Now().Add(r.config.budget), 0
+	for _, next := range chosen {
+		weights += next.weight()
+	}
+	for _, next := range chosen {
+		if ctx.Err() != nil {
+			return
+		}
+		began := time.Now()
+		deadline := began.Add(end.Sub(began) / time.Duration(weights) * time.Duration(next.weight()))
+		weights -= next.weight()
+		res := &rowResult{row: next, samples: make([][]sample, len(next.contenders)), peakBytes: make([]int64, len(next.contenders))}
+		r.measurePart(next.name, dir, func(dir string) error { return res.measure(ctx, r.config, dir, have, deadline) })
+		if res.rounds() > 0 {
+			r.rows = append(r.rows, res)
+			fmt.Fprintln(os.Stderr, "   ", res.decidingRatios())
+		}
+	}
+}
+
+// measurePart times the disk, runs a row or a phase in a directory of its own, and records a failure.
+func (r *report) measurePart(name, dir string, measure func(dir string) error) {
+	began, partDir := time.Now(), filepath.Join(dir, "part")
+	syncs, err := measureDisk(dir, syncsPerProbe)
+	r.results.syncs = append(r.results.syncs, syncs...)
+	err = errors.Join(err, measure(partDir), os.RemoveAll(partDir))
+	fmt.Fprintf(os.Stderr, "%s: %s\n", name, time.Since(began).Round(time.Second))
+	if err != nil {
+		r.results.failures = append(r.results.failures, fmt.Sprintf("%s: %v", name, err))
+		fmt.Fprintln(os.Stderr, "    failed:", err)
+	}
+}
+
+// measure runs the row on new processes, so that no data, timer or background work of another
+// row is charged to it.
+func (r *rowResult) measure(ctx context.Context, cfg config, dir string, have programs, deadline time.Time) error {
+	ctx, cancel := context.WithCancel(ctx) // ends the load generators
+	defer cancel()
+	runners := make([]*runner, len(r.contenders))
+	var steady []*system // those that have no reason to hold an election
+	for i, c := range r.contenders {
+		runners[i] = &runner{contender: c, sys: &system{}, timeout: cfg.timeout}
+		defer runners[i].sys.kill()
+		if err := runners[i].start(ctx, filepath.Join(dir, strconv.Itoa(i)), have, cfg.turn); err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
+		}
+		if c.groups == 0 {
+			steady = append(steady, runners[i].sys)
+		}
+	}
+	before, err := terms(ctx, steady)
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	if err := t.runAll(ctx); err != nil {
+	err = r.repeat(cfg.rule(), deadline, func(i int) (sample, error) { return runners[i].turn(ctx, cfg.turn) })
+	for i, runner := range runners {
+		for _, node := range runner.sys.nodes {
+			r.peakBytes[i] = max(r.peakBytes[i], node.peakBytes())
+		}
+	}
+	if err != nil {
 		return err
 	}
-	res.loaded += time.Since(began)
-	after, err := terms(ctx, systems)
-	res.elections = append(res.elections, float64(after-before))
+	after, err := terms(ctx, steady)
+	r.elections = max(0, after-before)
 	return err
-}
-
-func (t turn) runAll(ctx context.Context) error {
-	if err := t.runWorkloads(ctx); err != nil {
-		return err
-	}
-	if err := t.runJobs(ctx); err != nil {
-		return err
-	}
-	if err := t.runDurable(ctx); err != nil {
-		return err
-	}
-	if t.depth > 1 {
-		return nil
-	}
-	return t.runHandover(ctx)
-}
-
-// turn is what is measured in one round at one depth.
-type turn struct {
-	config config
-	res    *results
-	round  int
-	depth  int
-	order  []target
-}
-
-func (t turn) runWorkloads(ctx context.Context) error {
-	requests := t.config.requests
-	if t.depth > 1 {
-		requests *= 10
-	}
-	for _, w := range workloads {
-		for _, to := range t.order {
-			if !w.measuredOn(to.sys) {
-				continue
-			}
-			if err := t.attempt(ctx, cell{w.name, t.depth, to.name}, to.sys, func(ctx context.Context) (sample, error) {
-				return t.measureCost(ctx, to, w, requests)
-			}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (t turn) runJobs(ctx context.Context) error {
-	for _, j := range jobs {
-		for _, to := range t.order {
-			if !slices.Contains(j.depths, t.depth) || !j.measuredOn(to.sys, t.depth) {
-				continue
-			}
-			if err := t.attempt(ctx, cell{j.name, t.depth, to.name}, to.sys, func(ctx context.Context) (sample, error) {
-				return j.measure(ctx, to, t.depth, j.requests(t.config, t.depth))
-			}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (t turn) runHandover(ctx context.Context) error {
-	requests := max(1, t.config.requests/handoverShare)
-	for _, to := range t.order {
-		for _, way := range lockWays {
-			if way.system != to.name || to.sys.lease {
-				continue
-			}
-			if err := t.attempt(ctx, cell{handover, t.depth, way.name}, to.sys, func(ctx context.Context) (sample, error) {
-				return way.measure(ctx, to.addr, requests)
-			}); err != nil {
-				return err
-			}
-		}
-		if to.sys.kind != etcdKind {
-			continue
-		}
-		if err := t.attempt(ctx, cell{handover, t.depth, etcdHandover}, to.sys, func(ctx context.Context) (sample, error) {
-			return to.sys.etcdJob(ctx, "handover", handoverWaiters, requests)
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// attempt measures one figure and records it, or why it failed. Afterwards the
-// system has nothing left to do; an error means that it does not come to rest.
-func (t turn) attempt(ctx context.Context, id cell, sys *system, figure func(context.Context) (sample, error)) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	bounded, cancel := context.WithTimeout(ctx, t.config.timeout)
-	s, err := figure(bounded)
-	cancel()
-	if err != nil {
-		t.res.fail(id, t.round, err)
-	} else {
-		t.res.add(id, t.round, s)
-	}
-	if err := sys.await(ctx); err != nil {
-		return fmt.Errorf("%s, after %s -P %d: %w", id.target, id.workload, id.depth, err)
-	}
-	return nil
-}
-
-// prepare gives every round the same start: the keys that are read, a pool, and
-// the scripts of the recipes, and nothing else. etcd, whose jobs build on nothing,
-// needs none of it, and kvdb knows keys alone.
-func prepare(ctx context.Context, sys *system, order []target) error {
-	switch sys.kind {
-	case etcdKind:
-		return nil
-	case uhahaKind:
-		return fill(ctx, sys.nodes[0].addr, keyspace, setKey)
-	}
-	for _, to := range order {
-		if to.sys != sys {
-			continue
-		}
-		db := redis.NewClient(&redis.Options{Addr: to.addr, ReadTimeout: startWait})
-		defer db.Close()
-		if err := db.FlushAll(ctx).Err(); err != nil {
-			return err
-		}
-		if err := fill(ctx, to.addr, keyspace, setKey); err != nil {
-			return err
-		}
-		for i := range poolSize {
-			member := fmt.Sprintf("10.0.0.%d:80", i)
-			if err := errors.Join(db.SAdd(ctx, poolKey, member).Err(), db.RPush(ctx, ringKey, member).Err()); err != nil {
-				return err
-			}
-		}
-		for _, s := range scripts {
-			if err := db.ScriptLoad(ctx, s.text).Err(); err != nil {
-				return err
-			}
-		}
-		return sys.await(ctx)
-	}
-	return errors.New("has no column")
 }

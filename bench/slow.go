@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,11 +9,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"time"
 
 	"coordd/bench/internal/delay"
+	"coordd/bench/internal/rounds"
 )
 
 // The slow profile runs coordd and etcd with the sync and network times of a typical
@@ -23,9 +24,8 @@ import (
 type slowConfig struct {
 	on         bool
 	fsync, rtt time.Duration
-	turn       time.Duration // of one load on one system
-	clients    []int         // of each closed loop
-	rate       int           // of the open loop, per second; 0: none
+	clients    []int // of each closed loop
+	rate       int   // of the open loop, per second; 0: none
 	etcd       bool
 }
 
@@ -158,13 +158,19 @@ func (r *slowRun) measureRound(ctx context.Context, round int) error {
 	if err := r.probe(probeCalls, &r.results.syncs, &r.results.trips); err != nil {
 		return err
 	}
-	t, first := turn{config: r.config, res: r.results, round: round}, round%len(r.systems)
 	for _, l := range r.config.slow.loads() {
-		for _, sys := range slices.Concat(r.systems[first:], r.systems[:first]) {
-			if err := t.attempt(ctx, l.cell(sys.name), sys, func(ctx context.Context) (sample, error) {
-				return r.measureTurn(ctx, l, sys)
-			}); err != nil {
-				return err
+		for _, i := range rounds.Order(round, len(r.systems)) {
+			sys := r.systems[i]
+			bounded, cancel := context.WithTimeout(ctx, r.config.timeout)
+			s, err := r.measureTurn(bounded, l, sys)
+			cancel()
+			if err != nil {
+				r.results.fail(l.cell(sys.name), round, err)
+			} else {
+				r.results.add(l.cell(sys.name), round, s)
+			}
+			if err := cmp.Or(ctx.Err(), sys.await(ctx)); err != nil {
+				return fmt.Errorf("%s, after %s: %w", sys.name, l, err)
 			}
 		}
 	}
@@ -201,7 +207,7 @@ func (r *slowRun) measureTurn(ctx context.Context, l slowLoad, sys *system) (sam
 		probed <- err
 	}()
 	s, err := sys.runLoad(ctx, "-job", "timed-set", "-endpoints", endpoints, "-clients", strconv.Itoa(l.clients),
-		"-rate", strconv.Itoa(l.rate), "-duration", r.config.slow.turn.String())
+		"-rate", strconv.Itoa(l.rate), "-duration", r.config.turn.String())
 	close(over)
 	return s, errors.Join(err, <-probed)
 }

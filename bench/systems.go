@@ -20,20 +20,14 @@ import (
 // startWait is how long a system has to be ready for use.
 const startWait = 30 * time.Second
 
-// The columns of the page.
+// Names of systems that several pages use.
 const (
-	redisAlone     = "Redis"
-	redisReplicas  = "Redis, 2 replicas"
-	redis8Replicas = "Redis 8, 2 replicas"
-	coorddOne      = "coordd, 1 node"
-	coorddThree    = "coordd, 3 nodes"
-	coorddFollower = "coordd, 3 nodes, through a follower"
-	etcdThree      = "etcd, 3 nodes"
-	uhahaThree     = "uhaha kvdb, 3 nodes"
-
-	// baseline is the system that ratios are given to: as many copies as
-	// coordd with three nodes has, though not the same promise.
-	baseline = redisReplicas
+	redisAlone    = "Redis"
+	redisReplicas = "Redis, 2 replicas"
+	coorddOne     = "coordd, 1 node"
+	coorddThree   = "coordd, 3 nodes"
+	etcdThree     = "etcd, 3 nodes"
+	uhahaThree    = "uhaha kvdb, 3 nodes"
 )
 
 // kind says what a system speaks and how it is asked.
@@ -48,11 +42,11 @@ const (
 
 // system is a set of processes that hold one data set.
 type system struct {
-	name  string
-	nodes []*process
-	kind  kind
-	lease bool   // of coordd: its reads are answered by the leader's lease
-	load  string // of etcd, and in the slow profile: the program that does its jobs
+	name   string
+	nodes  []*process
+	kind   kind
+	groups int    // of coordd, if it was started with --groups
+	load   string // of etcd, and in the slow profile: the program that does its jobs
 
 	link    *delay.Link // between its nodes; nil: plain loopback
 	proxies []net.Listener
@@ -74,51 +68,17 @@ func (s *system) advertise(peers []string) ([]string, error) {
 	return addrs, nil
 }
 
-// programs are what this run has built or found.
-type programs struct {
-	coordd   string
-	etcdLoad string
-	kvdb     string
-	redis8   string // "": not installed
-}
-
-// target is a column of the page: an address that the load is sent to.
+// target is the address that a load is sent to.
 type target struct {
-	name string
 	addr string
 	sys  *system
 }
 
-// startAll starts every system. What has been started is returned with an
-// error too, for stopAll.
-func startAll(ctx context.Context, dir string, have programs) ([]*system, error) {
-	boots := []func(sys *system, dir string) error{
-		func(sys *system, dir string) error { return startRedis(sys, dir, redisAlone, "redis-server", 0) },
-		func(sys *system, dir string) error { return startRedis(sys, dir, redisReplicas, "redis-server", 2) },
-		func(sys *system, dir string) error { return startCoordd(sys, dir, coorddOne, have.coordd, 1) },
-		func(sys *system, dir string) error { return startCoordd(sys, dir, coorddThree, have.coordd, 3) },
-		func(sys *system, dir string) error {
-			sys.lease = true
-			return startCoordd(sys, dir, coorddThree, have.coordd, 3, "--reads", "lease")
-		},
-		func(sys *system, dir string) error { return startEtcd(sys, dir, have.etcdLoad, 3) },
-		func(sys *system, dir string) error { return startUhaha(ctx, sys, dir, have.kvdb, 3) },
+// kill ends a system whose data is no longer needed.
+func (s *system) kill() {
+	for _, node := range s.nodes {
+		node.Kill()
 	}
-	if have.redis8 != "" {
-		boots = slices.Insert(boots, 2, func(sys *system, dir string) error { return startRedis(sys, dir, redis8Replicas, have.redis8, 2) })
-	}
-	var systems []*system
-	for _, boot := range boots {
-		sys := &system{}
-		systems = append(systems, sys)
-		if err := boot(sys, filepath.Join(dir, fmt.Sprintf("system-%d", len(systems)))); err != nil {
-			return systems, err
-		}
-		if err := sys.await(ctx); err != nil {
-			return systems, fmt.Errorf("%s: %w", sys.name, err)
-		}
-	}
-	return systems, nil
 }
 
 func stopAll(systems []*system) {
@@ -199,11 +159,33 @@ func startCoordd(sys *system, dir, name, binary string, n int, settings ...strin
 }
 
 // await returns when every node of the system serves and has all data.
-func (s *system) await(ctx context.Context) error {
+func (s *system) await(ctx context.Context) error { return s.poll(ctx, s.settle) }
+
+// awaitIdle is await, and also waits for the end of coordd's snapshots.
+func (s *system) awaitIdle(ctx context.Context) error {
+	if err := s.await(ctx); err != nil || s.kind != coorddKind {
+		return err
+	}
+	return s.poll(ctx, func(ctx context.Context) error {
+		for _, node := range s.nodes {
+			info, err := ask(ctx, node.addr, "INFO", "persistence")
+			if err != nil {
+				return err
+			}
+			if strings.Contains(info, "rdb_bgsave_in_progress:1") {
+				return fmt.Errorf("%s is still taking a snapshot", node.name)
+			}
+		}
+		return nil
+	})
+}
+
+// poll repeats check until it succeeds, a node ends or startWait is over.
+func (s *system) poll(ctx context.Context, check func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	for {
-		err := s.settle(bounded)
+		err := check(bounded)
 		if err == nil {
 			return nil
 		}
@@ -242,56 +224,39 @@ func (s *system) settleNode(ctx context.Context, node *process, first bool) erro
 	case s.kind == uhahaKind:
 		return nil // the leader knows all that is asked
 	}
-	db := redis.NewClient(&redis.Options{Addr: node.addr, MaxRetries: -1, ReadTimeout: startWait})
-	defer db.Close()
 	if s.kind == coorddKind {
 		// A read waits until the node it is sent to has applied everything
 		// that was acknowledged before.
-		_, err := db.Exists(ctx, "settle").Result()
+		_, err := ask(ctx, node.addr, "EXISTS", "settle")
 		return err
 	}
 	if first {
-		if err := db.Set(ctx, "settle", "1", 0).Err(); err != nil {
+		if err := awaitReplicas(ctx, node.addr, len(s.nodes)-1); err != nil {
 			return err
-		}
-		replicas := len(s.nodes) - 1
-		got, err := db.Wait(ctx, replicas, startWait/2).Result()
-		if err != nil {
-			return err
-		}
-		if int(got) < replicas {
-			return fmt.Errorf("%d of %d replicas have caught up", got, replicas)
 		}
 	}
-	info, err := db.Info(ctx, "persistence").Result()
+	info, err := ask(ctx, node.addr, "INFO", "persistence")
+	if err == nil && !strings.Contains(info, "aof_rewrite_in_progress:0") {
+		return errors.New("still rewriting its append-only file")
+	}
+	return err
+}
+
+// awaitReplicas returns when the replicas of a Redis have all of its writes.
+func awaitReplicas(ctx context.Context, addr string, replicas int) error {
+	conns, closeAll, err := dialAll(ctx, addr, 1)
+	defer closeAll()
 	if err != nil {
 		return err
 	}
-	if !strings.Contains(info, "aof_rewrite_in_progress:0") {
-		return errors.New("still rewriting its append-only file")
+	if err := done(conns[0], "SET", "settle", "1"); err != nil {
+		return err
 	}
-	return nil
-}
-
-// targets lists the columns. The leader of three nodes is looked up anew at
-// every call, since leadership may move.
-func targets(ctx context.Context, systems []*system) ([]target, error) {
-	var all []target
-	for _, sys := range systems {
-		if sys.kind != coorddKind || len(sys.nodes) == 1 {
-			all = append(all, target{sys.name, sys.nodes[0].addr, sys})
-			continue
-		}
-		leader, err := sys.leader(ctx)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", sys.name, err)
-		}
-		follower := sys.nodes[(leader+1)%len(sys.nodes)]
-		all = append(all,
-			target{sys.name, sys.nodes[leader].addr, sys},
-			target{coorddFollower, follower.addr, sys})
+	got, err := conns[0].Do("WAIT", strconv.Itoa(replicas), "1000")
+	if err == nil && int(got.Int) < replicas {
+		return fmt.Errorf("%d of %d replicas have caught up", got.Int, replicas)
 	}
-	return all, nil
+	return err
 }
 
 // leader finds the node whose ROLE says master. While one is being elected there
@@ -325,23 +290,4 @@ func (s *system) leaderNow(ctx context.Context) (int, error) {
 		}
 	}
 	return 0, errors.New("no node calls itself master")
-}
-
-// memoryRow is the peak memory of one process.
-type memoryRow struct {
-	name  string
-	bytes int64
-}
-
-func peakMemory(systems []*system) []memoryRow {
-	var rows []memoryRow
-	for _, sys := range systems {
-		if sys.lease {
-			continue // the same program with the same data
-		}
-		for _, node := range sys.nodes {
-			rows = append(rows, memoryRow{node.name, node.peakBytes()})
-		}
-	}
-	return rows
 }

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"net"
@@ -12,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // The load: redis-benchmark's own defaults where it has one.
@@ -23,50 +22,57 @@ const (
 // depths are the pipeline depths that are measured.
 var depths = []int{1, 16}
 
-// workload is a row of the page.
+// workload is a load of redis-benchmark.
 type workload struct {
-	name   string
-	test   string   // a name of redis-benchmark's -t, or
-	args   []string // a command of its own
-	recipe []string // what does the same on Redis, which lacks the command
-	own    bool     // a word of coordd's without such a recipe: not measured on Redis
-	lease  bool     // of coordd only the nodes that read by lease are measured
+	name    string
+	args    []string   // its last arguments: a built-in test, or a command
+	prepare [][]string // commands that are sent once, beforehand
+	filled  bool       // all keys exist from the start
 }
-
-// pickRow is the row of PICK, and what Redis does in its place.
-const pickRow = "PICK (Redis: INCR and remainder, EVALSHA)"
-
-// leaseGet is the row of reads that the leader's lease answers.
-const leaseGet = "GET, --reads lease"
 
 var (
-	setWorkload = workload{name: "SET", test: "set"}
-	getWorkload = workload{name: "GET", test: "get"}
+	setWorkload  = workload{name: "SET", args: []string{"-t", "set"}, filled: true}
+	getWorkload  = workload{name: "GET", args: []string{"-t", "get"}, filled: true}
+	hsetWorkload = workload{name: "HSET", args: []string{"HSET", "hash:__rand_int__", "field", "value"}}
+
+	lockWorkload    = scripted("lock script", lockScript, "1", "lock:__rand_int__", "owner")
+	limiterWorkload = scripted("limiter script", limiterScript, "1", "limit:__rand_int__", "__rand_int__")
+	jobWorkload     = scripted("job script", jobScript, "3", "{q}:job:__rand_int__", "{q}:wait", "{q}:events",
+		`{"name":"mail","to":"a@example.com","attempts":3}`)
+
+	pickWorkload       = workload{args: []string{"PICK", "pool"}, prepare: [][]string{addPool("SADD")}}
+	roundRobinWorkload = workload{args: roundRobinScript.call("2", "pool", "turn"), prepare: [][]string{addPool("RPUSH"), roundRobinScript.load()}}
 )
 
-// workloads are in the order in which they are run: RPOP takes what LPUSH gave.
-var workloads = []workload{
-	setWorkload,
-	getWorkload,
-	{name: leaseGet, test: "get", lease: true},
-	{name: "INCR", test: "incr"},
-	{name: "LPUSH", test: "lpush"},
-	{name: "RPOP", test: "rpop"},
-	{name: "SADD", test: "sadd"},
-	{name: "LMOVE, rotating one list", args: []string{"LMOVE", ringKey, ringKey, "LEFT", "RIGHT"}},
-	{name: pickRow, args: []string{"PICK", poolKey}, recipe: []string{"EVALSHA", nextTurn.sha, "2", ringKey, turnKey}},
-	{name: "LOCK", args: []string{"LOCK", "lock:__rand_int__", "bench", "30000"}, own: true},
-	{name: "UNLOCK", args: []string{"UNLOCK", "lock:__rand_int__", "bench"}, own: true},
+func scripted(name string, s script, args ...string) workload {
+	return workload{name: name, args: s.call(args...), prepare: [][]string{s.load()}}
 }
 
-// poolKey is the set of poolSize members that PICK picks from; ringKey is a list
-// of the same, and turnKey a counter, for Redis's recipes.
-const (
-	poolKey  = "bench:pool"
-	poolSize = 10
-	ringKey  = "bench:ring"
-	turnKey  = "bench:turn"
-)
+// addPool returns the command that makes a pool of ten members.
+func addPool(command string) []string {
+	cmd := []string{command, "pool"}
+	for i := range 10 {
+		cmd = append(cmd, fmt.Sprintf("10.0.0.%d:80", i))
+	}
+	return cmd
+}
+
+// at returns the workload's driver for one pipeline depth.
+func (w workload) at(depth int) driver {
+	turn := func(ctx context.Context, to target, requests int, _ time.Duration) (sample, error) {
+		return measure(ctx, to, w, depth, requests)
+	}
+	return driver{first: 10 * clients * depth, open: func(ctx context.Context, to target, _ programs) (turnFunc, error) {
+		ctx, cancel := context.WithTimeout(ctx, startWait)
+		defer cancel()
+		if w.filled {
+			if err := fillKeyspace(ctx, to); err != nil {
+				return nil, err
+			}
+		}
+		return turn, errors.Join(sendAll(ctx, to.addr, w.prepare), to.sys.awaitIdle(ctx))
+	}}
+}
 
 // quantiles are the parts of all operations whose latency is drawn; the last is
 // the slowest operation of all.
@@ -77,24 +83,12 @@ type sample struct {
 	perSecond      float64
 	p50Millis      float64
 	p99Millis      float64
-	operations     int                     // that were done; redis-benchmark does as many as it is told to
+	operations     int
+	cost           cost                    // set by measureCost
 	quantileMillis [len(quantiles)]float64 // by quantiles; redis-benchmark does not tell them
 }
 
-// measuredOn tells whether a system takes part in a row.
-func (w workload) measuredOn(sys *system) bool {
-	switch sys.kind {
-	case etcdKind:
-		return false
-	case redisKind:
-		return !w.own
-	case uhahaKind:
-		return w.name == "SET" || w.name == "GET"
-	}
-	return w.lease == sys.lease
-}
-
-// measure runs redis-benchmark once. ctx bounds it.
+// measure runs redis-benchmark once, which fails at the first error reply.
 func measure(ctx context.Context, to target, w workload, depth, requests int) (sample, error) {
 	host, port, err := net.SplitHostPort(to.addr)
 	if err != nil {
@@ -102,16 +96,8 @@ func measure(ctx context.Context, to target, w workload, depth, requests int) (s
 	}
 	args := []string{"-h", host, "-p", port, "--csv", "-c", strconv.Itoa(clients), "-r", strconv.Itoa(keyspace),
 		"-P", strconv.Itoa(depth), "-n", strconv.Itoa(requests)}
-	switch {
-	case w.test != "":
-		args = append(args, "-t", w.test)
-	case to.sys.kind == redisKind && w.recipe != nil:
-		args = append(args, w.recipe...)
-	default:
-		args = append(args, w.args...)
-	}
 	var out, problems bytes.Buffer
-	cmd := exec.CommandContext(ctx, "redis-benchmark", args...)
+	cmd := exec.CommandContext(ctx, "redis-benchmark", append(args, w.args...)...)
 	cmd.Stdout, cmd.Stderr = &out, &problems
 	err = cmd.Run()
 	switch {
@@ -120,27 +106,25 @@ func measure(ctx context.Context, to target, w workload, depth, requests int) (s
 	case err != nil:
 		return sample{}, fmt.Errorf("redis-benchmark: %w: %s", err, lastLine(out.String()+problems.String()))
 	}
-	return parseCSV(out.String())
+	s, err := parseCSV(out.String())
+	s.operations = requests
+	return s, err
 }
 
-// parseCSV reads what redis-benchmark --csv prints for one test: a header and
-// one row. Other lines, such as its warnings, are passed over.
-func parseCSV(out string) (sample, error) {
-	var table bytes.Buffer
-	lines := bufio.NewScanner(strings.NewReader(out))
-	for lines.Scan() {
-		if strings.HasPrefix(lines.Text(), `"`) {
-			table.WriteString(lines.Text() + "\n")
+// parseCSV reads the header and the one row that redis-benchmark --csv prints, and skips its
+// warnings. The first field is the command, with unescaped quotes, so fields count from the right.
+func parseCSV(out string) (s sample, err error) {
+	var rows [][]string
+	for line := range strings.Lines(out) {
+		if strings.HasPrefix(line, `"`) {
+			fields := strings.Split(strings.Trim(line, "\"\r\n"), `","`)
+			slices.Reverse(fields)
+			rows = append(rows, fields)
 		}
 	}
-	rows, err := csv.NewReader(&table).ReadAll()
-	if err != nil {
-		return sample{}, fmt.Errorf("redis-benchmark --csv: %w", err)
-	}
-	if len(rows) != 2 {
+	if len(rows) != 2 || len(rows[1]) < len(rows[0]) {
 		return sample{}, fmt.Errorf("redis-benchmark --csv: a header and one row were expected, not %q", out)
 	}
-	var s sample
 	for column, field := range map[string]*float64{
 		"rps": &s.perSecond, "p50_latency_ms": &s.p50Millis, "p99_latency_ms": &s.p99Millis,
 	} {

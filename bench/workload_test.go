@@ -1,8 +1,12 @@
 package main
 
 import (
+	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
+
+	"coordd/resp"
 )
 
 const csvHeader = `"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"` + "\n"
@@ -13,7 +17,7 @@ func TestParseCSV(t *testing.T) {
 	for name, out := range map[string]string{
 		"plain":                    csvHeader + row,
 		"with a warning":           "WARNING: Could not fetch server CONFIG\n" + csvHeader + row,
-		"with a command of quotes": csvHeader + strings.Replace(row, `"SET"`, `"LOCK ""a, b"" c"`, 1),
+		"with a command of quotes": csvHeader + strings.Replace(row, `"SET"`, `"EVALSHA 1 {"name":"mail","to":"a"}"`, 1),
 	} {
 		got, err := parseCSV(out)
 		if err != nil || got != want {
@@ -38,13 +42,20 @@ func TestParseCSVRefuses(t *testing.T) {
 	}
 }
 
-func TestWorkloadsAreCommands(t *testing.T) {
-	for _, w := range workloads {
-		if (w.test == "") == (len(w.args) == 0) {
-			t.Errorf("%s: exactly one of test and args must be set", w.name)
-		}
-		if w.own && w.recipe != nil {
-			t.Errorf("%s: it cannot have a recipe and be without", w.name)
+// A server that answers with errors must not look fast.
+func TestErrorRepliesFailTheWorkload(t *testing.T) {
+	if _, err := exec.LookPath("redis-benchmark"); err != nil {
+		t.Skip(err)
+	}
+	for want, reply := range map[string]resp.Reply{"<nil>": resp.OK, "NOSCRIPT": resp.Error("NOSCRIPT No matching script")} {
+		addr := serve(t, func(cmd []string) resp.Reply {
+			if cmd[0] == "CONFIG" {
+				return resp.Error("ERR unknown command")
+			}
+			return reply
+		})
+		if _, err := measure(t.Context(), target{addr: addr}, jobWorkload, 1, 500); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("error %v, want %s", err, want)
 		}
 	}
 }

@@ -5,7 +5,7 @@
 //	etcd -endpoints http://127.0.0.1:2379,... -job set|lock|handover -clients 50 -requests 1000
 //
 // Every client has a connection of its own, to the leader. The jobs are those
-// of bench/jobs.go and bench/handover.go. The job timed-set is the load of the slow
+// of bench/steps.go and bench/handover.go. The job timed-set is the load of the slow
 // profile, and also drives coordd, so that both systems get the same load.
 package main
 

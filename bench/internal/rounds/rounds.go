@@ -1,4 +1,4 @@
-// Package rounds compares closed-loop workloads in alternating rounds.
+// Package rounds compares closed-loop workloads in alternating rounds, until their ratios are precise.
 package rounds
 
 import (
@@ -17,14 +17,16 @@ const Clients = 50
 // Bench is a run of a benchmark.
 type Bench struct {
 	cluster.T
-	Rounds int
-	Length time.Duration // of a round
+	Rounds    int // at least
+	MaxRounds int
+	Length    time.Duration // of a round
 }
 
 // New returns a Bench, and defines the flags that set its fields.
 func New(t cluster.T) *Bench {
 	b := &Bench{T: t}
-	flag.IntVar(&b.Rounds, "rounds", 5, "rounds of each figure; the median is shown")
+	flag.IntVar(&b.Rounds, "rounds", 5, "minimum rounds of each figure")
+	flag.IntVar(&b.MaxRounds, "max-rounds", 10, "maximum rounds; a ratio whose 95% interval is then not within 7% is marked "+WideMark)
 	flag.DurationVar(&b.Length, "round", 1500*time.Millisecond, "length of a round")
 	return b
 }
@@ -57,30 +59,20 @@ func (b *Bench) StartRedis() string {
 	return master
 }
 
-// Alternate takes each measure once per round, so that a change of the machine's speed affects all alike.
+// Alternate takes each measure once per round, so that a change of the machine's speed affects all
+// alike. It adds rounds until the ratio of each to the first is precise, or MaxRounds is reached.
 func (b *Bench) Alternate(measures ...func() float64) []Series {
-	all := make([]Series, len(measures))
-	for range b.Rounds {
-		for i, measure := range measures {
-			all[i] = append(all[i], measure())
+	all, ratios := make([]Series, len(measures)), make([]Ratio, len(measures))
+	rule := Rule{Min: b.Rounds, Max: b.MaxRounds, Within: Within}
+	for round := 0; !rule.Done(round, ratios); round++ {
+		for _, i := range Order(round, len(measures)) {
+			all[i] = append(all[i], measures[i]())
+		}
+		for i := range all {
+			ratios[i] = all[i].Over(all[0])
 		}
 	}
 	return all
-}
-
-// Series has one figure for each round.
-type Series []float64
-
-// Median returns the middle figure.
-func (s Series) Median() float64 { return slices.Sorted(slices.Values(s))[len(s)/2] }
-
-// Over formats the median and the range of the rounds' ratios.
-func (s Series) Over(base Series) string {
-	var ratios Series
-	for i := range s {
-		ratios = append(ratios, s[i]/base[i])
-	}
-	return fmt.Sprintf("%.2f (%.2f to %.2f)", ratios.Median(), slices.Min(ratios), slices.Max(ratios))
 }
 
 // Header begins a Markdown table.
