@@ -21,13 +21,25 @@ func (noSubscribers) Flush()               {}
 func (noSubscribers) Sync(context.Context) {}
 func (noSubscribers) EventsEnabled() bool  { return false }
 
+// queueingLog queues a proposal at once, and commits it when commit is closed.
+type queueingLog struct {
+	Log
+	commit chan struct{}
+}
+
+func (l queueingLog) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	queued()
+	<-l.commit
+	return l.Propose(ctx, cmds)
+}
+
 // newGateRig has "EVAL name [key]", which answers with the name.
 func newGateRig(t *testing.T) *rig {
 	r := newBatchRig(t, commands.Group{Name: "scripting", Specs: []commands.Spec{{
 		Name: "eval", Arity: -2, Flags: commands.Write, Traits: trait.Script | trait.MayPublish, Keys: commands.Keys{First: 2, Last: 2, Step: 1},
 		Since: "2.6.0", Summary: "Runs.", Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Simple(args[1]) },
 	}}})
-	r.handler.order.Subscriptions = noSubscribers{}
+	r.handler.order.Subscriptions, r.logs[0].proposed = noSubscribers{}, nil
 	return r
 }
 
@@ -47,10 +59,7 @@ func TestScriptsShareAProposal(t *testing.T) {
 func TestASubscriptionChangeSplitsABatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, commit := newGateRig(t), make(chan struct{})
-		r.setLog(0, hookedLog{r.logs[0], func(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-			<-commit
-			return r.logs[0].Propose(ctx, cmds)
-		}})
+		r.setLog(0, queueingLog{r.logs[0], commit})
 		b, first, second, subscriber := r.handler.NewBatch(), r.batchClient(), r.batchClient(), r.handler.order.Conn(nil)
 		defer b.Close()
 		b.Add(first.Session, commandsOf("EVAL first k"))

@@ -85,6 +85,8 @@ func (x *executor) confirm(g shard.Group, sh *share) (nowMillis int64, err error
 // memory, and sets sh.needs.
 func (x *executor) readLocal(e *commands.Engine, sh *share, calls []call) {
 	sh.v1 = e.FeatureVersion() == 1
+	views := e.Views(sh.now, x.state.DB)
+	defer views.Unlock()
 	for i, total := 0, 0; i < len(calls); i++ {
 		c, spec := &calls[i], calls[i].spec
 		sameCommand := i > 0 && c.number == calls[i-1].number
@@ -92,6 +94,7 @@ func (x *executor) readLocal(e *commands.Engine, sh *share, calls []call) {
 			break
 		}
 		if i%commands.WarmAtOnce == 0 && i+1 < len(calls) {
+			views.Unlock()
 			x.prefetch(e, calls[i:])
 		}
 		if x.state.NoTouch {
@@ -100,7 +103,7 @@ func (x *executor) readLocal(e *commands.Engine, sh *share, calls []call) {
 		if c.script > 0 && x.reads.Scripts() != nil {
 			spec = commands.WithScriptReads(spec, x.client.Author(c.number), x.reads.Scripts().ScriptRead)
 		}
-		reply := e.ViewInTurn(sh.now, rand.Uint64(), x.state.DB, spec, c.args)
+		reply := views.Run(rand.Uint64(), spec, c.args)
 		memory, _ := output.Measure(&reply)
 		if memory >= largeReply && !sameCommand {
 			if !x.replies.Try(memory) {
@@ -114,7 +117,7 @@ func (x *executor) readLocal(e *commands.Engine, sh *share, calls []call) {
 			break // the next one is held back
 		}
 	}
-	if x.state.Tracking.On {
+	if views.Unlock(); x.state.Tracking.On {
 		e.Settle() // what led to these values is invalidated before they are sent
 	}
 }
