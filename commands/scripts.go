@@ -87,6 +87,10 @@ func IsLimitError(reply resp.Reply) bool {
 	return reply.IsError() && (reply.Str == errs.ManyCombined.Str || reply.Str == errs.ManyReplies.Str || reply.Str == errs.OverBudget.Str || glob.IsExhausted(reply))
 }
 
+// KeepCommands promises that the caller of Apply never changes its commands afterwards, which saves a
+// copy of those near scripts. It must be called before the first entry.
+func (e *Engine) KeepCommands() { e.journal.Immutable = true }
+
 // applyJournaled applies an entry so that its scripts can be undone.
 func (e *Engine) applyJournaled(index uint64, now int64, cmds [][]byte) (replies [][]byte, done Effects) {
 	e.mu.Lock()

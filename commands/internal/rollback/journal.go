@@ -41,6 +41,8 @@ type window struct {
 type Journal struct {
 	// Origin identifies the process that proposed the running command, if it is known.
 	Origin string
+	// Immutable means that the commands of entries never change, so that a window need not copy them.
+	Immutable bool
 
 	store *store.Store
 	// The pointer is weak so that an idle store does not retain deleted data.
@@ -118,7 +120,7 @@ func (j *Journal) windowFor(e Entry, mayRunScript func() bool) *window {
 	return w
 }
 
-// record adds a copy of the entry to the window, or closes the window if it is full.
+// record adds the entry to the window, or closes the window if it is full.
 func (j *Journal) record(w *window, e Entry) {
 	const overhead = 32 // bytes of an entry or command
 	w.bytes += overhead
@@ -127,6 +129,10 @@ func (j *Journal) record(w *window, e Entry) {
 	}
 	if w.bytes > windowBytes {
 		j.Reset()
+		return
+	}
+	if j.Immutable {
+		w.entries = append(w.entries, e)
 		return
 	}
 	all, copies := bytes.Join(e.Commands, nil), make([][]byte, len(e.Commands))

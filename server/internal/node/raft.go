@@ -56,6 +56,7 @@ func (n *Node) newStore(group, groups int) *store.Store {
 
 func (n *Node) newEngine(s *store.Store) *commands.Engine {
 	e := commands.NewEngine(n.table, s)
+	e.KeepCommands()
 	e.Wake(n.blocker.Wake)
 	return e
 }
