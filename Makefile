@@ -31,6 +31,8 @@ export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/
 # The published benchmarks compare with Redis 7.2.
 bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(PATH)
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+# The server's profile (make pgo) would make these compile every package a second time.
+check platforms docs test test-all race vuln: export GOFLAGS += -pgo=off
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd integration/apidiff integration/clients/go
@@ -59,7 +61,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-dns bench-micro test-deps redis redis-conda etcd dist deploy-tools monitoring-tools dns-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-dns bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -92,9 +94,10 @@ check:
 	done; $$passed
 	@$(GO_TEST) -run '^Test(Imports|Tidy|Forbidden)' ./integration
 
-### lint-web    type-check and lint the dashboard; needs Node.js
+### lint-web    type-check and lint the JavaScript; needs Node.js
 lint-web: $(WEB)/node_modules/.package-lock.json
 	@cd $(WEB) && npm run --silent lint
+	@cd bench && ../$(WEB)/node_modules/.bin/eslint --config ../$(WEB)/eslint.config.js bullmq.mjs
 
 ### lint-python lint and type-check the Python package; needs micromamba
 lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
@@ -259,6 +262,10 @@ bench-throttle: redis build
 ### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
 bench-dns: dns-tools build
 	@go run ./bench/dns -coordd ./coordd $(DNS)
+
+### pgo         refresh cmd/coordd/default.pgo, the CPU profile by which Go optimizes the server (about 2 minutes)
+pgo: redis integration/clients/node/node_modules/.package-lock.json
+	@go run ./bench -profile cmd/coordd/default.pgo -dir /var/tmp $(BENCH)
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)

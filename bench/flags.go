@@ -37,6 +37,7 @@ func parseFlags(flags *flag.FlagSet, args []string) (config, error) {
 	flags.Func("coordd", "the coordd `binary` to measure (default: built from this tree)", binaryFlag(&cfg.coordd))
 	flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: it is left out)", binaryFlag(&cfg.redis8))
 	flags.BoolVar(&cfg.failover, "failover", false, "measure the loss of a leader instead; with -quick, three trials")
+	flags.StringVar(&cfg.profile, "profile", "", mainOnly+"write a CPU profile of the summary's loads to `file` instead")
 	flags.Func("before", "a second coordd `binary` to compare with", binaryFlag(&cfg.before))
 	cfg.slow.addFlags(flags)
 	if err := flags.Parse(args); err != nil {
@@ -69,6 +70,8 @@ func (cfg config) check() error {
 		return errors.New("-fsync, -rtt and -rate must not be negative")
 	case cfg.slow.on && cfg.scale != "", cfg.failover && (cfg.slow.on || cfg.scale != ""):
 		return errors.New("-slow, -scale and -failover cannot be combined")
+	case cfg.profile != "" && (cfg.before != "" || cfg.run != nil || cfg.quick):
+		return errors.New("-profile cannot be combined with -before, -run or -quick")
 	case cfg.before != "" && cfg.scale != "":
 		return errors.New("-before and -scale cannot be combined")
 	case cfg.run != nil && len(chosenRows(cfg))+len(chosenPhases(cfg)) == 0:

@@ -34,6 +34,7 @@ type config struct {
 	coordd    string        // the binary to measure; "": built from this tree
 	redis8    string        // the server of Redis 8; "": not measured
 	before    string        // a second coordd binary; "": none
+	profile   string        // the file for a CPU profile, which is taken in place of all else; "": none
 	failover  bool          // measured in place of all else
 	slow      slowConfig
 }
@@ -78,6 +79,9 @@ func bench(ctx context.Context, cfg config) error {
 		if err := build(ctx, root, "./cmd/coordd", binary); err != nil {
 			return err
 		}
+	}
+	if cfg.profile != "" {
+		return profile(ctx, cfg, root, dir, binary)
 	}
 	if cfg.slow.on {
 		return slow(ctx, cfg, root, dir, binary)

@@ -13,9 +13,9 @@ import (
 // may on most processors but not on every amd64. The product is not rounded then,
 // and nodes of different kinds come to different numbers. A conversion around the
 // product, float64(a*b), forbids it; math.FMA, which is the same everywhere, is none.
-func fusions(t *testing.T, dir string, packages ...string) (places []string) {
+func fusions(t *testing.T, dir string, args ...string) (places []string) {
 	t.Helper()
-	cmd := exec.Command("go", append([]string{"build", "-gcflags=-d=fmahash=vy"}, packages...)...)
+	cmd := exec.Command("go", append([]string{"build", "-gcflags=-d=fmahash=vy"}, args...)...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOARCH=arm64", "CGO_ENABLED=0")
 	out, err := cmd.CombinedOutput()
@@ -33,13 +33,13 @@ func fusions(t *testing.T, dir string, packages ...string) (places []string) {
 // What runs in apply rounds every product.
 func TestForbiddenFusion(t *testing.T) {
 	slow(t)
-	var packages []string
+	args := []string{"-pgo=cmd/coordd/default.pgo"} // further inlining can bring a product and a sum together
 	for _, f := range sourceTree(t) {
-		if dir := "./" + f.dir(); deterministic(f) && !slices.Contains(packages, dir) {
-			packages = append(packages, dir)
+		if dir := "./" + f.dir(); deterministic(f) && !slices.Contains(args, dir) {
+			args = append(args, dir)
 		}
 	}
-	for _, place := range fusions(t, moduleRoot(t), packages...) {
+	for _, place := range fusions(t, moduleRoot(t), args...) {
 		t.Errorf("a product is not rounded before it is added: %s", place)
 	}
 }
