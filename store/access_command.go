@@ -9,6 +9,7 @@ type commandAccess struct {
 	touch   bool // and updates the stamp
 	draws   uint64
 	assumed *AssumedUsage
+	written *entry // a hint for NoteWrite; the entry may have moved since
 }
 
 // DBKey names a key in a database.
@@ -108,9 +109,13 @@ func (tx *Tx) Changes() uint64 { return tx.s.head.changes }
 // NoteWrite updates the stamp of a key that a write command named. before is what Changes
 // returned when the command began.
 func (tx *Tx) NoteWrite(key string, before uint64) {
-	if pos, e := tx.peek(key); e != nil {
+	e := tx.turn.access.written
+	if tx.turn.access.written = nil; e == nil || e.version <= before || e.name() != key {
+		_, e = tx.peek(key)
+	}
+	if e != nil {
 		modified := e.version > before || e.obj != nil && e.obj.open && e.obj.dirty
-		tx.use(pos, e, modified)
+		tx.use(0, e, modified) // only a view reports the position
 		tx.assumeUsed(key, modified)
 	}
 }

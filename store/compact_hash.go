@@ -50,7 +50,7 @@ func (tx *Tx) setCompactFields(key string, pairs []string) (added int, ok bool) 
 		tx.turn.makes(tx.db, name)
 	} else {
 		e = tx.db.keys.ref(pos, key)
-		e.text, e.version = text, written.version
+		e.text, e.version, tx.turn.access.written = text, written.version, e
 	}
 	tx.turn.touch(tx.db, name, false)
 	return added, true

@@ -108,7 +108,7 @@ const keepTouched = 1 << 16
 // forgetEffects is for the next entry.
 func (t *turn) forgetEffects() {
 	clear(t.touched)
-	t.touched, t.emitted, t.cost = t.touched[:0], nil, Cost{}
+	t.touched, t.emitted, t.cost, t.access.written = t.touched[:0], nil, Cost{}, nil
 	clear(t.changes[:cap(t.changes)]) // they alias the last entry
 	t.changes, t.changeBytes = t.changes[:0], 0
 	if cap(t.touched) > keepTouched {

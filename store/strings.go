@@ -60,7 +60,7 @@ func (tx *Tx) setString(key, text string, keepDeadline bool) bool {
 	}
 	e.forsake()
 	tx.turn.cost.Grown += max(0, len(text)-e.textLen())
-	e.text, e.obj = text, nil
+	e.text, e.obj, tx.turn.access.written = text, nil, e
 	e.version = tx.nextVersion()
 	tx.turn.touch(tx.db, e.ownName(), false)
 	if e.deadline != 0 && !keepDeadline {
