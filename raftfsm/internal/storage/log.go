@@ -26,7 +26,7 @@ const (
 	tailEntries = 8192
 	// Entries older than tailAge have normally been replicated and applied. They stay
 	// cached only within oldTailBytes.
-	tailAge      = 400 * time.Millisecond
+	tailAge      = 100 * time.Millisecond
 	oldTailBytes = 64 << 10
 )
 

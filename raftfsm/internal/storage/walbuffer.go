@@ -2,6 +2,8 @@ package storage
 
 import (
 	"reflect"
+	"slices"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft-wal/types"
 )
@@ -10,7 +12,8 @@ import (
 const keepWriteBuffer = 2 << 20
 
 // trimmingFiler frees the write buffers of segments. raft-wal keeps each at the size of its
-// largest append, rounded up to a power of two, until the segment is deleted.
+// largest append, rounded up to a power of two, until the segment is deleted. It also keeps
+// 128 KB for the offsets of entries, however few the segment has.
 type trimmingFiler struct{ types.SegmentFiler }
 
 // Create implements types.SegmentFiler.
@@ -25,17 +28,19 @@ func (f trimmingFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter,
 
 type trimmingWriter struct {
 	types.SegmentWriter
-	buffer *[]byte // the library's, which is empty between appends
+	buffer  *[]byte       // the library's, which is empty between appends
+	offsets *atomic.Value // the library's []uint32
 }
 
-// newTrimmingWriter reaches for an unexported field, since the library has no way to release it.
+// newTrimmingWriter reaches for unexported fields, since the library has no way to release them.
 // TestSegmentsFreeTheirWriteBuffers checks this against the library.
 func newTrimmingWriter(w types.SegmentWriter, err error) (types.SegmentWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	field := reflect.ValueOf(w).Elem().FieldByName("writer").FieldByName("commitBuf")
-	return trimmingWriter{w, (*[]byte)(field.Addr().UnsafePointer())}, nil
+	fields := reflect.ValueOf(w).Elem()
+	buffer, offsets := fields.FieldByName("writer").FieldByName("commitBuf"), fields.FieldByName("offsets")
+	return trimmingWriter{w, (*[]byte)(buffer.Addr().UnsafePointer()), (*atomic.Value)(offsets.Addr().UnsafePointer())}, nil
 }
 
 // Append implements types.SegmentWriter. A large buffer gets its exact size.
@@ -49,8 +54,12 @@ func (w trimmingWriter) Append(entries []types.LogEntry) error {
 		*w.buffer = append(make([]byte, 0, size+indexBytes), *w.buffer...)
 	}
 	err := w.SegmentWriter.Append(entries)
-	if sealed, _, _ := w.Sealed(); len(*w.buffer) == 0 && (sealed || cap(*w.buffer) > keepWriteBuffer) {
+	sealed, _, _ := w.Sealed()
+	if len(*w.buffer) == 0 && (sealed || cap(*w.buffer) > keepWriteBuffer) {
 		*w.buffer = nil
+	}
+	if sealed {
+		w.offsets.Store(slices.Clone(w.offsets.Load().([]uint32)))
 	}
 	return err
 }

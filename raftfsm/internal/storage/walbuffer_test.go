@@ -30,4 +30,7 @@ func TestSegmentsFreeTheirWriteBuffers(t *testing.T) {
 			t.Fatalf("entry %d: %v", index, err)
 		}
 	}
+	if kept := cap(w.(trimmingWriter).offsets.Load().([]uint32)); kept > 16 {
+		t.Errorf("a sealed segment of 3 entries has room for %d offsets", kept)
+	}
 }
