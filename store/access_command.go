@@ -9,7 +9,7 @@ type commandAccess struct {
 	touch   bool // and updates the stamp
 	draws   uint64
 	assumed *AssumedUsage
-	written *entry // a hint for NoteWrite; the entry may have moved since
+	written *entry // for NoteWrite; a later change may have moved the entry
 }
 
 // DBKey names a key in a database.
@@ -110,7 +110,7 @@ func (tx *Tx) Changes() uint64 { return tx.s.head.changes }
 // returned when the command began.
 func (tx *Tx) NoteWrite(key string, before uint64) {
 	e := tx.turn.access.written
-	if tx.turn.access.written = nil; e == nil || e.version <= before || e.name() != key {
+	if tx.turn.access.written = nil; e == nil || e.version != tx.s.head.changes || e.version <= before || e.name() != key {
 		_, e = tx.peek(key)
 	}
 	if e != nil {

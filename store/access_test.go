@@ -2,7 +2,7 @@ package store
 
 import "testing"
 
-// The last overwritten entry is only a hint: an insertion may have put another key in its place.
+// The last overwritten entry is only a hint: an insertion may have moved it.
 func TestNoteWriteStampsTheKeyThatItIsGiven(t *testing.T) {
 	s, keys := New(testSlot), []string{"a", "b", "c", "d", "e", "f"}
 	for i := range keys {
