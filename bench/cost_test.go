@@ -18,14 +18,16 @@ func TestParseChildrenTime(t *testing.T) {
 	}
 }
 
-// The child works until its CPU limit of a second ends it. Its parent then only waits.
+// The child works until the kernel reports 30 hundredths of a second for it. Its parent then only
+// waits. A CPU limit would not do: it counts timer ticks, which overcharge on a busy machine.
 func TestCPUTimeIncludesEndedChildren(t *testing.T) {
+	const work = "while read -r _ _ _ _ _ _ _ _ _ _ _ _ _ user system _ </proc/self/stat && [ $((user + system)) -lt 30 ]; do :; done"
 	for name, c := range map[string]struct {
 		script string
 		want   time.Duration
 	}{
 		"own":   {"while :; do :; done", 20 * time.Millisecond},
-		"child": {"(ulimit -t 1; while :; do :; done); exec sleep 60", 900 * time.Millisecond},
+		"child": {"(" + work + "); exec sleep 60", 300 * time.Millisecond},
 	} {
 		p, err := start(name, "", t.TempDir(), "sh", "-c", c.script)
 		if err != nil {
