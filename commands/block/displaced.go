@@ -108,6 +108,7 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 	if g := b.groupOf(m, d.args); g != nil && !d.first {
 		return d.lookIn(g, last)
 	}
+	d.poll = commands.ClaimProbe(d.s.spec, d.s.args) != nil
 	parts := splitByKey(d.s.spec, d.args)
 	for _, part := range parts {
 		d.wantTouched(d.home(m, part))
@@ -115,7 +116,6 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 	if d.s.again != nil {
 		d.s.again()
 	}
-	d.poll = commands.ClaimProbe(d.s.spec, d.s.args) != nil
 	once := d.s.try != nil && commands.DecodeRequest(d.args).Once != "" // its record is in one group
 	first := d.first
 	if d.first = false; once && (first || last) || first && b.table().GroupOf(d.s.spec) == "stream" {
@@ -226,12 +226,17 @@ func (d *displacedClient) probe(g *group, args []string) (reply resp.Reply, ok b
 	return reply, true
 }
 
-// wantTouched makes a group report the keys that change from now on.
+// confirmTouchedWithin bounds the wait for a group in wantTouched, so that one that is down does not
+// delay a client by a further request timeout.
+const confirmTouchedWithin = time.Second
+
+// wantTouched makes a group report the keys that change from now on. Until it has confirmed that, the
+// client polls.
 func (d *displacedClient) wantTouched(g *group) {
 	if d.touched[g] != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(d.b.ctx, commands.StaleAfter)
+	ctx, cancel := context.WithTimeout(d.b.ctx, confirmTouchedWithin)
 	defer cancel()
 	release := g.WantTouched()
 	if _, err := g.ReadIndex(ctx); err != nil {

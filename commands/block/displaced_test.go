@@ -62,6 +62,18 @@ func TestDisplaced(t *testing.T) {
 		clients[6].expect("j 6")
 		clients[7].expect("j 7")
 	})
+	for _, delay := range []time.Duration{confirmTouchedWithin / 2, 2 * confirmTouchedWithin} {
+		inRig(t, fmt.Sprint("is woken by a group that answers in ", delay), func(r *rig) {
+			n := r.node("a")
+			r.move(1, "k")
+			r.DelayReads(1, delay)
+			c := n.blockAcross("BLPOP j k 0")
+			r.sleep(10 * delay)
+			r.do("RPUSH k x")
+			r.sleep(10 * delay)
+			c.expect("k x")
+		})
+	}
 	inRig(t, "ends like any wait", func(r *rig) {
 		n := r.node("a")
 		timed, unblocked, gone := n.block("BLPOP j k 10"), n.block("BLPOP j k 0"), n.block("BLPOP j k 0")

@@ -12,6 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -82,6 +83,9 @@ func (c *Cluster) Fail(group int, err error) {
 	l.err = err
 }
 
+// DelayReads makes each read of a group take d.
+func (c *Cluster) DelayReads(group int, d time.Duration) { c.logs[group].readDelay.Store(int64(d)) }
+
 // Do applies a command to database 0 of a group.
 func (c *Cluster) Do(group int, args ...string) resp.Reply {
 	replies, err := c.logs[group].propose([][]byte{commands.EncodeCommand(nil, 0, args)})
@@ -93,7 +97,8 @@ func (c *Cluster) Do(group int, args ...string) resp.Reply {
 }
 
 type log struct {
-	engine *commands.Engine
+	engine    *commands.Engine
+	readDelay atomic.Int64
 
 	mu    sync.Mutex // guards the fields below, and is held during Apply
 	index uint64
@@ -177,8 +182,11 @@ func (g *group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func())
 	return g.Propose(ctx, cmds)
 }
 
-func (g *group) ReadIndex(context.Context) (int64, error) {
+func (g *group) ReadIndex(ctx context.Context) (int64, error) {
 	l := g.cluster.logs[g.index]
+	if d := time.Duration(l.readDelay.Load()); d > 0 && !wait.Sleep(ctx, d) {
+		return 0, ctx.Err()
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return g.Now(), l.err
