@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -101,6 +102,10 @@ func TestFailedTruncationIsFatal(t *testing.T) {
 }
 
 func TestTheTailServesNewEntriesAndForgetsRemovedOnes(t *testing.T) {
+	synctest.Test(t, testTail) // cached entries age with the clock
+}
+
+func testTail(t *testing.T) {
 	store := newMemLog()
 	l := newLog(store, t.TempDir(), testMark(t), func(err error) { t.Error(err) })
 	for first := uint64(1); first <= 40; first += 10 {
