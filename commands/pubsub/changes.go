@@ -112,10 +112,15 @@ func (p *place) countedByLiveGroups(s *subscriber) (counted bool) {
 		c.part.mu.Lock()
 		settled, idle := c.settled, !c.part.active
 		c.part.mu.Unlock()
-		if !settled && !c.part.down.Load() && !(c.name.spansGroups() && (idle || p.leaderless(c))) {
+		switch {
+		case settled:
+			counted = true
+		case idle && c.name.spansGroups():
+		case c.part.queue.hasItemsBefore(c.began): // the client would get those messages
+			return false
+		case !c.part.down.Load() && !(c.name.spansGroups() && p.leaderless(c)):
 			return false
 		}
-		counted = counted || settled
 	}
 	return counted
 }

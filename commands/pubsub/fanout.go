@@ -110,6 +110,13 @@ func (q *queue) oldest() (index uint64, ok bool) {
 	return q.items[0].index, true
 }
 
+// hasItemsBefore reports whether an item that was added before t has not been handed out yet.
+func (q *queue) hasItemsBefore(t time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.items) > 0 && q.items[0].at.Before(t)
+}
+
 // from returns the items from a position in those taken, to the end of the queue. They are valid
 // until the next take.
 func (q *queue) from(position int) []item {

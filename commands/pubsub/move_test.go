@@ -199,6 +199,23 @@ func TestGroupWithoutQuorumStopsNoOther(t *testing.T) {
 	})
 }
 
+func TestPatternsWaitForAGroupThatHasRecovered(t *testing.T) {
+	withMoveRig(t, 2, func(r *moveRig) {
+		r.Fail(1, errors.New("no quorum"))
+		r.dial("PSUBSCRIBE *")
+		r.link.Hold(1)
+		r.Fail(1, nil)
+		time.Sleep(2 * retryAfter)
+		r.run(1, "PUBLISH "+r.channelIn(1)+" old", "1")
+		c := r.dial()
+		replied := r.send(c, "PSUBSCRIBE *")
+		time.Sleep(2 * idleWait)
+		r.link.Resume(1)
+		<-replied
+		r.expect(c, "psubscribe * 1")
+	})
+}
+
 func TestPatternsWaitBrieflyForAnElection(t *testing.T) {
 	withUnstartedRig(t, 2, func(r *moveRig) {
 		r.link.Hold(1)

@@ -118,9 +118,7 @@ func (p *part) submit(batch uint64, args []string, names []topicName) {
 	queued, done := make(chan struct{}), make(chan struct{})
 	p.inFlight[done] = struct{}{}
 	go func() { // ends after the request timeout, or with close
-		failed := !p.propose(args, sync.OnceFunc(func() { close(queued) }))
-		p.down.Store(failed)
-		if failed {
+		if !p.propose(args, sync.OnceFunc(func() { close(queued) })) {
 			select {
 			case <-time.After(retryAfter):
 				p.untold(batch, names)
@@ -228,6 +226,7 @@ func (p *part) propose(args []string, queued func()) bool {
 	} else {
 		_, err = log.Propose(ctx, cmds)
 	}
+	p.down.Store(err != nil) // before the read index, which takes long if this node lags
 	queued()
 	if err != nil {
 		return false

@@ -58,6 +58,21 @@ func (r *moveRig) expectPayloads(c *conn, want string) {
 	}
 }
 
+func TestPatternsGetNoEarlierMessagesThatWereHeldBack(t *testing.T) {
+	withUnstartedRig(t, 3, func(r *moveRig) {
+		r.hub.Start(Cluster{Origin: "node", Start: 1, Cluster: r.link, HasLeader: func(group int) bool { return group == 0 }})
+		first, p := r.dial("PSUBSCRIBE *"), &publisher{rig: r}
+		r.link.Hold(2)
+		p.publish(2, "missed")
+		p.publish(1, "held")
+		time.Sleep(time.Millisecond)
+		second := r.dial("PSUBSCRIBE *")
+		time.Sleep(moveTimeout)
+		r.expectPayloads(first, "held")
+		r.expectPayloads(second, "")
+	})
+}
+
 func TestConnectionOrderWhicheverGroupIsHeardFirst(t *testing.T) {
 	for _, heard := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
 		withMoveRig(t, 3, func(r *moveRig) {
