@@ -4,8 +4,8 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-# Time limit for the tests of one package.
-TEST_TIMEOUT ?= 20m
+# Time limit for the tests of one package. On two slow, busy cores ./integration takes 20 minutes.
+TEST_TIMEOUT ?= 40m
 # The scanners and their database are pinned so that a commit's result does not change
 # over time. Use VULNDB=latest to see new advisories.
 GOVULNCHECK ?= v1.11.0

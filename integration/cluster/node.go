@@ -76,6 +76,12 @@ func (n *Node) Running() bool { return n.proc != nil && n.proc.Running() }
 // only when a leader is known and its own state has caught up.
 func (n *Node) WaitReady(t T) {
 	t.Helper()
+	ready := false
+	defer func() {
+		if !ready && n.Running() {
+			n.EndWithGoroutines(StopWithin)
+		}
+	}()
 	Poll(t, ReadyWithin, n.Name+" to answer", func() error {
 		if !n.Running() {
 			t.Fatalf("%s ended while it was waited for:\n%s", n.Name, n.Log())
@@ -86,6 +92,7 @@ func (n *Node) WaitReady(t T) {
 		}
 		return err
 	})
+	ready = true
 }
 
 // Kill ends the process with SIGKILL and waits until it is gone.
