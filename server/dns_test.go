@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"coordd/ring"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -106,6 +107,32 @@ func TestDNSIsFreshOnEveryNodeDuringAReshard(t *testing.T) {
 	}
 }
 
+func TestDNSFindsPoolsWithCapitalsInAnyGroup(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 3, [][]int{{0}, {1}}, servertest.WithSetting("dns-addr", anyPort))
+	db, srv := c.client(0), c.Nodes[0].Server()
+	for i := range 10 { // more keys than one read scans
+		must(t, db.Eval(t.Context(), "for i = 1, 8000 do redis.call('SET', ARGV[1] .. i, '') end return 0", []string{"{a}"}, fmt.Sprint("{a}", i, ":")).Err())
+	}
+	var inFirstGroup []string
+	for i := range 16 {
+		key, name := fmt.Sprint("svc:Api", i), fmt.Sprint("api", i, ".coordd.")
+		expectAddresses(t, srv, name, "NXDOMAIN")
+		must(t, db.SAdd(t.Context(), key, "10.0.0.1").Err())
+		expectAddresses(t, srv, name, "NOERROR 10.0.0.1")
+		if r := ring.New(2); r.Owner(ring.SlotOf(key)) == 1 && r.Owner(ring.SlotOf(strings.ToLower(key))) == 1 {
+			inFirstGroup = append(inFirstGroup, key)
+		}
+	}
+
+	c.Nodes[1].Kill() // and with it the second group
+	key := inFirstGroup[0]
+	name := strings.TrimPrefix(key, "svc:") + ".coordd."
+	expectAddresses(t, srv, name, "NOERROR 10.0.0.1")
+	must(t, db.Del(t.Context(), key).Err())
+	expectAddresses(t, srv, name, "SERVFAIL")
+}
+
 func TestDiscoveryWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	set := servertest.WithSetting
@@ -116,7 +143,7 @@ func TestDiscoveryWithoutQuorum(t *testing.T) {
 	c.Nodes[1].Kill()
 	expectAddresses(t, srv, "web.coordd.", "NOERROR 10.0.0.1")
 	expectAddresses(t, srv, "none.coordd.", "NXDOMAIN")
-	awaitPage(t, srv, "/metrics", "coordd_dns_stale_reads_total 3") // one is the scan for other spellings
+	awaitPage(t, srv, "/metrics", "coordd_dns_stale_reads_total 3") // one looks for other spellings
 	httpCall{url: "http://" + srv.HTTPAddr() + "/api/targets"}.expect(t, "503")
 
 	c.Nodes[0].Kill()

@@ -35,8 +35,8 @@
 // Its copy shares its nodes in turn, so the first change of a key with a million
 // members costs a table of parts at most.
 //
-// Large strings that are edited in parts (paged.go) and the indexes of PICK and QUEUEINFO (derived.go)
-// also differ between replicas. No such representation may affect a reply, a snapshot or the hash.
+// Large strings that are edited in parts (paged.go) and the indexes of PICK, QUEUEINFO (derived.go) and
+// DNS (case_index.go) also differ between replicas. No such representation may affect a reply, a snapshot or the hash.
 //
 // # Hidden state
 //

@@ -239,6 +239,7 @@ func (tx *Tx) replace(key string, e entry) {
 		tx.recordValue(&e)
 	}
 	tx.db.insert(pos, e)
+	tx.s.cases.created(tx.db, key, e.obj)
 	tx.s.remade(tx.db, pos, e.version)
 	tx.turn.makes(tx.db, e.ownName())
 }
@@ -296,6 +297,7 @@ func (tx *Tx) swap(other *Tx) {
 		}
 	}
 	tx.db.swap(other.db)
+	tx.s.cases.drop()
 	tx.s.remadeAll(tx.nextVersion()) // by a second swap, perhaps
 	if tx.db.number < Databases {
 		tx.Reserved().Swap(other.Reserved())

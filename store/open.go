@@ -83,6 +83,7 @@ func open[C collection](tx *Tx, key string, fresh func() *object) (c C, err erro
 		o.epoch = tx.s.epoch
 		tx.db.keys.put(pos, key, entry{text: key, keyLen: uint32(len(key)), obj: o})
 		tx.turn.makes(tx.db, key)
+		tx.s.cases.created(tx.db, key, o)
 	} else {
 		if c, err = as[C](e.obj); err != nil {
 			return c, err

@@ -24,6 +24,7 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 	s.slots, s.mineBySlot = loaded.slots, loaded.mineBySlot
 	s.nextOffsets = s.head.offsets
 	s.access.loaded = s.head
+	s.cases.drop()
 	for i := range s.dbs {
 		s.dbs[i] = loaded.dbs[i]
 	}

@@ -38,6 +38,7 @@ func (s *Store) Savepoint() *Savepoint {
 func (s *Store) Rollback(p *Savepoint) {
 	s.head, s.nextOffsets, s.made, s.dbs = p.head, p.nextOffsets, p.made, p.dbs
 	s.slots, s.adopting = p.slots, p.adopting
+	s.cases.drop()
 	s.mine, s.mineBySlot = 0, 0
 	touched, emitted, changes := s.turn.touched, s.turn.emitted, s.turn.changes
 	s.turn = p.turn

@@ -229,6 +229,7 @@ func (p keyPart) install(loaded *entry, isPatch bool) {
 		if e.setStamp(stamp); written {
 			e.version = version
 		}
+		p.s.cases.created(p.db, p.key, e.obj)
 		if p.db.insert(pos, e); p.isRecord {
 			eachInRecord(p.db.number-reserved, &e, p.Attachments().index)
 		}

@@ -77,6 +77,7 @@ type Store struct {
 	txs  [allDatabases]Tx
 
 	access accessState
+	cases  caseIndexes
 
 	views sync.Pool // of *view, that Release has taken back
 }

@@ -28,7 +28,7 @@ func Commands() commands.Group {
 		Summary: "Returns the members of a pool that are neither marked nor drained, heaviest first.",
 	}, {
 		Name: capitalizedName, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd", Data: capitalized,
-		Summary: "Iterates over the pools whose keys have capitals after a prefix.",
+		Summary: "Returns the pools whose keys spell a name with capitals.",
 	}}}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,38 +29,28 @@ type Replicas struct {
 	Stale atomic.Uint64 // reads without a leader
 
 	raft        *shards.Raft
-	spellings   *spellings
+	prefix      string
 	unconfirmed [ring.MaxGroups + 1]atomic.Bool // by group: the last linearizable read failed
 }
 
 // NewReplicas returns a Replicas for the keys with a prefix.
 func NewReplicas(raft *shards.Raft, prefix string) *Replicas {
-	r := &Replicas{raft: raft}
-	page := func(ctx context.Context, group int, cursor string) (keys []string, next string, err error) {
-		ctx, cancel := context.WithTimeout(ctx, 2*electionWait)
-		defer cancel()
-		replies, err := r.view(ctx, group, [][]byte{commands.EncodeCommand(nil, 0, []string{capitalizedName, prefix, cursor})})
-		if err != nil || replies[0].IsError() {
-			return nil, "", cmp.Or(err, errors.ErrUnsupported) // by an older release
-		}
-		for _, key := range replies[0].Elems[1:] {
-			keys = append(keys, strings.Clone(key.Str))
-		}
-		return keys, replies[0].Elems[0].Str, nil
-	}
-	r.spellings = newSpellings(prefix, func() int { return raft.Map().Ring.Groups() }, page)
-	return r
+	return &Replicas{raft: raft, prefix: prefix}
 }
 
 // Read implements Config.Read. A key with capitals stands in for a pool without eligible members.
 func (r *Replicas) Read(ctx context.Context, key string) (resp.Reply, error) {
 	members, err := r.readPool(ctx, key)
-	if err == nil && len(members.Elems) == 0 {
-		if other := r.spellings.find(ctx, key); other != "" {
-			return r.readPool(ctx, other)
+	if err != nil || len(members.Elems) > 0 {
+		return members, err
+	}
+	others, unsure := r.spellings(ctx, key[len(r.prefix):])
+	for _, other := range others {
+		if members, err = r.readPool(ctx, other); err != nil || len(members.Elems) > 0 {
+			return members, err
 		}
 	}
-	return members, err
+	return members, unsure
 }
 
 // readPool follows the key's slot if that moves.

@@ -2,105 +2,75 @@ package dns
 
 import (
 	"context"
-	"maps"
-	"strconv"
+	"errors"
+	"slices"
 	"strings"
-	"sync"
-	"time"
 
+	"coordd/commands"
+	"coordd/internal/slots"
 	"coordd/resp"
-	"coordd/server/internal/hostport"
 	"coordd/store"
 )
 
-const (
-	scanPageKeys = 5000
-	scanStep     = 100 * time.Millisecond // after which a query stops scanning
-	scanRest     = 9                      // times as long as a step took, before the next one
-)
-
-// capitalizedName is the internal read "coordd.capitalized prefix cursor". It replies with the next
-// cursor, followed by keys.
+// capitalizedName is the internal read "coordd.capitalized prefix name". It replies with keys, or
+// with null if it must be repeated.
 const capitalizedName = "coordd.capitalized"
 
 func capitalized(tx *store.Tx, args []string) resp.Reply {
-	cursor, _ := strconv.ParseUint(args[2], 10, 64) // from an earlier reply
-	reply := make([]resp.Reply, 1)
-	cursor = tx.Scan(cursor, scanPageKeys, func(key string, t store.Type) {
-		name, ok := strings.CutPrefix(key, args[1])
-		if ok && (t == store.SetType || t == store.ZSetType) && len(name) <= hostport.MaxLen && name != strings.ToLower(name) {
-			reply = append(reply, resp.Bulk(key))
-		}
-	})
-	reply[0] = resp.Bulk(strconv.FormatUint(cursor, 10))
-	return resp.Array(reply...)
+	keys, ok := tx.KeysWithCapitals(args[1], args[2])
+	if !ok {
+		return resp.Null
+	}
+	replies := make([]resp.Reply, len(keys))
+	for i, key := range keys {
+		replies[i] = resp.Bulk(key)
+	}
+	return resp.Array(replies...)
 }
 
-// spellings finds the keys that have capitals after the prefix. The store has no index for that, so
-// queries that find no pool take turns to scan for them, for a tenth of the time at most.
-type spellings struct {
-	prefix string
-	groups func() int
-	// page returns such keys of a group from a cursor on. Groups are numbered from 1.
-	page func(ctx context.Context, group int, cursor string) (keys []string, next string, err error)
-
-	scanning sync.Mutex // guards the position and resumeAt, and is held for a step
-	scanned  int        // groups
-	cursor   string
-	resumeAt time.Time
-
-	mu sync.Mutex // guards found
-	// found has the keys by their lower-case form, for the scan in progress and the two before it. One
-	// scan can miss a key whose slot moves.
-	found [3]map[string]string
-}
-
-func newSpellings(prefix string, groups func() int, page func(context.Context, int, string) ([]string, string, error)) *spellings {
-	return &spellings{prefix: prefix, groups: groups, page: page, cursor: "0", found: [3]map[string]string{{}}}
-}
-
-// find returns a key that differs from a lower-case one only in case, or "".
-func (s *spellings) find(ctx context.Context, lower string) string {
-	if s.scanning.TryLock() {
-		if began := time.Now(); !began.Before(s.resumeAt) {
-			for s.scanPage(ctx) && time.Since(began) < scanStep {
+// spellings returns the sorted keys of the pools that spell a name with capitals. They may be in any
+// slot, so it asks groups until their replies cover all slots. With an error, keys may be missing.
+func (r *Replicas) spellings(ctx context.Context, name string) (keys []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	var done slots.Set
+	for slot := range uint16(slots.Count) {
+		for !done.Has(slot) {
+			m := r.raft.Map()
+			group := m.Ring.Owner(slot)
+			owned := m.Ring.SlotsOf(group)
+			covered, found, failed := r.spellingsIn(ctx, group, owned, name)
+			if failed == nil && !covered.Has(slot) {
+				failed = r.raft.AwaitMap(ctx, m)
 			}
-			s.resumeAt = time.Now().Add(scanRest * time.Since(began))
-		}
-		s.scanning.Unlock()
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, keys := range s.found {
-		if key, ok := keys[lower]; ok {
-			return key
+			if failed != nil { // another group may still have the pool
+				covered, err = owned, failed
+			}
+			done, keys = done.Union(covered), append(keys, found...)
 		}
 	}
-	return ""
+	slices.Sort(keys)
+	return keys, err
 }
 
-// scanPage reports whether the scan has further pages.
-func (s *spellings) scanPage(ctx context.Context) (more bool) {
-	keys, next, err := s.page(ctx, s.scanned+1, s.cursor)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, key := range keys {
-		lower := s.prefix + strings.ToLower(key[len(s.prefix):])
-		s.found[0][lower] = max(s.found[0][lower], key)
+// spellingsIn asks one group, and returns those of its slots that it served.
+func (r *Replicas) spellingsIn(ctx context.Context, group int, owned slots.Set, name string) (served slots.Set, keys []string, err error) {
+	cmds := [][]byte{commands.EncodeCommand(nil, 0, commands.InSlots(owned, true, []string{capitalizedName, r.prefix, name}))}
+	for ctx.Err() == nil {
+		replies, err := r.view(ctx, group, cmds)
+		if err != nil {
+			return served, nil, err
+		}
+		served, reply, _ := commands.Covered(replies[0])
+		if reply.IsError() { // from an older release
+			return served, nil, errors.New(reply.Str)
+		}
+		if reply.Kind == resp.ArrayKind || served == (slots.Set{}) {
+			for _, key := range reply.Elems {
+				keys = append(keys, strings.Clone(key.Str))
+			}
+			return served, keys, nil
+		}
 	}
-	if s.cursor = next; err != nil { // the group is skipped, and no key is forgotten
-		s.cursor = "0"
-		current := s.found[0]
-		s.found[0] = map[string]string{}
-		maps.Copy(s.found[0], s.found[1])
-		maps.Copy(s.found[0], current)
-	}
-	if s.cursor == "0" {
-		s.scanned++
-	}
-	if s.scanned < s.groups() {
-		return true
-	}
-	s.scanned, s.cursor, s.found = 0, "0", [3]map[string]string{{}, s.found[0], s.found[1]}
-	return false
+	return served, nil, ctx.Err()
 }
