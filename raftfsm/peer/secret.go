@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/pbkdf2"
 	"crypto/rand"
@@ -14,6 +15,7 @@ import (
 	"math/big"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -25,7 +27,7 @@ const (
 
 // Every node makes the same key of the same secret. The two are part of that
 // and never change. There is nothing to salt with that a newcomer would know,
-// so the work must be: about 0.2 s of a core.
+// so the work must be: about 0.2 s of a core, and several times that without SHA instructions.
 const (
 	secretSalt   = "coordd cluster secret 1"
 	secretRounds = 600_000 // OWASP's advice for PBKDF2 with HMAC-SHA256
@@ -48,32 +50,31 @@ func SecretProof(secrets []string) (*Proof, error) {
 	if len(secrets) == 0 || len(secrets) > maxSecrets {
 		return nil, fmt.Errorf("%d secrets: expected 1 to %d", len(secrets), maxSecrets)
 	}
-	var believed []ed25519.PublicKey
-	var signers []ed25519.PrivateKey
-	for i, secret := range secrets {
+	var forms []string
+	for _, secret := range secrets {
 		if len(secret) < minSecret {
 			return nil, fmt.Errorf("a secret of %d characters is too easy to guess: use at least %d random characters", len(secret), minSecret)
 		}
-		for _, form := range secretForms(secret) {
-			key, err := deriveKey(form)
-			if err != nil {
-				return nil, err
-			}
-			believed = append(believed, key.Public().(ed25519.PublicKey))
-			if i == 0 {
-				signers = append(signers, key)
-			}
-		}
+		forms = append(forms, secretForms(secret)...)
 	}
-	own, err := signedLeaf(signers...)
+	keys, errs := make([]ed25519.PrivateKey, len(forms)), make([]error, len(forms))
+	var deriving sync.WaitGroup
+	for i, form := range forms { // in parallel, since the node is down meanwhile
+		deriving.Go(func() { keys[i], errs[i] = deriveKey(form) })
+	}
+	deriving.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
+	own, err := signedLeaf(keys[:len(secretForms(secrets[0]))]...)
 	if err != nil {
 		return nil, err
 	}
 	return &Proof{
 		Certificate: func() (*tls.Certificate, error) { return own, nil },
 		Verify: func(shown []*x509.Certificate) error {
-			signed := func(key ed25519.PublicKey) bool { return certifiedBy(shown, key) }
-			if !slices.ContainsFunc(believed, signed) {
+			signed := func(key ed25519.PrivateKey) bool { return certifiedBy(shown, key.Public().(ed25519.PublicKey)) }
+			if !slices.ContainsFunc(keys, signed) {
 				return errNotProven
 			}
 			return nil
