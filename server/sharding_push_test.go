@@ -2,7 +2,10 @@ package server_test
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/resp"
+	"coordd/server"
 	"coordd/server/servertest"
 )
 
@@ -159,6 +163,26 @@ func TestSubscribersFollowSlotsAndReplicas(t *testing.T) {
 	for _, s := range subscribers {
 		s.expectRounds(int(rounds.Load()))
 	}
+}
+
+// The start is held at a warning that follows the opening of Raft.
+func TestStartingLeaderRecordsKeyspaceEvents(t *testing.T) {
+	t.Parallel()
+	var db *redis.Client
+	hook := logHook(func(r slog.Record) {
+		if strings.Contains(r.Message, "Redis RDB file") {
+			must(t, db.Set(t.Context(), "during", 1, 0).Err())
+		}
+	})
+	c := startPlaced(t, 3, [][]int{{0}}, servertest.WithSetting("notify-keyspace-events", "E$"), func(cfg *server.Config) { cfg.Logger = slog.New(hook) })
+	db = c.client(1)
+	events := c.pushConn(1, "PSUBSCRIBE __keyevent*")
+	must(t, os.WriteFile(filepath.Join(c.Nodes[0].Dir(), "dump.rdb"), nil, 0o600))
+	c.Nodes[0].Kill()
+	c.Nodes[0].Restart()
+	must(t, db.Set(t.Context(), "after", 1, 0).Err())
+	events.expect("set during")
+	events.expect("set after")
 }
 
 // expectInvalidation also accepts a flush, which a stalled group may cause.

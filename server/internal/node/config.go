@@ -29,6 +29,11 @@ func (n *Node) watchSettings() {
 	n.live.Watch("max-feature-version", func(string) { n.raft.SetMaxFeatureVersion(int(n.live.Int("max-feature-version"))) })
 	n.live.Watch("pipeline-order", func(value string) { n.pipelineOrder.Store(value == "yes") })
 	n.live.Watch("loglevel", func(name string) { n.level.Set(n.slogLevel(name)) })
+}
+
+// watchEvents must run before Raft opens. A replica may lead while its node is still starting,
+// and nodes without one get their keyspace events from it.
+func (n *Node) watchEvents() {
 	n.live.Watch("notify-keyspace-events", func(value string) {
 		classes, _ := config.Events(value) // already validated
 		if classes&(commands.EventsByKey|commands.EventsByName|commands.SubkeyChannels) == 0 {

@@ -133,6 +133,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	}
 	n.buildEviction()
 	n.buildEffects()
+	n.watchEvents()
 	return n, n.shared.Load()
 }
 
