@@ -153,9 +153,10 @@ func (p *part) awaitRelease(from *part, release uint64) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 	defer cancel()
 	skipped := make(chan struct{})
-	go func() { // ends with ctx
-		if from.catchUp(ctx) && from.received.Load() < release {
-			close(skipped) // it was before this node started, or in a gap
+	go func() { // ends with ctx, or when the source's queue moves on
+		if from.catchUp(ctx) && from.received.Load() < release { // it was before this node started, or in a gap
+			from.queue.settle() // a gap must disconnect the subscribers before they get later messages
+			close(skipped)
 		}
 	}()
 	for {

@@ -28,6 +28,26 @@ func TestNoMessageFollowsAGapThatHidAnActivation(t *testing.T) {
 	})
 }
 
+func TestNoMessageOvertakesAGapThatHidARelease(t *testing.T) {
+	withMoveRig(t, 3, func(r *moveRig) {
+		c, p, source := r.dial("PSUBSCRIBE *"), &publisher{rig: r}, r.owner("c")
+		destination, lagging := (source+1)%3, (source+2)%3
+		r.link.Hold(lagging)
+		p.publish(lagging, "first")
+		p.publish(source, "held") // the gap is queued behind this
+		r.link.Hold(source)
+		r.run(source, "PUBLISH c missed", "1")
+		r.Move(slotOfC, destination)
+		r.link.Restore(source)
+		r.run(destination, "PUBLISH c later", "1")
+		r.expect(c)
+		r.link.Resume(lagging)
+		if synctest.Wait(); !c.killed.Load() {
+			t.Error("the subscriber is still connected")
+		}
+	})
+}
+
 func TestIdleGroupDeliversNothingWhileItReplays(t *testing.T) {
 	withUnstartedRig(t, 1, func(r *moveRig) {
 		r.link.Hold(0, 1)
