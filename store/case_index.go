@@ -81,6 +81,13 @@ func (c *caseIndexes) created(db *database, key string, value *object) {
 	}
 }
 
+// filled must be called when keys are added to a database in bulk.
+func (c *caseIndexes) filled(db *database) {
+	if db.number == 0 {
+		c.drop()
+	}
+}
+
 func (c *caseIndexes) drop() { c.byPrefix = nil }
 
 // add reports whether the key belongs in the index and was missing.

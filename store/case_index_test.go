@@ -95,6 +95,7 @@ func TestKeysWithCapitalsScansOnce(t *testing.T) {
 	tx.Delete("Svc:wEb")
 	tx.Set("Svc:weB", "no longer a set")
 	makePool(tx, "Svc:WEB")
+	tx.On(1).Swap(tx.On(2))
 	expect(1, "Svc:WEB", "Svc:Web")
 
 	for i := range 2 * minIndexRoom {

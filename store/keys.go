@@ -297,7 +297,8 @@ func (tx *Tx) swap(other *Tx) {
 		}
 	}
 	tx.db.swap(other.db)
-	tx.s.cases.drop()
+	tx.s.cases.filled(tx.db)
+	tx.s.cases.filled(other.db)
 	tx.s.remadeAll(tx.nextVersion()) // by a second swap, perhaps
 	if tx.db.number < Databases {
 		tx.Reserved().Swap(other.Reserved())

@@ -56,8 +56,7 @@ func decodeNotes(d *decoder, kind Type, isMember func(string) bool) *notes {
 	} else if d.bool() {
 		n.decode(d, kind, isMember)
 		d.demand(!n.empty(), "notes of nothing")
-		isPool := kind == SetType || kind == ZSetType
-		d.demand(isPool || n.standings.len() == 0 && n.clock == 0 && n.rotation == "", "pool of what is none")
+		d.demand(isPool(kind) || n.standings.len() == 0 && n.clock == 0 && n.rotation == "", "pool of what is none")
 	}
 	if n.empty() {
 		return nil

@@ -120,7 +120,7 @@ func (s *Store) merge(d, from *database) {
 	if from.keys.len() == 0 {
 		return
 	}
-	s.cases.drop()
+	s.cases.filled(d)
 	d.keys.own = new(token)
 	d.keys.root = d.keys.union(d.keys.root, from.keys.root, rootShift)
 	for c := range numClocks {
