@@ -84,7 +84,7 @@ func (l *loader) alignClocks(now, leaseOffset, wallOffset, paused int64) {
 		shift = h.now - now
 	}
 	l.data.shift[LogClock] = shift
-	l.data.shift[LeaseClock] = shift + h.offsets[LeaseClock] - leaseOffset + max(paused-leaseGrace, 0)
+	l.data.shift[LeaseClock] = shift + h.offsets[LeaseClock] - leaseOffset + max(paused-h.leaseGrace(), 0)
 }
 
 // deadline converts a time on one of the source's clocks. It keeps 0 and Down.
@@ -102,8 +102,12 @@ func (l *loader) deadline(c Clock, at int64) int64 {
 func (l *loader) raiseCounters() {
 	s, h := l.s, &l.s.head
 	h.changes, h.tokens = max(h.changes, l.uint()), max(h.tokens, l.uint())
+	lease := h.reading(LeaseClock)
 	h.now = max(h.now, min(l.deadline(LogClock, l.int()), h.now+clockSlack))
 	s.turn.now = h.now
+	if h.feature >= FeatureV3 {
+		Mover{s}.countOutage(lease) // no time has passed for the store's own locks
+	}
 	l.data.lease = l.int() + l.data.shift[LeaseClock]
 	for slot := range uint16(slots.Count) {
 		if l.data.slots.Has(slot) {

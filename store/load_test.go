@@ -32,6 +32,9 @@ func newSmallChunkMove(t rapid.TB, now int64, ops int) *smallChunkMove {
 
 func (c *smallChunkMove) round(source *Store) {
 	c.chunks = 0
+	for _, s := range c.replicas {
+		s.Begin(1, source.Time()) // the stores' clocks agree
+	}
 	if err := c.exporter.Export(source.Freeze(), c.load); err != nil {
 		c.t.Fatal(err)
 	}

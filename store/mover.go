@@ -41,18 +41,24 @@ func (m Mover) Discard() {
 	m.s.deadlinesChanged()
 }
 
-// leaseGrace is how long (ms) locks and the like keep running while no store serves their slot.
-const leaseGrace = 500
+// leaseGrace is how long (ms) locks keep running while no store serves their slot, unless keys of
+// Leases move with them. Any grace lets a lock end early, because a difference between the stores'
+// clocks looks the same as a pause.
+func (h *head) leaseGrace() int64 {
+	if h.feature >= FeatureV3 {
+		return 0
+	}
+	return 500
+}
 
-// Activate serves the staged slots. Their locks could not be renewed since the release,
-// so a long pause counts as an outage, which extends everything on the store's lease clock.
-// If keys of Leases are among them, all of the pause does, so that they keep their time left.
+// Activate serves the staged slots. Their locks and leases keep the time that they had left at the
+// release: the pause counts as an outage, which extends everything on the store's lease clock.
 func (m Mover) Activate() {
 	s, staged := m.s, m.s.slots.staged
 	if staged.hasLeases() {
 		m.countOutage(staged.lease)
 	} else {
-		m.countOutage(staged.lease + leaseGrace)
+		m.countOutage(staged.lease + s.head.leaseGrace())
 	}
 	s.slots.staged = nil
 	if s.head.feature < FeatureV3 {
@@ -68,6 +74,7 @@ func (m Mover) countOutage(since int64) {
 	if outage := m.s.head.reading(LeaseClock) - since; outage > 0 {
 		m.s.head.offsets[LeaseClock] -= outage
 		m.s.nextOffsets[LeaseClock] -= outage
+		m.s.deadlinesChanged()
 	}
 }
 

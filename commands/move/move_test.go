@@ -217,13 +217,51 @@ func TestDeadlinesKeepTheirTimeLeft(t *testing.T) {
 		}
 		w.once(stepActivate, stall)
 		w.must(m.Transfer(t.Context()))
-		w.b.expect("PTTL {m}lock", ":1500")
+		w.b.expect("PTTL {m}lock", ":2000")
 		if left := w.b.call(0, "PTTL", "{m}").Int; left < 40_000 || left > 50_000 || skew == 0 && left != 40_000 {
 			t.Errorf("skew %d: %d ms left", skew, left)
 		}
 		if reply := w.b.call(0, "CL.THROTTLE", "{m}limit", "9", "1", "60"); reply.Elems[2].Int != 4 {
 			t.Errorf("skew %d: CL.THROTTLE replied %s, want 4 remaining", skew, show(reply))
 		}
+	}
+}
+
+func TestPauseCountsAgainstLocksAtFeatureVersion2(t *testing.T) {
+	w := newWorldAt(t, store.FeatureV2)
+	w.a.expect("LOCK {m} me 2000", ":1")
+	w.once(stepActivate, func() error { w.now += 10_000; return nil })
+	w.move(w.a, w.b, moving)
+	w.b.expect("PTTL {m}", ":1500")
+}
+
+// The groups' clocks are aligned once, at the start of the copy, and only roughly.
+func TestMoveShortensNoLock(t *testing.T) {
+	for name, c := range map[string]struct{ sourceAhead, sourceOutage, destJump int64 }{
+		"the source is behind":     {sourceAhead: -40},
+		"the source is ahead":      {sourceAhead: 40},
+		"the source has an outage": {sourceOutage: 200},
+		"the destination jumps":    {destJump: 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.move(w.a, w.b, slots.Range(0, 7999))
+			w.b.engine.AdjustClocks(0, c.sourceAhead-w.b.ahead)
+			w.once(stepRelease, func() error {
+				w.now += c.sourceOutage
+				w.b.engine.AdjustClocks(c.sourceOutage, c.sourceAhead-w.b.ahead)
+				w.a.ahead += c.destJump
+				w.b.call(0, "LOCK", "{s}moves", "me", "30")
+				w.a.call(0, "LOCK", "{m}stays", "me", "30")
+				return nil
+			})
+			w.move(w.b, w.a, slots.Range(0, 7999))
+			w.now += 29
+			w.a.expect("LOCK {s}moves other 30", "$-1")
+			w.a.expect("LOCK {m}stays other 30", "$-1")
+			w.now += 201
+			w.a.expect("EXISTS {s}moves {m}stays", ":0")
+		})
 	}
 }
 
