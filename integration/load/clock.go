@@ -13,6 +13,7 @@ type Clock struct {
 	mu    sync.Mutex // guards all below
 	start time.Time  // of the workload
 	spans []span
+	cuts  []span // see CutLink
 
 	failovers bool   // the cluster may be without a leader at times; never changes
 	outages   []span // in order; set by withOutages and never changed
@@ -35,6 +36,32 @@ func (c *Clock) Disturb(from time.Time) (end func(after time.Duration)) {
 		defer c.mu.Unlock()
 		c.spans[at].to = int64(time.Since(c.start) + after)
 	}
+}
+
+// CutLink begins a time in which two nodes that both serve clients cannot reach each other. They may
+// lead the groups of a lease and of its attachment, which then stays until end is called.
+func (c *Clock) CutLink() (end func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at := len(c.cuts)
+	c.cuts = append(c.cuts, span{int64(time.Since(c.start)), math.MaxInt64})
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.cuts[at].to = int64(time.Since(c.start) + leaseSlack)
+	}
+}
+
+// afterCuts postpones a deadline for as long as it falls within a cut.
+func (c *Clock) afterCuts(deadline int64) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, cut := range c.cuts {
+		if cut.from <= deadline {
+			deadline = max(deadline, cut.to)
+		}
+	}
+	return deadline
 }
 
 func (c *Clock) begin(start time.Time) {

@@ -58,7 +58,7 @@ func checkLeaseHistory(clock *Clock, ttl time.Duration, ops []leaseOp) error {
 			if proof, ok := ended[op.tag]; ok {
 				return fmt.Errorf("it returned after its end: %v, then %v", proof, op)
 			}
-			if op.call > latest {
+			if op.call > latest && (op.target == "" || op.call > clock.afterCuts(latest)) {
 				return fmt.Errorf("it had to end by %v: %v", time.Duration(latest), op)
 			}
 			existed[op.target] = true

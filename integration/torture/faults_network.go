@@ -63,7 +63,7 @@ func (r *run) partition() *injury {
 
 func (r *run) bridge() *injury {
 	pair := r.rand.Perm(r.nodes)[:2]
-	in, e := r.injure(false, pair...), r.cut()
+	in, e := r.injureLink(pair...), r.cut()
 	in.lasts = r.lasting()
 	in.heal = r.network.Impose(func(from, to int) network.Effect {
 		if slices.Contains(pair, from) && slices.Contains(pair, to) {
@@ -71,6 +71,16 @@ func (r *run) bridge() *injury {
 		}
 		return network.Effect{}
 	})
+	return in
+}
+
+// injureLink is injure for nodes that keep a majority, but cannot reach some other node.
+func (r *run) injureLink(nodes ...int) *injury {
+	in := r.injure(false, nodes...)
+	if r.sharded || r.groups > 1 {
+		discharge, end := in.discharges[0], r.load.Clock.CutLink()
+		in.discharges[0] = func() { discharge(); end() }
+	}
 	return in
 }
 

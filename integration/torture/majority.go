@@ -104,7 +104,7 @@ func (r *run) excuseOutsiders(chosen []int) {
 	}
 	for i := range r.Nodes {
 		if !slices.Contains(chosen, i) && !r.held[i] && r.canBeHealed(i) {
-			in := r.injure(false, i)
+			in := r.injureLink(i)
 			in.name = "exclusion"
 			r.active = append(r.active, in)
 		}
