@@ -33,7 +33,10 @@ type sequencer struct {
 	steps, older map[string]lastSteps // by sender
 }
 
-type lastSteps struct{ queued, handedOut uint64 }
+type lastSteps struct {
+	queued, handedOut uint64
+	waitingFrom       uint64 // no lower step is in the queue
+}
 
 // maxSenders bounds each of a sequencer's two generations of steps.
 const maxSenders = 1 << 14
@@ -133,7 +136,7 @@ func (s *sequencer) passed(b *barrier, before commands.Predecessor) bool {
 		last := s.last(b.Sender)
 		s.mu.Unlock()
 		if last.queued >= before.Step || !before.Done {
-			return last.handedOut >= before.Step
+			return last.handedOut >= before.Step || before.Done && last.waitingFrom > before.Step // this node missed it
 		}
 		if !covered {
 			s.readIndex()
@@ -189,7 +192,10 @@ func (s *sequencer) note(sender string, now lastSteps) {
 	if s.steps == nil || len(s.steps) >= maxSenders {
 		s.steps, s.older = map[string]lastSteps{}, s.steps
 	}
-	s.steps[sender] = lastSteps{max(last.queued, now.queued), max(last.handedOut, now.handedOut)}
+	if last.queued <= last.handedOut {
+		last.waitingFrom = now.queued
+	}
+	s.steps[sender] = lastSteps{max(last.queued, now.queued), max(last.handedOut, now.handedOut), last.waitingFrom}
 }
 
 // last requires mu.

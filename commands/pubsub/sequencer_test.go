@@ -205,6 +205,20 @@ func TestStepThatTheNodeHasMissedHoldsNothingBack(t *testing.T) {
 	})
 }
 
+func TestLaterStepIsNotTakenForAMissedOne(t *testing.T) {
+	for want, groups := range map[string][]int{"u0": {0}, "u0 u1": {1, 0}} {
+		withMoveRig(t, 2, func(r *moveRig) {
+			c, p := r.dial("PSUBSCRIBE *"), &publisher{rig: r}
+			p.transaction("t", 0, 1) // as if it were in a snapshot
+			apply := p.transaction("u", groups...)
+			for _, group := range slices.Backward(groups) {
+				apply(group)
+			}
+			r.expectPayloads(c, want)
+		})
+	}
+}
+
 func TestReplayedStepDoesNotWaitForItsTransaction(t *testing.T) {
 	withUnstartedRig(t, 2, func(r *moveRig) {
 		r.link.Hold(1)
