@@ -31,8 +31,7 @@ type ownership struct {
 	gapped   bool      // a gap may have hidden an activation; changed only by handOut
 	released uint64    // log index of the last release that was handed out
 
-	received atomic.Uint64 // log index of the last release that was queued
-	incoming atomic.Int32  // queued activations, which may bring subscribers
+	incoming atomic.Int32 // queued activations, which may bring subscribers
 }
 
 func (o *ownership) assume(set slots.Set) {
@@ -71,8 +70,6 @@ func (p *part) reassign(cause string, f func(missed clientSet)) {
 func (p *part) queueMove(move commands.SlotsChanged) {
 	if move.Gained.Len() > 0 {
 		p.incoming.Add(1)
-	} else {
-		p.received.Store(move.Release)
 	}
 	p.queue.add(&move, 0)
 }
@@ -152,24 +149,20 @@ func (p *part) awaitRelease(from *part, release uint64) bool {
 	defer p.queue.pause(false)
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 	defer cancel()
-	skipped := make(chan struct{})
-	go func() { // ends with ctx, or when the source's queue moves on
-		if from.catchUp(ctx) && from.received.Load() < release { // it was before this node started, or in a gap
-			from.queue.settle() // a gap must disconnect the subscribers before they get later messages
-			close(skipped)
-		}
-	}()
-	for {
+	for b := (&barrier{number: p.place.barriers.Add(1)}); ; {
+		progress := p.place.progress.next()
 		p.place.mu.RLock()
 		released, silent, changed := from.released >= release, from.silent, p.place.changed
 		p.place.mu.RUnlock()
 		if released || silent {
 			return released
 		}
+		if from.order.passed(b, commands.Predecessor{Index: release}) {
+			return true // it was before this node started, or in a gap that has been handled
+		}
 		select {
 		case <-changed:
-		case <-skipped:
-			return true
+		case <-progress:
 		case <-ctx.Done():
 			return false
 		}

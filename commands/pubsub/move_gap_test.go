@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard/shardtest"
 )
 
 func TestNoMessageFollowsAGapThatHidAnActivation(t *testing.T) {
@@ -45,6 +46,22 @@ func TestNoMessageOvertakesAGapThatHidARelease(t *testing.T) {
 		if synctest.Wait(); !c.killed.Load() {
 			t.Error("the subscriber is still connected")
 		}
+	})
+}
+
+func TestActivationDoesNotWaitForMessagesAfterAHiddenRelease(t *testing.T) {
+	withMoveRig(t, 2, func(r *moveRig) {
+		source := r.owner("c")
+		destination := 1 - source
+		c, p := r.dial("SUBSCRIBE "+r.channelIn(destination)), &publisher{rig: r}
+		r.link.Hold(source, destination)
+		r.Move(slotOfC, destination)
+		r.link.Restore(source)
+		p.publish(destination, "first")
+		p.publish(source, "second") // waits for the first
+		r.Move(shardtest.SlotsOf(r.channelIn(source)), destination)
+		r.link.Resume(destination)
+		r.expectPayloads(c, "first")
 	})
 }
 
