@@ -41,7 +41,7 @@ var mayImport = map[string][]string{
 	"ring":             nil,
 	"raftfsm":          {"resp/lobby"},
 	"commands":         {"resp", "store"},
-	"commands/session": {"commands", "commands/shard", "resp", "ring", "internal"},
+	"commands/session": {"commands", "commands/crossgroup", "commands/shard", "resp", "ring", "internal"},
 	"client":           nil,
 	"internal":         {"resp"},
 	"examples":         {"client", "server"},
@@ -71,8 +71,8 @@ func ownImport(from, to string, test bool) string {
 	if test && a == "commands/session" && b == "commands/lease" { // LEASE DO is rerouted after a move
 		return ""
 	}
-	if from == "internal/crossgroup" && (within(b, "commands") && (test || b == "commands" || b == "commands/shard" || b == "commands/trait") || b == "store" || b == "ring") {
-		return "" // a feature, but the session and the server both call it
+	if test && a == "commands/crossgroup" && within(b, "commands") { // transactions cover the commands of all features
+		return ""
 	}
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
@@ -157,6 +157,9 @@ var sharedWithClient = []string{module + "/internal/retry", module + "/internal/
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
+	if within(from, "internal") && within(imported, module+"/commands") {
+		return "commands imports internal, not the reverse"
+	}
 	shared := slices.Contains(sharedWithClient, module+"/"+from)
 	if (shared || within(from, "client")) && slices.Contains(sharedWithClient, imported) {
 		return ""
@@ -253,6 +256,8 @@ func TestImportsLawBites(t *testing.T) {
 		{"client", "coordd/resp", false, false},
 		{"client", "coordd/internal/retry", false, true},
 		{"client", "coordd/internal/rdb", false, false},
+		{"internal/health", "coordd/commands", false, false},
+		{"internal/health", "coordd/commands/shard/shardtest", true, false},
 		{"internal/retry", "coordd/resp", false, false},
 		{"internal/wait", "golang.org/x/sys/unix", false, false},
 		{"client", "coordd/integration/cluster", true, true},

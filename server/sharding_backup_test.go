@@ -18,8 +18,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
+	"coordd/commands/crossgroup"
 	"coordd/commands/move"
-	"coordd/internal/crossgroup"
 	"coordd/internal/rdb"
 	"coordd/raftfsm"
 	"coordd/resp"

@@ -5,12 +5,12 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
-	"coordd/internal/crossgroup"
 	"coordd/resp"
 )
 

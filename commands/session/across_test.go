@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
-	"coordd/internal/crossgroup"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/trait"
-	"coordd/internal/crossgroup"
 	"coordd/resp"
 )
 

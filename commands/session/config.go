@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/caching"
 	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/stats"
 	"coordd/commands/shard"
-	"coordd/internal/crossgroup"
 	"coordd/internal/runaway"
 	"coordd/resp"
 )

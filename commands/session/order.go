@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/output"
-	"coordd/internal/crossgroup"
 	"coordd/resp"
 )
 

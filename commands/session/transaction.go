@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
-	"coordd/internal/crossgroup"
 	"coordd/resp"
 )
 

@@ -85,11 +85,11 @@ var sabotages = []sabotage{
 		}}},
 	{name: "recovery-aborts", what: "recovery drops the holds of a transaction across groups without asking its decider",
 		run: "--seed 1 --groups 3 --faults kill-one,kill-all", edits: []build.Edit{{
-			File: "internal/crossgroup/recovery.go", Old: "if r.Phase != waiting {", New: "if false {",
+			File: "commands/crossgroup/recovery.go", Old: "if r.Phase != waiting {", New: "if false {",
 		}}},
 	{name: "holds-ignored", what: "reads and writes do not wait for a transaction across groups that holds their keys",
 		run: "--seed 1 --groups 3 --faults delay", edits: []build.Edit{{
-			File: "internal/crossgroup/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "\t\t_ = key\n",
+			File: "commands/crossgroup/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "\t\t_ = key\n",
 		}}},
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/crossgroup"
+	"coordd/commands/crossgroup"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"

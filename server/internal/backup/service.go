@@ -14,7 +14,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/admin"
-	"coordd/internal/crossgroup"
+	"coordd/commands/crossgroup"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/server/internal/frozen"

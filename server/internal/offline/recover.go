@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/crossgroup"
+	"coordd/commands/crossgroup"
 	"coordd/raftfsm"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/shards"

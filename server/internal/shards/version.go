@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
-	"coordd/internal/crossgroup"
+	"coordd/commands/crossgroup"
 	"coordd/store"
 )
 

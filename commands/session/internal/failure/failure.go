@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"coordd/internal/crossgroup"
+	"coordd/commands/crossgroup"
 	"coordd/resp"
 )
 

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
-	"coordd/internal/crossgroup"
 	"coordd/ring"
 )
 
