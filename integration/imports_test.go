@@ -160,6 +160,9 @@ func judgeImport(from, imported string, test bool) string {
 	if within(from, "internal") && within(imported, module+"/commands") {
 		return "commands imports internal, not the reverse"
 	}
+	if imported == module+"/internal/testwait" && test {
+		return ""
+	}
 	shared := slices.Contains(sharedWithClient, module+"/"+from)
 	if (shared || within(from, "client")) && slices.Contains(sharedWithClient, imported) {
 		return ""

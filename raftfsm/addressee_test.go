@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -44,7 +45,7 @@ func TestANewNodeDoesNotVoteForTheOldOne(t *testing.T) {
 
 	startUnknown(t, lost.cfg.PeerAddr, cluster)
 	back := start(t, behind.cfg)
-	eventually(t, "the one that was away has stood for election", func() bool {
+	testwait.Until(t, "the one that was away has stood for election", func() bool {
 		return back.Group(1).replica.Raft.State() != raft.Follower
 	})
 	if got := read(t, start(t, has.cfg), "k"); !slices.Equal(got, []string{"before", "acknowledged"}) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
 )
@@ -19,7 +20,7 @@ func hangWrite(t *testing.T, leader *testNode, disk *brokenLog) (resume func()) 
 		_, err := leader.Group(1).Propose(t.Context(), [][]byte{[]byte("k v")})
 		done <- err
 	}()
-	eventually(t, "the write hangs", func() bool { return disk.waits.Load() > 0 })
+	testwait.Until(t, "the write hangs", func() bool { return disk.waits.Load() > 0 })
 	return func() {
 		disk.hang.Store(nil)
 		close(gate)
@@ -39,7 +40,7 @@ func TestLeaderReplicatesWhileItSyncsButCommitsAfterwards(t *testing.T) {
 	term, durable := g.replica.Raft.CurrentTerm(), g.replica.Raft.LastIndex()
 	resume := hangWrite(t, leader, diskOf(leader))
 	for _, n := range nodes {
-		eventually(t, "every node has the entry", func() bool { return n.Group(1).replica.Raft.LastIndex() > durable })
+		testwait.Until(t, "every node has the entry", func() bool { return n.Group(1).replica.Raft.LastIndex() > durable })
 	}
 	if _, err := g.ReadIndex(t.Context()); err != nil { // the replies have had a round trip's time
 		t.Error(err)

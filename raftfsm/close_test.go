@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/replica"
 )
@@ -36,11 +37,11 @@ func requireNoLeaks(t *testing.T) {
 				t.Log(&stacks)
 			}
 		}()
-		eventually(t, "all goroutines exit", func() bool {
+		testwait.Until(t, "all goroutines exit", func() bool {
 			stacks.Reset()
 			return pprof.Lookup("goroutine").WriteTo(&stacks, 1) == nil && !strings.Contains(stacks.String(), `"leakcheck":"`+t.Name())
 		})
-		eventually(t, "all descriptors are closed", func() bool { return descriptors() <= before })
+		testwait.Until(t, "all descriptors are closed", func() bool { return descriptors() <= before })
 	})
 }
 

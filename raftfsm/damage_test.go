@@ -16,8 +16,10 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
+	"coordd/store"
 )
 
 // wordsInFolder is how many words the list k of a test's folder has.
@@ -39,7 +41,7 @@ func wholeFolder(t *testing.T, kind string) Config {
 			}
 		}
 	}
-	eventually(t, "the log was cut between two snapshots", func() bool {
+	testwait.Until(t, "the log was cut between two snapshots", func() bool {
 		list, err := n.Group(1).replica.Snapshots.FileSnapshotStore.List()
 		s := n.Group(1).Status()
 		return err == nil && len(list) == 2 && s.FirstLog > 1 && s.FirstLog <= list[1].Index+1

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 // What falls due does so under a new leader, too, though nobody reads or writes.
@@ -16,7 +18,7 @@ func TestDeadlinesOutliveTheirLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range nodes {
-		eventually(t, "what is due happens", func() bool { return n.toys[1].NextDeadline() == 0 })
+		testwait.Until(t, "what is due happens", func() bool { return n.toys[1].NextDeadline() == 0 })
 	}
 }
 

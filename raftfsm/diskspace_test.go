@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"coordd/internal/testwait"
 )
 
 func directorySize(dir string) (bytes int64) {
@@ -47,7 +49,7 @@ func TestIdleGroupReleasesItsLogAndOldSnapshot(t *testing.T) {
 	propose(t, n, "k last")
 	idle.Store(true)
 	dir := filepath.Join(cfg.Dir, "group-1")
-	eventually(t, "one segment and one snapshot", func() bool {
+	testwait.Until(t, "one segment and one snapshot", func() bool {
 		segments, _ := filepath.Glob(filepath.Join(dir, "log", "*.wal"))
 		snapshots, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*"))
 		return len(segments) == 1 && len(snapshots) == 1

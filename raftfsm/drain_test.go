@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -21,7 +22,7 @@ func boundedContext(t *testing.T) context.Context {
 // drainNode repeats the request, which is refused while the other nodes are slow to answer.
 func drainNode(t *testing.T, via *testNode, id string) {
 	t.Helper()
-	eventually(t, "the node is drained", func() bool { return via.Drain(boundedContext(t), id) == nil })
+	testwait.Until(t, "the node is drained", func() bool { return via.Drain(boundedContext(t), id) == nil })
 }
 
 func leadsAll(n *testNode) bool {
@@ -43,12 +44,12 @@ func TestDrainLeavesOneEligibleNode(t *testing.T) {
 		second, last = last, second
 	}
 	drainNode(t, last, second.ID())
-	eventually(t, "the last node leads every group", func() bool { return leadsAll(last) })
+	testwait.Until(t, "the last node leads every group", func() bool { return leadsAll(last) })
 
 	if err := second.Drain(boundedContext(t), last.ID()); !errors.Is(err, ErrNoEligibleLeader) {
 		t.Fatalf("draining the last node: %v", err)
 	}
-	eventually(t, "removal is refused", func() bool { return errors.Is(last.Leave(boundedContext(t)), ErrNoEligibleLeader) })
+	testwait.Until(t, "removal is refused", func() bool { return errors.Is(last.Leave(boundedContext(t)), ErrNoEligibleLeader) })
 	for _, g := range last.host.all() {
 		if g.leadership.Rotate() == nil {
 			t.Fatalf("group %d was offered to a drained node", g.ID)
@@ -59,12 +60,12 @@ func TestDrainLeavesOneEligibleNode(t *testing.T) {
 	last.stop()
 	propose(t, second, "k only-drained-nodes-are-up")
 	last = start(t, last.cfg)
-	eventually(t, "the drained nodes hand over", func() bool { return leadsAll(last) })
+	testwait.Until(t, "the drained nodes hand over", func() bool { return leadsAll(last) })
 
 	if err := last.Undrain(boundedContext(t), second.ID()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the undrained node leads", func() bool { return second.Group(1).Leads() || last.Transfer(boundedContext(t), 1) == nil })
+	testwait.Until(t, "the undrained node leads", func() bool { return second.Group(1).Leads() || last.Transfer(boundedContext(t), 1) == nil })
 }
 
 func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
@@ -72,7 +73,7 @@ func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	drainNode(t, nodes[1], nodes[0].ID())
-	eventually(t, "the drain is on disk", func() bool { return storage.Exists(filepath.Join(nodes[0].cfg.Dir, "drained")) })
+	testwait.Until(t, "the drain is on disk", func() bool { return storage.Exists(filepath.Join(nodes[0].cfg.Dir, "drained")) })
 	nodes[2].stop()
 	propose(t, nodes[1], "k w")
 	nodes[0].stop()
@@ -82,7 +83,7 @@ func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
 		t.Fatal("the node does not know before the first election that it is drained")
 	}
 	behind := start(t, nodes[2].cfg)
-	eventually(t, "the other node takes over", func() bool { return leadsAll(behind) })
+	testwait.Until(t, "the other node takes over", func() bool { return leadsAll(behind) })
 	if got := read(t, behind, "k"); !slices.Equal(got, []string{"w"}) {
 		t.Fatalf("got %q", got)
 	}

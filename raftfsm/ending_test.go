@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/internal/testwait"
 )
 
 // TestAGroupThatEndsSlowlyHoldsUpNoOther: this node would lead the others on, and answer nobody.
@@ -14,7 +16,7 @@ func TestAGroupThatEndsSlowlyHoldsUpNoOther(t *testing.T) {
 	n := start(t, cfg)
 	waitReady(t, n)
 	slow, other := n.Group(MetaGroup), n.Group(2)
-	eventually(t, "a leader of the last group", func() bool { return other.replica.ServingTerm() != 0 })
+	testwait.Until(t, "a leader of the last group", func() bool { return other.replica.ServingTerm() != 0 })
 	release, closed := make(chan struct{}), make(chan struct{})
 	slow.replica.Go(func() { <-release })
 	go func() {
@@ -25,5 +27,5 @@ func TestAGroupThatEndsSlowlyHoldsUpNoOther(t *testing.T) {
 		close(release)
 		<-closed
 	}()
-	eventually(t, "the end of the last group", func() bool { return other.replica.Raft.State() == raft.Shutdown })
+	testwait.Until(t, "the end of the last group", func() bool { return other.replica.Raft.State() == raft.Shutdown })
 }

@@ -11,9 +11,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
+	"coordd/resp"
 )
 
 // panickingMachine panics in the method that in names.
@@ -58,7 +60,7 @@ func failingConfig(t *testing.T) (Config, func(n *testNode, cause string)) {
 	cfg.Fatal, cfg.Reads, cfg.Log = func(err error) { reported <- err }, ReadStale, slog.New(slog.DiscardHandler)
 	return cfg, func(n *testNode, cause string) {
 		t.Helper()
-		eventually(t, "Fatal is called", func() bool { return len(reported) > 0 })
+		testwait.Until(t, "Fatal is called", func() bool { return len(reported) > 0 })
 		if err := <-reported; !strings.Contains(err.Error(), cause) {
 			t.Errorf("Fatal got %q, want %q", err, cause)
 		}
@@ -150,7 +152,7 @@ func TestFailStopWithAStuckWrite(t *testing.T) {
 		_, err := n.Group(1).Propose(t.Context(), [][]byte{[]byte("k v")})
 		pending <- err
 	}()
-	eventually(t, "the write is stuck", func() bool { return logs[1].waits.Load() > 0 })
+	testwait.Until(t, "the write is stuck", func() bool { return logs[1].waits.Load() > 0 })
 	stuck := errors.New("stuck")
 	n.fatal(stuck) // as the watchdog does
 	requireStopped(n, "stuck")
@@ -166,7 +168,7 @@ func TestFailStopWithAStuckWrite(t *testing.T) {
 		t.Error("the directory is unlocked while a write is in progress")
 	}
 	close(gate)
-	eventually(t, "the directory is unlocked", unlocked)
+	testwait.Until(t, "the directory is unlocked", unlocked)
 }
 
 func TestAbortedLeaderIsReplaced(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -100,7 +101,7 @@ func TestALeaderWhoseDiskHangsIsDeposed(t *testing.T) {
 
 func requireEqualHashes(t *testing.T, nodes []*testNode) {
 	t.Helper()
-	eventually(t, "equal hashes", func() bool {
+	testwait.Until(t, "equal hashes", func() bool {
 		first := nodes[0].Group(1).Status()
 		return !slices.ContainsFunc(nodes, func(n *testNode) bool {
 			s := n.Group(1).Status()
@@ -184,7 +185,7 @@ func TestAFollowerCatchesUpUnderLoad(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "the log was cut", func() bool {
+	testwait.Until(t, "the log was cut", func() bool {
 		return alive.Group(1).Status().FirstLog > behind+200 && nodes[(leader+2)%3].Group(1).Status().FirstLog > behind+200
 	})
 	back := startWith(t, cfg, func(toy *toy) Machine {
@@ -192,9 +193,9 @@ func TestAFollowerCatchesUpUnderLoad(t *testing.T) {
 		slow.Store(s)
 		return s
 	})
-	eventually(t, "the follower was given a snapshot", func() bool { return back.Group(1).Status().Applied > behind })
+	testwait.Until(t, "the follower was given a snapshot", func() bool { return back.Group(1).Status().Applied > behind })
 	then := alive.Group(1).Status().Commit
-	eventually(t, "the follower keeps up", func() bool { return back.Group(1).Status().Applied > then+300 })
+	testwait.Until(t, "the follower keeps up", func() bool { return back.Group(1).Status().Applied > then+300 })
 	if n := slow.Load().slow.Load(); n < 1 || n > 2 {
 		t.Errorf("it was given %d snapshots", n)
 	}

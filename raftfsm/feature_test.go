@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
@@ -17,7 +18,7 @@ import (
 
 func waitForFeatureVersion(t *testing.T, nodes []*testNode, v int) {
 	t.Helper()
-	eventually(t, fmt.Sprint("all nodes are at feature version ", v), func() bool {
+	testwait.Until(t, fmt.Sprint("all nodes are at feature version ", v), func() bool {
 		return !slices.ContainsFunc(nodes, func(n *testNode) bool { return n.FeatureVersion() != v })
 	})
 }
@@ -37,7 +38,7 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	expectHeld := func(why string) {
 		t.Helper()
 		nodes[0].waitForSurveys(t, 2)
-		eventually(t, "the version is held because the last node "+why, func() bool {
+		testwait.Until(t, "the version is held because the last node "+why, func() bool {
 			err := nodes[0].RequireFeatureVersion(t.Context(), entry.FeatureV2)
 			return strings.HasSuffix(fmt.Sprint(err), fmt.Sprintf("at version 1: node %s (%s) %s", last.ID, last.PeerAddr, why))
 		})
@@ -58,7 +59,7 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "a version 1 node is refused", func() bool {
+	testwait.Until(t, "a version 1 node is refused", func() bool {
 		_, err := nodes[0].peers.Call(last, rpc.Join, oldJoin, patience)
 		return strings.HasPrefix(fmt.Sprint(err), fmt.Sprint(bootstrap.Refused, "the cluster is at feature version ", LatestFeatureVersion))
 	})

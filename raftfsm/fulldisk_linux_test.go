@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -128,12 +129,12 @@ func TestAFullDiskForSnapshots(t *testing.T) {
 	if s := n.Group(1).Status(); s.Snapshot != 0 || s.FirstLog != 1 {
 		t.Errorf("the log was cut without a snapshot: %+v", s)
 	}
-	eventually(t, "no rubbish", func() bool {
+	testwait.Until(t, "no rubbish", func() bool {
 		left, _ := filepath.Glob(filepath.Join(disk, "*.tmp"))
 		return len(left) == 0
 	})
 	free()
-	eventually(t, "a snapshot with room again", func() bool { return n.Group(1).Status().Snapshot != 0 })
+	testwait.Until(t, "a snapshot with room again", func() bool { return n.Group(1).Status().Snapshot != 0 })
 	n.stop()
 	if got := len(read(t, start(t, cfg), "k")); got != 60 {
 		t.Errorf("%d words after a restart", got)
@@ -189,15 +190,15 @@ func startOnSmallDisk(t *testing.T) (n *testNode, disk string) {
 func TestNodeSurvivesADiskThatAnotherProgramFills(t *testing.T) {
 	n, disk := startOnSmallDisk(t)
 	free := allocateAllBut(t, disk, 0)
-	eventually(t, "the ballast is released", func() bool { s := n.Disk(); return s.Low && s.Free > 8<<20 })
+	testwait.Until(t, "the ballast is released", func() bool { s := n.Disk(); return s.Low && s.Free > 8<<20 })
 	for range 5 { // more than the ballast
 		propose(t, n, "pad "+strings.Repeat("x", storage.SegmentSize))
 		propose(t, n, "k word")
 		last := n.Group(1).Status().LastLog
-		eventually(t, "compaction", func() bool { s := n.Group(1).Status(); return s.FirstLog >= last && !s.Snapshotting })
+		testwait.Until(t, "compaction", func() bool { s := n.Group(1).Status(); return s.FirstLog >= last && !s.Snapshotting })
 	}
 	free()
-	eventually(t, "recovery", func() bool { return !n.Disk().Low })
+	testwait.Until(t, "recovery", func() bool { return !n.Disk().Low })
 }
 
 func TestNodeStartsOnAFullDisk(t *testing.T) {
@@ -243,7 +244,7 @@ func TestBallastHoldsASegmentForEachLogInUse(t *testing.T) {
 	ballastHas := func(segments int64) func() bool {
 		return func() bool { return directorySize(filepath.Join(cfg.Dir, "ballast")) == segments*storage.SegmentSize }
 	}
-	eventually(t, "a ballast for all groups", ballastHas(groups+3))
+	testwait.Until(t, "a ballast for all groups", ballastHas(groups+3))
 	active.Store(1)
-	eventually(t, "a ballast for one group", ballastHas(4))
+	testwait.Until(t, "a ballast for one group", ballastHas(4))
 }

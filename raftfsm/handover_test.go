@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/internal/testwait"
 )
 
 // A leader's word that another node is to take over comes when that leader is one of the
@@ -24,7 +26,7 @@ func TestALateHandoverIsNotObeyed(t *testing.T) {
 		t.Errorf("the word of this term: %v", err)
 	}
 	// A node whose log is behind loses the election, so it is told again once it follows a leader.
-	eventually(t, "the heir leads", func() bool {
+	testwait.Until(t, "the heir leads", func() bool {
 		g := heir.Group(1)
 		if _, leader := g.replica.Raft.LeaderWithID(); leader != "" && g.replica.Raft.State() == raft.Follower && g.replica.Raft.LastIndex() == past.replica.Raft.LastIndex() {
 			_ = say(g.replica.Raft.CurrentTerm())

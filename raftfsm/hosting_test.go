@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
 )
@@ -44,7 +45,7 @@ func TestReturningReplicaAbstainsUntilItHasCaughtUp(t *testing.T) {
 		t.Fatalf("it takes part in elections or serves: %+v, %v", g.Status(), err)
 	}
 	p.replicate(2, log, 5)
-	eventually(t, "it campaigns", func() bool { return g.replica.Raft.State() == raft.Candidate })
+	testwait.Until(t, "it campaigns", func() bool { return g.replica.Raft.State() == raft.Candidate })
 }
 
 func TestMissingReplicaIsDamageOnlyIfHosted(t *testing.T) {
@@ -111,7 +112,7 @@ func TestCrashPointsOfAddingAGroup(t *testing.T) {
 		if done == 0 {
 			return
 		}
-		eventually(t, "the group is known", func() bool { return n.Groups() == 2 })
+		testwait.Until(t, "the group is known", func() bool { return n.Groups() == 2 })
 		if got := appendVia(t, n, 2, "k"); got < done || got > 2 {
 			t.Errorf("after step %d a write was applied as number %d", done, got)
 		}

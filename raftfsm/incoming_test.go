@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/internal/testwait"
 )
 
 // TestALeaderThatVanishesMidwayIsReplaced: of three nodes one is lost while another waits
@@ -30,10 +32,10 @@ func TestALeaderThatVanishesMidwayIsReplaced(t *testing.T) {
 		found, _ := filepath.Glob(filepath.Join(taker.cfg.Dir, "group-1", "snapshots", "*.tmp"))
 		return len(found) > 0
 	}
-	eventually(t, "the snapshot is being taken", incomplete)
+	testwait.Until(t, "the snapshot is being taken", incomplete)
 	if err := leader.replica.Raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "another leads", func() bool { return other.Group(1).Leads() || taker.Group(1).Leads() })
-	eventually(t, "nothing is left of the snapshot", func() bool { return !incomplete() })
+	testwait.Until(t, "another leads", func() bool { return other.Group(1).Leads() || taker.Group(1).Leads() })
+	testwait.Until(t, "nothing is left of the snapshot", func() bool { return !incomplete() })
 }

@@ -13,8 +13,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
+	"coordd/resp"
+	"coordd/store"
 )
 
 // restores counts how often a machine was given a snapshot.
@@ -68,7 +71,7 @@ func divergedCluster(t *testing.T, kind string, beyond uint64) diverged {
 	}
 	for _, n := range d.others {
 		g := n.Group(1)
-		eventually(t, "all is applied", func() bool { return g.Status().Applied == d.others[0].Group(1).Status().LastLog })
+		testwait.Until(t, "all is applied", func() bool { return g.Status().Applied == d.others[0].Group(1).Status().LastLog })
 		if err := g.Snapshot(); err != nil {
 			t.Fatal(err)
 		}
@@ -114,7 +117,7 @@ func (d diverged) requireCaughtUp(t *testing.T) (back *testNode, restored int32)
 	var n atomic.Int32
 	back = startWith(t, d.cfg, func(toy *toy) Machine { return restores{toy, &n} })
 	g := back.Group(1)
-	eventually(t, "the node has what the others have", func() bool { return g.Status().Applied >= d.snapshot })
+	testwait.Until(t, "the node has what the others have", func() bool { return g.Status().Applied >= d.snapshot })
 	propose(t, back, "k last")
 	d.words = append(d.words, "last")
 	nodes := append(slices.Clone(d.others), back)
@@ -233,7 +236,7 @@ func TestASnapshotOfASnapshot(t *testing.T) {
 	d.cfg.SnapshotEntries = 10 // so that it would cut its log, too
 	back := start(t, d.cfg)
 	g := back.Group(1)
-	eventually(t, "the node was given the snapshot", func() bool { return g.Status().Applied >= d.snapshot })
+	testwait.Until(t, "the node was given the snapshot", func() bool { return g.Status().Applied >= d.snapshot })
 	if err := g.Snapshot(); err != nil {
 		t.Fatal(err)
 	}

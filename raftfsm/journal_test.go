@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -21,7 +22,7 @@ func crashedWithJournal(t *testing.T) Config {
 		t.Fatal("release 0.1.0 could not open the directory at feature version 1")
 	}
 	n.SetMaxFeatureVersion(0)
-	eventually(t, "the journal is created", func() bool { return n.dir.File().Format == storage.JournalDirFormat })
+	testwait.Until(t, "the journal is created", func() bool { return n.dir.File().Format == storage.JournalDirFormat })
 	if err := enableJournal(n); err != nil { // waits for the node's own call
 		t.Fatal(err)
 	}

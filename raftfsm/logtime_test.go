@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/fsm"
@@ -34,7 +35,7 @@ func hoursAhead(ms int64) int { return int(time.Until(time.UnixMilli(ms)).Round(
 
 func (n *testNode) waitForClocks(t *testing.T, logHours, wallHours int) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("log time is %d h ahead and wall time %d h", logHours, wallHours), func() bool {
+	testwait.Until(t, fmt.Sprintf("log time is %d h ahead and wall time %d h", logHours, wallHours), func() bool {
 		propose(t, n, "k v")
 		read(t, n, "k")
 		f := n.Group(1).replica
@@ -46,7 +47,7 @@ func (n *testNode) waitForSurveys(t *testing.T, count int) {
 	t.Helper()
 	for range count {
 		last := n.monitor.Latest()
-		eventually(t, "another survey", func() bool { return n.monitor.Latest() != last })
+		testwait.Until(t, "another survey", func() bool { return n.monitor.Latest() != last })
 	}
 }
 
@@ -87,7 +88,7 @@ func TestFutureLogTimeOfVersion1Heals(t *testing.T) {
 	n.skewClock(0)
 	propose(t, n, fmt.Sprint("until ", n.Group(1).Now()+100))
 	n.SetMaxFeatureVersion(0)
-	eventually(t, "the deadline passes", func() bool { return n.toys[1].NextDeadline() == 0 })
+	testwait.Until(t, "the deadline passes", func() bool { return n.toys[1].NextDeadline() == 0 })
 	n.waitForClocks(t, 1, 0)
 }
 
@@ -134,7 +135,7 @@ func TestIdleLeaderTicksWhileThereAreLeases(t *testing.T) {
 	n := startWith(t, testConfig(t, t.TempDir(), freeAddr(t)), func(m *toy) Machine { return &leaseToy{toy: m} })
 	propose(t, n, fmt.Sprint("until ", time.Now().UnixMilli()+hourMillis))
 	applied := n.Group(1).Status().Applied
-	eventually(t, "the leader ticks", func() bool { return n.Group(1).Status().Applied >= applied+3 })
+	testwait.Until(t, "the leader ticks", func() bool { return n.Group(1).Status().Applied >= applied+3 })
 }
 
 // A tick for each waiting read would fill the gap by which a stall is recognized.
@@ -158,7 +159,7 @@ func TestReadsDuringAStallShareOneTick(t *testing.T) {
 	for range reads {
 		answered.Go(func() { read(t, n, "k") })
 	}
-	eventually(t, "a tick is stuck", func() bool { return logs[1].waits.Load() > 0 })
+	testwait.Until(t, "a tick is stuck", func() bool { return logs[1].waits.Load() > 0 })
 	close(gate)
 	answered.Wait()
 	if ticks := g.replica.Raft.LastIndex() - before; ticks != 1 {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/transport"
 )
 
@@ -87,13 +88,13 @@ func runLifecycle(t *testing.T, filter replyFilter) {
 		values = append(values, value)
 		requireValues(t, second, values)
 	}
-	eventually(t, "the new node catches up and votes", func() bool {
+	testwait.Until(t, "the new node catches up and votes", func() bool {
 		return len(second.Group(MetaGroup).replica.Voters()) == 2 && len(second.Group(1).replica.Voters()) == 2
 	})
 	write("joined")
 
 	second.stop()
-	eventually(t, "the leader steps down", func() bool { return !first.Group(1).Leads() })
+	testwait.Until(t, "the leader steps down", func() bool { return !first.Group(1).Leads() })
 	second = start(t, cfg)
 	write("elected")
 	requireValues(t, first, values)
@@ -150,7 +151,7 @@ func TestLostReplyAfterSnapshotAndRestart(t *testing.T) {
 				return kind != "group1-AppendEntries" || restarted.Load()
 			})
 			follower := start(t, cfg)
-			eventually(t, "entries follow the snapshot", func() bool {
+			testwait.Until(t, "entries follow the snapshot", func() bool {
 				s := follower.Group(1).Status()
 				return s.Snapshot > 0 && s.LastLog > s.Snapshot
 			})

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"coordd/internal/testwait"
 )
 
 // journal is a log that can be read while it is written.
@@ -43,7 +45,7 @@ func TestTheLossOfTheMajorityIsSaid(t *testing.T) {
 	}
 	nodes[2].stop()
 	const says = "no majority: 1 of 3 nodes can be reached"
-	eventually(t, "it is said", func() bool { return strings.Contains(log.String(), says) })
+	testwait.Until(t, "it is said", func() bool { return strings.Contains(log.String(), says) })
 	for line := range strings.Lines(log.String()) {
 		if strings.Contains(line, says) && !(strings.Contains(line, gone[0]) && strings.Contains(line, gone[1]) && strings.Contains(line, "coordd help recover")) {
 			t.Errorf("it says %s", line)
@@ -52,5 +54,5 @@ func TestTheLossOfTheMajorityIsSaid(t *testing.T) {
 	const recovery = "quorum restored"
 	before := strings.Count(log.String(), recovery)
 	start(t, nodes[1].cfg)
-	eventually(t, recovery, func() bool { return strings.Count(log.String(), recovery) > before })
+	testwait.Until(t, recovery, func() bool { return strings.Count(log.String(), recovery) > before })
 }

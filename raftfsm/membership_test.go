@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
 )
@@ -22,12 +23,12 @@ func TestTransferFromAnyNode(t *testing.T) {
 	defer cancel()
 	for _, ahead := range []int{0, 1} { // asked of the leader itself, then of another
 		var old int
-		eventually(t, "it is done", func() bool { // as soon as another one has caught up
+		testwait.Until(t, "it is done", func() bool { // as soon as another one has caught up
 			old = leaderOf(t, nodes, 1)
 			propose(t, nodes[old], "k w")
 			return nodes[(old+ahead)%3].Transfer(ctx, 1) == nil
 		})
-		eventually(t, "another node leads", func() bool {
+		testwait.Until(t, "another node leads", func() bool {
 			now := leading(nodes, 1)
 			return now >= 0 && now != old
 		})
@@ -48,7 +49,7 @@ func TestTransferNeedsASuccessor(t *testing.T) {
 
 func TestRemoveIsForGoodAndTwiceIsNoError(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
-	eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
+	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	if err := nodes[0].Remove(ctx, "nobody"); !errors.Is(err, ErrUnknownNode) {
@@ -61,7 +62,7 @@ func TestRemoveIsForGoodAndTwiceIsNoError(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "two voters are left", func() bool {
+	testwait.Until(t, "two voters are left", func() bool {
 		return len(nodes[0].Group(1).replica.Voters()) == 2 && len(nodes[1].Members()) == 2
 	})
 }
@@ -72,7 +73,7 @@ func TestASilentNodeIsNoticed(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	propose(t, nodes[0], "k w")
 	a, b := nodes[1].ID(), nodes[2].ID()
-	eventually(t, "both have answered", func() bool {
+	testwait.Until(t, "both have answered", func() bool {
 		x, y := nodes[0].Silent(a), nodes[0].Silent(b)
 		return 0 < x && x < time.Second && 0 < y && y < time.Second
 	})
@@ -80,7 +81,7 @@ func TestASilentNodeIsNoticed(t *testing.T) {
 		t.Error("a node is silent towards itself, or nobody is known")
 	}
 	nodes[2].stop()
-	eventually(t, "one has gone silent, and no other", func() bool {
+	testwait.Until(t, "one has gone silent, and no other", func() bool {
 		return slices.Equal(nodes[0].SilentFor(3*monitor.SurveyInterval), []string{b}) && nodes[0].Silent(b) >= 3*monitor.SurveyInterval
 	})
 }
@@ -93,19 +94,19 @@ func TestAFounderThatNeverRegistered(t *testing.T) {
 	leader := leaderOf(t, nodes, MetaGroup)
 	n, lost := nodes[leader], nodes[(leader+1)%3]
 	id, addr := lost.ID(), lost.cfg.PeerAddr
-	eventually(t, "it is registered", func() bool { return len(n.Members()) == 3 })
+	testwait.Until(t, "it is registered", func() bool { return len(n.Members()) == 3 })
 	lost.stop()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	setRegistry(t, n, "node/"+id, nil)
-	eventually(t, "it is not registered", func() bool { return len(n.Members()) == 2 }) // n may have lost its leadership
+	testwait.Until(t, "it is not registered", func() bool { return len(n.Members()) == 2 }) // n may have lost its leadership
 	if err := askToJoin(n, Member{ID: "newcomer", PeerAddr: addr}, false); err == nil || !strings.Contains(err.Error(), id) {
 		t.Errorf("its address is free: %v", err)
 	}
 	if err := n.Remove(ctx, id); err != nil {
 		t.Errorf("it cannot be removed: %v", err)
 	}
-	eventually(t, "its address is free", func() bool {
+	testwait.Until(t, "its address is free", func() bool {
 		return askToJoin(n, Member{ID: "newcomer", PeerAddr: addr}, false) == nil
 	})
 }
@@ -116,7 +117,7 @@ func TestWhoRegistersWhileItIsRemovedIsGone(t *testing.T) {
 	waitReady(t, n)
 	setRegistry(t, n, "gone/late", "removed")
 	setRegistry(t, n, "node/late", `{"id":"late","peer":"127.0.0.1:1"}`)
-	eventually(t, "the node itself is the only member", func() bool {
+	testwait.Until(t, "the node itself is the only member", func() bool {
 		members := n.Members()
 		return len(members) == 1 && members[0].ID == n.ID()
 	})
@@ -127,7 +128,7 @@ func TestWhoRegistersWhileItIsRemovedIsGone(t *testing.T) {
 func TestANodeComesBackAtAnotherAddress(t *testing.T) {
 	skipIfShort(t)
 	nodes := startCluster(t, 3, nil)
-	eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
+	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	at := leaderOf(t, nodes, 1)
 	left, cfg := nodes[at], nodes[(at+1)%3].cfg
 	nodes[(at+1)%3].stop()
@@ -179,7 +180,7 @@ func TestAMajorityMoves(t *testing.T) {
 					t.Errorf("node %d reads %q", i, got)
 				}
 			}
-			eventually(t, "the registry has all addresses", func() bool {
+			testwait.Until(t, "the registry has all addresses", func() bool {
 				return !slices.ContainsFunc(nodes, func(n *testNode) bool { return !slices.Contains(nodes[0].Members(), n.self) })
 			})
 		})
@@ -191,7 +192,7 @@ func TestTwoNodesChangePlaces(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
-	eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
+	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	propose(t, nodes[0], "k w")
 	one, other := nodes[1].cfg, nodes[2].cfg
 	nodes[1].stop()
@@ -199,7 +200,7 @@ func TestTwoNodesChangePlaces(t *testing.T) {
 	one.Dir, other.Dir = other.Dir, one.Dir
 	for _, n := range []*testNode{start(t, one), start(t, other)} {
 		propose(t, n, "k w")
-		eventually(t, "it has both addresses right", func() bool {
+		testwait.Until(t, "it has both addresses right", func() bool {
 			for _, s := range n.Group(1).replica.Raft.GetConfiguration().Configuration().Servers {
 				if !slices.ContainsFunc(n.Members(), func(m Member) bool { return m.ID == string(s.ID) && m.PeerAddr == string(s.Address) }) {
 					return false

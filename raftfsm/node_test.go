@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/replica"
@@ -164,17 +165,6 @@ func waitReady(t *testing.T, n *testNode) {
 	}
 }
 
-// eventually polls until ok, or fails.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if ok() {
-			return
-		}
-	}
-	t.Fatal("never: " + what)
-}
-
 // leading is the node that leads a group now, -1 if there is none.
 func leading(nodes []*testNode, group uint32) int {
 	return slices.IndexFunc(nodes, func(n *testNode) bool {
@@ -186,7 +176,7 @@ func leading(nodes []*testNode, group uint32) int {
 // and then.
 func leaderOf(t *testing.T, nodes []*testNode, group uint32) (at int) {
 	t.Helper()
-	eventually(t, "somebody leads", func() bool {
+	testwait.Until(t, "somebody leads", func() bool {
 		at = leading(nodes, group)
 		return at >= 0
 	})
@@ -394,12 +384,12 @@ func TestANodeThatWasAwayCatchesUpBySnapshot(t *testing.T) {
 	for i := range 300 {
 		propose(t, alive, fmt.Sprintf("k %d", i))
 	}
-	eventually(t, "the log was truncated", func() bool { return alive.Group(1).Status().FirstLog > last+1 })
+	testwait.Until(t, "the log was truncated", func() bool { return alive.Group(1).Status().FirstLog > last+1 })
 	back := start(t, cfg)
 	if got := read(t, back, "k"); len(got) != 300 || got[299] != "299" {
 		t.Fatalf("%d words after catching up", len(got))
 	}
-	eventually(t, "equal hashes", func() bool {
+	testwait.Until(t, "equal hashes", func() bool {
 		a, b := alive.Group(1).Status(), back.Group(1).Status()
 		return a.ChainIndex == b.ChainIndex && a.ChainHash == b.ChainHash
 	})
@@ -415,7 +405,7 @@ func TestAFreshNodeJoinsAsNonVoterThenVoter(t *testing.T) {
 	if got := read(t, fresh, "k"); len(got) != 1 {
 		t.Fatalf("the newcomer reads %q", got)
 	}
-	eventually(t, "two voters in both groups", func() bool {
+	testwait.Until(t, "two voters in both groups", func() bool {
 		for id := range uint32(2) {
 			voters := 0
 			for _, s := range nodes[0].Group(id).Status().Servers {
@@ -433,7 +423,7 @@ func TestAFreshNodeJoinsAsNonVoterThenVoter(t *testing.T) {
 
 func TestAnEmptyFolderCannotTakeAMembersPlace(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
-	eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
+	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	again := testConfig(t, t.TempDir(), nodes[2].cfg.PeerAddr)
 	again.BootstrapExpect, again.Join = 0, []string{nodes[0].cfg.PeerAddr}
 	nodes[2].stop()
@@ -465,7 +455,7 @@ func TestLeadersOfSeveralGroupsSpread(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, func(c *Config) { c.Groups = 3 })
-	eventually(t, "three leaders on three nodes", func() bool {
+	testwait.Until(t, "three leaders on three nodes", func() bool {
 		seen := map[int]bool{}
 		for id := uint32(1); id <= 3; id++ {
 			seen[leading(nodes, id)] = true
@@ -477,10 +467,10 @@ func TestLeadersOfSeveralGroupsSpread(t *testing.T) {
 func TestCheckpointHashesAgree(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	propose(t, nodes[0], "k a", "k b")
-	eventually(t, "a leader makes a checkpoint", func() bool {
+	testwait.Until(t, "a leader makes a checkpoint", func() bool {
 		return nodes[leaderOf(t, nodes, 1)].Group(1).Checkpoint() == nil
 	})
-	eventually(t, "the same checkpoint on all nodes", func() bool {
+	testwait.Until(t, "the same checkpoint on all nodes", func() bool {
 		want := nodes[0].Group(1).Status().Checkpoint
 		for _, n := range nodes {
 			if c := n.Group(1).Status().Checkpoint; c.Index == 0 || c != want {
@@ -523,7 +513,7 @@ func TestALeaseServesReadsAndEnds(t *testing.T) {
 			n.stop()
 		}
 	}
-	eventually(t, "the lease has ended without followers", func() bool {
+	testwait.Until(t, "the lease has ended without followers", func() bool {
 		_, err := leader.Group(1).ReadIndex(shortly(t))
 		return err != nil
 	})
@@ -539,7 +529,7 @@ func TestReplayIsAnsweredFromTheRecord(t *testing.T) {
 		propose(t, origin, fmt.Sprintf("k %d", i))
 	}
 	again := entry.Entry{Kind: entry.Batch, Sections: []entry.Section{{Origin: origin.ID(), Start: origin.Start(), First: 1, Cmds: oneCmd("k twice")}}}
-	eventually(t, "a leader commits it", func() bool {
+	testwait.Until(t, "a leader commits it", func() bool {
 		r := nodes[leaderOf(t, nodes, 1)].Group(1).replica
 		return r.Await(r.Raft.Apply(again.Encode(), 0)) == nil
 	})

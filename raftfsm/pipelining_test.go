@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 func TestEntriesInFlightApplyOnceAfterAFailover(t *testing.T) {
@@ -27,7 +29,7 @@ func TestEntriesInFlightApplyOnceAfterAFailover(t *testing.T) {
 	for _, v := range want {
 		before := g.replica.Raft.LastIndex()
 		writes.Go(func() { propose(t, client, "k "+v) })
-		eventually(t, "another entry is in flight", func() bool { return g.replica.Raft.LastIndex() > before })
+		testwait.Until(t, "another entry is in flight", func() bool { return g.replica.Raft.LastIndex() > before })
 	}
 	nodes[at].Abort()
 	resume()

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/membership"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
@@ -32,7 +33,7 @@ func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
 	awaitHosts(t, nodes, MetaGroup, nodes[1])
 	awaitHosts(t, nodes, 2, nodes[:2]...)
 	appendVia(t, outsider, 2, "k")
-	eventually(t, "the first node leads, and its successor will not need its clock", func() bool {
+	testwait.Until(t, "the first node leads, and its successor will not need its clock", func() bool {
 		_, synced := nodes[1].host.get(2).replica.Clock.Micros()
 		if nodes[1].host.get(2).Leads() {
 			_ = nodes[1].host.get(2).leadership.Resign() // repeated until it works
@@ -75,7 +76,7 @@ func TestDrainAndSelfRepairWithPartialHosting(t *testing.T) {
 	appendVia(t, outsider, 1, "k")
 	drainNode(t, outsider, lost)
 	cfg := loseVolume(t, nodes[0])
-	eventually(t, "the non-voter is seen to be down", func() bool { return slices.Contains(outsider.SilentFor(monitor.DownAfter), lost) })
+	testwait.Until(t, "the non-voter is seen to be down", func() bool { return slices.Contains(outsider.SilentFor(monitor.DownAfter), lost) })
 	nodes[0] = start(t, cfg)
 	waitReady(t, nodes[0])
 	if got := appendVia(t, nodes[0], 1, "k"); got != 2 {
@@ -91,5 +92,5 @@ func TestOnlyReplicaHasAWitness(t *testing.T) {
 	awaitHosts(t, nodes, 1, nodes[0])
 	_, again := goesOn(t, nodes[0])
 	applied := again.Group(1).KnownIndex(again.ID())
-	eventually(t, "a node without the group knows how far it has come", func() bool { return nodes[1].monitor.Witness.Applied(again.ID())[1] >= applied })
+	testwait.Until(t, "a node without the group knows how far it has come", func() bool { return nodes[1].monitor.Witness.Applied(again.ID())[1] >= applied })
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/storage"
 )
@@ -23,7 +24,7 @@ func patientContext(t *testing.T) context.Context {
 // placeOn assigns a group, which may be new, to hosts.
 func placeOn(t *testing.T, via *testNode, group uint32, hosts ...*testNode) {
 	t.Helper()
-	eventually(t, "the placement is set", func() bool {
+	testwait.Until(t, "the placement is set", func() bool {
 		old, next := via.Placement(), via.Placement()
 		next.Groups, next.Replicas[group] = max(next.Groups, int(group)), nil
 		for _, h := range hosts {
@@ -39,7 +40,7 @@ func placeOn(t *testing.T, via *testNode, group uint32, hosts ...*testNode) {
 func awaitHosts(t *testing.T, nodes []*testNode, group uint32, hosts ...*testNode) {
 	t.Helper()
 	for i, n := range nodes {
-		eventually(t, fmt.Sprintf("node %d follows the placement of group %d", i, group), func() bool {
+		testwait.Until(t, fmt.Sprintf("node %d follows the placement of group %d", i, group), func() bool {
 			r, votes := n.Route(group), slices.Contains(hosts, n)
 			hosted := votes || group == MetaGroup
 			return r != nil && len(cluster.Voters(r.Servers())) == len(hosts) && cluster.HasVoter(r.Servers(), n.ID()) == votes &&
@@ -138,7 +139,7 @@ func TestRouteFailsOverWithoutTheMetaGroup(t *testing.T) {
 	placeOn(t, outsider, MetaGroup, nodes[0])
 	awaitHosts(t, nodes, 2, nodes[:3]...)
 	awaitHosts(t, nodes, MetaGroup, nodes[0])
-	eventually(t, "the preferred node leads", func() bool { return leaderOf(t, nodes[:3], 2) == 0 })
+	testwait.Until(t, "the preferred node leads", func() bool { return leaderOf(t, nodes[:3], 2) == 0 })
 	appendVia(t, outsider, 2, "k")
 	nodes[0].Abort()
 	if _, err := outsider.Route(2).Call(patientContext(t), "refuse", []byte("!")); err == nil || err.Error() != outsider.ID()+"!" {
@@ -164,7 +165,7 @@ func TestRemovalHandsTheOnlyReplicaToANewcomer(t *testing.T) {
 	if second.Groups() != 2 || second.InitialGroups() != 1 || len(second.dir.File().Replicas) > 0 || first.Zone(second.ID()) != "east" {
 		t.Fatalf("the newcomer has %+v and zone %q", second.dir.File(), first.Zone(second.ID()))
 	}
-	eventually(t, "the removal is complete", func() bool { return second.Remove(patientContext(t), first.ID()) == nil })
+	testwait.Until(t, "the removal is complete", func() bool { return second.Remove(patientContext(t), first.ID()) == nil })
 	select {
 	case <-first.Left():
 	case <-patientContext(t).Done():

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+
+	"coordd/internal/testwait"
 )
 
 func TestQueryPeers(t *testing.T) {
@@ -16,11 +18,11 @@ func TestQueryPeers(t *testing.T) {
 		}
 	})
 	n := nodes[0]
-	eventually(t, "a reply from the node that is not skipped", func() bool {
+	testwait.Until(t, "a reply from the node that is not skipped", func() bool {
 		r := n.QueryPeers(t.Context(), "echo", []byte("a\nb"), func(id string) bool { return id == nodes[1].ID() })
 		return len(r) == 1 && r[0].Node.ID == nodes[2].ID() && string(r[0].Reply) == "a\nb"+n.ID()
 	})
-	eventually(t, "ErrUnknownQuery", func() bool {
+	testwait.Until(t, "ErrUnknownQuery", func() bool {
 		return errors.Is(n.QueryPeers(t.Context(), "newer", nil, nil)[0].Err, ErrUnknownQuery)
 	})
 	nodes[1].stop()

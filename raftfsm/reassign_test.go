@@ -3,6 +3,8 @@ package raftfsm
 import (
 	"slices"
 	"testing"
+
+	"coordd/internal/testwait"
 )
 
 func TestRemovalLimitsConcurrentCopies(t *testing.T) {
@@ -19,7 +21,7 @@ func TestRemovalLimitsConcurrentCopies(t *testing.T) {
 	func() {
 		second.host.changing.Lock() // no copy can finish
 		defer second.host.changing.Unlock()
-		eventually(t, "the removal is accepted", func() bool { return first.admin.RequestRemoval(patientContext(t), first.ID()) == nil })
+		testwait.Until(t, "the removal is accepted", func() bool { return first.admin.RequestRemoval(patientContext(t), first.ID()) == nil })
 		copies := func() (count int) {
 			for group, ids := range first.Placement().Replicas {
 				if group != MetaGroup && slices.Contains(ids, second.ID()) {
@@ -28,12 +30,12 @@ func TestRemovalLimitsConcurrentCopies(t *testing.T) {
 			}
 			return count
 		}
-		eventually(t, "copies begin", func() bool { return copies() > 0 })
+		testwait.Until(t, "copies begin", func() bool { return copies() > 0 })
 		if got := copies(); got > maxHandoverCopies {
 			t.Errorf("%d copies run at once", got)
 		}
 	}()
-	eventually(t, "the removal is complete", func() bool { return second.Remove(patientContext(t), first.ID()) == nil })
+	testwait.Until(t, "the removal is complete", func() bool { return second.Remove(patientContext(t), first.ID()) == nil })
 	second.stop()
 	if got, err := Founded(cfg.Dir); got != groups {
 		t.Errorf("Founded = %d, %v; want the added groups too", got, err)

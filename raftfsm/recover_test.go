@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/offline"
 	"coordd/raftfsm/internal/storage"
 )
@@ -112,7 +113,7 @@ func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
 			for _, n := range nodes {
 				read(t, n, "k")
 			}
-			eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
+			testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 			old := nodes[0].ID()
 			for _, n := range nodes {
 				n.stop()
@@ -129,7 +130,7 @@ func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
 				t.Fatalf("%d words after recovery", len(got))
 			}
 			propose(t, alone, "k more")
-			eventually(t, "it knows itself alone", func() bool {
+			testwait.Until(t, "it knows itself alone", func() bool {
 				m := alone.Members()
 				return len(m) == 1 && m[0].ID == alone.ID() && m[0].ID != old
 			})

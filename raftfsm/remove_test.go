@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/rpc"
 )
@@ -97,7 +98,7 @@ func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
 	dead := nodes[2].ID()
 	nodes[2].stop()
 	setRegistry(t, nodes[0], "gone/"+nodes[1].ID(), "removed") // as release 0.1.0 does, without a quorum check
-	eventually(t, "the leader postpones the removal", func() bool { return strings.Contains(log.String(), "keeps its vote for now: "+ErrQuorumLoss.Error()) })
+	testwait.Until(t, "the leader postpones the removal", func() bool { return strings.Contains(log.String(), "keeps its vote for now: "+ErrQuorumLoss.Error()) })
 	_, err := nodes[1].peers.Call(nodes[0].self, rpc.HasLeft, nil, patience)
 	select {
 	case <-nodes[1].Left():

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/cluster"
 )
 
@@ -22,7 +23,7 @@ func loseVolume(t *testing.T, n *testNode) Config {
 
 func awaitVoter(t *testing.T, n *testNode, voters int) {
 	t.Helper()
-	eventually(t, "the node votes in every group", func() bool {
+	testwait.Until(t, "the node votes in every group", func() bool {
 		return !slices.ContainsFunc(n.host.all(), func(g *Group) bool {
 			all := g.replica.Voters()
 			return len(all) != voters || len(cluster.Without(all, n.ID())) == voters
@@ -46,7 +47,7 @@ func TestSelfRepair(t *testing.T) {
 	}
 	n := start(t, cfg)
 	awaitVoter(t, n, 3)
-	eventually(t, "the new node has inherited the drain", func() bool { return n.registry.IsRemoved(old) && n.IsDrained(n.ID()) })
+	testwait.Until(t, "the new node has inherited the drain", func() bool { return n.registry.IsRemoved(old) && n.IsDrained(n.ID()) })
 	if got := read(t, n, "k"); !slices.Equal(got, []string{"w"}) {
 		t.Fatalf("got %q", got)
 	}
@@ -101,14 +102,14 @@ func TestSelfRepairWaitsWithoutQuorum(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	a, b := loseVolume(t, nodes[0]), loseVolume(t, nodes[1])
 	first, second := startWaiting(t, a, "no quorum"), startWaiting(t, b, "no quorum")
-	eventually(t, "the reason is logged", func() bool { return first() || second() })
+	testwait.Until(t, "the reason is logged", func() bool { return first() || second() })
 }
 
 func TestSelfRepairKeepsALiveMember(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	for _, live := range nodes[:2] {
 		duplicate := Member{ID: strings.Repeat("0", 40), PeerAddr: live.cfg.PeerAdvertise}
-		eventually(t, "the replacement is refused", func() bool {
+		testwait.Until(t, "the replacement is refused", func() bool {
 			err := askToJoin(nodes[0], duplicate, true)
 			return err != nil && strings.Contains(err.Error(), "still running")
 		})

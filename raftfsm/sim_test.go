@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/simnet"
 	"coordd/raftfsm/internal/storage"
 )
@@ -319,11 +320,7 @@ func (s *sim) roles() (leader *simHost, followers []*simHost) {
 // await fails the test unless ok becomes true within limit.
 func (s *sim) await(limit time.Duration, what string, ok func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(limit); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.t.Fatalf("not within %v: %s", limit, what)
-		}
-	}
+	testwait.Within(s.t, limit, what, ok)
 }
 
 // awaitVoters waits until the leaders of the meta group and group 1 have committed so many voters.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/entry"
 )
 
@@ -40,7 +41,7 @@ func TestOnlyWhatWasComparedIsCommitted(t *testing.T) {
 	propose(t, nodes[l], "a b")
 	node, next := nodes[(l+1)%3], nodes[(l+2)%3]
 	g := node.Group(1)
-	eventually(t, "both have the same log", func() bool { return g.replica.Raft.LastIndex() == nodes[l].Group(1).replica.Raft.LastIndex() })
+	testwait.Until(t, "both have the same log", func() bool { return g.replica.Raft.LastIndex() == nodes[l].Group(1).replica.Raft.LastIndex() })
 	var last raft.Log
 	if err := g.replica.Log.GetLog(g.replica.Raft.LastIndex(), &last); err != nil {
 		t.Fatal(err)
@@ -62,12 +63,12 @@ func TestWhoMayTakeOver(t *testing.T) {
 	lead, sick := nodes[l], nodes[(l+1)%3]
 	g, member := lead.Group(1), Member{ID: sick.ID(), PeerAddr: sick.cfg.PeerAddr}
 	propose(t, lead, "k a")
-	eventually(t, "it has caught up", func() bool { return g.leadership.CaughtUp(member) })
+	testwait.Until(t, "it has caught up", func() bool { return g.leadership.CaughtUp(member) })
 	gate := make(chan struct{})
 	logOf(sick).hang.Store(&gate)
 	t.Cleanup(func() { logOf(sick).hang.Store(nil); close(gate) })
 	propose(t, lead, "k b")
-	eventually(t, "it is known to hang", func() bool { return !g.leadership.CaughtUp(member) })
+	testwait.Until(t, "it is known to hang", func() bool { return !g.leadership.CaughtUp(member) })
 	for range 3 {
 		if g.leadership.Transfer(member) == nil {
 			t.Fatal("it took over")

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 // In an idle group all logs are equally long, and raft would pick the first voter.
@@ -21,7 +23,7 @@ func TestShutdownTransfersToALiveVoter(t *testing.T) {
 	if err := g.leadership.Resign(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the leader has handed over", func() bool { return !g.Leads() })
+	testwait.Until(t, "the leader has handed over", func() bool { return !g.Leads() })
 }
 
 // The leader's pooled connections date from its election, and died with the old process.

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/peer"
 )
@@ -155,11 +156,11 @@ func TestANodeThatHearsNothingDoesNotDisturb(t *testing.T) {
 	leader, deaf := nodes[at], nodes[(at+1)%3]
 	door := gates[deaf.cfg.PeerAddr]
 	door.set(true)
-	eventually(t, "the deaf node misses its leader", func() bool { return deaf.Group(1).Status().Leader == "" })
+	testwait.Until(t, "the deaf node misses its leader", func() bool { return deaf.Group(1).Status().Leader == "" })
 	requireSteady(t, leader, "while a node hears nothing,")
 	term := leader.Group(1).Status().Term
 	door.set(false)
-	eventually(t, "the node is back", func() bool { return deaf.Group(1).Status().Leader != "" })
+	testwait.Until(t, "the node is back", func() bool { return deaf.Group(1).Status().Leader != "" })
 	if s := deaf.Group(1).Status(); s.Term != term {
 		t.Errorf("it came back in term %d, the others are in %d", s.Term, term)
 	}
@@ -177,7 +178,7 @@ func TestALeaderThatIsRemovedGoesQuietly(t *testing.T) {
 	nodes := startCluster(t, 3, func(c *Config) {
 		c.HeartbeatTimeout, c.ElectionTimeout = quietHeartbeat, quietHeartbeat
 	})
-	eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
+	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	leader := leaderOf(t, nodes, 1)
 	gone, left := nodes[leader], nodes[(leader+1)%3]
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -185,7 +186,7 @@ func TestALeaderThatIsRemovedGoesQuietly(t *testing.T) {
 	if err := left.Remove(ctx, gone.ID()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "two voters, one of which leads", func() bool {
+	testwait.Until(t, "two voters, one of which leads", func() bool {
 		next := leading(nodes, 1)
 		return next >= 0 && next != leader && len(nodes[next].Group(1).replica.Voters()) == 2 && len(nodes[next].Group(0).replica.Voters()) == 2
 	})
@@ -207,7 +208,7 @@ func TestANodeRemovedWhileAwayGoesQuietly(t *testing.T) {
 	nodes := startCluster(t, 3, func(c *Config) {
 		c.HeartbeatTimeout, c.ElectionTimeout = quietHeartbeat, quietHeartbeat
 	})
-	eventually(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
+	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	at := leaderOf(t, nodes, 1)
 	away, left := (at+1)%3, nodes[at]
 	cfg, id := nodes[away].cfg, nodes[away].ID()
@@ -217,7 +218,7 @@ func TestANodeRemovedWhileAwayGoesQuietly(t *testing.T) {
 	if err := left.Remove(ctx, id); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "two voters in both groups", func() bool {
+	testwait.Until(t, "two voters in both groups", func() bool {
 		return len(left.Group(1).replica.Voters()) == 2 && len(left.Group(0).replica.Voters()) == 2
 	})
 	back := start(t, cfg)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 // copied stops a node and returns how to start it on a copy of its folder as it is then.
@@ -35,7 +37,7 @@ func TestAnOldCopyOfAFolder(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	old, again := goesOn(t, nodes[0])
 	last := again.Group(1).replica.Applied()
-	eventually(t, "the others know how far it has come", func() bool {
+	testwait.Until(t, "the others know how far it has come", func() bool {
 		return nodes[1].monitor.Witness.Applied(again.ID())[1] >= last && nodes[2].monitor.Witness.Applied(again.ID())[1] >= last
 	})
 	again.stop()

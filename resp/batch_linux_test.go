@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"coordd/internal/testwait"
 )
 
 // batcher is a player whose batches pass their pipelines to the test. They decline those
@@ -90,7 +92,7 @@ func newLentRig(t *testing.T) *lentRig {
 	r := &lentRig{t: t, batcher: &batcher{player: player{serve: echo}, taken: make(chan takenPipeline, 16)}}
 	r.server = start(t, drainListener{listen(t)}, Limits{}, r.batcher)
 	r.client = connect(t, r.server)
-	poll(t, "the session", func() bool { return len(r.opened()) == 1 })
+	testwait.Until(t, "the session", func() bool { return len(r.opened()) == 1 })
 	r.conn = r.opened()[0]
 	r.await(idle)
 	return r
@@ -98,7 +100,7 @@ func newLentRig(t *testing.T) *lentRig {
 
 func (r *lentRig) await(state int32) {
 	r.t.Helper()
-	poll(r.t, "the connection to change hands", func() bool { return r.conn.poll.state.Load() == state })
+	testwait.Until(r.t, "the connection to change hands", func() bool { return r.conn.poll.state.Load() == state })
 }
 
 // take returns the next pipeline that a batch has taken.
@@ -196,7 +198,7 @@ func TestHangupWithTheLastCommand(t *testing.T) {
 	loop := r.conn.poll.loop
 	other := connect(t, r.server)
 	for id := 2; ; id++ { // find a connection in the same loop
-		poll(t, "the session", func() bool { return len(r.opened()) == id && r.opened()[id-1].poll.state.Load() == idle })
+		testwait.Until(t, "the session", func() bool { return len(r.opened()) == id && r.opened()[id-1].poll.state.Load() == idle })
 		if r.opened()[id-1].poll.loop == loop {
 			break
 		}
@@ -207,12 +209,12 @@ func TestHangupWithTheLastCommand(t *testing.T) {
 	}
 	held := r.opened()[len(r.opened())-1]
 	say(t, other, "holds\r\n") // the loop blocks in Submit
-	poll(t, "the loop to be held", held.watch.busy)
+	testwait.Until(t, "the loop to be held", held.watch.busy)
 	say(t, r.client, "last\r\n")
 	if err := r.client.nc.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
-	poll(t, "the hangup to arrive", func() bool { return hungUp(r.conn.FD()) })
+	testwait.Until(t, "the hangup to arrive", func() bool { return hungUp(r.conn.FD()) })
 	for range cap(r.taken) {
 		r.take()
 	}
@@ -237,7 +239,7 @@ func TestKillWaitsForTheBatch(t *testing.T) {
 		t.Errorf("heard %q, and %d sessions closed while one is served", heard, r.ended())
 	}
 	p.answer()
-	poll(t, "the session to close", func() bool { return r.ended() == 1 })
+	testwait.Until(t, "the session to close", func() bool { return r.ended() == 1 })
 }
 
 func TestCompleteDoesNotWaitForTheClient(t *testing.T) {
@@ -256,13 +258,13 @@ func TestResumeMayWaitForTheClientToGo(t *testing.T) {
 	say(t, r.client, "a\r\n")
 	r.take().conn.Resume(func() { <-r.conn.Gone() })
 	r.client.Close()
-	poll(t, "the session to close", func() bool { return r.ended() == 1 })
+	testwait.Until(t, "the session to close", func() bool { return r.ended() == 1 })
 }
 
 func TestPanicInABatchEndsOneConnection(t *testing.T) {
 	r := newLentRig(t)
 	other := connect(t, r.server)
-	poll(t, "the other session", func() bool {
+	testwait.Until(t, "the other session", func() bool {
 		return slices.ContainsFunc(r.opened()[1:], func(c *Conn) bool { return c.poll.state.Load() == idle })
 	})
 	say(t, other, "PANIC\r\n")

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 // While Serve waits, the end of the client is noticed.
@@ -39,7 +41,7 @@ func TestGoneWhileServing(t *testing.T) {
 		case <-time.After(patience):
 			t.Fatal("the server has not noticed that the client is gone")
 		}
-		poll(t, "the session to be closed", func() bool { return p.ended() == 1 })
+		testwait.Until(t, "the session to be closed", func() bool { return p.ended() == 1 })
 	}
 }
 
@@ -106,7 +108,7 @@ func TestGoneReadsAheadBounded(t *testing.T) {
 		_, err := c.nc.Write(AppendCommand(nil, strings.Repeat("x", n)))
 		sent <- err
 	}()
-	poll(t, "the server to have read ahead", func() bool { return s.Stats().BytesIn >= strangerAhead })
+	testwait.Until(t, "the server to have read ahead", func() bool { return s.Stats().BytesIn >= strangerAhead })
 	p.opened()[0].Gone() // asking again must not make it read on
 	for before := uint64(0); before < s.Stats().BytesIn; time.Sleep(10 * time.Millisecond) {
 		before = s.Stats().BytesIn
@@ -147,7 +149,7 @@ func TestKill(t *testing.T) {
 	if heard := hears(t, self); heard != "" {
 		t.Errorf("heard %q", heard)
 	}
-	poll(t, "both sessions to be closed", func() bool { return p.ended() == 2 })
+	testwait.Until(t, "both sessions to be closed", func() bool { return p.ended() == 2 })
 	conn.Write([]byte("too late"))
 	if err := conn.Flush(); err != net.ErrClosed || conn.OutputBuffer() != 0 {
 		t.Errorf("Flush after the end: %v, %d bytes wait", err, conn.OutputBuffer())
@@ -283,7 +285,7 @@ func TestOutputLimit(t *testing.T) {
 	})
 	c := connect(t, s)
 	say(t, c, "PING\r\n")
-	poll(t, "the connection to end", func() bool { return p.ended() == 1 })
+	testwait.Until(t, "the connection to end", func() bool { return p.ended() == 1 })
 	if st := s.Stats(); st.Overruns != 1 {
 		t.Errorf("%+v", st)
 	}
@@ -322,7 +324,7 @@ func TestIdleTimeout(t *testing.T) {
 		if took := time.Since(began); took != 100*time.Millisecond {
 			t.Errorf("ended after %v", took)
 		}
-		poll(t, "all sessions to be closed", func() bool { return p.ended() == 3 })
+		testwait.Until(t, "all sessions to be closed", func() bool { return p.ended() == 3 })
 		if st := s.Stats(); st.Idle != 3 {
 			t.Errorf("%+v", st)
 		}

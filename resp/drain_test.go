@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 func TestDrainAnswersRunningPipelinesOnly(t *testing.T) {
@@ -46,7 +48,7 @@ func TestDrainGivesUpOnAClientThatDoesNotRead(t *testing.T) {
 		c.Write(make([]byte, 32<<20))
 	})
 	say(t, connect(t, s), "GET\r\n")
-	poll(t, "the reply", func() bool { return len(p.opened()) == 1 && p.opened()[0].OutputBuffer() > 0 })
+	testwait.Until(t, "the reply", func() bool { return len(p.opened()) == 1 && p.opened()[0].OutputBuffer() > 0 })
 	go s.Drain(10 * time.Millisecond)
-	poll(t, "the end of the connection", func() bool { return p.ended() == 1 })
+	testwait.Until(t, "the end of the connection", func() bool { return p.ended() == 1 })
 }

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"coordd/internal/testwait"
 )
 
 // held is the memory that is in use after a collection, heap and stacks.
@@ -96,7 +98,7 @@ func TestLargeBuffersAreGivenBack(t *testing.T) {
 		}
 		c.in, c.cmd = nil, nil // the client's own
 	}
-	poll(t, "the memory to be given back", func() bool { return held()-base < n*(64<<10) })
+	testwait.Until(t, "the memory to be given back", func() bool { return held()-base < n*(64<<10) })
 	if p.ended() > 0 {
 		t.Errorf("%d connections have ended", p.ended())
 	}
@@ -149,7 +151,7 @@ func TestAnnouncedSizesReserveNothing(t *testing.T) {
 		}
 		clients = append(clients, c)
 	}
-	poll(t, "the last bytes to arrive", func() bool {
+	testwait.Until(t, "the last bytes to arrive", func() bool {
 		for i, c := range p.opened() {
 			if half := halves[i%len(halves)]; c.QueryBuffer() != len(half.head)+50*len(half.drop) {
 				return false

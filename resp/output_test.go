@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 // What may wait for a client depends on whether it has subscriptions.
@@ -30,7 +32,7 @@ func TestOutputLimitByClass(t *testing.T) {
 		client := connect(t, s)
 		say(t, client, "PING\r\n")
 		if c.ends {
-			poll(t, "the connection to end", func() bool { return p.ended() == 1 })
+			testwait.Until(t, "the connection to end", func() bool { return p.ended() == 1 })
 		} else if reply, err := client.Receive(); err != nil || reply.Kind != BulkKind {
 			t.Errorf("%+v: %v %v", c, reply.Kind, err)
 		}
@@ -58,7 +60,7 @@ func TestSoftOutputLimit(t *testing.T) {
 		if heard := hears(t, c); len(heard) != 3*(uncounted+200) {
 			t.Errorf("received %d bytes, want the three flushed writes", len(heard))
 		}
-		poll(t, "the connection to end", func() bool { return p.ended() == 1 })
+		testwait.Until(t, "the connection to end", func() bool { return p.ended() == 1 })
 		if st := s.Stats(); st.Overruns != 1 {
 			t.Errorf("%+v", st)
 		}
@@ -73,8 +75,8 @@ func TestSoftOutputLimitOfTheDead(t *testing.T) {
 		conn.Kill()
 	})
 	say(t, connect(t, s), "PING\r\n")
-	poll(t, "the connection to end", func() bool { return p.ended() == 1 })
-	poll(t, "the last look", func() bool {
+	testwait.Until(t, "the connection to end", func() bool { return p.ended() == 1 })
+	testwait.Until(t, "the last look", func() bool {
 		o := &p.opened()[0].out
 		o.mu.Lock()
 		defer o.mu.Unlock()

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 const patience = time.Minute // for what should happen at once, on a machine that has other work too
@@ -174,15 +176,6 @@ func ask(t testing.TB, c *Client, args ...string) {
 	}
 }
 
-func poll(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
 func TestServerAnswers(t *testing.T) {
 	s, p := serving(t, Limits{}, authenticated)
 	c := connect(t, s)
@@ -317,7 +310,7 @@ func TestServerAttacks(t *testing.T) {
 			ask(t, bystander, "PING")
 		})
 	}
-	poll(t, "all sessions but one to be closed", func() bool { return p.ended() == len(p.opened())-1 })
+	testwait.Until(t, "all sessions but one to be closed", func() bool { return p.ended() == len(p.opened())-1 })
 	for _, ignored := range []string{"*0\r\n", "*-1\r\n", "\r\n", "*0\r\n*0\r\n\n"} {
 		say(t, bystander, ignored)
 		ask(t, bystander, "PING")
@@ -355,7 +348,7 @@ func TestServerQuit(t *testing.T) {
 	if heard := hears(t, c); heard != "*1\r\n$4\r\nPING\r\n+OK\r\n" {
 		t.Errorf("heard %q", heard)
 	}
-	poll(t, "the session to be closed", func() bool { return p.ended() == 1 })
+	testwait.Until(t, "the session to be closed", func() bool { return p.ended() == 1 })
 }
 
 // A client that sends all and then ends its side, as nc does, gets its answers.
@@ -379,7 +372,7 @@ func TestServerMaxClients(t *testing.T) {
 	}
 	ask(t, first, "PING")
 	second.Close()
-	poll(t, "the second to be gone", func() bool { return s.Stats().Connections == 1 })
+	testwait.Until(t, "the second to be gone", func() bool { return s.Stats().Connections == 1 })
 	ask(t, connect(t, s), "PING")
 	if st := s.Stats(); st.Rejected != 1 || st.Total != 3 {
 		t.Errorf("%+v", st)
@@ -454,8 +447,8 @@ func TestServerPanics(t *testing.T) {
 		} else if _, err := c.Receive(); err == nil {
 			t.Errorf("%s panics, but the connection lives", where)
 		}
-		poll(t, "the panic to be counted", func() bool { return s.Stats().Panics == uint64(i+1) })
-		poll(t, "the connection to end", func() bool { return s.Stats().Connections == 1 })
+		testwait.Until(t, "the panic to be counted", func() bool { return s.Stats().Panics == uint64(i+1) })
+		testwait.Until(t, "the connection to end", func() bool { return s.Stats().Connections == 1 })
 		if !strings.Contains(log.String(), "on purpose in "+where) || !strings.Contains(log.String(), "server_test.go") {
 			t.Errorf("%s: the log says %q", where, log.String())
 		}
@@ -482,7 +475,7 @@ func TestServerClose(t *testing.T) {
 	say(t, busy, "PING\r\n")
 	<-entered
 	// The kernel resets a connection that is still in the accept queue.
-	poll(t, "both connections to be accepted", func() bool { return s.Stats().Connections == 2 })
+	testwait.Until(t, "both connections to be accepted", func() bool { return s.Stats().Connections == 2 })
 	s.Close()
 	s.Close()
 	if heard := hears(t, idle); heard != "" {

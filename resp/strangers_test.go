@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 // refusing answers as a server does that asks for a password.
@@ -55,9 +57,9 @@ func TestStrangersThatDoNotRead(t *testing.T) {
 			_, err = c.nc.Write(flood)
 		}
 	}()
-	poll(t, "a connection", func() bool { return len(p.opened()) > 0 })
+	testwait.Until(t, "a connection", func() bool { return len(p.opened()) > 0 })
 	conn, before := p.opened()[0], uint64(0)
-	poll(t, "the server to take no more", func() bool {
+	testwait.Until(t, "the server to take no more", func() bool {
 		time.Sleep(100 * time.Millisecond)
 		read := s.Stats().BytesIn
 		still := read == before

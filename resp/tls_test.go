@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 // selfSigned is a certificate that is good for nothing but these tests.
@@ -185,7 +187,7 @@ func TestGoneOverTLS(t *testing.T) {
 	say(t, c, "WAIT\r\n")
 	<-waiting
 	c.Close()
-	poll(t, "the end to be noticed", gone.Load)
+	testwait.Until(t, "the end to be noticed", gone.Load)
 }
 
 // A client that reads nothing cannot hold up who ends its connection, though TLS
@@ -196,7 +198,7 @@ func TestKillOverTLSDoesNotWait(t *testing.T) {
 	})
 	c := dialTLS(t, addr)
 	say(t, c, "FLOOD\r\n")
-	poll(t, "the flood to stand", func() bool { return len(p.opened()) == 1 && s.Stats().BytesOut > 0 })
+	testwait.Until(t, "the flood to stand", func() bool { return len(p.opened()) == 1 && s.Stats().BytesOut > 0 })
 	killed := make(chan struct{})
 	go func() {
 		p.opened()[0].Kill()
@@ -207,7 +209,7 @@ func TestKillOverTLSDoesNotWait(t *testing.T) {
 	case <-time.After(patience):
 		t.Fatal("Kill waits")
 	}
-	poll(t, "the connection to end", func() bool { return s.Stats().Connections == 0 })
+	testwait.Until(t, "the connection to end", func() bool { return s.Stats().Connections == 0 })
 }
 
 func TestIdleTimeoutOverTLS(t *testing.T) {
@@ -216,7 +218,7 @@ func TestIdleTimeoutOverTLS(t *testing.T) {
 	if _, err := c.Receive(); err == nil || isTimeout(err) {
 		t.Errorf("a silent client: %v", err)
 	}
-	poll(t, "the timeout to be counted", func() bool { return s.Stats().Idle == 1 })
+	testwait.Until(t, "the timeout to be counted", func() bool { return s.Stats().Idle == 1 })
 }
 
 // Whoever is in its handshake ends with the server.

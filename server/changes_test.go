@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
 )
@@ -153,7 +154,7 @@ func TestBlockedChangesCanBeUnblocked(t *testing.T) {
 	for how, want := range map[string]string{"TIMEOUT": "[c", "ERROR": "UNBLOCKED"} {
 		reply := make(chan *redis.Cmd, 1)
 		go func() { reply <- send(t, single, "CHANGES KEY k FROM $ BLOCK 0") }()
-		eventually(t, "the client to be unblocked", func() bool { return send(t, db, "CLIENT UNBLOCK %d %s", id, how).Val() == int64(1) })
+		testwait.Until(t, "the client to be unblocked", func() bool { return send(t, db, "CLIENT UNBLOCK %d %s", id, how).Val() == int64(1) })
 		expect(t, <-reply, want)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands/transcript"
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -219,7 +220,7 @@ func TestClientListOfAllNodes(t *testing.T) {
 	}
 	must(t, db.ConfigSet(ctx, "client-list-scope", "cluster").Err())
 	nodes[2].Kill()
-	eventually(t, "the worker", func() bool { return listed() && listed("TYPE", "normal") })
+	testwait.Until(t, "the worker", func() bool { return listed() && listed("TYPE", "normal") })
 	if listed("TYPE", "pubsub") || listed("ID", id) {
 		t.Error("a filter is ignored")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/standalone"
 	"coordd/store"
@@ -88,7 +89,7 @@ func TestBackupHasWholeTransactions(t *testing.T) {
 		})
 	}
 	for _, keys := range sets {
-		eventually(t, "a transaction", func() bool { return db.Exists(t.Context(), keys[0]).Val() == 1 })
+		testwait.Until(t, "a transaction", func() bool { return db.Exists(t.Context(), keys[0]).Val() == 1 })
 	}
 	file, err := dumpAll(t.Context(), c.Nodes[1].Addr())
 	must(t, err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -36,7 +37,7 @@ func expectReplies(t *testing.T, db *redis.Client, cases [][2]any) {
 func TestLowDiskOfAFollower(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), startPlaced(t, 3, [][]int{nil})
-	eventually(t, "feature version 3", func() bool {
+	testwait.Until(t, "feature version 3", func() bool {
 		return c.raft(0).FeatureVersion() >= 3 && c.raft(1).FeatureVersion() >= 3 && c.raft(2).FeatureVersion() >= 3
 	})
 	follower := 0
@@ -50,10 +51,10 @@ func TestLowDiskOfAFollower(t *testing.T) {
 	known := db.ScriptLoad(ctx, "return 1").Val()
 	waiter := make(chan error, 1)
 	go func() { waiter <- runLine(c.client(2), "LOCK held next 600000 WAIT 0").Err() }()
-	eventually(t, "a waiter", func() bool { return strings.Contains(runLine(db, "LOCKINFO held").String(), "waiting:1") })
+	testwait.Until(t, "a waiter", func() bool { return strings.Contains(runLine(db, "LOCKINFO held").String(), "waiting:1") })
 
 	must(t, low.ConfigSet(ctx, "disk-reserve", hugeReserve).Err())
-	eventually(t, "DISKFULL", func() bool { return redis.HasErrorPrefix(db.Set(ctx, "k", "v", 0).Err(), "DISKFULL") })
+	testwait.Until(t, "DISKFULL", func() bool { return redis.HasErrorPrefix(db.Set(ctx, "k", "v", 0).Err(), "DISKFULL") })
 	expectReplies(t, db, [][2]any{
 		{"GET k", "v"},
 		{"SAVE", "OK"},
@@ -82,7 +83,7 @@ func TestLowDiskOfAFollower(t *testing.T) {
 	}
 
 	must(t, low.ConfigSet(ctx, "disk-reserve", "1mb").Err())
-	eventually(t, "writes to resume", func() bool { return db.Set(ctx, "k", "v", 0).Err() == nil })
+	testwait.Until(t, "writes to resume", func() bool { return db.Set(ctx, "k", "v", 0).Err() == nil })
 }
 
 func TestLowDiskAffectsOnlyTheGroupsOfItsNode(t *testing.T) {
@@ -91,8 +92,8 @@ func TestLowDiskAffectsOnlyTheGroupsOfItsNode(t *testing.T) {
 	must(t, c.client(0).ConfigSet(ctx, "disk-reserve", hugeReserve).Err())
 	for node := range 2 {
 		db := c.client(node)
-		eventually(t, "DISKFULL", func() bool { return redis.HasErrorPrefix(db.Set(ctx, keyIn(1, 2, "k"), "v", 0).Err(), "DISKFULL") })
-		eventually(t, "a write to the other group", func() bool { return db.Set(ctx, keyIn(2, 2, "k"), "v", 0).Err() == nil })
+		testwait.Until(t, "DISKFULL", func() bool { return redis.HasErrorPrefix(db.Set(ctx, keyIn(1, 2, "k"), "v", 0).Err(), "DISKFULL") })
+		testwait.Until(t, "a write to the other group", func() bool { return db.Set(ctx, keyIn(2, 2, "k"), "v", 0).Err() == nil })
 	}
 }
 
@@ -102,9 +103,9 @@ func TestShrinkWaitsForDiskSpace(t *testing.T) {
 	low, db, moving := c.client(0), c.client(1), keyIn(2, 2, "k")
 	must(t, db.Set(ctx, moving, "v", 0).Err())
 	must(t, low.ConfigSet(ctx, "disk-reserve", hugeReserve).Err())
-	eventually(t, "DISKFULL", func() bool { return redis.HasErrorPrefix(db.Set(ctx, keyIn(1, 2, "k"), "v", 0).Err(), "DISKFULL") })
+	testwait.Until(t, "DISKFULL", func() bool { return redis.HasErrorPrefix(db.Set(ctx, keyIn(1, 2, "k"), "v", 0).Err(), "DISKFULL") })
 	must(t, runLine(db, "CLUSTER RESHARD START 1").Err())
-	eventually(t, "the move to wait", func() bool {
+	testwait.Until(t, "the move to wait", func() bool {
 		if c.groupOf(moving) == 1 {
 			t.Fatal("slots moved to a node that is low on disk space")
 		}

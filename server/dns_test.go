@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"coordd/internal/testwait"
 	"coordd/ring"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -47,7 +48,7 @@ func TestDNSShowsEligibleMembers(t *testing.T) {
 	} {
 		must(t, runLine(db, line).Err())
 	}
-	eventually(t, "the member to expire", func() bool { return lookUp(srv, "web.coordd.", dns.TypeA) == "NOERROR 10.0.0.1 10.0.0.2" })
+	testwait.Until(t, "the member to expire", func() bool { return lookUp(srv, "web.coordd.", dns.TypeA) == "NOERROR 10.0.0.1 10.0.0.2" })
 	for _, name := range []string{"set", "SET", "upper", "Upper", "uPPER"} {
 		expectAddresses(t, srv, name+".coordd.", "NOERROR 10.0.0.1")
 	}

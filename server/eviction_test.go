@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/internal/redistest"
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
 )
@@ -25,15 +26,6 @@ func cacheStat(t *testing.T, db *redis.Client, section, name string) int {
 	n, err := strconv.Atoi(db.InfoMap(t.Context(), section).Item(section, name))
 	must(t, err)
 	return n
-}
-
-func awaitCache(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for " + what)
-		}
-	}
 }
 
 func writeMegabyte(t *testing.T, db *redis.Client, prefix int) error {
@@ -57,13 +49,13 @@ func TestCacheAcceptsWritesOnEveryNode(t *testing.T) {
 	}
 	must(t, nodes[0].Set(ctx, "hot", "v", 0).Err())
 	for _, db := range nodes {
-		awaitCache(t, "reads to be shared", func() bool { return nodes[0].Get(ctx, "hot").Err() == nil && db.ObjectFreq(ctx, "hot").Val() > 10 })
+		testwait.Until(t, "reads to be shared", func() bool { return nodes[0].Get(ctx, "hot").Err() == nil && db.ObjectFreq(ctx, "hot").Val() > 10 })
 	}
 	for node, db := range nodes {
 		must(t, writeMegabyte(t, db, node))
 	}
 	for _, db := range nodes {
-		awaitCache(t, "eviction", func() bool {
+		testwait.Until(t, "eviction", func() bool {
 			return cacheStat(t, db, "Memory", "used_memory") <= limit && cacheStat(t, db, "Stats", "evicted_keys") > 1500
 		})
 		must(t, db.Get(ctx, "hot").Err())
@@ -85,11 +77,11 @@ func TestEvictionContinuesAfterLeaderKill(t *testing.T) {
 	must(t, writeMegabyte(t, db, 0))
 	killed := c.KillLeader()
 	db = cacheClient(t, c.Leader().Addr())
-	awaitCache(t, "writes", func() bool { return writeMegabyte(t, db, 1) == nil })
-	awaitCache(t, "eviction by the new leader", func() bool { return cacheStat(t, db, "Memory", "used_memory") <= limit })
+	testwait.Until(t, "writes", func() bool { return writeMegabyte(t, db, 1) == nil })
+	testwait.Until(t, "eviction by the new leader", func() bool { return cacheStat(t, db, "Memory", "used_memory") <= limit })
 	killed.Restart()
 	restarted := cacheClient(t, killed.Addr())
-	awaitCache(t, "equal replicas with the protected keys", func() bool {
+	testwait.Until(t, "equal replicas with the protected keys", func() bool {
 		return restarted.DBSize(ctx).Val() == db.DBSize(ctx).Val() && restarted.Exists(ctx, "queue", "lock").Val() == 2
 	})
 }
@@ -118,7 +110,7 @@ func TestExpiredKeysAreCounted(t *testing.T) {
 	for _, command := range []string{"SET deleted v EX 1000", "DEL deleted", "SET a v PX 1", "SADD b m", "PEXPIRE b 1"} {
 		must(t, db.Do(ctx, commandArgs(command)...).Err())
 	}
-	awaitCache(t, "expiry", func() bool { return db.DBSize(ctx).Val() == 0 })
+	testwait.Until(t, "expiry", func() bool { return db.DBSize(ctx).Val() == 0 })
 	must(t, db.Set(ctx, "later", "v", 0).Err()) // earlier entries have been counted after this
 	for _, want := range []int{2, 0} {
 		if got := cacheStat(t, db, "Stats", "expired_keys"); got != want {
@@ -141,7 +133,7 @@ func TestEvictionIsObservable(t *testing.T) {
 		if event, err := events.ReceiveMessage(ctx); err != nil || event.Payload != "k" {
 			t.Errorf("event: %v, %v", event, err)
 		}
-		awaitCache(t, "OOM", func() bool { return redis.HasErrorPrefix(db.LPushX(ctx, "absent", "v").Err(), "OOM") })
+		testwait.Until(t, "OOM", func() bool { return redis.HasErrorPrefix(db.LPushX(ctx, "absent", "v").Err(), "OOM") })
 		must(t, db.ConfigSet(ctx, "maxmemory", "0").Err())
 		_, err := tx.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Incr(ctx, "n").Err() })
 		return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -54,7 +55,7 @@ func (c httpCall) expect(t *testing.T, prefix string) {
 func awaitPage(t *testing.T, srv *server.Server, path string, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		eventually(t, text+" in "+path, func() bool { return strings.Contains(httpCall{url: "http://" + srv.HTTPAddr() + path}.do(), text) })
+		testwait.Until(t, text+" in "+path, func() bool { return strings.Contains(httpCall{url: "http://" + srv.HTTPAddr() + path}.do(), text) })
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -26,11 +27,11 @@ func TestRequestBudgetFollowsTheSmallestNode(t *testing.T) {
 		t.Fatal("refused without a limit")
 	}
 	c.AddNode(servertest.WithSetting("request-max-memory", "2mb"))
-	eventually(t, "the new node's budget", func() bool {
+	testwait.Until(t, "the new node's budget", func() bool {
 		return db.Del(t.Context(), "k").Err() == nil && refused(setRange...) && refused(script...)
 	})
 	must(t, db.ConfigSet(t.Context(), "request-max-memory", "8mb").Err())
-	eventually(t, "the cluster's budget", func() bool { return !refused(setRange...) && !refused(script...) })
+	testwait.Until(t, "the cluster's budget", func() bool { return !refused(setRange...) && !refused(script...) })
 }
 
 func TestLargeRepliesOfAPipelineThroughAnyNode(t *testing.T) {
@@ -109,7 +110,7 @@ func TestScriptKillReachesOtherNodes(t *testing.T) {
 		})
 		done <- cmds
 	}()
-	eventually(t, "SCRIPT KILL to find the scripts", func() bool { return other.ScriptKill(t.Context()).Err() == nil })
+	testwait.Until(t, "SCRIPT KILL to find the scripts", func() bool { return other.ScriptKill(t.Context()).Err() == nil })
 	cmds := <-done
 	if err := cmds[len(cmds)-1].Err(); !redis.HasErrorPrefix(err, "Script killed") {
 		t.Errorf("the last script: %v", err)

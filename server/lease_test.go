@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 	"coordd/server/standalone"
@@ -49,7 +50,7 @@ func sendBlocked(t *testing.T, db *redis.Client, blocked int, format string, val
 	t.Helper()
 	reply := make(chan *redis.Cmd, 1)
 	go func() { reply <- send(t, db, format, values...) }()
-	eventually(t, "the client to block", func() bool { return cacheStat(t, db, "Clients", "blocked_clients") == blocked })
+	testwait.Until(t, "the client to block", func() bool { return cacheStat(t, db, "Clients", "blocked_clients") == blocked })
 	return reply
 }
 
@@ -87,7 +88,7 @@ func TestLeaseWaitersLeaveOrTakeOver(t *testing.T) {
 			t.Errorf("got %v", info)
 		}
 		expect(t, send(t, db, "LEASE REVOKE %s", next), "OK")
-		eventually(t, "the lock and item to be released", func() bool {
+		testwait.Until(t, "the lock and item to be released", func() bool {
 			return db.Exists(t.Context(), lock).Val() == 0 && db.LLen(t.Context(), queue).Val() == 1
 		})
 	}
@@ -115,7 +116,7 @@ func TestLeaseInTransactionsAndScripts(t *testing.T) {
 				expect(t, db.Eval(ctx, "return redis.call('LEASE', 'DO', ARGV[1], 'SET', KEYS[1], 'v')", []string{"{a}script"}, id), "OK")
 			}
 			expect(t, send(t, db, "LEASE REVOKE %s", id), "OK")
-			eventually(t, "the attachments to go", func() bool { return db.DBSize(ctx).Val() == 1 })
+			testwait.Until(t, "the attachments to go", func() bool { return db.DBSize(ctx).Val() == 1 })
 			expect(t, send(t, db, "SPOP {a}pool 5"), "[taken]")
 		}
 	}
@@ -202,7 +203,7 @@ func TestLeasesSurviveABackupAndCursorsDoNot(t *testing.T) {
 	}
 	expect(t, send(t, db, "EXISTS %s %s", keys[0], keys[1]), "2")
 	expect(t, send(t, db, "LEASE REVOKE %s", id), "OK")
-	eventually(t, "the keys to go", func() bool { return db.DBSize(t.Context()).Val() == 0 })
+	testwait.Until(t, "the keys to go", func() bool { return db.DBSize(t.Context()).Val() == 0 })
 }
 
 func TestRevokedLeaseWaitersAreNotServed(t *testing.T) {

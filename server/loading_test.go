@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -58,7 +59,7 @@ func TestInfoShowsLoadingDuringReplay(t *testing.T) {
 	node.Kill() // a clean stop may take a snapshot
 	node.Restart()
 	db = connect(t, redis.Options{Addr: node.Addr()})
-	eventually(t, "the replay of the script", func() bool { return runs.Load() > 1 })
+	testwait.Until(t, "the replay of the script", func() bool { return runs.Load() > 1 })
 	if got := loading(); got != "1" {
 		t.Errorf("loading:%s during the replay", got)
 	}

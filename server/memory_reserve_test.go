@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -28,12 +29,12 @@ func TestCoordinationReserve(t *testing.T) {
 			t.Run(kind+"/"+policy, func(t *testing.T) {
 				ctx, node := t.Context(), servertest.Start(t)
 				db := cacheClient(t, node.Addr())
-				eventually(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= 3 })
+				testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= 3 })
 				must(t, runLine(db, "SADD pool a b c d e f g h").Err())
 				must(t, db.Set(ctx, "cached", "v", 0).Err())
 				must(t, db.Do(ctx, "CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit).Err())
 				if policy == "noeviction" {
-					eventually(t, "OOM", func() bool { return redis.HasErrorPrefix(db.LPushX(ctx, "absent", "v").Err(), "OOM") })
+					testwait.Until(t, "OOM", func() bool { return redis.HasErrorPrefix(db.LPushX(ctx, "absent", "v").Err(), "OOM") })
 				}
 				lease, err := runLine(db, "LEASE GRANT 600000").Result()
 				must(t, err)
@@ -46,7 +47,7 @@ func TestCoordinationReserve(t *testing.T) {
 					{"LOCK held other 600000", "OOM"},
 				})
 				must(t, db.ConfigSet(ctx, "maxmemory", "0").Err())
-				eventually(t, "new locks", func() bool { return runLine(db, "LOCK held other 600000").Err() == nil })
+				testwait.Until(t, "new locks", func() bool { return runLine(db, "LOCK held other 600000").Err() == nil })
 			})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -129,7 +130,7 @@ func TestOnceRepeatIsAnsweredWhenMemoryIsFull(t *testing.T) {
 	t.Parallel()
 	db := startPlaced(t, 1, [][]int{nil}).client(0)
 	play(t, "ONCE s 1 0 LPUSH l x -> 1\nCONFIG SET maxmemory 1 -> OK", db)
-	eventually(t, "OOM", func() bool { return send(t, db, "SET k v").Err() != nil })
+	testwait.Until(t, "OOM", func() bool { return send(t, db, "SET k v").Err() != nil })
 	play(t, `
 		ONCE s 1 0 LPUSH l x -> 1
 		ONCE s 2 0 LPUSH l y -> OOM command not allowed when used memory
@@ -184,7 +185,7 @@ func TestOnceSettings(t *testing.T) {
 		ONCE b 1 0 INCR n -> 2
 		ONCE c 1 0 INCR n -> OOM ONCE
 		CONFIG SET once-retention 1 -> OK`, db)
-	eventually(t, "the sessions to expire", func() bool { return send(t, db, "ONCE c 1 0 INCR n").Err() == nil })
+	testwait.Until(t, "the sessions to expire", func() bool { return send(t, db, "ONCE c 1 0 INCR n").Err() == nil })
 
 	old := servertest.Start(t, servertest.WithSetting("max-feature-version", "2"))
 	play(t, "ONCE s 1 0 INCR n -> ERR 'once' \nEXISTS n -> 0", singleConn(t, old))

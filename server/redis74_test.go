@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands/transcript"
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
 )
@@ -15,7 +16,7 @@ import (
 func besideRedis74(t *testing.T, story func(t *testing.T, dial func() *resp.Client)) {
 	t.Parallel()
 	node := servertest.Start(t)
-	eventually(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= 3 })
+	testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= 3 })
 	servers := map[string]string{"coordd": node.Addr()}
 	if !transcript.OldRedis() {
 		if addr, ok := transcript.StartRedis(t); ok {
@@ -71,7 +72,7 @@ func TestFieldsOfRedis74(t *testing.T) {
 		sendEach(t, a, "MULTI", "EXEC")
 		requireFields(t, sendEach(t, a, "INFO clients").Str, "watching_clients:1", "total_watched_keys:2")
 		b.Close()
-		eventually(t, "the keys of a closed connection to be dropped", func() bool {
+		testwait.Until(t, "the keys of a closed connection to be dropped", func() bool {
 			return strings.Contains(sendEach(t, a, "INFO clients").Str, "total_watched_keys:0")
 		})
 

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 	"coordd/server/standalone"
@@ -48,7 +49,7 @@ func TestScheduledItemsArePushedOnce(t *testing.T) {
 			must(t, err)
 		},
 	} {
-		eventually(t, "the cluster to serve", func() bool { return c.client(0).DBSize(ctx).Err() == nil })
+		testwait.Until(t, "the cluster to serve", func() bool { return c.client(0).DBSize(ctx).Err() == nil })
 		batch := c.client(0).Pipeline()
 		for i := range perStep {
 			want = append(want, fmt.Sprint(len(want)))
@@ -68,7 +69,7 @@ func TestScheduledItemsArePushedOnce(t *testing.T) {
 		var got []string
 		for i := range lists {
 			list := fmt.Sprint("jobs", i)
-			eventually(t, "all items to be due", func() bool {
+			testwait.Until(t, "all items to be due", func() bool {
 				info, _ := db.Do(ctx, "QUEUEINFO", list).Val().(map[any]any)
 				return info != nil && info["scheduled"] == nil
 			})
@@ -99,7 +100,7 @@ func TestRepeatsPauseAtMaxmemory(t *testing.T) {
 	db := cacheClient(t, n.Addr())
 	must(t, runLine(db, "SCHEDULE once a DELAY 0").Err())
 	must(t, db.Do(ctx, "SCHEDULE", "jobs", strings.Repeat("x", 50_000), "DELAY", 0, "EVERY", 10).Err())
-	eventually(t, "repeats to pause", func() (paused bool) {
+	testwait.Until(t, "repeats to pause", func() (paused bool) {
 		n.Server().Node().Shards().Group(0).Engine().Inspect(0, func(tx *store.Tx) { paused = commands.RepeatsPaused(tx) })
 		return paused
 	})

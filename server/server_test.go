@@ -18,6 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 )
 
@@ -29,15 +30,6 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }
 
@@ -87,7 +79,7 @@ func checkDescriptors(t *testing.T) {
 	before, percent := count(), debug.SetGCPercent(-1)
 	t.Cleanup(func() {
 		defer debug.SetGCPercent(percent)
-		eventually(t, "descriptors to be closed", func() bool { return count() <= before })
+		testwait.Until(t, "descriptors to be closed", func() bool { return count() <= before })
 	})
 }
 
@@ -114,7 +106,7 @@ func TestCloseWithBusyClients(t *testing.T) {
 	must(t, err)
 	defer conn.Close()
 	db := dial(t, srv)
-	eventually(t, "a blocked client", func() bool { return strings.Contains(db.Info(t.Context()).Val(), "blocked_clients:1") })
+	testwait.Until(t, "a blocked client", func() bool { return strings.Contains(db.Info(t.Context()).Val(), "blocked_clients:1") })
 	must(t, db.Do(t.Context(), "CLIENT", "PAUSE", 3600000, "WRITE").Err())
 	fmt.Fprint(conn, "SET k v\r\n")
 	must(t, errors.Join(db.Ping(t.Context()).Err(), db.Close(), srv.Close(), srv.Close(), stopReason(t, srv)))
@@ -154,7 +146,7 @@ func TestShutdownAndRemovalStopOneServer(t *testing.T) {
 		t.Errorf("after SHUTDOWN: %v", err)
 	}
 	joined, db := start(t, server.Config{Join: []string{first.PeerAddr()}}), dial(t, first)
-	eventually(t, "CLUSTER FORGET", func() bool { return db.ClusterForget(t.Context(), joined.ID()).Err() == nil })
+	testwait.Until(t, "CLUSTER FORGET", func() bool { return db.ClusterForget(t.Context(), joined.ID()).Err() == nil })
 	if err := stopReason(t, joined); !errors.Is(err, server.ErrRemoved) {
 		t.Errorf("after CLUSTER FORGET: %v", err)
 	}
@@ -168,7 +160,7 @@ func TestStorageErrorReachesTheCaller(t *testing.T) {
 	must(t, db.Ping(t.Context()).Err())
 	must(t, os.Rename(dir, filepath.Join(t.TempDir(), "moved"))) // the next log segment cannot be created
 	value := strings.Repeat("x", 4<<20)
-	eventually(t, "a failed write", func() bool { return db.Set(t.Context(), "k", value, 0).Err() != nil })
+	testwait.Until(t, "a failed write", func() bool { return db.Set(t.Context(), "k", value, 0).Err() != nil })
 	if stopReason(t, srv) == nil {
 		t.Error("Err is nil after a storage error")
 	}

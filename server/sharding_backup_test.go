@@ -21,6 +21,7 @@ import (
 	"coordd/commands/crossgroup"
 	"coordd/commands/move"
 	"coordd/internal/rdb"
+	"coordd/internal/testwait"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"
@@ -41,7 +42,7 @@ func startSaved(t *testing.T, nodes int, hosts [][]int) *placedCluster {
 	c := startPlaced(t, nodes, hosts, servertest.WithSetting("raft-log", savedLog))
 	for node, n := range c.Nodes {
 		for i, on := range hosts {
-			eventually(t, "a replica to be deleted", func() bool {
+			testwait.Until(t, "a replica to be deleted", func() bool {
 				_, err := os.Stat(filepath.Join(n.Dir(), fmt.Sprint("group-", i+1)))
 				return err != nil || slices.Contains(on, node)
 			})
@@ -227,7 +228,7 @@ func TestBackupOfPlacedClusterDuringMove(t *testing.T) {
 
 	// The restored cluster can reshard, and its idle group is then left out.
 	must(t, db.Do(t.Context(), "CLUSTER", "RESHARD", "START", 1).Err())
-	eventually(t, "one group", func() bool { return srv.Node().Shards().Map().Ring.Groups() == 1 })
+	testwait.Until(t, "one group", func() bool { return srv.Node().Shards().Map().Ring.Groups() == 1 })
 	file, err = dumpAll(t.Context(), srv.Addr())
 	must(t, err)
 	checkSaved(t, restoreSaved(t, file), ring.New(1), everySlot("v"))
@@ -294,7 +295,7 @@ func TestRecoverEndsOpenTransactions(t *testing.T) {
 	must(t, err)
 	first := keyIn(1, 2, "k")
 	go c.client(0).MSet(t.Context(), first, "v", keyIn(2, 2, "k"), "v")
-	eventually(t, "a key to be held", func() bool { return anyHeld(c.Nodes[0].Server()) })
+	testwait.Until(t, "a key to be held", func() bool { return anyHeld(c.Nodes[0].Server()) })
 	for _, n := range c.Nodes {
 		n.Kill()
 	}

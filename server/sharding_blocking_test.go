@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testwait"
 )
 
 // coordinationCheck sets something up on a key, and returns what verifies it after moves.
@@ -68,7 +69,7 @@ func startBlocked(t *testing.T, db *redis.Client, args ...any) (result func() *r
 		defer conn.Close()
 		done <- conn.Do(t.Context(), args...)
 	}()
-	eventually(t, fmt.Sprint(args, " to block"), func() bool {
+	testwait.Until(t, fmt.Sprint(args, " to block"), func() bool {
 		return strings.Contains(db.Do(t.Context(), "CLIENT", "LIST", "ID", id).String(), "flags=b")
 	})
 	return func() *redis.Cmd { return <-done }
@@ -264,7 +265,7 @@ func checkGoClient(t *testing.T, dbs []*redis.Client, key string) func() {
 			stop()
 		}
 		must(t, queue.Push(ctx, "last"))
-		eventually(t, "the queue to drain", func() bool { return working.Err() != nil })
+		testwait.Until(t, "the queue to drain", func() bool { return working.Err() != nil })
 		if worker(); handled.Load() != pushed.Load() {
 			t.Errorf("handled %d of %d items", handled.Load(), pushed.Load())
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands/move"
+	"coordd/internal/testwait"
 	"coordd/server/internal/reshard"
 )
 
@@ -100,7 +101,7 @@ func TestMoveCrashPoints(t *testing.T) {
 		c.Nodes[0].Kill()
 		c.Nodes[0].Restart()
 		copyRegistryValue(t, cluster(), hiddenPlanName(reshard.RegistryName), reshard.RegistryName)
-		eventually(t, "the reshard to end", func() bool {
+		testwait.Until(t, "the reshard to end", func() bool {
 			p, err := reshard.Status(t.Context(), cluster())
 			return err == nil && !p.Running()
 		})

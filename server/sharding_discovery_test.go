@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"coordd/internal/testwait"
 )
 
 func TestDiscoverySurvivesTheLossOfTheFirstGroup(t *testing.T) {
@@ -12,7 +14,7 @@ func TestDiscoverySurvivesTheLossOfTheFirstGroup(t *testing.T) {
 	expect := func(node int, line, want string) {
 		t.Helper()
 		db := c.client(node)
-		eventually(t, line+" to show "+want, func() bool { return strings.Contains(fmt.Sprint(runLine(db, line).Val()), want) })
+		testwait.Until(t, line+" to show "+want, func() bool { return strings.Contains(fmt.Sprint(runLine(db, line).Val()), want) })
 	}
 	const master = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
 	c.Nodes[0].Kill()

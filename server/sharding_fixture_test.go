@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/servertest"
@@ -29,7 +30,7 @@ func startPlaced(t *testing.T, nodes int, hosts [][]int, opts ...servertest.Opti
 		servertest.WithSetting("groups", strconv.Itoa(len(hosts))), servertest.WithSetting("request-timeout", "30s"),
 	}
 	c := &placedCluster{servertest.StartCluster(t, nodes, append(defaults, opts...)...), t}
-	eventually(t, "feature version 2", func() bool { return c.raft(0).FeatureVersion() >= 2 })
+	testwait.Until(t, "feature version 2", func() bool { return c.raft(0).FeatureVersion() >= 2 })
 	for _, n := range c.Nodes {
 		awaitMigration(t, n.Server())
 	}
@@ -78,7 +79,7 @@ func (c *placedCluster) assign(group int, nodes []int) {
 	for _, node := range nodes {
 		ids = append(ids, c.Nodes[node].Server().ID())
 	}
-	eventually(c.t, "the placement to be accepted", func() bool {
+	testwait.Until(c.t, "the placement to be accepted", func() bool {
 		raft := c.raft(c.running()[0])
 		old, next := raft.Placement(), raft.Placement()
 		next.Groups, next.Replicas[uint32(group)] = max(next.Groups, group), ids
@@ -91,7 +92,7 @@ func (c *placedCluster) assign(group int, nodes []int) {
 
 func (c *placedCluster) awaitHosts(group int, nodes []int) {
 	c.t.Helper()
-	eventually(c.t, fmt.Sprint("group ", group, " to be on nodes ", nodes), func() bool {
+	testwait.Until(c.t, fmt.Sprint("group ", group, " to be on nodes ", nodes), func() bool {
 		misplaced := func(node int) bool { return c.hosts(node, group) != slices.Contains(nodes, node) }
 		return !slices.ContainsFunc(c.running(), misplaced) && len(c.raft(c.leaderOf(group)).Route(uint32(group)).Servers()) == len(nodes)
 	})
@@ -104,7 +105,7 @@ func (c *placedCluster) hosts(node, group int) bool {
 // find waits for a running node that matches.
 func (c *placedCluster) find(what string, match func(node int) bool) (found int) {
 	c.t.Helper()
-	eventually(c.t, what, func() bool {
+	testwait.Until(c.t, what, func() bool {
 		return slices.ContainsFunc(c.running(), func(node int) bool { found = node; return match(node) })
 	})
 	return found
@@ -142,11 +143,11 @@ func keyIn(group, groups int, name string) string {
 func (c *placedCluster) reshard(groups int) {
 	c.t.Helper()
 	db := c.client(c.running()[0])
-	eventually(c.t, "the previous reshard to finish", func() bool {
+	testwait.Until(c.t, "the previous reshard to finish", func() bool {
 		return db.Do(c.t.Context(), "CLUSTER", "RESHARD", "START", groups).Err() == nil
 	})
 	want := ring.New(groups).Ranges()
 	for _, node := range c.running() {
-		eventually(c.t, "the slots to move", func() bool { return slices.Equal(c.ring(node).Ranges(), want) })
+		testwait.Until(c.t, "the slots to move", func() bool { return slices.Equal(c.ring(node).Ranges(), want) })
 	}
 }

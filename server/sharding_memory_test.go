@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -28,7 +29,7 @@ func TestMovesEvictNothing(t *testing.T) {
 		}
 	}
 	must(t, db.ConfigSet(ctx, "maxmemory", "1mb").Err())
-	eventually(t, "moved keys to be evicted too", func() bool { return db.DBSize(ctx).Val() < keys/4 })
+	testwait.Until(t, "moved keys to be evicted too", func() bool { return db.DBSize(ctx).Val() < keys/4 })
 }
 
 func TestShrinkWaitsForMemory(t *testing.T) {
@@ -38,9 +39,9 @@ func TestShrinkWaitsForMemory(t *testing.T) {
 	must(t, db.Set(ctx, full, strings.Repeat("x", 2<<20), 0).Err())
 	must(t, db.Set(ctx, moving, "v", 0).Err())
 	must(t, db.ConfigSet(ctx, "maxmemory", "1mb").Err())
-	eventually(t, "OOM", func() bool { return redis.HasErrorPrefix(db.Set(ctx, full+"2", "v", 0).Err(), "OOM") })
+	testwait.Until(t, "OOM", func() bool { return redis.HasErrorPrefix(db.Set(ctx, full+"2", "v", 0).Err(), "OOM") })
 	must(t, runLine(db, "CLUSTER RESHARD START 1").Err())
-	eventually(t, "the move to wait", func() bool {
+	testwait.Until(t, "the move to wait", func() bool {
 		if c.groupOf(moving) == 1 {
 			t.Fatal("slots moved to a node that is out of memory")
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/internal/health"
+	"coordd/internal/testwait"
 	"coordd/raftfsm"
 	"coordd/server/servertest"
 )
@@ -21,7 +22,7 @@ func (c *placedCluster) isolateRegistry(node int) {
 	c.t.Helper()
 	c.assign(raftfsm.MetaGroup, []int{node})
 	for _, other := range c.running() {
-		eventually(c.t, "one voter in group 0", func() bool {
+		testwait.Until(c.t, "one voter in group 0", func() bool {
 			return !slices.ContainsFunc(c.raft(other).Route(raftfsm.MetaGroup).Servers(), func(s raftfsm.Server) bool {
 				return s.Voter != (s.ID == c.Nodes[node].Server().ID())
 			})
@@ -32,7 +33,7 @@ func (c *placedCluster) isolateRegistry(node int) {
 // awaitRegistryOutage returns once a node's last confirmation by group 0 is too old to be of use.
 func (c *placedCluster) awaitRegistryOutage(node int) {
 	c.t.Helper()
-	eventually(c.t, "group 0 to be down for a second", func() bool {
+	testwait.Until(c.t, "group 0 to be down for a second", func() bool {
 		ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
 		defer cancel()
 		_, err := c.raft(node).Group(raftfsm.MetaGroup).ReadIndex(ctx)
@@ -96,7 +97,7 @@ func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 	for _, node := range c.running() {
 		c.raft(node).SetMaxFeatureVersion(3)
 	}
-	eventually(t, "feature version 3", func() bool { return c.raft(host).FeatureVersion() == 3 })
+	testwait.Until(t, "feature version 3", func() bool { return c.raft(host).FeatureVersion() == 3 })
 	c.Nodes[registry].Kill()
 	c.Nodes[host].Kill()
 	c.Nodes[host].Restart()
@@ -141,7 +142,7 @@ func TestNothingDependsOnAnIdleGroup(t *testing.T) {
 		)
 	}
 	db := c.client(0)
-	eventually(t, "the removal", func() bool { return runLine(db, "CLUSTER REMOVE "+c.Nodes[dead].Addr()).Err() == nil })
+	testwait.Until(t, "the removal", func() bool { return runLine(db, "CLUSTER REMOVE "+c.Nodes[dead].Addr()).Err() == nil })
 	c.awaitReport(survivor, "the removed node to be forgotten", func(r health.Report) bool { return len(r.Nodes) == 2 })
 	runAll(t, db, "", "CLUSTER DRAIN "+c.Nodes[survivor].Addr(), "CLUSTER REMOVE "+c.Nodes[survivor].Addr())
 	must(t, db.Set(ctx, key, "v", 0).Err())

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"coordd/internal/health"
+	"coordd/internal/testwait"
 	"coordd/ring"
 	"coordd/server/servertest"
 )
@@ -21,7 +22,7 @@ func (c *placedCluster) awaitReport(node int, what string, match func(health.Rep
 			c.t.Log(text)
 		}
 	}()
-	eventually(c.t, what, func() bool {
+	testwait.Until(c.t, what, func() bool {
 		var r health.Report
 		text, _ = runLine(db, "CLUSTER STATUS").Text()
 		found = json.Unmarshal([]byte(text), &r) == nil && match(r)
@@ -56,7 +57,7 @@ func TestReplicasFollowJoinsAndDeadNodes(t *testing.T) {
 		return r.State == health.Healthy && !r.Rebalancing && r.Node(joined).Zone == "b" && len(r.Node(joined).Hosts) == 4 && len(leaders) == 4
 	})
 	newest := c.client(3)
-	eventually(t, "the cluster's value in CONFIG GET", func() bool { return newest.ConfigGet(t.Context(), "replicas").Val()["replicas"] == "3" })
+	testwait.Until(t, "the cluster's value in CONFIG GET", func() bool { return newest.ConfigGet(t.Context(), "replicas").Val()["replicas"] == "3" })
 
 	c.Nodes[3].Kill()
 	c.awaitReport(0, "the dead node to be replaced", func(r health.Report) bool { return hosting(4)(r) && len(r.Node(joined).Hosts) == 0 })
@@ -76,7 +77,7 @@ func TestNodeReportsGroupsThatItDoesNotHost(t *testing.T) {
 	db, srv := c.client(other), c.Nodes[other].Server()
 	expect := func(line, want string) {
 		t.Helper()
-		eventually(t, line+" to show "+want, func() bool { return strings.Contains(fmt.Sprint(runLine(db, line).Val()), want) })
+		testwait.Until(t, line+" to show "+want, func() bool { return strings.Contains(fmt.Sprint(runLine(db, line).Val()), want) })
 	}
 	must(t, runLine(db, "LOCK "+key+" holder 3600000").Err())
 	expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", ring.SlotOf(key)), "1")
@@ -106,7 +107,7 @@ func TestDiscoveryFollowsResharding(t *testing.T) {
 
 	c.reshard(1)
 	c.awaitReport(0, "idle groups to be hidden", func(r health.Report) bool { return r.Reshard == nil && len(r.Groups) == 2 })
-	eventually(t, "one shard with all nodes online", func() bool {
+	testwait.Until(t, "one shard with all nodes online", func() bool {
 		shards := db.ClusterShards(t.Context()).Val()
 		return len(shards) == 1 && strings.Count(fmt.Sprint(shards), "online") == 3 && db.ConfigGet(t.Context(), "groups").Val()["groups"] == "1"
 	})
@@ -117,7 +118,7 @@ func TestDrainingAllHostsMovesTheGroup(t *testing.T) {
 	c := startPlaced(t, 2, make([][]int, 2), servertest.WithSetting("replicas", "1"))
 	c.awaitReport(0, "one group per node", hosting(1))
 	db := c.client(0)
-	eventually(t, "the drain", func() bool { return runLine(db, "CLUSTER DRAIN "+c.Nodes[1].Addr()).Err() == nil })
+	testwait.Until(t, "the drain", func() bool { return runLine(db, "CLUSTER DRAIN "+c.Nodes[1].Addr()).Err() == nil })
 	c.awaitHosts(1, []int{0})
 	c.awaitHosts(2, []int{0})
 	if err := runLine(db, "CLUSTER DRAIN "+c.Nodes[0].Addr()).Err(); err == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands/transcript"
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -90,7 +91,7 @@ func TestClientsOutliveReplicaMoves(t *testing.T) {
 	progress := func() {
 		t.Helper()
 		from := rounds.Load()
-		eventually(t, "the client to make progress", func() bool { return stop.Load() || rounds.Load() > from+10 })
+		testwait.Until(t, "the client to make progress", func() bool { return stop.Load() || rounds.Load() > from+10 })
 	}
 	progress()
 	engine := weak.Make(c.Nodes[0].Server().Node().Shards().Group(0).Engine())
@@ -99,7 +100,7 @@ func TestClientsOutliveReplicaMoves(t *testing.T) {
 	leader := c.KillLeader()
 	progress()
 	leader.Restart()
-	eventually(t, "the replica's memory to be freed", func() bool { runtime.GC(); return engine.Value() == nil })
+	testwait.Until(t, "the replica's memory to be freed", func() bool { runtime.GC(); return engine.Value() == nil })
 	must(t, c.client(c.leaderOf(1)).Save(ctx).Err())
 	c.place(1, 0, 1)
 	progress()
@@ -116,7 +117,7 @@ func TestGroupWithoutQuorumLeavesOthersServing(t *testing.T) {
 	c.Nodes[2].Restart()
 	for _, node := range c.running() {
 		db := c.client(node)
-		eventually(t, "the loss to be noticed", func() bool { return !c.raft(1).Group(1).Leads() && !c.raft(node).Route(1).Ready() })
+		testwait.Until(t, "the loss to be noticed", func() bool { return !c.raft(1).Group(1).Leads() && !c.raft(node).Route(1).Ready() })
 		for _, line := range []string{
 			"SET K v", "GET K", "EVAL return(1) 1 K", "SPUBLISH K m", "RPUSH Kq v", "BLPOP Kq 0",
 			"CONFIG SET maxmemory-samples 6", "ACL SETUSER u on", "INFO", "TIME", "SAVE", "CLUSTER SLOTS",
@@ -148,10 +149,10 @@ func TestMemoryLimitWithoutReplica(t *testing.T) {
 		t.Errorf("OBJECT FREQ in a script: %d, %v", freq, err)
 	}
 	must(t, db.ConfigSet(ctx, "maxmemory", "1mb").Err())
-	eventually(t, "OOM for the full group", func() bool { return redis.HasErrorPrefix(db.Set(ctx, remote+"2", "v", 0).Err(), "OOM") })
+	testwait.Until(t, "OOM for the full group", func() bool { return redis.HasErrorPrefix(db.Set(ctx, remote+"2", "v", 0).Err(), "OOM") })
 	must(t, c.client(0).Set(ctx, local, "v", 0).Err())
 	must(t, db.ConfigSet(ctx, "maxmemory-policy", "allkeys-lru").Err())
-	eventually(t, "eviction", func() bool { return db.Exists(ctx, remote).Val() == 0 && db.Set(ctx, remote+"2", "v", 0).Err() == nil })
+	testwait.Until(t, "eviction", func() bool { return db.Exists(ctx, remote).Val() == 0 && db.Set(ctx, remote+"2", "v", 0).Err() == nil })
 	must(t, db.Get(ctx, local).Err())
 }
 
@@ -172,5 +173,5 @@ func TestNewGroupHasClusterSettings(t *testing.T) {
 	must(t, err)
 	must(t, db.Do(ctx, "SET", key, "v", "PX", 1).Err())
 	messages := sub.Channel()
-	eventually(t, "the expired event", func() bool { return len(messages) > 0 })
+	testwait.Until(t, "the expired event", func() bool { return len(messages) > 0 })
 }

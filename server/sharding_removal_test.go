@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/testwait"
 )
 
 // blockEveryKind blocks one client with each kind of command. wake gives all of them something.
@@ -46,7 +48,7 @@ func TestNodeServesItsClientsWhileItHandsOverReplicas(t *testing.T) {
 	tracking := c.pushConn(leaving, "CLIENT TRACKING ON BCAST PREFIX cached")
 	removed := make(chan error, 1)
 	go func() { removed <- c.raft(0).Remove(ctx, c.Nodes[leaving].Server().ID()) }()
-	eventually(t, "the removal to begin", func() bool { return len(c.raft(leaving).Removed()) > 0 })
+	testwait.Until(t, "the removal to begin", func() bool { return len(c.raft(leaving).Removed()) > 0 })
 
 	for round, began := 0, time.Now(); time.Since(began) < 1500*time.Millisecond; round++ { // three checks for failed nodes
 		tag := keyIn(1+round%2, 2, fmt.Sprint(round))

@@ -12,6 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/config"
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/internal/shared"
 	"coordd/server/servertest"
@@ -25,7 +26,7 @@ func hasMigrated(srv *server.Server) bool {
 
 func awaitMigration(t *testing.T, srv *server.Server) {
 	t.Helper()
-	eventually(t, "the users to move to the registry", func() bool { return hasMigrated(srv) })
+	testwait.Until(t, "the users to move to the registry", func() bool { return hasMigrated(srv) })
 }
 
 func wantRefusal(t *testing.T, err error, text string) {
@@ -49,7 +50,7 @@ func TestUsersMigrateWhileTheyChange(t *testing.T) {
 	var created [2]int
 	for i := range created {
 		db := login(c.Nodes[i])
-		eventually(t, "the password", func() bool { return dial(t, c.Nodes[i].Server()).Ping(ctx).Err() != nil })
+		testwait.Until(t, "the password", func() bool { return dial(t, c.Nodes[i].Server()).Ping(ctx).Err() != nil })
 		writers.Go(func() {
 			for last := false; !last && ctx.Err() == nil; {
 				last = hasMigrated(first)
@@ -123,13 +124,13 @@ func TestUsersWorkWithoutTheFirstGroup(t *testing.T) {
 		app := connect(t, redis.Options{Addr: c.Nodes[node].Addr(), Username: "app", Password: "secret"})
 		must(t, app.Set(ctx, key, "v", 0).Err())
 		wantRefusal(t, app.Eval(ctx, "return redis.call('DEL', KEYS[1])", []string{key}).Err(), "no permissions")
-		eventually(t, "the denial in ACL LOG", func() bool { return strings.Contains(fmt.Sprint(runLine(app, "ACL LOG").Val()), "context:lua") })
+		testwait.Until(t, "the denial in ACL LOG", func() bool { return strings.Contains(fmt.Sprint(runLine(app, "ACL LOG").Val()), "context:lua") })
 		other := c.client(3 - node)
 		for range 5 { // a revocation precedes the next read on any node
 			must(t, runLine(other, "ACL SETUSER app -get").Err())
 			wantRefusal(t, app.Get(ctx, key).Err(), "NOPERM")
 			must(t, runLine(other, "ACL SETUSER app +get").Err())
-			eventually(t, "the grant", func() bool { return app.Get(ctx, key).Err() == nil })
+			testwait.Until(t, "the grant", func() bool { return app.Get(ctx, key).Err() == nil })
 		}
 	}
 }
@@ -200,7 +201,7 @@ func TestStreamSettingsWaitForFeatureVersion3(t *testing.T) {
 	wantTrimmed(t, db, "s", 0)
 	wantRefusal(t, runLine(db, "XCFGSET s IDMP-MAXSIZE 5").Err(), "requires cluster feature version 3")
 	must(t, db.ConfigSet(t.Context(), "max-feature-version", "0").Err())
-	eventually(t, "nodes of one entry", func() bool {
+	testwait.Until(t, "nodes of one entry", func() bool {
 		must(t, runLine(db, "XADD raised MAXLEN ~ 1 * f v").Err())
 		must(t, runLine(db, "XADD raised MAXLEN ~ 1 * f v").Err())
 		return db.XLen(t.Context(), "raised").Val() == 1

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -33,7 +34,7 @@ func TestStopAnswersEveryAppliedWrite(t *testing.T) {
 				}
 			})
 		}
-		eventually(t, "writes", func() bool { return answered.Load() > 50 })
+		testwait.Until(t, "writes", func() bool { return answered.Load() > 50 })
 		stop(db)
 		node.Stop()
 		clients.Wait()
@@ -60,7 +61,7 @@ func TestStopDisconnectsBlockedClientsWithoutAReply(t *testing.T) {
 		must(t, err)
 		conns = append(conns, conn)
 	}
-	eventually(t, "blocked clients", func() bool { return strings.Contains(db.Info(t.Context(), "clients").Val(), "blocked_clients:3") })
+	testwait.Until(t, "blocked clients", func() bool { return strings.Contains(db.Info(t.Context(), "clients").Val(), "blocked_clients:3") })
 	node.Stop()
 	for i, conn := range conns {
 		if reply, err := io.ReadAll(conn); len(reply) > 0 || err != nil {

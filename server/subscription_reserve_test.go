@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
 )
@@ -16,7 +17,7 @@ func TestFurtherSubscriptionsAreRefusedBeyondTheReserve(t *testing.T) {
 	t.Parallel()
 	ctx, node := t.Context(), servertest.Start(t)
 	db := cacheClient(t, node.Addr())
-	eventually(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= 3 })
+	testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= 3 })
 	conn, err := resp.Dial(ctx, node.Addr())
 	must(t, err)
 	defer conn.Close()
@@ -38,7 +39,7 @@ func TestFurtherSubscriptionsAreRefusedBeyondTheReserve(t *testing.T) {
 		must(t, db.Do(ctx, "LOCK", fmt.Sprint(i, strings.Repeat("x", 100_000)), "me", 600000).Err())
 	}
 	must(t, db.ConfigSet(ctx, "maxmemory", "1").Err())
-	eventually(t, "the reserve to be full", lockRefused)
+	testwait.Until(t, "the reserve to be full", lockRefused)
 
 	const oom = "OOM command not allowed when leases, locks"
 	expect("SUBSCRIBE"+strings.Repeat(" channel", 1000), oom)
@@ -52,6 +53,6 @@ func TestFurtherSubscriptionsAreRefusedBeyondTheReserve(t *testing.T) {
 	expect("SUBSCRIBE second", oom)
 
 	must(t, db.ConfigSet(ctx, "maxmemory", "0").Err())
-	eventually(t, "the reserve to be lifted", func() bool { return !lockRefused() })
+	testwait.Until(t, "the reserve to be lifted", func() bool { return !lockRefused() })
 	expect("SUBSCRIBE second", "subscribe")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 )
 
@@ -31,7 +32,7 @@ func TestSingleNodeOnWildcardAddress(t *testing.T) {
 	const secret = "Zq3vN8xLp0Tg7RkW2mYc"
 	first := start(t, server.Config{Dir: dir, Listener: listen(t, ":0"), Advertise: "127.0.0.4:0", PeerAdvertise: "127.0.0.4:0", ClusterSecret: secret})
 	db := dial(t, start(t, server.Config{Join: []string{first.PeerAddr()}, ClusterSecret: secret}))
-	eventually(t, "the second node to have the data and the first one's address", func() bool {
+	testwait.Until(t, "the second node to have the data and the first one's address", func() bool {
 		return db.Get(t.Context(), "starts").Val() == "2" && strings.Contains(db.ClusterNodes(t.Context()).Val(), first.Addr())
 	})
 }

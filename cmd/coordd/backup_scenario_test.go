@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server"
 )
@@ -54,7 +55,7 @@ func (c backupClient) expect(want, line string, more ...string) {
 
 func (c backupClient) await(want, line string) {
 	c.t.Helper()
-	eventually(c.t, line+" shows "+want, func() bool { return strings.Contains(c.text(line), want) })
+	testwait.Until(c.t, line+" shows "+want, func() bool { return strings.Contains(c.text(line), want) })
 }
 
 // startOnDir starts a node on free ports.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -27,7 +28,7 @@ func TestBackupOfAFollowerRestoresACluster(t *testing.T) {
 		follower = cluster.Nodes[1]
 	}
 	fillForBackup(t, leader.Addr())
-	eventually(t, "the password reaches the follower", func() bool { return dialBackupClient(t, follower.Addr()).do("PING").IsError() })
+	testwait.Until(t, "the password reaches the follower", func() bool { return dialBackupClient(t, follower.Addr()).do("PING").IsError() })
 	file := takeBackup(t, follower.Addr(), "-a", "secret")
 	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 {
 		t.Errorf("file: %v, %v", info, err)
@@ -154,7 +155,7 @@ func TestBackupsAreLimited(t *testing.T) {
 	c.expect("already running", "DUMPALL STREAM")
 	c.expect("+OK", "SET writes continue")
 	stalled.Close()
-	eventually(t, "a slot is free", func() bool { return c.do("DUMPALL STREAM").Kind == resp.BulkKind })
+	testwait.Until(t, "a slot is free", func() bool { return c.do("DUMPALL STREAM").Kind == resp.BulkKind })
 }
 
 func TestRefusedRestoreChangesNothing(t *testing.T) {
@@ -189,7 +190,7 @@ func TestRefusedRestoreChangesNothing(t *testing.T) {
 func TestScheduledBackups(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "backups")
 	startOnDir(t, server.Config{Dir: t.TempDir(), Settings: map[string]string{"backup-dir": dir, "backup-interval": "1s"}})
-	eventually(t, "an intact backup appears", func() bool {
+	testwait.Until(t, "an intact backup appears", func() bool {
 		files, _ := filepath.Glob(filepath.Join(dir, "*.backup"))
 		return len(files) > 0 && run(t.Context(), []string{"check", files[0]}, io.Discard, io.Discard) == nil
 	})

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -13,7 +14,7 @@ import (
 // node that is slow to answer counts as down, which changes the outcome for a moment.
 func awaitClusterOutput(t *testing.T, want string, via *servertest.Node, args ...string) {
 	t.Helper()
-	eventually(t, want, func() bool {
+	testwait.Until(t, want, func() bool {
 		var out strings.Builder
 		if err := run(t.Context(), append([]string{"cluster", "--addr", via.Addr()}, args...), &out, &out); err != nil {
 			out.WriteString(err.Error())
@@ -33,7 +34,7 @@ func TestClusterDrain(t *testing.T) {
 	awaitClusterOutput(t, "takes one NODE", a, "drain")
 	awaitClusterOutput(t, "Unknown node nobody", a, "drain", "nobody")
 	awaitClusterOutput(t, a.Server().ID()+" is drained", b, "drain", a.Addr())
-	eventually(t, "the other node leads", b.Server().IsLeader)
+	testwait.Until(t, "the other node leads", b.Server().IsLeader)
 	awaitClusterOutput(t, "last eligible node", a, "drain", b.Server().PeerAddr())
 	awaitClusterOutput(t, `"state": "undrained"`, a, "undrain", a.Server().ID()[:8], "--json")
 }
@@ -47,5 +48,5 @@ func TestClusterRemoveAtFeatureVersion1(t *testing.T) {
 	awaitClusterOutput(t, "would lose the quorum", leader, "remove", leader.Addr())
 	awaitClusterOutput(t, "is removed", leader, "remove", dead.Server().ID())
 	awaitClusterOutput(t, "is removed", leader, "remove", leader.Addr())
-	eventually(t, "the node stops", func() bool { return errors.Is(leader.Server().Err(), server.ErrRemoved) })
+	testwait.Until(t, "the node stops", func() bool { return errors.Is(leader.Server().Err(), server.ErrRemoved) })
 }

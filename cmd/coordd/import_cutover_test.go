@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"coordd/cmd/coordd/internal/follow"
+	"coordd/internal/testwait"
 )
 
 func TestHangUpCancelsTheCutOver(t *testing.T) {
@@ -19,9 +20,9 @@ func TestHangUpCancelsTheCutOver(t *testing.T) {
 	defer abort(nil)
 	for range 2 {
 		io.WriteString(keys, "\n")
-		eventually(t, "Enter begins a cut-over", control.requested.Load)
+		testwait.Until(t, "Enter begins a cut-over", control.requested.Load)
 		syscall.Kill(os.Getpid(), syscall.SIGHUP)
-		eventually(t, "SIGHUP cancels it", func() bool { return !control.requested.Load() })
+		testwait.Until(t, "SIGHUP cancels it", func() bool { return !control.requested.Load() })
 	}
 }
 

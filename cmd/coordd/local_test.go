@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server/standalone"
 )
@@ -36,18 +37,6 @@ func (t *tape) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.text.String()
-}
-
-// eventually waits until the condition holds, for at most 20 s.
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(20 * time.Second); !condition(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within 20 s: %s", what)
-		}
-	}
 }
 
 // freePort finds the first of n client ports that are free, as are the peer
@@ -116,7 +105,7 @@ func startLocal(t *testing.T, behaviour string, nodes int, change func(*localOpt
 
 func (r *running) awaitReady(t *testing.T) {
 	t.Helper()
-	eventually(t, "the line ready", func() bool { return strings.HasSuffix(r.stdout.String(), "\nready\n") })
+	testwait.Until(t, "the line ready", func() bool { return strings.HasSuffix(r.stdout.String(), "\nready\n") })
 }
 
 func (r *running) wait(t *testing.T) error {
@@ -232,7 +221,7 @@ func TestLocalReportsANodeThatDies(t *testing.T) {
 		if err := syscall.Kill(pidOf(t, nodes[i]), syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, report, func() bool { return strings.Contains(r.stderr.String(), report) })
+		testwait.Until(t, report, func() bool { return strings.Contains(r.stderr.String(), report) })
 	}
 	if _, err := (clusterWatch{dial: resp.Dial}).ask(context.Background(), nodes[2].clientAddr); err != nil {
 		t.Errorf("the last node does not answer: %v", err)
@@ -271,7 +260,7 @@ func TestLocalGivesUp(t *testing.T) {
 
 func TestLocalStopsWhileNotReady(t *testing.T) {
 	r := startLocal(t, "mute", 2, nil)
-	eventually(t, "the start", func() bool { return strings.Count(r.stderr.String(), "serving with") == 2 })
+	testwait.Until(t, "the start", func() bool { return strings.Count(r.stderr.String(), "serving with") == 2 })
 	r.cancel()
 	if err := r.wait(t); err != nil {
 		t.Errorf("a stop that was asked for is an error: %v", err)
@@ -325,7 +314,7 @@ func TestLocalContinuesOnItsFolder(t *testing.T) {
 func TestLocalGoesOnWithoutADamagedNode(t *testing.T) {
 	dir, port := t.TempDir(), freePort(t, 1)
 	founder := startServe(t, "--addr", fmt.Sprintf("127.0.0.1:%d", port), "--dir", filepath.Join(dir, nodePrefix+"1"))
-	eventually(t, "a cluster", func() bool { return strings.Contains(founder.stdout.String(), "next: ") })
+	testwait.Until(t, "a cluster", func() bool { return strings.Contains(founder.stdout.String(), "next: ") })
 	founder.stop()
 	within := func(o *localOptions) { o.dir = dir }
 	r := startLocal(t, "dies@node-2", 3, within)
@@ -351,7 +340,7 @@ func TestLocalGoesOnWithoutADamagedNode(t *testing.T) {
 func TestLocalGoesByItsFolder(t *testing.T) {
 	dir, port := t.TempDir(), freePort(t, 1)
 	owner := startServe(t, "--addr", fmt.Sprintf("127.0.0.1:%d", port), "--dir", filepath.Join(dir, nodePrefix+"1"))
-	eventually(t, "a node in the folder", func() bool { return strings.Contains(owner.stdout.String(), "next: ") })
+	testwait.Until(t, "a node in the folder", func() bool { return strings.Contains(owner.stdout.String(), "next: ") })
 	within := func(o *localOptions) { o.dir, o.groups = dir, 2 }
 	more := startLocal(t, "plain", 2, within)
 	if err := more.wait(t); err == nil || !strings.Contains(err.Error(), "is in use by another coordd") {
@@ -386,7 +375,7 @@ func TestChildrenDieWithTheirParent(t *testing.T) {
 		parent.Process.Kill()
 		parent.Wait()
 	})
-	eventually(t, "the line ready", func() bool { return strings.HasSuffix(stdout.String(), "\nready\n") })
+	testwait.Until(t, "the line ready", func() bool { return strings.HasSuffix(stdout.String(), "\nready\n") })
 	for _, n := range o.layout() {
 		t.Cleanup(func() { endStub(n) })
 		// Ctrl-C on a terminal goes to the group that is in the foreground.
@@ -398,7 +387,7 @@ func TestChildrenDieWithTheirParent(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range o.layout() {
-		eventually(t, "the end of "+n.name, func() bool { return checkFree(n.clientAddr) == nil })
+		testwait.Until(t, "the end of "+n.name, func() bool { return checkFree(n.clientAddr) == nil })
 	}
 }
 

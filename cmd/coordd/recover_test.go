@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server"
 )
@@ -17,7 +18,7 @@ import (
 func TestCheckTellsWhatANodeCanDoWithout(t *testing.T) {
 	dir, port := filepath.Join(t.TempDir(), "d"), freePort(t, 1)
 	s := startServe(t, "--addr", fmt.Sprintf("127.0.0.1:%d", port), "--dir", dir)
-	eventually(t, "a node", func() bool { return strings.Contains(s.stdout.String(), "next: ") })
+	testwait.Until(t, "a node", func() bool { return strings.Contains(s.stdout.String(), "next: ") })
 	c, err := resp.Dial(context.Background(), s.addr)
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server"
 	"coordd/server/standalone"
@@ -74,7 +75,7 @@ func TestWaitingIsTold(t *testing.T) {
 	for _, want := range []string{
 		"waiting for 2 more of 3 nodes to bootstrap the cluster", peers[1] + ": peer authentication failed", peers[2] + ": connect: connection refused",
 	} {
-		eventually(t, want, func() bool { return strings.Contains(first.stderr.String(), want) })
+		testwait.Until(t, want, func() bool { return strings.Contains(first.stderr.String(), want) })
 	}
 	conn, err := net.DialTimeout("tcp", first.addr, time.Second)
 	if !errors.Is(err, syscall.ECONNREFUSED) {
@@ -91,13 +92,13 @@ func TestNodesAfterAnOutage(t *testing.T) {
 		nodes = append(nodes, startServe(t, args[i]...))
 	}
 	for _, n := range nodes {
-		eventually(t, "a node that serves", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
+		testwait.Until(t, "a node that serves", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
 	}
 	for _, n := range nodes {
 		n.stop()
 	}
 	first := startServe(t, args[0]...)
-	eventually(t, "it serves again", func() bool { return strings.Contains(first.stdout.String(), "next: ") })
+	testwait.Until(t, "it serves again", func() bool { return strings.Contains(first.stdout.String(), "next: ") })
 	c, err := resp.Dial(context.Background(), first.addr)
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +133,7 @@ func TestWhatIsNext(t *testing.T) {
 			"--peer-advertise", fmt.Sprintf("127.0.0.1:%d", port+standalone.PeerPortOffset), "--dir", filepath.Join(t.TempDir(), "data"),
 		}
 		n := startServe(t, append(args, strings.Fields(c.args)...)...)
-		eventually(t, "what is next", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
+		testwait.Until(t, "what is next", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
 		if _, next, _ := strings.Cut(n.stdout.String(), "next: "); "next: "+next != c.want {
 			t.Errorf("%s: it says\n%s, want\n%s", c.args, "next: "+next, c.want)
 		}
@@ -153,7 +154,7 @@ func TestEmbeddedAndStandaloneNodes(t *testing.T) {
 	}
 	defer embedded.Close()
 	last := startServe(t, "--addr", addr(port+1), "--dir", t.TempDir(), "--join", embedded.PeerAddr())
-	eventually(t, "the third node", func() bool { return strings.Contains(last.stdout.String(), "next: ") })
+	testwait.Until(t, "the third node", func() bool { return strings.Contains(last.stdout.String(), "next: ") })
 	for i, addr := range []string{addr(port), embedded.Addr(), last.addr} {
 		db := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})
 		if got, err := db.Incr(t.Context(), "k").Result(); got != int64(i+1) {

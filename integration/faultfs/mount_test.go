@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 func requireMounts(t *testing.T) {
@@ -189,15 +191,6 @@ func child(t *testing.T, what, dir string) *exec.Cmd {
 	return cmd
 }
 
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !is(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
 // A process that is killed while it mounts leaves no mount behind.
 func TestAKilledProcessLeavesNoMount(t *testing.T) {
 	requireMounts(t)
@@ -209,7 +202,7 @@ func TestAKilledProcessLeavesNoMount(t *testing.T) {
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the mount to go", func() bool { return !isMounted(t, dir) })
+	testwait.Until(t, "the mount to go", func() bool { return !isMounted(t, dir) })
 }
 
 // A process whose fsync hangs can be killed, as none on a real disk can, and the
@@ -218,12 +211,12 @@ func TestAHangingProcessCanBeKilled(t *testing.T) {
 	f := mounted(t)
 	hang := f.SyncHang("a", 0)
 	cmd := child(t, "fsync", filepath.Join(f.Dir, "a"))
-	eventually(t, "fsync to hang", func() bool { return hang.Waiting() == 1 })
+	testwait.Until(t, "fsync to hang", func() bool { return hang.Waiting() == 1 })
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_, _ = cmd.Process.Wait()
-	eventually(t, "nobody to wait", func() bool { return hang.Waiting() == 0 })
+	testwait.Until(t, "nobody to wait", func() bool { return hang.Waiting() == 0 })
 	if loss, err := f.PowerLoss(nil); err != nil || loss.Names != 1 {
 		t.Errorf("%+v, %v", loss, err)
 	}

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"coordd/internal/testwait"
 )
 
 // patience bounds every wait of these tests.
@@ -89,15 +91,6 @@ func serveEcho(t *testing.T, proof *Proof, log *slog.Logger) (addr string, enter
 	}
 }
 
-func await(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited %v for %s", patience, what)
-		}
-	}
-}
-
 // Two nodes get through to each other if each believes the other, and both are
 // told what is wrong if not.
 func TestProof(t *testing.T) {
@@ -133,7 +126,7 @@ func TestProof(t *testing.T) {
 			if !errors.Is(err, ErrUnproven) || !strings.Contains(here.String(), c.dials) {
 				t.Errorf("who dialled got %v, its log: %s", err, here.String())
 			}
-			await(t, "the log of who was dialled", func() bool { return strings.Contains(there.String(), c.isDialled) })
+			testwait.Until(t, "the log of who was dialled", func() bool { return strings.Contains(there.String(), c.isDialled) })
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"coordd/internal/redistest"
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -139,7 +140,7 @@ func TestWriteWithUnknownOutcomeAppliesOnce(t *testing.T) {
 		source.do("INCR n")
 		j.await("it recovers", func(s *Status) bool { return s.RecopiedKeys > i })
 	}
-	eventually(t, "the second write is held back", func() bool { return len(late) > 0 })
+	testwait.Until(t, "the second write is held back", func() bool { return len(late) > 0 })
 	(<-late)()
 	target.await("GET delivered", "1")
 	source.do("INCR n")
@@ -242,7 +243,7 @@ func TestResume(t *testing.T) {
 	source.do("SET two·|words 1; SET streamed 1")
 	target.await("GET streamed", "1")
 	source.do("DEL reused")
-	eventually(t, "the deletion is in the file, where it survives SIGKILL", func() bool {
+	testwait.Until(t, "the deletion is in the file, where it survives SIGKILL", func() bool {
 		keys, err := (&journal{path: path}).read()
 		return err == nil && !keys[key{0, "reused"}]
 	})

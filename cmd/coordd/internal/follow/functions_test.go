@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -30,7 +31,7 @@ func TestFunctionsReachAllGroupsWithRedirects(t *testing.T) {
 	defer c.Close()
 	for name, want := range map[string]string{"kept": "1", "new": "1", "old": "ERR Function not found"} {
 		for i := range 12 {
-			eventually(t, "FCALL "+name+" returns "+want, func() bool {
+			testwait.Until(t, "FCALL "+name+" returns "+want, func() bool {
 				r, _ := c.Call("FCALL", name, "1", fmt.Sprint("key", i))
 				return text(r) == want
 			})

@@ -13,6 +13,7 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/redistest"
+	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
 	"coordd/store"
@@ -90,7 +91,7 @@ func (n node) want(script, reply string) {
 
 func (n node) await(script, part string) {
 	n.t.Helper()
-	eventually(n.t, script+" returns "+part, func() bool {
+	testwait.Until(n.t, script+" returns "+part, func() bool {
 		r, err := n.try(script)
 		return err == nil && strings.Contains(text(r), part)
 	})
@@ -112,15 +113,6 @@ func (n node) load(script string) (stop func()) {
 	stop = func() { stopped.Store(true); writer.Wait() }
 	n.t.Cleanup(stop)
 	return stop
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for began := time.Now(); !ok(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > waitLimit || t.Failed() {
-			t.Fatalf("gave up waiting until %s", what)
-		}
-	}
 }
 
 func copyConfig(t *testing.T, from, to string) Config {
@@ -169,7 +161,7 @@ func (j *job) ended() bool {
 
 func (j *job) await(what string, ok func(*Status) bool) *job {
 	j.t.Helper()
-	eventually(j.t, what, func() bool {
+	testwait.Until(j.t, what, func() bool {
 		if j.ended() {
 			j.t.Fatalf("the import ended before %s: %v", what, j.err)
 		}
@@ -185,7 +177,7 @@ func (j *job) following() *job {
 func (j *job) finish() *Verification {
 	j.t.Helper()
 	j.cutOver.Store(true)
-	if eventually(j.t, "the cut-over ends", j.ended); j.err != nil {
+	if testwait.Until(j.t, "the cut-over ends", j.ended); j.err != nil {
 		j.t.Fatal(j.err)
 	}
 	return j.result
@@ -200,7 +192,7 @@ func (j *job) wantEqual() {
 
 func (j *job) wantError(part string) {
 	j.t.Helper()
-	if eventually(j.t, "the import fails", j.ended); j.err == nil || !strings.Contains(j.err.Error(), part) {
+	if testwait.Until(j.t, "the import fails", j.ended); j.err == nil || !strings.Contains(j.err.Error(), part) {
 		j.t.Errorf("error = %v, want %q", j.err, part)
 	}
 }
