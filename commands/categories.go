@@ -19,25 +19,6 @@ var categoryOfGroup = map[string]string{
 	"geo": "geo", "hyperloglog": "hyperloglog",
 }
 
-// alsoInCategory are the categories that Redis gives apart from flags and group,
-// by the name of the command or its container.
-var alsoInCategory = map[string]string{
-	"command": "connection", "wait": "connection", "waitaof": "connection", "role": "admin", "lastsave": "admin",
-}
-
-// typesByHand are the categories of types in the place of the group's: what Redis
-// gives them, and what the words of our own work on.
-var typesByHand = map[string][]string{
-	"sort": {"set", "sortedset", "list"}, "sort_ro": {"set", "sortedset", "list"}, "memory|usage": {},
-	"cl.throttle": {"string"},
-	"pick":        {"set", "sortedset"}, "pickdone": {"set", "sortedset"}, "pickinfo": {"set", "sortedset"}, "pickmark": {"set", "sortedset"},
-	"reserve": {"list"}, "ack": {"list"}, "nack": {"list"}, "extend": {"list"}, "queueinfo": {"list"},
-	"schedule": {"list"}, "unschedule": {"list"}, "schedulescan": {"list"},
-	"lock": {"keyspace"}, "unlock": {"keyspace"}, "lockinfo": {"keyspace"},
-	"lockscan": {"keyspace"}, "poolscan": {"set", "sortedset"}, "queuescan": {"list"}, "reservedscan": {"list"},
-	"expiremember": {"keyspace"}, "expirememberat": {"keyspace"}, "pexpiremember": {"keyspace"}, "pexpirememberat": {"keyspace"},
-}
-
 // Categories are a command's ACL categories, in the order of ACLCategories.
 func (t *Table) Categories(s *Spec) []string {
 	container, _, _ := strings.Cut(s.Name, "|")
@@ -45,19 +26,18 @@ func (t *Table) Categories(s *Spec) []string {
 	switch {
 	case strings.HasSuffix(s.Name, "|help"):
 		shown &^= Read // a row with a data handler is a read or a write
-	case group == "scripting": // programs are neither, and libraries of functions are only written
-		shown &^= Read
-		if container != "function" {
-			shown &^= Write
-		}
+	case group == "scripting": // the calls of a script are authorized one by one
+		shown &^= Read | Write
 	}
 	var in []string
-	switch types, byHand := typesByHand[s.Name]; {
-	case byHand:
-		in = append(in, types...)
+	switch parent := t.byName[container]; {
+	case s.Categories != nil:
+		in = append(in, s.Categories...)
+	case parent != nil && parent.Categories != nil:
+		in = append(in, parent.Categories...)
 	case s.Data != nil || group == "hyperloglog":
 		in = append(in, categoryOfGroup[group])
-	case s.Conn != nil && (group == "connection" || group == "cluster" && container != "cluster"):
+	case s.Conn != nil && group == "connection":
 		in = append(in, "connection")
 	}
 	switch isContainer := s.Data == nil && s.Conn == nil; {
@@ -66,7 +46,7 @@ func (t *Table) Categories(s *Spec) []string {
 	case group == "scripting" && !isContainer:
 		in = append(in, "scripting")
 	}
-	in = append(in, alsoInCategory[container], "slow")
+	in = append(in, "slow")
 	if shown&Fast != 0 {
 		in[len(in)-1] = "fast"
 	}

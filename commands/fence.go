@@ -20,7 +20,7 @@ const fencedAt = 3
 func (t *Table) fences() Group {
 	return Group{Name: "coordination", Specs: []Spec{
 		{
-			Name: "fence", Arity: -fencedAt - 1, Flags: Write | Movable, Traits: trait.MayPublish | trait.Fence, Keys: Keys{First: 1, Last: 1, Step: 1, Find: t.fenceKeys}, Since: "coordd", Data: t.fence,
+			Name: "fence", Arity: -fencedAt - 1, Flags: Write | Movable, Traits: trait.MayPublish | trait.Fence, Keys: Keys{First: 1, Last: 1, Step: 1, Find: t.fenceKeys}, KeyMode: "RW update", Since: "coordd", Data: t.fence,
 			Syntax:  "name token command [arg ...]",
 			Summary: "Runs a write only if the fencing token is still valid for the lock.",
 		},

@@ -6,9 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/core"
-	"coordd/commands/internal/datatype/geospatial"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
@@ -83,14 +81,6 @@ func NewTable(groups ...Group) *Table {
 	return t
 }
 
-// mayRead tells of a row that may read whether it does with these arguments;
-// they have passed the arity gate. Then it runs on a view, as any Read.
-var mayRead = map[string]func(args []string) bool{
-	"pick":              pick.IsReadOnly,
-	"georadius":         func(args []string) bool { return len(geospatial.RadiusKeys(args)) == 1 },
-	"georadiusbymember": func(args []string) bool { return len(geospatial.RadiusByMemberKeys(args)) == 1 },
-}
-
 func (t *Table) add(s *Spec, group string) {
 	if t.byName[s.Name] != nil {
 		panic(fmt.Sprintf("commands: two rows for %q", s.Name))
@@ -129,8 +119,10 @@ func (t *Table) fault(s *Spec) string {
 		return "neither Data nor Conn, and no subcommands"
 	case s.Data != nil && s.Flags&(Write|Read) != Write && s.Flags&(Write|Read) != Read:
 		return "a data command is either Write or Read"
-	case s.Flags&MayRead != 0 && (s.Flags&Write == 0 || mayRead[s.Name] == nil):
-		return "what may read is a Write, and there is a rule for it"
+	case s.Flags&MayRead != 0 && (s.Flags&Write == 0 || s.OnlyReads == nil):
+		return "MayRead requires Write and OnlyReads"
+	case slices.ContainsFunc(s.Categories, func(c string) bool { return !slices.Contains(ACLCategories, c) }):
+		return "unknown ACL category"
 	case s.Keys.First == 0 && (s.Keys.Last != 0 || s.Keys.Step != 0), s.Keys.First != 0 && !triple:
 		return "first, last and step of keys belong together"
 	case (s.Keys.Find != nil) != (s.Flags&Movable != 0) && s.Flags&NotKeys == 0:
@@ -191,7 +183,7 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 	if s.Arity > 0 && len(args) != s.Arity || len(args) < -s.Arity {
 		return nil, errs.Arity(s.Name)
 	}
-	if s.Flags&MayRead != 0 && mayRead[s.Name](args) {
+	if s.Flags&MayRead != 0 && s.OnlyReads(args) {
 		s = t.reads[s]
 	}
 	if version < store.FeatureV2 && s.Keys.Find != nil && t.v1[s] != nil {

@@ -33,6 +33,7 @@ func TestIncompleteRowsPanic(t *testing.T) {
 		"two handlers":       {row("a", func(s *commands.Spec) { s.Conn = func(*commands.Client, []string) resp.Reply { return resp.OK } })},
 		"read and write":     {row("a", func(s *commands.Spec) { s.Flags = commands.Read | commands.Write })},
 		"neither":            {row("a", func(s *commands.Spec) { s.Flags = commands.Fast })},
+		"unknown category":   {row("a", func(s *commands.Spec) { s.Categories = []string{"lists"} })},
 		"keys without step":  {row("a", func(s *commands.Spec) { s.Keys = commands.Keys{First: 1, Last: 1} })},
 		"keys without first": {row("a", func(s *commands.Spec) { s.Keys = commands.Keys{Last: 1, Step: 1} })},
 		"find, not movable":  {row("a", func(s *commands.Spec) { s.Keys.Find = handler.CountedKeys(1) })},

@@ -13,7 +13,7 @@ import (
 func (a *admin) command() []commands.Spec {
 	const unordered = always | commands.NonDeterministicOrder
 	return []commands.Spec{
-		{Name: "command", Arity: -1, Flags: unordered, Since: "2.8.13", Summary: "Describes all commands.", Conn: a.commandAll},
+		{Name: "command", Arity: -1, Flags: unordered, Categories: []string{"connection"}, Since: "2.8.13", Summary: "Describes all commands.", Conn: a.commandAll},
 		{Name: "command|count", Arity: 2, Flags: always, Since: "2.8.13", Summary: "Counts the commands.", Conn: a.commandCount},
 		{Name: "command|docs", Arity: -2, Flags: unordered, Since: "7.0.0", Syntax: "[command-name [command-name ...]]", Summary: "Returns the documentation of commands.", Conn: a.commandDocs},
 		{Name: "command|getkeys", Arity: -3, Flags: always, Since: "2.8.13", Syntax: "command [arg [arg ...]]", Summary: "Finds the keys in a command.", Conn: a.commandGetKeys},

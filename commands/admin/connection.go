@@ -25,8 +25,8 @@ func (a *admin) connection() []commands.Spec {
 // cluster are the words of Redis Cluster that concern the connection alone.
 func (a *admin) cluster() []commands.Spec {
 	return []commands.Spec{
-		{Name: "readonly", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Allows this connection to read possibly stale data from this node.", Conn: a.readOnly(true)},
-		{Name: "readwrite", Arity: 1, Flags: always | commands.Fast, Since: "3.0.0", Summary: "Ends READONLY, so that reads are linearizable again.", Conn: a.readOnly(false)},
+		{Name: "readonly", Arity: 1, Flags: always | commands.Fast, Categories: []string{"connection"}, Since: "3.0.0", Summary: "Allows this connection to read possibly stale data from this node.", Conn: a.readOnly(true)},
+		{Name: "readwrite", Arity: 1, Flags: always | commands.Fast, Categories: []string{"connection"}, Since: "3.0.0", Summary: "Ends READONLY, so that reads are linearizable again.", Conn: a.readOnly(false)},
 	}
 }
 

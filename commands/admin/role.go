@@ -17,15 +17,15 @@ func (a *admin) server() []commands.Spec {
 	return []commands.Spec{
 		{Name: "info", Arity: -1, Flags: always | commands.Dangerous | commands.NonDeterministic | commands.AllShards, Traits: trait.ShowsApplied, Since: "1.0.0", Syntax: "[section [section ...]]", Summary: "Returns information and statistics about this node.", Conn: a.info},
 		{Name: "lolwut", Arity: -1, Flags: commands.Read | commands.Fast, Since: "5.0.0", Syntax: "[VERSION version]", Summary: "Returns the version, without artwork.", Conn: a.lolwut},
-		{Name: "role", Arity: 1, Flags: local | commands.Fast | commands.Dangerous, Since: "2.8.12", Summary: "Returns master if this node leads the first Raft group, and otherwise slave.", Conn: a.role},
+		{Name: "role", Arity: 1, Flags: local | commands.Fast | commands.Dangerous, Categories: []string{"admin"}, Since: "2.8.12", Summary: "Returns master if this node leads the first Raft group, and otherwise slave.", Conn: a.role},
 		{Name: "time", Arity: 1, Flags: always | commands.Fast | commands.NonDeterministic, Since: "2.6.0", Summary: "Returns the cluster's wall time.", Conn: a.time},
 	}
 }
 
 func (a *admin) generic() []commands.Spec {
 	return []commands.Spec{
-		{Name: "wait", Arity: 3, Flags: commands.AllShards, Since: "3.0.0", Syntax: "numreplicas timeout", Summary: "Returns the number of other nodes that replicate this connection's writes; never waits, because a majority has each write before it is acknowledged.", Conn: a.wait},
-		{Name: "waitaof", Arity: 4, Flags: commands.NoScript | commands.AllShards, Since: "7.2.0", Syntax: "numlocal numreplicas timeout", Summary: "Like WAIT, but also reports that the writes are on this node's disk.", Conn: a.waitAOF},
+		{Name: "wait", Arity: 3, Flags: commands.AllShards, Categories: []string{"connection"}, Since: "3.0.0", Syntax: "numreplicas timeout", Summary: "Returns the number of other nodes that replicate this connection's writes; never waits, because a majority has each write before it is acknowledged.", Conn: a.wait},
+		{Name: "waitaof", Arity: 4, Flags: commands.NoScript | commands.AllShards, Categories: []string{"connection"}, Since: "7.2.0", Syntax: "numlocal numreplicas timeout", Summary: "Like WAIT, but also reports that the writes are on this node's disk.", Conn: a.waitAOF},
 	}
 }
 

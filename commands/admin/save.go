@@ -18,7 +18,7 @@ func (a *admin) persistence() []commands.Spec {
 	return []commands.Spec{
 		{Name: "bgrewriteaof", Arity: 1, Flags: plain, Since: "1.0.0", Summary: "Snapshots every Raft group in the background, which compacts the log.", Conn: a.bgRewriteAOF},
 		{Name: "bgsave", Arity: -1, Flags: plain, Since: "1.0.0", Syntax: "[SCHEDULE]", Summary: "Snapshots every Raft group in the background.", Conn: a.bgSave},
-		{Name: "lastsave", Arity: 1, Flags: always | commands.Fast | commands.Dangerous | commands.NonDeterministic, Since: "1.0.0", Summary: "Returns the Unix time of the latest snapshot.", Conn: a.lastSave},
+		{Name: "lastsave", Arity: 1, Flags: always | commands.Fast | commands.Dangerous | commands.NonDeterministic, Categories: []string{"admin"}, Since: "1.0.0", Summary: "Returns the Unix time of the latest snapshot.", Conn: a.lastSave},
 		{Name: "save", Arity: 1, Flags: plain | commands.NoMulti, Since: "1.0.0", Summary: "Takes a snapshot of every group and waits until it is on disk.", Conn: a.save},
 		{Name: "shutdown", Arity: -1, Flags: hidden | commands.NoMulti, Since: "1.0.0", Syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]", Summary: "Transfers this node's leadership and shuts it down gracefully.", Conn: a.shutdown},
 	}

@@ -97,7 +97,7 @@ const (
 
 func (c *cluster) offered() []commands.Spec {
 	specs := []commands.Spec{
-		{Name: "asking", Arity: 1, Flags: commands.Fast, Since: "3.0.0", Summary: "Has no effect, because slots move without ASK redirects.", Conn: asking},
+		{Name: "asking", Arity: 1, Flags: commands.Fast, Categories: []string{"connection"}, Since: "3.0.0", Summary: "Has no effect, because slots move without ASK redirects.", Conn: asking},
 		{Name: "cluster", Arity: -2, Since: "3.0.0", Summary: "Inspects and manages nodes and slots in the manner of Redis Cluster."},
 		{Name: "cluster|count-failure-reports", Arity: 3, Flags: hidden | commands.NonDeterministic, Since: "3.0.0", Syntax: "node-id", Summary: "Counts the other nodes that report a node as failed: always 0, since nodes do not vote on that.", Conn: c.failureReports},
 		{Name: "cluster|countkeysinslot", Arity: 3, Flags: stale, Since: "3.0.0", Syntax: "slot", Summary: "Counts the keys of a slot in the connection's database.", Conn: c.countKeys},

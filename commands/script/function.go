@@ -15,17 +15,17 @@ import (
 
 func (h *host) functionSpecs() []commands.Spec {
 	return []commands.Spec{
-		{Name: "fcall", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script | trait.UsesFunctions, Keys: afterCount, Since: "7.0.0", Syntax: "function numkeys [key [key ...]] [arg [arg ...]]", Summary: "Calls a function.", Data: h.fcall},
-		{Name: "fcall_ro", Arity: -3, Flags: runsRead, Traits: trait.Script | trait.UsesFunctions, Keys: afterCount, Since: "7.0.0", Syntax: "function numkeys [key [key ...]] [arg [arg ...]]", Summary: "Calls a function that only reads.", Data: h.fcallRO},
+		{Name: "fcall", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script | trait.UsesFunctions, Keys: afterCount, KeyLayout: modifiesKeys, Since: "7.0.0", Syntax: "function numkeys [key [key ...]] [arg [arg ...]]", Summary: "Calls a function.", Data: h.fcall},
+		{Name: "fcall_ro", Arity: -3, Flags: runsRead, Traits: trait.Script | trait.UsesFunctions, Keys: afterCount, KeyLayout: readsKeys, Since: "7.0.0", Syntax: "function numkeys [key [key ...]] [arg [arg ...]]", Summary: "Calls a function that only reads.", Data: h.fcallRO},
 		{Name: "function", Arity: -2, Traits: trait.UsesFunctions, Since: "7.0.0", Summary: "Manages function libraries."},
-		{Name: "function|delete", Arity: 3, Flags: changes, Traits: trait.ReplacesScripts, Since: "7.0.0", Syntax: "library-name", Summary: "Deletes a library and its functions.", Data: functionDelete},
+		{Name: "function|delete", Arity: 3, Flags: changes, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "library-name", Summary: "Deletes a library and its functions.", Data: functionDelete},
 		{Name: "function|dump", Arity: 2, Flags: commands.Read | commands.NoScript, Since: "7.0.0", Summary: "Returns all libraries in the form that FUNCTION RESTORE takes.", Data: functionDump},
-		{Name: "function|flush", Arity: -2, Flags: changes, Traits: trait.ReplacesScripts, Since: "7.0.0", Syntax: "[ASYNC | SYNC]", Summary: "Deletes all libraries.", Data: functionFlush},
+		{Name: "function|flush", Arity: -2, Flags: changes, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "[ASYNC | SYNC]", Summary: "Deletes all libraries.", Data: functionFlush},
 		{Name: "function|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "7.0.0", Summary: "Lists the subcommands.", Conn: h.help("function")},
 		{Name: "function|kill", Arity: 2, Flags: commands.NoScript, Since: "7.0.0", Summary: "Drops runaway functions that have not started yet.", Conn: h.kill},
 		{Name: "function|list", Arity: -2, Flags: commands.Read | commands.NoScript | commands.NonDeterministicOrder, Since: "7.0.0", Syntax: "[LIBRARYNAME pattern] [WITHCODE]", Summary: "Lists libraries and their functions.", Data: functionList},
-		{Name: "function|load", Arity: -3, Flags: changes | commands.DenyOOM, Traits: trait.ReplacesScripts, Since: "7.0.0", Syntax: "[REPLACE] function-code", Summary: "Loads a library.", Data: h.functionLoad},
-		{Name: "function|restore", Arity: -3, Flags: changes | commands.DenyOOM, Traits: trait.ReplacesScripts, Since: "7.0.0", Syntax: "serialized-value [FLUSH | APPEND | REPLACE]", Summary: "Restores libraries from a FUNCTION DUMP payload.", Data: h.functionRestore},
+		{Name: "function|load", Arity: -3, Flags: changes | commands.DenyOOM, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "[REPLACE] function-code", Summary: "Loads a library.", Data: h.functionLoad},
+		{Name: "function|restore", Arity: -3, Flags: changes | commands.DenyOOM, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "serialized-value [FLUSH | APPEND | REPLACE]", Summary: "Restores libraries from a FUNCTION DUMP payload.", Data: h.functionRestore},
 		{Name: "function|stats", Arity: 2, Flags: commands.Read | commands.NoScript | commands.NonDeterministic, Since: "7.0.0", Summary: "Counts libraries and functions.", Data: functionStats},
 	}
 }

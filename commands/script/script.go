@@ -74,6 +74,12 @@ const (
 
 var afterCount = commands.Keys{Find: keysAfterCount}
 
+// The key specifications of the commands that run scripts.
+var (
+	readsKeys    = []commands.KeySpec{{Flags: "RO access", Index: 2, Counted: true, Step: 1}}
+	modifiesKeys = []commands.KeySpec{{Flags: "RW access update", Index: 2, Counted: true, Step: 1}}
+)
+
 func (h *host) internalSpecs() []commands.Spec {
 	const internal = commands.Internal | commands.SinceV2
 	return []commands.Spec{
@@ -86,10 +92,10 @@ func (h *host) internalSpecs() []commands.Spec {
 
 func (h *host) specs() []commands.Spec {
 	return []commands.Spec{
-		{Name: "eval", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script, Keys: afterCount, Since: "2.6.0", Syntax: "script numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a script.", Data: h.eval},
-		{Name: "eval_ro", Arity: -3, Flags: runsRead, Traits: trait.Script, Keys: afterCount, Since: "7.0.0", Syntax: "script numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a script that only reads.", Data: h.evalRO},
-		{Name: "evalsha", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script | trait.ByDigest, Keys: afterCount, Since: "2.6.0", Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a cached script by its SHA1 digest.", Data: h.evalSHA},
-		{Name: "evalsha_ro", Arity: -3, Flags: runsRead, Traits: trait.Script | trait.ByDigest, Keys: afterCount, Since: "7.0.0", Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a cached read-only script by its SHA1 digest.", Data: h.evalSHARO},
+		{Name: "eval", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script, Keys: afterCount, KeyLayout: modifiesKeys, Since: "2.6.0", Syntax: "script numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a script.", Data: h.eval},
+		{Name: "eval_ro", Arity: -3, Flags: runsRead, Traits: trait.Script, Keys: afterCount, KeyLayout: readsKeys, Since: "7.0.0", Syntax: "script numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a script that only reads.", Data: h.evalRO},
+		{Name: "evalsha", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script | trait.ByDigest, Keys: afterCount, KeyLayout: modifiesKeys, Since: "2.6.0", Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a cached script by its SHA1 digest.", Data: h.evalSHA},
+		{Name: "evalsha_ro", Arity: -3, Flags: runsRead, Traits: trait.Script | trait.ByDigest, Keys: afterCount, KeyLayout: readsKeys, Since: "7.0.0", Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]", Summary: "Runs a cached read-only script by its SHA1 digest.", Data: h.evalSHARO},
 		{Name: "script", Arity: -2, Since: "2.6.0", Summary: "Manages the script cache."},
 		{Name: "script|exists", Arity: -3, Flags: commands.Read | commands.NoScript | commands.AllShards | commands.AggLogicalAnd, Traits: trait.BestEffort, Since: "2.6.0", Syntax: "sha1 [sha1 ...]", Summary: "Checks which scripts are cached.", Data: scriptExists},
 		{Name: "script|flush", Arity: -2, Flags: changes, Traits: trait.ReplacesScripts | trait.PausesAsRead, Since: "2.6.0", Syntax: "[ASYNC | SYNC]", Summary: "Empties the script cache.", Data: scriptFlush},

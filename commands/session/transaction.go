@@ -23,7 +23,7 @@ func Transactions() commands.Group {
 		{Name: "multi", Arity: 1, Flags: flags, Traits: trait.NotQueued | trait.KeepsCaching, Since: "1.2.0", Summary: "Starts a transaction; commands are queued until EXEC."},
 		{Name: "exec", Arity: 1, Flags: flags &^ commands.Fast, Traits: ends | trait.Exec, Since: "1.2.0", Summary: "Runs the queued commands atomically."},
 		{Name: "discard", Arity: 1, Flags: flags, Traits: ends, Since: "2.0.0", Summary: "Cancels a transaction and drops its queued commands."},
-		{Name: "watch", Arity: -2, Flags: flags, Traits: trait.NotQueued, Keys: keys, Since: "2.2.0", Syntax: "key [key ...]", Summary: "Makes the next EXEC abort if one of the keys changes first."},
+		{Name: "watch", Arity: -2, Flags: flags, Traits: trait.NotQueued, Keys: keys, KeyMode: "RO", Since: "2.2.0", Syntax: "key [key ...]", Summary: "Makes the next EXEC abort if one of the keys changes first."},
 		{Name: "unwatch", Arity: 1, Flags: flags, Since: "2.2.0", Summary: "Stops watching all keys."},
 	}}
 }

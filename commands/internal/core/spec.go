@@ -24,6 +24,21 @@ type Spec struct {
 	Data func(tx *store.Tx, args []string) resp.Reply
 	// Conn runs on the node that the client is connected to.
 	Conn func(c *Client, args []string) resp.Reply
+
+	// OnlyReads reports whether a call of a MayRead command, with valid arity, can run on a view.
+	OnlyReads func(args []string) bool
+
+	// KeyMode is what the command does with its keys, as Redis's key flags. ACL key permissions
+	// derive from it. The default is "RW access update" for a Write, and otherwise "RO access".
+	KeyMode string
+	// KeyModeOf narrows KeyMode for one call, if it depends on the arguments.
+	KeyModeOf func(args []string) string
+	// KeyLayout replaces KeyMode if the keys differ in their flags or have no fixed positions.
+	KeyLayout []KeySpec
+
+	// Categories, unless nil, replace the ACL category for the data type of the command's group.
+	// Those that follow from Flags are added. Subcommands inherit them.
+	Categories []string
 }
 
 // Is reports whether the command has any of the traits.

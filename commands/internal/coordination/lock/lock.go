@@ -14,22 +14,22 @@ import (
 // able to renew when memory is short.
 var Specs = []core.Spec{
 	{
-		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, Keys: core.OneKey, Since: "coordd", Data: lock,
+		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
 		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n]",
 		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout).",
 	},
 	{
-		Name: "lockinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "coordd", Data: lockInfo,
+		Name: "lockinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Categories: []string{"keyspace"}, Since: "coordd", Data: lockInfo,
 		Syntax:  "name",
 		Summary: "Returns a lock's holders, with their tokens and TTLs, and its waiters.",
 	},
 	{
-		Name: "lockscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Since: "coordd", Data: lockScan.Run,
+		Name: "lockscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"keyspace"}, Since: "coordd", Data: lockScan.Run,
 		Syntax:  "cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the held locks, with their holders and waiters.",
 	},
 	{
-		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, Since: "coordd", Data: unlock,
+		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: unlock,
 		Syntax:  "name owner",
 		Summary: "Releases a lock.",
 	},

@@ -115,9 +115,9 @@ func LacksTickets(args []string) bool {
 	return !refusal.IsError() && !o.tickets()
 }
 
-// IsReadOnly reports whether a PICK with these arguments can be answered from a
+// isReadOnly reports whether a PICK with these arguments can be answered from a
 // view: a read, or one that is refused.
-func IsReadOnly(args []string) bool {
+func isReadOnly(args []string) bool {
 	o, refusal := parsePick(args[2:])
 	return refusal.IsError() || o.reads()
 }

@@ -11,27 +11,27 @@ import (
 // Specs are the load-balancing commands.
 var Specs = []core.Spec{
 	{
-		Name: "pick", Arity: -2, Flags: core.Write | core.NonDeterministic | core.MayRead, Keys: core.OneKey, Since: "coordd", Data: pick,
+		Name: "pick", Arity: -2, Flags: core.Write | core.NonDeterministic | core.MayRead, Keys: core.OneKey, Categories: []string{"set", "sortedset"}, OnlyReads: isReadOnly, Since: "coordd", Data: pick,
 		Syntax:  "pool [RR | RANDOM | LEAST [PX ms] | HASH subject [BOUND percent [PX ms]]] [COUNT n] [EXCLUDE n member [member ...]]",
 		Summary: "Picks members of a set or sorted set by weight. LEAST and BOUND also return tickets for PICKDONE, which expire after PX (default 30000 ms).",
 	},
 	{
-		Name: "pickdone", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: pickDone,
+		Name: "pickdone", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickDone,
 		Syntax:  "pool ticket [ticket ...]",
 		Summary: "Releases tickets issued by PICK LEAST or BOUND.",
 	},
 	{
-		Name: "pickinfo", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "coordd", Data: pickInfo,
+		Name: "pickinfo", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickInfo,
 		Syntax:  "pool",
 		Summary: "Returns each pool member's weight, state, outstanding tickets, pick count and timeouts.",
 	},
 	{
-		Name: "pickmark", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: pickMark,
+		Name: "pickmark", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickMark,
 		Syntax:  "pool member DOWN [PX ms] | UP",
 		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{
-		Name: "poolscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Since: "coordd", Data: poolScan.Run,
+		Name: "poolscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan.Run,
 		Syntax:  "cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the sets and sorted sets that are used as pools.",
 	},

@@ -16,52 +16,52 @@ import (
 // Specs are the queue commands.
 var Specs = []core.Spec{
 	{
-		Name: "ack", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "coordd", Data: ack,
+		Name: "ack", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: ack,
 		Syntax:  "list ticket [ticket ...]",
 		Summary: "Acknowledges reserved items and removes them permanently.",
 	},
 	{
-		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, Since: "coordd", Data: extend,
+		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: extend,
 		Syntax:  "list ticket PX ms",
 		Summary: "Resets the timeout of a reservation.",
 	},
 	{
-		Name: "nack", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "coordd", Data: nack,
+		Name: "nack", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: nack,
 		Syntax:  "list ticket [DELAY ms | UNTRIED]",
 		Summary: "Returns a reserved item to its queue, immediately or after a delay. UNTRIED does not count the delivery.",
 	},
 	{
-		Name: "queueinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "coordd", Data: queueInfo,
+		Name: "queueinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: queueInfo,
 		Syntax:  "list",
 		Summary: "Counts a queue's ready, reserved, delayed, dead-lettered and scheduled items.",
 	},
 	{
-		Name: "queuescan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Since: "coordd", Data: queueScan.Run,
+		Name: "queuescan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"list"}, Since: "coordd", Data: queueScan.Run,
 		Syntax:  "cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the queues, with their item counts.",
 	},
 	{
-		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Since: "coordd", Data: reserve,
+		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reserve,
 		Syntax:  "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n]",
 		Summary: "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",
 	},
 	{
-		Name: "reservedscan", Arity: -3, Flags: listing.Flags, Keys: core.OneKey, Since: "coordd", Data: reservedScan,
+		Name: "reservedscan", Arity: -3, Flags: listing.Flags, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reservedScan,
 		Syntax:  "list cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over a queue's reserved and delayed items, with their workers.",
 	},
 	{
-		Name: "schedule", Arity: -5, Flags: core.Write | core.Fast | core.DenyOOM | core.SinceV3, Traits: trait.AddsData, Keys: core.OneKey, Since: "coordd", Data: schedule,
+		Name: "schedule", Arity: -5, Flags: core.Write | core.Fast | core.DenyOOM | core.SinceV3, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: schedule,
 		Syntax:  "list item <DELAY ms | AT unix-time-milliseconds> [EVERY ms] [ID id]",
 		Summary: "Pushes an item to a list later, once or repeatedly.",
 	},
 	{
-		Name: "schedulescan", Arity: -3, Flags: listing.Flags | core.SinceV3, Keys: core.OneKey, Since: "coordd", Data: scheduleScan,
+		Name: "schedulescan", Arity: -3, Flags: listing.Flags | core.SinceV3, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: scheduleScan,
 		Syntax:  "list cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over a queue's scheduled items.",
 	},
 	{
-		Name: "unschedule", Arity: 3, Flags: core.Write | core.Fast | core.SinceV3, Keys: core.OneKey, Since: "coordd", Data: unschedule,
+		Name: "unschedule", Arity: 3, Flags: core.Write | core.Fast | core.SinceV3, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: unschedule,
 		Syntax:  "list id",
 		Summary: "Cancels a scheduled item.",
 	},

@@ -1,6 +1,8 @@
 package bitmaps
 
 import (
+	"strings"
+
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -170,4 +172,19 @@ func parseFieldStep(args []string) (s fieldStep, rest []string, refusal resp.Rep
 		}
 	}
 	return s, args[words:], resp.Reply{}
+}
+
+// bitfieldKeyMode counts a malformed operation as a write, as Redis does.
+func bitfieldKeyMode(args []string) string {
+	for ops := args[2:]; len(ops) > 0; {
+		switch {
+		case len(ops) >= 3 && strings.EqualFold(ops[0], "get"):
+			ops = ops[3:]
+		case len(ops) >= 2 && strings.EqualFold(ops[0], "overflow"):
+			ops = ops[2:]
+		default:
+			return core.KeyModify
+		}
+	}
+	return core.KeyRead
 }

@@ -19,7 +19,7 @@ var Group = core.Group{Name: "bitmap", Specs: []core.Spec{
 		Summary: "Counts the bits of a string that are 1.",
 	},
 	{
-		Name: "bitfield", Arity: -2, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "3.2.0", Data: bitField,
+		Name: "bitfield", Arity: -2, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, KeyMode: core.KeyModify, KeyModeOf: bitfieldKeyMode, Since: "3.2.0", Data: bitField,
 		Syntax:  "key [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY encoding offset increment> [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY encoding offset increment> ...]]",
 		Summary: "Reads, sets and adds to integers of any width in a string.",
 	},
@@ -30,8 +30,9 @@ var Group = core.Group{Name: "bitmap", Specs: []core.Spec{
 	},
 	{
 		Name: "bitop", Arity: -4, Flags: core.Write | core.DenyOOM, Keys: core.Keys{First: 2, Last: -1, Step: 1}, Since: "2.6.0", Data: bitOp,
-		Syntax:  "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
-		Summary: "Combines strings bit by bit and stores the result.",
+		KeyLayout: []core.KeySpec{core.KeyAt(2, core.KeyOverwrite), core.KeysFrom(3, core.KeyRead)},
+		Syntax:    "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
+		Summary:   "Combines strings bit by bit and stores the result.",
 	},
 	{
 		Name: "bitpos", Arity: -3, Flags: core.Read, Keys: core.OneKey, Since: "2.8.7", Data: bitPos,

@@ -19,7 +19,7 @@ import (
 // coordinates (store/geo).
 var Group = core.Group{Name: "geo", Specs: []core.Spec{
 	{
-		Name: "geoadd", Arity: -5, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.OneKey, Since: "3.2.0", Data: geoAdd,
+		Name: "geoadd", Arity: -5, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "3.2.0", Data: geoAdd,
 		Syntax:  "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
 		Summary: "Adds members with coordinates to a geospatial index, or updates them.",
 	},
@@ -39,7 +39,7 @@ var Group = core.Group{Name: "geo", Specs: []core.Spec{
 		Summary: "Returns the longitudes and latitudes of members.",
 	},
 	{
-		Name: "georadius", Arity: -6, Flags: core.Write | core.DenyOOM | core.Movable | core.MayRead, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: RadiusKeys}, Since: "3.2.0", Data: geoRadius,
+		Name: "georadius", Arity: -6, Flags: core.Write | core.DenyOOM | core.Movable | core.MayRead, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: RadiusKeys}, KeyLayout: radiusKeySpecs(6), OnlyReads: storesNothing(RadiusKeys), Since: "3.2.0", Data: geoRadius,
 		Syntax:  "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
 		Summary: "Finds or stores the members within a distance of a point.",
 	},
@@ -49,7 +49,7 @@ var Group = core.Group{Name: "geo", Specs: []core.Spec{
 		Summary: "Finds the members within a distance of a point.",
 	},
 	{
-		Name: "georadiusbymember", Arity: -5, Flags: core.Write | core.DenyOOM | core.Movable | core.MayRead, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: RadiusByMemberKeys}, Since: "3.2.0", Data: geoRadiusByMember,
+		Name: "georadiusbymember", Arity: -5, Flags: core.Write | core.DenyOOM | core.Movable | core.MayRead, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: RadiusByMemberKeys}, KeyLayout: radiusKeySpecs(5), OnlyReads: storesNothing(RadiusByMemberKeys), Since: "3.2.0", Data: geoRadiusByMember,
 		Syntax:  "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
 		Summary: "Finds or stores the members within a distance of another member.",
 	},
@@ -65,8 +65,9 @@ var Group = core.Group{Name: "geo", Specs: []core.Spec{
 	},
 	{
 		Name: "geosearchstore", Arity: -8, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: geoSearchStore,
-		Syntax:  "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
-		Summary: "Stores the members within a circle or a box.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeyAt(2, core.KeyRead)},
+		Syntax:    "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+		Summary:   "Stores the members within a circle or a box.",
 	},
 }}
 
@@ -210,4 +211,17 @@ func distanceReply(distance float64) resp.Reply {
 	}
 	point := len(text) - digits
 	return resp.Bulk(text[:point] + "." + text[point:])
+}
+
+func radiusKeySpecs(options int) []core.KeySpec {
+	return []core.KeySpec{
+		core.KeyAt(1, core.KeyRead),
+		{Flags: core.KeyOverwrite, Index: options, Keyword: "STORE", Step: 1},
+		{Flags: core.KeyOverwrite, Index: options, Keyword: "STOREDIST", Step: 1},
+	}
+}
+
+// storesNothing returns a test of whether a search names no key besides its source.
+func storesNothing(keys func(args []string) []int) func(args []string) bool {
+	return func(args []string) bool { return len(keys(args)) == 1 }
 }

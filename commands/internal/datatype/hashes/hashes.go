@@ -12,22 +12,22 @@ import (
 // Group holds the commands on hashes.
 var Group = core.Group{Name: "hash", Specs: []core.Spec{
 	{
-		Name: "hdel", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hdel,
+		Name: "hdel", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "2.0.0", Data: hdel,
 		Syntax:  "key field [field ...]",
 		Summary: "Removes fields from a hash.",
 	},
 	{
-		Name: "hexists", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: handler.WithValue((*store.Tx).Hash, hexists),
+		Name: "hexists", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInspect, Since: "2.0.0", Data: handler.WithValue((*store.Tx).Hash, hexists),
 		Syntax:  "key field",
 		Summary: "Checks whether a hash has a field.",
 	},
 	{
-		Name: "hexpire", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpire("EX"),
+		Name: "hexpire", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("EX"),
 		Syntax:  "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Sets the TTL of fields in seconds.",
 	},
 	{
-		Name: "hexpireat", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpire("EXAT"),
+		Name: "hexpireat", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("EXAT"),
 		Syntax:  "key unix-time-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Sets the expiry of fields as a Unix time in seconds.",
 	},
@@ -47,7 +47,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns all fields of a hash with their values.",
 	},
 	{
-		Name: "hgetdel", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.0.0", Data: hgetDel,
+		Name: "hgetdel", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "8.0.0", Data: hgetDel,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Returns the values of fields and removes the fields.",
 	},
@@ -72,7 +72,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the names of all fields of a hash.",
 	},
 	{
-		Name: "hlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: handler.WithValue((*store.Tx).Hash, hlen),
+		Name: "hlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInspect, Since: "2.0.0", Data: handler.WithValue((*store.Tx).Hash, hlen),
 		Syntax:  "key",
 		Summary: "Returns the number of fields of a hash.",
 	},
@@ -82,22 +82,22 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the values of several fields.",
 	},
 	{
-		Name: "hmset", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hmset,
+		Name: "hmset", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "2.0.0", Data: hmset,
 		Syntax:  "key field value [field value ...]",
 		Summary: "Sets fields of a hash; the old name of HSET.",
 	},
 	{
-		Name: "hpersist", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hpersist,
+		Name: "hpersist", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hpersist,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Removes the TTL of fields.",
 	},
 	{
-		Name: "hpexpire", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpire("PX"),
+		Name: "hpexpire", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("PX"),
 		Syntax:  "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Sets the TTL of fields in milliseconds.",
 	},
 	{
-		Name: "hpexpireat", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpire("PXAT"),
+		Name: "hpexpireat", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("PXAT"),
 		Syntax:  "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Sets the expiry of fields as a Unix time in milliseconds.",
 	},
@@ -122,22 +122,22 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Iterates over the fields and values of a hash with a cursor.",
 	},
 	{
-		Name: "hset", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hset,
+		Name: "hset", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "2.0.0", Data: hset,
 		Syntax:  "key field value [field value ...]",
 		Summary: "Sets fields of a hash, creating it if needed.",
 	},
 	{
-		Name: "hsetex", Arity: -6, Flags: core.Write | core.DenyOOM | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.0.0", Data: hsetEx,
+		Name: "hsetex", Arity: -6, Flags: core.Write | core.DenyOOM | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.0.0", Data: hsetEx,
 		Syntax:  "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
 		Summary: "Sets fields of a hash together with their TTL.",
 	},
 	{
-		Name: "hsetnx", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hsetNX,
+		Name: "hsetnx", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "2.0.0", Data: hsetNX,
 		Syntax:  "key field value",
 		Summary: "Sets a field if the hash does not have it.",
 	},
 	{
-		Name: "hstrlen", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "3.2.0", Data: handler.WithValue((*store.Tx).Hash, hstrLen),
+		Name: "hstrlen", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInspect, Since: "3.2.0", Data: handler.WithValue((*store.Tx).Hash, hstrLen),
 		Syntax:  "key field",
 		Summary: "Returns the length of the value of a field.",
 	},

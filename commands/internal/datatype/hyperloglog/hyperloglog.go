@@ -13,24 +13,25 @@ import (
 // Group holds the HyperLogLog commands. The values are strings (store/hll).
 var Group = core.Group{Name: "hyperloglog", Specs: []core.Spec{
 	{
-		Name: "pfadd", Arity: -2, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.8.9", Data: pfAdd,
+		Name: "pfadd", Arity: -2, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "2.8.9", Data: pfAdd,
 		Syntax:  "key [element [element ...]]",
 		Summary: "Adds elements to a HyperLogLog, creating it if needed.",
 	},
 	{
-		Name: "pfcount", Arity: -2, Flags: core.Read, Traits: trait.PausesAsWrite, Keys: core.AllKeys, Since: "2.8.9", Data: pfCount,
+		Name: "pfcount", Arity: -2, Flags: core.Read, Traits: trait.PausesAsWrite, Keys: core.AllKeys, KeyMode: "RW access", Since: "2.8.9", Data: pfCount,
 		Syntax:  "key [key ...]",
 		Summary: "Estimates the number of distinct elements in the union of HyperLogLogs.",
 	},
 	{
-		Name: "pfdebug", Arity: 3, Flags: core.Write | core.DenyOOM | core.Admin, Keys: core.Keys{First: 2, Last: 2, Step: 1}, Since: "2.8.9", Data: pfDebug,
+		Name: "pfdebug", Arity: 3, Flags: core.Write | core.DenyOOM | core.Admin, Keys: core.Keys{First: 2, Last: 2, Step: 1}, KeyMode: "RW access", Since: "2.8.9", Data: pfDebug,
 		Syntax:  "<GETREG | DECODE | ENCODING | TODENSE> key",
 		Summary: "Inspects a HyperLogLog or converts it to the dense encoding.",
 	},
 	{
 		Name: "pfmerge", Arity: -2, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "2.8.9", Data: pfMerge,
-		Syntax:  "destkey [sourcekey [sourcekey ...]]",
-		Summary: "Stores the union of several HyperLogLogs.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, "RW access insert"), core.KeysFrom(2, core.KeyRead)},
+		Syntax:    "destkey [sourcekey [sourcekey ...]]",
+		Summary:   "Stores the union of several HyperLogLogs.",
 	},
 }}
 

@@ -19,22 +19,22 @@ import (
 // the like do not.
 var MemberExpirySpecs = []core.Spec{
 	{
-		Name: "expiremember", Arity: -4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, Since: "coordd", Data: expireMember,
+		Name: "expiremember", Arity: -4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: expireMember,
 		Syntax:  "key member delay [S | MS]",
 		Summary: "Sets or renews the TTL of a set, sorted set or hash member, in seconds by default.",
 	},
 	{
-		Name: "expirememberat", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, Since: "coordd", Data: expireMemberAt,
+		Name: "expirememberat", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: expireMemberAt,
 		Syntax:  "key member unix-time-seconds",
 		Summary: "Sets a member's expiry as a Unix time in seconds.",
 	},
 	{
-		Name: "pexpiremember", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, Since: "coordd", Data: pexpireMember,
+		Name: "pexpiremember", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMember,
 		Syntax:  "key member milliseconds",
 		Summary: "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
 	},
 	{
-		Name: "pexpirememberat", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, Since: "coordd", Data: pexpireMemberAt,
+		Name: "pexpirememberat", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMemberAt,
 		Syntax:  "key member unix-time-milliseconds",
 		Summary: "Sets a member's expiry as a Unix time in milliseconds.",
 	},

@@ -13,12 +13,12 @@ import (
 // Group holds the commands on sets.
 var Group = core.Group{Name: "set", Specs: []core.Spec{
 	{
-		Name: "sadd", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: sadd,
+		Name: "sadd", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "1.0.0", Data: sadd,
 		Syntax:  "key member [member ...]",
 		Summary: "Adds members to a set, creating it if needed.",
 	},
 	{
-		Name: "scard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: handler.WithValue((*store.Tx).SetOf, scard),
+		Name: "scard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInspect, Since: "1.0.0", Data: handler.WithValue((*store.Tx).SetOf, scard),
 		Syntax:  "key",
 		Summary: "Returns the number of members of a set.",
 	},
@@ -29,8 +29,9 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 	},
 	{
 		Name: "sdiffstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sdiffStore,
-		Syntax:  "destination key [key ...]",
-		Summary: "Stores the difference between a set and other sets.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeysFrom(2, core.KeyRead)},
+		Syntax:    "destination key [key ...]",
+		Summary:   "Stores the difference between a set and other sets.",
 	},
 	{
 		Name: "sinter", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.AllKeys, Since: "1.0.0", Data: sinter,
@@ -39,16 +40,18 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 	},
 	{
 		Name: "sintercard", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: sinterCard,
-		Syntax:  "numkeys key [key ...] [LIMIT limit]",
-		Summary: "Counts the members in the intersection of sets.",
+		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
+		Syntax:    "numkeys key [key ...] [LIMIT limit]",
+		Summary:   "Counts the members in the intersection of sets.",
 	},
 	{
 		Name: "sinterstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sinterStore,
-		Syntax:  "destination key [key ...]",
-		Summary: "Stores the intersection of sets.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeysFrom(2, core.KeyRead)},
+		Syntax:    "destination key [key ...]",
+		Summary:   "Stores the intersection of sets.",
 	},
 	{
-		Name: "sismember", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: handler.WithValue((*store.Tx).SetOf, sisMember),
+		Name: "sismember", Arity: 3, Flags: core.Read | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInspect, Since: "1.0.0", Data: handler.WithValue((*store.Tx).SetOf, sisMember),
 		Syntax:  "key member",
 		Summary: "Checks whether a set has a member.",
 	},
@@ -64,11 +67,12 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 	},
 	{
 		Name: "smove", Arity: 4, Flags: core.Write | core.Fast, Keys: core.TwoKeys, Since: "1.0.0", Data: smove,
-		Syntax:  "source destination member",
-		Summary: "Moves a member from one set to another.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
+		Syntax:    "source destination member",
+		Summary:   "Moves a member from one set to another.",
 	},
 	{
-		Name: "spop", Arity: -2, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "1.0.0", Data: spop,
+		Name: "spop", Arity: -2, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: spop,
 		Syntax:  "key [count]",
 		Summary: "Pops random members from a set.",
 	},
@@ -78,7 +82,7 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 		Summary: "Returns members of a set at random.",
 	},
 	{
-		Name: "srem", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: srem,
+		Name: "srem", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "1.0.0", Data: srem,
 		Syntax:  "key member [member ...]",
 		Summary: "Removes members from a set.",
 	},
@@ -94,8 +98,9 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 	},
 	{
 		Name: "sunionstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sunionStore,
-		Syntax:  "destination key [key ...]",
-		Summary: "Stores the union of sets.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeysFrom(2, core.KeyRead)},
+		Syntax:    "destination key [key ...]",
+		Summary:   "Stores the union of sets.",
 	},
 }}
 

@@ -19,42 +19,42 @@ import (
 // entries and never blocks.
 var Group = core.Group{Name: "stream", Specs: []core.Spec{
 	{
-		Name: "xack", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xack,
+		Name: "xack", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xack,
 		Syntax:  "key group id [id ...]",
 		Summary: "Acknowledges entries delivered to a consumer group.",
 	},
 	{
-		Name: "xackdel", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.2.0", Data: xackDel,
+		Name: "xackdel", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: "RW update delete", Since: "8.2.0", Data: xackDel,
 		Syntax:  "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
 		Summary: "Acknowledges entries and removes them from the stream.",
 	},
 	{
-		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Traits: trait.AddsData, Keys: core.OneKey, Since: "5.0.0", Data: xadd,
+		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xadd,
 		Syntax:  "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO producer-id | IDMP producer-id idempotent-id] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
 		Summary: "Adds an entry to a stream, creating it if needed.",
 	},
 	{
-		Name: "xautoclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "6.2.0", Data: xautoClaim,
+		Name: "xautoclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "6.2.0", Data: xautoClaim,
 		Syntax:  "key group consumer min-idle-time start [COUNT count] [JUSTID]",
 		Summary: "Scans for idle pending entries and transfers them to a consumer.",
 	},
 	{
-		Name: "xcfgset", Arity: -2, Flags: core.Write | core.Fast | core.SinceV3, Keys: core.OneKey, Since: "8.6.0", Data: xcfgSet,
+		Name: "xcfgset", Arity: -2, Flags: core.Write | core.Fast | core.SinceV3, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.6.0", Data: xcfgSet,
 		Syntax:  "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
 		Summary: "Sets how long a stream remembers the messages of idempotent producers.",
 	},
 	{
-		Name: "xclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xclaim,
+		Name: "xclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xclaim,
 		Syntax:  "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
 		Summary: "Transfers the given pending entries to a consumer.",
 	},
 	{
-		Name: "xdel", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xdel,
+		Name: "xdel", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "5.0.0", Data: xdel,
 		Syntax:  "key id [id ...]",
 		Summary: "Removes entries from a stream.",
 	},
 	{
-		Name: "xdelex", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.2.0", Data: xdelEx,
+		Name: "xdelex", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "8.2.0", Data: xdelEx,
 		Syntax:  "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
 		Summary: "Removes entries, with a policy for the groups that refer to them.",
 	},
@@ -63,22 +63,22 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Manages consumer groups.",
 	},
 	{
-		Name: "xgroup|create", Arity: -5, Flags: core.Write | core.DenyOOM, Keys: core.SecondKey, Since: "5.0.0", Data: xgroupCreate,
+		Name: "xgroup|create", Arity: -5, Flags: core.Write | core.DenyOOM, Keys: core.SecondKey, KeyMode: core.KeyInsert, Since: "5.0.0", Data: xgroupCreate,
 		Syntax:  "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]",
 		Summary: "Creates a consumer group.",
 	},
 	{
-		Name: "xgroup|createconsumer", Arity: 5, Flags: core.Write | core.DenyOOM, Keys: core.SecondKey, Since: "6.2.0", Data: xgroupCreateConsumer,
+		Name: "xgroup|createconsumer", Arity: 5, Flags: core.Write | core.DenyOOM, Keys: core.SecondKey, KeyMode: core.KeyInsert, Since: "6.2.0", Data: xgroupCreateConsumer,
 		Syntax:  "key group consumer",
 		Summary: "Creates a consumer in a group.",
 	},
 	{
-		Name: "xgroup|delconsumer", Arity: 5, Flags: core.Write, Keys: core.SecondKey, Since: "5.0.0", Data: xgroupDelConsumer,
+		Name: "xgroup|delconsumer", Arity: 5, Flags: core.Write, Keys: core.SecondKey, KeyMode: core.KeyDelete, Since: "5.0.0", Data: xgroupDelConsumer,
 		Syntax:  "key group consumer",
 		Summary: "Removes a consumer and its pending entries.",
 	},
 	{
-		Name: "xgroup|destroy", Arity: 4, Flags: core.Write, Keys: core.SecondKey, Since: "5.0.0", Data: xgroupDestroy,
+		Name: "xgroup|destroy", Arity: 4, Flags: core.Write, Keys: core.SecondKey, KeyMode: core.KeyDelete, Since: "5.0.0", Data: xgroupDestroy,
 		Syntax:  "key group",
 		Summary: "Removes a group.",
 	},
@@ -87,7 +87,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Lists the subcommands.",
 	},
 	{
-		Name: "xgroup|setid", Arity: -5, Flags: core.Write, Keys: core.SecondKey, Since: "5.0.0", Data: xgroupSetID,
+		Name: "xgroup|setid", Arity: -5, Flags: core.Write, Keys: core.SecondKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xgroupSetID,
 		Syntax:  "key group <id | $> [ENTRIESREAD entries-read]",
 		Summary: "Sets a group's last delivered ID.",
 	},
@@ -115,12 +115,12 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Describes a stream.",
 	},
 	{
-		Name: "xlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: handler.WithValue((*store.Tx).Stream, xlen),
+		Name: "xlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInspect, Since: "5.0.0", Data: handler.WithValue((*store.Tx).Stream, xlen),
 		Syntax:  "key",
 		Summary: "Returns the number of entries of a stream.",
 	},
 	{
-		Name: "xnack", Arity: -7, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.8.0", Data: xnack,
+		Name: "xnack", Arity: -7, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.8.0", Data: xnack,
 		Syntax:  "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]",
 		Summary: "Releases pending entries, so that any consumer can claim them at once.",
 	},
@@ -136,13 +136,15 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 	},
 	{
 		Name: "xread", Arity: -4, Flags: core.Read | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xread,
-		Syntax:  "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
-		Summary: "Reads the entries after the given IDs from streams; can block.",
+		KeyLayout: []core.KeySpec{{Flags: core.KeyRead, Index: 1, Keyword: "STREAMS", Last: -1, Step: 1, Limit: 2}},
+		Syntax:    "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+		Summary:   "Reads the entries after the given IDs from streams; can block.",
 	},
 	{
 		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
-		Syntax:  "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
-		Summary: "Reads new or pending entries as a consumer in a group; can block.",
+		KeyLayout: []core.KeySpec{{Flags: core.KeyRead, Index: 4, Keyword: "STREAMS", Last: -1, Step: 1, Limit: 2}},
+		Syntax:    "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
+		Summary:   "Reads new or pending entries as a consumer in a group; can block.",
 	},
 	{
 		Name: "xrevrange", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "5.0.0", Data: xrevRange,
@@ -150,12 +152,12 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Returns the entries in a range of IDs, in reverse order.",
 	},
 	{
-		Name: "xsetid", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: xsetID,
+		Name: "xsetid", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xsetID,
 		Syntax:  "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
 		Summary: "Sets the last ID of a stream.",
 	},
 	{
-		Name: "xtrim", Arity: -4, Flags: core.Write | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xtrim,
+		Name: "xtrim", Arity: -4, Flags: core.Write | core.NonDeterministic, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "5.0.0", Data: xtrim,
 		Syntax:  "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
 		Summary: "Removes the oldest entries of a stream.",
 	},

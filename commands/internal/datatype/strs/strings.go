@@ -1,6 +1,8 @@
 package strs
 
 import (
+	"strings"
+
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -15,7 +17,7 @@ var pairedKeys = core.Keys{First: 1, Last: -1, Step: 2}
 // across Raft groups, although Redis's command tips allow that.
 var Group = core.Group{Name: "string", Specs: []core.Spec{
 	{
-		Name: "append", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: appendString,
+		Name: "append", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "2.0.0", Data: appendString,
 		Syntax:  "key value",
 		Summary: "Adds a value to the end of a string, creating it if needed.",
 	},
@@ -30,12 +32,12 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Subtracts a number from an integer.",
 	},
 	{
-		Name: "delex", Arity: -2, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.4.0", Data: delEx,
+		Name: "delex", Arity: -2, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyDelete, KeyModeOf: delexKeyMode, Since: "8.4.0", Data: delEx,
 		Syntax:  "key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
 		Summary: "Deletes a key, optionally depending on its value or digest.",
 	},
 	{
-		Name: "delifeq", Arity: 3, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "9.0.0", Data: delIfEq,
+		Name: "delifeq", Arity: 3, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyRemove, Since: "9.0.0", Data: delIfEq,
 		Syntax:  "key value",
 		Summary: "Deletes a string if it has the given value.",
 	},
@@ -50,7 +52,7 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Returns the string at a key.",
 	},
 	{
-		Name: "getdel", Arity: 2, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "6.2.0", Data: getDel,
+		Name: "getdel", Arity: 2, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "6.2.0", Data: getDel,
 		Syntax:  "key",
 		Summary: "Returns the string at a key and deletes the key.",
 	},
@@ -100,47 +102,48 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Returns the strings at several keys.",
 	},
 	{
-		Name: "mset", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: pairedKeys, Since: "1.0.1", Data: mset,
+		Name: "mset", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: pairedKeys, KeyMode: core.KeyOverwrite, Since: "1.0.1", Data: mset,
 		Syntax:  "key value [key value ...]",
 		Summary: "Sets several strings at once.",
 	},
 	{
 		Name: "msetex", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable | core.SinceV2, Keys: core.Keys{Find: msetExKeys}, Since: "8.4.0", Data: msetEx,
-		Syntax:  "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
-		Summary: "Sets several strings at once, with one TTL.",
+		KeyLayout: []core.KeySpec{{Flags: core.KeyOverwrite, Index: 1, Counted: true, Step: 2}},
+		Syntax:    "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+		Summary:   "Sets several strings at once, with one TTL.",
 	},
 	{
-		Name: "msetnx", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: pairedKeys, Since: "1.0.1", Data: msetnx,
+		Name: "msetnx", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: pairedKeys, KeyMode: core.KeyCreate, Since: "1.0.1", Data: msetnx,
 		Syntax:  "key value [key value ...]",
 		Summary: "Sets several strings at once, if none of the keys exists.",
 	},
 	{
-		Name: "psetex", Arity: 4, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, Since: "2.6.0", Data: psetEx,
+		Name: "psetex", Arity: 4, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, KeyMode: core.KeyOverwrite, Since: "2.6.0", Data: psetEx,
 		Syntax:  "key milliseconds value",
 		Summary: "Sets a string with a TTL in milliseconds.",
 	},
 	{
-		Name: "set", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, Since: "1.0.0", Data: set,
+		Name: "set", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, KeyMode: core.KeyModify, KeyModeOf: setKeyMode, Since: "1.0.0", Data: set,
 		Syntax:  "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 		Summary: "Sets a string, whatever the key held before.",
 	},
 	{
-		Name: "setex", Arity: 4, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, Since: "2.0.0", Data: setEx,
+		Name: "setex", Arity: 4, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, KeyMode: core.KeyOverwrite, Since: "2.0.0", Data: setEx,
 		Syntax:  "key seconds value",
 		Summary: "Sets a string with a TTL in seconds.",
 	},
 	{
-		Name: "setnx", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: setNX,
+		Name: "setnx", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyCreate, Since: "1.0.0", Data: setNX,
 		Syntax:  "key value",
 		Summary: "Sets a string if the key does not exist.",
 	},
 	{
-		Name: "setrange", Arity: 4, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, Since: "2.2.0", Data: setRange,
+		Name: "setrange", Arity: 4, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "2.2.0", Data: setRange,
 		Syntax:  "key offset value",
 		Summary: "Overwrites part of a string.",
 	},
 	{
-		Name: "strlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.2.0", Data: strLen,
+		Name: "strlen", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInspect, Since: "2.2.0", Data: strLen,
 		Syntax:  "key",
 		Summary: "Returns the length of a string.",
 	},
@@ -219,4 +222,20 @@ func setPairs(tx *store.Tx, args []string) {
 	for i := 1; i < len(args); i += 2 {
 		put(tx, args[i], args[i+1], 0, setOptions{})
 	}
+}
+
+func setKeyMode(args []string) string {
+	for _, option := range args[min(3, len(args)):] {
+		if strings.EqualFold(option, "get") {
+			return core.KeyModify
+		}
+	}
+	return core.KeyOverwrite
+}
+
+func delexKeyMode(args []string) string {
+	if len(args) == 2 {
+		return core.KeyRemove
+	}
+	return core.KeyDelete
 }

@@ -14,26 +14,27 @@ import (
 var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	{
 		Name: "bzmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: bzmpop,
-		Syntax:  "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]",
-		Summary: "Pops the lowest or highest members from the first non-empty sorted set; blocks while all are empty.",
+		KeyLayout: []core.KeySpec{core.KeyCountAt(2, core.KeyPop)},
+		Syntax:    "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]",
+		Summary:   "Pops the lowest or highest members from the first non-empty sorted set; blocks while all are empty.",
 	},
 	{
-		Name: "bzpopmax", Arity: -3, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, Since: "5.0.0", Data: bzpopMax,
+		Name: "bzpopmax", Arity: -3, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, KeyMode: core.KeyPop, Since: "5.0.0", Data: bzpopMax,
 		Syntax:  "key [key ...] timeout",
 		Summary: "Pops the member with the highest score from the first non-empty sorted set; blocks while all are empty.",
 	},
 	{
-		Name: "bzpopmin", Arity: -3, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, Since: "5.0.0", Data: bzpopMin,
+		Name: "bzpopmin", Arity: -3, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, KeyMode: core.KeyPop, Since: "5.0.0", Data: bzpopMin,
 		Syntax:  "key [key ...] timeout",
 		Summary: "Pops the member with the lowest score from the first non-empty sorted set; blocks while all are empty.",
 	},
 	{
-		Name: "zadd", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.2.0", Data: zadd,
+		Name: "zadd", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "1.2.0", Data: zadd,
 		Syntax:  "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
 		Summary: "Adds members to a sorted set or changes their scores.",
 	},
 	{
-		Name: "zcard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: handler.WithValue((*store.Tx).ZSet, zcard),
+		Name: "zcard", Arity: 2, Flags: core.Read | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInspect, Since: "1.2.0", Data: handler.WithValue((*store.Tx).ZSet, zcard),
 		Syntax:  "key",
 		Summary: "Returns the number of members of a sorted set.",
 	},
@@ -44,13 +45,15 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zdiff", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zdiff,
-		Syntax:  "numkeys key [key ...] [WITHSCORES]",
-		Summary: "Returns the difference between a sorted set and others.",
+		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
+		Syntax:    "numkeys key [key ...] [WITHSCORES]",
+		Summary:   "Returns the difference between a sorted set and others.",
 	},
 	{
 		Name: "zdiffstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "6.2.0", Data: zdiffStore,
-		Syntax:  "destination numkeys key [key ...]",
-		Summary: "Stores the difference between a sorted set and others.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeyCountAt(2, core.KeyRead)},
+		Syntax:    "destination numkeys key [key ...]",
+		Summary:   "Stores the difference between a sorted set and others.",
 	},
 	{
 		Name: "zincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.2.0", Data: zincrBy,
@@ -59,18 +62,21 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zinter", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zinter,
-		Syntax:  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
-		Summary: "Returns the intersection of sorted sets.",
+		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
+		Syntax:    "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
+		Summary:   "Returns the intersection of sorted sets.",
 	},
 	{
 		Name: "zintercard", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: zinterCard,
-		Syntax:  "numkeys key [key ...] [LIMIT limit]",
-		Summary: "Counts the members in the intersection of sorted sets.",
+		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
+		Syntax:    "numkeys key [key ...] [LIMIT limit]",
+		Summary:   "Counts the members in the intersection of sorted sets.",
 	},
 	{
 		Name: "zinterstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zinterStore,
-		Syntax:  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
-		Summary: "Stores the intersection of sorted sets.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeyCountAt(2, core.KeyRead)},
+		Syntax:    "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
+		Summary:   "Stores the intersection of sorted sets.",
 	},
 	{
 		Name: "zlexcount", Arity: 4, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.8.9", Data: zlexCount,
@@ -79,8 +85,9 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zmpop", Arity: -4, Flags: core.Write | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: zmpop,
-		Syntax:  "numkeys key [key ...] <MIN | MAX> [COUNT count]",
-		Summary: "Pops the lowest or highest members from the first non-empty sorted set.",
+		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyPop)},
+		Syntax:    "numkeys key [key ...] <MIN | MAX> [COUNT count]",
+		Summary:   "Pops the lowest or highest members from the first non-empty sorted set.",
 	},
 	{
 		Name: "zmscore", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "6.2.0", Data: handler.WithValue((*store.Tx).ZSet, zmScore),
@@ -88,12 +95,12 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns the scores of several members.",
 	},
 	{
-		Name: "zpopmax", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: zpopMax,
+		Name: "zpopmax", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "5.0.0", Data: zpopMax,
 		Syntax:  "key [count]",
 		Summary: "Pops the members with the highest scores from a sorted set.",
 	},
 	{
-		Name: "zpopmin", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "5.0.0", Data: zpopMin,
+		Name: "zpopmin", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "5.0.0", Data: zpopMin,
 		Syntax:  "key [count]",
 		Summary: "Pops the members with the lowest scores from a sorted set.",
 	},
@@ -119,8 +126,9 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zrangestore", Arity: -5, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: zrangeStore,
-		Syntax:  "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
-		Summary: "Stores the members in a range of another sorted set.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeyAt(2, core.KeyRead)},
+		Syntax:    "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
+		Summary:   "Stores the members in a range of another sorted set.",
 	},
 	{
 		Name: "zrank", Arity: -3, Flags: core.Read | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: zrank,
@@ -128,22 +136,22 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns a member's rank, lowest score first.",
 	},
 	{
-		Name: "zrem", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "1.2.0", Data: zrem,
+		Name: "zrem", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "1.2.0", Data: zrem,
 		Syntax:  "key member [member ...]",
 		Summary: "Removes members from a sorted set.",
 	},
 	{
-		Name: "zremrangebylex", Arity: 4, Flags: core.Write, Keys: core.OneKey, Since: "2.8.9", Data: zremRangeByLex,
+		Name: "zremrangebylex", Arity: 4, Flags: core.Write, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "2.8.9", Data: zremRangeByLex,
 		Syntax:  "key min max",
 		Summary: "Removes the members in a lexicographic range.",
 	},
 	{
-		Name: "zremrangebyrank", Arity: 4, Flags: core.Write, Keys: core.OneKey, Since: "2.0.0", Data: zremRangeByRank,
+		Name: "zremrangebyrank", Arity: 4, Flags: core.Write, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "2.0.0", Data: zremRangeByRank,
 		Syntax:  "key start stop",
 		Summary: "Removes the members in a range of ranks.",
 	},
 	{
-		Name: "zremrangebyscore", Arity: 4, Flags: core.Write, Keys: core.OneKey, Since: "1.2.0", Data: zremRangeByScore,
+		Name: "zremrangebyscore", Arity: 4, Flags: core.Write, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "1.2.0", Data: zremRangeByScore,
 		Syntax:  "key min max",
 		Summary: "Removes the members in a range of scores.",
 	},
@@ -179,13 +187,15 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zunion", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zunion,
-		Syntax:  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
-		Summary: "Returns the union of sorted sets.",
+		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
+		Syntax:    "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
+		Summary:   "Returns the union of sorted sets.",
 	},
 	{
 		Name: "zunionstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zunionStore,
-		Syntax:  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
-		Summary: "Stores the union of sorted sets.",
+		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeyCountAt(2, core.KeyRead)},
+		Syntax:    "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
+		Summary:   "Stores the union of sorted sets.",
 	},
 }}
 
