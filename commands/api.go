@@ -5,12 +5,14 @@ import (
 	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/datatype/keyspace"
 	"coordd/commands/internal/datatype/sets"
 	"coordd/commands/internal/datatype/streams"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
 	"coordd/store"
+	"coordd/store/rdb"
 )
 
 // This file re-exports the public names that internal packages define.
@@ -245,3 +247,38 @@ func IsPickWithoutTickets(spec *Spec, args []string) bool {
 
 // QueueOfItems returns the list whose reservations are under a key of store.Tx.Reserved.
 func QueueOfItems(key string) string { return queue.ListOfItems(key) }
+
+// Scope limits a connection to what one master of a Redis Cluster would show it.
+type Scope = core.Scope
+
+// GroupSet is a set of data groups, numbered from 0.
+type GroupSet = core.GroupSet
+
+// AllGroups contains every group.
+const AllGroups = core.AllGroups
+
+// ValueAt returns the value that DUMP would serialize, or false for a lock or a missing key.
+func ValueAt(tx *store.Tx, key string) (rdb.Value, bool) { return keyspace.ValueAt(tx, key) }
+
+// PutValue stores a valid value at a key that does not exist.
+func PutValue(tx *store.Tx, key string, v *rdb.Value) { keyspace.PutValue(tx, key, v) }
+
+// HasMemberState reports whether a set or sorted set has member TTLs or DOWN marks.
+func HasMemberState(tx *store.Tx, key string) bool { return keyspace.HasMemberState(tx, key) }
+
+// ScheduledLists returns the lists of a database that have scheduled items.
+func ScheduledLists(tx *store.Tx) []string { return queue.ScheduledLists(tx) }
+
+// HiddenItems returns the reserved and delayed items of a database by list, in the order
+// in which to append them.
+func HiddenItems(tx *store.Tx) map[string][]string { return queue.HiddenItems(tx) }
+
+// FenceRecordCount returns how many lock names FENCE remembers.
+func FenceRecordCount(tx *store.Tx) int { return fence.RecordCount(tx) }
+
+// QueueInUse reports whether a list is a queue that RESERVE or SCHEDULE uses, or its dead-letter list.
+func QueueInUse(tx *store.Tx, list string) bool { return queue.InUse(tx, list) }
+
+// SetStreamLimits returns the log command that sets a group's limits for streams.
+// It requires feature version 3.
+func SetStreamLimits(l store.StreamLimits) []string { return streams.SetLimits(l) }

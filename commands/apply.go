@@ -209,3 +209,18 @@ func emptied[T any](list []T) []T {
 	clear(list)
 	return list[:0]
 }
+
+// beginEntry runs the groups' BeginEntry hooks.
+func (t *Table) beginEntry(root *store.Tx) {
+	for _, f := range t.beginHooks {
+		f(root)
+	}
+}
+
+// commitChanges ends an atomic step: a command, transaction or script with the waiters that it
+// served, or what expired at the start of an entry.
+func (t *Table) commitChanges(root *store.Tx) {
+	if root.HasChanges() && t.commitHook != nil {
+		t.commitHook(root)
+	}
+}

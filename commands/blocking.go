@@ -83,3 +83,12 @@ func RenewReserved(tx *store.Tx, args, tickets []string, atLeast int64) {
 func Unreserve(tx *store.Tx, list string, tickets []string) bool {
 	return queue.Unreserve(tx, list, tickets)
 }
+
+// ClaimProbe returns a read-only check of whether an XREADGROUP with CLAIM would claim
+// an entry, or nil for any other command.
+func ClaimProbe(spec *Spec, args []string) func(*store.Tx) bool {
+	if spec.Name != "xreadgroup" {
+		return nil
+	}
+	return streams.ClaimProbe(args)
+}

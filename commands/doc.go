@@ -6,7 +6,8 @@
 // [Request] is a command with the metadata that travels with it through the log.
 //
 // This package holds the table, the [Engine] and the commands that wrap other
-// commands, such as transactions and FENCE. The rest is under internal:
+// commands, such as transactions and FENCE. To read it, start with table.go, engine.go,
+// apply.go and view.go. The rest is under internal, and api.go re-exports its public names:
 //
 //   - core, errs: Spec, connection state, events, log encoding and error replies.
 //   - handler, glob: helpers for handlers.

@@ -186,3 +186,28 @@ func (e *Engine) TotalTTL(db int, now int64) float64 {
 	defer e.mu.RUnlock()
 	return e.store.TotalTTL(db, now)
 }
+
+// Track is store.Store.Track.
+func (e *Engine) Track(t store.Tracking) { e.store.Track(t) }
+
+// CacheStats is store.Store.CacheStats.
+func (e *Engine) CacheStats() store.CacheStats { return e.store.CacheStats() }
+
+// SetFeatureVersion sets the feature version under which later entries are applied.
+func (e *Engine) SetFeatureVersion(v int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.store.SetFeatureVersion(v)
+	e.storeChanged()
+}
+
+func (e *Engine) featureVersion() int { return int(e.version.Load()) }
+
+// SkipTokens is store.Store.SkipTokens. It bypasses the log, so it is only for the state that
+// a new cluster starts from.
+func (e *Engine) SkipTokens(last uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.store.SkipTokens(last)
+	e.storeChanged()
+}

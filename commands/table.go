@@ -253,3 +253,21 @@ func (t *Table) Help(container string) resp.Reply {
 
 // GroupOf returns the name of the group a row of this table came with.
 func (t *Table) GroupOf(s *Spec) string { return t.group[s] }
+
+// ResolveAt is Resolve for code that runs in apply: a command that is newer than the
+// feature version of tx is unknown, as it is to an older node.
+func (t *Table) ResolveAt(tx *store.Tx, args []string) (*Spec, resp.Reply) {
+	return t.resolvePublic(args, tx.FeatureVersion())
+}
+
+func (t *Table) addHooks(g Group) {
+	if g.BeginEntry != nil {
+		t.beginHooks = append(t.beginHooks, g.BeginEntry)
+	}
+	if g.CommitChanges != nil {
+		t.commitHook = g.CommitChanges
+	}
+	if g.EndWait != nil {
+		t.endWait = g.EndWait
+	}
+}

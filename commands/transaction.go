@@ -191,3 +191,9 @@ func (t *Table) runCalls(tx *store.Tx, calls []Call) (reply resp.Reply, undo boo
 func endsTransaction(tx *store.Tx, reply resp.Reply) bool {
 	return IsWrongGroup(reply) && reply.Str != wrongGroup && tx.FeatureVersion() >= store.FeatureV3
 }
+
+// TransactionCalls returns the queued commands of an encoded Transaction.
+func TransactionCalls(args []string) []Call {
+	t, _ := parseTransaction(args[1:])
+	return t.Calls
+}

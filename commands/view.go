@@ -1,0 +1,223 @@
+package commands
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// NoTouchViewName, as the first argument of a command for ViewEncoded, runs the rest
+// without updating key usage.
+const NoTouchViewName = "coordd.notouch-view"
+
+// KeyVersion reads the version of a key for WATCH. It runs only in views, and is in no table.
+var KeyVersion = &Spec{
+	Name: "coordd.version", Arity: 2, Flags: Read | Internal, Keys: core.OneKey,
+	Data: func(tx *store.Tx, args []string) resp.Reply { return resp.Int(int64(tx.WatchVersion(args[1]))) },
+}
+
+// MaxBudget is the memory budget, in bytes, of a request on a node without memory limits.
+const MaxBudget = 1 << 30
+
+// viewLimits bounds the memory of an Engine's views.
+type viewLimits struct {
+	budget func() int // see LimitViews; may be nil
+	// Semaphores for slow reads, with and without a memory limit.
+	limited, unlimited chan struct{}
+}
+
+func newViewLimits() viewLimits {
+	return viewLimits{limited: make(chan struct{}, 2), unlimited: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
+}
+
+// LimitViews gives each view the memory budget that budget returns, in bytes. It must be
+// called before the first view.
+func (e *Engine) LimitViews(budget func() int) { e.views.budget = budget }
+
+func (e *Engine) beginView(now int64, seed uint64, db int) *store.Tx {
+	tx := e.store.View(now).On(db)
+	tx.Seed(seed)
+	if e.views.budget != nil {
+		tx.Cost().Budget = e.views.budget()
+	}
+	return tx
+}
+
+// ViewInTurn is View for a client's read. Only a few slow ones run at once: each may build a
+// large reply, and apply has to wait for all that have begun.
+func (e *Engine) ViewInTurn(now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
+	if spec.Flags&Fast == 0 {
+		turns := e.views.unlimited
+		if e.views.budget != nil && e.views.budget() < MaxBudget {
+			turns = e.views.limited
+		}
+		turns <- struct{}{}
+		defer func() { <-turns }()
+	}
+	return e.View(now, seed, db, spec, args)
+}
+
+// ViewEncoded is View for commands from another node (EncodeCommand), internal ones
+// included. The replies may alias cmds.
+func (e *Engine) ViewEncoded(now int64, seed uint64, cmds [][]byte) ([]resp.Reply, error) {
+	replies := make([]resp.Reply, len(cmds))
+	for i, cmd := range cmds {
+		db, args, err := DecodeCommand(cmd)
+		if err != nil {
+			return nil, fmt.Errorf("commands: view: %w", err)
+		}
+		noTouch := len(args) > 1 && args[0] == NoTouchViewName
+		if noTouch {
+			args = args[1:]
+		}
+		spec := KeyVersion
+		if len(args) != spec.Arity || args[0] != spec.Name {
+			spec, replies[i] = e.table.resolve(args, store.LatestFeatureVersion)
+		}
+		switch {
+		case spec == nil:
+			continue
+		case spec.Flags&Write != 0 || spec.Data == nil:
+			return nil, errors.New("commands: view: " + spec.Name + " is not a read")
+		case noTouch:
+			spec = WithoutTouch(spec)
+		}
+		replies[i] = e.ViewInTurn(now, core.Seed(seed, uint64(i)), db, spec, args)
+		if e.views.budget != nil && replies[i].Size() > core.AllocatableBudgets*e.views.budget() { // it is sent in one piece
+			replies[i] = errs.OverBudget
+		}
+	}
+	return replies, nil
+}
+
+// FeatureVersion returns the feature version of the applied state.
+func (e *Engine) FeatureVersion() int { return e.featureVersion() }
+
+// Views runs the reads of one pipeline. Adjacent fast ones share one acquisition of the engine's lock,
+// so the caller must call Unlock after a few of them, and before it does anything else with the engine.
+type Views struct {
+	engine *Engine
+	now    int64
+	db     int
+	tx     *store.Tx // nil unless the lock is held
+}
+
+// Views returns Views at a log time, on a database.
+func (e *Engine) Views(now int64, db int) Views { return Views{engine: e, now: now, db: db} }
+
+// Run is Engine.ViewInTurn.
+func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
+	e := v.engine
+	if spec.Flags&(Fast|Write) != Fast || spec.Data == nil || EventClass(e.wanted.Load())&MissEvents != 0 {
+		v.Unlock()
+		return e.ViewInTurn(v.now, seed, v.db, spec, args)
+	}
+	if v.tx == nil {
+		e.mu.RLock()
+		v.tx = e.beginView(v.now, seed, v.db)
+	} else {
+		v.tx.Seed(seed)
+		*v.tx.Cost() = store.Cost{Budget: v.tx.Cost().Budget}
+	}
+	return viewIfServed(v.tx, spec, args)
+}
+
+// Unlock lets apply continue. It may be called at any time, and Run may follow.
+func (v *Views) Unlock() {
+	if v.tx != nil {
+		v.tx.Release()
+		v.tx = nil
+		v.engine.mu.RUnlock()
+	}
+}
+
+// OnMiss sets the callback for the keymiss events of views. It must be called before
+// the first View. f may be called concurrently, and the events may alias the
+// command's arguments.
+func (e *Engine) OnMiss(f func(missed []any)) { e.missed = f }
+
+// viewWithMisses is View with keymiss events enabled.
+func (e *Engine) viewWithMisses(wanted EventClass, now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
+	reply, missed := func() (resp.Reply, []any) {
+		e.mu.RLock()
+		defer e.mu.RUnlock()
+		tx := e.beginView(now, seed, db)
+		tx.Want(uint32(wanted))
+		reply := viewIfServed(tx, spec, args)
+		return reply, tx.Emitted()
+	}()
+	if len(missed) > 0 && e.missed != nil {
+		e.missed(missed)
+	}
+	return reply
+}
+
+// Inspect calls f with a view of the store at log time now. Apply waits meanwhile.
+func (e *Engine) Inspect(now int64, f func(tx *store.Tx)) {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	tx := e.store.View(now)
+	f(tx)
+	tx.Release()
+}
+
+// WithoutTouch returns a read command for Engine.View that leaves key usage alone.
+func WithoutTouch(spec *Spec) *Spec {
+	return &Spec{Name: spec.Name, Flags: spec.Flags | Internal, Traits: spec.Traits, Data: func(tx *store.Tx, args []string) resp.Reply {
+		tx.SetNoTouch(true)
+		return viewIfServed(tx, spec, args)
+	}}
+}
+
+// ScanSlot calls f for the keys of one slot of a database, as far as they have
+// been applied here, until all or at least limit have been seen. f must not call
+// the engine.
+func (e *Engine) ScanSlot(db int, slot uint16, limit int, f func(key string)) {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	tx := e.store.View(0).On(db)
+	tx.ScanSlots(slot, slot, 0, limit, func(key string, _ store.Type) { f(key) })
+}
+
+// WarmAtOnce is the number of keys that are prefetched together.
+const WarmAtOnce = store.WarmAtOnce
+
+// Warm prefetches the keys of a client's next reads, at most WarmAtOnce, into the CPU cache.
+func (e *Engine) Warm(db int, keys []string) {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	e.store.Warm(db, keys)
+}
+
+// lookAhead prefetches the keys of the next commands of an entry, on the database of the first.
+func (e *Engine) lookAhead(cmds []core.Command) {
+	if len(cmds) < 2 {
+		return
+	}
+	var keys [WarmAtOnce]string
+	n, on := 0, 0
+	for _, c := range cmds[:min(len(cmds), WarmAtOnce)] {
+		if at := likelyKey(c.Args); at < len(c.Args) && (n == 0 || c.DB == on) {
+			keys[n], on = c.Args[at], c.DB
+			n++
+		}
+	}
+	e.store.Warm(on, keys[:n])
+}
+
+// likelyKey guesses the position of a command's first key. A wrong guess only wastes a lookup.
+func likelyKey(args []string) int {
+	switch {
+	case len(args) == 0 || strings.HasPrefix(args[0], "coordd."):
+		return len(args)
+	case core.IsScriptCommand(args[0]):
+		return 3
+	}
+	return 1
+}
