@@ -74,6 +74,9 @@ func ownImport(from, to string, test bool) string {
 	if test && a == "commands/crossgroup" && within(b, "commands") { // transactions cover the commands of all features
 		return ""
 	}
+	if from == "commands/config" && (to == "commands/script" || to == "commands/changes") { // the defaults of their settings
+		return ""
+	}
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}

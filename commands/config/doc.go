@@ -9,6 +9,6 @@
 //
 // requirepass is the password of the user default, and kept with the users.
 //
-// Reading order: param.go (what a setting is), kind.go (what values it takes),
-// params.go (the list), settings.go (the values in effect), then the words.
+// Reading order: param.go (what a setting is), kind.go (its values), declared.go (the settings
+// with flags), params.go (Redis's others), settings.go (the current values), then the commands.
 package config

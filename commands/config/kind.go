@@ -10,50 +10,53 @@ import (
 	"coordd/commands"
 )
 
-// A kind reads a value as a client writes it and returns it as CONFIG GET shows
-// it, or what is wrong with it, in Redis's words. now is the value in effect.
-type kind func(text, now string) (value, wrong string)
+// Kind describes the values that a setting accepts.
+type Kind struct {
+	Syntax   string   // for help: "N", "SIZE", "LIST", "yes|no" and so on
+	Min, Max int64    // bounds of a number or size; otherwise both 0
+	Words    []string // the choices, if there is a fixed list
 
-// anyText takes whatever is written.
-func anyText(text, _ string) (value, wrong string) { return strings.Clone(text), "" }
-
-func yesNo(text, _ string) (value, wrong string) {
-	if lower := strings.ToLower(text); lower == "yes" || lower == "no" {
-		return lower, ""
-	}
-	return "", "argument must be 'yes' or 'no'"
+	parse parser
 }
 
-// number is a whole number within bounds.
-func number(least, most int64) kind {
-	return func(text, _ string) (value, wrong string) {
-		n, ok := commands.ParseInt(text)
-		switch {
-		case !ok:
-			return "", "argument couldn't be parsed into an integer"
-		case n < least || n > most:
-			return "", outOfBounds(least, most)
-		}
-		return strconv.FormatInt(n, 10), ""
-	}
+// A parser returns text as CONFIG GET shows it, or Redis's error text. now is the current value.
+type parser func(text, now string) (value, wrong string)
+
+// as returns k with another syntax, such as the unit of a number.
+func (k Kind) as(syntax string) *Kind {
+	k.Syntax = syntax
+	return &k
 }
 
-func outOfBounds(least, most int64) string {
-	return fmt.Sprintf("argument must be between %d and %d inclusive", least, most)
+var (
+	anyText = &Kind{Syntax: "TEXT", parse: func(text, _ string) (value, wrong string) { return strings.Clone(text), "" }}
+	yesNo   = choice("argument must be 'yes' or 'no'", "yes", "no")
+)
+
+// listOf is a space-separated list.
+func listOf(parse parser) *Kind { return &Kind{Syntax: "LIST", parse: parse} }
+
+// number is an integer within bounds.
+func number(least, most int64) *Kind {
+	return bounded("N", least, most, commands.ParseInt, "argument couldn't be parsed into an integer")
 }
 
 // memory is a number of bytes, with one of Redis's units or none.
-func memory(least, most int64) kind {
-	return func(text, _ string) (value, wrong string) {
-		n, ok := bytes(text)
+func memory(least, most int64) *Kind {
+	return bounded("SIZE", least, most, bytes, "argument must be a memory value")
+}
+
+func bounded(syntax string, least, most int64, read func(string) (int64, bool), malformed string) *Kind {
+	return &Kind{Syntax: syntax, Min: least, Max: most, parse: func(text, _ string) (value, wrong string) {
+		n, ok := read(text)
 		switch {
 		case !ok:
-			return "", "argument must be a memory value"
-		case n < least || n > most: // -1 is more than fits
-			return "", outOfBounds(least, most)
+			return "", malformed
+		case n < least || n > most:
+			return "", fmt.Sprintf("argument must be between %d and %d inclusive", least, most)
 		}
 		return strconv.FormatInt(n, 10), ""
-	}
+	}}
 }
 
 // units of memory, in lower case.
@@ -82,14 +85,18 @@ func bytes(text string) (n int64, ok bool) {
 	return int64(u) * unit, true
 }
 
-// oneOf is one of some words, in any case of letters.
-func oneOf(words ...string) kind {
-	return func(text, _ string) (value, wrong string) {
+// oneOf is one of the words, in any letter case.
+func oneOf(words ...string) *Kind {
+	return choice("argument(s) must be one of the following: "+strings.Join(words, ", "), words...)
+}
+
+func choice(refusal string, words ...string) *Kind {
+	return &Kind{Syntax: strings.Join(words, "|"), Words: words, parse: func(text, _ string) (value, wrong string) {
 		if lower := strings.ToLower(text); slices.Contains(words, lower) {
 			return lower, ""
 		}
-		return "", "argument(s) must be one of the following: " + strings.Join(words, ", ")
-	}
+		return "", refusal
+	}}
 }
 
 // isBlank tells whether a text has nothing but blanks: no list, not even an

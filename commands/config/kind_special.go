@@ -45,7 +45,7 @@ func Events(value string) (classes commands.EventClass, ok bool) {
 // eventAlphabet are the letters of eventLetters.
 const eventAlphabet = "g$lshzxetdnKEmSTIV"
 
-// eventClasses is the kind of notify-keyspace-events.
+// eventClasses parses notify-keyspace-events.
 func eventClasses(text, _ string) (value, wrong string) {
 	classes, ok := Events(text)
 	if !ok {
@@ -105,7 +105,7 @@ func OutputLimits(value string) map[string]OutputLimit {
 	return limits
 }
 
-// bufferLimits is the kind of client-output-buffer-limit: classes that are not
+// bufferLimits parses client-output-buffer-limit: classes that are not
 // named keep what they have.
 func bufferLimits(text, now string) (value, wrong string) {
 	changed, wrong := outputLimits(strings.Fields(text))
@@ -148,7 +148,7 @@ func TLSVersions(value string) (least, most uint16) {
 
 var tlsVersions = map[string]uint16{"tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13}
 
-// tlsProtocols is the kind of tls-protocols.
+// tlsProtocols parses tls-protocols.
 func tlsProtocols(text, _ string) (value, wrong string) {
 	for _, word := range strings.Fields(text) {
 		if tlsVersions[strings.ToLower(word)] == 0 {

@@ -1,25 +1,42 @@
 package config
 
-// param is one setting under Redis's name.
-type param struct {
-	name  string
-	start string // the value where nobody has given another
-	kind  kind   // how a value is read; nil of what is never read here
-	is    nature
-	why   string // of one that is fixed: why it has no other value
+import "slices"
+
+// Setting declares one setting.
+type Setting struct {
+	Name    string
+	Default string // as CONFIG GET shows it
+	Kind    *Kind  // nil if this package never parses a value
+	Scope   Scope
+	Doc     string // the help text or, for a fixed setting, why it has no other value
 }
 
-// nature is what a change of a setting does.
-type nature int
+// Scope says what CONFIG SET does with a setting.
+type Scope int
 
+// The scopes.
 const (
-	immutable nature = iota // decided when the node starts, or before
-	live                    // takes effect, on this node
-	shared                  // takes effect, on every node
-	kept                    // taken and shown, but there is nothing here that it would change
-	fixed                   // has one value, which may be set again
-	password                // that of the user default, which is kept with the users
+	Immutable  Scope = iota // refused
+	Local                   // changed on one node, and saved by CONFIG REWRITE
+	Replicated              // changed on every node
+	Logged                  // replicated, and also written to each group's log because apply depends on it
+	Password                // replicated with the users
+	kept                    // accepted and shown, but without effect
+	fixed                   // accepted only with its current value
 )
+
+// shared reports whether the value is stored with the cluster's settings.
+func (s Scope) shared() bool { return s == Replicated || s == Logged }
+
+// Lookup returns the declaration of a setting. An undeclared one is immutable and has no kind.
+func Lookup(name string) Setting {
+	for _, list := range slices.Concat(ownSettings, redisSettings) {
+		if i := slices.IndexFunc(list, func(s Setting) bool { return s.Name == name }); i >= 0 {
+			return list[i]
+		}
+	}
+	return Setting{Name: name}
+}
 
 // aliases are older names of settings. CONFIG knows both, as Redis does.
 var aliases = map[string]string{

@@ -1,6 +1,9 @@
 package config
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Bounds that many settings share.
 const (
@@ -8,27 +11,21 @@ const (
 	maxLong = math.MaxInt64
 )
 
-// params lists the settings of Redis 7.4 that mean something here, or that
-// clients and their tests ask for. Settings of coordd's own come from whoever
-// makes the Settings. Aliases have no rows.
-var params = [...][]param{connections, encryption, cluster, observation, persistence, memoryUse, encodings, scripting, process, replication}
+// ownSettings are the settings that Redis does not have.
+var ownSettings = declared[:Connections]
 
-var connections = []param{
-	{"maxclients", "10000", number(1, math.MaxUint32), live, ""},
-	{"timeout", "0", number(0, maxInt), live, ""},
-	{"tcp-keepalive", "300", number(0, maxInt), live, ""},
-	{"proto-max-bulk-len", "536870912", memory(1<<20, maxLong), live, ""},
-	{"client-query-buffer-limit", "1073741824", memory(1<<20, maxLong), live, ""},
-	{"client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60", bufferLimits, shared, ""},
-	{"requirepass", "", anyText, password, ""},
-	{"protected-mode", "yes", yesNo, live, ""},
-	{"bind", "", nil, immutable, ""},
-	{"port", "0", nil, immutable, ""},
-	{"unixsocket", "", nil, immutable, ""},
-	{"tcp-backlog", "511", nil, immutable, ""},
-	{"acllog-max-len", "128", number(0, maxLong), live, ""},
-	{"acl-pubsub-default", "resetchannels", oneOf("allchannels", "resetchannels"), live, ""},
-	{"tracking-table-max-keys", "1000000", number(0, maxLong), live, ""},
+// redisSettings are the settings that Redis also has. Those in this file yield no flag: clients
+// only expect to find them, or the server derives their initial values from its startup settings.
+var redisSettings = slices.Concat(declared[Connections:], [][]Setting{
+	connections, encryption, cluster, observation, persistence, memoryUse, encodings, scripting, process, replication,
+})
+
+var connections = []Setting{
+	{"requirepass", "", anyText, Password, ""},
+	{"bind", "", nil, Immutable, ""},
+	{"port", "0", nil, Immutable, ""},
+	{"unixsocket", "", nil, Immutable, ""},
+	{"tcp-backlog", "511", nil, Immutable, ""},
 	{"maxmemory-clients", "0", memory(0, maxLong), fixed, "client-query-buffer-limit and client-output-buffer-limit bound each client"},
 }
 
@@ -38,16 +35,9 @@ const (
 	whyOneCert = "a node uses one certificate for incoming and outgoing connections"
 )
 
-// What names files is read again with each CONFIG SET, also of the same value.
-var encryption = []param{
-	{"tls-port", "0", nil, immutable, ""},
-	{"tls-cluster", "no", nil, immutable, ""},
-	{"tls-cert-file", "", anyText, live, ""},
-	{"tls-key-file", "", anyText, live, ""},
-	{"tls-ca-cert-file", "", anyText, live, ""},
-	{"tls-ca-cert-dir", "", anyText, live, ""},
-	{"tls-auth-clients", "yes", oneOf("no", "yes", "optional"), live, ""},
-	{"tls-protocols", "", tlsProtocols, live, ""},
+var encryption = []Setting{
+	{"tls-port", "0", nil, Immutable, ""},
+	{"tls-cluster", "no", nil, Immutable, ""},
 	{"tls-replication", "no", yesNo, fixed, whyRaft},
 	{"tls-key-file-pass", "", anyText, fixed, whyKeyPass},
 	{"tls-client-cert-file", "", anyText, fixed, whyOneCert},
@@ -64,10 +54,9 @@ var encryption = []param{
 
 const whyAnnounced = "a node's addresses are set at startup (advertise, peer-advertise)"
 
-var cluster = []param{
-	{"notify-keyspace-events", "", eventClasses, shared, ""},
-	{"databases", "16", nil, immutable, ""},
-	{"cluster-enabled", "no", nil, immutable, ""},
+var cluster = []Setting{
+	{"databases", "16", nil, Immutable, ""},
+	{"cluster-enabled", "no", nil, Immutable, ""},
 	{"cluster-announce-ip", "", anyText, fixed, whyAnnounced},
 	{"cluster-announce-hostname", "", anyText, fixed, whyAnnounced},
 	{"cluster-announce-human-nodename", "", anyText, fixed, whyAnnounced},
@@ -86,33 +75,27 @@ var cluster = []param{
 	{"cluster-link-sendbuf-limit", "0", memory(0, maxLong), kept, ""},
 }
 
-var observation = []param{
-	{"slowlog-log-slower-than", "10000", number(-1, maxLong), live, ""},
-	{"slowlog-max-len", "128", number(0, maxLong), live, ""},
-	{"latency-monitor-threshold", "0", number(0, maxLong), live, ""},
-	{"latency-tracking", "yes", yesNo, live, ""},
-	{"latency-tracking-info-percentiles", "50 99 99.9", percentiles, live, ""},
-	{"loglevel", "notice", oneOf("debug", "verbose", "notice", "warning", "nothing"), live, ""},
-	{"logfile", "", nil, immutable, ""},
-	{"syslog-enabled", "no", nil, immutable, ""},
+var observation = []Setting{
+	{"loglevel", "notice", oneOf("debug", "verbose", "notice", "warning", "nothing"), Local, ""},
+	{"logfile", "", nil, Immutable, ""},
+	{"syslog-enabled", "no", nil, Immutable, ""},
 	{"crash-log-enabled", "yes", yesNo, kept, ""},
 	{"crash-memcheck-enabled", "yes", yesNo, kept, ""},
-	{"enable-debug-command", "no", oneOf("no", "yes", "local"), immutable, ""},
-	{"enable-module-command", "no", nil, immutable, ""},
-	{"enable-protected-configs", "no", nil, immutable, ""},
+	{"enable-module-command", "no", nil, Immutable, ""},
+	{"enable-protected-configs", "no", nil, Immutable, ""},
 }
 
 const whySynced = "every write is on disk on a majority before it is acknowledged"
 
-var persistence = []param{
+var persistence = []Setting{
 	{"appendonly", "yes", yesNo, fixed, whySynced},
 	{"appendfsync", "always", oneOf("everysec", "always", "no"), fixed, whySynced},
 	{"no-appendfsync-on-rewrite", "no", yesNo, fixed, whySynced},
-	{"save", "", savePoints, kept, ""},
-	{"dir", "", nil, immutable, ""},
-	{"dbfilename", "dump.rdb", nil, immutable, ""},
-	{"appendfilename", "appendonly.aof", nil, immutable, ""},
-	{"appenddirname", "appendonlydir", nil, immutable, ""},
+	{"save", "", listOf(savePoints), kept, ""},
+	{"dir", "", nil, Immutable, ""},
+	{"dbfilename", "dump.rdb", nil, Immutable, ""},
+	{"appendfilename", "appendonly.aof", nil, Immutable, ""},
+	{"appenddirname", "appendonlydir", nil, Immutable, ""},
 	{"auto-aof-rewrite-percentage", "100", number(0, maxInt), kept, ""},
 	{"auto-aof-rewrite-min-size", "67108864", memory(0, maxLong), kept, ""},
 	{"aof-load-truncated", "yes", yesNo, kept, ""},
@@ -120,7 +103,7 @@ var persistence = []param{
 	{"aof-rewrite-incremental-fsync", "yes", yesNo, kept, ""},
 	{"aof-timestamp-enabled", "no", yesNo, kept, ""},
 	{"rdbcompression", "yes", yesNo, kept, ""},
-	{"rdbchecksum", "yes", nil, immutable, ""},
+	{"rdbchecksum", "yes", nil, Immutable, ""},
 	{"rdb-save-incremental-fsync", "yes", yesNo, kept, ""},
 	{"rdb-del-sync-files", "no", yesNo, kept, ""},
 	{"stop-writes-on-bgsave-error", "yes", yesNo, kept, ""},
@@ -130,16 +113,8 @@ var persistence = []param{
 	{"shutdown-on-sigterm", "default", anyText, kept, ""},
 }
 
-var policies = oneOf("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "volatile-lrm",
-	"allkeys-lru", "allkeys-lfu", "allkeys-random", "allkeys-lrm", "noeviction")
-
-var memoryUse = []param{
-	{"maxmemory", "0", memory(0, maxLong), shared, ""},
-	{"maxmemory-policy", "noeviction", policies, shared, ""},
-	{"maxmemory-samples", "5", number(1, maxInt), shared, ""},
+var memoryUse = []Setting{
 	{"maxmemory-eviction-tenacity", "10", number(0, 100), kept, ""},
-	{"lfu-log-factor", "10", number(0, maxInt), shared, ""},
-	{"lfu-decay-time", "1", number(0, maxInt), shared, ""},
 	{"active-expire-effort", "1", number(1, 10), kept, ""},
 	{"lazyfree-lazy-eviction", "no", yesNo, kept, ""},
 	{"lazyfree-lazy-expire", "no", yesNo, kept, ""},
@@ -159,7 +134,7 @@ var memoryUse = []param{
 
 // Up to here a collection keeps its small encoding (OBJECT ENCODING). These are
 // what the store goes by; other values change nothing but what CONFIG GET says.
-var encodings = []param{
+var encodings = []Setting{
 	{"set-max-intset-entries", "512", number(0, maxLong), kept, ""},
 	{"set-max-listpack-entries", "128", number(0, maxLong), kept, ""},
 	{"set-max-listpack-value", "64", number(0, maxLong), kept, ""},
@@ -169,27 +144,23 @@ var encodings = []param{
 	{"zset-max-listpack-value", "64", memory(0, maxLong), kept, ""},
 	{"list-max-listpack-size", "-2", number(math.MinInt32, maxInt), kept, ""},
 	{"list-compress-depth", "0", number(0, maxInt), kept, ""},
-	{"stream-node-max-bytes", "4096", memory(0, maxLong), shared, ""},
-	{"stream-node-max-entries", "100", number(0, maxLong), shared, ""},
-	{"stream-idmp-duration", "100", number(1, 86400), shared, ""},
-	{"stream-idmp-maxsize", "100", number(1, 10000), shared, ""},
 	{"hll-sparse-max-bytes", "3000", memory(0, maxLong), kept, ""},
 }
 
-var scripting = []param{
+var scripting = []Setting{
 	{"busy-reply-threshold", "5000", number(0, maxLong), kept, ""},
 	{"propagation-error-behavior", "ignore", oneOf("ignore", "panic", "panic-on-replicas"), kept, ""},
 }
 
-var process = []param{
-	{"daemonize", "no", nil, immutable, ""},
-	{"supervised", "no", nil, immutable, ""},
-	{"pidfile", "", nil, immutable, ""},
-	{"always-show-logo", "no", nil, immutable, ""},
-	{"set-proc-title", "yes", nil, immutable, ""},
-	{"io-threads", "1", nil, immutable, ""},
-	{"io-threads-do-reads", "no", nil, immutable, ""},
-	{"disable-thp", "yes", nil, immutable, ""},
+var process = []Setting{
+	{"daemonize", "no", nil, Immutable, ""},
+	{"supervised", "no", nil, Immutable, ""},
+	{"pidfile", "", nil, Immutable, ""},
+	{"always-show-logo", "no", nil, Immutable, ""},
+	{"set-proc-title", "yes", nil, Immutable, ""},
+	{"io-threads", "1", nil, Immutable, ""},
+	{"io-threads-do-reads", "no", nil, Immutable, ""},
+	{"disable-thp", "yes", nil, Immutable, ""},
 	{"hide-user-data-from-log", "no", yesNo, kept, ""},
 	{"max-new-connections-per-cycle", "10", number(1, 1000), kept, ""},
 	{"max-new-tls-connections-per-cycle", "1", number(1, 1000), kept, ""},
@@ -199,8 +170,8 @@ var process = []param{
 
 const whyRaft = "coordd replicates through Raft"
 
-var replication = []param{
-	{"replicaof", "", nil, immutable, ""},
+var replication = []Setting{
+	{"replicaof", "", nil, Immutable, ""},
 	{"replica-read-only", "no", yesNo, fixed, "every node takes writes"},
 	{"replica-serve-stale-data", "no", yesNo, fixed, "use the reads setting, or READONLY on a connection"},
 	{"replica-priority", "100", number(0, maxInt), kept, ""},
@@ -221,21 +192,4 @@ var replication = []param{
 	{"repl-diskless-load", "disabled", oneOf("disabled", "on-empty-db", "swapdb"), kept, ""},
 	{"masterauth", "", anyText, fixed, whyRaft},
 	{"masteruser", "", anyText, fixed, whyRaft},
-}
-
-// own are the settings of coordd's own that CONFIG SET can change. Each exists only
-// if New is given a value for it.
-var own = map[string]param{
-	"pipeline-order":      {kind: oneOf("yes", "no"), is: live},
-	"client-list-scope":   {kind: oneOf("node", "cluster"), is: live},
-	"disk-reserve":        {kind: memory(0, maxLong), is: live},
-	"script-max-steps":    {kind: number(1000, maxLong/2), is: shared},
-	"script-max-memory":   {kind: memory(1<<16, maxLong), is: shared},
-	"request-max-memory":  {kind: memory(0, maxLong), is: shared},
-	"changes-retention":   {kind: number(1, maxInt), is: shared},
-	"changes-max-bytes":   {kind: memory(1<<10, maxLong), is: shared},
-	"once-retention":      {kind: number(1, maxInt), is: shared},
-	"once-max-memory":     {kind: memory(1<<10, maxLong/2), is: shared},
-	"fence-max-released":  {kind: number(0, maxInt), is: shared},
-	"max-feature-version": {kind: number(0, maxInt), is: live},
 }

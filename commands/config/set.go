@@ -14,7 +14,7 @@ import (
 type change struct {
 	asked string // the name as the client wrote it
 	text  string
-	param
+	Setting
 }
 
 // set changes all settings that are named, or none. Names are judged before
@@ -30,19 +30,19 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 	here, everywhere := map[string]string{}, map[string]string{}
 	var secret *string
 	for _, c := range changes {
-		now := w.Settings.Get(c.name)
-		value, wrong := c.kind(c.text, now)
+		now := w.Settings.Get(c.Name)
+		value, wrong := c.Kind.parse(c.text, now)
 		switch {
 		case wrong != "":
 			return failed(c.asked, wrong)
-		case c.is == fixed && value != now:
-			return failed(c.asked, "it is always '"+now+"' in coordd: "+c.why)
-		case c.is == password:
+		case c.Scope == fixed && value != now:
+			return failed(c.asked, "it is always '"+now+"' in coordd: "+c.Doc)
+		case c.Scope == Password:
 			secret = &value
-		case c.is == shared:
-			everywhere[c.name] = value
+		case c.Scope.shared():
+			everywhere[c.Name] = value
 		default:
-			here[c.name] = value
+			here[c.Name] = value
 		}
 	}
 	followUps, refusal := w.prepare(changes, here, everywhere)
@@ -78,16 +78,16 @@ func (w *words) prepare(changes []change, here, everywhere map[string]string) (f
 	}
 	followUps = append(followUps, done)
 	for _, c := range changes {
-		if c.is == shared && w.PrepareValue != nil {
-			if done, wrong = w.PrepareValue(c.name, everywhere[c.name]); wrong != "" {
+		if c.Scope.shared() && w.PrepareValue != nil {
+			if done, wrong = w.PrepareValue(c.Name, everywhere[c.Name]); wrong != "" {
 				return nil, failed(c.asked, wrong)
 			}
 			followUps = append(followUps, done)
 		}
-		if c.is != shared || w.PrepareShared == nil {
+		if !c.Scope.shared() || w.PrepareShared == nil {
 			continue
 		}
-		if done, wrong = w.PrepareShared(c.name); wrong != "" {
+		if done, wrong = w.PrepareShared(c.Name); wrong != "" {
 			return nil, failed(c.asked, wrong)
 		}
 		followUps = append(followUps, done)
@@ -107,7 +107,7 @@ func (w *words) name(pairs []string) ([]change, resp.Reply) {
 		switch {
 		case !known:
 			return nil, resp.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + resputil.OneLine(pairs[i]) + "'")
-		case p.is == immutable:
+		case p.Scope == Immutable:
 			return nil, failed(pairs[i], "can't set immutable config")
 		case slices.ContainsFunc(changes, again):
 			return nil, failed(pairs[i], "duplicate parameter")

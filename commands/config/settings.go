@@ -20,32 +20,28 @@ type Settings struct {
 	filed map[string]string // what CONFIG REWRITE has no need to write again
 
 	start   map[string]string               // never changed
-	params  map[string]param                // never changed
+	params  map[string]Setting              // never changed
 	watches map[string][]func(value string) // guarded by changing
 	decided uint64                          // index of what SetShared was given last; guarded by changing
 }
 
-// New makes the settings of a node that starts: start overrides what the list
-// of params says, and what is neither there nor in own is immutable.
+// New returns Redis's settings at their defaults, overridden by start. One of coordd's own
+// exists only if start has it, and an undeclared name in start is immutable.
 func New(start map[string]string) (*Settings, error) {
 	s := &Settings{
-		now: map[string]string{}, params: map[string]param{}, watches: map[string][]func(string){},
+		now: map[string]string{}, params: map[string]Setting{}, watches: map[string][]func(string){},
 	}
-	for _, list := range params {
+	for _, list := range redisSettings {
 		for _, p := range list {
-			s.params[p.name] = p
-			s.now[p.name] = p.start
+			s.params[p.Name] = p
+			s.now[p.Name] = p.Default
 		}
 	}
 	for name, value := range start {
-		p, known := s.params[name]
-		if !known {
-			p = own[name]
-			p.name = name
-			s.params[name] = p
-		}
-		if p.kind != nil {
-			canonical, wrong := p.kind(value, s.now[name])
+		p := Lookup(name)
+		s.params[name] = p
+		if p.Kind != nil {
+			canonical, wrong := p.Kind.parse(value, s.now[name])
 			if wrong != "" {
 				return nil, fmt.Errorf("config: %s %q: %s", name, value, wrong)
 			}
@@ -57,22 +53,17 @@ func New(start map[string]string) (*Settings, error) {
 	return s, nil
 }
 
-// Check reads a value of a setting of this package as a node would that starts
-// with it, and returns it as CONFIG GET shows it.
+// Check validates the initial value of a setting, and returns it as CONFIG GET shows it.
 func Check(name, value string) (canonical string, err error) {
-	for _, list := range params {
-		for _, p := range list {
-			if p.name != name || p.kind == nil {
-				continue
-			}
-			canonical, wrong := p.kind(value, p.start)
-			if wrong != "" {
-				return "", errors.New(wrong)
-			}
-			return canonical, nil
-		}
+	p := Lookup(name)
+	if p.Kind == nil {
+		return "", fmt.Errorf("no setting %s can be given", name)
 	}
-	return "", fmt.Errorf("no setting %s can be given", name)
+	canonical, wrong := p.Kind.parse(value, p.Default)
+	if wrong != "" {
+		return "", errors.New(wrong)
+	}
+	return canonical, nil
 }
 
 // Get is the value of a setting, "" if there is none of that name.
@@ -121,7 +112,7 @@ func (s *Settings) SetShared(d Decided) {
 	s.decided = d.Index
 	changed := map[string]string{}
 	for name, p := range s.params {
-		if p.is != shared {
+		if !p.Scope.shared() {
 			continue
 		}
 		value, ok := d.Values[name]
@@ -173,7 +164,7 @@ func (s *Settings) unfiled() map[string]string {
 	defer s.mu.RUnlock()
 	changed := map[string]string{}
 	for name, value := range s.now {
-		if s.params[name].is == live && value != s.filed[name] {
+		if s.params[name].Scope == Local && value != s.filed[name] {
 			changed[name] = value
 		}
 	}
@@ -188,7 +179,7 @@ func (s *Settings) file(written map[string]string) {
 }
 
 // find looks a setting up by any of its names, in any case of letters.
-func (s *Settings) find(name string) (p param, ok bool) {
+func (s *Settings) find(name string) (p Setting, ok bool) {
 	name = strings.ToLower(name)
 	if current, old := aliases[name]; old {
 		name = current

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -196,18 +197,18 @@ func TestSpecialValues(t *testing.T) {
 // Every row of the list says what it needs to say, and no name stands twice.
 func TestParams(t *testing.T) {
 	seen := map[string]bool{}
-	for _, list := range params {
+	for i, list := range slices.Concat(ownSettings, redisSettings) {
 		for _, p := range list {
-			if seen[p.name] || p.name != strings.ToLower(p.name) || aliases[p.name] != "" {
-				t.Errorf("%s: the name", p.name)
+			if seen[p.Name] || p.Name != strings.ToLower(p.Name) || aliases[p.Name] != "" {
+				t.Errorf("%s: the name", p.Name)
 			}
-			seen[p.name] = true
-			if p.kind == nil && p.is != immutable || (p.why != "") != (p.is == fixed) {
-				t.Errorf("%s: its nature", p.name)
+			seen[p.Name] = true
+			if p.Kind == nil && p.Scope != Immutable || (p.Doc != "") != (p.Scope == fixed || i < len(declared)) {
+				t.Errorf("%s: its nature", p.Name)
 			}
-			if p.kind != nil {
-				if value, wrong := p.kind(p.start, p.start); wrong != "" || value != p.start {
-					t.Errorf("%s: starts with %q, which is shown as %q %s", p.name, p.start, value, wrong)
+			if p.Kind != nil {
+				if value, wrong := p.Kind.parse(p.Default, p.Default); wrong != "" || value != p.Default {
+					t.Errorf("%s: starts with %q, which is shown as %q %s", p.Name, p.Default, value, wrong)
 				}
 			}
 		}

@@ -107,13 +107,13 @@ func TestValuesAgainstRedis(t *testing.T) {
 	values := []string{"0", "1", "-1", "-2", "07", "+5", "70000", "4294967296", "9223372036854775807", "9223372036854775808", "1kb", "2MB", "3g", "1.5gb",
 		"", " ", "yes", "NO", "maybe", "noeviction", "ALLKEYS-LRU", "KEA", "AKEgxm", "Q", "mKx$", "50 99", "101", "1e1 0", "900 1", "900", "0 1", "1 0",
 		"pubsub 1mb 2mb 3", "pubsub 1mb 2mb", "replica 1 2 3 normal 4 5 6", "other 1 2 3", "pubsub x 1 2", "verbose"}
-	for _, list := range params {
+	for _, list := range redisSettings {
 		for _, p := range list {
-			if p.is == immutable || p.is == fixed || slices.Contains(passedOver, p.name) || slices.Contains(fromRedis8, p.name) {
+			if p.Scope == Immutable || p.Scope == fixed || slices.Contains(passedOver, p.Name) || slices.Contains(fromRedis8, p.Name) {
 				continue
 			}
 			for _, value := range values {
-				for _, args := range [][]string{{"CONFIG", "SET", p.name, value}, {"CONFIG", "GET", p.name}} {
+				for _, args := range [][]string{{"CONFIG", "SET", p.Name, value}, {"CONFIG", "GET", p.Name}} {
 					theirs, err := player.Do("", resp.RESP2, args)
 					if err != nil {
 						t.Fatalf("%q: %v", args, err)

@@ -9,9 +9,11 @@ import (
 	"sync"
 	"testing"
 
+	"coordd/commands/config"
 	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/server/internal/settings"
 )
 
 // fakeRaft has three groups, and records the commands that are proposed.
@@ -63,6 +65,18 @@ func TestConfigSetReachesEveryGroup(t *testing.T) {
 		slices.Sort(raft.proposed)
 		if got := strings.Join(raft.proposed, " "); got != c.want || refusal != c.refusal {
 			t.Errorf("%+v: proposed %q, refusal %q", c, got, refusal)
+		}
+	}
+}
+
+func TestExactlyTheLoggedSettingsHaveACommand(t *testing.T) {
+	var written []string
+	for _, set := range new(Syncer).settings() {
+		written = append(written, set.names...)
+	}
+	for _, d := range settings.Describe() {
+		if logged, has := config.Lookup(d.Name).Scope == config.Logged, slices.Contains(written, d.Name); logged != has {
+			t.Errorf("%s: declared as logged: %v, has a log command: %v", d.Name, logged, has)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"log/slog"
 	"math"
 	"strconv"
 	"time"
@@ -28,7 +27,7 @@ func (n *Node) watchSettings() {
 	n.live.Watch("tracking-table-max-keys", func(string) { n.tracker.Limit() })
 	n.live.Watch("max-feature-version", func(string) { n.raft.SetMaxFeatureVersion(int(n.live.Int("max-feature-version"))) })
 	n.live.Watch("pipeline-order", func(value string) { n.pipelineOrder.Store(value == "yes") })
-	n.live.Watch("loglevel", func(name string) { n.level.Set(n.slogLevel(name)) })
+	n.live.Watch("loglevel", func(name string) { n.level.Set(settings.ParseLevel(name)) })
 }
 
 // watchEvents must run before Raft opens. A replica may lead while its node is still starting,
@@ -83,20 +82,4 @@ func (n *Node) wireLimits() resp.Limits {
 
 func outputLimit(l config.OutputLimit) resp.OutputLimit {
 	return resp.OutputLimit{Hard: int(l.Hard), Soft: int(l.Soft), SoftFor: time.Duration(min(l.SoftSeconds, math.MaxInt32)) * time.Second}
-}
-
-// slogLevel converts a Redis log level.
-func (n *Node) slogLevel(name string) slog.Level {
-	if name == n.settings.RedisConfig()["loglevel"] {
-		return n.settings.Level()
-	}
-	switch name {
-	case "debug":
-		return slog.LevelDebug
-	case "warning":
-		return slog.LevelWarn
-	case "nothing":
-		return slog.LevelError // fatal errors are always logged
-	}
-	return slog.LevelInfo
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"coordd/resp"
+	"coordd/server/internal/settings"
 )
 
 // What CONFIG SET has changed on a node, CONFIG REWRITE keeps for its next start.
@@ -50,7 +51,7 @@ func TestLogLevels(t *testing.T) {
 		if err := n.settings.Rewrite(map[string]string{"loglevel": word}); err != nil {
 			t.Fatal(err)
 		}
-		if now, next := n.slogLevel(word), mustParse(t, args).Level(); now.String() != want || next != now {
+		if now, next := settings.ParseLevel(word), mustParse(t, args).Level(); now.String() != want || next != now {
 			t.Errorf("%s is %s, and %s after a restart, want %s", word, now, next, want)
 		}
 	}

@@ -91,7 +91,7 @@ func TestIncludeAndRewrite(t *testing.T) {
 	write(".hidden.inc", "nonsense")
 	args := []string{"--config", path}
 	s := mustParse(t, args)
-	if s.Timeout.Seconds() != 3 || s.Groups != 2 || s.LogLevel != "info" {
+	if s.Runtime["timeout"] != "3" || s.Groups != 2 || s.LogLevel != "info" {
 		t.Errorf("read %+v", s)
 	}
 	err := s.Rewrite(map[string]string{"timeout": "4", "loglevel": "warning"})

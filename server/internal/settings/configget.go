@@ -5,29 +5,29 @@ import (
 	"net"
 	"path/filepath"
 	"strconv"
+
+	"coordd/commands/config"
 )
 
 // RedisConfig returns a new map of the settings under their CONFIG GET names.
 func (s Settings) RedisConfig() map[string]string {
-	config := map[string]string{}
+	shown := map[string]string{}
 	for _, row := range s.rows() {
-		config[row.redisName()] = row.show()
-	}
-	for _, row := range s.redisRows() {
-		if _, ok := s.Redis[row.name]; !ok {
-			delete(config, row.name) // use the Redis default
+		_, given := s.Runtime[row.name]
+		if value := row.show(); value != "" || given || config.Lookup(row.name).Default == "" { // otherwise the declared default applies
+			shown[row.redisName()] = value
 		}
 	}
-	config["cluster-enabled"] = "no" // like redis_mode: no client needs Cluster support
-	config["bind"], config["port"] = redisBind(s.Addr)
+	shown["cluster-enabled"] = "no" // like redis_mode: no client needs Cluster support
+	shown["bind"], shown["port"] = redisBind(s.Addr)
 	if s.Bind != "" {
-		config["bind"] = s.Bind
+		shown["bind"] = s.Bind
 	}
 	if dir, err := filepath.Abs(s.Dir); err == nil {
-		config["dir"] = dir // Redis shows the whole path
+		shown["dir"] = dir // Redis shows the whole path
 	}
-	maps.Copy(config, s.announced())
-	return config
+	maps.Copy(shown, s.announced())
+	return shown
 }
 
 // announced returns the advertised addresses as Redis's cluster-announce settings.
@@ -37,15 +37,15 @@ func (s *Settings) announced() map[string]string {
 	if s.PlainPort() == 0 {
 		port = "0"
 	}
-	config := map[string]string{
+	shown := map[string]string{
 		"cluster-announce-port": port, "cluster-announce-tls-port": strconv.Itoa(s.AnnouncedTLSPort()), "cluster-announce-bus-port": busPort,
 		"cluster-announce-ip": host, "cluster-announce-hostname": "", "cluster-preferred-endpoint-type": "ip",
 	}
 	if net.ParseIP(host) == nil {
-		config["cluster-announce-ip"], config["cluster-announce-hostname"] = "", host
-		config["cluster-preferred-endpoint-type"] = "hostname"
+		shown["cluster-announce-ip"], shown["cluster-announce-hostname"] = "", host
+		shown["cluster-preferred-endpoint-type"] = "hostname"
 	}
-	return config
+	return shown
 }
 
 func (row setting) redisName() string {

@@ -64,9 +64,10 @@ var persistenceDirectives = []string{"appendonly", "appendfsync", "save"}
 
 // TakesList reports whether a setting's value is several arguments, as in --save 60 1.
 func TakesList(name string) bool {
-	return slices.Contains([]string{
-		"bind", "client-output-buffer-limit", "ignore-warnings", "latency-tracking-info-percentiles", "loadmodule", "oom-score-adj-values",
-		"rdma-bind", "rename-command", "replicaof", "save", "sentinel", "shutdown-on-sigint", "shutdown-on-sigterm", "tls-protocols", "user",
+	kind := config.Lookup(name).Kind
+	return kind != nil && kind.Syntax == "LIST" || slices.Contains([]string{
+		"bind", "ignore-warnings", "loadmodule", "oom-score-adj-values", "rdma-bind", "rename-command", "replicaof", "sentinel",
+		"shutdown-on-sigint", "shutdown-on-sigterm", "user",
 	}, canonicalName(name))
 }
 

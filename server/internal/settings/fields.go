@@ -107,17 +107,16 @@ func duration(p *time.Duration, lo, hi time.Duration) field {
 }
 
 // seconds takes a whole number without a unit, as Redis does.
-func seconds(p *time.Duration) field {
+func seconds(hi int) field {
+	f := integer(new(int), 0, hi)
 	return field{
 		set: func(text string) error {
-			n, err := strconv.Atoi(text)
-			if err != nil || n < 0 || n > math.MaxInt32 {
+			if f.set(text) != nil {
 				return fmt.Errorf("%q is not a whole number of seconds, 0 or more", text)
 			}
-			*p = time.Duration(n) * time.Second
 			return nil
 		},
-		show: func() string { return strconv.FormatInt(int64(*p/time.Second), 10) },
+		show: f.show,
 	}
 }
 

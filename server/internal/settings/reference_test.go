@@ -3,12 +3,15 @@ package settings
 import (
 	"flag"
 	"fmt"
-	"os"
+	"slices"
 	"strings"
 	"testing"
+
+	"coordd/commands/config"
+	"coordd/server/internal/doctest"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/SETTINGS.md (make docs)")
+var update = flag.Bool("update", false, "write the generated documentation (make docs)")
 
 const referencePath = "../../../docs/reference/SETTINGS.md"
 
@@ -39,18 +42,24 @@ func referencePage() string {
 	return page.String()
 }
 
-func TestReferencePage(t *testing.T) {
-	want := referencePage()
-	if *update {
-		if err := os.WriteFile(referencePath, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
+// scopeTable lists the settings by what CONFIG SET does with them.
+func scopeTable() string {
+	names := func(scopes ...config.Scope) string {
+		var list []string
+		for _, row := range new(Settings).rows() {
+			if slices.Contains(scopes, config.Lookup(row.redisName()).Scope) {
+				list = append(list, "`"+row.redisName()+"`")
+			}
 		}
+		slices.Sort(list)
+		return strings.Join(list, ", ")
 	}
-	got, err := os.ReadFile(referencePath)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(got) != want {
-		t.Error("docs/reference/SETTINGS.md is stale: run make docs")
-	}
+	return "| CONFIG SET changes | settings |\n| --- | --- |\n" +
+		"| all nodes (replicated) | " + names(config.Replicated, config.Logged, config.Password) + " |\n" +
+		"| one node | " + names(config.Local) + " |\n"
+}
+
+func TestReferencePage(t *testing.T) {
+	doctest.Page(t, referencePath, referencePage(), *update)
+	doctest.Block(t, "../../../docs/operations/CONFIGURATION.md", scopeTable(), *update)
 }

@@ -57,7 +57,7 @@ func TestRewriteConfig(t *testing.T) {
 		t.Errorf("left behind: %v", names)
 	}
 	again := mustParse(t, []string{"--config", path})
-	if again.LogLevel != "info" || again.Redis["slowlog-max-len"] != "7" {
+	if again.LogLevel != "info" || again.Runtime["slowlog-max-len"] != "7" {
 		t.Errorf("the next start reads %+v", again)
 	}
 	if err := s.Rewrite(map[string]string{"timeout": "5", "nosuch": "1"}); err == nil || err.Error() != "the config file does not support nosuch" {

@@ -1,17 +1,15 @@
-// Package settings defines a node's settings in one table, and reads and validates
-// them.
+// Package settings reads and validates a node's settings. It declares those that are fixed at
+// startup, and takes the others from package config.
 package settings
 
 import (
+	"cmp"
 	"log/slog"
-	"math"
-	"strconv"
+	"slices"
 	"time"
 
-	"coordd/commands"
 	"coordd/commands/acl"
-	"coordd/commands/changes"
-	"coordd/commands/script"
+	"coordd/commands/config"
 	"coordd/ring"
 )
 
@@ -36,9 +34,7 @@ type Settings struct {
 	AdvertiseLocal bool // each client is told the host that it connected to, not that of Advertise
 
 	ClusterPorts
-	ClusterEnabled  string // "yes" or "no"; see Standalone
-	ClientListScope string // "node" or "cluster"
-	PipelineOrder   string // "yes" or "no"
+	ClusterEnabled string // "yes" or "no"; see Standalone
 
 	BootstrapExpect int      // voters of a new cluster; 0: join one that exists
 	Join            []string // peer addresses, HOST:PORT
@@ -47,17 +43,6 @@ type Settings struct {
 	SelfRepair      string // "yes" or "no"
 
 	Placement
-
-	FenceMaxReleased int // fence records of released locks, over all groups
-
-	ScriptMaxSteps    int
-	ScriptMaxMemory   int64
-	RequestMaxMemory  int64 // 0: derived from the memory limits
-	ChangesRetention  int   // seconds
-	ChangesMaxBytes   int64
-	OnceRetention     int // seconds
-	OnceMaxMemory     int64
-	MaxFeatureVersion int // 0: no limit
 
 	TLSPort         int    // on the host of Addr; 0: none
 	AnnounceTLSPort int    // advertised to clients; 0: TLSPort
@@ -70,19 +55,13 @@ type Settings struct {
 	RequirepassFile string
 	ACLFile         string
 	Users           []acl.Declaration // from user directives
-	MaxClients      int
-	Timeout         time.Duration // idle clients are closed; 0: never
-	TCPKeepAlive    time.Duration // 0: off
 	RequestTimeout  time.Duration
 	Reads           string // "quorum", "lease" or "stale"
 	Redirect        string // "yes" or "no"
-	ProtoMaxBulkLen int64  // bytes
-	QueryBuffer     int64  // bytes
 
 	RaftLog          string // "wal" or "bolt"
 	SnapshotEntries  int
 	SnapshotBytes    int64
-	DiskReserve      int64
 	HeartbeatTimeout time.Duration
 	ElectionTimeout  time.Duration
 	LogLevel         string // "debug", "info", "warn" or "error"
@@ -91,7 +70,7 @@ type Settings struct {
 	Sockets
 	Process
 
-	Redis map[string]string // settings validated by package config
+	Runtime map[string]string // initial values of the settings that package config declares
 }
 
 // setting is one row of the table from which flags, variables, config-file
@@ -125,7 +104,7 @@ func (s *Settings) sections() []section {
 		{"Log, snapshots and elections", s.raftRows()},
 		{"Backups", s.backupRows()},
 		{"Logging and process", s.processRows()},
-		{"Other Redis settings", s.redisRows()},
+		{"Other Redis settings", s.runtimeRows(config.Other)},
 	}
 }
 
@@ -163,7 +142,7 @@ func (s *Settings) addressRows() []setting {
 }
 
 func (s *Settings) clusterRows() []setting {
-	return []setting{
+	return slices.Concat([]setting{
 		{"bootstrap-expect", "", "N", "", integer(&s.BootstrapExpect, 1, MaxVoters),
 			"Number of nodes that bootstrap a new cluster together, 1 to 9. Give all of them the same value and join list, or they " +
 				"may form separate clusters. Used only with an empty data directory. Default: 1 without join; with join, the node joins " +
@@ -177,42 +156,15 @@ func (s *Settings) clusterRows() []setting {
 				"is up and empty."},
 		{"groups", "", "N", "1", integer(&s.Groups, 1, ring.MaxGroups),
 			"Number of Raft groups that a new cluster shards keys over, 1 to 64; change it later with coordd cluster reshard. More " +
-				"groups spread data and writes over more nodes, but atomic operations cannot span groups."},
+				"groups spread data and writes over more nodes, but commands and pipelines that span groups are slower, and Cluster " +
+				"clients need hash tags for atomic operations."},
 		{"master-name", "", "NAME", "mymaster", name(&s.MasterName),
 			"Master name for Sentinel clients. It may contain letters, digits, dots, hyphens and underscores."},
-		{"max-feature-version", "", "N", "0", integer(&s.MaxFeatureVersion, 0, math.MaxInt32),
-			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit. " +
-				"It never lowers the version. CONFIG SET changes it on one node only."},
-		{"script-max-steps", "", "N", strconv.Itoa(script.DefaultMaxSteps), integer(&s.ScriptMaxSteps, 1000, math.MaxInt/2),
-			"Most work that one script or function may do before it fails and is undone. A step takes Redis a nanosecond or more. " +
-				"The leader's value applies until CONFIG SET gives the cluster another."},
-		{"script-max-memory", "", "SIZE", strconv.Itoa(script.DefaultMaxMemory>>20) + "mb", size(&s.ScriptMaxMemory, 1<<16),
-			"Most memory that one script or function may use, including the data it adds, before it fails and is undone. " +
-				"The default is lowered to request-max-memory. The leader's value applies until CONFIG SET gives the cluster another."},
-		{"request-max-memory", "", "SIZE", "0", size(&s.RequestMaxMemory, 0),
-			"Most memory that one command or transaction may use for its arguments, its reply or the data it generates, from 1mb to 1gb. " +
-				"0 means a quarter of maxmemory or a sixteenth of the container's limit, whichever is less, but at least 16mb. " +
-				"The smallest value of any node applies."},
-		{"changes-retention", "", "SECONDS", strconv.Itoa(changes.DefaultRetention), integer(&s.ChangesRetention, 1, math.MaxInt32),
-			"How long CHANGES keeps events, and so for how long a client can resume from its cursor. " +
-				"The leader's value applies until CONFIG SET gives the cluster another."},
-		{"changes-max-bytes", "", "SIZE", strconv.Itoa(changes.DefaultMaxBytes>>20) + "mb", size(&s.ChangesMaxBytes, 1<<10),
-			"Most history that each group keeps for CHANGES; the oldest events are dropped. " +
-				"The leader's value applies until CONFIG SET gives the cluster another."},
-		{"once-retention", "", "SECONDS", strconv.Itoa(commands.DefaultOnceRetention), integer(&s.OnceRetention, 1, math.MaxInt32),
-			"How long an idle session of ONCE is kept, and so for how long a client can repeat a write. " +
-				"The leader's value applies until CONFIG SET gives the cluster another."},
-		{"once-max-memory", "", "SIZE", strconv.Itoa(commands.DefaultOnceMaxBytes>>20) + "mb", size(&s.OnceMaxMemory, 1<<10),
-			"Size of a group's ONCE sessions and unacknowledged replies from which it refuses new sessions. " +
-				"The default is lowered to request-max-memory. The leader's value applies until CONFIG SET gives the cluster another."},
-		{"fence-max-released", "", "N", strconv.Itoa(commands.DefaultFenceMaxReleased), integer(&s.FenceMaxReleased, 0, math.MaxInt32),
-			"Most FENCE records kept for released locks, divided evenly among the groups; the least recently used are dropped, and 0 keeps none. " +
-				"A name without a record accepts only a current holder. The leader's value applies until CONFIG SET gives the cluster another."},
-	}
+	}, s.runtimeRows(config.Limits))
 }
 
 func (s *Settings) clientRows() []setting {
-	return []setting{
+	return slices.Concat([]setting{
 		{"requirepass", "", "PASSWORD", "", text(&s.Requirepass),
 			"Password of the default user, until CONFIG SET or ACL SETUSER changes it. Other local users can read the command line, " +
 				"so prefer requirepass-file, the config file or the environment. Default: no password."},
@@ -221,13 +173,7 @@ func (s *Settings) clientRows() []setting {
 		{"aclfile", "", "FILE", "", text(&s.ACLFile),
 			"File of users in ACL LIST format, for ACL LOAD and ACL SAVE. It also applies at startup unless the cluster has stored " +
 				"users. Default: none."},
-		{"maxclients", "", "N", "10000", integer(&s.MaxClients, 1, math.MaxUint32),
-			"Maximum number of client connections. It is lowered at startup to fit the open file limit (ulimit -n)."},
-		{"timeout", "", "SECONDS", "0", seconds(&s.Timeout),
-			"Close a connection after this many idle seconds; 0 disables it. Subscribers and monitors are exempt. A short timeout " +
-				"breaks idle connection pools."},
-		{"tcp-keepalive", "", "SECONDS", "300", seconds(&s.TCPKeepAlive),
-			"Seconds before TCP keepalive probes an idle client. With 0, dead connections are not detected."},
+	}, s.runtimeRows(config.Connections), []setting{
 		{"request-timeout", "", "DURATION", "10s", duration(&s.RequestTimeout, 100*time.Millisecond, 10*time.Minute),
 			"How long a command waits for a leader or quorum before it fails, 100ms to 10m. If it is shorter than an election, " +
 				"clients see errors during failover."},
@@ -237,21 +183,11 @@ func (s *Settings) clientRows() []setting {
 		{"redirect", "", "yes|no", "no", oneOf(&s.Redirect, "yes", "no"),
 			"Reply with MOVED when another node leads a key's group, as Redis Cluster does. This saves cluster clients a hop and " +
 				"breaks other clients. With several groups, all client ports then act as cluster-port. With no, every node accepts every command."},
-		{"pipeline-order", "", "yes|no", "yes", oneOf(&s.PipelineOrder, "yes", "no"),
-			"With several groups, a pipeline takes effect in the order of its commands, as in Redis. With no, the groups run their " +
-				"commands in parallel, which is faster and is what cluster ports always do. CONFIG SET changes it on one node only."},
-		{"client-list-scope", "", "node|cluster", "node", oneOf(&s.ClientListScope, "node", "cluster"),
-			"Connections that CLIENT LIST shows: this node's, or those of all reachable nodes, which BullMQ needs to find its " +
-				"workers. CONFIG SET changes it on one node only."},
-		{"proto-max-bulk-len", "", "SIZE", "512mb", size(&s.ProtoMaxBulkLen, 1<<20),
-			"Maximum size of one command argument, in bytes or with kb, mb or gb; at least 1mb."},
-		{"client-query-buffer-limit", "", "SIZE", "1gb", size(&s.QueryBuffer, 1<<20),
-			"Maximum size of a connection's pending commands; at least 1mb. A connection that exceeds it is closed."},
-	}
+	}, s.runtimeRows(config.Sessions), s.runtimeRows(config.Buffers))
 }
 
 func (s *Settings) raftRows() []setting {
-	return []setting{
+	return slices.Concat([]setting{
 		{"raft-log", "", "wal|bolt", "wal", oneOf(&s.RaftLog, "wal", "bolt"),
 			"Storage format of the Raft log. wal is faster. It cannot be changed for an existing data directory."},
 		{"snapshot-entries", "", "N", "16384", integer(&s.SnapshotEntries, 1, 1<<30),
@@ -260,9 +196,7 @@ func (s *Settings) raftRows() []setting {
 		{"snapshot-bytes", "", "SIZE", "64mb", size(&s.SnapshotBytes, 1<<10),
 			"Snapshot a group and compact its log after this many bytes; at least 1kb. Larger values mean fewer snapshots, more disk " +
 				"use and slower restarts."},
-		{"disk-reserve", "", "SIZE", "0", size(&s.DiskReserve, 0),
-			"Free disk space to keep, beyond that for the next snapshots. Below it, growing writes fail with DISKFULL. 0 means 256mb, " +
-				"or a quarter of the disk if that is less."},
+	}, s.runtimeRows(config.Disk), []setting{
 		{"heartbeat-timeout", "", "DURATION", "500ms", duration(&s.HeartbeatTimeout, 10*time.Millisecond, time.Minute),
 			"Time without contact from the leader before a follower starts an election, 10ms to 1m. Lower values replace a frozen or " +
 				"powered-off leader faster, but cause needless elections on slow disks or networks. A crashed leader is replaced at once, " +
@@ -270,13 +204,16 @@ func (s *Settings) raftRows() []setting {
 		{"election-timeout", "", "DURATION", "500ms", duration(&s.ElectionTimeout, 10*time.Millisecond, time.Minute),
 			"Time before a candidate retries an election, from heartbeat-timeout to 1m. It grows by itself, up to eightfold, on slow disks " +
 				"and while elections keep failing. Use the same value on all nodes."},
-	}
+	})
 }
 
 // Level returns log-level as a slog level.
-func (s Settings) Level() slog.Level {
+func (s Settings) Level() slog.Level { return ParseLevel(s.LogLevel) }
+
+// ParseLevel converts a value of log-level, or of Redis's loglevel.
+func ParseLevel(name string) slog.Level {
 	var l slog.Level
-	if err := l.UnmarshalText([]byte(s.LogLevel)); err != nil {
+	if err := l.UnmarshalText([]byte(cmp.Or(redisWords["log-level"][name], name))); err != nil {
 		return slog.LevelWarn
 	}
 	return l
@@ -289,7 +226,7 @@ type Description struct{ Section, Name, Variable, Syntax, Default, Doc string }
 func Describe() (all []Description) {
 	for _, part := range new(Settings).sections() {
 		for _, row := range part.rows {
-			all = append(all, Description{part.title, row.name, envName(row.name), row.syntax, row.defaultValue, row.doc})
+			all = append(all, Description{part.title, row.name, envName(row.name), row.syntax, row.defaultValue, row.help()})
 		}
 	}
 	return all

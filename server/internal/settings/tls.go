@@ -3,34 +3,21 @@ package settings
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
+	"coordd/commands/config"
 	"coordd/server/internal/textfile"
 )
 
 func (s *Settings) tlsRows() []setting {
-	row := func(name, syntax, defaultValue, doc string) setting {
-		return setting{name, "", syntax, defaultValue, s.redisField(name), doc}
-	}
-	return []setting{
+	return slices.Concat([]setting{
 		{"tls-port", "", "PORT", "0", integer(&s.TLSPort, 0, 65535),
 			"Port for TLS clients, on the host of addr; 0 disables it. To serve only TLS, set the port of addr to 0."},
 		{"cluster-announce-tls-port", "", "PORT", "0", integer(&s.AnnounceTLSPort, 0, 65535),
 			"TLS port that clients are told to connect to; 0 means tls-port."},
-		row("tls-cert-file", "FILE", "",
-			"PEM file with this node's certificate, followed by any intermediates. Changes are loaded within seconds, or at once on "+
-				"SIGHUP or CONFIG SET. Default: none."),
-		row("tls-key-file", "FILE", "",
-			"PEM file with the unencrypted private key. It may be the same file as tls-cert-file. Default: none."),
-		row("tls-ca-cert-file", "FILE", "",
-			"PEM file with the trusted CA certificates. Default: none."),
-		row("tls-ca-cert-dir", "DIR", "",
-			"Directory of PEM files with trusted CA certificates. Default: none."),
-		row("tls-auth-clients", "yes|no|optional", "yes",
-			"Require a client certificate from a trusted CA. With optional, a certificate is verified only if one is presented."),
-		row("tls-protocols", "LIST", "",
-			"Space-separated TLS versions for clients: TLSv1.2, TLSv1.3. Default: both."),
+	}, s.runtimeRows(config.TLS), []setting{
 		{"tls-cluster", "", "yes|no", "no", oneOf(&s.TLSCluster, "yes", "no"),
 			"Use mutual TLS between nodes, with tls-cert-file. Any server certificate from a trusted CA is accepted as a node, so use " +
 				"a dedicated CA. Use the same value on all nodes."},
@@ -45,7 +32,7 @@ func (s *Settings) tlsRows() []setting {
 		},
 			"The cluster secret itself, from the environment or config file. It is rejected on the command line, which other local " +
 				"users can read, and hidden from CONFIG GET. Default: none."},
-	}
+	})
 }
 
 // completeTLS checks that TLS has a certificate, a CA and a port of its own.
@@ -59,15 +46,15 @@ func (s *Settings) completeTLS(values Values) error {
 		}
 	}
 	for _, name := range []string{"tls-cert-file", "tls-key-file"} {
-		if usesTLS && s.Redis[name] == "" {
+		if usesTLS && s.Runtime[name] == "" {
 			return origin.invalid("TLS requires a certificate and key: set %s", name)
 		}
 	}
-	hasCA := s.Redis["tls-ca-cert-file"] != "" || s.Redis["tls-ca-cert-dir"] != ""
+	hasCA := s.Runtime["tls-ca-cert-file"] != "" || s.Runtime["tls-ca-cert-dir"] != ""
 	switch {
 	case usesTLS && !hasCA && s.TLSCluster == "yes" && !s.ExternalTLS.Peers:
 		return values["tls-cluster"].invalid("verifying peer certificates requires a CA: set tls-ca-cert-file or tls-ca-cert-dir")
-	case usesTLS && !hasCA && s.Redis["tls-auth-clients"] != "no":
+	case usesTLS && !hasCA && s.Runtime["tls-auth-clients"] != "no":
 		return origin.invalid("verifying client certificates requires a CA: set tls-ca-cert-file or tls-ca-cert-dir, or tls-auth-clients no")
 	case s.TLSPort > 0 && s.ClientAddress(s.TLSPort) == s.Addr:
 		return values["tls-port"].invalid("%d is already the plain port", s.TLSPort)
