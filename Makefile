@@ -117,7 +117,7 @@ platforms:
 
 ### docs        generate the compatibility and settings pages in docs/reference
 docs:
-	@go test -count=1 -run '^Test(CompatibilityPage|NoCommandIsForgotten)$$' ./server/internal/node -update
+	@go test -count=1 -run '^Test(CompatibilityPage|CountersPage|NoCommandIsForgotten)$$' ./server/internal/node -update
 	@go test -count=1 -run '^TestReferencePage$$' ./server/internal/settings -update
 
 ### test        run the quick tests (go test -short); needs only Go

@@ -76,6 +76,8 @@ type Config struct {
 	// SetSampler, if set, receives a function to call about twice a second. Otherwise
 	// rates and the memory peak are sampled only when a client asks for them.
 	SetSampler func(sample func(counters Node))
+	// Stats returns the fields that end a section of INFO, such as "Stats". nil: the counters of Node.
+	Stats func(section string) []Stat
 }
 
 // Users says who may log in. It may change at any time.
@@ -112,6 +114,9 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		return nil, errors.New("admin: every field of Config must be set")
 	}
 	a := &admin{Config: cfg, begun: readMemory().used}
+	if cfg.Stats == nil {
+		a.Stats = a.nodeStats
+	}
 	if cfg.SetSampler != nil {
 		cfg.SetSampler(a.sample)
 	}

@@ -38,7 +38,7 @@ var sections = [...]section{
 	{"Clients", false, (*admin).infoClients},
 	{"Memory", false, (*admin).infoMemory},
 	{"Persistence", false, (*admin).infoPersistence},
-	{"Stats", false, (*admin).infoStats},
+	{"Stats", false, func(*admin, *page) {}}, // all from Config.Stats
 	{"Replication", false, (*admin).infoReplication},
 	{"CPU", false, (*admin).infoCPU},
 	{"Modules", false, func(*admin, *page) {}}, // there are none
@@ -74,6 +74,7 @@ func (a *admin) info(c *commands.Client, args []string) resp.Reply {
 		}
 		p.WriteString("# " + s.name + "\r\n")
 		s.write(a, &p)
+		a.infoStats(&p, s.name)
 	}
 	return resp.Verbatim(p.String())
 }

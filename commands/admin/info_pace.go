@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// sample takes the counters as an argument because Config.Node walks all subscriptions
-// and tracked keys.
+// sample takes the counters as an argument because Config.Node walks all tracked keys.
 func (a *admin) sample(counters Node) {
 	a.seeMemory()
 	a.rates(counters)

@@ -138,40 +138,22 @@ func (a *admin) infoPersistence(p *page) {
 	p.line("aof_last_write_status", "ok") // a failed log write stops the node
 	p.line("backup_last_success_time", max(n.Backups.LastSuccess.Unix(), 0))
 	p.line("backup_last_status", either(n.Backups.LastFailed, "err", "ok"))
-	p.line("backups_completed", n.Backups.Completed)
-	p.line("backup_failures", n.Backups.Failed)
 }
 
-func (a *admin) infoStats(p *page) {
-	n := a.Node()
-	p.line("total_connections_received", n.Connections)
-	p.line("total_commands_processed", n.Commands)
-	perSecond, in, out := a.rates(n)
-	p.line("instantaneous_ops_per_sec", int64(perSecond))
-	p.line("total_net_input_bytes", n.BytesIn)
-	p.line("total_net_output_bytes", n.BytesOut)
-	p.line("instantaneous_input_kbps", fmt.Sprintf("%.2f", in/(1<<10)))
-	p.line("instantaneous_output_kbps", fmt.Sprintf("%.2f", out/(1<<10)))
-	p.line("rejected_connections", n.Rejected)
-	p.line("expired_subkeys", n.ExpiredMembers)
-	p.line("expired_keys", n.Expired)
-	p.line("evicted_keys", n.Evicted)
-	p.line("evicted_scripts", n.EvictedScripts)
-	p.line("keyspace_hits", n.Hits)
-	p.line("keyspace_misses", n.Misses)
-	p.line("pubsub_channels", n.Audience.Channels)
-	p.line("pubsub_patterns", n.Audience.Patterns)
-	p.line("pubsubshard_channels", n.Audience.ShardChannels)
-	p.line("tracking_total_keys", n.Audience.TrackedKeys)
-	p.line("tracking_total_items", n.Audience.TrackedItems)
-	p.line("tracking_total_prefixes", n.Audience.TrackedPrefixes)
-	p.line("total_error_replies", n.Errors)
-	p.line("client_query_buffer_limit_disconnections", n.InputOverruns)
-	p.line("client_output_buffer_limit_disconnections", n.OutputOverruns)
-	p.line("acl_access_denied_auth", n.Denied.Auth)
-	p.line("acl_access_denied_cmd", n.Denied.Command)
-	p.line("acl_access_denied_key", n.Denied.Key)
-	p.line("acl_access_denied_channel", n.Denied.Channel)
+// infoStats adds the fields of Config.Stats to a section. As in Redis, rates follow their totals.
+func (a *admin) infoStats(p *page, section string) {
+	var perSecond, in, out float64
+	for _, stat := range a.Stats(section) {
+		p.line(stat.Name, stat.Value)
+		switch stat.Name {
+		case "total_commands_processed":
+			perSecond, in, out = a.rates(a.Node())
+			p.line("instantaneous_ops_per_sec", int64(perSecond))
+		case "total_net_output_bytes":
+			p.line("instantaneous_input_kbps", fmt.Sprintf("%.2f", in/(1<<10)))
+			p.line("instantaneous_output_kbps", fmt.Sprintf("%.2f", out/(1<<10)))
+		}
+	}
 }
 
 func (a *admin) infoCPU(p *page) {

@@ -73,7 +73,8 @@ type GroupStatus struct {
 	NonVoters  []string // node ids of those that only listen yet
 }
 
-// Node is what INFO shows of this process.
+// Node is what INFO shows of this process. Config.Stats replaces its counters, except that rates
+// derive from Commands, BytesIn and BytesOut.
 type Node struct {
 	FeatureVersion int // lowest of the node's groups
 
@@ -123,8 +124,11 @@ type Backups struct {
 	Completed, Failed uint64
 }
 
-// Denied counts what was not permitted, by what was missing.
-type Denied struct{ Auth, Command, Key, Channel uint64 }
+// Stat is a numeric field of INFO.
+type Stat struct {
+	Name  string
+	Value uint64
+}
 
 // Audience counts who is sent what it has not asked for, of this node's clients.
 type Audience struct {

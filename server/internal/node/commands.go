@@ -62,7 +62,7 @@ func (n *Node) adminConfig() admin.Config {
 		Clients: n.clients.All, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
 		Cluster: n.status, Scoped: status.Scoped{Reporter: n.status}, Standalone: topology.StandaloneClients(&n.settings),
 		Keys: n.keyspace.LocalKeys, Keyspace: n.keyspace.Counts, Read: n.keyspace.ReadKey,
-		Node: n.nodeInfo, CachedBytes: n.cachedBytes, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,
+		Node: n.nodeInfo, Stats: n.counters.Info, CachedBytes: n.cachedBytes, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,
 		SetSampler:   func(sample func(admin.Node)) { n.sampleInfo = sample },
 		DebugCommand: func() string { return n.live.Get("enable-debug-command") },
 	}

@@ -2,14 +2,13 @@ package node
 
 import (
 	"flag"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"coordd/commands"
+	"coordd/server/internal/doctest"
 )
 
-var updateDocs = flag.Bool("update", false, "write docs/reference/COMPATIBILITY.md (make docs)")
+var updateDocs = flag.Bool("update", false, "write the generated documentation (make docs)")
 
 const compatibilityPage = "../../../docs/reference/COMPATIBILITY.md"
 
@@ -25,17 +24,7 @@ func fullTable(t *testing.T) *commands.Table {
 
 // The page says what is so.
 func TestCompatibilityPage(t *testing.T) {
-	page := compatibilityText(fullTable(t))
-	if *updateDocs {
-		writeDoc(t, compatibilityPage, page)
-	}
-	there, err := os.ReadFile(compatibilityPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(there) != page {
-		t.Errorf("%s is stale: run make docs", filepath.Clean(compatibilityPage))
-	}
+	doctest.Page(t, compatibilityPage, compatibilityText(fullTable(t)), *updateDocs)
 }
 
 // Every command of Redis 7.4 is offered, or refused with a reason.
@@ -49,12 +38,5 @@ func TestNoCommandIsForgotten(t *testing.T) {
 func TestNotesReferToExistingCommands(t *testing.T) {
 	for _, what := range strayNotes(fullTable(t)) {
 		t.Errorf("%s: there is no such command", what)
-	}
-}
-
-func writeDoc(t *testing.T, path, content string) {
-	t.Helper()
-	if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
-		t.Fatal(err)
 	}
 }

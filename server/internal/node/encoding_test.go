@@ -30,8 +30,8 @@ func TestByteOrderMarks(t *testing.T) {
 				if err := n.settings.Rewrite(map[string]string{"maxclients": "6"}); err != nil {
 					t.Fatal(err)
 				}
-				if got := mustParse(t, args).MaxClients; got != 6 {
-					t.Errorf("maxclients is %d after CONFIG REWRITE, want 6", got)
+				if got := mustParse(t, args).Runtime["maxclients"]; got != "6" {
+					t.Errorf("maxclients is %s after CONFIG REWRITE, want 6", got)
 				}
 			})
 		}

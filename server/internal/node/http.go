@@ -78,7 +78,7 @@ func (n *Node) mountHTTP() {
 	r.ObserveReplicas(n.raft)
 	n.every(sampleInterval, func() { r.ObserveReplicas(n.raft) })
 	r.AddCommands(n.observed)
-	for _, collect := range []func(*metrics.Scrape){keys.Collect, n.status.Collect, n.collectClients, n.collectTransactions, n.collectMemory} {
+	for _, collect := range []func(*metrics.Scrape){keys.Collect, n.status.Collect, n.collectClients, n.counters.Collect, n.collectMemory} {
 		r.Add(collect)
 	}
 	if s := n.http.server; n.settings.Pprof == "yes" {

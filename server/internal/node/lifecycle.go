@@ -178,7 +178,7 @@ func (n *Node) startTasks() {
 		reshard.Driver{Cluster: n.resharder, Log: n.log, Changed: n.planChanged, Activity: n.commandsServed, Transactions: n.transactions}.Run,
 		func(ctx context.Context) { n.backups.RunSchedule(ctx, n.settings.Backups) },
 	)
-	n.every(sampleInterval, func() { n.sampleInfo(n.counters.SinceReset()) })
+	n.every(sampleInterval, func() { n.sampleInfo(n.counters.Traffic()) })
 }
 
 // WaitReady waits until this node can read the registry and every group that owns slots.

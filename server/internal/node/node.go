@@ -188,7 +188,7 @@ func (n *Node) buildCluster() (err error) {
 		Raft: n.raft, Topology: n.topology, Rebalancer: n.rebalancer, Settings: s, Live: n.live, Version: Version, Started: n.started,
 		HasStarted: n.wired.Load, Backups: n.backups.Stats, LeaseHeld: n.shared.Lease.Held, Go: n.tasks.Go,
 	}
-	n.counters.Started, n.counters.Read = n.started, n.readCounters
+	n.counters.Started, n.counters.Stats = n.started, n.stats
 	n.clientLimit = &listen.ClientLimit{Live: n.live, Groups: n.raft.Cluster, Log: n.log}
 	return nil
 }

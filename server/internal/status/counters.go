@@ -1,66 +1,95 @@
 package status
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/admin"
+	"coordd/server/internal/metrics"
 )
 
-// Counters has the counters of INFO. It is safe for concurrent use.
-type Counters struct {
-	Started        time.Time
-	Read           func() admin.Node // returns those that other components keep
-	EvictedScripts atomic.Uint64
+// Stat declares a number that INFO, Prometheus or both report.
+type Stat struct {
+	Info    string   // INFO field, if any
+	Section string   // its section; "" means Stats
+	Metric  string   // Prometheus name without the prefix, if any
+	Labels  []string // alternating names and values
+	Help    string
+	Gauge   bool // the value can fall
+	Value   func() uint64
+}
 
-	expired, expiredMembers atomic.Uint64
-	base                    atomic.Pointer[admin.Node] // Total at the last Reset, if any
+// Counters reports a node's statistics. It is safe for concurrent use.
+type Counters struct {
+	Started time.Time
+	Stats   func() []Stat // called once for each report
+
+	// Counts that no other component keeps.
+	Expired, ExpiredMembers, EvictedScripts atomic.Uint64
+
+	base atomic.Value // map[string]uint64: the totals at the last Reset, by INFO field
 }
 
 // CountExpired counts what an entry has expired, except during log replay.
 func (c *Counters) CountExpired(e *commands.Effects) {
 	for i := range e.Touched {
 		if t := &e.Touched[i]; (t.Expired || t.ExpiredMembers > 0) && e.Now >= c.Started.UnixMilli() {
-			if c.expiredMembers.Add(uint64(t.ExpiredMembers)); t.Expired {
-				c.expired.Add(1)
+			c.ExpiredMembers.Add(uint64(t.ExpiredMembers))
+			if t.Expired {
+				c.Expired.Add(1)
 			}
 		}
 	}
 }
 
-// Total returns the counters since the node started.
-func (c *Counters) Total() admin.Node {
-	n := c.Read()
-	n.Started, n.Expired, n.ExpiredMembers, n.EvictedScripts = c.Started, c.expired.Load(), c.expiredMembers.Load(), c.EvictedScripts.Load()
-	return n
+// Reset implements CONFIG RESETSTAT, which restarts the counters of INFO's Stats section.
+func (c *Counters) Reset() {
+	base := map[string]uint64{}
+	for _, s := range c.Stats() {
+		if s.in("Stats") && !s.Gauge {
+			base[s.Info] = s.Value()
+		}
+	}
+	c.base.Store(base)
 }
 
-// Reset implements CONFIG RESETSTAT.
-func (c *Counters) Reset() { c.base.Store(new(c.Total())) }
+func (s Stat) in(section string) bool { return s.Info != "" && cmp.Or(s.Section, "Stats") == section }
 
-// SinceReset returns the counters since the last Reset.
-func (c *Counters) SinceReset() admin.Node {
-	stats := c.Total()
-	if was := c.base.Load(); was != nil {
-		stats.Connections -= was.Connections
-		stats.Rejected -= was.Rejected
-		stats.BytesIn -= was.BytesIn
-		stats.BytesOut -= was.BytesOut
-		stats.Commands -= was.Commands
-		stats.Errors -= was.Errors
-		stats.InputOverruns -= was.InputOverruns
-		stats.OutputOverruns -= was.OutputOverruns
-		stats.EvictedScripts -= was.EvictedScripts
-		stats.Hits -= was.Hits
-		stats.Misses -= was.Misses
-		stats.Evicted -= was.Evicted
-		stats.Expired -= was.Expired
-		stats.ExpiredMembers -= was.ExpiredMembers
-		stats.Denied.Auth -= was.Denied.Auth
-		stats.Denied.Command -= was.Denied.Command
-		stats.Denied.Key -= was.Denied.Key
-		stats.Denied.Channel -= was.Denied.Channel
+// Info implements admin.Config.Stats.
+func (c *Counters) Info(section string) (fields []admin.Stat) {
+	base, _ := c.base.Load().(map[string]uint64) // first, so that it never exceeds a value
+	for _, s := range c.Stats() {
+		if s.in(section) {
+			fields = append(fields, admin.Stat{Name: s.Info, Value: s.Value() - base[s.Info]})
+		}
 	}
-	return stats
+	return fields
+}
+
+// Collect adds the metrics to a scrape. Reset does not affect them.
+func (c *Counters) Collect(scrape *metrics.Scrape) {
+	for _, s := range c.Stats() {
+		switch {
+		case s.Metric == "":
+		case s.Gauge:
+			scrape.Gauge(s.Metric, s.Help, float64(s.Value()), s.Labels...)
+		default:
+			scrape.Counter(s.Metric, s.Help, s.Value(), s.Labels...)
+		}
+	}
+}
+
+// Traffic returns the counters from which INFO derives its rates.
+func (c *Counters) Traffic() admin.Node {
+	n := admin.Node{Started: c.Started}
+	base, _ := c.base.Load().(map[string]uint64)
+	fields := map[string]*uint64{"total_commands_processed": &n.Commands, "total_net_input_bytes": &n.BytesIn, "total_net_output_bytes": &n.BytesOut}
+	for _, s := range c.Stats() {
+		if field := fields[s.Info]; field != nil {
+			*field = s.Value() - base[s.Info]
+		}
+	}
+	return n
 }

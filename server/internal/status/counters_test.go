@@ -1,17 +1,32 @@
 package status
 
 import (
+	"fmt"
+	"log/slog"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/admin"
+	"coordd/server/internal/metrics"
 	"coordd/store"
 )
 
 func TestCountersSkipReplayAndRestartAtReset(t *testing.T) {
 	var served uint64
-	c := Counters{Started: time.UnixMilli(100), Read: func() admin.Node { return admin.Node{Commands: served} }}
+	c := Counters{Started: time.UnixMilli(100)}
+	c.Stats = func() []Stat {
+		count := func() uint64 { return served }
+		return []Stat{
+			{Info: "total_commands_processed", Metric: "commands", Value: count},
+			{Info: "keys", Metric: "keys", Value: c.Expired.Load},
+			{Info: "members", Metric: "members", Labels: []string{"a", "b"}, Value: c.ExpiredMembers.Load},
+			{Info: "level", Metric: "level", Gauge: true, Value: count},
+			{Info: "backups", Section: "Persistence", Value: count},
+			{Metric: "hidden", Value: count},
+		}
+	}
 	apply := func(now int64) {
 		served++
 		c.CountExpired(&commands.Effects{Now: now, Touched: []store.Touch{{Expired: true}, {ExpiredMembers: 3}, {}}})
@@ -20,10 +35,16 @@ func TestCountersSkipReplayAndRestartAtReset(t *testing.T) {
 	apply(100)
 	c.Reset()
 	apply(101)
-	if n := c.Total(); n.Commands != 3 || n.Expired != 2 || n.ExpiredMembers != 6 {
-		t.Errorf("total: %d commands, %d keys, %d members", n.Commands, n.Expired, n.ExpiredMembers)
+	registry, page := metrics.New("v", slog.Default()), httptest.NewRecorder()
+	registry.Add(c.Collect)
+	registry.ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+	for _, want := range []string{"commands 3", "keys 2", `members{a="b"} 6`, "hidden 3", "keys counter", "level gauge"} {
+		if !strings.Contains(page.Body.String(), "coordd_"+want+"\n") {
+			t.Errorf("the metrics lack %q", want)
+		}
 	}
-	if n := c.SinceReset(); n.Commands != 1 || n.Expired != 1 || n.ExpiredMembers != 3 {
-		t.Errorf("since the reset: %d commands, %d keys, %d members", n.Commands, n.Expired, n.ExpiredMembers)
+	want := "[{total_commands_processed 1} {keys 1} {members 3} {level 3}] [{backups 3}] 1"
+	if got := fmt.Sprint(c.Info("Stats"), c.Info("Persistence"), c.Traffic().Commands); got != want {
+		t.Errorf("since the reset: %s, want %s", got, want)
 	}
 }

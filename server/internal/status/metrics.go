@@ -51,8 +51,6 @@ func (r *Reporter) collectDisk(s *metrics.Scrape) {
 
 func (r *Reporter) collectBackups(s *metrics.Scrape) {
 	b := r.Backups()
-	s.Counter("backups_total", "Backups that this node completed.", b.Completed)
-	s.Counter("backup_failures_total", "Backups that failed on this node.", b.Failed)
 	s.Timestamp("backup_last_success_timestamp_seconds", "When this node's newest complete backup began, or 0.", b.LastSuccess)
 	if !b.LastSuccess.IsZero() {
 		s.Gauge("backup_age_seconds", "Age of this node's newest complete backup.", time.Since(b.LastSuccess).Seconds())
