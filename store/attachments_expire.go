@@ -98,7 +98,7 @@ func (tx *Tx) expireIn(key string, all []Attachment, now Expiry) {
 		return
 	}
 	o := tx.own(pos, e)
-	tx.markOpen(pos, e.name(), o)
+	tx.markOpen(pos, e.Name(), o)
 	for _, a := range all {
 		switch {
 		case tx.Attachments().LeaseOf(a) == "": // it has just expired by itself

@@ -75,7 +75,7 @@ func (s *Store) indexAttachments(data *slotData, update func(id string, a Attach
 
 // indexes reports whether a key of the loader's database is a record that the index follows.
 func (l *loader) indexes(e *entry) bool {
-	return l.db.isReserved() && l.data == l.s.slots.staged && l.s.head.feature >= FeatureV3 && e.obj != nil && isRecord(e.name())
+	return l.db.isReserved() && l.data == l.s.slots.staged && l.s.head.feature >= FeatureV3 && e.obj != nil && isRecord(e.Name())
 }
 
 // unindex precedes the removal of all that a key holds.

@@ -1,11 +1,13 @@
 package store
 
+import "coordd/store/internal/trie"
+
 // Lua prints 14 digits and a position has 16, so from FeatureV2 on a client's cursor is
 // only the leading bits of a position. A larger number is still read as a position, so
 // that a scan continues across the upgrade.
 const (
 	cursorBits  = 36
-	cursorShift = positionBits - cursorBits
+	cursorShift = trie.PositionBits - cursorBits
 )
 
 // CursorOf returns the cursor that clients are given for a position of Tx.Scan.

@@ -7,8 +7,8 @@
 // that a later command could observe: the order of small collections, versions,
 // credits, counters. Hash covers exactly that, and it is what a snapshot holds.
 //
-// Reading order: entry.go (a key and its value), trie.go (the ordered table of
-// keys, also of large sets, hashes and sorted sets), seq.go (the sequence
+// Reading order: entry.go (a key and its value), internal/trie (the ordered table of
+// keys, also of large sets, hashes and sorted sets), internal/seq (the sequence
 // behind lists and ranks), store.go and tx.go (how they are used), then the types.
 //
 // # Duties of the caller

@@ -27,7 +27,7 @@ func (e *entry) clock() Clock {
 
 func (e *entry) expiry() Expiry { return Expiry{e.clock(), e.deadline} }
 
-func (e *entry) name() string  { return e.text[:e.keyLen] }
+func (e *entry) Name() string  { return e.text[:e.keyLen] }
 func (e *entry) value() string { return e.text[e.keyLen:] }
 
 // ownName is name for who keeps it: a long value does not live on with it. Entries
@@ -35,9 +35,9 @@ func (e *entry) value() string { return e.text[e.keyLen:] }
 func (e *entry) ownName() string {
 	const long = 256 // bytes; less is not worth an allocation for each write
 	if len(e.text)-int(e.keyLen) > long {
-		return strings.Clone(e.name())
+		return strings.Clone(e.Name())
 	}
-	return e.name()
+	return e.Name()
 }
 
 func (e *entry) kind() Type {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"coordd/internal/slots"
+	"coordd/store/internal/trie"
 )
 
 // A chunk is a sequence of operations on staged data, with the primitives of a snapshot as
@@ -56,8 +57,8 @@ const longString = 1 << 20
 // SlotExporter turns successive views of a store into chunks for Mover.Load.
 type SlotExporter struct {
 	slots   slots.Set
-	feature int                     // of the views
-	sent    *[allDatabases]*keyNode // what the chunks so far add up to
+	feature int                    // of the views
+	sent    *[allDatabases]keyTrie // what the chunks so far add up to
 
 	w     *encoder
 	chunk bytes.Buffer
@@ -84,7 +85,7 @@ func (x *SlotExporter) Export(f *Frozen, send func(chunk []byte) error) error {
 	x.send = send
 	released := f.slots.released
 	if x.sent == nil {
-		x.sent, x.feature = new([allDatabases]*keyNode), f.head.feature
+		x.sent, x.feature = new([allDatabases]keyTrie), f.head.feature
 		x.clocks(&f.head, released)
 	}
 	if f.head.feature != x.feature { // the positions of hidden keys may have changed
@@ -93,13 +94,13 @@ func (x *SlotExporter) Export(f *Frozen, send func(chunk []byte) error) error {
 	for db := range f.keys {
 		switch {
 		case released != nil:
-			x.database(db, released.dbs[db].keys.root)
+			x.database(db, released.dbs[db].keys)
 		case db < Databases:
-			x.database(db, selectSlots(f.keys[db].root, &x.slots))
+			x.database(db, selectSlots(&f.keys[db], &x.slots))
 		case f.head.hiddenBySlot(db):
-			x.database(db, selectHidden(f.keys[db].root, &x.slots))
+			x.database(db, selectHidden(&f.keys[db], &x.slots))
 		case db >= reserved && db < Fences:
-			x.database(db, f.reservedIn.selectFrom(&f.keys[db], &x.slots).root)
+			x.database(db, f.reservedIn.selectFrom(&f.keys[db], &x.slots))
 		}
 	}
 	if released != nil {
@@ -159,18 +160,18 @@ func (x *SlotExporter) endChunk() {
 	x.ops = 0
 }
 
-func (x *SlotExporter) database(db int, root *keyNode) {
+func (x *SlotExporter) database(db int, keys keyTrie) {
 	old := x.sent[db]
-	x.db, x.sent[db] = db, root
-	if old != nil && root == nil {
+	x.db, x.sent[db] = db, keys
+	if trie.Len(&old) > 0 && trie.Len(&keys) == 0 {
 		x.op(opFlush).uint(uint64(db))
 		return
 	}
-	diffNodes(old, root, func(old, e *entry) bool {
+	trie.Diff(&old, &keys, func(old, e *entry) bool {
 		switch {
 		case e == nil:
 			x.op(opDelete).uint(uint64(db))
-			x.w.string(old.name())
+			x.w.string(old.Name())
 		case old == nil:
 			x.entry(nil, e)
 		case old.version != e.version || old.obj != e.obj || old.expiry() != e.expiry() || old.text != e.text:
@@ -185,7 +186,7 @@ func (x *SlotExporter) keyHeader(e *entry) {
 	x.w.ints(e.deadline, int64(e.stamp()))
 	x.w.bool(e.absolute())
 	x.w.uint(e.version)
-	x.w.string(e.name())
+	x.w.string(e.Name())
 }
 
 func (x *SlotExporter) openHeader(empty bool) {

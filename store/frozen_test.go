@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"coordd/store/internal/seq"
 )
 
 // large is a store with n keys, and one key of every type with n members.
@@ -91,7 +93,7 @@ var changes = map[string]func(tx *Tx, i int){
 // a fraction of a millisecond.)
 func TestFreezeDoesNotHoldUpTheWriter(t *testing.T) {
 	const n = 50_000
-	const bound = 64*n/partMax + 64<<10
+	const bound = 64*n/seq.ChunkSize + 64<<10
 	s := large(n)
 	for name, change := range changes {
 		least := allocated(func() { s.Freeze().Release() })

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"unsafe"
 
+	"coordd/store/internal/trie"
+
 	"pgregory.net/rapid"
 )
 
@@ -35,7 +37,7 @@ func testSlot(key string) uint16 {
 	if strings.HasPrefix(key, "{") {
 		return 5
 	}
-	return uint16(hash53("slot of"+key)) & 0x3fff
+	return uint16(trie.Hash("slot of"+key)) & 0x3fff
 }
 
 func TestStoreAgainstModel(t *testing.T) { rapid.Check(t, storeAgainstModel) }

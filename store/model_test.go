@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+
+	"coordd/store/internal/trie"
 )
 
 // model is the store as one would write it without a care: maps, slices, and
@@ -190,7 +192,7 @@ func (v *modelValue) members() []string {
 	case v.grown:
 		ms := slices.Collect(maps.Keys(v.fields))
 		slices.SortFunc(ms, func(a, b string) int {
-			return cmp.Or(cmp.Compare(hash53(a), hash53(b)), cmp.Compare(a, b))
+			return cmp.Or(cmp.Compare(trie.Hash(a), trie.Hash(b)), cmp.Compare(a, b))
 		})
 		return ms
 	case v.kind == SetType && v.allInts() && v.token == 0:

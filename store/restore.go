@@ -89,11 +89,11 @@ func (db *database) decode(d *decoder, s *Store, keep bool) {
 		if d.err != nil {
 			return
 		}
-		pos := s.positionIn(db.number, e.name())
-		inOrder := first || pos > lastPos || pos == lastPos && e.name() > last
+		pos := s.positionIn(db.number, e.Name())
+		inOrder := first || pos > lastPos || pos == lastPos && e.Name() > last
 		d.demand(inOrder, "keys out of order")
 		d.demand(e.version <= s.head.changes, "version out of range")
-		lastPos, last = pos, e.name()
+		lastPos, last = pos, e.Name()
 		if keep {
 			db.insert(pos, e)
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"coordd/store/internal/trie"
+
 	"pgregory.net/rapid"
 )
 
@@ -103,14 +105,14 @@ func TestScanCountsAndEnds(t *testing.T) {
 	for first := true; first || cursor != 0; first = false {
 		got := 0
 		cursor = tx.Scan(cursor, 10, func(string, Type) { got++ })
-		if calls++; got != 10 || cursor >= 1<<positionBits {
+		if calls++; got != 10 || cursor >= 1<<trie.PositionBits {
 			t.Fatalf("%d keys, cursor %d", got, cursor)
 		}
 	}
 	if calls != n/10 {
 		t.Errorf("%d calls", calls)
 	}
-	for _, beyond := range []uint64{1 << positionBits, 1<<64 - 1} {
+	for _, beyond := range []uint64{1 << trie.PositionBits, 1<<64 - 1} {
 		if next := tx.Scan(beyond, 10, func(string, Type) { t.Error("a key beyond the end") }); next != 0 {
 			t.Errorf("next is %d", next)
 		}

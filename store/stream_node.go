@@ -5,13 +5,15 @@ import (
 	"slices"
 	"sort"
 	"strings"
+
+	"coordd/store/internal/cow"
 )
 
 // streamNode is a run of entries. Most entries of a stream have the same fields,
 // so those of the first are kept once, and entries that have them too keep
 // their values only.
 type streamNode struct {
-	own     *token
+	own     *cow.Owner
 	first   StreamID // of the entry that it was made for
 	last    StreamID // the highest that it was ever given
 	bytes   int      // its size as a listpack of Redis, which is never given back
@@ -29,7 +31,7 @@ type streamEntry struct {
 }
 
 // newNode makes a node for an entry; the names of the fields are cloned.
-func newNode(own *token, id StreamID, fields []string) *streamNode {
+func newNode(own *cow.Owner, id StreamID, fields []string) *streamNode {
 	n := &streamNode{own: own, first: id, last: id, bytes: packedHeader}
 	for i := 0; i < len(fields); i += 2 {
 		name := strings.Clone(fields[i])
@@ -45,9 +47,9 @@ func newNode(own *token, id StreamID, fields []string) *streamNode {
 func packedInt(i int64) int { return packedIntLen(i) + 1 }
 
 // copyFor copies a node for a new owner.
-func (n *streamNode) copyFor(own *token) *streamNode {
+func (n *streamNode) copyFor(own *cow.Owner) *streamNode {
 	c := *n
-	c.own, c.entries = own, withRoom(n.entries)
+	c.own, c.entries = own, cow.Copy(n.entries)
 	return &c
 }
 

@@ -1,5 +1,10 @@
 package store
 
+import (
+	"coordd/store/internal/seq"
+	"coordd/store/internal/trie"
+)
+
 // Totals are sums over locks and pools. A pool is a set or sorted set with PICK state or
 // member deadlines.
 type Totals struct {
@@ -11,7 +16,7 @@ type Totals struct {
 // AddTotals adds a page of keys to t. Its cursor works like Scan's. It takes constant time
 // per key and allocates nothing.
 func (tx *Tx) AddTotals(t *Totals, cursor uint64, count int) (next uint64) {
-	return scan(&tx.db.keys, cursor, 1<<positionBits, count, func(e *entry) {
+	return trie.Scan(&tx.db.keys, cursor, 1<<trie.PositionBits, count, func(e *entry) {
 		switch e.kind() {
 		case LockType:
 			t.Locks++
@@ -25,7 +30,7 @@ func (tx *Tx) AddTotals(t *Totals, cursor uint64, count int) (next uint64) {
 				t.Pools++
 				t.PoolMembers += e.obj.self.Len()
 				t.PoolMembersDown += n.marked
-				t.PoolTickets += n.tickets.n
+				t.PoolTickets += seq.Len(&n.tickets)
 			}
 		}
 	})

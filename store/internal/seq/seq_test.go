@@ -1,4 +1,4 @@
-package store
+package seq
 
 import (
 	"slices"
@@ -8,13 +8,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sequence is a seq beside the slice it should be.
+// sequence is a Seq and the slice that it must equal.
 type sequence struct {
-	seq   seq[int]
+	seq   Seq[int]
 	model []int
 }
 
-func TestSeqAgainstSlice(t *testing.T) {
+func TestAgainstSlice(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all := []*sequence{{}}
 		pick := func(t *rapid.T) *sequence { return all[rapid.IntRange(0, len(all)-1).Draw(t, "which")] }
@@ -28,7 +28,7 @@ func TestSeqAgainstSlice(t *testing.T) {
 					return
 				}
 				i := rapid.IntRange(0, len(q.model)-1).Draw(t, "i")
-				if old := seqReplace(&q.seq, seqPlace(&q.seq, i), -i); old != q.model[i] {
+				if old := Replace(&q.seq, Seek(&q.seq, i), -i); old != q.model[i] {
 					t.Fatalf("replaced %d, want %d", old, q.model[i])
 				}
 				q.model[i] = -i
@@ -38,7 +38,7 @@ func TestSeqAgainstSlice(t *testing.T) {
 				if len(all) == 4 {
 					all = slices.Delete(all, 0, 1)
 				}
-				all = append(all, &sequence{seqClone(&q.seq), slices.Clone(q.model)})
+				all = append(all, &sequence{Clone(&q.seq), slices.Clone(q.model)})
 			},
 			"": func(t *rapid.T) {
 				for _, q := range all {
@@ -57,7 +57,7 @@ func (q *sequence) spot(t *rapid.T, max int) int {
 func (q *sequence) insert(t *rapid.T) {
 	i := q.spot(t, len(q.model))
 	for n := rapid.IntRange(1, 400).Draw(t, "n"); n > 0; n-- {
-		seqInsert(&q.seq, seqPlace(&q.seq, i), n)
+		Insert(&q.seq, Seek(&q.seq, i), n)
 		q.model = slices.Insert(q.model, i, n)
 	}
 }
@@ -65,7 +65,7 @@ func (q *sequence) insert(t *rapid.T) {
 func (q *sequence) remove(t *rapid.T) {
 	for n := rapid.IntRange(1, 400).Draw(t, "n"); n > 0 && len(q.model) > 0; n-- {
 		i := q.spot(t, len(q.model)-1)
-		if got := seqRemove(&q.seq, seqPlace(&q.seq, i)); got != q.model[i] {
+		if got := Remove(&q.seq, Seek(&q.seq, i)); got != q.model[i] {
 			t.Fatalf("removed %d, want %d", got, q.model[i])
 		}
 		q.model = slices.Delete(q.model, i, i+1)
@@ -74,7 +74,7 @@ func (q *sequence) remove(t *rapid.T) {
 
 func (q *sequence) keep(t *rapid.T) {
 	from, to := q.spot(t, len(q.model)), q.spot(t, len(q.model))
-	seqKeep(&q.seq, from, to)
+	Keep(&q.seq, from, to)
 	q.model = slices.Clone(q.model[from:max(from, to)])
 }
 
@@ -84,75 +84,80 @@ func (q *sequence) check(t *rapid.T) {
 		t.Fatalf("length %d, want %d", q.seq.n, n)
 	}
 	for i, v := range q.model {
-		at := seqPlace(&q.seq, i)
-		if seqAt(&q.seq, i) != v || seqIndex(&q.seq, at) != i {
-			t.Fatalf("element %d is %d, want %d", i, seqAt(&q.seq, i), v)
+		at := Seek(&q.seq, i)
+		if At(&q.seq, i) != v || Index(&q.seq, at) != i {
+			t.Fatalf("element %d is %d, want %d", i, At(&q.seq, i), v)
+		}
+		if before, ok := Before(&q.seq, at); ok != (i > 0) || ok && before != q.model[i-1] {
+			t.Fatalf("before element %d: %d, %v", i, before, ok)
 		}
 	}
-	if seqIndex(&q.seq, seqPlace(&q.seq, n)) != n || seqPlace(&q.seq, n) != seqEnd(&q.seq) {
+	if Index(&q.seq, Seek(&q.seq, n)) != n || Seek(&q.seq, n) != End(&q.seq) {
 		t.Fatal("the end is not at the end")
+	}
+	if !slices.Equal(slices.Concat(slices.Collect(Chunks(&q.seq))...), q.model) {
+		t.Fatal("the chunks do not add up to the sequence")
 	}
 	from := n / 3
 	to := max(from, n-3)
 	var there, back []int
-	seqEach(&q.seq, from, to, func(v int) bool { there = append(there, v); return true })
-	seqEachBack(&q.seq, from, to, func(v int) bool { back = append(back, v); return true })
+	Each(&q.seq, from, to, func(v int) bool { there = append(there, v); return true })
+	EachBack(&q.seq, from, to, func(v int) bool { back = append(back, v); return true })
 	slices.Reverse(back)
 	if !slices.Equal(there, q.model[from:to]) || !slices.Equal(back, q.model[from:to]) {
 		t.Fatalf("[%d,%d) has %d items, and %d backwards, or others", from, to, len(there), len(back))
 	}
-	for i := range q.seq.parts {
-		if l := len(q.seq.parts[i].items); l == 0 || l > partMax {
-			t.Fatalf("part of %d items", l)
+	for i := range q.seq.chunks {
+		if l := len(q.seq.chunks[i].items); l == 0 || l > ChunkSize {
+			t.Fatalf("chunk of %d items", l)
 		}
 	}
 }
 
-// What is thinned out does not stay spread over as many parts.
-func TestSeqSmallPartsJoin(t *testing.T) {
-	var q seq[int]
-	for i := range 100 * partMax {
-		seqInsert(&q, seqEnd(&q), i)
+func TestSmallChunksMerge(t *testing.T) {
+	var q Seq[int]
+	for i := range 100 * ChunkSize {
+		Insert(&q, End(&q), i)
 	}
 	for i := q.n - 1; i >= 0; i-- {
 		if i%20 != 0 {
-			seqRemove(&q, seqPlace(&q, i))
+			Remove(&q, Seek(&q, i))
 		}
 	}
-	if most := q.n/(partMax/4) + 1; len(q.parts) > most {
-		t.Errorf("%d items in %d parts, want no more than %d", q.n, len(q.parts), most)
+	if most := q.n/(ChunkSize/4) + 1; len(q.chunks) > most {
+		t.Errorf("%d items in %d chunks, want no more than %d", q.n, len(q.chunks), most)
 	}
 }
 
-func TestSeqSearch(t *testing.T) {
+func TestSearch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var q seq[int]
+		var q Seq[int]
 		var model []int
 		for _, v := range rapid.SliceOfN(rapid.IntRange(0, 300), 0, 600).Draw(t, "values") {
 			before := func(at int) bool { return at < v }
-			at := seqSearch(&q, before)
+			at := Search(&q, before)
 			i := sort.SearchInts(model, v)
-			if seqIndex(&q, at) != i {
-				t.Fatalf("%d is at %d, want %d", v, seqIndex(&q, at), i)
+			if Index(&q, at) != i {
+				t.Fatalf("%d is at %d, want %d", v, Index(&q, at), i)
 			}
-			seqInsert(&q, at, v)
+			Insert(&q, at, v)
 			model = slices.Insert(model, i, v)
 		}
 	})
 }
 
-// The parts of a list that grows at an end, a queue for instance, are full.
-func TestSeqPartsAreFullAtTheEnds(t *testing.T) {
-	for name, at := range map[string]func(*seq[int]) place{
-		"front": func(*seq[int]) place { return place{} },
-		"back":  func(q *seq[int]) place { return seqEnd(q) },
+// The chunks of a list that grows at an end, a queue for instance, are full.
+func TestChunksAreFullAtTheEnds(t *testing.T) {
+	for name, at := range map[string]func(*Seq[int]) Cursor{
+		"front": func(*Seq[int]) Cursor { return Cursor{} },
+		"back":  End[int],
 	} {
-		var q seq[int]
-		for i := range 100 * partMax {
-			seqInsert(&q, at(&q), i)
+		var q Seq[int]
+		for i := range 100 * ChunkSize {
+			Insert(&q, at(&q), i)
 		}
-		if len(q.parts) != 100 {
-			t.Errorf("%s: %d parts for 100 times %d items", name, len(q.parts), partMax)
+		if len(q.chunks) != 100 {
+			t.Errorf("%s: %d chunks for 100 times %d items", name, len(q.chunks), ChunkSize)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package store
+package trie
 
 import (
 	"cmp"
@@ -10,59 +10,58 @@ import (
 	"pgregory.net/rapid"
 )
 
-// mark is an item whose position is as made up as its name.
-type mark struct {
+// record is an item with an arbitrary position.
+type record struct {
 	pos   uint64
 	label string
 	val   int
 }
 
-func (m *mark) name() string { return m.label }
+func (m *record) Name() string { return m.label }
 
-func byPlace(a, b mark) int {
+func byPosition(a, b record) int {
 	return cmp.Or(cmp.Compare(a.pos, b.pos), cmp.Compare(a.label, b.label))
 }
 
-// marked is a trie beside the sorted slice it should be.
-type marked struct {
-	trie  trie[mark, *mark]
-	model []mark
+// modelled is a trie and the sorted slice that it must equal.
+type modelled struct {
+	trie  Trie[record, *record]
+	model []record
 }
 
-func (m *marked) put(t *rapid.T, v mark) {
-	i, found := slices.BinarySearchFunc(m.model, v, byPlace)
+func (m *modelled) put(t *rapid.T, v record) {
+	i, found := slices.BinarySearchFunc(m.model, v, byPosition)
 	if found {
 		m.model[i] = v
 	} else {
 		m.model = slices.Insert(m.model, i, v)
 	}
-	if triePut(&m.trie, v.pos, v.label, v) == found {
+	if Put(&m.trie, v.pos, v.label, v) == found {
 		t.Fatalf("put %v: there was one: %v", v, found)
 	}
 }
 
-func (m *marked) remove(t *rapid.T, v mark) {
-	i, found := slices.BinarySearchFunc(m.model, v, byPlace)
-	if there := trieGet(&m.trie, v.pos, v.label) != nil; there != found {
+func (m *modelled) remove(t *rapid.T, v record) {
+	i, found := slices.BinarySearchFunc(m.model, v, byPosition)
+	if there := Get(&m.trie, v.pos, v.label) != nil; there != found {
 		t.Fatalf("get %v: %v, want %v", v, there, found)
 	}
 	if found {
 		m.model = slices.Delete(m.model, i, i+1)
-		trieRemove(&m.trie, v.pos, v.label)
+		Remove(&m.trie, v.pos, v.label)
 	}
 }
 
-// drawMarks gives up to 400 marks: all over the place, close together, a few
-// per position, or crowded at one.
-func drawMarks(t *rapid.T) (all []mark) {
+// drawRecords returns up to 400 records with one of several distributions of positions.
+func drawRecords(t *rapid.T) (all []record) {
 	first := rapid.IntRange(0, 400).Draw(t, "first")
 	n := rapid.IntRange(1, 400).Draw(t, "n")
 	spread := rapid.SampledFrom([]string{"wide", "near", "few", "crowd", "ends"}).Draw(t, "spread")
 	for i := first; i < first+n; i++ {
-		m := mark{label: fmt.Sprint(i), val: n}
+		m := record{label: fmt.Sprint(i), val: n}
 		switch spread {
 		case "wide":
-			m.pos = hash53(m.label)
+			m.pos = Hash(m.label)
 		case "near":
 			m.pos = 1<<40 + uint64(i)
 		case "few":
@@ -70,42 +69,42 @@ func drawMarks(t *rapid.T) (all []mark) {
 		case "crowd":
 			m.pos = 77 << 39
 		case "ends":
-			m.pos = uint64(i%2) * (1<<positionBits - 1)
+			m.pos = uint64(i%2) * (1<<PositionBits - 1)
 		}
 		all = append(all, m)
 	}
 	return all
 }
 
-func TestTrieAgainstSlice(t *testing.T) {
+func TestAgainstSlice(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		tries := []*marked{{trie: trie[mark, *mark]{wide: rapid.Bool().Draw(t, "wide")}}}
-		pick := func(t *rapid.T) *marked { return tries[rapid.IntRange(0, len(tries)-1).Draw(t, "which")] }
+		tries := []*modelled{{trie: Trie[record, *record]{wide: rapid.Bool().Draw(t, "wide")}}}
+		pick := func(t *rapid.T) *modelled { return tries[rapid.IntRange(0, len(tries)-1).Draw(t, "which")] }
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(t *rapid.T) {
 				m := pick(t)
-				for _, v := range drawMarks(t) {
+				for _, v := range drawRecords(t) {
 					m.put(t, v)
 				}
 			},
 			"remove": func(t *rapid.T) {
 				m := pick(t)
-				for _, v := range drawMarks(t) {
+				for _, v := range drawRecords(t) {
 					m.remove(t, v)
 				}
 			},
 			"ref": func(t *rapid.T) {
 				m := pick(t)
-				for _, v := range drawMarks(t) {
-					i, found := slices.BinarySearchFunc(m.model, v, byPlace)
+				for _, v := range drawRecords(t) {
+					i, found := slices.BinarySearchFunc(m.model, v, byPosition)
 					if found {
-						trieRef(&m.trie, v.pos, v.label).val, m.model[i].val = -1, -1
+						Ref(&m.trie, v.pos, v.label).val, m.model[i].val = -1, -1
 					}
 				}
 			},
 			"clone": func(t *rapid.T) {
 				m := pick(t)
-				c := &marked{trieClone(&m.trie), slices.Clone(m.model)}
+				c := &modelled{Clone(&m.trie), slices.Clone(m.model)}
 				if len(tries) == 4 {
 					tries = slices.Delete(tries, 0, 1)
 				}
@@ -120,27 +119,27 @@ func TestTrieAgainstSlice(t *testing.T) {
 	})
 }
 
-func checkTrie(t *rapid.T, m *marked) {
-	if trieLen(&m.trie) != len(m.model) {
-		t.Fatalf("length %d, want %d", trieLen(&m.trie), len(m.model))
+func checkTrie(t *rapid.T, m *modelled) {
+	if Len(&m.trie) != len(m.model) {
+		t.Fatalf("length %d, want %d", Len(&m.trie), len(m.model))
 	}
 	from := uint64(0)
 	if len(m.model) > 0 {
 		from = m.model[len(m.model)/3].pos + 1
 	}
 	for _, from := range []uint64{0, from} {
-		var got []mark
-		trieAscend(&m.trie, from, func(_ uint64, v *mark) bool { got = append(got, *v); return true })
+		var got []record
+		Ascend(&m.trie, from, func(_ uint64, v *record) bool { got = append(got, *v); return true })
 		want := m.model[sort.Search(len(m.model), func(i int) bool { return m.model[i].pos >= from }):]
 		if !slices.Equal(got, want) {
 			t.Fatalf("from %d: %d items, want %d, or others", from, len(got), len(want))
 		}
 	}
 	for i, v := range m.model {
-		if got := trieAt(&m.trie, i); *got != v {
+		if got := At(&m.trie, i); *got != v {
 			t.Fatalf("rank %d is %v, want %v", i, got, v)
 		}
-		if got := trieGet(&m.trie, v.pos, v.label); got == nil || *got != v {
+		if got := Get(&m.trie, v.pos, v.label); got == nil || *got != v {
 			t.Fatalf("get %v: %v", v, got)
 		}
 	}
@@ -149,9 +148,9 @@ func checkTrie(t *rapid.T, m *marked) {
 	}
 }
 
-// checkNode sees that counts are right and nodes have their size.
-func checkNode(t *rapid.T, n *node[mark, *mark]) {
-	if n.kids == nil {
+// checkNode checks counts and node sizes.
+func checkNode(t *rapid.T, n *node[record, *record]) {
+	if n.children == nil {
 		last := len(n.items) - 1
 		if int(n.count) != last+1 || last < 0 || last >= leafMax && n.items[0].pos != n.items[last].pos {
 			t.Fatalf("leaf of %d items counts %d", last+1, n.count)
@@ -159,7 +158,7 @@ func checkNode(t *rapid.T, n *node[mark, *mark]) {
 		return
 	}
 	sum := 0
-	for _, k := range n.kids {
+	for _, k := range n.children {
 		if k != nil {
 			checkNode(t, k)
 			sum += int(k.count)
@@ -170,17 +169,15 @@ func checkNode(t *rapid.T, n *node[mark, *mark]) {
 	}
 }
 
-// A crowd at one position, as somebody can make who knows the hash, must not
-// make every access walk through it.
-func TestTrieCrowdIsSearched(t *testing.T) {
-	var tr trie[counted, *counted]
+func TestCollisionsUseBinarySearch(t *testing.T) {
+	var tr Trie[counted, *counted]
 	calls := 0
 	for i := range 2000 {
 		name := fmt.Sprintf("%04d", i)
-		triePut(&tr, 9, name, counted{name, &calls})
+		Put(&tr, 9, name, counted{name, &calls})
 	}
 	calls = 0
-	if trieGet(&tr, 9, "1234") == nil || calls > 40 {
+	if Get(&tr, 9, "1234") == nil || calls > 40 {
 		t.Fatalf("asked for %d names", calls)
 	}
 }
@@ -191,7 +188,7 @@ type counted struct {
 	calls *int
 }
 
-func (c *counted) name() string {
+func (c *counted) Name() string {
 	*c.calls++
 	return c.label
 }

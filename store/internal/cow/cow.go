@@ -1,0 +1,15 @@
+// Package cow has what the store's copy-on-write containers share.
+package cow
+
+// Owner identifies the container that may modify a node in place. Any other copies the node first.
+// Owners are compared by address; the field keeps two of them from sharing one.
+type Owner struct{ _ byte }
+
+// Copy copies items into a slice with spare capacity. Doubling, as append does, would cost
+// every key 20 bytes.
+func Copy[T any](items []T) []T {
+	return append(make([]T, 0, Capacity(len(items))), items...)
+}
+
+// Capacity returns the capacity that Copy allocates for n items.
+func Capacity(n int) int { return n + n/4 + 1 }
