@@ -1,10 +1,9 @@
-// Package resp is the wire: what a client sends, until it is a slice of
-// commands, and what a client gets, from the moment it is a Reply.
+// Package resp serves connections, and reads and writes the Redis protocol.
 //
 // Reading order: reply.go (the value that all of coordd answers with),
 // append.go and double.go (how it looks on the wire), token.go, parse.go and
 // transcode.go (the way back, and from one protocol to another), limits.go,
-// scan.go (where a command ends, and which may not pass), inline.go, guard.go
+// request.go and scan.go (where a command ends, and which may not pass), inline.go, guard.go
 // with segments.go and source.go (reading), budget.go (backpressure on large requests), pipeline.go (arguments), server.go,
 // listen.go and tls.go (connections come), serve.go, ending.go and drain.go (are served, and go),
 // conn.go, output.go and watch.go (one connection), batch.go, lend.go and
@@ -12,10 +11,10 @@
 //
 // # Parsing
 //
-// The scanner reads each request once, however many reads it takes to arrive. It checks every
-// length against the limits and records it, and pipeline.go slices the arguments by those lengths.
-// redcon encodes the RESP2 types but does not parse: its parser panics on a negative or huge
-// length, has no limits, and starts over each time that a command is incomplete.
+// redcon parses the requests that are complete in the read buffer (request.go). It has no limits
+// and would start over with each read, so the scanner (scan.go) takes partial, oversized and invalid
+// requests, and inline ones, whose quoting follows Redis. Both record the lengths of the arguments,
+// by which pipeline.go slices them without parsing again.
 //
 // # Life of a pipeline
 //

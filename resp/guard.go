@@ -200,6 +200,12 @@ func (g *guard) intake(b []byte) {
 	run := 0   // b[run:] is neither in ready nor dropped
 	begin := 0 // where the present command begins, as far as it is in b
 	for at := 0; ; {
+		if g.scan.stage == atStart {
+			requests, size := g.scan.out.parse(b[at:], g.scan.limits, g.scan.authenticated)
+			g.released += requests
+			at += size
+			begin = at
+		}
 		n, ev, err := g.scan.next(b[at:])
 		at += n
 		if ev == ended && (g.scan.discarding || g.held.size > readSize) {
@@ -209,7 +215,6 @@ func (g *guard) intake(b []byte) {
 		if ev == ended {
 			g.ready.take(&g.held)
 			g.released++
-			begin = at
 			continue
 		}
 		g.ready.push(b[run:begin])
@@ -223,7 +228,7 @@ func (g *guard) intake(b []byte) {
 			g.hold(b[begin:])
 		default: // typed or ignored: the bytes themselves are of no more use
 			g.held = segments{}
-			run, begin = at, at
+			run = at
 			continue
 		}
 		break

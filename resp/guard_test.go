@@ -319,6 +319,7 @@ func FuzzGuard(f *testing.F) {
 		at := min(int(cut), len(whole))
 		judgePlay(t, fuzzLimits, whole)
 		judgePlay(t, fuzzLimits, whole[:at], whole[at:])
+		judgePlay(t, fuzzLimits, AppendCommand(nil, "AUTH", "p"), whole)
 		againstRedcon(t, fuzzLimits, whole)
 	})
 }

@@ -6,7 +6,7 @@ import "unsafe"
 type pipeline struct {
 	cmds  []Command
 	args  []string // what the Args of cmds are cut from
-	sizes []int    // from the scanner: each command's number of arguments, then their lengths
+	sizes []int    // each command's number of arguments, then their lengths
 }
 
 // cut appends the n commands in frames without parsing them again, and returns the sizes of an
@@ -25,7 +25,7 @@ func (p *pipeline) cut(frames []byte, n int) (rest []int) {
 	return rest
 }
 
-// headLength is the length of the line that announces n. The scanner allows no leading zeros.
+// headLength is the length of the line that announces n, without leading zeros.
 func headLength(n int) int {
 	length := len("$0\r\n")
 	for ; n > 9; n /= 10 {

@@ -58,8 +58,8 @@ const (
 // CR LF.
 const maxHead = 32
 
-// scanner parses requests incrementally: it records the sizes of their arguments, and refuses
-// those that break a limit. It keeps no bytes except those of a line that spans reads.
+// scanner incrementally parses the requests that redcon cannot. It records the sizes of their
+// arguments, and refuses those that break a limit. It keeps no bytes except those of a line that spans reads.
 type scanner struct {
 	limits *Limits
 	// authenticated lifts the limits that hold before.
@@ -96,9 +96,6 @@ func (s *scanner) next(b []byte) (n int, ev event, err error) {
 		var k int
 		switch s.stage {
 		case atStart:
-			if k = s.usualCommand(b[n:]); k > 0 {
-				return n + k, ended, nil
-			}
 			s.stage = inInline
 			if b[n] == '*' {
 				s.stage = inCount
@@ -117,42 +114,6 @@ func (s *scanner) next(b []byte) (n int, ev event, err error) {
 		}
 	}
 	return n, needMore, nil
-}
-
-// usualCommand is a shortcut for a command that b holds completely and that breaks no rule. It
-// returns the command's length, or 0 for anything else.
-func (s *scanner) usualCommand(b []byte) int {
-	count, at := shortHead(b, 0, '*')
-	if count <= 0 || count > s.limits.MaxArgs || !s.authenticated {
-		return 0
-	}
-	sizes := append(s.out.sizes, count)
-	for range count {
-		size, body := shortHead(b, at, '$')
-		if at = body + size + 2; size < 0 || size > s.limits.MaxBulk || at > len(b) || b[at-2] != '\r' || b[at-1] != '\n' {
-			return 0
-		}
-		sizes = append(sizes, size)
-	}
-	s.out.sizes = sizes
-	return at
-}
-
-// shortHead reads a line such as "$12" at b[at:]. n is -1 unless it is complete, and has at most
-// six digits and no leading zero.
-func shortHead(b []byte, at int, kind byte) (n, end int) {
-	const maxDigits = 6
-	if at >= len(b) || b[at] != kind {
-		return -1, 0
-	}
-	first := at + 1
-	for end = first; end < len(b) && end < first+maxDigits && b[end]-'0' <= 9; end++ {
-		n = 10*n + int(b[end]-'0')
-	}
-	if end == first || b[first] == '0' && end > first+1 || end+1 >= len(b) || b[end] != '\r' || b[end+1] != '\n' {
-		return -1, 0
-	}
-	return n, end + 2
 }
 
 // head reads a line that announces a count or a length.
