@@ -128,9 +128,11 @@ func compareEvents(t *testing.T, table *commands.Table, file *transcript.File, r
 		t.Fatal(err)
 	}
 	for _, s := range file.Steps {
+		began := time.Now()
 		if s.Args == nil {
 			engine.Advance(s.Advance)
 			redis.Advance(s.Advance)
+			file.Late(&s, began)
 			continue
 		}
 		if spec := table.Lookup(s.Args[0]); spec != nil && spec.Since == "coordd" {
@@ -144,6 +146,9 @@ func compareEvents(t *testing.T, table *commands.Table, file *transcript.File, r
 			t.Fatal(err)
 		}
 		got, want := engine.taken(), events.taken(t)
+		if file.Late(&s, began) {
+			return
+		}
 		if looksAgain[strings.ToLower(s.Args[0])] {
 			got, want = slices.Compact(got), slices.Compact(want)
 		}

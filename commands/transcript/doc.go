@@ -53,6 +53,8 @@
 //	> EXISTS lease
 //	(integer) 0
 //
-// A file that fails while lagging is replayed with 0.25, 1, 4 and then 16 seconds
-// added to each duration in braces. One whole run must match.
+// The duration belongs to the command's first argument. If a step names that key before
+// the wait, but ends after the duration has really elapsed, the play stops there. It starts
+// again with 0.25, 1, 4 and then 16 seconds added to each duration in braces. A wrong reply
+// to any other step, in any play, fails the test.
 package transcript

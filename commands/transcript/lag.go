@@ -40,7 +40,7 @@ var stretchableForm = regexp.MustCompile(`^\{([0-9]+)ms\}$`)
 func (s *Step) readStretchable() error {
 	for i, arg := range s.Args {
 		m := stretchableForm.FindStringSubmatch(arg)
-		if m == nil {
+		if m == nil || i == 0 {
 			continue
 		}
 		ms, err := strconv.ParseInt(m[1], 10, 32)

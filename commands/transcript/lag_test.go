@@ -43,11 +43,9 @@ func TestReplaysStretchOnlyMarkedDurations(t *testing.T) {
 	var got []string
 	record := func() { got = append(got, fmt.Sprint(f.Steps[0].Args[2:], f.Steps[1].Advance, f.Steps[2].Advance)) }
 	synctest.Test(t, func(*testing.T) {
-		f.inTime(true, func(report func(string)) {
-			if record(); len(got) < 3 {
-				time.Sleep(time.Minute)
-				report("the key has expired")
-			}
+		f.inTime(true, func(func(string)) {
+			record()
+			f.timing.late = len(got) < 3
 		})
 	})
 	record()

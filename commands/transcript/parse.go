@@ -22,7 +22,8 @@ type File struct {
 	// Server is "redis8" or "valkey9" if the file needs that server, or "".
 	Server string
 
-	tail []string // lines after the last step
+	tail   []string // lines after the last step
+	timing timing
 }
 
 // Step is a command with the reply it should have, or a move of the clock.

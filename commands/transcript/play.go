@@ -53,7 +53,7 @@ func Play(t *testing.T, p Player, path string, rules Rules) {
 			t.Fatal(err)
 		}
 		if err := f.play(p, rules, report); err != nil {
-			report(err.Error()) // maybe only late, as a message about a key that was gone before it was read
+			report(err.Error())
 		}
 	})
 	if rules.Update && !t.Failed() {
@@ -69,15 +69,19 @@ func (f *File) play(p Player, rules Rules, report func(difference string)) error
 	known := names{}
 	scheduled := time.Now() // when the current step would run if commands took no time
 	for i := range f.Steps {
-		s := &f.Steps[i]
+		s, began := &f.Steps[i], time.Now()
 		if s.Args == nil && !s.Receive {
 			p.Advance(s.Advance)
+			f.Late(s, began)
 			scheduled = scheduled.Add(time.Duration(s.Advance-s.stretchedBy) * time.Millisecond)
 			continue
 		}
 		reply, err := s.do(p, known)
 		if err != nil {
 			return fmt.Errorf("%s:%d: %s: %w", f.Path, s.Line, s.text, err)
+		}
+		if f.Late(s, began) {
+			return nil
 		}
 		got := Render(reply)
 		want := known.want(s.Want, got)
