@@ -39,7 +39,7 @@ func (a *admin) seeMemory() (now memory, peak uint64) {
 
 // memoryStats answers Redis's fields. What Redis counts apart and the Go runtime
 // does not is 0.
-func (a *admin) memoryStats(*commands.Client, []string) resp.Reply {
+func (a *admin) memoryStats(client *commands.Client, _ []string) resp.Reply {
 	m, peak := a.seeMemory()
 	buffers := 0
 	for _, c := range a.Clients() {
@@ -74,7 +74,9 @@ func (a *admin) memoryStats(*commands.Client, []string) resp.Reply {
 	count("overhead.db.hashtable.lut", 0)
 	count("overhead.db.hashtable.rehashing", 0)
 	count("overhead.total", overhead)
-	count("db.dict.rehashing.count", 0)
+	if client.Proto() == resp.RESP3 { // redis-py 4.3 takes every "db." field for a map
+		count("db.dict.rehashing.count", 0)
+	}
 	count("keys.count", uint64(keys))
 	count("keys.bytes-per-key", dataset/uint64(max(keys, 1)))
 	count("dataset.bytes", dataset)
