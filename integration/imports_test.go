@@ -115,7 +115,7 @@ var owners = []struct {
 	in      []string
 	why     string
 }{
-	{"github.com/tidwall/redcon", []string{"resp"}, "the wire has one owner, and its guard stands before redcon"},
+	{"github.com/tidwall/redcon", append(slices.Clone(proofs), "resp"), "resp guards its parser against invalid lengths"},
 	{"github.com/tidwall/btree", []string{"store"}, "the shape of the data is the store's secret"},
 	{"github.com/hashicorp", []string{"raftfsm"}, "nobody else may know which Raft runs"},
 	{"go.etcd.io/bbolt", []string{"raftfsm"}, "the log's files have one owner"},

@@ -52,7 +52,7 @@ func TestPlainStart(t *testing.T) {
 		return p
 	}
 	p := start()
-	said := p.Output()
+	said := p.AwaitOutput(t, "next: ")
 	for _, want := range []string{addr, "coordd-data", "redis-cli"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("the start says nothing of %s:\n%s", want, said)

@@ -28,12 +28,7 @@ func TestSIGHUPReloadsCertificates(t *testing.T) {
 	n, config := c.Nodes[0], c.ca.Client(t, c.own)
 	n.Env = append(n.Env, "COORDD_MISSPELT=1") // its warning shows that main has begun
 	n.Start(t)
-	cluster.Poll(t, cluster.ReadyWithin, "the warning", func() error {
-		if !strings.Contains(n.Log(), "COORDD_MISSPELT") {
-			return errors.New(n.Log())
-		}
-		return nil
-	})
+	n.Process().AwaitOutput(t, "COORDD_MISSPELT")
 	sighupUntilLogged(t, n.Process(), "reloaded TLS certificates") // while it waits for its peer
 	c.StartAll(t)
 	n.WaitReady(t)

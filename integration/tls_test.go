@@ -300,12 +300,7 @@ func TestTLSReload(t *testing.T) {
 			t.Errorf("CONFIG SET %v: %q, %v", args, reply.Str, err)
 		}
 	}
-	cluster.Poll(t, cluster.ReadyWithin, "a spoiled file to be told of", func() error {
-		if !strings.Contains(n.Log(), "cannot be used, keeping the current certificates") {
-			return errors.New(n.Log())
-		}
-		return nil
-	})
+	n.Process().AwaitOutput(t, "cannot be used, keeping the current certificates")
 	requireReply(t, c.dial(t, 0, config), "PONG", "PING")
 	requireReply(t, before, "PONG", "PING")
 }
@@ -364,7 +359,5 @@ func TestTLSAlone(t *testing.T) {
 	if got := fmt.Sprintf("%s:%d", master.Elems[0].Str, master.Elems[1].Int); got != c.secure[0] {
 		t.Errorf("CLUSTER SLOTS names %s, want %s", got, c.secure[0])
 	}
-	if !strings.Contains(n.Log(), "redis-cli --tls") {
-		t.Errorf("the node printed\n%s", n.Log())
-	}
+	n.Process().AwaitOutput(t, "redis-cli --tls")
 }

@@ -449,7 +449,8 @@ func TestServerPanics(t *testing.T) {
 		}
 		testwait.Until(t, "the panic to be counted", func() bool { return s.Stats().Panics == uint64(i+1) })
 		testwait.Until(t, "the connection to end", func() bool { return s.Stats().Connections == 1 })
-		if !strings.Contains(log.String(), "on purpose in "+where) || !strings.Contains(log.String(), "server_test.go") {
+		testwait.Until(t, "the panic to be logged", func() bool { return strings.Contains(log.String(), "on purpose in "+where) })
+		if !strings.Contains(log.String(), "server_test.go") {
 			t.Errorf("%s: the log says %q", where, log.String())
 		}
 		ask(t, bystander, "PING")

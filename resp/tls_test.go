@@ -110,9 +110,7 @@ func TestPlainSpeechWhereTLSIsSpoken(t *testing.T) {
 	if n := len(p.opened()); n != 1 || s.Stats().Total != 1 {
 		t.Errorf("%d sessions, %d clients", n, s.Stats().Total)
 	}
-	if !strings.Contains(log.String(), "TLS handshake failed") {
-		t.Errorf("the log says %q", log.String())
-	}
+	testwait.Until(t, "the failure to be logged", func() bool { return strings.Contains(log.String(), "TLS handshake failed") })
 }
 
 // However many connections say nothing, whoever speaks gets in; the oldest of

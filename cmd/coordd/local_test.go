@@ -103,6 +103,14 @@ func startLocal(t *testing.T, behaviour string, nodes int, change func(*localOpt
 	return r
 }
 
+// awaitStarts returns standard error once n nodes' first lines are in it. They pass through
+// pipes, and may arrive after "ready".
+func (r *running) awaitStarts(t *testing.T, n int) string {
+	t.Helper()
+	testwait.Until(t, "the nodes' first lines", func() bool { return strings.Count(r.stderr.String(), "serving with") == n })
+	return r.stderr.String()
+}
+
 func (r *running) awaitReady(t *testing.T) {
 	t.Helper()
 	testwait.Until(t, "the line ready", func() bool { return strings.HasSuffix(r.stdout.String(), "\nready\n") })
@@ -173,7 +181,7 @@ func TestLocalClusterOfOne(t *testing.T) {
 	if got := r.stdout.String(); !strings.Contains(got, "node-1  leader") {
 		t.Errorf("the table is\n%s", got)
 	}
-	if got := r.stderr.String(); strings.Contains(got, "--join") || !strings.Contains(got, "--bootstrap-expect 1 ") {
+	if got := r.awaitStarts(t, 1); strings.Contains(got, "--join") || !strings.Contains(got, "--bootstrap-expect 1 ") {
 		t.Errorf("standard error is %q", got)
 	}
 }
@@ -192,7 +200,7 @@ func TestLocalPassesSettingsOn(t *testing.T) {
 	if got := r.stdout.String(); !strings.Contains(got, "leader of 1, 3") || !strings.Contains(got, "leader of 2, 4") {
 		t.Errorf("the table is\n%s", got)
 	}
-	for _, line := range strings.Split(strings.TrimSpace(r.stderr.String()), "\n") {
+	for _, line := range strings.Split(strings.TrimSpace(r.awaitStarts(t, 2)), "\n") {
 		if !strings.Contains(line, " --groups 4 ") || !strings.HasSuffix(line, " --requirepass se cret --reads lease") {
 			t.Errorf("a node was started with %s", line)
 		}
@@ -260,7 +268,7 @@ func TestLocalGivesUp(t *testing.T) {
 
 func TestLocalStopsWhileNotReady(t *testing.T) {
 	r := startLocal(t, "mute", 2, nil)
-	testwait.Until(t, "the start", func() bool { return strings.Count(r.stderr.String(), "serving with") == 2 })
+	r.awaitStarts(t, 2)
 	r.cancel()
 	if err := r.wait(t); err != nil {
 		t.Errorf("a stop that was asked for is an error: %v", err)
@@ -352,7 +360,7 @@ func TestLocalGoesByItsFolder(t *testing.T) {
 	owner.stop()
 	again := startLocal(t, "plain", 1, within)
 	again.awaitReady(t)
-	if !strings.Contains(again.stderr.String(), "--groups 1") {
+	if !strings.Contains(again.awaitStarts(t, 1), "--groups 1") {
 		t.Errorf("a folder of one group was started with others:\n%s", again.stderr.String())
 	}
 }

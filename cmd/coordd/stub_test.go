@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -13,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/tidwall/redcon"
 
 	"coordd/server/standalone"
 )
@@ -111,21 +112,21 @@ func stubAnswers(conn net.Conn, cfg *standalone.Config, password, node string, o
 	nodes := strings.Count(cfg.Get("join"), ",") + 1
 	groups, _ := strconv.Atoi(cfg.Get("groups"))
 	open := password == ""
-	in := bufio.NewReader(conn)
+	in := redcon.NewReader(conn)
 	for {
-		args, err := readStubCommand(in)
+		cmd, err := in.ReadCommand()
 		if err != nil {
 			return
 		}
 		var answer string
-		switch {
-		case args[0] == "AUTH" && args[1] == password:
+		switch name := string(cmd.Args[0]); {
+		case name == "AUTH" && string(cmd.Args[1]) == password:
 			open, answer = true, "+OK\r\n"
 		case !open:
 			answer = "-NOAUTH Authentication required.\r\n"
-		case args[0] == "ROLE":
+		case name == "ROLE":
 			answer = "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n"
-		case args[0] == "INFO":
+		case name == "INFO":
 			info := "# Raft\r\n"
 			for group := 1; group <= groups; group++ {
 				role, leader := "follower", "somebody:1"
@@ -137,7 +138,7 @@ func stubAnswers(conn net.Conn, cfg *standalone.Config, password, node string, o
 				}
 				info += fmt.Sprintf("raft_group_%d:role=%s,term=1,leader=x,leader_addr=%s,applied=1\r\n", group, role, leader)
 			}
-			answer = fmt.Sprintf("$%d\r\n%s\r\n", len(info), info)
+			answer = string(redcon.AppendBulkString(nil, info))
 		default:
 			answer = "-ERR unknown command\r\n"
 		}
@@ -145,29 +146,4 @@ func stubAnswers(conn net.Conn, cfg *standalone.Config, password, node string, o
 			return
 		}
 	}
-}
-
-func readStubCommand(in *bufio.Reader) ([]string, error) {
-	line := func() (string, error) {
-		text, err := in.ReadString('\n')
-		return strings.TrimSpace(text), err
-	}
-	head, err := line()
-	if err != nil {
-		return nil, err
-	}
-	n, err := strconv.Atoi(strings.TrimPrefix(head, "*"))
-	if err != nil {
-		return nil, err
-	}
-	args := make([]string, n)
-	for i := range args {
-		if _, err := line(); err != nil { // the length: no argument here holds a line's end
-			return nil, err
-		}
-		if args[i], err = line(); err != nil {
-			return nil, err
-		}
-	}
-	return args, nil
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -222,4 +223,17 @@ func Artifacts(t T) string {
 		t.Fatal(err)
 	}
 	return dir
+}
+
+// AwaitOutput waits until the process has printed text, and returns all its output.
+// A server may answer requests before it prints that it does.
+func (p *Process) AwaitOutput(t T, text string) (output string) {
+	t.Helper()
+	Poll(t, ReadyWithin, strconv.Quote(text), func() error {
+		if output = p.Output(); !strings.Contains(output, text) {
+			return fmt.Errorf("the output is:\n%s", output)
+		}
+		return nil
+	})
+	return output
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -47,4 +48,18 @@ func SpawnRedis(t T, args ...string) (string, *Process) {
 		return err
 	})
 	return addr, p
+}
+
+// CondaPython returns the Python with the current redis-py that make test-deps installs.
+func CondaPython(t T) string {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	python := filepath.Join(cache, "coordd", "python", "bin", "python")
+	if _, err := os.Stat(python); err != nil {
+		t.Fatalf("run make test-deps with micromamba installed: %v", err)
+	}
+	return python
 }

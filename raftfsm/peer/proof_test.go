@@ -222,6 +222,7 @@ func TestAStrangerGetsNothing(t *testing.T) {
 	if entered() != 0 {
 		t.Errorf("%d strangers got in", entered())
 	}
+	testwait.Until(t, "a log line", func() bool { return log.String() != "" })
 	if n := strings.Count(log.String(), "\n"); n != 1 {
 		t.Errorf("the log has %d lines:\n%s", n, log.String())
 	}
@@ -337,6 +338,7 @@ func TestMistrustIsNotTriedAgainAtOnce(t *testing.T) {
 	if link.mistrusts(addr) != nil {
 		t.Error("it would never be dialled again")
 	}
+	testwait.Until(t, "a log line", func() bool { return log.String() != "" })
 	if n := strings.Count(log.String(), "\n"); n != 1 {
 		t.Errorf("the log has %d lines:\n%s", n, log.String())
 	}
