@@ -101,7 +101,7 @@ lint-web: $(WEB)/node_modules/.package-lock.json
 
 ### lint-python lint and type-check the Python package; needs micromamba
 lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
-lint-python: FILES = --no-cache --quiet --config pyproject.toml . $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver guides)
+lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver guides)
 lint-python: python-tools
 	@cd client/python && ruff check $(FILES) && ruff format --diff $(FILES) && mypy --cache-dir /dev/null
 
@@ -295,7 +295,7 @@ nginx:
 
 # The current redis-py, and the tools that check and build client/python. Debian has the oldest supported redis-py.
 python-tools:
-	@$(call conda-install,python,mypy,python=3.11 redis-py=7.4 pytest=9.1 ruff=0.16 mypy=2.3 flit-core=3.12 pip)
+	@$(call conda-install,python,griffe,python=3.11 redis-py=7.4 pytest=9.1 ruff=0.16 mypy=2.3 griffe=2.0 flit-core=3.12 pip)
 
 # The fallback for Redis 7.4 is apt's Redis; if that is older, the replies that changed since
 # 7.0 are not compared. Package internal/redistest finds the others.

@@ -34,7 +34,7 @@ func startDrivers(t *testing.T, addr string) map[string]driver {
 	drivers := map[string]driver{
 		"go":      startGoDriver(t, "go", addr),
 		"sync":    startPythonDriver(t, requirePython(t), "sync", addr),
-		"asyncio": startPythonDriver(t, condaPython(t), "asyncio", addr),
+		"asyncio": startPythonDriver(t, cluster.CondaPython(t), "asyncio", addr),
 	}
 	for name, d := range drivers {
 		if got := d("status"); !strings.HasPrefix(got, "held ") {

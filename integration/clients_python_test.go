@@ -11,26 +11,12 @@ import (
 
 const pythonPackage = "../client/python"
 
-// condaPython returns the Python with the current redis-py that make test-deps installs.
-func condaPython(t *testing.T) string {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	python := filepath.Join(cache, "coordd", "python", "bin", "python")
-	if _, err := os.Stat(python); err != nil {
-		t.Fatalf("run make test-deps with micromamba installed: %v", err)
-	}
-	return python
-}
-
 // eachPython runs a test with the oldest supported redis-py and with the current one.
 func eachPython(t *testing.T, test func(t *testing.T, python string)) {
-	for name, find := range map[string]func(*testing.T) string{"Debian": requirePython, "conda-forge": condaPython} {
+	for name, python := range map[string]string{"Debian": requirePython(t), "conda-forge": cluster.CondaPython(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, find(t))
+			test(t, python)
 		})
 	}
 }
@@ -74,7 +60,7 @@ func TestPythonGuides(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	c.WaitUpgraded(t)
 	waitKnown(t, c, 3)
-	for _, python := range []string{requirePython(t), condaPython(t)} {
+	for _, python := range []string{requirePython(t), cluster.CondaPython(t)} {
 		for _, program := range []string{"guides.py", "cluster_commands.py"} {
 			c.Nodes[0].Do(t, "FLUSHALL")
 			args := append([]string{program, masterName}, addrs(c)...)
@@ -87,7 +73,7 @@ func TestPythonGuides(t *testing.T) {
 func TestPythonPackageInstalls(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	python := condaPython(t)
+	python := cluster.CondaPython(t)
 	node := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
 	dir := t.TempDir()
 	pip := func(command string, args ...string) {

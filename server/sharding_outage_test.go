@@ -97,7 +97,7 @@ func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 	for _, node := range c.running() {
 		c.raft(node).SetMaxFeatureVersion(3)
 	}
-	testwait.Until(t, "feature version 3", func() bool { return c.raft(host).FeatureVersion() == 3 })
+	testwait.Until(t, "feature version 3", func() bool { return c.raft(host).FeatureVersion() >= 3 })
 	c.Nodes[registry].Kill()
 	c.Nodes[host].Kill()
 	c.Nodes[host].Restart()

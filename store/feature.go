@@ -6,9 +6,10 @@ package store
 const (
 	FeatureV1 = 1 // release 0.1.0
 	FeatureV2 = 2 // release 0.2.0
-	FeatureV3 = 3
+	FeatureV3 = 3 // release 0.3.0
+	FeatureV4 = 4
 
-	LatestFeatureVersion = FeatureV3
+	LatestFeatureVersion = FeatureV4
 )
 
 // SetFeatureVersion sets the version under which later entries run. A new Store has the

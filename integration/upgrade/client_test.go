@@ -11,9 +11,10 @@ import (
 	"coordd/client"
 	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/store"
 )
 
-// The releases have neither ONCE nor NACK UNTRIED, and the first has no leases.
+// Releases before 0.3.0 have neither ONCE nor NACK UNTRIED, and the first has no leases.
 func TestGoClientWithReleases(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the releases from git history")
@@ -47,8 +48,12 @@ func TestGoClientWithReleases(t *testing.T) {
 			defer stop()
 			q := client.NewQueue(db, "jobs", client.QueueConfig{MaxTries: 1, OnError: func(err error) { t.Error(err) }})
 			err = errors.Join(q.Push(ctx, "a"), q.Work(working, 1, func(context.Context, client.Item) error { stop(); return working.Err() }))
-			if dead := db.LLen(ctx, "{jobs}:dead").Val(); err != nil || dead != 1 {
-				t.Errorf("%d dead letters after a plain NACK: %v", dead, err)
+			list := "jobs"
+			if release.FeatureVersion < store.FeatureV3 { // a plain NACK uses up the try
+				list = "{jobs}:dead"
+			}
+			if n := db.LLen(ctx, list).Val(); err != nil || n != 1 {
+				t.Errorf("%d items in %s after the worker stopped: %v", n, list, err)
 			}
 		})
 	}

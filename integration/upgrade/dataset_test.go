@@ -45,6 +45,15 @@ var samplesSinceV2 = []struct{ write, read string }{
 	{"XADD %:nacked 1-1 a 1; XGROUP CREATE %:nacked g 0; XREADGROUP GROUP g c STREAMS %:nacked >; XNACK %:nacked g FAIL IDS 1 1-1", "XPENDING %:nacked g"},
 }
 
+// samplesSinceV3 has the state that feature version 2 lacks. A repeated write reads its record.
+var samplesSinceV3 = []struct{ write, read string }{
+	{"ONCE % 1 0 INCR %:once", "ONCE % 1 0 INCR %:once; GET %:once"},
+	{"SCHEDULE %:later a DELAY 3600000 EVERY 60000 ID a; SCHEDULE %:later b AT 4000000000000 ID b", "SCHEDULESCAN %:later 0"},
+	{"CL.THROTTLE %:rate 5 1 3600", "GET %:rate"},
+	{"XADD %:idempotent IDMP p 1 * a 1", "XADD %:idempotent IDMP p 1 * a 1; XLEN %:idempotent"},
+	{"MSET {a}% 1 {b}% 2 {c}% 3; ONCE %:across 1 0 RENAME {a}% {d}%", "ONCE %:across 1 0 RENAME {a}% {d}%; MGET {a}% {b}% {c}% {d}%"},
+}
+
 // A dataset records what a cluster at the release's feature version answered about samples.
 type dataset struct {
 	name    string
@@ -67,6 +76,9 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 		d.lease = do(t, n, "LEASE GRANT 3600000").Str
 		do(t, n, "LEASE DO %s SET %s:leased v", d.lease, name)
 		reads = append(reads, "GET %:leased")
+	}
+	if b.FeatureVersion >= store.FeatureV3 {
+		all = slices.Concat(all, samplesSinceV3)
 	}
 	for _, s := range all {
 		d.run(t, n, s.write)

@@ -28,6 +28,7 @@ def plain():
     # end
     clients = [redis.Redis(host, port, socket_timeout=TIMEOUT, decode_responses=True) for host, port in ADDRS]
     seen_at_once("plain", clients[0], clients[1])
+    require(clients[0].memory_stats()["keys.count"] > 0, "MEMORY STATS")
     with clients[2].pipeline(transaction=False) as pipe:
         for i in range(KEYS):
             pipe.incr(f"py:plain:{i}")

@@ -20,8 +20,9 @@ import (
 const (
 	FeatureV1     = 1 // release 0.1.0
 	FeatureV2     = 2 // release 0.2.0
-	FeatureV3     = 3
-	LatestFeature = FeatureV3
+	FeatureV3     = 3 // release 0.3.0
+	FeatureV4     = 4
+	LatestFeature = FeatureV4
 )
 
 // Limits of one entry.

@@ -1,0 +1,8 @@
+"""Prints the incompatible changes between the coordd packages in two directories."""
+
+import sys
+
+import griffe
+
+old, new = (griffe.load("coordd", search_paths=[path], resolve_aliases=True) for path in sys.argv[1:])
+sys.exit("\n".join(change.explain() for change in griffe.find_breaking_changes(old, new)) or None)
