@@ -19,7 +19,6 @@ import (
 	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
-	"coordd/store"
 )
 
 // wordsInFolder is how many words the list k of a test's folder has.

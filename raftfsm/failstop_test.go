@@ -15,7 +15,6 @@ import (
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
-	"coordd/resp"
 )
 
 // panickingMachine panics in the method that in names.

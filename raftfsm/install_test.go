@@ -16,8 +16,6 @@ import (
 	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
-	"coordd/resp"
-	"coordd/store"
 )
 
 // restores counts how often a machine was given a snapshot.
