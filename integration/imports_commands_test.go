@@ -30,16 +30,18 @@ func commandLayer(dir string) string {
 func commandsInternalImport(from, imported string, test bool) (why string, decided bool) {
 	to := strings.TrimPrefix(imported, module+"/")
 	a, b := commandLayer(from), commandLayer(to)
-	test = test || a == "enginetest"
+	test = test || a == "enginetest" || a == "testnode"
 	switch {
 	case a == "" && b == "":
 		return "", false
 	case !within(imported, module):
 		return outsideImport(from, imported, test), true
+	case b == "testnode" && test:
+		return "", true
 	case a == "" && from != "commands":
 		return "commands/internal is used through package commands", true
-	case !test && b == "enginetest":
-		return "enginetest is only for tests", true
+	case !test && (b == "enginetest" || b == "testnode"):
+		return b + " is only for tests", true
 	case !test && to == "commands":
 		return "the table and engine import the handlers, not the reverse", true
 	case b == "":
@@ -59,6 +61,8 @@ func TestImportsOfCommandLayers(t *testing.T) {
 		{"commands", in + "datatype/sets", false, true},
 		{"commands", in + "enginetest", false, false},
 		{"commands", in + "enginetest", true, true},
+		{"commands/admin", in + "testnode", true, true},
+		{"commands", in + "testnode", false, false},
 		{"commands/admin", in + "core", false, false},
 		{in + "core", in + "handler", false, false},
 		{in + "core", "ring", false, false},

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/resp"
 )
 
 // Logins, changes, judging and refusals at the same time; for the race detector.
@@ -15,7 +14,7 @@ func TestEverythingAtOnce(t *testing.T) {
 	r := newRig(t)
 	clients := []*commands.Client{}
 	for i := range 8 {
-		clients = append(clients, r.client(strconv.Itoa(i), resp.RESP2))
+		clients = append(clients, r.client(strconv.Itoa(i)))
 	}
 	r.users.cfg.Clients = func() []*commands.Client { return clients }
 	r.users.cfg.Find = func(id int64) *commands.Client { return clients[id%8] }
@@ -45,7 +44,7 @@ func TestEverythingAtOnce(t *testing.T) {
 	all.Go(func() {
 		for range rounds {
 			r.users.Stats()
-			r.users.log.show(r.now, 10)
+			r.users.log.show(r.Now(), 10)
 			r.users.list(nil, nil)
 		}
 	})

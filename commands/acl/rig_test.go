@@ -1,28 +1,19 @@
 package acl
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"coordd/commands"
-	"coordd/commands/commandtest"
-	"coordd/commands/transcript"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
 )
 
-// rig is a node without a network or a log: what the log would carry is applied at
-// once, and a connection is judged as a session does it. It plays transcripts.
+// rig is a test node with ACL users.
 type rig struct {
-	commandtest.Node
-	t       testing.TB
-	users   *Users
-	now     time.Time
-	lastID  uint64
-	clients map[string]*commands.Client // by name and protocol of the connection
-	killed  map[uint64]bool
+	testnode.Node
+	t     testing.TB
+	users *Users
 
 	password  string // of the node's settings
 	file      string // the aclfile, "" for none
@@ -31,8 +22,6 @@ type rig struct {
 	topics    map[uint64][2][]string         // what clients listen to
 	waits     map[uint64][]string            // what clients wait with
 }
-
-var _ transcript.Player = (*rig)(nil)
 
 func newRig(t testing.TB) *rig {
 	t.Helper()
@@ -45,13 +34,11 @@ func newRig(t testing.TB) *rig {
 
 // Reset implements transcript.Player: a node that has just been started.
 func (r *rig) Reset() (err error) {
-	const summer2024 = 1_720_000_000
-	r.now, r.clients, r.killed, r.topics = time.Unix(summer2024, 0), map[string]*commands.Client{}, map[uint64]bool{}, map[uint64][2][]string{}
-	r.waits = map[uint64][]string{}
+	r.topics, r.waits = map[uint64][2][]string{}, map[uint64][]string{}
 	r.users, err = New(Config{
-		Table:   func() *commands.Table { return r.Table },
-		Clients: r.open,
-		Find:    r.find,
+		Table:   r.CommandTable,
+		Clients: r.Clients,
+		Find:    r.Find,
 		Topics: func(c *commands.Client) (channels, patterns []string) {
 			return r.topics[c.ID()][0], r.topics[c.ID()][1]
 		},
@@ -83,39 +70,20 @@ func (r *rig) Reset() (err error) {
 			r.file = content
 			return nil
 		},
-		Now: func() time.Time { return r.now },
+		Now: r.Now,
 	})
 	if err != nil {
 		return err
 	}
-	r.Node = commandtest.NewNode(append(r.users.Groups(), r.others())...)
-	r.Engine.Observe(func(e *commands.Effects) {
+	r.Start(testnode.Config{Commands: append(r.users.Groups(), r.others()), Users: r.users, Effects: func(_, _ int, e *commands.Effects) {
 		r.users.Effects(e)
 		for _, effect := range e.Emitted {
 			if d, ok := effect.(Decided); ok {
 				r.users.Adopt(d)
 			}
 		}
-	})
+	}})
 	return r.users.Start()
-}
-
-func (r *rig) open() []*commands.Client {
-	var open []*commands.Client
-	for _, c := range r.clients {
-		open = append(open, c)
-	}
-	slices.SortFunc(open, func(a, b *commands.Client) int { return int(a.ID()) - int(b.ID()) })
-	return open
-}
-
-func (r *rig) find(id int64) *commands.Client {
-	for _, c := range r.clients {
-		if c.ID() == uint64(id) {
-			return c
-		}
-	}
-	return nil
 }
 
 // others are commands of other packages, as far as permissions care.
@@ -147,67 +115,17 @@ func (r *rig) others() commands.Group {
 	}}
 }
 
-// Advance implements transcript.Player.
-func (r *rig) Advance(ms int64) { r.now = r.now.Add(time.Duration(ms) * time.Millisecond) }
-
 // ask is the log.
 func (r *rig) ask(args []string) resp.Reply {
 	if r.decide != nil {
 		return r.decide(args)
 	}
-	return r.apply(0, args)
+	return r.Apply(args)
 }
 
 // setPassword is CONFIG SET requirepass.
 func (r *rig) setPassword(password string) resp.Reply {
-	return r.users.SetPassword(r.client("config", resp.RESP2), []string{"CONFIG", "SET", "requirepass", password}, password)
-}
-
-func (r *rig) apply(db int, args []string) resp.Reply {
-	return r.Apply(r.now.UnixMilli(), db, args)
-}
-
-// client is the connection of that name, which is opened if need be.
-func (r *rig) client(conn string, proto resp.Proto) *commands.Client {
-	name := fmt.Sprint(conn, proto)
-	if c := r.clients[name]; c != nil {
-		return c
-	}
-	r.lastID++
-	id := r.lastID
-	c := commands.NewClient(commands.ClientConfig{ID: id, Addr: "127.0.0.1:50000", LocalAddr: "127.0.0.1:6379", Created: r.now, Kill: func() { r.killed[id] = true }})
-	c.Change(func(s *commands.ClientState) { s.Proto = proto })
-	r.clients[name] = c
-	r.users.Enter(c)
-	return c
-}
-
-// Do implements transcript.Player.
-func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, error) {
-	c := r.client(conn, proto)
-	reply := r.run(c, args)
-	if r.killed[c.ID()] || c.State().Closing {
-		delete(r.clients, fmt.Sprint(conn, proto))
-	}
-	return transcript.Read(reply, proto)
-}
-
-// run does what a session does.
-func (r *rig) run(c *commands.Client, args []string) resp.Reply {
-	spec, refusal := r.Table.Resolve(args)
-	switch {
-	case spec == nil:
-		return refusal
-	case !c.State().Authenticated && spec.Flags&commands.NoAuth == 0 && !r.users.Open():
-		return resp.Error("NOAUTH Authentication required.")
-	}
-	if j := c.Judge(); j != nil {
-		if why, ok := j.Judge(spec, args); !ok {
-			r.users.Denied(c, false, j.Name(), why)
-			return resp.Error(why.Error(j.Name()))
-		}
-	}
-	return r.Run(c, r.now.UnixMilli(), args)
+	return r.users.SetPassword(r.client("config"), []string{"CONFIG", "SET", "requirepass", password}, password)
 }
 
 // do sends one command over a connection and shows the reply in one line.
@@ -217,23 +135,7 @@ func (r *rig) do(conn, command string) string {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return flat(reply)
-}
-
-func flat(r resp.Reply) string {
-	switch r.Kind {
-	case resp.NullKind, resp.NullArrayKind:
-		return "nil"
-	case resp.IntKind:
-		return fmt.Sprint(r.Int)
-	case resp.ArrayKind, resp.MapKind, resp.SetKind:
-		texts := make([]string, len(r.Elems))
-		for i, e := range r.Elems {
-			texts[i] = flat(e)
-		}
-		return "[" + strings.Join(texts, " ") + "]"
-	}
-	return r.Str
+	return testnode.Text(reply)
 }
 
 // expect sends lines "connection: command -> reply" and compares the replies.
@@ -251,3 +153,5 @@ func (r *rig) expect(conversation string) {
 		}
 	}
 }
+
+func (r *rig) client(conn string) *commands.Client { return r.Conn(conn, resp.RESP2).Client }

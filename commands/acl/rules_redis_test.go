@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/commands/internal/testnode"
 	"coordd/commands/transcript"
 	"coordd/resp"
 )
@@ -104,7 +105,7 @@ func shownAlike(t *testing.T, r *rig, redis transcript.Player, name string) {
 	}
 	ours := r.do("", "ACL GETUSER "+name)
 	ours = strings.ReplaceAll(ours, "%RW~*", "~*") // there it looks like allkeys, and is not
-	if want := flat(theirs); ours != want {
+	if want := testnode.Text(theirs); ours != want {
 		t.Errorf("%s is shown as\n%s, in Redis\n%s", name, ours, want)
 	}
 }

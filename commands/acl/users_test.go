@@ -2,13 +2,14 @@ package acl
 
 import (
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/commandtest"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -26,7 +27,7 @@ func TestConnectionsFollow(t *testing.T) {
 		eve: GET a -> NOPERM No permissions to access a key
 		admin: ACL SETUSER eve +@all ~* &* -> OK
 		eve: CONFIG SET x y -> OK`)
-	if r.client("eve", resp.RESP2).Judge() != nil {
+	if r.client("eve").Judge() != nil {
 		t.Error("who may do everything is judged")
 	}
 	r.expect(`
@@ -44,13 +45,13 @@ func TestRemovedUsers(t *testing.T) {
 		one: AUTH eve x -> OK
 		two: AUTH eve x -> OK
 		other: PING -> PONG`)
-	one, two, other := r.client("one", resp.RESP2), r.client("two", resp.RESP2), r.client("other", resp.RESP2)
+	one, two, other := r.client("one"), r.client("two"), r.client("other")
 	r.expect(`one: ACL DELUSER eve nobody -> 1`)
-	if !one.State().Closing || r.killed[one.ID()] {
+	if !one.State().Closing || slices.Contains(r.Killed(), one.ID()) {
 		t.Error("the caller's own connection must end after the reply")
 	}
-	if !r.killed[two.ID()] || r.killed[other.ID()] {
-		t.Errorf("ended are %v", r.killed)
+	if !slices.Contains(r.Killed(), two.ID()) || slices.Contains(r.Killed(), other.ID()) {
+		t.Errorf("ended are %v", r.Killed())
 	}
 	r.expect(`admin: ACL SETUSER bob -> OK`)
 	if two.Judge() == nil {
@@ -67,7 +68,7 @@ func TestRemovedUsers(t *testing.T) {
 	r.expect(`
 		four: ACL DELUSER eve -> 0
 		four: ACL SETUSER eve -> CLUSTERDOWN nobody leads`)
-	if r.client("four", resp.RESP2).State().Closing {
+	if r.client("four").State().Closing {
 		t.Error("nothing was removed")
 	}
 }
@@ -80,23 +81,23 @@ func TestSubscribersFollow(t *testing.T) {
 		channel: AUTH eve x -> OK
 		pattern: AUTH eve x -> OK
 		none: AUTH eve x -> OK`)
-	channel, pattern, none := r.client("channel", resp.RESP2), r.client("pattern", resp.RESP2), r.client("none", resp.RESP2)
+	channel, pattern, none := r.client("channel"), r.client("pattern"), r.client("none")
 	channel.Change(func(s *commands.ClientState) { s.Channels = 1 })
 	pattern.Change(func(s *commands.ClientState) { s.Patterns = 1 })
 	r.topics[channel.ID()] = [2][]string{{"news"}, nil}
 	r.topics[pattern.ID()] = [2][]string{nil, {"n*"}}
 	r.expect(`admin: ACL SETUSER eve +get -> OK`)
-	if len(r.killed) > 0 {
-		t.Errorf("ended are %v", r.killed)
+	if len(r.Killed()) > 0 {
+		t.Errorf("ended are %v", r.Killed())
 	}
 	r.expect(`admin: ACL SETUSER eve resetchannels &news -> OK`)
-	if !reflect.DeepEqual(r.killed, map[uint64]bool{pattern.ID(): true}) {
-		t.Errorf("ended are %v", r.killed)
+	if !slices.Equal(r.Killed(), []uint64{pattern.ID()}) {
+		t.Errorf("ended are %v", r.Killed())
 	}
-	delete(r.clients, "pattern2")
+	r.Disconnect("pattern", resp.RESP2)
 	r.expect(`admin: ACL SETUSER eve resetchannels -> OK`)
-	if !r.killed[channel.ID()] || r.killed[none.ID()] {
-		t.Errorf("ended are %v", r.killed)
+	if !slices.Contains(r.Killed(), channel.ID()) || slices.Contains(r.Killed(), none.ID()) {
+		t.Errorf("ended are %v", r.Killed())
 	}
 }
 
@@ -106,7 +107,7 @@ func TestWhoWaitsFollows(t *testing.T) {
 	r.expect(`
 		admin: ACL SETUSER eve on nopass +@all ~a -> OK
 		eve: AUTH eve x -> OK`)
-	r.waits[r.client("eve", resp.RESP2).ID()] = []string{"BLPOP", "a", "0"}
+	r.waits[r.client("eve").ID()] = []string{"BLPOP", "a", "0"}
 	r.expect(`
 		admin: ACL SETUSER eve ~b -> OK
 		admin: ACL LOG -> []
@@ -159,7 +160,7 @@ func TestPasswordsAreHashes(t *testing.T) {
 	var said []string
 	r.decide = func(args []string) resp.Reply {
 		said = append(said, args...)
-		return r.apply(0, args)
+		return r.Apply(args)
 	}
 	r.expect(`
 		a: ACL SETUSER eve on >sesame >second <second -> OK
@@ -194,7 +195,7 @@ func TestChangesAtTheSameTime(t *testing.T) {
 			raced = true
 			r.expect(`b: ACL SETUSER eve +set ~k -> OK`)
 		}
-		return r.apply(0, args)
+		return r.Apply(args)
 	}
 	r.expect(`a: ACL SETUSER eve -get ~j -> OK`)
 	if got := r.users.find("eve").String(); got != "off sanitize-payload ~k ~j resetchannels -@all +set -get" {
@@ -239,7 +240,7 @@ func TestUsersAreState(t *testing.T) {
 func TestBrokenEntries(t *testing.T) {
 	r := newRig(t)
 	for _, args := range [][]string{{PutName, "0", "x", "on", "y"}, {PutName, "x", "eve", "on"}, {PutName, "7", "eve", "on"}} {
-		if got := r.apply(0, args); got.Int != 0 || r.users.Has("eve") {
+		if got := r.Apply(args); got.Int != 0 || r.users.Has("eve") {
 			t.Errorf("%q: %v", args, got)
 		}
 	}
@@ -259,7 +260,7 @@ func TestLog(t *testing.T) {
 		e: GET x -> NOPERM No permissions to access a key
 		b: AUTH nobody y -> WRONGPASS invalid username-password pair or user is disabled.`)
 	var got []string
-	for _, row := range r.users.log.show(r.now, 10).Elems {
+	for _, row := range r.users.log.show(r.Now(), 10).Elems {
 		f := row.Elems
 		got = append(got, strings.Join([]string{strconv.FormatInt(f[1].Int, 10), f[3].Str, f[5].Str, f[7].Str, f[9].Str, strconv.FormatInt(f[15].Int, 10), strconv.FormatFloat(f[11].Float, 'f', -1, 64)}, " "))
 		if !strings.Contains(f[13].Str, " user=") || len(f) != 20 {
@@ -274,13 +275,13 @@ func TestLog(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	for i := range 200 {
-		r.users.log.add(r.now, refusal{"key", topLevel, strconv.Itoa(i), "eve"}, "", 128)
+		r.users.log.add(r.Now(), refusal{"key", topLevel, strconv.Itoa(i), "eve"}, "", 128)
 	}
-	if n := len(r.users.log.show(r.now, 1000).Elems); n != 128 {
+	if n := len(r.users.log.show(r.Now(), 1000).Elems); n != 128 {
 		t.Errorf("%d entries are kept", n)
 	}
-	r.users.log.add(r.now.Add(time.Hour), refusal{"key", topLevel, "x", "eve"}, "", 0)
-	if n := len(r.users.log.show(r.now, 1000).Elems); n != 0 {
+	r.users.log.add(r.Now().Add(time.Hour), refusal{"key", topLevel, "x", "eve"}, "", 0)
+	if n := len(r.users.log.show(r.Now(), 1000).Elems); n != 0 {
 		t.Errorf("%d entries are kept of none", n)
 	}
 }
@@ -351,10 +352,10 @@ func TestPrograms(t *testing.T) {
 		seen = append(seen, why.Object)
 		return resp.Error(why.Error(caller.Name()))
 	}}}}
-	r.Node = commandtest.NewNode(append(r.users.Groups(), r.others(), program)...)
+	r.Start(testnode.Config{Commands: append(r.users.Groups(), r.others(), program), Users: r.users})
 	r.Engine.Observe(r.users.Effects)
 	as := func(origin, rules string, args ...string) resp.Reply {
-		return r.apply(0, append([]string{commands.AsName, "eve", rules, origin, "1"}, args...))
+		return r.Apply(append([]string{commands.AsName, "eve", rules, origin, "1"}, args...))
 	}
 	if got := as("start", "~k resetchannels -@all +get", "EVAL", "GET", "k"); got.Str != "OK" {
 		t.Error(got)
@@ -364,10 +365,10 @@ func TestPrograms(t *testing.T) {
 			t.Error(got)
 		}
 	}
-	if got := r.apply(0, []string{"EVAL", "GET", "secret"}); got.Str != "unjudged" {
+	if got := r.Apply([]string{"EVAL", "GET", "secret"}); got.Str != "unjudged" {
 		t.Errorf("after it: %v", got)
 	}
-	rows := r.users.log.show(r.now, 10).Elems
+	rows := r.users.log.show(r.Now(), 10).Elems
 	if len(seen) != 3 || len(rows) != 1 || rows[0].Elems[1].Int != 2 || rows[0].Elems[5].Str != "lua" || rows[0].Elems[9].Str != "eve" {
 		t.Errorf("kept is %v", rows)
 	}
@@ -375,7 +376,7 @@ func TestPrograms(t *testing.T) {
 	if !view.IsError() || r.users.Stats().Command != 1 {
 		t.Errorf("a view: %v", view)
 	}
-	if got := r.apply(0, []string{commands.AsName, "eve"}); !got.IsError() {
+	if got := r.Apply([]string{commands.AsName, "eve"}); !got.IsError() {
 		t.Error("a broken entry was taken")
 	}
 }
@@ -410,8 +411,8 @@ func TestFile(t *testing.T) {
 		a: ACL USERS -> [default eve]
 		e: AUTH eve x -> OK
 		e: GET k -> nil`)
-	if len(r.killed) != 1 {
-		t.Errorf("ended are %v: whose user is gone", r.killed)
+	if len(r.Killed()) != 1 {
+		t.Errorf("ended are %v: whose user is gone", r.Killed())
 	}
 	r.expect(`a: ACL SAVE -> OK`)
 	saved := r.file
@@ -471,12 +472,12 @@ func TestTheRemovedDecideNothing(t *testing.T) {
 		r.decide = func(args []string) resp.Reply {
 			r.decide = nil
 			r.expect(`admin: ACL DELUSER eve -> 1`)
-			return r.apply(0, args)
+			return r.Apply(args)
 		}
-		eve, args := r.client("eve", resp.RESP2), strings.Fields(command)
+		eve, args := r.client("eve"), strings.Fields(command)
 		reply := r.users.SetPassword(eve, args, "x")
 		if args[0] == "ACL" {
-			reply = r.run(eve, args)
+			reply = r.Run(eve, args)
 		}
 		if !strings.HasPrefix(reply.Str, "NOPERM User eve has no permissions to run the") {
 			t.Errorf("%s: %v", command, reply)

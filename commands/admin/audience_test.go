@@ -12,8 +12,8 @@ import (
 // INFO counts them.
 func TestAudienceIsShown(t *testing.T) {
 	r := newRig(t)
-	r.open("listener", resp.RESP2).Change(func(s *commands.ClientState) { s.Channels, s.Patterns, s.Shards = 1, 2, 3 })
-	r.open("cache", resp.RESP3).Change(func(s *commands.ClientState) {
+	r.Conn("listener", resp.RESP2).Change(func(s *commands.ClientState) { s.Channels, s.Patterns, s.Shards = 1, 2, 3 })
+	r.Conn("cache", resp.RESP3).Change(func(s *commands.ClientState) {
 		s.Tracking = commands.Tracking{On: true, Broken: true, BCast: true, Redirect: 7}
 	})
 	list := func(kind string) string {

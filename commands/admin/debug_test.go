@@ -24,7 +24,7 @@ func TestDebugIsGuarded(t *testing.T) {
 		r := newRig(t)
 		r.debug = c.setting
 		client := commands.NewClient(commands.ClientConfig{Addr: c.addr})
-		got := r.run(client, []string{"DEBUG", "SLEEP", "0"})
+		got := r.Run(client, []string{"DEBUG", "SLEEP", "0"})
 		if (got.Str == "OK") != c.may || !c.may && !strings.HasPrefix(got.Str, "ERR DEBUG command not allowed.") {
 			t.Errorf("%s from %s: %s", c.setting, c.addr, got.Str)
 		}

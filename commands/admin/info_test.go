@@ -35,7 +35,7 @@ func TestInfoFields(t *testing.T) {
 		Connections: 5, Rejected: 1, Commands: 100, Errors: 3, BytesIn: 11, BytesOut: 12, Expired: 4,
 		LastSnapshot: time.Unix(1_720_000_000, 0),
 	}
-	r.now = testStart.Add(25 * time.Hour)
+	r.SetNow(testStart.Add(25 * time.Hour))
 	r.ask(t, "", "SET a 1")
 	r.ask(t, "", "SETEX b 100 1")
 	got := fields(t, r.ask(t, "", "INFO"))
@@ -72,7 +72,7 @@ func TestInfoFields(t *testing.T) {
 // somebody else looks in between.
 func TestInfoPace(t *testing.T) {
 	r := newRig(t)
-	r.now = r.node.Started
+	r.SetNow(r.node.Started)
 	for _, look := range []struct {
 		after         time.Duration
 		commands      uint64
@@ -84,7 +84,7 @@ func TestInfoPace(t *testing.T) {
 		{10 * time.Millisecond, 1500, 20 << 10, "99", "0.00"},
 		{5 * time.Second, 1500, 30 << 10, "0", "2.00"},
 	} {
-		r.now = r.now.Add(look.after)
+		r.SetNow(r.Now().Add(look.after))
 		r.node.Commands, r.node.BytesIn = look.commands, look.in
 		got := fields(t, r.ask(t, "", "INFO stats"))
 		if got["instantaneous_ops_per_sec"] != look.ops || got["instantaneous_input_kbps"] != look.kilobyte {

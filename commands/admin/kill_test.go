@@ -36,24 +36,24 @@ func TestClientKill(t *testing.T) {
 		if got := r.ask(t, "a", c.command); got != c.reply {
 			t.Errorf("%s: %s, want %s", c.command, got, c.reply)
 		}
-		if got := fmt.Sprint(r.killed); got != c.killed {
+		if got := fmt.Sprint(r.Killed()); got != c.killed {
 			t.Errorf("%s: ended %s, want %s", c.command, got, c.killed)
 		}
 	}
 	r := newRig(t)
 	r.ask(t, "a", "PING")
 	r.ask(t, "b", "PING")
-	r.open("b", resp.RESP2).Change(func(s *commands.ClientState) { s.Channels = 1 })
-	if got := r.ask(t, "a", "CLIENT KILL TYPE pubsub"); got != "1" || fmt.Sprint(r.killed) != "[2]" {
-		t.Errorf("subscribers: %s, %v", got, r.killed)
+	r.Conn("b", resp.RESP2).Change(func(s *commands.ClientState) { s.Channels = 1 })
+	if got := r.ask(t, "a", "CLIENT KILL TYPE pubsub"); got != "1" || fmt.Sprint(r.Killed()) != "[2]" {
+		t.Errorf("subscribers: %s, %v", got, r.Killed())
 	}
 	if got := r.ask(t, "a", "CLIENT LIST TYPE normal"); !strings.HasPrefix(got, "id=1 ") || strings.Contains(got, "id=2 ") {
 		t.Errorf("the others: %s", got)
 	}
 	r = newRig(t)
 	r.ask(t, "a", "PING")
-	if got := r.ask(t, "a", "CLIENT KILL 127.0.0.1:50000"); got != "OK" || len(r.clients) != 0 {
-		t.Errorf("the old form, on itself: %s, %d connections left", got, len(r.clients))
+	if got := r.ask(t, "a", "CLIENT KILL 127.0.0.1:50000"); got != "OK" || len(r.Clients()) != 0 {
+		t.Errorf("the old form, on itself: %s, %d connections left", got, len(r.Clients()))
 	}
 }
 
@@ -80,7 +80,7 @@ func TestClientReply(t *testing.T) {
 		want commands.Quiet
 	}{{"OFF", commands.QuietOff}, {"skip", commands.QuietOff}, {"on", commands.Loud}, {"SKIP", commands.QuietForTwo}, {"nonsense", commands.QuietForTwo}} {
 		r.ask(t, "", "CLIENT REPLY "+c.word)
-		if got := r.open("", 2).State().Quiet; got != c.want {
+		if got := r.Conn("", 2).State().Quiet; got != c.want {
 			t.Errorf("after %s: %d, want %d", c.word, got, c.want)
 		}
 	}

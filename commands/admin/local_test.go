@@ -1,12 +1,12 @@
 package admin
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
 )
 
@@ -17,23 +17,7 @@ func (r *rig) ask(t testing.TB, conn, command string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return flat(reply)
-}
-
-func flat(r resp.Reply) string {
-	switch r.Kind {
-	case resp.IntKind:
-		return fmt.Sprint(r.Int)
-	case resp.NullKind, resp.NullArrayKind:
-		return "nil"
-	case resp.ArrayKind, resp.MapKind, resp.SetKind:
-		texts := make([]string, len(r.Elems))
-		for i, e := range r.Elems {
-			texts[i] = flat(e)
-		}
-		return "[" + strings.Join(texts, " ") + "]"
-	}
-	return r.Str
+	return testnode.Text(reply)
 }
 
 const (
@@ -59,7 +43,7 @@ func TestPassword(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t)
-			r.password = "sesame"
+			r.Password = "sesame"
 			for line := range strings.Lines(c.conversation) {
 				command, want, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")
 				if got := r.ask(t, "", command); got != want {
@@ -69,9 +53,9 @@ func TestPassword(t *testing.T) {
 		})
 	}
 	r := newRig(t)
-	r.password = "sesame"
+	r.Password = "sesame"
 	r.ask(t, "", "HELLO 3 SETNAME me AUTH default sesame")
-	c := r.open("", resp.RESP2)
+	c := r.Conn("", resp.RESP2)
 	if s := c.State(); !s.Authenticated || s.Name != "me" || s.Proto != resp.RESP3 || s.User != "default" {
 		t.Errorf("after HELLO: %+v", s)
 	}
@@ -158,7 +142,7 @@ func TestNamesAreCloned(t *testing.T) {
 		for i := range buf {
 			buf[i] = 'x'
 		}
-		s := r.open("", resp.RESP2).State()
+		s := r.Conn("", resp.RESP2).State()
 		if got := s.Name + s.LibName + s.LibVer; strings.Contains(got, "x") {
 			t.Errorf("%s: the client holds %q", command, got)
 		}
@@ -167,7 +151,7 @@ func TestNamesAreCloned(t *testing.T) {
 
 func TestTime(t *testing.T) {
 	r := newRig(t)
-	r.now = time.Unix(1720000000, 123456789)
+	r.SetNow(time.Unix(1720000000, 123456789))
 	if got, want := r.ask(t, "", "TIME"), "[1720000000 123456]"; got != want {
 		t.Errorf("TIME: %s, want %s", got, want)
 	}

@@ -3,44 +3,32 @@ package admin
 import (
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/commandtest"
-	"coordd/commands/transcript"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
 )
 
-// testStart is when the node of a rig started; its clock stands a minute later.
-var testStart = time.UnixMilli(1_720_000_000_000)
+// testStart is when the node of a rig started.
+var testStart = time.UnixMilli(testnode.Epoch)
 
-// rig is a node without a network, a cluster or a log. It plays transcripts:
-// what the log would carry is applied at once.
+// rig is a test node with the admin commands.
 type rig struct {
-	commandtest.Node
+	testnode.Node
 
-	clock sync.Mutex // guards now against snapshots that end in the background
-	now   time.Time
-
-	clients  map[string]*commands.Client // by name and protocol of the connection
-	lastID   uint64
-	password string
-	blocked  map[uint64]bool
-	status   Status
-	secure   Status // for those that speak TLS
-	node     Node
+	blocked map[uint64]bool
+	status  Status
+	secure  Status // for those that speak TLS
+	node    Node
 
 	save    func() error // what SAVE does
 	debug   string       // enable-debug-command
 	stopped int          // calls of Stop
-	killed  []uint64     // connections that were killed
 	pauses  []string     // what CLIENT PAUSE and UNPAUSE asked for
 	stats   rigStats
 }
-
-var _ transcript.Player = (*rig)(nil)
 
 func newRig(t testing.TB) *rig {
 	t.Helper()
@@ -50,43 +38,42 @@ func newRig(t testing.TB) *rig {
 		status: Status{NodeID: "n1", Leads: true, LeaderAddr: "10.0.0.1:6379", Voters: 1, Offset: 42},
 	}
 	groups, err := Groups(Config{
-		Table:   func() *commands.Table { return r.Table },
-		Clients: r.openClients,
-		Unblock: func(client uint64, withError bool) bool { return r.blocked[client] },
-		Users:   rigUsers{r},
-		Cluster: r,
-		Node:    func() Node { return r.node },
-		Keys:    func(db int) (keys, expires int) { return r.Engine.Keys(db) },
-		Read: func(db int, args []string) resp.Reply {
-			spec, _ := r.Table.Resolve(args)
-			return r.Engine.View(r.now.UnixMilli(), 1, db, spec, args)
-		},
+		Table:        r.CommandTable,
+		Clients:      r.Clients,
+		Unblock:      func(client uint64, withError bool) bool { return r.blocked[client] },
+		Users:        rigUsers{r},
+		Cluster:      r,
+		Node:         func() Node { return r.node },
+		Keys:         func(db int) (keys, expires int) { return r.Engine.Keys(db) },
+		Read:         r.View,
 		Pauses:       r,
 		Statistics:   &r.stats,
 		Save:         func() error { return r.save() },
 		Stop:         func() { r.stopped++ },
 		DebugCommand: func() string { return r.debug },
-		Now:          r.time,
+		Now:          r.Now,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Node = commandtest.NewNode(append(groups, elsewhere)...)
-	if err := r.Reset(); err != nil {
-		t.Fatal(err)
-	}
+	r.Start(testnode.Config{Commands: append(groups, elsewhere)})
+	r.SetNow(testStart.Add(time.Minute))
 	return r
+}
+
+// Reset implements transcript.Player, with an uptime of one minute.
+func (r *rig) Reset() error {
+	defer r.SetNow(testStart.Add(time.Minute))
+	return r.Node.Reset()
 }
 
 // rigUsers are the users of a rig: there is one, with a password or without.
 type rigUsers struct{ *rig }
 
-func (u rigUsers) Open() bool             { return u.password == "" }
-func (u rigUsers) Passwordless() bool     { return u.password == "" }
-func (u rigUsers) Has(name string) bool   { return name == commands.DefaultUser }
-func (u rigUsers) Enter(*commands.Client) {}
+func (u rigUsers) Passwordless() bool   { return u.Password == "" }
+func (u rigUsers) Has(name string) bool { return name == commands.DefaultUser }
 func (u rigUsers) Login(c *commands.Client, user, password, _ string) bool {
-	ok := user == commands.DefaultUser && (u.password == "" || password == u.password)
+	ok := user == commands.DefaultUser && (u.Password == "" || password == u.Password)
 	if ok {
 		c.Change(func(s *commands.ClientState) { s.Authenticated = true })
 	}
@@ -119,82 +106,6 @@ type rigStats struct {
 func (s *rigStats) Commands() []commands.CommandStat  { return s.commands }
 func (s *rigStats) Errors() []commands.ErrorStat      { return s.errors }
 func (s *rigStats) Latencies() []commands.LatencyStat { return s.latencies }
-
-func (r *rig) openClients() []*commands.Client {
-	var open []*commands.Client
-	for _, c := range r.clients {
-		open = append(open, c)
-	}
-	slices.SortFunc(open, func(a, b *commands.Client) int { return int(a.ID()) - int(b.ID()) })
-	return open
-}
-
-// Reset implements transcript.Player.
-func (r *rig) Reset() error {
-	r.Clear()
-	r.clients = map[string]*commands.Client{}
-	r.clock.Lock()
-	defer r.clock.Unlock()
-	r.now = testStart.Add(time.Minute)
-	return nil
-}
-
-// Advance implements transcript.Player.
-func (r *rig) Advance(ms int64) {
-	r.clock.Lock()
-	defer r.clock.Unlock()
-	r.now = r.now.Add(time.Duration(ms) * time.Millisecond)
-}
-
-func (r *rig) time() time.Time {
-	r.clock.Lock()
-	defer r.clock.Unlock()
-	return r.now
-}
-
-// open returns the connection of that name, which is opened if need be.
-func (r *rig) open(conn string, proto resp.Proto) *commands.Client {
-	name := fmt.Sprint(conn, proto)
-	if c := r.clients[name]; c != nil {
-		return c
-	}
-	r.lastID++
-	id := r.lastID
-	c := commands.NewClient(commands.ClientConfig{
-		ID: r.lastID, Addr: "127.0.0.1:50000", LocalAddr: "127.0.0.1:6379", Created: r.now, Authenticated: r.password == "",
-		Kill: func() { r.killed = append(r.killed, id) },
-	})
-	r.clients[name] = c
-	if proto == resp.RESP3 {
-		c.Change(func(s *commands.ClientState) { s.Proto = resp.RESP3 })
-	}
-	return c
-}
-
-// Do implements transcript.Player. The reply is the one that the client reads,
-// in the protocol that it speaks by then.
-func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, error) {
-	c := r.open(conn, proto)
-	reply := r.run(c, args)
-	if c.State().Closing {
-		delete(r.clients, fmt.Sprint(conn, proto))
-	}
-	return transcript.Read(reply, c.State().Proto)
-}
-
-// run does what a session does.
-func (r *rig) run(c *commands.Client, args []string) resp.Reply {
-	spec, refusal := r.Table.Resolve(args)
-	switch {
-	case spec == nil:
-		return refusal
-	case !c.State().Authenticated && spec.Flags&commands.NoAuth == 0 && r.password != "":
-		return resp.Error("NOAUTH Authentication required.")
-	case spec.Conn != nil:
-		c.Running(spec)
-	}
-	return r.Run(c, r.now.UnixMilli(), args)
-}
 
 // elsewhere are subcommands of CLIENT that other packages bring, for CLIENT HELP.
 var elsewhere = commands.Group{Name: "connection", Specs: []commands.Spec{

@@ -80,7 +80,7 @@ func TestShutdown(t *testing.T) {
 			return nil
 		}
 		got := r.ask(t, "", c.command)
-		if ended := r.stopped == 1 && len(r.killed) == 1; ended != (c.reply == "") || !ended && got != c.reply || saves != c.saves {
+		if ended := r.stopped == 1 && len(r.Killed()) == 1; ended != (c.reply == "") || !ended && got != c.reply || saves != c.saves {
 			t.Errorf("%s: ended %v, answered %s, %d snapshots", c.command, ended, got, saves)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"coordd/resp"
 )
 
-// Log is the log of one group, as session.Log.
+// Log is the log of one group, as in shard.Group.
 type Log interface {
 	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
 	Read(ctx context.Context) (nowMillis int64, err error)
@@ -54,7 +54,7 @@ type Node struct {
 	Unavailable error
 }
 
-// Blocker implements session.Blocker. It is made before the table, since its
+// Blocker implements session.Waiters. It is made before the table, since its
 // rows are among it, and can do nothing until Start.
 type Blocker struct {
 	table   func() *commands.Table
@@ -134,13 +134,13 @@ func (b *Blocker) leaveAll() {
 	}
 }
 
-// Blocks implements session.Blocker.
+// Blocks implements session.Waiters.
 func (b *Blocker) Blocks(spec *commands.Spec, args []string) bool {
 	_, waits := commands.BlockTimeout(spec, args)
 	return waits
 }
 
-// Block implements session.Blocker.
+// Block is BlockNotify without the notification.
 func (b *Blocker) Block(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again func()) (resp.Reply, error) {
 	return b.BlockNotify(c, group, db, spec, args, gone, again, func() {})
 }

@@ -23,7 +23,7 @@ type sleeper struct {
 	refusal string // written before forbidden is sent
 
 	try   tryFunc // may be nil
-	again func()  // see session.Blocker; may be nil
+	again func()  // see session.Waiters; may be nil
 
 	awake  chan struct{} // closed when the client is no longer blocked
 	served bool          // written before awake is closed

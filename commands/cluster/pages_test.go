@@ -328,7 +328,7 @@ func TestPagesOverTLS(t *testing.T) {
 	}
 	r := newRig(t, topology)
 	ask := func(tls bool, args ...string) resp.Reply {
-		return r.run(commands.NewClient(commands.ClientConfig{TLS: tls}), args)
+		return r.Run(commands.NewClient(commands.ClientConfig{TLS: tls}), args)
 	}
 	for tls, ports := range map[bool][]int64{false: {6379, 6380, 6381}, true: {7000, 7001, 6381}} {
 		page := ask(tls, "CLUSTER", "NODES").Str

@@ -2,13 +2,11 @@ package cluster
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
-	"coordd/commands"
 	"coordd/commands/commandtest"
-	"coordd/commands/transcript"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -22,17 +20,13 @@ var testNow = time.UnixMilli(1_720_000_060_000)
 
 func cutOff(groups int) ring.Topology { return commandtest.CutOff(groups, idC, 10*time.Second) }
 
-// rig is a node without a network or a log. It plays transcripts: what the log
-// would carry is applied at once.
+// rig is a test node with the CLUSTER commands.
 type rig struct {
-	commandtest.Node
+	testnode.Node
 	topology ring.Topology
-	clients  map[string]*commands.Client // by name and protocol of the connection
 	noLeader bool
 	forget   func(id string) error
 }
-
-var _ transcript.Player = (*rig)(nil)
 
 func newRig(t testing.TB, topology ring.Topology) *rig {
 	t.Helper()
@@ -54,43 +48,12 @@ func newRig(t testing.TB, topology ring.Topology) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Node = commandtest.NewNode(groups...)
-	if err := r.Reset(); err != nil {
-		t.Fatal(err)
-	}
+	r.Start(testnode.Config{Commands: groups})
 	return r
 }
 
-// Reset implements transcript.Player.
-func (r *rig) Reset() error {
-	r.Clear()
-	r.clients = map[string]*commands.Client{}
-	return nil
-}
-
-// Advance implements transcript.Player; no page here tells the time.
-func (r *rig) Advance(int64) {}
-
-// Do implements transcript.Player. The reply is the one that the client reads.
-func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, error) {
-	name := fmt.Sprint(conn, proto)
-	if r.clients[name] == nil {
-		r.clients[name] = commands.NewClient(commands.ClientConfig{})
-		r.clients[name].Change(func(s *commands.ClientState) { s.Proto = proto })
-	}
-	return transcript.Read(r.run(r.clients[name], args), proto)
-}
-
-func (r *rig) run(c *commands.Client, args []string) resp.Reply {
-	return r.Run(c, testNow.UnixMilli(), args)
-}
-
-// ask is CLUSTER with some words, on a RESP3 connection.
+// ask runs a CLUSTER subcommand.
 func (r *rig) ask(t *testing.T, words ...string) resp.Reply {
 	t.Helper()
-	reply, err := r.Do("", resp.RESP3, append([]string{"CLUSTER"}, words...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return reply
+	return r.Ask(t, append([]string{"CLUSTER"}, words...)...)
 }

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"net"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -78,22 +77,7 @@ func TestTranscriptsAgainstRedis(t *testing.T) {
 // Every row is called by a transcript.
 func TestEveryRowHasATranscript(t *testing.T) {
 	r := newRig(t, alone())
-	called := map[*commands.Spec]bool{}
-	for _, path := range transcript.Files(t, "testdata") {
-		file, err := transcript.Parse(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		name := strings.TrimSuffix(filepath.Base(path), ".txt")
-		for _, step := range file.Steps {
-			if step.Args == nil {
-				continue
-			}
-			if spec, _ := r.Table.Resolve(step.Args); spec != nil && strings.Replace(spec.Name, "|", "-", 1) == name {
-				called[spec] = true
-			}
-		}
-	}
+	called := r.Transcribed(t, strings.NewReplacer("|", "-").Replace)
 	for _, s := range append(r.Table.Subs("cluster"), r.Table.Lookup("asking")) {
 		if !called[s] && s.Name != "cluster|help" { // its page depends on the Config
 			t.Errorf("no transcript named after %s calls it", s.Name)

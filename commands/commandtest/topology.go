@@ -1,3 +1,4 @@
+// Package commandtest has cluster topologies for the tests of the command packages.
 package commandtest
 
 import (

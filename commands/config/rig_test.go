@@ -5,15 +5,13 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/commandtest"
-	"coordd/commands/transcript"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
 )
 
-// rig is a node without a network or a log: what the log would carry is applied
-// at once. It plays transcripts.
+// rig is a test node with the CONFIG commands.
 type rig struct {
-	commandtest.Node
+	testnode.Node
 	t        testing.TB
 	start    map[string]string
 	settings *Settings
@@ -43,13 +41,13 @@ func (r *rig) Reset() (err error) {
 		return err
 	}
 	groups, err := Groups(Config{
-		Table:    func() *commands.Table { return r.Table },
+		Table:    r.CommandTable,
 		Settings: r.settings,
 		Decide: func(args []string) resp.Reply {
 			if r.refusal.IsError() {
 				return r.refusal
 			}
-			return r.apply(args)
+			return r.Apply(args)
 		},
 		Still: func(*commands.Client, []string) resp.Reply { return r.refusal },
 		SetPassword: func(_ *commands.Client, _ []string, password string) resp.Reply {
@@ -66,26 +64,11 @@ func (r *rig) Reset() (err error) {
 	if err != nil {
 		return err
 	}
-	r.Node = commandtest.NewNode(groups...)
+	r.Start(testnode.Config{Commands: groups})
 	r.Engine.Observe(func(e *commands.Effects) {
 		for _, effect := range e.Emitted {
 			r.settings.SetShared(effect.(Decided))
 		}
 	})
 	return nil
-}
-
-// Advance implements transcript.Player: nothing here knows the time.
-func (r *rig) Advance(int64) {}
-
-func (r *rig) apply(args []string) resp.Reply { return r.Apply(1, 0, args) }
-
-// Do implements transcript.Player.
-func (r *rig) Do(_ string, proto resp.Proto, args []string) (resp.Reply, error) {
-	reply := r.run(args)
-	return transcript.Read(reply, proto)
-}
-
-func (r *rig) run(args []string) resp.Reply {
-	return r.Run(commands.NewClient(commands.ClientConfig{}), 1, args)
 }

@@ -130,10 +130,10 @@ func TestPassword(t *testing.T) {
 // An entry that no session makes is answered, not obeyed.
 func TestBrokenDecision(t *testing.T) {
 	r := newRig(t, nil)
-	if got := r.apply([]string{SetName, "notify-keyspace-events"}); !got.IsError() {
+	if got := r.Apply([]string{SetName, "notify-keyspace-events"}); !got.IsError() {
 		t.Error("a name without a value was taken")
 	}
-	if got := r.apply([]string{SetName, "notify-keyspace-events", "x", "timeout"}); !got.IsError() {
+	if got := r.Apply([]string{SetName, "notify-keyspace-events", "x", "timeout"}); !got.IsError() {
 		t.Error("a name without a value was taken")
 	}
 	if keys := r.Engine.View(0, 0, store.System, r.Table.Lookup("dbsize"), []string{"DBSIZE"}); keys.Int != 0 {

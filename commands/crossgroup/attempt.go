@@ -255,4 +255,9 @@ func (p Place) Kept(ctx context.Context) bool {
 }
 
 // Leave gives up the place, behind what this node has proposed so far. Call it once.
-func (p Place) Leave() { p.a.end() }
+// It does nothing for the zero Place.
+func (p Place) Leave() {
+	if p.a != nil {
+		p.a.end()
+	}
+}

@@ -21,13 +21,13 @@ func TestPolicies(t *testing.T) {
 			r := newRig(t, policy, 1)
 			r.each(500, "SET keep%d v EX 1000")
 			r.each(2500, "SET drop%d v EX 1000")
-			r.now += 1000
+			r.Advance(1000)
 			if keep != "" {
 				r.each(500, keep)
 				r.each(500, keep)
 			}
 			// Under LRM and LFU, the most recent read does not save a key.
-			if r.now += 10_000; strings.HasSuffix(policy, "lrm") || strings.HasSuffix(policy, "lfu") {
+			if r.Advance(10_000); strings.HasSuffix(policy, "lrm") || strings.HasSuffix(policy, "lfu") {
 				r.each(2500, "GET drop%d")
 			}
 			for _, percent := range []int64{99, 99, 50} { // by sampling, then by a sweep
@@ -80,7 +80,7 @@ func TestColdGroupYieldsToHotGroup(t *testing.T) {
 	for i := range 500 {
 		r.propose(1, "SET", fmt.Sprint("cold", i), "v")
 	}
-	r.now += 1000
+	r.Advance(1000)
 	r.each(500, "SET hot%d v")
 	r.limit(r.leader.Used() * 2 / 3)
 	r.want(500, "DBSIZE")
@@ -115,14 +115,14 @@ func TestNoEvictionBeforeUpgrade(t *testing.T) {
 	r.do("SET k v")
 	r.limit(1)
 	r.want(1, "DBSIZE")
-	if args := r.leader.Annotate(r.logs[0].replicas[0], 0, true, []string{"GET", "k"}); len(args) != 2 {
+	if args := r.leader.Annotate(r.Logs[0].Replicas[0], 0, true, []string{"GET", "k"}); len(args) != 2 {
 		t.Errorf("an old node cannot apply %q", args)
 	}
 }
 
 func TestUsedFollowsChanges(t *testing.T) {
 	r := newRig(t, "allkeys-lru", 1)
-	engine, kilobyte := r.logs[0].replicas[0], strings.Repeat("x", 1000)
+	engine, kilobyte := r.Logs[0].Replicas[0], strings.Repeat("x", 1000)
 	for _, step := range []struct {
 		command   string
 		kilobytes int64
@@ -147,13 +147,13 @@ func TestOldestWritesGoFirstAfterSnapshotRestore(t *testing.T) {
 	r.each(200, "SET old%d v")
 	r.each(200, "SET new%d v")
 	var snapshot bytes.Buffer
-	if _, err := r.logs[0].replicas[1].Freeze().WriteTo(&snapshot); err != nil {
+	if _, err := r.Logs[0].Replicas[1].Freeze().WriteTo(&snapshot); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.logs[0].replicas[0].Restore(&snapshot); err != nil {
+	if err := r.Logs[0].Replicas[0].Restore(&snapshot); err != nil {
 		t.Fatal(err)
 	}
-	r.now += 1000
+	r.Advance(1000)
 	r.do("GET old0")
 	r.limit(r.leader.Used() * 2 / 3)
 	if kept := r.each(200, "EXISTS new%d") + r.do("EXISTS old0").Int; kept != 201 {
@@ -164,20 +164,20 @@ func TestOldestWritesGoFirstAfterSnapshotRestore(t *testing.T) {
 func TestIdleTime(t *testing.T) {
 	r := newRig(t, NoEviction, 1)
 	r.do("SET k v EXAT 1900000000")
-	r.now += 8000
+	r.Advance(8000)
 	for _, command := range []string{"EXISTS k", "TYPE k", "TTL k", "MEMORY USAGE k", "coordd.notouch GET k"} {
 		r.do("%s", command)
 		r.want(8, "OBJECT IDLETIME k")
 	}
 	r.do("GET k") // the leader does not see this
-	r.now += 4000
+	r.Advance(4000)
 	idle := commands.Call{Args: []string{"OBJECT", "IDLETIME", "k"}}
 	exec := commands.Transaction{Calls: []commands.Call{idle, {Args: []string{"APPEND", "k", "w"}}, idle}}
-	got := r.propose(0, r.follower.Annotate(r.logs[0].replicas[1], 0, false, exec.Encode(false))...)
+	got := r.propose(0, r.follower.Annotate(r.Logs[0].Replicas[1], 0, false, exec.Encode(false))...)
 	if got.Elems[0].Int != 4 || got.Elems[2].Int != 0 {
 		t.Errorf("in a transaction: got %v, want 4 and 0", got)
 	}
-	r.now += 4000
+	r.Advance(4000)
 	r.do("coordd.notouch TOUCH k")
 	r.want(0, "OBJECT IDLETIME k")
 	r.propose(0, "RESTORE", "copy", "0", r.do("DUMP k").Str, "IDLETIME", "1001")
@@ -191,7 +191,7 @@ func TestFrequency(t *testing.T) {
 	r.each(10, "HGET h %d")
 	r.each(3, "HSET h %d v")
 	r.want(18, "OBJECT FREQ h")
-	r.now += 3 * 60_000
+	r.Advance(3 * 60_000)
 	r.want(15, "OBJECT FREQ h")
 	r.each(300, "HGET h %d")
 	r.want(255, "OBJECT FREQ h")
@@ -218,14 +218,14 @@ func TestQueueIsProtectedBetweenReservations(t *testing.T) {
 		r.do("NACK %s %d", queue, r.do("RESERVE %s worker PX 1000 MAXTRIES 1", queue).Elems[0].Int)
 		for _, change := range []string{"DEL " + queue, "LPUSH " + queue + " b", "DEL " + dead} {
 			r.do("%s", change)
-			r.now += day
+			r.Advance(day)
 			keys := r.do("DBSIZE").Int
 			r.want(0, r.eviction("allkeys", queue, dead))
 			r.limit(1)
 			r.want(keys, "DBSIZE")
 		}
 		r.do("DEL %s", queue)
-		r.now += day
+		r.Advance(day)
 		r.do("LPUSH %s c", queue)
 		r.want(1, r.eviction("allkeys", queue))
 		empty := newRig(t, "allkeys-lru", 1) // with only the round number
@@ -240,7 +240,7 @@ func TestPollingProtectsAnEmptyQueue(t *testing.T) {
 	r := newRig(t, "allkeys-lru", 1)
 	for range 10 {
 		r.do("RESERVE q worker PX 1000")
-		r.now += 9 * 60_000
+		r.Advance(9 * 60_000)
 		r.do("LPUSH q a")
 		r.want(0, r.eviction("allkeys", "q"))
 		r.do("DEL q")
@@ -256,7 +256,7 @@ func TestUsedCatchesUpWithOneLargeElement(t *testing.T) {
 	for _, size := range []int{large, 1} {
 		r.do("HSET h f0 %s", strings.Repeat("x", size))
 		r.leader.Used()
-		r.now += 3000
+		r.Advance(3000)
 		if used := r.leader.Used(); (used > large) != (size == large) {
 			t.Errorf("%d bytes used with a field of %d", used, size)
 		}

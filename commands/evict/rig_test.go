@@ -1,7 +1,6 @@
 package evict
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -10,69 +9,47 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
-	"coordd/ring"
 	"coordd/store"
 )
 
-// rig is a leader and a follower that apply each proposal at once, on a simulated clock.
+// rig is a test node whose two replicas have an Evictor each.
 type rig struct {
+	testnode.Node
 	t                *testing.T
-	table            *commands.Table
 	placed           bool
-	now              int64
-	logs             []*testLog
 	leader, follower *Evictor
 }
 
-type testLog struct {
-	rig      *rig
-	index    uint64
-	replicas [2]*commands.Engine
-}
-
 type nodeLog struct {
-	*testLog
+	*testnode.Log
 	leads bool
 }
 
-func (l nodeLog) Leads() bool                               { return l.leads }
-func (l *testLog) Serves() bool                             { return true }
-func (l *testLog) HasLeader() bool                          { return true }
-func (l *testLog) Now() int64                               { return l.rig.now }
-func (l *testLog) ReadIndex(context.Context) (int64, error) { return l.rig.now, nil }
-
-func (l *testLog) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
-	l.index++
-	a, b := l.replicas[0].Apply(l.index, l.rig.now, cmds), l.replicas[1].Apply(l.index, l.rig.now, cmds)
-	if !bytes.Equal(bytes.Join(a, nil), bytes.Join(b, nil)) {
-		l.rig.t.Errorf("replies diverge: %q and %q", a, b)
-	}
-	return a, nil
-}
+func (l nodeLog) Leads() bool   { return l.leads }
+func (nodeLog) Serves() bool    { return true }
+func (nodeLog) HasLeader() bool { return true }
 
 func newRig(t *testing.T, policy string, groups int) *rig {
-	r := &rig{t: t, now: 1_800_000_000_000}
-	r.table = commands.NewTable(append(commands.DataGroups(), Groups(func() *commands.Table { return r.table }, nil)...)...)
-	for range groups {
-		r.logs = append(r.logs, &testLog{rig: r})
-	}
+	r := &rig{t: t}
+	r.Start(testnode.Config{Commands: Groups(r.CommandTable, nil), Groups: groups, Replicas: 2})
+	r.SetNow(time.UnixMilli(1_800_000_000_000)) // a whole minute, as LFU decay counts those
 	node := func(i int) *Evictor {
-		cfg := Config{Table: r.table, RequestTimeout: time.Minute, FeatureVersion: func() int { return store.FeatureV2 }}
+		cfg := Config{Table: r.Table, RequestTimeout: time.Minute, FeatureVersion: func() int { return store.FeatureV2 }}
 		cfg.Placed, cfg.PeerLagging, cfg.SyncSettings = func() bool { return r.placed }, func() bool { return false }, func(context.Context) {}
 		e := New(cfg)
-		for index, l := range r.logs {
-			l.replicas[i] = commands.NewEngine(r.table, store.New(ring.SlotOf))
-			e.Add(Group{index, nodeLog{l, i == 0}, l.replicas[i]})
+		for index, l := range r.Logs {
+			e.Add(Group{index, nodeLog{l, i == 0}, l.Replicas[i]})
 		}
 		e.Configure(Settings{Policy: policy, Samples: 5, DecayMinutes: 1})
 		return e
 	}
 	r.leader, r.follower = node(0), node(1)
 	t.Cleanup(func() {
-		for _, l := range r.logs {
-			if l.replicas[0].Hash() != l.replicas[1].Hash() {
-				t.Error("states diverge")
+		for _, l := range r.Logs {
+			if err := l.CompareStates(); err != nil {
+				t.Error(err)
 			}
 		}
 	})
@@ -80,10 +57,9 @@ func newRig(t *testing.T, policy string, groups int) *rig {
 }
 
 func (r *rig) propose(group int, args ...string) resp.Reply {
-	replies, _ := r.logs[group].Propose(r.t.Context(), [][]byte{commands.EncodeCommand(nil, 0, args)})
-	reply, _, err := resp.Parse(replies[0])
-	if err != nil || reply.IsError() {
-		r.t.Fatalf("%q: %v %v", args, reply, err)
+	reply := r.Logs[group].Apply(0, args)
+	if reply.IsError() {
+		r.t.Fatalf("%q: %v", args, reply)
 	}
 	return reply
 }
@@ -91,8 +67,8 @@ func (r *rig) propose(group int, args ...string) resp.Reply {
 // do runs a command in the first group as a client of the follower.
 func (r *rig) do(format string, a ...any) resp.Reply {
 	args := strings.Fields(fmt.Sprintf(format, a...))
-	if spec, _ := r.table.Resolve(args); spec != nil && spec.Flags&commands.Read != 0 {
-		return r.logs[0].replicas[1].View(r.now, rand.Uint64(), 0, spec, args)
+	if spec, _ := r.Table.Resolve(args); spec != nil && spec.Flags&commands.Read != 0 {
+		return r.Logs[0].Replicas[1].View(r.Now().UnixMilli(), rand.Uint64(), 0, spec, args)
 	}
 	return r.propose(0, args...)
 }
@@ -106,7 +82,7 @@ func (r *rig) want(want int64, command string) {
 
 // eviction returns the command that evicts keys in the current round.
 func (r *rig) eviction(scope string, keys ...string) (command string) {
-	r.logs[0].replicas[0].Inspect(0, func(tx *store.Tx) {
+	r.Logs[0].Replicas[0].Inspect(0, func(tx *store.Tx) {
 		command = fmt.Sprintf("%s %d %s 0 %s", evictName, roundOf(tx), scope, strings.Join(keys, " 0 "))
 	})
 	return command

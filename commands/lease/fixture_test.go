@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/lease"
 	"coordd/commands/shard/shardtest"
-	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -47,22 +47,6 @@ func run(t *testing.T, groups int, test func(f *fixture)) {
 	})
 }
 
-func show(r resp.Reply) string {
-	switch r.Kind {
-	case resp.IntKind:
-		return fmt.Sprint(r.Int)
-	case resp.NullKind, resp.NullArrayKind:
-		return "nil"
-	case resp.ArrayKind, resp.MapKind, resp.SetKind:
-		var parts []string
-		for _, e := range r.Elems {
-			parts = append(parts, show(e))
-		}
-		return "[" + strings.Join(parts, " ") + "]"
-	}
-	return r.Str
-}
-
 func (f *fixture) owner(key string) int { return f.Map().Owner(ring.SlotOf(key)) }
 
 // do runs a command where a session would. A LEASE DO counts as confirmed.
@@ -75,7 +59,7 @@ func (f *fixture) do(format string, values ...any) string {
 			args = commands.LeaseUser{Admin: true, Confirmed: true}.Wrap(false, args)
 		}
 	}
-	return show(f.Do(f.owner(key), args...))
+	return testnode.Text(f.Do(f.owner(key), args...))
 }
 
 func (f *fixture) want(want, format string, values ...any) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/shard/shardtest"
 )
 
@@ -121,7 +122,7 @@ func TestAttachingElsewhereNeedsConfirmation(t *testing.T) {
 	run(t, 2, func(f *fixture) {
 		id := f.Do(0, commands.LeaseUser{Name: "ann"}.Wrap(false, []string{"LEASE", "GRANT", "1000"})...).Str
 		if reply := f.Do(1, "LEASE", "DO", id, "SET", f.keyIn(1, "key"), "v"); !reply.IsError() {
-			t.Errorf("an unconfirmed LEASE DO got %s", show(reply))
+			t.Errorf("an unconfirmed LEASE DO got %s", testnode.Text(reply))
 		}
 		for _, c := range []struct {
 			id   string

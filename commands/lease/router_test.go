@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/commands/internal/testnode"
 	"coordd/commands/lease"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
@@ -93,7 +94,7 @@ func duringMove(t *testing.T, test func(f *fixture, r lease.Router, id string, k
 func TestInfoListsEachAttachmentOnceDuringAMove(t *testing.T) {
 	duringMove(t, func(f *fixture, r lease.Router, id string, keys []string, _ func()) {
 		info, err := r.CompleteInfo(f.t.Context(), id, f.Do(0, "LEASE", "INFO", id))
-		if got := show(info); err != nil || !strings.Contains(got, "attachments 2 ") || strings.Count(got, keys[0]) != 1 || strings.Count(got, keys[1]) != 1 {
+		if got := testnode.Text(info); err != nil || !strings.Contains(got, "attachments 2 ") || strings.Count(got, keys[0]) != 1 || strings.Count(got, keys[1]) != 1 {
 			f.t.Errorf("got %s, %v", got, err)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
 )
 
@@ -19,21 +20,7 @@ func (r *rig) do(conn, command string) string {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return flat(reply)
-}
-
-func flat(r resp.Reply) string {
-	switch r.Kind {
-	case resp.IntKind:
-		return fmt.Sprint(r.Int)
-	case resp.ArrayKind:
-		texts := make([]string, len(r.Elems))
-		for i, e := range r.Elems {
-			texts[i] = flat(e)
-		}
-		return "[" + strings.Join(texts, " ") + "]"
-	}
-	return r.Str
+	return testnode.Text(reply)
 }
 
 // What INFO tells of commands and errors, and that RESETSTAT takes it back.
@@ -145,7 +132,7 @@ func TestLatencyHistogram(t *testing.T) {
 		"LATENCY HISTOGRAM":         "[set [calls 4 histogram_usec [1 1 4 3 131 4]] slowlog|len [calls 1 histogram_usec [131 1]]]",
 	} {
 		fresh := r.Recorder.latencyHistogram(nil, strings.Fields(command))
-		if got := flat(resp.Reply{Kind: resp.ArrayKind, Elems: flatMaps(fresh).Elems}); got != want {
+		if got := testnode.Text(resp.Reply{Kind: resp.ArrayKind, Elems: flatMaps(fresh).Elems}); got != want {
 			t.Errorf("%s: %s, want %s", command, got, want)
 		}
 	}
@@ -270,18 +257,20 @@ func TestMonitor(t *testing.T) {
 	}
 	r.do("1", "SLOWLOG LEN")
 	want := `+1720000000.005000 [0 127.0.0.1:50001] "SET" "a" "\x00\"\\\n\xff\a b"` + "\r\n"
-	if got := r.pushed["2"]; got != want {
+	if got := r.pushed("2"); got != want {
 		t.Errorf("shown\n%q, want\n%q", got, want)
 	}
 	r.client("2").Reset(true)
 	r.do("1", "SET a 1")
-	if r.do("1", "SET a 1"); r.pushed["2"] != want || r.Monitor() != nil {
-		t.Errorf("after RESET: %q", r.pushed["2"])
+	r.do("1", "SET a 1")
+	if got := r.pushed("2"); got != "" || r.Monitor() != nil {
+		t.Errorf("after RESET: %q", got)
 	}
 	r.do("3", "MONITOR")
 	r.client("3").End()
-	if r.do("1", "SET a 1"); r.pushed["3"] != "" || r.Monitor() != nil {
-		t.Errorf("after its end: %q", r.pushed["3"])
+	r.do("1", "SET a 1")
+	if got := r.pushed("3"); got != "" || r.Monitor() != nil {
+		t.Errorf("after its end: %q", got)
 	}
 }
 
@@ -320,7 +309,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 	auth, args := &commands.Spec{Name: "auth"}, []string{"AUTH", "hidden"}
 	r.Monitor()(r.client("1"), 0, auth, args)
 	r.Slow(r.client("1"), auth, args, time.Second)
-	shown := r.pushed["2"] + r.do("1", "SLOWLOG GET")
+	shown := r.pushed("2") + r.do("1", "SLOWLOG GET")
 	if strings.Count(shown, "(redacted)") != 2 || strings.Contains(shown, "hidden") {
 		t.Error(shown)
 	}

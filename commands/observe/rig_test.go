@@ -5,27 +5,18 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/commandtest"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/transcript"
 	"coordd/resp"
 )
 
-// testStart is what the clock of a rig shows at first.
-var testStart = time.UnixMilli(1_720_000_000_000)
-
-// rig does what a session does, as far as a Recorder sees it: each command is a
-// stretch of its own that takes as long as the rig is told.
+// rig is a test node that reports each command to a Recorder, with the duration takes.
 type rig struct {
 	*Recorder
-	commandtest.Node
-	t       testing.TB
-	clock   time.Time
-	takes   time.Duration
-	clients map[string]*commands.Client
-	pushed  map[string]string // what was pushed to each connection
+	testnode.Node
+	t     testing.TB
+	takes time.Duration
 }
-
-var _ transcript.Player = (*rig)(nil)
 
 func newRig(t testing.TB) *rig {
 	r := &rig{t: t}
@@ -37,27 +28,15 @@ func newRig(t testing.TB) *rig {
 
 // Reset implements transcript.Player.
 func (r *rig) Reset() error {
-	r.clock, r.takes = testStart, time.Microsecond
-	r.Recorder = New(func() *commands.Table { return r.Table }, func() time.Time { return r.clock })
-	r.Node = commandtest.NewNode(r.Recorder.Groups()...)
-	r.clients, r.pushed = map[string]*commands.Client{}, map[string]string{}
+	r.Recorder, r.takes = New(r.CommandTable, r.Now), time.Microsecond
+	r.Start(testnode.Config{Commands: r.Groups(), Addr: func(conn string) string { return "127.0.0.1:5000" + conn }})
 	return nil
 }
 
-// Advance implements transcript.Player.
-func (r *rig) Advance(ms int64) { r.clock = r.clock.Add(time.Duration(ms) * time.Millisecond) }
+func (r *rig) client(conn string) *commands.Client { return r.Conn(conn, resp.RESP2).Client }
 
-func (r *rig) client(conn string) *commands.Client {
-	c := r.clients[conn]
-	if c == nil {
-		c = commands.NewClient(commands.ClientConfig{
-			ID: uint64(len(r.clients) + 1), Addr: "127.0.0.1:5000" + conn, Created: r.clock, Authenticated: true,
-			Push: func(p []byte) { r.pushed[conn] += string(p) },
-		})
-		r.clients[conn] = c
-	}
-	return c
-}
+// pushed returns what a connection has received since the last call.
+func (r *rig) pushed(conn string) string { return string(r.Conn(conn, resp.RESP2).Take()) }
 
 // Do implements transcript.Player.
 func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, error) {
@@ -74,10 +53,7 @@ func (r *rig) run(c *commands.Client, args []string) (reply resp.Reply) {
 	if show := r.Monitor(); show != nil {
 		show(c, c.State().DB, spec, args)
 	}
-	reply = r.Run(c, r.clock.UnixMilli(), args)
-	if spec.Conn != nil {
-		c.Release() // as a session does when the reply is sent
-	}
+	reply = r.Run(c, args)
 	done := commands.Tally{Spec: spec, Calls: 1}
 	if reply.IsError() {
 		r.Failed("ERR")

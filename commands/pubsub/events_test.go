@@ -17,7 +17,7 @@ func TestKeyspaceEvents(t *testing.T) {
 	r.received(a)
 	r.received(b)
 	write := func(db int, args ...string) {
-		r.run(r.node(db%2), r.owner(args[1]), db, args)
+		r.Logs[r.owner(args[1])].Apply(db, args)
 		r.delivered()
 	}
 

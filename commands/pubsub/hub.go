@@ -16,7 +16,7 @@ import (
 	"coordd/commands/shard"
 )
 
-// Log is the log of one group of keys, as session.Log.
+// Log is the log of one group of keys, as in shard.Group.
 type Log interface {
 	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
 	ReadIndex(ctx context.Context) (nowMillis int64, err error)

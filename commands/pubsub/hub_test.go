@@ -31,7 +31,7 @@ func words(r resp.Reply) string {
 func (r *rig) received(c *conn) []string {
 	r.delivered()
 	var all []string
-	for reply, ok := c.inbox.next(); ok; reply, ok = c.inbox.next() {
+	for reply := range c.Replies {
 		all = append(all, words(reply))
 	}
 	return all
@@ -56,7 +56,7 @@ func TestSeveralGroups(t *testing.T) {
 		name := fmt.Sprint("channel", i)
 		r.do(b, "SUBSCRIBE", name)
 		want = append(want, fmt.Sprintf("subscribe %s %d", name, i+1))
-		r.carryOut(publisher, []string{"PUBLISH", name, "x"})
+		r.execute(publisher, []string{"PUBLISH", name, "x"})
 		r.delivered()
 		want = append(want, "message "+name+" x")
 		wantPattern = append(wantPattern, "pmessage chan* "+name+" x")
@@ -75,9 +75,7 @@ func TestSeveralGroups(t *testing.T) {
 	}
 	r.node(0).hub.Leave(a.Client, true)
 	r.node(1).hub.Leave(b.Client, false)
-	if err := r.await(func() bool { return len(r.registered()) == 0 }); err != nil {
-		t.Errorf("%v; left: %q", err, r.registered())
-	}
+	r.await(func() bool { return len(r.registered()) == 0 })
 }
 
 // A node that comes back has no subscribers, whatever it had told, and a new
@@ -87,13 +85,11 @@ func TestRestart(t *testing.T) {
 	old, other := r.dial(0, resp.RESP2), r.dial(1, resp.RESP2)
 	r.do(old, "SUBSCRIBE", "news")
 	r.do(other, "SUBSCRIBE", "news")
-	if got := words(r.carryOut(other, []string{"PUBLISH", "news", "x"})); got != "2" {
+	if got := words(r.execute(other, []string{"PUBLISH", "news", "x"})); got != "2" {
 		t.Errorf("%s receivers, want 2", got)
 	}
 	r.restart(t, 0)
-	if err := r.await(func() bool { return slices.Equal(r.registered(), []string{"0: c news 1"}) }); err != nil {
-		t.Fatalf("%v; counted: %q", err, r.registered())
-	}
+	r.await(func() bool { return slices.Equal(r.registered(), []string{"0: c news 1"}) })
 	fresh := r.dial(0, resp.RESP2)
 	r.node(0).hub.Effects(0, &commands.Effects{Emitted: []any{
 		commands.Message{Channel: "news", Payload: "old"},
@@ -101,7 +97,7 @@ func TestRestart(t *testing.T) {
 	}})
 	r.do(fresh, "SUBSCRIBE", "news")
 	requireReceived(t, r, fresh, "subscribe news 1")
-	r.carryOut(other, []string{"PUBLISH", "news", "new"})
+	r.execute(other, []string{"PUBLISH", "news", "new"})
 	requireReceived(t, r, fresh, "message news new")
 }
 
@@ -111,17 +107,15 @@ func TestNothingFromBefore(t *testing.T) {
 	c := r.dial(0, resp.RESP2)
 	r.setOffline(true)
 	done := make(chan resp.Reply)
-	go func() { done <- r.carryOut(c, []string{"SUBSCRIBE", "news"}) }()
+	go func() { done <- r.execute(c, []string{"SUBSCRIBE", "news"}) }()
 	part := r.node(0).hub.place.Load().part(0)
-	if err := r.await(func() bool { return part.queue.wanted.Load() }); err != nil {
-		t.Fatal(err)
-	}
+	r.await(func() bool { return part.queue.wanted.Load() })
 	part.effects(&commands.Effects{Emitted: []any{commands.Message{Channel: "news", Payload: "before"}}})
 	r.setOffline(false)
 	reply := <-done
-	r.carryOut(c, []string{"PUBLISH", "news", "after"})
+	r.execute(c, []string{"PUBLISH", "news", "after"})
 	r.delivered()
-	c.inbox.add(reply.Append(nil, resp.RESP2)) // which the message must not overtake
+	c.Receive(reply.Append(nil, resp.RESP2)) // which the message must not overtake
 	c.Release()
 	requireReceived(t, r, c, "subscribe news 1", "message news after")
 }
@@ -133,14 +127,12 @@ func TestWithoutLeader(t *testing.T) {
 	r := newRigWithin(t, 1, 1, 20*time.Millisecond)
 	hub := r.node(0).hub
 	c := r.dial(0, resp.RESP3)
-	if err := r.await(func() bool {
+	r.await(func() bool {
 		p := hub.place.Load().part(0)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return p.replay.ended
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
 	r.setOffline(true)
 	r.do(c, "SUBSCRIBE", "news", ownChannel)
 	r.do(c, "PSUBSCRIBE", "*master")
@@ -151,16 +143,12 @@ func TestWithoutLeader(t *testing.T) {
 	hub.Effects(0, &commands.Effects{Emitted: []any{commands.Message{Channel: "news", Payload: "meanwhile"}}})
 	requireReceived(t, r, c, "message news meanwhile")
 	r.setOffline(false)
-	if err := r.await(func() bool { return len(r.registered()) == 2 }); err != nil {
-		t.Fatalf("%v; counted: %q", err, r.registered())
-	}
+	r.await(func() bool { return len(r.registered()) == 2 })
 	r.setOffline(true)
 	r.do(c, "UNSUBSCRIBE")
 	requireReceived(t, r, c, "unsubscribe +switch-master 2", "unsubscribe news 1")
 	r.setOffline(false)
-	if err := r.await(func() bool { return slices.Equal(r.registered(), []string{"0: p *master 1"}) }); err != nil {
-		t.Errorf("%v; counted: %q", err, r.registered())
-	}
+	r.await(func() bool { return slices.Equal(r.registered(), []string{"0: p *master 1"}) })
 }
 
 // The subscribers of a node that died are forgotten; one that was only taken for
@@ -171,24 +159,20 @@ func TestForget(t *testing.T) {
 	r.do(a, "SUBSCRIBE", "news")
 	r.do(b, "SUBSCRIBE", "news")
 	r.node(0).hub.Close() // it can tell nothing any more
-	r.run(r.node(1), 0, 0, []string{ForgetName, "node0", "1"})
+	r.Logs[0].Apply(0, []string{ForgetName, "node0", "1"})
 	if got := r.registered(); !slices.Equal(got, []string{"0: c news 2"}) {
 		t.Errorf("an earlier start was forgotten, but counted: %q", got)
 	}
-	r.run(r.node(1), 0, 0, []string{ForgetName, "node0", "0"})
+	r.Logs[0].Apply(0, []string{ForgetName, "node0", "0"})
 	if got := r.registered(); !slices.Equal(got, []string{"0: c news 1"}) {
 		t.Errorf("counted: %q", got)
 	}
-	r.run(r.node(0), 0, 0, []string{ForgetName, "node1", "0"})
+	r.Logs[0].Apply(0, []string{ForgetName, "node1", "0"})
 	back := func() bool { return slices.Equal(r.registered(), []string{"0: c news 1"}) }
-	if err := r.await(back); err != nil {
-		t.Errorf("forgotten though alive: %v; counted: %q", err, r.registered())
-	}
-	r.run(r.node(0), 0, 0, []string{registerName, "node1", "1", "9", "cnews", "7"})
+	r.await(back)
+	r.Logs[0].Apply(0, []string{registerName, "node1", "1", "9", "cnews", "7"})
 	r.node(1).hub.Effects(0, &commands.Effects{Restored: true})
-	if err := r.await(back); err != nil {
-		t.Errorf("state replaced: %v; counted: %q", err, r.registered())
-	}
+	r.await(back)
 }
 
 // A node that takes over a snapshot does not know what was published meanwhile.
@@ -201,15 +185,13 @@ func TestGapsEndSubscriptions(t *testing.T) {
 	r.do(elsewhere, "SUBSCRIBE", "news")
 	r.do(silent, "SUBSCRIBE", "other")
 	r.do(silent, "UNSUBSCRIBE", "other")
-	r.carryOut(elsewhere, []string{"PUBLISH", "news", "before"})
+	r.execute(elsewhere, []string{"PUBLISH", "news", "before"})
 	r.node(1).hub.Effects(0, &commands.Effects{Restored: true})
-	if err := r.await(func() bool { return gapped.killed.Load() && pattern.killed.Load() }); err != nil {
-		t.Errorf("%v: subscribers may take a gap for silence", err)
-	}
+	r.await(func() bool { return gapped.Killed.Load() && pattern.Killed.Load() })
 	if got := r.received(gapped); got[len(got)-1] != "message news before" {
 		t.Errorf("what came before was not delivered: %q", got)
 	}
-	if silent.killed.Load() || elsewhere.killed.Load() {
+	if silent.Killed.Load() || elsewhere.Killed.Load() {
 		t.Error("one was cut off who has missed nothing")
 	}
 }
@@ -232,14 +214,12 @@ func TestManySubscribers(t *testing.T) {
 		})
 	}
 	joining.Wait()
-	if err := r.await(func() bool {
+	r.await(func() bool {
 		return len(r.registered()) == 2 && strings.HasSuffix(r.registered()[0], fmt.Sprint(clients*4/5))
-	}); err != nil {
-		t.Fatalf("%v; counted: %q", err, r.registered())
-	}
+	})
 	var want []string
 	for m := range messages {
-		got := words(r.carryOut(all[0], []string{"PUBLISH", "a", fmt.Sprint(m)}))
+		got := words(r.execute(all[0], []string{"PUBLISH", "a", fmt.Sprint(m)}))
 		if got != fmt.Sprint(clients*4/5) {
 			t.Fatalf("%s receivers, want %d", got, clients*4/5)
 		}
@@ -287,18 +267,16 @@ func TestQueueIsBounded(t *testing.T) {
 // and a message on the last channel. It returns how many got that.
 func (r *rig) subscribeWithin(t *testing.T, c *conn, group int, args ...string) (receivers int64) {
 	t.Helper()
-	if err := r.await(func() bool { return r.knows(group, c.node) }); err != nil {
-		t.Fatal(err)
-	}
+	r.await(func() bool { return r.knows(group, c.node) })
 	c.number++
 	word := c.node.hub.Ahead(c.Client, group, c.Author(c.number), c.node.table.Lookup("subscribe"), args)
 	if word == nil {
 		t.Fatalf("no word for %q in group %d", args, group)
 	}
-	if reply := r.run(c.node, group, 0, word); reply.Str != "OK" {
+	if reply := r.Logs[group].Apply(0, word); reply.Str != "OK" {
 		t.Fatal(reply)
 	}
-	receivers = r.run(c.node, group, 0, []string{"PUBLISH", args[len(args)-1], "x"}).Int
+	receivers = r.Logs[group].Apply(0, []string{"PUBLISH", args[len(args)-1], "x"}).Int
 	r.delivered()
 	return receivers
 }
@@ -317,7 +295,7 @@ func TestSubscribeWithinATransaction(t *testing.T) {
 	c.number-- // it is the same command
 	r.do(c, "SUBSCRIBE", name)
 	requireReceived(t, r, c, "subscribe channel 1", "message channel x")
-	if got := words(r.carryOut(other, []string{"PUBLISH", name, "y"})); got != "1" {
+	if got := words(r.execute(other, []string{"PUBLISH", name, "y"})); got != "1" {
 		t.Errorf("%s receivers afterwards", got)
 	}
 	requireReceived(t, r, c, "message channel y")
@@ -326,9 +304,7 @@ func TestSubscribeWithinATransaction(t *testing.T) {
 		t.Error("it goes ahead where it listens already, or where no message comes from")
 	}
 	r.do(c, "UNSUBSCRIBE")
-	if err := r.await(func() bool { return len(r.registered()) == 0 }); err != nil {
-		t.Errorf("%v; left: %q", err, r.registered())
-	}
+	r.await(func() bool { return len(r.registered()) == 0 })
 }
 
 // A client that was answered already, or that has gone, does not listen by what comes
@@ -341,9 +317,7 @@ func TestSubscribeWithinALateTransaction(t *testing.T) {
 	r.subscribeWithin(t, gone, 0, "SUBSCRIBE", "b")
 	gone.End()
 	gone.node.hub.Leave(gone.Client, true)
-	if err := r.await(func() bool { return len(r.registered()) == 0 }); err != nil {
-		t.Errorf("%v; left: %q", err, r.registered())
-	}
+	r.await(func() bool { return len(r.registered()) == 0 })
 	late.Release()
 	requireReceived(t, r, late)
 	if got := r.nodes[0].hub.Stats(); got != (Stats{}) {
@@ -357,12 +331,12 @@ func TestBadRegistrations(t *testing.T) {
 	for _, args := range [][]string{
 		{registerName, "n", "x", "1"}, {registerName, "n", "1", "x"}, {registerName, "n", "1", "1", "cnews"}, {ForgetName, "n", "x"},
 	} {
-		if reply := r.run(r.node(0), 0, 0, args); !reply.IsError() {
+		if reply := r.Logs[0].Apply(0, args); !reply.IsError() {
 			t.Errorf("%q: %v", args, reply)
 		}
 	}
-	r.run(r.node(0), 0, 0, []string{registerName, "n", "1", "1", "", "1", "xnews", "1", "cnews", "1"})
-	r.run(r.node(0), 0, 0, []string{registerName, "n", "0", "1", "cnews", "5"})
+	r.Logs[0].Apply(0, []string{registerName, "n", "1", "1", "", "1", "xnews", "1", "cnews", "1"})
+	r.Logs[0].Apply(0, []string{registerName, "n", "0", "1", "cnews", "5"})
 	if got := r.registered(); !slices.Equal(got, []string{"0: c news 1"}) {
 		t.Errorf("counted: %q", got)
 	}
@@ -391,8 +365,6 @@ func TestBeforeStart(t *testing.T) {
 	}
 }
 
-var _ Log = groupLog{}
-
 // node is one of the rig's nodes.
 func (r *rig) node(i int) *node { return r.nodes[i] }
 
@@ -404,7 +376,7 @@ func TestCostlyPatterns(t *testing.T) {
 	r.do(c, "PSUBSCRIBE", "*"+long+"b", "*["+long+"]c", "a*")
 	r.received(c)
 	for channel, want := range map[string]string{long: errCostly.Str, "ab": "1", "b" + long[:4]: "0"} {
-		if got := words(r.run(r.nodes[1], 0, 0, []string{"PUBLISH", channel, "x"})); got != want {
+		if got := words(r.Logs[0].Apply(0, []string{"PUBLISH", channel, "x"})); got != want {
 			t.Errorf("PUBLISH to a channel of %d bytes: %s, want %s", len(channel), got, want)
 		}
 	}

@@ -43,7 +43,7 @@ func TestNoMessageOvertakesAGapThatHidARelease(t *testing.T) {
 		r.run(destination, "PUBLISH c later", "1")
 		r.expect(c)
 		r.link.Resume(lagging)
-		if synctest.Wait(); !c.killed.Load() {
+		if synctest.Wait(); !c.Killed.Load() {
 			t.Error("the subscriber is still connected")
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/shard/shardtest"
 	"coordd/resp"
 	"coordd/ring"
@@ -65,8 +66,7 @@ func (r *moveRig) transmit(group int, e *commands.Effects) {
 // dial connects a client and sends it commands.
 func (r *moveRig) dial(lines ...string) *conn {
 	r.clients++
-	c := &conn{inbox: &inbox{}}
-	c.Client = commands.NewClient(commands.ClientConfig{ID: r.clients, Origin: "node", Push: c.inbox.add, Kill: func() { c.killed.Store(true) }})
+	c := &conn{Conn: testnode.NewConn(commands.ClientConfig{ID: r.clients, Origin: "node"}, resp.RESP2)}
 	for _, line := range lines {
 		<-r.send(c, line)
 	}
@@ -80,7 +80,7 @@ func (r *moveRig) send(c *conn, line string) <-chan struct{} {
 	go func() {
 		args := strings.Fields(line)
 		spec, _ := r.table.Resolve(args)
-		c.inbox.add(spec.Conn(c.Client, args).Append(nil, resp.RESP2))
+		c.Receive(spec.Conn(c.Client, args).Append(nil, resp.RESP2))
 		c.Release()
 		close(replied)
 	}()
@@ -90,10 +90,10 @@ func (r *moveRig) send(c *conn, line string) <-chan struct{} {
 
 func (r *moveRig) received(c *conn) (all []string) {
 	synctest.Wait()
-	for reply, ok := c.inbox.next(); ok; reply, ok = c.inbox.next() {
+	for reply := range c.Replies {
 		all = append(all, words(reply))
 	}
-	if c.killed.Load() {
+	if c.Killed.Load() {
 		all = append(all, "disconnected")
 	}
 	return all

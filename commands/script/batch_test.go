@@ -18,8 +18,8 @@ func batchOf(cmds ...[]string) []byte {
 
 // applyBatches returns the replies of each batch.
 func (r *rig) applyBatches(batches ...[]byte) (all [][][]byte) {
-	r.index++
-	for _, reply := range r.twins[0].Apply(r.index, r.now, batches) {
+	r.Logs[0].Index++
+	for _, reply := range r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), batches) {
 		_, replies := commands.CutBatchReplies(nil, reply)
 		all = append(all, replies)
 	}

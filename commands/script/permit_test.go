@@ -37,13 +37,13 @@ func TestProgramsAreJudged(t *testing.T) {
 	var refused []string
 	as := commands.Group{Name: "server", Specs: []commands.Spec{{
 		Name: commands.AsName, Arity: -2, Flags: commands.Write, Since: "coordd", Summary: "Carries out a command for a guest.",
-		Data: func(tx *store.Tx, args []string) resp.Reply { return r.table.RunAs(tx, guest{&refused}, args[1:]) },
+		Data: func(tx *store.Tx, args []string) resp.Reply { return r.Table.RunAs(tx, guest{&refused}, args[1:]) },
 	}}}
-	groups, err := Groups(Config{Table: func() *commands.Table { return r.table }, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
+	groups, err := Groups(Config{Table: r.CommandTable, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.table = commands.NewTable(append(append(commands.DataGroups(), groups...), connection, as)...)
+	r.Table = commands.NewTable(append(append(commands.DataGroups(), groups...), connection, as)...)
 	if err := r.Reset(); err != nil {
 		t.Fatal(err)
 	}

@@ -8,36 +8,26 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/transcript"
 	"coordd/resp"
-	"coordd/ring"
 	"coordd/store"
 )
 
-// summer2024 is where the clock of every rig starts.
-const summer2024 = 1_720_000_000_000
-
-// rig is a node of one group without a network or a log. It plays transcripts:
-// what the log would carry is applied at once, to two engines, which must agree.
+// rig is a test node with two replicas, whose states are compared after each entry.
 type rig struct {
+	testnode.Node
 	t      testing.TB
-	table  *commands.Table
-	twins  [2]*commands.Engine
-	index  uint64
-	now    int64
 	groups int
 	logged []string
-	limits []string       // the command that sets them, if they are not the default
-	dbs    map[string]int // by connection
+	limits []string // the command that sets them, if they are not the default
 }
-
-var _ transcript.Player = (*rig)(nil)
 
 func newRig(t testing.TB) *rig {
 	t.Helper()
 	r := &rig{t: t, groups: 1}
 	groups, err := Groups(Config{
-		Table:  func() *commands.Table { return r.table },
+		Table:  r.CommandTable,
 		Owner:  func(slot uint16) int { return int(slot) % r.groups },
 		Groups: func() int { return r.groups },
 		Log:    func(level int, message string) { r.logged = append(r.logged, fmt.Sprint(level, " ", message)) },
@@ -45,10 +35,7 @@ func newRig(t testing.TB) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.table = commands.NewTable(append(append(commands.DataGroups(), groups...), connection, growth)...)
-	if err := r.Reset(); err != nil {
-		t.Fatal(err)
-	}
+	r.Start(testnode.Config{Commands: append(groups, connection, growth), Replicas: 2})
 	return r
 }
 
@@ -79,41 +66,35 @@ func silent(*commands.Client, []string) resp.Reply { return resp.OK }
 
 // Reset implements transcript.Player.
 func (r *rig) Reset() error {
-	for i := range r.twins {
-		r.twins[i] = commands.NewEngine(r.table, store.New(ring.SlotOf))
-	}
-	r.now, r.dbs, r.logged = summer2024, map[string]int{}, nil
-	if r.limits == nil {
-		return nil
+	r.logged = nil
+	if err := r.Node.Reset(); err != nil || r.limits == nil {
+		return err
 	}
 	_, err := r.apply(0, r.limits)
 	return err
 }
 
-// Advance implements transcript.Player.
-func (r *rig) Advance(ms int64) { r.now += ms }
-
 // Do implements transcript.Player. A command that reads is also viewed: both
 // ways must agree.
 func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, error) {
-	conn = fmt.Sprint(conn, proto)
-	spec, refusal := r.table.Resolve(args)
+	c := r.Conn(conn, proto)
+	spec, refusal := r.Table.Resolve(args)
 	switch {
 	case spec == nil:
 		return refusal, nil
 	case spec.Name == "select":
 		db, err := strconv.Atoi(args[1])
-		r.dbs[conn] = db
+		c.Change(func(s *commands.ClientState) { s.DB = db })
 		return resp.OK, err
 	case spec.Conn != nil:
 		return spec.Conn(nil, args), nil
 	}
-	wire, err := r.apply(r.dbs[conn], args)
+	wire, err := r.apply(c.State().DB, args)
 	if err != nil {
 		return resp.Reply{}, err
 	}
 	if spec.Flags&commands.Read != 0 {
-		seen := r.twins[0].View(r.now, 1, r.dbs[conn], spec, args).Append(nil, resp.Wire)
+		seen := r.View(c.State().DB, args).Append(nil, resp.Wire)
 		if !bytes.Equal(seen, wire) {
 			return resp.Reply{}, fmt.Errorf("applied, it answers %q; on a view %q", wire, seen)
 		}
@@ -125,20 +106,13 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 	return reply, nil
 }
 
-// apply applies one entry to both engines and compares what comes of it.
+// apply applies one entry and compares the replicas.
 func (r *rig) apply(db int, args []string) ([]byte, error) {
-	r.index++
-	var replies [2][]byte
-	for i, e := range r.twins {
-		replies[i] = e.Apply(r.index, r.now, [][]byte{commands.EncodeCommand(nil, db, args)})[0]
+	replies, err := r.Logs[0].Propose(r.t.Context(), [][]byte{commands.EncodeCommand(nil, db, args)})
+	if err != nil {
+		return nil, err
 	}
-	if !bytes.Equal(replies[0], replies[1]) {
-		return nil, fmt.Errorf("two nodes answer %q and %q", replies[0], replies[1])
-	}
-	if a, b := r.twins[0].Hash(), r.twins[1].Hash(); a != b {
-		return nil, fmt.Errorf("two nodes have states %x and %x", a, b)
-	}
-	return replies[0], nil
+	return replies[0], r.Logs[0].CompareStates()
 }
 
 // do runs a command on a RESP3 connection and fails the test if there is no reply.

@@ -110,31 +110,31 @@ func TestScriptOverLimitChangesNothing(t *testing.T) {
 	r := newRig(t)
 	r.lower(150_000, 1<<20)
 	var seen [2]recorder
-	for i, e := range r.twins {
+	for i, e := range r.Logs[0].Replicas {
 		e.Listen(^commands.EventClass(0))
 		e.SetWatcher(&seen[i])
 		e.Observe(func(done *commands.Effects) { fmt.Fprintln(&seen[i], *done) })
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 600 {
-		r.index++
+		r.Logs[0].Index++
 		r.Advance(rng.Int64N(100))
 		entry := randomEntry(rng)
-		if r.index%41 == 0 {
-			restore(t, r.twins[0], r.twins[1])
+		if r.Logs[0].Index%41 == 0 {
+			restore(t, r.Engine, r.Logs[0].Replicas[1])
 		}
-		for i, e := range r.twins {
+		for i, e := range r.Logs[0].Replicas {
 			seen[i].Reset()
-			if r.index%17 == 0 {
-				e.AdjustClocks(5, int64(r.index))
+			if r.Logs[0].Index%17 == 0 {
+				e.AdjustClocks(5, int64(r.Logs[0].Index))
 			}
-			fmt.Fprintf(&seen[i], "%q %d\n", e.Apply(r.index, r.now, entry[i]), e.NextDeadline())
-			if r.index%10 == 0 { // rarely, because it makes later writes copy as a savepoint does
+			fmt.Fprintf(&seen[i], "%q %d\n", e.Apply(r.Logs[0].Index, r.Now().UnixMilli(), entry[i]), e.NextDeadline())
+			if r.Logs[0].Index%10 == 0 { // rarely, because it makes later writes copy as a savepoint does
 				fmt.Fprintln(&seen[i], e.Hash())
 			}
 		}
 		if got, want := seen[0].String(), seen[1].String(); got != want {
-			t.Fatalf("entry %d: %q\n got %s\nwant %s", r.index, entry[0], got, want)
+			t.Fatalf("entry %d: %q\n got %s\nwant %s", r.Logs[0].Index, entry[0], got, want)
 		}
 	}
 }
@@ -175,7 +175,7 @@ func TestUndoDoesNotRepeatLogLines(t *testing.T) {
 
 func TestVersion1KeepsItsRules(t *testing.T) {
 	r := newRig(t)
-	for _, e := range r.twins {
+	for _, e := range r.Logs[0].Replicas {
 		e.SetFeatureVersion(store.FeatureV1)
 	}
 	for script, want := range map[string]string{
@@ -195,12 +195,12 @@ func TestVersion1KeepsItsRules(t *testing.T) {
 func TestUndoDoesNotRepeatStatistics(t *testing.T) {
 	r := newRig(t)
 	r.lower(100_000, 1<<20)
-	e := r.twins[0]
+	e := r.Engine
 	r.do("SET", "k", "v")
 	encode := func(args ...string) []byte { return commands.EncodeCommand(nil, 0, args) }
 	get, fail := encode("GET", "k"), encode("EVAL", "redis.call('set', 'a', 1) while true do end", "0")
-	e.Apply(r.index+1, r.now, [][]byte{get, encode("EVAL", "", "0")})
-	e.Apply(r.index+2, r.now, [][]byte{get, fail, get, fail, get})
+	e.Apply(r.Logs[0].Index+1, r.Now().UnixMilli(), [][]byte{get, encode("EVAL", "", "0")})
+	e.Apply(r.Logs[0].Index+2, r.Now().UnixMilli(), [][]byte{get, fail, get, fail, get})
 	if got := e.CacheStats().Hits; got != 4 {
 		t.Errorf("%d hits, want 4", got)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/script/lua"
 	"coordd/resp"
 	"coordd/ring"
@@ -38,7 +39,7 @@ func TestRoutingFindsTheKeys(t *testing.T) {
 	} {
 		args := strings.Fields(line)
 		got := []int{}
-		for i := range r.table.Lookup(args[0]).Keys.In(args) {
+		for i := range r.Table.Lookup(args[0]).Keys.In(args) {
 			got = append(got, i)
 		}
 		if fmt.Sprint(got) != want {
@@ -57,7 +58,7 @@ func TestALineFeedInAnErrorIsABlank(t *testing.T) {
 // on every node: the rig compares two of them.
 func TestWhatCouldDifferDoesNot(t *testing.T) {
 	r := newRig(t)
-	r.now = summer2024 + 123
+	r.Advance(123)
 	r.expect("return redis.call('time')", "1) \"1720000000\"\n2) \"123000\"")
 	first := text(r.do("EVAL", "return {math.random(1e9), math.random(1e9)}", "0"))
 	if second := text(r.do("EVAL", "return {math.random(1e9), math.random(1e9)}", "0")); second == first {
@@ -118,9 +119,9 @@ func TestProgramsOutliveTheirEntry(t *testing.T) {
 	r := newRig(t)
 	script := "return redis.sha1hex('a')"
 	entry := commands.EncodeCommand(nil, 0, []string{"EVAL", script, "0"})
-	r.twins[0].Apply(1, summer2024, [][]byte{entry})
+	r.Engine.Apply(1, testnode.Epoch, [][]byte{entry})
 	clear(entry)
-	reply := r.twins[0].Apply(2, summer2024, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", digest(script), "0"})})[0]
+	reply := r.Engine.Apply(2, testnode.Epoch, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", digest(script), "0"})})[0]
 	if !strings.Contains(string(reply), digest("a")) {
 		t.Errorf("the reply is %q", reply)
 	}
@@ -134,14 +135,14 @@ func TestScriptsSurviveASnapshot(t *testing.T) {
 	r.do("SCRIPT", "LOAD", loaded)
 	r.do("EVAL", evaluated, "0")
 	r.do("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 'called' end)")
-	frozen := r.twins[0].Freeze()
+	frozen := r.Engine.Freeze()
 	defer frozen.Release()
 	var snapshot bytes.Buffer
 	if _, err := frozen.WriteTo(&snapshot); err != nil {
 		t.Fatal(err)
 	}
 	other := newRig(t)
-	for _, e := range other.twins {
+	for _, e := range other.Logs[0].Replicas {
 		if err := e.Restore(bytes.NewReader(snapshot.Bytes())); err != nil {
 			t.Fatal(err)
 		}
@@ -170,14 +171,14 @@ func TestScriptsSurviveASnapshot(t *testing.T) {
 func TestEvaluatedScriptsAreForgotten(t *testing.T) {
 	r := newRig(t)
 	r.do("SCRIPT", "LOAD", "return 'good'")
-	r.twins[1] = commands.NewEngine(r.table, store.New(ring.SlotOf)) // one is enough, and faster
+	r.Logs[0].Replicas[1] = commands.NewEngine(r.Table, store.New(ring.SlotOf)) // one is enough, and faster
 	for i := range keepEvaluated + 10 {
-		r.index++
-		r.twins[0].Apply(r.index, r.now, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "return " + strconv.Itoa(i), "0"})})
+		r.Logs[0].Index++
+		r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "return " + strconv.Itoa(i), "0"})})
 	}
 	exists := func(script string) string {
-		r.index++
-		return string(r.twins[0].Apply(r.index, r.now, [][]byte{commands.EncodeCommand(nil, 0, []string{"SCRIPT", "EXISTS", digest(script)})})[0])
+		r.Logs[0].Index++
+		return string(r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"SCRIPT", "EXISTS", digest(script)})})[0])
 	}
 	for script, want := range map[string]string{
 		"return 'good'": ":1", "return 0": ":0", "return 9": ":0", "return 10": ":1", "return " + strconv.Itoa(keepEvaluated+9): ":1",
@@ -227,13 +228,13 @@ func TestTheLeastUsedProgramGoes(t *testing.T) {
 func TestViewsRunSideBySide(t *testing.T) {
 	r := newRig(t)
 	r.do("SET", "k", "v")
-	engine, spec := r.twins[0], r.table.Lookup("EVAL_RO")
+	engine, spec := r.Engine, r.Table.Lookup("EVAL_RO")
 	var all sync.WaitGroup
 	for g := range 8 {
 		all.Go(func() {
 			for i := range 50 {
 				script := fmt.Sprintf("local s = 0 for i = 1, 100 do s = s + #cjson.encode({i, KEYS[1]}) end return {redis.call('get', KEYS[1]), %d}", i%7)
-				reply := engine.View(r.now, uint64(g), 0, spec, []string{"EVAL_RO", script, "1", "k"})
+				reply := engine.View(r.Now().UnixMilli(), uint64(g), 0, spec, []string{"EVAL_RO", script, "1", "k"})
 				if len(reply.Elems) != 2 || reply.Elems[0].Str != "v" || reply.Elems[1].Int != int64(i%7) {
 					t.Errorf("a view answers %+v", reply)
 				}
@@ -255,10 +256,10 @@ func TestLogReachesTheHost(t *testing.T) {
 func TestAFaultOfACommandIsNotCaught(t *testing.T) {
 	r := newRig(t)
 	fault := errors.New("broken")
-	r.table = commands.NewTable(append(append(commands.DataGroups(), connection), commands.Group{Name: "fault", Specs: []commands.Spec{
+	r.Table = commands.NewTable(append(append(commands.DataGroups(), connection), commands.Group{Name: "fault", Specs: []commands.Spec{
 		{Name: "fault", Arity: 1, Flags: commands.Write, Since: "coordd", Summary: "Breaks.", Data: func(*store.Tx, []string) resp.Reply { panic(fault) }},
 	}})...)
-	h, err := Groups(Config{Table: func() *commands.Table { return r.table }, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
+	h, err := Groups(Config{Table: r.CommandTable, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -343,8 +344,8 @@ func BenchmarkEvalSHA(b *testing.B) {
 	entry := [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", digest(release), "1", "lock", "token"})}
 	b.ReportAllocs()
 	for b.Loop() {
-		r.index++
-		r.twins[0].Apply(r.index, summer2024, entry)
+		r.Logs[0].Index++
+		r.Engine.Apply(r.Logs[0].Index, testnode.Epoch, entry)
 	}
 }
 
@@ -353,7 +354,7 @@ func BenchmarkEvalCompiled(b *testing.B) {
 	loop := [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "for i = 1, 100 do redis.call('incr', KEYS[1]) end", "1", "n"})}
 	b.ReportAllocs()
 	for b.Loop() {
-		r.index++
-		r.twins[0].Apply(r.index, summer2024, loop)
+		r.Logs[0].Index++
+		r.Engine.Apply(r.Logs[0].Index, testnode.Epoch, loop)
 	}
 }

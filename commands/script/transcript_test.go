@@ -36,20 +36,20 @@ func fileName(path string) string { return strings.TrimSuffix(filepath.Base(path
 // requireRestore fails the test if a snapshot restores to another state.
 func (r *rig) requireRestore() {
 	r.t.Helper()
-	frozen := r.twins[0].Freeze()
+	frozen := r.Engine.Freeze()
 	defer frozen.Release()
 	var snapshot bytes.Buffer
 	if _, err := frozen.WriteTo(&snapshot); err != nil {
 		r.t.Fatal(err)
 	}
-	restored := commands.NewEngine(r.table, store.New(ring.SlotOf))
+	restored := commands.NewEngine(r.Table, store.New(ring.SlotOf))
 	if err := restored.Restore(&snapshot); err != nil {
 		r.t.Fatal(err)
 	}
-	if was, is := r.twins[0].Hash(), restored.Hash(); was != is {
+	if was, is := r.Engine.Hash(), restored.Hash(); was != is {
 		r.t.Errorf("state %x restores to %x", was, is)
 	}
-	r.twins[1] = restored // goes on in its place
+	r.Logs[0].Replicas[1] = restored // goes on in its place
 }
 
 // realRedis forgets scripts and functions too.
@@ -94,18 +94,18 @@ func TestEveryRowHasATranscript(t *testing.T) {
 			if step.Args == nil {
 				continue
 			}
-			if spec, _ := r.table.Resolve(step.Args); spec != nil {
+			if spec, _ := r.Table.Resolve(step.Args); spec != nil {
 				if container, _, _ := strings.Cut(spec.Name, "|"); container == fileName(path) {
 					called[spec.Name] = true
 				}
 			}
 		}
 	}
-	for _, s := range r.table.All() {
-		if r.table.GroupOf(s) != "scripting" {
+	for _, s := range r.Table.All() {
+		if r.Table.GroupOf(s) != "scripting" {
 			continue
 		}
-		subs := r.table.Subs(s.Name)
+		subs := r.Table.Subs(s.Name)
 		for _, sub := range subs {
 			if !called[sub.Name] {
 				t.Errorf("testdata/%s.txt does not call %s", s.Name, sub.Name)

@@ -178,7 +178,7 @@ func TestMasterOverTLS(t *testing.T) {
 	for tls, port := range map[bool]string{false: "6379", true: "7000"} {
 		client := commands.NewClient(commands.ClientConfig{TLS: tls})
 		args := []string{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"}
-		spec, _ := r.table.Resolve(args)
+		spec, _ := r.Table.Resolve(args)
 		if got := spec.Conn(client, args).Elems[1].Str; got != port {
 			t.Errorf("TLS %v: port %s, want %s", tls, got, port)
 		}

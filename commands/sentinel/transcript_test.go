@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"coordd/commands"
 	"coordd/commands/transcript"
+	"coordd/internal/testwait"
 	"coordd/resp"
 )
 
@@ -48,14 +48,11 @@ func startSentinel(t *testing.T) (player realSentinel, ok bool) {
 	addr, _ := transcript.StartRedis(t, file, "--sentinel")
 	player = realSentinel{transcript.NewTCP(addr)}
 	t.Cleanup(player.Close)
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	testwait.Until(t, "Redis Sentinel finds its master", func() bool {
 		reply, err := player.Do("", resp.RESP2, []string{"SENTINEL", "MASTER", "mymaster"})
-		if err == nil && len(reply.Elems) > 9 && reply.Elems[7].Str != "" && reply.Elems[9].Str == "master" {
-			return player, true
-		}
-	}
-	t.Fatal("the real Sentinel has not found its master")
-	return player, false
+		return err == nil && len(reply.Elems) > 9 && reply.Elems[7].Str != "" && reply.Elems[9].Str == "master"
+	})
+	return player, true
 }
 
 func TestTranscriptsAgainstSentinel(t *testing.T) {
@@ -67,20 +64,8 @@ func TestTranscriptsAgainstSentinel(t *testing.T) {
 // Every row is called by a transcript.
 func TestEveryRowHasATranscript(t *testing.T) {
 	r := newRig(t, alone())
-	called := map[*commands.Spec]bool{}
-	for _, path := range transcript.Files(t, "testdata") {
-		file, err := transcript.Parse(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		name := strings.TrimSuffix(filepath.Base(path), ".txt")
-		for _, step := range file.Steps {
-			if spec, _ := r.table.Resolve(step.Args); spec != nil && strings.Replace(spec.Name, "|", "-", 1) == name {
-				called[spec] = true
-			}
-		}
-	}
-	for _, s := range r.table.Subs("sentinel") {
+	called := r.Transcribed(t, strings.NewReplacer("|", "-").Replace)
+	for _, s := range r.Table.Subs("sentinel") {
 		if !called[s] {
 			t.Errorf("no transcript named after %s calls it", s.Name)
 		}
@@ -95,7 +80,7 @@ func TestRowsAgainstSentinel(t *testing.T) {
 		return
 	}
 	r := newRig(t, alone())
-	for _, s := range append(r.table.Subs("sentinel"), r.table.Lookup("sentinel")) {
+	for _, s := range append(r.Table.Subs("sentinel"), r.Table.Lookup("sentinel")) {
 		reply, err := player.Do("", resp.RESP2, []string{"COMMAND", "INFO", s.Name})
 		if err != nil || len(reply.Elems) != 1 || len(reply.Elems[0].Elems) < 10 {
 			t.Fatalf("COMMAND INFO %s: %v, %v", s.Name, reply, err)

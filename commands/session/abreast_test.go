@@ -4,18 +4,19 @@ import (
 	"context"
 	"testing"
 
+	"coordd/commands/internal/testnode"
 	"coordd/commands/session/internal/failure"
 )
 
 // laterLog is a log whose reads take a while, in which something happens.
 type laterLog struct {
-	*memoryLog
+	*testnode.Log
 	meanwhile func()
 }
 
 func (l laterLog) Read(ctx context.Context) (int64, error) {
 	l.meanwhile()
-	return l.memoryLog.Read(ctx)
+	return l.Log.Read(ctx)
 }
 
 // Commands that were judged by a node that did not know yet what had been decided are
@@ -27,7 +28,7 @@ func TestRulesFromBeforeTheNodeWasAway(t *testing.T) {
 	old, now := &guest{[]string{"get", "set", "mget", "multi", "exec"}}, &guest{[]string{"mget", "set", "exec"}}
 	learns := func() { r.client.SetJudge(now) }
 	r.setLog(0, laterLog{r.logs[0], func() { learns() }})
-	r.handler.cfg.Abreast = func(context.Context) error { learns(); return nil }
+	r.host.OnConfirm = func() error { learns(); return nil }
 	for _, c := range []struct{ name, commands, want string }{
 		{"a read", "GET my", changed},
 		{"a read that is still permitted", "MGET my", "*1|$1|1|"},
@@ -43,7 +44,7 @@ func TestRulesFromBeforeTheNodeWasAway(t *testing.T) {
 	}
 	r.client.SetJudge(nil)
 	r.expect(t, "GET my\n SET my 2", changed+changed)
-	r.handler.cfg.Abreast = func(context.Context) error { return context.DeadlineExceeded }
+	r.host.OnConfirm = func() error { return context.DeadlineExceeded }
 	r.client.SetJudge(nil)
 	r.expect(t, "SET my 2", nobody)
 	learns = func() {}

@@ -18,20 +18,15 @@ import (
 // sees Redis Cluster gets its CROSSSLOT instead. A restarted node first waits to learn the feature
 // version. If it cannot, the command is routed across groups, where it fails as without a leader.
 func (c *connection) mayCross() bool {
-	if c.isStrict() || c.cfg.Transactions == nil {
-		return false
-	}
-	return c.cfg.Batches() || c.cfg.ConfirmBatches != nil && (c.cfg.ConfirmBatches() != nil || c.cfg.Batches())
+	t := c.node.Transactions
+	return !c.isStrict() && (t.Enabled() || t.Confirm() != nil || t.Enabled())
 }
 
 // isKnownToCross is mayCross for commands that can run in single groups, and so must not wait.
-func (c *connection) isKnownToCross() bool { return !c.isStrict() && c.cfg.crosses() }
+func (c *connection) isKnownToCross() bool { return !c.isStrict() && c.node.Transactions.Enabled() }
 
 // isStrict reports whether the client sees Redis Cluster.
-func (c *connection) isStrict() bool { return c.cfg.Redirect != nil || c.client.Scope() != nil }
-
-// crosses reports whether the cluster runs transactions across groups.
-func (c *Config) crosses() bool { return c.Transactions != nil && c.Batches() }
+func (c *connection) isStrict() bool { return c.node.Redirects || c.client.Scope() != nil }
 
 // crossing is a step that is a transaction across groups. It runs when its reply is due, and no later
 // step runs before it.
@@ -49,7 +44,7 @@ func (r *run) cross(st *step, spec *commands.Spec, args []string) {
 func (c *crossing) Gather() resp.Reply {
 	result := c.run.exec.across(c.call, crossgroup.Request{})
 	if result.Err != nil {
-		return c.run.exec.cfg.failures().Reply(result.Err, c.writes())
+		return c.run.exec.node.failures().Reply(result.Err, c.writes())
 	}
 	c.run.stats.ErrorsInside(c.queue, result.Reply.Elems)
 	return result.Reply
@@ -57,8 +52,8 @@ func (c *crossing) Gather() resp.Reply {
 
 // across runs a call as a transaction across groups, with the options of request.
 func (x *executor) across(c call, request crossgroup.Request) fanout.Result {
-	if !x.cfg.Batches() { // see mayCross
-		return fanout.Result{Err: x.cfg.Unavailable}
+	if !x.node.Transactions.Enabled() { // see mayCross
+		return fanout.Result{Err: x.node.Unavailable}
 	}
 	ctx, groups := x.requestContext(), x.declaredGroups(c)
 	if groups == 0 {
@@ -82,10 +77,10 @@ func (x *executor) across(c call, request crossgroup.Request) fanout.Result {
 		request.ScriptReads = tracker.ScriptRead
 	}
 	if x.mayPublish(c) {
-		request.Events = x.cfg.Subscriptions.EventsEnabled()
+		request.Events = x.node.PubSub.EventsEnabled()
 		request.Messages = func() *shard.MessageSteps { return x.messages.Begin(x.client.Author(0)) }
 	}
-	result, err := x.cfg.Transactions.Run(ctx, request)
+	result, err := x.node.Transactions.Run(ctx, request)
 	if err == nil {
 		x.afterCrossing(c, result)
 	}
@@ -96,8 +91,8 @@ func (x *executor) across(c call, request crossgroup.Request) fanout.Result {
 // only the first. The refusal is a call too, because of ONCE.
 func (x *executor) refuseGrowth(c *call, groups commands.GroupSet) {
 	for ; groups != 0; groups &= groups - 1 {
-		if text := x.cfg.growthRefusal(routing.Lowest(groups)); text != "" && x.grows(*c) {
-			c.spec, c.args = refusalCommand(x.cfg.Table, text)
+		if text := x.node.growthRefusal(routing.Lowest(groups)); text != "" && x.grows(*c) {
+			c.spec, c.args = refusalCommand(x.node.Table, text)
 			c.script = 0
 			return
 		}
@@ -122,7 +117,7 @@ func (x *executor) afterCrossing(c call, result crossgroup.Result) {
 // declaredGroups returns the groups of the keys that a command or transaction names.
 func (x *executor) declaredGroups(c call) (groups commands.GroupSet) {
 	for _, r := range commands.Requests(0, c.args) {
-		if spec, _ := x.cfg.Table.Resolve(r.Command); spec != nil {
+		if spec, _ := x.node.Table.Resolve(r.Command); spec != nil {
 			for i := range spec.Keys.In(r.Command) {
 				groups |= 1 << x.router.GroupOfKey(r.Command[i])
 			}
@@ -149,7 +144,7 @@ func (w *retry) await(x *executor, group int, refusal resp.Reply) error {
 		return nil
 	}
 	name, held := commands.HeldName(refusal)
-	if !held || x.cfg.Transactions == nil {
+	if !held {
 		return x.router.AwaitMove(&w.MoveWait)
 	}
 	if group != w.group {
@@ -160,7 +155,7 @@ func (w *retry) await(x *executor, group int, refusal resp.Reply) error {
 	}
 	ctx, cancel := x.router.Until(&w.MoveWait)
 	defer cancel()
-	place, err := x.cfg.Transactions.Await(ctx, w.Deadline.Add(-x.router.Timeout), 1<<group, w.held...)
+	place, err := x.node.Transactions.Await(ctx, w.Deadline.Add(-x.router.Timeout), 1<<group, w.held...)
 	if err == nil {
 		w.place.Store(&place)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/crossgroup"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
@@ -23,7 +24,8 @@ import (
 // crossingRig is a session that may use transactions across groups. Its node hosts the even groups.
 type crossingRig struct {
 	*movingRig
-	names *strings.Replacer // of A, B and C by keys in the first three groups
+	coordinator testCoordinator
+	names       *strings.Replacer // of A, B and C by keys in the first three groups
 
 	replaying *commands.Engine // see replayingGroup
 	replayed  atomic.Bool
@@ -33,18 +35,31 @@ type crossingRig struct {
 	rounds int // proposals and confirmations
 }
 
+type testCoordinator struct {
+	*crossgroup.Coordinator
+	host    *testnode.Node
+	ordered bool
+	confirm func() error
+}
+
+func (c *testCoordinator) Enabled() bool       { return c.host.Batching }
+func (c *testCoordinator) PipelineOrder() bool { return c.ordered }
+func (c *testCoordinator) Confirm() error      { return c.confirm() }
+
 func newCrossingRig(t *testing.T, groups int) *crossingRig {
 	r := &crossingRig{movingRig: &movingRig{}}
-	table := func() *commands.Table { return r.cfg.Table }
+	r.coordinator.confirm = func() error { return nil }
+	table := func() *commands.Table { return r.node.Table }
 	r.rig = newRigOf(t, 1, "", shardtest.Commands(table), crossgroup.Commands(table))
-	r.cluster = shardtest.New(r.cfg.Table, groups, nil)
-	r.cfg.Transactions = crossgroup.New(crossgroup.Config{
-		Cluster: r, Table: table, HasLeader: func(int) bool { return true }, Budget: r.cfg.Budget, MaxStep: 1 << 30,
-		RequestTimeout: r.cfg.RequestTimeout, Unavailable: errUnavailable,
+	r.cluster = shardtest.New(r.node.Table, groups, nil)
+	r.coordinator.Coordinator = crossgroup.New(crossgroup.Config{
+		Cluster: r, Table: table, HasLeader: func(int) bool { return true }, Budget: r.host.Budget, MaxStep: 1 << 30,
+		RequestTimeout: r.node.RequestTimeout, Unavailable: errUnavailable,
 	})
-	r.Node = r.cluster.Node(func(_ int, e *commands.Effects) { r.cfg.Transactions.Effects(e) }, 0, 2)
+	r.Node = r.cluster.Node(func(_ int, e *commands.Effects) { r.coordinator.Effects(e) }, 0, 2)
 	r.known, r.handler.routes.Cluster = r.cluster.Map(), r
-	r.cfg.Batches, r.cfg.PipelineOrder = func() bool { return true }, func() bool { return true }
+	r.coordinator.host, r.coordinator.ordered = r.host, true
+	r.host.Batching, r.node.Transactions = true, &r.coordinator
 	if r.router.Refresh(); groups >= 3 {
 		r.names = strings.NewReplacer(" A", " "+keyIn(r.rig, 0, 0), " B", " "+keyIn(r.rig, 1, 0), " C", " "+keyIn(r.rig, 2, 0))
 	}
@@ -126,7 +141,7 @@ func TestCrossingPipelinesAgreeWithOneGroup(t *testing.T) {
 	for seed := range uint64(24) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		r, one := newCrossingRig(t, 1+int(seed%3)), newRig(t, 1)
-		r.cfg.PipelineOrder = func() bool { return seed%4 > 0 }
+		r.coordinator.ordered = seed%4 > 0
 		for range 6 {
 			pipeline := "MSET k0 0 k1 0 k2 0 k3 0 k4 0 k5 0\n" // an absent key can fail WATCH needlessly
 			for range 12 {
@@ -155,7 +170,7 @@ func TestPipelineOrderOfWrites(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, overtaken := newCrossingRig(t, 3), false
-			r.cfg.PipelineOrder = func() bool { return c.order }
+			r.coordinator.ordered = c.order
 			r.before = func(group int, _ string) {
 				if group == 0 {
 					time.Sleep(time.Millisecond)
@@ -206,7 +221,7 @@ func (r *crossingRig) holdAFor(held time.Duration) <-chan struct{} {
 	}}
 	go func() {
 		defer close(done)
-		_, _ = r.cfg.Transactions.Run(context.Background(), crossgroup.Request{Call: commands.Call{Args: work.Encode(false)}})
+		_, _ = r.node.Transactions.Run(context.Background(), crossgroup.Request{Call: commands.Call{Args: work.Encode(false)}})
 	}()
 	synctest.Wait()
 	return done
@@ -242,7 +257,7 @@ func TestRestartedNodeHidesRefusals(t *testing.T) {
 	for pipeline, want := range map[string]string{"INCR A": ":2|", "MULTI\nINCR A\nEXEC": "+OK|+QUEUED|*1|:2|"} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newCrossingRig(t, 3)
-			r.replaying = r.logs[0].engine
+			r.replaying = r.logs[0].Replicas[0]
 			r.replaying.SetFeatureVersion(store.FeatureV1)
 			done := r.holdAFor(time.Second)
 			r.check(t, pipeline, want)
@@ -252,7 +267,7 @@ func TestRestartedNodeHidesRefusals(t *testing.T) {
 }
 
 func TestRestartedNodeLearnsTheVersionBeforeItRefuses(t *testing.T) {
-	noLeader := "-" + NoLeader(newCrossingRig(t, 3).cfg.RequestTimeout) + "|"
+	noLeader := "-" + NoLeader(newCrossingRig(t, 3).node.RequestTimeout) + "|"
 	for _, c := range []struct{ request, atVersion3, withoutLeader string }{
 		{"MSET A 1 B 2", "+OK|", noLeader},
 		{"DEL A B", ":0|", noLeader},
@@ -260,10 +275,10 @@ func TestRestartedNodeLearnsTheVersionBeforeItRefuses(t *testing.T) {
 		{"INCR A\nINCR B", ":1|:1|", ":1|:1|"},
 	} {
 		for want, err := range map[*string]error{&c.atVersion3: nil, &c.withoutLeader: errUnavailable} {
-			r, confirmed := newCrossingRig(t, 3), false
-			r.cfg.Batches = func() bool { return confirmed }
-			r.cfg.ConfirmBatches = func() error {
-				confirmed = err == nil
+			r := newCrossingRig(t, 3)
+			r.host.Batching = false
+			r.coordinator.confirm = func() error {
+				r.host.Batching = err == nil
 				return err
 			}
 			r.check(t, c.request, *want)
@@ -278,8 +293,8 @@ func TestClusterClientsKeepCrossSlot(t *testing.T) {
 			scope := &fixedScope{groups: commands.AllGroups}
 			r.Session = r.handler.open(r.wire, commands.NewClient(commands.ClientConfig{ID: rigID + 1, Authenticated: true, Scope: scope}))
 		},
-		"redirects":         func(r *crossingRig) { r.cfg.Redirect = func(uint16, bool) string { return "" } },
-		"feature version 2": func(r *crossingRig) { r.cfg.Batches = func() bool { return false } },
+		"redirects":         func(r *crossingRig) { r.node.Redirects, r.host.Elsewhere = true, func(uint16) string { return "" } },
+		"feature version 2": func(r *crossingRig) { r.host.Batching = false },
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newCrossingRig(t, 3)

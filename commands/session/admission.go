@@ -43,7 +43,7 @@ var checks = [...]func(*admission, *commands.Spec, []string) string{
 // admit takes the result of Table.Resolve. It returns the row to run, or nil and the error text.
 func (a *admission) admit(spec *commands.Spec, args []string) (_ *commands.Spec, refusal string) {
 	if spec == nil {
-		_, reply := a.cfg.Table.Resolve(args)
+		_, reply := a.node.Table.Resolve(args)
 		return nil, reply.Str
 	}
 	for _, check := range checks {
@@ -56,7 +56,7 @@ func (a *admission) admit(spec *commands.Spec, args []string) (_ *commands.Spec,
 
 // authenticated asks Users each time, because the password may have been removed.
 func (a *admission) authenticated(spec *commands.Spec, _ []string) string {
-	if a.state.Authenticated || spec.Flags&commands.NoAuth != 0 || a.cfg.Users.Open() {
+	if a.state.Authenticated || spec.Flags&commands.NoAuth != 0 || a.node.Users.Open() {
 		return ""
 	}
 	return "NOAUTH Authentication required."
@@ -69,7 +69,7 @@ func (a *admission) authorized(spec *commands.Spec, args []string) string {
 // redirected sends a client to the leader of its keys' group, if redirects are on. Reads after
 // READONLY are served here, and so are keys of several groups, since no node leads them all.
 func (a *admission) redirected(spec *commands.Spec, args []string) string {
-	if a.cfg.Redirect == nil && a.client.Scope() == nil || spec.Conn != nil || spec.Flags&commands.NotKeys != 0 {
+	if !a.node.Redirects && a.client.Scope() == nil || spec.Conn != nil || spec.Flags&commands.NotKeys != 0 {
 		return ""
 	}
 	if a.state.Tracking.BCast { // broadcast invalidations must cover these keys
@@ -99,8 +99,8 @@ func (a *admission) redirected(spec *commands.Spec, args []string) string {
 func (a *admission) redirectTarget(slot uint16, group int) string {
 	switch scope := a.client.Scope(); {
 	case a.router.Epoch > 0 && len(a.tx.Queue)+len(a.tx.Watched) > 0: // a move must not abort a transaction that has begun here
-	case a.cfg.Redirect != nil:
-		return a.cfg.Redirect(slot, a.client.TLS())
+	case a.node.Redirects:
+		return a.node.Topology.Redirect(slot, a.client.TLS())
 	case scope.Moved(group) && !strings.HasPrefix(a.state.LibName, "go-redis"):
 		return scope.Leader(group)
 	}
@@ -117,13 +117,10 @@ func (a *admission) inTransaction(spec *commands.Spec, _ []string) string {
 // withinMemory refuses what may use more memory above maxmemory. That includes queueing any
 // command in a transaction.
 func (a *admission) withinMemory(spec *commands.Spec, args []string) string {
-	if a.cfg.Full == nil && a.cfg.GroupFull == nil {
+	if grows := a.tx.Open && !spec.Is(trait.EndsTransaction) || a.grows(spec, args); !grows || !a.node.Memory.Full(a.growingGroup(spec, args)) {
 		return ""
 	}
-	if grows := a.tx.Open && !spec.Is(trait.EndsTransaction) || a.grows(spec, args); !grows || !a.cfg.isFull(a.growingGroup(spec, args)) {
-		return ""
-	}
-	if spec.Is(trait.LeaseDo) && !a.tx.Open && a.cfg.logsShortages() {
+	if spec.Is(trait.LeaseDo) && !a.tx.Open && a.node.Memory.LogsShortages() {
 		return "" // a registration counts against the coordination reserve
 	}
 	return commands.ErrOOM.Str
@@ -136,11 +133,11 @@ func (a *admission) withinReserves(spec *commands.Spec, args []string) string {
 	if spec.Flags&commands.Read != 0 {
 		return ""
 	}
-	if a.noShortage = a.noShortage || a.cfg.shortage(routing.NoGroup) == 0; a.noShortage {
+	if a.noShortage = a.noShortage || a.node.Memory.Shortage(routing.NoGroup) == 0; a.noShortage {
 		return ""
 	}
-	short, large := a.cfg.shortage(a.growingGroup(spec, args)), size(args) > maxUncheckedBytes
-	unchecked := spec.Flags&commands.PubSub != 0 || spec.Is(trait.StoresScript) || a.cfg.Table.RunsProgram(spec, args)
+	short, large := a.node.Memory.Shortage(a.growingGroup(spec, args)), size(args) > maxUncheckedBytes
+	unchecked := spec.Flags&commands.PubSub != 0 || spec.Is(trait.StoresScript) || a.node.Table.RunsProgram(spec, args)
 	switch {
 	case short&commands.DiskLow != 0 && (a.grows(spec, args) || large && unchecked && spec.Flags&commands.Write != 0):
 		return commands.ErrDiskFull.Str
@@ -152,13 +149,13 @@ func (a *admission) withinReserves(spec *commands.Spec, args []string) string {
 
 // grows reports whether a command, or for EXEC its transaction, may add data.
 func (a *admission) grows(spec *commands.Spec, args []string) bool {
-	return a.cfg.Table.Grows(spec, args) ||
-		spec.Is(trait.Exec) && slices.ContainsFunc(a.tx.Queue, func(q txn.Command) bool { return a.cfg.Table.Grows(q.Spec, q.Args) })
+	return a.node.Table.Grows(spec, args) ||
+		spec.Is(trait.Exec) && slices.ContainsFunc(a.tx.Queue, func(q txn.Command) bool { return a.node.Table.Grows(q.Spec, q.Args) })
 }
 
 // growingGroup returns the group of a command's first key, or routing.NoGroup.
 func (a *admission) growingGroup(spec *commands.Spec, args []string) int {
-	if a.router.Sole || a.cfg.GroupFull == nil && a.cfg.Shortage == nil {
+	if a.router.Sole {
 		return a.router.First
 	}
 	if spec.Keys.First > 0 && spec.Keys.First < len(args) {
@@ -190,16 +187,16 @@ func (a *admission) whileSubscribed(spec *commands.Spec, _ []string) string {
 func (a *admission) withinEntry(_ *commands.Spec, args []string) string {
 	n := size(args)
 	if judge := a.auth.judge; judge != nil {
-		n += len(judge.Name()) + len(judge.Rules()) + len(a.cfg.Users.Origin())
+		n += len(judge.Name()) + len(judge.Rules()) + len(a.node.Users.Origin())
 	}
-	if n <= a.cfg.MaxCommand {
+	if n <= a.node.MaxCommand {
 		return ""
 	}
-	return "ERR command is larger than a log entry may be (" + strconv.Itoa(a.cfg.MaxCommand) + " bytes)"
+	return "ERR command is larger than a log entry may be (" + strconv.Itoa(a.node.MaxCommand) + " bytes)"
 }
 
 func (a *admission) loaded(spec *commands.Spec, _ []string) string {
-	if spec.Flags&commands.Loading != 0 || spec.Data == nil || a.cfg.Ready() {
+	if spec.Flags&commands.Loading != 0 || spec.Data == nil || a.node.Replication.Ready() {
 		return ""
 	}
 	return "LOADING Redis is loading the dataset in memory"
@@ -209,13 +206,13 @@ func (a *admission) loaded(spec *commands.Spec, _ []string) string {
 func (a *admission) enabled(spec *commands.Spec, _ []string) string {
 	// coordd's own operator commands never reach the log, and are needed during an upgrade.
 	operator := spec.Since == "coordd" && spec.Conn != nil && spec.Flags&commands.NoScript != 0
-	if spec.FeatureVersion() == 1 || spec.Flags&commands.Exports != 0 || operator || a.cfg.RequireFeatureVersion == nil {
+	if spec.FeatureVersion() == 1 || spec.Flags&commands.Exports != 0 || operator {
 		return ""
 	}
-	switch err := a.cfg.RequireFeatureVersion(spec.FeatureVersion()); {
+	switch err := a.node.Replication.RequireFeatureVersion(spec.FeatureVersion()); {
 	case err == nil:
-	case errors.Is(err, a.cfg.Unavailable): // a restarted node needs a leader to learn the version
-		return NoLeader(a.cfg.RequestTimeout)
+	case errors.Is(err, a.node.Unavailable): // a restarted node needs a leader to learn the version
+		return NoLeader(a.node.RequestTimeout)
 	default:
 		return "ERR '" + spec.Name + "' " + err.Error()
 	}

@@ -42,9 +42,9 @@ func TestGates(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t, 1)
 			if c.lacks == "password" {
-				r = newRigWith(t, 1, "sesame")
+				r = newRigOf(t, 1, "sesame")
 			}
-			r.notReady = c.lacks == "state"
+			r.host.Loading = c.lacks == "state"
 			r.expect(t, c.command, c.want)
 		})
 	}
@@ -53,7 +53,7 @@ func TestGates(t *testing.T) {
 // The wire is told when the client has shown the password, and commands behind
 // AUTH in the same pipeline are let through.
 func TestAuthenticationInsideAPipeline(t *testing.T) {
-	r := newRigWith(t, 1, "sesame")
+	r := newRigOf(t, 1, "sesame")
 	if r.wire.authenticated {
 		t.Error("the wire must keep its tight limits before AUTH")
 	}
@@ -65,8 +65,8 @@ func TestAuthenticationInsideAPipeline(t *testing.T) {
 
 // A password that has been taken away is not asked for any more.
 func TestPasswordTakenAway(t *testing.T) {
-	r := newRigWith(t, 1, "sesame")
-	r.password = ""
+	r := newRigOf(t, 1, "sesame")
+	r.host.Password = ""
 	r.expect(t, "PING", "+PONG|")
 }
 
@@ -75,8 +75,8 @@ func TestPasswordTakenAway(t *testing.T) {
 func TestRedirect(t *testing.T) {
 	r := newRig(t, 3)
 	names := strings.NewReplacer("MINE", keyIn(r, 0, 0), "OTHER", keyIn(r, 1, 0))
-	r.cfg.Redirect = func(slot uint16, _ bool) string {
-		if r.cfg.Owner(slot) == 0 {
+	r.node.Redirects, r.host.Elsewhere = true, func(slot uint16) string {
+		if r.host.Owner(slot) == 0 {
 			return ""
 		}
 		return "10.0.0.9:7002"

@@ -80,7 +80,7 @@ func (s *Session) reply(r *run, st *step) {
 	}
 	switch sh := &r.shares[st.Share]; {
 	case sh.err != nil:
-		r.out.Write(st.spec, s.cfg.failures().Reply(sh.err, st.spec.Flags&commands.Write != 0))
+		r.out.Write(st.spec, s.node.failures().Reply(sh.err, st.spec.Flags&commands.Write != 0))
 	case !sh.writes:
 		r.stats.ErrorsInside(st.tx.Queue, sh.views[st.Call-sh.from].Elems)
 		r.out.WriteView(st.spec, sh.views[st.Call-sh.from])

@@ -17,7 +17,7 @@ import (
 // newBatchRig has feature version 3, and a value of 300,000 bytes at the key "big".
 func newBatchRig(t *testing.T, more ...commands.Group) *rig {
 	r := newRigOf(t, 1, "", more...)
-	r.cfg.Batches = func() bool { return true }
+	r.host.Batching = true
 	r.expect(t, "SETRANGE big 299999 x", ":300000|")
 	return r
 }
@@ -82,8 +82,8 @@ func TestWritesGoOnAfterTheClientHasGone(t *testing.T) {
 }
 
 func TestMemoryIsCheckedWithinAPipeline(t *testing.T) {
-	r, full := newBatchRig(t), false
-	r.cfg.Full, r.cfg.CheckMemory = func() bool { return full }, func() { full = true }
+	r := newBatchRig(t)
+	r.host.OnRefresh = func() { r.host.OutOfMemory = true }
 	oom := "-" + commands.ErrOOM.Str + "|"
 	r.expect(t, "SETRANGE a 2000000 x\nSETRANGE b 2000000 x\nDEL a\nMULTI\nSET b 1\nEXEC\nEXISTS b", ":2000001|"+oom+":1|+OK|+QUEUED|"+oom+":0|")
 }
@@ -129,13 +129,14 @@ func TestDeferredBatchIsSentAgainUntilTheTimeout(t *testing.T) {
 }
 
 func TestOnlySmallFastPipelinesAreRenewals(t *testing.T) {
-	r, renewals := newBatchRig(t), 0
-	r.cfg.Renewal = func(ctx context.Context) context.Context { renewals++; return ctx }
+	r := newBatchRig(t)
 	for pipeline, want := range map[string]int{
 		"LOCK l me 1000": 1, "UNLOCK l me": 1, "SET a 1\nEXPIREMEMBER s m 5": 1, "SET a 1": 0,
 		"LOCK l me 1000\nRENAME a b": 0, strings.Repeat("LOCK l me 1000\n", 2000): 0,
 	} {
-		if renewals = 0; r.serve(pipeline) == "" || renewals != want {
+		r.host.Renewals.Store(0)
+		replies := r.serve(pipeline)
+		if renewals := int(r.host.Renewals.Load()); replies == "" || renewals != want {
 			t.Errorf("%.40q: %d renewals, want %d", pipeline, renewals, want)
 		}
 	}
@@ -144,7 +145,7 @@ func TestOnlySmallFastPipelinesAreRenewals(t *testing.T) {
 func TestSmallWritesPassLargeOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, release, arrived := newBatchRig(t), make(chan struct{}), make(chan int, 10)
-		r.cfg.MaxCommand = 4 << 20
+		r.node.MaxCommand = 4 << 20
 		r.setLog(0, hookedLog{r.logs[0], func(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 			arrived <- len(cmds[0])
 			<-release
@@ -164,11 +165,8 @@ func TestSmallWritesPassLargeOnes(t *testing.T) {
 func TestStalledClientGivesUpReplyMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, killed := newBatchRig(t), make(chan struct{})
-		r.cfg.Budget = func() int { return 200_000 } // less than the stalled client holds
-		h, err := New(*r.cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		r.host.RequestBudget = 200_000 // less than the stalled client holds
+		h := newHandler(*r.node)
 		r.handler = h
 		stalled := h.open(hookedWire{&memoryWire{}, func() error { <-killed; return errLost }},
 			commands.NewClient(commands.ClientConfig{Authenticated: true, Kill: func() { close(killed) }}))

@@ -38,7 +38,7 @@ func (a *authorizer) authorize(spec *commands.Spec, args []string, inMulti bool)
 		return ""
 	}
 	a.client.Running(spec) // for ACL LOG
-	a.cfg.Users.Denied(a.client, inMulti, a.judge.Name(), why)
+	a.node.Users.Denied(a.client, inMulti, a.judge.Name(), why)
 	return why.Error(a.judge.Name())
 }
 
@@ -51,7 +51,7 @@ func (a *authorizer) authorizeQueued(q *txn.Command) string {
 	if ok {
 		return ""
 	}
-	a.cfg.Users.Denied(a.client, true, a.judge.Name(), why)
+	a.node.Users.Denied(a.client, true, a.judge.Name(), why)
 	reason := "no permission to execute the command or subcommand"
 	switch why.Reason {
 	case commands.DeniedKey:
@@ -70,19 +70,19 @@ func (a *authorizer) authorizeQueued(q *txn.Command) string {
 func (a *authorizer) wrap(judge commands.Judge, spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
 	switch {
 	case spec.Is(trait.Lease):
-		user := a.cfg.Table.NewLeaseUser(a.state.User, judge)
+		user := a.node.Table.NewLeaseUser(a.state.User, judge)
 		user.Confirmed = spec.Is(trait.LeaseDo) && slices.Contains(a.leases, args[2])
 		if spec.Is(trait.GrantsLease) {
 			user.Seed = rand.Uint64()
 		}
 		args = user.Wrap(view, args)
-	case judge != nil && (spec.Is(trait.Listing) || a.cfg.Table.RunsProgram(spec, args)):
-		user := []string{judge.Name(), judge.Rules(), a.cfg.Users.Origin(), strconv.FormatUint(a.client.ID(), 10)}
+	case judge != nil && (spec.Is(trait.Listing) || a.node.Table.RunsProgram(spec, args)):
+		user := []string{judge.Name(), judge.Rules(), a.node.Users.Origin(), strconv.FormatUint(a.client.ID(), 10)}
 		args = commands.Request{User: user, View: view, Command: args}.Encode()
 	default:
 		return spec, args
 	}
-	return a.cfg.Table.Lookup(args[0]), args
+	return a.node.Table.Lookup(args[0]), args
 }
 
 // recheckChannels ends a connection that lost the permission for a channel while it was
@@ -95,15 +95,9 @@ func (c *connection) recheckChannels(was commands.Judge, spec *commands.Spec, ar
 
 // confirmRules returns an error if calls, which the rules was allowed, must not be proposed: the
 // current rules are not known, or forbid them.
-func (c *connection) confirmRules(ctx context.Context, was commands.Judge, group int, calls []call) (err error) {
-	switch {
-	case c.cfg.ConfirmUsers != nil:
-		err = c.cfg.ConfirmUsers(ctx, group)
-	case c.cfg.Abreast != nil:
-		err = c.cfg.Abreast(ctx)
-	}
-	if err != nil {
-		return c.cfg.Unavailable
+func (c *connection) confirmRules(ctx context.Context, was commands.Judge, group int, calls []call) error {
+	if c.node.Users.Confirm(ctx, group) != nil {
+		return c.node.Unavailable
 	}
 	return c.recheck(was, calls)
 }

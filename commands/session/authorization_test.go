@@ -49,8 +49,8 @@ func TestPermissions(t *testing.T) {
 		"+OK|$1|1|"+noKey+noKey+noCommand("del")+noCommand("ping")+
 			"-ERR unknown command 'NOSUCH', with args beginning with: |-ERR wrong number of arguments for 'get' command|"+noCommand("watch"))
 	want := []string{"false guest 2 other", "false guest 2 other", "false guest 1 del", "false guest 1 ping", "false guest 1 watch"}
-	if !slices.Equal(r.denied, want) {
-		t.Errorf("told was %q, want %q", r.denied, want)
+	if !slices.Equal(r.host.Denials, want) {
+		t.Errorf("told was %q, want %q", r.host.Denials, want)
 	}
 	r.client.SetJudge(nil)
 	r.expect(t, "GET other\n DEL my1", "$1|1|:1|")
@@ -58,11 +58,11 @@ func TestPermissions(t *testing.T) {
 
 // A client that has not shown a password is told so, and no more.
 func TestPermissionsBeforeAuthentication(t *testing.T) {
-	r := newRigWith(t, 1, "sesame")
+	r := newRigOf(t, 1, "sesame")
 	r.client.SetJudge(&guest{})
 	r.expect(t, "GET a", "-NOAUTH Authentication required.|")
-	if len(r.denied) > 0 {
-		t.Errorf("told was %q", r.denied)
+	if len(r.host.Denials) > 0 {
+		t.Errorf("told was %q", r.host.Denials)
 	}
 }
 
@@ -73,8 +73,8 @@ func TestPermissionsInTransactions(t *testing.T) {
 	all := &guest{[]string{"get", "set", "ping", "multi", "exec", "discard"}}
 	r.client.SetJudge(all)
 	r.expect(t, "MULTI\n SET my 1\n SET other 1\n EXEC\n GET my", "+OK|+QUEUED|"+noKey+"-EXECABORT Transaction discarded because of previous errors.|$-1|")
-	if !slices.Equal(r.denied, []string{"true guest 2 other"}) {
-		t.Errorf("told was %q", r.denied)
+	if !slices.Equal(r.host.Denials, []string{"true guest 2 other"}) {
+		t.Errorf("told was %q", r.host.Denials)
 	}
 	r.expect(t, "MULTI\n SET my 1\n PING\n GET my\n SET my 2", "+OK|+QUEUED|+QUEUED|+QUEUED|+QUEUED|")
 	r.client.SetJudge(&guest{[]string{"set", "exec"}})
@@ -121,7 +121,7 @@ func programs() commands.Group {
 // Programs of who may not do everything bear the rules of their user, wherever
 // they run: in the log, on a view, in a transaction, behind FENCE.
 func TestProgramsBearTheirRules(t *testing.T) {
-	r := newRigWith(t, 1, "", programs())
+	r := newRigOf(t, 1, "", programs())
 	r.expect(t, "EVAL x\n EVAL_RO x", "+unjudged|+unjudged|")
 	r.client.SetJudge(&guest{[]string{"eval", "eval_ro", "fence", "multi", "exec", "get"}})
 	const rules = " guest eval+eval_ro+fence+multi+exec+get start 1000 "
@@ -134,7 +134,7 @@ func TestProgramsBearTheirRules(t *testing.T) {
 
 // The rules count for what an entry of the log may hold.
 func TestRulesHaveWeight(t *testing.T) {
-	r := newRigWith(t, 1, "", programs())
+	r := newRigOf(t, 1, "", programs())
 	r.client.SetJudge(&guest{[]string{"eval", strings.Repeat("x", 600)}})
 	r.expect(t, "EVAL "+strings.Repeat("y", 600), "-ERR command is larger than a log entry may be (1000 bytes)|")
 }
@@ -142,7 +142,7 @@ func TestRulesHaveWeight(t *testing.T) {
 // Who may do everything pays nothing.
 func TestUnrestrictedUsersPayNothing(t *testing.T) {
 	r := newRig(t, 1)
-	spec, args := r.cfg.Table.Lookup("get"), []string{"GET", "k"}
+	spec, args := r.node.Table.Lookup("get"), []string{"GET", "k"}
 	if n := testing.AllocsPerRun(100, func() { r.admission.authorized(spec, args) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
@@ -157,7 +157,7 @@ func TestPermissionLostWhileSubscribing(t *testing.T) {
 			}
 			return resp.OK
 		}}}}
-	r := newRigWith(t, 1, "", channel)
+	r := newRigOf(t, 1, "", channel)
 	r.client.SetJudge(&guest{[]string{"get", "subscribe"}})
 	if r.expect(t, "SUBSCRIBE kept\n GET my", "+OK|$-1|"); r.wire.closing {
 		t.Error("it ends though it may listen")
@@ -165,7 +165,7 @@ func TestPermissionLostWhileSubscribing(t *testing.T) {
 	if r.expect(t, "SUBSCRIBE lost\n GET my", "+OK|"); !r.wire.closing {
 		t.Error("it goes on though it may not listen any more")
 	}
-	r = newRigWith(t, 1, "", channel)
+	r = newRigOf(t, 1, "", channel)
 	r.client.SetJudge(&guest{[]string{"get", "subscribe", "multi", "exec"}})
 	if r.expect(t, "MULTI\n SUBSCRIBE kept\n EXEC\n GET my", "+OK|+QUEUED|*1|+OK|$-1|"); r.wire.closing {
 		t.Error("after EXEC it ends though it may listen")

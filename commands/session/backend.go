@@ -18,7 +18,7 @@ import (
 
 // backend is what the executors of a node share. It is safe for concurrent use.
 type backend struct {
-	cfg      *Config
+	node     *Node
 	requests timeouts                            // the request timeout
 	reads    timeouts                            // the first attempt at a read confirmation
 	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
@@ -28,11 +28,11 @@ type backend struct {
 	caughtUp     atomic.Uint64 // how many of them catchUp has waited for
 }
 
-func newBackend(cfg *Config) *backend {
+func newBackend(node *Node) *backend {
 	b := &backend{
-		cfg:      cfg,
-		requests: timeouts{after: cfg.RequestTimeout, looping: cfg.Looping},
-		reads:    timeouts{after: min(firstReadAttempt, cfg.RequestTimeout), looping: cfg.Looping},
+		node:     node,
+		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
+		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 	}
 	for g := range b.bulk {
 		b.bulk[g] = semaphore.NewWeighted(bulkInFlight)
@@ -40,15 +40,12 @@ func newBackend(cfg *Config) *backend {
 	return b
 }
 
-// batches reports whether the log takes batches.
-func (b *backend) batches() bool { return b.cfg.Batches != nil && b.cfg.Batches() }
-
 // inLane marks the context of renewals.
 func (b *backend) inLane(ctx context.Context, renewal bool) context.Context {
-	if !renewal || b.cfg.Renewal == nil {
+	if !renewal {
 		return ctx
 	}
-	return b.cfg.Renewal(ctx)
+	return b.node.Replication.Renewal(ctx)
 }
 
 // proposed checks and counts the outcome of proposing n commands.
@@ -62,21 +59,18 @@ func (b *backend) proposed(n int, replies [][]byte, err error) {
 	b.acknowledged.Add(1)
 }
 
-// anyTracks reports whether a client of this node caches keys.
-func (b *backend) anyTracks() bool { return b.cfg.Invalidations != nil && b.cfg.Invalidations.Active() }
-
 // awaitPushes returns when this node has sent the invalidations, and optionally the messages, of
 // the writes that a group has acknowledged. On a follower the reply can arrive before the entry, and
 // an application that caches on one connection and writes on another relies on the order.
 func (b *backend) awaitPushes(ctx context.Context, g shard.Group, messages bool) {
-	if !messages && !b.anyTracks() {
+	if !messages && !b.node.Tracker.Active() {
 		return
 	}
-	if _, err := g.ReadIndex(ctx); err == nil && messages && b.cfg.Delivered != nil { // a write stands even after an error
-		b.cfg.Delivered()
+	if _, err := g.ReadIndex(ctx); err == nil && messages { // a write stands even after an error
+		b.node.PubSub.Delivered()
 	}
-	if b.anyTracks() {
-		b.cfg.Invalidations.AwaitSent()
+	if b.node.Tracker.Active() {
+		b.node.Tracker.AwaitSent()
 	}
 }
 
@@ -107,7 +101,7 @@ const firstReadAttempt = commands.StaleAfter
 // one, because a timer costs as much as a read.
 type timeouts struct {
 	after   time.Duration
-	looping func(context.Context) context.Context // Config.Looping
+	looping func(context.Context) context.Context // Replication.Looping
 	current atomic.Pointer[sharedContext]
 }
 
@@ -125,10 +119,7 @@ func (t *timeouts) begin(looping bool) context.Context {
 	if s == nil || now.After(s.until) {
 		ctx, cancel := context.WithCancel(context.Background())
 		time.AfterFunc(t.after, cancel)
-		s = &sharedContext{ctx, ctx, now.Add(t.after / earlyFraction)}
-		if t.looping != nil {
-			s.looping = t.looping(ctx)
-		}
+		s = &sharedContext{ctx, t.looping(ctx), now.Add(t.after / earlyFraction)}
 		t.current.Store(s)
 	}
 	if looping {

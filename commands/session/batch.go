@@ -89,7 +89,7 @@ func (b *batch) requestFor(kind requestKind) *jointRequest {
 // mayBatch reports whether the state of the connection and the node lets plain commands run
 // without waiting for anything but their group.
 func (s *Session) mayBatch() bool {
-	return !s.tx.Open && !s.state.Told() && !s.cfg.Pauses.active() && !s.cfg.evictionMayBlock()
+	return !s.tx.Open && !s.state.Told() && !s.node.Pauses.active() && !s.node.Evictor.Stuck() && !s.node.Evictor.Behind()
 }
 
 // resolve fills b.specs, and reports whether all commands are plain.
@@ -97,11 +97,11 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 	b.specs = b.specs[:0]
 	for i := range cmds {
 		head, args := commands.CutOnce(cmds[i].Args)
-		spec, _ := b.h.cfg.Table.Resolve(args)
+		spec, _ := b.h.node.Table.Resolve(args)
 		if spec == nil || head != nil && b.h.featureVersion.Load() < commands.OnceFeatureVersion {
 			return false
 		}
-		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.cfg.blocks(spec, args) {
+		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.node.blocks(spec, args) {
 			return false
 		}
 		if spec.Is(trait.Script) && !hasKeys(spec, args) {

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -91,14 +90,14 @@ func TestBatchMakesOneRequestPerGroup(t *testing.T) {
 		":1|", ":2|:1|$1|2|", "+OK|-ERR value is not an integer or out of range|")
 	expectResults(t, r.submit(t, "GET "+a, "GET "+b+"\nGET "+a), "$1|2|", "$1|x|$1|2|")
 	for g, log := range r.logs {
-		if !slices.Equal(log.proposed, []int{3}) || log.reads != 1 {
-			t.Errorf("group %d: proposals of %v commands and %d reads, want [3] and 1", g, log.proposed, log.reads)
+		if !slices.Equal(log.Proposed, []int{3}) || log.Reads != 1 {
+			t.Errorf("group %d: proposals of %v commands and %d reads, want [3] and 1", g, log.Proposed, log.Reads)
 		}
 	}
 	expectResults(t, r.submit(t, "DEL "+a+" "+b), "resumed :2|")
 }
 
-type stuckEvictor struct{ Evictor }
+type stuckEvictor struct{ Eviction }
 
 func (stuckEvictor) Stuck() bool { return true }
 
@@ -116,8 +115,8 @@ func TestBatchDeclinesWhatMayWait(t *testing.T) {
 		"long pipeline":   {pipeline: strings.Repeat(plain+"\n", maxBatchedCommands+1)},
 		"transaction":     {plain, func(r *rig) { r.serve("MULTI") }},
 		"tracking":        {plain, func(r *rig) { r.state.Tracking.On = true }},
-		"eviction":        {plain, func(r *rig) { r.cfg.Evictor = stuckEvictor{} }},
-		"pause":           {plain, func(r *rig) { r.cfg.Pauses = NewPauses(); r.cfg.Pauses.Pause(time.Hour, false) }},
+		"eviction":        {plain, func(r *rig) { r.node.Evictor = stuckEvictor{} }},
+		"pause":           {plain, func(r *rig) { r.node.Pauses.Pause(time.Hour, false) }},
 	} {
 		r := newRig(t, 1)
 		if c.prepare != nil {
@@ -132,15 +131,15 @@ func TestBatchDeclinesWhatMayWait(t *testing.T) {
 func TestBatchDoesNotWaitForAnotherGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 2)
-		r.logs[0].hang = true
+		r.logs[0].Hang = true
 		down, up, began := r.keyIn(0), r.keyIn(1), time.Now()
 		clients := r.submit(t, "INCR "+down+"\nINCR "+up, "GET "+down, "INCR "+up)
 		if expectResults(t, clients[2:], ":2|"); time.Since(began) > 0 {
 			t.Errorf("a healthy group answered after %v", time.Since(began))
 		}
-		expectResults(t, clients[1:2], "resumed -"+NoLeader(r.cfg.RequestTimeout)+"|")
-		if took := time.Since(began); took != r.cfg.RequestTimeout {
-			t.Errorf("the read failed after %v, want %v", took, r.cfg.RequestTimeout)
+		expectResults(t, clients[1:2], "resumed -"+NoLeader(r.node.RequestTimeout)+"|")
+		if took := time.Since(began); took != r.node.RequestTimeout {
+			t.Errorf("the read failed after %v, want %v", took, r.node.RequestTimeout)
 		}
 		expectResults(t, clients[:1], "-"+failure.UnknownOutcome+"|:1|")
 	})
@@ -164,7 +163,7 @@ func TestBatchChecksRulesAgain(t *testing.T) {
 	var revoked *commands.Client
 	revoke := func() { revoked.SetJudge(&guest{}) }
 	r.setLog(0, laterLog{r.logs[0], revoke})
-	r.cfg.Abreast = func(context.Context) error { revoke(); return nil }
+	r.host.OnConfirm = func() error { revoke(); return nil }
 	for _, c := range [][2]string{{"INCR my", ":1|"}, {"GET my", "$1|1|"}} {
 		b, clients := r.handler.NewBatch(), []*batchClient{r.batchClient(), r.batchClient()}
 		revoked = clients[0].client

@@ -28,7 +28,7 @@ func (*okLog) Now() int64                               { return testNow }
 func benchmarkPipeline(b *testing.B, groups, n int, command func(i int) []string) {
 	r := newRig(b, groups)
 	r.serve("SET key:1 some-value")
-	for g := range r.cfg.Groups {
+	for g := range r.logs {
 		r.setLog(g, &okLog{})
 	}
 	cmds := make([]resp.Command, n)
@@ -88,7 +88,7 @@ func BenchmarkAdmit(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				spec, _ := r.cfg.Table.Resolve(args)
+				spec, _ := r.node.Table.Resolve(args)
 				r.admission.admit(spec, args)
 			}
 		})

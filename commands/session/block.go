@@ -12,31 +12,17 @@ import (
 	"coordd/resp"
 )
 
-// notifyingBlocker is a Blocker that reports when a command has its position in the log.
-type notifyingBlocker interface {
-	BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error)
-	// Flush puts the blocking reads that have begun ahead of later proposals.
-	Flush()
-}
-
-// crossingBlocker is a Blocker that also waits for keys of several groups. try runs a command, which
-// has no wrappers, on all of them without waiting.
-type crossingBlocker interface {
-	BlockAcross(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func(),
-		try func(args []string, last bool) (resp.Reply, error)) (resp.Reply, error)
-}
-
 // blocks reports whether a command may wait.
-func (c *Config) blocks(spec *commands.Spec, args []string) bool {
-	spec, args = c.blockingPart(spec, args)
-	return spec.Flags&commands.Blocking != 0 && c.Blocker != nil && c.Blocker.Blocks(spec, args)
+func (n *Node) blocks(spec *commands.Spec, args []string) bool {
+	spec, args = n.blockingPart(spec, args)
+	return spec.Flags&commands.Blocking != 0 && n.Waiters.Blocks(spec, args)
 }
 
 // blockingPart returns the command that waits, which for LEASE DO is the inner one.
-func (c *Config) blockingPart(spec *commands.Spec, args []string) (*commands.Spec, []string) {
+func (n *Node) blockingPart(spec *commands.Spec, args []string) (*commands.Spec, []string) {
 	if spec.Is(trait.LeaseDo) {
 		inner := commands.UnderLease(commands.DecodeRequest(args).Leased)
-		if innerSpec, _ := c.Table.Resolve(inner); innerSpec != nil && innerSpec.Is(trait.Acquires) {
+		if innerSpec, _ := n.Table.Resolve(inner); innerSpec != nil && innerSpec.Is(trait.Acquires) {
 			return innerSpec, inner
 		}
 	}
@@ -71,9 +57,9 @@ func (s *Session) block(r *run, spec *commands.Spec, args []string) {
 		s.end() // its next commands may depend on what it waited for
 	}
 	if err != nil {
-		reply = s.cfg.failures().Reply(err, b.writes())
+		reply = s.node.failures().Reply(err, b.writes())
 	}
-	if s.state.Told() || err == nil && b.writes() && s.h.backend.anyTracks() {
+	if s.state.Told() || err == nil && b.writes() && s.h.node.Tracker.Active() {
 		b.awaitPushes()
 	}
 	r.stats.SkipWait()
@@ -123,8 +109,7 @@ func (x *executor) blockingGroup(spec *commands.Spec, args []string) (group int,
 	if group, one := x.router.GroupOf(spec, args); one {
 		return group, true
 	}
-	_, across := x.cfg.Blocker.(crossingBlocker)
-	return routing.Lowest(x.declaredGroups(call{args: args})), across && x.mayCross()
+	return routing.Lowest(x.declaredGroups(call{args: args})), x.mayCross()
 }
 
 // attempt runs the command in a group. It checks the ACL rules again before a write, and after a read.
@@ -136,14 +121,14 @@ func (b *blocked) attempt(group int) (reply resp.Reply, err error) {
 		}
 		return reply, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), b.cfg.RequestTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
 	if err = b.confirmRules(ctx, judge, group, calls); err != nil {
 		return reply, err
 	}
-	waiting, _ := b.cfg.blockingPart(b.spec, b.args)
-	short := b.cfg.shortage(group)
-	if !short.RefuseNewState().IsError() || !waiting.Is(trait.Acquires) || !b.cfg.logsShortages() {
+	waiting, _ := b.node.blockingPart(b.spec, b.args)
+	short := b.node.Memory.Shortage(group)
+	if !short.RefuseNewState().IsError() || !waiting.Is(trait.Acquires) || !b.node.Memory.LogsShortages() {
 		return b.wait(group, waiting, b.gone)
 	}
 	// The group takes no new coordination state, so one attempt either renews a lock or fails.
@@ -173,17 +158,13 @@ func (b *blocked) readWithinMemory(group int) (resp.Reply, error) {
 	})
 }
 
-// wait passes the command to the Blocker, and lets other connections continue once it is queued.
+// wait passes the command to Node.Waiters, and lets other connections continue once it is queued.
 func (b *blocked) wait(group int, spec *commands.Spec, gone func() <-chan struct{}) (resp.Reply, error) {
 	_, one := b.router.GroupOf(b.spec, b.args)
-	if blocker, ok := b.cfg.Blocker.(crossingBlocker); ok && (b.isKnownToCross() || !one && b.mayCross()) {
-		return blocker.BlockAcross(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.queued, b.tryAcross)
+	if b.isKnownToCross() || !one && b.mayCross() {
+		return b.node.Waiters.BlockAcross(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.queued, b.tryAcross)
 	}
-	if blocker, ok := b.cfg.Blocker.(notifyingBlocker); ok {
-		return blocker.BlockNotify(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.queued)
-	}
-	b.queued()
-	return b.cfg.Blocker.Block(b.client, group, b.state.DB, spec, b.logged, gone, b.again)
+	return b.node.Waiters.BlockNotify(b.client, group, b.state.DB, spec, b.logged, gone, b.again, b.queued)
 }
 
 // queued may be called from any goroutine, and more than once.
@@ -203,7 +184,7 @@ func (b *blocked) tryAcross(args []string, last bool) (resp.Reply, error) {
 
 // awaitPushes waits for the pushes from the groups of the keys, which may have moved meanwhile.
 func (b *blocked) awaitPushes() {
-	ctx, cancel := context.WithTimeout(context.Background(), b.cfg.RequestTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
 	b.router.Refresh()
 	var done commands.GroupSet
@@ -223,7 +204,7 @@ func (s *Session) changes(r *run, spec *commands.Spec, args []string) {
 	s.turn.Release()
 	s.client.Running(spec)
 	b := &blocked{executor: &s.exec}
-	wire, err := s.cfg.Changes.Changes(s.client, s.state.DB, spec, args, b.requestContext, b.gone)
+	wire, err := s.node.Changes.Changes(s.client, s.state.DB, spec, args, b.requestContext, b.gone)
 	if b.waited {
 		if r.stats.SkipWait(); isClosed(s.wire.Gone()) {
 			if s.end(); s.wire.Draining() {
@@ -232,7 +213,7 @@ func (s *Session) changes(r *run, spec *commands.Spec, args []string) {
 		}
 	}
 	if r.stats.Note(spec, args); err != nil {
-		r.out.Write(spec, s.cfg.failures().Reply(err, false))
+		r.out.Write(spec, s.node.failures().Reply(err, false))
 	} else {
 		r.out.WriteWire(spec, wire)
 	}

@@ -39,9 +39,9 @@ var waitFor = commands.Group{Name: "list", Specs: []commands.Spec{{
 }}}
 
 func newBlockingRig(t *testing.T, groups int) (*rig, *testBlocker) {
-	r := newRigWith(t, groups, "", waitFor)
+	r := newRigOf(t, groups, "", waitFor)
 	b := &testBlocker{t: t, wire: r.wire}
-	r.cfg.Blocker = b
+	r.node.Waiters = blockerAdapter{b}
 	return r, b
 }
 
@@ -52,7 +52,7 @@ func TestBlockInPipeline(t *testing.T) {
 	if got := strings.Join(b.calls, ","); got != "WAITFOR k l" {
 		t.Errorf("waited: %s", got)
 	}
-	if got := r.logs[0].proposed; len(got) != 2 {
+	if got := r.logs[0].Proposed; len(got) != 2 {
 		t.Errorf("proposals of %v commands", got)
 	}
 }
@@ -64,7 +64,7 @@ func TestGoneWhileBlocked(t *testing.T) {
 	b.waits = true
 	close(r.wire.gone)
 	r.expect(t, "SET a 1\n WAITFOR k\n SET b 2", "+OK|+waited|")
-	if got := r.logs[0].proposed; len(got) != 1 || !r.wire.closing {
+	if got := r.logs[0].Proposed; len(got) != 1 || !r.wire.closing {
 		t.Errorf("proposals of %v commands; the connection ends: %v", got, r.wire.closing)
 	}
 }
@@ -108,15 +108,15 @@ func TestBlockFailures(t *testing.T) {
 func TestBlockedReplyComesLast(t *testing.T) {
 	r, _ := newBlockingRig(t, 1)
 	delivered := 0
-	r.cfg.Delivered = func() { delivered++ }
+	r.node.PubSub = (&Config{Delivered: func() { delivered++ }}).node().PubSub
 	r.expect(t, "WAITFOR k", "+waited|")
-	if delivered != 0 || r.logs[0].reads != 0 {
+	if delivered != 0 || r.logs[0].Reads != 0 {
 		t.Error("a client that is told nothing was held up")
 	}
 	r.client.Change(func(s *commands.ClientState) { s.Tracking.On = true })
 	r.refresh()
 	r.expect(t, "WAITFOR k", "+waited|")
-	if delivered != 1 || r.logs[0].reads != 1 {
-		t.Errorf("%d deliveries were waited for, %d reads", delivered, r.logs[0].reads)
+	if delivered != 1 || r.logs[0].Reads != 1 {
+		t.Errorf("%d deliveries were waited for, %d reads", delivered, r.logs[0].Reads)
 	}
 }

@@ -13,7 +13,10 @@ import (
 )
 
 // memoryTracker writes down what it is told.
-type memoryTracker struct{ told []string }
+type memoryTracker struct {
+	Caching
+	told []string
+}
 
 func (m *memoryTracker) Reading(_ *commands.Client, number uint64, keys []string, cached bool) {
 	m.told = append(m.told, fmt.Sprint(number, " ", strings.Join(keys, ","), " ", cached))
@@ -27,7 +30,7 @@ func (m *memoryTracker) Unsent(*commands.Client) { m.told = append(m.told, "unse
 func newTrackingRig(t *testing.T, groups int, as commands.Tracking) (*rig, *memoryTracker) {
 	t.Helper()
 	r, m := newRig(t, groups), &memoryTracker{}
-	r.reads.Tracker = m
+	m.Caching, r.reads.Tracker = r.node.Tracker, m
 	as.On = true
 	r.client.Change(func(s *commands.ClientState) { s.Tracking = as })
 	r.refresh()
@@ -70,7 +73,7 @@ func TestReadsAreAnnounced(t *testing.T) {
 func TestSignedWrites(t *testing.T) {
 	r, _ := newTrackingRig(t, 1, commands.Tracking{})
 	var authors []uint64
-	r.logs[0].engine.Observe(func(e *commands.Effects) {
+	r.logs[0].Replicas[0].Observe(func(e *commands.Effects) {
 		for _, touch := range e.Touched {
 			authors = append(authors, r.client.Wrote(touch.Author))
 		}
@@ -80,7 +83,7 @@ func TestSignedWrites(t *testing.T) {
 		t.Errorf("%v, want %v", authors, want)
 	}
 	other := newRig(t, 1)
-	other.logs[0].engine.Observe(func(e *commands.Effects) {
+	other.logs[0].Replicas[0].Observe(func(e *commands.Effects) {
 		if e.Touched[0].Author != "" {
 			t.Errorf("a plain client signs: %+v", e.Touched[0])
 		}
@@ -92,7 +95,7 @@ func TestSignedWrites(t *testing.T) {
 // pipeline and in a transaction; what others cause comes at once.
 func TestOwnDoingComesBehindTheReply(t *testing.T) {
 	r, _ := newTrackingRig(t, 1, commands.Tracking{})
-	r.logs[0].engine.Observe(func(e *commands.Effects) {
+	r.logs[0].Replicas[0].Observe(func(e *commands.Effects) {
 		for _, touch := range e.Touched {
 			r.client.PushBy(touch.Author, resp.Simple(touch.Key))
 			r.client.PushBy("start/1/1", resp.Simple("other"))
@@ -106,7 +109,7 @@ func TestOwnDoingComesBehindTheReply(t *testing.T) {
 // invalidations are among them.
 func TestEffectsComeBeforeValues(t *testing.T) {
 	r, _ := newTrackingRig(t, 1, commands.Tracking{})
-	engine := r.logs[0].engine
+	engine := r.logs[0].Replicas[0]
 	var mu sync.Mutex // guards order
 	var order []string
 	note := func(what string) {

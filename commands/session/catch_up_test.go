@@ -42,7 +42,7 @@ func TestInfoSeesOwnWrites(t *testing.T) {
 		if got := r.serve("SET k 1\nINFO\nSET k 2"); got != "+OK|:0|+OK|" {
 			t.Errorf("INFO after a write: %s", got)
 		}
-		r.logs[0].hang = true
+		r.logs[0].Hang = true
 		start := time.Now()
 		if got := r.serve("INFO\nINFO"); got != ":1|:1|" || time.Since(start) >= time.Second/2 {
 			t.Errorf("INFO without a leader: %s after %v", got, time.Since(start))

@@ -5,12 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
 	"coordd/commands/session/internal/stats"
 )
 
 func TestCrossSlotCounts(t *testing.T) {
-	r := newRigOf(t, 1, "", commands.Lists, commands.Streams)
+	r := newRig(t, 1)
 	r.serve("SET a b\nMGET a b\nDEL a b\nDBSIZE\nMSET {a}1 x {a}2 y\nSORT a BY {a}*\nXREAD STREAMS a 0\nLMPOP 9 a b LEFT\nMULTI\nINCR a\nPING\nGET a\nEXEC")
 	if got := r.handler.CrossSlot(); got != nil {
 		t.Fatalf("safe commands were counted: %v", got)
@@ -28,17 +27,17 @@ func TestCrossSlotCounts(t *testing.T) {
 }
 
 func TestAllocationsOfCrossSlotCounts(t *testing.T) {
-	r := newRigOf(t, 1, "", commands.Lists, commands.Streams)
+	r := newRig(t, 1)
 	for _, command := range []string{"MSET a 1 b 1", "LMPOP 2 a b LEFT", "XREADGROUP GROUP g c STREAMS a >", "FENCE a 1 SET b 1"} {
 		args := strings.Fields(command)
-		if n := testing.AllocsPerRun(100, func() { r.handler.crossSlot.Command(r.cfg.Table.Lookup(args[0]), args, true) }); n > 0 {
+		if n := testing.AllocsPerRun(100, func() { r.handler.crossSlot.Command(r.node.Table.Lookup(args[0]), args, true) }); n > 0 {
 			t.Errorf("%s: %v allocations", command, n)
 		}
 	}
 }
 
 func TestCrossSlotCountsAfterUpgrade(t *testing.T) {
-	table, v3 := newRig(t, 1).cfg.Table, false
+	table, v3 := newRig(t, 1).node.Table, false
 	counts := stats.NewCrossSlot(table, func() bool { return v3 })
 	counts.Command(table.Lookup("mset"), strings.Fields("MSET a 1 b 1"), false)
 	counts.Command(table.Lookup("rename"), strings.Fields("RENAME a b"), true)

@@ -8,7 +8,8 @@
 //
 // # Components
 //
-// Session dispatches commands by their traits (package trait) to these:
+// A session reaches the rest of the server through the interfaces of [Node].
+// It dispatches commands by their traits (package trait) to these:
 //
 //   - admission.go, authorization.go, limits.go: the checks that a command must pass.
 //   - executor.go, propose.go, read.go, block.go: one chunk of a share, or one blocking command.
@@ -31,7 +32,7 @@
 // # Guarantees
 //
 // Each command gets one reply, in pipeline order. Commands on one group run in that order. So do those
-// on different groups with Config.PipelineOrder; otherwise they run in parallel, and a slot that moves
+// on different groups with Coordinator.PipelineOrder; otherwise they run in parallel, and a slot that moves
 // counts as a different group.
 // A write that was proposed continues if its client disconnects; a read does not.
 //

@@ -127,7 +127,7 @@ func (x *executor) resume(sh *share, gone bool) {
 	}
 	sh.writes = rest[0].writes() || sh.writes && sh.outcome&commands.StoppedAtRead == 0
 	if gone && !slices.ContainsFunc(rest, call.writes) {
-		sh.err = x.cfg.Unavailable
+		sh.err = x.node.Unavailable
 		return
 	}
 	if needs := sh.needs; needs > 0 {
@@ -165,11 +165,11 @@ func (x *executor) provideScripts(g shard.Group, sh *share, calls []call) error 
 	digests := x.digests(calls)
 	var known func(digest string) bool
 	if e := g.Engine(); e != nil && sh.confirmed {
-		spec := x.cfg.Table.Lookup(commands.ScriptKnownName)
+		spec := x.node.Table.Lookup(commands.ScriptKnownName)
 		known = func(digest string) bool { return e.View(sh.now, 0, 0, spec, []string{spec.Name, digest}).Int == 1 }
 	}
 	if len(digests) > 0 && x.backend.scripts.Provide(x.contextOf(sh), x.router, sh.group, digests, known) != nil {
-		return x.cfg.Unavailable // nothing of the share itself has been proposed
+		return x.node.Unavailable // nothing of the share itself has been proposed
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (x *executor) provideScripts(g shard.Group, sh *share, calls []call) error 
 func (x *executor) digests(calls []call) (digests []string) {
 	for _, c := range calls {
 		if c.script > 0 {
-			digests = scripts.AppendDigests(digests, x.cfg.Table, c.args)
+			digests = scripts.AppendDigests(digests, x.node.Table, c.args)
 		}
 	}
 	return digests
@@ -193,12 +193,12 @@ func (x *executor) beginScripts(sh *share) *runaway.Request {
 	for _, c := range sh.rest() {
 		waiting += min(c.script, 1)
 	}
-	return x.cfg.Runaways.Begin(&x.runaway, waiting, sh.calls[len(sh.calls)-1].number)
+	return x.node.Runaways.Begin(&x.runaway, waiting, sh.calls[len(sh.calls)-1].number)
 }
 
 // isHeld reports whether a call runs a script that is held back as a runaway.
 func (x *executor) isHeld(c call) bool {
-	return c.script > 0 && x.cfg.Runaways.Holds(&x.runaway, c.scriptName())
+	return c.script > 0 && x.node.Runaways.Holds(&x.runaway, c.scriptName())
 }
 
 // admitScripts returns those of calls that may run now: up to the first script that is held

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/commands/internal/testnode"
 	"coordd/commands/session/internal/failure"
 )
 
@@ -46,7 +47,7 @@ func TestFailures(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t, 3)
 			for g := range r.logs {
-				r.logs[g].fail = c.fail[g]
+				r.logs[g].Fail = c.fail[g]
 			}
 			keys := strings.NewReplacer("A ", keyIn(r, 0, 0)+" ", "B ", keyIn(r, 1, 0)+" ", "C ", keyIn(r, 2, 0)+" ", " \n", "\n")
 			r.expect(t, keys.Replace(strings.ReplaceAll(c.pipeline, "\n", " \n")+" "), c.want)
@@ -65,15 +66,15 @@ func TestSplitWithAnErrorReply(t *testing.T) {
 func TestStaleReads(t *testing.T) {
 	r := newRig(t, 1)
 	r.expect(t, "SET a 1 PX 500\nreadonly x", "+OK|+OK|")
-	r.logs[0].fail = errUnavailable
+	r.logs[0].Fail = errUnavailable
 	r.expect(t, "GET a\nPTTL a", "$1|1|:400|")
-	if r.logs[0].reads == 0 {
+	if r.logs[0].Reads == 0 {
 		t.Error("nobody was asked for a read index")
 	}
 	r.expect(t, "SET a 2", unavailableLine)
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
-		r.logs[0].hang = true
+		r.logs[0].Hang = true
 		begin := time.Now()
 		r.expect(t, "readonly x\nGET a", "+OK|$-1|")
 		if took := time.Since(begin); took != firstReadAttempt {
@@ -101,7 +102,7 @@ func TestTimeouts(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t, 1)
 				r.wire.gone = make(chan struct{})
-				r.logs[0].hang = true
+				r.logs[0].Hang = true
 				if c.goes > 0 {
 					time.AfterFunc(c.goes, func() { close(r.wire.gone) })
 				}
@@ -123,7 +124,7 @@ func TestGroupsSideBySide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 3)
 		for _, log := range r.logs {
-			log.hang = true
+			log.Hang = true
 		}
 		begin := time.Now()
 		out := r.serve("MGET " + keyIn(r, 0, 0) + " " + keyIn(r, 1, 0) + " " + keyIn(r, 2, 0))
@@ -133,34 +134,8 @@ func TestGroupsSideBySide(t *testing.T) {
 	})
 }
 
-// The Config is checked before anything is served.
-func TestConfigIsChecked(t *testing.T) {
-	good := newRig(t, 3).handler.cfg
-	good.Cluster = nil
-	if err := good.Validate(); err != nil {
-		t.Fatal(err)
-	}
-	for name, spoil := range map[string]func(c *Config){
-		"table":   func(c *Config) { c.Table = nil },
-		"clients": func(c *Config) { c.Clients = nil },
-		"groups":  func(c *Config) { c.Groups = nil },
-		"owner":   func(c *Config) { c.Owner = nil },
-		"error":   func(c *Config) { c.Unavailable = nil },
-		"timeout": func(c *Config) { c.RequestTimeout = 0 },
-		"size":    func(c *Config) { c.MaxCommand = 0 },
-		"users":   func(c *Config) { c.Users = nil },
-		"ready":   func(c *Config) { c.Ready = nil },
-	} {
-		bad := good
-		spoil(&bad)
-		if _, err := New(bad); err == nil {
-			t.Errorf("%s: a Config without it was accepted", name)
-		}
-	}
-}
-
 // faultyLog panics, as a handler with a fault would.
-type faultyLog struct{ *memoryLog }
+type faultyLog struct{ *testnode.Log }
 
 func (faultyLog) Read(context.Context) (int64, error) { panic("fault of group 1") }
 

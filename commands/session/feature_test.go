@@ -1,7 +1,7 @@
 package session
 
 import (
-	"fmt"
+	"errors"
 	"testing"
 
 	"coordd/commands"
@@ -14,17 +14,17 @@ func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 		Name: "novel", Arity: 1, Flags: commands.Write | commands.SinceV2, Since: "coordd", Summary: "Is new.",
 		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
-	r.logs[0].engine.SetFeatureVersion(store.FeatureV1)
-	r.cfg.RequireFeatureVersion = func(v int) error { return fmt.Errorf("requires version %d", v) }
+	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV1)
+	r.host.VersionError = errors.New("requires version")
 	r.expect(t, "NOVEL", "-ERR 'novel' requires version 2|")
 
-	r.cfg.RequireFeatureVersion = func(int) error { return errUnavailable } // a restarted node without a leader
+	r.host.VersionError = errUnavailable // a restarted node without a leader
 	r.expect(t, "NOVEL", unavailableLine)
 
-	r.cfg.RequireFeatureVersion = func(int) error { return nil } // lets it reach the log
+	r.host.VersionError = nil // lets it reach the log
 	r.expect(t, "NOVEL a", "-ERR wrong number of arguments for 'novel' command|")
 	r.expect(t, "NOVEL", "-ERR unknown command 'NOVEL', with args beginning with: |")
 
-	r.logs[0].engine.SetFeatureVersion(store.FeatureV2)
+	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV2)
 	r.expect(t, "NOVEL", "+OK|")
 }

@@ -48,7 +48,7 @@ func (x *executor) mayJoinScripts(g shard.Group, sh *share) bool {
 	if sh.scripts == 0 {
 		return true
 	}
-	if g.Engine() == nil || !x.backend.batches() || x.cfg.monitor() != nil || slices.ContainsFunc(sh.calls, x.isHeld) {
+	if g.Engine() == nil || !x.node.Replication.Batches() || x.node.Observer.Monitor() != nil || slices.ContainsFunc(sh.calls, x.isHeld) {
 		return false
 	}
 	return x.router.Sole || x.backend.scripts.Checked(sh.group, x.digests(sh.calls))

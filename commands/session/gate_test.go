@@ -14,13 +14,6 @@ import (
 	"coordd/store"
 )
 
-// noSubscribers turns the ordering of connections on.
-type noSubscribers struct{}
-
-func (noSubscribers) Flush()               {}
-func (noSubscribers) Sync(context.Context) {}
-func (noSubscribers) EventsEnabled() bool  { return false }
-
 // queueingLog queues a proposal at once, and commits it when commit is closed.
 type queueingLog struct {
 	Log
@@ -39,14 +32,14 @@ func newGateRig(t *testing.T) *rig {
 		Name: "eval", Arity: -2, Flags: commands.Write, Traits: trait.Script | trait.MayPublish, Keys: commands.Keys{First: 2, Last: 2, Step: 1},
 		Since: "2.6.0", Summary: "Runs.", Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Simple(args[1]) },
 	}}})
-	r.handler.order.Subscriptions, r.logs[0].proposed = noSubscribers{}, nil
+	r.logs[0].Proposed = nil
 	return r
 }
 
 func TestScriptsShareAProposal(t *testing.T) {
 	r := newGateRig(t)
 	expectResults(t, r.submit(t, "EVAL a k", "INCR k\nEVAL b k", "EVAL c k"), "+a|", ":1|+b|", "+c|")
-	if got := r.logs[0].proposed; !slices.Equal(got, []int{3}) {
+	if got := r.logs[0].Proposed; !slices.Equal(got, []int{3}) {
 		t.Errorf("proposals of %v batches, want [3]", got)
 	}
 	if r.handler.NewBatch().Add(r.Session, commandsOf("EVAL keyless")) {
@@ -92,7 +85,7 @@ func TestARunawayScriptLeavesItsBatch(t *testing.T) {
 			time.Sleep(time.Second)
 			return r.logs[0].Propose(ctx, cmds)
 		}})
-		spec := r.cfg.Table.Lookup("eval")
+		spec := r.node.Table.Lookup("eval")
 		run := spec.Data
 		spec.Data = func(*store.Tx, []string) resp.Reply { return resp.Error(outOfSteps) }
 		expectResults(t, r.submit(t, "EVAL loop k"), "-"+outOfSteps+"|")

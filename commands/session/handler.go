@@ -23,7 +23,7 @@ import (
 
 // Handler makes a Session for each connection; it implements resp.Handler.
 type Handler struct {
-	cfg   Config
+	node  Node
 	runs  sync.Pool // of *run: an idle connection holds none
 	joint sync.Pool // of *jointRequest
 
@@ -39,27 +39,25 @@ type Handler struct {
 	commands, errors atomic.Uint64
 }
 
-// New makes a Handler. The Config is checked by Validate.
-func New(cfg Config) (*Handler, error) {
-	if err := cfg.Validate(); err != nil {
+// NewHandler returns the Handler of a node, or an error if one of its fields is missing.
+func NewHandler(node Node) (*Handler, error) {
+	node.Runaways = cmp.Or(node.Runaways, runaway.NewGuard())
+	if err := node.validate(); err != nil {
 		return nil, err
 	}
-	cfg.Cluster, cfg.Runaways = cfg.cluster(), cmp.Or(cfg.Runaways, runaway.NewGuard())
-	if cfg.Budget == nil {
-		cfg.Budget = func() int { return commands.MaxBudget }
-	}
+	return newHandler(node), nil
+}
+
+func newHandler(node Node) *Handler {
 	h := &Handler{
-		cfg: cfg, crossSlot: stats.NewCrossSlot(cfg.Table, cfg.crosses), replies: replymem.New(cfg.Budget),
-		routes: routing.Node{Cluster: cfg.Cluster, HasLeader: cfg.HasLeader, Timeout: cfg.RequestTimeout},
-		order:  ordering.Node{Order: arrival.New(ordering.MaxWait), Subscriptions: cfg.Subscriptions},
+		node: node, crossSlot: stats.NewCrossSlot(node.Table, node.Transactions.Enabled), replies: replymem.New(node.Memory.Budget),
+		routes: routing.Node{Cluster: node.Cluster, HasLeader: node.Replication.HasLeader, Timeout: node.RequestTimeout},
+		order:  ordering.Node{Order: arrival.New(ordering.MaxWait), Subscriptions: node.PubSub, FlushBlocked: node.Waiters.Flush},
 	}
-	if b, ok := cfg.Blocker.(notifyingBlocker); ok {
-		h.order.FlushBlocked = b.Flush
-	}
-	h.backend = newBackend(&h.cfg)
+	h.backend = newBackend(&h.node)
 	h.runs.New = func() any { return new(run) }
 	h.joint.New = func() any { return &jointRequest{h: h} }
-	return h, nil
+	return h
 }
 
 // Listen wraps a TCP listener so that subscription changes and publishes on its connections
@@ -79,10 +77,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		ID: c.ID(), Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), TLS: c.Encrypted(), Created: c.CreatedAt(),
 		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
 		Push:    c.PushShared, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
-		Origin: h.cfg.Users.Origin(), Authenticated: h.cfg.Users.Open(),
-	}
-	if h.cfg.Scope != nil {
-		client.Scope = h.cfg.Scope(c.LocalAddr(), c.Encrypted())
+		Origin: h.node.Users.Origin(), Authenticated: h.node.Users.Open(), Scope: h.node.Topology.ScopeFor(c.LocalAddr(), c.Encrypted()),
 	}
 	s := h.open(c, commands.NewClient(client))
 	s.turn.Conn, s.batched.conn = h.order.Conn(c.NetConn()), c
@@ -91,14 +86,14 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 
 // open connects the components of a session.
 func (h *Handler) open(w wire, client *commands.Client) *Session {
-	cfg := &h.cfg
-	cfg.Clients.add(client)
-	cfg.Users.Enter(client) // it is registered by now, so no change of users misses it
-	s := &Session{h: h, connection: connection{cfg, w, client, client.State(), h.replies.Open(client.Kill)}}
+	node := &h.node
+	node.Clients.add(client)
+	node.Users.Enter(client) // it is registered by now, so no change of users misses it
+	s := &Session{h: h, connection: connection{node, w, client, client.State(), h.replies.Open(client.Kill)}}
 	s.router = routing.Router{Node: &h.routes, Layout: h.routes.Current(), Scope: client.Scope(), State: &s.state}
-	s.fanout = fanout.Planner{Router: &s.router, Table: cfg.Table, Failures: cfg.failures(), Scans: &h.scans, ScanEpoch: s.router.Epoch}
+	s.fanout = fanout.Planner{Router: &s.router, Table: node.Table, Failures: node.failures(), Scans: &h.scans, ScanEpoch: s.router.Epoch}
 	s.tx = txn.State{Budget: w, Watchers: &h.watchers, Client: client, ClientState: &s.state}
-	s.reads = caching.Reads{Tracker: cfg.Tracker, FeatureVersion: cfg.FeatureVersion, Client: client, State: &s.state}
+	s.reads = caching.Reads{Tracker: node.Tracker, Cluster: node.Replication, Client: client, State: &s.state}
 	s.turn = ordering.Turn{Conn: h.order.Conn(nil), Node: &h.order}
 	s.auth = authorizer{connection: &s.connection}
 	s.admission = admission{&s.connection, &s.auth, &s.tx, &s.router, &h.featureVersion, false}

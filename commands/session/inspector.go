@@ -27,11 +27,20 @@ var ErrProtected = errors.New("protected mode admits only loopback clients while
 
 // Inspector returns an Inspector for the same node. Call it once.
 func (h *Handler) Inspector() *Inspector {
-	cfg := h.cfg
-	cfg.Observer, cfg.Redirect = nil, nil
-	unobserved, _ := New(cfg) // validated for h, and both fields are optional
-	return &Inspector{handler: unobserved}
+	node := h.node
+	node.Observer, node.Redirects = unobserved{}, false
+	return &Inspector{handler: newHandler(node)}
 }
+
+// unobserved is a Recorder that discards everything.
+type unobserved struct{}
+
+func (unobserved) Ran([]commands.Tally, time.Duration) bool                       { return false }
+func (unobserved) Slow(*commands.Client, *commands.Spec, []string, time.Duration) {}
+func (unobserved) Failed(string)                                                  {}
+func (unobserved) Rejected(*commands.Spec)                                        {}
+func (unobserved) Monitor() func(*commands.Client, int, *commands.Spec, []string) { return nil }
+func (unobserved) Origin() string                                                 { return "" }
 
 // Active counts the open sessions. They are registered as clients, so that ACL changes
 // reach them.
@@ -55,7 +64,7 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	client := commands.NewClient(commands.ClientConfig{
 		ID: firstInspectionID + i.opened.Add(1), Addr: remote, Created: time.Now(),
-		Kill: w.cancel, Origin: h.cfg.Users.Origin(),
+		Kill: w.cancel, Origin: h.node.Users.Origin(),
 	})
 	client.Change(func(s *commands.ClientState) {
 		s.Proto, s.DB, s.ReadOnly, s.NoTouch = resp.RESP3, db, true, true

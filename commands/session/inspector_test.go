@@ -8,7 +8,7 @@ import (
 
 func TestInspectionObeysProtectedModeAndKill(t *testing.T) {
 	r := newRig(t, 1)
-	r.handler.cfg.Protected = func() bool { return true }
+	r.host.ProtectedMode = true
 	inspector := r.handler.Inspector()
 	if _, err := inspector.Open(t.Context(), "192.0.2.7:4711", 0); !errors.Is(err, ErrProtected) {
 		t.Errorf("a remote client got %v", err)

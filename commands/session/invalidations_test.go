@@ -9,6 +9,7 @@ import (
 // invalidationSpy notes what a write waits for.
 type invalidationSpy struct {
 	Log
+	Caching
 	active bool
 	waits  []string
 }
@@ -26,7 +27,7 @@ func TestAWriteWaitsForTheInvalidationsOfOthers(t *testing.T) {
 		r, _ := newBlockingRig(t, 1)
 		spy := &invalidationSpy{Log: r.logs[0], active: active}
 		r.setLog(0, spy)
-		r.cfg.Invalidations = spy
+		r.node.Tracker = spy
 		for _, write := range []string{"SET k 1", "WAITFOR k"} {
 			spy.waits = nil
 			if r.serve(write); strings.Join(spy.waits, " ") != want {

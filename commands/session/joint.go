@@ -161,8 +161,8 @@ func (j *jointRequest) confirm(g shard.Group) {
 
 func (j *jointRequest) readContext() context.Context {
 	ctx := j.h.backend.reads.begin(j.looping)
-	if j.looping && len(j.members) > 1 && j.h.cfg.Readers != nil {
-		return j.h.cfg.Readers(ctx, len(j.members))
+	if j.looping && len(j.members) > 1 {
+		return j.h.node.Replication.Readers(ctx, len(j.members))
 	}
 	return ctx
 }

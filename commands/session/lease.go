@@ -22,13 +22,13 @@ type Leases interface {
 
 // lease runs a LEASE command outside MULTI.
 func (s *Session) lease(r *run, spec *commands.Spec, args []string) {
-	blocks := s.cfg.blocks(spec, args)
+	blocks := s.node.blocks(spec, args)
 	if blocks {
 		s.execute(r)
 	}
 	switch refusal, err := s.confirmLease(spec, args); {
 	case err != nil:
-		r.answerWith(spec, args, s.cfg.failures().Reply(err, false))
+		r.answerWith(spec, args, s.node.failures().Reply(err, false))
 	case refusal.IsError() && r.once != nil:
 		s.reject(r, args, refusal.Str)
 	case refusal.IsError():
@@ -45,10 +45,10 @@ func (s *Session) lease(r *run, spec *commands.Spec, args []string) {
 // confirmLease returns the error reply of a LEASE DO that must not be proposed. It asks the lease's group
 // if the command may run in another, which includes one that a move takes it to while it waits.
 func (s *Session) confirmLease(spec *commands.Spec, args []string) (refusal resp.Reply, err error) {
-	if !spec.Is(trait.LeaseDo) || s.router.Groups == 1 && !s.cfg.blocks(spec, args) || slices.Contains(s.auth.leases, args[2]) {
+	if !spec.Is(trait.LeaseDo) || s.router.Groups == 1 && !s.node.blocks(spec, args) || slices.Contains(s.auth.leases, args[2]) {
 		return resp.Reply{}, nil
 	}
-	refusal, err = s.cfg.Leases.Confirm(s.exec.requestContext(), args[2], s.cfg.Table.NewLeaseUser(s.state.User, s.auth.judge))
+	refusal, err = s.node.Leases.Confirm(s.exec.requestContext(), args[2], s.node.Table.NewLeaseUser(s.state.User, s.auth.judge))
 	if err == nil && !refusal.IsError() {
 		s.auth.leases = append(s.auth.leases, args[2])
 	}
@@ -68,12 +68,12 @@ func (s *Session) followLease(r *run, spec *commands.Spec, args []string) {
 		switch {
 		case err != nil, reply.IsError():
 		case writes:
-			s.cfg.Leases.Revoked(s.exec.requestContext(), id)
+			s.node.Leases.Revoked(s.exec.requestContext(), id)
 		default:
-			reply, err = s.cfg.Leases.CompleteInfo(s.exec.requestContext(), id, reply)
+			reply, err = s.node.Leases.CompleteInfo(s.exec.requestContext(), id, reply)
 		}
 		if err != nil {
-			return s.cfg.failures().Reply(err, writes)
+			return s.node.failures().Reply(err, writes)
 		}
 		return reply
 	}

@@ -14,11 +14,11 @@ func TestLeaseDoDuringTheFirstSplit(t *testing.T) {
 	for _, moved := range []string{"key", "lease"} {
 		for ended, want := range map[bool]string{false: "+OK|", true: "-NOLEASE"} {
 			m := &movingRig{}
-			table := func() *commands.Table { return m.cfg.Table }
+			table := func() *commands.Table { return m.node.Table }
 			m.rig = newRigOf(t, 1, "", shardtest.Commands(table), lease.Commands(lease.Config{Table: table}))
-			m.cluster = shardtest.New(m.cfg.Table, 1, nil)
+			m.cluster = shardtest.New(m.node.Table, 1, nil)
 			m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil, 0), m.cluster.Map(), m
-			m.cfg.Leases = lease.Router{Cluster: m.Node}
+			m.node.Leases = lease.Router{Cluster: m.Node}
 			id := m.cluster.Do(0, "LEASE", "GRANT", "60000").Str
 			if ended {
 				m.cluster.Do(0, "LEASE", "REVOKE", id)

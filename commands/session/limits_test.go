@@ -57,9 +57,9 @@ func TestABlockingReadWaitsForReplyMemory(t *testing.T) {
 	for from, reads := range map[string]int{"0": 2, "$": 1} {
 		synctest.Test(t, func(t *testing.T) {
 			r, b := newBatchRig(t, await), &largeBlocker{}
-			r.cfg.Blocker = b
+			r.node.Waiters = blockerAdapter{b}
 			other, got := r.handler.replies.Open(nil), make(chan string)
-			other.Force(r.cfg.Budget())
+			other.Force(r.host.Budget())
 			go func() { got <- r.serve("AWAIT k " + from) }()
 			synctest.Wait()
 			other.Release(other.Held())

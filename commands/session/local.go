@@ -25,13 +25,13 @@ func (s *Session) answerLocal(r *run, spec *commands.Spec, args []string) {
 func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 	s.client.Running(spec)
 	if spec.Is(trait.Resets) {
-		if s.tx.End(); s.cfg.Leave != nil {
-			s.cfg.Leave(s.client, false) // first, so that the last messages are in the old protocol
-		}
+		s.tx.End()
+		s.leave(false) // first, so that the last messages are in the old protocol
 	}
 	if pushes := spec.Is(trait.FollowsPushes) && s.state.Told(); pushes || spec.Is(trait.ShowsApplied) {
-		if s.h.backend.catchUp(&s.h.routes); pushes && s.cfg.Delivered != nil {
-			s.cfg.Delivered()
+		s.h.backend.catchUp(&s.h.routes)
+		if pushes {
+			s.node.PubSub.Delivered()
 		}
 	}
 	reply := spec.Conn(s.client, args)
@@ -63,7 +63,7 @@ func (c *connection) end() {
 // subscribe starts a subscription change. Its reply is sent after finishSubscriptions.
 func (s *Session) subscribe(r *run, spec *commands.Spec, args []string) {
 	s.execute(r)
-	s.cfg.Subscriptions.Defer(s.client)
+	s.node.PubSub.Defer(s.client)
 	s.subscribing = append(s.subscribing, txn.Command{Spec: spec, Args: args, Judge: s.auth.judge})
 	r.stats.Note(spec, args)
 	r.out.Write(spec, s.local(spec, args))
@@ -82,7 +82,7 @@ func (s *Session) finishSubscriptions(r *run) {
 	if len(s.subscribing) == 0 {
 		return
 	}
-	s.cfg.Subscriptions.Finish(s.client)
+	s.node.PubSub.Finish(s.client)
 	for _, q := range s.subscribing {
 		s.recheckChannels(q.Judge, q.Spec, q.Args)
 	}

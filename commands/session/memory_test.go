@@ -32,12 +32,10 @@ func TestShortMemory(t *testing.T) {
 		{"FENCE n 1 NOSUCH", "-ERR unknown command 'NOSUCH', with args beginning with: |"},
 	} {
 		r := newRig(t, 1)
-		full := false
-		r.cfg.Full = func() bool { return full }
 		r.serve("SET a 1")
-		full = true
+		r.host.OutOfMemory = true
 		r.expect(t, c.pipeline, c.want)
-		full = false
+		r.host.OutOfMemory = false
 		r.expect(t, "SET b 2", "+OK|")
 	}
 }
@@ -46,14 +44,12 @@ func TestShortMemory(t *testing.T) {
 // is over then.
 func TestShortMemoryAtExec(t *testing.T) {
 	r := newRig(t, 1)
-	full := false
-	r.cfg.Full = func() bool { return full }
 	r.serve("MULTI\n GET a\n SET a 1")
-	full = true
+	r.host.OutOfMemory = true
 	r.expect(t, "EXEC\n EXEC\n GET a", "-EXECABORT Transaction discarded because of: "+oom[1:]+"-ERR EXEC without MULTI|$-1|")
-	full = false
+	r.host.OutOfMemory = false
 	r.serve("MULTI\n DEL a\n GET a")
-	full = true
+	r.host.OutOfMemory = true
 	r.expect(t, "EXEC", "*2|:0|$-1|")
 }
 
@@ -68,15 +64,14 @@ func TestShortMemoryIsInTheLog(t *testing.T) {
 			return resp.Int(0)
 		},
 	}}}
-	r := newRigWith(t, 1, "", sees)
-	full := true
-	r.cfg.Full = func() bool { return full }
+	r := newRigOf(t, 1, "", sees)
+	r.host.OutOfMemory = true
 	r.expect(t, "SEESFULL\n GET a\n SEESFULL", ":1|$-1|:1|")
-	full = false
+	r.host.OutOfMemory = false
 	r.expect(t, "SEESFULL\n MULTI\n SEESFULL", ":0|+OK|+QUEUED|")
-	full = true
+	r.host.OutOfMemory = true
 	r.expect(t, "EXEC", "*1|:1|")
-	full = false
+	r.host.OutOfMemory = false
 	r.expect(t, "SEESFULL", ":0|")
 }
 
@@ -105,8 +100,8 @@ func TestShortages(t *testing.T) {
 	} {
 		r := newRig(t, 1)
 		r.serve("SET a 1\n LOCK held me 60000")
-		r.cfg.Shortage = func(int) commands.Shortage { return c.short }
-		r.cfg.FeatureVersion = func() int { return c.version }
+		r.host.Short = c.short
+		r.host.Version = c.version
 		r.expect(t, c.pipeline, c.want)
 	}
 }
@@ -114,14 +109,14 @@ func TestShortages(t *testing.T) {
 func TestLowDiskAtExec(t *testing.T) {
 	r := newRig(t, 1)
 	r.serve("MULTI\n SET a 1")
-	r.cfg.Shortage = func(int) commands.Shortage { return commands.DiskLow }
-	r.cfg.FeatureVersion = func() int { return store.FeatureV3 }
+	r.host.Short = commands.DiskLow
+	r.host.Version = store.FeatureV3
 	r.expect(t, "EXEC\n GET a", "-EXECABORT Transaction discarded because of: "+commands.ErrDiskFull.Str+"|$-1|")
 }
 
 func TestDiskSpaceIsCheckedWithinAPipeline(t *testing.T) {
-	r, short := newBatchRig(t), commands.Shortage(0)
-	r.cfg.Shortage, r.cfg.CheckMemory = func(int) commands.Shortage { return short }, func() { short = commands.DiskLow }
-	r.cfg.FeatureVersion = func() int { return store.FeatureV3 }
+	r := newBatchRig(t)
+	r.host.OnRefresh = func() { r.host.Short = commands.DiskLow }
+	r.host.Version = store.FeatureV3
 	r.expect(t, "SETRANGE a 2000000 x\nSETRANGE b 2000000 x\nDEL a", ":2000001|-"+commands.ErrDiskFull.Str+"|:1|")
 }

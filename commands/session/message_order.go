@@ -30,10 +30,10 @@ func (x *executor) recordMessages(group int, ran []call, reply []byte) {
 
 // mayPublish reports whether a call may cause messages or keyspace events.
 func (x *executor) mayPublish(c call) bool {
-	switch subscriptions := x.cfg.Subscriptions; {
-	case subscriptions == nil || !c.writes():
+	switch {
+	case !c.writes():
 		return false
-	case subscriptions.EventsEnabled():
+	case x.node.PubSub.EventsEnabled():
 		return true
 	case c.spec.Flags&commands.Internal == 0 && !c.spec.Is(trait.Fence|trait.LeaseDo):
 		return c.spec.Is(trait.MayPublish)
@@ -41,7 +41,7 @@ func (x *executor) mayPublish(c call) bool {
 		return true
 	}
 	for _, r := range commands.Requests(0, c.args) {
-		if spec, _ := x.cfg.Table.Resolve(r.Inner); spec != nil && spec.Is(trait.MayPublish) {
+		if spec, _ := x.node.Table.Resolve(r.Inner); spec != nil && spec.Is(trait.MayPublish) {
 			return true
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 type eventSwitch struct {
-	Subscriptions
+	PubSub
 	enabled bool
 }
 
@@ -27,13 +27,13 @@ func TestOnlyPublishersThatChangeGroupsAreTagged(t *testing.T) {
 		Since: "2.0.0", Summary: "Publishes.", Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
 	events, tags := &eventSwitch{}, ""
-	r.cfg.Subscriptions, r.cfg.Batches = events, func() bool { return true }
+	r.node.PubSub, r.host.Batching = events, true
 	var keys [2]string
 	for i := 0; keys[0] == "" || keys[1] == ""; i++ {
 		keys[r.owner(fmt.Sprint(i))] = fmt.Sprint(i)
 	}
 	for _, l := range r.logs {
-		l.engine.Observe(func(e *commands.Effects) {
+		l.Replicas[0].Observe(func(e *commands.Effects) {
 			for _, effect := range e.Emitted {
 				if o, ok := effect.(commands.Ordered); ok {
 					tags += fmt.Sprint(o.After)

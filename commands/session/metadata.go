@@ -12,9 +12,9 @@ import (
 // The state of memory and disk goes with every write, because only apply knows what a script
 // writes, and whether a lock is new.
 func (x *executor) withMetadata(g shard.Group, group int, calls []call) []call {
-	short := x.cfg.shortage(group)
-	full := short&commands.DiskLow != 0 || x.cfg.isFull(group)
-	if short != 0 && !x.cfg.logsShortages() {
+	short := x.node.Memory.Shortage(group)
+	full := short&commands.DiskLow != 0 || x.node.Memory.Full(group)
+	if short != 0 && !x.node.Memory.LogsShortages() {
 		short = 0
 	}
 	out := calls
@@ -24,8 +24,8 @@ func (x *executor) withMetadata(g shard.Group, group int, calls []call) []call {
 		if x.state.Told() {
 			args = x.withAuthor(c, args)
 		}
-		if x.cfg.Evictor != nil && (x.state.NoTouch || x.runsOthers(*c)) {
-			args = x.cfg.Evictor.Annotate(g.Engine(), x.state.DB, x.state.NoTouch, args)
+		if x.state.NoTouch || x.runsOthers(*c) {
+			args = x.node.Evictor.Annotate(g.Engine(), x.state.DB, x.state.NoTouch, args)
 		}
 		if (full || short != 0) && c.writes() {
 			args = commands.Request{Shortage: short, Full: full, Command: args}.Encode()
@@ -51,7 +51,7 @@ func (x *executor) withAuthor(c *call, args []string) []string {
 
 // runsOthers reports whether a call is a script, or an internal command such as a transaction.
 func (x *executor) runsOthers(c call) bool {
-	return c.spec.Flags&commands.Internal != 0 || x.cfg.Table.RunsProgram(c.spec, c.args)
+	return c.spec.Flags&commands.Internal != 0 || x.node.Table.RunsProgram(c.spec, c.args)
 }
 
 // encodeWithOrigin is encode for the log. It marks scripts, so that this node reports their
@@ -66,15 +66,14 @@ func (x *executor) encodeWithOrigin(g shard.Group, calls []call) [][]byte {
 
 // origin returns the name under which this node reports the calls of its scripts in a group, or "".
 func (x *executor) origin(g shard.Group) string {
-	if observer, ok := x.cfg.Observer.(interface{ Origin() string }); ok {
-		switch e := g.Engine(); {
-		case e == nil && x.cfg.monitor() != nil:
-			return shard.RelayPrefix + observer.Origin()
-		case e == nil || e.FeatureVersion() > 1:
-			return observer.Origin()
-		}
+	origin, e := x.node.Observer.Origin(), g.Engine()
+	switch {
+	case origin == "" || e != nil && e.FeatureVersion() == 1:
+		return ""
+	case e == nil && x.node.Observer.Monitor() != nil:
+		return shard.RelayPrefix + origin
 	}
-	return ""
+	return origin
 }
 
 // encode puts calls into one new buffer, which the log keeps.

@@ -19,11 +19,11 @@ func atEachStep(t *testing.T, fill func(m *movingRig), read func(t *testing.T, m
 		groups, steps, eager := 1+n/6, 1+n/2%3, n%2 == 1
 		t.Run(fmt.Sprint(groups, " groups, step ", steps, ", eager ", eager), func(t *testing.T) {
 			m := &movingRig{}
-			table := func() *commands.Table { return m.cfg.Table }
-			m.rig = newRigOf(t, 1, "", shardtest.Commands(table), lease.Commands(lease.Config{Table: table}), commands.Lists)
-			m.cluster = shardtest.New(m.cfg.Table, groups, nil)
+			table := func() *commands.Table { return m.node.Table }
+			m.rig = newRigOf(t, 1, "", shardtest.Commands(table), lease.Commands(lease.Config{Table: table}))
+			m.cluster = shardtest.New(m.node.Table, groups, nil)
 			m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil), m.cluster.Map(), m
-			m.cfg.Leases = lease.Router{Cluster: m}
+			m.node.Leases = lease.Router{Cluster: m}
 			fill(m)
 			m.release(slots.Range(0, slots.Count/2), 1)
 			for range steps - 1 {

@@ -14,6 +14,7 @@ import (
 
 // watcher is an Observer that remembers what it was told.
 type watcher struct {
+	unobserved
 	slow  bool
 	ran   []string
 	told  []string
@@ -53,7 +54,7 @@ func (w *watcher) Monitor() func(*commands.Client, int, *commands.Spec, []string
 func newWatched(t *testing.T, groups int) (*rig, *watcher) {
 	t.Helper()
 	r, w := newRig(t, groups), &watcher{}
-	r.cfg.Observer = w
+	r.node.Observer = w
 	return r, w
 }
 
@@ -102,8 +103,8 @@ func TestObserverIsToldOfRuns(t *testing.T) {
 func TestErrorCodes(t *testing.T) {
 	says := commands.Spec{Name: "says", Arity: -2, Flags: commands.Write, Since: "1.0.0", Summary: "Fails with a text.",
 		Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Error(strings.Join(args[1:], " ")) }}
-	r, w := newRigWith(t, 1, "", commands.Group{Name: "scripting", Specs: []commands.Spec{says}}), &watcher{}
-	r.cfg.Observer = w
+	r, w := newRigOf(t, 1, "", commands.Group{Name: "scripting", Specs: []commands.Spec{says}}), &watcher{}
+	r.node.Observer = w
 	longest := strings.Repeat("X", 30)
 	r.serve("SAYS FOO\n SAYS FOO bar\n SAYS " + longest + " x\n SAYS X" + longest + " x\n SAYS " + strings.Repeat("x", 500))
 	if want := []string{"ERR", "FOO", longest, "ERR", "ERR"}; !slices.Equal(w.codes, want) {
@@ -139,7 +140,7 @@ func TestListenersMayBeSilent(t *testing.T) {
 	set := func(name string, f func(s *commands.ClientState, arg string)) commands.Spec {
 		return commands.Spec{Name: name, Arity: 2, Since: "1.0.0", Summary: "Stands for that.", Conn: change(f)}
 	}
-	r := newRigWith(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{
+	r := newRigOf(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{
 		set("channels", func(s *commands.ClientState, arg string) { s.Channels = len(arg) - 1 }),
 		set("monitoring", func(s *commands.ClientState, arg string) { s.Monitoring = arg == "on" }),
 	}})

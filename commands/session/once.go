@@ -35,7 +35,7 @@ func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string,
 		return nil, "ERR inside MULTI, ONCE can wrap only EXEC"
 	}
 	if a.featureVersion.Load() < commands.OnceFeatureVersion {
-		if text := a.enabled(a.cfg.Table.Lookup("once"), nil); text != "" {
+		if text := a.enabled(a.node.Table.Lookup("once"), nil); text != "" {
 			return nil, text
 		}
 	}
@@ -44,7 +44,7 @@ func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string,
 	}
 	o := &onceRequest{request}
 	o.identify(a.state.DB, []txn.Command{{Spec: spec, Args: args}})
-	o.Waits = a.cfg.blocks(spec, args)
+	o.Waits = a.node.blocks(spec, args)
 	return o, refusal
 }
 

@@ -10,7 +10,7 @@ import (
 	"coordd/resp"
 )
 
-// With Config.PipelineOrder, a run on several groups takes effect in the order of its commands. Each
+// With Coordinator.PipelineOrder, a run on several groups takes effect in the order of its commands. Each
 // share then runs only as far as the next call of any other. That costs a round trip for each change
 // of group, so a stretch with many is first tried as one transaction, which takes three, or one if it
 // only reads.
@@ -33,8 +33,7 @@ func (r *run) needsOrder() bool {
 	for i := r.round; i < len(r.shares) && len(r.steps)-r.answered > 1; i++ {
 		busy += min(len(r.shares[i].calls), 1)
 	}
-	order := r.exec.cfg.PipelineOrder
-	return busy > 1 && order != nil && order() && (r.exec.isKnownToCross() || r.hasWrites() && r.exec.mayCross())
+	return busy > 1 && r.exec.node.Transactions.PipelineOrder() && (r.exec.isKnownToCross() || r.hasWrites() && r.exec.mayCross())
 }
 
 func (r *run) hasWrites() bool {
@@ -128,9 +127,9 @@ func (r *run) executeStretch() bool {
 		work.Calls = append(work.Calls, commands.Call{DB: x.state.DB, Args: r.shares[st.Share].calls[st.Call].args})
 	}
 	args := work.Encode(!writes)
-	result := x.across(call{spec: x.cfg.Table.Lookup(args[0]), args: args}, crossgroup.Request{NoWait: true, ReadBudget: stretchReplies})
+	result := x.across(call{spec: x.node.Table.Lookup(args[0]), args: args}, crossgroup.Request{NoWait: true, ReadBudget: stretchReplies})
 	replies := result.Reply.Elems
-	switch failures := x.cfg.failures(); {
+	switch failures := x.node.failures(); {
 	case result.Err != nil && writes && result.Err != crossgroup.ErrBusy && failures.Unknown(result.Err):
 		replies = slices.Repeat([]resp.Reply{failures.Reply(result.Err, true)}, len(steps))
 	case !writes:

@@ -12,7 +12,7 @@ import (
 )
 
 // Pauses is the CLIENT PAUSE state of a node. It is made before the command table, because
-// CLIENT PAUSE changes it. It is safe for concurrent use, and nil never pauses.
+// CLIENT PAUSE changes it. It is safe for concurrent use.
 type Pauses struct {
 	on      atomic.Bool  // there may be a pause; checked for every command
 	waiting atomic.Int64 // clients whose command is postponed
@@ -69,7 +69,7 @@ func (p *Pauses) left(writes bool) (d time.Duration, changed <-chan struct{}) {
 	return left, p.changed
 }
 
-func (p *Pauses) active() bool { return p != nil && p.on.Load() }
+func (p *Pauses) active() bool { return p.on.Load() }
 
 // wait returns true when a command may run, or false if gone is closed first. Meanwhile INFO and
 // CLIENT LIST show the client as blocked.
@@ -91,14 +91,14 @@ func (p *Pauses) wait(c *commands.Client, writes bool, gone <-chan struct{}) boo
 
 // pause waits while the node is paused for a command, and reports whether it was.
 func (s *Session) pause(r *run, spec *commands.Spec, args []string) (waited bool) {
-	writes := s.cfg.pausesAsWrite(txn.Command{Spec: spec, Args: args}) || spec.Is(trait.Exec) && slices.ContainsFunc(s.tx.Queue, s.cfg.pausesAsWrite)
-	if left, _ := s.cfg.Pauses.left(writes); left <= 0 {
+	writes := s.node.pausesAsWrite(txn.Command{Spec: spec, Args: args}) || spec.Is(trait.Exec) && slices.ContainsFunc(s.tx.Queue, s.node.pausesAsWrite)
+	if left, _ := s.node.Pauses.left(writes); left <= 0 {
 		return false
 	}
 	s.execute(r)
 	s.beforeWait(r)
 	s.turn.Release()
-	if !s.cfg.Pauses.wait(s.client, writes, s.wire.Gone()) {
+	if !s.node.Pauses.wait(s.client, writes, s.wire.Gone()) {
 		s.end()
 	}
 	r.stats.SkipWait()
@@ -106,9 +106,9 @@ func (s *Session) pause(r *run, spec *commands.Spec, args []string) (waited bool
 }
 
 // pausesAsWrite reports whether a command waits during CLIENT PAUSE WRITE.
-func (c *Config) pausesAsWrite(q txn.Command) bool {
+func (n *Node) pausesAsWrite(q txn.Command) bool {
 	if q.Spec.Flags&commands.Write == 0 || q.Spec.Is(trait.PausesAsRead) {
 		return q.Spec.Is(trait.PausesAsWrite)
 	}
-	return !q.Spec.Is(trait.Script) || c.ReadOnlyScript == nil || !c.ReadOnlyScript(q.Spec, q.Args)
+	return !q.Spec.Is(trait.Script) || !n.Scripts.ReadOnlyScript(q.Spec, q.Args)
 }

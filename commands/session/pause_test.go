@@ -31,8 +31,7 @@ func TestPause(t *testing.T) {
 			{"a command that nobody knows", "NOSUCH", true, 0},
 		} {
 			r := newRig(t, 1)
-			r.cfg.Pauses = NewPauses()
-			r.cfg.Pauses.Pause(time.Second, c.all)
+			r.node.Pauses.Pause(time.Second, c.all)
 			if got := r.elapsed(c.pipeline); got != c.want {
 				t.Errorf("%s took %v, want %v", c.name, got, c.want)
 			}
@@ -49,7 +48,7 @@ func TestPauseIsEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		p := NewPauses()
-		r.cfg.Pauses = p
+		r.node.Pauses = p
 		p.Pause(time.Minute, false)
 		p.Pause(time.Second, false)
 		took := make(chan time.Duration)
@@ -75,11 +74,10 @@ func TestPauseIsEnded(t *testing.T) {
 func TestGoneInAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
-		r.cfg.Pauses = NewPauses()
-		r.cfg.Pauses.Pause(time.Minute, false)
+		r.node.Pauses.Pause(time.Minute, false)
 		time.AfterFunc(time.Second, func() { close(r.wire.gone) })
 		r.expect(t, "GET a\n SET a 1\n SET b 1", "$-1|")
-		if got := r.logs[0].proposed; len(got) != 0 || !r.wire.closing {
+		if got := r.logs[0].Proposed; len(got) != 0 || !r.wire.closing {
 			t.Errorf("proposed were %v; the connection ends: %v", got, r.wire.closing)
 		}
 	})
@@ -89,8 +87,7 @@ func TestGoneInAPause(t *testing.T) {
 func TestPermissionLostInAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
-		r.cfg.Pauses = NewPauses()
-		r.cfg.Pauses.Pause(time.Minute, false)
+		r.node.Pauses.Pause(time.Minute, false)
 		time.AfterFunc(time.Second, func() { r.client.SetJudge(&guest{[]string{"get"}}) })
 		r.expect(t, "SET my 1\n GET my", noCommand("set")+"$-1|")
 	})

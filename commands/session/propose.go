@@ -45,14 +45,14 @@ func (x *executor) propose(g shard.Group, sh *share) {
 	}
 	if x.mayImitateRefusal(sh.group, calls) { // or else the replica is only replaying its log
 		if _, err := g.ReadIndex(ctx); err != nil {
-			sh.err = x.cfg.Unavailable
+			sh.err = x.node.Unavailable
 			return
 		}
 	}
 	if size := int64(min(sizeOf(calls), bulkInFlight)); size >= bulkBytes {
 		bulk := x.backend.bulk[sh.group]
 		if bulk.Acquire(ctx, size) != nil {
-			sh.err = x.cfg.Unavailable
+			sh.err = x.node.Unavailable
 			return
 		}
 		defer bulk.Release(size)
@@ -65,7 +65,7 @@ func (x *executor) propose(g shard.Group, sh *share) {
 	x.backend.proposed(len(cmds), replies, err)
 	x.accept(sh, replies, err)
 	// The MONITOR lines of a script's calls must precede those of the connection's next request.
-	if messages := x.state.Told() || x.cfg.monitor() != nil && slices.ContainsFunc(calls, x.runsOthers); messages || err == nil {
+	if messages := x.state.Told() || x.node.Observer.Monitor() != nil && slices.ContainsFunc(calls, x.runsOthers); messages || err == nil {
 		x.backend.awaitPushes(ctx, g, messages)
 	}
 }
@@ -76,7 +76,7 @@ func (x *executor) nextWrites(sh *share) []call {
 	if sh.window > 0 {
 		calls = calls[:min(len(calls), sh.window)]
 	}
-	if sh.bytes <= chunkBytes || !x.backend.batches() {
+	if sh.bytes <= chunkBytes || !x.node.Replication.Batches() {
 		return calls
 	}
 	room := chunkBytes
@@ -91,14 +91,14 @@ func (x *executor) nextWrites(sh *share) []call {
 // admitAgain repeats the checks whose result may have changed since the pipeline was admitted.
 // It returns the calls that may be proposed now; if there are none, it has answered.
 func (x *executor) admitAgain(sh *share, calls []call) []call {
-	if sh.deferrals > 0 && time.Since(sh.deferred) > x.cfg.RequestTimeout {
-		sh.err = x.cfg.Unavailable
+	if sh.deferrals > 0 && time.Since(sh.deferred) > x.node.RequestTimeout {
+		sh.err = x.node.Unavailable
 		return nil
 	}
 	if sh.deferrals > 0 && x.replies.Wait(x.contextOf(sh), largeReply) { // it may have been deferred for memory
 		x.replies.Release(largeReply)
 	}
-	refusal := x.cfg.growthRefusal(sh.group)
+	refusal := x.node.growthRefusal(sh.group)
 	if refusal == "" {
 		return calls
 	}
@@ -117,11 +117,11 @@ func (x *executor) admitAgain(sh *share, calls []call) []call {
 // A command with a wrapper is left to apply.
 func (x *executor) grows(c call) bool {
 	if c.spec.Name != commands.ExecName {
-		return x.cfg.Table.Grows(c.spec, c.args)
+		return x.node.Table.Grows(c.spec, c.args)
 	}
 	return slices.ContainsFunc(commands.TransactionCalls(c.args), func(inner commands.Call) bool {
-		spec, _ := x.cfg.Table.Resolve(inner.Args)
-		return spec != nil && x.cfg.Table.Grows(spec, inner.Args)
+		spec, _ := x.node.Table.Resolve(inner.Args)
+		return spec != nil && x.node.Table.Grows(spec, inner.Args)
 	})
 }
 
@@ -130,18 +130,18 @@ func (x *executor) grows(c call) bool {
 func (x *executor) throttle(calls []call) {
 	grows := func(c call) bool {
 		if r := commands.DecodeRequest(c.args); r.LeaseUser != nil { // a renewal must not wait
-			c.spec, _ = x.cfg.Table.Resolve(r.Command)
+			c.spec, _ = x.node.Table.Resolve(r.Command)
 			c.args = r.Command
 		}
-		return x.runsOthers(c) || x.cfg.Table.Grows(c.spec, c.args)
+		return x.runsOthers(c) || x.node.Table.Grows(c.spec, c.args)
 	}
-	e := x.cfg.Evictor
-	if e == nil || !e.Behind() || !slices.ContainsFunc(calls, grows) {
+	e := x.node.Evictor
+	if !e.Behind() || !slices.ContainsFunc(calls, grows) {
 		return
 	}
 	began, large := time.Now(), sizeOf(calls) >= bulkBytes
 	e.Throttle()
-	for large && e.Behind() && time.Since(began) < x.cfg.RequestTimeout/2 {
+	for large && e.Behind() && time.Since(began) < x.node.RequestTimeout/2 {
 		e.Throttle()
 	}
 }
@@ -171,12 +171,12 @@ func (x *executor) prepare(ctx context.Context, g shard.Group, sh *share, calls 
 	if sh.err = x.confirmRules(ctx, sh.judge, sh.group, calls); sh.err != nil {
 		return nil
 	}
-	sh.v1, sh.batch, sh.sent = x.mayImitateRefusal(sh.group, calls), x.backend.batches(), len(calls)
+	sh.v1, sh.batch, sh.sent = x.mayImitateRefusal(sh.group, calls), x.node.Replication.Batches(), len(calls)
 	wrapped := x.withMetadata(g, sh.group, calls)
 	if !sh.batch {
 		return x.encodeWithOrigin(g, wrapped)
 	}
-	header := commands.BatchHeader{Class: sh.class(), Deferrals: sh.deferrals, Budget: x.cfg.Budget()}
+	header := commands.BatchHeader{Class: sh.class(), Deferrals: sh.deferrals, Budget: x.node.Memory.Budget()}
 	wrapped, header.WantsIndex = x.withMessageOrder(sh.group, calls, wrapped)
 	if sh.scripts > 0 {
 		if header.Origin = x.origin(g); strings.HasPrefix(header.Origin, shard.RelayPrefix) { // that takes a wrapper
@@ -211,8 +211,8 @@ func (x *executor) accept(sh *share, replies [][]byte, err error) {
 	sh.outcome, sh.replies = commands.CutBatchReplies(sh.replies, replies[0])
 	x.recordMessages(sh.group, sh.calls[sh.from:][:len(sh.replies)], replies[0])
 	x.hold(sh, len(replies[0]))
-	if sh.outcome&commands.GrewData != 0 && x.cfg.CheckMemory != nil {
-		x.cfg.CheckMemory()
+	if sh.outcome&commands.GrewData != 0 {
+		x.node.Memory.Refresh()
 	}
 	if len(sh.replies) > 0 || sh.outcome&commands.StoppedAtRead != 0 {
 		sh.window, sh.deferrals = max(minWindow, 2*len(sh.replies)), 0

@@ -22,7 +22,7 @@ var errProtected = resp.Error("DENIED Redis is running in protected mode because
 // a password and it comes from elsewhere. An address that cannot be read comes
 // from elsewhere.
 func (h *Handler) protects(remote string) bool {
-	if h.cfg.Protected == nil || !h.cfg.Protected() || strings.HasPrefix(remote, "/") { // a Unix socket is local
+	if !h.node.Users.Protected() || strings.HasPrefix(remote, "/") { // a Unix socket is local
 		return false
 	}
 	host, _, err := net.SplitHostPort(remote)

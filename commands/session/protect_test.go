@@ -54,7 +54,7 @@ func TestProtectedMode(t *testing.T) {
 	} {
 		r := newRig(t, 1)
 		protected := c.protected
-		r.handler.cfg.Protected = func() bool { return protected }
+		r.host.ProtectedMode = protected
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)

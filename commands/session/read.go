@@ -67,7 +67,7 @@ func (x *executor) confirm(g shard.Group, sh *share) (nowMillis int64, err error
 	if x.state.ReadOnly { // a stale value, as from a Redis replica
 		return g.Now(), nil
 	}
-	ctx, cancel := context.WithTimeout(cmp.Or(sh.ctx, context.Background()), x.cfg.RequestTimeout-x.backend.reads.after)
+	ctx, cancel := context.WithTimeout(cmp.Or(sh.ctx, context.Background()), x.node.RequestTimeout-x.backend.reads.after)
 	defer cancel()
 	go func() { // ends with ctx
 		select {
@@ -178,11 +178,11 @@ func (x *executor) readBatch(ctx context.Context, g shard.Group, calls []call) (
 // needsLog reports whether a read runs a script whose calls may have to appear in this
 // node's ACL LOG or MONITOR, or be tracked. Only log entries have effects that reach other nodes.
 func (x *executor) needsLog(c call) bool {
-	if c.script == 0 || x.client.Judge() == nil && x.cfg.monitor() == nil && x.reads.Scripts() == nil {
+	if c.script == 0 || x.client.Judge() == nil && x.node.Observer.Monitor() == nil && x.reads.Scripts() == nil {
 		return false
 	}
 	for _, r := range commands.Requests(0, c.args) {
-		if spec := x.cfg.Table.Lookup(r.Inner[0]); spec != nil && spec.Is(trait.Script) {
+		if spec := x.node.Table.Lookup(r.Inner[0]); spec != nil && spec.Is(trait.Script) {
 			return true
 		}
 	}

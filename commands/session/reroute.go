@@ -45,9 +45,7 @@ func (s *Session) rerouteRest(r *run, wait *retry) {
 		}
 		return
 	}
-	if s.cfg.Subscriptions != nil {
-		s.cfg.Subscriptions.Flush() // earlier subscriptions reach the new owner first
-	}
+	s.node.PubSub.Flush() // earlier subscriptions reach the new owner first
 	r.start()
 	r.executeThrough(&r.steps[r.answered], false)
 }
@@ -85,7 +83,7 @@ func (s *Session) reroute(r *run, st *step) {
 		st.Ref = r.Add(s.router.Owner(st.once.Slot), c.spec, c.args)
 	case st.spec.Is(trait.LeaseDo): // with one group it was sent without confirmation
 		if refusal, err := s.confirmLease(st.spec, st.args); err != nil {
-			st.fail(s.cfg.failures().Reply(err, false).Str)
+			st.fail(s.node.failures().Reply(err, false).Str)
 		} else if refusal.IsError() {
 			r.failStep(st, refusal.Str)
 		} else if spec, args := s.auth.wrap(s.auth.judge, st.spec, st.args, false); !s.place(r, st, spec, args) {
@@ -108,7 +106,7 @@ func (r *run) failStep(st *step, text string) {
 		st.fail(text)
 		return
 	}
-	spec, args := refusalCommand(r.exec.cfg.Table, text)
+	spec, args := refusalCommand(r.exec.node.Table, text)
 	st.Ref = r.Add(r.exec.router.Owner(st.once.Slot), spec, args)
 }
 

@@ -38,8 +38,8 @@ type movingRig struct {
 
 func newMovingRig(t *testing.T, groups int) *movingRig {
 	m := &movingRig{}
-	m.rig = newRigOf(t, 1, "", shardtest.Commands(func() *commands.Table { return m.cfg.Table }))
-	m.cluster = shardtest.New(m.cfg.Table, groups, nil)
+	m.rig = newRigOf(t, 1, "", shardtest.Commands(func() *commands.Table { return m.node.Table }))
+	m.cluster = shardtest.New(m.node.Table, groups, nil)
 	m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil, 0, 2), m.cluster.Map(), m
 	return m
 }
@@ -109,7 +109,7 @@ func TestPipelinesAcrossMovesAgreeWithOneGroup(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		m, one := newMovingRig(t, 1+int(seed%3)), newRig(t, 1)
-		m.cfg.Batches = func() bool { return seed%4 > 0 }
+		m.host.Batching = seed%4 > 0
 		for range 8 {
 			m.eager = random.IntN(2) == 0
 			m.releaseRandom(random)
@@ -170,7 +170,7 @@ func TestFreezeEndsAtTheRequestTimeout(t *testing.T) {
 			"LOCKSCAN 0": failure.ErrMoving.Error(), "DBSIZE": failure.ErrMoving.Error(), "DEL a b": failure.PartlyApplied, "FLUSHALL": failure.PartlyApplied,
 		} {
 			start := time.Now()
-			if m.expect(t, command, "-"+want+"|"); time.Since(start) != m.cfg.RequestTimeout {
+			if m.expect(t, command, "-"+want+"|"); time.Since(start) != m.node.RequestTimeout {
 				t.Errorf("%s waited for %v", command, time.Since(start))
 			}
 		}

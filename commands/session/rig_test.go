@@ -1,39 +1,24 @@
 package session
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
+	"coordd/commands/shard"
 	"coordd/commands/trait"
 	"coordd/resp"
-	"coordd/ring"
-	"coordd/store"
 )
 
 var (
 	errUnavailable = errors.New("no leader")
-	errLost        = errors.New("leader lost")
+	errLost        = testnode.ErrLost
 )
 
-// memoryLog is a Log without a cluster: what is proposed is applied at once.
-type memoryLog struct {
-	engine *commands.Engine
-
-	mu       sync.Mutex // guards all below
-	index    uint64
-	proposed []int // the sizes of the proposals so far
-	reads    int   // how often ReadIndex was called
-	fail     error // what both methods return
-	hang     bool  // both wait until their context ends
-}
-
-const testNow = 1_000_000
+const testNow = testnode.Epoch
 
 // sinceThen is how many ms a node's own clock is ahead of the last entry.
 const sinceThen = 100
@@ -41,41 +26,6 @@ const sinceThen = 100
 // rigID is the number of a rig's own connection, apart from those that a
 // resp.Server counts from 1.
 const rigID = 1000
-
-func (l *memoryLog) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	if l.isHanging() {
-		<-ctx.Done()
-		return nil, errLost
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.proposed = append(l.proposed, len(cmds))
-	if l.fail != nil {
-		return nil, l.fail
-	}
-	l.index++
-	return l.engine.Apply(l.index, testNow, cmds), nil
-}
-
-func (l *memoryLog) ReadIndex(ctx context.Context) (int64, error) {
-	if l.isHanging() {
-		<-ctx.Done()
-		return 0, ctx.Err()
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.reads++
-	return testNow, l.fail
-}
-
-func (l *memoryLog) Read(ctx context.Context) (int64, error) { return l.ReadIndex(ctx) }
-func (l *memoryLog) Now() int64                              { return testNow + sinceThen }
-
-func (l *memoryLog) isHanging() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.hang
-}
 
 // memoryWire is a connection without a network.
 type memoryWire struct {
@@ -128,53 +78,38 @@ func change(f func(s *commands.ClientState, arg string)) func(*commands.Client, 
 	}
 }
 
-// rig is a session over groups that live in memory.
+// rig is a session on a test node.
 type rig struct {
 	*Session
 	handler *Handler
 	wire    *memoryWire
-	logs    []*memoryLog
-
-	password string
-	judge    commands.Judge // of who connects
-	denied   []string
-	notReady bool
+	host    *testnode.Node
+	logs    []*testnode.Log
+	groups  []shard.Group
 }
 
 func newRig(t testing.TB, groups int) *rig {
 	t.Helper()
-	return newRigWith(t, groups, "")
-}
-
-func newRigWith(t testing.TB, groups int, password string, more ...commands.Group) *rig {
-	t.Helper()
-	return newRigOf(t, groups, password, more...)
+	return newRigOf(t, groups, "")
 }
 
 // newRigOf has further commands.
 func newRigOf(t testing.TB, groups int, password string, more ...commands.Group) *rig {
 	t.Helper()
-	r := &rig{wire: &memoryWire{gone: make(chan struct{})}, password: password}
-	table := commands.NewTable(append(more, commands.Strings, commands.Generic, commands.Coordination, commands.Server, Transactions(), localCommands)...)
-	cfg := Config{
-		Table: table, Clients: NewClients(),
-		Unavailable: errUnavailable, RequestTimeout: 10 * time.Second, MaxCommand: 1000,
-		Users: (*rigUsers)(r),
-		Ready: func() bool { return !r.notReady },
+	host := &testnode.Node{}
+	host.Password = password
+	host.Start(testnode.Config{Commands: append(more, Transactions(), localCommands), Groups: groups})
+	r := &rig{wire: &memoryWire{gone: make(chan struct{})}, host: host, logs: host.Logs}
+	for _, log := range r.logs {
+		log.Ahead = sinceThen
+		r.groups = append(r.groups, shard.Local(log, log.Replicas[0]))
 	}
-	for range groups {
-		log := &memoryLog{engine: commands.NewEngine(table, store.New(ring.SlotOf))}
-		r.logs = append(r.logs, log)
-		cfg.Groups = append(cfg.Groups, Group{Log: log, Engine: log.engine})
-	}
-	shares := ring.New(groups)
-	cfg.Owner = func(slot uint16) int { return shares.Owner(slot) - 1 }
-	h, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.handler = h
-	r.Session = h.open(r.wire, commands.NewClient(commands.ClientConfig{
+	node := new(Config).node() // every feature is off until a test replaces it
+	node.Table, node.Clients, node.Cluster = host.Table, NewClients(), shard.Fixed(r.groups, host.Owner)
+	node.Replication, node.Topology, node.Users, node.Memory = host, host, host, host
+	node.Unavailable, node.RequestTimeout, node.MaxCommand = errUnavailable, 10*time.Second, 1000
+	r.handler = newHandler(node)
+	r.Session = r.handler.open(r.wire, commands.NewClient(commands.ClientConfig{
 		ID: rigID, Created: time.UnixMilli(testNow), Authenticated: password == "",
 		Origin: "start", Push: func(p []byte) { r.wire.out = append(r.wire.out, p...) },
 	}))
@@ -183,28 +118,10 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 
 // setLog replaces the log of a group.
 func (r *rig) setLog(group int, log Log) {
-	r.cfg.Groups[group].Log, r.cfg.Cluster = log, nil
-	r.handler.routes.Cluster = r.cfg.cluster()
+	r.groups[group] = shard.Local(log, r.logs[group].Replicas[0])
 }
 
 func (r *rig) owner(key string) int { return r.router.GroupOfKey(key) }
-
-// rigUsers are the users of a rig: there is one, with a password or without.
-type rigUsers rig
-
-// Open implements Users.
-func (u *rigUsers) Open() bool { return u.password == "" }
-
-// Enter implements Users.
-func (u *rigUsers) Enter(c *commands.Client) { c.SetJudge(u.judge) }
-
-// Denied implements Users.
-func (u *rigUsers) Denied(_ *commands.Client, multi bool, user string, why commands.Denial) {
-	u.denied = append(u.denied, fmt.Sprint(multi, " ", user, " ", why.Reason, " ", why.Object))
-}
-
-// Origin implements Users.
-func (u *rigUsers) Origin() string { return "start" }
 
 // serve gives the session one pipeline, a command a line, and returns the
 // replies as they are on the wire, with "|" for each end of a line.

@@ -41,14 +41,14 @@ func (s *Session) place(r *run, st *step, wrapper *commands.Spec, wrapped []stri
 			r.cross(st, wrapper, wrapped)
 			return true
 		} else if !one {
-			wrapper, wrapped = refusalCommand(s.cfg.Table, routing.CrossSlot)
+			wrapper, wrapped = refusalCommand(s.node.Table, routing.CrossSlot)
 		}
 		st.Ref = r.Add(group, wrapper, wrapped)
 		return true
 	case commands.ReplacesKeyspace(spec) && !s.router.Sole && s.mayCross():
 		r.cross(st, wrapper, wrapped)
 	case spec.Is(trait.ReadsSubscribers) && s.client.Scope() != nil:
-		st.many = fanout.GatherFunc(func() resp.Reply { return s.cfg.LocalPubSub(spec, args) })
+		st.many = fanout.GatherFunc(func() resp.Reply { return s.node.PubSub.LocalReply(spec, args) })
 	case spec.Is(trait.Listing) && s.router.Groups > 1:
 		asUser := func(args []string) (*commands.Spec, []string) { return s.auth.wrap(s.client.Judge(), spec, args, true) }
 		st.many = fanout.GatherFunc(func() resp.Reply { return s.fanout.List(r, spec, args, asUser) })

@@ -19,7 +19,7 @@ func newClient(id uint64) *commands.Client {
 
 func ids(r *rig) []uint64 {
 	var out []uint64
-	for _, c := range r.cfg.Clients.All() {
+	for _, c := range r.node.Clients.All() {
 		out = append(out, c.ID())
 	}
 	return out
@@ -78,7 +78,7 @@ func TestAllGroups(t *testing.T) {
 		want = append(want, fmt.Sprintf("key%d", i))
 	}
 	for g, log := range r.logs {
-		if n, _ := log.engine.Keys(0); n == 0 {
+		if n, _ := log.Replicas[0].Keys(0); n == 0 {
 			t.Fatalf("group %d has no keys: the test shows nothing", g)
 		}
 	}

@@ -249,7 +249,7 @@ func (r *run) Read(group int, spec *commands.Spec, args []string) resp.Reply {
 		r.exec.resume(one, false)
 	}
 	if r.exec.replies.Release(one.held); one.err != nil {
-		return r.exec.cfg.failures().Reply(one.err, false)
+		return r.exec.node.failures().Reply(one.err, false)
 	}
 	sh.now, sh.confirmed = one.now, one.confirmed
 	return one.views[0]

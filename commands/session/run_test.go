@@ -38,8 +38,8 @@ func TestRuns(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t, 1)
 			r.serve(c.pipeline)
-			if log := r.logs[0]; !slices.Equal(log.proposed, c.proposed) || log.reads != c.reads {
-				t.Errorf("proposals %v, read indices %d; want %v and %d", log.proposed, log.reads, c.proposed, c.reads)
+			if log := r.logs[0]; !slices.Equal(log.Proposed, c.proposed) || log.Reads != c.reads {
+				t.Errorf("proposals %v, read indices %d; want %v and %d", log.Proposed, log.Reads, c.proposed, c.reads)
 			}
 		})
 	}
@@ -49,23 +49,23 @@ func TestRuns(t *testing.T) {
 func TestRunsAreBounded(t *testing.T) {
 	r := newRig(t, 1)
 	out := r.serve(strings.Repeat("SET a 1\n", runCommands+10))
-	if want := []int{runCommands, 10}; !slices.Equal(r.logs[0].proposed, want) {
-		t.Errorf("proposals of %v commands, want %v", r.logs[0].proposed, want)
+	if want := []int{runCommands, 10}; !slices.Equal(r.logs[0].Proposed, want) {
+		t.Errorf("proposals of %v commands, want %v", r.logs[0].Proposed, want)
 	}
 	if want := strings.Repeat("+OK|", runCommands+10); out != want {
 		t.Errorf("%d bytes of replies, want %d", len(out), len(want))
 	}
 
 	r = newRig(t, 1)
-	r.cfg.MaxCommand = runBytes
+	r.node.MaxCommand = runBytes
 	value := strings.Repeat("x", runBytes/3)
 	var cmds []resp.Command
 	for range 4 {
 		cmds = append(cmds, resp.Command{Args: []string{"SET", "a", value}})
 	}
 	r.Serve(cmds)
-	if want := []int{2, 2}; !slices.Equal(r.logs[0].proposed, want) {
-		t.Errorf("proposals of %v large commands, want %v", r.logs[0].proposed, want)
+	if want := []int{2, 2}; !slices.Equal(r.logs[0].Proposed, want) {
+		t.Errorf("proposals of %v large commands, want %v", r.logs[0].Proposed, want)
 	}
 }
 
@@ -126,8 +126,8 @@ func TestQuitEndsThePipeline(t *testing.T) {
 	if !r.wire.closing {
 		t.Error("the connection was not closed")
 	}
-	if want := []int{1}; !slices.Equal(r.logs[0].proposed, want) {
-		t.Errorf("proposals %v, want %v", r.logs[0].proposed, want)
+	if want := []int{1}; !slices.Equal(r.logs[0].Proposed, want) {
+		t.Errorf("proposals %v, want %v", r.logs[0].Proposed, want)
 	}
 }
 

@@ -87,7 +87,7 @@ func TestKillDropsScriptsThatAreNotLogged(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r, failed := newScriptRig(t)
 			time.AfterFunc(at, func() {
-				if scripts, _ := r.cfg.Runaways.Kill(); scripts < 2 {
+				if scripts, _ := r.node.Runaways.Kill(); scripts < 2 {
 					t.Errorf("the kill found %d scripts", scripts)
 				}
 			})
@@ -100,7 +100,7 @@ func TestKillDropsScriptsThatAreNotLogged(t *testing.T) {
 			if r.expect(t, "EVAL fine", "+OK|"); failed() != 1 {
 				t.Errorf("%d scripts ran to the limit", failed())
 			}
-			if scripts, _ := r.cfg.Runaways.Kill(); scripts != 0 {
+			if scripts, _ := r.node.Runaways.Kill(); scripts != 0 {
 				t.Errorf("a second kill found %d scripts", scripts)
 			}
 		})
@@ -118,7 +118,7 @@ func TestHeldScriptsTimeOut(t *testing.T) {
 		busy := 0
 		for range 5 {
 			if <-replies == "-"+scriptsBusy+"|" {
-				if busy++; time.Since(began) != r.cfg.RequestTimeout {
+				if busy++; time.Since(began) != r.node.RequestTimeout {
 					t.Errorf("refused after %v", time.Since(began))
 				}
 			}

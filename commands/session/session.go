@@ -30,7 +30,7 @@ type wire interface {
 
 // connection identifies the client to the components of its session.
 type connection struct {
-	cfg     *Config
+	node    *Node
 	wire    wire
 	client  *commands.Client
 	state   commands.ClientState // the client's, as of the last local command
@@ -64,7 +64,7 @@ func (s *Session) Serve(cmds []resp.Command) {
 	r.specs = r.specs[:0]
 	for i := range cmds {
 		_, args := commands.CutOnce(cmds[i].Args)
-		spec, _ := s.cfg.Table.Resolve(args)
+		spec, _ := s.node.Table.Resolve(args)
 		r.specs = append(r.specs, spec)
 	}
 	anonymous := !s.awaitTurn(r.specs, cmds)
@@ -111,23 +111,27 @@ func (s *Session) Close() {
 	s.replies.Release(s.replies.Held()) // after a panic
 	s.tx.Close()
 	s.client.End()
-	if s.cfg.Leave != nil {
-		s.cfg.Leave(s.client, true)
-	}
-	s.cfg.Clients.remove(s.client)
+	s.leave(true)
+	s.node.Clients.remove(s.client)
+}
+
+// leave ends the client's tracking and subscriptions.
+func (s *Session) leave(closed bool) {
+	s.node.Tracker.Leave(s.client)
+	s.node.PubSub.Leave(s.client, closed)
 }
 
 // awaitTurn orders commands with those of other connections. It reports false for an
 // unauthenticated client, which must not be able to delay others.
 func (s *Session) awaitTurn(specs []*commands.Spec, cmds []resp.Command) bool {
-	if s.cfg.Subscriptions != nil && !s.state.Authenticated && !s.cfg.Users.Open() {
+	if !s.state.Authenticated && !s.node.Users.Open() {
 		s.turn.Skip()
 		return false
 	}
 	blocks := len(specs) > 0 && specs[0] != nil && specs[0].Is(trait.AwaitsData) && !s.tx.Open
 	if blocks {
 		_, args := commands.CutOnce(cmds[0].Args)
-		blocks = s.cfg.blocks(specs[0], args)
+		blocks = s.node.blocks(specs[0], args)
 	}
 	s.turn.Await(s.number+1, specs, s.tx.Queue, blocks)
 	return true
@@ -138,7 +142,7 @@ func (s *Session) beginPipeline(r *run) {
 	s.client.Seen(now)
 	s.exec.loop.request(now)
 	r.exec = &s.exec
-	r.stats.Begin(s.cfg.Observer, s.client, now)
+	r.stats.Begin(s.node.Observer, s.client, now)
 	r.out.Begin(output.Target{Conn: s.wire, Client: s.client, State: &s.state, Memory: s.replies, Errors: &r.stats})
 }
 
@@ -189,7 +193,7 @@ func (s *Session) take(r *run, resolved *commands.Spec, args []string) {
 			return
 		}
 	}
-	if spec != nil && s.cfg.Pauses.active() && s.pause(r, spec, args) {
+	if spec != nil && s.node.Pauses.active() && s.pause(r, spec, args) {
 		if s.state.Closing {
 			return
 		}
@@ -226,13 +230,13 @@ func (s *Session) dispatch(r *run, head []string, spec *commands.Spec, args []st
 		s.lease(r, spec, args)
 	case spec.Flags&commands.InSession != 0:
 		s.transaction(r, spec, args)
-	case spec.Is(trait.Subscribes|trait.Unsubscribes) && s.cfg.Subscriptions != nil:
+	case spec.Is(trait.Subscribes | trait.Unsubscribes):
 		s.subscribe(r, spec, args)
 	case spec.Flags&commands.Exports != 0:
 		s.export(r, spec, args)
 	case spec.Conn != nil:
 		s.answerLocal(r, spec, args)
-	case s.cfg.blocks(spec, args):
+	case s.node.blocks(spec, args):
 		s.execute(r)
 		s.block(r, spec, args)
 	default:
@@ -242,17 +246,17 @@ func (s *Session) dispatch(r *run, head []string, spec *commands.Spec, args []st
 
 // reject answers a command that will not run.
 func (s *Session) reject(r *run, args []string, text string) {
-	if r.stats.Rejected(s.cfg.Table, args); r.once == nil {
+	if r.stats.Rejected(s.node.Table, args); r.once == nil {
 		r.refuse(text)
 		return
 	}
-	spec, args := refusalCommand(s.cfg.Table, text)
+	spec, args := refusalCommand(s.node.Table, text)
 	s.join(r, spec, args)
 }
 
 // monitor feeds a command to MONITOR. Queued commands appear just before their EXEC.
 func (s *Session) monitor(spec *commands.Spec, args []string) {
-	show := s.cfg.monitor()
+	show := s.node.Observer.Monitor()
 	if show == nil {
 		return
 	}

@@ -4,12 +4,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/commands/internal/testnode"
 )
 
 // Requests that begin at about the same time share a context, and none gets one that is about to end.
 func TestTimeoutsShareContexts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := timeouts{after: earlyFraction * time.Second}
+		p := timeouts{after: earlyFraction * time.Second, looping: new(testnode.State).Looping}
 		first := p.begin(false)
 		time.Sleep(time.Second)
 		if p.begin(false) != first {

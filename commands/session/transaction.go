@@ -63,7 +63,7 @@ func (s *Session) watch(r *run, keys []string) resp.Reply {
 
 // queue takes a command for EXEC.
 func (s *Session) queue(r *run, spec *commands.Spec, args []string) {
-	switch refusal := s.tx.Reserve(args, size(args), s.cfg.MaxCommand); {
+	switch refusal := s.tx.Reserve(args, size(args), s.node.MaxCommand); {
 	case refusal != "":
 		s.reject(r, args, refusal)
 	case !s.router.Sole && iterates(spec) && s.mayCross():
@@ -91,7 +91,7 @@ func (s *Session) execTransaction(r *run, exec *commands.Spec) resp.Reply {
 			continue
 		}
 		if refusal, err := s.confirmLease(q.Spec, q.Args); err != nil {
-			return s.cfg.failures().Reply(err, false)
+			return s.node.failures().Reply(err, false)
 		} else if refusal.IsError() {
 			t.Queue[i].Denied = refusal.Str
 		}
@@ -111,8 +111,8 @@ func (s *Session) execTransaction(r *run, exec *commands.Spec) resp.Reply {
 	if r.once != nil {
 		r.once.identify(s.state.DB, t.Queue) // encoding has marked the logged subscriptions
 	}
-	if spec.Flags&commands.Write != 0 && size(args) > s.cfg.MaxCommand { // with the watched keys and ACL rules
-		return resp.Error("EXECABORT Transaction discarded because of: " + txn.TooLarge(s.cfg.MaxCommand))
+	if spec.Flags&commands.Write != 0 && size(args) > s.node.MaxCommand { // with the watched keys and ACL rules
+		return resp.Error("EXECABORT Transaction discarded because of: " + txn.TooLarge(s.node.MaxCommand))
 	}
 	if routed := s.router.Layout; !r.fits(spec, args) {
 		if s.execute(r); s.router.Layout != routed {
@@ -174,12 +174,12 @@ func (s *Session) encodeTransaction(t *txn.Transaction, group int) (*commands.Sp
 	args := t.Encode(s.state.DB, func(q *txn.Command, readOnly bool) (args []string) {
 		if q.Spec.Data != nil {
 			_, args = s.auth.wrap(s.auth.judge, q.Spec, q.Args, readOnly)
-		} else if s.cfg.Ahead != nil && group != routing.NoGroup {
-			args = s.cfg.Ahead(s.client, group, s.client.Author(s.number), q.Spec, q.Args)
+		} else if group != routing.NoGroup {
+			args = s.node.PubSub.Ahead(s.client, group, s.client.Author(s.number), q.Spec, q.Args)
 		}
 		return args
 	})
-	return s.cfg.Table.Lookup(args[0]), args
+	return s.node.Table.Lookup(args[0]), args
 }
 
 // execMixed executes a transaction, and runs its local commands in their order.
@@ -201,7 +201,7 @@ func (s *Session) execMixed(r *run, t txn.Transaction, group int, spec *commands
 		return r.Add(group, spec, args), true
 	}
 	complete := func(result fanout.Result) resp.Reply {
-		reply, failures := result.Reply, s.cfg.failures()
+		reply, failures := result.Reply, s.node.failures()
 		if result.Err != nil {
 			if failures.Unknown(result.Err) && slices.ContainsFunc(t.Queue, func(q txn.Command) bool { return q.Logged }) {
 				s.end() // its subscriptions are unknown too

@@ -14,7 +14,7 @@ import (
 func TestTransactionIsOneProposal(t *testing.T) {
 	r := newRig(t, 1)
 	r.expect(t, "SET a 1\n MULTI\n INCR a\n INCR a\n EXEC\n GET a", "+OK|+OK|+QUEUED|+QUEUED|*2|:2|:3|$1|3|")
-	if got := r.logs[0].proposed; len(got) != 1 || got[0] != 3 {
+	if got := r.logs[0].Proposed; len(got) != 1 || got[0] != 3 {
 		t.Errorf("proposals %v, want one of three commands", got)
 	}
 }
@@ -24,7 +24,7 @@ func TestTransactionOfReadsIsAView(t *testing.T) {
 	r := newRig(t, 1)
 	r.expect(t, "SET a 1", "+OK|")
 	r.expect(t, "MULTI\n GET a\n EXISTS a\n EXEC", "+OK|+QUEUED|+QUEUED|*2|$1|1|:1|")
-	if got := r.logs[0].proposed; len(got) != 1 {
+	if got := r.logs[0].Proposed; len(got) != 1 {
 		t.Errorf("a transaction of reads was proposed: %v", got)
 	}
 }
@@ -101,15 +101,15 @@ func TestSubscribingGoesAhead(t *testing.T) {
 		return commands.Spec{Name: name, Arity: -2, Flags: commands.PubSub, Traits: traits, Since: "2.0.0", Summary: "Stands for that.",
 			Conn: func(*commands.Client, []string) resp.Reply { return resp.Simple(name) }}
 	}
-	r := newRigWith(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{listen("subscribe", trait.Subscribes), listen("unsubscribe", trait.Unsubscribes)}})
-	r.cfg.Ahead = func(_ *commands.Client, _ int, _ string, _ *commands.Spec, args []string) []string {
+	r := newRigOf(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{listen("subscribe", trait.Subscribes), listen("unsubscribe", trait.Unsubscribes)}})
+	r.node.PubSub = (&Config{Ahead: func(_ *commands.Client, _ int, _ string, _ *commands.Spec, args []string) []string {
 		return []string{"APPEND", "joined", args[1]}
-	}
+	}}).node().PubSub
 	r.expect(t, "MULTI\nSUBSCRIBE a\nGET joined\nSET k 1\nSUBSCRIBE b\nEXEC", "+OK|+QUEUED|+QUEUED|+QUEUED|+QUEUED|*4|+subscribe|$1|a|+OK|+subscribe|")
 	r.expect(t, "GET joined\nMULTI\nSUBSCRIBE c\nGET k\nEXEC", "$2|ab|+OK|+QUEUED|+QUEUED|*2|+subscribe|$1|1|")
 	r.expect(t, "MULTI\nSUBSCRIBE c\nSET k 1\nUNSUBSCRIBE c\nEXEC\nGET joined", "+OK|+QUEUED|+QUEUED|+QUEUED|*3|+subscribe|+OK|+unsubscribe|$2|ab|")
 	for fail, closes := range map[error]bool{errUnavailable: false, errLost: true} {
-		r.logs[0].fail = fail
+		r.logs[0].Fail = fail
 		r.serve("MULTI\nSUBSCRIBE c\nSET k 1\nEXEC")
 		if r.wire.closing != closes {
 			t.Errorf("after %q the connection ends: %v", fail, r.wire.closing)

@@ -65,7 +65,7 @@ func TestOverTheNetwork(t *testing.T) {
 			}
 		}
 	}
-	if got := len(r.cfg.Clients.All()); got != 2 { // the rig's own session is the other
+	if got := len(r.node.Clients.All()); got != 2 { // the rig's own session is the other
 		t.Errorf("%d clients are registered, want 2", got)
 	}
 	if reply, err := c.Do("quit", "now"); err != nil || reply.Str != "OK" {
@@ -83,14 +83,14 @@ func TestLimitsBeforeAuthentication(t *testing.T) {
 	if reply, err := newRig(t, 1).dial(t).Do(args...); err != nil || reply.Str != "PONG" {
 		t.Errorf("no password: %v %v", reply, err)
 	}
-	c := newRigWith(t, 1, "sesame").dial(t)
+	c := newRigOf(t, 1, "sesame").dial(t)
 	if reply, err := c.Do("auth", "sesame"); err != nil || reply.Str != "OK" {
 		t.Fatalf("AUTH: %v %v", reply, err)
 	}
 	if reply, err := c.Do(args...); err != nil || reply.Str != "PONG" {
 		t.Errorf("after AUTH: %v %v", reply, err)
 	}
-	c = newRigWith(t, 1, "sesame").dial(t)
+	c = newRigOf(t, 1, "sesame").dial(t)
 	if reply, err := c.Do(args...); err == nil && !strings.Contains(reply.Str, "unauthenticated") {
 		t.Errorf("before AUTH: %v %v", reply, err)
 	}
@@ -99,8 +99,8 @@ func TestLimitsBeforeAuthentication(t *testing.T) {
 // A read whose client has gone is given up, though the log hangs.
 func TestGoneClientIsNoticed(t *testing.T) {
 	r := newRig(t, 1)
-	r.cfg.RequestTimeout = time.Hour
-	r.logs[0].hang = true
+	r.node.RequestTimeout = time.Hour
+	r.logs[0].Hang = true
 	c := r.dial(t)
 	if err := c.Send("GET", "a"); err != nil {
 		t.Fatal(err)
@@ -116,9 +116,9 @@ func TestGoneClientIsNoticed(t *testing.T) {
 // awaitClients waits until so many connections are registered.
 func (r *rig) awaitClients(t *testing.T, n int) {
 	t.Helper()
-	for begin := time.Now(); len(r.cfg.Clients.All()) != n; time.Sleep(time.Millisecond) {
+	for begin := time.Now(); len(r.node.Clients.All()) != n; time.Sleep(time.Millisecond) {
 		if time.Since(begin) > time.Minute {
-			t.Fatalf("%d connections are registered, want %d", len(r.cfg.Clients.All()), n)
+			t.Fatalf("%d connections are registered, want %d", len(r.node.Clients.All()), n)
 		}
 	}
 }
@@ -128,18 +128,29 @@ func (r *rig) awaitClients(t *testing.T, n int) {
 func TestResetLeavesFirst(t *testing.T) {
 	r := newRig(t, 1)
 	var spoken []resp.Proto
-	r.cfg.Leave = func(c *commands.Client, _ bool) { spoken = append(spoken, c.State().Proto) }
+	r.node.PubSub = (&Config{Leave: func(c *commands.Client, _ bool) { spoken = append(spoken, c.State().Proto) }}).node().PubSub
 	r.expect(t, "PROTO 3\n RESET", "+OK|+RESET|")
 	if len(spoken) != 1 || spoken[0] != resp.RESP3 {
 		t.Errorf("subscriptions ended in protocol %v", spoken)
 	}
 }
 
+// loadingNode is never ready.
+type loadingNode struct {
+	Replication
+	asked func()
+}
+
+func (n loadingNode) Ready() bool {
+	n.asked()
+	return false
+}
+
 // Refusals are answered as they come, and do not pile up.
 func TestRefusalsAreSentOnTheWay(t *testing.T) {
 	r := newRig(t, 1)
 	answered := 0 // bytes, when the last command was looked at
-	r.cfg.Ready = func() bool { answered = len(r.wire.out); return false }
+	r.node.Replication = loadingNode{r.host, func() { answered = len(r.wire.out) }}
 	const refusal = "-LOADING Redis is loading the dataset in memory|"
 	r.expect(t, strings.Repeat("GET a\n", 3*runCommands), strings.Repeat(refusal, 3*runCommands))
 	if waited := len(r.wire.out) - answered; waited > runCommands*(len(refusal)+1)+output.SendAt {

@@ -12,7 +12,8 @@ import (
 
 // Group is one data group. It stays valid while replicas move, and is safe for concurrent use.
 type Group interface {
-	// Propose applies cmds exactly once and in order; see session.Log.
+	// Propose applies cmds exactly once and in order, and returns their replies in resp.Wire form.
+	// It keeps cmds. After any error but session.Node.Unavailable the outcome is unknown.
 	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
 	// ProposeNotify is Propose, and calls queued once the order of cmds is fixed.
 	ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) (replies [][]byte, err error)

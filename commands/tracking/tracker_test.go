@@ -7,26 +7,27 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/resp"
 )
 
 // on has a client track, and read keys as its session would tell.
-func (r *rig) on(t *testing.T, name string, options string, keys ...string) *conn {
+func (r *rig) on(t *testing.T, name string, options string, keys ...string) *testnode.Conn {
 	t.Helper()
 	reply, err := r.Do(name, resp.RESP3, strings.Fields("CLIENT TRACKING ON "+options))
 	if err != nil || reply.Str != "OK" {
 		t.Fatalf("%v %v", reply, err)
 	}
-	c := r.open(name, resp.RESP3)
+	c := r.Conn(name, resp.RESP3)
 	r.tracker.Reading(c.Client, 1, keys, true)
 	r.tracker.Sent(c.Client)
 	c.Follow(nil, 1)
 	return c
 }
 
-func requireReceived(t *testing.T, c *conn, want string) {
+func requireReceived(t *testing.T, c *testnode.Conn, want string) {
 	t.Helper()
-	if got := c.received(); got != want {
+	if got := received(c); got != want {
 		t.Errorf("received %q, want %q", got, want)
 	}
 }
@@ -50,9 +51,9 @@ func TestNothingIsLostWhileValuesAreOnTheirWay(t *testing.T) {
 	c := r.on(t, "flushed", "")
 	r.tracker.Reading(c.Client, 1, []string{"k"}, true)
 	r.write("", "FLUSHALL")
-	c.inbox = nil
+	c.Take()
 	r.tracker.Sent(c.Client)
-	if got := c.received(); !strings.Contains(got, `"k"`) {
+	if got := received(c); !strings.Contains(got, `"k"`) {
 		t.Errorf("after a flush in between: %q", got)
 	}
 }
@@ -60,7 +61,7 @@ func TestNothingIsLostWhileValuesAreOnTheirWay(t *testing.T) {
 // What changes before the client has its OK comes after it.
 func TestNothingComesBeforeTheReply(t *testing.T) {
 	r := newRig(t)
-	c := r.open("early", resp.RESP3)
+	c := r.Conn("early", resp.RESP3)
 	spec, _ := r.Table.Resolve(strings.Fields("CLIENT TRACKING ON BCAST"))
 	if reply := spec.Conn(c.Client, strings.Fields("CLIENT TRACKING ON BCAST")); reply.Str != "OK" {
 		t.Fatal(reply)
@@ -80,7 +81,7 @@ func TestNoLoop(t *testing.T) {
 	r.write(mine.Author(3), "INCR k") // nobody has read it since
 	requireReceived(t, other, "")
 	r.write("", "SET j 1")
-	if mine.received() == "" || other.received() == "" {
+	if received(mine) == "" || received(other) == "" {
 		t.Error("a change of somebody else was not told")
 	}
 	all := r.on(t, "all", "BCAST NOLOOP")
@@ -100,7 +101,7 @@ func TestOwnChanges(t *testing.T) {
 		r.tracker.Sent(c.Client)
 		r.write(c.Author(2), "SET k 1")
 		requireReceived(t, c, "")
-		c.inbox = c.Follow(c.inbox, 2)
+		c.Receive(c.Follow(c.Take(), 2))
 		requireReceived(t, c, aboutK)
 		r.tracker.Reading(c.Client, 3, []string{"k"}, options == "")
 		r.tracker.Sent(c.Client)
@@ -108,7 +109,7 @@ func TestOwnChanges(t *testing.T) {
 		requireReceived(t, c, aboutK)
 		r.write(c.Author(4), "FLUSHALL")
 		requireReceived(t, c, "")
-		c.inbox = c.Follow(c.inbox, 4)
+		c.Receive(c.Follow(c.Take(), 4))
 		requireReceived(t, c, `1>> "invalidate" 2>> (nil)`)
 	}
 }
@@ -117,7 +118,7 @@ func TestOwnChanges(t *testing.T) {
 // of its own changes again when it has them.
 func TestOwnChangesRedirected(t *testing.T) {
 	r := newRig(t)
-	target := r.open("target", resp.RESP3)
+	target := r.Conn("target", resp.RESP3)
 	c := r.on(t, "c", fmt.Sprint("REDIRECT ", target.ID()))
 	r.tracker.Reading(c.Client, 2, []string{"k"}, true)
 	r.write(c.Author(3), "SET k 1")
@@ -182,8 +183,7 @@ func TestPipelinesLeaveNothingStale(t *testing.T) {
 				value++
 				r.write("", fmt.Sprint("SET k", random.IntN(keys), " ", value))
 			}
-			take(c.inbox)
-			c.inbox = nil
+			take(c.Take())
 			for key, has := range cache {
 				if now := r.get(key); has != now {
 					t.Fatalf("%q: the client has %s = %s, which is %s", options, key, has, now)
@@ -210,9 +210,9 @@ func TestBroadcastIsGathered(t *testing.T) {
 // whoever redirects to one that has ended hears of that.
 func TestRedirect(t *testing.T) {
 	r := newRig(t)
-	target := r.open("target", resp.RESP2)
+	target := r.Conn("target", resp.RESP2)
 	c := r.on(t, "c", fmt.Sprint("REDIRECT ", target.ID()), "k")
-	plain := r.open("plain", resp.RESP2)
+	plain := r.Conn("plain", resp.RESP2)
 	if reply, _ := r.Do("plain", resp.RESP2, []string{"CLIENT", "TRACKING", "ON", "REDIRECT", fmt.Sprint(target.ID())}); reply.Str != "OK" {
 		t.Fatal(reply)
 	}
@@ -224,7 +224,7 @@ func TestRedirect(t *testing.T) {
 	r.write("", "SET j 1")
 	requireReceived(t, target, `1) "message" 2) "__redis__:invalidate" 3) 1) "j"`)
 	r.write("", "FLUSHALL")
-	if got := target.received(); got != strings.Repeat(`; 1) "message" 2) "__redis__:invalidate" 3) (nil)`, 2)[2:] {
+	if got := received(target); got != strings.Repeat(`; 1) "message" 2) "__redis__:invalidate" 3) (nil)`, 2)[2:] {
 		t.Errorf("a flush, for two that redirect: %q", got)
 	}
 	requireReceived(t, c, "")
@@ -251,14 +251,14 @@ func TestBoundedTable(t *testing.T) {
 	if s := r.tracker.Stats(); s.Keys != 10 || s.Items != 10 || s.Clients != 1 || s.Prefixes != 0 {
 		t.Errorf("%+v", s)
 	}
-	if n := strings.Count(c.received(), "invalidate"); n < 40 {
+	if n := strings.Count(received(c), "invalidate"); n < 40 {
 		t.Errorf("%d of 40 keys that went were told", n)
 	}
 	for _, limit := range [][2]int{{0, 0}, {10, 0}, {3, 7}, {4, 0}} {
 		most, told := limit[0], limit[1]
 		r.mostKey = most
 		r.tracker.Limit()
-		if n := strings.Count(c.received(), "invalidate"); n != told {
+		if n := strings.Count(received(c), "invalidate"); n != told {
 			t.Errorf("a limit of %d told of %d keys that went, want %d", most, n, told)
 		}
 	}
@@ -272,12 +272,12 @@ func TestTableIsBoundedInBytes(t *testing.T) {
 	r.tracker.cfg.MaxBytes = func() int { return 10 * (1001 + keyCost + 2*readerCost) }
 	c, d := r.on(t, "c", ""), r.on(t, "d", "")
 	for i := range 20 {
-		for _, reader := range []*conn{c, d} {
+		for _, reader := range []*testnode.Conn{c, d} {
 			r.tracker.Reading(reader.Client, 1, []string{fmt.Sprintf("%s%c", long, 'a'+i)}, true)
 			r.tracker.Sent(reader.Client)
 		}
 	}
-	if s, told := r.tracker.Stats(), strings.Count(c.received(), "invalidate"); s.Keys != 10 || told < 10 {
+	if s, told := r.tracker.Stats(), strings.Count(received(c), "invalidate"); s.Keys != 10 || told < 10 {
 		t.Errorf("%+v after %d invalidations", s, told)
 	}
 	for i := range 20 {
@@ -307,16 +307,18 @@ func TestAwaitSentWaitsForThoseWhoWereTold(t *testing.T) {
 
 // A cache is flushed if the node cannot know all the keys that a script has read.
 func TestUnknownReadsOfAScriptFlushTheCache(t *testing.T) {
-	for name, meanwhile := range map[string]func(*rig, *conn){
-		"too many": func(r *rig, c *conn) { r.tracker.ScriptRead(commands.ScriptReads{Author: c.Author(1), Overflow: true}) },
-		"snapshot": func(r *rig, _ *conn) { r.tracker.Effects(0, &commands.Effects{Restored: true}) },
+	for name, meanwhile := range map[string]func(*rig, *testnode.Conn){
+		"too many": func(r *rig, c *testnode.Conn) {
+			r.tracker.ScriptRead(commands.ScriptReads{Author: c.Author(1), Overflow: true})
+		},
+		"snapshot": func(r *rig, _ *testnode.Conn) { r.tracker.Effects(0, &commands.Effects{Restored: true}) },
 	} {
 		r := newRig(t)
 		c := r.on(t, "c", "")
 		r.tracker.Scripting(c.Client, 1, true)
 		meanwhile(r, c)
-		c.received() // this may precede the script's reply
-		if r.tracker.Sent(c.Client); !strings.Contains(c.received(), "invalidate") {
+		received(c) // this may precede the script's reply
+		if r.tracker.Sent(c.Client); !strings.Contains(received(c), "invalidate") {
 			t.Errorf("%s: no invalidation follows the reply", name)
 		}
 	}
@@ -343,7 +345,7 @@ func TestLeave(t *testing.T) {
 	d := r.on(t, "d", "", "j")
 	r.write("", "DEL k")
 	r.write("", "SET j 1")
-	d.inbox = nil
+	d.Take()
 	if s := r.tracker.Stats(); s.Keys != 0 || s.Prefixes != 0 || s.Clients != 1 {
 		t.Errorf("%+v", s)
 	}

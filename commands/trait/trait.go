@@ -56,7 +56,7 @@ const (
 	GrantsLease  // may run in any group
 	FollowsLease // starts in the lease's group and continues in the others
 	Acquires     // may wait for a lock or reservation, also under LEASE DO
-	ChangeFeed   // is served by Config.Changes of package session
+	ChangeFeed   // is served by Node.Changes of package session
 	Keyless      // may have no key; COMMAND names its second argument for clients to route by
 
 	// Scheduling.

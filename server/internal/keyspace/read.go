@@ -72,7 +72,7 @@ func Commands() commands.Group {
 	}}}
 }
 
-// ReadOnlyScript implements session.Config.ReadOnlyScript.
+// ReadOnlyScript implements session.Scripts.
 func (k *Reader) ReadOnlyScript(spec *commands.Spec, args []string) bool {
 	ctx, cancel := k.Raft.RequestContext()
 	defer cancel()

@@ -147,36 +147,6 @@ func (n *Node) transactionConfig() crossgroup.Config {
 	}
 }
 
-func (n *Node) sessionConfig() session.Config {
-	version3 := &shards.Version3{Raft: n.raft}
-	cfg := session.Config{
-		Table: n.table, Clients: n.clients, Pauses: n.pauses, Observer: n.observed, MaxCommand: maxCommand, Scope: n.topology.ScopeFor,
-
-		Cluster: n.raft.Cluster, HasLeader: shards.ByIndex(n.raft.HasLeader), RequestTimeout: n.settings.RequestTimeout,
-		Looping: raftfsm.Looping, Readers: raftfsm.Readers, Renewal: raftfsm.Renewal, Unavailable: raftfsm.ErrUnavailable,
-		FeatureVersion: n.raft.FeatureVersion, RequireFeatureVersion: n.raft.RequireVersion,
-		Batches: version3.Known,
-		Ready:   func() bool { return true },
-
-		Transactions: n.transactions, PipelineOrder: n.pipelineOrder.Load, ConfirmBatches: version3.Confirm,
-
-		Subscriptions: n.hub, LocalPubSub: n.hub.LocalReply, Ahead: n.hub.Ahead, Delivered: n.hub.Delivered,
-		Tracker: n.tracker, Invalidations: n.tracker, Blocker: n.blocker, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,
-		Runaways: n.runaways, ReadOnlyScript: n.keyspace.ReadOnlyScript,
-		Leave: func(c *commands.Client, ended bool) { n.tracker.Leave(c); n.hub.Leave(c, ended) },
-
-		Users: n.users, Protected: n.protected,
-		ConfirmUsers: func(ctx context.Context, index int) error { return n.shared.Confirm(ctx, shards.ID(index)) },
-
-		Budget: n.budget.Bytes, CheckMemory: n.memory.Refresh, Evictor: n.evictor,
-		Full: n.pressure.Full, GroupFull: shards.ByIndex(n.pressure.GroupFull), Shortage: shards.ByIndex(n.pressure.Shortage),
-	}
-	if n.settings.Redirect != "no" {
-		cfg.Redirect = n.topology.Redirect
-	}
-	return cfg
-}
-
 // protected reports whether protected mode rejects remote clients.
 func (n *Node) protected() bool {
 	return n.live.Get("protected-mode") == "yes" && n.users.Passwordless()

@@ -133,7 +133,7 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 	id, start, groups := n.raft.ID(), n.raft.Start(), n.raft.Cluster
 	n.blocker.Start(block.Node{ID: id, Start: start, Cluster: groups, RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable})
 	n.startEviction()
-	if n.handler, err = session.New(n.sessionConfig()); err != nil {
+	if n.handler, err = session.NewHandler(n.sessionNode()); err != nil {
 		return err
 	}
 	n.hub.Start(pubsub.Cluster{Origin: id, Start: start, Cluster: groups, HasLeader: shards.ByIndex(n.raft.HasLeader)})

@@ -34,12 +34,19 @@ type ScriptTracker interface {
 	ScriptRead(commands.ScriptReads)
 }
 
+// NodeTracker is all that Reads needs of the node's tracker.
+type NodeTracker interface {
+	Tracker
+	ScriptTracker
+	AwaitMoves()
+}
+
 // Reads holds the reads of one connection that are not announced yet.
 type Reads struct {
-	Tracker        Tracker    // may be nil
-	FeatureVersion func() int // of the cluster; may be nil
-	Client         *commands.Client
-	State          *commands.ClientState
+	Tracker NodeTracker
+	Cluster interface{ FeatureVersion() int }
+	Client  *commands.Client
+	State   *commands.ClientState
 
 	pending []read
 }
@@ -51,15 +58,14 @@ type read struct {
 }
 
 // Active reports whether the client tracks keys.
-func (r *Reads) Active() bool { return r.State.Tracking.On && r.Tracker != nil }
+func (r *Reads) Active() bool { return r.State.Tracking.On }
 
 // Scripts returns nil unless the client tracks, and scripts report what they read.
 func (r *Reads) Scripts() ScriptTracker {
-	if !r.State.Tracking.On || r.FeatureVersion == nil || r.FeatureVersion() < commands.ScriptReadsFeatureVersion {
+	if !r.State.Tracking.On || r.Cluster.FeatureVersion() < commands.ScriptReadsFeatureVersion {
 		return nil
 	}
-	t, _ := r.Tracker.(ScriptTracker)
-	return t
+	return r.Tracker
 }
 
 // Add collects the keys of a command that is about to run. For EXEC, queue is its transaction.
@@ -121,7 +127,7 @@ func (r *Reads) Announce() {
 func (r *Reads) announce(reads []read) {
 	for _, next := range reads {
 		if next.keys == nil {
-			r.Tracker.(ScriptTracker).Scripting(r.Client, next.number, next.cached)
+			r.Tracker.Scripting(r.Client, next.number, next.cached)
 		} else {
 			r.Tracker.Reading(r.Client, next.number, next.keys, next.cached)
 		}
@@ -143,11 +149,8 @@ func (r *Reads) AnnounceBlocking() (again func()) {
 
 // AwaitMoves waits for the invalidations from the previous owner of a slot that has moved.
 func (r *Reads) AwaitMoves() {
-	if !r.Active() {
-		return
-	}
-	if t, ok := r.Tracker.(interface{ AwaitMoves() }); ok {
-		t.AwaitMoves()
+	if r.Active() {
+		r.Tracker.AwaitMoves()
 	}
 }
 

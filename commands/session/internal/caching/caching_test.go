@@ -9,7 +9,7 @@ import (
 )
 
 type fakeTracker struct {
-	Tracker
+	NodeTracker
 	calls []string
 }
 

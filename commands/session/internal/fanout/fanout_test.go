@@ -34,7 +34,7 @@ func (r *echoRun) Result(ref Ref) Result {
 
 func TestOnlyRefusedKeysAreSentAgain(t *testing.T) {
 	cluster := shard.Fixed(make([]shard.Group, 2), func(slot uint16) int { return int(slot) / 8192 })
-	p, run := &Planner{Router: &routing.Router{Node: &routing.Node{Cluster: cluster}}}, &echoRun{}
+	p, run := &Planner{Router: &routing.Router{Node: &routing.Node{Cluster: cluster, HasLeader: func(int) bool { return true }}}}, &echoRun{}
 	p.Refresh()
 	mget := p.SplitByKey(run, &commands.Spec{Flags: commands.Read}, []string{"MGET", "a", "b", "{a}2"}, nil)
 	for mget.Collect() {

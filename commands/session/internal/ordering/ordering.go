@@ -41,8 +41,8 @@ type Subscriptions interface {
 // Node is the state that all connections share. It is safe for concurrent use.
 type Node struct {
 	*arrival.Order
-	Subscriptions Subscriptions // if nil, only blocking commands are ordered
-	FlushBlocked  func()        // queues the blocking reads that have begun; may be nil
+	Subscriptions Subscriptions
+	FlushBlocked  func() // queues the blocking reads that have begun
 
 	pushes atomic.Int64 // since the last blocking command
 }
@@ -50,12 +50,8 @@ type Node struct {
 // Flush queues the subscription changes and blocking reads that have had their turn, so that a
 // pipeline which may publish follows them in the log.
 func (n *Node) Flush() {
-	if n.FlushBlocked != nil {
-		n.FlushBlocked()
-	}
-	if n.Subscriptions != nil {
-		n.Subscriptions.Flush()
-	}
+	n.FlushBlocked()
+	n.Subscriptions.Flush()
 }
 
 func (n *Node) isOrderedPush(spec *commands.Spec) bool {
@@ -138,9 +134,7 @@ func (t *Turn) Skip() {
 
 // classify returns the roles of a pipeline and records the last command that has one.
 func (t *Turn) classify(first uint64, specs []*commands.Spec, queue []txn.Command) (roles trait.Set) {
-	if t.last = 0; t.Node.Subscriptions == nil {
-		return 0
-	}
+	t.last = 0
 	events := t.Node.Subscriptions.EventsEnabled()
 	for i, spec := range specs {
 		role := t.Node.role(spec, events)

@@ -17,8 +17,8 @@ import (
 // Node is the routing state that all connections share. It is safe for concurrent use.
 type Node struct {
 	Cluster   shard.Cluster
-	HasLeader func(group int) bool // nil: every group has one
-	Timeout   time.Duration        // of a request
+	HasLeader func(group int) bool
+	Timeout   time.Duration // of a request
 
 	layout       atomic.Pointer[Layout]
 	lastFallback atomic.Pointer[time.Time] // see Available
@@ -44,7 +44,7 @@ func (n *Node) IsV1(group int) bool {
 
 // WithLeader returns those of groups that have a leader. All of them must exist.
 func (n *Node) WithLeader(groups commands.GroupSet) commands.GroupSet {
-	for rest := groups; rest != 0 && n.HasLeader != nil; rest &= rest - 1 {
+	for rest := groups; rest != 0; rest &= rest - 1 {
 		if g := Lowest(rest); !n.HasLeader(g) {
 			groups &^= 1 << g
 		}
@@ -57,7 +57,7 @@ func (n *Node) WithLeader(groups commands.GroupSet) commands.GroupSet {
 func (n *Node) Available(groups commands.GroupSet) int {
 	const poll = 5 * time.Millisecond
 	usual := Lowest(groups)
-	if n.HasLeader == nil || n.HasLeader(usual) {
+	if n.HasLeader(usual) {
 		return usual
 	}
 	others := n.WithLeader(groups)

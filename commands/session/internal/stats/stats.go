@@ -40,7 +40,7 @@ type Recorder struct {
 	Errors uint64    // error replies, including those inside transactions
 	Began  time.Time // the start of the interval
 
-	observer Observer // may be nil
+	observer Observer
 	client   *commands.Client
 	tallies  []commands.Tally
 	noted    []txn.Command
@@ -62,17 +62,13 @@ func (r *Recorder) Count(spec *commands.Spec) {
 			return
 		}
 	}
-	if r.observer != nil {
-		r.tallies = append(r.tallies, commands.Tally{Spec: spec, Calls: 1})
-	}
+	r.tallies = append(r.tallies, commands.Tally{Spec: spec, Calls: 1})
 }
 
 // Note counts a command, and remembers it in case the interval is slow.
 func (r *Recorder) Note(spec *commands.Spec, args []string) {
-	if r.observer != nil {
-		r.Count(spec)
-		r.noted = append(r.noted, txn.Command{Spec: spec, Args: args})
-	}
+	r.Count(spec)
+	r.noted = append(r.noted, txn.Command{Spec: spec, Args: args})
 }
 
 // HasNotes reports whether Note was called in this interval.
@@ -81,9 +77,7 @@ func (r *Recorder) HasNotes() bool { return len(r.noted) > 0 }
 // Error counts an error reply. spec is nil for a command that was not admitted, and internal
 // for a transaction.
 func (r *Recorder) Error(spec *commands.Spec, text string) {
-	if r.Errors++; r.observer == nil {
-		return
-	}
+	r.Errors++
 	for i, t := range r.tallies {
 		if t.Spec == spec || spec != nil && spec.Flags&commands.Internal != 0 && t.Spec.Is(trait.Exec) {
 			r.tallies[i].Failed++
@@ -107,7 +101,7 @@ func (r *Recorder) Rejected(table *commands.Table, args []string) {
 	if spec != nil && len(args) > 1 && len(table.Subs(spec.Name)) > 0 {
 		spec = table.LookupSub(args[0], args[1])
 	}
-	if spec != nil && r.observer != nil {
+	if spec != nil {
 		r.observer.Rejected(spec)
 	}
 }
@@ -115,9 +109,6 @@ func (r *Recorder) Rejected(table *commands.Table, args []string) {
 // Report ends the interval and begins the next.
 func (r *Recorder) Report(counted Commands) {
 	const keepNotes = 512
-	if r.observer == nil {
-		return
-	}
 	now, calls := time.Now(), time.Duration(0)
 	for i := range r.tallies {
 		calls += time.Duration(r.tallies[i].Calls)

@@ -1,5 +1,3 @@
-// Package commandtest holds what the tests of the command packages share: a node without
-// a network or a log, and cluster topologies.
 package commandtest
 
 import (
@@ -12,6 +10,8 @@ import (
 )
 
 // Node is a command table and an engine that applies each command at once.
+//
+// Deprecated: Use package shardtest, or server/servertest for a whole node.
 type Node struct {
 	Table  *commands.Table
 	Engine *commands.Engine
@@ -19,6 +19,8 @@ type Node struct {
 }
 
 // NewNode returns an empty node with the data commands and the given groups.
+//
+// Deprecated: Use package shardtest, or server/servertest for a whole node.
 func NewNode(groups ...commands.Group) Node {
 	n := Node{Table: commands.NewTable(append(commands.DataGroups(), groups...)...)}
 	n.Clear()

@@ -1,15 +1,14 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/crossgroup"
-	"coordd/commands/session/internal/caching"
 	"coordd/commands/session/internal/failure"
-	"coordd/commands/session/internal/stats"
 	"coordd/commands/shard"
 	"coordd/internal/runaway"
 	"coordd/resp"
@@ -17,6 +16,8 @@ import (
 
 // Log is the log of one group, as this node reaches it. Its methods are safe
 // for many goroutines and return soon after ctx ends.
+//
+// Deprecated: Use shard.Group.
 type Log interface {
 	// Propose commits cmds (commands.EncodeCommand), in order, and returns their
 	// replies, one each, in resp.Wire form. cmds and the bytes in it belong to
@@ -33,6 +34,8 @@ type Log interface {
 }
 
 // Group is one group of keys: its log, and this node's copy of its state.
+//
+// Deprecated: Use shard.Local.
 type Group struct {
 	Log    Log
 	Engine *commands.Engine
@@ -40,6 +43,8 @@ type Group struct {
 
 // Config is what all sessions of a node share. It must not be changed once it
 // has been given to New.
+//
+// Deprecated: Use Node.
 type Config struct {
 	Table   *commands.Table
 	Clients *Clients
@@ -161,70 +166,9 @@ type Config struct {
 	RequireFeatureVersion func(version int) error
 }
 
-// Users authenticates clients and sets their permissions (commands.Client.Judge), which may change
-// at any time.
-type Users interface {
-	// Open reports whether clients need no password.
-	Open() bool
-	// Enter assigns a connection, which is in Config.Clients, to the default user.
-	Enter(c *commands.Client)
-	// Denied records that a command was refused, inside MULTI or not.
-	Denied(c *commands.Client, multi bool, user string, why commands.Denial)
-	// Origin returns the name of this process in the log.
-	Origin() string
-}
-
-// Tracker notifies clients when keys change that they may have cached.
-type Tracker = caching.Tracker
-
-// ScriptTracker is a Tracker that learns from a script which keys it has read.
-type ScriptTracker = caching.ScriptTracker
-
-// Observer receives what the sessions of a node do, for INFO, SLOWLOG, LATENCY and MONITOR.
-type Observer = stats.Observer
-
-// Subscriptions is what sessions need to order subscription changes with the commands of
-// other connections. *pubsub.Hub implements it.
-type Subscriptions interface {
-	// Defer makes a client's subscription commands return before they commit.
-	Defer(c *commands.Client)
-	// Finish ends Defer and waits for those commands.
-	Finish(c *commands.Client)
-	// Flush queues all changes made so far ahead of later proposals.
-	Flush()
-	// Sync waits until all changes made so far have committed, or ctx ends.
-	Sync(ctx context.Context)
-	// EventsEnabled reports whether writes publish keyspace events.
-	EventsEnabled() bool
-}
-
-// Evictor is the part of key eviction that sessions take part in.
-type Evictor interface {
-	// Behind reports whether writers are outpacing eviction.
-	Behind() bool
-	// Throttle waits, for a bounded time, while Behind holds.
-	Throttle()
-	// Annotate wraps a command for a group's log with node-local facts about key usage.
-	// group is nil if this node has no replica.
-	Annotate(group *commands.Engine, db int, noTouch bool, args []string) []string
-}
-
-// Changes serves the change feed.
-type Changes interface {
-	// Changes runs CHANGES, which may block, and returns its reply in resp.Wire form. timeout bounds each
-	// request to the groups, and gone is as for Blocker. An error is a group's.
-	Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error)
-}
-
-// Invalidations lets a write wait until the node's clients have been sent its invalidations.
-type Invalidations interface {
-	// Active reports whether any client tracks.
-	Active() bool
-	// AwaitSent returns when the invalidations of what this node has applied have been sent.
-	AwaitSent()
-}
-
 // Blocker runs the commands that wait for keys, such as BLPOP.
+//
+// Deprecated: Use Waiters.
 type Blocker interface {
 	// Blocks reports whether a command may wait. XREAD does only with BLOCK.
 	Blocks(spec *commands.Spec, args []string) bool
@@ -249,6 +193,8 @@ func (c *Config) Validate() error {
 		return errors.New("session: Shortage requires FeatureVersion")
 	case c.Transactions != nil && c.Batches == nil:
 		return errors.New("session: Transactions requires Batches")
+	case c.Transactions != nil && c.Blocker != nil && as[Waiters](c.Blocker, nil) == nil:
+		return errors.New("session: Transactions requires a Blocker that implements Waiters")
 	case c.Unavailable == nil:
 		return errors.New("session: Unavailable must be set")
 	case c.RequestTimeout <= 0:
@@ -271,14 +217,259 @@ func (c *Config) cluster() shard.Cluster {
 	return shard.Fixed(groups, c.Owner)
 }
 
-func (c *Config) failures() failure.Classifier {
-	return failure.Classifier{Unavailable: c.Unavailable, Timeout: c.RequestTimeout}
+// New makes a Handler. The Config is checked by Validate.
+//
+// Deprecated: Use NewHandler.
+func New(cfg Config) (*Handler, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	cfg.Cluster = cfg.cluster()
+	return newHandler(cfg.node()), nil
 }
 
-// monitor returns the function that feeds MONITOR, or nil.
-func (c *Config) monitor() func(*commands.Client, int, *commands.Spec, []string) {
-	if c.Observer == nil {
+// node adapts c, with defaults for its optional fields and methods.
+func (c *Config) node() Node {
+	var none absent
+	a := configAdapter{c.Users, as[Subscriptions](c.Subscriptions, none), c}
+	return Node{
+		Table: c.Table, Clients: c.Clients, Pauses: cmp.Or(c.Pauses, NewPauses()), Runaways: cmp.Or(c.Runaways, runaway.NewGuard()),
+		Cluster: c.Cluster, Replication: a, Topology: a, Users: a, Memory: a, PubSub: a, Scripts: a,
+		Transactions: coordinatorAdapter{c.Transactions, c}, Waiters: blockerAdapter{c.Blocker}, Leases: c.Leases, Changes: c.Changes,
+		Evictor:   evictorAdapter{as[Evictor](c.Evictor, none)},
+		Observer:  observerAdapter{as[Observer](c.Observer, unobserved{})},
+		Tracker:   trackerAdapter{as[Tracker](c.Tracker, none), as[ScriptTracker](c.Tracker, nil), as[Invalidations](c.Invalidations, none)},
+		Redirects: c.Redirect != nil, Unavailable: c.Unavailable, RequestTimeout: c.RequestTimeout, MaxCommand: c.MaxCommand,
+	}
+}
+
+// as returns v if it implements T, and otherwise fallback.
+func as[T any](v any, fallback T) T {
+	if t, ok := v.(T); ok {
+		return t
+	}
+	return fallback
+}
+
+// absent stands in for the optional interfaces of a Config.
+type absent struct{}
+
+func (absent) Defer(*commands.Client)                           {}
+func (absent) Finish(*commands.Client)                          {}
+func (absent) Flush()                                           {}
+func (absent) Sync(context.Context)                             {}
+func (absent) EventsEnabled() bool                              { return false }
+func (absent) Reading(*commands.Client, uint64, []string, bool) {}
+func (absent) Sent(*commands.Client)                            {}
+func (absent) Unsent(*commands.Client)                          {}
+func (absent) AwaitMoves()                                      {}
+func (absent) Active() bool                                     { return false }
+func (absent) AwaitSent()                                       {}
+func (absent) Behind() bool                                     { return false }
+func (absent) Stuck() bool                                      { return false }
+func (absent) Throttle()                                        {}
+
+func (absent) Annotate(_ *commands.Engine, _ int, _ bool, args []string) []string { return args }
+
+// configAdapter turns the functions of a Config into methods.
+type configAdapter struct {
+	Users
+	Subscriptions
+	c *Config
+}
+
+func (a configAdapter) Ready() bool              { return a.c.Ready() }
+func (a configAdapter) HasLeader(group int) bool { return a.c.HasLeader == nil || a.c.HasLeader(group) }
+func (a configAdapter) Batches() bool            { return a.c.Batches != nil && a.c.Batches() }
+func (a configAdapter) Protected() bool          { return a.c.Protected != nil && a.c.Protected() }
+
+func (a configAdapter) Redirect(slot uint16, tls bool) string { return a.c.Redirect(slot, tls) }
+
+// FeatureVersion stays at 1 for a Tracker that cannot take the reads of scripts, so that it gets their declared keys.
+func (a configAdapter) FeatureVersion() int {
+	if _, ok := a.c.Tracker.(ScriptTracker); !ok || a.c.FeatureVersion == nil {
+		return 1
+	}
+	return a.c.FeatureVersion()
+}
+
+func (a configAdapter) Confirm(ctx context.Context, group int) error {
+	switch {
+	case a.c.ConfirmUsers != nil:
+		return a.c.ConfirmUsers(ctx, group)
+	case a.c.Abreast != nil:
+		return a.c.Abreast(ctx)
+	}
+	return nil
+}
+
+func (a configAdapter) Full(group int) bool {
+	if a.c.GroupFull != nil && group >= 0 {
+		return a.c.GroupFull(group)
+	}
+	return a.c.Full != nil && a.c.Full()
+}
+
+func (a configAdapter) LogsShortages() bool {
+	return a.c.Shortage != nil && a.c.FeatureVersion() >= commands.ShortageFeatureVersion
+}
+
+func (a configAdapter) LocalReply(spec *commands.Spec, args []string) resp.Reply {
+	return a.c.LocalPubSub(spec, args)
+}
+
+func (a configAdapter) RequireFeatureVersion(version int) error {
+	if a.c.RequireFeatureVersion == nil {
 		return nil
 	}
-	return c.Observer.Monitor()
+	return a.c.RequireFeatureVersion(version)
 }
+
+func (a configAdapter) Looping(ctx context.Context) context.Context {
+	if a.c.Looping == nil {
+		return ctx
+	}
+	return a.c.Looping(ctx)
+}
+
+func (a configAdapter) Renewal(ctx context.Context) context.Context {
+	if a.c.Renewal == nil {
+		return ctx
+	}
+	return a.c.Renewal(ctx)
+}
+
+func (a configAdapter) Readers(ctx context.Context, n int) context.Context {
+	if a.c.Readers == nil {
+		return ctx
+	}
+	return a.c.Readers(ctx, n)
+}
+
+func (a configAdapter) ScopeFor(localAddr string, tls bool) commands.Scope {
+	if a.c.Scope == nil {
+		return nil
+	}
+	return a.c.Scope(localAddr, tls)
+}
+
+func (a configAdapter) Budget() int {
+	if a.c.Budget == nil {
+		return commands.MaxBudget
+	}
+	return a.c.Budget()
+}
+
+func (a configAdapter) Shortage(group int) commands.Shortage {
+	if a.c.Shortage == nil {
+		return 0
+	}
+	return a.c.Shortage(group)
+}
+
+func (a configAdapter) Refresh() {
+	if a.c.CheckMemory != nil {
+		a.c.CheckMemory()
+	}
+}
+
+func (a configAdapter) Ahead(c *commands.Client, group int, author string, spec *commands.Spec, args []string) []string {
+	if a.c.Ahead == nil {
+		return nil
+	}
+	return a.c.Ahead(c, group, author, spec, args)
+}
+
+func (a configAdapter) Delivered() {
+	if a.c.Delivered != nil {
+		a.c.Delivered()
+	}
+}
+
+func (a configAdapter) Leave(c *commands.Client, closed bool) {
+	if a.c.Leave != nil {
+		a.c.Leave(c, closed)
+	}
+}
+
+func (a configAdapter) ReadOnlyScript(spec *commands.Spec, args []string) bool {
+	return a.c.ReadOnlyScript != nil && a.c.ReadOnlyScript(spec, args)
+}
+
+type coordinatorAdapter struct {
+	*crossgroup.Coordinator // may be nil
+	c                       *Config
+}
+
+func (a coordinatorAdapter) Enabled() bool { return a.Coordinator != nil && a.c.Batches() }
+
+func (a coordinatorAdapter) PipelineOrder() bool {
+	return a.c.PipelineOrder != nil && a.c.PipelineOrder()
+}
+
+func (a coordinatorAdapter) Confirm() error {
+	if a.Coordinator == nil || a.c.ConfirmBatches == nil {
+		return nil
+	}
+	return a.c.ConfirmBatches()
+}
+
+// Await treats a held key like a moving slot if there is no Coordinator.
+func (a coordinatorAdapter) Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (crossgroup.Place, error) {
+	if a.Coordinator != nil {
+		return a.Coordinator.Await(ctx, since, groups, names...)
+	}
+	if ctx.Err() != nil || a.c.Cluster.AwaitMap(ctx, a.c.Cluster.Map()) != nil {
+		return crossgroup.Place{}, failure.ErrMoving
+	}
+	return crossgroup.Place{}, nil
+}
+
+type blockerAdapter struct{ b Blocker } // b may be nil
+
+type notifyingBlocker interface {
+	BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error)
+	Flush()
+}
+
+func (a blockerAdapter) Blocks(spec *commands.Spec, args []string) bool {
+	return a.b != nil && a.b.Blocks(spec, args)
+}
+
+func (a blockerAdapter) Flush() {
+	if b, ok := a.b.(notifyingBlocker); ok {
+		b.Flush()
+	}
+}
+
+func (a blockerAdapter) BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error) {
+	if b, ok := a.b.(notifyingBlocker); ok {
+		return b.BlockNotify(c, group, db, spec, args, gone, again, queued)
+	}
+	queued()
+	return a.b.Block(c, group, db, spec, args, gone, again)
+}
+
+func (a blockerAdapter) BlockAcross(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func(),
+	try func(args []string, last bool) (resp.Reply, error)) (resp.Reply, error) {
+	return a.b.(Waiters).BlockAcross(c, group, db, spec, args, gone, again, queued, try) // see Validate
+}
+
+type evictorAdapter struct{ Evictor }
+
+func (a evictorAdapter) Stuck() bool { return as[Eviction](a.Evictor, absent{}).Stuck() }
+
+type observerAdapter struct{ Observer }
+
+func (a observerAdapter) Origin() string { return as[Recorder](a.Observer, unobserved{}).Origin() }
+
+type trackerAdapter struct {
+	Tracker
+	ScriptTracker // see configAdapter.FeatureVersion
+	Invalidations
+}
+
+func (a trackerAdapter) AwaitMoves() { as[interface{ AwaitMoves() }](a.Tracker, absent{}).AwaitMoves() }
+
+// Leave does nothing, because Config.Leave ends tracking too.
+func (trackerAdapter) Leave(*commands.Client) {}

@@ -1,0 +1,103 @@
+package testnode
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"coordd/commands"
+	"coordd/resp"
+)
+
+// ErrLost is the result of a proposal to a Log that hangs.
+var ErrLost = errors.New("leader lost")
+
+// Log is the log of one group. It panics if its replicas reply differently. Lock it to use its
+// fields while requests may be running.
+type Log struct {
+	sync.Mutex
+	Replicas []*commands.Engine
+	Index    uint64 // of the last entry
+	Proposed []int  // the number of commands in each proposal
+	Reads    int    // calls of ReadIndex
+
+	Fail       error // the result of all requests
+	FailWrites error // the result of proposals
+	Hang       bool  // requests wait until their context ends
+	Ahead      int64 // ms by which Now is ahead of log time
+
+	node *Node
+}
+
+// Propose applies cmds to all replicas.
+func (l *Log) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+	if l.hangs(ctx) {
+		return nil, ErrLost
+	}
+	l.Lock()
+	defer l.Unlock()
+	l.Proposed = append(l.Proposed, len(cmds))
+	if err := cmp.Or(l.Fail, l.FailWrites); err != nil {
+		return nil, err
+	}
+	l.Index++
+	now := l.node.Now().UnixMilli()
+	replies := l.Replicas[0].Apply(l.Index, now, cmds)
+	for _, e := range l.Replicas[1:] {
+		if other := e.Apply(l.Index, now, cmds); !slices.EqualFunc(replies, other, bytes.Equal) {
+			panic(fmt.Sprintf("replicas answer %.200q with %q and %q", cmds, replies, other))
+		}
+	}
+	return replies, nil
+}
+
+// ReadIndex returns the log time.
+func (l *Log) ReadIndex(ctx context.Context) (int64, error) {
+	if l.hangs(ctx) {
+		return 0, ctx.Err()
+	}
+	l.Lock()
+	defer l.Unlock()
+	l.Reads++
+	return l.node.Now().UnixMilli(), l.Fail
+}
+
+// Read is ReadIndex.
+func (l *Log) Read(ctx context.Context) (int64, error) { return l.ReadIndex(ctx) }
+
+// Now estimates the log time.
+func (l *Log) Now() int64 { return l.node.Now().UnixMilli() + l.Ahead }
+
+func (l *Log) hangs(ctx context.Context) bool {
+	l.Lock()
+	hang := l.Hang
+	l.Unlock()
+	if hang {
+		<-ctx.Done()
+	}
+	return hang
+}
+
+// Apply proposes one command. An error becomes a CLUSTERDOWN reply.
+func (l *Log) Apply(db int, args []string) resp.Reply {
+	replies, err := l.Propose(context.Background(), [][]byte{commands.EncodeCommand(nil, db, args)})
+	if err != nil {
+		return resp.Error("CLUSTERDOWN " + err.Error())
+	}
+	reply, _ := parse(replies[0])
+	return reply
+}
+
+// CompareStates returns an error if the replicas have different states.
+func (l *Log) CompareStates() error {
+	for _, e := range l.Replicas[1:] {
+		if a, b := l.Replicas[0].Hash(), e.Hash(); a != b {
+			return fmt.Errorf("replicas have the states %x and %x", a, b)
+		}
+	}
+	return nil
+}

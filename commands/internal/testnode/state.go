@@ -1,0 +1,113 @@
+package testnode
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"coordd/commands"
+)
+
+// State implements the Replication, Topology, Access and Memory of package session with values that
+// a test sets. The zero value is a healthy node with one user and no limits.
+type State struct {
+	Loading      bool
+	Version      int   // for FeatureVersion
+	VersionError error // for RequireFeatureVersion, which appends the version
+	Batching     bool
+	Renewals     atomic.Int64             // calls of Renewal
+	Elsewhere    func(slot uint16) string // for Redirect
+
+	Password      string
+	ProtectedMode bool
+	Denials       []string // as "multi user reason object"
+	OnConfirm     func() error
+
+	RequestBudget int
+	OutOfMemory   bool
+	Short         commands.Shortage
+	OnRefresh     func()
+}
+
+// Ready implements session.Replication.
+func (s *State) Ready() bool { return !s.Loading }
+
+// HasLeader implements session.Replication.
+func (s *State) HasLeader(int) bool { return true }
+
+// FeatureVersion implements session.Replication.
+func (s *State) FeatureVersion() int { return s.Version }
+
+// RequireFeatureVersion implements session.Replication.
+func (s *State) RequireFeatureVersion(version int) error {
+	if s.VersionError == nil {
+		return nil
+	}
+	return fmt.Errorf("%w %d", s.VersionError, version)
+}
+
+// Batches implements session.Replication.
+func (s *State) Batches() bool { return s.Batching }
+
+// Looping implements session.Replication.
+func (s *State) Looping(ctx context.Context) context.Context { return ctx }
+
+// Readers implements session.Replication.
+func (s *State) Readers(ctx context.Context, _ int) context.Context { return ctx }
+
+// Renewal implements session.Replication.
+func (s *State) Renewal(ctx context.Context) context.Context {
+	s.Renewals.Add(1)
+	return ctx
+}
+
+// Redirect implements session.Topology.
+func (s *State) Redirect(slot uint16, _ bool) string { return s.Elsewhere(slot) }
+
+// ScopeFor implements session.Topology.
+func (s *State) ScopeFor(string, bool) commands.Scope { return nil }
+
+// Open implements session.Access.
+func (s *State) Open() bool { return s.Password == "" }
+
+// Enter implements session.Access.
+func (s *State) Enter(*commands.Client) {}
+
+// Origin implements session.Access.
+func (s *State) Origin() string { return "start" }
+
+// Protected implements session.Access.
+func (s *State) Protected() bool { return s.ProtectedMode }
+
+// Denied implements session.Access.
+func (s *State) Denied(_ *commands.Client, multi bool, user string, why commands.Denial) {
+	s.Denials = append(s.Denials, fmt.Sprint(multi, " ", user, " ", why.Reason, " ", why.Object))
+}
+
+// Confirm implements session.Access.
+func (s *State) Confirm(context.Context, int) error {
+	if s.OnConfirm == nil {
+		return nil
+	}
+	return s.OnConfirm()
+}
+
+// Budget implements session.Memory.
+func (s *State) Budget() int { return cmp.Or(s.RequestBudget, commands.MaxBudget) }
+
+// Full implements session.Memory.
+func (s *State) Full(int) bool { return s.OutOfMemory }
+
+// Shortage implements session.Memory.
+func (s *State) Shortage(int) commands.Shortage { return s.Short }
+
+// LogsShortages implements session.Memory.
+func (s *State) LogsShortages() bool { return s.Version >= commands.ShortageFeatureVersion }
+
+// Refresh implements session.Memory.
+func (s *State) Refresh() {
+	if s.OnRefresh != nil {
+		s.OnRefresh()
+	}
+}

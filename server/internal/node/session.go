@@ -1,0 +1,92 @@
+package node
+
+import (
+	"context"
+
+	"coordd/commands"
+	"coordd/commands/acl"
+	"coordd/commands/crossgroup"
+	"coordd/commands/lease"
+	"coordd/commands/session"
+	"coordd/raftfsm"
+	"coordd/server/internal/shards"
+)
+
+func (n *Node) sessionNode() session.Node {
+	version3 := &shards.Version3{Raft: n.raft}
+	return session.Node{
+		Table: n.table, Clients: n.clients, Pauses: n.pauses, Runaways: n.runaways,
+
+		Cluster: n.raft.Cluster, Replication: &sessionReplication{n.raft, version3}, Topology: n.topology,
+		Users: &sessionAccess{n.users, n}, Memory: sessionMemory{n},
+
+		Transactions: &sessionCoordinator{n.transactions, version3, n}, Evictor: n.evictor, PubSub: n.hub, Tracker: n.tracker,
+		Waiters: n.blocker, Scripts: n.keyspace, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes, Observer: n.observed,
+
+		Redirects: n.settings.Redirect != "no", Unavailable: raftfsm.ErrUnavailable, RequestTimeout: n.settings.RequestTimeout, MaxCommand: maxCommand,
+	}
+}
+
+// sessionReplication implements session.Replication.
+type sessionReplication struct {
+	raft     *shards.Raft
+	version3 *shards.Version3
+}
+
+func (r *sessionReplication) Ready() bool              { return true }
+func (r *sessionReplication) HasLeader(group int) bool { return r.raft.HasLeader(shards.ID(group)) }
+func (r *sessionReplication) FeatureVersion() int      { return r.raft.FeatureVersion() }
+func (r *sessionReplication) Batches() bool            { return r.version3.Known() }
+
+func (r *sessionReplication) RequireFeatureVersion(v int) error { return r.raft.RequireVersion(v) }
+
+func (*sessionReplication) Looping(ctx context.Context) context.Context { return raftfsm.Looping(ctx) }
+func (*sessionReplication) Renewal(ctx context.Context) context.Context { return raftfsm.Renewal(ctx) }
+
+func (*sessionReplication) Readers(ctx context.Context, n int) context.Context {
+	return raftfsm.Readers(ctx, n)
+}
+
+// sessionAccess implements session.Access.
+type sessionAccess struct {
+	*acl.Users
+	n *Node
+}
+
+func (a *sessionAccess) Protected() bool { return a.n.protected() }
+
+func (a *sessionAccess) Confirm(ctx context.Context, group int) error {
+	return a.n.shared.Confirm(ctx, shards.ID(group))
+}
+
+// sessionMemory implements session.Memory.
+type sessionMemory struct{ n *Node }
+
+func (m sessionMemory) Budget() int { return m.n.budget.Bytes() }
+func (m sessionMemory) Refresh()    { m.n.memory.Refresh() }
+
+func (m sessionMemory) Full(group int) bool {
+	if group < 0 {
+		return m.n.pressure.Full()
+	}
+	return m.n.pressure.GroupFull(shards.ID(group))
+}
+
+func (m sessionMemory) Shortage(group int) commands.Shortage {
+	return m.n.pressure.Shortage(shards.ID(group))
+}
+
+func (m sessionMemory) LogsShortages() bool {
+	return m.n.raft.FeatureVersion() >= commands.ShortageFeatureVersion
+}
+
+// sessionCoordinator implements session.Coordinator.
+type sessionCoordinator struct {
+	*crossgroup.Coordinator
+	version3 *shards.Version3
+	n        *Node
+}
+
+func (c *sessionCoordinator) Enabled() bool       { return c.version3.Known() }
+func (c *sessionCoordinator) Confirm() error      { return c.version3.Confirm() }
+func (c *sessionCoordinator) PipelineOrder() bool { return c.n.pipelineOrder.Load() }
