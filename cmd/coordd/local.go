@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -228,8 +229,10 @@ func (o localOptions) supervise(ctx context.Context, cfg *standalone.Config, nod
 	return supervisor.watch(ctx)
 }
 
+// printTable writes once, so that no log line of a node lands inside the table or the "ready" line.
 func (o localOptions) printTable(w io.Writer, nodes []localNode, roles, urls []string) error {
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	var text bytes.Buffer
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "node\trole\tclients\tpeers\tdata")
 	for i, n := range nodes {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", n.name, roles[i], n.clientAddr, n.peerAddr, n.dir)
@@ -241,5 +244,7 @@ func (o localOptions) printTable(w io.Writer, nodes []localNode, roles, urls []s
 		fmt.Fprintln(table, "dashboard:", strings.Join(urls, " "))
 	}
 	fmt.Fprintln(table, "ready")
-	return table.Flush()
+	_ = table.Flush() // a bytes.Buffer does not fail
+	_, err := text.WriteTo(w)
+	return err
 }

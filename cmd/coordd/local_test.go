@@ -186,6 +186,21 @@ func TestLocalClusterOfOne(t *testing.T) {
 	}
 }
 
+type writeRecorder []string
+
+func (w *writeRecorder) Write(p []byte) (int, error) {
+	*w = append(*w, string(p))
+	return len(p), nil
+}
+
+func TestLocalPrintsItsTableInOneWrite(t *testing.T) {
+	var writes writeRecorder
+	err := localOptions{}.printTable(&writes, []localNode{{name: "node-1"}}, []string{"leader"}, nil)
+	if err != nil || len(writes) != 1 || !strings.HasSuffix(writes[0], "\nready\n") {
+		t.Errorf("wrote %q, %v", writes, err)
+	}
+}
+
 func table(text string) [][]string {
 	var rows [][]string
 	for line := range strings.Lines(text) {
