@@ -12,6 +12,7 @@ import (
 	"go/types"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -50,6 +51,7 @@ func incompatibleChanges(oldDir, newDir string) ([]string, error) {
 			changes = append(changes, path+": package removed")
 			continue
 		}
+		followMoves(before[path])
 		undoMoves(before[path], after[path])
 		kept = append(kept, path)
 	}
@@ -63,11 +65,27 @@ func incompatibleChanges(oldDir, newDir string) ([]string, error) {
 	return changes, nil
 }
 
-// load returns the packages in dir that other modules can import, by import path.
+// notAPI matches the import paths that no compatibility promise covers.
+var notAPI = regexp.MustCompile(`/internal(/|$)|^[^/]+/(integration|bench|examples)(/|$)`)
+
+// load returns the API packages in dir, by import path. It compiles only those.
 func load(dir string) (map[string]*types.Package, error) {
-	config := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes, BuildFlags: []string{"-buildvcs=false"}}
+	config := &packages.Config{Dir: dir, Mode: packages.NeedName, BuildFlags: []string{"-buildvcs=false"}}
 	all, err := packages.Load(config, "./...")
 	if err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	var paths []string
+	for _, p := range all {
+		if p.Name != "main" && !notAPI.MatchString(p.PkgPath) {
+			paths = append(paths, p.PkgPath)
+		}
+	}
+	if len(paths) == 0 {
+		return nil, fmt.Errorf("%s: no importable packages", dir)
+	}
+	config.Mode |= packages.NeedTypes
+	if all, err = packages.Load(config, paths...); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	public := map[string]*types.Package{}
@@ -75,14 +93,28 @@ func load(dir string) (map[string]*types.Package, error) {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("%s: %w", dir, p.Errors[0])
 		}
-		if p.Name != "main" && !strings.Contains(p.PkgPath+"/", "/internal/") {
-			public[p.PkgPath] = p.Types
-		}
-	}
-	if len(public) == 0 {
-		return nil, fmt.Errorf("%s: no importable packages", dir)
+		public[p.PkgPath] = p.Types
 	}
 	return public, nil
+}
+
+// movedInternals maps internal packages whose types occur in released API to their new paths.
+// Other modules could not name those types, so the moves need no aliases.
+var movedInternals = map[string]string{"coordd/internal/crossgroup": "coordd/commands/crossgroup"}
+
+// followMoves gives the types that p imports from movedInternals their new package.
+func followMoves(p *types.Package) {
+	for _, old := range p.Imports() {
+		path, moved := movedInternals[old.Path()]
+		if !moved {
+			continue
+		}
+		for _, name := range old.Scope().Names() {
+			if t, ok := old.Scope().Lookup(name).(*types.TypeName); ok {
+				*t = *types.NewTypeName(t.Pos(), types.NewPackage(path, old.Name()), name, t.Type())
+			}
+		}
+	}
 }
 
 // undoMoves gives each type that was replaced by an alias its old package and name.

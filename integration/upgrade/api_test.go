@@ -44,6 +44,7 @@ func testAPIChecker(t *testing.T, apidiff string) {
 			"p/p.go":          "package p; " + public,
 			"user/user.go":    `package user; import "m/p"; func F(p.I) *p.T { return nil }`,
 			"internal/x/x.go": "package x; " + internal,
+			"bench/b.go":      "package bench; " + internal,
 		})
 	}
 	edit := strings.ReplaceAll
