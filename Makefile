@@ -32,15 +32,20 @@ export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/
 bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(PATH)
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # The server's profile (make pgo) would make these compile every package a second time.
-check platforms docs test test-all race vuln: export GOFLAGS += -pgo=off
+# Omitting debug information, and collecting less garbage in the compiler, saves a third of its time.
+check platforms docs test test-all race vuln fuzz-short can-mount: export GOFLAGS += -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd integration/apidiff integration/clients/go
 
 # Packages that start server processes. They run uncached because go test cannot see that
 # the server's source has changed.
-PROCESS_PACKAGES = ./integration/... ./examples/... ./client/...
-UNIT_PACKAGES = $$(comm -23 <(go list ./... | sort) <(go list $(PROCESS_PACKAGES) | sort))
+PROCESS_PACKAGES = $$($(LIST_TESTED) | grep -E '$(STARTS_PROCESSES)')
+UNIT_PACKAGES = $$($(LIST_TESTED) | grep -Ev '$(STARTS_PROCESSES)')
+STARTS_PROCESSES = ^coordd/(integration|examples|client)
+LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
+# The benchmarks, the sample programs and the test tools are left to "make test-all".
+test: LIST_TESTED += | grep -Ev '^coordd/(bench|examples|integration/)'
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
 
@@ -60,7 +65,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
-.PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release race fuzz fuzz-short vuln differ torture soak
+.PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release can-mount race fuzz fuzz-short vuln differ torture soak
 .PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-dns bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
@@ -122,7 +127,7 @@ docs:
 
 ### test        run the quick tests (go test -short); needs only Go
 test:
-	@redis-server --version 2>/dev/null | grep -q 'v=7\.[024]\.' || \
+	@redis-server --version 2>/dev/null | grep -q '^Redis server v=7\.' || \
 	  echo 'Redis 7 not found: skipping the comparisons with it ("make redis" installs it)'
 	@$(call run-tests,-short)
 
@@ -131,6 +136,10 @@ test-all: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
 	@$(call run-tests)
 	@cd bench/etcd && $(GO_TEST) ./...
+
+# Fails if the disk fault tests cannot run here.
+can-mount:
+	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/faultfs
 
 ### race        run the quick tests, the Go client and real servers under the race detector
 # These packages and their tests start no goroutines, or only drive other processes, so the

@@ -28,6 +28,7 @@ const docLease = "4816302957713406"
 // Transcripts must use TTLs of minutes, which a slow machine does not outlast.
 func TestDocsTranscripts(t *testing.T) {
 	t.Parallel()
+	cluster.Require(t, "redis-cli", "redis-tools")
 	for name, text := range markdownPages(t) {
 		for _, block := range docTranscript.FindAllStringSubmatch(text, -1) {
 			t.Run(name, func(t *testing.T) { replayDocTranscript(t, block[1]) })

@@ -8,7 +8,7 @@ import (
 )
 
 // RedisVersion is the version of the redis-server on the PATH, which tests start,
-// such as "7.2.11"; "" where it does not tell.
+// such as "7.2.11"; "" if there is none, or it is a link to Valkey.
 var RedisVersion = sync.OnceValue(func() string {
 	text, err := exec.Command("redis-server", "--version").Output()
 	version := versionForm.FindSubmatch(text)
@@ -18,7 +18,7 @@ var RedisVersion = sync.OnceValue(func() string {
 	return string(version[1])
 })
 
-var versionForm = regexp.MustCompile(` v=([0-9.]+)`)
+var versionForm = regexp.MustCompile(`^Redis server v=([0-9.]+)`)
 
 // OldRedis tells whether that is older than the 7.4 whose replies coordd promises.
 // What has changed since 7.0 is not compared then.

@@ -73,7 +73,7 @@ var sabotages = []sabotage{
 			File: "store/keys.go", Old: "Leases && tx.s.head.reached(e.expiry())\n",
 			New: "Leases && (tx.s.head.reached(e.expiry()) || tx.WallTime(e.expiry()) <= raftfsm.WallClock(time.Now()))\n",
 		}, {
-			File: "store/keys.go", Old: "import \"math\"\n", New: "import (\n\t\"math\"\n\t\"time\"\n\n\t\"coordd/raftfsm\"\n)\n",
+			File: "store/keys.go", Old: "import (\n", New: "import (\n\t\"time\"\n\t\"coordd/raftfsm\"\n",
 		}}, files: map[string]string{"raftfsm/wallclock.go": "package raftfsm\n\nimport \"coordd/raftfsm/internal/clock\"\n\nvar WallClock = clock.WallClock\n"}},
 	{name: "changes-torn-state", what: "CHANGES FROM 0 leaves out changes to keys that it has already sent",
 		run: "--seed 2 --faults kill-one", edits: []build.Edit{{
