@@ -10,6 +10,7 @@ import (
 // Go compiles all methods of a generic type in each package that can reach the type, even through
 // unexported fields. Behind a type as common as store.Tx, that multiplies the build time.
 func TestGenericsAreNotCompiledEverywhere(t *testing.T) {
+	slow(t)
 	const (
 		manyPackages = 20
 		maxFunctions = 30 // dict.Pair.Name alone has two per value type
@@ -26,7 +27,8 @@ func TestGenericsAreNotCompiledEverywhere(t *testing.T) {
 	objects := strings.Fields(run("list", "-deps", "-export", "-f", "{{if and .Module .Module.Main}}{{.Export}}{{end}}", "./server"))
 	copies := map[string]int{}
 	var repeated []string
-	for line := range strings.Lines(run(append([]string{"tool", "nm"}, objects...)...)) {
+	// "go tool nm" would ignore GOFLAGS, and compile the standard library again.
+	for line := range strings.Lines(run(append([]string{"run", "cmd/nm"}, objects...)...)) {
 		_, name, _ := strings.Cut(line, " T ")
 		// The standard library's, such as those of atomic.Pointer, are tiny.
 		if !strings.HasPrefix(name, "coordd/") && !strings.HasPrefix(name, "github.com/") || !strings.Contains(name, "[") {
@@ -38,7 +40,7 @@ func TestGenericsAreNotCompiledEverywhere(t *testing.T) {
 		}
 	}
 	if len(copies) == 0 {
-		t.Fatal("go tool nm lists no generic function")
+		t.Fatal("nm lists no generic function")
 	}
 	if len(repeated) > maxFunctions {
 		slices.Sort(repeated)
