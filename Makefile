@@ -31,9 +31,11 @@ export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/
 # The published benchmarks compare with Redis 7.2.
 bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(PATH)
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
-# The server's profile (make pgo) would make these compile every package a second time.
-# Omitting debug information, and collecting less garbage in the compiler, saves a third of its time.
-check platforms docs test test-all race vuln fuzz-short can-mount: export GOFLAGS += -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
+# Checks and tests spend most of their time compiling. They do without the server's profile and
+# debug information, and the compiler collects less garbage. Inlining go-redis would double the
+# cost of that library, and of each package that imports it.
+QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' '-toolexec=env GOGC=400'
+check platforms docs test test-all race vuln fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd integration/apidiff integration/clients/go
