@@ -171,6 +171,8 @@ func withStorage(t *testing.T, dir, kind string, work func(*storage.Log, *storag
 	}
 }
 
+var futureVersion = fmt.Sprintf("version %d, this binary supports %d", entry.LatestFeature+1, entry.LatestFeature)
+
 // futureEntry adds an entry that only a newer program can read.
 func futureEntry(t *testing.T, dir string) {
 	withStorage(t, dir, storage.LogKind(filepath.Join(dir, "group-1", "log")), func(logs *storage.Log, _ *storage.SnapshotStore) {
@@ -309,14 +311,14 @@ var harms = []harm{
 	{what: "log's list of files with a free page that is in use", does: freeList(walMeta, 0), says: "its freelist contains page"},
 	{what: "log's directory missing", does: remove("group-1/log"), says: "it is missing, so the log is lost"},
 	{what: "group's directory missing", does: remove("group-1"), says: "it is missing, so the log is lost"},
-	{what: "an entry from the future", does: futureEntry, says: "has version 4, this binary supports 3", newer: true},
+	{what: "an entry from the future", does: futureEntry, says: "has " + futureVersion, newer: true},
 
 	{what: "log with a bit of an entry flipped", kind: "bolt", does: flipAfter(boltLog, "k word-255", -2), says: "does not match its checksum"},
 	{what: "log with a bit of its head flipped", kind: "bolt", does: flip(boltLog, 16+40), says: "the checksum of meta page 0"},
 	{what: "log missing", kind: "bolt", does: remove(boltLog), says: "it is missing, so the log is lost"},
 	{what: "log empty", kind: "bolt", does: empty(boltLog), says: "log.db is damaged"},
 	{what: "log torn", kind: "bolt", does: half(boltLog), says: "is damaged"},
-	{what: "an entry from the future", kind: "bolt", does: futureEntry, says: "has version 4, this binary supports 3", newer: true},
+	{what: "an entry from the future", kind: "bolt", does: futureEntry, says: "has " + futureVersion, newer: true},
 
 	{what: "newest snapshot with a bit flipped", does: flip(newest+"/state.bin", -20)},
 	{what: "newest snapshot empty", does: empty(newest + "/state.bin")},
@@ -335,7 +337,7 @@ var harms = []harm{
 	{what: "both snapshots with a bit of a member's address flipped", does: both(flipAfter(newest+"/meta.json", `"Address":"`, 3), olderSnapshot(func(pattern string) func(*testing.T, string) { return flipAfter(pattern, `"Address":"`, 3) }, "meta.json")), says: "its metadata does not match its checksum"},
 	{what: "both snapshots without a description", does: both(remove(newest+"/meta.json"), olderSnapshot(remove, "meta.json")), says: "its metadata cannot be read"},
 	{what: "all snapshots missing", does: remove("group-1/snapshots"), says: "no snapshot covers the entries before it"},
-	{what: "a snapshot from the future", does: futureSnapshot, says: "a snapshot of version 4, this binary supports 3", newer: true},
+	{what: "a snapshot from the future", does: futureSnapshot, says: "a snapshot of " + futureVersion, newer: true},
 
 	{what: "watermark missing", does: remove("group-1/watermark"), says: "watermark is damaged: it is missing"},
 	{what: "watermark empty", does: empty("group-1/watermark"), says: "watermark is damaged: it does not match its checksum"},
