@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -20,6 +22,13 @@ func buildDir() string {
 }
 
 func TestMain(m *testing.M) {
+	// Under nohup or in a background job, child processes would inherit that these signals are
+	// ignored. A handler is not inherited.
+	for _, sig := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} {
+		if signal.Ignored(sig) {
+			signal.Notify(make(chan os.Signal, 1), sig)
+		}
+	}
 	m.Run()
 	os.RemoveAll(buildDir())
 }
