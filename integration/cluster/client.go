@@ -41,8 +41,14 @@ func newClient(nc net.Conn) *Client {
 	return &Client{nc: nc, r: bufio.NewReader(nc), Timeout: OpTimeout}
 }
 
-// Close ends the connection.
-func (c *Client) Close() error { return c.nc.Close() }
+// Close ends the connection. Closing the descriptor alone would tell the server nothing while a
+// child process of a parallel test has a copy of it, between fork and exec.
+func (c *Client) Close() error {
+	if tcp, ok := c.nc.(*net.TCPConn); ok {
+		_ = tcp.CloseWrite() // it fails if the connection has ended already
+	}
+	return c.nc.Close()
+}
 
 // Readable reports, without waiting, whether anything has arrived. It needs a plain TCP connection.
 func (c *Client) Readable() bool {
