@@ -190,7 +190,9 @@ func startOnSmallDisk(t *testing.T) (n *testNode, disk string) {
 func TestNodeSurvivesADiskThatAnotherProgramFills(t *testing.T) {
 	n, disk := startOnSmallDisk(t)
 	free := allocateAllBut(t, disk, 0)
-	testwait.Until(t, "the ballast is released", func() bool { s := n.Disk(); return s.Low && s.Free > 8<<20 })
+	// Ask the file system: the node's status may be a sample from while the disk was filling.
+	testwait.Until(t, "the ballast is released", func() bool { space, _ := storage.DiskSpace(disk); return space > 8<<20 })
+	testwait.Until(t, "the disk is reported low", func() bool { return n.Disk().Low })
 	for range 5 { // more than the ballast
 		propose(t, n, "pad "+strings.Repeat("x", storage.SegmentSize))
 		propose(t, n, "k word")
