@@ -25,6 +25,7 @@ const (
 	DiskLow      = core.DiskLow      // no more data
 	DiskCritical = core.DiskCritical // no new coordination state either
 	ReserveFull  = core.ReserveFull  // coordination state has used up its share of maxmemory
+	HeadroomFull = core.HeadroomFull // writes that a full node accepts have used up their headroom
 )
 
 // ErrDiskFull is the reply to a command that needs more disk space than a node can spare.

@@ -47,6 +47,8 @@ const (
 	maxThrottle = 500 * time.Millisecond
 	// maxStall is how long a backlog may last without any eviction before writes are refused.
 	maxStall = 10 * time.Second
+	// backlogShare is the part of maxmemory from which an excess is a backlog.
+	backlogShare = 16
 )
 
 // Evictor keeps a node's data within maxmemory. It is safe for concurrent use.
@@ -60,6 +62,7 @@ type Evictor struct {
 	stuck   atomic.Bool // above the limit, and eviction cannot help
 
 	reserveFull atomic.Bool
+	growth      growth
 
 	lastUsed     atomic.Int64
 	coordination atomic.Int64 // the part of lastUsed that is coordination state
@@ -125,7 +128,7 @@ func (e *Evictor) Used() (total int64) {
 }
 
 // LastUsed returns the latest result of Used without taking a lock. Run keeps it current
-// while there is a limit and an evicting policy.
+// while there is a limit; under noeviction it can be seconds old.
 func (e *Evictor) LastUsed() int64 { return e.lastUsed.Load() }
 
 // excess returns the bytes above the limit, or 0 if eviction is off.
@@ -199,7 +202,7 @@ func (e *Evictor) Run(ctx context.Context) {
 func (e *Evictor) round(ctx context.Context) (again bool, err error) {
 	s, evicted := e.settings.Load(), e.Stats().Evicted
 	excess := e.excess(s)
-	e.backlog.Store(excess > s.MaxMemory/16)
+	e.backlog.Store(excess > s.MaxMemory/backlogShare)
 	if !e.backlog.Load() || evicted != e.evicted {
 		e.evicted, e.stalledSince = evicted, time.Time{}
 	}

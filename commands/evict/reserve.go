@@ -13,15 +13,15 @@ const (
 // ReserveFull reports whether new coordination state must be refused. It does not block.
 func (e *Evictor) ReserveFull() bool { return e.reserveFull.Load() }
 
-// checkReserve updates ReserveFull. Under an evicting policy the data has just been measured.
+// checkReserve updates ReserveFull and HeadroomFull. Under an evicting policy the data has just
+// been measured.
 func (e *Evictor) checkReserve(s *Settings) {
 	evicting := e.Enabled()
 	full := e.stuck.Load()
 	if !evicting {
-		if full = s.MaxMemory > 0 && e.cfg.HeapFull != nil && e.cfg.HeapFull(); full {
-			e.Used()
-		}
+		full = s.MaxMemory > 0 && e.checkFull()
 	}
+	e.growth.update(e.LastUsed()-e.coordination.Load(), s.MaxMemory, full)
 	e.reserveFull.Store(exceedsReserve(e.coordination.Load(), e.LastUsed(), s.MaxMemory, full, evicting))
 }
 

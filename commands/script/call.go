@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/internal/headroom"
 	"coordd/commands/script/lua"
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -148,6 +149,9 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	// A full disk stops the node, so its last reserve also binds scripts that have begun to write.
 	if (r.full || commands.ShortageOf(r.tx)&commands.DiskCritical != 0) && r.Table().Grows(spec, args) {
 		return commands.FullError(r.tx), ""
+	}
+	if headroom.Exhausted(r.tx) && r.Table().Grows(spec, args) {
+		r.refuse(m, commands.ErrOOM) // which undoes the script
 	}
 	if r.Table().Overgrown(r.tx, spec, args) {
 		return commands.ErrOOM, ""

@@ -59,6 +59,13 @@ func (b *backend) proposed(n int, replies [][]byte, err error) {
 	b.acknowledged.Add(1)
 }
 
+// refreshMemory has the writes that a group has acknowledged count toward maxmemory. On a follower
+// the reply can arrive before the entry.
+func (b *backend) refreshMemory(ctx context.Context, g shard.Group) {
+	_, _ = g.ReadIndex(ctx) // after an error the periodic check finds them
+	b.node.Memory.Refresh()
+}
+
 // awaitPushes returns when this node has sent the invalidations, and optionally the messages, of
 // the writes that a group has acknowledged. On a follower the reply can arrive before the entry, and
 // an application that caches on one connection and writes on another relies on the order.

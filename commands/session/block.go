@@ -10,6 +10,7 @@ import (
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/trait"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // blocks reports whether a command may wait.
@@ -128,10 +129,22 @@ func (b *blocked) attempt(group int) (reply resp.Reply, err error) {
 	}
 	waiting, _ := b.node.blockingPart(b.spec, b.args)
 	short := b.node.Memory.Shortage(group)
-	if !short.RefuseNewState().IsError() || !waiting.Is(trait.Acquires) || !b.node.Memory.LogsShortages() {
-		return b.wait(group, waiting, b.gone)
+	switch {
+	case short.RefuseNewState().IsError() && waiting.Is(trait.Acquires) && b.node.Memory.LogsShortages():
+		return b.tryDuring(short, group) // it either renews a lock or fails
+	case short&commands.HeadroomFull != 0 && waiting.Is(trait.Delivers) && b.node.Replication.FeatureVersion() >= store.FeatureV4:
+		if reply, err = b.tryDuring(short, group); err != nil || reply.Kind != resp.NullArrayKind {
+			return reply, err
+		}
 	}
-	// The group takes no new coordination state, so one attempt either renews a lock or fails.
+	return b.wait(group, waiting, b.gone)
+}
+
+// tryDuring runs the command once, under a shortage. A waiter cannot carry one, since it may outlast it.
+func (b *blocked) tryDuring(short commands.Shortage, group int) (reply resp.Reply, err error) {
+	if _, one := b.router.GroupOf(b.spec, b.args); !one && b.spec.Is(trait.Delivers) {
+		return b.tryAcross(b.args, false)
+	}
 	b.turn.Release()
 	cmd := commands.EncodeCommand(nil, b.state.DB, commands.Request{Shortage: short, Command: b.logged}.Encode())
 	replies, err := b.router.Cluster.Group(group).Propose(b.requestContext(), [][]byte{cmd})

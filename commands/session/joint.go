@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 
 	"coordd/commands"
@@ -141,6 +142,9 @@ func (j *jointRequest) propose(g shard.Group) {
 		n := min(sh.logCommands(), len(replies))
 		m.s.exec.accept(sh, replies[:n], err)
 		replies = replies[n:]
+	}
+	if slices.ContainsFunc(j.members, func(m member) bool { return m.share.grewData() }) {
+		j.h.backend.refreshMemory(ctx, g)
 	}
 }
 

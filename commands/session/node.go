@@ -99,7 +99,7 @@ type Access interface {
 	Protected() bool
 }
 
-// Memory reports the memory and disk limits. Its methods must not block. The group of a command
+// Memory reports the memory and disk limits. Only Refresh may block. The group of a command
 // without keys is negative.
 type Memory interface {
 	// Budget returns the memory that one request may use, in bytes.

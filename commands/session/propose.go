@@ -64,6 +64,9 @@ func (x *executor) propose(g shard.Group, sh *share) {
 	replies, err := x.turn.Propose(x.backend.inLane(ctx, sh.class() == commands.RenewalBatch), g, cmds)
 	x.backend.proposed(len(cmds), replies, err)
 	x.accept(sh, replies, err)
+	if sh.grewData() {
+		x.backend.refreshMemory(ctx, g)
+	}
 	// The MONITOR lines of a script's calls must precede those of the connection's next request.
 	if messages := x.state.Told() || x.node.Observer.Monitor() != nil && slices.ContainsFunc(calls, x.runsOthers); messages || err == nil {
 		x.backend.awaitPushes(ctx, g, messages)
@@ -157,6 +160,11 @@ func (sh *share) class() commands.BatchClass {
 	return commands.FastBatch
 }
 
+// grewData reports whether the memory must be measured before the share's last chunk is answered.
+func (sh *share) grewData() bool {
+	return sh.err == nil && sh.outcome&commands.GrewData != 0 && sh.class() != commands.RenewalBatch
+}
+
 // mayImitateRefusal reports whether a reply that looks like a refusal would be a script's own.
 func (x *executor) mayImitateRefusal(group int, calls []call) bool {
 	return x.router.IsV1(group) && slices.ContainsFunc(calls, x.runsOthers)
@@ -211,9 +219,6 @@ func (x *executor) accept(sh *share, replies [][]byte, err error) {
 	sh.outcome, sh.replies = commands.CutBatchReplies(sh.replies, replies[0])
 	x.recordMessages(sh.group, sh.calls[sh.from:][:len(sh.replies)], replies[0])
 	x.hold(sh, len(replies[0]))
-	if sh.outcome&commands.GrewData != 0 {
-		x.node.Memory.Refresh()
-	}
 	if len(sh.replies) > 0 || sh.outcome&commands.StoppedAtRead != 0 {
 		sh.window, sh.deferrals = max(minWindow, 2*len(sh.replies)), 0
 	} else if sh.deferrals++; sh.deferrals == 1 {

@@ -65,4 +65,7 @@ const (
 	ManyValues    // a Fast read whose reply may be too large for the log
 	PausesAsWrite // a read that waits during CLIENT PAUSE WRITE
 	PausesAsRead  // a write that runs during CLIENT PAUSE WRITE
+
+	// Memory.
+	Delivers // may wait, and then add pending entries or a consumer
 )

@@ -14,6 +14,7 @@ const (
 	DiskLow      Shortage = 1 << iota // no more data
 	DiskCritical                      // no new coordination state either
 	ReserveFull                       // coordination state has used up its share of maxmemory
+	HeadroomFull                      // writes that a full node accepts have used up their headroom
 )
 
 // Replies to commands that a Shortage rules out.

@@ -107,9 +107,9 @@ func (n *Node) prepareEviction(name, value string) (done func(), refusal string)
 	return n.evictor.Settle, ""
 }
 
-// cachedBytes is the size that eviction compares with maxmemory, if eviction is enabled.
+// cachedBytes is the size of the data, if that rather than the heap decides whether the node is full.
 func (n *Node) cachedBytes() (bytes uint64, ok bool) {
-	if !n.evictor.Enabled() {
+	if !n.evictor.Enabled() && (n.memory.Full() || !n.evictor.DataFull()) {
 		return 0, false
 	}
 	return uint64(n.evictor.Used()), true

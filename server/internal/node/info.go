@@ -68,8 +68,10 @@ func (n *Node) collectMemory(s *metrics.Scrape) {
 	evicting := limit > 0 && n.evictor.Enabled()
 	if evicting {
 		used = float64(n.evictor.LastUsed())
+	} else if limit > 0 {
+		used = max(used, float64(n.evictor.LastUsed()))
 	}
-	s.Gauge("memory_used_bytes", "What counts against maxmemory: the live heap, or the data under an evicting policy.", used)
+	s.Gauge("memory_used_bytes", "What counts against maxmemory: the data, or under noeviction the live heap if that is larger.", used)
 	s.Gauge("memory_max_bytes", "The maxmemory setting; 0 means no limit.", float64(limit))
 	s.Flag("memory_eviction_enabled", "Whether there is a limit with an evicting policy.", evicting)
 	s.Flag("memory_reserve_full", "Whether new leases, locks and other coordination state fail with OOM.", n.evictor.ReserveFull())

@@ -63,7 +63,11 @@ func (a *sessionAccess) Confirm(ctx context.Context, group int) error {
 type sessionMemory struct{ n *Node }
 
 func (m sessionMemory) Budget() int { return m.n.budget.Bytes() }
-func (m sessionMemory) Refresh()    { m.n.memory.Refresh() }
+
+func (m sessionMemory) Refresh() {
+	m.n.memory.Refresh()
+	m.n.evictor.Refresh()
+}
 
 func (m sessionMemory) Full(group int) bool {
 	if group < 0 {

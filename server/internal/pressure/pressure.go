@@ -70,6 +70,9 @@ func (m *Monitor) ownShortage() (s commands.Shortage) {
 	if m.Evictor.ReserveFull() {
 		s |= commands.ReserveFull
 	}
+	if m.Evictor.HeadroomFull() {
+		s |= commands.HeadroomFull
+	}
 	return s
 }
 
@@ -92,7 +95,7 @@ func (m *Monitor) Full() bool {
 	if m.Evictor.Enabled() {
 		return m.Evictor.Full()
 	}
-	return m.HeapFull()
+	return m.HeapFull() || m.Evictor.DataFull()
 }
 
 // GroupFull reports whether any host of a group is Full.

@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -115,6 +116,9 @@ func hexpire(option string) func(*store.Tx, []string) resp.Reply {
 		if refusal.IsError() {
 			return refusal
 		}
+		if headroom.RefusesFieldTTLs(tx, args[1], o.fields, d.at) {
+			return errs.OOM
+		}
 		e := editFields(tx, args[1])
 		defer e.notify()
 		return fieldResults(e.hash, o.fields, func(field string) int64 {
@@ -177,6 +181,9 @@ func hgetEx(tx *store.Tx, args []string) resp.Reply {
 	o, refusal := exSyntax{command: "hgetex", width: 1, noDeadline: "PERSIST"}.parse(args[2:], tx.Now())
 	if refusal.IsError() {
 		return refusal
+	}
+	if headroom.RefusesFieldTTLs(tx, args[1], o.fields, o.deadline.at) {
+		return errs.OOM
 	}
 	e := editFields(tx, args[1])
 	defer e.notify()

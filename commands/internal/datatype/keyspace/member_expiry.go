@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/internal/headroom"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -104,6 +105,9 @@ func setMemberDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply
 		return handler.ErrorOrZero(refusal)
 	}
 	if at > tx.Now() {
+		if headroom.Exhausted(tx) && c.MemberExpiry(m).At == 0 {
+			return errs.OOM
+		}
 		clock := store.LeaseClock
 		if base == 0 {
 			clock = store.WallClock

@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -13,6 +14,9 @@ func rename(tx *store.Tx, args []string) resp.Reply {
 	t := tx.Type(from)
 	if refusal := refuseMove(t, tx.Type(to)); refusal.IsError() {
 		return refusal
+	}
+	if len(to) > len(from) && headroom.Exhausted(tx) {
+		return errs.OOM
 	}
 	if from != to {
 		renameKey(tx, from, to)
@@ -28,6 +32,9 @@ func renameNX(tx *store.Tx, args []string) resp.Reply {
 	}
 	if taken != store.NoneType {
 		return resp.Int(0)
+	}
+	if len(to) > len(from) && headroom.Exhausted(tx) {
+		return errs.OOM
 	}
 	renameKey(tx, from, to)
 	return resp.Int(1)

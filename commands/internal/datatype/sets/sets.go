@@ -5,6 +5,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/commands/internal/headroom"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
@@ -189,6 +190,9 @@ func smove(tx *store.Tx, args []string) resp.Reply {
 	}
 	if !from.Has(m) || source == destination {
 		return handler.OneOrZero(from.Has(m))
+	}
+	if headroom.Exhausted(tx) && tx.Type(destination) == store.NoneType {
+		return errs.OOM
 	}
 	from, _ = tx.MakeSet(source) // both are sets, or absent
 	from.Remove(m)

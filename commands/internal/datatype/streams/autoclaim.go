@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -58,6 +59,9 @@ func xautoClaim(tx *store.Tx, args []string) resp.Reply {
 		return errs.FromStore(err)
 	case s.Group(args[2]) == nil:
 		return errNoGroup(args[1], args[2], "")
+	}
+	if headroom.RefusesConsumer(tx, s, args[2], args[3], false) {
+		return errs.OOM
 	}
 	c := claim{consumer: args[3], minIdle: o.minIdle, at: now, retryCount: store.Unknown, justID: o.justID}
 	c.open(tx, args[1], args[2])

@@ -3,6 +3,7 @@ package streams
 import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -146,6 +147,9 @@ func xclaim(tx *store.Tx, args []string) resp.Reply {
 	o, refusal := parseClaim(args[5:], now)
 	if refusal.IsError() {
 		return refusal
+	}
+	if headroom.RefusesConsumer(tx, s, args[2], args[3], o.force) {
+		return errs.OOM
 	}
 	if o.at < 0 || o.at > now { // a client's clock may be ahead of this one
 		o.at = now

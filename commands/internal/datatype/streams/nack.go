@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -76,6 +77,9 @@ func xnack(tx *store.Tx, args []string) resp.Reply {
 	o, refusal := parseNack(args[3:])
 	if refusal.IsError() {
 		return refusal
+	}
+	if o.force && headroom.Exhausted(tx) {
+		return errs.OOM
 	}
 	s, _ = tx.MakeStream(key) // it is a stream
 	g, released := s.OpenGroup(group), int64(0)

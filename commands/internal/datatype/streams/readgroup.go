@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
+	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -39,6 +40,9 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 			if behind[i], ok = parseID(o.ids[i], 0); !ok {
 				return errStreamID
 			}
+		}
+		if headroom.RefusesConsumer(tx, s, o.group, o.consumer, behind[i] == store.MaxStreamID && !o.noAck) {
+			return errs.OOM
 		}
 	}
 	var found []resp.Reply

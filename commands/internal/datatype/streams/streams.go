@@ -141,7 +141,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary:   "Reads the entries after the given IDs from streams; can block.",
 	},
 	{
-		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
+		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.Delivers | trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
 		KeyLayout: []core.KeySpec{{Flags: core.KeyRead, Index: 4, Keyword: "STREAMS", Last: -1, Step: 1, Limit: 2}},
 		Syntax:    "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
 		Summary:   "Reads new or pending entries as a consumer in a group; can block.",

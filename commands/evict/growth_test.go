@@ -1,0 +1,44 @@
+package evict
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestCopiesCountUnderNoEviction(t *testing.T) {
+	r := newRig(t, NoEviction, 1)
+	r.each(100, "HSET h %d "+strings.Repeat("v", 1000))
+	r.limit(1 << 20)
+	check := func(want bool) {
+		t.Helper()
+		r.follower.growth.measureAt = time.Now().Add(time.Hour)
+		if _, _ = r.follower.round(t.Context()); r.follower.DataFull() != want {
+			t.Errorf("DataFull is not %v at %d bytes", want, r.follower.Used())
+		}
+	}
+	check(false)
+	r.each(10, "COPY h %d")
+	check(true)
+	r.each(5, "DEL %d")
+	check(false)
+}
+
+func TestHeadroom(t *testing.T) {
+	var g growth
+	for i, step := range []struct {
+		mb         int64
+		full, want bool
+	}{
+		{10, false, false},
+		{80, true, false}, // producers have overshot the limit of 64
+		{88, true, false}, {89, true, true}, {88, true, false},
+		{70, true, false}, {79, true, true}, // what was freed above the limit is not used again
+		{60, false, false},
+		{97, true, true}, // the ceiling
+	} {
+		if g.update(step.mb<<20, 64<<20, step.full); g.headroomFull.Load() != step.want {
+			t.Errorf("step %d: %+v", i, step)
+		}
+	}
+}
