@@ -44,6 +44,8 @@ func (as Attachments) withoutHeld(all []Attachment) (free, held []Attachment) {
 func (as Attachments) ofAll(ids []string) (all []Attachment, waiters []string) {
 	all = make([]Attachment, 0, len(ids))
 	for _, id := range ids {
+		_, attached := as.tx.On(Leases).Size(indexPrefix + id)
+		all = slices.Grow(all, attached)
 		as.each(id, func(a Attachment) bool {
 			if a.Kind == AttachedWaiter {
 				waiters = append(waiters, a.Name)
@@ -59,7 +61,7 @@ func (as Attachments) ofAll(ids []string) (all []Attachment, waiters []string) {
 func (as Attachments) expire(all []Attachment) {
 	now := Expiry{LogClock, max(as.tx.s.head.now, 1)}
 	// All deadlines of a key are set before it is looked up again, so that they expire in order.
-	slices.SortStableFunc(all, compareKeys)
+	all = sortedByKey(all)
 	for fetched := 0; len(all) > 0; {
 		if fetched <= 0 {
 			fetched = min(len(all), WarmAtOnce)
@@ -87,14 +89,37 @@ func compareKeys(a, b Attachment) int {
 	return cmp.Or(cmp.Compare(a.database(), b.database()), strings.Compare(a.Key, b.Key))
 }
 
+// sortedByKey sorts stably. It sorts indexes, because a stable sort in place moves each item many times.
+func sortedByKey(all []Attachment) []Attachment {
+	if slices.IsSortedFunc(all, compareKeys) {
+		return all
+	}
+	order := make([]int, len(all))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(i, j int) int { return cmp.Or(compareKeys(all[i], all[j]), i-j) })
+	sorted := make([]Attachment, len(all))
+	for to, from := range order {
+		sorted[to] = all[from]
+	}
+	return sorted
+}
+
 // expireIn ends attachments of one key.
 func (tx *Tx) expireIn(key string, all []Attachment, now Expiry) {
+	before := tx.s.head.changes
 	pos, e := tx.live(key)
 	if e == nil {
 		return
 	}
 	if e.kind() == StringType {
 		tx.expireKey(pos, e)
+		return
+	}
+	intact := tx.s.head.changes == before // none has just expired by itself
+	if intact && tx.FeatureVersion() >= FeatureV4 && !slices.ContainsFunc(all, func(a Attachment) bool { return a.Kind != AttachedMember }) {
+		tx.removeAttached(pos, e, all)
 		return
 	}
 	o := tx.own(pos, e)
@@ -110,6 +135,27 @@ func (tx *Tx) expireIn(key string, all []Attachment, now Expiry) {
 	}
 	tx.Done()
 	tx.live(key)
+	tx.Done()
+}
+
+// removeAttached expires attached members in the order of equal deadlines, without the cost of
+// giving each a deadline first.
+func (tx *Tx) removeAttached(pos uint64, e *entry, all []Attachment) {
+	names := make([]string, len(all))
+	for i, a := range all {
+		names[i] = a.Name
+	}
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
+	names = slices.Compact(names) // a lease may be named twice
+	if _, attached := tx.Reserved().Size(all[0].record()); attached == len(names) {
+		tx.Reserved().discard(all[0].record()) // so that they need not be detached one by one
+	}
+	tx.expireMembers(pos, e, func(_ *object, remove func(string) bool) int {
+		for _, m := range names {
+			remove(m)
+		}
+		return len(names)
+	})
 	tx.Done()
 }
 

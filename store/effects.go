@@ -118,6 +118,9 @@ func (t *turn) forgetEffects() {
 
 func (t *turn) touch(db *database, key string, expired bool) {
 	if db.number < Databases {
+		if len(t.touched) == cap(t.touched) { // append would copy a long list five times over
+			t.touched = append(make([]Touch, 0, 2*len(t.touched)+1), t.touched...)
+		}
 		t.touched = append(t.touched, Touch{DB: db.number, Key: key, Expired: expired, Author: t.author})
 	}
 }

@@ -171,7 +171,8 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 
 func del(tx *store.Tx, args []string) resp.Reply {
 	n := int64(0)
-	for _, key := range args[1:] {
+	for i, key := range args[1:] {
+		tx.WarmAhead(args[1:], i)
 		if handler.DeleteKey(tx, key) {
 			n++
 		}
