@@ -52,6 +52,8 @@ type Node struct {
 	RequestTimeout time.Duration
 	// Unavailable is the error by which a Log says that nothing was changed.
 	Unavailable error
+	// Renewal, if set, marks the context of a proposal that may renew a lock.
+	Renewal func(context.Context) context.Context
 }
 
 // Blocker implements session.Waiters. It is made before the table, since its
@@ -189,6 +191,9 @@ func (b *Blocker) BlockAcross(c *commands.Client, group, db int, spec *commands.
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
+	if b.node.Renewal != nil && mayRenew(spec, signed) {
+		ctx = b.node.Renewal(ctx)
+	}
 	w, reply, err := b.enroll(ctx, g, db, signed, queued)
 	if w == nil {
 		return reply, err
@@ -200,6 +205,15 @@ func (b *Blocker) BlockAcross(c *commands.Client, group, db int, spec *commands.
 		return b.awaitDisplaced(s, db, w.args, gone)
 	}
 	return reply, err
+}
+
+// mayRenew reports whether a command may be a renewal, and is small enough to pass other writes.
+func mayRenew(spec *commands.Spec, args []string) bool {
+	room := 16 << 10
+	for _, arg := range args {
+		room -= len(arg)
+	}
+	return commands.ClassOf(spec) == commands.RenewalBatch && room >= 0
 }
 
 // await returns the outcome of a client that enrolled in g, or displaced if it must go

@@ -106,7 +106,7 @@ func (x *executor) afterCrossing(c call, result crossgroup.Result) {
 	}
 	for groups := result.Groups; groups != 0 && (c.writes() || x.state.Told()); groups &= groups - 1 {
 		g := x.router.Cluster.Group(routing.Lowest(groups))
-		x.backend.awaitPushes(x.requestContext(), g, x.state.Told())
+		x.backend.awaitPushes(x.requestContext(), g, x.state.Told(), fullPushWait)
 		if e := g.Engine(); e != nil && x.state.Tracking.On {
 			e.Settle()
 		}

@@ -69,9 +69,14 @@ func (b *backend) refreshMemory(ctx context.Context, g shard.Group) {
 // awaitPushes returns when this node has sent the invalidations, and optionally the messages, of
 // the writes that a group has acknowledged. On a follower the reply can arrive before the entry, and
 // an application that caches on one connection and writes on another relies on the order.
-func (b *backend) awaitPushes(ctx context.Context, g shard.Group, messages bool) {
-	if !messages && !b.node.Tracker.Active() {
+func (b *backend) awaitPushes(ctx context.Context, g shard.Group, messages bool, wait pushWait) {
+	if wait == noPushWait || !messages && !b.node.Tracker.Active() {
 		return
+	}
+	if wait == briefPushWait {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, briefPushTimeout)
+		defer cancel()
 	}
 	if _, err := g.ReadIndex(ctx); err == nil && messages { // a write stands even after an error
 		b.node.PubSub.Delivered()

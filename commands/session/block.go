@@ -200,11 +200,15 @@ func (b *blocked) awaitPushes() {
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
 	b.router.Refresh()
+	wait := fullPushWait
+	if classOf(b.spec, b.args) == commands.RenewalBatch {
+		wait = briefPushWait
+	}
 	var done commands.GroupSet
 	for i := range b.spec.Keys.In(b.args) {
 		if g := b.router.GroupOfKey(b.args[i]); !done.Has(g) {
 			done |= 1 << g
-			b.backend.awaitPushes(ctx, b.router.Cluster.Group(g), true)
+			b.backend.awaitPushes(ctx, b.router.Cluster.Group(g), true, wait)
 		}
 	}
 }

@@ -15,6 +15,7 @@ type slowEvictor struct {
 	until time.Time
 }
 
+func (slowEvictor) Stuck() bool    { return false }
 func (e slowEvictor) Behind() bool { return time.Now().Before(e.until) }
 func (e slowEvictor) Throttle()    { time.Sleep(time.Second) }
 

@@ -120,11 +120,11 @@ func (b *batched) fail(v any) {
 // propose commits the commands of all members in one call. They share its error, if any.
 func (j *jointRequest) propose(g shard.Group) {
 	ctx := j.h.backend.inLane(j.h.backend.requests.begin(j.looping), j.renewal)
-	cmds := make([][]byte, 0, len(j.members))
+	cmds, wait := make([][]byte, 0, len(j.members)), noPushWait
 	for i, m := range j.members {
 		j.confine(j.members[i:i+1], func() {
 			cmds = append(cmds, m.s.exec.prepare(ctx, g, m.share, m.share.calls)...)
-			m.share.done = true
+			m.share.done, wait = true, max(wait, pushWaitOf(m.share))
 		})
 	}
 	if len(cmds) == 0 {
@@ -132,7 +132,7 @@ func (j *jointRequest) propose(g shard.Group) {
 	}
 	replies, err := j.commit(ctx, g, cmds)
 	if j.h.backend.proposed(len(cmds), replies, err); err == nil {
-		j.h.backend.awaitPushes(ctx, g, false)
+		j.h.backend.awaitPushes(ctx, g, false, wait)
 	}
 	for _, m := range j.members {
 		sh := m.share

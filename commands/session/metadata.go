@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/commands/trait"
 )
 
 // withMetadata returns calls as the log takes them (commands.Request). It does not modify them.
@@ -13,7 +14,7 @@ import (
 // writes, and whether a lock is new.
 func (x *executor) withMetadata(g shard.Group, group int, calls []call) []call {
 	short := x.node.Memory.Shortage(group)
-	full := short&commands.DiskLow != 0 || x.node.Memory.Full(group)
+	full := short&commands.DiskLow != 0 || x.isFullFor(group, calls)
 	if short != 0 && !x.node.Memory.LogsShortages() {
 		short = 0
 	}
@@ -38,6 +39,15 @@ func (x *executor) withMetadata(g shard.Group, group int, calls []call) []call {
 		}
 	}
 	return out
+}
+
+// isFullFor is Memory.Full, but spares calls with a renewal its wait for the local replica.
+func (x *executor) isFullFor(group int, calls []call) bool {
+	renews := func(c call) bool {
+		spec, _ := x.node.Table.Resolve(commands.DecodeRequest(c.args).Inner)
+		return spec != nil && spec.Is(trait.Renews)
+	}
+	return x.node.Evictor.Stuck() && slices.ContainsFunc(calls, renews) || x.node.Memory.Full(group)
 }
 
 // withAuthor tags the writes of a client that receives pushes, so that those which it causes

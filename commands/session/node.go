@@ -99,8 +99,8 @@ type Access interface {
 	Protected() bool
 }
 
-// Memory reports the memory and disk limits. Only Refresh may block. The group of a command
-// without keys is negative.
+// Memory reports the memory and disk limits. Only Refresh may block, and Full while
+// Eviction.Stuck. The group of a command without keys is negative.
 type Memory interface {
 	// Budget returns the memory that one request may use, in bytes.
 	Budget() int

@@ -69,7 +69,7 @@ func (x *executor) propose(g shard.Group, sh *share) {
 	}
 	// The MONITOR lines of a script's calls must precede those of the connection's next request.
 	if messages := x.state.Told() || x.node.Observer.Monitor() != nil && slices.ContainsFunc(calls, x.runsOthers); messages || err == nil {
-		x.backend.awaitPushes(ctx, g, messages)
+		x.backend.awaitPushes(ctx, g, messages, pushWaitOf(sh))
 	}
 }
 

@@ -131,7 +131,9 @@ func (n *Node) awaitRegistry() error {
 // serve starts everything that sits on top of Raft.
 func (n *Node) serve(ports listen.Ports) (err error) {
 	id, start, groups := n.raft.ID(), n.raft.Start(), n.raft.Cluster
-	n.blocker.Start(block.Node{ID: id, Start: start, Cluster: groups, RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable})
+	n.blocker.Start(block.Node{
+		ID: id, Start: start, Cluster: groups, RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable, Renewal: raftfsm.Renewal,
+	})
 	n.startEviction()
 	if n.handler, err = session.NewHandler(n.sessionNode()); err != nil {
 		return err
