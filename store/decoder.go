@@ -31,12 +31,16 @@ type decoder struct {
 	version uint64   // of the snapshot's form
 	staged  bool     // values may be half edited; see Mover.Load
 	copy    *encoder // if set, receives what is hashed
+	partial PartialSnapshot
 }
 
 const decoderPiece = 64 << 10
 
 func newDecoder(r io.Reader) *decoder {
 	d := &decoder{}
+	if p, ok := r.(PartialSnapshot); ok {
+		d.partial, r = p, p.Reader
+	}
 	d.sum.Reset()
 	var ok bool
 	if d.r, ok = r.(interface {

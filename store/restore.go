@@ -52,6 +52,7 @@ func (s *Store) decodeHead(d *decoder) {
 func (s *Store) decodeDatabases(d *decoder, keep func(db int) bool) {
 	next := s.decodeInto(&s.dbs, d, keep)
 	if next == slotSection && d.version > featureV1Snapshot {
+		d.partial.Omit = nil // the log may still edit the keys of a slot that is arriving
 		s.decodeSlots(d, keep)
 		next = d.uint()
 	}
@@ -94,7 +95,7 @@ func (db *database) decode(d *decoder, s *Store, keep bool) {
 		d.demand(inOrder, "keys out of order")
 		d.demand(e.version <= s.head.changes, "version out of range")
 		lastPos, last = pos, e.Name()
-		if keep {
+		if keep && !d.partial.omits(db.number, &e) {
 			db.insert(pos, e)
 		}
 	}

@@ -60,8 +60,8 @@ healthy, and 1 if it is damaged, in use or unreadable.`
 
 const recoverHelp = `Turn one node's data directory into a new single-node cluster.
 
-Use this only when a majority of the nodes is permanently lost, or crashes on
-one command. Otherwise replace the damaged node:
+Use this only when a majority of the nodes is permanently lost, or crashes at
+every start. Otherwise replace the damaged node:
 
   1. On a running node: redis-cli CLUSTER FORGET ID (find the ID with
      CLUSTER NODES or coordd check DIR).
@@ -79,6 +79,9 @@ group is used. If a group is missing, nothing is changed.
 If a command in the log crashes the nodes at every start, stop them all. coordd
 check names that command and lists those around it. Leave it out with --skip,
 and name the other nodes' directories with --with to keep all other data.
+
+If the data no longer fits in memory, leave keys out with --drop. They are not
+kept in memory. The largest are listed before you confirm.
 
 A directory written by a newer version of coordd needs that version or later.`
 

@@ -31,6 +31,7 @@ func recoverCommand() *cobra.Command {
 	var opts standalone.RecoverOptions
 	cmd.Flags().StringArrayVar(&opts.With, "with", nil, "also read the data directory `DIR` of another stopped node; may be repeated")
 	cmd.Flags().BoolVar(&opts.AllowMissing, "allow-missing", false, "continue without the keys of groups that no directory holds")
+	cmd.Flags().StringArrayVar(&opts.Drop, "drop", nil, "leave out the keys that match the glob `PATTERN`, except locks; may be repeated")
 	cmd.Flags().Func("skip", "leave out `GROUP:ENTRY[:COMMAND[-LAST]]` of the log, as coordd check lists it; may be repeated", func(text string) error {
 		skip, err := raftfsm.ParseSkip(text)
 		opts.Skip = append(opts.Skip, skip)

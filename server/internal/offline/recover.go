@@ -21,6 +21,8 @@ type RecoverOptions struct {
 	AllowMissing bool
 	// Skip lists commands of the log to leave out.
 	Skip []raftfsm.Skip
+	// Drop lists glob patterns of keys to leave out, in all databases. Locks are kept.
+	Drop []string
 }
 
 // recovery prepares the states of a raftfsm.Recovery for a new cluster.
@@ -35,7 +37,7 @@ type recovery struct {
 // Recover turns dir into a new single-node cluster, unless confirm returns an error.
 func (es Engines) Recover(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) error) (kept string, err error) {
 	r := &recovery{RecoverOptions: opts, engines: es}
-	if r.Recovery, err = raftfsm.OpenRecoverySkipping(dir, opts.With, opts.Skip, r.engines.machine); err != nil {
+	if r.Recovery, err = raftfsm.OpenRecoverySkipping(dir, opts.With, opts.Skip, r.newMachine); err != nil {
 		return "", err
 	}
 	defer r.Close()
@@ -53,6 +55,13 @@ func (es Engines) Recover(dir string, opts RecoverOptions, confirm func([]raftfs
 	return kept, nil
 }
 
+func (r *recovery) newMachine(group uint32, groups int) raftfsm.Machine {
+	if len(r.Drop) == 0 {
+		return r.engines.machine(group, groups)
+	}
+	return &droppingMachine{Machine: shards.Machine{Engine: r.engines.New(int(group), groups)}, patterns: r.Drop}
+}
+
 func (r *recovery) prepare(dir string) error {
 	registry := r.recoverShared(append([]string{dir}, r.With...))
 	engines := make([]*commands.Engine, r.Groups())
@@ -65,12 +74,21 @@ func (r *recovery) prepare(dir string) error {
 		return err
 	}
 	r.SetMeta(withSlotMap(registry, owners, r.Groups()))
+	for id := range shards.ByID(engines) {
+		m, _ := r.Machine(uint32(id))
+		if dropping, ok := m.(*droppingMachine); ok {
+			r.findings = append(r.findings, dropping.finish(id)...)
+		}
+	}
 	return r.detach()
 }
 
 // engine returns nil for a missing group.
 func (r *recovery) engine(id int) *commands.Engine {
 	m, _ := r.Machine(uint32(id))
+	if dropping, ok := m.(*droppingMachine); ok {
+		return dropping.Engine
+	}
 	found, _ := m.(shards.Machine)
 	return found.Engine
 }
