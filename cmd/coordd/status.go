@@ -130,6 +130,11 @@ func printStatus(stdout io.Writer, r health.Report) error {
 	for _, problem := range r.Problems {
 		row("Problem:", problem)
 	}
+	for _, n := range r.Nodes {
+		if n.Warning != "" {
+			row("Warning:", "node "+n.Name()+": "+n.Warning)
+		}
+	}
 	row()
 	row("NODE", "ADDRESS", "STATE", "ROLE", "LEADS", "LAG", "VERSION", "UPTIME", "ZONE", "HOSTS")
 	for _, n := range r.Nodes {

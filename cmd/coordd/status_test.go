@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/health"
 	"coordd/server/servertest"
 )
 
@@ -30,5 +31,13 @@ func TestStatusObeysACLs(t *testing.T) {
 	}
 	if err := run(t.Context(), []string{"status", "--addr", addr, "--user", "app"}, io.Discard, io.Discard); remote.Code(err) != "NOPERM" {
 		t.Errorf("without the permission: %v", err)
+	}
+}
+
+func TestStatusPrintsWarnings(t *testing.T) {
+	var out strings.Builder
+	err := printStatus(&out, health.Report{Nodes: []health.Node{{ID: "0123456789", Addr: "a:1", Warning: "maxmemory is not set"}}})
+	if err != nil || !regexp.MustCompile(`Warning: +node a:1: maxmemory is not set`).MatchString(out.String()) {
+		t.Errorf("%v\n%s", err, &out)
 	}
 }

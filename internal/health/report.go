@@ -64,6 +64,7 @@ type Node struct {
 	UptimeSeconds     *int64  `json:"uptime_seconds"`                // nil if unknown
 	Disk              *Disk   `json:"disk,omitempty"`                // nil if unknown
 	Backup            *Backup `json:"backup,omitempty"`              // nil if it knows of no attempt
+	Warning           string  `json:"warning,omitempty"`             // about its configuration; it does not affect State
 
 	Role  string  `json:"role"`  // "leader" of any data group, "follower", "nonvoter", or "unknown" while down
 	Leads []int   `json:"leads"` // group IDs

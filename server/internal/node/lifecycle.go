@@ -135,6 +135,9 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 		ID: id, Start: start, Cluster: groups, RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable, Renewal: raftfsm.Renewal,
 	})
 	n.startEviction()
+	if warning := n.status.Warning(); warning != "" {
+		n.log.Warn(warning)
+	}
 	if n.handler, err = session.NewHandler(n.sessionNode()); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -186,7 +187,10 @@ func (n *Node) buildCluster() (err error) {
 	}
 	n.status = &status.Reporter{
 		Raft: n.raft, Topology: n.topology, Rebalancer: n.rebalancer, Settings: s, Live: n.live, Version: Version, Started: n.started,
-		HasStarted: n.wired.Load, Backups: n.backups.Stats, LeaseHeld: n.shared.Lease.Held, Go: n.tasks.Go,
+		HasStarted: n.wired.Load, Backups: n.backups.Stats, LeaseHeld: n.shared.Lease.Held, Go: n.tasks.Go, ContainerLimit: math.MaxInt64,
+	}
+	if n.opts.GC != nil {
+		n.status.ContainerLimit = memory.ContainerLimit()
 	}
 	n.counters.Started, n.counters.Stats = n.started, n.stats
 	n.clientLimit = &listen.ClientLimit{Live: n.live, Groups: n.raft.Cluster, Log: n.log}

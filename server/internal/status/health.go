@@ -21,6 +21,7 @@ import (
 	"coordd/internal/health"
 	"coordd/raftfsm"
 	"coordd/ring"
+	"coordd/server/internal/memory"
 	"coordd/server/internal/rebalance"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
@@ -48,6 +49,13 @@ type Reporter struct {
 	Backups    func() admin.Backups
 	LeaseHeld  func(group int) bool // whether the users are recent enough to serve a group
 	Go         func(func())         // starts a goroutine that the node waits for when it stops
+	// ContainerLimit is memory.ContainerLimit, or math.MaxInt64 if the node shares its process.
+	ContainerLimit int64
+}
+
+// Warning describes a risk in this node's configuration, or is "".
+func (r *Reporter) Warning() string {
+	return memory.ContainerWarning(r.ContainerLimit, r.Live.Int("maxmemory"))
 }
 
 // nodeHealth is the reply to health.Query.
@@ -58,6 +66,7 @@ type nodeHealth struct {
 	UptimeSeconds     *int64              `json:"uptime_seconds"`
 	Disk              *health.Disk        `json:"disk,omitempty"`
 	Backup            *health.Backup      `json:"backup,omitempty"`
+	Warning           string              `json:"warning,omitempty"`
 	Groups            map[int]health.View `json:"groups"` // empty while the node starts
 }
 
@@ -74,6 +83,7 @@ func (r *Reporter) Health(ctx context.Context) health.Report {
 		report.Nodes = append(report.Nodes, health.Node{
 			ID: m.ID, Addr: cmp.Or(h.Addr, m.ClientAddr), PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: r.Raft.IsDrained(m.ID),
 			Zone: r.Raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds, Disk: h.Disk, Backup: h.Backup,
+			Warning: h.Warning,
 		})
 	}
 	own := r.ownHealth(true)
@@ -128,6 +138,7 @@ func (r *Reporter) ownHealth(started bool) nodeHealth {
 		Groups:            map[int]health.View{},
 	}
 	if started {
+		h.Warning = r.Warning()
 		if disk := r.Raft.Disk(); disk.Total > 0 {
 			h.Disk = &health.Disk{FreeBytes: disk.Free, RequiredBytes: disk.Required, Low: disk.Low}
 		}
