@@ -68,7 +68,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release can-mount race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-dns bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools monitoring-tools dns-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -269,6 +269,10 @@ bench-schedule: redis build
 ### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
 bench-throttle: redis build
 	@go run ./bench/throttle -coordd ./coordd $(THROTTLE)
+
+### bench-reads measure reads of whole collections beside Redis (about 3 minutes; READS="-run LRANGE")
+bench-reads: redis build
+	@go run ./bench/reads -coordd ./coordd $(READS)
 
 ### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
 bench-dns: dns-tools build

@@ -71,7 +71,7 @@ func measure(m mistake, start func(cluster.T) *system) (r result) {
 	p.Run(func() {
 		s := start(p)
 		stopCap := s.enforceCap(capFor(m.maxMemory))
-		c := &offender{t: p, addr: s.addr, redis: s.nodes == nil, seen: map[string]bool{}}
+		c := &offender{t: p, addr: s.addr, leader: s.leader, redis: s.nodes == nil, seen: map[string]bool{}}
 		if m.prepare != nil {
 			m.prepare(c)
 			clear(c.seen)
@@ -85,6 +85,11 @@ func measure(m mistake, start func(cluster.T) *system) (r result) {
 			r.harm = []string{fmt.Sprintf("%d killed at the cap", killed)}
 		} else if s.terms() != terms {
 			r.harm = append(r.harm, "election")
+		}
+		if c.restart && killed == 0 {
+			if r.peak = max(r.peak, s.restartPeak(p)); r.peak > capFor(m.maxMemory) {
+				r.harm = append(r.harm, "above the cap after a restart")
+			}
 		}
 		r.replies = c.summary()
 	})

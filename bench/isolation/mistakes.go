@@ -42,7 +42,7 @@ func storeKeys(o *offender) {
 func clients(n int, p pipeline) []pipeline { return slices.Repeat([]pipeline{p}, n) }
 
 func mistakes() []mistake {
-	return slices.Concat(largeReplies(), fanOut(), largeWrites(), slowCommands())
+	return slices.Concat(largeReplies(), fanOut(), largeWrites(), hiddenGrowth(), slowCommands(), slowTransactions())
 }
 
 func largeReplies() []mistake {
@@ -55,6 +55,10 @@ func largeReplies() []mistake {
 			o.sendUnread(command(append([]string{"MGET"}, slices.Repeat([]string{"blob"}, 500)...)...))
 		}},
 		{"1,400 LRANGEs of 20,000 elements, never read", 64, storeList(20_000), func(o *offender) { o.sendUnread(repeated(1400, "LRANGE", "list", "0", "-1")) }},
+		{"XRANGE of 200,000 entries", 64, storeStream(10, 1), func(o *offender) { o.send(command("XRANGE", "stream", "-", "+")) }},
+		{"XREADGROUP of 200,000 entries", 64, storeStream(10, 1), func(o *offender) {
+			o.send(command("XREADGROUP", "GROUP", "0", "worker", "STREAMS", "stream", ">"))
+		}},
 		{"30 clients each LRANGE 500,000 elements", 64, storeList(500_000), func(o *offender) { o.send(clients(30, command("LRANGE", "list", "0", "-1"))...) }},
 	}
 }
@@ -121,6 +125,13 @@ func slowCommands() []mistake {
 		{"KEYS on a million keys", 256, storeKeys, func(o *offender) { o.send(command("KEYS", "*")) }},
 		{"SORT of a million elements", 256, storeList(million), func(o *offender) { o.send(command("SORT", "list")) }},
 		{"DEL of a list of a million elements", 256, storeList(million), func(o *offender) { o.send(command("DEL", "list")) }},
+		{"LEASE REVOKE with 150,000 members", 256, storeLeased, func(o *offender) {
+			if o.redis {
+				o.send(command("DEL", "pool"))
+			} else {
+				o.send(command("LEASE", "REVOKE", o.lease))
+			}
+		}},
 		{"DEL of a million keys", 256, storeKeys, func(o *offender) {
 			args := []string{"DEL"}
 			for i := range million {
@@ -128,5 +139,65 @@ func slowCommands() []mistake {
 			}
 			o.send(command(args...))
 		}},
+	}
+}
+
+func storeLeased(o *offender) {
+	var head []string
+	if !o.redis {
+		granted, err := dial(o.t, o.addr).Do("LEASE", "GRANT", "600000")
+		if err != nil || granted.IsError() {
+			o.t.Fatalf("LEASE GRANT: %v %s", err, granted.Str)
+		}
+		o.lease, head = granted.Str, []string{"LEASE", "DO", granted.Str}
+	}
+	o.send(each(150_000, func(i int) []string { return append(head, "SADD", "pool", fmt.Sprint("member:", i)) }))
+}
+
+// storeStream returns a function that stores 200,000 entries, and consumer groups named from 0.
+func storeStream(fields, groups int) func(*offender) {
+	return func(o *offender) {
+		add := []string{"XADD", "stream", "*"}
+		for i := range fields {
+			add = append(add, fmt.Sprint("f", i), strconv.Itoa(i))
+		}
+		o.send(repeated(200_000, add...))
+		o.send(each(groups, func(i int) []string { return []string{"XGROUP", "CREATE", "stream", strconv.Itoa(i), "0"} }))
+	}
+}
+
+func hiddenGrowth() []mistake {
+	return []mistake{
+		{"75 COPYs of a 4 MB hash, then a restart", 64, func(o *offender) {
+			o.send(each(4000, func(i int) []string { return []string{"HSET", "prices", strconv.Itoa(i), strings.Repeat("v", 1000)} }))
+		}, func(o *offender) {
+			o.send(each(75, func(i int) []string { return []string{"COPY", "prices", fmt.Sprint("prices:", i)} }))
+			o.restart = true
+		}},
+		{"12 consumer groups never XACK 200,000 entries", 64, storeStream(1, 12), func(o *offender) {
+			o.send(each(12*200, func(i int) []string {
+				return []string{"XREADGROUP", "GROUP", strconv.Itoa(i / 200), "worker", "COUNT", "1000", "STREAMS", "stream", ">"}
+			}))
+		}},
+	}
+}
+
+func slowTransactions() []mistake {
+	store := func(o *offender) {
+		for _, key := range []string{"a", "b"} {
+			o.send(each(100_000, func(i int) []string { return []string{"ZADD", key, strconv.Itoa(i), fmt.Sprint("user:", i)} }))
+		}
+	}
+	reads, exec := command("MULTI").then(repeated(500, "ZINTERCARD", "2", "a", "b")), command("EXEC")
+	return []mistake{
+		{"a MULTI of 500 ZINTERCARDs and an INCR", 64, store, func(o *offender) { o.send(reads.then(command("INCR", "n")).then(exec)) }},
+		{"a MULTI of 500 ZINTERCARDs at the leader", 64, store, func(o *offender) {
+			o.addr = o.leader
+			o.send(reads.then(exec))
+		}},
+		{"a MULTI of 500 ZINTERCARDs beside a tracking client", 64, func(o *offender) {
+			store(o)
+			o.leaveUnread(command("CLIENT", "TRACKING", "ON"))
+		}, func(o *offender) { o.send(reads.then(exec)) }},
 	}
 }

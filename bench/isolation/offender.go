@@ -16,9 +16,13 @@ import (
 
 // offender is the careless client. It may use many connections at once.
 type offender struct {
-	t     cluster.T
-	addr  string
-	redis bool
+	t      cluster.T
+	addr   string
+	leader string
+	redis  bool
+
+	lease   string // that prepare has granted
+	restart bool   // the mistake shows only after a restart
 
 	mu   sync.Mutex      // guards seen
 	seen map[string]bool // the kinds of replies

@@ -36,6 +36,25 @@ func startRedis(t cluster.T, maxMemory int) *system {
 	return &system{addr: addr, leader: addr, processes: []*cluster.Process{p}}
 }
 
+// restartPeak restarts each coordd node from a snapshot, and returns the most memory that one needed, in MB.
+func (s *system) restartPeak(t cluster.T) (peak int) {
+	for _, n := range s.nodes {
+		if reply, err := dial(t, n.Addr).Do("SAVE"); err != nil || reply.IsError() {
+			t.Fatalf("SAVE: %v %s", err, reply.Str)
+		}
+		n.Kill(t)
+		n.Start(t)
+		cluster.Poll(t, time.Minute, "the restarted node", func() error {
+			if reply, err := cluster.Do(n.Addr, "DBSIZE"); reply.Int == 0 {
+				return fmt.Errorf("DBSIZE: %q, error %v", reply.Str, err)
+			}
+			return nil
+		})
+		peak = max(peak, peakMB(n.Process()))
+	}
+	return peak
+}
+
 var termPattern = regexp.MustCompile(`term=\d+`)
 
 // terms returns the Raft terms that each node knows.
