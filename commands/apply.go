@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/core"
@@ -56,6 +57,7 @@ func (a *applier) apply(index uint64, now int64, cmds [][]byte) (replies [][]byt
 	if len(a.requests) == 0 {
 		a.decode(index, cmds)
 	}
+	defer a.forget() // the journal may abandon the entry
 	a.listen()
 	a.root = a.store.Begin(index, now)
 	a.replies, replies = make([]byte, 0, usualReply*len(a.cmds)), make([][]byte, len(cmds))
@@ -71,7 +73,6 @@ func (a *applier) apply(index uint64, now int64, cmds [][]byte) (replies [][]byt
 			a.wake(a.root, a.woken) // looking a lock up expires its overdue leases
 		}
 	})
-	a.forget()
 	emitted := core.ExpiryEvents(a.root.Emitted(), EventClass(a.root.Wanted()))
 	return replies, Effects{Index: index, Now: a.store.Time(), Touched: a.root.Touched(), Emitted: emitted}
 }
@@ -109,10 +110,22 @@ func (a *applier) decodeRequest(r *request, b []byte) (err error) {
 	return err
 }
 
-// mayRunScript reports whether the decoded entry may have a script.
-func (a *applier) mayRunScript() bool {
-	return slices.ContainsFunc(a.cmds, func(c core.Command) bool { return len(c.Args) > 0 && core.MayRunScript(c.Args) })
+// mayUndo reports whether the decoded entry may have a request that can be undone.
+func (a *applier) mayUndo() bool {
+	limited := a.store.FeatureVersion() >= store.FeatureV4
+	var last []string
+	for _, c := range a.cmds {
+		if len(c.Args) == 0 || len(c.Args) == len(last) && c.Args[0] == last[0] && !isInternal(last) {
+			continue
+		}
+		if last = c.Args; core.MayRunScript(last) || limited && a.table.mayBeUndone(last) {
+			return true
+		}
+	}
+	return false
 }
+
+func isInternal(args []string) bool { return strings.HasPrefix(args[0], "coordd.") }
 
 func (a *applier) runRequest(r *request) (reply []byte) {
 	from := len(a.replies)
@@ -143,10 +156,12 @@ func (a *applier) runBatch(r *request) {
 	}
 	for i := r.from; i < r.to && used.work < batchWork && used.memory < memory; i++ {
 		ofEntry := *a.root.Cost() // each command has a budget of its own
-		*a.root.Cost() = store.Cost{Budget: r.Budget}
+		*a.root.Cost() = store.Cost{Budget: r.Budget, Direct: !isInternal(a.cmds[i].Args), Proto: int8(resp.Wire)}
 		reply := a.run(i)
 		cost := *a.root.Cost()
-		if *a.root.Cost() = ofEntry; cost.Replies > largeReply && a.isRead(i) {
+		large := cost.Replies > largeReply || cost.Account.Steps > 0 && core.IsLimitError(reply)
+		if *a.root.Cost() = ofEntry; large && a.isRead(i) {
+			used.work += cost.Account.Steps
 			a.replies[outcome] |= byte(core.StoppedAtRead)
 			a.endCommand()
 			break
@@ -157,11 +172,11 @@ func (a *applier) runBatch(r *request) {
 		size := len(a.replies) - length - 4
 		binary.LittleEndian.PutUint32(a.replies[length:], uint32(size))
 		a.endCommand()
-		generated := max(0, cost.Grown-a.cmds[i].Size)
+		generated := max(0, max(cost.Grown, cost.Account.Stored)-a.cmds[i].Size)
 		if used.memory += size + generated; generated > 0 && used.memory >= batchMemory {
 			a.replies[outcome] |= byte(core.GrewData)
 		}
-		if used.work += cost.Work + cost.Toil.Steps; reply.Kind == resp.ErrorKind && IsWrongGroup(reply) {
+		if used.work += max(cost.Work+cost.Toil.Steps, cost.Account.Steps); reply.Kind == resp.ErrorKind && IsWrongGroup(reply) {
 			break // later commands must not overtake it
 		}
 	}

@@ -92,8 +92,9 @@ func TestApplyStopsAndDefersBatches(t *testing.T) {
 	}
 }
 
-func TestCommandsOverTheBudgetChangeNothing(t *testing.T) {
+func TestCommandsOverTheBudgetChangeNothingAtVersion3(t *testing.T) {
 	e := batchEngine()
+	e.SetFeatureVersion(store.FeatureV3)
 	enginetest.Apply(e, 1, "RPUSH names"+strings.Repeat(" ig", 100))
 	for _, line := range []string{
 		"SETRANGE k 3000000 x", "SETBIT k 24000000 1", "BITFIELD k SET u8 24000000 1", "SORT list STORE k",
@@ -110,8 +111,9 @@ func TestCommandsOverTheBudgetChangeNothing(t *testing.T) {
 	}
 }
 
-func TestAWriteCannotRepeatValuesBeyondTheBudget(t *testing.T) {
+func TestAWriteCannotRepeatValuesBeyondTheBudgetAtVersion3(t *testing.T) {
 	e, value := batchEngine(), strings.Repeat("v", 100_000)
+	e.SetFeatureVersion(store.FeatureV3)
 	enginetest.Apply(e, 1, "RPUSH names"+strings.Repeat(" ig", 100), "HSET h f "+value, "XADD s 1-1 f "+value,
 		"XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >", "RPUSH large"+strings.Repeat(" "+value, 100))
 	for line, refused := range map[string]bool{
@@ -152,7 +154,9 @@ func TestBudgetsBelongToOneTransaction(t *testing.T) {
 		want  int
 	}{{append(gets, "GETDEL big", "SET k v"), 6}, {grows, 1}} {
 		batch := commands.EncodeCommand(batchOf(commands.BatchHeader{}), 0, transaction(false, c.lines...))
-		replies := batchEngine().Apply(2, 2, [][]byte{batch, batchOf(commands.BatchHeader{Class: commands.RenewalBatch}, "INCR n")})
+		e := batchEngine()
+		e.SetFeatureVersion(store.FeatureV3)
+		replies := e.Apply(2, 2, [][]byte{batch, batchOf(commands.BatchHeader{Class: commands.RenewalBatch}, "INCR n")})
 		_, own := commands.CutBatchReplies(nil, replies[0])
 		if reply, _, _ := resp.ParseDeep(own[0]); refused(reply) != c.want || reply.Elems[len(reply.Elems)-1].IsError() {
 			t.Errorf("%s: %d commands were refused, want %d and not the last", c.lines[0], refused(reply), c.want)
@@ -165,10 +169,10 @@ func TestBudgetsBelongToOneTransaction(t *testing.T) {
 	e := batchEngine()
 	e.LimitViews(func() int { return testBudget })
 	views, err := e.ViewEncoded(2, 0, [][]byte{
-		commands.EncodeCommand(nil, 0, transaction(true, gets...)),
+		commands.EncodeCommand(nil, 0, transaction(true, slices.Repeat(gets, 4)...)),
 		commands.EncodeCommand(nil, 0, append([]string{"MGET"}, slices.Repeat([]string{"big"}, 100)...)),
 	})
-	if err != nil || refused(views[0]) != 5 || views[1].Str != errs.OverBudget.Str {
-		t.Errorf("views: %v, %d of a transaction refused, MGET %.40q", err, refused(views[0]), views[1].Str)
+	if err != nil || views[0].Str != errs.OverBudget.Str || views[1].Str != errs.OverBudget.Str {
+		t.Errorf("views: %v, transaction %.40q, MGET %.40q", err, views[0].Str, views[1].Str)
 	}
 }

@@ -25,9 +25,17 @@
 //  4. It does not retain its arguments, which alias the log entry. The store
 //     clones what it keeps.
 //
-// A new command needs a row, a handler and a transcript in testdata/<name>.txt.
+// A new command needs a row, a handler and a transcript in testdata/<name>.txt,
+// and a line in the cost sweep (server/internal/node/testdata/cost_cases.txt).
 // Transcripts run against the engine, a real Redis and, in the integration tests,
 // coordd over TCP. The property tests pick up new rows automatically.
+//
+// # Limits
+//
+// Handlers check no limits. The store charges a request (package internal/budget) for each element that it
+// reads or writes, and handler.NewReply for its reply. At a limit the handler is unwound and the request is
+// undone (package rollback). A handler charges only for work and memory that are neither, such as the table
+// of LCS. A Fast command runs without limits when it is alone, unless its row sets Unbounded.
 //
 // # Batches
 //

@@ -100,7 +100,7 @@ func (e *Engine) notifyWatcher(root *store.Tx, touched []store.Touch) {
 	if e.watcher == nil || e.journal.Replaying() || !e.watcher.Watching() {
 		return
 	}
-	view := e.store.View(0)
+	view := e.beginView(0, 0, 0)
 	e.watcher.Changed(view, touched, root.Emitted())
 	view.Release()
 }

@@ -79,18 +79,7 @@ func (e *Engine) Apply(index uint64, now int64, cmds [][]byte) [][]byte {
 // choices of the command. Whether that state is recent enough is the caller's
 // concern (a read index). To view a Write is a fault of the program.
 func (e *Engine) View(now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
-	if spec.Flags&Write != 0 || spec.Data == nil {
-		panic("commands: View of " + spec.Name + ", which is no read of data")
-	}
-	if wanted := EventClass(e.wanted.Load()); wanted&MissEvents != 0 {
-		return e.viewWithMisses(wanted, now, seed, db, spec, args)
-	}
-	e.mu.RLock()
-	defer e.mu.RUnlock()
-	tx := e.beginView(now, seed, db)
-	reply := viewIfServed(tx, spec, args)
-	tx.Release()
-	return reply
+	return new(e.Views(now, db)).runAlone(seed, spec, args)
 }
 
 // Freeze returns a view of the present state that stays as it is while

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands/internal/coordination/fence"
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -123,7 +124,7 @@ func (t *Table) fence(tx *store.Tx, args []string) resp.Reply {
 	if refusal := fence.Check(tx, args[1], token); refusal.IsError() {
 		return refusal
 	}
-	return spec.Data(tx, args[fencedAt:])
+	return core.RunUntracked(spec, tx, args[fencedAt:])
 }
 
 // FenceStatus reports the state of trimming; ok is false while the group's

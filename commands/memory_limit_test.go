@@ -50,8 +50,9 @@ func TestAnEntryThatHasGrown(t *testing.T) {
 }
 
 // The patterns of SORT can ask for one value any number of times.
-func TestSortMakesNoMoreThanFits(t *testing.T) {
+func TestSortMakesNoMoreThanFitsAtVersion3(t *testing.T) {
 	e := enginetest.NewEngine()
+	e.SetFeatureVersion(store.FeatureV3)
 	enginetest.Apply(e, 1, "RPUSH l 1 2", "SET b1 "+strings.Repeat("v", 1<<20))
 	got := enginetest.Apply(e, 2, "SORT l BY nosort"+strings.Repeat(" GET b*", 1024)+" STORE d", "EXISTS d")
 	if got[0] != "-"+commands.ErrOOM.Str+"\r\n" || got[1] != ":0\r\n" {

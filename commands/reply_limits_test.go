@@ -53,8 +53,9 @@ func TestAnEntryWithManyReplies(t *testing.T) {
 // A reply that is too large is never encoded. In a transaction each command is told
 // what became of it, whether or not there is room for all they answer. Nobody else
 // answers for a view.
-func TestRepliesTooLarge(t *testing.T) {
+func TestRepliesTooLargeAtVersion3(t *testing.T) {
 	e := enginetest.NewEngine()
+	e.SetFeatureVersion(store.FeatureV3)
 	enginetest.Apply(e, 1, "SET k "+strings.Repeat("v", 1<<20))
 	keys := func(n int) []string { return strings.Fields("MGET" + strings.Repeat(" k", n)) }
 	read := func(calls ...int) string {

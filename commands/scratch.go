@@ -17,7 +17,7 @@ type KeyState = core.KeyState
 func (t *Table) KeyStates() []KeyState { return t.keyStates }
 
 func keyStatesOf(groups []Group) []KeyState {
-	all := []KeyState{fence.KeyState, lock.KeyState, queue.KeyState, streams.LimitsState}
+	all := []KeyState{fence.KeyState, lock.KeyState, queue.KeyState, streams.LimitsState, core.LimitsState}
 	for _, g := range groups {
 		all = append(all, g.KeyStates...)
 	}

@@ -85,21 +85,24 @@ func RunUndoable(tx *store.Tx, script func() (reply resp.Reply, undo bool)) resp
 
 // IsLimitError reports whether a command was refused by a limit that Redis does not have.
 func IsLimitError(reply resp.Reply) bool {
-	return reply.IsError() && (reply.Str == errs.ManyCombined.Str || reply.Str == errs.ManyReplies.Str || reply.Str == errs.OverBudget.Str || glob.IsExhausted(reply))
+	return reply.IsError() && (reply.Str == errs.ManyCombined.Str || reply.Str == errs.ManyReplies.Str || core.IsLimitError(reply) || glob.IsExhausted(reply))
 }
 
 // KeepCommands promises that the caller of Apply never changes its commands afterwards, which saves a
 // copy of those near scripts. It must be called before the first entry.
 func (e *Engine) KeepCommands() { e.journal.Immutable = true }
 
-// applyJournaled applies an entry so that its scripts can be undone.
+// applyJournaled applies an entry so that its requests can be undone.
 func (e *Engine) applyJournaled(index uint64, now int64, cmds [][]byte) (replies [][]byte, done Effects) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.applier.decode(index, cmds)
-	e.journal.Apply(rollback.Entry{Index: index, Now: now, Commands: cmds}, e.applier.mayRunScript, func(entry rollback.Entry) {
+	e.journal.Apply(rollback.Entry{Index: index, Now: now, Commands: cmds}, e.applier.mayUndo, func(entry rollback.Entry) {
 		replies, done = e.applier.apply(entry.Index, entry.Now, entry.Commands)
 	})
+	if e.applier.used.work >= core.EntryWork { // too slow to be applied again
+		e.journal.Reset()
+	}
 	return replies, done
 }
 
@@ -158,6 +161,7 @@ func WithScriptReads(spec *Spec, author string, report func(ScriptReads)) *Spec 
 		reply := viewIfServed(tx, spec, args)
 		for _, effect := range tx.Emitted() {
 			if reads, ok := effect.(ScriptReads); ok {
+				reads.Overflow = reads.Overflow || tx.Detached() // the keys may have changed since
 				report(reads)
 			}
 		}

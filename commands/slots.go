@@ -136,7 +136,10 @@ func viewIfServed(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 			return refusal
 		}
 	}
-	return spec.Run(tx, args)
+	if !core.NeedsLimits(spec, args) {
+		return spec.Run(tx, args)
+	}
+	return core.RunRequest(spec, tx, func() resp.Reply { return spec.Run(tx, args) })
 }
 
 // servesTransaction is Serves for everything that is watched or queued.

@@ -51,7 +51,7 @@ func NewTable(groups ...Group) *Table {
 		slotStates: slotStatesOf(groups),
 		keyStates:  keyStatesOf(groups),
 	}
-	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), holdsGroup()) {
+	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), holdsGroup(), limitsGroup()) {
 		t.addHooks(g)
 		for i := range g.Specs {
 			t.add(&g.Specs[i], g.Name)
@@ -222,14 +222,17 @@ func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
 		return runServedPart(tx, spec, args)
 	case t.Overgrown(tx, spec, args):
 		return ErrOOM
-	case !core.MayGrow(tx, tx.Grown(0)) && spec.Flags&AllShards == 0 && t.Grows(spec, args):
+	case !core.MayGrowV3(tx, tx.Grown(0)) && spec.Flags&AllShards == 0 && t.Grows(spec, args):
 		return errs.OverBudget
 	case tx.Guarded():
 		if refusal := RefuseHeld(tx, spec, args); refusal.IsError() {
 			return refusal
 		}
 	}
-	return core.RunLimited(spec, tx, args)
+	if tx.Account().IsOpen() || !t.isRequest(spec, args) {
+		return core.RunLimited(spec, tx, args)
+	}
+	return core.RunRequest(spec, tx, func() resp.Reply { return core.RunLimited(spec, tx, args) })
 }
 
 // All returns every command but the subcommands, sorted by name. The caller

@@ -138,11 +138,15 @@ func (t *Table) transact(tx *store.Tx, args []string) resp.Reply {
 	if !Unchanged(tx, work.Watched) {
 		return resp.NullArray
 	}
-	if !t.mayBeRefusedLater(tx, work.Calls) {
-		reply, _ := t.runCalls(tx, work.Calls)
-		return reply
+	run := func() (resp.Reply, bool) { return t.runCalls(tx, work.Calls) }
+	switch {
+	case core.MayLimit(tx) && !tx.Cost().PerCommand:
+		return core.RunTransaction(tx, run)
+	case t.mayBeRefusedLater(tx, work.Calls):
+		return RunUndoable(tx, run)
 	}
-	return RunUndoable(tx, func() (resp.Reply, bool) { return t.runCalls(tx, work.Calls) })
+	reply, _ := run()
+	return reply
 }
 
 // Unchanged reports whether all watched keys still have their versions.

@@ -3,11 +3,10 @@ package commands
 import (
 	"errors"
 	"fmt"
-	"runtime"
-	"strings"
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
+	"coordd/internal/budget"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -20,20 +19,6 @@ const NoTouchViewName = "coordd.notouch-view"
 var KeyVersion = &Spec{
 	Name: "coordd.version", Arity: 2, Flags: Read | Internal, Keys: core.OneKey,
 	Data: func(tx *store.Tx, args []string) resp.Reply { return resp.Int(int64(tx.WatchVersion(args[1]))) },
-}
-
-// MaxBudget is the memory budget, in bytes, of a request on a node without memory limits.
-const MaxBudget = 1 << 30
-
-// viewLimits bounds the memory of an Engine's views.
-type viewLimits struct {
-	budget func() int // see LimitViews; may be nil
-	// Semaphores for slow reads, with and without a memory limit.
-	limited, unlimited chan struct{}
-}
-
-func newViewLimits() viewLimits {
-	return viewLimits{limited: make(chan struct{}, 2), unlimited: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
 }
 
 // LimitViews gives each view the memory budget that budget returns, in bytes. It must be
@@ -49,18 +34,10 @@ func (e *Engine) beginView(now int64, seed uint64, db int) *store.Tx {
 	return tx
 }
 
-// ViewInTurn is View for a client's read. Only a few slow ones run at once: each may build a
-// large reply, and apply has to wait for all that have begun.
+// ViewInTurn is View for a client's read. Only a few slow ones run at once, because each may build a
+// large reply.
 func (e *Engine) ViewInTurn(now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
-	if spec.Flags&Fast == 0 {
-		turns := e.views.unlimited
-		if e.views.budget != nil && e.views.budget() < MaxBudget {
-			turns = e.views.limited
-		}
-		turns <- struct{}{}
-		defer func() { <-turns }()
-	}
-	return e.View(now, seed, db, spec, args)
+	return new(e.Views(now, db)).runInTurn(seed, spec, args)
 }
 
 // ViewEncoded is View for commands from another node (EncodeCommand), internal ones
@@ -89,7 +66,7 @@ func (e *Engine) ViewEncoded(now int64, seed uint64, cmds [][]byte) ([]resp.Repl
 			spec = WithoutTouch(spec)
 		}
 		replies[i] = e.ViewInTurn(now, core.Seed(seed, uint64(i)), db, spec, args)
-		if e.views.budget != nil && replies[i].Size() > core.AllocatableBudgets*e.views.budget() { // it is sent in one piece
+		if e.views.budget != nil && replies[i].Size() > budget.Shares*e.views.budget() { // it is sent in one piece
 			replies[i] = errs.OverBudget
 		}
 	}
@@ -106,17 +83,24 @@ type Views struct {
 	now    int64
 	db     int
 	tx     *store.Tx // nil unless the lock is held
+
+	direct bool // see EncodeFor
+	proto  resp.Proto
 }
 
 // Views returns Views at a log time, on a database.
 func (e *Engine) Views(now int64, db int) Views { return Views{engine: e, now: now, db: db} }
 
+// EncodeFor lets the reads encode the elements of collections at once; see resp.Builder.Encode. Those of
+// SCAN, and replies with one element for each argument, stay readable.
+func (v *Views) EncodeFor(p resp.Proto) { v.direct, v.proto = true, p }
+
 // Run is Engine.ViewInTurn.
 func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
 	e := v.engine
-	if spec.Flags&(Fast|Write) != Fast || spec.Data == nil || EventClass(e.wanted.Load())&MissEvents != 0 {
+	if spec.Flags&(Fast|Write) != Fast || spec.Data == nil || core.NeedsLimits(spec, args) || EventClass(e.wanted.Load())&MissEvents != 0 {
 		v.Unlock()
-		return e.ViewInTurn(v.now, seed, v.db, spec, args)
+		return v.runInTurn(seed, spec, args)
 	}
 	if v.tx == nil {
 		e.mu.RLock()
@@ -126,6 +110,44 @@ func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
 		*v.tx.Cost() = store.Cost{Budget: v.tx.Cost().Budget}
 	}
 	return viewIfServed(v.tx, spec, args)
+}
+
+func (v *Views) runInTurn(seed uint64, spec *Spec, args []string) resp.Reply {
+	if spec.Flags&Fast == 0 {
+		turns := v.engine.views.turns()
+		turns <- struct{}{}
+		defer func() { <-turns }()
+	}
+	return v.runAlone(seed, spec, args)
+}
+
+// runAlone runs a read in a view of its own.
+func (v *Views) runAlone(seed uint64, spec *Spec, args []string) resp.Reply {
+	if spec.Flags&Write != 0 || spec.Data == nil {
+		panic("commands: View of " + spec.Name + ", which is no read of data")
+	}
+	e := v.engine
+	var missed []any
+	defer func() { // without the lock
+		if len(missed) > 0 && e.missed != nil {
+			e.missed(missed)
+		}
+	}()
+	e.mu.RLock()
+	tx := e.beginView(v.now, seed, v.db)
+	running, cost := &runningView{engine: e, tx: tx}, tx.Cost()
+	defer running.end()
+	if cost.Account.Monitor, cost.Direct = running, v.direct; spec.Name != ViewName { // which may be followed by HELLO
+		cost.Proto = int8(v.proto)
+	}
+	wanted := e.wanted.Load()
+	if EventClass(wanted)&MissEvents == 0 {
+		return viewIfServed(tx, spec, args)
+	}
+	tx.Want(wanted)
+	reply := viewIfServed(tx, spec, args)
+	missed = tx.Emitted()
+	return reply
 }
 
 // Unlock lets apply continue. It may be called at any time, and Run may follow.
@@ -141,22 +163,6 @@ func (v *Views) Unlock() {
 // the first View. f may be called concurrently, and the events may alias the
 // command's arguments.
 func (e *Engine) OnMiss(f func(missed []any)) { e.missed = f }
-
-// viewWithMisses is View with keymiss events enabled.
-func (e *Engine) viewWithMisses(wanted EventClass, now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
-	reply, missed := func() (resp.Reply, []any) {
-		e.mu.RLock()
-		defer e.mu.RUnlock()
-		tx := e.beginView(now, seed, db)
-		tx.Want(uint32(wanted))
-		reply := viewIfServed(tx, spec, args)
-		return reply, tx.Emitted()
-	}()
-	if len(missed) > 0 && e.missed != nil {
-		e.missed(missed)
-	}
-	return reply
-}
 
 // Inspect calls f with a view of the store at log time now. Apply waits meanwhile.
 func (e *Engine) Inspect(now int64, f func(tx *store.Tx)) {
@@ -214,7 +220,7 @@ func (e *Engine) lookAhead(cmds []core.Command) {
 // likelyKey guesses the position of a command's first key. A wrong guess only wastes a lookup.
 func likelyKey(args []string) int {
 	switch {
-	case len(args) == 0 || strings.HasPrefix(args[0], "coordd."):
+	case len(args) == 0 || isInternal(args):
 		return len(args)
 	case core.IsScriptCommand(args[0]):
 		return 3

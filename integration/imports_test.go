@@ -77,10 +77,10 @@ func ownImport(from, to string, test bool) string {
 	if from == "commands/config" && (to == "commands/script" || to == "commands/changes") { // the defaults of their settings
 		return ""
 	}
-	if from == "store/rdb" && to == "internal/rdb" { // its implementation
+	if (from == "store/rdb" || from == "commands/internal/datatype/keyspace") && to == "internal/rdb" {
 		return ""
 	}
-	if to == "internal/slots" && (a == "store" || a == "ring" || within(a, "commands")) {
+	if (to == "internal/slots" || to == "internal/budget") && (a == "store" || a == "ring" || within(a, "commands")) {
 		return ""
 	}
 	if (to == "internal/wait" || to == "internal/varint") && (a == "raftfsm" || within(a, "commands")) {

@@ -40,6 +40,8 @@ func (r Reply) Append(dst []byte, p Proto) []byte {
 		return appendNullArray(dst, p)
 	case ArrayKind, SetKind, PushKind, MapKind, PairsKind, ItemsKind:
 		return appendAggregate(dst, r, p)
+	case encodedKind:
+		return appendEncoded(dst, r, p)
 	case SeveralKind:
 		for i := range r.Elems {
 			dst = r.Elems[i].Append(dst, p)
@@ -116,8 +118,8 @@ func appendBool(dst []byte, yes bool, p Proto) []byte {
 
 func appendAggregate(dst []byte, r Reply, p Proto) []byte {
 	dst, pair := appendAggregateHead(dst, r, p)
-	for i := range r.Elems {
-		if pair != 0 && i%2 == 0 {
+	for i, n := 0, 0; i < len(r.Elems); i, n = i+1, n+r.Elems[i].width() {
+		if pair != 0 && n%2 == 0 && r.Elems[i].Kind != encodedKind {
 			dst = appendHead(dst, pair, 2)
 		}
 		dst = r.Elems[i].Append(dst, p)
@@ -128,20 +130,28 @@ func appendAggregate(dst []byte, r Reply, p Proto) []byte {
 // appendAggregateHead writes the type and length of an aggregate. If its elements go in arrays
 // of two, it also returns their type. RESP2 has only arrays: maps and pairs are flat there.
 func appendAggregateHead(dst []byte, r Reply, p Proto) (_ []byte, pair byte) {
-	kind, n := r.Kind, len(r.Elems)/2
-	switch {
+	elems := 0
+	for i := range r.Elems {
+		elems += r.Elems[i].width()
+	}
+	kind, n, pair := aggregateForm(r.Kind, elems, p)
+	return appendHead(dst, byte(kind), int64(n)), pair
+}
+
+func aggregateForm(kind Kind, elems int, p Proto) (_ Kind, n int, pair byte) {
+	switch n = elems / 2; {
 	case kind == ItemsKind && p == RESP3:
 		kind = MapKind
 	case kind == ItemsKind && p == RESP2, kind == PairsKind && p == RESP3:
 		kind, pair = ArrayKind, byte(ArrayKind)
 	case p == RESP2:
-		kind, n = ArrayKind, len(r.Elems)
+		kind, n = ArrayKind, elems
 	case kind == ItemsKind:
 		pair = byte(itemKind)
 	case kind == PairsKind:
 		pair = byte(pairKind)
 	case kind != MapKind:
-		n = len(r.Elems)
+		n = elems
 	}
-	return appendHead(dst, byte(kind), int64(n)), pair
+	return kind, n, pair
 }

@@ -16,11 +16,11 @@ func (r Reply) AppendInParts(dst []byte, p Proto, size int, send func([]byte) []
 		return append(dst, '\r', '\n')
 	case ArrayKind, SetKind, PushKind, MapKind, PairsKind, ItemsKind:
 		dst, pair := appendAggregateHead(dst, r, p)
-		for i := range r.Elems {
+		for i, n := 0, 0; i < len(r.Elems); i, n = i+1, n+r.Elems[i].width() {
 			if len(dst) >= size {
 				dst = send(dst)
 			}
-			if pair != 0 && i%2 == 0 {
+			if pair != 0 && n%2 == 0 && r.Elems[i].Kind != encodedKind {
 				dst = appendHead(dst, pair, 2)
 			}
 			dst = r.Elems[i].AppendInParts(dst, p, size, send)

@@ -11,8 +11,13 @@ func Transcode(dst, wire []byte, p Proto) []byte {
 	if p == Wire || len(wire) > 0 && looksSame(wire) {
 		return append(dst, wire...)
 	}
+	return transcodeTokens(dst, wire, p, true)
+}
+
+// transcodeTokens converts the first reply in wire if one is set, and otherwise all of wire.
+func transcodeTokens(dst, wire []byte, p Proto, one bool) []byte {
 	start, done, copied := len(dst), 0, 0 // wire[:copied] is in dst, wire[:done] is looked at
-	for open := 1; open > 0; {
+	for open := 1; one && open > 0 || !one && done < len(wire); {
 		if n := wholeBulk(wire[done:]); n > 0 {
 			done += n
 			open--

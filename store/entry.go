@@ -3,6 +3,8 @@ package store
 import (
 	"strings"
 	"sync/atomic"
+
+	"coordd/internal/budget"
 )
 
 // entry is a key with its value, as it stands in a leaf of the keyspace. It is
@@ -111,6 +113,7 @@ type object struct {
 
 	notes   *notes              // of members; nil when there are none
 	tap     *tap                // only while it is open, and usually nil
+	account *budget.Account     // only while it is open, and in a handle
 	derived atomic.Pointer[any] // see timed.Derive; no part of the state
 }
 

@@ -24,8 +24,11 @@ func (s *Stream) Append(id StreamID, fields []string) {
 		}
 		s.nodes = append(s.nodes, newNode(s.own, id, fields))
 		last++
+		s.account.Write(s.nodes[last].namesPrice())
 	}
-	s.mutable(last).add(id, fields)
+	node := s.mutable(last)
+	node.add(id, fields)
+	s.account.Write(entriesPrice(node.entries[len(node.entries)-1:]))
 	s.n++
 	s.added++
 	s.last = id
@@ -46,15 +49,22 @@ func (s *Stream) Remove(id StreamID) bool {
 	}
 	s.change()
 	if len(s.nodes[node].entries) == 1 {
+		s.account.Write(-s.nodes[node].price())
 		s.nodes = slices.Delete(s.nodes, node, node+1)
 	} else {
-		s.mutable(node).take(at, at+1)
+		s.take(node, at, at+1)
 	}
 	s.n--
 	if s.deleted.Before(id) {
 		s.deleted = id
 	}
 	return true
+}
+
+// take removes the entries [from, to) of a node.
+func (s *Stream) take(node, from, to int) {
+	s.account.Write(-entriesPrice(s.nodes[node].entries[from:to]))
+	s.mutable(node).take(from, to)
 }
 
 // StreamTrim says what Trim takes away.
@@ -84,6 +94,9 @@ func (s *Stream) Trim(t StreamTrim) (removed int) {
 			}
 			break
 		}
+		if s.account.Counting() {
+			s.account.Write(-s.nodes[0].price())
+		}
 		s.nodes[0] = nil
 		s.nodes = s.nodes[1:]
 		s.n -= live
@@ -110,7 +123,7 @@ func (s *Stream) trimFirst(t StreamTrim) (removed int) {
 		removed = s.n - t.MaxLen
 	}
 	if removed > 0 {
-		s.mutable(0).take(0, removed)
+		s.take(0, 0, removed)
 		s.n -= removed
 	}
 	return removed

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -35,7 +36,11 @@ func (s *serving) runWaiter(w *waiter) bool {
 		return true
 	}
 	tx, args, qs := s.root.On(w.db), commands.DecodeRequest(w.args).Leased, queuesOf(s.table, w.db, w.args)
-	finish := prepareUndo(tx, args, qs)
+	var finish func(resp.Reply) *undo
+	if core.RunRead(tx, func() resp.Reply { finish = prepareUndo(tx, args, qs); return resp.OK }).IsError() {
+		s.serve(w, displaced()) // sent again, it needs no undo
+		return true
+	}
 	reply, got := s.attempt(w)
 	if !got {
 		return false

@@ -3,7 +3,10 @@ package block
 import (
 	"math"
 
+	"coordd/commands"
+	"coordd/commands/internal/core"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // maxKeptRead limits the size of an XREAD reply that is kept in the state, where each
@@ -21,6 +24,16 @@ func (s *serving) waitToRead(w *waiter) resp.Reply {
 	return resp.Reply{Kind: enrolled.Kind, Elems: []resp.Reply{resp.Bulk(encodeRecord(w.args))}}
 }
 
+// readFor runs a blocked client's XREAD during apply. All readers share the limits of one request, and
+// those that do not fit are left to read for themselves.
+func readFor(tx *store.Tx, spec *commands.Spec, args []string) resp.Reply {
+	reply := core.RunRead(tx, func() resp.Reply { return core.RunUntracked(spec, tx, args) })
+	if core.IsLimitError(reply) {
+		return displaced()
+	}
+	return reply
+}
+
 // settleReaders serves every reader in a queue that has new entries. As in Redis, a key
 // of another type leaves them blocked.
 func (s *serving) settleReaders(q queue) {
@@ -28,8 +41,8 @@ func (s *serving) settleReaders(q queue) {
 	s.next(q, "", math.MaxInt32/2, func(place string) { all = append(all, s.waiting(place)) })
 	var wire []byte
 	for _, w := range all {
-		reply := s.table.Lookup(w.args[0]).Data(s.root.On(w.db), w.args)
-		if isNothing(reply) || reply.IsError() {
+		reply := readFor(s.root.On(w.db), s.table.Lookup(w.args[0]), w.args)
+		if isNothing(reply) || reply.IsError() && !isDisplaced(reply) {
 			continue
 		}
 		s.leave(w)

@@ -166,7 +166,9 @@ func (rs *readers) read(view *store.Tx, r *reader) {
 	}
 	if !commands.Serves(view, r.spec, r.args) {
 		r.displace()
-	} else if reply := rs.replyOf(view, r); !isNothing(reply) && !reply.IsError() {
+	} else if reply := rs.replyOf(view, r); isDisplaced(reply) {
+		r.displace()
+	} else if !isNothing(reply) && !reply.IsError() {
 		r.found, r.reply = true, reply
 		rs.found, rs.previous = append(rs.found, r), r
 	}
@@ -178,7 +180,7 @@ func (rs *readers) replyOf(view *store.Tx, r *reader) resp.Reply {
 	if p := rs.previous; p != nil && p.db == r.db && slices.Equal(p.args, r.args) {
 		return p.reply
 	}
-	return r.spec.Data(view.On(r.db), r.args)
+	return readFor(view.On(r.db), r.spec, r.args)
 }
 
 // displace wakes a reader that this replica cannot serve any more.

@@ -2,6 +2,7 @@ package block
 
 import (
 	"coordd/commands"
+	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -97,9 +98,13 @@ func (s *serving) attempt(w *waiter) (reply resp.Reply, got bool) {
 	if reply, done := s.recorded(w); done {
 		return reply, true
 	}
+	shared := s.root.Account().Steps > 0
 	reply = s.table.Run(s.root.On(w.db), withoutOnce(w.args))
 	if s.root.Done(); commands.IsWrongGroup(reply) && s.lookAfterHold(w) {
 		return resp.Null, false
+	}
+	if shared && core.IsLimitError(reply) { // the waiters of an entry share the limits, so it may fit in the next
+		return displaced(), true
 	}
 	return reply, !isNothing(reply)
 }

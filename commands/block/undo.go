@@ -29,7 +29,8 @@ const (
 
 	leftEnd, rightEnd = "left", "right"
 
-	zPopFields = 5 // per member
+	zPopFields = 5   // per member
+	zPopBytes  = 256 // that they take until they are encoded
 )
 
 func (u *undo) encode() string {
@@ -119,6 +120,7 @@ func peekMembers(tx *store.Tx, key string, highest bool, count uint64) (data []s
 			rank = z.Len() - 1 - rank
 		}
 		member, score := z.At(rank)
+		tx.Account().Allocate(zPopBytes + len(member))
 		expiry := z.MemberExpiry(member)
 		data = append(data, member, number(math.Float64bits(score)), decimal(uint64(expiry.Clock)), decimal(uint64(expiry.At)),
 			tx.Attachments().LeaseOf(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: key, Name: member}))

@@ -34,6 +34,9 @@ var declared = [...][]Setting{
 		{"max-feature-version", "0", number(0, maxInt), Local,
 			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit. It never " +
 				"lowers the version."},
+		{"request-max-steps", strconv.Itoa(commands.DefaultMaxSteps), number(1_000_000, maxLong/2), Logged,
+			"Most work that one command or transaction may do before it fails and is undone. It counts steps, not time; " +
+				"docs/operations/ISOLATION.md says what the default admits. Scripts have script-max-steps instead."},
 		{"script-max-steps", strconv.Itoa(script.DefaultMaxSteps), number(1000, maxLong/2), Logged,
 			"Most work that one script or function may do before it fails and is undone. It counts steps, not time; " +
 				"docs/operations/ISOLATION.md says how long the default takes."},

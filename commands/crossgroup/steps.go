@@ -234,7 +234,7 @@ func (m machine) release(r *record, part []string) resp.Reply {
 	reply := resp.Array()
 	m.tx.AsOf(asOf, func() {
 		if m.tx.Done(); len(part) > 0 {
-			reply = m.table.Run(m.tx, part)
+			reply = m.table.RunPerCommand(m.tx, part)
 			m.tx.Done()
 		}
 		for _, text := range deferred {
@@ -313,5 +313,5 @@ func (m machine) part(args []string) (reply resp.Reply) {
 
 func (m machine) within(args []string) resp.Reply {
 	m.tx.Cost().Budget, _ = strconv.Atoi(args[0])
-	return m.table.Run(m.tx, args[1:])
+	return m.table.RunPerCommand(m.tx, args[1:])
 }

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"coordd/commands"
+	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -62,7 +63,7 @@ func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 	}
 	tx.UnderLease(id)
 	defer tx.UnderLease("")
-	return spec.Data(tx, inner)
+	return core.RunUntracked(spec, tx, inner)
 }
 
 // keyState gives a Scratch the record of a lease, for do.

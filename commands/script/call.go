@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/headroom"
 	"coordd/commands/script/lua"
+	"coordd/internal/budget"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
@@ -169,9 +170,13 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.Reply {
 	toil := r.tx.Toil().Steps
 	r.inCommand = true
-	reply := spec.Run(r.tx, args)
-	r.tx.Done()
-	if r.inCommand = false; reply.IsError() && isV3(r.tx) {
+	reply, exceeded := r.account.call(r.tx, spec, args)
+	switch r.inCommand = false; {
+	case exceeded == budget.Steps:
+		m.Spend(r.limits.Steps + 1)
+	case exceeded == budget.Memory:
+		r.refuse(m, errCallsMemory)
+	case reply.IsError() && isV3(r.tx):
 		r.checkReply(m, reply)
 	}
 	m.Step((r.tx.Toil().Steps - toil) / toilPerStep)

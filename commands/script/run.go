@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script/lua"
+	"coordd/internal/budget"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -38,6 +39,7 @@ type run struct {
 	refused   resp.Reply // see refuse
 
 	undeclared undeclared
+	account    account
 }
 
 // newRun returns a run with a machine, usually those of an earlier script. release should follow.
@@ -132,6 +134,7 @@ func (r *run) script(s *script, keys, args []string) resp.Reply {
 // error. If it exceeds a limit, its writes are undone. It releases the run.
 func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 	before, kept := *r.tx.Cost(), false
+	r.account = openAccount(r.tx, r.limits)
 	reply := commands.RunUndoable(r.tx, func() (resp.Reply, bool) {
 		reply, undo := r.attempt(f)
 		kept = !undo
@@ -141,9 +144,9 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 		r.emitReads()
 	}
 	// Only some replicas run a script that is undone in the pass that counts.
-	cost := r.tx.Cost()
-	if cost.Work = before.Work + r.limits.Steps; kept {
-		cost.Work = before.Work + r.used.Steps
+	cost, called := r.tx.Cost(), r.account.close(kept)
+	if cost.Work = before.Work + max(r.limits.Steps, called); kept {
+		cost.Work = before.Work + max(r.used.Steps, called)
 	}
 	if kept && cost.Budget > 0 { // what the script has removed again does not count
 		cost.Grown = before.Grown + max(r.stored, 0)
@@ -174,8 +177,13 @@ func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo 
 
 // on runs f on the machine, which is empty before and after.
 func (r *run) on(f func(m *lua.Machine)) (err *lua.Error) {
-	if r.readOnly { // views run side by side: their memory must not add up
-		r.views <- struct{}{}
+	if !r.tx.IsWriter() { // views run side by side: their memory must not add up
+		select {
+		case r.views <- struct{}{}:
+		default:
+			r.tx.Account().ExpectSlow()
+			r.views <- struct{}{}
+		}
 		defer func() { <-r.views }()
 	}
 	m := r.m
@@ -209,6 +217,9 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 func (r *run) begin(m *lua.Machine) {
 	m.V2 = isV2(r.tx)
 	m.Reset(r.limits)
+	if monitor := r.tx.Account().Monitor; monitor != nil {
+		m.After(budget.SlowSteps, monitor.Slow)
+	}
 }
 
 func (r *run) end(m *lua.Machine) {

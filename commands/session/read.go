@@ -86,6 +86,7 @@ func (x *executor) confirm(g shard.Group, sh *share) (nowMillis int64, err error
 func (x *executor) readLocal(e *commands.Engine, sh *share, calls []call) {
 	sh.v1 = e.FeatureVersion() == 1
 	views := e.Views(sh.now, x.state.DB)
+	views.EncodeFor(x.state.Proto)
 	defer views.Unlock()
 	for i, total := 0, 0; i < len(calls); i++ {
 		c, spec := &calls[i], calls[i].spec

@@ -67,5 +67,6 @@ const (
 	PausesAsRead  // a write that runs during CLIENT PAUSE WRITE
 
 	// Memory.
-	Delivers // may wait, and then add pending entries or a consumer
+	Delivers  // may wait, and then add pending entries or a consumer
+	Streaming // keeps the elements that it reads only in a reply builder, or charges for them itself
 )

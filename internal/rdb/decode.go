@@ -45,14 +45,21 @@ const (
 // What collections hold is not checked for repetition, nor scores for what is
 // not a number: whoever builds them has to, and sees to it that none is empty.
 // Of a stream all is checked.
-func Decode(payload string, limit int) (v Value, err error) { return decode(payload, limit, false) }
+func Decode(payload string, limit int) (v Value, err error) {
+	return decode(payload, limit, false, nil)
+}
 
-func decode(payload string, limit int, v1 bool) (v Value, err error) {
+// DecodeCharged is Decode, and tells allocate of the memory for elements and decompression before it is used.
+func DecodeCharged(payload string, limit int, allocate func(bytes int)) (Value, error) {
+	return decode(payload, limit, false, allocate)
+}
+
+func decode(payload string, limit int, v1 bool, allocate func(int)) (v Value, err error) {
 	body, version, ok := cutFooter(payload)
 	if !ok || v1 && version > fieldExpiryVersion {
 		return Value{}, ErrFooter
 	}
-	r := &reader{rest: body, room: limit, spare: limit/sparePart + sparePerByte*len(body)}
+	r := &reader{rest: body, allocate: allocate, room: limit, spare: limit/sparePart + sparePerByte*len(body)}
 	r.valkey, r.v1 = version == valkeyVersion, v1
 	v.read(r, r.byte())
 	if r.fault {

@@ -17,6 +17,14 @@ type reader struct {
 	fault  bool
 	valkey bool // types are numbered as in Valkey 9
 	v1     bool // see DecodeV1
+
+	allocate func(bytes int) // may be nil
+}
+
+func (r *reader) charge(bytes int) {
+	if r.allocate != nil {
+		r.allocate(bytes)
+	}
 }
 
 // stringHeader is what a string takes beside its text, in bytes.
@@ -34,6 +42,7 @@ const (
 // afford takes bytes for what is made of elements, and tells whether there were
 // as many left.
 func (r *reader) afford(bytes int) bool {
+	r.charge(2 * bytes) // slices grow by copying
 	r.spare -= bytes
 	return r.spare >= 0
 }
@@ -145,6 +154,7 @@ func (r *reader) count(size int) int {
 		r.fail()
 		return 0
 	}
+	r.charge(2 * stringHeader * int(n))
 	return int(n)
 }
 
@@ -180,6 +190,7 @@ func (r *reader) compressed() string {
 		return ""
 	}
 	r.room -= int(to)
+	r.charge(int(to))
 	text, ok := decompress(packed, int(to))
 	r.demand(ok)
 	return text

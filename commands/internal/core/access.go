@@ -27,9 +27,8 @@ func (s *Spec) runTracked(tx *store.Tx, args []string) resp.Reply {
 		return s.runTrackedWrite(tx, args)
 	case s.Keys.Find == nil && s.Keys.First == s.Keys.Last:
 		tx.ExpectRead(true, touch)
-		reply := s.Data(tx, args)
-		tx.ExpectRead(false, false)
-		return reply
+		defer tx.ExpectRead(false, false)
+		return s.Data(tx, args)
 	}
 	for i := range s.Keys.In(args) {
 		tx.NoteRead(args[i], touch)

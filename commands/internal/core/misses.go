@@ -60,8 +60,7 @@ func hasKeyword(args []string, word string) bool {
 	return slices.ContainsFunc(args, func(arg string) bool { return strings.EqualFold(arg, word) })
 }
 
-// Run calls Data, and emits keymiss events ahead of the command's other events.
-func (s *Spec) Run(tx *store.Tx, args []string) resp.Reply {
+func (s *Spec) runReportingMisses(tx *store.Tx, args []string) resp.Reply {
 	if tx.Wanted()&uint32(MissEvents) == 0 || !s.reportsMisses(args) {
 		return s.runTracked(tx, args)
 	}
@@ -70,8 +69,8 @@ func (s *Spec) Run(tx *store.Tx, args []string) resp.Reply {
 		missed = append(missed, Event{Class: MissEvents, Name: "keymiss", DB: db, Key: key})
 	})
 	before := len(tx.Emitted())
+	defer tx.Misses(nil)
 	reply := s.runTracked(tx, args)
-	tx.Misses(nil)
 	if len(missed) > 0 {
 		tx.EmitAt(before, s.dedupeMisses(tx.DB(), missed, args))
 	}

@@ -28,6 +28,10 @@ type Spec struct {
 	// OnlyReads reports whether a call of a MayRead command, with valid arity, can run on a view.
 	OnlyReads func(args []string) bool
 
+	// Unbounded reports whether the cost of a call depends on the data, although the command is Fast or a
+	// trait.CheapWrite. All other commands are assumed to be so.
+	Unbounded func(args []string) bool
+
 	// KeyMode is what the command does with its keys, as Redis's key flags. ACL key permissions
 	// derive from it. The default is "RW access update" for a Write, and otherwise "RO access".
 	KeyMode string

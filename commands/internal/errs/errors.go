@@ -43,6 +43,9 @@ var OOM = resp.Error("OOM command not allowed when used memory > 'maxmemory'.")
 // OverBudget is the reply to a command that needs more memory than one request may use.
 var OverBudget = resp.Error("OOM the request needs more memory than 'request-max-memory' allows; this command was not run")
 
+// TooMuchWork is the reply to a request that needs more steps than it may take.
+var TooMuchWork = resp.Error("ERR the request needs more work than 'request-max-steps' allows; nothing was changed")
+
 // RepeatedReply replaces the reply of a write that names large values too many times.
 var RepeatedReply = resp.Error("OOM the reply is larger than 'request-max-memory' allows; the command was run")
 

@@ -1,6 +1,7 @@
 package glob
 
 import (
+	"coordd/internal/budget"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -18,12 +19,13 @@ const maxExtraSteps = 1 << 28
 type Matcher struct {
 	pattern   string
 	work      *store.Toil
+	account   *budget.Account
 	exhausted bool
 }
 
 // NewMatcher returns a Matcher that uses the budget of tx.
 func NewMatcher(tx *store.Tx, pattern string) Matcher {
-	return Matcher{pattern: pattern, work: tx.Toil()}
+	return Matcher{pattern: pattern, work: tx.Toil(), account: tx.Account()}
 }
 
 // Fits reports whether name matches. Nothing matches once the budget is exhausted.
@@ -34,10 +36,14 @@ func (m *Matcher) Fits(name string) bool {
 	const usual = 8 // steps for each byte, with classes and several stars
 	allowance := usual * (len(name) + usual)
 	limit := allowance + max(maxExtraSteps-m.work.Beyond, 0)
+	if len(m.pattern)*len(name) > budget.SlowSteps {
+		m.account.ExpectSlow()
+	}
 	left := limit
 	fits := MatchWithin(m.pattern, name, &left)
 	m.work.Steps += limit - left
 	m.work.Beyond += max(limit-left-allowance, 0)
+	m.account.Spend(limit - left)
 	m.exhausted = left <= 0
 	return fits
 }

@@ -19,9 +19,10 @@ const (
 // Sample draws count different numbers below n, in random order; all of them
 // if count is larger.
 func Sample(tx *store.Tx, n int, count int64) []int {
+	KeepInMap(tx, int(min(int64(n), count)))
 	drawn := make([]int, min(int64(n), count))
 	// A Fisher-Yates shuffle of 0..n-1 that stores only the displaced entries.
-	moved := make(map[int]int, 2*len(drawn))
+	moved := make(map[int]int, len(drawn))
 	at := func(i int) int {
 		if v, ok := moved[i]; ok {
 			return v
@@ -42,9 +43,10 @@ func SampleRepeats(tx *store.Tx, n int, times int64, size func(i int) int) ([]in
 	if times > maxRepeats {
 		return nil, errs.OutOfRange
 	}
-	if !core.MayAllocate(tx, int(times)*2*core.ReplyElementBytes) { // each may come with a value or score
+	if !core.MayAllocateV3(tx, int(times)*2*core.ReplyElementBytes) { // each may come with a value or score
 		return nil, errs.OverBudget
 	}
+	tx.Account().Allocate(int(times) * 8)
 	drawn, bytes := make([]int, times), 0
 	for i := range drawn {
 		drawn[i] = tx.Intn(n)

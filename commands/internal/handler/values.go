@@ -2,6 +2,7 @@ package handler
 
 import (
 	"encoding/binary"
+	"unsafe"
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
@@ -43,3 +44,19 @@ func MustCutUvarint(text string) (n uint64, rest string) {
 // MaxString is the size in bytes that no string may grow beyond (Redis's
 // proto-max-bulk-len). It is a constant because all nodes must agree on it.
 const MaxString = 512 << 20
+
+// Append is append for a Streaming command's working memory, which it charges to the request.
+func Append[T any](tx *store.Tx, list []T, v T) []T {
+	if n := len(list); n == cap(list) {
+		tx.Account().Allocate((n + 4) * int(unsafe.Sizeof(v)))
+		list = append(make([]T, 0, 2*n+4), list...)
+	}
+	return append(list, v)
+}
+
+// KeepInMap charges a Streaming command for n entries of a map with string or integer keys.
+func KeepInMap(tx *store.Tx, n int) {
+	const bytes, steps = 48, 60
+	tx.Account().Allocate(n * bytes)
+	tx.Account().Spend(n * steps)
+}

@@ -1,9 +1,9 @@
-// Package rollback undoes a script that exceeded a limit.
+// Package rollback undoes a request that exceeded a limit.
 //
-// A savepoint for every script would make each copy part of every key that it writes.
+// A savepoint for every request would make each copy part of every key that it writes.
 // Instead one savepoint serves about a second of entries, which are kept with it. When a
-// script must be undone, the store returns to the savepoint and applies those entries
-// again, without that script. Apply is deterministic, so the result does not depend on
+// request must be undone, the store returns to the savepoint and applies those entries
+// again, without that request. Apply is deterministic, so the result does not depend on
 // when a node took its savepoint.
 package rollback
 
@@ -36,7 +36,7 @@ type window struct {
 	bytes   int
 }
 
-// Journal applies entries so that their scripts can be undone. It is guarded by the
+// Journal applies entries so that their requests can be undone. It is guarded by the
 // lock of its store's writer.
 type Journal struct {
 	// Origin identifies the process that proposed the running command, if it is known.
@@ -48,20 +48,23 @@ type Journal struct {
 	// The pointer is weak so that an idle store does not retain deleted data.
 	window weak.Pointer[window]
 
-	phase   phase
-	scripts int        // begun in this pass over the entry
-	failed  int        // which of them must be undone, from 1
-	failure resp.Reply // its reply
+	phase    phase
+	requests int        // begun in this pass over the entry
+	failed   int        // which of them must be undone, from 1
+	outer    int        // the number of the last one that is not nested
+	depth    int        // of nesting
+	failure  resp.Reply // the reply of the failed one
+	lastRun  int64      // log time
 }
 
 type phase int
 
 const (
-	exact      phase = iota // each script takes its own savepoint
-	optimistic              // scripts rely on the window
-	abandoned               // a script has failed, and this pass will be discarded
+	exact      phase = iota // each request takes its own savepoint
+	optimistic              // requests rely on the window
+	abandoned               // a request has failed, and this pass will be discarded
 	replaying               // earlier entries run again
-	retrying                // the entry runs again, up to the script that failed
+	retrying                // the entry runs again, up to the request that failed
 )
 
 // New attaches a journal to a store.
@@ -80,39 +83,48 @@ func Of(tx *store.Tx) *Journal {
 // Reset must be called when the store is changed by anything but Apply.
 func (j *Journal) Reset() { j.window = weak.Pointer[window]{} }
 
-// Apply calls apply for the entry. If a script is undone, it calls apply again, for
+// Apply calls apply for the entry. If a request is undone, it calls apply again, for
 // earlier entries too. Only the replies and effects of the last call count. The first is
-// for e, and mayRunScript is asked before it.
-func (j *Journal) Apply(e Entry, mayRunScript func() bool, apply func(Entry)) {
-	w := j.windowFor(e, mayRunScript)
+// for e, and mayUndo is asked before it.
+func (j *Journal) Apply(e Entry, mayUndo func() bool, apply func(Entry)) {
+	w := j.windowFor(e, mayUndo)
 	if w == nil {
 		apply(e)
 		return
 	}
-	j.phase, j.scripts = optimistic, 0
-	apply(e)
-	if j.phase == optimistic {
+	j.phase, j.requests = optimistic, 0
+	if j.try(e, apply); j.phase == optimistic {
 		j.phase = exact
 		j.record(w, e)
 		return
 	}
 	j.Reset()
 	j.store.Rollback(w.start)
-	j.phase = replaying
+	j.phase, j.Origin = replaying, ""
 	for _, earlier := range w.entries {
 		apply(earlier)
 	}
-	j.phase, j.scripts = retrying, 0
+	j.phase, j.requests = retrying, 0
+	apply(e)
+}
+
+// try applies an entry up to the first request that must be undone, which may have been stopped anywhere.
+func (j *Journal) try(e Entry, apply func(Entry)) {
+	defer func() {
+		if j.phase == abandoned {
+			_ = recover()
+		}
+	}()
 	apply(e)
 }
 
 // windowFor returns the open window, a new one if the entry needs it, or nil.
-func (j *Journal) windowFor(e Entry, mayRunScript func() bool) *window {
+func (j *Journal) windowFor(e Entry, mayUndo func() bool) *window {
 	if w := j.window.Value(); w != nil && e.Now-w.began < windowMillis {
 		return w
 	}
 	j.Reset()
-	if j.store.FeatureVersion() < store.FeatureV2 || !mayRunScript() {
+	if j.store.FeatureVersion() < store.FeatureV2 || e.Now-j.lastRun >= windowMillis && !mayUndo() {
 		return nil
 	}
 	w := &window{start: j.store.Savepoint(), began: e.Now}
@@ -142,37 +154,41 @@ func (j *Journal) record(w *window, e Entry) {
 	w.entries = append(w.entries, Entry{e.Index, e.Now, copies})
 }
 
-// Run runs a script and returns its reply. If the script asks to be undone, the entry
-// has the result that it would have had without the script. It may be a transaction that
-// has scripts.
-func (j *Journal) Run(tx *store.Tx, script func() (reply resp.Reply, undo bool)) resp.Reply {
+// Run runs a request and returns its reply. If the request asks to be undone, the entry
+// has the result that it would have had without the request. Calls may be nested, as for
+// the scripts of a transaction.
+func (j *Journal) Run(tx *store.Tx, request func() (reply resp.Reply, undo bool)) resp.Reply {
 	tx.Done()
-	j.scripts++
-	number := j.scripts
+	j.requests++
+	number := j.requests
+	if j.lastRun = j.store.Time(); j.phase == optimistic && j.depth == 0 {
+		j.outer = number
+	}
+	j.depth++
+	defer func() { j.depth-- }()
 	var before *store.Savepoint
 	switch {
-	case j.phase == abandoned:
-		return j.failure
-	case j.phase == retrying && j.scripts == j.failed:
+	case j.phase == retrying && j.requests == j.failed:
 		j.phase = exact // however many more fail, the entry runs only twice
 		j.store.SetReplaying(false)
 		return j.failure
-	case j.phase == exact, j.phase == retrying: // it may contain the script that failed
+	case j.phase == exact, j.phase == retrying && number >= j.outer: // it may contain the request that failed
 		before = j.store.Savepoint()
 	}
-	reply, undo := script()
+	reply, undo := request()
 	switch {
-	case !undo, j.phase == abandoned:
+	case !undo:
 	case j.phase == exact:
 		j.store.Rollback(before)
 	case j.phase == optimistic:
 		j.phase, j.failed, j.failure = abandoned, number, reply
 		j.store.SetReplaying(true)
+		panic(abandoned)
 	default:
-		panic("rollback: a script failed only when it was replayed")
+		panic("rollback: a request failed only when it was replayed")
 	}
 	return reply
 }
 
-// Replaying reports whether the running command has run before or will be discarded.
+// Replaying reports whether the running command has run before.
 func (j *Journal) Replaying() bool { return j.phase != exact && j.phase != optimistic }

@@ -36,6 +36,8 @@ type Machine struct {
 	recycler recycler
 	strings  *Table // metatable of strings
 	steps    int
+	later    int // steps beyond those, after alarm
+	alarm    func()
 	bytes    int
 	limits   Limits
 	serials  int
@@ -76,6 +78,7 @@ func (m *Machine) Reset(limits Limits) {
 	clear(m.rets[:cap(m.rets)])
 	m.stack, m.rets = m.stack[:0], m.rets[:0]
 	m.limits, m.steps, m.bytes = limits, limits.Steps, limits.Bytes
+	m.later, m.alarm = 0, nil
 	m.threads, m.thread, m.top, m.seed = nil, nil, nil, nil
 	if len(m.Kept) > 0 {
 		clear(m.Kept)
@@ -94,8 +97,21 @@ func (m *Machine) Step(n int) { m.Spend(n * m.unitSteps) }
 // Spend counts n steps, and ends the program when it has taken too many.
 func (m *Machine) Spend(n int) {
 	if m.steps -= n; m.steps < 0 {
+		m.outOfSteps()
+	}
+}
+
+// After makes the program call f once it has taken so many steps. It must directly follow Reset.
+func (m *Machine) After(steps int, f func()) {
+	m.later, m.alarm = max(0, m.steps-steps), f
+	m.steps -= m.later
+}
+
+func (m *Machine) outOfSteps() {
+	if m.steps, m.later = m.steps+m.later, 0; m.steps < 0 {
 		m.Abort(stepLimitText)
 	}
+	m.alarm()
 }
 
 // copied counts arguments or results that are passed on: there may be many.
@@ -119,7 +135,7 @@ func (m *Machine) Alloc(n int) {
 
 // Used tells what the program has taken so far.
 func (m *Machine) Used() Limits {
-	return Limits{Steps: m.limits.Steps - m.steps, Bytes: m.limits.Bytes - m.bytes}
+	return Limits{Steps: m.limits.Steps - m.steps - m.later, Bytes: m.limits.Bytes - m.bytes}
 }
 
 // Load makes a function of a program.

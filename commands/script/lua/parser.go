@@ -296,7 +296,7 @@ func run(block []statement, c *Call) signal {
 	for i := range block {
 		s := &block[i]
 		if c.M.steps -= s.weight; c.M.steps < 0 {
-			c.M.Abort(stepLimitText)
+			c.M.outOfSteps()
 		}
 		if sig := s.run(c); sig != normal {
 			return sig

@@ -54,9 +54,9 @@ type Syncer struct {
 // A setting is one log command, made from one or more CONFIG names.
 type setting struct {
 	names []string
-	// needsV3 is for names that earlier releases accept. They are stored until the version allows
-	// the command. The others are refused below feature version 2.
-	needsV3  bool
+	// since, unless 0, is the feature version that allows the command. The names are stored until then.
+	// Without it they are refused below feature version 2.
+	since    int
 	command  func(group int) []string
 	outdated func(shards.Replica) bool
 }
@@ -84,7 +84,7 @@ func (s *Syncer) settings() []setting {
 			return settable && limits != s.changesLimits()
 		},
 	}, {
-		names: []string{"stream-node-max-entries", "stream-node-max-bytes", "stream-idmp-duration", "stream-idmp-maxsize"}, needsV3: true,
+		names: []string{"stream-node-max-entries", "stream-node-max-bytes", "stream-idmp-duration", "stream-idmp-maxsize"}, since: store.FeatureV3,
 		command: func(int) []string { return commands.SetStreamLimits(s.streamLimits()) },
 		outdated: func(r shards.Replica) (outdated bool) {
 			want := s.streamLimits()
@@ -92,7 +92,7 @@ func (s *Syncer) settings() []setting {
 			return outdated
 		},
 	}, {
-		names: []string{"once-retention", "once-max-memory"}, needsV3: true,
+		names: []string{"once-retention", "once-max-memory"}, since: store.FeatureV3,
 		command: func(int) []string { return s.onceLimits().Command() },
 		outdated: func(r shards.Replica) (outdated bool) {
 			r.Engine.Inspect(0, func(tx *store.Tx) {
@@ -101,7 +101,21 @@ func (s *Syncer) settings() []setting {
 			})
 			return outdated
 		},
+	}, {
+		names: []string{"request-max-steps"}, since: store.FeatureV4,
+		command: func(int) []string { return s.requestLimits().Command() },
+		outdated: func(r shards.Replica) (outdated bool) {
+			want := s.requestLimits()
+			r.Engine.Inspect(0, func(tx *store.Tx) {
+				outdated = tx.FeatureVersion() >= store.FeatureV4 && commands.RequestLimitsOf(tx) != want
+			})
+			return outdated
+		},
 	}}
+}
+
+func (s *Syncer) requestLimits() commands.RequestLimits {
+	return commands.RequestLimits{Steps: int(s.Value("request-max-steps")), Budget: s.Budget()}
 }
 
 // fenceShare is a group's part of the limit. Those of the groups with slots add up to it.
@@ -138,7 +152,7 @@ func (s *Syncer) streamLimits() store.StreamLimits {
 }
 
 func (s *Syncer) propose(ctx context.Context, set setting, group int) error {
-	if set.needsV3 && s.Raft.RegistryFeatureVersion() < store.FeatureV3 {
+	if s.Raft.RegistryFeatureVersion() < set.since {
 		return nil // Run does it after the raise
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.RequestTimeout)
@@ -157,7 +171,7 @@ func (s *Syncer) Prepare(name string) (done func(), refusal string) {
 	if i < 0 {
 		return func() {}, ""
 	}
-	if !all[i].needsV3 {
+	if all[i].since == 0 {
 		if err := s.Raft.RequireVersion(store.FeatureV2); err != nil {
 			return nil, err.Error()
 		}

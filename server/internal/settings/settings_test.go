@@ -49,7 +49,7 @@ func TestDefaults(t *testing.T) {
 		LogLevel:         "info",
 		Process:          Process{LogFormat: "text", Daemonize: "no"},
 		Runtime: map[string]string{
-			"script-max-steps": "1000000000", "script-max-memory": "536870912", "changes-retention": "300", "changes-max-bytes": "33554432",
+			"request-max-steps": "1000000000", "script-max-steps": "1000000000", "script-max-memory": "536870912", "changes-retention": "300", "changes-max-bytes": "33554432",
 			"once-retention": "300", "once-max-memory": "67108864", "fence-max-released": "100000", "request-max-memory": "0",
 			"client-list-scope": "node", "pipeline-order": "yes", "maxclients": "10000", "timeout": "0", "tcp-keepalive": "300",
 			"proto-max-bulk-len": "536870912", "client-query-buffer-limit": "1073741824", "max-feature-version": "0", "disk-reserve": "0",
@@ -124,6 +124,7 @@ func valueOf(t *testing.T, row setting) string {
 		"max-feature-version": "1",
 		"changes-retention":   "60",
 		"changes-max-bytes":   "2097152", "request-max-memory": "33554432",
+		"request-max-steps":         "5000000",
 		"script-max-steps":          "5000",
 		"script-max-memory":         "1048576",
 		"fence-max-released":        "15",

@@ -27,6 +27,9 @@ func (p *Pair[V]) Name() string { return p.Key }
 // Clone copies d in O(1). Both maps can be modified afterwards.
 func Clone[V any](d *Dict[V]) Dict[V] { return Dict[V]{trie.Clone(&d.pairs)} }
 
+// ReadOnly returns a shallow copy for reading, which is valid until d is modified. It may run beside Clone.
+func ReadOnly[V any](d *Dict[V]) Dict[V] { return Dict[V]{trie.ReadOnly(&d.pairs)} }
+
 // Len returns the number of keys.
 func Len[V any](d *Dict[V]) int { return trie.Len(&d.pairs) }
 

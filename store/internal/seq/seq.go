@@ -63,6 +63,9 @@ func Clone[T any](q *Seq[T]) Seq[T] {
 	return c
 }
 
+// ReadOnly returns a shallow copy for reading, which is valid until q is modified. It may run beside Clone.
+func ReadOnly[T any](q *Seq[T]) Seq[T] { return Seq[T]{chunks: q.chunks, blocks: q.blocks, n: q.n} }
+
 // Seek returns the cursor for an index in [0, Len].
 func Seek[T any](q *Seq[T], i int) Cursor {
 	if end := End(q); q.n-i <= end.off {

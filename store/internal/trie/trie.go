@@ -82,6 +82,11 @@ func Share[V any, P Named[V]](t *Trie[V, P]) Trie[V, P] {
 	return Trie[V, P]{root: t.root, owner: new(cow.Owner), wide: t.wide}
 }
 
+// ReadOnly is Share for a copy that is never modified. It does not allocate.
+func ReadOnly[V any, P Named[V]](t *Trie[V, P]) Trie[V, P] {
+	return Trie[V, P]{root: t.root, wide: t.wide}
+}
+
 // Len returns the number of items.
 func Len[V any, P Named[V]](t *Trie[V, P]) int {
 	if t.root == nil {

@@ -54,7 +54,7 @@ func (l Keys) Run(tx *store.Tx, args []string) resp.Reply {
 	})
 	user, restricted := tx.Caller().(core.Judge)
 	asRead := &core.Spec{Name: l.Command, Flags: core.Read, Keys: core.OneKey}
-	var found []resp.Reply
+	found := handler.NewValues(tx, 0)
 	for _, name := range names {
 		if restricted {
 			if _, ok := user.Judge(asRead, []string{l.Command, name}); !ok {
@@ -62,10 +62,10 @@ func (l Keys) Run(tx *store.Tx, args []string) resp.Reply {
 			}
 		}
 		if fields := l.Describe(tx, name); fields != nil {
-			found = append(found, resp.Map(append([]resp.Reply{resp.Bulk("name"), resp.Bulk(name)}, fields...)...))
+			found.Add(resp.Map(append([]resp.Reply{resp.Bulk("name"), resp.Bulk(name)}, fields...)...))
 		}
 	}
-	return pattern.Reply(handler.ScanReply(next, found))
+	return pattern.Reply(handler.ScanReply(next, found.Reply().Elems))
 }
 
 // KeysOfType returns a Keys.Names that scans the keyspace.

@@ -19,7 +19,7 @@ var Specs = []core.Spec{
 		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout).",
 	},
 	{
-		Name: "lockinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Categories: []string{"keyspace"}, Since: "coordd", Data: lockInfo,
+		Name: "lockinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Unbounded: core.Always, Keys: core.OneKey, Categories: []string{"keyspace"}, Since: "coordd", Data: lockInfo,
 		Syntax:  "name",
 		Summary: "Returns a lock's holders, with their tokens and TTLs, and its waiters.",
 	},
@@ -96,17 +96,18 @@ func lockInfo(tx *store.Tx, args []string) resp.Reply {
 	}
 	q, lock := waitQueuesOf(tx), lockID{tx.DB(), args[1]}
 	next := q.first(lock)
-	var fields, all []resp.Reply
+	var fields []resp.Reply
+	all := handler.NewReply(tx, resp.ArrayKind, 0)
 	for _, h := range holdersByToken(held, held.Len()) {
 		its := holderFields(tx, held, h)
 		if held.Mode() == store.Exclusive {
 			fields = its // kept at the top level for compatibility
 		}
-		all = append(all, resp.Map(its...))
+		all.Add(resp.Map(its...))
 	}
 	return resp.Map(append(fields,
 		resp.Bulk("mode"), resp.Bulk(held.Mode().String()),
-		resp.Bulk("holders"), resp.Array(all...),
+		resp.Bulk("holders"), all.Reply(),
 		resp.Bulk("waiting"), resp.Int(int64(q.read(queuePrefix+lock.text()).Len())),
 		resp.Bulk("next"), handler.BulkOrNull(next, next != ""),
 	)...)

@@ -19,7 +19,8 @@ func poolOf(of handler.Collection) *pool {
 	if p, ok := of.Derived().(*pool); ok && p.catchUp(of) {
 		return p
 	}
-	p := &pool{state: of, before: orderOf(of)}
+	n := of.Len()
+	p := &pool{state: of, before: orderOf(of), names: make([]string, 0, n), weights: make([]float64, 0, n), hashes: make([]uint64, 0, n)}
 	of.EachWeighted(func(m string, weight float64) {
 		switch {
 		case weight > math.MaxFloat64:

@@ -23,11 +23,14 @@ func pickDone(tx *store.Tx, args []string) resp.Reply {
 		return handler.ErrorOrZero(refusal)
 	}
 	done := int64(0)
-	for _, id := range ids {
-		if releaseTicket(of, id) {
-			done++
+	tx.UsingDerived(func() {
+		for _, id := range ids {
+			if releaseTicket(of, id) {
+				done++
+			}
 		}
-	}
+	})
+	tx.Account().Write(-int(done) * ticketPrice)
 	if done > 0 {
 		core.Notify(tx, core.GenericEvents, "pickdone", args[1])
 	}
@@ -100,13 +103,14 @@ func pickInfo(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	var members []resp.Reply
+	members := handler.NewReply(tx, resp.MapKind, 0)
 	if of != nil {
 		of.EachWeighted(func(m string, weight float64) {
-			members = append(members, resp.Bulk(m), memberInfo(tx, of, m, weight))
+			members.AddBulk(m)
+			members.Add(memberInfo(tx, of, m, weight))
 		})
 	}
-	return resp.Map(members...)
+	return members.Reply()
 }
 
 // memberInfo is one member's PICKINFO entry. Times are in ms, -1 for never.

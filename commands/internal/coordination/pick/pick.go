@@ -51,6 +51,27 @@ func pick(tx *store.Tx, args []string) resp.Reply {
 	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() && o.tickets() {
 		return refusal
 	}
+	var reply resp.Reply
+	if tx.Account().Counting() {
+		_, members := tx.Size(args[1])
+		tx.Account().Spend(min(int(min(o.count, int64(members)))*members, maxPickSteps) * stepsPerMember)
+	}
+	tx.UsingDerived(func() { reply = pickFrom(tx, args, o) })
+	return reply
+}
+
+const stepsPerMember = 4
+
+// ticketPrice is the bytes that a request is charged for a ticket, besides its member.
+const ticketPrice = 112
+
+// chargeTicket is called inside UsingDerived, but for the same members on every replica.
+func chargeTicket(tx *store.Tx, member string) {
+	defer tx.Account().SetCounting(tx.Account().SetCounting(true))
+	tx.Account().Write(ticketPrice + len(member))
+}
+
+func pickFrom(tx *store.Tx, args []string, o pickOptions) resp.Reply {
 	p, refusal := poolAt(tx, args[1], !o.reads())
 	if refusal.IsError() {
 		return refusal
@@ -63,7 +84,6 @@ func pick(tx *store.Tx, args []string) resp.Reply {
 	if n > 0 && o.tickets() && p.state.Tickets()+n > maxTickets {
 		return errTickets
 	}
-	const stepsPerMember = 4
 	core.Searched(tx, n*len(p.names), stepsPerMember)
 	picked := p.pick(tx, o, n, out)
 	if n > 0 && !o.reads() {
@@ -114,6 +134,7 @@ func (p *pool) pick(tx *store.Tx, o pickOptions, n int, out []bool) []resp.Reply
 		at := choose(out)
 		picked[i] = resp.Bulk(p.names[at])
 		if o.tickets() {
+			chargeTicket(tx, p.names[at])
 			id := p.take(tx, at, o.px)
 			picked[i] = resp.Array(picked[i], resp.Int(int64(id)))
 		}

@@ -33,8 +33,9 @@ func delayedIn(items *store.Hash) delayedTickets {
 }
 
 // putItem stores a hidden item, without a deadline.
-func putItem(items *store.Hash, ticket string, i item) {
-	if d := delayedIn(items); i.delayed {
+func putItem(tx *store.Tx, items *store.Hash, ticket string, i item) {
+	var d delayedTickets
+	if tx.UsingDerived(func() { d = delayedIn(items) }); i.delayed {
 		d[strings.Clone(ticket)] = struct{}{}
 	} else {
 		delete(d, ticket)

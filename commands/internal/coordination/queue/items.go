@@ -56,7 +56,7 @@ func (i item) encode() string {
 	b = append(b, state)
 	b = binary.AppendUvarint(b, uint64(len(i.worker)))
 	b = append(b, i.worker...)
-	return string(append(b, i.value...))
+	return string(b) + i.value
 }
 
 // parseItem is the inverse of encode.
@@ -121,7 +121,7 @@ func requeue(tx *store.Tx, list, ticket string, i item, event string) {
 		}
 	}
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + list)
-	putItem(items, ticket, i)
+	putItem(tx, items, ticket, i)
 	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, again))
 }
 

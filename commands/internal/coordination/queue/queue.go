@@ -41,7 +41,7 @@ var Specs = []core.Spec{
 		Summary: "Iterates over the queues, with their item counts.",
 	},
 	{
-		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reserve,
+		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Unbounded: core.HasOption(5, "COUNT", "MAXTRIES"), Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reserve,
 		Syntax:  "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n]",
 		Summary: "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",
 	},
@@ -149,8 +149,9 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 		return resp.NullArray
 	}
 	l, _ = tx.MakeList(r.list)
-	var taken []resp.Reply
-	takeItems(tx, r, l, func(i item) { taken = append(taken, reserveItem(tx, r, i)) })
+	items := handler.NewValues(tx, 1)
+	takeItems(tx, r, l, func(i item) { items.Add(reserveItem(tx, r, i)) })
+	taken := items.Reply().Elems
 	if len(taken) > 1 && isolates(tx, r.most) {
 		markBatched(tx, r, strconv.FormatInt(taken[0].Elems[0].Int, 10))
 	}
@@ -171,10 +172,11 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 
 // reserveItem hides an item under a new, increasing ticket.
 func reserveItem(tx *store.Tx, r reservation, i item) resp.Reply {
+	tx.Account().Allocate(len(i.value)) // the reply keeps the original
 	id := tx.NextToken()
 	ticket := strconv.FormatUint(id, 10)
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + r.list)
-	putItem(items, ticket, i)
+	putItem(tx, items, ticket, i)
 	items.SetMemberExpiry(ticket, core.HoldExpiry(tx, r.px))
 	return resp.Array(resp.Int(int64(id)), resp.Bulk(i.value), resp.Int(int64(i.tries)))
 }
@@ -261,7 +263,7 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(1)
 	}
 	i.delayed = true
-	putItem(items, ticket, i)
+	putItem(tx, items, ticket, i)
 	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, delay))
 	core.Notify(tx, core.ListEvents, "nack", list)
 	return resp.Int(1)
@@ -305,7 +307,11 @@ func queueCounts(tx *store.Tx, list string, items *store.Hash, ready *store.List
 	if err != nil {
 		dead = nil
 	}
-	delayed := int64(len(delayedIn(items)))
+	var delayed int64
+	tx.UsingDerived(func() {
+		stored, _ := tx.Reserved().Hash(itemsPrefix + list)
+		delayed = int64(len(delayedIn(stored)))
+	})
 	reserved, next := int64(items.Len())-delayed, tx.NextFieldExpiry(items)
 	scheduled := scheduledIn(tx, list)
 	if due := tx.NextFieldExpiry(scheduled); due != 0 && (next == 0 || due < next) {

@@ -40,7 +40,7 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 		}
 	}
 	workers := glob.NewMatcher(tx, o.Pattern)
-	var found []resp.Reply
+	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	next := handler.ScanPage(tx, o, items.Scan, func(ticket, text string) {
 		i := parseItem(text)
 		if !workers.Fits(i.worker) {
@@ -51,7 +51,7 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 		if i.delayed {
 			state = "delayed"
 		}
-		found = append(found, resp.Map(
+		found.Add(resp.Map(
 			resp.Bulk("ticket"), resp.Int(id),
 			resp.Bulk("state"), resp.Bulk(state),
 			resp.Bulk("worker"), resp.Bulk(i.worker),
@@ -60,5 +60,5 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 			resp.Bulk("ttl"), resp.Int(handler.TimeLeft(tx.WallTime(items.MemberExpiry(ticket)), tx.Now(), 1)),
 		))
 	})
-	return workers.Reply(handler.ScanReply(next, found))
+	return workers.Reply(handler.ScanReply(next, found.Reply().Elems))
 }

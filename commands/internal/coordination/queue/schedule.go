@@ -181,10 +181,10 @@ func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	}
 	items, ids := scheduledIn(tx, args[1]), glob.NewMatcher(tx, o.Pattern)
-	var found []resp.Reply
+	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	next := handler.ScanPage(tx, o, items.Scan, func(id, text string) {
 		if s := parseScheduled(text); ids.Fits(id) {
-			found = append(found, resp.Map(
+			found.Add(resp.Map(
 				resp.Bulk("id"), resp.Bulk(id),
 				resp.Bulk("item"), resp.Bulk(s.value),
 				resp.Bulk("every"), resp.Int(s.every),
@@ -192,7 +192,7 @@ func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 			))
 		}
 	})
-	return ids.Reply(handler.ScanReply(next, found))
+	return ids.Reply(handler.ScanReply(next, found.Reply().Elems))
 }
 
 // ScheduledLists returns the lists of a database that have scheduled items.

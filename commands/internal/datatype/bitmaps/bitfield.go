@@ -48,7 +48,7 @@ func bitField(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	if !core.MayGrow(tx, size-v.Len()) {
+	if !core.MayGrowV3(tx, size-v.Len()) {
 		return errs.OverBudget
 	}
 	if size == 0 {

@@ -80,7 +80,7 @@ func setBit(tx *store.Tx, args []string) resp.Reply {
 	if offset/8 < v.Len() && old == uint64(bit) {
 		return resp.Int(bit) // no change, so WATCH is not triggered
 	}
-	if !core.MayGrow(tx, offset/8-v.Len()) {
+	if !core.MayGrowV3(tx, offset/8-v.Len()) {
 		return errs.OverBudget
 	}
 	var b [1]byte

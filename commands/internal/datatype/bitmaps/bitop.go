@@ -85,7 +85,8 @@ func bitOp(tx *store.Tx, args []string) resp.Reply {
 		handler.DeleteKey(tx, destination)
 		return resp.Int(0)
 	}
-	core.Worked(tx, size/8, len(sources))
+	tx.Cost().Work += size / 8 * len(sources) // an estimate, by which a pipeline yields
+	tx.Account().Allocate(size)
 	if comparison != "" {
 		tx.Set(destination, core.UnsafeString(compareBits(comparison, sources, size)))
 	} else {

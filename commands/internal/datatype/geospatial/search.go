@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/datatype/zsets"
 	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 	"coordd/store/geo"
@@ -62,11 +63,11 @@ func searchMembers(tx *store.Tx, args []string, form geoForm) resp.Reply {
 	if o.stores {
 		return o.store(tx, found, form)
 	}
-	replies := make([]resp.Reply, 0, len(found))
+	replies := handler.NewReply(tx, resp.ArrayKind, len(found))
 	for _, f := range found {
-		replies = append(replies, o.reply(f))
+		replies.Add(o.reply(f))
 	}
-	return resp.Array(replies...)
+	return replies.Reply()
 }
 
 // collect finds the results in the shape: with ANY no more than are wanted.

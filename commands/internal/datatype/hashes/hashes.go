@@ -42,17 +42,17 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the value of a field.",
 	},
 	{
-		Name: "hgetall", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "2.0.0", Data: hgetAll,
+		Name: "hgetall", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.0.0", Data: hgetAll,
 		Syntax:  "key",
 		Summary: "Returns all fields of a hash with their values.",
 	},
 	{
-		Name: "hgetdel", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "8.0.0", Data: hgetDel,
+		Name: "hgetdel", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "8.0.0", Data: hgetDel,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Returns the values of fields and removes the fields.",
 	},
 	{
-		Name: "hgetex", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, Since: "8.0.0", Data: hgetEx,
+		Name: "hgetex", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Unbounded: core.Always, Keys: core.OneKey, Since: "8.0.0", Data: hgetEx,
 		Syntax:  "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
 		Summary: "Returns the values of fields and changes their TTL.",
 	},
@@ -67,7 +67,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Adds a number to the floating-point number in a field.",
 	},
 	{
-		Name: "hkeys", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "2.0.0", Data: hkeys,
+		Name: "hkeys", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.0.0", Data: hkeys,
 		Syntax:  "key",
 		Summary: "Returns the names of all fields of a hash.",
 	},
@@ -112,12 +112,12 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the TTL of fields in milliseconds.",
 	},
 	{
-		Name: "hrandfield", Arity: -2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "6.2.0", Data: hrandField,
+		Name: "hrandfield", Arity: -2, Flags: core.Read | core.NonDeterministic, Traits: trait.Streaming, Keys: core.OneKey, Since: "6.2.0", Data: hrandField,
 		Syntax:  "key [count [WITHVALUES]]",
 		Summary: "Returns fields of a hash at random.",
 	},
 	{
-		Name: "hscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "2.8.0", Data: hscan,
+		Name: "hscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.8.0", Data: hscan,
 		Syntax:  "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
 		Summary: "Iterates over the fields and values of a hash with a cursor.",
 	},
@@ -147,7 +147,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the TTL of fields in seconds.",
 	},
 	{
-		Name: "hvals", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "2.0.0", Data: hvals,
+		Name: "hvals", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.0.0", Data: hvals,
 		Syntax:  "key",
 		Summary: "Returns the values of all fields of a hash.",
 	},

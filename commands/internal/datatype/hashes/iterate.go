@@ -14,46 +14,45 @@ import (
 type fieldParts struct{ names, values bool }
 
 func hkeys(tx *store.Tx, args []string) resp.Reply {
-	return allFields(tx, args[1], fieldParts{names: true}, resp.Array)
+	return allFields(tx, args[1], fieldParts{names: true}, resp.ArrayKind)
 }
 
 func hvals(tx *store.Tx, args []string) resp.Reply {
-	return allFields(tx, args[1], fieldParts{values: true}, resp.Array)
+	return allFields(tx, args[1], fieldParts{values: true}, resp.ArrayKind)
 }
 
 func hgetAll(tx *store.Tx, args []string) resp.Reply {
-	return allFields(tx, args[1], fieldParts{names: true, values: true}, resp.Map)
+	return allFields(tx, args[1], fieldParts{names: true, values: true}, resp.MapKind)
 }
 
-func allFields(tx *store.Tx, key string, parts fieldParts, reply func(...resp.Reply) resp.Reply) resp.Reply {
+func allFields(tx *store.Tx, key string, parts fieldParts, kind resp.Kind) resp.Reply {
 	h, err := tx.Hash(key)
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	return reply(parts.all(h)...)
+	return parts.all(tx, h, kind)
 }
 
-func (p fieldParts) all(h *store.Hash) []resp.Reply {
+func (p fieldParts) all(tx *store.Tx, h *store.Hash, kind resp.Kind) resp.Reply {
 	size := h.Len()
 	if p.names && p.values {
 		size *= 2
 	}
-	shown := make([]resp.Reply, 0, size)
+	shown := handler.NewReply(tx, kind, size)
 	h.Each(func(field, value string) bool {
-		shown = p.add(shown, field, value)
+		p.add(&shown, field, value)
 		return true
 	})
-	return shown
+	return shown.Reply()
 }
 
-func (p fieldParts) add(to []resp.Reply, field, value string) []resp.Reply {
+func (p fieldParts) add(to *resp.Builder, field, value string) {
 	if p.names {
-		to = append(to, resp.Bulk(field))
+		to.AddBulk(field)
 	}
 	if p.values {
-		to = append(to, resp.Bulk(value))
+		to.AddBulk(value)
 	}
-	return to
 }
 
 // size is the number of bytes that a field takes in a reply.
@@ -88,7 +87,7 @@ func hrandFields(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	parts, reply := fieldParts{names: true}, resp.Array
+	parts, kind := fieldParts{names: true}, resp.ArrayKind
 	if len(args) > 3 {
 		if len(args) > 4 || !handler.IsKeyword(args[3], "WITHVALUES") {
 			return errs.Syntax
@@ -96,7 +95,7 @@ func hrandFields(tx *store.Tx, args []string) resp.Reply {
 		if max(count, -count) > math.MaxInt64/2 { // Redis doubles it
 			return errs.OutOfRange
 		}
-		parts.values, reply = true, resp.Pairs
+		parts.values, kind = true, resp.PairsKind
 	}
 	h, err := tx.Hash(args[1])
 	if err != nil {
@@ -106,7 +105,7 @@ func hrandFields(tx *store.Tx, args []string) resp.Reply {
 	case h == nil:
 		return resp.Array()
 	case count >= int64(h.Len()):
-		return reply(parts.all(h)...)
+		return parts.all(tx, h, kind)
 	}
 	var drawn []int
 	if count >= 0 {
@@ -114,12 +113,12 @@ func hrandFields(tx *store.Tx, args []string) resp.Reply {
 	} else if drawn, refusal = handler.SampleRepeats(tx, h.Len(), -count, func(i int) int { return parts.size(h.At(i)) }); refusal.IsError() {
 		return refusal
 	}
-	var found []resp.Reply
+	found := handler.NewReply(tx, kind, len(drawn))
 	for _, i := range drawn {
 		field, value := h.At(i)
-		found = parts.add(found, field, value)
+		parts.add(&found, field, value)
 	}
-	return reply(found...)
+	return found.Reply()
 }
 
 // hscan checks in Redis's order: cursor, key, options.
@@ -139,16 +138,17 @@ func hscan(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	var found []resp.Reply
+	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	pattern := glob.NewMatcher(tx, o.Pattern)
 	next := handler.ScanPage(tx, o, h.Scan, func(field, value string) {
 		switch {
 		case !pattern.Fits(field):
 		case noValues:
-			found = append(found, resp.Bulk(field))
+			found.AddBulk(field)
 		default:
-			found = append(found, resp.Bulk(field), resp.Bulk(value))
+			found.AddBulk(field)
+			found.AddBulk(value)
 		}
 	})
-	return pattern.Reply(handler.ScanReply(next, found))
+	return pattern.Reply(handler.ScanReply(next, found.Reply().Elems))
 }

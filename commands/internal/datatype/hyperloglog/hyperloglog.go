@@ -124,12 +124,15 @@ func pfCount(tx *store.Tx, args []string) resp.Reply {
 
 // mergedSketches merges the existing keys, each once however often it is named.
 func mergedSketches(tx *store.Tx, keys []string) (*hll.Max, resp.Reply) {
+	const registerSteps = 20_000 // for a pass over the registers
+	tx.Account().Spend(registerSteps)
 	all, merged := new(hll.Max), make(map[string]bool)
 	for _, key := range keys {
 		if merged[key] {
 			continue
 		}
 		merged[key] = true
+		tx.Account().Spend(registerSteps)
 		v, ok, refusal := sketchAt(tx, key)
 		if refusal.IsError() {
 			return nil, refusal
@@ -175,11 +178,11 @@ func pfDebug(tx *store.Tx, args []string) resp.Reply {
 		if !hll.IsDense(v) {
 			expandSketch(tx, key, v)
 		}
-		found := make([]resp.Reply, 0, len(values))
+		found := handler.NewReply(tx, resp.ArrayKind, len(values))
 		for _, value := range values {
-			found = append(found, resp.Int(int64(value)))
+			found.Add(resp.Int(int64(value)))
 		}
-		return resp.Array(found...)
+		return found.Reply()
 	case handler.IsKeyword(word, "DECODE"):
 		if hll.IsDense(v) {
 			return errNotSparse

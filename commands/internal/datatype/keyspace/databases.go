@@ -30,8 +30,7 @@ func moveKey(tx *store.Tx, args []string) resp.Reply {
 	if refusal := refuseMove(t, store.NoneType); refusal.IsError() {
 		return refusal
 	}
-	tx.CopyTo(dst, key, key)
-	tx.Delete(key)
+	tx.MoveTo(dst, key)
 	core.Notify(tx, core.GenericEvents, "move_from", key)
 	core.Notify(dst, core.GenericEvents, "move_to", key)
 	return resp.Int(1)

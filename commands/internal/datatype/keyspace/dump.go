@@ -81,3 +81,28 @@ func ValueAt(tx *store.Tx, key string) (v rdb.Value, ok bool) {
 	}
 	return v, true
 }
+
+// payloadSize estimates the size of a value's DUMP.
+func payloadSize(v *rdb.Value) int {
+	const frame, lengthBytes, numberBytes = 32, 5, 9
+	size := frame + len(v.Text) + numberBytes*(len(v.Scores)+len(v.Deadlines))
+	add := func(texts ...string) {
+		for _, text := range texts {
+			size += lengthBytes + len(text)
+		}
+	}
+	if add(v.Elems...); v.Stream == nil {
+		return size
+	}
+	for _, e := range v.Stream.Entries {
+		add(e.Fields...)
+	}
+	for _, g := range v.Stream.Groups {
+		add(g.Name)
+		for _, c := range g.Consumers {
+			add(c.Name)
+		}
+		size += 2 * frame * len(g.Pending)
+	}
+	return size + numberBytes*len(v.Stream.Entries)
+}

@@ -3,15 +3,17 @@ package keyspace
 import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
+	"coordd/internal/rdb"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 // encodePayload writes a DUMP payload. At feature version 1 it cannot hold field TTLs.
 func encodePayload(tx *store.Tx, v *rdb.Value) (payload []byte, ok bool) {
 	switch {
 	case tx.FeatureVersion() >= store.FeatureV2:
-		return rdb.Append(nil, v), true
+		size := payloadSize(v)
+		tx.Account().Allocate(size)
+		return rdb.Append(make([]byte, 0, size), v), true
 	case len(v.Deadlines) > 0:
 		return nil, false
 	}
@@ -22,5 +24,5 @@ func decodePayload(tx *store.Tx, payload string) (rdb.Value, error) {
 	if tx.FeatureVersion() < store.FeatureV2 {
 		return rdb.DecodeV1(payload, handler.MaxString)
 	}
-	return rdb.Decode(payload, min(handler.MaxString, core.Allocatable(tx)))
+	return rdb.DecodeCharged(payload, min(handler.MaxString, core.Allocatable(tx)), tx.Account().Allocate)
 }

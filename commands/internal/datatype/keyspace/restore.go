@@ -79,7 +79,7 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 		return errDumpFooter
 	}
 	const maxCompression = 88 // of LZF
-	if err != nil && !core.MayAllocate(tx, min(handler.MaxString, maxCompression*len(payload))) {
+	if err != nil && min(handler.MaxString, maxCompression*len(payload)) > core.Allocatable(tx) {
 		return errs.OverBudget
 	}
 	if err != nil || !v.Valid() {

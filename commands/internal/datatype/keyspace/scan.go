@@ -9,14 +9,14 @@ import (
 
 func listKeys(tx *store.Tx, args []string) resp.Reply {
 	pattern := glob.NewMatcher(tx, args[1])
-	found := []resp.Reply{}
+	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	tx.Each(func(key string, _ store.Type) bool {
 		if pattern.Fits(key) {
-			found = append(found, resp.Bulk(key))
+			found.AddBulk(key)
 		}
 		return !glob.Exhausted(&pattern)
 	})
-	return pattern.Reply(resp.Array(found...))
+	return pattern.Reply(found.Reply())
 }
 
 // scanEnd is after every position that a cursor can stand at.
@@ -32,12 +32,12 @@ func scan(tx *store.Tx, args []string) resp.Reply {
 	if o.Cursor >= scanEnd {
 		return handler.ScanReply(0, nil)
 	}
-	var found []resp.Reply
+	found := handler.NewValues(tx, 0)
 	pattern := glob.NewMatcher(tx, o.Pattern)
 	next := handler.ScanPage(tx, o, tx.Scan, func(key string, t store.Type) {
 		if (!o.HasType || o.Type == t.String()) && pattern.Fits(key) {
-			found = append(found, resp.Bulk(key))
+			found.AddBulk(key)
 		}
 	})
-	return pattern.Reply(handler.ScanReply(next, found))
+	return pattern.Reply(handler.ScanReply(next, found.Reply().Elems))
 }

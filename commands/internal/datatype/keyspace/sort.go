@@ -61,7 +61,7 @@ func sortReply(tx *store.Tx, args []string, stores bool) resp.Reply {
 	if o.stores {
 		return o.store(tx, elems)
 	}
-	return resp.Array(o.output(tx, elems)...)
+	return o.output(tx, elems, handler.NewReply(tx, resp.ArrayKind, len(elems)*max(1, len(o.get))))
 }
 
 // refuseHeld is commands.RefuseHeld for the keys that the patterns make of elems.
@@ -86,7 +86,7 @@ func (o *sortOptions) affordable(tx *store.Tx, n int) bool {
 	}
 	values = min(values*max(1, len(o.get)), max(values, maxSortValues)) // more are refused anyway
 	core.Worked(tx, n+values, sortSteps)
-	return core.MayAllocate(tx, n*sortBytes+values*core.ReplyElementBytes)
+	return core.MayAllocateV3(tx, n*sortBytes+values*core.ReplyElementBytes)
 }
 
 // sortable is what a key holds that can be sorted, in its own order. Of a list or sorted
@@ -145,7 +145,7 @@ func (o *sortOptions) sort(tx *store.Tx, elems []string) ([]string, bool) {
 		all[i] = w
 		size += len(elem) + len(w.text)
 	}
-	tx.Toil().Steps += size * bits.Len(uint(len(all))) / atOnce
+	core.Toiled(tx, size*bits.Len(uint(len(all)))/atOnce)
 	from, to := o.window(len(all))
 	all = smallest(all, to, func(a, b weighted) int {
 		order := o.compare(a, b)
@@ -224,22 +224,21 @@ func (o *sortOptions) window(n int) (from, to int) {
 }
 
 // output is the elements, or what GET makes of each.
-func (o *sortOptions) output(tx *store.Tx, elems []string) []resp.Reply {
-	found := make([]resp.Reply, 0, len(elems)*max(1, len(o.get)))
+func (o *sortOptions) output(tx *store.Tx, elems []string, found resp.Builder) resp.Reply {
 	for _, elem := range elems {
 		if len(o.get) == 0 {
-			found = append(found, resp.Bulk(elem))
+			found.AddBulk(elem)
 		}
 		for _, pattern := range o.get {
-			found = append(found, handler.BulkOrNull(pattern.lookup(tx, elem)))
+			found.Add(handler.BulkOrNull(pattern.lookup(tx, elem)))
 		}
 	}
-	return found
+	return found.Reply()
 }
 
 // store keeps the output as a list; what is missing is an empty text.
 func (o *sortOptions) store(tx *store.Tx, elems []string) resp.Reply {
-	found := o.output(tx, elems)
+	found := o.output(tx, elems, handler.NewValues(tx, len(elems)*max(1, len(o.get)))).Elems
 	size := 0
 	for _, v := range found { // GET may have found one long text many times
 		size += len(v.Str) + core.ElementBytes
@@ -247,7 +246,7 @@ func (o *sortOptions) store(tx *store.Tx, elems []string) resp.Reply {
 	if size > core.MaxEntryGrowth {
 		return errs.OOM
 	}
-	if !core.MayAllocate(tx, size) {
+	if !core.MayAllocateV3(tx, size) {
 		return errs.OverBudget
 	}
 	tx.Grown(size)

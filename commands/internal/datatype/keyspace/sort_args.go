@@ -85,6 +85,7 @@ func (p sortPattern) lookup(tx *store.Tx, elem string) (v string, ok bool) {
 	if !p.star {
 		return "", false
 	}
+	tx.Account().Allocate(len(p.prefix) + len(elem) + len(p.suffix))
 	key := p.prefix + elem + p.suffix
 	if p.field == "" {
 		v, ok, _ = tx.Get(key) // another type is as good as nothing

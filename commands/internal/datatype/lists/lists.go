@@ -12,7 +12,7 @@ import (
 // Group holds the commands on lists.
 var Group = core.Group{Name: "list", Specs: []core.Spec{
 	{
-		Name: "blmove", Arity: 6, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.AwaitsData, Keys: core.TwoKeys, Since: "6.2.0", Data: blmove,
+		Name: "blmove", Arity: 6, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData, Keys: core.TwoKeys, Since: "6.2.0", Data: blmove,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
 		Summary:   "Moves an element between lists; blocks while the source is empty.",
@@ -24,17 +24,17 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary:   "Pops elements from the first non-empty list; blocks while all are empty.",
 	},
 	{
-		Name: "blpop", Arity: -3, Flags: core.Write | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, KeyMode: core.KeyPop, Since: "2.0.0", Data: blpop,
+		Name: "blpop", Arity: -3, Flags: core.Write | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData, Keys: core.KeysThenTimeout, KeyMode: core.KeyPop, Since: "2.0.0", Data: blpop,
 		Syntax:  "key [key ...] timeout",
 		Summary: "Pops the head of the first non-empty list; blocks while all are empty.",
 	},
 	{
-		Name: "brpop", Arity: -3, Flags: core.Write | core.Blocking, Traits: trait.AwaitsData, Keys: core.KeysThenTimeout, KeyMode: core.KeyPop, Since: "2.0.0", Data: brpop,
+		Name: "brpop", Arity: -3, Flags: core.Write | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData, Keys: core.KeysThenTimeout, KeyMode: core.KeyPop, Since: "2.0.0", Data: brpop,
 		Syntax:  "key [key ...] timeout",
 		Summary: "Pops the tail of the first non-empty list; blocks while all are empty.",
 	},
 	{
-		Name: "brpoplpush", Arity: 4, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.AwaitsData, Keys: core.TwoKeys, Since: "2.2.0", Data: brpoplpush,
+		Name: "brpoplpush", Arity: 4, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData, Keys: core.TwoKeys, Since: "2.2.0", Data: brpoplpush,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination timeout",
 		Summary:   "Moves the tail of one list to the head of another; blocks while the source is empty.",
@@ -45,7 +45,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Returns an element of a list.",
 	},
 	{
-		Name: "linsert", Arity: 5, Flags: core.Write | core.DenyOOM, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "2.2.0", Data: linsert,
+		Name: "linsert", Arity: 5, Flags: core.Write | core.DenyOOM, Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "2.2.0", Data: linsert,
 		Syntax:  "key <BEFORE | AFTER> pivot element",
 		Summary: "Inserts an element before or after another one.",
 	},
@@ -55,7 +55,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Returns the length of a list.",
 	},
 	{
-		Name: "lmove", Arity: 5, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: lmove,
+		Name: "lmove", Arity: 5, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite | trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: lmove,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
 		Summary:   "Moves an element from an end of one list to an end of another.",
@@ -67,12 +67,12 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary:   "Pops elements from the first non-empty list.",
 	},
 	{
-		Name: "lpop", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: lpop,
+		Name: "lpop", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.LongerThan(2), Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: lpop,
 		Syntax:  "key [count]",
 		Summary: "Pops elements from the head of a list.",
 	},
 	{
-		Name: "lpos", Arity: -3, Flags: core.Read, Keys: core.OneKey, Since: "6.0.6", Data: lpos,
+		Name: "lpos", Arity: -3, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "6.0.6", Data: lpos,
 		Syntax:  "key element [RANK rank] [COUNT num-matches] [MAXLEN len]",
 		Summary: "Returns the indexes at which a list has an element.",
 	},
@@ -87,12 +87,12 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Prepends elements to an existing list.",
 	},
 	{
-		Name: "lrange", Arity: 4, Flags: core.Read, Keys: core.OneKey, Since: "1.0.0", Data: lrange,
+		Name: "lrange", Arity: 4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "1.0.0", Data: lrange,
 		Syntax:  "key start stop",
 		Summary: "Returns a range of a list.",
 	},
 	{
-		Name: "lrem", Arity: 4, Flags: core.Write, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "1.0.0", Data: lrem,
+		Name: "lrem", Arity: 4, Flags: core.Write, Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "1.0.0", Data: lrem,
 		Syntax:  "key count element",
 		Summary: "Removes elements that equal a given one.",
 	},
@@ -107,12 +107,12 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Trims a list to a range.",
 	},
 	{
-		Name: "rpop", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: rpop,
+		Name: "rpop", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.LongerThan(2), Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: rpop,
 		Syntax:  "key [count]",
 		Summary: "Pops elements from the tail of a list.",
 	},
 	{
-		Name: "rpoplpush", Arity: 3, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "1.2.0", Data: rpoplpush,
+		Name: "rpoplpush", Arity: 3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite | trait.AddsData, Keys: core.TwoKeys, Since: "1.2.0", Data: rpoplpush,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination",
 		Summary:   "Moves the tail of one list to the head of another.",
@@ -161,12 +161,13 @@ func (end listEnd) pop(l *store.List) string {
 }
 
 // popUpTo takes n elements one after the other, or all if there are fewer.
-func (end listEnd) popUpTo(l *store.List, n int64) resp.Reply {
-	popped := make([]resp.Reply, min(n, int64(l.Len())))
-	for i := range popped {
-		popped[i] = resp.Bulk(end.pop(l))
+func (end listEnd) popUpTo(tx *store.Tx, l *store.List, n int64) resp.Reply {
+	n = min(n, int64(l.Len()))
+	popped := handler.NewReply(tx, resp.ArrayKind, int(n))
+	for range n {
+		popped.AddBulk(end.pop(l))
 	}
-	return resp.Array(popped...)
+	return popped.Reply()
 }
 
 // listIndex turns an index that may count from the end (-1 is the last) into
@@ -209,13 +210,13 @@ func lrange(tx *store.Tx, args []string) resp.Reply {
 		return errs.FromStore(err)
 	}
 	from, to := handler.ClampRange(start, stop, l.Len())
-	if !core.MayAllocate(tx, (to-from)*core.ReplyElementBytes) {
+	if !core.MayAllocateV3(tx, (to-from)*core.ReplyElementBytes) {
 		return errs.OverBudget
 	}
-	elems := make([]resp.Reply, 0, to-from)
+	elems := handler.NewReply(tx, resp.ArrayKind, to-from)
 	l.Range(from, to, func(v string) bool {
-		elems = append(elems, resp.Bulk(v))
+		elems.AddBulk(v)
 		return true
 	})
-	return resp.Array(elems...)
+	return elems.Reply()
 }

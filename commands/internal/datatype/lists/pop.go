@@ -36,13 +36,13 @@ func pop(tx *store.Tx, args []string, name string, end listEnd) resp.Reply {
 	case l == nil:
 		return resp.Null
 	}
-	if counted && !mayPop(tx, l, n) {
+	if counted && !mayPopV3(tx, l, n) {
 		return errs.OverBudget
 	}
 	l, _ = tx.MakeList(args[1]) // it is a list
 	var reply resp.Reply
 	if counted {
-		reply = end.popUpTo(l, n)
+		reply = end.popUpTo(tx, l, n)
 	} else {
 		reply = resp.Bulk(end.pop(l))
 	}
@@ -94,10 +94,10 @@ func (o lmpopOptions) pop(tx *store.Tx) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	if !mayPop(tx, l, o.count) {
+	if !mayPopV3(tx, l, o.count) {
 		return errs.OverBudget
 	}
-	popped := o.end.popUpTo(l, o.count)
+	popped := o.end.popUpTo(tx, l, o.count)
 	notifyListPop(tx, key, l, o.end)
 	return resp.Array(resp.Bulk(key), popped)
 }
@@ -143,7 +143,7 @@ func lrem(tx *store.Tx, args []string) resp.Reply {
 	if count >= 0 {
 		slices.Reverse(found) // so that the indexes still to come stay right
 	}
-	removeAll(l, found)
+	removeAll(tx, l, found)
 	core.Notify(tx, core.ListEvents, "lrem", args[1])
 	core.NotifyIfEmpty(tx, args[1], l.Len())
 	return resp.Int(int64(len(found)))
@@ -151,9 +151,9 @@ func lrem(tx *store.Tx, args []string) resp.Reply {
 
 // removeAll removes the elements at descending indexes. Each removal scans the
 // list's chunks, so for many it rebuilds the list.
-func removeAll(l *store.List, falling []int) {
+func removeAll(tx *store.Tx, l *store.List, falling []int) {
 	const many = 1000
-	if len(falling) <= many {
+	if len(falling) <= many || tx.FeatureVersion() >= store.FeatureV4 {
 		for _, i := range falling {
 			l.Remove(i)
 		}
@@ -176,7 +176,7 @@ func removeAll(l *store.List, falling []int) {
 	}
 }
 
-// mayPop reports whether the request has the memory for a reply with up to n elements of l.
-func mayPop(tx *store.Tx, l *store.List, n int64) bool {
-	return core.MayAllocate(tx, int(min(n, int64(l.Len())))*core.ReplyElementBytes)
+// mayPopV3 reports whether the request has the memory for a reply with up to n elements of l.
+func mayPopV3(tx *store.Tx, l *store.List, n int64) bool {
+	return core.MayAllocateV3(tx, int(min(n, int64(l.Len())))*core.ReplyElementBytes)
 }

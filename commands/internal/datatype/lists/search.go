@@ -31,7 +31,7 @@ func matches(tx *store.Tx, l *store.List, v string, s listSearch) []int {
 			if s.skip > 0 {
 				s.skip--
 			} else {
-				found = append(found, i)
+				found = handler.Append(tx, found, i)
 			}
 		}
 		i += step
@@ -117,9 +117,9 @@ func lpos(tx *store.Tx, args []string) resp.Reply {
 		}
 		return resp.Int(int64(found[0]))
 	}
-	indexes := make([]resp.Reply, len(found))
-	for i, at := range found {
-		indexes[i] = resp.Int(int64(at))
+	indexes := handler.NewReply(tx, resp.ArrayKind, len(found))
+	for _, at := range found {
+		indexes.Add(resp.Int(int64(at)))
 	}
-	return resp.Array(indexes...)
+	return indexes.Reply()
 }

@@ -13,7 +13,7 @@ import (
 
 // setOperation makes the members of one set out of several. A set that is
 // absent is nil. What it returns is in an order that all nodes agree on.
-type setOperation func(sets []*store.Set) []string
+type setOperation func(tx *store.Tx, sets []*store.Set) []string
 
 func sinter(tx *store.Tx, args []string) resp.Reply {
 	return combine(tx, args[1:], "sinter", intersection)
@@ -40,7 +40,7 @@ func combine(tx *store.Tx, keys []string, name string, op setOperation) resp.Rep
 	if refusal.IsError() {
 		return refusal
 	}
-	return memberSet(op(sets))
+	return handler.Bulks(tx, resp.SetKind, op(tx, sets))
 }
 
 // combineTo stores the result at args[1], overwriting anything except a lock.
@@ -53,10 +53,10 @@ func combineTo(tx *store.Tx, args []string, event string, op setOperation) resp.
 	if tx.Type(destination) == store.LockType {
 		return errs.WrongType
 	}
-	result := op(sets)
+	result := op(tx, sets)
 	var passed []string
 	if event == "sdiffstore" && subtracts(sets) {
-		sets[0].Each(func(m string) bool { passed = append(passed, m); return true })
+		sets[0].Each(func(m string) bool { passed = handler.Append(tx, passed, m); return true })
 	}
 	if len(result) == 0 {
 		handler.DeleteKey(tx, destination)
@@ -113,14 +113,16 @@ func Combinable(tx *store.Tx, name string, sets int, size func(i int) int) bool 
 		}
 	}
 	const stepsPerMember = 50
-	core.Worked(tx, sum, stepsPerMember)
+	if !tx.Account().IsOpen() { // which counts exactly
+		core.Worked(tx, sum, stepsPerMember)
+	}
 	return sum <= maxCombined
 }
 
-func intersection(sets []*store.Set) []string {
+func intersection(tx *store.Tx, sets []*store.Set) []string {
 	var result []string
 	eachInAll(sets, func(m string) bool {
-		result = append(result, m)
+		result = handler.Append(tx, result, m)
 		return true
 	})
 	return result
@@ -141,17 +143,14 @@ func eachInAll(sets []*store.Set, f func(m string) bool) {
 	})
 }
 
-func union(sets []*store.Set) []string {
-	size := 0
-	for _, s := range sets {
-		size = max(size, s.Len())
-	}
-	result, seen := make([]string, 0, size), make(map[string]struct{}, size)
+func union(tx *store.Tx, sets []*store.Set) (result []string) {
+	seen := map[string]struct{}{}
 	for _, s := range sets {
 		s.Each(func(m string) bool {
+			tx.Account().Lookup(len(m))
 			if _, again := seen[m]; !again {
-				seen[m] = struct{}{}
-				result = append(result, m)
+				handler.KeepInMap(tx, 1)
+				seen[m], result = struct{}{}, handler.Append(tx, result, m)
 			}
 			return true
 		})
@@ -159,20 +158,21 @@ func union(sets []*store.Set) []string {
 	return result
 }
 
-func difference(sets []*store.Set) []string {
+func difference(tx *store.Tx, sets []*store.Set) []string {
 	var large []*store.Set
 	merged := map[string]bool{}
 	for _, s := range sets[1:] {
 		if WorthMerging(s.Len(), sets[0].Len()) {
-			s.Each(func(m string) bool { merged[m] = true; return true })
+			handler.KeepInMap(tx, s.Len())
+			s.Each(func(m string) bool { tx.Account().Read(len(m)); merged[m] = true; return true })
 		} else {
 			large = append(large, s)
 		}
 	}
 	var result []string
 	sets[0].Each(func(m string) bool {
-		if !merged[m] && !slices.ContainsFunc(large, func(s *store.Set) bool { return s.Has(m) }) {
-			result = append(result, m)
+		if tx.Account().Lookup(len(m)); !merged[m] && !slices.ContainsFunc(large, func(s *store.Set) bool { return s.Has(m) }) {
+			result = handler.Append(tx, result, m)
 		}
 		return true
 	})

@@ -4,7 +4,6 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -40,21 +39,22 @@ func spopCount(tx *store.Tx, args []string) resp.Reply {
 	}
 	switch {
 	case count == 0 || s == nil:
-		return memberSet(nil)
+		return resp.Set()
 	case count >= int64(s.Len()):
-		all := memberSet(members(s))
+		all := allMembers(tx, s, resp.SetKind)
 		tx.Delete(args[1])
 		notifySPop(tx, args[1], 0)
 		return all
 	}
 	s, _ = tx.MakeSet(args[1]) // it is a set
-	popped := make([]string, count)
-	for i := range popped {
-		popped[i] = s.At(tx.Intn(s.Len()))
-		s.Remove(popped[i])
+	popped := handler.NewReply(tx, resp.SetKind, int(count))
+	for range count {
+		m := s.At(tx.Intn(s.Len()))
+		s.Remove(m)
+		popped.AddBulk(m)
 	}
 	notifySPop(tx, args[1], s.Len())
-	return memberSet(popped)
+	return popped.Reply()
 }
 
 func notifySPop(tx *store.Tx, key string, left int) {
@@ -92,15 +92,15 @@ func srandMembers(tx *store.Tx, args []string) resp.Reply {
 	case s == nil:
 		return resp.Array()
 	case count >= int64(s.Len()):
-		return resp.Array(resputil.Bulks(members(s))...)
+		return allMembers(tx, s, resp.ArrayKind)
 	}
 	drawn, refusal := handler.Draw(tx, s.Len(), count, func(i int) int { return len(s.At(i)) })
 	if refusal.IsError() {
 		return refusal
 	}
-	replies := make([]resp.Reply, len(drawn))
-	for i, at := range drawn {
-		replies[i] = resp.Bulk(s.At(at))
+	replies := handler.NewReply(tx, resp.ArrayKind, len(drawn))
+	for _, at := range drawn {
+		replies.AddBulk(s.At(at))
 	}
-	return resp.Array(replies...)
+	return replies.Reply()
 }

@@ -6,7 +6,7 @@ import (
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
 	"coordd/commands/internal/headroom"
-	"coordd/internal/resputil"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -24,29 +24,29 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 		Summary: "Returns the number of members of a set.",
 	},
 	{
-		Name: "sdiff", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.AllKeys, Since: "1.0.0", Data: sdiff,
+		Name: "sdiff", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Traits: trait.Streaming, Keys: core.AllKeys, Since: "1.0.0", Data: sdiff,
 		Syntax:  "key [key ...]",
 		Summary: "Returns the difference between a set and other sets.",
 	},
 	{
-		Name: "sdiffstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sdiffStore,
+		Name: "sdiffstore", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.Streaming, Keys: core.AllKeys, Since: "1.0.0", Data: sdiffStore,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeysFrom(2, core.KeyRead)},
 		Syntax:    "destination key [key ...]",
 		Summary:   "Stores the difference between a set and other sets.",
 	},
 	{
-		Name: "sinter", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.AllKeys, Since: "1.0.0", Data: sinter,
+		Name: "sinter", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Traits: trait.Streaming, Keys: core.AllKeys, Since: "1.0.0", Data: sinter,
 		Syntax:  "key [key ...]",
 		Summary: "Returns the intersection of sets.",
 	},
 	{
-		Name: "sintercard", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: sinterCard,
+		Name: "sintercard", Arity: -3, Flags: core.Read | core.Movable, Traits: trait.Streaming, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: sinterCard,
 		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
 		Syntax:    "numkeys key [key ...] [LIMIT limit]",
 		Summary:   "Counts the members in the intersection of sets.",
 	},
 	{
-		Name: "sinterstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sinterStore,
+		Name: "sinterstore", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.Streaming, Keys: core.AllKeys, Since: "1.0.0", Data: sinterStore,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeysFrom(2, core.KeyRead)},
 		Syntax:    "destination key [key ...]",
 		Summary:   "Stores the intersection of sets.",
@@ -57,7 +57,7 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 		Summary: "Checks whether a set has a member.",
 	},
 	{
-		Name: "smembers", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Since: "1.0.0", Data: handler.WithValue((*store.Tx).SetOf, smembers),
+		Name: "smembers", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Traits: trait.Streaming, Keys: core.OneKey, Since: "1.0.0", Data: smembers,
 		Syntax:  "key",
 		Summary: "Returns all members of a set.",
 	},
@@ -73,12 +73,12 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 		Summary:   "Moves a member from one set to another.",
 	},
 	{
-		Name: "spop", Arity: -2, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: spop,
+		Name: "spop", Arity: -2, Flags: core.Write | core.Fast | core.NonDeterministic, Unbounded: core.LongerThan(2), Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: spop,
 		Syntax:  "key [count]",
 		Summary: "Pops random members from a set.",
 	},
 	{
-		Name: "srandmember", Arity: -2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "1.0.0", Data: srandMember,
+		Name: "srandmember", Arity: -2, Flags: core.Read | core.NonDeterministic, Traits: trait.Streaming, Keys: core.OneKey, Since: "1.0.0", Data: srandMember,
 		Syntax:  "key [count]",
 		Summary: "Returns members of a set at random.",
 	},
@@ -88,17 +88,17 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 		Summary: "Removes members from a set.",
 	},
 	{
-		Name: "sscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "2.8.0", Data: sscan,
+		Name: "sscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.8.0", Data: sscan,
 		Syntax:  "key cursor [MATCH pattern] [COUNT count]",
 		Summary: "Iterates over the members of a set with a cursor.",
 	},
 	{
-		Name: "sunion", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.AllKeys, Since: "1.0.0", Data: sunion,
+		Name: "sunion", Arity: -2, Flags: core.Read | core.NonDeterministicOrder, Traits: trait.Streaming, Keys: core.AllKeys, Since: "1.0.0", Data: sunion,
 		Syntax:  "key [key ...]",
 		Summary: "Returns the union of sets.",
 	},
 	{
-		Name: "sunionstore", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: core.AllKeys, Since: "1.0.0", Data: sunionStore,
+		Name: "sunionstore", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.Streaming, Keys: core.AllKeys, Since: "1.0.0", Data: sunionStore,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeysFrom(2, core.KeyRead)},
 		Syntax:    "destination key [key ...]",
 		Summary:   "Stores the union of sets.",
@@ -159,22 +159,23 @@ func smisMember(s *store.Set, args []string) resp.Reply {
 	return resp.Array(has...)
 }
 
-func smembers(s *store.Set, _ []string) resp.Reply {
-	return memberSet(members(s))
+func smembers(tx *store.Tx, args []string) resp.Reply {
+	s, err := tx.SetOf(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return allMembers(tx, s, resp.SetKind)
 }
 
-// members lists a set.
-func members(s *store.Set) []string {
-	list := make([]string, 0, s.Len())
+// allMembers returns a set as an aggregate of a kind.
+func allMembers(tx *store.Tx, s *store.Set, kind resp.Kind) resp.Reply {
+	all := handler.NewReply(tx, kind, s.Len())
 	s.Each(func(m string) bool {
-		list = append(list, m)
+		all.AddBulk(m)
 		return true
 	})
-	return list
+	return all.Reply()
 }
-
-// memberSet is the reply that shows members in no order that means anything.
-func memberSet(list []string) resp.Reply { return resp.Set(resputil.Bulks(list)...) }
 
 func smove(tx *store.Tx, args []string) resp.Reply {
 	source, destination, m := args[1], args[2], args[3]
@@ -221,12 +222,12 @@ func sscan(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	var found []resp.Reply
+	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	pattern := glob.NewMatcher(tx, o.Pattern)
 	next := handler.ScanPage(tx, o, s.Scan, func(m string) {
 		if pattern.Fits(m) {
-			found = append(found, resp.Bulk(m))
+			found.AddBulk(m)
 		}
 	})
-	return pattern.Reply(handler.ScanReply(next, found))
+	return pattern.Reply(handler.ScanReply(next, found.Reply().Elems))
 }

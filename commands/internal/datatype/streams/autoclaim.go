@@ -65,13 +65,13 @@ func xautoClaim(tx *store.Tx, args []string) resp.Reply {
 	}
 	c := claim{consumer: args[3], minIdle: o.minIdle, at: now, retryCount: store.Unknown, justID: o.justID}
 	c.open(tx, args[1], args[2])
-	var gone []resp.Reply
+	gone := handler.NewReply(tx, resp.ArrayKind, 0)
 	p, more := c.g.NextPending(o.from)
 	for attempts := o.count * attemptsEach; attempts > 0 && o.count > 0 && more; attempts-- {
 		switch {
 		case !c.s.Has(p.ID):
 			c.g.Release(p.ID)
-			gone = append(gone, idReply(p.ID))
+			gone.Add(idReply(p.ID))
 			o.count--
 		case o.minIdle <= 0 || now-p.At >= o.minIdle || c.g.Unowned(p):
 			c.take(tx, p)
@@ -88,5 +88,5 @@ func xautoClaim(tx *store.Tx, args []string) resp.Reply {
 	if more {
 		next = p.ID
 	}
-	return resp.Array(idReply(next), resp.Array(c.taken...), resp.Array(gone...))
+	return resp.Array(idReply(next), c.taken.Reply(), gone.Reply())
 }

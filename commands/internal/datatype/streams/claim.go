@@ -40,13 +40,13 @@ type claim struct {
 	at         int64 // the log time (ms) of the delivery
 	retryCount int64 // of the delivery; Unknown counts on
 	justID     bool  // nothing is delivered but the id, and that is no delivery
-	taken      []resp.Reply
+	taken      resp.Builder
 }
 
 // open opens the stream for writing, after all validation.
 func (c *claim) open(tx *store.Tx, key, group string) {
 	c.s, _ = tx.MakeStream(key) // it is a stream, and has the group
-	c.g = c.s.OpenGroup(group)
+	c.g, c.taken = c.s.OpenGroup(group), handler.NewReply(tx, resp.ArrayKind, 0)
 	makeConsumer(tx, key, c.g, c.consumer)
 	c.g.SawConsumer(c.consumer, tx.Now(), false)
 }
@@ -61,15 +61,15 @@ func (c *claim) take(tx *store.Tx, p store.Pending) {
 	}
 	deliver(tx, c.g, p)
 	if c.justID {
-		c.taken = append(c.taken, idReply(p.ID))
+		c.taken.Add(idReply(p.ID))
 	} else {
-		c.taken = append(c.taken, entryAt(c.s, p.ID))
+		c.taken.Add(entryAt(c.s, p.ID))
 	}
 }
 
 // close ends the claim at log time now (ms).
 func (c *claim) close(now int64) {
-	if len(c.taken) > 0 {
+	if c.taken.Len() > 0 {
 		c.g.SawConsumer(c.consumer, now, true)
 	}
 }
@@ -171,5 +171,5 @@ func xclaim(tx *store.Tx, args []string) resp.Reply {
 		}
 	}
 	c.close(now)
-	return resp.Array(c.taken...)
+	return c.taken.Reply()
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -59,7 +60,7 @@ func (o *xreadOptions) idleEntries(tx *store.Tx, s *store.Stream, g *store.Group
 		}
 		toil.Steps += stepsPerEntry
 		if s.Has(p.ID) {
-			idle = append(idle, p)
+			idle = handler.Append(tx, idle, p)
 		}
 		return o.count == 0 || int64(len(idle)) < o.count
 	})
@@ -67,16 +68,15 @@ func (o *xreadOptions) idleEntries(tx *store.Tx, s *store.Stream, g *store.Group
 }
 
 // claimIdle delivers the idle entries to the consumer.
-func (o *xreadOptions) claimIdle(tx *store.Tx, s *store.Stream, g *store.Group) (entries []resp.Reply) {
+func (o *xreadOptions) claimIdle(tx *store.Tx, s *store.Stream, g *store.Group, entries *resp.Builder) {
 	now, idle := tx.Now(), o.idleEntries(tx, s, g)
 	for _, p := range idle {
-		entries = append(entries, withDelivery(entryAt(s, p.ID), max(now-p.At, 0), p.Deliveries))
+		entries.Add(withDelivery(entryAt(s, p.ID), max(now-p.At, 0), p.Deliveries))
 		g.Deliver(store.Pending{ID: p.ID, Consumer: o.consumer, At: now, Deliveries: nextDelivery(tx, p.Deliveries)})
 	}
 	if len(idle) > 0 {
 		g.SawConsumer(o.consumer, now, true)
 	}
-	return entries
 }
 
 // withDelivery adds the idle time (ms) and the number of earlier deliveries to an entry.

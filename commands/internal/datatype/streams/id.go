@@ -13,10 +13,12 @@ import (
 
 func idReply(id store.StreamID) resp.Reply { return resp.Bulk(idText(id)) }
 
-func idText(id store.StreamID) string {
-	b := strconv.AppendUint(make([]byte, 0, 41), id.Millis, 10)
-	b = append(b, '-')
-	return string(strconv.AppendUint(b, id.Seq, 10))
+func idText(id store.StreamID) string { return string(appendID(make([]byte, 0, maxIDBytes), id)) }
+
+const maxIDBytes = 41
+
+func appendID(b []byte, id store.StreamID) []byte {
+	return strconv.AppendUint(append(strconv.AppendUint(b, id.Millis, 10), '-'), id.Seq, 10)
 }
 
 // parseID reads "<ms>-<seq>", or "<ms>" where the number is to be missing.

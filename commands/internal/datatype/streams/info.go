@@ -30,19 +30,19 @@ func xinfoConsumers(tx *store.Tx, args []string) resp.Reply {
 	if g == nil {
 		return errNoGroupOfKey(args[2], args[3])
 	}
-	var rows []resp.Reply
+	rows := handler.NewReply(tx, resp.ArrayKind, 0)
 	g.EachConsumer(func(c *store.Consumer) {
 		inactive := int64(store.Unknown)
 		if c.Active() != store.Unknown {
 			inactive = tx.Now() - c.Active()
 		}
-		rows = append(rows, resp.Map(
+		rows.Add(resp.Map(
 			resp.Bulk("name"), resp.Bulk(c.Name()),
 			resp.Bulk("pending"), resp.Int(int64(c.Pending())),
 			resp.Bulk("idle"), resp.Int(max(tx.Now()-c.Seen(), 0)),
 			resp.Bulk("inactive"), resp.Int(inactive)))
 	})
-	return resp.Array(rows...)
+	return rows.Reply()
 }
 
 func xinfoGroups(tx *store.Tx, args []string) resp.Reply {
@@ -50,9 +50,9 @@ func xinfoGroups(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	var rows []resp.Reply
+	rows := handler.NewReply(tx, resp.ArrayKind, 0)
 	s.EachGroup(func(g *store.Group) {
-		rows = append(rows, resp.Map(
+		rows.Add(resp.Map(
 			resp.Bulk("name"), resp.Bulk(g.Name()),
 			resp.Bulk("consumers"), resp.Int(int64(g.Consumers())),
 			resp.Bulk("pending"), resp.Int(int64(g.Pending())),
@@ -60,7 +60,7 @@ func xinfoGroups(tx *store.Tx, args []string) resp.Reply {
 			resp.Bulk("entries-read"), readReply(g),
 			resp.Bulk("lag"), lagReply(s, g)))
 	})
-	return resp.Array(rows...)
+	return rows.Reply()
 }
 
 func readReply(g *store.Group) resp.Reply {
@@ -89,7 +89,12 @@ func xinfoStream(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	keys, nodes := s.RadixTree()
+	var keys, nodes int
+	tx.UsingDerived(func() {
+		stored, _ := tx.Stream(args[2])
+		keys, nodes = stored.RadixTree()
+	})
+	tx.Account().Spend(keys + nodes)
 	info := []resp.Reply{
 		resp.Bulk("length"), resp.Int(int64(s.Len())),
 		resp.Bulk("radix-tree-keys"), resp.Int(int64(keys)),
@@ -101,7 +106,7 @@ func xinfoStream(tx *store.Tx, args []string) resp.Reply {
 	}
 	info = append(info, idempotencyInfo(tx, s)...)
 	if full {
-		return resp.Map(append(info, fullInfo(s, count)...)...)
+		return resp.Map(append(info, fullInfo(tx, s, count)...)...)
 	}
 	first, last := resp.Null, resp.Null
 	if s.Len() > 0 {
@@ -135,41 +140,42 @@ func parseInfoStream(args []string) (full bool, count int64, refusal resp.Reply)
 	}
 }
 
-func fullInfo(s *store.Stream, count int64) []resp.Reply {
-	t := entryCollector{count: count}
+func fullInfo(tx *store.Tx, s *store.Stream, count int64) []resp.Reply {
+	t := newCollector(tx, count)
 	s.Range(store.StreamID{}, store.MaxStreamID, t.take)
-	var groups []resp.Reply
+	groups := handler.NewReply(tx, resp.ArrayKind, 0)
 	s.EachGroup(func(g *store.Group) {
-		var pending, consumers []resp.Reply
+		pending := handler.NewReply(tx, resp.ArrayKind, 0)
+		consumers := handler.NewReply(tx, resp.ArrayKind, 0)
 		g.EachPending(store.StreamID{}, store.MaxStreamID, func(p store.Pending) bool {
-			pending = append(pending, resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(p.At), resp.Int(p.Deliveries)))
-			return count == 0 || int64(len(pending)) < count
+			pending.Add(resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(p.At), resp.Int(p.Deliveries)))
+			return count == 0 || int64(pending.Len()) < count
 		})
-		g.EachConsumer(func(c *store.Consumer) { consumers = append(consumers, consumerInfo(g, c, count)) })
-		groups = append(groups, resp.Map(
+		g.EachConsumer(func(c *store.Consumer) { consumers.Add(consumerInfo(tx, g, c, count)) })
+		groups.Add(resp.Map(
 			resp.Bulk("name"), resp.Bulk(g.Name()),
 			resp.Bulk("last-delivered-id"), idReply(g.Last()),
 			resp.Bulk("entries-read"), readReply(g),
 			resp.Bulk("lag"), lagReply(s, g),
 			resp.Bulk("pel-count"), resp.Int(int64(g.Pending())),
-			resp.Bulk("pending"), resp.Array(pending...),
-			resp.Bulk("consumers"), resp.Array(consumers...)))
+			resp.Bulk("pending"), pending.Reply(),
+			resp.Bulk("consumers"), consumers.Reply()))
 	})
-	return []resp.Reply{resp.Bulk("entries"), resp.Array(t.taken...), resp.Bulk("groups"), resp.Array(groups...)}
+	return []resp.Reply{resp.Bulk("entries"), t.taken.Reply(), resp.Bulk("groups"), groups.Reply()}
 }
 
-func consumerInfo(g *store.Group, c *store.Consumer, count int64) resp.Reply {
-	var pending []resp.Reply
+func consumerInfo(tx *store.Tx, g *store.Group, c *store.Consumer, count int64) resp.Reply {
+	pending := handler.NewReply(tx, resp.ArrayKind, 0)
 	g.EachPendingOf(c, store.StreamID{}, store.MaxStreamID, func(p store.Pending) bool {
-		pending = append(pending, resp.Array(idReply(p.ID), resp.Int(p.At), resp.Int(p.Deliveries)))
-		return count == 0 || int64(len(pending)) < count
+		pending.Add(resp.Array(idReply(p.ID), resp.Int(p.At), resp.Int(p.Deliveries)))
+		return count == 0 || int64(pending.Len()) < count
 	})
 	return resp.Map(
 		resp.Bulk("name"), resp.Bulk(c.Name()),
 		resp.Bulk("seen-time"), resp.Int(c.Seen()),
 		resp.Bulk("active-time"), resp.Int(c.Active()),
 		resp.Bulk("pel-count"), resp.Int(int64(c.Pending())),
-		resp.Bulk("pending"), resp.Array(pending...))
+		resp.Bulk("pending"), pending.Reply())
 }
 
 func xinfoHelp(*store.Tx, []string) resp.Reply {

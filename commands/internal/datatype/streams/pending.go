@@ -64,30 +64,30 @@ func xpending(tx *store.Tx, args []string) resp.Reply {
 	case g == nil:
 		return errNoGroup(args[1], args[2], "")
 	case summary:
-		return pendingSummary(g)
+		return pendingSummary(tx, g)
 	}
 	return o.list(tx, g)
 }
 
-func pendingSummary(g *store.Group) resp.Reply {
+func pendingSummary(tx *store.Tx, g *store.Group) resp.Reply {
 	if g.Pending() == 0 {
 		return resp.Array(resp.Int(0), resp.Null, resp.Null, resp.NullArray)
 	}
 	first, _ := g.NextPending(store.StreamID{})
-	var consumers []resp.Reply
+	consumers := handler.NewReply(tx, resp.ArrayKind, 0)
 	g.EachConsumer(func(c *store.Consumer) {
 		if n := c.Pending(); n > 0 {
-			consumers = append(consumers, resp.Array(resp.Bulk(c.Name()), resp.Bulk(strconv.Itoa(n))))
+			consumers.Add(resp.Array(resp.Bulk(c.Name()), resp.Bulk(strconv.Itoa(n))))
 		}
 	})
-	return resp.Array(resp.Int(int64(g.Pending())), idReply(first.ID), idReply(g.LastPending()), resp.Array(consumers...))
+	return resp.Array(resp.Int(int64(g.Pending())), idReply(first.ID), idReply(g.LastPending()), consumers.Reply())
 }
 
 // list returns up to count pending entries, of all consumers or of one.
 func (o *pendingOptions) list(tx *store.Tx, g *store.Group) resp.Reply {
 	const perEntry = 16 // steps, also where it has not waited for long enough
 	now, toil := tx.Now(), tx.Toil()
-	var rows []resp.Reply
+	rows := handler.NewReply(tx, resp.ArrayKind, 0)
 	add := func(p store.Pending) bool {
 		toil.Steps += perEntry
 		idle := max(now-p.At, 0)
@@ -95,9 +95,9 @@ func (o *pendingOptions) list(tx *store.Tx, g *store.Group) resp.Reply {
 			idle = store.Unknown
 		}
 		if o.minIdle == 0 || now-p.At >= o.minIdle || idle == store.Unknown {
-			rows = append(rows, resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(idle), resp.Int(p.Deliveries)))
+			rows.Add(resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(idle), resp.Int(p.Deliveries)))
 		}
-		return int64(len(rows)) < o.count
+		return int64(rows.Len()) < o.count
 	}
 	c := g.Consumer(o.consumer)
 	switch {
@@ -107,5 +107,5 @@ func (o *pendingOptions) list(tx *store.Tx, g *store.Group) resp.Reply {
 	default:
 		g.EachPending(o.from, o.to, add)
 	}
-	return resp.Array(rows...)
+	return rows.Reply()
 }

@@ -178,9 +178,9 @@ func xread(tx *store.Tx, args []string) resp.Reply {
 		if !ok || s.Top().Before(from) {
 			continue
 		}
-		t := entryCollector{count: o.count}
+		t := newCollector(tx, o.count)
 		s.Range(from, store.MaxStreamID, t.take)
-		found = append(found, resp.Bulk(key), resp.Array(t.taken...))
+		found = append(found, resp.Bulk(key), t.taken.Reply())
 	}
 	if len(found) == 0 {
 		return resp.NullArray

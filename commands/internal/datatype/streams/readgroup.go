@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
 	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
@@ -48,7 +49,7 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 	var found []resp.Reply
 	for i, key := range o.keys {
 		if entries, ok := o.readAsConsumer(tx, key, behind[i]); ok {
-			found = append(found, resp.Bulk(key), resp.Array(entries...))
+			found = append(found, resp.Bulk(key), entries)
 		}
 	}
 	if len(found) == 0 {
@@ -69,7 +70,7 @@ func (o *xreadOptions) asksHistory() bool {
 // readAsConsumer gives the consumer, which is made if necessary, what the group has
 // not read, or what is pending for it after an id. ok is false when there is nothing
 // new.
-func (o *xreadOptions) readAsConsumer(tx *store.Tx, key string, behind store.StreamID) (entries []resp.Reply, ok bool) {
+func (o *xreadOptions) readAsConsumer(tx *store.Tx, key string, behind store.StreamID) (entries resp.Reply, ok bool) {
 	s, _ := tx.MakeStream(key) // it is a stream, and has the group
 	g := s.OpenGroup(o.group)
 	makeConsumer(tx, key, g, o.consumer)
@@ -77,29 +78,30 @@ func (o *xreadOptions) readAsConsumer(tx *store.Tx, key string, behind store.Str
 	if behind != store.MaxStreamID {
 		return o.pendingEntries(tx, s, g, behind), true
 	}
+	t := newCollector(tx, o.count)
 	if o.claims {
-		entries = o.claimIdle(tx, s, g)
+		o.claimIdle(tx, s, g, &t.taken)
 	}
-	claimed := len(entries)
+	claimed := t.taken.Len()
 	if !g.Last().Before(s.Top()) || claimed > 0 && int64(claimed) == o.count {
-		return entries, claimed > 0
+		return t.taken.Reply(), claimed > 0
 	}
 	from, _ := g.Last().Next()
-	t := entryCollector{count: o.count, taken: entries}
 	s.Range(from, store.MaxStreamID, func(id store.StreamID, fields []string) bool {
 		g.SetLast(id, readUpTo(s, g, id))
 		if !o.noAck {
 			deliver(tx, g, store.Pending{ID: id, Consumer: o.consumer, At: tx.Now(), Deliveries: 1})
 		}
-		return t.take(id, fields)
+		if !o.claims {
+			return t.take(id, fields)
+		}
+		t.taken.Add(withDelivery(entryReply(id, fields), 0, 0))
+		return t.wantsMore()
 	})
 	if !o.noAck {
 		g.SawConsumer(o.consumer, tx.Now(), true)
 	}
-	for i := claimed; o.claims && i < len(t.taken); i++ {
-		t.taken[i] = withDelivery(t.taken[i], 0, 0)
-	}
-	return t.taken, true
+	return t.taken.Reply(), true
 }
 
 // makeConsumer makes a consumer unless there is one of this name, and reports
@@ -114,10 +116,10 @@ func makeConsumer(tx *store.Tx, key string, g *store.Group, name string) bool {
 
 // pendingEntries redelivers the consumer's pending entries after an ID. For deleted
 // entries it returns only the ID.
-func (o *xreadOptions) pendingEntries(tx *store.Tx, s *store.Stream, g *store.Group, behind store.StreamID) []resp.Reply {
-	var entries []resp.Reply
+func (o *xreadOptions) pendingEntries(tx *store.Tx, s *store.Stream, g *store.Group, behind store.StreamID) resp.Reply {
+	entries := handler.NewReply(tx, resp.ArrayKind, 0)
 	from, _ := behind.Next() // it is not the last of all
-	for o.count == 0 || int64(len(entries)) < o.count {
+	for o.count == 0 || int64(entries.Len()) < o.count {
 		id, ok := g.Consumer(o.consumer).NextPending(from)
 		if !ok {
 			break
@@ -126,13 +128,13 @@ func (o *xreadOptions) pendingEntries(tx *store.Tx, s *store.Stream, g *store.Gr
 			p, _ := g.FindPending(id)
 			p.At, p.Deliveries = tx.Now(), nextDelivery(tx, p.Deliveries)
 			deliver(tx, g, p)
-			entries = append(entries, entryAt(s, id))
+			entries.Add(entryAt(s, id))
 		} else {
-			entries = append(entries, resp.Array(idReply(id), resp.NullArray))
+			entries.Add(resp.Array(idReply(id), resp.NullArray))
 		}
 		if from, ok = id.Next(); !ok {
 			break
 		}
 	}
-	return entries
+	return entries.Reply()
 }

@@ -24,17 +24,17 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Acknowledges entries delivered to a consumer group.",
 	},
 	{
-		Name: "xackdel", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: "RW update delete", Since: "8.2.0", Data: xackDel,
+		Name: "xackdel", Arity: -6, Flags: core.Write | core.Fast | core.SinceV2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: "RW update delete", Since: "8.2.0", Data: xackDel,
 		Syntax:  "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
 		Summary: "Acknowledges entries and removes them from the stream.",
 	},
 	{
-		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xadd,
+		Name: "xadd", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.NonDeterministic, Unbounded: core.HasOption(2, "DELREF", "ACKED"), Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xadd,
 		Syntax:  "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO producer-id | IDMP producer-id idempotent-id] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
 		Summary: "Adds an entry to a stream, creating it if needed.",
 	},
 	{
-		Name: "xautoclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "6.2.0", Data: xautoClaim,
+		Name: "xautoclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Unbounded: core.Always, Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "6.2.0", Data: xautoClaim,
 		Syntax:  "key group consumer min-idle-time start [COUNT count] [JUSTID]",
 		Summary: "Scans for idle pending entries and transfers them to a consumer.",
 	},
@@ -44,7 +44,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Sets how long a stream remembers the messages of idempotent producers.",
 	},
 	{
-		Name: "xclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xclaim,
+		Name: "xclaim", Arity: -6, Flags: core.Write | core.Fast | core.NonDeterministic, Unbounded: core.Always, Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "5.0.0", Data: xclaim,
 		Syntax:  "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
 		Summary: "Transfers the given pending entries to a consumer.",
 	},
@@ -54,7 +54,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Removes entries from a stream.",
 	},
 	{
-		Name: "xdelex", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "8.2.0", Data: xdelEx,
+		Name: "xdelex", Arity: -5, Flags: core.Write | core.Fast | core.SinceV2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "8.2.0", Data: xdelEx,
 		Syntax:  "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
 		Summary: "Removes entries, with a policy for the groups that refer to them.",
 	},
@@ -110,7 +110,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Lists the subcommands.",
 	},
 	{
-		Name: "xinfo|stream", Arity: -3, Flags: core.Read, Keys: core.SecondKey, Since: "5.0.0", Data: xinfoStream,
+		Name: "xinfo|stream", Arity: -3, Flags: core.Read, Traits: trait.Streaming, Keys: core.SecondKey, Since: "5.0.0", Data: xinfoStream,
 		Syntax:  "key [FULL [COUNT count]]",
 		Summary: "Describes a stream.",
 	},
@@ -125,29 +125,29 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Releases pending entries, so that any consumer can claim them at once.",
 	},
 	{
-		Name: "xpending", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "5.0.0", Data: xpending,
+		Name: "xpending", Arity: -3, Flags: core.Read | core.NonDeterministic, Traits: trait.Streaming, Keys: core.OneKey, Since: "5.0.0", Data: xpending,
 		Syntax:  "key group [[IDLE min-idle-time] start end count [consumer]]",
 		Summary: "Lists or summarizes a group's pending entries.",
 	},
 	{
-		Name: "xrange", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "5.0.0", Data: xrange,
+		Name: "xrange", Arity: -4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "5.0.0", Data: xrange,
 		Syntax:  "key start end [COUNT count]",
 		Summary: "Returns the entries in a range of IDs.",
 	},
 	{
-		Name: "xread", Arity: -4, Flags: core.Read | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xread,
+		Name: "xread", Arity: -4, Flags: core.Read | core.Blocking | core.Movable, Traits: trait.Streaming | trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xread,
 		KeyLayout: []core.KeySpec{{Flags: core.KeyRead, Index: 1, Keyword: "STREAMS", Last: -1, Step: 1, Limit: 2}},
 		Syntax:    "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
 		Summary:   "Reads the entries after the given IDs from streams; can block.",
 	},
 	{
-		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.Delivers | trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
+		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.Streaming | trait.Delivers | trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
 		KeyLayout: []core.KeySpec{{Flags: core.KeyRead, Index: 4, Keyword: "STREAMS", Last: -1, Step: 1, Limit: 2}},
 		Syntax:    "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
 		Summary:   "Reads new or pending entries as a consumer in a group; can block.",
 	},
 	{
-		Name: "xrevrange", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "5.0.0", Data: xrevRange,
+		Name: "xrevrange", Arity: -4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "5.0.0", Data: xrevRange,
 		Syntax:  "key end start [COUNT count]",
 		Summary: "Returns the entries in a range of IDs, in reverse order.",
 	},
@@ -188,13 +188,21 @@ func entryAt(s *store.Stream, id store.StreamID) (reply resp.Reply) {
 // entryCollector gathers entries until there are count of them; 0 is no limit.
 type entryCollector struct {
 	count int64
-	taken []resp.Reply
+	taken resp.Builder
+}
+
+func newCollector(tx *store.Tx, count int64) entryCollector {
+	const likely = 100 // entries that a larger COUNT makes room for
+	return entryCollector{count, handler.NewReply(tx, resp.ArrayKind, int(min(count, likely)))}
 }
 
 func (t *entryCollector) take(id store.StreamID, fields []string) bool {
-	t.taken = append(t.taken, entryReply(id, fields))
-	return t.count == 0 || int64(len(t.taken)) < t.count
+	var text [maxIDBytes]byte
+	t.taken.AddEntry(appendID(text[:0], id), fields)
+	return t.wantsMore()
 }
+
+func (t *entryCollector) wantsMore() bool { return t.count == 0 || int64(t.taken.Len()) < t.count }
 
 func xrange(tx *store.Tx, args []string) resp.Reply {
 	return streamRange(tx, args, args[2], args[3], (*store.Stream).Range)
@@ -214,7 +222,7 @@ func streamRange(tx *store.Tx, args []string, start, stop string,
 	if refusal.IsError() {
 		return refusal
 	}
-	t, none := entryCollector{}, false
+	count, none := int64(0), false
 	for i := 4; i < len(args); i += 2 {
 		if !handler.IsKeyword(args[i], "COUNT") || i+1 == len(args) {
 			return errs.Syntax
@@ -223,7 +231,7 @@ func streamRange(tx *store.Tx, args []string, start, stop string,
 		if !ok {
 			return errs.NotInteger
 		}
-		t.count, none = max(n, 0), n <= 0
+		count, none = max(n, 0), n <= 0
 	}
 	s, err := tx.Stream(args[1])
 	switch {
@@ -234,6 +242,7 @@ func streamRange(tx *store.Tx, args []string, start, stop string,
 	case none:
 		return resp.NullArray
 	}
+	t := newCollector(tx, count)
 	visit(s, from, to, t.take)
-	return resp.Array(t.taken...)
+	return t.taken.Reply()
 }

@@ -20,7 +20,7 @@ const digestLen = 16
 
 func digestOf(tx *store.Tx, value string) string {
 	const bytesPerStep = 256
-	tx.Toil().Steps += len(value) / bytesPerStep
+	core.Toiled(tx, len(value)/bytesPerStep)
 	return fmt.Sprintf("%0*x", digestLen, xxh3.HashString(value))
 }
 

@@ -32,6 +32,7 @@ func lcs(tx *store.Tx, args []string) resp.Reply {
 		return errLCSMemory
 	}
 	core.Worked(tx, len(a), len(b))
+	tx.Account().Allocate(len(a)*len(b)/8 + 4*len(b))
 	size, ways := lcsWays(a, b)
 	switch {
 	case o.length:

@@ -50,7 +50,7 @@ func setRange(tx *store.Tx, args []string) resp.Reply {
 		return errStringSize
 	}
 	size := max(v.Len(), int(offset)+len(part))
-	if !core.MayGrow(tx, size-v.Len()) {
+	if !core.MayGrowV3(tx, size-v.Len()) {
 		return errs.OverBudget
 	}
 	tx.PatchString(args[1], store.Patch{Offset: int(offset), Data: part})

@@ -52,12 +52,12 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Returns the string at a key.",
 	},
 	{
-		Name: "getdel", Arity: 2, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "6.2.0", Data: getDel,
+		Name: "getdel", Arity: 2, Flags: core.Write | core.Fast, Unbounded: core.Always, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "6.2.0", Data: getDel,
 		Syntax:  "key",
 		Summary: "Returns the string at a key and deletes the key.",
 	},
 	{
-		Name: "getex", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, Since: "6.2.0", Data: getEx,
+		Name: "getex", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.Always, Keys: core.OneKey, Since: "6.2.0", Data: getEx,
 		Syntax:  "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]",
 		Summary: "Returns the string at a key and changes its TTL.",
 	},
@@ -67,7 +67,7 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Returns a part of a string.",
 	},
 	{
-		Name: "getset", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: getSet,
+		Name: "getset", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Unbounded: core.Always, Keys: core.OneKey, Since: "1.0.0", Data: getSet,
 		Syntax:  "key value",
 		Summary: "Sets a string and returns the previous value.",
 	},
@@ -113,7 +113,7 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary:   "Sets several strings at once, with one TTL.",
 	},
 	{
-		Name: "msetnx", Arity: -3, Flags: core.Write | core.DenyOOM, Keys: pairedKeys, KeyMode: core.KeyCreate, Since: "1.0.1", Data: msetnx,
+		Name: "msetnx", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: pairedKeys, KeyMode: core.KeyCreate, Since: "1.0.1", Data: msetnx,
 		Syntax:  "key value [key value ...]",
 		Summary: "Sets several strings at once, if none of the keys exists.",
 	},
@@ -123,7 +123,7 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Sets a string with a TTL in milliseconds.",
 	},
 	{
-		Name: "set", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite, Keys: core.OneKey, KeyMode: core.KeyModify, KeyModeOf: setKeyMode, Since: "1.0.0", Data: set,
+		Name: "set", Arity: -3, Flags: core.Write | core.DenyOOM, Unbounded: core.HasOption(3, "GET"), Traits: trait.CheapWrite, Keys: core.OneKey, KeyMode: core.KeyModify, KeyModeOf: setKeyMode, Since: "1.0.0", Data: set,
 		Syntax:  "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 		Summary: "Sets a string, whatever the key held before.",
 	},

@@ -2,11 +2,13 @@ package zsets
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/datatype/sets"
 	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -14,7 +16,7 @@ import (
 // zoperation makes the members of one sorted set out of several inputs. What
 // it returns is in no particular order, but all nodes agree on the scores:
 // these are added up in the order of the inputs, which sourcesBySize fixes.
-type zoperation func(o zcombineOptions) []Scored
+type zoperation func(tx *store.Tx, o zcombineOptions) []Scored
 
 func zunion(tx *store.Tx, args []string) resp.Reply { return zcombine(tx, args, "zunion", zunite) }
 
@@ -40,17 +42,12 @@ func zcombine(tx *store.Tx, args []string, name string, op zoperation) resp.Repl
 	if refusal.IsError() {
 		return refusal
 	}
-	found := []resp.Reply{}
-	for _, at := range ranksOf(op(o)) {
-		found = append(found, resp.Bulk(at.Member))
-		if o.withScores {
-			found = append(found, resp.Double(at.Score))
-		}
+	members := ranksOf(tx, op(tx, o))
+	found := newMemberList(tx, len(members), o.withScores)
+	for _, at := range members {
+		found.add(at.Member, at.Score)
 	}
-	if o.withScores {
-		return resp.Pairs(found...)
-	}
-	return resp.Array(found...)
+	return found.Reply()
 }
 
 // zcombineTo stores the result at args[1], overwriting anything except a lock.
@@ -63,7 +60,7 @@ func zcombineTo(tx *store.Tx, args []string, name string, op zoperation) resp.Re
 	if tx.Type(destination) == store.LockType {
 		return errs.WrongType
 	}
-	return Replace(tx, destination, name, op(o))
+	return Replace(tx, destination, name, op(tx, o))
 }
 
 // Replace makes key a sorted set of these members, or deletes it when there are
@@ -77,7 +74,9 @@ func Replace(tx *store.Tx, key, event string, members []Scored) resp.Reply {
 		return resp.Int(0)
 	}
 	const stepsPerMember = 256
-	core.Searched(tx, len(members), stepsPerMember)
+	if !tx.Account().IsOpen() { // which counts the writes
+		core.Searched(tx, len(members), stepsPerMember)
+	}
 	z, _ := tx.MakeZSet(key) // there is nothing now
 	for _, at := range members {
 		z.Put(at.Member, NormalizeZero(at.Score))
@@ -102,24 +101,28 @@ func zinterCard(tx *store.Tx, args []string) resp.Reply {
 }
 
 // ranksOf puts members into the order that a sorted set has.
-func ranksOf(members []Scored) []Scored {
+func ranksOf(tx *store.Tx, members []Scored) []Scored {
+	const stepsPerComparison = 10
+	tx.Account().Spend(len(members) * bits.Len(uint(len(members))) * stepsPerComparison)
 	slices.SortFunc(members, func(a, b Scored) int {
 		return cmp.Or(cmp.Compare(a.Score, b.Score), cmp.Compare(a.Member, b.Member))
 	})
 	return members
 }
 
-func zunite(o zcombineOptions) []Scored {
+func zunite(tx *store.Tx, o zcombineOptions) []Scored {
 	var members []Scored
 	at := make(map[string]int)
 	for _, src := range sourcesBySize(o.sources) {
 		src.each(func(m string, score float64) bool {
+			tx.Account().Lookup(len(m))
 			score = orZero(o.weighted(src, score))
 			if i, again := at[m]; again {
 				members[i].Score = o.aggregate(members[i].Score, score)
 			} else {
+				handler.KeepInMap(tx, 1)
 				at[m] = len(members)
-				members = append(members, Scored{m, score})
+				members = handler.Append(tx, members, Scored{m, score})
 			}
 			return true
 		})
@@ -127,10 +130,10 @@ func zunite(o zcombineOptions) []Scored {
 	return members
 }
 
-func zintersect(o zcombineOptions) []Scored {
+func zintersect(tx *store.Tx, o zcombineOptions) []Scored {
 	var members []Scored
 	o.eachInAll(func(at Scored) bool {
-		members = append(members, at)
+		members = handler.Append(tx, members, at)
 		return true
 	})
 	return members
@@ -153,19 +156,20 @@ func (o zcombineOptions) eachInAll(f func(at Scored) bool) {
 	})
 }
 
-func zsubtract(o zcombineOptions) []Scored {
+func zsubtract(tx *store.Tx, o zcombineOptions) []Scored {
 	var large []zsource
 	merged := map[string]bool{}
 	for _, src := range o.sources[1:] {
 		if sets.WorthMerging(src.len(), o.sources[0].len()) {
-			src.each(func(m string, _ float64) bool { merged[m] = true; return true })
+			handler.KeepInMap(tx, src.len())
+			src.each(func(m string, _ float64) bool { tx.Account().Read(len(m)); merged[m] = true; return true })
 		} else {
 			large = append(large, src)
 		}
 	}
 	var members []Scored
 	o.sources[0].each(func(m string, score float64) bool {
-		if merged[m] {
+		if tx.Account().Lookup(len(m)); merged[m] {
 			return true
 		}
 		for _, src := range large {
@@ -173,7 +177,7 @@ func zsubtract(o zcombineOptions) []Scored {
 				return true
 			}
 		}
-		members = append(members, Scored{m, score})
+		members = handler.Append(tx, members, Scored{m, score})
 		return true
 	})
 	return members

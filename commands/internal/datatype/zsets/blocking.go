@@ -26,7 +26,7 @@ func blockingZPop(tx *store.Tx, args []string, highest bool) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	at := popRanks(z, highest, 1)[0]
+	at := popRanks(tx, z, highest, 1)[0]
 	notifyZPop(tx, key, z, highest)
 	return resp.Array(resp.Bulk(key), resp.Bulk(at.Member), resp.Double(at.Score))
 }

@@ -51,18 +51,21 @@ func (o zmpopOptions) pop(tx *store.Tx) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	popped := popRanks(z, o.highest, o.count)
-	pairs := make([]resp.Reply, len(popped))
-	for i, at := range popped {
-		pairs[i] = resp.Array(resp.Bulk(at.Member), resp.Double(at.Score))
+	popped := popRanks(tx, z, o.highest, o.count)
+	pairs := handler.NewReply(tx, resp.ArrayKind, len(popped))
+	for _, at := range popped {
+		pairs.Add(resp.Array(resp.Bulk(at.Member), resp.Double(at.Score)))
 	}
 	notifyZPop(tx, key, z, o.highest)
-	return resp.Array(resp.Bulk(key), resp.Array(pairs...))
+	return resp.Array(resp.Bulk(key), pairs.Reply())
 }
 
 // popRanks takes members from one end, at most count.
-func popRanks(z *store.ZSet, highest bool, count int64) []Scored {
-	popped := make([]Scored, min(count, int64(z.Len())))
+func popRanks(tx *store.Tx, z *store.ZSet, highest bool, count int64) []Scored {
+	const scoredBytes = 24
+	n := int(min(count, int64(z.Len())))
+	tx.Account().Allocate(n * scoredBytes)
+	popped := make([]Scored, n)
 	for i := range popped {
 		rank := 0
 		if highest {

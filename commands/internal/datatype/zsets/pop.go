@@ -20,13 +20,13 @@ func zpop(tx *store.Tx, args []string, highest bool) resp.Reply {
 	if len(args) > 3 {
 		return errs.Syntax
 	}
-	count, reply := int64(1), resp.Array
+	count, kind := int64(1), resp.ArrayKind
 	if len(args) == 3 {
 		var ok bool
 		if count, ok = handler.ParseInt(args[2]); !ok || count < 0 {
 			return errs.NotPositive
 		}
-		reply = resp.Pairs
+		kind = resp.PairsKind
 	}
 	z, err := tx.ZSet(args[1])
 	if err != nil {
@@ -36,12 +36,12 @@ func zpop(tx *store.Tx, args []string, highest bool) resp.Reply {
 		return resp.Array()
 	}
 	z, _ = tx.MakeZSet(args[1]) // it is a sorted set
-	popped := make([]resp.Reply, 0, 2*min(count, int64(z.Len())))
-	for _, at := range popRanks(z, highest, count) {
-		popped = append(popped, resp.Bulk(at.Member), resp.Double(at.Score))
+	popped := memberList{handler.NewReply(tx, kind, 2*int(min(count, int64(z.Len())))), true}
+	for _, at := range popRanks(tx, z, highest, count) {
+		popped.add(at.Member, at.Score)
 	}
 	notifyZPop(tx, args[1], z, highest)
-	return reply(popped...)
+	return popped.Reply()
 }
 
 func zremRangeByRank(tx *store.Tx, args []string) resp.Reply {
@@ -69,9 +69,9 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 	if from == to {
 		return resp.Int(0)
 	}
-	doomed := make([]string, 0, to-from)
+	var doomed []string
 	z.Range(from, to, func(m string, _ float64) bool {
-		doomed = append(doomed, m)
+		doomed = handler.Append(tx, doomed, m)
 		return true
 	})
 	z, _ = tx.MakeZSet(args[1]) // it is a sorted set
@@ -124,22 +124,15 @@ func zrandMembers(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	return pickedRanks(z, drawn, withScores)
+	return pickedRanks(tx, z, drawn, withScores)
 }
 
-func pickedRanks(z *store.ZSet, ranks []int, withScores bool) resp.Reply {
-	var found []resp.Reply
+func pickedRanks(tx *store.Tx, z *store.ZSet, ranks []int, withScores bool) resp.Reply {
+	found := newMemberList(tx, len(ranks), withScores)
 	for _, rank := range ranks {
-		m, score := z.At(rank)
-		found = append(found, resp.Bulk(m))
-		if withScores {
-			found = append(found, resp.Double(score))
-		}
+		found.add(z.At(rank))
 	}
-	if withScores {
-		return resp.Pairs(found...)
-	}
-	return resp.Array(found...)
+	return found.Reply()
 }
 
 func notifyZPop(tx *store.Tx, key string, z *store.ZSet, highest bool) {

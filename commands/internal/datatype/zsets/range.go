@@ -123,8 +123,7 @@ func (o zrangeOptions) within(from, to int) (int, int) {
 }
 
 // each visits the members of a span in the direction wanted.
-func (o zrangeOptions) each(z *store.ZSet, span zspan, f func(m string, score float64)) {
-	from, to := o.within(span(z))
+func (o zrangeOptions) each(z *store.ZSet, from, to int, f func(m string, score float64)) {
 	visit := z.Range
 	if o.reverse {
 		visit = z.RangeBack
@@ -171,17 +170,10 @@ func rangeReply(tx *store.Tx, args []string, o zrangeOptions, free bool) resp.Re
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	found := []resp.Reply{}
-	o.each(z, span, func(m string, score float64) {
-		found = append(found, resp.Bulk(m))
-		if o.withScores {
-			found = append(found, resp.Double(score))
-		}
-	})
-	if o.withScores {
-		return resp.Pairs(found...)
-	}
-	return resp.Array(found...)
+	from, to := o.within(span(z))
+	found := newMemberList(tx, max(0, to-from), o.withScores)
+	o.each(z, from, to, found.add)
+	return found.Reply()
 }
 
 // zrangeStore stores the range, overwriting anything except a lock.
@@ -203,7 +195,8 @@ func zrangeStore(tx *store.Tx, args []string) resp.Reply {
 		return errs.WrongType
 	}
 	var found []Scored
-	o.each(z, span, func(m string, score float64) { found = append(found, Scored{m, score}) })
+	from, to := o.within(span(z))
+	o.each(z, from, to, func(m string, score float64) { found = append(found, Scored{m, score}) })
 	return Replace(tx, destination, "zrangestore", found)
 }
 

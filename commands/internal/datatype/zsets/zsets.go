@@ -44,13 +44,13 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Counts the members whose scores are in a range.",
 	},
 	{
-		Name: "zdiff", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zdiff,
+		Name: "zdiff", Arity: -3, Flags: core.Read | core.Movable, Traits: trait.Streaming, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zdiff,
 		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
 		Syntax:    "numkeys key [key ...] [WITHSCORES]",
 		Summary:   "Returns the difference between a sorted set and others.",
 	},
 	{
-		Name: "zdiffstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "6.2.0", Data: zdiffStore,
+		Name: "zdiffstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.Streaming | trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "6.2.0", Data: zdiffStore,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeyCountAt(2, core.KeyRead)},
 		Syntax:    "destination numkeys key [key ...]",
 		Summary:   "Stores the difference between a sorted set and others.",
@@ -61,19 +61,19 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Adds to the score of a member.",
 	},
 	{
-		Name: "zinter", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zinter,
+		Name: "zinter", Arity: -3, Flags: core.Read | core.Movable, Traits: trait.Streaming, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zinter,
 		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
 		Syntax:    "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
 		Summary:   "Returns the intersection of sorted sets.",
 	},
 	{
-		Name: "zintercard", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: zinterCard,
+		Name: "zintercard", Arity: -3, Flags: core.Read | core.Movable, Traits: trait.Streaming, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: zinterCard,
 		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
 		Syntax:    "numkeys key [key ...] [LIMIT limit]",
 		Summary:   "Counts the members in the intersection of sorted sets.",
 	},
 	{
-		Name: "zinterstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zinterStore,
+		Name: "zinterstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.Streaming | trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zinterStore,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeyCountAt(2, core.KeyRead)},
 		Syntax:    "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
 		Summary:   "Stores the intersection of sorted sets.",
@@ -95,12 +95,12 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns the scores of several members.",
 	},
 	{
-		Name: "zpopmax", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "5.0.0", Data: zpopMax,
+		Name: "zpopmax", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.LongerThan(2), Keys: core.OneKey, KeyMode: core.KeyPop, Since: "5.0.0", Data: zpopMax,
 		Syntax:  "key [count]",
 		Summary: "Pops the members with the highest scores from a sorted set.",
 	},
 	{
-		Name: "zpopmin", Arity: -2, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "5.0.0", Data: zpopMin,
+		Name: "zpopmin", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.LongerThan(2), Keys: core.OneKey, KeyMode: core.KeyPop, Since: "5.0.0", Data: zpopMin,
 		Syntax:  "key [count]",
 		Summary: "Pops the members with the lowest scores from a sorted set.",
 	},
@@ -110,17 +110,17 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns members of a sorted set at random.",
 	},
 	{
-		Name: "zrange", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "1.2.0", Data: zrange,
+		Name: "zrange", Arity: -4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "1.2.0", Data: zrange,
 		Syntax:  "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
 		Summary: "Returns a range of members by rank, score or lexicographic order.",
 	},
 	{
-		Name: "zrangebylex", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "2.8.9", Data: zrangeByLex,
+		Name: "zrangebylex", Arity: -4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.8.9", Data: zrangeByLex,
 		Syntax:  "key min max [LIMIT offset count]",
 		Summary: "Returns the members in a lexicographic range.",
 	},
 	{
-		Name: "zrangebyscore", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "1.0.5", Data: zrangeByScore,
+		Name: "zrangebyscore", Arity: -4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "1.0.5", Data: zrangeByScore,
 		Syntax:  "key min max [WITHSCORES] [LIMIT offset count]",
 		Summary: "Returns the members in a range of scores.",
 	},
@@ -141,32 +141,32 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Removes members from a sorted set.",
 	},
 	{
-		Name: "zremrangebylex", Arity: 4, Flags: core.Write, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "2.8.9", Data: zremRangeByLex,
+		Name: "zremrangebylex", Arity: 4, Flags: core.Write, Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "2.8.9", Data: zremRangeByLex,
 		Syntax:  "key min max",
 		Summary: "Removes the members in a lexicographic range.",
 	},
 	{
-		Name: "zremrangebyrank", Arity: 4, Flags: core.Write, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "2.0.0", Data: zremRangeByRank,
+		Name: "zremrangebyrank", Arity: 4, Flags: core.Write, Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "2.0.0", Data: zremRangeByRank,
 		Syntax:  "key start stop",
 		Summary: "Removes the members in a range of ranks.",
 	},
 	{
-		Name: "zremrangebyscore", Arity: 4, Flags: core.Write, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "1.2.0", Data: zremRangeByScore,
+		Name: "zremrangebyscore", Arity: 4, Flags: core.Write, Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "1.2.0", Data: zremRangeByScore,
 		Syntax:  "key min max",
 		Summary: "Removes the members in a range of scores.",
 	},
 	{
-		Name: "zrevrange", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "1.2.0", Data: zrevRange,
+		Name: "zrevrange", Arity: -4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "1.2.0", Data: zrevRange,
 		Syntax:  "key start stop [WITHSCORES]",
 		Summary: "Returns the members in a range of ranks, highest score first.",
 	},
 	{
-		Name: "zrevrangebylex", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "2.8.9", Data: zrevRangeByLex,
+		Name: "zrevrangebylex", Arity: -4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.8.9", Data: zrevRangeByLex,
 		Syntax:  "key max min [LIMIT offset count]",
 		Summary: "Returns the members in a lexicographic range, in reverse order.",
 	},
 	{
-		Name: "zrevrangebyscore", Arity: -4, Flags: core.Read, Keys: core.OneKey, Since: "2.2.0", Data: zrevRangeByScore,
+		Name: "zrevrangebyscore", Arity: -4, Flags: core.Read, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.2.0", Data: zrevRangeByScore,
 		Syntax:  "key max min [WITHSCORES] [LIMIT offset count]",
 		Summary: "Returns the members in a range of scores, highest first.",
 	},
@@ -176,7 +176,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns a member's rank, highest score first.",
 	},
 	{
-		Name: "zscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Since: "2.8.0", Data: zscan,
+		Name: "zscan", Arity: -3, Flags: core.Read | core.NonDeterministic, Traits: trait.Streaming, Keys: core.OneKey, Since: "2.8.0", Data: zscan,
 		Syntax:  "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
 		Summary: "Iterates over the members and scores of a sorted set with a cursor.",
 	},
@@ -186,13 +186,13 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary: "Returns the score of a member.",
 	},
 	{
-		Name: "zunion", Arity: -3, Flags: core.Read | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zunion,
+		Name: "zunion", Arity: -3, Flags: core.Read | core.Movable, Traits: trait.Streaming, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "6.2.0", Data: zunion,
 		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyRead)},
 		Syntax:    "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
 		Summary:   "Returns the union of sorted sets.",
 	},
 	{
-		Name: "zunionstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zunionStore,
+		Name: "zunionstore", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, Traits: trait.Streaming | trait.AddsData, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: destinationAndCounted}, Since: "2.0.0", Data: zunionStore,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyOverwrite), core.KeyCountAt(2, core.KeyRead)},
 		Syntax:    "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
 		Summary:   "Stores the union of sorted sets.",
@@ -294,16 +294,17 @@ func zscan(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	var found []resp.Reply
+	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	pattern := glob.NewMatcher(tx, o.Pattern)
 	next := handler.ScanPage(tx, o, z.Scan, func(m string, score float64) {
 		switch {
 		case !pattern.Fits(m):
 		case noScores:
-			found = append(found, resp.Bulk(m))
+			found.AddBulk(m)
 		default:
-			found = append(found, resp.Bulk(m), resp.Bulk(resp.FormatDouble(score)))
+			found.AddBulk(m)
+			found.AddBulk(resp.FormatDouble(score))
 		}
 	})
-	return pattern.Reply(handler.ScanReply(next, found))
+	return pattern.Reply(handler.ScanReply(next, found.Reply().Elems))
 }

@@ -168,10 +168,6 @@ func (w *Writer) Flush() {
 // Measure returns about how many bytes a reply takes in memory and on the wire.
 func Measure(reply *resp.Reply) (memory, wire int) {
 	const head = 6 // of the shortest element on the wire
-	memory, wire = commands.ReplyElementBytes+len(reply.Str), head+len(reply.Str)
-	for i := range reply.Elems {
-		m, w := Measure(&reply.Elems[i])
-		memory, wire = memory+m, wire+w
-	}
-	return memory, wire
+	values, text := reply.Count()
+	return values*commands.ReplyElementBytes + text, values*head + text
 }

@@ -7,9 +7,12 @@ import (
 	"strings"
 
 	"coordd/commands/internal/errs"
+	"coordd/internal/budget"
 	"coordd/resp"
 	"coordd/store"
 )
+
+// These are the limits of feature versions 1 to 3. Later they remain for what runs outside RunRequest.
 
 // Every node builds and buffers the replies of an entry, and a small pipeline can
 // request a huge value many times. These limits decide which commands run, so they
@@ -53,7 +56,8 @@ func RunLimited(s *Spec, tx *store.Tx, args []string) resp.Reply {
 // its budget. It keeps the reply of a write that has run: the data may exist nowhere else.
 func runWithinBudget(s *Spec, tx *store.Tx, args []string) resp.Reply {
 	cost := tx.Cost()
-	if cost.Replies > cost.Budget && !s.onlyWrites(args) {
+	accounted := cost.Account.IsOpen() && !cost.PerCommand
+	if cost.Replies > cost.Budget && !accounted && !s.onlyWrites(args) {
 		return errs.OverBudget
 	}
 	reply := s.Run(tx, args)
@@ -61,9 +65,10 @@ func runWithinBudget(s *Spec, tx *store.Tx, args []string) resp.Reply {
 	_, logged := tx.Answered(0)
 	switch cost.Replies += size; {
 	case !logged && cost.Replies == size: // a single read, which its node sends in parts
+	case accounted && size <= MaxReplyBytes:
 	case cost.Replies > cost.Budget && s.Flags&Read != 0:
 		return errs.OverBudget
-	case size > cost.Budget && s.repeatsData(args):
+	case size > cost.Budget && !cost.Account.IsOpen() && s.repeatsData(args):
 		return errs.RepeatedReply
 	case size > MaxReplyBytes:
 		return errs.LargeReply
@@ -121,22 +126,21 @@ const (
 	ElementBytes   = 32      // minimum overhead of a collection element
 )
 
-// MayGrow reports whether one command may add so many bytes of data.
-func MayGrow(tx *store.Tx, bytes int) bool {
+// MayGrowV3 reports whether one command may add so many bytes of data.
+func MayGrowV3(tx *store.Tx, bytes int) bool {
 	budget := tx.Cost().Budget
-	return budget == 0 || bytes <= budget
+	return budget == 0 || tx.Account().IsOpen() || bytes <= budget
 }
 
 // ReplyElementBytes is the memory that a reply takes for each element, besides its text.
 const ReplyElementBytes = 64
 
-// AllocatableBudgets is how many budgets a command may use while it runs. By default they add
-// up to maxmemory.
-const AllocatableBudgets = 4
+// MayAllocateV3 reports whether a command may use so many bytes while it runs.
+func MayAllocateV3(tx *store.Tx, bytes int) bool {
+	return tx.Account().IsOpen() || bytes <= Allocatable(tx)
+}
 
-// Allocatable returns that limit in bytes. It is for the commands whose reply or working set
-// can be much larger than the data that they read.
-func Allocatable(tx *store.Tx) int { return cmp.Or(AllocatableBudgets*tx.Cost().Budget, math.MaxInt) }
-
-// MayAllocate reports whether bytes are within Allocatable.
-func MayAllocate(tx *store.Tx, bytes int) bool { return bytes <= Allocatable(tx) }
+// Allocatable returns the most bytes that a command may use while it runs.
+func Allocatable(tx *store.Tx) int {
+	return min(tx.Account().Available(), cmp.Or(budget.Shares*tx.Cost().Budget, math.MaxInt))
+}

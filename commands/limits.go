@@ -1,0 +1,54 @@
+package commands
+
+import (
+	"coordd/commands/internal/core"
+	"coordd/commands/trait"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// MaxBudget is the memory budget, in bytes, of a request on a node without memory limits.
+const MaxBudget = core.MaxBudget
+
+// DefaultMaxSteps is the default of request-max-steps.
+const DefaultMaxSteps = core.DefaultMaxSteps
+
+// RequestLimits are the limits of one request, as a group's log has set them. They require feature version 4.
+type RequestLimits = core.RequestLimits
+
+// RequestLimitsOf returns the limits of a transaction's group.
+func RequestLimitsOf(tx *store.Tx) RequestLimits { return core.LimitsOf(tx) }
+
+func limitsGroup() Group {
+	return Group{Name: "server", Specs: []Spec{{
+		Name: core.SetLimitsName, Arity: 3, Flags: Write | Internal, Since: "coordd", Data: core.SetLimits,
+		Summary: "Sets the limits of a request.",
+	}}}
+}
+
+// isRequest reports whether limits apply to a command as a whole. Internal wrappers stay outside
+// them, so that ONCE records a refusal like any other reply.
+func (t *Table) isRequest(spec *Spec, args []string) bool {
+	if spec.Is(trait.Fence | trait.LeaseDo) {
+		inner := DecodeRequest(args).Inner
+		if wrapped, _ := t.Resolve(inner); wrapped != nil {
+			return core.NeedsLimits(wrapped, inner)
+		}
+	}
+	return core.NeedsLimits(spec, args)
+}
+
+// mayBeUndone predicts whether a log command takes a savepoint. A wrong answer only costs time.
+func (t *Table) mayBeUndone(args []string) bool {
+	args = DecodeRequest(args).Command
+	spec, _ := t.Resolve(args)
+	return args[0] == ExecName || args[0] == ViewName || spec != nil && spec.Flags&Write != 0 && t.isRequest(spec, args)
+}
+
+// RunPerCommand is Run for a transaction that cannot be refused as a whole, as when other groups
+// commit their parts of it. Its commands share the limits, and are refused one by one.
+func (t *Table) RunPerCommand(tx *store.Tx, args []string) resp.Reply {
+	tx.Cost().PerCommand = true
+	defer func() { tx.Cost().PerCommand = false }()
+	return t.Run(tx, args)
+}
