@@ -75,6 +75,12 @@ func sweep(t *testing.T, shapes []shape, start func(*testing.T, *sweepStore, sha
 	}
 }
 
+func skipLargeValues(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds large values")
+	}
+}
+
 func allocatedBy(f func()) int {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -136,6 +142,7 @@ func setSweepLimits(r *sweepStore) {
 }
 
 func TestCostSweepBoundsAllocation(t *testing.T) {
+	skipLargeValues(t)
 	sweep(t, []shape{manyElements, largeElements}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
 		setSweepLimits(r)
 		unchanged := r.store.Hash()
@@ -160,6 +167,7 @@ func TestCostSweepBoundsAllocation(t *testing.T) {
 }
 
 func TestCostSweepBoundsWork(t *testing.T) {
+	skipLargeValues(t)
 	sweep(t, []shape{manyElements}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
 		setSweepLimits(r)
 		return func(c costCase) {
@@ -176,6 +184,7 @@ func TestCostSweepBoundsWork(t *testing.T) {
 
 // One replica has caches and expanded values. The other has just loaded a snapshot, and emits all events.
 func TestCostSweepChargesReplicasAlike(t *testing.T) {
+	skipLargeValues(t)
 	sweep(t, []shape{fewElements, {300, 70}}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
 		snapshot := r.snapshot(t)
 		return func(c costCase) {
@@ -221,6 +230,7 @@ func heapAfterReload(t *testing.T, r *sweepStore, snapshot []byte) int {
 }
 
 func TestCostSweepAccountsForGrowth(t *testing.T) {
+	skipLargeValues(t)
 	const noise = 128 << 10
 	sweep(t, []shape{{4000, 0}, {16, 32 << 10}}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
 		before := r.snapshot(t)

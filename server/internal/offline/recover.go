@@ -74,7 +74,7 @@ func (r *recovery) prepare(dir string) error {
 		return err
 	}
 	r.SetMeta(withSlotMap(registry, owners, r.Groups()))
-	for id := range shards.ByID(engines) {
+	for id := 1; id <= r.Groups(); id++ { // recoverSlots may have removed some
 		m, _ := r.Machine(uint32(id))
 		if dropping, ok := m.(*droppingMachine); ok {
 			r.findings = append(r.findings, dropping.finish(id)...)
