@@ -34,6 +34,12 @@ var ErrDiskFull = core.ErrDiskFull
 // ShortageOf returns the Shortage that was logged with the running command.
 func ShortageOf(tx *store.Tx) Shortage { return core.ShortageOf(tx) }
 
+// HeadroomFeatureVersion is the feature version from which apply heeds HeadroomFull.
+const HeadroomFeatureVersion = store.FeatureV4
+
+// OutOfHeadroom reports whether the running command must add nothing.
+func OutOfHeadroom(tx *store.Tx) bool { return core.OutOfHeadroom(tx) }
+
 // FullError returns the reply to a growing command under Tx.Full.
 func FullError(tx *store.Tx) resp.Reply {
 	if ShortageOf(tx)&DiskLow != 0 {

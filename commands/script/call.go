@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/commands/internal/headroom"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
 	"coordd/internal/resputil"
@@ -151,7 +150,7 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	if (r.full || commands.ShortageOf(r.tx)&commands.DiskCritical != 0) && r.Table().Grows(spec, args) {
 		return commands.FullError(r.tx), ""
 	}
-	if headroom.Exhausted(r.tx) && r.Table().Grows(spec, args) {
+	if commands.OutOfHeadroom(r.tx) && r.Table().Grows(spec, args) {
 		r.refuse(m, commands.ErrOOM) // which undoes the script
 	}
 	if r.Table().Overgrown(r.tx, spec, args) {

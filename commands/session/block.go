@@ -10,7 +10,6 @@ import (
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/trait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // blocks reports whether a command may wait.
@@ -132,7 +131,7 @@ func (b *blocked) attempt(group int) (reply resp.Reply, err error) {
 	switch {
 	case short.RefuseNewState().IsError() && waiting.Is(trait.Acquires) && b.node.Memory.LogsShortages():
 		return b.tryDuring(short, group) // it either renews a lock or fails
-	case short&commands.HeadroomFull != 0 && waiting.Is(trait.Delivers) && b.node.Replication.FeatureVersion() >= store.FeatureV4:
+	case short&commands.HeadroomFull != 0 && waiting.Is(trait.Delivers) && b.node.Replication.FeatureVersion() >= commands.HeadroomFeatureVersion:
 		if reply, err = b.tryDuring(short, group); err != nil || reply.Kind != resp.NullArrayKind {
 			return reply, err
 		}

@@ -6,7 +6,6 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -116,7 +115,7 @@ func hexpire(option string) func(*store.Tx, []string) resp.Reply {
 		if refusal.IsError() {
 			return refusal
 		}
-		if headroom.RefusesFieldTTLs(tx, args[1], o.fields, d.at) {
+		if core.RefusesFieldTTLs(tx, args[1], o.fields, d.at) {
 			return errs.OOM
 		}
 		e := editFields(tx, args[1])
@@ -182,7 +181,7 @@ func hgetEx(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	if headroom.RefusesFieldTTLs(tx, args[1], o.fields, o.deadline.at) {
+	if core.RefusesFieldTTLs(tx, args[1], o.fields, o.deadline.at) {
 		return errs.OOM
 	}
 	e := editFields(tx, args[1])

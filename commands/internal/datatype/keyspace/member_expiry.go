@@ -4,7 +4,6 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/headroom"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -105,7 +104,7 @@ func setMemberDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply
 		return handler.ErrorOrZero(refusal)
 	}
 	if at > tx.Now() {
-		if headroom.Exhausted(tx) && c.MemberExpiry(m).At == 0 {
+		if core.OutOfHeadroom(tx) && c.MemberExpiry(m).At == 0 {
 			return errs.OOM
 		}
 		clock := store.LeaseClock

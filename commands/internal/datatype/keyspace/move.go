@@ -4,7 +4,6 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -15,7 +14,7 @@ func rename(tx *store.Tx, args []string) resp.Reply {
 	if refusal := refuseMove(t, tx.Type(to)); refusal.IsError() {
 		return refusal
 	}
-	if len(to) > len(from) && headroom.Exhausted(tx) {
+	if len(to) > len(from) && core.OutOfHeadroom(tx) {
 		return errs.OOM
 	}
 	if from != to {
@@ -33,7 +32,7 @@ func renameNX(tx *store.Tx, args []string) resp.Reply {
 	if taken != store.NoneType {
 		return resp.Int(0)
 	}
-	if len(to) > len(from) && headroom.Exhausted(tx) {
+	if len(to) > len(from) && core.OutOfHeadroom(tx) {
 		return errs.OOM
 	}
 	renameKey(tx, from, to)

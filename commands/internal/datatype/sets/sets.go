@@ -5,7 +5,6 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/headroom"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -192,7 +191,7 @@ func smove(tx *store.Tx, args []string) resp.Reply {
 	if !from.Has(m) || source == destination {
 		return handler.OneOrZero(from.Has(m))
 	}
-	if headroom.Exhausted(tx) && tx.Type(destination) == store.NoneType {
+	if core.OutOfHeadroom(tx) && tx.Type(destination) == store.NoneType {
 		return errs.OOM
 	}
 	from, _ = tx.MakeSet(source) // both are sets, or absent

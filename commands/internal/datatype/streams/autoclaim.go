@@ -3,9 +3,9 @@ package streams
 import (
 	"math"
 
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -60,7 +60,7 @@ func xautoClaim(tx *store.Tx, args []string) resp.Reply {
 	case s.Group(args[2]) == nil:
 		return errNoGroup(args[1], args[2], "")
 	}
-	if headroom.RefusesConsumer(tx, s, args[2], args[3], false) {
+	if core.RefusesConsumer(tx, s, args[2], args[3], false) {
 		return errs.OOM
 	}
 	c := claim{consumer: args[3], minIdle: o.minIdle, at: now, retryCount: store.Unknown, justID: o.justID}

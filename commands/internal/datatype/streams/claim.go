@@ -1,9 +1,9 @@
 package streams
 
 import (
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -148,7 +148,7 @@ func xclaim(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	if headroom.RefusesConsumer(tx, s, args[2], args[3], o.force) {
+	if core.RefusesConsumer(tx, s, args[2], args[3], o.force) {
 		return errs.OOM
 	}
 	if o.at < 0 || o.at > now { // a client's clock may be ahead of this one

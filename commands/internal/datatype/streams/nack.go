@@ -3,9 +3,9 @@ package streams
 import (
 	"math"
 
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -78,7 +78,7 @@ func xnack(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	if o.force && headroom.Exhausted(tx) {
+	if o.force && core.OutOfHeadroom(tx) {
 		return errs.OOM
 	}
 	s, _ = tx.MakeStream(key) // it is a stream

@@ -6,7 +6,6 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/commands/internal/headroom"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -42,7 +41,7 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 				return errStreamID
 			}
 		}
-		if headroom.RefusesConsumer(tx, s, o.group, o.consumer, behind[i] == store.MaxStreamID && !o.noAck) {
+		if core.RefusesConsumer(tx, s, o.group, o.consumer, behind[i] == store.MaxStreamID && !o.noAck) {
 			return errs.OOM
 		}
 	}
