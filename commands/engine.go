@@ -54,7 +54,7 @@ func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnLoss(queue.ClearTries)
 	queue.MoveWithLists(s)
 	e := &Engine{table: t, store: s, journal: rollback.New(s), views: newViewLimits(), onCommand: func(uint64, int) {}}
-	e.applier.Engine = e
+	e.applier.Engine, e.journal.EndCommand = e, e.applier.endCommand
 	e.storeChanged()
 	return e
 }

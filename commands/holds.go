@@ -47,11 +47,12 @@ func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 	case ReplacesKeyspace(spec) && tx.AnyHeld():
 		return HeldAll()
 	}
+	reading := spec.Flags&Read != 0
 	for i := range spec.Keys.In(args) {
-		if tx.Use(args[i]) {
+		if (tx.Use(args[i]) || reading && tx.Readable(args[i])) && !tx.KeyspaceHeld(reading) {
 			continue
 		}
-		if spec.Is(trait.Renews) && tx.IsWriter() && tx.HasLease(args[1], args[2]) {
+		if spec.Is(trait.Renews) && tx.IsWriter() && tx.Held(args[1]) && tx.HasLease(args[1], args[2]) {
 			DeferOnce(tx, args[1], []string{graceName, args[1], args[2]})
 		}
 		return Held(args[i])

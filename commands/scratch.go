@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"cmp"
+
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/coordination/lock"
 	"coordd/commands/internal/coordination/queue"
@@ -24,28 +26,38 @@ func keyStatesOf(groups []Group) []KeyState {
 	return all
 }
 
+// Lend is store.Store.Lend.
+func (e *Engine) Lend(db int, key string, version uint64) (store.Loan, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.store.Lend(db, key, version)
+}
+
 // ScratchRun is a command for RunScratch.
 type ScratchRun struct {
 	Now    int64 // wall time (ms)
+	AsOf   int64 // unless 0, nothing expires whose deadline is later
 	Seed   uint64
 	Budget int // bytes
 	Call
 }
 
-// RunScratch calls load to fill an empty Scratch, and runs a command in it. It returns the effects
+// RunScratch calls load to fill a Scratch, and runs a command in it. It returns the effects
 // with the keyspace events of all classes, and a transaction for reading the result.
 func (t *Table) RunScratch(s *store.Scratch, r ScratchRun, load func(tx *store.Tx)) (resp.Reply, Effects, *store.Tx) {
 	const everyEvent = ^EventClass(0)
 	e := NewEngine(t, s.Store)
-	tx := s.Begin(1, r.Now)
+	tx := s.Begin(1, cmp.Or(r.AsOf, r.Now))
+	tx.SetNow(r.Now)
 	load(tx)
 	tx.Done()
 	s.Mark()
 	e.Listen(everyEvent)
 	e.listen()
-	tx = s.Begin(2, r.Now)
+	tx = s.Begin(2, 0)
 	tx.Seed(r.Seed)
 	tx.Cost().Budget = r.Budget
+	tx.SetNow(r.Now)
 	reply := t.Run(tx.On(r.DB), r.Args)
 	tx.Done()
 	return reply, Effects{Touched: tx.Touched(), Emitted: core.ExpiryEvents(tx.Emitted(), everyEvent)}, tx

@@ -170,7 +170,7 @@ func (t *Table) refuseHeldIn(tx *store.Tx, work *Transaction) resp.Reply {
 		}
 	}
 	for _, w := range work.Watched {
-		if tx.Held(w.Key) {
+		if tx.Held(w.Key) && !tx.On(w.DB).Readable(w.Key) || tx.KeyspaceHeld(true) {
 			return Held(w.Key)
 		}
 	}

@@ -30,6 +30,8 @@ type attempt struct {
 	terms terms     // without keys
 	since time.Time // when its request began
 	turn  wait.Signal
+	timed bool    // see claim
+	seen  reading // of its holds
 
 	mu      sync.Mutex        // guards all below
 	entered commands.GroupSet // where it may have a record that it is responsible for
@@ -93,6 +95,7 @@ func (a *attempt) end() (dropped bool) {
 // leave open whether the step was applied.
 func (a *attempt) enter(ctx context.Context, s *share, how entry, step func(claim string) (resp.Reply, error)) (resp.Reply, error) {
 	s.ID, s.Decider, s.Epoch, s.Entry = a.terms.ID, a.terms.Decider, a.terms.Epoch, how
+	s.V4, s.ReadOnly, s.Timed, s.Seen = a.terms.V4, a.terms.ReadOnly, a.timed, a.seen
 	s.Age = time.Since(a.since).Milliseconds()
 	a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
 	for text, queued := encode(&s.claim), false; ; queued = true {
@@ -138,6 +141,10 @@ func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed 
 			return nil, false, err
 		}
 		for i, s := range next {
+			if last := len(results[i].Elems) - 1; a.timed {
+				r, _ := parseReading(results[i].Elems[last])
+				a.seen.add(r)
+			}
 			probed[s.group], unchanged = results[i].Elems[1:], unchanged && results[i].Elems[0].Int == 1
 			if slices.ContainsFunc(probed[s.group], func(r resp.Reply) bool { return r.Str == commands.WrongGroup().Str && r.IsError() }) {
 				return nil, false, errMoved
@@ -170,6 +177,10 @@ func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outc
 	case reply.Kind == resp.IntKind:
 		a.epochs[decider.group].Store(uint64(reply.Int))
 		return reply, errAgain
+	case reply.Kind == resp.BoolKind:
+		return reply, errExpiring
+	case a.timed:
+		o.Time = reply.Elems[1].Int
 	}
 	defer a.disown()
 	if a.committed.Add(1); o.messages != nil {
@@ -207,7 +218,7 @@ func complete(ctx context.Context, send sender, id string, o *outcome, parts rep
 		keep = "keep"
 	}
 	results, errs := inParallel(left, func(p part) (resp.Reply, error) {
-		return send(ctx, p.Group, append([]string{finishName, id, keep}, p.Command...)...)
+		return send(ctx, p.Group, append([]string{finishName, id, keep}, timed(p.Command, o.Time)...)...)
 	})
 	for i, p := range left {
 		parts[p.Group] = results[i].Elems
@@ -229,14 +240,18 @@ func complete(ctx context.Context, send sender, id string, o *outcome, parts rep
 // Place is a position in the queues of held keys. Once it is reached, no transaction holds them until Leave.
 type Place struct{ a *attempt }
 
-// Await returns when the transactions that hold any of names (commands.HoldName) in the groups, or
-// have waited for them since an earlier time, have finished. After an error there is nothing to leave.
+// Await returns when the transactions that hold any of names (commands.HoldName) in the groups have
+// finished, and for commands.AllKeys those that have waited since an earlier time. After an error there is nothing to leave.
 func (c *Coordinator) Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (Place, error) {
 	var shares []*share
 	for group := range members(groups) {
 		shares = append(shares, &share{group: group, claim: claim{terms: terms{Awaits: names}}})
 	}
+	if !slices.Contains(names, commands.AllKeys) {
+		since = time.Time{}
+	}
 	a := c.begin(0, since)
+	a.terms.V4 = c.isV4()
 	if _, _, err := a.hold(ctx, shares, inTurn); err != nil {
 		a.end()
 		return Place{}, err

@@ -53,14 +53,24 @@ func list[T any](c *codec, p *[]T, each func(*T)) {
 	}
 }
 
-func (c *codec) bool(p *bool) {
+func (c *codec) bool(p *bool) { c.flags(p) }
+
+// flags packs booleans into one number, so more can be added behind them.
+func (c *codec) flags(all ...*bool) {
 	n := 0
-	if *p {
-		n = 1
+	for i, p := range all {
+		if *p {
+			n |= 1 << i
+		}
 	}
 	number(c, &n)
-	*p = n == 1
+	for i, p := range all {
+		*p = n&(1<<i) != 0
+	}
 }
+
+// optional reports whether a last field, which older versions lack, is to be read or written.
+func (c *codec) optional(set bool) bool { return c.in == nil && set || c.in != nil && c.in.More() }
 
 func (c *codec) text(p *string) {
 	if c.in != nil {

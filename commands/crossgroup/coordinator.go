@@ -18,6 +18,7 @@ import (
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // Config connects a Coordinator to its node. Groups are indexed from 0.
@@ -28,6 +29,8 @@ type Config struct {
 	HasLeader, Leads func(group int) bool
 	// Budget returns the memory that one request may use, in bytes.
 	Budget func() int
+	// FeatureVersion, if set, returns the version that every node supports.
+	FeatureVersion func() int
 	// MaxStep is the size in bytes of the largest command that a log takes.
 	MaxStep        int
 	RequestTimeout time.Duration
@@ -103,6 +106,10 @@ func (c *Coordinator) Effects(e *commands.Effects) {
 			c.mu.Unlock()
 		}
 	}
+}
+
+func (c *Coordinator) isV4() bool {
+	return c.cfg.FeatureVersion != nil && c.cfg.FeatureVersion() >= store.FeatureV4
 }
 
 func (c *Coordinator) newID() string {

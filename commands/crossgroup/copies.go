@@ -22,11 +22,14 @@ var errExportLimit = resp.Error("ERR the copies exceed their limit")
 type order struct {
 	Limit int // bytes
 	Needs []store.Need
+	Loans bool // the coordinator has a replica; from feature version 4
 }
 
 func (o *order) fields(c *codec) {
 	number(c, &o.Limit)
-	list(c, &o.Needs, c.need)
+	if list(c, &o.Needs, c.need); c.optional(o.Loans) {
+		c.bool(&o.Loans)
+	}
 }
 
 func (c *codec) need(n *store.Need) {
@@ -40,6 +43,9 @@ type stateCopy struct {
 	store.Need
 	Key    string // from store.Tx.ExportKey or store.Scratch.Patch, or ""
 	Hidden []hiddenState
+
+	Version uint64 // of a value that Key leaves to a loan, or 0
+	loan    store.Loan
 }
 
 // hiddenState is the data of a commands.KeyState.
@@ -52,6 +58,9 @@ func (s *stateCopy) fields(c *codec) {
 		c.text(&h.Name)
 		c.text(&h.Data)
 	})
+	if c.optional(s.Version != 0) {
+		number(c, &s.Version)
+	}
 }
 
 func exportHidden(table *commands.Table, tx *store.Tx, need store.Need) (all []hiddenState) {
@@ -80,11 +89,15 @@ func (m machine) export(args []string) resp.Reply {
 	all := []resp.Reply{resp.Int(m.tx.Now()), resp.Int(int64(m.tx.LastToken()))}
 	for _, need := range o.Needs {
 		s, fits := stateCopy{Need: need}, true
-		if need.Kind == store.NeedsKey {
-			s.Key, fits = m.tx.On(need.DB).ExportKey(need.Name, o.Limit)
-			o.Limit -= len(s.Key)
+		switch tx := m.tx.On(need.DB); {
+		case need.Kind != store.NeedsKey:
+		case o.Loans && tx.Lendable(need.Name):
+			s.Key, fits = tx.ExportHidden(need.Name, o.Limit)
+			s.Version = tx.Version(need.Name)
+		default:
+			s.Key, fits = tx.ExportKey(need.Name, o.Limit)
 		}
-		if !fits {
+		if o.Limit -= len(s.Key); !fits {
 			return errExportLimit
 		}
 		s.Hidden = exportHidden(m.table, m.tx, need)

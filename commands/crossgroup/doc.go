@@ -26,14 +26,16 @@
 // Probes, which are reads in the hold step, let it do so for conditional commands such as LMOVE and
 // FENCE. Anything else is evaluated: the hold step exports the keys, the coordinator runs the command
 // on the copies in a store.Scratch, and each group's part is a patch. If the command reaches further
-// keys, they are held too and it runs again.
+// keys, they are held too and it runs again, with the same time and seed. A large value is not exported
+// to a node that has a replica, but cloned there (store.Loan).
 //
 // Reads first try without the log. They take the versions of their keys, confirm every group's
 // replica, and read. If no key has changed or is held by then, all values were current at one moment.
+// Otherwise they hold their keys, which other reads may pass.
 //
 // # Reading order
 //
 // The state machine is record.go, queue.go and steps.go. Plans are plan.go, rules.go and outcome.go,
 // and copies.go and evaluate.go. The node's side is coordinator.go, transaction.go, attempt.go,
-// read.go and recovery.go. Only those have goroutines, clocks or I/O.
+// rounds.go, read.go and recovery.go. clock.go and pipeline.go each have both sides of one rule.
 package crossgroup

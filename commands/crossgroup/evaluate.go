@@ -4,6 +4,7 @@ import (
 	"crypto/sha1"
 	"encoding/hex"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +19,7 @@ import (
 const (
 	// MaxCopyBytes limits the values that a transaction copies from its groups, and its changes to them.
 	MaxCopyBytes = 16 << 20
-	// MaxRounds limits how often a transaction runs again because it has reached further keys.
+	// MaxRounds is how often a read runs again with further keys before it holds them.
 	MaxRounds = 16
 )
 
@@ -27,7 +28,7 @@ const (
 	useHashTag = "; nothing was changed. Give its keys a common hash tag, as in {order:7}:items"
 
 	textTooLarge      = "CROSSSLOT this command would copy more than 16 MB between Raft groups" + useHashTag
-	textTooManyRounds = "CROSSSLOT this command still reached new undeclared keys of other Raft groups after 16 rounds" + useHashTag
+	textTooManyRounds = "CROSSSLOT this command still reached new undeclared keys of other Raft groups when its time was up" + useHashTag
 )
 
 func errNotEvaluated(name string) resp.Reply {
@@ -46,8 +47,16 @@ type evaluation struct {
 	// Of the current attempt.
 	copies    []*stateCopy
 	bytes     int
-	now       int64 // wall time
 	lastToken uint64
+	// now is the wall time of all rounds. It rises only when a group joins, whose clock may be ahead.
+	now    int64
+	joined commands.GroupSet
+	// earliest is a time at which nothing in the copies has expired.
+	earliest int64
+
+	scratch  *store.Scratch
+	imported int              // copies
+	start    *store.Savepoint // of scratch, with those
 }
 
 // newEvaluation returns the refusal of a call that needs a real group, if there is one.
@@ -98,7 +107,12 @@ func (e *evaluation) need(n store.Need) {
 }
 
 // restart forgets the copies of an earlier attempt.
-func (e *evaluation) restart() { e.copies, e.bytes, e.now, e.lastToken = nil, 0, 0, 0 }
+func (e *evaluation) restart(keepTime bool) {
+	e.copies, e.bytes, e.lastToken, e.earliest, e.scratch, e.imported = nil, 0, 0, math.MaxInt64, nil, 0
+	if !keepTime {
+		e.now, e.joined = 0, 0
+	}
+}
 
 // complete reports whether there is a copy for every need.
 func (e *evaluation) complete() bool { return len(e.copies) == len(e.needs) }
@@ -115,7 +129,7 @@ func (p *plan) shareFor(n store.Need) *share {
 }
 
 // order adds the probes for the missing copies to a plan. limit is for all copies together.
-func (e *evaluation) order(p *plan, limit int) (probes []ref) {
+func (e *evaluation) order(p *plan, limit int, loans func(group int) bool) (probes []ref) {
 	orders := map[*share]*order{}
 	for _, n := range e.needs[len(e.copies):] {
 		if hasSlot(n) {
@@ -123,7 +137,7 @@ func (e *evaluation) order(p *plan, limit int) (probes []ref) {
 		}
 		s := p.shareFor(n)
 		if orders[s] == nil {
-			orders[s] = &order{Limit: limit - e.bytes}
+			orders[s] = &order{Limit: limit - e.bytes, Loans: loans(s.group)}
 		}
 		orders[s].Needs = append(orders[s].Needs, n)
 	}
@@ -136,15 +150,23 @@ func (e *evaluation) order(p *plan, limit int) (probes []ref) {
 }
 
 // accept takes the replies to those probes.
-func (e *evaluation) accept(probes []ref, probed replies, limit int) error {
+func (e *evaluation) accept(probes []ref, probed replies, limit int, borrow func(group int, s *stateCopy) error) error {
 	for _, r := range probes {
 		reply := probed.at(r)
 		if reply.IsError() {
 			return errOverLimit
 		}
-		e.now, e.lastToken = max(e.now, reply.Elems[0].Int), max(e.lastToken, uint64(reply.Elems[1].Int))
+		if !e.joined.Has(r.Group) {
+			e.now, e.joined = max(e.now, reply.Elems[0].Int), e.joined|1<<r.Group
+		}
+		e.earliest, e.lastToken = min(e.earliest, reply.Elems[0].Int-maxSkew), max(e.lastToken, uint64(reply.Elems[1].Int))
 		for _, text := range reply.Elems[2:] {
 			s := decode[stateCopy](text.Str)
+			if s.Version != 0 {
+				if err := borrow(r.Group, s); err != nil {
+					return err
+				}
+			}
 			e.copies, e.bytes = append(e.copies, s), e.bytes+len(s.Key)
 		}
 	}
@@ -164,17 +186,26 @@ type result struct {
 }
 
 func (e *evaluation) run(run commands.ScratchRun) (r result) {
-	run.Now, r.scratch = e.now, store.NewScratch(ring.SlotOf, e.need)
+	if e.scratch == nil {
+		e.scratch = store.NewScratch(ring.SlotOf, e.need)
+	} else {
+		e.scratch.Rollback(e.start)
+	}
+	run.Now, run.AsOf, r.scratch = e.now, e.earliest, e.scratch
 	r.reply, r.effects, r.tx = e.table.RunScratch(r.scratch, run, func(tx *store.Tx) {
 		tx.DrawTokens(e.lastToken)
-		for _, s := range e.copies {
+		for _, s := range e.copies[e.imported:] {
 			if s.Kind == store.NeedsKey {
 				if err := r.scratch.Import(s.DB, s.Name, s.Key); err != nil {
 					panic("crossgroup: malformed copy of a key: " + err.Error())
 				}
 			}
+			if s.Version != 0 {
+				r.scratch.Borrow(s.DB, s.loan)
+			}
 			s.importHidden(e.table, tx)
 		}
+		e.imported, e.start = len(e.copies), e.scratch.Savepoint()
 	})
 	return r
 }

@@ -20,6 +20,8 @@ type outcome struct {
 	OnceGroup int
 	SkipNull  bool // see Request
 
+	Time int64 // that the decider has fixed, or 0
+
 	messages *shard.MessageSteps // not logged; may be nil
 }
 
@@ -34,9 +36,15 @@ func (o *outcome) fields(c *codec) {
 		number(c, &p.Group)
 		c.texts(&p.Command)
 	})
-	if c.text(&o.Once); o.Once == "" {
-		return
+	if c.text(&o.Once); o.Once != "" {
+		o.replyFields(c)
 	}
+	if c.optional(o.Time != 0) {
+		number(c, &o.Time)
+	}
+}
+
+func (o *outcome) replyFields(c *codec) {
 	number(c, &o.OnceGroup)
 	c.bool(&o.SkipNull)
 	c.bool(&o.Single)
@@ -96,7 +104,8 @@ const (
 	first              // that is not null
 	sum
 	concatenation
-	disjunction // of arrays of 0 and 1
+	disjunction  // of arrays of 0 and 1
+	interleaving // each ref stands for the next element of its array; from feature version 4
 )
 
 func constantMerge(reply resp.Reply) merge {
@@ -109,6 +118,14 @@ func (m merge) of(parts []resp.Reply) resp.Reply {
 	}
 	if at := slices.IndexFunc(parts, resp.Reply.IsError); at >= 0 {
 		return parts[at]
+	}
+	if m.Kind == interleaving {
+		taken := map[ref]int{}
+		for i, r := range m.Of {
+			parts[i] = parts[i].Elems[taken[r]]
+			taken[r]++
+		}
+		return resp.Array(parts...)
 	}
 	at := slices.IndexFunc(parts, func(r resp.Reply) bool { return !isNull(r) })
 	if at < 0 || m.Kind == first {

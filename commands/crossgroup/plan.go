@@ -17,6 +17,7 @@ type plan struct {
 	slots *shard.Map
 	home  int // runs the calls without keys
 
+	v4           bool // see terms
 	groupPerSlot bool // overrides slots, for MayRefuse
 
 	shares  []*share        // in ascending order of their groups
@@ -32,6 +33,8 @@ type share struct {
 	claim
 	used  []store.DBKey // its keys with their databases
 	calls []commands.Call
+
+	flushes uint64 // when its keys' versions were taken
 }
 
 // pendingCall adds the parts of a call once its probes are answered. It returns false if the
@@ -87,6 +90,23 @@ func (p *plan) orderMessages(steps *shard.MessageSteps, events bool) {
 		call := &p.share(r.Group).calls[r.Call]
 		if spec := p.table.Lookup(commands.DecodeRequest(call.Args).Inner[0]); events || spec != nil && spec.Is(trait.MayPublish) {
 			call.Args = steps.Tag(r.Group, call.Args)
+		}
+	}
+}
+
+// manyKeys is the number of keys from which a transaction holds whole groups.
+const manyKeys = 4096
+
+// escalate makes a plan with many keys hold their groups, which takes no queue for each. Only keys that
+// are probed or watched must also be kept from expiring.
+func (p *plan) escalate() {
+	if !p.v4 || len(p.claimed) <= manyKeys {
+		return
+	}
+	for _, s := range p.shares {
+		if s.All = true; len(s.Probes)+len(s.Watched) == 0 {
+			s.Keys = nil
+			s.probe(0, partName, p.slots.Ring.SlotsOf(s.group+1).String())
 		}
 	}
 }
@@ -164,8 +184,7 @@ func (p *plan) noteWrites(c command) {
 // mayProbe reports whether a call will find a key as it was held.
 func (p *plan) mayProbe(key string) bool { return !p.flushed && !p.claimed[key] }
 
-// splitBySlots plans a command on the whole keyspace. It excludes other transactions, but like the
-// command alone it is not ordered with plain commands on keys that are not held.
+// splitBySlots plans a command on the whole keyspace.
 func (p *plan) splitBySlots(c command) pendingCall {
 	texts := map[*share]string{}
 	for group := range p.slots.Groups {

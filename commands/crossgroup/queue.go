@@ -16,7 +16,8 @@ import (
 // again after each slot move and each undeclared key, and could time out while later ones are served.
 //
 // A transaction locks its keys exclusively and commands.AllKeys shared. A barrier locks AllKeys
-// exclusively. A Place locks keys shared: it keeps later transactions out, but no plain command.
+// exclusively. A Place locks keys shared: it keeps later transactions out, but no plain command. It goes
+// ahead of those that wait, so a plain command waits for one hold at most.
 
 // mode is the first byte of a member of a queue. Position and ID follow.
 type mode string
@@ -46,6 +47,12 @@ func (r *record) locks() (locks []lock) {
 		if locks = append(locks, lock{name, shared}); name == commands.AllKeys {
 			return []lock{{name, exclusive}}
 		}
+	}
+	if len(locks) > 0 && r.V4 {
+		return append(locks, lock{commands.AllKeys, shared})
+	}
+	if r.All && r.V4 {
+		return []lock{{commands.AllKeys, exclusive}}
 	}
 	if len(locks) > 0 || r.Phase == applied && r.Once == "" {
 		return locks

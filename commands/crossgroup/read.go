@@ -17,6 +17,7 @@ import (
 func (t *transaction) read(ctx context.Context, p *plan) (replies, error) {
 	t.groups = p.groups()
 	var remote []*share
+	var seen reading
 	for _, s := range p.shares {
 		if e := t.cfg.Cluster.Group(s.group).Engine(); e == nil {
 			remote = append(remote, s)
@@ -24,6 +25,9 @@ func (t *transaction) read(ctx context.Context, p *plan) (replies, error) {
 			e.Inspect(0, func(tx *store.Tx) {
 				for _, k := range s.used {
 					s.Watched = append(s.Watched, commands.Watched{DB: k.DB, Key: k.Key, Version: tx.On(k.DB).WatchVersion(k.Key)})
+				}
+				if t.v4 {
+					s.Seen, s.flushes = readingOf(tx, s.Keys), recordsOf(tx).counter(flushesKey)
 				}
 			})
 		}
@@ -45,21 +49,37 @@ func (t *transaction) read(ctx context.Context, p *plan) (replies, error) {
 			return nil, errMoved
 		case results[i].IsError(): // the replies are too large to be sent together
 			results[i].Elems = slices.Repeat(results[i:i+1], len(s.calls))
+		case t.v4: // swapped there and back, keys have their old versions
+			if _, flushes := parseReading(results[i].Elems[len(s.calls)]); flushes != s.flushes {
+				t.reads--
+				return nil, errTaken
+			}
 		}
 		parts[s.group] = results[i].Elems
+		seen.add(s.Seen)
+	}
+	if t.checksExpiry() && seen.torn() {
+		return nil, errExpiring
 	}
 	return parts, nil
 }
 
 func (t *transaction) watchRemote(ctx context.Context, s *share) error {
-	if len(s.used) == 0 {
+	if len(s.used) == 0 && !t.v4 {
 		return nil
 	}
 	cmds := make([][]byte, len(s.used))
 	for i, k := range s.used {
 		cmds[i] = commands.EncodeCommand(nil, k.DB, []string{commands.KeyVersion.Name, k.Key})
 	}
+	if t.v4 {
+		cmds = append(cmds, commands.EncodeCommand(nil, 0, append([]string{readingName}, s.Keys...)))
+	}
 	versions, err := t.cfg.Cluster.Group(s.group).View(ctx, cmds)
+	if len(versions) > len(s.used) {
+		s.Seen, s.flushes = parseReading(versions[len(s.used)])
+		versions = versions[:len(s.used)]
+	}
 	for i, v := range versions {
 		s.Watched = append(s.Watched, commands.Watched{DB: s.used[i].DB, Key: s.used[i].Key, Version: uint64(v.Int)})
 	}
@@ -67,7 +87,11 @@ func (t *transaction) watchRemote(ctx context.Context, s *share) error {
 }
 
 func (t *transaction) view(ctx context.Context, s *share) (resp.Reply, error) {
-	args := (&commands.Transaction{Watched: s.Watched, Calls: s.calls}).Encode(true)
+	calls := slices.Clip(s.calls)
+	if t.v4 {
+		calls = append(calls, commands.Call{Args: []string{readingName}})
+	}
+	args := (&commands.Transaction{Watched: s.Watched, Calls: calls}).Encode(true)
 	if t.ReadBudget > 0 {
 		args = append([]string{withinName, strconv.Itoa(t.ReadBudget)}, args...)
 	}

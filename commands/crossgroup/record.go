@@ -12,12 +12,16 @@ import (
 //
 //	records   hash of ID to record
 //	epoch     the lowest epoch under which this group decides
+//	flushes   how often the keyspace has been held for writing
 //	o<ID>     the outcome, at the decider
 //	r<ID>     the replies of this group's part, until ONCE has recorded the whole reply
 //	q<name>   see queue
+//
+// The store keeps "all" and "pause" there.
 const (
 	recordsKey    = "records"
 	epochKey      = "epoch"
+	flushesKey    = "flushes"
 	outcomePrefix = "o"
 	repliesPrefix = "r"
 	queuePrefix   = "q"
@@ -42,6 +46,11 @@ type terms struct {
 	Once    string   // commands.Request.Once, in the group that records the reply
 	// Awaits makes it a Place: it waits for these commands.HoldNames, and never holds.
 	Awaits []string
+
+	// V4 selects the protocol of feature version 4. There All also keeps out plain commands.
+	V4 bool
+	// ReadOnly lets reads pass its holds.
+	ReadOnly bool
 }
 
 func (t *terms) fields(c *codec) {
@@ -49,7 +58,7 @@ func (t *terms) fields(c *codec) {
 	number(c, &t.Decider)
 	number(c, &t.Epoch)
 	c.texts(&t.Keys)
-	c.bool(&t.All)
+	c.flags(&t.All, &t.V4, &t.ReadOnly)
 	c.text(&t.Once)
 	c.texts(&t.Awaits)
 }
@@ -121,10 +130,12 @@ func (rs records) text(key string) (text string, ok bool) {
 	return text, ok
 }
 
-func (rs records) epoch() uint64 {
-	text, _ := rs.text(epochKey)
-	epoch, _ := strconv.ParseUint(text, 10, 64) // 0 if absent
-	return epoch
+func (rs records) epoch() uint64 { return rs.counter(epochKey) }
+
+func (rs records) counter(key string) uint64 {
+	text, _ := rs.text(key)
+	n, _ := strconv.ParseUint(text, 10, 64) // 0 if absent
+	return n
 }
 
 func (rs records) raiseEpoch(above uint64) {

@@ -96,6 +96,7 @@ type rig struct {
 	table   *commands.Table
 	cluster *shardtest.Cluster
 	*node
+	version int
 
 	mu      sync.Mutex // guards effects
 	effects []string
@@ -111,7 +112,7 @@ func inRig(t *testing.T, name string, f func(r *rig)) {
 }
 
 func newRig(t *testing.T, groups int) *rig {
-	r := &rig{T: t}
+	r := &rig{T: t, version: store.LatestFeatureVersion}
 	table := func() *commands.Table { return r.table }
 	blocker := block.New(table)
 	scripts, err := script.Groups(script.Config{
@@ -200,7 +201,7 @@ func (r *rig) expectNoRecords() {
 	for group := range r.cluster.Map().Groups {
 		r.cluster.Engine(group).Inspect(0, func(tx *store.Tx) {
 			tx.On(store.Transactions).Each(func(key string, _ store.Type) bool {
-				if key != epochKey {
+				if key != epochKey && key != flushesKey {
 					r.Errorf("group %d still has %q", group, key)
 				}
 				return true
@@ -241,6 +242,7 @@ func (r *rig) newNode() *node {
 	n := &node{rig: r}
 	n.Coordinator = New(Config{
 		Cluster: n, Table: func() *commands.Table { return r.table }, Budget: func() int { return commands.MaxBudget }, MaxStep: 60 << 20,
+		FeatureVersion: func() int { return r.version },
 		RequestTimeout: requestTimeout, Unavailable: errUnavailable, Leads: func(int) bool { return true },
 		HasLeader: func(group int) bool {
 			n.mu.Lock()

@@ -15,11 +15,16 @@ import (
 
 func (p *plan) splitByRule(c command) pendingCall {
 	switch name := c.spec.Name; {
+	case name == "mget" && p.v4:
+		return p.perGroup(c, interleaving)
 	case name == "mget":
 		return p.perKey(c, concatenation, 1)
 	case c.spec.Is(trait.PerChannel):
 		return p.perKey(c, concatenation, 2)
 	case c.spec.Flags&commands.MultiShard != 0 && c.spec.Flags&commands.AggSum != 0: // DEL, EXISTS
+		if len(c.keys) > manyKeys { // their events then come group by group
+			return p.perGroup(c, sum)
+		}
 		return p.perKey(c, sum, 1)
 	case lacksArguments(c):
 		return nil
@@ -89,6 +94,25 @@ func (p *plan) perKey(c command, kind mergeKind, head int) pendingCall {
 				n++
 			}
 			m.Of, keys = append(m.Of, p.part(group, c.DB, slices.Concat(c.args[:head], keys[:n]))), keys[n:]
+		}
+		return m, true
+	}
+}
+
+// perGroup repeats a command, all of whose arguments are keys, once for each group.
+func (p *plan) perGroup(c command, kind mergeKind) pendingCall {
+	return func(replies) (merge, bool) {
+		m, parts := merge{Kind: kind}, map[int]ref{}
+		for _, key := range c.args[1:] {
+			s := p.share(p.groupOf(key))
+			r, begun := parts[s.group]
+			if !begun {
+				r = p.part(s.group, c.DB, c.args[:1])
+				parts[s.group] = r
+			}
+			if s.calls[r.Call].Args = append(s.calls[r.Call].Args, key); !begun || kind == interleaving {
+				m.Of = append(m.Of, r)
+			}
 		}
 		return m, true
 	}

@@ -13,8 +13,8 @@ import (
 
 // The steps, and their replies. The names are in logs and never change. A part is a command.
 const (
-	holdName    = "coordd.txn-hold"    // claim: whether WATCH holds and the probes' replies, or notYet
-	decideName  = "coordd.txn-decide"  // claim outcome [part]: the part's reply in an array, notYet, a null array for WATCH, or a newer epoch
+	holdName    = "coordd.txn-hold"    // claim: whether WATCH holds and the probes' replies and perhaps a reading, or notYet
+	decideName  = "coordd.txn-decide"  // claim outcome [part]: the part's reply and perhaps the time in an array, notYet, a null array for WATCH, false if torn, or a newer epoch
 	finishName  = "coordd.txn-finish"  // id keep [part]: the part's reply, or null if that is no longer known
 	recordName  = "coordd.txn-record"  // id reply
 	dropName    = "coordd.txn-drop"    // id...
@@ -49,6 +49,13 @@ type claim struct {
 	Age     int64 // of the request, in milliseconds
 	Watched []commands.Watched
 	Probes  []commands.Call
+
+	// With V4.
+	Uses []use // of a pipeline
+	// Seen is the reading of the other groups, for the decider. It fixes a time if Timed is set, and
+	// turns the transaction down if Untorn is set and the reading is torn.
+	Seen          reading
+	Timed, Untorn bool
 }
 
 func (cl *claim) fields(c *codec) {
@@ -56,7 +63,12 @@ func (cl *claim) fields(c *codec) {
 	number(c, &cl.Entry)
 	number(c, &cl.Age)
 	list(c, &cl.Watched, c.watched)
-	list(c, &cl.Probes, c.call)
+	if list(c, &cl.Probes, c.call); cl.V4 {
+		list(c, &cl.Uses, c.use)
+		number(c, &cl.Seen.Now)
+		number(c, &cl.Seen.Deadline)
+		c.flags(&cl.Timed, &cl.Untorn)
+	}
 }
 
 // Commands returns the internal commands of this package. table returns the table that they become
@@ -83,6 +95,10 @@ func Commands(table func() *commands.Table) commands.Group {
 		row(ReadyName, 1, commands.Read, "Tells whether the group can apply these steps.", machine.canApply),
 		row(partName, -2, commands.Write, "Runs a group's part of one command.", machine.part),
 		row(withinName, -3, commands.Read, "Runs a read with a smaller memory budget.", machine.within),
+		row(atName, -3, step, "Runs a part at the time of its transaction.", machine.at),
+		row(readingName, -1, commands.Read, "Returns the time, and the next deadline of keys.", machine.read),
+		row(pauseName, 2, step, "Stops the lease clock during a slow script.", machine.pause),
+		row(pipelineName, -2, step, "Runs a part as separate commands.", machine.pipeline),
 		row(exportName, 2, commands.Read, "Returns copies of keys.", machine.export),
 		row(importName, 3, step, "Applies what a command has changed in a copy.", machine.importCopy),
 		row(eventName, -4, step, "Emits a keyspace event of a command that ran on copies.", machine.event),
@@ -112,7 +128,9 @@ func (m machine) hold(args []string) resp.Reply {
 		m.tx.Done()
 		replies = append(replies, reply)
 	}
-	m.grant(r, c)
+	if m.grant(r, c); c.Timed {
+		replies = append(replies, m.read(c.Keys))
+	}
 	return resp.Array(replies...)
 }
 
@@ -136,7 +154,7 @@ func (m machine) enter(c *claim) (*record, resp.Reply) {
 		}
 	}
 	switch {
-	case c.Entry == extending, m.ready(r):
+	case c.Entry == extending, m.ready(r) && !m.tooLarge(c.Uses):
 		return r, resp.Reply{}
 	case c.Entry == inTurn:
 		m.enqueue(r)
@@ -148,7 +166,14 @@ func (m machine) enter(c *claim) (*record, resp.Reply) {
 // grant holds the keys of a record that enter has returned.
 func (m machine) grant(r *record, c *claim) {
 	if c.Entry == extending && r.Version > 0 {
-		r.Keys = append(r.Keys, c.Keys...)
+		if r.Keys = append(r.Keys, c.Keys...); r.V4 && r.Phase == holding { // the others are in place
+			added := *r
+			added.Keys = c.Keys
+			m.holdKeys(&added)
+			m.enqueue(&added)
+			m.put(r)
+			return
+		}
 	}
 	if len(r.Awaits) == 0 {
 		if r.Phase == waiting {
@@ -162,7 +187,14 @@ func (m machine) grant(r *record, c *claim) {
 
 func (m machine) holdKeys(r *record) {
 	for _, key := range r.heldKeys() {
-		m.tx.Hold(key)
+		if r.ReadOnly {
+			m.tx.HoldForReading(key)
+		} else {
+			m.tx.Hold(key)
+		}
+	}
+	if r.All && r.V4 {
+		m.tx.HoldKeyspace(r.ReadOnly)
 	}
 }
 
@@ -184,9 +216,19 @@ func (m machine) decide(args []string) resp.Reply {
 			return resp.NullArray
 		}
 	}
-	m.db.Set(outcomePrefix+c.ID, args[1])
-	reply := m.apply(r, part, decode[outcome](args[1]).Once != "")
-	m.put(r)
+	o, logged := decode[outcome](args[1]), args[1]
+	if c.Timed {
+		if c.Seen.add(readingOf(m.tx, c.Keys)); c.Untorn && c.Seen.torn() {
+			return resp.Bool(false)
+		}
+		o.Time = c.Seen.Now
+		logged = encode(o)
+	}
+	m.db.Set(outcomePrefix+c.ID, logged)
+	reply := m.apply(r, timed(part, o.Time), o.Once != "")
+	if m.put(r); c.Timed {
+		return resp.Array(reply, resp.Int(o.Time))
+	}
 	return resp.Array(reply)
 }
 
@@ -226,7 +268,11 @@ func (m machine) release(r *record, part []string) resp.Reply {
 	var deferred []string
 	asOf := m.tx.LogTime()
 	if r.Phase != waiting {
-		asOf = r.HeldAt
+		if asOf = r.HeldAt; r.All && r.V4 {
+			if m.tx.UnholdKeyspace(); !r.ReadOnly {
+				m.db.Set(flushesKey, strconv.FormatUint(m.counter(flushesKey)+1, 10))
+			}
+		}
 		for _, key := range r.heldKeys() {
 			deferred = append(deferred, m.tx.Unhold(key))
 		}

@@ -21,6 +21,8 @@ type Request struct {
 	Home int
 	// NoWait returns ErrBusy rather than wait for keys or leaders, or hold keys for a read.
 	NoWait bool
+	// Pipeline says that the calls of the transaction were sent as separate commands. It needs NoWait.
+	Pipeline bool
 	// ReadBudget, unless 0, lowers the memory budget of a read in each group.
 	ReadBudget int
 	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
@@ -59,7 +61,11 @@ type transaction struct {
 	once  string
 	work  commands.Transaction
 	alone bool // work is a single command
+	v4    bool // see terms
+	seed  uint64
 
+	expiring   int  // attempts that have ended with errExpiring
+	noLoans    bool // a store.Loan has failed
 	reads      int  // attempts that are left without holds
 	contended  bool // its keys are held one group after another
 	unsplit    bool // a rule has given up
@@ -84,6 +90,9 @@ func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 			reply, err = resp.Error(textTooLarge), nil
 		case err == errOverLimit:
 			err = cmp.Or(t.reserve(ctx, MaxCopyBytes), errAgain)
+		case err == errExpiring:
+			wait.Sleep(ctx, time.Millisecond<<(2*t.expiring))
+			t.expiring, err = t.expiring+1, errAgain
 		case r.NoWait && (err == errMoved || err == errTaken && t.reads == 0):
 			err = ErrBusy
 		case err == errMoved:
@@ -105,6 +114,7 @@ func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 
 func (c *Coordinator) newTransaction(r Request) *transaction {
 	t := &transaction{Coordinator: c, Request: r, since: time.Now(), table: c.cfg.Table(), meta: commands.DecodeRequest(r.Args)}
+	t.v4, t.seed = c.isV4(), rand.Uint64()
 	inner := commands.Request{User: t.meta.User, LeaseUser: t.meta.LeaseUser, View: t.meta.View, Command: t.meta.Command}
 	t.once, t.meta.Once, t.meta.User, t.meta.LeaseUser, t.meta.View = t.meta.Once, "", nil, nil, false
 	if name := inner.Command[0]; name == commands.ExecName || name == commands.ViewName {
@@ -129,6 +139,14 @@ func (t *transaction) needsHolds(call commands.Call) bool {
 	return unversioned || t.table.GroupOf(spec) == "scripting" && t.meta.Author != ""
 }
 
+func (t *transaction) writes(call commands.Call) bool {
+	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
+	return spec == nil || spec.Flags&commands.Read == 0
+}
+
+// checksExpiry reports whether an attempt may end with errExpiring.
+func (t *transaction) checksExpiry() bool { return t.v4 && !t.Pipeline && t.expiring < expiryRetries }
+
 // reserve changes the transaction's share of copyMemory.
 func (t *transaction) reserve(ctx context.Context, limit int) error {
 	t.copies.Release(int64(t.limit))
@@ -141,7 +159,7 @@ func (t *transaction) reserve(ctx context.Context, limit int) error {
 
 // newPlan returns a plan with the watched keys.
 func (t *transaction) newPlan() *plan {
-	p := &plan{table: t.table, slots: t.cfg.Cluster.Map(), home: t.Home, claimed: map[string]bool{}}
+	p := &plan{table: t.table, slots: t.cfg.Cluster.Map(), home: t.Home, v4: t.v4, claimed: map[string]bool{}}
 	for _, w := range t.work.Watched {
 		s := p.hold(w.DB, w.Key)
 		s.Watched = append(s.Watched, w)
@@ -165,7 +183,10 @@ func (t *transaction) attempt(ctx context.Context) (resp.Reply, error) {
 		reply, _ := t.outcome(p, merges).reply(parts)
 		return reply, err
 	}
-	if t.once == "" && !p.hasProbes() {
+	if t.v4 && t.Pipeline && !p.noteUses(t.work.Calls) {
+		return resp.Reply{}, ErrBusy
+	}
+	if p.escalate(); t.once == "" && !p.hasProbes() {
 		return t.runDirect(ctx, p)
 	}
 	return t.runHeld(ctx, p, func(_ *attempt, probed replies) (*outcome, error) {
@@ -176,14 +197,6 @@ func (t *transaction) attempt(ctx context.Context) (resp.Reply, error) {
 		}
 		return t.outcome(p, merges), nil
 	})
-}
-
-// evaluateNext makes the following attempts evaluate the transaction, or refuses it.
-func (t *transaction) evaluateNext(ctx context.Context) (refusal resp.Reply, err error) {
-	if t.evaluation, refusal = newEvaluation(t.table, t.work.Calls); refusal.IsError() {
-		return refusal, nil
-	}
-	return refusal, cmp.Or(t.reserve(ctx, smallCopies), errAgain)
 }
 
 // outcome packs the calls of a plan.
@@ -198,7 +211,9 @@ func (t *transaction) outcome(p *plan, merges []merge) *outcome {
 		if len(s.calls) > 0 {
 			r := t.meta
 			r.Command = (&commands.Transaction{Calls: s.calls}).Encode(false)
-			next.Command = r.Encode()
+			if next.Command = r.Encode(); t.v4 && t.Pipeline {
+				next.Command = append([]string{pipelineName}, next.Command...)
+			}
 		}
 		if o.Parts = append(o.Parts, next); s.Once != "" {
 			o.OnceGroup = s.group
@@ -226,7 +241,9 @@ func (t *transaction) begin(ctx context.Context, p *plan) (*attempt, error) {
 			return nil, t.cfg.Unavailable
 		}
 	}
-	return t.Coordinator.begin(p.shares[len(p.shares)-1].group, t.since), nil
+	a := t.Coordinator.begin(p.shares[len(p.shares)-1].group, t.since)
+	a.terms.V4, a.terms.ReadOnly, a.timed = t.v4, t.v4 && !slices.ContainsFunc(t.work.Calls, t.writes), t.v4 && !t.Pipeline
+	return a, nil
 }
 
 func (t *transaction) end(a *attempt) {
@@ -261,6 +278,7 @@ func (t *transaction) runDirect(ctx context.Context, p *plan) (resp.Reply, error
 		how = ifFree
 	}
 	merges, _ := p.merges(nil)
+	p.shares[last].Untorn = t.checksExpiry()
 	return a.commit(ctx, p.shares[last], how, t.outcome(p, merges))
 }
 
@@ -287,6 +305,8 @@ func (t *transaction) runHeld(ctx context.Context, p *plan, decide func(*attempt
 	}
 	var o *outcome
 	switch {
+	case t.checksExpiry() && a.seen.torn():
+		return resp.Reply{}, errExpiring
 	case unchanged:
 		if o, err = decide(a, probed); err != nil {
 			return resp.Reply{}, err
@@ -298,87 +318,4 @@ func (t *transaction) runHeld(ctx context.Context, p *plan, decide func(*attempt
 	}
 	t.groups = o.groups()
 	return a.commit(ctx, &share{group: a.terms.Decider}, entered, o)
-}
-
-func (t *transaction) runEvaluated(ctx context.Context, p *plan) (resp.Reply, error) {
-	e := t.evaluation
-	switch {
-	case t.rounds > MaxRounds && t.reads > 0: // without holds, others may have changed which keys it reaches
-		t.rounds, t.reads = 0, 0
-		return t.evaluateNext(ctx)
-	case t.rounds > MaxRounds:
-		return resp.Error(textTooManyRounds), nil
-	case t.reads == 0:
-		t.rounds = 0
-	}
-	e.restart()
-	probes := e.order(p, t.limit)
-	if t.reads > 0 {
-		for _, s := range p.shares {
-			s.calls = s.Probes
-		}
-		copies, err := t.read(ctx, p)
-		if err != nil {
-			return resp.Reply{}, err
-		}
-		r, err := t.evaluate(ctx, probes, copies)
-		if err == nil && !e.complete() {
-			err = errAgain
-		}
-		return r.reply, err
-	}
-	return t.runHeld(ctx, p, func(a *attempt, probed replies) (*outcome, error) {
-		r, err := t.evaluate(ctx, probes, probed)
-		for ; err == nil && !e.complete(); r, err = t.evaluate(ctx, probes, probed) {
-			if t.rounds > MaxRounds {
-				return nil, errAgain
-			}
-			// The keys so far stay held, or other clients could change which further ones it needs.
-			more := &plan{slots: p.slots, home: p.home, claimed: p.claimed}
-			probes = e.order(more, t.limit)
-			if probed, _, err = a.hold(ctx, more.shares, extending); err != nil {
-				t.contended = true
-				return nil, err
-			}
-			for _, s := range more.shares {
-				p.share(s.group)
-			}
-		}
-		if err == nil {
-			err = e.writeBack(p, r, t.Events)
-		}
-		return t.answer(p, r.reply), err
-	})
-}
-
-// evaluate runs one round with further copies.
-func (t *transaction) evaluate(ctx context.Context, probes []ref, copies replies) (result, error) {
-	e := t.evaluation
-	if err := e.accept(probes, copies, t.limit); err != nil {
-		return result{}, err
-	}
-	if t.running.Acquire(ctx, 1) != nil {
-		return result{}, t.cfg.Unavailable
-	}
-	defer t.running.Release(1)
-	request := t.meta
-	if request.Origin = t.cfg.ScriptOrigin; t.alone {
-		request.Command = t.work.Calls[0].Args
-	} else {
-		request.Command = (&commands.Transaction{Calls: t.work.Calls}).Encode(false)
-	}
-	r := e.run(commands.ScratchRun{Seed: rand.Uint64(), Budget: t.cfg.Budget(), Call: commands.Call{DB: t.DB, Args: request.Encode()}})
-	if !e.complete() {
-		t.rounds++
-		return r, nil
-	}
-	for _, effect := range r.effects.Emitted {
-		if reads, ok := effect.(commands.ScriptReads); ok && t.ScriptReads != nil {
-			t.ScriptReads(reads)
-		}
-	}
-	if t.cfg.Evaluated != nil {
-		t.cfg.Evaluated(&r.effects)
-	}
-	return r, nil
 }

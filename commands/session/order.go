@@ -127,7 +127,7 @@ func (r *run) executeStretch() bool {
 		work.Calls = append(work.Calls, commands.Call{DB: x.state.DB, Args: r.shares[st.Share].calls[st.Call].args})
 	}
 	args := work.Encode(!writes)
-	result := x.across(call{spec: x.node.Table.Lookup(args[0]), args: args}, crossgroup.Request{NoWait: true, ReadBudget: stretchReplies})
+	result := x.across(call{spec: x.node.Table.Lookup(args[0]), args: args}, crossgroup.Request{NoWait: true, Pipeline: true, ReadBudget: stretchReplies})
 	replies := result.Reply.Elems
 	switch failures := x.node.failures(); {
 	case result.Err != nil && writes && result.Err != crossgroup.ErrBusy && failures.Unknown(result.Err):

@@ -41,6 +41,8 @@ type window struct {
 type Journal struct {
 	// Origin identifies the process that proposed the running command, if it is known.
 	Origin string
+	// EndCommand does what follows each command of an entry.
+	EndCommand func()
 	// Immutable means that the commands of entries never change, so that a window need not copy them.
 	Immutable bool
 

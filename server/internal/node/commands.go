@@ -139,7 +139,8 @@ func (n *Node) transactionConfig() crossgroup.Config {
 		HasLeader:      shards.ByIndex(func(id int) bool { return n.raft.HasLeader(id) }),
 		Leads:          shards.ByIndex(func(id int) bool { return n.raft.Leads(id) }),
 		RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable, Renewal: raftfsm.Renewal,
-		ScriptOrigin: shard.RelayPrefix + n.observed.Origin(),
+		FeatureVersion: func() int { return n.raft.RegistryFeatureVersion() },
+		ScriptOrigin:   shard.RelayPrefix + n.observed.Origin(),
 		Evaluated: func(e *commands.Effects) {
 			n.users.Effects(e)
 			script.ReportRelayed(n.observed, n.table, e)
