@@ -1,7 +1,7 @@
 // Apidiff prints the incompatible changes between two source trees of a Go module,
 // and exits with status 1 if there are any.
 //
-//	apidiff OLD-DIR NEW-DIR
+//	apidiff OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]
 //
 // Unlike golang.org/x/exp/cmd/apidiff, it follows a type that moved to another package
 // and left an alias. It is a separate module to keep its dependencies out of the server.
@@ -21,11 +21,11 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: apidiff OLD-DIR NEW-DIR")
+	if len(os.Args) < 3 {
+		fmt.Fprintln(os.Stderr, "usage: apidiff OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]")
 		os.Exit(2)
 	}
-	changes, err := incompatibleChanges(os.Args[1], os.Args[2])
+	changes, err := incompatibleChanges(os.Args[1], os.Args[2], os.Args[3:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -36,8 +36,8 @@ func main() {
 	}
 }
 
-func incompatibleChanges(oldDir, newDir string) ([]string, error) {
-	before, err := load(oldDir)
+func incompatibleChanges(oldDir, newDir string, oldFlags []string) ([]string, error) {
+	before, err := load(oldDir, oldFlags...)
 	if err != nil {
 		return nil, err
 	}
@@ -69,8 +69,8 @@ func incompatibleChanges(oldDir, newDir string) ([]string, error) {
 var notAPI = regexp.MustCompile(`/internal(/|$)|^[^/]+/(integration|bench|examples)(/|$)`)
 
 // load returns the API packages in dir, by import path. It compiles only those.
-func load(dir string) (map[string]*types.Package, error) {
-	config := &packages.Config{Dir: dir, Mode: packages.NeedName, BuildFlags: []string{"-buildvcs=false"}}
+func load(dir string, flags ...string) (map[string]*types.Package, error) {
+	config := &packages.Config{Dir: dir, Mode: packages.NeedName, BuildFlags: append([]string{"-buildvcs=false"}, flags...)}
 	all, err := packages.Load(config, "./...")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)

@@ -24,7 +24,8 @@ func TestGoAPI(t *testing.T) {
 	}
 	for _, release := range build.Releases() {
 		t.Run(release.Version, func(t *testing.T) {
-			out, err := exec.Command(apidiff, release.Source(t).Root, build.Current(t).Root).CombinedOutput()
+			old := release.Source(t)
+			out, err := exec.Command(apidiff, append([]string{old.Root, build.Current(t).Root}, old.Flags...)...).CombinedOutput()
 			if err != nil && !onlyVersions.Match(out) {
 				t.Errorf("apidiff: %v\n%s", err, out)
 			}

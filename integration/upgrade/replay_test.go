@@ -46,7 +46,7 @@ func buildReplay(t *testing.T, source build.Source) string {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(t.TempDir(), "replay")
-	if err := cluster.BuildProgram(source.Root, program, binary); err != nil {
+	if err := cluster.BuildProgram(source.Root, program, binary, source.Flags...); err != nil {
 		t.Fatal(err)
 	}
 	return binary
@@ -60,6 +60,7 @@ func replay(t *testing.T, logs [][]logEntry, binary string, flags ...string) []s
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), binary, flags...)
+	cmd.Env = append(cmd.Environ(), "GOGC=400") // the heap is small, and restores make much garbage
 	cmd.Stdin, cmd.Stderr = &input, os.Stderr
 	out, err := cmd.Output()
 	if err != nil {

@@ -38,9 +38,14 @@ func (r Release) HoldVersion() string {
 
 // A Source is a source tree of coordd.
 type Source struct {
-	Root      string // absolute path of the directory with go.mod
-	clockFile string // the file that reads the wall clock
+	Root      string   // absolute path of the directory with go.mod
+	Flags     []string // build flags; all builds of the tree must use them to share compiled packages
+	clockFile string   // the file that reads the wall clock
 }
+
+// unoptimized halves the time to compile a release, which is far longer than the tests run it.
+// Dependencies keep their flags, so they are shared with the working tree.
+const unoptimized = "-gcflags=coordd/...=-N -l -dwarf=false"
 
 // Current returns the working tree that contains the current directory.
 func Current(t cluster.T) Source {
@@ -49,7 +54,7 @@ func Current(t cluster.T) Source {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Source{root, "raftfsm/internal/clock/clock.go"}
+	return Source{Root: root, clockFile: "raftfsm/internal/clock/clock.go"}
 }
 
 // Source returns the release's tree. It is extracted from git history once, into the user's
@@ -60,7 +65,7 @@ func (r Release) Source(t cluster.T) Source {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Source{filepath.Join(cache, "coordd", "source-"+r.Commit), r.clockFile}
+	s := Source{filepath.Join(cache, "coordd", "source-"+r.Commit), []string{unoptimized}, r.clockFile}
 	if _, err := os.Stat(s.Root); err != nil {
 		if err := r.extract(Current(t).Root, s.Root); err != nil {
 			t.Fatal(err)
@@ -109,7 +114,7 @@ func (s Source) Build(t cluster.T, patches ...Patch) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	binary, err := cluster.Build(s.Root, dir, "-overlay", overlay)
+	binary, err := cluster.Build(s.Root, dir, append([]string{"-overlay", overlay}, s.Flags...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
