@@ -345,7 +345,8 @@ func TestGeneratorReachesEveryRow(t *testing.T) {
 	specs := dataSpecs(table)
 	good := make(map[string]int)
 	entries := rapid.Custom(func(t *rapid.T) []anEntry { return drawEntries(t, table, 60) })
-	for seed := range 600 {
+	unreached := func(s *commands.Spec) bool { return good[s.Name] == 0 }
+	for seed := 0; seed < 600 && slices.ContainsFunc(specs, unreached); seed++ {
 		engine := commands.NewEngine(table, store.New(enginetest.Slot))
 		for _, e := range entries.Example(seed + 1) {
 			for i, reply := range engine.Apply(e.index, e.now, e.cmds) {
@@ -363,7 +364,7 @@ func TestGeneratorReachesEveryRow(t *testing.T) {
 		}
 	}
 	for _, s := range specs {
-		if good[s.Name] == 0 {
+		if unreached(s) {
 			t.Errorf("%s has never answered anything but an error", s.Name)
 		}
 	}

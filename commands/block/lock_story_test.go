@@ -214,7 +214,7 @@ func (s *lockStory) end() {
 		}
 		s.w.set(n, func(n *node) { n.cut = false })
 	}
-	time.Sleep(time.Minute)
+	s.w.settle(time.Minute)
 	for _, c := range s.clients {
 		select {
 		case r := <-c.blocked.reply:

@@ -268,7 +268,7 @@ func (s *story) end() {
 		}
 		s.w.set(n, func(n *node) { n.cut = false })
 	}
-	time.Sleep(8 * time.Second)
+	s.w.settle(8 * time.Second)
 	got := s.replies()
 	left := map[string]string{} // element: the key it is in
 	for _, key := range storyKeys {

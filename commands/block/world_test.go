@@ -29,6 +29,7 @@ type world struct {
 	lead    *commands.Engine
 	log     []entry
 	over    bool
+	idle    bool // pauses are long until the next entry
 	feature int
 	// began is when log time was logTime.
 	began time.Time
@@ -169,8 +170,23 @@ func (l *nodeLog) reached() (applied, committed int) {
 func (w *world) pause(most time.Duration) {
 	w.mu.Lock()
 	d := time.Duration(w.rng.Int64N(int64(most)))
+	if w.idle {
+		d *= 50
+	}
 	w.mu.Unlock()
 	time.Sleep(d)
+}
+
+// settle lets d pass. While the log does not grow, the world polls less often, which saves CPU time.
+func (w *world) settle(d time.Duration) {
+	const step = 250 * time.Millisecond
+	entries := -1
+	for ; d > 0; d -= step {
+		w.mu.Lock()
+		w.idle, entries = len(w.log) == entries && d > step, len(w.log)
+		w.mu.Unlock()
+		time.Sleep(step)
+	}
 }
 
 // commit takes proposals of nodes that are connected, one an entry, and has time
@@ -199,7 +215,7 @@ func (w *world) commit() {
 func (w *world) append(cmds [][]byte) [][]byte {
 	e := entry{w.feature, w.now(), cmds}
 	w.lead.SetFeatureVersion(e.feature)
-	w.log = append(w.log, e)
+	w.log, w.idle = append(w.log, e), false
 	replies := w.lead.Apply(uint64(len(w.log)), e.now, cmds)
 	for i := range replies {
 		if w.listen != nil {

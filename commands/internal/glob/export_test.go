@@ -1,3 +1,5 @@
 package glob
 
+const MaxExtraSteps = maxExtraSteps
+
 var ErrLongMatch = errLongMatch
