@@ -7,9 +7,8 @@ MAKEFLAGS += --no-print-directory
 # Time limit for the tests of one package. On two slow, busy cores ./integration takes 20 minutes.
 TEST_TIMEOUT ?= 40m
 # The scanners and their database are pinned so that a commit's result does not change
-# over time. Use VULNDB=latest to see new advisories.
+# over time. Use VULNDB=latest to see new advisories. integration/gosec/go.mod pins gosec.
 GOVULNCHECK ?= v1.11.0
-GOSEC ?= v2.30.0
 VULNDB ?= v0.0.0-20261105234957-e22db6528018
 # How long each fuzz target runs: a duration or an iteration count (1000x).
 FUZZ_TIME ?= 10s
@@ -34,11 +33,11 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # Checks and tests spend most of their time compiling. They do without the server's profile and
 # debug information, and the compiler collects less garbage. Inlining go-redis would double the
 # cost of that library, and of each package that imports it.
-QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' '-toolexec=env GOGC=400'
-check platforms docs test test-all race vuln fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
+QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
+check lint platforms docs test test-all race vuln fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
-MODULES = . bench/etcd integration/apidiff integration/clients/go
+MODULES = . bench/etcd integration/apidiff integration/clients/go integration/gosec
 
 # Packages that start server processes. They run uncached because go test cannot see that
 # the server's source has changed.
@@ -67,7 +66,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
-.PHONY: help build run cluster check lint-web lint-python platforms docs test test-all test-release can-mount race fuzz fuzz-short vuln differ torture soak
+.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race fuzz fuzz-short vuln differ torture soak
 .PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
@@ -93,13 +92,16 @@ cluster:
 	@go run ./cmd/coordd local
 
 ### check       run gofmt, vet, staticcheck and the source rules; do this before a commit
-check:
+check: lint
+	@$(GO_TEST) -run '^Test(Imports|Tidy|Forbidden)' ./integration
+
+# The part of "make check" that "make test-all" does not repeat.
+lint:
 	@unformatted=$$(gofmt -l . | grep -v /node_modules/); if [ -n "$$unformatted" ]; then echo "gofmt would change:"; echo "$$unformatted"; exit 1; fi
 	@go tool staticcheck -version
 	@staticcheck=$$(go tool -n staticcheck); passed=true; for module in $(MODULES); do \
 	  (cd $$module && go vet ./... && "$$staticcheck" ./...) || { echo "check failed in module $$module"; passed=false; }; \
 	done; $$passed
-	@$(GO_TEST) -run '^Test(Imports|Tidy|Forbidden)' ./integration
 
 ### lint-web    type-check and lint the JavaScript; needs Node.js
 lint-web: $(WEB)/node_modules/.package-lock.json
@@ -146,9 +148,11 @@ can-mount:
 ### race        run the quick tests, the Go client and real servers under the race detector
 # These packages and their tests start no goroutines, or only drive other processes, so the
 # detector would only slow them.
-race: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/script/codec|store/|ring)
+race: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/move|commands/script/codec|internal/rdb|store/|ring)
+# The same goes for these slow tests of other packages.
+race: SEQUENTIAL_TESTS = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeDoesNotHoldUpTheWriter|ChunksMayEndAnywhere
 race:
-	@$(GO_TEST) -short -race $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
+	@$(GO_TEST) -short -race -skip '^Test($(SEQUENTIAL_TESTS))$$' $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -count=1 -run '^TestLinearizableOverGroups$$' ./integration
 
@@ -165,12 +169,18 @@ fuzz:
 # fuzz/PACKAGE/FuzzName runs one fuzz target.
 fuzz/%:
 	@echo "./$(*D) $(*F)"
-	@go test -vet=off $(FUZZ_FLAGS) -run '^$$' -fuzz '^$(*F)$$' -fuzztime $(FUZZ_TIME) -fuzzminimizetime 100x ./$(*D) </dev/null
+	@go test -vet=off ./$(*D) -run '^$$' $(FUZZ_FLAGS) -test.fuzz '^$(*F)$$' -test.fuzztime $(FUZZ_TIME) -test.fuzzminimizetime 100x </dev/null
 
 ### fuzz-short  run every fuzz target for 1,000 iterations
 # Most of such a run is linking and startup, which use one core, so two targets run at once.
+# "go test -fuzz" would compile every dependency again to measure its coverage. Here only coordd
+# is instrumented, and -args hides the fuzzing flags from the go command. "go list" compiles
+# first, or both targets would compile the same packages.
+fuzz-short: INSTRUMENTED = '-gcflags=coordd/...=-d=libfuzzer -N -l -dwarf=false' '-gcflags=coordd/store/...=-d=libfuzzer -dwarf=false'
 fuzz-short:
-	@$(MAKE) -j 2 fuzz FUZZ_TIME=1000x FUZZ_FLAGS="$(UNOPTIMIZED)"
+	@go list -export -test $(INSTRUMENTED) $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname) >/dev/null
+	@corpus=$$(mktemp -d) && trap 'rm -rf "$$corpus"' EXIT && \
+	  GOGC=400 $(MAKE) -j 2 fuzz FUZZ_TIME=1000x FUZZ_FLAGS="$(INSTRUMENTED) -v -args -test.fuzzcachedir '$$corpus/\$$(*D)'"
 
 ### vuln        scan dependencies with govulncheck and the source with gosec
 vuln: TOOLCHAIN = $$(awk '$$1 == "toolchain" { print $$2 }' go.mod)
@@ -180,12 +190,10 @@ vuln: LIST = $$(go mod download -json golang.org/x/vulndb@$(VULNDB) | sed -n 's/
 # that outlive a call (118), operator-supplied paths (204, 304, 702), SHA-1 where Redis uses
 # it (401, 505), non-cryptographic randomness (404), slice bounds (602).
 vuln: EXCLUDED = G101,G103,G104,G115,G118,G204,G304,G401,G404,G505,G602,G702
-# gosec is built unoptimized because it takes much longer to compile than to run.
+vuln: TEST_CODE = ^coordd/(bench|integration|examples|commands/transcript|raftfsm/internal/crashpoint|internal/redistest)
 vuln:
 	@go run -exec "env GOTOOLCHAIN=$(TOOLCHAIN)" golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
-	@go run -gcflags='github.com/...=-N -l -dwarf=false' github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -quiet -exclude $(EXCLUDED) \
-	  -exclude-dir bench -exclude-dir integration -exclude-dir examples -exclude-dir commands/transcript \
-	  -exclude-dir raftfsm/internal/crashpoint -exclude-dir internal/redistest ./...
+	@go run -C integration/gosec . "$(CURDIR)" $(EXCLUDED) $$(go list ./... | grep -Ev '$(TEST_CODE)')
 
 ### differ      compare coordd with Redis on 100,000 new random command sequences
 differ: export COORDD_DIFFER_SEED ?= $(shell date +%s%N)

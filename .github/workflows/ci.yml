@@ -1,4 +1,4 @@
-# Runs the same make targets as .ci/run.
+# Runs the same checks as .ci/run.
 name: CI
 
 on:
