@@ -156,7 +156,8 @@ func (a *applier) runBatch(r *request) {
 	}
 	for i := r.from; i < r.to && used.work < batchWork && used.memory < memory; i++ {
 		ofEntry := *a.root.Cost() // each command has a budget of its own
-		*a.root.Cost() = store.Cost{Budget: r.Budget, Direct: !isInternal(a.cmds[i].Args), Proto: int8(resp.Wire)}
+		plain := !isInternal(a.cmds[i].Args)
+		*a.root.Cost() = store.Cost{Budget: r.Budget, Brief: plain, Direct: plain, Proto: int8(resp.Wire)}
 		reply := a.run(i)
 		cost := *a.root.Cost()
 		large := cost.Replies > largeReply || cost.Account.Steps > 0 && core.IsLimitError(reply)

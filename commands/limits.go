@@ -2,6 +2,7 @@ package commands
 
 import (
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -18,6 +19,25 @@ type RequestLimits = core.RequestLimits
 
 // RequestLimitsOf returns the limits of a transaction's group.
 func RequestLimitsOf(tx *store.Tx) RequestLimits { return core.LimitsOf(tx) }
+
+// ErrOverBudget is the reply to a request that needs more memory than it may use.
+var ErrOverBudget = errs.OverBudget
+
+// ExceededRequestLimit reports whether a reply is that, or the same for work.
+func ExceededRequestLimit(reply resp.Reply) bool { return core.IsLimitError(reply) }
+
+// NeedsLimits reports whether the cost of a call depends on the data.
+func NeedsLimits(spec *Spec, args []string) bool { return core.NeedsLimits(spec, args) }
+
+// RunRead calls a function that only reads, under the limits of a request.
+func RunRead(tx *store.Tx, read func() resp.Reply) resp.Reply {
+	return core.RunRequest(&Spec{Flags: Read}, tx, read)
+}
+
+// RunUntracked is Spec.Run without statistics and keymiss events.
+func RunUntracked(spec *Spec, tx *store.Tx, args []string) resp.Reply {
+	return core.RunUntracked(spec, tx, args)
+}
 
 func limitsGroup() Group {
 	return Group{Name: "server", Specs: []Spec{{

@@ -84,6 +84,7 @@ type Views struct {
 	db     int
 	tx     *store.Tx // nil unless the lock is held
 
+	brief  bool // see KeepBrief
 	direct bool // see EncodeFor
 	proto  resp.Proto
 }
@@ -94,6 +95,10 @@ func (e *Engine) Views(now int64, db int) Views { return Views{engine: e, now: n
 // EncodeFor lets the reads encode the elements of collections at once; see resp.Builder.Encode. Those of
 // SCAN, and replies with one element for each argument, stay readable.
 func (v *Views) EncodeFor(p resp.Proto) { v.direct, v.proto = true, p }
+
+// KeepBrief is for a caller that others wait for. A read that would take long gets a reply for which
+// ExceededRequestLimit is true, and none waits for its turn.
+func (v *Views) KeepBrief() { v.brief = true }
 
 // Run is Engine.ViewInTurn.
 func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
@@ -113,7 +118,7 @@ func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
 }
 
 func (v *Views) runInTurn(seed uint64, spec *Spec, args []string) resp.Reply {
-	if spec.Flags&Fast == 0 {
+	if spec.Flags&Fast == 0 && !v.brief {
 		turns := v.engine.views.turns()
 		turns <- struct{}{}
 		defer func() { <-turns }()
@@ -137,7 +142,7 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string) resp.Reply {
 	tx := e.beginView(v.now, seed, v.db)
 	running, cost := &runningView{engine: e, tx: tx}, tx.Cost()
 	defer running.end()
-	if cost.Account.Monitor, cost.Direct = running, v.direct; spec.Name != ViewName { // which may be followed by HELLO
+	if cost.Account.Monitor, cost.Brief, cost.Direct = running, v.brief, v.direct; spec.Name != ViewName { // which may be followed by HELLO
 		cost.Proto = int8(v.proto)
 	}
 	wanted := e.wanted.Load()

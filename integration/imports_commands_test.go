@@ -9,7 +9,7 @@ import (
 // commandLayers lists the layers of commands/internal that each one may import.
 var commandLayers = map[string][]string{
 	"errs":         nil,
-	"core":         {"errs"},
+	"core":         {"rollback", "errs"},
 	"glob":         nil,
 	"handler":      {"errs", "core"},
 	"rollback":     {"core"},

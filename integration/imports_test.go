@@ -77,7 +77,7 @@ func ownImport(from, to string, test bool) string {
 	if from == "commands/config" && (to == "commands/script" || to == "commands/changes") { // the defaults of their settings
 		return ""
 	}
-	if (from == "store/rdb" || from == "commands/internal/datatype/keyspace") && to == "internal/rdb" {
+	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}
 	if (to == "internal/slots" || to == "internal/budget") && (a == "store" || a == "ring" || within(a, "commands")) {

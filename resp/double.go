@@ -104,10 +104,8 @@ func appendDouble(dst []byte, r Reply, p Proto) []byte {
 		text = appendFloat(text, r.Float)
 	}
 	if p == RESP2 {
-		dst = appendHead(dst, '$', int64(len(text)))
-	} else {
-		dst = append(dst, ',')
+		return appendBulk(dst, string(text))
 	}
-	dst = append(dst, text...)
+	dst = append(append(dst, ','), text...)
 	return append(dst, '\r', '\n')
 }

@@ -21,6 +21,8 @@ type Cost struct {
 	PerCommand bool
 	// Pipeline makes each call of a transaction end like a command of its own.
 	Pipeline bool
+	// Brief gives a single read much lower limits, because others wait for it. Its sender repeats it elsewhere.
+	Brief bool
 	// Direct means that the reply goes to the client unread, in the resp.Proto that Proto holds.
 	Direct bool
 	Proto  int8

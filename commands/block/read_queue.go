@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -27,8 +26,8 @@ func (s *serving) waitToRead(w *waiter) resp.Reply {
 // readFor runs a blocked client's XREAD during apply. All readers share the limits of one request, and
 // those that do not fit are left to read for themselves.
 func readFor(tx *store.Tx, spec *commands.Spec, args []string) resp.Reply {
-	reply := core.RunRead(tx, func() resp.Reply { return core.RunUntracked(spec, tx, args) })
-	if core.IsLimitError(reply) {
+	reply := commands.RunRead(tx, func() resp.Reply { return commands.RunUntracked(spec, tx, args) })
+	if commands.ExceededRequestLimit(reply) {
 		return displaced()
 	}
 	return reply

@@ -2,7 +2,6 @@ package block
 
 import (
 	"coordd/commands"
-	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -103,7 +102,7 @@ func (s *serving) attempt(w *waiter) (reply resp.Reply, got bool) {
 	if s.root.Done(); commands.IsWrongGroup(reply) && s.lookAfterHold(w) {
 		return resp.Null, false
 	}
-	if shared && core.IsLimitError(reply) { // the waiters of an entry share the limits, so it may fit in the next
+	if shared && commands.ExceededRequestLimit(reply) { // the waiters of an entry share the limits, so it may fit in the next
 		return displaced(), true
 	}
 	return reply, !isNothing(reply)

@@ -2,7 +2,6 @@ package crossgroup
 
 import (
 	"coordd/commands"
-	"coordd/commands/internal/core"
 	"coordd/resp"
 )
 
@@ -34,7 +33,7 @@ func (p *plan) noteUses(calls []commands.Call) bool {
 		if c.spec == nil {
 			continue
 		}
-		whole, size := core.NeedsLimits(c.spec, c.args), 0
+		whole, size := commands.NeedsLimits(c.spec, c.args), 0
 		for _, arg := range c.args {
 			size += len(arg)
 		}

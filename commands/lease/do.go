@@ -2,7 +2,6 @@ package lease
 
 import (
 	"coordd/commands"
-	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -63,7 +62,7 @@ func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 	}
 	tx.UnderLease(id)
 	defer tx.UnderLease("")
-	return core.RunUntracked(spec, tx, inner)
+	return commands.RunUntracked(spec, tx, inner)
 }
 
 // keyState gives a Scratch the record of a lease, for do.

@@ -2,7 +2,6 @@ package script
 
 import (
 	"coordd/commands"
-	"coordd/commands/internal/core"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
 	"coordd/resp"
@@ -63,7 +62,7 @@ func (a *account) call(tx *store.Tx, spec *commands.Spec, args []string) (reply 
 	a.cost.Account.Working = working
 	a.cost.Account.Effects += touchBytes * (len(tx.Touched()) - touched)
 	if exceeded == budget.Memory && spec.Flags&commands.Write == 0 { // the script may catch it and read less
-		return core.LimitError(exceeded), budget.None
+		return commands.ErrOverBudget, budget.None
 	}
 	return reply, exceeded
 }

@@ -95,6 +95,7 @@ func (s *Session) mayBatch() bool {
 // resolve fills b.specs, and reports whether all commands are plain.
 func (b *batch) resolve(cmds []resp.Command) bool {
 	b.specs = b.specs[:0]
+	slow, writes := false, false
 	for i := range cmds {
 		head, args := commands.CutOnce(cmds[i].Args)
 		spec, _ := b.h.node.Table.Resolve(args)
@@ -108,8 +109,9 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 			return false
 		}
 		b.specs = append(b.specs, spec)
+		slow, writes = slow || isSlowRead(spec), writes || spec.Flags&commands.Write != 0
 	}
-	return true
+	return !slow || !writes // which would make several runs
 }
 
 func hasKeys(spec *commands.Spec, args []string) bool {
@@ -130,7 +132,7 @@ func (b *batch) isPlain(spec *commands.Spec) bool {
 		return false
 	}
 	known := spec.FeatureVersion() == 1 || int64(spec.FeatureVersion()) <= b.h.featureVersion.Load()
-	return known && !isSlowRead(spec) && !spec.Is(trait.Lease|trait.ChangeFeed)
+	return known && (!isSlowRead(spec) || spec.Is(trait.Streaming)) && !spec.Is(trait.Lease|trait.ChangeFeed)
 }
 
 // canJoin reports whether joint requests can do all the work of a run. They do not combine

@@ -68,8 +68,9 @@ func (j *jointRequest) run() {
 			if i%commands.WarmAtOnce == 0 {
 				prefetchAcross(g.Engine(), j.members[i:])
 			}
+			m.share.joint = true
 			j.confine(j.members[i:i+1], func() { m.s.exec.read(g, m.share) })
-			m.share.done = true
+			m.share.done, m.share.joint = true, false
 		}
 		if m.share.endScripts(m.scripts); m.s.batched.left.Add(-1) == 0 && m.s.complete() {
 			j.answered = append(j.answered, m.s.batched.conn)

@@ -86,7 +86,9 @@ func (x *executor) confirm(g shard.Group, sh *share) (nowMillis int64, err error
 func (x *executor) readLocal(e *commands.Engine, sh *share, calls []call) {
 	sh.v1 = e.FeatureVersion() == 1
 	views := e.Views(sh.now, x.state.DB)
-	views.EncodeFor(x.state.Proto)
+	if views.EncodeFor(x.state.Proto); sh.joint {
+		views.KeepBrief()
+	}
 	defer views.Unlock()
 	for i, total := 0, 0; i < len(calls); i++ {
 		c, spec := &calls[i], calls[i].spec
@@ -105,6 +107,9 @@ func (x *executor) readLocal(e *commands.Engine, sh *share, calls []call) {
 			spec = commands.WithScriptReads(spec, x.client.Author(c.number), x.reads.Scripts().ScriptRead)
 		}
 		reply := views.Run(rand.Uint64(), spec, c.args)
+		if sh.joint && commands.ExceededRequestLimit(reply) {
+			break // the connection's goroutine repeats it
+		}
 		memory, _ := output.Measure(&reply)
 		if memory >= largeReply && !sameCommand {
 			if !x.replies.Try(memory) {

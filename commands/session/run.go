@@ -88,6 +88,7 @@ type share struct {
 	err       error          // of all calls from the chunk on
 	v1        bool           // the group refuses nothing, but a script can imitate a refusal
 	confirmed bool           // the local replica is recent enough
+	joint     bool           // a jointRequest is reading for it
 	now       int64
 	from      int          // where the chunk begins in calls
 	replies   [][]byte     // of a chunk that writes

@@ -27,8 +27,8 @@ const (
 	keptBytes = 96
 	// storedWeight makes new data count double, because it outlasts the request.
 	storedWeight = 2
-	// SlowSteps and SlowBytes are where a Monitor learns that a request is slow.
-	SlowSteps, SlowBytes = 2_500_000, 2 << 20
+	// SlowSteps and slowBytes are where a Monitor learns that a request is slow.
+	SlowSteps, slowBytes = 2_500_000, 2 << 20
 	// Shares is the multiple of request-max-memory that a request may allocate in all.
 	Shares = 4
 )
@@ -73,7 +73,7 @@ type Account struct {
 func (a *Account) Open(l Limits) {
 	a.limits, a.alarm, a.open, a.counting = l, l, true, true
 	if a.Monitor != nil {
-		a.alarm = Limits{min(l.Steps, SlowSteps), min(l.Bytes, SlowBytes)}
+		a.alarm = Limits{min(l.Steps, SlowSteps), min(l.Bytes, slowBytes)}
 	}
 }
 
@@ -154,6 +154,9 @@ func (a *Account) Write(growth int) {
 
 // ExpectSlow announces long work that is not charged as it goes.
 func (a *Account) ExpectSlow() {
+	if a.limits.Steps < SlowSteps {
+		a.Spend(SlowSteps)
+	}
 	if a.Monitor != nil {
 		a.Monitor.Slow()
 	}

@@ -49,6 +49,11 @@ var (
 // Value.Valid before storing it.
 func Decode(payload string, limit int) (Value, error) { return rdb.Decode(payload, limit) }
 
+// DecodeCharged is Decode, and tells allocate of the memory for elements and decompression before it is used.
+func DecodeCharged(payload string, limit int, allocate func(bytes int)) (Value, error) {
+	return rdb.DecodeCharged(payload, limit, allocate)
+}
+
 // Append writes a payload to dst, which must be empty, in the lowest RDB version from
 // Redis 7.0's up that holds the value.
 func Append(dst []byte, v *Value) []byte { return rdb.Append(dst, v) }

@@ -96,6 +96,9 @@ func HasOption(from int, options ...string) func([]string) bool {
 // in the leader's message and in the client's protocol.
 const loggedCopies = 3
 
+// The limits of a read under store.Cost.Brief.
+const briefSteps, briefBytes = 50_000, 64 << 10
+
 // MayLimit reports whether a request can be put under limits now.
 func MayLimit(tx *store.Tx) bool {
 	return !tx.Account().IsOpen() && (!tx.IsWriter() || tx.FeatureVersion() >= store.FeatureV4 && rollback.Of(tx) != nil)
@@ -108,15 +111,10 @@ func RunRequest(s *Spec, tx *store.Tx, run func() resp.Reply) resp.Reply {
 		return run()
 	}
 	r := request{tx: tx, limits: limitsFor(tx), writes: s.Flags&Write != 0, streamed: !tx.Cost().PerCommand}
-	if tx.IsWriter() && tx.Cost().Direct && !r.writes && !s.Is(trait.Script) { // see StoppedAtRead
-		r.limits = budget.Limits{Steps: min(r.limits.Steps, budget.SlowSteps), Bytes: min(r.limits.Bytes, budget.SlowBytes)}
+	if tx.Cost().Brief && !r.writes && !s.Is(trait.Script) {
+		r.limits = budget.Limits{Steps: min(r.limits.Steps, briefSteps), Bytes: min(r.limits.Bytes, briefBytes)}
 	}
 	return r.run(func() (resp.Reply, bool) { return run(), false })
-}
-
-// RunRead is RunRequest for any function that only reads.
-func RunRead(tx *store.Tx, run func() resp.Reply) resp.Reply {
-	return RunRequest(&Spec{Flags: Read}, tx, run)
 }
 
 // RunTransaction is RunRequest for a transaction, which may also ask to be undone. It requires MayLimit.
@@ -146,7 +144,7 @@ func (r request) run(run func() (resp.Reply, bool)) (reply resp.Reply) {
 			cost.ReplyCopies = 1
 		}
 		if exceeded := budget.Catch(func() { reply, undo = run() }); exceeded != budget.None {
-			return LimitError(exceeded), true
+			return limitError(exceeded), true
 		}
 		kept = !undo
 		return reply, undo
@@ -166,15 +164,15 @@ func (r request) run(run func() (resp.Reply, bool)) (reply resp.Reply) {
 	return reply
 }
 
-// LimitError returns the reply to a request that has exceeded a limit.
-func LimitError(exceeded budget.Exceeded) resp.Reply {
+// limitError returns the reply to a request that has exceeded a limit.
+func limitError(exceeded budget.Exceeded) resp.Reply {
 	if exceeded == budget.Steps {
 		return errs.TooMuchWork
 	}
 	return errs.OverBudget
 }
 
-// IsLimitError reports whether a reply is one of LimitError's.
+// IsLimitError reports whether a reply is one of limitError's.
 func IsLimitError(reply resp.Reply) bool {
 	return reply.IsError() && (reply.Str == errs.OverBudget.Str || reply.Str == errs.TooMuchWork.Str)
 }

@@ -3,8 +3,8 @@ package keyspace
 import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
-	"coordd/internal/rdb"
 	"coordd/store"
+	"coordd/store/rdb"
 )
 
 // encodePayload writes a DUMP payload. At feature version 1 it cannot hold field TTLs.
