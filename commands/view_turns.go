@@ -16,7 +16,7 @@ type viewLimits struct {
 }
 
 func newViewLimits() viewLimits {
-	const turns = 3
+	const turns = 2
 	return viewLimits{
 		limited: make(chan struct{}, turns), unlimited: make(chan struct{}, max(turns, runtime.GOMAXPROCS(0))), large: make(chan struct{}, 1),
 	}
@@ -48,7 +48,9 @@ func (v *runningView) Slow() {
 func (v *runningView) Large() {
 	if !v.large {
 		v.engine.views.large <- struct{}{}
-		v.large = true
+		if v.large = true; v.engine.journal.Monitor != nil {
+			v.engine.journal.Monitor.Large()
+		}
 	}
 }
 

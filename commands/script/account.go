@@ -31,7 +31,7 @@ func openAccount(tx *store.Tx, l lua.Limits) account {
 		Bytes: max(cost.Account.Limits().Bytes, budget.Shares*min(l.Bytes, 1<<50)),
 	}}
 	cost.Account.Steps, cost.Direct, cost.ReplyCopies = 0, false, 0
-	if cost.Account.Monitor != nil {
+	if cost.Account.Monitor != nil && !tx.IsWriter() {
 		cost.Account.Monitor = neverQueued{cost.Account.Monitor}
 	}
 	cost.Account.Open(a.limits)

@@ -217,7 +217,7 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 func (r *run) begin(m *lua.Machine) {
 	m.V2 = isV2(r.tx)
 	m.Reset(r.limits)
-	if monitor := r.tx.Account().Monitor; monitor != nil {
+	if monitor := r.tx.Account().Monitor; monitor != nil && !r.tx.IsWriter() {
 		m.After(budget.SlowSteps, monitor.Slow)
 	}
 }

@@ -46,10 +46,10 @@ const (
 	Memory
 )
 
-// A Monitor is told when a read becomes expensive. Its methods may block, and may be called repeatedly.
+// A Monitor is told when a request becomes expensive. Its methods may be called repeatedly.
 type Monitor interface {
 	Slow()
-	// Large follows Slow once the read has used one of its Shares.
+	// Large follows Slow once the request has used one of its Shares.
 	Large()
 }
 

@@ -138,11 +138,12 @@ func (r request) run(run func() (resp.Reply, bool)) (reply resp.Reply) {
 	cost := r.tx.Cost()
 	before, kept := *cost, false
 	attempt := func() (reply resp.Reply, undo bool) {
-		if cost.Account.Open(r.limits); r.tx.IsWriter() {
-			cost.ReplyCopies = loggedCopies
+		if r.tx.IsWriter() {
+			cost.ReplyCopies, cost.Account.Monitor = loggedCopies, rollback.Of(r.tx).Monitor
 		} else if !r.streamed {
 			cost.ReplyCopies = 1
 		}
+		cost.Account.Open(r.limits)
 		if exceeded := budget.Catch(func() { reply, undo = run() }); exceeded != budget.None {
 			return limitError(exceeded), true
 		}

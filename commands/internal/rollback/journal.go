@@ -11,6 +11,7 @@ import (
 	"bytes"
 	"weak"
 
+	"coordd/internal/budget"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -41,6 +42,8 @@ type window struct {
 type Journal struct {
 	// Origin identifies the process that proposed the running command, if it is known.
 	Origin string
+	// Monitor, if set, is that of the requests in entries.
+	Monitor budget.Monitor
 	// EndCommand does what follows each command of an entry.
 	EndCommand func()
 	// Immutable means that the commands of entries never change, so that a window need not copy them.

@@ -23,8 +23,9 @@ import (
 // over the limit, for at most a tenth of the time, and sets the runtime's soft memory
 // limit so that garbage cannot double the footprint.
 type Limiter struct {
-	log  *slog.Logger
-	full atomic.Bool
+	log   *slog.Logger
+	full  atomic.Bool
+	spike atomic.Pointer[time.Time] // see NoteSpike
 
 	changed wait.Signal // signals a new limit
 

@@ -24,7 +24,8 @@ func (n *Node) buildEviction() {
 		Broadcast:      func(message []byte) { n.raft.Broadcast(message) },
 		View:           func(key string, args []string) resp.Reply { return n.keyspace.ViewSlot(ring.SlotOf(key), 0, args) },
 	})
-	n.pressure.Raft, n.pressure.Evictor, n.pressure.HeapFull = n.raft, n.evictor, n.memory.Full
+	n.pressure.Raft, n.pressure.Evictor = n.raft, n.evictor
+	n.pressure.HeapFull = func() bool { return n.memory.FullWith(n.evictor.LastUsed()) }
 }
 
 // evictionLog implements evict.Log.

@@ -69,6 +69,7 @@ func (n *Node) newMachine(raftID uint32, groups int) raftfsm.Machine {
 	s.CountFrom(n.started.UnixMilli())
 	e := n.newEngine(s)
 	e.LimitViews(n.budget.Bytes)
+	e.OnLargeRequest(n.memory.NoteSpike)
 	e.OnMiss(func(missed []any) { n.hub.Missed(index, missed) })
 	n.evictor.Add(evict.Group{Index: index, Log: evictionLog{n.raft.Shard(id), n.raft, id}, Engine: e})
 	n.raft.Open(id, e)

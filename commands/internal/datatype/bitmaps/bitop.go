@@ -86,7 +86,8 @@ func bitOp(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(0)
 	}
 	tx.Cost().Work += size / 8 * len(sources) // an estimate, by which a pipeline yields
-	tx.Account().Allocate(size)
+	tx.Account().Allocate(2 * size)           // the result, and the store's copy of it
+	tx.Account().Allocate(-size)
 	if comparison != "" {
 		tx.Set(destination, core.UnsafeString(compareBits(comparison, sources, size)))
 	} else {
