@@ -108,12 +108,13 @@ type sweepStore struct {
 	store  *store.Store
 	engine *commands.Engine
 	start  *store.Savepoint
+	kind   string
 	dumped string
 }
 
 func newSweepStore(t *testing.T, table *commands.Table, kind string, s shape) *sweepStore {
 	t.Helper()
-	r := &sweepStore{table: table, store: store.New(ring.SlotOf)}
+	r := &sweepStore{table: table, kind: kind, store: store.New(ring.SlotOf)}
 	tx := r.store.Begin(1, sweepTime)
 	run := func(lines, number, text string) {
 		for line := range strings.SplitSeq(lines, "; ") {

@@ -185,9 +185,10 @@ func TestCostSweepBoundsWork(t *testing.T) {
 // One replica has caches and expanded values. The other has just loaded a snapshot, and emits all events.
 func TestCostSweepChargesReplicasAlike(t *testing.T) {
 	skipLargeValues(t)
-	sweep(t, []shape{fewElements, {300, 70}}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
+	sweep(t, []shape{fewElements, {300, 70}}, func(t *testing.T, r *sweepStore, s shape) func(costCase) {
 		snapshot := r.snapshot(t)
 		return func(c costCase) {
+			r := newSweepStore(t, r.table, r.kind, s) // a reset would lose its caches
 			other := r.reloaded(t, snapshot)
 			other.store.Listen(^uint32(0), nil)
 			args := inTransaction(c.args, 2, false)
@@ -213,6 +214,31 @@ func TestCostSweepEncodesRepliesAlike(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The race detector also checks this test.
+func TestCostSweepReadsBesideWrites(t *testing.T) {
+	table := sweepTable(t)
+	for kind, cases := range costCases(t) {
+		r := newSweepStore(t, table, kind, shape{20, 70})
+		run := func(tx *store.Tx, flag commands.Flags) (replies []byte) {
+			tx.Seed(1)
+			for _, c := range cases {
+				if spec, _ := table.Resolve(c.args); spec.Flags&flag != 0 && !strings.Contains(c.text, "000000") && !strings.HasPrefix(c.text, "OBJECT") && spec.Name != "lcs" {
+					*tx.Cost() = store.Cost{Budget: 1 << 20}
+					replies = table.Run(tx, c.args).Append(replies, resp.RESP3)
+					tx.Done()
+				}
+			}
+			return replies
+		}
+		want, view, got := run(r.store.View(0), commands.Read), r.store.View(0), make(chan []byte)
+		view.Detach()
+		go func() { got <- run(view, commands.Read) }()
+		if run(r.store.Begin(2, sweepTime), commands.Write); !bytes.Equal(<-got, want) || !bytes.Equal(run(view, commands.Read), want) {
+			t.Errorf("%s: a detached view has seen later writes", kind)
+		}
+	}
 }
 
 // heapAfterReload returns the memory that a snapshot takes once it is loaded.
