@@ -28,9 +28,15 @@ func upgrade(tx *store.Tx) {
 	if due == nil || isV2(tx) {
 		return
 	}
+	ids, times := make([]string, 0, due.Len()), make([]int64, 0, due.Len())
 	due.Range(0, due.Len(), func(id string, at float64) bool {
-		tx.SetLeaseDeadline(id, int64(at))
+		ids, times = append(ids, id), append(times, int64(at))
 		return true
 	})
-	tx.On(store.Leases).Delete(dueKey)
+	leases := tx.On(store.Leases)
+	for i, id := range ids {
+		leases.WarmAhead(ids, i)
+		tx.SetLeaseDeadline(id, times[i])
+	}
+	leases.Delete(dueKey)
 }

@@ -41,11 +41,7 @@ func split[V any, P Named[V]](t *Trie[V, P], n *node[V, P], shift uint) {
 	if last < leafMax || n.items[0].pos == n.items[last].pos {
 		return
 	}
-	if t.wide && shift < rootShift+wideBits {
-		n.children = make([]*node[V, P], wideFanout)
-	} else {
-		n.children = make([]*node[V, P], fanout)
-	}
+	n.children = make([]*node[V, P], fanoutAt(t, shift))
 	for from := 0; from <= last; {
 		k := childIndex(n, n.items[from].pos<<shift)
 		to := from + 1
@@ -58,6 +54,14 @@ func split[V any, P Named[V]](t *Trie[V, P], n *node[V, P], shift uint) {
 		from = to
 	}
 	n.items = nil
+}
+
+// fanoutAt is the number of children of a branch; shift is as in putIn.
+func fanoutAt[V any, P Named[V]](t *Trie[V, P], shift uint) int {
+	if t.wide && shift < rootShift+wideBits {
+		return wideFanout
+	}
+	return fanout
 }
 
 // Ref returns an item for modification, or nil. Its name must not be changed.
