@@ -20,6 +20,9 @@ func (s *Store) SetFeatureVersion(v int) {
 	if s.head.feature = v; old < FeatureV3 && v >= FeatureV3 {
 		s.positionBySlot()
 	}
+	if old == FeatureV3 && v >= FeatureV4 {
+		s.repairTickets()
+	}
 }
 
 // FeatureVersion returns the feature version in effect.
