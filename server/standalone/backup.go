@@ -13,7 +13,8 @@ type BackupInfo = backup.Header
 // Restored describes a data directory made from a backup.
 type Restored = node.Restored
 
-// CopyBackup copies a backup, verifying its checksums and that it is complete.
+// CopyBackup copies a backup, verifying its checksums and that it is complete. It also decodes
+// every key, unless the backup has a newer feature version than this binary.
 func CopyBackup(w io.Writer, r io.Reader) (BackupInfo, error) { return backup.Copy(w, r) }
 
 // SaveBackup is CopyBackup to a file, which is created or replaced only on success.

@@ -59,8 +59,13 @@ func Slots(r ring.Ring, group int) (slots [][2]uint16) {
 // window is the zstd window size, which bounds the memory of writers and readers.
 const window = 1 << 20
 
-// Write writes a backup. snapshots writes the snapshot of each group in the header.
+// Write writes a backup, and fails if it cannot be read back. snapshots writes the snapshot of each
+// group in the header.
 func Write(w io.Writer, h Header, registry map[string]string, snapshots func(io.Writer) error) error {
+	return writeVerified(w, func(w io.Writer) error { return encode(w, h, registry, snapshots) })
+}
+
+func encode(w io.Writer, h Header, registry map[string]string, snapshots func(io.Writer) error) error {
 	h.Registry = registry != nil
 	header, err := json.Marshal(h)
 	if err != nil {

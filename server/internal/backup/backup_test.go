@@ -29,12 +29,20 @@ func sampleSnapshot(t testing.TB, valueSize int, lastToken uint64) []byte {
 	return b.Bytes()
 }
 
-func wrap(t testing.TB, snapshot []byte) []byte {
-	var b bytes.Buffer
-	if err := Write(&b, Header{Groups: []Group{{ID: 1, Slots: Slots(ring.New(1), 1)}}}, map[string]string{"name": "value"}, func(w io.Writer) error {
+func oneGroup() Header { return Header{Groups: []Group{{ID: 1, Slots: Slots(ring.New(1), 1)}}} }
+
+func sampleRegistry() map[string]string { return map[string]string{"name": "value"} }
+
+func writing(snapshot []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
 		_, err := w.Write(snapshot)
 		return err
-	}); err != nil {
+	}
+}
+
+func wrap(t testing.TB, snapshot []byte) []byte {
+	var b bytes.Buffer
+	if err := encode(&b, oneGroup(), sampleRegistry(), writing(snapshot)); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
@@ -79,6 +87,43 @@ func TestEveryDamagedByteIsDetected(t *testing.T) {
 	whole[len(magic)+wordSize-1]++
 	if _, err := Check(bytes.NewReader(whole)); !errors.Is(err, ErrVersion) {
 		t.Errorf("newer format: %v", err)
+	}
+}
+
+func TestUnreadableContentFailsABackup(t *testing.T) {
+	good := sampleSnapshot(t, 3*maxFrame, 0)
+	for name, c := range map[string]struct {
+		snapshot []byte
+		want     error
+	}{
+		"intact":    {good, nil},
+		"bad start": {good[1:], ErrCorrupt},
+		"bad end":   {good[:len(good)-1], ErrCorrupt},
+	} {
+		file := wrap(t, c.snapshot)
+		var copied, written bytes.Buffer
+		if _, err := Copy(&copied, bytes.NewReader(file)); !errors.Is(err, c.want) {
+			t.Errorf("%s: Copy: %v", name, err)
+		}
+		if err := Write(&written, oneGroup(), sampleRegistry(), writing(c.snapshot)); !errors.Is(err, c.want) {
+			t.Errorf("%s: Write: %v", name, err)
+		}
+		if c.want == nil && (!bytes.Equal(copied.Bytes(), file) || !bytes.Equal(written.Bytes(), file)) {
+			t.Errorf("%s: the files differ", name)
+		}
+	}
+	if err := Write(io.Discard, oneGroup(), nil, func(io.Writer) error { return io.ErrNoProgress }); err != io.ErrNoProgress {
+		t.Errorf("an error of the source became %v", err)
+	}
+}
+
+func TestCopyAcceptsANewerFeatureVersion(t *testing.T) {
+	var file, copied bytes.Buffer
+	if err := encode(&file, Header{FeatureVersion: store.LatestFeatureVersion + 1}, nil, writing([]byte("unknown"))); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Copy(&copied, bytes.NewReader(file.Bytes())); err != nil || !bytes.Equal(copied.Bytes(), file.Bytes()) {
+		t.Errorf("copied %d of %d bytes: %v", copied.Len(), file.Len(), err)
 	}
 }
 

@@ -33,6 +33,10 @@ func NewReader(r io.Reader) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newReader(h, frames)
+}
+
+func newReader(h Header, frames *frameReader) (*Reader, error) {
 	if h.FeatureVersion > store.LatestFeatureVersion {
 		return nil, fmt.Errorf("%w: it has feature version %d, and this binary supports %d", ErrVersion, h.FeatureVersion, store.LatestFeatureVersion)
 	}
@@ -128,29 +132,43 @@ func (r *Reader) explain(err error) error {
 
 // Check verifies a backup's checksums and decodes every key.
 func Check(src io.Reader) (Header, error) {
-	r, err := NewReader(src)
+	h, frames, err := readHeader(src)
 	if err != nil {
 		return Header{}, err
 	}
-	for range r.Header.Groups {
-		if _, err := r.Next(); err != nil {
-			return r.Header, err
-		}
-		if _, err := r.Copy(io.Discard, 0); err != nil {
-			return r.Header, err
-		}
-	}
-	return r.Header, r.Finish()
+	return h, checkContent(h, frames)
 }
 
-// Copy copies a backup, verifying its checksums and that it is complete.
+func checkContent(h Header, frames *frameReader) error {
+	r, err := newReader(h, frames)
+	if err != nil {
+		return err
+	}
+	for range h.Groups {
+		if _, err := r.Next(); err != nil {
+			return err
+		}
+		if _, err := r.Copy(io.Discard, 0); err != nil {
+			return err
+		}
+	}
+	return r.Finish()
+}
+
+// Copy copies a backup and checks it, which nodes up to release 0.3.0 do not. Of a newer feature
+// version it verifies only the checksums and that the file is complete.
 func Copy(w io.Writer, r io.Reader) (Header, error) {
 	out := bufio.NewWriter(w)
 	h, frames, err := readHeader(io.TeeReader(r, out))
 	if err != nil {
 		return h, err
 	}
-	if _, err := io.Copy(io.Discard, frames); err != nil {
+	if h.FeatureVersion > store.LatestFeatureVersion {
+		_, err = io.Copy(io.Discard, frames)
+	} else {
+		err = checkContent(h, frames)
+	}
+	if err != nil {
 		return h, err
 	}
 	return h, out.Flush()
