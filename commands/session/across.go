@@ -42,12 +42,50 @@ func (r *run) cross(st *step, spec *commands.Spec, args []string) {
 }
 
 func (c *crossing) Gather() resp.Reply {
-	result := c.run.exec.across(c.call, crossgroup.Request{})
+	result := c.run.across(c.call)
 	if result.Err != nil {
 		return c.run.exec.node.failures().Reply(result.Err, c.writes())
 	}
 	c.run.stats.ErrorsInside(c.queue, result.Reply.Elems)
 	return result.Reply
+}
+
+// across runs a call as a transaction across groups. Its scripts are held back and killed as in one group.
+func (r *run) across(c call) fanout.Result {
+	x := r.exec
+	if c.script == 0 {
+		return x.across(c, crossgroup.Request{})
+	}
+	later, last := r.scriptsAfter(c.number)
+	request := x.node.Runaways.Begin(&x.runaway, 1+later, last)
+	defer request.End()
+	if x.isHeld(c) {
+		if refusal := x.awaitScriptTurn(x.requestContext(), request, c); refusal != "" {
+			return fanout.Result{Reply: resp.Error(refusal)}
+		}
+	}
+	result := x.across(c, crossgroup.Request{})
+	if commands.ExceededScriptLimit(result.Reply) {
+		request.Failed(c.scriptName())
+	} else if result.Err == nil {
+		request.Succeeded(c.scriptName())
+	}
+	return result
+}
+
+// scriptsAfter counts the steps with scripts that follow a command, and returns the number of the run's last command.
+func (r *run) scriptsAfter(number uint64) (scripts int, last uint64) {
+	last = number
+	for i := len(r.steps) - 1; i >= 0 && r.steps[i].number > number; i-- {
+		st := &r.steps[i]
+		last = max(last, st.number)
+		if c, crosses := st.many.(*crossing); crosses {
+			scripts += min(c.script, 1)
+		} else if st.isSingle() {
+			scripts += min(r.shares[st.Share].calls[st.Call].script, 1)
+		}
+	}
+	return scripts, last
 }
 
 // across runs a call as a transaction across groups, with the options of request.

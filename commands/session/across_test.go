@@ -46,11 +46,11 @@ func (c *testCoordinator) Enabled() bool       { return c.host.Batching }
 func (c *testCoordinator) PipelineOrder() bool { return c.ordered }
 func (c *testCoordinator) Confirm() error      { return c.confirm() }
 
-func newCrossingRig(t *testing.T, groups int) *crossingRig {
+func newCrossingRig(t *testing.T, groups int, more ...commands.Group) *crossingRig {
 	r := &crossingRig{movingRig: &movingRig{}}
 	r.coordinator.confirm = func() error { return nil }
 	table := func() *commands.Table { return r.node.Table }
-	r.rig = newRigOf(t, 1, "", shardtest.Commands(table), crossgroup.Commands(table))
+	r.rig = newRigOf(t, 1, "", append(more, shardtest.Commands(table), crossgroup.Commands(table))...)
 	r.cluster = shardtest.New(r.node.Table, groups, nil)
 	r.coordinator.Coordinator = crossgroup.New(crossgroup.Config{
 		Cluster: r, Table: table, HasLeader: func(int) bool { return true }, Budget: r.host.Budget, MaxStep: 1 << 30,

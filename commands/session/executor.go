@@ -215,17 +215,24 @@ func (x *executor) admitScripts(sh *share, calls []call) ([]call, *runaway.Reque
 	case held > 0:
 		return calls[:held], request
 	}
-	x.turn.ProposalQueued() // other connections must not wait for this one
-	switch err := request.AwaitTurn(x.contextOf(sh), calls[0].scriptName(), calls[0].number); {
-	case err == nil:
-		return calls[:1], request
-	case errors.Is(err, runaway.ErrKilled):
-		sh.refuseNext(scriptKilled)
-	default:
-		sh.refuseNext(scriptsBusy)
+	if refusal := x.awaitScriptTurn(x.contextOf(sh), request, calls[0]); refusal != "" {
+		sh.refuseNext(refusal)
+		request.End()
+		return nil, nil
 	}
-	request.End()
-	return nil, nil
+	return calls[:1], request
+}
+
+// awaitScriptTurn waits until a script that is held back may run, or returns why it will not.
+func (x *executor) awaitScriptTurn(ctx context.Context, request *runaway.Request, c call) (refusal string) {
+	x.turn.ProposalQueued() // other connections must not wait for this one
+	switch err := request.AwaitTurn(ctx, c.scriptName(), c.number); {
+	case err == nil:
+		return ""
+	case errors.Is(err, runaway.ErrKilled):
+		return scriptKilled
+	}
+	return scriptsBusy
 }
 
 // endScripts reports how the scripts of the share's chunk have ended.
@@ -239,6 +246,7 @@ func (sh *share) endScripts(request *runaway.Request) {
 		case c.script == 0:
 		case sh.writes && commands.ExceededScriptLimitWire(sh.replies[i]), !sh.writes && commands.ExceededScriptLimit(sh.views[i]):
 			request.Failed(c.scriptName())
+		case sh.writes && commands.IsWrongGroupWire(sh.replies[i]), !sh.writes && commands.IsWrongGroup(sh.views[i]): // it will run again
 		default:
 			request.Succeeded(c.scriptName())
 		}

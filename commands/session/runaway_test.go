@@ -128,3 +128,40 @@ func TestHeldScriptsTimeOut(t *testing.T) {
 		}
 	})
 }
+
+func TestRunawayScriptsAcrossGroups(t *testing.T) {
+	eval := func(_ *store.Tx, args []string) resp.Reply {
+		if args[1] != "loop" {
+			return resp.OK
+		}
+		time.Sleep(100 * time.Millisecond)
+		return resp.Error(outOfSteps)
+	}
+	failure, killed := "-"+outOfSteps+"|", "-"+scriptKilled+"|"
+	for _, c := range []struct {
+		pipeline, want  string
+		killAt          time.Duration // ms
+		scripts, logged int
+	}{
+		{"EVAL loop A B", failure, 50, 1, 1},
+		{"EVAL loop A B\nEVAL loop A B\nINCR A\nEVAL fine A A", failure + killed + ":1|" + killed, 50, 3, 1},
+		{"EVAL loop A B\nEVAL loop A B", failure + killed, 250, 1, 0},
+		{"EVAL loop A B\nMULTI\nEVAL loop A B\nEXEC", failure + "+OK|+QUEUED|" + killed, 250, 1, 0},
+		{"EVAL loop A B\nMULTI\nPING\nEVAL loop A B\nEXEC", failure + "+OK|+QUEUED|+QUEUED|" + killed, 250, 1, 0},
+		{"EVAL loop A B\nEVAL fine A B", failure + "+OK|", 350, 0, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newCrossingRig(t, 3, commands.Group{Name: "scripting", Specs: []commands.Spec{{
+				Name: "eval", Arity: 4, Flags: commands.Write | commands.NoScript, Traits: trait.Script,
+				Keys: commands.Keys{First: 2, Last: 3, Step: 1}, Since: "2.6.0", Summary: "Runs.", Data: eval,
+			}}})
+			time.AfterFunc(c.killAt*time.Millisecond, func() {
+				if scripts, logged := r.node.Runaways.Kill(); scripts != c.scripts || logged != c.logged {
+					t.Errorf("%q: the kill found %d scripts, %d of them running", c.pipeline, scripts, logged)
+				}
+			})
+			r.check(t, c.pipeline, c.want)
+			time.Sleep(time.Minute)
+		})
+	}
+}

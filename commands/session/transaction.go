@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
@@ -190,7 +189,8 @@ func (s *Session) execMixed(r *run, t txn.Transaction, group int, spec *commands
 			return fanout.Result{Reply: resp.Error(failure)}
 		}
 		exec.spec, exec.args = s.encodeTransaction(&t, routing.NoGroup)
-		return s.exec.across(exec, crossgroup.Request{})
+		exec.script = commands.ScriptPosition(exec.spec, exec.args)
+		return r.across(exec)
 	}
 	resend := func() (fanout.Ref, bool) {
 		group, one := r.groupOf(&t)
