@@ -216,10 +216,8 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) error {
 	for _, t := range r.effects.Touched {
 		touched[store.DBKey{DB: t.DB, Key: t.Key}] = true
 	}
-	drawn, room := "0", MaxCopyBytes
-	if last := r.tx.LastToken(); last > e.lastToken {
-		drawn = strconv.FormatUint(last, 10)
-	}
+	// A value may bring tickets from any of the groups, so each that is written takes the highest counter.
+	lastToken, room := strconv.FormatUint(r.tx.LastToken(), 10), MaxCopyBytes
 	for _, s := range e.copies {
 		changed, fits := stateCopy{Need: s.Need}, true
 		if s.Kind == store.NeedsKey {
@@ -231,7 +229,7 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) error {
 		}
 		changed.Hidden = slices.DeleteFunc(exportHidden(e.table, r.tx, s.Need), func(h hiddenState) bool { return slices.Contains(s.Hidden, h) })
 		if changed.Key != "" || len(changed.Hidden) > 0 {
-			p.add(p.shareFor(s.Need), 0, importName, encode(&changed), drawn)
+			p.add(p.shareFor(s.Need), 0, importName, encode(&changed), lastToken)
 		}
 	}
 	for _, effect := range r.effects.Emitted {
