@@ -246,3 +246,27 @@ func TestVersion3UsesItsOwnProtocol(t *testing.T) {
 		}
 	})
 }
+
+func TestTicketsRiseAfterAPoolChangesGroups(t *testing.T) {
+	for _, line := range []string{"RENAME @ak @ck", "COPY @ak @ck"} {
+		for _, version := range []int{store.FeatureV3, store.FeatureV4} {
+			inRig(t, fmt.Sprint(line, version), func(r *rig) {
+				r.version = version
+				r.cluster.Engine(0).SkipTokens(100)
+				r.plain("SADD @ak m")
+				r.expect("PICK @ak LEAST", "[m 101]")
+				r.run(line)
+				r.expect("PICK @ck LEAST", "[m 102]")
+				r.restart()
+			})
+		}
+	}
+}
+
+func TestKeylessReadsBesideCopiesSeeTheGroup(t *testing.T) {
+	inRig(t, "FUNCTION LIST", func(r *rig) {
+		r.cluster.Do(0, "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() end)")
+		r.check("COPY @ak @ck ; FUNCTION LIST", "[0 [[library_name lib")
+		r.check("SUNION @ak @ck ; FUNCTION LIST", "[[] [[library_name lib")
+	})
+}

@@ -27,9 +27,16 @@ func (t *transaction) runEvaluated(ctx context.Context, p *plan) (resp.Reply, er
 	}
 	e.restart(t.reads > 0)
 	probes := e.order(p, t.limit, t.mayBorrow)
+	withKeyless := t.probeKeyless(p)
 	if t.reads == 0 {
 		p.escalate()
-		return t.runHeld(ctx, p, func(a *attempt, probed replies) (*outcome, error) { return t.runRounds(ctx, a, p, probes, probed) })
+		return t.runHeld(ctx, p, func(a *attempt, probed replies) (*outcome, error) {
+			reply, err := t.runRounds(ctx, a, p, probes, probed)
+			if err != nil {
+				return nil, err
+			}
+			return t.answer(p, withKeyless(reply, probed)), nil
+		})
 	}
 	for _, s := range p.shares {
 		s.calls = s.Probes
@@ -42,12 +49,31 @@ func (t *transaction) runEvaluated(ctx context.Context, p *plan) (resp.Reply, er
 	if err == nil && !e.complete() {
 		err = errAgain
 	}
-	return r.reply, err
+	return withKeyless(r.reply, copies), err
+}
+
+// probeKeyless has a group answer the reads without keys, such as FUNCTION LIST, whose state is not
+// copied. Its result puts their replies into that of the transaction.
+func (t *transaction) probeKeyless(p *plan) func(reply resp.Reply, probed replies) resp.Reply {
+	probes := map[int]ref{}
+	for i, call := range t.work.Calls {
+		if c := parse(t.table, call); !t.alone && !t.writes(call) && len(c.keys) == 0 && !t.table.RunsProgram(c.spec, c.args) {
+			probes[i] = p.share(p.home).probe(c.DB, append([]string{partName, ""}, c.args...)...)
+		}
+	}
+	return func(reply resp.Reply, probed replies) resp.Reply {
+		for i, e := range reply.Elems {
+			if r, ok := probes[i]; ok && !e.IsError() {
+				reply.Elems[i] = probed.at(r)
+			}
+		}
+		return reply
+	}
 }
 
 // runRounds evaluates a transaction until it has all its keys. Those so far stay held, or other clients
 // could change which further ones it needs.
-func (t *transaction) runRounds(ctx context.Context, a *attempt, p *plan, probes []ref, probed replies) (*outcome, error) {
+func (t *transaction) runRounds(ctx context.Context, a *attempt, p *plan, probes []ref, probed replies) (resp.Reply, error) {
 	e, began := t.evaluation, time.Now()
 	for round := 0; ; round++ {
 		if round == MaxRounds && t.v4 { // as slow as a long script
@@ -56,20 +82,19 @@ func (t *transaction) runRounds(ctx context.Context, a *attempt, p *plan, probes
 		r, err := t.evaluate(ctx, probes, probed)
 		switch {
 		case err != nil:
-			return nil, err
+			return resp.Reply{}, err
 		case e.complete():
-			err = e.writeBack(p, r, t.Events)
-			return t.answer(p, r.reply), err
+			return r.reply, e.writeBack(p, r, t.Events)
 		case round >= MaxRounds && time.Since(began) > t.cfg.RequestTimeout*3/4:
-			return t.answer(p, resp.Error(textTooManyRounds)), nil
+			return resp.Error(textTooManyRounds), nil
 		}
 		more := &plan{slots: p.slots, home: p.home, claimed: p.claimed}
 		if probes = e.order(more, t.limit, t.mayBorrow); t.v4 && len(p.claimed) > manyKeys && !slices.ContainsFunc(p.shares, func(s *share) bool { return s.All }) {
-			return nil, errAgain // see escalate
+			return resp.Reply{}, errAgain // see escalate
 		}
 		if probed, _, err = a.hold(ctx, more.shares, extending); err != nil {
 			t.contended = true
-			return nil, err
+			return resp.Reply{}, err
 		}
 		for _, s := range more.shares {
 			p.share(s.group)
