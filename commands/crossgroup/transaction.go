@@ -183,7 +183,7 @@ func (t *transaction) attempt(ctx context.Context) (resp.Reply, error) {
 		reply, _ := t.outcome(p, merges).reply(parts)
 		return reply, err
 	}
-	if t.v4 && t.Pipeline && !p.noteUses(t.work.Calls) {
+	if t.v4 && t.Pipeline && !p.noteUses(t.work.Calls, t.cfg.Budget()) {
 		return resp.Reply{}, ErrBusy
 	}
 	if p.escalate(); t.once == "" && !p.hasProbes() {
