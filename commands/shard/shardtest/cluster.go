@@ -83,6 +83,14 @@ func (c *Cluster) Fail(group int, err error) {
 	l.err = err
 }
 
+// OnEntry calls f after each further entry of a group, before the next is applied.
+func (c *Cluster) OnEntry(group int, f func(index uint64, now int64, cmds, replies [][]byte)) {
+	l := c.logs[group]
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.tap = f
+}
+
 // DelayReads makes each read of a group take d.
 func (c *Cluster) DelayReads(group int, d time.Duration) { c.logs[group].readDelay.Store(int64(d)) }
 
@@ -103,6 +111,7 @@ type log struct {
 	mu    sync.Mutex // guards the fields below, and is held during Apply
 	index uint64
 	err   error
+	tap   func(index uint64, now int64, cmds, replies [][]byte)
 }
 
 func (l *log) propose(cmds [][]byte) ([][]byte, error) {
@@ -112,7 +121,12 @@ func (l *log) propose(cmds [][]byte) ([][]byte, error) {
 		return nil, l.err
 	}
 	l.index++
-	return l.engine.Apply(l.index, time.Now().UnixMilli(), cmds), nil
+	now := time.Now().UnixMilli()
+	replies := l.engine.Apply(l.index, now, cmds)
+	if l.tap != nil {
+		l.tap(l.index, now, cmds, replies)
+	}
+	return replies, nil
 }
 
 // Node is one node's access to the cluster. It implements shard.Cluster.

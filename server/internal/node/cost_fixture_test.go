@@ -29,8 +29,12 @@ var repeated = regexp.MustCompile(`\{.*?\}`)
 // costCases returns the cases for each kind of value.
 func costCases(t *testing.T) map[string][]costCase {
 	t.Helper()
-	const repeats = 100
-	file, err := os.ReadFile("testdata/cost_cases.txt")
+	return readCases(t, "testdata/cost_cases.txt", 100)
+}
+
+func readCases(t *testing.T, path string, repeats int) map[string][]costCase {
+	t.Helper()
+	file, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}

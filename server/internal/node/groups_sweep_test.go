@@ -1,0 +1,173 @@
+package node
+
+import (
+	"bytes"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"coordd/resp"
+	"coordd/store"
+)
+
+// The replies that may differ between two clusters, besides the values of tokens and lease IDs.
+var (
+	unorderedReplies = strings.Fields("keys scan lockscan poolscan queuescan reservedscan schedulescan lease|list lease|info spop pubsub|channels")
+	// Of these only errors are compared. They are random, estimates, or have revisions of a group.
+	unstableReplies = strings.Fields("srandmember hrandfield zrandmember randomkey memory|usage object|idletime changes")
+)
+
+var textSeed = maphash.MakeSeed()
+
+// isRepeatable reports whether the state after a command is independent of chance.
+func isRepeatable(args []string) bool {
+	return !(args[0] == "SPOP" && len(args) == 2) && !slices.Contains(args, "RANDOM")
+}
+
+func (p *player) show(r resp.Reply, unordered bool) string {
+	if len(r.Elems) > 0 {
+		var elems []string
+		for _, e := range r.Elems {
+			elems = append(elems, p.show(e, unordered))
+		}
+		if unordered {
+			slices.Sort(elems)
+		}
+		return "[" + strings.Join(elems, " ") + "]"
+	}
+	text := r.Str
+	if text == "" {
+		text = string(bytes.TrimSpace(r.Append(nil, resp.RESP3)[1:]))
+	}
+	switch {
+	case len(text) < 10: // shorter than a token
+		return string(r.Kind) + text
+	case len(text) > 100 && !r.IsError():
+		return text[:12] + "…" + strconv.FormatUint(maphash.String(textSeed, text), 36)
+	}
+	for i, id := range p.leases {
+		if strings.Contains(text, id) {
+			text = strings.ReplaceAll(text, id, fmt.Sprint("LEASE", i))
+		}
+	}
+	return string(r.Kind) + tokenPattern.ReplaceAllString(text, "TOKEN")
+}
+
+func (p *player) showReply(args []string, r resp.Reply) string {
+	spec, _ := p.node.table.Resolve(args)
+	if slices.Contains(unstableReplies, spec.Name) && !r.IsError() {
+		return spec.Name
+	}
+	return spec.Name + " " + p.show(r, slices.Contains(unorderedReplies, spec.Name))
+}
+
+// observe returns the wake-ups and events since its last call, and the state of the keys that may have changed.
+func (p *player) observe(step sequenceStep) (lines []string) {
+	for i, c := range p.blocked {
+		if len(c.replies) > 0 {
+			lines = append(lines, fmt.Sprintf("client %d wakes with %s", i, p.show(<-c.replies, false)))
+		}
+	}
+	p.mu.Lock()
+	events := p.events
+	p.events = map[string][]string{}
+	p.mu.Unlock()
+	for _, key := range sequenceKeys {
+		if len(step.calls) == 0 || slices.ContainsFunc(step.calls, func(args []string) bool { return slices.Contains(args, key) }) {
+			events[key] = append(events[key], "") // some changes have no event
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(events)) {
+		lines = append(lines, fmt.Sprintf("events of %.20s: %s", key, events[key]))
+		for db := range 2 {
+			lines = append(lines, p.describe(db, key)...)
+		}
+	}
+	return lines
+}
+
+func (p *player) describe(db int, key string) (lines []string) {
+	p.cluster.Engine(p.owner(key)).Inspect(time.Now().UnixMilli(), func(tx *store.Tx) {
+		tx = tx.On(db)
+		reads := "TYPE k"
+		if hasHiddenItems(tx, key) {
+			reads += "; RESERVEDSCAN k 0 COUNT 9999; SCHEDULESCAN k 0 COUNT 9999"
+		}
+		if kind := tx.Type(key); kind != store.NoneType {
+			reads += "; PTTL k; OBJECT ENCODING k; DUMP k" + map[store.Type]string{
+				store.SetType: "; PICKINFO k", store.ZSetType: "; PICKINFO k", store.LockType: "; LOCKINFO k", store.StreamType: "; XINFO STREAM k",
+			}[kind]
+		}
+		for read := range strings.SplitSeq(reads, "; ") {
+			args := replaced(strings.Fields(read), "k", key)
+			lines = append(lines, fmt.Sprintf("state of %.20s in database %d: %s", key, db, p.showReply(args, p.node.table.Run(tx, args))))
+		}
+	})
+	return lines
+}
+
+// transcribe returns what clients see at each step, and at last after all deadlines.
+func transcribe(t *testing.T, groups int, steps []sequenceStep) (seen [][]string) {
+	synctest.Test(t, func(t *testing.T) {
+		p, now := newPlayer(newSimulation(t, groups)), time.Now()
+		for _, step := range steps {
+			var lines []string
+			for i, reply := range p.play(step) {
+				lines = append(lines, fmt.Sprintf("reply %d: %s", i, p.showReply(step.calls[i], reply)))
+			}
+			now = now.Add(stepTime + step.wait)
+			p.advance(now)
+			seen = append(seen, append(lines, p.observe(step)...))
+		}
+		p.expireAll()
+		seen = append(seen, p.observe(sequenceStep{}))
+	})
+	return seen
+}
+
+// difference shows the first lines in which two texts differ, around that place.
+func difference(got, want string) string {
+	at := 0
+	for at < min(len(got), len(want)) && got[at] == want[at] {
+		at++
+	}
+	line := strings.LastIndexByte(got[:at], '\n') + 1
+	from := max(line, at-100)
+	return fmt.Sprintf("%.40q\n got %.220q\nwant %.220q", got[line:], got[from:], want[from:])
+}
+
+func TestGroupsSweep(t *testing.T) { eachSequence(t, isRepeatable, compareGroups) }
+
+func compareGroups(t *testing.T, steps []sequenceStep) {
+	one, six := transcribe(t, 1, steps), transcribe(t, sweepGroups, steps)
+	steps = append(steps, sequenceStep{action: passTime})
+	for i := range one {
+		if !slices.Equal(six[i], one[i]) {
+			t.Fatalf("six groups differ from one: %s%s", difference(strings.Join(six[i], "\n"), strings.Join(one[i], "\n")), history(steps[:i+1]))
+		}
+	}
+}
+
+// Each of these commands is within the limits of a request, but a few together are not.
+func TestPipelineAcrossGroupsHasLimitsPerCommand(t *testing.T) {
+	for _, lines := range []string{
+		"SETRANGE k 600000 v; DEL k", "SETBIT k 4800000 1; DEL k", "BITFIELD k SET u8 4800000 1; DEL k", "SETRANGE k 500000000 v; LRANGE k 0 -1",
+		"SADD k m; SRANDMEMBER k -18000", "SETRANGE k 300 v; LCS k k LEN", "SETRANGE k 100000 v; GET k",
+	} {
+		t.Run(lines, func(t *testing.T) {
+			step := sequenceStep{action: sendPipelined}
+			for i := range 12 {
+				for line := range strings.SplitSeq(lines, "; ") {
+					step.calls = append(step.calls, replaced(strings.Fields(line), "k", sequenceKeys[i%2]))
+				}
+			}
+			compareGroups(t, []sequenceStep{step})
+		})
+	}
+}

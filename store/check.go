@@ -1,0 +1,230 @@
+package store
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+
+	"coordd/store/internal/dict"
+	"coordd/store/internal/seq"
+	"coordd/store/internal/trie"
+)
+
+// CheckInvariants compares the store's indexes with its data, and its counters with the numbers that
+// they have issued. It visits everything, and is meant for tests. Call it between entries.
+func (tx *Tx) CheckInvariants() (err error) {
+	s := tx.s
+	// Holds suspend deadlines, and moves update the indexes in steps.
+	settled := !tx.AnyHeld() && s.slots.released == nil && s.slots.staged == nil
+	for i := range s.dbs {
+		trie.Ascend(&s.dbs[i].keys, 0, func(pos uint64, e *entry) bool {
+			if broken := s.checkEntry(&s.dbs[i], pos, e); broken != nil {
+				err = fmt.Errorf("database %d, key %q: %w", i, e.Name(), broken)
+			}
+			return err == nil
+		})
+		if settled {
+			err = cmp.Or(err, s.dbs[i].checkDeadlines())
+		}
+	}
+	if err != nil || !settled {
+		return err
+	}
+	if first, _ := s.earliest(); first.db != nil && (s.nextExpiry == 0 || s.nextExpiry > first.ms) {
+		return fmt.Errorf("the next expiry is set for %d, but is due at %d", s.nextExpiry, first.ms)
+	}
+	return s.checkAttachments()
+}
+
+func invariant(holds bool, otherwise string) error {
+	if holds {
+		return nil
+	}
+	return errors.New(otherwise)
+}
+
+func (s *Store) checkEntry(db *database, pos uint64, e *entry) error {
+	err := cmp.Or(
+		invariant(pos == s.positionIn(db.number, e.Name()), "wrong position"),
+		invariant(e.version <= s.head.changes, "version above the counter"),
+	)
+	if err != nil || e.kind() == StringType {
+		return err
+	}
+	o := e.collection()
+	if last := lastTokenIn(o, db.isReserved() && strings.HasPrefix(e.Name(), ItemsPrefix)); last > s.head.tokens {
+		return fmt.Errorf("token %d is above the counter, %d", last, s.head.tokens)
+	}
+	if o.notes != nil && !e.compact() {
+		err = o.notes.check()
+	}
+	return cmp.Or(err, invariant(!o.open, "left open"), invariant(o.self.Len() > 0 || e.kind() == StreamType, "empty"), checkCollection(o.self))
+}
+
+// lastTokenIn returns the largest result of NextToken that a collection has.
+func lastTokenIn(o *object, reservations bool) (last uint64) {
+	if o.notes != nil && seq.Len(&o.notes.tickets) > 0 {
+		last = seq.At(&o.notes.tickets, seq.Len(&o.notes.tickets)-1).ID
+	}
+	if l, ok := o.self.(*Lock); ok {
+		l.Each(func(h Holder) bool {
+			last = max(last, h.Token)
+			return true
+		})
+	}
+	if reservations {
+		o.self.(*Hash).Each(func(ticket, _ string) bool {
+			id, _ := strconv.ParseUint(ticket, 10, 64)
+			last = max(last, id)
+			return true
+		})
+	}
+	return last
+}
+
+func checkCollection(c collection) error {
+	ok := true
+	switch c := c.(type) {
+	case *List:
+		packed := packedHeader
+		for i := range c.Len() {
+			packed += packedLen(c.At(i))
+		}
+		ok = packed == c.packed
+	case *ZSet:
+		ok = !c.large || dict.Len(&c.scores) == c.Len()
+		for i := range c.Len() {
+			r := seq.At(&c.ranks, i)
+			score, found := c.Score(r.m)
+			ok = ok && found && score == r.score && (i == 0 || seq.At(&c.ranks, i-1).before(r))
+		}
+	case *Stream:
+		entries := 0
+		for _, n := range c.nodes {
+			entries += len(n.entries)
+		}
+		ok = entries == c.n
+		for i := range seq.Len(&c.groups) {
+			ok = ok && seq.At(&c.groups, i).consistent()
+		}
+	}
+	return invariant(ok, "its size or an index disagrees with its elements")
+}
+
+func (g *Group) consistent() bool {
+	owned, listed := map[StreamID]string{}, map[StreamID]string{}
+	pending, timed := map[StreamID]int{}, map[StreamID]int{}
+	for i := range seq.Len(&g.pending) {
+		p := seq.At(&g.pending, i)
+		pending[p.ID]++
+		if !p.unowned {
+			owned[p.ID] = p.Consumer
+		}
+	}
+	for i := range seq.Len(&g.byTime) {
+		timed[seq.At(&g.byTime, i).id]++
+	}
+	for i := range seq.Len(&g.consumers) {
+		c := seq.At(&g.consumers, i)
+		for j := range seq.Len(&c.pending) {
+			listed[seq.At(&c.pending, j)] += c.name
+		}
+	}
+	return maps.Equal(owned, listed) && maps.Equal(pending, timed)
+}
+
+// check rebuilds the indexes and counts of the notes, and compares them.
+func (n *notes) check() (err error) {
+	var want notes
+	dict.Each(&n.deadlines, func(m string, e Expiry) bool {
+		want.setDeadline(m, e)
+		return true
+	})
+	for i := range seq.Len(&n.tickets) {
+		t := seq.At(&n.tickets, i)
+		if i > 0 && t.ID <= seq.At(&n.tickets, i-1).ID {
+			return errors.New("tickets do not rise")
+		}
+		want.give(t)
+	}
+	dict.Each(&n.standings, func(m string, s Standing) bool {
+		want.setMark(m, s.Mark)
+		rebuilt, _ := dict.Get(&want.standings, m)
+		err = invariant(rebuilt.Out == s.Out, "wrong count of a member's tickets")
+		return err == nil
+	})
+	for c := range allClocks {
+		err = cmp.Or(err, invariant(n.indexed[c] == want.firstOn(c).ms, "not indexed by its first deadline"))
+	}
+	return cmp.Or(err, invariant(n.marked == want.marked, "wrong count of marks"),
+		invariant(equalSeqs(&n.lapses, &want.lapses), "wrong index of deadlines"), invariant(equalSeqs(&n.holders, &want.holders), "wrong index of tickets"))
+}
+
+func equalSeqs[T comparable](a, b *seq.Seq[T]) bool {
+	equal := seq.Len(a) == seq.Len(b)
+	for i := 0; equal && i < seq.Len(a); i++ {
+		equal = seq.At(a, i) == seq.At(b, i)
+	}
+	return equal
+}
+
+func (d *database) checkDeadlines() error {
+	want, ok := database{keys: d.keys}, true
+	want.buildIndexes()
+	for c := range allClocks {
+		ok = ok && d.lapses[c].equal(&want.lapses[c]) && (c >= numClocks || d.due[c].equal(&want.due[c]))
+	}
+	if !ok {
+		return fmt.Errorf("database %d: the index of deadlines disagrees with the keys", d.number)
+	}
+	return nil
+}
+
+func (d *deadlines) equal(other *deadlines) bool {
+	return d.n == other.n && (d.n == 0 || maps.Equal(d.counts(), other.counts()))
+}
+
+func (d *deadlines) counts() map[due]int32 {
+	counts := map[due]int32{}
+	for _, tree := range append([]dueTree{d.tree}, d.adopted...) {
+		for i := range tree.Len() {
+			at, _ := tree.GetAt(i)
+			counts[due{ms: at.ms, pos: at.pos}] += at.n
+		}
+	}
+	return counts
+}
+
+func (s *Store) checkAttachments() error {
+	recorded, indexed := map[leased]bool{}, map[leased]bool{}
+	for db := range Databases {
+		eachAttachment(db, &s.dbs[reserved+db].keys, func(id string, a Attachment) { recorded[leased{id, a}] = true })
+	}
+	trie.Ascend(&s.dbs[Leases].keys, 0, func(_ uint64, e *entry) bool {
+		if id, ok := strings.CutPrefix(e.Name(), indexPrefix); ok {
+			e.eachMember(func(text string) bool {
+				if a := parseAttachment(text); a.Kind != AttachedWaiter {
+					indexed[leased{id, a}] = true
+				}
+				return true
+			})
+		}
+		return true
+	})
+	if !maps.Equal(recorded, indexed) {
+		return fmt.Errorf("the attachments are %v, but their index has %v", recorded, indexed)
+	}
+	for l := range recorded {
+		db := l.DB
+		if l.Kind == AttachedReserved {
+			db += reserved
+		}
+		if trie.Get(&s.dbs[db].keys, s.positionIn(db, l.Key), l.Key) == nil {
+			return fmt.Errorf("the attachment %v has no key", l)
+		}
+	}
+	return nil
+}
