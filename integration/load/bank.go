@@ -43,7 +43,7 @@ type bank struct {
 	audits                       atomic.Int64
 }
 
-func newBank() Crew {
+func newBank() *bank {
 	return &bank{
 		accounts: numbered("bank:account:", bankAccounts), lists: numbered("bank:list:", bankPlaces),
 		sets: numbered("bank:set:", bankPlaces), names: numbered("bank:name:", bankPlaces),
@@ -90,6 +90,25 @@ func (b *bank) finish() int {
 }
 
 func (*bank) keepLast() {} // a fault shows all that its audit has seen
+
+// AuditRestored audits the bank, if it had opened, on a node that was restored from a backup.
+func (w *Workload) AuditRestored(addr string) {
+	restored := &Workload{
+		addrs: []string{addr}, Board: newBoard(1), book: newBook(w.book.artifacts, nil),
+		seed: w.seed, start: w.start, done: make([]atomic.Int64, 1),
+	}
+	c := &teller{worker: restored.recruit(0, 1<<48), bank: newBank()}
+	defer c.leave()
+	if found, ok := c.insist(cluster.OpTimeout, append([]string{"EXISTS"}, c.bank.accounts...)); !ok {
+		c.Fault("the node does not answer")
+	} else if found.Int > 0 {
+		c.auditAccounts()
+		c.auditItems()
+	}
+	for _, fault := range restored.book.finish() {
+		w.Fault("restored backup: %s", fault)
+	}
+}
 
 // teller is one client.
 type teller struct {

@@ -25,6 +25,9 @@ func Crews() []Crew { return []Crew{Appends(), Notifications(), Turns()} }
 // CrossGroupCrews use keys of several groups at once. They need feature version 3.
 func CrossGroupCrews() []Crew { return []Crew{appendsAcrossGroups(), newBank()} }
 
+// OwnerCrews check PICK tickets and SCHEDULE. They need feature version 4.
+func OwnerCrews() []Crew { return []Crew{newTicketHolders(), newSchedulers()} }
+
 // Join adds crews to a workload that runs, each once. The nodes that are not down
 // must be well.
 func (w *Workload) Join(crews ...Crew) {

@@ -100,6 +100,7 @@ func (r *run) check() {
 		}
 		r.requireWrite(n)
 	}
+	r.checkBackup()
 	if r.sharded {
 		r.checkShards()
 		return

@@ -78,12 +78,12 @@ func (r *run) finishUpgrade() {
 // joinAfterRaise starts the remaining clients once each node has reported the raise.
 func (r *run) joinAfterRaise(nodes []*cluster.Node) {
 	for ; len(nodes) > 0 && !r.ended(); time.Sleep(cluster.PollEvery) {
-		if active, _, err := nodes[0].FeatureVersion(); err == nil && active >= store.FeatureV3 {
+		if active, _, err := nodes[0].FeatureVersion(); err == nil && active >= store.LatestFeatureVersion {
 			nodes = nodes[1:]
 		}
 	}
 	join := func() {
-		if r.joinVersion3Crews(); r.startsAtVersion1() {
+		if r.joinLatestCrews(); r.startsAtVersion1() {
 			r.joinVersion2Crews()
 		}
 	}

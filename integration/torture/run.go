@@ -158,7 +158,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 		r.joinVersion2Crews()
 	}
 	if !r.upgrading {
-		r.joinVersion3Crews()
+		r.joinLatestCrews()
 	}
 	if c.sharded {
 		r.startResharding()
@@ -184,9 +184,10 @@ func (r *run) joinVersion2Crews() {
 	}
 }
 
-func (r *run) joinVersion3Crews() {
+func (r *run) joinLatestCrews() {
 	r.load.Join(load.Resenders())
 	r.load.Join(load.CrossGroupCrews()...)
+	r.load.Join(load.OwnerCrews()...)
 }
 
 // equip gives every node its clock, makes it known to the network, and lets some run

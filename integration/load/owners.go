@@ -1,0 +1,50 @@
+package load
+
+import (
+	"sync/atomic"
+
+	"coordd/resp"
+)
+
+const ownersPerCrew = 2
+
+// owners is a crew whose clients each have keys of their own and send everything with ONCE. So each
+// knows exactly what its keys must hold.
+type owners struct {
+	requests  string // what they are called in the report
+	newClient func(keyOwner) (operate func())
+	answered  atomic.Int64
+}
+
+func (o *owners) name() string { return o.requests }
+func (o *owners) finish() int  { return int(o.answered.Load()) }
+func (*owners) keepLast()      {} // a fault shows what its client expected
+
+func (o *owners) join(w *Workload) {
+	for i := range ownersPerCrew {
+		c := keyOwner{w.newResender(i % len(w.addrs)), o}
+		operate := o.newClient(c)
+		w.wg.Go(func() {
+			c.run(func() {
+				if !c.Failed() { // or the state of its keys may be unknown
+					operate()
+				}
+			})
+		})
+	}
+}
+
+// keyOwner is one client.
+type keyOwner struct {
+	*resender
+	crew *owners
+}
+
+// ask returns the last reply to a request. It has reported a fault unless ok is true.
+func (c keyOwner) ask(commands ...[]string) (reply resp.Reply, ok bool) {
+	reply, f := c.exactlyOnce(commands...)
+	if f == answered {
+		c.crew.answered.Add(1)
+	}
+	return reply, f == answered
+}
