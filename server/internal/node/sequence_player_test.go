@@ -179,6 +179,9 @@ func (p *player) remember(args []string, reply resp.Reply) {
 	}
 	if copied := reply.Str == "OK" || reply.Int == 1; copied && (args[0] == "RENAME" || args[0] == "COPY") {
 		p.returned["PICK"+args[2]] = p.returned["PICK"+args[1]]
+		if slices.Contains(args, "DB") { // the pool in this database may have the same number from another group
+			delete(p.returned, "PICK"+args[2])
+		}
 	}
 	switch args[0] + " " + args[1] {
 	case "LEASE DO":
