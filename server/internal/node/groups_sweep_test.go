@@ -78,6 +78,9 @@ func (p *player) observe(step sequenceStep) (lines []string) {
 	events := p.events
 	p.events = map[string][]string{}
 	p.mu.Unlock()
+	if step.action == moveSlot { // the waiters of a lock are announced again in its new group
+		events[step.key] = slices.DeleteFunc(events[step.key], func(e string) bool { return strings.Contains(e, "lockwait") })
+	}
 	for _, key := range sequenceKeys {
 		if len(step.calls) == 0 || slices.ContainsFunc(step.calls, func(args []string) bool { return slices.Contains(args, key) }) {
 			events[key] = append(events[key], "") // some changes have no event

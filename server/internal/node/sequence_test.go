@@ -228,7 +228,7 @@ func (g sequencer) allows(a action, calls [][]string) bool {
 			return a != sendAlone && a != sendPipelined
 		case spec.Name == "pubsub|numpat":
 			return a == sendInScript
-		case slices.Contains(args, "500000000"): // beyond the request's limits, which ISOLATION.md applies to each group
+		case spec.Name == "lcs" || slices.Contains(args, "500000000"): // may exceed the request's limits, which ISOLATION.md applies to each group
 			return a == sendInMulti || a == sendWatching
 		}
 		return false

@@ -33,6 +33,7 @@ type followers struct {
 
 // charge is a request's account after one of its commands.
 type charge struct {
+	entry                           uint64
 	command                         string
 	steps, working, stored, effects int
 }
@@ -83,7 +84,7 @@ func (s *stateSweep) recordCharges(spec *commands.Spec) {
 	spec.Data = func(tx *store.Tx, args []string) resp.Reply {
 		reply := handler(tx, args)
 		if a, list := tx.Account(), s.charges.Load(); list != nil {
-			*list = append(*list, charge{spec.Name, a.Steps, a.Working, a.Stored, a.Effects})
+			*list = append(*list, charge{tx.Index(), spec.Name, a.Steps, a.Working, a.Stored, a.Effects})
 		}
 		return reply
 	}
@@ -133,11 +134,18 @@ func (s *stateSweep) follow(f *followers, e loggedEntry) {
 			s.Fatalf("follower %d answers %.200q differently: %s", i, e.cmds, difference(fmt.Sprintf("%q", replies), fmt.Sprintf("%q", e.replies)))
 		}
 	}
-	// To undo a request a replica replays earlier entries, and how many is its own choice.
-	n := min(len(charges[0]), len(charges[1]))
-	if got, want := charges[1], charges[0]; len(got) == len(want) && !slices.Equal(got, want) || n > 0 && got[len(got)-1] != want[len(want)-1] {
+	if got, want := withoutReplays(charges[1], e.index), withoutReplays(charges[0], e.index); !slices.Equal(got, want) {
 		s.Fatalf("the reloaded replica charges differently: %s", difference(fmt.Sprint(got), fmt.Sprint(want)))
 	}
+}
+
+// withoutReplays drops what a replica has run again to undo a request. How much that is differs between replicas.
+func withoutReplays(charges []charge, entry uint64) []charge {
+	seen := map[charge]int{}
+	return slices.DeleteFunc(charges, func(c charge) bool {
+		seen[c]++
+		return c.entry != entry || seen[c] > 1
+	})
 }
 
 // deleteLists lets the registrations of queues expire, which are renewed while their lists exist.
