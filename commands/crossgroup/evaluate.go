@@ -219,6 +219,9 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) error {
 	// A value may bring tickets from any of the groups, so each that is written takes the highest counter.
 	lastToken, room := strconv.FormatUint(r.tx.LastToken(), 10), MaxCopyBytes
 	for _, s := range e.copies {
+		if s.Kind == store.NeedsChannel { // its copy only imitates the subscriptions
+			continue
+		}
 		changed, fits := stateCopy{Need: s.Need}, true
 		if s.Kind == store.NeedsKey {
 			changed.Key, fits = r.scratch.Patch(s.DB, s.Name, touched[store.DBKey{DB: s.DB, Key: s.Name}], room)

@@ -180,6 +180,7 @@ func numSub(k kind) func(tx *store.Tx, args []string) resp.Reply {
 		c := censusOf(tx)
 		list := []resp.Reply{}
 		for _, name := range args[2:] {
+			tx.Need(store.NeedsChannel, name)
 			list = append(list, resp.Bulk(name), resp.Int(int64(c.of(topicName{k, name}))))
 		}
 		return resp.Array(list...)

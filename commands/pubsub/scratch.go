@@ -22,3 +22,24 @@ func importReceivers(tx *store.Tx, channel, data string) {
 	censusOf(tx).set("", topicName{channels, channel}.String(), number(plain))
 	censusOf(tx).set("", topicName{shards, channel}.String(), number(shard))
 }
+
+// patternState follows keyState. It tells the receivers by pattern from the subscribers that NUMSUB counts.
+var patternState = commands.KeyState{
+	Name: "pattern receivers", Kind: store.NeedsChannel,
+	Export: func(tx *store.Tx, channel string) string {
+		if tx.FeatureVersion() < store.FeatureV4 {
+			return ""
+		}
+		all, _ := censusOf(tx).receivers(commands.Message{Channel: channel})
+		if byPattern := all - censusOf(tx).of(topicName{channels, channel}); byPattern > 0 {
+			return strconv.Itoa(byPattern)
+		}
+		return ""
+	},
+	Import: func(tx *store.Tx, channel, byPattern string) {
+		c, direct := censusOf(tx), topicName{channels, channel}
+		literal := strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(channel)
+		c.set("", direct.String(), c.of(direct)-number(byPattern))
+		c.set("", topicName{patterns, literal}.String(), number(byPattern))
+	},
+}

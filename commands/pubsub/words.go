@@ -12,7 +12,7 @@ import (
 
 // Groups are the commands of this package.
 func (h *Hub) Groups() []commands.Group {
-	return []commands.Group{{Name: "pubsub", Specs: append(h.words(), h.data()...), SlotStates: []commands.SlotState{slotState()}, KeyStates: []commands.KeyState{keyState}}}
+	return []commands.Group{{Name: "pubsub", Specs: append(h.words(), h.data()...), SlotStates: []commands.SlotState{slotState()}, KeyStates: []commands.KeyState{keyState, patternState}}}
 }
 
 func (h *Hub) words() []commands.Spec {

@@ -21,7 +21,7 @@ func (r *run) checkKeys(m *lua.Machine, spec *commands.Spec, args []string) {
 		m.Abort(why)
 	case why != "":
 		r.refuse(m, commands.Spans("ERR "+why+" script: "+r.name+"; nothing was changed"))
-	case r.tx.IsScratch() && (spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.Listing)):
+	case r.tx.IsScratch() && (spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.Listing) || spec.Name == "pubsub|numpat"):
 		m.Abort(textAllGroups)
 	}
 	if refusal := commands.RefuseHeld(r.tx, spec, args); refusal.IsError() {
