@@ -74,7 +74,7 @@ func timed(part []string, wall int64) []string {
 func (m machine) at(args []string) resp.Reply {
 	wall, _ := strconv.ParseInt(args[0], 10, 64)
 	defer m.tx.SetNow(m.tx.Now())
-	m.tx.SetNow(min(wall, m.tx.Now()+maxSkew))
+	m.tx.SetNow(min(max(wall, m.tx.AppliedTime()), m.tx.Now()+maxSkew)) // not before the hold, even after a clock step
 	return m.table.Run(m.tx, args[1:])
 }
 

@@ -38,6 +38,13 @@ func TestOneTTLIsOneDeadline(t *testing.T) {
 	}
 }
 
+func TestClockStepDoesNotShortenATransactionsTTL(t *testing.T) {
+	inRig(t, "", func(r *rig) {
+		r.holding("LOCK @alock me 900 ; INCR @bn", func() { r.cluster.Engine(0).AdjustClocks(0, 60_000) })
+		r.expect("PTTL @alock", "900")
+	})
+}
+
 func TestNoTransactionSeesHalfAnExpiry(t *testing.T) {
 	for _, line := range []string{"DEL @ak @ck", "ONCE 1 DEL @ak @ck", `EVAL "return redis.call('del',KEYS[1],KEYS[2])" 2 @ak @ck`} {
 		inRig(t, line, func(r *rig) {

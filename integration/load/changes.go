@@ -1,7 +1,11 @@
 package load
 
 import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -189,6 +193,16 @@ func (c *feedWatcher) watch() {
 	}
 }
 
+// isIdleGroupGap recognizes the one COMPACTED that the manual allows here: that of a cursor which started while a
+// group without slots was down. Such a cursor has the largest revision for that group.
+func isIdleGroupGap(request []string, reply resp.Reply) bool {
+	if request[0] != "CHANGES" || !strings.HasPrefix(reply.Str, "COMPACTED") {
+		return false
+	}
+	cursor, _ := base64.RawURLEncoding.DecodeString(request[4][1:])
+	return bytes.Contains(cursor, binary.AppendUvarint(nil, math.MaxUint64))
+}
+
 // read checks one reply and returns its number of events. No cursor gets old enough for
 // COMPACTED, which exec reports like any other unexpected error.
 func (c *feedWatcher) read(options ...string) (int, bool) {
@@ -201,6 +215,10 @@ func (c *feedWatcher) read(options ...string) (int, bool) {
 	if f != answered {
 		c.failed = strings.HasPrefix(reply.Str, "COMPACTED")
 		return 0, false
+	}
+	if isIdleGroupGap(request, reply) {
+		c.restart()
+		return 0, true
 	}
 	cursor, events, err := changefeed.ParseReply(reply)
 	c.recent = append(c.recent[max(0, len(c.recent)-repliesKept):], feedReply{time.Duration(c.now()), c.node, request, events})
