@@ -21,7 +21,7 @@ type account struct {
 
 func openAccount(tx *store.Tx, l lua.Limits) account {
 	// The store's prices are higher than the interpreter's estimates, which a lowered limit was chosen for.
-	const margin = 8
+	const margin = 32
 	cost := tx.Cost()
 	if !cost.Account.IsOpen() {
 		return account{}
@@ -67,7 +67,7 @@ func (a *account) call(tx *store.Tx, spec *commands.Spec, args []string) (reply 
 	return reply, exceeded
 }
 
-// close returns the Account to the request, and returns the steps of the script's commands.
+// close returns the Account to the request, and returns the steps of the commands of a script that is kept.
 func (a *account) close(kept bool) (steps int) {
 	if a.cost == nil {
 		return 0
@@ -75,7 +75,7 @@ func (a *account) close(kept bool) (steps int) {
 	used := a.cost.Account
 	a.cost.Account, a.cost.Direct, a.cost.ReplyCopies = a.request.Account, a.request.Direct, a.request.ReplyCopies
 	if !kept {
-		return a.limits.Steps
+		return 0
 	}
 	a.cost.Account.Stored, a.cost.Account.Effects = used.Stored, used.Effects
 	a.cost.Account.Open(budget.Limits{Steps: a.request.Account.Limits().Steps, Bytes: a.limits.Bytes})

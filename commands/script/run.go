@@ -145,7 +145,7 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 	}
 	// Only some replicas run a script that is undone in the pass that counts.
 	cost, called := r.tx.Cost(), r.account.close(kept)
-	if cost.Work = before.Work + max(r.limits.Steps, called); kept {
+	if cost.Work = before.Work + r.limits.Steps; kept {
 		cost.Work = before.Work + max(r.used.Steps, called)
 	}
 	if kept && cost.Budget > 0 { // what the script has removed again does not count
