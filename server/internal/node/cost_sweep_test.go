@@ -136,7 +136,7 @@ func ways(r *sweepStore, args []string) map[string]func() func() string {
 
 func setSweepLimits(r *sweepStore) {
 	r.apply(commands.RequestLimits{Steps: sweepSteps, Budget: sweepBudget}.Command()...)
-	r.apply(script.SetLimits(lua.Limits{Steps: sweepSteps / 4, Bytes: sweepBudget})...)
+	r.apply(script.SetLimits(lua.Limits{Steps: sweepSteps / 16, Bytes: sweepBudget})...) // its commands may take 32 times that
 	r.apply("EVAL", "return redis.call(unpack(ARGV))", "0", "PING")
 	r.start = nil
 }

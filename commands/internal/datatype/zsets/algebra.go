@@ -74,8 +74,8 @@ func Replace(tx *store.Tx, key, event string, members []Scored) resp.Reply {
 		return resp.Int(0)
 	}
 	const stepsPerMember = 256
-	if !tx.Account().IsOpen() { // which counts the writes
-		core.Searched(tx, len(members), stepsPerMember)
+	if tx.FeatureVersion() >= store.FeatureV2 { // for scripts; the request is charged for the writes
+		tx.Toil().Steps += len(members) * stepsPerMember
 	}
 	z, _ := tx.MakeZSet(key) // there is nothing now
 	for _, at := range members {
