@@ -58,6 +58,9 @@ func (c *Coordinator) Recover(ctx context.Context) {
 }
 
 func (c *Coordinator) recoverRecord(ctx context.Context, group int, r *record) {
+	if r.Decider >= c.cfg.Cluster.Map().Groups { // this node has not learned of it yet
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.RequestTimeout)
 	defer cancel()
 	if settle(ctx, c.send, group, r) == nil { // or else the next scan tries again
@@ -92,6 +95,15 @@ func settle(ctx context.Context, send sender, group int, r *record) error {
 	}
 	_, errs := inParallel(o.Parts, func(p part) (resp.Reply, error) { return send(ctx, p.Group, dropName, r.ID) })
 	return errors.Join(errs...)
+}
+
+// ForgetAll returns the log commands that abort a group's transactions. A backup of release 0.3.0 can have
+// some without their decider.
+func ForgetAll(tx *store.Tx) (cmds [][]string) {
+	for _, r := range recordsOf(tx).all() {
+		cmds = append(cmds, []string{dropName, r.ID})
+	}
+	return cmds
 }
 
 // Settle ends all transactions in the engines of a stopped cluster, which are indexed by group and nil

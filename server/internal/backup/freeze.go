@@ -83,7 +83,8 @@ func (s *Service) endExport(cut frozenCluster) {
 func (s *Service) freezeOnce(ctx context.Context) (cut frozenCluster, err error) {
 	cut.ring = s.Raft.Map().Ring
 	cut.views = make([]groupView, cut.ring.Groups())
-	if len(cut.views) == 1 || s.Raft.RegistryFeatureVersion() < commands.CrossGroupFeatureVersion {
+	// The decider of an open transaction may be a group that has no slots any more.
+	if s.Raft.Map().Groups == 1 || s.Raft.RegistryFeatureVersion() < commands.CrossGroupFeatureVersion {
 		return cut, s.takeViews(ctx, cut)
 	}
 	barrier, err := s.Transactions.Await(ctx, time.Now(), commands.AllGroups>>(64-len(cut.views)), commands.AllKeys)

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/block"
+	"coordd/commands/crossgroup"
 	"coordd/commands/move"
 	"coordd/commands/pubsub"
 	"coordd/raftfsm"
@@ -98,10 +99,10 @@ func (es Engines) seed(group int, r *backup.Reader, result *Restored, caches *sh
 	}, err
 }
 
-// forgetClients returns the log commands that drop all of a group's waiters and subscribers.
+// forgetClients returns the log commands that drop all of a group's waiters, subscribers and open transactions.
 func forgetClients(e *commands.Engine) (cmds [][]byte) {
 	e.Inspect(0, func(tx *store.Tx) {
-		for _, args := range append(block.ForgetAll(tx), pubsub.ForgetAll(tx)...) {
+		for _, args := range slices.Concat(block.ForgetAll(tx), pubsub.ForgetAll(tx), crossgroup.ForgetAll(tx)) {
 			cmds = append(cmds, commands.EncodeCommand(nil, 0, args))
 		}
 	})
