@@ -26,6 +26,7 @@ func TestBackupBesideATransactionWhoseDeciderHasNoSlots(t *testing.T) {
 				must(t, cacheClient(t, node.Addr()).Do(ctx, "CLUSTER", "RESHARD", "START", 1).Err())
 				testwait.Until(t, "one group", func() bool { return cluster.Map().Ring.Groups() == 1 })
 			}
+			writeSaved(t, cacheClient(t, node.Addr()), "v")
 			_, err := cluster.Group(0).Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, []string{"coordd.txn-hold", claim})})
 			must(t, err)
 			file, err := dumpAll(ctx, node.Addr())
