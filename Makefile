@@ -239,7 +239,7 @@ bench-slow: etcd
 bench-failover: etcd
 	@go run ./bench -failover $(BENCH)
 
-### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 6 minutes; ISOLATION="-run script")
+### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 9 minutes; ISOLATION="-run script")
 bench-isolation: redis build
 	@go run ./bench/isolation -coordd "$(CURDIR)/coordd" $(ISOLATION)
 
