@@ -124,5 +124,5 @@ func TestPrometheusQueriesHaveData(t *testing.T) {
 
 	leader.Kill(t)
 	await("up == 0", fmt.Sprintf("coordd_raft_follower_up{peer_addr=%q} == 0", leader.PeerAddr),
-		"coordd_raft_leader_changes_total > 0", "coordd_raft_elections_total > 0")
+		"coordd_raft_leader_changes_total > 0", "coordd_raft_elections_total > 0", "coordd_quorum_at_risk == 1")
 }

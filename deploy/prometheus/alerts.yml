@@ -36,6 +36,14 @@ groups:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} has no leader."
           description: Bring back a majority of the nodes.
 
+      - alert: CoorddQuorumAtRisk
+        expr: min by (job) (coordd_quorum_at_risk) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Unreachable voters have left {{ $labels.job }} with no voter to spare."
+          description: Restart them, or replace them and run coordd cluster remove ID. coordd status prints the full command.
+
       - alert: CoorddFollowerUnreachable
         expr: min by (job, peer_addr) (coordd_raft_follower_up) == 0
         for: 2m

@@ -58,6 +58,18 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'coordd_quorum_at_risk{job="c",instance="a"}', values: 0x30 1x30}
+      - {series: 'coordd_quorum_at_risk{job="c",instance="cut-off"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: CoorddQuorumAtRisk, eval_time: 30m}
+      - alertname: CoorddQuorumAtRisk
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c"}
+            exp_annotations: {summary: "Unreachable voters have left c with no voter to spare.", description: "Restart them, or replace them and run coordd cluster remove ID. coordd status prints the full command."}
+
+  - interval: 1m
+    input_series:
       - {series: 'coordd_raft_follower_up{job="c",instance="a",peer_addr="b:1"}', values: 1x30 0x30}
     alert_rule_test:
       - {alertname: CoorddFollowerUnreachable, eval_time: 30m}

@@ -61,6 +61,9 @@ func (r *Report) Assess(views Views) {
 			r.Problems = append(r.Problems, fmt.Sprintf("node %s is low on disk space, so growing writes fail: %s", n.Name(), n.Disk))
 		}
 	}
+	if risk := r.quorumRisk(); risk != "" {
+		r.Problems = append(r.Problems, risk)
+	}
 	if r.Reshard != nil && r.Reshard.Error != "" {
 		r.Problems = append(r.Problems, "resharding is held up: "+r.Reshard.Error)
 	}
@@ -203,13 +206,17 @@ func (p *problems) add(group int, text string) {
 func (p problems) lines() []string {
 	lines := []string{}
 	for _, each := range p {
-		noun := "group"
-		if len(each.groups) > 1 {
-			noun = "groups"
-		}
-		lines = append(lines, fmt.Sprintf("%s (%s %s)", each.text, noun, FormatIDs(each.groups)))
+		lines = append(lines, each.String())
 	}
 	return lines
+}
+
+func (p problem) String() string {
+	noun := "group"
+	if len(p.groups) > 1 {
+		noun = "groups"
+	}
+	return fmt.Sprintf("%s (%s %s)", p.text, noun, FormatIDs(p.groups))
 }
 
 // FormatIDs abbreviates ascending group IDs, as in "0-3,7".

@@ -1,12 +1,14 @@
 package status
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/changes"
 	"coordd/commands/lease"
+	"coordd/internal/health"
 	"coordd/server/internal/metrics"
 	"coordd/server/internal/shards"
 	"coordd/store"
@@ -32,6 +34,10 @@ func (r *Reporter) collectPlacement(s *metrics.Scrape) {
 		s.Flag("group_under_replicated", "Whether the group has fewer live voters than the replication factor calls for.", live < min(replicas, nodes), label...)
 		s.Flag("group_replicas_moving", "Whether the group is gaining or losing a replica.", len(adding)+len(removing) > 0, label...)
 	}
+	s.Flag("quorum_at_risk", "Whether unreachable voters have left a group with no voter to spare.", slices.ContainsFunc(r.groupSlots(), func(g health.Group) bool {
+		live, all := r.Topology.LiveVoters(g.ID)
+		return live < all && live <= all/2+1
+	}))
 	plan := r.Topology.Reshard()
 	s.Flag("reshard_running", "Whether slots are being moved.", plan.Running())
 	s.Gauge("reshard_slots_planned", "Slots that the latest reshard set out to move.", float64(plan.TotalSlots))

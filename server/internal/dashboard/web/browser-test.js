@@ -117,6 +117,7 @@ async function failures() {
   const leader = await ask("kill");
   await see("#nodes tr", new RegExp(`${leader} down`));
   await see("#banner", "Degraded 2 of 3 nodes up");
+  await see("#banner", "coordd cluster remove --addr");
   await see("#ring", "16,384");
   await page.locator("#groups", { hasNotText: leader }).waitFor();
   await screenshot("failover");
