@@ -49,10 +49,10 @@ func TestIdleGroupReleasesItsLogAndOldSnapshot(t *testing.T) {
 	propose(t, n, "k last")
 	idle.Store(true)
 	dir := filepath.Join(cfg.Dir, "group-1")
-	testwait.Until(t, "one segment and one snapshot", func() bool {
+	testwait.Until(t, "one short segment and one snapshot", func() bool {
 		segments, _ := filepath.Glob(filepath.Join(dir, "log", "*.wal"))
 		snapshots, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*"))
-		return len(segments) == 1 && len(snapshots) == 1
+		return len(segments) == 1 && len(snapshots) == 1 && directorySize(segments[0]) < 1<<20
 	})
 	n.stop()
 	if got := len(read(t, start(t, cfg), "k")); got != 4 {

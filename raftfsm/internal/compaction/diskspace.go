@@ -122,6 +122,9 @@ func (m *DiskMonitor) compact(paused map[uint32]time.Time) {
 		if g.Closed() || !m.savesSpace(g.ID) {
 			continue
 		}
+		if m.isIdle(g.ID) {
+			g.Log.Trim()
+		}
 		due := g.Backlog().Bytes >= storage.SegmentSize
 		if !due && (m.Status().Low || m.isIdle(g.ID)) && time.Now().After(paused[g.ID]) {
 			first, _ := g.Log.FirstIndex() // even a small entry may have deleted much data

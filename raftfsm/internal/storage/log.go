@@ -41,7 +41,8 @@ type Log struct {
 	Backend
 	OnWrite func(began time.Time) // if not nil, called after entries have become durable
 
-	dir   string // for messages
+	dir   string  // for messages
+	files *trimFS // nil unless the backend preallocates
 	queue writeQueue
 	stubs stubs
 	mark  *watermark
@@ -62,7 +63,11 @@ type Log struct {
 }
 
 func newLog(store Backend, dir string, mark *watermark, fatal func(error)) *Log {
-	return &Log{Backend: store, dir: dir, mark: mark, fatal: fatal}
+	l := &Log{Backend: store, dir: dir, mark: mark, fatal: fatal}
+	if w, ok := store.(*walLog); ok {
+		l.files = w.files
+	}
+	return l
 }
 
 // Dir returns the log's directory.

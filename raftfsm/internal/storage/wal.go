@@ -21,7 +21,7 @@ import (
 
 // openWAL opens or creates a raft-wal log and recovers it from a crash.
 func openWAL(dir string, logger hclog.Logger) (Backend, error) {
-	return openWALOn(dir, fs.New(), &metadb.BoltMetaDB{}, logger)
+	return openWALOn(dir, &trimFS{VFS: fs.New()}, &metadb.BoltMetaDB{}, logger)
 }
 
 // inspectWAL opens a log for reading. It runs the same recovery as openWAL but
@@ -40,6 +40,7 @@ func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.L
 		}
 	}
 	log, tracked := &walLog{}, &trackingFS{VFS: files}
+	log.files, _ = files.(*trimFS)
 	err := CatchPanic(dir, func() error {
 		recovered, err := recoverSeal(dir, zeroFillFS{tracked}, meta)
 		if err != nil {
@@ -120,6 +121,7 @@ func (t *trackingFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 // walLog works around faults of raft-wal v0.4.2.
 type walLog struct {
 	*wal.WAL
+	files    *trimFS      // nil if the log is only inspected
 	deleting sync.RWMutex // write-locked while segments may be deleted
 }
 
