@@ -34,6 +34,10 @@ type Config struct {
 	// once that member is gone and every group has a quorum without it.
 	SelfRepair bool
 
+	// RemoveDeadAfter, if not 0, has this node remove members that have been unreachable for so
+	// long, while it leads the meta group and BootstrapExpect members (3 if that is 0) are up.
+	RemoveDeadAfter time.Duration
+
 	// Proof authenticates peers with mutual TLS. If it is nil, any client of the peer port is trusted.
 	Proof *peer.Proof
 

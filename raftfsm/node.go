@@ -226,6 +226,11 @@ func (n *Node) Remove(ctx context.Context, id string) error { return n.admin.Rem
 // Leave is Remove for this node. It returns nil once no group needs the node's vote.
 func (n *Node) Leave(ctx context.Context) error { return n.admin.Leave(ctx) }
 
+// LeaveBeforeClose is Leave for a node that stops in any case. It repeats a refused request until
+// ctx ends, since a replacement may be about to vote, and nodes that leave at the same time need
+// this one. It gives up with ErrQuorumLoss once no other node is left.
+func (n *Node) LeaveBeforeClose(ctx context.Context) error { return n.admin.LeaveBeforeClose(ctx) }
+
 // Leaving reports whether this node is being removed and has no replicas left to hand over.
 // The groups may stop sending it their entries at any moment from then on.
 func (n *Node) Leaving() bool { return n.departure.Leaving() }

@@ -96,9 +96,12 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		ShouldVote:   func(id string) bool { return n.registry.Placement().Assigns(MetaGroup, id) },
 		ElectionTime: cfg.HeartbeatTimeout + cfg.ElectionTimeout,
 	}
+	reaper := membership.Reaper{
+		Admin: n.admin, After: cfg.RemoveDeadAfter, MinLive: cmp.Or(cfg.BootstrapExpect, membership.DefaultMinLive), Survey: n.monitor.Latest,
+	}
 	n.disk.Start(n.ctx, n.running.Go)
 	for _, task := range []func(){
-		n.joiner.Run, n.departure.Run, n.monitor.Run, n.host.run,
+		n.joiner.Run, n.departure.Run, reaper.Run, n.monitor.Run, n.host.run,
 		func() { n.env.Journal.Run(n.ctx.Done()) },
 		func() { // no node can return to release 0.1.0 from feature version 2
 			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.FeatureVersion() >= entry.FeatureV2 })

@@ -28,7 +28,8 @@ var (
 	ErrInvalidConfig = settings.ErrInvalid
 	// ErrShutdown is returned by Err after a client sent SHUTDOWN.
 	ErrShutdown = node.ErrShutdown
-	// ErrRemoved is returned by Err after CLUSTER FORGET removed the node.
+	// ErrRemoved is returned by Err after CLUSTER FORGET or remove-dead-after removed the node,
+	// or if it was started again after it had left.
 	ErrRemoved = node.ErrRemoved
 )
 
@@ -197,11 +198,22 @@ func (s *Server) stopped() bool {
 
 // Close is a graceful shutdown. It answers the running commands for up to 2 seconds, disconnects
 // clients, hands over leadership, and releases the node's ports, files and goroutines. The node
-// remains a cluster member. Close may be called more than once.
+// remains a cluster member, unless leave-on-shutdown is set. Close may be called more than once.
 func (s *Server) Close() error {
 	s.stop()
 	<-s.released
 	return s.closeErr
+}
+
+// Leave is Close, but also hands over the node's replicas and removes it from the cluster for good.
+// ctx bounds the removal, which waits for a quorum that can do without this node. The last node
+// cannot leave. The node stops even after an error; the cluster may then still need its directory.
+func (s *Server) Leave(ctx context.Context) error {
+	err := s.node.Leave(ctx)
+	if err != nil {
+		err = fmt.Errorf("coordd: leaving the cluster: %w", errors.Join(err, ctx.Err()))
+	}
+	return errors.Join(err, s.Close())
 }
 
 // Kill is Close without the last replies, the leadership handover and the final snapshot.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/longlock"
 	"coordd/raftfsm/internal/monitor"
@@ -20,6 +22,8 @@ const (
 	retryInterval = 50 * time.Millisecond
 	// refusalGrace delays a refusal, for a node that has just restarted or is about to be promoted.
 	refusalGrace = 3 * cluster.MembershipInterval
+	// lastNodeGrace is how long the last node stays for the others to ask it whether they have left.
+	lastNodeGrace = 2 * time.Second
 )
 
 // Admin removes and drains nodes. Both have three steps: the meta group's leader checks the change
@@ -74,6 +78,36 @@ func (a *Admin) Leave(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("node %s has not left all groups yet; keep it running", a.Self.ID)
 	}
+}
+
+// LeaveBeforeClose implements raftfsm.Node.LeaveBeforeClose.
+func (a *Admin) LeaveBeforeClose(ctx context.Context) error {
+	var refusal error
+	for !a.departure.done() {
+		if a.Context.Err() != nil {
+			return cluster.ErrStopping
+		}
+		if len(a.Groups.Nodes()) == 1 && a.inMetaGroup(a.Self.ID) {
+			if refusal != nil {
+				wait.Sleep(ctx, lastNodeGrace)
+			}
+			return errLastMember
+		}
+		switch err := a.Leave(ctx); {
+		case a.departure.done():
+		case isRefusal(err) && a.pause(ctx):
+			refusal = err
+		case a.Registry.IsRemoved(a.Self.ID):
+			return errors.New("the removal has begun, but some groups may still include this node")
+		default:
+			return cmp.Or(refusal, err)
+		}
+	}
+	return nil
+}
+
+func isRefusal(err error) bool {
+	return errors.Is(err, ErrQuorumLoss) || errors.Is(err, ErrNoEligibleLeader)
 }
 
 // RequestRemoval returns once a node has a tombstone.
@@ -164,7 +198,7 @@ func (a *Admin) knowsAsLeader(ctx context.Context, id string) (bool, error) {
 func (a *Admin) retry(ctx context.Context, attempt func() error) error {
 	for {
 		err := attempt()
-		if err == nil || errors.Is(err, ErrQuorumLoss) || errors.Is(err, ErrNoEligibleLeader) || !a.pause(ctx) {
+		if err == nil || isRefusal(err) || !a.pause(ctx) {
 			return err
 		}
 	}

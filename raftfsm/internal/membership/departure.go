@@ -31,11 +31,15 @@ func NewDeparture(v *View, s *rpc.Server) *Departure {
 
 // Leaving implements raftfsm.Node.Leaving.
 func (d *Departure) Leaving() bool {
+	return d.done() || d.Registry.IsRemoved(d.Self.ID) && (!d.Groups.Placed() || !d.inDataGroup(d.Self.ID))
+}
+
+func (d *Departure) done() bool {
 	select {
 	case <-d.Left:
 		return true
 	default:
-		return d.Registry.IsRemoved(d.Self.ID) && (!d.Groups.Placed() || !d.inDataGroup(d.Self.ID))
+		return false
 	}
 }
 

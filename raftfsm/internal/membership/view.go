@@ -28,6 +28,8 @@ var (
 	ErrNoEligibleLeader = rpc.NewError("no other node could lead")
 )
 
+var errLastMember = fmt.Errorf("%w: it is the last live member", ErrQuorumLoss)
+
 // Groups is a node's view of the groups; see route.Table.
 type Groups interface {
 	Required() []uint32
@@ -169,6 +171,9 @@ func (v *View) checkRemoval(id string) error {
 			return fmt.Errorf("group %d: %w", group, cluster.ErrUnavailable)
 		}
 		voters := v.Registry.Staying(servers)
+		if len(voters) == 0 && !v.hasSuccessor(id) { // all voters are waiting to hand the group over
+			return errLastMember
+		}
 		err := v.checkQuorumWithout(group, id, voters)
 		if err == nil || v.canHandOver(group, id) {
 			continue
@@ -193,7 +198,12 @@ func (v *View) checkRemoval(id string) error {
 func (v *View) canHandOver(group uint32, id string) bool {
 	voters := v.Registry.Staying(v.Groups.Servers(group))
 	return v.Registry.Placement().Replicas[group] != nil && len(voters) == 1 && voters[0].ID == id && v.responds(group, voters[0]) &&
-		slices.ContainsFunc(cluster.Without(v.liveMembers(), id), func(m cluster.Member) bool { return v.responds(meta, m) })
+		v.hasSuccessor(id)
+}
+
+// hasSuccessor reports whether a member other than id is up and is to stay.
+func (v *View) hasSuccessor(id string) bool {
+	return slices.ContainsFunc(cluster.Without(v.liveMembers(), id), func(m cluster.Member) bool { return v.responds(meta, m) })
 }
 
 // checkDrain refuses a drain unless every group has another node that could lead, or can get one.

@@ -37,6 +37,8 @@ type lifecycle struct {
 	tasks   sync.WaitGroup // background goroutines; all end after Close
 	fatal   atomic.Pointer[error]
 	wired   atomic.Bool // every component has started
+
+	skipLeave atomic.Bool // leave-on-shutdown no longer applies
 }
 
 // background runs loops until the node stops.
@@ -204,7 +206,10 @@ func (n *Node) watchRemoval(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-n.raft.Left():
-		n.log.Error("this node was removed from the cluster (CLUSTER FORGET) and is stopping; to add it again, keep its data directory and start it with --join and another --dir")
+		if n.wire.Draining() { // it is stopping already
+			return
+		}
+		n.log.Error("this node was removed from the cluster (by CLUSTER FORGET, leave-on-shutdown or remove-dead-after) and is stopping; to add it again, keep its data directory and start it with --join and another --dir")
 		n.maintainer.AwaitRemover(ctx)
 		n.stop(ErrRemoved)
 	}
@@ -246,13 +251,14 @@ const drainTimeout = 2 * time.Second
 // them is the caller.
 func (n *Node) shutDown() {
 	n.tasks.Go(func() {
-		n.wire.Drain(drainTimeout)
+		n.stopServing()
 		n.stop(ErrShutdown)
 	})
 }
 
 // Abort makes the node fall silent as in a crash. The caller then calls Close.
 func (n *Node) Abort() {
+	n.skipLeave.Store(true)
 	n.wire.Close()
 	n.raft.Abort()
 }
@@ -261,7 +267,7 @@ func (n *Node) Abort() {
 // commands. Then it disconnects the clients and releases its ports and data directory. Call it once.
 func (n *Node) Close() error {
 	if n.wire != nil && n.running.Err() == nil {
-		n.wire.Drain(drainTimeout)
+		n.stopServing()
 	}
 	n.stop(nil)
 	if n.http.server != nil {

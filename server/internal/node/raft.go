@@ -33,7 +33,7 @@ func (n *Node) raftConfig() raftfsm.Config {
 		Dir: s.Dir, PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
 		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: int(n.live.Int("max-feature-version")),
 		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
-		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", Zone: s.Zone,
+		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", RemoveDeadAfter: s.RemoveDeadAfter, Zone: s.Zone,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,
 		DiskReserve: func() int64 { return n.live.Int("disk-reserve") },

@@ -40,7 +40,9 @@ type Settings struct {
 	Join            []string // peer addresses, HOST:PORT
 	Groups          int      // groups that hold keys
 	MasterName      string
-	SelfRepair      string // "yes" or "no"
+	SelfRepair      string        // "yes" or "no"
+	LeaveOnShutdown string        // "yes" or "no"
+	RemoveDeadAfter time.Duration // 0: never
 
 	Placement
 
@@ -145,8 +147,8 @@ func (s *Settings) clusterRows() []setting {
 	return slices.Concat([]setting{
 		{"bootstrap-expect", "", "N", "", integer(&s.BootstrapExpect, 1, MaxVoters),
 			"Number of nodes that bootstrap a new cluster together, 1 to 9. Give all of them the same value and join list, or they " +
-				"may form separate clusters. Used only with an empty data directory. Default: 1 without join; with join, the node joins " +
-				"an existing cluster."},
+				"may form separate clusters. Used only with an empty data directory, and by remove-dead-after. Default: 1 without join; " +
+				"with join, the node joins an existing cluster."},
 		{"join", "", "HOST:PEERPORT,...", "", addressList(&s.Join),
 			"Comma-separated peer addresses of the cluster, which may include this node's own. Needed only with an empty data " +
 				"directory. Default: none."},
@@ -154,6 +156,12 @@ func (s *Settings) clusterRows() []setting {
 			"Rejoin under a new id after losing the data directory. The member with this node's peer address is replaced once it is " +
 				"gone and the others have a quorum; until then the node waits. A new cluster is bootstrapped only if every node in join " +
 				"is up and empty."},
+		{"leave-on-shutdown", "", "yes|no", "no", oneOf(&s.LeaveOnShutdown, "yes", "no"),
+			"Remove this node from the cluster when it is stopped gracefully, waiting for up to request-timeout. For nodes that are " +
+				"replaced instead of restarted: a node that has left cannot use its data directory again. The last node stays a member."},
+		{"remove-dead-after", "", "DURATION", "0s", duration(&s.RemoveDeadAfter, 0, 365*24*time.Hour),
+			"Remove a member that has been unreachable for this long; 0 for never. At least bootstrap-expect members must be up, or 3 " +
+				"if only join is set. The values on the leader of group 0 apply."},
 		{"groups", "", "N", "1", integer(&s.Groups, 1, ring.MaxGroups),
 			"Number of Raft groups that a new cluster shards keys over, 1 to 64; change it later with coordd cluster reshard. More " +
 				"groups spread data and writes over more nodes, but commands and pipelines that span groups are slower, and Cluster " +

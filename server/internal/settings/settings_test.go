@@ -36,6 +36,7 @@ func TestDefaults(t *testing.T) {
 		Reads:            "quorum",
 		Redirect:         "no",
 		SelfRepair:       "no",
+		LeaveOnShutdown:  "no",
 		Placement:        Placement{DeadNodeTimeout: 5 * time.Minute},
 		Backups:          Backups{Interval: time.Hour, Keep: 24},
 		HTTP:             HTTP{HTTPTLS: "no", MetricsAuth: "no", Pprof: "no"},
@@ -160,7 +161,7 @@ func valueOf(t *testing.T, row setting) string {
 		"port": "7000", "bind": "127.0.0.2", "unixsocket": "/run/coordd.sock", "unixsocketperm": "770",
 		"log-format": "json", "logfile": "/var/log/coordd.log", "pidfile": "/run/coordd.pid", "daemonize": "yes",
 
-		"replicas": "3", "zone": "eu-1a", "dead-node-timeout": "30s",
+		"replicas": "3", "zone": "eu-1a", "dead-node-timeout": "30s", "leave-on-shutdown": "yes", "remove-dead-after": "45s",
 
 		"backup-dir":      "/var/backups",
 		"backup-interval": "5m0s",

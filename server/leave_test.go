@@ -1,0 +1,51 @@
+package server_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"coordd/internal/testwait"
+	"coordd/server"
+	"coordd/server/servertest"
+)
+
+func TestNodesLeaveDownToTheLast(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.StartCluster(t, 4, servertest.WithSetting("leave-on-shutdown", "yes"), servertest.WithSetting("request-timeout", "1m")).Nodes
+	ctx, last := t.Context(), nodes[3]
+	must(t, last.Server().WaitReady(ctx))
+	must(t, dial(t, last.Server()).Set(ctx, "k", "v", 0).Err())
+	last.Kill() // a crash does not leave
+	last.Restart()
+
+	dial(t, nodes[0].Server()).Shutdown(ctx)
+	must(t, nodes[1].Server().Leave(ctx))
+	must(t, nodes[1].Server().Err())
+	nodes[2].Stop()
+	if err := stopReason(t, nodes[0].Server()); !errors.Is(err, server.ErrShutdown) {
+		t.Fatalf("after SHUTDOWN: %v", err)
+	}
+	if err := last.Server().Leave(ctx); err == nil || !strings.Contains(err.Error(), "last") {
+		t.Fatalf("the last node: %v", err)
+	}
+	last.Restart()
+	must(t, last.Server().WaitReady(ctx))
+	must(t, dial(t, last.Server()).Get(ctx, "k").Err())
+}
+
+func TestDeadVoterIsReportedAndThenRemoved(t *testing.T) {
+	t.Parallel()
+	c := servertest.StartCluster(t, 3, servertest.WithSetting("remove-dead-after", "2s"))
+	db, dead := dial(t, c.Nodes[0].Server()), c.Nodes[2].Server().ID()
+	status := func() string {
+		text, _ := db.Do(t.Context(), "CLUSTER", "STATUS").Text()
+		return text
+	}
+	c.Nodes[2].Kill()
+	testwait.Until(t, "the warning", func() bool {
+		return strings.Contains(status(), "coordd cluster remove --addr "+c.Nodes[0].Addr()+" "+dead)
+	})
+	c.AddNode()
+	testwait.Until(t, "the removal", func() bool { return strings.Contains(status(), `"state":"healthy"`) })
+}
