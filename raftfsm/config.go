@@ -82,7 +82,8 @@ type Config struct {
 	// removed and replaced without it. Idle is called often, possibly before Open returns.
 	Idle func(group uint32) bool
 
-	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed.
+	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed, or one
+	// that was moving here has failed to open.
 	DropMachine func(group uint32)
 	// NewMachine returns the empty state for each replica of a data group that is opened. It is
 	// told Node.InitialGroups, since entries are applied before Open returns.

@@ -187,12 +187,17 @@ func (h *host) create(id uint32) error {
 	if err := h.env.CreateFiles(id, h.initialVoters(id)); err != nil {
 		return fmt.Errorf("group %d: %w", id, err)
 	}
-	err := h.env.Dir.Update(func(f *storage.NodeFile) {
+	err := h.record(func(f *storage.NodeFile) {
 		f.SetReplica(id, storage.Replica{Hosted: true, Floor: f.Replicas[id].Floor})
 	})
 	var g *Group
 	if err == nil {
-		g, err = h.open(id, h.env.Dir.File())
+		err = h.env.Descriptors.Retry(func() (err error) {
+			if g, err = h.open(id, h.env.Dir.File()); err != nil && h.dropped != nil {
+				h.dropped(id)
+			}
+			return err
+		})
 	}
 	if err != nil { // the record may be on disk, so another attempt must not delete the files
 		h.env.Fatal(fmt.Errorf("cannot open a replica of group %d: %w", id, err))
@@ -234,10 +239,15 @@ func (h *host) delete(r *replica.Replica, index uint64) error {
 	if h.dropped != nil {
 		h.dropped(r.ID)
 	}
-	if err := h.env.Dir.Update(func(f *storage.NodeFile) { f.SetReplica(r.ID, storage.Replica{Floor: max(index, r.Applied())}) }); err != nil {
+	if err := h.record(func(f *storage.NodeFile) { f.SetReplica(r.ID, storage.Replica{Floor: max(index, r.Applied())}) }); err != nil {
 		h.env.Fatal(fmt.Errorf("cannot delete the replica of group %d: %w", r.ID, err))
 		return err
 	}
 	h.env.Log.Info("replica deleted", "group", r.ID)
-	return errors.Join(closeErr, h.env.Dir.RemoveGroup(r.ID))
+	return errors.Join(closeErr, h.env.Descriptors.Retry(func() error { return h.env.Dir.RemoveGroup(r.ID) }))
+}
+
+// record changes node.json, waiting for a file descriptor if necessary.
+func (h *host) record(change func(*storage.NodeFile)) error {
+	return h.env.Descriptors.Retry(func() error { return h.env.Dir.Update(change) })
 }

@@ -67,6 +67,9 @@ func (n *Node) allReady() bool {
 // Disk returns the result of the latest check of free space. See Config.DiskReserve.
 func (n *Node) Disk() DiskStatus { return n.disk.Status() }
 
+// DescriptorShortage returns the cause while storage waits for a file descriptor, and otherwise nil.
+func (n *Node) DescriptorShortage() error { return n.env.Descriptors.Shortage() }
+
 // Members returns the nodes in this node's registry, ordered by ID.
 func (n *Node) Members() []Member { return n.registry.Members() }
 

@@ -99,6 +99,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	reaper := membership.Reaper{
 		Admin: n.admin, After: cfg.RemoveDeadAfter, MinLive: cmp.Or(cfg.BootstrapExpect, membership.DefaultMinLive), Survey: n.monitor.Latest,
 	}
+	n.env.Descriptors.Enable(n.ctx, cfg.Log)
 	n.disk.Start(n.ctx, n.running.Go)
 	for _, task := range []func(){
 		n.joiner.Run, n.departure.Run, reaper.Run, n.monitor.Run, n.host.run,

@@ -43,8 +43,9 @@ type Env struct {
 	WrapLog         func(group uint32, s storage.Backend) storage.Backend
 	BeforeVoteWrite func()
 
-	Stable  *storage.StableDB
-	Journal *storage.Journal
+	Stable      *storage.StableDB
+	Journal     *storage.Journal
+	Descriptors storage.Descriptors
 
 	shared              *transport.Shared
 	entries, heartbeats rpc.Client // separate, so that entries cannot delay heartbeats
@@ -59,7 +60,7 @@ func (e *Env) Open() (err error) {
 		return err
 	}
 	e.Journal, err = storage.OpenJournal(e.Dir.Path, storage.Config{
-		Kind: e.LogKind, MustExist: file.Format == storage.JournalDirFormat, Logger: e.Raft, Fatal: e.Fatal,
+		Kind: e.LogKind, MustExist: file.Format == storage.JournalDirFormat, Logger: e.Raft, Fatal: e.Fatal, Descriptors: &e.Descriptors,
 	})
 	return err
 }
@@ -107,7 +108,7 @@ func (e *Env) EnableJournal(ctx context.Context, useful func() bool) {
 func (e *Env) openStorage(id uint32, mustExist bool) (*storage.Log, *storage.SnapshotStore, error) {
 	return storage.Open(e.Dir.GroupPath(id), storage.Config{
 		Kind: e.LogKind, MustExist: mustExist, Logger: e.Raft, Fatal: e.Fatal, SnapshotEntries: uint64(e.SnapshotEntries),
-		Journal: e.Journal, Group: id,
+		Journal: e.Journal, Group: id, Descriptors: &e.Descriptors,
 	})
 }
 

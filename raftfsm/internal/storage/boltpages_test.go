@@ -49,7 +49,7 @@ func TestEveryBitOfTheListOfFreePages(t *testing.T) {
 // Each bit flip in the root page's offsets and sizes is detected.
 func TestEveryBitOfTheFirstPage(t *testing.T) {
 	dir := t.TempDir()
-	log, err := openLog(dir, "wal", hclog.NewNullLogger())
+	log, err := openLog(dir, Config{Kind: "wal", Logger: hclog.NewNullLogger()})
 	if err == nil {
 		err = log.Close()
 	}

@@ -80,7 +80,7 @@ func (l *journaledLog) flush() error {
 		return l.err
 	}
 	fatal := l.journal.cfg.Fatal
-	watch := watchWrite(l.dir, fatal)
+	watch := watchWrite(l.dir, l.journal.cfg.Descriptors, fatal)
 	l.err = l.own.StoreLogs(entries)
 	watch.stop()
 	if l.err != nil {

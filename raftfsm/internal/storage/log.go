@@ -41,6 +41,8 @@ type Log struct {
 	Backend
 	OnWrite func(began time.Time) // if not nil, called after entries have become durable
 
+	descriptors *Descriptors // may be nil
+
 	dir   string  // for messages
 	files *trimFS // nil unless the backend preallocates
 	queue writeQueue
@@ -95,10 +97,10 @@ func (l *Log) Stalled(limit time.Duration) bool {
 // could be replicated later.
 func (l *Log) IsMonotonic() bool { return true }
 
-func (l *Log) watchWrite() *watchdog { return watchWrite(l.dir, l.fatal) }
+func (l *Log) watchWrite() *watchdog { return watchWrite(l.dir, l.descriptors, l.fatal) }
 
-func watchWrite(dir string, fatal func(error)) *watchdog {
-	return startWatchdog(realTimer, func() {
+func watchWrite(dir string, descriptors *Descriptors, fatal func(error)) *watchdog {
+	return startWatchdog(realTimer, descriptors, func() {
 		fatal(fmt.Errorf("writing the log in %s has hung for %v: the disk is not responding", dir, stallLimit))
 	})
 }

@@ -133,7 +133,7 @@ func testTail(t *testing.T) {
 func TestALogIsNotOpenedAsAnotherKind(t *testing.T) {
 	for _, kinds := range [][2]string{{"wal", "bolt"}, {"bolt", "wal"}} {
 		dir := t.TempDir()
-		l, err := openLog(dir, kinds[0], hclog.NewNullLogger())
+		l, err := openLog(dir, Config{Kind: kinds[0], Logger: hclog.NewNullLogger()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -143,10 +143,10 @@ func TestALogIsNotOpenedAsAnotherKind(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := openLog(dir, kinds[1], hclog.NewNullLogger()); err == nil || !strings.Contains(err.Error(), "--raft-log "+kinds[0]) {
+		if _, err := openLog(dir, Config{Kind: kinds[1], Logger: hclog.NewNullLogger()}); err == nil || !strings.Contains(err.Error(), "--raft-log "+kinds[0]) {
 			t.Errorf("a log of %s opened as %s: %v", kinds[0], kinds[1], err)
 		}
-		l, err = openLog(dir, kinds[0], hclog.NewNullLogger())
+		l, err = openLog(dir, Config{Kind: kinds[0], Logger: hclog.NewNullLogger()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,7 +166,7 @@ func TestALogOpensAfterItsTailWasCut(t *testing.T) {
 	for _, kind := range []string{"wal", "bolt"} {
 		dir := t.TempDir()
 		for round := range uint64(3) {
-			l, err := openLog(dir, kind, hclog.NewNullLogger())
+			l, err := openLog(dir, Config{Kind: kind, Logger: hclog.NewNullLogger()})
 			if err != nil {
 				t.Fatalf("%s, round %d: %v", kind, round, err)
 			}

@@ -26,6 +26,8 @@ type Config struct {
 
 	Journal *Journal // may be nil
 	Group   uint32   // the group's ID in Journal
+
+	Descriptors *Descriptors // may be nil
 }
 
 // Open opens a group's log and snapshots.
@@ -67,16 +69,18 @@ func openLogDir(dir string, c Config) (*Log, error) {
 	var store Backend
 	err = CatchPanic(logDir, func() error {
 		if c.ReadOnly && c.Kind == "wal" {
-			store, err = inspectWAL(logDir, c.Logger)
+			store, err = inspectWAL(logDir, c)
 		} else {
-			store, err = openLog(logDir, c.Kind, c.Logger)
+			store, err = openLog(logDir, c)
 		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return newLog(store, logDir, mark, c.Fatal), nil
+	log := newLog(store, logDir, mark, c.Fatal)
+	log.descriptors, mark.descriptors = c.Descriptors, c.Descriptors
+	return log, nil
 }
 
 // syncNewDirs makes dir, its log directory and their entries durable.
@@ -89,20 +93,20 @@ func logDatabase(logDir, kind string) string {
 	return filepath.Join(logDir, map[string]string{"wal": metadb.FileName, "bolt": boltLogName}[kind])
 }
 
-// openLog opens a group's log with the store named kind: "wal" or "bolt".
-func openLog(dir, kind string, logger hclog.Logger) (Backend, error) {
-	if err := checkKind(dir, kind); err != nil {
+// openLog opens a group's log with the backend that c names.
+func openLog(dir string, c Config) (Backend, error) {
+	if err := checkKind(dir, c.Kind); err != nil {
 		return nil, err
 	}
-	switch kind {
+	switch c.Kind {
 	case "wal":
-		return openWAL(dir, logger)
+		return openWAL(dir, c)
 	case "bolt":
 		return openBolt(filepath.Join(dir, boltLogName), bbolt.Options{
 			NoFreelistSync: true, FreelistType: bbolt.FreelistMapType,
 		})
 	}
-	return nil, fmt.Errorf("raft-log is %q; it must be wal or bolt", kind)
+	return nil, fmt.Errorf("raft-log is %q; it must be wal or bolt", c.Kind)
 }
 
 // classifyOpenError distinguishes I/O errors from corruption.

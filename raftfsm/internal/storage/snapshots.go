@@ -65,7 +65,12 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.newest = append([]*raft.SnapshotMeta{}, all[:min(len(all), 1)]...) // an empty list is cached too
+		newest := append([]*raft.SnapshotMeta{}, all[:min(len(all), 1)]...) // an empty list is cached too
+		// Raft skips a snapshot that it cannot open, as for lack of a descriptor. That must not last.
+		if found, err := s.Scan(); err != nil || len(found) > 0 && (len(all) == 0 || found[0].ID != all[0].ID) {
+			return newest, err
+		}
+		s.newest = newest
 	}
 	return s.newest, nil
 }

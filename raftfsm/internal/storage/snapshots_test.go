@@ -64,3 +64,25 @@ func TestASnapshotMayBeCutShort(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotIsListedOnceItCanBeOpened(t *testing.T) {
+	snaps, err := openSnapshots(t.TempDir(), testMark(t), hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	sink, err := snaps.Create(raft.SnapshotVersionMax, 9, 2, raft.Configuration{}, 1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	meta := filepath.Join(snaps.dir, "snapshots", sink.ID(), "meta.json")
+	if err := errors.Join(sink.Close(), os.Rename(meta, meta+".away")); err != nil {
+		t.Fatal(err)
+	}
+	_, err = snaps.List()
+	if err := errors.Join(err, os.Rename(meta+".away", meta)); err != nil {
+		t.Fatal(err)
+	}
+	if list, err := snaps.List(); len(list) != 1 {
+		t.Errorf("snapshots: %v, %v", list, err)
+	}
+}

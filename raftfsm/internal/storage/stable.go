@@ -95,7 +95,7 @@ func (s Stable) write(values map[string][]byte) error {
 	if s.BeforeWrite != nil {
 		s.BeforeWrite()
 	}
-	defer startWatchdog(realTimer, func() {
+	defer startWatchdog(realTimer, nil, func() {
 		s.fatal(fmt.Errorf("writing a term or vote to %s has hung for %v: the disk is not responding", s.path, stallLimit))
 	}).stop()
 	if err := s.store.Set(records); err != nil {

@@ -20,14 +20,14 @@ import (
 )
 
 // openWAL opens or creates a raft-wal log and recovers it from a crash.
-func openWAL(dir string, logger hclog.Logger) (Backend, error) {
-	return openWALOn(dir, &trimFS{VFS: fs.New()}, &metadb.BoltMetaDB{}, logger)
+func openWAL(dir string, c Config) (Backend, error) {
+	return openWALOn(dir, &trimFS{VFS: waitingFS{fs.New(), c.Descriptors}}, &metadb.BoltMetaDB{}, c.Logger)
 }
 
 // inspectWAL opens a log for reading. It runs the same recovery as openWAL but
 // keeps the result in memory.
-func inspectWAL(dir string, logger hclog.Logger) (Backend, error) {
-	return openWALOn(dir, dryRunFS{fs.New()}, &dryRunMeta{MetaStore: &metadb.BoltMetaDB{}}, logger)
+func inspectWAL(dir string, c Config) (Backend, error) {
+	return openWALOn(dir, dryRunFS{fs.New()}, &dryRunMeta{MetaStore: &metadb.BoltMetaDB{}}, c.Logger)
 }
 
 func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.Logger) (Backend, error) {

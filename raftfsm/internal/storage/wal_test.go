@@ -24,17 +24,17 @@ func useTinySegments(t *testing.T) {
 	t.Cleanup(func() { wal.DefaultSegmentSize = before })
 }
 
-type walOpener func(dir string, logger hclog.Logger) (Backend, error)
+type walOpener func(dir string, c Config) (Backend, error)
 
 // openPlainWAL has none of this package's recovery, like earlier releases.
-func openPlainWAL(dir string, logger hclog.Logger) (Backend, error) {
-	return wal.Open(dir, wal.WithLogger(logger))
+func openPlainWAL(dir string, c Config) (Backend, error) {
+	return wal.Open(dir, wal.WithLogger(c.Logger))
 }
 
 // useWAL opens a log, checks that it holds the entries 1 to last, appends more and closes it.
 func useWAL(t *testing.T, open walOpener, dir string, last uint64, more []*raft.Log) {
 	t.Helper()
-	log, err := open(dir, hclog.NewNullLogger())
+	log, err := open(dir, Config{Logger: hclog.NewNullLogger()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func TestWALRecoversFromAnInterruptedSeal(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
 			useWAL(t, openWAL, dir, 0, logsFrom(1, 3, 10))
-			log, err := inspectWAL(dir, hclog.NewNullLogger()) // drops the metadata change, as a crash does
+			log, err := inspectWAL(dir, Config{Logger: hclog.NewNullLogger()}) // drops the metadata change, as a crash does
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -178,7 +178,7 @@ func TestFailedWALOpenClosesItsSegments(t *testing.T) {
 		t.Fatal(err)
 	}
 	before, _ := filepath.Glob("/dev/fd/*")
-	if _, err := openWAL(dir, hclog.NewNullLogger()); err == nil {
+	if _, err := openWAL(dir, Config{Logger: hclog.NewNullLogger()}); err == nil {
 		t.Fatal("a log with an empty sealed segment opens")
 	}
 	if after, _ := filepath.Glob("/dev/fd/*"); len(after) > len(before) {
@@ -188,7 +188,7 @@ func TestFailedWALOpenClosesItsSegments(t *testing.T) {
 
 // A leader that still found them would replay them to a new node instead of sending its snapshot.
 func TestCompactedEntriesAreGone(t *testing.T) {
-	log, err := openWAL(t.TempDir(), hclog.NewNullLogger())
+	log, err := openWAL(t.TempDir(), Config{Logger: hclog.NewNullLogger()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,9 @@ import (
 // a single one would fire as soon as a paused process or machine resumes, before the disk has
 // had a chance to respond.
 type watchdog struct {
-	start timerFunc
-	hung  func()
+	start       timerFunc
+	descriptors *Descriptors // waiting for one is no fault of the disk
+	hung        func()
 
 	mu   sync.Mutex // guards all below
 	left int        // steps after the current one
@@ -28,8 +29,8 @@ type timerFunc func(d time.Duration, f func()) (stop func() bool)
 func realTimer(d time.Duration, f func()) func() bool { return time.AfterFunc(d, f).Stop }
 
 // startWatchdog calls hung once, on a goroutine of its own, unless stop is called in time.
-func startWatchdog(start timerFunc, hung func()) *watchdog {
-	w := &watchdog{start: start, hung: hung, left: stallSteps}
+func startWatchdog(start timerFunc, descriptors *Descriptors, hung func()) *watchdog {
+	w := &watchdog{start: start, descriptors: descriptors, hung: hung, left: stallSteps}
 	w.step()
 	return w
 }
@@ -40,6 +41,9 @@ func (w *watchdog) step() {
 	defer w.mu.Unlock()
 	if w.over {
 		return
+	}
+	if w.left < stallSteps && w.descriptors.Shortage() != nil {
+		w.left = stallSteps
 	}
 	w.left--
 	next := w.step

@@ -11,11 +11,11 @@ func TestWatchdog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hung := make(chan time.Time, 2)
 		began := time.Now()
-		startWatchdog(realTimer, func() { hung <- time.Now() })
+		startWatchdog(realTimer, nil, func() { hung <- time.Now() })
 		if took := (<-hung).Sub(began); took != stallLimit {
 			t.Errorf("a write that hangs is noticed after %v", took)
 		}
-		w := startWatchdog(realTimer, func() { hung <- time.Now() })
+		w := startWatchdog(realTimer, nil, func() { hung <- time.Now() })
 		time.Sleep(stallLimit - time.Millisecond)
 		w.stop()
 		time.Sleep(stallLimit)
@@ -35,7 +35,7 @@ func TestWatchdogToleratesPauses(t *testing.T) {
 		return func() bool { stopped++; return true }
 	}
 	hung := false
-	w := startWatchdog(late, func() { hung = true })
+	w := startWatchdog(late, nil, func() { hung = true })
 	for pauses := 1; pauses < 10; pauses++ {
 		pending[pauses-1]() // at once, as the process goes on
 		if hung || len(pending) != pauses+1 {

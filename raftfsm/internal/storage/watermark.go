@@ -19,7 +19,8 @@ import (
 // It is written at most once per watermarkInterval and usually not synced, so it may be too
 // low but never too high.
 type watermark struct {
-	path string
+	path        string
+	descriptors *Descriptors // may be nil
 
 	mu      sync.Mutex // guards all below
 	file    *os.File   // nil until the first write
@@ -105,9 +106,13 @@ func (w *watermark) lower(index uint64) error {
 }
 
 // write requires w.mu. The record fits in a sector, so the overwrite is atomic.
-func (w *watermark) write(sync bool) (err error) {
+func (w *watermark) write(sync bool) error {
 	if w.file == nil {
-		if w.file, err = os.OpenFile(w.path, os.O_WRONLY, 0); err != nil {
+		err := w.descriptors.Retry(func() (err error) {
+			w.file, err = os.OpenFile(w.path, os.O_WRONLY, 0)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"coordd/server/internal/shards"
 )
 
-// File descriptors withheld from clients. Failing to open a log segment is fatal, so
-// without a reserve clients could stop a node just by connecting.
+// File descriptors withheld from clients. Writes wait until a log segment can be opened, so
+// without a reserve clients could stall a node just by connecting.
 const (
 	reservedDescriptors = 64 + 256 + 64 // the process, unauthenticated peers, clients being evicted
 	groupDescriptors    = 24 + 8*5      // per group: files with 128 MB of log, and five connections to each of eight peers

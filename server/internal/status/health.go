@@ -139,6 +139,9 @@ func (r *Reporter) ownHealth(started bool) nodeHealth {
 	}
 	if started {
 		h.Warning = r.Warning()
+		if err := r.Raft.DescriptorShortage(); err != nil {
+			h.Warning = "writes wait for a file descriptor: " + err.Error()
+		}
 		if disk := r.Raft.Disk(); disk.Total > 0 {
 			h.Disk = &health.Disk{FreeBytes: disk.Free, RequiredBytes: disk.Required, Low: disk.Low}
 		}
