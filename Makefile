@@ -67,7 +67,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools monitoring-tools dns-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -156,11 +156,12 @@ race:
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -count=1 -run '^TestLinearizableOverGroups$$' ./integration
 
-### test-release run the slow checks before a release: planted bugs, packages and cross-compilation
+### test-release run the slow checks before a release: planted bugs, packages, containers (as root) and cross-compilation
 test-release: export COORDD_RELEASE = 1
 test-release: TEST_TIMEOUT = 2h
-test-release: test-deps platforms
-	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|SabotagesAreCaught)$$' ./integration/deploy ./integration/torture
+test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
+test-release: test-deps container-tools kubernetes platforms
+	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd|SabotagesAreCaught)$$' ./integration/deploy ./integration/torture
 
 ### fuzz        run every fuzz target (FUZZ_TIME=10s each)
 fuzz:
@@ -313,6 +314,9 @@ conda-install = dir="$(CACHE_DIR)/$(1)"; \
 deploy-tools:
 	@$(call conda-install,deploy-tools,actionlint,actionlint=1.7 goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
 
+kubernetes:
+	@$(call conda-install,kubernetes,kube-apiserver,kubernetes-server=1.34 kubernetes-client=1.34 etcd=3.4)
+
 nginx:
 	@$(call conda-install,nginx,nginx,nginx=1.31 jq=1.8)
 
@@ -344,11 +348,13 @@ monitoring-tools: SERVICE = prometheus
 dns-tools: PROGRAMS = dig haproxy dnsmasq
 dns-tools: PACKAGES = bind9-dnsutils haproxy dnsmasq-base
 dns-tools: SERVICE = haproxy
+container-tools: PROGRAMS = podman runc /usr/lib/podman/aardvark-dns systemd-nspawn
+container-tools: PACKAGES = podman runc netavark aardvark-dns iptables systemd-container procps
 python-redis: PROGRAMS = /usr/bin/python3
 python-redis: PACKAGES = python3-redis python3-pytest
 python-redis: FOUND = "$$program" -c 'import redis, pytest' 2>/dev/null
 FOUND = command -v $$program >/dev/null
-redis etcd monitoring-tools dns-tools python-redis:
+redis etcd monitoring-tools dns-tools container-tools python-redis:
 	@missing=; for program in $(PROGRAMS); do \
 	  $(FOUND) || missing="$$missing $$program"; \
 	done; \

@@ -85,7 +85,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	})
 	root.AddCommand(importCommand(), exportCommand())
 	root.AddCommand(backupCommand(), restoreCommand())
-	root.AddCommand(clusterCommand())
+	root.AddCommand(clusterCommand(), healthCommand(), preStopCommand())
 	root.AddCommand(lockCommand(), registerCommand(), watchCommand(), guardCommand())
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()

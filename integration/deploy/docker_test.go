@@ -35,22 +35,25 @@ func requireHealthy(t *testing.T, client *http.Client, url string) {
 	})
 }
 
-func TestCompose(t *testing.T) {
-	requireTool(t, "docker-compose")
-	t.Parallel()
+type composeService struct {
+	Command     []string
+	Environment map[string]string
+}
+
+func composeServices(t *testing.T) map[string]composeService {
 	envFile := filepath.Join(t.TempDir(), "env")
 	write(t, envFile, fmt.Sprintf("COORDD_PASSWORD='%s'\nCOORDD_CLUSTER_SECRET=%s\n", password, clusterSecret))
 	config := run(t, "docker-compose", "--env-file", envFile, "-f", "deploy/compose.yaml", "config", "--format", "json")
-	var project struct {
-		Services map[string]struct {
-			Command     []string
-			Environment map[string]string
-		}
-	}
+	var project struct{ Services map[string]composeService }
 	must(t, json.Unmarshal([]byte(strings.ReplaceAll(config, "$$", "$")), &project))
+	return project.Services
+}
 
+func TestCompose(t *testing.T) {
+	requireTool(t, "docker-compose")
+	t.Parallel()
 	m, binary := newMachines(t, "node1", "node2", "node3"), build(t)
-	for host, service := range project.Services {
+	for host, service := range composeServices(t) {
 		env := imageEnv(t)
 		for name, value := range service.Environment {
 			env = append(env, name+"="+value)

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -130,15 +129,14 @@ func (r release) startPod(m *machines, host, binary string) *cluster.Process {
 	return m.start(host, binary, args, append(imageEnv(m.t), r.env...))
 }
 
-// startPreStop runs a pod's preStop hook. Its sleep command writes a line to the log and returns.
-// Its nslookup prints dnsAnswer for the release's Service, and NXDOMAIN for any other name.
-func (r release) startPreStop(m *machines, host, dnsAnswer string) *cluster.Process {
-	mocks := m.t.TempDir()
-	nslookup := fmt.Sprintf("#!/bin/sh\n[ \"$1\" = %s. ] && echo %q || echo NXDOMAIN\n", r.service, dnsAnswer)
-	must(m.t, os.WriteFile(filepath.Join(mocks, "nslookup"), []byte(nslookup), 0o700))
+// startPreStop runs a pod's preStop hook, with an address in place of the Service's name.
+func (r release) startPreStop(m *machines, host, binary string) *cluster.Process {
 	command := r.Lifecycle.PreStop.Exec.Command
-	script := `PATH="` + mocks + `:$PATH"; sleep() { echo "sleep $1"; }; ` + strings.ReplaceAll(command[2], "127.0.0.1:9379", m.addr(host, "9379"))
-	return cluster.Spawn(m.t, cluster.Spec{Name: "preStop", Path: command[0], Args: []string{command[1], script}}, filepath.Join(m.t.TempDir(), "log"))
+	if command[0] != "coordd" || command[3] != "--service="+r.service+"." {
+		m.t.Fatalf("the preStop hook is %q", command)
+	}
+	args := []string{command[1], m.localize(host, command[2]), "--service=127.0.0.1"}
+	return cluster.Spawn(m.t, cluster.Spec{Name: "preStop", Path: binary, Args: args}, filepath.Join(m.t.TempDir(), "log"))
 }
 
 func (r release) url(m *machines, host string, p probe) string {
@@ -153,7 +151,6 @@ func (r release) url(m *machines, host string, p probe) string {
 
 func TestChartBootstrapsAndRepairs(t *testing.T) {
 	requireTool(t, "helm")
-	requireTool(t, "wget")
 	t.Parallel()
 	r := render(t, "")
 	if want := "coordd:" + standalone.Version(); r.Image != want {
@@ -169,32 +166,15 @@ func TestChartBootstrapsAndRepairs(t *testing.T) {
 	m.expect(first, "OK", "SET", "old", "kept")
 
 	pod.Kill()
-	var waiting []*cluster.Process
-	for _, dnsAnswer := range []string{"Address: 10.96.0.7", ";; connection timed out", "** server can't find it: SERVFAIL"} {
-		hook := r.startPreStop(m, r.hosts[2], dnsAnswer)
-		cluster.Poll(t, time.Minute, "the preStop hook to wait for the missing pod", func() error {
-			if out := hook.Output(); !strings.Contains(out, "sleep 1") {
-				return fmt.Errorf("after the DNS answer %q its output is %q", dnsAnswer, out)
-			}
-			return nil
-		})
-		must(t, hook.Signal(syscall.SIGSTOP)) // it would poll without a pause
-		waiting = append(waiting, hook)
-	}
-	uninstalled := r.startPreStop(m, r.hosts[2], "** server can't find it: NXDOMAIN")
-	if code, err := uninstalled.ExitCode(time.Minute); code != 0 || err != nil {
-		t.Fatalf("the preStop hook without the Service: exit status %d, %v", code, err)
-	}
+	hook := r.startPreStop(m, r.hosts[2], binary)
+	hook.AwaitOutput(t, "do not stop")
 	must(t, os.RemoveAll(m.root(first)))
 	r.startPod(m, first, binary)
 	requireHealthy(t, http.DefaultClient, r.url(m, first, r.Readiness))
 	m.expect(first, "kept", "GET", "old")
 	m.requireCluster(r.hosts)
-	for _, hook := range waiting {
-		must(t, hook.Signal(syscall.SIGCONT))
-		if code, err := hook.ExitCode(time.Minute); code != 0 || err != nil {
-			t.Errorf("the preStop hook in a healthy cluster: exit status %d, %v", code, err)
-		}
+	if code, err := hook.ExitCode(time.Minute); code != 0 || err != nil {
+		t.Errorf("the preStop hook in a healthy cluster: exit status %d, %v", code, err)
 	}
 }
 

@@ -97,6 +97,8 @@ spec:
           envFrom:
             - configMapRef: {name: {{ $name }}-bootstrap}
           env:
+            # For "coordd check" and "coordd import": /tmp is read-only.
+            - {name: TMPDIR, value: /data}
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
@@ -118,19 +120,15 @@ spec:
             {{- end }}
           # With the Parallel policy, a rollout deletes the next pod even if a lower-numbered one is
           # down. The hook keeps that pod voting until the quorum can spare it, or until the Service
-          # is gone, which means an uninstall. The last sleep lets pods that are deleted together
-          # all pass the check, and the Service drop this pod.
+          # is gone, which means an uninstall.
           lifecycle:
             preStop:
               exec:
                 command:
-                  - sh
-                  - -c
-                  - >-
-                    while timeout 5 wget -S -O /dev/null --no-check-certificate {{ lower $scheme }}://127.0.0.1:9379/stopz 2>&1
-                    | grep -q 'HTTP/1.1 503'
-                    && ! timeout 5 nslookup {{ $service }}.svc.{{ .Values.clusterDomain }}. 2>&1 | grep -q NXDOMAIN;
-                    do sleep 1; done; sleep 3
+                  - coordd
+                  - pre-stop
+                  - {{ lower $scheme }}://127.0.0.1:9379/stopz
+                  - --service={{ $service }}.svc.{{ .Values.clusterDomain }}.
           # /livez answers during bootstrap and log replay, so no startup probe is needed.
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
