@@ -172,7 +172,8 @@ func TestContainers(t *testing.T) {
 	}
 
 	p.run("exec", "node1", "coordd", "backup", "/data/backup")
-	p.run("exec", "node1", "coordd", "check", "/data/backup")
+	p.run("exec", "node1", "coordd", "restore", "--dir=/data/restored", "/data/backup")
+	p.run("exec", "node1", "coordd", "check", "/data/restored")
 	p.run("exec", "node1", "coordd", "pre-stop", "http://127.0.0.1:9379/stopz", "--service=node1")
 	p.run("stop", "--time=30", "node2", "node3")
 	if codes := p.run("inspect", "--format={{.State.ExitCode}}", "node2", "node3"); codes != "0\n0" {
