@@ -77,6 +77,7 @@ func (s *Snapshotter) Take() error {
 	if err := r.Reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = s.trailing() }); err != nil {
 		return err
 	}
+	r.Snapshots.LimitRetention(s.disk.Reserve == nil || s.disk.savesSpace(r.ID))
 	s.Running.Add(1)
 	defer s.Running.Add(-1)
 	began := time.Now()

@@ -3,53 +3,74 @@ package storage
 import (
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// retention keeps the entries that follow a snapshot while it is sent. If they were compacted
-// meanwhile, as happens under heavy writes, the follower would need another snapshot and might
-// never catch up.
+// retention keeps the entries that follow a snapshot while it is sent, and while the follower
+// fetches them. If they were compacted meanwhile, it would need another snapshot and might never
+// catch up.
 type retention struct {
-	mu      sync.Mutex // guards all below
-	index   uint64     // of the oldest snapshot in transfer or recently sent
-	sending int
-	until   time.Time // end of the grace period after the last transfer
+	unlimited atomic.Bool // see LimitRetention
+
+	mu     sync.Mutex     // guards all below
+	pins   map[string]pin // by the ID of a snapshot or a follower
+	newest uint64         // index of the last snapshot that this process has written
+}
+
+// pin keeps the log from an index on. The entry at the index is included, because raft needs its term.
+type pin struct {
+	index   uint64
+	readers int
+	until   time.Time // when it ends, once there are no readers
 }
 
 const (
-	retentionGrace       = 10 * time.Second // for the follower to fetch the entries after its snapshot
+	retentionGrace       = 10 * time.Second // for the follower to fetch its next entries
 	maxRetainedIntervals = 16               // limit on retained entries, in snapshot intervals
 )
 
-func (r *retention) begin(index uint64) {
+// pin renews a pin, and adds to its readers.
+func (r *retention) pin(id string, index uint64, readers int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.sending == 0 && time.Now().After(r.until) || index < r.index {
-		r.index = index
+	if r.pins == nil {
+		r.pins = map[string]pin{}
 	}
-	r.sending++
+	r.pins[id] = pin{index, r.pins[id].readers + readers, time.Now().Add(retentionGrace)}
 }
 
-func (r *retention) end() {
+func (r *retention) snapshotWritten(index uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.sending--
-	r.until = time.Now().Add(retentionGrace)
+	r.newest = index
 }
 
-// limit lowers to, the end of a compaction, unless that would retain more than maxEntries of a
-// log that ends at last.
+// limit lowers to, the end of a compaction of a log that ends at last.
 func (r *retention) limit(to, last, maxEntries uint64) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	held := r.sending > 0 || time.Now().Before(r.until)
-	if !held || last > r.index+maxEntries {
-		return to
+	if r.newest > 0 { // it may be sent later
+		to = min(to, r.newest-1)
 	}
-	return min(to, r.index-1) // raft asks for the term of the entry at index, too
+	for id, p := range r.pins {
+		if p.readers == 0 && time.Now().After(p.until) {
+			delete(r.pins, id)
+		} else if last <= p.index+maxEntries || r.unlimited.Load() {
+			to = min(to, p.index-1)
+		}
+	}
+	return to
 }
+
+// Retain keeps the log from index on for a follower, for retentionGrace.
+func (s *SnapshotStore) Retain(follower string, index uint64) { s.retention.pin(follower, index, 0) }
+
+// LimitRetention says whether followers may hold back at most maxRetainedIntervals of the log,
+// which is the default.
+func (s *SnapshotStore) LimitRetention(limited bool) { s.retention.unlimited.Store(!limited) }
 
 // retainedSnapshot is a snapshot that is being read.
 type retainedSnapshot struct {
@@ -66,10 +87,13 @@ func (s retainedSnapshot) Close() error {
 // Open implements raft.SnapshotStore. Until the snapshot is closed, and for some
 // time after, the log keeps what follows it.
 func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	if newest, _ := s.List(); len(newest) > 0 && newest[0].ID == id {
+		s.retention.pin(id, newest[0].Index, 0) // Open first reads the whole file
+	}
 	meta, body, err := s.FileSnapshotStore.Open(id)
 	if err != nil {
 		return nil, nil, err
 	}
-	s.retention.begin(meta.Index)
-	return meta, retainedSnapshot{body, sync.OnceFunc(s.retention.end)}, nil
+	s.retention.pin(id, meta.Index, 1)
+	return meta, retainedSnapshot{body, sync.OnceFunc(func() { s.retention.pin(id, meta.Index, -1) })}, nil
 }

@@ -162,6 +162,7 @@ func (s *snapshotSink) finish() error {
 		err = writeMetaChecksum(filepath.Join(s.store.dir, "snapshots", s.ID()))
 	}
 	if err == nil {
+		s.store.retention.snapshotWritten(s.index)
 		err = s.store.mark.snapshot(s.index)
 	}
 	return errors.Join(ExplainDiskFull(s.store.dir, err), s.end())
