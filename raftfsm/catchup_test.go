@@ -164,3 +164,29 @@ func TestALogAheadOfTheStoredTermStarts(t *testing.T) {
 		t.Errorf("it has %.6q", got)
 	}
 }
+
+// Both the transfer and the entries after it outlast many compactions.
+func TestASlowFollowerNeedsOneSnapshot(t *testing.T) {
+	simulate(t, 3, func(c *Config) { c.SnapshotEntries, c.DiskReserve = 10, func() int64 { return 1 } }, func(s *sim) {
+		leader, followers := s.roles()
+		slow := followers[0]
+		slow.kill()
+		outrun(leader, strings.Repeat("x", 10<<10))
+		s.keepWriting(leader, "k "+strings.Repeat("x", 1000), 20*time.Millisecond)
+		s.net.SetLink(slow.addr, simnet.Link{Rate: 70 << 10})
+		slow.start()
+		slow.awaitStart()
+		installs, installing := 0, false
+		s.await(time.Minute, "it has caught up", func() bool {
+			status := slow.group(1).Status()
+			if status.Installing && !installing {
+				installs++
+			}
+			installing = status.Installing
+			return status.Applied+10 > leader.group(1).Status().Commit
+		})
+		if installs != 1 {
+			s.t.Errorf("it has installed %d snapshots", installs)
+		}
+	})
+}

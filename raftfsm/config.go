@@ -27,6 +27,12 @@ type Config struct {
 	// it: Close closes it, and so does an Open that fails.
 	PeerListener net.Listener
 
+	// FixedPeerAddr says that the operator chose the peer port, and not the system. If the node has
+	// just bootstrapped alone and another cluster has a member there, that is then a fatal error.
+	FixedPeerAddr bool
+	// OwnsProcess says that all CPU time of the process is the node's own.
+	OwnsProcess bool
+
 	BootstrapExpect int      // nodes that bootstrap the cluster together; 1: this one alone; 0: it joins one that exists
 	Join            []string // peer addresses of nodes to bootstrap with, or to join
 
@@ -41,8 +47,8 @@ type Config struct {
 	// Proof authenticates peers with mutual TLS. If it is nil, any client of the peer port is trusted.
 	Proof *peer.Proof
 
-	RaftLog string    // "wal" or "bolt"
-	Reads   ReadLevel // the same on all nodes
+	RaftLog string // "wal" or "bolt"
+	Reads   ReadLevel
 
 	HeartbeatTimeout time.Duration // a follower campaigns after one to two times this much silence
 	ElectionTimeout  time.Duration // the same for a candidate; not below HeartbeatTimeout
@@ -96,11 +102,21 @@ type Config struct {
 	// Log also receives raft's warnings and errors.
 	Log *slog.Logger
 
-	// Tests replace the disk, network and clock with these. They are nil otherwise.
+	// Tests replace the disk, network, clock and scheduler with these. They are nil otherwise.
 	breakLog        func(group uint32, s storage.Backend) storage.Backend
 	beforeVoteWrite func()
 	dial            peer.DialFunc
 	clock           clock.Source
+	leaseClock      func() time.Duration
+	yield           func()
+}
+
+// lease returns for how long this node grants leader leases, or 0.
+func (c *Config) lease() time.Duration {
+	if c.Reads == ReadLease {
+		return c.HeartbeatTimeout
+	}
+	return 0
 }
 
 // ReadLevel is the consistency of Group.Read.
@@ -112,6 +128,7 @@ const (
 	// linearizable, whatever clocks do and however long a node was paused.
 	ReadQuorum ReadLevel = iota
 	// ReadLease relies on the leader lease. It is linearizable if clock rates are similar.
+	// Only voters at this level grant a lease; without enough of them it is ReadQuorum.
 	ReadLease
 	// ReadStale answers from what this node has applied.
 	ReadStale
@@ -126,6 +143,6 @@ func ParseReadLevel(s string) (ReadLevel, error) {
 }
 
 // GroupCall serves Route.Call on the leader of g, for the node with ID from. Leadership is
-// not confirmed: a handler that reads calls g.Read first. ctx ends at the caller's deadline
+// not confirmed: a handler that reads calls g.ReadIndex first. ctx ends at the caller's deadline
 // or when this node stops leading. The call is repeated after ErrUnavailable.
 type GroupCall = func(ctx context.Context, g *Group, from string, body []byte) ([]byte, error)

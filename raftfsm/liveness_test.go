@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -45,7 +46,14 @@ func TestLiveness(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 0))
 			groups, snapshotEntries := pick(rng, 1, 1, 2), pick[int64](rng, 50, 16384)
-			simulate(t, pick(rng, 3, 3, 3, 5), func(c *Config) { c.Groups, c.SnapshotEntries = groups, snapshotEntries }, func(s *sim) {
+			configure := func(c *Config) {
+				c.Groups, c.SnapshotEntries = groups, snapshotEntries
+				if seed%4 == 3 { // each node has settings of its own
+					c.Reads, c.SnapshotEntries = pick(rng, ReadQuorum, ReadLease, ReadStale), pick[int64](rng, 50, 16384)
+					c.HeartbeatTimeout *= pick[time.Duration](rng, 1, 1, 2)
+				}
+			}
+			simulate(t, pick(rng, 3, 3, 3, 5), configure, func(s *sim) {
 				h := &history{sim: s, rng: rng, group: uint32(1 + rng.IntN(groups)), latest: map[*simHost]config{}}
 				h.run()
 				healed := h.healMajority()
@@ -67,7 +75,7 @@ type history struct {
 	rng   *rand.Rand
 	group uint32 // the one that is checked
 
-	firewalled bool                // some host has been
+	firewalled bool                // some host has been, or has lost its large packets
 	committed  config              // the newest that any node has applied
 	latest     map[*simHost]config // in each node's log, when it was last up
 
@@ -91,6 +99,7 @@ func (h *history) run() {
 	events := []func(*simHost){
 		h.crash, h.crash, h.powerOff, h.shutDown, h.restart, h.restart, h.isolate, h.cutLink, h.firewall, h.reconnect,
 		h.join, h.growWithout, h.growWithout, h.remove, h.remove, h.drain, h.undrain, h.snapshot, h.moveReplicas, h.transfer,
+		h.dropLargePackets, h.starve,
 	}
 	for range 3 + h.rng.IntN(8) {
 		h.noteConfigs()
@@ -169,6 +178,17 @@ func (h *history) firewall(host *simHost) {
 	h.logf("refuse connections to %v", host)
 	host.refuseInbound()
 	h.firewalled = true
+}
+
+func (h *history) dropLargePackets(host *simHost) {
+	h.logf("drop the large packets of %v", host)
+	host.setMTU(1400)
+	h.firewalled = true
+}
+
+func (h *history) starve(host *simHost) {
+	h.logf("starve %v", host)
+	host.setStarved(true)
 }
 
 func (h *history) reconnect(host *simHost) {
@@ -323,6 +343,8 @@ func (h *history) healMajority() (majority []*simHost) {
 			h.net.SetCut(a.addr, b.addr, false)
 			h.net.SetRefused(a.addr, b.addr, false)
 		}
+		a.setMTU(0)
+		a.setStarved(false)
 		a.start()
 	}
 	return majority
@@ -334,7 +356,7 @@ func (h *history) addFaults(hosts []*simHost) {
 		return
 	}
 	for _, host := range hosts {
-		pick(h.rng, h.crash, h.crash, h.powerOff, h.isolate, h.cutLink, h.firewall)(host)
+		pick(h.rng, h.crash, h.crash, h.powerOff, h.isolate, h.cutLink, h.firewall, h.dropLargePackets, h.starve)(host)
 	}
 }
 
@@ -386,7 +408,7 @@ func (h *history) problem() string {
 		for word := range h.acked.Range {
 			acked = append(acked, word.(string))
 		}
-		if !host.write(h.group, "probe x", h.latencyBound) || !host.reads(h.group, h.latencyBound) {
+		if !host.write(h.group, "probe "+strings.Repeat("x", 2000), h.latencyBound) || !host.reads(h.group, h.latencyBound) {
 			return fmt.Sprintf("%v does not serve; %v leads", host, leader)
 		}
 		counts := map[string]int{}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -81,6 +82,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if cfg.ElectionTimeout = max(cfg.ElectionTimeout, cfg.HeartbeatTimeout); cfg.clock == nil {
 		cfg.clock = clock.System{Start: time.Now()}
 	}
+	if cfg.yield == nil {
+		cfg.yield = runtime.Gosched
+	}
 	n := &Node{cfg: cfg, dir: dir, starts: dir.Node.Starts, closed: make(chan struct{}), failed: make(chan struct{})}
 	n.self = Member{ID: dir.Node.ID, PeerAddr: cfg.PeerAdvertise, ClientAddr: cfg.ClientAddr, TLSPort: cfg.TLSPort}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -108,6 +112,8 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.FeatureVersion() >= entry.FeatureV2 })
 		},
 		func() { n.drain.Enforce(n.ctx, n.leaderships) },
+		func() { n.monitor.CPU.Run(n.ctx, cfg.OwnsProcess, cfg.yield) },
+		func() { leadership.Supervisor{Monitor: n.monitor, Groups: n.leaderships}.Run(n.ctx) },
 		func() { events.WatchEvents(n.ctx) },
 		func() { events.WatchQuorum(n.ctx) },
 	} {
@@ -177,15 +183,12 @@ func (n *Node) wireReplicas() {
 			return collect(n.host, func(g *Group) *compaction.Snapshotter { return g.snapshots })
 		},
 	}
-	reads := readindex.Config{Peers: n.peers, Quit: n.closed, Reader: func(group uint32) *readindex.Reader {
+	reads := readindex.Config{Peers: n.peers, Lease: cfg.lease(), Clock: cfg.leaseClock, Quit: n.closed, Reader: func(group uint32) *readindex.Reader {
 		if l := n.routes.Local(group); l != nil {
 			return l.Reads
 		}
 		return nil
 	}}
-	if cfg.Reads == ReadLease {
-		reads.Lease = cfg.HeartbeatTimeout
-	}
 	n.confirmer = readindex.NewConfirmer(reads, n.server)
 	n.server.HandleInline(rpc.Append, func(r rpc.Request, respond peer.Respond) {
 		if l := n.routes.Local(rpc.GroupOf(r.Body)); l != nil {
@@ -208,6 +211,7 @@ func (n *Node) wireMembership() {
 	n.bootstrap = bootstrap.New(bootstrap.Config{
 		Dir: n.dir, Self: n.self, Zone: cfg.Zone, Groups: cfg.Groups, Expect: cfg.BootstrapExpect, Join: cfg.Join, Repair: cfg.SelfRepair,
 		Peers: n.peers, Applied: n.monitor.Witness.Applied, Log: cfg.Log,
+		FixedAddr: cfg.FixedPeerAddr, Alone: func() bool { return len(n.routes.Nodes()) <= 1 }, Fatal: n.fatal,
 	}, n.server)
 	n.view = &membership.View{
 		Context: n.ctx, Self: n.self, Join: cfg.Join, Registry: n.registry, Groups: n.routes, Health: n.monitor, Peers: n.peers, Log: cfg.Log,
@@ -250,8 +254,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	file := n.dir.File()
 	n.peers.Redial() // as a member from here on
-	if n.cfg.Reads == ReadLease && file.Starts > 1 {
-		time.Sleep(n.cfg.HeartbeatTimeout) // a leader lease may rest on a reply that this node has forgotten
+	if err := readindex.AwaitLeases(ctx, n.dir, n.cfg.lease()); err != nil {
+		return err
 	}
 	if n.routes.Grow(file.Groups); file.PlacedGroups > 0 {
 		n.NotePlacement(file.PlacedGroups)

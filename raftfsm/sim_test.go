@@ -46,6 +46,7 @@ type simHost struct {
 
 	syncTime atomic.Int64 // of one fsync, in ns
 	slowTime atomic.Int64 // of applying a command that starts with "slow"
+	starved  atomic.Bool
 	node     atomic.Pointer[Node]
 	toys     sync.Map // by group
 
@@ -125,6 +126,12 @@ func (s *sim) newHost() *simHost {
 			h.toys.Store(group, machine)
 			return simToy{machine, h}
 		},
+		yield: func() {
+			if h.starved.Load() {
+				time.Sleep(starvedDelay)
+			}
+		},
+		leaseClock:      func() time.Duration { return time.Duration(time.Now().UnixNano()) },
 		dial:            s.net.Dialer(h.addr),
 		breakLog:        func(_ uint32, log storage.Backend) storage.Backend { return slowLog{log, h} },
 		beforeVoteWrite: func() { h.sync(); h.sync() }, // as bbolt does
@@ -151,6 +158,26 @@ func (h *simHost) String() string { return h.id }
 func (h *simHost) setSyncTime(d time.Duration) { h.syncTime.Store(int64(d)) }
 
 func (h *simHost) sync() { time.Sleep(time.Duration(h.syncTime.Load())) }
+
+const starvedDelay = 40 * time.Millisecond
+
+// setStarved delays the node's scheduler and its messages.
+func (h *simHost) setStarved(starved bool) {
+	link := h.sim.net.Link(h.addr)
+	if h.starved.Swap(starved) {
+		link.Delay -= starvedDelay
+	}
+	if starved {
+		link.Delay += starvedDelay
+	}
+	h.sim.net.SetLink(h.addr, link)
+}
+
+func (h *simHost) setMTU(bytes int) {
+	link := h.sim.net.Link(h.addr)
+	link.MTU = bytes
+	h.sim.net.SetLink(h.addr, link)
+}
 
 type slowLog struct {
 	storage.Backend

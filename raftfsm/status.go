@@ -107,6 +107,7 @@ type Follower struct {
 	Match      uint64    // the last entry that it is known to have; 0 if unknown
 	LastReply  time.Time // zero if it has not answered in this term
 	Installing bool      // a snapshot is being sent to it
+	Stalled    bool      // it answers heartbeats, but not entries or status requests
 }
 
 // Followers returns the progress of the other members, or nil unless this node is the
@@ -116,7 +117,7 @@ func (g *Group) Followers() (list []Follower) {
 	for _, s := range r.Servers() {
 		if r.IsLeader() && s.ID != r.Env.NodeID {
 			f := r.Transport.Follower(raft.ServerID(s.ID), r.Term())
-			list = append(list, Follower{s, g.KnownIndex(s.ID), f.LastReply, f.Installing})
+			list = append(list, Follower{s, g.KnownIndex(s.ID), f.LastReply, f.Installing, g.leadership.Stalls.Has(s.ID)})
 		}
 	}
 	return list

@@ -28,6 +28,7 @@ type Peer struct {
 	Index uint64 `json:"index"` // the last entry that it is known to have; 0 if unknown
 	// Only a leader sets these.
 	Silent     bool `json:"silent,omitempty"`
+	Stalled    bool `json:"stalled,omitempty"`
 	Installing bool `json:"installing,omitempty"` // a snapshot
 }
 
@@ -144,6 +145,8 @@ func (g *Group) addReplica(n *Node, best View, views Views) (problem string) {
 		replica.Healthy = !peer.Silent && !peer.Installing
 	case peer.Silent:
 		problem = "does not answer the leader"
+	case peer.Stalled:
+		problem = "answers the leader's heartbeats but makes no progress"
 	case peer.Installing:
 		problem = "is receiving a snapshot"
 	case !peer.Voter:

@@ -46,6 +46,7 @@ func TestAssess(t *testing.T) {
 		"deposed leader": {"a b c", func(f fixture) { f.set("b", View{Leads: true, Term: 3, Applied: 9000}) }, 1, Healthy, "b", ""},
 		"nonvoter":       {"a b c", func(f fixture) { f.members["c"] = Peer{} }, 0, Degraded, "a", "not a voter"},
 		"partition":      {"a b c", func(f fixture) { f.members["c"] = Peer{Voter: true, Silent: true} }, 0, Degraded, "a", "answer the leader"},
+		"no progress":    {"a b", func(f fixture) { f.members["b"] = Peer{Voter: true, Stalled: true} }, 0, Unavailable, "", "no progress"},
 		"snapshot":       {"a b c", func(f fixture) { f.members["c"] = Peer{Voter: true, Installing: true} }, 0, Degraded, "a", "snapshot"},
 		"stalled disk":   {"a b c", func(f fixture) { f.set("c", View{Fault: "disk"}) }, 0, Degraded, "a", "disk"},
 		"starting":       {"a b c", func(f fixture) { clear(f.views["c"]) }, 0, Degraded, "a", "starting"},

@@ -41,6 +41,10 @@ type Config struct {
 	Peers   rpc.Client
 	Applied func(id string) map[uint32]uint64 // what another node is known to have applied
 	Log     *slog.Logger
+
+	FixedAddr bool
+	Alone     func() bool // no other node has joined
+	Fatal     func(error)
 }
 
 // Bootstrap is one node's part in it.
@@ -48,16 +52,17 @@ type Bootstrap struct {
 	cfg        Config
 	boot       string               // new at each start
 	remembered map[uint32]testimony // by group; written only while the node starts
+	duplicate  duplicateGuard
 
 	mu         sync.Mutex // guards all below
 	existing   string     // a cluster that a self-repairing node has heard of
 	introduced []string   // addresses of its members
-	foreign    string     // the last other cluster that was logged
 }
 
 // New returns a Bootstrap that answers other nodes through s.
 func New(cfg Config, s *rpc.Server) *Bootstrap {
 	b := &Bootstrap{cfg: cfg, boot: storage.NewID(), remembered: map[uint32]testimony{}}
+	b.duplicate.cfg = &b.cfg
 	s.HandleInline(rpc.Hello, func(r rpc.Request, respond peer.Respond) { respond(json.Marshal(b.serveHello(r))) })
 	s.Handle(rpc.Promise, func(r rpc.Request) ([]byte, error) { return nil, b.servePromise(r.From.Node) })
 	s.Handle(rpc.Form, func(r rpc.Request) ([]byte, error) { return nil, b.serveForm(r) })
@@ -87,7 +92,7 @@ func (b *Bootstrap) clusterID() string { return b.cfg.Dir.File().Cluster }
 // serveHello takes the caller's address as the body, if the caller is introducing itself.
 func (b *Bootstrap) serveHello(r rpc.Request) hello {
 	b.NoteCluster(r.From.Cluster, string(r.Body))
-	b.warnOfOtherCluster(r.From.Cluster, string(r.Body))
+	b.duplicate.introduced(r.From.Cluster, string(r.Body))
 	file := b.cfg.Dir.File()
 	h := hello{Member: b.cfg.Self, Form: Form{Cluster: file.Cluster, Groups: file.Groups, Voters: file.Voters}, Boot: b.boot, Reached: b.cfg.Applied(r.From.Node)}
 	if h.Cluster == "" {
@@ -130,7 +135,10 @@ func (b *Bootstrap) greet(addrs []string) (hellos map[string]hello, silent map[s
 // Enter returns once the directory belongs to a cluster.
 func (b *Bootstrap) Enter(ctx context.Context) error {
 	if b.clusterID() != "" {
-		return nil
+		return b.duplicate.checkStart()
+	}
+	if b.cfg.Expect == 1 {
+		b.duplicate.bootstrappingAlone()
 	}
 	if b.cfg.Expect == 1 && !b.cfg.Repair {
 		return b.adopt(Form{Cluster: storage.NewID(), Groups: b.cfg.Groups, Voters: []cluster.Member{b.cfg.Self}})

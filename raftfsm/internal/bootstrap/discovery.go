@@ -41,20 +41,6 @@ func (b *Bootstrap) Introduce(addr string) {
 	b.cfg.Peers.Notify(cluster.Member{PeerAddr: addr}, rpc.Hello, []byte(b.cfg.Self.PeerAddr))
 }
 
-// warnOfOtherCluster logs when a member of another cluster introduces itself, which means that
-// it expects one of its own at this node's address.
-func (b *Bootstrap) warnOfOtherCluster(other, addr string) {
-	own := b.clusterID()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if addr != "" && own != "" && other != "" && other != own && other != b.foreign {
-		b.foreign = other
-		b.cfg.Log.Error("another cluster has a member at this node's address, so clients of the two see different data; if this node "+
-			"lost its data directory and bootstrapped again, stop it, keep its directory, and start it with another --dir and --join "+addr,
-			"cluster", own, "other", other)
-	}
-}
-
 const listening = "listening for an existing cluster before bootstrapping a new one"
 
 // hold says why a self-repairing node must not bootstrap in this round, or returns "". A silent

@@ -58,7 +58,7 @@ func (b *Balancer) Spread() {
 			next = eligible[int(g.ID)/len(voters)%len(eligible)] // the other nodes keep their own groups
 		}
 	}
-	if ok && g.canTakeOver(next) {
+	if ok && g.canTakeOver(next) && g.Progress(g.ID, next).CPU != monitor.CPUStarved {
 		b.record(g.Transfer(next))
 	}
 }

@@ -28,6 +28,7 @@ type Group struct {
 	*replica.Replica
 	Registry *registry.Registry
 	Progress func(group uint32, node cluster.Member) monitor.Progress
+	Stalls   Stalls
 }
 
 const (

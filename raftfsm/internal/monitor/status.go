@@ -7,6 +7,7 @@
 package monitor
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,12 +32,26 @@ type Request struct {
 	Hashes map[uint32]fsm.Hashes `json:"hashes,omitempty"` // of the caller's replicas, for comparison
 }
 
+// probeBytes is the least size of a request that judges a voter, and of its reply. It is more than
+// an Ethernet frame, so that a link that drops full-sized packets fails the exchange.
+const probeBytes = 1600
+
+// encode returns a request or report as JSON, padded for a periodic survey and for Progress.
+func (r Request) encode(message any) []byte {
+	body, _ := json.Marshal(message) // strings and numbers always marshal
+	if len(r.Hashes) == 0 && r.Group == nil {
+		return body
+	}
+	return append(body, bytes.Repeat([]byte{' '}, max(probeBytes-len(body), 0))...)
+}
+
 // Report is a node's status.
 type Report struct {
 	Supported int              `json:"supported"` // highest feature version of its binary
 	Allowed   int              `json:"allowed"`   // the same, limited by max-feature-version
 	Wall      int64            `json:"wall"`      // Unix ms
 	Groups    map[uint32]Group `json:"groups"`
+	CPU       CPUState         `json:"cpu,omitempty"`
 
 	sent, received time.Duration // on the caller's monotonic clock
 }
@@ -79,9 +94,11 @@ type Monitor struct {
 	FailureDetector
 	Witness Witness
 	Inbound Inbound
+	CPU     CPU
 
-	cfg  Config
-	last atomic.Pointer[Survey]
+	surveys FailureDetector // counts only answers to periodic requests
+	cfg     Config
+	last    atomic.Pointer[Survey]
 }
 
 // New returns a Monitor that answers other nodes through s.
@@ -93,7 +110,7 @@ func New(cfg Config, s *rpc.Server) *Monitor {
 			respond(nil, err)
 			return
 		}
-		respond(json.Marshal(m.serve(r, req)))
+		respond(req.encode(m.serve(r, req)), nil)
 	})
 	m.handleLegacy(s)
 	return m
@@ -112,7 +129,7 @@ func (m *Monitor) serve(r rpc.Request, req Request) Report {
 
 func (m *Monitor) report(req Request) Report {
 	report := Report{Supported: entry.LatestFeature, Allowed: m.cfg.Allowed(), Groups: map[uint32]Group{}, sent: m.cfg.Clock.Monotonic()}
-	report.Wall = m.cfg.Clock.Wall()
+	report.Wall, report.CPU = m.cfg.Clock.Wall(), m.CPU.state()
 	for _, r := range m.cfg.Replicas() {
 		term := r.ServingTerm()
 		if req.Group != nil && r.ID != *req.Group || req.Led && term == 0 {
@@ -135,7 +152,7 @@ func (m *Monitor) report(req Request) Report {
 }
 
 func (m *Monitor) addReadiness(g *Group, r *replica.Replica) {
-	switch g.CutOff = !m.hearsMajority(r.Voters()); {
+	switch g.CutOff = !m.hearsMajority(r.Voters()) || !m.surveys.hearsMajority(r.Voters()); {
 	case m.cfg.Context.Err() != nil:
 		g.Unavailable = cluster.ErrStopping.Error()
 	case r.Retiring.Load():
@@ -152,8 +169,7 @@ func (m *Monitor) Ask(node cluster.Member, req Request, timeout time.Duration) (
 	if node.ID == m.cfg.Self.ID {
 		return m.report(req), nil
 	}
-	body, _ := json.Marshal(req) // numbers always marshal
-	report, err := m.call(node, rpc.Status, body, timeout)
+	report, err := m.call(node, rpc.Status, req.encode(req), timeout)
 	if errors.Is(err, rpc.ErrUnsupported) {
 		return m.askLegacy(node, req, timeout)
 	}
@@ -177,6 +193,7 @@ type Progress struct {
 	cluster.Member
 	Applied uint64
 	CutOff  bool
+	CPU     CPUState
 	Err     error
 }
 
@@ -194,7 +211,7 @@ func (r Report) progress(group uint32, node cluster.Member, err error) Progress 
 	case g.Unavailable != "":
 		err = errors.New(g.Unavailable)
 	default:
-		return Progress{node, g.Applied, g.CutOff, nil}
+		return Progress{node, g.Applied, g.CutOff, r.CPU, nil}
 	}
 	return Progress{Member: node, Err: err}
 }

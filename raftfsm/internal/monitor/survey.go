@@ -93,11 +93,17 @@ func (m *Monitor) poll(node cluster.Member, checks []divergenceCheck) Answer {
 	if placed || len(req.Hashes) > 0 || meta == nil || meta.Applied() == 0 {
 		m.asked(node.ID)
 	}
+	if len(req.Hashes) > 0 {
+		m.surveys.asked(node.ID)
+	}
 	report, err := m.Ask(node, req, transport.RPCTimeout)
 	if err != nil {
 		return Answer{Node: node}
 	}
 	m.Heard(node.ID)
+	if checks != nil {
+		m.surveys.Heard(node.ID)
+	}
 	for group, g := range report.Groups {
 		if placed && g.LogTime != 0 { // it may send this node no hashes
 			m.Witness.note(node.ID, group, g.Applied)
@@ -105,6 +111,9 @@ func (m *Monitor) poll(node cluster.Member, checks []divergenceCheck) Answer {
 	}
 	return Answer{report, node}
 }
+
+// Unanswered reports whether a voter has missed the last periodic survey.
+func (m *Monitor) Unanswered(id string) bool { return m.surveys.Silent(id) > SurveyInterval*3/2 }
 
 // meta returns the replica of the meta group, or nil while the node is starting.
 func (m *Monitor) meta() *replica.Replica {

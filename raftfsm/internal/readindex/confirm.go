@@ -21,9 +21,11 @@ const (
 type Config struct {
 	Peers  rpc.Client
 	Reader func(group uint32) *Reader // nil if this node has no replica
-	// Lease is the heartbeat timeout if reads may rely on the leader lease, and otherwise 0.
+	// Lease is the heartbeat timeout if this node uses and grants leader leases, and otherwise 0.
 	Lease time.Duration
 	Quit  <-chan struct{}
+	// Clock, if not nil, replaces the boot clock in tests.
+	Clock func() time.Duration
 }
 
 // Confirmer confirms this node's leadership for the waiting reads of all groups. A round sends
@@ -45,6 +47,9 @@ type request struct {
 
 // NewConfirmer returns a node's Confirmer, which also answers other nodes through s.
 func NewConfirmer(cfg Config, s *rpc.Server) *Confirmer {
+	if cfg.Clock == nil {
+		cfg.Clock = bootTime
+	}
 	c := &Confirmer{cfg: cfg, silent: map[cluster.Member]int{}}
 	c.rounds = batching.NewRounds(cfg.Quit, c.round)
 	s.HandleInline(rpc.Terms, c.serveTerms)
@@ -60,6 +65,7 @@ type claim struct {
 	voters []cluster.Member // other than this node
 	need   int              // replies that are still missing
 	age    time.Duration    // the longest that one of those who replied has not heard from a leader
+	lease  time.Duration    // the shortest that this node and those who replied grant
 	waits  []callback
 }
 
@@ -77,7 +83,7 @@ func (c *Confirmer) round(waiting []request) {
 		if r, term := cl.reader.replica, cl.point.term; cl.need > 0 || term == 0 || r.ServingTerm() != term || r.Term() != term {
 			err = cluster.ErrNotLeader
 		} else if cl.sent != 0 {
-			cl.reader.lease.extend(term, cl.sent-cl.age, c.cfg.Lease)
+			cl.reader.lease.extend(term, cl.sent-cl.age, cl.lease)
 		}
 		for _, done := range cl.waits {
 			done(cl.point, err)
@@ -91,9 +97,9 @@ func (c *Confirmer) claims(waiting []request) (claims []*claim, voters []cluster
 	for _, w := range waiting {
 		cl := byReader[w.reader]
 		if cl == nil {
-			cl = &claim{reader: w.reader}
+			cl = &claim{reader: w.reader, lease: c.cfg.Lease}
 			if c.cfg.Lease > 0 {
-				cl.sent = bootTime()
+				cl.sent = c.cfg.Clock()
 			}
 			cl.point = w.reader.unconfirmed()
 			all := w.reader.replica.Voters()
@@ -114,6 +120,18 @@ func (c *Confirmer) claims(waiting []request) (claims []*claim, voters []cluster
 type termsReply struct {
 	from cluster.Member
 	body []byte
+}
+
+// lease returns the voter's Config.Lease. Releases up to 0.3.0 do not send it, and so grant none.
+func (t termsReply) lease(groups int) time.Duration {
+	r := varint.Reader{Rest: t.body}
+	for range 2 * groups {
+		r.Uint()
+	}
+	if len(r.Rest) == 0 {
+		return 0
+	}
+	return time.Duration(r.Uint())
 }
 
 // gather returns when every claim has its majority, or on a timeout. An unneeded reply costs as
@@ -180,32 +198,33 @@ func (c *Confirmer) collect(claims []*claim, replies <-chan termsReply, pending 
 
 // count adds a reply to the claims in which its node votes, and reports whether all are confirmed.
 func count(claims []*claim, reply termsReply) (confirmed bool) {
-	r := varint.Reader{Rest: reply.body}
+	r, lease := varint.Reader{Rest: reply.body}, reply.lease(len(claims))
 	for _, cl := range claims {
 		term, age := r.Uint(), time.Duration(r.Uint())
 		if r.Err == nil && term == cl.point.term && slices.Contains(cl.voters, reply.from) {
-			cl.need, cl.age = cl.need-1, max(cl.age, age)
+			cl.need, cl.age, cl.lease = cl.need-1, max(cl.age, age), min(cl.lease, lease)
 		}
 	}
 	return !slices.ContainsFunc(claims, func(cl *claim) bool { return cl.need > 0 })
 }
 
-// noContact is the age that a voter reports if it knows no leader. It may vote at once, so no
-// lease can rest on it.
+// noContact is the age that a voter reports if it knows no leader or grants no leases. It may
+// vote at once, so no lease can rest on it.
 const noContact = time.Hour
 
 // serveTerms returns, for each group, this node's term and how long ago (ns) it heard from a leader.
+// Config.Lease follows.
 func (c *Confirmer) serveTerms(req rpc.Request, respond peer.Respond) {
 	reply := make([]byte, 0, 4*len(req.Body))
 	for body := req.Body; len(body) >= 4; body = body[4:] {
 		term, age := uint64(0), noContact
 		if rd := c.cfg.Reader(rpc.GroupOf(body)); rd != nil {
-			if rd.replica.Leader().ID != "" {
+			if c.cfg.Lease > 0 && rd.replica.Leader().ID != "" {
 				age = max(0, time.Since(rd.replica.Raft.LastContact()))
 			}
 			term = rd.replica.Term()
 		}
 		reply = binary.AppendUvarint(binary.AppendUvarint(reply, term), uint64(age))
 	}
-	respond(reply, nil)
+	respond(binary.AppendUvarint(reply, uint64(c.cfg.Lease)), nil)
 }

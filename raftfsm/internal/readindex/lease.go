@@ -10,10 +10,10 @@ import (
 // lease is the leader lease. Until it ends no other node can have been elected, so the leader
 // may answer reads without asking.
 //
-// A voter that heard from its leader at time t refuses its vote until t plus the heartbeat
-// timeout. The lease runs from the oldest such moment that a majority reported, counted back from
-// before the round was sent. A restarted node has forgotten t, so it waits that long before it
-// starts raft. A leader gives up its lease before it transfers leadership.
+// A voter that grants leases and heard from its leader at time t refuses its vote until t plus its
+// heartbeat timeout. The lease runs from the oldest such moment that a majority reported, counted
+// back from before the round was sent, for the shortest of their timeouts. A restarted node has
+// forgotten t; see AwaitLeases. A leader gives up its lease before it transfers leadership.
 type lease struct {
 	until atomic.Int64 // on the boot clock, in ns
 	term  atomic.Uint64
@@ -46,6 +46,6 @@ func (rd *Reader) leased() (point, bool) {
 	if p.term == 0 || rd.lease.term.Load() != p.term || rd.replica.Due(p.now) {
 		return point{}, false
 	}
-	now := bootTime()
+	now := rd.confirmer.cfg.Clock()
 	return p, now != 0 && int64(now) < rd.lease.until.Load() && rd.replica.Transport.TransferTerm() != p.term
 }

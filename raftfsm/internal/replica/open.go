@@ -93,7 +93,7 @@ func (r *Replica) newTransport() *transport.Transport {
 	return transport.New(transport.Config{
 		Addr: e.Addr, Log: r.Log, HeartbeatTimeout: e.HeartbeatTimeout, Shared: e.shared, ID: raft.ServerID(e.NodeID), Group: r.ID,
 		Crashed: e.Crashed, Applied: r.Applied, OnReply: e.Heard, Abstains: r.abstains.Load, Closed: r.closed, Logger: e.Raft,
-		Idle: func() bool { return e.Idle.Has(r.ID) },
+		Retain: r.Snapshots.Retain, Idle: func() bool { return e.Idle.Has(r.ID) },
 		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
 			return e.Dialer.Dial(peer.Raft, r.ID, cluster.Member{ID: id, PeerAddr: addr}, timeout)
 		},

@@ -99,7 +99,7 @@ func (c *Conn) receive(b []byte) (n int, retry time.Time, err error) {
 		return 0, retry, net.ErrClosed
 	case !s.deadline.IsZero() && !now.Before(s.deadline):
 		return 0, retry, os.ErrDeadlineExceeded
-	case len(s.packets) == 0 || s.silent || c.net.cut[s.route]:
+	case len(s.packets) == 0 || s.silent || c.net.cut[s.route] || !c.net.fits(s.route, len(s.packets[0].data)):
 		return 0, s.deadline, nil
 	}
 	p := &s.packets[0]

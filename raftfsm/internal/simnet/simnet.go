@@ -4,6 +4,7 @@
 package simnet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -16,6 +17,7 @@ import (
 type Link struct {
 	Delay time.Duration // one way; a packet takes the sum for its two hosts
 	Rate  int           // inbound bytes per second on each connection; 0 is unlimited
+	MTU   int           // larger packets from or to the host wait until it is raised; 0 is unlimited
 }
 
 // Network connects hosts. It is safe for concurrent use.
@@ -43,6 +45,14 @@ func (n *Network) SetLink(host string, l Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.links[host] = l
+	n.wakeAll()
+}
+
+// Link returns a host's link.
+func (n *Network) Link(host string) Link {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.links[host]
 }
 
 // SetCut stops or resumes all traffic between two hosts.
@@ -50,6 +60,11 @@ func (n *Network) SetCut(a, b string, cut bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cut[route{a, b}], n.cut[route{b, a}] = cut, cut
+	n.wakeAll()
+}
+
+// wakeAll requires n.mu.
+func (n *Network) wakeAll() {
 	for c := range n.conns {
 		c.in.wake()
 		c.out.wake()
@@ -67,7 +82,12 @@ func (n *Network) SetRefused(from, to string, refused bool) {
 func (n *Network) Connected(a, b string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return !n.cut[route{a, b}] && !n.refused[route{a, b}] && !n.refused[route{b, a}]
+	return !n.cut[route{a, b}] && !n.refused[route{a, b}] && !n.refused[route{b, a}] && (a == b || n.fits(route{a, b}, packetSize))
+}
+
+// fits requires n.mu.
+func (n *Network) fits(r route, size int) bool {
+	return size <= min(cmp.Or(n.links[r.from].MTU, size), cmp.Or(n.links[r.to].MTU, size))
 }
 
 // Conns returns the open connections that one host has dialed to another.

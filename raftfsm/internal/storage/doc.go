@@ -4,6 +4,8 @@
 //	lock                 Dir: held by the process that uses the directory
 //	node.json            NodeFile: identity and bootstrap state
 //	ballast              disk space that is given up when the disk is full
+//	leader-lease         Note: the leader leases that the node grants, if it ever has
+//	duplicate-cluster    Note: the node has stopped because it bootstrapped beside its old cluster
 //	stable/stable.db     StableDB: terms and votes of all groups
 //	group-N/log/         Log: raft-wal segments or a bbolt file
 //	group-N/watermark    highest index known to have been durable

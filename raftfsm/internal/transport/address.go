@@ -23,10 +23,18 @@ func splitTarget(to raft.ServerAddress) (id string, addr raft.ServerAddress) {
 
 // RequestVote implements raft.Transport.
 func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if req.Term == t.campaignTerm.Load() {
+		// The leader has not consented, and may have renewed its lease since the pre-vote.
+		req = new(*req) // raft shares it among the peers
+		req.LeadershipTransfer = false
+	}
 	return retryStale(func() error { return t.NetworkTransport.RequestVote(id, joinTarget(id, addr), req, resp) })
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *Transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if t.stepDown.Load().sitsOut() {
+		return errSteppedDown
+	}
 	return retryStale(func() error { return t.NetworkTransport.RequestPreVote(id, joinTarget(id, addr), req, resp) })
 }

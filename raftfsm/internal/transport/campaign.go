@@ -31,6 +31,7 @@ func (t *Transport) Campaign(turn int) {
 			return // its log is as long as this node's, and it keeps trying
 		}
 		if t.winsPreVote(r, term+1) && wanted() && t.backing.claim(term+1, t.cfg.ID) {
+			t.campaignTerm.Store(term + 1)
 			_ = t.StartElection(t.cfg.ID, SelfAddress, term) // fails if another election came first
 			return
 		}

@@ -12,6 +12,7 @@
 //   - A long replay blocks the main loop (replay.go, TestAReplayingNodeDoesNotStallTheGroup).
 //   - Pooled connections outlive the peer's process (retry.go, TestTransferToARestartedNode).
 //   - A leader with a stalled disk keeps leading (transport.go, TestALeaderWhoseDiskHangsIsDeposed).
+//   - Heartbeats alone keep a leader in office (stepdown.go, TestALeaderThatLosesLargePacketsIsReplaced).
 //   - Decoding a large entry takes quadratic time (send.go, TestLargeRequestsAvoidRaftsEncoding).
 //   - Deadlines ignore entry sizes (conn.go, TestLargeMessagesHaveTime).
 //   - A partial snapshot blocks the receiver (conn.go, TestALeaderThatVanishesMidwayIsReplaced).

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"coordd/raftfsm/internal/storage"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -14,8 +16,12 @@ type Follower struct {
 	LastReply  time.Time // zero if there was none
 	Installing bool      // a snapshot is being sent to it
 
-	batchShift      int // see batchBytes
-	failedSnapshots int // in a row
+	Appends      uint64 // replies to requests with entries
+	LargeRequest int    // bytes of an unanswered request on a connection of the group
+
+	snapshotLag     uint64 // entries that it lacked after its snapshot; 0 unless it is fetching them
+	batchShift      int    // see batchBytes
+	failedSnapshots int    // in a row
 }
 
 type followers struct {
@@ -35,20 +41,39 @@ func (t *Transport) Follower(id raft.ServerID, term uint64) Follower {
 }
 
 // update discards earlier terms, whose uncommitted entries may have been overwritten.
-func (fs *followers) update(id raft.ServerID, term uint64, change func(Follower) Follower) {
+func (fs *followers) update(id raft.ServerID, term uint64, change func(Follower) Follower) (changed Follower) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	if term > fs.term || fs.byID == nil {
 		fs.term, fs.byID = term, map[raft.ServerID]Follower{}
 	}
 	if term == fs.term {
-		fs.byID[id] = change(fs.byID[id])
+		changed = change(fs.byID[id])
+		fs.byID[id] = changed
 	}
+	return changed
 }
 
-func (fs *followers) replied(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
+func (fs *followers) sendingLarge(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	fs.update(id, req.Term, func(f Follower) Follower {
+		f.LargeRequest = max(f.LargeRequest, storage.DataSize(req.Entries))
+		return f
+	})
+}
+
+func (fs *followers) setSnapshotLag(id raft.ServerID, term, lag uint64) {
+	fs.update(id, term, func(f Follower) Follower {
+		f.snapshotLag = lag
+		return f
+	})
+}
+
+func (fs *followers) replied(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) Follower {
+	return fs.update(id, req.Term, func(f Follower) Follower {
 		f.LastReply = time.Now()
+		if len(req.Entries) > 0 {
+			f.Appends, f.LargeRequest = f.Appends+1, 0
+		}
 		if resp.Success {
 			f.Match = max(f.Match, req.PrevLogEntry+uint64(len(req.Entries))) // 0 in a heartbeat
 		}

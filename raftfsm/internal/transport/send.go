@@ -42,6 +42,9 @@ func (t *Transport) prepare(id raft.ServerID, req *raft.AppendEntriesRequest) er
 	if t.DiskStalled() {
 		return ErrDiskStalled
 	}
+	if t.stepDown.Load().ended(req.Term) {
+		return errSteppedDown
+	}
 	r := t.served.Load()
 	if r != nil && len(req.Entries) > 0 {
 		fillBatch(req, t.cfg.Log, r.LastIndex(), t.Follower(id, req.Term).batchBytes())
@@ -130,6 +133,7 @@ func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.Ap
 // sendDirect uses a connection of the group. Raft's own encoding is only for nodes that know no
 // other: its decoder copies all it has of an entry for every 256 KB that it reads.
 func (t *Transport) sendDirect(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	t.followers.sendingLarge(id, req)
 	if t.cfg.Shared.supports(id) {
 		reply, err := t.cfg.CallDirect(id, addr, encodeInParts(t.cfg.Group, req))
 		if err == nil {
@@ -150,7 +154,9 @@ func (t *Transport) acknowledged(id raft.ServerID, req *raft.AppendEntriesReques
 			return err
 		}
 	}
-	t.followers.replied(id, req, resp)
+	if f := t.followers.replied(id, req, resp); f.snapshotLag > 0 && len(req.Entries) > 0 && resp.Success {
+		t.retainForCatchUp(id, req.Term, f)
+	}
 	if n := len(req.Entries); n > 0 && resp.Success && req.Entries[n-1].Term == req.Term {
 		t.holdCommit(req.Term)
 	}

@@ -25,6 +25,9 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, r
 	t.followers.beginInstall(id, req.Term)
 	err := t.sendSnapshot(id, addr, req, resp, data)
 	t.followers.endInstall(id, req.Term, err)
+	if err == nil && resp.Success {
+		t.followers.setSnapshotLag(id, req.Term, t.entriesAfter(req.LastLogIndex))
+	}
 	if err == nil || addr == SelfAddress {
 		return err
 	}
@@ -39,6 +42,23 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, r
 		return nil
 	})
 	return err
+}
+
+// retainForCatchUp keeps the entries that a follower needs after its snapshot, until it has caught
+// up or has fallen twice as far behind.
+func (t *Transport) retainForCatchUp(id raft.ServerID, term uint64, f Follower) {
+	if lag := t.entriesAfter(f.Match); lag > MaxAppendEntries && lag <= 2*f.snapshotLag {
+		t.cfg.Retain(string(id), f.Match)
+	} else {
+		t.followers.setSnapshotLag(id, term, 0)
+	}
+}
+
+func (t *Transport) entriesAfter(index uint64) uint64 {
+	if r := t.served.Load(); r != nil {
+		return max(r.LastIndex(), index) - index
+	}
+	return 0
 }
 
 // sendSnapshot uses a connection of its own, with idle timeouts. Raft's single deadline for the

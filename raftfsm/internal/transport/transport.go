@@ -41,7 +41,7 @@ type Config struct {
 	// Abstains, if not nil, reports whether votes and pre-votes must be refused.
 	Abstains func() bool
 	// Crashed, if not nil, reports whether a node's process seems to have ended. It then counts as
-	// silent at once, so this must be false if leaders rely on leases.
+	// silent at once, so this must be false if this node grants leases.
 	Crashed func(id string) bool
 	// Idle, if not nil, reports whether the group is unused, and may send fewer requests.
 	Idle func() bool
@@ -50,6 +50,8 @@ type Config struct {
 	CallDirect func(id raft.ServerID, addr raft.ServerAddress, parts [][]byte) ([]byte, error)
 	// Applied returns the index that the state machine has reached.
 	Applied func() uint64
+	// Retain keeps the log from index on for a follower, for some seconds.
+	Retain func(follower string, index uint64)
 
 	ID               raft.ServerID // of this node
 	Group            uint32
@@ -75,13 +77,15 @@ type Transport struct {
 	voting       longlock.Mutex            // excludes heartbeats during a vote against a silent leader
 	served       atomic.Pointer[raft.Raft] // nil until Serve runs
 	transferTerm atomic.Uint64             // see TransferTerm
+	campaignTerm atomic.Uint64             // of the last election that Campaign has started
 	installing   bool                      // see logEndUnknown; used by Serve's goroutine only
 
 	idleGate  *idleGate
 	followers followers
 	backing   backing
 	replay    replay
-	receiving atomic.Bool // a snapshot
+	stepDown  atomic.Pointer[stepDown] // the last one
+	receiving atomic.Bool              // a snapshot
 }
 
 // New returns a transport. Raft receives requests once Serve runs.

@@ -29,7 +29,7 @@ type Reader struct {
 
 // Calls returns the handlers for raftfsm.Config.GroupCalls.
 func (k *Reader) Calls() map[string]raftfsm.GroupCall {
-	return map[string]raftfsm.GroupCall{keyCountsCall: serveJSON(k.Raft, countKeys), slotKeysCall: serveJSON(k.Raft, readSlot)}
+	return map[string]raftfsm.GroupCall{keyCountsCall: serveJSON(k.Raft, countKeys), slotKeysCall: serveJSON(k.Raft, readSlotForPeer)}
 }
 
 // replicaQuery computes an answer from a replica.
@@ -82,6 +82,14 @@ type slotAnswer struct {
 	Served bool
 	Count  int
 	Names  [][]byte // JSON strings are not binary-safe
+}
+
+// readSlotForPeer is linearizable even if this node has stale reads, since the caller may not.
+func readSlotForPeer(ctx context.Context, r shards.Replica, q slotQuery) (slotAnswer, error) {
+	if _, err := r.Raft.ReadIndex(ctx); err != nil {
+		return slotAnswer{}, err
+	}
+	return readSlot(ctx, r, q)
 }
 
 func readSlot(ctx context.Context, r shards.Replica, q slotQuery) (a slotAnswer, err error) {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"maps"
+	"net"
 	"time"
 
 	"coordd/commands"
@@ -34,6 +35,7 @@ func (n *Node) raftConfig() raftfsm.Config {
 		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: int(n.live.Int("max-feature-version")),
 		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
 		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", RemoveDeadAfter: s.RemoveDeadAfter, Zone: s.Zone,
+		FixedPeerAddr: !hasEphemeralPort(n.opts.PeerListener), OwnsProcess: n.opts.GC != nil,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,
 		DiskReserve: func() int64 { return n.live.Int("disk-reserve") },
@@ -44,6 +46,15 @@ func (n *Node) raftConfig() raftfsm.Config {
 		Fatal:   n.fail,
 		Log:     n.log,
 	}
+}
+
+// hasEphemeralPort reports whether ln, which may be nil, is on a port that systems pick for port 0.
+func hasEphemeralPort(ln net.Listener) bool {
+	if ln == nil {
+		return false
+	}
+	addr, isTCP := ln.Addr().(*net.TCPAddr)
+	return isTCP && addr.Port >= 32768
 }
 
 // newStore also records the initial groups, because scripts need them during log replay.

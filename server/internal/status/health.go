@@ -192,7 +192,7 @@ func (r *Reporter) groupView(g *raftfsm.Group) health.View {
 	}
 	for _, f := range g.Followers() {
 		silent := time.Since(f.LastReply) > max(health.QueryTimeout, 2*r.Settings.HeartbeatTimeout)
-		v.Members[f.ID] = health.Peer{Voter: f.Voter, Index: f.Match, Silent: silent, Installing: f.Installing}
+		v.Members[f.ID] = health.Peer{Voter: f.Voter, Index: f.Match, Silent: silent, Stalled: f.Stalled, Installing: f.Installing}
 	}
 	return v
 }
