@@ -34,12 +34,16 @@ type Effect struct {
 	Stall  float64       // share of pieces that stand still for stallFor, as a lost packet does
 	Break  float64       // share of pieces with which the connection breaks
 
+	// SmallMTU is Cut for pieces above smallMTU bytes, and so for all that follows one on its stream.
+	SmallMTU bool
 	// Stray is the share of pieces with which the connection breaks for who sends alone.
 	// They, and what went before, still arrive, up to strayFor later.
 	Stray float64
 	// Unheard is the share of answers that are lost with their connection.
 	Unheard float64
 }
+
+const smallMTU = 1400
 
 // stallFor is the least time after which TCP sends a lost packet again on Linux.
 const stallFor = 200 * time.Millisecond
@@ -51,7 +55,7 @@ const strayFor = 3 * time.Second
 // join is what two effects together come to.
 func (e Effect) join(o Effect) Effect {
 	return Effect{
-		Cut: e.Cut || o.Cut, Sever: e.Sever || o.Sever, Deaf: e.Deaf || o.Deaf,
+		Cut: e.Cut || o.Cut, Sever: e.Sever || o.Sever, Deaf: e.Deaf || o.Deaf, SmallMTU: e.SmallMTU || o.SmallMTU,
 		Delay: e.Delay + o.Delay, Jitter: e.Jitter + o.Jitter,
 		Stall: max(e.Stall, o.Stall), Break: max(e.Break, o.Break),
 		Stray: max(e.Stray, o.Stray), Unheard: max(e.Unheard, o.Unheard),

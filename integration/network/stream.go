@@ -177,7 +177,7 @@ func (s *stream) write() {
 		if !s.wait(p.due) {
 			return
 		}
-		lost, over := s.passes()
+		lost, over := s.passes(len(p.bytes))
 		if over {
 			return
 		}
@@ -189,7 +189,7 @@ func (s *stream) write() {
 		}
 	}
 	s.network.arrived(s)
-	s.passes() // that the sender has hung up is held back, too
+	s.passes(0) // that the sender has hung up is held back, too
 }
 
 // wait returns at the time, or false when the connection is over.
@@ -209,10 +209,10 @@ func (s *stream) wait(due time.Time) bool {
 }
 
 // passes waits until the way is free, and tells whether what goes it is lost.
-func (s *stream) passes() (lost, over bool) {
+func (s *stream) passes(size int) (lost, over bool) {
 	for {
 		e, changed := s.network.effect(s.from, s.to)
-		if !e.Cut {
+		if !e.Cut && (!e.SmallMTU || size <= smallMTU) {
 			return e.Deaf, false
 		}
 		select {

@@ -20,6 +20,7 @@ var networkFaults = []fault{
 	{name: "deaf-leader", what: "one way: nothing goes to the leader", make: func(r *run) *injury { return r.isolate(r.leader(), false, true) }},
 	{name: "dumb-one", what: "one way: nothing comes from any one node", make: func(r *run) *injury { return r.isolate(r.anyone(), true, false) }},
 	{name: "deaf-one", what: "one way: nothing goes to any one node", make: func(r *run) *injury { return r.isolate(r.anyone(), false, true) }},
+	{name: "mtu-leader", what: "the leader's link drops large packets", make: (*run).dropLargePackets},
 	{name: "partition", what: "no majority: each node is alone", make: (*run).partition},
 	{name: "bridge", what: "two nodes do not reach one another, but both a third", make: (*run).bridge},
 	{name: "lost-replies", what: "requests to a node arrive, its answers are lost, and connections break", make: (*run).loseReplies},
@@ -51,6 +52,18 @@ func (r *run) isolate(node int, sends, gets bool) *injury {
 		}
 		return network.Effect{}
 	})
+	return in
+}
+
+// dropLargePackets can stall every node until the leader has stepped down.
+func (r *run) dropLargePackets() *injury {
+	node := r.leader()
+	if node < 0 {
+		return nil
+	}
+	in := r.injure(false, r.rand.Perm(r.nodes)...)
+	in.lasts = longest
+	in.heal = r.network.Impose(func(from, to int) network.Effect { return network.Effect{SmallMTU: from == node || to == node} })
 	return in
 }
 

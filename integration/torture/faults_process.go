@@ -27,6 +27,7 @@ var processFaults = []fault{
 	{name: "pause-long", what: "SIGSTOP of one node, of the leader in half the cases, for longer than any timeout", make: (*run).pauseLong},
 	{name: "pause-majority", what: "SIGSTOP of a majority", make: func(r *run) *injury { return r.pauseSome(r.majority()) }},
 	{name: "freeze", what: "SIGSTOP of all nodes for half a minute, as a machine does that is moved", make: (*run).freeze},
+	{name: "starve-leader", what: "the leader runs for a tenth of the time, as under a CPU quota", make: (*run).starve},
 	{name: "stutter", what: "SIGSTOP and SIGCONT of the leader, again and again, each as long as an election takes", make: (*run).stutter},
 	{name: "wake-leader", what: "SIGSTOP of the leader with reads on their way to it, and SIGCONT when another one leads", make: (*run).wake},
 	{name: "restart", what: "SIGTERM of any node, then a start", make: func(r *run) *injury { return r.restart(r.free()) }},
@@ -131,6 +132,22 @@ func (r *run) stutter() *injury {
 		time.Sleep(r.between(400*time.Millisecond, 1200*time.Millisecond)) // about an election
 		r.Nodes[node].Resume(r)
 		time.Sleep(r.between(10*time.Millisecond, 300*time.Millisecond))
+	}
+	return in
+}
+
+// starve pauses the leader too briefly for an election, but for long enough that it may hand over.
+func (r *run) starve() *injury {
+	node := r.leader()
+	if node < 0 {
+		return nil
+	}
+	in := r.hold(false, node)
+	for range 50 {
+		r.Nodes[node].Pause(r)
+		time.Sleep(90 * time.Millisecond)
+		r.Nodes[node].Resume(r)
+		time.Sleep(10 * time.Millisecond)
 	}
 	return in
 }

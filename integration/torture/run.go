@@ -195,6 +195,10 @@ func (r *run) joinLatestCrews() {
 func (r *run) equip() {
 	for i, n := range r.Nodes {
 		n.Env = []string{r.clock(i).Env()}
+		if r.seed%3 == 2 && !r.upgrading { // earlier releases need the same settings on all nodes
+			timeout := []string{"500ms", "700ms"}[i%2]
+			n.Args = append(n.Args, "--reads", []string{"lease", "lease", "quorum"}[i%3], "--heartbeat-timeout", timeout, "--election-timeout", timeout)
+		}
 		if r.upgrading {
 			n.Env = append(n.Env, r.oldRelease.HoldVersion())
 		}
