@@ -171,7 +171,7 @@ func TestASlowFollowerNeedsOneSnapshot(t *testing.T) {
 		leader, followers := s.roles()
 		slow := followers[0]
 		slow.kill()
-		outrun(leader, strings.Repeat("x", 10<<10))
+		outrun(leader, strings.Repeat("x", 30<<10))
 		s.keepWriting(leader, "k "+strings.Repeat("x", 1000), 20*time.Millisecond)
 		s.net.SetLink(slow.addr, simnet.Link{Rate: 70 << 10})
 		slow.start()
