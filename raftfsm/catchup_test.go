@@ -165,24 +165,25 @@ func TestALogAheadOfTheStoredTermStarts(t *testing.T) {
 	}
 }
 
-// Both the transfer and the entries after it outlast many compactions.
+// Both the transfer and the entries after it outlast many compactions. The network buffers the
+// whole snapshot, so the leader waits long for the reply.
 func TestASlowFollowerNeedsOneSnapshot(t *testing.T) {
 	simulate(t, 3, func(c *Config) { c.SnapshotEntries, c.DiskReserve = 10, func() int64 { return 1 } }, func(s *sim) {
 		leader, followers := s.roles()
 		slow := followers[0]
 		slow.kill()
 		outrun(leader, strings.Repeat("x", 30<<10))
-		s.keepWriting(leader, "k "+strings.Repeat("x", 1000), 20*time.Millisecond)
+		s.keepWriting(leader, "k "+strings.Repeat("x", 5000), 100*time.Millisecond)
 		s.net.SetLink(slow.addr, simnet.Link{Rate: 70 << 10})
 		slow.start()
 		slow.awaitStart()
-		installs, installing := 0, false
+		installs, last := 0, Status{}
 		s.await(time.Minute, "it has caught up", func() bool {
 			status := slow.group(1).Status()
-			if status.Installing && !installing {
+			if last.Installing && status.Snapshot != last.Snapshot {
 				installs++
 			}
-			installing = status.Installing
+			last = status
 			return status.Applied+10 > leader.group(1).Status().Commit
 		})
 		if installs != 1 {

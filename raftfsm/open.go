@@ -174,7 +174,8 @@ func (n *Node) wireReplicas() {
 		Log: cfg.Log, Raft: eventlog.RaftLogger(cfg.Log, n.ctx.Done()),
 		LogKind: cfg.RaftLog, HeartbeatTimeout: cfg.HeartbeatTimeout, ElectionTimeout: cfg.ElectionTimeout, SnapshotEntries: cfg.SnapshotEntries,
 		Fatal: n.fatal, Failure: n.failure, Drained: n.drain.Active, Crashed: n.monitor.Inbound.Crashed, Heard: n.monitor.Heard,
-		WrapLog: cfg.breakLog, BeforeVoteWrite: cfg.beforeVoteWrite,
+		SnapshotBytes: func(group uint32, m Member) int64 { return n.monitor.Progress(group, m).SnapshotBytes },
+		WrapLog:       cfg.breakLog, BeforeVoteWrite: cfg.beforeVoteWrite,
 	}
 	n.host = &host{ctx: n.ctx, env: n.env, routes: n.routes, registry: n.registry, spawn: n.running.Go, open: n.openGroup, dropped: cfg.DropMachine}
 	n.disk = &compaction.DiskMonitor{

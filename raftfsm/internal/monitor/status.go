@@ -69,6 +69,8 @@ type Group struct {
 	// For Request.Group.
 	Unavailable string `json:"unavailable,omitempty"` // why it should neither take over nor count for a quorum
 	CutOff      bool   `json:"cut_off,omitempty"`     // it cannot reach a majority, so it would lose an election
+
+	SnapshotBytes int64 `json:"snapshot_bytes,omitempty"` // received so far, during a transfer
 }
 
 // Config connects a Monitor to its node.
@@ -152,6 +154,9 @@ func (m *Monitor) report(req Request) Report {
 }
 
 func (m *Monitor) addReadiness(g *Group, r *replica.Replica) {
+	if r.Transport.ReceivingSnapshot() {
+		g.SnapshotBytes = r.Snapshots.Unfinished()
+	}
 	switch g.CutOff = !m.hearsMajority(r.Voters()) || !m.surveys.hearsMajority(r.Voters()); {
 	case m.cfg.Context.Err() != nil:
 		g.Unavailable = cluster.ErrStopping.Error()
@@ -191,10 +196,11 @@ const ProbeTimeout = time.Second
 // Progress is a node's applied index in one group, or why it gave none.
 type Progress struct {
 	cluster.Member
-	Applied uint64
-	CutOff  bool
-	CPU     CPUState
-	Err     error
+	Applied       uint64
+	CutOff        bool
+	CPU           CPUState
+	SnapshotBytes int64
+	Err           error
 }
 
 // Progress asks a node about one group.
@@ -211,7 +217,7 @@ func (r Report) progress(group uint32, node cluster.Member, err error) Progress 
 	case g.Unavailable != "":
 		err = errors.New(g.Unavailable)
 	default:
-		return Progress{node, g.Applied, g.CutOff, r.CPU, nil}
+		return Progress{node, g.Applied, g.CutOff, r.CPU, g.SnapshotBytes, nil}
 	}
 	return Progress{Member: node, Err: err}
 }

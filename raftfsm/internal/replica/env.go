@@ -39,6 +39,9 @@ type Env struct {
 	Crashed func(id string) bool // a node's process is known to have ended
 	Heard   func(id string)      // a node has answered AppendEntries
 
+	// SnapshotBytes asks a node how much of a snapshot it has received. It is 0 if unknown.
+	SnapshotBytes func(group uint32, node cluster.Member) int64
+
 	// Tests inject disk faults with these. They are nil otherwise.
 	WrapLog         func(group uint32, s storage.Backend) storage.Backend
 	BeforeVoteWrite func()

@@ -94,6 +94,7 @@ func (r *Replica) newTransport() *transport.Transport {
 		Addr: e.Addr, Log: r.Log, HeartbeatTimeout: e.HeartbeatTimeout, Shared: e.shared, ID: raft.ServerID(e.NodeID), Group: r.ID,
 		Crashed: e.Crashed, Applied: r.Applied, OnReply: e.Heard, Abstains: r.abstains.Load, Closed: r.closed, Logger: e.Raft,
 		Retain: r.Snapshots.Retain, Idle: func() bool { return e.Idle.Has(r.ID) },
+		SnapshotBytes: func(id raft.ServerID, addr raft.ServerAddress) int64 { return e.SnapshotBytes(r.ID, member(id, addr)) },
 		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
 			return e.Dialer.Dial(peer.Raft, r.ID, cluster.Member{ID: id, PeerAddr: addr}, timeout)
 		},

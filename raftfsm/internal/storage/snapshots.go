@@ -96,6 +96,9 @@ func (s *SnapshotStore) SpaceNeeded(logBytes int64) int64 {
 	return max(0, logBytes-s.unfinished.Load())
 }
 
+// Unfinished returns the bytes so far of the snapshots that are being written.
+func (s *SnapshotStore) Unfinished() int64 { return s.unfinished.Load() }
+
 // DropOlder deletes all snapshots but the newest, unless one is being written. One that it
 // fails to delete goes with a later snapshot.
 func (s *SnapshotStore) DropOlder() {

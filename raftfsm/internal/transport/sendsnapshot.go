@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -71,9 +73,13 @@ func (t *Transport) sendSnapshot(id raft.ServerID, addr raft.ServerAddress, req 
 	}
 	shift := min(t.Follower(id, req.Term).failedSnapshots, maxSnapshotShift)
 	restore := storage.WriteTime(int(req.Size))
+	idle := idleConn{conn, RPCTimeout << shift, (RPCTimeout + restore) << shift}
+	sending, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go idle.extendOnProgress(sending, func() int64 { return t.cfg.SnapshotBytes(id, addr) })
 	stream := newStreamLayer(t.cfg.Addr, nil)
 	once := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: dialedStream{stream, idleConn{conn, RPCTimeout << shift, (RPCTimeout + restore) << shift}}, Logger: t.cfg.Logger,
+		Stream: dialedStream{stream, idle}, Logger: t.cfg.Logger,
 	})
 	defer once.Close()
 	return once.InstallSnapshot(id, addr, req, resp, data)
@@ -92,6 +98,17 @@ func (s dialedStream) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) 
 type idleConn struct {
 	net.Conn
 	write, read time.Duration
+}
+
+// extendOnProgress postpones the timeouts while the receiver reports more bytes, until ctx ends.
+// On a slow link, what the sockets have buffered can take longer to arrive than a timeout.
+func (c idleConn) extendOnProgress(ctx context.Context, received func() int64) {
+	for last := int64(0); wait.Sleep(ctx, time.Second); {
+		if n := received(); n > 0 && n != last {
+			last = n
+			_ = c.SetDeadline(time.Now().Add(c.read)) // fails only if the transfer has ended
+		}
+	}
 }
 
 // Write implements net.Conn.

@@ -52,6 +52,8 @@ type Config struct {
 	Applied func() uint64
 	// Retain keeps the log from index on for a follower, for some seconds.
 	Retain func(follower string, index uint64)
+	// SnapshotBytes asks a follower how much of a snapshot it has received. It is 0 if unknown.
+	SnapshotBytes func(id raft.ServerID, addr raft.ServerAddress) int64
 
 	ID               raft.ServerID // of this node
 	Group            uint32
