@@ -58,7 +58,10 @@ func (b *Balancer) Spread() {
 			next = eligible[int(g.ID)/len(voters)%len(eligible)] // the other nodes keep their own groups
 		}
 	}
-	if ok && g.canTakeOver(next) && g.Progress(g.ID, next).CPU != monitor.CPUStarved {
+	if !ok {
+		return
+	}
+	if p, able := g.probeSuccessor(next); able && p.CPU != monitor.CPUStarved {
 		b.record(g.Transfer(next))
 	}
 }

@@ -191,13 +191,19 @@ func (g *Group) preferredLeader() (cluster.Member, bool) {
 	return cluster.Member{}, false
 }
 
-// canTakeOver checks eligibility again after the probe, during which the voter may have been drained.
-func (g *Group) canTakeOver(m cluster.Member) bool {
+// probeSuccessor returns a voter's progress, and whether it can take over. It checks eligibility
+// again after the probe, during which the voter may have been drained.
+func (g *Group) probeSuccessor(m cluster.Member) (p monitor.Progress, ok bool) {
 	if m.ID == g.Env.NodeID || !g.Registry.MayLead(m.ID) {
-		return false
+		return p, false
 	}
-	p, ok := g.keepsUp(m)
-	return ok && !p.CutOff && g.Registry.MayLead(m.ID)
+	p, ok = g.keepsUp(m)
+	return p, ok && !p.CutOff && g.Registry.MayLead(m.ID)
+}
+
+func (g *Group) canTakeOver(m cluster.Member) bool {
+	_, ok := g.probeSuccessor(m)
+	return ok
 }
 
 // CaughtUp reports whether a node is up and close to this node's commit index, in entries or in time.
