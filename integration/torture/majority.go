@@ -96,10 +96,7 @@ func (r *run) healProcesses(chosen []int) {
 // excuseOutsiders counts the other nodes as hurt if a chosen node has a link fault. That now
 // lasts between it and them only, so it may go on leading a group that they cannot reach.
 func (r *run) excuseOutsiders(chosen []int) {
-	cutsOff := func(in *injury) bool {
-		return !in.process && slices.ContainsFunc(in.nodes, func(i int) bool { return slices.Contains(chosen, i) })
-	}
-	if !slices.ContainsFunc(r.active, cutsOff) {
+	if !slices.ContainsFunc(r.active, func(in *injury) bool { return in.onLinksOf(chosen) }) {
 		return
 	}
 	for i := range r.Nodes {
@@ -109,6 +106,16 @@ func (r *run) excuseOutsiders(chosen []int) {
 			r.active = append(r.active, in)
 		}
 	}
+}
+
+func (in *injury) onLinksOf(nodes []int) bool {
+	return !in.process && slices.ContainsFunc(in.nodes, func(i int) bool { return slices.Contains(nodes, i) })
+}
+
+// faultsReachOutside reports whether a fault is in place on another node or on a link to one.
+// That includes a node that is joining, which excuseOutsiders skips but which may come to lead.
+func (r *run) faultsReachOutside(chosen []int) bool {
+	return slices.ContainsFunc(r.active, func(in *injury) bool { return !in.within(chosen) || in.onLinksOf(chosen) })
 }
 
 // within reports whether the injury names no node besides these.
@@ -194,9 +201,9 @@ func (r *run) probe(node int, args ...string) error {
 }
 
 // followsInjuredLeader reports whether a chosen node follows a leader that is not chosen,
-// while a fault is in place on such a node.
+// while a fault is in place on such a node or on a link to it.
 func (r *run) followsInjuredLeader(chosen []int) bool {
-	if !slices.ContainsFunc(r.active, func(in *injury) bool { return !in.within(chosen) }) {
+	if !r.faultsReachOutside(chosen) {
 		return false
 	}
 	ids, views := r.raftViews(chosen)
