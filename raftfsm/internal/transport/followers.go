@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
-	"coordd/raftfsm/internal/storage"
-
 	"github.com/hashicorp/raft"
+
+	"coordd/raftfsm/internal/storage"
 )
 
 // Follower is what a leader has learned from one node's replies in one term. Raft tracks

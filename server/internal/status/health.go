@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -140,7 +141,7 @@ func (r *Reporter) ownHealth(started bool) nodeHealth {
 	if started {
 		h.Warning = r.Warning()
 		if err := r.Raft.DescriptorShortage(); err != nil {
-			h.Warning = "writes wait for a file descriptor: " + err.Error()
+			h.Warning = strings.TrimSuffix("writes wait for a file descriptor: "+err.Error()+"; "+h.Warning, "; ")
 		}
 		if disk := r.Raft.Disk(); disk.Total > 0 {
 			h.Disk = &health.Disk{FreeBytes: disk.Free, RequiredBytes: disk.Required, Low: disk.Low}
