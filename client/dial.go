@@ -70,6 +70,10 @@ type Client struct {
 // The other nodes are discovered if the user may run SENTINEL or CLUSTER NODES. Otherwise only
 // addrs are used.
 func Dial(ctx context.Context, addrs []string, cfg DialConfig) (*Client, error) {
+	return cfg.connect(ctx, addrs, false)
+}
+
+func (cfg DialConfig) connect(ctx context.Context, addrs []string, local bool) (*Client, error) {
 	if err := cfg.check(addrs); err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
@@ -80,7 +84,8 @@ func Dial(ctx context.Context, addrs []string, cfg DialConfig) (*Client, error) 
 		cfg.Dialer = new(net.Dialer).DialContext
 	}
 	monitor, err := failover.Start(ctx, failover.Config{
-		Addrs: slices.Clone(addrs), Username: cfg.Username, Password: cfg.Password, Dial: cfg.dial, OnOutage: cfg.OnOutage,
+		Addrs: slices.Clone(addrs), Local: local,
+		Username: cfg.Username, Password: cfg.Password, Dial: cfg.dial, OnOutage: cfg.OnOutage,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("client: cannot connect: %w", err)

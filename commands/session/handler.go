@@ -67,6 +67,10 @@ func (h *Handler) Listen(ln net.Listener, secure bool) (net.Listener, error) {
 	return h.order.Listen(ln, secure)
 }
 
+// inProcessAddr is the local address of a connection from the program that embeds the node. Such a
+// client cannot reach other nodes, so it sees all groups and is never redirected.
+const inProcessAddr = "127.0.0.1:0"
+
 // Open implements resp.Handler.
 func (h *Handler) Open(c *resp.Conn) resp.Session {
 	if h.protects(c.RemoteAddr()) {
@@ -77,9 +81,14 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		ID: c.ID(), Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), TLS: c.Encrypted(), Created: c.CreatedAt(),
 		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
 		Push:    c.PushShared, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
-		Origin: h.node.Users.Origin(), Authenticated: h.node.Users.Open(), Scope: h.node.Topology.ScopeFor(c.LocalAddr(), c.Encrypted()),
+		Origin: h.node.Users.Origin(), Authenticated: h.node.Users.Open(),
+	}
+	inProcess := c.LocalAddr() == inProcessAddr
+	if !inProcess {
+		client.Scope = h.node.Topology.ScopeFor(c.LocalAddr(), c.Encrypted())
 	}
 	s := h.open(c, commands.NewClient(client))
+	s.redirects = h.node.Redirects && !inProcess
 	s.turn.Conn, s.batched.conn = h.order.Conn(c.NetConn()), c
 	return s
 }
@@ -89,7 +98,7 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	node := &h.node
 	node.Clients.add(client)
 	node.Users.Enter(client) // it is registered by now, so no change of users misses it
-	s := &Session{h: h, connection: connection{node, w, client, client.State(), h.replies.Open(client.Kill)}}
+	s := &Session{h: h, connection: connection{node, w, client, client.State(), h.replies.Open(client.Kill), node.Redirects}}
 	s.router = routing.Router{Node: &h.routes, Layout: h.routes.Current(), Scope: client.Scope(), State: &s.state}
 	s.fanout = fanout.Planner{Router: &s.router, Table: node.Table, Failures: node.failures(), Scans: &h.scans, ScanEpoch: s.router.Epoch}
 	s.tx = txn.State{Budget: w, Watchers: &h.watchers, Client: client, ClientState: &s.state}

@@ -35,6 +35,8 @@ type connection struct {
 	client  *commands.Client
 	state   commands.ClientState // the client's, as of the last local command
 	replies *replymem.Account    // the memory of its large replies
+
+	redirects bool // Node.Redirects applies to this client
 }
 
 // Session is one connection. Its methods are called by one goroutine at a time.

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"errors"
 	"net"
 	"syscall"
 
@@ -30,6 +31,9 @@ func (n *node) connect(ctx context.Context, cfg Config, addr string) (net.Conn, 
 	defer cancel()
 	defer context.AfterFunc(n.ctx, cancel)()
 	c, err := cfg.Dial(ctx, addr)
+	if errors.Is(err, redis.ErrClosed) { // a local node has stopped for good
+		return nil, err
+	}
 	if err != nil {
 		if op, ok := err.(*net.OpError); !ok || op.Op != "dial" {
 			err = &net.OpError{Op: "dial", Net: "tcp", Err: err} // as SafeToRetry expects

@@ -35,6 +35,7 @@ var errNoAnswer = errors.New("the node did not answer in time")
 // Config says how to reach a cluster.
 type Config struct {
 	Addrs              []string
+	Local              bool // Addrs is one node in this process, and no other is used
 	Username, Password string
 	Dial               func(ctx context.Context, addr string) (net.Conn, error)
 	OnOutage           func(error) // gets the reason when an outage begins, and nil when it ends
@@ -66,6 +67,7 @@ type Monitor struct {
 func Start(ctx context.Context, cfg Config) (*Monitor, error) {
 	m := &Monitor{cfg: cfg, done: make(chan struct{}), wake: make(chan struct{}, 1), timeout: minProbeTimeout}
 	m.setPeers(nil)
+	m.hasOnce.Store(cfg.Local) // until a write is refused: a node without a leader cannot tell yet
 	for {
 		last := m.timeout == maxProbeTimeout
 		best, ranks, errs := m.survey(ctx)
@@ -217,7 +219,7 @@ func (m *Monitor) refresh(ctx context.Context, timeout time.Duration) {
 		m.hasOnce.Store(m.probes[0].hasOnce(ctx))
 		m.onceAsked = time.Now()
 	}
-	if time.Since(m.discovered) > discoveryInterval {
+	if !m.cfg.Local && time.Since(m.discovered) > discoveryInterval {
 		if peers := m.probes[0].peers(ctx); peers != nil {
 			m.setPeers(peers)
 		}
@@ -261,8 +263,8 @@ func (m *Monitor) dial(ctx context.Context) (net.Conn, error) {
 	for {
 		n := m.current()
 		conn, err := n.connect(ctx, m.cfg, n.addr)
-		if err == nil {
-			return conn, nil
+		if err == nil || errors.Is(err, redis.ErrClosed) {
+			return conn, err
 		}
 		m.probeSoon()
 		select {

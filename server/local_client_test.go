@@ -1,0 +1,95 @@
+package server_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/client"
+	"coordd/server"
+	"coordd/server/servertest"
+)
+
+func dialLocal(t *testing.T, node client.LocalNode, cfg client.DialConfig) *client.Client {
+	t.Helper()
+	db, err := client.DialLocal(t.Context(), node, cfg)
+	must(t, err)
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+func TestLocalClientSeesAllGroupsDespiteRedirects(t *testing.T) {
+	ctx := t.Context()
+	cluster := servertest.StartCluster(t, 2, servertest.WithSetting("groups", "2"),
+		servertest.WithSetting("redirect", "yes"), servertest.WithSetting("requirepass", "secret"))
+	for _, node := range cluster.Nodes {
+		db := dialLocal(t, node, client.DialConfig{Password: "secret"})
+		var keys []string
+		for i := range 16 {
+			keys = append(keys, fmt.Sprint("key", i))
+			must(t, db.Incr(ctx, keys[i]).Err())
+		}
+		if size, deleted := db.DBSize(ctx), db.Del(ctx, keys...); size.Val() != 16 || deleted.Val() != 16 {
+			t.Errorf("%v; %v", size, deleted)
+		}
+	}
+}
+
+// lossyNode loses the reply to the first INCR.
+type lossyNode struct {
+	*server.Server
+	lost atomic.Bool
+}
+
+func (n *lossyNode) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := n.Server.Dial(ctx, network, addr)
+	return lossyConn{conn, &n.lost}, err
+}
+
+type lossyConn struct {
+	net.Conn
+	lost *atomic.Bool
+}
+
+func (c lossyConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if bytes.Contains(b, []byte("incr")) && !c.lost.Swap(true) {
+		c.Read(make([]byte, 1))
+		c.Close()
+	}
+	return n, err
+}
+
+func TestLocalClientAppliesItsFirstWriteOnce(t *testing.T) {
+	node := &lossyNode{Server: start(t, server.Config{})}
+	if got := dialLocal(t, node, client.DialConfig{}).Incr(t.Context(), "n"); got.Val() != 1 || !node.lost.Load() {
+		t.Errorf("%v; reply lost: %v", got, node.lost.Load())
+	}
+}
+
+func TestLocalClientErrors(t *testing.T) {
+	srv := start(t, server.Config{Password: "secret"})
+	for want, cfg := range map[string]client.DialConfig{
+		"NOAUTH": {}, "WRONGPASS": {Password: "wrong"}, "TLS": {TLS: &tls.Config{}}, "Dialer": {Dialer: srv.Dial}, "DB": {DB: -1},
+	} {
+		if _, err := client.DialLocal(t.Context(), srv, cfg); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+	db := dialLocal(t, srv, client.DialConfig{Password: "secret"})
+	must(t, db.Incr(t.Context(), "n").Err())
+	must(t, srv.Close())
+	for _, err := range []error{db.Incr(t.Context(), "n").Err(), client.NewElection(db, "e", client.ElectionConfig{}).Run(t.Context(), nil)} {
+		if !errors.Is(err, redis.ErrClosed) || !strings.Contains(err.Error(), "node has stopped") {
+			t.Errorf("after Close: %v", err)
+		}
+	}
+}
