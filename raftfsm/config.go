@@ -23,6 +23,9 @@ type Config struct {
 	Groups        int    // Raft groups for keys, when the cluster is bootstrapped; 1..64
 	Zone          string // the failure domain of this node; may be empty
 
+	// Ephemeral keeps everything in memory and ignores Dir. A cluster has only such nodes, or none.
+	Ephemeral bool
+
 	// PeerListener, if not nil, is used instead of listening on PeerAddr. The node owns
 	// it: Close closes it, and so does an Open that fails.
 	PeerListener net.Listener
@@ -109,6 +112,13 @@ type Config struct {
 	clock           clock.Source
 	leaseClock      func() time.Duration
 	yield           func()
+}
+
+func (c *Config) openDir() (*storage.Dir, error) {
+	if c.Ephemeral {
+		return storage.NewMemoryDir(), nil
+	}
+	return storage.OpenDir(c.Dir)
 }
 
 // lease returns for how long this node grants leader leases, or 0.

@@ -41,7 +41,7 @@ func wholeFolder(t *testing.T, kind string) Config {
 		}
 	}
 	testwait.Until(t, "the log was cut between two snapshots", func() bool {
-		list, err := n.Group(1).replica.Snapshots.FileSnapshotStore.List()
+		list, err := n.Group(1).replica.Snapshots.SnapshotStore.List()
 		s := n.Group(1).Status()
 		return err == nil && len(list) == 2 && s.FirstLog > 1 && s.FirstLog <= list[1].Index+1
 	})

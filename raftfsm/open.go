@@ -72,7 +72,7 @@ type Node struct {
 // on an empty directory may mean waiting for other nodes until ctx ends. It does not wait for a
 // leader; WaitReady does.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
-	dir, err := storage.OpenDir(cfg.Dir)
+	dir, err := cfg.openDir()
 	if err != nil {
 		if cfg.PeerListener != nil {
 			err = errors.Join(err, cfg.PeerListener.Close())
@@ -104,7 +104,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		Admin: n.admin, After: cfg.RemoveDeadAfter, MinLive: cmp.Or(cfg.BootstrapExpect, membership.DefaultMinLive), Survey: n.monitor.Latest,
 	}
 	n.env.Descriptors.Enable(n.ctx, cfg.Log)
-	n.disk.Start(n.ctx, n.running.Go)
+	if !cfg.Ephemeral {
+		n.disk.Start(n.ctx, n.running.Go)
+	}
 	for _, task := range []func(){
 		n.joiner.Run, n.departure.Run, reaper.Run, n.monitor.Run, n.host.run,
 		func() { n.env.Journal.Run(n.ctx.Done()) },
@@ -168,7 +170,7 @@ func (n *Node) wirePeers() {
 // wireReplicas constructs the components that the node's replicas share.
 func (n *Node) wireReplicas() {
 	cfg := &n.cfg
-	n.drain = leadership.NewDrain(cfg.Dir, n.self.ID, n.registry, cfg.Log)
+	n.drain = leadership.NewDrain(n.dir, n.self.ID, n.registry, cfg.Log)
 	n.env = &replica.Env{
 		NodeID: n.self.ID, Addr: cfg.PeerAdvertise, Dir: n.dir, Dialer: n.dialer, Clock: cfg.clock, Idle: cfg.Idle,
 		Log: cfg.Log, Raft: eventlog.RaftLogger(cfg.Log, n.ctx.Done()),

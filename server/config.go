@@ -21,6 +21,9 @@ import (
 type Config struct {
 	// Dir is the data directory, created if missing. Default: ./coordd-data.
 	Dir string
+	// Ephemeral is for tests. The node keeps everything in memory, ignores Dir and accepts
+	// DEBUG FAST-FORWARD. It cannot be in a cluster with durable nodes.
+	Ephemeral bool
 	// Addr is the HOST:PORT to serve clients on. Port 0 picks a free port.
 	// Default: 127.0.0.1:6379.
 	Addr string
@@ -91,12 +94,9 @@ func (c *Config) values() (settings.Values, error) {
 	for name, text := range c.Settings {
 		values[name] = settings.Value{Text: text, From: fmt.Sprintf("Config.Settings[%q]", name)}
 	}
-	peerTLS := ""
-	if c.PeerTLSConfig != nil {
-		peerTLS = "yes"
-	}
 	for _, f := range []struct{ field, name, text string }{
 		{"Dir", "dir", c.Dir},
+		{"Ephemeral", "ephemeral", yesIf(c.Ephemeral)},
 		{"Addr", "addr", c.Addr},
 		{"Listener", "addr", addrOf(c.Listener)},
 		{"PeerAddr", "peer-addr", c.PeerAddr},
@@ -113,7 +113,7 @@ func (c *Config) values() (settings.Values, error) {
 		{"Zone", "zone", c.Zone},
 		{"Password", "requirepass", c.Password},
 		{"ClusterSecret", "cluster-secret", c.ClusterSecret},
-		{"PeerTLSConfig", "tls-cluster", peerTLS},
+		{"PeerTLSConfig", "tls-cluster", yesIf(c.PeerTLSConfig != nil)},
 	} {
 		if f.text == "" {
 			continue
@@ -157,6 +157,13 @@ func addrOf(ln net.Listener) string {
 		return ""
 	}
 	return ln.Addr().String()
+}
+
+func yesIf(set bool) string {
+	if set {
+		return "yes"
+	}
+	return ""
 }
 
 func nonZero(n int) string {

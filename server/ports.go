@@ -36,7 +36,7 @@ func (c *Config) pickPorts(values settings.Values) (newPeerPort string, err erro
 		}
 	}
 	if host, pick := strings.CutSuffix(c.PeerAddr, ":0"); pick {
-		if c.PeerListener = reopenPeerPort(host, cmp.Or(values["dir"].Text, settings.DefaultDir)); c.PeerListener == nil {
+		if c.PeerListener = reopenPeerPort(host, values); c.PeerListener == nil {
 			if c.PeerListener, err = net.Listen("tcp", c.PeerAddr); err != nil {
 				return "", fmt.Errorf("peer port: %w", err)
 			}
@@ -50,8 +50,11 @@ func (c *Config) pickPorts(values settings.Values) (newPeerPort string, err erro
 }
 
 // reopenPeerPort listens on the recorded port. It returns nil if there is none or it is in use.
-func reopenPeerPort(host, dir string) net.Listener {
-	port, err := os.ReadFile(filepath.Join(dir, peerPortFile))
+func reopenPeerPort(host string, values settings.Values) net.Listener {
+	if values.Ephemeral() {
+		return nil
+	}
+	port, err := os.ReadFile(filepath.Join(cmp.Or(values["dir"].Text, settings.DefaultDir), peerPortFile))
 	if err != nil || len(port) == 0 {
 		return nil
 	}

@@ -106,7 +106,7 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 	if err = s.node.Start(ctx); err != nil {
 		return err
 	}
-	if newPeerPort != "" {
+	if newPeerPort != "" && s.settings.Durable() {
 		if err := textfile.Replace(filepath.Join(s.settings.Dir, peerPortFile), newPeerPort); err != nil {
 			s.node.Log().Warn("cannot record the peer port, the next start will pick another", "error", err)
 		}

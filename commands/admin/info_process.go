@@ -131,11 +131,12 @@ func (a *admin) infoPersistence(p *page) {
 	p.line("rdb_bgsave_in_progress", either(running || n.Snapshotting, 1, 0))
 	p.line("rdb_last_save_time", a.savedAt().Unix())
 	p.line("rdb_last_bgsave_status", status)
-	p.line("aof_enabled", 1)                                                   // the log is what Redis calls appendfsync always
+	p.line("aof_enabled", either(n.Ephemeral, 0, 1))                           // the log is what Redis calls appendfsync always
 	p.line("aof_rewrite_in_progress", either(running || n.Snapshotting, 1, 0)) // a snapshot also compacts the log
 	p.line("aof_rewrite_scheduled", 0)
 	p.line("aof_last_bgrewrite_status", status)
 	p.line("aof_last_write_status", "ok") // a failed log write stops the node
+	p.line("ephemeral", either(n.Ephemeral, 1, 0))
 	p.line("backup_last_success_time", max(n.Backups.LastSuccess.Unix(), 0))
 	p.line("backup_last_status", either(n.Backups.LastFailed, "err", "ok"))
 }

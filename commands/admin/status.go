@@ -104,6 +104,7 @@ type Node struct {
 	Audience Audience
 	Denied   Denied
 
+	Ephemeral    bool      // nothing is on disk
 	LastSnapshot time.Time // of any group; zero if there was none
 
 	Snapshotting   bool   // in any group, whether requested or automatic

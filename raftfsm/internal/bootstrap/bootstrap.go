@@ -9,6 +9,7 @@
 package bootstrap
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -64,7 +65,7 @@ func New(cfg Config, s *rpc.Server) *Bootstrap {
 	b := &Bootstrap{cfg: cfg, boot: storage.NewID(), remembered: map[uint32]testimony{}}
 	b.duplicate.cfg = &b.cfg
 	s.HandleInline(rpc.Hello, func(r rpc.Request, respond peer.Respond) { respond(json.Marshal(b.serveHello(r))) })
-	s.Handle(rpc.Promise, func(r rpc.Request) ([]byte, error) { return nil, b.servePromise(r.From.Node) })
+	s.Handle(rpc.Promise, func(r rpc.Request) ([]byte, error) { return nil, b.servePromise(r.From.Node, r.Body) })
 	s.Handle(rpc.Form, func(r rpc.Request) ([]byte, error) { return nil, b.serveForm(r) })
 	return b
 }
@@ -85,6 +86,8 @@ type hello struct {
 	Boot     string            `json:"boot"`               // tells a copy of a directory from the node itself
 	Replaces string            `json:"replaces,omitempty"` // the cluster from which this node was recovered or restored
 	Reached  map[uint32]uint64 `json:"reached,omitempty"`  // what the caller is known to have applied, by group
+
+	Ephemeral bool `json:"ephemeral,omitempty"`
 }
 
 func (b *Bootstrap) clusterID() string { return b.cfg.Dir.File().Cluster }
@@ -95,6 +98,7 @@ func (b *Bootstrap) serveHello(r rpc.Request) hello {
 	b.duplicate.introduced(r.From.Cluster, string(r.Body))
 	file := b.cfg.Dir.File()
 	h := hello{Member: b.cfg.Self, Form: Form{Cluster: file.Cluster, Groups: file.Groups, Voters: file.Voters}, Boot: b.boot, Reached: b.cfg.Applied(r.From.Node)}
+	h.Ephemeral = b.cfg.Dir.InMemory()
 	if h.Cluster == "" {
 		h.Groups = b.cfg.Groups
 	}
@@ -183,6 +187,10 @@ func (b *Bootstrap) attempt(hellos map[string]hello, obstacles map[string]error,
 		switch {
 		case h.ID == self.ID:
 			continue
+		case h.Ephemeral && !b.cfg.Dir.InMemory():
+			return fmt.Errorf("the node at %s is ephemeral and this one is durable: they cannot be in one cluster", addr)
+		case !h.Ephemeral && b.cfg.Dir.InMemory():
+			return fmt.Errorf("this node is ephemeral and the one at %s is durable: they cannot be in one cluster", addr)
 		case h.Cluster != "":
 			return b.join(addr, h, obstacles)
 		case b.cfg.Expect == 0:
@@ -205,7 +213,7 @@ func (b *Bootstrap) create(voters []cluster.Member, obstacles map[string]error) 
 		return nil
 	}
 	for _, m := range voters[1:] {
-		if _, err := b.cfg.Peers.Call(m, rpc.Promise, nil, callTimeout); err != nil {
+		if _, err := b.cfg.Peers.Call(m, rpc.Promise, b.durability(), callTimeout); err != nil {
 			obstacles[m.PeerAddr] = err
 			return nil
 		}
@@ -238,8 +246,18 @@ func (b *Bootstrap) promise(id string) bool {
 	return file.Cluster == "" && file.Promise == id
 }
 
-func (b *Bootstrap) servePromise(id string) error {
+// durability is the body of rpc.Promise. Older releases ignore hello.Ephemeral, and send none.
+func (b *Bootstrap) durability() []byte {
+	if b.cfg.Dir.InMemory() {
+		return []byte("ephemeral")
+	}
+	return nil
+}
+
+func (b *Bootstrap) servePromise(id string, durability []byte) error {
 	switch existing, _ := b.discovered(); {
+	case !bytes.Equal(durability, b.durability()):
+		return errors.New("ephemeral and durable nodes cannot be in one cluster")
 	case existing != "":
 		return fmt.Errorf("waiting to rejoin cluster %s; if that is gone for good, restart the node", existing)
 	case b.promise(id):

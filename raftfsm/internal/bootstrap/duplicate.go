@@ -64,6 +64,9 @@ func (g *duplicateGuard) introduced(other, addr string) {
 }
 
 func (g *duplicateGuard) refusal(addr string) error {
+	if g.cfg.Dir.InMemory() {
+		return fmt.Errorf("another cluster has a member at this node's address; to replace it, start this node with --join %s --self-repair yes", addr)
+	}
 	return fmt.Errorf("another cluster has a member at this node's address, so this node has probably lost its data directory and "+
 		"bootstrapped again; to rejoin, start it with an empty --dir and --join %s --self-repair yes; "+
 		"to run it as a separate cluster, delete %s", addr, g.note())

@@ -2,10 +2,7 @@ package leadership
 
 import (
 	"context"
-	"errors"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
@@ -13,28 +10,30 @@ import (
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/registry"
+	"coordd/raftfsm/internal/storage"
 )
 
 // drainFileName, in the data directory, holds the node's ID while it is drained. After a
 // restart the registry is out of date until there is a leader, which is too late for the
-// first election. Losing the file costs at most one handover, so it is not synced.
+// first election.
 const drainFileName = "drained"
 
 // Drain keeps this node from leading while the registry marks it as drained.
 type Drain struct {
-	path, nodeID string
-	registry     *registry.Client
-	log          *slog.Logger
+	note     storage.Note
+	nodeID   string
+	registry *registry.Client
+	log      *slog.Logger
 
 	mu      sync.Mutex  // held while the file is changed
 	present atomic.Bool // the file is
 }
 
 // NewDrain reads the drain state from a data directory.
-func NewDrain(dir, nodeID string, r *registry.Client, log *slog.Logger) *Drain {
-	d := &Drain{path: filepath.Join(dir, drainFileName), nodeID: nodeID, registry: r, log: log}
-	id, err := os.ReadFile(d.path)
-	d.present.Store(err == nil && string(id) == nodeID)
+func NewDrain(dir *storage.Dir, nodeID string, r *registry.Client, log *slog.Logger) *Drain {
+	d := &Drain{note: dir.Note(drainFileName), nodeID: nodeID, registry: r, log: log}
+	id, err := d.note.Read()
+	d.present.Store(err == nil && id == nodeID)
 	return d
 }
 
@@ -52,12 +51,12 @@ func (d *Drain) Sync(ctx context.Context) (err error) {
 	case d.present.Swap(drained) == drained:
 	case drained:
 		d.log.Info("this node is drained and gives up leadership until coordd cluster undrain")
-		err = os.WriteFile(d.path, []byte(d.nodeID), 0o600)
+		err = d.note.Write(d.nodeID)
 	default:
 		d.log.Info("this node is no longer drained")
-		err = os.Remove(d.path)
+		err = d.note.Remove()
 	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err != nil {
 		d.log.Warn("cannot record the drain state for the next start", "error", err)
 	}
 	return nil

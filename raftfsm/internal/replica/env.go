@@ -59,7 +59,7 @@ func (e *Env) Open() (err error) {
 	e.entries, e.heartbeats = e.Dialer.NewClient(), e.Dialer.NewClient()
 	e.shared = transport.NewShared(appendCall(e.entries), appendCall(e.heartbeats), e.HeartbeatTimeout)
 	file := e.Dir.File()
-	if e.Stable, err = storage.OpenStable(e.Dir.Path, file.Founded); err != nil {
+	if e.Stable, err = e.Dir.OpenStable(); err != nil {
 		return err
 	}
 	e.Journal, err = storage.OpenJournal(e.Dir.Path, storage.Config{
@@ -96,7 +96,7 @@ const (
 // when ctx ends.
 func (e *Env) EnableJournal(ctx context.Context, useful func() bool) {
 	record := func() error { return e.Dir.Update(func(f *storage.NodeFile) { f.Format = storage.JournalDirFormat }) }
-	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
+	for pause := time.Duration(0); !e.Dir.InMemory() && wait.Sleep(ctx, pause); {
 		if pause = journalPoll; useful() {
 			err := e.Journal.Enable(record)
 			if err == nil {
@@ -109,7 +109,7 @@ func (e *Env) EnableJournal(ctx context.Context, useful func() bool) {
 }
 
 func (e *Env) openStorage(id uint32, mustExist bool) (*storage.Log, *storage.SnapshotStore, error) {
-	return storage.Open(e.Dir.GroupPath(id), storage.Config{
+	return e.Dir.OpenGroup(storage.Config{
 		Kind: e.LogKind, MustExist: mustExist, Logger: e.Raft, Fatal: e.Fatal, SnapshotEntries: uint64(e.SnapshotEntries),
 		Journal: e.Journal, Group: id, Descriptors: &e.Descriptors,
 	})

@@ -75,6 +75,8 @@ type Dir struct {
 
 	mu   sync.RWMutex // guards Node
 	lock *os.File
+
+	memoryLogs *sync.Map // by group; nil on disk
 }
 
 // OpenDir creates or opens a data directory, locks it and increments its start counter.
@@ -182,6 +184,10 @@ func (d *Dir) Update(change func(*NodeFile)) error {
 	defer d.mu.Unlock()
 	next := d.Node
 	change(&next)
+	if d.InMemory() {
+		d.Node = next
+		return nil
+	}
 	next.Checksum = next.sum()
 	b, err := json.MarshalIndent(next, "", "  ")
 	if err != nil {
@@ -207,7 +213,12 @@ func (d *Dir) GroupPath(id uint32) string {
 }
 
 // Close releases the lock.
-func (d *Dir) Close() error { return d.lock.Close() }
+func (d *Dir) Close() error {
+	if d.InMemory() {
+		return nil
+	}
+	return d.lock.Close()
+}
 
 // NewID returns a random node or cluster ID in Redis Cluster's format: 40 hexadecimal digits.
 func NewID() string {

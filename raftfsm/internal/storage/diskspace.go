@@ -35,7 +35,7 @@ func ExplainDiskFull(path string, err error) error {
 // that holds path, and its size. Both are 0 if they are unknown.
 func DiskSpace(path string) (free, total int64) {
 	var stat unix.Statfs_t
-	if unix.Statfs(path, &stat) != nil && unix.Statfs(filepath.Dir(path), &stat) != nil {
+	if path == "" || unix.Statfs(path, &stat) != nil && unix.Statfs(filepath.Dir(path), &stat) != nil {
 		return 0, 0
 	}
 	bytes := func(blocks uint64) int64 {

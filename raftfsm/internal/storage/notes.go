@@ -8,11 +8,16 @@ import (
 )
 
 // Note is the path of a small text file in a data directory. Unlike a new field of node.json,
-// older releases ignore it.
+// older releases ignore it. Notes are for the next start, so a directory in memory keeps none.
 type Note string
 
 // Note returns the note with the given file name.
-func (d *Dir) Note(name string) Note { return Note(filepath.Join(d.Path, name)) }
+func (d *Dir) Note(name string) Note {
+	if d.InMemory() {
+		return ""
+	}
+	return Note(filepath.Join(d.Path, name))
+}
 
 // Read returns the text, or "" if there is no such file.
 func (n Note) Read() (string, error) {
@@ -24,4 +29,12 @@ func (n Note) Read() (string, error) {
 }
 
 // Write replaces the text atomically and durably.
-func (n Note) Write(text string) error { return writeFileSynced(string(n), []byte(text+"\n")) }
+func (n Note) Write(text string) error {
+	if n == "" {
+		return nil
+	}
+	return writeFileSynced(string(n), []byte(text))
+}
+
+// Remove deletes the file, if there is one.
+func (n Note) Remove() error { return os.RemoveAll(string(n)) }

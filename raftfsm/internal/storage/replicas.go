@@ -46,6 +46,10 @@ func (n *NodeFile) SetReplica(group uint32, r Replica) {
 
 // RemoveGroup deletes a group's log and snapshots. Its term and vote stay in the stable store.
 func (d *Dir) RemoveGroup(id uint32) error {
+	if d.InMemory() {
+		d.memoryLogs.Delete(id)
+		return nil
+	}
 	if !Exists(d.GroupPath(id)) {
 		return nil
 	}

@@ -90,7 +90,7 @@ func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	if newest, _ := s.List(); len(newest) > 0 && newest[0].ID == id {
 		s.retention.pin(id, newest[0].Index, 0) // Open first reads the whole file
 	}
-	meta, body, err := s.FileSnapshotStore.Open(id)
+	meta, body, err := s.SnapshotStore.Open(id)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -20,9 +20,9 @@ const snapshotsKept = 2
 // SnapshotStore wraps raft.FileSnapshotStore, which leaves failed snapshots on disk and
 // silently falls back to an older snapshot when the newest is unreadable.
 type SnapshotStore struct {
-	*raft.FileSnapshotStore
+	raft.SnapshotStore
 	quiet      *raft.FileSnapshotStore // the same files, without logging
-	dir        string                  // of the group
+	dir        string                  // of the group; "" in memory
 	mark       *watermark
 	retention  retention
 	order      snapshotOrder
@@ -43,7 +43,7 @@ func openSnapshots(dir string, mark *watermark, logger hclog.Logger) (*SnapshotS
 	if err != nil {
 		return nil, err
 	}
-	return &SnapshotStore{FileSnapshotStore: files, quiet: quiet, dir: dir, mark: mark, writing: map[string]bool{}}, nil
+	return &SnapshotStore{SnapshotStore: files, quiet: quiet, dir: dir, mark: mark, writing: map[string]bool{}}, nil
 }
 
 // InspectSnapshots opens a group's snapshots for reading, without its log.
@@ -61,7 +61,7 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.newest == nil {
-		all, err := s.FileSnapshotStore.List()
+		all, err := s.SnapshotStore.List()
 		if err != nil {
 			return nil, err
 		}
@@ -79,7 +79,7 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 func (s *SnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sink, err := s.FileSnapshotStore.Create(v, index, term, c, ci, t)
+	sink, err := s.SnapshotStore.Create(v, index, term, c, ci, t)
 	if err != nil {
 		return nil, errors.Join(ExplainDiskFull(s.dir, err), s.removeAbandoned())
 	}
@@ -102,6 +102,9 @@ func (s *SnapshotStore) Unfinished() int64 { return s.unfinished.Load() }
 // DropOlder deletes all snapshots but the newest, unless one is being written. One that it
 // fails to delete goes with a later snapshot.
 func (s *SnapshotStore) DropOlder() {
+	if s.dir == "" {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all, err := s.quiet.List()
@@ -117,6 +120,9 @@ func (s *SnapshotStore) DropOlder() {
 
 // removeAbandoned deletes temporary snapshots that have no writer. The caller holds s.mu.
 func (s *SnapshotStore) removeAbandoned() (err error) {
+	if s.dir == "" {
+		return nil
+	}
 	unfinished, _ := filepath.Glob(filepath.Join(s.dir, "snapshots", "*.tmp"))
 	for _, path := range unfinished {
 		if !s.writing[strings.TrimSuffix(filepath.Base(path), ".tmp")] {
@@ -160,7 +166,7 @@ func (s *snapshotSink) Close() error {
 
 func (s *snapshotSink) finish() error {
 	err := s.SnapshotSink.Close()
-	if err == nil {
+	if err == nil && s.store.dir != "" {
 		// This also syncs the snapshot's own directory, which raft omits.
 		err = writeMetaChecksum(filepath.Join(s.store.dir, "snapshots", s.ID()))
 	}

@@ -29,8 +29,11 @@ type SnapshotInfo struct {
 	Path string
 }
 
-// Scan lists all snapshots but temporary ones, newest first.
+// Scan lists all snapshots on disk but temporary ones, newest first.
 func (s *SnapshotStore) Scan() ([]SnapshotInfo, error) {
+	if s.dir == "" {
+		return nil, nil
+	}
 	entries, err := os.ReadDir(filepath.Join(s.dir, "snapshots"))
 	if err != nil {
 		return nil, err

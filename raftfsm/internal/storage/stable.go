@@ -15,10 +15,17 @@ import (
 // StablePath returns the stable store's file in a data directory.
 func StablePath(dir string) string { return filepath.Join(dir, "stable", "stable.db") }
 
+// valueStore is the backend of a StableDB. See batchStore for the contract.
+type valueStore interface {
+	Get(key []byte) ([]byte, error)
+	Set(values map[string][]byte) error
+	Close() error
+}
+
 // StableDB holds the terms and votes of all groups of a node. Every write is synced,
 // because a forgotten vote can elect two leaders.
 type StableDB struct {
-	store *batchStore
+	store valueStore
 	path  string
 }
 
@@ -56,7 +63,7 @@ var (
 type Stable struct {
 	BeforeWrite func() // if not nil, called once for each commit; tests simulate slow disks with it
 
-	store *batchStore
+	store valueStore
 	group uint32
 	path  string
 	fatal func(error)

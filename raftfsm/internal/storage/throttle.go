@@ -37,8 +37,10 @@ func NewSnapshotWriter(sink raft.SnapshotSink, applied func() uint64) io.WriteCl
 	w := &throttledWriter{sink: sink, applied: applied, seen: applied(), began: time.Now()}
 	if s, ok := sink.(*snapshotSink); ok {
 		s.local = true // raft copies the leader's snapshots into the sink itself
-		// If this fails, the sink still syncs its file at the end.
-		w.file, _ = os.Open(filepath.Join(s.store.dir, "snapshots", sink.ID()+".tmp", "state.bin"))
+		if s.store.dir != "" {
+			// If this fails, the sink still syncs its file at the end.
+			w.file, _ = os.Open(filepath.Join(s.store.dir, "snapshots", sink.ID()+".tmp", "state.bin"))
+		}
 	}
 	return w
 }

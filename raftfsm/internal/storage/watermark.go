@@ -19,7 +19,7 @@ import (
 // It is written at most once per watermarkInterval and usually not synced, so it may be too
 // low but never too high.
 type watermark struct {
-	path        string
+	path        string       // "" in memory
 	descriptors *Descriptors // may be nil
 
 	mu      sync.Mutex // guards all below
@@ -107,6 +107,9 @@ func (w *watermark) lower(index uint64) error {
 
 // write requires w.mu. The record fits in a sector, so the overwrite is atomic.
 func (w *watermark) write(sync bool) error {
+	if w.path == "" {
+		return nil
+	}
 	if w.file == nil {
 		err := w.descriptors.Retry(func() (err error) {
 			w.file, err = os.OpenFile(w.path, os.O_WRONLY, 0)

@@ -32,12 +32,16 @@ func (n *Node) PrintBanner(w io.Writer) {
 	if s.DNSAddr != "" {
 		web += "  dns      " + n.DNSAddr() + "\n"
 	}
+	data := s.Dir
+	if !s.Durable() {
+		data = "in memory (ephemeral): nothing is durable"
+	}
 	fmt.Fprintf(w, "coordd %s, node %s\n"+
 		"  clients  %s\n"+
 		"  peers    %s\n%s"+
 		"  data     %s\n"+
 		"next: %s\n",
-		Version, n.raft.ID()[:8], clients, s.PeerAddr, web, s.Dir, n.nextStep())
+		Version, n.raft.ID()[:8], clients, s.PeerAddr, web, data, n.nextStep())
 }
 
 // nextStep returns a working redis-cli command, or what must be configured first.
@@ -60,6 +64,9 @@ func (n *Node) nextStep() string {
 // replaced redis-server expects to be loaded.
 func (n *Node) warnAboutRedisFiles() {
 	s := n.settings
+	if !s.Durable() {
+		return
+	}
 	command := "coordd import --addr " + s.Advertise
 	if s.PlainPort() == 0 {
 		command += " --tls"

@@ -44,7 +44,7 @@ func (n *Node) nodeInfo() admin.Node {
 		info.Snapshotting = info.Snapshotting || s.Snapshotting
 		info.SnapshotFailed = info.SnapshotFailed || s.SnapshotFailed
 	}
-	info.Backups = n.backups.Stats()
+	info.Backups, info.Ephemeral = n.backups.Stats(), !n.settings.Durable()
 	info.Audience.Tracking, info.WatchedKeys = n.tracker.Stats().Clients, n.handler.Stats().WatchedKeys
 	return info
 }

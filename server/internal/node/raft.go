@@ -31,7 +31,7 @@ func (n *Node) raftConfig() raftfsm.Config {
 		panic(err) // the settings have been checked
 	}
 	return raftfsm.Config{
-		Dir: s.Dir, PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
+		Dir: s.Dir, Ephemeral: !s.Durable(), PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
 		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: int(n.live.Int("max-feature-version")),
 		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
 		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", RemoveDeadAfter: s.RemoveDeadAfter, Zone: s.Zone,

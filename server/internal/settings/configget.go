@@ -26,6 +26,9 @@ func (s Settings) RedisConfig() map[string]string {
 	if dir, err := filepath.Abs(s.Dir); err == nil {
 		shown["dir"] = dir // Redis shows the whole path
 	}
+	if !s.Durable() {
+		shown["appendonly"] = "no"
+	}
 	maps.Copy(shown, s.announced())
 	return shown
 }

@@ -27,6 +27,7 @@ type Settings struct {
 	Advertise     string // HOST:PORT that clients are told; never a wildcard
 	PeerAdvertise string // HOST:PORT that other nodes are told; never a wildcard
 	Dir           string // data directory
+	Ephemeral     string // "yes" or "no"
 	Config        string // the config file that was read, or ""
 
 	HTTP
@@ -128,6 +129,9 @@ func (s *Settings) addressRows() []setting {
 		{"dir", "", "DIR", DefaultDir, text(&s.Dir),
 			"Data directory for the log, snapshots and node identity. It is created if missing and used by one node at a time. A node " +
 				"that loses it must rejoin as a new node."},
+		{"ephemeral", "", "yes|no", "no", oneOf(&s.Ephemeral, "yes", "no"),
+			"For tests: keep everything in memory, so that it is lost when the node stops, and accept DEBUG FAST-FORWARD. The data " +
+				"directory is neither read nor created. Ephemeral and durable nodes cannot be in one cluster."},
 		{"peer-addr", "", "HOST:PORT", "", address(&s.PeerAddr, mayBeWildcard),
 			"Address to serve other nodes on. A non-loopback address requires cluster-secret-file or tls-cluster. Default: the host " +
 				"of addr, with its port (or tls-port) plus 10000; 127.0.0.1 for a single node on a wildcard host."},
@@ -214,6 +218,9 @@ func (s *Settings) raftRows() []setting {
 				"and while elections keep failing. Use the same value on all nodes."},
 	})
 }
+
+// Durable reports whether the node uses its data directory.
+func (s *Settings) Durable() bool { return s.Ephemeral != "yes" }
 
 // Level returns log-level as a slog level.
 func (s Settings) Level() slog.Level { return ParseLevel(s.LogLevel) }

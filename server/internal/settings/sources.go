@@ -185,3 +185,6 @@ func (s *Settings) set(values Values) []error {
 	}
 	return problems
 }
+
+// Ephemeral reports whether the ephemeral setting is on.
+func (v Values) Ephemeral() bool { return strings.EqualFold(v["ephemeral"].Text, "yes") }

@@ -76,8 +76,10 @@ func New(cfg Config) (s *State, err error) {
 
 // Load applies the configured users, and then the cached users and settings.
 func (s *State) Load() (err error) {
-	if s.current, err = ReadCache(s.cfg.Settings.Dir); err != nil {
-		return err
+	if s.cfg.Settings.Durable() {
+		if s.current, err = ReadCache(s.cfg.Settings.Dir); err != nil {
+			return err
+		}
 	}
 	s.saved = s.current.Settings.Index
 	s.cfg.Live.SetShared(s.current.Settings)
@@ -198,6 +200,9 @@ func (s *State) Flush() {
 }
 
 func (s *State) save(file string, value any) {
+	if !s.cfg.Settings.Durable() {
+		return
+	}
 	path := filepath.Join(s.cfg.Settings.Dir, file)
 	if err := textfile.WriteJSON(path, value); err != nil {
 		s.cfg.Log.Warn("cannot cache cluster state for the next start", "file", path, "error", err)

@@ -170,6 +170,9 @@ func afterElections(view func() ring.Topology, highest int) ring.Topology {
 
 // LoadMembers reads the saved addresses. An unreadable file counts as empty and is replaced later.
 func (v *View) LoadMembers() {
+	if !v.Settings.Durable() {
+		return
+	}
 	var members []raftfsm.Member
 	if content, err := os.ReadFile(filepath.Join(v.Settings.Dir, membersFile)); err == nil && json.Unmarshal(content, &members) == nil {
 		v.saved.Store(members)
@@ -178,6 +181,9 @@ func (v *View) LoadMembers() {
 
 // SaveMembers saves changed addresses, unless the registry may be older than the file, until ctx ends.
 func (v *View) SaveMembers(ctx context.Context) {
+	if !v.Settings.Durable() {
+		return
+	}
 	path := filepath.Join(v.Settings.Dir, membersFile)
 	wait.Every(ctx, saveInterval, func() {
 		saved, _ := v.saved.Load().([]raftfsm.Member)
