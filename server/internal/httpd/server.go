@@ -45,27 +45,34 @@ type Server struct {
 	conns   connLimiter
 }
 
+// New returns a Server that has the probes, and no port yet.
+func New(cfg Config) *Server {
+	s := &Server{cfg: cfg}
+	s.public.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeProbe(w, nil) })
+	s.public.HandleFunc("/readyz", s.readyz)
+	s.public.HandleFunc("/stopz", s.stopz)
+	s.public.Handle("/", s.checkHost(s.Authenticated(&s.private)))
+	return s
+}
+
 // Listen opens the port. ctx is the parent of all request contexts.
-func Listen(ctx context.Context, cfg Config) (*Server, error) {
+func (s *Server) Listen(ctx context.Context) error {
+	cfg := s.cfg
 	ln, err := net.Listen("tcp", cfg.Addr)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if cfg.TLS != nil {
 		ln = tlsListener{ln, cfg.TLS}
 	}
-	s := &Server{cfg: cfg, ln: ln}
+	s.ln = ln
 	s.http = http.Server{
 		Handler: http.HandlerFunc(s.route), ConnState: s.conns.track,
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
 		BaseContext: func(net.Listener) context.Context { return ctx },
 		ErrorLog:    slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug), // every TCP health check fails a handshake
 	}
-	s.public.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeProbe(w, nil) })
-	s.public.HandleFunc("/readyz", s.readyz)
-	s.public.HandleFunc("/stopz", s.stopz)
-	s.public.Handle("/", s.checkHost(s.Authenticated(&s.private)))
-	return s, nil
+	return nil
 }
 
 // Port returns the port that the server listens on.

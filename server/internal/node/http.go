@@ -1,32 +1,56 @@
 package node
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"sync/atomic"
 
+	"coordd/internal/wait"
 	"coordd/server/internal/dashboard"
 	"coordd/server/internal/httpd"
 	"coordd/server/internal/metrics"
 )
 
-// httpPort is the state of http-addr.
+// httpPort is the state of http-addr and Handler.
 type httpPort struct {
-	server  *httpd.Server // nil if there is no HTTP port
+	server  *httpd.Server // routes if there is an HTTP port, or else nil
+	routes  *httpd.Server
+	wanted  wait.Signal   // Handler has been called
+	mounted chan struct{} // closed when routes is complete
 	serving atomic.Bool   // Start has finished, so handlers may use the whole node
 	metrics *metrics.Registry
 }
 
 // listenHTTP opens the HTTP port ahead of everything slow, so that probes get answers.
-func (n *Node) listenHTTP() (err error) {
+func (n *Node) listenHTTP() error {
 	s := n.settings
 	if s.HTTPAddr == "" {
 		return nil
 	}
+	n.buildRoutes()
+	if err := n.http.routes.Listen(n.running); err != nil {
+		return fmt.Errorf("HTTP port: %w", err)
+	}
+	n.http.server = n.http.routes
+	host, _, _ := net.SplitHostPort(s.HTTPAddr) // already validated
+	n.live.Reflect("http-addr", net.JoinHostPort(host, strconv.Itoa(n.http.server.Port())))
+	n.tasks.Go(func() {
+		if err := n.http.server.Serve(); err != nil {
+			n.stop(fmt.Errorf("HTTP port: %w", err))
+		}
+	})
+	return nil
+}
+
+// buildRoutes creates the routes that need no started node.
+func (n *Node) buildRoutes() {
+	s := &n.settings
 	cfg := httpd.Config{
 		Addr: s.HTTPAddr, Hosts: slices.Clone(s.HTTPHosts), Auth: n.httpAuth(),
 		Serving: n.checkServing, Ready: n.status.CheckReadable, Stoppable: n.status.CheckStoppable, Log: n.log,
@@ -39,23 +63,13 @@ func (n *Node) listenHTTP() (err error) {
 	if s.HTTPTLS == "yes" {
 		cfg.TLS = n.httpTLS
 	}
-	if n.http.server, err = httpd.Listen(n.running, cfg); err != nil {
-		return fmt.Errorf("HTTP port: %w", err)
-	}
-	host, _, _ := net.SplitHostPort(s.HTTPAddr) // already validated
-	n.live.Reflect("http-addr", net.JoinHostPort(host, strconv.Itoa(n.http.server.Port())))
+	n.http.routes = httpd.New(cfg)
 	n.mountMetrics()
-	n.tasks.Go(func() {
-		if err := n.http.server.Serve(); err != nil {
-			n.stop(fmt.Errorf("HTTP port: %w", err))
-		}
-	})
-	return nil
 }
 
 // mountMetrics serves /metrics, at first only with those of the process.
 func (n *Node) mountMetrics() {
-	r, server := metrics.New(Version, n.log), n.http.server
+	r, server := metrics.New(Version, n.log), n.http.routes
 	n.http.metrics = r
 	r.Add(func(s *metrics.Scrape) {
 		s.Flag("serving", "Whether the node has started and accepts clients.", n.checkServing() == nil)
@@ -67,11 +81,45 @@ func (n *Node) mountMetrics() {
 	}
 }
 
-// mountHTTP adds the handlers and metrics that need a started node.
+// mountHTTP completes the routes of a started node. Without an HTTP port that waits for Handler,
+// so that a node does not pay for metrics that nobody can read.
 func (n *Node) mountHTTP() {
-	if n.http.server == nil {
+	n.http.wanted, n.http.mounted = wait.NewSignal(), make(chan struct{})
+	if n.http.server != nil {
+		n.completeRoutes()
 		return
 	}
+	n.tasks.Go(func() {
+		select {
+		case <-n.running.Done():
+		case <-n.http.wanted:
+			n.buildRoutes()
+			n.completeRoutes()
+		}
+	})
+}
+
+// Handler returns the routes of a started node for another HTTP server.
+func (n *Node) Handler() http.Handler {
+	n.http.wanted.Notify()
+	select {
+	case <-n.running.Done():
+	case <-n.http.mounted:
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if n.running.Err() != nil {
+			http.Error(w, "the coordd node has stopped", http.StatusServiceUnavailable)
+			return
+		}
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		defer context.AfterFunc(n.running, cancel)()
+		n.http.routes.ServeMounted(w, r.WithContext(ctx))
+	})
+}
+
+// completeRoutes adds the handlers and metrics that need a started node.
+func (n *Node) completeRoutes() {
 	r, keys := n.http.metrics, metrics.NewKeyspace(n.status.KeyCounters)
 	n.background(keys.Run)
 	r.AddRaft(n.raft, n.topology.ActiveGroups)
@@ -81,13 +129,14 @@ func (n *Node) mountHTTP() {
 	for _, collect := range []func(*metrics.Scrape){keys.Collect, n.status.Collect, n.collectClients, n.counters.Collect, n.collectMemory} {
 		r.Add(collect)
 	}
-	if s := n.http.server; n.settings.Pprof == "yes" {
+	if s := n.http.routes; n.settings.Pprof == "yes" {
 		s.Handle("/debug/pprof/", s.Require(httpd.Profiles(), "CONFIG", "SET", "pprof", "yes"))
 	}
-	n.http.server.Handle("/", dashboard.New(dashboard.Config{
+	n.http.routes.Handle("/", dashboard.New(dashboard.Config{
 		Sessions: n.handler.Inspector(), Table: n.table, Latency: n.observed.OverallLatency, PoolPrefix: n.settings.DNSPrefix,
 	}))
 	n.http.serving.Store(true)
+	close(n.http.mounted)
 }
 
 func (n *Node) checkServing() error {
