@@ -38,7 +38,7 @@ var Differences = []Difference{
 	{"config|rewrite", "writes the settings changed on this node, under their names in coordd's configuration file, and keeps other lines", "the cluster-wide settings requirepass, maxmemory and its eviction settings, notify-keyspace-events and client-output-buffer-limit are replicated and need no file", ""},
 	{"config|set", "maxmemory and its eviction settings are cluster-wide; maxmemory-clients, appendonly and a few others are fixed; encoding and Redis replication limits are accepted but have no effect; bind, port and dir need a restart", "settings that would weaken a guarantee are rejected with a reason; those that only tune Redis internals are accepted", ""},
 	{"config|set", "loglevel nothing still logs errors", "they explain why a node stopped", ""},
-	{"debug", "has only the subcommands that client test suites use; SLEEP blocks only its own connection, for at most a minute", "the rest concern Redis internals", ""},
+	{"debug", "has only the subcommands that client test suites use, and FAST-FORWARD; SLEEP blocks only its own connection, for at most a minute", "the rest concern Redis internals", ""},
 	{"dump", "uses the simplest uncompressed encoding of each type; Redis can read it but may write another", "Redis's encoding depends on the history of the value", ""},
 	{"dump", "fails for locks and for members that have a TTL or are marked DOWN; PICK rotation, tickets and reserved items are omitted", "the RDB format cannot hold them, and a member that lost its TTL would never expire", ""},
 	{"eval", "a script or function that exceeds script-max-steps or script-max-memory fails and is undone; Redis runs it until it is killed", "a time limit would not be deterministic across nodes", ""},

@@ -104,11 +104,12 @@ type Config struct {
 	Fatal func(error)
 	// Log also receives raft's warnings and errors.
 	Log *slog.Logger
+	// Dial, if not nil, opens the connections to other nodes.
+	Dial peer.DialFunc
 
-	// Tests replace the disk, network, clock and scheduler with these. They are nil otherwise.
+	// Tests replace the disk, clock and scheduler with these. They are nil otherwise.
 	breakLog        func(group uint32, s storage.Backend) storage.Backend
 	beforeVoteWrite func()
-	dial            peer.DialFunc
 	clock           clock.Source
 	leaseClock      func() time.Duration
 	yield           func()

@@ -302,8 +302,8 @@ func TestATransferWaitsForTheElectionBeforeIt(t *testing.T) {
 func TestFollowersPauseBetweenDialsOfALeaderThatIsNotReady(t *testing.T) {
 	var dials atomic.Int64
 	countDials := func(c *Config) {
-		dial := c.dial
-		c.dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		dial := c.Dial
+		c.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			dials.Add(1)
 			return dial(ctx, network, addr)
 		}

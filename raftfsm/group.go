@@ -49,7 +49,7 @@ func (n *Node) openGroup(id uint32, file storage.NodeFile) (*Group, error) {
 		Applied: g.applied, Restored: sender.Restored,
 	})
 	g.replica = r
-	g.time = logtime.NewKeeper(r, logtime.Config{Surveys: n.monitor, NextVersion: n.versions.Next, Placed: n.routes.Placed})
+	g.time = logtime.NewKeeper(r, logtime.Config{Surveys: n.monitor, NextVersion: n.versions.Next, Placed: n.routes.Placed, Skipped: n.registry.Skipped})
 	g.snapshots = compaction.NewSnapshotter(r, compaction.Limits{Entries: n.cfg.SnapshotEntries, Bytes: n.cfg.SnapshotBytes, ApplyTime: n.cfg.SnapshotApplyTime}, n.disk)
 	g.leadership = &leadership.Group{Replica: r, Registry: n.registry.Registry, Progress: n.monitor.Progress}
 	g.balancer = leadership.NewBalancer(g.leadership, &n.monitor.Inbound, func() bool { return n.Groups() > 1 && !n.routes.Placed() })
@@ -156,7 +156,7 @@ func (g *Group) ReadIndex(ctx context.Context) (now int64, err error) {
 }
 
 // Now returns this node's estimate of log time in ms. WallTime gives the time of day.
-func (g *Group) Now() int64 { return g.replica.Clock.Now() }
+func (g *Group) Now() int64 { return g.replica.Clock.Now() + g.replica.Skipped() }
 
 // WallTime returns the time of day by which the group interprets absolute deadlines.
 func (g *Group) WallTime() time.Time { return g.time.WallTime() }
@@ -167,7 +167,9 @@ func (g *Group) Snapshot() error { return g.snapshots.Take() }
 
 // Checkpoint makes all nodes hash their whole state at one index; Status shows
 // the result on each. Only the group's leader can do it.
-func (g *Group) Checkpoint() error { return g.replica.Commit(entry.Checkpoint, g.Now(), 0) }
+func (g *Group) Checkpoint() error {
+	return g.replica.Commit(entry.Checkpoint, g.replica.Clock.Now(), 0)
+}
 
 // LimitLogCache lowers the bytes of recent entries that the group keeps in memory, from the
 // next append on. Older entries are read from disk. 0 restores the default.

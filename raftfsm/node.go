@@ -87,6 +87,23 @@ func (n *Node) SilentFor(d time.Duration) []string { return n.monitor.SilentFor(
 // network delay can explain. ok is false unless a majority answered in the last second or two.
 func (n *Node) ClockOffset() (offset time.Duration, ok bool) { return n.monitor.ClockOffset() }
 
+// FastForward advances the time of all groups, including future ones, by ms. It is for tests and
+// requires feature version 4. After ErrUnknownOutcome either all groups advance or none.
+func (n *Node) FastForward(ctx context.Context, ms int64) error {
+	if err := n.versions.Require(ctx, entry.FeatureV4); err != nil {
+		return err
+	}
+	if err := n.registry.Skip(ctx, ms); err != nil {
+		return err
+	}
+	for _, r := range n.routes.All() {
+		if n.routes.SkipTo(ctx, r.ID, n.registry.Skipped()) != nil {
+			return ErrUnknownOutcome
+		}
+	}
+	return nil
+}
+
 // QueryPeers sends a query to the handler of that name (Config.Queries) on all other nodes,
 // except those for which skip, if not nil, is true. It needs no quorum. It returns one
 // result per node asked, ordered by ID, once all have answered or ctx ends.

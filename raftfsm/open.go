@@ -128,8 +128,8 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 func (n *Node) wirePeers() {
 	cfg := &n.cfg
 	n.dialer = rpc.Dialer{Link: peer.NewLink(cfg.Proof, cfg.Log), Self: func() peer.Identity { return peer.Identity{Cluster: n.Cluster(), Node: n.self.ID} }}
-	if cfg.dial != nil {
-		n.dialer.Link.Connect = cfg.dial
+	if cfg.Dial != nil {
+		n.dialer.Link.Connect = cfg.Dial
 	}
 	n.peers, n.server = n.dialer.NewClient(), rpc.NewServer(n.Cluster, n.running.Go)
 	n.server.HandleQueries(cfg.Queries)

@@ -132,7 +132,7 @@ func (s *sim) newHost() *simHost {
 			}
 		},
 		leaseClock:      func() time.Duration { return time.Duration(time.Now().UnixNano()) },
-		dial:            s.net.Dialer(h.addr),
+		Dial:            s.net.Dialer(h.addr),
 		breakLog:        func(_ uint32, log storage.Backend) storage.Backend { return slowLog{log, h} },
 		beforeVoteWrite: func() { h.sync(); h.sync() }, // as bbolt does
 	}

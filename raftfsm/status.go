@@ -42,7 +42,7 @@ func (g *Group) Status() Status {
 	r, leader, hashes := g.replica, g.replica.Leader(), g.replica.Hashes()
 	s := Status{
 		Group: g.ID, Role: "follower", Ready: !r.Closed() && g.route.Ready(), Term: r.Term(), Leader: leader.ID, LeaderAddr: leader.PeerAddr,
-		Commit: r.Raft.CommitIndex(), Applied: r.Applied(), LastLog: r.Raft.LastIndex(), LogTime: r.LogTime(),
+		Commit: r.Raft.CommitIndex(), Applied: r.Applied(), LastLog: r.Raft.LastIndex(), LogTime: r.LogTime() + r.Skipped(),
 		ChainIndex: hashes.Latest.Index, ChainHash: hashes.Latest.Hash, Checkpoint: hashes.State, Servers: r.Servers(),
 		LastContact: r.Raft.LastContact(), Installing: r.Transport.ReceivingSnapshot(),
 		Snapshotting: g.snapshots.Running.Load() > 0, SnapshotFailed: g.snapshots.LastFailed.Load(),

@@ -20,6 +20,7 @@ import (
 	"coordd/server/internal/node"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
+	"coordd/server/internal/testmode"
 	"coordd/server/internal/textfile"
 )
 
@@ -78,7 +79,7 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 	cfg.defaultLogLevel(ctx, values)
 	opts := node.Options{
 		Listener: cfg.Listener, PeerListener: cfg.PeerListener, ClusterListener: cfg.ClusterListener,
-		ClientTLS: cfg.TLSConfig, PeerTLS: cfg.PeerTLSConfig,
+		ClientTLS: cfg.TLSConfig, PeerTLS: cfg.PeerTLSConfig, Harness: testmode.HarnessOf(ctx),
 		WrapListener: func(ln net.Listener) net.Listener {
 			s.listener = listen.Merge(ln)
 			return s.listener

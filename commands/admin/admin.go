@@ -49,6 +49,9 @@ type Config struct {
 	// DebugCommand is who may call DEBUG: "yes" everybody, "local" connections
 	// from this machine, "no" nobody.
 	DebugCommand func() string
+	// FastForward runs DEBUG FAST-FORWARD, which DebugCommand does not restrict. It may wait.
+	// It is nil unless the node is for tests.
+	FastForward func(ms int64) error
 	// Now is the node's clock.
 	Now func() time.Time
 	// WallTime is the cluster's time of day, as TIME reports it. nil: Now.

@@ -24,6 +24,7 @@ func (a *admin) debug() []commands.Spec {
 var debugWords = [...]debugWord{
 	{"CHANGE-REPL-ID", 0, "", "Has no effect; there is no replication ID to change.", debugNothing},
 	{"ERROR", 1, "<text>", "Returns the text as an error.", debugError},
+	{fastForwardName, 1, "<milliseconds>", "Advances the clocks of an ephemeral cluster, and expires what is due.", (*admin).debugFastForward},
 	{"LOADAOF", 0, "", "Has no effect; all acknowledged writes are in the log.", debugNothing},
 	{"LOG", 1, "<text>", "Accepted.", debugNothing},
 	{"OBJECT", 1, "<key>", "Describes how the value of a key is stored.", (*admin).debugObject},
@@ -45,7 +46,7 @@ type debugWord struct {
 }
 
 func (a *admin) debugCommand(c *commands.Client, args []string) resp.Reply {
-	if !a.mayDebug(c) {
+	if !a.mayDebug(c) && !strings.EqualFold(args[1], fastForwardName) {
 		return errDebugDenied
 	}
 	if strings.EqualFold(args[1], "HELP") && len(args) == 2 {
@@ -85,6 +86,22 @@ func debugNothing(*admin, *commands.Client, []string) resp.Reply { return resp.O
 func debugError(_ *admin, _ *commands.Client, args []string) resp.Reply { return resp.Error(args[0]) }
 
 func (a *admin) debugReload(c *commands.Client, args []string) resp.Reply { return a.save(c, args) }
+
+const fastForwardName = "FAST-FORWARD"
+
+func (a *admin) debugFastForward(_ *commands.Client, args []string) resp.Reply {
+	if a.FastForward == nil {
+		return resp.Error("ERR DEBUG FAST-FORWARD is only for tests: start the node with --ephemeral yes")
+	}
+	ms, ok := commands.ParseInt(args[0])
+	if !ok || ms < 0 {
+		return resp.Error("ERR milliseconds must be a non-negative integer")
+	}
+	if err := a.FastForward(ms); err != nil {
+		return resp.Error("ERR DEBUG FAST-FORWARD: " + err.Error())
+	}
+	return resp.OK
+}
 
 // debugObject tells what there is to tell in the line that clients parse.
 func (a *admin) debugObject(c *commands.Client, args []string) resp.Reply {

@@ -205,11 +205,7 @@ func (f *Follower) nextQuestions(w *following) map[int][]string {
 func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following) {
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
 	defer cancel()
-	cmds := make([][]byte, len(ids))
-	for i, id := range ids {
-		cmds[i] = commands.EncodeCommand(nil, 0, []string{ownerName, id})
-	}
-	owners, err := f.cfg.Cluster.Group(home).View(ctx, cmds)
+	owners, err := viewOwners(ctx, f.cfg.Cluster.Group(home), ids)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	w.asking &^= 1 << home
@@ -227,4 +223,12 @@ func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following
 	if answered { // a failure waits for the next tick
 		w.wake.Notify()
 	}
+}
+
+func viewOwners(ctx context.Context, home shard.Group, ids []string) ([]resp.Reply, error) {
+	cmds := make([][]byte, len(ids))
+	for i, id := range ids {
+		cmds[i] = commands.EncodeCommand(nil, 0, []string{ownerName, id})
+	}
+	return home.View(ctx, cmds)
 }

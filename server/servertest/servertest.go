@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"coordd/server"
+	"coordd/server/internal/testmode"
 )
 
 // timeout bounds every wait. It is generous because test machines are often overloaded.
@@ -42,6 +43,8 @@ type Node struct {
 	t       testing.TB
 	cfg     server.Config
 	current atomic.Pointer[server.Server]
+	network *network
+	clock   atomic.Pointer[testmode.Clock] // of current
 }
 
 // Start starts a single node and waits until it is ready.
@@ -92,8 +95,10 @@ func (n *Node) Restart() {
 }
 
 func (n *Node) start(ctx context.Context) error {
-	srv, err := server.Start(ctx, n.cfg)
+	h := &testmode.Harness{DialPeer: n.network.dialer(n.cfg.PeerListener)}
+	srv, err := server.Start(testmode.WithHarness(ctx, h), n.cfg)
 	if err == nil {
+		n.clock.Store(h.Clock)
 		n.current.Store(srv)
 	}
 	return err
@@ -106,6 +111,8 @@ type Cluster struct {
 	opts  []Option
 	dir   string
 	log   *slog.Logger
+
+	network *network
 }
 
 // StartCluster starts size nodes and waits until all are ready. Their warnings go to the test log.
@@ -115,7 +122,7 @@ func StartCluster(t testing.TB, size int, opts ...Option) *Cluster {
 	if size < 1 {
 		t.Fatalf("servertest: a cluster needs at least one node, got %d", size)
 	}
-	c := &Cluster{t: t, opts: opts, dir: t.TempDir(), log: testLogger(t)}
+	c := &Cluster{t: t, opts: opts, dir: t.TempDir(), log: testLogger(t), network: newNetwork()}
 	for range size {
 		c.Nodes = append(c.Nodes, c.newNode(nil))
 	}
@@ -156,7 +163,7 @@ func (c *Cluster) newNode(extra []Option) *Node {
 	if sharded && cfg.ClusterListener == nil && cfg.Settings["cluster-port"] == "" {
 		cfg.ClusterListener = listen(t, "127.0.0.1:0")
 	}
-	return &Node{t: t, cfg: cfg}
+	return &Node{t: t, cfg: cfg, network: c.network}
 }
 
 func (c *Cluster) peerAddrs() (addrs []string) {
@@ -200,12 +207,13 @@ func (c *Cluster) Addrs() []string {
 	return addrs
 }
 
-// Leader waits for a Raft leader of the first data group and returns it.
+// Leader waits for a Raft leader of the first data group and returns it. It ignores one
+// that a partition has cut off from the majority.
 func (c *Cluster) Leader() *Node {
 	c.t.Helper()
 	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(pollInterval) {
 		for _, n := range c.Nodes {
-			if n.Server().IsLeader() {
+			if n.Server().IsLeader() && n.reachesMajority() {
 				return n
 			}
 		}

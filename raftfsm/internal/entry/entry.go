@@ -45,9 +45,10 @@ const (
 	Checkpoint Kind = 'c' // all nodes hash their whole state here
 	Feature    Kind = 'v' // raises the group's feature version to Value
 	Wall       Kind = 'w' // sets the offset of wall time from log time to Value
+	Skip       Kind = 'f' // raises the time that tests have skipped to Value
 )
 
-func (k Kind) hasValue() bool { return k == Feature || k == Wall }
+func (k Kind) hasValue() bool { return k == Feature || k == Wall || k == Skip }
 
 // Entry is the content of one Raft log entry.
 type Entry struct {
@@ -65,6 +66,8 @@ func (e *Entry) version() byte {
 		return 1
 	case Wall:
 		return 2
+	case Skip:
+		return FeatureV4
 	case Feature:
 		return byte(max(e.Value, FeatureV2))
 	}

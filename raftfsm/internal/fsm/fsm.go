@@ -50,6 +50,7 @@ type FSM struct {
 	logTime    atomic.Int64 // ms
 	feature    atomic.Int64
 	wallOffset atomic.Int64 // wall time minus log time (ms)
+	skipped    atomic.Int64 // see Skipped
 
 	entries, bytes, work atomic.Int64 // see Backlog
 	stateBytes, unsaved  atomic.Int64
@@ -97,6 +98,18 @@ func (f *FSM) LogTime() int64 { return f.logTime.Load() }
 // WallOffset returns wall time minus log time, in ms.
 func (f *FSM) WallOffset() int64 { return f.wallOffset.Load() }
 
+// Skipped returns the ms that tests have fast-forwarded. The machine's time is that far ahead of
+// the stamps of entries, so that neither clock surveys nor outage detection see the step.
+func (f *FSM) Skipped() int64 { return f.skipped.Load() }
+
+// NextDeadline returns the stamp that an entry needs to reach the machine's next deadline, or 0.
+func (f *FSM) NextDeadline() int64 {
+	if next := f.Machine.NextDeadline(); next != 0 {
+		return max(next-f.Skipped(), 1)
+	}
+	return 0
+}
+
 // HasLeases reports whether an outage would extend any deadline.
 func (f *FSM) HasLeases() bool {
 	return f.FeatureVersion() >= entry.FeatureV2 && f.versioned != nil && f.versioned.HasLeases()
@@ -104,7 +117,7 @@ func (f *FSM) HasLeases() bool {
 
 // Due reports whether the machine has a deadline at or before a log time.
 func (f *FSM) Due(now int64) bool {
-	next := f.Machine.NextDeadline()
+	next := f.NextDeadline()
 	return next != 0 && next <= now
 }
 
@@ -141,8 +154,11 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 		return fmt.Errorf("cannot apply entry %d of group %d: %w; a newer coordd may have written it", l.Index, f.group, err)
 	}
 	f.adjustClocks(&e)
-	if e.Kind == entry.Feature {
+	switch e.Kind {
+	case entry.Feature:
 		f.raiseFeatureVersion(e.Value)
+	case entry.Skip:
+		f.skipped.Store(max(f.Skipped(), e.Value))
 	}
 	f.setLogTime(max(f.LogTime(), e.Now))
 	plan, fresh := f.deduplicate(&e)
@@ -150,7 +166,7 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 		f.Filter(l.Index, fresh)
 	}
 	f.trace.begin(l.Index)
-	replies := f.Machine.Apply(l.Index, f.LogTime(), fresh)
+	replies := f.Machine.Apply(l.Index, f.LogTime()+f.Skipped(), fresh)
 	f.hashes.link(l, replies)
 	if e.Kind == entry.Checkpoint {
 		f.checkpoint(l.Index)

@@ -17,6 +17,7 @@ import (
 
 // A snapshot is the length of a header, the header, and the machine's state. The header starts
 // with the group's feature version, which is also its format. Version 2 adds the wall offset.
+// From version 4 on it ends with the skipped time, unless that is 0.
 
 // Backlog describes what has been applied since the last snapshot began.
 type Backlog struct {
@@ -56,7 +57,11 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	h = binary.AppendUvarint(h, f.Applied())
 	h = binary.AppendUvarint(h, chain.Index)
 	h = binary.BigEndian.AppendUint64(h, chain.Hash)
-	return &snapshot{f.Machine.Freeze(), f.windows.Append(h), f}, nil
+	h = f.windows.Append(h)
+	if f.Skipped() != 0 {
+		h = binary.AppendUvarint(h, uint64(f.Skipped()))
+	}
+	return &snapshot{f.Machine.Freeze(), h, f}, nil
 }
 
 // Persist implements raft.FSMSnapshot. Raft closes or cancels the sink.
@@ -89,6 +94,7 @@ func headerSize(n uint64) ([]byte, error) {
 type header struct {
 	feature, applied    uint64
 	logTime, wallOffset int64
+	skipped             int64
 	chain               Checkpoint
 	windows             entry.Windows
 }
@@ -117,6 +123,9 @@ func readHeader(src io.Reader) (h header, err error) {
 		h.chain.Hash = binary.BigEndian.Uint64(hash)
 	}
 	h.windows = entry.ReadWindows(&r)
+	if r.More() {
+		h.skipped = int64(r.Uint())
+	}
 	return h, r.Err
 }
 
@@ -136,6 +145,7 @@ func (f *FSM) Restore(src io.ReadCloser) error {
 	f.windows = h.windows
 	f.feature.Store(int64(h.feature))
 	f.wallOffset.Store(h.wallOffset)
+	f.skipped.Store(h.skipped)
 	f.setLogTime(h.logTime)
 	f.hashes.add(h.chain, true)
 	f.applied.set(h.applied)

@@ -31,6 +31,7 @@ type Config struct {
 	Surveys     Surveys
 	NextVersion func(group uint32, s monitor.Survey) int // the feature version that the group may have
 	Placed      func() bool
+	Skipped     func() int64 // the ms that the cluster has been fast-forwarded
 }
 
 // Keeper keeps the time of one replica.
@@ -59,6 +60,13 @@ var errNoClocks = errors.New("a majority of the voters did not report their cloc
 
 // StartTerm commits the entries that a new leader needs before it serves.
 func (k *Keeper) StartTerm() error {
+	if err := k.startClock(); err != nil {
+		return err
+	}
+	return k.replica.SkipTo(k.cfg.Skipped()) // the group may be newer than a fast-forward
+}
+
+func (k *Keeper) startClock() error {
 	r := k.replica
 	if err := r.Commit(entry.Tick, k.outageStart(), 0); err != nil { // all earlier entries are applied then
 		return err
@@ -153,7 +161,7 @@ func (k *Keeper) TickWhile(needed func() bool) error {
 
 // nextTick returns the log time at which the group needs an entry, or 0 for never.
 func (k *Keeper) nextTick() int64 {
-	due := k.replica.Machine.NextDeadline()
+	due := k.replica.NextDeadline()
 	if k.replica.HasLeases() {
 		return min(due, k.replica.LogTime()+fsm.LeaseTick)
 	}

@@ -16,10 +16,11 @@ const wallTolerance = 10
 // WallTime returns the time of day by which the group interprets absolute deadlines.
 func (k *Keeper) WallTime() time.Time {
 	us, synced := k.replica.Clock.Micros()
+	skipped := time.Duration(k.cfg.Skipped()) * time.Millisecond
 	if !synced {
-		return time.Now()
+		return time.Now().Add(skipped)
 	}
-	return time.UnixMicro(us + k.replica.WallOffset()*1000)
+	return time.UnixMicro(us + k.replica.WallOffset()*1000).Add(skipped)
 }
 
 // followSurveys has a follower set its clock, and the leader raise the feature version and
@@ -40,6 +41,9 @@ func (k *Keeper) followSurveys() {
 			continue
 		}
 		err := k.raiseFeatureVersion(s)
+		if err == nil {
+			err = r.SkipTo(k.cfg.Skipped()) // completes a fast-forward whose node failed
+		}
 		// Two surveys in a row must call for a step, so that a brief glitch has no effect.
 		step := k.wallError(s)
 		if err == nil && abs(step-pending) < abs(step)/2 {

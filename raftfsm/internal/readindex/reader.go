@@ -68,7 +68,7 @@ func (rd *Reader) ReadIndex(ctx context.Context) (now int64, err error) {
 	for r := rd.replica; !r.Closed(); {
 		p, err := rd.get(ctx)
 		if err == nil && rd.awaitApplied(ctx, p) && !r.Closed() {
-			return p.now, nil
+			return p.now + r.Skipped(), nil
 		}
 		if !wait.Sleep(ctx, cluster.RetryDelay) {
 			break

@@ -34,10 +34,11 @@ type Registry struct {
 
 // Names in the registry. They are in snapshots and never change.
 const (
-	nodePrefix  = "node/"  // + node ID: a Member
-	gonePrefix  = "gone/"  // + node ID: a tombstone; the node was removed and must not return
-	drainPrefix = "drain/" // + node ID: the node should not lead; from feature version 2
-	zonePrefix  = "zone/"  // + node ID: its zone
+	nodePrefix  = "node/"   // + node ID: a Member
+	gonePrefix  = "gone/"   // + node ID: a tombstone; the node was removed and must not return
+	drainPrefix = "drain/"  // + node ID: the node should not lead; from feature version 2
+	zonePrefix  = "zone/"   // + node ID: its zone
+	skippedName = "skipped" // see Skipped; from feature version 4
 
 	MetaPrefix    = "meta/"     // + name: a value of the application
 	PlacementName = "placement" // a Record

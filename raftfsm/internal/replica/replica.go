@@ -130,6 +130,14 @@ func (r *Replica) Commit(kind entry.Kind, now, value int64) error {
 	return r.Await(r.Raft.Apply(e.Encode(), 0))
 }
 
+// SkipTo raises Skipped to ms. It does nothing before feature version 4. Only the leader can do it.
+func (r *Replica) SkipTo(ms int64) error {
+	if ms <= r.Skipped() || r.FeatureVersion() < entry.FeatureV4 {
+		return nil
+	}
+	return r.Commit(entry.Skip, r.Clock.Now(), ms)
+}
+
 // Await waits for a raft request, or until the replica stops.
 func (r *Replica) Await(f raft.Future) error {
 	err := AwaitFuture(f, r.closed)

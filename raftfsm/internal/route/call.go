@@ -118,6 +118,7 @@ func (t *Table) runCall(ctx context.Context, group uint32, name, from string, bo
 const (
 	callQuorum = "raftfsm.quorum"
 	callLeftAt = "raftfsm.left"
+	callSkip   = "raftfsm.skip"
 )
 
 func (l *Local) handler(name string) Handler {
@@ -126,6 +127,14 @@ func (l *Local) handler(name string) Handler {
 		return func(ctx context.Context, _ string, _ []byte) ([]byte, error) {
 			_, err := l.Reads.ReadIndex(ctx)
 			return nil, err
+		}
+	case callSkip:
+		return func(_ context.Context, _ string, body []byte) ([]byte, error) {
+			ms, _ := binary.Varint(body)
+			if l.SkipTo(ms) != nil || l.Skipped() < ms {
+				return nil, cluster.ErrUnavailable
+			}
+			return nil, nil
 		}
 	case callLeftAt:
 		return func(ctx context.Context, _ string, id []byte) ([]byte, error) {
@@ -164,4 +173,10 @@ func (t *Table) LeftAt(ctx context.Context, group uint32, id string) (index uint
 	r := varint.Reader{Rest: reply}
 	index = r.Uint()
 	return index, err == nil && r.Err == nil
+}
+
+// SkipTo returns once a group has been fast-forwarded by at least ms in total.
+func (t *Table) SkipTo(ctx context.Context, group uint32, ms int64) error {
+	_, err := t.Route(group).Call(ctx, callSkip, binary.AppendVarint(nil, ms))
+	return err
 }

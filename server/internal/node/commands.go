@@ -29,6 +29,7 @@ import (
 	"coordd/server/internal/shards"
 	"coordd/server/internal/shared"
 	"coordd/server/internal/status"
+	"coordd/server/internal/testmode"
 	"coordd/server/internal/topology"
 )
 
@@ -48,7 +49,7 @@ func (n *Node) buildTable() error {
 	}
 	leases := lease.Commands(lease.Config{Table: n.commandTable, FailWaiters: n.blocker.FailWaiters})
 	n.table = commands.NewTable(slices.Concat(
-		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases},
+		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases, testmode.Commands()},
 		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own,
 		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable), keyspace.Commands(), dns.Commands()},
 		forCluster, forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source), n.observed.Groups(),
@@ -57,7 +58,7 @@ func (n *Node) buildTable() error {
 }
 
 func (n *Node) adminConfig() admin.Config {
-	return admin.Config{
+	cfg := admin.Config{
 		Table: n.commandTable, Users: n.users, Pauses: n.pauses, Statistics: n.observed, Now: time.Now, WallTime: n.wallTime,
 		Clients: n.clients.All, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
 		Cluster: n.status, Scoped: status.Scoped{Reporter: n.status}, Standalone: topology.StandaloneClients(&n.settings),
@@ -66,6 +67,10 @@ func (n *Node) adminConfig() admin.Config {
 		SetSampler:   func(sample func(admin.Node)) { n.sampleInfo = sample },
 		DebugCommand: func() string { return n.live.Get("enable-debug-command") },
 	}
+	if n.testClock != nil {
+		cfg.FastForward = func(ms int64) error { return n.testClock.FastForward(ms, n.settings.RequestTimeout) }
+	}
+	return cfg
 }
 
 // saveAll snapshots every local replica in turn and returns when all are on disk.
@@ -78,6 +83,9 @@ func (n *Node) saveAll() (err error) {
 
 // wallTime is the cluster's time of day. Every group keeps it within milliseconds.
 func (n *Node) wallTime() time.Time {
+	if n.testClock != nil {
+		n.testClock.AwaitRestart()
+	}
 	for r := range n.raft.Hosted() {
 		return r.Raft.WallTime()
 	}

@@ -32,6 +32,7 @@ import (
 	"coordd/raftfsm"
 	"coordd/raftfsm/peer"
 	"coordd/resp"
+	"coordd/ring"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/certs"
 	"coordd/server/internal/dns"
@@ -47,6 +48,7 @@ import (
 	"coordd/server/internal/shards"
 	"coordd/server/internal/shared"
 	"coordd/server/internal/status"
+	"coordd/server/internal/testmode"
 	"coordd/server/internal/topology"
 )
 
@@ -75,6 +77,7 @@ type Node struct {
 	backups     *backup.Service
 	status      *status.Reporter
 	counters    status.Counters
+	testClock   *testmode.Clock // nil unless the node is for tests
 	sampleInfo  func(counters admin.Node)
 
 	table    *commands.Table
@@ -174,6 +177,7 @@ func (n *Node) buildCluster() (err error) {
 	})
 	n.topology.PeerPorts, n.pressure.Peers = n.exchange.PeerPorts, n.exchange.PeerPressure
 	n.topology.LoadMembers()
+	n.buildTestMode()
 	n.sentinel = topology.NewSentinel(n.topology, n.hub.PublishHere)
 	n.transactions = crossgroup.New(n.transactionConfig())
 	n.rebalancer = &rebalance.Rebalancer{Raft: n.raft, Topology: n.topology, Settings: s, Live: n.live, Migrate: n.shared.Migrate, Log: n.log}
@@ -207,3 +211,6 @@ func (n *Node) Shards() *shards.Cluster { return n.raft.Cluster }
 
 // ReshardCluster returns what a reshard needs of a started node.
 func (n *Node) ReshardCluster() reshard.Cluster { return n.resharder }
+
+// Topology returns the cluster as a started node sees it.
+func (n *Node) Topology() ring.Topology { return n.topology.Build() }

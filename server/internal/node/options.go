@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"net"
+
+	"coordd/server/internal/testmode"
 )
 
 // Version is the version of coordd. A release changes it together with the changelog.
@@ -20,6 +22,8 @@ type Options struct {
 	WrapListener func(net.Listener) net.Listener
 	// ClientTLS and PeerTLS replace the certificate files.
 	ClientTLS, PeerTLS *tls.Config
+	// Harness is set for the nodes of servertest.
+	Harness *testmode.Harness
 
 	// OnFatal is called after an unrecoverable error, before the node shuts down.
 	OnFatal func(error)

@@ -15,6 +15,7 @@ import (
 	"coordd/server/internal/logged"
 	"coordd/server/internal/rebalance"
 	"coordd/server/internal/shared"
+	"coordd/server/internal/testmode"
 )
 
 const (
@@ -34,6 +35,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 		shared.SyncQuery:         n.shared.ServeSync,
 		clientListQuery:          n.serveClientList,
 		scriptKillQuery:          n.serveScriptKill,
+		testmode.SyncQuery:       n.serveTestSync,
 	}
 	maps.Copy(queries, n.exchange.Queries())
 	return queries
