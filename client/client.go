@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client/internal/failover"
+	"coordd/internal/wait"
 )
 
 // Doer is the part of a go-redis client that this package uses. *Client, *redis.Client
@@ -147,6 +148,31 @@ func await[T any](ctx context.Context, request func() (T, error), discard func(T
 		var zero T
 		return zero, context.Cause(ctx)
 	}
+}
+
+// stopGrace is how long a call whose context has ended still waits for a reply that its caller
+// needs for a clean stop. It outlasts an election, and lets a program exit that has lost its quorum.
+const stopGrace = 2 * time.Second
+
+// withGrace returns a context that ends some time after ctx, with the same cause.
+func withGrace(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		wait.Sleep(later, grace)
+		cancel(context.Cause(ctx))
+	})
+	return later, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// finish runs f, and stops waiting for it a grace period after ctx has ended. f then continues.
+func finish(ctx context.Context, grace time.Duration, f func() error) error {
+	ctx, cancel := withGrace(ctx, grace)
+	defer cancel()
+	_, err := await(ctx, func() (any, error) { return nil, f() }, nil)
+	return err
 }
 
 // scan reads an array of texts, integers and arrays. An *any takes any element.

@@ -67,6 +67,8 @@ func (e *Election) Campaign(ctx context.Context) (*Lock, error) {
 // when ctx ends, the server rejects the campaign, or lead returns for another reason. It retries
 // while no server can be reached. The context passed to lead ends with the term, and lead must
 // then return. Other candidates may lead between two terms.
+//
+// Once ctx has ended, Run waits up to 2 s for the release of the term, which otherwise expires.
 func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, term *Lock) error) error {
 	for {
 		term, err := e.Campaign(ctx)
@@ -79,7 +81,7 @@ func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, term 
 		}
 		err = lead(term.Context(ctx), term)
 		lost := term.Err() != nil
-		unlocked := term.Unlock()
+		unlocked := finish(ctx, stopGrace, term.Unlock)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)

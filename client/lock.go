@@ -38,6 +38,9 @@ type LockConfig struct {
 
 const defaultTTL = 10 * time.Second
 
+// withdrawTimeout limits how long Acquire outlasts its context.
+const withdrawTimeout = 500 * time.Millisecond
+
 // crowdedPause is at least how long an Acquire waits before it asks again while too
 // many connections are in use, and half of what it waits at most.
 const crowdedPause = 250 * time.Millisecond
@@ -62,6 +65,9 @@ type Lock struct {
 // Acquire waits until it holds the named lock or ctx ends. Waiters are served in order of
 // arrival unless half of the connection pool is in use. If no server can be reached, it
 // retries for one TTL. ctx applies only to this call, not to the Lock.
+//
+// When ctx ends, Acquire withdraws its request before it returns, unless cfg names an Owner. It
+// waits up to half a second for that.
 func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, error) {
 	if cfg.Lease != nil {
 		if cfg.TTL != 0 {
@@ -132,11 +138,27 @@ type grant struct {
 // the connections are in use: if all of them waited, whoever has the lock could
 // neither renew it nor give it back.
 func (l *Lock) acquire(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	listening, stop := context.WithCancel(ctx)
 	defer stop()
 	answers := make(chan grant)
+	session := waitSessions.Get().(*waitSession)
+	defer waitSessions.Put(session)
+	var irrevocable sync.WaitGroup // the requests that do not wait
 	ask := func(wait time.Duration) {
-		l.lease.attempts.Go(func() { l.request(listening, wait, answers) })
+		send, done := sender(doIdempotent), func() {}
+		if wait == 0 {
+			irrevocable.Add(1)
+			done = irrevocable.Done
+		} else if l.unique {
+			send = session.wait()
+		}
+		l.lease.attempts.Go(func() {
+			defer done()
+			l.request(listening, send, wait, answers)
+		})
 	}
 	wait := waitOf(l.db)
 	pool := poolOf(l.db)
@@ -145,6 +167,7 @@ func (l *Lock) acquire(ctx context.Context) error {
 	for answered, first := time.Now(), pool.size > 0; ; {
 		select {
 		case <-ctx.Done():
+			l.withdraw(ctx, &irrevocable, session.revoke())
 			return context.Cause(ctx)
 		case <-next.C:
 			switch {
@@ -181,13 +204,27 @@ func (l *Lock) acquire(ctx context.Context) error {
 	}
 }
 
+// withdraw makes sure that an Acquire whose ctx has ended neither holds the lock nor gets it later,
+// when its process may have exited. An owner that others may share is left alone.
+func (l *Lock) withdraw(ctx context.Context, inFlight *sync.WaitGroup, send sender) {
+	if !l.unique {
+		return
+	}
+	_ = finish(ctx, withdrawTimeout, func() error { // if this fails, the lock expires
+		defer inFlight.Wait() // each releases its own grant
+		ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
+		defer cancel()
+		return send(ctx, l.db, "UNLOCK", l.name, l.cfg.Owner).Err()
+	})
+}
+
 // request asks once. What is granted when nobody listens any more is given up,
 // unless the lock is held. go-redis stops retrying when listening ends, so it
 // cannot take the lock again after Unlock.
-func (l *Lock) request(listening context.Context, wait time.Duration, answers chan<- grant) {
+func (l *Lock) request(listening context.Context, send sender, wait time.Duration, answers chan<- grant) {
 	g := grant{sent: time.Now()}
 	stop := findLeader(l.db, wait)
-	g.token, g.err = l.lock(listening, doIdempotent, wait)
+	g.token, g.err = l.lock(listening, send, wait)
 	stop()
 	select {
 	case answers <- g:
@@ -323,7 +360,12 @@ func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	if err := l.Err(); errors.Is(err, ErrLost) {
 		return failedCmd(ctx, all, err)
 	}
-	cmd := doOnce(ctx, l.db, all...)
+	waiting, cancel := withGrace(ctx, stopGrace)
+	defer cancel()
+	cmd, err := await(waiting, func() (*redis.Cmd, error) { return doOnce(ctx, l.db, all...), nil }, nil)
+	if err != nil {
+		cmd = failedCmd(ctx, all, failover.UnknownOutcome(err))
+	}
 	if err := cmd.Err(); failover.SafeToRetry(err) || errors.Is(err, ErrUnknownOutcome) {
 		cmd.SetErr(outageError{err})
 	} else {

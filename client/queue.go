@@ -106,7 +106,7 @@ func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx conte
 	}
 }
 
-// work is one worker. It never abandons a request to reserve, which may be given an item.
+// work is one worker. When ctx ends it still waits for its request, which may be given an item.
 func (q *Queue) work(ctx context.Context, waiter chan struct{}, handle func(ctx context.Context, item Item) error) error {
 	backoff := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 	for failures, idle := 0, true; ctx.Err() == nil; {
@@ -133,14 +133,35 @@ func (q *Queue) work(ctx context.Context, waiter chan struct{}, handle func(ctx 
 // that they need one connection between them. A worker that has just had an item does not wait.
 func (q *Queue) next(ctx context.Context, waiter chan struct{}, idle bool) (Item, time.Time, error) {
 	if !idle {
-		return q.reserve(context.WithoutCancel(ctx), 0)
+		return q.awaitItem(ctx, 0)
 	}
 	waiter <- struct{}{}
 	defer func() { <-waiter }()
 	if ctx.Err() != nil {
 		return Item{}, time.Time{}, redis.Nil
 	}
-	return q.reserve(context.WithoutCancel(ctx), waitOf(q.db))
+	return q.awaitItem(ctx, waitOf(q.db))
+}
+
+// awaitItem is reserve, but gives up with redis.Nil when ctx has ended and the reply is overdue.
+// An item that arrives later is handed back.
+func (q *Queue) awaitItem(ctx context.Context, wait time.Duration) (Item, time.Time, error) {
+	type reservation struct {
+		item Item
+		sent time.Time
+	}
+	ctx, cancel := withGrace(ctx, wait+stopGrace)
+	defer cancel()
+	r, err := await(ctx, func() (r reservation, err error) {
+		r.item, r.sent, err = q.reserve(ctx, wait)
+		return r, err
+	}, func(r reservation) {
+		doUrgent(context.WithoutCancel(ctx), q.db, "NACK", q.list, r.item.ticket, "UNTRIED") // or it expires
+	})
+	if err != nil && ctx.Err() != nil {
+		err = redis.Nil
+	}
+	return r.item, r.sent, err
 }
 
 // reserve asks for an item. Its lease is counted from sent, so one that took long is extended.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -90,6 +91,42 @@ func TestLocalClientErrors(t *testing.T) {
 	for _, err := range []error{db.Incr(t.Context(), "n").Err(), client.NewElection(db, "e", client.ElectionConfig{}).Run(t.Context(), nil)} {
 		if !errors.Is(err, redis.ErrClosed) || !strings.Contains(err.Error(), "node has stopped") {
 			t.Errorf("after Close: %v", err)
+		}
+	}
+}
+
+func TestCanceledWaiterIsNeverGranted(t *testing.T) {
+	ctx, srv := t.Context(), start(t, server.Config{Groups: 2})
+	admin := dialLocal(t, srv, client.DialConfig{})
+	lease, err := client.Grant(ctx, admin, client.LeaseConfig{TTL: time.Minute})
+	must(t, err)
+	defer lease.Revoke()
+	for _, db := range []client.Doer{dialLocal(t, srv, client.DialConfig{}), dial(t, srv)} {
+		for i, cfg := range []client.LockConfig{{}, {Shared: true}, {Permits: 2}, {Lease: lease}} {
+			name := fmt.Sprintf("%T %d", db, i)
+			must(t, admin.Do(ctx, "LOCK", name, "first", 600000).Err())
+			waiting, cancel := context.WithCancel(ctx)
+			var canceled time.Time
+			go func() {
+				defer cancel()
+				for ctx.Err() == nil && !strings.Contains(fmt.Sprint(admin.Do(ctx, "LOCKINFO", name).Val()), "waiting:1") {
+					time.Sleep(time.Millisecond)
+				}
+				canceled = time.Now()
+			}()
+			if _, err := client.Acquire(waiting, db, name, cfg); !errors.Is(err, context.Canceled) {
+				t.Fatal(err)
+			}
+			if time.Since(canceled) >= 500*time.Millisecond {
+				continue // the machine stalled, and Acquire stopped waiting for its withdrawal
+			}
+			// In one entry, so that the waiter has no time to release a grant.
+			pipe := admin.Pipeline()
+			pipe.Do(ctx, "UNLOCK", name, "first")
+			pipe.Do(ctx, "LOCK", name, "next", 600000)
+			if _, err := pipe.Exec(ctx); err != nil {
+				t.Errorf("%s: the lock is not free: %v", name, err)
+			}
 		}
 	}
 }

@@ -63,6 +63,9 @@ func lacksOnce(err error) bool {
 	return hasPrefix(err, "unknown command 'ONCE'", "'once' ", "EXECABORT Transaction discarded because of: 'once' ")
 }
 
+// OnceUnavailable reports whether a command did not run because the cluster lacks ONCE or the memory for it.
+func OnceUnavailable(err error) bool { return lacksOnce(err) || hasPrefix(err, "OOM ONCE") }
+
 // isCommandResult reports whether err is the command's own reply to a request with ONCE. Other
 // errors say nothing about earlier attempts.
 func isCommandResult(err error) bool {

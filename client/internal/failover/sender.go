@@ -25,6 +25,8 @@ const (
 	// Urgent commands have connections of their own. They are sent without ONCE, so that a lock
 	// does not depend on the server's memory for sessions, and repeated only if they did not run.
 	Urgent
+	// Numbered commands begin with a ONCE of the caller's. They are repeated only if they did not run.
+	Numbered
 )
 
 type modeKey struct{}
@@ -69,7 +71,8 @@ func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		case "multi", "exec", "discard", "reset":
 			queuing.Store(name == "multi")
 		}
-		if kindOf(cmd) == direct || queuing.Load() {
+		numbered := cmd.Name() == "once" && modeOf(ctx) != 0
+		if kindOf(cmd) == direct && !numbered || queuing.Load() {
 			return next(ctx, cmd)
 		}
 		process := next
@@ -124,7 +127,7 @@ func (s *Sender) run(ctx context.Context, requests []*request, send redis.Proces
 		for _, r := range requests {
 			r.kind = repeatable
 		}
-	case mode != Urgent && s.monitor.hasOnce.Load() && slices.ContainsFunc(requests, func(r *request) bool { return r.kind != repeatable }):
+	case mode == 0 && s.monitor.hasOnce.Load() && slices.ContainsFunc(requests, func(r *request) bool { return r.kind != repeatable }):
 		session := s.sessions.take()
 		defer s.sessions.put(session)
 		session.number(requests)
