@@ -14,7 +14,7 @@ import (
 	"coordd/store"
 )
 
-// Config connects an Evictor to its node. Every field but HeapFull is required.
+// Config connects an Evictor to its node. Every field but HeapFull and SharedHeap is required.
 type Config struct {
 	Table          *commands.Table
 	RequestTimeout time.Duration
@@ -25,6 +25,8 @@ type Config struct {
 	PeerLagging func() bool
 	// HeapFull reports whether the heap is above maxmemory, under noeviction.
 	HeapFull func() bool
+	// SharedHeap says that HeapFull does not show the growth of the data, as in an embedded node.
+	SharedHeap bool
 	// SyncSettings tries to bring the settings up to date.
 	SyncSettings func(context.Context)
 	// View runs a read in the group of a key, wherever it is hosted.
@@ -158,6 +160,9 @@ func (e *Evictor) Throttle() { waitWhile(e.Behind) }
 
 // Settle waits briefly for eviction to meet a new limit or policy.
 func (e *Evictor) Settle() {
+	if e.cfg.SharedHeap {
+		e.Refresh()
+	}
 	waitWhile(func() bool { return !e.stuck.Load() && e.excess(e.settings.Load()) > 0 })
 }
 

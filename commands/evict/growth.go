@@ -57,11 +57,11 @@ func (e *Evictor) Refresh() {
 	}
 }
 
-// checkFull reports whether growing writes are refused under noeviction. The heap shows all
-// growth but copies, so a node that is not full seldom measures.
+// checkFull reports whether growing writes are refused under noeviction. A heap of its own shows
+// all growth but copies, so such a node seldom measures unless it is full.
 func (e *Evictor) checkFull() bool {
 	heapFull := e.cfg.HeapFull != nil && e.cfg.HeapFull()
-	if now := time.Now(); heapFull || e.growth.exceeded.Load() != nil || now.After(e.growth.measureAt) || e.anyCopied() {
+	if now := time.Now(); heapFull || e.cfg.SharedHeap || e.growth.exceeded.Load() != nil || now.After(e.growth.measureAt) || e.anyCopied() {
 		e.Refresh()
 		e.growth.measured(now)
 	}

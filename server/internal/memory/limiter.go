@@ -19,9 +19,12 @@ import (
 // Client buffers, log entries and snapshots count as well as keys. Nodes may disagree,
 // which is safe because each rejects commands before they reach the log.
 //
-// Garbage does not count. A node that owns its process forces a GC when the total heap is
-// over the limit, for at most a tenth of the time, and sets the runtime's soft memory
-// limit so that garbage cannot double the footprint.
+// Garbage does not count. The Limiter forces a GC when the total heap is over the limit,
+// for at most a tenth of the time, and sets the runtime's soft memory limit so that
+// garbage cannot double the footprint.
+//
+// The heap says nothing about an embedded node. There the Limiter counts only EmptyNode,
+// and the size of the data decides (evict.Evictor.DataFull).
 type Limiter struct {
 	log   *slog.Logger
 	full  atomic.Bool
@@ -55,12 +58,20 @@ const (
 	cacheGarbage = 16 << 20
 )
 
+// EmptyNode is the least memory, in bytes, that an embedded node counts as using. As in Redis,
+// a limit such as "maxmemory 1" therefore refuses even the first write.
+const EmptyNode = 64 << 10
+
 // NewLimiter returns a Limiter without a limit. collect forces a GC and setGCLimit sets
 // the runtime's soft memory limit; both are nil if the node does not own the process.
 func NewLimiter(log *slog.Logger, collect func(), setGCLimit func(bytes int64)) *Limiter {
+	read := readHeap
+	if collect == nil {
+		read, collect = func() heap { return heap{live: EmptyNode, all: EmptyNode} }, func() {}
+	}
 	return &Limiter{
 		log: log, changed: wait.NewSignal(), gcLimit: math.MaxInt64,
-		read: readHeap, collect: collect, setGCLimit: setGCLimit, now: time.Now,
+		read: read, collect: collect, setGCLimit: setGCLimit, now: time.Now,
 		evicting: func() bool { return false },
 	}
 }
@@ -112,8 +123,6 @@ func (l *Limiter) check() (again bool) {
 		l.setFull(false, h)
 	case h.live > limit && !l.full.Load():
 		l.setFull(true, h)
-	case l.collect == nil:
-		l.setFull(h.live > limit || h.live == 0, h) // live is 0 until the first GC
 	case due:
 		l.mu.Unlock() // others may set another limit meanwhile
 		began := l.now()
@@ -185,7 +194,7 @@ func (l *Limiter) Refresh() {
 }
 
 // Used returns the live heap in bytes, or the whole heap before the first GC.
-func Used() uint64 {
-	h := readHeap()
+func (l *Limiter) Used() uint64 {
+	h := l.read()
 	return cmp.Or(h.live, h.all)
 }

@@ -114,13 +114,11 @@ func TestLimiterSetsGCLimit(t *testing.T) {
 	}
 }
 
-func TestEmbeddedLimiterFollowsTheHostGC(t *testing.T) {
-	l, h := fakeLimiter()
-	l.collect, l.setGCLimit = nil, nil
-	l.SetLimit(100)
-	for _, live := range []uint64{40, 110, 60} {
-		h.heap = heap{live: live, all: 150}
+func TestEmbeddedLimiterIgnoresTheHeap(t *testing.T) {
+	l := NewLimiter(slog.New(slog.DiscardHandler), nil, nil)
+	for _, limit := range []uint64{1, EmptyNode, 1} {
+		l.SetLimit(limit)
 		l.check()
-		requireFull(t, l, live > 100, fmt.Sprint(live, " live bytes"))
+		requireFull(t, l, limit < EmptyNode, fmt.Sprint("limit ", limit))
 	}
 }

@@ -20,6 +20,7 @@ func (n *Node) buildEviction() {
 	n.evictor = evict.New(evict.Config{
 		Table: n.table, RequestTimeout: n.settings.RequestTimeout, Applied: n.applied, ScriptSource: script.Source,
 		Placed: n.raft.Placed, PeerLagging: n.pressure.PeerLagging, SyncSettings: n.syncEvictionSettings, HeapFull: n.memory.Full,
+		SharedHeap:     n.opts.embedded(),
 		FeatureVersion: func() int { return n.raft.FeatureVersion() },
 		Broadcast:      func(message []byte) { n.raft.Broadcast(message) },
 		View:           func(key string, args []string) resp.Reply { return n.keyspace.ViewSlot(ring.SlotOf(key), 0, args) },
@@ -58,6 +59,9 @@ func (n *Node) startEviction() {
 	}
 	n.background(n.evictor.Run, n.evictor.ShareReads, n.receiveReads)
 	n.every(time.Second, n.limitLogCaches) // replicas come and go
+	if n.opts.embedded() {
+		n.every(sampleInterval, func() { n.evictor.Used() }) // for used_memory, also without a limit
+	}
 }
 
 func (n *Node) configureMemory() {
@@ -110,6 +114,9 @@ func (n *Node) prepareEviction(name, value string) (done func(), refusal string)
 
 // cachedBytes is the size of the data, if that rather than the heap decides whether the node is full.
 func (n *Node) cachedBytes() (bytes uint64, ok bool) {
+	if n.opts.embedded() && !n.evictor.Enabled() {
+		return max(uint64(n.evictor.LastUsed()), n.memory.Used()), true
+	}
 	if !n.evictor.Enabled() && (n.memory.Full() || !n.evictor.DataFull()) {
 		return 0, false
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"coordd/commands/admin"
-	"coordd/server/internal/memory"
 	"coordd/server/internal/metrics"
 )
 
@@ -64,11 +63,11 @@ func (n *Node) collectClients(s *metrics.Scrape) {
 }
 
 func (n *Node) collectMemory(s *metrics.Scrape) {
-	used, limit := float64(memory.Used()), n.live.Int("maxmemory")
+	used, limit := float64(n.memory.Used()), n.live.Int("maxmemory")
 	evicting := limit > 0 && n.evictor.Enabled()
 	if evicting {
 		used = float64(n.evictor.LastUsed())
-	} else if limit > 0 {
+	} else if limit > 0 || n.opts.embedded() {
 		used = max(used, float64(n.evictor.LastUsed()))
 	}
 	s.Gauge("memory_used_bytes", "What counts against maxmemory: the data, or under noeviction the live heap if that is larger.", used)

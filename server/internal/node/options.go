@@ -32,6 +32,9 @@ type Options struct {
 	SetMemoryLimit func(bytes int64)
 }
 
+// embedded reports whether the node shares its process with a host program.
+func (o *Options) embedded() bool { return o.GC == nil }
+
 // levelFilter drops records below a level that can change at run time.
 type levelFilter struct {
 	slog.Handler
