@@ -38,8 +38,8 @@ func judgeCode(f sourceFile) []string {
 	ast.Inspect(f.tree, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
-			// server/stdlog.go registers nothing: it undoes the init of a dependency.
-			if n.Recv == nil && n.Name.Name == "init" && f.path != "server/stdlog.go" {
+			// Package stdlog registers nothing: it undoes the init of a dependency.
+			if n.Recv == nil && n.Name.Name == "init" && f.path != "server/internal/stdlog/stdlog.go" {
 				fault(n, "init(): registration is done in main, by hand")
 			}
 		case *ast.GoStmt:

@@ -2,9 +2,6 @@ package metrics
 
 import (
 	"slices"
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"coordd/commands/observe"
 )
@@ -19,10 +16,7 @@ const otherCode = "other"
 
 // AddCommands exports the statistics behind INFO commandstats, latencystats and errorstats.
 func (r *Registry) AddCommands(recorder *observe.Recorder) {
-	var bounds []time.Duration // 16 µs to 17 s, on the recorder's own bucket boundaries
-	for bound := time.Duration(1 << 14); bound <= 1<<34; bound *= 2 {
-		bounds = append(bounds, bound)
-	}
+	bounds := exponential(1<<14, 2, 21) // 16 µs to 17 s, on the recorder's own bucket boundaries
 	r.Add(func(s *Scrape) {
 		for _, c := range recorder.Commands() {
 			s.Counter("commands_total", "Commands executed for this node's clients.", c.Calls, "command", c.Name)
@@ -30,12 +24,8 @@ func (r *Registry) AddCommands(recorder *observe.Recorder) {
 			s.Counter("commands_rejected_total", "Commands refused before execution.", c.Rejected, "command", c.Name)
 		}
 		for _, d := range recorder.Distributions(bounds) {
-			buckets := make(map[float64]uint64, len(bounds))
-			for i, bound := range bounds {
-				buckets[float64(bound)/1e9] = d.Below[i]
-			}
-			desc := describe("command_duration_seconds", "Command latency. Pipelined commands share their batch's time.", []string{"command", d.Name})
-			s.add(prometheus.NewConstHistogram(desc, d.Count, d.Sum.Seconds(), buckets))
+			s.histogram("command_duration_seconds", "Command latency. Pipelined commands share their batch's time.",
+				bounds, d.Below, d.Count, d.Sum, "command", d.Name)
 		}
 		counts := map[string]uint64{}
 		for _, e := range recorder.Errors() {

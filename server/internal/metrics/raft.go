@@ -4,8 +4,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/shards"
@@ -48,20 +46,18 @@ func (r *Registry) ObserveReplicas(node *shards.Raft) {
 type timingObserver func(raftfsm.Operation, time.Duration)
 
 func (r *Registry) addTimings(group int) timingObserver {
-	histogram := func(name, help string, buckets []float64) prometheus.Histogram {
-		h := prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: prefix + name, Help: help, Buckets: buckets, ConstLabels: prometheus.Labels{"group": strconv.Itoa(group)},
-		})
-		r.registry.MustRegister(h)
+	add := func(name, help string, bounds []time.Duration) *histogram {
+		h := newHistogram(bounds)
+		r.Add(func(s *Scrape) { h.collect(s, name, help, groupLabel(group)...) })
 		return h
 	}
-	short, long := prometheus.ExponentialBuckets(0.000125, 2, 17), prometheus.ExponentialBuckets(0.01, 4, 8)
-	timings := [...]prometheus.Histogram{
-		raftfsm.OpCommit:   histogram("raft_commit_duration_seconds", "Time on the leader from proposing an entry until it is applied.", short),
-		raftfsm.OpFsync:    histogram("raft_fsync_duration_seconds", "Time to append to the log and sync it.", short),
-		raftfsm.OpSnapshot: histogram("raft_snapshot_duration_seconds", "Time to write a snapshot and compact the log.", long),
+	short, long := exponential(125*time.Microsecond, 2, 17), exponential(10*time.Millisecond, 4, 8)
+	timings := [...]*histogram{
+		raftfsm.OpCommit:   add("raft_commit_duration_seconds", "Time on the leader from proposing an entry until it is applied.", short),
+		raftfsm.OpFsync:    add("raft_fsync_duration_seconds", "Time to append to the log and sync it.", short),
+		raftfsm.OpSnapshot: add("raft_snapshot_duration_seconds", "Time to write a snapshot and compact the log.", long),
 	}
-	return func(op raftfsm.Operation, took time.Duration) { timings[op].Observe(took.Seconds()) }
+	return func(op raftfsm.Operation, took time.Duration) { timings[op].observe(took) }
 }
 
 func collectGroup(s *Scrape, g *raftfsm.Group) {

@@ -1,91 +1,98 @@
 // Package metrics exports a node's state to Prometheus. Nearly all values are read at scrape
 // time from counters that the node keeps anyway. No label value comes from a client.
+//
+// It uses Prometheus's encoder but not its client library, whose import would publish
+// /debug/vars on the default mux of a program that embeds a node.
 package metrics
 
 import (
+	"compress/gzip"
+	"io"
 	"log/slog"
 	"net/http"
 	"runtime"
-	"time"
+	"strconv"
+	"strings"
+	"sync"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/common/expfmt"
 )
 
-const (
-	prefix     = "coordd_"
-	maxScrapes = 16 // concurrent; more get status 503
-)
+const maxScrapes = 16 // concurrent; more get status 503
 
 // Registry holds the metrics of one node and serves them.
 type Registry struct {
-	http.Handler
-	registry *prometheus.Registry
-	timings  map[int]timingObserver // by group
+	log     *slog.Logger
+	scrapes chan struct{}          // holds one element for each running scrape
+	timings map[int]timingObserver // by group
+
+	mu         sync.Mutex // guards collectors, which only grows
+	collectors []func(*Scrape)
 }
 
 // New returns a Registry with the metrics of the process, which need no started node.
 func New(version string, log *slog.Logger) *Registry {
-	r := &Registry{registry: prometheus.NewRegistry(), timings: map[int]timingObserver{}}
-	r.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r := &Registry{log: log, scrapes: make(chan struct{}, maxScrapes), timings: map[int]timingObserver{}}
 	r.Add(func(s *Scrape) {
 		s.Gauge("build_info", "Always 1; the labels give the version.", 1, "version", version, "goversion", runtime.Version())
-	})
-	r.Handler = promhttp.HandlerFor(r.registry, promhttp.HandlerOpts{
-		MaxRequestsInFlight: maxScrapes, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		collectRuntime(s.under("go_"))
+		collectMemStats(s.under("go_memstats_"))
+		collectProcess(s.under("process_"))
 	})
 	return r
 }
 
 // Add has collect called for every scrape, possibly concurrently.
-func (r *Registry) Add(collect func(*Scrape)) { r.registry.MustRegister(collector(collect)) }
-
-// collector is an unchecked prometheus.Collector, since its series come and go.
-type collector func(*Scrape)
-
-func (collector) Describe(chan<- *prometheus.Desc) {}
-
-func (c collector) Collect(out chan<- prometheus.Metric) { c(&Scrape{out}) }
-
-// Scrape takes samples. Names get the prefix "coordd_", and labels alternate between name and value.
-type Scrape struct{ out chan<- prometheus.Metric }
-
-// Gauge adds a value that can go up and down.
-func (s *Scrape) Gauge(name, help string, value float64, labels ...string) {
-	s.add(prometheus.NewConstMetric(describe(name, help, labels), prometheus.GaugeValue, value))
+func (r *Registry) Add(collect func(*Scrape)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.collectors = append(r.collectors, collect)
 }
 
-// Flag adds a gauge that is 1 or 0.
-func (s *Scrape) Flag(name, help string, set bool, labels ...string) {
-	value := 0.0
-	if set {
-		value = 1
+func (r *Registry) gather() []*dto.MetricFamily {
+	r.mu.Lock()
+	collectors := r.collectors
+	r.mu.Unlock()
+	s := &Scrape{prefix: "coordd_", families: map[string]*dto.MetricFamily{}}
+	for _, collect := range collectors {
+		collect(s)
 	}
-	s.Gauge(name, help, value, labels...)
+	return s.sorted()
 }
 
-// Counter adds a value that only grows.
-func (s *Scrape) Counter(name, help string, value uint64, labels ...string) {
-	s.add(prometheus.NewConstMetric(describe(name, help, labels), prometheus.CounterValue, float64(value)))
-}
-
-// Timestamp adds a gauge in Unix seconds, which is 0 for the zero time.
-func (s *Scrape) Timestamp(name, help string, t time.Time, labels ...string) {
-	s.Gauge(name, help, float64(max(t.UnixMilli(), 0))/1000, labels...)
-}
-
-func (s *Scrape) add(m prometheus.Metric, err error) {
-	if err != nil {
-		m = prometheus.NewInvalidMetric(prometheus.NewInvalidDesc(err), err)
+// ServeHTTP answers a scrape in the format that it asks for.
+func (r *Registry) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	select {
+	case r.scrapes <- struct{}{}:
+		defer func() { <-r.scrapes }()
+	default:
+		http.Error(w, "too many concurrent scrapes", http.StatusServiceUnavailable)
+		return
 	}
-	s.out <- m
+	format, body := expfmt.Negotiate(req.Header), io.Writer(w)
+	w.Header().Set("Content-Type", string(format))
+	if acceptsGzip(req.Header) {
+		w.Header().Set("Content-Encoding", "gzip")
+		compressed := gzip.NewWriter(w)
+		defer compressed.Close()
+		body = compressed
+	}
+	encoder := expfmt.NewEncoder(body, format)
+	for _, family := range r.gather() {
+		if err := encoder.Encode(family); err != nil {
+			r.log.Debug("cannot send metrics", "error", err)
+			return
+		}
+	}
 }
 
-func describe(name, help string, labels []string) *prometheus.Desc {
-	pairs := prometheus.Labels{}
-	for i := 0; i < len(labels); i += 2 {
-		pairs[labels[i]] = labels[i+1]
+func acceptsGzip(header http.Header) bool {
+	for coding := range strings.SplitSeq(strings.ReplaceAll(header.Get("Accept-Encoding"), " ", ""), ",") {
+		if name, weight, _ := strings.Cut(coding, ";q="); name == "gzip" {
+			q, err := strconv.ParseFloat(weight, 64)
+			return err != nil || q > 0
+		}
 	}
-	return prometheus.NewDesc(prefix+name, help, nil, pairs)
+	return false
 }
