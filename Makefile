@@ -110,7 +110,7 @@ lint-web: $(WEB)/node_modules/.package-lock.json
 
 ### lint-python lint and type-check the Python package; needs micromamba
 lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
-lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver guides)
+lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver guides test_guide)
 lint-python: python-tools
 	@cd client/python && ruff check $(FILES) && ruff format --diff $(FILES) && mypy --cache-dir /dev/null
 

@@ -19,7 +19,7 @@ var snippet = regexp.MustCompile("(?m)^<!-- (\\S+) (\\S+) -->\n```(\\w*)\n((?s:.
 // The pages of docs/ show parts of programs that the tests run, and nothing else.
 func TestPagesShowWhatIsTested(t *testing.T) {
 	root := moduleRoot(t)
-	for _, name := range []string{"start/CLIENTS.md", "guides/LOCKS.md", "guides/LOAD-BALANCING.md", "guides/QUEUES.md", "guides/SERVICE-DISCOVERY.md", "../README.md"} {
+	for _, name := range []string{"start/CLIENTS.md", "guides/LOCKS.md", "guides/LOAD-BALANCING.md", "guides/QUEUES.md", "guides/TESTING.md", "guides/SERVICE-DISCOVERY.md", "../README.md"} {
 		page := filepath.Join(root, "docs", name)
 		text, err := os.ReadFile(page)
 		if err != nil {
@@ -63,5 +63,5 @@ func excerpt(t *testing.T, file, name string) string {
 	for line := range strings.Lines(string(m[2])) {
 		out.WriteString(strings.TrimPrefix(line, string(m[1])))
 	}
-	return out.String()
+	return strings.TrimRight(out.String(), "\n") + "\n"
 }

@@ -104,3 +104,11 @@ with coordd.connect(sys.argv[1]) as db, db.fenced_lock("report", ttl=10) as lock
 		mustRun(t, cluster.Spec{Path: python, Args: []string{"-c", program, node.Addr, target}, Dir: dir, Env: []string{"PYTHONPATH=" + target}})
 	}
 }
+
+func TestPytestGuide(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	env := append(pythonEnv(t), "PATH="+filepath.Dir(binary(t)))
+	args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "test_guide.py"}
+	mustRun(t, cluster.Spec{Path: requirePython(t), Args: args, Dir: pythonPrograms, Env: env})
+}

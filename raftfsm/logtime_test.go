@@ -166,3 +166,18 @@ func TestReadsDuringAStallShareOneTick(t *testing.T) {
 		t.Errorf("%d reads caused %d ticks", reads, ticks)
 	}
 }
+
+func TestSurveysCompleteAndKeepAFastForward(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		_, followers := s.roles()
+		g := followers[0].group(1)
+		// Only the first half of FastForward, as if its node had failed.
+		if err := followers[0].node.Load().registry.Skip(s.t.Context(), hourMillis); err != nil {
+			s.t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		if log, wall := hoursAhead(g.Now()), hoursAhead(g.WallTime().UnixMilli()); log != 1 || wall != 1 {
+			s.t.Errorf("log time is %d h ahead and wall time %d h, want 1", log, wall)
+		}
+	})
+}

@@ -107,11 +107,9 @@ func TestEvictionInvalidatesTrackedKeys(t *testing.T) {
 func TestExpiredKeysAreCounted(t *testing.T) {
 	ctx := t.Context()
 	db := cacheClient(t, servertest.Start(t).Addr())
-	for _, command := range []string{"SET deleted v EX 1000", "DEL deleted", "SET a v PX 1", "SADD b m", "PEXPIRE b 1"} {
+	for _, command := range []string{"SET deleted v EX 1000", "DEL deleted", "SET a v PX 1", "SADD b m", "PEXPIRE b 1", "DEBUG FAST-FORWARD 1"} {
 		must(t, db.Do(ctx, commandArgs(command)...).Err())
 	}
-	testwait.Until(t, "expiry", func() bool { return db.DBSize(ctx).Val() == 0 })
-	must(t, db.Set(ctx, "later", "v", 0).Err()) // earlier entries have been counted after this
 	for _, want := range []int{2, 0} {
 		if got := cacheStat(t, db, "Stats", "expired_keys"); got != want {
 			t.Errorf("expired_keys is %d, want %d", got, want)

@@ -184,8 +184,9 @@ func TestOnceSettings(t *testing.T) {
 		ONCE a 1 0 INCR n -> 1
 		ONCE b 1 0 INCR n -> 2
 		ONCE c 1 0 INCR n -> OOM ONCE
-		CONFIG SET once-retention 1 -> OK`, db)
-	testwait.Until(t, "the sessions to expire", func() bool { return send(t, db, "ONCE c 1 0 INCR n").Err() == nil })
+		CONFIG SET once-retention 1 -> OK
+		DEBUG FAST-FORWARD 2000 -> OK
+		ONCE c 1 0 INCR n -> 3`, db)
 
 	old := servertest.Start(t, servertest.WithSetting("max-feature-version", "2"))
 	play(t, "ONCE s 1 0 INCR n -> ERR 'once' \nEXISTS n -> 0", singleConn(t, old))

@@ -208,3 +208,9 @@ func TestDialTakesLargePipelines(t *testing.T) {
 	_, err := pipe.Exec(t.Context())
 	must(t, err)
 }
+
+func TestDurableNodeRefusesFastForward(t *testing.T) {
+	t.Parallel()
+	db := dial(t, start(t, server.Config{Settings: map[string]string{"enable-debug-command": "yes"}}))
+	wantRefusal(t, runLine(db, "DEBUG FAST-FORWARD 1").Err(), "ERR DEBUG FAST-FORWARD is only for tests")
+}
