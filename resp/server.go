@@ -44,6 +44,8 @@ type Server struct {
 	// 1.25 times as much of large requests, and read ahead as much again. Twice as much of
 	// pushed messages may wait for them. It may be set before Serve is called.
 	RequestMemory func() int
+	// NoEventLoops may be set before Serve if no connection is a socket.
+	NoEventLoops bool
 
 	ln      net.Listener
 	limits  atomic.Pointer[Limits] // never nil, and what it points to never changes
@@ -125,7 +127,7 @@ const maxLoops = 16
 func (s *Server) startLoops() (stop func()) {
 	var running sync.WaitGroup
 	h, batches := s.handler.(BatchHandler)
-	for n := min(max(runtime.GOMAXPROCS(0)/2, 1), maxLoops); batches && len(s.loops) < n; {
+	for n := min(max(runtime.GOMAXPROCS(0)/2, 1), maxLoops); batches && !s.NoEventLoops && len(s.loops) < n; {
 		l, err := newEventLoop(h)
 		if err != nil {
 			if !errors.Is(err, errors.ErrUnsupported) {

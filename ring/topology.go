@@ -33,6 +33,8 @@ type Node struct {
 	// Silent is how long ago the node last answered the one whose view this is;
 	// 0 for that one itself, and where nothing is known.
 	Silent time.Duration
+	// NoClientPort says that the node has only in-process clients.
+	NoClientPort bool
 }
 
 // DownAfter is the silence after which a node counts as down. Nodes ask one
@@ -71,8 +73,9 @@ type GroupInfo struct {
 }
 
 // For is the topology as a client should see it: to one that speaks TLS, the
-// address of a node is where it does, if it does at all.
+// address of a node is where it does, if it does at all. See also Substitutes.
 func (t Topology) For(tls bool) Topology {
+	t = t.withSubstitutes()
 	if !tls {
 		return t
 	}

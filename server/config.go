@@ -27,9 +27,12 @@ type Config struct {
 	// Addr is the HOST:PORT to serve clients on. Port 0 picks a free port.
 	// Default: 127.0.0.1:6379.
 	Addr string
+	// NoClientPort admits only in-process clients; see [Server.Dial]. An ephemeral node without
+	// PeerAddr and Join then opens no peer port either, and works under testing/synctest.
+	NoClientPort bool
 	// PeerAddr is the HOST:PORT to serve other nodes on. Port 0 picks a free port and
 	// prefers the same one after a restart. Default: the client port plus 10000, or
-	// port 0 if Addr has port 0 or Listener is set.
+	// port 0 if Addr has port 0 or Listener or NoClientPort is set.
 	PeerAddr string
 	// Advertise and PeerAdvertise are the addresses that clients and peers are told to
 	// dial. They are required with a wildcard host, except on a single node.
@@ -130,6 +133,11 @@ func (c *Config) values() (settings.Values, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.NoClientPort {
+		if err := values.DisableClientPort("Config.NoClientPort"); err != nil {
+			return nil, err
+		}
+	}
 	delete(values, "daemonize") // the process belongs to the embedding program
 	delete(values, "pidfile")
 	return values, makePathsAbsolute(values)
@@ -195,7 +203,7 @@ func (c *Config) logHandler(s *settings.Settings) (slog.Handler, error) {
 // applyClientTLS turns the client port into the TLS port, unless tls-port names another.
 func (c *Config) applyClientTLS(values settings.Values) error {
 	t := c.TLSConfig
-	if t == nil {
+	if t == nil || c.NoClientPort {
 		return nil
 	}
 	if len(t.Certificates) == 0 && t.GetCertificate == nil && t.GetConfigForClient == nil {

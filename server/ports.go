@@ -35,6 +35,10 @@ func (c *Config) pickPorts(values settings.Values) (newPeerPort string, err erro
 			values["peer-addr"] = settings.Value{Text: c.PeerAddr, From: addr.From}
 		}
 	}
+	if c.NoClientPort && values["peer-addr"].Text == "" && (!values.Ephemeral() || values["join"].Text != "") {
+		c.PeerAddr = "127.0.0.1:0"
+		values["peer-addr"] = settings.Value{Text: c.PeerAddr, From: values["addr"].From}
+	}
 	if host, pick := strings.CutSuffix(c.PeerAddr, ":0"); pick {
 		if c.PeerListener = reopenPeerPort(host, values); c.PeerListener == nil {
 			if c.PeerListener, err = net.Listen("tcp", c.PeerAddr); err != nil {

@@ -97,6 +97,9 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 	if s.settings.PlainPort() == 0 {
 		opts.Listener, opts.TLSListener = nil, cfg.Listener
 	}
+	if s.settings.NoPorts() {
+		opts.PeerListener = listen.Merge()
+	}
 	if opts.LogHandler, err = cfg.logHandler(&s.settings); err != nil {
 		return err
 	}
@@ -128,8 +131,13 @@ func (s *Server) run(ctx context.Context) {
 	close(s.released)
 }
 
-// Addr returns the advertised HOST:PORT for clients.
-func (s *Server) Addr() string { return s.settings.Advertise }
+// Addr returns the advertised HOST:PORT for clients, or "" with NoClientPort.
+func (s *Server) Addr() string {
+	if s.settings.NoClientPort() {
+		return ""
+	}
+	return s.settings.Advertise
+}
 
 // ClusterAddr returns the HOST:PORT advertised to Redis Cluster clients: that of the
 // cluster port, or Addr if there is none.
@@ -142,8 +150,13 @@ func (s *Server) ClusterAddr() string {
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// PeerAddr returns the advertised HOST:PORT for other nodes' Join lists.
-func (s *Server) PeerAddr() string { return s.settings.PeerAdvertise }
+// PeerAddr returns the advertised HOST:PORT for other nodes' Join lists, or "" if there is no peer port.
+func (s *Server) PeerAddr() string {
+	if s.settings.NoPorts() {
+		return ""
+	}
+	return s.settings.PeerAdvertise
+}
 
 // HTTPAddr returns the HOST:PORT of the dashboard, metrics and probes, or "" if they are off.
 func (s *Server) HTTPAddr() string { return s.node.HTTPAddr() }
@@ -172,6 +185,9 @@ func (s *Server) WaitReady(ctx context.Context) error {
 // Dial connects to this node in process, without TCP or TLS. Passwords and ACLs apply.
 // It ignores network and addr, which make it fit the Dialer option of Redis clients.
 func (s *Server) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	if s.settings.NoPorts() {
+		return s.listener.DialMemory(ctx)
+	}
 	return s.listener.Dial(ctx)
 }
 

@@ -55,8 +55,10 @@ func newConn(fd int) (net.Conn, error) {
 	return loopbackConn{conn.(*net.UnixConn)}, nil
 }
 
-// loopbackConn reports 127.0.0.1:0 for both ends, so that protected mode treats it as local.
+// inProcessAddr is 127.0.0.1:0, which protected mode treats as local.
+func inProcessAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+
 type loopbackConn struct{ *net.UnixConn }
 
-func (loopbackConn) LocalAddr() net.Addr    { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+func (loopbackConn) LocalAddr() net.Addr    { return inProcessAddr() }
 func (c loopbackConn) RemoteAddr() net.Addr { return c.LocalAddr() }

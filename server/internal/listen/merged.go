@@ -22,7 +22,7 @@ type accepted struct {
 	err  error
 }
 
-// Merge takes ownership of one or more listeners.
+// Merge takes ownership of any number of listeners.
 func Merge(all ...net.Listener) *Merged {
 	m := &Merged{all: all, accepted: make(chan accepted), closed: make(chan struct{})}
 	for _, ln := range all {
@@ -63,7 +63,12 @@ func (m *Merged) deliver(ctx context.Context, a accepted) (err error) {
 }
 
 // Addr implements net.Listener.
-func (m *Merged) Addr() net.Addr { return m.all[0].Addr() }
+func (m *Merged) Addr() net.Addr {
+	if len(m.all) == 0 {
+		return inProcessAddr()
+	}
+	return m.all[0].Addr()
+}
 
 // Accept implements net.Listener.
 func (m *Merged) Accept() (net.Conn, error) {

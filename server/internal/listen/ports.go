@@ -42,6 +42,9 @@ func (p Ports) Check() error {
 
 // Open opens the ports as one listener. The data directory must exist.
 func (p Ports) Open() (net.Listener, error) {
+	if p.Settings.NoClientPort() {
+		return Merge(), nil
+	}
 	plain, secure, err := p.openTCP()
 	if err != nil {
 		return nil, closeAfter(err, plain, secure)

@@ -151,7 +151,7 @@ func (n *Node) checkServing() error {
 
 func (n *Node) httpAuth() httpd.Auth {
 	// Plain HTTP must not bypass the certificates that a TLS-only node asks of all clients.
-	usesTLS := n.settings.HTTPTLS == "yes" || n.settings.PlainPort() == 0
+	usesTLS := n.settings.HTTPTLS == "yes" || n.settings.PlainPort() == 0 && n.settings.TLSPort > 0
 	return httpd.Auth{
 		Users: n.users, Protected: n.protected,
 		RequireCert: func() bool { return usesTLS && n.live.Get("tls-auth-clients") == "yes" },

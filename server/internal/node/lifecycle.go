@@ -160,7 +160,7 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 		ln = n.opts.WrapListener(ln)
 	}
 	n.wire = resp.NewServer(ln, n.wireLimits(), n.handler)
-	n.wire.Log, n.wire.RequestMemory = n.log, n.budget.Bytes
+	n.wire.Log, n.wire.RequestMemory, n.wire.NoEventLoops = n.log, n.budget.Bytes, n.settings.NoPorts()
 	n.watchSettings()
 	n.rebalancer.Reflect()
 	if limit, err := os.ReadFile("/proc/sys/net/core/somaxconn"); err == nil { // Go listens with the maximum

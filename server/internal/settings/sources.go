@@ -17,6 +17,7 @@ type Value struct {
 	From string // "--groups", "COORDD_GROUPS", "coordd.conf:3: groups", "the default of groups"
 
 	unquoted bool   // written in the config file without quotes
+	disabled bool   // see DisableClientPort
 	earlier  *Value // the previous occurrence of a directive that accumulates
 }
 

@@ -23,6 +23,7 @@ func (s *Settings) complete(values Values) error {
 		s.completeTLS,
 		s.checkClusterPorts,
 		s.completeAdvertise,
+		s.completePortless,
 		s.completeBootstrap,
 		s.completePassword,
 		s.completeSecrets,
@@ -36,13 +37,17 @@ func (s *Settings) complete(values Values) error {
 }
 
 func (s *Settings) completeAddr(values Values) error {
-	if s.MainPort() == 0 {
+	if s.MainPort() == 0 && !values["addr"].disabled {
 		return values["addr"].invalid("port 0 disables the plain port, so tls-port is required")
 	}
 	return nil
 }
 
 func (s *Settings) completePeerAddr(values Values) error {
+	if s.PeerAddr == "" && s.NoClientPort() {
+		s.PeerAddr = noPort
+		return nil
+	}
 	if s.PeerAddr == "" {
 		main := s.ClientAddress(s.MainPort())
 		if s.MainPort()+PeerPortOffset > 65535 {

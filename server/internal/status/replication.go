@@ -23,8 +23,9 @@ func (r *Reporter) Status(tls bool) admin.Status {
 	}
 	master := r.Topology.MasterGroup()
 	first := r.groupStatus(master)
-	out.Leads = first.Role == "leader"
-	out.LeaderAddr, out.StandInAddr = addrs[first.Leader], standInAddr(t, master)
+	leader := r.Topology.ClientLeader(master)
+	out.Leads = first.Role == "leader" || leader == out.NodeID
+	out.LeaderAddr, out.StandInAddr = addrs[leader], standInAddr(t, master)
 	out.Offset = r.NodeOffset(out.NodeID)
 	for _, s := range first.Servers {
 		if s.Voter {

@@ -65,7 +65,7 @@ func (v *View) WithoutClusterPort() (addrs []string) {
 		return nil
 	}
 	for _, node := range v.Current().Nodes {
-		if !node.Down() && v.portsOf(node.ID) == (peerstatus.Ports{}) {
+		if !node.Down() && !node.NoClientPort && v.portsOf(node.ID) == (peerstatus.Ports{}) {
 			addrs = append(addrs, node.ClientAddr)
 		}
 	}

@@ -51,7 +51,7 @@ func StandaloneClients(s *settings.Settings) func(*commands.Client) bool {
 // leadership returns the groups with slots that this node leads, and those without a known leader.
 func (v *View) leadership() (led, leaderless shards.Set) {
 	for _, id := range v.GroupsWithSlots() {
-		switch leader, _ := v.Raft.Leader(id); leader {
+		switch v.ClientLeader(id) {
 		case v.Raft.ID():
 			led.Add(id)
 		case "":
@@ -98,7 +98,7 @@ func (v *View) Redirect(slot uint16, tls bool) string {
 // remoteLeader returns where Cluster clients reach the leader of a group, or its stand-in if
 // this node is cut off. It is "" if this node leads or waits for an election.
 func (v *View) remoteLeader(group int, tls bool) string {
-	id, _ := v.Raft.Leader(group)
+	id := v.ClientLeader(group)
 	if id == v.Raft.ID() {
 		return ""
 	}

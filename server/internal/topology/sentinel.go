@@ -41,7 +41,7 @@ func (s *Sentinel) Observe() ring.Topology {
 		t.Groups = []ring.GroupInfo{t.Group(shards.Registry), s.view.Raft.Info(id)}
 		t.Groups[shards.First].ID = shards.First
 	}
-	for _, e := range s.plain.Look(t) {
+	for _, e := range s.plain.Look(t.For(false)) {
 		s.publish(e.Channel, e.Payload, func(c *commands.Client) bool { return !c.TLS() })
 	}
 	for _, e := range s.secure.Look(t.For(true)) {

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,11 +67,12 @@ type View struct {
 
 	PeerPorts func(id string) peerstatus.Ports
 
-	owners     atomic.Pointer[slotOwners]
-	plan       atomic.Pointer[reshardplan.Plan] // nil if there never was one
-	lastMaster atomic.Value                     // a string; see ring.Topology.LastMaster
-	saved      atomic.Value                     // the []raftfsm.Member in membersFile
-	portHint   sync.Once
+	owners      atomic.Pointer[slotOwners]
+	plan        atomic.Pointer[reshardplan.Plan] // nil if there never was one
+	lastMaster  atomic.Value                     // a string; see ring.Topology.LastMaster
+	saved       atomic.Value                     // the []raftfsm.Member in membersFile
+	substitutes atomic.Value                     // the last ring.Topology.Substitutes
+	portHint    sync.Once
 
 	mu     sync.Mutex // guards all below
 	cached ring.Topology
@@ -104,8 +106,16 @@ func (v *View) Build() ring.Topology {
 	if leader := t.Group(shards.First).LeaderID; leader != "" {
 		v.lastMaster.Store(leader)
 	}
+	v.substitutes.Store(t.Substitutes())
 	t.LastMaster, _ = v.lastMaster.Load().(string)
 	return t
+}
+
+// ClientLeader returns the node that clients take for a group's leader, or "" if there is none.
+func (v *View) ClientLeader(group int) string {
+	leader, _ := v.Raft.Leader(group)
+	substitutes, _ := v.substitutes.Load().(map[string]string)
+	return cmp.Or(substitutes[leader], leader)
 }
 
 // knownNodes returns the nodes in the order of their IDs. While the registry has no leader, the
@@ -124,6 +134,9 @@ func (v *View) knownNodes(leaderless bool) []ring.Node {
 		if m.ID != self { // the registry may not know it yet, or by an old address
 			nodes = append(nodes, ring.Node{ID: m.ID, ClientAddr: m.ClientAddr, TLSPort: m.TLSPort, PeerAddr: m.PeerAddr, Silent: v.Raft.Silent(m.ID)})
 		}
+	}
+	for i := range nodes {
+		nodes[i].NoClientPort = strings.HasSuffix(nodes[i].ClientAddr, ":0")
 	}
 	slices.SortFunc(nodes, byID)
 	return nodes
