@@ -39,14 +39,18 @@ type Table struct {
 // NewTable builds the table. A duplicate or incomplete row is a fault of the
 // program, not of its user, and panics.
 func NewTable(groups ...Group) *Table {
+	rows := 0
+	for _, g := range groups {
+		rows += len(g.Specs)
+	}
 	t := &Table{
-		byName:  make(map[string]*Spec),
-		simple:  make(map[string]*Spec),
+		byName:  make(map[string]*Spec, rows),
+		simple:  make(map[string]*Spec, rows),
 		subs:    make(map[string][]*Spec),
-		group:   make(map[*Spec]string),
+		group:   make(map[*Spec]string, rows),
 		reads:   make(map[*Spec]*Spec),
 		v1:      make(map[*Spec]*Spec),
-		refused: make(map[string]Refusal),
+		refused: make(map[string]Refusal, len(Refusals)),
 
 		slotStates: slotStatesOf(groups),
 		keyStates:  keyStatesOf(groups),

@@ -11,12 +11,12 @@ import (
 
 // addV1 derives the version 1 row of a command whose key positions depend on the version.
 func (t *Table) addV1(s *Spec) {
-	old := *s
+	var find func(args []string) []int
 	switch s.Name {
 	case "fence":
-		old.Keys.Find = func(args []string) []int { return t.fenceKeysAt(args, store.FeatureV1) }
+		find = func(args []string) []int { return t.fenceKeysAt(args, store.FeatureV1) }
 	case "xread", "xreadgroup":
-		old.Keys.Find = func(args []string) []int {
+		find = func(args []string) []int {
 			if hasClaimOption(s, args) {
 				return nil
 			}
@@ -25,6 +25,8 @@ func (t *Table) addV1(s *Spec) {
 	default:
 		return
 	}
+	old := *s
+	old.Keys.Find = find
 	t.v1[s], t.group[&old] = &old, t.group[s]
 }
 

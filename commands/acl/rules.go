@@ -55,7 +55,7 @@ func (s *selector) applyNamed(v *vocabulary, rule string) (wrong string) {
 		if !slices.Contains(commands.ACLCategories, category[1:]) {
 			return wrongName
 		}
-		s.permit(v.byCategory[category[1:]], rule[0] == '+')
+		s.permit(v.byCategory()[category[1:]], rule[0] == '+')
 		s.note(category, rule[0] == '+')
 		return ""
 	case strings.HasPrefix(rule, "+") || strings.HasPrefix(rule, "-"):

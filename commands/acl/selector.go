@@ -51,9 +51,7 @@ func (s *selector) everything(v *vocabulary, allow bool) {
 	clear(s.allowed)
 	clear(s.firstArgs)
 	if allow {
-		for _, name := range v.all() {
-			s.allowed[name] = true
-		}
+		s.allowed = maps.Clone(v.names)
 	}
 }
 

@@ -3,6 +3,7 @@ package acl
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"coordd/commands"
 )
@@ -11,23 +12,35 @@ import (
 // categories.
 type vocabulary struct {
 	table      *commands.Table
-	byCategory map[string][]string // names of rows; a container brings its subcommands
+	names      map[string]bool            // of all rows
+	byCategory func() map[string][]string // names of rows; a container brings its subcommands
 }
 
 func newVocabulary(t *commands.Table) *vocabulary {
-	v := &vocabulary{table: t, byCategory: map[string][]string{}}
+	v := &vocabulary{table: t}
+	all := v.all()
+	v.names = make(map[string]bool, len(all))
+	for _, name := range all {
+		v.names[name] = true
+	}
+	v.byCategory = sync.OnceValue(v.categorize)
+	return v
+}
+
+func (v *vocabulary) categorize() map[string][]string {
+	t, byCategory := v.table, map[string][]string{}
 	for _, s := range t.All() {
 		for _, each := range append([]*commands.Spec{s}, t.Subs(s.Name)...) {
 			for _, category := range t.Categories(each) {
-				v.byCategory[category] = append(v.byCategory[category], v.family(each.Name)...)
+				byCategory[category] = append(byCategory[category], v.family(each.Name)...)
 			}
 		}
 	}
-	for category, names := range v.byCategory {
+	for category, names := range byCategory {
 		slices.Sort(names)
-		v.byCategory[category] = slices.Compact(names)
+		byCategory[category] = slices.Compact(names)
 	}
-	return v
+	return byCategory
 }
 
 // family is a row with the rows of its subcommands.

@@ -1,6 +1,9 @@
 package config
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // Setting declares one setting.
 type Setting struct {
@@ -30,13 +33,21 @@ func (s Scope) shared() bool { return s == Replicated || s == Logged }
 
 // Lookup returns the declaration of a setting. An undeclared one is immutable and has no kind.
 func Lookup(name string) Setting {
-	for _, list := range slices.Concat(ownSettings, redisSettings) {
-		if i := slices.IndexFunc(list, func(s Setting) bool { return s.Name == name }); i >= 0 {
-			return list[i]
-		}
+	if s := settingsByName()[name]; s != nil {
+		return *s
 	}
 	return Setting{Name: name}
 }
+
+var settingsByName = sync.OnceValue(func() map[string]*Setting {
+	byName := map[string]*Setting{}
+	for _, list := range slices.Concat(redisSettings, ownSettings) {
+		for i := range list {
+			byName[list[i].Name] = &list[i]
+		}
+	}
+	return byName
+})
 
 // aliases are older names of settings. CONFIG knows both, as Redis does.
 var aliases = map[string]string{

@@ -28,8 +28,9 @@ type Settings struct {
 // New returns Redis's settings at their defaults, overridden by start. One of coordd's own
 // exists only if start has it, and an undeclared name in start is immutable.
 func New(start map[string]string) (*Settings, error) {
+	size := len(settingsByName())
 	s := &Settings{
-		now: map[string]string{}, params: map[string]Setting{}, watches: map[string][]func(string){},
+		now: make(map[string]string, size), params: make(map[string]Setting, size), watches: map[string][]func(string){},
 	}
 	for _, list := range redisSettings {
 		for _, p := range list {

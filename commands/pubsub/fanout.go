@@ -209,7 +209,7 @@ func (p *part) effects(e *commands.Effects) {
 		}
 	}
 	p.order.received.Store(e.Index)
-	p.place.progress.signal()
+	p.place.progress.Notify()
 }
 
 func (p *part) event(e commands.Event) {
@@ -220,7 +220,7 @@ func (p *part) event(e commands.Event) {
 // handOut pushes what is in the queue to its subscribers, until the queue is
 // closed.
 func (p *part) handOut() {
-	for items := p.queue.take(p.place.progress.signal); items != nil; items = p.queue.take(p.place.progress.signal) {
+	for items := p.queue.take(p.place.progress.Notify); items != nil; items = p.queue.take(p.place.progress.Notify) {
 		for at, n := 0, 0; at < len(items); at += n {
 			p.order.current.Store(items[at].index)
 			n = 1

@@ -144,13 +144,13 @@ func (p *part) replays(move *commands.SlotsChanged) bool {
 // awaitRelease waits until the source has handed out everything before a release. It
 // reports false if that takes longer than a request may.
 func (p *part) awaitRelease(from *part, release uint64) bool {
-	p.place.progress.signal() // the source may be waiting for what precedes the activation
+	p.place.progress.Notify() // the source may be waiting for what precedes the activation
 	p.queue.pause(true)
 	defer p.queue.pause(false)
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 	defer cancel()
 	for b := (&barrier{number: p.place.barriers.Add(1)}); ; {
-		progress := p.place.progress.next()
+		progress := p.place.progress.Next()
 		p.place.mu.RLock()
 		released, silent, changed := from.released >= release, from.silent, p.place.changed
 		p.place.mu.RUnlock()

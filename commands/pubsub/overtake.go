@@ -45,7 +45,7 @@ func (s *sequencer) overtake(items []item) {
 				}
 				what.handedOut = true
 				s.record(what)
-				s.part.place.progress.signal()
+				s.part.place.progress.Notify()
 			}
 			if what.handedOut {
 				items = items[end:]

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/internal/slots"
+	"coordd/internal/wait"
 	"coordd/ring"
 )
 
@@ -29,8 +30,8 @@ type place struct {
 	groups  atomic.Pointer[[]*part]   // only grows
 	aligned atomic.Pointer[shard.Map] // a map that agrees with every part's homed slots, or nil
 
-	barriers atomic.Uint64 // how many have been queued
-	progress broadcast     // a part has received or handed out something
+	barriers atomic.Uint64  // how many have been queued
+	progress wait.Broadcast // a part has received or handed out something
 
 	// mu is held exclusively while parts are added or topics move between them. It is
 	// taken before any part.mu.

@@ -89,7 +89,7 @@ func (s *sequencer) await(b *barrier, arrived time.Time, position int) {
 	defer p.queue.pause(false)
 	defer s.blockedOn.Store(nil)
 	for limit := p.hub.cfg.RequestTimeout / 2; p.ctx.Err() == nil; {
-		progress := p.place.progress.next()
+		progress := p.place.progress.Next()
 		other, waited := s.missing(b), time.Since(arrived)
 		switch {
 		case other == nil:
@@ -99,7 +99,7 @@ func (s *sequencer) await(b *barrier, arrived time.Time, position int) {
 			s.giveUp(other)
 			return
 		case s.blockedOn.Swap(other) != other:
-			p.place.progress.signal() // the others may now be able to continue, or be in a cycle
+			p.place.progress.Notify() // the others may now be able to continue, or be in a cycle
 		case s.deadlocked():
 			s.overtake(p.queue.from(position))
 		}
@@ -167,7 +167,7 @@ func (s *sequencer) readIndex() {
 			s.covered.Store(barriers)
 		}
 		s.reading.Store(false)
-		p.place.progress.signal()
+		p.place.progress.Notify()
 	}()
 }
 
@@ -204,26 +204,4 @@ func (s *sequencer) last(sender string) lastSteps {
 		return last
 	}
 	return s.older[sender]
-}
-
-// broadcast wakes any number of goroutines. While none waits, signal costs one atomic load.
-type broadcast struct{ waiting atomic.Pointer[chan struct{}] }
-
-// next returns a channel that the next signal closes.
-func (b *broadcast) next() <-chan struct{} {
-	for {
-		if c := b.waiting.Load(); c != nil {
-			return *c
-		}
-		b.waiting.CompareAndSwap(nil, new(make(chan struct{})))
-	}
-}
-
-func (b *broadcast) signal() {
-	if b.waiting.Load() == nil {
-		return
-	}
-	if c := b.waiting.Swap(nil); c != nil {
-		close(*c)
-	}
 }

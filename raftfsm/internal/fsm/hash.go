@@ -42,7 +42,7 @@ type hashChain struct {
 
 	mu            sync.Mutex // guards all below
 	latest, state Checkpoint
-	recent        [keptHashes]Checkpoint
+	recent        []Checkpoint // a ring that grows to keptHashes
 }
 
 // link adds an entry and its replies. Replicas that agree on the result agree on all before it.
@@ -63,9 +63,20 @@ func (c *hashChain) add(h Checkpoint, restored bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if restored {
-		clear(c.recent[:])
+		clear(c.recent)
+	}
+	for uint64(len(c.recent)) <= h.Index%keptHashes {
+		c.recent = append(c.recent, Checkpoint{})
 	}
 	c.latest, c.recent[h.Index%keptHashes] = h, h
+}
+
+// at returns the ring's slot for an index, which may hold another. It requires c.mu.
+func (c *hashChain) at(index uint64) Checkpoint {
+	if slot := index % keptHashes; slot < uint64(len(c.recent)) {
+		return c.recent[slot]
+	}
+	return Checkpoint{}
 }
 
 // checkpoint hashes the whole state in the background.
@@ -86,8 +97,8 @@ func (f *FSM) Hashes() Hashes {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := Hashes{Latest: c.latest, State: c.state}
-	if older := c.latest.Index / olderStride * olderStride; c.recent[older%keptHashes].Index == older {
-		h.Older = c.recent[older%keptHashes]
+	if older := c.latest.Index / olderStride * olderStride; c.at(older).Index == older {
+		h.Older = c.at(older)
 	}
 	return h
 }
@@ -97,7 +108,7 @@ func (f *FSM) Compare(h Hashes) Verdict {
 	c := &f.hashes
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return max(compare(h.Latest, c.recent[h.Latest.Index%keptHashes]), compare(h.Older, c.recent[h.Older.Index%keptHashes]), compare(h.State, c.state))
+	return max(compare(h.Latest, c.at(h.Latest.Index)), compare(h.Older, c.at(h.Older.Index)), compare(h.State, c.state))
 }
 
 func compare(a, b Checkpoint) Verdict {

@@ -66,12 +66,16 @@ func (c *Confirmer) NewReader(r *replica.Replica, tickWhile func(needed func() b
 // acknowledged before. Without a leader it waits until ctx ends.
 func (rd *Reader) ReadIndex(ctx context.Context) (now int64, err error) {
 	for r := rd.replica; !r.Closed(); {
+		serving := r.Serving.Next()
 		p, err := rd.get(ctx)
 		if err == nil && rd.awaitApplied(ctx, p) && !r.Closed() {
 			return p.now + r.Skipped(), nil
 		}
-		if !wait.Sleep(ctx, cluster.RetryDelay) {
-			break
+		select {
+		case <-serving:
+		case <-time.After(cluster.RetryDelay):
+		case <-ctx.Done():
+			return 0, cluster.ErrUnavailable
 		}
 	}
 	return 0, cluster.ErrUnavailable

@@ -31,6 +31,7 @@ type Replica struct {
 	Stats     Stats
 	Pause     Pause           // of new entries
 	Changed   wait.Signal     // the role or the leader may have changed
+	Serving   wait.Broadcast  // ServingTerm has been set
 	Context   context.Context // ends with Stop
 
 	Standby  atomic.Bool // it is catching up or has been replaced, so reads go to the leader
@@ -73,7 +74,10 @@ func (r *Replica) Leader() cluster.Member {
 func (r *Replica) ServingTerm() uint64 { return r.serving.Load() }
 
 // SetServingTerm changes ServingTerm.
-func (r *Replica) SetServingTerm(term uint64) { r.serving.Store(term) }
+func (r *Replica) SetServingTerm(term uint64) {
+	r.serving.Store(term)
+	r.Serving.Notify()
+}
 
 // Leads reports whether this node leads the group and serves it.
 func (r *Replica) Leads() bool { return r.ServingTerm() != 0 && !r.Closed() }

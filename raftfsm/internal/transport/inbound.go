@@ -67,6 +67,8 @@ func (t *Transport) Serve(r *raft.Raft) {
 			return
 		case <-t.replay.resume:
 			t.resumeReplay(r)
+		case rpc := <-t.elections:
+			t.timeoutNow(r, rpc)
 		case in := <-t.appends:
 			in.done(appendResponse(t.appendEntries(r, in.req)))
 		case rpc := <-t.NetworkTransport.Consumer():
@@ -80,11 +82,7 @@ func (t *Transport) Serve(r *raft.Raft) {
 			case *raft.InstallSnapshotRequest:
 				t.install(r, rpc)
 			case *raft.TimeoutNowRequest:
-				if isStale(req, r.CurrentTerm()) {
-					rpc.Respond(nil, errStaleTransfer)
-				} else {
-					t.deliver(rpc)
-				}
+				t.timeoutNow(r, rpc)
 			default:
 				t.deliver(rpc)
 			}

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"errors"
+	"net"
 	"strconv"
 
 	"github.com/hashicorp/raft"
@@ -24,7 +25,32 @@ func (t *Transport) StartElection(id raft.ServerID, addr raft.ServerAddress, ter
 	t.transferTerm.Store(term)
 	req := &raft.TimeoutNowRequest{RPCHeader: t.header()}
 	req.Addr = strconv.AppendUint(nil, term, 10)
+	if addr == SelfAddress {
+		return t.timeoutSelf(req)
+	}
 	return retryStale(func() error { return t.TimeoutNow(id, joinTarget(id, addr), req, &raft.TimeoutNowResponse{}) })
+}
+
+// timeoutSelf avoids a connection, for which raft allocates 512 KB.
+func (t *Transport) timeoutSelf(req *raft.TimeoutNowRequest) error {
+	answers := make(chan raft.RPCResponse, 1)
+	for requests := t.elections; ; requests = nil {
+		select {
+		case requests <- raft.RPC{Command: req, RespChan: answers}:
+		case answer := <-answers:
+			return answer.Error
+		case <-t.cfg.Closed:
+			return net.ErrClosed
+		}
+	}
+}
+
+func (t *Transport) timeoutNow(r *raft.Raft, rpc raft.RPC) {
+	if isStale(rpc.Command.(*raft.TimeoutNowRequest), r.CurrentTerm()) {
+		rpc.Respond(nil, errStaleTransfer)
+	} else {
+		t.deliver(rpc)
+	}
 }
 
 func (t *Transport) header() raft.RPCHeader {

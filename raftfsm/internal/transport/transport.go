@@ -75,6 +75,7 @@ type Transport struct {
 
 	inbox        chan raft.RPC      // inbound requests for raft
 	appends      chan inboundAppend // see receive
+	elections    chan raft.RPC      // TimeoutNow from this node
 	heartbeat    atomic.Pointer[func(raft.RPC)]
 	voting       longlock.Mutex            // excludes heartbeats during a vote against a silent leader
 	served       atomic.Pointer[raft.Raft] // nil until Serve runs
@@ -98,7 +99,7 @@ func New(cfg Config) *Transport {
 	})
 	return &Transport{
 		NetworkTransport: network, cfg: cfg, stream: stream, idleGate: newIdleGate(cfg),
-		inbox: make(chan raft.RPC), appends: make(chan inboundAppend, maxQueuedAppends),
+		inbox: make(chan raft.RPC), elections: make(chan raft.RPC), appends: make(chan inboundAppend, maxQueuedAppends),
 	}
 }
 

@@ -2,6 +2,7 @@ package memory
 
 import (
 	"math"
+	"sync"
 	"sync/atomic"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -33,13 +34,13 @@ func NewBudget(container int64) *Budget {
 }
 
 // ContainerLimit returns the memory limit of the process's cgroup, or math.MaxInt64.
-func ContainerLimit() int64 {
+var ContainerLimit = sync.OnceValue(func() int64 {
 	limit, err := memlimit.FromCgroup()
 	if err != nil { // no limit, or no cgroups
 		return math.MaxInt64
 	}
 	return int64(min(limit, math.MaxInt64))
-}
+})
 
 // Bytes returns the cluster's budget.
 func (b *Budget) Bytes() int { return int(min(b.own.Load(), b.peers.Load())) }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"coordd/commands/config"
 	"coordd/store"
@@ -82,12 +83,12 @@ func RedisDirectives() []string {
 		persistenceDirectives, strings.Fields(ignoredDirectives))
 }
 
-func knownNames() (names []string) {
-	for _, row := range new(Settings).rows() {
+var knownNames = sync.OnceValue(func() (names []string) {
+	for _, row := range declaredRows() {
 		names = append(names, row.name)
 	}
 	return append(names, RedisDirectives()...)
-}
+})
 
 // checkNames returns an error for each unknown setting and unsafe directive.
 func (v Values) checkNames() (problems []error) {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"coordd/commands/acl"
@@ -113,12 +114,15 @@ func (s *Settings) sections() []section {
 
 // rows is sections without the headings.
 func (s *Settings) rows() []setting {
-	var rows []setting
+	var parts [][]setting
 	for _, part := range s.sections() {
-		rows = append(rows, part.rows...)
+		parts = append(parts, part.rows)
 	}
-	return rows
+	return slices.Concat(parts...)
 }
+
+// declaredRows is for names and defaults. The rows' fields must not be used.
+var declaredRows = sync.OnceValue(new(Settings).rows)
 
 func (s *Settings) addressRows() []setting {
 	return []setting{

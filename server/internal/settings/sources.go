@@ -44,7 +44,7 @@ func envName(name string) string {
 }
 
 func readDefaults(rows []setting) Values {
-	defaults := Values{}
+	defaults := make(Values, len(rows))
 	for _, row := range rows {
 		if row.defaultValue != "" {
 			defaults[row.name] = Value{Text: row.defaultValue, From: "the default of " + row.name}
@@ -106,7 +106,7 @@ func FromCommandLine(flags map[string]string, environ []string) (Values, error) 
 // file. With an error it still returns the values that it could read.
 func FromProcess(flags map[string]string, environ []string, input string) (Values, error) {
 	variables, given := Values{}, Values{}
-	for _, row := range new(Settings).rows() {
+	for _, row := range declaredRows() {
 		variable := envName(row.name)
 		for _, pair := range environ {
 			if text, ok := strings.CutPrefix(pair, variable+"="); ok && text != "" && !serviceLink.MatchString(pair) {
@@ -158,7 +158,7 @@ func joinProblems(problems []error) error {
 // Parse applies defaults and validates the result. It reads the password and secret files.
 func (v Values) Parse(external ExternalTLS) (Settings, error) {
 	s := Settings{ExternalTLS: external}
-	values := readDefaults(s.rows())
+	values := readDefaults(declaredRows())
 	maps.Copy(values, v)
 	if err := joinProblems(s.set(values)); err != nil {
 		return Settings{}, err

@@ -20,13 +20,13 @@ var (
 // meant. It never logs a value.
 func (s Settings) Warn(log *slog.Logger, values Values, environ []string) {
 	s.warnAboutEnvironment(log, values, environ)
-	if names := values.ignored(s.rows()); len(names) > 0 {
+	if names := values.ignored(declaredRows()); len(names) > 0 {
 		log.Info("ignoring Redis settings that have no effect in coordd; every write is persisted and replicated through Raft", "settings", strings.Join(names, " "))
 	}
 	if s.ClusterEnabled == "no" && !s.Standalone() {
 		log.Warn("cluster-enabled no has no effect with redirect yes, whose MOVED replies only Cluster clients understand")
 	}
-	for _, row := range s.rows() {
+	for _, row := range declaredRows() {
 		if g := values[row.name]; g.unquoted && trailingComment.MatchString(g.Text) {
 			log.Warn("the unquoted value contains ' #', which does not start a comment: move the comment to its own line, or quote the value", "setting", g.From)
 		}
@@ -45,7 +45,7 @@ func (s Settings) Warn(log *slog.Logger, values Values, environ []string) {
 }
 
 func (s Settings) warnAboutEnvironment(log *slog.Logger, values Values, environ []string) {
-	rows := s.rows()
+	rows := declaredRows()
 	for _, pair := range environ {
 		variable, value, _ := strings.Cut(pair, "=")
 		if !strings.HasPrefix(strings.ToUpper(variable), envName("")) || serviceLink.MatchString(pair) {
