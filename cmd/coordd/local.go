@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -24,12 +25,13 @@ import (
 
 // localOptions are the flags of `coordd local`.
 type localOptions struct {
-	nodes  int
-	groups int
-	port   int
-	dir    string
-	tls    bool
-	extra  []string // settings for every node, as flags of coordd serve
+	ephemeral bool
+	nodes     int
+	groups    int
+	port      int
+	dir       string
+	tls       bool
+	extra     []string // settings for every node, as flags of coordd serve
 
 	httpPort int // first one to try; 0: no HTTP
 
@@ -111,6 +113,7 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 		}
 	}
 	extra, err := parseServeFlags(o.extra)
+	o.ephemeral = strings.EqualFold(cmp.Or(extra["ephemeral"], os.Getenv("COORDD_EPHEMERAL")), "yes")
 	for _, name := range ownSettings {
 		if _, given := extra[name]; given {
 			return o, usagef(cmd, "--%s: coordd local sets this for each node", name)
@@ -159,7 +162,7 @@ func (o localOptions) serveArgs(node localNode, all []localNode) []string {
 
 func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	nodes := o.layout()
-	groups, err := existingGroups(nodes)
+	groups, err := existingGroups(o.durable(nodes))
 	if err != nil {
 		return err
 	}

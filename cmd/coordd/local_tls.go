@@ -41,6 +41,9 @@ func (o localOptions) clientArgs(node localNode) []string {
 
 // renew writes a new one. What is new at each start never expires while it is used.
 func (c localCertificate) renew() error {
+	if err := os.MkdirAll(filepath.Dir(c.file), 0o700); err != nil {
+		return err
+	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err

@@ -24,12 +24,20 @@ func (o localOptions) preflight(nodes []localNode) error {
 			return fmt.Errorf("the peer port of %s: %w; choose another --port", n.name, err)
 		}
 	}
-	for _, n := range nodes {
+	for _, n := range o.durable(nodes) {
 		if err := checkWritable(n.dir); err != nil {
 			return fmt.Errorf("the data directory of %s: %w", n.name, err)
 		}
 	}
 	return nil
+}
+
+// durable returns the nodes that use their data directories.
+func (o localOptions) durable(nodes []localNode) []localNode {
+	if o.ephemeral {
+		return nil
+	}
+	return nodes
 }
 
 // existingGroups returns the group count of the cluster in the data directories, or 0 if
@@ -61,7 +69,7 @@ func (o localOptions) checkComplete() error {
 			present++
 		}
 	}
-	if present > o.nodes {
+	if present > o.nodes && !o.ephemeral {
 		return fmt.Errorf("%s holds %d nodes, so --nodes must not be %d; use another --dir for a new cluster", o.dir, present, o.nodes)
 	}
 	return nil

@@ -54,7 +54,7 @@ func endpoint(n ring.Node) resp.Reply {
 // node is in one shard.
 func (c *cluster) shards(client *commands.Client, _ []string) resp.Reply {
 	c.discovered(client)
-	r := rolesIn(c.Topology().ReachedAt(client.LocalAddr()), c.fullyReplicated()) // with both ports of a node, whoever asks
+	r := rolesIn(c.Topology().ReachedAt(client.LocalAddr()).For(false), c.fullyReplicated()) // with both ports of a node, whoever asks
 	var shards []resp.Reply
 	for _, n := range r.Nodes {
 		if !r.isMaster(n.ID) {

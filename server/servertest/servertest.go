@@ -38,12 +38,13 @@ func WithSetting(name, value string) Option {
 	return func(cfg *server.Config) { cfg.Settings[name] = value }
 }
 
-// Node is a node that keeps its addresses and data across restarts.
+// Node is a node that keeps its addresses across restarts, and its data unless it is ephemeral.
 type Node struct {
 	t       testing.TB
 	cfg     server.Config
 	current atomic.Pointer[server.Server]
 	network *network
+	peers   func() []string                // the cluster's peer addresses
 	clock   atomic.Pointer[testmode.Clock] // of current
 }
 
@@ -59,7 +60,7 @@ func (n *Node) Server() *server.Server { return n.current.Load() }
 // Addr returns the client address.
 func (n *Node) Addr() string { return n.Server().Addr() }
 
-// Dir returns the data directory.
+// Dir returns the data directory, or "" for an ephemeral node.
 func (n *Node) Dir() string { return n.cfg.Dir }
 
 // Dial is [server.Server.Dial] that keeps working after a restart.
@@ -87,9 +88,13 @@ func (n *Node) Restart() {
 	n.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	n.cfg.Listener, n.cfg.PeerListener = listen(n.t, n.cfg.Listener.Addr().String()), listen(n.t, n.cfg.PeerListener.Addr().String())
-	if ln := n.cfg.ClusterListener; ln != nil {
-		n.cfg.ClusterListener = listen(n.t, ln.Addr().String())
+	for _, ln := range []*net.Listener{&n.cfg.Listener, &n.cfg.PeerListener, &n.cfg.ClusterListener} {
+		if *ln != nil {
+			*ln = listen(n.t, (*ln).Addr().String())
+		}
+	}
+	if peers := n.peers(); isEphemeral(&n.cfg) && len(peers) > 1 {
+		n.cfg.BootstrapExpect, n.cfg.Join, n.cfg.Settings["self-repair"] = 0, peers, "yes"
 	}
 	check(n.t, n.start(ctx))
 }
@@ -109,7 +114,7 @@ type Cluster struct {
 	Nodes []*Node // including stopped ones
 	t     testing.TB
 	opts  []Option
-	dir   string
+	dir   func() string
 	log   *slog.Logger
 
 	network *network
@@ -122,11 +127,14 @@ func StartCluster(t testing.TB, size int, opts ...Option) *Cluster {
 	if size < 1 {
 		t.Fatalf("servertest: a cluster needs at least one node, got %d", size)
 	}
-	c := &Cluster{t: t, opts: opts, dir: t.TempDir(), log: testLogger(t), network: newNetwork()}
+	c := &Cluster{t: t, opts: opts, dir: sync.OnceValue(t.TempDir), log: testLogger(t), network: newNetwork()}
 	for range size {
 		c.Nodes = append(c.Nodes, c.newNode(nil))
 	}
-	peers := c.peerAddrs()
+	var peers []string
+	if size > 1 {
+		peers = c.peerAddrs()
+	}
 	t.Cleanup(c.kill)
 	ctx, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
@@ -158,17 +166,38 @@ func (c *Cluster) newNode(extra []Option) *Node {
 		opt(&cfg)
 	}
 	cfg.Addr, cfg.PeerAddr = "", ""
-	cfg.Dir, cfg.Listener, cfg.PeerListener = filepath.Join(c.dir, strconv.Itoa(i)), listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
+	if !isEphemeral(&cfg) {
+		cfg.Dir = filepath.Join(c.dir(), strconv.Itoa(i))
+	}
+	switch {
+	case !inBubble():
+		openPorts(t, &cfg)
+	case i == 0 && isEphemeral(&cfg):
+		cfg.NoClientPort = true
+	default:
+		t.Fatal(bubbleLimit)
+	}
+	return &Node{t: t, cfg: cfg, network: c.network, peers: c.peerAddrs}
+}
+
+func openPorts(t testing.TB, cfg *server.Config) {
+	t.Helper()
+	cfg.PeerListener = listen(t, "127.0.0.1:0")
+	if cfg.NoClientPort {
+		return
+	}
+	cfg.Listener = listen(t, "127.0.0.1:0")
 	sharded := cfg.Groups > 1 || cmp.Or(cfg.Settings["groups"], "1") != "1"
 	if sharded && cfg.ClusterListener == nil && cfg.Settings["cluster-port"] == "" {
 		cfg.ClusterListener = listen(t, "127.0.0.1:0")
 	}
-	return &Node{t: t, cfg: cfg, network: c.network}
 }
 
 func (c *Cluster) peerAddrs() (addrs []string) {
 	for _, n := range c.Nodes {
-		addrs = append(addrs, n.cfg.PeerListener.Addr().String())
+		if ln := n.cfg.PeerListener; ln != nil {
+			addrs = append(addrs, ln.Addr().String())
+		}
 	}
 	return addrs
 }

@@ -71,6 +71,9 @@ func (s service) ready(n *node.Node, stdout io.Writer) {
 				attrs = append(attrs, strings.ReplaceAll(name, "-", "_"), value)
 			}
 		}
+		if !s.settings.Durable() {
+			attrs = append(attrs, "ephemeral", true)
+		}
 		if addr := n.HTTPAddr(); addr != "" {
 			attrs = append(attrs, "http_addr", addr)
 		}

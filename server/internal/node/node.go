@@ -112,10 +112,10 @@ type Node struct {
 
 // New builds a node without starting anything.
 func New(s settings.Settings, opts Options) (n *Node, err error) {
-	if s.Durable() {
-		if err := raftfsm.Accessible(s.Dir); err != nil {
-			return nil, err
-		}
+	if !s.Durable() {
+		opts.GC, opts.SetMemoryLimit = nil, nil // the heap holds the log too, so only the data can count toward maxmemory
+	} else if err := raftfsm.Accessible(s.Dir); err != nil {
+		return nil, err
 	}
 	n = &Node{
 		settings: s, opts: opts, started: time.Now(), runID: newRunID(), raft: &shards.Raft{Cluster: shards.New(), RequestTimeout: s.RequestTimeout},
