@@ -15,6 +15,7 @@
 //	return report(lock.Context(ctx))
 //
 // A [Client] is a go-redis client that outlives the failure of a node and applies each write once.
+// [DialLocal] returns one for a node that is embedded in the same process.
 //
 // A Lock, a Lease, a leadership term and a reserved Item are renewed automatically.
 // Each is reported as lost before the server expires it: once 90% of its TTL has

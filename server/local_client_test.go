@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -128,5 +129,25 @@ func TestCanceledWaiterIsNeverGranted(t *testing.T) {
 				t.Errorf("%s: the lock is not free: %v", name, err)
 			}
 		}
+	}
+}
+
+func TestLocalClientUnderSynctest(t *testing.T) {
+	for range 2 { // nothing may be shared between bubbles
+		synctest.Test(t, func(t *testing.T) {
+			srv, err := server.Start(t.Context(), server.Config{Ephemeral: true, NoClientPort: true})
+			must(t, err)
+			defer srv.Close()
+			db := dialLocal(t, srv, client.DialConfig{})
+			lock, err := client.Acquire(t.Context(), db, "lock", client.LockConfig{})
+			must(t, err)
+			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+			defer cancel()
+			if _, err := client.Acquire(ctx, db, "lock", client.LockConfig{}); !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("a second Acquire: %v", err)
+			}
+			must(t, lock.Unlock())
+			must(t, client.NewQueue(db, "jobs", client.QueueConfig{}).Push(t.Context(), "job"))
+		})
 	}
 }

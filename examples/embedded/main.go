@@ -5,12 +5,14 @@
 //	go run ./examples/embedded -id 2
 //	go run ./examples/embedded -id 3
 //
-// Stop the leader and another copy takes over.
+// Stop the leader and another copy takes over. For a rolling replacement, run all copies with
+// -leave: start -id 4 with a fourth address in -peers, and then stop one of the others.
 package main
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -18,9 +20,8 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
 	"coordd/server"
@@ -30,38 +31,46 @@ func main() {
 	id := flag.Int("id", 0, "position of this copy in -peers, from 1")
 	list := flag.String("peers", "127.0.0.1:17101,127.0.0.1:17102,127.0.0.1:17103", "peer addresses of all copies")
 	dir := flag.String("dir", "coordd-local/embedded", "parent of the data directories")
+	leave := flag.Bool("leave", false, "leave the cluster for good when stopped")
 	flag.Parse()
 	peers := strings.Split(*list, ",")
 	if *id < 1 || *id > len(peers) {
 		log.Fatalf("-id must be from 1 to %d", len(peers))
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	name := fmt.Sprint("copy-", *id)
 	cfg := server.Config{
-		Dir: filepath.Join(*dir, name), Addr: "127.0.0.1:0",
-		PeerAddr: peers[*id-1], BootstrapExpect: len(peers), Join: peers,
+		Dir: filepath.Join(*dir, name), NoClientPort: true,
+		PeerAddr: peers[*id-1], BootstrapExpect: min(3, len(peers)), Join: peers,
 	}
-	if err := run(ctx, name, cfg); err != nil && ctx.Err() == nil {
+	srv, err := server.Start(ctx, cfg) // the first start waits for the other copies
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err = run(ctx, name, srv); ctx.Err() != nil {
+		err = nil // stopped by a signal
+	}
+	if err == nil && *leave {
+		leaving, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		err = srv.Leave(leaving)
+	}
+	if err := errors.Join(err, srv.Close()); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(ctx context.Context, name string, cfg server.Config) error {
-	srv, err := server.Start(ctx, cfg) // the first start waits for the other copies
+// run returns once the copy has given up its term and its job, for which it needs the node.
+func run(ctx context.Context, name string, srv *server.Server) error {
+	db, err := client.DialLocal(ctx, srv, client.DialConfig{})
 	if err != nil {
 		return err
 	}
-	defer srv.Close()
-	db := redis.NewClient(&redis.Options{Dialer: srv.Dial})
 	defer db.Close()
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go func() {
-		<-srv.Done()
-		cancel()
-	}()
 	errs := make(chan error)
 	go func() {
 		errs <- client.NewElection(db, "producer", client.ElectionConfig{ID: name, TTL: 3 * time.Second}).Run(ctx, produce)
