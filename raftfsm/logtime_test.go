@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -180,4 +181,17 @@ func TestSurveysCompleteAndKeepAFastForward(t *testing.T) {
 			s.t.Errorf("log time is %d h ahead and wall time %d h, want 1", log, wall)
 		}
 	})
+}
+
+func TestSnapshotKeepsSkippedTime(t *testing.T) {
+	from, to, store := fsm.NewOffline(1, newToy()), fsm.NewOffline(1, newToy()), raft.NewInmemSnapshotStore()
+	skip := entry.Entry{Kind: entry.Skip, Now: 1, Value: hourMillis}
+	errApply := from.Apply([]*raft.Log{{Index: 1, Data: skip.Encode()}})
+	snapshot, errSnapshot := from.Snapshot()
+	sink, errSink := store.Create(1, 1, 1, raft.Configuration{}, 0, nil)
+	errPersist := snapshot.Persist(sink)
+	_, saved, errOpen := store.Open(sink.ID())
+	if err := errors.Join(errApply, errSnapshot, errSink, errPersist, errOpen, to.Restore(saved)); err != nil || to.Skipped() != hourMillis {
+		t.Errorf("restored %d ms, %v", to.Skipped(), err)
+	}
 }
