@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -133,7 +134,7 @@ func TestCanceledWaiterIsNeverGranted(t *testing.T) {
 }
 
 func TestLocalClientUnderSynctest(t *testing.T) {
-	for range 2 { // nothing may be shared between bubbles
+	for _, clientFirst := range []bool{true, false} { // nothing may be shared between bubbles
 		synctest.Test(t, func(t *testing.T) {
 			srv, err := server.Start(t.Context(), server.Config{Ephemeral: true, NoClientPort: true})
 			must(t, err)
@@ -147,7 +148,24 @@ func TestLocalClientUnderSynctest(t *testing.T) {
 				t.Errorf("a second Acquire: %v", err)
 			}
 			must(t, lock.Unlock())
-			must(t, client.NewQueue(db, "jobs", client.QueueConfig{}).Push(t.Context(), "job"))
+
+			// No goroutine of a leader or a candidate may outlive the bubble.
+			ctx, cancel = context.WithCancel(t.Context())
+			var candidates sync.WaitGroup
+			for range 3 {
+				candidates.Go(func() {
+					client.NewElection(db, "e", client.ElectionConfig{}).Run(ctx, func(ctx context.Context, _ *client.Lock) error {
+						<-ctx.Done()
+						return nil
+					})
+				})
+			}
+			time.Sleep(time.Second)
+			cancel()
+			candidates.Wait()
+			if clientFirst {
+				db.Close()
+			}
 		})
 	}
 }
