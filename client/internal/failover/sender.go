@@ -133,7 +133,7 @@ func (s *Sender) run(ctx context.Context, requests []*request, send redis.Proces
 		session.number(requests)
 	}
 	pending, began := requests, time.Now()
-	for attempt := range backoff.Attempts(ctx) {
+	for attempt := 0; attempt == 0 || s.pause(ctx, attempt-1); attempt++ {
 		if attempt > 0 && time.Since(began) > retryFor {
 			break
 		}
@@ -153,6 +153,16 @@ func (s *Sender) run(ctx context.Context, requests []*request, send redis.Proces
 	for _, r := range requests {
 		r.finish(ctx)
 	}
+}
+
+// pause waits after a failed attempt, and returns false if ctx has ended. Close cuts it short,
+// so that no goroutine outlives the client; the next attempt then fails with redis.ErrClosed.
+func (s *Sender) pause(ctx context.Context, attempt int) bool {
+	pausing, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.monitor.ctx, cancel)()
+	backoff.Wait(pausing, attempt)
+	return ctx.Err() == nil
 }
 
 func (s *Sender) attempt(ctx context.Context, requests []*request, send redis.ProcessPipelineHook) {

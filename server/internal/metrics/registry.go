@@ -70,7 +70,7 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "too many concurrent scrapes", http.StatusServiceUnavailable)
 		return
 	}
-	format, body := expfmt.Negotiate(req.Header), io.Writer(w)
+	format, body := expfmt.NegotiateAccept(req.Header, expfmt.DefaultAcceptedFormats()...), io.Writer(w)
 	w.Header().Set("Content-Type", string(format))
 	if acceptsGzip(req.Header) {
 		w.Header().Set("Content-Encoding", "gzip")
