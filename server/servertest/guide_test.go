@@ -19,7 +19,7 @@ func dial(t *testing.T, node *servertest.Node) *client.Client {
 }
 
 func TestSessionExpires(t *testing.T) {
-	node := servertest.Start(t, servertest.WithSetting("ephemeral", "yes"))
+	node := servertest.Start(t, servertest.Ephemeral())
 	db := dial(t, node)
 	if err := db.Set(t.Context(), "session", "ada", time.Hour).Err(); err != nil {
 		t.Fatal(err)

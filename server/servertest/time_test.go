@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -56,7 +57,7 @@ var patient = servertest.WithSetting("request-timeout", "1m")
 
 func TestFastForwardReachesEveryDeadline(t *testing.T) {
 	t.Parallel()
-	c := servertest.StartCluster(t, 3, patient, servertest.WithSetting("groups", "3"))
+	c := servertest.StartCluster(t, 3, patient, servertest.Ephemeral(), servertest.WithSetting("groups", "3"))
 	db, other := scriptClient(t, c.Nodes[0]), scriptClient(t, c.Nodes[1])
 	cases := []struct{ setup, probe, before, after string }{
 		{"SET $k v PX $hour", "EXISTS $k", "^1$", "^0$"},
@@ -101,7 +102,7 @@ func TestFastForwardReachesEveryDeadline(t *testing.T) {
 // Each kind of deadline has more due than one entry handles.
 func TestFastForwardLeavesNoBacklog(t *testing.T) {
 	t.Parallel()
-	n := servertest.Start(t, patient, servertest.WithSetting("groups", "2"))
+	n := servertest.Start(t, patient, servertest.Ephemeral(), servertest.WithSetting("groups", "2"))
 	ctx, db := t.Context(), scriptClient(t, n)
 	pipe := db.Pipeline()
 	for range 1500 {
@@ -113,7 +114,7 @@ func TestFastForwardLeavesNoBacklog(t *testing.T) {
 	}
 	for i := range leases {
 		pipe.Set(ctx, fmt.Sprint("{a}", i), "v", time.Hour)
-		pipe.Do(ctx, "SCHEDULE", "{a}jobs", i, "DELAY", 3600000)
+		pipe.Do(ctx, "SCHEDULE", "{a}jobs", strings.Repeat("x", 10_000), "DELAY", 3600000)
 	}
 	pipe.Do(ctx, "DEBUG", "FAST-FORWARD", 3600000)
 	jobs, keys := pipe.LLen(ctx, "{a}jobs"), pipe.DBSize(ctx)
@@ -168,3 +169,5 @@ func TestFastForwardRejectsBadSteps(t *testing.T) {
 	old := servertest.Start(t, patient, servertest.WithSetting("max-feature-version", "3"))
 	expect(t, scriptClient(t, old), "DEBUG FAST-FORWARD 1", "feature version 4")
 }
+
+func TestFastForwardUnderSynctest(t *testing.T) { synctest.Test(t, TestSessionExpires) }
