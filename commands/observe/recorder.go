@@ -89,12 +89,15 @@ func (r *Recorder) Set(name, value string) {
 // is known, and only read afterwards.
 func (r *Recorder) statOf(spec *commands.Spec) *stat {
 	r.once.Do(func() {
-		r.stats = map[*commands.Spec]*stat{}
 		t := r.table()
+		specs := slices.Clone(t.All())
 		for _, s := range t.All() {
-			for _, each := range append([]*commands.Spec{s}, t.Subs(s.Name)...) {
-				r.stats[each] = &stat{}
-			}
+			specs = append(specs, t.Subs(s.Name)...)
+		}
+		stats := make([]stat, len(specs))
+		r.stats = make(map[*commands.Spec]*stat, len(specs))
+		for i, s := range specs {
+			r.stats[s] = &stats[i]
 		}
 	})
 	if s := r.stats[spec]; s != nil || spec == nil {

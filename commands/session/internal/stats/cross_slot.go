@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"coordd/commands"
@@ -40,7 +41,7 @@ const (
 type CrossSlot struct {
 	table  *commands.Table
 	isV3   func() bool
-	byName map[string]*crossSlotRow // never changes
+	byName func() map[string]*crossSlotRow // built on first use, and never changed
 }
 
 type crossSlotRow struct {
@@ -57,22 +58,26 @@ type crossSlotCounter struct {
 // NewCrossSlot returns zero counts for the commands of a table. isV3 reports whether
 // connections that are not strict can use several groups at once.
 func NewCrossSlot(table *commands.Table, isV3 func() bool) *CrossSlot {
-	c := &CrossSlot{table, isV3, map[string]*crossSlotRow{UndeclaredKeys: {}, StrictScripts: {}, wholeKeyspace: {}}}
+	return &CrossSlot{table, isV3, sync.OnceValue(func() map[string]*crossSlotRow { return crossSlotRows(table) })}
+}
+
+func crossSlotRows(table *commands.Table) map[string]*crossSlotRow {
+	rows := map[string]*crossSlotRow{UndeclaredKeys: {}, StrictScripts: {}, wholeKeyspace: {}}
 	for _, container := range table.All() {
 		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
-			c.byName[spec.Name] = new(crossSlotRow)
+			rows[spec.Name] = new(crossSlotRow)
 			if keys := spec.KeySpecs(); len(keys) == 1 {
-				c.byName[spec.Name].keys = keys[0]
+				rows[spec.Name].keys = keys[0]
 			}
 		}
 	}
-	return c
+	return rows
 }
 
 // Counts returns the counts that are not zero, sorted by command.
 func (c *CrossSlot) Counts() (counts []CrossSlotCount) {
 	v3 := c.isV3()
-	for name, row := range c.byName {
+	for name, row := range c.byName() {
 		count := CrossSlotCount{Command: name}
 		if !v3 {
 			row.belowV3.addTo(&count)
@@ -89,9 +94,9 @@ func (c *CrossSlot) Counts() (counts []CrossSlotCount) {
 // the whole keyspace.
 func (c *CrossSlot) Undeclared(example [2]string) {
 	if example == [2]string{} {
-		c.byName[wholeKeyspace].always.count(&keyPair{})
+		c.byName()[wholeKeyspace].always.count(&keyPair{})
 	} else {
-		c.byName[UndeclaredKeys].always.count(&keyPair{example, len(example)})
+		c.byName()[UndeclaredKeys].always.count(&keyPair{example, len(example)})
 	}
 }
 
@@ -103,7 +108,7 @@ func (c *CrossSlot) Command(spec *commands.Spec, args []string, strict bool) {
 	}
 	var pair keyPair
 	if c.addKeys(&pair, spec, args); pair.found() {
-		c.byName[spec.Name].counter(strict).count(&pair)
+		c.byName()[spec.Name].counter(strict).count(&pair)
 	}
 }
 
@@ -126,7 +131,7 @@ func (c *CrossSlot) Transaction(t *txn.Transaction, strict bool) {
 		c.addKeys(&pair, q.Spec, q.Args)
 	}
 	if wide || pair.found() {
-		c.byName["exec"].counter(strict || mayFail && c.cannotCross(t)).count(&pair)
+		c.byName()["exec"].counter(strict || mayFail && c.cannotCross(t)).count(&pair)
 	}
 }
 
@@ -145,7 +150,7 @@ func (c *CrossSlot) cannotCross(t *txn.Transaction) bool {
 
 func (c *CrossSlot) countScript(spec *commands.Spec, args []string, strict bool) {
 	if strict && c.table.RunsProgram(spec, args) {
-		c.byName[StrictScripts].always.calls.Add(1)
+		c.byName()[StrictScripts].always.calls.Add(1)
 	}
 }
 
@@ -153,7 +158,7 @@ func (c *CrossSlot) countScript(spec *commands.Spec, args []string, strict bool)
 func (c *CrossSlot) addKeys(p *keyPair, spec *commands.Spec, args []string) {
 	var keys commands.KeySpec
 	if spec.Keys.Find != nil {
-		keys = c.byName[spec.Name].keys
+		keys = c.byName()[spec.Name].keys
 	}
 	switch {
 	case keys.Counted && keys.Step == 1:
