@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"coordd/integration/cluster"
@@ -150,22 +151,19 @@ func (r *run) requireService(chosen []int) {
 // a node that is still injured: Raft keeps a leader that only some can reach, so then it is
 // enough that each write succeeds at one node.
 func (r *run) serves(chosen []int) error {
-	var missed error
-	for _, key := range r.probeKeys() {
-		var errs []error
-		for _, i := range chosen {
-			if err := r.probe(i, "INCR", key); err != nil {
-				errs = append(errs, err)
-			}
-		}
-		if len(errs) == len(chosen) {
+	keys := r.probeKeys()
+	failures := make([][]error, len(keys))
+	var writes sync.WaitGroup
+	for k, key := range keys {
+		writes.Go(func() { failures[k] = r.probeAll(chosen, "INCR", key) })
+	}
+	writes.Wait()
+	for _, errs := range failures {
+		if !slices.Contains(errs, nil) {
 			return errors.Join(errs...)
 		}
-		missed = errors.Join(append(errs, missed)...)
 	}
-	for _, i := range chosen {
-		missed = errors.Join(missed, r.probe(i, "DBSIZE"))
-	}
+	missed := errors.Join(append(slices.Concat(failures...), r.probeAll(chosen, "DBSIZE")...)...)
 	if missed != nil && r.followsInjuredLeader(chosen) {
 		return nil
 	}
@@ -184,6 +182,18 @@ func (r *run) probeKeys() (keys []string) {
 		}
 	}
 	return keys
+}
+
+// probeAll returns the result of each node. Probes run concurrently: one after another they could
+// use up majorityWithin, and failures from the first seconds would decide.
+func (r *run) probeAll(nodes []int, args ...string) []error {
+	errs := make([]error, len(nodes))
+	var probes sync.WaitGroup
+	for i, node := range nodes {
+		probes.Go(func() { errs[i] = r.probe(node, args...) })
+	}
+	probes.Wait()
+	return errs
 }
 
 // probe requires an integer reply.
