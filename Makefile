@@ -37,7 +37,7 @@ QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=
 check lint platforms docs test test-all race vuln fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
-MODULES = . bench/etcd integration/apidiff integration/clients/go integration/gosec
+MODULES = . bench/etcd bench/miniredis integration/apidiff integration/clients/go integration/gosec
 
 # Packages that start server processes. They run uncached because go test cannot see that
 # the server's source has changed.
@@ -67,7 +67,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -286,6 +286,10 @@ bench-reads: redis build
 ### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
 bench-dns: dns-tools build
 	@go run ./bench/dns -coordd ./coordd $(DNS)
+
+### bench-miniredis measure the test mode beside miniredis (about 2 minutes)
+bench-miniredis:
+	@go run -C bench/miniredis .
 
 ### pgo         refresh cmd/coordd/default.pgo, the CPU profile by which Go optimizes the server (about 2 minutes)
 pgo: redis integration/clients/node/node_modules/.package-lock.json

@@ -120,6 +120,6 @@ func TestEphemeralNodesMoveReplicasAndSlots(t *testing.T) {
 	db := dial(t, c.AddNode().Server())
 	expect(t, runLine(db, "MSET a 1 b 2 c 3"), "OK")
 	testwait.Until(t, "the reshard starts", func() bool { return runLine(db, "CLUSTER RESHARD START 2").Err() == nil })
-	testwait.Until(t, "slots have moved", func() bool { return len(db.ClusterSlots(t.Context()).Val()) > 1 })
+	testwait.Until(t, "slots have moved", func() bool { return len(runLine(db, "CLUSTER SLOTS").Val().([]any)) > 1 })
 	expect(t, runLine(db, "MGET a b c"), "[1 2 3]")
 }

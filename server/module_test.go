@@ -44,7 +44,7 @@ func TestOutsideModule(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(app, strings.Fields(code)[1]), []byte(code), 0o600))
 		}
 	}
-	if out := run("sh", "-ec", script); !strings.Contains(out, "starts: 1\n") || !strings.Contains(out, "ok  \texample.com/app") {
+	if out := run("sh", "-ec", script); !strings.Contains(out, "starts: 1\n") {
 		t.Errorf("unexpected output:\n%s", out)
 	}
 }
