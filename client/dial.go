@@ -58,10 +58,13 @@ type DialConfig struct {
 // or a node, such as SELECT, CLIENT and CONFIG, are not repeated, nor is a pipeline that
 // contains one. Subscriptions resume on the new node, and miss the messages in between.
 //
+// A blocking XREAD from "$" or "+" first looks up the last ID, so that a repeat skips nothing. In
+// a pipeline, or without permission for XREVRANGE, it is not repeated.
+//
 // Renewals and releases have connections of their own, which other commands cannot occupy.
 type Client struct {
 	*redis.Client
-	monitor *failover.Monitor
+	sender *failover.Sender
 }
 
 // Dial connects to the cluster that the nodes at addrs (host:port) belong to. It fails if none
@@ -90,15 +93,25 @@ func (cfg DialConfig) connect(ctx context.Context, addrs []string, local bool) (
 	if err != nil {
 		return nil, fmt.Errorf("client: cannot connect: %w", err)
 	}
-	return &Client{monitor: monitor, Client: failover.NewClient(monitor, redis.Options{
+	db, sender := failover.NewClient(monitor, redis.Options{
 		Username: cfg.Username, Password: cfg.Password, DB: cfg.DB,
 		ReadTimeout: cmp.Or(cfg.ReadTimeout, defaultReadTimeout), PoolSize: cmp.Or(cfg.PoolSize, defaultPoolSize),
-	})}, nil
+	})
+	return &Client{db, sender}, nil
 }
 
-// Close closes all connections. Locks and leases are not released: they expire.
+// WithTimeout returns a client with other read and write timeouts, the same connections and the
+// same guarantees. Always derive it from c: go-redis's own WithTimeout drops the hook that provides them.
+func (c *Client) WithTimeout(timeout time.Duration) *redis.Client {
+	db := c.Client.WithTimeout(timeout)
+	db.AddHook(c.sender)
+	return db
+}
+
+// Close takes up to a second to acknowledge the last replies, and closes all connections.
+// Locks and leases are not released: they expire.
 func (c *Client) Close() error {
-	defer c.monitor.Close()
+	defer c.sender.Close()
 	return c.Client.Close()
 }
 

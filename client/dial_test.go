@@ -61,6 +61,9 @@ func TestDialRepeatsAWriteOnce(t *testing.T) {
 	})
 	r.expect("8", "GET", "n")
 
+	r.lose("incr", nil, func() error { last = db.WithTimeout(time.Minute).Incr(ctx, "n"); return last.Err() })
+	expect(9)
+
 	r.lose("LPUSH", nil, func() error { return client.NewQueue(db, "jobs", client.QueueConfig{}).Push(ctx, "a", "b") })
 	r.lose("brpop", nil, func() error { return db.BRPop(ctx, time.Minute, "jobs").Err() })
 	r.expect(int64(1), "LLEN", "jobs")
@@ -97,7 +100,7 @@ func TestDialWrapsEveryWriteAndNoRead(t *testing.T) {
 	ctx := bounded(t)
 	var wrapped atomic.Bool
 	proxy := &lossyProxy{onWrite: func(request string) {
-		if strings.Contains(request, "\r\nONCE\r\n") && !strings.Contains(request, "\r\nprobe\r\n") {
+		if strings.Contains(request, "\r\nONCE\r\n") && !strings.Contains(request, "\r\nprobe\r\n") && !strings.Contains(request, "\r\nPERSIST\r\n") {
 			wrapped.Store(true)
 		}
 	}}
@@ -150,7 +153,14 @@ func TestDialWithSeveralGroups(t *testing.T) {
 func TestDialFollowsRedirects(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: must[string](t)(build()), Args: []string{"--redirect", "yes"}})
-	useAll(bounded(t), t, dial(t, client.DialConfig{}, c.Others(c.Leader(t))[0].Addr), "x")
+	ctx, leader := bounded(t), c.Leader(t)
+	db := dial(t, client.DialConfig{ReadTimeout: -1}, c.Others(leader)[0].Addr)
+	useAll(ctx, t, db, "x")
+	leader.Pause(t)
+	defer leader.Resume(t)
+	if n, err := db.Incr(ctx, "n").Result(); n != 1 {
+		t.Errorf("with a frozen leader: %d, %v", n, err)
+	}
 }
 
 func TestDialErrors(t *testing.T) {

@@ -88,7 +88,7 @@ func doSingle(ctx context.Context, db Doer, pipelined bool, args []any) *redis.C
 		cmd := redis.NewCmd(ctx, args...)
 		err := process(ctx, noRetryCmd{cmd})
 		reloadSlots(ctx, db, err)
-		if err == nil || !failover.SafeToRetry(err) || attempt >= retries {
+		if err == nil || !failover.SafeToRetry(err) || failover.ScriptError(cmd) || attempt >= retries {
 			return cmd
 		}
 	}
@@ -147,7 +147,7 @@ func repeat(ctx context.Context, request func() error) (err error) {
 // markUnknown adds ErrUnknownOutcome to the error of a command that may have run.
 func markUnknown(cmd *redis.Cmd) *redis.Cmd {
 	err := cmd.Err()
-	if err == nil || failover.SafeToRetry(err) || errors.Is(err, redis.ErrClosed) || errors.Is(err, ErrUnknownOutcome) {
+	if err == nil || failover.SafeToRetry(err) || failover.ScriptError(cmd) || errors.Is(err, redis.ErrClosed) || errors.Is(err, ErrUnknownOutcome) {
 		return cmd
 	}
 	if _, replied := errors.AsType[redis.Error](err); !replied || failover.IsReply(err, retry.Unknown) {

@@ -66,6 +66,8 @@ func lacksOnce(err error) bool {
 // OnceUnavailable reports whether a command did not run because the cluster lacks ONCE or the memory for it.
 func OnceUnavailable(err error) bool { return lacksOnce(err) || hasPrefix(err, "OOM ONCE") }
 
+func onceFull(err error) bool { return hasPrefix(err, "OOM ONCE records") }
+
 // isCommandResult reports whether err is the command's own reply to a request with ONCE. Other
 // errors say nothing about earlier attempts.
 func isCommandResult(err error) bool {

@@ -16,8 +16,8 @@ type redirects struct {
 	monitor *Monitor
 	opt     redis.Options
 
-	mu    sync.Mutex // guards pools
-	pools map[string]*redis.Client
+	mu      sync.Mutex // guards targets
+	targets map[string]*target
 }
 
 // follow sends cmd with process, and then to the nodes that MOVED names.
@@ -25,43 +25,22 @@ func (r *redirects) follow(ctx context.Context, cmd redis.Cmder, process redis.P
 	err := process(ctx, cmd)
 	for range maxRedirects {
 		addr, moved := redis.IsMovedError(err)
-		if !moved {
+		if !moved || !clusterError.MatchString(err.Error()) {
 			break
 		}
-		pool := r.pool(dialable(addr))
-		if pool == nil {
-			return redis.ErrClosed
-		}
-		err = pool.Process(ctx, cmd)
+		err = r.target(dialable(addr)).process(ctx, cmd)
 	}
 	cmd.SetErr(err)
 	return err
 }
 
-// pool returns the connections to addr, or nil after close.
-func (r *redirects) pool(addr string) *redis.Client {
+func (r *redirects) target(addr string) *target {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.monitor.ctx.Err() != nil {
-		return nil
+	if r.targets[addr] == nil {
+		r.targets[addr] = newTarget(r.monitor, addr, r.opt)
 	}
-	if r.pools == nil {
-		r.pools = map[string]*redis.Client{}
-	}
-	if r.pools[addr] == nil {
-		r.pools[addr] = newPool(r.opt, func(ctx context.Context) (net.Conn, error) {
-			return r.monitor.current().connect(ctx, r.monitor.cfg, addr)
-		})
-	}
-	return r.pools[addr]
-}
-
-func (r *redirects) close() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, pool := range r.pools {
-		pool.Close()
-	}
+	return r.targets[addr]
 }
 
 // dialable restores the IPv6 brackets that Cluster replies omit.

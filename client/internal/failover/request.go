@@ -15,18 +15,32 @@ type request struct {
 	cmds       []redis.Cmder
 	kind       kind
 	once       []any // ONCE session seq acked; nil without ONCE
+	pinned     []any // replaces the arguments; see pinStreams
+	answered   bool  // successfully, in the latest attempt
+	refusals   int   // for lack of memory for ONCE
 	mayHaveRun bool  // in an attempt whose reply was lost
 	unfinished bool  // another attempt is allowed and could succeed
 }
 
-// onceCmd sends a command under ONCE and leaves the reply to it.
-type onceCmd struct {
+// sentCmd is the last command of a request in one attempt. It leaves the reply to that command.
+type sentCmd struct {
 	redis.Cmder
-	once []any
+	request *request
 }
 
 // Args implements redis.Cmder.
-func (c onceCmd) Args() []any { return slices.Concat(c.once, c.Cmder.Args()) }
+func (c sentCmd) Args() []any {
+	if c.request.pinned != nil {
+		return c.request.pinned
+	}
+	return slices.Concat(c.request.once, c.Cmder.Args())
+}
+
+// SetErr implements redis.Cmder. A pipeline calls it for each reply that it reads.
+func (c sentCmd) SetErr(err error) {
+	c.request.answered = c.request.answered || err == nil
+	c.Cmder.SetErr(err)
+}
 
 func (r *request) last() redis.Cmder { return r.cmds[len(r.cmds)-1] }
 
@@ -42,18 +56,25 @@ func (r *request) setErr(err error) {
 // appendTo adds the commands of the next attempt to batch.
 func (r *request) appendTo(batch []redis.Cmder) []redis.Cmder {
 	r.setErr(nil)
+	r.answered = false
 	batch = append(batch, r.cmds...)
-	if r.once != nil {
-		batch[len(batch)-1] = onceCmd{r.last(), r.once}
+	if r.once != nil || r.pinned != nil || r.kind != repeatable && len(r.cmds) == 1 {
+		batch[len(batch)-1] = sentCmd{r.last(), r}
 	}
 	return batch
 }
 
+// maxRefusals gives the client's concurrent calls about two seconds to finish and be acknowledged.
+const maxRefusals = 12
+
 // review takes note of the latest attempt, and reports whether to make another.
 func (r *request) review() (again bool) {
 	switch err := r.err(); {
-	case err == nil || pinned(err):
+	case err == nil || pinned(err) || ScriptError(r.last()) || r.wouldSkip() && (replied(err) || !SafeToRetry(err)):
 		return false
+	case r.once != nil && len(r.cmds) == 1 && onceFull(err):
+		r.refusals++
+		return r.refusals < maxRefusals
 	case SafeToRetry(err), r.kind == repeatable && hasPrefix(err, "UNBLOCKED force"): // the node is shutting down
 		return true
 	case connectionFailed(err) || IsReply(err, retry.Unknown):
@@ -83,8 +104,20 @@ func (r *request) finish(ctx context.Context) {
 	if r.unfinished && ctx.Err() != nil {
 		r.setErr(fmt.Errorf("%w: %w", ctx.Err(), r.err()))
 	}
-	if err := r.err(); err != nil && r.mayHaveRun && r.kind != repeatable && (r.once == nil || !isCommandResult(err)) {
+	if err := r.err(); err != nil && r.mayHaveRun && r.kind != repeatable && (r.once == nil || !isCommandResult(err) && !ScriptError(r.last())) {
 		r.setErr(UnknownOutcome(err))
+	}
+}
+
+// keepAnswers restores the results of a pipeline whose connection has failed. go-redis gives that
+// error also to the commands whose replies it had read.
+func keepAnswers(sent []*request) {
+	answered := false
+	for _, r := range slices.Backward(sent) {
+		answered = answered || r.answered || replied(r.err())
+		if answered && connectionFailed(r.err()) {
+			r.setErr(nil)
+		}
 	}
 }
 

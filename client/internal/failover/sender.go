@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/internal/retry"
+	"coordd/internal/wait"
 )
 
 // retryFor limits how long a command is repeated. It is well below the server's once-retention.
@@ -47,17 +48,21 @@ type Sender struct {
 	sessions  sessions
 }
 
-// NewClient returns a go-redis client that follows m. It must be closed together with m.
-func NewClient(m *Monitor, opt redis.Options) *redis.Client {
+// NewClient returns a go-redis client that follows m, and its hook. Both must be closed.
+func NewClient(m *Monitor, opt redis.Options) (*redis.Client, *Sender) {
 	opt.Addr = m.current().addr // only a label: the dialer chooses
-	s := &Sender{monitor: m, urgent: newPool(opt, m.dial), redirects: &redirects{monitor: m, opt: opt}}
-	context.AfterFunc(m.ctx, func() {
-		s.urgent.Close()
-		s.redirects.close()
-	})
+	s := &Sender{monitor: m, urgent: newPool(opt, m.dial), redirects: &redirects{monitor: m, opt: opt, targets: map[string]*target{}}}
+	go wait.Every(m.ctx, acknowledgeAfter/2, func() { s.sessions.acknowledge(m.ctx, s.urgent, acknowledgeAfter) })
 	db := newPool(opt, m.dial)
 	db.AddHook(s)
-	return db
+	return db, s
+}
+
+// Close acknowledges the last replies, and closes the Monitor.
+func (s *Sender) Close() {
+	s.sessions.acknowledge(s.monitor.ctx, s.urgent, 0)
+	s.urgent.Close()
+	s.monitor.Close()
 }
 
 // DialHook implements redis.Hook.
@@ -79,11 +84,17 @@ func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		if modeOf(ctx) == Urgent {
 			process = s.urgent.Process
 		}
-		s.run(ctx, []*request{{cmds: []redis.Cmder{cmd}, kind: kindOf(cmd)}}, func(ctx context.Context, cmds []redis.Cmder) error {
-			return s.redirects.follow(ctx, cmds[0], process)
-		})
-		return cmd.Err()
+		return s.runCommand(ctx, cmd, process)
 	}
+}
+
+func (s *Sender) runCommand(ctx context.Context, cmd redis.Cmder, process redis.ProcessHook) error {
+	r := &request{cmds: []redis.Cmder{cmd}, kind: kindOf(cmd)}
+	if err := r.pinStreams(ctx, func(ctx context.Context, lookup redis.Cmder) error { return s.runCommand(ctx, lookup, process) }); err != nil {
+		return err
+	}
+	s.run(ctx, []*request{r}, func(ctx context.Context, cmds []redis.Cmder) error { return s.redirects.follow(ctx, cmds[0], process) })
+	return cmd.Err()
 }
 
 // ProcessPipelineHook implements redis.Hook.
@@ -145,6 +156,9 @@ func (s *Sender) run(ctx context.Context, requests []*request, send redis.Proces
 		if pending = stillPending(pending); len(pending) == 0 {
 			break
 		}
+		if onceFull(pending[0].err()) {
+			s.sessions.acknowledge(ctx, s.urgent, 0)
+		}
 		if r := pending[0]; len(r.cmds) > 1 && replied(r.err()) {
 			// EXEC has ended any WATCH, so the transaction must not be repeated on its connection.
 			s.monitor.reconnect()
@@ -174,7 +188,12 @@ func (s *Sender) attempt(ctx context.Context, requests []*request, send redis.Pr
 	if err != nil && firstErr(batch) == nil { // go-redis does not pass a failed login on to the commands
 		(&request{cmds: batch}).setErr(err)
 	}
-	s.monitor.observe(err)
+	keepAnswers(requests)
+	for _, r := range requests {
+		if r.err() != nil && !ScriptError(r.last()) {
+			s.monitor.observe(r.err())
+		}
+	}
 }
 
 func firstErr(cmds []redis.Cmder) error {

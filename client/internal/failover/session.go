@@ -3,12 +3,17 @@ package failover
 import (
 	"crypto/rand"
 	"sync"
+	"time"
 )
 
 // session numbers the writes of one call at a time, so each call acknowledges the one before it.
 type session struct {
 	name string
 	seq  int64
+
+	// Guarded by sessions.mu.
+	idleSince    time.Time
+	acknowledged int64 // without a later call
 }
 
 // number gives each write its ONCE arguments.
@@ -42,5 +47,6 @@ func (p *sessions) take() *session {
 func (p *sessions) put(s *session) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	s.idleSince = time.Now()
 	p.idle = append(p.idle, s)
 }

@@ -1,0 +1,68 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/wait"
+)
+
+// target is a node that MOVED has named. It is probed while commands wait for it, and they start
+// over at the client's own node if it fails.
+type target struct {
+	monitor *Monitor
+	addr    string
+	pool    *redis.Client
+	waiting atomic.Int32
+
+	mu   sync.Mutex // guards node
+	node *node
+}
+
+func newTarget(m *Monitor, addr string, opt redis.Options) *target {
+	t := &target{monitor: m, addr: addr}
+	t.pool = newPool(opt, func(ctx context.Context) (net.Conn, error) { return t.current().connect(ctx, m.cfg, addr) })
+	go t.watch()
+	return t
+}
+
+func (t *target) process(ctx context.Context, cmd redis.Cmder) error {
+	t.waiting.Add(1)
+	defer t.waiting.Add(-1)
+	return t.pool.Process(ctx, cmd)
+}
+
+func (t *target) current() *node {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.node == nil || t.node.ctx.Err() != nil {
+		t.node = &node{addr: t.addr}
+		t.node.ctx, t.node.leave = context.WithCancelCause(t.monitor.current().ctx)
+	}
+	return t.node
+}
+
+// watch ends with the Monitor. Its timeout grows until it fits a distant node.
+func (t *target) watch() {
+	p, timeout := &probe{cfg: t.monitor.cfg, addr: t.addr}, 2*minProbeTimeout
+	defer p.close()
+	defer t.pool.Close()
+	wait.Every(t.monitor.ctx, probeInterval, func() {
+		if t.waiting.Load() == 0 {
+			return
+		}
+		ctx, cancel := context.WithTimeout(t.monitor.ctx, timeout)
+		defer cancel()
+		began := time.Now()
+		if err := p.serves(ctx); err != nil {
+			t.current().leave(fmt.Errorf("%w: %v", errLeft, p.explain(ctx, err)))
+		}
+		timeout = min(max(time.Since(began)*3/2, 2*minProbeTimeout), maxProbeTimeout)
+	})
+}
