@@ -17,6 +17,9 @@ const OnceFeatureVersion = store.FeatureV3
 // Request.Once it stands in for a command that its node has refused.
 const RefuseName = once.RefuseName
 
+// StaleOnce is the error reply to a request that has been acknowledged.
+const StaleOnce = once.Stale
+
 type (
 	// OnceRequest identifies a write that was sent with ONCE. Its Encode gives Request.Once.
 	OnceRequest = once.Request

@@ -63,7 +63,7 @@ func TestEphemeralNodeRunsOnSimulatedTime(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			began, ctx := time.Now(), t.Context()
 			node := servertest.Start(t, servertest.Ephemeral(), servertest.WithSetting("groups", groups))
-			db := connect(t, redis.Options{Dialer: node.Dial})
+			db := connect(t, redis.Options{Dialer: node.Dial, Addr: anyPort}) // go-redis would look up localhost
 			expect(t, runLine(db, "SET k v EX 5"), "OK")
 			if waited := time.Since(began); waited > 0 {
 				t.Errorf("the start slept for %v", waited)
@@ -86,7 +86,7 @@ func TestEphemeralNodeRunsOnSimulatedTime(t *testing.T) {
 				t.Errorf("received %v, %v", message, err)
 			}
 			node.Restart()
-			expect(t, runLine(dial(t, node.Server()), "DBSIZE"), "0")
+			expect(t, dialLocal(t, node, client.DialConfig{}).Do(ctx, "DBSIZE"), "0")
 		})
 	}
 }

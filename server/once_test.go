@@ -199,3 +199,29 @@ func TestLeaseIDsDifferBetweenClusters(t *testing.T) {
 	grant(t, second, hour)
 	expect(t, send(t, second, "LEASE RENEW %s", id), "NOLEASE")
 }
+
+func TestOnceAcknowledgementReachesEveryGroup(t *testing.T) {
+	t.Parallel()
+	node := servertest.Start(t, servertest.Ephemeral(), servertest.WithSetting("groups", "3"))
+	admin := singleConn(t, node)
+	play(t, "ACL SETUSER app on >pw ~* +incr +client -> OK", admin)
+	db := connect(t, redis.Options{Addr: node.Addr(), Username: "app", Password: "pw"})
+	pipe, want := db.Pipeline(), []string{}
+	for _, reply := range []string{"1", "STALE"} {
+		for group := 1; group <= 3; group++ {
+			pipe.Do(t.Context(), "ONCE", "s", group, 0, "INCR", keyIn(group, 3, "n"))
+			want = append(want, reply)
+		}
+		for _, session := range []string{"unknown", "s"} {
+			pipe.Do(t.Context(), "ONCE", session, 3, 3, "PERSIST", session)
+			want = append(want, "STALE")
+		}
+	}
+	cmds, _ := pipe.Exec(t.Context())
+	for i, cmd := range cmds {
+		expect(t, cmd.(*redis.Cmd), want[i])
+	}
+	play(t, "ACL LOG -> []\nONCE s 0 0 PERSIST s -> ERR the seq\nCONFIG SET requirepass x -> OK", admin)
+	play(t, "ONCE s 4 3 PERSIST s -> NOPERM", db)
+	play(t, "ONCE s 3 3 PERSIST s -> NOAUTH", singleConn(t, node))
+}

@@ -99,7 +99,7 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 	for i := range cmds {
 		head, args := commands.CutOnce(cmds[i].Args)
 		spec, _ := b.h.node.Table.Resolve(args)
-		if spec == nil || head != nil && b.h.featureVersion.Load() < commands.OnceFeatureVersion {
+		if spec == nil || head != nil && (b.h.featureVersion.Load() < commands.OnceFeatureVersion || isAcknowledgement(cmds[i].Args)) {
 			return false
 		}
 		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.node.blocks(spec, args) {

@@ -48,6 +48,8 @@ type run struct {
 	crosses bool   // it has a crossing
 	ordered bool   // see order.go
 	tried   uint64 // the last command that must not begin a stretch
+
+	acknowledges bool // its steps are acknowledgements of ONCE
 }
 
 // step is one command of a run, and where its reply comes from.

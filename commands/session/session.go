@@ -187,7 +187,16 @@ func (s *Session) advance(r *run) {
 
 // take admits one command and dispatches it. resolved is nil if it is unknown.
 func (s *Session) take(r *run, resolved *commands.Spec, args []string) {
+	ack := s.admission.acknowledgement(resolved, args)
+	if r.acknowledges != (ack != nil) && len(r.steps) > 0 {
+		s.execute(r)
+	}
 	s.advance(r)
+	r.acknowledges = ack != nil
+	if ack != nil {
+		ack.acknowledge(r, s.node.Table, s.router.Owned)
+		return
+	}
 	head, args := commands.CutOnce(args)
 	spec, refusal := s.admission.admit(resolved, args)
 	if s.interruptsSubscribing(spec) || head != nil && len(s.subscribing) > 0 {

@@ -115,6 +115,7 @@ func Expire(tx *store.Tx) {
 			idle.Put(key, float64(s.used))
 		} else {
 			addBytes(db, -s.charge(key))
+			addUserBytes(db, key, -s.userCharge(key))
 			idle.Remove(key)
 			db.Delete(key)
 		}

@@ -9,8 +9,11 @@ import (
 	"coordd/store"
 )
 
+// Stale is the error reply to a request that has been acknowledged.
+const Stale = "STALE this seq of the session has been acknowledged; the command was not run again"
+
 var (
-	errStale    = resp.Error("STALE this seq of the session has been acknowledged; the command was not run again")
+	errStale    = resp.Error(Stale)
 	errMismatch = resp.Error("ERR this seq of the session has been used for a different command")
 	errFull     = resp.Error("OOM ONCE records exceed 'once-max-memory'; the command was not run. Acknowledge replies and reuse sessions")
 	errShortage = resp.Error("OOM ONCE takes no new session while memory or disk space is short; the command was not run")
@@ -39,13 +42,14 @@ func (r Logged) Begin(tx *store.Tx) (reply resp.Reply, done bool) {
 }
 
 // admit refuses a request for which there is no memory. At the limit, a session may go on if it
-// has no more than an equal share. Only large replies can then reach twice the limit.
+// has no more than an equal share. Only large replies can then reach twice the limit. Neither
+// limit applies to a user below its share, so that one cannot lock out the others.
 func admit(db *store.Tx, s session, r Logged) resp.Reply {
 	if !s.exists() && core.ShortageOf(db).RefuseNewState().IsError() {
 		return errShortage
 	}
 	t := loadTotals(db)
-	if t.bytes < t.MaxBytes {
+	if t.bytes < t.MaxBytes || belowUserShare(db, r.key, t.MaxBytes) {
 		return resp.Reply{}
 	}
 	kept := s.bytesAfter(r.acked)

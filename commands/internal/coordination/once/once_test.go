@@ -128,3 +128,25 @@ func TestLimitStopsTheSessionThatDoesNotAcknowledge(t *testing.T) {
 		t.Errorf("the refused request, with an acknowledgement: %v, want %d", got, seq)
 	}
 }
+
+func TestOneUserCannotLockOutAnother(t *testing.T) {
+	g := newGroup(t)
+	g.Do(g.now, once.Limits{Retention: 10, MaxBytes: 4096}.Command()...)
+	g.Do(g.now, "SET", "large", strings.Repeat("x", 10_000))
+	admitted := func(user string, command ...string) (sessions int) {
+		for ; sessions < 100; sessions++ {
+			r := once.Request{User: user, Session: strconv.Itoa(sessions), Seq: 1}
+			if g.Do(g.now, commands.Request{Once: r.Encode(), Command: command}.Encode()...).IsError() {
+				break
+			}
+		}
+		return sessions
+	}
+	careless := admitted("careless", "GETEX", "large")
+	g.Log = g.Restored()
+	shared := admitted("other", "INCR", "n")
+	g.advance(12_000)
+	if again := admitted("careless", "GETEX", "large") + admitted("third", "INCR", "n"); careless != 1 || shared != 4 || again != 5 {
+		t.Errorf("admitted %d and %d sessions, and %d after their expiry; want 1, 4 and 5", careless, shared, again)
+	}
+}

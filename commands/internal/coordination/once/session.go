@@ -15,12 +15,14 @@ import (
 //	{s}<user><session> list of records by seq, then the session's header
 //	idle               sorted set of sessions by a time at which they were in use
 //	totals             the limits, and the bytes of all sessions
+//	users              sorted set of ACL users by the bytes of their sessions; from feature version 4
 //
 // A record is seq and digest in 8 bytes each, then the reply in Wire form.
 const (
 	sessionPrefix = "{s}" // a hash tag, so that a lookup needs no CRC of the whole key
 	idleKey       = "idle"
 	totalsKey     = "totals"
+	usersKey      = "users"
 
 	seqBytes   = 8
 	recordHead = 16
@@ -41,6 +43,7 @@ type session struct {
 	acked, highest uint64 // highest is the largest seq that was recorded
 	used           int64  // on the lease clock
 	bytes          int64  // of the records
+	byUser         bool   // it counts in usersKey; an optional last byte
 }
 
 func load(db *store.Tx, key string) session {
@@ -58,7 +61,7 @@ func sessionIn(list *store.List) (s session) {
 	for _, field := range [...]*uint64{&s.acked, &s.highest, &used, &bytes} {
 		*field, header = handler.MustCutUvarint(header)
 	}
-	s.used, s.bytes = int64(used), int64(bytes)
+	s.used, s.bytes, s.byUser = int64(used), int64(bytes), header != ""
 	return s
 }
 
@@ -105,7 +108,7 @@ func (s *session) charge(key string) int64 {
 func update(db *store.Tx, key string, acked uint64, used int64, records ...string) {
 	list, _ := db.MakeList(key)
 	s := sessionIn(list)
-	before := s.charge(key)
+	before, userBefore := s.charge(key), s.userCharge(key)
 	if !s.exists() {
 		s.list = list
 		list.PushBack("")
@@ -123,7 +126,13 @@ func update(db *store.Tx, key string, acked uint64, used int64, records ...strin
 			s.highest, s.bytes = max(s.highest, seq), s.bytes+sizeOf(record)
 		}
 	}
-	var room [4 * binary.MaxVarintLen64]byte
-	list.Set(s.records(), core.UnsafeString(varint.AppendUints(room[:0], s.acked, s.highest, uint64(s.used), uint64(s.bytes))))
+	var room [4*binary.MaxVarintLen64 + 1]byte
+	header := varint.AppendUints(room[:0], s.acked, s.highest, uint64(s.used), uint64(s.bytes))
+	s.byUser = db.FeatureVersion() >= store.FeatureV4
+	if s.byUser {
+		header = append(header, 1)
+	}
+	list.Set(s.records(), core.UnsafeString(header))
+	addUserBytes(db, key, s.userCharge(key)-userBefore)
 	addBytes(db, s.charge(key)-before)
 }
