@@ -17,11 +17,15 @@ import (
 // effects can be lost.
 const renewInterval = 400 * time.Millisecond
 
+// maxLocalWait bounds how long a node keeps others off keys while it waits for its own replicas.
+const maxLocalWait = time.Second
+
 // Why an attempt has ended without a result. Another one follows.
 var (
-	errMoved = errors.New("crossgroup: a slot has moved")
-	errTaken = errors.New("crossgroup: a key was held out of order, or has changed")
-	errAgain = errors.New("crossgroup: the attempt is obsolete")
+	errMoved   = errors.New("crossgroup: a slot has moved")
+	errTaken   = errors.New("crossgroup: a key was held out of order, or has changed")
+	errLagging = errors.New("crossgroup: a local replica is behind")
+	errAgain   = errors.New("crossgroup: the attempt is obsolete")
 )
 
 // attempt is one ID's way through the steps.
@@ -78,7 +82,9 @@ func (a *attempt) disown() commands.GroupSet {
 // end drops the attempt's records, and reports whether there were any.
 func (a *attempt) end() (dropped bool) {
 	a.mu.Lock()
-	a.renewal.Stop()
+	if a.renewal != nil {
+		a.renewal.Stop()
+	}
 	a.renewal = nil
 	a.mu.Unlock()
 	a.Coordinator.mu.Lock()
@@ -269,8 +275,12 @@ func (p Place) Kept(ctx context.Context) bool {
 	return !slices.ContainsFunc(results, func(r resp.Reply) bool { return r.Int != 1 })
 }
 
-// Leave gives up the place, behind what this node has proposed so far. Call it once.
-// It does nothing for the zero Place.
+// LeaveSoon is for a command that can queue again. Its attempt may wait for a lagging replica or
+// for another group, and must not hold up the clients of other nodes meanwhile.
+func (p Place) LeaveSoon() { time.AfterFunc(maxLocalWait, p.Leave) }
+
+// Leave gives up the place, behind what this node has proposed so far.
+// It does nothing for the zero Place, or a second time.
 func (p Place) Leave() {
 	if p.a != nil {
 		p.a.end()

@@ -205,3 +205,33 @@ func TestMoveWaitsForHolds(t *testing.T) {
 		}
 	})
 }
+
+func TestALaggingNodeDoesNotKeepKeysFromOthers(t *testing.T) {
+	for name, stall := range map[string]func(*rig) (finish func()){
+		"a place": func(r *rig) func() {
+			place, _ := r.Await(r.Context(), time.Now(), 1, commands.HoldName(tags.Replace("@an")))
+			place.LeaveSoon()
+			return place.Leave
+		},
+		"a loan": func(r *rig) func() {
+			r.expect("SETRANGE @abig 100000 x", "100001")
+			r.cluster.DelayReads(0, requestTimeout/2)
+			reply := r.start(`EVAL "return redis.call('append',KEYS[1],'y')" 3 @abig @an @bn`)
+			return func() {
+				r.cluster.DelayReads(0, 0)
+				if got := reply(); got != "100002" {
+					r.Errorf("once the replica has caught up: %s", got)
+				}
+			}
+		},
+	} {
+		inRig(t, name, func(r *rig) {
+			defer stall(r)()
+			began := time.Now()
+			r.newNode().check("MSET @an 1 @bn 1", "OK")
+			if waited := time.Since(began); waited != maxLocalWait {
+				r.Errorf("another node waited for %v", waited)
+			}
+		})
+	}
+}

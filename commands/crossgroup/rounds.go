@@ -145,8 +145,11 @@ func (t *transaction) mayBorrow(group int) bool {
 func (t *transaction) borrow(ctx context.Context, group int, s *stateCopy) error {
 	g, ok := t.cfg.Cluster.Group(group), false
 	if t.reads == 0 {
+		ctx, cancel := context.WithTimeout(ctx, maxLocalWait)
+		defer cancel()
 		if _, err := g.ReadIndex(ctx); err != nil { // the replica must have applied the hold
-			return t.cfg.Unavailable
+			t.lagging = g
+			return errLagging
 		}
 	}
 	if e := g.Engine(); e != nil {

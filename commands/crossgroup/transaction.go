@@ -64,11 +64,12 @@ type transaction struct {
 	v4    bool // see terms
 	seed  uint64
 
-	expiring   int  // attempts that have ended with errExpiring
-	noLoans    bool // a store.Loan has failed
-	reads      int  // attempts that are left without holds
-	contended  bool // its keys are held one group after another
-	unsplit    bool // a rule has given up
+	expiring   int         // attempts that have ended with errExpiring
+	lagging    shard.Group // of errLagging
+	noLoans    bool        // a store.Loan has failed
+	reads      int         // attempts that are left without holds
+	contended  bool        // its keys are held one group after another
+	unsplit    bool        // a rule has given up
 	evaluation *evaluation
 	limit      int // of the evaluation's copies, and its share of copyMemory
 	rounds     int
@@ -90,6 +91,11 @@ func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 			reply, err = resp.Error(textTooLarge), nil
 		case err == errOverLimit:
 			err = cmp.Or(t.reserve(ctx, MaxCopyBytes), errAgain)
+		case err == errLagging:
+			if _, err := t.lagging.ReadIndex(ctx); err != nil {
+				return Result{}, c.cfg.Unavailable
+			}
+			err = errAgain
 		case err == errExpiring:
 			wait.Sleep(ctx, time.Millisecond<<(2*t.expiring))
 			t.expiring, err = t.expiring+1, errAgain

@@ -195,6 +195,7 @@ func (w *retry) await(x *executor, group int, refusal resp.Reply) error {
 	defer cancel()
 	place, err := x.node.Transactions.Await(ctx, w.Deadline.Add(-x.router.Timeout), 1<<group, w.held...)
 	if err == nil {
+		place.LeaveSoon()
 		w.place.Store(&place)
 	}
 	return err
