@@ -26,7 +26,7 @@ func (c *connection) mayCross() bool {
 func (c *connection) isKnownToCross() bool { return !c.isStrict() && c.node.Transactions.Enabled() }
 
 // isStrict reports whether the client sees Redis Cluster.
-func (c *connection) isStrict() bool { return c.redirects || c.client.Scope() != nil }
+func (c *connection) isStrict() bool { return c.redirects() || c.client.Scope() != nil }
 
 // crossing is a step that is a transaction across groups. It runs when its reply is due, and no later
 // step runs before it.

@@ -69,7 +69,7 @@ func (a *admission) authorized(spec *commands.Spec, args []string) string {
 // redirected sends a client to the leader of its keys' group, if redirects are on. Reads after
 // READONLY are served here, and so are keys of several groups, since no node leads them all.
 func (a *admission) redirected(spec *commands.Spec, args []string) string {
-	if !a.redirects && a.client.Scope() == nil || spec.Conn != nil || spec.Flags&commands.NotKeys != 0 {
+	if !a.redirects() && a.client.Scope() == nil || spec.Conn != nil || spec.Flags&commands.NotKeys != 0 {
 		return ""
 	}
 	if a.state.Tracking.BCast { // broadcast invalidations must cover these keys
@@ -99,7 +99,7 @@ func (a *admission) redirected(spec *commands.Spec, args []string) string {
 func (a *admission) redirectTarget(slot uint16, group int) string {
 	switch scope := a.client.Scope(); {
 	case a.router.Epoch > 0 && len(a.tx.Queue)+len(a.tx.Watched) > 0: // a move must not abort a transaction that has begun here
-	case a.redirects:
+	case a.redirects():
 		return a.node.Topology.Redirect(slot, a.client.TLS())
 	case scope.Moved(group) && !strings.HasPrefix(a.state.LibName, "go-redis"):
 		return scope.Leader(group)

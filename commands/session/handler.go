@@ -88,7 +88,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		client.Scope = h.node.Topology.ScopeFor(c.LocalAddr(), c.Encrypted())
 	}
 	s := h.open(c, commands.NewClient(client))
-	s.redirects = h.node.Redirects && !inProcess
+	s.inProcess = inProcess
 	s.turn.Conn, s.batched.conn = h.order.Conn(c.NetConn()), c
 	return s
 }
@@ -98,7 +98,7 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	node := &h.node
 	node.Clients.add(client)
 	node.Users.Enter(client) // it is registered by now, so no change of users misses it
-	s := &Session{h: h, connection: connection{node, w, client, client.State(), h.replies.Open(client.Kill), node.Redirects}}
+	s := &Session{h: h, connection: connection{node, w, client, client.State(), h.replies.Open(client.Kill), false}}
 	s.router = routing.Router{Node: &h.routes, Layout: h.routes.Current(), Scope: client.Scope(), State: &s.state}
 	s.fanout = fanout.Planner{Router: &s.router, Table: node.Table, Failures: node.failures(), Scans: &h.scans, ScanEpoch: s.router.Epoch}
 	s.tx = txn.State{Budget: w, Watchers: &h.watchers, Client: client, ClientState: &s.state}

@@ -36,8 +36,10 @@ type connection struct {
 	state   commands.ClientState // the client's, as of the last local command
 	replies *replymem.Account    // the memory of its large replies
 
-	redirects bool // Node.Redirects applies to this client
+	inProcess bool // see inProcessAddr
 }
+
+func (c *connection) redirects() bool { return c.node.Redirects && !c.inProcess }
 
 // Session is one connection. Its methods are called by one goroutine at a time.
 type Session struct {
