@@ -151,8 +151,10 @@ can-mount:
 race: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/move|commands/script/codec|internal/rdb|store/|ring)
 # The same goes for these slow tests of other packages.
 race: SEQUENTIAL_TESTS = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeDoesNotHoldUpTheWriter|ChunksMayEndAnywhere
+# These take many inputs through code that shorter tests cover too. "make test-release" includes them.
+race: EXHAUSTIVE_TESTS = CostSweep[ABCE].*|StateSweep|GroupsSweep|.*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|RecoverDuringMove|RoundTripWithRealServers
 race:
-	@$(GO_TEST) -short -race -skip '^Test($(SEQUENTIAL_TESTS))$$' $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
+	@$(GO_TEST) -short -race -skip '^Test($(SEQUENTIAL_TESTS)|$(EXHAUSTIVE_TESTS))$$' $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -count=1 -run '^TestLinearizableOverGroups$$' ./integration
 
@@ -162,6 +164,8 @@ test-release: TEST_TIMEOUT = 2h
 test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 test-release: test-deps container-tools kubernetes platforms
 	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd|SabotagesAreCaught)$$' ./integration/deploy ./integration/torture
+	@COORDD_LIVENESS_SEEDS=200 $(GO_TEST) -run '^TestLiveness$$' ./raftfsm
+	@COORDD_RELEASE= $(MAKE) race EXHAUSTIVE_TESTS=
 
 ### fuzz        run every fuzz target (FUZZ_TIME=10s each)
 fuzz:
