@@ -33,6 +33,7 @@ type driver func(request string) string
 func startDrivers(t *testing.T, addr string) map[string]driver {
 	drivers := map[string]driver{
 		"go":      startGoDriver(t, "go", addr),
+		"node":    startNodeDriver(t, "node", addr),
 		"sync":    startPythonDriver(t, requirePython(t), "sync", addr),
 		"asyncio": startPythonDriver(t, cluster.CondaPython(t), "asyncio", addr),
 	}
@@ -46,7 +47,18 @@ func startDrivers(t *testing.T, addr string) map[string]driver {
 
 func startPythonDriver(t *testing.T, python, name, addr string) driver {
 	cmd := exec.CommandContext(t.Context(), python, "driver.py", name, addr, fmt.Sprint(driverTTL.Seconds()), fmt.Sprint(driverStep))
-	cmd.Dir, cmd.Env, cmd.Stderr = pythonPrograms, append(cluster.CleanEnv(), pythonEnv(t)...), t.Output()
+	cmd.Dir, cmd.Env = pythonPrograms, append(cluster.CleanEnv(), pythonEnv(t)...)
+	return startDriverProcess(t, cmd)
+}
+
+func startNodeDriver(t *testing.T, name, addr string) driver {
+	cmd := exec.CommandContext(t.Context(), requireNodePackage(t), "driver.mjs", name, addr, fmt.Sprint(driverTTL.Milliseconds()), fmt.Sprint(driverStep))
+	cmd.Dir, cmd.Env = nodePrograms, cluster.CleanEnv()
+	return startDriverProcess(t, cmd)
+}
+
+func startDriverProcess(t *testing.T, cmd *exec.Cmd) driver {
+	cmd.Stderr = t.Output()
 	requests, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -81,7 +81,7 @@ func runFault(t *testing.T, fault func(*testing.T, faultRig)) {
 
 	requireRenewals(t, witness, drivers)
 	witness.Do(t, "SADD", "pool", "late")
-	want := fmt.Sprintf("held asyncio,go,late,sync %d,%d", driverStep, 2*driverStep)
+	want := fmt.Sprintf("held asyncio,go,late,node,sync %d,%d", driverStep, 2*driverStep)
 	for name, d := range drivers {
 		cluster.Poll(t, cluster.LeaderWithin, name+" to report "+want, func() error {
 			if got := d("status"); got != want {

@@ -51,12 +51,16 @@ func runScript(t *testing.T, c *cluster.Cluster, dir string, command ...string) 
 	}
 	killed := false
 	out := cluster.Converse(t, cluster.Spec{Name: program, Path: command[0], Args: args, Dir: dir}, scriptWithin, func(request string) string {
-		if request != "kill-leader" {
-			return "what?"
+		switch request {
+		case "freeze-leader":
+			leader.Pause(t)
+			return "frozen"
+		case "kill-leader":
+			killed = true
+			leader.Kill(t)
+			return "killed"
 		}
-		killed = true
-		leader.Kill(t)
-		return "killed"
+		return "what?"
 	})
 	if !strings.HasSuffix(out, "all is well\n") {
 		t.Errorf("%s printed\n%s", program, out)

@@ -25,6 +25,13 @@ export async function killLeader () {
   assert.equal(value, 'killed')
 }
 
+// The program must kill the frozen leader before it ends.
+export async function freezeLeader () {
+  console.log('@freeze-leader')
+  const { value } = await lines.next()
+  assert.equal(value, 'frozen')
+}
+
 // Waits until check holds, at most for some seconds.
 export async function eventually (what, check, seconds = 15) {
   const end = Date.now() + seconds * 1000

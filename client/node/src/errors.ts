@@ -1,0 +1,52 @@
+import { ReplyError as UntypedReplyError } from "ioredis";
+
+/** An error reply of the server. */
+export const ReplyError = UntypedReplyError as new (message: string) => Error;
+
+/** Libraries recognize a closed ioredis client by this message. */
+export const CLOSED_MESSAGE = "Connection is closed.";
+
+/** No node served the command in time. It did not run, or is safe to repeat. */
+export class UnavailableError extends Error {
+  override name = "UnavailableError";
+}
+
+/** The command ran once or not at all. */
+export class UnknownOutcomeError extends Error {
+  override name = "UnknownOutcomeError";
+}
+
+/** The client was closed. */
+export class ClosedError extends Error {
+  override name = "ClosedError";
+
+  constructor(message = CLOSED_MESSAGE) {
+    super(message);
+  }
+}
+
+/** Another owner held the lock for as long as the caller would wait. */
+export class HeldError extends Error {
+  override name = "HeldError";
+}
+
+/** A lock, lease or reservation has ended, or could not be renewed in time. */
+export class LostError extends Error {
+  override name = "LostError";
+}
+
+/** The server does not have the lease. */
+export class NoLeaseError extends LostError {
+  override name = "NoLeaseError";
+}
+
+/** The pool is empty or has no member in rotation. */
+export class NoMemberError extends Error {
+  override name = "NoMemberError";
+}
+
+/** The write was rejected because its fencing token is stale. */
+export class FencedError extends ReplyError {}
+
+/** Waiting for the lock would deadlock. */
+export class DeadlockError extends ReplyError {}

@@ -1,0 +1,94 @@
+import Denque from "denque";
+import { Command, Redis, type RedisOptions } from "ioredis";
+import { splitAddress } from "../options";
+import { ignore } from "../time";
+import { type Arg, codeOf, upper } from "./protocol";
+
+/** The options for reaching a node and logging in. Replies are in RESP2. */
+export function dialOptions(options: RedisOptions): Omit<RedisOptions, "replyMapping"> {
+  const { username, password, tls, family, noDelay, connectTimeout } = options;
+  // Keepalive ends a blocking command whose connection was dropped silently.
+  const fixed = { protocol: 2, keepAlive: 5000, enableReadyCheck: false, disableClientInfo: true } as const;
+  return { username, password, tls, family, noDelay, connectTimeout, ...fixed, disconnectTimeout: 0 };
+}
+
+/** Whether a connection failed for a reason that would recur, such as a wrong password. */
+export function isPermanent(error: Error): boolean {
+  return codeOf(error) !== "" && !/^(LOADING|CLUSTERDOWN|ERR max number of clients)/.test(error.message);
+}
+
+/** One connection to one node. It never reconnects or resends. */
+export class Connection {
+  /** Resolves when it is ready or has failed. */
+  readonly opened: Promise<void>;
+  ready = false;
+  failure?: Error;
+  private readonly redis: Redis;
+  /** The callbacks of send. ioredis fails the commands of a broken connection out of order. */
+  private readonly unanswered = new Denque<(reply: unknown) => void>();
+
+  constructor(
+    readonly address: string,
+    options: RedisOptions,
+    private readonly onBroken: () => void = ignore,
+  ) {
+    this.redis = new Redis({ ...options, ...splitAddress(address), lazyConnect: true, retryStrategy: null });
+    this.redis.on("error", (error) => this.broke(error));
+    this.redis.on("end", () => this.broke(new Error(`${address} closed the connection`)));
+    this.opened = this.open().catch((error: Error) => this.broke(error));
+  }
+
+  private async open(): Promise<void> {
+    await this.redis.connect();
+    // ioredis 5 is ready before AUTH and SELECT have been answered.
+    await this.redis.ping().catch((error: unknown) => {
+      if (codeOf(error) !== "NOPERM") throw error;
+    });
+    this.ready = !this.failure;
+  }
+
+  private broke(error: Error): void {
+    if (this.failure) return;
+    Reflect.deleteProperty(error, "command"); // that of a failed login has the password
+    const wasReady = this.ready;
+    this.close(error instanceof AggregateError ? (error.errors[0] as Error) : error);
+    if (wasReady) this.onBroken();
+  }
+
+  /** Sends on a ready connection. Callbacks get the undecoded reply or an error, in the order of the commands. */
+  send(args: Arg[], done: (reply: unknown) => void): void {
+    const { stream } = this.redis;
+    if (!stream.writableCorked) {
+      stream.cork();
+      process.nextTick(() => stream.uncork());
+    }
+    const command = new Command(upper(args[0]), args.slice(1)); // ioredis transforms only lower-case commands
+    const settle = (reply: unknown) => {
+      if (reply instanceof Error && !codeOf(reply)) this.broke(new Error(`${this.address} closed the connection`));
+      else if (!this.failure) this.unanswered.shift()?.(reply);
+    };
+    this.unanswered.push(done);
+    command.promise.then(settle, settle);
+    this.redis.sendCommand(command);
+  }
+
+  /** Returns the reply, also if it is an error. Throws if the connection fails. */
+  async ask(args: Arg[]): Promise<unknown> {
+    if (!this.ready) await this.opened;
+    const reply = this.ready && (await new Promise((resolve) => this.send(args, resolve)));
+    if (this.failure) throw this.failure;
+    return reply;
+  }
+
+  /** Closes it without waiting for the node, which may be frozen. */
+  close(reason = new Error(`no reply from ${this.address}`)): void {
+    if (this.failure) return;
+    this.failure = reason;
+    this.ready = false;
+    this.redis.disconnect();
+    this.redis.stream?.destroy();
+    queueMicrotask(() => {
+      while (!this.unanswered.isEmpty()) this.unanswered.shift()?.(new Error(reason.message));
+    });
+  }
+}

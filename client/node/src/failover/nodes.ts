@@ -1,0 +1,199 @@
+import { ClosedError, UnavailableError } from "../errors";
+import { joinAddress, type Settings, splitAddress } from "../options";
+import { controller, ignore, now, settlesWithin, sleep } from "../time";
+import { Connection, dialOptions, isPermanent } from "./connection";
+import { type Arg, codeOf, fields } from "./protocol";
+
+// The first that the user may run is the probe. Each answer depends on the node's contact with a leader.
+const PROBES = [["ROLE"], ["LEASE", "INFO", Number.MAX_SAFE_INTEGER], ["DBSIZE"]];
+const PROBE_EVERY = 200;
+const SUSPECT_AFTER = 400; // then the other nodes are probed too
+const TARGET_TIMEOUT = 1000; // for a node that MOVED has named
+const PROBE_TIMEOUT = 3000;
+const DISCOVER_EVERY = 5000;
+
+/** Something that has connections to nodes. */
+export interface Dependent {
+  /** The node that it is waiting for. */
+  readonly waitingAt: string | undefined;
+  /** Closes its connections to that node. */
+  leave(address: string): void;
+  close(): Promise<void> | void;
+}
+
+/** Finds the nodes of a cluster, and keeps to one that can serve. */
+export class Nodes {
+  current: string;
+  /** Why the last probes found no node that can serve. */
+  outage?: Error;
+  readonly dependents = new Set<Dependent>();
+  private readonly closing = controller();
+  readonly closed: AbortSignal = this.closing.signal;
+  private readonly connections = new Map<string, Connection>();
+  private discovered: string[] = [];
+  private discoveredAt = -Infinity;
+  private firstProbe = 0;
+  private readonly leaderless = new Set<string>();
+  private monitoring = false;
+  private checking = false;
+
+  constructor(
+    readonly settings: Settings,
+    private readonly onChecked: () => void,
+  ) {
+    this.current = settings.nodes[0];
+  }
+
+  /** All addresses, the current one first. */
+  get known(): string[] {
+    return [...new Set([this.current, ...this.discovered, ...this.settings.nodes])];
+  }
+
+  /** Moves to the first seed that answers. */
+  async open(): Promise<void> {
+    this.moveTo(await this.first((address) => this.discover(address, this.settings.timeout)));
+  }
+
+  async close(): Promise<void> {
+    const closing = [...this.dependents].map(async (dependent) => dependent.close());
+    this.closing.abort(new ClosedError());
+    for (const connection of this.connections.values()) connection.close();
+    await Promise.all(closing);
+  }
+
+  /** Probes nodes for as long as anything waits for them. */
+  watch(): void {
+    if (!this.monitoring) void this.monitor();
+  }
+
+  /** Probes the current node at once. */
+  suspect(): void {
+    void this.check();
+    this.watch();
+  }
+
+  leave(address: string): void {
+    for (const dependent of this.dependents) dependent.leave(address);
+  }
+
+  private moveTo(address: string): void {
+    const left = this.current;
+    this.current = address;
+    if (address !== left) this.leave(left);
+  }
+
+  private async monitor(): Promise<void> {
+    this.monitoring = true;
+    while (await sleep(PROBE_EVERY, this.closed)) {
+      const awaited = new Set([...this.dependents].flatMap((dependent) => dependent.waitingAt ?? []));
+      const idle = awaited.size === 0 && !this.outage && !this.checking;
+      if (idle && now() - this.discoveredAt < DISCOVER_EVERY) break;
+      awaited.delete(this.current);
+      const targets = [...awaited].map((target) => this.probe(target, TARGET_TIMEOUT).catch(() => this.leave(target)));
+      await Promise.all([this.check(), ...targets]);
+    }
+    this.monitoring = false;
+  }
+
+  /** Moves to another node if that one can serve and the current one cannot. */
+  private async check(): Promise<void> {
+    if (this.checking) return;
+    this.checking = true;
+    try {
+      const best = await this.first((address) => this.probe(address, PROBE_TIMEOUT));
+      if (best !== this.current && !(await this.recovers())) this.moveTo(best);
+      this.outage = undefined;
+      if (now() - this.discoveredAt > DISCOVER_EVERY) this.discover(this.current, PROBE_TIMEOUT).catch(ignore);
+    } catch (error) {
+      this.outage = error as Error;
+    }
+    this.checking = false;
+    if (!this.closed.aborted) this.onChecked();
+  }
+
+  /** The current node may hear of a new leader a moment after the others. */
+  private async recovers(): Promise<boolean> {
+    if (!this.leaderless.has(this.current)) return false;
+    await sleep(PROBE_EVERY / 2, this.closed);
+    return this.probe(this.current, SUSPECT_AFTER).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /**
+   * Returns a node for which ask succeeds. The current one has a head start.
+   * It fails when each node has failed once. Until then it asks the others again, as they may be electing a leader.
+   */
+  private first(ask: (address: string) => Promise<void>): Promise<string> {
+    const [preferred, ...others] = this.known;
+    const errors = new Map<string, Error>();
+    let settled = false;
+    return new Promise((resolve, reject) => {
+      const attempt = async (address: string) => {
+        if (settled) return;
+        try {
+          await ask(address);
+          settled = true;
+          resolve(address);
+        } catch (error) {
+          const all = [...errors.set(address, error as Error).values()];
+          if (all.length > others.length) {
+            settled = true;
+            const why = all.map(({ message }) => message).join("; ");
+            reject(all.find(isPermanent) ?? new UnavailableError(`no node can serve: ${why}`));
+          } else if (!isPermanent(error as Error)) {
+            void sleep(PROBE_EVERY / 2, this.closed).then(async (open) => open && attempt(address));
+          }
+        }
+      };
+      void settlesWithin(SUSPECT_AFTER, attempt(preferred)).then(() => Promise.all(others.map(attempt)));
+    });
+  }
+
+  private async ask(address: string, timeout: number, args: Arg[]): Promise<unknown> {
+    this.closed.throwIfAborted();
+    let connection = this.connections.get(address);
+    if (!connection || connection.failure) {
+      connection = new Connection(address, dialOptions(this.settings), () => this.suspect());
+      this.connections.set(address, connection);
+    }
+    const reply = connection.ask(args);
+    if (!(await settlesWithin(timeout, reply))) connection.close();
+    return reply;
+  }
+
+  /** Fails unless the node answers and reaches a majority, as far as the user may find that out. */
+  private async probe(address: string, timeout: number): Promise<void> {
+    this.leaderless.delete(address);
+    let reply: unknown;
+    for (let i = this.firstProbe; i < PROBES.length; i++) {
+      this.firstProbe = i;
+      reply = await this.ask(address, timeout, PROBES[i]);
+      if (codeOf(reply) !== "NOPERM") break;
+    }
+    const cutOff = Array.isArray(reply) && String(reply[0]) === "slave" && String(reply[3]) !== "connected";
+    if (cutOff || codeOf(reply) === "CLUSTERDOWN") {
+      this.leaderless.add(address);
+      throw new Error(`${address} has no leader`);
+    }
+  }
+
+  /** Learns the addresses of the nodes. If the user may not ask for them, the seeds have to do. */
+  private async discover(address: string, timeout: number): Promise<void> {
+    const sentinel = async (...args: Arg[]) => {
+      const reply = await this.ask(address, timeout, ["SENTINEL", ...args]);
+      return Array.isArray(reply) ? reply.map(fields) : [];
+    };
+    const [master] = await sentinel("MASTERS");
+    const peers = master ? await sentinel("SENTINELS", String(master.get("name"))) : [];
+    let found = peers.map((peer) => joinAddress(String(peer.get("ip")), String(peer.get("port"))));
+    if (found.length === 0) {
+      // The second choice, because it lists cluster ports if the nodes have them.
+      const page = await this.ask(address, timeout, ["CLUSTER", "NODES"]);
+      if (!codeOf(page)) found = [...String(page).matchAll(/^\S+ (\S+)@/gm)].map((match) => match[1]);
+    }
+    this.discovered = [address, ...found.filter(splitAddress)];
+    this.discoveredAt = now();
+  }
+}

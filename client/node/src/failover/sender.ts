@@ -1,0 +1,109 @@
+import { inspect } from "node:util";
+import { Command } from "ioredis";
+import { NoLeaseError } from "../errors";
+import type { Nodes } from "./nodes";
+import { type Arg, blockTime } from "./protocol";
+import { Request, type RequestOptions } from "./request";
+import { Session } from "./session";
+
+const MAX_IDLE_SESSIONS = 64;
+const MIN_REPLY_TIMEOUT = 500; // one short TTL must not keep breaking the connection of all renewals
+
+export interface CallOptions extends RequestOptions {
+  signal?: AbortSignal;
+  session?: Session;
+}
+
+/** Sends the commands of locks, pools, watches and queues in one database, apart from the application's commands. */
+export class Sender {
+  readonly calls: Session;
+  /** Releases use it too, so that they do not overtake a renewal. */
+  private readonly renewals: Session;
+  private readonly idle: Session[] = [];
+  readonly prefix: string;
+
+  constructor(
+    readonly nodes: Nodes,
+    readonly db: number,
+  ) {
+    this.calls = new Session(nodes, { db });
+    this.renewals = new Session(nodes, { db });
+    this.prefix = String(nodes.settings.keyPrefix ?? "");
+  }
+
+  /** Applies keyPrefix. */
+  key(name: string): string {
+    if (typeof name !== "string") throw new TypeError(`a name must be a string, not ${inspect(name)}`);
+    return this.prefix + name;
+  }
+
+  /** Runs a command and returns its undecoded reply. */
+  async call<T = unknown>(args: Arg[], options: CallOptions = {}): Promise<T> {
+    if (!options.session && blockTime(args)) return this.borrow((session) => this.call(args, { ...options, session }));
+    const [reply] = await this.send(args, options);
+    if (reply instanceof Error) {
+      options.signal?.throwIfAborted();
+      throw reply;
+    }
+    return reply as T;
+  }
+
+  /** Runs the application's command inside FENCE or LEASE DO, and treats its keys and reply as ioredis would. */
+  async callWrapped(wrapper: Arg[], name: string, args: Arg[]): Promise<unknown> {
+    const command = new Command(name.toLowerCase(), args, { keyPrefix: this.prefix, replyEncoding: "utf8" });
+    return command.transformReply(await this.call([...wrapper, name, ...(command.args as Arg[])]));
+  }
+
+  /** Runs an idempotent command that keeps something with this TTL alive. */
+  renew<T = unknown>(args: Arg[], ttl: number, signal?: AbortSignal): Promise<T> {
+    const replyTimeout = Math.max(ttl / 3, MIN_REPLY_TIMEOUT);
+    return this.call(args, { idempotent: true, session: this.renewals, replyTimeout, signal });
+  }
+
+  /** Runs UNLOCK, ACK or the like, and returns whether there was anything to release. */
+  async release(args: Arg[], session = this.renewals): Promise<boolean> {
+    const [reply, request] = await this.send(args, { wrap: true, idempotent: true, session });
+    // Without ONCE, an earlier attempt may have released it.
+    if (reply === 0 || reply instanceof NoLeaseError) return request.mayHaveRun && !request.wrap;
+    if (reply instanceof Error) throw reply;
+    return true;
+  }
+
+  /** Lends a session for commands that block. */
+  async borrow<T>(use: (session: Session) => Promise<T>): Promise<T> {
+    const session = this.idle.pop() ?? new Session(this.nodes, { db: this.db });
+    try {
+      return await use(session);
+    } finally {
+      if (this.idle.length < MAX_IDLE_SESSIONS) this.idle.push(session);
+      else void session.drain().then(() => session.close());
+    }
+  }
+
+  async drain(): Promise<void> {
+    await Promise.all([this.calls, this.renewals, ...this.idle].map((session) => session.drain()));
+  }
+
+  /** Reports an error that has no caller. */
+  report(what: string, cause: unknown): void {
+    if (this.nodes.closed.aborted) return;
+    const error = new Error(`${what}: ${cause instanceof Error ? cause.message : inspect(cause)}`, { cause });
+    const { onError } = this.nodes.settings;
+    if (onError) process.nextTick(onError, error);
+    else process.emitWarning(error.message, "CoorddWarning");
+  }
+
+  private send(args: Arg[], options: CallOptions): Promise<[unknown, Request]> {
+    const { signal, session = this.calls } = options;
+    signal?.throwIfAborted();
+    return new Promise((resolve) => {
+      const cancel = () => session.cancel(request, new Error("cancelled"));
+      const request = new Request(args, options, (reply) => {
+        signal?.removeEventListener("abort", cancel);
+        resolve([reply, request]);
+      });
+      signal?.addEventListener("abort", cancel);
+      session.submit(request);
+    });
+  }
+}

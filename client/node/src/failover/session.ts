@@ -1,0 +1,275 @@
+import { randomBytes } from "node:crypto";
+import Denque from "denque";
+import type { RedisOptions } from "ioredis";
+import { ignore, now, settlesWithin } from "../time";
+import { Connection, dialOptions, isPermanent } from "./connection";
+import type { Dependent, Nodes } from "./nodes";
+import { codeOf, maySpanGroups } from "./protocol";
+import type { Request } from "./request";
+
+const MAX_IN_FLIGHT = 1024; // bounds the replies that the server must keep
+const REPLY_TIMEOUT = 15_000; // above the server's request-timeout
+const TICK = 100;
+const MIN_PAUSE = 10;
+const MAX_PAUSE = 200;
+const ACKNOWLEDGE_AFTER = 1000;
+export const CLOSE_TIMEOUT = 1000;
+
+/**
+ * Pipelines requests in order, as one ONCE session, until each is answered.
+ *
+ * A request moves from waiting to sent, and to failed if it must be repeated. After a failure nothing is sent until
+ * all replies are in. Then the failed requests return to the front of waiting.
+ */
+export class Session implements Dependent {
+  private readonly name = randomBytes(16).toString("base64url");
+  private seq = 0;
+  private readonly waiting = new Denque<Request>();
+  private readonly sent = new Denque<Request>();
+  private failed: Request[] = [];
+  private readonly connections = new Map<string, Connection>();
+  /** The node that MOVED named last. */
+  private target?: string;
+  private redirects = false;
+  private pause = 0;
+  private pauseTimer?: NodeJS.Timeout;
+  private ticker?: NodeJS.Timeout;
+  /** When a request was last answered, or seen to wait at a working node. */
+  private progressAt = 0;
+  /** Milliseconds since the last reply, counted in ticks so that a busy event loop does not add to it. */
+  private silence = 0;
+  /** Whether the server keeps more for this session than one tiny reply. */
+  private owesAcknowledgement = false;
+  private readonly onDrained: (() => void)[] = [];
+  private closed = false;
+
+  /** options apply to connections that are opened from then on. */
+  constructor(
+    private readonly nodes: Nodes,
+    readonly options: RedisOptions,
+  ) {
+    nodes.dependents.add(this);
+  }
+
+  private get oldest(): Request | undefined {
+    return this.failed[0] ?? this.sent.peekFront() ?? this.waiting.peekFront();
+  }
+
+  private get acked(): number {
+    return (this.oldest?.seq ?? this.seq + 1) - 1;
+  }
+
+  private get address(): string {
+    return this.target ?? this.nodes.current;
+  }
+
+  get waitingAt(): string | undefined {
+    return this.oldest && this.address;
+  }
+
+  submit(request: Request): void {
+    if (this.closed || this.nodes.closed.aborted) return request.close();
+    if (!this.oldest) this.silence = 0;
+    request.seq = ++this.seq;
+    this.waiting.push(request);
+    this.ticker ??= setInterval(() => this.tick(), TICK);
+    this.nodes.watch();
+    this.advance();
+  }
+
+  /** Stops waiting for a request. Once a later one has acknowledged it, it can no longer run. */
+  cancel(request: Request, reason: Error): void {
+    request.finish(reason);
+    if (request.inFlight && request.block) request.connection?.close();
+  }
+
+  /** Resolves when no request is left. */
+  async drain(): Promise<void> {
+    if (this.oldest) await new Promise<void>((resolve) => this.onDrained.push(resolve));
+  }
+
+  leave(address: string): void {
+    this.connections.get(address)?.close();
+    if (this.target === address) this.target = undefined;
+  }
+
+  async close(): Promise<void> {
+    if (this.closed) return;
+    this.closed = true;
+    clearInterval(this.ticker);
+    clearTimeout(this.pauseTimer);
+    this.sent.peekFront()?.connection?.close();
+    for (const request of [...this.failed.splice(0), ...this.sent.toArray(), ...this.waiting.toArray()]) {
+      this.owesAcknowledgement ||= request.wrap && request.inFlight;
+      request.close();
+    }
+    this.sent.clear();
+    this.waiting.clear();
+    for (const resolve of this.onDrained) resolve();
+    if (this.owesAcknowledgement) await settlesWithin(CLOSE_TIMEOUT, this.acknowledge());
+    for (const connection of this.connections.values()) connection.close();
+    this.nodes.dependents.delete(this);
+  }
+
+  /** Returns the connection to the node in use, which may still be opening. */
+  private connect(): Connection {
+    const existing = this.connections.get(this.address);
+    if (existing && !existing.failure) return existing;
+    const connection = new Connection(this.address, { ...dialOptions(this.nodes.settings), ...this.options });
+    this.connections.set(this.address, connection);
+    void connection.opened.then(() => {
+      const { failure } = connection;
+      if (failure && !this.closed) {
+        for (const request of isPermanent(failure) ? this.waiting.toArray() : []) {
+          if (request.mayHaveRun) request.giveUp(failure);
+          else request.finish(failure);
+        }
+        if (this.oldest) this.oldest.failure ??= failure;
+        this.leave(connection.address);
+        this.backOff();
+      }
+      this.advance();
+    });
+    return connection;
+  }
+
+  /** Has the server drop the replies that have been read. The command is stale, so it never runs. */
+  private async acknowledge(): Promise<void> {
+    const { name, acked } = this;
+    this.owesAcknowledgement = false;
+    if (acked > 0) await this.connect().ask(["ONCE", name, acked, acked, "PERSIST", name]).catch(ignore);
+  }
+
+  /** Sends what may be sent now. */
+  private advance(): void {
+    if (this.closed) return;
+    if (this.failed.length > 0 && this.sent.isEmpty()) this.requeue();
+    for (let request; (request = this.waiting.peekFront());) {
+      if (request.done) {
+        this.waiting.shift();
+        continue;
+      }
+      if (this.pauseTimer || this.failed.length > 0 || !this.mayFollow(request)) return;
+      const connection = this.connect();
+      if (!connection.ready) return;
+      this.waiting.shift();
+      this.transmit(request, connection);
+    }
+    if (!this.oldest) for (const resolve of this.onDrained.splice(0)) resolve();
+  }
+
+  private mayFollow(request: Request): boolean {
+    const last = this.sent.peekBack();
+    if (!last) return true;
+    if (last.exclusive || request.exclusive || this.sent.length >= MAX_IN_FLIGHT) return false;
+    if (this.redirects && last.wrap && maySpanGroups(last.args)) return false; // it may be resent without ONCE
+    return last.connection?.address === this.address && last.connection.ready;
+  }
+
+  private transmit(request: Request, connection: Connection): void {
+    const { queued, watches } = request.options;
+    if (watches?.some((watch) => request.connection || watch.connection !== connection)) {
+      // Its keys are no longer watched, so report a conflict.
+      for (const open of this.connections.values()) if (open.ready) open.send(["UNWATCH"], ignore);
+      return request.finish(null);
+    }
+    if (!request.connection) request.since = Math.max(request.since, this.progressAt);
+    request.connection = connection;
+    request.inFlight = true;
+    this.sent.push(request);
+    if (request.name === "SELECT" || request.name === "UNWATCH") {
+      for (const other of this.connections.values()) if (other !== connection) other.close();
+    }
+    if (queued) {
+      request.queueReplies = [];
+      for (const args of [["MULTI"], ...queued]) connection.send(args, (reply) => request.queueReplies.push(reply));
+    }
+    const args = request.wrap ? ["ONCE", this.name, request.seq, this.acked, ...request.args] : request.args;
+    connection.send(args, (reply) => this.receive(request, reply));
+  }
+
+  private receive(request: Request, reply: unknown): void {
+    if (this.closed) return;
+    this.silence = 0;
+    this.owesAcknowledgement ||= request.wrap && (this.sent.length > 1 || !isTiny(reply));
+    request.inFlight = false;
+    if (reply instanceof Error) {
+      if (request.block && codeOf(reply) !== "CLUSTERDOWN") request.since = Math.max(request.since, this.progressAt);
+      // A server without ONCE has left the transaction open.
+      if (request.options.queued && reply.message.startsWith("ERR unknown command")) request.connection?.close();
+      request.fail(reply);
+    } else if (!this.readTooEarly(request)) {
+      for (const earlier of this.failed) if (!earlier.done && earlier.mustPrecede(request)) earlier.giveUp();
+      this.progressAt = now();
+      this.pause = 0;
+      request.finish(reply);
+    }
+    this.sent.shift();
+    if (!request.done) this.failed.push(request);
+    this.advance();
+  }
+
+  /** A read is repeated if it has overtaken a write. */
+  private readTooEarly(request: Request): boolean {
+    return request.idempotent && this.failed.some((earlier) => !earlier.idempotent && !earlier.movedTo);
+  }
+
+  private requeue(): void {
+    const [{ failure, movedTo, refusedOnce }] = this.failed;
+    for (const request of this.failed.reverse()) this.waiting.unshift(request);
+    this.failed = [];
+    const redirected = movedTo !== undefined || codeOf(failure) === "CROSSSLOT";
+    this.redirects ||= redirected;
+    if (refusedOnce) return;
+    this.target = movedTo;
+    if (failure?.message.startsWith("OOM ONCE ")) void this.acknowledge();
+    if (redirected && this.pause === 0) this.pause = MIN_PAUSE;
+    else this.backOff();
+  }
+
+  private backOff(): void {
+    this.nodes.suspect();
+    this.pause = Math.min(2 * this.pause || MIN_PAUSE, MAX_PAUSE);
+    const jittered = (this.pause * (1 + Math.random())) / 2;
+    this.pauseTimer ??= setTimeout(() => {
+      this.pauseTimer = undefined;
+      this.advance();
+    }, jittered);
+  }
+
+  private tick(): void {
+    this.silence += TICK;
+    const head = this.sent.peekFront() ?? this.oldest;
+    if (!head) {
+      if (this.silence < ACKNOWLEDGE_AFTER) return;
+      if (this.owesAcknowledgement) void this.acknowledge();
+      clearInterval(this.ticker);
+      this.ticker = undefined;
+      return;
+    }
+    const block = head.inFlight ? head.block : 0;
+    if (this.silence <= block && !this.nodes.outage) this.progressAt = now();
+    if (this.silence > block + Math.min(head.options.replyTimeout ?? Infinity, REPLY_TIMEOUT)) {
+      this.silence = 0;
+      this.leave(this.address);
+    }
+    setImmediate(() => this.expire()); // after the replies that have arrived are read
+  }
+
+  /** Gives up requests. Time spent blocking as asked, or queued behind requests that make progress, does not count. */
+  private expire(): void {
+    const cutoff = now() - this.nodes.settings.timeout;
+    const stalled = this.progressAt < cutoff;
+    for (const request of [...this.failed, ...this.sent.toArray(), ...this.waiting.toArray()]) {
+      const blocked = request.inFlight && request.block > 0;
+      if (request.done || request.since > cutoff || ((blocked || !request.connection) && !stalled)) continue;
+      request.giveUp(this.nodes.outage);
+      if (blocked) request.connection?.close();
+    }
+    this.advance();
+  }
+}
+
+function isTiny(reply: unknown): boolean {
+  return reply === null || typeof reply === "number" || (reply instanceof Buffer && reply.length <= 32);
+}

@@ -1,0 +1,24 @@
+// One CommonJS build serves both import and require, so there is only one copy of each error class.
+
+export { Client, connect } from "./client";
+export type { Election, ElectionOptions, Leader } from "./election";
+export {
+  ClosedError,
+  DeadlockError,
+  FencedError,
+  HeldError,
+  LostError,
+  NoLeaseError,
+  NoMemberError,
+  UnavailableError,
+  UnknownOutcomeError,
+} from "./errors";
+export type { Lease, LeaseOptions } from "./lease";
+export type { Lock, LockOptions } from "./lock";
+export type { Member, MemberOptions } from "./member";
+export type { Addresses, ClientOptions } from "./options";
+export type { PickLeastOptions, PickOptions, Pool } from "./pool";
+export type { Queue, QueueOptions, ScheduleOptions, WorkOptions } from "./queue";
+export type { Members, PoolView } from "./view";
+export type { Update, WatchEvent, WatchOptions } from "./watch";
+export type { Item } from "./worker";

@@ -1,0 +1,61 @@
+import { NoLeaseError } from "./errors";
+import { type Arg, optional } from "./failover/protocol";
+import type { Sender } from "./failover/sender";
+import { Held } from "./held";
+import { DEFAULT_TTL, type Renewal, startRenewal } from "./renewal";
+import { millis, now } from "./time";
+
+export interface LeaseOptions {
+  /** 10,000 ms by default. */
+  ttl?: number;
+  /** A label for LEASE LIST and the dashboard. */
+  name?: string;
+}
+
+/** A lease that renews itself. Everything attached to it is removed when it is released or lost. */
+export class Lease extends Held {
+  readonly ttl: number;
+  readonly #renewal: Renewal;
+
+  constructor(
+    readonly id: string,
+    renewal: Renewal,
+  ) {
+    super(renewal);
+    this.#renewal = renewal;
+    this.ttl = renewal.grant.ttl;
+  }
+
+  /** Runs SET, SADD, ZADD, HSET or the like, and attaches its result to the lease. */
+  async do(command: string, ...args: Arg[]): Promise<unknown> {
+    this.signal.throwIfAborted();
+    try {
+      return await this.#renewal.grant.sender.callWrapped(["LEASE", "DO", this.id], command, args);
+    } catch (error) {
+      if (error instanceof NoLeaseError) this.#renewal.end(true);
+      throw error;
+    }
+  }
+
+  protected giveBack(): Promise<boolean> {
+    return this.#renewal.grant.sender.release(["LEASE", "REVOKE", this.id]);
+  }
+}
+
+export async function grantLease(sender: Sender, options: LeaseOptions): Promise<Lease> {
+  const ttl = ttlOf(options);
+  const sent = now();
+  const id = String(await sender.renew(["LEASE", "GRANT", ttl, ...optional("NAME", options.name)], Infinity)); // a duplicate expires
+  const renew = async (signal?: AbortSignal) => Boolean(await sender.renew(["LEASE", "RENEW", id], ttl, signal));
+  const renewal = await startRenewal({ sender, what: "the lease", ttl, renew }, sent);
+  if (!renewal) throw new NoLeaseError("the lease expired before it could be renewed");
+  return new Lease(id, renewal);
+}
+
+/** The TTL of something that has its own, or that of a lease. */
+export function ttlOf(options: { ttl?: number; lease?: Lease }): number {
+  if (typeof options !== "object") throw new TypeError("options must be an object, such as { ttl: 10_000 }");
+  const { ttl, lease } = options;
+  if (lease && ttl !== undefined) throw new TypeError("ttl and lease cannot both be given");
+  return millis("ttl", ttl ?? lease?.ttl ?? DEFAULT_TTL);
+}

@@ -1,0 +1,64 @@
+import type { RedisOptions } from "ioredis";
+import { millis } from "./time";
+
+/** "a:6379,b:6379", "redis://user:password@a:6379,b:6379/0", or an array of addresses or URLs. */
+export type Addresses = string | readonly string[];
+
+export interface ClientOptions extends RedisOptions {
+  /** Some nodes of the cluster. By default, host and port. */
+  nodes?: Addresses;
+  /** How long a command is retried, not counting the time that it blocks: 30,000 ms by default. */
+  timeout?: number;
+  /** Receives the errors of background work and of queue handlers. By default they are process warnings. */
+  onError?: (error: Error) => void;
+}
+
+export type Settings = ClientOptions & { nodes: string[]; timeout: number };
+
+export function joinAddress(host: string, port: number | string): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+export function splitAddress(address: string): { host: string; port: number } | undefined {
+  const [, host, port] = /^\[?([\w.:%-]+)\]?:(\d+)$/.exec(address) ?? [];
+  return Number(port) > 0 && Number(port) < 65536 ? { host, port: Number(port) } : undefined;
+}
+
+/** Errors never quote the input, which may contain a password. */
+function parse(source: string): ClientOptions & { nodes: string[] } {
+  if (!source.includes("://")) return { nodes: source.split(",").map((node) => node.trim()) };
+  const match = /^redis(s?):\/\/(?:([^:]*)(?::(.*))?@)?([^/?#@]+)(?:\/(\d*))?$/.exec(source.trim());
+  if (!match) throw new TypeError("a URL must be redis[s]://[user:password@]host[:port][,host[:port]...][/db]");
+  const [, secure, username, password, hosts, db] = match;
+  return {
+    nodes: hosts.split(",").map((host) => (/:[^\]]*$/.test(host) ? host : `${host}:6379`)),
+    ...(secure && { tls: {} }),
+    ...(username && { username: decodeURIComponent(username) }),
+    ...(password && { password: decodeURIComponent(password) }),
+    ...(db && { db: Number(db) }),
+  };
+}
+
+/** Checks options and fills in the defaults. Options take precedence over the parts of a URL. */
+export function settingsOf(options: ClientOptions): Settings {
+  for (const name of ["sentinels", "path", "Connector", "natMap"] as const) {
+    if (options[name]) throw new TypeError(`the option ${name} is not supported; give the addresses of the nodes`);
+  }
+  const { host, port } = options;
+  const sources = [options.nodes ?? (host || port ? joinAddress(host ?? "localhost", port ?? 6379) : [])].flat();
+  if (sources.length === 0 || sources.some((source) => typeof source !== "string")) {
+    throw new TypeError('node addresses are needed, such as "a:6379,b:6379"');
+  }
+  const parsed = sources.flatMap((source) => source.split(/,\s*(?=rediss?:\/\/)/)).map(parse);
+  const nodes = parsed.flatMap((part) => part.nodes);
+  const bad = nodes.findIndex((node) => !splitAddress(node));
+  if (bad >= 0) throw new TypeError(`node address ${bad + 1} must be host:port`);
+  return {
+    maxRetriesPerRequest: null, // unused, but BullMQ insists on it
+    ...parsed.reduce((all, part) => ({ ...all, ...part })),
+    ...Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)),
+    ...splitAddress(nodes[0]),
+    nodes,
+    timeout: millis("timeout", options.timeout ?? 30_000),
+  };
+}

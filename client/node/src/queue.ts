@@ -1,0 +1,97 @@
+import { inspect } from "node:util";
+import { optional } from "./failover/protocol";
+import type { Sender } from "./failover/sender";
+import { checkCallback, type Work } from "./held";
+import { millis } from "./time";
+import { type Item, Worker, type WorkerConfig } from "./worker";
+
+export interface QueueOptions {
+  /** How long a reservation outlives this process: 30,000 ms by default. */
+  ttl?: number;
+  /** After so many failed deliveries an item moves to the dead-letter list. */
+  maxTries?: number;
+  /** When an item returns after its handler has thrown: 1,000 ms by default. */
+  retryDelay?: number;
+}
+
+export interface ScheduleOptions {
+  /** Milliseconds until the first push. */
+  delay?: number;
+  /** The time of the first push, by the servers' clocks. It excludes delay. */
+  at?: Date | number;
+  /** Repeats the push every so many milliseconds. */
+  every?: number;
+  /** Replaces the entry with this ID. A repeating entry whose item and period are unchanged keeps its next push. */
+  id?: string;
+}
+
+export interface WorkOptions {
+  /** How many handlers run at a time: 1 by default. */
+  concurrency?: number;
+  /** Like stop, but also aborts each item's signal. An item whose handler then throws does not use up a try. */
+  signal?: AbortSignal;
+}
+
+function checkItem(item: unknown): void {
+  if (typeof item !== "string" && !Buffer.isBuffer(item)) {
+    throw new TypeError(`an item must be a string or Buffer, not of type ${typeof item}`);
+  }
+}
+
+/** A list with at-least-once delivery: an item is removed only after its handler has succeeded. */
+export class Queue {
+  readonly #sender: Sender;
+  readonly #config: WorkerConfig;
+  readonly #stopping = new AbortController();
+
+  constructor(
+    sender: Sender,
+    readonly name: string,
+    { ttl = 30_000, maxTries, retryDelay = 1000 }: QueueOptions,
+  ) {
+    this.#sender = sender;
+    this.#config = {
+      key: sender.key(name),
+      ttl: millis("ttl", ttl),
+      maxTries,
+      retryDelay: millis("retryDelay", retryDelay, 0),
+      stopped: this.#stopping.signal,
+    };
+  }
+
+  /** Adds items to the end of the queue. */
+  async push(...items: (string | Buffer)[]): Promise<void> {
+    items.forEach(checkItem);
+    if (items.length > 0) await this.#sender.call(["LPUSH", this.#config.key, ...items]);
+  }
+
+  /** Has the servers push an item later, and returns the ID for unschedule. It needs feature version 3. */
+  async schedule(item: string | Buffer, { delay, at, every, id }: ScheduleOptions = {}): Promise<string> {
+    checkItem(item);
+    if (delay !== undefined && at !== undefined) throw new TypeError("delay and at cannot both be given");
+    const when = at === undefined ? ["DELAY", millis("delay", delay ?? 0, 0)] : ["AT", millis("at", Number(at), 0)];
+    if (every !== undefined) when.push("EVERY", millis("every", every));
+    return String(await this.#sender.call(["SCHEDULE", this.#config.key, item, ...when, ...optional("ID", id)]));
+  }
+
+  /** Cancels a scheduled entry, and returns whether it existed. */
+  async unschedule(id: string): Promise<boolean> {
+    return Boolean(await this.#sender.call(["UNSCHEDULE", this.#config.key, id]));
+  }
+
+  /** Calls handle for each item until stop. If it throws, the error is reported and the item returns after retryDelay. */
+  async work(handle: Work<Item, unknown>, options: WorkOptions = {}): Promise<void> {
+    checkCallback(handle);
+    if (typeof options !== "object") throw new TypeError("options must be an object, such as { concurrency: 4 }");
+    const { concurrency = 1, signal } = options;
+    if (!Number.isInteger(concurrency) || concurrency < 1) {
+      throw new RangeError(`concurrency must be a positive integer, not ${inspect(concurrency)}`);
+    }
+    await new Worker(this.#sender, this.#config, handle, signal).run(concurrency);
+  }
+
+  /** Makes work return once its running handlers have. A stopped queue does not work again. */
+  stop(): void {
+    this.#stopping.abort();
+  }
+}

@@ -1,0 +1,13 @@
+// One process runs all tests side by side, because they mostly wait.
+import { describe, it } from "node:test";
+import { tests } from "./support.mjs";
+import "./commands.mjs";
+import "./connecting.mjs";
+import "./locks.mjs";
+import "./pools.mjs";
+import "./queues.mjs";
+import "./retries.mjs";
+
+describe("coordd", { concurrency: 8 }, () => {
+  for (const [name, run] of tests) it(name, { timeout: 60_000 }, run);
+});

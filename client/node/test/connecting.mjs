@@ -1,0 +1,89 @@
+import { execFile } from "node:child_process";
+import { createRequire } from "node:module";
+import { inspect, promisify } from "node:util";
+import * as coordd from "coordd";
+import { assert, env, eventually, nodes, once, test, tls } from "./support.mjs";
+
+test("import and require give the same exports", () => {
+  for (const [name, value] of Object.entries(createRequire(import.meta.url)("coordd")))
+    assert.equal(coordd[name], value);
+});
+
+test("bad addresses are refused without showing the password", async ({ open }) => {
+  const urls = [
+    "http://u:secret@a:1",
+    "redis://u:secret@a:x",
+    "u:secret@a:1",
+    "redis://u:secret",
+    "redis://:secret@a/b",
+  ];
+  for (const addresses of ["", [], null, 6379, "a", "a:0", ...urls]) {
+    await assert.rejects(open({}, addresses), (error) => error instanceof TypeError && !/secret/.test(inspect(error)));
+  }
+  await assert.rejects(open({ timeout: "1" }), /timeout must be/);
+  await assert.rejects(open({ db: 99 }), /out of range/);
+});
+
+test("users, URLs and AUTH", async ({ db, key, open, proxied }) => {
+  const user = key.slice(1, -1);
+  await db.acl("SETUSER", user, "on", ">p@ss", "~*", "+@all", "-role", "-sentinel", "-cluster", "-ping");
+  const client = await open({}, `redis://${user}:p%40ss@${nodes.join(",")}/3`);
+  assert.match(await client.client("INFO"), new RegExp(`db=3 .*user=${user}`));
+  await client.withLock(key, () => {});
+  await assert.rejects(
+    open({ username: user, password: "secret" }),
+    (error) => /^WRONGPASS/.test(error.message) && !/secret/.test(inspect(error)),
+  );
+  const [other, proxy] = await proxied();
+  await other.auth(user, "p@ss");
+  await other.select(2);
+  proxy.cut();
+  assert.match(await other.client("INFO"), new RegExp(`db=2 .*user=${user}`));
+});
+
+test("TLS", async ({ key, open }) => {
+  const client = await open({ tls }, env.TEST_TLS_NODE);
+  assert.equal(await client.subscribe(key), 1);
+  await client.withLock(key, () => {});
+  await assert.rejects(open({}, `rediss://${env.TEST_TLS_NODE}`), /certificate/);
+});
+
+test("copies of a client write exactly once, and outlive it", async ({ key, proxied, closing }) => {
+  const [client, proxy] = await proxied();
+  const copies = [client.duplicate(), client.duplicate({ lazyConnect: true }), new client.constructor(client.options)];
+  await client.quit();
+  for (const [i, copy] of copies.map(closing).entries()) {
+    proxy.loseReply(key);
+    assert.equal(await copy.incr(key), i + 1);
+  }
+});
+
+test("status follows the cluster, and a closed client can connect again", async ({ key, open, proxied }) => {
+  const [client, proxy] = await proxied({ enableOfflineQueue: false });
+  proxy.cut({ down: true });
+  await once(client, "reconnecting");
+  await assert.rejects(client.get(key), coordd.UnavailableError);
+  await assert.rejects(open({}, client.options.nodes), coordd.UnavailableError);
+  await open({}, [...client.options.nodes, nodes[0]]);
+  proxy.down = false;
+  await eventually(() => client.status === "ready");
+  const blocked = assert.rejects(client.blpop(key, 0), { message: "Connection is closed." });
+  client.disconnect();
+  await Promise.all([blocked, once(client, "end")]);
+  await client.connect();
+  assert.deepEqual(await Promise.all([client.incr(`${key}n`), client.quit()]), [1, "OK"]);
+});
+
+test("quit and disconnect let the process exit", async ({ key }) => {
+  const program = `
+    for (const close of ["quit", "disconnect"]) require("coordd").connect("${nodes}", { keyPrefix: "${key}" + close }).then(async (db) => {
+      globalThis[close] = await db.fencedLock("lock", { ttl: 1e6 });
+      Promise.allSettled([db.fencedLock("lock", { wait: 1e6 }), db.queue("queue").work(() => {})]);
+      await Promise.all([db.subscribe("news"), db.pool("pool").register("a"), db.pool("pool").view()]);
+      db.duplicate()[close]();
+      await db[close]();
+      console.log("closed");
+    });`;
+  const output = await promisify(execFile)(process.execPath, ["-e", program], { timeout: 25_000 });
+  assert.deepEqual({ ...output }, { stdout: "closed\nclosed\n", stderr: "" });
+});

@@ -1,0 +1,74 @@
+import { ClosedError, NoMemberError } from "coordd";
+import { assert, eventually, test } from "./support.mjs";
+
+test("picking", async ({ db, key }) => {
+  const pool = db.pool(key);
+  await assert.rejects(pool.pick(), NoMemberError);
+  await pool.register("a", { weight: 2 });
+  await pool.register("b");
+  assert.deepEqual((await Promise.all([pool.pick(), pool.pick(), pool.pick()])).sort(), ["a", "a", "b"]);
+  assert.equal(await pool.pick({ exclude: ["a"], subject: "s" }), "b");
+  await pool.pickLeast((first) => pool.pickLeast((second) => assert.notEqual(first, second)));
+});
+
+test("a member returns after its removal", async ({ db, key }) => {
+  await db.pool(key).register("a", { ttl: 3000 });
+  await db.del(key);
+  await eventually(() => db.sismember(key, "a"));
+});
+
+test("leave spares a successor, and rejoin restores weight and mark", async ({ db, key }) => {
+  const pool = db.pool(key);
+  const old = await pool.register("a", { weight: 2 });
+  const member = await pool.register("a", { weight: 3 });
+  await old.leave();
+  assert.equal(await db.zscore(key, "a"), "3");
+  await db.pipeline().zadd(key, 5, "a").call("PICKMARK", key, "a", "DOWN").exec();
+  await member.leave();
+  assert.equal(await db.exists(key), 0);
+  await member.rejoin();
+  assert.equal(await db.zscore(key, "a"), "5");
+  await assert.rejects(pool.pick(), NoMemberError);
+});
+
+test("a view keeps its state through an outage", async ({ db, key, proxied }) => {
+  const [client, proxy] = await proxied();
+  await db.zadd(key, 2, "a");
+  const view = await client.pool(key).view();
+  proxy.cut({ down: true });
+  await eventually(() => view.error);
+  await db.multi().zadd(key, 3, "b").zrem(key, "a").exec();
+  assert.deepEqual([...view.members], [["a", 2]]);
+  proxy.down = false;
+  assert.deepEqual([...(await view.waitFor((members) => members.has("b")))], [["b", 3]]);
+  view.close();
+  await assert.rejects(
+    view.waitFor(() => false),
+    ClosedError,
+  );
+  await db.set(key, 1);
+  await assert.rejects(db.pool(key).view(), /WRONGTYPE/);
+});
+
+test("a watch resumes from a cursor, and ends with its signal", async ({ key, open }) => {
+  const db = await open({ keyPrefix: key });
+  const summary = ({ reset, events }) => [reset, ...events.map((event) => `${event.kind} ${event.key} ${event.value}`)];
+  await db.set("c:a", 1);
+  const { value: state } = await db.watchPrefix("c:").next();
+  assert.deepEqual(summary(state), [true, "set c:a 1"]);
+  await db.del("c:a");
+  const stop = new AbortController();
+  const updates = db.watchPrefix("c:", { cursor: state.cursor, signal: stop.signal });
+  assert.deepEqual(summary((await updates.next()).value), [false, "del c:a null"]);
+  const next = updates.next();
+  stop.abort();
+  assert((await next).done);
+});
+
+test("a watch starts over after COMPACTED", async ({ key, proxied }) => {
+  const [client, proxy] = await proxied();
+  const updates = client.watchKey(key);
+  await updates.next();
+  proxy.refuse("CHANGES", "COMPACTED too old");
+  assert((await updates.next()).value.reset);
+});

@@ -1,0 +1,112 @@
+// Fixtures. TestNodePackage in integration/ starts the nodes, and names them in the environment.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import net from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "coordd";
+
+export { assert, once, sleep };
+export const { env } = process;
+assert(env.TEST_NODES, "run these tests with: go test ./integration -run TestNodePackage");
+
+/** Three nodes with three groups. */
+export const nodes = env.TEST_NODES.split(",");
+export const tls = {
+  ca: readFileSync(env.TEST_CA),
+  cert: readFileSync(env.TEST_CERT),
+  key: readFileSync(env.TEST_KEY),
+};
+export const tests = new Map();
+
+/** Declares a test. It gets a client, a new name that is also a hash tag, and ways to make more clients. */
+export function test(name, body) {
+  tests.set(name, async (t) => {
+    const reported = [];
+    const closing = (client) => {
+      t.after(() => client.disconnect());
+      return client;
+    };
+    const open = async (options, addresses = nodes) =>
+      closing(await connect(addresses, { onError: (error) => reported.push(error), ...options }));
+    const proxied = async (options, node = nodes[0]) => {
+      const proxy = closing(new FaultyProxy(node));
+      await once(proxy.server, "listening");
+      return [await open(options, `127.0.0.1:${proxy.server.address().port}`), proxy];
+    };
+    await body({ db: await open(), key: `{${randomUUID()}}`, open, proxied, closing, reported });
+  });
+}
+
+export async function eventually(check) {
+  for (const end = Date.now() + 30_000; !(await check()); await sleep(20)) {
+    assert(Date.now() < end, `never true: ${check}`);
+  }
+}
+
+export const aborted = async (signal) => signal.aborted || once(signal, "abort");
+
+/** The only way to the cluster for its client: it makes the commands for discovery fail. */
+class FaultyProxy {
+  /** All that clients have sent. */
+  seen = "";
+  down = false;
+  #sockets = new Set();
+  #lose;
+  #refusal;
+
+  constructor(node) {
+    const [host, port] = node.split(":");
+    this.server = net.createServer((client) => this.#pass(client, net.connect(port, host))).listen(0, "127.0.0.1");
+  }
+
+  /** Cuts the next connection that sends word, when the node replies. */
+  loseReply(word) {
+    this.#lose = word;
+  }
+
+  /** Answers the next command with this name with an error, and does not run it. */
+  refuse(name, error) {
+    this.#refusal = { name, error };
+  }
+
+  cut({ down = false } = {}) {
+    this.down = down;
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  disconnect() {
+    this.server.close();
+    this.cut();
+  }
+
+  #pass(client, node) {
+    let losing = false;
+    let error;
+    for (const socket of [client, node]) {
+      this.#sockets.add(socket);
+      socket
+        .setEncoding("latin1")
+        .setNoDelay()
+        .on("error", () => {});
+      socket.on("close", () => [client, node].forEach((end) => end.destroy()));
+    }
+    if (this.down) client.destroy();
+    client.on("data", (data) => {
+      this.seen += data;
+      if (this.#lose && data.includes(this.#lose)) [losing, this.#lose] = [true, undefined];
+      if (this.#refusal && data.includes(this.#refusal.name)) {
+        data = data.replace(this.#refusal.name, unknown);
+        [error, this.#refusal] = [this.#refusal.error, undefined];
+      }
+      node.write(data.replace(/SENTINEL|CLUSTER/, unknown), "latin1");
+    });
+    node.on("data", (data) => {
+      if (losing) client.destroy();
+      else client.write(error ? data.replace(/ERR unknown command.*/, error) : data, "latin1");
+    });
+  }
+}
+
+const unknown = (name) => "X".repeat(name.length);

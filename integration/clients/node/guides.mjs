@@ -1,0 +1,106 @@
+// The snippets of the manual that use the package coordd.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from '../../../client/node/dist/index.js'
+import { addrs, assert, eventually, main } from './rig.mjs'
+
+const NODES = addrs.join()
+const db = await connect(NODES)
+
+async function connecting () {
+  // doc: connect-js
+  const db = await connect(NODES) // NODES is 'a:6379,b:6379,c:6379'
+  await db.incr('visits') // applied once, even if a node fails before it replies
+  await db.withLock('report', { ttl: 10_000 }, async (lock) => { // renews itself
+    await lock.fence('SET', 'report:status', 'running')
+  })
+  // end
+  assert.equal(await db.get('report:status'), 'running')
+}
+
+async function locking () {
+  const loadRows = async () => ['a', 'b']
+  // doc: lock-js
+  await db.withLock('export', { ttl: 10_000, wait: 60_000 }, async (lock) => { // HeldError after 60 s
+    const rows = await loadRows({ signal: lock.signal })
+    await lock.fence('RPUSH', 'export:rows', ...rows) // LostError or FencedError once it is lost
+  })
+  // end
+  assert.deepEqual(await db.lrange('export:rows', 0, -1), ['a', 'b'])
+}
+
+async function electing () {
+  const shutdown = new AbortController()
+  eventually('a plan', () => db.exists('leader:plan')).then(() => shutdown.abort())
+  // doc: election-js
+  await db.election('leader', { candidate: 'node-1', ttl: 10_000 }).run(async (term) => {
+    while (!shutdown.signal.aborted) {
+      await term.fence('SET', 'leader:plan', 'the plan of node-1')
+      await sleep(100, null, { signal: term.signal })
+    }
+  }, { signal: shutdown.signal })
+  // end
+  assert.equal(await db.election('leader').leader(), null)
+}
+
+async function registering () {
+  const serve = () => Promise.all([picking(), viewing()])
+  // doc: register-js
+  const member = await db.pool('web').register('10.0.0.1:80', { ttl: 10_000 })
+  await serve()
+  await member.leave()
+  // end
+  assert.equal(await db.exists('web'), 0)
+}
+
+async function picking () {
+  const call = async (address) => assert.equal(address, '10.0.0.1:80')
+  // doc: pick-js
+  const pool = db.pool('web')
+  await call(await pool.pick()) // weighted round robin; NoMemberError if no member is in rotation
+  await call(await pool.pick({ subject: 'user:7' })) // always the same member
+  await pool.pickLeast((address) => call(address)) // counts as load until the call ends
+  // end
+}
+
+async function viewing () {
+  // doc: view-js
+  const view = await db.pool('web').view()
+  await view.waitFor((members) => members.size >= 1)
+  console.log(view.members) // Map { '10.0.0.1:80' => 1 }, kept current in the background
+  view.close()
+  // end
+}
+
+async function watching () {
+  const shutdown = new AbortController()
+  const use = (config) => config.has('config:mode') ? shutdown.abort() : db.set('config:mode', 'fast')
+  // doc: watch-js
+  const config = new Map()
+  for await (const update of db.watchPrefix('config:', { signal: shutdown.signal })) {
+    if (update.reset) config.clear() // the events are the whole state: at the start and after COMPACTED
+    for (const event of update.events) {
+      if (event.kind === 'set') config.set(event.key, event.value)
+      else config.delete(event.key)
+    }
+    use(config)
+  }
+  // end
+  assert.equal(config.get('config:mode'), 'fast')
+}
+
+async function queueing () {
+  const sendMail = (mail) => mail === 'welcome:ann' && queue.stop()
+  // doc: queue-js
+  const queue = db.queue('mail', { maxTries: 5 })
+  await queue.push('welcome:ann')
+  await queue.work((item) => sendMail(item.value), { concurrency: 4 }) // until queue.stop()
+  // end
+  // doc: schedule-js
+  const reminder = await queue.schedule('reminder:ann', { delay: 3_600_000 })
+  await queue.unschedule(reminder)
+  await queue.schedule('digest', { delay: 60_000, every: 86_400_000, id: 'daily-digest' }) // at the start of every host
+  // end
+  assert.ok(await queue.unschedule('daily-digest'))
+}
+
+await main(connecting, locking, electing, registering, watching, queueing)

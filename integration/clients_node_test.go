@@ -1,0 +1,111 @@
+package integration
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"coordd/integration/cluster"
+)
+
+const nodePackage = "../client/node"
+
+var buildNodePackage = sync.OnceValue(func() (diag string) {
+	if diag := nodeModules() + installNodeModules(nodePackage); diag != "" {
+		return diag
+	}
+	out, diag, code, err := cluster.Run(cluster.Spec{Path: "npm", Args: []string{"run", "build"}, Dir: nodePackage}, "", scriptWithin)
+	if err != nil || code != 0 {
+		return fmt.Sprintf("npm run build: exit code %d, %v\n%s%s", code, err, out, diag)
+	}
+	return ""
+})
+
+// requireNodePackage builds client/node, and returns the path of Node.js.
+func requireNodePackage(t *testing.T) string {
+	t.Helper()
+	node := cluster.Require(t, "node", "nodejs")
+	cluster.Require(t, "npm", "npm")
+	if diag := buildNodePackage(); diag != "" {
+		t.Fatal(diag)
+	}
+	return node
+}
+
+// unpackNodePackage returns a directory outside the checkout with the package's tests, its
+// tarball unpacked, the dependencies that it declares, and the oldest supported ioredis.
+func unpackNodePackage(t *testing.T) string {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := t.TempDir()
+	modules := filepath.Join(dir, "node_modules")
+	must(os.CopyFS(filepath.Join(dir, "test"), os.DirFS(filepath.Join(nodePackage, "test"))))
+	must(os.MkdirAll(filepath.Join(modules, "coordd"), 0o755))
+	// The prepack script would rebuild files that other tests are using.
+	tarball := mustRun(t, cluster.Spec{Path: "npm", Args: []string{"pack", "--silent", "--ignore-scripts", "--pack-destination", dir}, Dir: nodePackage})
+	mustRun(t, cluster.Spec{Path: "tar", Args: []string{"-xzf", strings.TrimSpace(tarball), "--strip-components=1", "-C", "node_modules/coordd"}, Dir: dir})
+
+	text, err := os.ReadFile(filepath.Join(modules, "coordd", "package.json"))
+	must(err)
+	var manifest struct {
+		Types        string
+		Dependencies map[string]string
+	}
+	must(json.Unmarshal(text, &manifest))
+	_, err = os.Stat(filepath.Join(modules, "coordd", manifest.Types))
+	must(err)
+	link := func(name, installed string) {
+		must(os.MkdirAll(filepath.Dir(filepath.Join(modules, name)), 0o755))
+		must(os.Symlink(filepath.Join(moduleRoot(t), "client", "node", "node_modules", installed), filepath.Join(modules, name)))
+	}
+	link("ioredis", "ioredis5")
+	for name := range manifest.Dependencies {
+		link(name, name)
+	}
+	return dir
+}
+
+// TestNodePackage runs the package's own tests, and the snippets of the manual.
+func TestNodePackage(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	node := requireNodePackage(t)
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	secure := startTLS(t, 1, "--once-max-memory", "1mb")
+	pinned := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--max-feature-version", "2"}})
+	c.WaitUpgraded(t)
+	secure.WaitUpgraded(t)
+	waitKnown(t, c, 3)
+	env := []string{"TEST_NODES=" + strings.Join(addrs(c), ","), "TEST_TLS_NODE=" + secure.secure[0], "TEST_CA=" + secure.ca.File,
+		"TEST_CERT=" + secure.own.File, "TEST_KEY=" + secure.own.KeyFile, "TEST_V2_NODE=" + pinned.Nodes[0].Addr}
+	for name, dir := range map[string]string{"checkout": nodePackage, "tarball": unpackNodePackage(t)} {
+		t.Run(name, func(t *testing.T) {
+			args := []string{"--expose-gc", "--test-reporter=spec", "test/all.mjs"}
+			t.Log(mustRun(t, cluster.Spec{Path: node, Args: args, Dir: dir, Env: env}))
+		})
+	}
+	t.Run("guides", func(t *testing.T) { runScript(t, c, nodePrograms, node, "guides.mjs") })
+}
+
+// BullMQ on the package through a node's death, and a frozen node that MOVED has named.
+func TestNodePackageFailover(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	node := requireNodePackage(t)
+	for program, redirect := range map[string]string{"bullmq-failover.mjs": "no", "redirect.mjs": "yes"} {
+		t.Run(program, func(t *testing.T) {
+			c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--redirect", redirect}})
+			c.WaitUpgraded(t)
+			waitKnown(t, c, 1)
+			runScript(t, c, nodePrograms, node, program)
+		})
+	}
+}
