@@ -67,7 +67,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race fuzz fuzz-short vuln differ torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-python bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -110,7 +110,7 @@ lint-web: $(WEB)/node_modules/.package-lock.json
 
 ### lint-python lint and type-check the Python package; needs micromamba
 lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
-lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver guides test_guide)
+lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../bench/python ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver frameworks guides jobs test_guide webapp)
 lint-python: python-tools
 	@cd client/python && ruff check $(FILES) && ruff format --diff $(FILES) && mypy --cache-dir /dev/null
 
@@ -295,6 +295,12 @@ bench-dns: dns-tools build
 bench-miniredis:
 	@go run -C bench/miniredis .
 
+### bench-python measure the Python client's CPU time beside redis-py (about 1 minute)
+bench-python: python-redis python-tools build
+	@for python in /usr/bin/python3 "$(CACHE_DIR)/python/bin/python"; do \
+	  PYTHONPATH=client/python/src "$$python" -B bench/python/cpu.py ./coordd || exit; \
+	done
+
 ### pgo         refresh cmd/coordd/default.pgo, the CPU profile by which Go optimizes the server (about 2 minutes)
 pgo: redis integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench -profile cmd/coordd/default.pgo -dir /var/tmp $(BENCH)
@@ -328,9 +334,10 @@ kubernetes:
 nginx:
 	@$(call conda-install,nginx,nginx,nginx=1.31 jq=1.8)
 
-# The current redis-py, and the tools that check and build client/python. Debian has the oldest supported redis-py.
+# A recent redis-py, the tools that check and build client/python, and frameworks to run on it.
+# Debian has the oldest supported redis-py.
 python-tools:
-	@$(call conda-install,python,griffe,python=3.11 redis-py=7.4 pytest=9.1 ruff=0.16 mypy=2.3 griffe=2.0 flit-core=3.12 pip)
+	@$(call conda-install,python,gunicorn,python=3.11 redis-py=7.4 pytest=9.1 ruff=0.16 mypy=2.3 griffe=2.0 flit-core=3.12 pip django=5.2 gevent=26.4 gunicorn=25.3 rq=2.4)
 
 # The fallback for Redis 7.4 is apt's Redis; if that is older, the replies that changed since
 # 7.0 are not compared. Package internal/redistest finds the others.
@@ -359,8 +366,8 @@ dns-tools: SERVICE = haproxy
 container-tools: PROGRAMS = podman runc /usr/lib/podman/aardvark-dns systemd-nspawn
 container-tools: PACKAGES = podman runc netavark aardvark-dns iptables systemd-container procps
 python-redis: PROGRAMS = /usr/bin/python3
-python-redis: PACKAGES = python3-redis python3-pytest
-python-redis: FOUND = "$$program" -c 'import redis, pytest' 2>/dev/null
+python-redis: PACKAGES = python3-redis python3-pytest python3-eventlet
+python-redis: FOUND = "$$program" -c 'import redis, pytest, eventlet' 2>/dev/null
 FOUND = command -v $$program >/dev/null
 redis etcd monitoring-tools dns-tools container-tools python-redis:
 	@missing=; for program in $(PROGRAMS); do \

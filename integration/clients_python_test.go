@@ -3,6 +3,7 @@ package integration
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,6 +68,16 @@ func TestPythonGuides(t *testing.T) {
 			mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPrograms, Env: pythonEnv(t)})
 		}
 	}
+}
+
+// Django's cache under gunicorn's gevent worker, and RQ, keep exact counts while their node is killed.
+func TestPythonFrameworks(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c.WaitUpgraded(t)
+	waitKnown(t, c, 1)
+	runScript(t, c, pythonPrograms, slices.Concat([]string{"env"}, pythonEnv(t), []string{cluster.CondaPython(t), "frameworks.py"})...)
 }
 
 // The package works outside the checkout, installed from a wheel or from a git URL.

@@ -1,12 +1,13 @@
 """Fixtures. TestPythonPackage in integration/ starts the nodes, and names them in the environment."""
 
+import contextlib
 import os
 import secrets
 import signal
 
 import pytest
 import redis
-from support import WITHIN, Proxy
+from support import WITHIN, Proxy, done
 
 import coordd
 
@@ -62,3 +63,23 @@ def proxied(proxy):
     """A client that reaches the cluster only through the proxy."""
     with coordd.connect(proxy.address, decode_responses=True) as client:
         yield client
+
+
+@pytest.fixture(params=[coordd, coordd.asyncio], ids=["sync", "asyncio"])
+def api(request):
+    return request.param
+
+
+@pytest.fixture
+def connect(api):
+    """Connects through either interface, in an async with."""
+
+    @contextlib.asynccontextmanager
+    async def connected(addresses, **options):
+        client = await done(api.connect(addresses, **options))
+        try:
+            yield client
+        finally:
+            await done(client.close())
+
+    return connected

@@ -3,9 +3,13 @@
 import asyncio
 import contextlib
 import functools
+import inspect
+import os
 import socket
 import threading
 import time
+
+import redis
 
 from coordd._protocol import fields
 
@@ -32,6 +36,24 @@ def info(db, *command):
     return fields(db.execute_command(*command) or [])
 
 
+def is_blocked(name):
+    """Whether a connection of that name is blocked at any node."""
+    for node in os.environ["TEST_NODES"].split(","):
+        with redis.Redis.from_url(f"redis://{node}") as plain:
+            if any(client["name"] == name and "b" in client["flags"] for client in plain.client_list()):
+                return True
+    return False
+
+
+async def done(result):
+    """Lets one test use either interface."""
+    return await result if inspect.isawaitable(result) else result
+
+
+async def until(check):
+    await asyncio.to_thread(eventually, check)
+
+
 def bulk(name):
     return b"$%d\r\n%s\r\n" % (len(name), name.encode())
 
@@ -49,6 +71,7 @@ class Proxy:
         self.without_once = False  # acts as a server of an older release
         self.silent = False  # drops everything
         self.delayed = []
+        self.requests = []
 
     def __enter__(self):
         threading.Thread(target=self._accept, daemon=True).start()
@@ -92,6 +115,7 @@ class Proxy:
     def _requests(self, client, node, losing):
         with contextlib.suppress(OSError):
             while data := client.recv(1 << 16):
+                self.requests.append(data)
                 if self.without_once:
                     data = data.replace(bulk("ONCE"), bulk("ONCX")).replace(bulk("UNTRIED"), bulk("UNKNOWN"))
                 fault = (

@@ -5,13 +5,9 @@ import contextlib
 
 import pytest
 import redis.asyncio
-from support import eventually, in_asyncio, info
+from support import in_asyncio, info, until
 
 import coordd
-
-
-async def until(check):
-    await asyncio.to_thread(eventually, check)
 
 
 async def cancel(task):
@@ -134,3 +130,30 @@ def test_a_client_belongs_to_one_event_loop(nodes):
         with pytest.raises(RuntimeError, match="only on the event loop that connected it"):
             asyncio.run(db.ping())
         runner.run(db.aclose())
+
+
+@in_asyncio
+async def test_a_stray_cancellation_is_a_failure_of_the_handler(nodes, key):
+    async def handle(item):
+        if item.value == b"raises":
+            raise asyncio.CancelledError
+        if item.value == b"cancels itself":
+            asyncio.current_task().cancel()
+            await asyncio.Future()
+        queue.stop()
+
+    async with coordd.asyncio.connect(nodes) as db:
+        queue = db.queue(key, max_tries=1)
+        await queue.push("raises", "cancels itself", "good")
+        await queue.work(handle)
+        assert [await db.llen(key), await db.llen(key + ":dead")] == [0, 2]
+
+
+@in_asyncio
+async def test_a_lock_protects_one_block(nodes, key):
+    async with coordd.asyncio.connect(nodes) as db:
+        async with db.fenced_lock(key) as lock:
+            with pytest.raises(RuntimeError, match="already in a with block"):
+                await lock.__aenter__()
+        with pytest.raises(coordd.LostError, match="released"):
+            await lock.__aenter__()

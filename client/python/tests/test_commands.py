@@ -3,12 +3,13 @@
 import concurrent.futures
 import gc
 import os
+import signal
 import socket
 import threading
 
 import pytest
 import redis
-from support import WITHIN, eventually, info
+from support import WITHIN, eventually, info, is_blocked
 
 import coordd
 
@@ -215,7 +216,6 @@ def test_a_forgotten_client_stops_its_thread(nodes, key):
     ("addresses", "arguments", "kind", "message"),
     [
         ("localhost", {}, ValueError, "must be host:port, not 'localhost'"),
-        ("redis://localhost:1", {}, ValueError, "must be host:port"),
         ([], {}, ValueError, "at least one node"),
         (None, {"timeout": 0}, ValueError, "timeout must be a positive number"),
         (None, {"socket_timeout": 1}, TypeError, "unsupported option 'socket_timeout'"),
@@ -236,3 +236,29 @@ def test_connect_skips_a_dead_node_and_names_it(nodes):
             assert db.ping()
         with pytest.raises(coordd.UnavailableError, match=dead):
             coordd.connect(dead)
+
+
+def test_commands_do_not_need_the_background_thread(db, key):
+    with db.fenced_lock(key + "lock", ttl=600) as lock:
+        db._background.thread.soon((resume := threading.Event()).wait)
+        try:
+            assert [db.incr(key), lock.fence("INCR", key), *db.pipeline().incr(key).execute()] == [1, 2, 3]
+        finally:
+            resume.set()
+
+
+@pytest.mark.parametrize("kind", [TimeoutError, KeyError, KeyboardInterrupt])
+def test_a_signal_handlers_exception_reaches_the_caller(nodes, key, kind):
+    def expire(*_):
+        raise kind
+
+    def interrupt():
+        eventually(lambda: is_blocked(key))
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+
+    signal.signal(signal.SIGUSR1, expire)
+    with coordd.connect(nodes, client_name=key) as client:
+        threading.Thread(target=interrupt).start()
+        with pytest.raises(kind):
+            client.blpop(key + "list")
+        assert client.incr(key) == 1

@@ -1,7 +1,9 @@
 """Locks, leases and elections."""
 
 import concurrent.futures
+import contextlib
 import signal
+import sys
 import threading
 
 import pytest
@@ -53,9 +55,58 @@ def test_a_deleted_lock_is_lost(db, key):
             with pytest.raises(coordd.LostError):
                 lock.fence("SET", key, 1)
             with pytest.raises(coordd.LostError), lock:
-                pass
-            with pytest.raises(KeyError), lock:  # the block's own error is not hidden
-                raise KeyError
+                pytest.fail("the block ran")
+
+
+@pytest.mark.parametrize("error", [coordd.LostError, KeyError])
+def test_leaving_a_block_reports_a_loss_unless_it_has_its_own_error(db, key, error):
+    def block():
+        with db.fenced_lock(key):
+            db.delete(key)
+            if error is KeyError:
+                raise error
+
+    with pytest.raises(error):
+        block()
+
+
+def test_an_acquisition_protects_one_block(db, key):
+    for held in db.fenced_lock(key), db.lease(), db.election(key + "leader").campaign():
+        with held, pytest.raises(RuntimeError, match="already in a with block"), held:
+            pytest.fail("the block ran")
+        with pytest.raises(coordd.LostError, match="released"), held:
+            pytest.fail("the block ran")
+
+
+def test_a_block_whose_exit_was_interrupted_stops_renewing(db, key):
+    def interrupt(frame, event, _):
+        if frame.f_code.co_name == "__exit__":
+            raise KeyboardInterrupt
+
+    with contextlib.ExitStack() as stack:
+        kept = stack.enter_context(db.fenced_lock(key + "kept", ttl=TTL))
+        with pytest.raises(KeyboardInterrupt), db.fenced_lock(key, ttl=TTL) as lock:
+            sys.settrace(interrupt)
+        assert lock.wait_lost(WITHIN)
+        assert not kept.lost
+
+
+def test_another_thread_stops_a_campaign_or_watch(db, key):
+    election = db.election(key)
+    with db.fenced_lock(key), concurrent.futures.ThreadPoolExecutor() as threads:
+        watches = db.watch_key(key), db.watch_prefix(key), election.leaders()
+        assert all(map(next, watches))
+        watching = [threads.submit(list, watch) for watch in watches]
+        running = threads.submit(election.run, print)
+        eventually(lambda: info(db, "LOCKINFO", key)["waiting"])
+        election.stop()
+        assert isinstance(running.exception(WITHIN), coordd.StoppedError)
+        eventually(lambda: not info(db, "LOCKINFO", key)["waiting"])
+        for watch, future in zip(watches, watching, strict=True):
+            watch.close()
+            future.result(WITHIN)
+    with pytest.raises(coordd.StoppedError):
+        election.campaign()
 
 
 def test_a_holder_without_a_server_stops_before_the_next_starts(proxy, proxied, db, key):

@@ -109,3 +109,21 @@ def test_close_ends_the_work(nodes, db, key):
         eventually(lambda: backlog(db, key) == 0)
         client.close()
         assert isinstance(working.exception(WITHIN), coordd.ClosedError)
+
+
+def test_a_handler_that_does_not_run_leaves_its_item_untried(db, key):
+    async def coroutine(item):
+        pass
+
+    def generator(item):
+        yield
+
+    queue = db.queue(key, max_tries=1)
+    queue.push("a")
+    for handle in coroutine, lambda item: coroutine(item), generator, None:
+        with pytest.raises(TypeError):
+            queue.work(handle)
+        assert info(db, "QUEUEINFO", key)["ready"] == 1
+    for lead in coroutine, lambda term: coroutine(term):
+        with pytest.raises(TypeError, match="async def"):
+            db.election(key + "leader").run(lead)

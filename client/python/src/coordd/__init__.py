@@ -4,10 +4,13 @@
     with db.fenced_lock("report", ttl=10) as lock:
         lock.fence("SET", "status", "running")
 
-coordd.asyncio has the same interface for asyncio. All times are in seconds.
+coordd.asyncio has the same interface for asyncio. Times are seconds or timedeltas.
 """
 
 from ._client import Client, Pipeline, connect
+from ._config import Options
+from ._connection_pool import ConnectionPool
+from ._stopping import Watch
 from ._wrappers import Election, Item, Lease, Lock, Member, Pool, PoolView, Queue
 from .asyncio import Event, Leader, Update
 from .errors import (
@@ -18,6 +21,7 @@ from .errors import (
     LostError,
     NoLeaseError,
     NoMemberError,
+    StoppedError,
     UnavailableError,
     UnknownOutcomeError,
 )
@@ -25,6 +29,7 @@ from .errors import (
 __all__ = [
     "Client",
     "ClosedError",
+    "ConnectionPool",
     "DeadlockError",
     "Election",
     "Event",
@@ -38,12 +43,15 @@ __all__ = [
     "Member",
     "NoLeaseError",
     "NoMemberError",
+    "Options",
     "Pipeline",
     "Pool",
     "PoolView",
     "Queue",
+    "StoppedError",
     "UnavailableError",
     "UnknownOutcomeError",
     "Update",
+    "Watch",
     "connect",
 ]

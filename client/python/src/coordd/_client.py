@@ -1,54 +1,72 @@
 """The synchronous client."""
 
-from collections.abc import Iterable, Iterator
-from typing import Any
+from collections.abc import Iterable
+from typing import Any, Self, Unpack
 
 import redis
 import redis.client
 
 from . import _commands
-from ._connection import Address, sync_pool
-from ._nodes import Nodes
-from ._sender import DEFAULT_TIMEOUT
+from ._config import DEFAULT_TIMEOUT, Config, Options
+from ._connection_pool import ConnectionPool
+from ._protocol import Duration
+from ._stopping import Watch
 from ._thread import Background
 from ._wrappers import Election, Lease, Lock, Pool, Queue
 from .asyncio import _election, _lease, _lock, _pool, _queue
-from .asyncio._held import DEFAULT_TTL, Opening
+from .asyncio._held import DEFAULT_TTL
 from .asyncio._watch import Update, watch
 
 
-def connect(addresses: str | Iterable[str], *, timeout: float = DEFAULT_TIMEOUT, **options: Any) -> "Client":
-    """Connects to a cluster through any of the addresses, given as "host:port,host:port" or as a list.
+def connect(
+    addresses: str | Iterable[str], *, timeout: Duration = DEFAULT_TIMEOUT, **options: Unpack[Options]
+) -> "Client":
+    """Connects to a cluster through any of the addresses, given as "host:port,host:port", a URL or a list.
 
     timeout is how long a command is retried; keep it well below the server's once-retention. options are those of
     redis.Redis for the database, authentication, TLS, the protocol and decoding.
     """
-    seeds = addresses if isinstance(addresses, str) else list(addresses)
-    background = Background(lambda: Nodes(seeds, options), timeout)
+    background = Background(Config.parse(addresses, timeout, options))
     try:
-        background.thread.run(background.thread.sender.nodes.open(timeout))
+        background.thread.run(background.thread.sender.nodes.open())
     except BaseException:
         background.close()
         raise
-    return Client(background)
+    pool = ConnectionPool(**background.thread.sender.nodes.known().to_kwargs())
+    pool._background = background
+    client = Client(connection_pool=pool)
+    client._owns_pool = client._closes_for_good = True
+    return client
 
 
 class Client(redis.Redis):
     """A redis.Redis with failover and exactly-once writes. It is safe to share among threads and across fork."""
 
-    def __init__(self, background: Background) -> None:
-        def follow(conn: Any) -> Address:
-            thread = background.thread
-            return thread.run(thread.sender.nodes.follow(conn))
+    _closes_for_good = False
+    _dedicated_pool: ConnectionPool | None = None
 
-        nodes = background.thread.sender.nodes
-        super().__init__(connection_pool=sync_pool(nodes.tls, nodes.options, follow))
-        self._background = background
+    def __init__(
+        self, host: str = "localhost", port: int = 6379, db: int = 0, *, connection_pool: Any = None, **options: Any
+    ) -> None:
+        """Takes the arguments of redis.Redis, and connects at the first command."""
+        self._owns_pool = not isinstance(connection_pool, ConnectionPool)
+        if connection_pool is None:
+            connection_pool = ConnectionPool(host=host, port=port, db=db, **options)
+        elif self._owns_pool:
+            config = Config.from_pool(connection_pool.connection_class, connection_pool.connection_kwargs)
+            connection_pool = ConnectionPool(**config.to_kwargs())
+        super().__init__(connection_pool=connection_pool)
+        self._config: Config = connection_pool._config
+        self._background: Background = connection_pool._background
+
+    @classmethod
+    def from_url(cls, url: str, **options: Any) -> Self:
+        """Like connect, but it connects at the first command."""
+        return cls(**Config.from_url(url, options).to_kwargs())
 
     def execute_command(self, *args: Any, **options: Any) -> Any:
         thread = self._background.thread
-        reply = thread.run(_commands.send_command(thread.sender, args))
-        return _commands.parse_command(thread.sender, self, (args, options), reply)
+        return thread.inline(_commands.execute(thread.sender, self, args, options))
 
     def pipeline(self, transaction: bool = True, shard_hint: str | None = None) -> "Pipeline":
         pipeline = Pipeline(self.connection_pool, self.response_callbacks, transaction, shard_hint)
@@ -57,12 +75,21 @@ class Client(redis.Redis):
 
     def client(self) -> redis.Redis:
         """Returns a plain redis.Redis with one connection, whose writes are not protected by ONCE."""
-        return redis.Redis(connection_pool=self.connection_pool, single_connection_client=True)
+        if not (pool := self._dedicated_pool):
+            pool = self._dedicated_pool = ConnectionPool(**self._config.to_kwargs())
+            pool._background, pool._dedicated = self._background, True
+        return redis.Redis(connection_pool=pool, single_connection_client=True)
 
     def close(self) -> None:
-        """Closes the client for good. What it still holds is not released, and expires."""
-        self._background.close()
-        self.connection_pool.disconnect()
+        """Closes a client from connect for good; what it still holds expires. Others stay usable, as in redis-py."""
+        if self._closes_for_good:
+            self._background.close()
+        else:
+            self._background.thread.acknowledge()
+        if self._owns_pool:
+            self.connection_pool.disconnect()
+        if self._dedicated_pool:
+            self._dedicated_pool.disconnect()
 
     def __del__(self) -> None:
         """Does not close: locks and pipelines may outlive this object."""
@@ -71,8 +98,8 @@ class Client(redis.Redis):
         self,
         name: str,
         *,
-        ttl: float | None = None,
-        wait: float | None = None,
+        ttl: Duration | None = None,
+        wait: Duration | None = None,
         owner: str | None = None,
         shared: bool = False,
         permits: int | None = None,
@@ -86,14 +113,14 @@ class Client(redis.Redis):
         """
         thread = self._background.thread
         lock = _lock.Lock(thread.sender, name, ttl, owner, shared, permits, lease._inner if lease else None)
-        return Lock(self._background, thread.open(lambda: Opening(lock._acquire(wait))))
+        return Lock(self._background, thread.open(lambda: lock._acquire(wait)))
 
-    def lease(self, *, ttl: float = DEFAULT_TTL, name: str | None = None) -> Lease:
+    def lease(self, *, ttl: Duration = DEFAULT_TTL, name: str | None = None) -> Lease:
         """Grants a lease. name labels it in LEASE LIST."""
         thread = self._background.thread
-        return Lease(self._background, thread.open(lambda: Opening(_lease.Lease(thread.sender, ttl)._grant(name))))
+        return Lease(self._background, thread.open(lambda: _lease.Lease(thread.sender, ttl)._grant(name)))
 
-    def election(self, name: str, *, candidate: str | None = None, ttl: float = DEFAULT_TTL) -> Election:
+    def election(self, name: str, *, candidate: str | None = None, ttl: Duration = DEFAULT_TTL) -> Election:
         """Returns a candidate, which others see under the name candidate."""
         return Election(self._background, lambda sender: _election.Election(sender, name, candidate, ttl))
 
@@ -101,22 +128,20 @@ class Client(redis.Redis):
         """Returns a pool: a set, or a sorted set whose scores are weights."""
         return Pool(self._background, lambda sender: _pool.Pool(sender, name))
 
-    def queue(self, name: str, *, ttl: float = 30, max_tries: int | None = None, retry_delay: float = 1) -> Queue:
+    def queue(self, name: str, *, ttl: Duration = 30, max_tries: int | None = None, retry_delay: Duration = 1) -> Queue:
         """Returns a queue. A dead worker's item returns after ttl, and is dead-lettered after max_tries deliveries."""
         return Queue(self._background, lambda sender: _queue.Queue(sender, name, ttl, max_tries, retry_delay))
 
-    def watch_key(self, key: str, *, cursor: str | None = None) -> Iterator[Update]:
+    def watch_key(self, key: str, *, cursor: str | None = None) -> Watch[Update]:
         """Yields the state of a key, then each change once and in order, and an empty update every few seconds.
 
         cursor is that of an earlier update, or "$" to start with the changes after the first iteration.
         """
-        thread = self._background.thread
-        yield from thread.iterate(watch(thread.sender, "KEY", key, cursor, thread.sender.decode))
+        return Watch(self._background, lambda sender: watch(sender, "KEY", key, cursor, sender.decode))
 
-    def watch_prefix(self, prefix: str, *, cursor: str | None = None) -> Iterator[Update]:
+    def watch_prefix(self, prefix: str, *, cursor: str | None = None) -> Watch[Update]:
         """Like watch_key, for all keys that start with prefix."""
-        thread = self._background.thread
-        yield from thread.iterate(watch(thread.sender, "PREFIX", prefix, cursor, thread.sender.decode))
+        return Watch(self._background, lambda sender: watch(sender, "PREFIX", prefix, cursor, sender.decode))
 
 
 class Pipeline(redis.client.Pipeline):
@@ -127,12 +152,11 @@ class Pipeline(redis.client.Pipeline):
 
     def execute(self, raise_on_error: bool = True) -> list[Any]:
         if self.watching:
-            with _commands.watched_exec():
-                return super().execute(raise_on_error)
+            return super().execute(raise_on_error)
         thread = self._background.thread
         try:
             transaction = self._transaction or self.explicit_transaction
-            replies = thread.run(_commands.send_pipeline(thread.sender, self, transaction))
+            replies = thread.inline(_commands.send_pipeline(thread.sender, self, transaction))
             return _commands.parse_pipeline(thread.sender, self, replies, raise_on_error)
         finally:
             self.reset()

@@ -1,15 +1,13 @@
 """Runs the commands and pipelines of a redis-py client through a Sender, and parses the replies as it would."""
 
-import contextlib
-from collections.abc import Iterator
 from typing import Any
 
 import redis
 from redis.client import EMPTY_RESPONSE, NEVER_DECODE
 
-from ._protocol import Args, split_name, typed
-from ._sender import Request, Sender
-from .errors import UnknownOutcomeError
+from ._protocol import Args, check_complete, typed
+from ._request import Request
+from ._sender import Sender
 
 Command = tuple[Args, dict[str, Any]]
 
@@ -23,21 +21,16 @@ def parse(sender: Sender, client: Any, command: Command, reply: Any) -> Any:
         return reply
     if NEVER_DECODE not in options:
         reply = sender.decode(reply)
-    if args[0] not in client.response_callbacks:
+    if not (callback := client.response_callbacks.get(args[0])):
         return reply
     options = {name: value for name, value in options.items() if name not in (EMPTY_RESPONSE, NEVER_DECODE, "keys")}
-    return client.response_callbacks[args[0]](reply, **options)
+    return callback(reply, **options)
 
 
-async def send_command(sender: Sender, args: Args) -> Any:
-    """Returns the undecoded reply or error."""
+async def execute(sender: Sender, client: Any, args: Args, options: dict[str, Any]) -> Any:
     request = sender.request(args)
     await sender.send([request])
-    return request.reply
-
-
-def parse_command(sender: Sender, client: Any, command: Command, reply: Any) -> Any:
-    result = parse(sender, client, command, reply)
+    result = parse(sender, client, (args, options), request.reply)
     if isinstance(result, Exception):
         raise result
     return result
@@ -56,7 +49,7 @@ async def send_pipeline(sender: Sender, pipeline: Any, transaction: bool) -> lis
         await sender.send(requests)
         return [request.reply for request in requests]
     # A command with EMPTY_RESPONSE, such as MGET without keys, would abort the transaction.
-    queued = [split_name(args) for args, options in stack if EMPTY_RESPONSE not in options]
+    queued = [sender.request(args).args for args, options in stack if EMPTY_RESPONSE not in options]
     replies = iter(await sender.result(Request(("EXEC",), queued)))
     return [redis.ResponseError() if EMPTY_RESPONSE in options else next(replies) for _, options in stack]
 
@@ -67,26 +60,8 @@ def parse_pipeline(sender: Sender, pipeline: Any, replies: list[Any], raise_on_e
     errors = [(number, result) for number, result in enumerate(results, 1) if isinstance(result, Exception)]
     if raise_on_error and errors:
         number, error = errors[0]
-        if isinstance(error, redis.ConnectionError) and len(errors) < len(results):
-            raise UnknownOutcomeError(f"only part of the pipeline ran: {error}") from error
+        if isinstance(error, redis.ConnectionError):
+            check_complete(results)
         pipeline.annotate_exception(error, number, stack[number - 1][0])
         raise error
     return results
-
-
-@contextlib.contextmanager
-def watched_exec() -> Iterator[None]:
-    """Surrounds an EXEC under WATCH, which cannot be repeated on another connection.
-
-    redis-py reports its lost reply as a WatchError, and Redis.transaction would then apply it twice.
-    """
-    try:
-        yield
-    except redis.WatchError as error:
-        if isinstance(error.__context__, redis.ConnectionError | redis.TimeoutError):
-            raise UnknownOutcomeError(f"the transaction ran once or not at all: {error.__context__}") from error
-        raise
-    except redis.ResponseError as error:
-        if typed(error) is error:
-            raise
-        raise typed(error) from None

@@ -1,52 +1,90 @@
-"""Connections to single nodes. This is the only module that uses redis-py's private attributes."""
+"""Connections to single nodes, for an event loop or for the calling thread."""
 
-import contextlib
+import asyncio
+import functools
 import socket
-from collections.abc import Awaitable, Callable
-from typing import Any, NamedTuple
+import ssl
+import time
+from typing import Any
 
 import redis
 import redis.asyncio
 
-from ._protocol import Args
+from ._config import Address
+from ._native import readable, shut_down
+from ._protocol import CLUSTER_ERRORS, Args
 
-_CONNECT_TIMEOUT = 3.0
-
-
-class Address(NamedTuple):
-    host: str
-    port: int
-
-    def __str__(self) -> str:
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
-
-    @classmethod
-    def parse(cls, address: str) -> "Address":
-        host, _, port = address.strip().rpartition(":")
-        if not host or "/" in host or not port.isdecimal() or not 0 < int(port) < 65536:
-            raise ValueError(f"a node address must be host:port, not {address!r}")
-        return cls(host.strip("[]"), int(port))
+_MAX_TIMEOUT = 1e6  # seconds; poll cannot wait much longer
+_TIMER_SLACK = 0.1  # green timers can fire early
 
 
-class Connection(redis.asyncio.Connection):
+@functools.cache
+def _keeping_errors(parser: Any) -> Any:
+    """Returns a parser class whose errors have the server's text, from which redis-py removes the code."""
+
+    class Parser(parser):  # type: ignore[misc]
+        def parse_error(self, response: str) -> Any:
+            try:
+                error = super().parse_error(response)
+            except ValueError:  # a script's own MOVED or ASK
+                error = redis.ResponseError(response)
+            if isinstance(error, redis.BusyLoadingError) and not response.startswith(CLUSTER_ERRORS):
+                error = redis.ResponseError(response)
+            error.coordd_message = response
+            return error
+
+    return Parser
+
+
+def _pack(encoder: Any, commands: list[Args]) -> list[bytes]:
+    """Like redis-py's pack_commands, but cheap enough to make up for the arguments of ONCE."""
+    parts = []
+    for command in commands:
+        parts.append(b"*%d\r\n" % len(command))
+        for arg in command:
+            kind = type(arg)
+            if kind is str:
+                data = arg.encode(encoder.encoding, encoder.encoding_errors)
+            else:
+                data = arg if kind is bytes else b"%d" % arg if kind is int else bytes(encoder.encode(arg))
+            parts.append(b"$%d\r\n%b\r\n" % (len(data), data))
+    return [b"".join(parts)]
+
+
+class AsyncConnection(redis.asyncio.Connection):
     """A connection that closes without waiting for the node, which may be frozen."""
+
+    address: Address
+    tls: ssl.SSLContext | None = None
+    idle_list: list[Any]  # where it is kept between calls
+    sent = False  # whether the last exchange may have reached the node
+    following = False  # whether its node is probed while it is idle
+    _scope: asyncio.Timeout | None = None
 
     def __del__(self, *args: Any) -> None:
         """Does nothing, because in a forked child redis-py would end the parent's connection."""
 
-    async def open(self) -> None:
-        try:
-            await self.connect()  # type: ignore[no-untyped-call]
-        except redis.ConnectionError as error:
-            if not isinstance(cause := error.__context__, OSError):
-                raise
-            # Older versions of redis-py reduce a TLS failure to "Error 1".
-            raise redis.ConnectionError(f"connecting to {Address(self.host, self.port)} failed: {cause}") from cause
+    def set_parser(self, parser_class: Any) -> None:
+        super().set_parser(_keeping_errors(parser_class))
 
-    def abort(self) -> None:
+    async def _connect(self) -> None:
+        try:
+            self._reader, self._writer = await asyncio.open_connection(*self.address, ssl=self.tls)
+            _tune(self._writer.get_extra_info("socket"), self.socket_keepalive_options)
+        except OSError as error:
+            raise redis.ConnectionError(f"connecting to {self.address} failed: {error}") from error
+
+    def interrupt(self) -> None:
+        """Makes the current or next use fail."""
+        if self._scope and not self._scope.expired():
+            self._scope.reschedule(0)
         if self._writer and not self._writer.is_closing():
             shut_down(self._writer.get_extra_info("socket"))
             self._writer.transport.abort()
+
+    def abort(self) -> None:
+        self._scope = None
+        self.interrupt()
         self._reader = self._writer = None
 
     async def disconnect(self, *args: Any, **kwargs: Any) -> None:
@@ -54,59 +92,104 @@ class Connection(redis.asyncio.Connection):
         await super().disconnect()
 
     def usable(self) -> bool:
-        return self._reader is not None and not self._reader.at_eof() and self._reader.exception() is None
+        return bool(self._reader and self._writer and not self._reader.at_eof() and not self._writer.is_closing())
 
-    async def send(self, commands: list[Args]) -> None:
-        await self.send_packed_command(self.pack_commands(commands))
-
-    async def receive(self) -> Any:
-        """Returns the next reply, also if it is an error."""
+    async def exchange(self, commands: list[Args], replies: list[Any], timeout: float) -> None:
+        """Sends commands, and appends each reply or error reply as it arrives."""
         try:
-            return await self.read_response()
-        except redis.ResponseError as error:
-            return error.with_traceback(None)
+            async with asyncio.timeout(timeout if timeout < _MAX_TIMEOUT else None) as self._scope:
+                if not self.is_connected:
+                    await self.connect()  # type: ignore[no-untyped-call]
+                self.sent = True
+                await self.send_packed_command(_pack(self.encoder, commands))
+                for _ in commands:
+                    try:
+                        replies.append(await self.read_response())
+                    except redis.ResponseError as error:
+                        replies.append(error.with_traceback(None))
+        except TimeoutError:
+            raise redis.ConnectionError(f"no reply from {self.address}") from None
+        finally:
+            self._scope = None
 
 
-class TLSConnection(Connection, redis.asyncio.SSLConnection):
-    pass
+class BlockingConnection(redis.Connection):
+    """Like AsyncConnection, but exchange blocks instead of suspending. Any thread may interrupt it."""
+
+    address: Address
+    tls: ssl.SSLContext | None = None
+    idle_list: list[Any]
+    sent = False
+    following = False
+    _sock: Any
+    _timeout: float | None = None
+    _latest_socket: Any = None  # also while it connects
+
+    def set_parser(self, parser_class: Any) -> None:
+        super().set_parser(_keeping_errors(parser_class))  # type: ignore[no-untyped-call]
+
+    def _connect(self) -> Any:
+        *others, last = socket.getaddrinfo(*self.address, 0, socket.SOCK_STREAM)
+        for family, *_, target in others:
+            try:
+                return self._dial(family, target)
+            except OSError as error:
+                if error.errno is None:  # the time is up
+                    raise
+        return self._dial(last[0], last[-1])
+
+    def _dial(self, family: int, target: Any) -> Any:
+        sock = self._latest_socket = socket.socket(family)
+        try:
+            _tune(sock, self.socket_keepalive_options)
+            sock.settimeout(self._timeout)
+            sock.connect(target)
+            if self.tls:
+                sock = self.tls.wrap_socket(sock, server_hostname=self.address.host, do_handshake_on_connect=False)
+                self._latest_socket = sock
+                sock.do_handshake()
+            self._readable = readable(sock.fileno())
+        except BaseException:
+            sock.close()
+            raise
+        return sock
+
+    def interrupt(self) -> None:
+        shut_down(self._latest_socket)
+
+    def abort(self) -> None:
+        self.disconnect()  # type: ignore[no-untyped-call]
+
+    def usable(self) -> bool:
+        return self._sock is not None and not self._readable()
+
+    async def exchange(self, commands: list[Args], replies: list[Any], timeout: float) -> None:
+        started = time.monotonic()
+        previous, self._timeout = self._timeout, timeout if timeout < _MAX_TIMEOUT else None
+        try:
+            if self._sock is None:
+                self.connect()  # type: ignore[no-untyped-call]
+            elif self._timeout != previous:
+                self._sock.settimeout(self._timeout)
+            self.sent = True
+            self.send_packed_command(_pack(self.encoder, commands), False)  # type: ignore[no-untyped-call]
+            for _ in commands:
+                try:
+                    replies.append(self.read_response())  # type: ignore[no-untyped-call]
+                except redis.ResponseError as error:
+                    replies.append(error.with_traceback(None))
+        except redis.TimeoutError as error:
+            cause = error.__context__
+            early = time.monotonic() - started < timeout - _TIMER_SLACK
+            if early and isinstance(cause, TimeoutError) and not cause.errno:
+                raise cause from None  # a signal handler's, which redis-py took for the socket's
+            raise redis.ConnectionError(f"no reply from {self.address}") from None
 
 
-def shut_down(sock: Any) -> None:
-    """Ends a connection even if a forked child has a copy of it, and wakes a thread that reads it."""
-    with contextlib.suppress(OSError):
-        if isinstance(sock, socket.socket):
-            socket.socket.shutdown(sock, socket.SHUT_RDWR)  # SSLSocket's own is not safe beside a reader
-        elif sock:
-            sock.shutdown(socket.SHUT_RDWR)
+Connection = AsyncConnection | BlockingConnection
 
 
-def socket_of(conn: Any) -> Any:
-    """Returns the socket of a synchronous or asyncio connection, or None if it is not connected."""
-    writer = getattr(conn, "_writer", None)
-    return writer.get_extra_info("socket") if writer else getattr(conn, "_sock", None)
-
-
-def sync_pool(tls: bool, options: dict[str, Any], follow: Callable[[Any], Address]) -> redis.ConnectionPool:
-    """Returns the pool for pub/sub and WATCH, whose state is tied to a connection. follow chooses the node."""
-    base: Any = redis.SSLConnection if tls else redis.Connection
-
-    class Following(base):  # type: ignore[misc]
-        def _connect(self) -> Any:
-            self.host, self.port = follow(self)
-            return super()._connect()
-
-    return redis.ConnectionPool(Following, socket_connect_timeout=_CONNECT_TIMEOUT, **options)
-
-
-def async_pool(
-    tls: bool, options: dict[str, Any], follow: Callable[[Any], Awaitable[Address]]
-) -> redis.asyncio.ConnectionPool:
-    """Like sync_pool."""
-    base: Any = TLSConnection if tls else Connection
-
-    class Following(base):  # type: ignore[misc]
-        async def _connect(self) -> None:
-            self.host, self.port = await follow(self)
-            await super()._connect()
-
-    return redis.asyncio.ConnectionPool(Following, socket_connect_timeout=_CONNECT_TIMEOUT, **options)
+def _tune(sock: Any, keepalive: Any) -> None:
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    for option, value in {socket.TCP_NODELAY: 1, **keepalive}.items():
+        sock.setsockopt(socket.IPPROTO_TCP, option, value)

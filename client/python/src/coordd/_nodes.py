@@ -2,73 +2,52 @@
 
 import asyncio
 import contextlib
-import logging
+import dataclasses
 import math
-import socket
 import time
 import weakref
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
 import redis
 
-from ._connection import Address, Connection, TLSConnection, shut_down, socket_of
-from ._protocol import code_of, fields, text
+from ._config import Address, Config
+from ._connection import Connection
+from ._connections import Connections
+from ._log import log
+from ._protocol import Args, code_of, fields, text
 from .errors import ClosedError, UnavailableError
 
 T = TypeVar("T")
-log = logging.getLogger("coordd")
 
 # The first that the user may run is the probe. Each answer depends on the node's contact with a leader.
 _PROBES = (("ROLE",), ("LEASE", "INFO", "9007199254740991"), ("DBSIZE",))
 _PROBE_EVERY = 0.2
+_SLOW_CALL = 0.05  # a node that answers sooner needs no probe
 _SUSPECT_AFTER = 0.4  # then the other nodes are probed too
 _PROBE_TIMEOUT = 3.0
 _DISCOVER_EVERY = 5.0
-_RELOAD_TLS_AFTER = 60.0
-_MAX_IDLE = 64  # connections per node
-_OPTIONS = (
-    "client_name", "credential_provider", "db", "decode_responses", "encoding", "encoding_errors", "password",
-    "protocol", "username",
-)  # fmt: skip
-# Keepalive ends a blocking command whose connection was dropped silently.
-_KEEPALIVE = {
-    getattr(socket, name): value
-    for name, value in (("TCP_KEEPIDLE", 5), ("TCP_KEEPINTVL", 2), ("TCP_KEEPCNT", 5))
-    if hasattr(socket, name)
-}
 
 
 class Nodes:
-    """The connections and background tasks of a client. Use it on one event loop."""
+    """The nodes and background tasks of a client. Use it on one event loop, except where a method says otherwise."""
 
-    def __init__(self, addresses: str | Iterable[str], options: dict[str, Any]) -> None:
-        self._seeds = [Address.parse(a) for a in (addresses.split(",") if isinstance(addresses, str) else addresses)]
-        if not self._seeds:
-            raise ValueError("at least one node address is needed")
-        for name in options:
-            if name not in _OPTIONS and not name.startswith("ssl"):
-                raise TypeError(f"unsupported option {name!r}; use timeout, {', '.join(_OPTIONS)}, ssl or ssl_*")
-        self.options = {"socket_keepalive": True, "socket_keepalive_options": _KEEPALIVE, **options}
-        self.tls = bool(self.options.pop("ssl", False))
-        if self.tls:
-            self.options.setdefault("ssl_check_hostname", True)  # off by default before redis-py 6
-        elif any(name.startswith("ssl_") for name in options):
-            raise ValueError("the ssl_ options need ssl=True")
-        self.current = self._seeds[0]
+    def __init__(self, config: Config) -> None:
+        self.config = config
+        self.connections = Connections(config)
+        self._followers: weakref.WeakSet[Connection] = weakref.WeakSet()  # subscribers and dedicated connections
+        self.current = config.seeds[0]
         self._discovered: list[Address] = []
         self.closed = False
-        self._tls_expires = -math.inf
-        self.encoder = self._new_connection(self.current).encoder
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._idle: dict[tuple[Address, bool], list[Connection]] = {}
-        self._in_flight: dict[asyncio.Timeout, Address] = {}
-        self._followers: weakref.WeakSet[Any] = weakref.WeakSet()
+        self.loop: asyncio.AbstractEventLoop | None = None
+        self.threaded = False  # the loop has a thread of its own, and other threads send commands too
+        self._used = False  # since the last round of probes began
+        self._unanswered = False  # a call has ended without its reply since the last probe
         self._tasks: set[asyncio.Task[Any]] = set()
         self._monitor: asyncio.Task[None] | None = None
         self._suspect = asyncio.Event()
         self._first_probe = 0
-        self._leaderless: Address | None = None  # the current node, if that was its answer to the last probe
+        self._leaderless: set[Address] = set()  # by their answers to the last probe
         self.outage: redis.RedisError | None = None  # why the last probes found no node that can serve
         self._discovered_at = -math.inf
 
@@ -76,14 +55,32 @@ class Nodes:
         """Starts with the addresses that the parent process knew."""
         self.current, self._discovered = parent.current, list(parent._discovered)
 
+    def known(self) -> Config:
+        """Returns the settings with the discovered nodes as further seeds."""
+        seeds = dict.fromkeys([self.current, *self.config.seeds, *self._discovered])
+        return dataclasses.replace(self.config, seeds=tuple(seeds))
+
+    def blocking(self) -> bool:
+        """Whether the caller is on another thread than the event loop."""
+        return self.threaded and asyncio._get_running_loop() is not self.loop
+
     def bind(self) -> None:
-        """Ties the client to the running event loop."""
+        """Ties an asyncio client to the running event loop."""
         if self.closed:
             raise ClosedError("the client is closed")
-        loop = asyncio.get_running_loop()
-        if self._loop not in (None, loop):
-            raise RuntimeError("a coordd.asyncio client works only on the event loop that connected it")
-        self._loop = loop
+        if not self.threaded:
+            if self.loop not in (None, loop := asyncio.get_running_loop()):
+                raise RuntimeError("a coordd.asyncio client works only on the event loop that connected it")
+            self.loop = loop
+
+    def soon(self, callback: Callable[[], object]) -> None:
+        """Has the event loop call callback, unless it is closed. Any thread may call it."""
+        if self.loop:
+            try:
+                self.loop.call_soon_threadsafe(callback)
+            except RuntimeError:
+                if not self.loop.is_closed():
+                    raise
 
     def spawn(self, work: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
         """Runs work in the background until it ends or the client is closed."""
@@ -93,77 +90,62 @@ class Nodes:
         return task
 
     async def close(self) -> None:
-        self.closed = True
-        self._interrupt(lambda _: True)
+        self.closed = self.connections.closed = True
+        self._interrupt(None)
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    def _new_connection(self, address: Address, **overrides: Any) -> Connection:
-        options = {"host": address.host, "port": address.port, **self.options, **overrides}
-        if not self.tls:
-            return Connection(**options)
-        conn = TLSConnection(**options)
-        # Loading certificates blocks the event loop, so connections share them until the files may have changed.
-        if time.monotonic() > self._tls_expires:
-            self._tls_context, self._tls_expires = conn.ssl_context, time.monotonic() + _RELOAD_TLS_AFTER
-        conn.ssl_context = self._tls_context
-        return conn
+    async def disconnect(self) -> None:
+        """Closes the connections. A later call opens new ones."""
+        self._interrupt(None)
+        if self._monitor and self._monitor.cancel():
+            await asyncio.wait([self._monitor])
+        self._used = False
+        if self.connections.busy:
+            self.watch()
 
-    @contextlib.asynccontextmanager
-    async def connection(self, address: Address, timeout: float, reserved: bool) -> AsyncIterator[Connection]:
-        """Lends a connection. Raises ConnectionError after timeout, or when the client leaves the node.
-
-        Renewals and probes use the reserved connections, which other commands cannot occupy.
-        """
-        if self.closed:
-            raise redis.ConnectionError("the client is closed")
-        idle = self._idle.setdefault((address, reserved), [])
-        while idle and not idle[-1].usable():
-            idle.pop().abort()
-        conn = idle.pop() if idle else self._new_connection(address, decode_responses=False)
-        scope = asyncio.timeout(timeout if timeout < math.inf else None)
-        try:
-            async with scope:
-                self._in_flight[scope] = address
-                if not conn.is_connected:
-                    await conn.open()
-                yield conn
-        except BaseException as error:
-            conn.abort()
-            if isinstance(error, TimeoutError):
-                raise redis.ConnectionError(f"no reply from {address}") from None
-            raise
-        finally:
-            self._in_flight.pop(scope, None)
-        if self.closed or len(idle) >= _MAX_IDLE:
-            conn.abort()
-        else:
-            idle.append(conn)
-
-    async def follow(self, conn: Any) -> Address:
-        """Returns a working node for a connection of redis-py's, which is shut down when the client leaves it."""
+    async def follow(self, conn: Connection) -> None:
+        """Points a connection at a working node, and interrupts it when the client leaves that node."""
         self.bind()
         await self._check()
+        conn.host, conn.port = conn.address = self.current
+        conn.tls = self.connections.tls()
+        conn.following = True
         self._followers.add(conn)
         self.watch()
-        return self.current
 
-    def _interrupt(self, left: Callable[[Address], bool]) -> None:
-        for scope, address in self._in_flight.items():
-            if left(address) and not scope.expired():
-                scope.reschedule(0)
-        for (address, _), idle in self._idle.items():
-            while idle and left(address):
-                idle.pop().abort()
+    def _interrupt(self, address: Address | None) -> None:
+        self.connections.interrupt(address)
         for conn in self._followers:
-            if left(Address(conn.host, conn.port)):
-                shut_down(socket_of(conn))
+            if address in (None, conn.address):
+                conn.following = False
+                conn.interrupt()
 
-    async def open(self, timeout: float) -> None:
+    async def open(self) -> None:
         """Connects to the first seed that answers."""
         self.bind()
-        self.current = await self._first(lambda address: self._discover(address, timeout), self._seeds)
+        self.current = await self._first(
+            lambda address: self._discover(address, self.config.timeout), [*self.config.seeds]
+        )
+
+    async def exchange(
+        self, conn: Connection, commands: list[Args], replies: list[Any], timeout: float, watched: bool = True
+    ) -> None:
+        """Raises ConnectionError after timeout, or when the client leaves the node. Any thread may call it."""
+        try:
+            self.connections.busy[conn] = time.monotonic()  # first, so that the monitor sees it or is started again
+            if self.closed:
+                raise redis.ConnectionError("the client is closed")
+            if watched and not self._used:
+                self.watch()
+            await conn.exchange(commands, replies, timeout)
+        except BaseException:
+            self._unanswered |= watched
+            conn.abort()
+            raise
+        finally:
+            self.connections.busy.pop(conn, None)
 
     async def _first(self, ask: Callable[[Address], Coroutine[Any, Any, None]], addresses: list[Address]) -> Address:
         """Returns a node for which ask succeeds. The first address has a head start.
@@ -201,9 +183,11 @@ class Nodes:
         raise UnavailableError("no node can serve: " + "; ".join(map(str, errors.values())))
 
     async def _ask(self, address: Address, timeout: float, *args: str) -> Any:
-        async with self.connection(address, timeout, reserved=True) as conn:
-            await conn.send([args])
-            return await conn.receive()
+        conn = self.connections.take(address, blocking=False, reserved=True)
+        replies: list[Any] = []
+        await self.exchange(conn, [args], replies, timeout, watched=False)
+        self.connections.put(conn)
+        return replies[0]
 
     async def _discover(self, address: Address, timeout: float) -> None:
         """Learns the addresses of the nodes. If the user may not ask for them, the seeds have to do."""
@@ -223,8 +207,7 @@ class Nodes:
 
     async def _probe(self, address: Address) -> None:
         """Fails unless the node answers and reaches a majority, as far as the user may find that out."""
-        if address == self.current:
-            self._leaderless = None
+        self._leaderless.discard(address)
         for index in range(self._first_probe, len(_PROBES)):
             reply = await self._ask(address, _PROBE_TIMEOUT, *_PROBES[index])
             if code_of(reply) != "NOPERM":
@@ -232,51 +215,80 @@ class Nodes:
         self._first_probe = index
         no_leader = isinstance(reply, list) and reply[0] == b"slave" and reply[3] != b"connected"
         if no_leader or code_of(reply) == "CLUSTERDOWN":
-            if address == self.current:
-                self._leaderless = address
+            self._leaderless.add(address)
             raise redis.ConnectionError(f"{address} has no leader")
 
     def watch(self, failed: bool = False) -> None:
-        """Probes the current node for as long as anything depends on it; at once if a command failed."""
+        """Probes nodes for as long as anything depends on them; at once if a command failed. Any thread may call it."""
+        if not self._used:
+            self.soon(self._start_monitor)
+        if failed:
+            self.soon(self._suspect.set)
+
+    def _start_monitor(self) -> None:
+        self._used = True
         if not self.closed and (self._monitor is None or self._monitor.done()):
             self._monitor = self.spawn(self._keep_watch())
-        if failed:
-            self._suspect.set()
+            if not self._discovered:  # the only seed may not last
+                self._suspect.set()
 
     async def _keep_watch(self) -> None:
         while True:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(_PROBE_EVERY):
                     await self._suspect.wait()
+            self._used = False
             try:
-                await self._check()
+                if self._in_doubt():
+                    self._unanswered = False
+                    await self._check()
+                    targets = {conn.address for conn in self.connections.busy.copy()} - {self.current}
+                    await asyncio.gather(*map(self._check_target, targets), return_exceptions=True)
                 if time.monotonic() - self._discovered_at > _DISCOVER_EVERY:
                     await self._discover(self.current, _SUSPECT_AFTER)
             except redis.RedisError as error:
                 log.debug("probing the nodes failed: %s", error)
             self._suspect.clear()
-            if not self._in_flight and not any(map(socket_of, self._followers)):
+            if not self._used and not self.connections.busy and not self._unanswered and not self._followed():
                 return
 
+    def _followed(self) -> bool:
+        return any(conn.following for conn in self._followers)
+
+    def _in_doubt(self) -> bool:
+        slow = min(self.connections.busy.copy().values(), default=math.inf) < time.monotonic() - _SLOW_CALL
+        return slow or self._unanswered or self._suspect.is_set() or bool(self.outage) or self._followed()
+
+    async def _choose(self, preferred: Address) -> Address:
+        """Returns another node only if that one can serve and the preferred one cannot."""
+        address = await self._first(self._probe, [preferred, *self._discovered, *self.config.seeds])
+        if address != preferred and preferred in self._leaderless:  # it may hear of a new leader after the others
+            await asyncio.sleep(_PROBE_EVERY / 2)
+            with contextlib.suppress(redis.RedisError, TimeoutError):
+                async with asyncio.timeout(_SUSPECT_AFTER):
+                    await self._probe(preferred)
+                return preferred
+        return address
+
+    async def _check_target(self, target: Address) -> None:
+        """Restarts the calls that were redirected to a node that cannot serve."""
+        if await self._choose(target) != target:
+            self._interrupt(target)
+
     async def _check(self) -> None:
-        """Moves to another node if that one can serve and the current one cannot."""
+        """Leaves the current node if it cannot serve."""
         left = self.current
         try:
-            address = await self._first(self._probe, [left, *self._discovered, *self._seeds])
+            address = await self._choose(left)
         except redis.RedisError as error:
             self.outage = error
             raise
         self.outage = None
-        if address != left and self._leaderless == left:  # it may hear of a new leader a moment after the others
-            await asyncio.sleep(_PROBE_EVERY / 2)
-            with contextlib.suppress(redis.RedisError, TimeoutError):
-                return await asyncio.wait_for(self._probe(left), _SUSPECT_AFTER)
         if address != left and left == self.current:
             log.info("leaving node %s for %s", left, address)
             self.current = address
             self._discovered_at = -math.inf
-            self._interrupt(lambda other: other == left)
-        return None
+            self._interrupt(left)
 
 
 def is_temporary(error: BaseException) -> bool:

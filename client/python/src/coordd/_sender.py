@@ -1,101 +1,57 @@
-"""Sends commands until they are answered. ONCE makes the repetition of a write safe."""
+"""Sends commands until they are answered. ONCE makes the repetition of a write safe.
+
+Both interfaces use these coroutines. On a thread other than the event loop's they block, and never suspend.
+"""
 
 import asyncio
-import contextlib
-import dataclasses
 import random
-import secrets
 import time
-from collections.abc import Sequence
 from typing import Any
 
 import redis
 
 from . import _protocol as protocol
-from ._connection import Address, Connection
+from ._config import Address, Config
+from ._connection import Connection
 from ._nodes import Nodes, is_temporary
-from ._protocol import Args, code_of, message_of
-from .errors import ClosedError, UnavailableError, UnknownOutcomeError
+from ._protocol import Args, code_of
+from ._request import Request, keep_order
+from ._sessions import Sessions
 
-DEFAULT_TIMEOUT = 30.0
 _REPLY_TIMEOUT = 15.0  # above the server's request-timeout
-_MAX_CALLS = 64  # at a time, and as many renewals; calls that block at the server do not count
-_NO_ONCE = (
-    "unknown command 'ONCE'",
-    "'once' ",
-    "EXECABORT Transaction discarded because of: 'once' ",
-    "ONCE cannot wrap",
-)
-
-
-@dataclasses.dataclass
-class Request:
-    """A command, or a transaction if args is EXEC."""
-
-    args: Args
-    queued: Sequence[Args] | None = None  # between MULTI and EXEC
-    wrap: bool = True  # in ONCE
-    idempotent: bool = False  # may be repeated without ONCE
-    seq: int = 0
-    may_have_run: bool = False  # in an attempt that got no answer
-    done: bool = False
-    reply: Any = None  # until done, the last failure
-
-    def finish(self, reply: Any) -> None:
-        self.done, self.reply = True, protocol.typed(reply)
-
-    def give_up(self, closed: bool = False) -> None:
-        cause = self.reply
-        name, why = protocol.name_of(self.args), message_of(cause) or cause or "all connections were busy"
-        if self.may_have_run and not self.idempotent:
-            self.finish(UnknownOutcomeError(f"{name} ran once or not at all: {why}"))
-        elif closed:
-            self.finish(ClosedError("the client was closed during the call"))
-        else:
-            self.finish(UnavailableError(f"no node served {name}: {why}"))
-        self.reply.__cause__ = cause
-
-    def fail(self, error: Exception, may_have_run: bool) -> None:
-        """Records a failed attempt, which ends the request if it cannot be repeated."""
-        self.reply = error
-        self.may_have_run |= may_have_run
-        if may_have_run and not self.wrap and not self.idempotent:
-            self.give_up()
-
-
-@dataclasses.dataclass
-class _Session:
-    """A ONCE session. One call uses it at a time, so each call acknowledges all earlier ones."""
-
-    name: str = dataclasses.field(default_factory=lambda: secrets.token_urlsafe(16))
-    seq: int = 0
-    acked: int = 0
-
-    def begin(self, requests: list[Request]) -> None:
-        self.acked = self.seq
-        for request in requests:
-            request.seq = self.seq = self.seq + 1
-
-    def commands(self, request: Request) -> list[Args]:
-        last = ("ONCE", self.name, request.seq, self.acked, *request.args) if request.wrap else request.args
-        return [last] if request.queued is None else [("MULTI",), *request.queued, last]
+_MAX_CALLS = 64  # at a time on an event loop, and as many renewals; calls that block at the server do not count
+_ACKNOWLEDGE_TIMEOUT = 1.0
+_FULL_TIMEOUT = 3.0  # how long a write waits for clients to free ONCE's memory
+_PROMPT_REDIRECT = 0.2  # a later MOVED may have ended a wait
 
 
 class Sender:
-    def __init__(self, nodes: Nodes, timeout: float) -> None:
-        protocol.millis("timeout", timeout)
-        self.nodes = nodes
-        self.timeout = timeout
-        self._sessions: list[_Session] = []  # idle
+    def __init__(self, config: Config) -> None:
+        self.nodes = Nodes(config)
+        self.sessions = Sessions(self.nodes, lambda requests: self._repeat(requests, _ACKNOWLEDGE_TIMEOUT, 0, True))
+        self._timeout = config.timeout
+        self._encoder = self.nodes.connections.encoder
         self._calls = asyncio.Semaphore(_MAX_CALLS)
         self._renewals = asyncio.Semaphore(_MAX_CALLS)
+
+    async def close(self) -> None:
+        try:
+            await self.sessions.acknowledge_all()
+        finally:
+            await self.nodes.close()
 
     def request(self, args: Args) -> Request:
         """Classifies a caller's command."""
         args = protocol.split_name(args)
-        name = protocol.name_of(args)
-        idempotent = name in protocol.IDEMPOTENT
-        return Request(args, wrap=not idempotent and name not in protocol.UNWRAPPABLE, idempotent=idempotent)
+        name = args[0]
+        if name in protocol.IDEMPOTENT:
+            return Request(args, None, False, True)
+        if name in protocol.STATEFUL:
+            harmless = ["HELLO"], ["SELECT", str(self.nodes.config.options.get("db", 0))]
+            if list(map(protocol.text, args)) not in harmless:
+                raise redis.DataError(f"{name} would change a connection that calls share; {protocol.STATEFUL[name]}")
+            return Request(args, wrap=False, idempotent=True)
+        return Request(args, None, name not in protocol.UNWRAPPABLE)
 
     async def call(self, *args: Any) -> Any:
         """Runs a command and returns its undecoded reply."""
@@ -117,13 +73,15 @@ class Sender:
 
     def decode(self, reply: Any) -> Any:
         """Applies decode_responses."""
+        if not self._encoder.decode_responses:
+            return reply
         if isinstance(reply, list):
             return [self.decode(element) for element in reply]
         if isinstance(reply, dict):
             return {self.decode(name): self.decode(value) for name, value in reply.items()}
         if isinstance(reply, set):
             return {self.decode(element) for element in reply}
-        return self.nodes.encoder.decode(reply)
+        return self._encoder.decode(reply)
 
     async def result(self, request: Request, reserved: bool = False) -> Any:
         await self.send([request], reserved)
@@ -134,6 +92,11 @@ class Sender:
     async def send(self, requests: list[Request], reserved: bool = False) -> None:
         """Runs requests in order and sets their replies."""
         self.nodes.bind()
+        if len(requests) == 1:
+            if requests[0].args[0] == "XREAD":
+                await self._resolve_positions(requests[0])
+            await self._send_batch(requests, reserved)
+            return
         start = 0
         for end, request in enumerate(requests, 1):
             # A command that may have to be resent without ONCE ends its batch, so that none overtakes it.
@@ -141,105 +104,128 @@ class Sender:
                 await self._send_batch(requests[start:end], reserved)
                 start = end
 
-    async def _send_batch(self, requests: list[Request], reserved: bool) -> None:
-        block = sum(protocol.block_time(request.args) for request in requests)
-        deadline = time.monotonic() + self.timeout
-        async with contextlib.nullcontext() if block else self._renewals if reserved else self._calls:
-            session = self._sessions.pop() if self._sessions else _Session()
-            try:
-                session.begin(requests)
-                await self._repeat(session, requests, deadline, block, reserved)
-            finally:
-                self._sessions.append(session)
+    async def send_on(self, conn: Connection, commands: list[Args]) -> list[Any]:
+        """Sends commands once, on the connection of a WATCH."""
+        if not conn.usable():
+            raise redis.ConnectionError(f"the connection to {conn.address} was lost")
+        replies: list[Any] = []
+        block = protocol.block_time(commands[0])
+        await self.nodes.exchange(conn, commands, replies, block + self._timeout)
+        return replies
 
-    async def _repeat(
-        self, session: _Session, requests: list[Request], deadline: float, block: float, reserved: bool
-    ) -> None:
-        pending, moved, pause = requests, None, 0.01
-        while not self.nodes.closed and (started := time.monotonic()) < deadline:
-            self.nodes.watch()
-            timeout = block + min(_REPLY_TIMEOUT * len(pending), deadline - started)
-            sent = await self._attempt(session, pending, moved or self.nodes.current, timeout, reserved)
-            if sent and not any(code_of(request.reply) == "CLUSTERDOWN" for request in pending):
-                deadline += min(block, time.monotonic() - started)  # waiting as asked does not count
-            _keep_order(pending)
+    async def _resolve_positions(self, xread: Request) -> None:
+        """Replaces "$" and "+" with IDs, so that a repeat skips nothing."""
+        positions = protocol.relative_positions(xread.args)
+        lookups = [self.request(("XREVRANGE", key, "+", "-", "COUNT", 1)) for key in positions.values()]
+        await self.send(lookups)
+        args = list(xread.args)
+        for index, lookup in zip(positions, lookups, strict=True):
+            if isinstance(lookup.reply, redis.ResponseError):
+                return
+            if isinstance(lookup.reply, Exception):
+                raise lookup.reply
+            if not lookup.reply:
+                args[index] = "0-0"
+            elif protocol.text(args[index]) == "$":
+                args[index] = lookup.reply[0][0]
+        xread.args, xread.resolved = args, True
+
+    async def _send_batch(self, requests: list[Request], reserved: bool) -> None:
+        block, wrapped = 0.0, False
+        for request in requests:
+            block += protocol.block_time(request.args)
+            wrapped |= request.wrap
+        timeout, limit, session = self._timeout, None, None
+        if not block and not self.nodes.blocking():
+            limit, queued = self._renewals if reserved else self._calls, time.monotonic()
+            await limit.acquire()
+            timeout -= time.monotonic() - queued
+        try:
+            session = self.sessions.begin(requests) if wrapped else None
+            await self._repeat(requests, timeout, block, reserved)
+        finally:
+            if session:
+                self.sessions.end(session, requests)
+            if limit:
+                limit.release()
+
+    async def _repeat(self, pending: list[Request], timeout: float, block: float, reserved: bool) -> None:
+        moved, pause, full_for = None, 0.01, 0.0
+        while not self.nodes.closed and timeout > 0 and full_for < _FULL_TIMEOUT:
+            started, limit = time.monotonic(), block + min(_REPLY_TIMEOUT * len(pending), timeout)
+            sent = await self._attempt(pending, moved or self.nodes.current, limit, reserved)
+            if len(pending) == 1 and pending[0].done:
+                return
+            if block and sent:
+                waited = time.monotonic() - started
+                if not any(code_of(request.reply) == "CLUSTERDOWN" for request in pending):
+                    timeout += min(block, waited)  # waiting as asked does not count
+                _end_relative_reads(pending, waited)
+            keep_order(pending)
             count, pending = len(pending), [request for request in pending if not request.done]
             if not pending:
                 return
             failure, redirected_in_vain = pending[0].reply, moved and len(pending) == count
             moved = Address.parse(str(failure).split()[-1]) if code_of(failure) == "MOVED" else None
-            if not _needs_bare(pending[0], failure) and (not moved or redirected_in_vain):
-                self.nodes.watch(failed=True)
-                await asyncio.sleep(random.uniform(pause / 2, pause))
-                pause = min(2 * pause, 0.2)
+            if not pending[0].needs_bare(failure) and (not moved or redirected_in_vain):
+                delay, pause = random.uniform(pause / 2, pause), min(2 * pause, 0.2)
+                if code_of(failure) == "OOM":
+                    self.nodes.soon(self.sessions.server_full.set)
+                    full_for += delay
+                else:
+                    self.nodes.watch(failed=True)
+                if self.nodes.blocking():
+                    time.sleep(delay)
+                else:
+                    await asyncio.sleep(delay)
+            timeout -= time.monotonic() - started
         for request in pending:
             request.give_up(self.nodes.closed)
 
-    async def _attempt(
-        self, session: _Session, requests: list[Request], address: Address, timeout: float, reserved: bool
-    ) -> bool:
+    async def _attempt(self, requests: list[Request], address: Address, timeout: float, reserved: bool) -> bool:
         """Tries requests once. Returns whether they were sent."""
-        sent, received = False, 0
+        nodes, first, conn = self.nodes, requests[0], None
+        commands: list[Args] = []
+        replies: list[Any] = []
+        for request in requests:
+            commands += request.commands(acked=first.seq - 1)
         try:
-            async with self.nodes.connection(address, timeout, reserved) as conn:
-                sent = True
-                await conn.send([command for request in requests for command in session.commands(request)])
-                for request in requests:
-                    self._handle(request, await _receive(conn, request))
-                    received += 1
+            conn = nodes.connections.take(address, nodes.blocking(), reserved)
+            await nodes.exchange(conn, commands, replies, timeout)
         except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:  # the last, of AUTH or SELECT
-            for request in requests[received:]:
+            sent = conn is not None and conn.sent
+            for request in _deliver(requests, replies):
                 if not is_temporary(error) and not request.may_have_run:
                     request.finish(error)
                 else:
                     request.fail(error, may_have_run=sent)
-        return sent
-
-    def _handle(self, request: Request, reply: Any) -> None:
-        code = code_of(reply)
-        if code in protocol.TEMPORARY or (code == "UNBLOCKED" and protocol.name_of(request.args) == "CHANGES"):
-            request.fail(reply, may_have_run=False)
-        elif code == "UNKNOWN":
-            request.fail(reply, may_have_run=True)
-        elif request.wrap and _needs_bare(request, reply):
-            request.wrap = False
-            request.may_have_run &= code != "CROSSSLOT"  # earlier attempts were refused too
-            request.fail(reply, may_have_run=request.may_have_run)
-        elif code in ("EXECABORT", "NOPERM", "STALE") and request.may_have_run and not request.idempotent:
-            request.reply = reply
-            request.give_up()
+            return sent
+        _deliver(requests, replies)
+        if first.queued is not None and code_of(replies[-1]):
+            conn.abort()  # if ONCE was refused, the transaction is still open
+        elif first.args[0] == "WATCH" and not code_of(replies[0]):
+            first.connection = conn
         else:
-            request.finish(reply)
+            nodes.connections.put(conn)
+        return True
 
 
-def _needs_bare(request: Request, reply: Any) -> bool:
-    """Whether reply says that the command can run only without ONCE."""
-    message = message_of(reply)
-    if message.startswith("CROSSSLOT"):
-        return protocol.may_span_groups(request.args)
-    return message.startswith(_NO_ONCE) or (request.idempotent and message.startswith("OOM ONCE"))
+def _deliver(requests: list[Request], replies: list[Any]) -> list[Request]:
+    """Gives the requests their replies, and returns those that have none."""
+    start = 0
+    for index, request in enumerate(requests):
+        end = start + (1 if request.queued is None else len(request.queued) + 2)
+        if end > len(replies):
+            return requests[index:]
+        request.receive(replies[start:end])
+        start = end
+    return []
 
 
-async def _receive(conn: Connection, request: Request) -> Any:
-    if request.queued is None:
-        return await conn.receive()
-    *queued, reply = [await conn.receive() for _ in range(len(request.queued) + 2)]
-    if code_of(reply):
-        conn.abort()  # if ONCE was refused, the transaction is still open
-    errors = [error for error in queued if code_of(error)]
-    if code_of(reply) != "EXECABORT" or not errors:
-        return reply
-    return reply if request.may_have_run and code_of(errors[0]) not in protocol.TEMPORARY else errors[0]
-
-
-def _keep_order(requests: list[Request]) -> None:
-    """Gives up the failed requests of a pipeline that a later write has overtaken.
-
-    A redirected request belongs to another group than the later write, so their order is not observable.
-    """
-    overtaken = False
-    for request in reversed(requests):
-        if request.done:
-            overtaken |= not request.idempotent and not isinstance(request.reply, Exception)
-        elif overtaken and code_of(request.reply) in ("BUSY", "CLUSTERDOWN", "TRYAGAIN", "UNKNOWN"):
-            request.give_up()
+def _end_relative_reads(requests: list[Request], waited: float) -> None:
+    """Fails the reads from "$" that may have been waiting."""
+    for request in requests:
+        if request.done or request.resolved or (code_of(request.reply) == "MOVED" and waited < _PROMPT_REDIRECT):
+            continue
+        if protocol.relative_positions(request.args):
+            request.finish(redis.ConnectionError(f"resending {request.args[0]} could skip entries: {request.reply}"))

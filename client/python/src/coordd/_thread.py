@@ -1,20 +1,46 @@
-"""Runs the asyncio implementation on a thread, for the synchronous interface."""
+"""Runs the asyncio implementation for the synchronous interface.
+
+Commands run on the caller's thread. Renewals, probes and waits for locks run on a background thread.
+"""
 
 import asyncio
-import concurrent.futures
+import atexit
 import contextlib
 import os
-import selectors
 import threading
 import weakref
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
-from typing import Any, TypeVar
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, Generic, TypeVar
 
-from ._nodes import Nodes
+from ._config import Config
+from ._native import EventLoop, Wakeup, start_thread
 from ._sender import Sender
 from .errors import ClosedError
 
 T = TypeVar("T")
+R = TypeVar("R", bound=contextlib.AbstractAsyncContextManager[Any])
+
+
+class _Call(Generic[T]):
+    """A coroutine that another thread waits for. Its methods run on the event loop."""
+
+    def __init__(self, work: Coroutine[Any, Any, T]) -> None:
+        self.work = work
+        self.done = Wakeup()
+        self.task: asyncio.Task[T] | None = None
+
+    def start(self) -> None:
+        self.task = asyncio.create_task(self.work)
+        self.task.add_done_callback(self._finish)
+
+    def _finish(self, task: "asyncio.Task[T]") -> None:
+        if not task.cancelled():
+            task.exception()  # not to be logged if the caller has gone
+        self.done.set()
+
+    def cancel(self) -> None:
+        if self.task:
+            self.task.cancel()
 
 
 class LoopThread:
@@ -23,13 +49,20 @@ class LoopThread:
     def __init__(self, sender: Sender) -> None:
         self.sender = sender
         self._pid = os.getpid()
-        # Unlike epoll, poll has no kernel state that a forked child could disturb.
-        self._loop = asyncio.SelectorEventLoop(getattr(selectors, "PollSelector", selectors.SelectSelector)())
+        self._loop = sender.nodes.loop = EventLoop()
+        sender.nodes.threaded = True
         self._stop = asyncio.Event()
-        self._lock = threading.RLock()  # guards closed, so that nothing is submitted after the stop
+        self._waiters: set[Wakeup] = set()  # woken when the thread ends
         self.closed = False
-        self._thread = threading.Thread(target=self._serve, name="coordd", daemon=True)
-        self._thread.start()
+        atexit.register(self.acknowledge)
+        start_thread(self._serve)
+        if self._loop.deferred_logs:
+            threading.Thread(target=self._write_logs, args=[self._loop.deferred_logs], daemon=True).start()
+
+    def _write_logs(self, logs: asyncio.Queue[Callable[[], None]]) -> None:
+        with contextlib.suppress(ClosedError):
+            while True:
+                self.run(logs.get())()
 
     @property
     def inherited(self) -> bool:
@@ -37,84 +70,118 @@ class LoopThread:
         return self._pid != os.getpid()
 
     def _serve(self) -> None:
-        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
-            runner.run(self._stop.wait())
-            runner.run(self.sender.nodes.close())
+        try:
+            self._loop.run_until_complete(self._run_until_stopped())
+        finally:
+            atexit.unregister(self.acknowledge)
+            self._loop.close()
+            for waiter in self._waiters.copy():
+                waiter.set()
+
+    async def _run_until_stopped(self) -> None:
+        await self._stop.wait()
+        await self.sender.close()
+        while tasks := asyncio.all_tasks() - {asyncio.current_task()}:
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
+        await self._loop.shutdown_asyncgens()
+
+    def soon(self, callback: Callable[[], object]) -> None:
+        if not self.inherited:
+            self.sender.nodes.soon(callback)
+
+    def acknowledge(self) -> None:
+        with contextlib.suppress(ClosedError):
+            self.inline(self.sender.sessions.acknowledge_all())
 
     def stop(self) -> None:
-        with contextlib.nullcontext() if self.inherited else self._lock:
-            if not self.closed and not self.inherited:
-                self._loop.call_soon_threadsafe(self._stop.set)
-            self.closed = True
+        self.closed = True
+        self.soon(self._stop.set)
 
     def close(self) -> None:
         self.stop()
-        if not self.inherited and threading.current_thread() is not self._thread:
-            self._thread.join()
+        if not self.inherited and self.sender.nodes.blocking():
+            self._wait(Wakeup())
+            self.sender.nodes.connections.close_blocking()
+
+    def _wait(self, wakeup: Wakeup) -> None:
+        try:
+            self._waiters.add(wakeup)
+            if self._loop.is_closed():
+                wakeup.set()
+            wakeup.wait()
+        finally:
+            self._waiters.discard(wakeup)
 
     def check_owner(self) -> None:
         if self.inherited:
             raise ClosedError("this object was made before a fork, and belongs to the parent process")
 
-    def submit(self, work: Coroutine[Any, Any, T]) -> "concurrent.futures.Future[T]":
+    def _admit(self, work: Coroutine[Any, Any, T]) -> None:
         try:
             self.check_owner()
-            if threading.current_thread() is self._thread:
+            if self.closed:
+                raise ClosedError("the client is closed")
+            if not self.sender.nodes.blocking():
                 raise RuntimeError("a predicate or log handler that the client calls cannot use the client")
-            with self._lock:
-                if self.closed:
-                    raise ClosedError("the client is closed")
-                return asyncio.run_coroutine_threadsafe(work, self._loop)
-        except (ClosedError, RuntimeError):
+        except BaseException:
             work.close()
             raise
 
-    def result(self, future: "concurrent.futures.Future[T]") -> T:
+    def inline(self, work: Coroutine[Any, Any, T]) -> T:
+        """Runs work on the calling thread. It may await only the Sender, which blocks there instead of suspending."""
+        self._admit(work)
         try:
-            return future.result()
-        except concurrent.futures.CancelledError:
-            raise ClosedError("the client was closed during the call") from None
+            work.send(None)
+        except StopIteration as returned:
+            result: T = returned.value
+            return result
+        raise AssertionError("the coroutine needs an event loop")
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Waits for work, and cancels it if the caller is interrupted, as by Ctrl-C."""
-        future = self.submit(work)
+        """Runs work on the event loop, and cancels it if the caller is interrupted, as by Ctrl-C."""
+        self._admit(work)
+        call = _Call(work)
         try:
-            return self.result(future)
+            self.soon(call.start)
+            self._wait(call.done)
+        except BaseException:
+            self.soon(call.cancel)
+            raise
+        task, call.task = call.task, None
+        if not task or not task.done() or task.cancelled():
+            work.close()
+            raise ClosedError("the client was closed during the call")
+        try:
+            return task.result()
         finally:
-            future.cancel()
+            del task  # a cycle through its exception would keep the caller's locks referenced
 
-    def open(self, opening: Callable[[], contextlib.AbstractAsyncContextManager[T]]) -> T:
+    def open(self, opening: Callable[[], Awaitable[R]]) -> R:
         """Like run, but also releases what was acquired just as the caller was interrupted."""
         stack = contextlib.AsyncExitStack()
 
-        async def enter() -> T:
-            return await stack.enter_async_context(opening())
+        async def enter() -> R:
+            return stack.push_async_exit(await opening())
 
         try:
             return self.run(enter())
         except BaseException:
-            with contextlib.suppress(ClosedError):
-                self.submit(stack.aclose())
+            self.soon(lambda: self.sender.nodes.spawn(stack.aclose()))
             raise
-
-    def iterate(self, endless: AsyncIterator[T]) -> Iterator[T]:
-        async def step() -> T:
-            return await anext(endless)
-
-        while True:
-            yield self.run(step())
 
 
 class Background:
     """Gives each process that uses a client its own LoopThread, and stops it when nothing refers to the client."""
 
-    def __init__(self, new_nodes: Callable[[], Nodes], timeout: float) -> None:
-        self._new_nodes, self._timeout = new_nodes, timeout
+    def __init__(self, config: Config) -> None:
+        self._config = config
         self._threads: dict[int, LoopThread] = {}  # by process ID
-        self._latest = self._start(new_nodes())
+        self._latest = self._start(Sender(config))
 
-    def _start(self, nodes: Nodes) -> LoopThread:
-        thread = LoopThread(Sender(nodes, self._timeout))
+    def _start(self, sender: Sender) -> LoopThread:
+        thread = LoopThread(sender)
         weakref.finalize(self, thread.stop).atexit = False  # type: ignore[misc]  # exit handlers may need it
         if self._threads.setdefault(os.getpid(), thread) is not thread:  # another thread was faster
             thread.stop()
@@ -124,9 +191,9 @@ class Background:
     def thread(self) -> LoopThread:
         latest = self._latest
         if latest.inherited and not latest.closed:
-            nodes = self._new_nodes()
-            nodes.inherit(latest.sender.nodes)
-            latest = self._latest = self._start(nodes)
+            sender = Sender(self._config)
+            sender.nodes.inherit(latest.sender.nodes)
+            latest = self._latest = self._start(sender)
         return latest
 
     def close(self) -> None:

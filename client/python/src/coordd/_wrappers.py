@@ -1,23 +1,37 @@
 """The synchronous forms of the classes in coordd.asyncio, which hold the logic."""
 
-import asyncio
-import concurrent.futures
 import contextlib
+import functools
+import inspect
+import threading
+import weakref
 from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
-from typing import Any, Generic, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
 
 import redis
 
 from . import asyncio as aio
+from ._log import log
+from ._protocol import Duration
 from ._sender import Sender
+from ._stopping import Stopper, Watch
 from ._thread import Background, LoopThread
+from ._workers import Workers
 from .asyncio import _held
-from .errors import FencedError, LostError
+from .asyncio._queue import require_run
+from .errors import ClosedError, FencedError, LostError
 
 T = TypeVar("T")
 H = TypeVar("H", bound=_held.Held)
 R = TypeVar("R", bound=_held.Releasable)
+
+
+def _require_synchronous(function: object) -> None:
+    if not callable(function):
+        raise TypeError(f"{function!r} is not a function")
+    if inspect.iscoroutinefunction(function):
+        raise TypeError(f"{function!r} is an async def, which needs coordd.asyncio")
 
 
 class _Owned(Generic[T]):
@@ -48,23 +62,70 @@ class _Held(_Owned[H]):
         """Whether it was lost or could not be renewed in time. It turns true before the server expires it."""
         return self._thread.inherited or self._inner.lost
 
-    def wait_lost(self, timeout: float | None = None) -> bool:
+    def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until it is lost or released, or for timeout seconds. Returns lost."""
         return self.lost or self._thread.run(self._inner.wait_lost(timeout))
 
+    def on_lost(self, callback: Callable[[], object]) -> None:
+        """Calls callback once, on a thread of its own, if this is lost before its release."""
+        _require_synchronous(callback)
+        self._thread.check_owner()
+        thread, ended, what = self._thread, self._inner._ended, self._inner._what
+
+        def notify() -> None:
+            with contextlib.suppress(ClosedError):
+                thread.run(ended.wait())
+            try:
+                if ended.lost or not ended.is_set():
+                    require_run(callback())
+            except Exception:
+                log.exception("the on_lost callback of %s failed", what)
+
+        threading.Thread(target=notify, name="coordd-on-lost", daemon=True).start()
+
+
+class _TrackedExit:
+    """Decorates __exit__, which a signal handler can abort before its first line.
+
+    A with statement looks __exit__ up before it calls __enter__, and drops the result however it is left. So a weak
+    reference to that result tells whether the block is still running.
+    """
+
+    def __init__(self, method: Callable[..., None]) -> None:
+        self._method = method
+
+    def __get__(self, instance: Any, owner: type | None = None) -> Callable[..., None]:
+        if instance is None:
+            return self._method
+        bound = functools.partial(self._method, instance)
+        instance._exits[threading.get_ident()] = weakref.ref(bound)
+        return bound
+
 
 class _Releasable(_Held[R]):
+    def __init__(self, background: Background, inner: R) -> None:
+        super().__init__(background, inner)
+        self._exits: dict[int, weakref.ref[Any]] = {}  # by thread
+
     def release(self) -> None:
         """Gives it back. Raises LostError if it was lost before, so that work may have overlapped another holder's."""
         self._thread.run(self._inner.release())
 
     def __enter__(self) -> Self:
+        block = self._exits.pop(threading.get_ident(), None)
+        self._thread.check_owner()
+        self._inner._enter()
+        if block and block():
+            self._inner._block = block
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if not self._thread.inherited:
             with contextlib.suppress(redis.RedisError) if error else contextlib.nullcontext():
                 self.release()
+
+    if not TYPE_CHECKING:  # type checkers need a plain method to see a context manager
+        __exit__ = _TrackedExit(__exit__)
 
 
 class Lock(_Releasable[aio.Lock]):
@@ -81,7 +142,7 @@ class Lock(_Releasable[aio.Lock]):
 
     def fence(self, *command: Any) -> Any:
         """Runs a write under the token. Raises FencedError if another owner has acquired the lock since."""
-        return self._thread.run(self._inner.fence(*command))
+        return self._thread.inline(self._inner.fence(*command))
 
 
 class Lease(_Releasable[aio.Lease]):
@@ -93,32 +154,46 @@ class Lease(_Releasable[aio.Lease]):
 
     def do(self, *command: Any) -> Any:
         """Runs SET, SADD, ZADD, HSET or the like, and attaches its result to the lease."""
-        return self._thread.run(self._inner.do(*command))
+        return self._thread.inline(self._inner.do(*command))
 
 
 class Election(_Named[aio.Election]):
     """A candidate. At most one of those that use the same name leads at a time."""
 
+    def __init__(self, background: Background, make: Callable[[Sender], aio.Election]) -> None:
+        super().__init__(background, make)
+        self._stopper = Stopper(background)
+
+    def stop(self) -> None:
+        """Makes campaign and run raise StoppedError instead of waiting. Any thread or signal handler may call it.
+
+        A term that has begun continues until it is released.
+        """
+        self._stopper.stop()
+
     def campaign(self) -> Lock:
         """Waits until elected, also through outages. The term is a lock: release it to resign."""
         thread, election = self._bind()
-        return Lock(self._background, thread.open(election.campaign))
+        return Lock(self._background, thread.open(lambda: self._stopper.run(election.campaign)))
 
     def run(self, lead: Callable[[Lock], T]) -> T:
         """Calls lead once elected, and returns its result. If the term is lost, campaigns again when lead ends."""
+        _require_synchronous(lead)
         while True:
             with contextlib.suppress(LostError, FencedError), self.campaign() as term:
-                return lead(term)
+                result = lead(term)
+                if inspect.iscoroutine(result):
+                    require_run(result)
+                return result
 
     def leader(self) -> aio.Leader | None:
         """Returns the current leader."""
         thread, election = self._bind()
-        return thread.run(election.leader())
+        return thread.inline(election.leader())
 
-    def leaders(self) -> Iterator[aio.Leader]:
+    def leaders(self) -> Watch[aio.Leader]:
         """Yields the current leader, if there is one, and then each new one."""
-        thread, election = self._bind()
-        yield from thread.iterate(election.leaders())
+        return Watch(self._background, lambda sender: self._make(sender).leaders())
 
 
 class Item(_Held[aio.Item]):
@@ -141,15 +216,15 @@ class Queue(_Named[aio.Queue]):
     def push(self, *items: str | bytes) -> None:
         """Adds items to the end of the queue."""
         thread, queue = self._bind()
-        thread.run(queue.push(*items))
+        thread.inline(queue.push(*items))
 
     def schedule(
         self,
         item: str | bytes,
         *,
-        delay: float = 0,
+        delay: Duration = 0,
         at: datetime | None = None,
-        every: float | None = None,
+        every: Duration | None = None,
         id: str | None = None,
     ) -> str:
         """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
@@ -158,12 +233,12 @@ class Queue(_Named[aio.Queue]):
         are unchanged keeps its next push. It needs feature version 3.
         """
         thread, queue = self._bind()
-        return thread.run(queue.schedule(item, delay=delay, at=at, every=every, id=id))
+        return thread.inline(queue.schedule(item, delay=delay, at=at, every=every, id=id))
 
     def unschedule(self, id: str) -> bool:
         """Cancels a scheduled entry, and returns whether it existed."""
         thread, queue = self._bind()
-        return thread.run(queue.unschedule(id))
+        return thread.inline(queue.unschedule(id))
 
     def stop(self) -> None:
         """Makes work return once its running handlers have. Any thread or signal handler may call it."""
@@ -176,27 +251,8 @@ class Queue(_Named[aio.Queue]):
         stop the queue, and are raised once the running handlers have returned.
         """
         thread, queue = self._bind()
-        exits: list[BaseException] = []
-
-        def call(item: aio.Item) -> None:
-            try:
-                handle(Item(self._background, item))
-            except (KeyboardInterrupt, SystemExit, StopIteration) as error:  # these would stall the event loop
-                if not isinstance(error, StopIteration):
-                    exits.append(error)
-                    queue.stop()
-                raise RuntimeError(f"the handler raised {error!r}") from error
-
-        with concurrent.futures.ThreadPoolExecutor(max(1, concurrency), "coordd-worker") as executor:
-            working = thread.submit(queue._work(lambda i: asyncio.wrap_future(executor.submit(call, i)), concurrency))
-            try:
-                thread.result(working)
-            except (KeyboardInterrupt, SystemExit):
-                queue.stop()
-                thread.result(working)
-                raise
-        if exits:
-            raise exits[0]
+        _require_synchronous(handle)
+        Workers(thread, queue, lambda item: handle(Item(self._background, item)), concurrency).run()
 
 
 class Member(_Owned[aio.Member]):
@@ -216,6 +272,7 @@ class Member(_Owned[aio.Member]):
         self._thread.run(self._inner.rejoin())
 
     def __enter__(self) -> Self:
+        self._thread.inline(self._inner.__aenter__())
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -237,11 +294,12 @@ class PoolView(_Owned[aio.PoolView]):
         """Why members is out of date: no node can serve, the key is not a pool, or the view has stopped."""
         return self._inner.error
 
-    def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: float | None = None) -> bool:
+    def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: Duration | None = None) -> bool:
         """Waits until ready(members) is true. Returns False after timeout, and raises error if the view stops.
 
         ready runs on the client's thread, so it must not block.
         """
+        _require_synchronous(ready)
         return self._thread.run(self._inner.wait_for(ready, timeout))
 
     def close(self) -> None:
@@ -260,7 +318,7 @@ class Pool(_Named[aio.Pool]):
     """A set of live members, usually server addresses, with one rotation for all clients."""
 
     def register(
-        self, member: str, *, weight: float | None = None, ttl: float | None = None, lease: Lease | None = None
+        self, member: str, *, weight: float | None = None, ttl: Duration | None = None, lease: Lease | None = None
     ) -> Member:
         """Adds a member. If this process dies, it is removed after ttl (by default 10) or with the lease."""
         thread, pool = self._bind()
@@ -270,17 +328,17 @@ class Pool(_Named[aio.Pool]):
     def pick(self, *, subject: str | None = None, exclude: Iterable[str] = ()) -> str:
         """Returns the next member by weighted round robin, or always the same one for a subject."""
         thread, pool = self._bind()
-        return thread.run(pool.pick(subject=subject, exclude=exclude))
+        return thread.inline(pool.pick(subject=subject, exclude=exclude))
 
     @contextlib.contextmanager
-    def pick_least(self, *, ttl: float = 30, exclude: Iterable[str] = ()) -> Iterator[str]:
+    def pick_least(self, *, ttl: Duration = 30, exclude: Iterable[str] = ()) -> Iterator[str]:
         """Yields the member with the least load. It counts as load until the block ends, or for at most ttl."""
         thread, pool = self._bind()
-        member, ticket = thread.run(pool._take(ttl, exclude))
+        member, ticket = thread.inline(pool._take(ttl, exclude))
         try:
             yield member
         finally:
-            thread.run(pool._done(ticket))
+            thread.inline(pool._done(ticket))
 
     def view(self) -> PoolView:
         """Loads the pool and keeps the copy current."""

@@ -18,6 +18,10 @@ class ClosedError(redis.RedisError):
     """The client was closed."""
 
 
+class StoppedError(redis.RedisError):
+    """The election was stopped before this candidate was elected."""
+
+
 class HeldError(redis.RedisError):
     """Another owner held the lock for as long as the caller would wait."""
 

@@ -1,6 +1,7 @@
-"""The asyncio interface of coordd. The synchronous one runs the same code on a thread of its own."""
+"""The asyncio interface of coordd. The synchronous one runs the same code."""
 
 from ._client import Client, Pipeline, connect
+from ._connection_pool import ConnectionPool
 from ._election import Election, Leader
 from ._lease import Lease
 from ._lock import Lock
@@ -12,6 +13,7 @@ from ._watch import Event, Update
 
 __all__ = [
     "Client",
+    "ConnectionPool",
     "Election",
     "Event",
     "Item",

@@ -1,15 +1,16 @@
 """The asyncio client."""
 
 from collections.abc import AsyncGenerator, Iterable
-from typing import Any
+from typing import Any, Self, Unpack
 
 import redis.asyncio
 import redis.asyncio.client
 
 from .. import _commands
-from .._connection import async_pool
-from .._nodes import Nodes
-from .._sender import DEFAULT_TIMEOUT, Sender
+from .._config import DEFAULT_TIMEOUT, Config, Options
+from .._protocol import Duration
+from .._sender import Sender
+from ._connection_pool import ConnectionPool
 from ._election import Election
 from ._held import DEFAULT_TTL, Opening
 from ._lease import Lease
@@ -19,13 +20,19 @@ from ._queue import Queue
 from ._watch import Update, watch
 
 
-def connect(addresses: str | Iterable[str], *, timeout: float = DEFAULT_TIMEOUT, **options: Any) -> Opening["Client"]:
+def connect(
+    addresses: str | Iterable[str], *, timeout: Duration = DEFAULT_TIMEOUT, **options: Unpack[Options]
+) -> Opening["Client"]:
     """Like coordd.connect. Await the result, or use it in async with."""
-    sender = Sender(Nodes(addresses, options), timeout)
+    sender = Sender(Config.parse(addresses, timeout, options))
 
     async def open_client() -> Client:
-        await sender.nodes.open(timeout)
-        return Client(sender)
+        await sender.nodes.open()
+        pool = ConnectionPool(**sender.nodes.known().to_kwargs())
+        pool._sender = sender
+        client = Client(connection_pool=pool)
+        client._owns_pool = client._closes_for_good = True
+        return client
 
     return Opening(open_client())
 
@@ -33,14 +40,30 @@ def connect(addresses: str | Iterable[str], *, timeout: float = DEFAULT_TIMEOUT,
 class Client(redis.asyncio.Redis):
     """A redis.asyncio.Redis with failover and exactly-once writes. coordd.Client documents the methods."""
 
-    def __init__(self, sender: Sender) -> None:
-        nodes = sender.nodes
-        super().__init__(connection_pool=async_pool(nodes.tls, nodes.options, nodes.follow))
-        self._sender = sender
+    _closes_for_good = False
+    _dedicated_pool: ConnectionPool | None = None
+
+    def __init__(
+        self, host: str = "localhost", port: int = 6379, db: int = 0, *, connection_pool: Any = None, **options: Any
+    ) -> None:
+        """Takes the arguments of redis.Redis, and connects at the first command."""
+        self._owns_pool = not isinstance(connection_pool, ConnectionPool)
+        if connection_pool is None:
+            connection_pool = ConnectionPool(host=host, port=port, db=db, **options)
+        elif self._owns_pool:
+            config = Config.from_pool(connection_pool.connection_class, connection_pool.connection_kwargs)
+            connection_pool = ConnectionPool(**config.to_kwargs())
+        super().__init__(connection_pool=connection_pool)
+        self._config: Config = connection_pool._config
+        self._sender: Sender = connection_pool._sender
+
+    @classmethod
+    def from_url(cls, url: str, **options: Any) -> Self:  # type: ignore[override]
+        """Like connect, but it connects at the first command."""
+        return cls(**Config.from_url(url, options).to_kwargs())
 
     async def execute_command(self, *args: Any, **options: Any) -> Any:
-        reply = await _commands.send_command(self._sender, args)
-        return _commands.parse_command(self._sender, self, (args, options), reply)
+        return await _commands.execute(self._sender, self, args, options)
 
     def pipeline(self, transaction: bool = True, shard_hint: str | None = None) -> "Pipeline":
         pipeline = Pipeline(self.connection_pool, self.response_callbacks, transaction, shard_hint)
@@ -48,11 +71,18 @@ class Client(redis.asyncio.Redis):
         return pipeline
 
     def client(self) -> redis.asyncio.Redis:
-        return redis.asyncio.Redis(connection_pool=self.connection_pool, single_connection_client=True)
+        if not (pool := self._dedicated_pool):
+            pool = self._dedicated_pool = ConnectionPool(**self._config.to_kwargs())
+            pool._sender, pool._dedicated = self._sender, True
+        return redis.asyncio.Redis(connection_pool=pool, single_connection_client=True)
 
     async def aclose(self, close_connection_pool: bool | None = None) -> None:
-        await self._sender.nodes.close()
-        await self.connection_pool.disconnect()
+        if self._closes_for_good:
+            await self._sender.close()
+        if self._owns_pool or close_connection_pool:
+            await self.connection_pool.disconnect()
+        if self._dedicated_pool:
+            await self._dedicated_pool.disconnect()
 
     close = aclose  # its name before redis-py 5
 
@@ -63,8 +93,8 @@ class Client(redis.asyncio.Redis):
         self,
         name: str,
         *,
-        ttl: float | None = None,
-        wait: float | None = None,
+        ttl: Duration | None = None,
+        wait: Duration | None = None,
         owner: str | None = None,
         shared: bool = False,
         permits: int | None = None,
@@ -72,16 +102,16 @@ class Client(redis.asyncio.Redis):
     ) -> Opening[Lock]:
         return Opening(Lock(self._sender, name, ttl, owner, shared, permits, lease)._acquire(wait))
 
-    def lease(self, *, ttl: float = DEFAULT_TTL, name: str | None = None) -> Opening[Lease]:
+    def lease(self, *, ttl: Duration = DEFAULT_TTL, name: str | None = None) -> Opening[Lease]:
         return Opening(Lease(self._sender, ttl)._grant(name))
 
-    def election(self, name: str, *, candidate: str | None = None, ttl: float = DEFAULT_TTL) -> Election:
+    def election(self, name: str, *, candidate: str | None = None, ttl: Duration = DEFAULT_TTL) -> Election:
         return Election(self._sender, name, candidate, ttl)
 
     def pool(self, name: str) -> Pool:
         return Pool(self._sender, name)
 
-    def queue(self, name: str, *, ttl: float = 30, max_tries: int | None = None, retry_delay: float = 1) -> Queue:
+    def queue(self, name: str, *, ttl: Duration = 30, max_tries: int | None = None, retry_delay: Duration = 1) -> Queue:
         return Queue(self._sender, name, ttl, max_tries, retry_delay)
 
     def watch_key(self, key: str, *, cursor: str | None = None) -> AsyncGenerator[Update, None]:
@@ -96,8 +126,7 @@ class Pipeline(redis.asyncio.client.Pipeline):
 
     async def execute(self, raise_on_error: bool = True) -> list[Any]:
         if self.watching:
-            with _commands.watched_exec():
-                return await super().execute(raise_on_error)
+            return await super().execute(raise_on_error)
         try:
             replies = await _commands.send_pipeline(
                 self._sender, self, self.is_transaction or self.explicit_transaction

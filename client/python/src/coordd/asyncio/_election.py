@@ -5,8 +5,8 @@ import secrets
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from typing import NamedTuple, TypeVar
 
-from .._nodes import log
-from .._protocol import fields, millis, text
+from .._log import log
+from .._protocol import Duration, fields, millis, text
 from .._sender import Sender
 from ..errors import FencedError, LostError, UnavailableError
 from ._held import Opening
@@ -28,7 +28,7 @@ def _leader(owner: bytes, token: bytes | int) -> Leader:
 class Election:
     """A candidate. At most one of those that use the same name leads at a time."""
 
-    def __init__(self, sender: Sender, name: str, candidate: str | None, ttl: float) -> None:
+    def __init__(self, sender: Sender, name: str, candidate: str | None, ttl: Duration) -> None:
         millis("ttl", ttl)
         self._sender, self._name, self._ttl = sender, name, ttl
         self._candidate = candidate or secrets.token_hex(8)

@@ -2,14 +2,16 @@
 
 import asyncio
 import contextlib
+import inspect
 import time
-from collections.abc import Awaitable, Coroutine, Generator
+import weakref
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from typing import Any, Generic, Protocol, Self, TypeVar
 
 import redis
 
-from .._nodes import log
-from .._protocol import millis
+from .._log import log
+from .._protocol import Duration, millis, seconds
 from .._sender import Sender
 from ..errors import LostError
 
@@ -18,18 +20,41 @@ T = TypeVar("T")
 DEFAULT_TTL = 10.0
 
 
+class End(asyncio.Event):
+    """Set when a Held is released or lost. Waiting for it does not keep the Held referenced."""
+
+    lost = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.callbacks: set[asyncio.Task[None]] = set()  # the event loop has only weak references to tasks
+
+
+async def _keep(ref: "weakref.ref[Held]", what: str, due: float | None) -> None:
+    """Renews for as long as the application can still release."""
+    while due is not None:
+        await asyncio.sleep(due - time.monotonic())
+        held = ref()
+        if held is None or (held._block and held._block() is None):
+            log.warning("%s was abandoned without a release, and will expire", what)
+            return
+        due = await held._renew_in_time()
+        del held
+
+
 class Held:
     """Something that the server grants for a TTL, and that is renewed every third of it."""
 
-    def __init__(self, sender: Sender, what: str, ttl: float, parent: "Held | None" = None) -> None:
+    def __init__(self, sender: Sender, what: str, ttl: Duration, parent: "Held | None" = None) -> None:
         self._sender = sender
         self._what = what  # for messages
-        self._ttl, self._ttl_ms = ttl, millis("ttl", ttl)
+        self._ttl, self._ttl_ms = seconds(ttl), millis("ttl", ttl)
         self._parent = parent  # ends this too when it ends
         self._children: set[Held] = set()
         self._deadline = 0.0
         self._lost = False
-        self._ended = asyncio.Event()
+        self._ended = End()
+        self._block: weakref.ref[Any] | None = None  # dies when the with statement is left
 
     async def _renew(self) -> bool:
         """Returns whether it is still held."""
@@ -38,39 +63,44 @@ class Held:
     def _start(self, sent: float) -> None:
         """Starts renewing what a request that was sent at that time has granted."""
         self._deadline = sent + 0.9 * self._ttl
-        self._renewer = self._sender.nodes.spawn(self._keep(sent))
-        self._renewer.add_done_callback(lambda _: self._end(lost=True))
+        ref, ended = weakref.ref(self), self._ended
+
+        def stopped(_: object) -> None:
+            if held := ref():
+                held._end(lost=True)
+            elif not ended.is_set():
+                ended.lost = True
+                ended.set()
+
+        self._renewer = self._sender.nodes.spawn(_keep(ref, self._what, sent + self._ttl / 3))
+        self._renewer.add_done_callback(stopped)
         if self._parent:
             self._parent._children.add(self)
             if self._parent._ended.is_set():
                 self._end(lost=True)
 
-    async def _keep(self, sent: float) -> None:
-        due = sent + self._ttl / 3
-        while True:
-            await asyncio.sleep(min(due, self._deadline) - time.monotonic())
-            if self.lost:
-                return
-            sent = time.monotonic()
-            try:
-                async with asyncio.timeout(min(self._ttl / 3, self._deadline - sent)):
-                    if not await self._renew() or self.lost:
-                        return
-            except TimeoutError:
-                continue
-            except LostError:
-                return
-            except redis.RedisError as error:
-                log.warning("renewing %s failed: %s", self._what, error)
-                due = time.monotonic() + self._ttl / 12
-            else:
-                self._deadline, due = sent + 0.9 * self._ttl, sent + self._ttl / 3
+    async def _renew_in_time(self) -> float | None:
+        """Returns when to renew next, or None if it is lost."""
+        sent = time.monotonic()
+        try:
+            async with asyncio.timeout(min(self._ttl / 3, self._deadline - sent)):
+                if self.lost or not await self._renew() or self.lost:
+                    return None
+        except TimeoutError:
+            return sent
+        except LostError:
+            return None
+        except redis.RedisError as error:
+            log.warning("renewing %s failed: %s", self._what, str(error))
+            return min(time.monotonic() + self._ttl / 12, self._deadline)
+        self._deadline = sent + 0.9 * self._ttl
+        return sent + self._ttl / 3
 
     def _end(self, lost: bool) -> None:
         """Stops renewing. The first call counts."""
         if self._ended.is_set():
             return
-        self._lost = self.lost or lost
+        self._lost = self._ended.lost = self.lost or lost
         self._ended.set()
         self._renewer.cancel()
         if self._parent:
@@ -97,12 +127,26 @@ class Held:
         if self._over:
             raise self._lost_error()
 
-    async def wait_lost(self, timeout: float | None = None) -> bool:
+    async def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until it is lost or released, or for timeout seconds. Returns lost."""
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(timeout):
+            async with asyncio.timeout(None if timeout is None else seconds(timeout)):
                 await self._ended.wait()
         return self.lost
+
+    def on_lost(self, callback: Callable[[], object]) -> None:
+        """Calls callback once if this is lost before its release, and awaits the result if it can be awaited."""
+        ended, what = self._ended, self._what
+
+        async def notify() -> None:
+            await ended.wait()
+            try:
+                if ended.lost and inspect.isawaitable(result := callback()):
+                    await result
+            except Exception:
+                log.exception("the on_lost callback of %s failed", what)
+
+        ended.callbacks.add(asyncio.create_task(notify()))
 
     async def run(self, work: Awaitable[T]) -> T:
         """Awaits work. If this is lost meanwhile, it cancels work and raises LostError."""
@@ -146,7 +190,15 @@ class Releasable(Held):
         if self._lost:
             raise self._lost_error()
 
+    def _enter(self) -> None:
+        """It is one acquisition, so it can protect only one block."""
+        self._check()
+        entry = object()
+        if vars(self).setdefault("_entry", entry) is not entry:  # atomic, for threads
+            raise RuntimeError(f"{self._what} is already in a with block; acquire it anew for each block")
+
     async def __aenter__(self) -> Self:
+        self._enter()
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -158,6 +210,8 @@ class Releasable(Held):
 
 
 class _Resource(Protocol):
+    async def __aenter__(self) -> Any: ...
+
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None: ...
 
 
@@ -175,6 +229,7 @@ class Opening(Generic[R]):
 
     async def __aenter__(self) -> R:
         self._resource = await self._opening
+        await self._resource.__aenter__()
         return self._resource
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:

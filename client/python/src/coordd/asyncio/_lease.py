@@ -3,8 +3,9 @@
 import time
 from typing import Any, Self
 
-from .._protocol import split_name, text
-from .._sender import Request, Sender
+from .._protocol import Duration, split_name, text
+from .._request import Request
+from .._sender import Sender
 from ..errors import NoLeaseError
 from ._held import Releasable
 
@@ -14,7 +15,7 @@ class Lease(Releasable):
 
     id: str
 
-    def __init__(self, sender: Sender, ttl: float) -> None:
+    def __init__(self, sender: Sender, ttl: Duration) -> None:
         super().__init__(sender, "the lease", ttl)
 
     async def _grant(self, name: str | None) -> Self:
@@ -39,7 +40,8 @@ class Lease(Releasable):
         try:
             return await self._sender.result(request, reserved)
         except NoLeaseError:
-            self._end(lost=True)
+            self._lost |= not self._ended.is_set()
+            self._sender.nodes.soon(lambda: self._end(lost=True))  # this may be the caller's thread
             raise
 
     async def do(self, *command: Any) -> Any:

@@ -8,11 +8,15 @@ from typing import Any, Self
 
 import redis
 
-from .._protocol import millis, split_name
-from .._sender import Request, Sender
+from .._protocol import Duration, millis, seconds, split_name
+from .._request import Request
+from .._sender import Sender
 from ..errors import HeldError, UnavailableError
 from ._held import DEFAULT_TTL, Releasable
 from ._lease import Lease
+
+_MIN_REPLY_TIMEOUT = 1.0  # however little of wait is left
+_TRY_TIMEOUT = 3.0  # for wait=0; long enough for a failover
 
 
 class Lock(Releasable):
@@ -25,7 +29,7 @@ class Lock(Releasable):
         self,
         sender: Sender,
         name: str,
-        ttl: float | None,
+        ttl: Duration | None,
         owner: str | None = None,
         shared: bool = False,
         permits: int | None = None,
@@ -51,19 +55,28 @@ class Lock(Releasable):
         token: int | None = await send(request, renewal)
         return token
 
-    async def _acquire(self, wait: float | None) -> Self:
+    async def _lock_by(self, deadline: float | None, renewal: bool = False) -> int | None:
+        try:
+            async with asyncio.timeout(deadline and max(deadline - time.monotonic(), _MIN_REPLY_TIMEOUT)):
+                return await self._lock(renewal=renewal)
+        except TimeoutError:
+            raise UnavailableError(f"no node answered while waiting for {self._what}") from None
+
+    async def _acquire(self, wait: Duration | None) -> Self:
         if wait:
             millis("wait", wait)
+        wait = None if wait is None else seconds(wait)
+        sent = time.monotonic()
+        deadline = None if wait is None else sent + (wait or _TRY_TIMEOUT)
         try:
-            sent = time.monotonic()
-            token = await self._lock()
+            token = await self._lock_by(deadline)
             if token is None and wait != 0:
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(wait):
+                    async with asyncio.timeout(deadline and deadline - time.monotonic()):
                         token = await (self._lease.run(self._wait()) if self._lease else self._wait())
             if token is not None and time.monotonic() - sent > self._ttl / 3:  # part of the TTL may be over
                 sent = time.monotonic()
-                token = await self._lock(renewal=True)
+                token = await self._lock_by(deadline, renewal=True)
                 if token is None and wait is None:
                     return await self._acquire(wait)
         except (asyncio.CancelledError, UnavailableError):

@@ -8,9 +8,10 @@ from typing import Any, Self
 
 import redis
 
-from .._nodes import log
-from .._protocol import code_of, fields, millis, text
-from .._sender import Request, Sender
+from .._log import log
+from .._protocol import Duration, code_of, fields, millis, seconds, text
+from .._request import Request
+from .._sender import Sender
 from ..errors import ClosedError, LostError, NoLeaseError
 from ._held import DEFAULT_TTL
 from ._lease import Lease
@@ -27,12 +28,12 @@ class Member:
     """
 
     def __init__(
-        self, sender: Sender, pool: str, name: str, weight: float | None, ttl: float | None, lease: Lease | None
+        self, sender: Sender, pool: str, name: str, weight: float | None, ttl: Duration | None, lease: Lease | None
     ) -> None:
         if lease and ttl is not None:
             raise ValueError("ttl and lease cannot both be given")
         self._sender, self._pool, self._name, self._weight = sender, pool, name, weight
-        self._ttl = lease._ttl if lease else DEFAULT_TTL if ttl is None else ttl
+        self._ttl = lease._ttl if lease else DEFAULT_TTL if ttl is None else seconds(ttl)
         self._ttl_ms = millis("ttl", self._ttl)
         self._callers_lease = lease
         # A lease of its own is renewed by the heartbeat. Unlike a Lease, it continues after a long outage.
@@ -188,7 +189,7 @@ class Member:
             return None
         requests = [Request(("LEASE", "INFO", id_), wrap=False, idempotent=True) for id_ in ids]
         await self._sender.send(requests)
-        wanted, complete = [str(self._sender.nodes.options.get("db", 0)), self._pool, self._name], True
+        wanted, complete = [str(self._sender.nodes.config.options.get("db", 0)), self._pool, self._name], True
         for id_, request in zip(ids, requests, strict=True):
             if isinstance(request.reply, Exception):
                 complete &= code_of(request.reply) == "NOLEASE"
@@ -200,6 +201,8 @@ class Member:
         return [] if complete else None
 
     async def __aenter__(self) -> Self:
+        if not self._heartbeat and self.error:  # it has left
+            raise self.error
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:

@@ -6,8 +6,8 @@ from typing import Any
 
 import redis
 
-from .._nodes import log
-from .._protocol import millis, text
+from .._log import log
+from .._protocol import Duration, millis, text
 from .._sender import Sender
 from ..errors import NoMemberError
 from ._held import Opening
@@ -23,7 +23,7 @@ class Pool:
         self._sender, self._name = sender, name
 
     def register(
-        self, member: str, *, weight: float | None = None, ttl: float | None = None, lease: Lease | None = None
+        self, member: str, *, weight: float | None = None, ttl: Duration | None = None, lease: Lease | None = None
     ) -> Opening[Member]:
         """Adds a member. If this process dies, it is removed after ttl (by default 10) or with the lease."""
         return Opening(Member(self._sender, self._name, member, weight, ttl, lease)._join())
@@ -41,7 +41,7 @@ class Pool:
         return text(await self._pick(exclude, *(() if subject is None else ("HASH", subject))))
 
     @contextlib.asynccontextmanager
-    async def pick_least(self, *, ttl: float = 30, exclude: Iterable[str] = ()) -> AsyncIterator[str]:
+    async def pick_least(self, *, ttl: Duration = 30, exclude: Iterable[str] = ()) -> AsyncIterator[str]:
         """Yields the member with the least load. It counts as load until the block ends, or for at most ttl."""
         member, ticket = await self._take(ttl, exclude)
         try:
@@ -49,7 +49,7 @@ class Pool:
         finally:
             await self._done(ticket)
 
-    async def _take(self, ttl: float, exclude: Iterable[str]) -> tuple[str, int]:
+    async def _take(self, ttl: Duration, exclude: Iterable[str]) -> tuple[str, int]:
         member, ticket = await self._pick(exclude, "LEAST", "PX", millis("ttl", ttl))
         return text(member), ticket
 

@@ -1,6 +1,7 @@
 """Work queues."""
 
 import asyncio
+import inspect
 import math
 import secrets
 import time
@@ -10,13 +11,26 @@ from typing import Any
 
 import redis
 
-from .._nodes import log
-from .._protocol import millis, text
-from .._sender import Request, Sender
+from .._log import log
+from .._protocol import Duration, message_of, millis, seconds, text
+from .._request import Request
+from .._sender import Sender
 from ..errors import UnavailableError, UnknownOutcomeError
 from ._held import Held
 
 _BLOCK_MS = 1000  # also how long an idle worker takes to stop
+
+
+class NotRunError(TypeError):
+    """Calling a function did not run its body."""
+
+
+def require_run(result: object) -> None:
+    """Raises if a callback returned work that nothing is going to run."""
+    if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+        if inspect.iscoroutine(result):
+            result.close()
+        raise NotRunError(f"the function returned {result!r} instead of running; async def needs coordd.asyncio")
 
 
 class Item(Held):
@@ -50,8 +64,8 @@ class Item(Held):
 class Queue:
     """A list with at-least-once delivery: an item is removed only after its handler has returned."""
 
-    def __init__(self, sender: Sender, name: str, ttl: float, max_tries: int | None, retry_delay: float) -> None:
-        self._sender, self._name, self._ttl = sender, name, ttl
+    def __init__(self, sender: Sender, name: str, ttl: Duration, max_tries: int | None, retry_delay: Duration) -> None:
+        self._sender, self._name, self._ttl = sender, name, seconds(ttl)
         self._delay_ms = millis("retry_delay", retry_delay)
         self._reserve = ("RESERVE", name, secrets.token_hex(8), "PX", millis("ttl", ttl))
         self._limit = () if max_tries is None else ("MAXTRIES", max_tries)
@@ -65,9 +79,9 @@ class Queue:
         self,
         item: str | bytes,
         *,
-        delay: float = 0,
+        delay: Duration = 0,
         at: datetime | None = None,
-        every: float | None = None,
+        every: Duration | None = None,
         id: str | None = None,
     ) -> str:
         """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
@@ -101,12 +115,21 @@ class Queue:
         If handle raises, the error is logged and the item returns after retry_delay. It is cancelled if its item is
         lost. Cancelling work cancels the handlers, and returns their items without using up a try.
         """
-        await self._work(lambda item: item.run(handle(item)), concurrency)
+
+        async def call(item: Item) -> None:
+            result: object = handle(item)
+            if inspect.isawaitable(result):
+                await item.run(result)
+            else:
+                require_run(result)
+
+        # In a task of its own, a handler cannot cancel its worker.
+        await self._work(lambda item: asyncio.create_task(call(item)), concurrency)
 
     async def _work(self, handle: Callable[[Item], Awaitable[object]], concurrency: int) -> None:
         if concurrency < 1:
             raise ValueError(f"concurrency must be at least 1, not {concurrency!r}")
-        errors: list[redis.RedisError] = []
+        errors: list[Exception] = []
         waiting = asyncio.Lock()  # only one idle worker blocks at the server
 
         def running() -> bool:
@@ -125,8 +148,11 @@ class Queue:
                         await self._handle(item, handle)
                 except (UnavailableError, UnknownOutcomeError) as error:
                     log.warning("reserving an item in %r failed: %s", self._name, error)
-                except redis.RedisError as error:
-                    errors.append(error)
+                except (redis.RedisError, NotRunError) as error:
+                    if message_of(error).startswith("OOM ONCE "):  # other clients' replies, which expire
+                        log.warning("reserving an item in %r failed: %s", self._name, error)
+                    else:
+                        errors.append(error)
 
         async with asyncio.TaskGroup() as workers:
             for _ in range(concurrency):
@@ -153,7 +179,11 @@ class Queue:
             if not self._stopped:
                 await handle(item)
                 outcome = ("ACK",)
-        except Exception:
+        except NotRunError:
+            raise
+        except (Exception, asyncio.CancelledError, BaseExceptionGroup):
+            if (worker := asyncio.current_task()) and worker.cancelling():
+                raise asyncio.CancelledError from None
             log.exception("the handler of an item in %r failed", self._name)
             outcome = ("NACK", "DELAY", self._delay_ms)
         finally:

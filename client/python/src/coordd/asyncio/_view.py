@@ -7,7 +7,7 @@ from typing import Self
 
 import redis
 
-from .._protocol import text
+from .._protocol import Duration, seconds, text
 from .._sender import Sender
 from ..errors import ClosedError
 from ._watch import Update, watch
@@ -78,10 +78,10 @@ class PoolView:
         self._members, self._wrong_type = members, wrong_type
         self._notify()
 
-    async def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: float | None = None) -> bool:
+    async def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: Duration | None = None) -> bool:
         """Waits until ready(members) is true. Returns False after timeout, and raises error if the view stops."""
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(timeout):
+            async with asyncio.timeout(None if timeout is None else seconds(timeout)):
                 while not ready(self.members):
                     if self._follower.done() and self._error:
                         raise self._error

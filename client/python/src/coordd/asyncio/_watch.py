@@ -6,7 +6,7 @@ from typing import Any
 
 import redis
 
-from .._nodes import log
+from .._log import log
 from .._protocol import code_of, text
 from .._sender import Sender
 from ..errors import UnavailableError

@@ -1,0 +1,72 @@
+"""The connections of a client to all nodes."""
+
+import contextlib
+import math
+import ssl
+import time
+from typing import Any
+
+import redis.asyncio
+
+from ._config import Address, Config
+from ._connection import AsyncConnection, BlockingConnection, Connection
+
+_RELOAD_TLS_AFTER = 60.0
+_MAX_IDLE: dict[Any, int] = {AsyncConnection: 64, BlockingConnection: 1024}  # per node
+
+
+class Connections:
+    """Threads share it without a lock, which a signal handler could leave held: each change is one atomic operation."""
+
+    def __init__(self, config: Config) -> None:
+        self._config = config
+        self._idle: dict[tuple[Address, bool, bool], list[Connection]] = {}
+        self.busy: dict[Connection, float] = {}  # since when each has waited for its node
+        self.closed = False
+        self._tls: ssl.SSLContext | None = None
+        self._tls_expires = -math.inf
+        self.encoder: Any = AsyncConnection(**config.connection_options(config.seeds[0])).encoder
+
+    def tls(self) -> ssl.SSLContext | None:
+        """Loading certificates is slow, so connections share them until the files may have changed."""
+        if self._config.options.get("ssl") and time.monotonic() > self._tls_expires:
+            options = {name: value for name, value in self._config.options.items() if name.startswith("ssl_")}
+            try:
+                self._tls = redis.asyncio.SSLConnection(**options).ssl_context.get()
+            except OSError as error:
+                raise redis.ConnectionError(f"loading the certificates failed: {error}") from error
+            self._tls_expires = time.monotonic() + _RELOAD_TLS_AFTER
+        return self._tls
+
+    def take(self, address: Address, blocking: bool, reserved: bool) -> Connection:
+        """Renewals and probes use the reserved connections, which other commands cannot occupy."""
+        idle = self._idle.setdefault((address, blocking, reserved), [])
+        try:
+            while not (conn := idle.pop()).usable():
+                conn.abort()
+        except IndexError:
+            options = self._config.connection_options(address) | {"decode_responses": False}
+            conn = BlockingConnection(**options) if blocking else AsyncConnection(**options)  # type: ignore[no-untyped-call]
+            conn.address, conn.idle_list, conn.tls = address, idle, self.tls()
+        conn.sent = False
+        return conn
+
+    def put(self, conn: Connection) -> None:
+        if self.closed or len(conn.idle_list) >= _MAX_IDLE[type(conn)]:
+            conn.abort()
+        else:
+            conn.idle_list.append(conn)
+
+    def interrupt(self, address: Address | None) -> None:
+        """Breaks the connections to one node, or to all. Call it on the event loop."""
+        for group in self.busy, *self._idle.copy().values():
+            for conn in list(group):
+                if address in (None, conn.address):
+                    conn.interrupt()
+
+    def close_blocking(self) -> None:
+        """Closes the idle blocking connections. Green sockets must not be closed on the event loop's thread."""
+        for (_, blocking, _), idle in self._idle.copy().items():
+            with contextlib.suppress(IndexError):
+                while blocking:
+                    idle.pop().abort()
