@@ -17,6 +17,16 @@ type ScheduleConfig struct {
 	// ID names the entry, and replaces an earlier one of that name. A repeating entry whose item and
 	// period are unchanged keeps its next push. Empty means a new ID.
 	ID string
+
+	// The fields below need feature version 4.
+
+	// Cron repeats the push by a cron expression, such as "30 7 * * mon-fri" or "@daily". It
+	// excludes Delay, At and Every.
+	Cron string
+	// TZ is the time zone of Cron, such as "Europe/Berlin". Empty means UTC.
+	TZ string
+	// SkipIfPending skips a repeat while the previous item is queued or reserved.
+	SkipIfPending bool
 }
 
 // Schedule has the servers push an item later, and returns the ID for Unschedule. It needs feature
@@ -28,6 +38,10 @@ func (q *Queue) Schedule(ctx context.Context, item string, cfg ScheduleConfig) (
 		return "", errors.New("client: ScheduleConfig.Every is negative")
 	case cfg.Delay != 0 && !cfg.At.IsZero():
 		return "", errors.New("client: ScheduleConfig has both Delay and At")
+	case cfg.Cron != "" && (cfg.Delay != 0 || !cfg.At.IsZero()):
+		return "", errors.New("client: ScheduleConfig has Cron and also Delay or At")
+	case cfg.Cron != "":
+		args = append(args, "CRON", cfg.Cron)
 	case !cfg.At.IsZero():
 		args = append(args, "AT", cfg.At.Add(time.Millisecond-1).UnixMilli())
 	case cfg.Delay > 0:
@@ -37,6 +51,12 @@ func (q *Queue) Schedule(ctx context.Context, item string, cfg ScheduleConfig) (
 	}
 	if cfg.Every != 0 {
 		args = append(args, "EVERY", millis(cfg.Every))
+	}
+	if cfg.TZ != "" {
+		args = append(args, "TZ", cfg.TZ)
+	}
+	if cfg.SkipIfPending {
+		args = append(args, "SKIPIFPENDING")
 	}
 	if cfg.ID != "" {
 		args = append(args, "ID", cfg.ID)

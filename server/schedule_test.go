@@ -5,10 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/client"
 	"coordd/commands"
 	"coordd/internal/testwait"
 	"coordd/server"
@@ -104,6 +107,7 @@ func TestRepeatsPauseAtMaxmemory(t *testing.T) {
 		n.Server().Node().Shards().Group(0).Engine().Inspect(0, func(tx *store.Tx) { paused = commands.RepeatsPaused(tx) })
 		return paused
 	})
+	testwait.Until(t, "the pause to be counted", func() bool { return cacheStat(t, db, "Stats", "paused_repeats") > 0 })
 	wantRefusal(t, runLine(db, "SCHEDULE jobs b DELAY 0").Err(), "OOM")
 	must(t, runLine(db, "LOCK job me 1000").Err())
 	if kept, err := db.Exists(ctx, "once", "jobs").Result(); kept != 2 {
@@ -111,4 +115,52 @@ func TestRepeatsPauseAtMaxmemory(t *testing.T) {
 	}
 	must(t, db.Del(ctx, "jobs").Err())
 	must(t, db.BRPop(ctx, 50*time.Second, "jobs").Err())
+}
+
+func TestCalendarSchedulesOnEveryPath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // begins at midnight UTC
+		node := servertest.Start(t, servertest.Ephemeral(), servertest.WithSetting("groups", "3"))
+		db := connect(t, redis.Options{Dialer: node.Dial, Addr: anyPort, PoolSize: 1})
+		token := runLine(db, "LOCK a me 60000").Val()
+		play(t, strings.NewReplacer("WHEN", "CRON @daily TZ Asia/Tokyo", "TOKEN", fmt.Sprint(token)).Replace(`
+			SCHEDULE q plain WHEN ID j SKIPIFPENDING -> j
+			ONCE s 1 0 SCHEDULE q once WHEN -> 9000
+			FENCE a TOKEN SCHEDULE q fenced WHEN -> 9000
+			MULTI -> OK
+			MSET b 1 c 2 d 3 -> QUEUED
+			RENAME b e -> QUEUED
+			SCHEDULE q crossing WHEN -> QUEUED
+			EXEC -> [OK OK 9000
+			EVAL return(redis.pcall(unpack(ARGV))) 0 SCHEDULE q x WHEN -> ERR invalid TZ: a script
+			EVAL return(redis.pcall(unpack(ARGV))) 0 SCHEDULE r x CRON @daily -> 9000
+			SCHEDULE q x CRON @daily TZ Tokyo -> ERR invalid TZ: this node
+			SCHEDULE q x CRON daily -> ERR invalid CRON expression
+			SCHEDULE q x WHEN EVERY 5 -> ERR CRON cannot
+			SCHEDULE q x DELAY 5 TZ UTC -> ERR TZ needs
+			SCHEDULE q x DELAY 5 SKIPIFPENDING -> ERR SKIPIFPENDING needs
+			SCHEDULESCAN q 0 MATCH j -> [0 [map[cron:@daily every:0 id:j item:plain skip-if-pending:1 ttl:5`), db)
+		_, err := client.NewQueue(db, "q", client.QueueConfig{}).Schedule(t.Context(), "go", client.ScheduleConfig{Cron: "@daily", TZ: "Asia/Tokyo", SkipIfPending: true})
+		must(t, err)
+		time.Sleep(time.Second) // the node registers itself
+		must(t, runLine(db, "CLUSTER RESHARD START 1").Err())
+		for _, step := range []struct {
+			forward time.Duration
+			want    string
+		}{{15*time.Hour - time.Minute, "0"}, {time.Minute, "5"}, {24 * time.Hour, "8"}} {
+			node.FastForward(step.forward)
+			expect(t, runLine(db, "LLEN q"), step.want)
+		}
+	})
+}
+
+func TestSchedulesAtFeatureVersion3(t *testing.T) {
+	t.Parallel()
+	play(t, `
+		SCHEDULE q a DELAY 60000 -> 1
+		SCHEDULE q a AT 0 EVERY 3000000000000 ID j -> j
+		SCHEDULE q b AT 0 EVERY 3000000000000 ID j -> j
+		LLEN q -> 2
+		SCHEDULE q a CRON @daily -> ERR
+		SCHEDULE q a DELAY 1 EVERY 1 SKIPIFPENDING -> ERR
+		CL.THROTTLE k 1 1 1 -1 -> ERR`, singleConn(t, servertest.Start(t, servertest.Ephemeral(), servertest.WithSetting("max-feature-version", "3"))))
 }

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"strconv"
 	"syscall"
+	_ "time/tzdata" // for SCHEDULE ... TZ on a machine without a database, as in the container image
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/server/standalone"

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/failure"
@@ -66,8 +67,12 @@ func (a *authorizer) authorizeQueued(q *txn.Command) string {
 }
 
 // wrap returns an authorized command as its group takes it: a LEASE command with the identity of
-// its user, and a script or listing with the rules of a restricted one. view selects the read-only form.
+// its user, SCHEDULE with its zone, and a script or listing with the rules of a restricted one.
+// view selects the read-only form.
 func (a *authorizer) wrap(judge commands.Judge, spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
+	if spec.Is(trait.NamesZone | trait.Fence | trait.LeaseDo) {
+		args = commands.ResolveZone(args, time.Now)
+	}
 	switch {
 	case spec.Is(trait.Lease):
 		user := a.node.Table.NewLeaseUser(a.state.User, judge)

@@ -57,6 +57,7 @@ const (
 	FollowsLease // starts in the lease's group and continues in the others
 	Acquires     // may wait for a lock or reservation, also under LEASE DO
 	ChangeFeed   // is served by Node.Changes of package session
+	NamesZone    // may name a time zone, which is resolved before it is logged
 	Keyless      // may have no key; COMMAND names its second argument for clients to route by
 
 	// Scheduling.

@@ -77,6 +77,7 @@ type Node struct {
 	backups     *backup.Service
 	status      *status.Reporter
 	counters    status.Counters
+	repeats     status.PausedRepeats
 	testClock   *testmode.Clock // nil unless the node is for tests
 	sampleInfo  func(counters admin.Node)
 
@@ -199,6 +200,7 @@ func (n *Node) buildCluster() (err error) {
 		n.status.ContainerLimit = memory.ContainerLimit()
 	}
 	n.counters.Started, n.counters.Stats = n.started, n.stats
+	n.repeats.Started, n.repeats.Log = n.started, n.log
 	n.clientLimit = &listen.ClientLimit{Live: n.live, Groups: n.raft.Cluster, Log: n.log}
 	return nil
 }

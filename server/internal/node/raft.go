@@ -161,6 +161,7 @@ func (n *Node) deliver(index int, e *commands.Effects) {
 	n.transactions.Effects(e)
 	if n.raft.Shard(id).Engine() != nil {
 		n.counters.CountExpired(e)
+		n.repeats.Observe(e)
 		n.applied.Notify()
 	}
 }

@@ -66,6 +66,8 @@ func (n *Node) ownStats() []status.Stat {
 			Value: func() uint64 { return n.backups.Stats().Completed }},
 		{Info: "backup_failures", Metric: "backup_failures_total", Section: "Persistence", Help: "Backups that failed on this node.",
 			Value: func() uint64 { return n.backups.Stats().Failed }},
+		{Info: "paused_repeats", Metric: "schedule_repeats_paused_total", Help: "Runs of repeating SCHEDULE items that were held back because memory or disk space was short.",
+			Value: n.repeats.Count.Load},
 		{Metric: "cross_group_transactions_total", Help: "Commands of this node's clients that ran atomically in several Raft groups.",
 			Value: func() uint64 { return n.transactions.Stats().Committed }},
 		{Metric: "cross_group_aborts_total", Help: "Attempts at them that gave up their keys. Most are repeated.",

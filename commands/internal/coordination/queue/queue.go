@@ -51,8 +51,8 @@ var Specs = []core.Spec{
 		Summary: "Iterates over a queue's reserved and delayed items, with their workers.",
 	},
 	{
-		Name: "schedule", Arity: -5, Flags: core.Write | core.Fast | core.DenyOOM | core.SinceV3, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: schedule,
-		Syntax:  "list item <DELAY ms | AT unix-time-milliseconds> [EVERY ms] [ID id]",
+		Name: "schedule", Arity: -5, Flags: core.Write | core.Fast | core.DenyOOM | core.SinceV3, Traits: trait.AddsData | trait.NamesZone, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: schedule,
+		Syntax:  "list item <DELAY ms | AT unix-time-milliseconds | CRON expression [TZ zone]> [EVERY ms] [ID id] [SKIPIFPENDING]",
 		Summary: "Pushes an item to a list later, once or repeatedly.",
 	},
 	{

@@ -1,10 +1,10 @@
 package queue
 
 import (
-	"encoding/binary"
 	"strconv"
 	"strings"
 
+	"coordd/commands/internal/coordination/calendar"
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
@@ -26,79 +26,18 @@ const (
 
 	// An item that cannot be pushed is retried after an eighth of its lateness, within these bounds (ms).
 	minRetry, maxRetry = 1000, 60_000
+	// searchedPerMilli limits the bytes that SKIPIFPENDING searches for one entry.
+	searchedPerMilli = 32 << 10
+
+	// generatedIDs is above counters and Unix times in milliseconds, and Lua still prints it exactly.
+	generatedIDs = 90_000_000_000_000
 )
 
-// scheduled is a stored item. Its encoding is part of the snapshot format.
-type scheduled struct {
-	every     int64 // ms; 0 if it does not repeat
-	postponed int64 // ms by which its deadline is after the time when it was due
-	value     string
-}
-
-func (s scheduled) encode() string {
-	head := make([]byte, 0, 2*binary.MaxVarintLen64)
-	return string(binary.AppendUvarint(binary.AppendUvarint(head, uint64(s.every)), uint64(s.postponed))) + s.value
-}
-
-func parseScheduled(text string) scheduled {
-	every, text := handler.MustCutUvarint(text)
-	postponed, text := handler.MustCutUvarint(text)
-	return scheduled{int64(every), int64(postponed), text}
-}
-
-// scheduling holds the options of SCHEDULE.
-type scheduling struct {
-	timed bool // DELAY or AT was given
-	clock store.Clock
-	delay int64 // ms; negative if AT is in the past
-	every int64
-	id    string
-}
-
-// parseSchedule reads the options at wall time now (ms).
-func parseSchedule(options []string, now int64) (o scheduling, refusal resp.Reply) {
-	for ; len(options) > 0; options = options[2:] {
-		if len(options) == 1 {
-			return o, errs.Option("SCHEDULE", options[0])
-		}
-		n, ok := handler.ParseInt(options[1])
-		switch name := options[0]; {
-		case handler.IsKeyword(name, "DELAY") && !o.timed:
-			if o.timed, o.clock, o.delay = true, store.PacedLogClock, n; !ok || n < 0 || n > maxScheduleMillis {
-				return o, errScheduleDelay
-			}
-		case handler.IsKeyword(name, "AT") && !o.timed:
-			if o.timed, o.clock, o.delay = true, store.PacedWallClock, n-now; !ok || n < 0 || n-now > maxScheduleMillis {
-				return o, errScheduleAt
-			}
-		case handler.IsKeyword(name, "DELAY"), handler.IsKeyword(name, "AT"):
-			return o, errScheduleTime
-		case handler.IsKeyword(name, "EVERY") && o.every == 0:
-			if o.every = n; !ok || n <= 0 || n > maxScheduleMillis {
-				return o, errScheduleEvery
-			}
-		case handler.IsKeyword(name, "ID") && o.id == "":
-			if o.id = options[1]; o.id == "" {
-				return o, errScheduleID
-			}
-		default:
-			return o, errs.Option("SCHEDULE", name)
-		}
-	}
-	if !o.timed {
-		return o, errScheduleTime
-	}
-	return o, resp.Reply{}
-}
-
 func schedule(tx *store.Tx, args []string) resp.Reply {
-	list, value := args[1], args[2]
-	o, refusal := parseSchedule(args[3:], tx.Now())
+	list, v4 := args[1], tx.FeatureVersion() >= store.FeatureV4
+	o, refusal := parseSchedule(tx, args)
 	if refusal.IsError() {
 		return refusal
-	}
-	if o.every != 0 && len(value) > maxRepeatedBytes {
-		return errRepeatedSize
 	}
 	if _, err := tx.List(list); err != nil {
 		return errs.FromStore(err)
@@ -106,22 +45,55 @@ func schedule(tx *store.Tx, args []string) resp.Reply {
 	register(tx, list)
 	items, _ := tx.Reserved().MakeHash(schedulePrefix + list)
 	for taken := o.id == ""; taken; _, taken = items.Get(o.id) { // a client may have chosen a number
-		o.id = strconv.FormatUint(tx.NextToken(), 10)
+		id := tx.NextToken()
+		if v4 {
+			id += generatedIDs
+		}
+		o.id = strconv.FormatUint(id, 10)
 	}
-	if text, exists := items.Get(o.id); exists && o.every != 0 {
-		if old := parseScheduled(text); old.every == o.every && old.value == value {
+	if text, exists := items.Get(o.id); exists && o.repeats() {
+		old, due := parseScheduled(text), items.MemberExpiry(o.id)
+		if v4 && old.repeats() {
+			o.succeed(old, due.Clock, tx.WallTime(due)-tx.Now())
+		}
+		if o.declares(old) {
 			return resp.Bulk(o.id)
 		}
 	}
-	s := scheduled{every: o.every, value: value}
-	items.Put(o.id, s.encode())
+	items.Put(o.id, o.encode())
 	core.Notify(tx, core.ListEvents, "schedule", list)
 	if o.delay > 0 {
 		items.SetMemberExpiry(o.id, tx.ExpiryIn(o.clock, o.delay))
 	} else {
-		s.push(tx, list, o.id, o.clock, -o.delay)
+		o.push(tx, list, o.id, o.clock, -o.delay)
 	}
 	return resp.Bulk(o.id)
+}
+
+// declares reports whether o repeats the declaration of an entry. DELAY and AT do not count.
+func (o *scheduling) declares(old scheduled) bool {
+	old.postponed, old.pushed = o.postponed, o.pushed
+	return old == o.scheduled
+}
+
+// succeed adjusts the declaration of a repeating entry that replaces another, whose deadline is
+// left ms away. The change must neither add a run nor lose one that is overdue.
+func (o *scheduling) succeed(old scheduled, clock store.Clock, left int64) {
+	left -= old.postponed
+	if o.skipIfPending {
+		o.pushed = old.pushed
+	}
+	switch {
+	case o.every != 0 && o.every == old.every && o.value == old.value:
+		o.clock, o.delay = clock, left
+	case o.every == 0 && left <= 0:
+		o.delay = left
+	case o.delay > 0 || left <= 0:
+	case o.clock == store.PacedWallClock:
+		o.delay = o.untilNext(0, -o.delay)
+	default:
+		o.delay = min(left, o.every)
+	}
 }
 
 // PushScheduled is the function for store.Store.OnScheduled.
@@ -129,33 +101,52 @@ func PushScheduled(hidden *store.Tx, key, id string) (bytes int) {
 	items, _ := hidden.Hash(key)
 	text, _ := items.Get(id)
 	s, due := parseScheduled(text), items.MemberExpiry(id)
-	s.push(hidden.Visible(), key[len(schedulePrefix):], id, due.Clock, hidden.Now()-hidden.WallTime(due)+s.postponed)
-	return len(id) + len(text)
+	return len(id) + len(text) + s.push(hidden.Visible(), key[len(schedulePrefix):], id, due.Clock, hidden.Now()-hidden.WallTime(due)+s.postponed)
+}
+
+// RepeatPostponed is the effect of a repeating item that is due while repeats are paused.
+type RepeatPostponed struct {
+	List   string // shortened
+	Length int
+	First  bool // this is no retry
 }
 
 // push delivers a stored item that was due late ms ago. If it repeats, the periods since are skipped.
 // It is postponed while the key has another type, or while repeats are paused.
-func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late int64) {
+func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late int64) (searched int) {
 	items, _ := tx.Reserved().MakeHash(schedulePrefix + list)
-	var wait, postponed int64
-	if _, err := tx.List(list); err != nil || s.every != 0 && RepeatsPaused(tx) {
+	var wait int64
+	pending, searched := s.pending(tx, list)
+	next := s
+	next.postponed = 0
+	switch ready, err := tx.List(list); {
+	case pending: // a short period must not keep the group searching a long queue
+		rest := int64(searched / searchedPerMilli)
+		wait = rest + s.untilNext(tx.Now()+rest, late+rest)
+	case s.repeats() && RepeatsPaused(tx):
+		tx.Emit(RepeatPostponed{strings.Clone(list[:min(len(list), 128)]), ready.Len(), s.postponed == 0})
+		fallthrough
+	case err != nil:
 		wait = min(max(late/8, minRetry), maxRetry)
-		postponed = late + wait
-	} else {
+		next.postponed = late + wait
+	default:
 		l, _ := tx.MakeList(list)
 		l.PushFront(s.value)
 		core.Notify(tx, core.ListEvents, "lpush", list)
-		if s.every == 0 {
+		if !s.repeats() {
 			items.Remove(id)
-			return
+			return searched
 		}
-		wait = s.every - late%s.every
+		if s.skipIfPending {
+			next.pushed = hashItem(s.value)
+		}
+		wait = s.untilNext(tx.Now(), late)
 	}
-	if postponed != s.postponed {
-		s.postponed = postponed
-		items.Put(id, s.encode())
+	if next != s {
+		items.Put(id, next.encode())
 	}
 	items.SetMemberExpiry(id, tx.ExpiryIn(clock, wait))
+	return searched
 }
 
 func unschedule(tx *store.Tx, args []string) resp.Reply {
@@ -184,12 +175,19 @@ func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	next := handler.ScanPage(tx, o, items.Scan, func(id, text string) {
 		if s := parseScheduled(text); ids.Fits(id) {
-			found.Add(resp.Map(
+			fields := []resp.Reply{
 				resp.Bulk("id"), resp.Bulk(id),
 				resp.Bulk("item"), resp.Bulk(s.value),
 				resp.Bulk("every"), resp.Int(s.every),
 				resp.Bulk("ttl"), resp.Int(max(0, tx.WallTime(items.MemberExpiry(id))-tx.Now())),
-			))
+			}
+			if s.expression != "" {
+				fields = append(fields, resp.Bulk("cron"), resp.Bulk(s.expression), resp.Bulk("tz"), resp.Bulk(calendar.ZoneName(s.zone)))
+			}
+			if s.skipIfPending {
+				fields = append(fields, resp.Bulk("skip-if-pending"), resp.Int(1))
+			}
+			found.Add(resp.Map(fields...))
 		}
 	})
 	return ids.Reply(handler.ScanReply(next, found.Reply().Elems))

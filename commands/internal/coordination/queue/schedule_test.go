@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	_ "time/tzdata"
 
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
@@ -28,21 +29,31 @@ func popAll(l *enginetest.Log, now int64, list string) string {
 // A step is a log time and either a command, or "=" and the items that q has received since the last check.
 func TestSchedule(t *testing.T) {
 	for name, steps := range map[string]string{
-		"on time, and once":   "1000 SCHEDULE q a DELAY 500|1499 =|1500 = a|9000 =",
-		"in the order due":    "1000 SCHEDULE q d DELAY 30|1000 SCHEDULE q a AT 1010|1000 SCHEDULE q b DELAY 20|1000 SCHEDULE q c DELAY 20|2000 = a b c d",
-		"without drift":       "1000 SCHEDULE q a DELAY 100 EVERY 100|1130 = a|1199 =|1200 = a",
-		"after an outage":     "1000 SCHEDULE q a DELAY 100 EVERY 100|9050 = a|9099 =|9100 = a",
-		"aligned to the past": "1234 SCHEDULE q a AT 0 EVERY 1000|1234 = a|1999 =|2000 = a",
-		"declared again":      "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q a DELAY 0 EVERY 100 ID j|1099 =|1100 = a",
-		"with another period": "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q a DELAY 100 EVERY 70 ID j|1149 =|1150 = a|1220 = a",
-		"with another item":   "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q b DELAY 100 EVERY 100 ID j|1149 =|1150 = b",
-		"debounced":           "1000 SCHEDULE q a DELAY 100 ID j|1050 SCHEDULE q a DELAY 100 ID j|1149 =|1150 = a|9000 =",
-		"brought forward":     "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q b DELAY 0 ID j|9000 = b",
-		"beside a numeric ID": "1000 SCHEDULE q a DELAY 10 ID 1|1000 SCHEDULE q b DELAY 20|2000 = a b",
-		"after a rename":      "1000 LPUSH q x|1000 SCHEDULE q a DELAY 10|1000 RENAME q r|2000 = a",
-		"flushed":             "1000 SCHEDULE q a DELAY 10|1000 FLUSHALL|2000 =",
-		"swapped":             "1000 SCHEDULE q a DELAY 10|1000 SWAPDB 0 1|2000 =|2000 SWAPDB 0 1|2000 = a",
-		"behind another type": "1000 SCHEDULE q a DELAY 10|1000 SCHEDULE q b DELAY 20 EVERY 5000|1000 SET q x|1500 DEL q|2499 =|2500 = a b|6019 =|6020 = b",
+		"on time, and once":      "1000 SCHEDULE q a DELAY 500|1499 =|1500 = a|9000 =",
+		"in the order due":       "1000 SCHEDULE q d DELAY 30|1000 SCHEDULE q a AT 1010|1000 SCHEDULE q b DELAY 20|1000 SCHEDULE q c DELAY 20|2000 = a b c d",
+		"without drift":          "1000 SCHEDULE q a DELAY 100 EVERY 100|1130 = a|1199 =|1200 = a",
+		"after an outage":        "1000 SCHEDULE q a DELAY 100 EVERY 100|9050 = a|9099 =|9100 = a",
+		"aligned to the past":    "1234 SCHEDULE q a AT 0 EVERY 1000|1234 = a|1999 =|2000 = a",
+		"declared again":         "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q a DELAY 0 EVERY 100 ID j|1099 =|1100 = a",
+		"with another period":    "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q a DELAY 100 EVERY 70 ID j|1149 =|1150 = a|1220 = a",
+		"with another item":      "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q b DELAY 100 EVERY 100 ID j|1149 =|1150 = b",
+		"changed, from the past": "1234 SCHEDULE q a AT 0 EVERY 1000 ID j|1300 SCHEDULE q b AT 0 EVERY 1000 ID j|1400 SCHEDULE q c AT 0 EVERY 500 ID j|1499 = a|1500 = c",
+		"changed, without delay": "1000 SCHEDULE q a DELAY 0 EVERY 100 ID j|1050 SCHEDULE q b DELAY 0 EVERY 100 ID j|1099 = a|1100 = b|1110 SCHEDULE q b DELAY 0 EVERY 20 ID j|1129 =|1130 = b",
+		"changed while overdue":  "1000 SCHEDULE q a CRON @hourly ID j|1000 coordd.pause-repeats true|3600000 coordd.pause-repeats false|3600001 SCHEDULE q b CRON @daily ID j|86399999 = b|86400000 = b",
+		"by the calendar":        "1000 SCHEDULE q a CRON @hourly|3599999 =|3600000 = a|3600001 =|36000001 = a|39599999 =|39600000 = a",
+		"by another calendar":    "1000 SCHEDULE q a CRON @daily ID j|2000 SCHEDULE q a CRON @hourly ID j|3600000 SCHEDULE q b CRON @hourly ID j|7199999 = a|7200000 = b",
+		"skipped while queued":   "1000 SCHEDULE q a DELAY 0 EVERY 100 SKIPIFPENDING|1100 LPUSH q x|1200 = a x|1299 =|1300 = a",
+		"skipped while reserved": "1000 SCHEDULE q a DELAY 0 EVERY 100 ID j SKIPIFPENDING|1000 RESERVE q w PX 9000|1100 =|1150 ACK q 1|1200 = a",
+		"skipped after a change": "1000 SCHEDULE q a DELAY 0 EVERY 100 SKIPIFPENDING ID j|1050 SCHEDULE q b DELAY 0 EVERY 100 SKIPIFPENDING ID j|1100 = a|1200 = b",
+		"skipping from now on":   "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q a DELAY 100 EVERY 100 ID j SKIPIFPENDING|1100 = a|1200 DEL x|1300 = a",
+		"before a numeric ID":    "1000 SCHEDULE q a DELAY 10|1000 SCHEDULE q b DELAY 20 ID 1|2000 = a b",
+		"debounced":              "1000 SCHEDULE q a DELAY 100 ID j|1050 SCHEDULE q a DELAY 100 ID j|1149 =|1150 = a|9000 =",
+		"brought forward":        "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q b DELAY 0 ID j|9000 = b",
+		"beside a numeric ID":    "1000 SCHEDULE q a DELAY 10 ID 90000000000001|1000 SCHEDULE q b DELAY 20|2000 = a b",
+		"after a rename":         "1000 LPUSH q x|1000 SCHEDULE q a DELAY 10|1000 RENAME q r|2000 = a",
+		"flushed":                "1000 SCHEDULE q a DELAY 10|1000 FLUSHALL|2000 =",
+		"swapped":                "1000 SCHEDULE q a DELAY 10|1000 SWAPDB 0 1|2000 =|2000 SWAPDB 0 1|2000 = a",
+		"behind another type":    "1000 SCHEDULE q a DELAY 10|1000 SCHEDULE q b DELAY 20 EVERY 5000|1000 SET q x|1500 DEL q|2499 =|2500 = a b|6019 =|6020 = b",
 		"paused": "1000 SCHEDULE q r DELAY 100 EVERY 5000|1000 SCHEDULE q a DELAY 100|1000 coordd.pause-repeats true|1100 = a|2100 =|" +
 			"2500 coordd.pause-repeats false|3100 = r|6099 =|6100 = r",
 	} {
@@ -157,4 +168,19 @@ func TestItemThatComesDueDuringAMove(t *testing.T) {
 			t.Errorf("the destination has %v, and the source a deadline at %d", got, c.Engine(from).NextDeadline())
 		}
 	})
+}
+
+// The node that received the command knew a zone that this replica does not.
+func TestApplyUsesOnlyTheLoggedZone(t *testing.T) {
+	l := enginetest.NewLog(t)
+	now := time.Date(2024, 3, 30, 12, 0, 0, 0, time.UTC)
+	args := commands.ResolveZone([]string{"SCHEDULE", "q", "a", "ID", "TZ", "SKIPIFPENDING", "CRON", "0 9 * * *", "TZ", "Europe/Berlin"}, func() time.Time { return now })
+	args[9] = strings.Replace(args[9], "Europe/Berlin", "Mars/Olympus", 1)
+	l.Do(now.UnixMilli(), args...)
+	for _, hours := range []time.Duration{19, 43} {
+		l = l.Restored()
+		if due := now.Add(hours * time.Hour).UnixMilli(); popAll(l, due-1, "q") != "" || popAll(l, due, "q") != "a" {
+			t.Errorf("no push after %d hours", hours)
+		}
+	}
 }

@@ -41,16 +41,20 @@ var (
 type request struct {
 	rate
 	limit, quantity uint64
+	refund          bool // the quantity was negative
 	capacity        span // the backlog of an empty bucket
 }
 
-func parse(args []string) (r request, refusal resp.Reply) {
+func parse(args []string, refunds bool) (r request, refusal resp.Reply) {
 	numbers := [...]uint64{3: 1}
 	if len(args) > 2+len(numbers) {
 		return r, errs.Arity("cl.throttle")
 	}
 	for i, arg := range args[2:] {
 		n, ok := handler.ParseInt(arg)
+		if refunds && i == len(numbers)-1 && n < 0 {
+			r.refund, n = true, -max(n, -math.MaxInt64)
+		}
 		if !ok || n < 0 {
 			return r, errs.NotInteger
 		}
@@ -63,7 +67,7 @@ func parse(args []string) (r request, refusal resp.Reply) {
 	case burst == math.MaxInt64 || period > math.MaxInt64/1000:
 		return r, errs.NotInteger
 	}
-	r = request{rate: rate{count, period * 1000}, limit: burst + 1, quantity: numbers[3]}
+	r.rate, r.limit, r.quantity = rate{count, period * 1000}, burst+1, numbers[3]
 	if r.capacity = r.timeFor(r.limit); r.capacity.ms > maxRefillMillis {
 		return r, errs.NotInteger
 	}
@@ -71,7 +75,7 @@ func parse(args []string) (r request, refusal resp.Reply) {
 }
 
 func throttle(tx *store.Tx, args []string) resp.Reply {
-	r, refusal := parse(args)
+	r, refusal := parse(args, tx.FeatureVersion() >= store.FeatureV4)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -80,7 +84,9 @@ func throttle(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	}
 	limited, retryAfter := int64(1), int64(-1)
-	if r.quantity <= r.limit { // or else no wait is long enough
+	if r.refund {
+		limited, backlog = 0, r.giveBack(tx, args[1], backlog)
+	} else if r.quantity <= r.limit { // or else no wait is long enough
 		next := r.add(backlog, r.timeFor(r.quantity))
 		if excess := r.sub(next, r.capacity); excess != (span{}) {
 			retryAfter = excess.seconds()
@@ -93,6 +99,18 @@ func throttle(tx *store.Tx, args []string) resp.Reply {
 	}
 	remaining := r.unitsIn(r.sub(r.capacity, backlog))
 	return resp.Array(resp.Int(limited), resp.Int(int64(r.limit)), resp.Int(int64(remaining)), resp.Int(retryAfter), resp.Int(backlog.seconds()))
+}
+
+// giveBack returns the backlog after a refund. A bucket never holds more than its limit.
+func (r request) giveBack(tx *store.Tx, key string, backlog span) span {
+	next := r.sub(backlog, r.timeFor(min(r.quantity, r.limit)))
+	if next != (span{}) {
+		save(tx, key, r.rate, next)
+	} else if backlog != next {
+		tx.Delete(key)
+		core.Notify(tx, core.GenericEvents, "del", key)
+	}
+	return next
 }
 
 // load returns the key's backlog, which is zero if it is missing or has lost its TTL.

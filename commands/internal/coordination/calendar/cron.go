@@ -1,0 +1,96 @@
+// Package calendar computes when a cron expression fires in a time zone.
+//
+// Replicas may have different time zone databases. The node that receives a command therefore
+// resolves the zone to a list of offsets, which is logged and stored. Everything else here is
+// deterministic. Times are Unix seconds; a local time is one with the zone's offset added.
+package calendar
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	cron "github.com/netresearch/go-cron"
+
+	"coordd/internal/varint"
+)
+
+const (
+	maxExpression = 512 // bytes
+	day           = 24 * 3600
+	// searchDays is the longest wait for 29 February to fall on a given weekday.
+	searchDays = 40 * 366
+)
+
+// Cron is a parsed expression. It is stored in this form, so that it outlives the parser's version.
+type Cron struct {
+	minutes, hours, days, months, weekdays uint64 // bit sets
+	eitherDay                              uint64 // 1 if a match in days or in weekdays is enough
+}
+
+// Parse reads five fields, or a descriptor such as @daily.
+func Parse(text string) (c Cron, err error) {
+	switch {
+	case len(text) > maxExpression:
+		return c, errors.New("it is longer than 512 bytes")
+	case strings.Contains(text, "="): // the parser would load a zone
+		return c, errors.New("give the time zone with TZ")
+	}
+	parsed, err := cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor).Parse(strings.TrimSpace(text))
+	if err != nil {
+		return c, err
+	}
+	spec, ok := parsed.(*cron.SpecSchedule)
+	if !ok {
+		return c, errors.New("it names no time of day; use EVERY for an interval")
+	}
+	const values = 1<<60 - 1 // without the parser's flags
+	c = Cron{minutes: spec.Minute & values, hours: spec.Hour & values, days: spec.Dom & values, months: spec.Month & values, weekdays: spec.Dow & values}
+	if f := strings.Fields(text); len(f) == 5 && !strings.ContainsAny(f[2][:1]+f[4][:1], "*?") {
+		c.eitherDay = 1
+	}
+	if c.minutes == 0 || c.hours == 0 || c.nextLocal(0) == 0 {
+		return c, errors.New("it never fires")
+	}
+	return c, nil
+}
+
+// Append encodes c.
+func (c Cron) Append(b []byte) []byte {
+	return varint.AppendUints(b, c.minutes, c.hours, c.days, c.months, c.weekdays, c.eitherDay)
+}
+
+// Read is the inverse of Append.
+func Read(r *varint.Reader) Cron {
+	return Cron{r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint()}
+}
+
+// Next returns the first firing after t. A local time that the zone skips fires when the gap
+// ends, and one that it repeats fires the first time.
+func (c Cron) Next(z Zone, t int64) int64 { return z.reaches(c.nextLocal(z.highestLocal(t))) }
+
+// nextLocal returns the first match after a local time, or 0.
+func (c Cron) nextLocal(after int64) int64 {
+	for t := after - after%60 + 60; t < after+searchDays*day; {
+		switch date := time.Unix(t, 0).UTC(); {
+		case !has(c.months, int(date.Month())):
+			t = time.Date(date.Year(), date.Month()+1, 1, 0, 0, 0, 0, time.UTC).Unix()
+		case !c.matchesDay(date):
+			t += day - t%day
+		case !has(c.hours, date.Hour()):
+			t += 3600 - t%3600
+		case !has(c.minutes, date.Minute()):
+			t += 60
+		default:
+			return t
+		}
+	}
+	return 0
+}
+
+func (c Cron) matchesDay(date time.Time) bool {
+	inMonth, inWeek := has(c.days, date.Day()), has(c.weekdays, int(date.Weekday()))
+	return inMonth && inWeek || c.eitherDay == 1 && (inMonth || inWeek)
+}
+
+func has(set uint64, n int) bool { return set>>n&1 == 1 }

@@ -1,0 +1,96 @@
+package queue
+
+import (
+	"github.com/zeebo/xxh3"
+
+	"coordd/commands/internal/coordination/calendar"
+	"coordd/commands/internal/handler"
+	"coordd/internal/varint"
+	"coordd/store"
+)
+
+// scheduled is a stored item. Its encoding is part of the snapshot format.
+type scheduled struct {
+	every     int64 // ms; 0 if it does not repeat by an interval
+	postponed int64 // ms by which its deadline is after the time when it was due
+	value     string
+
+	// From feature version 4.
+	expression, zone string // of CRON, and the resolved TZ
+	cron             calendar.Cron
+	skipIfPending    bool
+	pushed           uint64 // with skipIfPending, the hash of the last item; 0 if there was none
+}
+
+// Flags beside scheduled.every. If there are any, a string with further fields precedes the value.
+const (
+	hasCron = 1 << (48 + iota)
+	hasSkip
+)
+
+func (s scheduled) encode() string {
+	every, more := uint64(s.every), []byte(nil)
+	if s.expression != "" {
+		every, more = every|hasCron, s.cron.Append(varint.AppendBytes(varint.AppendBytes(more, s.expression), s.zone))
+	}
+	if s.skipIfPending {
+		every, more = every|hasSkip, varint.AppendUints(more, s.pushed)
+	}
+	head := varint.AppendUints(make([]byte, 0, 20), every, uint64(s.postponed))
+	if more != nil {
+		head = varint.AppendBytes(head, more)
+	}
+	return string(head) + s.value
+}
+
+func parseScheduled(text string) scheduled {
+	every, text := handler.MustCutUvarint(text)
+	postponed, text := handler.MustCutUvarint(text)
+	s := scheduled{every: int64(every % hasCron), postponed: int64(postponed), value: text, skipIfPending: every&hasSkip != 0}
+	if every < hasCron {
+		return s
+	}
+	size, text := handler.MustCutUvarint(text)
+	more := varint.Reader{Rest: []byte(text[:size])}
+	s.value = text[size:]
+	if every&hasCron != 0 {
+		s.expression, s.zone, s.cron = more.Text(), more.Text(), calendar.Read(&more)
+	}
+	if s.skipIfPending {
+		s.pushed = more.Uint()
+	}
+	return s
+}
+
+func (s scheduled) repeats() bool { return s.every != 0 || s.expression != "" }
+
+// untilNext returns the ms from wall time now to the next repeat of an item that was due late ms ago.
+func (s scheduled) untilNext(now, late int64) int64 {
+	if s.every != 0 {
+		return s.every - late%s.every
+	}
+	zone, _ := calendar.ParseZone(s.zone) // SCHEDULE has checked it
+	return max(s.cron.Next(zone, now/1000)*1000-now, 1)
+}
+
+func hashItem(value string) uint64 { return xxh3.HashString(value) | 1 }
+
+// pending reports whether an item equal to the last one is queued or reserved. bytes is the cost
+// of the search.
+func (s scheduled) pending(tx *store.Tx, list string) (found bool, bytes int) {
+	const itemCost = 16
+	if s.pushed == 0 {
+		return false, 0
+	}
+	differs := func(value string) bool {
+		found, bytes = hashItem(value) == s.pushed, bytes+itemCost+len(value)
+		return !found
+	}
+	ready, _ := tx.List(list)
+	ready.Range(0, ready.Len(), differs)
+	if !found {
+		reserved, _ := tx.Reserved().Hash(itemsPrefix + list)
+		reserved.Each(func(_, text string) bool { return differs(parseItem(text).value) })
+	}
+	return found, bytes
+}
