@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -68,6 +69,53 @@ func TestDNSWithDig(t *testing.T) {
 		for _, want := range wants {
 			if err != nil || !strings.Contains(out, want) {
 				t.Errorf("dig %s: no %q in %.1000s (%v)", query, want, out, err)
+			}
+		}
+	}
+}
+
+const unboundConfig = `server:
+	interface: 127.0.0.2@%d
+	username: ""
+	chroot: ""
+	directory: "."
+	pidfile: ""
+	use-syslog: no
+	module-config: "iterator"
+	do-not-query-localhost: no
+remote-control:
+	control-enable: no
+forward-zone:
+	name: "."
+	forward-addr: %s
+`
+
+// Both resolvers forward every name to the node. They listen on 127.0.0.2, because FreePorts occupies
+// the UDP ports of 127.0.0.1.
+func TestDNSThroughResolvers(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	node, dir, port := singleNode(t, "--dns-addr", "127.0.0.1:0", "--dns-max-answers", "1"), t.TempDir(), cluster.FreePorts(t, 2)
+	node.Do(t, "ZADD", "svc:db", "1e15", "10.0.0.2:5432", "1", "10.0.0.1:5432")
+	node.Do(t, "SADD", "svc:alias", "db.coordd:81")
+	node.Do(t, "SADD", "svc:outside", "localhost:82")
+	writeScripts(t, dir, map[string]string{"unbound.conf": fmt.Sprintf(unboundConfig, port, strings.Replace(dnsAddr(t, node), ":", "@", 1))})
+	for i, spec := range []cluster.Spec{
+		{Name: "unbound", Path: cluster.Require(t, "unbound", "unbound"), Dir: dir, Args: []string{"-d", "-c", filepath.Join(dir, "unbound.conf")}},
+		{Name: "dnsmasq", Path: cluster.Require(t, "dnsmasq", "dnsmasq-base"), Args: strings.Fields(fmt.Sprintf(
+			"--no-daemon --conf-file=/dev/null --no-resolv --no-hosts --bind-interfaces --listen-address=127.0.0.2 --port=%d --server=%s",
+			port+1, strings.Replace(dnsAddr(t, node), ":", "#", 1)))},
+	} {
+		cluster.Spawn(t, spec, filepath.Join(dir, spec.Name+".log"))
+		r := net.Resolver{PreferGo: true, Dial: func(_ context.Context, network, _ string) (net.Conn, error) {
+			return net.Dial(network, fmt.Sprint("127.0.0.2:", port+i))
+		}}
+		cluster.Poll(t, time.Minute, spec.Name, func() error { _, err := r.LookupNS(t.Context(), "coordd."); return err })
+		for name, want := range map[string]string{"db": "[10.0.0.2] 5432", "alias": "[10.0.0.2] 81", "outside": "[127.0.0.1] 82"} {
+			ips, errA := r.LookupIP(t.Context(), "ip4", name+".coordd.")
+			_, services, errSRV := r.LookupSRV(t.Context(), "", "", name+".coordd.")
+			if errA != nil || errSRV != nil || fmt.Sprint(ips, services[0].Port) != want {
+				t.Errorf("%s through %s: %v, %v; %v, %v; want %s", name, spec.Name, ips, errA, services, errSRV, want)
 			}
 		}
 	}

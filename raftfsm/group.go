@@ -141,13 +141,16 @@ func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func())
 	return g.route.ProposeNotify(ctx, cmds, queued)
 }
 
-// Read is ReadIndex, except that it returns at once with ReadStale.
+// Read is ReadIndex, except that it returns at once with ReadStale if the group is Loaded.
 func (g *Group) Read(ctx context.Context) (now int64, err error) {
-	if g.staleReads && !g.replica.Closed() {
+	if g.staleReads && g.Loaded() && !g.replica.Closed() {
 		return g.Now(), nil
 	}
 	return g.ReadIndex(ctx)
 }
+
+// Loaded reports whether the replica has caught up since it was opened, so that its state is at worst old.
+func (g *Group) Loaded() bool { return g.replica.Loaded() }
 
 // ReadIndex returns when this node's machine has applied all that was acknowledged before. now is
 // the leader's log time in ms. Without a leader it waits until ctx ends, and returns ErrUnavailable.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/redis/go-redis/v9"
 
 	"coordd/internal/testwait"
 	"coordd/ring"
@@ -148,8 +149,40 @@ func TestDiscoveryWithoutQuorum(t *testing.T) {
 	httpCall{url: "http://" + srv.HTTPAddr() + "/api/targets"}.expect(t, "503")
 
 	c.Nodes[0].Kill()
-	again, err := server.Start(t.Context(), server.Config{Dir: c.Nodes[0].Dir(), Addr: srv.Addr(), PeerAddr: srv.PeerAddr(), DNSAddr: anyPort})
+	again, err := server.Start(t.Context(), server.Config{Dir: c.Nodes[0].Dir(), Addr: srv.Addr(), PeerAddr: srv.PeerAddr(), DNSAddr: anyPort,
+		HTTPAddr: anyPort, Settings: map[string]string{"reads": "stale", "request-timeout": "100ms"}})
 	must(t, err)
 	defer again.Close()
 	expectAddresses(t, again, "web.coordd.", "SERVFAIL")
+	httpCall{url: "http://" + again.HTTPAddr() + "/api/targets"}.expect(t, "503")
+	for _, mode := range []string{"READWRITE", "READONLY"} {
+		db := connect(t, redis.Options{Addr: again.Addr(), PoolSize: 1})
+		must(t, runLine(db, mode).Err())
+		for _, read := range []string{"SMEMBERS svc:web", "PICKINFO svc:web", "POOLSCAN 0", "SCAN 0", "CHANGES KEY svc:web FROM 0", "EVAL_RO return(redis.call('SCARD','svc:web')) 0"} {
+			expect(t, runLine(db, read), "CLUSTERDOWN")
+		}
+	}
+}
+
+func TestStaleAnswersEnd(t *testing.T) {
+	t.Parallel()
+	c := servertest.StartCluster(t, 2, servertest.Ephemeral(), servertest.WithSetting("dns-addr", anyPort), servertest.WithSetting("dns-max-stale", "1s"))
+	c.Partition(c.Nodes[0])
+	for _, n := range c.Nodes {
+		testwait.Until(t, "SERVFAIL without a leader", func() bool {
+			return (<-n.Server().Watch(t.Context())).Leader == "" && lookUp(n.Server(), "web.coordd.", dns.TypeA) == "SERVFAIL"
+		})
+	}
+}
+
+func TestPoolsThatAnotherNodeServesAreNotEvicted(t *testing.T) {
+	t.Parallel()
+	c := servertest.StartCluster(t, 1, servertest.Ephemeral(), servertest.WithSetting("maxmemory-policy", "allkeys-lru"))
+	serving, db := c.AddNode(servertest.WithSetting("dns-addr", anyPort)), dial(t, c.Nodes[0].Server())
+	testwait.Until(t, "the nodes to exchange their status", func() bool {
+		play(t, "CONFIG SET maxmemory 0 -> OK\nFLUSHALL -> OK\nSADD svc:a 10.0.0.1 -> 1\nZADD svc:b 1 10.0.0.2 -> 1\nSADD c x -> 1\nSET svc:d x -> OK\nCONFIG SET maxmemory 1 -> OK", db)
+		testwait.Until(t, "the eviction", func() bool { return db.Exists(t.Context(), "c", "svc:d").Val() == 0 })
+		return db.DBSize(t.Context()).Val() == 2
+	})
+	expectAddresses(t, serving.Server(), "b.coordd.", "NOERROR 10.0.0.2")
 }

@@ -27,6 +27,8 @@ type Config struct {
 	HeapFull func() bool
 	// SharedHeap says that HeapFull does not show the growth of the data, as in an embedded node.
 	SharedHeap bool
+	// PoolPrefixes, if set, returns key prefixes whose sets and sorted sets in database 0 are not evicted.
+	PoolPrefixes func() []string
 	// SyncSettings tries to bring the settings up to date.
 	SyncSettings func(context.Context)
 	// View runs a read in the group of a key, wherever it is hosted.
@@ -258,7 +260,7 @@ func (e *Evictor) evictBatch(ctx context.Context, groups []*group) error {
 		return err
 	}
 	headroom := min(s.MaxMemory/256, 256<<10) // spreads the cost of an entry over many writes
-	victims := chooseVictims(groups, s, excess+headroom)
+	victims := e.newSample(groups, s).chooseVictims(excess + headroom)
 	return eachGroup(groups, func(i int, g *group) (err error) {
 		if cmd := encodeEviction(victims, g, rounds[i], s.volatileOnly()); cmd != nil && e.proposes(g) && e.settings.Load() == s {
 			_, err = g.Log.Propose(ctx, [][]byte{cmd})

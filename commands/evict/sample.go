@@ -3,6 +3,7 @@ package evict
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"coordd/commands"
 	"coordd/store"
@@ -32,10 +33,27 @@ type candidate struct {
 type sample struct {
 	groups   []*group
 	settings *Settings
+	pools    []string // see Config.PoolPrefixes
 
 	found []candidate
 	bytes int64
 	whole bool // found holds every evictable key
+}
+
+func (e *Evictor) newSample(groups []*group, settings *Settings) *sample {
+	s := &sample{groups: groups, settings: settings}
+	if e.cfg.PoolPrefixes != nil {
+		s.pools = e.cfg.PoolPrefixes()
+	}
+	return s
+}
+
+// spares reports whether a key is a queue or pool that is in use.
+func (s *sample) spares(tx *store.Tx, db int, c store.Candidate) bool {
+	if c.Type == store.SetType || c.Type == store.ZSetType {
+		return db == 0 && slices.ContainsFunc(s.pools, func(prefix string) bool { return strings.HasPrefix(c.Key, prefix) })
+	}
+	return c.Type == store.ListType && commands.QueueInUse(tx, c.Key)
 }
 
 // fill collects candidates until enough returns true or all keys have been examined.
@@ -82,7 +100,7 @@ func (s *sample) examine(space keyspace, rank, n int) (more bool) {
 		tx = tx.On(space.db)
 		more = rank+n < tx.Len()
 		m.Candidates(tx, rank, n, s.settings.volatileOnly(), func(c store.Candidate) {
-			if c.Type != store.ListType || !commands.QueueInUse(tx, c.Key) {
+			if !s.spares(tx, space.db, c) {
 				s.found = append(s.found, candidate{c, space, float32(c.Version) / float32(tx.Changes())})
 				s.bytes += c.Bytes
 			}
@@ -93,20 +111,19 @@ func (s *sample) examine(space keyspace, rank, n int) (more bool) {
 
 // anyEvictable reports whether the policy allows some key to be evicted.
 func (e *Evictor) anyEvictable(settings *Settings) bool {
-	s := sample{groups: e.hosted(), settings: settings}
+	s := e.newSample(e.hosted(), settings)
 	s.fill(func() bool { return len(s.found) > 0 })
 	return len(s.found) > 0
 }
 
 // chooseVictims returns keys that free excess bytes, or as many as fit in one round. As in
 // Redis, maxmemory-samples keys are examined for each victim.
-func chooseVictims(groups []*group, settings *Settings, excess int64) []candidate {
-	per := min(settings.Samples, maxSamples)
-	s := sample{groups: groups, settings: settings}
+func (s *sample) chooseVictims(excess int64) []candidate {
+	per := min(s.settings.Samples, maxSamples)
 	s.fill(func() bool {
 		return len(s.found) >= maxVictims*per || len(s.found) >= minVictims*per && s.bytes >= excess*int64(per)
 	})
-	if order := settings.order(); order != nil {
+	if order := s.settings.order(); order != nil {
 		slices.SortFunc(s.found, order)
 	} else {
 		rand.Shuffle(len(s.found), func(i, j int) { s.found[i], s.found[j] = s.found[j], s.found[i] })

@@ -64,7 +64,7 @@ func (x *executor) confirm(g shard.Group, sh *share) (nowMillis int64, err error
 			return now, nil
 		}
 	}
-	if x.state.ReadOnly { // a stale value, as from a Redis replica
+	if x.state.ReadOnly && shard.Loaded(g) { // a stale value, as from a Redis replica
 		return g.Now(), nil
 	}
 	ctx, cancel := context.WithTimeout(cmp.Or(sh.ctx, context.Background()), x.node.RequestTimeout-x.backend.reads.after)

@@ -68,3 +68,10 @@ func Partial(ctx context.Context) context.Context { return context.WithValue(ctx
 func IsPartial(ctx context.Context) bool { return ctx.Value(partial{}) != nil }
 
 type partial struct{}
+
+// Loaded reports whether the Engine of g may answer without a leader. After a restart it is empty
+// or partial until it has caught up. A Group without a Loaded method is always loaded.
+func Loaded(g Group) bool {
+	l, ok := g.(interface{ Loaded() bool })
+	return !ok || l.Loaded()
+}

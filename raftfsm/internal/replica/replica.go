@@ -38,6 +38,7 @@ type Replica struct {
 	Retiring atomic.Bool // it is about to be deleted, and must not be promoted
 
 	serving   atomic.Uint64 // see ServingTerm
+	loaded    atomic.Bool
 	abstains  atomic.Bool
 	floor     uint64 // the log index at which it stops abstaining
 	replayEnd uint64 // the last index of the log when it was opened
@@ -75,6 +76,7 @@ func (r *Replica) ServingTerm() uint64 { return r.serving.Load() }
 
 // SetServingTerm changes ServingTerm.
 func (r *Replica) SetServingTerm(term uint64) {
+	r.loaded.CompareAndSwap(false, term != 0)
 	r.serving.Store(term)
 	r.Serving.Notify()
 }
@@ -117,6 +119,15 @@ func (r *Replica) Votes() bool {
 // Replaying reports whether the replica is applying committed entries that were in its log when
 // it was opened.
 func (r *Replica) Replaying() bool { return r.Applied() < min(r.replayEnd, r.Raft.CommitIndex()) }
+
+// Loaded reports whether the replica has caught up at some time since it was opened. Until then it
+// lacks even what it had before a restart, since only a leader can tell which entries are committed.
+func (r *Replica) Loaded() bool {
+	if !r.loaded.Load() && r.Transport.Replayed() && r.Applied() >= min(r.replayEnd, r.Raft.LastIndex()) {
+		r.loaded.Store(true)
+	}
+	return r.loaded.Load()
+}
 
 // Reload changes raft's settings.
 func (r *Replica) Reload(change func(*raft.ReloadableConfig)) error {

@@ -36,6 +36,9 @@ func (p *replay) begin(leaderCommit uint64) { p.target.CompareAndSwap(0, leaderC
 // started.
 func (t *Transport) Replaying() bool { return t.cfg.Applied() < t.replay.target.Load() }
 
+// Replayed reports whether a leader has sent a commit index, and the state machine has reached it.
+func (t *Transport) Replayed() bool { return t.replay.target.Load() > 0 && !t.Replaying() }
+
 // callPaced passes a request to raft, with as much of the commit index as raft can take.
 func (t *Transport) callPaced(r *raft.Raft, req *raft.AppendEntriesRequest, commit uint64, heard time.Time) (answer raft.RPCResponse, ok bool) {
 	p := &t.replay

@@ -1,11 +1,9 @@
 package dns
 
 import (
-	"strings"
+	"slices"
 
 	"github.com/miekg/dns"
-
-	"coordd/server/internal/hostport"
 )
 
 const (
@@ -18,6 +16,7 @@ type query struct {
 	reply dns.Msg
 	size  int // the most that the client accepts
 	edns  bool
+	do    bool // the DO bit, which a reply copies (RFC 3225)
 	tcp   bool
 }
 
@@ -31,6 +30,7 @@ func parseQuery(packet []byte, tcp bool) *query {
 	q := &query{size: dns.MinMsgSize, tcp: tcp}
 	q.reply.SetReply(&request)
 	opt := request.IsEdns0()
+	q.do = opt != nil && opt.Do()
 	if q.edns = opt != nil; tcp {
 		q.size = dns.MaxMsgSize
 	} else if q.edns {
@@ -41,6 +41,8 @@ func parseQuery(packet []byte, tcp bool) *query {
 		q.reply.Rcode = dns.RcodeNotImplemented
 	case err != nil, len(request.Question) != 1, request.Question[0].Qclass == 0: // Unpack accepts a question that is cut short
 		q.reply.Rcode, q.reply.Question = dns.RcodeFormatError, nil
+	case !validOptions(&request):
+		q.reply.Rcode = dns.RcodeFormatError
 	case q.edns && opt.Version() != 0:
 		q.reply.Rcode = dns.RcodeBadVers
 	case !isServed(request.Question[0]):
@@ -62,51 +64,27 @@ func (q *query) pack() ([]byte, error) {
 		m.Ns = []dns.RR{soa()}
 	}
 	if q.edns {
-		m.SetEdns0(maxUDPBytes, false)
+		m.SetEdns0(maxUDPBytes, q.do)
 	}
+	answers := len(m.Answer)
 	m.Truncate(q.size)
-	m.Truncated = m.Truncated && !q.tcp // there is nothing larger to fall back to
+	// Additional records are optional (RFC 2181, 9), and there is nothing larger than TCP.
+	m.Truncated = len(m.Answer) < answers && !q.tcp
 	return m.Pack()
 }
 
-// handle calls send once, possibly after it has returned. The reply is nil if there is none.
-func (s *Server) handle(packet []byte, tcp bool, send func(reply []byte)) {
-	q := parseQuery(packet, tcp)
-	if q == nil {
-		s.Dropped.Add(1)
-		send(nil)
-		return
-	}
+func (q *query) fail() {
 	m := &q.reply
-	finish := func() {
-		s.replies[m.Rcode].Add(1)
-		reply, _ := q.pack() // nil on failure, but all names in it are valid
-		send(reply)
-	}
-	if m.Rcode != dns.RcodeSuccess {
-		finish()
-		return
-	}
-	name := strings.ToLower(m.Question[0].Name)
-	if name == zone {
-		answerApex(m)
-	} else if a, ok := targetIP(name); ok {
-		newRecords([]member{{Address: hostport.Address{IP: a.IP}, weight: 1}}).answer(m, false, q.size)
-	} else {
-		pool, service := poolName(strings.TrimSuffix(name, "."+zone))
-		if s.lookups.add(s.cfg.Prefix+pool, func(found *records) {
-			if found == nil {
-				m.Rcode, m.Authoritative = dns.RcodeServerFailure, false
-			} else {
-				found.answer(m, service, q.size)
-			}
-			finish()
-		}) {
-			return
-		}
-		m.Rcode, m.Authoritative = dns.RcodeServerFailure, false
-	}
-	finish()
+	m.Rcode, m.Authoritative, m.Answer, m.Extra = dns.RcodeServerFailure, false, nil, nil
+}
+
+// validOptions reports whether a request has at most one OPT record, owned by the root and in the
+// additional section (RFC 6891, 6.1).
+func validOptions(m *dns.Msg) bool {
+	return !slices.ContainsFunc(slices.Concat(m.Answer, m.Ns, m.Extra), func(rr dns.RR) bool {
+		opt, ok := rr.(*dns.OPT)
+		return ok && (opt != m.IsEdns0() || opt.Hdr.Name != ".")
+	})
 }
 
 // Replies calls f with the number of replies so far for each response code that the server uses.

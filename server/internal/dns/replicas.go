@@ -30,16 +30,31 @@ type Replicas struct {
 
 	raft        *shards.Raft
 	prefix      string
+	maxStale    time.Duration
 	unconfirmed [ring.MaxGroups + 1]atomic.Bool // by group: the last linearizable read failed
 }
 
-// NewReplicas returns a Replicas for the keys with a prefix.
-func NewReplicas(raft *shards.Raft, prefix string) *Replicas {
-	return &Replicas{raft: raft, prefix: prefix}
+// NewReplicas returns a Replicas for the keys with a prefix. It uses a replica for up to maxStale
+// after its last contact with a leader.
+func NewReplicas(raft *shards.Raft, prefix string, maxStale time.Duration) *Replicas {
+	return &Replicas{raft: raft, prefix: prefix, maxStale: maxStale}
 }
 
-// Read implements Config.Read. A key with capitals stands in for a pool without eligible members.
-func (r *Replicas) Read(ctx context.Context, key string) (resp.Reply, error) {
+// Read implements Config.Read.
+func (r *Replicas) Read(ctx context.Context, key string) (members resp.Reply, stale bool, err error) {
+	read := poolRead{Replicas: r}
+	members, err = read.run(ctx, key)
+	return members, read.stale, err
+}
+
+// poolRead is one call of Read, which may ask several groups.
+type poolRead struct {
+	*Replicas
+	stale bool // one had no leader
+}
+
+// run lets a key with capitals stand in for a pool without eligible members.
+func (r *poolRead) run(ctx context.Context, key string) (resp.Reply, error) {
 	members, err := r.readPool(ctx, key)
 	if err != nil || len(members.Elems) > 0 {
 		return members, err
@@ -54,7 +69,7 @@ func (r *Replicas) Read(ctx context.Context, key string) (resp.Reply, error) {
 }
 
 // readPool follows the key's slot if that moves.
-func (r *Replicas) readPool(ctx context.Context, key string) (resp.Reply, error) {
+func (r *poolRead) readPool(ctx context.Context, key string) (resp.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	cmds := [][]byte{commands.EncodeCommand(nil, 0, []string{eligibleName, key})}
@@ -75,7 +90,7 @@ func (r *Replicas) readPool(ctx context.Context, key string) (resp.Reply, error)
 	}
 }
 
-func (r *Replicas) view(ctx context.Context, group int, cmds [][]byte) ([]resp.Reply, error) {
+func (r *poolRead) view(ctx context.Context, group int, cmds [][]byte) ([]resp.Reply, error) {
 	if r.raft.HasLeader(group) || !r.unconfirmed[group].Load() {
 		replies, err := r.viewWhileLed(ctx, group, cmds)
 		if r.unconfirmed[group].Store(err != nil); err == nil || err != errNoLeader && r.raft.HasLeader(group) {
@@ -85,9 +100,10 @@ func (r *Replicas) view(ctx context.Context, group int, cmds [][]byte) ([]resp.R
 	// After a restart a replica needs a leader to replay its log. Until then it would deny pools
 	// that exist, and proxies would drop their servers.
 	replica, ok := r.raft.Replica(group)
-	if !ok || replica.Raft.Counters().LeaderChanges == 0 || replica.Raft.Replaying() {
+	if !ok || !replica.Raft.Loaded() || time.Since(replica.Raft.Status().LastContact) >= r.maxStale {
 		return nil, errNoLeader
 	}
+	r.stale = true
 	r.Stale.Add(1)
 	return replica.Engine.ViewEncoded(replica.Engine.LogTime(), 0, cmds) // nothing expires without a leader
 }

@@ -11,7 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"slices"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,27 +20,32 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
+	"golang.org/x/sync/semaphore"
 
 	"coordd/internal/wait"
 	"coordd/resp"
+	"coordd/server/internal/hostport"
 )
-
-// MaxConns is the number of TCP connections that a Server keeps open.
-const MaxConns = 128
 
 const (
 	tcpTimeout   = 10 * time.Second // for one query and its reply, including idle time
 	errorPause   = 50 * time.Millisecond
+	roomPoll     = 2 * time.Millisecond
 	portAttempts = 20 // to find a port that is free for both protocols
 )
 
 // Config configures a Server.
 type Config struct {
-	Addr   string // port 0 picks a free port
-	Prefix string // of the keys of pools
-	// Read returns the eligible members of a pool. It is called concurrently.
-	Read func(ctx context.Context, key string) (resp.Reply, error)
-	Log  *slog.Logger
+	Addr   string           // port 0 picks a free port
+	Prefix string           // of the keys of pools
+	Self   hostport.Address // where clients reach this server
+	// MaxAddresses limits the A or AAAA records of an answer, and MaxServices its SRV records, unless 0.
+	MaxAddresses, MaxServices int
+	// Read returns the eligible members of a pool, and whether they may be outdated. It is called concurrently.
+	Read func(ctx context.Context, key string) (members resp.Reply, stale bool, err error)
+	// LookupHost is net.Resolver.LookupNetIP, for members outside the zone.
+	LookupHost func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	Log        *slog.Logger
 }
 
 // Server is an authoritative DNS server.
@@ -52,16 +57,17 @@ type Server struct {
 	tcp     net.Listener
 	lookups lookups
 	replies [dns.RcodeBadVers + 1]atomic.Uint64
+	ctx     context.Context // ends with stop
 	stop    context.CancelFunc
 	running sync.WaitGroup // all goroutines; they end after Close
-
-	mu    sync.Mutex // guards conns
-	conns []net.Conn // least recently used first
+	conns   conns
+	slow    *semaphore.Weighted // answers that wait in complete
+	warned  atomic.Int64        // the minute of the last warning
 }
 
 // Start opens the port and serves until Close.
 func Start(cfg Config) (*Server, error) {
-	s := &Server{cfg: cfg}
+	s := &Server{cfg: cfg, conns: conns{safeUntil: map[net.Conn]time.Time{}}, slow: semaphore.NewWeighted(maxWaiting)}
 	err := s.listen()
 	for i := 1; err != nil && strings.HasSuffix(cfg.Addr, ":0") && i < portAttempts; i++ {
 		err = s.listen()
@@ -70,14 +76,17 @@ func Start(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s.stop, s.lookups.running, s.lookups.waiting = stop, &s.running, map[string][]func(*records){}
+	s.ctx, s.stop = ctx, stop
+	s.lookups.running, s.lookups.waiting = &s.running, map[string][]func(*records){}
 	s.lookups.read = func(key string) *records {
-		reply, err := cfg.Read(ctx, key)
+		reply, stale, err := cfg.Read(ctx, key)
 		if err != nil {
 			cfg.Log.Debug("a DNS query failed", "key", key, "error", err)
 			return nil
 		}
-		return newRecords(parsePool(reply))
+		found := newRecords(parsePool(reply))
+		found.stale = stale
+		return found
 	}
 	s.running.Go(func() { s.serveUDP(ctx) })
 	s.running.Go(func() { s.serveTCP(ctx) })
@@ -124,34 +133,21 @@ func (s *Server) serveUDP(ctx context.Context) {
 }
 
 func (s *Server) serveTCP(ctx context.Context) {
-	for {
-		if c, err := s.tcp.Accept(); err == nil {
-			s.track(c, true)
-			s.running.Go(func() {
-				defer c.Close()
-				defer s.track(c, false)
-				defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-				for s.exchange(c) {
-					s.track(c, true)
-				}
-			})
-		} else if !wait.Sleep(ctx, errorPause) {
-			return
+	for ctx.Err() == nil {
+		c, err := s.tcp.Accept()
+		if err != nil {
+			wait.Sleep(ctx, errorPause)
+			continue
 		}
-	}
-}
-
-// track records that a connection was used or has ended. Beyond MaxConns it closes the least
-// recently used, so that idle clients cannot lock others out.
-func (s *Server) track(c net.Conn, open bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.conns = slices.DeleteFunc(s.conns, func(other net.Conn) bool { return other == c }); open {
-		s.conns = append(s.conns, c)
-	}
-	if len(s.conns) > MaxConns {
-		_ = s.conns[0].Close()
-		s.conns = slices.Delete(s.conns, 0, 1)
+		for !s.conns.admit(c) && wait.Sleep(ctx, roomPoll) {
+		}
+		s.running.Go(func() {
+			defer s.conns.close(c)
+			defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+			for s.exchange(c) {
+				s.conns.protect(c, idleGrace)
+			}
+		})
 	}
 }
 
@@ -165,11 +161,13 @@ func (s *Server) exchange(c net.Conn) bool {
 	if _, err := io.ReadFull(c, packet); err != nil {
 		return false
 	}
+	s.conns.protect(c, tcpTimeout)
 	s.handle(packet, true, func(reply []byte) { replies <- reply })
 	reply := <-replies
 	if reply == nil {
 		return false
 	}
+	s.conns.protect(c, transferGrace)
 	_, err := c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(reply))), reply...))
 	return err == nil
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"github.com/miekg/dns"
 
 	"coordd/resp"
+	"coordd/server/internal/hostport"
 )
 
 func poolOf(members ...string) resp.Reply {
@@ -28,7 +30,7 @@ func poolOf(members ...string) resp.Reply {
 	return resp.Array(elems...)
 }
 
-func start(t testing.TB) *Server {
+func start(t testing.TB, changes ...func(*Config)) *Server {
 	var large []string
 	for i := range maxMembers {
 		large = append(large, fmt.Sprintf("10.0.%d.%d:80", i/256, i%256))
@@ -38,12 +40,27 @@ func start(t testing.TB) *Server {
 		"svc:api.eu": poolOf("10.0.0.3:80"), "svc:bare": poolOf("10.0.0.4"), "svc:named": poolOf("a.example:80"), "svc:junk": poolOf("a b"),
 		"svc:medium": poolOf(large[:50]...), "svc:large": poolOf(large...),
 	}
-	s, err := Start(Config{Addr: "127.0.0.1:0", Prefix: "svc:", Log: slog.New(slog.DiscardHandler), Read: func(_ context.Context, key string) (resp.Reply, error) {
-		if key == "svc:broken" {
-			return resp.Reply{}, errors.New("no leader")
-		}
-		return pools[key], nil
-	}})
+	pools["svc:alias"], pools["svc:chain"], pools["svc:loop"] = poolOf("bare.coordd:81"), poolOf("none.coordd", "gone.example", "alias.coordd"), poolOf("loop.coordd")
+	pools["svc:unknown"], pools["svc:old"], pools["svc:via-old"], pools["svc:twenty"] = poolOf("gone.example:80"), poolOf("10.0.0.5"), poolOf("old.coordd"), poolOf(large[4000:4020]...)
+	cfg := Config{
+		Addr: "127.0.0.1:0", Prefix: "svc:", Log: slog.New(slog.DiscardHandler), Self: hostport.Address{IP: netip.MustParseAddr("10.0.0.53")},
+		Read: func(_ context.Context, key string) (resp.Reply, bool, error) {
+			if key == "svc:broken" {
+				return resp.Reply{}, false, errors.New("no leader")
+			}
+			return pools[key], strings.HasPrefix(key, "svc:old"), nil
+		},
+		LookupHost: func(_ context.Context, _, host string) ([]netip.Addr, error) {
+			if host != "a.example" {
+				return nil, errors.New("no such host")
+			}
+			return []netip.Addr{netip.MustParseAddr("::ffff:10.0.0.9")}, nil
+		},
+	}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	s, err := Start(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,10 +105,12 @@ func TestAnswers(t *testing.T) {
 
 		"api.eu.coordd. SRV": api, "_API.eu._TCP.coordd. SRV": api, "_http._udp.api.eu.coordd. SRV": api,
 		"api.eu.coordd. AAAA": "", "_api.eu._tcp.coordd. A": "", "_tcp.coordd. A": "", "_TCP.web.coordd. A": "", "ip.coordd. A": "",
-		"bare.coordd. SRV": "", "_bare._tcp.coordd. SRV": "NXDOMAIN", "named.coordd. A": "a.example.",
+		"bare.coordd. SRV": "", "_bare._tcp.coordd. SRV": "NXDOMAIN",
+		"named.coordd. A": "10.0.0.9", "named.coordd. AAAA": "", "named.coordd. CNAME": "", "named.coordd. SRV": "0 256 80 a.example.",
+		"alias.coordd. A": "10.0.0.4", "chain.coordd. A": "10.0.0.4", "loop.coordd. A": "SERVFAIL", "unknown.coordd. A": "SERVFAIL",
 		"10-0-0-1-80.IP.coordd. A": "10.0.0.1", "10-0-0-1-80.ip.coordd. AAAA": "", v6 + " AAAA": "fd00::1", "10.0.0.1-80.ip.coordd. A": "NXDOMAIN",
 		"none.coordd. A": "NXDOMAIN", "junk.coordd. A": "NXDOMAIN", "broken.coordd. A": "SERVFAIL",
-		"coordd. NS": "coordd.", "coordd. SOA": "coordd. hostmaster.coordd. 1 3600 600 86400 1", "coordd. A": "",
+		"coordd. NS": "coordd.; +10.0.0.53", "coordd. SOA": "coordd. hostmaster.coordd. 1 3600 600 86400 1", "coordd. A": "10.0.0.53",
 		"coordd. AXFR": "REFUSED", "example.com. A": "REFUSED", `web\.coordd. A`: "REFUSED", ". NS": "REFUSED",
 	} {
 		for _, network := range []string{"udp", "tcp"} {
@@ -130,6 +149,7 @@ func TestLargeAnswers(t *testing.T) {
 		{"udp", "medium.coordd. A", 1232, 800, 1232, false},
 		{"udp", "medium.coordd. SRV", 1232, 1190, 1232, true},
 		{"udp", "medium.coordd. SRV", 4096, 2500, 4096, false},
+		{"udp", "twenty.coordd. SRV", 1232, 1190, 1232, false},
 		{"udp", "large.coordd. SRV", 65535, 4050, 4096, true},
 		{"tcp", "large.coordd. A", 512, 65500, 65535, false},
 		{"tcp", "large.coordd. SRV", 0, 65480, 65535, false},
@@ -155,6 +175,9 @@ func TestInvalidQueries(t *testing.T) {
 		{func(m *dns.Msg) { m.Question = append(m.Question, m.Question...) }, dns.RcodeFormatError},
 		{func(m *dns.Msg) { m.Question[0].Qclass = dns.ClassCHAOS }, dns.RcodeRefused},
 		{func(m *dns.Msg) { m.SetEdns0(1232, false).IsEdns0().SetVersion(1) }, dns.RcodeBadVers},
+		{func(m *dns.Msg) { m.SetEdns0(1232, false).SetEdns0(1232, false) }, dns.RcodeFormatError},
+		{func(m *dns.Msg) { m.SetEdns0(1232, false).IsEdns0().Hdr.Name = zone }, dns.RcodeFormatError},
+		{func(m *dns.Msg) { m.SetEdns0(1232, false); m.Ns, m.Extra = m.Extra, nil }, dns.RcodeFormatError},
 	} {
 		m := question("web.coordd. A")
 		test.change(m)
@@ -189,15 +212,63 @@ func FuzzQuery(f *testing.F) {
 	})
 }
 
-func TestIdleConnectionsMakeRoom(t *testing.T) {
+func TestBurstOfConnections(t *testing.T) {
 	s := start(t)
-	idle := dial(t, s, "tcp")
-	for range MaxConns {
-		ask(t, dial(t, s, "tcp"), question("web.coordd. A"))
+	var burst []*dns.Conn
+	for range 3 * MaxConns {
+		c := dial(t, s, "tcp")
+		if err := c.WriteMsg(question("old.coordd. A")); err != nil { // its answer is delayed
+			t.Fatal(err)
+		}
+		burst = append(burst, c)
 	}
-	_ = idle.SetDeadline(time.Now().Add(tcpTimeout / 2))
-	if _, err := idle.Conn.Read(make([]byte, 1)); err != io.EOF {
-		t.Errorf("the oldest connection: %v, want it closed", err)
+	for i, c := range burst {
+		if _, err := c.ReadMsg(); err != nil {
+			t.Fatalf("connection %d: %v", i, err)
+		}
+	}
+}
+
+func TestSilentConnectionsMakeRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cs := conns{safeUntil: map[net.Conn]time.Time{}}
+		admit := func() (net.Conn, bool) {
+			time.Sleep(time.Millisecond)
+			ours, theirs := net.Pipe()
+			return theirs, cs.admit(ours)
+		}
+		oldest, _ := admit()
+		admitted := 0
+		for ok := true; ok && admitted <= MaxConns; admitted++ {
+			_, ok = admit()
+		}
+		time.Sleep(transferGrace)
+		if _, ok := admit(); !ok || admitted != MaxConns {
+			t.Fatalf("admitted %d, and later another: %v", admitted, ok)
+		}
+		if _, err := oldest.Read(make([]byte, 1)); err != io.EOF {
+			t.Errorf("the oldest connection: %v, want it closed", err)
+		}
+	})
+}
+
+func TestStaleAnswersComeLate(t *testing.T) {
+	c := dial(t, start(t), "udp")
+	for query, answers := range map[string]int{"old.coordd. A": 1, "via-old.coordd. A": 1, "old-none.coordd. SRV": 0} {
+		began := time.Now()
+		if reply, _ := ask(t, c, question(query)); time.Since(began) < staleDelay || len(reply.Answer) != answers || !reply.Authoritative {
+			t.Errorf("after %v: %v", time.Since(began), reply)
+		}
+	}
+}
+
+func TestLimitedAnswersAreCompleteAndCopyDO(t *testing.T) {
+	c := dial(t, start(t, func(cfg *Config) { cfg.MaxAddresses, cfg.MaxServices = 1, 3 }), "udp")
+	for kind, want := range map[string]int{"A": 1, "SRV": 3} {
+		do := want == 1
+		if reply, _ := ask(t, c, question("large.coordd. "+kind).SetEdns0(512, do)); len(reply.Answer) != want || reply.Truncated || reply.IsEdns0().Do() != do {
+			t.Error(reply)
+		}
 	}
 }
 

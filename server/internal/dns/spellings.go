@@ -30,7 +30,7 @@ func capitalized(tx *store.Tx, args []string) resp.Reply {
 
 // spellings returns the sorted keys of the pools that spell a name with capitals. They may be in any
 // slot, so it asks groups until their replies cover all slots. With an error, keys may be missing.
-func (r *Replicas) spellings(ctx context.Context, name string) (keys []string, err error) {
+func (r *poolRead) spellings(ctx context.Context, name string) (keys []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	var done slots.Set
@@ -54,7 +54,7 @@ func (r *Replicas) spellings(ctx context.Context, name string) (keys []string, e
 }
 
 // spellingsIn asks one group, and returns those of its slots that it served.
-func (r *Replicas) spellingsIn(ctx context.Context, group int, owned slots.Set, name string) (served slots.Set, keys []string, err error) {
+func (r *poolRead) spellingsIn(ctx context.Context, group int, owned slots.Set, name string) (served slots.Set, keys []string, err error) {
 	cmds := [][]byte{commands.EncodeCommand(nil, 0, commands.InSlots(owned, true, []string{capitalizedName, r.prefix, name}))}
 	for ctx.Err() == nil {
 		replies, err := r.view(ctx, group, cmds)

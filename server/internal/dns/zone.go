@@ -42,7 +42,7 @@ func hasChildren(name string) bool {
 	return name == ipSuffix[1:] || strings.HasPrefix(name, "_tcp.") || strings.HasPrefix(name, "_udp.")
 }
 
-// target returns the name of an address in SRV and CNAME records. That of an IP address includes the
+// target returns the name of an address in SRV records. That of an IP address includes the
 // port, because HAProxy misses servers if SRV records share a target.
 func target(a hostport.Address) string {
 	if a.Name != "" {
@@ -79,22 +79,30 @@ func soa() dns.RR {
 	return &dns.SOA{Hdr: header(zone, dns.TypeSOA), Ns: zone, Mbox: "hostmaster." + zone, Serial: 1, Refresh: 3600, Retry: 600, Expire: 86400, Minttl: ttl}
 }
 
-func answerApex(m *dns.Msg) {
-	switch q := m.Question[0]; q.Qtype {
-	case dns.TypeSOA, dns.TypeANY:
+// answerApex reports whether the query is for the zone's SOA or NS record. The name server has the
+// zone's name, and the address self.
+func answerApex(m *dns.Msg, self hostport.Address) bool {
+	switch q := m.Question[0]; {
+	case !strings.EqualFold(q.Name, zone):
+	case q.Qtype == dns.TypeSOA, q.Qtype == dns.TypeANY:
 		m.Answer = []dns.RR{soa()}
-	case dns.TypeNS:
+	case q.Qtype == dns.TypeNS:
 		m.Answer = []dns.RR{&dns.NS{Hdr: header(q.Name, dns.TypeNS), Ns: zone}}
+		if self.IP.IsValid() {
+			m.Extra = []dns.RR{addressRecord(zone, self.IP)}
+		}
 	}
+	return m.Answer != nil
 }
 
 // records answers queries from one read of a pool. It is not safe for concurrent use.
 type records struct {
 	pool   []member
 	byType map[uint16][]member // see of
+	stale  bool                // read without a leader
 }
 
-// of returns the members that have a record of a type.
+// of returns the members that have a record of a type. CNAME stands for host names.
 func (r *records) of(kind uint16) []member {
 	members, ok := r.byType[kind]
 	if ok {
@@ -114,14 +122,14 @@ func (r *records) of(kind uint16) []member {
 	return members
 }
 
-func newRecords(pool []member) *records { return &records{pool, map[uint16][]member{}} }
+func newRecords(pool []member) *records { return &records{pool: pool, byType: map[uint16][]member{}} }
 
-// answer fills in a reply. It adds no more than one record beyond what could fit in size bytes.
+// answer fills in a reply. It adds up to limit records, or returns the hosts whose addresses are wanted.
 //
 // A pool without eligible members is NXDOMAIN even if its key exists. HAProxy treats an empty
 // answer like a server failure, and keeps sending traffic to the servers that it knows.
-func (r *records) answer(m *dns.Msg, service bool, size int) {
-	q, limit := m.Question[0], size/minRecordBytes+1
+func (r *records) answer(m *dns.Msg, service bool, limit int) (hosts []string) {
+	q := m.Question[0]
 	switch {
 	case len(r.pool) == 0, service && len(r.of(dns.TypeSRV)) == 0:
 		if !hasChildren(q.Name) {
@@ -129,15 +137,30 @@ func (r *records) answer(m *dns.Msg, service bool, size int) {
 		}
 	case q.Qtype == dns.TypeSRV, q.Qtype == dns.TypeANY:
 		addServices(m, draw(r.of(dns.TypeSRV), limit))
-	case service, q.Qtype != dns.TypeA && q.Qtype != dns.TypeAAAA:
-	case len(r.of(dns.TypeA)) > 0, len(r.of(dns.TypeAAAA)) > 0:
-		for _, member := range draw(r.of(q.Qtype), limit) {
-			m.Answer = append(m.Answer, addressRecord(q.Name, member.IP))
+	case !service && (q.Qtype == dns.TypeA || q.Qtype == dns.TypeAAAA):
+		var ips []netip.Addr
+		ips, hosts = r.addresses(q.Qtype, limit)
+		addAddresses(m, ips)
+	}
+	return hosts
+}
+
+// addresses draws IP addresses for A or AAAA or, if no member has any, host names.
+func (r *records) addresses(kind uint16, limit int) (ips []netip.Addr, hosts []string) {
+	for _, m := range draw(r.of(kind), limit) {
+		ips = append(ips, m.IP)
+	}
+	if ips == nil && len(r.of(dns.TypeA))+len(r.of(dns.TypeAAAA)) == 0 {
+		for _, m := range draw(r.of(dns.TypeCNAME), maxHostTries) {
+			hosts = append(hosts, m.Name)
 		}
-	default: // only host names
-		alias := &dns.CNAME{Hdr: header(q.Name, dns.TypeCNAME), Target: target(draw(r.of(dns.TypeCNAME), 1)[0].Address)}
-		alias.Hdr.Ttl = 0 // in a cache it would hide the name's SRV records
-		m.Answer = []dns.RR{alias}
+	}
+	return ips, hosts
+}
+
+func addAddresses(m *dns.Msg, ips []netip.Addr) {
+	for _, ip := range ips {
+		m.Answer = append(m.Answer, addressRecord(m.Question[0].Name, ip))
 	}
 }
 

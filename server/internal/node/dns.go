@@ -6,16 +6,21 @@ import (
 	"strconv"
 
 	"coordd/server/internal/dns"
+	"coordd/server/internal/hostport"
 	"coordd/server/internal/metrics"
 )
 
 // startDNS opens dns-addr, if it is set.
 func (n *Node) startDNS() (err error) {
-	s, replicas := n.settings, dns.NewReplicas(n.raft, n.settings.DNSPrefix)
+	s, replicas := n.settings, dns.NewReplicas(n.raft, n.settings.DNSPrefix, n.settings.DNSMaxStale)
 	if s.DNSAddr == "" {
 		return nil
 	}
-	if n.dns, err = dns.Start(dns.Config{Addr: s.DNSAddr, Prefix: s.DNSPrefix, Read: replicas.Read, Log: n.log}); err != nil {
+	self, _ := hostport.Parse(n.reachable(s.DNSAddr, 1)) // only the host is used
+	if n.dns, err = dns.Start(dns.Config{
+		Addr: s.DNSAddr, Prefix: s.DNSPrefix, Self: self, MaxAddresses: s.DNSMaxAnswers, MaxServices: s.DNSMaxSRVAnswers,
+		Read: replicas.Read, LookupHost: net.DefaultResolver.LookupNetIP, Log: n.log,
+	}); err != nil {
 		return fmt.Errorf("DNS port: %w", err)
 	}
 	host, _, _ := net.SplitHostPort(s.DNSAddr) // already validated

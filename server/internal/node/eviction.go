@@ -20,6 +20,7 @@ func (n *Node) buildEviction() {
 	n.evictor = evict.New(evict.Config{
 		Table: n.table, RequestTimeout: n.settings.RequestTimeout, Applied: n.applied, ScriptSource: script.Source,
 		Placed: n.raft.Placed, PeerLagging: n.pressure.PeerLagging, SyncSettings: n.syncEvictionSettings, HeapFull: n.memory.Full,
+		PoolPrefixes:   n.exchange.DNSPrefixes,
 		SharedHeap:     n.opts.embedded(),
 		FeatureVersion: func() int { return n.raft.FeatureVersion() },
 		Broadcast:      func(message []byte) { n.raft.Broadcast(message) },

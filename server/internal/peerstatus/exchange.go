@@ -38,6 +38,13 @@ type Status struct {
 	Ports    Ports    `json:",omitzero"`
 	Budget   int64    `json:",omitzero"` // request-max-memory in bytes; 0 if it is not known
 	Pressure Pressure `json:",omitzero"`
+	DNS      DNS      `json:",omitzero"`
+}
+
+// DNS says which pools a node serves over DNS.
+type DNS struct {
+	On     bool
+	Prefix string
 }
 
 // quiet reports whether s means the same to a peer as no status.
@@ -84,6 +91,7 @@ type Config struct {
 	Raft     Raft
 	RunID    string
 	Ports    Ports
+	DNS      DNS
 	Budget   func() int64 // neither this nor Pressure is called before Swap or Run
 	Pressure func() Pressure
 	OnBudget func(least int64) // receives the smallest budget of any peer
@@ -102,6 +110,9 @@ type Exchange struct {
 
 // New returns an Exchange that knows no peers yet.
 func New(cfg Config) *Exchange {
+	if !cfg.DNS.On {
+		cfg.DNS = DNS{} // see quiet
+	}
 	x := &Exchange{cfg: cfg, own: message{Status: Status{Ports: cfg.Ports}, Run: cfg.RunID}, peers: map[string]peer{}}
 	x.pressure.Store(new([]Pressure))
 	return x
@@ -112,6 +123,21 @@ func (x *Exchange) PeerPorts(id string) Ports { return x.peer(id).Ports }
 
 // PeerPressure returns the reports of the other nodes that are short of something. It takes no lock.
 func (x *Exchange) PeerPressure() []Pressure { return *x.pressure.Load() }
+
+// DNSPrefixes returns the key prefixes of the pools that any node serves over DNS.
+func (x *Exchange) DNSPrefixes() (prefixes []string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.cfg.DNS.On {
+		prefixes = append(prefixes, x.cfg.DNS.Prefix)
+	}
+	for _, p := range x.peers {
+		if p.DNS.On {
+			prefixes = append(prefixes, p.DNS.Prefix)
+		}
+	}
+	return prefixes
+}
 
 func (x *Exchange) peer(id string) peer {
 	x.mu.Lock()
@@ -175,7 +201,7 @@ func (x *Exchange) combine() {
 func (x *Exchange) sample() message {
 	x.sampling.Lock()
 	defer x.sampling.Unlock()
-	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure()}
+	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if s != x.own.Status {

@@ -68,6 +68,12 @@ func (g *group) Engine() *commands.Engine {
 	return nil
 }
 
+// Loaded is for shard.Loaded.
+func (g *group) Loaded() bool {
+	_, log := g.local()
+	return log != nil && log.Loaded()
+}
+
 func (g *group) Now() int64 {
 	if _, log := g.local(); log != nil {
 		return log.Now()
