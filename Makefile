@@ -104,7 +104,8 @@ lint:
 	done; $$passed
 
 ### lint-web    type-check and lint the JavaScript; needs Node.js
-lint-web: $(WEB)/node_modules/.package-lock.json
+lint-web: $(WEB)/node_modules/.package-lock.json client/node/node_modules/.package-lock.json
+	@cd client/node && npm run --silent lint
 	@cd $(WEB) && npm run --silent lint
 	@cd bench && ../$(WEB)/node_modules/.bin/eslint --config ../$(WEB)/eslint.config.js bullmq.mjs
 
@@ -310,7 +311,7 @@ bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand
 bench-micro:
 	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./raftfsm/... ./ring ./store
 
-test-deps: redis deploy-tools monitoring-tools dns-tools python-redis python-tools nginx $(addsuffix /node_modules/.package-lock.json,integration/clients/node $(WEB))
+test-deps: redis deploy-tools monitoring-tools dns-tools python-redis python-tools nginx $(addsuffix /node_modules/.package-lock.json,client/node integration/clients/node $(WEB))
 
 # A failure is left for the tests that need these modules to report.
 %/node_modules/.package-lock.json: %/package.json
