@@ -139,7 +139,7 @@ func ExampleQueue_Schedule() {
 	ctx := context.Background()
 	queue := client.NewQueue(redis.NewClient(&redis.Options{Addr: addr}), "reports", client.QueueConfig{})
 	// doc: schedule-go
-	id, err := queue.Schedule(ctx, "digest", client.ScheduleConfig{Delay: time.Minute, Every: 24 * time.Hour, ID: "daily-digest"})
+	id, err := queue.Schedule(ctx, "digest", client.ScheduleConfig{Cron: "30 7 * * *", TZ: "Europe/Berlin", ID: "daily-digest"})
 	if err != nil {
 		log.Fatal(err)
 	}

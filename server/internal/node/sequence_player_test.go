@@ -30,7 +30,7 @@ redis.register_function{function_name = 'exists', flags = {'no-writes'}, callbac
 )
 
 // tokenPattern matches what the counters of a simulation issue.
-var tokenPattern = regexp.MustCompile(`\b770\d{7}\b`)
+var tokenPattern = regexp.MustCompile(`\b(?:9000)?770\d{7}\b`) // or an ID of SCHEDULE
 
 // player is the clients that run a sequence.
 type player struct {
