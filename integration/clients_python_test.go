@@ -12,7 +12,7 @@ import (
 
 const pythonPackage = "../client/python"
 
-// eachPython runs a test with the oldest supported redis-py and with the current one.
+// eachPython runs a test with the oldest supported redis-py and with a recent one.
 func eachPython(t *testing.T, test func(t *testing.T, python string)) {
 	for name, python := range map[string]string{"Debian": requirePython(t), "conda-forge": cluster.CondaPython(t)} {
 		t.Run(name, func(t *testing.T) {
