@@ -57,7 +57,6 @@ const (
 	FollowsLease // starts in the lease's group and continues in the others
 	Acquires     // may wait for a lock or reservation, also under LEASE DO
 	ChangeFeed   // is served by Node.Changes of package session
-	NamesZone    // may name a time zone, which is resolved before it is logged
 	Keyless      // may have no key; COMMAND names its second argument for clients to route by
 
 	// Scheduling.
@@ -70,4 +69,6 @@ const (
 	// Memory.
 	Delivers  // may wait, and then add pending entries or a consumer
 	Streaming // keeps the elements that it reads only in a reply builder, or charges for them itself
+
+	NamesZone // may name a time zone, which is resolved before it is logged
 )

@@ -32,6 +32,15 @@ def test_items_are_handled_concurrently_and_kept_beyond_their_ttl(db, key):
     assert backlog(db, key) == 0
 
 
+def test_calendar_options_reach_the_server(db, key):
+    queue = db.queue(key)
+    queue.schedule("digest", cron="30 7 * * *", tz="Europe/Berlin", skip_if_pending=True)
+    listed = str(db.execute_command("SCHEDULESCAN", key, 0))
+    assert all(text in listed for text in ("30 7 * * *", "Europe/Berlin", "skip-if-pending"))
+    with pytest.raises(ValueError, match="cron excludes"):
+        queue.schedule("bad", cron="@daily", delay=1)
+
+
 def test_scheduled_items_arrive_unless_they_are_cancelled(db, key):
     queue, in_an_hour = db.queue(key), datetime.now(UTC) + timedelta(hours=1)
     cancelled = queue.schedule("never", at=in_an_hour)

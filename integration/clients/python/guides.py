@@ -137,7 +137,7 @@ def working():
     # doc: schedule-py
     reminder = queue.schedule("reminder:ann", delay=3600)
     queue.unschedule(reminder)
-    queue.schedule("digest", delay=60, every=24 * 3600, id="daily-digest")  # at the start of every host
+    queue.schedule("digest", cron="30 7 * * *", tz="Europe/Berlin", id="daily-digest")  # at the start of every host
     # end
     require(db.execute_command("QUEUEINFO", "mail")[-2:] == ["scheduled", 1], "the digest is scheduled")
 

@@ -226,14 +226,24 @@ class Queue(_Named[aio.Queue]):
         at: datetime | None = None,
         every: Duration | None = None,
         id: str | None = None,
+        cron: str | None = None,
+        tz: str | None = None,
+        skip_if_pending: bool = False,
     ) -> str:
         """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
 
         Returns the ID for unschedule. An ID that exists replaces its entry, but a repeating entry whose item and period
         are unchanged keeps its next push. It needs feature version 3.
+
+        From feature version 4, cron is an expression that replaces delay, at and every, in the zone tz or else UTC.
+        skip_if_pending skips a repeat while the previous item is queued or reserved.
         """
         thread, queue = self._bind()
-        return thread.inline(queue.schedule(item, delay=delay, at=at, every=every, id=id))
+        return thread.inline(
+            queue.schedule(
+                item, delay=delay, at=at, every=every, id=id, cron=cron, tz=tz, skip_if_pending=skip_if_pending
+            )
+        )
 
     def unschedule(self, id: str) -> bool:
         """Cancels a scheduled entry, and returns whether it existed."""

@@ -88,11 +88,10 @@ func (o *scheduling) succeed(old scheduled, clock store.Clock, left int64) {
 		o.clock, o.delay = clock, left
 	case o.every == 0 && left <= 0:
 		o.delay = left
-	case o.delay > 0 || left <= 0:
-	case o.clock == store.PacedWallClock:
+	case o.clock == store.PacedLogClock:
+		o.delay = max(o.delay, min(left, o.every))
+	case o.delay <= 0 && left > 0:
 		o.delay = o.untilNext(0, -o.delay)
-	default:
-		o.delay = min(left, o.every)
 	}
 }
 

@@ -39,6 +39,7 @@ func TestSchedule(t *testing.T) {
 		"with another item":      "1000 SCHEDULE q a DELAY 100 EVERY 100 ID j|1050 SCHEDULE q b DELAY 100 EVERY 100 ID j|1149 =|1150 = b",
 		"changed, from the past": "1234 SCHEDULE q a AT 0 EVERY 1000 ID j|1300 SCHEDULE q b AT 0 EVERY 1000 ID j|1400 SCHEDULE q c AT 0 EVERY 500 ID j|1499 = a|1500 = c",
 		"changed, without delay": "1000 SCHEDULE q a DELAY 0 EVERY 100 ID j|1050 SCHEDULE q b DELAY 0 EVERY 100 ID j|1099 = a|1100 = b|1110 SCHEDULE q b DELAY 0 EVERY 20 ID j|1129 =|1130 = b",
+		"changed, with a delay":  "1000 SCHEDULE q a DELAY 10 EVERY 100 ID j|1050 SCHEDULE q b DELAY 10 EVERY 100 ID j|1109 = a|1110 = b",
 		"changed while overdue":  "1000 SCHEDULE q a CRON @hourly ID j|1000 coordd.pause-repeats true|3600000 coordd.pause-repeats false|3600001 SCHEDULE q b CRON @daily ID j|86399999 = b|86400000 = b",
 		"by the calendar":        "1000 SCHEDULE q a CRON @hourly|3599999 =|3600000 = a|3600001 =|36000001 = a|39599999 =|39600000 = a",
 		"by another calendar":    "1000 SCHEDULE q a CRON @daily ID j|2000 SCHEDULE q a CRON @hourly ID j|3600000 SCHEDULE q b CRON @hourly ID j|7199999 = a|7200000 = b",

@@ -83,14 +83,24 @@ class Queue:
         at: datetime | None = None,
         every: Duration | None = None,
         id: str | None = None,
+        cron: str | None = None,
+        tz: str | None = None,
+        skip_if_pending: bool = False,
     ) -> str:
         """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
 
         Returns the ID for unschedule. An ID that exists replaces its entry, but a repeating entry whose item and period
         are unchanged keeps its next push. It needs feature version 3.
+
+        From feature version 4, cron is an expression that replaces delay, at and every, in the zone tz or else UTC.
+        skip_if_pending skips a repeat while the previous item is queued or reserved.
         """
-        if at is None:
-            options: list[Any] = ["DELAY", millis("delay", delay) if delay else 0]
+        if cron is not None:
+            if delay or at or every:
+                raise ValueError("cron excludes delay, at and every")
+            options: list[Any] = ["CRON", cron]
+        elif at is None:
+            options = ["DELAY", millis("delay", delay) if delay else 0]
         elif delay:
             raise ValueError("give either delay or at, not both")
         else:
@@ -99,6 +109,10 @@ class Queue:
             options += ["EVERY", millis("every", every)]
         if id is not None:
             options += ["ID", id]
+        if tz is not None:
+            options += ["TZ", tz]
+        if skip_if_pending:
+            options.append("SKIPIFPENDING")
         return text(await self._sender.call("SCHEDULE", self._name, item, *options))
 
     async def unschedule(self, id: str) -> bool:
