@@ -21,6 +21,12 @@ export interface ScheduleOptions {
   at?: Date | number;
   /** Repeats the push every so many milliseconds. */
   every?: number;
+  /** Repeats the push by a cron expression, such as "30 7 * * mon-fri". It excludes delay, at and every. */
+  cron?: string;
+  /** The time zone of cron, such as "Europe/Berlin": UTC by default. */
+  tz?: string;
+  /** Skips a repeat while the previous item is queued or reserved. */
+  skipIfPending?: boolean;
   /** Replaces the entry with this ID. A repeating entry whose item and period are unchanged keeps its next push. */
   id?: string;
 }
@@ -30,6 +36,16 @@ export interface WorkOptions {
   concurrency?: number;
   /** Like stop, but also aborts each item's signal. An item whose handler then throws does not use up a try. */
   signal?: AbortSignal;
+}
+
+function firstPush({ delay, at, every, cron }: ScheduleOptions): (string | number)[] {
+  if (cron !== undefined) {
+    if ((delay ?? at ?? every) !== undefined) throw new TypeError("cron cannot be given with delay, at or every");
+    return ["CRON", cron];
+  }
+  if (at === undefined) return ["DELAY", millis("delay", delay ?? 0, 0)];
+  if (delay !== undefined) throw new TypeError("delay and at cannot both be given");
+  return ["AT", millis("at", Number(at), 0)];
 }
 
 function checkItem(item: unknown): void {
@@ -65,13 +81,16 @@ export class Queue {
     if (items.length > 0) await this.#sender.call(["LPUSH", this.#config.key, ...items]);
   }
 
-  /** Has the servers push an item later, and returns the ID for unschedule. It needs feature version 3. */
-  async schedule(item: string | Buffer, { delay, at, every, id }: ScheduleOptions = {}): Promise<string> {
+  /**
+   * Has the servers push an item later, and returns the ID for unschedule. It needs feature version 3, or 4 with cron
+   * or skipIfPending.
+   */
+  async schedule(item: string | Buffer, options: ScheduleOptions = {}): Promise<string> {
     checkItem(item);
-    if (delay !== undefined && at !== undefined) throw new TypeError("delay and at cannot both be given");
-    const when = at === undefined ? ["DELAY", millis("delay", delay ?? 0, 0)] : ["AT", millis("at", Number(at), 0)];
-    if (every !== undefined) when.push("EVERY", millis("every", every));
-    return String(await this.#sender.call(["SCHEDULE", this.#config.key, item, ...when, ...optional("ID", id)]));
+    const args = [...firstPush(options), ...optional("TZ", options.tz), ...optional("ID", options.id)];
+    if (options.every !== undefined) args.push("EVERY", millis("every", options.every));
+    if (options.skipIfPending) args.push("SKIPIFPENDING");
+    return String(await this.#sender.call(["SCHEDULE", this.#config.key, item, ...args]));
   }
 
   /** Cancels a scheduled entry, and returns whether it existed. */

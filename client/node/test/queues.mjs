@@ -65,3 +65,17 @@ test("scheduling", async ({ db, key }) => {
   assert.deepEqual(await db.brpop(key, 0), [key, "due"]);
   assert.deepEqual(await Promise.all([later, "id", "id"].map((id) => queue.unschedule(id))), [true, true, false]);
 });
+
+test("calendar schedules", async ({ db, key }) => {
+  const queue = db.queue(key);
+  const cron = "30 7 * * mon-fri";
+  assert.equal(await queue.schedule("report", { cron, tz: "Europe/Berlin", skipIfPending: true, id: "id" }), "id");
+  const [, [entry]] = await db.call("SCHEDULESCAN", key, 0);
+  assert.deepEqual(entry.slice(8), ["cron", cron, "tz", "Europe/Berlin", "skip-if-pending", 1]);
+  for (const other of ["delay", "at", "every"])
+    await assert.rejects(queue.schedule("a", { cron, [other]: 0 }), /cron cannot/);
+  await assert.rejects(queue.schedule("a", { cron: "" }), /cron/i);
+  await assert.rejects(queue.schedule("a", { cron, tz: "Nowhere" }), /zone/);
+  await assert.rejects(queue.schedule("a", { tz: "UTC" }), /TZ/);
+  await assert.rejects(queue.schedule("a", { skipIfPending: true }), /SKIPIFPENDING/);
+});
