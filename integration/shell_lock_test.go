@@ -32,6 +32,8 @@ func TestShellLockRunsTheCommand(t *testing.T) {
 		{[]string{"job", "--", binary(t), "lock", "inner", "--", "printenv", "COORDD_LOCK_NAME"}, 0, `^inner\n$`, `^$`},
 		{[]string{"--db", "3", "--wait", "0", "held", "--", "true"}, 0, `^$`, `^$`},
 		{[]string{"--wait", "0", "held", "--", "echo", "ran"}, 75, `^$`, "held by another owner"},
+		{[]string{"--min-hold", "1m", "--conflict-exit-code", "0", "held", "--", "echo", "ran"}, 0, `^$`, "held by another owner"},
+		{[]string{"--wait", "50ms", "--conflict-exit-code", "9", "held", "--", "echo", "ran"}, 9, `^$`, "held by another owner"},
 		{[]string{"--wait", "50ms", "held", "--", "echo", "ran"}, 75, `^$`, "held by another owner"},
 		{[]string{"held", "--", "no-such-program"}, 127, `^$`, "no-such-program"},
 		{[]string{"held", "--", os.DevNull}, 126, `^$`, "permission denied"},

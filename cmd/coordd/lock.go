@@ -19,10 +19,12 @@ killed if this process is.
 
 With --min-hold, the lock stays held until that long after it was acquired, even if
 the command fails or this process is killed. This process still exits with the
-command. --wait then defaults to 0, so that other callers skip the command.
+command. --wait then defaults to 0, so that other callers skip the command. Add
+--conflict-exit-code 0 to make that a success: 75 then means that the cluster did
+not answer, so the command may have run nowhere.
 
 Exit status: the command's (128+N after signal N), or
-  75        the lock was not acquired within --wait
+  75        the lock was not acquired within --wait (see --conflict-exit-code)
   76        the lock was lost
   126, 127  the command cannot be run, or was not found
   1, 2      another error, or an invalid command line`
@@ -30,7 +32,10 @@ Exit status: the command's (128+N after signal N), or
 const lockExample = `  coordd lock migrations -- ./migrate.sh
 
   # From cron on several hosts: run the job on only one of them.
-  coordd lock --min-hold 10m nightly-report -- ./report.sh`
+  coordd lock --min-hold 10m nightly-report -- ./report.sh
+
+  # The same, but a host that skips the job exits with 0.
+  coordd lock --min-hold 10m --conflict-exit-code 0 nightly-report -- ./report.sh`
 
 const maxMinHold = 366 * 24 * time.Hour
 
@@ -43,6 +48,7 @@ func lockCommand() *cobra.Command {
 	flags := cmd.Flags()
 	flags.DurationVar(&lock.Wait, "wait", 0, "how long to wait for the lock; 0 tries once (default: no limit, or 0 with --min-hold)")
 	flags.DurationVar(&lock.MinHold, "min-hold", 0, "keep the lock for at least this long, even after the command has ended")
+	flags.IntVar(&lock.ConflictStatus, "conflict-exit-code", leased.StatusNotAcquired, "exit with status `N` if another owner holds the lock")
 	flags.DurationVar(&lock.Grace, "grace", 0, "time between SIGTERM and SIGKILL, at most half of --ttl (default: a quarter)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch err := parseWrapperArgs(cmd, args, &lock.Config, "a lock name", &lock.Name); {
@@ -54,6 +60,8 @@ func lockCommand() *cobra.Command {
 			return usagef(cmd, "--wait must not be negative")
 		case lock.MinHold < 0 || lock.MinHold > maxMinHold:
 			return usagef(cmd, "--min-hold must be from 0 to 8784h (366 days)")
+		case lock.ConflictStatus < 0 || lock.ConflictStatus > 255:
+			return usagef(cmd, "--conflict-exit-code must be from 0 to 255")
 		case lock.Grace < 0 || lock.Grace > lock.TTL/2:
 			return usagef(cmd, "--grace must be from 0 to half of --ttl (%v)", lock.TTL/2)
 		}

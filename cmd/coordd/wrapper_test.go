@@ -21,6 +21,7 @@ func TestShellUsageErrors(t *testing.T) {
 		"lock a --db 16 -- true":               "--db must",
 		"lock a --min-hold -1s -- true":        "--min-hold must",
 		"lock a --min-hold 9000h -- true":      "--min-hold must",
+		"lock a --conflict-exit-code 256 -- x": "from 0 to 255",
 		"lock a --min-hold 5 -- true":          "--min-hold",
 		"register web":                         "a pool and a member",
 		"register web a --weight NaN":          "--weight must",

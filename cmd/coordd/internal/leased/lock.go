@@ -23,7 +23,7 @@ const (
 
 // Exit statuses of Lock.Run, other than the command's.
 const (
-	statusNotAcquired = 75 // EX_TEMPFAIL of sysexits.h
+	StatusNotAcquired = 75 // EX_TEMPFAIL of sysexits.h
 	statusLost        = 76
 )
 
@@ -49,6 +49,8 @@ type Lock struct {
 	Grace time.Duration // between SIGTERM and SIGKILL; at most half of TTL
 	// MinHold is how long after its acquisition the lock stays held, however the command ends.
 	MinHold time.Duration
+	// ConflictStatus is the exit status if another owner holds the lock.
+	ConflictStatus int
 }
 
 // hold is an acquired lock.
@@ -82,7 +84,10 @@ func (l *Lock) Run() (int, error) {
 		return job.SignalStatus(sig), nil
 	case errors.Is(err, errHeld), errors.Is(err, errNoAnswer):
 		l.Log.Printf("lock %s was not acquired: %v", remote.Printable(l.Name), err)
-		return statusNotAcquired, nil
+		if errors.Is(err, errHeld) {
+			return l.ConflictStatus, nil
+		}
+		return StatusNotAcquired, nil
 	case err != nil:
 		return 0, err
 	}
