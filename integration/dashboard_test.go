@@ -26,9 +26,11 @@ func TestDashboardInBrowser(t *testing.T) {
 	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	addr := fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1))
 	watched := c.Nodes[2]
-	watched.Args = append(watched.Args, "--http-addr", addr, "--backup-dir", t.TempDir())
+	watched.Args = append(watched.Args, "--http-addr", addr, "--dns-addr", "127.0.0.1:0", "--backup-dir", t.TempDir())
 	c.StartAll(t)
 	waitKnown(t, c, 3) // every node leads a group
+	c.WaitUpgraded(t)
+	startShell(t, watched, "lock", "--min-hold", "1h", "--wait", "1m", "nightly", "--", "true").expectExit(0)
 
 	admin, waiter := watched.Dial(t), watched.Dial(t)
 	if _, err := waiter.Do("PING"); err != nil { // logged in before a password is set
@@ -61,6 +63,7 @@ func TestDashboardInBrowser(t *testing.T) {
 func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 	t.Helper()
 	cmds := [][]string{{"LOCK", "<img src=x>\xff", "worker-7", "3600000"}, {"LOCK", strings.Repeat("long", 5000), "worker-8", "3600000"}}
+	cmds = append(cmds, []string{"SCHEDULE", "mail", "report", "CRON", "30 7 1 1 *", "TZ", "Europe/Berlin", "SKIPIFPENDING"})
 	for line := range strings.Lines(`LOCK invoices billing-1 3600000
 		LOCK catalog web-1 3600000 SHARED
 		LOCK catalog web-2 3600000 SHARED
@@ -68,6 +71,8 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		ZADD backends 3 10.0.0.1:80 1 10.0.0.2:80 2 10.0.0.3:80
 		PICKMARK backends 10.0.0.3:80 DOWN
 		EXPIREMEMBER backends 10.0.0.2:80 3600
+		SADD svc:api 10.0.1.1:80
+		SADD caches 10.0.2.1:80
 		RESERVE images resizer-1 PX 3600000
 		LPUSH mail welcome:ann receipt:bob reset:cy
 		RESERVE mail mailer-1 PX 3600000 COUNT 2

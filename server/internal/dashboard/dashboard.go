@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"coordd/commands/observe"
 	"coordd/commands/session"
 	"coordd/resp"
+	"coordd/server/internal/dns"
 	"coordd/server/internal/httpd"
 )
 
@@ -32,8 +34,10 @@ type Config struct {
 	Table    *commands.Table
 	// Latency is shown to users who may run INFO.
 	Latency func() []observe.TimeCount
-	// PoolPrefix selects the pools that Prometheus discovers by default.
+	// PoolPrefix selects the pools that DNS serves, and that Prometheus discovers by default.
 	PoolPrefix string
+	// DNS is nil if the node has no DNS port.
+	DNS *dns.Server
 }
 
 // New returns the handler for "/". The caller checks the Host header.
@@ -52,12 +56,12 @@ func New(cfg Config) http.Handler {
 	for name, e := range map[string]endpoint{
 		"cluster":   clusterReport,
 		"stats":     cfg.stats,
-		"locks":     listing("LOCKSCAN"),
-		"pools":     pools,
-		"queues":    listing("QUEUESCAN"),
+		"locks":     locks,
+		"pools":     cfg.pools,
+		"queues":    queues,
 		"members":   poolMembers,
-		"reserved":  queueItems("RESERVEDSCAN"),
-		"scheduled": queueItems("SCHEDULESCAN"),
+		"reserved":  reservedItems,
+		"scheduled": scheduledItems,
 		"dead":      deadItems,
 		"leases":    leases,
 		"attached":  leaseAttachments,
@@ -88,6 +92,7 @@ type endpoint func(request) (any, error)
 type request struct {
 	*http.Request
 	session *session.Inspection
+	db      int
 }
 
 func (cfg Config) run(e endpoint, r *http.Request) (any, error) {
@@ -100,7 +105,7 @@ func (cfg Config) run(e endpoint, r *http.Request) (any, error) {
 		return nil, err
 	}
 	defer s.Close()
-	req := request{r, s}
+	req := request{r, s, db}
 	if user, password, ok := r.BasicAuth(); ok {
 		if _, err := req.do("AUTH", cmp.Or(user, commands.DefaultUser), password); err != nil {
 			return nil, err
@@ -114,6 +119,15 @@ func (r request) do(args ...string) (resp.Reply, error) {
 	reply, err := r.session.Do(args...)
 	if err == nil && reply.IsError() {
 		err = errors.New(reply.Str)
+	}
+	return reply, err
+}
+
+// doWithOption leaves the option out if the cluster's feature version does not have it yet.
+func (r request) doWithOption(args []string, option ...string) (resp.Reply, error) {
+	reply, err := r.do(slices.Concat(args, option)...)
+	if err != nil && reply.Str == "ERR syntax error" {
+		return r.do(args...)
 	}
 	return reply, err
 }

@@ -11,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
 
@@ -23,11 +25,12 @@ type rig struct {
 	user string // "name:password@", or ""
 }
 
-func start(t *testing.T, groups string) *rig {
+func start(t *testing.T, groups string, options ...servertest.Option) *rig {
 	t.Parallel()
-	r := &rig{T: t, node: servertest.Start(t,
+	r := &rig{T: t, node: servertest.Start(t, append(options,
 		servertest.WithSetting("http-addr", "127.0.0.1:0"), servertest.WithSetting("groups", groups), servertest.WithSetting("request-timeout", "1m"),
-	)}
+		servertest.WithSetting("dns-addr", "127.0.0.1:0"),
+	)...)}
 	r.db = r.connect("", "")
 	return r
 }
@@ -78,10 +81,9 @@ func (r *rig) expect(path string, status int, parts ...string) {
 	}
 }
 
-// expectAll pages through a list and compares the names or items on all pages.
-func (r *rig) expectAll(path string, limit int, want ...string) {
+// list returns the names or items on all pages.
+func (r *rig) list(path string, limit int) (got []string) {
 	r.Helper()
-	var got []string
 	for cursor := ""; cursor != "0"; {
 		var page struct {
 			Items  []struct{ Name, Item string }
@@ -98,6 +100,13 @@ func (r *rig) expectAll(path string, limit int, want ...string) {
 		}
 		cursor = page.Cursor
 	}
+	return got
+}
+
+// expectAll compares a list in any order.
+func (r *rig) expectAll(path string, limit int, want ...string) {
+	r.Helper()
+	got := r.list(path, limit)
 	slices.Sort(got)
 	if slices.Sort(want); !slices.Equal(got, want) {
 		r.Errorf("%s: got %d entries, want %d; the first are %q", path, len(got), len(want), got[:min(len(got), 10)])
@@ -289,4 +298,64 @@ func TestBadRequests(t *testing.T) {
 	for _, path := range []string{"/missing", "/assets/", "/package.json", "/api/missing"} {
 		r.get(path, 404)
 	}
+}
+
+func TestEveryKindOfPoolIsListed(t *testing.T) {
+	r := start(t, "3")
+	leased := "LEASE DO " + grant(r, r.db)
+	r.run(leased+" SADD set a:80", leased+" ZADD zset 2 a:80", leased+" HSET hash a 1", "SADD beat a:80", "EXPIREMEMBER beat a:80 3600",
+		"SADD svc:Web 10.0.0.1:80", "ZADD svc:api 1 10.0.0.1:80", "SET svc:text a", "SADD random a:80", "PICK random RANDOM",
+		"SELECT 1", "SADD svc:web a:80", "SELECT 0")
+	pools := []string{"set", "zset", "beat", "svc:Web", "svc:api"}
+	r.expectAll("/api/pools?", 50, pools...)
+	r.expectAll("/api/pools?all=1", 50, append(pools, "random")...)
+	r.expectAll("/api/pools?db=1", 50)
+
+	for name, kind := range map[string]uint16{"WEB.coordd.": dns.TypeA, "_web._tcp.coordd.": dns.TypeSRV, "none.coordd.": dns.TypeA} {
+		if _, _, err := (&dns.Client{Timeout: time.Minute}).Exchange(new(dns.Msg).SetQuestion(name, kind), r.node.Server().DNSAddr()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.expect("/api/pools", 200, `{"name":"web.coordd","queries":2}`, `{"name":"api.coordd","queries":0}`)
+	r.expect("/api/stats", 200, `"NOERROR":2`, `"NXDOMAIN":1`)
+	r.expect("/api/members?"+id("svc:Web"), 200, `[{"name":`) // no "actual"
+
+	r.run("ACL SETUSER app on >pw +@read ~svc:api")
+	r.user = "app:pw@"
+	r.expectAll("/api/pools?all=1", 50, "svc:api")
+}
+
+func TestScheduledItemsAreInDueOrder(t *testing.T) {
+	r := start(t, "1")
+	r.run(numbered("SCHEDULE q %d AT 400000000%04[1]d", 1200)...)
+	r.run(numbered("SCHEDULE q tie%d AT 4100000000000 ID %04[1]d", 1200)...)
+	r.run("SCHEDULE q soon DELAY 3600000")
+	if got := r.list("/api/scheduled?"+id("q"), 500); !slices.Equal(got, slices.Concat([]string{"soon"}, numbered("%d", 1200), numbered("tie%d", 1200))) {
+		t.Errorf("out of order: %q", got)
+	}
+	r.expect("/api/scheduled?limit=1&cursor=1&"+id("q"), 200, `"due":4000000000000`, `"late":0`)
+
+	r.run("MULTI", "SCHEDULE blocked a DELAY 1", "SET blocked text", "EXEC")
+	testwait.Until(t, "a postponed item to be late", func() bool {
+		var page struct{ Items []struct{ Late, TTL int } }
+		err := json.Unmarshal([]byte(r.get("/api/scheduled?"+id("blocked"), 200)), &page)
+		return err == nil && page.Items[0].Late > 0 && page.Items[0].TTL > 0
+	})
+}
+
+func TestListsAtFeatureVersion3(t *testing.T) {
+	r := start(t, "3", servertest.WithSetting("max-feature-version", "3"))
+	r.run("SADD web a", "PICK web", "LEASE DO "+grant(r, r.db)+" SADD leased a", "SCHEDULE q b DELAY 7200000", "SCHEDULE q a DELAY 3600000")
+	r.expectAll("/api/pools?all=1", 50, "web")
+	r.expect("/api/scheduled?limit=1&"+id("q"), 200, `"item":"a"`)
+}
+
+func TestFinishedJob(t *testing.T) {
+	r := start(t, "3")
+	lease := grant(r, r.db)
+	r.run("LOCK job host:12/"+lease+" 3600000", "LOCK other host:12/3 3600000")
+	r.expect("/api/locks?match=job", 200, `"finished":false`)
+	r.run("LEASE REVOKE " + lease)
+	r.expect("/api/locks?match=job", 200, `"finished":true`)
+	r.expect("/api/locks?match=other", 200, `"finished":false`)
 }

@@ -51,10 +51,7 @@ func leaseAttachments(r request) (any, error) {
 		return nil, err
 	}
 	attached := resputil.Field(info, "attached").Elems
-	result := struct {
-		page
-		Notice string `json:"notice,omitempty"`
-	}{page: page{[]any{}, offsetCursor(to, len(attached))}}
+	result := partialPage{page: page{[]any{}, offsetCursor(to, len(attached))}}
 	if total := resputil.Field(info, "attachments").Int; total > int64(len(attached)) {
 		result.Notice = fmt.Sprintf("Only %d of %d attachments are listed.", len(attached), total)
 	}

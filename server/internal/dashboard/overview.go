@@ -24,6 +24,7 @@ type sample struct {
 	Keys     int64               `json:"keys"`
 	Memory   int64               `json:"memory"`
 	Latency  []observe.TimeCount `json:"latency"`
+	DNS      map[string]uint64   `json:"dns,omitempty"` // replies by response code
 }
 
 func (cfg Config) stats(r request) (any, error) {
@@ -42,9 +43,13 @@ func (cfg Config) stats(r request) (any, error) {
 			info[name] += n
 		}
 	}
+	replies := map[string]uint64{}
+	if cfg.DNS != nil {
+		cfg.DNS.Replies(func(code string, n uint64) { replies[code] = n })
+	}
 	return sample{
 		Time: time.Now().UnixMilli(), Commands: info["total_commands_processed"], Errors: info["total_error_replies"],
 		Clients: max(0, info["connected_clients"]-cfg.Sessions.Active()), Blocked: info["blocked_clients"],
-		Keys: info["keys"], Memory: info["used_memory"], Latency: cfg.Latency(),
+		Keys: info["keys"], Memory: info["used_memory"], Latency: cfg.Latency(), DNS: replies,
 	}, nil
 }

@@ -23,23 +23,24 @@ type page struct {
 	Cursor string `json:"cursor"`
 }
 
+// partialPage is a page of a list that may be incomplete, as Notice then says.
+type partialPage struct {
+	page
+	Notice string `json:"notice,omitempty"`
+}
+
 func (r request) pageSize() (int, error) {
 	return intParam(r.Request, "limit", defaultPageSize, 1, maxPageSize)
 }
 
-func listing(command string) endpoint {
-	return func(r request) (any, error) { return r.scan(command) }
-}
+func queues(r request) (any, error) { return r.scan("QUEUESCAN") }
 
-// queueItems is listing for a cursor command on one queue.
-func queueItems(command string) endpoint {
-	return func(r request) (any, error) {
-		queue, err := r.key()
-		if err != nil {
-			return nil, err
-		}
-		return r.scan(command, queue)
+func reservedItems(r request) (any, error) {
+	queue, err := r.key()
+	if err != nil {
+		return nil, err
 	}
+	return r.scan("RESERVEDSCAN", queue)
 }
 
 // scan returns a page of a cursor command that has MATCH and COUNT.

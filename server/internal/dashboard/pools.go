@@ -18,19 +18,30 @@ const (
 
 // pools pages through the pools, with the number of members in each state. That is left out if
 // PICKINFO is refused, or the page has too many members.
-func pools(r request) (any, error) {
+func (cfg Config) pools(r request) (any, error) {
+	var include []string
+	if r.FormValue("all") != "" {
+		include = []string{"INCLUDE", ""}
+	} else if r.db == 0 {
+		include = []string{"INCLUDE", cfg.PoolPrefix}
+	}
 	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
-		return r.do("POOLSCAN", cursor, "MATCH", match, "COUNT", count)
+		return r.doWithOption([]string{"POOLSCAN", cursor, "MATCH", match, "COUNT", count}, include...)
 	})
 	if err != nil {
 		return nil, err
 	}
 	p, budget := page{[]any{}, cursor}, int64(maxHealthMembers)
 	for _, pool := range found {
-		item := toObject(pool)
+		key, item := resputil.Field(pool, "name").Str, toObject(pool)
+		if cfg.DNS != nil && r.db == 0 {
+			if name, queries := cfg.DNS.Usage(key); name != "" {
+				item["dns"] = map[string]any{"name": display(name), "queries": queries}
+			}
+		}
 		if cost := resputil.Field(pool, "members").Int + poolCost; cost <= budget {
 			budget -= cost
-			if info, err := r.do("PICKINFO", resputil.Field(pool, "name").Str); err == nil {
+			if info, err := r.do("PICKINFO", key); err == nil {
 				item["states"] = countStates(info)
 			}
 		}
@@ -48,7 +59,7 @@ func countStates(info resp.Reply) map[string]int {
 }
 
 // poolMembers pages through a pool by name. A member's target is its share of the eligible
-// weight, and actual its share of the picks.
+// weight, and actual its share of the picks, if there are any.
 func poolMembers(r request) (any, error) {
 	pool, err := r.key()
 	if err != nil {
@@ -73,7 +84,9 @@ func poolMembers(r request) (any, error) {
 		item := toObject(m[1])
 		item["name"] = display(m[0].Str)
 		item["target"] = fraction(eligibleWeight(m[1]), weights)
-		item["actual"] = fraction(float64(resputil.Field(m[1], "picks").Int), picks)
+		if picks > 0 {
+			item["actual"] = fraction(float64(resputil.Field(m[1], "picks").Int), picks)
+		}
 		p.Items = append(p.Items, item)
 	}
 	return p, nil

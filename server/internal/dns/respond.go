@@ -64,7 +64,11 @@ func (s *Server) find(name string, done func(found *records, service bool)) {
 		return
 	}
 	pool, service := poolName(strings.TrimSuffix(name, "."+zone))
-	if !s.lookups.add(s.cfg.Prefix+pool, func(found *records) { done(found, service) }) {
+	counted := func(found *records) {
+		s.usage.add(pool, found != nil && len(found.pool) > 0)
+		done(found, service)
+	}
+	if !s.lookups.add(s.cfg.Prefix+pool, counted) {
 		done(nil, service)
 	}
 }

@@ -56,6 +56,7 @@ type Server struct {
 	udp     *net.UDPConn
 	tcp     net.Listener
 	lookups lookups
+	usage   usage
 	replies [dns.RcodeBadVers + 1]atomic.Uint64
 	ctx     context.Context // ends with stop
 	stop    context.CancelFunc
@@ -77,6 +78,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s.ctx, s.stop = ctx, stop
+	s.usage.queries = map[string]uint64{}
 	s.lookups.running, s.lookups.waiting = &s.running, map[string][]func(*records){}
 	s.lookups.read = func(key string) *records {
 		reply, stale, err := cfg.Read(ctx, key)

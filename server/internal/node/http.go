@@ -133,7 +133,7 @@ func (n *Node) completeRoutes() {
 		s.Handle("/debug/pprof/", s.Require(httpd.Profiles(), "CONFIG", "SET", "pprof", "yes"))
 	}
 	n.http.routes.Handle("/", dashboard.New(dashboard.Config{
-		Sessions: n.handler.Inspector(), Table: n.table, Latency: n.observed.OverallLatency, PoolPrefix: n.settings.DNSPrefix,
+		Sessions: n.handler.Inspector(), Table: n.table, Latency: n.observed.OverallLatency, PoolPrefix: n.settings.DNSPrefix, DNS: n.dns,
 	}))
 	n.http.serving.Store(true)
 	close(n.http.mounted)

@@ -3,6 +3,7 @@ package listing
 
 import (
 	"slices"
+	"strings"
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
@@ -26,6 +27,17 @@ func Parse(args []string) (handler.ScanOptions, resp.Reply) {
 	}
 	o.Count = min(o.Count, maxCount)
 	return o, refusal
+}
+
+// CutOption removes an option of feature version 4 from the arguments of Parse. The option, which is
+// nil if it is absent, has size arguments including its name.
+func CutOption(tx *store.Tx, args []string, name string, size int) (rest, option []string) {
+	for i := 2; i+size <= len(args) && tx.FeatureVersion() >= store.FeatureV4; i += 2 {
+		if strings.EqualFold(args[i], name) {
+			return slices.Concat(args[:i], args[i+size:]), args[i : i+size]
+		}
+	}
+	return args, nil
 }
 
 // Keys is a cursor command that describes keys. Unlike SCAN it reveals their contents,

@@ -31,8 +31,8 @@ var Specs = []core.Spec{
 		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{
-		Name: "poolscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan.Run,
-		Syntax:  "cursor [MATCH pattern] [COUNT count]",
+		Name: "poolscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan,
+		Syntax:  "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix]",
 		Summary: "Iterates over the sets and sorted sets that are used as pools.",
 	},
 }

@@ -166,7 +166,8 @@ func scheduledIn(tx *store.Tx, list string) *store.Hash {
 
 // scheduleScan lists a queue's scheduled items. MATCH applies to the ID.
 func scheduleScan(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := listing.Parse(args[1:])
+	options, withDue := listing.CutOption(tx, args[1:], "withdue", 1)
+	o, refusal := listing.Parse(options)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -174,17 +175,22 @@ func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	next := handler.ScanPage(tx, o, items.Scan, func(id, text string) {
 		if s := parseScheduled(text); ids.Fits(id) {
+			deadline := tx.WallTime(items.MemberExpiry(id))
 			fields := []resp.Reply{
 				resp.Bulk("id"), resp.Bulk(id),
 				resp.Bulk("item"), resp.Bulk(s.value),
 				resp.Bulk("every"), resp.Int(s.every),
-				resp.Bulk("ttl"), resp.Int(max(0, tx.WallTime(items.MemberExpiry(id))-tx.Now())),
+				resp.Bulk("ttl"), resp.Int(max(0, deadline-tx.Now())),
 			}
 			if s.expression != "" {
 				fields = append(fields, resp.Bulk("cron"), resp.Bulk(s.expression), resp.Bulk("tz"), resp.Bulk(calendar.ZoneName(s.zone)))
 			}
 			if s.skipIfPending {
 				fields = append(fields, resp.Bulk("skip-if-pending"), resp.Int(1))
+			}
+			if withDue != nil {
+				due := deadline - s.postponed
+				fields = append(fields, resp.Bulk("due"), resp.Int(due), resp.Bulk("late"), resp.Int(max(0, tx.Now()-due)))
 			}
 			found.Add(resp.Map(fields...))
 		}

@@ -42,6 +42,7 @@ async function overview() {
   await see("#banner", /Healthy 3 of 3 nodes up.*tolerates 1 node failure/);
   await see("#ring", "16,384");
   await see("#storage", /Lowest free disk[\d.]+ .iB.*Last backup.+ ago/);
+  await see("#tiles", /DNS queries\/s\d/);
   await see("#throughput .u-series", /Commands[1-9]/);
   await see("#latency .u-series", /p99\d/);
   if (screenshots) await page.waitForTimeout(30_000); // fills the charts
@@ -53,6 +54,7 @@ async function locks() {
   await see("#lists tr", /invoices.*exclusive.*billing-1.*token \d+.*1\. billing-2/);
   await see("#lists code", String.raw`<img src=x>\xff`);
   assert.equal(await page.locator("#lists img").count(), 0);
+  await see("#lists tr", /nightly.*job finished/);
   await screenshot("locks");
 
   await page.getByLabel("Database").selectOption("1");
@@ -78,12 +80,18 @@ async function poolsAndQueues() {
   await see("#lists tr", /backends2 up1 down/);
   await see("#lists tr", /10\.0\.0\.1:80.*75\.0%75\.0%/);
   await screenshot("pools");
+  await see("#lists tr", /frontends1 up/);
+  await page.getByRole("button", { name: "svc:api" }).press("Enter");
+  await see("[aria-label='Members']", /api\.coordd in DNS.*100\.0%–not counted/);
+  await page.getByLabel("All sets").check();
+  await see("#lists tr", /caches1 up/);
   await page.locator("#theme").click();
   await page.locator("html[data-theme=dark]").waitFor();
   await open("Queues");
   await page.getByRole("button", { name: "mail" }).press("Enter");
   await see("[aria-label='In flight'] tr", /welcome:ann.*mailer-1/);
   await see("[aria-label='Scheduled'] tr", /<i>digest.*daily.*every 1d 0h/);
+  await see("[aria-label='Scheduled'] tr", /report.*\d\d:\d\d:00.*left30 7 1 1 \*Europe\/Berlinskipped if pending/);
   await see("[aria-label='Dead letters']", "bad-address");
   await screenshot("queues");
 }

@@ -7,11 +7,11 @@ type Page<T> = { items: T[]; cursor: string; notice?: string };
 type Named = { name: string; id?: string };
 
 type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64 };
-type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[] };
+type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
 /** states is absent if the members were not read. */
-type Pool = Named & { members: number; outstanding: number; states?: Record<PoolMember["state"], number> };
+type Pool = Named & { members: number; outstanding: number; states?: Record<PoolMember["state"], number>; dns?: { name: string; queries: number } };
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number };
-type Scheduled = { id: string; item: string; every: number; ttl: Int64 };
+type Scheduled = { id: string; item: string; every: number; ttl: Int64; due: number; late?: number; cron?: string; tz?: string; "skip-if-pending"?: 1 };
 type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64 };
 type Lease = { id: string; name: string; user: string; "granted-ttl": Int64; ttl: Int64 };
 /** name is absent for a key. */
@@ -25,11 +25,14 @@ interface PoolMember {
   picks: number;
   ttl: Int64;
   target: number;
-  actual: number;
+  /** Absent if no picks were counted. */
+  actual?: number;
 }
 
 interface Stats extends Record<"time" | "commands" | "errors" | "clients" | "blocked" | "keys" | "memory", number> {
   latency: { nanos: number; count: number }[];
+  /** Replies by response code, if the node serves DNS. */
+  dns?: Record<string, number>;
 }
 
 interface ClusterReport {

@@ -1,6 +1,7 @@
 export const count = new Intl.NumberFormat("en", { maximumFractionDigits: 0 }).format;
 export const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 }).format;
 export const percent = new Intl.NumberFormat("en", { style: "percent", minimumFractionDigits: 1 }).format;
+export const dateTime = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" }).format;
 
 /** @type {(n: number, noun: string) => string} */
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;

@@ -9,7 +9,8 @@ function lines(shown, total) {
 }
 
 /** @param {HeldLock} lock */
-function mode({ mode, holding, holders }) {
+function mode({ mode, holding, holders, finished }) {
+  if (finished) return [badge("job finished"), " ", small("kept by --min-hold")];
   if (mode === "permits") return badge(`${holding} of ${holders.at(-1)?.permits} permits`, "good");
   return badge(mode, mode === "shared" ? "good" : "accent");
 }

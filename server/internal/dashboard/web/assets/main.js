@@ -14,6 +14,7 @@ const databases = 16;
 const sections = new Map(Object.entries({ "#locks": locks, "#pools": pools, "#queues": queues, "#leases": leases }));
 const filter = /** @type {HTMLInputElement} */ (byId("filter"));
 const db = /** @type {HTMLSelectElement} */ (byId("db"));
+const all = /** @type {HTMLInputElement} */ (byId("all"));
 /** @type {View | undefined} */
 let view;
 let typingTimer = 0;
@@ -24,6 +25,9 @@ const sectionOf = (hash) => hash.split("?")[0];
 /** @param {string} text a pattern if it has a wildcard, and otherwise a substring */
 const patternOf = (text) => (text === "" || /[*?]/.test(text) ? text : `*${text.replace(/[[\\]/g, "\\$&")}*`);
 
+/** @returns {Query} */
+const allSets = () => (all.checked ? { all: "1" } : {});
+
 function route() {
   clearTimeout(typingTimer);
   const section = sectionOf(location.hash);
@@ -32,8 +36,10 @@ function route() {
   db.value = params.get("db") ?? "";
   db.value ||= "0";
   db.hidden = section === "#leases"; // a lease spans databases
+  all.checked = params.has("all");
+  byId("all-sets").hidden = section !== "#pools";
   view?.stop();
-  view = sections.get(section)?.({ db: db.value, match: patternOf(filter.value) });
+  view = sections.get(section)?.({ db: db.value, match: patternOf(filter.value), ...allSets() });
   byId("lists").replaceChildren(view?.element ?? "");
   byId("browser").hidden = !view;
   byId("overview").hidden = Boolean(view);
@@ -46,12 +52,13 @@ function route() {
 
 function search() {
   // Waiting for hashchange would lose the keys typed in between.
-  history.replaceState(null, "", `${sectionOf(location.hash)}?${new URLSearchParams({ db: db.value, q: filter.value })}`);
+  history.replaceState(null, "", `${sectionOf(location.hash)}?${new URLSearchParams({ db: db.value, q: filter.value, ...allSets() })}`);
   route();
 }
 
 for (let n = 0; n < databases; n++) db.add(new Option(`Database ${n}`, String(n)));
 db.onchange = search;
+all.onchange = search;
 filter.oninput = () => {
   clearTimeout(typingTimer);
   typingTimer = window.setTimeout(search, 250);

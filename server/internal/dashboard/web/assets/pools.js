@@ -8,6 +8,7 @@ const maxMembers = 10_000;
 
 /** @param {PoolMember} member */
 function shareBar({ actual, target }) {
+  if (actual === undefined) return small("not counted");
   const bar = el("div", { class: "share", title: "Bar: share of picks. Mark: share of weight." });
   bar.style.setProperty("--actual", percent(actual));
   bar.style.setProperty("--target", percent(target));
@@ -29,6 +30,7 @@ const columns = [
   { title: "Health", cell: health },
   { title: "Members", number: true, cell: (pool) => count(pool.members) },
   { title: "Tickets", number: true, cell: (pool) => count(pool.outstanding) },
+  { title: "DNS queries", number: true, cell: ({ dns }) => (dns ? count(dns.queries) : "–") },
 ];
 
 /** @type {Column<PoolMember>[]} */
@@ -39,18 +41,20 @@ const memberColumns = [
   { title: "Tickets", number: true, cell: (m) => count(m.outstanding) },
   { title: "Picks", number: true, cell: (m) => count(m.picks) },
   { title: "Target", number: true, cell: (m) => percent(m.target) },
-  { title: "Actual", number: true, cell: (m) => percent(m.actual) },
+  { title: "Actual", number: true, cell: (m) => (m.actual === undefined ? "–" : percent(m.actual)) },
   { title: "Share", cell: shareBar },
 ];
 
 /** @type {(pool: Pool, query: Query) => View[]} */
-function details({ name, members }, query) {
+function details({ name, members, dns }, query) {
   if (members > maxMembers) return [messageView(`This pool has more than ${count(maxMembers)} members. Use PICKINFO to inspect it.`)];
-  return [new PagedList({ title: "Members", subtitle: name, path: "members", query, columns: memberColumns, empty: "The pool is empty." })];
+  const subtitle = dns ? `${name} · ${dns.name} in DNS, whose clients choose a member without a pick` : name;
+  return [new PagedList({ title: "Members", subtitle, path: "members", query, columns: memberColumns, empty: "The pool is empty." })];
 }
 
 /** @param {Query} query */
 export function pools(query) {
-  const empty = query.match ? "No pools match this filter." : "No pools in this database. A set or sorted set appears here once PICK uses it.";
+  const hint = query.all ? "" : " Choose All sets to include those without leases, heartbeats or counted picks.";
+  const empty = (query.match ? "No pools match this filter." : "No pools in this database.") + hint;
   return withDetails({ title: "Pools", path: "pools", query, columns, empty }, details);
 }

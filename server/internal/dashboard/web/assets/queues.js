@@ -1,6 +1,6 @@
 import { withDetails } from "./details.js";
-import { badge, code, small } from "./dom.js";
-import { count, duration, timeLeft } from "./format.js";
+import { badge, code, el, small } from "./dom.js";
+import { count, dateTime, duration, timeLeft } from "./format.js";
 import { PagedList } from "./list.js";
 
 /** @type {Column<Queue>[]} */
@@ -21,12 +21,25 @@ const reservedColumns = [
   { title: "Ticket", number: true, cell: (r) => String(r.ticket) },
 ];
 
+/** @param {Scheduled} item */
+const dueTime = ({ due, late, ttl }) => [
+  el("div", {}, dateTime(due)),
+  late ? badge(`overdue by ${duration(late)}`, "warn") : small(ttl === 0 ? "due now" : timeLeft(ttl)),
+];
+
+/** @param {Scheduled} item */
+function repeats({ cron, tz, every, "skip-if-pending": skips }) {
+  const period = every > 0 ? `every ${duration(every)}` : "no";
+  const notes = [tz, skips && "skipped if pending"].flatMap((note) => (note ? el("div", {}, small(note)) : []));
+  return [cron ? code(cron) : period, ...notes];
+}
+
 /** @type {Column<Scheduled>[]} */
 const scheduledColumns = [
   { title: "Item", cell: (s) => code(s.item) },
   { title: "ID", cell: (s) => code(s.id) },
-  { title: "Due", cell: (s) => timeLeft(s.ttl) },
-  { title: "Repeats", cell: (s) => (s.every > 0 ? `every ${duration(s.every)}` : "no") },
+  { title: "Due", cell: dueTime },
+  { title: "Repeats", cell: repeats },
 ];
 
 const deadColumns = [{ title: "Item, newest first", cell: code }];

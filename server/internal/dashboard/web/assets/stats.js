@@ -1,5 +1,5 @@
 import { liveChart } from "./chart.js";
-import { byId, tile, update } from "./dom.js";
+import { badge, byId, tile, update } from "./dom.js";
 import { bytes, compact, count, duration } from "./format.js";
 import { poll } from "./poll.js";
 
@@ -36,6 +36,18 @@ function rates(before, after) {
 /** @type {(label: string, value: number | null, format: (n: number) => string) => HTMLElement} */
 const figure = (label, value, format) => tile(label, value === null ? "–" : format(value));
 
+/** @type {(before: Stats | undefined, after: Stats) => HTMLElement[]} */
+function dnsTile(before, { dns, time }) {
+  if (!dns) return [];
+  /** @param {string[]} codes */
+  const rate = (codes) => {
+    const replies = codes.reduce((sum, code) => sum + dns[code] - (before?.dns?.[code] ?? 0), 0);
+    return before && replies >= 0 && time > before.time ? (replies * 1000) / (time - before.time) : null;
+  };
+  const [all, failed] = [rate(Object.keys(dns)), rate(["SERVFAIL"])];
+  return [tile("DNS queries/s", all === null ? "–" : count(all), " ", failed ? badge(`${compact(failed)} failing`, "bad") : "")];
+}
+
 /** Keeps the tiles and charts up to date. */
 export function watchStats() {
   const addThroughput = liveChart(byId("throughput"), { Commands: "accent", Errors: "bad" }, compact);
@@ -46,6 +58,7 @@ export function watchStats() {
   /** @param {Stats} stats */
   function show(stats) {
     const { commands, errors, p50, p99 } = rates(previous, stats);
+    const dns = dnsTile(previous, stats);
     previous = stats;
     addThroughput([commands, errors]);
     addLatency([p50, p99]);
@@ -53,6 +66,7 @@ export function watchStats() {
       byId("tiles"),
       figure("Commands/s", commands, count),
       figure("Latency, p99", p99, duration),
+      ...dns,
       figure("Clients, this node", stats.clients, count),
       figure("Blocked clients", stats.blocked, count),
       figure("Keys", stats.keys, count),
