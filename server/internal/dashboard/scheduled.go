@@ -11,8 +11,11 @@ import (
 	"coordd/internal/resputil"
 )
 
-// maxScheduleScans bounds the calls for one page. Each reads about maxPageSize entries.
-const maxScheduleScans = 250
+// A page takes up to maxScheduleScans calls. Each aims at maxPageSize items or scheduleScanBytes.
+const (
+	maxScheduleScans  = 250
+	scheduleScanBytes = 1 << 20
+)
 
 type scheduledItem struct {
 	due    int64 // Unix ms
@@ -46,10 +49,10 @@ func scheduledItems(r request) (any, error) {
 
 // earliestScheduled returns the first n items in order, with a notice if it could not read all.
 func earliestScheduled(r request, queue string, n int) (earliest []scheduledItem, notice string, err error) {
-	cursor, read := "0", 0
+	cursor, count, read, bytes := "0", defaultPageSize, 0, 0
 	for range maxScheduleScans {
 		now := time.Now().UnixMilli()
-		reply, err := r.doWithOption([]string{"SCHEDULESCAN", queue, cursor, "COUNT", strconv.Itoa(maxPageSize)}, "WITHDUE")
+		reply, err := r.doWithOption([]string{"SCHEDULESCAN", queue, cursor, "COUNT", strconv.Itoa(count)}, "WITHDUE")
 		if err != nil {
 			return nil, "", err
 		}
@@ -60,7 +63,9 @@ func earliestScheduled(r request, queue string, n int) (earliest []scheduledItem
 				earliest = append(earliest, scheduledItem{s.due, strings.Clone(s.id), toObject(entry)})
 			}
 			read++
+			bytes += len(s.id) + len(resputil.Field(entry, "item").Str)
 		}
+		count = min(1+scheduleScanBytes/(1+bytes/max(read, 1)), maxPageSize)
 		slices.SortFunc(earliest, scheduledItem.compare)
 		earliest = earliest[:min(n, len(earliest))]
 		if cursor = reply.Elems[0].Str; cursor == "0" {
