@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"encoding/csv"
 	"regexp"
 	"strings"
 	"testing"
@@ -42,7 +43,13 @@ func replayDocTranscript(t *testing.T, want string) {
 	lease := docLease
 	for line := range strings.Lines(want) {
 		if command, ok := strings.CutPrefix(line, "> "); ok {
-			output := tool(t, node, time.Minute, "", "redis-cli", strings.Fields("--no-raw "+strings.ReplaceAll(command, docLease, lease))...)
+			words := csv.NewReader(strings.NewReader("--no-raw " + strings.ReplaceAll(command, docLease, lease)))
+			words.Comma, words.LazyQuotes, words.TrimLeadingSpace = ' ', true, true // a quoted argument keeps its spaces
+			args, err := words.Read()
+			if err != nil {
+				t.Fatal(err)
+			}
+			output := tool(t, node, time.Minute, "", "redis-cli", args...)
 			if strings.HasPrefix(command, "LEASE GRANT") {
 				lease = strings.Trim(output, "\"\n")
 			}

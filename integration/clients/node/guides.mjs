@@ -98,7 +98,7 @@ async function queueing () {
   // doc: schedule-js
   const reminder = await queue.schedule('reminder:ann', { delay: 3_600_000 })
   await queue.unschedule(reminder)
-  await queue.schedule('digest', { delay: 60_000, every: 86_400_000, id: 'daily-digest' }) // at the start of every host
+  await queue.schedule('digest', { cron: '30 7 * * *', tz: 'Europe/Berlin', id: 'daily-digest' }) // at the start of every host
   // end
   assert.ok(await queue.unschedule('daily-digest'))
 }

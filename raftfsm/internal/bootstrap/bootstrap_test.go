@@ -75,7 +75,7 @@ func TestAPromiseIsKept(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer dir.Close()
-		return (&Bootstrap{cfg: Config{Dir: dir}}).servePromise(id)
+		return (&Bootstrap{cfg: Config{Dir: dir}}).servePromise(id, nil)
 	}
 	if err := errors.Join(ask("1111111122"), ask("1111111122")); err != nil {
 		t.Errorf("the first node is refused: %v", err)
