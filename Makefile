@@ -57,6 +57,9 @@ UNOPTIMIZED = '-gcflags=coordd/...=-N -l -dwarf=false'
 
 # Parallel tests mostly wait, so four fit on two cores. "make check" runs vet.
 GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
+# To cache a result, go test resolves every path that the tests opened. For the simulated
+# clusters of raftfsm, that takes minutes.
+test-all race: GO_TEST += -count=1
 
 # $(call run-tests,FLAGS) tests both sets of packages at once: one mostly computes while
 # the other mostly waits. It first puts the server into Go's build cache, where the tests
