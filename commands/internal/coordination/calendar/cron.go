@@ -36,7 +36,7 @@ func Parse(text string) (c Cron, err error) {
 	case strings.Contains(text, "="): // the parser would load a zone
 		return c, errors.New("give the time zone with TZ")
 	}
-	parsed, err := cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor).Parse(strings.TrimSpace(text))
+	parsed, err := cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor).Parse(strings.TrimSpace(text))
 	if err != nil {
 		return c, err
 	}
