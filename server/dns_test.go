@@ -78,8 +78,8 @@ func TestDNSShowsEligibleMembers(t *testing.T) {
 	}
 }
 
+// Not parallel: it writes and looks up without a pause, which starves other tests' nodes under the race detector.
 func TestDNSIsFreshOnEveryNodeDuringAReshard(t *testing.T) {
-	t.Parallel()
 	c := startPlaced(t, 3, [][]int{{0}, {1}}, servertest.WithSetting("dns-addr", anyPort))
 	db, resharded, done := c.client(0), make(chan struct{}), make(chan struct{})
 	go func() {
@@ -109,8 +109,8 @@ func TestDNSIsFreshOnEveryNodeDuringAReshard(t *testing.T) {
 	}
 }
 
+// Not parallel: it writes and scans 80,000 keys, which starves other tests' nodes under the race detector.
 func TestDNSFindsPoolsWithCapitalsInAnyGroup(t *testing.T) {
-	t.Parallel()
 	c := startPlaced(t, 3, [][]int{{0}, {1}}, servertest.WithSetting("dns-addr", anyPort))
 	db, srv := c.client(0), c.Nodes[0].Server()
 	for i := range 10 { // more keys than one read scans
