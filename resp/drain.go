@@ -17,6 +17,11 @@ const (
 // and closes each connection when its running pipeline has been answered, or after limit.
 // Conn.Gone is closed at once, which ends blocking commands. Safe from any goroutine.
 func (s *Server) Drain(limit time.Duration) {
+	select {
+	case <-s.closed: // its connections are being killed
+		return
+	default:
+	}
 	defer s.Close()
 	s.draining.Store(true)
 	_ = s.ln.Close() // fails if it is closed already
@@ -47,7 +52,10 @@ func (c *Conn) drain() {
 	if c.Flush() != nil || !ok || half.CloseWrite() != nil {
 		return
 	}
-	for seen := int64(0); seen != c.active.Load() && !c.dead.Load(); time.Sleep(drainQuiet) {
+	for seen := int64(0); seen != c.active.Load() && !c.dead.Load(); {
 		seen = c.active.Load()
+		for began := time.Now(); time.Since(began) < drainQuiet && !c.dead.Load(); {
+			time.Sleep(drainPoll)
+		}
 	}
 }

@@ -123,3 +123,17 @@ func TestEphemeralNodesMoveReplicasAndSlots(t *testing.T) {
 	testwait.Until(t, "slots have moved", func() bool { return len(runLine(db, "CLUSTER SLOTS").Val().([]any)) > 1 })
 	expect(t, runLine(db, "MGET a b c"), "[1 2 3]")
 }
+
+func TestKillDoesNotWaitForClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 20 { // Kill races with the end of the connection
+			node := servertest.Start(t, servertest.Ephemeral())
+			expect(t, runLine(connect(t, redis.Options{Dialer: node.Dial, Addr: anyPort}), "PING"), "PONG")
+			began := time.Now()
+			node.Kill()
+			if waited := time.Since(began); waited > 0 {
+				t.Fatalf("Kill slept for %v", waited)
+			}
+		}
+	})
+}
