@@ -64,7 +64,7 @@ func (s *Server) newConn(nc net.Conn) *Conn {
 	s.strangers.unopened.Add(1)
 	c := &Conn{id: s.stat.total.Load(), server: s, nc: nc, created: time.Now(), gone: make(chan struct{})}
 	c.active.Store(c.created.UnixMilli())
-	c.guard = &guard{conn: c, src: newSource(nc, &s.reads), progress: -1}
+	c.guard = &guard{conn: c, src: newSource(nc), progress: -1}
 	c.watch.news.L = &c.watch.mu
 	c.out.sink = newSink(nc, c.noteStuck)
 	c.out.delivery.changed.L = &c.out.mu

@@ -62,7 +62,6 @@ type Server struct {
 	budget    budget
 	backlog   backlog
 
-	reads     sync.Pool // of *readBuffer
 	writes    sync.Pool // of *writeBuffer
 	pipelines sync.Pool // of *pipeline
 }
@@ -78,7 +77,6 @@ func NewServer(ln net.Listener, limits Limits, h Handler) *Server {
 	s.RequestMemory, s.budget.server = func() int { return 1 << 30 }, s
 	s.backlog.receivers = map[*byte]int{}
 	s.SetLimits(limits)
-	s.reads.New = func() any { return new(readBuffer) }
 	s.writes.New = func() any { return &writeBuffer{b: make([]byte, 0, 4096)} }
 	s.pipelines.New = func() any { return new(pipeline) }
 	return s

@@ -34,10 +34,10 @@ type drainer interface {
 }
 
 // newSource makes the source that suits the connection.
-func newSource(nc net.Conn, pool *sync.Pool) source {
+func newSource(nc net.Conn) source {
 	if sc, ok := nc.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
-			p := &polledSource{raw: raw, pool: pool, readFD: unix.Read}
+			p := &polledSource{raw: raw, readFD: unix.Read}
 			if r, ok := nc.(fdReader); ok {
 				p.readFD = r.ReadFD
 			}
@@ -49,14 +49,14 @@ func newSource(nc net.Conn, pool *sync.Pool) source {
 	return &plainSource{nc: nc}
 }
 
-// readBuffer is what the pool of a polledSource holds.
 type readBuffer [readSize]byte
+
+var readBuffers = sync.Pool{New: func() any { return new(readBuffer) }}
 
 // polledSource reads a socket, and takes a buffer only when there is something
 // to put into it: ten thousand waiting connections need none.
 type polledSource struct {
 	raw         syscall.RawConn
-	pool        *sync.Pool            // of *readBuffer
 	attempt     func(fd uintptr) bool // try, made once
 	attemptOnce func(fd uintptr)      // the same for RawConn.Control
 	drainer     drainer               // may be nil
@@ -100,7 +100,7 @@ func (p *polledSource) drained() {
 // try makes one system call; false asks to be called again when there is
 // something to read.
 func (p *polledSource) try(fd uintptr) bool {
-	p.buf = p.pool.Get().(*readBuffer)
+	p.buf = readBuffers.Get().(*readBuffer)
 	for {
 		p.n, p.err = p.readFD(int(fd), p.buf[:min(p.most, readSize)])
 		if p.err != unix.EINTR {
@@ -124,7 +124,7 @@ func (p *polledSource) try(fd uintptr) bool {
 
 func (p *polledSource) release() {
 	if p.buf != nil {
-		p.pool.Put(p.buf)
+		readBuffers.Put(p.buf)
 		p.buf = nil
 	}
 }

@@ -61,7 +61,7 @@ func startCoordd(cfg server.Config) startFunc {
 		check(srv.WaitReady(context.Background()))
 		opts := &redis.Options{Addr: srv.Addr()}
 		if cfg.NoClientPort {
-			opts.Dialer = srv.Dial
+			opts.Addr, opts.Dialer = "127.0.0.1:0", srv.Dial // go-redis would look up localhost
 		}
 		return opts, func() { check(srv.Kill()) }
 	}

@@ -86,7 +86,7 @@ func (s *selector) check(spec *commands.Spec, args []string, uses []commands.Key
 
 // runs tells whether a command is allowed, whatever its keys.
 func (s *selector) runs(spec *commands.Spec, args []string) bool {
-	if s.allCommands || spec.Flags&commands.NoAuth != 0 || s.allowed[spec.Name] {
+	if s.allCommands || spec.Flags&commands.NoAuth != 0 || s.allows(spec.Name) {
 		return true
 	}
 	firsts := s.firstArgs[spec.Name]

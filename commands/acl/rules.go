@@ -31,9 +31,9 @@ func (s *selector) apply(v *vocabulary, rule string) (wrong string) {
 	case "resetchannels":
 		s.allChannels, s.channels = false, nil
 	case "allcommands", "+@all":
-		s.everything(v, true)
+		s.everything(true)
 	case "nocommands", "-@all":
-		s.everything(v, false)
+		s.everything(false)
 	default:
 		return s.applyNamed(v, rule)
 	}

@@ -16,7 +16,7 @@ type selector struct {
 	// +@all is what the rules begin with, so that commands to come are permitted.
 	allCommands, future bool
 
-	allowed   map[string]bool     // by the name of the row
+	allowed   map[string]bool     // by the name of the row; future applies to the others
 	firstArgs map[string][]string // of rows that are allowed with some first arguments only
 	rules     []string            // about commands, behind +@all or -@all
 	keys      []keyPattern
@@ -46,26 +46,23 @@ func (s *selector) clone() *selector {
 func (s *selector) unrestricted() bool { return s.allCommands && s.allKeys && s.allChannels }
 
 // everything is +@all, or -@all.
-func (s *selector) everything(v *vocabulary, allow bool) {
+func (s *selector) everything(allow bool) {
 	s.allCommands, s.future, s.rules = allow, allow, nil
 	clear(s.allowed)
 	clear(s.firstArgs)
-	if allow {
-		s.allowed = maps.Clone(v.names)
-	}
 }
 
 // permit allows some rows, or takes them away.
 func (s *selector) permit(rows []string, allow bool) {
 	for _, name := range rows {
 		delete(s.firstArgs, name)
-		if allow {
-			s.allowed[name] = true
-			continue
-		}
-		delete(s.allowed, name)
-		s.allCommands = false
+		s.allowed[name], s.allCommands = allow, s.allCommands && allow
 	}
+}
+
+func (s *selector) allows(row string) bool {
+	allowed, named := s.allowed[row]
+	return allowed || !named && s.future
 }
 
 // note keeps a rule about commands in the text of the rules, in place of earlier

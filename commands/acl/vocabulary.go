@@ -12,17 +12,11 @@ import (
 // categories.
 type vocabulary struct {
 	table      *commands.Table
-	names      map[string]bool            // of all rows
 	byCategory func() map[string][]string // names of rows; a container brings its subcommands
 }
 
 func newVocabulary(t *commands.Table) *vocabulary {
 	v := &vocabulary{table: t}
-	all := v.all()
-	v.names = make(map[string]bool, len(all))
-	for _, name := range all {
-		v.names[name] = true
-	}
 	v.byCategory = sync.OnceValue(v.categorize)
 	return v
 }
