@@ -124,9 +124,10 @@ test("a candidate campaigns again after a lost term", async ({ db, key }) => {
     const leader = { candidate: "a/b", token: term.token };
     assert.deepEqual(await election.leader(), leader);
     assert.deepEqual((await leaders.next()).value, leader);
+    if (++terms === 1) return db.del(key);
+    // Only in the last term: a cancelled campaign withdraws in the background, and could briefly win the next.
     await assert.rejects(election.campaign({ signal: AbortSignal.timeout(20) }), { name: "TimeoutError" });
-    if (++terms === 2) return "done";
-    await db.del(key);
+    return "done";
   });
   assert.equal(result, "done");
 });
