@@ -157,8 +157,9 @@ race: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handl
 race: SEQUENTIAL_TESTS = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeDoesNotHoldUpTheWriter|ChunksMayEndAnywhere
 # These take many inputs through code that shorter tests cover too. "make test-release" includes them.
 race: EXHAUSTIVE_TESTS = CostSweep[ABCE].*|StateSweep|GroupsSweep|.*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|RecoverDuringMove|RoundTripWithRealServers
+# An instrumented cluster needs much CPU time even when idle. Four at once can lose their quorums.
 race:
-	@$(GO_TEST) -short -race -skip '^Test($(SEQUENTIAL_TESTS)|$(EXHAUSTIVE_TESTS))$$' $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
+	@$(GO_TEST) -parallel 2 -short -race -skip '^Test($(SEQUENTIAL_TESTS)|$(EXHAUSTIVE_TESTS))$$' $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -count=1 -run '^TestLinearizableOverGroups$$' ./integration
 

@@ -20,8 +20,9 @@ func Until(t testing.TB, what string, ok func() bool) {
 // Within is Until for a test that asserts a time limit.
 func Within(t testing.TB, limit time.Duration, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(limit); !ok(); time.Sleep(interval) {
-		if time.Now().After(deadline) {
+	// The pause grows, so that on a busy machine the polling does not starve what it waits for.
+	for began := time.Now(); !ok(); time.Sleep(max(interval, time.Since(began)/50)) {
+		if time.Since(began) > limit {
 			t.Fatalf("not within %v: %s", limit, what)
 		}
 	}

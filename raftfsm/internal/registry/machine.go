@@ -30,6 +30,7 @@ type Registry struct {
 	mu        sync.RWMutex // guards values
 	values    Values
 	placement atomic.Pointer[Record] // a cache
+	members   sync.Map               // a cache of decodedMember, by ID
 }
 
 // Names in the registry. They are in snapshots and never change.

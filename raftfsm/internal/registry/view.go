@@ -21,8 +21,19 @@ func (r *Registry) Members() (members []cluster.Member) {
 // Member returns the addresses that a node has registered.
 func (r *Registry) Member(id string) (m cluster.Member, ok bool) {
 	text, _ := r.Get(nodePrefix + id)
-	ok = json.Unmarshal([]byte(text), &m) == nil
-	return m, ok
+	if known, found := r.members.Load(id); found && known.(decodedMember).text == text {
+		return known.(decodedMember).Member, true
+	}
+	if json.Unmarshal([]byte(text), &m) != nil {
+		return m, false
+	}
+	r.members.Store(id, decodedMember{m, text})
+	return m, true
+}
+
+type decodedMember struct {
+	cluster.Member
+	text string
 }
 
 func (r *Registry) has(name string) bool {
