@@ -117,7 +117,8 @@ test("a revoked lease is lost", async ({ db }) => {
 });
 
 test("a candidate campaigns again after a lost term", async ({ db, key }) => {
-  const election = db.election(key, { candidate: "a/b", ttl });
+  // No renewal may fall due: after the DEL it would take the lock for a moment, with a token of its own.
+  const election = db.election(key, { candidate: "a/b", ttl: 600_000 });
   const leaders = election.leaders();
   let terms = 0;
   const result = await election.run(async (term) => {
