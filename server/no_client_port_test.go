@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -28,12 +29,14 @@ func TestNoClientPortRefusesEveryOtherWayIn(t *testing.T) {
 
 func TestNoClientPortKeepsDataAndPeerPort(t *testing.T) {
 	cfg := server.Config{NoClientPort: true, Dir: t.TempDir(), HTTPAddr: anyPort, DNSAddr: anyPort}
+	peerAddr := ""
 	for _, want := range []string{"1", "2"} {
 		srv, err := server.Start(t.Context(), cfg)
 		must(t, err)
 		expect(t, runLine(dial(t, srv), "INCR n"), want)
 		awaitPage(t, srv, "/api/cluster", srv.ID())
-		if srv.Addr() != "" || srv.ClusterAddr() != "" || srv.PeerAddr() == "" {
+		peerAddr = cmp.Or(peerAddr, srv.PeerAddr())
+		if srv.Addr() != "" || srv.ClusterAddr() != "" || peerAddr == "" || srv.PeerAddr() != peerAddr {
 			t.Errorf("addresses %q, %q and %q", srv.Addr(), srv.ClusterAddr(), srv.PeerAddr())
 		}
 		must(t, srv.Close())
