@@ -69,7 +69,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
-.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race fuzz fuzz-short vuln differ torture soak
+.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race race-all fuzz fuzz-short vuln differ torture soak
 .PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-python bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
@@ -149,28 +149,32 @@ test-all: test-deps
 can-mount:
 	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/faultfs
 
-### race        run the quick tests, the Go client and real servers under the race detector
-# These packages and their tests start no goroutines, or only drive other processes, so the
-# detector would only slow them.
-race: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/move|commands/script/codec|internal/rdb|store/|ring)
-# The same goes for these slow tests of other packages.
-race: SEQUENTIAL_TESTS = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeDoesNotHoldUpTheWriter|ChunksMayEndAnywhere
-# These take many inputs through code that shorter tests cover too. "make test-release" includes them.
-race: EXHAUSTIVE_TESTS = CostSweep[ABCE].*|StateSweep|GroupsSweep|.*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|RecoverDuringMove|RoundTripWithRealServers
+### race        run in-process and real clusters, the request path and the Go client under the race detector
+RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./commands/,block crossgroup pubsub session) \
+	$(addprefix ./raftfsm/internal/,proposal readindex storage transport)
+# These take many inputs through code that shorter tests cover too.
+RACE_SKIP = .*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|RecoverDuringMove
 # An instrumented cluster needs much CPU time even when idle. Four at once can lose their quorums.
 race:
-	@$(GO_TEST) -parallel 2 -short -race -skip '^Test($(SEQUENTIAL_TESTS)|$(EXHAUSTIVE_TESTS))$$' $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
+	@$(GO_TEST) -parallel 2 -short -race -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -count=1 -run '^TestLinearizableOverGroups$$' ./integration
 
-### test-release run the slow checks before a release: planted bugs, packages, containers (as root) and cross-compilation
+### race-all    the same, with the quick tests of every concurrent package
+# These packages and tests start no goroutines, or only drive other processes.
+race-all: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/move|commands/script/codec|internal/rdb|store/|ring)
+race-all: RACE_SKIP = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeDoesNotHoldUpTheWriter|ChunksMayEndAnywhere
+race-all: RACE_PACKAGES = $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
+race-all: race
+
+### test-release run the slow checks before a release: planted bugs, race-all, fuzz-short, packages, containers (as root) and cross-compilation
 test-release: export COORDD_RELEASE = 1
 test-release: TEST_TIMEOUT = 2h
 test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 test-release: test-deps container-tools kubernetes platforms
-	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd|SabotagesAreCaught)$$' ./integration/deploy ./integration/torture
+	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd|SabotagesAreCaught|Upgrade)$$' ./integration/deploy ./integration/torture ./integration/upgrade
 	@COORDD_LIVENESS_SEEDS=200 $(GO_TEST) -run '^TestLiveness$$' ./raftfsm
-	@COORDD_RELEASE= $(MAKE) race EXHAUSTIVE_TESTS=
+	@COORDD_RELEASE= $(MAKE) race-all fuzz-short
 
 ### fuzz        run every fuzz target (FUZZ_TIME=10s each)
 fuzz:

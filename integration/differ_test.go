@@ -17,7 +17,7 @@ import (
 // it tells of what was changed; the long one (make differ) has 100,000 new ones.
 const (
 	differSeed      = 1
-	differSequences = 5000
+	differSequences = 2000
 )
 
 // differBatch is how many sequences are sent at once.

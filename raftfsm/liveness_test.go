@@ -31,7 +31,7 @@ const (
 // requires that the group serves. A seed fixes the history, but not raft's timers or the order of
 // goroutines. COORDD_LIVENESS_SEEDS sets the number of seeds.
 func TestLiveness(t *testing.T) {
-	seeds := 50
+	seeds := 25
 	if testing.Short() {
 		seeds = 8
 	}

@@ -1,4 +1,4 @@
-# Runs the same checks as .ci/run.
+# Runs the checks of .ci/run side by side, and the fuzz targets.
 name: CI
 
 on:
