@@ -69,7 +69,9 @@ func TestResolvedZonesAgreeWithTheDatabaseForACentury(t *testing.T) {
 
 // These texts are replies of apply, so a new version of the parser must not change them.
 func TestParseErrors(t *testing.T) {
+	const extension = "the extensions L, W, H and # are not supported"
 	for text, want := range map[string]string{
+		"0 0 L * *": extension, "0 0 15W * *": extension, "H * * * *": extension, "0 0 * * 5#3": extension,
 		"": "empty spec string", "* * * * * *": "expected exactly 5 fields, found 6: [* * * * * *]",
 		"60 * * * *": `end of range (60) above maximum (59): "60"`, "@reboot": `unrecognized descriptor: "@reboot"`,
 		"0 0 30 2 *": "it never fires", ", * * * *": "it never fires", "TZ=UTC @daily": "give the time zone with TZ",

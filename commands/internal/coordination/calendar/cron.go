@@ -37,7 +37,9 @@ func Parse(text string) (c Cron, err error) {
 		return c, errors.New("give the time zone with TZ")
 	}
 	parsed, err := cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor).Parse(strings.TrimSpace(text))
-	if err != nil {
+	if err != nil && strings.HasSuffix(err.Error(), "to be enabled") { // names an option of the parser
+		return c, errors.New("the extensions L, W, H and # are not supported")
+	} else if err != nil {
 		return c, err
 	}
 	spec, ok := parsed.(*cron.SpecSchedule)
