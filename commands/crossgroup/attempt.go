@@ -192,7 +192,7 @@ func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outc
 	if a.committed.Add(1); o.messages != nil {
 		o.messages.Commit()
 	}
-	reply, known, err := complete(ctx, a.sendDetached, a.terms.ID, o, replies{decider.group: reply.Elems[0].Elems})
+	reply, known, err := complete(ctx, a.sendDetached, a.terms.ID, o, replies{decider.group: reply.Elems[0].Elems}, false)
 	if err == nil && o.Once != "" {
 		a.forget(a.terms.ID, o.groups())
 	} else if err == nil {
@@ -217,10 +217,11 @@ type sender func(ctx context.Context, group int, args ...string) (resp.Reply, er
 
 // complete runs the parts of a committed transaction for which there are no replies yet, and records
 // its reply for ONCE. known says that it has the reply. After an error the records must stay.
-func complete(ctx context.Context, send sender, id string, o *outcome, parts replies) (reply resp.Reply, known bool, err error) {
+// With keepReplies they stay anyway, so that the coordinator can still get the replies.
+func complete(ctx context.Context, send sender, id string, o *outcome, parts replies, keepReplies bool) (reply resp.Reply, known bool, err error) {
 	left := slices.DeleteFunc(slices.Clone(o.Parts), func(p part) bool { _, done := parts[p.Group]; return done })
 	keep := ""
-	if o.Once != "" {
+	if keepReplies || o.Once != "" {
 		keep = "keep"
 	}
 	results, errs := inParallel(left, func(p part) (resp.Reply, error) {

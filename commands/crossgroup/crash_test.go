@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -112,7 +113,10 @@ func crashAndRecover(t *testing.T, line, want, before, after string, coordinator
 	r.restart()
 	r.recoverFor(3 * time.Second)
 	state := r.dump()
-	r.expectNoRecords()
+	if leader.applied { // or else the lost steps arrive while the replies are still kept
+		r.recoverFor(requestTimeout + time.Second)
+		r.expectNoRecords()
+	}
 	switch committed = state == after; {
 	case !committed && state != before:
 		t.Errorf("%s: half a transaction:\n%s", where, state)
@@ -121,7 +125,7 @@ func crashAndRecover(t *testing.T, line, want, before, after string, coordinator
 	}
 	coordinator.deliver()
 	leader.deliver()
-	r.recoverFor(3 * time.Second)
+	r.recoverFor(requestTimeout + time.Second)
 	// A decision that was never ruled out may still commit, but only as a whole.
 	if late := r.dump(); late != state && (late != after || reply == "error: no leader") {
 		t.Errorf("%s: late steps have changed the state to\n%s", where, late)
@@ -133,6 +137,34 @@ func crashAndRecover(t *testing.T, line, want, before, after string, coordinator
 	}
 	time.Sleep(time.Minute)
 	return committed
+}
+
+// The coordinator falls silent from each of its steps on, for long enough that a leader takes over.
+func TestASlowCoordinatorGetsItsReply(t *testing.T) {
+	for _, c := range crashCases {
+		for at, stalled := int64(1), true; stalled; at++ {
+			stalled = false
+			inRig(t, fmt.Sprint(c.line, " from step ", at), func(r *rig) {
+				var steps atomic.Int64
+				resumed := make(chan struct{})
+				r.setUp(crashSetup).on(func(_ string, _ int, apply func() ([][]byte, error)) ([][]byte, error) {
+					if steps.Add(1) >= at {
+						<-resumed
+					}
+					return apply()
+				})
+				reply, leader := r.start(c.line), r.newNode()
+				leader.recoverFor(3 * time.Second)
+				stalled = steps.Load() >= at
+				close(resumed)
+				if got := reply(); got != c.reply {
+					r.Errorf("got %s, want %s", got, c.reply)
+				}
+				leader.recoverFor(requestTimeout + time.Second)
+				r.expectNoRecords()
+			})
+		}
+	}
 }
 
 func TestRecovery(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 //	epoch     the lowest epoch under which this group decides
 //	flushes   how often the keyspace has been held for writing
 //	o<ID>     the outcome, at the decider
-//	r<ID>     the replies of this group's part, until ONCE has recorded the whole reply
+//	r<ID>     the replies of this group's part, for ONCE and for a coordinator that recovery has overtaken
 //	q<name>   see queue
 //
 // The store keeps "all" and "pause" there.
@@ -33,7 +33,7 @@ type phase uint8
 const (
 	waiting phase = iota // in the queues
 	holding
-	applied // its part has run; the record stays at the decider, and for ONCE
+	applied // its part has run; the record stays at the decider, and with kept replies
 )
 
 // terms are what a transaction asks of a group, and who decides about it.

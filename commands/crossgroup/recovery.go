@@ -24,9 +24,10 @@ const (
 
 // sighting is a record as a leader has last seen it.
 type sighting struct {
-	version  uint64
-	scans    int
-	settling atomic.Bool
+	version   uint64
+	scans     int
+	settling  atomic.Bool
+	completed atomic.Bool // only the replies are left
 }
 
 // Recover settles abandoned transactions in the groups that this node leads, until ctx ends.
@@ -49,23 +50,30 @@ func (c *Coordinator) Recover(ctx context.Context) {
 				if s == nil || s.version != r.Version {
 					s = &sighting{version: r.Version}
 				}
-				if seen[group][r.ID], s.scans = s, s.scans+1; s.scans > abandonedAfter && !s.settling.Swap(true) {
-					settling.Go(func() { c.recoverRecord(ctx, group, r); s.settling.Store(false) })
+				seen[group][r.ID], s.scans = s, s.scans+1
+				// A coordinator that is only slow asks for its replies until its request times out.
+				keep := time.Duration(s.scans)*scanInterval <= c.cfg.RequestTimeout
+				if s.scans > abandonedAfter && !(keep && s.completed.Load()) && !s.settling.Swap(true) {
+					settling.Go(func() {
+						defer s.settling.Store(false)
+						first := c.recoverRecord(ctx, group, r, keep) && !s.completed.Swap(true)
+						if first && (r.Phase != applied || r.Decider == group) { // not for kept replies
+							c.recovered.Add(1)
+						}
+					})
 				}
 			}
 		}
 	})
 }
 
-func (c *Coordinator) recoverRecord(ctx context.Context, group int, r *record) {
+func (c *Coordinator) recoverRecord(ctx context.Context, group int, r *record, keep bool) (ok bool) {
 	if r.Decider >= c.cfg.Cluster.Map().Groups { // this node has not learned of it yet
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.RequestTimeout)
 	defer cancel()
-	if settle(ctx, c.send, group, r) == nil { // or else the next scan tries again
-		c.recovered.Add(1)
-	}
+	return settle(ctx, c.send, group, r, keep) == nil // or else the next scan tries again
 }
 
 func recordsIn(e *commands.Engine) (all []*record) {
@@ -73,8 +81,9 @@ func recordsIn(e *commands.Engine) (all []*record) {
 	return all
 }
 
-// settle completes the transaction of a record if it has committed, and otherwise aborts it.
-func settle(ctx context.Context, send sender, group int, r *record) error {
+// settle completes the transaction of a record if it has committed, and otherwise aborts it. With keep,
+// a completed one leaves its records and replies, which hold nothing.
+func settle(ctx context.Context, send sender, group int, r *record, keep bool) error {
 	decision := resp.Null
 	if r.Phase != waiting { // a record that has never held cannot have been decided on
 		var err error
@@ -90,7 +99,7 @@ func settle(ctx context.Context, send sender, group int, r *record) error {
 		return errors.New(decision.Str)
 	}
 	o := decode[outcome](decision.Str)
-	if _, _, err := complete(ctx, send, r.ID, o, replies{}); err != nil {
+	if _, _, err := complete(ctx, send, r.ID, o, replies{}, keep); err != nil || keep {
 		return err
 	}
 	_, errs := inParallel(o.Parts, func(p part) (resp.Reply, error) { return send(ctx, p.Group, dropName, r.ID) })
@@ -124,7 +133,7 @@ func Settle(engines []*commands.Engine) {
 			continue
 		}
 		for _, r := range recordsIn(e) {
-			if settle(ctx, send, group, r) != nil {
+			if settle(ctx, send, group, r, false) != nil {
 				_, _ = send(ctx, group, dropName, r.ID) // the group is not lost
 			}
 		}

@@ -410,7 +410,7 @@ func TestTransfers(t *testing.T) {
 			move.Finish()
 		}
 		all.Wait()
-		r.recoverFor(3 * time.Second)
+		r.recoverFor(requestTimeout + time.Second)
 		r.dump()
 		r.expectNoRecords()
 	})
