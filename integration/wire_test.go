@@ -239,7 +239,12 @@ func TestIdleClients(t *testing.T) {
 	} else {
 		t.Logf("%d connections: the server holds %d MB", idleClients, held>>20)
 	}
-	for _, c := range idle {
+	for i, c := range idle {
+		if i%100 == 0 { // as above: the witness must not measure how fast the machine handles 10,000 at once
+			if _, err := c.Do("PING"); err != nil {
+				t.Fatalf("connection %d while others close: %v", i, err)
+			}
+		}
 		c.Close()
 	}
 	cluster.Poll(t, cluster.EqualWithin, "the server to forget those that left", func() error {
