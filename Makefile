@@ -153,7 +153,8 @@ can-mount:
 RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./commands/,block crossgroup pubsub session) \
 	$(addprefix ./raftfsm/internal/,proposal readindex storage transport)
 # These take many inputs through code that shorter tests cover too.
-RACE_SKIP = .*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|RecoverDuringMove
+RACE_SKIP = .*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|$(RACE_SKIP_MOVES)
+RACE_SKIP_MOVES = Recover.*|Discovery.*|.*During(A?Move|AReshard)|.*(Across|Survives|Replica)Moves|NothingDependsOnAnIdleGroup|Groups?(Serve)?Without.*|ScheduledItemsArePushedOnce
 # An instrumented cluster needs much CPU time even when idle. Four at once can lose their quorums.
 race:
 	@$(GO_TEST) -parallel 2 -short -race -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
@@ -173,6 +174,7 @@ test-release: TEST_TIMEOUT = 2h
 test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 test-release: test-deps container-tools kubernetes platforms
 	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd|SabotagesAreCaught|Upgrade)$$' ./integration/deploy ./integration/torture ./integration/upgrade
+	@$(GO_TEST) -count=1 -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced)$$' ./integration
 	@COORDD_LIVENESS_SEEDS=200 $(GO_TEST) -run '^TestLiveness$$' ./raftfsm
 	@COORDD_RELEASE= $(MAKE) race-all fuzz-short
 

@@ -141,6 +141,7 @@ const sweep = 200
 // tell: at each call of fsync. It starts again, and serves, also where some
 // survives of what was not synced.
 func TestPowerLossWhileAFolderIsMade(t *testing.T) {
+	cluster.ReleaseOnly(t)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(seed(t), 0))
 	for at := range sweep {

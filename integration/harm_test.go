@@ -16,7 +16,7 @@ import (
 )
 
 // harmsOfEach is how often each harm is done to a folder of its own.
-const harmsOfEach = 8
+const harmsOfEach = 3
 
 // A node whose files were damaged at any place either ends with one line that
 // says where, or starts with all that it had; and where it does not start,

@@ -117,7 +117,7 @@ func TestClusterSecret(t *testing.T) {
 // The secret is replaced while the cluster runs: node by node, and no client of
 // the others sees an error.
 func TestClusterSecretIsReplaced(t *testing.T) {
-	slow(t)
+	cluster.ReleaseOnly(t)
 	t.Parallel()
 	file := writeSecret(t, firstSecret)
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--cluster-secret-file", file}})

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"coordd/integration/cluster"
-	"coordd/integration/internal/build"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -21,9 +20,6 @@ const password = "upgrade-test-password"
 // The README's cluster, with secret and password files, serves redis-benchmark on the
 // other two nodes while each node is upgraded, and while the version is raised.
 func (b binaries) testRedisBenchmark(t *testing.T) {
-	if releases := build.Releases(); b.Version != releases[len(releases)-1].Version {
-		cluster.ReleaseOnly(t) // testRollingUnderLoad covers every release
-	}
 	dir := writeFiles(t, map[string]string{"secret": rand.Text() + rand.Text() + "\n", "password": password + "\n"})
 	c := cluster.New(t, cluster.Options{Binary: b.old, Args: []string{
 		"--cluster-secret-file", filepath.Join(dir, "secret"), "--requirepass-file", filepath.Join(dir, "password"),

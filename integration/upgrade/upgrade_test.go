@@ -22,21 +22,30 @@ func TestUpgrade(t *testing.T) {
 		t.Skip("needs the releases from git history")
 	}
 	current := build.Current(t).Build(t)
-	for _, release := range build.Releases() {
+	releases := build.Releases()
+	for i, release := range releases {
 		b := binaries{release, release.Source(t).Build(t), current}
 		// The releases are not subtests of their own, so that their parallel tests overlap.
 		run := func(name string, test func(*testing.T)) { t.Run(release.Version+"/"+name, test) }
+		runOnLatest := func(name string, test func(*testing.T)) {
+			run(name, func(t *testing.T) {
+				if i < len(releases)-1 {
+					cluster.ReleaseOnly(t)
+				}
+				test(t)
+			})
+		}
 		run("RollingUnderLoad", b.testRollingUnderLoad)
-		run("RedisBenchmark", b.testRedisBenchmark)
+		runOnLatest("RedisBenchmark", b.testRedisBenchmark)
 		run("DataDirectory", b.testDataDirectory)
 		run("Journal", b.testJournal)
-		run("SnapshotsBothWays", b.testSnapshotsBothWays)
-		run("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
-		run("OldBinaryRefused", b.testOldBinaryRefused)
+		runOnLatest("SnapshotsBothWays", b.testSnapshotsBothWays)
+		runOnLatest("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
+		runOnLatest("OldBinaryRefused", b.testOldBinaryRefused)
 		if release.FeatureVersion == store.FeatureV1 {
 			run("Reshard", b.testReshard)
 		} else {
-			run("Placement", b.testPlacement)
+			runOnLatest("Placement", b.testPlacement)
 			run("Backups", b.testBackups)
 		}
 	}
