@@ -1,4 +1,4 @@
-// Asynq drives github.com/hibiken/asynq: a queue of 10,000 tasks with retries
+// Asynq drives github.com/hibiken/asynq: a queue of 3,000 tasks with retries
 // and schedules, while workers and the leader are killed.
 package main
 
@@ -19,7 +19,8 @@ import (
 	"coordd/integration/clients/go/rig"
 )
 
-const tasks = 10_000
+// Each worker dequeues one task per commit, so many more would make this a test of speed.
+const tasks = 3_000
 
 func quickstart(ctx context.Context) error {
 	// doc: asynq
@@ -112,7 +113,7 @@ func enqueue(addr string, from, to int) error {
 	return <-faults
 }
 
-func tenThousand(ctx context.Context) error {
+func manyTasks(ctx context.Context) error {
 	l := &ledger{done: map[int]int{}, retried: map[int]bool{}}
 	first, err := worker(rig.Addrs[0], l)
 	if err != nil {
@@ -156,7 +157,7 @@ func tenThousand(ctx context.Context) error {
 func main() {
 	log.SetOutput(io.Discard)
 	redis.SetLogger(silent{})
-	os.Exit(rig.Main(rig.Part{Name: "quickstart", Do: quickstart}, rig.Part{Name: "tenThousand", Do: tenThousand}))
+	os.Exit(rig.Main(rig.Part{Name: "quickstart", Do: quickstart}, rig.Part{Name: "manyTasks", Do: manyTasks}))
 }
 
 // silent is a logger of go-redis that says nothing of lost connections.
