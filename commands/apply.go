@@ -177,12 +177,14 @@ func (a *applier) runBatch(r *request) {
 		if used.memory += size + generated; generated > 0 && used.memory >= batchMemory {
 			a.replies[outcome] |= byte(core.GrewData)
 		}
-		if used.work += max(cost.Work+cost.Toil.Steps, cost.Account.Steps); reply.Kind == resp.ErrorKind && IsWrongGroup(reply) {
+		if used.work += workOf(&cost); reply.Kind == resp.ErrorKind && IsWrongGroup(reply) {
 			break // later commands must not overtake it
 		}
 	}
 	a.used = share{a.used.work + used.work, a.used.memory + used.memory}
 }
+
+func workOf(cost *store.Cost) int { return max(cost.Work+cost.Toil.Steps, cost.Account.Steps) }
 
 // run runs a.cmds[i]. endCommand must follow.
 func (a *applier) run(i int) resp.Reply {

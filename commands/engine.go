@@ -44,6 +44,7 @@ type Engine struct {
 
 	watcher Watcher // guarded by mu; may be nil
 	views   viewLimits
+	writes  recentWrites
 }
 
 // NewEngine joins a table and a store; the store must be used through the
@@ -108,6 +109,7 @@ func (e *Engine) restore(r io.Reader) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	_, err := e.store.ReadFrom(r)
+	e.writes.noteAll()
 	e.storeChanged()
 	return err
 }

@@ -15,6 +15,9 @@ import (
 // KeyState copies a feature's hidden state into a store.Scratch; see Group.KeyStates.
 type KeyState = core.KeyState
 
+// WaitersState names the KeyState of a key on which clients are blocked.
+const WaitersState = "waiters"
+
 // KeyStates returns the hooks of all features. The caller must not change the slice.
 func (t *Table) KeyStates() []KeyState { return t.keyStates }
 
@@ -42,10 +45,11 @@ type ScratchRun struct {
 	Call
 }
 
+const everyEvent = ^EventClass(0)
+
 // RunScratch calls load to fill a Scratch, and runs a command in it. It returns the effects
 // with the keyspace events of all classes, and a transaction for reading the result.
 func (t *Table) RunScratch(s *store.Scratch, r ScratchRun, load func(tx *store.Tx)) (resp.Reply, Effects, *store.Tx) {
-	const everyEvent = ^EventClass(0)
 	e := NewEngine(t, s.Store)
 	tx := s.Begin(1, cmp.Or(r.AsOf, r.Now))
 	tx.SetNow(r.Now)
@@ -54,7 +58,15 @@ func (t *Table) RunScratch(s *store.Scratch, r ScratchRun, load func(tx *store.T
 	s.Mark()
 	e.Listen(everyEvent)
 	e.listen()
-	tx = s.Begin(2, 0)
+	return t.runInScratch(s.Begin(2, 0), r)
+}
+
+// ContinueScratch runs a further command after RunScratch.
+func (t *Table) ContinueScratch(s *store.Scratch, r ScratchRun) (resp.Reply, Effects, *store.Tx) {
+	return t.runInScratch(s.Next(), r)
+}
+
+func (t *Table) runInScratch(tx *store.Tx, r ScratchRun) (resp.Reply, Effects, *store.Tx) {
 	tx.Seed(r.Seed)
 	tx.Cost().Budget = r.Budget
 	tx.SetNow(r.Now)

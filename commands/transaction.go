@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/core"
-	"coordd/commands/internal/rollback"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -180,9 +179,6 @@ func (t *Table) runCalls(tx *store.Tx, calls []Call) (reply resp.Reply, undo boo
 			return replies[i], i > 0
 		}
 		after, _ := tx.Answered(0)
-		if tx.Cost().Pipeline {
-			endPipelined(tx)
-		}
 		switch size := after - before; {
 		case size <= core.ShortReplyBytes: // there is room for it
 		case size > room:
@@ -192,24 +188,6 @@ func (t *Table) runCalls(tx *store.Tx, calls []Call) (reply resp.Reply, undo boo
 		}
 	}
 	return resp.Array(replies...), false
-}
-
-// RunAsPipeline is Run, in apply, for a transaction whose calls were sent as separate commands. Each wakes
-// blocked clients and has a revision of its own.
-func (t *Table) RunAsPipeline(tx *store.Tx, args []string) resp.Reply {
-	tx.Cost().Pipeline = true
-	defer func() { tx.Cost().Pipeline = false }()
-	return t.Run(tx, args)
-}
-
-// endPipelined ends such a call. The clients that it wakes do not inherit its sender's metadata.
-func endPipelined(tx *store.Tx) {
-	defer tx.SetFull(tx.Full())
-	defer tx.SetShortage(tx.Shortage())
-	defer tx.SetNoTouch(tx.SetNoTouch(false))
-	tx.SetFull(false)
-	tx.SetShortage(0)
-	rollback.Of(tx).EndCommand()
 }
 
 // endsTransaction reports whether a call's reply is a refusal that holds for all calls. That of

@@ -19,8 +19,6 @@ type Cost struct {
 	Account budget.Account
 	// PerCommand makes a transaction refuse single commands at a limit, instead of being undone.
 	PerCommand bool
-	// Pipeline makes each call of a transaction end like a command of its own.
-	Pipeline bool
 	// Brief gives a single read much lower limits, because others wait for it. Its sender repeats it elsewhere.
 	Brief bool
 	// Direct means that the reply goes to the client unread, in the resp.Proto that Proto holds.

@@ -117,9 +117,9 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 		d.s.again()
 	}
 	once := d.s.try != nil && commands.DecodeRequest(d.args).Once != "" // its record is in one group
-	first := d.first
-	if d.first = false; once && (first || last) || first && b.table().GroupOf(d.s.spec) == "stream" {
-		return d.try(last)
+	first, streams := d.first, b.table().GroupOf(d.s.spec) == "stream"
+	if d.first = false; first && streams || once && (last || first && !d.isUntried(m)) {
+		return d.try(d.args, last)
 	}
 	for from := 0; from < len(parts); from++ {
 		var reply resp.Reply
@@ -128,8 +128,13 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 			return displaced(), nil
 		case d.s.served:
 			return reply, nil
-		case d.s.try != nil && (once || reply.Int <= 0 || b.groupOf(m, parts[from]) == nil):
-			return d.try(last)
+		case d.s.try != nil && (once && streams || reply.Int <= 0 || b.groupOf(m, parts[from]) == nil):
+			return d.try(d.args, last)
+		case once:
+			if reply, err := d.try(parts[from], false); !isDisplaced(reply) {
+				return reply, err
+			}
+			continue
 		case reply.Int == 0:
 			continue
 		case b.groupOf(m, parts[from]) == nil: // BLMOVE, for a client that sees Redis Cluster
@@ -186,9 +191,16 @@ func (d *displacedClient) find(m *shard.Map, parts [][]string, from int, wrongTy
 	return at, found
 }
 
-// try runs the command on all its keys at once.
-func (d *displacedClient) try(last bool) (resp.Reply, error) {
-	reply, err := d.s.try(commands.DecodeRequest(d.args).Leased, last)
+// isUntried reports whether the client's ONCE request is known to have no reply yet.
+func (d *displacedClient) isUntried(m *shard.Map) bool {
+	once := commands.DecodeRequest(d.args).Once
+	reply, _ := d.b.group(m.Owner(commands.DecodeOnce(once).Slot)).query(0, []string{untriedName, once})
+	return reply.Int == 1
+}
+
+// try runs the command, or its form for one key, as a transaction.
+func (d *displacedClient) try(args []string, last bool) (resp.Reply, error) {
+	reply, err := d.s.try(commands.DecodeRequest(args).Leased, last)
 	if err == nil && isNothing(reply) {
 		return displaced(), nil
 	}

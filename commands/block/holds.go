@@ -65,3 +65,16 @@ func deferUndo(tx *store.Tx, u *undo) bool {
 	}
 	return at >= 0
 }
+
+// waitersState tells a transaction that a write to the key may serve blocked clients.
+var waitersState = commands.KeyState{
+	Name: commands.WaitersState, Kind: store.NeedsKey,
+	Export: func(tx *store.Tx, key string) string {
+		waiting := tx.On(store.Waiting)
+		if tx.FeatureVersion() < store.FeatureV4 || waiting.Len() == 0 || len(queues{waiting}.at(tx.DB(), key)) == 0 {
+			return ""
+		}
+		return "1"
+	},
+	Import: func(*store.Tx, string, string) {},
+}

@@ -88,3 +88,14 @@ func withoutOnce(args []string) []string {
 	r.Once = ""
 	return r.Encode()
 }
+
+// untriedName is the read "coordd.untried request". It replies 1 if a ONCE request may run, and no other
+// attempt at it is under way.
+const untriedName = "coordd.untried"
+
+func untried(tx *store.Tx, args []string) resp.Reply {
+	r := commands.DecodeOnce(args[1])
+	served, restricted := tx.Slots()
+	_, waits, _ := tx.On(store.Waiting).Get(oncePrefix + r.ID())
+	return resp.Bool((!restricted || served.Has(r.Slot)) && !waits && !tx.Held(r.ID()) && r.IsNew(tx))
+}

@@ -49,7 +49,8 @@ func (b *Blocker) Groups() []commands.Group {
 	row := func(name string, arity int, summary string, data func(tx *store.Tx, args []string) resp.Reply) commands.Spec {
 		return commands.Spec{Name: name, Arity: arity, Flags: flags, Since: "coordd", Summary: summary, Data: data}
 	}
-	return []commands.Group{{Name: "blocking", EndWait: b.endWait, SlotStates: []commands.SlotState{b.slotState()}, Specs: []commands.Spec{
+	slotStates, keyStates := []commands.SlotState{b.slotState()}, []commands.KeyState{waitersState}
+	return []commands.Group{{Name: "blocking", EndWait: b.endWait, SlotStates: slotStates, KeyStates: keyStates, Specs: []commands.Spec{
 		row(waitName, -5, "Runs a blocking command, or adds its client to the wait queue.", b.wait),
 		row(rejoinName, -5, "Returns a client to the wait queue.", b.rejoin),
 		row(claimName, -5, "Confirms that blocked clients are still connected.", b.claim),
@@ -64,6 +65,10 @@ func (b *Blocker) Groups() []commands.Group {
 		{
 			Name: retryName, Arity: 4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.retry,
 			Summary: "Runs the command of a blocked client again.",
+		},
+		{
+			Name: untriedName, Arity: 2, Flags: commands.Read | commands.Internal | commands.SinceV3, Since: "coordd", Data: untried,
+			Summary: "Tells whether a ONCE request is new.",
 		},
 		{
 			Name: probeName, Arity: -2, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: b.probe,

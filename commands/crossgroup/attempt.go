@@ -163,6 +163,11 @@ func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed 
 // errUnknown is the result of a transaction that may have committed, or has and lacks its reply.
 var errUnknown = errors.New("crossgroup: the outcome or reply of a transaction is not known")
 
+// changedNothing reports whether an error of commit rules out that it has decided.
+func (c *Coordinator) changedNothing(err error) bool {
+	return err == errAgain || err == errMoved || err == errTooLong || errors.Is(err, c.cfg.Unavailable)
+}
+
 // commit decides and completes a transaction whose keys are held, except for those of the decider
 // unless how is entered. If WATCH fails there, the reply is the null array.
 func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outcome) (resp.Reply, error) {
@@ -189,8 +194,12 @@ func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outc
 		o.Time = reply.Elems[1].Int
 	}
 	defer a.disown()
-	if a.committed.Add(1); o.messages != nil {
-		o.messages.Commit()
+	a.committed.Add(1)
+	for _, steps := range o.messages {
+		steps.Commit()
+	}
+	if o.applied != nil {
+		o.applied(decider.group, reply.Elems[0].Elems)
 	}
 	reply, known, err := complete(ctx, a.sendDetached, a.terms.ID, o, replies{decider.group: reply.Elems[0].Elems}, false)
 	if err == nil && o.Once != "" {
@@ -225,7 +234,11 @@ func complete(ctx context.Context, send sender, id string, o *outcome, parts rep
 		keep = "keep"
 	}
 	results, errs := inParallel(left, func(p part) (resp.Reply, error) {
-		return send(ctx, p.Group, append([]string{finishName, id, keep}, timed(p.Command, o.Time)...)...)
+		reply, err := send(ctx, p.Group, append([]string{finishName, id, keep}, timed(p.Command, o.Time)...)...)
+		if o.applied != nil {
+			o.applied(p.Group, reply.Elems)
+		}
+		return reply, err
 	})
 	for i, p := range left {
 		parts[p.Group] = results[i].Elems

@@ -1,6 +1,8 @@
 package crossgroup
 
 import (
+	"sync"
+
 	"coordd/commands"
 	"coordd/internal/varint"
 )
@@ -11,22 +13,30 @@ type message interface{ fields(c *codec) }
 
 // codec reads if in is set, and otherwise writes.
 type codec struct {
-	in  *varint.Reader
-	out []byte
+	in     *varint.Reader
+	source string // of in
+	out    []byte
 }
 
 func encode(m message) string {
-	c := codec{out: make([]byte, 0, 128)}
-	m.fields(&c)
-	return string(c.out)
+	c := encoders.Get().(*codec)
+	m.fields(c)
+	text := string(c.out)
+	if c.out = c.out[:0]; cap(c.out) <= maxBatchBytes {
+		encoders.Put(c)
+	}
+	return text
 }
 
-// decode stops the node at a malformed message, since only this package writes them.
+var encoders = sync.Pool{New: func() any { return new(codec) }}
+
+// decode stops the node at a malformed message, since only this package writes them. The result
+// aliases text.
 func decode[T any, P interface {
 	*T
 	message
 }](text string) P {
-	m, c := P(new(T)), codec{in: &varint.Reader{Rest: []byte(text)}}
+	m, c := P(new(T)), codec{in: &varint.Reader{Rest: []byte(text)}, source: text}
 	if m.fields(&c); c.in.Err != nil || c.in.More() {
 		panic("crossgroup: malformed message")
 	}
@@ -74,7 +84,9 @@ func (c *codec) optional(set bool) bool { return c.in == nil && set || c.in != n
 
 func (c *codec) text(p *string) {
 	if c.in != nil {
-		*p = c.in.Text()
+		n := len(c.in.Bytes())
+		*p = c.source[:len(c.source)-len(c.in.Rest)]
+		*p = (*p)[len(*p)-n:]
 	} else {
 		c.out = varint.AppendBytes(c.out, *p)
 	}

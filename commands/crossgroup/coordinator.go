@@ -68,6 +68,11 @@ type Coordinator struct {
 	copies  *semaphore.Weighted // see copyMemory
 	running *semaphore.Weighted // evaluations, each of which may use a script's memory
 
+	batches, sequences combiner
+	gate               batchGate
+	optional           *semaphore.Weighted // see maxOptionalSequences
+	hints              readHints
+
 	mu       sync.Mutex               // guards all below
 	turns    map[string]wait.Signal   // of the attempts in progress, by ID
 	finished [ring.MaxGroups][]string // IDs to drop with the next proposal
@@ -77,10 +82,15 @@ type Coordinator struct {
 
 // New returns a Coordinator. Recovery begins with Recover.
 func New(cfg Config) *Coordinator {
-	return &Coordinator{
+	c := &Coordinator{
 		cfg: cfg, prefix: rand.Uint64(), turns: map[string]wait.Signal{},
-		copies: semaphore.NewWeighted(copyMemory), running: semaphore.NewWeighted(int64(max(2, runtime.GOMAXPROCS(0)))),
+		optional: semaphore.NewWeighted(maxOptionalSequences),
+		copies:   semaphore.NewWeighted(copyMemory), running: semaphore.NewWeighted(int64(max(2, runtime.GOMAXPROCS(0)))),
 	}
+	everyBatch := []string{""}
+	c.batches = combiner{run: c.runInTurn, names: func(*pipeline) []string { return everyBatch }, maxCommands: maxBatchCommands}
+	c.sequences = combiner{run: c.runSequence, names: func(p *pipeline) []string { return p.keys }, maxCommands: maxSequenceCommands}
+	return c
 }
 
 // Stats counts what a node has done since it started.

@@ -3,6 +3,7 @@ package crossgroup
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -35,7 +36,9 @@ func (o *order) fields(c *codec) {
 func (c *codec) need(n *store.Need) {
 	number(c, &n.Kind)
 	number(c, &n.DB)
-	c.text(&n.Name)
+	if c.text(&n.Name); c.in != nil {
+		n.Name = strings.Clone(n.Name) // a store may keep it
+	}
 }
 
 // stateCopy is what a group has for one need, or what a command has changed in it.
@@ -46,6 +49,10 @@ type stateCopy struct {
 
 	Version uint64 // of a value that Key leaves to a loan, or 0
 	loan    store.Loan
+
+	// After what the current round has written back.
+	written []hiddenState
+	patched bool
 }
 
 // hiddenState is the data of a commands.KeyState.

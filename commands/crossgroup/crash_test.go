@@ -63,6 +63,10 @@ var crashCases = []struct{ line, reply string }{
 	{"ONCE 1 INCR @an ; INCR @bn ; INCR @cn", "[11 21 31]"},
 	{"ONCE 1 INCR @an ; INCR @bn", "[11 21]"},
 	{"ONCE 1 RENAME @cs @as", "OK"},
+	{"ONCE 1 BLPOP @al 0", "[@al x]"},
+	{"ONCE 1 INCR @bn", "21"},
+	{"INCR @an | INCR @bn | INCR @an", "[11 21 12]"},
+	{incr + "@an | ONCE 1 INCR @bn | INCR @an", "[11 21 12]"},
 }
 
 func (r *rig) setUp(lines []string) *rig {
@@ -107,6 +111,9 @@ func crashAndRecover(t *testing.T, line, want, before, after string, coordinator
 	client, firstLeader := r.newNode(), r.newNode()
 	client.on(coordinator.intercept)
 	reply := client.run(line)
+	if reply == "[]" { // no command of a pipeline has run
+		reply = "error: no leader"
+	}
 	r.restart()
 	firstLeader.on(leader.intercept)
 	firstLeader.recoverFor(3 * time.Second)
@@ -157,7 +164,11 @@ func TestASlowCoordinatorGetsItsReply(t *testing.T) {
 				leader.recoverFor(3 * time.Second)
 				stalled = steps.Load() >= at
 				close(resumed)
-				if got := reply(); got != c.reply {
+				got := reply()
+				if got == "[]" { // a session sends such a pipeline again
+					got = r.run(c.line)
+				}
+				if got != c.reply {
 					r.Errorf("got %s, want %s", got, c.reply)
 				}
 				leader.recoverFor(requestTimeout + time.Second)

@@ -33,9 +33,16 @@
 // replica, and read. If no key has changed or is held by then, all values were current at one moment.
 // Otherwise they hold their keys, which other reads may pass.
 //
+// # Shared transactions
+//
+// From feature version 4, the requests that wait on a node share their steps (combiner.go). A batch has
+// pipelines whose commands each stay in one group. A sequence evaluates scripts one after another.
+// Either may run only the first commands of a pipeline, and its session sends the rest again.
+//
 // # Reading order
 //
 // The state machine is record.go, queue.go and steps.go. Plans are plan.go, rules.go and outcome.go,
 // and copies.go and evaluate.go. The node's side is coordinator.go, transaction.go, attempt.go,
-// rounds.go, read.go and recovery.go. clock.go and pipeline.go each have both sides of one rule.
+// rounds.go, read.go and recovery.go. clock.go, once.go and unheld.go each have one rule. Shared
+// transactions begin in pipeline.go.
 package crossgroup

@@ -43,8 +43,12 @@ type evaluation struct {
 	table *commands.Table
 	needs []store.Need // all that are known, in the order in which they were found
 	known map[store.Need]bool
+	homes map[store.Need]int // the groups of scripts and functions
+
+	declared []declaration
 
 	// Of the current attempt.
+	unheld    []store.Need
 	copies    []*stateCopy
 	bytes     int
 	lastToken uint64
@@ -55,33 +59,48 @@ type evaluation struct {
 	earliest int64
 
 	scratch  *store.Scratch
-	imported int              // copies
-	start    *store.Savepoint // of scratch, with those
+	used     map[store.Need]bool // by the last command
+	imported int                 // copies
+	start    *store.Savepoint    // of scratch, with those
 }
 
-// newEvaluation returns the refusal of a call that needs a real group, if there is one.
-func newEvaluation(table *commands.Table, calls []commands.Call) (*evaluation, resp.Reply) {
-	e := &evaluation{table: table, known: map[store.Need]bool{}}
+func newEvaluation(table *commands.Table) *evaluation {
+	e := &evaluation{table: table, known: map[store.Need]bool{}, used: map[store.Need]bool{}, homes: map[store.Need]int{}}
 	e.need(store.Need{Kind: store.NeedsSettings})
-	for _, call := range calls {
-		c := parse(table, call)
-		switch {
-		case c.spec == nil:
-			continue
-		case c.spec.Flags&commands.AllShards != 0, c.spec.Is(trait.PerChannel), c.spec.Is(trait.Lease) && !c.spec.Is(trait.LeaseDo):
-			return nil, errNotEvaluated(c.spec.Name)
-		case table.RunsProgram(c.spec, c.args):
-			e.need(sourceOf(table, commands.DecodeRequest(c.args).Inner))
-		}
-		kind := store.NeedsKey
-		if c.spec.Flags&commands.NotKeys != 0 {
-			kind = store.NeedsChannel
-		}
-		for _, at := range c.keys {
-			e.need(store.Need{Kind: kind, DB: c.DB, Name: c.args[at]})
+	return e
+}
+
+func (e *evaluation) addAll(calls []commands.Call, home int) (refusal resp.Reply) {
+	for i := 0; i < len(calls) && !refusal.IsError(); i++ {
+		refusal = e.add(parse(e.table, calls[i]), home)
+	}
+	return refusal
+}
+
+// add notes what a command declares, or refuses one that needs a real group. home has its script.
+func (e *evaluation) add(c command, home int) (refusal resp.Reply) {
+	var source store.Need
+	switch {
+	case c.spec == nil:
+		return refusal
+	case c.spec.Flags&commands.AllShards != 0, c.spec.Is(trait.PerChannel), c.spec.Is(trait.Lease) && !c.spec.Is(trait.LeaseDo):
+		return errNotEvaluated(c.spec.Name)
+	case e.table.RunsProgram(c.spec, c.args):
+		if source = sourceOf(e.table, commands.DecodeRequest(c.args).Inner); !e.known[source] {
+			e.homes[source] = home
+			e.need(source)
 		}
 	}
-	return e, resp.Reply{}
+	kind := store.NeedsKey
+	if c.spec.Flags&commands.NotKeys != 0 {
+		kind = store.NeedsChannel
+	}
+	for _, at := range c.keys {
+		key := store.Need{Kind: kind, DB: c.DB, Name: c.args[at]}
+		e.need(key)
+		e.declared = append(e.declared, declaration{source, key})
+	}
+	return refusal
 }
 
 // sourceOf names the script or function that a command runs.
@@ -100,8 +119,11 @@ func (e *evaluation) need(n store.Need) {
 	if n.Kind != store.NeedsKey {
 		n.DB = 0
 	}
-	if !e.known[n] {
-		n.Name = strings.Clone(n.Name)
+	if e.used[n] {
+		return
+	}
+	n.Name = strings.Clone(n.Name)
+	if e.used[n] = true; !e.known[n] {
 		e.known[n], e.needs = true, append(e.needs, n)
 	}
 }
@@ -121,9 +143,12 @@ func hasSlot(n store.Need) bool {
 	return n.Kind == store.NeedsKey || n.Kind == store.NeedsChannel || n.Kind == store.NeedsLease
 }
 
-func (p *plan) shareFor(n store.Need) *share {
+func (e *evaluation) shareFor(p *plan, n store.Need) *share {
 	if hasSlot(n) {
 		return p.share(p.groupOf(n.Name))
+	}
+	if home, ok := e.homes[n]; ok {
+		return p.share(home)
 	}
 	return p.share(p.home)
 }
@@ -132,10 +157,13 @@ func (p *plan) shareFor(n store.Need) *share {
 func (e *evaluation) order(p *plan, limit int, loans func(group int) bool) (probes []ref) {
 	orders := map[*share]*order{}
 	for _, n := range e.needs[len(e.copies):] {
+		if slices.Contains(e.unheld, n) {
+			continue
+		}
 		if hasSlot(n) {
 			p.hold(n.DB, n.Name)
 		}
-		s := p.shareFor(n)
+		s := e.shareFor(p, n)
 		if orders[s] == nil {
 			orders[s] = &order{Limit: limit - e.bytes, Loans: loans(s.group)}
 		}
@@ -183,15 +211,30 @@ type result struct {
 	effects commands.Effects
 	scratch *store.Scratch
 	tx      *store.Tx
+	first   bool // of its round, so it includes what was due in any of the copies
 }
 
-func (e *evaluation) run(run commands.ScratchRun) (r result) {
+// rewind begins a round.
+func (e *evaluation) rewind() {
 	if e.scratch == nil {
 		e.scratch = store.NewScratch(ring.SlotOf, e.need)
-	} else {
+	} else if e.start != nil {
 		e.scratch.Rollback(e.start)
 	}
+	e.start = nil
+	for _, s := range e.copies {
+		s.written, s.patched = s.Hidden, false
+	}
+}
+
+// run runs the next command of a round.
+func (e *evaluation) run(run commands.ScratchRun) (r result) {
+	clear(e.used)
 	run.Now, run.AsOf, r.scratch = e.now, e.earliest, e.scratch
+	if r.first = e.start == nil; !r.first {
+		r.reply, r.effects, r.tx = e.table.ContinueScratch(r.scratch, run)
+		return r
+	}
 	r.reply, r.effects, r.tx = e.table.RunScratch(r.scratch, run, func(tx *store.Tx) {
 		tx.DrawTokens(e.lastToken)
 		for _, s := range e.copies[e.imported:] {
@@ -210,29 +253,45 @@ func (e *evaluation) run(run commands.ScratchRun) (r result) {
 	return r
 }
 
+// changes describes what writeBack has added.
+type changes struct {
+	bytes int
+	wakes bool // clients are blocked on one of the keys
+}
+
 // writeBack adds the calls to a plan that make a result take effect.
-func (e *evaluation) writeBack(p *plan, r result, events bool) error {
+func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err error) {
 	touched := map[store.DBKey]bool{}
 	for _, t := range r.effects.Touched {
 		touched[store.DBKey{DB: t.DB, Key: t.Key}] = true
 	}
 	// A value may bring tickets from any of the groups, so each that is written takes the highest counter.
-	lastToken, room := strconv.FormatUint(r.tx.LastToken(), 10), MaxCopyBytes
+	lastToken := strconv.FormatUint(r.tx.LastToken(), 10)
 	for _, s := range e.copies {
 		if s.Kind == store.NeedsChannel { // its copy only imitates the subscriptions
 			continue
 		}
 		changed, fits := stateCopy{Need: s.Need}, true
 		if s.Kind == store.NeedsKey {
-			changed.Key, fits = r.scratch.Patch(s.DB, s.Name, touched[store.DBKey{DB: s.DB, Key: s.Name}], room)
-			room -= len(changed.Key)
+			patch, isTouched := r.scratch.Patch, touched[store.DBKey{DB: s.DB, Key: s.Name}]
+			if !r.first && !isTouched && !e.used[s.Need] {
+				continue
+			}
+			if s.patched {
+				patch = r.scratch.NextPatch
+			}
+			changed.Key, fits = patch(s.DB, s.Name, isTouched, MaxCopyBytes-c.bytes)
+			c.bytes += len(changed.Key)
 		}
 		if !fits {
-			return errOverLimit
+			return c, errOverLimit
 		}
-		changed.Hidden = slices.DeleteFunc(exportHidden(e.table, r.tx, s.Need), func(h hiddenState) bool { return slices.Contains(s.Hidden, h) })
+		hidden := exportHidden(e.table, r.tx, s.Need)
+		changed.Hidden = slices.DeleteFunc(slices.Clone(hidden), func(h hiddenState) bool { return slices.Contains(s.written, h) })
 		if changed.Key != "" || len(changed.Hidden) > 0 {
-			p.add(p.shareFor(s.Need), 0, importName, encode(&changed), lastToken)
+			s.written, s.patched = hidden, true
+			c.wakes = c.wakes || slices.ContainsFunc(s.Hidden, func(h hiddenState) bool { return h.Name == commands.WaitersState })
+			p.add(e.shareFor(p, s.Need), 0, importName, encode(&changed), lastToken)
 		}
 	}
 	for _, effect := range r.effects.Emitted {
@@ -240,7 +299,7 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) error {
 			p.replay(effect)
 		}
 	}
-	return nil
+	return c, nil
 }
 
 // replay adds the call that has an effect in its real group.

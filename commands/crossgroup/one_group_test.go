@@ -193,28 +193,6 @@ func TestNeighboursCostNoLock(t *testing.T) {
 	})
 }
 
-func (n *node) pipeline(line string) (string, error) {
-	result, err := n.Run(context.Background(), Request{Call: commands.Call{Args: argsOf(line)}, NoWait: true, Pipeline: true})
-	return show(result.Reply), err
-}
-
-func TestPipelinedCommandsEndOneByOne(t *testing.T) {
-	inRig(t, "wake-ups", func(r *rig) {
-		r.plain("coordd.wait node 1 1 BLPOP @al 0")
-		r.plain("coordd.wait node 1 2 BLMOVE @cl @cto LEFT LEFT 0")
-		if got, err := r.pipeline("RPUSH @al x ; RPUSH @cl y ; DEL @al ; LLEN @cto"); got != "[1 1 0 1]" {
-			r.Error(got, err)
-		}
-	})
-	inRig(t, "limits", func(r *rig) {
-		r.plain("SETRANGE @abig 3000000 x")
-		if _, err := r.pipeline("GET @abig ; INCR @bn ; GET @abig"); err != ErrBusy {
-			r.Errorf("large replies share a budget: %v", err)
-		}
-		r.expect("EXISTS @bn", "0")
-	})
-}
-
 func TestLargeValuesAreNotCopied(t *testing.T) {
 	for _, c := range []struct{ add, call, read, want string }{
 		{"'rpush',k,v", "'lpop',k", "LLEN", "299"},

@@ -22,7 +22,9 @@ type outcome struct {
 
 	Time int64 // that the decider has fixed, or 0
 
-	messages *shard.MessageSteps // not logged; may be nil
+	// Not logged.
+	messages []*shard.MessageSteps
+	applied  func(group int, replies []resp.Reply) // if set, called for each part as soon as it has run
 }
 
 // part is the command that a group runs, if any.

@@ -1,103 +1,115 @@
 package crossgroup
 
 import (
-	"math"
-	"strconv"
-	"strings"
+	"context"
+	"slices"
+	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 )
 
-// A Request.Pipeline shares the steps of a transaction, but each of its commands ends as if it were alone.
-// They also share a request's limits, so a pipeline that might reach those is turned down before it starts.
-const pipelineName = "coordd.txn-pipeline" // part...
-
-// maxPipelineBytes bounds the data that a group's part of a pipeline may read or generate.
-func maxPipelineBytes(budget int) int { return min(4<<20, budget/4) }
-
-// use is a call's reading of a key.
-type use struct {
-	DB    int
-	Key   string
-	Whole bool // or else about one element
+// Pipeline is commands of one connection that must take effect in order, each as if it were sent alone.
+// It requires feature version 4. No command may have watched keys, or cover the whole keyspace.
+type Pipeline struct {
+	Commands []Command
+	// Evaluate runs them on copies, which scripts need. Without it, each must use only the keys that it
+	// names, and those must be in its group.
+	Evaluate bool
+	// ClosedLoop, Events and Messages are those of Request.
+	ClosedLoop bool
+	Events     bool
+	Messages   func() *shard.MessageSteps
 }
 
-func (c *codec) use(u *use) {
-	number(c, &u.DB)
-	c.text(&u.Key)
-	c.bool(&u.Whole)
+// Command is a command or commands.Transaction as a log would take it, with its wrappers.
+type Command struct {
+	commands.Call
+	// Group has its first key. That of the first command also has the pipeline's scripts.
+	Group int
+	// Spans says that it needs other groups too.
+	Spans bool
 }
 
-// noteUses lists what the calls of a pipeline read, and reports whether it can run as one.
-func (p *plan) noteUses(calls []commands.Call, budget int) bool {
-	written, reread := map[string]int{}, 0
-	for _, call := range calls {
-		c := parse(p.table, call)
-		if c.spec == nil {
-			continue
-		}
-		whole, size := commands.NeedsLimits(c.spec, c.args), 0
-		for _, arg := range c.args {
-			size += len(arg)
-		}
-		generated := generatedBy(c)
-		reread += generated
-		for _, at := range c.keys {
-			key := c.args[at]
-			if whole || c.spec.Flags&commands.DenyOOM == 0 {
-				s := p.share(p.groupOf(key))
-				s.Uses, reread = append(s.Uses, use{c.DB, key, whole}), reread+written[key]
-			}
-			written[key] = max(written[key], generated) + size
-		}
+func (p *Pipeline) spans() bool {
+	return slices.ContainsFunc(p.Commands, func(c Command) bool { return c.Spans })
+}
+
+// maxOptionalSequences limits a node's sequences of commands that could each run in one group. They save round
+// trips, but cost more CPU time than log entries that many clients share. Nor do they wait for keys.
+const maxOptionalSequences = 2
+
+// RunPipeline runs the first commands of a pipeline, possibly none, in a transaction that it may share
+// with other pipelines. The reply is an array of their replies. After an error, it has an element for
+// each command that may have run.
+func (c *Coordinator) RunPipeline(ctx context.Context, p Pipeline) (Result, error) {
+	run := c.newPipeline(ctx, p)
+	switch {
+	case !p.Evaluate:
+		c.batches.do(run)
+	case p.spans():
+		c.sequences.do(run)
+	case c.optional.TryAcquire(1):
+		defer c.optional.Release(1)
+		c.runSequence([]*pipeline{run})
 	}
-	return reread <= maxPipelineBytes(budget)
+	return Result{resp.Array(run.replies...), run.groups}, run.err
 }
 
-// generatedBy estimates the bytes that a call may need although neither its arguments nor its keys have them.
-func generatedBy(c command) (bytes int) {
-	const unknown = math.MaxInt32
-	offset := func(arg string) int {
-		n, _ := strconv.ParseUint(strings.TrimPrefix(arg, "#"), 10, 32) // the handler refuses what is invalid
-		if strings.HasPrefix(arg, "#") {
-			n *= 64 // the widest field
+// pipeline is a Pipeline in progress. It belongs to its batch until done is closed.
+type pipeline struct {
+	Pipeline
+	ctx   context.Context
+	since time.Time
+	calls []pipelineCall // by command
+	keys  []string       // of all calls
+	bytes int
+	alone func() // if set, runs it when it has a batch to itself
+
+	retries int
+	groups  commands.GroupSet
+	replies []resp.Reply
+	err     error
+	done    chan struct{}
+}
+
+// pipelineCall is what a Command needs.
+type pipelineCall struct {
+	once  string    // commands.Request.Once
+	inner []command // those of a transaction, or the command itself
+}
+
+func (c *Coordinator) newPipeline(ctx context.Context, of Pipeline) *pipeline {
+	n, table := len(of.Commands), c.cfg.Table()
+	p := &pipeline{Pipeline: of, ctx: ctx, since: time.Now(), calls: make([]pipelineCall, n), keys: make([]string, 0, n), done: make(chan struct{})}
+	parsed := make([]command, 0, n)
+	for i, cmd := range of.Commands {
+		r, from := commands.DecodeRequest(cmd.Args), len(parsed)
+		calls := []commands.Call{cmd.Call}
+		if name := r.Command[0]; name == commands.ExecName || name == commands.ViewName {
+			calls = commands.TransactionCalls(r.Command)
 		}
-		return int(min(n, unknown))
-	}
-	switch c.spec.Name {
-	case "setrange":
-		return offset(c.args[2])
-	case "setbit":
-		return offset(c.args[2]) / 8
-	case "bitfield":
-		for i := 2; i+2 < len(c.args); i++ {
-			if strings.EqualFold(c.args[i], "set") || strings.EqualFold(c.args[i], "incrby") {
-				bytes = max(bytes, offset(c.args[i+2])/8)
+		for _, call := range calls {
+			inner := parse(table, call)
+			for _, at := range inner.keys {
+				p.keys = append(p.keys, inner.args[at])
 			}
+			parsed = append(parsed, inner)
 		}
-	case "srandmember", "hrandfield", "zrandmember":
-		if len(c.args) > 2 && strings.HasPrefix(c.args[2], "-") {
-			return unknown
-		}
-	case "lcs":
-		return unknown
+		p.calls[i], p.groups, p.bytes = pipelineCall{r.Once, parsed[from:]}, p.groups|1<<cmd.Group, p.bytes+sizeOf(cmd.Args)
+	}
+	return p
+}
+
+func (p *pipeline) end(replies []resp.Reply, err error) {
+	p.replies, p.err = replies, err
+	close(p.done)
+}
+
+func sizeOf(args []string) (bytes int) {
+	for _, arg := range args {
+		bytes += len(arg)
 	}
 	return bytes
 }
-
-func (m machine) tooLarge(uses []use) bool {
-	const samples = 4
-	var bytes int64
-	for _, u := range uses {
-		tx := m.tx.On(u.DB)
-		size := tx.Memory(u.Key, samples)
-		if _, elements := tx.Size(u.Key); !u.Whole {
-			size /= int64(max(elements, 1))
-		}
-		bytes += size
-	}
-	return bytes > 0 && bytes > int64(maxPipelineBytes(commands.RequestLimitsOf(m.tx).Budget))
-}
-
-func (m machine) pipeline(part []string) resp.Reply { return m.table.RunAsPipeline(m.tx, part) }

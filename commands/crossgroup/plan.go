@@ -88,10 +88,19 @@ func (p *plan) add(s *share, db int, args ...string) ref {
 func (p *plan) orderMessages(steps *shard.MessageSteps, events bool) {
 	for _, r := range p.calls {
 		call := &p.share(r.Group).calls[r.Call]
-		if spec := p.table.Lookup(commands.DecodeRequest(call.Args).Inner[0]); events || spec != nil && spec.Is(trait.MayPublish) {
+		if events || mayPublish(p.table, call.Args) {
 			call.Args = steps.Tag(r.Group, call.Args)
 		}
 	}
+}
+
+func mayPublish(table *commands.Table, args []string) bool {
+	for _, r := range commands.Requests(0, args) {
+		if spec := table.Lookup(r.Inner[0]); spec != nil && spec.Is(trait.MayPublish) {
+			return true
+		}
+	}
+	return false
 }
 
 // manyKeys is the number of keys from which a transaction holds whole groups.
@@ -126,7 +135,9 @@ func (p *plan) groups() (set commands.GroupSet) {
 func parse(table *commands.Table, call commands.Call) command {
 	c := command{Call: call, args: commands.DecodeRequest(call.Args).Command}
 	if c.spec, _ = table.Resolve(c.args); c.spec != nil {
-		c.keys = slices.Collect(c.spec.Keys.In(c.args))
+		for at := range c.spec.Keys.In(c.args) {
+			c.keys = append(c.keys, at)
+		}
 	}
 	return c
 }

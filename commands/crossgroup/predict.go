@@ -8,7 +8,7 @@ import (
 // MayRefuse reports whether a transaction would be refused for its mix of commands if each slot
 // were in a group of its own.
 func MayRefuse(table *commands.Table, calls []commands.Call) bool {
-	if _, refusal := newEvaluation(table, calls); !refusal.IsError() {
+	if !newEvaluation(table).addAll(calls, 0).IsError() {
 		return false
 	}
 	p := &plan{table: table, slots: &shard.Map{}, groupPerSlot: true, claimed: map[string]bool{}}

@@ -43,6 +43,12 @@ type lock struct {
 }
 
 func (r *record) locks() (locks []lock) {
+	if r.Batch {
+		for _, name := range r.Queued {
+			locks = append(locks, lock{name, exclusive})
+		}
+		return append(locks, lock{commands.AllKeys, shared})
+	}
 	for _, name := range r.Awaits {
 		if locks = append(locks, lock{name, shared}); name == commands.AllKeys {
 			return []lock{{name, exclusive}}

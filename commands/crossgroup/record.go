@@ -13,15 +13,17 @@ import (
 //	records   hash of ID to record
 //	epoch     the lowest epoch under which this group decides
 //	flushes   how often the keyspace has been held for writing
+//	batches   hash of the ID of a batch to the HoldNames of its keys
 //	o<ID>     the outcome, at the decider
 //	r<ID>     the replies of this group's part, for ONCE and for a coordinator that recovery has overtaken
 //	q<name>   see queue
 //
-// The store keeps "all" and "pause" there.
+// The store keeps "all", "held" and "pause" there.
 const (
 	recordsKey    = "records"
 	epochKey      = "epoch"
 	flushesKey    = "flushes"
+	batchesKey    = "batches"
 	outcomePrefix = "o"
 	repliesPrefix = "r"
 	queuePrefix   = "q"
@@ -51,6 +53,11 @@ type terms struct {
 	V4 bool
 	// ReadOnly lets reads pass its holds.
 	ReadOnly bool
+	// Requests are the IDs of ONCE requests that it holds like keys.
+	Requests []string
+	// Batch says that it is only in the queues that Queued names; see batch_steps.go.
+	Batch  bool
+	Queued []string
 }
 
 func (t *terms) fields(c *codec) {
@@ -58,9 +65,12 @@ func (t *terms) fields(c *codec) {
 	number(c, &t.Decider)
 	number(c, &t.Epoch)
 	c.texts(&t.Keys)
-	c.flags(&t.All, &t.V4, &t.ReadOnly)
+	c.flags(&t.All, &t.V4, &t.ReadOnly, &t.Batch)
 	c.text(&t.Once)
-	c.texts(&t.Awaits)
+	if c.texts(&t.Awaits); t.V4 {
+		c.texts(&t.Requests)
+		c.texts(&t.Queued)
+	}
 }
 
 // record is a transaction's state in one group.
@@ -84,7 +94,7 @@ func (r *record) fields(c *codec) {
 // its repeats waiting.
 func (r *record) heldKeys() []string {
 	if r.Once == "" {
-		return r.Keys
+		return append(slices.Clip(r.Keys), r.Requests...)
 	}
 	return append(slices.Clip(r.Keys), commands.DecodeOnce(r.Once).ID())
 }
@@ -114,6 +124,11 @@ func (rs records) all() (found []*record) {
 
 func (rs records) put(r *record) {
 	r.Version++
+	rs.store(r)
+}
+
+// store is put for a change that is no sign of life.
+func (rs records) store(r *record) {
 	all, _ := rs.db.MakeHash(recordsKey)
 	all.Put(r.ID, encode(r))
 }

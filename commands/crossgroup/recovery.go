@@ -91,12 +91,13 @@ func settle(ctx context.Context, send sender, group int, r *record, keep bool) e
 			return err
 		}
 	}
-	if decision.Kind == resp.NullKind {
-		_, err := send(ctx, group, expireName, r.ID, strconv.FormatUint(r.Version, 10))
-		return err
-	}
 	if decision.IsError() {
 		return errors.New(decision.Str)
+	}
+	// A batch goes on without a group that is slow.
+	if decision.Kind == resp.NullKind || r.Batch && !decode[outcome](decision.Str).groups().Has(group) {
+		_, err := send(ctx, group, expireName, r.ID, strconv.FormatUint(r.Version, 10))
+		return err
 	}
 	o := decode[outcome](decision.Str)
 	if _, _, err := complete(ctx, send, r.ID, o, replies{}, keep); err != nil || keep {

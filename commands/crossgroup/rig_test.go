@@ -297,7 +297,7 @@ func (g interceptedGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte,
 		return apply()
 	}
 	found := string(stepName.Find(cmds[0]))
-	for _, name := range []string{holdName, decideName, finishName, recordName, dropName, renewName, resolveName, expireName} {
+	for _, name := range []string{holdName, reserveName, decideName, finishName, recordName, dropName, renewName, resolveName, expireName} {
 		if strings.HasPrefix(found, name) { // the length of an argument may be a letter
 			return intercept(name, g.index, apply)
 		}
@@ -327,7 +327,12 @@ func (n *node) runArgs(args []string) string {
 	return show(result.Reply)
 }
 
-func (n *node) run(line string) string { return n.runArgs(argsOf(line)) }
+func (n *node) run(line string) string {
+	if strings.Contains(line, " | ") {
+		return n.pipeline(line)
+	}
+	return n.runArgs(argsOf(line))
+}
 
 // check compares the start of the reply to a transaction.
 func (n *node) check(line, want string) {

@@ -12,7 +12,8 @@ import (
 
 // evaluateNext makes the following attempts evaluate the transaction, or refuses it.
 func (t *transaction) evaluateNext(ctx context.Context) (refusal resp.Reply, err error) {
-	if t.evaluation, refusal = newEvaluation(t.table, t.work.Calls); refusal.IsError() {
+	t.evaluation = newEvaluation(t.table)
+	if refusal = t.evaluation.addAll(t.work.Calls, t.Home); refusal.IsError() {
 		return refusal, nil
 	}
 	return refusal, cmp.Or(t.reserve(ctx, smallCopies), errAgain)
@@ -26,6 +27,7 @@ func (t *transaction) runEvaluated(ctx context.Context, p *plan) (resp.Reply, er
 		return t.evaluateNext(ctx)
 	}
 	e.restart(t.reads > 0)
+	t.chooseUnheld(p)
 	probes := e.order(p, t.limit, t.mayBorrow)
 	withKeyless := t.probeKeyless(p)
 	if t.reads == 0 {
@@ -75,66 +77,98 @@ func (t *transaction) probeKeyless(p *plan) func(reply resp.Reply, probed replie
 // could change which further ones it needs.
 func (t *transaction) runRounds(ctx context.Context, a *attempt, p *plan, probes []ref, probed replies) (resp.Reply, error) {
 	e, began := t.evaluation, time.Now()
+	probes, err := t.readUnheld(ctx, a, p, probes, probed)
+	if err != nil {
+		return resp.Reply{}, err
+	}
 	for round := 0; ; round++ {
 		if round == MaxRounds && t.v4 { // as slow as a long script
 			defer t.pauseLeasesIfSlow()()
 		}
 		r, err := t.evaluate(ctx, probes, probed)
+		if err == nil && e.complete() {
+			_, err = e.writeBack(p, r, t.Events)
+		}
+		if err == nil && round == 0 {
+			err = t.checkUnheld(t.contended)
+		}
 		switch {
 		case err != nil:
 			return resp.Reply{}, err
 		case e.complete():
-			return r.reply, e.writeBack(p, r, t.Events)
+			return r.reply, nil
 		case round >= MaxRounds && time.Since(began) > t.cfg.RequestTimeout*3/4:
 			return resp.Error(textTooManyRounds), nil
 		}
-		more := &plan{slots: p.slots, home: p.home, claimed: p.claimed}
-		if probes = e.order(more, t.limit, t.mayBorrow); t.v4 && len(p.claimed) > manyKeys && !slices.ContainsFunc(p.shares, func(s *share) bool { return s.All }) {
-			return resp.Reply{}, errAgain // see escalate
-		}
-		if probed, _, err = a.hold(ctx, more.shares, extending); err != nil {
-			t.contended = true
+		if probes, probed, err = t.extend(ctx, a, p); err != nil {
 			return resp.Reply{}, err
-		}
-		for _, s := range more.shares {
-			p.share(s.group)
 		}
 	}
 }
 
-// evaluate runs one round with further copies.
-func (t *transaction) evaluate(ctx context.Context, probes []ref, copies replies) (result, error) {
-	e := t.evaluation
-	if err := e.accept(probes, copies, t.limit, func(group int, s *stateCopy) error { return t.borrow(ctx, group, s) }); err != nil {
-		return result{}, err
+// extend holds and copies the further keys that an evaluation has reached.
+func (t *transaction) extend(ctx context.Context, a *attempt, p *plan) (probes []ref, probed replies, err error) {
+	more := &plan{slots: p.slots, home: p.home, claimed: p.claimed}
+	probes = t.evaluation.order(more, t.limit, t.mayBorrow)
+	if t.v4 && len(p.claimed) > manyKeys && !slices.ContainsFunc(p.shares, func(s *share) bool { return s.All }) {
+		return nil, nil, errAgain // see escalate
+	}
+	if probed, _, err = a.hold(ctx, more.shares, extending); err != nil {
+		t.contended = true
+		return nil, nil, err
+	}
+	for _, s := range more.shares {
+		p.share(s.group)
+	}
+	return probes, probed, nil
+}
+
+// withCopies gives the evaluation further copies, and calls run when it may use the CPU.
+func (t *transaction) withCopies(ctx context.Context, probes []ref, copies replies, run func()) error {
+	if err := t.evaluation.accept(probes, copies, t.limit, func(group int, s *stateCopy) error { return t.borrow(ctx, group, s) }); err != nil {
+		return err
 	}
 	if t.running.Acquire(ctx, 1) != nil {
-		return result{}, t.cfg.Unavailable
+		return t.cfg.Unavailable
 	}
 	defer t.running.Release(1)
 	if t.v4 && t.reads == 0 {
 		defer t.pauseLeasesIfSlow()()
 	}
-	request := t.meta
+	t.evaluation.rewind()
+	run()
+	return nil
+}
+
+// evaluate runs one round with further copies.
+func (t *transaction) evaluate(ctx context.Context, probes []ref, copies replies) (r result, err error) {
+	e, request := t.evaluation, t.meta
 	if request.Origin = t.cfg.ScriptOrigin; t.alone {
 		request.Command = t.work.Calls[0].Args
 	} else {
 		request.Command = (&commands.Transaction{Calls: t.work.Calls}).Encode(false)
 	}
-	r := e.run(commands.ScratchRun{Seed: t.seed, Budget: t.cfg.Budget(), Call: commands.Call{DB: t.DB, Args: request.Encode()}})
-	if !e.complete() {
-		t.rounds++
-		return r, nil
-	}
-	for _, effect := range r.effects.Emitted {
+	run := commands.ScratchRun{Seed: t.seed, Budget: t.cfg.Budget(), Call: commands.Call{DB: t.DB, Args: request.Encode()}}
+	err = t.withCopies(ctx, probes, copies, func() {
+		if r = e.run(run); e.complete() {
+			t.report(&r.effects)
+		} else {
+			t.rounds++
+		}
+	})
+	return r, err
+}
+
+// report passes on the effects of a command that has had all its keys.
+func (t *transaction) report(effects *commands.Effects) {
+	for _, effect := range effects.Emitted {
 		if reads, ok := effect.(commands.ScriptReads); ok && t.ScriptReads != nil {
 			t.ScriptReads(reads)
 		}
 	}
 	if t.cfg.Evaluated != nil {
-		t.cfg.Evaluated(&r.effects)
+		t.cfg.Evaluated(effects)
 	}
-	return r, nil
 }
 
 func (t *transaction) mayBorrow(group int) bool {

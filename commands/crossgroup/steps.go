@@ -51,7 +51,6 @@ type claim struct {
 	Probes  []commands.Call
 
 	// With V4.
-	Uses []use // of a pipeline
 	// Seen is the reading of the other groups, for the decider. It fixes a time if Timed is set, and
 	// turns the transaction down if Untorn is set and the reading is torn.
 	Seen          reading
@@ -64,7 +63,6 @@ func (cl *claim) fields(c *codec) {
 	number(c, &cl.Age)
 	list(c, &cl.Watched, c.watched)
 	if list(c, &cl.Probes, c.call); cl.V4 {
-		list(c, &cl.Uses, c.use)
 		number(c, &cl.Seen.Now)
 		number(c, &cl.Seen.Deadline)
 		c.flags(&cl.Timed, &cl.Untorn)
@@ -98,7 +96,10 @@ func Commands(table func() *commands.Table) commands.Group {
 		row(atName, -3, step, "Runs a part at the time of its transaction.", machine.at),
 		row(readingName, -1, commands.Read, "Returns the time, and the next deadline of keys.", machine.read),
 		row(pauseName, 2, step, "Stops the lease clock during a slow script.", machine.pause),
-		row(pipelineName, -2, step, "Runs a part as separate commands.", machine.pipeline),
+		row(reserveName, 2, step, "Holds the free keys of a batch of pipelines.", machine.reserve),
+		row(pipelinesName, -1, step, "Runs a group's part of a batch of pipelines.", machine.pipelines),
+		row(nextName, 1, step, "Separates two commands that ran on copies.", machine.next),
+		row(rememberName, 3, step, "Records the reply to a command that ran on copies, for ONCE.", machine.remember),
 		row(exportName, 2, commands.Read, "Returns copies of keys.", machine.export),
 		row(importName, 3, step, "Applies what a command has changed in a copy.", machine.importCopy),
 		row(eventName, -4, step, "Emits a keyspace event of a command that ran on copies.", machine.event),
@@ -153,8 +154,8 @@ func (m machine) enter(c *claim) (*record, resp.Reply) {
 			r.Keys = []string{r.ID} // slot moves and backups wait while the store holds anything
 		}
 	}
-	switch {
-	case c.Entry == extending, m.ready(r) && !m.tooLarge(c.Uses):
+	switch m.enqueueBatches(r); {
+	case c.Entry == extending, m.ready(r):
 		return r, resp.Reply{}
 	case c.Entry == inTurn:
 		m.enqueue(r)
@@ -252,7 +253,7 @@ func (m machine) finish(args []string) resp.Reply {
 // apply runs a group's part, and releases all but the ONCE request.
 func (m machine) apply(r *record, part []string, keepReply bool) resp.Reply {
 	reply := m.release(r, part)
-	r.Phase, r.Keys, r.All = applied, nil, false
+	r.Phase, r.Keys, r.Requests, r.All = applied, nil, nil, false
 	m.holdKeys(r)
 	if m.enqueue(r); keepReply {
 		m.db.Set(repliesPrefix+r.ID, string(reply.Append(nil, resp.Wire)))
@@ -265,6 +266,9 @@ func (m machine) release(r *record, part []string) resp.Reply {
 	if r.Version > 0 {
 		m.dequeue(r)
 	}
+	if r.Batch {
+		m.releaseBatch(r)
+	}
 	var deferred []string
 	asOf := m.tx.LogTime()
 	if r.Phase != waiting {
@@ -273,8 +277,12 @@ func (m machine) release(r *record, part []string) resp.Reply {
 				m.db.Set(flushesKey, strconv.FormatUint(m.counter(flushesKey)+1, 10))
 			}
 		}
-		for _, key := range r.heldKeys() {
-			deferred = append(deferred, m.tx.Unhold(key))
+		keys := r.heldKeys()
+		for i, key := range keys {
+			m.tx.WarmAhead(keys, i)
+			if text := m.tx.Unhold(key); text != "" {
+				deferred = append(deferred, text)
+			}
 		}
 	}
 	reply := resp.Array()
@@ -291,13 +299,16 @@ func (m machine) release(r *record, part []string) resp.Reply {
 }
 
 func (m machine) recordReply(args []string) resp.Reply {
-	if r := m.get(args[0]); r != nil && r.Phase == applied && r.Once != "" {
+	if r := m.get(args[0]); r != nil && r.Once != "" && (r.Phase == applied || r.V4) {
 		if args[1] != "" {
 			commands.DecodeOnce(r.Once).Record(m.tx, resputil.Recorded(args[1]))
 		}
 		m.release(r, nil)
-		r.Once = ""
-		m.put(r)
+		if r.Once = ""; r.Phase == applied {
+			m.put(r)
+		} else { // the group has no part
+			m.delete(r.ID)
+		}
 	}
 	return resp.OK
 }

@@ -21,10 +21,10 @@ type Request struct {
 	Home int
 	// NoWait returns ErrBusy rather than wait for keys or leaders, or hold keys for a read.
 	NoWait bool
-	// Pipeline says that the calls of the transaction were sent as separate commands. It needs NoWait.
-	Pipeline bool
 	// ReadBudget, unless 0, lowers the memory budget of a read in each group.
 	ReadBudget int
+	// ClosedLoop says that the client sends its next request as soon as it has a reply.
+	ClosedLoop bool
 	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
 	SkipNull bool
 	// Events says that keyspace events are enabled. Messages must be set if the call may cause any, or
@@ -69,6 +69,7 @@ type transaction struct {
 	noLoans    bool        // a store.Loan has failed
 	reads      int         // attempts that are left without holds
 	contended  bool        // its keys are held one group after another
+	guesses    bool        // see unheld.go
 	unsplit    bool        // a rule has given up
 	evaluation *evaluation
 	limit      int // of the evaluation's copies, and its share of copyMemory
@@ -81,9 +82,17 @@ type transaction struct {
 func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 	t := c.newTransaction(r)
 	defer t.reserve(ctx, 0)
-	for {
+	if t.guesses = t.mayShare(); t.guesses {
+		return t.runShared(ctx)
+	}
+	return t.repeat(ctx, t.attempt)
+}
+
+// repeat makes attempts until one has a result.
+func (t *transaction) repeat(ctx context.Context, attempt func(context.Context) (resp.Reply, error)) (Result, error) {
+	for c := t.Coordinator; ; {
 		stale := c.cfg.Cluster.Map()
-		reply, err := t.attempt(ctx)
+		reply, err := attempt(ctx)
 		switch {
 		case err == errTooLong:
 			reply, err = resp.Error("ERR this command is too large for a transaction across Raft groups"+useHashTag), nil
@@ -99,7 +108,7 @@ func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 		case err == errExpiring:
 			wait.Sleep(ctx, time.Millisecond<<(2*t.expiring))
 			t.expiring, err = t.expiring+1, errAgain
-		case r.NoWait && (err == errMoved || err == errTaken && t.reads == 0):
+		case t.NoWait && (err == errMoved || err == errTaken && t.reads == 0):
 			err = ErrBusy
 		case err == errMoved:
 			err = cmp.Or(c.cfg.Cluster.AwaitMap(ctx, stale), errAgain)
@@ -141,8 +150,7 @@ func (t *transaction) needsHolds(call commands.Call) bool {
 	if spec == nil || spec.Flags&commands.Read == 0 {
 		return true
 	}
-	unversioned := spec.Since == "coordd" || t.table.GroupOf(spec) == "stream" && (spec.Name == "xpending" || spec.Keys.First == 2)
-	return unversioned || t.table.GroupOf(spec) == "scripting" && t.meta.Author != ""
+	return t.table.ReadsUnversioned(spec) || t.table.GroupOf(spec) == "scripting" && t.meta.Author != ""
 }
 
 func (t *transaction) writes(call commands.Call) bool {
@@ -151,7 +159,7 @@ func (t *transaction) writes(call commands.Call) bool {
 }
 
 // checksExpiry reports whether an attempt may end with errExpiring.
-func (t *transaction) checksExpiry() bool { return t.v4 && !t.Pipeline && t.expiring < expiryRetries }
+func (t *transaction) checksExpiry() bool { return t.v4 && !t.NoWait && t.expiring < expiryRetries }
 
 // reserve changes the transaction's share of copyMemory.
 func (t *transaction) reserve(ctx context.Context, limit int) error {
@@ -189,11 +197,11 @@ func (t *transaction) attempt(ctx context.Context) (resp.Reply, error) {
 		reply, _ := t.outcome(p, merges).reply(parts)
 		return reply, err
 	}
-	if t.v4 && t.Pipeline && !p.noteUses(t.work.Calls, t.cfg.Budget()) {
-		return resp.Reply{}, ErrBusy
-	}
 	if p.escalate(); t.once == "" && !p.hasProbes() {
 		return t.runDirect(ctx, p)
+	}
+	if t.v4 && t.alone && len(p.shares) == 1 && !p.hasProbes() && !t.contended {
+		return t.runOnceInGroup(ctx, p)
 	}
 	return t.runHeld(ctx, p, func(_ *attempt, probed replies) (*outcome, error) {
 		merges, ok := p.merges(probed)
@@ -209,17 +217,15 @@ func (t *transaction) attempt(ctx context.Context) (resp.Reply, error) {
 func (t *transaction) outcome(p *plan, merges []merge) *outcome {
 	o := &outcome{Merges: merges, Single: t.alone, Once: t.once, SkipNull: t.SkipNull}
 	if t.Messages != nil {
-		o.messages = t.Messages()
-		p.orderMessages(o.messages, t.Events)
+		o.messages = append(o.messages, t.Messages())
+		p.orderMessages(o.messages[0], t.Events)
 	}
 	for _, s := range p.shares {
 		next := part{Group: s.group}
 		if len(s.calls) > 0 {
 			r := t.meta
 			r.Command = (&commands.Transaction{Calls: s.calls}).Encode(false)
-			if next.Command = r.Encode(); t.v4 && t.Pipeline {
-				next.Command = append([]string{pipelineName}, next.Command...)
-			}
+			next.Command = r.Encode()
 		}
 		if o.Parts = append(o.Parts, next); s.Once != "" {
 			o.OnceGroup = s.group
@@ -248,13 +254,13 @@ func (t *transaction) begin(ctx context.Context, p *plan) (*attempt, error) {
 		}
 	}
 	a := t.Coordinator.begin(p.shares[len(p.shares)-1].group, t.since)
-	a.terms.V4, a.terms.ReadOnly, a.timed = t.v4, t.v4 && !slices.ContainsFunc(t.work.Calls, t.writes), t.v4 && !t.Pipeline
+	a.terms.V4, a.terms.ReadOnly, a.timed = t.v4, t.v4 && !slices.ContainsFunc(t.work.Calls, t.writes), t.v4 && !t.NoWait
 	return a, nil
 }
 
-func (t *transaction) end(a *attempt) {
+func (c *Coordinator) end(a *attempt) {
 	if a.end() {
-		t.aborted.Add(1)
+		c.aborted.Add(1)
 	}
 }
 
@@ -291,11 +297,9 @@ func (t *transaction) runDirect(ctx context.Context, p *plan) (resp.Reply, error
 // runHeld holds all keys of a plan, and commits the outcome that decide makes of its probes.
 func (t *transaction) runHeld(ctx context.Context, p *plan, decide func(*attempt, replies) (*outcome, error)) (resp.Reply, error) {
 	var recorded ref
-	unrecorded := commands.Spans("") // ONCE records no refusal
 	if t.once != "" {
-		s := p.share(p.slots.Owner(commands.DecodeOnce(t.once).Slot))
-		s.Once = t.once
-		recorded = s.probe(0, commands.Request{Once: t.once, Command: []string{commands.RefuseName, unrecorded.Str}}.Encode()...)
+		s := p.shareOfOnce(t.once)
+		s.Once, recorded = t.once, s.probeOnce(t.once)
 	}
 	a, err := t.begin(ctx, p)
 	if err != nil {

@@ -17,10 +17,8 @@ import (
 	"coordd/ring"
 )
 
-// Each line must give the same reply, keys and events on three groups as on one.
-func TestSameAsOneGroup(t *testing.T) {
-	for name, script := range map[string]string{
-		"strings": `MSET @a1 x @b1 y @a1 z
+var oneGroupScripts = map[string]string{
+	"strings": `MSET @a1 x @b1 y @a1 z
 			MGET @a1 @b1 @c1 @a1
 			MSETNX @c1 1 @b1 2
 			MSETNX @c1 1 @b2 2
@@ -35,7 +33,7 @@ func TestSameAsOneGroup(t *testing.T) {
 			BITOP XOR @cx @a1 @b1
 			LCS @a1 @b1
 			DEL @a1 @b1 @a1 @cnone`,
-		"keys": `SET @a1 x EX 100
+	"keys": `SET @a1 x EX 100
 			RENAME @a1 @b1
 			RENAME @a1 @b1
 			HSET @ch f 1 g 2
@@ -47,7 +45,7 @@ func TestSameAsOneGroup(t *testing.T) {
 			DBSIZE ; KEYS @c* ; SET @cnew 1 ; DBSIZE
 			SWAPDB 0 1 ; RANDOMKEY
 			FLUSHALL ; RANDOMKEY ; SET @b1 1`,
-		"lists": `RPUSH @al 1 2 3 4 5
+	"lists": `RPUSH @al 1 2 3 4 5
 			LMOVE @al @bl LEFT RIGHT
 			RPOPLPUSH @al @bl
 			BLMOVE @bl @cl right left 0
@@ -63,7 +61,7 @@ func TestSameAsOneGroup(t *testing.T) {
 			LPUSH @al 9 ; RPOPLPUSH @al @bl ; LLEN @bl
 			MSET w2 5 w3 4 w9 3
 			SORT @al BY w* GET w* GET # STORE @csorted`,
-		"sets": `SADD @as 1 2 3
+	"sets": `SADD @as 1 2 3
 			SMOVE @as @bs 1
 			SMOVE @as @bs 7
 			SET @cx x
@@ -78,7 +76,7 @@ func TestSameAsOneGroup(t *testing.T) {
 			PFADD @ap a b
 			PFMERGE @bp @ap @cnone
 			PFCOUNT @ap @bp`,
-		"streams": `XADD @as 1 f v ; XADD @bs 2 f v ; XGROUP CREATE @as g 0
+	"streams": `XADD @as 1 f v ; XADD @bs 2 f v ; XGROUP CREATE @as g 0
 			XREAD STREAMS @as @cs @bs 0 0 0
 			XREAD STREAMS @as @bs 5 5
 			XREADGROUP GROUP g me STREAMS @as @bs > >
@@ -87,7 +85,7 @@ func TestSameAsOneGroup(t *testing.T) {
 			XREADGROUP GROUP g me STREAMS @as @bs 0-5 1-1
 			EVAL "return redis.call('xack',KEYS[1],'g',1)+redis.call('xack',KEYS[2],'g',2)" 2 @as @bs
 			XPENDING @as g ; XPENDING @bs g`,
-		"scripts": `EVAL "for _,k in ipairs(ARGV) do redis.call('incr',k) end return 1" 0 @a1 @b1 @c1
+	"scripts": `EVAL "for _,k in ipairs(ARGV) do redis.call('incr',k) end return 1" 0 @a1 @b1 @c1
 			EVAL "redis.call('incr',KEYS[1]) redis.call('lpush',KEYS[2],1)" 2 @a1 @b1
 			EVAL "redis.call('select',1) redis.call('set',KEYS[1],redis.call('publish',KEYS[2],'hi'))" 2 @a1 @cchannel
 			EVAL "redis.call('set','@bgone',1) return redis.call('del','@bgone')" 1 @a1
@@ -97,12 +95,12 @@ func TestSameAsOneGroup(t *testing.T) {
 			FCALL f 2 @a1 @c1
 			INCR @c1 ; EVAL "return redis.call('get','@c1')" 1 @b1 ; PUBLISH @achannel x
 			EVAL "#!lua flags=no-cluster¶return 1" 2 @a1 @b1`,
-		"rate limits": `CL.THROTTLE @auser 1 7 3600 ; CL.THROTTLE @bsite 9 1 60
+	"rate limits": `CL.THROTTLE @auser 1 7 3600 ; CL.THROTTLE @bsite 9 1 60
 			EVAL "return {redis.call('cl.throttle',KEYS[1],1,7,3600),redis.call('cl.throttle',KEYS[2],9,1,60,3)}" 2 @auser @bsite
 			CL.THROTTLE @auser 1 7 3600 ; CL.THROTTLE @bsite 9 1 60
 			RENAME @auser @cuser
 			CL.THROTTLE @cuser 1 7 3600`,
-		"coordination": `LOCK @alock me 5000
+	"coordination": `LOCK @alock me 5000
 			FENCE @alock 1 SET @b1 x
 			FENCE @alock 2 SET @b1 y
 			FENCE @alock x SET @b1 y
@@ -122,7 +120,11 @@ func TestSameAsOneGroup(t *testing.T) {
 			EVAL "return {redis.call('pick','@apool'),redis.call('pick','@apool')}" 1 @cn
 			RENAME @apool @bpool
 			PICK @bpool ; PICK @bpool ; PTTL @bpool x ; GET @cn`,
-	} {
+}
+
+// Each line must give the same reply, keys and events on three groups as on one.
+func TestSameAsOneGroup(t *testing.T) {
+	for name, script := range oneGroupScripts {
 		inRig(t, name, func(r *rig) {
 			one := newRig(r.T, 1)
 			for line := range strings.Lines(script) {
@@ -130,15 +132,7 @@ func TestSameAsOneGroup(t *testing.T) {
 				if got, want := r.run(line), show(one.cluster.Do(0, argsOf(line)...)); got != want {
 					r.Errorf("%s:\n got %s\nwant %s", line, got, want)
 				}
-				byKey := func(a, b string) int { return strings.Compare(strings.Fields(a)[0], strings.Fields(b)[0]) }
-				got, want := r.takeEffects(), one.takeEffects()
-				slices.SortStableFunc(got, byKey)
-				if slices.SortStableFunc(want, byKey); !slices.Equal(got, want) {
-					r.Errorf("%s:\n got events %q\nwant %q", line, got, want)
-				}
-				if got, want := r.dump(), one.dump(); got != want {
-					r.Fatalf("%s:\n got keys\n%s\nwant\n%s", line, got, want)
-				}
+				r.expectSameAs(one, line)
 			}
 		})
 	}
@@ -421,5 +415,17 @@ func TestMergeKeepsTheFirstError(t *testing.T) {
 		if got := (merge{Kind: kind}).of([]resp.Reply{resp.Array(resp.Int(1)), resp.Error("ERR one"), resp.Error("ERR two")}); got.Str != "ERR one" {
 			t.Errorf("kind %d: %s", kind, show(got))
 		}
+	}
+}
+
+func (r *rig) expectSameAs(one *rig, line string) {
+	byKey := func(a, b string) int { return strings.Compare(strings.Fields(a)[0], strings.Fields(b)[0]) }
+	got, want := r.takeEffects(), one.takeEffects()
+	slices.SortStableFunc(got, byKey)
+	if slices.SortStableFunc(want, byKey); !slices.Equal(got, want) {
+		r.Errorf("%s:\n got events %q\nwant %q", line, got, want)
+	}
+	if got, want := r.dump(), one.dump(); got != want {
+		r.Fatalf("%s:\n got keys\n%s\nwant\n%s", line, got, want)
 	}
 }

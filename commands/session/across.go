@@ -9,8 +9,8 @@ import (
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
-	"coordd/commands/shard"
 	"coordd/commands/trait"
+	"coordd/internal/runaway"
 	"coordd/resp"
 )
 
@@ -65,12 +65,18 @@ func (r *run) across(c call) fanout.Result {
 		}
 	}
 	result := x.across(c, crossgroup.Request{})
-	if commands.ExceededScriptLimit(result.Reply) {
-		request.Failed(c.scriptName())
-	} else if result.Err == nil {
-		request.Succeeded(c.scriptName())
+	if result.Err == nil {
+		c.reportScript(request, result.Reply)
 	}
 	return result
+}
+
+func (c call) reportScript(request *runaway.Request, reply resp.Reply) {
+	if commands.ExceededScriptLimit(reply) {
+		request.Failed(c.scriptName())
+	} else {
+		request.Succeeded(c.scriptName())
+	}
 }
 
 // scriptsAfter counts the steps with scripts that follow a command, and returns the number of the run's last command.
@@ -111,16 +117,16 @@ func (x *executor) across(c call, request crossgroup.Request) fanout.Result {
 	}
 	x.reads.Announce()
 	request.Call, request.Home = commands.Call{DB: x.state.DB, Args: x.withMetadata(g, home, calls)[0].args}, home
+	request.ClosedLoop = x.loop.on()
 	if tracker := x.reads.Scripts(); tracker != nil {
 		request.ScriptReads = tracker.ScriptRead
 	}
 	if x.mayPublish(c) {
-		request.Events = x.node.PubSub.EventsEnabled()
-		request.Messages = func() *shard.MessageSteps { return x.messages.Begin(x.client.Author(0)) }
+		request.Events, request.Messages = x.node.PubSub.EventsEnabled(), x.beginMessages
 	}
 	result, err := x.node.Transactions.Run(ctx, request)
 	if err == nil {
-		x.afterCrossing(c, result)
+		x.afterCrossing(c.writes(), result.Groups)
 	}
 	return fanout.Result{Reply: result.Reply, Err: err}
 }
@@ -138,11 +144,11 @@ func (x *executor) refuseGrowth(c *call, groups commands.GroupSet) {
 }
 
 // afterCrossing waits for what precedes the reply to any command: invalidations and messages.
-func (x *executor) afterCrossing(c call, result crossgroup.Result) {
-	if c.writes() {
+func (x *executor) afterCrossing(writes bool, groups commands.GroupSet) {
+	if writes {
 		x.backend.acknowledged.Add(1)
 	}
-	for groups := result.Groups; groups != 0 && (c.writes() || x.state.Told()); groups &= groups - 1 {
+	for ; groups != 0 && (writes || x.state.Told()); groups &= groups - 1 {
 		g := x.router.Cluster.Group(routing.Lowest(groups))
 		x.backend.awaitPushes(x.requestContext(), g, x.state.Told(), fullPushWait)
 		if e := g.Engine(); e != nil && x.state.Tracking.On {

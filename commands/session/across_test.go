@@ -54,7 +54,7 @@ func newCrossingRig(t *testing.T, groups int, more ...commands.Group) *crossingR
 	r.cluster = shardtest.New(r.node.Table, groups, nil)
 	r.coordinator.Coordinator = crossgroup.New(crossgroup.Config{
 		Cluster: r, Table: table, HasLeader: func(int) bool { return true }, Budget: r.host.Budget, MaxStep: 1 << 30,
-		RequestTimeout: r.node.RequestTimeout, Unavailable: errUnavailable,
+		RequestTimeout: r.node.RequestTimeout, Unavailable: errUnavailable, FeatureVersion: r.host.FeatureVersion,
 	})
 	r.Node = r.cluster.Node(func(_ int, e *commands.Effects) { r.coordinator.Effects(e) }, 0, 2)
 	r.known, r.handler.routes.Cluster = r.cluster.Map(), r
@@ -142,6 +142,10 @@ func TestCrossingPipelinesAgreeWithOneGroup(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		r, one := newCrossingRig(t, 1+int(seed%3)), newRig(t, 1)
 		r.coordinator.ordered = seed%4 > 0
+		if seed%5 > 0 {
+			r.host.Version = store.FeatureV4
+			r.Host(1, seed%2 == 0)
+		}
 		for range 6 {
 			pipeline := "MSET k0 0 k1 0 k2 0 k3 0 k4 0 k5 0\n" // an absent key can fail WATCH needlessly
 			for range 12 {

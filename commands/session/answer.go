@@ -45,6 +45,9 @@ func (s *Session) answer(r *run, mayWait bool) bool {
 			r.executeThrough(st, true)
 			stopped = r.firstStopped()
 		}
+		if _, crosses := st.many.(*crossing); crosses && r.executeStretch() {
+			stopped = r.firstStopped()
+		}
 		if r.unfinished(st) {
 			return false
 		}

@@ -136,7 +136,7 @@ func (b *batch) isPlain(spec *commands.Spec) bool {
 }
 
 // canJoin reports whether joint requests can do all the work of a run. They do not combine
-// the replies of several groups, keep their order, or read from another node. A gated run must
+// the replies of several groups, order their writes, or read from another node. A gated run must
 // be a single proposal.
 func (b *batch) canJoin(r *run, gated bool) bool {
 	shares := 0
@@ -151,5 +151,5 @@ func (b *batch) canJoin(r *run, gated bool) bool {
 	if shares == 0 || shares > 1 && gated {
 		return false
 	}
-	return !r.needsOrder() && !slices.ContainsFunc(r.steps, func(st step) bool { return st.many != nil })
+	return !slices.ContainsFunc(r.steps, func(st step) bool { return st.many != nil }) && (!r.needsOrder() || r.markPlainReads())
 }

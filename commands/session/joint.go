@@ -190,6 +190,9 @@ func (s *Session) answerNow(r *run) (ended bool) {
 			s.batched.fail(v)
 		}
 	}()
+	if r.marked {
+		r.dropUnorderedReads()
+	}
 	size := 0
 	for g := range r.shares {
 		sh := &r.shares[g]

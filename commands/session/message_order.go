@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/commands/trait"
 )
 
@@ -47,3 +48,5 @@ func (x *executor) mayPublish(c call) bool {
 	}
 	return false
 }
+
+func (x *executor) beginMessages() *shard.MessageSteps { return x.messages.Begin(x.client.Author(0)) }

@@ -122,8 +122,9 @@ type Coordinator interface {
 	Confirm() error
 	// PipelineOrder reports whether a pipeline takes effect in order across groups.
 	PipelineOrder() bool
-	// Run and Await are those of crossgroup.Coordinator.
+	// Run, RunPipeline and Await are those of crossgroup.Coordinator.
 	Run(ctx context.Context, r crossgroup.Request) (crossgroup.Result, error)
+	RunPipeline(ctx context.Context, p crossgroup.Pipeline) (crossgroup.Result, error)
 	Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (crossgroup.Place, error)
 }
 

@@ -45,9 +45,11 @@ type run struct {
 	bytes    int
 	classes  uint8 // a bit for each commands.BatchClass of its commands
 
-	crosses bool   // it has a crossing
-	ordered bool   // see order.go
-	tried   uint64 // the last command that must not begin a stretch
+	crosses  bool   // it has a crossing
+	marked   bool   // see markPlainReads
+	setbacks int    // stretches in a row that have answered little
+	ordered  bool   // see order.go
+	tried    uint64 // the last command that must not begin a stretch
 
 	acknowledges bool // its steps are acknowledgements of ONCE
 }
@@ -80,6 +82,8 @@ type share struct {
 	classes uint8           // see run
 	scripts int             // calls that run one
 	horizon uint64          // the number of the last command that the next chunk may have; 0: any
+
+	mark commands.ReadMark // see markReplicas
 
 	// Set by a batch.
 	done  bool // its first chunk has been executed, or has to wait for other shares
@@ -309,7 +313,7 @@ func (r *run) reset() {
 		*sh = share{group: g, calls: trimmed(sh.calls), views: trimmed(sh.views), replies: trimmed(sh.replies)}
 	}
 	r.writes, r.slow, r.bytes, r.classes, r.answered = false, false, 0, 0, 0
-	r.crosses, r.ordered, r.tried = false, false, 0
+	r.crosses, r.ordered, r.marked, r.tried, r.setbacks = false, false, false, 0, 0
 }
 
 // trimmed empties a list, and frees it if it is large.

@@ -3,8 +3,8 @@ package core
 import (
 	"cmp"
 	"encoding/binary"
-	"slices"
 	"strconv"
+	"strings"
 
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/rollback"
@@ -88,7 +88,14 @@ func LongerThan(n int) func([]string) bool { return func(args []string) bool { r
 // HasOption returns a Spec.Unbounded for calls that have one of the options at or after a position.
 func HasOption(from int, options ...string) func([]string) bool {
 	return func(args []string) bool {
-		return slices.ContainsFunc(options, func(option string) bool { return hasKeyword(args[from:], option) })
+		for _, arg := range args[from:] {
+			for _, option := range options {
+				if strings.EqualFold(arg, option) {
+					return true
+				}
+			}
+		}
+		return false
 	}
 }
 

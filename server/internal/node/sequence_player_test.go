@@ -70,13 +70,17 @@ func (p *player) play(s sequenceStep) (replies []resp.Reply) {
 			replies = append(replies, p.alone(s.once, args))
 		}
 	case sendPipelined:
-		replies = p.ask(calls...)
+		replies = p.pipelined(s, calls)
 	case sendWatching:
 		replies = p.ask([]string{"WATCH", s.key}, calls[0])[1:]
 		replies = append(replies, p.multi(false, calls[1:])...)
 	case sendInMulti:
 		replies = p.multi(s.once, calls)
 	case sendInScript:
+		if s.key == sequenceKeys[0] {
+			replies = p.inScripts(s, calls)
+			break
+		}
 		script := []string{"EVAL", callAll, "0"}
 		for _, args := range calls {
 			script = append(append(script, strconv.Itoa(len(args))), args...)
@@ -85,6 +89,45 @@ func (p *player) play(s sequenceStep) (replies []resp.Reply) {
 	}
 	for i, reply := range replies {
 		p.remember(calls[i], reply)
+	}
+	return replies
+}
+
+// pipelined may precede each call by commands in other groups, which make it part of a batch or of a sequence.
+func (p *player) pipelined(s sequenceStep, calls [][]string) (replies []resp.Reply) {
+	var fillers, all [][]string
+	for i := range map[string]int{sequenceKeys[1]: 5, sequenceKeys[2]: 9}[s.key] {
+		if key := "{" + sequenceKeys[i%3] + "}filler"; s.key == sequenceKeys[1] {
+			fillers = append(fillers, []string{"PERSIST", key})
+		} else {
+			fillers = append(fillers, []string{"EVAL", "return 1", "1", key})
+		}
+	}
+	acked := strconv.Itoa(p.requests)
+	for _, args := range calls {
+		if spec, _ := p.node.table.Resolve(args); s.once && spec.Flags&commands.AllShards == 0 {
+			p.requests++
+			args = append([]string{"ONCE", "sweep", strconv.Itoa(p.requests), acked}, args...)
+		}
+		all = append(append(all, fillers...), args)
+	}
+	if s.once {
+		p.ask(all...)
+	}
+	for chunk := range slices.Chunk(p.ask(all...), len(fillers)+1) {
+		replies = append(replies, chunk[len(fillers)])
+	}
+	return replies
+}
+
+// inScripts pipelines a script across groups for each call.
+func (p *player) inScripts(s sequenceStep, calls [][]string) (replies []resp.Reply) {
+	var scripts [][]string
+	for _, args := range calls {
+		scripts = append(scripts, append([]string{"EVAL", callAll, "2", sequenceKeys[0], sequenceKeys[1], strconv.Itoa(len(args))}, args...))
+	}
+	for _, reply := range p.pipelined(s, scripts) {
+		replies = append(replies, perCall(reply, 1)...)
 	}
 	return replies
 }

@@ -68,7 +68,7 @@ func (n *Node) ownStats() []status.Stat {
 			Value: func() uint64 { return n.backups.Stats().Failed }},
 		{Info: "paused_repeats", Metric: "schedule_repeats_paused_total", Help: "Runs of repeating SCHEDULE items that were held back because memory or disk space was short.",
 			Value: n.repeats.Count.Load},
-		{Metric: "cross_group_transactions_total", Help: "Commands of this node's clients that ran atomically in several Raft groups.",
+		{Metric: "cross_group_transactions_total", Help: "Transactions across Raft groups for this node's clients. Several commands can share one.",
 			Value: func() uint64 { return n.transactions.Stats().Committed }},
 		{Metric: "cross_group_aborts_total", Help: "Attempts at them that gave up their keys. Most are repeated.",
 			Value: func() uint64 { return n.transactions.Stats().Aborted }},

@@ -41,6 +41,14 @@ func (r Logged) Begin(tx *store.Tx) (reply resp.Reply, done bool) {
 	return reply, true
 }
 
+// IsNew reports whether Begin would let the request run. It only reads.
+func (r Logged) IsNew(tx *store.Tx) bool {
+	db := tx.On(store.Once)
+	s := load(db, r.key)
+	_, found := s.find(r.seq)
+	return !found && r.seq > max(s.acked, r.acked) && !admit(db, s, r).IsError()
+}
+
 // admit refuses a request for which there is no memory. At the limit, a session may go on if it
 // has no more than an equal share. Only large replies can then reach twice the limit. Neither
 // limit applies to a user below its share, so that one cannot lock out the others.

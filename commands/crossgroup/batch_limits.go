@@ -1,0 +1,124 @@
+package crossgroup
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"coordd/commands"
+)
+
+// Apply cannot stop in the middle of a batch, so commands that may read or generate much data are left out of it.
+
+// maxBatchData bounds that data in bytes.
+func maxBatchData(budget int) int { return min(4<<20, budget/4) }
+
+// use is a call's reading of a key.
+type use struct {
+	DB    int
+	Key   int  // a position in terms.Keys
+	Whole bool // or else about one element
+}
+
+func (c *codec) use(u *use) {
+	number(c, &u.DB)
+	number(c, &u.Key)
+	c.bool(&u.Whole)
+}
+
+// reads reports whether a command reads the values of its keys, and whether all of them.
+func (c *command) reads() (some, whole bool) {
+	whole = commands.NeedsLimits(c.spec, c.args)
+	return whole || c.spec.Flags&commands.DenyOOM == 0, whole
+}
+
+// sizeEstimate counts the data that the groups do not have yet, because the batch itself writes it.
+type sizeEstimate struct {
+	written map[string]int // by key
+	room    int
+	keys    int
+}
+
+func newSizeEstimate(all []*pipeline, budget int) *sizeEstimate {
+	keys := 0
+	for _, p := range all {
+		keys += len(p.keys)
+	}
+	return &sizeEstimate{make(map[string]int, min(keys, manyKeys)), maxBatchData(budget), 0}
+}
+
+// admits counts the commands of one call, and reports whether there is room for them.
+func (e *sizeEstimate) admits(inner []command) bool {
+	needed := 0
+	for i := range inner {
+		c := &inner[i]
+		if e.keys+len(c.keys) > manyKeys {
+			return false
+		}
+		e.keys += len(c.keys)
+		generated, size := generatedBy(c), sizeOf(c.args)
+		needed += generated
+		for _, at := range c.keys {
+			before := e.written[c.args[at]]
+			if reads, _ := c.reads(); reads {
+				needed += before
+			}
+			e.written[c.args[at]] = max(before, generated) + size
+		}
+	}
+	if needed > e.room {
+		return false
+	}
+	e.room -= needed
+	return true
+}
+
+// generatedBy estimates the bytes that a call may need although neither its arguments nor its keys have them.
+func generatedBy(c *command) (bytes int) {
+	const unknown = math.MaxInt32
+	offset := func(arg string) int {
+		n, _ := strconv.ParseUint(strings.TrimPrefix(arg, "#"), 10, 32) // the handler refuses what is invalid
+		if strings.HasPrefix(arg, "#") {
+			n *= 64 // the widest field
+		}
+		return int(min(n, unknown))
+	}
+	switch c.spec.Name {
+	case "setrange":
+		return offset(c.args[2])
+	case "setbit":
+		return offset(c.args[2]) / 8
+	case "bitfield":
+		for i := 2; i+2 < len(c.args); i++ {
+			if strings.EqualFold(c.args[i], "set") || strings.EqualFold(c.args[i], "incrby") {
+				bytes = max(bytes, offset(c.args[i+2])/8)
+			}
+		}
+	case "srandmember", "hrandfield", "zrandmember":
+		if len(c.args) > 2 && strings.HasPrefix(c.args[2], "-") {
+			return unknown
+		}
+	case "lcs":
+		return unknown
+	}
+	return bytes
+}
+
+// tooLarge returns the positions of the keys whose stored values do not fit.
+func (m machine) tooLarge(r *reservation) map[int]bool {
+	const samples = 4
+	room, left := int64(maxBatchData(commands.RequestLimitsOf(m.tx).Budget)), map[int]bool{}
+	for _, u := range r.Uses {
+		tx, key := m.tx.On(u.DB), r.Keys[u.Key]
+		size := tx.Memory(key, samples)
+		if _, elements := tx.Size(key); !u.Whole {
+			size /= int64(max(elements, 1))
+		}
+		if size > room {
+			left[u.Key] = true
+		} else {
+			room -= size
+		}
+	}
+	return left
+}
