@@ -23,7 +23,7 @@ type Crew interface {
 func Crews() []Crew { return []Crew{Appends(), Notifications(), Turns()} }
 
 // CrossGroupCrews use keys of several groups at once. They need feature version 3.
-func CrossGroupCrews() []Crew { return []Crew{appendsAcrossGroups(), newBank()} }
+func CrossGroupCrews() []Crew { return []Crew{appendsAcrossGroups(), newBank(), &pipelines{}} }
 
 // OwnerCrews check PICK tickets and SCHEDULE. They need feature version 4.
 func OwnerCrews() []Crew { return []Crew{newTicketHolders(), newSchedulers()} }
