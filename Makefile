@@ -282,8 +282,8 @@ bench-watch: etcd build
 bench-once: redis build
 	@go run ./bench/once -coordd ./coordd $(ONCE)
 
-### bench-crossgroup measure commands across groups, beside one group and Redis (about 3 minutes; CROSSGROUP="-run multi")
-bench-crossgroup: redis build
+### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi")
+bench-crossgroup: redis build integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench/crossgroup -coordd ./coordd $(CROSSGROUP)
 
 ### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")

@@ -1,4 +1,4 @@
-// The BullMQ load of bench: node bullmq.mjs HOST PORT CONCURRENCY
+// The BullMQ load of bench: node bullmq.mjs HOST PORT CONCURRENCY [QUEUE]
 //
 // For each number on standard input, it adds and processes that many jobs. It then prints a line
 // of JSON with the total time and each job's time from add to completion, in nanoseconds.
@@ -9,8 +9,9 @@ const { Queue, Worker } = createRequire(new URL('../integration/clients/node/', 
 
 const [host, port, concurrency] = [process.argv[2], Number(process.argv[3]), Number(process.argv[4])]
 const connection = { host, port, maxRetriesPerRequest: null }
-const queue = new Queue('bench', { connection, defaultJobOptions: { removeOnComplete: true } })
-const worker = new Worker('bench', async () => 'sent', { connection, concurrency })
+const name = process.argv[5] ?? 'bench'
+const queue = new Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } })
+const worker = new Worker(name, async () => 'sent', { connection, concurrency })
 
 function fail (error) {
   console.error(error.message)

@@ -11,7 +11,7 @@ var growthNotes = map[string]string{
 		"inflates the memory per key. Loading 10^7 takes long enough to trigger snapshots, whose garbage doubles the figures\n" +
 		"until the next GC; MEMORY PURGE frees it.",
 	"groups": "With G groups, entries are G times smaller, and each still takes its own pass through Raft on shared cores.\n" +
-		"At -P 16 each pipeline is one transaction across groups, which keeps its order. `pipeline-order no`\n" +
+		"At -P 16 the pipelines share transactions across groups, which keep their order. `pipeline-order no`\n" +
 		"[avoids that cost](../docs/operations/CROSS-GROUP.md#cost).",
 	"nodes":   "Each added node takes a share of the two cores. Its cost is mostly per command at -P 16 and per entry at -P 1.",
 	"blocked": "Blocked clients cost only memory. The first point includes server warm-up.",

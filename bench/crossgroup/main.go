@@ -18,20 +18,19 @@ const groups = 6
 
 type benchmark struct {
 	*rounds.Bench
-	before string   // another binary, or ""
-	coordd []string // the nodes' addresses
+	coordd, oneGroup []string // the addresses of two clusters
 }
 
 var parts = map[string]func(*benchmark){
-	"single": (*benchmark).singleKey, "multi": (*benchmark).multi, "transfers": (*benchmark).transfers, "commands": (*benchmark).commands,
+	"pipelines": (*benchmark).pipelines, "entries": (*benchmark).entries, "scripts": (*benchmark).scripts, "bullmq": (*benchmark).bullMQ,
+	"multi": (*benchmark).multi, "transfers": (*benchmark).transfers, "commands": (*benchmark).commands,
 }
 
 func main() {
 	p := cluster.NewProgram("crossgroup")
 	b := &benchmark{Bench: rounds.New(p)}
 	binary := flag.String("coordd", "./coordd", "`path` of the server")
-	run := flag.String("run", "single,multi,transfers,commands", "`parts` to run, with commas")
-	flag.StringVar(&b.before, "before", "", "`path` of another server binary, for the part single")
+	run := flag.String("run", "pipelines,entries,multi,transfers,commands,scripts,bullmq", "`parts` to run, with commas")
 	flag.Parse()
 	names := strings.Split(*run, ",")
 	if b.Rounds < 1 || slices.ContainsFunc(names, func(name string) bool { return parts[name] == nil }) {
@@ -39,7 +38,7 @@ func main() {
 		os.Exit(2)
 	}
 	p.Run(func() {
-		b.coordd = b.start(*binary)
+		b.coordd, b.oneGroup = b.StartCoordd(*binary, "--groups", strconv.Itoa(groups)), b.StartCoordd(*binary)
 		for _, name := range names {
 			parts[name](b)
 			fmt.Println()
@@ -48,8 +47,4 @@ func main() {
 	if p.Failed() {
 		os.Exit(1)
 	}
-}
-
-func (b *benchmark) start(binary string) []string {
-	return b.StartCoordd(binary, "--groups", strconv.Itoa(groups))
 }

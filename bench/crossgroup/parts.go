@@ -17,52 +17,6 @@ return 1`
 
 const openingBalance = 1_000_000
 
-// singleKey measures SET and GET of random keys.
-func (b *benchmark) singleKey() {
-	keys := newKeyspace("string")
-	b.Prepare(b.coordd[:1], keys.each("SET", "value")...)
-	var before []string
-	if b.before != "" {
-		before = b.start(b.before)
-		b.Prepare(before[:1], keys.each("SET", "value")...)
-	}
-	rounds.Header("command", "depth", "pipeline-order", "per second", "before", "ratio")
-	for _, command := range [][]string{{"SET", "value"}, {"GET"}} {
-		b.pipelines(keys, command, before, 1, "yes")
-		b.pipelines(keys, command, before, 16, "yes", "no")
-	}
-	b.Prepare(b.coordd, []string{"CONFIG", "SET", "pipeline-order", "yes"})
-}
-
-// pipelines prints a row for each value of pipeline-order. The command lacks its key.
-func (b *benchmark) pipelines(keys *keyspace, command, before []string, depth int, orders ...string) {
-	next := func() [][]string {
-		commands := make([][]string, depth)
-		for i := range commands {
-			commands[i] = append([]string{command[0], keys.any()}, command[1:]...)
-		}
-		return commands
-	}
-	var measures []func() float64
-	for _, order := range orders {
-		measures = append(measures, func() float64 {
-			b.Prepare(b.coordd, []string{"CONFIG", "SET", "pipeline-order", order})
-			return b.Rate(b.coordd, next)()
-		})
-	}
-	if before != nil {
-		measures = append(measures, b.Rate(before, next))
-	}
-	rates := b.Alternate(measures...)
-	for i, order := range orders {
-		comparison := "|"
-		if old := rates[len(rates)-1]; before != nil {
-			comparison = fmt.Sprintf("%.0f | %s", old.Median()*float64(depth), rates[i].Over(old))
-		}
-		fmt.Printf("| %s | %d | %s | %.0f | %s |\n", command[0], depth, order, rates[i].Median()*float64(depth), comparison)
-	}
-}
-
 // multi measures a transaction of two INCRs.
 func (b *benchmark) multi() {
 	keys, redis := newKeyspace("counter"), []string{b.StartRedis()}

@@ -114,15 +114,20 @@ func (b *Bench) Latency(addrs []string, next Request) func() float64 {
 // Prepare sends commands that must succeed to each address.
 func (b *Bench) Prepare(addrs []string, commands ...[]string) {
 	for _, addr := range addrs {
-		conn, err := cluster.Dial(addr)
-		if err != nil {
-			b.Fatal(err)
-		}
-		defer conn.Close()
-		for chunk := range slices.Chunk(commands, 100) {
-			if failure, err := exchange(conn, chunk); err != nil || failure != "" {
-				b.Fatal(errors.Join(err, errors.New(failure)))
-			}
+		b.Exchange(addr, slices.Collect(slices.Chunk(commands, 100))...)
+	}
+}
+
+// Exchange sends pipelines that must succeed on one connection.
+func (b *Bench) Exchange(addr string, pipelines ...[][]string) {
+	conn, err := cluster.Dial(addr)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer conn.Close()
+	for _, pipeline := range pipelines {
+		if failure, err := exchange(conn, pipeline); err != nil || failure != "" {
+			b.Fatal(errors.Join(err, errors.New(failure)))
 		}
 	}
 }

@@ -31,11 +31,12 @@ func New(t cluster.T) *Bench {
 	return b
 }
 
-// StartCoordd returns the addresses of three nodes, at the latest feature version.
+// StartCoordd returns the addresses of three nodes, at the latest feature version. The leader is first.
 func (b *Bench) StartCoordd(binary string, args ...string) (addrs []string) {
 	c := cluster.Start(b, cluster.Options{Binary: binary, Args: args})
 	c.WaitUpgraded(b)
-	for _, n := range c.Nodes {
+	leader := c.Leader(b)
+	for _, n := range append([]*cluster.Node{leader}, c.Others(leader)...) {
 		addrs = append(addrs, n.Addr)
 	}
 	return addrs
