@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/cespare/xxhash/v2"
+	"github.com/zeebo/xxh3"
 )
 
 const writeBuckets = 1 << 13
@@ -17,7 +17,7 @@ type recentWrites struct {
 	byKey   atomic.Pointer[[writeBuckets]atomic.Uint64] // nil until the first ReadMark
 }
 
-func writeBucket(key string) uint64 { return xxhash.Sum64String(key) % writeBuckets }
+func writeBucket(key string) uint64 { return xxh3.HashString(key) % writeBuckets }
 
 func (w *recentWrites) noteAll() { w.all.Store(w.entries.Add(1)) }
 

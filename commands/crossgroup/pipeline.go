@@ -8,10 +8,14 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/resp"
+	"coordd/store"
 )
 
+// PipelineFeatureVersion is the feature version that RunPipeline requires.
+const PipelineFeatureVersion = store.FeatureV4
+
 // Pipeline is commands of one connection that must take effect in order, each as if it were sent alone.
-// It requires feature version 4. No command may have watched keys, or cover the whole keyspace.
+// No command may have watched keys, or cover the whole keyspace.
 type Pipeline struct {
 	Commands []Command
 	// Evaluate runs them on copies, which scripts need. Without it, each must use only the keys that it

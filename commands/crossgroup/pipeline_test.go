@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,10 +102,10 @@ func TestPipelinedCommandsEndOneByOne(t *testing.T) {
 			for range ahead {
 				r.plain("INCR @bother")
 			}
-			touches := 0
-			r.cluster.Node(func(_ int, e *commands.Effects) { touches += len(e.Touched) }, 0)
-			if r.check(incr+"@an | INCR @an | INCR @an | INCR @an | GET @bother", "[1 2 3 4 "); touches != 4 {
-				r.Errorf("%d writes were reported", touches)
+			var touches atomic.Int64
+			r.cluster.Node(func(_ int, e *commands.Effects) { touches.Add(int64(len(e.Touched))) }, 0)
+			if r.check(incr+"@an | INCR @an | INCR @an | INCR @an | GET @bother", "[1 2 3 4 "); touches.Load() != 4 {
+				r.Errorf("%d writes were reported", touches.Load())
 			}
 		})
 	}

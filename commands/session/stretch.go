@@ -12,7 +12,6 @@ import (
 	"coordd/commands/trait"
 	"coordd/internal/runaway"
 	"coordd/resp"
-	"coordd/store"
 )
 
 const (
@@ -57,7 +56,7 @@ func (r *run) executeStretch() bool {
 	if r.steps[r.answered].number <= r.tried || x.state.Told() || r.out.Gone { // pushes follow single commands
 		return false
 	}
-	s, v4 := r.stretch(plainCalls), x.node.Replication.FeatureVersion() >= store.FeatureV4
+	s, v4 := r.stretch(plainCalls), x.node.Replication.FeatureVersion() >= crossgroup.PipelineFeatureVersion
 	if v4 && (s.writes || !s.saves()) && r.writes {
 		if s.extend(wrappedCalls); !s.saves() && !x.state.NoTouch {
 			s.extend(evaluatedCalls)

@@ -3,6 +3,7 @@ package session
 import (
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,14 +36,23 @@ func TestStretchGoesOnAfterAHeldKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newStretchRig(t)
 		r.holdAFor(time.Second)
+		var alone atomic.Int32
+		r.mu.Lock()
+		r.before = func(_ int, proposal string) {
+			if strings.Contains(proposal, "SET") && !strings.Contains(proposal, "txn-") {
+				alone.Add(1)
+			}
+		}
+		r.mu.Unlock()
 		time.AfterFunc(time.Second/2, func() {
 			if got := r.get("C"); got != "1" {
 				t.Errorf("C is %q while A is held", got)
 			}
 		})
 		r.check(t, "INCR C\nINCR A\n"+strings.Repeat("SET C 9\nSET B 9\n", 50), ":1|:2|"+strings.Repeat("+OK|", 100))
-		if r.rounds > 25 {
-			t.Errorf("%d round trips", r.rounds)
+		// The holder's, one before A, and one for all the rest.
+		if n := r.coordinator.Stats().Committed; n != 3 || alone.Load() > 0 {
+			t.Errorf("%d transactions, and %d SETs outside them", n, alone.Load())
 		}
 	})
 }
