@@ -128,7 +128,7 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 			return displaced(), nil
 		case d.s.served:
 			return reply, nil
-		case d.s.try != nil && (once && streams || reply.Int <= 0 || b.groupOf(m, parts[from]) == nil):
+		case d.s.try != nil && (once && streams || reply.Int < 0 || reply.Int == 0 && !once || b.groupOf(m, parts[from]) == nil):
 			return d.try(d.args, last)
 		case once:
 			if reply, err := d.try(parts[from], false); !isDisplaced(reply) {

@@ -64,6 +64,7 @@ var crashCases = []struct{ line, reply string }{
 	{"ONCE 1 INCR @an ; INCR @bn", "[11 21]"},
 	{"ONCE 1 RENAME @cs @as", "OK"},
 	{"ONCE 1 BLPOP @al 0", "[@al x]"},
+	{"ONCE 1 BLPOP @al 0 UNLESS @bl @cl", "[@al x]"},
 	{"ONCE 1 INCR @bn", "21"},
 	{"INCR @an | INCR @bn | INCR @an", "[11 21 12]"},
 	{incr + "@an | ONCE 1 INCR @bn | INCR @an", "[11 21 12]"},

@@ -42,3 +42,49 @@ func (t *transaction) runOnceInGroup(ctx context.Context, p *plan) (resp.Reply, 
 	t.contended = err == errTaken
 	return reply, err
 }
+
+// runLaterPop runs a request with Preferred keys. It reads them while its own key is held, and takes effect as
+// of that read. The key is held before the request, so a consumer that comes too late logs little.
+func (t *transaction) runLaterPop(ctx context.Context, p *plan) (resp.Reply, error) {
+	if !t.v4 || !p.split(t.work.Calls) || len(p.shares) != 1 || p.hasProbes() {
+		return resp.Reply{}, ErrBusy
+	}
+	a, err := t.begin(ctx, p)
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	defer t.end(a)
+	own, recorder := p.shares[0], p.shares[0]
+	if group := p.slots.Owner(commands.DecodeOnce(t.once).Slot); group != own.group {
+		recorder = &share{group: group}
+	}
+	recorder.Once = t.once
+	exists, recorded := own.probe(t.DB, "exists", own.used[0].Key), recorder.probeOnce(t.once)
+	probed, _, err := a.hold(ctx, p.shares, inTurn)
+	if err != nil || probed.at(exists).Int == 0 {
+		return resp.NullArray, err
+	}
+	brief, cancel := context.WithTimeout(ctx, maxLocalWait)
+	defer cancel()
+	if recorder != own {
+		if probed, _, err = a.hold(brief, []*share{recorder}, ifFree); err != nil {
+			return resp.Reply{}, ErrBusy
+		}
+	}
+	if !commands.IsWrongGroup(probed.at(recorded)) {
+		return probed.at(recorded), nil
+	}
+	if !t.preferredAreAbsent(brief) {
+		return resp.Reply{}, ErrBusy
+	}
+	merges, _ := p.merges(nil)
+	o := t.outcome(p, merges)
+	o.OnceGroup = recorder.group
+	return a.commit(ctx, &share{group: own.group}, entered, o)
+}
+
+func (t *transaction) preferredAreAbsent(ctx context.Context) bool {
+	read := t.newTransaction(Request{Call: commands.Call{DB: t.DB, Args: append([]string{"exists"}, t.Preferred...)}})
+	count, err := read.attempt(ctx)
+	return err == nil && count.Kind == resp.IntKind && count.Int == 0
+}

@@ -242,14 +242,3 @@ func TestScriptsDoNotHoldAKeyThatTheyOnlyRead(t *testing.T) {
 		r.expectReplies(replies, "[2 1]", "3")
 	})
 }
-
-func TestOnceInOneGroupHoldsNoKey(t *testing.T) {
-	inRig(t, "", func(r *rig) {
-		r.plain("RPUSH @al x y z")
-		resume := r.pauseAt(decideName)
-		replies := []func() string{r.start("ONCE 1 BLPOP @al 0"), r.newNode().start("ONCE 1 BLPOP @al 0")}
-		r.expect("LPOP @al", "x")
-		resume()
-		r.expectReplies(replies, "[@al y]", "[@al y]")
-	})
-}

@@ -317,10 +317,10 @@ func (g interceptedGroup) ProposeNotify(ctx context.Context, cmds [][]byte, queu
 	return g.Propose(ctx, cmds)
 }
 
-func (n *node) runArgs(args []string) string {
+func (n *node) runArgs(args []string, preferred ...string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
-	result, err := n.Run(ctx, Request{Call: commands.Call{Args: args}, Events: true})
+	result, err := n.Run(ctx, Request{Call: commands.Call{Args: args}, Events: true, Preferred: preferred, SkipNull: len(preferred) > 0})
 	if err != nil {
 		return "error: " + err.Error()
 	}
@@ -331,7 +331,8 @@ func (n *node) run(line string) string {
 	if strings.Contains(line, " | ") {
 		return n.pipeline(line)
 	}
-	return n.runArgs(argsOf(line))
+	line, preferred, _ := strings.Cut(line, " UNLESS ")
+	return n.runArgs(argsOf(line), strings.Fields(tags.Replace(preferred))...)
 }
 
 // check compares the start of the reply to a transaction.

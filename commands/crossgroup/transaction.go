@@ -27,6 +27,9 @@ type Request struct {
 	ClosedLoop bool
 	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
 	SkipNull bool
+	// Preferred makes a ONCE pop from one key depend on these keys being absent. Run returns ErrBusy if
+	// it cannot confirm that. It requires SkipNull.
+	Preferred []string
 	// Events says that keyspace events are enabled. Messages must be set if the call may cause any, or
 	// publishes, and begins an attempt.
 	Events   bool
@@ -184,6 +187,8 @@ func (t *transaction) newPlan() *plan {
 func (t *transaction) attempt(ctx context.Context) (resp.Reply, error) {
 	p := t.newPlan()
 	switch {
+	case len(t.Preferred) > 0:
+		return t.runLaterPop(ctx, p)
 	case t.evaluation != nil:
 		return t.runEvaluated(ctx, p)
 	case t.unsplit || !p.split(t.work.Calls):

@@ -190,8 +190,27 @@ func (b *blocked) tryAcross(args []string, last bool) (resp.Reply, error) {
 	c := b.call
 	c.args = args
 	b.router.Refresh()
-	result := b.across(c, crossgroup.Request{SkipNull: !last})
+	preferred := b.keysBefore(args)
+	result := b.across(c, crossgroup.Request{SkipNull: !last, Preferred: preferred})
+	if preferred != nil && result.Err == crossgroup.ErrBusy {
+		return b.tryAcross(b.args, last)
+	}
 	return result.Reply, result.Err
+}
+
+// keysBefore returns the keys that a pop prefers to that of part, its form for one key.
+func (b *blocked) keysBefore(part []string) (keys []string) {
+	if len(part) == len(b.args) || part[0] != b.args[0] {
+		return nil
+	}
+	own := part[slices.Collect(b.spec.Keys.In(part))[0]]
+	for at := range b.spec.Keys.In(b.args) {
+		if b.args[at] == own {
+			break
+		}
+		keys = append(keys, b.args[at])
+	}
+	return keys
 }
 
 // awaitPushes waits for the pushes from the groups of the keys, which may have moved meanwhile.

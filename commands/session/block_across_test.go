@@ -1,0 +1,42 @@
+package session
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"coordd/commands"
+	"coordd/resp"
+)
+
+// staleWaiters try the form of a command for one key, as if the earlier keys had been empty.
+type staleWaiters struct {
+	Waiters
+	part []string
+}
+
+func (staleWaiters) Blocks(*commands.Spec, []string) bool { return true }
+
+func (w staleWaiters) BlockAcross(_ *commands.Client, _, _ int, _ *commands.Spec, _ []string, _ func() <-chan struct{}, _, _ func(),
+	try func([]string, bool) (resp.Reply, error),
+) (resp.Reply, error) {
+	return try(w.part, false)
+}
+
+func TestOncePopKeepsTheOrderOfItsKeys(t *testing.T) {
+	for _, c := range []struct{ push, pop, part string }{
+		{"RPUSH %s", "BLPOP @a @b @c 0", "BLPOP @c 0"},
+		{"RPUSH %s", "BLMPOP 0 3 @a @b @c LEFT", "BLMPOP 0 1 @c LEFT"},
+		{"ZADD %s 1", "BZPOPMIN @b @c @a @c 0", "BZPOPMIN @c 0"},
+	} {
+		r := newStretchRig(t)
+		keys := strings.NewReplacer("@a", keyIn(r.rig, 0, 0), "@b", keyIn(r.rig, 1, 0), "@c", keyIn(r.rig, 2, 0))
+		r.node.Waiters = staleWaiters{r.node.Waiters, strings.Fields(keys.Replace(c.part))}
+		r.serve(keys.Replace(fmt.Sprintf(c.push+" second\n"+c.push+" first", "@c", "@b")))
+		for i, want := range []string{"first", "second"} {
+			if got := r.serve(fmt.Sprintf("ONCE s %d 0 %s", i+1, keys.Replace(c.pop))); !strings.Contains(got, want) {
+				t.Errorf("%s: got %s, want %s", c.pop, got, want)
+			}
+		}
+	}
+}
