@@ -18,6 +18,9 @@ const (
 // readers get them from last to first, so no value may be lower than the one before it.
 type pipelines struct {
 	w *Workload
+	// atBank admits one pipeline to the bank's busy key, for two scripts. Each may wait for a turn of
+	// its own, which takes seconds under faults, and all replies are due within cluster.OpTimeout.
+	atBank sync.Mutex
 
 	mu   sync.Mutex // guards rows and their contents
 	rows []*counterRow
@@ -54,17 +57,21 @@ func (p *pipelines) currentRow() *counterRow {
 func (p *pipelines) operate(c *worker) {
 	const script = "redis.call('EXISTS', unpack(KEYS)) return redis.call('INCR', KEYS[1])"
 	row, form := p.currentRow(), c.rand.IntN(8)
+	atBank := form == 3 && p.atBank.TryLock()
+	if atBank {
+		defer p.atBank.Unlock()
+	}
 	var request [][]string
-	for _, key := range row.keys {
-		switch form {
-		case 0:
-			request = append(request, []string{"INCR", key})
-		case 1:
-			request = append(request, transaction([]string{"INCR", key})...)
-		case 2:
-			request = append(request, []string{"EVAL", script, "1", key})
-		case 3: // reads a key that others write
+	for i, key := range row.keys {
+		switch {
+		case atBank && i%(pipelineCounters/2) == 1:
 			request = append(request, []string{"EVAL", script, "2", key, "bank:account:0"})
+		case form == 0:
+			request = append(request, []string{"INCR", key})
+		case form == 1:
+			request = append(request, transaction([]string{"INCR", key})...)
+		case form <= 3:
+			request = append(request, []string{"EVAL", script, "1", key})
 		default:
 			request = slices.Insert(request, 0, []string{"GET", key})
 		}
