@@ -169,9 +169,7 @@ func (r *report) renderFailover(rows []failoverRow) []byte {
 		"Three nodes with default settings share one machine. The leader gets a signal, and the time runs until a later write through\n"+
 		"another node is acknowledged. The kernel closes a killed process's sockets. A stopped one stays silent, like a machine that\n"+
 		"has lost power. With 16 groups the node leads a third of them, and the write is a pipeline of 241 keys. etcd's client repeats\n"+
-		"its request every %v, because etcd drops those that it has forwarded to the old leader.\n\n"+
-		"A pipeline that finds a group without a leader [keeps its order](../docs/operations/CROSS-GROUP.md#order-of-a-connection) by visiting\n"+
-		"one group after another. That takes most of the time after kill -9 with 16 groups.\n\n",
+		"its request every %v, because etcd drops those that it has forwarded to the old leader.\n\n",
 		r.date.Format(time.DateOnly), etcdRetry)
 	r.renderMachine(&b)
 	fmt.Fprintf(&b, "| system | fault | trials | median, s | p95, s | longest, s |\n| --- | --- | ---: | ---: | ---: | ---: |\n")
