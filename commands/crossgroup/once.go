@@ -2,6 +2,7 @@ package crossgroup
 
 import (
 	"context"
+	"slices"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -83,8 +84,13 @@ func (t *transaction) runLaterPop(ctx context.Context, p *plan) (resp.Reply, err
 	return a.commit(ctx, &share{group: own.group}, entered, o)
 }
 
+// preferredAreAbsent does not use EXISTS, which would cause keymiss events.
 func (t *transaction) preferredAreAbsent(ctx context.Context) bool {
-	read := t.newTransaction(Request{Call: commands.Call{DB: t.DB, Args: append([]string{"exists"}, t.Preferred...)}})
-	count, err := read.attempt(ctx)
-	return err == nil && count.Kind == resp.IntKind && count.Int == 0
+	var work commands.Transaction
+	for _, key := range t.Preferred {
+		work.Calls = append(work.Calls, commands.Call{DB: t.DB, Args: []string{"object", "refcount", key}})
+	}
+	read := t.newTransaction(Request{Call: commands.Call{Args: work.Encode(true)}, NoWait: true})
+	found, err := read.attempt(ctx)
+	return err == nil && len(found.Elems) == len(t.Preferred) && !slices.ContainsFunc(found.Elems, func(r resp.Reply) bool { return !isNull(r) })
 }

@@ -1,6 +1,10 @@
 package crossgroup
 
-import "testing"
+import (
+	"testing"
+
+	"coordd/commands"
+)
 
 func TestOnceInOneGroupHoldsNoKey(t *testing.T) {
 	inRig(t, "", func(r *rig) {
@@ -17,6 +21,10 @@ func TestLaterPopYieldsToPreferredKeys(t *testing.T) {
 	for _, own := range []string{"@alow", "@blow", "@clow"} {
 		for _, filled := range []string{"@ahigh", "@bhigh", "@chigh"} {
 			inRig(t, own+filled, func(r *rig) {
+				for group := range 3 {
+					r.cluster.Engine(group).Listen(commands.MissEvents)
+					r.cluster.Engine(group).OnMiss(func(missed []any) { r.Errorf("keymiss events: %v", missed) })
+				}
 				pop := "ONCE 1 BLPOP " + own + " 0 UNLESS @ahigh @bhigh @chigh"
 				r.check(pop, "nil")
 				r.recoverFor(requestTimeout)
