@@ -86,6 +86,12 @@ func ownImport(from, to string, test bool) string {
 	if (to == "internal/wait" || to == "internal/varint") && (a == "raftfsm" || within(a, "commands")) {
 		return ""
 	}
+	if to == "internal/longlock" && (a == "raftfsm" || a == "resp" || within(a, "commands")) {
+		return ""
+	}
+	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
+		return ""
+	}
 	if to == "internal/resputil" && within(a, "commands") {
 		return ""
 	}

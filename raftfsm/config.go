@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"slices"
 	"time"
 
+	"coordd/internal/testhook"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/peer"
@@ -107,12 +109,23 @@ type Config struct {
 	// Dial, if not nil, opens the connections to other nodes.
 	Dial peer.DialFunc
 
-	// Tests replace the disk, clock and scheduler with these. They are nil otherwise.
-	breakLog        func(group uint32, s storage.Backend) storage.Backend
-	beforeVoteWrite func()
-	clock           clock.Source
-	leaseClock      func() time.Duration
-	yield           func()
+	// Only tests set these.
+	breakLog func(group uint32, s storage.Backend) storage.Backend
+	hooks    testhook.Hooks
+}
+
+// setDefaults also takes the test hooks from the context of Open.
+func (c *Config) setDefaults(ctx context.Context) {
+	c.ElectionTimeout = max(c.ElectionTimeout, c.HeartbeatTimeout)
+	if hooks, found := testhook.From(ctx); found {
+		c.hooks, c.Dial = hooks, hooks.Dial
+	}
+	if c.hooks.Clock == nil {
+		c.hooks.Clock = clock.System{Start: time.Now()}
+	}
+	if c.hooks.Yield == nil {
+		c.hooks.Yield = runtime.Gosched
+	}
 }
 
 func (c *Config) openDir() (*storage.Dir, error) {

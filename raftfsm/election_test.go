@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/simnet"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
-	"coordd/raftfsm/internal/simnet"
 	"coordd/raftfsm/internal/transport"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/internal/longlock"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/longlock"
 	"coordd/raftfsm/internal/membership"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/registry"

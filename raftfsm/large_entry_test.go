@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/raftfsm/internal/simnet"
+	"coordd/internal/simnet"
 	"coordd/raftfsm/internal/transport"
 )
 

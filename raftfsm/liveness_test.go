@@ -17,8 +17,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/simnet"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/simnet"
 )
 
 const (

@@ -27,9 +27,11 @@ type skewedClock struct {
 
 func (c *skewedClock) Wall() int64 { return c.System.Wall() + c.skew.Load() }
 
-func withSkewedClock(cfg *Config) { cfg.clock = &skewedClock{System: clock.System{Start: time.Now()}} }
+func withSkewedClock(cfg *Config) {
+	cfg.hooks.Clock = &skewedClock{System: clock.System{Start: time.Now()}}
+}
 
-func (n *testNode) skewClock(ms int64) { n.cfg.clock.(*skewedClock).skew.Store(ms) }
+func (n *testNode) skewClock(ms int64) { n.cfg.hooks.Clock.(*skewedClock).skew.Store(ms) }
 
 // hoursAhead rounds the distance of a Unix time (ms) from the true time to whole hours.
 func hoursAhead(ms int64) int { return int(time.Until(time.UnixMilli(ms)).Round(time.Hour).Hours()) }

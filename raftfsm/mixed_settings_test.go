@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/simnet"
 	"coordd/internal/wait"
-	"coordd/raftfsm/internal/simnet"
 )
 
 // reconfigure restarts the node with other settings.

@@ -5,14 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"coordd/raftfsm/internal/bootstrap"
-	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/compaction"
 	"coordd/raftfsm/internal/entry"
@@ -79,12 +76,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		}
 		return nil, err
 	}
-	if cfg.ElectionTimeout = max(cfg.ElectionTimeout, cfg.HeartbeatTimeout); cfg.clock == nil {
-		cfg.clock = clock.System{Start: time.Now()}
-	}
-	if cfg.yield == nil {
-		cfg.yield = runtime.Gosched
-	}
+	cfg.setDefaults(ctx)
 	n := &Node{cfg: cfg, dir: dir, starts: dir.Node.Starts, closed: make(chan struct{}), failed: make(chan struct{})}
 	n.self = Member{ID: dir.Node.ID, PeerAddr: cfg.PeerAdvertise, ClientAddr: cfg.ClientAddr, TLSPort: cfg.TLSPort}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -114,7 +106,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.FeatureVersion() >= entry.FeatureV2 })
 		},
 		func() { n.drain.Enforce(n.ctx, n.leaderships) },
-		func() { n.monitor.CPU.Run(n.ctx, cfg.OwnsProcess, cfg.yield) },
+		func() { n.monitor.CPU.Run(n.ctx, cfg.OwnsProcess, cfg.hooks.Yield) },
 		func() { leadership.Supervisor{Monitor: n.monitor, Groups: n.leaderships}.Run(n.ctx) },
 		func() { events.WatchEvents(n.ctx) },
 		func() { events.WatchQuorum(n.ctx) },
@@ -144,7 +136,7 @@ func (n *Node) wirePeers() {
 	n.registry.OnChange, n.registry.InitialGroups = n.registryChanged, n.InitialGroups
 	n.versions = &feature.Versions{Survey: func() monitor.Survey { return n.monitor.Survey(monitor.SurveyInterval, nil) }}
 	n.monitor = monitor.New(monitor.Config{
-		Context: n.ctx, Self: n.self, Peers: n.peers, Clock: cfg.clock, Idle: cfg.Idle, Log: cfg.Log,
+		Context: n.ctx, Self: n.self, Peers: n.peers, Clock: cfg.hooks.Clock, Idle: cfg.Idle, Log: cfg.Log,
 		Nodes: func() map[string]Member { return n.routes.Nodes() },
 		Replicas: func() []*replica.Replica {
 			return collect(n.host, func(g *Group) *replica.Replica { return g.replica })
@@ -157,7 +149,7 @@ func (n *Node) wirePeers() {
 	}, n.server)
 	n.routes = route.NewTable(route.Config{
 		Context: n.ctx, Self: n.self, Start: n.Start(), Dialer: n.dialer, Registry: n.registry.Registry, Monitor: n.monitor,
-		Idle: cfg.Idle, Go: n.running.Go, HeartbeatTimeout: cfg.HeartbeatTimeout,
+		Idle: cfg.Idle, Go: n.running.Go, HeartbeatTimeout: cfg.HeartbeatTimeout, Trace: cfg.hooks.Trace,
 		OnForeign: func(group uint32) {
 			n.fatal(n.bootstrap.MarkOutdated(fmt.Sprintf("the log of group %d contains commands from this node that are newer than this directory: "+
 				"an old copy of the directory was restored, or another copy has run", group)))
@@ -172,12 +164,12 @@ func (n *Node) wireReplicas() {
 	cfg := &n.cfg
 	n.drain = leadership.NewDrain(n.dir, n.self.ID, n.registry, cfg.Log)
 	n.env = &replica.Env{
-		NodeID: n.self.ID, Addr: cfg.PeerAdvertise, Dir: n.dir, Dialer: n.dialer, Clock: cfg.clock, Idle: cfg.Idle,
+		NodeID: n.self.ID, Addr: cfg.PeerAdvertise, Dir: n.dir, Dialer: n.dialer, Clock: cfg.hooks.Clock, Idle: cfg.Idle,
 		Log: cfg.Log, Raft: eventlog.RaftLogger(cfg.Log, n.ctx.Done()),
 		LogKind: cfg.RaftLog, HeartbeatTimeout: cfg.HeartbeatTimeout, ElectionTimeout: cfg.ElectionTimeout, SnapshotEntries: cfg.SnapshotEntries,
 		Fatal: n.fatal, Failure: n.failure, Drained: n.drain.Active, Crashed: n.monitor.Inbound.Crashed, Heard: n.monitor.Heard,
 		SnapshotBytes: func(group uint32, m Member) int64 { return n.monitor.Progress(group, m).SnapshotBytes },
-		WrapLog:       cfg.breakLog, BeforeVoteWrite: cfg.beforeVoteWrite,
+		WrapLog:       cfg.breakLog, Hooks: cfg.hooks,
 	}
 	n.host = &host{ctx: n.ctx, env: n.env, routes: n.routes, registry: n.registry, spawn: n.running.Go, open: n.openGroup, dropped: cfg.DropMachine}
 	n.disk = &compaction.DiskMonitor{
@@ -186,7 +178,7 @@ func (n *Node) wireReplicas() {
 			return collect(n.host, func(g *Group) *compaction.Snapshotter { return g.snapshots })
 		},
 	}
-	reads := readindex.Config{Peers: n.peers, Lease: cfg.lease(), Clock: cfg.leaseClock, Quit: n.closed, Reader: func(group uint32) *readindex.Reader {
+	reads := readindex.Config{Peers: n.peers, Lease: cfg.lease(), Clock: cfg.hooks.BootTime, Quit: n.closed, Reader: func(group uint32) *readindex.Reader {
 		if l := n.routes.Local(group); l != nil {
 			return l.Reads
 		}

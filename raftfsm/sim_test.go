@@ -14,10 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/raft"
-
+	"coordd/internal/simnet"
+	"coordd/internal/testhook"
 	"coordd/internal/testwait"
-	"coordd/raftfsm/internal/simnet"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -126,15 +125,15 @@ func (s *sim) newHost() *simHost {
 			h.toys.Store(group, machine)
 			return simToy{machine, h}
 		},
-		yield: func() {
-			if h.starved.Load() {
-				time.Sleep(starvedDelay)
-			}
+		Dial: s.net.Dialer(h.addr),
+		hooks: testhook.Hooks{
+			Sync: h.sync, BootTime: func() time.Duration { return time.Duration(time.Now().UnixNano()) },
+			Yield: func() {
+				if h.starved.Load() {
+					time.Sleep(starvedDelay)
+				}
+			},
 		},
-		leaseClock:      func() time.Duration { return time.Duration(time.Now().UnixNano()) },
-		Dial:            s.net.Dialer(h.addr),
-		breakLog:        func(_ uint32, log storage.Backend) storage.Backend { return slowLog{log, h} },
-		beforeVoteWrite: func() { h.sync(); h.sync() }, // as bbolt does
 	}
 	if s.change != nil {
 		s.change(&h.cfg)
@@ -163,30 +162,18 @@ const starvedDelay = 40 * time.Millisecond
 
 // setStarved delays the node's scheduler and its messages.
 func (h *simHost) setStarved(starved bool) {
-	link := h.sim.net.Link(h.addr)
-	if h.starved.Swap(starved) {
-		link.Delay -= starvedDelay
-	}
-	if starved {
-		link.Delay += starvedDelay
-	}
-	h.sim.net.SetLink(h.addr, link)
+	h.sim.net.ChangeLink(h.addr, func(link *simnet.Link) {
+		if h.starved.Swap(starved) {
+			link.Delay -= starvedDelay
+		}
+		if starved {
+			link.Delay += starvedDelay
+		}
+	})
 }
 
 func (h *simHost) setMTU(bytes int) {
-	link := h.sim.net.Link(h.addr)
-	link.MTU = bytes
-	h.sim.net.SetLink(h.addr, link)
-}
-
-type slowLog struct {
-	storage.Backend
-	host *simHost
-}
-
-func (l slowLog) StoreLogs(logs []*raft.Log) error {
-	l.host.sync()
-	return l.Backend.StoreLogs(logs)
+	h.sim.net.ChangeLink(h.addr, func(link *simnet.Link) { link.MTU = bytes })
 }
 
 type simToy struct {

@@ -13,9 +13,9 @@ import (
 // maxEvents is how many connections an event loop reads before it submits their batch.
 const maxEvents = 128
 
-// eventLoop reads the connections that were lent to it. It waits for its epoll descriptor
-// in Go's network poller, so an idle loop holds no thread.
-type eventLoop struct {
+// epollLoop is the eventLoop of TCP connections. It waits for its epoll descriptor in Go's
+// network poller, so an idle loop holds no thread.
+type epollLoop struct {
 	file  *os.File        // the epoll descriptor
 	raw   syscall.RawConn // of file
 	batch Batch
@@ -24,7 +24,7 @@ type eventLoop struct {
 	conns map[int32]*Conn // by descriptor
 }
 
-func newEventLoop(h BatchHandler) (*eventLoop, error) {
+func newEpollLoop(h BatchHandler) (eventLoop, error) {
 	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, os.NewSyscallError("epoll_create1", err)
@@ -32,7 +32,7 @@ func newEventLoop(h BatchHandler) (*eventLoop, error) {
 	if err := unix.SetNonblock(fd, true); err != nil { // else os.NewFile does not poll it
 		return nil, errors.Join(os.NewSyscallError("fcntl", err), unix.Close(fd))
 	}
-	l := &eventLoop{file: os.NewFile(uintptr(fd), "epoll"), batch: h.NewBatch(), conns: map[int32]*Conn{}}
+	l := &epollLoop{file: os.NewFile(uintptr(fd), "epoll"), batch: h.NewBatch(), conns: map[int32]*Conn{}}
 	if l.raw, err = l.file.SyscallConn(); err == nil {
 		err = l.file.SetDeadline(time.Time{}) // fails unless Go's poller has accepted it
 	}
@@ -42,8 +42,7 @@ func newEventLoop(h BatchHandler) (*eventLoop, error) {
 	return l, nil
 }
 
-// run serves until close is called.
-func (l *eventLoop) run() {
+func (l *epollLoop) run() {
 	var events [maxEvents]unix.EpollEvent
 	var conns [maxEvents]*Conn
 	defer l.batch.Close()
@@ -64,27 +63,22 @@ func (l *eventLoop) run() {
 }
 
 // dispatch reads the connections that have events. conns is scratch space.
-func (l *eventLoop) dispatch(events []unix.EpollEvent, conns []*Conn) {
+func (l *epollLoop) dispatch(events []unix.EpollEvent, conns []*Conn) {
 	l.mu.Lock()
 	for i := range events {
 		conns[i] = l.conns[events[i].Fd]
 	}
 	l.mu.Unlock()
 	for i, c := range conns {
-		switch {
-		case c == nil || !c.acquire():
-		case events[i].Events == unix.EPOLLIN:
-			c.readInto(l.batch)
-		default: // after a hangup or urgent data, a short read does not empty the socket
-			c.poll.wake <- nil
+		if c != nil {
+			c.onEvent(l.batch, events[i].Events == unix.EPOLLIN)
 		}
 	}
 	clear(conns)
 	l.batch.Submit()
 }
 
-// add watches a connection, unless it already does, and reports whether that worked.
-func (l *eventLoop) add(c *Conn) bool {
+func (l *epollLoop) add(c *Conn) bool {
 	if c.poll.watched {
 		return true
 	}
@@ -96,8 +90,7 @@ func (l *eventLoop) add(c *Conn) bool {
 	return true
 }
 
-// remove undoes add.
-func (l *eventLoop) remove(c *Conn) {
+func (l *epollLoop) remove(c *Conn) {
 	if !c.poll.watched {
 		return
 	}
@@ -111,7 +104,7 @@ func (l *eventLoop) remove(c *Conn) {
 }
 
 // control changes a socket's registration while both descriptors are known to be open.
-func (l *eventLoop) control(op int, c *Conn) (err error) {
+func (l *epollLoop) control(op int, c *Conn) (err error) {
 	var closed error
 	loopClosed := l.raw.Control(func(epoll uintptr) {
 		closed = c.guard.socket.raw.Control(func(fd uintptr) {
@@ -127,4 +120,4 @@ func (l *eventLoop) control(op int, c *Conn) (err error) {
 	return errors.Join(err, closed, loopClosed)
 }
 
-func (l *eventLoop) close() { _ = l.file.Close() }
+func (l *epollLoop) close() { _ = l.file.Close() }

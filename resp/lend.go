@@ -16,9 +16,17 @@ const (
 	notified              // owned, and it must go back to its goroutine afterwards
 )
 
+// eventLoop reads the connections that were lent to it, and submits their pipelines as one batch.
+type eventLoop interface {
+	run()           // serves until close is called
+	add(*Conn) bool // watches a connection, unless it already does, and reports whether that worked
+	remove(*Conn)
+	close()
+}
+
 // polling is a connection's state in an event loop.
 type polling struct {
-	loop  *eventLoop // nil if no loop can watch the connection
+	loop  eventLoop // nil if no loop can watch the connection
 	state atomic.Int32
 	wake  chan func() // capacity 1; hands the connection back, with nil or the rest of a pipeline
 
@@ -112,6 +120,18 @@ func (c *Conn) acquire() bool {
 // release gives up a connection that has nothing to read.
 func (c *Conn) release() {
 	if !c.poll.state.CompareAndSwap(owned, idle) {
+		c.poll.wake <- nil
+	}
+}
+
+// onEvent handles a connection that has become readable. After a hangup or urgent data a short
+// read does not empty the socket, so that is left to the goroutine.
+func (c *Conn) onEvent(batch Batch, onlyInput bool) {
+	switch {
+	case !c.acquire():
+	case onlyInput:
+		c.readInto(batch)
+	default:
 		c.poll.wake <- nil
 	}
 }

@@ -68,7 +68,7 @@ func (s *Server) newConn(nc net.Conn) *Conn {
 	c.watch.news.L = &c.watch.mu
 	c.out.sink = newSink(nc, c.noteStuck)
 	c.out.delivery.changed.L = &c.out.mu
-	if socket, ok := c.guard.src.(*polledSource); ok && len(s.loops) > 0 && isTCP(nc) {
+	if socket, ok := c.guard.src.(*polledSource); ok && len(s.loops) > 0 && isPollable(nc) {
 		c.guard.socket = socket
 		c.poll.loop, c.poll.wake = s.loops[c.id%uint64(len(s.loops))], make(chan func(), 1)
 	}
@@ -76,9 +76,11 @@ func (s *Server) newConn(nc net.Conn) *Conn {
 	return c
 }
 
-func isTCP(nc net.Conn) bool {
-	_, ok := nc.LocalAddr().(*net.TCPAddr)
-	return ok
+// isPollable reports whether an event loop can watch a connection.
+func isPollable(nc net.Conn) bool {
+	_, tcp := nc.LocalAddr().(*net.TCPAddr)
+	_, memory := nc.(memorySocket)
+	return tcp || memory
 }
 
 // forget undoes newConn.

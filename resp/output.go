@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"coordd/internal/longlock"
 )
 
 // sendPiece is how much is handed to the kernel at a time: what a slow client
@@ -19,8 +21,8 @@ const uncounted = 16 << 10
 
 // output is what waits to be sent to one client.
 type output struct {
-	sending sync.Mutex // held while writing to the network: keeps the order
-	sink    sink       // used under sending
+	sending longlock.Mutex // held while writing to the network: keeps the order
+	sink    sink           // used under sending
 
 	mu      sync.Mutex  // guards all below; taken after sending
 	flying  queue       // what a flush is sending

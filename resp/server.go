@@ -50,7 +50,7 @@ type Server struct {
 	ln      net.Listener
 	limits  atomic.Pointer[Limits] // never nil, and what it points to never changes
 	handler Handler
-	loops   []*eventLoop // set before the first connection
+	loops   []eventLoop // set before the first connection
 
 	closed    chan struct{} // closed by Close
 	closeOnce sync.Once
@@ -125,8 +125,12 @@ const maxLoops = 16
 func (s *Server) startLoops() (stop func()) {
 	var running sync.WaitGroup
 	h, batches := s.handler.(BatchHandler)
+	newLoop := newEpollLoop
+	if s.ln.Addr().Network() == memoryNetwork {
+		newLoop = newMemoryLoop
+	}
 	for n := min(max(runtime.GOMAXPROCS(0)/2, 1), maxLoops); batches && !s.NoEventLoops && len(s.loops) < n; {
-		l, err := newEventLoop(h)
+		l, err := newLoop(h)
 		if err != nil {
 			if !errors.Is(err, errors.ErrUnsupported) {
 				s.Log.Warn("cannot start an event loop: clients may be served more slowly", "error", err)

@@ -21,7 +21,10 @@ type sink interface {
 func newSink(nc net.Conn, stuck func()) sink {
 	if sc, ok := nc.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
-			k := &polledSink{raw: raw, stuck: stuck}
+			k := &polledSink{raw: raw, stuck: stuck, send: unix.Write}
+			if m, ok := nc.(memorySocket); ok {
+				k.send = m.WriteFD
+			}
 			k.attempt, k.attemptOnce = k.try, k.writeFD
 			return k
 		}
@@ -33,6 +36,7 @@ func newSink(nc net.Conn, stuck func()) sink {
 type polledSink struct {
 	raw         syscall.RawConn
 	stuck       func()
+	send        func(fd int, p []byte) (int, error)
 	attempt     func(fd uintptr) bool // try, made once
 	attemptOnce func(fd uintptr)      // writeFD, made once
 	p           []byte
@@ -61,7 +65,7 @@ func (k *polledSink) writeNow(p []byte) int {
 
 func (k *polledSink) writeFD(fd uintptr) {
 	for k.err = unix.EINTR; k.err == unix.EINTR; {
-		k.n, k.err = unix.Write(int(fd), k.p)
+		k.n, k.err = k.send(int(fd), k.p)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testhook"
 	"coordd/server"
 	"coordd/server/internal/testmode"
 )
@@ -100,7 +101,8 @@ func (n *Node) Restart() {
 }
 
 func (n *Node) start(ctx context.Context) error {
-	h := &testmode.Harness{DialPeer: n.network.dialer(n.cfg.PeerListener)}
+	h := &testmode.Harness{}
+	ctx = testhook.With(ctx, testhook.Hooks{Dial: n.network.dialer(n.cfg.PeerListener)})
 	srv, err := server.Start(testmode.WithHarness(ctx, h), n.cfg)
 	if err == nil {
 		n.clock.Store(h.Clock)

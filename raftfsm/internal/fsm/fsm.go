@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testhook"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
@@ -29,6 +30,7 @@ type Hooks struct {
 	Deliver    func(origin string, start, first uint64, replies [][]byte)
 	Applied    func() // after each batch of entries
 	Restored   func(entry.Windows)
+	Trace      func(testhook.Stage, uint32, [][]byte) // nil outside tests
 }
 
 // FSM is the replicated state of one group. Apply, Snapshot and Restore belong to one goroutine;
@@ -165,8 +167,10 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 	if f.Filter != nil {
 		f.Filter(l.Index, fresh)
 	}
+	f.reached(testhook.Committed, fresh)
 	f.trace.begin(l.Index)
 	replies := f.Machine.Apply(l.Index, f.LogTime()+f.Skipped(), fresh)
+	f.reached(testhook.Applied, fresh)
 	f.hashes.link(l, replies)
 	if e.Kind == entry.Checkpoint {
 		f.checkpoint(l.Index)
@@ -181,6 +185,12 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 	}
 	f.trace.end()
 	return nil
+}
+
+func (f *FSM) reached(stage testhook.Stage, cmds [][]byte) {
+	if f.hooks.Trace != nil {
+		f.hooks.Trace(stage, f.group, cmds)
+	}
 }
 
 // admitted is a section that continues or repeats its origin's commands.

@@ -10,11 +10,11 @@ import (
 	"errors"
 	"time"
 
+	"coordd/internal/longlock"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/fsm"
-	"coordd/raftfsm/internal/longlock"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/replica"
 	"coordd/raftfsm/internal/transport"

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"time"
 
+	"coordd/internal/longlock"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/longlock"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/peer"

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/simnet"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/replica/replicatest"
-	"coordd/raftfsm/internal/simnet"
 )
 
 // Of several groups in one round each counts its own voters alone: another node knows

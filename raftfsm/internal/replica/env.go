@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/cluster"
@@ -42,9 +43,9 @@ type Env struct {
 	// SnapshotBytes asks a node how much of a snapshot it has received. It is 0 if unknown.
 	SnapshotBytes func(group uint32, node cluster.Member) int64
 
-	// Tests inject disk faults with these. They are nil otherwise.
-	WrapLog         func(group uint32, s storage.Backend) storage.Backend
-	BeforeVoteWrite func()
+	// Only tests set these.
+	WrapLog func(group uint32, s storage.Backend) storage.Backend
+	Hooks   testhook.Hooks
 
 	Stable      *storage.StableDB
 	Journal     *storage.Journal

@@ -26,7 +26,7 @@ func (e *Env) New(id uint32, m fsm.Machine, hooks fsm.Hooks) *Replica {
 		closed: make(chan struct{}), commits: make(chan commitNotice, 1), direct: e.Dialer.NewClient(),
 	}
 	r.Context, r.cancel = context.WithCancel(context.Background())
-	hooks.Failure = e.Failure
+	hooks.Failure, hooks.Trace = e.Failure, e.Hooks.Trace
 	hooks.Load = func(index uint64, l *raft.Log) error { return r.Log.GetLog(index, l) }
 	hooks.Background = func(work func()) {
 		r.Go(func() { _ = r.guard(func() error { work(); return nil }) }) // fails only if the node has stopped
@@ -41,7 +41,6 @@ func (e *Env) New(id uint32, m fsm.Machine, hooks fsm.Hooks) *Replica {
 func (r *Replica) Open(file storage.NodeFile, check func(storage.State) error) (err error) {
 	e := r.Env
 	stable := e.Stable.Group(r.ID, e.Fatal)
-	stable.BeforeWrite = e.BeforeVoteWrite
 	if r.Log, r.Snapshots, err = e.openStorage(r.ID, file.Founded); err != nil {
 		return err
 	}
@@ -51,6 +50,9 @@ func (r *Replica) Open(file storage.NodeFile, check func(storage.State) error) (
 		}
 	}()
 	r.Log.OnWrite = func(began time.Time) { r.Stats.Record(OpFsync, began) }
+	if sync := e.Hooks.Sync; sync != nil {
+		r.Log.BeforeWrite, stable.BeforeWrite = sync, func() { sync(); sync() } // bbolt syncs twice
+	}
 	if e.WrapLog != nil {
 		r.Log.Backend = e.WrapLog(r.ID, r.Log.Backend)
 	}

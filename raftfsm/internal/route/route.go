@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testhook"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/proposal"
@@ -68,11 +69,14 @@ func (r *Route) recheck() {
 
 // Propose is Group.Propose.
 func (r *Route) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	return r.sender.Propose(ctx, cmds, nil)
+	return r.ProposeNotify(ctx, cmds, nil)
 }
 
 // ProposeNotify is Group.ProposeNotify.
 func (r *Route) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	if trace := r.table.cfg.Trace; trace != nil {
+		trace(testhook.Proposed, r.ID, cmds)
+	}
 	return r.sender.Propose(ctx, cmds, queued)
 }
 

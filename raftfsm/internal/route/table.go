@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -28,7 +29,8 @@ type Config struct {
 	Go       func(func())
 
 	HeartbeatTimeout time.Duration
-	OnForeign        func(group uint32) // see proposal.SenderConfig
+	OnForeign        func(group uint32)                     // see proposal.SenderConfig
+	Trace            func(testhook.Stage, uint32, [][]byte) // nil outside tests
 }
 
 // Table holds a node's routes. Methods that take a group need it to exist, unless they say otherwise.

@@ -83,6 +83,9 @@ func (l *Log) drain() {
 func (l *Log) write(logs []*raft.Log) error {
 	began, watch := time.Now(), l.watchWrite()
 	l.writing.Store(began.Add(WriteTime(DataSize(logs))).UnixNano())
+	if l.BeforeWrite != nil {
+		l.BeforeWrite()
+	}
 	err := l.Backend.StoreLogs(withChecksums(logs))
 	if err == nil {
 		err = l.mark.raise(logs[len(logs)-1].Index)

@@ -39,7 +39,8 @@ const stallLimit = 20 * time.Second
 // and a retry could report lost data as durable.
 type Log struct {
 	Backend
-	OnWrite func(began time.Time) // if not nil, called after entries have become durable
+	BeforeWrite func()                // if not nil, called once for each write; tests simulate slow disks with it
+	OnWrite     func(began time.Time) // if not nil, called after entries have become durable
 
 	descriptors *Descriptors // may be nil
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sync/atomic"
 
-	"coordd/raftfsm/internal/longlock"
+	"coordd/internal/longlock"
 )
 
 // Votes is the raft.StableStore of a running group. Raft stores a vote in three writes: the

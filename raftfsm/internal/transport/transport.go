@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"coordd/raftfsm/internal/longlock"
+	"coordd/internal/longlock"
 )
 
 const (

@@ -16,6 +16,7 @@ import (
 	"coordd/commands/block"
 	"coordd/commands/pubsub"
 	"coordd/commands/session"
+	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -79,7 +80,11 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	if err = ports.Check(); err != nil {
 		return err
 	}
-	if n.raft.Node, err = raftfsm.Open(n.running, n.raftConfig()); err != nil {
+	hooks, _ := testhook.From(ctx)
+	if hooks.Table != nil {
+		hooks.Table(n.table)
+	}
+	if n.raft.Node, err = raftfsm.Open(testhook.With(n.running, hooks), n.raftConfig()); err != nil {
 		return err
 	}
 	n.raft.Attach(n.raft.Node)

@@ -15,7 +15,6 @@ import (
 	"coordd/commands/pubsub"
 	"coordd/commands/script"
 	"coordd/raftfsm"
-	"coordd/raftfsm/peer"
 	"coordd/ring"
 	"coordd/server/internal/reshard"
 	"coordd/server/internal/shards"
@@ -31,10 +30,6 @@ func (n *Node) raftConfig() raftfsm.Config {
 	if err != nil {
 		panic(err) // the settings have been checked
 	}
-	var dial peer.DialFunc
-	if h := n.opts.Harness; h != nil {
-		dial = h.DialPeer
-	}
 	return raftfsm.Config{
 		Dir: s.Dir, Ephemeral: !s.Durable(), PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
 		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: int(n.live.Int("max-feature-version")),
@@ -48,7 +43,6 @@ func (n *Node) raftConfig() raftfsm.Config {
 		DropMachine: n.dropMachine, OnPlacement: n.raft.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.groupCalls(),
 		Queries: n.peerQueries(),
 		Idle:    func(group uint32) bool { return n.topology.IsIdle(int(group)) },
-		Dial:    dial,
 		Fatal:   n.fail,
 		Log:     n.log,
 	}

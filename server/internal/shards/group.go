@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/longlock"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -28,11 +29,11 @@ type group struct {
 	views batcher[views, []resp.Reply]
 	marks batcher[struct{}, mark]
 
-	mu        sync.Mutex // guards all below; held while effects are delivered
-	delivered uint64     // the log index up to which the node has received effects
-	touching  bool       // streamed effects must include Touched
-	repoll    func()     // abandons the current poll; may be nil
-	gapSince  time.Time  // see awaitsReplica
+	mu        longlock.Mutex // guards all below; held while effects are delivered
+	delivered uint64         // the log index up to which the node has received effects
+	touching  bool           // streamed effects must include Touched
+	repoll    func()         // abandons the current poll; may be nil
+	gapSince  time.Time      // see awaitsReplica
 }
 
 type replica struct {

@@ -1,16 +1,11 @@
 package testmode
 
-import (
-	"context"
-
-	"coordd/raftfsm/peer"
-)
+import "context"
 
 // Harness connects servertest to one start of a node. It travels in the context of server.Start,
 // which keeps it out of the public Config.
 type Harness struct {
-	DialPeer peer.DialFunc
-	Clock    *Clock // set by the node
+	Clock *Clock // set by the node
 }
 
 type harnessKey struct{}

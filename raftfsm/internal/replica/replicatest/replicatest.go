@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"coordd/internal/simnet"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -24,7 +25,6 @@ import (
 	"coordd/raftfsm/internal/registry"
 	"coordd/raftfsm/internal/replica"
 	"coordd/raftfsm/internal/rpc"
-	"coordd/raftfsm/internal/simnet"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/peer"
 )

@@ -26,6 +26,17 @@ func (m *Mutex) Lock() {
 	}
 }
 
+// TryLock locks m if that needs no wait, and reports whether it did.
+func (m *Mutex) TryLock() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.wanted > 0 {
+		return false
+	}
+	m.wanted++
+	return true
+}
+
 // Unlock implements sync.Locker.
 func (m *Mutex) Unlock() {
 	m.mu.Lock()
