@@ -97,7 +97,7 @@ func DialTLS(addr string, config *tls.Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newClient(nc), nil
+	return NewClient(nc), nil
 }
 
 // ShownBy is the certificate that the server at the other end has shown; nil

@@ -34,10 +34,11 @@ func Dial(addr string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newClient(nc), nil
+	return NewClient(nc), nil
 }
 
-func newClient(nc net.Conn) *Client {
+// NewClient speaks over an open connection.
+func NewClient(nc net.Conn) *Client {
 	return &Client{nc: nc, r: bufio.NewReader(nc), Timeout: OpTimeout}
 }
 

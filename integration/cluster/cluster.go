@@ -71,6 +71,8 @@ type Options struct {
 	// Via gives the address where other nodes reach the peer port of a node, counted
 	// from 0; nil for the port itself.
 	Via func(node int, peerAddr string) string
+	// Simulate, if not nil, gives a new node its Machine, addresses and directory.
+	Simulate func(*Node)
 }
 
 // Cluster is some nodes that form one coordd cluster.
@@ -125,14 +127,13 @@ func (c *Cluster) Add(t T) *Node {
 
 func (c *Cluster) lay(t T) *Node {
 	t.Helper()
-	port := FreePorts(t, 1)
-	n := &Node{
-		Name:     fmt.Sprintf("node %d", len(c.Nodes)+1),
-		Addr:     fmt.Sprintf("127.0.0.1:%d", port),
-		PeerAddr: fmt.Sprintf("127.0.0.1:%d", port+PeerOffset),
-		Dir:      filepath.Join(t.TempDir(), fmt.Sprintf("n%d", len(c.Nodes)+1)),
-		Args:     append([]string(nil), c.options.Args...),
-		Binary:   c.options.Binary,
+	n := &Node{Name: fmt.Sprintf("node %d", len(c.Nodes)+1), Args: append([]string(nil), c.options.Args...), Binary: c.options.Binary}
+	if c.options.Simulate != nil {
+		c.options.Simulate(n)
+	} else {
+		port := FreePorts(t, 1)
+		n.Addr, n.PeerAddr = fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+PeerOffset)
+		n.Dir = filepath.Join(t.TempDir(), fmt.Sprintf("n%d", len(c.Nodes)+1))
 	}
 	n.Reached = n.PeerAddr
 	if c.options.Via != nil {
@@ -161,7 +162,7 @@ func (c *Cluster) StartAll(t T) {
 func (c *Cluster) KillAll(t T) {
 	t.Helper()
 	for _, n := range c.Nodes {
-		n.signalKill()
+		n.machine().Interrupt()
 	}
 	for _, n := range c.Nodes {
 		n.Kill(t)
@@ -174,7 +175,7 @@ func (c *Cluster) Leader(t T) *Node {
 	t.Helper()
 	var answering []*Node
 	for _, n := range c.Nodes {
-		if n.Running() && !n.paused {
+		if n.Running() && !n.Paused() {
 			answering = append(answering, n)
 		}
 	}
@@ -220,7 +221,7 @@ func (c *Cluster) MakeLeader(t T, n *Node) {
 			}
 		}
 		leader.Do(t, "DEL", "make-leader")
-		reply, err := Do(leader.Addr, "SENTINEL", "FAILOVER", "mymaster")
+		reply, err := leader.Try("SENTINEL", "FAILOVER", "mymaster")
 		return fmt.Errorf("SENTINEL FAILOVER: %q, %v", reply.Str, err)
 	})
 }

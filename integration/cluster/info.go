@@ -10,7 +10,7 @@ import (
 
 // Role asks the node for the first word of ROLE: "master" or "slave".
 func (n *Node) Role() (string, error) {
-	c, err := Dial(n.Addr)
+	c, err := n.Connect()
 	if err != nil {
 		return "", err
 	}
@@ -28,7 +28,7 @@ func (n *Node) Role() (string, error) {
 
 // Info asks for one section of INFO and returns its fields.
 func (n *Node) Info(section string) (map[string]string, error) {
-	reply, err := Do(n.Addr, "INFO", section)
+	reply, err := n.Try("INFO", section)
 	if err == nil && reply.IsError() {
 		err = fmt.Errorf("INFO %s: %s", section, reply.Str)
 	}

@@ -22,6 +22,7 @@ type Node struct {
 	Args     []string // flags beside --addr, --peer-addr and --dir
 	Env      []string // variables of the process, beside those of the test
 	Binary   string   // path of coordd; what the next Start runs
+	Machine  Machine  // nil for a real process
 
 	proc   *Process
 	pid    atomic.Int64
@@ -34,30 +35,14 @@ func (n *Node) Start(t T) {
 	if n.Running() {
 		t.Fatalf("%s runs already", n.Name)
 	}
-	args := append([]string{"serve", "--addr", n.Addr, "--peer-addr", n.PeerAddr, "--dir", n.Dir}, n.Args...)
-	p, err := spawn(Spec{Name: n.Name, Path: n.Binary, Args: args, Env: n.Env}, n.logFile())
-	if err != nil {
-		t.Fatalf("start %s: %v", n.Name, err)
-	}
-	if n.proc == nil {
-		t.Cleanup(func() {
-			n.proc.Kill()
-			report(t, n.Name+" ("+n.Addr+")", n.logFile())
-		})
-	}
-	n.pid.Store(int64(p.PID()))
-	n.proc, n.paused = p, false
+	n.machine().Start(t, n.Args)
+	n.paused = false
 }
 
 func (n *Node) logFile() string { return n.Dir + ".log" }
 
 // Log is all that the node has printed, over all its lives.
-func (n *Node) Log() string {
-	if n.proc == nil {
-		return ""
-	}
-	return n.proc.Output()
-}
+func (n *Node) Log() string { return n.machine().Log() }
 
 // PID is the id of the node's present or last process, 0 before the first. Anybody
 // may ask at any time.
@@ -70,7 +55,7 @@ func (n *Node) Process() *Process { return n.proc }
 func (n *Node) Paused() bool { return n.paused }
 
 // Running tells whether the process lives, paused or not.
-func (n *Node) Running() bool { return n.proc != nil && n.proc.Running() }
+func (n *Node) Running() bool { return n.machine().Running() }
 
 // WaitReady waits until the node answers a linearizable read, which it can
 // only when a leader is known and its own state has caught up.
@@ -86,7 +71,7 @@ func (n *Node) WaitReady(t T) {
 		if !n.Running() {
 			t.Fatalf("%s ended while it was waited for:\n%s", n.Name, n.Log())
 		}
-		reply, err := Do(n.Addr, "DBSIZE")
+		reply, err := n.Try("DBSIZE")
 		if err == nil && reply.Kind != resp.IntKind {
 			err = fmt.Errorf("DBSIZE answered %q", reply.Str)
 		}
@@ -98,11 +83,9 @@ func (n *Node) WaitReady(t T) {
 // Kill ends the process with SIGKILL and waits until it is gone.
 func (n *Node) Kill(t T) {
 	t.Helper()
-	n.proc.Kill()
+	n.machine().Kill()
 	n.paused = false
 }
-
-func (n *Node) signalKill() { n.proc.killGroup() }
 
 // Stop ends the process with SIGTERM, and fails the test when it does not
 // leave by itself with exit code 0.
@@ -115,25 +98,18 @@ func (n *Node) Stop(t T) {
 // its log what it waits for.
 func (n *Node) StopIn(t T, within time.Duration) {
 	t.Helper()
-	if err := n.proc.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	code, err := n.proc.ExitCode(within)
-	switch {
-	case err != nil:
-		n.EndWithGoroutines(within)
+	if err := n.machine().Stop(within); err != nil {
 		t.Fatalf("%s after SIGTERM: %v", n.Name, err)
-	case code == -1 && n.proc.Silent(): // it had not come so far that it could heed a signal
-	case code != 0:
-		t.Fatalf("%s after SIGTERM: exit code %d", n.Name, code)
 	}
 }
 
 // EndWithGoroutines ends a node that does not do what it should. Its log then tells what
 // each goroutine was at.
 func (n *Node) EndWithGoroutines(within time.Duration) {
-	_ = n.proc.Signal(syscall.SIGQUIT)
-	_, _ = n.proc.ExitCode(within)
+	if n.proc != nil {
+		_ = n.proc.Signal(syscall.SIGQUIT)
+		_, _ = n.proc.ExitCode(within)
+	}
 }
 
 // Restart kills the process and starts it again on the same folder.
@@ -148,25 +124,40 @@ func (n *Node) Restart(t T) {
 // and does nothing.
 func (n *Node) Pause(t T) {
 	t.Helper()
-	if err := n.proc.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	n.paused = true
+	n.setPaused(t, true)
 }
 
 // Resume lets a paused process go on.
 func (n *Node) Resume(t T) {
 	t.Helper()
-	if err := n.proc.Signal(syscall.SIGCONT); err != nil {
+	n.setPaused(t, false)
+}
+
+func (n *Node) setPaused(t T, paused bool) {
+	t.Helper()
+	if err := n.machine().SetPaused(paused); err != nil {
 		t.Fatal(err)
 	}
-	n.paused = false
+	n.paused = paused
+}
+
+// Connect is Dial for any goroutine. The caller closes the connection.
+func (n *Node) Connect() (*Client, error) { return n.machine().Dial(n.Addr) }
+
+// Try is Do for any goroutine. It returns error replies.
+func (n *Node) Try(args ...string) (resp.Reply, error) {
+	c, err := n.Connect()
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	defer c.Close()
+	return c.Do(args...)
 }
 
 // Dial connects to the node, and closes the connection with the test.
 func (n *Node) Dial(t T) *Client {
 	t.Helper()
-	c, err := Dial(n.Addr)
+	c, err := n.Connect()
 	if err != nil {
 		t.Fatalf("%s: %v", n.Name, err)
 	}
@@ -178,7 +169,7 @@ func (n *Node) Dial(t T) *Client {
 // is no error.
 func (n *Node) Do(t T, args ...string) resp.Reply {
 	t.Helper()
-	reply, err := Do(n.Addr, args...)
+	reply, err := n.Try(args...)
 	if err == nil && reply.IsError() {
 		err = errors.New(reply.Str)
 	}

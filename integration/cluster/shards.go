@@ -24,7 +24,7 @@ func (n *Node) Report() (health.Report, error) {
 }
 
 func queryJSON[V any](n *Node, args ...string) (v V, err error) {
-	reply, err := Do(n.Addr, args...)
+	reply, err := n.Try(args...)
 	if err != nil {
 		return v, err
 	}

@@ -54,7 +54,8 @@ type book struct {
 	refused   atomic.Int64  // operations that were refused because of a fault
 	undecided atomic.Int64  // histories that could not be judged in time
 
-	concurrency int // operations in flight at which clients prefer another key; 0 for no limit
+	run         func(check func()) // see Workload.CheckWith
+	concurrency int                // operations in flight at which clients prefer another key; 0 for no limit
 
 	mu     sync.Mutex
 	tracks []*track // those worked on now
@@ -69,6 +70,7 @@ type book struct {
 func newBook(artifacts func() string, kinds []Kind) *book {
 	b := &book{
 		artifacts: artifacts,
+		run:       func(check func()) { check() },
 		judged:    map[string]int{},
 		full:      make(chan *track, 1024),
 	}
@@ -162,7 +164,9 @@ func (b *book) failed() bool {
 
 // judge checks the history of a key that nobody works on any more.
 func (b *book) judge(tr *track) {
-	info, err := tr.kind.check(tr.ops, CheckWithin)
+	var info porcupine.LinearizationInfo
+	var err error
+	b.run(func() { info, err = tr.kind.check(tr.ops, CheckWithin) })
 	if errors.Is(err, errUndecided) {
 		b.undecided.Add(1)
 		return
@@ -215,7 +219,7 @@ func (b *book) keepLast() {
 		}
 		var info porcupine.LinearizationInfo
 		if tr.kind.model.Step != nil {
-			_, info = porcupine.CheckOperationsVerbose(tr.kind.model, tr.ops, pictureWithin)
+			b.run(func() { _, info = porcupine.CheckOperationsVerbose(tr.kind.model, tr.ops, pictureWithin) })
 		}
 		b.keep(tr, info)
 	}

@@ -47,6 +47,16 @@ func (w *Workload) recruit(home int, salt uint64) *worker {
 // now is the time in ns since the workload began.
 func (w *Workload) now() int64 { return int64(time.Since(w.start)) }
 
+// do sends one command over a connection of its own.
+func (w *Workload) do(addr string, args ...string) (resp.Reply, error) {
+	conn, err := w.Dial(addr)
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	defer conn.Close()
+	return conn.Do(args...)
+}
+
 // exchange sends commands in one write and waits for all their replies.
 func (c *worker) exchange(commands ...[]string) ([]resp.Reply, error) {
 	var raw []byte

@@ -54,7 +54,7 @@ func (n *watchers) join(w *Workload) {
 	n.w = w
 	for i, addr := range w.addrs {
 		if !w.Board.down(i) {
-			if r, err := cluster.Do(addr, "CONFIG", "SET", "notify-keyspace-events", "KEA"); err != nil || r.IsError() {
+			if r, err := w.do(addr, "CONFIG", "SET", "notify-keyspace-events", "KEA"); err != nil || r.IsError() {
 				w.book.fault("CONFIG SET notify-keyspace-events: %v %s", err, r.Str)
 			}
 		}
@@ -307,7 +307,7 @@ func (s *subscriber) subscribe() {
 		return
 	}
 	s.gaps = s.gapDisconnects()
-	conn, err := cluster.Dial(s.addrs[s.home])
+	conn, err := s.Dial(s.addrs[s.home])
 	if err != nil {
 		s.lost(before, err)
 		return

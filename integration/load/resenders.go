@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/resp"
 
 	"github.com/anishathalye/porcupine"
@@ -43,6 +42,7 @@ func (n *resenders) join(w *Workload) {
 		kinds[i].Name = "once " + kinds[i].Name
 	}
 	n.w, n.book = w, newBook(w.book.artifacts, kinds)
+	n.book.run = w.book.run
 	for i := range resenderCount {
 		c := w.newResender(i % len(w.addrs))
 		c.own = n.book
@@ -161,7 +161,7 @@ func (c *resender) attempt(request [][]string, timeout time.Duration) (_ resp.Re
 	c.held.RLock()
 	defer c.held.RUnlock()
 	if c.conn == nil {
-		if c.conn, err = cluster.Dial(c.addrs[c.home]); err != nil {
+		if c.conn, err = c.Dial(c.addrs[c.home]); err != nil {
 			return resp.Reply{}, err
 		}
 		c.node, c.dialled = c.home, c.Board.look(c.home)

@@ -38,7 +38,7 @@ func (c *worker) run(operate func()) {
 		select {
 		case <-c.stop:
 			return
-		case <-time.After(time.Duration(c.rand.Int64N(int64(thinkTime)))):
+		case <-time.After(time.Duration(c.rand.Int64N(int64(c.ThinkTime)))):
 		}
 		c.held.RLock()
 		if c.connect() {
@@ -62,7 +62,7 @@ func (c *worker) connect() bool {
 		if c.Board.down(node) {
 			continue
 		}
-		conn, err := cluster.Dial(c.addrs[node])
+		conn, err := c.Dial(c.addrs[node])
 		if err == nil {
 			c.conn, c.node, c.dialled = conn, node, before
 			return true

@@ -16,7 +16,6 @@ import (
 
 const (
 	clientsPerNode = 8
-	thinkTime      = 20 * time.Millisecond // the most that a client waits between operations
 	dialPause      = 10 * time.Millisecond // between two looks for a node that is up
 )
 
@@ -28,18 +27,22 @@ type Workload struct {
 	// subscribers. On a busy machine even a node without a fault can fall that far behind.
 	GapDisconnects func(node int) int
 
-	addrs   []string
-	perNode int // clients
-	book    *book
-	crews   []Crew
-	seed    uint64
-	start   time.Time
-	stop    chan struct{}
-	done    []atomic.Int64 // operations answered, per node
-	nextID  atomic.Int64   // client ids for the history
-	held    sync.RWMutex   // read by who operates, written by Hold
-	once    sync.Once      // closes stop
-	wg      sync.WaitGroup
+	// These may be changed before Begin.
+	Dial      func(addr string) (*cluster.Client, error)
+	ThinkTime time.Duration // the most that a client waits between operations
+	PerNode   int           // clients that work on the kinds
+
+	addrs  []string
+	book   *book
+	crews  []Crew
+	seed   uint64
+	start  time.Time
+	stop   chan struct{}
+	done   []atomic.Int64 // operations answered, per node
+	nextID atomic.Int64   // client ids for the history
+	held   gate           // read-locked during an operation, and locked by Hold
+	once   sync.Once      // closes stop
+	wg     sync.WaitGroup
 }
 
 // Start puts some clients on each address, which work on keys of some kinds until
@@ -61,18 +64,23 @@ func New(t cluster.T, seed uint64, kinds []Kind, addrs ...string) *Workload {
 	}
 	return &Workload{
 		addrs: addrs, Board: newBoard(len(addrs)), Clock: clock, seed: seed,
-		book:    newBook(sync.OnceValue(func() string { return cluster.Artifacts(t) }), kinds),
-		perNode: clientsPerNode, start: start, stop: make(chan struct{}), done: make([]atomic.Int64, len(addrs)),
+		book: newBook(sync.OnceValue(func() string { return cluster.Artifacts(t) }), kinds),
+		Dial: cluster.Dial, ThinkTime: 20 * time.Millisecond, PerNode: clientsPerNode,
+		start: start, stop: make(chan struct{}), done: make([]atomic.Int64, len(addrs)),
 	}
 }
 
 // ForShards adapts the workload, before Begin, to many nodes whose groups fail separately.
-func (w *Workload) ForShards() { w.perNode, w.book.concurrency = clientsPerNode/2, 3 }
+func (w *Workload) ForShards() { w.PerNode, w.book.concurrency = clientsPerNode/2, 3 }
+
+// CheckWith has run call the linearizability checker, before Begin. In simulated time its time
+// limit would never pass, so it has to be called elsewhere.
+func (w *Workload) CheckWith(run func(check func())) { w.book.run = run }
 
 // Begin has the clients begin, once.
 func (w *Workload) Begin() {
 	w.wg.Go(func() { w.Board.still.watch(w.stop) })
-	for i := range w.perNode * len(w.addrs) {
+	for i := range w.PerNode * len(w.addrs) {
 		c := &worker{Workload: w, home: i % len(w.addrs), owner: fmt.Sprintf("owner-%d", i),
 			rand: rand.New(rand.NewPCG(w.seed, uint64(i))), id: int(w.nextID.Add(1))}
 		w.wg.Go(func() { c.run(c.operate) }) // ends when stop is closed

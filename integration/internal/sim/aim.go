@@ -1,0 +1,126 @@
+package sim
+
+import (
+	"bytes"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"coordd/commands"
+	"coordd/internal/testhook"
+)
+
+// A Step is a log command that has reached a stage on one machine.
+type Step struct {
+	Stage   testhook.Stage
+	Machine *Machine
+	Group   uint32
+	Command []byte
+}
+
+// Is reports whether the command is or contains one of that name. A change of the registry is named
+// by the beginning of its key, such as "gone/" for the removal of a node.
+func (s Step) Is(name string) bool {
+	before := byte(len(name))
+	if s.Group == 0 {
+		before = '"'
+	}
+	return bytes.Contains(s.Command, append([]byte{before}, name...))
+}
+
+// Observe calls f for every step until stop is called. It runs on the node's goroutine, and must not block.
+func (c *Cluster) Observe(f func(Step)) (stop func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.observers = append(slices.Clip(c.observers), &f)
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.observers = slices.DeleteFunc(slices.Clone(c.observers), func(other *func(Step)) bool { return other == &f })
+	}
+}
+
+func (p *process) trace(stage testhook.Stage, group uint32, cmds [][]byte) {
+	c := p.machine.cluster
+	c.mu.Lock()
+	observers := c.observers
+	c.mu.Unlock()
+	if stage != testhook.Proposed {
+		p.awaitThaw()
+		defer p.awaitThaw() // an observer may have paused the node
+	}
+	for _, cmd := range cmds {
+		for _, observe := range observers {
+			if !p.dead.Load() {
+				(*observe)(Step{stage, p.machine, group, cmd})
+			}
+		}
+		if _, rest, slow := bytes.Cut(cmd, []byte(slowPrefix)); slow && stage == testhook.Committed {
+			text, _, _ := bytes.Cut(rest, []byte(";"))
+			d, _ := time.ParseDuration(string(text)) // Slow has formatted it
+			time.Sleep(d)
+		}
+	}
+}
+
+const slowPrefix = "simulated apply time "
+
+// Slow returns an argument that makes its write take so long to apply, on every replica.
+func Slow(d time.Duration) string { return slowPrefix + d.String() + ";" }
+
+// A Hit is the step that Aim has waited for. Step.Machine is the first to reach it.
+type Hit struct {
+	Step
+	Name     string
+	Proposer *Machine
+}
+
+// Aim waits for a command with one of the names to be proposed and to reach a stage. It then calls
+// fire, before the node goes on. If fire pauses machines, they stop right there; the caller can then
+// kill them, or cut them off and resume them. Aim goes on waiting while fire returns false.
+func (c *Cluster) Aim(names []string, stage testhook.Stage, limit time.Duration, fire func(Hit) bool) (hit Hit, fired bool) {
+	var mu sync.Mutex // guards pending, hit and fired
+	pending, done := map[string]Hit{}, make(chan struct{})
+	stop := c.Observe(func(s Step) {
+		mu.Lock()
+		defer mu.Unlock()
+		if s.Stage == testhook.Proposed && pending != nil {
+			if i := slices.IndexFunc(names, s.Is); i >= 0 {
+				pending[string(s.Command)] = Hit{Name: names[i], Proposer: s.Machine}
+			}
+		}
+		if h, found := pending[string(s.Command)]; found && s.Stage == stage {
+			delete(pending, string(s.Command))
+			if h.Step = s; fire(h) {
+				hit, fired, pending = h, true, nil
+				close(done)
+			}
+		}
+	})
+	select {
+	case <-done:
+	case <-time.After(limit):
+	}
+	stop()
+	mu.Lock()
+	defer mu.Unlock()
+	pending = nil
+	return hit, fired
+}
+
+// InternalCommands returns the internal writes of the command table, once a node has started.
+func (c *Cluster) InternalCommands() []string { return slices.Clone(*c.commands.Load()) }
+
+// noteCommands needs reflection, because a table lists only the commands that clients may send.
+func (c *Cluster) noteCommands(table any) {
+	var names []string
+	for _, name := range reflect.ValueOf(table).Elem().FieldByName("byName").MapKeys() {
+		const wanted = commands.Internal | commands.Write
+		if table.(*commands.Table).Lookup(name.String()).Flags&wanted == wanted {
+			names = append(names, name.String())
+		}
+	}
+	slices.Sort(names)
+	c.commands.Store(&names)
+}
