@@ -168,12 +168,12 @@ race-all: RACE_SKIP = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeD
 race-all: RACE_PACKAGES = $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 race-all: race
 
-### test-release run the slow checks before a release: planted bugs, race-all, fuzz-short, packages, containers (as root) and cross-compilation
+### test-release run the slow checks before a release: race-all, fuzz-short, packages, containers (as root) and cross-compilation
 test-release: export COORDD_RELEASE = 1
 test-release: TEST_TIMEOUT = 2h
 test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 test-release: test-deps container-tools kubernetes platforms
-	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd|SabotagesAreCaught|Upgrade)$$' ./integration/deploy ./integration/torture ./integration/upgrade
+	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd|Upgrade)$$' ./integration/deploy ./integration/upgrade
 	@$(GO_TEST) -count=1 -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced)$$' ./integration
 	@COORDD_LIVENESS_SEEDS=200 $(GO_TEST) -run '^TestLiveness$$' ./raftfsm
 	@COORDD_RELEASE= $(MAKE) race-all fuzz-short

@@ -9,6 +9,11 @@ import (
 // it first logged a gap in its messages. It may be called at any time.
 func (n *Node) GapDisconnects() int {
 	log, _ := os.ReadFile(n.logFile()) // there is none before the first start
-	_, afterGap, _ := strings.Cut(string(log), "gap in a group's messages")
+	return GapDisconnects(string(log))
+}
+
+// GapDisconnects is Node.GapDisconnects for the text of a log.
+func GapDisconnects(log string) int {
+	_, afterGap, _ := strings.Cut(log, "gap in a group's messages")
 	return strings.Count(afterGap, "disconnecting subscribers")
 }

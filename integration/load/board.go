@@ -11,7 +11,11 @@ import (
 type Board struct {
 	nodes []nodeFaults
 	still stillness
-	ended atomic.Int64 // the last fault, in ns since 1970
+	began atomic.Int64 // the last fault, in ns since 1970
+	ended atomic.Int64 // the same
+
+	disturbances atomic.Int64 // in progress
+	calmed       atomic.Int64 // when the last one ended, in ns since 1970
 }
 
 // nodeFaults counts the faults of one node.
@@ -27,6 +31,7 @@ func newBoard(nodes int) *Board { return &Board{nodes: make([]nodeFaults, nodes)
 // is down has no process that answers, so clients look for another.
 func (b *Board) Begin(node int, down bool) {
 	n := &b.nodes[node]
+	b.began.Store(time.Now().UnixNano())
 	n.now.Add(1)
 	n.begun.Add(1)
 	if down {
@@ -65,6 +70,20 @@ func (b *Board) anyHurt() bool {
 
 // anyHurtSince is anyHurt, but also true if a fault has ended after a time.
 func (b *Board) anyHurtSince(t time.Time) bool { return b.anyHurt() || b.ended.Load() > t.UnixNano() }
+
+// Disturb begins a time in which requests may be slow at any node, although they must not fail.
+func (b *Board) Disturb() (end func()) {
+	b.disturbances.Add(1)
+	return func() {
+		b.calmed.Store(time.Now().UnixNano())
+		b.disturbances.Add(-1)
+	}
+}
+
+// calmSince reports whether there has been no fault or disturbance from a time on.
+func (b *Board) calmSince(t time.Time) bool {
+	return b.disturbances.Load() == 0 && max(b.calmed.Load(), b.began.Load()) < t.UnixNano() && !b.anyHurtSince(t) && !b.still.since(t)
+}
 
 // A sight is what the board showed of a node at some moment.
 type sight struct {

@@ -59,14 +59,22 @@ func (w *Workload) do(addr string, args ...string) (resp.Reply, error) {
 
 // exchange sends commands in one write and waits for all their replies.
 func (c *worker) exchange(commands ...[]string) ([]resp.Reply, error) {
+	if err := c.send(commands...); err != nil {
+		return nil, err
+	}
+	return c.receive(len(commands))
+}
+
+func (c *worker) send(commands ...[]string) error {
 	var raw []byte
 	for _, args := range commands {
 		raw = cluster.AppendCommand(raw, args...)
 	}
-	if err := c.conn.Write(raw); err != nil {
-		return nil, err
-	}
-	replies := make([]resp.Reply, len(commands))
+	return c.conn.Write(raw)
+}
+
+func (c *worker) receive(count int) ([]resp.Reply, error) {
+	replies := make([]resp.Reply, count)
 	for i := range replies {
 		var err error
 		if replies[i], err = c.conn.Receive(); err != nil {
@@ -74,6 +82,49 @@ func (c *worker) exchange(commands ...[]string) ([]resp.Reply, error) {
 		}
 	}
 	return replies, nil
+}
+
+// pipeline is exchange that reports an error as a fault, unless some node was hurt. The replies are
+// nil if the connection broke.
+func (c *worker) pipeline(commands ...[]string) (replies []resp.Reply, ok bool) {
+	before := c.Board.look(c.node)
+	replies, err := c.exchange(commands...)
+	ok = err == nil && !slices.ContainsFunc(replies, resp.Reply.IsError)
+	if !ok && !c.Board.anyHurtSince(before.at) && !c.Board.touched(before) && (err == nil || !c.Board.touched(c.dialled)) {
+		c.Fault("pipeline of %.80q at node %d: %v %.500q", commands[0], c.node+1, err, resp.Array(replies...).Append(nil, resp.Wire))
+	}
+	if err != nil {
+		c.hangUp()
+	}
+	return replies, ok
+}
+
+// another returns a further client at a node, or elsewhere if that is down. It is nil if none answers.
+func (c *worker) another(node int) *worker {
+	other := c.recruit(node, 1<<53)
+	if other.crosses = true; !other.connect() {
+		return nil
+	}
+	return other
+}
+
+func (c *worker) anyNode() int { return c.rand.IntN(len(c.addrs)) }
+
+// pause sleeps for a random time up to d.
+func (c *worker) pause(d time.Duration) { time.Sleep(time.Duration(c.rand.Int64N(int64(d)))) }
+
+// inAnyForm returns a function that sends a command on one key as it is, in MULTI or in a script.
+func (c *worker) inAnyForm() func(args ...string) [][]string {
+	form := c.rand.IntN(3)
+	return func(args ...string) [][]string {
+		switch form {
+		case 0:
+			return transaction(args)
+		case 1:
+			return [][]string{slices.Concat([]string{"EVAL", "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))", "1", args[1], args[0]}, args[2:])}
+		}
+		return [][]string{args}
+	}
 }
 
 // transaction puts commands between MULTI and EXEC.

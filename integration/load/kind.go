@@ -86,9 +86,9 @@ func describe(o outcome) string {
 		return "?"
 	case o.reply.Kind == resp.IntKind:
 		return strconv.FormatInt(o.reply.Int, 10)
-	case o.reply.Kind == resp.NullKind:
+	case o.reply.Kind == resp.NullKind || o.reply.Kind == resp.NullArrayKind:
 		return "nil"
-	case o.reply.Kind == resp.ArrayKind:
+	case o.reply.Kind == resp.ArrayKind || len(o.reply.Elems) > 0:
 		var elems []string
 		for _, e := range o.reply.Elems {
 			elems = append(elems, describe(outcome{reply: e}))

@@ -101,7 +101,7 @@ func (c *leaseHolder) step() {
 }
 
 func (c *leaseHolder) grant() {
-	cursor, _, ok := c.changes("$")
+	cursor, _, ok := c.readChanges(leasedPrefix, "$")
 	if !ok {
 		return
 	}
@@ -189,7 +189,7 @@ func (c *leaseHolder) record(l *heldLease, op leaseOp) leaseResult {
 
 // readEvents reads the change feed of a lease that is gone, and retires the lease at its end.
 func (c *leaseHolder) readEvents(l *heldLease) {
-	cursor, events, ok := c.changes(l.cursor)
+	cursor, events, ok := c.readChanges(leasedPrefix, l.cursor)
 	if !ok {
 		return
 	}
@@ -212,8 +212,8 @@ func (c *leaseHolder) readEvents(l *heldLease) {
 	c.ended = c.ended[1:]
 }
 
-func (c *leaseHolder) changes(from string) (cursor string, events []changefeed.Event, ok bool) {
-	reply, f := c.exec([]string{"CHANGES", "PREFIX", leasedPrefix, "FROM", from})
+func (c *worker) readChanges(prefix, from string) (cursor string, events []changefeed.Event, ok bool) {
+	reply, f := c.exec([]string{"CHANGES", "PREFIX", prefix, "FROM", from})
 	if f != answered {
 		return "", nil, false
 	}

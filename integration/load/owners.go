@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"coordd/resp"
@@ -12,6 +13,7 @@ const ownersPerCrew = 2
 // knows exactly what its keys must hold.
 type owners struct {
 	requests  string // what they are called in the report
+	clients   int    // 0: ownersPerCrew
 	newClient func(keyOwner) (operate func())
 	answered  atomic.Int64
 }
@@ -21,8 +23,8 @@ func (o *owners) finish() int  { return int(o.answered.Load()) }
 func (*owners) keepLast()      {} // a fault shows what its client expected
 
 func (o *owners) join(w *Workload) {
-	for i := range ownersPerCrew {
-		c := keyOwner{w.newResender(i % len(w.addrs)), o}
+	for i := range cmp.Or(o.clients, ownersPerCrew) {
+		c := keyOwner{w.newResender(int(w.nextID.Load()+int64(i)) % len(w.addrs)), o}
 		operate := o.newClient(c)
 		w.wg.Go(func() {
 			c.run(func() {

@@ -76,20 +76,12 @@ func (p *pipelines) operate(c *worker) {
 			request = slices.Insert(request, 0, []string{"GET", key})
 		}
 	}
-	before := c.Board.look(c.node)
-	replies, err := c.exchange(request...)
-	failed := err != nil || slices.ContainsFunc(replies, resp.Reply.IsError)
-	if failed && !c.Board.anyHurtSince(before.at) && !c.Board.touched(before) && (err == nil || !c.Board.touched(c.dialled)) {
-		c.Fault("pipeline of %q at node %d: %v %q", request[0], c.node+1, err, resp.Array(replies...).Append(nil, resp.Wire))
-	}
-	if err != nil {
-		c.hangUp()
-	}
+	replies, ok := c.pipeline(request...)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if request[0][0] != "GET" {
-		row.writes, row.failed = row.writes+1, row.failed || failed
-	} else if values, _ := integers(resp.Array(replies...)); !failed { // an absent counter is 0
+		row.writes, row.failed = row.writes+1, row.failed || !ok
+	} else if values, _ := integers(resp.Array(replies...)); ok { // an absent counter is 0
 		if row.reads++; !slices.IsSorted(values) {
 			row.disorder = fmt.Sprintf("node %d read %v", c.node+1, values)
 		}

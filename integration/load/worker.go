@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -20,7 +21,8 @@ type worker struct {
 	home  int
 	owner string
 	rand  *rand.Rand
-	id    int // in the history; a new one after each unknown outcome
+	think time.Duration // if not 0, it replaces ThinkTime
+	id    int           // in the history; a new one after each unknown outcome
 	// crosses says that transactions across groups hold its keys. A fault of any node may then
 	// time its requests out, because that node holds keys for longer.
 	crosses bool
@@ -38,7 +40,7 @@ func (c *worker) run(operate func()) {
 		select {
 		case <-c.stop:
 			return
-		case <-time.After(time.Duration(c.rand.Int64N(int64(c.ThinkTime)))):
+		case <-time.After(time.Duration(c.rand.Int64N(int64(cmp.Or(c.think, c.ThinkTime))))):
 		}
 		c.held.RLock()
 		if c.connect() {
@@ -79,7 +81,7 @@ func (c *worker) connect() bool {
 }
 
 func (c *worker) leave() {
-	if c.conn != nil {
+	if c != nil && c.conn != nil {
 		c.hangUp()
 	}
 }
@@ -123,7 +125,7 @@ func (c *worker) operate() {
 	if tr.kind.learn != nil {
 		tr.kind.learn(c.owner, args, out)
 	}
-	if op.Output = out; !done || out.unknown && slices.Contains(strings.Fields(tr.kind.reads), args[0]) {
+	if op.Output = out; !done || (out.unknown || c.StaleReads) && slices.Contains(strings.Fields(tr.kind.reads), args[0]) {
 		c.book.drop(tr)
 		return
 	}

@@ -7,6 +7,7 @@ package load
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,9 +29,10 @@ type Workload struct {
 	GapDisconnects func(node int) int
 
 	// These may be changed before Begin.
-	Dial      func(addr string) (*cluster.Client, error)
-	ThinkTime time.Duration // the most that a client waits between operations
-	PerNode   int           // clients that work on the kinds
+	Dial       func(addr string) (*cluster.Client, error)
+	ThinkTime  time.Duration // the most that a client waits between operations
+	StaleReads bool          // the reads of the kinds are sent, but not checked
+	PerNode    int           // clients that work on the kinds
 
 	addrs  []string
 	book   *book
@@ -133,6 +135,13 @@ func (w *Workload) Release() { w.held.Unlock() }
 
 // Fault notes a broken promise that somebody else has seen.
 func (w *Workload) Fault(format string, args ...any) { w.book.fault(format, args...) }
+
+// Faults returns what was found wrong so far.
+func (w *Workload) Faults() []string {
+	w.book.mu.Lock()
+	defer w.book.mu.Unlock()
+	return slices.Clone(w.book.faults)
+}
 
 // Failed tells whether anything was found wrong so far.
 func (w *Workload) Failed() bool { return w.book.failed() }

@@ -109,7 +109,7 @@ func (r *run) check() {
 	cluster.Poll(r, cluster.EqualWithin, "the members", func() error {
 		for group := 1; group <= r.groups; group++ {
 			g, err := leader.Raft(group)
-			if want := r.ward.members(); err != nil || len(g.Voters) != want || len(g.Nonvoters) > 0 {
+			if want := r.members.Count(); err != nil || len(g.Voters) != want || len(g.Nonvoters) > 0 {
 				return fmt.Errorf("group %d: %d members are wanted: voters %v, others %v; %v", group, want, g.Voters, g.Nonvoters, err)
 			}
 		}

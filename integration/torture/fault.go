@@ -117,7 +117,7 @@ func (in *injury) healEach(heal func(node int)) {
 func (r *run) injure(down bool, nodes ...int) *injury {
 	in := &injury{nodes: nodes, what: r.names(nodes)}
 	for _, i := range nodes {
-		in.discharges = append(in.discharges, r.ward.admit(i, down))
+		in.discharges = append(in.discharges, r.members.Hurt(i, down))
 	}
 	return in
 }

@@ -44,7 +44,7 @@ const clockRecovery = 2 * mostAhead
 func (r *run) beginClockFault() (end func()) {
 	excused := func(time.Duration) {}
 	if r.startsAtVersion1() && !r.raised {
-		excused = r.load.Clock.Disturb(r.ward.wellTill())
+		excused = r.load.Clock.Disturb(r.members.LastHealthy())
 	}
 	r.clockFaults++
 	return func() {
@@ -57,8 +57,8 @@ func (r *run) beginClockFault() (end func()) {
 // excuseDowntime relaxes the expiry checks if clocks are wrong while there is no quorum:
 // a majority that restarts has only its wall clocks to measure the downtime with.
 func (r *run) excuseDowntime() {
-	if r.ward.quorumLost() && (r.clockFaults > 0 || time.Since(r.clocksCorrected) < clockRecovery) {
-		r.load.Clock.Disturb(r.ward.wellTill())(clockRecovery)
+	if r.members.QuorumLost() && (r.clockFaults > 0 || time.Since(r.clocksCorrected) < clockRecovery) {
+		r.load.Clock.Disturb(r.members.LastHealthy())(clockRecovery)
 	}
 }
 

@@ -146,7 +146,7 @@ func (r *run) join() *injury {
 	in := &injury{what: r.names([]int{node}), nodes: []int{node}, well: r.votes, discharges: []func(){r.away}}
 	r.away = nil
 	r.joins[node].Store(true)
-	r.ward.join(node)
+	r.members.SetMember(node, true)
 	r.Nodes[node].Start(r)
 	return in
 }
@@ -161,14 +161,14 @@ func (r *run) leave() *injury {
 	if err != nil {
 		return nil
 	}
-	r.held[node], r.away = true, r.ward.admit(node, true)
+	r.held[node], r.away = true, r.members.Hurt(node, true)
 	r.Nodes[node].Kill(r)
 	return &injury{
 		what:   r.names([]int{node}),
 		beside: func() { r.forget(id) },
 		finish: func() {
 			r.empty(node)
-			r.ward.leave(node)
+			r.members.SetMember(node, false)
 			r.held[node] = false
 		},
 	}

@@ -22,14 +22,10 @@ func (c *config) startsAtVersion1() bool {
 	return (c.mixed || c.old != "") && c.oldRelease.FeatureVersion == store.FeatureV1
 }
 
-// buildBinaries builds the servers with settable clocks. Only the new one is sabotaged.
+// buildBinaries builds the servers with settable clocks.
 func (r *run) buildBinaries() {
-	var bug build.Patch
-	if s := sabotageNamed(r.sabotage); s != nil {
-		bug = s.patch()
-	}
 	current := build.Current(r)
-	r.binary = current.Build(r, current.ClockPatch(), bug)
+	r.binary = current.Build(r, current.ClockPatch())
 	if r.mixed {
 		release := r.oldRelease.Source(r)
 		r.old = release.Build(r, release.ClockPatch())

@@ -44,17 +44,16 @@ func program() int {
 
 // A config says what a run does.
 type config struct {
-	root     string        // of the module
-	seed     uint64        // of all random choices
-	limit    time.Duration // how long faults are made
-	nodes    int           // that found the cluster; a further one joins and leaves
-	groups   int
-	sharded  bool     // groups are placed on some of the nodes, and reshards run throughout
-	faults   []string // by name
-	sabotage string   // a row of sabotages, or ""
-	old      string   // another coordd, which some nodes run; or ""
-	mixed    bool     // old is built from oldRelease
-	record   string   // file that a line about the run is appended to; or ""
+	root    string        // of the module
+	seed    uint64        // of all random choices
+	limit   time.Duration // how long faults are made
+	nodes   int           // that found the cluster; a further one joins and leaves
+	groups  int
+	sharded bool     // groups are placed on some of the nodes, and reshards run throughout
+	faults  []string // by name
+	old     string   // another coordd, which some nodes run; or ""
+	mixed   bool     // old is built from oldRelease
+	record  string   // file that a line about the run is appended to; or ""
 
 	oldRelease build.Release // the one that old is
 }
@@ -65,7 +64,7 @@ func parse(args []string) (c config, err error) {
 	f.Usage = func() {
 		fmt.Fprintf(f.Output(), "go run ./integration/torture [flags]\n\n")
 		f.PrintDefaults()
-		fmt.Fprintf(f.Output(), "\nFaults:\n%s\nSabotages:\n%s", listFaults(), listSabotages())
+		fmt.Fprintf(f.Output(), "\nFaults:\n%s", listFaults())
 	}
 	f.Uint64Var(&c.seed, "seed", uint64(time.Now().UnixNano()), "`number` that all random choices come from")
 	minutes := f.Float64("minutes", 1, "how long faults are made")
@@ -73,7 +72,6 @@ func parse(args []string) (c config, err error) {
 	f.BoolVar(&c.sharded, "sharded", false, "place each group on 3 nodes or more, and reshard throughout the run")
 	f.IntVar(&c.groups, "groups", 1, "how many groups hold keys")
 	faults := f.String("faults", "", "`names` of the faults to be made, with commas (default: all)")
-	f.StringVar(&c.sabotage, "sabotage", "", "`name` of a bug that is built into the server first")
 	f.StringVar(&c.old, "old", "", "like --mixed, with the `path` of the old binary")
 	f.BoolVar(&c.mixed, "mixed", false, "mix in a release, upgrade and roll back nodes, and finish the upgrade after two thirds of the run")
 	releases := build.Releases()
@@ -119,9 +117,6 @@ func (c *config) validate() error {
 	}
 	if c.mixed && c.old != "" {
 		return errors.New("--mixed builds the old binary itself: leave out --old")
-	}
-	if c.sabotage != "" && sabotageNamed(c.sabotage) == nil {
-		return fmt.Errorf("--sabotage %s: the names are\n%s", c.sabotage, listSabotages())
 	}
 	if len(c.faults) == 0 {
 		for _, f := range faults() {

@@ -48,7 +48,7 @@ func (r *run) outlastFullInjuries() {
 // end, or returns nil if there are too few. With a placement any two nodes may be the majority
 // of a group, so it leaves out only one.
 func (r *run) chooseMajority() (chosen []int) {
-	members := r.ward.members()
+	members := r.members.Count()
 	size := members/2 + 1
 	if r.sharded {
 		size = members - 1

@@ -20,7 +20,6 @@ type report struct {
 	Commit     string         `json:"commit"`            // of the source; with + where it was changed
 	Nodes      int            `json:"nodes"`             // that founded the cluster
 	Settings   []string       `json:"settings"`          // of the server
-	Sabotage   string         `json:"sabotage,omitzero"` // the bug that was built in
 	Old        bool           `json:"old,omitzero"`      // whether another coordd took part
 	Lasting    bool           `json:"lasting,omitzero"`  // whether nothing had a deadline
 	Faults     map[string]int `json:"faults"`            // how often each was made
@@ -38,7 +37,7 @@ type report struct {
 
 func (rep *report) begin(c config) {
 	*rep = report{
-		Seed: c.seed, Minutes: c.limit.Minutes(), Commit: cluster.Commit(c.root), Nodes: c.nodes, Sabotage: c.sabotage,
+		Seed: c.seed, Minutes: c.limit.Minutes(), Commit: cluster.Commit(c.root), Nodes: c.nodes,
 		Old: c.old != "" || c.mixed, Faults: map[string]int{}, Judged: map[string]int{}, Checks: map[string]int{},
 	}
 	for _, name := range c.faults {

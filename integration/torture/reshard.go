@@ -64,7 +64,7 @@ func (r *run) reshard(random *rand.Rand) {
 	cancel := random.IntN(4) == 0 && s.completed.Load() > 0
 	for request := []string{"START", strconv.Itoa(target)}; !r.ended(); time.Sleep(movePoll) {
 		node := random.IntN(r.nodes)
-		if r.ward.isHurt(node) && !r.ward.quorumLost() {
+		if r.members.IsHurt(node) && !r.members.QuorumLost() {
 			continue
 		}
 		plan, err := r.Nodes[node].Reshard(request...)
@@ -133,7 +133,7 @@ func (r *run) checkShards() {
 		return nil
 	})
 	defer s.busy.Unlock()
-	want := cluster.Layout{Nodes: r.ward.members(), Replicas: r.replicas}
+	want := cluster.Layout{Nodes: r.members.Count(), Replicas: r.replicas}
 	if plan, err := n.Reshard("STATUS"); err == nil && !plan.Cancelled {
 		want.Groups = plan.Groups
 	}

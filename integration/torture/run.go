@@ -31,7 +31,7 @@ type run struct {
 	dir     string // for the files of the run
 	network *network.Network
 	load    *load.Workload
-	ward    *ward
+	members *load.Members
 
 	upgrading bool // the feature version is held back, and nodes may run the old binary
 	raised    bool // every group is known to be at the newest feature version
@@ -146,12 +146,12 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	kinds, crews := r.work()
 	r.load = load.New(t, c.seed, kinds, addrs...)
 	r.load.GapDisconnects = func(node int) int { return (*r.dialling.Load())[node].GapDisconnects() }
-	r.ward = newWard(r.load.Board, c.nodes, len(r.Nodes))
+	r.members = load.NewMembers(r.load.Board, c.nodes)
 	if c.sharded {
-		r.ward.sharded = true
+		r.members.SetReplicas(minReplicas)
 		r.load.ForShards()
 	}
-	r.away = r.ward.admit(r.spare(), true)
+	r.away = r.members.Hurt(r.spare(), true)
 	r.load.Begin()
 	r.load.Join(crews...)
 	if !r.startsAtVersion1() {

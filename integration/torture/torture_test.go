@@ -78,7 +78,6 @@ func TestParse(t *testing.T) {
 		{[]string{"--mixed", "--old", "/bin/true"}, false},
 		{[]string{"--faults", "other-binary"}, false},
 		{[]string{"--faults", "kill-nobody"}, false},
-		{[]string{"--sabotage", "none-such"}, false},
 		{[]string{"--nodes", "2"}, false},
 		{[]string{"--sharded", "--faults", "replicas,dead-node"}, true},
 		{[]string{"--faults", "dead-node"}, false},
@@ -105,47 +104,3 @@ func TestParse(t *testing.T) {
 		names[f.name] = true
 	}
 }
-
-// A ward counts everybody as hurt while there is no majority.
-func TestWard(t *testing.T) {
-	told := &countingBoard{}
-	w := newWard(told, 3, 4)
-	first := w.admit(0, true)
-	if told.under != 1 || w.members() != 3 {
-		t.Errorf("one of three: %d are hurt", told.under)
-	}
-	began := w.wellTill()
-	second := w.admit(1, false)
-	if told.under != 2+4 {
-		t.Errorf("two of three: %d are hurt", told.under)
-	}
-	if w.wellTill() != began {
-		t.Error("a second one is hurt, and they count as well till then")
-	}
-	first()
-	if told.under != 1 {
-		t.Errorf("one of three again: %d are hurt", told.under)
-	}
-	w.join(3)
-	third := w.admit(3, true)
-	if told.under != 2+4 {
-		t.Errorf("two of four: %d are hurt", told.under)
-	}
-	w.leave(3)
-	if told.under != 2 {
-		t.Errorf("one of three, and a stranger: %d are hurt", told.under)
-	}
-	second()
-	third()
-	if told.under != 0 {
-		t.Errorf("nobody is ill, and %d are hurt", told.under)
-	}
-	if w.wellTill() == began {
-		t.Error("nobody is ill, and they count as well till the first fault only")
-	}
-}
-
-type countingBoard struct{ under int }
-
-func (b *countingBoard) Begin(int, bool) { b.under++ }
-func (b *countingBoard) End(int, bool)   { b.under-- }

@@ -43,3 +43,20 @@ func TestReleaseFromAnotherUsersCheckout(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// What cannot be changed is said so.
+func TestOverlayRefuses(t *testing.T) {
+	root, err := cluster.ModuleRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for what, e := range map[string]Edit{
+		"has 0 matches":   {File: "go.mod", Old: "no such text"},
+		"no such file":    {File: "none.go", Old: "x"},
+		"matches, want 1": {File: "go.mod", Old: "github.com"},
+	} {
+		if _, err := WriteOverlay(root, t.TempDir(), Patch{Edits: []Edit{e}}); err == nil || !strings.Contains(err.Error(), what) {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package load
+
+import (
+	_ "embed"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"coordd/resp"
+)
+
+//go:embed scenarios.txt
+var scenarioText string
+
+// Scenarios returns the crew that plays those of scenarios.txt in turn. They reach the commands and
+// connection states that no other crew uses. It needs feature version 4.
+func Scenarios() Crew {
+	var all [][]string
+	for block := range strings.SplitSeq(strings.TrimSpace(scenarioText), "\n\n") {
+		if lines := strings.Split(block, "\n"); !strings.HasPrefix(lines[len(lines)-1], "#") {
+			all = append(all, lines)
+		}
+	}
+	return &owners{requests: "scenario", clients: 4, newClient: func(c keyOwner) func() {
+		next := c.rand.IntN(len(all))
+		return func() {
+			next++
+			s := scenario{keyOwner: c, prefix: fmt.Sprintf("scenario:%d:%d:", c.id, next), began: time.Now(), conns: map[byte]*worker{}}
+			s.play(all[next%len(all)])
+		}
+	}}
+}
+
+// scenario is one performance, on keys of its own.
+type scenario struct {
+	keyOwner
+	prefix string
+	began  time.Time
+	conns  map[byte]*worker
+	last   resp.Reply
+}
+
+func (s *scenario) play(lines []string) {
+	defer func() {
+		for _, c := range s.conns {
+			c.leave()
+		}
+	}()
+	for _, line := range lines[1:] {
+		got, want, ok := s.step(line)
+		if ok && regexp.MustCompile("^(?s:"+want+")$").MatchString(got) {
+			continue
+		}
+		if s.Board.calmSince(s.began) { // a fault may fail a step, or change the order of steps that do not wait
+			s.Fault("scenario %q on %s: %s got %.300s", lines[0], s.prefix, line, got)
+		}
+		return
+	}
+	s.crew.answered.Add(1)
+}
+
+// step returns the replies of a line, and the pattern for them.
+func (s *scenario) step(line string) (got, want string, ok bool) {
+	c := s.conn(line[0])
+	if c == nil {
+		return "no connection", "", false
+	}
+	requests, want, _ := strings.Cut(strings.ReplaceAll(line[2:], "$", s.prefix), " => ")
+	requests = strings.NewReplacer("LAST", describe(outcome{reply: s.last}), "NEWEST", "$").Replace(requests)
+	var commands [][]string
+	for request := range strings.SplitSeq(requests, " ; ") {
+		if args, _ := resp.SplitArgs(request); len(args) > 0 {
+			commands = append(commands, args)
+		}
+	}
+	err := c.send(commands...)
+	switch line[1] {
+	case 'x':
+		c.leave()
+		delete(s.conns, line[0])
+		fallthrough
+	case '!':
+		time.Sleep(50 * time.Millisecond)
+		return "", "", err == nil
+	}
+	replies, err := c.receive(max(len(commands), 1))
+	if err != nil {
+		return err.Error(), "", false
+	}
+	s.last = replies[len(replies)-1]
+	got = describe(outcome{reply: resp.Array(replies...)})
+	return got[1 : len(got)-1], strings.NewReplacer("[", `\[`, "]", `\]`).Replace(want), true
+}
+
+func (s *scenario) conn(name byte) *worker {
+	if s.conns[name] == nil {
+		node := s.anyNode()
+		if a := s.conns['a']; name == 'n' && a != nil {
+			node = a.node
+		}
+		s.conns[name] = s.another(node)
+	}
+	return s.conns[name]
+}

@@ -1,0 +1,119 @@
+package simulation
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/integration/internal/sim"
+	"coordd/internal/testhook"
+)
+
+// aimedRegistryKeys are the changes of the registry, which has no command table.
+var aimedRegistryKeys = []string{"node/", "gone/", "drain/", "placement", "meta/"}
+
+func (h *history) aimedNames() []string {
+	return slices.Concat(h.sim.InternalCommands(), aimedRegistryKeys)
+}
+
+// aimAtRandom waits for one of a few commands, so that frequent ones do not hide the rest.
+func (e *episode) aimAtRandom() func() {
+	names := e.list("aim")
+	if len(names) == 0 {
+		names = e.aimedNames()
+		e.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		names = names[:len(names)/5]
+	}
+	return func() { e.aim(names, 4*time.Second, e.duration()) }
+}
+
+// aim injects a fault when one of the commands reaches a random stage. It hits the node that proposed
+// the command, or the first to reach that stage, which after a commit is the leader.
+func (e *episode) aim(names []string, limit, lasts time.Duration) (name string, victim *member) {
+	stage, atProposer := testhook.Stage(e.IntN(3)), e.IntN(3) > 0
+	var unmark func()
+	hit, fired := e.sim.Aim(names, stage, limit, func(hit sim.Hit) bool {
+		if atProposer {
+			hit.Machine = hit.Proposer
+		}
+		free := e.filter(func(m *member) bool { return m.Machine == hit.Machine && m.serves })
+		if !e.claim(free...) {
+			return false
+		}
+		victim, unmark = free[0], e.hurt(false, free[0])
+		_ = victim.SetPaused(true)
+		return true
+	})
+	if !fired {
+		return "", nil
+	}
+	defer unmark()
+	e.sim.Logf("aimed: %s of %v is %s in group %d", hit.Name, hit.Proposer, [...]string{"proposed", "committed", "applied"}[stage], hit.Group)
+	resumeIsolated := func(m *member) func() {
+		defer m.SetPaused(false)
+		return e.isolate(m)
+	}
+	e.last(lasts, []nodeFault{e.kill, e.powerOff, e.pause, resumeIsolated}[e.IntN(4)](victim))
+	return hit.Name, victim
+}
+
+// aimAtEach goes through episodes, and meanwhile aims a short fault at each command once. It gives
+// up on the rest after two episodes without a hit.
+func (h *history) aimAtEach(names []string) {
+	if names[0] == "all" {
+		names = h.aimedNames()
+	}
+	for misses := 0; misses < 2 && len(names) > 0 && h.goesOn(); misses++ {
+		runs, e := h.planEpisode(), h.newEpisode(nil)
+		h.runEpisode(append(runs, func() {
+			for range 8 {
+				name, victim := e.aim(names, 5*time.Second, e.between(100*time.Millisecond, time.Second))
+				if victim == nil {
+					return
+				}
+				h.locked(func() { victim.claimed = false })
+				names, misses = slices.DeleteFunc(names, func(n string) bool { return n == name }), -1
+				time.Sleep(time.Second)
+			}
+		}))
+	}
+	fmt.Println(missedPrefix + strings.Join(names, ","))
+}
+
+// aimedNever lists the internal commands that no client or node proposes in a history.
+var aimedNever = []string{
+	"coordd.after-hold", "coordd.grace", // apply defers them to the end of a hold
+	"coordd.backlog", // DEBUG FAST-FORWARD
+}
+
+// aimedHistories take turns. Together they should make the nodes propose every internal command.
+var aimedHistories = []string{
+	"workloads=scenarios,across-groups,leases actions=configure,kill,reshard",
+	"workloads=scenarios,once-pops,revocations actions=replace,drain,replicas,kill replicas=3",
+	"workloads=cache actions=slow-link",
+	"workloads=scenarios,revocations version=1 actions=raise-version,configure,kill",
+}
+
+// A new internal command fails this test until some workload or operation provokes it.
+func TestFaultAtEveryInternalCommand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("injects a fault for each command")
+	}
+	t.Parallel()
+	left, first := []string{"all"}, uint64(environmentNumber(t, "COORDD_SEED", float64(time.Now().Unix())))
+	for i := 0; i < 6*len(aimedHistories) && len(left) > 0; i++ {
+		spec := fmt.Sprintf("seed=%d %s groups=3 %s aim-at-each=%s", first+uint64(i), plainCluster, aimedHistories[i%len(aimedHistories)], strings.Join(left, ","))
+		result := runChild(t.Context(), os.Args[0], spec)
+		if result.err != nil {
+			t.Fatal(result)
+		}
+		left = slices.DeleteFunc(strings.Split(result.lines(missedPrefix)[0], ","), func(name string) bool { return name == "" || slices.Contains(aimedNever, name) })
+		t.Logf("after history %d: %v", i+1, left)
+	}
+	if len(left) > 0 {
+		t.Errorf("no history proposed %v; add a scenario to integration/load/scenarios.txt", left)
+	}
+}

@@ -1,0 +1,221 @@
+package simulation
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"coordd/integration/internal/sim"
+	"coordd/integration/traffic"
+	"coordd/internal/health"
+	"coordd/internal/testhook"
+	"coordd/server"
+)
+
+// recoveryLimit is how soon a healed cluster must serve.
+const recoveryLimit = 45 * time.Second
+
+// settle requires that every member serves again, and that the cluster comes to rest.
+func (h *history) settle() {
+	h.await(recoveryLimit, "the healed cluster to serve", func() error {
+		h.checkExits()
+		if h.recovering.Load() == 0 {
+			return nil
+		}
+		var errs []error
+		for _, m := range h.members() {
+			errs = append(errs, m.probe())
+		}
+		return errors.Join(errs...)
+	})
+	h.await(operationLimit, "the cluster to come to rest", func() error {
+		h.checkExits()
+		report, err := h.members()[0].node.Report()
+		if err != nil {
+			return err
+		}
+		return h.atRest(report)
+	})
+	h.await(recoveryLimit, "all nodes to count as recovered", func() error {
+		if n := h.recovering.Load(); n > 0 {
+			return fmt.Errorf("%d do not", n)
+		}
+		return nil
+	})
+	h.mu.Lock()
+	pending := h.afterEpisode
+	h.afterEpisode, h.wrongClocks = nil, false
+	for _, m := range h.all {
+		m.claimed = false
+	}
+	h.mu.Unlock()
+	for _, f := range pending {
+		f()
+	}
+	h.sim.Logf("recovered, with %d nodes", len(h.members()))
+}
+
+func (h *history) atRest(r health.Report) error {
+	members := len(h.members())
+	voters, version := members, 0
+	h.locked(func() {
+		if version = h.featureVersion; h.replicaCount > 0 {
+			voters = min(members, h.replicaCount)
+		}
+	})
+	if r.State != health.Healthy || r.Rebalancing || r.Reshard != nil || len(r.Nodes) != members || r.FeatureVersion != version ||
+		len(h.filter(func(m *member) bool { return m.removed != nil })) > 0 {
+		return fmt.Errorf("%s with %d of %d nodes at feature version %d, rebalancing: %v, reshard: %+v, problems: %q",
+			r.State, len(r.Nodes), members, r.FeatureVersion, r.Rebalancing, r.Reshard, r.Problems)
+	}
+	for _, g := range r.Groups {
+		if g.SlotCount() > 0 && (g.Voters != voters || len(g.Replicas) != voters) {
+			return fmt.Errorf("group %d has %d replicas, of which %d vote, instead of %d", g.ID, len(g.Replicas), g.Voters, voters)
+		}
+	}
+	return nil
+}
+
+// checkExits allows a member to stop by itself only once it has been removed.
+func (h *history) checkExits() {
+	for _, m := range h.members() {
+		switch err := m.Err(); {
+		case m.Running():
+		case h.isGone(m) && (err == nil || errors.Is(err, server.ErrRemoved) || strings.Contains(err.Error(), "was removed")):
+			h.retire(m)
+		default:
+			h.abort("%s has stopped by itself: %v", m.Name, err)
+		}
+	}
+}
+
+// checkClusterID requires all nodes that ever serve to be in one cluster.
+func (h *history) checkClusterID(m *member) bool {
+	var report health.Report
+	if !h.await(operationLimit, "the status of "+m.Name, func() (err error) { report, err = m.node.Report(); return err }) {
+		return false
+	}
+	var first string
+	h.locked(func() {
+		if h.clusterID == "" {
+			h.clusterID = report.ClusterID
+		}
+		first = h.clusterID
+	})
+	if report.ClusterID != first {
+		h.abort("two clusters: %s serves cluster %s, and the others %s", m.Name, report.ClusterID, first)
+	}
+	return report.ClusterID == first
+}
+
+// returnGrace is how long after its return a node may still be removed, by a decision that was under way.
+const returnGrace = 300 * time.Millisecond
+
+// watchRemovals follows the tombstones in the registry. Unless the history has asked for one, its node
+// must have been unreachable when it was proposed.
+func (h *history) watchRemovals() func(sim.Step) {
+	var once sync.Map // by node ID
+	return func(s sim.Step) {
+		if s.Group != 0 || !s.Is("gone/") {
+			return
+		}
+		for _, m := range h.filter(func(m *member) bool { return m.serves && bytes.Contains(s.Command, []byte("gone/"+m.id)) }) {
+			var reachable time.Duration
+			h.locked(func() {
+				if s.Stage == testhook.Committed && m.removed == nil {
+					m.removed = h.tracker.Hurt(m.index, true)
+				}
+				if !m.leaving && !m.whole.IsZero() {
+					reachable = time.Since(m.whole)
+				}
+			})
+			if _, seen := once.LoadOrStore(string(s.Command), true); !seen && reachable > returnGrace {
+				h.fail("live node removed: %s has had no fault for %v", m.Name, reachable)
+			}
+		}
+	}
+}
+
+// rateWindow is long enough to even out the clients' pauses.
+const rateWindow = 2 * time.Second
+
+// rate returns how many requests are answered in a rateWindow.
+func (h *history) rate() (answered int64) {
+	for _, sign := range []int64{-1, 1} {
+		for i := range h.all {
+			answered += sign * h.load.Done(i)
+		}
+		if sign < 0 {
+			time.Sleep(rateWindow)
+		}
+	}
+	return answered
+}
+
+// checkRate requires the clients to be served at half of an earlier rate again. Those of a workload
+// that sends few requests wait mostly for their own timers.
+func (h *history) checkRate(before int64) {
+	var rates []int64
+	for len(rates) < 10 && before >= 100 {
+		if rates = append(rates, h.rate()); 2*rates[len(rates)-1] >= before {
+			return
+		}
+	}
+	if rates != nil {
+		h.abort("collapsed rate: %d requests in %v before the episode, and then %v", before, rateWindow, rates)
+	}
+}
+
+// ballast never changes. It gives snapshots and slot moves some weight.
+var ballast = traffic.Dataset{Prefix: "{ballast}", Keys: 64}
+
+const ballastRepeats = 40
+
+func ballastEntry(i int) (key, value string) {
+	return fmt.Sprint("ballast:", i), strings.Repeat(ballast.Value(i), ballastRepeats)
+}
+
+func (h *history) writeBallast() {
+	for i := 0; i < ballast.Keys && !h.stopped.Load(); i++ {
+		key, value := ballastEntry(i)
+		h.insist(nil, "SET", key, value)
+	}
+}
+
+func (h *history) checkBallast(at *member) {
+	for i := range ballast.Keys {
+		key, value := ballastEntry(i)
+		if reply, ok := h.insist(at, "SET", key, value, "GET"); ok && reply.Str != value { // a write, for stale reads
+			h.fail("lost write: %s has %d of its %d bytes", key, len(reply.Str), len(value))
+			return
+		}
+	}
+}
+
+// checkData requires the ballast to be whole, and the replicas of each group to be equal.
+func (h *history) checkData() {
+	h.checkBallast(nil)
+	h.load.Hold()
+	defer h.load.Release()
+	h.await(recoveryLimit, "equal replicas", func() error {
+		members := h.members()
+		report, err := members[0].node.Report()
+		for _, g := range report.Groups[min(1, len(report.Groups)):] {
+			var states []string
+			for _, r := range g.Replicas {
+				if i := slices.IndexFunc(members, func(m *member) bool { return m.id == r.Node }); i >= 0 && err == nil {
+					state, failed := members[i].node.Raft(g.ID)
+					states, err = append(states, fmt.Sprint(state.Applied, " ", state.StateHash)), failed
+				}
+			}
+			if len(slices.Compact(slices.Clone(states))) > 1 {
+				return fmt.Errorf("group %d has the indexes and state hashes %q", g.ID, states)
+			}
+		}
+		return err
+	})
+}

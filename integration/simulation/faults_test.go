@@ -1,0 +1,396 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"coordd/integration/internal/sim"
+	"coordd/internal/simnet"
+	"coordd/resp"
+	"coordd/store"
+)
+
+func faults() []action {
+	return []action{
+		{"kill", 3, func(e *episode) func() { return e.onOne(e.kill) }},
+		{"power-loss", 2, func(e *episode) func() { return e.onOne(e.powerOff) }},
+		{"pause", 3, func(e *episode) func() { return e.onOne(e.pause) }},
+		{"isolate", 2, func(e *episode) func() { return e.onOne(e.isolate) }},
+		{"one-way", 2, func(e *episode) func() { return e.onOne(e.cutOneWay) }},
+		{"outage", 4, (*episode).outage},
+		{"aim", 6, (*episode).aimAtRandom},
+		{"partition", 1, (*episode).partition},
+		{"bridge", 1, (*episode).bridge},
+		{"small-mtu", 1, (*episode).smallMTU},
+		{"slow-route", 3, (*episode).slowRoute},
+		{"slow-link", 1, (*episode).slowLink},
+		{"slow-disk", 2, (*episode).slowDisk},
+		{"broken-connections", 2, (*episode).breakConnections},
+		{"half-open", 1, (*episode).halfOpen},
+		{"clock-step", 2, (*episode).stepClocks},
+		{"slow-command", 2, (*episode).slowCommand},
+		{"slow-reader", 1, (*episode).slowReader},
+		{"careless-client", 1, (*episode).carelessClient},
+	}
+}
+
+func (e *episode) between(least, most time.Duration) time.Duration {
+	return least + time.Duration(e.Int64N(int64(most-least)))
+}
+
+// duration draws the length of a fault. Some end just before or after the requests that it stopped time out.
+func (e *episode) duration() time.Duration {
+	if e.IntN(4) == 0 {
+		return requestTimeout + e.between(-1500*time.Millisecond, 3*time.Second)
+	}
+	return e.between(200*time.Millisecond, 4*time.Second)
+}
+
+// shuffled returns the members that no action has claimed.
+func (e *episode) shuffled() []*member {
+	free := e.filter(func(m *member) bool { return m.serves && !m.claimed })
+	e.Shuffle(len(free), func(i, j int) { free[i], free[j] = free[j], free[i] })
+	return free
+}
+
+func (e *episode) anyMember() *member {
+	members := e.members()
+	return members[e.IntN(len(members))]
+}
+
+// claimOne prefers a node that leads the registry or the first group.
+func (e *episode) claimOne() *member {
+	free, group := e.shuffled(), e.IntN(3)
+	leader := slices.IndexFunc(free, func(m *member) bool {
+		state, _ := m.node.Raft(group)
+		return group < 2 && state.Role == "leader"
+	})
+	if len(free) == 0 || !e.claim(free[max(leader, 0)]) {
+		return nil
+	}
+	return free[max(leader, 0)]
+}
+
+// A nodeFault begins on a claimed node, and returns what ends it.
+type nodeFault func(m *member) (heal func())
+
+func (e *episode) onOne(begin nodeFault) func() {
+	m := e.claimOne()
+	if m == nil {
+		return nil
+	}
+	return func() { e.last(e.duration(), begin(m)) }
+}
+
+func (e *episode) last(d time.Duration, heal func()) {
+	time.Sleep(d)
+	heal()
+}
+
+func (e *episode) kill(m *member) func()     { return e.crash("kill", m, m.Kill) }
+func (e *episode) powerOff(m *member) func() { return e.crash("power loss", m, m.PowerOff) }
+
+func (e *episode) crash(what string, m *member, crash func()) func() {
+	e.sim.Logf("%s: %v", what, m)
+	heal, clients := e.hurt(true, m), e.sim.ClientConns(m.Machine)
+	crash()
+	return func() {
+		e.sim.Logf("start: %v", m)
+		e.start(m)
+		resetAll(clients) // as their keepalives would
+		heal()
+	}
+}
+
+func resetAll(conns []*simnet.Conn) {
+	for _, conn := range conns {
+		conn.Reset()
+	}
+}
+
+func (e *episode) pause(m *member) func() {
+	e.sim.Logf("pause: %v", m)
+	heal := e.hurt(false, m)
+	_ = m.SetPaused(true) // a simulated machine always can
+	return func() {
+		e.sim.Logf("resume: %v", m)
+		_ = m.SetPaused(false)
+		heal()
+	}
+}
+
+// cut is a fault of the links for which cut is true. The clients of nodes may notice it.
+func (e *episode) cut(what string, nodes []*member, cut func(from, to *sim.Machine) bool) func() {
+	e.sim.Logf("%s: %v", what, nodes)
+	heal, reconnect := e.hurt(false, nodes...), e.sim.Cut(cut)
+	return func() {
+		e.sim.Logf("end of %s: %v", what, nodes)
+		reconnect()
+		heal()
+	}
+}
+
+func (e *episode) isolate(m *member) func() { return e.cutOff([]*member{m}) }
+
+func (e *episode) cutOff(side []*member) func() {
+	inside := func(machine *sim.Machine) bool { return slices.Contains(side, e.memberOn(machine)) }
+	return e.cut("partition", side, func(from, to *sim.Machine) bool { return inside(from) != inside(to) })
+}
+
+func (e *episode) cutOneWay(m *member) func() {
+	if e.IntN(2) == 0 {
+		return e.cut("cut from", []*member{m}, func(from, _ *sim.Machine) bool { return from == m.Machine })
+	}
+	return e.cut("cut to", []*member{m}, func(_, to *sim.Machine) bool { return to == m.Machine })
+}
+
+// partition cuts off a minority. If every node has every group, that minority must acknowledge nothing.
+func (e *episode) partition() func() {
+	side := e.shuffled()
+	if side = side[:min(len(side), (len(e.members())-1)/2)]; !e.claim(side...) {
+		return nil
+	}
+	return func() {
+		heal, d := e.cutOff(side), e.duration()
+		if c, err := side[0].node.Connect(); err == nil && e.isFixed() {
+			c.Timeout = d
+			if reply, err := c.Do("INCR", "minority"); err == nil && !reply.IsError() {
+				e.fail("no majority: %v acknowledged a write while it was cut off", side[0])
+			}
+			c.Close()
+			d = 0
+		}
+		e.last(d, heal)
+	}
+}
+
+// isFixed reports whether all members are, and stay, the voters of every group.
+func (e *episode) isFixed() (fixed bool) {
+	e.locked(func() { fixed = e.replicaCount == 0 && !e.removeDead && !e.hasOperation() })
+	return fixed
+}
+
+// bridge cuts the link between two nodes that both reach the others.
+func (e *episode) bridge() func() {
+	pair := e.shuffled()
+	if len(pair) < 2 || !e.claim(pair[:2]...) {
+		return nil
+	}
+	return func() {
+		a, b := pair[0].Machine, pair[1].Machine
+		e.atEnd(e.load.Clock.CutLink())
+		e.last(e.duration(), e.cut("cut between", pair[:2], func(from, to *sim.Machine) bool { return from == a && to == b || from == b && to == a }))
+	}
+}
+
+// outage takes a majority or all nodes away. The time without a leader must not count against a lock.
+func (e *episode) outage() func() {
+	nodes, members := e.shuffled(), len(e.members())
+	if e.IntN(2) == 0 {
+		nodes = nodes[:min(len(nodes), members/2+1)]
+	}
+	if 2*len(nodes) <= members || !e.claim(nodes...) {
+		return nil
+	}
+	begin := []nodeFault{e.kill, e.powerOff, e.pause, e.pause, e.isolate}[e.IntN(5)]
+	d := []time.Duration{e.between(time.Second, 4*time.Second), requestTimeout + e.between(-1500*time.Millisecond, 3*time.Second)}[e.IntN(2)]
+	checksLock := e.isFixed() && e.hasVersion(store.FeatureV2) && d > outageLockTTL
+	return func() {
+		lock := []string{"LOCK", fmt.Sprint("outage:", e.Uint64()), "owner", strconv.FormatInt(outageLockTTL.Milliseconds(), 10)}
+		asked := time.Now()
+		token, _ := e.insist(nil, lock...)
+		heals := make([]func(), len(nodes))
+		var beginning sync.WaitGroup
+		for i, m := range nodes {
+			beginning.Go(func() { heals[i] = begin(m) })
+		}
+		beginning.Wait()
+		uptime := time.Since(asked)
+		time.Sleep(d)
+		ended := time.Now()
+		for _, heal := range heals {
+			heal()
+		}
+		again, _ := e.insist(nil, lock...)
+		if uptime += time.Since(ended); checksLock && uptime < outageLockTTL-1500*time.Millisecond && again.Int != token.Int {
+			e.fail("an outage of %v counted against a lock of %v, which had a leader for at most %v", d, outageLockTTL, uptime)
+		}
+	}
+}
+
+const outageLockTTL = 7 * time.Second
+
+// smallMTU lets only heartbeats through. That can stall every node until the leader has stepped down.
+func (e *episode) smallMTU() func() {
+	m := e.claimOne()
+	if m == nil {
+		return nil
+	}
+	return func() {
+		e.sim.Logf("small MTU: %v", m)
+		defer e.hurtAll()()
+		m.ChangeLink(func(l *simnet.Link) { l.MTU = 1000 })
+		e.last(e.duration(), func() { m.ChangeLink(func(l *simnet.Link) { l.MTU = 0 }) })
+	}
+}
+
+// slowRoute delays the traffic between two nodes, which no client may notice except by the delay.
+func (e *episode) slowRoute() func() {
+	a, b := e.anyMember(), e.anyMember()
+	if a == b {
+		return nil
+	}
+	return func() {
+		from, to, delay := a.Host(), b.Host(), e.between(5*time.Millisecond, 150*time.Millisecond)
+		e.sim.Logf("slow route: %v and %v, by %v", a, b, delay)
+		e.sim.Net.SetDelay(from, to, delay)
+		e.last(3*time.Second+e.duration(), func() { e.sim.Net.SetDelay(from, to, 0) })
+	}
+}
+
+func (e *episode) slowLink() func() {
+	return e.onOne(func(m *member) func() {
+		delay := e.between(time.Millisecond, 40*time.Millisecond)
+		e.sim.Logf("slow link: %v, by %v", m, delay)
+		m.ChangeLink(func(l *simnet.Link) { l.Delay += delay })
+		return func() { m.ChangeLink(func(l *simnet.Link) { l.Delay -= delay }) }
+	})
+}
+
+func (e *episode) slowDisk() func() {
+	return e.onOne(func(m *member) func() {
+		heal, sync := func() {}, e.between(2*time.Millisecond, 50*time.Millisecond)
+		if e.IntN(3) == 0 { // its leaders count as stalled
+			heal, sync = e.hurtAll(), e.between(300*time.Millisecond, 3*time.Second)
+		}
+		e.sim.Logf("slow disk: %v, %v for a sync", m, sync)
+		m.SetSyncTime(sync)
+		return func() {
+			m.SetSyncTime(sim.SyncTime)
+			heal()
+		}
+	})
+}
+
+// breakConnections resets connections between nodes, which loses requests and replies. Others
+// are closed with their data on a slow route, so that it arrives after that of the next connection.
+func (e *episode) breakConnections() func() {
+	return func() {
+		e.sim.Logf("broken connections")
+		for range 10 {
+			from, to, late := e.anyMember().Host(), e.anyMember().Host(), e.IntN(2) == 0
+			e.sim.Net.SetDelay(from, to, e.between(time.Millisecond, 150*time.Millisecond))
+			time.Sleep(e.between(10*time.Millisecond, 200*time.Millisecond))
+			for _, conn := range e.sim.Net.Conns(from, to) {
+				if late {
+					conn.Close()
+				} else {
+					conn.Reset()
+				}
+			}
+			e.sim.Net.SetDelay(from, to, 0)
+		}
+	}
+}
+
+// halfOpen silences a node's connections to its clients and to one peer. New connections work.
+func (e *episode) halfOpen() func() {
+	return e.onOne(func(m *member) func() {
+		peer := e.anyMember()
+		e.sim.Logf("half-open connections: %v to its clients and %v", m, peer)
+		heal := e.hurtAll() // a node learns of it only by a timeout, and may hold keys until then
+		conns := slices.Concat(e.sim.ClientConns(m.Machine), e.sim.Net.Conns(m.Host(), peer.Host()))
+		for _, conn := range conns {
+			conn.Silence()
+		}
+		return func() {
+			resetAll(conns) // as their keepalives would
+			heal()
+		}
+	})
+}
+
+// stepClocks steps some wall clocks, which must change the length of no TTL.
+func (e *episode) stepClocks() func() {
+	if !e.hasVersion(store.FeatureV2) {
+		return nil
+	}
+	return func() {
+		e.locked(func() { e.wrongClocks = true })
+		e.excuseClocks()
+		for range 1 + e.IntN(4) {
+			m, offset := e.anyMember(), e.between(-5*time.Second, 5*time.Second)
+			e.sim.Logf("clock step: %v, to %v", m, offset)
+			m.SetClock(offset)
+			defer m.SetClock(0)
+			time.Sleep(e.between(100*time.Millisecond, 2*time.Second))
+		}
+	}
+}
+
+// excuseClocks relaxes the checks of TTLs if clocks are wrong while a quorum is lost. A majority that
+// restarts has only its wall clocks to measure the downtime with.
+func (h *history) excuseClocks() {
+	var wrong bool
+	if h.locked(func() { wrong = h.wrongClocks }); wrong && h.tracker.QuorumLost() {
+		end := h.load.Clock.Disturb(h.tracker.LastHealthy())
+		h.atEnd(func() { end(10 * time.Second) })
+	}
+}
+
+// slowCommand stalls one group for less than the request timeout.
+func (e *episode) slowCommand() func() {
+	if !e.hasVersion(store.FeatureV4) {
+		return nil
+	}
+	return func() {
+		d, key := e.between(300*time.Millisecond, 6*time.Second), fmt.Sprint("slow:", e.IntN(100))
+		e.sim.Logf("slow command: %v on %s", d, key)
+		_, _ = e.anyMember().node.Try("EVAL", "return redis.call('SET', KEYS[1], #ARGV[1])", "1", key, sim.Slow(d)) // faults may fail it
+	}
+}
+
+// slowReader asks for more than the socket buffers hold, and reads it late. The replies must keep their order.
+func (e *episode) slowReader() func() {
+	return func() {
+		m, key := e.anyMember(), fmt.Sprint("reader:", e.Uint64())
+		e.sim.Logf("slow reader: %v", m)
+		c, err := m.node.Connect()
+		if err != nil {
+			return
+		}
+		defer c.Close()
+		const rounds = 20
+		request := resp.AppendCommand(nil, "SET", key, strings.Repeat("x", 100_000), "PX", "600000")
+		for range rounds {
+			request = resp.AppendCommand(resp.AppendCommand(request, "APPEND", key, "y"), "GETEX", key)
+		}
+		_ = c.Write(request) // Receive fails then
+		time.Sleep(e.duration())
+		for i := range 1 + 2*rounds {
+			reply, err := c.Receive()
+			if err != nil || reply.IsError() {
+				return
+			}
+			if want := 100_000 + i/2; i > 0 && i%2 == 0 && len(reply.Str) != want {
+				e.fail("slow reader: reply %d has %d bytes, want %d", i, len(reply.Str), want)
+				return
+			}
+		}
+	}
+}
+
+func (e *episode) carelessClient() func() {
+	if !e.hasVersion(store.FeatureV4) {
+		return nil
+	}
+	return func() {
+		m := e.anyMember()
+		e.sim.Logf("careless client: %v", m)
+		e.last(e.between(time.Second, 3*time.Second), e.load.Careless(m.index, 1_000_000))
+	}
+}

@@ -1,0 +1,257 @@
+package simulation
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"coordd/integration/cluster"
+	"coordd/integration/internal/sim"
+	"coordd/integration/load"
+)
+
+// historyVariable holds the shape of the history that TestHistory runs.
+const historyVariable = "COORDD_HISTORY"
+
+const spareMachines = 3
+
+// TestHistory runs one history. The other tests start it in child processes.
+func TestHistory(t *testing.T) {
+	spec := os.Getenv(historyVariable)
+	if spec == "" {
+		t.Skipf("set %s, for example to seed=1", historyVariable)
+	}
+	s, err := newShape(spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fmt.Println(s) // at once, in case the process dies
+	sim.Run(t, cluster.Options{Nodes: s.nodes + spareMachines}, func(t *testing.T, c *sim.Cluster) {
+		h := &history{shape: s, t: t, sim: c}
+		h.run()
+	})
+}
+
+// A history is a cluster under load that goes through episodes. In each, a few faults and operations
+// overlap. Then everything is healed, and the cluster has to recover.
+type history struct {
+	*shape
+	t       *testing.T
+	sim     *sim.Cluster
+	load    *load.Workload
+	tracker *load.Members
+	all     []*member
+	joined  []string // the workloads that have started
+
+	recoveries sync.WaitGroup
+	recovering atomic.Int64
+	stopped    atomic.Bool // it has ended, or the cluster is beyond use
+
+	mu             sync.Mutex // guards all below, and the state of the members
+	clusterID      string
+	failures       []string
+	clientFailures int // how many of the clients' failures were found before stopped was set
+	featureVersion int
+	replicaCount   int
+	wrongClocks    bool     // in this episode
+	afterEpisode   []func() // run when the cluster has recovered
+}
+
+func (h *history) run() {
+	h.startCluster()
+	defer h.sim.Observe(h.watchRemovals())()
+	defer h.finish()
+	if h.stopped.Load() {
+		return
+	}
+	h.startClients()
+	time.Sleep(time.Second)
+	if names := h.list("aim-at-each"); len(names) > 0 {
+		h.aimAtEach(names)
+		return
+	}
+	for range h.episodes {
+		rate := h.rate()
+		if h.runEpisode(h.planEpisode()); !h.goesOn() {
+			return
+		}
+		h.checkRate(rate)
+	}
+}
+
+// goesOn is false after a failure that is not known, since more would only bury it.
+func (h *history) goesOn() bool {
+	return !h.stopped.Load() && !slices.ContainsFunc(h.allFailures(), func(f string) bool { return knownFailureFor(h, f) == nil })
+}
+
+func (h *history) startCluster() {
+	var addrs []string
+	for i, n := range h.sim.Nodes {
+		h.all, addrs = append(h.all, &member{Machine: sim.MachineOf(n), node: n, index: i, used: i < h.nodes}), append(addrs, n.Addr)
+	}
+	var kinds []load.Kind
+	if !h.has("deadlines") {
+		kinds = append(load.Lasting(), load.Locks())
+	}
+	h.load = load.New(h.t, h.seed, kinds, addrs...)
+	h.tracker = load.NewMembers(h.load.Board, 0)
+	h.featureVersion = h.version
+	h.setReplicas(h.replicas)
+	for _, m := range h.all {
+		m.arrived = h.tracker.Hurt(m.index, true)
+	}
+	h.addNodes(h.all[:h.nodes], true)
+	h.settle()
+	h.writeBallast()
+}
+
+func (h *history) startClients() {
+	w := h.load
+	w.Dial, w.StaleReads = h.dialMember, h.reads == "stale"
+	w.ThinkTime = time.Duration(len(h.all)) * 50 * time.Millisecond // most crews have clients for each node
+	w.CheckWith(h.sim.Outside)
+	w.ForShards()
+	if w.PerNode = 0; h.has("keys") || h.has("deadlines") {
+		w.PerNode = 3
+	}
+	w.GapDisconnects = func(node int) int { return cluster.GapDisconnects(h.all[node].Log()) }
+	w.Begin()
+	h.joinWorkloads()
+}
+
+// joinWorkloads starts those that the feature version now allows.
+func (h *history) joinWorkloads() {
+	for _, w := range historyWorkloads() {
+		if h.has(w.name) && w.crews != nil && h.hasVersion(w.version) && !slices.Contains(h.joined, w.name) {
+			h.joined = append(h.joined, w.name)
+			h.load.Join(w.crews()...)
+		}
+	}
+}
+
+func (h *history) hasVersion(v int) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.featureVersion >= v
+}
+
+// An action is a fault or an operation. plan claims its nodes and returns what carries it out and
+// heals it, or nil if it is not possible now.
+type action struct {
+	name   string
+	weight int
+	plan   func(e *episode) (run func())
+}
+
+// An episode is the context of one action. Each has its own random source, because they run concurrently.
+type episode struct {
+	*history
+	*rand.Rand
+	planned []string // the actions before this one
+}
+
+func (h *history) newEpisode(planned []string) *episode {
+	return &episode{h, rand.New(rand.NewPCG(h.seed, h.rand.Uint64())), planned}
+}
+
+func (h *history) planEpisode() (runs []func()) {
+	var planned []string
+	add := func(from []action) {
+		var bag []action
+		for _, a := range from {
+			if only := h.list("actions"); !slices.Contains(planned, a.name) && (len(only) == 0 || slices.Contains(only, a.name)) {
+				bag = append(bag, slices.Repeat([]action{a}, a.weight)...)
+			}
+		}
+		for _, i := range h.rand.Perm(len(bag)) {
+			if run := bag[i].plan(h.newEpisode(planned)); run != nil {
+				planned, runs = append(planned, bag[i].name), append(runs, run)
+				return
+			}
+		}
+	}
+	operationCount := []int{0, 0, 1, 1, 1, 2}[h.rand.IntN(6)]
+	for range operationCount {
+		add(operations())
+	}
+	for range max([]int{0, 1, 1, 1, 2, 2, 3}[h.rand.IntN(7)], 1-len(planned)) {
+		add(faults())
+	}
+	h.sim.Logf("episode: %v", planned)
+	return runs
+}
+
+func (h *history) runEpisode(runs []func()) {
+	calm := h.load.Board.Disturb()
+	defer calm()
+	var running sync.WaitGroup
+	for _, run := range runs {
+		delay := time.Duration(h.rand.Int64N(int64(1500 * time.Millisecond)))
+		running.Go(func() {
+			time.Sleep(delay)
+			run()
+		})
+	}
+	running.Wait()
+	if h.settle(); !h.stopped.Load() {
+		h.joinWorkloads()
+	}
+}
+
+// fail records a broken guarantee.
+func (h *history) fail(format string, args ...any) {
+	if h.stopped.Load() {
+		return
+	}
+	h.sim.Logf("FAILURE: "+format, args...)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.failures = append(h.failures, fmt.Sprintf(format, args...))
+}
+
+// abort is fail for a cluster that is beyond use. What goes wrong afterwards is not reported.
+func (h *history) abort(format string, args ...any) {
+	h.fail(format, args...)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.stopped.Swap(true) {
+		h.clientFailures = len(h.load.Faults())
+	}
+}
+
+func (h *history) allFailures() []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	clients := h.load.Faults()
+	if h.stopped.Load() {
+		clients = clients[:h.clientFailures]
+	}
+	return slices.Concat(h.failures, clients)
+}
+
+func (h *history) finish() {
+	if h.goesOn() {
+		h.checkData()
+	}
+	verdict := h.load.Finish()
+	failures := h.allFailures()
+	h.stopped.Store(true)
+	h.recoveries.Wait()
+	fmt.Printf("checked: %v\nhistory:\n%s", verdict.Judged, h.sim.History())
+	reported := map[*knownFailure]bool{}
+	for _, f := range failures {
+		switch known := knownFailureFor(h, f); {
+		case known == nil:
+			fmt.Printf("%s%.2000s\n", failurePrefix, f)
+			h.t.Fail()
+		case !reported[known]:
+			reported[known] = true
+			fmt.Printf("%s%s: %.400s\n", knownPrefix, known.name, f)
+		}
+	}
+}

@@ -1,0 +1,208 @@
+package simulation
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"coordd/integration/load"
+	"coordd/store"
+)
+
+const (
+	requestTimeout  = 10 * time.Second // the default
+	removeDeadAfter = 6 * time.Second
+	clusterPort     = "7379"
+)
+
+// A shape is what a history's seed decides before the cluster starts. Any choice can be fixed
+// instead, as in "seed=7 groups=6 actions=pause,outage workloads=bank".
+type shape struct {
+	fixed map[string]string
+	rand  *rand.Rand
+	text  []string // all choices, in that form
+
+	seed                    uint64
+	nodes, groups, replicas int
+	version                 int // the feature version at first
+	episodes                int
+	reads, raftLog          string
+	mixedTimeouts           bool
+	leaveOnShutdown         bool
+	removeDead, selfRepair  bool
+	workloads               []string
+}
+
+func newShape(spec string) (*shape, error) {
+	s := &shape{fixed: map[string]string{}}
+	for _, field := range strings.Fields(spec) {
+		name, value, _ := strings.Cut(field, "=")
+		if field == "version=latest" {
+			value = strconv.Itoa(store.LatestFeatureVersion)
+		}
+		s.fixed[name] = value
+	}
+	var err error
+	if s.seed, err = strconv.ParseUint(s.fixed["seed"], 10, 64); err != nil {
+		return nil, fmt.Errorf("%q needs seed=NUMBER", spec)
+	}
+	s.rand, s.text = rand.New(rand.NewPCG(s.seed, 1)), []string{fmt.Sprint("seed=", s.seed)}
+	s.draw()
+	for name, value := range s.fixed {
+		if !slices.Contains([]string{"actions", "aim", "aim-at-each"}, name) && !slices.Contains(s.text, name+"="+value) {
+			return nil, fmt.Errorf("%s=%s is not a choice; this history has %v", name, value, s)
+		}
+	}
+	return s, s.checkNames()
+}
+
+func (s *shape) checkNames() error {
+	for _, name := range s.workloads {
+		if !slices.ContainsFunc(historyWorkloads(), func(w historyWorkload) bool { return w.name == name }) {
+			return fmt.Errorf("there is no workload %q", name)
+		}
+	}
+	for _, name := range s.list("actions") {
+		if !slices.ContainsFunc(slices.Concat(faults(), operations()), func(a action) bool { return a.name == name }) {
+			return fmt.Errorf("there is no fault or operation %q", name)
+		}
+	}
+	return nil
+}
+
+func (s *shape) String() string { return strings.Join(s.text, " ") }
+
+func (s *shape) list(name string) []string {
+	return strings.FieldsFunc(s.fixed[name], func(r rune) bool { return r == ',' })
+}
+
+// choose draws even if the choice is fixed, so that the later ones stay the same.
+func (s *shape) choose(name string, options ...string) string {
+	choice := options[s.rand.IntN(len(options))]
+	if fixed, found := s.fixed[name]; found {
+		choice = fixed
+	}
+	s.text = append(s.text, name+"="+choice)
+	return choice
+}
+
+func (s *shape) number(name string, options ...int) int {
+	n, err := strconv.Atoi(s.choose(name, strings.Fields(strings.Trim(fmt.Sprint(options), "[]"))...))
+	if err != nil {
+		s.text = s.text[:len(s.text)-1] // newShape reports it
+		return options[0]
+	}
+	return n
+}
+
+// oneIn is true once in n draws if it is possible.
+func (s *shape) oneIn(name string, n int, possible bool) bool {
+	options := slices.Repeat([]string{"no"}, n)
+	if possible {
+		options[0] = "yes"
+	}
+	return s.choose(name, options...) == "yes"
+}
+
+func (s *shape) draw() {
+	s.nodes = s.number("nodes", 1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7, 8, 9)
+	s.groups = s.number("groups", 1, 1, 2, 3, 3, 6)
+	s.replicas = s.number("replicas", 0, 0, 0, 0, 3, 3, 3, 3, 3, 1, 2)
+	oldest := store.FeatureV1
+	if s.replicas > 0 {
+		oldest = store.FeatureV2
+	}
+	s.version = s.number("version", append(slices.Repeat([]int{store.LatestFeatureVersion}, 5), oldest+s.rand.IntN(store.LatestFeatureVersion-oldest))...)
+	s.reads = s.choose("reads", "quorum", "quorum", "quorum", "quorum", "lease", "lease", "mixed", "stale")
+	s.raftLog = s.choose("raft-log", "wal", "wal", "wal", "bolt")
+	s.mixedTimeouts = s.oneIn("mixed-timeouts", 4, true)
+	s.leaveOnShutdown = s.oneIn("leave-on-shutdown", 3, s.nodes >= 3 && s.version > store.FeatureV1)
+	s.removeDead = s.oneIn("remove-dead-after", 3, s.nodes >= 3 && s.version > store.FeatureV1)
+	s.selfRepair = s.oneIn("self-repair", 4, s.nodes >= 3)
+
+	// Few workloads at a time get further into their own cases than all of them together.
+	var names []string
+	for _, w := range historyWorkloads() {
+		if !w.alone && (s.reads != "stale" || w.writesOnly) {
+			names = append(names, w.name)
+		}
+	}
+	s.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	some := strings.Join(names[:min(len(names), 3+s.rand.IntN(3))], ",")
+	s.workloads = strings.Split(s.choose("workloads", append(slices.Repeat([]string{some}, 14), "hot-key", "cache")...), ",")
+	if s.has("hot-key") { // it takes much CPU time
+		s.episodes = s.number("episodes", 1)
+	} else {
+		s.episodes = s.number("episodes", 3)
+	}
+}
+
+func (s *shape) has(workload string) bool { return slices.Contains(s.workloads, workload) }
+
+// comeAndGo reports whether all nodes get the same flags, as CLUSTER.md says for nodes that are replaced.
+func (s *shape) comeAndGo() bool { return s.leaveOnShutdown || s.removeDead }
+
+// flags returns the settings of a node that do not change during a history.
+func (s *shape) flags(node int) []string {
+	reads := s.reads
+	if reads == "mixed" {
+		reads = []string{"lease", "quorum"}[node%2]
+	}
+	flags := []string{
+		"--groups", strconv.Itoa(s.groups), "--replicas", strconv.Itoa(s.replicas), "--reads", reads, "--raft-log", s.raftLog,
+		"--snapshot-entries", "200", "--dead-node-timeout", "8s", "--cluster-port", clusterPort,
+	}
+	if s.mixedTimeouts {
+		timeout := []string{"1500ms", "500ms", "500ms"}[node%3]
+		flags = append(flags, "--heartbeat-timeout", timeout, "--election-timeout", timeout)
+	}
+	if s.leaveOnShutdown {
+		flags = append(flags, "--leave-on-shutdown", "yes")
+	}
+	if s.removeDead {
+		flags = append(flags, "--remove-dead-after", removeDeadAfter.String())
+	}
+	if s.selfRepair {
+		flags = append(flags, "--self-repair", "yes")
+	}
+	return flags
+}
+
+// A historyWorkload is some clients with their checker. They start once the cluster has their feature version.
+type historyWorkload struct {
+	name       string
+	version    int
+	crews      func() []load.Crew
+	writesOnly bool // its checker holds with stale reads
+	alone      bool
+}
+
+func historyWorkloads() []historyWorkload {
+	one := func(crew func() load.Crew) func() []load.Crew {
+		return func() []load.Crew { return []load.Crew{crew()} }
+	}
+	return []historyWorkload{
+		{name: "keys", version: 1, writesOnly: true}, // load.Lasting; see history.startClients
+		{name: "deadlines", version: 1},              // all of load.Kinds
+		{name: "appends", version: 1, crews: one(load.Appends)},
+		{name: "events", version: 1, crews: one(load.Notifications)},
+		{name: "lock-turns", version: 1, crews: one(load.Turns)},
+		{name: "changes", version: 2, crews: one(load.Changes)},
+		{name: "leases", version: 2, crews: one(load.LeaseHolders)},
+		{name: "once", version: 3, crews: one(load.Resenders)},
+		{name: "across-groups", version: 3, crews: load.CrossGroupCrews},
+		{name: "tickets-and-schedules", version: 4, crews: load.OwnerCrews, writesOnly: true},
+		{name: "revocations", version: 3, crews: one(load.Revocations)},
+		{name: "jobs", version: 3, crews: one(load.JobPipelines), writesOnly: true},
+		{name: "triggers", version: 3, crews: one(load.Triggers)},
+		{name: "messages", version: 3, crews: one(load.Messages), writesOnly: true},
+		{name: "once-pops", version: 4, crews: one(load.OncePops)},
+		{name: "renewals", version: 4, crews: one(load.Renewers), writesOnly: true},
+		{name: "scenarios", version: 4, crews: one(load.Scenarios)},
+		{name: "cache", version: 4, crews: one(load.Cache), alone: true},
+		{name: "hot-key", version: 3, crews: one(load.HotKey), alone: true},
+	}
+}
