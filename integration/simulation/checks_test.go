@@ -13,6 +13,7 @@ import (
 	"coordd/integration/traffic"
 	"coordd/internal/health"
 	"coordd/internal/testhook"
+	"coordd/resp"
 	"coordd/server"
 )
 
@@ -138,6 +139,22 @@ func (h *history) watchRemovals() func(sim.Step) {
 			}
 		}
 	}
+}
+
+// checkFreshRead writes at another node, and requires a read at m to show that or to fail.
+func (e *episode) checkFreshRead(m *member) {
+	others, key := e.filter(func(other *member) bool { return other.serves && other != m }), fmt.Sprint("fresh:", e.Uint64())
+	if len(others) == 0 || e.reads == "stale" {
+		return
+	}
+	e.recoveries.Go(func() {
+		if reply, err := others[0].node.Try("SET", key, "1"); err != nil || reply.IsError() {
+			return
+		}
+		if reply, err := m.node.Try("GET", key); err == nil && reply.Kind == resp.NullKind {
+			e.fail("stale read: %v misses a write that %v has acknowledged", m, others[0])
+		}
+	})
 }
 
 // rateWindow is long enough to even out the clients' pauses.

@@ -20,6 +20,7 @@ func faults() []action {
 		{"power-loss", 2, func(e *episode) func() { return e.onOne(e.powerOff) }},
 		{"pause", 3, func(e *episode) func() { return e.onOne(e.pause) }},
 		{"isolate", 2, func(e *episode) func() { return e.onOne(e.isolate) }},
+		{"firewall", 2, func(e *episode) func() { return e.onOne(e.firewall) }},
 		{"one-way", 2, func(e *episode) func() { return e.onOne(e.cutOneWay) }},
 		{"outage", 4, (*episode).outage},
 		{"aim", 6, (*episode).aimAtRandom},
@@ -139,6 +140,29 @@ func (e *episode) isolate(m *member) func() { return e.cutOff([]*member{m}) }
 func (e *episode) cutOff(side []*member) func() {
 	inside := func(machine *sim.Machine) bool { return slices.Contains(side, e.memberOn(machine)) }
 	return e.cut("partition", side, func(from, to *sim.Machine) bool { return inside(from) != inside(to) })
+}
+
+// firewall resets a node's connections and refuses new ones. The others take that for a crash and elect
+// a leader at once, while the node still believes that it leads.
+func (e *episode) firewall(m *member) func() {
+	e.sim.Logf("firewall: %v", m)
+	heal := e.hurt(false, m)
+	var routes [][2]string
+	for _, other := range e.members() {
+		routes = append(routes, [2]string{m.Host(), other.Host()}, [2]string{other.Host(), m.Host()})
+	}
+	for _, r := range routes {
+		e.sim.Net.SetRefused(r[0], r[1], true)
+		resetAll(e.sim.Net.Conns(r[0], r[1]))
+	}
+	e.checkFreshRead(m)
+	return func() {
+		e.sim.Logf("end of firewall: %v", m)
+		for _, r := range routes {
+			e.sim.Net.SetRefused(r[0], r[1], false)
+		}
+		heal()
+	}
 }
 
 func (e *episode) cutOneWay(m *member) func() {

@@ -25,8 +25,8 @@ type plantedBug struct {
 }
 
 var plantedBugs = []plantedBug{
-	// A leader reads without asking whether it still leads. Its timeout is longer than the others'.
-	{"read-unconfirmed", "groups=1 mixed-timeouts=yes workloads=keys,appends actions=isolate,failover", []build.Edit{
+	// A leader reads without asking whether it still leads.
+	{"read-unconfirmed", "groups=1 workloads=keys actions=firewall", []build.Edit{
 		{File: "raftfsm/internal/readindex/confirm.go", Old: "\t\tc.gather(claims, voters, body)\n",
 			New: "if PLANTED { for _, cl := range claims { cl.need = 0 } } else { c.gather(claims, voters, body) }\n"},
 	}},
@@ -46,7 +46,7 @@ var plantedBugs = []plantedBug{
 			New: "b, err := s.store.Get(key)\nif v, ok := unsynced.Load([2]any{s.store, string(key)}); ok { b, err = v.([]byte), nil }\n"},
 	}},
 	// Commands that are resent after a change of leader are applied again.
-	{"no-dedup", "groups=1 workloads=keys,appends actions=aim,broken-connections aim=coordd.exec", []build.Edit{
+	{"no-dedup", "groups=1 workloads=keys,appends actions=one-way,slow-command", []build.Edit{
 		{File: "raftfsm/internal/fsm/fsm.go", Old: "\tfresh   int // how many of its commands are new\n", New: "fresh, again int\n"},
 		{File: "raftfsm/internal/fsm/fsm.go", Old: "\t\tif s.Next() > w.Next {\n",
 			New: "if old := s.Cmds[:min(w.Next, s.Next())-s.First]; PLANTED && len(old) > 0 {\n" +
