@@ -7,9 +7,9 @@ const (
 	FeatureV1 = 1 // release 0.1.0
 	FeatureV2 = 2 // release 0.2.0
 	FeatureV3 = 3 // release 0.3.0
-	FeatureV4 = 4
+	FeatureV4 = 4 // release 0.4.0
 
-	LatestFeatureVersion = FeatureV4
+	LatestFeatureVersion = 5
 )
 
 // SetFeatureVersion sets the version under which later entries run. A new Store has the

@@ -130,3 +130,18 @@ func verifyFilled(c backupClient) {
 		c.t.Errorf("%d reservations survived, want 1", acked)
 	}
 }
+
+// fillSinceV4 creates the state that only the fixtures from feature version 4 on hold.
+// Of two groups, {a} and {b} are in different ones.
+func fillSinceV4(c backupClient) {
+	c.expect("report", "SCHEDULE cron item ID report SKIPIFPENDING CRON", "30 7 1 1 *", "TZ", "Europe/Berlin")
+	c.expect("+OK", "MSET {a}across 1 {b}across 2")
+}
+
+// verifyFilledSinceV4 checks the state of fillSinceV4. The client must be logged in.
+func verifyFilledSinceV4(c backupClient) {
+	for _, want := range []string{"report", "30 7 1 1 *", "Europe/Berlin", "skip-if-pending"} {
+		c.expect(want, "SCHEDULESCAN cron 0")
+	}
+	c.expect("*2 $1 1 $1 2", "MGET {a}across {b}across")
+}

@@ -59,6 +59,7 @@ func TestBackupFixtures(t *testing.T) {
 		file, raftLog := fmt.Sprintf("testdata/feature-%d.backup", version), []string{"wal", "bolt"}[version%2]
 		if *writeFixture && version == store.LatestFeatureVersion {
 			addr := servertest.Start(t, servertest.WithSetting("groups", "2")).Addr()
+			fillSinceV4(dialBackupClient(t, addr))
 			fillForBackup(t, addr)
 			output(t, "backup", "--addr", addr, "-a", "secret", file)
 		}
@@ -70,6 +71,9 @@ func TestBackupFixtures(t *testing.T) {
 			c.expect("$1 v", "GET string")
 		} else {
 			verifyFilled(c)
+		}
+		if version >= store.FeatureV4 {
+			verifyFilledSinceV4(c)
 		}
 	}
 }

@@ -54,6 +54,21 @@ var samplesSinceV3 = []struct{ write, read string }{
 	{"MSET {a}% 1 {b}% 2 {c}% 3; ONCE %:across 1 0 RENAME {a}% {d}%", "ONCE %:across 1 0 RENAME {a}% {d}%; MGET {a}% {b}% {c}% {d}%"},
 }
 
+// samplesSinceV4 has the state that feature version 3 lacks.
+var samplesSinceV4 = []struct{ write, read string }{
+	{"SCHEDULE %:cron a CRON @yearly TZ Europe/Berlin ID a SKIPIFPENDING", "SCHEDULESCAN %:cron 0"},
+	{"SCHEDULE %:skipping a AT 4000000000000 EVERY 60000 SKIPIFPENDING", "SCHEDULESCAN %:skipping 0"},
+	{"CL.THROTTLE %:refunded 5 1 3600 3; CL.THROTTLE %:refunded 5 1 3600 -1", "GET %:refunded"},
+}
+
+// pipelinesSinceV4 are sent without waiting for replies. With several groups they run as shared
+// transactions: the first as a batch of plain commands, the second as a sequence of scripts.
+var pipelinesSinceV4 = []struct{ write, read string }{
+	{strings.Repeat("INCR {a}%:batch; INCR {b}%:batch;", 8) + "INCR {c}%:batch", "MGET {a}%:batch {b}%:batch {c}%:batch"},
+	{strings.Repeat("EVAL redis.call('INCR',KEYS[1])redis.call('INCR',KEYS[2]) 2 {a}%:sequence {b}%:sequence;", 3) + "INCR {c}%:sequence",
+		"MGET {a}%:sequence {b}%:sequence {c}%:sequence"},
+}
+
 // A dataset records what a cluster at the release's feature version answered about samples.
 type dataset struct {
 	name    string
@@ -79,6 +94,13 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 	}
 	if b.FeatureVersion >= store.FeatureV3 {
 		all = slices.Concat(all, samplesSinceV3)
+	}
+	if b.FeatureVersion >= store.FeatureV4 {
+		all = slices.Concat(all, samplesSinceV4)
+		for _, s := range pipelinesSinceV4 {
+			d.pipeline(t, n, s.write)
+			reads = append(reads, s.read)
+		}
 	}
 	for _, s := range all {
 		d.run(t, n, s.write)
@@ -109,13 +131,41 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 // function is the name of the dataset's library and of its one function.
 func (d *dataset) function() string { return strings.Trim(d.name, "{}") }
 
+// parse splits the text of a sample into commands and their arguments.
+func (d *dataset) parse(text string) (commands [][]string) {
+	for command := range strings.SplitSeq(strings.ReplaceAll(text, "%", d.name), ";") {
+		commands = append(commands, strings.Fields(command))
+	}
+	return commands
+}
+
+// pipeline sends commands in one write, and requires each to succeed.
+func (d *dataset) pipeline(t *testing.T, n *cluster.Node, text string) {
+	t.Helper()
+	c := n.Dial(t)
+	defer c.Close()
+	commands := d.parse(text)
+	var request []byte
+	for _, command := range commands {
+		request = cluster.AppendCommand(request, command...)
+	}
+	if err := c.Write(request); err != nil {
+		t.Fatal(err)
+	}
+	for _, command := range commands {
+		if reply, err := c.Receive(); err != nil || reply.IsError() {
+			t.Fatalf("%s: %s: %q, %v", n.Name, command, reply.Str, err)
+		}
+	}
+}
+
 // run sends commands over one connection and returns the replies without countdowns.
 func (d *dataset) run(t *testing.T, n *cluster.Node, commands string) (replies []resp.Reply) {
 	t.Helper()
 	c := n.Dial(t)
 	defer c.Close()
-	for command := range strings.SplitSeq(strings.ReplaceAll(commands, "%", d.name), ";") {
-		reply, err := c.Do(strings.Fields(command)...)
+	for _, command := range d.parse(commands) {
+		reply, err := c.Do(command...)
 		if err != nil || reply.IsError() {
 			t.Fatalf("%s: %s: %q, %v", n.Name, command, reply.Str, err)
 		}

@@ -21,8 +21,9 @@ const (
 	FeatureV1     = 1 // release 0.1.0
 	FeatureV2     = 2 // release 0.2.0
 	FeatureV3     = 3 // release 0.3.0
-	FeatureV4     = 4
-	LatestFeature = FeatureV4
+	FeatureV4     = 4 // release 0.4.0
+	FeatureV5     = 5
+	LatestFeature = FeatureV5
 )
 
 // Limits of one entry.
