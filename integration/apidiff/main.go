@@ -1,13 +1,17 @@
 // Apidiff prints the incompatible changes between two source trees of a Go module,
 // and exits with status 1 if there are any.
 //
-//	apidiff OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]
+//	apidiff [-no-additions] OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]
+//
+// With -no-additions it also reports new packages and exported names outside server,
+// server/servertest and client.
 //
 // Unlike golang.org/x/exp/cmd/apidiff, it follows a type that moved to another package
 // and left an alias. It is a separate module to keep its dependencies out of the server.
 package main
 
 import (
+	"flag"
 	"fmt"
 	"go/types"
 	"maps"
@@ -21,11 +25,13 @@ import (
 )
 
 func main() {
-	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: apidiff OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]")
+	noAdditions := flag.Bool("no-additions", false, "report additions outside server, server/servertest and client")
+	flag.Parse()
+	if flag.NArg() < 2 {
+		fmt.Fprintln(os.Stderr, "usage: apidiff [-no-additions] OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]")
 		os.Exit(2)
 	}
-	changes, err := incompatibleChanges(os.Args[1], os.Args[2], os.Args[3:])
+	changes, err := compare(flag.Arg(0), flag.Arg(1), flag.Args()[2:], *noAdditions)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -36,7 +42,7 @@ func main() {
 	}
 }
 
-func incompatibleChanges(oldDir, newDir string, oldFlags []string) ([]string, error) {
+func compare(oldDir, newDir string, oldFlags []string, noAdditions bool) ([]string, error) {
 	before, err := load(oldDir, oldFlags...)
 	if err != nil {
 		return nil, err
@@ -45,6 +51,15 @@ func incompatibleChanges(oldDir, newDir string, oldFlags []string) ([]string, er
 	if err != nil {
 		return nil, err
 	}
+	var added []string
+	if noAdditions {
+		added = additions(before, after)
+	}
+	return append(added, incompatibleChanges(before, after)...), nil
+}
+
+// incompatibleChanges renames the types that have moved, in both arguments.
+func incompatibleChanges(before, after map[string]*types.Package) []string {
 	var changes, kept []string
 	for _, path := range slices.Sorted(maps.Keys(before)) {
 		if after[path] == nil {
@@ -62,7 +77,7 @@ func incompatibleChanges(oldDir, newDir string, oldFlags []string) ([]string, er
 			}
 		}
 	}
-	return changes, nil
+	return changes
 }
 
 // notAPI matches the import paths that no compatibility promise covers.
@@ -70,14 +85,14 @@ var notAPI = regexp.MustCompile(`/internal(/|$)|^[^/]+/(integration|bench|exampl
 
 // load returns the API packages in dir, by import path. It compiles only those.
 func load(dir string, flags ...string) (map[string]*types.Package, error) {
-	config := &packages.Config{Dir: dir, Mode: packages.NeedName, BuildFlags: append([]string{"-buildvcs=false"}, flags...)}
+	config := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedFiles, BuildFlags: append([]string{"-buildvcs=false"}, flags...)}
 	all, err := packages.Load(config, "./...")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	var paths []string
 	for _, p := range all {
-		if p.Name != "main" && !notAPI.MatchString(p.PkgPath) {
+		if p.Name != "main" && len(p.GoFiles) > 0 && !notAPI.MatchString(p.PkgPath) {
 			paths = append(paths, p.PkgPath)
 		}
 	}

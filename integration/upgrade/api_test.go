@@ -1,6 +1,8 @@
 package upgrade
 
 import (
+	"fmt"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -22,16 +24,19 @@ func TestGoAPI(t *testing.T) {
 	if err := cluster.BuildProgram("../apidiff", ".", apidiff); err != nil {
 		t.Fatal(err)
 	}
-	for _, release := range build.Releases() {
+	releases := build.Releases()
+	for i, release := range releases {
 		t.Run(release.Version, func(t *testing.T) {
 			old := release.Source(t)
-			out, err := exec.Command(apidiff, append([]string{old.Root, build.Current(t).Root}, old.Flags...)...).CombinedOutput()
+			noAdditions := fmt.Sprint("-no-additions=", i == len(releases)-1)
+			out, err := exec.Command(apidiff, append([]string{noAdditions, old.Root, build.Current(t).Root}, old.Flags...)...).CombinedOutput()
 			if err != nil && !onlyVersions.Match(out) {
 				t.Errorf("apidiff: %v\n%s", err, out)
 			}
 		})
 	}
 	t.Run("Checker", func(t *testing.T) { testAPIChecker(t, apidiff) })
+	t.Run("CheckerOfAdditions", func(t *testing.T) { testAPIAdditions(t, apidiff) })
 }
 
 func testAPIChecker(t *testing.T, apidiff string) {
@@ -62,6 +67,60 @@ func testAPIChecker(t *testing.T, apidiff string) {
 		out, err := exec.Command(apidiff, before, module(c.public, c.internal)).CombinedOutput()
 		if (err == nil) != (c.want == "") || !strings.Contains(string(out), c.want) {
 			t.Errorf("%s: got %q (%v), want %q", c.name, out, err, c.want)
+		}
+	}
+}
+
+func testAPIAdditions(t *testing.T, apidiff string) {
+	files := map[string]string{
+		"go.mod": "module m\ngo 1.26\n",
+		"p/p.go": `package p; import "m/internal/x"; type Alias = x.T; type Sealed = x.I; type Outer struct{ *inner }; type inner struct{ *Outer }`,
+		"p/t.go": "package p; type T struct{ A int }; type Moved struct{ A int }; func (Moved) M() {}",
+
+		"internal/x/x.go":        "package x; type T struct{ A int }; type I interface{ m() }",
+		"server/s.go":            "package server",
+		"server/servertest/s.go": "package servertest",
+		"server/other/o.go":      "package other",
+		"client/c.go":            "package client",
+	}
+	before := writeFiles(t, files)
+	for _, c := range []struct {
+		name    string
+		changed map[string]string
+		want    []string // every line of the report, up to ": added" or " added"
+	}{
+		{"allowed", map[string]string{
+			"server/new.go":            "package server; func New() {}",
+			"server/servertest/new.go": "package servertest; func New() {}",
+			"client/new.go":            "package client; func New() {}",
+			"p/new.go":                 "package p; type hidden struct{ A int }; func (T) m() {}",
+			"p/t.go":                   `package p; import "m/internal/y"; type T struct{ A, b int }; type Moved = y.Moved`,
+			"internal/y/y.go":          "package y; type Moved struct{ A int }; func (Moved) M() {}",
+			"integration/i.go":         "package integration",
+			"bench/b.go":               "package bench",
+			"examples/e/e.go":          "package e",
+			"cmd/c/main.go":            "package main; func main() {}",
+			"tests/t_test.go":          "package tests",
+		}, nil},
+		{"packages", map[string]string{"q/q.go": "package q", "client/sub/s.go": "package sub"},
+			[]string{"m/client/sub: package", "m/q: package"}},
+		{"names", map[string]string{
+			"p/new.go":            "package p; const C = 1; func F() {}; type U int; var V int",
+			"server/other/new.go": "package other; func New() {}",
+		}, []string{"m/p: C", "m/p: F", "m/p: U", "m/p: V", "m/server/other: New"}},
+		{"members", map[string]string{"p/t.go": strings.Replace(files["p/t.go"], "A int", "A, B int", 1) + "; func (T) M() {}; func (*T) P() {}"},
+			[]string{"m/p: T.B", "m/p: T.M", "m/p: T.P"}},
+		{"promoted members", map[string]string{"p/p.go": strings.Replace(files["p/p.go"], "*Outer", "*Outer; B int", 1) + "; func (inner) M() {}"},
+			[]string{"m/p: Outer.B", "m/p: Outer.M"}},
+		{"members of aliases", map[string]string{"internal/x/x.go": "package x; type T struct{ A, B int }; func (*T) P() {}; type I interface{ m(); N() }"},
+			[]string{"m/p: Alias.B", "m/p: Alias.P", "m/p: Sealed.N"}},
+	} {
+		after := maps.Clone(files)
+		maps.Copy(after, c.changed)
+		out, err := exec.Command(apidiff, "-no-additions", before, writeFiles(t, after)).CombinedOutput()
+		got := regexp.MustCompile(`:? added.*`).ReplaceAllString(strings.TrimSpace(string(out)), "")
+		if (err == nil) != (c.want == nil) || got != strings.Join(c.want, "\n") {
+			t.Errorf("%s: got %q (%v), want %q", c.name, got, err, c.want)
 		}
 	}
 }
