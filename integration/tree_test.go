@@ -63,7 +63,7 @@ func eachFile(t testing.TB, f func(name string, text []byte)) {
 		}
 		name, _ := filepath.Rel(root, p)
 		if d.IsDir() {
-			if name == ".git" || d.Name() == "node_modules" || strings.HasPrefix(d.Name(), "coordd-data") {
+			if name == ".git" || name == ".ci/artifacts" || d.Name() == "node_modules" || strings.HasPrefix(d.Name(), "coordd-data") {
 				return filepath.SkipDir
 			}
 			return nil

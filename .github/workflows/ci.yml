@@ -18,11 +18,17 @@ jobs:
     name: make ${{ matrix.target }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    env:
+      COORDD_ARTIFACTS: /tmp/artifacts
+    defaults:
+      run:
+        shell: bash # sets pipefail
     strategy:
       fail-fast: false
       matrix:
         target: [check, lint-web, lint-python, vuln, test-all, race, fuzz-short]
     steps:
+      - run: mkdir "$COORDD_ARTIFACTS"
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
@@ -38,6 +44,14 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
       # The disk fault tests mount a FUSE file system, which needs root.
       - if: matrix.target == 'test-all'
-        run: sudo env "PATH=$PATH" make test-all
+        run: sudo env "PATH=$PATH" "COORDD_ARTIFACTS=$COORDD_ARTIFACTS" make test-all 2>&1 | tee "$COORDD_ARTIFACTS/test-all.log"
       - if: matrix.target != 'test-all'
-        run: make ${{ matrix.target }}
+        run: make ${{ matrix.target }} 2>&1 | tee "$COORDD_ARTIFACTS/${{ matrix.target }}.log"
+      # Directories are named after tests, and upload-artifact refuses some characters in paths.
+      - if: failure() || cancelled()
+        run: sudo tar -czf artifacts.tar.gz -C "$COORDD_ARTIFACTS" .
+      - if: failure() || cancelled()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.target }}-${{ github.run_attempt }}
+          path: artifacts.tar.gz
