@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"math"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -43,7 +44,18 @@ func Converse(t T, s Spec, limit time.Duration, answer func(request string) stri
 		ended <- err
 	}()
 	var all strings.Builder
-	for lines := bufio.NewScanner(out); lines.Scan(); {
+	finished := false
+	defer func() {
+		if !finished { // answer has ended the test
+			syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+			timer.Stop()
+			out.Close()
+			t.Logf("%s printed:\n%s", s.Name, all.String())
+		}
+	}()
+	lines := bufio.NewScanner(out)
+	lines.Buffer(nil, math.MaxInt)
+	for lines.Scan() {
 		line := lines.Text()
 		all.WriteString(line + "\n")
 		if strings.HasPrefix(line, "@") {
@@ -51,6 +63,7 @@ func Converse(t T, s Spec, limit time.Duration, answer func(request string) stri
 			_, _ = fmt.Fprintln(in, answer(strings.TrimPrefix(line, "@")))
 		}
 	}
+	finished = true
 	err = <-ended
 	if !timer.Stop() {
 		t.Errorf("%s: still running after %v\n%s", s.Name, limit, all.String())

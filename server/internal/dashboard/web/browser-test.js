@@ -146,7 +146,8 @@ try {
   for (const step of [overview, locks, leases, poolsAndQueues, narrowScreen, failures]) await step();
   assert.deepEqual(problems, []);
 } catch (error) {
-  console.log(problems, await page.locator("body").innerText());
+  // If the browser has crashed, reading the page fails too, and must not replace the first error.
+  console.log(problems, await page.locator("body").innerText().catch(String));
   throw error;
 } finally {
   input.close();
