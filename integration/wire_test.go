@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -239,22 +240,79 @@ func TestIdleClients(t *testing.T) {
 	} else {
 		t.Logf("%d connections: the server holds %d MB", idleClients, held>>20)
 	}
-	for i, c := range idle {
-		if i%100 == 0 { // as above: the witness must not measure how fast the machine handles 10,000 at once
-			if _, err := c.Do("PING"); err != nil {
-				t.Fatalf("connection %d while others close: %v", i, err)
-			}
+	w.require(t)
+	t.Run("CloseAtOnce", func(t *testing.T) { testCloseAtOnce(t, n, idle) })
+}
+
+// testCloseAtOnce compares the server's CPU time for closing all connections with that for one PING
+// on each. Both should be linear, and neither includes time spent waiting for a core.
+func testCloseAtOnce(t *testing.T, n *cluster.Node, conns []*cluster.Client) {
+	const maxRatio = 5 // between 1 and 2 is usual
+	send := func(c *cluster.Client, args ...string) {
+		if err := c.Send(args...); err != nil {
+			t.Fatal(err)
 		}
-		c.Close()
 	}
-	cluster.Poll(t, cluster.EqualWithin, "the server to forget those that left", func() error {
+	expect := func(c *cluster.Client, want string) {
+		if reply, err := c.Receive(); err != nil || reply.Str != want {
+			t.Fatalf("got %q (%v), want %s", reply.Str, err, want)
+		}
+	}
+	other := n.Dial(t)
+	// The server is paused for each burst, so that all of it arrives at once on any machine.
+	pinging := cpuTimeDuring(t, n, func() {
+		n.Pause(t)
+		for _, c := range conns {
+			send(c, "PING")
+		}
+		n.Resume(t)
+		for _, c := range conns {
+			expect(c, "PONG")
+		}
+	})
+	closing := cpuTimeDuring(t, n, func() {
+		n.Pause(t)
+		for _, c := range conns {
+			c.Close()
+		}
+		send(other, "PING")
+		n.Resume(t)
+		expect(other, "PONG")
+		awaitFewClients(t, n)
+	})
+	t.Logf("CPU time for %d connections: %v to answer PING, %v to close", len(conns), pinging, closing)
+	if closing > maxRatio*pinging {
+		t.Errorf("closing took more than %d times the CPU time of PING", maxRatio)
+	}
+	n.Do(t, "SET", "after", "closing")
+}
+
+// awaitFewClients waits until the node has fewer than 100 open files and clients.
+func awaitFewClients(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	cluster.Poll(t, time.Minute, "the server to remove the closed connections", func() error {
+		// Files come first, because INFO costs the server CPU time for each client that is left.
+		if files, err := cluster.OpenFiles(n.PID()); err != nil || files >= 100 {
+			return fmt.Errorf("%d open files (%v)", files, err)
+		}
 		info, err := n.Info("clients")
 		if err == nil && len(info["connected_clients"]) > 2 {
 			err = fmt.Errorf("connected_clients:%s", info["connected_clients"])
 		}
 		return err
 	})
-	w.require(t)
+}
+
+// cpuTimeDuring returns the CPU time that the node uses while f runs.
+func cpuTimeDuring(t *testing.T, n *cluster.Node, f func()) time.Duration {
+	t.Helper()
+	before, errBefore := cluster.CPUTime(n.PID())
+	f()
+	after, errAfter := cluster.CPUTime(n.PID())
+	if err := errors.Join(errBefore, errAfter); err != nil {
+		t.Fatal(err)
+	}
+	return after - before
 }
 
 // raiseFileLimit lets this process, and those it starts, open n files.
