@@ -358,7 +358,7 @@ func (s *subscriber) end(seen *notifications.Connection) {
 	seen.Close()
 }
 
-// hear tells the judge of an event. That the journal was trimmed is no event of
+// hear tells the judge of an event. That the journal was trimmed, or was missing, is no event of
 // a write.
 func (s *subscriber) hear(seen *notifications.Connection, m resp.Reply) {
 	if len(m.Elems) != 4 || m.Elems[0].Str != "pmessage" {
@@ -366,7 +366,7 @@ func (s *subscriber) hear(seen *notifications.Connection, m resp.Reply) {
 		return
 	}
 	key := strings.TrimPrefix(m.Elems[2].Str, noticeChannel)
-	if name := m.Elems[3].Str; name != "xtrim" {
+	if name := m.Elems[3].Str; name != "xtrim" && name != "keymiss" {
 		s.crew.mu.Lock()
 		seen.Saw(name + " " + key)
 		s.crew.mu.Unlock()

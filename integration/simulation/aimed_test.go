@@ -60,41 +60,52 @@ func (e *episode) aim(names []string, limit, lasts time.Duration) (name string, 
 	return hit.Name, victim
 }
 
-// aimAtEach goes through episodes, and meanwhile aims a short fault at each command once. It gives
-// up on the rest after two episodes without a hit.
+// aimAtEach goes through episodes, and meanwhile aims a short fault at each of the commands once.
 func (h *history) aimAtEach(names []string) {
 	if names[0] == "all" {
 		names = h.aimedNames()
 	}
-	for misses := 0; misses < 2 && len(names) > 0 && h.goesOn(); misses++ {
+	for i := 0; i < h.episodes && len(names) > 0 && h.goesOn(); i++ {
 		runs, e := h.planEpisode(), h.newEpisode(nil)
-		h.runEpisode(append(runs, func() {
-			for range 8 {
-				name, victim := e.aim(names, 5*time.Second, e.between(100*time.Millisecond, time.Second))
+		h.runEpisode(runs, func() {
+			for len(names) > 0 && h.goesOn() {
+				name, victim := e.aim(names, 5*time.Second, e.between(50*time.Millisecond, 500*time.Millisecond))
 				if victim == nil {
 					return
 				}
 				h.locked(func() { victim.claimed = false })
-				names, misses = slices.DeleteFunc(names, func(n string) bool { return n == name }), -1
-				time.Sleep(time.Second)
+				names = slices.DeleteFunc(names, func(n string) bool { return n == name })
 			}
-		}))
+		})
 	}
 	fmt.Println(missedPrefix + strings.Join(names, ","))
 }
 
-// aimedNever lists the internal commands that no client or node proposes in a history.
+// aimedNever lists the internal commands that nothing proposes in a history.
 var aimedNever = []string{
 	"coordd.after-hold", "coordd.grace", // apply defers them to the end of a hold
-	"coordd.backlog", // DEBUG FAST-FORWARD
+	"coordd.backlog",   // DEBUG FAST-FORWARD
+	"coordd.txn-pause", // a script on copies takes no simulated time
 }
 
-// aimedHistories take turns. Together they should make the nodes propose every internal command.
-var aimedHistories = []string{
-	"workloads=scenarios,across-groups,leases actions=configure,kill,reshard",
-	"workloads=scenarios,once-pops,revocations actions=replace,drain,replicas,kill replicas=3",
-	"workloads=cache actions=slow-link",
-	"workloads=scenarios,revocations version=1 actions=raise-version,configure,kill",
+// aimedHistories each provoke some of the commands. They take turns until none is left.
+var aimedHistories = []struct{ spec, provokes string }{
+	{"workloads=scenarios,leases actions=configure", ""},
+	{"workloads=across-groups,scenarios actions=reshard,pause", "coordd.txn- coordd.move coordd.slots meta/ placement"},
+	{"workloads=cache actions=slow-link", "coordd.evict coordd.full coordd.short coordd.pause-repeats"},
+	{"workloads=once-pops,messages actions=remove,drain,pause nodes=5", "coordd.forget coordd.rejoin node/ gone/ drain/"},
+	{"workloads=appends actions=configure version=1", "coordd.acl.put coordd.config.set coordd.from"},
+	{"workloads=jobs actions=raise-version,reshard version=1", "coordd.shared.seal"},
+}
+
+// aimedHistoryFor returns the index of the history for a command. The first is for all that are not listed.
+func aimedHistoryFor(name string) int {
+	for i, h := range aimedHistories {
+		if slices.ContainsFunc(strings.Fields(h.provokes), func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+			return i
+		}
+	}
+	return 0
 }
 
 // A new internal command fails this test until some workload or operation provokes it.
@@ -103,15 +114,21 @@ func TestFaultAtEveryInternalCommand(t *testing.T) {
 		t.Skip("injects a fault for each command")
 	}
 	t.Parallel()
-	left, first := []string{"all"}, uint64(environmentNumber(t, "COORDD_SEED", float64(time.Now().Unix())))
-	for i := 0; i < 6*len(aimedHistories) && len(left) > 0; i++ {
-		spec := fmt.Sprintf("seed=%d %s groups=3 %s aim-at-each=%s", first+uint64(i), plainCluster, aimedHistories[i%len(aimedHistories)], strings.Join(left, ","))
-		result := runChild(t.Context(), os.Args[0], spec)
-		if result.err != nil {
-			t.Fatal(result)
+	left, seed := []string{"all"}, uint64(environmentNumber(t, "COORDD_SEED", float64(time.Now().Unix())))
+	for range 8 {
+		for i, h := range aimedHistories {
+			if !slices.ContainsFunc(left, func(name string) bool { return aimedHistoryFor(name) == i }) {
+				continue
+			}
+			seed++
+			spec := fmt.Sprintf("seed=%d %s groups=3 %s aim-at-each=%s", seed, plainCluster, h.spec, strings.Join(left, ","))
+			result := runChild(t.Context(), os.Args[0], spec)
+			if result.err != nil {
+				t.Fatal(result)
+			}
+			left = slices.DeleteFunc(strings.Split(result.lines(missedPrefix)[0], ","), func(name string) bool { return name == "" || slices.Contains(aimedNever, name) })
+			t.Logf("left after %s: %v", h.spec, left)
 		}
-		left = slices.DeleteFunc(strings.Split(result.lines(missedPrefix)[0], ","), func(name string) bool { return name == "" || slices.Contains(aimedNever, name) })
-		t.Logf("after history %d: %v", i+1, left)
 	}
 	if len(left) > 0 {
 		t.Errorf("no history proposed %v; add a scenario to integration/load/scenarios.txt", left)

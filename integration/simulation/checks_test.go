@@ -188,12 +188,12 @@ func (h *history) checkRate(before int64) {
 }
 
 // ballast never changes. It gives snapshots and slot moves some weight.
-var ballast = traffic.Dataset{Prefix: "{ballast}", Keys: 64}
+var ballast = traffic.Dataset{Prefix: "ballast", Keys: 64}
 
 const ballastRepeats = 40
 
 func ballastEntry(i int) (key, value string) {
-	return fmt.Sprint("ballast:", i), strings.Repeat(ballast.Value(i), ballastRepeats)
+	return ballast.Key(i), strings.Repeat(ballast.Value(i), ballastRepeats)
 }
 
 func (h *history) writeBallast() {
@@ -204,7 +204,7 @@ func (h *history) writeBallast() {
 }
 
 func (h *history) checkBallast(at *member) {
-	for i := range ballast.Keys {
+	for i := 0; i < ballast.Keys && !h.has("cache"); i++ { // which evicts it
 		key, value := ballastEntry(i)
 		if reply, ok := h.insist(at, "SET", key, value, "GET"); ok && reply.Str != value { // a write, for stale reads
 			h.fail("lost write: %s has %d of its %d bytes", key, len(reply.Str), len(value))

@@ -138,7 +138,9 @@ func (e *episode) cut(what string, nodes []*member, cut func(from, to *sim.Machi
 func (e *episode) isolate(m *member) func() { return e.cutOff([]*member{m}) }
 
 func (e *episode) cutOff(side []*member) func() {
-	inside := func(machine *sim.Machine) bool { return slices.Contains(side, e.memberOn(machine)) }
+	inside := func(machine *sim.Machine) bool {
+		return slices.ContainsFunc(side, func(m *member) bool { return m.Machine == machine })
+	}
 	return e.cut("partition", side, func(from, to *sim.Machine) bool { return inside(from) != inside(to) })
 }
 

@@ -54,10 +54,6 @@ func (h *history) locked(f func()) {
 	f()
 }
 
-func (h *history) memberOn(machine *sim.Machine) *member {
-	return h.all[slices.IndexFunc(h.all, func(m *member) bool { return m.Machine == machine })]
-}
-
 // dialMember keeps clients from a new node until it is known to be in the right cluster.
 func (h *history) dialMember(addr string) (*cluster.Client, error) {
 	host, _, _ := strings.Cut(addr, ":")
@@ -97,7 +93,7 @@ func (h *history) start(m *member) {
 		case len(join) == 1:
 		case m.expects && h.comeAndGo():
 			flags = append(flags, "--join", strings.Join(join, ","), "--bootstrap-expect", "3")
-		case m.expects:
+		case m.expects && h.nodes > 1:
 			flags = append(flags, "--join", strings.Join(join, ","), "--bootstrap-expect", strconv.Itoa(h.nodes))
 		default:
 			flags = append(flags, "--join", strings.Join(join, ","))

@@ -179,17 +179,24 @@ func (h *history) planEpisode() (runs []func()) {
 	for range operationCount {
 		add(operations())
 	}
-	for range max([]int{0, 1, 1, 1, 2, 2, 3}[h.rand.IntN(7)], 1-len(planned)) {
+	for range []int{0, 1, 1, 1, 2, 2, 3}[h.rand.IntN(7)] {
 		add(faults())
+	}
+	if len(planned) == 0 {
+		add(slices.Concat(faults(), operations()))
 	}
 	h.sim.Logf("episode: %v", planned)
 	return runs
 }
 
-func (h *history) runEpisode(runs []func()) {
+// runEpisode starts each of runs after a random delay, and the others at once.
+func (h *history) runEpisode(runs []func(), atOnce ...func()) {
 	calm := h.load.Board.Disturb()
 	defer calm()
 	var running sync.WaitGroup
+	for _, run := range atOnce {
+		running.Go(run)
+	}
 	for _, run := range runs {
 		delay := time.Duration(h.rand.Int64N(int64(1500 * time.Millisecond)))
 		running.Go(func() {

@@ -81,11 +81,17 @@ func (e *episode) thinLinks(nodes []*member) (heal func()) {
 			m.ChangeLink(func(l *simnet.Link) { l.Rate = rate })
 		}
 	}
-	unmark, uncut := e.hurtAll(), e.load.Clock.CutLink()
+	unmark := e.hurtAll()
+	e.atEnd(e.load.Clock.CutLink())
 	setRate(20_000)
 	return func() {
 		setRate(0)
-		uncut()
+		for _, m := range nodes {
+			resetAll(e.sim.ClientConns(m.Machine)) // or their backlog would go on trickling
+			for _, other := range e.all {
+				resetAll(slices.Concat(e.sim.Net.Conns(m.Host(), other.Host()), e.sim.Net.Conns(other.Host(), m.Host())))
+			}
+		}
 		unmark()
 	}
 }
@@ -295,15 +301,19 @@ func (e *episode) failover() func() {
 	}
 }
 
-// configure changes settings that reach the groups through their logs, to values that no client notices.
+// configure changes a user and settings, to values that no client notices.
 func (e *episode) configure() func() {
-	if !e.hasVersion(store.FeatureV4) {
-		return nil
+	requests := [][]string{{"ACL", "SETUSER", "spare", "on", fmt.Sprint(">", e.Uint64())}, {"CONFIG", "SET", "notify-keyspace-events", "KEA"}}
+	if e.hasVersion(store.FeatureV4) {
+		for _, name := range []string{"request-max-steps", "script-max-steps", "changes-retention", "once-retention", "fence-max-released", "stream-node-max-bytes"} {
+			requests = append(requests, []string{"CONFIG", "SET", name, strconv.Itoa(900_000_000 + e.IntN(1000))})
+		}
 	}
 	return func() {
 		e.sim.Logf("configure")
-		for _, name := range []string{"request-max-steps", "script-max-steps", "changes-retention", "once-retention", "fence-max-released", "stream-node-max-bytes"} {
-			e.insist(nil, "CONFIG", "SET", name, strconv.Itoa(900_000_000+e.IntN(1000)))
+		for _, i := range e.Perm(len(requests)) {
+			time.Sleep(e.between(0, 2*time.Second))
+			e.insist(nil, requests[i]...)
 		}
 	}
 }

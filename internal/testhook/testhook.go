@@ -21,7 +21,7 @@ type Hooks struct {
 	BootTime func() time.Duration
 	// Yield replaces runtime.Gosched where the node measures its scheduling delay.
 	Yield func()
-	// Sync is called once for each fsync of a log append or a vote, before the write. It may block.
+	// Sync is called once for each fsync of a log append, a vote or a snapshot, before the write. It may block.
 	Sync func()
 	// Trace is given the commands of a group at each Stage. It must not change them, and may
 	// block except at Proposed.

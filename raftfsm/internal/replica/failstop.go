@@ -107,6 +107,9 @@ func (s failStopSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c 
 	if err := s.stable.beforeWrite(); err != nil {
 		return nil, err
 	}
+	if sync := s.stable.BeforeWrite; sync != nil { // in simulated time, two snapshots would get one name
+		sync()
+	}
 	return s.SnapshotStore.Create(v, index, term, c, ci, t)
 }
 
