@@ -11,7 +11,7 @@ import (
 const cacheValue = 20_000
 
 // Cache returns the crew that keeps a cluster at its memory limit, under changing policies. Writes may
-// be refused with OOM, but a key has its last value or none, and deleting always works. It evicts other
+// be refused with OOM or DISKFULL, but a key has its last value or none, and deleting always works. It evicts other
 // crews' keys, so it must work alone. It needs feature version 4.
 func Cache() Crew {
 	return &owners{requests: "request at the memory limit", clients: 4, newClient: func(c keyOwner) func() {
@@ -33,10 +33,8 @@ func (c *cacheClient) operate() {
 	case n == 0 || c.count == 1:
 		policy := []string{"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-ttl"}[c.rand.IntN(5)]
 		c.request([]string{"CONFIG", "SET", "maxmemory", "1500kb", "maxmemory-policy", policy})
-	case n == 1:
-		c.request([]string{"CONFIG", "SET", "disk-reserve", []string{"0", "0", "100000gb"}[c.rand.IntN(3)]})
-	case n == 2:
-		c.request([]string{"CLIENT", "NO-TOUCH", []string{"ON", "OFF"}[c.rand.IntN(2)]}, []string{"SCHEDULE", keys[0] + ":list", "item", "EVERY", "1000", "ID", "repeat"})
+	case n <= 2:
+		c.request([]string{"CLIENT", "NO-TOUCH", []string{"ON", "OFF"}[c.rand.IntN(2)]}, []string{"SCHEDULE", keys[0] + ":list", "item", "DELAY", "0", "EVERY", "1000", "ID", "repeat"})
 	case n == 3:
 		c.request([]string{"BLMOVE", keys[0] + ":list", keys[1] + ":list", "LEFT", "LEFT", "0.05"}, []string{"ONCE", c.owner, fmt.Sprint(c.count), "0", "INCR", keys[0] + ":n"})
 	case n == 4:
@@ -71,7 +69,7 @@ func (c *cacheClient) request(commands ...[]string) bool {
 	}
 	failed := slices.IndexFunc(replies, resp.Reply.IsError)
 	switch {
-	case err == nil && (failed < 0 || strings.Contains(replies[failed].Str, "OOM")):
+	case err == nil && (failed < 0 || strings.Contains(replies[failed].Str, "OOM") || strings.Contains(replies[failed].Str, "DISKFULL")):
 		c.crew.answered.Add(1)
 		return failed < 0
 	case c.Board.calmSince(before.at) && (err == nil || !c.Board.touched(c.dialled)):

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"coordd/integration/cluster"
 	"coordd/resp"
 
 	"github.com/anishathalye/porcupine"
@@ -167,6 +168,7 @@ func (c *resender) attempt(request [][]string, timeout time.Duration) (_ resp.Re
 		c.node, c.dialled = c.home, c.Board.look(c.home)
 	}
 	c.conn.Timeout = timeout
+	defer func() { c.conn.Timeout = cluster.OpTimeout }()
 	replies, err := c.exchange(request...)
 	if err != nil {
 		return resp.Reply{}, err

@@ -92,9 +92,12 @@ var aimedNever = []string{
 var aimedHistories = []struct{ spec, provokes string }{
 	{"workloads=scenarios,leases actions=configure", ""},
 	{"workloads=across-groups,scenarios actions=reshard,pause", "coordd.txn- coordd.move coordd.slots meta/ placement"},
-	{"workloads=cache actions=slow-link", "coordd.evict coordd.full coordd.short coordd.pause-repeats"},
-	{"workloads=once-pops,messages actions=remove,drain,pause nodes=5", "coordd.forget coordd.rejoin node/ gone/ drain/"},
-	{"workloads=appends actions=configure version=1", "coordd.acl.put coordd.config.set coordd.from"},
+	{"workloads=cache actions=low-disk", "coordd.evict coordd.full coordd.short coordd.pause-repeats"},
+	{"workloads=once-pops,messages,scenarios actions=pause", "coordd.forget coordd.rejoin"},
+	{"workloads=renewals actions=remove nodes=4 episodes=1", "node/ gone/"},
+	{"workloads=renewals actions=drain episodes=1", "drain/"},
+	{"workloads=jobs actions=configure version=1 episodes=1", "coordd.acl.put coordd.config.set"},
+	{"workloads=appends actions=failover version=2 episodes=1", "coordd.from"},
 	{"workloads=jobs actions=raise-version,reshard version=1", "coordd.shared.seal"},
 }
 
@@ -115,7 +118,7 @@ func TestFaultAtEveryInternalCommand(t *testing.T) {
 	}
 	t.Parallel()
 	left, seed := []string{"all"}, uint64(environmentNumber(t, "COORDD_SEED", float64(time.Now().Unix())))
-	for range 8 {
+	for range 12 {
 		for i, h := range aimedHistories {
 			if !slices.ContainsFunc(left, func(name string) bool { return aimedHistoryFor(name) == i }) {
 				continue

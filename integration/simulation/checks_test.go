@@ -51,7 +51,7 @@ func (h *history) settle() {
 	pending := h.afterEpisode
 	h.afterEpisode, h.wrongClocks = nil, false
 	for _, m := range h.all {
-		m.claimed = false
+		m.claimed, m.leaving = false, false
 	}
 	h.mu.Unlock()
 	for _, f := range pending {
@@ -155,6 +155,20 @@ func (e *episode) checkFreshRead(m *member) {
 			e.fail("stale read: %v misses a write that %v has acknowledged", m, others[0])
 		}
 	})
+}
+
+const outageLockTTL = 7 * time.Second
+
+// holdLockThrough takes a lock before an outage that is longer than its TTL. Afterwards it must still be held.
+func (e *episode) holdLockThrough(outage time.Duration) (check func()) {
+	lock, began := []string{"LOCK", fmt.Sprint("outage:", e.Uint64()), "owner", fmt.Sprint(outageLockTTL.Milliseconds())}, time.Now()
+	token, _ := e.insist(nil, lock...)
+	return func() {
+		again, _ := e.insist(nil, lock...)
+		if uptime := time.Since(began) - outage; uptime < outageLockTTL-1500*time.Millisecond && again.Int != token.Int {
+			e.fail("lost lock: an outage of %v counted against a TTL of %v, beside at most %v with a leader", outage, outageLockTTL, uptime)
+		}
+	}
 }
 
 // rateWindow is long enough to even out the clients' pauses.

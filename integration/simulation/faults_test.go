@@ -3,7 +3,6 @@ package simulation
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -30,6 +29,7 @@ func faults() []action {
 		{"slow-route", 3, (*episode).slowRoute},
 		{"slow-link", 1, (*episode).slowLink},
 		{"slow-disk", 2, (*episode).slowDisk},
+		{"low-disk", 6, (*episode).lowDisk},
 		{"broken-connections", 2, (*episode).breakConnections},
 		{"half-open", 1, (*episode).halfOpen},
 		{"clock-step", 2, (*episode).stepClocks},
@@ -224,31 +224,23 @@ func (e *episode) outage() func() {
 	}
 	begin := []nodeFault{e.kill, e.powerOff, e.pause, e.pause, e.isolate}[e.IntN(5)]
 	d := []time.Duration{e.between(time.Second, 4*time.Second), requestTimeout + e.between(-1500*time.Millisecond, 3*time.Second)}[e.IntN(2)]
-	checksLock := e.isFixed() && e.hasVersion(store.FeatureV2) && d > outageLockTTL
+	checksLock := e.isFixed() && e.hasVersion(store.FeatureV2) && d > outageLockTTL && !e.has("cache")
 	return func() {
-		lock := []string{"LOCK", fmt.Sprint("outage:", e.Uint64()), "owner", strconv.FormatInt(outageLockTTL.Milliseconds(), 10)}
-		asked := time.Now()
-		token, _ := e.insist(nil, lock...)
 		heals := make([]func(), len(nodes))
 		var beginning sync.WaitGroup
+		if checksLock {
+			defer e.holdLockThrough(d)()
+		}
 		for i, m := range nodes {
 			beginning.Go(func() { heals[i] = begin(m) })
 		}
 		beginning.Wait()
-		uptime := time.Since(asked)
 		time.Sleep(d)
-		ended := time.Now()
 		for _, heal := range heals {
 			heal()
 		}
-		again, _ := e.insist(nil, lock...)
-		if uptime += time.Since(ended); checksLock && uptime < outageLockTTL-1500*time.Millisecond && again.Int != token.Int {
-			e.fail("an outage of %v counted against a lock of %v, which had a leader for at most %v", d, outageLockTTL, uptime)
-		}
 	}
 }
-
-const outageLockTTL = 7 * time.Second
 
 // smallMTU lets only heartbeats through. That can stall every node until the leader has stepped down.
 func (e *episode) smallMTU() func() {
@@ -299,6 +291,18 @@ func (e *episode) slowDisk() func() {
 			m.SetSyncTime(sim.SyncTime)
 			heal()
 		}
+	})
+}
+
+// lowDisk puts a node below its disk reserve. Only the cache's clients expect writes to be refused.
+func (e *episode) lowDisk() func() {
+	if !e.has("cache") {
+		return nil
+	}
+	return e.onOne(func(m *member) func() {
+		e.sim.Logf("low disk: %v", m)
+		e.configureNode(m, "disk-reserve", "100000gb")
+		return func() { e.configureNode(m, "disk-reserve", "0") }
 	})
 }
 

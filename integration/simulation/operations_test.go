@@ -194,8 +194,9 @@ func (e *episode) leave() func() {
 			e.sim.Logf("leave: %v", m)
 			defer e.hurt(true, m)()
 			e.markLeaving(m)
+			logged := len(m.Log())
 			err := m.Stop(operationLimit)
-			if log := m.Log(); strings.LastIndex(log, "stopping without having left") <= strings.LastIndex(log, "left the cluster;") {
+			if !strings.Contains(m.Log()[logged:], "without having left") {
 				return
 			}
 			if err == nil {
@@ -285,12 +286,7 @@ func (e *episode) drain() func() {
 		reply, err := e.anyMember().node.Try("CLUSTER", "DRAIN", id)
 		e.sim.Logf("drain: %v: %s %v", m, reply.Str, err)
 		time.Sleep(e.duration())
-		e.await(operationLimit, "undrain", func() error {
-			if reply, err := e.anyMember().node.Try("CLUSTER", "UNDRAIN", id); (err != nil || reply.IsError()) && !e.isGone(m) {
-				return fmt.Errorf("%v%s", err, reply.Str)
-			}
-			return nil
-		})
+		e.untilGone(m, e.anyMember, "CLUSTER", "UNDRAIN", id)
 	}
 }
 
@@ -318,6 +314,21 @@ func (e *episode) configure() func() {
 	}
 }
 
+// configureNode changes a setting of one node.
+func (e *episode) configureNode(m *member, name, value string) {
+	e.untilGone(m, func() *member { return m }, "CONFIG", "SET", name, value)
+}
+
+// untilGone repeats a command that concerns m until it succeeds, or m has been removed.
+func (e *episode) untilGone(m *member, at func() *member, args ...string) {
+	e.await(operationLimit, fmt.Sprint(args, " for ", m), func() error {
+		if reply, err := at().node.Try(args...); (err != nil || reply.IsError()) && !e.isGone(m) {
+			return fmt.Errorf("%v%s", err, reply.Str)
+		}
+		return nil
+	})
+}
+
 // raiseVersion lets go of a feature version that was held back.
 func (e *episode) raiseVersion() func() {
 	if e.hasVersion(store.LatestFeatureVersion) || len(e.planned) > 0 {
@@ -327,12 +338,7 @@ func (e *episode) raiseVersion() func() {
 		e.sim.Logf("raising the feature version")
 		e.locked(func() { e.featureVersion = store.LatestFeatureVersion })
 		for _, m := range e.filter(func(m *member) bool { return m.used }) {
-			e.await(operationLimit, "the new limit at "+m.Name, func() error {
-				if reply, err := m.node.Try("CONFIG", "SET", "max-feature-version", "0"); (err != nil || reply.IsError()) && !e.isGone(m) {
-					return fmt.Errorf("%v%s", err, reply.Str)
-				}
-				return nil
-			})
+			e.configureNode(m, "max-feature-version", "0")
 		}
 	}
 }
