@@ -3,6 +3,7 @@ package load
 import (
 	"cmp"
 	"sync/atomic"
+	"time"
 
 	"coordd/resp"
 )
@@ -25,6 +26,7 @@ func (*owners) keepLast()      {} // a fault shows what its client expected
 func (o *owners) join(w *Workload) {
 	for i := range cmp.Or(o.clients, ownersPerCrew) {
 		c := keyOwner{w.newResender(int(w.nextID.Load()+int64(i)) % len(w.addrs)), o}
+		c.think = min(w.ThinkTime, 300*time.Millisecond) // their number does not grow with the nodes
 		operate := o.newClient(c)
 		w.wg.Go(func() {
 			c.run(func() {

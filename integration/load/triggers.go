@@ -20,8 +20,7 @@ type trigger struct {
 }
 
 func (c *trigger) operate() {
-	fresh := c.prefix == ""
-	if fresh {
+	if c.prefix == "" {
 		c.made++
 		c.prefix = fmt.Sprintf("trigger:%d:%d:", c.id, c.made)
 	}
@@ -29,9 +28,9 @@ func (c *trigger) operate() {
 	var request [][]string
 	var want []string
 	wrap := c.inAnyForm()
-	for _, key := range numbered(c.prefix, 6) {
+	for _, key := range numbered(c.prefix, 2+c.rand.IntN(16)) {
 		switch n := c.rand.IntN(3); {
-		case fresh || n == 0:
+		case n == 0:
 			request, want = append(request, wrap("LPUSH", key+":list", "item")...), append(want, "changed "+key+":list")
 		case n == 1:
 			request = append(request, wrap("EXPIRE", key+":list", "86400")...)

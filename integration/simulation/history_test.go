@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -113,7 +114,8 @@ func (h *history) startCluster() {
 func (h *history) startClients() {
 	w := h.load
 	w.Dial, w.StaleReads = h.dialMember, h.reads == "stale"
-	w.ThinkTime = time.Duration(len(h.all)) * 50 * time.Millisecond // most crews have clients for each node
+	// Most crews have clients for each node, and each replica spends CPU time on their writes.
+	w.ThinkTime = time.Duration(len(h.all)*max(3, cmp.Or(h.replicas, h.nodes))) * 20 * time.Millisecond
 	w.CheckWith(h.sim.Outside)
 	w.ForShards()
 	if w.PerNode = 0; h.has("keys") || h.has("deadlines") {
