@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"coordd/integration/cluster"
-	"coordd/integration/network"
 )
 
 const (
@@ -29,7 +28,7 @@ const (
 
 type faultRig struct {
 	*cluster.Cluster
-	between *network.Network
+	isolate func(*cluster.Node)
 	victim  *cluster.Node // the leader, and the only node that the clients were given
 	proxy   *muteProxy    // in front of victim
 }
@@ -42,7 +41,7 @@ func TestClientsSurviveFaults(t *testing.T) {
 	for name, fault := range map[string]func(*testing.T, faultRig){
 		"kill":       func(t *testing.T, r faultRig) { r.victim.Kill(t) },
 		"freeze":     func(t *testing.T, r faultRig) { r.victim.Pause(t) },
-		"partition":  func(_ *testing.T, r faultRig) { cutOff(r.Cluster, r.between, r.victim) },
+		"partition":  func(_ *testing.T, r faultRig) { r.isolate(r.victim) },
 		"lost reply": func(_ *testing.T, r faultRig) { r.proxy.closeMuted() },
 		"restart": func(t *testing.T, r faultRig) {
 			r.KillAll(t)
@@ -57,7 +56,7 @@ func TestClientsSurviveFaults(t *testing.T) {
 }
 
 func runFault(t *testing.T, fault func(*testing.T, faultRig)) {
-	c, between := startBetween(t)
+	c, isolate := startBehindProxies(t)
 	c.WaitUpgraded(t)
 	victim := c.Leader(t)
 	witness := c.Others(victim)[0]
@@ -68,7 +67,7 @@ func runFault(t *testing.T, fault func(*testing.T, faultRig)) {
 	written := writeAll(drivers)
 	requireApplied(t, witness, drivers, 1)
 	proxy.muting.Store(false)
-	fault(t, faultRig{c, between, victim, proxy})
+	fault(t, faultRig{c, isolate, victim, proxy})
 	struck := time.Now()
 	requireResults(t, written, drivers, 1, func(name string, at time.Time) {
 		t.Logf("%s: answered %v after the fault", name, at.Sub(struck).Round(time.Millisecond))

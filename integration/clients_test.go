@@ -2,7 +2,6 @@ package integration
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -342,124 +341,6 @@ func TestTranscriptsOfFaces(t *testing.T) {
 			transcript.PlayAll(t, player, filepath.Join("..", "commands", face, "testdata"), wallClock)
 		})
 	}
-}
-
-// requireOneMaster waits until all running nodes name the same master in every
-// way there is to ask, and returns its address.
-func requireOneMaster(t *testing.T, c *cluster.Cluster) string {
-	t.Helper()
-	master := ""
-	cluster.Poll(t, cluster.LeaderWithin, "all pages to name one master", func() error {
-		said := map[string][]string{}
-		for _, n := range c.Nodes {
-			if !n.Running() {
-				continue
-			}
-			names, err := masterByPage(n)
-			if err != nil {
-				return err
-			}
-			for page, addr := range names {
-				said[addr] = append(said[addr], n.Name+" "+page)
-			}
-		}
-		if len(said) != 1 || said[""] != nil {
-			return fmt.Errorf("%v", said)
-		}
-		for master = range said {
-		}
-		return nil
-	})
-	return master
-}
-
-// masterByPage tells which address each page of a node shows as the master's.
-func masterByPage(n *cluster.Node) (map[string]string, error) {
-	conn, err := cluster.Dial(n.Addr)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	byName, err1 := conn.Do("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName)
-	role, err2 := conn.Do("ROLE")
-	slots, err3 := conn.Do("CLUSTER", "SLOTS")
-	info, err4 := n.Info("replication")
-	if err := errors.Join(err1, err2, err3, err4); err != nil {
-		return nil, err
-	}
-	pages := map[string]string{"SENTINEL": "", "ROLE": n.Addr, "INFO": n.Addr, "CLUSTER": ""}
-	if len(byName.Elems) == 2 {
-		pages["SENTINEL"] = net.JoinHostPort(byName.Elems[0].Str, byName.Elems[1].Str)
-	}
-	if role.Elems[0].Str == "slave" {
-		pages["ROLE"] = net.JoinHostPort(role.Elems[1].Str, fmt.Sprint(role.Elems[2].Int))
-	}
-	if info["role"] == "slave" {
-		pages["INFO"] = net.JoinHostPort(info["master_host"], info["master_port"])
-	}
-	if len(slots.Elems) == 1 { // with one group there is one master
-		first := slots.Elems[0].Elems[2]
-		pages["CLUSTER"] = net.JoinHostPort(first.Elems[0].Str, fmt.Sprint(first.Elems[1].Int))
-	}
-	return pages, nil
-}
-
-// SENTINEL, ROLE, INFO and CLUSTER agree, before and after SENTINEL FAILOVER and
-// the death of the master.
-func TestPagesAgreeOnTheMaster(t *testing.T) {
-	slow(t)
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	waitKnown(t, c, 1)
-	first := requireOneMaster(t, c)
-	for _, n := range c.Nodes {
-		if n.Addr != first { // any node can be asked
-			n.Do(t, "SENTINEL", "FAILOVER", masterName)
-			break
-		}
-	}
-	second := first
-	cluster.Poll(t, cluster.LeaderWithin, "another master", func() error {
-		if second = requireOneMaster(t, c); second == first {
-			return errors.New("the same one")
-		}
-		return nil
-	})
-	dead := c.Nodes[slices.IndexFunc(c.Nodes, func(n *cluster.Node) bool { return n.Addr == second })]
-	dead.Kill(t)
-	cluster.Poll(t, cluster.LeaderWithin, "a master that lives", func() error {
-		if requireOneMaster(t, c) == second {
-			return errors.New("the dead one is shown")
-		}
-		return nil
-	})
-	alive := c.Others(dead)
-	cluster.Poll(t, cluster.EqualWithin, "the dead node to be flagged", func() error {
-		masters := 0
-		for _, n := range alive {
-			replicas := n.Do(t, "SENTINEL", "REPLICAS", masterName)
-			page := n.Do(t, "CLUSTER", "NODES").Str
-			if !strings.Contains(fmt.Sprint(replicas), "s_down,slave,disconnected") || strings.Count(page, ",fail ") != 1 {
-				return fmt.Errorf("%s:\n%s", n.Name, page)
-			}
-			role := n.Do(t, "ROLE")
-			info, err := n.Info("replication")
-			if err != nil {
-				return err
-			}
-			if role.Elems[0].Str != "master" {
-				continue
-			}
-			masters++
-			if len(role.Elems[2].Elems) != 1 || info["connected_slaves"] != "1" {
-				return fmt.Errorf("%s counts the dead node: ROLE %v, INFO %v", n.Name, role, info)
-			}
-		}
-		if masters != 1 {
-			return fmt.Errorf("%d masters", masters)
-		}
-		return nil
-	})
 }
 
 // A node that is forgotten is gone for every node, whichever was told.

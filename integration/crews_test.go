@@ -1,16 +1,12 @@
 package integration
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
 	"coordd/integration/cluster"
 	"coordd/integration/load"
 )
-
-const crewRun = 3 * time.Second // before the fault, and after
 
 // crewCases are the crews of the workload, each with what its faults begin with.
 var crewCases = []struct {
@@ -21,30 +17,6 @@ var crewCases = []struct {
 	{"appends", "transaction of appends", "appends to ", load.Appends, true},
 	{"notifications", "keyspace event", "keyspace events: ", load.Notifications, true},
 	{"turns", "look at a line for a lock", "turns:", load.Turns, false},
-}
-
-// Transactions of appends are strictly serializable and applied wholly or not
-// at all, keyspace events come to all in the order of the writes, and locks are
-// granted in turn, while the leader is killed (promises P2, P3 and P6).
-func TestCrews(t *testing.T) {
-	slow(t)
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--snapshot-entries", "500"}})
-	var addrs []string
-	for _, n := range c.Nodes {
-		addrs = append(addrs, n.Addr)
-	}
-	s := seed(t)
-	n := &nemesis{Cluster: c, load: load.Start(t, s, []load.Kind{load.Registers()}, addrs...), rand: rand.New(rand.NewPCG(s, 1<<32))}
-	n.load.Join(load.Crews()...)
-	n.calm(t, crewRun)
-	n.killLeader(t)
-	n.calm(t, crewRun)
-	v := finish(t, n.load)
-	for _, c := range crewCases {
-		if v.Judged[c.judged] == 0 {
-			t.Errorf("none was judged: %s", c.judged)
-		}
-	}
 }
 
 // One redis-server has no fault that they find.

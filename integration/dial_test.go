@@ -86,11 +86,11 @@ func TestDialOutlivesItsNode(t *testing.T) {
 	for name, rules := range map[string]string{"cut off": "+@all", "cut off, without CLUSTER or INFO": "+@read +@write +@pubsub -@dangerous"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, between := startNodesBetween(t, 3, "--request-timeout", "10m")
+			c, isolate := startBehindProxies(t, "--request-timeout", "10m")
 			leader := c.Leader(t)
 			leader.Do(t, strings.Fields("ACL SETUSER app on >pw ~app:* &app:* "+rules)...)
 			addrs := []string{leader.Addr, c.Others(leader)[0].Addr}
-			outliveNode(t, addrs, client.DialConfig{Username: "app", Password: "pw"}, func() { cutOff(c, between, leader) })
+			outliveNode(t, addrs, client.DialConfig{Username: "app", Password: "pw"}, func() { isolate(leader) })
 		})
 	}
 }

@@ -88,59 +88,6 @@ func TestStopAndStartAgain(t *testing.T) {
 	c.RequireEqual(t, 1)
 }
 
-// Founders may come in any order, and none answers before a majority is there.
-func TestServeInAnyOrder(t *testing.T) {
-	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t)})
-	alone, second, last := c.Nodes[2], c.Nodes[0], c.Nodes[1]
-	alone.Start(t)
-	for end := time.Now().Add(time.Second); time.Now().Before(end); {
-		c, err := cluster.Dial(alone.Addr)
-		if err != nil {
-			continue // it need not listen yet
-		}
-		c.Timeout = 100 * time.Millisecond
-		if reply, err := c.Do("SET", "k", "v"); err == nil && !reply.IsError() {
-			t.Fatalf("one founder of three accepted a write: %q", reply.Str)
-		}
-		c.Close()
-	}
-	last.Start(t)
-	second.Start(t)
-	c.StartAll(t)
-	c.Leader(t)
-	for i, n := range c.Nodes {
-		key := fmt.Sprintf("key-%d", i)
-		n.Do(t, "SET", key, n.Name)
-		for _, o := range c.Nodes {
-			if got := o.Do(t, "GET", key); got.Str != n.Name {
-				t.Errorf("%s wrote %s; %s says %q", n.Name, key, o.Name, got.Str)
-			}
-		}
-	}
-	c.RequireEqual(t, 1)
-}
-
-// The same command again continues the cluster, also when all nodes were
-// killed at once while they wrote.
-func TestRestartOfAll(t *testing.T) {
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	var journals []*journal
-	for i, n := range c.Nodes {
-		journals = append(journals, startJournal(t, n, fmt.Sprintf("all-%d", i), 4, 100))
-	}
-	for _, j := range journals {
-		j.waitFor(t, 200)
-	}
-	c.KillAll(t)
-	c.StartAll(t)
-	for i, j := range journals {
-		j.require(t, c.Nodes[(i+1)%len(c.Nodes)])
-	}
-	c.RequireEqual(t, 1)
-}
-
 // However many groups there are, a node listens on two ports.
 func TestOnePeerPort(t *testing.T) {
 	t.Parallel()

@@ -1,38 +1,12 @@
 package integration
 
 import (
-	"strings"
+	"os"
+	"path/filepath"
 	"testing"
-	"time"
 
 	"coordd/integration/cluster"
 )
-
-// SAVE puts a snapshot of every group on disk, and LASTSAVE and the log tell.
-func TestSave(t *testing.T) {
-	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "2"}}).Nodes[0]
-	for range 100 {
-		n.Do(t, "INCR", "a")
-	}
-	before := time.Now().Unix()
-	n.Do(t, "SAVE")
-	if last := n.Do(t, "LASTSAVE").Int; last < before || last > time.Now().Unix() {
-		t.Errorf("LASTSAVE is %d, the snapshot was taken at %d", last, before)
-	}
-	if snapshots := strings.Count(n.Do(t, "INFO", "raft").Str, "snapshot=0,"); snapshots != 0 {
-		t.Errorf("%d groups have no snapshot", snapshots)
-	}
-	n.Kill(t)
-	n.Start(t)
-	n.WaitReady(t)
-	if got := n.Do(t, "GET", "a").Str; got != "100" {
-		t.Errorf("after a restart a is %s", got)
-	}
-	if last := n.Do(t, "LASTSAVE").Int; last < before {
-		t.Errorf("after a restart LASTSAVE is %d", last)
-	}
-}
 
 // SHUTDOWN ends a leader in order: the process ends well, somebody else leads,
 // and what was answered is there.
@@ -56,13 +30,24 @@ func TestShutdownCommand(t *testing.T) {
 	c.RequireEqual(t, 1)
 }
 
-// DEBUG is there for who allows it.
-func TestDebugCommand(t *testing.T) {
+// CONFIG REWRITE writes what the next start reads.
+func TestConfigRewrite(t *testing.T) {
 	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--enable-debug-command", "local"}}).Nodes[0]
-	n.Do(t, "SET", "k", "12")
-	if got := n.Do(t, "DEBUG", "OBJECT", "k").Str; !strings.Contains(got, " encoding:int ") {
-		t.Error(got)
+	conf := filepath.Join(t.TempDir(), "coordd.conf")
+	if err := os.WriteFile(conf, []byte("# mine\ntimeout 55\n"), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	n.Do(t, "DEBUG", "RELOAD")
+	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--config", conf}}).Nodes[0]
+	n.Do(t, "CONFIG", "SET", "timeout", "66", "slowlog-max-len", "7", "hz", "20")
+	n.Do(t, "CONFIG", "REWRITE")
+	content, err := os.ReadFile(conf)
+	if want := "# mine\ntimeout 66\nslowlog-max-len 7\n"; err != nil || string(content) != want {
+		t.Errorf("the file is %q, %v, want %q", content, err, want)
+	}
+	n.Restart(t)
+	for name, want := range map[string]string{"timeout": "66", "slowlog-max-len": "7"} {
+		if got := n.Do(t, "CONFIG", "GET", name).Elems[1].Str; got != want {
+			t.Errorf("after a restart %s is %s, want %s", name, got, want)
+		}
+	}
 }

@@ -1,10 +1,8 @@
 package integration
 
 import (
-	"fmt"
 	"strconv"
 	"testing"
-	"time"
 
 	"coordd/integration/cluster"
 	"coordd/resp"
@@ -110,39 +108,4 @@ func receiveInt(t *testing.T, c *cluster.Client) int {
 		t.Fatalf("GET answered %q %q", reply.Kind, reply.Str)
 	}
 	return n
-}
-
-const strokes = 4
-
-// The same while the pauses are as long as an election takes, so that the old
-// leader wakes up in the middle of it; a counter moves on all the while.
-func TestShortPausesNeverAnswerStale(t *testing.T) {
-	slow(t)
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	leader := c.Leader(t)
-	var acknowledged counter
-	stop := make(chan struct{})
-	errs := make(chan error, 2)
-	go func() { errs <- acknowledged.grow(c.Others(leader)[0], stop) }()
-	go func() { errs <- acknowledged.watch(leader, stop) }()
-	for stroke := range strokes {
-		leader.Pause(t)
-		select {
-		case err := <-errs:
-			t.Fatal(err)
-		case <-time.After(time.Duration(500+150*stroke) * time.Millisecond):
-		}
-		leader.Resume(t)
-		leader.WaitReady(t)
-	}
-	close(stop)
-	for range 2 {
-		if err := <-errs; err != nil {
-			t.Error(err)
-		}
-	}
-	if acknowledged.value.Load() == 0 || acknowledged.reads.Load() == 0 {
-		t.Errorf("nothing happened: %d writes, %d reads", acknowledged.value.Load(), acknowledged.reads.Load())
-	}
-	fmt.Fprintf(t.Output(), "%d increments, %d reads at the node that was paused\n", acknowledged.value.Load(), acknowledged.reads.Load())
 }

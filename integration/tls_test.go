@@ -361,3 +361,21 @@ func TestTLSAlone(t *testing.T) {
 	}
 	n.Process().AwaitOutput(t, "redis-cli --tls")
 }
+
+// waitForMaster waits until n knows the current leader, and returns it. It uses INFO because a
+// SENTINEL command would also make n publish its pending events.
+func waitForMaster(t *testing.T, c *cluster.Cluster, n *cluster.Node) (master *cluster.Node) {
+	t.Helper()
+	cluster.Poll(t, cluster.LeaderWithin, n.Name+" to know the leader", func() error {
+		master = c.Leader(t)
+		want, err := master.Raft(1)
+		if err != nil {
+			return err
+		}
+		if got, err := n.Raft(1); err != nil || want.Role != "leader" || got.Leader != want.Leader {
+			return fmt.Errorf("%s: %+v %v, %s: %+v", n.Name, got, err, master.Name, want)
+		}
+		return nil
+	})
+	return master
+}

@@ -51,3 +51,14 @@ func TestWorkloadRefusesTwoRedises(t *testing.T) {
 		t.Errorf("only these keys were found out: %q", v.Faults)
 	}
 }
+
+// finish stops a workload and reports what it saw.
+func finish(t *testing.T, w *load.Workload) load.Verdict {
+	t.Helper()
+	v := w.Finish()
+	for _, fault := range v.Faults {
+		t.Error(fault)
+	}
+	t.Logf("operations judged: %v over %d keys", v.Judged, v.Keys)
+	return v
+}

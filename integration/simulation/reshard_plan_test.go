@@ -1,4 +1,4 @@
-package integration
+package simulation
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"coordd/integration/cluster"
+	"coordd/integration/internal/sim"
 	"coordd/internal/reshardplan"
 	"coordd/resp"
 	"coordd/ring"
@@ -47,53 +48,48 @@ var planCases = []struct{ calls, plain, strict string }{
 
 // The plan counts a call if and only if it fails after the reshard.
 func TestReshardPlanCountsWhatFails(t *testing.T) {
-	t.Parallel()
-	for name, args := range map[string][]string{"plain": nil, "redirect": {"--redirect", "yes"}, "version 2": {"--max-feature-version", "2"}} {
+	for name, flags := range map[string]string{"Plain": "", "Redirect": "--redirect yes", "Version2": "--max-feature-version 2"} {
 		t.Run(name, func(t *testing.T) {
-			c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
-			if name == "version 2" {
-				c.RequireFeatureVersion(t, 2)
-			} else {
-				c.WaitUpgraded(t)
-			}
-			n, rows := c.Nodes[0], make([]string, len(planCases))
-			fails := planPlayer(t, n)
-			want := map[string]uint64{}
-			for i, pc := range planCases {
-				if rows[i] = pc.strict; args == nil {
-					rows[i] = pc.plain
+			simulate(t, 1, flags, func(t *testing.T, c *sim.Cluster) {
+				if name == "Version2" {
+					c.RequireFeatureVersion(t, 2)
 				}
-				if fails(pc.calls) {
-					t.Fatalf("%s fails on one group", pc.calls)
+				n, rows := c.Nodes[0], make([]string, len(planCases))
+				fails, want := planPlayer(t, n), map[string]uint64{}
+				for i, pc := range planCases {
+					if rows[i] = pc.strict; flags == "" {
+						rows[i] = pc.plain
+					}
+					if fails(pc.calls) {
+						t.Fatalf("%s fails on one group", pc.calls)
+					}
+					if rows[i] != "" {
+						want[rows[i]]++
+					}
+					if got := planCounts(t, n); !maps.Equal(got, want) {
+						t.Fatalf("after %s the plan has %v, want %v", pc.calls, got, want)
+					}
 				}
-				if rows[i] != "" {
-					want[rows[i]]++
+				n.Do(t, "CLUSTER", "RESHARD", "START", "2")
+				n.WaitLayout(t, cluster.Layout{Nodes: 1, Replicas: 1, Groups: 2})
+				for i, pc := range planCases {
+					if got := fails(pc.calls); got != (rows[i] != "") {
+						t.Errorf("%s fails: %v, but the plan counted it as %q", pc.calls, got, rows[i])
+					}
 				}
-				if got := planCounts(t, n); !maps.Equal(got, want) {
-					t.Fatalf("after %s the plan has %v, want %v", pc.calls, got, want)
-				}
-			}
-			n.Admin(t, "reshard", "--groups", "2", "--yes")
-			for i, pc := range planCases {
-				if got := fails(pc.calls); got != (rows[i] != "") {
-					t.Errorf("%s fails: %v, but the plan counted it as %q", pc.calls, got, rows[i])
-				}
-			}
+			})
 		})
 	}
 }
 
 // planPlayer returns a function that runs the calls of a case, and reports whether one got an error.
 func planPlayer(t *testing.T, n *cluster.Node) func(calls string) bool {
-	conn, keys, lease := n.Dial(t), keysOfGroups(2), n.Do(t, "LEASE", "GRANT", "900000").Str
+	conn, keys, lease := connect(t, n), keysOfGroups(2), n.Do(t, "LEASE", "GRANT", "900000").Str
 	far := keys[2-ring.New(2).Owner(ring.SlotOf(lease))]
 	names := strings.NewReplacer("$a", keys[0], "$b", keys[1], "$far", far, "$lease", lease, "$call", "return(redis.call(unpack(ARGV)))")
 	return func(calls string) (failed bool) {
 		for call := range strings.SplitSeq(names.Replace(calls), ";") {
-			reply, err := conn.Do(strings.Fields(call)...)
-			if err != nil {
-				t.Fatal(err)
-			}
+			reply := conn.expect(call, "...")
 			failed = failed || reply.IsError() || slices.ContainsFunc(reply.Elems, resp.Reply.IsError)
 		}
 		return failed

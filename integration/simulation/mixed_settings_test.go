@@ -1,4 +1,4 @@
-package integration
+package simulation
 
 import (
 	"fmt"
@@ -6,13 +6,15 @@ import (
 	"testing"
 
 	"coordd/integration/cluster"
+	"coordd/integration/internal/sim"
 )
 
 // Each node leads in turn, and every node sends commands whose results depend on the settings.
 func TestReplicasAgreeUnderMixedSettings(t *testing.T) {
-	slow(t)
-	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t)})
+	sim.Run(t, cluster.Options{}, replicasAgreeUnderMixedSettings)
+}
+
+func replicasAgreeUnderMixedSettings(t *testing.T, c *sim.Cluster) {
 	for name, values := range map[string]string{
 		"reads": "lease quorum stale", "raft-log": "wal bolt wal", "snapshot-entries": "20 100 16384", "request-timeout": "30s 40s 1m",
 		"request-max-steps": "1000000 100000000 1000000000", "script-max-steps": "1000000000 1000000 100000000",
@@ -36,14 +38,12 @@ func TestReplicasAgreeUnderMixedSettings(t *testing.T) {
 				"XADD|s|MAXLEN|~|2|*|f|v", "XADD|s#|IDMP|p|#|*|f|v", "SETRANGE|k#|2000000|x", "LOCK|l#|me|60000", "UNLOCK|l#|me", "SET|t#|v|PX|1",
 				"EVAL|for i = 1, 1e6 do end return redis.call('INCR', 'n')|0", "EVAL|return redis.call('INCRBY', 'n', string.len(string.rep('x', 2e6)))|0",
 			} {
-				if _, err := cluster.Do(n.Addr, strings.Split(strings.ReplaceAll(command, "#", fmt.Sprint(round)), "|")...); err != nil {
+				if _, err := n.Try(strings.Split(strings.ReplaceAll(command, "#", fmt.Sprint(round)), "|")...); err != nil {
 					t.Fatalf("%s at %s: %v", command, n.Name, err)
 				}
 			}
 		}
 		c.RequireEqual(t, 1)
 	}
-	if reply, err := cluster.Do(c.Nodes[1].Addr, "EXISTS", "s", "s9", "n"); err != nil || reply.Int != 3 {
-		t.Errorf("the commands have not run: %v, %v", reply, err)
-	}
+	expect(t, c.Nodes[1], "EXISTS s s9 n", ":3")
 }

@@ -1,0 +1,36 @@
+//go:build linux
+
+package integration
+
+import (
+	"net"
+	"slices"
+	"testing"
+
+	"coordd/integration/cluster"
+	"coordd/integration/network"
+)
+
+// startBehindProxies starts three nodes. isolate cuts one off from the others, but not from its clients.
+func startBehindProxies(t *testing.T, args ...string) (c *cluster.Cluster, isolate func(*cluster.Node)) {
+	t.Helper()
+	var sockets cluster.Sockets
+	proxies := network.New(seed(t), func(conn net.Conn) (int, bool) {
+		var pids []int
+		for _, n := range c.Nodes {
+			pids = append(pids, n.PID())
+		}
+		pid, err := sockets.Dialler(conn, pids)
+		return slices.Index(pids, pid), err == nil
+	})
+	c = cluster.New(t, cluster.Options{
+		Binary: binary(t), Args: args,
+		Via: func(node int, peerAddr string) string { return proxies.Gate(t, node, peerAddr) },
+	})
+	c.StartAll(t)
+	waitKnown(t, c, 1)
+	return c, func(n *cluster.Node) {
+		at := slices.Index(c.Nodes, n)
+		proxies.Impose(func(from, to int) network.Effect { return network.Effect{Cut: from == at || to == at} })
+	}
+}
