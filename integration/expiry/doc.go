@@ -1,3 +1,3 @@
-// Package expiry tests, on real processes, that keys and leases expire neither early
-// nor late when wall clocks step and when the cluster has no leader.
+// Package expiry tests TTLs and leases in the cases that need real processes: an upgrade from a
+// release whose log time is ahead, and SIGSTOP. The other cases are in package simulation.
 package expiry

@@ -3,154 +3,139 @@ package expiry
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
-	"coordd/resp"
 )
 
 const (
-	shortTTL  = time.Second
-	longTTL   = 30 * time.Minute // outlasts a test, but not a clock step
-	clockStep = time.Hour
-	rounding  = 20 * time.Millisecond // of log time, over several leaders
+	longTTL  = 30 * time.Minute      // outlasts a test, but not a clock step
+	rounding = 20 * time.Millisecond // of log time, over several leaders
 )
 
-// binaries are the paths of release 0.1.0 and the current server, with settable clocks.
-type binaries struct{ old, new string }
+// create makes a key, a lock and a set member with a TTL. The function that it returns waits for
+// all to expire. It fails if one does so early, counting an extension of the lock and the member.
+func create(t *testing.T, n *cluster.Node, name string, ttl time.Duration) (requireExpiry func(extension time.Duration)) {
+	created, ms := time.Now(), fmt.Sprint(ttl.Milliseconds())
+	n.Do(t, "SET", name+":key", "v", "PX", ms)
+	n.Do(t, "LOCK", name+":lock", "owner", ms)
+	n.Do(t, "SADD", name+":set", "m")
+	n.Do(t, "PEXPIREMEMBER", name+":set", "m", ms)
+	return func(extension time.Duration) {
+		cluster.Poll(t, 30*time.Second, name+" to expire", func() (err error) {
+			for key, least := range map[string]time.Duration{name + ":key": ttl, name + ":lock": ttl + extension, name + ":set": ttl + extension} {
+				if n.Do(t, "EXISTS", key).Int > 0 {
+					err = fmt.Errorf("%s exists", key)
+				} else if age := time.Since(created); age+rounding < least {
+					t.Fatalf("%s expired within %v, want at least %v", key, age, least)
+				}
+			}
+			return err
+		})
+	}
+}
+
+func remaining(t *testing.T, n *cluster.Node, key string) time.Duration {
+	t.Helper()
+	return time.Duration(n.Do(t, "PTTL", key).Int) * time.Millisecond
+}
+
+// checkWallTime returns an error unless n reads absolute deadlines by real time.
+func checkWallTime(t *testing.T, n *cluster.Node) error {
+	began := time.Now()
+	n.Do(t, "SET", "absolute", "v", "PXAT", fmt.Sprint(began.Add(longTTL).UnixMilli()))
+	if left := remaining(t, n, "absolute"); (left - longTTL).Abs() > time.Since(began)+time.Minute {
+		return fmt.Errorf("a deadline %v from now has a TTL of %v", longTTL, left)
+	}
+	return nil
+}
 
 func TestExpiry(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs release 0.1.0 from git history")
 	}
 	release, current := build.Releases()[0].Source(t), build.Current(t)
-	b := binaries{old: release.Build(t, release.ClockPatch()), new: current.Build(t, current.ClockPatch())}
-	run := func(name string, test func(*testing.T)) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t)
-		})
-	}
-	for name, step := range map[string]time.Duration{"Forward": clockStep, "Back": -clockStep} {
-		run("LeaderClockSteps"+name, func(t *testing.T) { b.testLeaderClockStep(t, step) })
-		run("NextLeaderClockSteps"+name, func(t *testing.T) { b.testNextLeaderClockStep(t, step) })
-		run("SingleNodeClockSteps"+name, func(t *testing.T) { b.testSingleNodeClockStep(t, step) })
-	}
-	run("MajoritySetsWallTime", b.testMajoritySetsWallTime)
-	run("FutureLogTimeOneNode", func(t *testing.T) { b.testFutureLogTime(t, 1) })
-	run("FutureLogTimeThreeNodes", func(t *testing.T) { b.testFutureLogTime(t, 3) })
-	for _, o := range outages {
-		run("Outage"+o.name, func(t *testing.T) { b.testOutage(t, o) })
-	}
+	oldBinary, newBinary := release.Build(t, release.ClockPatch()), current.Build(t, current.ClockPatch())
+	t.Run("FutureLogTimeOneNode", func(t *testing.T) { testFutureLogTime(t, oldBinary, newBinary, 1) })
+	t.Run("FutureLogTimeThreeNodes", func(t *testing.T) { testFutureLogTime(t, oldBinary, newBinary, 3) })
+	t.Run("AllPaused", func(t *testing.T) { testAllPaused(t, newBinary) })
 }
 
-// A testCluster is a cluster whose wall clocks can be set.
-type testCluster struct {
-	*cluster.Cluster
-	clocks map[*cluster.Node]build.Clock
-}
-
-func start(t *testing.T, binary string, nodes int) testCluster {
-	c := testCluster{cluster.New(t, cluster.Options{Binary: binary, Nodes: nodes}), map[*cluster.Node]build.Clock{}}
+// One write under a fast clock leaves the release's log time an hour ahead.
+func testFutureLogTime(t *testing.T, oldBinary, newBinary string, nodes int) {
+	t.Parallel()
+	c, clock := cluster.New(t, cluster.Options{Binary: oldBinary, Nodes: nodes}), build.Clock(filepath.Join(t.TempDir(), "clock"))
 	for _, n := range c.Nodes {
-		c.clocks[n] = build.Clock(filepath.Join(t.TempDir(), "clock"))
-		n.Env = []string{c.clocks[n].Env()}
+		n.Env = []string{clock.Env()}
 	}
 	c.StartAll(t)
-	return c
-}
-
-func (c testCluster) setClock(t *testing.T, n *cluster.Node, offset time.Duration) {
-	t.Helper()
-	if err := c.clocks[n].Set(offset, 0); err != nil {
-		t.Fatal(err)
+	n := c.Nodes[0]
+	for _, offset := range []time.Duration{time.Hour, 0} {
+		if err := clock.Set(offset, 0); err != nil {
+			t.Fatal(err)
+		}
+		n.Do(t, "INCR", "writes")
 	}
-}
-
-// A kind is something that expires. In its commands, KEY and MS are placeholders.
-type kind struct {
-	name   string
-	lease  bool // extended by outages
-	create []string
-	count  string // replies 1 until it has expired, then 0
-	field  string // where the count is, if the reply has several
-}
-
-var kinds = []kind{
-	{"key", false, []string{"SET KEY v PX MS"}, "EXISTS KEY", ""},
-	{"lock", true, []string{"LOCK KEY owner MS"}, "EXISTS KEY", ""},
-	{"member", true, []string{"SADD KEY m", "PEXPIREMEMBER KEY m MS"}, "SCARD KEY", ""},
-	{"ticket", true, []string{"SADD KEY m", "PICK KEY LEAST PX MS"}, "PICKINFO KEY", "outstanding"},
-	{"reservation", true, []string{"LPUSH KEY job", "RESERVE KEY worker PX MS MAXTRIES 1"}, "QUEUEINFO KEY", "reserved"},
-}
-
-// A batch is one of each kind, all with the same TTL.
-type batch struct {
-	name    string
-	ttl     time.Duration
-	created time.Time     // before the first command
-	outage  time.Duration // by which its leases must have been extended, at least
-}
-
-func create(t *testing.T, n *cluster.Node, name string, ttl time.Duration) batch {
-	t.Helper()
-	b := batch{name: name, ttl: ttl, created: time.Now()}
-	for _, k := range kinds {
-		for _, command := range k.create {
-			n.Do(t, b.args(k, command)...)
+	if checkWallTime(t, n) == nil {
+		t.Fatal("the release's log time is not in the future")
+	}
+	create(t, n, "long", longTTL)
+	requireExpiry := create(t, n, "frozen", time.Second)
+	for _, each := range c.Nodes {
+		each.Stop(t)
+		each.Binary = newBinary
+		c.StartAll(t)
+	}
+	c.WaitUpgraded(t)
+	requireExpiry(0)
+	cluster.Poll(t, time.Minute, "wall time to follow the clocks", func() error { return checkWallTime(t, n) })
+	requireCorrectTime := func(stage string) {
+		create(t, n, stage, time.Second)(0)
+		key, lock := remaining(t, n, "long:key"), remaining(t, n, "long:lock")
+		if err := checkWallTime(t, n); err != nil || min(key, lock) <= 0 || max(key, lock) > longTTL || n.Do(t, "SCARD", "long:set").Int != 1 {
+			t.Fatalf("%s: TTLs of %v are now %v and %v, or a member has expired (error: %v)", stage, longTTL, key, lock, err)
 		}
 	}
-	return b
+	requireCorrectTime("upgraded")
+	c.KillAll(t)
+	c.StartAll(t)
+	requireCorrectTime("restarted")
 }
 
-func (b batch) args(k kind, command string) []string {
-	return strings.Fields(strings.NewReplacer("KEY", b.name+":"+k.name, "MS", fmt.Sprint(b.ttl.Milliseconds())).Replace(command))
-}
-
-// requireNotEarly fails if anything has expired too soon, and returns what is left.
-func (b batch) requireNotEarly(t *testing.T, n *cluster.Node) (left []string) {
-	t.Helper()
-	for _, k := range kinds {
-		want := b.ttl
-		if k.lease {
-			want += b.outage
-		}
-		if count(n.Do(t, b.args(k, k.count)...), k.field) > 0 {
-			left = append(left, k.name)
-		} else if age := time.Since(b.created); age+rounding < want {
-			t.Fatalf("%s: the %s expired within %v, want at least %v", b.name, k.name, age, want)
-		}
+// SIGSTOP also stops the nodes' timers, which a simulated pause does not.
+func testAllPaused(t *testing.T, binary string) {
+	t.Parallel()
+	const (
+		ttl       = 3 * time.Second
+		downtime  = 4 * time.Second
+		detection = time.Second // a leader may take this long to notice that it lost the quorum
+	)
+	c := cluster.Start(t, cluster.Options{Binary: binary})
+	c.WaitUpgraded(t)
+	n := c.Leader(t)
+	create(t, n, "long", longTTL)
+	time.Sleep(time.Second)
+	lock, key, began := remaining(t, n, "long:lock"), remaining(t, n, "long:key"), time.Now()
+	requireExpiry, extension := create(t, n, "short", ttl), time.Duration(0)
+	for _, each := range c.Nodes {
+		each.Pause(t)
 	}
-	return left
-}
-
-// requireExpiry waits for everything to expire, and fails if anything does so early.
-func (b batch) requireExpiry(t *testing.T, n *cluster.Node) {
-	t.Helper()
-	cluster.Poll(t, 30*time.Second, b.name+" to expire", func() error {
-		if left := b.requireNotEarly(t, n); len(left) > 0 {
-			return fmt.Errorf("%v still there after %v, with a TTL of %v", left, time.Since(b.created), b.ttl)
-		}
-		return nil
-	})
-}
-
-// count returns an integer reply, or the named field of a reply or of its last element.
-func count(r resp.Reply, field string) int64 {
-	if len(r.Elems) == 0 {
-		return r.Int
+	if time.Since(began) < ttl-detection { // otherwise they may have expired already
+		extension = downtime - detection
 	}
-	if i := slices.IndexFunc(r.Elems, func(e resp.Reply) bool { return e.Str == field }); i >= 0 {
-		return r.Elems[i+1].Int
+	time.Sleep(downtime)
+	for _, each := range c.Nodes {
+		each.Resume(t)
 	}
-	return count(r.Elems[len(r.Elems)-1], field)
-}
-
-func remaining(t *testing.T, n *cluster.Node, key string) time.Duration {
-	t.Helper()
-	return time.Duration(n.Do(t, "PTTL", key).Int) * time.Millisecond
+	c.StartAll(t)
+	if left := remaining(t, n, "long:lock"); left > lock+rounding {
+		t.Errorf("a lock had %v left before the pause and %v after it", lock, left)
+	}
+	requireExpiry(extension)
+	if left := remaining(t, n, "long:key"); left > key-downtime {
+		t.Errorf("a key had %v left before a pause of %v and %v after it", key, downtime, left)
+	}
+	c.RequireEqual(t, 1)
 }
