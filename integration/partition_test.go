@@ -15,7 +15,7 @@ import (
 func startBehindProxies(t *testing.T, args ...string) (c *cluster.Cluster, isolate func(*cluster.Node)) {
 	t.Helper()
 	var sockets cluster.Sockets
-	proxies := network.New(seed(t), func(conn net.Conn) (int, bool) {
+	proxies := network.New(func(conn net.Conn) (int, bool) {
 		var pids []int
 		for _, n := range c.Nodes {
 			pids = append(pids, n.PID())
@@ -25,12 +25,12 @@ func startBehindProxies(t *testing.T, args ...string) (c *cluster.Cluster, isola
 	})
 	c = cluster.New(t, cluster.Options{
 		Binary: binary(t), Args: args,
-		Via: func(node int, peerAddr string) string { return proxies.Gate(t, node, peerAddr) },
+		Via: func(node int, peerAddr string) string { return proxies.Proxy(t, node, peerAddr) },
 	})
 	c.StartAll(t)
 	waitKnown(t, c, 1)
 	return c, func(n *cluster.Node) {
 		at := slices.Index(c.Nodes, n)
-		proxies.Impose(func(from, to int) network.Effect { return network.Effect{Cut: from == at || to == at} })
+		proxies.Cut(func(from, to int) bool { return from == at || to == at }, false)
 	}
 }

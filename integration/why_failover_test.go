@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/integration/cluster"
+	"coordd/integration/network"
 )
 
 // fencedSetNX is the lock recipe with a fencing token made by hand: a counter
@@ -51,8 +52,8 @@ type outcomes struct{ lock, renewed, ticket, item, wait string }
 func failRedisOver(t *testing.T) (before, after outcomes) {
 	t.Helper()
 	master, process := cluster.SpawnRedis(t, "--appendonly", "yes", "--appendfsync", "always", "--min-replicas-to-write", "1", "--repl-diskless-sync-delay", "0")
-	link := cluster.NewLink(t, master)
-	host, port, err := net.SplitHostPort(link.Addr)
+	link := network.New(func(net.Conn) (int, bool) { return 0, true }) // the replica is node 0, and the master node 1
+	host, port, err := net.SplitHostPort(link.Proxy(t, 1, master))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ func failRedisOver(t *testing.T) (before, after outcomes) {
 	lock := func(addr, owner string) string {
 		return ask(t, addr, "EVAL", fencedSetNX, "2", "lock", "lock:token", owner, "60000")
 	}
-	link.Lose()
+	link.Cut(func(from, _ int) bool { return from == 1 }, false)
 	before = outcomes{lock: lock(master, "A"), ticket: ask(t, master, "INCR", "ticket")}
 	expect(t, "LPUSH", ask(t, master, "LPUSH", "jobs", "job-1"), "1")
 	// WAIT counts the replicas that have what its own connection wrote.

@@ -1,20 +1,9 @@
-// Package network stands between nodes, as a network would: each node is reached
-// through a gate, and rules say what becomes of what one node sends to another.
-//
-// Nodes speak TCP, and a network cannot reorder or repeat what is inside a stream:
-// the systems at its ends put that right. What it can do to them, streams show: they
-// stand still for as long as lost packets are sent again, they break, and what was
-// on its way is lost. So reordering is that streams overtake one another, by a little
-// (Delay with Jitter, of each its own) or for good: one breaks for who sends, and what
-// it has sent comes behind what he says on the next (Stray). And repetition is what
-// the nodes do themselves when a request has arrived and its answer has not (Deaf,
-// Unheard).
+// Package network puts TCP proxies between real processes, so that a test can cut the links
+// between them. Other network faults are simulated: see internal/simnet.
 package network
 
 import (
 	"fmt"
-	"maps"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
@@ -23,84 +12,41 @@ import (
 	"coordd/integration/cluster"
 )
 
-// An Effect is what becomes of what one node sends to another. The zero Effect is
-// a network that does nothing.
-type Effect struct {
-	Cut    bool          // nothing arrives; what was held back comes when the cut has ended
-	Sever  bool          // with Cut or Deaf: the connections break when it has ended
-	Deaf   bool          // what is sent is lost for good
-	Delay  time.Duration // everything takes so long
-	Jitter time.Duration // and up to so much longer, for each piece anew
-	Stall  float64       // share of pieces that stand still for stallFor, as a lost packet does
-	Break  float64       // share of pieces with which the connection breaks
+// refusalDelay keeps an unidentified caller from dialing again at once.
+const refusalDelay = 100 * time.Millisecond
 
-	// SmallMTU is Cut for pieces above smallMTU bytes, and so for all that follows one on its stream.
-	SmallMTU bool
-	// Stray is the share of pieces with which the connection breaks for who sends alone.
-	// They, and what went before, still arrive, up to strayFor later.
-	Stray float64
-	// Unheard is the share of answers that are lost with their connection.
-	Unheard float64
-}
-
-const smallMTU = 1400
-
-// stallFor is the least time after which TCP sends a lost packet again on Linux.
-const stallFor = 200 * time.Millisecond
-
-// strayFor is longer than an election takes: what a leader has sent may come under the
-// next one. A system sends the rest of a closed connection again for minutes.
-const strayFor = 3 * time.Second
-
-// join is what two effects together come to.
-func (e Effect) join(o Effect) Effect {
-	return Effect{
-		Cut: e.Cut || o.Cut, Sever: e.Sever || o.Sever, Deaf: e.Deaf || o.Deaf, SmallMTU: e.SmallMTU || o.SmallMTU,
-		Delay: e.Delay + o.Delay, Jitter: e.Jitter + o.Jitter,
-		Stall: max(e.Stall, o.Stall), Break: max(e.Break, o.Break),
-		Stray: max(e.Stray, o.Stray), Unheard: max(e.Unheard, o.Unheard),
-	}
-}
-
-// losesData reports whether the connections under e must break when it ends.
-func (e Effect) losesData() bool { return e.Deaf || e.Cut && e.Sever }
-
-// A Rule is the effect on what node from sends to node to, counted from 0.
-type Rule func(from, to int) Effect
-
-// Network is the gates and the rules. It may be used by many at a time.
+// Network is a set of proxies and cuts. It is safe for concurrent use. Nodes are counted from 0.
 type Network struct {
-	who    func(net.Conn) (int, bool)
-	asking sync.Mutex // held while who is asked
+	identify    func(net.Conn) (node int, known bool)
+	identifying sync.Mutex // held during identify, which is too slow to run for many connections at once
 
 	mu      sync.Mutex // guards all below
-	rand    *rand.Rand
-	rules   map[int]Rule
-	exempt  []int         // nodes between which no rule holds
-	made    int           // rules and connections so far, for their names and order
-	changed chan struct{} // closed, and made anew, with every change of the rules
+	changed sync.Cond  // signals a change of any of them, or a closed stream
+	cuts    map[*cut]bool
+	exempt  []int
 	streams map[*stream]bool
-	counts  Counts
 }
 
-// Counts are how often something came of an effect.
-type Counts struct {
-	Overtaken int // connections that strayed, and whose last words came when a newer one was in use
-	Unheard   int // connections that were lost with an answer
+type cut struct {
+	blocks func(from, to int) bool
+	severs bool
 }
 
-// New makes a network without rules. who tells which node has dialled a connection; it is
-// asked for one at a time.
-func New(seed uint64, who func(net.Conn) (node int, known bool)) *Network {
-	return &Network{
-		who: who, rand: rand.New(rand.NewPCG(seed, 1<<33)), rules: map[int]Rule{},
-		changed: make(chan struct{}), streams: map[*stream]bool{},
-	}
+// A stream is one direction of a connection.
+type stream struct {
+	from, to int
+	in, out  net.Conn
 }
 
-// Gate opens the way to a node, and returns the address where others reach it. It
-// is closed at the end of the test.
-func (n *Network) Gate(t cluster.T, node int, server string) (addr string) {
+// New returns a network without cuts. identify tells which node has dialed a connection.
+func New(identify func(net.Conn) (node int, known bool)) *Network {
+	n := &Network{identify: identify, cuts: map[*cut]bool{}, streams: map[*stream]bool{}}
+	n.changed.L = &n.mu
+	return n
+}
+
+// Proxy returns an address at which others reach a node's server, until the test ends.
+func (n *Network) Proxy(t cluster.T, node int, server string) (addr string) {
 	t.Helper()
 	ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1)))
 	if err != nil {
@@ -108,7 +54,7 @@ func (n *Network) Gate(t cluster.T, node int, server string) (addr string) {
 	}
 	t.Cleanup(func() {
 		ln.Close()
-		n.breakAll(func(*stream) bool { return true })
+		n.change(func() { n.closeStreams(func(*stream) bool { return true }) })
 	})
 	go func() { // ends when the listener is closed
 		for {
@@ -116,102 +62,105 @@ func (n *Network) Gate(t cluster.T, node int, server string) (addr string) {
 			if err != nil {
 				return
 			}
-			go n.carry(conn, node, server) // ends with the connection
+			go n.serve(conn, node, server) // ends with the connection
 		}
 	}()
 	return ln.Addr().String()
 }
 
-// Impose adds a rule to those that hold. lift takes it away again.
-func (n *Network) Impose(r Rule) (lift func()) {
-	n.mu.Lock()
-	name := n.made
-	n.made++
-	n.rules[name] = r
-	n.tell()
-	n.mu.Unlock()
+// Cut holds back what one node sends to another if blocks says so. heal delivers that data, or
+// closes its connections if severs is set. Cuts may overlap.
+func (n *Network) Cut(blocks func(from, to int) bool, severs bool) (heal func()) {
+	c := &cut{blocks, severs}
+	n.change(func() { n.cuts[c] = true })
 	return func() {
-		n.mu.Lock()
-		delete(n.rules, name)
-		n.tell()
-		n.mu.Unlock()
-		n.breakAll(func(s *stream) bool { return r(s.from, s.to).losesData() })
-	}
-}
-
-// Exempt suspends all rules between some nodes until end is called. Calls must not overlap.
-func (n *Network) Exempt(nodes []int) (end func()) {
-	set := func(nodes []int) []Rule {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.exempt = nodes
-		n.tell()
-		return slices.Collect(maps.Values(n.rules))
-	}
-	for _, r := range set(nodes) {
-		n.breakAll(func(s *stream) bool {
-			return slices.Contains(nodes, s.from) && slices.Contains(nodes, s.to) && r(s.from, s.to).losesData()
+		n.change(func() {
+			delete(n.cuts, c)
+			n.closeStreams(func(s *stream) bool { return severs && blocks(s.from, s.to) })
 		})
 	}
-	return func() { set(nil) }
 }
 
-// tell wakes those who wait for a change. The caller holds mu.
-func (n *Network) tell() {
-	close(n.changed)
-	n.changed = make(chan struct{})
+// Exempt heals all cuts between some nodes until end is called. Calls must not overlap.
+func (n *Network) Exempt(nodes []int) (end func()) {
+	n.change(func() {
+		n.exempt = nodes
+		for c := range n.cuts {
+			n.closeStreams(func(s *stream) bool { return n.exempts(s) && c.severs && c.blocks(s.from, s.to) })
+		}
+	})
+	return func() { n.change(func() { n.exempt = nil }) }
 }
 
-// effect is that of all rules together, and when to ask again.
-func (n *Network) effect(from, to int) (Effect, <-chan struct{}) {
+func (n *Network) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	var e Effect
-	if slices.Contains(n.exempt, from) && slices.Contains(n.exempt, to) {
-		return e, n.changed
+	f()
+	n.changed.Broadcast()
+}
+
+// exempts requires n.mu.
+func (n *Network) exempts(s *stream) bool {
+	return slices.Contains(n.exempt, s.from) && slices.Contains(n.exempt, s.to)
+}
+
+// blocked requires n.mu.
+func (n *Network) blocked(s *stream) bool {
+	for c := range n.cuts {
+		if c.blocks(s.from, s.to) {
+			return !n.exempts(s)
+		}
 	}
-	for _, r := range n.rules {
-		e = e.join(r(from, to))
-	}
-	return e, n.changed
+	return false
 }
 
-// Counts are those so far.
-func (n *Network) Counts() Counts {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.counts
-}
-
-func (n *Network) count(c func(*Counts)) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	c(&n.counts)
-}
-
-// chance draws from the network's random numbers.
-func (n *Network) chance(share float64) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.rand.Float64() < share
-}
-
-func (n *Network) upTo(d time.Duration) time.Duration {
-	if d <= 0 {
-		return 0
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return time.Duration(n.rand.Int64N(int64(d)))
-}
-
-// breakAll breaks the connections of some streams.
-func (n *Network) breakAll(which func(*stream) bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+// closeStreams requires n.mu.
+func (n *Network) closeStreams(selected func(*stream) bool) {
 	for s := range n.streams {
-		if which(s) {
-			s.hangUp()
+		if selected(s) {
+			s.in.Close()
+			s.out.Close()
+			delete(n.streams, s)
+		}
+	}
+}
+
+func (n *Network) serve(conn net.Conn, to int, server string) {
+	n.identifying.Lock()
+	from, known := n.identify(conn)
+	n.identifying.Unlock()
+	if !known {
+		time.Sleep(refusalDelay)
+		conn.Close()
+		return
+	}
+	upstream, err := net.Dial("tcp", server)
+	if err != nil {
+		conn.Close()
+		return
+	}
+	requests, replies := &stream{from, to, conn, upstream}, &stream{to, from, upstream, conn}
+	n.change(func() { n.streams[requests], n.streams[replies] = true, true })
+	for _, s := range []*stream{requests, replies} {
+		go func() { // ends with either direction
+			n.forward(s)
+			n.change(func() { n.closeStreams(func(s *stream) bool { return s == requests || s == replies }) })
+		}()
+	}
+}
+
+// forward copies a stream until it ends. A cut holds back the end too.
+func (n *Network) forward(s *stream) {
+	buf := make([]byte, 32<<10)
+	for {
+		size, readErr := s.in.Read(buf)
+		n.mu.Lock()
+		for n.streams[s] && n.blocked(s) {
+			n.changed.Wait()
+		}
+		n.mu.Unlock()
+		if _, err := s.out.Write(buf[:size]); err != nil || readErr != nil {
+			return
 		}
 	}
 }

@@ -153,12 +153,6 @@ func (r *run) finish() {
 	if r.sharded {
 		r.report.Sharding = r.resharder.counts()
 	}
-	came := r.network.Counts()
-	for name, times := range map[string]int{"reorder: overtaken": came.Overtaken, "repeat: unheard": came.Unheard} {
-		if times > 0 {
-			r.report.Faults[name] = times
-		}
-	}
 	v := r.load.Finish()
 	for _, fault := range v.Faults {
 		r.Errorf("%s", fault)

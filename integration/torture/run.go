@@ -119,10 +119,10 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	}
 	rep.begin(c)
 	r.buildBinaries()
-	r.network = network.New(c.seed, r.whoDialled)
+	r.network = network.New(r.whoDialled)
 	r.Cluster = cluster.New(t, cluster.Options{
 		Binary: r.binary, Nodes: c.nodes, Args: r.settings(),
-		Via: func(node int, peerAddr string) string { return r.network.Gate(t, node, peerAddr) },
+		Via: func(node int, peerAddr string) string { return r.network.Proxy(t, node, peerAddr) },
 	})
 	r.equip()
 	r.mountDisks()

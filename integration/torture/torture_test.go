@@ -21,8 +21,8 @@ func TestTorture(t *testing.T) {
 	c := config{
 		seed: uint64(time.Now().UnixNano()), limit: shortRun, nodes: 3, groups: 2,
 		faults: []string{
-			"kill-leader", "kill-majority", "pause-leader", "stutter", "wake-leader", "isolate-leader", "deaf-one", "bridge", "lost-replies",
-			"delay", "loss", "reorder", "repeat", "clock-jumps", "clock-forward", "transfer",
+			"kill-leader", "kill-majority", "pause-leader", "stutter", "wake-leader", "isolate-leader", "deaf-one", "bridge",
+			"clock-jumps", "clock-forward", "transfer",
 		},
 	}
 	if text := os.Getenv("COORDD_SEED"); text != "" {
@@ -72,7 +72,7 @@ func TestParse(t *testing.T) {
 		args []string
 		good bool
 	}{
-		{[]string{"--seed", "3", "--minutes", "0.5", "--faults", "kill-one,delay"}, true},
+		{[]string{"--seed", "3", "--minutes", "0.5", "--faults", "kill-one,bridge"}, true},
 		{[]string{"--old", "/bin/true", "--faults", "other-binary"}, true},
 		{[]string{"--mixed", "--faults", "other-binary,kill-other-binary"}, true},
 		{[]string{"--mixed", "--old", "/bin/true"}, false},
