@@ -3,7 +3,6 @@ package server_test
 import (
 	"fmt"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,51 +14,6 @@ import (
 	"coordd/server/standalone"
 	"coordd/store"
 )
-
-func TestBlockingAcrossGroups(t *testing.T) {
-	t.Parallel()
-	c := startPlaced(t, 2, [][]int{{0}, {1}})
-	db, other := c.client(0), c.client(1)
-	a, b := keyIn(1, 2, "a"), keyIn(2, 2, "b")
-	names := strings.NewReplacer("@a", a, "@b", b)
-	for _, test := range []struct{ wait, feed, want string }{
-		{"BLPOP @a @b 0", "RPUSH @b x", "[@b x]"},
-		{"BLPOP @a @b 0", "EVAL return(redis.call('rpush',KEYS[2],'y')+redis.call('rpush',KEYS[1],'x')) 2 @a @b", "[@a x]"},
-		{"BZMPOP 0 2 @b @a MAX", "ZADD @a 1 m", "[@a [[m 1]]]"},
-		{"BLMOVE @b @a LEFT LEFT 0", "RPUSH @b x", "x"},
-		{"ONCE s 1 0 BRPOP @a @b 0", "RPUSH @b x", "[@b x]"},
-		{"XREAD BLOCK 0 STREAMS @a @b $ $", "XADD @b 1 f v", "map[@b:[[1-0 [f v]]]]"},
-	} {
-		expect(t, send(t, db, "FLUSHALL"), "OK")
-		reply := sendBlocked(t, db, 1, "%s", names.Replace(test.wait))
-		must(t, send(t, other, "%s", names.Replace(test.feed)).Err())
-		expect(t, <-reply, names.Replace(test.want))
-	}
-	play(t, names.Replace(`
-		ONCE s 1 0 BRPOP @a @b 0 -> [@b x]
-		BLPOP @a @b 0 -> WRONGTYPE
-		XADD @a 1 f v -> 1-0
-		XREAD COUNT 1 BLOCK 0 STREAMS @a @b 0 0 -> map[@a:[[1-0 [f v]]] @b:[[1-0 [f v]]]]
-		XREADGROUP GROUP g c BLOCK 0 STREAMS @a @b > > -> NOGROUP
-		DEL @a @b -> 2
-		ONCE s 2 1 BLMOVE @a @b LEFT LEFT 0.01 -> redis: nil
-		RPUSH @a x -> 1
-		ONCE s 2 1 BLMOVE @a @b LEFT LEFT 0.01 -> redis: nil
-		BLMOVE @a @b LEFT LEFT 0 -> x
-		LRANGE @b 0 -1 -> [x]`), db, other)
-}
-
-func TestScriptsAreFoundInAnyGroup(t *testing.T) {
-	t.Parallel()
-	db := startPlaced(t, 1, [][]int{nil, nil, nil}).client(0)
-	for _, keys := range []string{"1 " + keyIn(1, 3, "k"), "2 " + keyIn(1, 3, "k") + " " + keyIn(2, 3, "k")} {
-		text := fmt.Sprintf("return(%d)", len(keys))
-		sha := redis.NewScript(text).Hash()
-		must(t, send(t, db, "EVAL %s %s", text, keys).Err())
-		expect(t, send(t, db, "SCRIPT EXISTS %s", sha), "[1]")
-		expect(t, send(t, db, "EVALSHA %s 1 %s", sha, keyIn(3, 3, "k")), fmt.Sprint(len(keys)))
-	}
-}
 
 func TestBackupHasWholeTransactions(t *testing.T) {
 	t.Parallel()

@@ -70,7 +70,7 @@ func TestEvictionContinuesAfterLeaderKill(t *testing.T) {
 	for _, command := range []string{
 		"RESERVE queue worker PX 1000", "LPUSH queue a", "LOCK lock me 600000", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 512kb",
 	} {
-		if err := db.Do(ctx, commandArgs(command)...).Err(); err != redis.Nil {
+		if err := runLine(db, command).Err(); err != redis.Nil {
 			must(t, err)
 		}
 	}
@@ -108,7 +108,7 @@ func TestExpiredKeysAreCounted(t *testing.T) {
 	ctx := t.Context()
 	db := cacheClient(t, servertest.Start(t).Addr())
 	for _, command := range []string{"SET deleted v EX 1000", "DEL deleted", "SET a v PX 1", "SADD b m", "PEXPIRE b 1", "DEBUG FAST-FORWARD 1"} {
-		must(t, db.Do(ctx, commandArgs(command)...).Err())
+		must(t, runLine(db, command).Err())
 	}
 	for _, want := range []int{2, 0} {
 		if got := cacheStat(t, db, "Stats", "expired_keys"); got != want {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -32,20 +31,4 @@ func TestNodesLeaveDownToTheLast(t *testing.T) {
 	last.Restart()
 	must(t, last.Server().WaitReady(ctx))
 	must(t, dial(t, last.Server()).Get(ctx, "k").Err())
-}
-
-func TestDeadVoterIsReportedAndThenRemoved(t *testing.T) {
-	t.Parallel()
-	c := servertest.StartCluster(t, 3, servertest.WithSetting("remove-dead-after", "2s"))
-	db, dead := dial(t, c.Nodes[0].Server()), c.Nodes[2].Server().ID()
-	status := func() string {
-		text, _ := db.Do(t.Context(), "CLUSTER", "STATUS").Text()
-		return text
-	}
-	c.Nodes[2].Kill()
-	testwait.Until(t, "the warning", func() bool {
-		return strings.Contains(status(), "coordd cluster remove --addr "+c.Nodes[0].Addr()+" "+dead)
-	})
-	c.AddNode()
-	testwait.Until(t, "the removal", func() bool { return strings.Contains(status(), `"state":"healthy"`) })
 }

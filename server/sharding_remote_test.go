@@ -3,7 +3,6 @@ package server_test
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -15,32 +14,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/commands/transcript"
 	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
-
-// Transcripts that wait are left to the integration tests.
-func TestTranscriptsWithoutReplica(t *testing.T) {
-	t.Parallel()
-	c := startPlaced(t, 2, [][]int{{0}})
-	db, tcp := c.client(1), transcript.NewTCP(c.Nodes[1].Addr())
-	defer tcp.Close()
-	for _, dir := range []string{".", "script", "session", "pubsub", "tracking"} {
-		for _, path := range transcript.Sample(t, filepath.Join("../commands", dir, "testdata")) {
-			file, err := transcript.Parse(path)
-			must(t, err)
-			if slices.ContainsFunc(file.Steps, func(s transcript.Step) bool { return s.Advance > 0 }) {
-				continue
-			}
-			t.Run(filepath.Join(dir, filepath.Base(path)), func(t *testing.T) {
-				must(t, db.ScriptFlush(t.Context()).Err())
-				must(t, db.FunctionFlush(t.Context()).Err())
-				transcript.Play(t, tcp, path, transcript.Rules{WallClock: true})
-			})
-		}
-	}
-}
 
 // remoteRound writes, reads, publishes and hands over a list element, all numbered i.
 func remoteRound(ctx context.Context, db *redis.Client, sub *redis.PubSub, i int64) error {

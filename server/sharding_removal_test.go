@@ -1,9 +1,7 @@
 package server_test
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +10,22 @@ import (
 
 	"coordd/internal/testwait"
 )
+
+// startBlocked returns once a command has blocked. result waits for its reply.
+func startBlocked(t *testing.T, db *redis.Client, args ...any) (result func() *redis.Cmd) {
+	t.Helper()
+	conn, done := db.Conn(), make(chan *redis.Cmd, 1)
+	id, err := conn.ClientID(t.Context()).Result()
+	must(t, err)
+	go func() {
+		defer conn.Close()
+		done <- conn.Do(t.Context(), args...)
+	}()
+	testwait.Until(t, fmt.Sprint(args, " to block"), func() bool {
+		return strings.Contains(db.Do(t.Context(), "CLIENT", "LIST", "ID", id).String(), "flags=b")
+	})
+	return func() *redis.Cmd { return <-done }
+}
 
 // blockEveryKind blocks one client with each kind of command. wake gives all of them something.
 func blockEveryKind(t *testing.T, on, other *redis.Client, tag string) (results []func() *redis.Cmd, wake func()) {
@@ -67,38 +81,4 @@ func TestNodeServesItsClientsWhileItHandsOverReplicas(t *testing.T) {
 	}
 	c.assign(2, []int{0})
 	must(t, <-removed)
-}
-
-// A node that removes itself keeps running until the caller has disconnected.
-func TestRemovedNodeDisconnectsWaitingClients(t *testing.T) {
-	t.Parallel()
-	for name, hosts := range map[string][]int{"full replication": nil, "placement": {1, 2}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			const leaving = 2
-			c := startPlaced(t, 3, [][]int{hosts})
-			db, remover := c.client(0), c.client(leaving)
-			results, wake := blockEveryKind(t, c.client(leaving), db, "")
-			pushed := []*pushConn{c.pushConn(leaving, "SUBSCRIBE news"), c.pushConn(leaving, "CLIENT TRACKING ON")}
-			must(t, runLine(remover, "CLUSTER REMOVE "+c.Nodes[leaving].Addr()).Err())
-			for _, result := range results {
-				if cmd := result(); !errors.Is(cmd.Err(), io.EOF) {
-					t.Errorf("%v, want a disconnect", cmd)
-				}
-			}
-			for _, p := range pushed {
-				_, err := io.ReadAll(p.conn)
-				must(t, err)
-			}
-			if err := remover.Ping(t.Context()).Err(); err != nil {
-				t.Errorf("the clients stayed connected until the node stopped: %v", err)
-			}
-			wake()
-			for _, line := range []string{"BLPOP list 30", "BZPOPMIN zset 30", "RESERVE jobs next PX 1000 BLOCK 30000", "LOCK lock next 1000 WAIT 30000"} {
-				if err := runLine(db, line).Err(); err != nil {
-					t.Errorf("%s: %v", line, err)
-				}
-			}
-		})
-	}
 }

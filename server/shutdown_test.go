@@ -2,9 +2,6 @@ package server_test
 
 import (
 	"fmt"
-	"io"
-	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -41,31 +38,6 @@ func TestStopAnswersEveryAppliedWrite(t *testing.T) {
 		node.Restart()
 		if applied, err := dial(t, node.Server()).Get(t.Context(), name).Result(); applied != fmt.Sprint(answered.Load()) {
 			t.Errorf("%s: %d writes were answered, and %s applied (%v)", name, answered.Load(), applied, err)
-		}
-	}
-}
-
-// An error reply would reach the application, whereas clients reconnect by themselves.
-func TestStopDisconnectsBlockedClientsWithoutAReply(t *testing.T) {
-	node := servertest.Start(t)
-	db := dial(t, node.Server())
-	page, err := db.Do(t.Context(), "CHANGES", "KEY", "key", "FROM", "$").Slice()
-	must(t, err)
-	cursor := page[0].(string)
-	var conns []net.Conn
-	for _, command := range []string{"BLPOP list 0", "XREAD BLOCK 0 STREAMS stream $", "CHANGES KEY key FROM " + cursor + " BLOCK 0"} {
-		conn, err := net.Dial("tcp", node.Addr())
-		must(t, err)
-		defer conn.Close()
-		_, err = io.WriteString(conn, command+"\r\n")
-		must(t, err)
-		conns = append(conns, conn)
-	}
-	testwait.Until(t, "blocked clients", func() bool { return strings.Contains(db.Info(t.Context(), "clients").Val(), "blocked_clients:3") })
-	node.Stop()
-	for i, conn := range conns {
-		if reply, err := io.ReadAll(conn); len(reply) > 0 || err != nil {
-			t.Errorf("client %d: got %q, %v", i, reply, err)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestSingleNodeOnWildcardAddress(t *testing.T) {
 			t.Errorf("the peer port is on %q", peer)
 		}
 		for _, line := range []string{"CLUSTER SLOTS", "CLUSTER SHARDS", "CLUSTER NODES", "SENTINEL MASTERS", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"} {
-			if got := fmt.Sprint(db.Do(t.Context(), commandArgs(line)...).Val()); !strings.Contains(got, host) || strings.Contains(got, "127.0.0.1") {
+			if got := fmt.Sprint(runLine(db, line).Val()); !strings.Contains(got, host) || strings.Contains(got, "127.0.0.1") {
 				t.Errorf("%s through %s: %s", line, host, got)
 			}
 		}

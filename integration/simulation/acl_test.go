@@ -23,6 +23,12 @@ func login(t *testing.T, n *cluster.Node, userAndPassword string) *testConn {
 	return c
 }
 
+func newUser(t *testing.T, n *cluster.Node, name, rules string) *testConn {
+	t.Helper()
+	expect(t, n, "ACL SETUSER "+name+" on >secret "+rules, "OK")
+	return login(t, n, name+" secret")
+}
+
 // A new user can log in on every node at once, and survives restarts, snapshots and failovers.
 func TestUsersOfTheCluster(t *testing.T) {
 	simulate(t, 3, "--snapshot-entries 50", func(t *testing.T, c *sim.Cluster) {

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,7 +28,7 @@ func runWaiterCases(t *testing.T, c *sim.Cluster, cases ...func(*testing.T, []*c
 func TestBlocking(t *testing.T) {
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
 		runWaiterCases(t, c, popsKeepArrivalOrder, closedClientPopsNothing, popPrecedesNextCommand, popTimesOut,
-			popIsUnblocked, pipelineWaitsBehindPop, popNeverWaitsInTransactions, streamReadersWake)
+			popIsUnblocked, pipelineWaitsBehindPop, popNeverWaitsInTransactions, streamReadersWake, claimingReadersWake)
 	})
 }
 
@@ -132,6 +133,20 @@ func streamReadersWake(t *testing.T, nodes []*cluster.Node) {
 	consumer.receive("-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option")
 }
 
+func claimingReadersWake(t *testing.T, nodes []*cluster.Node) {
+	const entry, claim = "[[s [[1-0 [f v]...", "XREADGROUP CLAIM 3600000 GROUP g c BLOCK 0 STREAMS s >"
+	writer, reader := connect(t, nodes[0]), connect(t, nodes[1])
+	writer.expect("XGROUP CREATE s g $ MKSTREAM", "OK")
+	reader.block("XREAD BLOCK 0 STREAMS s +")
+	writer.expect("XADD s 1 f v", "1-0")
+	reader.send("XREADGROUP GROUP g c BLOCK 0 STREAMS s >").receive(entry, entry)
+	for _, wake := range []string{"XNACK s g FAIL IDS 1 1", "XCLAIM s g d 0 1 IDLE 3599800"} { // the second 200 ms later
+		reader.block(claim)
+		writer.expect(wake, "...")
+		reader.receive(entry)
+	}
+}
+
 func TestBlockingOverGroups(t *testing.T) {
 	simulate(t, 3, "--groups 3", func(t *testing.T, c *sim.Cluster) {
 		keys := keysOfGroups(3)
@@ -142,6 +157,39 @@ func TestBlockingOverGroups(t *testing.T) {
 				waiter.receive("[" + key + " x]")
 			}
 		}
+	})
+}
+
+// Each node hosts one of the two groups.
+func TestBlockingAcrossGroups(t *testing.T) {
+	simulate(t, 2, "--groups 2 --replicas 1", func(t *testing.T, c *sim.Cluster) {
+		a, b := connect(t, c.Nodes[0]), connect(t, c.Nodes[1])
+		names := strings.NewReplacer("@a", keysOfGroups(2)[0], "@b", keysOfGroups(2)[1])
+		for _, test := range []struct{ wait, wake, want string }{
+			{"BLPOP @a @b 0", "RPUSH @b x", "[@b x]"},
+			{"BLPOP @a @b 0", "EVAL return(redis.call('rpush',KEYS[2],'y')+redis.call('rpush',KEYS[1],'x')) 2 @a @b", "[@a x]"},
+			{"BZMPOP 0 2 @b @a MAX", "ZADD @a 1 m", "[@a [[m 1]]]"},
+			{"BLMOVE @b @a LEFT LEFT 0", "RPUSH @b x", "x"},
+			{"ONCE s 1 0 BRPOP @a @b 0", "RPUSH @b x", "[@b x]"},
+			{"XREAD BLOCK 0 STREAMS @a @b $ $", "XADD @b 1 f v", "[[@b [[1-0 [f v]]]]]"},
+		} {
+			a.expect("FLUSHALL", "OK")
+			a.block(names.Replace(test.wait))
+			b.expect(names.Replace(test.wake), "...")
+			a.receive(names.Replace(test.want))
+		}
+		playLines(names.Replace(`
+			ONCE s 1 0 BRPOP @a @b 0 -> [@b x]
+			BLPOP @a @b 0 -> -WRONGTYPE ...
+			XADD @a 1 f v -> 1-0
+			XREAD COUNT 1 BLOCK 0 STREAMS @a @b 0 0 -> [[@a [[1-0 [f v]]]] [@b [[1-0 [f v]]]]]
+			XREADGROUP GROUP g c BLOCK 0 STREAMS @a @b > > -> -NOGROUP ...
+			DEL @a @b -> :2
+			ONCE s 2 1 BLMOVE @a @b LEFT LEFT 0.01 -> nil[]
+			RPUSH @a x -> :1
+			ONCE s 2 1 BLMOVE @a @b LEFT LEFT 0.01 -> nil[]
+			BLMOVE @a @b LEFT LEFT 0 -> x
+			LRANGE @b 0 -1 -> [x]`), a, b)
 	})
 }
 

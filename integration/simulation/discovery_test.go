@@ -68,7 +68,6 @@ func TestCutOffNodeSendsNewClientsToTheMajority(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			simulate(t, test.nodes, test.flags, func(t *testing.T, c *sim.Cluster) {
-				c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: test.nodes, Replicas: 3})
 				awaitDiscovery(t, c)
 				lone := c.Leader(t)
 				if !test.leader {

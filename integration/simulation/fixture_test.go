@@ -23,21 +23,25 @@ const (
 
 func settle() { time.Sleep(settleTime) }
 
-// simulate runs a test on a new cluster that has reached its feature version.
+// simulate runs a test on a new cluster that has reached its feature version and placed its replicas.
 func simulate(t *testing.T, nodes int, flags string, test func(*testing.T, *sim.Cluster)) {
 	t.Helper()
 	sim.Start(t, cluster.Options{Nodes: nodes, Args: strings.Fields(flags)}, func(t *testing.T, c *sim.Cluster) {
 		if !strings.Contains(flags, "--max-feature-version") {
 			c.WaitUpgraded(t)
 		}
+		if _, count, placed := strings.Cut(flags, "--replicas "); placed {
+			c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: nodes, Replicas: int(count[0] - '0')})
+		}
 		test(t, c)
 	})
 }
 
-// eachGrouping runs a test on three nodes with one group, and with three.
+// eachGrouping runs a test on three nodes with one group, with three, and with one replica of each of three.
 func eachGrouping(t *testing.T, test func(*testing.T, *sim.Cluster)) {
 	t.Run("OneGroup", func(t *testing.T) { simulate(t, 3, "", test) })
 	t.Run("ThreeGroups", func(t *testing.T) { simulate(t, 3, "--groups 3", test) })
+	t.Run("OneReplica", func(t *testing.T) { simulate(t, 3, "--groups 3 --replicas 1", test) })
 }
 
 // roles returns the leader of three nodes, and its followers.
@@ -45,6 +49,25 @@ func roles(t *testing.T, c *sim.Cluster) (leader, first, second *cluster.Node) {
 	t.Helper()
 	leader = c.Leader(t)
 	return leader, c.Others(leader)[0], c.Others(leader)[1]
+}
+
+// nodeWithoutReplica returns a node that does not host the first group.
+func nodeWithoutReplica(t *testing.T, c *sim.Cluster) *cluster.Node {
+	t.Helper()
+	for _, n := range c.Nodes {
+		if r, err := n.Raft(1); err != nil || r.Role != "leader" && r.Role != "follower" {
+			return n
+		}
+	}
+	t.Fatal("every node hosts the first group")
+	return nil
+}
+
+// reshardTo changes the number of groups of a cluster with one replica of each, and waits for the end.
+func reshardTo(t *testing.T, c *sim.Cluster, groups int) {
+	t.Helper()
+	c.Nodes[0].Do(t, "CLUSTER", "RESHARD", "START", fmt.Sprint(groups))
+	c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: len(c.Nodes), Replicas: 1, Groups: groups})
 }
 
 // keysOfGroups returns a hash tag for each group of a new cluster.
@@ -184,6 +207,15 @@ func expect(t *testing.T, n *cluster.Node, line, pattern string) resp.Reply {
 	c := connect(t, n)
 	defer c.Close()
 	return c.expect(line, pattern)
+}
+
+// playLines sends lines of the form "command -> pattern" on the connections in turn.
+func playLines(lines string, conns ...*testConn) {
+	conns[0].t.Helper()
+	for i, line := range strings.Split(strings.TrimSpace(lines), "\n") {
+		command, pattern, _ := strings.Cut(strings.TrimSpace(line), " -> ")
+		conns[i%len(conns)].expect(command, pattern)
+	}
 }
 
 // repeat sends a command several times, each in its own log entry.

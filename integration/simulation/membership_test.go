@@ -109,3 +109,62 @@ func TestNodesFarApart(t *testing.T) {
 		}
 	})
 }
+
+func TestDeadVoterIsReportedAndThenRemoved(t *testing.T) {
+	simulate(t, 3, "--remove-dead-after 2s", func(t *testing.T, c *sim.Cluster) {
+		n, dead := c.Nodes[0], c.Nodes[2].Do(t, "CLUSTER", "MYID").Str
+		c.Nodes[2].Kill(t)
+		time.Sleep(failoverTime + discoveryTime)
+		expect(t, n, "CLUSTER STATUS", "...coordd cluster remove --addr "+n.Addr+" "+dead+"...")
+		c.Add(t).Start(t)
+		n.WaitLayout(t, cluster.Layout{Nodes: 3, Replicas: 3})
+	})
+}
+
+// A stopping node disconnects blocked clients without a reply. An error would reach the
+// application, whereas clients reconnect by themselves.
+func TestStopDisconnectsBlockedClientsWithoutAReply(t *testing.T) {
+	simulate(t, 1, "", func(t *testing.T, c *sim.Cluster) {
+		waiters := blockEveryKind(t, c.Nodes[0])
+		c.Nodes[0].Stop(t)
+		for _, w := range waiters {
+			w.requireClosed()
+		}
+	})
+}
+
+// blockEveryKind blocks one client with each kind of command.
+func blockEveryKind(t *testing.T, n *cluster.Node) (waiters []*testConn) {
+	expect(t, n, "LOCK lock holder 600000", ":...")
+	expect(t, n, "XGROUP CREATE stream g $ MKSTREAM", "OK")
+	for _, line := range []string{
+		"BLPOP list 0", "BZPOPMIN zset 0", "RESERVE jobs me PX 600000 BLOCK 0", "LOCK lock me 600000 WAIT 600000",
+		"XREAD BLOCK 0 STREAMS stream $", "XREADGROUP GROUP g me BLOCK 0 STREAMS stream >", "CHANGES KEY list FROM $ BLOCK 0",
+	} {
+		waiters = append(waiters, block(t, n, line))
+	}
+	return waiters
+}
+
+// A node that removes itself keeps running until the caller has disconnected.
+func TestRemovedNodeDisconnectsWaitingClients(t *testing.T) {
+	for name, flags := range map[string]string{"FullReplication": "", "Placement": "--replicas 2"} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
+				leaving := c.Leader(t)
+				remover := connect(t, leaving)
+				waiters := append(blockEveryKind(t, leaving), subscribe(t, leaving, "news"), connectTracking(t, leaving, ""))
+				remover.expect("CLUSTER REMOVE "+leaving.Addr, leaving.Do(t, "CLUSTER", "MYID").Str)
+				time.Sleep(time.Second / 2)
+				for _, w := range waiters {
+					w.requireClosed()
+				}
+				remover.expect("PING", "PONG")
+				other := connect(t, c.Others(leaving)[0])
+				other.send("RPUSH list x", "ZADD zset 1 x", "LPUSH jobs x", "UNLOCK lock holder").receive(":1", ":1", ":1", ":1")
+				other.send("BLPOP list 0", "BZPOPMIN zset 0", "RESERVE jobs next PX 1000 BLOCK 0", "LOCK lock next 1000 WAIT 0").
+					receive("[list x]", "[zset x 1]", "[:... x :...]", ":...")
+			})
+		})
+	}
+}

@@ -54,7 +54,7 @@ func TestPubSubOverAllNodes(t *testing.T) {
 		settle()
 		publishers[2].expect("PUBSUB NUMSUB news", fmt.Sprintf("[news :%d]", count*2/3))
 		publishers[0].expect("PUBLISH news last", fmt.Sprint(":", count*2/3))
-		c.RequireEqual(t, 1)
+		c.RequireEqualReplicas(t, 1)
 	})
 }
 

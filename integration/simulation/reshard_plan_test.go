@@ -70,8 +70,7 @@ func TestReshardPlanCountsWhatFails(t *testing.T) {
 						t.Fatalf("after %s the plan has %v, want %v", pc.calls, got, want)
 					}
 				}
-				n.Do(t, "CLUSTER", "RESHARD", "START", "2")
-				n.WaitLayout(t, cluster.Layout{Nodes: 1, Replicas: 1, Groups: 2})
+				reshardTo(t, c, 2)
 				for i, pc := range planCases {
 					if got := fails(pc.calls); got != (rows[i] != "") {
 						t.Errorf("%s fails: %v, but the plan counted it as %q", pc.calls, got, rows[i])

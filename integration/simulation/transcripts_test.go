@@ -140,3 +140,12 @@ func TestTranscriptsOnThreeNodes(t *testing.T) {
 		})
 	}
 }
+
+func TestTranscriptsWithoutReplica(t *testing.T) {
+	startForTranscripts(t, cluster.Options{Nodes: 2, Args: []string{"--replicas", "1"}}, func(t *testing.T, c *sim.Cluster) {
+		c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 2, Replicas: 1})
+		for _, pkg := range []string{"", "script", "session", "pubsub", "tracking"} {
+			playTranscripts(t, &clusterPlayer{t: t, nodes: []*cluster.Node{nodeWithoutReplica(t, c)}}, pkg)
+		}
+	})
+}
