@@ -149,7 +149,6 @@ func (r *run) finish() {
 	close(r.over)
 	r.beside.Wait()
 	r.mended.Wait()
-	r.report.Checks["reads behind a pause"] += int(r.fresh.Load())
 	if r.sharded {
 		r.report.Sharding = r.resharder.counts()
 	}

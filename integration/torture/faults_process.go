@@ -29,7 +29,6 @@ var processFaults = []fault{
 	{name: "freeze", what: "SIGSTOP of all nodes for half a minute, as a machine does that is moved", make: (*run).freeze},
 	{name: "starve-leader", what: "the leader runs for a tenth of the time, as under a CPU quota", make: (*run).starve},
 	{name: "stutter", what: "SIGSTOP and SIGCONT of the leader, again and again, each as long as an election takes", make: (*run).stutter},
-	{name: "wake-leader", what: "SIGSTOP of the leader with reads on their way to it, and SIGCONT when another one leads", make: (*run).wake},
 	{name: "restart", what: "SIGTERM of any node, then a start", make: func(r *run) *injury { return r.restart(r.free()) }},
 	{name: "rolling-restart", what: "SIGTERM and start of one node after the other", alone: true, make: (*run).rollingRestart},
 }

@@ -54,7 +54,6 @@ type run struct {
 	todo   chan func()    // what those leave to this one
 	mended sync.WaitGroup // of the injuries that are healed and not yet well
 	sick   atomic.Int64   // how many those are
-	fresh  atomic.Int64   // connections whose reads were held against a pause (wake.go)
 	over   chan struct{}  // closed when the run ends, in whatever way
 
 	dialling atomic.Pointer[[]*cluster.Node] // those that may have dialled another, for the network

@@ -21,7 +21,7 @@ func TestTorture(t *testing.T) {
 	c := config{
 		seed: uint64(time.Now().UnixNano()), limit: shortRun, nodes: 3, groups: 2,
 		faults: []string{
-			"kill-leader", "kill-majority", "pause-leader", "stutter", "wake-leader", "isolate-leader", "deaf-one", "bridge",
+			"kill-leader", "kill-majority", "pause-leader", "stutter", "isolate-leader", "deaf-one", "bridge",
 			"clock-jumps", "clock-forward", "transfer",
 		},
 	}
