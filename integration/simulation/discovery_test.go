@@ -52,6 +52,7 @@ func writeToAllGroups(t *testing.T, db redis.Cmdable) error {
 }
 
 func TestCutOffNodeSendsNewClientsToTheMajority(t *testing.T) {
+	skipIfShort(t)
 	for name, test := range map[string]struct {
 		nodes            int
 		flags            string
@@ -63,9 +64,6 @@ func TestCutOffNodeSendsNewClientsToTheMajority(t *testing.T) {
 		"Groups":    {nodes: 3, leader: true, flags: "--groups 3"},
 		"Placement": {nodes: 5, leader: true, flags: "--groups 3 --replicas 3"},
 	} {
-		if testing.Short() && test.flags != "" {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			simulate(t, test.nodes, test.flags, func(t *testing.T, c *sim.Cluster) {
 				awaitDiscovery(t, c)
@@ -93,6 +91,7 @@ func TestCutOffNodeSendsNewClientsToTheMajority(t *testing.T) {
 
 // A cluster port covers only the groups that its node leads, so a stand-in must not be shown with one.
 func TestCutOffNodeNamesAPortThatCoversAllKeys(t *testing.T) {
+	skipIfShort(t)
 	simulate(t, 3, "--groups 3 --cluster-port 7000", func(t *testing.T, c *sim.Cluster) {
 		awaitDiscovery(t, c)
 		lone := c.Nodes[2]
@@ -109,6 +108,7 @@ func TestCutOffNodeNamesAPortThatCoversAllKeys(t *testing.T) {
 }
 
 func TestClientsLeaveALeaderThatIsCutOff(t *testing.T) {
+	skipIfShort(t)
 	for mode, redirect := range map[string]string{"Cluster": "yes", "Sentinel": "no"} {
 		t.Run(mode, func(t *testing.T) {
 			simulate(t, 3, "--redirect "+redirect, func(t *testing.T, c *sim.Cluster) {
@@ -126,6 +126,7 @@ func TestClientsLeaveALeaderThatIsCutOff(t *testing.T) {
 }
 
 func TestClientsConnectWithoutALeader(t *testing.T) {
+	skipIfShort(t)
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
 		awaitDiscovery(t, c)
 		heal := c.Cut(func(_, _ *sim.Machine) bool { return true })

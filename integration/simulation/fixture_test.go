@@ -23,6 +23,13 @@ const (
 
 func settle() { time.Sleep(settleTime) }
 
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow test; run make test-all")
+	}
+}
+
 // simulate runs a test on a new cluster that has reached its feature version and placed its replicas.
 func simulate(t *testing.T, nodes int, flags string, test func(*testing.T, *sim.Cluster)) {
 	t.Helper()
@@ -40,7 +47,10 @@ func simulate(t *testing.T, nodes int, flags string, test func(*testing.T, *sim.
 // eachGrouping runs a test on three nodes with one group, with three, and with one replica of each of three.
 func eachGrouping(t *testing.T, test func(*testing.T, *sim.Cluster)) {
 	t.Run("OneGroup", func(t *testing.T) { simulate(t, 3, "", test) })
-	t.Run("ThreeGroups", func(t *testing.T) { simulate(t, 3, "--groups 3", test) })
+	t.Run("ThreeGroups", func(t *testing.T) {
+		skipIfShort(t)
+		simulate(t, 3, "--groups 3", test)
+	})
 	t.Run("OneReplica", func(t *testing.T) { simulate(t, 3, "--groups 3 --replicas 1", test) })
 }
 

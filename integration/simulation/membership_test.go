@@ -88,9 +88,7 @@ func TestJoin(t *testing.T) {
 
 // Forwarding works across continents, although peer authentication takes three round trips.
 func TestNodesFarApart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("deriving keys from the secret takes seconds")
-	}
+	skipIfShort(t) // deriving keys from the secret takes seconds
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("the secret of this cluster\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 // Each node leads in turn, and every node sends commands whose results depend on the settings.
 func TestReplicasAgreeUnderMixedSettings(t *testing.T) {
+	skipIfShort(t)
 	sim.Run(t, cluster.Options{}, replicasAgreeUnderMixedSettings)
 }
 

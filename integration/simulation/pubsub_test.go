@@ -13,12 +13,9 @@ import (
 
 // Subscribers of all nodes get each message once and in one order, and every node counts them.
 func TestPubSubOverAllNodes(t *testing.T) {
+	skipIfShort(t)
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
-		const messages = 20 // per node
-		count := 999
-		if testing.Short() {
-			count = 30
-		}
+		const count, messages = 999, 20 // subscribers in all, and messages from each node
 		subscribers := make([]*testConn, count)
 		for i := range subscribers {
 			subscribers[i] = connect(t, c.Nodes[i%3]).send("SUBSCRIBE news")
@@ -110,9 +107,7 @@ func TestSubscribingAtANodeThatIsCutOff(t *testing.T) {
 
 // A subscriber that does not read is disconnected, and other clients do not notice.
 func TestSlowSubscriber(t *testing.T) {
-	if testing.Short() {
-		t.Skip("publishes 64 MB")
-	}
+	skipIfShort(t)
 	simulate(t, 1, "", func(t *testing.T, c *sim.Cluster) {
 		n, payload := c.Nodes[0], strings.Repeat("x", 1<<20)
 		slow, quick := subscribe(t, n, "flood"), subscribe(t, n, "flood")

@@ -107,6 +107,7 @@ func startForTranscripts(t *testing.T, o cluster.Options, test func(*testing.T, 
 }
 
 func TestTranscriptsOnSixGroups(t *testing.T) {
+	skipIfShort(t)
 	for _, pkg := range []string{"", "script", "session", "pubsub"} {
 		t.Run(cmp.Or(pkg, "data"), func(t *testing.T) {
 			startForTranscripts(t, cluster.Options{Nodes: 1, Args: []string{"--groups", "6"}}, func(t *testing.T, c *sim.Cluster) {
