@@ -34,7 +34,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # debug information, and the compiler collects less garbage. Inlining go-redis would double the
 # cost of that library, and of each package that imports it.
 QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
-check lint platforms docs test test-all race vuln fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
+check lint platforms docs test test-all race simulate vuln fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd bench/miniredis integration/apidiff integration/clients/go integration/gosec
@@ -46,7 +46,7 @@ UNIT_PACKAGES = $$($(LIST_TESTED) | grep -Ev '$(STARTS_PROCESSES)')
 STARTS_PROCESSES = ^coordd/(integration|examples|client)
 LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
 # The benchmarks, the sample programs and the test tools are left to "make test-all".
-test: LIST_TESTED += | grep -Ev '^coordd/(bench|examples|integration/)'
+test: LIST_TESTED += | awk '!/^coordd\/(bench|examples|integration\/)/ || /simulation$$/'
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
 
@@ -69,7 +69,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
-.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race race-all fuzz fuzz-short vuln differ torture soak
+.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
 .PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-python bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
@@ -149,7 +149,7 @@ test-all: test-deps
 can-mount:
 	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/faultfs
 
-### race        run in-process and real clusters, the request path and the Go client under the race detector
+### race        run in-process and simulated clusters, the request path and the Go client under the race detector
 RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./commands/,block crossgroup pubsub session) \
 	$(addprefix ./raftfsm/internal/,proposal readindex storage transport)
 # These take many inputs through code that shorter tests cover too.
@@ -159,7 +159,7 @@ RACE_SKIP_MOVES = Recover.*|Discovery.*|.*During(A?Move|AReshard)|.*(Across|Surv
 race:
 	@$(GO_TEST) -parallel 2 -short -race -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
-	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -count=1 -run '^TestLinearizableOverGroups$$' ./integration
+	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(GO_TEST) -short -race -run '^TestHistories$$' ./integration/simulation
 
 ### race-all    the same, with the quick tests of every concurrent package
 # These packages and tests start no goroutines, or only drive other processes.
@@ -217,16 +217,21 @@ differ: export COORDD_DIFFER_SEQUENCES ?= 100000
 differ: redis
 	@go test -count=1 -v -timeout 60m -run '^TestSameAsRedis(AcrossConnections)?$$' ./integration
 
+### simulate    run random histories of whole clusters in simulated time (MINUTES=10; HISTORY='seed=7 groups=6')
+simulate: export COORDD_SIMULATE_MINUTES = $(or $(MINUTES),10)
+simulate: export COORDD_HISTORY = $(HISTORY)
+simulate:
+	@go test -vet=off -count=1 -v -timeout 0 -run '^TestHistories$$' ./integration/simulation
+
 ### torture     run a cluster under random faults (TORTURE="--seed 7 --minutes 10")
 torture: TORTURE ?= --minutes 10
 torture:
 	@go run ./integration/torture $(TORTURE)
 
-### soak        run the long linearizability, torture, overload and leak tests (COORDD_SOAK_MINUTES=30 each)
+### soak        run the long torture, overload and leak tests (COORDD_SOAK_MINUTES=30 each)
 soak: export COORDD_SOAK_MINUTES ?= 30
 soak: export COORDD_OVERLOAD_SECONDS ?= 60
 soak:
-	@go test -count=1 -v -timeout $$((COORDD_SOAK_MINUTES + 20))m -run '^TestLinearizable' ./integration
 	@$(MAKE) torture TORTURE="--minutes $$COORDD_SOAK_MINUTES"
 	@go test -count=1 -v -timeout $$((COORDD_OVERLOAD_SECONDS + 600))s -run '^TestOverload$$' ./integration
 	@go run ./integration/soak --minutes $$COORDD_SOAK_MINUTES

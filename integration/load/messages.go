@@ -14,7 +14,7 @@ import (
 // was confirmed before, or that PUBLISH has counted, must get both in that order or be disconnected.
 // It needs feature version 3.
 func Messages() Crew {
-	return &owners{requests: "exchange of messages", newClient: func(c keyOwner) func() { return (&messenger{keyOwner: c}).operate }}
+	return &owners{requests: "exchange of messages", clients: 4, newClient: func(c keyOwner) func() { return (&messenger{keyOwner: c}).operate }}
 }
 
 type messenger struct {

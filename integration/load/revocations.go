@@ -19,7 +19,7 @@ const (
 // Revocations returns the crew that checks that a user writes nothing once it has lost the permission.
 // It needs feature version 3.
 func Revocations() Crew {
-	return &owners{requests: "request on a revoked user", newClient: func(c keyOwner) func() { return (&revoker{keyOwner: c}).operate }}
+	return &owners{requests: "request on a revoked user", clients: 3, newClient: func(c keyOwner) func() { return (&revoker{keyOwner: c}).operate }}
 }
 
 // revoker takes one user after another through its life.
@@ -36,8 +36,8 @@ func (c *revoker) operate() {
 	}
 	defer c.ifConnected("ACL", "DELUSER", user)
 	var sessions []*worker
-	for range 1 + c.rand.IntN(5) {
-		s := c.another(node)
+	for i := range 1 + c.rand.IntN(12) {
+		s := c.another((node + i/4) % len(c.addrs))
 		defer s.leave()
 		if s == nil {
 			return
@@ -108,7 +108,7 @@ func (c *revoker) revokeBeforeWrites(user string, sessions []*worker) {
 		_, _ = s.receive(len(requests[i]))
 	}
 	if c.existing(keys) > 0 {
-		c.Fault("revoked user: %s wrote through node %d after its revocation, with one of %q", user, sessions[0].node+1, requests)
+		c.Fault("revoked user: %s wrote after its revocation, with one of %q", user, requests)
 	}
 }
 

@@ -5,7 +5,6 @@ package network
 import (
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -23,7 +22,6 @@ type Network struct {
 	mu      sync.Mutex // guards all below
 	changed sync.Cond  // signals a change of any of them, or a closed stream
 	cuts    map[*cut]bool
-	exempt  []int
 	streams map[*stream]bool
 }
 
@@ -81,17 +79,6 @@ func (n *Network) Cut(blocks func(from, to int) bool, severs bool) (heal func())
 	}
 }
 
-// Exempt heals all cuts between some nodes until end is called. Calls must not overlap.
-func (n *Network) Exempt(nodes []int) (end func()) {
-	n.change(func() {
-		n.exempt = nodes
-		for c := range n.cuts {
-			n.closeStreams(func(s *stream) bool { return n.exempts(s) && c.severs && c.blocks(s.from, s.to) })
-		}
-	})
-	return func() { n.change(func() { n.exempt = nil }) }
-}
-
 func (n *Network) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -99,16 +86,11 @@ func (n *Network) change(f func()) {
 	n.changed.Broadcast()
 }
 
-// exempts requires n.mu.
-func (n *Network) exempts(s *stream) bool {
-	return slices.Contains(n.exempt, s.from) && slices.Contains(n.exempt, s.to)
-}
-
 // blocked requires n.mu.
 func (n *Network) blocked(s *stream) bool {
 	for c := range n.cuts {
 		if c.blocks(s.from, s.to) {
-			return !n.exempts(s)
+			return true
 		}
 	}
 	return false

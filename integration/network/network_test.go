@@ -107,24 +107,6 @@ func TestSever(t *testing.T) {
 	ended(t, c)
 }
 
-func TestExempt(t *testing.T) {
-	n, c := pair(t)
-	n.Cut(sentBy(0), false)
-	say(t, c, "held")
-	end := n.Exempt([]int{0, 2})
-	silent(t, c)
-	end()
-	end = n.Exempt([]int{0, 1})
-	hear(t, c, "held")
-	end()
-	say(t, c, "held again")
-	silent(t, c)
-
-	n.Cut(sentBy(0), true)
-	n.Exempt([]int{0, 1})
-	ended(t, c)
-}
-
 // TestOneIsLookedForAtATime: however many dial, and dial again.
 func TestOneIsLookedForAtATime(t *testing.T) {
 	var looking atomic.Int32

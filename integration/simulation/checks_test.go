@@ -27,11 +27,7 @@ func (h *history) settle() {
 		if h.recovering.Load() == 0 {
 			return nil
 		}
-		var errs []error
-		for _, m := range h.members() {
-			errs = append(errs, m.probe())
-		}
-		return errors.Join(errs...)
+		return h.probeAllBut(nil)
 	})
 	h.await(operationLimit, "the cluster to come to rest", func() error {
 		h.checkExits()
@@ -58,6 +54,23 @@ func (h *history) settle() {
 		f()
 	}
 	h.sim.Logf("recovered, with %d nodes", len(h.members()))
+}
+
+// checkServiceWithout requires a majority to serve while the other nodes are away.
+func (h *history) checkServiceWithout(away []*member) {
+	h.await(recoveryLimit, fmt.Sprint("the majority to serve without ", away), func() error { return h.probeAllBut(away) })
+}
+
+func (h *history) probeAllBut(away []*member) error {
+	for _, m := range h.members() {
+		if slices.Contains(away, m) {
+			continue
+		}
+		if err := m.probe(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (h *history) atRest(r health.Report) error {

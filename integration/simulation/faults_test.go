@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/health"
 	"coordd/internal/simnet"
 	"coordd/resp"
 	"coordd/store"
@@ -22,6 +23,7 @@ func faults() []action {
 		{"firewall", 2, func(e *episode) func() { return e.onOne(e.firewall) }},
 		{"one-way", 2, func(e *episode) func() { return e.onOne(e.cutOneWay) }},
 		{"outage", 4, (*episode).outage},
+		{"group-outage", 5, (*episode).groupOutage},
 		{"aim", 6, (*episode).aimAtRandom},
 		{"partition", 1, (*episode).partition},
 		{"bridge", 1, (*episode).bridge},
@@ -43,12 +45,17 @@ func (e *episode) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(e.Int64N(int64(most-least)))
 }
 
-// duration draws the length of a fault. Some end just before or after the requests that it stopped time out.
+// duration draws the length of a fault.
 func (e *episode) duration() time.Duration {
 	if e.IntN(4) == 0 {
-		return requestTimeout + e.between(-1500*time.Millisecond, 3*time.Second)
+		return e.aroundTimeout()
 	}
 	return e.between(200*time.Millisecond, 4*time.Second)
+}
+
+// aroundTimeout ends a fault just before or after the requests that it has stopped time out.
+func (e *episode) aroundTimeout() time.Duration {
+	return requestTimeout + e.between(-1500*time.Millisecond, 3*time.Second)
 }
 
 // shuffled returns the members that no action has claimed.
@@ -213,7 +220,7 @@ func (e *episode) bridge() func() {
 	}
 }
 
-// outage takes a majority or all nodes away. The time without a leader must not count against a lock.
+// outage takes a majority of the nodes away, or all.
 func (e *episode) outage() func() {
 	nodes, members := e.shuffled(), len(e.members())
 	if e.IntN(2) == 0 {
@@ -222,23 +229,62 @@ func (e *episode) outage() func() {
 	if 2*len(nodes) <= members || !e.claim(nodes...) {
 		return nil
 	}
-	begin := []nodeFault{e.kill, e.powerOff, e.pause, e.pause, e.isolate}[e.IntN(5)]
-	d := []time.Duration{e.between(time.Second, 4*time.Second), requestTimeout + e.between(-1500*time.Millisecond, 3*time.Second)}[e.IntN(2)]
-	checksLock := e.isFixed() && e.hasVersion(store.FeatureV2) && d > outageLockTTL && !e.has("cache")
+	d := e.outageDuration()
+	if !e.isFixed() || !e.hasVersion(store.FeatureV2) || d < outageLockTTL || e.has("cache") {
+		return func() { e.takeAway(nodes, d) }
+	}
 	return func() {
-		heals := make([]func(), len(nodes))
-		var beginning sync.WaitGroup
-		if checksLock {
-			defer e.holdLockThrough(d)()
-		}
-		for i, m := range nodes {
-			beginning.Go(func() { heals[i] = begin(m) })
-		}
-		beginning.Wait()
-		time.Sleep(d)
-		for _, heal := range heals {
-			heal()
-		}
+		defer e.holdLockThrough(d)()
+		e.takeAway(nodes, d)
+	}
+}
+
+// groupOutage takes away the majority of one group that only some nodes host.
+func (e *episode) groupOutage() func() {
+	report, err := e.anyMember().node.Report()
+	if err != nil || e.replicas == 0 {
+		return nil
+	}
+	group := report.Groups[e.IntN(len(report.Groups))]
+	nodes := e.filter(func(m *member) bool {
+		return !m.claimed && slices.ContainsFunc(group.Replicas, func(r health.Replica) bool { return r.Node == m.id && r.Voter })
+	})
+	e.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	if len(nodes) < group.Quorum || !e.claim(nodes[:group.Quorum]...) {
+		return nil
+	}
+	return func() { e.takeAway(nodes[:group.Quorum], e.outageDuration()) }
+}
+
+func (e *episode) outageDuration() time.Duration {
+	if e.IntN(2) == 0 {
+		return e.aroundTimeout()
+	}
+	return e.between(time.Second, 4*time.Second)
+}
+
+// takeAway injects one kind of fault on all nodes at once. If no group's voters change meanwhile, some may stay
+// away until the rest serves: healing all together would let them rescue a majority that is stuck.
+func (e *episode) takeAway(nodes []*member, d time.Duration) {
+	begin, heals := []nodeFault{e.kill, e.powerOff, e.pause, e.pause, e.isolate}[e.IntN(5)], make([]func(), len(nodes))
+	var beginning sync.WaitGroup
+	for i, m := range nodes {
+		beginning.Go(func() { heals[i] = begin(m) })
+	}
+	beginning.Wait()
+	time.Sleep(d)
+	late := 0
+	if e.isFixed() {
+		late = e.IntN((len(e.members())-1)/2 + 1)
+	}
+	for _, heal := range heals[late:] {
+		heal()
+	}
+	if late > 0 {
+		e.checkServiceWithout(nodes[:late])
+	}
+	for _, heal := range heals[:late] {
+		heal()
 	}
 }
 

@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +27,7 @@ type fault struct {
 // faults is the registry. Those of a sort stand in a file of their own.
 func faults() []fault {
 	var all []fault
-	for _, sort := range [][]fault{processFaults, networkFaults, clockFaults, memberFaults, diskFaults, upgradeFaults, placementFaults, clientFaults} {
+	for _, sort := range [][]fault{processFaults, networkFaults, memberFaults, diskFaults, upgradeFaults, placementFaults, clientFaults} {
 		all = append(all, sort...)
 	}
 	return all
@@ -78,8 +77,6 @@ type injury struct {
 	finish func()               // and this ends it
 	well   func(node int) error // what must hold, beside that a node answers, until clients may count on it
 
-	healNode func(node int) // does heal's work for one of several nodes; heal then leaves it out
-
 	nodes      []int    // clients of which may notice it
 	process    bool     // nobody else may touch their processes until it is healed
 	discharges []func() // by node
@@ -97,18 +94,11 @@ func (in *injury) String() string {
 	return fmt.Sprintf("%s, for %v", who, in.lasts.Round(time.Millisecond))
 }
 
-// healEach makes an injury one that can be healed node by node.
+// healEach makes heal undo an injury node by node.
 func (in *injury) healEach(heal func(node int)) {
-	left := slices.Clone(in.nodes)
-	in.healNode = func(node int) {
-		if at := slices.Index(left, node); at >= 0 {
-			left = slices.Delete(left, at, at+1)
-			heal(node)
-		}
-	}
 	in.heal = func() {
 		for _, i := range in.nodes {
-			in.healNode(i)
+			heal(i)
 		}
 	}
 }

@@ -108,7 +108,6 @@ func (r *run) freeMember() (node int, id string) {
 // anew has a node that has ended begin again on an empty folder, when the others have
 // forgotten it.
 func (r *run) anew(in *injury, node int, id string) {
-	r.joins[node].Store(true)
 	in.well = r.votes
 	in.beside = func() {
 		r.forget(id)
@@ -145,7 +144,6 @@ func (r *run) join() *injury {
 	}
 	in := &injury{what: r.names([]int{node}), nodes: []int{node}, well: r.votes, discharges: []func(){r.away}}
 	r.away = nil
-	r.joins[node].Store(true)
 	r.members.SetMember(node, true)
 	r.Nodes[node].Start(r)
 	return in

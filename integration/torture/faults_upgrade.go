@@ -22,13 +22,11 @@ func (c *config) startsAtVersion1() bool {
 	return (c.mixed || c.old != "") && c.oldRelease.FeatureVersion == store.FeatureV1
 }
 
-// buildBinaries builds the servers with settable clocks.
+// buildBinaries builds the servers.
 func (r *run) buildBinaries() {
-	current := build.Current(r)
-	r.binary = current.Build(r, current.ClockPatch())
+	r.binary = build.Current(r).Build(r)
 	if r.mixed {
-		release := r.oldRelease.Source(r)
-		r.old = release.Build(r, release.ClockPatch())
+		r.old = r.oldRelease.Source(r).Build(r)
 	}
 	r.upgrading = r.old != ""
 }

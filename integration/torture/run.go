@@ -40,14 +40,9 @@ type run struct {
 	replicas  int       // per group, as last requested
 	placing   bool      // a placement fault is in progress
 
-	clockFaults     int       // in progress
-	clocksCorrected time.Time // when the last one ended
-
 	bag    []fault        // to be made before any is made again
 	active []*injury      // made and not healed
 	held   []bool         // nodes whose processes an injury has in its hands
-	skewed []bool         // nodes whose clocks are wrong
-	joins  []atomic.Bool  // nodes that have joined, or will, and have no vote yet
 	disks  []*faultfs.FS  // of the nodes; none if no fault needs them
 	away   func()         // discharges the spare node; nil while it belongs to the cluster
 	beside sync.WaitGroup // of what is done on other goroutines
@@ -84,7 +79,7 @@ func torture(t cluster.T, c config, rep *report) {
 		case r.upgrading && r.worked(began) > c.limit*2/3:
 			r.finishUpgrade()
 		case now.After(calm):
-			r.settleMajorityFirst()
+			r.settle()
 			r.check()
 			calm = time.Now().Add(calmAfter)
 		case now.After(next) && len(r.active) < overlap:
@@ -97,7 +92,7 @@ func torture(t cluster.T, c config, rep *report) {
 		r.finishUpgrade()
 	}
 	if !r.wrong() { // more would only bury what was found
-		r.settleMajorityFirst()
+		r.settle()
 		r.check()
 	}
 }
@@ -113,7 +108,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	t.Helper()
 	r := &run{
 		T: t, config: c, report: rep, rand: rand.New(rand.NewPCG(c.seed, 1<<32)), dir: t.TempDir(),
-		held: make([]bool, c.nodes+1), skewed: make([]bool, c.nodes+1), joins: make([]atomic.Bool, c.nodes+1),
+		held: make([]bool, c.nodes+1),
 		todo: make(chan func(), c.nodes), over: make(chan struct{}), replicas: minReplicas,
 	}
 	rep.begin(c)
@@ -189,17 +184,16 @@ func (r *run) joinLatestCrews() {
 	r.load.Join(load.OwnerCrews()...)
 }
 
-// equip gives every node its clock, makes it known to the network, and lets some run
+// equip makes every node known to the network, and lets some run
 // the other coordd.
 func (r *run) equip() {
 	for i, n := range r.Nodes {
-		n.Env = []string{r.clock(i).Env()}
 		if r.seed%3 == 2 && !r.upgrading { // earlier releases need the same settings on all nodes
 			timeout := []string{"500ms", "700ms"}[i%2]
 			n.Args = append(n.Args, "--reads", []string{"lease", "lease", "quorum"}[i%3], "--heartbeat-timeout", timeout, "--election-timeout", timeout)
 		}
 		if r.upgrading {
-			n.Env = append(n.Env, r.oldRelease.HoldVersion())
+			n.Env = []string{r.oldRelease.HoldVersion()}
 		}
 		if r.upgrading && i%2 == 1 {
 			n.Binary = r.old
@@ -307,7 +301,6 @@ func (r *run) injured(f fault) bool {
 	if in == nil {
 		return false
 	}
-	r.excuseDowntime()
 	r.report.Faults[f.name]++
 	in.name, in.until = f.name, time.Now().Add(in.lasts)
 	r.Logf("%s: %s", f.name, in)
@@ -373,9 +366,6 @@ func (r *run) nurse(in *injury) {
 				err = in.well(i)
 			}
 			if err == nil {
-				if in.well != nil {
-					r.joins[i].Store(false)
-				}
 				in.discharges[at]()
 				break
 			}

@@ -22,7 +22,7 @@ func TestTorture(t *testing.T) {
 		seed: uint64(time.Now().UnixNano()), limit: shortRun, nodes: 3, groups: 2,
 		faults: []string{
 			"kill-leader", "kill-majority", "pause-leader", "stutter", "isolate-leader", "deaf-one", "bridge",
-			"clock-jumps", "clock-forward", "transfer",
+			"transfer",
 		},
 	}
 	if text := os.Getenv("COORDD_SEED"); text != "" {
@@ -57,9 +57,6 @@ func shortTorture(t *testing.T, c config) {
 	}
 	if c.sharded && rep.Sharding["moves completed"] == 0 {
 		t.Error("no slots moved")
-	}
-	if rep.Checks[majorityServes] == 0 {
-		t.Error("no majority was healed on its own")
 	}
 	if rep.Checks["replicas are equal"] == 0 {
 		t.Error("nobody looked whether replicas are equal")

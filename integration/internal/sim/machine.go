@@ -45,6 +45,7 @@ func (c *Cluster) newMachine(n *cluster.Node) {
 	c.machines = append(c.machines, m)
 }
 
+// String returns the name.
 func (m *Machine) String() string { return m.Name }
 
 func (m *Machine) state() (host, dir string, p *process) {
