@@ -24,7 +24,7 @@ func TestEphemeralClusterTouchesNoFiles(t *testing.T) {
 		servertest.WithSetting("reads", "lease"), servertest.WithSetting("dir", dir), servertest.WithSetting("request-timeout", "1m"))
 	db := dial(t, c.Nodes[0].Server())
 	for i := range 100 {
-		expect(t, send(t, db, "SET k%d v", i), "OK")
+		expect(t, send(db, "SET k%d v", i), "OK")
 	}
 	for _, line := range []string{"ACL SETUSER app on", "CONFIG SET maxmemory 1gb", "SAVE"} {
 		expect(t, runLine(db, line), "OK")

@@ -1,7 +1,7 @@
 package server_test
 
 import (
-	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -31,14 +31,13 @@ func TestDeliveriesOnAFullNode(t *testing.T) {
 			const read = "XREADGROUP GROUP g c COUNT 100 "
 			must(t, runLine(db, read+"STREAMS s >").Err())
 			testwait.Until(t, "the end of the headroom", func() bool { return refused(read + "STREAMS s >") })
-			expectReplies(t, db, [][2]any{
-				{read + "BLOCK 1 STREAMS s >", "OOM"},
-				{fmt.Sprint(read, "BLOCK 1 STREAMS", keys, ids), "OOM"},
-				{read + "BLOCK 1 STREAMS s 0", "map[s:[[1-0"},
-				{"XGROUP SETID s g $", "OK"},
-				{read + "BLOCK 1 NOACK STREAMS s >", redis.Nil},
-				{"XACK s g 1-0", 1},
-			})
+			play(t, strings.NewReplacer("READ ", read, "KEYS", keys+ids).Replace(`
+				READ BLOCK 1 STREAMS s > -> OOM
+				READ BLOCK 1 STREAMS KEYS -> OOM
+				READ BLOCK 1 STREAMS s 0 -> map[s:[[1-0
+				XGROUP SETID s g $ -> OK
+				READ BLOCK 1 NOACK STREAMS s > -> redis: nil
+				XACK s g 1-0 -> 1`), db)
 			must(t, runLine(db, "LOCK new me 1000").Err())
 			must(t, runLine(db, "XGROUP DELCONSUMER s g c").Err())
 			testwait.Until(t, "deliveries", func() bool { return !refused(read + "BLOCK 1 STREAMS s >") })

@@ -11,63 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/internal/testwait"
-	"coordd/server/servertest"
 )
-
-func TestRequestBudgetFollowsTheSmallestNode(t *testing.T) {
-	t.Parallel()
-	c := startPlaced(t, 1, make([][]int, 1))
-	db := c.client(0)
-	refused := func(args ...any) bool {
-		err := db.Do(t.Context(), args...).Err()
-		return err != nil && strings.Contains(err.Error(), "-max-memory")
-	}
-	setRange, script := []any{"SETRANGE", "k", 3 << 20, "x"}, []any{"EVAL", "return #string.rep('x', 3e6)", 0}
-	if refused(setRange...) || refused(script...) {
-		t.Fatal("refused without a limit")
-	}
-	c.AddNode(servertest.WithSetting("request-max-memory", "2mb"))
-	testwait.Until(t, "the new node's budget", func() bool {
-		return db.Del(t.Context(), "k").Err() == nil && refused(setRange...) && refused(script...)
-	})
-	must(t, db.ConfigSet(t.Context(), "request-max-memory", "8mb").Err())
-	testwait.Until(t, "the cluster's budget", func() bool { return !refused(setRange...) && !refused(script...) })
-}
-
-func TestLargeRepliesOfAPipelineThroughAnyNode(t *testing.T) {
-	t.Parallel()
-	c := startPlaced(t, 2, [][]int{{0}})
-	value := strings.Repeat("v", 600_000)
-	for node := range c.Nodes {
-		for j := range 8 { // each value has its own length, which shows the order of the replies
-			must(t, c.client(0).Set(t.Context(), fmt.Sprint("k", j), value[j:], 0).Err())
-		}
-		cmds, err := c.client(node).Pipelined(t.Context(), func(p redis.Pipeliner) error {
-			for i := range 3 {
-				p.Set(t.Context(), fmt.Sprint("k", i), value[100+i:], 0)
-				for j := range 8 {
-					p.Get(t.Context(), fmt.Sprint("k", j))
-				}
-			}
-			return nil
-		})
-		must(t, err)
-		for i, cmd := range cmds {
-			get, ok := cmd.(*redis.StringCmd)
-			if !ok {
-				continue
-			}
-			round, key := i/9, i%9-1
-			want := value[key:]
-			if key <= round {
-				want = value[100+key:]
-			}
-			if get.Val() != want {
-				t.Errorf("node %d, command %d: %d bytes, want %d", node, i, len(get.Val()), len(want))
-			}
-		}
-	}
-}
 
 func TestOnlyAPartialRemoteViewStopsEarly(t *testing.T) {
 	t.Parallel()

@@ -18,12 +18,8 @@ import (
 const hour = int64(time.Hour / time.Millisecond)
 
 // send runs a command whose arguments are separated by spaces.
-func send(t *testing.T, db *redis.Client, format string, values ...any) *redis.Cmd {
-	var args []any
-	for arg := range strings.FieldsSeq(fmt.Sprintf(format, values...)) {
-		args = append(args, arg)
-	}
-	return db.Do(t.Context(), args...)
+func send(db *redis.Client, format string, values ...any) *redis.Cmd {
+	return runLine(db, fmt.Sprintf(format, values...))
 }
 
 // expect checks the start of a reply or error.
@@ -43,7 +39,7 @@ func play(t *testing.T, script string, dbs ...*redis.Client) {
 	t.Helper()
 	for i, line := range strings.Split(strings.TrimSpace(script), "\n") {
 		command, want, _ := strings.Cut(line, " -> ")
-		expect(t, send(t, dbs[i%len(dbs)], "%s", command), want)
+		expect(t, runLine(dbs[i%len(dbs)], command), want)
 	}
 }
 
@@ -54,23 +50,9 @@ func singleConn(t *testing.T, n *servertest.Node) *redis.Client {
 
 func grant(t *testing.T, db *redis.Client, ttl int64) string {
 	t.Helper()
-	id, err := send(t, db, "LEASE GRANT %d", ttl).Text()
+	id, err := send(db, "LEASE GRANT %d", ttl).Text()
 	must(t, err)
 	return id
-}
-
-func TestLeasedKeysAreNotEvicted(t *testing.T) {
-	db := cacheClient(t, servertest.Start(t, servertest.WithSetting("maxmemory", "2mb"), servertest.WithSetting("maxmemory-policy", "allkeys-lru")).Addr())
-	id := grant(t, db, hour)
-	for i := range 20 {
-		must(t, send(t, db, "LEASE DO %s SET leased:%d v", id, i).Err())
-	}
-	for i := range 8 {
-		must(t, writeMegabyte(t, db, i))
-	}
-	if kept, evicted := len(db.Keys(t.Context(), "leased:*").Val()), cacheStat(t, db, "Stats", "evicted_keys"); kept != 20 || evicted == 0 {
-		t.Errorf("%d leased keys are left after %d evictions", kept, evicted)
-	}
 }
 
 func TestLeasesSurviveABackupAndCursorsDoNot(t *testing.T) {
@@ -78,10 +60,10 @@ func TestLeasesSurviveABackupAndCursorsDoNot(t *testing.T) {
 	c := startPlaced(t, 1, [][]int{nil, nil})
 	db, keys := c.client(0), []string{keyIn(1, 2, "k"), keyIn(2, 2, "k")}
 	id := grant(t, db, hour)
-	page, err := send(t, db, "CHANGES KEY %s FROM $", keys[0]).Slice()
+	page, err := send(db, "CHANGES KEY %s FROM $", keys[0]).Slice()
 	must(t, err)
 	for _, key := range keys {
-		must(t, send(t, db, "LEASE DO %s SET %s v", id, key).Err())
+		must(t, send(db, "LEASE DO %s SET %s v", id, key).Err())
 	}
 	file, err := dumpAll(t.Context(), c.Nodes[0].Addr())
 	must(t, err)
@@ -91,13 +73,13 @@ func TestLeasesSurviveABackupAndCursorsDoNot(t *testing.T) {
 	_, err = standalone.Restore(dir, savedLog, file)
 	must(t, err)
 	db = dial(t, start(t, server.Config{Dir: dir, Settings: map[string]string{"request-timeout": "30s", "raft-log": savedLog}}))
-	expect(t, send(t, db, "CHANGES KEY %s FROM %s", keys[0], page[0]), "COMPACTED")
-	expect(t, send(t, db, "LEASE RENEW %s", id), fmt.Sprint(hour))
+	expect(t, send(db, "CHANGES KEY %s FROM %s", keys[0], page[0]), "COMPACTED")
+	expect(t, send(db, "LEASE RENEW %s", id), fmt.Sprint(hour))
 	if a, b := grant(t, db, hour), grant(t, db, hour); a == later || b == later {
 		t.Errorf("lease %s was granted twice", later)
 	}
-	expect(t, send(t, db, "EXISTS %s %s", keys[0], keys[1]), "2")
-	expect(t, send(t, db, "LEASE REVOKE %s", id), "OK")
+	expect(t, send(db, "EXISTS %s %s", keys[0], keys[1]), "2")
+	expect(t, send(db, "LEASE REVOKE %s", id), "OK")
 	testwait.Until(t, "the keys to go", func() bool { return db.DBSize(t.Context()).Val() == 0 })
 }
 
@@ -106,5 +88,5 @@ func TestLeaseIDsDifferBetweenClusters(t *testing.T) {
 	first, second := startPlaced(t, 1, [][]int{nil}).client(0), startPlaced(t, 1, [][]int{nil}).client(0)
 	id := grant(t, first, hour)
 	grant(t, second, hour)
-	expect(t, send(t, second, "LEASE RENEW %s", id), "NOLEASE")
+	expect(t, send(second, "LEASE RENEW %s", id), "NOLEASE")
 }

@@ -65,7 +65,7 @@ func TestInfoShowsLoadingDuringReplay(t *testing.T) {
 	}
 
 	resume()
-	expectReplies(t, db, [][2]any{{"GET n", 1}}) // a read waits for the whole log
+	expect(t, runLine(db, "GET n"), "1") // a read waits for the whole log
 	if got := loading(); got != "0" {
 		t.Errorf("loading:%s after the replay", got)
 	}

@@ -42,10 +42,11 @@ func TestCoordinationReserve(t *testing.T) {
 				if accepted := sendUntilOOM(t, db, func(i int) []any { return command(i, lease) }); accepted < 50 {
 					t.Errorf("only %d were accepted", accepted)
 				}
-				expectReplies(t, db, [][2]any{
-					{[]any{"LEASE", "RENEW", lease}, 600000}, {"LOCK held me 600000", token}, {"UNLOCK held me", 1},
-					{"LOCK held other 600000", "OOM"},
-				})
+				play(t, fmt.Sprintf(`
+					LEASE RENEW %v -> 600000
+					LOCK held me 600000 -> %v
+					UNLOCK held me -> 1
+					LOCK held other 600000 -> OOM`, lease, token), db)
 				must(t, db.ConfigSet(ctx, "maxmemory", "0").Err())
 				testwait.Until(t, "new locks", func() bool { return runLine(db, "LOCK held other 600000").Err() == nil })
 			})

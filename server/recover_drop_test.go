@@ -32,8 +32,11 @@ func TestRecoverDropsKeys(t *testing.T) {
 	})
 	must(t, err)
 	db = cacheClient(t, start(t, server.Config{Dir: dir}).Addr())
-	expectReplies(t, db, [][2]any{
-		{"KEYS day:*", "[day:lock]"}, {"HLEN prices", 1}, {"GET later", "v"}, {"LEASE INFO " + lease, "map[attached:[] attachments:0"},
-		{"SELECT 1", "OK"}, {"DBSIZE", 0},
-	})
+	play(t, `
+		KEYS day:* -> [day:lock]
+		HLEN prices -> 1
+		GET later -> v
+		LEASE INFO `+lease+` -> map[attached:[] attachments:0
+		SELECT 1 -> OK
+		DBSIZE -> 0`, db)
 }

@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"coordd/commands/transcript"
 	"coordd/internal/testwait"
@@ -25,13 +24,7 @@ func besideRedis74(t *testing.T, story func(t *testing.T, dial func() *resp.Clie
 	}
 	for name, addr := range servers {
 		t.Run(name, func(t *testing.T) {
-			story(t, func() *resp.Client {
-				c, err := resp.Dial(t.Context(), addr)
-				must(t, err)
-				t.Cleanup(func() { c.Close() })
-				c.Timeout = time.Minute
-				return c
-			})
+			story(t, func() *resp.Client { return dialRESP(t, addr) })
 		})
 	}
 }

@@ -31,7 +31,7 @@ func TestRenewalsPassAStalledReplica(t *testing.T) {
 			t.Errorf("%s has no case", spec.Name)
 		}
 	}
-	expectReplies(t, tracking, [][2]any{{"CLIENT TRACKING ON", "OK"}, {"SET k v", "OK"}, {"CONFIG SET maxmemory-policy volatile-lru maxmemory 1", "OK"}})
+	runAll(t, tracking, "", "CLIENT TRACKING ON", "SET k v", "CONFIG SET maxmemory-policy volatile-lru maxmemory 1")
 	// Writes now measure the replica, to see whether it is still full.
 	testwait.Until(t, "a full node", func() bool { return redis.HasErrorPrefix(runLine(plain, "LPUSHX absent v").Err(), "OOM") })
 	for range 2 {

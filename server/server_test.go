@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"coordd/internal/testwait"
+	"coordd/resp"
 	"coordd/server"
 )
 
@@ -57,6 +58,37 @@ func connect(t *testing.T, opts redis.Options) *redis.Client {
 
 func dial(t *testing.T, srv *server.Server) *redis.Client {
 	return connect(t, redis.Options{Dialer: srv.Dial})
+}
+
+// dialRESP opens a connection that never reconnects, and runs commands that must succeed.
+func dialRESP(t *testing.T, addr string, lines ...string) *resp.Client {
+	t.Helper()
+	c, err := resp.Dial(t.Context(), addr)
+	must(t, err)
+	t.Cleanup(func() { c.Close() })
+	c.Timeout = time.Minute
+	for _, line := range lines {
+		if reply := sendEach(t, c, line); reply.IsError() {
+			t.Fatalf("%s: %s", line, reply.Str)
+		}
+	}
+	return c
+}
+
+// expectPush checks the last strings of the next message or invalidation.
+func expectPush(t *testing.T, c *resp.Client, suffix string) {
+	t.Helper()
+	push, err := c.Receive()
+	var fields []string
+	for _, e := range push.Elems {
+		for _, nested := range e.Elems {
+			e.Str += nested.Str
+		}
+		fields = append(fields, e.Str)
+	}
+	if got := strings.Join(fields, " "); err != nil || !strings.HasSuffix(got, suffix) {
+		t.Fatalf("received %q (error: %v), want %q", got, err, suffix)
+	}
 }
 
 func listen(t *testing.T, addr string) net.Listener {

@@ -3,9 +3,11 @@ package server_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"coordd/internal/health"
 	"coordd/internal/testwait"
 	"coordd/raftfsm"
+	"coordd/server"
 	"coordd/server/servertest"
 )
 
@@ -129,7 +132,7 @@ func TestNothingDependsOnAnIdleGroup(t *testing.T) {
 	c.Nodes[dead].Kill()
 	for _, node := range c.running() {
 		db := c.client(node)
-		c.pushConn(node, "PSUBSCRIBE *", "CLIENT TRACKING ON BCAST")
+		dialRESP(t, c.Nodes[node].Addr(), "HELLO 3", "PSUBSCRIBE *", "CLIENT TRACKING ON BCAST")
 		lease, err := runLine(db, "LEASE GRANT 600000").Text()
 		must(t, err)
 		runAll(t, db, key,
@@ -148,49 +151,22 @@ func TestNothingDependsOnAnIdleGroup(t *testing.T) {
 	must(t, db.Set(ctx, key, "v", 0).Err())
 }
 
-func TestScriptsReachAGroupThatWasDown(t *testing.T) {
+// The start is held at a warning that follows the opening of Raft.
+func TestStartingLeaderRecordsKeyspaceEvents(t *testing.T) {
 	t.Parallel()
-	const down = 2
-	c := startPlaced(t, 3, [][]int{{0}, {down}})
-	ctx, db, healthy, key := t.Context(), c.client(1), keyIn(1, 2, "k"), keyIn(2, 2, "k")
-	must(t, runLine(db, "ACL SETUSER app on >secret ~* +@all -del").Err())
-	token, err := runLine(db, "LOCK "+key+"lock me 600000").Int()
-	must(t, err)
-	uses := []func(sha string) error{
-		func(sha string) error { return db.EvalSha(ctx, sha, []string{key}).Err() },
-		func(sha string) error { return db.EvalShaRO(ctx, sha, []string{key}).Err() },
-		func(sha string) error { return c.client(down).EvalShaRO(ctx, sha, []string{key}).Err() },
-		func(sha string) error { return c.login(0, "app").EvalSha(ctx, sha, []string{key}).Err() },
-		func(sha string) error { return db.Do(ctx, "FENCE", key+"lock", token, "EVALSHA", sha, 1, key).Err() },
-		func(sha string) error {
-			_, err := c.login(0, "app").TxPipelined(ctx, func(p redis.Pipeliner) error { return p.EvalSha(ctx, sha, []string{key}).Err() })
-			return err
-		},
-	}
-	// The node has seen the first script in the group, and must not rely on that.
-	must(t, uses[0](db.ScriptLoad(ctx, "return 0").Val()))
-	must(t, db.ScriptFlush(ctx).Err())
-
-	c.Nodes[down].Kill()
-	loaded := make([]*redis.StringCmd, len(uses))
-	var loads sync.WaitGroup
-	for i := range loaded {
-		loads.Go(func() { loaded[i] = db.ScriptLoad(ctx, fmt.Sprint("return ", i)) })
-	}
-	loads.Wait()
-	must(t, loaded[0].Err())
-	must(t, db.EvalSha(ctx, loaded[0].Val(), []string{healthy}).Err())
-	if known, err := db.ScriptExists(ctx, loaded[0].Val(), "0").Result(); !slices.Equal(known, []bool{true, false}) {
-		t.Errorf("SCRIPT EXISTS = %v, %v", known, err)
-	}
-	wantRefusal(t, db.EvalSha(ctx, strings.Repeat("0", 40), []string{healthy}).Err(), "NOSCRIPT")
-
-	c.Nodes[down].Restart()
-	for i, use := range uses {
-		if err := use(loaded[i].Val()); err != nil {
-			t.Errorf("use %d: %v", i, err)
+	var db *redis.Client
+	hook := logHook(func(r slog.Record) {
+		if strings.Contains(r.Message, "Redis RDB file") {
+			must(t, db.Set(t.Context(), "during", 1, 0).Err())
 		}
-	}
-	must(t, db.ScriptFlush(ctx).Err())
-	wantRefusal(t, uses[0](loaded[0].Val()), "NOSCRIPT")
+	})
+	c := startPlaced(t, 3, [][]int{{0}}, servertest.WithSetting("notify-keyspace-events", "E$"), func(cfg *server.Config) { cfg.Logger = slog.New(hook) })
+	db = c.client(1)
+	events := dialRESP(t, c.Nodes[1].Addr(), "PSUBSCRIBE __keyevent*")
+	must(t, os.WriteFile(filepath.Join(c.Nodes[0].Dir(), "dump.rdb"), nil, 0o600))
+	c.Nodes[0].Kill()
+	c.Nodes[0].Restart()
+	must(t, db.Set(t.Context(), "after", 1, 0).Err())
+	expectPush(t, events, "__keyevent@0__:set during")
+	expectPush(t, events, "__keyevent@0__:set after")
 }

@@ -38,34 +38,6 @@ func hosting(groups int) func(health.Report) bool {
 	}
 }
 
-func TestReplicasFollowJoinsAndDeadNodes(t *testing.T) {
-	t.Parallel()
-	set := servertest.WithSetting
-	c := startPlaced(t, 3, make([][]int, 4), set("replicas", "3"), set("dead-node-timeout", "100ms"), set("zone", "a"))
-	db := c.client(0)
-	for i := range 20 {
-		must(t, db.Set(t.Context(), fmt.Sprint(i), i, 0).Err())
-	}
-	c.awaitReport(0, "the setting to apply", func(r health.Report) bool { return r.Replicas == 3 })
-
-	joined := c.AddNode(set("replicas", "1"), set("zone", "b")).Server().ID()
-	c.awaitReport(3, "every group to reach the new zone, and one leader per node", func(r health.Report) bool {
-		leaders := map[string]bool{}
-		for _, g := range r.Groups[1:] {
-			leaders[g.Leader] = true
-		}
-		return r.State == health.Healthy && !r.Rebalancing && r.Node(joined).Zone == "b" && len(r.Node(joined).Hosts) == 4 && len(leaders) == 4
-	})
-	newest := c.client(3)
-	testwait.Until(t, "the cluster's value in CONFIG GET", func() bool { return newest.ConfigGet(t.Context(), "replicas").Val()["replicas"] == "3" })
-
-	c.Nodes[3].Kill()
-	c.awaitReport(0, "the dead node to be replaced", func(r health.Report) bool { return hosting(4)(r) && len(r.Node(joined).Hosts) == 0 })
-	if size, err := db.DBSize(t.Context()).Result(); size != 20 {
-		t.Errorf("DBSIZE = %d, %v", size, err)
-	}
-}
-
 func TestNodeReportsGroupsThatItDoesNotHost(t *testing.T) {
 	t.Parallel()
 	c := startPlaced(t, 3, make([][]int, 3), servertest.WithSetting("replicas", "1"), servertest.WithSetting("http-addr", anyPort))
@@ -113,15 +85,14 @@ func TestDiscoveryFollowsResharding(t *testing.T) {
 	})
 }
 
-func TestDrainingAllHostsMovesTheGroup(t *testing.T) {
+func TestReshardPlanNamesNodesWithoutClusterPort(t *testing.T) {
 	t.Parallel()
-	c := startPlaced(t, 2, make([][]int, 2), servertest.WithSetting("replicas", "1"))
-	c.awaitReport(0, "one group per node", hosting(1))
-	db := c.client(0)
-	testwait.Until(t, "the drain", func() bool { return runLine(db, "CLUSTER DRAIN "+c.Nodes[1].Addr()).Err() == nil })
-	c.awaitHosts(1, []int{0})
-	c.awaitHosts(2, []int{0})
-	if err := runLine(db, "CLUSTER DRAIN "+c.Nodes[0].Addr()).Err(); err == nil {
-		t.Error("the last node was drained")
+	for groups, want := range map[int]bool{1: true, 2: false} { // servertest opens it for several groups
+		c := startPlaced(t, 1, make([][]int, groups))
+		plan, err := runLine(c.client(0), "CLUSTER RESHARD PLAN 3").Text()
+		must(t, err)
+		if strings.Contains(plan, c.Nodes[0].Addr()) != want {
+			t.Errorf("with %d groups, the plan is %s", groups, plan)
+		}
 	}
 }

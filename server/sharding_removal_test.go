@@ -58,8 +58,8 @@ func TestNodeServesItsClientsWhileItHandsOverReplicas(t *testing.T) {
 	ctx, db := t.Context(), c.client(0)
 	c.Nodes[dead].Kill()
 	c.assign(2, []int{leaving, dead}) // the handover waits for the dead node
-	subscriber := c.pushConn(leaving, "PSUBSCRIBE *news")
-	tracking := c.pushConn(leaving, "CLIENT TRACKING ON BCAST PREFIX cached")
+	subscriber := dialRESP(t, c.Nodes[leaving].Addr(), "HELLO 3", "PSUBSCRIBE *news")
+	tracking := dialRESP(t, c.Nodes[leaving].Addr(), "HELLO 3", "CLIENT TRACKING ON BCAST PREFIX cached")
 	removed := make(chan error, 1)
 	go func() { removed <- c.raft(0).Remove(ctx, c.Nodes[leaving].Server().ID()) }()
 	testwait.Until(t, "the removal to begin", func() bool { return len(c.raft(leaving).Removed()) > 0 })
@@ -75,9 +75,8 @@ func TestNodeServesItsClientsWhileItHandsOverReplicas(t *testing.T) {
 		for _, result := range results {
 			must(t, result().Err())
 		}
-		if got, want := fmt.Sprint(subscriber.next(), tracking.next()), fmt.Sprintf("[pmessage *news %snews m] [invalidate cached%d]", tag, round); got != want {
-			t.Fatalf("got %s, want %s", got, want)
-		}
+		expectPush(t, subscriber, "pmessage *news "+tag+"news m")
+		expectPush(t, tracking, fmt.Sprint("invalidate cached", round))
 	}
 	c.assign(2, []int{0})
 	must(t, <-removed)

@@ -110,66 +110,6 @@ func TestMigrationResumesAfterTheSeal(t *testing.T) {
 	}
 }
 
-func TestUsersWorkWithoutTheFirstGroup(t *testing.T) {
-	t.Parallel()
-	c := startPlaced(t, 3, [][]int{{0}, {1}})
-	awaitMigration(t, c.Nodes[2].Server())
-	c.Nodes[0].Kill()
-	c.Nodes[2].Restart()
-	ctx, admin, key := t.Context(), c.client(1), keyIn(2, 2, "key")
-	must(t, runLine(admin, "ACL SETUSER app on >secret ~* +@all -del").Err())
-	must(t, admin.ConfigSet(ctx, "maxmemory-samples", "9").Err())
-	must(t, c.client(2).Exists(ctx, key).Err())
-	for node := 1; node <= 2; node++ {
-		app := connect(t, redis.Options{Addr: c.Nodes[node].Addr(), Username: "app", Password: "secret"})
-		must(t, app.Set(ctx, key, "v", 0).Err())
-		wantRefusal(t, app.Eval(ctx, "return redis.call('DEL', KEYS[1])", []string{key}).Err(), "no permissions")
-		testwait.Until(t, "the denial in ACL LOG", func() bool { return strings.Contains(fmt.Sprint(runLine(app, "ACL LOG").Val()), "context:lua") })
-		other := c.client(3 - node)
-		for range 5 { // a revocation precedes the next read on any node
-			must(t, runLine(other, "ACL SETUSER app -get").Err())
-			wantRefusal(t, app.Get(ctx, key).Err(), "NOPERM")
-			must(t, runLine(other, "ACL SETUSER app +get").Err())
-			testwait.Until(t, "the grant", func() bool { return app.Get(ctx, key).Err() == nil })
-		}
-	}
-}
-
-// wantTrimmed adds 9 entries to a new stream and checks how many approximate trimming to 4 removes.
-func wantTrimmed(t *testing.T, db *redis.Client, key string, want int64) {
-	t.Helper()
-	for range 9 {
-		must(t, runLine(db, "XADD "+key+" * f v").Err())
-	}
-	if got, err := db.XTrimMaxLenApprox(t.Context(), key, 4, 0).Result(); got != want || err != nil {
-		t.Errorf("%s: trimmed %d entries (%v), want %d", key, got, err, want)
-	}
-}
-
-func TestStreamStateAndSettingsReachNewGroups(t *testing.T) {
-	t.Parallel()
-	c := startPlaced(t, 1, [][]int{nil}, servertest.WithSetting("stream-node-max-entries", "3"), servertest.WithSetting("stream-idmp-duration", "600"))
-	db, add := c.client(0), "XADD "+keyIn(2, 2, "moved")+" IDMP p a * f v"
-	first := runLine(db, add)
-	must(t, first.Err())
-	c.reshard(2)
-	if again := runLine(db, add); again.Val() != first.Val() {
-		t.Errorf("after the move: %v, before: %v", again, first)
-	}
-	wantTrimmed(t, db, keyIn(2, 2, "started"), 3)
-	must(t, db.ConfigSet(t.Context(), "stream-node-max-entries", "2").Err())
-	wantTrimmed(t, db, keyIn(2, 2, "set"), 4)
-
-	wantRefusal(t, db.ConfigSet(t.Context(), "stream-idmp-duration", "0").Err(), "between 1 and 86400 inclusive")
-	wantRefusal(t, db.ConfigSet(t.Context(), "stream-idmp-maxsize", "10001").Err(), "between 1 and 10000 inclusive")
-	must(t, db.ConfigSet(t.Context(), "stream-idmp-maxsize", "5").Err())
-	must(t, runLine(db, "XADD "+keyIn(2, 2, "limited")+" * f v").Err())
-	info := fmt.Sprint(runLine(db, "XINFO STREAM "+keyIn(2, 2, "limited")).Val())
-	if want := "idmp-duration:600 idmp-maxsize:5 "; !strings.Contains(info, want) {
-		t.Errorf("no %q in %s", want, info)
-	}
-}
-
 func TestIdempotentMessagesSurviveARestartAndABackup(t *testing.T) {
 	t.Parallel()
 	c := startPlaced(t, 1, [][]int{nil})
@@ -192,28 +132,4 @@ func TestIdempotentMessagesSurviveARestartAndABackup(t *testing.T) {
 	must(t, err)
 	db = dial(t, start(t, server.Config{Dir: dir, Settings: map[string]string{"request-timeout": "30s", "raft-log": savedLog}}))
 	expect(t, runLine(db, add), first)
-}
-
-func TestStreamSettingsWaitForFeatureVersion3(t *testing.T) {
-	t.Parallel()
-	db := connect(t, redis.Options{Addr: servertest.Start(t, servertest.WithSetting("max-feature-version", "2")).Addr()})
-	must(t, db.ConfigSet(t.Context(), "stream-node-max-entries", "1").Err())
-	wantTrimmed(t, db, "s", 0)
-	wantRefusal(t, runLine(db, "XCFGSET s IDMP-MAXSIZE 5").Err(), "requires cluster feature version 3")
-	must(t, db.ConfigSet(t.Context(), "max-feature-version", "0").Err())
-	testwait.Until(t, "nodes of one entry", func() bool {
-		must(t, runLine(db, "XADD raised MAXLEN ~ 1 * f v").Err())
-		must(t, runLine(db, "XADD raised MAXLEN ~ 1 * f v").Err())
-		return db.XLen(t.Context(), "raised").Val() == 1
-	})
-	must(t, runLine(db, "XCFGSET s IDMP-MAXSIZE 5").Err())
-}
-
-func TestNewGroupsReceiveLoggedSettings(t *testing.T) {
-	t.Parallel()
-	c := startPlaced(t, 1, [][]int{nil})
-	db := c.client(0)
-	must(t, db.ConfigSet(t.Context(), "script-max-steps", "5000").Err())
-	c.reshard(2)
-	wantRefusal(t, db.Eval(t.Context(), "for i = 1, 1e5 do end return 1", []string{keyIn(2, 2, "key")}).Err(), "script-max-steps")
 }

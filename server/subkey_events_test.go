@@ -3,7 +3,6 @@ package server_test
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"coordd/internal/redistest"
 	"coordd/internal/testwait"
@@ -12,16 +11,7 @@ import (
 
 // subkeyMessages returns what a story of hash commands publishes.
 func subkeyMessages(t *testing.T, addr string) (messages []string) {
-	dial := func() *resp.Client {
-		c, err := resp.Dial(t.Context(), addr)
-		must(t, err)
-		t.Cleanup(func() { c.Close() })
-		c.Timeout = time.Minute
-		return c
-	}
-	c, listener := dial(), dial()
-	sendEach(t, c, "FLUSHALL")
-	sendEach(t, listener, "PSUBSCRIBE __*")
+	c, listener := dialRESP(t, addr, "FLUSHALL"), dialRESP(t, addr, "PSUBSCRIBE __*")
 	for _, line := range []string{
 		"CONFIG SET notify-keyspace-events VITSKEhg", "HSET h a 1 b 2 a 3", "HSET a|b\nc x\ny 1  2",
 		"CONFIG SET notify-keyspace-events STIVg", "HSET h z 1",

@@ -1,9 +1,11 @@
 package simulation
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
 )
 
@@ -56,5 +58,65 @@ func TestPasswordOfTheCluster(t *testing.T) {
 		c.Nodes[2].Start(t)
 		admin.expect(`CONFIG SET requirepass ""`, "OK")
 		c.StartAll(t)
+	})
+}
+
+// A new group has the settings of the cluster, whether the node that resharded hosts it or one that joined later.
+func TestNewGroupHasClusterSettings(t *testing.T) {
+	for joins := range 2 {
+		simulate(t, 1, "--replicas 1", func(t *testing.T, c *sim.Cluster) {
+			n, key := c.Nodes[0], keysOfGroups(2)[1]
+			expect(t, n, "CONFIG SET script-max-steps 5000 notify-keyspace-events Ex", "OK")
+			for range joins {
+				c.Add(t)
+			}
+			c.StartAll(t)
+			reshardTo(t, c, 2)
+			for _, n := range c.Nodes {
+				expect(t, n, `EVAL "for i = 1, 1e5 do end return 1" 1 `+key, "-...script-max-steps...")
+				events := subscribe(t, n, "__keyevent@0__:expired")
+				expect(t, n, "SET "+key+" v PX 1", "OK")
+				events.receive("[message ... " + key + "]")
+			}
+		})
+	}
+}
+
+// requireTrimmed adds 9 entries to a new stream and checks how many approximate trimming to 4 removes.
+func requireTrimmed(t *testing.T, n *cluster.Node, key, want string) {
+	t.Helper()
+	repeat(t, n, 9, "XADD "+key+" * f v", "...-...")
+	expect(t, n, "XTRIM "+key+" MAXLEN ~ 4", want)
+}
+
+func TestStreamStateAndSettingsReachNewGroups(t *testing.T) {
+	simulate(t, 1, "--stream-node-max-entries 3 --stream-idmp-duration 600", func(t *testing.T, c *sim.Cluster) {
+		n, tag := c.Nodes[0], keysOfGroups(2)[1]
+		add := "XADD " + tag + "moved IDMP p a * f v"
+		id := n.Do(t, strings.Fields(add)...).Str
+		reshardTo(t, c, 2)
+		expect(t, n, add, id)
+		requireTrimmed(t, n, tag+"started", ":3")
+		playLines(twoGroupKeys.Replace(`
+			CONFIG SET stream-idmp-duration 0 -> -...between 1 and 86400 inclusive...
+			CONFIG SET stream-idmp-maxsize 10001 -> -...between 1 and 10000 inclusive...
+			CONFIG SET stream-idmp-maxsize 5 stream-node-max-entries 2 -> OK
+			XADD @b 1 f v -> 1-0
+			XINFO STREAM @b -> ...idmp-duration :600 idmp-maxsize :5 ...`), connect(t, n))
+		requireTrimmed(t, n, tag+"set", ":4")
+	})
+}
+
+func TestStreamSettingsWaitForFeatureVersion3(t *testing.T) {
+	simulate(t, 1, "--max-feature-version 2", func(t *testing.T, c *sim.Cluster) {
+		n := c.Nodes[0]
+		expect(t, n, "CONFIG SET stream-node-max-entries 1", "OK")
+		requireTrimmed(t, n, "s", ":0")
+		expect(t, n, "XCFGSET s IDMP-MAXSIZE 5", "-...requires cluster feature version 3...")
+		expect(t, n, "CONFIG SET max-feature-version 0", "OK")
+		c.WaitUpgraded(t)
+		time.Sleep(time.Second)
+		requireTrimmed(t, n, "raised", ":5")
+		expect(t, n, "XCFGSET s IDMP-MAXSIZE 5", "OK")
 	})
 }

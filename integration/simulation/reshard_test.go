@@ -111,8 +111,12 @@ func movedReservations(t *testing.T, c *sim.Cluster, key string) func() {
 	}
 }
 
-// keepCalling calls step in the background until stop, and at least once.
 func keepCalling(t *testing.T, step func(i int) error) (stop func()) {
+	return callEvery(t, settleTime, step)
+}
+
+// callEvery calls step in the background until stop, and at least once.
+func callEvery(t *testing.T, pause time.Duration, step func(i int) error) (stop func()) {
 	var wg sync.WaitGroup
 	var stopped atomic.Bool
 	wg.Go(func() {
@@ -121,7 +125,7 @@ func keepCalling(t *testing.T, step func(i int) error) (stop func()) {
 				t.Error(err)
 				return
 			}
-			time.Sleep(settleTime)
+			time.Sleep(pause)
 		}
 	})
 	stop = func() { stopped.Store(true); wg.Wait() }
