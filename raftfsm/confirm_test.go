@@ -1,54 +1,55 @@
 package raftfsm
 
 import (
-	"io"
+	"context"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"coordd/raftfsm/internal/replica"
 )
 
-// A leader whose connections to the others are led back to itself is no majority. What
-// connections raft makes are refused there, so it leads on until it notices.
+// A leader whose connections to its followers are routed back to itself is no majority. The long
+// timeouts keep it from stepping down during the read.
 func TestALeaderDoesNotConfirmItself(t *testing.T) {
-	skipIfShort(t)
-	nodes := startCluster(t, 3, func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 5*time.Second, 5*time.Second })
-	at := leaderOf(t, nodes, 1)
-	for i, n := range nodes {
-		if i != at {
-			n.stop()
-			lead(t, n.cfg.PeerAddr, nodes[at].cfg.PeerAddr)
+	var looped atomic.Bool
+	change := func(c *Config) {
+		dial, self := c.Dial, c.PeerAdvertise
+		c.HeartbeatTimeout, c.ElectionTimeout = 5*time.Second, 5*time.Second
+		c.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if looped.Load() {
+				addr = self
+			}
+			return dial(ctx, network, addr)
 		}
 	}
-	if _, err := nodes[at].Group(1).ReadIndex(shortly(t)); err == nil { // it asks again every 10 ms
-		t.Fatal("a leader that is alone has confirmed a read")
-	}
+	simulate(t, 3, change, func(s *sim) {
+		leader, followers := s.roles()
+		for _, h := range followers {
+			h.kill()
+		}
+		looped.Store(true)
+		if leader.reads(1, time.Second) || !leader.group(1).Leads() {
+			s.t.Error("want a leader that cannot confirm a read")
+		}
+	})
 }
 
-// lead takes the connections to one address to another, until the test ends.
-func lead(t *testing.T, from, to string) {
-	t.Helper()
-	ln, err := net.Listen("tcp", from)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { ln.Close() })
-	go func() {
-		for {
-			in, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			out, err := net.Dial("tcp", to)
-			if err != nil {
-				in.Close()
-				continue
-			}
-			for _, way := range [][2]net.Conn{{in, out}, {out, in}} {
-				go func() {
-					_, _ = io.Copy(way[0], way[1])
-					way[0].Close()
-				}()
-			}
+// A follower applies a lone write long before raft's CommitTimeout would tell it of the commit,
+// whether or not a read waits for it.
+func TestFollowersHearOfCommits(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, followers := s.roles()
+		leader.mustWrite("k 1", time.Second)
+		if !followers[0].reads(1, replica.CommitTimeout/2) {
+			s.t.Error("a read waits for the next append")
 		}
-	}()
+		time.Sleep(time.Second)
+		leader.mustWrite("k 2", time.Second)
+		time.Sleep(replica.CommitTimeout / 2)
+		if got := followers[1].list(1, "k"); len(got) != 2 {
+			s.t.Errorf("a follower without reads has applied %v", got)
+		}
+	})
 }

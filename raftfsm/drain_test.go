@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"context"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -13,16 +12,10 @@ import (
 	"coordd/raftfsm/internal/storage"
 )
 
-func boundedContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
-
 // drainNode repeats the request, which is refused while the other nodes are slow to answer.
 func drainNode(t *testing.T, via *testNode, id string) {
 	t.Helper()
-	testwait.Until(t, "the node is drained", func() bool { return via.Drain(boundedContext(t), id) == nil })
+	testwait.Until(t, "the node is drained", func() bool { return via.Drain(patientContext(t), id) == nil })
 }
 
 func leadsAll(n *testNode) bool {
@@ -36,7 +29,7 @@ func TestDrainLeavesOneEligibleNode(t *testing.T) {
 	drainNode(t, nodes[0], nodes[0].ID())
 	var racing sync.WaitGroup
 	for _, n := range nodes[1:] {
-		racing.Go(func() { _ = n.Drain(boundedContext(t), n.ID()) })
+		racing.Go(func() { _ = n.Drain(patientContext(t), n.ID()) })
 	}
 	racing.Wait()
 	second, last := nodes[1], nodes[2]
@@ -46,10 +39,10 @@ func TestDrainLeavesOneEligibleNode(t *testing.T) {
 	drainNode(t, last, second.ID())
 	testwait.Until(t, "the last node leads every group", func() bool { return leadsAll(last) })
 
-	if err := second.Drain(boundedContext(t), last.ID()); !errors.Is(err, ErrNoEligibleLeader) {
+	if err := second.Drain(patientContext(t), last.ID()); !errors.Is(err, ErrNoEligibleLeader) {
 		t.Fatalf("draining the last node: %v", err)
 	}
-	testwait.Until(t, "removal is refused", func() bool { return errors.Is(last.Leave(boundedContext(t)), ErrNoEligibleLeader) })
+	testwait.Until(t, "removal is refused", func() bool { return errors.Is(last.Leave(patientContext(t)), ErrNoEligibleLeader) })
 	for _, g := range last.host.all() {
 		if g.leadership.Rotate() == nil {
 			t.Fatalf("group %d was offered to a drained node", g.ID)
@@ -62,10 +55,10 @@ func TestDrainLeavesOneEligibleNode(t *testing.T) {
 	last = start(t, last.cfg)
 	testwait.Until(t, "the drained nodes hand over", func() bool { return leadsAll(last) })
 
-	if err := last.Undrain(boundedContext(t), second.ID()); err != nil {
+	if err := last.Undrain(patientContext(t), second.ID()); err != nil {
 		t.Fatal(err)
 	}
-	testwait.Until(t, "the undrained node leads", func() bool { return second.Group(1).Leads() || last.Transfer(boundedContext(t), 1) == nil })
+	testwait.Until(t, "the undrained node leads", func() bool { return second.Group(1).Leads() || last.Transfer(patientContext(t), 1) == nil })
 }
 
 func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
@@ -91,7 +84,7 @@ func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
 
 func TestDrainRequiresFeatureVersion2(t *testing.T) {
 	n := startCluster(t, 1, func(c *Config) { c.MaxFeatureVersion = 1 })[0]
-	if err := n.Drain(boundedContext(t), n.ID()); err == nil || !strings.Contains(err.Error(), "feature version 2") {
+	if err := n.Drain(patientContext(t), n.ID()); err == nil || !strings.Contains(err.Error(), "feature version 2") {
 		t.Fatal(err)
 	}
 }

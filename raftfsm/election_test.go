@@ -406,3 +406,69 @@ func TestIntactVotersStartBesideANodeThatBootstrappedAgain(t *testing.T) {
 		})
 	})
 }
+
+// requireStableLeader writes through a node for several election timeouts. Its leader and term must not change.
+func requireStableLeader(h *simHost) {
+	h.sim.t.Helper()
+	before := h.group(1).Status()
+	for end := time.Now().Add(10 * h.cfg.ElectionTimeout); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		h.mustWrite("stable v", time.Second)
+	}
+	if after := h.group(1).Status(); after.Term != before.Term || after.Leader != before.Leader {
+		h.sim.t.Errorf("term %d under %s became term %d under %s", before.Term, before.Leader, after.Term, after.Leader)
+	}
+}
+
+// Without pre-votes the node would keep raising the term, and depose the leader each time.
+func TestANodeThatHearsNothingDoesNotDisturb(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, followers := s.roles()
+		deaf, term := followers[0], leader.term()
+		leader.mustWrite("k before", time.Second)
+		deaf.refuseInbound()
+		s.await(5*time.Second, "the node misses its leader", func() bool { return deaf.group(1).Status().Leader == "" })
+		requireStableLeader(leader)
+		for _, h := range s.others(deaf) {
+			s.net.SetRefused(h.addr, deaf.addr, false)
+		}
+		requireStableLeader(leader)
+		if !deaf.reads(1, time.Second) || deaf.term() != term || !slices.Equal(deaf.list(1, "k"), []string{"before"}) {
+			s.t.Errorf("it came back with %v in term %d, want term %d", deaf.list(1, "k"), deaf.term(), term)
+		}
+	})
+}
+
+// requireQuietRemoval removes one of three nodes, and starts it if it is down. While it keeps
+// running, it must neither serve nor cause an election.
+func requireQuietRemoval(s *sim, removed *simHost) {
+	s.t.Helper()
+	via := s.others(removed)[0]
+	removed.lingers.Store(true)
+	if err := via.node.Load().Remove(patientContext(s.t), removed.id); err != nil {
+		s.t.Fatal(err)
+	}
+	s.awaitVoters(5*time.Second, 2)
+	removed.start()
+	removed.awaitStart()
+	requireLeft(s.t, removed.node.Load())
+	requireStableLeader(via)
+	if removed.group(1).replica.ServingTerm() != 0 || removed.reads(1, time.Second) {
+		s.t.Error("the removed node still leads or serves linearizable reads")
+	}
+}
+
+func TestALeaderThatIsRemovedGoesQuietly(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, _ := s.roles()
+		requireQuietRemoval(s, leader)
+	})
+}
+
+// The node returns with a configuration in which it still has a vote.
+func TestANodeRemovedWhileAwayGoesQuietly(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		_, followers := s.roles()
+		followers[0].kill()
+		requireQuietRemoval(s, followers[0])
+	})
+}

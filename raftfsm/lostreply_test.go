@@ -105,7 +105,7 @@ func runLifecycle(t *testing.T, filter replyFilter) {
 	if err := removeNode(t, second, first.ID()); err != nil {
 		t.Fatal(err)
 	}
-	requireLeft(t, first)
+	requireLeft(t, first.Node)
 	first.stop()
 	write("alone")
 }

@@ -19,8 +19,7 @@ import (
 // when it is told so.
 func TestTransferFromAnyNode(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
+	ctx := patientContext(t)
 	for _, ahead := range []int{0, 1} { // asked of the leader itself, then of another
 		var old int
 		testwait.Until(t, "it is done", func() bool { // as soon as another one has caught up
@@ -36,8 +35,7 @@ func TestTransferFromAnyNode(t *testing.T) {
 }
 
 func TestTransferNeedsASuccessor(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
+	ctx := patientContext(t)
 	alone := startCluster(t, 1, nil)[0]
 	if err := alone.Transfer(ctx, 1); err == nil {
 		t.Error("a node alone handed its leadership over")
@@ -50,8 +48,7 @@ func TestTransferNeedsASuccessor(t *testing.T) {
 func TestRemoveIsForGoodAndTwiceIsNoError(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
+	ctx := patientContext(t)
 	if err := nodes[0].Remove(ctx, "nobody"); !errors.Is(err, ErrUnknownNode) {
 		t.Errorf("removing nobody: %v", err)
 	}
@@ -96,8 +93,7 @@ func TestAFounderThatNeverRegistered(t *testing.T) {
 	id, addr := lost.ID(), lost.cfg.PeerAddr
 	testwait.Until(t, "it is registered", func() bool { return len(n.Members()) == 3 })
 	lost.stop()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
+	ctx := patientContext(t)
 	setRegistry(t, n, "node/"+id, nil)
 	testwait.Until(t, "it is not registered", func() bool { return len(n.Members()) == 2 }) // n may have lost its leadership
 	if err := askToJoin(n, Member{ID: "newcomer", PeerAddr: addr}, false); err == nil || !strings.Contains(err.Error(), id) {

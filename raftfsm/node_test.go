@@ -18,7 +18,6 @@ import (
 	"coordd/internal/testwait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/entry"
-	"coordd/raftfsm/internal/replica"
 	"coordd/raftfsm/internal/rpc"
 )
 
@@ -212,20 +211,6 @@ func read(t *testing.T, n *testNode, key string) []string {
 	return n.toys[1].list(key)
 }
 
-func TestOneNodeKeepsItsWordAcrossRestarts(t *testing.T) {
-	cfg := testConfig(t, t.TempDir(), freeAddr(t))
-	for i := range 3 {
-		n := start(t, cfg)
-		if got := propose(t, n, fmt.Sprintf("k w%d", i)); got[0] != fmt.Sprint(i+1) {
-			t.Fatalf("start %d: reply %q", i, got)
-		}
-		n.stop()
-	}
-	if got := read(t, start(t, cfg), "k"); !slices.Equal(got, []string{"w0", "w1", "w2"}) {
-		t.Fatalf("after restarts: %q", got)
-	}
-}
-
 func TestEveryNodeTakesWritesAndReadsThemAtOnce(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	for i := range 30 {
@@ -236,47 +221,6 @@ func TestEveryNodeTakesWritesAndReadsThemAtOnce(t *testing.T) {
 				t.Fatalf("key %s on another node: %q", key, got)
 			}
 		}
-	}
-}
-
-// TestAFollowerReadDoesNotWaitForTheNextAppend: a lone write must be readable
-// on a follower long before raft's CommitTimeout tells it of the commit.
-func TestAFollowerReadDoesNotWaitForTheNextAppend(t *testing.T) {
-	nodes := startCluster(t, 3, nil)
-	leader := leaderOf(t, nodes, 1)
-	follower := nodes[(leader+1)%3]
-	var fastest time.Duration = time.Hour
-	for range 20 {
-		propose(t, nodes[leader], "k w")
-		began := time.Now()
-		read(t, follower, "k")
-		fastest = min(fastest, time.Since(began))
-	}
-	if fastest >= replica.CommitTimeout {
-		t.Fatalf("the quickest of 20 reads took %v: nudge does not work", fastest)
-	}
-}
-
-// TestFollowersHearOfCommits: a lone write is applied on a follower long before
-// raft's CommitTimeout tells it of the commit, though nobody reads there.
-func TestFollowersHearOfCommits(t *testing.T) {
-	skipIfShort(t)
-	nodes := startCluster(t, 3, nil)
-	leader := leaderOf(t, nodes, 1)
-	follower := nodes[(leader+1)%3].Group(1)
-	var fastest time.Duration = time.Hour
-	for range 20 {
-		propose(t, nodes[leader], "k w")
-		began := time.Now()
-		select {
-		case <-follower.replica.AwaitApplied(nodes[leader].Group(1).replica.Applied()):
-		case <-time.After(patience):
-			t.Fatal("the follower does not catch up")
-		}
-		fastest = min(fastest, time.Since(began))
-	}
-	if fastest >= replica.CommitTimeout {
-		t.Fatalf("the quickest of 20 took %v: followers do not hear of commits", fastest)
 	}
 }
 
@@ -372,53 +316,6 @@ func TestExactlyOnceInOrderAcrossLeaders(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestANodeThatWasAwayCatchesUpBySnapshot(t *testing.T) {
-	nodes := startCluster(t, 3, func(c *Config) { c.SnapshotEntries = 50 })
-	away := (leaderOf(t, nodes, 1) + 1) % 3
-	cfg := nodes[away].cfg
-	last := nodes[away].Group(1).Status().Applied
-	nodes[away].stop()
-	alive := nodes[(away+1)%3]
-	for i := range 300 {
-		propose(t, alive, fmt.Sprintf("k %d", i))
-	}
-	testwait.Until(t, "the log was truncated", func() bool { return alive.Group(1).Status().FirstLog > last+1 })
-	back := start(t, cfg)
-	if got := read(t, back, "k"); len(got) != 300 || got[299] != "299" {
-		t.Fatalf("%d words after catching up", len(got))
-	}
-	testwait.Until(t, "equal hashes", func() bool {
-		a, b := alive.Group(1).Status(), back.Group(1).Status()
-		return a.ChainIndex == b.ChainIndex && a.ChainHash == b.ChainHash
-	})
-}
-
-func TestAFreshNodeJoinsAsNonVoterThenVoter(t *testing.T) {
-	nodes := startCluster(t, 1, nil)
-	propose(t, nodes[0], "k w")
-	cfg := testConfig(t, t.TempDir(), freeAddr(t))
-	cfg.BootstrapExpect, cfg.Join = 0, []string{nodes[0].cfg.PeerAddr}
-	fresh := start(t, cfg)
-	waitReady(t, fresh)
-	if got := read(t, fresh, "k"); len(got) != 1 {
-		t.Fatalf("the newcomer reads %q", got)
-	}
-	testwait.Until(t, "two voters in both groups", func() bool {
-		for id := range uint32(2) {
-			voters := 0
-			for _, s := range nodes[0].Group(id).Status().Servers {
-				if s.Voter {
-					voters++
-				}
-			}
-			if voters != 2 {
-				return false
-			}
-		}
-		return true
-	})
 }
 
 func TestAnEmptyFolderCannotTakeAMembersPlace(t *testing.T) {

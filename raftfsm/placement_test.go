@@ -166,11 +166,7 @@ func TestRemovalHandsTheOnlyReplicaToANewcomer(t *testing.T) {
 		t.Fatalf("the newcomer has %+v and zone %q", second.dir.File(), first.Zone(second.ID()))
 	}
 	testwait.Until(t, "the removal is complete", func() bool { return second.Remove(patientContext(t), first.ID()) == nil })
-	select {
-	case <-first.Left():
-	case <-patientContext(t).Done():
-		t.Error("the removed node never learned that it has left")
-	}
+	requireLeft(t, first.Node)
 	first.stop()
 	if got := appendVia(t, second, 2, "k"); got != 2 {
 		t.Errorf("the second write was applied as number %d", got)

@@ -17,13 +17,14 @@ import (
 	"coordd/raftfsm/internal/rpc"
 )
 
+// quietHeartbeat is long enough that a busy machine causes no election.
+const quietHeartbeat = time.Second
+
 func removeNode(t *testing.T, via *testNode, id string) error {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	return via.Remove(ctx, id)
+	return via.Remove(patientContext(t), id)
 }
 
-func requireLeft(t *testing.T, n *testNode) {
+func requireLeft(t *testing.T, n *Node) {
 	t.Helper()
 	select {
 	case <-n.Left():
@@ -112,7 +113,7 @@ func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
 	if err := removeNode(t, nodes[0], dead); err != nil {
 		t.Fatal(err)
 	}
-	requireLeft(t, nodes[1])
+	requireLeft(t, nodes[1].Node)
 }
 
 func TestUncommittedRemovalDoesNotCount(t *testing.T) {

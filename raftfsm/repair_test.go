@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"coordd/internal/testwait"
@@ -64,23 +63,10 @@ func TestSelfRepairWithoutJoinList(t *testing.T) {
 	}
 }
 
-// logWatch notes whether a line with some text was logged.
-type logWatch struct {
-	text string
-	seen atomic.Bool
-}
-
-func (w *logWatch) Write(line []byte) (int, error) {
-	if strings.Contains(string(line), w.text) {
-		w.seen.Store(true)
-	}
-	return len(line), nil
-}
-
 // startWaiting opens a node that must still be waiting when the test ends.
 func startWaiting(t *testing.T, cfg Config, reason string) (logged func() bool) {
-	watch, done := &logWatch{text: reason}, make(chan struct{})
-	cfg.Log = slog.New(slog.NewTextHandler(watch, nil))
+	log, done := new(journal), make(chan struct{})
+	cfg.Log = slog.New(slog.NewTextHandler(log, nil))
 	cfg.NewMachine = func(uint32, int) Machine { return newToy() }
 	go func() {
 		defer close(done)
@@ -93,7 +79,7 @@ func startWaiting(t *testing.T, cfg Config, reason string) (logged func() bool) 
 		}
 	}()
 	t.Cleanup(func() { <-done })
-	return watch.seen.Load
+	return func() bool { return strings.Contains(log.String(), reason) }
 }
 
 func TestSelfRepairWaitsWithoutQuorum(t *testing.T) {

@@ -46,6 +46,7 @@ type simHost struct {
 	syncTime atomic.Int64 // of one fsync, in ns
 	slowTime atomic.Int64 // of applying a command that starts with "slow"
 	starved  atomic.Bool
+	lingers  atomic.Bool // the process goes on after the node has left the cluster
 	node     atomic.Pointer[Node]
 	toys     sync.Map // by group
 
@@ -220,6 +221,9 @@ func (h *simHost) start() {
 		select {
 		case <-ctx.Done():
 		case <-n.Left():
+			if h.lingers.Load() {
+				<-ctx.Done()
+			}
 		}
 		h.node.Store(nil)
 		_ = n.Close()
