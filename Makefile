@@ -159,7 +159,7 @@ RACE_SKIP_MOVES = Recover.*|Discovery.*|.*During(A?Move|AReshard)|.*(Across|Surv
 race:
 	@$(GO_TEST) -parallel 2 -short -race -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
-	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(GO_TEST) -short -race -run '^TestHistories$$' ./integration/simulation
+	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(GO_TEST) -short -race -run '^Test(Histories|CachesFollow|PushesWithout)' ./integration/simulation
 
 ### race-all    the same, with the quick tests of every concurrent package
 # These packages and tests start no goroutines, or only drive other processes.

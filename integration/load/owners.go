@@ -17,6 +17,7 @@ type owners struct {
 	clients   int    // 0: ownersPerCrew
 	newClient func(keyOwner) (operate func())
 	answered  atomic.Int64
+	lost      atomic.Bool // a request has no outcome, so the state of some keys is unknown
 }
 
 func (o *owners) name() string { return o.requests }
@@ -30,7 +31,7 @@ func (o *owners) join(w *Workload) {
 		operate := o.newClient(c)
 		w.wg.Go(func() {
 			c.run(func() {
-				if !c.Failed() { // or the state of its keys may be unknown
+				if !o.lost.Load() {
 					operate()
 				}
 			})
@@ -49,6 +50,8 @@ func (c keyOwner) ask(commands ...[]string) (reply resp.Reply, ok bool) {
 	reply, f := c.exactlyOnce(commands...)
 	if f == answered {
 		c.crew.answered.Add(1)
+	} else {
+		c.crew.lost.Store(true)
 	}
 	return reply, f == answered
 }
