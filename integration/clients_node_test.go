@@ -102,7 +102,8 @@ func TestNodePackageFailover(t *testing.T) {
 	node := requireNodePackage(t)
 	for program, redirect := range map[string]string{"bullmq-failover.mjs": "no", "redirect.mjs": "yes"} {
 		t.Run(program, func(t *testing.T) {
-			c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--redirect", redirect}})
+			// After a failover, a queue and its worker may each choose another node.
+			c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--redirect", redirect, "--client-list-scope", "cluster"}})
 			c.WaitUpgraded(t)
 			waitKnown(t, c, 1)
 			runScript(t, c, nodePrograms, node, program)

@@ -2,6 +2,7 @@ package crossgroup
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"coordd/commands"
 )
@@ -39,6 +40,7 @@ func TestLaterPopYieldsToPreferredKeys(t *testing.T) {
 				r.expect("RPUSH "+filled+" urgent", "1")
 				r.expect("LLEN "+own, "WRONGGROUP") // nobody sees both
 				resume()
+				synctest.Wait() // until the holds are released, a repeat may get ErrBusy
 				r.expectReplies([]func() string{reply, r.start(pop)}, "["+own+" x]", "["+own+" x]")
 			})
 		}
