@@ -70,11 +70,12 @@ func (h *history) aimAtEach(names []string) {
 		h.runEpisode(runs, func() {
 			for len(names) > 0 && h.goesOn() {
 				name, victim := e.aim(names, 5*time.Second, e.between(50*time.Millisecond, 500*time.Millisecond))
-				if victim == nil {
+				if victim != nil {
+					h.locked(func() { victim.claimed = false })
+					names = slices.DeleteFunc(names, func(n string) bool { return n == name })
+				} else if len(h.filter(func(m *member) bool { return m.faults > 0 })) == 0 {
 					return
 				}
-				h.locked(func() { victim.claimed = false })
-				names = slices.DeleteFunc(names, func(n string) bool { return n == name })
 			}
 		})
 	}
@@ -92,8 +93,9 @@ var aimedNever = []string{
 var aimedHistories = []struct{ spec, provokes string }{
 	{"workloads=scenarios,leases actions=configure", ""},
 	{"workloads=across-groups,scenarios actions=reshard,pause", "coordd.txn- coordd.move coordd.slots meta/ placement"},
-	{"workloads=cache actions=low-disk", "coordd.evict coordd.full coordd.short coordd.pause-repeats"},
-	{"workloads=once-pops,messages,scenarios actions=pause", "coordd.forget coordd.rejoin"},
+	{"workloads=cache actions=failover", "coordd.evict"},
+	{"workloads=cache actions=low-disk", "coordd.full coordd.short coordd.pause-repeats"},
+	{"workloads=lock-turns,messages actions=isolate", "coordd.forget coordd.rejoin"},
 	{"workloads=renewals actions=remove nodes=4 episodes=1", "node/ gone/"},
 	{"workloads=renewals actions=drain episodes=1", "drain/"},
 	{"workloads=jobs actions=configure version=1 episodes=1", "coordd.acl.put coordd.config.set"},
@@ -124,7 +126,7 @@ func TestFaultAtEveryInternalCommand(t *testing.T) {
 				continue
 			}
 			seed++
-			spec := fmt.Sprintf("seed=%d %s groups=3 %s aim-at-each=%s", seed, plainCluster, h.spec, strings.Join(left, ","))
+			spec := fmt.Sprintf("seed=%d %s groups=3 sync-ms=1 %s aim-at-each=%s", seed, plainCluster, h.spec, strings.Join(left, ","))
 			result := runChild(t.Context(), os.Args[0], spec)
 			if result.err != nil {
 				t.Fatal(result)

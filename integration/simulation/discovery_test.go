@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
@@ -26,11 +27,17 @@ func awaitDiscovery(t *testing.T, c *sim.Cluster) {
 	}
 }
 
+// noHandshake keeps go-redis from holding a mutex while it waits for a reply, which can stop simulated time.
+func noHandshake() *maintnotifications.Config {
+	return &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
+}
+
 // discoverers returns a Cluster and a Sentinel client that learn the topology from n. They
 // have no timeout or retry that would send them elsewhere by chance.
 func discoverers(t *testing.T, c *sim.Cluster, n *cluster.Node) map[string]redis.Cmdable {
 	slots := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: []string{n.Addr}, Dialer: c.DialContext, ReadTimeout: time.Minute, ClusterStateReloadInterval: time.Hour,
+		MaintNotificationsConfig: noHandshake(),
 	})
 	sentinel := redis.NewFailoverClient(&redis.FailoverOptions{
 		MasterName: "mymaster", SentinelAddrs: []string{n.Addr}, Dialer: c.DialContext, ReadTimeout: time.Minute, MaxRetries: -1,
@@ -200,8 +207,8 @@ func TestGoRedisWaitsOnAnotherNode(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
 		for _, protocol := range []int{2, 3} {
 			ctx := t.Context()
-			reader := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr, Protocol: protocol, Dialer: c.DialContext})
-			writer := redis.NewClient(&redis.Options{Addr: c.Nodes[2].Addr, Protocol: protocol, Dialer: c.DialContext})
+			reader := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr, Protocol: protocol, Dialer: c.DialContext, MaintNotificationsConfig: noHandshake()})
+			writer := redis.NewClient(&redis.Options{Addr: c.Nodes[2].Addr, Protocol: protocol, Dialer: c.DialContext, MaintNotificationsConfig: noHandshake()})
 			sub := reader.PSubscribe(ctx, "go*")
 			err := sub.Subscribe(ctx, "other")
 			settle()

@@ -91,7 +91,10 @@ func (e *episode) onOne(begin nodeFault) func() {
 	if m == nil {
 		return nil
 	}
-	return func() { e.last(e.duration(), begin(m)) }
+	return func() {
+		e.last(e.duration(), begin(m))
+		e.locked(func() { m.claimed = false }) // for a fault that is aimed at its recovery
+	}
 }
 
 func (e *episode) last(d time.Duration, heal func()) {
@@ -334,7 +337,7 @@ func (e *episode) slowDisk() func() {
 		e.sim.Logf("slow disk: %v, %v for a sync", m, sync)
 		m.SetSyncTime(sync)
 		return func() {
-			m.SetSyncTime(sim.SyncTime)
+			m.SetSyncTime(e.syncTime)
 			heal()
 		}
 	})

@@ -63,7 +63,7 @@ func (h *history) dialMember(addr string) (*cluster.Client, error) {
 	return h.sim.Dial(addr)
 }
 
-// claim reserves the processes of all those nodes until the end of the episode, or of none.
+// claim reserves the processes of all those nodes until the end of the episode at the latest, or of none.
 func (h *history) claim(nodes ...*member) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -104,6 +104,7 @@ func (h *history) startCluster() {
 	h.featureVersion = h.version
 	h.setReplicas(h.replicas)
 	for _, m := range h.all {
+		m.SetSyncTime(h.syncTime)
 		m.arrived = h.tracker.Hurt(m.index, true)
 	}
 	h.addNodes(h.all[:h.nodes], true)

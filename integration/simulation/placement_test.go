@@ -151,8 +151,8 @@ func TestRoutingAcrossReshards(t *testing.T) {
 		tx, loader := connect(t, outsider), connect(t, outsider)
 		tx.send("SET "+watched+" 1", "WATCH "+watched, "MULTI", "INCR "+watched).receive("OK", "OK", "OK", "QUEUED")
 		for name, db := range map[string]redis.UniversalClient{
-			"plain":   redis.NewClient(&redis.Options{Addr: outsider.Addr, Dialer: c.DialContext, MaxRetries: -1, ReadTimeout: -1}),
-			"cluster": redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{outsider.Addr}, Dialer: c.DialContext, MaxRedirects: -1, ReadTimeout: -1}),
+			"plain":   redis.NewClient(&redis.Options{Addr: outsider.Addr, Dialer: c.DialContext, MaintNotificationsConfig: noHandshake(), MaxRetries: -1, ReadTimeout: -1}),
+			"cluster": redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{outsider.Addr}, Dialer: c.DialContext, MaintNotificationsConfig: noHandshake(), MaxRedirects: -1, ReadTimeout: -1}),
 		} {
 			defer db.Close()
 			defer callEvery(t, 0, func(round int) error { return countInOrder(t.Context(), db, name, round) })()

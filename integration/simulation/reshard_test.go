@@ -165,8 +165,8 @@ func movedPicks(t *testing.T, c *sim.Cluster, key string) func() {
 // movedGoClient runs an election, a contended lock and a queue over plain and Cluster clients.
 func movedGoClient(t *testing.T, c *sim.Cluster, key string) func() {
 	ctx := t.Context()
-	slots := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.Nodes[0].Addr}, Dialer: c.DialContext, ReadTimeout: time.Minute})
-	plain := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr, Dialer: c.DialContext, MaxRetries: -1, ReadTimeout: time.Minute})
+	slots := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.Nodes[0].Addr}, Dialer: c.DialContext, MaintNotificationsConfig: noHandshake(), ReadTimeout: time.Minute})
+	plain := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr, Dialer: c.DialContext, MaintNotificationsConfig: noHandshake(), MaxRetries: -1, ReadTimeout: time.Minute})
 	t.Cleanup(func() { _, _ = slots.Close(), plain.Close() })
 	term, err := client.NewElection(slots, key+"leader", client.ElectionConfig{TTL: time.Minute}).Campaign(ctx)
 	if err != nil {

@@ -30,6 +30,7 @@ type shape struct {
 	version                 int // the feature version at first
 	episodes                int
 	reads, raftLog          string
+	syncTime                time.Duration // the longer, the more requests are in flight when a fault begins
 	mixedTimeouts           bool
 	leaveOnShutdown         bool
 	removeDead, selfRepair  bool
@@ -118,6 +119,7 @@ func (s *shape) draw() {
 	s.version = s.number("version", append(slices.Repeat([]int{store.LatestFeatureVersion}, 5), oldest+s.rand.IntN(store.LatestFeatureVersion-oldest))...)
 	s.reads = s.choose("reads", "quorum", "quorum", "quorum", "quorum", "lease", "lease", "mixed", "stale")
 	s.raftLog = s.choose("raft-log", "wal", "wal", "wal", "bolt")
+	s.syncTime = time.Duration(s.number("sync-ms", 1, 1, 5, 20)) * time.Millisecond
 	s.mixedTimeouts = s.oneIn("mixed-timeouts", 4, true)
 	s.leaveOnShutdown = s.oneIn("leave-on-shutdown", 3, s.nodes >= 3 && s.version > store.FeatureV1)
 	s.removeDead = s.oneIn("remove-dead-after", 3, s.nodes >= 3 && s.version > store.FeatureV1)

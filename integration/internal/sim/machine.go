@@ -15,8 +15,8 @@ import (
 const (
 	clientPort = "6379"
 	peerPort   = "16379"
-	// SyncTime is how long an fsync takes at first.
-	SyncTime = time.Millisecond
+	// firstSyncTime is how long an fsync takes until SetSyncTime.
+	firstSyncTime = time.Millisecond
 )
 
 // Machine is a host with a disk and a wall clock, on which one node is started and stopped. It
@@ -37,7 +37,7 @@ type Machine struct {
 func (c *Cluster) newMachine(n *cluster.Node) {
 	m := &Machine{Name: n.Name, cluster: c, dir: c.NewDir()}
 	m.Move()
-	m.SetSyncTime(SyncTime)
+	m.SetSyncTime(firstSyncTime)
 	m.firstHost = m.host
 	n.Machine, n.Addr, n.PeerAddr = m, net.JoinHostPort(m.host, clientPort), m.PeerAddr()
 	c.mu.Lock()
