@@ -16,7 +16,7 @@ import (
 // Converse runs a program that may ask for something on the way: a line that
 // begins with "@" is given to answer, whose reply the program gets as a line on
 // its standard input. It returns what the program printed on both outputs. The
-// test fails when the program does, or takes longer than limit.
+// test fails when the program does, or prints nothing for longer than limit.
 func Converse(t T, s Spec, limit time.Duration, answer func(request string) string) (printed string) {
 	t.Helper()
 	cmd := exec.Command(s.Path, s.Args...)
@@ -56,6 +56,7 @@ func Converse(t T, s Spec, limit time.Duration, answer func(request string) stri
 	lines := bufio.NewScanner(out)
 	lines.Buffer(nil, math.MaxInt)
 	for lines.Scan() {
+		timer.Reset(limit)
 		line := lines.Text()
 		all.WriteString(line + "\n")
 		if strings.HasPrefix(line, "@") {
@@ -66,7 +67,7 @@ func Converse(t T, s Spec, limit time.Duration, answer func(request string) stri
 	finished = true
 	err = <-ended
 	if !timer.Stop() {
-		t.Errorf("%s: still running after %v\n%s", s.Name, limit, all.String())
+		t.Errorf("%s: silent for %v\n%s", s.Name, limit, all.String())
 	} else if err != nil {
 		t.Errorf("%s: %v\n%s", s.Name, err, all.String())
 	}

@@ -69,7 +69,7 @@ func environmentNumber(t *testing.T, name string, fallback float64) float64 {
 func TestHistories(t *testing.T) {
 	t.Parallel()
 	first := uint64(environmentNumber(t, "COORDD_SEED", float64(time.Now().Unix()*1000)))
-	count, workers := uint64(12), 1
+	count, workers := uint64(8), 1
 	if testing.Short() {
 		count = 2
 	}

@@ -143,7 +143,10 @@ async function failures() {
 }
 
 try {
-  for (const step of [overview, locks, leases, poolsAndQueues, narrowScreen, failures]) await step();
+  for (const step of [overview, locks, leases, poolsAndQueues, narrowScreen, failures]) {
+    console.log(`${step.name}, after ${Math.round(process.uptime())} s`);
+    await step();
+  }
   assert.deepEqual(problems, []);
 } catch (error) {
   // If the browser has crashed, reading the page fails too, and must not replace the first error.
