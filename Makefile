@@ -173,7 +173,8 @@ test-release: export COORDD_RELEASE = 1
 test-release: TEST_TIMEOUT = 2h
 test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 test-release: test-deps container-tools kubernetes platforms
-	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd|Upgrade)$$' ./integration/deploy ./integration/upgrade
+	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
+	@$(GO_TEST) -count=1 ./integration/upgrade
 	@$(GO_TEST) -count=1 -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced)$$' ./integration
 	@COORDD_LIVENESS_SEEDS=200 $(GO_TEST) -run '^TestLiveness$$' ./raftfsm
 	@COORDD_RELEASE= $(MAKE) race-all fuzz-short

@@ -55,9 +55,12 @@ func BuildProgram(root, program, binary string, flags ...string) error {
 	return nil
 }
 
+// IsReleaseRun reports whether the slow tests of make test-release should run.
+func IsReleaseRun() bool { return os.Getenv("COORDD_RELEASE") == "1" }
+
 // ReleaseOnly leaves a test to make test-release.
 func ReleaseOnly(t testing.TB) {
-	if t.Helper(); os.Getenv("COORDD_RELEASE") != "1" {
+	if t.Helper(); !IsReleaseRun() {
 		t.Skip("run make test-release")
 	}
 }

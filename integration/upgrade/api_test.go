@@ -27,6 +27,9 @@ func TestGoAPI(t *testing.T) {
 	releases := build.Releases()
 	for i, release := range releases {
 		t.Run(release.Version, func(t *testing.T) {
+			if i < len(releases)-1 {
+				cluster.ReleaseOnly(t) // the latest is compatible with it
+			}
 			old := release.Source(t)
 			noAdditions := fmt.Sprint("-no-additions=", i == len(releases)-1)
 			out, err := exec.Command(apidiff, append([]string{noAdditions, old.Root, build.Current(t).Root}, old.Flags...)...).CombinedOutput()

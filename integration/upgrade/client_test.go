@@ -10,7 +10,6 @@ import (
 
 	"coordd/client"
 	"coordd/integration/cluster"
-	"coordd/integration/internal/build"
 	"coordd/store"
 )
 
@@ -19,7 +18,7 @@ func TestGoClientWithReleases(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the releases from git history")
 	}
-	for _, release := range build.Releases() {
+	for _, release := range releasesToRun() {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
 			n := cluster.Start(t, cluster.Options{Binary: release.Source(t).Build(t), Nodes: 1}).Nodes[0]

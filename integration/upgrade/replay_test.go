@@ -23,11 +23,17 @@ func TestReplay(t *testing.T) {
 	}
 	source := build.Current(t)
 	current, logs := buildReplay(t, source), replayLogs(t, source.Root)
-	for _, release := range build.Releases() {
+	releases := build.Releases()
+	latest := buildReplay(t, releases[len(releases)-1].Source(t)) // has passed this test against the earlier ones
+	for _, release := range releases {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
 			feature := fmt.Sprint("-feature=", release.FeatureVersion)
-			want := replay(t, logs, buildReplay(t, release.Source(t)), feature)
+			reference := latest
+			if cluster.IsReleaseRun() {
+				reference = buildReplay(t, release.Source(t))
+			}
+			want := replay(t, logs, reference, feature)
 			compareReplays(t, logs, replay(t, logs, current, feature), want)
 			compareReplays(t, logs, replay(t, logs, current, feature, "-restore=5"), want)
 		})

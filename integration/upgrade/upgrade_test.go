@@ -17,12 +17,21 @@ type binaries struct {
 	old, new string
 }
 
+// releasesToRun leaves those between the first and the latest to make test-release, because each takes minutes to compile.
+func releasesToRun() []build.Release {
+	all := build.Releases()
+	if cluster.IsReleaseRun() {
+		return all
+	}
+	return []build.Release{all[0], all[len(all)-1]}
+}
+
 func TestUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the releases from git history")
 	}
 	current := build.Current(t).Build(t)
-	releases := build.Releases()
+	releases := releasesToRun()
 	for i, release := range releases {
 		b := binaries{release, release.Source(t).Build(t), current}
 		// The releases are not subtests of their own, so that their parallel tests overlap.

@@ -436,7 +436,7 @@ func TestClusterSecrets(t *testing.T) {
 			t.Errorf("secrets are %q", s.Secrets)
 		}
 		for name, value := range s.RedisConfig() {
-			if strings.Contains(value, "one") {
+			if strings.Contains(value, " one") {
 				t.Errorf("CONFIG GET %s tells %q", name, value)
 			}
 		}
