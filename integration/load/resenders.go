@@ -143,7 +143,7 @@ func (c *resender) untilAnswered(request [][]string, longest time.Duration) (rep
 			return resp.Null, attempts, nil
 		case err == nil && !slices.Contains([]string{"UNKNOWN", "CLUSTERDOWN", "LOADING", "TRYAGAIN"}, code):
 			return reply, attempts, fmt.Errorf("attempt %d at node %d: %s", attempts, c.node+1, reply.Str)
-		case stop == nil && (time.Now().After(deadline) || c.Failed()):
+		case stop == nil && time.Now().After(deadline):
 			return reply, attempts, fmt.Errorf("no outcome at the end of the run: %v %s", err, reply.Str)
 		}
 		if c.moveOn(); os.IsTimeout(err) {

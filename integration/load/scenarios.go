@@ -10,6 +10,9 @@ import (
 	"coordd/resp"
 )
 
+// arrivalTime lets a step whose reply is not awaited take effect, also across groups on slow disks.
+const arrivalTime = 400 * time.Millisecond
+
 //go:embed scenarios.txt
 var scenarioText string
 
@@ -22,7 +25,7 @@ func Scenarios() Crew {
 			all = append(all, lines)
 		}
 	}
-	return &owners{requests: "scenario", clients: 4, newClient: func(c keyOwner) func() {
+	return &owners{requests: "scenario", clients: 6, newClient: func(c keyOwner) func() {
 		next := c.rand.IntN(len(all))
 		return func() {
 			next++
@@ -81,7 +84,7 @@ func (s *scenario) step(line string) (got, want string, ok bool) {
 		delete(s.conns, line[0])
 		fallthrough
 	case '!':
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(arrivalTime)
 		return "", "", err == nil
 	}
 	replies, err := c.receive(max(len(commands), 1))

@@ -384,6 +384,7 @@ func (h *history) checkBackup(file *bytes.Buffer) {
 	}
 	restored.Start(h.t, nil)
 	defer restored.Kill()
+	h.insist(restored, "PING")
 	h.checkBallast(restored)
 	h.load.AuditRestored(n.Addr)
 }
