@@ -12,6 +12,7 @@ import (
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testhook"
 	"coordd/internal/health"
 	"coordd/resp"
 )
@@ -369,6 +370,35 @@ func TestLargeRepliesOfAPipelineThroughAnyNode(t *testing.T) {
 				want = slices.Concat(want, []string{"OK"}, values)
 			}
 			connect(t, n).send(lines...).receive(want...)
+		}
+	})
+}
+
+// A voter is removed while its idle group moves to the voters of group 0. Some nodes have the group's old
+// configuration and others none, and after a restart none has seen that voter fail.
+func TestLostIdleGroupHoldsNothingUp(t *testing.T) {
+	simulate(t, 4, "--groups 2 --replicas 2", func(t *testing.T, c *sim.Cluster) {
+		voter := c.Nodes[slices.IndexFunc(c.Nodes, func(n *cluster.Node) bool { r, _ := n.Raft(2); return r.Role == "leader" })]
+		id, rest := voter.Do(t, "CLUSTER", "MYID").Str, c.Others(voter)
+		expect(t, rest[0], "CLUSTER RESHARD START 1", "...")
+		if _, hit := c.Aim([]string{"placement"}, testhook.Committed, time.Minute, func(sim.Hit) bool { return voter.Machine.SetPaused(true) == nil }); !hit {
+			t.Fatal("the idle group was not assigned")
+		}
+		voter.Kill(t)
+		time.Sleep(failoverTime + discoveryTime)
+		expect(t, rest[0], "CLUSTER REMOVE "+id, "...")
+		for _, step := range []func(*cluster.Node, cluster.T){(*cluster.Node).Kill, (*cluster.Node).Start} {
+			time.Sleep(discoveryTime)
+			for _, n := range rest {
+				step(n, t)
+			}
+		}
+		time.Sleep(failoverTime + discoveryTime)
+		for _, n := range rest {
+			requireDuration(t, 0, settleTime, func() { expect(t, n, "CHANGES PREFIX p FROM $", "[... []]") })
+			if r, err := n.Report(); err != nil || r.Rebalancing || len(r.Nodes) != len(rest) {
+				t.Errorf("%s: %+v, %v", n.Name, r, err)
+			}
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands/changes"
 	"coordd/internal/reshardplan"
+	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/ring/placement"
 	"coordd/server/internal/shards"
@@ -25,10 +26,16 @@ func (v *View) Liveness(id string) placement.Health {
 	return placement.Up
 }
 
+// isUp also knows that a node which has left is down. Nobody probes it, but an idle group may still have it as a voter.
+func (v *View) isUp(id string) bool {
+	isServer := func(s raftfsm.Server) bool { return s.ID == id }
+	return v.Liveness(id) == placement.Up && (slices.ContainsFunc(v.Raft.Servers(shards.Registry), isServer) || !slices.Contains(v.Raft.Removed(), id))
+}
+
 // LiveVoters counts the voters of a group, and those of them that are up.
 func (v *View) LiveVoters(group int) (live, all int) {
 	for _, id := range v.Raft.Info(group).Voters {
-		if all++; v.Liveness(id) == placement.Up {
+		if all++; v.isUp(id) {
 			live++
 		}
 	}
@@ -58,10 +65,13 @@ func (v *View) lacksQuorum(group int) bool {
 		return false
 	}
 	if len(g.Voters) == 0 { // it has had no leader since this node started
+		if v.IsIdle(group) && time.Since(v.Started) > ring.DownAfter { // its assigned nodes may never have got it
+			return true
+		}
 		g.Voters = v.Raft.Placement().Replicas[uint32(group)]
 	}
 	all := len(g.Voters)
-	live := slices.DeleteFunc(g.Voters, func(id string) bool { return v.Liveness(id) != placement.Up })
+	live := slices.DeleteFunc(g.Voters, func(id string) bool { return !v.isUp(id) })
 	return all > 0 && len(live) <= all/2
 }
 
