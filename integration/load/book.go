@@ -55,7 +55,8 @@ type book struct {
 	undecided atomic.Int64  // histories that could not be judged in time
 
 	run         func(check func()) // see Workload.CheckWith
-	concurrency int                // operations in flight at which clients prefer another key; 0 for no limit
+	logFault    func(format string, args ...any)
+	concurrency int // operations in flight at which clients prefer another key; 0 for no limit
 
 	mu     sync.Mutex
 	tracks []*track // those worked on now
@@ -71,6 +72,7 @@ func newBook(artifacts func() string, kinds []Kind) *book {
 	b := &book{
 		artifacts: artifacts,
 		run:       func(check func()) { check() },
+		logFault:  func(string, ...any) {},
 		judged:    map[string]int{},
 		full:      make(chan *track, 1024),
 	}
@@ -150,6 +152,7 @@ func (b *book) enter(tr *track, op *porcupine.Operation) bool {
 
 // fault notes a broken promise.
 func (b *book) fault(format string, args ...any) {
+	b.logFault("FAILURE: %.300s", fmt.Sprintf(format, args...))
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.faults = append(b.faults, fmt.Sprintf(format, args...))

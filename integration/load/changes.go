@@ -196,11 +196,12 @@ func (c *feedWatcher) watch() {
 // isIdleGroupGap recognizes the one COMPACTED that the manual allows here: that of a cursor which started while a
 // group without slots was down. Such a cursor has the largest revision for that group.
 func isIdleGroupGap(request []string, reply resp.Reply) bool {
-	if request[0] != "CHANGES" || !strings.HasPrefix(reply.Str, "COMPACTED") {
-		return false
-	}
-	cursor, _ := base64.RawURLEncoding.DecodeString(request[4][1:])
-	return bytes.Contains(cursor, binary.AppendUvarint(nil, math.MaxUint64))
+	return request[0] == "CHANGES" && strings.HasPrefix(reply.Str, "COMPACTED") && missesIdleGroup(request[4])
+}
+
+func missesIdleGroup(cursor string) bool {
+	positions, _ := base64.RawURLEncoding.DecodeString(cursor[1:])
+	return bytes.Contains(positions, binary.AppendUvarint(nil, math.MaxUint64))
 }
 
 // read checks one reply and returns its number of events. No cursor gets old enough for

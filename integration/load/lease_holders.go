@@ -221,7 +221,7 @@ func (c *worker) readChanges(prefix, from string) (cursor string, events []chang
 	if err != nil {
 		c.book.fault("change feed: %v", err)
 	}
-	return cursor, events, err == nil
+	return cursor, events, err == nil && !missesIdleGroup(cursor) // such a cursor may get COMPACTED
 }
 
 func (c *leaseHolder) report(l *heldLease, err error) {

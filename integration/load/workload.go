@@ -79,6 +79,9 @@ func (w *Workload) ForShards() { w.PerNode, w.book.concurrency = clientsPerNode/
 // limit would never pass, so it has to be called elsewhere.
 func (w *Workload) CheckWith(run func(check func())) { w.book.run = run }
 
+// LogFaults reports each fault as it is found, so that a log shows what happened at that time.
+func (w *Workload) LogFaults(logf func(format string, args ...any)) { w.book.logFault = logf }
+
 // Begin has the clients begin, once.
 func (w *Workload) Begin() {
 	w.wg.Go(func() { w.Board.still.watch(w.stop) })

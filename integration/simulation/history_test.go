@@ -118,6 +118,7 @@ func (h *history) startClients() {
 	// Most crews have clients for each node, and each replica spends CPU time on their writes.
 	w.ThinkTime = time.Duration(len(h.all)*max(3, cmp.Or(h.replicas, h.nodes))) * 20 * time.Millisecond
 	w.CheckWith(h.sim.Outside)
+	w.LogFaults(h.sim.Logf)
 	w.ForShards()
 	if w.PerNode = 0; h.has("keys") || h.has("deadlines") {
 		w.PerNode = 3

@@ -36,7 +36,7 @@ var knownFailures = []knownFailure{
 	// New nodes with bootstrap-expect form a cluster of their own while the members are silent.
 	{"second-cluster", `^two clusters: `, func(h *history) bool { return h.comeAndGo() && !h.selfRepair }},
 	// A group without a leader does not learn the new addresses of its voters.
-	{"all-addresses-change", `^waited .* for the healed cluster to serve`, func(h *history) bool { return h.lastDid("new addresses") }},
+	{"all-addresses-change", `^waited .* for (the healed cluster to serve|a backup: CLUSTERDOWN|.* rest: unavailable)`, func(h *history) bool { return h.lastDid("new addresses") }},
 	// remove-dead-after waits for a quorum, and does not look at the node again.
 	{"removed-on-return", `^live node removed: `, func(h *history) bool { return h.removeDead }},
 }

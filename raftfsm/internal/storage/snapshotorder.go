@@ -2,7 +2,8 @@ package storage
 
 import (
 	"errors"
-	"sync"
+
+	"coordd/internal/longlock"
 )
 
 // errSuperseded keeps raft from recording a local snapshot that was discarded.
@@ -13,9 +14,9 @@ var errSuperseded = errors.New("a newer snapshot was installed from the leader")
 // finishes last. If that is the older one, the node cannot find the entry that precedes its
 // log, and as a leader it sends followers the same snapshot forever.
 type snapshotOrder struct {
-	taking sync.Mutex // held for the whole of a local snapshot
+	taking longlock.Mutex // held for the whole of a local snapshot
 
-	mu     sync.Mutex     // guards all below; held while a snapshot is committed
+	mu     longlock.Mutex // guards all below; held while a snapshot is committed
 	newest uint64         // highest index committed since the start
 	local  *localSnapshot // in progress, or nil
 }
