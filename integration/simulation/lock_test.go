@@ -7,6 +7,7 @@ import (
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/simnet"
 )
 
 // receiveToken reads the reply to a LOCK, which must be a token above the previous one.
@@ -123,4 +124,30 @@ func TestLockQueueDropsADeadNode(t *testing.T) {
 		expect(t, leader, "UNLOCK k holder", ":1")
 		waiters[1].receiveToken(token)
 	})
+}
+
+// Renewals that wait for a slow commit get entries of their own, of which some are then always in flight.
+func TestRenewalsDoNotStarveWrites(t *testing.T) {
+	for name, slowDown := range map[string]func(*sim.Machine){
+		"SlowDisks": func(m *sim.Machine) { m.SetSyncTime(100 * time.Millisecond) },
+		"SlowLinks": func(m *sim.Machine) { m.ChangeLink(func(l *simnet.Link) { l.Delay = 50 * time.Millisecond }) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+				for i := range 40 {
+					conn := c.Nodes[i%3].Dial(t)
+					defer callEvery(t, time.Duration(50+7*i)*time.Millisecond, func(int) error {
+						_, err := conn.Do("LOCK", fmt.Sprint("lock", i), "me", "60000")
+						return err
+					})()
+				}
+				for _, m := range c.Machines() {
+					slowDown(m)
+				}
+				for i := range 12 {
+					requireDuration(t, 0, 1500*time.Millisecond, func() { expect(t, c.Nodes[i%3], "SET k v", "OK") })
+				}
+			})
+		})
+	}
 }

@@ -36,13 +36,14 @@ type proposer struct {
 	delay           batching.Delay
 	expect          map[string]position // by origin: what follows its last queued section
 
-	inFlight atomic.Int32 // entries with raft
-	overdue  *time.Timer  // fires when a renewal has waited for renewalDelay
-	queued   wait.Signal
-	finished wait.Signal   // an entry is no longer in flight
-	quit     chan struct{} // ctx.Done, in the type that raft's futures need
-	ctx      context.Context
-	cancel   context.CancelFunc
+	inFlight  atomic.Int32 // entries with raft
+	outOfTurn atomic.Int32 // those of them that proposeRenewals made
+	overdue   *time.Timer  // fires when a renewal has waited for renewalDelay
+	queued    wait.Signal
+	finished  wait.Signal   // an entry is no longer in flight
+	quit      chan struct{} // ctx.Done, in the type that raft's futures need
+	ctx       context.Context
+	cancel    context.CancelFunc
 }
 
 type position struct{ start, next uint64 }
@@ -124,7 +125,7 @@ func (p *proposer) run() {
 		}
 		p.delay.Wait(p.quit)
 		p.replica.Pause.Wait()
-		p.propose(entry.Batch, p.take())
+		p.propose(entry.Batch, p.take(), 0)
 	}
 }
 
@@ -139,14 +140,15 @@ func pipelineInterval(sync, commit time.Duration) time.Duration {
 }
 
 // awaitTurn returns true when another entry may start, and false after stop. With entries in
-// flight that takes a pipeline interval and an idle disk.
+// flight that takes a pipeline interval and an idle disk. Entries out of turn do not count: steady
+// renewals always have some in flight, and would starve all other commands.
 func (p *proposer) awaitTurn() bool {
 	var elapsed <-chan time.Time
 	latency := &p.replica.Stats.Latency
 	if interval := pipelineInterval(latency[replica.OpFsync].Lowest(), latency[replica.OpCommit].Lowest()); interval > 0 {
 		elapsed = time.After(interval)
 	}
-	for limit := int32(1); p.inFlight.Load() >= limit; {
+	for limit := int32(1); p.inFlight.Load()-p.outOfTurn.Load() >= limit; {
 		select {
 		case <-p.finished:
 		case <-elapsed:
@@ -172,10 +174,11 @@ func (p *proposer) proposeRenewals() {
 		kind = entry.Start
 	}
 	p.mu.Unlock()
-	p.propose(kind, sections)
+	p.propose(kind, sections, 1)
 }
 
-func (p *proposer) propose(kind entry.Kind, sections []entry.Section) {
+// propose appends an entry, which adds outOfTurn to that counter while it is in flight.
+func (p *proposer) propose(kind entry.Kind, sections []entry.Section, outOfTurn int32) {
 	if len(sections) == 0 {
 		return
 	}
@@ -185,6 +188,7 @@ func (p *proposer) propose(kind entry.Kind, sections []entry.Section) {
 		p.progress = began
 	}
 	p.mu.Unlock()
+	p.outOfTurn.Add(outOfTurn)
 	f := p.replica.Raft.Apply(e.Encode(), 0)
 	go func() {
 		err := replica.AwaitFuture(f, p.quit)
@@ -192,6 +196,7 @@ func (p *proposer) propose(kind entry.Kind, sections []entry.Section) {
 		p.delay.Answer()
 		p.progress = time.Now()
 		p.mu.Unlock()
+		p.outOfTurn.Add(-outOfTurn)
 		p.inFlight.Add(-1)
 		if p.finished.Notify(); err != nil {
 			p.stop()
