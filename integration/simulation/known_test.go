@@ -30,6 +30,8 @@ var knownFailures = []knownFailure{
 	{"counted-message-lost", `^lost message: a counted subscriber .*\["done"\]`, (*history).hadGroups},
 	// A repeated ONCE pop across groups sleeps while its first attempt takes the job.
 	{"once-pop-stranded", `^stranded pop: `, (*history).hadGroups},
+	// A node takes group 0's feature version for that of a group which has not been raised yet.
+	{"group-version-guessed", `ERR unknown command 'coordd\.`, func(h *history) bool { return strings.Contains(h.sim.History(), "== raising") }},
 
 	// leave-on-shutdown gives up after request-timeout, and the node exits with status 0.
 	{"leave-outruns-copy", `^needed after its exit: `, nil},
