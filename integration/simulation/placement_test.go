@@ -12,8 +12,8 @@ import (
 
 	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
-	"coordd/internal/testhook"
 	"coordd/internal/health"
+	"coordd/internal/testhook"
 	"coordd/resp"
 )
 
