@@ -60,7 +60,8 @@ func IsReleaseRun() bool { return os.Getenv("COORDD_RELEASE") == "1" }
 
 // ReleaseOnly leaves a test to make test-release.
 func ReleaseOnly(t testing.TB) {
-	if t.Helper(); !IsReleaseRun() {
+	t.Helper()
+	if !IsReleaseRun() {
 		t.Skip("run make test-release")
 	}
 }

@@ -13,6 +13,9 @@ import (
 // arrivalTime lets a step whose reply is not awaited take effect, also across groups on slow disks.
 const arrivalTime = 400 * time.Millisecond
 
+// pollTime is the default request-timeout.
+const pollTime = 5 * time.Second
+
 //go:embed scenarios.txt
 var scenarioText string
 
@@ -51,8 +54,11 @@ func (s *scenario) play(lines []string) {
 		}
 	}()
 	for _, line := range lines[1:] {
-		got, want, ok := s.step(line)
-		if ok && regexp.MustCompile("^(?s:"+want+")$").MatchString(got) {
+		got, ok := s.step(line)
+		for end := time.Now().Add(pollTime); !ok && line[1] == '?' && time.Now().Before(end); got, ok = s.step(line) {
+			time.Sleep(arrivalTime)
+		}
+		if ok {
 			continue
 		}
 		if s.Board.calmSince(s.began) { // a fault may fail a step, or change the order of steps that do not wait
@@ -63,11 +69,11 @@ func (s *scenario) play(lines []string) {
 	s.crew.answered.Add(1)
 }
 
-// step returns the replies of a line, and the pattern for them.
-func (s *scenario) step(line string) (got, want string, ok bool) {
+// step returns the replies of a line, and whether they are as wanted.
+func (s *scenario) step(line string) (got string, ok bool) {
 	c := s.conn(line[0])
 	if c == nil {
-		return "no connection", "", false
+		return "no connection", false
 	}
 	requests, want, _ := strings.Cut(strings.ReplaceAll(line[2:], "$", s.prefix), " => ")
 	requests = strings.NewReplacer("LAST", describe(outcome{reply: s.last}), "NEWEST", "$").Replace(requests)
@@ -85,15 +91,18 @@ func (s *scenario) step(line string) (got, want string, ok bool) {
 		fallthrough
 	case '!':
 		time.Sleep(arrivalTime)
-		return "", "", err == nil
+		return "", err == nil
 	}
 	replies, err := c.receive(max(len(commands), 1))
 	if err != nil {
-		return err.Error(), "", false
+		return err.Error(), false
 	}
-	s.last = replies[len(replies)-1]
 	got = describe(outcome{reply: resp.Array(replies...)})
-	return got[1 : len(got)-1], strings.NewReplacer("[", `\[`, "]", `\]`).Replace(want), true
+	got, want = got[1:len(got)-1], strings.NewReplacer("[", `\[`, "]", `\]`).Replace(want)
+	if ok = regexp.MustCompile("^(?s:" + want + ")$").MatchString(got); ok {
+		s.last = replies[len(replies)-1]
+	}
+	return got, ok
 }
 
 func (s *scenario) conn(name byte) *worker {

@@ -133,11 +133,11 @@ func TestRenewalsDoNotStarveWrites(t *testing.T) {
 		"SlowLinks": func(m *sim.Machine) { m.ChangeLink(func(l *simnet.Link) { l.Delay = 50 * time.Millisecond }) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+			simulate(t, 4, "--groups 2 --replicas 3", func(t *testing.T, c *sim.Cluster) {
 				for i := range 40 {
-					conn := c.Nodes[i%3].Dial(t)
+					conn := c.Nodes[i%4].Dial(t)
 					defer callEvery(t, time.Duration(50+7*i)*time.Millisecond, func(int) error {
-						_, err := conn.Do("LOCK", fmt.Sprint("lock", i), "me", "60000")
+						_, err := conn.Do("LOCK", fmt.Sprint("{k}lock", i), "me", "60000")
 						return err
 					})()
 				}
@@ -145,7 +145,7 @@ func TestRenewalsDoNotStarveWrites(t *testing.T) {
 					slowDown(m)
 				}
 				for i := range 12 {
-					requireDuration(t, 0, 1500*time.Millisecond, func() { expect(t, c.Nodes[i%3], "SET k v", "OK") })
+					requireDuration(t, 0, 1500*time.Millisecond, func() { expect(t, c.Nodes[i%4], "SET k v", "OK") })
 				}
 			})
 		})

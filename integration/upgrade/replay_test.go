@@ -30,7 +30,7 @@ func TestReplay(t *testing.T) {
 			t.Parallel()
 			feature := fmt.Sprint("-feature=", release.FeatureVersion)
 			reference := latest
-			if cluster.IsReleaseRun() {
+			if cluster.IsReleaseRun() && release.Version != releases[len(releases)-1].Version {
 				reference = buildReplay(t, release.Source(t))
 			}
 			want := replay(t, logs, reference, feature)

@@ -36,14 +36,14 @@ type proposer struct {
 	delay           batching.Delay
 	expect          map[string]position // by origin: what follows its last queued section
 
-	inFlight  atomic.Int32 // entries with raft
-	outOfTurn atomic.Int32 // those of them that proposeRenewals made
-	overdue   *time.Timer  // fires when a renewal has waited for renewalDelay
-	queued    wait.Signal
-	finished  wait.Signal   // an entry is no longer in flight
-	quit      chan struct{} // ctx.Done, in the type that raft's futures need
-	ctx       context.Context
-	cancel    context.CancelFunc
+	inFlight atomic.Int32 // entries with raft
+	inTurn   atomic.Int32 // those of them that waited for their turn
+	overdue  *time.Timer  // fires when a renewal has waited for renewalDelay
+	queued   wait.Signal
+	finished wait.Signal   // an entry is no longer in flight
+	quit     chan struct{} // ctx.Done, in the type that raft's futures need
+	ctx      context.Context
+	cancel   context.CancelFunc
 }
 
 type position struct{ start, next uint64 }
@@ -125,7 +125,7 @@ func (p *proposer) run() {
 		}
 		p.delay.Wait(p.quit)
 		p.replica.Pause.Wait()
-		p.propose(entry.Batch, p.take(), 0)
+		p.propose(entry.Batch, p.take(), true)
 	}
 }
 
@@ -148,7 +148,7 @@ func (p *proposer) awaitTurn() bool {
 	if interval := pipelineInterval(latency[replica.OpFsync].Lowest(), latency[replica.OpCommit].Lowest()); interval > 0 {
 		elapsed = time.After(interval)
 	}
-	for limit := int32(1); p.inFlight.Load()-p.outOfTurn.Load() >= limit; {
+	for limit := int32(1); p.inTurn.Load() >= limit; {
 		select {
 		case <-p.finished:
 		case <-elapsed:
@@ -174,11 +174,10 @@ func (p *proposer) proposeRenewals() {
 		kind = entry.Start
 	}
 	p.mu.Unlock()
-	p.propose(kind, sections, 1)
+	p.propose(kind, sections, false)
 }
 
-// propose appends an entry, which adds outOfTurn to that counter while it is in flight.
-func (p *proposer) propose(kind entry.Kind, sections []entry.Section, outOfTurn int32) {
+func (p *proposer) propose(kind entry.Kind, sections []entry.Section, inTurn bool) {
 	if len(sections) == 0 {
 		return
 	}
@@ -188,7 +187,9 @@ func (p *proposer) propose(kind entry.Kind, sections []entry.Section, outOfTurn 
 		p.progress = began
 	}
 	p.mu.Unlock()
-	p.outOfTurn.Add(outOfTurn)
+	if inTurn {
+		p.inTurn.Add(1)
+	}
 	f := p.replica.Raft.Apply(e.Encode(), 0)
 	go func() {
 		err := replica.AwaitFuture(f, p.quit)
@@ -196,7 +197,9 @@ func (p *proposer) propose(kind entry.Kind, sections []entry.Section, outOfTurn 
 		p.delay.Answer()
 		p.progress = time.Now()
 		p.mu.Unlock()
-		p.outOfTurn.Add(-outOfTurn)
+		if inTurn {
+			p.inTurn.Add(-1)
+		}
 		p.inFlight.Add(-1)
 		if p.finished.Notify(); err != nil {
 			p.stop()

@@ -110,8 +110,8 @@ func TestProposerWaitsForItsTurn(t *testing.T) {
 			p, began := testProposer(), time.Now()
 			p.flush = func(<-chan struct{}) error { time.Sleep(sync); return nil }
 			p.replica.Stats.Latency[replica.OpCommit].Add(c.commit)
-			p.inFlight.Store(c.flying)
-			defer time.AfterFunc(landing, func() { p.inFlight.Add(-1); p.finished.Notify() }).Stop()
+			p.inTurn.Store(c.flying)
+			defer time.AfterFunc(landing, func() { p.inTurn.Add(-1); p.finished.Notify() }).Stop()
 			if !p.awaitTurn() || time.Since(began) != c.want {
 				t.Errorf("%+v: waited %v", c, time.Since(began))
 			}

@@ -15,27 +15,23 @@ import (
 // normalSilence is the time between two probes of a healthy node, with a margin.
 const normalSilence = 1500 * time.Millisecond
 
-// Liveness classifies a node by how long it has been silent.
+// Liveness classifies a node by how long it has been silent. One that has left is down: nobody probes
+// it, but an idle group may still have it as a voter.
 func (v *View) Liveness(id string) placement.Health {
+	isServer := func(s raftfsm.Server) bool { return s.ID == id }
 	switch silent, timeout := v.Raft.Silent(id), v.Settings.DeadNodeTimeout; {
 	case timeout > 0 && silent > timeout+normalSilence:
 		return placement.Dead
-	case silent > ring.DownAfter:
+	case silent > ring.DownAfter, slices.Contains(v.Raft.Removed(), id) && !slices.ContainsFunc(v.Raft.Servers(shards.Registry), isServer):
 		return placement.Down
 	}
 	return placement.Up
 }
 
-// isUp also knows that a node which has left is down. Nobody probes it, but an idle group may still have it as a voter.
-func (v *View) isUp(id string) bool {
-	isServer := func(s raftfsm.Server) bool { return s.ID == id }
-	return v.Liveness(id) == placement.Up && (slices.ContainsFunc(v.Raft.Servers(shards.Registry), isServer) || !slices.Contains(v.Raft.Removed(), id))
-}
-
 // LiveVoters counts the voters of a group, and those of them that are up.
 func (v *View) LiveVoters(group int) (live, all int) {
 	for _, id := range v.Raft.Info(group).Voters {
-		if all++; v.isUp(id) {
+		if all++; v.Liveness(id) == placement.Up {
 			live++
 		}
 	}
@@ -71,7 +67,7 @@ func (v *View) lacksQuorum(group int) bool {
 		g.Voters = v.Raft.Placement().Replicas[uint32(group)]
 	}
 	all := len(g.Voters)
-	live := slices.DeleteFunc(g.Voters, func(id string) bool { return !v.isUp(id) })
+	live := slices.DeleteFunc(g.Voters, func(id string) bool { return v.Liveness(id) != placement.Up })
 	return all > 0 && len(live) <= all/2
 }
 
