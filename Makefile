@@ -288,7 +288,7 @@ bench-watch: etcd build
 bench-once: redis build
 	@go run ./bench/once -coordd ./coordd $(ONCE)
 
-### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi")
+### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi" or "-before BINARY")
 bench-crossgroup: redis build integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench/crossgroup -coordd ./coordd $(CROSSGROUP)
 

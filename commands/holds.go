@@ -42,7 +42,13 @@ func holdsGroup() Group {
 // RefuseHeld returns the refusal of a command that needs a held key, or the zero Reply.
 func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 	switch {
-	case !tx.Guarded() || spec.Flags&(Internal|NotKeys) != 0:
+	case !tx.Guarded() || spec.Flags&Internal != 0:
+		return resp.Reply{}
+	case spec.Flags&NotKeys != 0:
+		// From feature version 5. A message could otherwise overtake the one of a transaction that has caused it.
+		if spec.Is(trait.MayPublish) && tx.FeatureVersion() > store.FeatureV4 && (tx.Held(args[1]) || tx.KeyspaceHeld(false)) {
+			return Held(args[1])
+		}
 		return resp.Reply{}
 	case ReplacesKeyspace(spec) && tx.AnyHeld():
 		return HeldAll()

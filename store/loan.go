@@ -32,7 +32,7 @@ func (s *Store) Lend(db int, key string, version uint64) (l Loan, ok bool) {
 func (s *Scratch) Borrow(db int, l Loan) {
 	tx, e := &s.txs[db], l.entry
 	if e.setStamp(0); e.deadline != 0 && !e.absolute() {
-		shifted := head{offsets: [numClocks]int64{WallClock: s.shifts[DBKey{db, e.Name()}].log}}
+		shifted := head{offsets: [numClocks]int64{WallClock: s.imports[DBKey{db, e.Name()}].shift.log}}
 		e.deadline = shifted.convert(e.expiry(), WallClock)
 	}
 	s.head.changes = max(s.head.changes, e.version)

@@ -31,6 +31,7 @@ func main() {
 	b := &benchmark{Bench: rounds.New(p)}
 	binary := flag.String("coordd", "./coordd", "`path` of the server")
 	run := flag.String("run", "pipelines,entries,multi,transfers,commands,scripts,bullmq", "`parts` to run, with commas")
+	before := flag.String("before", "", "`path` of another build, to compare with instead")
 	flag.Parse()
 	names := strings.Split(*run, ",")
 	if b.Rounds < 1 || slices.ContainsFunc(names, func(name string) bool { return parts[name] == nil }) {
@@ -38,7 +39,11 @@ func main() {
 		os.Exit(2)
 	}
 	p.Run(func() {
-		b.coordd, b.oneGroup = b.StartCoordd(*binary, "--groups", strconv.Itoa(groups)), b.StartCoordd(*binary)
+		if b.coordd = b.StartCoordd(*binary, "--groups", strconv.Itoa(groups)); *before != "" {
+			b.compare(b.StartCoordd(*before, "--groups", strconv.Itoa(groups)))
+			return
+		}
+		b.oneGroup = b.StartCoordd(*binary)
 		for _, name := range names {
 			parts[name](b)
 			fmt.Println()

@@ -14,16 +14,15 @@ import (
 	"coordd/bench/internal/rounds"
 )
 
+const addScript = "return redis.call('INCRBY', KEYS[2], redis.call('GET', KEYS[1]))"
+
 // scripts measures scripts that share a key, and one that changes a large value.
 func (b *benchmark) scripts() {
-	const (
-		add  = "return redis.call('INCRBY', KEYS[2], redis.call('GET', KEYS[1]))"
-		push = "redis.call('RPUSH', KEYS[1], 'item') redis.call('LPOP', KEYS[1]) return redis.call('INCR', KEYS[2])"
-	)
+	const push = "redis.call('RPUSH', KEYS[1], 'item') redis.call('LPOP', KEYS[1]) return redis.call('INCR', KEYS[2])"
 	settings, sums := newKeyspace("setting"), newKeyspace("sum")
 	b.Prepare(b.coordd[:1], settings.each("SET", "1")...)
 	reading := func(key func() string) func() float64 {
-		return b.Rate(b.coordd, func() [][]string { return [][]string{{"EVAL", add, "2", key(), sums.any()}} })
+		return b.Rate(b.coordd, func() [][]string { return [][]string{{"EVAL", addScript, "2", key(), sums.any()}} })
 	}
 	rounds.Header("scripts", "result", "compared with", "ratio")
 	rates := b.Alternate(reading(settings.any), reading(func() string { return settings[groups/2][0] }))
@@ -41,13 +40,13 @@ func (b *benchmark) scripts() {
 
 // bullMQ runs the BullMQ load of the main benchmark, with and without a hash tag.
 func (b *benchmark) bullMQ() {
-	rates := b.Alternate(b.startBullMQ("{tagged}"), b.startBullMQ("untagged"))
+	rates := b.Alternate(b.startBullMQ(b.coordd[0], "{tagged}"), b.startBullMQ(b.coordd[0], "untagged"))
 	rounds.Header("BullMQ jobs per second", "with a hash tag", "ratio")
 	fmt.Printf("| %.0f | %.0f | %s |\n", rates[1].Median(), rates[0].Median(), rates[1].Over(rates[0]))
 }
 
-func (b *benchmark) startBullMQ(queue string) (rate func() float64) {
-	host, port, _ := strings.Cut(b.coordd[0], ":")
+func (b *benchmark) startBullMQ(addr, queue string) (rate func() float64) {
+	host, port, _ := strings.Cut(addr, ":")
 	cmd := exec.Command("node", "bench/bullmq.mjs", host, port, strconv.Itoa(rounds.Clients), queue)
 	cmd.Stderr = os.Stderr
 	stdin, inErr := cmd.StdinPipe()

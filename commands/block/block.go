@@ -72,6 +72,7 @@ type Blocker struct {
 	groups   atomic.Pointer[[]*group] // nil until Start
 	groupsMu sync.Mutex               // held to add groups; taken after clientsMu
 	touches  touches
+	attempts attempts
 
 	clientsMu sync.Mutex // guards the next three
 	clients   map[uint64]*local

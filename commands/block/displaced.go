@@ -32,6 +32,7 @@ type displacedClient struct {
 	touched map[*group]func() // releases WantTouched
 	poll    bool              // the next look must not wait for a key to change
 	first   bool              // its command has not run yet
+	request string            // the ID of its ONCE request if it may run transactions, or ""
 }
 
 // checkOptions returns the error of a pop with bad options, which would otherwise wait for its keys
@@ -74,6 +75,11 @@ func (d *displacedClient) await(why cause) (resp.Reply, error) {
 	b.touches.watch(d.watcher)
 	defer b.touches.stop(d.watcher)
 	defer d.releaseTouched()
+	if once := commands.DecodeRequest(d.args).Once; once != "" && s.try != nil {
+		d.request = commands.DecodeOnce(once).ID()
+		b.attempts.begin(d.request, d.watcher)
+		defer b.attempts.end(d.request, d.watcher)
+	}
 	for ; why == answered || why == timedOut; why = d.sleep() {
 		if why == timedOut {
 			s.setAlarm(0)
@@ -104,7 +110,10 @@ func (d *displacedClient) sleep() cause {
 // look returns the client's outcome, or displaced if there is none yet. If its keys are
 // in one group, it waits in their queues. last says that its time is over.
 func (d *displacedClient) look(last bool) (resp.Reply, error) {
-	b, m := d.b, d.b.node.Cluster.Map()
+	b, m, once := d.b, d.b.node.Cluster.Map(), d.request != ""
+	if once && !b.attempts.isLatest(d.request, d.watcher) {
+		return errSuperseded, nil
+	}
 	if g := b.groupOf(m, d.args); g != nil && !d.first {
 		return d.lookIn(g, last)
 	}
@@ -116,16 +125,15 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 	if d.s.again != nil {
 		d.s.again()
 	}
-	once := d.s.try != nil && commands.DecodeRequest(d.args).Once != "" // its record is in one group
 	first, streams := d.first, b.table().GroupOf(d.s.spec) == "stream"
-	if d.first = false; first && streams || once && (last || first && !d.isUntried(m)) {
+	if d.first = false; first && streams || once && (last || first && d.untried(m) != 1) {
 		return d.try(d.args, last)
 	}
 	for from := 0; from < len(parts); from++ {
 		var reply resp.Reply
 		switch from, reply = d.find(m, parts, from, first); {
 		case from < 0:
-			return displaced(), nil
+			return d.beforeSleep(m, first)
 		case d.s.served:
 			return reply, nil
 		case d.s.try != nil && (once && streams || reply.Int < 0 || reply.Int == 0 && !once || b.groupOf(m, parts[from]) == nil):
@@ -147,6 +155,14 @@ func (d *displacedClient) look(last bool) (resp.Reply, error) {
 		if reply, err := b.await(g, w, d.s, d.gone); !isDisplaced(reply) {
 			return reply, err
 		}
+	}
+	return d.beforeSleep(m, first)
+}
+
+// beforeSleep ends a look that has found nothing. Another attempt at a ONCE request may have taken it.
+func (d *displacedClient) beforeSleep(m *shard.Map, first bool) (resp.Reply, error) {
+	if d.request != "" && !first && d.untried(m) == 0 {
+		return d.try(d.args, false)
 	}
 	return displaced(), nil
 }
@@ -191,11 +207,15 @@ func (d *displacedClient) find(m *shard.Map, parts [][]string, from int, wrongTy
 	return at, found
 }
 
-// isUntried reports whether the client's ONCE request is known to have no reply yet.
-func (d *displacedClient) isUntried(m *shard.Map) bool {
+// untried returns the reply of untriedName for the client's ONCE request, or -1 if its group cannot answer.
+func (d *displacedClient) untried(m *shard.Map) int64 {
 	once := commands.DecodeRequest(d.args).Once
-	reply, _ := d.b.group(m.Owner(commands.DecodeOnce(once).Slot)).query(0, []string{untriedName, once})
-	return reply.Int == 1
+	reply, err := d.b.group(m.Owner(commands.DecodeOnce(once).Slot)).query(0, []string{untriedName, once})
+	if err != nil {
+		d.poll = true
+		return -1
+	}
+	return reply.Int
 }
 
 // try runs the command, or its form for one key, as a transaction.

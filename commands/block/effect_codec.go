@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/internal/core"
 )
 
 // These effects travel to nodes without a replica, encoded like log commands.
@@ -55,6 +56,8 @@ func EffectDecoders() map[string]func([]byte) (any, error) {
 		ready{}.EffectName():  decodeReady,
 		served{}.EffectName(): decodeServed,
 		absent{}.EffectName(): func(b []byte) (any, error) { return absent{string(b)}, nil },
+
+		core.OnceReplied{}.EffectName(): func(b []byte) (any, error) { return core.OnceReplied{ID: string(b)}, nil },
 	}
 }
 

@@ -1,6 +1,9 @@
 package block
 
-import "coordd/commands"
+import (
+	"coordd/commands"
+	"coordd/commands/internal/core"
+)
 
 // Observe takes the effects of a group, counted from 0. It does not block.
 func (b *Blocker) Observe(group int, done *commands.Effects) {
@@ -19,6 +22,8 @@ func (b *Blocker) Observe(group int, done *commands.Effects) {
 			if effect.origin == b.node.ID {
 				g.requestCompare()
 			}
+		case core.OnceReplied:
+			b.attempts.wake(effect.ID)
 		case commands.SlotsChanged:
 			replaced = true
 		}

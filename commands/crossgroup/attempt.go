@@ -31,19 +31,20 @@ var (
 // attempt is one ID's way through the steps.
 type attempt struct {
 	*Coordinator
-	terms terms     // without keys
-	since time.Time // when its request began
-	turn  wait.Signal
-	timed bool    // see claim
-	seen  reading // of its holds
+	terms   terms     // without keys
+	since   time.Time // when its request began
+	turn    wait.Signal
+	timed   bool    // see claim
+	seen    reading // of its holds
+	abandon func()  // if set, is called while one of its groups has no leader
 
 	mu      sync.Mutex        // guards all below
 	entered commands.GroupSet // where it may have a record that it is responsible for
 	renewal *time.Timer
 }
 
-func (c *Coordinator) begin(decider int, since time.Time) *attempt {
-	a := &attempt{Coordinator: c, since: since, turn: wait.NewSignal()}
+func (c *Coordinator) begin(decider int, since time.Time, abandon func()) *attempt {
+	a := &attempt{Coordinator: c, abandon: abandon, since: since, turn: wait.NewSignal()}
 	a.terms = terms{ID: c.newID(), Decider: decider, Epoch: c.epochs[decider].Load()}
 	c.mu.Lock()
 	c.turns[a.terms.ID] = a.turn
@@ -63,6 +64,9 @@ func (a *attempt) renew() {
 	a.mu.Unlock()
 	for group := range members(groups) {
 		a.post(group, commands.EncodeCommand(nil, 0, []string{renewName, a.terms.ID}), true)
+	}
+	if a.abandon != nil && !a.haveLeaders(groups) {
+		a.abandon()
 	}
 	a.turn.Notify()
 }
@@ -163,9 +167,10 @@ func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed 
 // errUnknown is the result of a transaction that may have committed, or has and lacks its reply.
 var errUnknown = errors.New("crossgroup: the outcome or reply of a transaction is not known")
 
-// changedNothing reports whether an error of commit rules out that it has decided.
+// changedNothing reports whether the error of a transaction rules out that it has committed.
 func (c *Coordinator) changedNothing(err error) bool {
-	return err == errAgain || err == errMoved || err == errTooLong || errors.Is(err, c.cfg.Unavailable)
+	_, limit := err.(limitError)
+	return limit || err == ErrHeld || err == ErrBusy || err == errNoLeader || errors.Is(err, c.cfg.Unavailable)
 }
 
 // commit decides and completes a transaction whose keys are held, except for those of the decider
@@ -270,7 +275,7 @@ func (c *Coordinator) Await(ctx context.Context, since time.Time, groups command
 	if !slices.Contains(names, commands.AllKeys) {
 		since = time.Time{}
 	}
-	a := c.begin(0, since)
+	a := c.begin(0, since, nil)
 	a.terms.V4 = c.isV4()
 	if _, _, err := a.hold(ctx, shares, inTurn); err != nil {
 		a.end()

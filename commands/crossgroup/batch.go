@@ -13,16 +13,17 @@ import (
 
 const (
 	maxBatchCommands = 2048
-	// batchRetries is how often a pipeline whose first key was taken tries the next batch.
-	batchRetries = 2
+	// maxBatchWait is how long a batch keeps the next one from starting.
+	maxBatchWait = 100 * time.Millisecond
 	// maxReserveWait is how long a slow group delays the pipelines of a batch that do not use it.
 	maxReserveWait = 250 * time.Millisecond
 )
 
-// batch is one transaction for pipelines whose commands each run in their own group. It never waits for
+// batch is the builder for pipelines whose commands each run in their own group. It never waits for
 // a key: a pipeline ends before its first command that did not get all of its keys.
 type batch struct {
-	*attempt
+	*transaction
+	decider int
 	members []*batchMember
 	shares  []*batchShare // by group; nil if it is not used
 
@@ -31,7 +32,7 @@ type batch struct {
 
 // batchMember is a pipeline in a batch.
 type batchMember struct {
-	*pipeline
+	*member
 	n       int               // of its commands that will run
 	at      []int             // the position of each in the replies of its group
 	missing commands.GroupSet // have not replied yet
@@ -55,26 +56,22 @@ type owner struct {
 
 func (o owner) refuse() { o.member.n = min(o.member.n, o.index) }
 
-// runInTurn is the function of a combiner.
-func (c *Coordinator) runInTurn(all []*pipeline) (again []*pipeline) {
-	defer c.gate.enter(c).Leave()
-	return c.runBatches(all)
-}
-
-// runBatches divides pipelines by their deciders. Keys stay held while their decider is down, so a pipeline only
+// runBatches is the function of a combiner. It divides pipelines by their deciders. Keys stay held while their decider is down, so a pipeline only
 // gets a decider that it needs anyway. If that leaves out few, they wait for the next batch.
-func (c *Coordinator) runBatches(all []*pipeline) (again []*pipeline) {
+func (c *Coordinator) runBatches(all []*member) (again []*member) {
 	decider, taken, again := mostUsedGroup(all)
 	if len(again) <= len(taken) {
-		return append(c.runBatch(decider, taken), again...)
+		c.runBatch(decider, taken)
+		return again
 	}
-	others := make(chan []*pipeline)
+	others := make(chan []*member)
 	go func() { others <- c.runBatches(again) }()
-	return append(c.runBatch(decider, taken), <-others...)
+	c.runBatch(decider, taken)
+	return <-others
 }
 
 // mostUsedGroup chooses among the groups of the first pipeline.
-func mostUsedGroup(all []*pipeline) (group int, users, others []*pipeline) {
+func mostUsedGroup(all []*member) (group int, users, others []*member) {
 	most := 0
 	for g := range members(all[0].groups) {
 		n := 0
@@ -95,66 +92,53 @@ func mostUsedGroup(all []*pipeline) (group int, users, others []*pipeline) {
 	return group, users, others
 }
 
-func (c *Coordinator) runBatch(decider int, all []*pipeline) (again []*pipeline) {
-	b := &batch{attempt: c.begin(decider, all[0].since), shares: make([]*batchShare, c.cfg.Cluster.Map().Groups)}
-	b.terms.V4 = true
-	defer c.end(b.attempt)
-	b.plan(all)
-	planned := b.commands()
-	b.reserve()
-	c.gate.note(b.commands(), planned)
-	if again = b.dropIdle(); len(b.members) == 0 {
-		return again
+func (c *Coordinator) runBatch(decider int, all []*member) {
+	t, ctx, cancel := c.share(all)
+	defer cancel()
+	b := &batch{transaction: t, decider: decider}
+	t.NoWait = true
+	for _, m := range all {
+		b.members = append(b.members, &batchMember{member: m})
 	}
-	o := b.outcome()
-	_, err := b.commit(context.Background(), &share{group: decider}, entered, o)
+	_, err := t.run(ctx, b.build)
 	for _, m := range b.members {
 		switch {
-		case m.missing == 0:
-		case err == errAgain && m.ctx.Err() == nil:
-			again = append(again, m.pipeline)
+		case m.at != nil && m.missing == 0:
 		case c.changedNothing(err):
 			m.end(nil, nil)
 		default:
 			m.end(make([]resp.Reply, m.n), errUnknown)
 		}
 	}
-	return again
 }
 
-func (b *batch) commands() (n int) {
-	for _, m := range b.members {
-		n += m.n
+func (b *batch) build(ctx context.Context) (d draft, err error) {
+	if _, err = b.begin(1<<b.decider, b.decider); err != nil {
+		return d, err
 	}
-	return n
+	b.plan()
+	b.reserve(ctx)
+	if b.dropIdle(); len(b.members) > 0 {
+		d = draft{outcome: b.pack(), decider: &share{group: b.decider}, how: entered}
+	}
+	return d, nil
 }
 
 // plan lists the keys that each group is asked for.
-func (b *batch) plan(all []*pipeline) {
-	var led commands.GroupSet
-	for group := range b.shares {
-		if b.cfg.HasLeader(group) {
-			led |= 1 << group
-		}
-	}
-	size := newSizeEstimate(all, b.cfg.Budget())
-	for _, p := range all {
-		m := &batchMember{pipeline: p}
-		for ; p.groups&^led == 0 && m.n < len(p.calls) && size.admits(p.calls[m.n].inner); m.n++ {
-			b.share(p.Commands[m.n].Group).add(owner{m, m.n})
-		}
-		if m.n > 0 {
-			b.share(b.terms.Decider)
-			b.members = append(b.members, m)
-		} else {
-			m.end(nil, nil)
+func (b *batch) plan() {
+	b.shares = make([]*batchShare, b.cfg.Cluster.Map().Groups)
+	b.share(b.decider)
+	size := &sizeEstimate{written: make(map[string]int, min(len(b.members)*len(b.members[0].keys), manyKeys)), room: maxBatchData(b.cfg.Budget())}
+	for _, m := range b.members {
+		for m.n, m.at, m.missing = 0, nil, 0; m.n < len(m.calls) && size.admits(m.calls[m.n].inner); m.n++ {
+			b.share(m.Commands[m.n].Group).add(owner{m, m.n})
 		}
 	}
 }
 
 func (b *batch) share(group int) *batchShare {
 	if b.shares[group] == nil {
-		b.shares[group] = &batchShare{group: group, reservation: reservation{terms: b.terms}}
+		b.shares[group] = &batchShare{group: group, reservation: reservation{terms: b.current.terms}}
 	}
 	return b.shares[group]
 }
@@ -176,16 +160,15 @@ func (s *batchShare) add(o owner) {
 }
 
 // reserve holds the keys that are free, and shortens the pipelines that need others.
-func (b *batch) reserve() {
-	timeout := b.cfg.RequestTimeout
+func (b *batch) reserve(ctx context.Context) {
 	if slices.ContainsFunc(b.members, func(m *batchMember) bool { return m.groups != b.members[0].groups }) {
-		timeout = maxReserveWait
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, maxReserveWait)
+		defer cancel()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
 	shares := slices.DeleteFunc(slices.Clone(b.shares), func(s *batchShare) bool { return s == nil })
 	refused, errs := inParallel(shares, func(s *batchShare) (resp.Reply, error) {
-		b.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
+		b.current.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
 		return b.send(ctx, s.group, reserveName, encode(&s.reservation))
 	})
 	for i, s := range shares {
@@ -197,34 +180,29 @@ func (b *batch) reserve() {
 			continue
 		}
 		b.shares[s.group] = nil
-		b.setEntered(func(set commands.GroupSet) commands.GroupSet { return set &^ (1 << s.group) })
+		b.current.setEntered(func(set commands.GroupSet) commands.GroupSet { return set &^ (1 << s.group) })
 		if errs[i] != nil {
-			b.post(s.group, dropCommand(b.terms.ID), false)
+			b.post(s.group, dropCommand(s.ID), false)
 		}
 	}
 }
 
-// dropIdle removes the pipelines of which no command can run, and returns those that try again.
-func (b *batch) dropIdle() (again []*pipeline) {
+// dropIdle ends the pipelines of which no command can run.
+func (b *batch) dropIdle() {
 	b.members = slices.DeleteFunc(b.members, func(m *batchMember) bool {
-		if m.n == 0 && m.retries < batchRetries && time.Since(m.since) < maxLocalWait {
-			m.retries, again = m.retries+1, append(again, m.pipeline)
-			return true
-		}
 		if at := slices.IndexFunc(m.Commands[:m.n], func(c Command) bool { return b.shares[c.Group] == nil }); at >= 0 {
 			m.n = at
 		}
-		if m.n == 0 || b.shares[b.terms.Decider] == nil {
+		if m.n == 0 || b.shares[b.decider] == nil {
 			m.end(nil, nil)
 			return true
 		}
 		return false
 	})
-	return again
 }
 
-// outcome packs the commands that have their keys.
-func (b *batch) outcome() *outcome {
+// pack makes the outcome of the commands that have their keys.
+func (b *batch) pack() *outcome {
 	o, encoded := &outcome{applied: b.applied}, make([][]byte, len(b.shares))
 	for _, m := range b.members {
 		var steps *shard.MessageSteps
@@ -233,7 +211,7 @@ func (b *batch) outcome() *outcome {
 			o.messages = append(o.messages, steps)
 		}
 		for i, c := range m.Commands[:m.n] {
-			if steps != nil && (m.Events || mayPublish(b.cfg.Table(), c.Args)) {
+			if steps != nil && (m.Events || mayPublish(b.table, c.Args)) {
 				c.Args = steps.Tag(c.Group, c.Args)
 			}
 			encoded[c.Group] = commands.EncodeCommand(encoded[c.Group], c.DB, c.Args)

@@ -39,14 +39,6 @@ type sizeEstimate struct {
 	keys    int
 }
 
-func newSizeEstimate(all []*pipeline, budget int) *sizeEstimate {
-	keys := 0
-	for _, p := range all {
-		keys += len(p.keys)
-	}
-	return &sizeEstimate{make(map[string]int, min(keys, manyKeys)), maxBatchData(budget), 0}
-}
-
 // admits counts the commands of one call, and reports whether there is room for them.
 func (e *sizeEstimate) admits(inner []command) bool {
 	needed := 0

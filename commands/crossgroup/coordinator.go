@@ -50,8 +50,6 @@ var (
 	ErrHeld = errors.New("CLUSTERDOWN a transaction across Raft groups held a key for the whole request timeout; nothing was changed")
 	// ErrBusy is the result of Request.NoWait.
 	ErrBusy = errors.New("crossgroup: the keys are not free")
-
-	errTooLong = errors.New("crossgroup: a step does not fit a log entry")
 )
 
 // copyMemory bounds the bytes of the copies that a node's transactions have at once.
@@ -65,13 +63,10 @@ type Coordinator struct {
 	lastID atomic.Uint64
 	epochs [ring.MaxGroups]atomic.Uint64 // as last seen
 
-	copies  *semaphore.Weighted // see copyMemory
-	running *semaphore.Weighted // evaluations, each of which may use a script's memory
+	copyMemory *semaphore.Weighted
+	running    *semaphore.Weighted // evaluations, each of which may use a script's memory
 
-	batches, sequences combiner
-	gate               batchGate
-	optional           *semaphore.Weighted // see maxOptionalSequences
-	hints              readHints
+	batches, evaluations combiner
 
 	mu       sync.Mutex               // guards all below
 	turns    map[string]wait.Signal   // of the attempts in progress, by ID
@@ -84,12 +79,12 @@ type Coordinator struct {
 func New(cfg Config) *Coordinator {
 	c := &Coordinator{
 		cfg: cfg, prefix: rand.Uint64(), turns: map[string]wait.Signal{},
-		optional: semaphore.NewWeighted(maxOptionalSequences),
-		copies:   semaphore.NewWeighted(copyMemory), running: semaphore.NewWeighted(int64(max(2, runtime.GOMAXPROCS(0)))),
+		copyMemory: semaphore.NewWeighted(copyMemory), running: semaphore.NewWeighted(int64(max(2, runtime.GOMAXPROCS(0)))),
 	}
 	everyBatch := []string{""}
-	c.batches = combiner{run: c.runInTurn, names: func(*pipeline) []string { return everyBatch }, maxCommands: maxBatchCommands}
-	c.sequences = combiner{run: c.runSequence, names: func(p *pipeline) []string { return p.keys }, maxCommands: maxSequenceCommands}
+	c.batches = combiner{run: c.runBatches, names: func(*member) []string { return everyBatch }, maxCommands: maxBatchCommands, maxWait: maxBatchWait}
+	c.evaluations = combiner{run: c.evaluateAll, names: func(m *member) []string { return m.keys }, maxCommands: maxSharedCommands}
+	c.batches.running, c.evaluations.running = map[string]*followers{}, map[string]*followers{}
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -15,6 +16,11 @@ const (
 	exportName = "coordd.txn-export" // order: the group's wall time and last token, and a copy for each need
 	importName = "coordd.txn-import" // copy last-token
 	eventName  = "coordd.txn-event"  // class name key [field...]; class 0 is a subkey event
+	usedName   = "coordd.txn-used"   // key patch keymiss-events: after a read without holds
+
+	// In the parts of a shared transaction.
+	nextName     = "coordd.txn-next"     // ends a client's command
+	rememberName = "coordd.txn-remember" // once reply
 )
 
 var errExportLimit = resp.Error("ERR the copies exceed their limit")
@@ -131,5 +137,25 @@ func (m machine) event(args []string) resp.Reply {
 	} else if commands.WantsSubkeys(m.tx) {
 		m.tx.Emit(commands.SubkeyEvent{Name: args[1], Key: args[2], DB: m.tx.DB(), Fields: slices.Clone(args[3:])})
 	}
+	return resp.OK
+}
+
+func (m machine) used(args []string) resp.Reply {
+	if err := m.tx.PatchKey(args[0], args[1]); err != nil {
+		return resp.Error("ERR " + err.Error())
+	}
+	for misses, _ := strconv.Atoi(args[2]); misses > 0; misses-- {
+		commands.Notify(m.tx, commands.MissEvents, "keymiss", args[0])
+	}
+	return resp.OK
+}
+
+func (m machine) next([]string) resp.Reply {
+	commands.EndCommand(m.tx)
+	return resp.OK
+}
+
+func (m machine) remember(args []string) resp.Reply {
+	commands.DecodeOnce(args[0]).Record(m.tx, resputil.Recorded(args[1]))
 	return resp.OK
 }

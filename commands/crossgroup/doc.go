@@ -20,29 +20,26 @@
 // outcome raises its epoch, and refuses to decide under an earlier one. So an abort needs no record,
 // and safety depends on no clock.
 //
-// # Plans
+// # The driver
 //
-// Where it can, a plan gives each group calls on its own keys, and says how to merge their replies.
-// Probes, which are reads in the hold step, let it do so for conditional commands such as LMOVE and
-// FENCE. Anything else is evaluated: the hold step exports the keys, the coordinator runs the command
-// on the copies in a store.Scratch, and each group's part is a patch. If the command reaches further
-// keys, they are held too and it runs again, with the same time and seed. A large value is not exported
-// to a node that has a replica, but cloned there (store.Loan).
+// One loop (transaction.go) runs every commit: a builder plans, holds and reads until it has an
+// outcome, which is then decided and finished (attempt.go). There are three builders:
 //
-// Reads first try without the log. They take the versions of their keys, confirm every group's
+//   - Split (request.go, rules.go) gives each group calls on its own keys, and says how to merge their replies.
+//     Probes, which are reads in the hold step, let it do so for conditional commands such as LMOVE and FENCE.
+//   - Evaluated (rounds.go) exports the keys, runs commands on the copies in a store.Scratch, and gives each
+//     group patches. A patch also has the key's accesses and its events for CHANGES. If a command reaches further
+//     keys, they are held too and it runs again, with the same time and seed. A large value is not exported
+//     to a node that has a replica, but cloned there (store.Loan).
+//   - Batch (batch.go) gives each group the commands of pipelines that each stay in one group.
+//
+// From feature version 4, scripts and pipelines that wait on a node become the members of one transaction
+// (combiner.go), so a longer queue makes it larger. It may run only the first commands of a pipeline, and
+// the session sends the rest again.
+//
+// Reads first try without the log (read.go). They take the versions of their keys, confirm every group's
 // replica, and read. If no key has changed or is held by then, all values were current at one moment.
 // Otherwise they hold their keys, which other reads may pass.
 //
-// # Shared transactions
-//
-// From feature version 4, the requests that wait on a node share their steps (combiner.go). A batch has
-// pipelines whose commands each stay in one group. A sequence evaluates scripts one after another.
-// Either may run only the first commands of a pipeline, and its session sends the rest again.
-//
-// # Reading order
-//
-// The state machine is record.go, queue.go and steps.go. Plans are plan.go, rules.go and outcome.go,
-// and copies.go and evaluate.go. The node's side is coordinator.go, transaction.go, attempt.go,
-// rounds.go, read.go and recovery.go. clock.go, once.go and unheld.go each have one rule. Shared
-// transactions begin in pipeline.go.
+// The state machine is record.go, queue.go, steps.go, batch_steps.go and copies.go.
 package crossgroup

@@ -3,7 +3,6 @@ package crossgroup
 import (
 	"crypto/sha1"
 	"encoding/hex"
-	"errors"
 	"math"
 	"slices"
 	"strconv"
@@ -23,20 +22,23 @@ const (
 	MaxRounds = 16
 )
 
-// Replies to what cannot run across groups.
-const (
-	useHashTag = "; nothing was changed. Give its keys a common hash tag, as in {order:7}:items"
+const useHashTag = "; nothing was changed. Give its keys a common hash tag, as in {order:7}:items"
 
-	textTooLarge      = "CROSSSLOT this command would copy more than 16 MB between Raft groups" + useHashTag
-	textTooManyRounds = "CROSSSLOT this command still reached new undeclared keys of other Raft groups when its time was up" + useHashTag
+// limitError is the reply to what cannot run across groups.
+type limitError string
+
+func (e limitError) Error() string { return string(e) }
+
+const (
+	errTooLong       limitError = "ERR this command is too large for a transaction across Raft groups" + useHashTag
+	errOverLimit     limitError = "CROSSSLOT this command would copy more than 16 MB between Raft groups" + useHashTag
+	errTooManyRounds limitError = "CROSSSLOT this command still reached new undeclared keys of other Raft groups when its time was up" + useHashTag
 )
 
 func errNotEvaluated(name string) resp.Reply {
 	return resp.Error("CROSSSLOT '" + name + "' cannot share a transaction with a script or another command that " +
 		"copies values between Raft groups; nothing was changed")
 }
-
-var errOverLimit = errors.New("the copies exceed their limit")
 
 // evaluation runs a transaction on copies of its keys. It has no I/O.
 type evaluation struct {
@@ -45,10 +47,7 @@ type evaluation struct {
 	known map[store.Need]bool
 	homes map[store.Need]int // the groups of scripts and functions
 
-	declared []declaration
-
 	// Of the current attempt.
-	unheld    []store.Need
 	copies    []*stateCopy
 	bytes     int
 	lastToken uint64
@@ -70,23 +69,15 @@ func newEvaluation(table *commands.Table) *evaluation {
 	return e
 }
 
-func (e *evaluation) addAll(calls []commands.Call, home int) (refusal resp.Reply) {
-	for i := 0; i < len(calls) && !refusal.IsError(); i++ {
-		refusal = e.add(parse(e.table, calls[i]), home)
-	}
-	return refusal
-}
-
 // add notes what a command declares, or refuses one that needs a real group. home has its script.
 func (e *evaluation) add(c command, home int) (refusal resp.Reply) {
-	var source store.Need
 	switch {
 	case c.spec == nil:
 		return refusal
 	case c.spec.Flags&commands.AllShards != 0, c.spec.Is(trait.PerChannel), c.spec.Is(trait.Lease) && !c.spec.Is(trait.LeaseDo):
 		return errNotEvaluated(c.spec.Name)
 	case e.table.RunsProgram(c.spec, c.args):
-		if source = sourceOf(e.table, commands.DecodeRequest(c.args).Inner); !e.known[source] {
+		if source := sourceOf(e.table, commands.DecodeRequest(c.args).Inner); !e.known[source] {
 			e.homes[source] = home
 			e.need(source)
 		}
@@ -96,9 +87,7 @@ func (e *evaluation) add(c command, home int) (refusal resp.Reply) {
 		kind = store.NeedsChannel
 	}
 	for _, at := range c.keys {
-		key := store.Need{Kind: kind, DB: c.DB, Name: c.args[at]}
-		e.need(key)
-		e.declared = append(e.declared, declaration{source, key})
+		e.need(store.Need{Kind: kind, DB: c.DB, Name: c.args[at]})
 	}
 	return refusal
 }
@@ -157,9 +146,6 @@ func (e *evaluation) shareFor(p *plan, n store.Need) *share {
 func (e *evaluation) order(p *plan, limit int, loans func(group int) bool) (probes []ref) {
 	orders := map[*share]*order{}
 	for _, n := range e.needs[len(e.copies):] {
-		if slices.Contains(e.unheld, n) {
-			continue
-		}
 		if hasSlot(n) {
 			p.hold(n.DB, n.Name)
 		}
@@ -227,8 +213,8 @@ func (e *evaluation) rewind() {
 	}
 }
 
-// run runs the next command of a round.
-func (e *evaluation) run(run commands.ScratchRun) (r result) {
+// runNext runs the next command of a round.
+func (e *evaluation) runNext(run commands.ScratchRun) (r result) {
 	clear(e.used)
 	run.Now, run.AsOf, r.scratch = e.now, e.earliest, e.scratch
 	if r.first = e.start == nil; !r.first {
@@ -290,7 +276,10 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err e
 		changed.Hidden = slices.DeleteFunc(slices.Clone(hidden), func(h hiddenState) bool { return slices.Contains(s.written, h) })
 		if changed.Key != "" || len(changed.Hidden) > 0 {
 			s.written, s.patched = hidden, true
-			c.wakes = c.wakes || slices.ContainsFunc(s.Hidden, func(h hiddenState) bool { return h.Name == commands.WaitersState })
+			if slices.ContainsFunc(s.Hidden, func(h hiddenState) bool { return h.Name == commands.WaitersState }) {
+				_, onlyRead := r.scratch.Patch(s.DB, s.Name, touched[store.DBKey{DB: s.DB, Key: s.Name}], 0)
+				c.wakes = c.wakes || !onlyRead || len(changed.Hidden) > 0
+			}
 			p.add(e.shareFor(p, s.Need), 0, importName, encode(&changed), lastToken)
 		}
 	}
@@ -300,6 +289,21 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err e
 		}
 	}
 	return c, nil
+}
+
+// noteReads adds the calls to a plan by which the groups learn how a read has used their keys.
+func (e *evaluation) noteReads(p *plan, r result) {
+	misses := map[store.DBKey]int{}
+	for _, effect := range r.effects.Emitted {
+		if event, ok := effect.(commands.Event); ok && event.Class == commands.MissEvents {
+			misses[store.DBKey{DB: event.DB, Key: event.Key}]++
+		}
+	}
+	for _, s := range e.copies {
+		if patch, _ := r.scratch.Patch(s.DB, s.Name, false, 0); s.Kind == store.NeedsKey && patch != "" {
+			p.add(e.shareFor(p, s.Need), s.DB, usedName, s.Name, patch, strconv.Itoa(misses[store.DBKey{DB: s.DB, Key: s.Name}]))
+		}
+	}
 }
 
 // replay adds the call that has an effect in its real group.

@@ -26,6 +26,22 @@ func (r *rig) pass(d time.Duration) {
 	r.cluster.Do(0, "DBSIZE")
 }
 
+func TestMessagesWaitForTheHoldOnTheirChannel(t *testing.T) {
+	for _, line := range []string{"PUBLISH @ac queued ; LPUSH @bl job", `EVAL "redis.call('publish',ARGV[1],1) return redis.call('lpush',KEYS[1],1)" 1 @bl @ac`} {
+		inRig(t, line, func(r *rig) {
+			r.holding(line, func() {
+				for _, later := range []string{"PUBLISH @ac done", "SPUBLISH @ac done", "PUBLISH @ac done ; PUBLISH @aother done", `EVAL "redis.call('publish',ARGV[1],1)" 0 @ac`} {
+					if _, held := commands.HeldName(r.cluster.Do(0, argsOf(later)...)); !held {
+						r.Errorf("%s has passed the hold", later)
+					}
+				}
+				r.expect("PUBLISH @aother done", "0")
+			})
+			r.expect("PUBLISH @ac done", "0")
+		})
+	}
+}
+
 func TestHeldKeysDoNotExpire(t *testing.T) {
 	for _, c := range []struct{ setup, line, reply, after, want string }{
 		{"SET @ak 5 PX 100", "INCR @ak ; INCR @bn", "[6 1]", "GET @ak", "nil"},

@@ -18,43 +18,35 @@ func (s *share) probeOnce(once string) ref {
 	return s.probe(0, commands.Request{Once: once, Command: []string{commands.RefuseName, commands.Spans("").Str}}.Encode()...)
 }
 
-// runOnceInGroup runs a ONCE request whose keys are in one group, wherever its record is. It holds only the
+// holdRequest is for a ONCE request whose keys are in one group, wherever its record is. It holds only the
 // request, so that the consumers of a queue need not take turns.
-func (t *transaction) runOnceInGroup(ctx context.Context, p *plan) (resp.Reply, error) {
-	a, err := t.begin(ctx, p)
-	if err != nil {
-		return resp.Reply{}, err
+func (t *transaction) holdRequest(ctx context.Context, p *plan) (draft, error) {
+	if _, err := t.begin(p.groups(), p.decider()); err != nil {
+		return draft{}, err
 	}
-	defer t.end(a)
 	recorder := &share{group: p.slots.Owner(commands.DecodeOnce(t.once).Slot)}
 	recorder.Once = t.once
 	recorded := recorder.probeOnce(t.once)
-	probed, _, err := t.hold(ctx, a, []*share{recorder})
-	if err != nil {
-		return resp.Reply{}, err
-	}
-	if !commands.IsWrongGroup(probed.at(recorded)) {
-		return probed.at(recorded), nil
+	switch probed, _, err := t.hold(ctx, []*share{recorder}); {
+	case err != nil:
+		return draft{}, err
+	case !commands.IsWrongGroup(probed.at(recorded)):
+		return draft{reply: probed.at(recorded)}, nil
 	}
 	merges, _ := p.merges(nil)
-	o := t.outcome(p, merges)
-	o.OnceGroup = recorder.group
-	reply, err := a.commit(ctx, p.shares[0], extending, o)
-	t.contended = err == errTaken
-	return reply, err
+	return draft{outcome: t.outcome(p, merges), decider: p.shares[0], how: extending}, nil
 }
 
-// runLaterPop runs a request with Preferred keys. It reads them while its own key is held, and takes effect as
+// popLater is for a request with Preferred keys. It reads them while its own key is held, and takes effect as
 // of that read. The key is held before the request, so a consumer that comes too late logs little.
-func (t *transaction) runLaterPop(ctx context.Context, p *plan) (resp.Reply, error) {
-	if !t.v4 || !p.split(t.work.Calls) || len(p.shares) != 1 || p.hasProbes() {
-		return resp.Reply{}, ErrBusy
+func (t *transaction) popLater(ctx context.Context, p *plan) (draft, error) {
+	if !t.v4 || len(p.shares) != 1 || p.hasProbes() {
+		return draft{}, ErrBusy
 	}
-	a, err := t.begin(ctx, p)
+	a, err := t.begin(p.groups(), p.decider())
 	if err != nil {
-		return resp.Reply{}, err
+		return draft{}, err
 	}
-	defer t.end(a)
 	own, recorder := p.shares[0], p.shares[0]
 	if group := p.slots.Owner(commands.DecodeOnce(t.once).Slot); group != own.group {
 		recorder = &share{group: group}
@@ -63,25 +55,21 @@ func (t *transaction) runLaterPop(ctx context.Context, p *plan) (resp.Reply, err
 	exists, recorded := own.probe(t.DB, "exists", own.used[0].Key), recorder.probeOnce(t.once)
 	probed, _, err := a.hold(ctx, p.shares, inTurn)
 	if err != nil || probed.at(exists).Int == 0 {
-		return resp.NullArray, err
+		return draft{reply: resp.NullArray}, err
 	}
-	brief, cancel := context.WithTimeout(ctx, maxLocalWait)
+	ctx, cancel := context.WithTimeout(ctx, maxLocalWait)
 	defer cancel()
 	if recorder != own {
-		if probed, _, err = a.hold(brief, []*share{recorder}, ifFree); err != nil {
-			return resp.Reply{}, ErrBusy
-		}
+		probed, _, err = a.hold(ctx, []*share{recorder}, ifFree)
 	}
-	if !commands.IsWrongGroup(probed.at(recorded)) {
-		return probed.at(recorded), nil
-	}
-	if !t.preferredAreAbsent(brief) {
-		return resp.Reply{}, ErrBusy
+	switch {
+	case err == nil && !commands.IsWrongGroup(probed.at(recorded)):
+		return draft{reply: probed.at(recorded)}, nil
+	case err != nil || !t.preferredAreAbsent(ctx):
+		return draft{}, ErrBusy
 	}
 	merges, _ := p.merges(nil)
-	o := t.outcome(p, merges)
-	o.OnceGroup = recorder.group
-	return a.commit(ctx, &share{group: own.group}, entered, o)
+	return draft{outcome: t.outcome(p, merges), decider: &share{group: own.group}, how: entered}, nil
 }
 
 // preferredAreAbsent does not use EXISTS, which would cause keymiss events.
@@ -90,7 +78,8 @@ func (t *transaction) preferredAreAbsent(ctx context.Context) bool {
 	for _, key := range t.Preferred {
 		work.Calls = append(work.Calls, commands.Call{DB: t.DB, Args: []string{"object", "refcount", key}})
 	}
-	read := t.newTransaction(Request{Call: commands.Call{Args: work.Encode(true)}, NoWait: true})
-	found, err := read.attempt(ctx)
+	read := t.newRequest(Request{Call: commands.Call{Args: work.Encode(true)}, NoWait: true})
+	d, err := read.split(ctx)
+	found := d.reply
 	return err == nil && len(found.Elems) == len(t.Preferred) && !slices.ContainsFunc(found.Elems, func(r resp.Reply) bool { return !isNull(r) })
 }

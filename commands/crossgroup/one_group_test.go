@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/resp"
 	"coordd/store"
 )
 
@@ -185,7 +186,12 @@ func TestNeighboursCostNoLock(t *testing.T) {
 	})
 	inRig(t, "a slow script stops the lease clock of every group", func(r *rig) {
 		r.plain("LOCK @clock me 500")
-		r.cfg.Evaluated = func(*commands.Effects) { time.Sleep(3 * time.Second) }
+		eval := r.table.Lookup("eval")
+		run := eval.Data
+		eval.Data = func(tx *store.Tx, args []string) resp.Reply {
+			time.Sleep(3 * time.Second)
+			return run(tx, args)
+		}
 		r.check(`EVAL "return 1" 2 @ak @bk`, "1")
 		r.expect("LOCK @clock rival 500", "nil")
 		r.pass(time.Second)

@@ -21,10 +21,11 @@ type Pipeline struct {
 	// Evaluate runs them on copies, which scripts need. Without it, each must use only the keys that it
 	// names, and those must be in its group.
 	Evaluate bool
-	// ClosedLoop, Events and Messages are those of Request.
+	// Deprecated: ClosedLoop has no effect.
 	ClosedLoop bool
-	Events     bool
-	Messages   func() *shard.MessageSteps
+	// Events and Messages are those of Request.
+	Events   bool
+	Messages func() *shard.MessageSteps
 }
 
 // Command is a command or commands.Transaction as a log would take it, with its wrappers.
@@ -36,57 +37,49 @@ type Command struct {
 	Spans bool
 }
 
-func (p *Pipeline) spans() bool {
-	return slices.ContainsFunc(p.Commands, func(c Command) bool { return c.Spans })
-}
-
-// maxOptionalSequences limits a node's sequences of commands that could each run in one group. They save round
-// trips, but cost more CPU time than log entries that many clients share. Nor do they wait for keys.
-const maxOptionalSequences = 2
-
 // RunPipeline runs the first commands of a pipeline, possibly none, in a transaction that it may share
 // with other pipelines. The reply is an array of their replies. After an error, it has an element for
-// each command that may have run.
+// each command that may have run. It leaves half of the request timeout to an attempt at the first command alone.
 func (c *Coordinator) RunPipeline(ctx context.Context, p Pipeline) (Result, error) {
-	run := c.newPipeline(ctx, p)
-	switch {
-	case !p.Evaluate:
-		c.batches.do(run)
-	case p.spans():
-		c.sequences.do(run)
-	case c.optional.TryAcquire(1):
-		defer c.optional.Release(1)
-		c.runSequence([]*pipeline{run})
+	if n := slices.IndexFunc(p.Commands, func(cmd Command) bool { return !c.cfg.HasLeader(cmd.Group) }); n == 0 {
+		return Result{Reply: resp.Array()}, nil
+	} else if n > 0 {
+		p.Commands = p.Commands[:n]
 	}
-	return Result{resp.Array(run.replies...), run.groups}, run.err
+	m, shared := c.newMember(ctx, p, time.Now(), c.cfg.RequestTimeout/2), &c.batches
+	if p.Evaluate {
+		shared = &c.evaluations
+	}
+	if shared.do(m); len(m.replies) == 0 {
+		m.err = nil
+	}
+	return Result{resp.Array(m.replies...), m.groups}, m.err
 }
 
-// pipeline is a Pipeline in progress. It belongs to its batch until done is closed.
-type pipeline struct {
+// member is a Pipeline in a shared transaction, to which it belongs until done is closed.
+type member struct {
 	Pipeline
-	ctx   context.Context
-	since time.Time
-	calls []pipelineCall // by command
-	keys  []string       // of all calls
-	bytes int
-	alone func() // if set, runs it when it has a batch to itself
+	ctx             context.Context
+	since, deadline time.Time
+	calls           []memberCall // by command
+	keys            []string     // of all calls
+	bytes           int
 
-	retries int
 	groups  commands.GroupSet
 	replies []resp.Reply
-	err     error
+	err     error // without replies, nothing was changed
 	done    chan struct{}
 }
 
-// pipelineCall is what a Command needs.
-type pipelineCall struct {
+// memberCall is what a Command needs.
+type memberCall struct {
 	once  string    // commands.Request.Once
 	inner []command // those of a transaction, or the command itself
 }
 
-func (c *Coordinator) newPipeline(ctx context.Context, of Pipeline) *pipeline {
+func (c *Coordinator) newMember(ctx context.Context, of Pipeline, since time.Time, timeout time.Duration) *member {
 	n, table := len(of.Commands), c.cfg.Table()
-	p := &pipeline{Pipeline: of, ctx: ctx, since: time.Now(), calls: make([]pipelineCall, n), keys: make([]string, 0, n), done: make(chan struct{})}
+	m := &member{Pipeline: of, ctx: ctx, since: since, deadline: since.Add(timeout), calls: make([]memberCall, n), keys: make([]string, 0, n), done: make(chan struct{})}
 	parsed := make([]command, 0, n)
 	for i, cmd := range of.Commands {
 		r, from := commands.DecodeRequest(cmd.Args), len(parsed)
@@ -97,18 +90,63 @@ func (c *Coordinator) newPipeline(ctx context.Context, of Pipeline) *pipeline {
 		for _, call := range calls {
 			inner := parse(table, call)
 			for _, at := range inner.keys {
-				p.keys = append(p.keys, inner.args[at])
+				m.keys = append(m.keys, inner.args[at])
 			}
 			parsed = append(parsed, inner)
 		}
-		p.calls[i], p.groups, p.bytes = pipelineCall{r.Once, parsed[from:]}, p.groups|1<<cmd.Group, p.bytes+sizeOf(cmd.Args)
+		m.calls[i], m.groups, m.bytes = memberCall{r.Once, parsed[from:]}, m.groups|1<<cmd.Group, m.bytes+sizeOf(cmd.Args)
 	}
-	return p
+	return m
 }
 
-func (p *pipeline) end(replies []resp.Reply, err error) {
-	p.replies, p.err = replies, err
-	close(p.done)
+func (m *member) expired() bool { return m.ctx.Err() != nil || !time.Now().Before(m.deadline) }
+
+func (m *member) end(replies []resp.Reply, err error) {
+	m.replies, m.err = replies, err
+	close(m.done)
+}
+
+// share returns a transaction for members. It ends with the first of them, but has some time even if that one has
+// waited for long: otherwise none would ever commit in an overload.
+func (c *Coordinator) share(all []*member) (*transaction, context.Context, context.CancelFunc) {
+	t := c.newTransaction(all[0].since)
+	t.shared, t.v4, t.Home = true, true, all[0].Commands[0].Group
+	ctx, cancel := context.WithTimeout(context.Background(), max(time.Until(all[0].deadline), min(maxLocalWait, c.cfg.RequestTimeout/4)))
+	return t, ctx, cancel
+}
+
+// evaluateAll is the function of a combiner. Only the first member can fail, so one client's error never becomes another's.
+func (c *Coordinator) evaluateAll(all []*member) (again []*member) {
+	t, ctx, cancel := c.share(all)
+	defer cancel()
+	e := &evaluator{transaction: t, optional: !slices.ContainsFunc(all[0].Commands, func(c Command) bool { return c.Spans })}
+	for _, m := range all {
+		for i, call := range m.calls {
+			command := Command{m.Commands[i].Call, m.Commands[0].Group, m.Commands[i].Spans}
+			e.commands = append(e.commands, &evaluatedCommand{Command: command, inner: call.inner, of: m, once: call.once})
+		}
+	}
+	refusal, err := e.run(ctx)
+	if refusal.IsError() { // only a transaction can have such a command, and it runs alone
+		err = ErrBusy
+	}
+	ran := e.commands[:e.ran]
+	if c.changedNothing(err) {
+		ran = nil
+	}
+	for i, m := range all {
+		var replies []resp.Reply
+		for ; len(ran) > 0 && ran[0].of == m; ran = ran[1:] {
+			replies = append(replies, ran[0].reply)
+		}
+		if len(replies) == 0 && i > 0 {
+			again = append(again, m)
+			continue
+		}
+		m.groups = t.groups
+		m.end(replies, err)
+	}
+	return again
 }
 
 func sizeOf(args []string) (bytes int) {

@@ -150,7 +150,7 @@ func TestOneClientsTroubleSparesItsBatch(t *testing.T) {
 	})
 	inRig(t, "no leader", func(r *rig) {
 		r.down = 1 << 2
-		r.expectReplies(r.together(first, troubled, other), "[]", "[1 1]")
+		r.expectReplies(r.together(first, troubled, other), "[1]", "[1 1]")
 	})
 	for _, lost := range []string{reserveName, decideName, finishName} {
 		inRig(t, "a group stops at "+lost, func(r *rig) {
@@ -169,7 +169,7 @@ func TestOneClientsTroubleSparesItsBatch(t *testing.T) {
 			began := time.Now()
 			r.start(first)
 			r.start("INCR @cm | INCR @bm")
-			if r.check(other, "[1 1]"); time.Since(began) > maxCombinerWait {
+			if r.check(other, "[1 1]"); time.Since(began) > maxBatchWait {
 				r.Errorf("it took %v", time.Since(began))
 			}
 			r.newNode().recoverFor(3 * time.Second)
@@ -213,32 +213,5 @@ func TestBatchesHoldTheirKeys(t *testing.T) {
 		if len(result.Reply.Elems) > 0 {
 			r.Error(show(result.Reply))
 		}
-	})
-}
-
-func TestScriptsDoNotHoldAKeyThatTheyOnlyRead(t *testing.T) {
-	const add = `EVAL "if ARGV[1] then redis.call('incr',ARGV[1]) end return redis.call('incrby',KEYS[2],redis.call('get',KEYS[1]))" 2 @bstep `
-	inLearnedRig := func(name string, f func(r *rig)) {
-		inRig(t, name, func(r *rig) {
-			r.plain("SET @bstep 1")
-			r.expectReplies(r.together(add+"@a1", add+"@a2", add+"@a3"), "1", "1")
-			f(r)
-		})
-	}
-	for argument, want := range map[string]string{"": "1", "@bstep": "WRONGGROUP", "@cundeclared": "WRONGGROUP"} {
-		for _, rest := range []string{"", " | INCR @am"} {
-			inLearnedRig("writing "+argument+rest, func(r *rig) {
-				defer r.pauseAt(decideName)()
-				r.start(add + "@an " + argument + rest)
-				r.expect("GET @bstep", want)
-			})
-		}
-	}
-	inLearnedRig("they wait for a writer", func(r *rig) {
-		writer := r.newNode()
-		resume := writer.pauseAt(finishName)
-		replies := []func() string{writer.start("INCR @bstep ; INCR @cn"), r.start(add + "@cn")}
-		resume()
-		r.expectReplies(replies, "[2 1]", "3")
 	})
 }

@@ -124,6 +124,9 @@ func (p *plan) hasProbes() bool {
 	return slices.ContainsFunc(p.shares, func(s *share) bool { return len(s.Probes) > 0 })
 }
 
+// decider returns the last group, so that it can hold its keys as it decides.
+func (p *plan) decider() int { return p.shares[len(p.shares)-1].group }
+
 func (p *plan) groups() (set commands.GroupSet) {
 	for _, s := range p.shares {
 		set |= 1 << s.group

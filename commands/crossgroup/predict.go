@@ -1,6 +1,8 @@
 package crossgroup
 
 import (
+	"slices"
+
 	"coordd/commands"
 	"coordd/commands/shard"
 )
@@ -8,7 +10,8 @@ import (
 // MayRefuse reports whether a transaction would be refused for its mix of commands if each slot
 // were in a group of its own.
 func MayRefuse(table *commands.Table, calls []commands.Call) bool {
-	if !newEvaluation(table).addAll(calls, 0).IsError() {
+	e := newEvaluation(table)
+	if !slices.ContainsFunc(calls, func(c commands.Call) bool { return e.add(parse(table, c), 0).IsError() }) {
 		return false
 	}
 	p := &plan{table: table, slots: &shard.Map{}, groupPerSlot: true, claimed: map[string]bool{}}

@@ -95,11 +95,16 @@ func (t *transaction) view(ctx context.Context, s *share) (resp.Reply, error) {
 	if t.ReadBudget > 0 {
 		args = append([]string{withinName, strconv.Itoa(t.ReadBudget)}, args...)
 	}
-	g, cmds := t.cfg.Cluster.Group(s.group), [][]byte{commands.EncodeCommand(nil, 0, commands.Request{NoTouch: t.meta.NoTouch, View: true, Command: args}.Encode())}
+	return t.viewOn(ctx, s.group, true, commands.Request{NoTouch: t.meta.NoTouch, View: true, Command: args}.Encode())
+}
+
+// viewOn runs a read in a group. Unless it must be recent, a local replica answers it at once.
+func (c *Coordinator) viewOn(ctx context.Context, group int, recent bool, args []string) (resp.Reply, error) {
+	g, cmds := c.cfg.Cluster.Group(group), [][]byte{commands.EncodeCommand(nil, 0, args)}
 	var views []resp.Reply
-	var now int64
 	var err error
-	if g.Engine() != nil {
+	now := g.Now()
+	if g.Engine() != nil && recent {
 		now, err = g.Read(ctx)
 	}
 	if e := g.Engine(); err == nil && e != nil && now != 0 {

@@ -1,71 +1,186 @@
 package crossgroup
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 )
 
-// evaluateNext makes the following attempts evaluate the transaction, or refuses it.
-func (t *transaction) evaluateNext(ctx context.Context) (refusal resp.Reply, err error) {
-	t.evaluation = newEvaluation(t.table)
-	if refusal = t.evaluation.addAll(t.work.Calls, t.Home); refusal.IsError() {
-		return refusal, nil
-	}
-	return refusal, cmp.Or(t.reserve(ctx, smallCopies), errAgain)
+const (
+	// smallCopies is the limit in bytes under which an evaluation is tried first, so that many fit into copyMemory.
+	smallCopies = 256 << 10
+
+	// A transaction leaves its later commands out at any of these limits.
+	maxSharedCommands = 128
+	maxSharedRounds   = 6
+	maxSharedTime     = 50 * time.Millisecond // of a round
+	maxSharedBytes    = 1 << 20               // of its replies and changes
+)
+
+// evaluator is the builder that runs commands one after another on the same copies of their keys. Each is written
+// back by itself, so it has its own events and revision.
+type evaluator struct {
+	*transaction
+	*evaluation
+	commands []*evaluatedCommand
+	ran      int  // of them in the last round, with all their keys
+	optional bool // they could each run in one group, and so do not wait for keys
+	limit    int  // of the copies, and its share of copyMemory
+	rounds   int  // of a read
+	noLoans  bool // a store.Loan has failed
 }
 
-// runEvaluated is one attempt at a transaction that runs on copies.
-func (t *transaction) runEvaluated(ctx context.Context, p *plan) (resp.Reply, error) {
-	e := t.evaluation
-	if t.rounds > MaxRounds && t.reads > 0 { // without holds, others may have changed which keys it reaches
-		t.rounds, t.reads = 0, 0
-		return t.evaluateNext(ctx)
+// evaluatedCommand is a command, script or transaction of a client.
+type evaluatedCommand struct {
+	Command
+	inner []command
+	of    *member // nil unless the transaction is shared
+	once  string  // likewise
+
+	// Of the current round.
+	recorded ref // the probe of once
+	reply    resp.Reply
+	effects  commands.Effects
+	writes   *plan
+}
+
+// asOneCommand returns the request without ONCE and WATCH, which the driver takes care of.
+func (t *transaction) asOneCommand() *evaluatedCommand {
+	c, request := &evaluatedCommand{}, t.meta
+	for _, call := range t.work.Calls {
+		c.inner = append(c.inner, parse(t.table, call))
 	}
-	e.restart(t.reads > 0)
-	t.chooseUnheld(p)
-	probes := e.order(p, t.limit, t.mayBorrow)
-	withKeyless := t.probeKeyless(p)
-	if t.reads == 0 {
-		p.escalate()
-		return t.runHeld(ctx, p, func(a *attempt, probed replies) (*outcome, error) {
-			reply, err := t.runRounds(ctx, a, p, probes, probed)
-			if err != nil {
-				return nil, err
+	if request.Command = t.work.Calls[0].Args; !t.alone {
+		request.Command = (&commands.Transaction{Calls: t.work.Calls}).Encode(false)
+	}
+	c.Command = Command{commands.Call{DB: t.DB, Args: request.Encode()}, t.Home, true}
+	return c
+}
+
+// run evaluates the first commands. One that meets a limit may not be to blame, so half of them are left out
+// until it is alone.
+func (e *evaluator) run(ctx context.Context) (reply resp.Reply, err error) {
+	defer e.reserve(ctx, 0)
+	for limit := min(smallCopies*len(e.commands), maxSharedBytes); ; {
+		if refusal := e.declare(); refusal.IsError() {
+			return refusal, nil
+		}
+		if err = e.reserve(ctx, limit); err == nil {
+			reply, err = e.transaction.run(ctx, e.build)
+		}
+		switch _, limited := err.(limitError); {
+		case err == errOverLimit && limit < MaxCopyBytes:
+			limit = MaxCopyBytes
+		case len(e.commands) > 1 && (limited || err == errNoLeader):
+			e.commands = e.commands[:len(e.commands)/2]
+		default:
+			return reply, err
+		}
+	}
+}
+
+// declare starts the evaluation with the keys that the commands name. It ends before one that cannot run on copies.
+func (e *evaluator) declare() (refusal resp.Reply) {
+	e.evaluation = newEvaluation(e.transaction.table)
+	for i, c := range e.commands {
+		for _, inner := range c.inner {
+			if i > 0 && len(e.needs)+len(inner.keys) > manyKeys {
+				refusal = resp.Error(errOverLimit.Error())
+			} else {
+				refusal = e.add(inner, c.Group)
 			}
-			return t.answer(p, withKeyless(reply, probed)), nil
-		})
+			if refusal.IsError() && i > 0 {
+				e.commands = e.commands[:i]
+				return e.declare()
+			} else if refusal.IsError() {
+				return refusal
+			}
+		}
 	}
+	return refusal
+}
+
+// reserve changes the transaction's share of copyMemory.
+func (e *evaluator) reserve(ctx context.Context, limit int) error {
+	e.copyMemory.Release(int64(e.limit))
+	if e.limit = 0; limit > 0 && e.copyMemory.Acquire(ctx, int64(limit)) != nil {
+		return e.cfg.Unavailable
+	}
+	e.limit = limit
+	return nil
+}
+
+func (e *evaluator) build(ctx context.Context) (d draft, err error) {
+	if e.rounds > MaxRounds && e.reads > 0 { // without holds, others may have changed which keys it reaches
+		e.reads = 0
+		e.declare()
+	}
+	p := e.newPlan()
+	e.restart(e.reads > 0)
+	probes, withKeyless := e.order(p, e.limit, e.mayBorrow), e.probeKeyless(p)
+	if e.reads > 0 {
+		copies, err := e.readCopies(ctx, p, probes)
+		if err == nil {
+			d.reply = withKeyless(e.commands[0].reply, copies)
+		}
+		return d, err
+	}
+	for _, c := range e.commands {
+		if c.once != "" {
+			s := p.shareOfOnce(c.once)
+			s.Requests, c.recorded = append(s.Requests, commands.DecodeOnce(c.once).ID()), s.probeOnce(c.once)
+		}
+	}
+	p.escalate()
+	d, err = e.holdAll(ctx, p, func(probed replies) (*outcome, error) {
+		if err := e.runRounds(ctx, p, probes, probed); err != nil {
+			return nil, err
+		}
+		return e.pack(p, withKeyless(e.commands[0].reply, probed)), nil
+	})
+	if err == errTaken && e.optional {
+		err = ErrBusy
+	}
+	return d, err
+}
+
+// readCopies runs one round of a read that holds nothing.
+func (e *evaluator) readCopies(ctx context.Context, p *plan, probes []ref) (copies replies, err error) {
 	for _, s := range p.shares {
 		s.calls = s.Probes
 	}
-	copies, err := t.read(ctx, p)
-	if err != nil {
-		return resp.Reply{}, err
+	if copies, err = e.read(ctx, p); err == nil {
+		err = e.runRound(ctx, p, probes, copies, nil)
 	}
-	r, err := t.evaluate(ctx, probes, copies)
 	if err == nil && !e.complete() {
-		err = errAgain
+		e.rounds++
+		return nil, errAgain
 	}
-	return withKeyless(r.reply, copies), err
+	if err == nil {
+		e.report(e.commands[0])
+		inParallel(e.commands[0].writes.shares, func(s *share) (resp.Reply, error) { // the read stands without this
+			return e.viewOn(ctx, s.group, false, (&commands.Transaction{Calls: s.calls}).Encode(true))
+		})
+	}
+	return copies, err
 }
 
 // probeKeyless has a group answer the reads without keys, such as FUNCTION LIST, whose state is not
 // copied. Its result puts their replies into that of the transaction.
-func (t *transaction) probeKeyless(p *plan) func(reply resp.Reply, probed replies) resp.Reply {
+func (e *evaluator) probeKeyless(p *plan) func(reply resp.Reply, probed replies) resp.Reply {
 	probes := map[int]ref{}
-	for i, call := range t.work.Calls {
-		if c := parse(t.table, call); !t.alone && !t.writes(call) && len(c.keys) == 0 && !t.table.RunsProgram(c.spec, c.args) {
+	for i, c := range e.commands[0].inner {
+		if !e.shared && !e.alone && !e.writes(c.Call) && len(c.keys) == 0 && !p.table.RunsProgram(c.spec, c.args) {
 			probes[i] = p.share(p.home).probe(c.DB, append([]string{partName, ""}, c.args...)...)
 		}
 	}
 	return func(reply resp.Reply, probed replies) resp.Reply {
-		for i, e := range reply.Elems {
-			if r, ok := probes[i]; ok && !e.IsError() {
+		for i, elem := range reply.Elems {
+			if r, ok := probes[i]; ok && !elem.IsError() {
 				reply.Elems[i] = probed.at(r)
 			}
 		}
@@ -73,129 +188,169 @@ func (t *transaction) probeKeyless(p *plan) func(reply resp.Reply, probed replie
 	}
 }
 
-// runRounds evaluates a transaction until it has all its keys. Those so far stay held, or other clients
-// could change which further ones it needs.
-func (t *transaction) runRounds(ctx context.Context, a *attempt, p *plan, probes []ref, probed replies) (resp.Reply, error) {
-	e, began := t.evaluation, time.Now()
-	probes, err := t.readUnheld(ctx, a, p, probes, probed)
-	if err != nil {
-		return resp.Reply{}, err
-	}
-	for round := 0; ; round++ {
-		if round == MaxRounds && t.v4 { // as slow as a long script
-			defer t.pauseLeasesIfSlow()()
+// runRounds evaluates the commands until they have all their keys. Those so far stay held, or other clients
+// could change which further ones they need.
+func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []ref, first replies) (err error) {
+	for round, probed, began := 1, first, time.Now(); ; round++ {
+		if round == MaxRounds && e.v4 { // as slow as a long script
+			defer e.pauseLeasesIfSlow()()
 		}
-		r, err := t.evaluate(ctx, probes, probed)
-		if err == nil && e.complete() {
-			_, err = e.writeBack(p, r, t.Events)
+		if err = e.runRound(ctx, p, probes, probed, first); err != nil {
+			return err
 		}
-		if err == nil && round == 0 {
-			err = t.checkUnheld(t.contended)
+		switch enough := round >= maxSharedRounds || len(e.needs) > manyKeys; {
+		case e.ran > 0 && (e.complete() || enough):
+			return nil
+		case enough && len(e.commands) > 1, round > MaxRounds && time.Since(began) > e.cfg.RequestTimeout*3/4:
+			return errTooManyRounds
 		}
-		switch {
-		case err != nil:
-			return resp.Reply{}, err
-		case e.complete():
-			return r.reply, nil
-		case round >= MaxRounds && time.Since(began) > t.cfg.RequestTimeout*3/4:
-			return resp.Error(textTooManyRounds), nil
-		}
-		if probes, probed, err = t.extend(ctx, a, p); err != nil {
-			return resp.Reply{}, err
+		if probes, probed, err = e.extend(ctx, p); err != nil {
+			return err
 		}
 	}
 }
 
-// extend holds and copies the further keys that an evaluation has reached.
-func (t *transaction) extend(ctx context.Context, a *attempt, p *plan) (probes []ref, probed replies, err error) {
+// extend holds and copies the further keys that a round has reached.
+func (e *evaluator) extend(ctx context.Context, p *plan) (probes []ref, probed replies, err error) {
 	more := &plan{slots: p.slots, home: p.home, claimed: p.claimed}
-	probes = t.evaluation.order(more, t.limit, t.mayBorrow)
-	if t.v4 && len(p.claimed) > manyKeys && !slices.ContainsFunc(p.shares, func(s *share) bool { return s.All }) {
+	probes = e.order(more, e.limit, e.mayBorrow)
+	if e.v4 && len(p.claimed) > manyKeys && !slices.ContainsFunc(p.shares, func(s *share) bool { return s.All }) {
 		return nil, nil, errAgain // see escalate
 	}
-	if probed, _, err = a.hold(ctx, more.shares, extending); err != nil {
-		t.contended = true
-		return nil, nil, err
-	}
 	for _, s := range more.shares {
-		p.share(s.group)
+		e.groups |= 1 << p.share(s.group).group
 	}
-	return probes, probed, nil
+	probed, _, err = e.current.hold(ctx, more.shares, extending)
+	e.contended = e.contended || err != nil
+	return probes, probed, err
 }
 
-// withCopies gives the evaluation further copies, and calls run when it may use the CPU.
-func (t *transaction) withCopies(ctx context.Context, probes []ref, copies replies, run func()) error {
-	if err := t.evaluation.accept(probes, copies, t.limit, func(group int, s *stateCopy) error { return t.borrow(ctx, group, s) }); err != nil {
+// runRound takes further copies, and runs the commands. After one that lacks a key, the others run only to find
+// their keys too. first has the replies to the probes of ONCE.
+func (e *evaluator) runRound(ctx context.Context, p *plan, probes []ref, copies, first replies) error {
+	if err := e.accept(probes, copies, e.limit, func(group int, s *stateCopy) error { return e.borrow(ctx, group, s) }); err != nil {
 		return err
 	}
-	if t.running.Acquire(ctx, 1) != nil {
-		return t.cfg.Unavailable
+	if e.running.Acquire(ctx, 1) != nil {
+		return e.cfg.Unavailable
 	}
-	defer t.running.Release(1)
-	if t.v4 && t.reads == 0 {
-		defer t.pauseLeasesIfSlow()()
+	defer e.running.Release(1)
+	if e.v4 && e.reads == 0 {
+		defer e.pauseLeasesIfSlow()()
 	}
-	t.evaluation.rewind()
-	run()
+	e.rewind()
+	e.ran = 0
+	for i, bytes, began := 0, 0, time.Now(); i < len(e.commands); i++ {
+		c := e.commands[i]
+		c.writes, c.effects = &plan{table: p.table, slots: p.slots, home: p.home}, commands.Effects{}
+		var written changes
+		var err error
+		if c.once != "" && !commands.IsWrongGroup(first.at(c.recorded)) {
+			c.reply = first.at(c.recorded)
+		} else if written, err = e.runCommand(c, i); err != nil && i == 0 {
+			return err
+		} else if err != nil {
+			return nil
+		}
+		if e.complete() {
+			e.ran++
+		}
+		// What blocked clients take is missing in the copies.
+		if bytes += written.bytes + c.reply.Size(); written.wakes || bytes > maxSharedBytes || time.Since(began) > maxSharedTime {
+			e.commands = e.commands[:i+1]
+		}
+	}
 	return nil
 }
 
-// evaluate runs one round with further copies.
-func (t *transaction) evaluate(ctx context.Context, probes []ref, copies replies) (r result, err error) {
-	e, request := t.evaluation, t.meta
-	if request.Origin = t.cfg.ScriptOrigin; t.alone {
-		request.Command = t.work.Calls[0].Args
-	} else {
-		request.Command = (&commands.Transaction{Calls: t.work.Calls}).Encode(false)
+// runCommand leaves ONCE on a shared command, so that the scratch store finds repeats within the transaction.
+func (e *evaluator) runCommand(c *evaluatedCommand, position int) (written changes, err error) {
+	args := commands.Request{Origin: e.cfg.ScriptOrigin, Command: c.Args}.Encode()
+	r := e.runNext(commands.ScratchRun{Seed: e.seed + uint64(position), Budget: e.cfg.Budget(), Call: commands.Call{DB: c.DB, Args: args}})
+	c.reply, c.effects = r.reply, commands.Effects{Emitted: r.effects.Emitted}
+	failed := r.reply.IsError() || slices.ContainsFunc(r.reply.Elems, resp.Reply.IsError)
+	switch {
+	case !e.complete():
+		return written, nil
+	case e.reads > 0:
+		e.noteReads(c.writes, r)
+		return written, nil
+	case failed && !c.Spans && !commands.ExceededScriptLimit(r.reply): // some commands fail only on copies
+		return written, ErrBusy
 	}
-	run := commands.ScratchRun{Seed: t.seed, Budget: t.cfg.Budget(), Call: commands.Call{DB: t.DB, Args: request.Encode()}}
-	err = t.withCopies(ctx, probes, copies, func() {
-		if r = e.run(run); e.complete() {
-			t.report(&r.effects)
-		} else {
-			t.rounds++
+	written, err = e.writeBack(c.writes, r, e.Events || c.of != nil && c.of.Events)
+	if c.once != "" {
+		c.writes.add(c.writes.shareOfOnce(c.once), 0, rememberName, c.once, string(r.reply.Append(nil, resp.Wire)))
+	}
+	return written, err
+}
+
+// pack makes the outcome of the commands that have run. reply is that of a transaction that is not shared.
+func (e *evaluator) pack(p *plan, reply resp.Reply) *outcome {
+	var messages []*shard.MessageSteps
+	for i, c := range e.commands[:e.ran] {
+		e.report(c)
+		if e.shared && c.of.Messages != nil {
+			if i == 0 || e.commands[i-1].of != c.of {
+				messages = append(messages, c.of.Messages())
+			}
+			c.writes.orderMessages(messages[len(messages)-1], c.of.Events)
 		}
-	})
-	return r, err
+		for _, r := range c.writes.calls {
+			call := c.writes.share(r.Group).calls[r.Call]
+			p.add(p.share(r.Group), call.DB, call.Args...)
+		}
+		for _, s := range c.writes.shares {
+			if e.shared {
+				p.add(p.share(s.group), 0, nextName)
+			}
+		}
+	}
+	if !e.shared {
+		return e.answer(p, reply)
+	}
+	o := e.outcome(p, nil)
+	o.messages = messages
+	return o
 }
 
 // report passes on the effects of a command that has had all its keys.
-func (t *transaction) report(effects *commands.Effects) {
-	for _, effect := range effects.Emitted {
-		if reads, ok := effect.(commands.ScriptReads); ok && t.ScriptReads != nil {
-			t.ScriptReads(reads)
+func (e *evaluator) report(c *evaluatedCommand) {
+	for _, effect := range c.effects.Emitted {
+		if reads, ok := effect.(commands.ScriptReads); ok && e.ScriptReads != nil {
+			e.ScriptReads(reads)
 		}
 	}
-	if t.cfg.Evaluated != nil {
-		t.cfg.Evaluated(effects)
+	if e.cfg.Evaluated != nil {
+		e.cfg.Evaluated(&c.effects)
 	}
 }
 
-func (t *transaction) mayBorrow(group int) bool {
-	return t.v4 && !t.noLoans && t.cfg.Cluster.Group(group).Engine() != nil
+func (e *evaluator) mayBorrow(group int) bool {
+	return e.v4 && !e.noLoans && e.cfg.Cluster.Group(group).Engine() != nil
 }
 
 // borrow takes a value that its group has left out of a copy from this node's replica.
-func (t *transaction) borrow(ctx context.Context, group int, s *stateCopy) error {
-	g, ok := t.cfg.Cluster.Group(group), false
-	if t.reads == 0 {
+func (e *evaluator) borrow(ctx context.Context, group int, s *stateCopy) error {
+	g, ok := e.cfg.Cluster.Group(group), false
+	if e.reads == 0 {
 		ctx, cancel := context.WithTimeout(ctx, maxLocalWait)
 		defer cancel()
 		if _, err := g.ReadIndex(ctx); err != nil { // the replica must have applied the hold
-			t.lagging = g
+			e.lagging = g
 			return errLagging
 		}
 	}
-	if e := g.Engine(); e != nil {
-		s.loan, ok = e.Lend(s.DB, s.Name, s.Version)
+	if engine := g.Engine(); engine != nil {
+		s.loan, ok = engine.Lend(s.DB, s.Name, s.Version)
 	}
 	switch {
 	case ok:
 		return nil
-	case t.reads > 0:
-		t.reads--
+	case e.reads > 0:
+		e.reads--
 	default:
-		t.noLoans = true
+		e.noLoans = true
 	}
 	return errTaken
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/internal/core"
 	"coordd/internal/resputil"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -101,6 +102,7 @@ func Commands(table func() *commands.Table) commands.Group {
 		row(nextName, 1, step, "Separates two commands that ran on copies.", machine.next),
 		row(rememberName, 3, step, "Records the reply to a command that ran on copies, for ONCE.", machine.remember),
 		row(exportName, 2, commands.Read, "Returns copies of keys.", machine.export),
+		row(usedName, 4, commands.Read, "Counts the accesses of a read that ran on copies.", machine.used),
 		row(importName, 3, step, "Applies what a command has changed in a copy.", machine.importCopy),
 		row(eventName, -4, step, "Emits a keyspace event of a command that ran on copies.", machine.event),
 	}}
@@ -300,8 +302,10 @@ func (m machine) release(r *record, part []string) resp.Reply {
 
 func (m machine) recordReply(args []string) resp.Reply {
 	if r := m.get(args[0]); r != nil && r.Once != "" && (r.Phase == applied || r.V4) {
-		if args[1] != "" {
-			commands.DecodeOnce(r.Once).Record(m.tx, resputil.Recorded(args[1]))
+		if once := commands.DecodeOnce(r.Once); args[1] != "" {
+			if once.Record(m.tx, resputil.Recorded(args[1])); once.Waits && m.tx.FeatureVersion() > store.FeatureV4 {
+				m.tx.Emit(core.OnceReplied{ID: once.ID()})
+			}
 		}
 		m.release(r, nil)
 		if r.Once = ""; r.Phase == applied {

@@ -1,8 +1,8 @@
 package crossgroup
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -13,165 +13,176 @@ import (
 	"coordd/resp"
 )
 
-// Request is a command for Coordinator.Run.
-type Request struct {
-	// Call is a command or commands.Transaction as a log would take it, with its wrappers.
-	commands.Call
-	// Home is the group that runs calls without keys, and that has the scripts.
-	Home int
-	// NoWait returns ErrBusy rather than wait for keys or leaders, or hold keys for a read.
-	NoWait bool
-	// ReadBudget, unless 0, lowers the memory budget of a read in each group.
-	ReadBudget int
-	// ClosedLoop says that the client sends its next request as soon as it has a reply.
-	ClosedLoop bool
-	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
-	SkipNull bool
-	// Preferred makes a ONCE pop from one key depend on these keys being absent. Run returns ErrBusy if
-	// it cannot confirm that. It requires SkipNull.
-	Preferred []string
-	// Events says that keyspace events are enabled. Messages must be set if the call may cause any, or
-	// publishes, and begins an attempt.
-	Events   bool
-	Messages func() *shard.MessageSteps
-	// ScriptReads, if set, is told what a script has read while the keys are still held.
-	ScriptReads func(commands.ScriptReads)
-}
+const leaderPoll = 5 * time.Millisecond
 
-// Result is the reply to a Request.
-type Result struct {
-	Reply  resp.Reply
-	Groups commands.GroupSet // that took part
-}
+// errNoLeader ends a shared transaction, whose members wait for the leader by themselves.
+var errNoLeader = errors.New("crossgroup: a group has no leader")
 
-const (
-	// readAttempts is how often a read is tried before it holds its keys.
-	readAttempts = 2
-	// smallCopies is the limit in bytes under which an evaluation is tried first, so that many fit
-	// into copyMemory.
-	smallCopies = 256 << 10
-
-	leaderPoll = 5 * time.Millisecond
-)
-
-// transaction is a Request in progress. What an attempt finds out carries over to the next.
+// transaction is the driver of a commit across groups. What an attempt finds out carries over to the next.
 type transaction struct {
 	*Coordinator
 	Request
-	since time.Time
-	table *commands.Table
-	meta  commands.Request // the wrappers that every part gets
-	once  string
-	work  commands.Transaction
-	alone bool // work is a single command
-	v4    bool // see terms
-	seed  uint64
+	since  time.Time
+	table  *commands.Table
+	meta   commands.Request // the wrappers that every part gets
+	once   string
+	work   commands.Transaction
+	alone  bool // work is a single command
+	shared bool // it has members
+	v4     bool // see terms
+	seed   uint64
 
-	expiring   int         // attempts that have ended with errExpiring
-	lagging    shard.Group // of errLagging
-	noLoans    bool        // a store.Loan has failed
-	reads      int         // attempts that are left without holds
-	contended  bool        // its keys are held one group after another
-	guesses    bool        // see unheld.go
-	unsplit    bool        // a rule has given up
-	evaluation *evaluation
-	limit      int // of the evaluation's copies, and its share of copyMemory
-	rounds     int
-	groups     commands.GroupSet
+	current   *attempt // once a builder has begun it
+	abandon   func()   // ends its context
+	groups    commands.GroupSet
+	expiring  int         // attempts that have ended with errExpiring
+	lagging   shard.Group // of errLagging
+	reads     int         // attempts that are left without holds
+	contended bool        // its keys are held one group after another
 }
 
-// Run executes a request atomically. After an error other than Config.Unavailable, ErrHeld and ErrBusy
-// it may have taken effect.
-func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
-	t := c.newTransaction(r)
-	defer t.reserve(ctx, 0)
-	if t.guesses = t.mayShare(); t.guesses {
-		return t.runShared(ctx)
-	}
-	return t.repeat(ctx, t.attempt)
+// builder takes one attempt as far as its outcome: it plans, holds and reads.
+type builder func(context.Context) (draft, error)
+
+// draft is an outcome to commit, or else the reply to a transaction that changes nothing.
+type draft struct {
+	outcome *outcome
+	decider *share // with its claim, unless how is entered
+	how     entry
+	reply   resp.Reply
 }
 
-// repeat makes attempts until one has a result.
-func (t *transaction) repeat(ctx context.Context, attempt func(context.Context) (resp.Reply, error)) (Result, error) {
-	for c := t.Coordinator; ; {
-		stale := c.cfg.Cluster.Map()
-		reply, err := attempt(ctx)
+func (c *Coordinator) newTransaction(since time.Time) *transaction {
+	return &transaction{Coordinator: c, since: since, table: c.cfg.Table(), v4: c.isV4(), seed: rand.Uint64()}
+}
+
+// run makes attempts until one has a result.
+func (t *transaction) run(ctx context.Context, build builder) (resp.Reply, error) {
+	for {
+		stale := t.cfg.Cluster.Map()
+		reply, err := t.attempt(ctx, build)
 		switch {
-		case err == errTooLong:
-			reply, err = resp.Error("ERR this command is too large for a transaction across Raft groups"+useHashTag), nil
-		case err == errOverLimit && t.limit == MaxCopyBytes:
-			reply, err = resp.Error(textTooLarge), nil
-		case err == errOverLimit:
-			err = cmp.Or(t.reserve(ctx, MaxCopyBytes), errAgain)
 		case err == errLagging:
 			if _, err := t.lagging.ReadIndex(ctx); err != nil {
-				return Result{}, c.cfg.Unavailable
+				return reply, t.cfg.Unavailable
 			}
-			err = errAgain
 		case err == errExpiring:
 			wait.Sleep(ctx, time.Millisecond<<(2*t.expiring))
-			t.expiring, err = t.expiring+1, errAgain
-		case t.NoWait && (err == errMoved || err == errTaken && t.reads == 0):
-			err = ErrBusy
+			t.expiring++
+		case t.NoWait && (err == errMoved || err == errNoLeader || err == errTaken && t.reads == 0):
+			return reply, ErrBusy
 		case err == errMoved:
-			err = cmp.Or(c.cfg.Cluster.AwaitMap(ctx, stale), errAgain)
-		}
-		if err == nil && t.reads > 0 {
-			c.committed.Add(1)
-		}
-		if err != errAgain && err != errTaken {
-			return Result{reply, t.groups}, err
+			if t.cfg.Cluster.AwaitMap(ctx, stale) != nil {
+				return reply, t.cfg.Unavailable
+			}
+		case err == errNoLeader && !t.shared:
+			t.awaitLeaders(ctx, t.groups)
+		case err == nil && t.reads > 0:
+			t.committed.Add(1)
+			return reply, nil
+		case err != errAgain && err != errTaken:
+			return reply, err
 		}
 		if ctx.Err() != nil && err == errTaken {
-			return Result{}, ErrHeld
+			return reply, ErrHeld
 		} else if ctx.Err() != nil {
-			return Result{}, c.cfg.Unavailable
+			return reply, t.cfg.Unavailable
 		}
 	}
 }
 
-func (c *Coordinator) newTransaction(r Request) *transaction {
-	t := &transaction{Coordinator: c, Request: r, since: time.Now(), table: c.cfg.Table(), meta: commands.DecodeRequest(r.Args)}
-	t.v4, t.seed = c.isV4(), rand.Uint64()
-	inner := commands.Request{User: t.meta.User, LeaseUser: t.meta.LeaseUser, View: t.meta.View, Command: t.meta.Command}
-	t.once, t.meta.Once, t.meta.User, t.meta.LeaseUser, t.meta.View = t.meta.Once, "", nil, nil, false
-	if name := inner.Command[0]; name == commands.ExecName || name == commands.ViewName {
-		t.work, _ = commands.DecodeTransaction(inner.Command)
-	} else {
-		t.work.Calls, t.alone = []commands.Call{{DB: r.DB, Args: inner.Encode()}}, true
+// attempt builds an outcome and commits it. Whatever it holds is released when it returns.
+func (t *transaction) attempt(request context.Context, build builder) (resp.Reply, error) {
+	ctx, abandon := context.WithCancel(request)
+	defer abandon()
+	t.current, t.abandon = nil, abandon
+	d, err := build(ctx)
+	if err == nil && d.outcome != nil {
+		t.groups = d.outcome.groups()
+		d.reply, err = t.current.commit(ctx, d.decider, d.how, d.outcome)
+		t.contended = t.contended || err == errTaken
 	}
-	if t.once == "" && !slices.ContainsFunc(t.work.Calls, t.needsHolds) {
-		t.reads = readAttempts
+	if t.current != nil && t.current.end() {
+		t.aborted.Add(1)
 	}
-	return t
+	if ctx.Err() != nil && request.Err() == nil && (err == ErrHeld || errors.Is(err, t.cfg.Unavailable)) {
+		err = errNoLeader
+	}
+	return d.reply, err
 }
 
-// needsHolds reports whether a call writes, or reads what changes without a new version of its key.
-// So does a script whose reads are tracked, since its keys are registered after it has run.
-func (t *transaction) needsHolds(call commands.Call) bool {
-	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
-	if spec == nil || spec.Flags&commands.Read == 0 {
-		return true
+// begin starts the attempt of a builder that holds keys. A group that is down must not have keys held in the
+// others, so all need a leader, and the attempt is abandoned if one loses it.
+func (t *transaction) begin(groups commands.GroupSet, decider int) (*attempt, error) {
+	if t.groups = groups; !t.haveLeaders(groups) {
+		return nil, errNoLeader
 	}
-	return t.table.ReadsUnversioned(spec) || t.table.GroupOf(spec) == "scripting" && t.meta.Author != ""
+	a := t.Coordinator.begin(decider, t.since, t.abandon)
+	a.terms.V4, a.terms.ReadOnly, a.timed = t.v4, t.v4 && len(t.work.Calls) > 0 && !slices.ContainsFunc(t.work.Calls, t.writes), t.v4 && !t.NoWait
+	t.current = a
+	return a, nil
 }
 
-func (t *transaction) writes(call commands.Call) bool {
-	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
-	return spec == nil || spec.Flags&commands.Read == 0
+func (c *Coordinator) haveLeaders(groups commands.GroupSet) bool {
+	for group := range members(groups) {
+		if !c.cfg.HasLeader(group) {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitLeaders also returns when ctx ends.
+func (c *Coordinator) awaitLeaders(ctx context.Context, groups commands.GroupSet) {
+	for wait.Sleep(ctx, leaderPoll) && !c.haveLeaders(groups) {
+	}
+}
+
+// hold tries several groups at once, unless that has failed before.
+func (t *transaction) hold(ctx context.Context, shares []*share) (probed replies, unchanged bool, err error) {
+	how := ifFree
+	if !t.NoWait && (t.contended || len(shares) == 1) {
+		how = inTurn
+	}
+	probed, unchanged, err = t.current.hold(ctx, shares, how)
+	t.contended = t.contended || err == errTaken
+	return probed, unchanged, err
+}
+
+// holdAll holds all keys of a plan and its ONCE request. Unless that or WATCH has the reply, decide makes
+// the outcome of the probes.
+func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(replies) (*outcome, error)) (d draft, err error) {
+	var recorded ref
+	if t.once != "" {
+		s := p.shareOfOnce(t.once)
+		s.Once, recorded = t.once, s.probeOnce(t.once)
+	}
+	d = draft{decider: &share{group: p.decider()}, how: entered, reply: resp.NullArray}
+	if _, err = t.begin(p.groups(), p.decider()); err != nil {
+		return d, err
+	}
+	switch probed, unchanged, err := t.hold(ctx, p.shares); {
+	case err != nil:
+		return d, err
+	case t.once != "" && !commands.IsWrongGroup(probed.at(recorded)):
+		d.reply = probed.at(recorded)
+	case t.checksExpiry() && t.current.seen.torn():
+		return d, errExpiring
+	case unchanged:
+		d.outcome, err = decide(probed)
+		return d, err
+	case t.once != "":
+		d.outcome = t.answer(p, resp.NullArray)
+	}
+	return d, nil
 }
 
 // checksExpiry reports whether an attempt may end with errExpiring.
 func (t *transaction) checksExpiry() bool { return t.v4 && !t.NoWait && t.expiring < expiryRetries }
 
-// reserve changes the transaction's share of copyMemory.
-func (t *transaction) reserve(ctx context.Context, limit int) error {
-	t.copies.Release(int64(t.limit))
-	if t.limit = 0; limit > 0 && t.copies.Acquire(ctx, int64(limit)) != nil {
-		return t.cfg.Unavailable
-	}
-	t.limit = limit
-	return nil
+func (t *transaction) writes(call commands.Call) bool {
+	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
+	return spec == nil || spec.Flags&commands.Read == 0
 }
 
 // newPlan returns a plan with the watched keys.
@@ -182,40 +193,6 @@ func (t *transaction) newPlan() *plan {
 		s.Watched = append(s.Watched, w)
 	}
 	return p
-}
-
-func (t *transaction) attempt(ctx context.Context) (resp.Reply, error) {
-	p := t.newPlan()
-	switch {
-	case len(t.Preferred) > 0:
-		return t.runLaterPop(ctx, p)
-	case t.evaluation != nil:
-		return t.runEvaluated(ctx, p)
-	case t.unsplit || !p.split(t.work.Calls):
-		return t.evaluateNext(ctx)
-	case len(p.shares) == 0:
-		p.share(p.home)
-	}
-	if t.reads > 0 { // the only probes of reads check slots, which their calls do too
-		merges, _ := p.merges(nil)
-		parts, err := t.read(ctx, p)
-		reply, _ := t.outcome(p, merges).reply(parts)
-		return reply, err
-	}
-	if p.escalate(); t.once == "" && !p.hasProbes() {
-		return t.runDirect(ctx, p)
-	}
-	if t.v4 && t.alone && len(p.shares) == 1 && !p.hasProbes() && !t.contended {
-		return t.runOnceInGroup(ctx, p)
-	}
-	return t.runHeld(ctx, p, func(_ *attempt, probed replies) (*outcome, error) {
-		merges, ok := p.merges(probed)
-		if !ok {
-			t.unsplit = true
-			return nil, errAgain
-		}
-		return t.outcome(p, merges), nil
-	})
 }
 
 // outcome packs the calls of a plan.
@@ -232,9 +209,10 @@ func (t *transaction) outcome(p *plan, merges []merge) *outcome {
 			r.Command = (&commands.Transaction{Calls: s.calls}).Encode(false)
 			next.Command = r.Encode()
 		}
-		if o.Parts = append(o.Parts, next); s.Once != "" {
-			o.OnceGroup = s.group
-		}
+		o.Parts = append(o.Parts, next)
+	}
+	if t.once != "" {
+		o.OnceGroup = p.slots.Owner(commands.DecodeOnce(t.once).Slot)
 	}
 	return o
 }
@@ -244,93 +222,4 @@ func (t *transaction) answer(p *plan, reply resp.Reply) *outcome {
 	o := t.outcome(p, []merge{constantMerge(reply)})
 	o.Single = true
 	return o
-}
-
-// begin starts an attempt that holds keys, once all groups of a plan have leaders. Without that wait, a
-// group that is down would have keys held in the others.
-func (t *transaction) begin(ctx context.Context, p *plan) (*attempt, error) {
-	t.groups = p.groups()
-	for slices.ContainsFunc(p.shares, func(s *share) bool { return !t.cfg.HasLeader(s.group) }) {
-		if t.NoWait {
-			return nil, ErrBusy
-		}
-		if !wait.Sleep(ctx, leaderPoll) {
-			return nil, t.cfg.Unavailable
-		}
-	}
-	a := t.Coordinator.begin(p.shares[len(p.shares)-1].group, t.since)
-	a.terms.V4, a.terms.ReadOnly, a.timed = t.v4, t.v4 && !slices.ContainsFunc(t.work.Calls, t.writes), t.v4 && !t.NoWait
-	return a, nil
-}
-
-func (c *Coordinator) end(a *attempt) {
-	if a.end() {
-		c.aborted.Add(1)
-	}
-}
-
-// hold tries several groups at once, unless that has failed before.
-func (t *transaction) hold(ctx context.Context, a *attempt, shares []*share) (probed replies, unchanged bool, err error) {
-	how := ifFree
-	if !t.NoWait && (t.contended || len(shares) == 1) {
-		how = inTurn
-	}
-	probed, unchanged, err = a.hold(ctx, shares, how)
-	t.contended = t.contended || err == errTaken
-	return probed, unchanged, err
-}
-
-// runDirect runs a plan whose calls are known before any key is held.
-func (t *transaction) runDirect(ctx context.Context, p *plan) (resp.Reply, error) {
-	a, err := t.begin(ctx, p)
-	if err != nil {
-		return resp.Reply{}, err
-	}
-	defer t.end(a)
-	last, how := len(p.shares)-1, inTurn
-	if _, unchanged, err := t.hold(ctx, a, p.shares[:last]); err != nil || !unchanged {
-		return resp.NullArray, err
-	}
-	if t.NoWait {
-		how = ifFree
-	}
-	merges, _ := p.merges(nil)
-	p.shares[last].Untorn = t.checksExpiry()
-	return a.commit(ctx, p.shares[last], how, t.outcome(p, merges))
-}
-
-// runHeld holds all keys of a plan, and commits the outcome that decide makes of its probes.
-func (t *transaction) runHeld(ctx context.Context, p *plan, decide func(*attempt, replies) (*outcome, error)) (resp.Reply, error) {
-	var recorded ref
-	if t.once != "" {
-		s := p.shareOfOnce(t.once)
-		s.Once, recorded = t.once, s.probeOnce(t.once)
-	}
-	a, err := t.begin(ctx, p)
-	if err != nil {
-		return resp.Reply{}, err
-	}
-	defer t.end(a)
-	probed, unchanged, err := t.hold(ctx, a, p.shares)
-	if err != nil {
-		return resp.Reply{}, err
-	}
-	if t.once != "" && !commands.IsWrongGroup(probed.at(recorded)) {
-		return probed.at(recorded), nil
-	}
-	var o *outcome
-	switch {
-	case t.checksExpiry() && a.seen.torn():
-		return resp.Reply{}, errExpiring
-	case unchanged:
-		if o, err = decide(a, probed); err != nil {
-			return resp.Reply{}, err
-		}
-	case t.once == "":
-		return resp.NullArray, nil
-	default:
-		o = t.answer(p, resp.NullArray)
-	}
-	t.groups = o.groups()
-	return a.commit(ctx, &share{group: a.terms.Decider}, entered, o)
 }

@@ -10,7 +10,8 @@ import (
 // Two groups can apply their parts of two transactions in opposite orders. Each queue then waits
 // for a step that is further back in the other, so those steps are handed out early. A step never
 // overtakes a message of its own connection, channel or key. That suffices, because transactions
-// on the same channel or key are applied in one order everywhere.
+// on the same channel or key are applied in one order everywhere. Nor does it overtake a
+// registration of its topic, which has changed whom PUBLISH counts.
 
 // deadlocked reports whether the chain of waits that begins here never ends.
 func (s *sequencer) deadlocked() bool {
@@ -25,9 +26,12 @@ func (s *sequencer) deadlocked() bool {
 // overtake hands out those steps among the waiting items that can go ahead.
 func (s *sequencer) overtake(items []item) {
 	waiting := map[string]bool{} // channels and keys
+	var passed []item            // the messages and events of those
+	var changing []topicName     // by registrations that keep their position
+	inOrder := true              // there are none of those
 	stays := func(i item) bool {
 		name, ok := subject(i)
-		return !ok || waiting[name]
+		return !ok || waiting[name] || mayReach(i, changing)
 	}
 	for ; len(items) > 0; items = items[1:] {
 		switch what := items[0].what.(type) {
@@ -50,15 +54,43 @@ func (s *sequencer) overtake(items []item) {
 			if what.handedOut {
 				items = items[end:]
 			}
-		case stepEnd, registered, renewal:
+		case registered:
+			topics := s.part.topicsOf(what.batch)
+			if inOrder = inOrder && !what.asked && !slices.ContainsFunc(passed, func(i item) bool { return mayReach(i, topics) }); inOrder {
+				s.part.counted(what.batch)
+			} else {
+				changing = append(changing, topics...)
+			}
+		case stepEnd, renewal:
 		default:
 			name, ok := subject(items[0])
 			if !ok {
 				return // it changes which messages the subscribers may get
 			}
-			waiting[name] = true
+			waiting[name], passed = true, append(passed, items[0])
 		}
 	}
+}
+
+// topicsOf returns the topics of a registration that has not been handed out.
+func (p *part) topicsOf(batch uint64) []topicName {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.sent[batch]
+}
+
+// mayReach reports whether a message or event may be for the subscribers of some topics.
+func mayReach(i item, topics []topicName) bool {
+	message, isMessage := i.what.(commands.Message)
+	return slices.ContainsFunc(topics, func(t topicName) bool {
+		switch {
+		case !isMessage:
+			return t.spansGroups()
+		case t.kind == patterns:
+			return commands.Match(t.text, message.Channel)
+		}
+		return t.text == message.Channel
+	})
 }
 
 // subject returns the channel of a message or the key of an event.

@@ -263,6 +263,25 @@ func TestTransactionsAppliedInOppositeOrders(t *testing.T) {
 	})
 }
 
+func TestOvertakingStepReachesTheSubscribersThatItCounts(t *testing.T) {
+	for _, subscribe := range []string{"SUBSCRIBE x{%s}", "PSUBSCRIBE x{%s}*"} {
+		withMoveRig(t, 2, func(r *moveRig) {
+			r.dial("SUBSCRIBE " + r.channelIn(0) + " " + r.channelIn(1))
+			x, y := (&publisher{rig: r}).transaction("x", 0, 1), &publisher{rig: r}
+			x(1)
+			y.publish(1, "behind x")
+			y.publish(0, "behind that")
+			late := r.dial()
+			replied := r.send(late, fmt.Sprintf(subscribe, r.channelIn(0)))
+			x(0)
+			<-replied
+			if got := r.payloads(late); !slices.Contains(got, "x0") {
+				r.t.Errorf("after %s: received %q", subscribe, got)
+			}
+		})
+	}
+}
+
 func TestPubSubCountsAtEachStepOfAMove(t *testing.T) {
 	withMoveRig(t, 1, func(r *moveRig) {
 		r.dial("SUBSCRIBE c d __keyspace@0__:{c}", "PSUBSCRIBE x* y*")

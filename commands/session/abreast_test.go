@@ -22,7 +22,7 @@ func (l laterLog) Read(ctx context.Context) (int64, error) {
 // Commands that were judged by a node that did not know yet what had been decided are
 // judged once more when it does; who asks for nothing forbidden notices nothing.
 func TestRulesFromBeforeTheNodeWasAway(t *testing.T) {
-	changed, nobody := "-"+failure.ErrRulesChanged.Error()+"|", "-CLUSTERDOWN no leader accepted the request within 10 s: it is unreachable or overloaded; nothing was changed|"
+	changed, nobody := "-"+failure.RulesChanged+"|", "-CLUSTERDOWN no leader accepted the request within 10 s: it is unreachable or overloaded; nothing was changed|"
 	r := newRig(t, 1)
 	r.expect(t, "SET my 1", "+OK|")
 	old, now := &guest{[]string{"get", "set", "mget", "multi", "exec"}}, &guest{[]string{"mget", "set", "exec"}}
@@ -33,7 +33,7 @@ func TestRulesFromBeforeTheNodeWasAway(t *testing.T) {
 		{"a read", "GET my", changed},
 		{"a read that is still permitted", "MGET my", "*1|$1|1|"},
 		{"a write that is still permitted", "SET my 1", "+OK|"},
-		{"one of a pipeline is not", "SET my 2\n GET my", changed + changed},
+		{"one of a pipeline is not", "SET my 1\n GET my", "+OK|" + changed},
 		{"a transaction", "MULTI\n SET my 2\n GET my\n EXEC", "+OK|+QUEUED|+QUEUED|" + changed},
 		{"one that reads", "MULTI\n GET my\n EXEC", "+OK|+QUEUED|" + changed},
 	} {
@@ -43,7 +43,7 @@ func TestRulesFromBeforeTheNodeWasAway(t *testing.T) {
 		})
 	}
 	r.client.SetJudge(nil)
-	r.expect(t, "GET my\n SET my 2", changed+changed)
+	r.expect(t, "GET my\n SET my 1", changed+"+OK|")
 	r.host.OnConfirm = func() error { return context.DeadlineExceeded }
 	r.client.SetJudge(nil)
 	r.expect(t, "SET my 2", nobody)

@@ -170,11 +170,14 @@ func TestPipelineOrderOfWrites(t *testing.T) {
 		{"SET A 1\nSET B 1", false, 2},
 		{"SET A 1\nSET B 1", true, 2},
 		{"SET A 1\nMSET B 1 C 1", false, 5},
-		{strings.Repeat("SET A 1\nSET B 1\nSET C 1\n", 100), true, 5},
+		{strings.Repeat("SET A 1\nSET B 1\nSET C 1\n", 100), true, 6},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, overtaken := newCrossingRig(t, 3), false
 			r.coordinator.ordered = c.order
+			if c.rounds == 6 {
+				r.host.Version = store.FeatureV4
+			}
 			r.before = func(group int, _ string) {
 				if group == 0 {
 					time.Sleep(time.Millisecond)
@@ -276,11 +279,13 @@ func TestRestartedNodeLearnsTheVersionBeforeItRefuses(t *testing.T) {
 		{"MSET A 1 B 2", "+OK|", noLeader},
 		{"DEL A B", ":0|", noLeader},
 		{"MULTI\nINCR A\nINCR B\nEXEC", "+OK|+QUEUED|+QUEUED|*2|:1|:1|", "+OK|+QUEUED|+QUEUED|" + noLeader},
-		{"INCR A\nINCR B", ":1|:1|", ":1|:1|"},
+		{"INCR A\nINCR B", ":1|:1|", noLeader + noLeader},
+		{"GET A\nGET B", "$-1|$-1|", "$-1|$-1|"},
 	} {
 		for want, err := range map[*string]error{&c.atVersion3: nil, &c.withoutLeader: errUnavailable} {
 			r := newCrossingRig(t, 3)
 			r.host.Batching = false
+			r.handler.backend.versionKnown.Store(false)
 			r.coordinator.confirm = func() error {
 				r.host.Batching = err == nil
 				return err

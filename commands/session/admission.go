@@ -22,12 +22,12 @@ type admission struct {
 	tx             *txn.State
 	router         *routing.Router
 	featureVersion *atomic.Int64 // see Handler
-	noShortage     bool          // the nodes had none earlier in this run
+	noShortage     bool          // the nodes had none earlier in this queue
 }
 
-// checks return the error text for a command, or "". Clients can observe their order, which is
+// admissionChecks return the error text for a command, or "". Clients can observe their order, which is
 // that of Redis. An unknown command or a wrong number of arguments is reported before all of them.
-var checks = [...]func(*admission, *commands.Spec, []string) string{
+var admissionChecks = [...]func(*admission, *commands.Spec, []string) string{
 	(*admission).authenticated,
 	(*admission).authorized,
 	(*admission).redirected,
@@ -46,7 +46,7 @@ func (a *admission) admit(spec *commands.Spec, args []string) (_ *commands.Spec,
 		_, reply := a.node.Table.Resolve(args)
 		return nil, reply.Str
 	}
-	for _, check := range checks {
+	for _, check := range admissionChecks {
 		if text := check(a, spec, args); text != "" {
 			return nil, text
 		}

@@ -92,7 +92,7 @@ func TestRulesAreCheckedWithinAPipeline(t *testing.T) {
 	for _, rest := range []string{"GET big", "DEL big"} {
 		r := newBatchRig(t)
 		r.Session.wire = hookedWire{r.wire, func() error { r.client.SetJudge(refuseAll{}); return nil }}
-		if got := strings.TrimPrefix(r.serve("INCR n\nGET big\n"+rest), ":1|"+bigReply); got != "-"+failure.ErrRulesChanged.Error()+"|" {
+		if got := strings.TrimPrefix(r.serve("INCR n\nGET big\n"+rest), ":1|"+bigReply); got != "-"+failure.RulesChanged+"|" {
 			t.Errorf("%s after the permission was lost: %.40q", rest, got)
 		}
 	}

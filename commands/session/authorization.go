@@ -1,28 +1,19 @@
 package session
 
 import (
-	"context"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
 )
 
-// Authorization checks each command against this node's copy of the ACL rules (package acl).
-// A node that was paused or partitioned may not know yet that a user was changed. So a write
-// waits until the copy is known to be current, which a linearizable read implies anyway. If the
-// rules have changed by then, the command is checked again.
-
 // authorizer holds what a connection's current command was authorized with.
 type authorizer struct {
 	*connection
-	judge  commands.Judge // nil for an unrestricted user
-	leases []string       // that were confirmed in their groups
+	judge commands.Judge // nil for an unrestricted user
 }
 
 // authorize returns the error text for a command that the user may not run, or "".
@@ -66,58 +57,42 @@ func (a *authorizer) authorizeQueued(q *txn.Command) string {
 		"This command is no longer allowed for the following reason: " + reason
 }
 
-// wrap returns an authorized command as its group takes it: a LEASE command with the identity of
+// wrap returns a command of an op as its group takes it: a LEASE command with the identity of
 // its user, SCHEDULE with its zone, and a script or listing with the rules of a restricted one.
 // view selects the read-only form.
-func (a *authorizer) wrap(judge commands.Judge, spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
+func (c *connection) wrap(o *op, spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
 	if spec.Is(trait.NamesZone | trait.Fence | trait.LeaseDo) {
 		args = commands.ResolveZone(args, time.Now)
 	}
 	switch {
 	case spec.Is(trait.Lease):
-		user := a.node.Table.NewLeaseUser(a.state.User, judge)
-		user.Confirmed = spec.Is(trait.LeaseDo) && slices.Contains(a.leases, args[2])
+		user := c.node.Table.NewLeaseUser(c.state.User, o.rules)
+		user.Confirmed = spec.Is(trait.LeaseDo) && o.leased
 		if spec.Is(trait.GrantsLease) {
 			user.Seed = rand.Uint64()
 		}
 		args = user.Wrap(view, args)
-	case judge != nil && (spec.Is(trait.Listing) || a.node.Table.RunsProgram(spec, args)):
-		user := []string{judge.Name(), judge.Rules(), a.node.Users.Origin(), strconv.FormatUint(a.client.ID(), 10)}
+	case o.rules != nil && (spec.Is(trait.Listing) || c.node.Table.RunsProgram(spec, args)):
+		user := []string{o.rules.Name(), o.rules.Rules(), c.node.Users.Origin(), strconv.FormatUint(c.client.ID(), 10)}
 		args = commands.Request{User: user, View: view, Command: args}.Encode()
 	default:
 		return spec, args
 	}
-	return a.node.Table.Lookup(args[0]), args
+	return c.node.Table.Lookup(args[0]), args
 }
 
 // recheckChannels ends a connection that lost the permission for a channel while it was
 // subscribing under the rules was. The search for such connections may have missed it.
 func (c *connection) recheckChannels(was commands.Judge, spec *commands.Spec, args []string) {
-	if c.recheck(was, []call{{spec: spec, args: args}}) != nil {
+	if rules := c.client.Judge(); rules != was && !allows(rules, &op{spec: spec, args: args}) {
 		c.end()
 	}
 }
 
-// confirmRules returns an error if calls, which the rules was allowed, must not be proposed: the
-// current rules are not known, or forbid them.
-func (c *connection) confirmRules(ctx context.Context, was commands.Judge, group int, calls []call) error {
-	if c.node.Users.Confirm(ctx, group) != nil {
-		return c.node.Unavailable
-	}
-	return c.recheck(was, calls)
-}
-
-// recheck authorizes calls again if the client's rules have changed. An internal command fails,
-// because it may carry the old rules, or commands that they allowed.
-func (c *connection) recheck(was commands.Judge, calls []call) error {
-	now := c.client.Judge()
-	if now == was || now == nil {
-		return nil
-	}
-	for _, call := range calls {
-		if _, ok := now.Judge(call.spec, call.args); !ok || call.spec.Flags&commands.Internal != 0 {
-			return failure.ErrRulesChanged
-		}
-	}
-	return nil
+// allows reports whether rules, which may be nil, allow all commands of an op.
+func allows(rules commands.Judge, o *op) bool {
+	return rules == nil || !o.any(func(spec *commands.Spec, args []string) bool {
+		_, ok := rules.Judge(spec, args)
+		return !ok
+	})
 }

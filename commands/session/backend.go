@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,25 +11,29 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/scripts"
-	"coordd/commands/shard"
 	"coordd/ring"
 )
 
 // backend is what the executors of a node share. It is safe for concurrent use.
 type backend struct {
 	node     *Node
+	routes   *routing.Node
 	requests timeouts                            // the request timeout
 	reads    timeouts                            // the first attempt at a read confirmation
 	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
 	scripts  scripts.Copier
 
+	versionKnown atomic.Bool
+	raised       [ring.MaxGroups]groupVersion
+
 	acknowledged atomic.Uint64 // successful proposals
 	caughtUp     atomic.Uint64 // how many of them catchUp has waited for
 }
 
-func newBackend(node *Node) *backend {
+func newBackend(node *Node, routes *routing.Node) *backend {
 	b := &backend{
 		node:     node,
+		routes:   routes,
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
 		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 	}
@@ -48,47 +51,9 @@ func (b *backend) inLane(ctx context.Context, renewal bool) context.Context {
 	return b.node.Replication.Renewal(ctx)
 }
 
-// proposed checks and counts the outcome of proposing n commands.
-func (b *backend) proposed(n int, replies [][]byte, err error) {
-	if err != nil {
-		return
-	}
-	if len(replies) != n {
-		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), n))
-	}
-	b.acknowledged.Add(1)
-}
-
-// refreshMemory has the writes that a group has acknowledged count toward maxmemory. On a follower
-// the reply can arrive before the entry.
-func (b *backend) refreshMemory(ctx context.Context, g shard.Group) {
-	_, _ = g.ReadIndex(ctx) // after an error the periodic check finds them
-	b.node.Memory.Refresh()
-}
-
-// awaitPushes returns when this node has sent the invalidations, and optionally the messages, of
-// the writes that a group has acknowledged. On a follower the reply can arrive before the entry, and
-// an application that caches on one connection and writes on another relies on the order.
-func (b *backend) awaitPushes(ctx context.Context, g shard.Group, messages bool, wait pushWait) {
-	if wait == noPushWait || !messages && !b.node.Tracker.Active() {
-		return
-	}
-	if wait == briefPushWait {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, briefPushTimeout)
-		defer cancel()
-	}
-	if _, err := g.ReadIndex(ctx); err == nil && messages { // a write stands even after an error
-		b.node.PubSub.Delivered()
-	}
-	if b.node.Tracker.Active() {
-		b.node.Tracker.AwaitSent()
-	}
-}
-
 // catchUp waits for this node to apply the writes that it has acknowledged, for commands that
 // read its state outside the read path. After a timeout it does not wait for the same writes again.
-func (b *backend) catchUp(routes *routing.Node) {
+func (b *backend) catchUp() {
 	const timeout = 250 * time.Millisecond // INFO and PING must work without a leader
 	acknowledged := b.acknowledged.Load()
 	if b.caughtUp.Load() >= acknowledged {
@@ -97,8 +62,8 @@ func (b *backend) catchUp(routes *routing.Node) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	var reads sync.WaitGroup
-	for groups := routes.Current().Active; groups != 0; groups &= groups - 1 {
-		g := routes.Cluster.Group(routing.Lowest(groups))
+	for groups := b.routes.Current().Active; groups != 0; groups &= groups - 1 {
+		g := b.routes.Cluster.Group(routing.Lowest(groups))
 		reads.Go(func() { _, _ = g.ReadIndex(ctx) }) // a stale reply is better than none
 	}
 	reads.Wait()
@@ -126,8 +91,8 @@ type sharedContext struct {
 const earlyFraction = 16
 
 // begin returns the context for a request. looping marks it as that of a closed-loop client.
-func (t *timeouts) begin(looping bool) context.Context {
-	now, s := time.Now(), t.current.Load()
+func (t *timeouts) begin(now time.Time, looping bool) context.Context {
+	s := t.current.Load()
 	if s == nil || now.After(s.until) {
 		ctx, cancel := context.WithCancel(context.Background())
 		time.AfterFunc(t.after, cancel)

@@ -1,8 +1,6 @@
 package session
 
 import (
-	"slices"
-
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -13,12 +11,12 @@ import (
 const maxBatchedCommands = 128
 
 // batch takes the pipelines of plain data commands and scripts from one event loop, and sorts their
-// shares into joint requests. It implements resp.Batch, so nothing here may block.
+// segments into joint requests. It implements resp.Batch, so nothing here may block.
 type batch struct {
 	h        *Handler
 	specs    []*commands.Spec // of the pipeline being added
 	requests []*jointRequest
-	alone    []*Session // admitted, but with a run that needs its own goroutine
+	alone    []*Session // admitted, but with a plan that needs its own goroutine
 	workers  workers
 }
 
@@ -27,35 +25,48 @@ func (h *Handler) NewBatch() resp.Batch {
 	return &batch{h: h, workers: workers{work: make(chan *jointRequest)}}
 }
 
-// Add implements resp.Batch. It is the first half of Serve, for a pipeline that makes one run.
+// Add implements resp.Batch. It is the first half of Serve, for a pipeline that makes one queue.
 func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	s, ok := session.(*Session)
 	if !ok || len(cmds) > maxBatchedCommands || !s.mayBatch() || !b.resolve(cmds) {
 		return false
 	}
 	ordered := s.turn.Register(s.number+1, b.specs)
-	r := b.h.runs.Get().(*run)
-	s.beginPipeline(r)
+	p := b.h.pipelines.Get().(*pipeline)
+	s.beginPipeline(p)
 	for i := range cmds {
-		s.advance(r)
+		s.advance(p)
 		head, args := commands.CutOnce(cmds[i].Args)
 		_, refusal := s.admission.admit(b.specs[i], args)
-		s.dispatch(r, head, b.specs[i], args, refusal)
+		s.dispatch(p, head, b.specs[i], args, refusal)
 	}
-	s.batched.run = r
-	gated := ordered || slices.ContainsFunc(b.specs, func(spec *commands.Spec) bool { return spec.Is(trait.Script) })
-	if !b.canJoin(r, gated) {
+	s.handoff.pipeline, p.ctx = p, b.h.backend.requests.begin(p.stats.Began, s.exec.loop.on())
+	if !b.canJoin(p, ordered) {
 		b.alone = append(b.alone, s)
 		return true
 	}
-	for g := range r.shares {
-		if sh := &r.shares[g]; sh.pending() {
-			s.batched.left.Add(1)
-			j := b.requestFor(requestKind{g, sh.writes, sh.class() == commands.RenewalBatch, s.exec.loop.on(), gated})
-			j.members = append(j.members, member{s: s, share: sh})
-		}
+	s.handoff.left.Store(int32(len(p.plan.segments)))
+	for i := range p.plan.segments {
+		seg := &p.plan.segments[i]
+		j := b.requestFor(requestKind{seg.group, seg.writes, seg.class() == commands.RenewalBatch, s.exec.loop.on(), ordered})
+		seg.joint, j.members = true, append(j.members, member{s, seg})
 	}
 	return true
+}
+
+// canJoin plans a pipeline, and reports whether joint requests can do all its work. They do not read from another
+// node. A pipeline that is ordered with those of other connections must be a single proposal.
+func (b *batch) canJoin(p *pipeline, ordered bool) bool {
+	if p.ops[0].answered {
+		return false
+	}
+	p.prepare()
+	for i := range p.plan.segments {
+		if s := &p.plan.segments[i]; !s.writes && b.h.routes.Cluster.Group(s.group).Engine() == nil {
+			return false
+		}
+	}
+	return p.plan.complete && (!ordered || len(p.plan.segments) == 1 && p.plan.segments[0].writes)
 }
 
 // Submit implements resp.Batch.
@@ -89,7 +100,7 @@ func (b *batch) requestFor(kind requestKind) *jointRequest {
 // mayBatch reports whether the state of the connection and the node lets plain commands run
 // without waiting for anything but their group.
 func (s *Session) mayBatch() bool {
-	return !s.tx.Open && !s.state.Told() && !s.node.Pauses.active() && !s.node.Evictor.Stuck() && !s.node.Evictor.Behind()
+	return !s.tx.Open && !s.state.Told() && !s.node.Pauses.active() && !s.node.Evictor.Stuck()
 }
 
 // resolve fills b.specs, and reports whether all commands are plain.
@@ -111,17 +122,10 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 		b.specs = append(b.specs, spec)
 		slow, writes = slow || isSlowRead(spec), writes || spec.Flags&commands.Write != 0
 	}
-	return !slow || !writes // which would make several runs
+	return !slow || !writes // which would make several queues
 }
 
-func hasKeys(spec *commands.Spec, args []string) bool {
-	for range spec.Keys.In(args) {
-		return true
-	}
-	return false
-}
-
-// isPlain reports whether a command is admitted without waiting, and joins any run of other
+// isPlain reports whether a command is admitted without waiting, and joins any queue of other
 // plain commands. Those without keys are excluded because choosing their group may wait.
 func (b *batch) isPlain(spec *commands.Spec) bool {
 	const special = commands.AllShards | commands.InSession | commands.Exports | commands.PubSub | commands.NotKeys
@@ -133,23 +137,4 @@ func (b *batch) isPlain(spec *commands.Spec) bool {
 	}
 	known := spec.FeatureVersion() == 1 || int64(spec.FeatureVersion()) <= b.h.featureVersion.Load()
 	return known && (!isSlowRead(spec) || spec.Is(trait.Streaming)) && !spec.Is(trait.Lease|trait.ChangeFeed)
-}
-
-// canJoin reports whether joint requests can do all the work of a run. They do not combine
-// the replies of several groups, order their writes, or read from another node. A gated run must
-// be a single proposal.
-func (b *batch) canJoin(r *run, gated bool) bool {
-	shares := 0
-	for g := range r.shares {
-		if sh := &r.shares[g]; sh.pending() {
-			if !sh.writes && (gated || b.h.routes.Cluster.Group(g).Engine() == nil) {
-				return false
-			}
-			shares++
-		}
-	}
-	if shares == 0 || shares > 1 && gated {
-		return false
-	}
-	return !slices.ContainsFunc(r.steps, func(st step) bool { return st.many != nil }) && (!r.needsOrder() || r.markPlainReads())
 }

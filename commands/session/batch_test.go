@@ -38,7 +38,7 @@ func (c *batchClient) result() (replies string) {
 func (r *rig) batchClient() *batchClient {
 	c := &batchClient{out: &memoryWire{gone: make(chan struct{})}, ended: make(chan func(), 1)}
 	c.Session = r.handler.open(c.out, commands.NewClient(commands.ClientConfig{ID: rigID + 1, Authenticated: true}))
-	c.batched.conn = c
+	c.handoff.conn = c
 	return c
 }
 
@@ -172,7 +172,7 @@ func TestBatchChecksRulesAgain(t *testing.T) {
 		}
 		b.Submit()
 		b.Close()
-		expectResults(t, clients, "-"+failure.ErrRulesChanged.Error()+"|", c[1])
+		expectResults(t, clients, "-"+failure.RulesChanged+"|", c[1])
 	}
 }
 

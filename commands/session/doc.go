@@ -1,33 +1,35 @@
-// Package session serves one connection: it takes a pipeline from package resp, admits each
-// command, finds the group that owns its keys, executes adjacent commands together, and writes the
-// replies in order.
+// Package session serves one connection: it takes a pipeline from package resp, runs its commands,
+// and writes the replies in order.
 //
-// Adjacent data commands form a run. A run has one step for each command, and one share of calls
-// for each group. A share is executed in chunks, each when its replies are needed, and a run whose
-// slots move takes several rounds. A local or blocking command ends a run.
+// # The request path
 //
-// # Components
+// Every command that uses data takes these steps:
 //
-// A session reaches the rest of the server through the interfaces of [Node].
-// It dispatches commands by their traits (package trait) to these:
+//  1. Admission (admission.go) looks it up, checks it, and notes the ACL rules that have allowed it.
+//  2. It becomes an op in the connection's queue (op.go, queue.go), with its groups (route.go).
+//  3. A plan (plan.go) cuts the first ops into segments and picks a runner. It is a pure function of
+//     the ops, the layout and the feature version.
+//  4. Each segment passes the checks (checks.go), which may wait, shorten it or answer its first op.
+//  5. The runner answers a prefix of the segment. The other ops have not run, and stay in the queue.
+//  6. The replies wait for the pushes that must precede them (effects.go).
 //
-//   - admission.go, authorization.go, limits.go: the checks that a command must pass.
-//   - executor.go, propose.go, read.go, block.go: one chunk of a share, or one blocking command.
-//   - across.go, order.go: commands on several groups (package crossgroup), and a pipeline's order over them.
-//   - pause.go, once.go: CLIENT PAUSE and ONCE.
-//   - internal/routing, fanout: the group of a command, and commands that need several.
-//   - internal/txn, caching, scripts: transactions, client-side caching, EVALSHA on all groups.
-//   - internal/ordering: the order of dependent commands across connections.
-//   - internal/output, failure, stats: replies, error replies for failed groups, statistics.
+// After a moved slot or a held key, the queue waits (backoff.go) and plans again. After a timeout it
+// fails the ops that were already waiting, so that none runs ahead. The runners are:
 //
-// # Batches
+//	byGroup            one proposal or read in each group      propose.go, read.go
+//	orderedReads       the same, for reads in several groups   ordered_reads.go
+//	remoteReads        those, without all the replicas         across.go
+//	atomically         one op across groups                    across.go
+//	batched, evaluated many ops in one such transaction        across.go
+//	scatter            a part in each group, not atomic        scatter.go
+//	blocking           an op that may wait for data            block.go
 //
-// An event loop of package resp offers its pipelines to batch.go. Those that consist of
-// plain commands or scripts on keys are admitted and routed there, by the code that Serve uses. The
-// shares of all these sessions then make one proposal or read confirmation per group
-// (joint.go), whose worker also writes the replies (workers.go). Whatever would make one
-// client wait for another continues on the connection's goroutine: a slow read
-// confirmation, a moved slot, long replies, its turn behind a SUBSCRIBE (gate.go).
+// An event loop of package resp takes the same steps for many connections at once (batch.go), and
+// joins their segments into one proposal or read confirmation per group (joint.go). A segment that
+// would make the others wait continues on its connection's goroutine.
+//
+// Other commands run after the queue is empty (local.go, transaction.go). A session reaches the rest
+// of the server through the interfaces of [Node].
 //
 // # Guarantees
 //

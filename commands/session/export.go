@@ -19,16 +19,16 @@ const (
 var errStreamStalled = errors.New("the client stopped reading")
 
 // export runs a command that streams its reply.
-func (s *Session) export(r *run, spec *commands.Spec, args []string) {
-	s.execute(r)
-	r.stats.Note(spec, args)
+func (s *Session) export(p *pipeline, spec *commands.Spec, args []string) {
+	s.execute(p)
+	p.stats.Note(spec, args)
 	if s.state.Listens() || s.state.Told() || s.state.Quiet != commands.Loud { // pushes would corrupt the stream
-		r.out.Write(spec, resp.Error("ERR '"+spec.Name+"' is not allowed with subscriptions, MONITOR, CLIENT TRACKING or CLIENT REPLY"))
+		p.out.Write(spec, resp.Error("ERR '"+spec.Name+"' is not allowed with subscriptions, MONITOR, CLIENT TRACKING or CLIENT REPLY"))
 		return
 	}
-	s.sendAll(r)
-	r.out.Write(spec, s.local(spec, args))
-	r.report()
+	s.sendAll(p)
+	p.out.Write(spec, s.local(spec, args))
+	p.report()
 }
 
 // streamWriter writes to a connection with backpressure.

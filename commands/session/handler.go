@@ -23,9 +23,9 @@ import (
 
 // Handler makes a Session for each connection; it implements resp.Handler.
 type Handler struct {
-	node  Node
-	runs  sync.Pool // of *run: an idle connection holds none
-	joint sync.Pool // of *jointRequest
+	node      Node
+	pipelines sync.Pool // of *pipeline: an idle connection holds none
+	joint     sync.Pool // of *jointRequest
 
 	routes    routing.Node
 	backend   *backend
@@ -54,8 +54,8 @@ func newHandler(node Node) *Handler {
 		routes: routing.Node{Cluster: node.Cluster, HasLeader: node.Replication.HasLeader, Timeout: node.RequestTimeout},
 		order:  ordering.Node{Order: arrival.New(ordering.MaxWait), Subscriptions: node.PubSub, FlushBlocked: node.Waiters.Flush},
 	}
-	h.backend = newBackend(&h.node)
-	h.runs.New = func() any { return new(run) }
+	h.backend = newBackend(&h.node, &h.routes)
+	h.pipelines.New = func() any { return new(pipeline) }
 	h.joint.New = func() any { return &jointRequest{h: h} }
 	return h
 }
@@ -89,7 +89,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 	}
 	s := h.open(c, commands.NewClient(client))
 	s.inProcess = inProcess
-	s.turn.Conn, s.batched.conn = h.order.Conn(c.NetConn()), c
+	s.turn.Conn, s.handoff.conn = h.order.Conn(c.NetConn()), c
 	return s
 }
 
@@ -100,13 +100,13 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	node.Users.Enter(client) // it is registered by now, so no change of users misses it
 	s := &Session{h: h, connection: connection{node, w, client, client.State(), h.replies.Open(client.Kill), false}}
 	s.router = routing.Router{Node: &h.routes, Layout: h.routes.Current(), Scope: client.Scope(), State: &s.state}
-	s.fanout = fanout.Planner{Router: &s.router, Table: node.Table, Failures: node.failures(), Scans: &h.scans, ScanEpoch: s.router.Epoch}
 	s.tx = txn.State{Budget: w, Watchers: &h.watchers, Client: client, ClientState: &s.state}
 	s.reads = caching.Reads{Tracker: node.Tracker, Cluster: node.Replication, Client: client, State: &s.state}
 	s.turn = ordering.Turn{Conn: h.order.Conn(nil), Node: &h.order}
 	s.auth = authorizer{connection: &s.connection}
 	s.admission = admission{&s.connection, &s.auth, &s.tx, &s.router, &h.featureVersion, false}
 	s.exec = executor{connection: &s.connection, backend: h.backend, router: &s.router, reads: &s.reads, turn: &s.turn}
+	s.exec.fanout = fanout.Planner{Router: &s.router, Table: node.Table, Failures: node.failures(), Scans: &h.scans, ScanEpoch: s.router.Epoch}
 	w.SetAuthenticated(s.state.Authenticated)
 	return s
 }

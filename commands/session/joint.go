@@ -3,17 +3,17 @@ package session
 import (
 	"context"
 	"fmt"
+	"math"
 	"runtime/debug"
-	"slices"
 	"sync/atomic"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/shard"
-	"coordd/internal/runaway"
 )
 
-// jointRequest is one proposal, or one read confirmation, for the shares of many sessions.
+// jointRequest is one proposal, or one read confirmation, for the segments of many sessions.
 // Its goroutine may wait for the group, as all its members would, but never for a client.
 type jointRequest struct {
 	h *Handler
@@ -28,14 +28,15 @@ type requestKind struct {
 	writes  bool
 	renewal bool
 	looping bool // the batch delay counts closed-loop clients only
-	gated   bool // see gate.go
+	ordered bool // with other connections (package ordering)
 }
 
 type member struct {
-	s       *Session
-	share   *share
-	scripts *runaway.Request // nil unless it is proposing some
+	s *Session
+	*segment
 }
+
+func (m member) checks() checks { return checks{&m.s.exec, m.segment} }
 
 // completer is the part of *resp.Conn that ends a batched pipeline.
 type completer interface {
@@ -43,187 +44,188 @@ type completer interface {
 	Resume(rest func())
 }
 
-// batched is a session's pipeline while joint requests execute it. Each of them uses only
-// its own share, and the last to end completes the pipeline.
-type batched struct {
-	conn  completer
-	run   *run
-	left  atomic.Int32           // joint requests that have not ended
-	fault atomic.Pointer[string] // a panic, to be raised on the connection's goroutine
+// handoff is a session's pipeline while joint requests execute it. Each of them uses only
+// its own segment, and the last to end completes the pipeline.
+type handoff struct {
+	conn     completer
+	pipeline *pipeline
+	left     atomic.Int32           // joint requests that have not ended
+	fault    atomic.Pointer[string] // a panic, to be raised on the connection's goroutine
 }
 
 // run executes the request and fills j.answered.
 func (j *jointRequest) run() {
 	g := j.h.routes.Cluster.Group(j.group)
-	if j.gated {
-		j.gate(g)
-	}
 	if j.writes {
-		j.confine(j.members, func() { j.propose(g) })
+		j.selectWriters()
+		confine(j.members, func() { j.propose(g) })
 	} else {
-		j.confine(j.members, func() { j.confirm(g) })
+		confine(j.members, func() { j.confirm(g) })
 	}
 	for i, m := range j.members {
-		if m.share.confirmed {
+		if m.confirmed {
 			if i%commands.WarmAtOnce == 0 {
 				prefetchAcross(g.Engine(), j.members[i:])
 			}
-			m.share.joint = true
-			j.confine(j.members[i:i+1], func() { m.s.exec.read(g, m.share) })
-			m.share.done, m.share.joint = true, false
+			confine(j.members[i:i+1], func() { m.s.exec.runSegment(m.segment) })
 		}
-		if m.share.endScripts(m.scripts); m.s.batched.left.Add(-1) == 0 && m.s.complete() {
-			j.answered = append(j.answered, m.s.batched.conn)
-		}
+		j.release(m)
 	}
 }
 
-// prefetchAcross is executor.prefetch for the next members that have a single read.
+// release ends the request for a member.
+func (j *jointRequest) release(m member) {
+	if m.s.handoff.left.Add(-1) == 0 && m.s.complete() {
+		j.answered = append(j.answered, m.s.handoff.conn)
+	}
+}
+
+// prefetchAcross is prefetch for the next members that have a single read.
 func prefetchAcross(e *commands.Engine, members []member) {
-	var keys [commands.WarmAtOnce]string
-	n, db := 0, members[0].s.state.DB
-	for _, m := range members[:min(len(members), len(keys))] {
-		if calls := m.share.calls; len(calls) == 1 && len(calls[0].args) > 1 && m.s.state.DB == db {
-			keys[n] = calls[0].args[1]
-			n++
+	ops, db := make([]*op, 0, commands.WarmAtOnce), members[0].s.state.DB
+	for _, m := range members[:min(len(members), cap(ops))] {
+		if len(m.ops) == 1 && m.s.state.DB == db {
+			ops = append(ops, m.ops[0])
 		}
 	}
-	if e != nil && n > 1 {
-		e.Warm(db, keys[:n])
+	if e != nil && len(ops) > 1 {
+		prefetch(e, db, ops)
 	}
 }
 
 func (j *jointRequest) recycle() {
-	clear(j.members)
+	clear(j.members[:cap(j.members)])
 	clear(j.answered)
 	j.members, j.answered = j.members[:0], j.answered[:0]
 	j.h.joint.Put(j)
 }
 
 // confine runs f. If it panics, the connections of members end, and no others.
-func (j *jointRequest) confine(members []member, f func()) {
+func confine(members []member, f func()) {
 	defer func() {
 		if v := recover(); v != nil {
+			fault := fmt.Sprintf("%v\n%s", v, debug.Stack())
 			for _, m := range members {
-				m.s.batched.fail(v)
+				m.s.handoff.fault.Store(&fault)
 			}
 		}
 	}()
 	f()
 }
 
-// fail records a panic. It must be called while the stack is still that of the panic.
-func (b *batched) fail(v any) {
-	fault := fmt.Sprintf("%v\n%s", v, debug.Stack())
-	b.fault.Store(&fault)
+// selectWriters runs the checks, and releases the members that cannot be proposed now.
+func (j *jointRequest) selectWriters() {
+	_ = j.h.backend.awaitVersion() // or else each member finds that out
+	ready := j.members[:0]
+	for i, m := range j.members {
+		stays := false
+		confine(j.members[i:i+1], func() { stays = (!j.ordered || m.s.turn.Ready()) && m.checks().before() })
+		if stays {
+			ready = append(ready, m)
+			continue
+		}
+		m.cut(0)
+		m.checks().after()
+		j.release(m)
+	}
+	j.members = ready
 }
 
 // propose commits the commands of all members in one call. They share its error, if any.
 func (j *jointRequest) propose(g shard.Group) {
-	ctx := j.h.backend.inLane(j.h.backend.requests.begin(j.looping), j.renewal)
-	cmds, wait := make([][]byte, 0, len(j.members)), noPushWait
-	for i, m := range j.members {
-		j.confine(j.members[i:i+1], func() {
-			cmds = append(cmds, m.s.exec.prepare(ctx, g, m.share, m.share.calls)...)
-			m.share.done, wait = true, max(wait, pushWaitOf(m.share))
-		})
-	}
-	if len(cmds) == 0 {
+	if len(j.members) == 0 {
 		return
 	}
-	replies, err := j.commit(ctx, g, cmds)
-	if j.h.backend.proposed(len(cmds), replies, err); err == nil {
-		j.h.backend.awaitPushes(ctx, g, false, wait)
-	}
-	for _, m := range j.members {
-		sh := m.share
-		if !sh.done || sh.err != nil {
-			continue // it was left out
+	var all effects
+	defer func() {
+		for _, m := range j.members {
+			all.add(m.checks().after())
 		}
-		n := min(sh.logCommands(), len(replies))
-		m.s.exec.accept(sh, replies[:n], err)
+		all.await(j.h.backend)
+	}()
+	cmds := make([][]byte, 0, len(j.members))
+	for _, m := range j.members {
+		cmds = append(cmds, m.s.exec.encodeProposal(g, m.segment)...)
+	}
+	replies, err := j.commit(j.h.backend.inLane(j.members[0].ctx, j.renewal), g, cmds)
+	for _, m := range j.members {
+		n := min(m.logCommands(), len(replies))
+		m.s.exec.accept(m.segment, replies[:n], err)
 		replies = replies[n:]
 	}
-	if slices.ContainsFunc(j.members, func(m member) bool { return m.share.grewData() }) {
-		j.h.backend.refreshMemory(ctx, g)
+}
+
+// commit proposes the members' commands. Once they are queued, other connections may follow them.
+func (j *jointRequest) commit(ctx context.Context, g shard.Group, cmds [][]byte) ([][]byte, error) {
+	if !j.ordered {
+		return g.Propose(ctx, cmds)
 	}
+	j.h.order.Flush()
+	return g.ProposeNotify(ctx, cmds, func() {
+		for _, m := range j.members {
+			m.s.turn.Pass(math.MaxUint64)
+		}
+	})
 }
 
 // confirm makes the first, short attempt at a read confirmation. If that fails, each member
 // goes on waiting by itself, since it depends on the client for how long.
 func (j *jointRequest) confirm(g shard.Group) {
-	for _, m := range j.members {
-		m.share.asked, m.share.judge = true, m.s.client.Judge()
-	}
-	now, err := g.Read(j.readContext())
-	if err != nil || g.Engine() == nil {
-		return
-	}
-	for _, m := range j.members {
-		m.share.now, m.share.confirmed = now, true
-	}
-}
-
-func (j *jointRequest) readContext() context.Context {
-	ctx := j.h.backend.reads.begin(j.looping)
+	ctx := j.h.backend.reads.begin(time.Now(), j.looping)
 	if j.looping && len(j.members) > 1 {
-		return j.h.node.Replication.Readers(ctx, len(j.members))
+		ctx = j.h.node.Replication.Readers(ctx, len(j.members))
 	}
-	return ctx
+	now, err := g.Read(ctx)
+	confirmed := err == nil && g.Engine() != nil
+	for _, m := range j.members {
+		if m.now, m.confirmed = now, confirmed; !confirmed {
+			m.ops[0].stop = &stop{asked: true}
+		}
+	}
 }
 
 // complete is the second half of Serve for a batched pipeline. It does not block. If it
 // reports true, the caller must call Complete on the connection.
-func (s *Session) complete() bool {
-	if s.batched.fault.Load() != nil || !s.answerNow(s.batched.run) {
+func (s *Session) complete() (ended bool) {
+	if s.handoff.fault.Load() == nil {
+		confine([]member{{s: s}}, func() { ended = s.answerNow(s.handoff.pipeline) })
+	}
+	if !ended {
 		s.resume()
 		return false
 	}
-	s.batched.run = nil
+	s.handoff.pipeline = nil
 	return true
 }
 
 // answerNow ends the pipeline, unless work is left or the replies are long.
-func (s *Session) answerNow(r *run) (ended bool) {
-	defer func() {
-		if v := recover(); v != nil {
-			s.batched.fail(v)
-		}
-	}()
-	if r.marked {
-		r.dropUnorderedReads()
-	}
+func (s *Session) answerNow(p *pipeline) (ended bool) {
+	s.exec.dropUnorderedReads(&p.plan)
 	size := 0
-	for g := range r.shares {
-		sh := &r.shares[g]
-		if sh.pending() || sh.stopped() {
+	for i := range p.ops {
+		o := &p.ops[i]
+		if size += len(o.wire) + o.view.Size(); !o.answered || size >= output.SendAt {
 			return false
 		}
-		for i := range sh.views {
-			size += sh.views[i].Size()
-		}
-		for _, reply := range sh.replies {
-			size += len(reply)
-		}
 	}
-	if size >= output.SendAt || r.collect() {
-		return false
+	for i := range p.ops {
+		s.reply(p, &p.ops[i])
 	}
-	s.answer(r, false)
-	s.endPipeline(r)
+	s.endQueue(p)
+	s.endPipeline(p)
 	return true
 }
 
 // resume leaves the rest of a batched pipeline to the connection's goroutine.
 func (s *Session) resume() {
-	r := s.batched.run
-	s.batched.run = nil
-	s.batched.conn.Resume(func() {
-		if fault := s.batched.fault.Load(); fault != nil {
+	p := s.handoff.pipeline
+	s.handoff.pipeline = nil
+	s.handoff.conn.Resume(func() {
+		if fault := s.handoff.fault.Load(); fault != nil {
 			panic(*fault)
 		}
 		s.turn.Wait()
-		s.execute(r)
-		s.endPipeline(r)
+		s.execute(p)
+		s.endPipeline(p)
 	})
 }

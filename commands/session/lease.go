@@ -2,10 +2,8 @@ package session
 
 import (
 	"context"
-	"slices"
 
 	"coordd/commands"
-	"coordd/commands/session/internal/fanout"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -20,67 +18,41 @@ type Leases interface {
 	CompleteInfo(ctx context.Context, id string, info resp.Reply) (resp.Reply, error)
 }
 
-// lease runs a LEASE command outside MULTI.
-func (s *Session) lease(r *run, spec *commands.Spec, args []string) {
-	blocks := s.node.blocks(spec, args)
-	if blocks {
-		s.execute(r)
-	}
-	switch refusal, err := s.confirmLease(spec, args); {
-	case err != nil:
-		r.answerWith(spec, args, s.node.failures().Reply(err, false))
-	case refusal.IsError() && r.once != nil:
-		s.reject(r, args, refusal.Str)
-	case refusal.IsError():
-		r.answerWith(spec, args, refusal)
-	case blocks:
-		s.block(r, spec, args)
-	case spec.Is(trait.FollowsLease) && (s.router.Groups > 1 || spec.Flags&commands.Write == 0): // the map may be stale
-		s.followLease(r, spec, args)
-	default:
-		s.join(r, spec, args)
-	}
-}
-
-// confirmLease returns the error reply of a LEASE DO that must not be proposed. It asks the lease's group
-// if the command may run in another, which includes one that a move takes it to while it waits.
-func (s *Session) confirmLease(spec *commands.Spec, args []string) (refusal resp.Reply, err error) {
-	if !spec.Is(trait.LeaseDo) || s.router.Groups == 1 && !s.node.blocks(spec, args) || slices.Contains(s.auth.leases, args[2]) {
-		return resp.Reply{}, nil
-	}
-	refusal, err = s.node.Leases.Confirm(s.exec.requestContext(), args[2], s.node.Table.NewLeaseUser(s.state.User, s.auth.judge))
-	if err == nil && !refusal.IsError() {
-		s.auth.leases = append(s.auth.leases, args[2])
-	}
-	return refusal, err
-}
-
-// followLease runs a LEASE REVOKE or INFO in the lease's group, and then in the others.
-func (s *Session) followLease(r *run, spec *commands.Spec, args []string) {
-	id, writes := args[2], spec.Flags&commands.Write != 0
-	f := &followUp{run: r}
-	f.resend = func() (fanout.Ref, bool) {
-		spec, args := s.auth.wrap(s.auth.judge, spec, args, !writes)
-		return r.Add(s.router.GroupOfKey(id), spec, args), true
-	}
-	f.complete = func(result fanout.Result) resp.Reply {
-		reply, err := result.Reply, result.Err
+// lease runs a LEASE command outside MULTI. REVOKE and INFO run in the lease's group, and then in the others.
+func (s *Session) lease(p *pipeline, spec *commands.Spec, args []string) {
+	writes := spec.Flags&commands.Write != 0
+	follow := func(reply resp.Reply, _ error) resp.Reply {
 		switch {
-		case err != nil, reply.IsError():
+		case reply.IsError():
 		case writes:
-			s.node.Leases.Revoked(s.exec.requestContext(), id)
+			s.node.Leases.Revoked(s.exec.requestContext(), args[2])
 		default:
-			reply, err = s.node.Leases.CompleteInfo(s.exec.requestContext(), id, reply)
-		}
-		if err != nil {
-			return s.node.failures().Reply(err, writes)
+			info, err := s.node.Leases.CompleteInfo(s.exec.requestContext(), args[2], reply)
+			if reply = info; err != nil {
+				return s.node.failures().Reply(err, false)
+			}
 		}
 		return reply
 	}
-	s.execute(r)
-	r.count(spec, args)
-	s.client.Running(spec)
-	f.Reroute()
-	r.put(step{spec: spec, args: args, many: f})
-	s.execute(r)
+	switch {
+	case s.node.blocks(spec, args):
+		s.block(p, spec, args)
+	case spec.Is(trait.FollowsLease) && (s.router.Groups > 1 || !writes): // the map may be stale
+		s.execute(p)
+		s.join(p, spec, args, &extras{finish: follow})
+		s.execute(p)
+	default:
+		s.join(p, spec, args, nil)
+	}
+}
+
+// needsLease reports whether a command is a LEASE DO that may run in another group than that of its lease.
+// That includes one that a move takes it to while it waits.
+func (x *executor) needsLease(spec *commands.Spec, args []string) bool {
+	return spec.Is(trait.LeaseDo) && (x.router.Groups > 1 || x.node.blocks(spec, args))
+}
+
+// confirmLease returns the error reply of a LEASE DO that must not be proposed.
+func (x *executor) confirmLease(rules commands.Judge, args []string) (refusal resp.Reply, err error) {
+	return x.node.Leases.Confirm(x.requestContext(), args[2], x.node.Table.NewLeaseUser(x.state.User, rules))
 }

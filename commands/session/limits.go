@@ -26,11 +26,4 @@ func size(args []string) int {
 	return n
 }
 
-func sizeOf(calls []call) (n int) {
-	for i := range calls {
-		n += size(calls[i].args)
-	}
-	return n
-}
-
 func uvarintSize(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }

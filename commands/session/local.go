@@ -7,17 +7,17 @@ import (
 	"coordd/resp"
 )
 
-// answerLocal runs a command on the connection or the node, after the run.
-func (s *Session) answerLocal(r *run, spec *commands.Spec, args []string) {
-	s.execute(r)
-	r.stats.Note(spec, args)
-	r.out.Write(spec, s.local(spec, args))
+// answerLocal runs a command on the connection or the node, after the queue.
+func (s *Session) answerLocal(p *pipeline, spec *commands.Spec, args []string) {
+	s.execute(p)
+	p.stats.Note(spec, args)
+	p.out.Write(spec, s.local(spec, args))
 	if spec.Flags&commands.PubSub != 0 {
 		s.recheckChannels(s.auth.judge, spec, args)
-		s.sendAll(r) // messages wait until it is confirmed
+		s.sendAll(p) // messages wait until it is confirmed
 	}
 	if spec.Flags&commands.Fast == 0 {
-		r.report()
+		p.report()
 	}
 }
 
@@ -29,7 +29,7 @@ func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 		s.leave(false) // first, so that the last messages are in the old protocol
 	}
 	if pushes := spec.Is(trait.FollowsPushes) && s.state.Told(); pushes || spec.Is(trait.ShowsApplied) {
-		s.h.backend.catchUp(&s.h.routes)
+		s.h.backend.catchUp()
 		if pushes {
 			s.node.PubSub.Delivered()
 		}
@@ -61,13 +61,13 @@ func (c *connection) end() {
 }
 
 // subscribe starts a subscription change. Its reply is sent after finishSubscriptions.
-func (s *Session) subscribe(r *run, spec *commands.Spec, args []string) {
-	s.execute(r)
+func (s *Session) subscribe(p *pipeline, spec *commands.Spec, args []string) {
+	s.execute(p)
 	s.node.PubSub.Defer(s.client)
 	s.subscribing = append(s.subscribing, txn.Command{Spec: spec, Args: args, Judge: s.auth.judge})
-	r.stats.Note(spec, args)
-	r.out.Write(spec, s.local(spec, args))
-	r.report()
+	p.stats.Note(spec, args)
+	p.out.Write(spec, s.local(spec, args))
+	p.report()
 }
 
 // interruptsSubscribing reports whether subscription changes must be answered before a command,
@@ -78,7 +78,7 @@ func (s *Session) interruptsSubscribing(spec *commands.Spec) bool {
 }
 
 // finishSubscriptions waits for subscription changes to commit.
-func (s *Session) finishSubscriptions(r *run) {
+func (s *Session) finishSubscriptions(p *pipeline) {
 	if len(s.subscribing) == 0 {
 		return
 	}
@@ -87,5 +87,5 @@ func (s *Session) finishSubscriptions(r *run) {
 		s.recheckChannels(q.Judge, q.Spec, q.Args)
 	}
 	s.subscribing = nil
-	r.stats.SkipWait()
+	p.stats.SkipWait()
 }

@@ -8,65 +8,71 @@ import (
 	"coordd/commands/trait"
 )
 
-// withMetadata returns calls as the log takes them (commands.Request). It does not modify them.
+// withMetadata appends the calls of ops as a group's log takes them (commands.Request).
 //
 // The state of memory and disk goes with every write, because only apply knows what a script
 // writes, and whether a lock is new.
-func (x *executor) withMetadata(g shard.Group, group int, calls []call) []call {
+func (x *executor) withMetadata(logged [][]string, group int, ops []*op) [][]string {
 	short := x.node.Memory.Shortage(group)
-	full := short&commands.DiskLow != 0 || x.isFullFor(group, calls)
+	full := short&commands.DiskLow != 0 || x.isFullFor(group, ops)
 	if short != 0 && !x.node.Memory.LogsShortages() {
 		short = 0
 	}
-	out := calls
-	for i := range calls {
-		c := &calls[i]
-		args := c.once.wrap(*c)
-		if x.state.Told() {
-			args = x.withAuthor(c, args)
+	for _, o := range ops {
+		args := x.withAuthor(o)
+		if x.state.NoTouch || x.runsOthers(o) {
+			args = x.node.Evictor.Annotate(x.router.Cluster.Group(group).Engine(), x.state.DB, x.state.NoTouch, args)
 		}
-		if x.state.NoTouch || x.runsOthers(*c) {
-			args = x.node.Evictor.Annotate(g.Engine(), x.state.DB, x.state.NoTouch, args)
-		}
-		if (full || short != 0) && c.writes() {
+		if (full || short != 0) && o.writes() {
 			args = commands.Request{Shortage: short, Full: full, Command: args}.Encode()
 		}
-		if len(args) != len(c.args) {
-			if &out[0] == &calls[0] {
-				out = slices.Clone(calls)
-			}
-			out[i].args = args
-		}
+		logged = append(logged, args)
 	}
-	return out
+	return logged
 }
 
-// isFullFor is Memory.Full, but spares calls with a renewal its wait for the local replica.
-func (x *executor) isFullFor(group int, calls []call) bool {
-	renews := func(c call) bool {
-		spec, _ := x.node.Table.Resolve(commands.DecodeRequest(c.args).Inner)
+// isFullFor is Memory.Full, but spares ops with a renewal its wait for the local replica.
+func (x *executor) isFullFor(group int, ops []*op) bool {
+	renews := func(o *op) bool {
+		spec, _ := x.node.Table.Resolve(commands.DecodeRequest(o.call.args).Inner)
 		return spec != nil && spec.Is(trait.Renews)
 	}
-	return x.node.Evictor.Stuck() && slices.ContainsFunc(calls, renews) || x.node.Memory.Full(group)
+	return x.node.Evictor.Stuck() && slices.ContainsFunc(ops, renews) || x.node.Memory.Full(group)
 }
 
-// withAuthor tags the writes of a client that receives pushes, so that those which it causes
-// follow its reply. A script that reports what it reads is tagged even if it does not write.
-func (x *executor) withAuthor(c *call, args []string) []string {
-	if x.state.Told() && (c.writes() || c.script > 0 && x.reads.Scripts() != nil) {
-		return commands.By(x.client.Author(c.number), args)
+// withAuthor returns a call with its ONCE. It tags the writes of a client that receives pushes, so that those
+// which it causes follow its reply. A script that reports what it reads is tagged even if it does not write.
+func (x *executor) withAuthor(o *op) []string {
+	args := o.call.args
+	if o.once != nil && o.writes() {
+		args = commands.Request{Once: o.once.Encode(), Command: args}.Encode()
+	}
+	if x.state.Told() && (o.writes() || o.call.script > 0 && x.reads.Scripts() != nil) {
+		return commands.By(x.client.Author(o.number), args)
 	}
 	return args
 }
 
-// runsOthers reports whether a call is a script, or an internal command such as a transaction.
-func (x *executor) runsOthers(c call) bool {
-	return c.spec.Flags&commands.Internal != 0 || x.node.Table.RunsProgram(c.spec, c.args)
+// runsOthers reports whether an op is a script, or has an internal command such as a transaction.
+func (x *executor) runsOthers(o *op) bool {
+	return o.call.script > 0 || o.call.spec.Flags&commands.Internal != 0
 }
+
+// mayPublish reports whether an op may cause messages or keyspace events.
+func (x *executor) mayPublish(o *op) bool {
+	return o.writes() && (x.node.PubSub.EventsEnabled() || o.any(func(spec *commands.Spec, args []string) bool {
+		if spec.Is(trait.Fence | trait.LeaseDo) {
+			spec, _ = x.node.Table.Resolve(commands.DecodeRequest(args).Inner)
+		}
+		return spec != nil && spec.Is(trait.MayPublish)
+	}))
+}
+
+func (x *executor) beginMessages() *shard.MessageSteps { return x.messages.Begin(x.client.Author(0)) }
 
 // encodeWithOrigin is encode for the log. It marks scripts, so that this node reports their
 // calls when it applies them.
-func (x *executor) encodeWithOrigin(g shard.Group, calls []call) [][]byte {
+func (x *executor) encodeWithOrigin(g shard.Group, calls [][]string) [][]byte {
 	cmds := encode(x.state.DB, calls)
 	if origin := x.origin(g); origin != "" {
 		commands.MarkScripts(cmds, origin)
@@ -87,12 +93,15 @@ func (x *executor) origin(g shard.Group) string {
 }
 
 // encode puts calls into one new buffer, which the log keeps.
-func encode(db int, calls []call) [][]byte {
-	buf := make([]byte, 0, sizeOf(calls))
-	cmds := make([][]byte, len(calls))
+func encode(db int, calls [][]string) [][]byte {
+	room := 0
+	for _, args := range calls {
+		room += size(args)
+	}
+	buf, cmds := make([]byte, 0, room), make([][]byte, len(calls))
 	for i := range calls {
 		from := len(buf)
-		buf = commands.EncodeCommand(buf, db, calls[i].args)
+		buf = commands.EncodeCommand(buf, db, calls[i])
 		cmds[i] = buf[from:len(buf):len(buf)]
 	}
 	return cmds

@@ -2,6 +2,7 @@ package session
 
 import (
 	"strconv"
+	"strings"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/routing"
@@ -77,17 +78,27 @@ func (o *onceRequest) groupOf(l *routing.Layout, spec *commands.Spec, args []str
 	return group, one && (l.Sole || !routing.SpansGroups(spec))
 }
 
-// wrap returns a write as the log takes it. o may be nil.
-func (o *onceRequest) wrap(c call) []string {
-	if o == nil || !c.writes() {
-		return c.args
-	}
-	return commands.Request{Once: o.Encode(), Command: c.args}.Encode()
-}
-
 // refusalCommand returns the write that stands in for a refused command.
 func refusalCommand(table *commands.Table, text string) (*commands.Spec, []string) {
 	return table.Lookup(commands.RefuseName), []string{commands.RefuseName, text}
 }
 
 func isRefusal(spec *commands.Spec) bool { return spec.Name == commands.RefuseName }
+
+// isAcknowledgement recognizes "ONCE session n n PERSIST session", with which a client drops its
+// records in all groups. It acknowledges itself, so it never runs and needs no permission.
+// Release 0.3.0 gives it the same meaning in one group.
+func isAcknowledgement(request []string) bool {
+	head, args := commands.CutOnce(request)
+	return head != nil && head[1] == head[2] && len(args) == 2 && args[1] == head[0] && strings.EqualFold(args[0], "persist")
+}
+
+// acknowledgement returns nil for a request that takes the usual path, if only to be refused.
+func (a *admission) acknowledgement(spec *commands.Spec, request []string) *onceRequest {
+	if spec == nil || !isAcknowledgement(request) || a.state.Subscribed() {
+		return nil
+	}
+	head, args := commands.CutOnce(request)
+	o, _ := a.admitOnce(head, spec, args, a.authenticated(spec, args))
+	return o
+}

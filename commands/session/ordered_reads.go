@@ -1,84 +1,48 @@
 package session
 
-import (
-	"math"
-	"slices"
-	"sort"
-
-	"coordd/commands"
-)
+import "math"
 
 // Reads in several groups keep their order without waiting for each other. All local replicas are marked,
 // then confirmed, then read. A key that is unchanged since its mark had that value when the last mark was
 // taken. So the replies hold up to and including the first read of a changed key, and the rest are dropped.
 
-// markReplicas marks the replicas that the run has calls for, and reports whether this node has all of them.
-func (r *run) markReplicas() bool {
-	for i := r.round; i < len(r.shares); i++ {
-		if sh := &r.shares[i]; sh.stopped() {
-			e := r.exec.router.Cluster.Group(sh.group).Engine()
-			if e == nil {
-				return false
-			}
-			sh.mark = e.ReadMark()
+// markReplicas marks the replicas of a plan, and reports whether this node has all of them.
+func (x *executor) markReplicas(p *plan) bool {
+	for i := range p.segments {
+		s := &p.segments[i]
+		e := x.router.Cluster.Group(s.group).Engine()
+		if e == nil {
+			return false
 		}
+		s.mark = e.ReadMark()
 	}
 	return true
 }
 
-// markPlainReads is markReplicas for a new run, which must have only plain reads.
-func (r *run) markPlainReads() bool {
-	for i := range r.shares {
-		if sh := &r.shares[i]; sh.writes || slices.ContainsFunc(sh.calls, func(c call) bool { return !c.isPlain() }) {
-			return false
-		}
+// dropUnorderedReads follows the segments of any plan.
+func (x *executor) dropUnorderedReads(p *plan) {
+	if p.runner != orderedReads {
+		return
 	}
-	r.marked = r.markReplicas()
-	return r.marked
-}
-
-// dropUnorderedReads follows reads that have run in parallel. It returns the number of the first command that
-// is left without a reply.
-func (r *run) dropUnorderedReads() (from uint64) {
-	from = math.MaxUint64
-	for i := r.round; i < len(r.shares); i++ {
-		sh := &r.shares[i]
-		if sh.err != nil || len(sh.calls) == 0 {
-			continue
-		}
-		if sh.stopped() {
-			from = min(from, sh.rest()[0].number)
-		}
-		e := r.exec.router.Cluster.Group(sh.group).Engine()
-		for j := range sh.views {
-			if c := &sh.calls[sh.from+j]; e == nil || commands.IsWrongGroup(sh.views[j]) || !e.UnchangedSince(sh.mark, c.spec, c.args) {
-				from = min(from, c.number+1)
+	last := uint64(math.MaxUint64) // the number of the last op whose outcome holds
+	for i := range p.segments {
+		s := &p.segments[i]
+		e := x.router.Cluster.Group(s.group).Engine()
+		for _, o := range s.ops[:s.planned] {
+			if !o.answered || o.err != nil || e == nil || !e.UnchangedSince(s.mark, o.call.spec, o.call.args) {
+				last = min(last, o.number)
 				break
 			}
 		}
 	}
-	for i := r.round; i < len(r.shares); i++ {
-		sh := &r.shares[i]
-		for n := len(sh.views); n > 0 && sh.calls[sh.from+n-1].number >= from; n-- {
-			sh.views, sh.needs = slices.Delete(sh.views, n-1, n), 0
+	for i := 0; i < len(p.segments) && last != math.MaxUint64; i++ {
+		for _, o := range p.segments[i].ops[:p.segments[i].planned] {
+			if o.number > last {
+				x.replies.Release(o.held)
+				o.result, o.stop = result{}, nil
+			} else if o.stop != nil {
+				o.stop.through = 0 // it follows what was read elsewhere
+			}
 		}
 	}
-	return from
-}
-
-// readLocally runs a stretch of reads after markReplicas, and returns how many steps it has answered.
-func (s *stretch) readLocally() int {
-	r := s.run
-	for i := r.round; i < len(r.shares); i++ {
-		if sh := &r.shares[i]; sh.err == nil {
-			r.exec.nextChunk(sh)
-			sh.horizon, sh.writes, sh.confirmed, sh.asked, sh.needs = s.steps[len(s.steps)-1].number, false, false, false, 0
-			sh.done = len(sh.next()) == 0
-		} else {
-			sh.done = true
-		}
-	}
-	r.exec.start(r.shares[r.round:], false)
-	from := r.dropUnorderedReads()
-	return sort.Search(len(s.steps), func(i int) bool { return s.steps[i].number >= from })
 }

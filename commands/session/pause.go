@@ -90,18 +90,18 @@ func (p *Pauses) wait(c *commands.Client, writes bool, gone <-chan struct{}) boo
 }
 
 // pause waits while the node is paused for a command, and reports whether it was.
-func (s *Session) pause(r *run, spec *commands.Spec, args []string) (waited bool) {
+func (s *Session) pause(p *pipeline, spec *commands.Spec, args []string) (waited bool) {
 	writes := s.node.pausesAsWrite(txn.Command{Spec: spec, Args: args}) || spec.Is(trait.Exec) && slices.ContainsFunc(s.tx.Queue, s.node.pausesAsWrite)
 	if left, _ := s.node.Pauses.left(writes); left <= 0 {
 		return false
 	}
-	s.execute(r)
-	s.beforeWait(r)
+	s.execute(p)
+	s.beforeWait(p)
 	s.turn.Release()
 	if !s.node.Pauses.wait(s.client, writes, s.wire.Gone()) {
 		s.end()
 	}
-	r.stats.SkipWait()
+	p.stats.SkipWait()
 	return true
 }
 

@@ -2,226 +2,167 @@ package session
 
 import (
 	"bytes"
-	"context"
+	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/fanout"
 	"coordd/commands/shard"
+	"coordd/internal/slots"
+	"coordd/resp"
+	"coordd/ring"
 )
 
-const (
-	// chunkBytes of arguments end a chunk of writes, so that it fills one log entry.
-	chunkBytes = 1 << 20
-	// minWindow is how many calls a chunk may have after apply has stopped the last one early.
-	minWindow = 16
+// minWindow is how many ops a proposal may have after apply has stopped the last one early.
+const minWindow = 16
 
-	// Chunks of bulkBytes or more wait on their node while it has bulkInFlight bytes of them in
-	// a group's log. Small ones pass them, so they wait for two or three entries at most.
-	bulkBytes    = 64 << 10
-	bulkInFlight = 2 * chunkBytes
+const overtaken = "TRYAGAIN the slot moved while the pipeline was running; this command was not run"
 
-	// renewalBytes limits a chunk that goes ahead of others because it renews a lease.
-	renewalBytes = 16 << 10
-)
-
-// propose commits the share's next chunk. It keeps waiting if the client disconnects.
-func (x *executor) propose(g shard.Group, sh *share) {
-	calls := x.nextWrites(sh)
-	if x.throttle(calls); sh.resumed {
-		if calls = x.admitAgain(sh, calls); len(calls) == 0 {
-			return
-		}
-	}
-	calls, scripts := x.admitScripts(sh, calls)
-	defer sh.endScripts(scripts)
-	if len(calls) == 0 {
-		return
-	}
-	ctx := x.contextOf(sh)
-	if sh.err = x.provideScripts(g, sh, calls); sh.err != nil {
-		return
-	}
-	if x.mayImitateRefusal(sh.group, calls) { // or else the replica is only replaying its log
-		if _, err := g.ReadIndex(ctx); err != nil {
-			sh.err = x.node.Unavailable
-			return
-		}
-	}
-	if size := int64(min(sizeOf(calls), bulkInFlight)); size >= bulkBytes {
-		bulk := x.backend.bulk[sh.group]
-		if bulk.Acquire(ctx, size) != nil {
-			sh.err = x.node.Unavailable
-			return
-		}
-		defer bulk.Release(size)
-	}
-	cmds := x.prepare(ctx, g, sh, calls)
-	if sh.err != nil {
-		return
-	}
-	replies, err := x.turn.Propose(x.backend.inLane(ctx, sh.class() == commands.RenewalBatch), g, cmds)
-	x.backend.proposed(len(cmds), replies, err)
-	x.accept(sh, replies, err)
-	if sh.grewData() {
-		x.backend.refreshMemory(ctx, g)
-	}
-	// The MONITOR lines of a script's calls must precede those of the connection's next request.
-	if messages := x.state.Told() || x.node.Observer.Monitor() != nil && slices.ContainsFunc(calls, x.runsOthers); messages || err == nil {
-		x.backend.awaitPushes(ctx, g, messages, pushWaitOf(sh))
-	}
-}
-
-// nextWrites returns the calls of a share's next chunk.
-func (x *executor) nextWrites(sh *share) []call {
-	calls := sh.next()
-	if sh.window > 0 {
-		calls = calls[:min(len(calls), sh.window)]
-	}
-	if sh.bytes <= chunkBytes || !x.node.Replication.Batches() {
-		return calls
-	}
-	room := chunkBytes
-	for i := range calls {
-		if room -= size(calls[i].args); room < 0 && i > 0 {
-			return calls[:i]
-		}
-	}
-	return calls
-}
-
-// admitAgain repeats the checks whose result may have changed since the pipeline was admitted.
-// It returns the calls that may be proposed now; if there are none, it has answered.
-func (x *executor) admitAgain(sh *share, calls []call) []call {
-	if sh.deferrals > 0 && time.Since(sh.deferred) > x.node.RequestTimeout {
-		sh.err = x.node.Unavailable
-		return nil
-	}
-	if sh.deferrals > 0 && x.replies.Wait(x.contextOf(sh), largeReply) { // it may have been deferred for memory
-		x.replies.Release(largeReply)
-	}
-	refusal := x.node.growthRefusal(sh.group)
-	if refusal == "" {
-		return calls
-	}
-	switch grows := slices.IndexFunc(calls, x.grows); grows {
-	case -1:
-		return calls
-	case 0:
-		sh.refuseNext(refusal)
-		return nil
-	default:
-		return calls[:grows]
-	}
-}
-
-// grows reports whether a call, or a command of its transaction, is refused above maxmemory.
-// A command with a wrapper is left to apply.
-func (x *executor) grows(c call) bool {
-	if c.spec.Name != commands.ExecName {
-		return x.node.Table.Grows(c.spec, c.args)
-	}
-	return slices.ContainsFunc(commands.TransactionCalls(c.args), func(inner commands.Call) bool {
-		spec, _ := x.node.Table.Resolve(inner.Args)
-		return spec != nil && x.node.Table.Grows(spec, inner.Args)
-	})
-}
-
-// throttle applies backpressure to a chunk that may grow the data while eviction is behind. A large
-// one waits longer, because eviction queues behind such writes and a few would double the data.
-func (x *executor) throttle(calls []call) {
-	grows := func(c call) bool {
-		if r := commands.DecodeRequest(c.args); r.LeaseUser != nil { // a renewal must not wait
-			c.spec, _ = x.node.Table.Resolve(r.Command)
-			c.args = r.Command
-		}
-		return x.runsOthers(c) || x.node.Table.Grows(c.spec, c.args)
-	}
-	e := x.node.Evictor
-	if !e.Behind() || !slices.ContainsFunc(calls, grows) {
-		return
-	}
-	began, large := time.Now(), sizeOf(calls) >= bulkBytes
-	e.Throttle()
-	for large && e.Behind() && time.Since(began) < x.node.RequestTimeout/2 {
-		e.Throttle()
-	}
-}
-
-// class is that of the share's batches.
-func (sh *share) class() commands.BatchClass {
-	switch {
-	case sh.classes&(1<<commands.SlowBatch) != 0:
-		return commands.SlowBatch
-	case sh.classes&(1<<commands.RenewalBatch) != 0 && sh.bytes <= renewalBytes:
-		return commands.RenewalBatch
-	}
-	return commands.FastBatch
-}
-
-// grewData reports whether the memory must be measured before the share's last chunk is answered.
-func (sh *share) grewData() bool {
-	return sh.err == nil && sh.outcome&commands.GrewData != 0 && sh.class() != commands.RenewalBatch
+// propose commits a segment in its group. It keeps waiting if the client disconnects.
+func (x *executor) propose(s *segment) {
+	g := x.router.Cluster.Group(s.group)
+	cmds := x.encodeProposal(g, s)
+	replies, err := x.turn.Propose(x.backend.inLane(s.ctx, s.class() == commands.RenewalBatch), g, cmds)
+	x.accept(s, replies, err)
 }
 
 // mayImitateRefusal reports whether a reply that looks like a refusal would be a script's own.
-func (x *executor) mayImitateRefusal(group int, calls []call) bool {
-	return x.router.IsV1(group) && slices.ContainsFunc(calls, x.runsOthers)
+func (x *executor) mayImitateRefusal(s *segment) bool {
+	return x.router.IsV1(s.group) && slices.ContainsFunc(s.ops, x.runsOthers)
 }
 
-// prepare returns calls as the log takes them, or sets sh.err.
-func (x *executor) prepare(ctx context.Context, g shard.Group, sh *share, calls []call) [][]byte {
-	x.reads.Announce()
-	if !sh.resumed {
-		sh.judge = x.client.Judge()
+// encodeProposal returns a segment as the log takes it: one batch, or below feature version 3 a command for each op.
+func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
+	s.v1, s.batch = x.mayImitateRefusal(s), x.node.Replication.Batches()
+	s.logged = x.withMetadata(s.logged[:0], s.group, s.ops)
+	if !s.batch {
+		return x.encodeWithOrigin(g, s.logged)
 	}
-	if sh.err = x.confirmRules(ctx, sh.judge, sh.group, calls); sh.err != nil {
-		return nil
+	header := commands.BatchHeader{Class: s.class(), Deferrals: s.ops[0].last().deferrals, Budget: x.node.Memory.Budget()}
+	if first := slices.IndexFunc(s.ops, x.mayPublish); first >= 0 {
+		s.logged[first], header.WantsIndex = x.messages.Tag(s.group, s.logged[first]), true
 	}
-	sh.v1, sh.batch, sh.sent = x.mayImitateRefusal(sh.group, calls), x.node.Replication.Batches(), len(calls)
-	wrapped := x.withMetadata(g, sh.group, calls)
-	if !sh.batch {
-		return x.encodeWithOrigin(g, wrapped)
-	}
-	header := commands.BatchHeader{Class: sh.class(), Deferrals: sh.deferrals, Budget: x.node.Memory.Budget()}
-	wrapped, header.WantsIndex = x.withMessageOrder(sh.group, calls, wrapped)
-	if sh.scripts > 0 {
+	if s.scripts {
 		if header.Origin = x.origin(g); strings.HasPrefix(header.Origin, shard.RelayPrefix) { // that takes a wrapper
 			header.Origin = ""
-			return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, wrapped), 0, header.Append(nil)), nil)}
+			return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, s.logged), 0, header.Append(nil)), nil)}
 		}
 	}
-	batch := header.Append(make([]byte, 0, commands.MaxBatchHeader+len(header.Origin)+sizeOf(wrapped)))
-	for i := range wrapped {
-		batch = commands.EncodeCommand(batch, x.state.DB, wrapped[i].args)
+	room := commands.MaxBatchHeader + len(header.Origin) + s.bytes
+	for i, args := range s.logged {
+		if call := &s.ops[i].call; len(args) != len(call.args) {
+			room += size(args) - call.size
+		}
+	}
+	batch := header.Append(make([]byte, 0, room))
+	for _, args := range s.logged {
+		batch = commands.EncodeCommand(batch, x.state.DB, args)
 	}
 	return [][]byte{batch}
 }
 
-// logCommands is how many commands prepare has made of the share's chunk.
-func (sh *share) logCommands() int {
-	if sh.batch {
+// logCommands is how many commands encodeProposal has made of the segment.
+func (s *segment) logCommands() int {
+	if s.batch {
 		return 1
 	}
-	return sh.sent
+	return len(s.ops)
 }
 
-// accept takes the log's answer to a chunk. It does not block.
-func (x *executor) accept(sh *share, replies [][]byte, err error) {
-	if sh.err = err; err != nil {
+// accept takes the log's answer to a segment. It does not block. Only a refusal proves that a write was
+// not applied, so nothing else is ever sent again.
+func (x *executor) accept(s *segment, replies [][]byte, err error) {
+	if err != nil {
+		for _, o := range s.ops {
+			o.fail(err)
+		}
 		return
 	}
-	if !sh.batch {
-		sh.replies = append(sh.replies, replies...)
-		return
+	if len(replies) != s.logCommands() {
+		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), s.logCommands()))
 	}
-	sh.outcome, sh.replies = commands.CutBatchReplies(sh.replies, replies[0])
-	x.recordMessages(sh.group, sh.calls[sh.from:][:len(sh.replies)], replies[0])
-	x.hold(sh, len(replies[0]))
-	if len(sh.replies) > 0 || sh.outcome&commands.StoppedAtRead != 0 {
-		sh.window, sh.deferrals = max(minWindow, 2*len(sh.replies)), 0
-	} else if sh.deferrals++; sh.deferrals == 1 {
-		sh.deferred = time.Now()
+	if s.batch {
+		replies = x.acceptBatch(s, replies[0])
 	}
+	refused := false
+	for i, wire := range replies {
+		const counts = commands.MultiShard | commands.AggSum
+		switch o := s.ops[i]; {
+		case wire[0] == '-' && !s.v1 && commands.IsWrongGroupWire(wire):
+			o.refuse(parseLogReply(wire))
+		case wire[0] == '-' && commands.IsUnconfirmedLeaseWire(wire) && commands.DecodeRequest(o.call.args).LeaseUser != nil:
+			o.refuse(commands.WrongGroup()) // the layout had one group
+		case resp.Kind(wire[0]) == resp.ArrayKind && o.call.spec.Flags&counts == counts && !s.queue.parts: // see commands.SlotsName
+			o.extras = &extras{partial: new(parseLogReply(wire))}
+			x.route(o)
+		default:
+			o.answered, o.wire = true, wire
+			continue
+		}
+		refused = refused || i < len(replies)-1
+	}
+	if refused && !s.queue.parts {
+		failOvertaken(s.ops[:len(replies)])
+	}
+}
+
+// acceptBatch returns the replies in that to a batch, of which apply may have run only the first commands.
+func (x *executor) acceptBatch(s *segment, reply []byte) [][]byte {
+	var outcome commands.BatchOutcome
+	outcome, s.wires = commands.CutBatchReplies(s.wires[:0], reply)
+	ran, rest := s.ops[:len(s.wires)], s.ops[len(s.wires):]
+	if index := commands.BatchIndex(reply); index != 0 && slices.ContainsFunc(ran, x.mayPublish) {
+		x.messages.Applied(s.group, index)
+	}
+	s.grew = outcome&commands.GrewData != 0
+	if len(ran) > 0 {
+		x.hold(ran[len(ran)-1], len(reply))
+	}
+	switch {
+	case len(rest) == 0:
+	case outcome&commands.StoppedAtRead != 0:
+		for i := 0; i < len(rest) && !rest[i].writes(); i++ {
+			rest[i].slow = true
+		}
+	case len(ran) > 0:
+		rest[0].stop = &stop{window: max(minWindow, 2*len(ran))}
+	default:
+		rest[0].stop = &stop{waits: true, deferrals: rest[0].last().deferrals + 1, window: rest[0].last().window}
+	}
+	return s.wires
+}
+
+// failOvertaken fails each refused op after which its group ran another on one of the same slots, since a
+// retry would reverse their order. A batch ends at most refusals, but single log commands do not.
+func failOvertaken(ops []*op) {
+	var ran slots.Set // by later ops
+	for _, o := range slices.Backward(ops) {
+		switch used := o.slots(); {
+		case o.answered:
+			ran = ran.Union(used)
+		case o.has().partial != nil:
+			covered, _ := fanout.Unwrap(*o.extras.partial)
+			ran = ran.Union(used.Intersect(covered))
+		case used.Intersect(ran).Len() == 0:
+		case used.Len() > 1 && o.once == nil:
+			o.answer(resp.Error(crossSlot))
+		default:
+			o.answer(resp.Error(overtaken))
+		}
+	}
+}
+
+// slots returns the slots of the keys that an op names.
+func (o *op) slots() (used slots.Set) {
+	for i := 0; o.tx != nil && i < len(o.tx.Watched); i++ {
+		used.Add(ring.SlotOf(o.tx.Watched[i].Key))
+	}
+	o.any(func(spec *commands.Spec, args []string) bool {
+		for i := range spec.Keys.In(args) {
+			used.Add(ring.SlotOf(args[i]))
+		}
+		return false
+	})
+	return used
 }

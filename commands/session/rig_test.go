@@ -109,6 +109,7 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 	node.Replication, node.Topology, node.Users, node.Memory = host, host, host, host
 	node.Unavailable, node.RequestTimeout, node.MaxCommand = errUnavailable, 10*time.Second, 1000
 	r.handler = newHandler(node)
+	r.handler.backend.versionKnown.Store(true)
 	r.Session = r.handler.open(r.wire, commands.NewClient(commands.ClientConfig{
 		ID: rigID, Created: time.UnixMilli(testNow), Authenticated: password == "",
 		Origin: "start", Push: func(p []byte) { r.wire.out = append(r.wire.out, p...) },

@@ -2,73 +2,123 @@ package session
 
 import (
 	"coordd/commands"
-	"coordd/commands/session/internal/fanout"
+	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
 
-// join puts a data command into the run. Two kinds get a run of their own: one that replaces
-// scripts, so that no retry reorders it with their calls, and one that may give up on groups.
-func (s *Session) join(r *run, spec *commands.Spec, args []string) {
-	alone := spec.Is(trait.ReplacesScripts) || spec.Is(trait.BestEffort) && !s.router.Sole
-	if alone || !r.fits(spec, args) {
-		s.execute(r)
-	}
-	r.count(spec, args)
-	s.client.Running(spec)
-	st := step{spec: spec, args: args}
-	// A read that is wrapped is slow, so it never goes through the log with a write.
-	if wrapper, wrapped := s.auth.wrap(s.auth.judge, spec, args, spec.Flags&commands.Read != 0); s.place(r, &st, wrapper, wrapped) {
-		s.h.crossSlot.Command(spec, args, s.isStrict())
-		r.put(st)
-	} else {
-		s.reject(r, args, routing.CrossSlot)
-	}
-	if alone {
-		s.execute(r)
-	}
-}
+const crossSlot = routing.CrossSlot
 
-// place assigns a step to the groups that answer it, or reports that its keys must be in one
-// group and are not. A single group is sent wrapper and wrapped.
-func (s *Session) place(r *run, st *step, wrapper *commands.Spec, wrapped []string) bool {
-	spec, args := st.spec, st.args
+// route decides by the router's layout where an op runs. It reports false if its keys must be in one
+// group and are not.
+func (x *executor) route(o *op) bool {
+	r, has := x.router, o.has()
+	group, one := routing.NoGroup, false
 	switch {
-	case r.once != nil:
-		group, one := r.once.groupOf(s.router.Layout, spec, args)
-		if !one && s.mayCross() {
-			r.cross(st, wrapper, wrapped)
-			return true
-		} else if !one {
-			wrapper, wrapped = refusalCommand(s.node.Table, routing.CrossSlot)
-		}
-		st.Ref = r.Add(group, wrapper, wrapped)
+	case has.acknowledges, has.partial != nil:
+		o.route, o.groups = scattered, 0
 		return true
-	case commands.ReplacesKeyspace(spec) && !s.router.Sole && s.mayCross():
-		r.cross(st, wrapper, wrapped)
-	case spec.Is(trait.ReadsSubscribers) && s.client.Scope() != nil:
-		st.many = fanout.GatherFunc(func() resp.Reply { return s.node.PubSub.LocalReply(spec, args) })
-	case spec.Is(trait.Listing) && s.router.Groups > 1:
-		asUser := func(args []string) (*commands.Spec, []string) { return s.auth.wrap(s.client.Judge(), spec, args, true) }
-		st.many = fanout.GatherFunc(func() resp.Reply { return s.fanout.List(r, spec, args, asUser) })
+	case isRefusal(o.call.spec):
+		group, one = r.Owner(o.once.Slot), true
+	case has.spans:
+	case o.tx != nil && o.once != nil: // one without keys runs in the group of its session
+		group, one = o.tx.Group(r, r.Owner(o.once.Slot))
+	case o.tx != nil:
+		group, one = o.tx.Group(r, routing.NoGroup)
+	case o.once != nil:
+		group, one = o.once.groupOf(r.Layout, o.spec, o.args)
+	case !r.Sole && commands.ReplacesKeyspace(o.spec) && x.mayCross():
+	case x.fanout.Covers(o.spec), o.spec.Is(trait.ReadsSubscribers) && x.client.Scope() != nil:
+		o.route, o.groups = scattered, 0
+		return true
 	default:
-		st.many = s.fanout.Start(r, spec, args)
+		group, one = r.GroupOf(o.spec, o.args)
 	}
-	if st.many != nil {
-		return true
-	}
-	r.slow = r.slow || spec.Flags&commands.AllShards != 0 // it may be refused as a whole, so no write may overtake it
-	switch group, one := s.router.GroupOf(spec, args); {
+	switch {
 	case one:
-		st.Ref = r.Add(group, wrapper, wrapped)
-	case spec.Is(trait.PerChannel),
-		spec.Flags&commands.MultiShard != 0 && (s.state.ReadOnly && spec.Flags&commands.Read != 0 || !s.mayCross()): // also without a leader
-		st.many = s.fanout.SplitByKey(r, spec, args, nil)
-	case s.mayCross():
-		r.cross(st, wrapper, wrapped)
+		o.route, o.groups = inGroup, 1<<group
+	case o.once == nil && x.splitsByKey(o.spec):
+		o.route, o.groups = scattered, 0
+	case x.mayCrossWith(o):
+		o.route, o.groups = acrossGroups, x.declaredGroups(o)
 	default:
 		return false
 	}
+	if o.tx != nil && o.tx.Mixed() { // its subscriptions depend on the group
+		x.encode(o)
+	}
 	return true
 }
+
+// splitsByKey reports whether each group runs a command on its own keys, without atomicity. After READONLY
+// that needs no leaders.
+func (x *executor) splitsByKey(spec *commands.Spec) bool {
+	return spec.Is(trait.PerChannel) || spec.Flags&commands.MultiShard != 0 && (x.state.ReadOnly && spec.Flags&commands.Read != 0 || !x.mayCross())
+}
+
+// declaredGroups returns the groups of the keys that a command or transaction names, or else any group.
+func (x *executor) declaredGroups(o *op) (groups commands.GroupSet) {
+	o.any(func(spec *commands.Spec, args []string) bool {
+		for i := range spec.Keys.In(args) {
+			groups |= 1 << x.router.GroupOfKey(args[i])
+		}
+		return false
+	})
+	if groups == 0 {
+		return 1 << x.router.Available(x.router.Active)
+	}
+	return groups
+}
+
+// encode makes the call of an op.
+func (x *executor) encode(o *op) {
+	if o.tx == nil { // a read that is wrapped is slow, so it never goes through the log with a write
+		o.call = newCall(x.wrap(o, o.spec, o.args, o.spec.Flags&commands.Read != 0))
+		return
+	}
+	o.args = x.encodeTransaction(o)
+	o.call = newCall(o.spec, o.args)
+}
+
+// reject answers an op with an error. Under ONCE that goes through the log, because an earlier attempt may have run.
+func (x *executor) reject(o *op, text string) {
+	if o.once == nil {
+		o.answer(resp.Error(text))
+		return
+	}
+	o.call, o.stop = newCall(refusalCommand(x.node.Table, text)), nil
+	x.route(o)
+}
+
+// mayCross reports whether the connection's commands may be atomic over several groups. A client that sees
+// Redis Cluster gets its CROSSSLOT instead. While the feature version is not known, an op that is routed
+// across groups waits for it, and is then routed again.
+func (x *executor) mayCross() bool {
+	return !x.isStrict() && (x.node.Transactions.Enabled() || !x.backend.knowsVersion())
+}
+
+func (x *executor) mayCrossWith(o *op) bool { return x.mayCross() && !o.any(iterates) }
+
+// iterates reports whether a command visits one group after another, and so cannot be part of a
+// transaction across groups.
+func iterates(spec *commands.Spec, _ []string) bool { return spec.Is(trait.Scan | trait.Listing) }
+
+// keepsOrder reports whether the connection's commands on different groups take effect in their order.
+func (x *executor) keepsOrder() bool { return x.node.Transactions.PipelineOrder() && x.mayCross() }
+
+// sharing returns which ops of different groups the connection may run together.
+func (x *executor) sharing() sharing {
+	switch {
+	case x.state.Told() || !x.node.Transactions.Enabled(): // pushes follow single commands
+		return noSharing
+	case x.node.Replication.FeatureVersion() < crossgroup.PipelineFeatureVersion:
+		return plainReads
+	case x.state.NoTouch || x.node.Memory.Shortage(routing.NoGroup) != 0: // copies do not carry these
+		return wrappedOps
+	}
+	return scriptOps
+}
+
+// isStrict reports whether the client sees Redis Cluster.
+func (c *connection) isStrict() bool { return c.redirects() || c.client.Scope() != nil }

@@ -5,7 +5,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/session/internal/caching"
-	"coordd/commands/session/internal/fanout"
 	"coordd/commands/session/internal/ordering"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/session/internal/routing"
@@ -50,56 +49,55 @@ type Session struct {
 	auth      authorizer
 	exec      executor
 	router    routing.Router
-	fanout    fanout.Planner
 	tx        txn.State
 	reads     caching.Reads
 	turn      ordering.Turn
 
 	number      uint64        // of the current command, from 1
 	subscribing []txn.Command // adjacent subscription changes that commit together
-	batched     batched
+	handoff     handoff
 }
 
 var _ resp.BudgetSession = (*Session)(nil)
 
 // Serve implements resp.Session. It ignores what follows a command that ends the connection.
 func (s *Session) Serve(cmds []resp.Command) {
-	r := s.h.runs.Get().(*run)
-	r.specs = r.specs[:0]
+	p := s.h.pipelines.Get().(*pipeline)
+	p.specs = p.specs[:0]
 	for i := range cmds {
 		_, args := commands.CutOnce(cmds[i].Args)
 		spec, _ := s.node.Table.Resolve(args)
-		r.specs = append(r.specs, spec)
+		p.specs = append(p.specs, spec)
 	}
-	anonymous := !s.awaitTurn(r.specs, cmds)
-	s.beginPipeline(r)
+	anonymous := !s.awaitTurn(p.specs, cmds)
+	s.beginPipeline(p)
 	for i := range cmds {
-		if s.take(r, r.specs[i], cmds[i].Args); s.state.Closing {
+		if s.take(p, p.specs[i], cmds[i].Args); s.state.Closing {
 			break
 		}
 		if anonymous && s.state.Authenticated {
-			anonymous = !s.awaitTurn(r.specs[i+1:], cmds[i+1:])
+			anonymous = !s.awaitTurn(p.specs[i+1:], cmds[i+1:])
 		}
-		if len(r.steps) == 0 {
+		if len(p.ops) == 0 {
 			s.turn.Pass(s.number + 1)
 		} else {
-			s.turn.Pass(r.steps[0].number)
+			s.turn.Pass(p.ops[0].number)
 		}
 	}
-	s.execute(r)
-	s.endPipeline(r)
+	s.execute(p)
+	s.endPipeline(p)
 }
 
 // Discarded implements resp.BudgetSession.
 func (s *Session) Discarded() {
 	s.turn.Skip()
-	r := s.h.runs.Get().(*run)
-	s.beginPipeline(r)
-	s.advance(r)
+	p := s.h.pipelines.Get().(*pipeline)
+	s.beginPipeline(p)
+	s.advance(p)
 	s.tx.Overflow()
-	r.refuse(resp.ErrRequestTooLarge.Error())
-	s.execute(r)
-	s.endPipeline(r)
+	p.refuse(resp.ErrRequestTooLarge.Error())
+	s.execute(p)
+	s.endPipeline(p)
 }
 
 // Suspend implements resp.BudgetSession. Other connections must not wait for the unread input.
@@ -141,96 +139,93 @@ func (s *Session) awaitTurn(specs []*commands.Spec, cmds []resp.Command) bool {
 	return true
 }
 
-func (s *Session) beginPipeline(r *run) {
+func (s *Session) beginPipeline(p *pipeline) {
 	now := time.Now()
 	s.client.Seen(now)
 	s.exec.loop.request(now)
-	r.exec = &s.exec
-	r.stats.Begin(s.node.Observer, s.client, now)
-	r.out.Begin(output.Target{Conn: s.wire, Client: s.client, State: &s.state, Memory: s.replies, Errors: &r.stats})
+	p.x, p.outage, p.gone, p.ctx = &s.exec, outage{}, false, nil
+	p.stats.Begin(s.node.Observer, s.client, now)
+	p.out.Begin(output.Target{Conn: s.wire, Client: s.client, State: &s.state, Memory: s.replies, Errors: &p.stats})
 }
 
-// endPipeline passes the remaining replies to the connection, and recycles the empty run.
-func (s *Session) endPipeline(r *run) {
-	if r.stats.HasNotes() {
-		r.report()
+// endPipeline passes the remaining replies to the connection, and recycles the empty pipeline.
+func (s *Session) endPipeline(p *pipeline) {
+	if p.stats.HasNotes() {
+		p.report()
 	}
-	if s.sendAll(r); s.state.Closing {
+	if s.sendAll(p); s.state.Closing {
 		s.turn.Closing()
 	}
 	if s.turn.End(); s.state.Closing {
 		s.wire.CloseAfterFlush()
 	}
-	s.h.commands.Add(r.out.Served)
-	s.h.errors.Add(r.stats.Errors)
-	s.exec.loop.answered = r.stats.Began // the last interval has ended by then
-	s.h.runs.Put(r)
+	s.h.commands.Add(p.out.Served)
+	s.h.errors.Add(p.stats.Errors)
+	s.exec.loop.answered = p.stats.Began // the last interval has ended by then
+	s.h.pipelines.Put(p)
 }
 
 // sendAll passes all replies to the connection.
-func (s *Session) sendAll(r *run) {
-	s.finishSubscriptions(r)
-	r.out.Send()
+func (s *Session) sendAll(p *pipeline) {
+	s.finishSubscriptions(p)
+	p.out.Send()
 	s.reads.Sent()
 }
 
-// advance prepares the run for the next command.
-func (s *Session) advance(r *run) {
+// advance prepares the pipeline for the next command.
+func (s *Session) advance(p *pipeline) {
 	s.number++
-	r.number, r.once, s.auth.leases = s.number, nil, nil
-	if len(r.steps) >= runCommands { // refusals count, too
-		s.execute(r)
+	p.number, p.once = s.number, nil
+	if len(p.ops) >= maxOps { // refusals count, too
+		s.execute(p)
 	}
-	if len(r.steps) == 0 {
+	if len(p.ops) == 0 {
 		s.router.Refresh()
 		s.admission.noShortage = false
 	}
 }
 
 // take admits one command and dispatches it. resolved is nil if it is unknown.
-func (s *Session) take(r *run, resolved *commands.Spec, args []string) {
-	ack := s.admission.acknowledgement(resolved, args)
-	if r.acknowledges != (ack != nil) && len(r.steps) > 0 {
-		s.execute(r)
-	}
-	s.advance(r)
-	r.acknowledges = ack != nil
-	if ack != nil {
-		ack.acknowledge(r, s.node.Table, s.router.Owned)
+func (s *Session) take(p *pipeline, resolved *commands.Spec, args []string) {
+	s.advance(p)
+	if p.once = s.admission.acknowledgement(resolved, args); p.once != nil {
+		o := p.newOp(refusalCommand(s.node.Table, commands.StaleOnce))
+		o.extras = &extras{acknowledges: true}
+		s.enqueue(p, o)
 		return
 	}
 	head, args := commands.CutOnce(args)
 	spec, refusal := s.admission.admit(resolved, args)
 	if s.interruptsSubscribing(spec) || head != nil && len(s.subscribing) > 0 {
-		if s.sendAll(r); s.state.Closing {
+		if s.sendAll(p); s.state.Closing {
 			return
 		}
 	}
-	if spec != nil && s.node.Pauses.active() && s.pause(r, spec, args) {
+	if spec != nil && s.node.Pauses.active() && s.pause(p, spec, args) {
 		if s.state.Closing {
 			return
 		}
 		s.admission.noShortage = false
 		_, refusal = s.admission.admit(resolved, args) // its permissions may have changed
 	}
-	s.dispatch(r, head, resolved, args, refusal)
+	s.dispatch(p, head, resolved, args, refusal)
 }
 
-// dispatch puts a command into the run, or runs it after the run, unless it was refused. head is
+// dispatch puts a command into the queue, or runs it after the queue, unless it was refused. head is
 // its ONCE, or nil.
-func (s *Session) dispatch(r *run, head []string, spec *commands.Spec, args []string, refusal string) {
+func (s *Session) dispatch(p *pipeline, head []string, spec *commands.Spec, args []string, refusal string) {
 	if head != nil {
-		r.once, refusal = s.admission.admitOnce(head, spec, args, refusal)
+		p.once, refusal = s.admission.admitOnce(head, spec, args, refusal)
 	}
 	if refusal != "" {
-		s.reject(r, args, s.tx.Refuse(args, refusal))
+		s.reject(p, args, s.tx.Refuse(args, refusal))
 		return
 	}
-	if len(r.steps) == 0 && r.stats.HasNotes() && spec.Conn == nil {
-		r.report() // the run is timed apart from the fast local commands before it
+	if len(p.ops) == 0 && p.stats.HasNotes() && spec.Conn == nil {
+		p.report() // the queue is timed apart from the fast local commands before it
 	}
 	if s.tx.Queues(spec) {
-		s.queue(r, spec, args)
+		s.queue(p, spec, args)
 		return
 	}
 	if s.reads.Active() {
@@ -238,33 +233,32 @@ func (s *Session) dispatch(r *run, head []string, spec *commands.Spec, args []st
 	}
 	switch s.monitor(spec, args); {
 	case spec.Is(trait.ChangeFeed):
-		s.changes(r, spec, args)
+		s.changes(p, spec, args)
 	case spec.Is(trait.Lease):
-		s.lease(r, spec, args)
+		s.lease(p, spec, args)
 	case spec.Flags&commands.InSession != 0:
-		s.transaction(r, spec, args)
+		s.transaction(p, spec, args)
 	case spec.Is(trait.Subscribes | trait.Unsubscribes):
-		s.subscribe(r, spec, args)
+		s.subscribe(p, spec, args)
 	case spec.Flags&commands.Exports != 0:
-		s.export(r, spec, args)
+		s.export(p, spec, args)
 	case spec.Conn != nil:
-		s.answerLocal(r, spec, args)
+		s.answerLocal(p, spec, args)
 	case s.node.blocks(spec, args):
-		s.execute(r)
-		s.block(r, spec, args)
+		s.block(p, spec, args)
 	default:
-		s.join(r, spec, args)
+		s.join(p, spec, args, nil)
 	}
 }
 
 // reject answers a command that will not run.
-func (s *Session) reject(r *run, args []string, text string) {
-	if r.stats.Rejected(s.node.Table, args); r.once == nil {
-		r.refuse(text)
+func (s *Session) reject(p *pipeline, args []string, text string) {
+	if p.stats.Rejected(s.node.Table, args); p.once == nil {
+		p.refuse(text)
 		return
 	}
 	spec, args := refusalCommand(s.node.Table, text)
-	s.join(r, spec, args)
+	s.join(p, spec, args, nil)
 }
 
 // monitor feeds a command to MONITOR. Queued commands appear just before their EXEC.

@@ -12,13 +12,13 @@ import (
 func TestTimeoutsShareContexts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := timeouts{after: earlyFraction * time.Second, looping: new(testnode.State).Looping}
-		first := p.begin(false)
+		first := p.begin(time.Now(), false)
 		time.Sleep(time.Second)
-		if p.begin(false) != first {
+		if p.begin(time.Now(), false) != first {
 			t.Error("a second apart, and each has a context of its own")
 		}
 		time.Sleep(time.Millisecond)
-		second := p.begin(false)
+		second := p.begin(time.Now(), false)
 		time.Sleep((earlyFraction - 1) * time.Second)
 		if first.Err() == nil || second.Err() != nil {
 			t.Errorf("the first ended with %v, the second with %v", first.Err(), second.Err())

@@ -152,8 +152,8 @@ func TestRefusalsAreSentOnTheWay(t *testing.T) {
 	answered := 0 // bytes, when the last command was looked at
 	r.node.Replication = loadingNode{r.host, func() { answered = len(r.wire.out) }}
 	const refusal = "-LOADING Redis is loading the dataset in memory|"
-	r.expect(t, strings.Repeat("GET a\n", 3*runCommands), strings.Repeat(refusal, 3*runCommands))
-	if waited := len(r.wire.out) - answered; waited > runCommands*(len(refusal)+1)+output.SendAt {
+	r.expect(t, strings.Repeat("GET a\n", 3*maxOps), strings.Repeat(refusal, 3*maxOps))
+	if waited := len(r.wire.out) - answered; waited > maxOps*(len(refusal)+1)+output.SendAt {
 		t.Errorf("%d bytes of refusals waited at once", waited)
 	}
 }

@@ -14,25 +14,6 @@ type knownFailure struct {
 
 // knownFailures should be empty. Remove a row with the change that fixes it.
 var knownFailures = []knownFailure{
-	// A node that was paused lets a revoked user write on all but one of its connections.
-	{"revoked-user-writes", `^revoked user: .* after its revocation`, (*history).hadFault},
-	// The rest of a pipeline across groups is not checked against the current ACL rules.
-	{"acl-revoked-in-pipeline", `^revoked user: .* in the rest of a pipeline`, (*history).hadGroups},
-	// Scripts on a busy key stop sharing transactions after a stall.
-	{"hot-script-collapse", `^collapsed rate: |"hot:\d+"\]\] .* CLUSTERDOWN`, func(h *history) bool { return h.has("hot-key") && h.hadGroups() }},
-	// Commands of a pipeline run although an earlier one has timed out in another group.
-	{"outage-splits-pipeline", `^split pipeline: `, (*history).hadGroups},
-	// CHANGES reports how the copies of pipelined scripts differ, not what the scripts did.
-	{"changes-misses-script-set", `^wrong events: .* of EVAL$`, (*history).hadGroups},
-	// PUBLISH passes the hold on its channel.
-	{"publish-overtaken", `^message order: .*\["done" "queued"\]`, (*history).hadGroups},
-	// A message is delivered ahead of a subscription that it counts.
-	{"counted-message-lost", `^lost message: a counted subscriber .*\["done"\]`, (*history).hadGroups},
-	// A repeated ONCE pop across groups sleeps while its first attempt takes the job.
-	{"once-pop-stranded", `^stranded pop: `, (*history).hadGroups},
-	// A node takes group 0's feature version for that of a group which has not been raised yet.
-	{"group-version-guessed", `ERR unknown command 'coordd\.`, func(h *history) bool { return strings.Contains(h.sim.History(), "== raising") }},
-
 	// leave-on-shutdown gives up after request-timeout, and the node exits with status 0.
 	{"leave-outruns-copy", `^needed after its exit: `, nil},
 	// New nodes with bootstrap-expect form a cluster of their own while the members are silent.
@@ -50,12 +31,6 @@ func knownFailureFor(h *history, message string) *knownFailure {
 		}
 	}
 	return nil
-}
-
-func (h *history) hadFault() bool { return strings.Contains(h.sim.History(), "== episode") }
-
-func (h *history) hadGroups() bool {
-	return h.groups > 1 || strings.Contains(h.sim.History(), "== reshard")
 }
 
 // lastDid reports whether the last episode has such an event.

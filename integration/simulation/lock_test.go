@@ -134,6 +134,7 @@ func TestRenewalsDoNotStarveWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 4, "--groups 2 --replicas 3", func(t *testing.T, c *sim.Cluster) {
+				time.Sleep(10 * time.Second) // the leaders spread, which pauses writes for several round trips
 				for i := range 40 {
 					conn := c.Nodes[i%4].Dial(t)
 					defer callEvery(t, time.Duration(50+7*i)*time.Millisecond, func(int) error {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"hash/maphash"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/commands"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -76,13 +78,14 @@ func (p *player) observe(step sequenceStep) (lines []string) {
 	}
 	p.mu.Lock()
 	events := p.events
-	p.events = map[string][]string{}
+	lines = append(lines, fmt.Sprint("touched: ", slices.Sorted(maps.Keys(p.touched))))
+	p.events, p.touched = map[string][]string{}, map[string]bool{}
 	p.mu.Unlock()
 	if step.action == moveSlot { // the waiters of a lock are announced again in its new group
 		events[step.key] = slices.DeleteFunc(events[step.key], func(e string) bool { return strings.Contains(e, "lockwait") })
 	}
 	for _, key := range sequenceKeys {
-		if len(step.calls) == 0 || slices.ContainsFunc(step.calls, func(args []string) bool { return slices.Contains(args, key) }) {
+		if len(step.calls) == 0 || step.names(key) {
 			events[key] = append(events[key], "") // some changes have no event
 		}
 	}
@@ -93,6 +96,62 @@ func (p *player) observe(step sequenceStep) (lines []string) {
 		}
 	}
 	return lines
+}
+
+func (s sequenceStep) names(key string) bool {
+	return slices.ContainsFunc(s.calls, func(args []string) bool { return slices.Contains(args, key) })
+}
+
+// usage returns the statistics and the keys that were used since its last call.
+func (p *player) usage() (hits, misses uint64, used []string) {
+	for group := range p.cluster.Map().Groups {
+		stats := p.cluster.Engine(group).CacheStats()
+		hits, misses = hits+stats.Hits, misses+stats.Misses
+	}
+	for _, key := range sequenceKeys {
+		p.cluster.Engine(p.owner(key)).Inspect(time.Now().UnixMilli(), func(tx *store.Tx) {
+			if tx.Type(key) != store.NoneType && tx.Usage(key).Idle < time.Hour.Milliseconds() {
+				used = append(used, key)
+			}
+			tx.SetUsage(key, 2*3600, -1)
+		})
+	}
+	return hits, misses, used
+}
+
+// usesKeysOnce reports whether the statistics and access times of a step are independent of the groups. A blocked client
+// looks at each key, a script runs again when it reaches an undeclared one, a read may run before WATCH fails elsewhere,
+// and a command that is split does not use the keys that it only checks. Undoing a command that exceeds a limit resets
+// access times, and SWAPDB brings in those that usage has not set.
+func (p *player) usesKeysOnce(step sequenceStep) bool {
+	differs := func(args []string) bool {
+		keys := slices.DeleteFunc(slices.Clone(sequenceKeys), func(key string) bool { return !slices.Contains(args, key) })
+		spec, _ := p.node.table.Resolve(args)
+		maySplit := step.action != sendInScript && (len(keys) > 1 && spec.Flags&commands.Write != 0 || args[0] == "LEASE" || args[0] == "FENCE")
+		return maySplit || args[0] == "SWAPDB" || slices.Contains(args, "500000000")
+	}
+	return len(step.calls) > 0 && step.action != sendBlocking && step.action != sendWatching &&
+		(step.action != sendInScript || step.key == sequenceKeys[0]) && !slices.ContainsFunc(step.calls, differs)
+}
+
+// changes returns the events of CHANGES since its last call, without their revisions.
+func (p *player) changes() (lines []string) {
+	reply := p.ask([]string{"CHANGES", "PREFIX", "key", "FROM", cmp.Or(p.cursor, "$"), "COUNT", "100000"})[0]
+	if p.cursor = ""; reply.IsError() {
+		return append(p.changes(), reply.Str)
+	}
+	p.cursor = reply.Elems[0].Str
+	events := reply.Elems[1].Elems
+	if len(events) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(events, func(a, b resp.Reply) int {
+		return cmp.Or(strings.Compare(a.Elems[2].Str, b.Elems[2].Str), strings.Compare(a.Elems[3].Str, b.Elems[3].Str))
+	})
+	for _, event := range events {
+		lines = append(lines, "change: "+p.show(resp.Array(event.Elems[1:]...), false))
+	}
+	return append(lines, p.changes()...)
 }
 
 func (p *player) describe(db int, key string) (lines []string) {
@@ -119,14 +178,25 @@ func (p *player) describe(db int, key string) (lines []string) {
 func transcribe(t *testing.T, groups int, steps []sequenceStep) (seen [][]string) {
 	synctest.Test(t, func(t *testing.T) {
 		p, now := newPlayer(newSimulation(t, groups)), time.Now()
+		p.changes()
 		for _, step := range steps {
 			var lines []string
+			hitsBefore, missesBefore, _ := p.usage()
+			reading := slices.ContainsFunc(steps[:len(seen)], func(s sequenceStep) bool { return s.action == sendBlocking && s.calls[0][0] == "XREAD" })
 			for i, reply := range p.play(step) {
 				lines = append(lines, fmt.Sprintf("reply %d: %s", i, p.showReply(step.calls[i], reply)))
 			}
+			if hits, misses, used := p.usage(); p.usesKeysOnce(step) && !reading {
+				used = slices.DeleteFunc(used, func(key string) bool { return !step.names(key) })
+				lines = append(lines, fmt.Sprintf("%d hits, %d misses, used %s", hits-hitsBefore, misses-missesBefore, used))
+			}
 			now = now.Add(stepTime + step.wait)
 			p.advance(now)
-			seen = append(seen, append(lines, p.observe(step)...))
+			lines = append(lines, p.observe(step)...)
+			if changes := p.changes(); len(step.calls) < 100 { // beyond 4 MB of events, copies report only the final values
+				lines = append(lines, changes...)
+			}
+			seen = append(seen, lines)
 		}
 		p.expireAll()
 		seen = append(seen, p.observe(sequenceStep{}))

@@ -36,17 +36,27 @@ var tokenPattern = regexp.MustCompile(`\b(?:9000)?770\d{7}\b`) // or an ID of SC
 type player struct {
 	*simulation
 	client   pipeClient
+	listener pipeClient
 	blocked  []pipeClient
 	returned map[string]string // for the $NAME of cases
 	leases   []string
-	requests int // under ONCE
+	requests int    // under ONCE
+	cursor   string // of CHANGES
 }
 
 func newPlayer(s *simulation) *player {
 	s.start()
-	s.write(s.dial(1024), []string{"SUBSCRIBE", sequenceKeys[0]}, []string{"SSUBSCRIBE", sequenceKeys[1]}, []string{"PSUBSCRIBE", "key*"})
+	p := &player{simulation: s, client: s.dial(1024), listener: s.dial(1), returned: map[string]string{}}
+	p.subscribe()
+	return p
+}
+
+// subscribe replaces the subscriber, whom the restore of a group disconnects.
+func (p *player) subscribe() {
+	p.listener.Close()
+	p.listener = p.dial(1024)
+	p.write(p.listener, []string{"SUBSCRIBE", sequenceKeys[0]}, []string{"SSUBSCRIBE", sequenceKeys[1]})
 	synctest.Wait()
-	return &player{simulation: s, client: s.dial(1024), returned: map[string]string{}}
 }
 
 // play returns a reply for each call of a step, unless the first one blocks.
@@ -63,6 +73,8 @@ func (p *player) play(s sequenceStep) (replies []resp.Reply) {
 		}
 	case restoreGroup:
 		p.reload(p.cluster.Engine(p.owner(s.key)))
+		synctest.Wait()
+		p.subscribe()
 	case sendBlocking:
 		p.block(calls[0], calls[1:])
 	case sendAlone:

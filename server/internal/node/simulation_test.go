@@ -37,8 +37,9 @@ type simulation struct {
 	port    pipeListener
 	stop    func() // leaves only the groups
 
-	mu     sync.Mutex          // guards events
-	events map[string][]string // by key or channel
+	mu      sync.Mutex          // guards events and touched
+	events  map[string][]string // by key or channel
+	touched map[string]bool     // the keys that WATCH and client-side caches take for changed
 }
 
 const (
@@ -51,7 +52,7 @@ func newSimulation(t *testing.T, groups int) *simulation {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &simulation{T: t, node: n, port: make(pipeListener), events: map[string][]string{}}
+	s := &simulation{T: t, node: n, port: make(pipeListener), events: map[string][]string{}, touched: map[string]bool{}}
 	n.raft.SetInitialGroups(groups)
 	s.cluster = shardtest.New(n.table, groups, s.prepare)
 	s.groups = s.cluster.Node(s.deliver, 0, 1, 2, 3) // the other two are remote
@@ -81,6 +82,7 @@ func (s *simulation) start() {
 	n.hub.SetEvents(simulatedEvents)
 	n.hub.Start(pubsub.Cluster{Origin: "node", Start: 1, Cluster: s.groups})
 	for group := range s.cluster.Map().Groups {
+		s.groups.Group(group).WantTouched()
 		s.cluster.Do(group, commands.RequestLimits{Steps: 5_000_000, Budget: simulatedBudget}.Command()...)
 		s.cluster.Do(group, script.SetLimits(lua.Limits{Steps: 5_000_000, Bytes: simulatedBudget})...)
 	}
@@ -117,6 +119,9 @@ func (s *simulation) deliver(group int, e *commands.Effects) {
 	note := func(name string, event ...any) {
 		name = strings.Clone(name) // it may alias the entry
 		s.events[name] = append(s.events[name], fmt.Sprintf("%.20q", event))
+	}
+	for _, touch := range e.Touched {
+		s.touched[fmt.Sprintf("%.20s in database %d", touch.Key, touch.DB)] = true
 	}
 	for _, effect := range e.Emitted {
 		switch e := effect.(type) {

@@ -14,11 +14,11 @@ import (
 	"coordd/resp"
 )
 
-// Errors after which nothing was changed. Each text is the reply.
-var (
-	ErrMoving       = errors.New("CLUSTERDOWN the slot did not finish moving to another group within the request timeout; nothing was changed")
-	ErrRulesChanged = errors.New("NOPERM ACL rules changed before the command ran; nothing was changed")
-)
+// ErrMoving is an error after which nothing was changed. Its text is the reply.
+var ErrMoving = errors.New("CLUSTERDOWN the slot did not finish moving to another group within the request timeout; nothing was changed")
+
+// RulesChanged is the reply to a command that is no longer allowed when its turn comes.
+const RulesChanged = "NOPERM ACL rules changed before the command ran; nothing was changed"
 
 // Replies to a write that may have changed data.
 const (
@@ -44,7 +44,7 @@ func (c Classifier) Unknown(err error) bool {
 }
 
 func isReply(err error) bool {
-	return errors.Is(err, ErrRulesChanged) || errors.Is(err, ErrMoving) || errors.Is(err, crossgroup.ErrHeld)
+	return errors.Is(err, ErrMoving) || errors.Is(err, crossgroup.ErrHeld)
 }
 
 // Reply returns the reply to a command that failed with err.

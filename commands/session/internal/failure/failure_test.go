@@ -19,7 +19,6 @@ func TestOnlyAWriteThatMayHaveRunIsUnknown(t *testing.T) {
 		{lost, false, NoLeader(time.Second)},
 		{fmt.Errorf("group 1: %w", unavailable), true, NoLeader(time.Second)},
 		{ErrMoving, true, ErrMoving.Error()},
-		{ErrRulesChanged, true, ErrRulesChanged.Error()},
 	} {
 		if got := c.Reply(test.err, test.write).Str; got != test.want {
 			t.Errorf("%v, write %v: got %q, want %q", test.err, test.write, got, test.want)

@@ -1,7 +1,7 @@
 // Package fanout answers the commands that need several groups.
 //
 // A command is either sent to its groups in parallel, split by key (MGET, DEL) or by slot (DBSIZE,
-// FLUSHALL), or it reads one group after another when its reply is due (SCAN and the listings).
+// FLUSHALL), or it reads one group after another (SCAN and the listings).
 // During a slot migration a group refuses some of its part. A split command then sends only the
 // rest again, so it runs exactly once for each key or slot.
 package fanout
@@ -15,48 +15,30 @@ import (
 	"coordd/resp"
 )
 
-// Run is the batch of commands that a session is about to execute.
-type Run interface {
-	// Add queues a call for the current round.
-	Add(group int, spec *commands.Spec, args []string) Ref
-	// Result returns the outcome of a call whose round has been executed.
-	Result(Ref) Result
-	// Read executes a read at once. The run must not have writes.
-	Read(group int, spec *commands.Spec, args []string) resp.Reply
-	// NextRound must follow a change of the layout.
-	NextRound()
+// Sender runs the parts of one command.
+type Sender interface {
+	// Send runs calls of different groups in parallel.
+	Send(calls ...Call) []Result
+	// Await waits until a part that a group has refused may be sent again. The layout may change.
+	Await(group int, refusal resp.Reply) error
+	// AsUser adds the user's ACL rules to a read.
+	AsUser(spec *commands.Spec, args []string) (*commands.Spec, []string)
 }
 
-// Ref locates a call in a Run. The calls of one group in one round have the same Share.
-type Ref struct{ Share, Call int }
+// Call is one group's part.
+type Call struct {
+	Group int
+	Spec  *commands.Spec
+	Args  []string
+}
 
-// Result is the outcome of a call.
+// Result is the outcome of a Call. The reply may be a refusal.
 type Result struct {
-	Reply   resp.Reply
-	Err     error
-	Refused bool // the group did not run it, or not all of it
-	Partial bool // it ran on some keys, and Reply is for Unwrap
+	Reply resp.Reply
+	Err   error
 }
 
-// Gatherer builds the reply to a command after its calls have been executed.
-type Gatherer interface{ Gather() resp.Reply }
-
-// Rerouter is a Gatherer whose calls can be refused.
-type Rerouter interface {
-	Gatherer
-	// Collect takes the results of a round and reports whether work is left.
-	Collect() (unfinished bool)
-	// Reroute adds that work to the next round.
-	Reroute()
-}
-
-// GatherFunc is a Gatherer that has no calls in the run.
-type GatherFunc func() resp.Reply
-
-// Gather implements Gatherer.
-func (f GatherFunc) Gather() resp.Reply { return f() }
-
-// Planner starts the multi-group commands of one connection.
+// Planner runs the multi-group commands of one connection.
 type Planner struct {
 	*routing.Router
 	Table     *commands.Table
@@ -68,50 +50,69 @@ type Planner struct {
 // command is a command in progress.
 type command struct {
 	*Planner
-	run  Run
+	Sender
 	spec *commands.Spec
 	args []string
 }
 
-// Start begins a command that is not routed by its keys, or returns nil if one group can answer it.
-func (p *Planner) Start(run Run, spec *commands.Spec, args []string) Gatherer {
-	c, wide := command{p, run, spec, args}, spec.Flags&commands.AllShards != 0
-	switch {
-	case wide && spec.Flags&commands.Write != 0:
-		return c.everywhere()
-	case p.Groups == 1:
+// Covers reports whether a command is for Run although it is not routed by keys.
+func (p *Planner) Covers(spec *commands.Spec) bool {
+	const wideWrite = commands.AllShards | commands.Write
+	return spec.Flags&wideWrite == wideWrite || p.Groups > 1 && isWide(spec)
+}
+
+func isWide(spec *commands.Spec) bool {
+	return spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.Listing|trait.RandomKey)
+}
+
+// Run answers such a command, or else splits it by its keys. partial, if not nil, is the reply of a group
+// that has already run it on some of them.
+func (p *Planner) Run(s Sender, spec *commands.Spec, args []string, partial *resp.Reply) resp.Reply {
+	switch c := (command{p, s, spec, args}); {
+	case !isWide(spec):
+		return c.byKey(partial)
+	case spec.Is(trait.Listing):
+		return c.list()
 	case spec.Is(trait.Scan):
 		return c.scan()
 	case spec.Is(trait.RandomKey):
-		return &randomKey{c.everywhere(), command{p, run, p.Table.Lookup("dbsize"), []string{"dbsize"}}.everywhere()}
-	case wide:
-		return c.everywhere()
+		return c.randomKey()
+	default:
+		return c.mergeSlots(c.bySlot())
 	}
-	return nil
 }
 
 // ReadKey runs "spec key" in the group that owns the key, wherever it moves.
-func (p *Planner) ReadKey(run Run, spec *commands.Spec, key string) resp.Reply {
-	for wait := (routing.MoveWait{}); ; run.NextRound() {
-		if reply := run.Read(p.GroupOfKey(key), spec, []string{spec.Name, key}); !commands.IsWrongGroup(reply) {
+func (p *Planner) ReadKey(s Sender, spec *commands.Spec, key string) resp.Reply {
+	for c := (command{Planner: p, Sender: s}); ; {
+		reply := c.read(p.GroupOfKey(key), spec, []string{spec.Name, key})
+		if !commands.IsWrongGroup(reply) {
 			return reply
 		}
-		if err := p.AwaitMove(&wait); err != nil {
+		if err := s.Await(p.GroupOfKey(key), reply); err != nil {
 			return p.Failures.Reply(err, false)
 		}
 	}
+}
+
+func (c command) read(group int, spec *commands.Spec, args []string) resp.Reply {
+	result := c.Send(Call{group, spec, args})[0]
+	if result.Err != nil {
+		return c.Failures.Reply(result.Err, false)
+	}
+	return result.Reply
 }
 
 // readSlots runs a read of the whole keyspace in a group. It also returns which of the group's
 // slots were covered. The reply may cover others too.
 func (c command) readSlots(group int) (slots.Set, resp.Reply) {
 	if c.Epoch == 0 { // cheaper, and refused once the group takes part in a move
-		if reply := c.run.Read(group, c.spec, c.args); !commands.IsWrongGroup(reply) {
+		if reply := c.read(group, c.spec, c.args); !commands.IsWrongGroup(reply) {
 			return c.Owned[group], reply
 		}
 	}
 	spec, args := c.onSlots(c.Texts[group])
-	return Unwrap(c.run.Read(group, spec, args))
+	return Unwrap(c.read(group, spec, args))
 }
 
 // onSlots limits the command to a set of slots.

@@ -13,37 +13,37 @@ import (
 	"coordd/ring"
 )
 
-// echoRun answers each key with its name, and refuses the first call.
-type echoRun struct {
-	Run
+// echoSender answers each key with its name, and refuses the first call.
+type echoSender struct {
+	Sender
 	calls []string
 }
 
-func (r *echoRun) Add(_ int, _ *commands.Spec, args []string) Ref {
-	r.calls = append(r.calls, strings.Join(args[1:], " "))
-	return Ref{Call: len(r.calls) - 1}
-}
+func (*echoSender) Await(int, resp.Reply) error { return nil }
 
-func (r *echoRun) Result(ref Ref) Result {
-	var keys []resp.Reply
-	for key := range strings.FieldsSeq(r.calls[ref.Call]) {
-		keys = append(keys, resp.Simple(key))
+func (s *echoSender) Send(calls ...Call) (results []Result) {
+	for _, c := range calls {
+		reply := resp.Array()
+		for _, key := range c.Args[1:] {
+			reply.Elems = append(reply.Elems, resp.Simple(key))
+		}
+		if s.calls == nil {
+			reply = commands.WrongGroup()
+		}
+		s.calls, results = append(s.calls, strings.Join(c.Args[1:], " ")), append(results, Result{Reply: reply})
 	}
-	return Result{Reply: resp.Array(keys...), Refused: ref.Call == 0}
+	return results
 }
 
 func TestOnlyRefusedKeysAreSentAgain(t *testing.T) {
 	cluster := shard.Fixed(make([]shard.Group, 2), func(slot uint16) int { return int(slot) / 8192 })
-	p, run := &Planner{Router: &routing.Router{Node: &routing.Node{Cluster: cluster, HasLeader: func(int) bool { return true }}}}, &echoRun{}
+	p, run := &Planner{Router: &routing.Router{Node: &routing.Node{Cluster: cluster, HasLeader: func(int) bool { return true }}}}, &echoSender{}
 	p.Refresh()
-	mget := p.SplitByKey(run, &commands.Spec{Flags: commands.Read}, []string{"MGET", "a", "b", "{a}2"}, nil)
-	for mget.Collect() {
-		mget.Reroute()
-	}
-	if want := []string{"b", "a {a}2", "b"}; !slices.Equal(run.calls, want) {
+	mget := p.Run(run, &commands.Spec{Flags: commands.Read}, []string{"MGET", "a", "b", "{a}2"}, nil)
+	if want := []string{"a {a}2", "b", "a {a}2"}; !slices.Equal(run.calls, want) {
 		t.Errorf("sent %q, want %q", run.calls, want)
 	}
-	if got := string(mget.Gather().Append(nil, resp.RESP2)); got != "*3\r\n+a\r\n+b\r\n+{a}2\r\n" {
+	if got := string(mget.Append(nil, resp.RESP2)); got != "*3\r\n+a\r\n+b\r\n+{a}2\r\n" {
 		t.Errorf("gathered %q", got)
 	}
 }

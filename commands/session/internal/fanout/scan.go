@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"coordd/commands"
-	"coordd/commands/session/internal/routing"
 	"coordd/commands/shard"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -32,21 +31,16 @@ type scanPage struct {
 	covered slots.Set
 }
 
-func (c command) scan() Gatherer {
+func (c command) scan() resp.Reply {
 	c.args = slices.Clone(c.args)
 	w := &scanWalk{command: c}
 	w.scanScope, w.from = c.decodeCursor()
-	return w
-}
-
-func (w *scanWalk) Gather() resp.Reply {
 	if w.from >= scanEnd {
 		return w.invalid()
 	}
 	var (
 		pages  [ring.MaxGroups]*scanPage
 		keys   []resp.Reply
-		wait   routing.MoveWait
 		remote int
 	)
 	for position := w.from; position < scanEnd; {
@@ -56,11 +50,10 @@ func (w *scanWalk) Gather() resp.Reply {
 		case !w.slots.Has(slot):
 			position = w.after(slot)
 		case page != nil && !page.covered.Has(slot):
-			if err := w.AwaitMove(&wait); err != nil {
+			if err := w.Await(group, commands.WrongGroup()); err != nil {
 				return w.Failures.Reply(err, false)
 			}
 			clear(pages[:])
-			w.run.NextRound()
 		case page != nil && position < page.next:
 			keys = page.take(keys, slot)
 			if position = page.next; position>>slotShift > uint64(slot) {

@@ -1,8 +1,8 @@
 // Package routing finds the group for a command, and follows slot migration.
 //
 // The slot map is only a hint: a group refuses commands for slots that it does not serve. A
-// Router therefore keeps one Layout while a round of commands is routed, so that all commands on
-// a slot reach one group in order, and takes a newer one after a refusal (AwaitMove).
+// Router therefore keeps one Layout while a queue of commands is routed, so that all commands on
+// a slot reach one group in order, and takes a newer one after a refusal.
 package routing
 
 import (

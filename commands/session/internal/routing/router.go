@@ -2,13 +2,11 @@ package routing
 
 import (
 	"cmp"
-	"context"
 	"math/bits"
 	"sync/atomic"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/session/internal/failure"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
 	"coordd/ring"
@@ -94,7 +92,7 @@ type Router struct {
 	State *commands.ClientState
 }
 
-// Refresh takes the newest layout. No round may be in progress.
+// Refresh takes the newest layout. The commands that have not run must be routed again.
 func (r *Router) Refresh() { r.Layout = r.Current() }
 
 // GroupOf finds the group that runs a command; one is false if its keys are in several.
@@ -129,37 +127,4 @@ func (r *Router) scoped() bool { return r.Scope != nil && r.State.Name != comman
 // no slot answers for all.
 func (r *Router) activeInScope() commands.GroupSet {
 	return cmp.Or(r.Scope.Groups()&r.Active, r.Active)
-}
-
-// MoveWait is the state of one request that waits for slots to move.
-type MoveWait struct {
-	Deadline time.Time // set by the first wait
-	repeats  int       // attempts that the current map has failed
-}
-
-// Until returns a context that ends with the request's time for waiting.
-func (r *Router) Until(w *MoveWait) (context.Context, context.CancelFunc) {
-	if w.Deadline.IsZero() {
-		w.Deadline = time.Now().Add(r.Timeout)
-	}
-	return context.WithDeadline(context.Background(), w.Deadline)
-}
-
-// AwaitMove prepares another attempt after a refusal, or returns failure.ErrMoving. A refusal
-// normally means that a new map is coming, so attempts with the same map back off.
-func (r *Router) AwaitMove(w *MoveWait) error {
-	ctx, cancel := r.Until(w)
-	defer cancel()
-	stale := r.Map
-	for range 1 << w.repeats {
-		if ctx.Err() != nil || r.Cluster.AwaitMap(ctx, stale) != nil {
-			return failure.ErrMoving
-		}
-		if r.Refresh(); r.Map != stale {
-			w.repeats = 0
-			return nil
-		}
-	}
-	w.repeats++
-	return nil
 }

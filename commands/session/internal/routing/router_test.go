@@ -3,11 +3,9 @@ package routing
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/session/internal/failure"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
 )
@@ -29,13 +27,4 @@ func TestLeasesAreSpreadOverGroupsWithALeader(t *testing.T) {
 	if want := []int{2, 2, 0}; !slices.Equal(got, want) {
 		t.Errorf("got groups %v, want %v", got, want)
 	}
-}
-
-func TestAwaitMoveEndsAtTheTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, began := newRouter(), time.Now()
-		if err := r.AwaitMove(&MoveWait{}); err != failure.ErrMoving || time.Since(began) != r.Timeout {
-			t.Errorf("got %v after %v", err, time.Since(began))
-		}
-	})
 }

@@ -60,15 +60,20 @@ func (t *Transaction) Group(r *routing.Router, group int) (_ int, one bool) {
 	return group, true
 }
 
+// Name returns that of the log command, which depends on whether the transaction writes.
+func (t *Transaction) Name() string {
+	if slices.ContainsFunc(t.Queue, func(q Command) bool { return q.Denied == "" && q.Spec.Data != nil && q.Spec.Flags&commands.Write != 0 }) {
+		return commands.ExecName
+	}
+	return commands.ViewName
+}
+
 // Encode returns the transaction as one command, in which each call has the database that is
 // selected at its turn. callOf returns the call for a data command, and the optional one that starts
 // a subscription at its position. If the transaction also unsubscribes, both happen after it.
 func (t *Transaction) Encode(db int, callOf func(q *Command, readOnly bool) []string) []string {
-	work, readOnly, unsubscribes := commands.Transaction{Watched: t.Watched}, true, false
-	for _, q := range t.Queue {
-		readOnly = readOnly && (q.Denied != "" || q.Spec.Data == nil || q.Spec.Flags&commands.Write == 0)
-		unsubscribes = unsubscribes || q.Spec.Is(trait.Unsubscribes)
-	}
+	work, readOnly := commands.Transaction{Watched: t.Watched}, t.Name() == commands.ViewName
+	unsubscribes := slices.ContainsFunc(t.Queue, func(q Command) bool { return q.Spec.Is(trait.Unsubscribes) })
 	for i := range t.Queue {
 		switch q := &t.Queue[i]; {
 		case q.Denied != "":

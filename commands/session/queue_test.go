@@ -48,17 +48,17 @@ func TestRuns(t *testing.T) {
 // A very long pipeline is handed over in parts of bounded size.
 func TestRunsAreBounded(t *testing.T) {
 	r := newRig(t, 1)
-	out := r.serve(strings.Repeat("SET a 1\n", runCommands+10))
-	if want := []int{runCommands, 10}; !slices.Equal(r.logs[0].Proposed, want) {
+	out := r.serve(strings.Repeat("SET a 1\n", maxOps+10))
+	if want := []int{maxOps, 10}; !slices.Equal(r.logs[0].Proposed, want) {
 		t.Errorf("proposals of %v commands, want %v", r.logs[0].Proposed, want)
 	}
-	if want := strings.Repeat("+OK|", runCommands+10); out != want {
+	if want := strings.Repeat("+OK|", maxOps+10); out != want {
 		t.Errorf("%d bytes of replies, want %d", len(out), len(want))
 	}
 
 	r = newRig(t, 1)
-	r.node.MaxCommand = runBytes
-	value := strings.Repeat("x", runBytes/3)
+	r.node.MaxCommand = segmentBytes
+	value := strings.Repeat("x", segmentBytes/3)
 	var cmds []resp.Command
 	for range 4 {
 		cmds = append(cmds, resp.Command{Args: []string{"SET", "a", value}})
@@ -72,12 +72,11 @@ func TestRunsAreBounded(t *testing.T) {
 // What a session keeps between pipelines must be small: there may be many
 // thousands of idle connections.
 func TestIdleSessionIsSmall(t *testing.T) {
-	r := new(run)
-	r.steps = make([]step, 1, keepCalls+1)
-	r.shareOf(0).calls = make([]call, 1, keepCalls+1)
-	r.shares[0].views = make([]resp.Reply, 1, keepCalls+1)
-	r.reset()
-	if cap(r.steps)+cap(r.shares[0].calls)+cap(r.shares[0].views) != 0 {
+	q := queue{ops: make([]op, 1, keepOps+1)}
+	s := q.plan.segmentOf(0)
+	s.ops, s.wires = make([]*op, 1, keepOps+1), make([][]byte, 1, keepOps+1)
+	q.reset()
+	if cap(q.ops)+cap(s.ops)+cap(s.wires) != 0 {
 		t.Error("a large buffer was kept")
 	}
 }

@@ -1,0 +1,190 @@
+package session
+
+import (
+	"slices"
+	"strings"
+
+	"coordd/commands"
+	"coordd/commands/crossgroup"
+	"coordd/commands/session/internal/routing"
+	"coordd/commands/session/internal/txn"
+	"coordd/commands/trait"
+	"coordd/resp"
+)
+
+// op is a command in a queue.
+type op struct {
+	// As it was admitted.
+	number uint64
+	spec   *commands.Spec // nil if it was refused or queued; the log command for EXEC
+	args   []string
+	rules  commands.Judge   // that have allowed it
+	once   *onceRequest     // may be nil
+	tx     *txn.Transaction // of EXEC
+	leased bool             // its leases are confirmed
+	slow   bool             // a read that must not go through the log
+	extras *extras          // may be nil
+
+	// Where it runs. Both change with the layout.
+	route  route
+	groups commands.GroupSet // of its declared keys
+	call   call
+
+	stop *stop // may be nil
+	result
+}
+
+// extras is what only some ops have.
+type extras struct {
+	derived      bool               // its call is a part or an attempt of the command, and is never encoded again
+	acknowledges bool               // see isAcknowledgement
+	spans        bool               // a group has found that its script needs other groups
+	partial      *resp.Reply        // of a group that ran it on some of its keys only
+	blocked      *blocked           // set if it may wait for data
+	options      crossgroup.Request // for a run across groups
+	// finish, if set, makes the reply to the client of the result.
+	finish func(resp.Reply, error) resp.Reply
+}
+
+// route says which runners can answer an op.
+type route uint8
+
+const (
+	inGroup      route = iota // one group
+	acrossGroups              // several, atomically
+	scattered                 // several, each for its own part
+)
+
+// call is an op as a group takes it, before the metadata of a proposal is added.
+type call struct {
+	spec   *commands.Spec
+	args   []string
+	script int // commands.ScriptPosition
+	size   int
+}
+
+func newCall(spec *commands.Spec, args []string) call {
+	return call{spec, args, commands.ScriptPosition(spec, args), size(args)}
+}
+
+// stop says why an attempt has ended at an op without answering it.
+type stop struct {
+	waits   bool       // the backoff must precede the next attempt
+	refusal resp.Reply // of its group: a slot has moved, a key is held, or a script needs other groups
+	alone   bool       // it cannot run together with the ops of other groups
+
+	deferrals int // how often apply has put it off
+	window    int // the most ops in the next proposal; 0: all
+	memory    int // the bytes of reply memory that it needs
+
+	asked   bool   // the first attempt at a read confirmation has failed
+	through uint64 // the reads up to this number are confirmed
+	now     int64  // the log time of that
+}
+
+// result is the answer to an op.
+type result struct {
+	answered bool
+	wire     []byte // the reply from a log, or else nil
+	view     resp.Reply
+	err      error // of its groups; it replaces the reply
+	held     int   // bytes of the node's reply memory, until the reply is written
+}
+
+func (o *op) answer(reply resp.Reply) { o.answered, o.view = true, reply }
+func (o *op) fail(err error)          { o.answered, o.err = true, err }
+func (o *op) refuse(by resp.Reply)    { o.stop = &stop{waits: true, refusal: by} }
+
+// reply returns the reply of an op that has not failed.
+func (o *op) reply() resp.Reply {
+	if o.wire == nil {
+		return o.view
+	}
+	return parseLogReply(o.wire)
+}
+
+// has returns the extras for reading.
+func (o *op) has() *extras {
+	if o.extras == nil {
+		return &noExtras
+	}
+	return o.extras
+}
+
+// last returns the stop for reading.
+func (o *op) last() *stop {
+	if o.stop == nil {
+		return &noStop
+	}
+	return o.stop
+}
+
+var (
+	noExtras extras
+	noStop   stop
+)
+
+func (o *op) group() int   { return routing.Lowest(o.groups) }
+func (o *op) writes() bool { return o.call.spec.Flags&commands.Write != 0 }
+
+// counted reports whether the op appears in statistics. EXEC counts itself and its commands.
+func (o *op) counted() bool { return o.spec != nil && o.spec.Flags&commands.Internal == 0 }
+
+// queued returns the commands of EXEC, or nil.
+func (o *op) queued() []txn.Command {
+	if o.tx == nil {
+		return nil
+	}
+	return o.tx.Queue
+}
+
+// any reports whether f holds for the command, or for one of its transaction that may run.
+func (o *op) any(f func(*commands.Spec, []string) bool) bool {
+	if o.tx == nil {
+		return f(o.spec, o.args)
+	}
+	return slices.ContainsFunc(o.tx.Queue, func(q txn.Command) bool { return q.Denied == "" && f(q.Spec, q.Args) })
+}
+
+// scriptName is the text, digest or function of a call's script. A transaction's scripts share
+// their limit, so they are named together, and one that others use too is not blamed.
+func (c *call) scriptName() string {
+	if c.spec.Is(trait.Script) {
+		return c.args[c.script]
+	}
+	var names []string
+	for rest, next := c.args, c.script; next > 0; next = commands.ScriptPosition(c.spec, rest) {
+		rest = rest[next:]
+		names = append(names, rest[0])
+	}
+	return strings.Join(names, "\n")
+}
+
+// classOf counts a LOCK under a lease as a renewal, like any other LOCK.
+func classOf(spec *commands.Spec, args []string) commands.BatchClass {
+	if spec.Is(trait.LeaseDo) && len(args) > 3 && strings.EqualFold(args[3], "lock") {
+		return commands.RenewalBatch
+	}
+	return commands.ClassOf(spec)
+}
+
+// isSlowRead reports whether a command is a read that takes long or returns many values. In the
+// log it would delay all writes, on every node.
+func isSlowRead(spec *commands.Spec) bool {
+	return spec.Flags&commands.Read != 0 && (spec.Flags&(commands.Fast|commands.AllShards) != commands.Fast || spec.Is(trait.ManyValues))
+}
+
+func hasKeys(spec *commands.Spec, args []string) bool {
+	for range spec.Keys.In(args) {
+		return true
+	}
+	return false
+}
+
+func parseLogReply(wire []byte) resp.Reply {
+	reply, _, err := resp.ParseDeep(wire)
+	if err != nil {
+		panic("session: a reply of the log does not parse: " + err.Error())
+	}
+	return reply
+}

@@ -1,0 +1,138 @@
+package session
+
+import (
+	"bytes"
+
+	"coordd/commands"
+	"coordd/commands/session/internal/output"
+	"coordd/commands/session/internal/stats"
+	"coordd/commands/trait"
+	"coordd/resp"
+)
+
+// maxOps is how many commands a queue takes before it is executed, which bounds the memory of a connection.
+const maxOps = 4096
+
+// pipeline is the commands that a connection has sent at once, while they are served.
+type pipeline struct {
+	specs []*commands.Spec // nil for an unknown command
+	out   output.Writer
+	stats stats.Recorder
+	queue
+
+	number       uint64       // of the command that is being added
+	once         *onceRequest // of that command, or nil
+	writes, slow bool         // the queue has a write, or a slow read
+}
+
+// newOp adds the op of the current command.
+func (p *pipeline) newOp(spec *commands.Spec, args []string) *op {
+	o := p.add()
+	o.number, o.once, o.spec, o.args = p.number, p.once, spec, args
+	return o
+}
+
+// refuse adds an error reply.
+func (p *pipeline) refuse(text string) { p.newOp(nil, nil).answer(resp.Error(text)) }
+
+// report ends an interval of the statistics.
+func (p *pipeline) report() { p.stats.Report(p) }
+
+// Counted implements stats.Commands.
+func (p *pipeline) Counted(yield func(*commands.Spec, []string) bool) {
+	for i := range p.ops {
+		if o := &p.ops[i]; o.counted() && !yield(o.spec, o.args) {
+			return
+		}
+	}
+}
+
+// newOp adds the op of a data command. Slow reads are timed apart from writes, so the queue may be executed first.
+func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
+	writes, slow := spec.Flags&commands.Write != 0, isSlowRead(spec)
+	if writes && p.slow || slow && p.writes {
+		s.execute(p)
+	}
+	p.writes, p.slow = p.writes || writes, p.slow || slow
+	o := p.newOp(spec, args)
+	o.rules, o.slow = s.auth.judge, slow
+	return o
+}
+
+// enqueue routes the newest op. If its keys cannot be used together, it removes it and reports false.
+func (s *Session) enqueue(p *pipeline, o *op) bool {
+	s.exec.encode(o)
+	if !s.exec.route(o) {
+		*o, p.ops = op{}, p.ops[:len(p.ops)-1]
+		return false
+	}
+	p.scripts += min(o.call.script, 1)
+	return true
+}
+
+// join puts a data command into the queue, and reports whether it has been taken. extras may be nil.
+func (s *Session) join(p *pipeline, spec *commands.Spec, args []string, extras *extras) bool {
+	o := s.newOp(p, spec, args)
+	o.extras = extras
+	s.client.Running(spec)
+	if !s.enqueue(p, o) {
+		s.reject(p, args, crossSlot)
+		return false
+	}
+	s.h.crossSlot.Command(spec, args, s.isStrict())
+	return true
+}
+
+// execute answers the queue, and writes the replies in the order of the commands. The queue is empty afterwards.
+func (s *Session) execute(p *pipeline) {
+	for p.head < len(p.ops) {
+		s.reply(p, p.next())
+		if p.out.Buffered() >= output.SendAt {
+			p.out.Flush()
+		}
+		p.gone = p.out.Gone
+	}
+	s.endQueue(p)
+}
+
+// endQueue follows the last reply of a queue.
+func (s *Session) endQueue(p *pipeline) {
+	if len(p.ops) > 0 {
+		p.out.Follow(p.ops[len(p.ops)-1].number)
+		p.report()
+		p.reset()
+	}
+}
+
+func (p *pipeline) reset() {
+	p.x.replies.Release(p.x.replies.Held())
+	p.queue.reset()
+	p.writes, p.slow = false, false
+}
+
+// reply writes the reply to an op.
+func (s *Session) reply(p *pipeline, o *op) {
+	if s.state.Tracking.On && o.spec != nil && o.spec.Is(trait.Flushes) {
+		p.out.Follow(o.number) // as in Redis, this invalidation comes before its reply
+	} else if s.state.Told() {
+		p.out.Follow(o.number - 1)
+	}
+	if o.counted() {
+		p.stats.Count(o.spec)
+	}
+	if finish := o.has().finish; o.wire == nil || finish != nil {
+		reply := p.replyTo(o)
+		if finish != nil {
+			reply = finish(reply, o.err)
+		}
+		p.stats.ErrorsInside(o.queued(), reply.Elems)
+		p.out.WriteView(o.spec, reply)
+	} else {
+		p.out.WriteWire(o.spec, o.wire)
+		if o.tx != nil && bytes.Contains(o.wire, []byte("\r\n-")) {
+			p.stats.ErrorsInside(o.tx.Queue, o.reply().Elems)
+		}
+	}
+	s.replies.Release(o.held)
+	o.wire, o.view = nil, resp.Reply{}
+}
