@@ -31,8 +31,9 @@ var (
 // attempt is one ID's way through the steps.
 type attempt struct {
 	*Coordinator
-	terms   terms     // without keys
-	since   time.Time // when its request began
+	taken   commands.GroupSet // where hold has failed with errTaken
+	terms   terms             // without keys
+	since   time.Time         // when its request began
 	turn    wait.Signal
 	timed   bool    // see claim
 	seen    reading // of its holds
@@ -147,6 +148,11 @@ func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed 
 	probed, unchanged = replies{}, true
 	for next := range slices.Chunk(shares, atOnce) {
 		results, errs := inParallel(next, holdOne)
+		for i, s := range next {
+			if errs[i] == errTaken {
+				a.taken |= 1 << s.group
+			}
+		}
 		if err := cmp.Or(errs...); err != nil {
 			return nil, false, err
 		}

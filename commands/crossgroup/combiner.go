@@ -7,8 +7,13 @@ import (
 	"time"
 )
 
-// A transaction takes no more members once it has that many bytes of arguments.
-const maxBatchBytes = 1 << 20
+const (
+	// A transaction takes no more members once it has that many bytes of arguments.
+	maxBatchBytes = 1 << 20
+	// gatherTime follows a transaction of several members that had room for more. Their clients can then
+	// join the next one, instead of staying divided into two that take turns.
+	gatherTime = 3 * time.Millisecond
+)
 
 // combiner is group commit for transactions. Members that share a name with a running transaction wait for
 // it, and then run as the next one. So a longer queue makes a larger transaction, never more of them.
@@ -67,7 +72,11 @@ func (c *combiner) begin(all []*member) (run func()) {
 		if c.maxWait > 0 {
 			defer time.AfterFunc(c.maxWait, func() { c.advance(f, nil) }).Stop()
 		}
-		c.advance(f, c.run(all[:n:n]))
+		again := c.run(all[:n:n])
+		if n-len(again) > 1 && n == len(all) {
+			time.Sleep(gatherTime)
+		}
+		c.advance(f, again)
 	}
 }
 

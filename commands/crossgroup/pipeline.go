@@ -8,6 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/resp"
+	"coordd/ring"
 	"coordd/store"
 )
 
@@ -126,6 +127,9 @@ func (c *Coordinator) evaluateAll(all []*member) (again []*member) {
 			e.commands = append(e.commands, &evaluatedCommand{Command: command, inner: call.inner, of: m, once: call.once})
 		}
 	}
+	if common := commonKeys(all); len(common) == 1 { // other nodes probably want it too
+		t.busy = 1 << c.cfg.Cluster.Map().Owner(ring.SlotOf(common[0]))
+	}
 	refusal, err := e.run(ctx)
 	if refusal.IsError() { // only a transaction can have such a command, and it runs alone
 		err = ErrBusy
@@ -147,6 +151,15 @@ func (c *Coordinator) evaluateAll(all []*member) (again []*member) {
 		m.end(replies, err)
 	}
 	return again
+}
+
+// commonKeys returns the keys that the first and the last of several members both name, if the first has few.
+func commonKeys(all []*member) []string {
+	const fewKeys = 16
+	if len(all) < 2 || len(all[0].keys) > fewKeys {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(all[0].keys), func(key string) bool { return !slices.Contains(all[len(all)-1].keys, key) })
 }
 
 func sizeOf(args []string) (bytes int) {

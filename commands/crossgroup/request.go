@@ -142,7 +142,7 @@ func (t *transaction) split(ctx context.Context) (d draft, err error) {
 	switch p.escalate(); {
 	case t.once == "" && !p.hasProbes():
 		return t.holdOthers(ctx, p)
-	case t.v4 && t.alone && len(p.shares) == 1 && !p.hasProbes() && !t.contended:
+	case t.v4 && t.alone && len(p.shares) == 1 && !p.hasProbes() && t.busy == 0:
 		return t.holdRequest(ctx, p)
 	}
 	return t.holdAll(ctx, p, func(probed replies) (*outcome, error) {

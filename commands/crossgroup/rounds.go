@@ -220,8 +220,9 @@ func (e *evaluator) extend(ctx context.Context, p *plan) (probes []ref, probed r
 	for _, s := range more.shares {
 		e.groups |= 1 << p.share(s.group).group
 	}
-	probed, _, err = e.current.hold(ctx, more.shares, extending)
-	e.contended = e.contended || err != nil
+	if probed, _, err = e.current.hold(ctx, more.shares, extending); err != nil {
+		e.busy = commands.AllGroups
+	}
 	return probes, probed, err
 }
 

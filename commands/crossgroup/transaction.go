@@ -3,6 +3,7 @@ package crossgroup
 import (
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -32,13 +33,13 @@ type transaction struct {
 	v4     bool // see terms
 	seed   uint64
 
-	current   *attempt // once a builder has begun it
-	abandon   func()   // ends its context
-	groups    commands.GroupSet
-	expiring  int         // attempts that have ended with errExpiring
-	lagging   shard.Group // of errLagging
-	reads     int         // attempts that are left without holds
-	contended bool        // its keys are held one group after another
+	current  *attempt // once a builder has begun it
+	abandon  func()   // ends its context
+	groups   commands.GroupSet
+	expiring int               // attempts that have ended with errExpiring
+	lagging  shard.Group       // of errLagging
+	reads    int               // attempts that are left without holds
+	busy     commands.GroupSet // where it waits for its turn
 }
 
 // builder takes one attempt as far as its outcome: it plans, holds and reads.
@@ -100,7 +101,9 @@ func (t *transaction) attempt(request context.Context, build builder) (resp.Repl
 	if err == nil && d.outcome != nil {
 		t.groups = d.outcome.groups()
 		d.reply, err = t.current.commit(ctx, d.decider, d.how, d.outcome)
-		t.contended = t.contended || err == errTaken
+		if err == errTaken {
+			t.busy = commands.AllGroups
+		}
 	}
 	if t.current != nil && t.current.end() {
 		t.aborted.Add(1)
@@ -138,15 +141,23 @@ func (c *Coordinator) awaitLeaders(ctx context.Context, groups commands.GroupSet
 	}
 }
 
-// hold tries several groups at once, unless that has failed before.
+// hold waits for its turn in the groups that were busy before, lowest first, and then tries all others at once.
 func (t *transaction) hold(ctx context.Context, shares []*share) (probed replies, unchanged bool, err error) {
-	how := ifFree
-	if !t.NoWait && (t.contended || len(shares) == 1) {
-		how = inTurn
+	var waits, others []*share
+	for _, s := range shares {
+		if !t.NoWait && (t.busy.Has(s.group) || len(shares) == 1 || len(shares) == 2 && t.busy != 0) {
+			waits = append(waits, s)
+		} else {
+			others = append(others, s)
+		}
 	}
-	probed, unchanged, err = t.current.hold(ctx, shares, how)
-	t.contended = t.contended || err == errTaken
-	return probed, unchanged, err
+	if probed, unchanged, err = t.current.hold(ctx, waits, inTurn); err != nil {
+		return nil, false, err
+	}
+	more, alsoUnchanged, err := t.current.hold(ctx, others, ifFree)
+	maps.Copy(probed, more)
+	t.busy |= t.current.taken
+	return probed, unchanged && alsoUnchanged, err
 }
 
 // holdAll holds all keys of a plan and its ONCE request. Unless that or WATCH has the reply, decide makes
@@ -158,7 +169,10 @@ func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(replies)
 		s.Once, recorded = t.once, s.probeOnce(t.once)
 	}
 	d = draft{decider: &share{group: p.decider()}, how: entered, reply: resp.NullArray}
-	if _, err = t.begin(p.groups(), p.decider()); err != nil {
+	for group := range members(t.busy & p.groups()) {
+		d.decider.group = group // it releases its keys one step earlier
+	}
+	if _, err = t.begin(p.groups(), d.decider.group); err != nil {
 		return d, err
 	}
 	switch probed, unchanged, err := t.hold(ctx, p.shares); {
