@@ -2,7 +2,6 @@ package client_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -30,11 +29,11 @@ func TestClusterClientLeavesAFailedLeader(t *testing.T) {
 			lock := must[*client.Lock](t)(client.Acquire(ctx, newClient(), "door", client.LockConfig{TTL: 15 * time.Second}))
 			must[*client.Member](t)(client.NewPool(newClient(), "web").Register(ctx, "a", client.MemberConfig{}))
 			fail(leader, t)
-			// Only a renewal that reaches the new leader undoes these.
+			// Only a renewal that reaches the new leader adds the member again, and raises the TTL.
 			cluster.Poll(t, within, "a new leader", func() error {
-				return errors.Join(admin.Del(ctx, "web").Err(), admin.PExpire(ctx, "door", time.Hour).Err())
+				return admin.Del(ctx, "web").Err()
 			})
-			cluster.Poll(t, within, "renewals", func() error { return renewed(ctx, admin) })
+			cluster.Poll(t, within, "renewals", renewed(ctx, admin))
 			if err := lock.Err(); err != nil {
 				t.Error(err)
 			}
@@ -42,11 +41,19 @@ func TestClusterClientLeavesAFailedLeader(t *testing.T) {
 	}
 }
 
-func renewed(ctx context.Context, db *redis.Client) error {
-	if members, ttl := db.SCard(ctx, "web").Val(), db.PTTL(ctx, "door").Val(); members != 1 || ttl <= 0 || ttl > time.Minute {
-		return fmt.Errorf("%d members, and the lock has %v left", members, ttl)
+// renewed returns a check that passes once the pool has its member, and the lock's TTL has been seen to rise.
+func renewed(ctx context.Context, db *redis.Client) func() error {
+	lowest, rose := time.Hour, false
+	return func() error {
+		members, ttl := db.SCard(ctx, "web").Val(), db.PTTL(ctx, "door").Val()
+		if ttl > 0 {
+			lowest, rose = min(lowest, ttl), rose || ttl > lowest+time.Second/2
+		}
+		if members != 1 || !rose {
+			return fmt.Errorf("%d members, and the lock has %v left", members, ttl)
+		}
+		return nil
 	}
-	return nil
 }
 
 // Blocked commands occupy every pooled connection of a client.
@@ -61,9 +68,10 @@ func TestRenewalsPassBlockedCommands(t *testing.T) {
 		go db.BLPop(ctx, 0, "empty")
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n.Do(t, "PEXPIRE", name, "3600000")
+			lowest := n.Do(t, "PTTL", name).Int
 			cluster.Poll(t, within, "a renewal", func() error {
-				if ttl := n.Do(t, "PTTL", name).Int; ttl > 6000 {
+				if ttl := n.Do(t, "PTTL", name).Int; ttl < lowest+500 {
+					lowest = min(lowest, ttl)
 					return fmt.Errorf("%d ms left", ttl)
 				}
 				return nil

@@ -18,6 +18,7 @@ type lease struct {
 	// parent, if set, ends this lease when it ends.
 	parent *lease
 
+	fallback fallback
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
 	outcomes chan outcome
@@ -97,10 +98,11 @@ func (l *lease) attempt() {
 	}
 }
 
+// prolong reads the clock: a reply that comes after the deadline may confirm a renewal that will fail.
 func (l *lease) prolong(sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if end := l.end(sent); end.After(l.until) && l.ctx.Err() == nil {
+	if end := l.end(sent); end.After(l.until) && time.Now().Before(l.until) && l.ctx.Err() == nil {
 		l.until = end
 		l.timer.Reset(time.Until(end))
 	}

@@ -32,6 +32,16 @@ func play(answer func(n int, request string) (any, error)) *script {
 	return &script{answer: answer, news: make(chan struct{}, 1)}
 }
 
+// playOlder is play for a server that does not know the option TOKEN.
+func playOlder(answer func(n int, request string) (any, error)) *script {
+	return play(func(n int, request string) (any, error) {
+		if strings.Contains(request, " TOKEN ") {
+			return nil, errorReply("ERR syntax error at 'TOKEN'")
+		}
+		return answer(n, request)
+	})
+}
+
 // Do implements Doer.
 func (s *script) Do(_ context.Context, args ...any) *redis.Cmd {
 	words := make([]string, len(args))
@@ -122,7 +132,7 @@ func TestTimeIsCountedFromTheRequest(t *testing.T) {
 // that comes back with another token, which was somebody else's in between.
 func TestLateGrantIsGivenUp(t *testing.T) {
 	lost := make(chan struct{})
-	s := play(func(n int, request string) (any, error) {
+	s := playOlder(func(n int, request string) (any, error) {
 		switch {
 		case n == 1:
 			return int64(7), nil
@@ -140,7 +150,7 @@ func TestLateGrantIsGivenUp(t *testing.T) {
 	close(lost)
 	s.await(t, "UNLOCK door "+lock.Owner())
 
-	s = play(func(n int, _ string) (any, error) { return int64(n), nil })
+	s = playOlder(func(n int, _ string) (any, error) { return int64(n), nil })
 	if lock, err = Acquire(t.Context(), s, "door", LockConfig{TTL: 300 * time.Millisecond}); err != nil {
 		t.Fatal(err)
 	}

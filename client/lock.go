@@ -5,6 +5,7 @@ import (
 	"context"
 	crand "crypto/rand"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -38,9 +39,6 @@ type LockConfig struct {
 
 const defaultTTL = 10 * time.Second
 
-// withdrawTimeout limits how long Acquire outlasts its context.
-const withdrawTimeout = 500 * time.Millisecond
-
 // crowdedPause is at least how long an Acquire waits before it asks again while too
 // many connections are in use, and half of what it waits at most.
 const crowdedPause = 250 * time.Millisecond
@@ -55,6 +53,11 @@ type Lock struct {
 	held   atomic.Bool // token and lease are there
 	lease  lease
 
+	session *lockSession   // after the acquisition, nil unless one of its requests may still run
+	open    atomic.Int32   // those requests
+	tries   sync.WaitGroup // those that do not wait
+	fenced  atomic.Bool    // Fence has shown the loss
+
 	keepUntil atomic.Pointer[time.Time] // set by KeepUntil
 
 	returned atomic.Bool // Unlock has asked for its end, or is about to
@@ -66,8 +69,8 @@ type Lock struct {
 // arrival unless half of the connection pool is in use. If no server can be reached, it
 // retries for one TTL. ctx applies only to this call, not to the Lock.
 //
-// When ctx ends, Acquire withdraws its request before it returns, unless cfg names an Owner. It
-// waits up to half a second for that.
+// When ctx ends, Acquire withdraws its requests before it returns, and releases what they were
+// granted unless cfg names an Owner. It waits up to 2 s for that.
 func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, error) {
 	if cfg.Lease != nil {
 		if cfg.TTL != 0 {
@@ -90,15 +93,12 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 		return nil, errTTLWithLease
 	}
 	l := newLock(db, name, cfg)
-	g := grant{sent: time.Now()}
-	g.token, g.err = l.lock(ctx, doIdempotent, 0)
-	switch {
-	case errors.Is(g.err, redis.Nil):
+	defer l.endAcquisition()
+	l.open.Add(1)
+	g := l.ask(ctx, l.session.try(), 0)
+	if errors.Is(g.err, redis.Nil) {
 		return nil, ErrHeld
-	case g.err != nil && mayHaveRun(g.err):
-		go l.giveUp() // ends within a TTL
-	}
-	if g.err != nil {
+	} else if g.err != nil {
 		return nil, g.err
 	}
 	l.hold(g)
@@ -106,7 +106,7 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 }
 
 func newLock(db Doer, name string, cfg LockConfig) *Lock {
-	l := &Lock{db: db, name: name, cfg: cfg}
+	l := &Lock{db: db, name: name, cfg: cfg, session: lockSessions.Get().(*lockSession)}
 	l.cfg.TTL = cmp.Or(cfg.TTL, defaultTTL)
 	l.lease.every = l.cfg.TTL / 3
 	if cfg.Lease != nil {
@@ -138,27 +138,22 @@ type grant struct {
 // the connections are in use: if all of them waited, whoever has the lock could
 // neither renew it nor give it back.
 func (l *Lock) acquire(ctx context.Context) error {
+	defer l.endAcquisition()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	listening, stop := context.WithCancel(ctx)
 	defer stop()
 	answers := make(chan grant)
-	session := waitSessions.Get().(*waitSession)
-	defer waitSessions.Put(session)
-	var irrevocable sync.WaitGroup // the requests that do not wait
 	ask := func(wait time.Duration) {
-		send, done := sender(doIdempotent), func() {}
+		l.open.Add(1)
 		if wait == 0 {
-			irrevocable.Add(1)
-			done = irrevocable.Done
-		} else if l.unique {
-			send = session.wait()
+			send := l.session.try()
+			l.tries.Go(func() { l.request(listening, send, 0, answers) })
+		} else {
+			send := l.session.wait()
+			l.lease.attempts.Go(func() { l.request(listening, send, wait, answers) })
 		}
-		l.lease.attempts.Go(func() {
-			defer done()
-			l.request(listening, send, wait, answers)
-		})
 	}
 	wait := waitOf(l.db)
 	pool := poolOf(l.db)
@@ -167,7 +162,6 @@ func (l *Lock) acquire(ctx context.Context) error {
 	for answered, first := time.Now(), pool.size > 0; ; {
 		select {
 		case <-ctx.Done():
-			l.withdraw(ctx, &irrevocable, session.revoke())
 			return context.Cause(ctx)
 		case <-next.C:
 			switch {
@@ -204,28 +198,55 @@ func (l *Lock) acquire(ctx context.Context) error {
 	}
 }
 
-// withdraw makes sure that an Acquire whose ctx has ended neither holds the lock nor gets it later,
-// when its process may have exited. An owner that others may share is left alone.
-func (l *Lock) withdraw(ctx context.Context, inFlight *sync.WaitGroup, send sender) {
-	if !l.unique {
-		return
+// endAcquisition withdraws the requests of one that has failed. Otherwise Unlock does, if any is left.
+func (l *Lock) endAcquisition() {
+	switch {
+	case l.open.Load() == 0:
+		lockSessions.Put(l.session)
+		l.session = nil
+	case !l.held.Load():
+		l.withdraw()
 	}
-	_ = finish(ctx, withdrawTimeout, func() error { // if this fails, the lock expires
-		defer inFlight.Wait() // each releases its own grant
+}
+
+// withdraw makes sure that no request gets the lock later, when the process may have exited. It also
+// releases the lock, unless others may share its owner.
+func (l *Lock) withdraw() {
+	owner := l.cfg.Owner
+	if !l.unique && !routesOnce(l.db) {
+		return
+	} else if !l.unique {
+		owner = crand.Text()
+	}
+	waiting, cancel := context.WithTimeout(context.Background(), stopGrace)
+	defer cancel()
+	_, _ = await(waiting, func() (any, error) { // if this fails, the lock expires
+		defer lockSessions.Put(l.session)
 		ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
 		defer cancel()
-		return send(ctx, l.db, "UNLOCK", l.name, l.cfg.Owner).Err()
-	})
+		_, err := (&releaseCmd{db: l.db, args: []any{"UNLOCK", l.name, owner}, session: l.session}).send(ctx)
+		if l.session.bare.Load() {
+			l.tries.Wait() // each releases its own grant
+		}
+		return nil, err
+	}, nil)
+}
+
+// ask sends one request of the acquisition. It stays open unless it is known to have been turned down.
+func (l *Lock) ask(ctx context.Context, send sender, wait time.Duration) grant {
+	g := grant{sent: time.Now()}
+	defer findLeader(l.db, wait)()
+	if g.token, g.err = l.lock(ctx, send, wait); g.err != nil && !mayHaveRun(g.err) {
+		l.open.Add(-1)
+	}
+	return g
 }
 
 // request asks once. What is granted when nobody listens any more is given up,
 // unless the lock is held. go-redis stops retrying when listening ends, so it
 // cannot take the lock again after Unlock.
 func (l *Lock) request(listening context.Context, send sender, wait time.Duration, answers chan<- grant) {
-	g := grant{sent: time.Now()}
-	stop := findLeader(l.db, wait)
-	g.token, g.err = l.lock(listening, send, wait)
-	stop()
+	g := l.ask(listening, send, wait)
 	select {
 	case answers <- g:
 	case <-listening.Done():
@@ -237,6 +258,7 @@ func (l *Lock) request(listening context.Context, send sender, wait time.Duratio
 
 // hold begins to keep what was granted.
 func (l *Lock) hold(g grant) {
+	l.open.Add(-1)
 	l.token = g.token
 	l.lease.keep(g.sent)
 	l.held.Store(true)
@@ -273,9 +295,25 @@ func (l *Lock) lockArgs(ttl, wait time.Duration) []any {
 }
 
 // renew leaves the retrying to the lease: a retry by go-redis could follow Unlock.
-func (l *Lock) renew(ctx context.Context) (held bool, err error) { return l.extend(ctx, doRenewal) }
+func (l *Lock) renew(ctx context.Context) (held bool, err error) {
+	byToken := func() (bool, error) {
+		until := l.keepUntil.Load()
+		if until == nil || l.cfg.Lease == nil || time.Until(*until) > 0 {
+			return wasHeld(doEarly(ctx, l.db, l.tokenArgs(l.cfg.TTL)...))
+		}
+		if held, err = wasHeld(l.cfg.Lease.attach(ctx, l.db, doRenewal, l.tokenArgs(l.cfg.TTL))); held {
+			l.keepUntil.CompareAndSwap(until, nil) // it is back under its lease
+		}
+		return held, err
+	}
+	return l.lease.fallback.run(byToken, func() (bool, error) { return l.extend(ctx, doRenewal) })
+}
 
-// extend resets the lock's TTL. Another token means that the lock was lost meanwhile.
+func (l *Lock) tokenArgs(ttl time.Duration) []any {
+	return []any{"LOCK", l.name, l.cfg.Owner, millis(ttl), "TOKEN", l.token}
+}
+
+// extend resets the lock's TTL in a cluster that cannot renew by token. Another token means that the lock was lost meanwhile.
 func (l *Lock) extend(ctx context.Context, send sender) (held bool, err error) {
 	token, err := l.lock(ctx, send, 0)
 	switch {
@@ -317,7 +355,9 @@ func (l *Lock) KeepUntil(ctx context.Context, t time.Time) error {
 		return err
 	}
 	l.keepUntil.Store(&t)
-	held, err := l.extend(ctx, doIdempotent)
+	held, err := l.lease.fallback.run(func() (bool, error) {
+		return wasHeld(doIdempotent(ctx, l.db, append(l.tokenArgs(max(l.cfg.TTL, time.Until(t))), "DETACH")...))
+	}, func() (bool, error) { return l.extend(ctx, doIdempotent) })
 	if err == nil && !held {
 		l.lease.stop(ErrLost)
 		return ErrLost
@@ -351,13 +391,13 @@ func (l *Lock) Deadline() time.Time { return l.lease.deadline() }
 func (l *Lock) Context(ctx context.Context) context.Context { return l.lease.under(ctx) }
 
 // Fence runs a write under the lock's fencing token. It fails with ErrFenced if another owner
-// has acquired the lock since, even if this process has not noticed yet. The first fenced
+// has acquired the lock since, even if this process has not noticed yet, and the lock is then lost. The first fenced
 // write under a name also fails once the lock has expired or been released. args are the
 // command, as for Do in go-redis; with a Cluster client, its keys need the lock's hash tag. The
 // write runs at most once; see ErrUnknownOutcome.
 func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	all := append([]any{"FENCE", l.name, l.token}, args...)
-	if err := l.Err(); errors.Is(err, ErrLost) {
+	if err := l.Err(); errors.Is(err, ErrLost) && !l.fenced.Load() {
 		return failedCmd(ctx, all, err)
 	}
 	waiting, cancel := withGrace(ctx, stopGrace)
@@ -365,6 +405,10 @@ func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	cmd, err := await(waiting, func() (*redis.Cmd, error) { return doOnce(ctx, l.db, all...), nil }, nil)
 	if err != nil {
 		cmd = failedCmd(ctx, all, failover.UnknownOutcome(err))
+	}
+	if redis.HasErrorPrefix(cmd.Err(), fmt.Sprintf("FENCED token %d ", l.token)) {
+		l.fenced.Store(true)
+		l.lease.stop(ErrLost)
 	}
 	if err := cmd.Err(); failover.SafeToRetry(err) || errors.Is(err, ErrUnknownOutcome) {
 		cmd.SetErr(outageError{err})
@@ -386,15 +430,25 @@ func (e outageError) Unwrap() error { return e.error }
 func (l *Lock) Unlock() error {
 	l.unlock.Do(func() {
 		if l.Err() != nil {
-			l.unlocked = ErrNotHeld
+			if l.unlocked = ErrNotHeld; l.session != nil {
+				l.withdraw()
+			}
 			return
 		}
+		l.lease.attempts.Go(l.tries.Wait)
 		l.lease.release()
 		l.returned.Store(true)
 		ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
 		defer cancel()
-		unlock := releaseCmd{db: l.db, args: []any{"UNLOCK", l.name, l.cfg.Owner}}
-		released, err := unlock.send(ctx)
+		unlock := func(options ...any) func() (bool, error) {
+			cmd := releaseCmd{db: l.db, args: append([]any{"UNLOCK", l.name, l.cfg.Owner}, options...), session: l.session}
+			return func() (bool, error) { return cmd.send(ctx) }
+		}
+		byToken := unlock("TOKEN", l.token) // however late it arrives, it spares the owner's next hold
+		if l.unique {
+			byToken = unlock()
+		}
+		released, err := l.lease.fallback.run(byToken, unlock())
 		if l.unlocked = err; err == nil && !released {
 			l.unlocked = ErrNotHeld
 		}

@@ -187,7 +187,7 @@ func (q *Queue) reserve(ctx context.Context, wait time.Duration) (item Item, sen
 	defer cancel()
 	err = repeat(extending, func() (err error) {
 		sent = time.Now()
-		held, err = q.extend(extending, item)
+		held, err = wasHeld(doRenewal(extending, q.db, q.extension(item)...))
 		return err
 	})
 	if err == nil && !held {
@@ -196,14 +196,15 @@ func (q *Queue) reserve(ctx context.Context, wait time.Duration) (item Item, sen
 	return item, sent, err
 }
 
-func (q *Queue) extend(ctx context.Context, item Item) (held bool, err error) {
-	return doRenewal(ctx, q.db, "EXTEND", q.list, item.ticket, "PX", millis(q.cfg.Lease)).Bool()
+func (q *Queue) extension(item Item) []any {
+	return []any{"EXTEND", q.list, item.ticket, "PX", millis(q.cfg.Lease)}
 }
 
 // handle runs the handler and renews the reservation meanwhile. working is the context of Work.
 func (q *Queue) handle(working context.Context, item Item, sent time.Time, handle func(ctx context.Context, item Item) error) {
 	ctx := context.WithoutCancel(working)
-	l := lease{ttl: q.cfg.Lease, every: q.cfg.Lease / 3, renew: func(ctx context.Context) (bool, error) { return q.extend(ctx, item) }}
+	l := lease{ttl: q.cfg.Lease, every: q.cfg.Lease / 3}
+	l.renew = func(ctx context.Context) (bool, error) { return l.fallback.renew(ctx, q.db, q.extension(item)...) }
 	l.keep(sent)
 	defer l.release()
 	// An older server would count the try, so there the item is handled after all.

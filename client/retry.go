@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -40,6 +42,39 @@ func doUrgent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 // doRenewal is doUrgent for a command that may run twice.
 func doRenewal(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 	return withStandby(ctx, db, 0, func(db Doer) *redis.Cmd { return doUrgent(ctx, db, args...) })
+}
+
+// doEarly is doRenewal with the option EARLY, so the reply may be COMMITTED. That confirms only
+// what was certainly still held when the reply arrived.
+func doEarly(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	args = append(slices.Clip(args), "EARLY")
+	return withStandby(ctx, db, 0, func(db Doer) *redis.Cmd {
+		defer findLeader(db, 0)()
+		return markUnknown(doSingle(failover.Early.With(ctx), db, true, args))
+	})
+}
+
+// fallback remembers that a cluster lacks the options TOKEN and EARLY of feature version 5.
+type fallback struct{ needed atomic.Bool }
+
+// run returns the result of newer, or else that of the same request for such a cluster.
+func (f *fallback) run(newer, older func() (bool, error)) (bool, error) {
+	if !f.needed.Load() {
+		ok, err := newer()
+		if !redis.HasErrorPrefix(err, "syntax error") && !redis.HasErrorPrefix(err, "wrong number of arguments") {
+			return ok, err
+		}
+		f.needed.Store(true)
+	}
+	return older()
+}
+
+// renew sends LEASE RENEW or EXTEND, early if it can.
+func (f *fallback) renew(ctx context.Context, db Doer, args ...any) (held bool, err error) {
+	return f.run(
+		func() (bool, error) { return wasHeld(doEarly(ctx, db, args...)) },
+		func() (bool, error) { return wasHeld(doRenewal(ctx, db, args...)) },
+	)
 }
 
 // doWithin returns a doRenewal that stops waiting after a time, even if db ignores contexts.
@@ -156,10 +191,10 @@ func markUnknown(cmd *redis.Cmd) *redis.Cmd {
 	return cmd
 }
 
-// wasHeld reads the reply to a renewal or a release: 0 and NOLEASE mean not held.
+// wasHeld reads the reply to a renewal or a release: 0, nil and NOLEASE mean not held.
 func wasHeld(cmd *redis.Cmd) (bool, error) {
 	reply, err := cmd.Result()
-	if isNoLease(err) {
+	if isNoLease(err) || errors.Is(err, redis.Nil) {
 		return false, nil
 	}
 	return err == nil && reply != int64(0), err
@@ -170,6 +205,7 @@ func wasHeld(cmd *redis.Cmd) (bool, error) {
 type releaseCmd struct {
 	db         Doer
 	args       []any
+	session    *lockSession // if set, the command also revokes its requests
 	mayHaveRun bool
 }
 
@@ -177,7 +213,11 @@ type releaseCmd struct {
 // be called again after an error.
 func (r *releaseCmd) send(ctx context.Context) (released bool, err error) {
 	for attempt := 0; ; attempt++ {
-		held, err := wasHeld(doUrgent(ctx, r.db, r.args...))
+		send := sender(doUrgent)
+		if r.session != nil {
+			send = r.session.revoke()
+		}
+		held, err := wasHeld(send(ctx, r.db, r.args...))
 		if !errors.Is(err, ErrUnknownOutcome) {
 			return err == nil && (held || r.mayHaveRun), err
 		}

@@ -31,9 +31,9 @@ func TestSentinelClientOutlivesAFrozenSentinel(t *testing.T) {
 	leader.Pause(t)
 	defer leader.Kill(t) // or Close waits for it
 	cluster.Poll(t, within, "a new leader", func() error {
-		return errors.Join(admin.SAdd(ctx, "web", "a").Err(), admin.PExpire(ctx, "door", time.Hour).Err())
+		return admin.SAdd(ctx, "web", "a").Err()
 	})
-	cluster.Poll(t, within, "a renewal", func() error { return renewed(ctx, admin) })
+	cluster.Poll(t, within, "a renewal", renewed(ctx, admin))
 	awaitMembers(t, view, map[string]float64{"a": 1})
 	if err := lock.Err(); err != nil {
 		t.Error(err)

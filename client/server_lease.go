@@ -68,7 +68,7 @@ func grantLease(ctx context.Context, db Doer, ttl time.Duration, name string) (i
 }
 
 func (l *Lease) renew(ctx context.Context) (held bool, err error) {
-	return wasHeld(doRenewal(ctx, l.db, "LEASE", "RENEW", l.id))
+	return l.renewal.fallback.renew(ctx, l.db, "LEASE", "RENEW", l.id)
 }
 
 // ID returns the lease's id, as the LEASE commands take it.

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // errorReply is an error reply of a scripted server.
@@ -112,13 +114,18 @@ func TestLeasedLockHasATTL(t *testing.T) {
 
 func TestLeasedLockNoticesItsDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, s := grantScripted(t, func(n int, _ string) (any, error) { return int64(n), nil }) // a new token each time
+		l, s := grantScripted(t, func(n int, request string) (any, error) {
+			if strings.Contains(request, " TOKEN ") {
+				return nil, redis.Nil
+			}
+			return int64(n), nil
+		})
 		lock, err := TryAcquire(t.Context(), s, "door", LockConfig{Lease: l})
 		if err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(4 * time.Second)
-		if lock.Err() != ErrLost || l.Err() != nil || !slices.Contains(s.asked(), "UNLOCK door "+lock.Owner()) {
+		if lock.Err() != ErrLost || l.Err() != nil {
 			t.Errorf("lock: %v, lease: %v, requests %q", lock.Err(), l.Err(), s.asked())
 		}
 	})

@@ -17,7 +17,7 @@ func TestCallsReturnSoonAfterTheirContextWithoutAQuorum(t *testing.T) {
 		call     func(context.Context, Doer)
 		limit    time.Duration
 	}{
-		"candidate":      {0, run(nil), withdrawTimeout},
+		"candidate":      {0, run(nil), stopGrace},
 		"idle leader":    {1, run(func(ctx context.Context, _ *Lock) error { <-ctx.Done(); return nil }), stopGrace},
 		"writing leader": {1, run(func(ctx context.Context, term *Lock) error { return term.Fence(ctx, "INCR", "n").Err() }), 2 * stopGrace},
 		"worker":         {0, func(ctx context.Context, db Doer) { NewQueue(db, "q", QueueConfig{}).Work(ctx, 4, nil) }, longestWait + stopGrace},

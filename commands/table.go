@@ -55,7 +55,7 @@ func NewTable(groups ...Group) *Table {
 		slotStates: slotStatesOf(groups),
 		keyStates:  keyStatesOf(groups),
 	}
-	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), holdsGroup(), limitsGroup()) {
+	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), t.holdsGroup(), limitsGroup()) {
 		t.addHooks(g)
 		for i := range g.Specs {
 			t.add(&g.Specs[i], g.Name)

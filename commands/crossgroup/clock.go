@@ -3,10 +3,9 @@ package crossgroup
 import (
 	"errors"
 	"strconv"
-	"sync/atomic"
-	"time"
 
 	"coordd/commands"
+	"coordd/internal/renewal"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -16,7 +15,7 @@ import (
 const (
 	atName      = "coordd.txn-at"      // wall-time part...
 	readingName = "coordd.txn-reading" // key...: a reading
-	pauseName   = "coordd.txn-pause"   // ms: stops the lease clock
+	pauseName   = renewal.PauseCommand // ms
 )
 
 // errExpiring ends an attempt whose groups disagree on what has expired.
@@ -84,24 +83,14 @@ func (m machine) pause(args []string) resp.Reply {
 	return resp.OK
 }
 
-// slowEvaluation is the time after which a script on held keys stops the lease clocks.
-const slowEvaluation = 250 * time.Millisecond
-
 // pauseLeasesIfSlow does for an evaluation what a group does for a slow command. A client that waits for a
 // held key may have a renewal behind it, and that may be for any group.
 func (c *Coordinator) pauseLeasesIfSlow() (stop func()) {
-	var stopped atomic.Bool
-	var pause func()
-	pause = func() {
-		if stopped.Load() {
-			return
-		}
-		time.AfterFunc(slowEvaluation, pause)
-		cmd := commands.EncodeCommand(nil, 0, []string{pauseName, strconv.FormatInt(2*slowEvaluation.Milliseconds(), 10)})
+	stall := renewal.NewStall(func(args []string) {
 		for group := range c.cfg.Cluster.Map().Groups {
-			go c.post(group, cmd, true) // ends with its timeout
+			go c.post(group, commands.EncodeCommand(nil, 0, args), true) // ends with its timeout
 		}
-	}
-	first := time.AfterFunc(slowEvaluation, pause)
-	return func() { stopped.Store(true); first.Stop() }
+	})
+	stall.Begin()
+	return stall.End
 }

@@ -46,7 +46,7 @@ func Commands(cfg Config) commands.Group {
 		},
 		{
 			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Traits: trait.Lease | trait.Renews, Keys: id, Data: h.renew,
-			Syntax: "id", Summary: "Restarts the TTL of a lease and returns it.",
+			Syntax: "id [EARLY]", Summary: "Restarts the TTL of a lease and returns it.",
 		},
 		{
 			Name: "lease|revoke", Arity: 3, Flags: commands.Write | byID, Traits: trait.Lease | trait.FollowsLease, Keys: id, Data: h.revoke,

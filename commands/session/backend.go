@@ -43,14 +43,6 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 	return b
 }
 
-// inLane marks the context of renewals.
-func (b *backend) inLane(ctx context.Context, renewal bool) context.Context {
-	if !renewal {
-		return ctx
-	}
-	return b.node.Replication.Renewal(ctx)
-}
-
 // catchUp waits for this node to apply the writes that it has acknowledged, for commands that
 // read its state outside the read path. After a timeout it does not wait for the same writes again.
 func (b *backend) catchUp() {

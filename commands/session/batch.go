@@ -36,7 +36,8 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	s.beginPipeline(p)
 	for i := range cmds {
 		s.advance(p)
-		head, args := commands.CutOnce(cmds[i].Args)
+		head, args, early := commandOf(cmds[i].Args)
+		p.early = early
 		_, refusal := s.admission.admit(b.specs[i], args)
 		s.dispatch(p, head, b.specs[i], args, refusal)
 	}
@@ -48,7 +49,7 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	s.handoff.left.Store(int32(len(p.plan.segments)))
 	for i := range p.plan.segments {
 		seg := &p.plan.segments[i]
-		j := b.requestFor(requestKind{seg.group, seg.writes, seg.class() == commands.RenewalBatch, s.exec.loop.on(), ordered})
+		j := b.requestFor(requestKind{seg.group, seg.writes, seg.class() == commands.RenewalBatch, seg.early, s.exec.loop.on(), ordered})
 		seg.joint, j.members = true, append(j.members, member{s, seg})
 	}
 	return true
@@ -108,7 +109,7 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 	b.specs = b.specs[:0]
 	slow, writes := false, false
 	for i := range cmds {
-		head, args := commands.CutOnce(cmds[i].Args)
+		head, args, _ := commandOf(cmds[i].Args)
 		spec, _ := b.h.node.Table.Resolve(args)
 		if spec == nil || head != nil && (b.h.featureVersion.Load() < commands.OnceFeatureVersion || isAcknowledgement(cmds[i].Args)) {
 			return false

@@ -27,6 +27,7 @@ type requestKind struct {
 	group   int
 	writes  bool
 	renewal bool
+	early   bool
 	looping bool // the batch delay counts closed-loop clients only
 	ordered bool // with other connections (package ordering)
 }
@@ -147,7 +148,7 @@ func (j *jointRequest) propose(g shard.Group) {
 	for _, m := range j.members {
 		cmds = append(cmds, m.s.exec.encodeProposal(g, m.segment)...)
 	}
-	replies, err := j.commit(j.h.backend.inLane(j.members[0].ctx, j.renewal), g, cmds)
+	replies, err := j.commit(j.h.backend.laneOf(j.members[0].segment), g, cmds)
 	for _, m := range j.members {
 		n := min(m.logCommands(), len(replies))
 		m.s.exec.accept(m.segment, replies[:n], err)

@@ -23,6 +23,7 @@ type op struct {
 	tx     *txn.Transaction // of EXEC
 	leased bool             // its leases are confirmed
 	slow   bool             // a read that must not go through the log
+	early  bool             // see early.go
 	extras *extras          // may be nil
 
 	// Where it runs. Both change with the layout.

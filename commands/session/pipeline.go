@@ -7,6 +7,7 @@ import (
 	"coordd/commands/session/internal/output"
 	"coordd/commands/session/internal/stats"
 	"coordd/commands/trait"
+	"coordd/internal/renewal"
 	"coordd/resp"
 )
 
@@ -22,6 +23,7 @@ type pipeline struct {
 
 	number       uint64       // of the command that is being added
 	once         *onceRequest // of that command, or nil
+	early        bool         // that command has the option EARLY
 	writes, slow bool         // the queue has a write, or a slow read
 }
 
@@ -55,7 +57,7 @@ func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
 	}
 	p.writes, p.slow = p.writes || writes, p.slow || slow
 	o := p.newOp(spec, args)
-	o.rules, o.slow = s.auth.judge, slow
+	o.rules, o.slow, o.early = s.auth.judge, slow, p.early && s.node.Replication.FeatureVersion() >= renewal.FeatureVersion
 	return o
 }
 

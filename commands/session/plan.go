@@ -70,6 +70,12 @@ func (p *plan) make(ops []op, m mode) {
 	switch {
 	case head.has().blocked != nil:
 		p.whole(blocking, ops[:1])
+	case head.early:
+		for n = 1; n < len(ops) && ops[n].early; {
+			n++
+		}
+		p.split(ops[:n], m.failed, false)
+		p.complete = p.complete && n == len(ops)
 	case head.route == scattered:
 		for n = 1; n < len(ops) && head.has().acknowledges && ops[n].has().acknowledges; {
 			n++
@@ -211,7 +217,7 @@ func shareable(ops []op, m mode) (_ runner, n int) {
 
 func (o *op) sharing() sharing {
 	switch {
-	case o.answered, o.last().waits, o.route == scattered, o.route == acrossGroups && o.call.script == 0, isRefusal(o.call.spec):
+	case o.answered, o.early, o.last().waits, o.route == scattered, o.route == acrossGroups && o.call.script == 0, isRefusal(o.call.spec):
 		return neverShared
 	case o.tx != nil && (len(o.tx.Watched) > 0 || len(o.tx.Queue) == 0 || o.tx.Mixed()), o.any(reachesOtherKeys):
 		return neverShared

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/shard"
+	"coordd/internal/renewal"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -23,7 +24,7 @@ const overtaken = "TRYAGAIN the slot moved while the pipeline was running; this 
 func (x *executor) propose(s *segment) {
 	g := x.router.Cluster.Group(s.group)
 	cmds := x.encodeProposal(g, s)
-	replies, err := x.turn.Propose(x.backend.inLane(s.ctx, s.class() == commands.RenewalBatch), g, cmds)
+	replies, err := x.turn.Propose(x.backend.laneOf(s), g, cmds)
 	x.accept(s, replies, err)
 }
 
@@ -32,10 +33,14 @@ func (x *executor) mayImitateRefusal(s *segment) bool {
 	return x.router.IsV1(s.group) && slices.ContainsFunc(s.ops, x.runsOthers)
 }
 
-// encodeProposal returns a segment as the log takes it: one batch, or below feature version 3 a command for each op.
+// encodeProposal returns a segment as the log takes it: one batch, or else a command for each op. That is
+// below feature version 3, and for early renewals, which apply must not defer.
 func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
-	s.v1, s.batch = x.mayImitateRefusal(s), x.node.Replication.Batches()
+	s.v1, s.batch = x.mayImitateRefusal(s), x.node.Replication.Batches() && !s.early
 	s.logged = x.withMetadata(s.logged[:0], s.group, s.ops)
+	for i := 0; s.early && i < len(s.logged); i++ {
+		s.logged[i] = append([]string{renewal.Command}, s.logged[i]...)
+	}
 	if !s.batch {
 		return x.encodeWithOrigin(g, s.logged)
 	}
@@ -73,6 +78,10 @@ func (s *segment) logCommands() int {
 // accept takes the log's answer to a segment. It does not block. Only a refusal proves that a write was
 // not applied, so nothing else is ever sent again.
 func (x *executor) accept(s *segment, replies [][]byte, err error) {
+	if err == renewal.ErrCommitted {
+		x.acceptCommitted(s)
+		return
+	}
 	if err != nil {
 		for _, o := range s.ops {
 			o.fail(err)
@@ -91,6 +100,8 @@ func (x *executor) accept(s *segment, replies [][]byte, err error) {
 		switch o := s.ops[i]; {
 		case wire[0] == '-' && !s.v1 && commands.IsWrongGroupWire(wire):
 			o.refuse(parseLogReply(wire))
+		case s.early && bytes.HasPrefix(wire, []byte("-ERR unknown command")): // asking for the group's version could stall
+			o.early, o.stop = false, &stop{}
 		case wire[0] == '-' && commands.IsUnconfirmedLeaseWire(wire) && commands.DecodeRequest(o.call.args).LeaseUser != nil:
 			o.refuse(commands.WrongGroup()) // the layout had one group
 		case resp.Kind(wire[0]) == resp.ArrayKind && o.call.spec.Flags&counts == counts && !s.queue.parts: // see commands.SlotsName

@@ -22,6 +22,8 @@ type segment struct {
 	group   int               // of the first op
 	groups  commands.GroupSet // of all; a runner adds those that it finds
 
+	early bool // like all its ops
+
 	// Of any of the ops.
 	writes, slow, scripts bool
 	traits                trait.Set
@@ -47,12 +49,16 @@ type segment struct {
 // fits reports whether a group can take an op in the same request. Cheap reads go through the log
 // with writes, so that they see them without another round trip.
 func (s *segment) fits(o *op) bool {
+	if len(s.ops) > 0 && s.ops[0].early {
+		return o.early && s.bytes+o.call.size <= renewalBytes
+	}
 	return len(s.ops) == 0 ||
 		len(s.ops) != s.ops[0].last().window && s.bytes+o.call.size <= segmentBytes && !(s.slow && o.writes()) && !(s.writes && o.slow)
 }
 
 func (s *segment) add(o *op) {
 	s.ops, s.planned, s.groups, s.bytes = append(s.ops, o), s.planned+1, s.groups|o.groups, s.bytes+o.call.size
+	s.early = s.ops[0].early && o.early
 	s.writes, s.slow, s.scripts = s.writes || o.writes(), s.slow || o.slow, s.scripts || o.call.script > 0
 	if n := len(s.ops); n > 1 && o.spec == s.ops[n-2].spec && o.tx == nil && !o.spec.Is(trait.LeaseDo) {
 		return

@@ -65,7 +65,7 @@ func (s *Session) Serve(cmds []resp.Command) {
 	p := s.h.pipelines.Get().(*pipeline)
 	p.specs = p.specs[:0]
 	for i := range cmds {
-		_, args := commands.CutOnce(cmds[i].Args)
+		_, args, _ := commandOf(cmds[i].Args)
 		spec, _ := s.node.Table.Resolve(args)
 		p.specs = append(p.specs, spec)
 	}
@@ -175,7 +175,7 @@ func (s *Session) sendAll(p *pipeline) {
 // advance prepares the pipeline for the next command.
 func (s *Session) advance(p *pipeline) {
 	s.number++
-	p.number, p.once = s.number, nil
+	p.number, p.once, p.early = s.number, nil, false
 	if len(p.ops) >= maxOps { // refusals count, too
 		s.execute(p)
 	}
@@ -194,7 +194,8 @@ func (s *Session) take(p *pipeline, resolved *commands.Spec, args []string) {
 		s.enqueue(p, o)
 		return
 	}
-	head, args := commands.CutOnce(args)
+	head, args, early := commandOf(args)
+	p.early = early
 	spec, refusal := s.admission.admit(resolved, args)
 	if s.interruptsSubscribing(spec) || head != nil && len(s.subscribing) > 0 {
 		if s.sendAll(p); s.state.Closing {

@@ -28,6 +28,8 @@ const (
 	Urgent
 	// Numbered commands begin with a ONCE of the caller's. They are repeated only if they did not run.
 	Numbered
+	// Early is Urgent for renewals that a slow command does not delay. They must not queue behind those that it does.
+	Early
 )
 
 type modeKey struct{}
@@ -42,16 +44,16 @@ func modeOf(ctx context.Context) Mode {
 
 // Sender is a redis.Hook that repeats commands through the failures of nodes.
 type Sender struct {
-	monitor   *Monitor
-	urgent    *redis.Client
-	redirects *redirects
-	sessions  sessions
+	monitor       *Monitor
+	urgent, early *redis.Client
+	redirects     *redirects
+	sessions      sessions
 }
 
 // NewClient returns a go-redis client that follows m, and its hook. Both must be closed.
 func NewClient(m *Monitor, opt redis.Options) (*redis.Client, *Sender) {
 	opt.Addr = m.current().addr // only a label: the dialer chooses
-	s := &Sender{monitor: m, urgent: newPool(opt, m.dial), redirects: &redirects{monitor: m, opt: opt, targets: map[string]*target{}}}
+	s := &Sender{monitor: m, urgent: newPool(opt, m.dial), early: newPool(opt, m.dial), redirects: &redirects{monitor: m, opt: opt, targets: map[string]*target{}}}
 	go wait.Every(m.ctx, acknowledgeAfter/2, func() { s.sessions.acknowledge(m.ctx, s.urgent, acknowledgeAfter) })
 	db := newPool(opt, m.dial)
 	db.AddHook(s)
@@ -62,6 +64,7 @@ func NewClient(m *Monitor, opt redis.Options) (*redis.Client, *Sender) {
 func (s *Sender) Close() {
 	s.sessions.acknowledge(s.monitor.ctx, s.urgent, 0)
 	s.urgent.Close()
+	s.early.Close()
 	s.monitor.Close()
 }
 
@@ -81,8 +84,11 @@ func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 			return next(ctx, cmd)
 		}
 		process := next
-		if modeOf(ctx) == Urgent {
+		switch modeOf(ctx) {
+		case Urgent:
 			process = s.urgent.Process
+		case Early:
+			process = s.early.Process
 		}
 		return s.runCommand(ctx, cmd, process)
 	}

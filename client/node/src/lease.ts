@@ -12,6 +12,13 @@ export interface LeaseOptions {
   name?: string;
 }
 
+const renewals = new WeakMap<Lease, Renewal>();
+
+/** Ends a lease if the error of a command under it shows that it is lost. */
+export function checkLease(lease: Lease | undefined, error: unknown): void {
+  if (lease && error instanceof NoLeaseError) renewals.get(lease)?.end(true);
+}
+
 /** A lease that renews itself. Everything attached to it is removed when it is released or lost. */
 export class Lease extends Held {
   readonly ttl: number;
@@ -23,6 +30,7 @@ export class Lease extends Held {
   ) {
     super(renewal);
     this.#renewal = renewal;
+    renewals.set(this, renewal);
     this.ttl = renewal.grant.ttl;
   }
 
@@ -32,7 +40,7 @@ export class Lease extends Held {
     try {
       return await this.#renewal.grant.sender.callWrapped(["LEASE", "DO", this.id], command, args);
     } catch (error) {
-      if (error instanceof NoLeaseError) this.#renewal.end(true);
+      checkLease(this, error);
       throw error;
     }
   }
@@ -46,8 +54,7 @@ export async function grantLease(sender: Sender, options: LeaseOptions): Promise
   const ttl = ttlOf(options);
   const sent = now();
   const id = String(await sender.renew(["LEASE", "GRANT", ttl, ...optional("NAME", options.name)], Infinity)); // a duplicate expires
-  const renew = async (signal?: AbortSignal) => Boolean(await sender.renew(["LEASE", "RENEW", id], ttl, signal));
-  const renewal = await startRenewal({ sender, what: "the lease", ttl, renew }, sent);
+  const renewal = await startRenewal({ sender, what: "the lease", ttl, renewal: ["LEASE", "RENEW", id] }, sent);
   if (!renewal) throw new NoLeaseError("the lease expired before it could be renewed");
   return new Lease(id, renewal);
 }

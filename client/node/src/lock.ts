@@ -1,14 +1,26 @@
 import { randomUUID } from "node:crypto";
-import { HeldError, UnavailableError } from "./errors";
+import { FencedError, HeldError, UnavailableError } from "./errors";
 import { type Arg, codeOf, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import type { Session } from "./failover/session";
 import { Held } from "./held";
-import { type Lease, ttlOf } from "./lease";
+import { checkLease, type Lease, ttlOf } from "./lease";
 import { type Grant, Renewal } from "./renewal";
-import { after, controller, ignore, millis, now } from "./time";
+import { after, controller, ignore, millis, now, settlesWithin } from "./time";
 
 const MIN_REPLY_WAIT = 1000; // a shorter wait must not fail on a free lock
+const WITHDRAW_TIMEOUT = 2000; // how long an acquisition that has failed waits for its withdrawal
+
+/** The ONCE session of one acquisition at a time. Each request acknowledges the earlier ones, which then never run. */
+class Numbering {
+  /** The server keeps each session for minutes, so they are reused. */
+  static readonly idle: Numbering[] = [];
+  private readonly name = randomUUID();
+  private seq = 0;
+
+  next(): Arg[] {
+    return [this.name, ++this.seq, this.seq - 1];
+  }
+}
 
 export interface LockOptions {
   /** How long the lock outlives this process: 10,000 ms by default. */
@@ -34,25 +46,42 @@ export class Lock extends Held {
   /** The fencing token, which exceeds those of all earlier holders. */
   readonly token: number;
   readonly #claim: Claim;
+  readonly #renewal: Renewal;
+  #fenced = false;
 
   constructor(claim: Claim, token: number, renewal: Renewal) {
     super(renewal);
     this.#claim = claim;
+    this.#renewal = renewal;
     this.name = claim.name;
     this.owner = claim.owner;
     this.token = token;
   }
 
-  /** Runs a write under the token. Throws FencedError if another owner has acquired the lock since. */
+  /** Runs a write under the token. If another owner has acquired the lock since, it is lost and throws FencedError. */
   async fence(command: string, ...args: Arg[]): Promise<unknown> {
-    this.signal.throwIfAborted();
-    return this.#claim.sender.callWrapped(["FENCE", this.#claim.key, this.token], command, args);
+    if (!this.#fenced) this.signal.throwIfAborted();
+    try {
+      return await this.#claim.sender.callWrapped(["FENCE", this.#claim.key, this.token], command, args);
+    } catch (error) {
+      this.#fenced ||= error instanceof FencedError && error.message.startsWith(`FENCED token ${this.token} `);
+      if (this.#fenced) this.#renewal.end(true);
+      throw error;
+    }
   }
 
   protected async giveBack(): Promise<boolean> {
-    if (!this.lost) return this.#claim.unlock();
-    this.#claim.abandon();
-    return false;
+    const claim = this.#claim;
+    if (this.lost) {
+      void claim.abandon();
+      return false;
+    }
+    if (claim.unique) return claim.unlock();
+    // However late it arrives, it spares the owner's next hold.
+    return this.#renewal.either(
+      () => claim.unlock("TOKEN", this.token),
+      () => claim.unlock(),
+    );
   }
 }
 
@@ -61,6 +90,8 @@ export class Claim implements Grant {
   readonly key: string;
   readonly what: string;
   readonly owner: string;
+  /** No other acquisition has this owner. */
+  readonly unique: boolean;
   readonly ttl: number;
   readonly lease?: Lease;
   private readonly command: Arg[];
@@ -76,6 +107,7 @@ export class Claim implements Grant {
     this.key = sender.key(name);
     this.what = `the lock "${name}"`;
     this.owner = owner ?? ownerPrefix + randomUUID();
+    this.unique = owner === undefined;
     this.ttl = ttlOf(options);
     this.lease = lease;
     this.command = ["LOCK", this.key, this.owner, this.ttl, ...optional("PERMITS", permits)];
@@ -84,6 +116,15 @@ export class Claim implements Grant {
   }
 
   async acquire(): Promise<Lock> {
+    const numbering = Numbering.idle.pop() ?? new Numbering();
+    try {
+      return await this.acquireIn(numbering);
+    } finally {
+      Numbering.idle.push(numbering);
+    }
+  }
+
+  private async acquireIn(numbering: Numbering): Promise<Lock> {
     const { wait = Infinity } = this.options;
     const deadline = now() + (wait === Infinity ? wait : millis("wait", wait, 0));
     const held = () => new HeldError(`${this.what} is held by another owner`);
@@ -91,7 +132,7 @@ export class Claim implements Grant {
     const silent = () => new UnavailableError(`no node answered in time for ${this.what}`);
     const tryOnce = () =>
       this.within(wait === 0 ? Infinity : Math.max(deadline - now(), MIN_REPLY_WAIT), silent, (signal) =>
-        this.request([], this.sender.calls, signal),
+        this.request([], numbering, signal),
       );
     let sent: number;
     do {
@@ -99,7 +140,7 @@ export class Claim implements Grant {
       this.token = await tryOnce();
       if (this.token === null && now() >= deadline) throw held();
       this.token ??= await this.within(deadline - now(), late, (signal) =>
-        this.sender.borrow((session) => this.request(["WAIT", 0], session, signal)),
+        this.request(["WAIT", 0], numbering, signal),
       );
       if (now() - sent > this.ttl / 3) {
         sent = now(); // part of the TTL may be over
@@ -109,27 +150,32 @@ export class Claim implements Grant {
     return new Lock(this, this.token, new Renewal(this, sent));
   }
 
-  async renew(signal?: AbortSignal): Promise<boolean> {
+  get renewal(): Arg[] {
+    return ["LOCK", this.key, this.owner, this.ttl, "TOKEN", this.token ?? 0];
+  }
+
+  async renewInOlderCluster(signal: AbortSignal): Promise<boolean> {
     const token = await this.sender.renew(this.command, this.ttl, signal);
-    if (token !== null && token !== this.token) this.abandon(); // it was free, so another owner may have held it
+    if (token !== null && token !== this.token) void this.abandon(); // it was free, so another owner may have held it
     return token === this.token;
   }
 
-  unlock(session?: Session): Promise<boolean> {
-    return this.sender.release(["UNLOCK", this.key, this.owner], session);
+  unlock(...options: Arg[]): Promise<boolean> {
+    return this.sender.release(["UNLOCK", this.key, this.owner, ...options]);
   }
 
   /** Releases a grant that may exist, unless other acquisitions may share it. If that fails, it expires. */
-  abandon(session?: Session): void {
-    if (this.options.owner === undefined) this.unlock(session).catch(ignore);
+  async abandon(once?: Arg[]): Promise<void> {
+    await this.sender.release(["UNLOCK", this.key, this.unique ? this.owner : randomUUID()], once).catch(ignore);
   }
 
-  private async request(wait: Arg[], session: Session, signal: AbortSignal): Promise<number | null> {
+  private async request(wait: Arg[], numbering: Numbering, signal: AbortSignal): Promise<number | null> {
     try {
-      return await this.sender.call([...this.command, ...wait], { wrap: true, idempotent: true, session, signal });
+      const options = { wrap: true, once: numbering.next(), idempotent: true, signal };
+      return await this.sender.call([...this.command, ...wait], options);
     } catch (error) {
-      // In the same session, UNLOCK also acknowledges the request, so a delayed copy is not granted.
-      if (!codeOf(error)) this.abandon(session);
+      checkLease(this.lease, error);
+      if (!codeOf(error)) await settlesWithin(WITHDRAW_TIMEOUT, this.abandon(numbering.next()));
       throw error;
     }
   }

@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 import { LostError, NoLeaseError } from "./errors";
 import { type Arg, codeOf, fields, tolerate } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import { type Lease, ttlOf } from "./lease";
+import { checkLease, type Lease, ttlOf } from "./lease";
 import { controller, ignore, sleep } from "./time";
 import { parseWeight } from "./view";
 
@@ -126,6 +126,7 @@ export class Member {
     try {
       await this.#addWith(first);
     } catch (error) {
+      checkLease(this.#callersLease, error);
       if (codeOf(error) !== "WRONGTYPE" || (this.#weight ?? 1) !== 1) throw error;
       await this.#addWith(second);
     }

@@ -1,4 +1,5 @@
 import { LostError } from "./errors";
+import { type Arg, codeOf } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { after, controller, now, sleep } from "./time";
 
@@ -12,8 +13,10 @@ export interface Grant {
   readonly ttl: number;
   /** The grant is lost when this ends. */
   readonly lease?: { readonly signal: AbortSignal };
-  /** Returns whether it is still held. */
-  renew(signal?: AbortSignal): Promise<boolean>;
+  /** The command that renews it. Its reply says whether it is still held. */
+  readonly renewal: Arg[];
+  /** Replaces that command in a cluster that does not know it. */
+  renewInOlderCluster?(signal: AbortSignal): Promise<boolean>;
 }
 
 /** Renews a grant every third of its TTL, and learns of its loss before the server can give it to another. */
@@ -23,6 +26,8 @@ export class Renewal {
   private wasLost = false;
   private deadline = 0;
   private timer?: NodeJS.Timeout;
+  /** The cluster lacks the options TOKEN and EARLY of feature version 5. */
+  private olderCluster = false;
 
   /** sent is when the request that obtained the grant was sent. */
   constructor(
@@ -55,6 +60,27 @@ export class Renewal {
     this.parents.abort(null);
   }
 
+  /** Returns the result of newer, or else that of the same request for an older cluster. */
+  async either<T>(newer: () => Promise<T>, older: () => Promise<T>): Promise<T> {
+    if (this.olderCluster) return older();
+    return newer().catch((error: unknown) => {
+      if (!codeOf(error) || !/^ERR (syntax error|wrong number of arguments)/.test((error as Error).message))
+        throw error;
+      this.olderCluster = true;
+      return older();
+    });
+  }
+
+  /** The reply may be COMMITTED, which confirms only what was certainly still held when it arrived. */
+  private renew(): Promise<unknown> {
+    const { grant, signal } = this;
+    const send = (...options: Arg[]) => grant.sender.renew([...grant.renewal, ...options], grant.ttl, signal);
+    return this.either(
+      () => send("EARLY"),
+      () => grant.renewInOlderCluster?.(signal) ?? send(),
+    );
+  }
+
   private confirm(sent: number): void {
     this.deadline = sent + 0.9 * this.grant.ttl;
     this.awaitDeadline();
@@ -71,7 +97,7 @@ export class Renewal {
     while (await sleep(due - now(), this.signal)) {
       sent = now();
       try {
-        if (!(await this.grant.renew(this.signal)) || this.signal.aborted) return this.end(true);
+        if (!(await this.renew()) || this.signal.aborted) return this.end(true);
         this.confirm(sent);
         due = sent + ttl / 3;
       } catch (error) {
@@ -87,7 +113,7 @@ export class Renewal {
 export async function startRenewal(grant: Grant, sent: number): Promise<Renewal | undefined> {
   if (now() - sent > grant.ttl / 3) {
     sent = now();
-    if (!(await grant.renew())) return undefined;
+    if (!(await grant.sender.renew(grant.renewal, grant.ttl))) return undefined;
   }
   return new Renewal(grant, sent);
 }

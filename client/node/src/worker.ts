@@ -95,9 +95,8 @@ export class Worker {
     const reply = await sender.call<[number, Buffer, number] | null>(args, { signal: this.overdue.signal });
     if (!reply) return undefined;
     const [ticket, value, tries] = reply;
-    const renew = async (signal?: AbortSignal) =>
-      Boolean(await sender.renew(["EXTEND", key, ticket, "PX", ttl], ttl, signal));
-    const renewal = await startRenewal({ sender, what: `the reservation of an item in "${key}"`, ttl, renew }, sent);
+    const what = `the reservation of an item in "${key}"`;
+    const renewal = await startRenewal({ sender, what, ttl, renewal: ["EXTEND", key, ticket, "PX", ttl] }, sent);
     return renewal && { ticket, value, tries, renewal };
   }
 

@@ -2,6 +2,7 @@ package core
 
 import (
 	"coordd/commands/trait"
+	"coordd/internal/renewal"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -82,6 +83,7 @@ const (
 	SinceV2                                 // new in feature version 2: below it, sessions refuse the command and apply does not know it
 	Exports                                 // streams the whole data set (Client.Stream): needs read access to all keys; sessions run it at any feature version
 	SinceV3                                 // like SinceV2, for feature version 3
+	SinceV5                                 // and 5
 )
 
 // Keys says which arguments are keys. The zero value means none.
@@ -131,6 +133,8 @@ func (s *Spec) Shown() Flags {
 // FeatureVersion returns the feature version that introduced the command.
 func (s *Spec) FeatureVersion() int {
 	switch {
+	case s.Flags&SinceV5 != 0:
+		return renewal.FeatureVersion
 	case s.Flags&SinceV3 != 0:
 		return store.FeatureV3
 	case s.Flags&SinceV2 != 0:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/renewal"
 	"coordd/internal/testhook"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/entry"
@@ -166,6 +167,10 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 	plan, fresh := f.deduplicate(&e)
 	if f.Filter != nil {
 		f.Filter(l.Index, fresh)
+	}
+	if timed, ok := f.Machine.(renewal.Timed); ok {
+		timed.Stall().Begin()
+		defer timed.Stall().End()
 	}
 	f.reached(testhook.Committed, fresh)
 	f.trace.begin(l.Index)

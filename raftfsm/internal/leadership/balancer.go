@@ -61,9 +61,16 @@ func (b *Balancer) Spread() {
 	if !ok {
 		return
 	}
-	if p, able := g.probeSuccessor(next); able && p.CPU != monitor.CPUStarved {
+	if p, able := g.probeSuccessor(next); able && p.CPU != monitor.CPUStarved && b.caughtUp() {
 		b.record(g.Transfer(next))
 	}
+}
+
+// caughtUp reports whether this node soon applies what is committed. During a slow command a new
+// leader could not serve, and would confirm no renewals.
+func (b *Balancer) caughtUp() bool {
+	g, commit := b.group, b.group.Raft.CommitIndex()
+	return wait.Until(g.Context, replayGrace, cluster.RetryDelay, func() bool { return g.Applied() >= commit })
 }
 
 // YieldIfUnreachable resigns if most voters cannot connect to this node. Its own connections may
@@ -82,8 +89,7 @@ func (b *Balancer) YieldIfUnreachable() {
 // YieldIfReplaying is called while this node does not serve. It may have been elected, and still
 // be applying its log.
 func (b *Balancer) YieldIfReplaying() {
-	g, commit := b.group, b.group.Raft.CommitIndex()
-	if g.IsLeader() && !wait.Until(g.Context, replayGrace, cluster.RetryDelay, func() bool { return g.Applied() >= commit }) {
-		g.YieldToReadyVoter()
+	if b.group.IsLeader() && !b.caughtUp() {
+		b.group.YieldToReadyVoter()
 	}
 }

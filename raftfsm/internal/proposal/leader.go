@@ -73,6 +73,7 @@ func (l *Leader) start(term uint64) {
 		return
 	}
 	l.proposer = newProposer(r, l.failed)
+	l.proposer.commits = commitWatch{replica: r, report: l.committed}
 	r.Standby.Store(false)
 	r.SetServingTerm(term)
 	r.Go(l.proposer.run)
@@ -129,6 +130,20 @@ func (l *Leader) Deliver(origin string, start, first uint64, replies [][]byte) {
 	l.mu.Unlock()
 	if f != nil {
 		sendReplies(f, entry.Section{Start: start, First: first, Cmds: replies})
+	}
+}
+
+// committed tells the origin of renewals that a section is committed.
+func (l *Leader) committed(s entry.Section) {
+	if own := l.sender.renewals.outbox; s.Origin == own.origin {
+		own.commit(s.Start, s.Next())
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f := l.streams[s.Origin]; f != nil {
+		notice := entry.Section{Start: noticeStart, Acked: s.Start, First: s.Next()}
+		_ = f.Send(notice.Append) // an error ends the stream, and its reader notices
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"coordd/internal/renewal"
 	"coordd/raftfsm/internal/batching"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -72,10 +73,11 @@ type slot struct {
 
 // call is one proposal.
 type call struct {
-	replies [][]byte
-	left    int
-	pushed  bool          // some sink got it, so it may be applied
-	done    chan struct{} // closed when left is 0, or with the outbox
+	replies   [][]byte
+	left      int
+	pushed    bool          // some sink got it, so it may be applied
+	done      chan struct{} // closed when left is 0, or with the outbox
+	committed chan struct{} // closed when all its commands are; nil unless it is an early renewal
 }
 
 func newOutbox(origin string, start uint64) *outbox {
@@ -89,6 +91,10 @@ func (o *outbox) propose(ctx context.Context, cmds [][]byte, queued func()) ([][
 		return nil, ErrTooLarge
 	}
 	c := &call{replies: make([][]byte, len(cmds)), left: len(cmds), done: make(chan struct{})}
+	if renewal.IsEarly(ctx) {
+		c.committed = make(chan struct{})
+	}
+	committed := c.committed
 	closedLoop := batching.ClosedLoopCount(ctx, len(cmds))
 	o.mu.Lock()
 	if o.closed {
@@ -114,6 +120,8 @@ func (o *outbox) propose(ctx context.Context, cmds [][]byte, queued func()) ([][
 			if c.left == 0 {
 				return c.replies, nil
 			}
+		case <-committed:
+			return nil, renewal.ErrCommitted
 		case <-late:
 			if late = nil; !o.throttled(c) {
 				continue
@@ -260,6 +268,24 @@ func (o *outbox) resolve(start, first uint64, replies [][]byte) {
 	o.trim()
 	if len(o.slots) == 0 && o.unacked > ackBytes {
 		o.slots = append(o.slots, slot{})
+	}
+	o.send(nil, 0)
+}
+
+// commit takes the news that the commands before next are committed, but not applied.
+func (o *outbox) commit(start, next uint64) {
+	if start != o.start {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.active = time.Now()
+	o.heard = o.active
+	for i := 0; i < len(o.slots) && o.base+uint64(i) < next; i++ {
+		if c := o.slots[i].call; c != nil && c.committed != nil && int(o.slots[i].at) == len(c.replies)-1 {
+			close(c.committed)
+			c.committed = nil
+		}
 	}
 	o.send(nil, 0)
 }

@@ -18,6 +18,9 @@ const (
 	// renewalDelay is how long a renewal waits for the entries in flight. After that it gets an
 	// entry of its own, so that the lease clock does not run on without it.
 	renewalDelay = 20 * time.Millisecond
+	// delayPerEntry in flight replaces that when it is longer. Raft commits only 128 batches ahead of
+	// apply, and these must last through a slow command: they do for about a minute.
+	delayPerEntry = 8 * time.Millisecond
 	// minNetworkTime is the part of a commit beyond the sync from which pipelining pays. Below
 	// it, further entries in flight only get smaller, and each costs as much CPU time.
 	minNetworkTime = 750 * time.Microsecond
@@ -27,7 +30,8 @@ const (
 // another. It lives for one term.
 type proposer struct {
 	replica *replica.Replica
-	failed  func(*proposer)                    // called for each entry that was refused or lost
+	failed  func(*proposer) // called for each entry that was refused or lost
+	commits commitWatch
 	flush   func(cancel <-chan struct{}) error // waits for the sync of the local log
 
 	mu              sync.Mutex // guards all below
@@ -79,10 +83,14 @@ func (p *proposer) push(s entry.Section) {
 	if _, renewals := nodeOf(s.Origin); !renewals {
 		p.queue = append(p.queue, s)
 	} else if p.renewals = append(p.renewals, s); len(p.renewals) == 1 {
-		p.overdue.Reset(renewalDelay)
+		p.overdue.Reset(p.renewalDelay())
 	}
 	p.queued.Notify()
 	p.delay.Arrive(s.ClosedLoop)
+}
+
+func (p *proposer) renewalDelay() time.Duration {
+	return max(renewalDelay, delayPerEntry*time.Duration(p.inFlight.Load()))
 }
 
 // repeat is push, even for commands that were queued before. The state machine then repeats the
@@ -192,6 +200,9 @@ func (p *proposer) propose(kind entry.Kind, sections []entry.Section, inTurn boo
 	}
 	f := p.replica.Raft.Apply(e.Encode(), 0)
 	go func() {
+		if _, renewals := nodeOf(sections[0].Origin); renewals && p.replica.FeatureVersion() >= entry.FeatureV5 {
+			defer p.commits.begin()()
+		}
 		err := replica.AwaitFuture(f, p.quit)
 		p.mu.Lock()
 		p.delay.Answer()
@@ -229,7 +240,7 @@ func (p *proposer) takeRenewals() []entry.Section {
 	}
 	sections := p.renewals.take(nil, renewalBytes)
 	if len(p.renewals) > 0 {
-		p.overdue.Reset(renewalDelay)
+		p.overdue.Reset(p.renewalDelay())
 	} else {
 		p.overdue.Stop()
 	}

@@ -197,7 +197,11 @@ func (l *lane) dial(leader cluster.Member, timeout time.Duration) {
 	}
 	s := &stream{leader: leader.ID, frames: peer.NewFrames(conn)}
 	l.cfg.Go(func() {
-		s.receive(l.outbox.resolve, l.cfg.OnCommit)
+		if l.kind == peer.Renewals {
+			s.receive(l.outbox.resolve, l.outbox.commit)
+		} else {
+			s.receive(l.outbox.resolve, l.cfg.OnCommit)
+		}
 		l.cfg.Recheck()
 	})
 	l.stream = s

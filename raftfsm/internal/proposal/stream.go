@@ -11,7 +11,8 @@ import (
 
 // On a forwarding stream, a request is a section followed by its ClosedLoop count, which older
 // nodes omit. Replies come back as a section without an origin. A section whose Start is
-// noticeStart is a commit notice instead, with the term in Acked and the index in First.
+// noticeStart is a commit notice instead, with the term in Acked and the index in First. On the lane
+// for renewals, from feature version 5, those are the origin's start and its first uncommitted number.
 const noticeStart = 0 // start counters begin at 1
 
 // stream is the sink for a leader on another node.

@@ -136,14 +136,13 @@ func (p *player) usesKeysOnce(step sequenceStep) bool {
 
 // changes returns the events of CHANGES since its last call, without their revisions.
 func (p *player) changes() (lines []string) {
-	reply := p.ask([]string{"CHANGES", "PREFIX", "key", "FROM", cmp.Or(p.cursor, "$"), "COUNT", "100000"})[0]
-	if p.cursor = ""; reply.IsError() {
-		return append(p.changes(), reply.Str)
-	}
-	p.cursor = reply.Elems[0].Str
-	events := reply.Elems[1].Elems
-	if len(events) == 0 {
-		return nil
+	var events []resp.Reply
+	for more := true; more; {
+		reply := p.ask([]string{"CHANGES", "PREFIX", "key", "FROM", cmp.Or(p.cursor, "$"), "COUNT", "100000"})[0]
+		if p.cursor = ""; reply.IsError() {
+			return append(p.changes(), reply.Str)
+		}
+		p.cursor, events, more = reply.Elems[0].Str, append(events, reply.Elems[1].Elems...), len(reply.Elems[1].Elems) > 0
 	}
 	slices.SortStableFunc(events, func(a, b resp.Reply) int {
 		return cmp.Or(strings.Compare(a.Elems[2].Str, b.Elems[2].Str), strings.Compare(a.Elems[3].Str, b.Elems[3].Str))
@@ -151,7 +150,7 @@ func (p *player) changes() (lines []string) {
 	for _, event := range events {
 		lines = append(lines, "change: "+p.show(resp.Array(event.Elems[1:]...), false))
 	}
-	return append(lines, p.changes()...)
+	return lines
 }
 
 func (p *player) describe(db int, key string) (lines []string) {
@@ -182,11 +181,12 @@ func transcribe(t *testing.T, groups int, steps []sequenceStep) (seen [][]string
 		for _, step := range steps {
 			var lines []string
 			hitsBefore, missesBefore, _ := p.usage()
-			reading := slices.ContainsFunc(steps[:len(seen)], func(s sequenceStep) bool { return s.action == sendBlocking && s.calls[0][0] == "XREAD" })
+			repeats := slices.ContainsFunc(steps[:len(seen)], func(s sequenceStep) bool { return s.action == sendBlocking && s.calls[0][0] == "XREAD" })
 			for i, reply := range p.play(step) {
+				repeats = repeats || reply.Size() > 64<<10 // it leaves the log, and runs again
 				lines = append(lines, fmt.Sprintf("reply %d: %s", i, p.showReply(step.calls[i], reply)))
 			}
-			if hits, misses, used := p.usage(); p.usesKeysOnce(step) && !reading {
+			if hits, misses, used := p.usage(); p.usesKeysOnce(step) && !repeats {
 				used = slices.DeleteFunc(used, func(key string) bool { return !step.names(key) })
 				lines = append(lines, fmt.Sprintf("%d hits, %d misses, used %s", hits-hitsBefore, misses-missesBefore, used))
 			}

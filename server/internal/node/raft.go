@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"maps"
 	"net"
 	"time"
@@ -83,8 +84,7 @@ func (n *Node) newMachine(raftID uint32, groups int) raftfsm.Machine {
 	e.OnLargeRequest(n.memory.NoteSpike)
 	e.OnMiss(func(missed []any) { n.hub.Missed(index, missed) })
 	n.evictor.Add(evict.Group{Index: index, Log: evictionLog{n.raft.Shard(id), n.raft, id}, Engine: e})
-	n.raft.Open(id, e)
-	return shards.Machine{Engine: e}
+	return n.raft.Open(id, e)
 }
 
 // dropMachine releases a replica that has moved elsewhere. An idle node might not collect its
@@ -138,6 +138,10 @@ func (n *Node) buildEffects() {
 	}
 	n.raft.Configure(shards.Config{
 		Deliver: n.deliver, EngineChanged: n.blocker.ReplicaChanged, AfterRead: n.shared.ConfirmRead,
+		KeepsSlots: func(ctx context.Context, id int) bool {
+			plan, err := reshard.Status(ctx, n.resharder)
+			return err == nil && (!plan.Running() || plan.Move.From != id)
+		},
 		Decoders: decoders, StaleReads: n.settings.Reads == "stale", Log: n.log,
 	})
 }

@@ -22,6 +22,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/renewal"
 	"coordd/raftfsm"
 	"coordd/ring"
 )
@@ -33,7 +34,9 @@ type Config struct {
 	// EngineChanged is called when Group.Engine has a new value. It must not block.
 	EngineChanged func(index int)
 	// AfterRead is called after a read in the group with an ID was confirmed, and may fail it.
-	AfterRead  func(ctx context.Context, id int) error
+	AfterRead func(ctx context.Context, id int) error
+	// KeepsSlots reports whether this node's map is current, and no slots are leaving the group with an ID.
+	KeepsSlots func(ctx context.Context, id int) bool
 	Decoders   Decoders
 	StaleReads bool
 	Log        *slog.Logger
@@ -105,8 +108,8 @@ func (c *Cluster) Group(index int) shard.Group { return &c.groups[index] }
 // Shard returns the data group with an ID, hosted or not.
 func (c *Cluster) Shard(id int) shard.Group { return c.Group(Index(id)) }
 
-// Open registers the engine of a new replica, before its first entry.
-func (c *Cluster) Open(id int, e *commands.Engine) {
+// Open registers the engine of a new replica, before its first entry, and returns its state machine.
+func (c *Cluster) Open(id int, e *commands.Engine) raftfsm.Machine {
 	if id > c.Map().Groups {
 		c.SetPlaced(id)
 	}
@@ -119,6 +122,7 @@ func (c *Cluster) Open(id int, e *commands.Engine) {
 	if c.raft.Load() == nil {
 		g.source.Store(r)
 	}
+	return timedMachine{Machine{e}, renewal.NewStall(func(args []string) { c.pauseLeases(id, args) })}
 }
 
 // Drop forgets the engine of a replica that has closed.

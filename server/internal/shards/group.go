@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/longlock"
+	"coordd/internal/renewal"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -55,11 +56,15 @@ func (g *group) local() (*replica, *raftfsm.Group) {
 }
 
 func (g *group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	return g.route().Propose(ctx, cmds)
+	return g.ProposeNotify(ctx, cmds, nil)
 }
 
 func (g *group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	return g.route().ProposeNotify(ctx, cmds, queued)
+	replies, err := g.route().ProposeNotify(ctx, cmds, queued)
+	if err == renewal.ErrCommitted {
+		return g.confirmEarly(ctx, cmds)
+	}
+	return replies, err
 }
 
 func (g *group) Engine() *commands.Engine {

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/session"
+	"coordd/internal/renewal"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"
@@ -56,6 +57,15 @@ var _ raftfsm.VersionedMachine = Machine{}
 
 // Freeze implements raftfsm.Machine.
 func (m Machine) Freeze() raftfsm.Frozen { return m.Engine.Freeze() }
+
+// timedMachine is a Machine of a running node.
+type timedMachine struct {
+	Machine
+	stall *renewal.Stall
+}
+
+// Stall implements renewal.Timed.
+func (m timedMachine) Stall() *renewal.Stall { return m.stall }
 
 // Raft is a node's Raft layer, addressed by group ID. Node is nil until Raft has opened.
 type Raft struct {

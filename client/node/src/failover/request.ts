@@ -22,6 +22,8 @@ const TEMPORARY = /^(BUSY|CLUSTERDOWN|LOADING|MOVED|TRYAGAIN|OOM ONCE|UNBLOCKED 
 export interface RequestOptions {
   /** Whether it is sent with ONCE. */
   wrap?: boolean;
+  /** Replaces the session, seq and acked of its ONCE. */
+  once?: Arg[];
   /** Whether it may be repeated without ONCE. */
   idempotent?: boolean;
   /** How long the node may be silent before the connection is replaced, if less than usual. */

@@ -19,6 +19,8 @@ export class Sender {
   readonly calls: Session;
   /** Releases use it too, so that they do not overtake a renewal. */
   private readonly renewals: Session;
+  /** A slow command delays the other renewals, but not these. */
+  private readonly early: Session;
   private readonly idle: Session[] = [];
   readonly prefix: string;
 
@@ -28,6 +30,7 @@ export class Sender {
   ) {
     this.calls = new Session(nodes, { db });
     this.renewals = new Session(nodes, { db });
+    this.early = new Session(nodes, { db });
     this.prefix = String(nodes.settings.keyPrefix ?? "");
   }
 
@@ -57,12 +60,13 @@ export class Sender {
   /** Runs an idempotent command that keeps something with this TTL alive. */
   renew<T = unknown>(args: Arg[], ttl: number, signal?: AbortSignal): Promise<T> {
     const replyTimeout = Math.max(ttl / 3, MIN_REPLY_TIMEOUT);
-    return this.call(args, { idempotent: true, session: this.renewals, replyTimeout, signal });
+    const session = args.at(-1) === "EARLY" ? this.early : this.renewals;
+    return this.call(args, { idempotent: true, session, replyTimeout, signal });
   }
 
   /** Runs UNLOCK, ACK or the like, and returns whether there was anything to release. */
-  async release(args: Arg[], session = this.renewals): Promise<boolean> {
-    const [reply, request] = await this.send(args, { wrap: true, idempotent: true, session });
+  async release(args: Arg[], once?: Arg[]): Promise<boolean> {
+    const [reply, request] = await this.send(args, { wrap: true, once, idempotent: true, session: this.renewals });
     // Without ONCE, an earlier attempt may have released it.
     if (reply === 0 || reply instanceof NoLeaseError) return request.mayHaveRun && !request.wrap;
     if (reply instanceof Error) throw reply;
@@ -81,7 +85,7 @@ export class Sender {
   }
 
   async drain(): Promise<void> {
-    await Promise.all([this.calls, this.renewals, ...this.idle].map((session) => session.drain()));
+    await Promise.all([this.calls, this.renewals, this.early, ...this.idle].map((session) => session.drain()));
   }
 
   /** Reports an error that has no caller. */

@@ -184,7 +184,8 @@ export class Session implements Dependent {
       request.queueReplies = [];
       for (const args of [["MULTI"], ...queued]) connection.send(args, (reply) => request.queueReplies.push(reply));
     }
-    const args = request.wrap ? ["ONCE", this.name, request.seq, this.acked, ...request.args] : request.args;
+    const { once = [this.name, request.seq, this.acked] } = request.options;
+    const args = request.wrap ? ["ONCE", ...once, ...request.args] : request.args;
     connection.send(args, (reply) => this.receive(request, reply));
   }
 

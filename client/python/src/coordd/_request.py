@@ -27,6 +27,7 @@ class Request:
     wrap: bool = True  # in ONCE
     idempotent: bool = False  # may be repeated without ONCE
     resolved: bool = False  # an XREAD whose positions were looked up
+    lent: Any = None  # a Session of the caller's
     session: bytes = b""
     seq: int = 0
     may_have_run: bool = False  # in an attempt that got no answer

@@ -16,7 +16,7 @@ from ._connection import Connection
 from ._nodes import Nodes, is_temporary
 from ._protocol import Args, code_of
 from ._request import Request, keep_order
-from ._sessions import Sessions
+from ._sessions import Session, Sessions
 
 _REPLY_TIMEOUT = 15.0  # above the server's request-timeout
 _MAX_CALLS = 64  # at a time on an event loop, and as many renewals; calls that block at the server do not count
@@ -33,6 +33,7 @@ class Sender:
         self._encoder = self.nodes.connections.encoder
         self._calls = asyncio.Semaphore(_MAX_CALLS)
         self._renewals = asyncio.Semaphore(_MAX_CALLS)
+        self._early = asyncio.Semaphore(_MAX_CALLS)  # a slow command delays the other renewals, but not these
 
     async def close(self) -> None:
         try:
@@ -61,9 +62,9 @@ class Sender:
         """Runs an idempotent command on a reserved connection, without using the server's memory for ONCE."""
         return await self.result(Request(args, wrap=False, idempotent=True), reserved=True)
 
-    async def release(self, *args: Any) -> bool:
+    async def release(self, *args: Any, session: Session | None = None) -> bool:
         """Runs UNLOCK, ACK or the like, and returns whether there was anything to release."""
-        request = Request(args, idempotent=True)
+        request = Request(args, idempotent=True, lent=session)
         await self.send([request])
         if request.reply == 0 or code_of(request.reply) == "NOLEASE":
             return request.may_have_run and not request.wrap  # an earlier attempt may have released it
@@ -137,7 +138,8 @@ class Sender:
             wrapped |= request.wrap
         timeout, limit, session = self._timeout, None, None
         if not block and not self.nodes.blocking():
-            limit, queued = self._renewals if reserved else self._calls, time.monotonic()
+            limit = self._calls if not reserved else self._early if requests[0].args[-1] == "EARLY" else self._renewals
+            queued = time.monotonic()
             await limit.acquire()
             timeout -= time.monotonic() - queued
         try:

@@ -33,11 +33,17 @@ class Sessions:
         self._sweeper: asyncio.Task[None] | None = None
         self.server_full = asyncio.Event()
 
-    def begin(self, requests: list[Request]) -> Session:
+    def take(self) -> Session:
         try:
-            session = self._idle.pop()
+            return self._idle.pop()
         except IndexError:
-            session = Session()
+            return Session()
+
+    def put(self, session: Session) -> None:
+        self._idle.append(session)
+
+    def begin(self, requests: list[Request]) -> Session:
+        session: Session = requests[0].lent or self.take()
         for request in requests:
             request.session = session.name
             request.seq = session.seq = session.seq + 1
@@ -51,7 +57,8 @@ class Sessions:
             if session not in self._unacknowledged:
                 self._unacknowledged.add(session)
                 self._nodes.soon(self._start_sweeper)
-        self._idle.append(session)
+        if not requests[0].lent:
+            self.put(session)
 
     def _start_sweeper(self) -> None:
         if not self._nodes.closed and (self._sweeper is None or self._sweeper.done()):

@@ -156,14 +156,18 @@ func (l *Lock) acquire(ctx context.Context, session *remote.Session) (*hold, err
 func (l *Lock) finish(h *hold) {
 	send := func(args ...any) {
 		l.release("lock "+remote.Printable(l.Name), func(ctx context.Context) error {
-			if err := h.feed.Session.Do(ctx, args...).Err(); !errors.Is(err, remote.ErrNull) {
+			err := h.feed.Session.Do(ctx, args...).Err()
+			if len(args) > 4 && err != nil && strings.HasPrefix(err.Error(), "ERR syntax error") { // before feature version 5
+				err = h.feed.Session.Do(ctx, args[:4]...).Err()
+			}
+			if !errors.Is(err, remote.ErrNull) {
 				return err
 			}
 			return client.ErrNotHeld
 		})
 	}
 	if left := time.Until(h.keepUntil); h.keep && left > 0 {
-		send("LOCK", l.Name, h.lock.Owner(), left.Milliseconds()+1) // the last renewal may reach further
+		send("LOCK", l.Name, h.lock.Owner(), left.Milliseconds()+1, "TOKEN", h.token(), "DETACH") // the last renewal may reach further
 	} else if !h.keepUntil.IsZero() {
 		defer send("UNLOCK", l.Name, h.lock.Owner()) // after the renewals have stopped
 	}

@@ -8,6 +8,7 @@ var (
 	errLockTTL     = resp.Error("ERR ttl-ms is not a positive integer or out of range")
 	errLockWait    = resp.Error("ERR WAIT is not an integer, or negative")
 	errLockPermits = resp.Error("ERR PERMITS is not a positive integer or out of range")
+	errLockToken   = resp.Error("ERR TOKEN is not a positive integer")
 	errLockMode    = resp.Error("ERR SHARED and PERMITS exclude each other: a lock is held in one mode")
 )
 

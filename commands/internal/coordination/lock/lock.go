@@ -15,8 +15,8 @@ import (
 var Specs = []core.Spec{
 	{
 		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
-		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n]",
-		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout).",
+		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [TOKEN token [EARLY | DETACH]]",
+		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout). TOKEN only renews.",
 	},
 	{
 		Name: "lockinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Unbounded: core.Always, Keys: core.OneKey, Categories: []string{"keyspace"}, Since: "coordd", Data: lockInfo,
@@ -29,8 +29,8 @@ var Specs = []core.Spec{
 		Summary: "Iterates over the held locks, with their holders and waiters.",
 	},
 	{
-		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: unlock,
-		Syntax:  "name owner",
+		Name: "unlock", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: unlock,
+		Syntax:  "name owner [TOKEN token]",
 		Summary: "Releases a lock.",
 	},
 }
@@ -41,6 +41,9 @@ var Specs = []core.Spec{
 //
 // lock never blocks; for WAIT see commands.Turns.
 func lock(tx *store.Tx, args []string) resp.Reply {
+	if namesToken(tx, args, 4) {
+		return renew(tx, args)
+	}
 	r, refusal := parseLock(args, tx.Now())
 	if refusal.IsError() {
 		return refusal
@@ -70,10 +73,15 @@ func isTurn(tx *store.Tx, r lockRequest, held *store.Lock) bool {
 func unlock(tx *store.Tx, args []string) resp.Reply {
 	name, owner := args[1], args[2]
 	l, err := tx.Lock(name)
-	if err != nil {
+	h, holds := l.Holder(owner)
+	switch {
+	case len(args) > 3 && (len(args) != 5 || !namesToken(tx, args, 3)):
+		return errs.Arity("unlock")
+	case len(args) > 3 && !isToken(args[4]):
+		return errLockToken
+	case err != nil:
 		return errs.FromStore(err)
-	}
-	if _, holds := l.Holder(owner); !holds {
+	case !holds || len(args) > 3 && !hasToken(h, args[4]):
 		return resp.Int(0)
 	}
 	l, _ = tx.MakeLock(name)

@@ -22,7 +22,7 @@ var Specs = []core.Spec{
 	},
 	{
 		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: extend,
-		Syntax:  "list ticket PX ms",
+		Syntax:  "list ticket PX ms [EARLY]",
 		Summary: "Resets the timeout of a reservation.",
 	},
 	{

@@ -11,7 +11,7 @@ from typing import Any, Generic, Protocol, Self, TypeVar
 import redis
 
 from .._log import log
-from .._protocol import Duration, millis, seconds
+from .._protocol import Duration, message_of, millis, seconds
 from .._sender import Sender
 from ..errors import LostError
 
@@ -55,10 +55,35 @@ class Held:
         self._lost = False
         self._ended = End()
         self._block: weakref.ref[Any] | None = None  # dies when the with statement is left
+        self._older_cluster = False  # it lacks the options TOKEN and EARLY of feature version 5
+
+    def _renewal(self) -> tuple[Any, ...]:
+        """Returns the command that renews it."""
+        raise NotImplementedError
 
     async def _renew(self) -> bool:
         """Returns whether it is still held."""
-        raise NotImplementedError
+        return bool(await self._sender.renew(*self._renewal()))
+
+    async def _renew_early(self) -> bool:
+        """The reply may be COMMITTED, which confirms only what was certainly still held when it arrived."""
+        return bool(await self._either(lambda: self._sender.renew(*self._renewal(), "EARLY"), self._renew))
+
+    async def _either(self, newer: Callable[[], Awaitable[T]], older: Callable[[], Awaitable[T]]) -> T:
+        """Returns the result of newer, or else that of the same request for an older cluster."""
+        if not self._older_cluster:
+            try:
+                return await newer()
+            except redis.ResponseError as error:
+                if not message_of(error).startswith(("ERR syntax error", "ERR wrong number of arguments")):
+                    raise
+                self._older_cluster = True
+        return await older()
+
+    def _lose(self) -> None:
+        """Follows a reply that shows the loss. Any thread may call it."""
+        self._lost |= not self._ended.is_set()
+        self._sender.nodes.soon(lambda: self._end(lost=True))
 
     def _start(self, sent: float) -> None:
         """Starts renewing what a request that was sent at that time has granted."""
@@ -84,7 +109,7 @@ class Held:
         sent = time.monotonic()
         try:
             async with asyncio.timeout(min(self._ttl / 3, self._deadline - sent)):
-                if self.lost or not await self._renew() or self.lost:
+                if self.lost or not await self._renew_early() or self.lost:
                     return None
         except TimeoutError:
             return sent

@@ -28,8 +28,8 @@ class Lease(Releasable):
         self._start(sent)
         return self
 
-    async def _renew(self) -> bool:
-        return bool(await self._sender.renew("LEASE", "RENEW", self.id))
+    def _renewal(self) -> tuple[Any, ...]:
+        return "LEASE", "RENEW", self.id
 
     async def _give_back(self) -> bool:
         return await self._sender.release("LEASE", "REVOKE", self.id)
@@ -40,8 +40,7 @@ class Lease(Releasable):
         try:
             return await self._sender.result(request, reserved)
         except NoLeaseError:
-            self._lost |= not self._ended.is_set()
-            self._sender.nodes.soon(lambda: self._end(lost=True))  # this may be the caller's thread
+            self._lose()
             raise
 
     async def do(self, *command: Any) -> Any:

@@ -68,6 +68,8 @@ class Member:
         try:
             await self._add_with(first)
         except redis.ResponseError as error:
+            if isinstance(error, NoLeaseError) and self._callers_lease:
+                self._callers_lease._lose()
             if code_of(error) != "WRONGTYPE" or self._weight not in (None, 1):
                 raise
             await self._add_with(second)

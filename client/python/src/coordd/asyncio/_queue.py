@@ -47,8 +47,8 @@ class Item(Held):
         """A str with decode_responses, and otherwise bytes."""
         return self._sender.decode(self._value)
 
-    async def _renew(self) -> bool:
-        return bool(await self._sender.renew("EXTEND", self._list, self._ticket, "PX", self._ttl_ms))
+    def _renewal(self) -> tuple[Any, ...]:
+        return "EXTEND", self._list, self._ticket, "PX", self._ttl_ms
 
     async def _settle(self, command: str, *options: Any) -> None:
         try:

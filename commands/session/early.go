@@ -1,0 +1,55 @@
+package session
+
+import (
+	"context"
+	"strings"
+
+	"coordd/commands"
+	"coordd/internal/renewal"
+	"coordd/resp"
+)
+
+// A renewal that ends with EARLY is answered with COMMITTED if a slow command keeps it from being applied. Early
+// renewals keep no order among groups, so that a stalled one delays them only once.
+
+// cutEarly removes that option from the commands that have it.
+func cutEarly(args []string) (_ []string, early bool) {
+	n := len(args) - 1
+	if n < 3 || len(args[n]) != len("EARLY") || !strings.EqualFold(args[n], "EARLY") {
+		return args, false
+	}
+	is := func(at int, word string) bool { return strings.EqualFold(args[at], word) }
+	if n == 3 && is(0, "LEASE") && is(1, "RENEW") || n == 5 && is(0, "EXTEND") || n == 6 && is(0, "LOCK") && is(4, "TOKEN") {
+		return args[:n], true
+	}
+	return args, false
+}
+
+// commandOf returns a request without its ONCE, which is head, and without EARLY.
+func commandOf(request []string) (head, args []string, early bool) {
+	request, early = cutEarly(request)
+	head, args = commands.CutOnce(request)
+	return head, args, early
+}
+
+// laneOf marks the context of a segment's proposal.
+func (b *backend) laneOf(s *segment) context.Context {
+	switch {
+	case s.class() != commands.RenewalBatch:
+		return s.ctx
+	case s.early:
+		return renewal.Early(b.node.Replication.Renewal(s.ctx), true)
+	}
+	return b.node.Replication.Renewal(s.ctx)
+}
+
+// acceptCommitted answers a segment of early renewals that its group will apply, unless their slots have moved.
+func (x *executor) acceptCommitted(s *segment) {
+	for _, o := range s.ops {
+		if x.router.Cluster.Map() == x.router.Map {
+			o.answer(resp.Simple(renewal.Committed))
+		} else {
+			o.refuse(commands.WrongGroup())
+		}
+	}
+}

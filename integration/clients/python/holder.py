@@ -1,0 +1,56 @@
+"""Takes the steps of integration/internal/late from standard input."""
+
+import asyncio
+import sys
+
+import coordd
+import coordd.asyncio
+
+clients, holds = {}, {}
+
+
+async def acquire(db, kind, name, ttl, wait):
+    if kind == "term":
+        async with asyncio.timeout(wait):
+            return await db.election(name, ttl=ttl).campaign()
+    if kind == "lease":
+        return await db.lease(ttl=ttl)
+    if kind == "leased":
+        return await db.fenced_lock(name, wait=wait, lease=await db.lease(ttl=ttl))
+    owner = "me" if kind == "named" else None
+    return await db.fenced_lock(name, ttl=ttl, wait=wait, owner=owner, shared=kind == "shared")
+
+
+async def take(address, step, *args):
+    hold = holds.get(address)
+    try:
+        if step == "acquire":
+            db = clients[address] = await coordd.asyncio.connect(address)
+            holds[address] = await acquire(db, args[0], args[1], int(args[2]) / 1000, int(args[3]) / 1000)
+            return "held"
+        if step == "release":
+            await hold.release()
+            return "released"
+        if step == "fence":
+            await hold.fence("SET", hold.name + ":data", 1)
+            return "ok"
+        return "yes" if hold.lost else "no"
+    except (TimeoutError, coordd.HeldError, coordd.UnavailableError):
+        return "failed"
+    except coordd.FencedError:
+        return "fenced"
+    except coordd.LostError:
+        return "lost"
+
+
+async def answer(address, *step):
+    print(address, await take(address, *step), flush=True)
+
+
+async def main():
+    async with asyncio.TaskGroup() as steps:
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            steps.create_task(answer(*line.split()))
+
+
+asyncio.run(main())

@@ -1,0 +1,90 @@
+package integration
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"coordd/integration/cluster"
+	"coordd/integration/internal/late"
+)
+
+// A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
+// for each address.
+func TestLateRequestsOfThePackages(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "3"}})
+	c.WaitUpgraded(t)
+	python, node := exec.Command(requirePython(t), "holder.py"), exec.Command(requireNodePackage(t), "holder.mjs")
+	python.Dir, python.Env, node.Dir = pythonPrograms, append(os.Environ(), pythonEnv(t)...), nodePrograms
+	for name, program := range map[string]*exec.Cmd{"python": python, "node": node} {
+		t.Run(name, func(t *testing.T) {
+			ask := startHolders(t, program)
+			var all sync.WaitGroup
+			defer all.Wait()
+			for i, lateCase := range late.Cases() {
+				proxy, operator := &late.Proxy{}, c.Nodes[0].Dial(t)
+				addr := serveProxy(t, proxy, c.Nodes[0].Addr)
+				all.Go(func() {
+					if err := lateCase.Run(name+strconv.Itoa(i), func(step string) string { return ask(addr, step) }, proxy, operator); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+		})
+	}
+}
+
+func startHolders(t *testing.T, program *exec.Cmd) (ask func(addr, step string) string) {
+	stdin, _ := program.StdinPipe() // Start reports an error
+	stdout, _ := program.StdoutPipe()
+	program.Stderr = t.Output()
+	if err := program.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = program.Process.Kill(), program.Wait() })
+	var waiting sync.Map
+	exited := make(chan struct{})
+	go func() {
+		defer close(exited)
+		for lines := bufio.NewScanner(stdout); lines.Scan(); {
+			addr, answer, _ := strings.Cut(lines.Text(), " ")
+			answers, _ := waiting.Load(addr)
+			answers.(chan string) <- answer
+		}
+	}()
+	return func(addr, step string) string {
+		answers := make(chan string)
+		waiting.Store(addr, answers)
+		fmt.Fprintln(stdin, addr, step)
+		select {
+		case answer := <-answers:
+			return answer
+		case <-exited:
+			return "the program has exited"
+		}
+	}
+}
+
+func serveProxy(t *testing.T, proxy *late.Proxy, target string) (addr string) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	go func() {
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			if node, err := net.Dial("tcp", target); err == nil {
+				go proxy.Serve(conn, node)
+			}
+		}
+	}()
+	return ln.Addr().String()
+}

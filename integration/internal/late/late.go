@@ -1,0 +1,99 @@
+// Package late has the cases in which one request of a lock's holder arrives after later ones. All clients run them.
+package late
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"coordd/integration/cluster"
+)
+
+// Holder asks a client, whose requests go through the case's Proxy, for one step:
+//
+//	acquire KIND NAME TTL WAIT   "held" or "failed"; the durations are in milliseconds
+//	release                      "released" or "lost"
+//	fence                        "ok" or "fenced"
+//	lost                         "yes" or "no"
+//
+// The kinds are lock, named (whose owner is "me"), shared, leased (a lock under a lease), term (of an election) and lease.
+type Holder func(step string) string
+
+// Case is a sequence of steps, with semicolons between them. "STEP -> ANSWER" is one for the Holder, or if it is in upper
+// case a command of an operator. "silence", "hang-up" and "commit" trap the next request with the words that follow,
+// "trapped" waits for it, and "deliver" sends it to the node at last. "& STEP" starts a step that "join -> ANSWER" ends.
+type Case struct {
+	Name, Kind, steps string
+}
+
+const (
+	locks    = "lock named shared leased term"
+	blocked  = "LOCK NAME other 600000 -> ; "
+	unblock  = "UNLOCK NAME other -> 1; "
+	acquired = "acquire KIND NAME 3000 60000 -> held; "
+	isFree   = "deliver; EXISTS NAME -> 0"
+)
+
+var table = []struct{ name, kinds, steps string }{
+	{"try after timeout", locks, "silence LOCK; acquire KIND NAME 60000 300 -> failed; trapped; " + isFree},
+	{"wait after timeout", locks, blocked + "silence WAIT; acquire KIND NAME 60000 3000 -> failed; trapped; " + unblock + isFree},
+	{"try after release", locks, "hang-up LOCK; " + acquired + "trapped; release -> released; " + isFree},
+	{"wait after release", locks, blocked + "hang-up WAIT; & acquire KIND NAME 60000 60000; trapped; " + unblock + "join -> held; release -> released; " + isFree},
+	{"renewal after release", locks, acquired + "hang-up EARLY LOCK; trapped; release -> released; " + isFree},
+	{"renewal after DEL", locks, acquired + "DEL NAME -> 1; sleep; lost -> yes; EXISTS NAME -> 0"},
+	{"renewal after the next hold", "named", acquired + "hang-up EARLY LOCK; trapped; release -> released; " +
+		"LOCK NAME me 600000 SHARED -> ; deliver; LOCK NAME other 1 SHARED -> ; sleep; EXISTS NAME -> 1"},
+	{"release after the next hold", "named", acquired + "hang-up UNLOCK; release -> released; trapped; LOCK NAME me 600000 -> ; deliver; EXISTS NAME -> 1"},
+	{"FENCED", locks, "acquire KIND NAME 600000 60000 -> held; fence -> ok; DEL NAME -> 1; " + blocked + "fence -> fenced; lost -> yes; fence -> fenced"},
+	{"COMMITTED", locks + " lease", acquired + "commit EARLY; trapped; deliver; trapped; deliver; trapped; deliver; trapped; deliver; lost -> no"},
+}
+
+// Cases returns each case for each kind of hold.
+func Cases() (all []Case) {
+	for _, row := range table {
+		for kind := range strings.FieldsSeq(row.kinds) {
+			all = append(all, Case{row.name + " of " + kind, kind, row.steps})
+		}
+	}
+	return all
+}
+
+// Run plays a case on a lock's name, and returns its first deviation. operator is a connection to the node.
+func (c Case) Run(name string, holder Holder, proxy *Proxy, operator *cluster.Client) error {
+	var request []string
+	caught, joined := make(chan []string, 100), make(chan string, 1)
+	for line := range strings.SplitSeq(strings.NewReplacer("NAME", name, "KIND", c.Kind).Replace(c.steps), "; ") {
+		step, want, _ := strings.Cut(line, " -> ")
+		args, got := strings.Fields(step), want
+		switch args[0] {
+		case "silence", "hang-up", "commit":
+			proxy.trap.Store(&trap{args[1:], map[string]action{"hang-up": hangUp, "commit": commit}[args[0]], caught})
+		case "trapped":
+			select {
+			case request = <-caught:
+			case <-time.After(time.Minute):
+				got = "no such request"
+			}
+		case "deliver":
+			if _, err := operator.Do(request...); err != nil {
+				got = err.Error()
+			}
+		case "sleep":
+			time.Sleep(3500 * time.Millisecond)
+		case "&":
+			go func() { joined <- holder(step[2:]) }()
+		case "join":
+			got = <-joined
+		case strings.ToUpper(args[0]):
+			if reply, err := operator.Do(args...); err != nil || reply.IsError() || want != "" && fmt.Sprint(reply.Int) != want || want == "" && reply.Int == 0 {
+				got = fmt.Sprintf("%d %s (error: %v)", reply.Int, reply.Str, err)
+			}
+		default:
+			got = holder(step)
+		}
+		if got != want {
+			return fmt.Errorf("%s: %s: got %q; the trapped request is %q", c.Name, line, got, request)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,192 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"coordd/client"
+	"coordd/integration/cluster"
+	"coordd/integration/internal/late"
+	"coordd/integration/internal/sim"
+)
+
+func dialClient(t *testing.T, n *cluster.Node, dial func(context.Context, string, string) (net.Conn, error)) *client.Client {
+	db, err := client.Dial(t.Context(), []string{n.Addr}, client.DialConfig{Dialer: dial})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return db
+}
+
+// goHolder implements late.Holder.
+type goHolder struct {
+	db    *client.Client
+	lock  *client.Lock
+	lease *client.Lease
+}
+
+func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Duration) (err error) {
+	cfg := client.LockConfig{TTL: ttl, Shared: kind == "shared"}
+	switch kind {
+	case "term":
+		h.lock, err = client.NewElection(h.db, name, client.ElectionConfig{TTL: ttl}).Campaign(ctx)
+		return err
+	case "named":
+		cfg.Owner = "me"
+	case "lease", "leased":
+		if h.lease, err = client.Grant(ctx, h.db, client.LeaseConfig{TTL: ttl}); err != nil || kind == "lease" {
+			return err
+		}
+		cfg = client.LockConfig{Lease: h.lease}
+	}
+	h.lock, err = client.Acquire(ctx, h.db, name, cfg)
+	return err
+}
+
+func (h *goHolder) lost() bool {
+	return h.lock != nil && h.lock.Err() != nil || h.lease != nil && h.lease.Err() != nil
+}
+
+func (h *goHolder) do(step string) string {
+	answer := func(ok bool, yes, no string) string { return map[bool]string{true: yes, false: no}[ok] }
+	switch args := strings.Fields(step); args[0] {
+	case "acquire":
+		ttl, _ := time.ParseDuration(args[3] + "ms")
+		wait, _ := time.ParseDuration(args[4] + "ms")
+		ctx, cancel := context.WithTimeout(context.Background(), wait)
+		defer cancel()
+		return answer(h.acquire(ctx, args[1], args[2], ttl) == nil, "held", "failed")
+	case "release":
+		return answer(h.lock.Unlock() == nil, "released", "lost")
+	case "fence":
+		return answer(errors.Is(h.lock.Fence(context.Background(), "SET", h.lock.Name()+":data", 1).Err(), client.ErrFenced), "fenced", "ok")
+	}
+	return answer(h.lost(), "yes", "no")
+}
+
+func (h *goHolder) close() {
+	if h.lock != nil {
+		_ = h.lock.Unlock()
+	}
+	if h.lease != nil {
+		_ = h.lease.Revoke()
+	}
+}
+
+func TestLateRequestsOfTheGoClient(t *testing.T) {
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
+		var all sync.WaitGroup
+		defer all.Wait()
+		for i, lateCase := range late.Cases() {
+			var proxy late.Proxy
+			operator := c.Nodes[i%3].Dial(t)
+			h := goHolder{db: dialClient(t, c.Nodes[i%2], func(ctx context.Context, network, addr string) (net.Conn, error) {
+				node, err := c.DialContext(ctx, network, addr)
+				if err != nil {
+					return nil, err
+				}
+				own, other := net.Pipe()
+				go proxy.Serve(other, node)
+				return own, nil
+			})}
+			all.Go(func() {
+				defer h.db.Close()
+				defer h.close()
+				if err := lateCase.Run(fmt.Sprint("lock", i), h.do, &proxy, operator); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+	})
+}
+
+// Each kind of hold is in each group, and so are the leases. Plain renewals share a connection and a pipeline.
+func TestHoldsOutlastASlowCommandInAnyGroup(t *testing.T) {
+	const ttl = 2 * time.Second
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
+		ctx, stop := context.WithCancel(t.Context())
+		var workers sync.WaitGroup
+		var holders []*goHolder
+		keys, plain := keysOfGroups(3), connect(t, c.Nodes[0])
+		var renewals, tokens []string
+		for i, key := range keys {
+			db := dialClient(t, c.Nodes[i], c.DialContext)
+			defer db.Close()
+			for j, kind := range strings.Fields("lock named shared term lease lease lease leased leased leased") {
+				h := &goHolder{db: db}
+				if err := h.acquire(ctx, kind, fmt.Sprint(key, j), ttl); err != nil {
+					t.Fatal(err)
+				}
+				defer h.close()
+				holders = append(holders, h)
+			}
+			member, err := client.NewPool(db, key+"pool").Register(ctx, "m", client.MemberConfig{TTL: ttl})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer member.Leave(t.Context())
+			member.OnError(func(err error) {
+				if errors.Is(err, client.ErrLost) {
+					t.Error(err)
+				}
+			})
+			expect(t, c.Nodes[i], "LPUSH "+key+"jobs job", ":1")
+			workers.Go(func() {
+				_ = client.NewQueue(db, key+"jobs", client.QueueConfig{Lease: ttl}).Work(ctx, 1, func(held context.Context, _ client.Item) error {
+					select {
+					case <-held.Done():
+						t.Errorf("the item in %s was lost", key)
+					case <-ctx.Done():
+					}
+					return nil
+				})
+			})
+			renewals = append(renewals, "SET "+key+"status up", "LOCK "+key+"plain me 2000")
+			tokens = append(tokens, "OK", formatReply(plain.expect(renewals[2*i+1], ":...")))
+		}
+		plain.Timeout = time.Minute
+		for _, key := range keys {
+			connect(t, c.Nodes[1]).send(fmt.Sprintf(`EVAL "return redis.call('SET', KEYS[1], 1)" 1 %sslow "%s"`, key, sim.Slow(8*time.Second)))
+			for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(ttl / 3) {
+				plain.send(renewals...).receive(tokens...)
+			}
+		}
+		for i, h := range holders {
+			if h.lost() || h.lock != nil && h.lock.Unlock() != nil {
+				t.Errorf("hold %d was lost", i)
+			}
+		}
+		stop()
+		workers.Wait()
+	})
+}
+
+func TestEarlyRenewalIsAppliedOrNotConfirmed(t *testing.T) {
+	simulate(t, 3, "--groups 2", func(t *testing.T, c *sim.Cluster) {
+		keys, holder, other := keysOfGroups(2), connect(t, c.Nodes[0]), connect(t, c.Nodes[1])
+		time.Sleep(10 * time.Second) // the leaders spread, and a new one cannot serve during a slow command
+		slow := fmt.Sprintf(`"%s"`, sim.Slow(3*time.Second))
+		for _, busy := range []string{
+			"SET " + keys[0] + "k " + slow,
+			"MULTI; TTL " + keys[0] + "; SET " + keys[1] + " " + slow + "; EXEC", // holds the lock's key
+			"MULTI; SWAPDB 1 2; SET " + keys[1] + " " + slow + "; EXEC",          // holds the whole group
+		} {
+			token := holder.expect("LOCK "+keys[0]+" me 2000", ":...").Int
+			lines := strings.Split(busy, "; ")
+			other.send(lines...)
+			time.Sleep(500 * time.Millisecond)
+			requireDuration(t, 0, 200*time.Millisecond, func() { holder.expect(fmt.Sprint("LOCK ", keys[0], " me 60000 TOKEN ", token, " EARLY"), "...") })
+			for range lines {
+				other.receive("...")
+			}
+			time.Sleep(10 * time.Second)
+			holder.expect(fmt.Sprint("UNLOCK ", keys[0], " me TOKEN ", token), ":1")
+		}
+	})
+}
