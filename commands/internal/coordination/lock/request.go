@@ -108,6 +108,9 @@ func (r lockRequest) take(tx *store.Tx) (token uint64) {
 
 // BlockTimeout reports whether a LOCK blocks, and for how long.
 func BlockTimeout(args []string) (ms int64, waits bool, refusal resp.Reply) {
+	if len(args) > 4 && handler.IsKeyword(args[4], "TOKEN") { // parseLock would format an error for each renewal
+		return 0, false, resp.Reply{}
+	}
 	r, refusal := parseLock(args, 0)
 	return r.waitMillis, r.waits, refusal
 }
