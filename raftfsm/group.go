@@ -31,6 +31,7 @@ type Group struct {
 	leadership *leadership.Group
 	balancer   *leadership.Balancer
 	reconciler *membership.Reconciler
+	pruner     *membership.Pruner
 	staleReads bool
 }
 
@@ -64,6 +65,7 @@ func (n *Node) openGroup(id uint32, file storage.NodeFile) (*Group, error) {
 			return nil
 		},
 	}
+	g.pruner = &membership.Pruner{View: n.view, Replica: r, Writes: g.local.Writes}
 	return g, r.Open(file, func(found storage.State) error { return n.checkFiles(id, found) })
 }
 
@@ -105,6 +107,7 @@ func (g *Group) maintain() {
 			g.balancer.YieldIfReplaying()
 		} else if g.balancer.YieldIfUnreachable(); g.reconciler.Step() {
 			g.balancer.Spread()
+			g.pruner.Step()
 		}
 	}
 }

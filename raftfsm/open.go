@@ -282,6 +282,13 @@ func (n *Node) registryChanged(name, value string) {
 	if name == registry.PlacementName && value != "" {
 		n.NotePlacement(n.registry.Placement().Groups)
 	}
+	if id, ok := strings.CutPrefix(name, registry.NodePrefix); ok && value != "" {
+		m, _ := n.registry.Member(id)
+		n.dialer.Link.Moved(id, m.PeerAddr)
+	}
+	if id, ok := strings.CutPrefix(name, registry.GonePrefix); ok && value == "" {
+		n.dialer.Link.Moved(id, "")
+	}
 	if rest, ok := strings.CutPrefix(name, registry.MetaPrefix); ok && n.cfg.OnMeta != nil {
 		n.cfg.OnMeta(rest, value)
 	}

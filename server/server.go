@@ -174,7 +174,8 @@ func (s *Server) IsLeader() bool {
 	return !s.stopped() && first != nil && first.Leads()
 }
 
-// WaitReady waits until every Raft group in use has a leader and this node has caught up with it.
+// WaitReady waits until every Raft group in use has a leader, this node has caught up with it,
+// and the replicas that are assigned to this node have arrived.
 func (s *Server) WaitReady(ctx context.Context) error {
 	if group, err := s.node.WaitReady(ctx); err != nil {
 		return fmt.Errorf("coordd: waiting for group %d: %w", group, cmp.Or(s.Err(), ctx.Err(), err))
@@ -215,7 +216,9 @@ func (s *Server) stopped() bool {
 
 // Close is a graceful shutdown. It answers the running commands for up to 2 seconds, disconnects
 // clients, hands over leadership, and releases the node's ports, files and goroutines. The node
-// remains a cluster member, unless leave-on-shutdown is set. Close may be called more than once.
+// remains a cluster member, unless leave-on-shutdown is set. Close then waits until the cluster can
+// do without the node; if Kill or the loss of every leader ends that wait, it returns an error, and
+// the cluster still needs the directory. Close may be called more than once.
 func (s *Server) Close() error {
 	s.stop()
 	<-s.released

@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"math"
 	"strconv"
 	"strings"
 
@@ -19,10 +20,14 @@ const (
 	registerName = "coordd.subscribers"
 	// ForgetName node start: the node's starts before that one are over, and so are
 	// the subscribers that they have told of; 0: it is silent, whichever start it is.
+	// From feature version 5, the highest number means that it was removed for good.
 	ForgetName = "coordd.forget-subscribers"
 	// missedName (db key)...: clients of a node have looked for keys that are absent.
 	missedName = "coordd.missed"
 )
+
+// forgetsRemoved is the feature version from which a removed node leaves no record of its start.
+const forgetsRemoved = 5
 
 // askSlots, as a topic of a registration, asks which slots the group serves. Versions that
 // do not know it skip it.
@@ -148,6 +153,9 @@ func forget(tx *store.Tx, args []string) resp.Reply {
 	if start := c.start(args[1]); before == 0 || start < before {
 		c.forget(args[1])
 		tx.Emit(forgotten{strings.Clone(args[1]), start})
+	}
+	if before == math.MaxUint64 && tx.FeatureVersion() >= forgetsRemoved {
+		c.system.Delete(startKey + args[1])
 	}
 	return resp.OK
 }

@@ -158,7 +158,7 @@ func (e *episode) replace() func() {
 		m.PowerOff()
 		time.AfterFunc(time.Second, func() { resetAll(clients) })
 		switch {
-		case e.selfRepair:
+		case e.selfRepair, e.comeAndGo() && e.IntN(2) == 0:
 			e.retire(m)
 			e.addNodes([]*member{m}, e.comeAndGo() || e.IntN(2) == 0)
 		case e.removeDead:

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"sync"
 	"time"
@@ -36,7 +37,7 @@ type Link struct {
 
 	mu       sync.Mutex          // guards all below
 	mistrust map[string]mistrust // by address
-	moved    map[string]string   // where nodes have said that they are now, by node id
+	moved    map[string]string   // the latest known address of each node, by ID
 }
 
 // DialFunc connects to an address.
@@ -70,32 +71,34 @@ func (l *Link) Close() {
 // did not believe: neither side's core is to be busy with that.
 const mistrustPause = time.Second
 
-// Moved tells where a node is now, whatever address others still have for it. Dial tries
-// that first, until it does not find the node there.
+// Moved records the latest address of a node, or forgets it if addr is "". Dial tries it first.
 func (l *Link) Moved(node, addr string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.moved[node] = addr
+	if l.moved[node] = addr; addr == "" {
+		delete(l.moved, node)
+	}
 }
 
-// Dial connects to the peer port at addr (a host name is resolved now), proves
-// itself, and waits until the other side has accepted the preamble. Where the node that it
-// is for has moved, that may take twice as long as timeout.
+// Dial connects to a node's peer port, authenticates, and waits until the other side has accepted
+// the preamble. Host names are resolved now. If the node is not at its latest known address, which
+// may come from a registry that lags, Dial tries addr. That may take twice as long as timeout.
 func (l *Link) Dial(addr string, p Preamble, timeout time.Duration) (net.Conn, error) {
 	l.mu.Lock()
-	now, moved := l.moved[p.To]
+	latest, known := l.moved[p.To]
 	l.mu.Unlock()
-	if moved && now != addr {
-		if conn, err := l.dial(now, p, timeout); err == nil {
+	if known && latest != addr {
+		if conn, err := l.dial(latest, p, timeout); err == nil {
 			return conn, nil
 		}
-		l.mu.Lock()
-		if l.moved[p.To] == now {
-			delete(l.moved, p.To)
-		}
-		l.mu.Unlock()
 	}
-	return l.dial(addr, p, timeout)
+	conn, err := l.dial(addr, p, timeout)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err == nil && known && l.moved[p.To] == latest {
+		l.moved[p.To] = addr
+	}
+	return conn, err
 }
 
 func (l *Link) dial(addr string, p Preamble, timeout time.Duration) (net.Conn, error) {
@@ -163,6 +166,7 @@ func (l *Link) mistrusts(addr string) error {
 func (l *Link) note(addr string, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	maps.DeleteFunc(l.mistrust, func(_ string, m mistrust) bool { return time.Since(m.at) > mistrustPause })
 	l.mistrust[addr] = mistrust{time.Now(), why}
 }
 

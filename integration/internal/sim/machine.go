@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -121,6 +122,15 @@ func (m *Machine) Err() error {
 		return *p.err.Load()
 	}
 	return nil
+}
+
+// Ready reports whether the node has started, and Server.WaitReady succeeds within a second.
+func (m *Machine) Ready() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_, _, p := m.state()
+	srv := p.server.Load()
+	return srv != nil && srv.WaitReady(ctx) == nil
 }
 
 // SetPaused implements cluster.Machine. A paused node sends, receives, syncs and applies nothing.

@@ -28,6 +28,7 @@ type process struct {
 	crashed   chan struct{}      // closed by release
 	exited    chan struct{}      // closed once it is dead and the machine can start another
 	dead      atomic.Bool
+	server    atomic.Pointer[server.Server]
 	err       atomic.Pointer[error]
 
 	mu     sync.Mutex    // guards thawed
@@ -68,6 +69,7 @@ func (p *process) serve(ctx context.Context, cfg server.Config) error {
 		}
 		return err
 	}
+	p.server.Store(srv)
 	closed := make(chan struct{})
 	defer close(closed)
 	p.machine.cluster.processes.Go(func() {

@@ -58,12 +58,14 @@ type Bootstrap struct {
 	mu         sync.Mutex // guards all below
 	existing   string     // a cluster that a self-repairing node has heard of
 	introduced []string   // addresses of its members
+	held       string     // the latest result of hold
 }
 
 // New returns a Bootstrap that answers other nodes through s.
 func New(cfg Config, s *rpc.Server) *Bootstrap {
 	b := &Bootstrap{cfg: cfg, boot: storage.NewID(), remembered: map[uint32]testimony{}}
 	b.duplicate.cfg = &b.cfg
+	b.noteHold(b.hold(0, nil))
 	s.HandleInline(rpc.Hello, func(r rpc.Request, respond peer.Respond) { respond(json.Marshal(b.serveHello(r))) })
 	s.Handle(rpc.Promise, func(r rpc.Request) ([]byte, error) { return nil, b.servePromise(r.From.Node, r.Body) })
 	s.Handle(rpc.Form, func(r rpc.Request) ([]byte, error) { return nil, b.serveForm(r) })
@@ -156,6 +158,7 @@ func (b *Bootstrap) Enter(ctx context.Context) error {
 			b.NoteCluster(h.Cluster, "")
 		}
 		hold := b.hold(round, obstacles)
+		b.noteHold(hold)
 		if err := b.attempt(hellos, obstacles, hold == ""); err != nil || b.clusterID() != "" {
 			return err
 		}
@@ -255,11 +258,16 @@ func (b *Bootstrap) durability() []byte {
 }
 
 func (b *Bootstrap) servePromise(id string, durability []byte) error {
-	switch existing, _ := b.discovered(); {
+	b.mu.Lock()
+	existing, held := b.existing, b.held
+	b.mu.Unlock()
+	switch {
 	case !bytes.Equal(durability, b.durability()):
 		return errors.New("ephemeral and durable nodes cannot be in one cluster")
 	case existing != "":
 		return fmt.Errorf("waiting to rejoin cluster %s; if that is gone for good, restart the node", existing)
+	case held != "": // its join list may name a cluster that the caller's does not
+		return errors.New(held)
 	case b.promise(id):
 		return nil
 	case b.clusterID() != "":

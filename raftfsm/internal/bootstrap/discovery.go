@@ -54,13 +54,19 @@ func (b *Bootstrap) hold(round int, silent map[string]error) string {
 	}
 	for addr := range silent {
 		if addr != b.cfg.Self.PeerAddr {
-			return "waiting for the nodes in the join list: self-repair bootstraps a cluster only if all are up and empty"
+			return "waiting for the nodes in the join list: one that is silent may hold the data, so a new cluster is bootstrapped only if all are up and empty"
 		}
 	}
 	if round < discoveryRounds {
 		return listening
 	}
 	return ""
+}
+
+func (b *Bootstrap) noteHold(reason string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.held = reason
 }
 
 // waitingFor says what a node without a cluster waits for.

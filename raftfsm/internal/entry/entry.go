@@ -47,6 +47,7 @@ const (
 	Feature    Kind = 'v' // raises the group's feature version to Value
 	Wall       Kind = 'w' // sets the offset of wall time from log time to Value
 	Skip       Kind = 'f' // raises the time that tests have skipped to Value
+	Forget     Kind = 'x' // drops the deduplication windows of its sections' origins
 )
 
 func (k Kind) hasValue() bool { return k == Feature || k == Wall || k == Skip }
@@ -69,6 +70,8 @@ func (e *Entry) version() byte {
 		return 2
 	case Skip:
 		return FeatureV4
+	case Forget:
+		return FeatureV5
 	case Feature:
 		return byte(max(e.Value, FeatureV2))
 	}

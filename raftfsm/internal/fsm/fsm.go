@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -46,6 +47,7 @@ type FSM struct {
 	hooks     Hooks
 	versioned VersionedMachine // the same machine, or nil
 	windows   entry.Windows
+	origins   atomic.Value // []string: the keys of windows
 	trace     applyTrace
 	hashes    hashChain
 	applied   index
@@ -162,9 +164,17 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 		f.raiseFeatureVersion(e.Value)
 	case entry.Skip:
 		f.skipped.Store(max(f.Skipped(), e.Value))
+	case entry.Forget:
+		for _, s := range e.Sections {
+			delete(f.windows, s.Origin)
+		}
+		e.Sections = nil
 	}
 	f.setLogTime(max(f.LogTime(), e.Now))
 	plan, fresh := f.deduplicate(&e)
+	if len(f.windows) != len(f.Origins()) {
+		f.listOrigins()
+	}
 	if f.Filter != nil {
 		f.Filter(l.Index, fresh)
 	}
@@ -197,6 +207,14 @@ func (f *FSM) reached(stage testhook.Stage, cmds [][]byte) {
 		f.hooks.Trace(stage, f.group, cmds)
 	}
 }
+
+// Origins returns the origins that have a deduplication window. The slice must not be changed.
+func (f *FSM) Origins() []string {
+	origins, _ := f.origins.Load().([]string)
+	return origins
+}
+
+func (f *FSM) listOrigins() { f.origins.Store(slices.Sorted(maps.Keys(f.windows))) }
 
 // admitted is a section that continues or repeats its origin's commands.
 type admitted struct {

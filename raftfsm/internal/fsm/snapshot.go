@@ -143,6 +143,7 @@ func (f *FSM) Restore(src io.ReadCloser) error {
 	f.stateBytes.Store(math.MaxInt64 - state.N)
 	f.work.Store(0)
 	f.windows = h.windows
+	f.listOrigins()
 	f.feature.Store(int64(h.feature))
 	f.wallOffset.Store(h.wallOffset)
 	f.skipped.Store(h.skipped)

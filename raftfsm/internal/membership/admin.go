@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"coordd/internal/longlock"
-	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
@@ -22,8 +20,6 @@ const (
 	retryInterval = 50 * time.Millisecond
 	// refusalGrace delays a refusal, for a node that has just restarted or is about to be promoted.
 	refusalGrace = 3 * cluster.MembershipInterval
-	// lastNodeGrace is how long the last node stays for the others to ask it whether they have left.
-	lastNodeGrace = 2 * time.Second
 )
 
 // Admin removes and drains nodes. Both have three steps: the meta group's leader checks the change
@@ -52,8 +48,7 @@ func (a *Admin) Remove(ctx context.Context, id string) error {
 	if err := a.Registry.Sync(ctx); err != nil {
 		return err
 	}
-	// An initial voter may have been lost before it registered.
-	if _, registered := a.Registry.Member(id); !registered && !a.inMetaGroup(id) && !a.Registry.IsRemoved(id) {
+	if a.isUnknown(id) {
 		return fmt.Errorf("%w %s", ErrUnknownNode, id)
 	}
 	if id == a.Self.ID {
@@ -63,47 +58,6 @@ func (a *Admin) Remove(ctx context.Context, id string) error {
 		return err
 	}
 	return a.retry(ctx, func() error { return a.confirmLeft(ctx, id) })
-}
-
-// Leave implements raftfsm.Node.Leave.
-func (a *Admin) Leave(ctx context.Context) error {
-	if err := a.RequestRemoval(ctx, a.Self.ID); err != nil {
-		return err
-	}
-	select {
-	case <-a.departure.Left:
-		return nil
-	case <-a.Context.Done():
-		return cluster.ErrStopping
-	case <-ctx.Done():
-		return fmt.Errorf("node %s has not left all groups yet; keep it running", a.Self.ID)
-	}
-}
-
-// LeaveBeforeClose implements raftfsm.Node.LeaveBeforeClose.
-func (a *Admin) LeaveBeforeClose(ctx context.Context) error {
-	var refusal error
-	for !a.departure.done() {
-		if a.Context.Err() != nil {
-			return cluster.ErrStopping
-		}
-		if len(a.Groups.Nodes()) == 1 && a.inMetaGroup(a.Self.ID) {
-			if refusal != nil {
-				wait.Sleep(ctx, lastNodeGrace)
-			}
-			return errLastMember
-		}
-		switch err := a.Leave(ctx); {
-		case a.departure.done():
-		case isRefusal(err) && a.pause(ctx):
-			refusal = err
-		case a.Registry.IsRemoved(a.Self.ID):
-			return errors.New("the removal has begun, but some groups may still include this node")
-		default:
-			return cmp.Or(refusal, err)
-		}
-	}
-	return nil
 }
 
 func isRefusal(err error) bool {

@@ -19,12 +19,14 @@ type Departure struct {
 // NewDeparture returns a Departure that answers other nodes through s.
 func NewDeparture(v *View, s *rpc.Server) *Departure {
 	s.Handle(rpc.HasLeft, func(r rpc.Request) ([]byte, error) { // succeeds only if the caller's removal is complete
-		if !v.Groups.Hosts(meta) || !v.Registry.IsRemoved(r.From.Node) {
-			return nil, errors.New("the node is not known to be removed")
-		}
 		ctx, cancel := context.WithTimeout(v.Context, cluster.ChangeTimeout)
 		defer cancel()
-		return nil, v.confirmLeft(ctx, r.From.Node)
+		switch id := r.From.Node; {
+		case !v.Groups.Hosts(meta):
+		case v.Registry.IsRemoved(id), v.isUnknown(id) && v.Registry.Sync(ctx) == nil && v.isUnknown(id):
+			return nil, v.confirmLeft(ctx, id)
+		}
+		return nil, errors.New("the node is not known to be removed")
 	})
 	return &Departure{v, make(chan struct{})}
 }

@@ -61,16 +61,18 @@ func (j *Joiner) Serve(r rpc.Request) ([]byte, error) {
 	if err := json.Unmarshal(r.Body, &req); err != nil {
 		return nil, err
 	}
-	if r.Member && r.From.Node == req.ID {
+	returns := r.Member && r.From.Node == req.ID
+	if returns {
 		j.Moved(req.ID, req.PeerAddr)
 	}
-	if err := j.admitJoin(req); err != nil {
+	if err := j.admitJoin(req, returns); err != nil {
 		return nil, err
 	}
 	return json.Marshal(j.Form())
 }
 
-func (j *Joiner) admitJoin(req bootstrap.JoinRequest) error {
+// admitJoin registers a new node, or one that returns with a data directory of this cluster.
+func (j *Joiner) admitJoin(req bootstrap.JoinRequest, returns bool) error {
 	if !j.Groups.Hosts(meta) {
 		return cluster.ErrStarting
 	}
@@ -90,7 +92,7 @@ func (j *Joiner) admitJoin(req bootstrap.JoinRequest) error {
 			return fmt.Errorf("cannot replace node %s yet: %w", old, err)
 		}
 	}
-	if j.Registry.IsRemoved(req.ID) {
+	if j.Registry.IsRemoved(req.ID) || returns && j.isUnknown(req.ID) {
 		return fmt.Errorf("%snode %s was removed from this cluster; to rejoin, keep its data directory and give it another --dir", bootstrap.Refused, req.ID)
 	}
 	if id := j.memberAt(req.PeerAddr); id != "" && id != req.ID {
@@ -119,19 +121,16 @@ func (j *Joiner) memberAt(addr string) (id string) {
 // replace is self-repair. A node that lost its data directory has forgotten its votes and log, so
 // it joins under a new ID, once the old one is gone and every group has a quorum without it.
 func (j *Joiner) replace(ctx context.Context, old string, node cluster.Member) error {
-	if j.reaches(old) || j.anyPeer(rpc.Reaches, old) {
-		return errors.New("it is still running")
-	}
-	if _, err := j.Peers.Call(node, rpc.Hello, nil, monitor.ProbeTimeout); err != nil {
-		return fmt.Errorf("%s does not lead to the new node: %s", node.PeerAddr, rpc.Reason(err))
-	}
-	if silent := j.Health.Silent(old); silent > 0 && silent < monitor.DownAfter { // 0: it has no vote
-		return errors.New("it answered a moment ago")
-	}
 	for _, group := range j.Groups.Required() {
 		if j.Groups.ConfirmQuorum(ctx, group) != nil {
 			return fmt.Errorf("group %d has no quorum", group)
 		}
+	}
+	if j.isAlive(old) || j.memberAt(node.PeerAddr) != old { // only now, since the wait for a quorum can be long
+		return errors.New("it is still running, or answered a moment ago")
+	}
+	if _, err := j.Peers.Call(node, rpc.Hello, nil, monitor.ProbeTimeout); err != nil {
+		return fmt.Errorf("%s does not lead to the new node: %s", node.PeerAddr, rpc.Reason(err))
 	}
 	if j.Registry.IsDrained(old) {
 		if err := j.Registry.SetDrained(ctx, node.ID, true); err != nil {

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -50,21 +51,36 @@ func (r *Reaper) Run() {
 	})
 }
 
-// observe adds one interval for each node that did not answer. Time without a leader does not
-// count, since it may be this node that is cut off.
+// observe adds one interval for each node that did not answer. Time does not count while the meta
+// group or one in which the node votes has no leader: it may be this node that is cut off, and
+// nodes that went away together tend to return together.
 func (r *Reaper) observe(s monitor.Survey) {
-	var elapsed time.Duration
-	if r.metaLeader().ID != "" {
-		elapsed = monitor.SurveyInterval
-	}
 	next := map[string]time.Duration{}
 	for id, answer := range s {
-		if answer.Supported == 0 && !r.Registry.IsRemoved(id) {
-			next[id] = r.unreachable[id] + elapsed
+		if answer.Supported != 0 || r.Registry.IsRemoved(id) {
+			continue
+		}
+		next[id] = r.unreachable[id]
+		if !slices.ContainsFunc(r.groupsOf(id), r.lacksLeader) {
+			next[id] += monitor.SurveyInterval
 		}
 	}
 	r.unreachable = next
 }
+
+// groupsOf returns the meta group and the data groups in which a node votes.
+func (r *Reaper) groupsOf(id string) []uint32 {
+	return slices.DeleteFunc(r.Groups.Required(), func(group uint32) bool {
+		return group != meta && !cluster.HasVoter(r.Groups.Servers(group), id)
+	})
+}
+
+func (r *Reaper) lacksLeader(group uint32) bool {
+	leader, _ := r.Groups.Leader(group)
+	return leader.ID == ""
+}
+
+var errAlive = errors.New("the node answers")
 
 // reap removes a node, unless it turns out to be alive.
 func (r *Reaper) reap(id string) error {
@@ -78,26 +94,39 @@ func (r *Reaper) reap(id string) error {
 	if live < r.MinLive {
 		return fmt.Errorf("%d members are up, and %d must remain", live, r.MinLive)
 	}
-	if r.isAlive(id) {
-		delete(r.unreachable, id)
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(r.Context, cluster.ChangeTimeout)
 	defer cancel()
-	for _, group := range r.Groups.Required() { // it may have the only copy of committed entries
-		if cluster.HasVoter(r.Groups.Servers(group), id) && r.Groups.ConfirmQuorum(ctx, group) != nil {
+	for _, group := range r.groupsOf(id) { // it may have the only copy of committed entries
+		if r.Groups.ConfirmQuorum(ctx, group) != nil {
 			return fmt.Errorf("group %d has no quorum", group)
 		}
 	}
-	if err := r.admitRemoval(ctx, id); err != nil {
+	switch err := r.admit(ctx, id, r.Registry.IsRemoved, r.checkRemoval, r.removeIfDead); {
+	case err == nil:
+		r.Log.Warn("removing an unreachable node from the cluster", "node", id, "unreachable", r.unreachable[id])
+	case !errors.Is(err, errAlive):
 		return err
 	}
-	r.Log.Warn("removing an unreachable node from the cluster", "node", id, "unreachable", r.unreachable[id])
+	delete(r.unreachable, id)
 	return nil
 }
 
+// removeIfDead asks for the node after every other check, and does not wait for a new leader, so
+// that the answer is still true when the tombstone is written.
+func (r *Reaper) removeIfDead(ctx context.Context, id string) error {
+	if r.isAlive(id) {
+		return errAlive
+	}
+	ctx, cancel := context.WithTimeout(ctx, monitor.ProbeTimeout)
+	defer cancel()
+	return r.Registry.MarkRemoved(ctx, id)
+}
+
 // isAlive reports whether a node that misses the surveys is only slow, or cut off only from this one.
-func (r *Reaper) isAlive(id string) bool {
-	tracked := r.Groups.Placed() || cluster.HasVoter(r.Groups.Servers(meta), id)
-	return tracked && r.Health.Silent(id) < monitor.DownAfter || r.reaches(id) || r.anyPeer(rpc.Reaches, id)
+func (a *Admin) isAlive(id string) bool {
+	if a.reaches(id) || a.anyPeer(rpc.Reaches, id) {
+		return true
+	}
+	tracked := a.Groups.Placed() || cluster.HasVoter(a.Groups.Servers(meta), id)
+	return tracked && a.Health.Silent(id) < monitor.DownAfter
 }

@@ -69,6 +69,13 @@ func (v *View) metaLeader() cluster.Member {
 
 func (v *View) inMetaGroup(id string) bool { return cluster.HasServer(v.Groups.Servers(meta), id) }
 
+// isUnknown reports whether this node's registry has no trace of a node. If the registry is up to
+// date and the node has belonged to the cluster, its tombstone has been pruned.
+func (v *View) isUnknown(id string) bool {
+	_, registered := v.Registry.Member(id)
+	return !registered && !v.inMetaGroup(id) && !v.Registry.IsRemoved(id) // an initial voter may not have registered
+}
+
 // inDataGroup reports whether any data group may include a node.
 func (v *View) inDataGroup(id string) bool {
 	return slices.ContainsFunc(v.Groups.Required()[1:], func(group uint32) bool {

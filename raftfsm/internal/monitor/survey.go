@@ -46,8 +46,28 @@ func (m *Monitor) Run() {
 		}
 		round, skewed = round+1, m.logClockSkew(s, skewed)
 		m.last.Store(&s)
+		m.forgetAllBut(s)
 		m.cfg.OnSurvey(s)
 	})
+}
+
+// forgetAllBut drops the records of nodes that are no longer members.
+func (m *Monitor) forgetAllBut(members Survey) {
+	former := func(id string) bool {
+		_, member := members[id]
+		return !member
+	}
+	for _, d := range []*FailureDetector{&m.FailureDetector, &m.surveys} {
+		d.mu.Lock()
+		maps.DeleteFunc(d.nodes, func(id string, c contact) bool { return former(id) && time.Since(c.asked) > time.Hour })
+		d.mu.Unlock()
+	}
+	m.Inbound.mu.Lock()
+	maps.DeleteFunc(m.Inbound.peers, func(id string, p inboundPeer) bool { return former(id) && p.conns == 0 })
+	m.Inbound.mu.Unlock()
+	m.Witness.mu.Lock()
+	maps.DeleteFunc(m.Witness.applied, func(id string, _ map[uint32]uint64) bool { return former(id) })
+	m.Witness.mu.Unlock()
 }
 
 // Survey asks all nodes now, and waits for at most timeout. If voters is not nil, it waits only

@@ -61,7 +61,7 @@ func (w *commitWatch) scan() {
 		}
 		e, _ := entry.Parse(l.Data) // apply reports an error
 		for _, s := range e.Sections {
-			if _, renewals := nodeOf(s.Origin); renewals {
+			if _, renewals := NodeOf(s.Origin); renewals {
 				w.report(s)
 			}
 		}

@@ -120,6 +120,15 @@ func (l *Leader) Serving() context.Context {
 	return nil
 }
 
+// Forget drops the position of an origin that will send nothing more.
+func (l *Leader) Forget(origin string) {
+	if p := l.current(); p != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.expect, origin)
+	}
+}
+
 // Deliver takes replies from the state machine to their origin, if it is connected or this node.
 func (l *Leader) Deliver(origin string, start, first uint64, replies [][]byte) {
 	if l.sender.deliver(origin, start, first, replies) {
@@ -241,7 +250,7 @@ func (l *Leader) announce(index uint64) bool {
 	defer l.mu.Unlock()
 	notice := entry.Section{Start: noticeStart, Acked: l.replica.ServingTerm(), First: index}
 	for origin, f := range l.streams {
-		if _, renewals := nodeOf(origin); !renewals && f.Unsent() < noticeBacklog {
+		if _, renewals := NodeOf(origin); !renewals && f.Unsent() < noticeBacklog {
 			_ = f.Send(notice.Append) // an error ends the stream, and its reader notices
 		}
 	}

@@ -44,7 +44,7 @@ func TestRenewalsShareTheLaneBeforeFeatureVersion3(t *testing.T) {
 		s.lead(sink)
 		ctx, cancel := context.WithCancel(WithRenewal(t.Context()))
 		_, _ = s.Propose(ctx, oneCmd("k x"), cancel)
-		if _, own := nodeOf(sink.last(t).Origin); own != known {
+		if _, own := NodeOf(sink.last(t).Origin); own != known {
 			t.Errorf("the lane is known: %v, and used: %v", known, own)
 		}
 	}

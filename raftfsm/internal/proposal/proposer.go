@@ -80,7 +80,7 @@ func (p *proposer) push(s entry.Section) {
 		}
 	}
 	p.expect[s.Origin] = position{s.Start, s.Next()}
-	if _, renewals := nodeOf(s.Origin); !renewals {
+	if _, renewals := NodeOf(s.Origin); !renewals {
 		p.queue = append(p.queue, s)
 	} else if p.renewals = append(p.renewals, s); len(p.renewals) == 1 {
 		p.overdue.Reset(p.renewalDelay())
@@ -200,7 +200,7 @@ func (p *proposer) propose(kind entry.Kind, sections []entry.Section, inTurn boo
 	}
 	f := p.replica.Raft.Apply(e.Encode(), 0)
 	go func() {
-		if _, renewals := nodeOf(sections[0].Origin); renewals && p.replica.FeatureVersion() >= entry.FeatureV5 {
+		if _, renewals := NodeOf(sections[0].Origin); renewals && p.replica.FeatureVersion() >= entry.FeatureV5 {
 			defer p.commits.begin()()
 		}
 		err := replica.AwaitFuture(f, p.quit)

@@ -27,8 +27,8 @@ const (
 	resendAge     = 2 * time.Second // without a reply, after which commands are sent again
 )
 
-// nodeOf returns the ID of the node behind an origin, and whether the origin sends renewals.
-func nodeOf(origin string) (id string, renewals bool) {
+// NodeOf returns the ID of the node behind an origin, and whether the origin sends renewals.
+func NodeOf(origin string) (id string, renewals bool) {
 	return strings.CutSuffix(origin, renewalSuffix)
 }
 

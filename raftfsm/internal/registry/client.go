@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -48,15 +49,25 @@ func (c *Client) Register(ctx context.Context, m cluster.Member, zone string) er
 		changes = append(changes, change{Name: zonePrefix + m.ID, Value: &zone})
 	}
 	text, _ := json.Marshal(m) // strings and numbers always marshal
-	_, err := c.propose(ctx, append(changes, change{Name: nodePrefix + m.ID, Value: new(string(text))})...)
+	_, err := c.propose(ctx, append(changes, change{Name: NodePrefix + m.ID, Value: new(string(text))})...)
 	return err
 }
 
 // MarkRemoved writes a node's tombstone and deletes its other values.
 func (c *Client) MarkRemoved(ctx context.Context, id string) error {
-	_, err := c.propose(ctx, change{Name: gonePrefix + id, Value: new("yes")},
-		change{Name: nodePrefix + id}, change{Name: drainPrefix + id}, change{Name: zonePrefix + id})
+	tombstone := change{Name: GonePrefix + id, Value: new(strconv.FormatInt(time.Now().UnixMilli(), 10))}
+	_, err := c.propose(ctx, append([]change{tombstone}, deletions(id)...)...)
 	return err
+}
+
+// Forget deletes a node's tombstone, and what the node has registered since it got that.
+func (c *Client) Forget(ctx context.Context, id string) error {
+	_, err := c.propose(ctx, append(deletions(id), change{Name: GonePrefix + id})...)
+	return err
+}
+
+func deletions(id string) []change {
+	return []change{{Name: NodePrefix + id}, {Name: drainPrefix + id}, {Name: zonePrefix + id}}
 }
 
 // SetDrained sets or clears a node's drain mark.

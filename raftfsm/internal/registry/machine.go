@@ -35,12 +35,12 @@ type Registry struct {
 
 // Names in the registry. They are in snapshots and never change.
 const (
-	nodePrefix  = "node/"   // + node ID: a Member
-	gonePrefix  = "gone/"   // + node ID: a tombstone; the node was removed and must not return
 	drainPrefix = "drain/"  // + node ID: the node should not lead; from feature version 2
 	zonePrefix  = "zone/"   // + node ID: its zone
 	skippedName = "skipped" // see Skipped; from feature version 4
 
+	NodePrefix    = "node/"     // + node ID: a Member
+	GonePrefix    = "gone/"     // + node ID: a tombstone, with the time of the removal in ms, or "yes" up to release 0.4.0
 	MetaPrefix    = "meta/"     // + name: a value of the application
 	PlacementName = "placement" // a Record
 )
@@ -98,6 +98,9 @@ func (r *Registry) apply(c change) (reply string) {
 	for _, name := range slices.Sorted(maps.Keys(c.With)) {
 		r.OnChange(name, c.With[name])
 	}
+	if id, ok := strings.CutPrefix(c.Name, NodePrefix); ok {
+		r.members.Delete(id)
+	}
 	r.OnChange(c.Name, value)
 	return replyOK
 }
@@ -150,6 +153,7 @@ func (r *Registry) Restore(src io.Reader) error {
 	names := r.values // those that disappear are reported too
 	r.values = values
 	r.mu.Unlock()
+	r.members.Clear()
 	maps.Copy(names, values)
 	r.OnChange(PlacementName, values[PlacementName]) // first, as other values may refer to its groups
 	for _, name := range slices.Sorted(maps.Keys(names)) {

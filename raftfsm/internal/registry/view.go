@@ -4,13 +4,15 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strconv"
+	"time"
 
 	"coordd/raftfsm/internal/cluster"
 )
 
 // Members returns the registered nodes that have not been removed, ordered by ID.
 func (r *Registry) Members() (members []cluster.Member) {
-	for id := range r.List(nodePrefix) {
+	for id := range r.List(NodePrefix) {
 		if m, ok := r.Member(id); ok && !r.IsRemoved(id) { // one may register while it is removed
 			members = append(members, m)
 		}
@@ -20,7 +22,7 @@ func (r *Registry) Members() (members []cluster.Member) {
 
 // Member returns the addresses that a node has registered.
 func (r *Registry) Member(id string) (m cluster.Member, ok bool) {
-	text, _ := r.Get(nodePrefix + id)
+	text, _ := r.Get(NodePrefix + id)
 	if known, found := r.members.Load(id); found && known.(decodedMember).text == text {
 		return known.(decodedMember).Member, true
 	}
@@ -42,10 +44,17 @@ func (r *Registry) has(name string) bool {
 }
 
 // Removed returns the nodes that have a tombstone, ordered by ID.
-func (r *Registry) Removed() []string { return slices.Sorted(maps.Keys(r.List(gonePrefix))) }
+func (r *Registry) Removed() []string { return slices.Sorted(maps.Keys(r.List(GonePrefix))) }
+
+// RemovedAt returns when a node got its tombstone. For those of release 0.4.0 and earlier that is 1970.
+func (r *Registry) RemovedAt(id string) time.Time {
+	text, _ := r.Get(GonePrefix + id)
+	ms, _ := strconv.ParseInt(text, 10, 64)
+	return time.UnixMilli(ms)
+}
 
 // IsRemoved reports whether a node has a tombstone.
-func (r *Registry) IsRemoved(id string) bool { return r.has(gonePrefix + id) }
+func (r *Registry) IsRemoved(id string) bool { return r.has(GonePrefix + id) }
 
 // IsDrained reports whether a node is marked as drained.
 func (r *Registry) IsDrained(id string) bool { return r.has(drainPrefix + id) }

@@ -139,9 +139,9 @@ func (r *Replica) Reload(change func(*raft.ReloadableConfig)) error {
 }
 
 // Commit appends an entry without commands and waits until it is applied.
-func (r *Replica) Commit(kind entry.Kind, now, value int64) error {
+func (r *Replica) Commit(kind entry.Kind, now, value int64, sections ...entry.Section) error {
 	r.Pause.Wait()
-	e := entry.Entry{Kind: kind, Now: now, Value: value}
+	e := entry.Entry{Kind: kind, Now: now, Value: value, Sections: sections}
 	return r.Await(r.Raft.Apply(e.Encode(), 0))
 }
 

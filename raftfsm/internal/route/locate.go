@@ -1,6 +1,7 @@
 package route
 
 import (
+	"maps"
 	"time"
 
 	"coordd/raftfsm/internal/cluster"
@@ -90,6 +91,9 @@ func (l *locator) poll() {
 func (l *locator) ask(m cluster.Member, interval time.Duration) {
 	if m.ID == l.cfg.Self.ID || l.pending[m.ID] || time.Since(l.asked[m.ID]) < interval {
 		return
+	}
+	if _, known := l.asked[m.ID]; !known {
+		maps.DeleteFunc(l.asked, func(_ string, at time.Time) bool { return time.Since(at) > time.Hour })
 	}
 	l.pending[m.ID], l.asked[m.ID] = true, time.Now()
 	l.cfg.Go(func() {

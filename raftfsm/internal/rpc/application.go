@@ -95,6 +95,8 @@ func (b *Broadcaster) adjust(node string, by int) bool {
 	if b.inFlight[node]+by > maxBroadcasts {
 		return false
 	}
-	b.inFlight[node] += by
+	if b.inFlight[node] += by; b.inFlight[node] == 0 {
+		delete(b.inFlight, node)
+	}
 	return true
 }

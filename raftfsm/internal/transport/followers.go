@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -46,6 +47,11 @@ func (fs *followers) update(id raft.ServerID, term uint64, change func(Follower)
 	defer fs.mu.Unlock()
 	if term > fs.term || fs.byID == nil {
 		fs.term, fs.byID = term, map[raft.ServerID]Follower{}
+	}
+	if _, known := fs.byID[id]; !known { // a term can outlast many members
+		maps.DeleteFunc(fs.byID, func(_ raft.ServerID, f Follower) bool {
+			return !f.Installing && !f.LastReply.IsZero() && time.Since(f.LastReply) > time.Hour
+		})
 	}
 	if term == fs.term {
 		changed = change(fs.byID[id])

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -54,6 +55,7 @@ func (g *idleGate) holdHeartbeat(id raft.ServerID) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	maps.DeleteFunc(g.due, func(_ raft.ServerID, at time.Time) bool { return time.Since(at) > time.Hour })
 	g.due[id] = time.Now().Add(wait.UntilTick(g.interval))
 }
 

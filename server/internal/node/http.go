@@ -53,7 +53,7 @@ func (n *Node) buildRoutes() {
 	s := &n.settings
 	cfg := httpd.Config{
 		Addr: s.HTTPAddr, Hosts: slices.Clone(s.HTTPHosts), Auth: n.httpAuth(),
-		Serving: n.checkServing, Ready: n.status.CheckReadable, Stoppable: n.status.CheckStoppable, Log: n.log,
+		Serving: n.checkServing, Ready: n.checkReady, Stoppable: n.status.CheckStoppable, Log: n.log,
 	}
 	for _, addr := range []string{s.HTTPAddr, s.Advertise, s.PeerAdvertise} {
 		if host, _, _ := net.SplitHostPort(addr); host != "" {

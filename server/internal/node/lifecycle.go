@@ -38,8 +38,7 @@ type lifecycle struct {
 	tasks   sync.WaitGroup // background goroutines; all end after Close
 	fatal   atomic.Pointer[error]
 	wired   atomic.Bool // every component has started
-
-	skipLeave atomic.Bool // leave-on-shutdown no longer applies
+	leave   leaveState
 }
 
 // background runs loops until the node stops.
@@ -193,20 +192,6 @@ func (n *Node) startTasks() {
 	n.every(sampleInterval, func() { n.sampleInfo(n.counters.Traffic()) })
 }
 
-// WaitReady waits until this node can read the registry and every group that owns slots.
-// On failure it returns the group that it was waiting for.
-func (n *Node) WaitReady(ctx context.Context) (group int, err error) {
-	if err := n.raft.ReadIndex(ctx, shards.Registry); err != nil {
-		return shards.Registry, err
-	}
-	for _, id := range n.topology.GroupsWithSlots() {
-		if err := n.raft.ReadIndex(ctx, id); err != nil {
-			return id, err
-		}
-	}
-	return 0, nil
-}
-
 func (n *Node) watchRemoval(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -263,7 +248,8 @@ func (n *Node) shutDown() {
 
 // Abort makes the node fall silent as in a crash. The caller then calls Close.
 func (n *Node) Abort() {
-	n.skipLeave.Store(true)
+	n.leave.skip.Store(true)
+	n.ForceStop()
 	n.wire.Close()
 	n.raft.Abort()
 }
@@ -290,7 +276,7 @@ func (n *Node) Close() error {
 	n.hub.Close()
 	n.blocker.Close()
 	defer n.shared.Flush()
-	return n.raft.Close()
+	return errors.Join(n.leave.failure(), n.raft.Close())
 }
 
 // Wait waits for the commands and background tasks that were running at Close.

@@ -31,11 +31,12 @@ func (n *Node) raftConfig() raftfsm.Config {
 	if err != nil {
 		panic(err) // the settings have been checked
 	}
+	replaced := s.LeaveOnShutdown == "yes" || s.RemoveDeadAfter > 0 // so empty nodes start beside a cluster, with its flags
 	return raftfsm.Config{
 		Dir: s.Dir, Ephemeral: !s.Durable(), PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
 		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: int(n.live.Int("max-feature-version")),
 		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
-		RaftLog: s.RaftLog, Reads: reads, SelfRepair: s.SelfRepair == "yes", RemoveDeadAfter: s.RemoveDeadAfter, Zone: s.Zone,
+		RaftLog: s.RaftLog, Reads: reads, SelfRepair: replaced || s.SelfRepair == "yes", RemoveDeadAfter: s.RemoveDeadAfter, Zone: s.Zone,
 		FixedPeerAddr: !hasEphemeralPort(n.opts.PeerListener), OwnsProcess: n.opts.GC != nil,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,

@@ -251,7 +251,9 @@ func (x *Exchange) dropFormerBudgets() {
 	for id, p := range x.peers {
 		if !slices.ContainsFunc(members, func(m raftfsm.Member) bool { return m.ID == id }) {
 			p.Budget = 0
-			x.peers[id] = p
+			if x.peers[id] = p; time.Since(p.heard) > time.Hour {
+				delete(x.peers, id)
+			}
 		}
 	}
 	x.combine()

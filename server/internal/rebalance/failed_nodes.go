@@ -1,8 +1,9 @@
 package rebalance
 
 import (
-	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"coordd/commands"
@@ -21,38 +22,54 @@ const (
 // this node leads, until ctx ends. It checks the groups' state each time, because a node can return
 // and fail again between checks. One that was only partitioned registers its clients again.
 func (m *Maintainer) DropFailedClients(ctx context.Context) {
-	departed := map[string]time.Time{} // when each node was first seen to have left
+	type departure struct {
+		seen    time.Time
+		dropped map[uint32]bool // by group
+	}
+	departed := map[string]departure{}
 	wait.Every(ctx, failureCheckInterval, func() {
-		for _, id := range m.Raft.Departed() {
-			departed[id] = cmp.Or(departed[id], time.Now())
+		ids := m.Raft.Departed()
+		maps.DeleteFunc(departed, func(id string, _ departure) bool { return !slices.Contains(ids, id) })
+		for _, id := range ids {
+			if _, known := departed[id]; !known {
+				departed[id] = departure{time.Now(), map[uint32]bool{}}
+			}
 		}
 		for group := range m.Raft.Led() {
 			for _, id := range m.Raft.SilentFor(failureTimeout) {
-				dropClients(ctx, group, id, false)
+				dropClients(ctx, group, id)
 			}
-			// A departed node gets a moment to put back what was popped for the clients that it disconnects.
-			for id, since := range departed {
-				dropClients(ctx, group, id, time.Since(since) > failureTimeout)
+			for id, d := range departed {
+				switch {
+				case time.Since(d.seen) <= failureTimeout: // it may still put back what was popped for its clients
+					dropClients(ctx, group, id)
+				case !d.dropped[group.Raft.ID] || block.Knows(group.Engine, id, true) || pubsub.Knows(group.Engine, id):
+					d.dropped[group.Raft.ID] = forgetStarts(ctx, group, id, everyStart) == nil
+				}
 			}
 		}
 	})
 }
 
-// dropClients gives up after one check interval, by when the node may be back. A removed node
-// will never act again, so its undelivered replies are dropped too.
-func dropClients(ctx context.Context, group shards.Replica, node string, removed bool) {
-	if !block.Knows(group.Engine, node, removed) && !pubsub.Knows(group.Engine, node) {
-		return
+// The starts of a node that a group is told to forget.
+const (
+	silentStarts = "0"
+	everyStart   = "18446744073709551615" // it will never act again, so its undelivered replies go too
+)
+
+func dropClients(ctx context.Context, group shards.Replica, node string) {
+	if block.Knows(group.Engine, node, false) || pubsub.Knows(group.Engine, node) {
+		_ = forgetStarts(ctx, group, node, silentStarts) // the next check tries again
 	}
-	const everyStart = "18446744073709551615"
-	starts := "0"
-	if removed {
-		starts = everyStart
-	}
+}
+
+// forgetStarts gives up after one check interval, by when the node may be back.
+func forgetStarts(ctx context.Context, group shards.Replica, node, starts string) error {
 	ctx, cancel := context.WithTimeout(ctx, failureCheckInterval)
 	defer cancel()
-	_, _ = group.Raft.Propose(ctx, [][]byte{
+	_, err := group.Raft.Propose(ctx, [][]byte{
 		commands.EncodeCommand(nil, 0, []string{block.ForgetName, node, starts}),
-		commands.EncodeCommand(nil, 0, []string{pubsub.ForgetName, node, everyStart}),
+		commands.EncodeCommand(nil, 0, []string{pubsub.ForgetName, node, starts}),
 	})
+	return err
 }

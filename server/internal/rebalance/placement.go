@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"coordd/commands/config"
@@ -57,6 +58,8 @@ type Rebalancer struct {
 	Live     *config.Settings
 	Migrate  func(context.Context) error // moves the users and settings to the registry
 	Log      *slog.Logger
+
+	complete atomic.Bool // see MissingReplica
 }
 
 // rebalances reports whether the cluster has set replicas or been resharded. Until then it
@@ -245,4 +248,32 @@ func (b *Rebalancer) ReplicaMoves(p raftfsm.Placement, group int) (adding, remov
 		}
 	}
 	return adding, slices.DeleteFunc(voters, stays)
+}
+
+// MissingReplica returns a group that is assigned to this node, or is about to be, and in which it
+// has no vote yet. A group without a quorum cannot be copied, and does not count. Once nothing is
+// missing the result stays so, or every rebalancing would take nodes out of service.
+func (b *Rebalancer) MissingReplica() (group int, missing bool) {
+	if b.complete.Load() {
+		return 0, false
+	}
+	self, plans := b.Raft.ID(), []raftfsm.Placement{b.Raft.Placement()}
+	if b.rebalances() && b.Raft.HasLeader(shards.Registry) {
+		state, err := b.placementState(plans[0], 0)
+		if err != nil {
+			return shards.Registry, true
+		}
+		plans = append(plans, b.nextPlacement(state))
+	}
+	for _, id := range append([]int{shards.Registry}, b.Topology.GroupsWithSlots()...) {
+		assigned := slices.ContainsFunc(plans, func(p raftfsm.Placement) bool {
+			nodes := assignment(p, id).Nodes
+			return nodes == nil || slices.Contains(nodes, self)
+		})
+		if assigned && !slices.Contains(b.Raft.Info(id).Voters, self) && !b.Topology.LacksQuorum(id) {
+			return id, true
+		}
+	}
+	b.complete.Store(true)
+	return 0, false
 }

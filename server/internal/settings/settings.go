@@ -163,9 +163,9 @@ func (s *Settings) clusterRows() []setting {
 		{"self-repair", "", "yes|no", "no", oneOf(&s.SelfRepair, "yes", "no"),
 			"Rejoin under a new id after losing the data directory. The member with this node's peer address is replaced once it is " +
 				"gone and the others have a quorum; until then the node waits. A new cluster is bootstrapped only if every node in join " +
-				"is up and empty."},
+				"is up and empty. leave-on-shutdown and remove-dead-after turn this on too."},
 		{"leave-on-shutdown", "", "yes|no", "no", oneOf(&s.LeaveOnShutdown, "yes", "no"),
-			"Remove this node from the cluster when it is stopped gracefully, waiting for up to request-timeout. For nodes that are " +
+			"Remove this node from the cluster when it is stopped gracefully, after its replicas have been copied. For nodes that are " +
 				"replaced instead of restarted: a node that has left cannot use its data directory again. The last node stays a member."},
 		{"remove-dead-after", "", "DURATION", "0s", duration(&s.RemoveDeadAfter, 0, 365*24*time.Hour),
 			"Remove a member that has been unreachable for this long; 0 for never. At least bootstrap-expect members must be up, or 3 " +

@@ -3,6 +3,7 @@ package shared
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -92,6 +93,7 @@ func (l *Lease) askPeers(ctx context.Context, tasks *sync.WaitGroup) {
 	began, nodes := time.Now(), l.cfg.Nodes()
 	done, asked := make(chan struct{}, len(nodes)), 0
 	l.mu.Lock()
+	maps.DeleteFunc(l.exchanged, func(_ string, at time.Time) bool { return began.Sub(at) > time.Hour })
 	for _, peer := range nodes {
 		if peer != l.cfg.Self() && !l.asking[peer] {
 			l.asking[peer] = true

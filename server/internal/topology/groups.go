@@ -48,11 +48,11 @@ func (v *View) ExpectsLeader(group int) bool {
 // node is in touch with the rest of the cluster. Discovery must not keep clients from the
 // other groups then.
 func (v *View) IsLost(group int) bool {
-	return v.lacksQuorum(group) && v.Raft.Info(shards.Registry).LeaderID != ""
+	return v.LacksQuorum(group) && v.Raft.Info(shards.Registry).LeaderID != ""
 }
 
-// lacksQuorum reports whether a placed group has no leader, and most of its voters are down.
-func (v *View) lacksQuorum(group int) bool {
+// LacksQuorum reports whether a placed group has no leader, and most of its voters are down.
+func (v *View) LacksQuorum(group int) bool {
 	if !v.Raft.Placed() {
 		return false
 	}
@@ -133,7 +133,7 @@ func (v *View) FeedState(group int) changes.GroupState {
 		return changes.HasSlots
 	case v.Raft.HasLeader(group):
 		return changes.Idle
-	case v.lacksQuorum(group):
+	case v.LacksQuorum(group):
 		return changes.IdleLost
 	}
 	return changes.IdleLeaderless

@@ -1,0 +1,250 @@
+package simulation
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/integration/cluster"
+	"coordd/integration/internal/sim"
+	"coordd/internal/simnet"
+)
+
+func joinList(nodes []*cluster.Node) string {
+	var addrs []string
+	for _, n := range nodes {
+		addrs = append(addrs, sim.MachineOf(n).PeerAddr())
+	}
+	return strings.Join(addrs, ",")
+}
+
+func startWith(t *testing.T, n *cluster.Node, flags string, join []*cluster.Node) {
+	sim.MachineOf(n).Start(t, append(strings.Fields(flags), "--join", joinList(join)))
+}
+
+func awaitReady(t *testing.T, nodes ...*cluster.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		for began := time.Now(); !sim.MachineOf(n).Ready(); time.Sleep(pollInterval) {
+			if time.Since(began) > operationLimit {
+				t.Fatalf("%s is not ready (exit: %v)", n.Name, sim.MachineOf(n).Err())
+			}
+		}
+	}
+}
+
+// A copy outlasts request-timeout. The new node is not ready before it ends, and the old one does not stop.
+func TestReplacementWaitsForASlowCopy(t *testing.T) {
+	for _, flags := range []string{"--replicas 1", "--replicas 3", "--replicas 1 --groups 3"} {
+		t.Run(flags, func(t *testing.T) {
+			simulate(t, 3, flags+" --leave-on-shutdown yes --request-timeout 2s", func(t *testing.T, c *sim.Cluster) {
+				for i := range 60 {
+					c.Nodes[0].Do(t, "SET", fmt.Sprint("k", i), strings.Repeat("v", 20_000))
+				}
+				old, last := slices.Clone(c.Nodes), c.Add(t)
+				sim.MachineOf(last).ChangeLink(func(l *simnet.Link) { l.Rate = 50_000 })
+				last.Start(t)
+				awaitReady(t, last)
+				for _, n := range old {
+					if err := sim.MachineOf(n).Stop(operationLimit); err != nil || !strings.Contains(n.Log(), "left the cluster;") {
+						t.Fatalf("%s has not left; its exit: %v", n.Name, err)
+					}
+				}
+				expect(t, last, "DBSIZE", ":60")
+				if !slices.ContainsFunc(old, func(n *cluster.Node) bool { return strings.Contains(n.Log(), "is being copied to") }) {
+					t.Error("no node has logged what it waited for")
+				}
+			})
+		})
+	}
+}
+
+func TestNewNodeIsReadyOnlyWithItsReplicas(t *testing.T) {
+	simulate(t, 2, "--replicas 1 --groups 6", func(t *testing.T, c *sim.Cluster) {
+		for i := range 60 {
+			c.Nodes[0].Do(t, "SET", fmt.Sprint("k", i), strings.Repeat("v", 20_000))
+		}
+		added := c.Add(t)
+		sim.MachineOf(added).ChangeLink(func(l *simnet.Link) { l.Rate = 50_000 })
+		added.Start(t)
+		awaitReady(t, added)
+		votes := 0
+		for group := 1; group <= 6; group++ {
+			if r, err := added.Raft(group); err == nil && slices.Contains(r.Voters, added.Do(t, "CLUSTER", "MYID").Str) {
+				votes++
+			}
+		}
+		if votes != 2 {
+			t.Errorf("the node is ready with a vote in %d of 6 groups, want 2", votes)
+		}
+	})
+}
+
+// A node that the quorum needs keeps running. Once there is no quorum it stops, and fails.
+func TestNodeThatCannotLeave(t *testing.T) {
+	simulate(t, 3, "--leave-on-shutdown yes", func(t *testing.T, c *sim.Cluster) {
+		c.Nodes[2].Kill(t)
+		leaving := sim.MachineOf(c.Nodes[0])
+		if _ = leaving.Stop(time.Minute); !leaving.Running() || !strings.Contains(leaving.Log(), "would lose the quorum") {
+			t.Fatalf("the node has not waited and said why; its exit: %v", leaving.Err())
+		}
+		expect(t, c.Nodes[1], "SET k v", "OK")
+		c.Nodes[1].Kill(t)
+		if err := leaving.Stop(time.Minute); err == nil || !strings.Contains(err.Error(), "still needs its data directory") {
+			t.Errorf("its exit: %v", err)
+		}
+	})
+}
+
+// New nodes that have the flags of a cluster join it, however long it is silent and whichever of them names it.
+func TestNoSecondCluster(t *testing.T) {
+	for _, flags := range []string{"--leave-on-shutdown yes", "--remove-dead-after 5m", "--self-repair yes"} {
+		for _, informed := range [][]int{{0, 1, 2}, {0}, {1}, {2}} {
+			t.Run(fmt.Sprint(flags, informed), func(t *testing.T) {
+				simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
+					expect(t, c.Nodes[0], "LOCK job first 3600000", ":...")
+					old, added := slices.Clone(c.Nodes), []*cluster.Node{c.Add(t), c.Add(t), c.Add(t)}
+					heal := c.Cut(func(from, to *sim.Machine) bool {
+						return slices.Index(c.Machines(), from) < len(old) != (slices.Index(c.Machines(), to) < len(old))
+					})
+					for i, n := range added {
+						if slices.Contains(informed, i) {
+							startWith(t, n, flags+" --bootstrap-expect 3", c.Nodes)
+						} else {
+							startWith(t, n, flags+" --bootstrap-expect 3", added)
+						}
+					}
+					time.Sleep(20 * time.Second)
+					heal()
+					awaitReady(t, added...)
+					for _, n := range added {
+						expect(t, n, "LOCK job second 1000", "nil")
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestReplacementAtADeadNodesAddress(t *testing.T) {
+	for _, flags := range []string{"--leave-on-shutdown yes", "--remove-dead-after 5m"} {
+		simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
+			expect(t, c.Nodes[0], "SET k v", "OK")
+			c.Nodes[2].Kill(t)
+			sim.MachineOf(c.Nodes[2]).Wipe()
+			c.Nodes[2].Start(t)
+			awaitReady(t, c.Nodes[2])
+			c.Nodes[0].Kill(t)
+			expect(t, c.Nodes[2], "GET k", "v")
+		})
+	}
+}
+
+func TestAllAddressesChange(t *testing.T) {
+	for _, flags := range []string{"--groups 6 --replicas 3", "--groups 6 --replicas 2"} {
+		simulate(t, 5, flags, func(t *testing.T, c *sim.Cluster) {
+			for _, key := range keysOfGroups(6) {
+				c.Nodes[0].Do(t, "SET", key, "v")
+			}
+			for range 2 {
+				for _, n := range c.Nodes {
+					n.Stop(t)
+					sim.MachineOf(n).Move()
+				}
+				for _, n := range c.Nodes {
+					startWith(t, n, flags, c.Nodes)
+				}
+				awaitReady(t, c.Nodes...)
+				expect(t, c.Nodes[0], "DBSIZE", ":6")
+			}
+		})
+	}
+}
+
+// Two nodes take a group's quorum with them. Neither is removed when they return, together or nearly so.
+func TestReturningNodesAreNotRemoved(t *testing.T) {
+	for _, apart := range []time.Duration{0, 1500 * time.Millisecond} {
+		const flags = "--groups 6 --replicas 3 --remove-dead-after 6s --bootstrap-expect 3"
+		sim.Run(t, cluster.Options{Nodes: 5}, func(t *testing.T, c *sim.Cluster) {
+			for _, n := range c.Nodes {
+				startWith(t, n, flags, c.Nodes)
+			}
+			awaitReady(t, c.Nodes...)
+			report := c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 5, Replicas: 3})
+			away := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *cluster.Node) bool {
+				r, err := n.Raft(1)
+				id := n.Do(t, "CLUSTER", "MYID").Str
+				return err != nil || !slices.Contains(r.Voters, id) || id == report.Groups[0].Leader
+			})[:2]
+			for _, n := range away {
+				n.Pause(t)
+			}
+			time.Sleep(20 * time.Second)
+			for _, n := range away {
+				n.Resume(t)
+				time.Sleep(apart)
+			}
+			time.Sleep(15 * time.Second)
+			c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 5, Replicas: 3})
+		})
+	}
+}
+
+// After many later removals no snapshot has a trace of a node, and it still learns that it was removed.
+func TestRemovedMembersArePruned(t *testing.T) {
+	skipIfShort(t)
+	simulate(t, 1, "--groups 2", func(t *testing.T, c *sim.Cluster) {
+		stays, first, other := c.Nodes[0], c.Add(t), c.Add(t)
+		join := func(n *cluster.Node) (id string) {
+			startWith(t, n, "--groups 2", c.Nodes[:1])
+			awaitReady(t, n)
+			return n.Do(t, "CLUSTER", "MYID").Str
+		}
+		firstID := join(first)
+		join(other)
+		for _, key := range keysOfGroups(2) {
+			expect(t, first, "LOCK "+key+" owner 1000", ":...")
+			connect(t, first).block("BLPOP " + key + "list 0")
+			connect(t, first).expect("SUBSCRIBE "+key, "...")
+		}
+		first.Kill(t)
+		time.Sleep(failoverTime)
+		stays.Do(t, "CLUSTER", "REMOVE", firstID)
+		for range 33 {
+			stays.Do(t, "CLUSTER", "REMOVE", other.Do(t, "CLUSTER", "MYID").Str)
+			other.Kill(t)
+			sim.MachineOf(other).Wipe()
+			join(other)
+		}
+		time.Sleep(3 * time.Minute)
+		for range 2 { // the snapshot before the last is kept too
+			stays.Do(t, "FLUSHALL")
+			stays.Do(t, "SAVE")
+		}
+		snapshots := 0
+		_ = filepath.WalkDir(sim.MachineOf(stays).Dir(), func(path string, d fs.DirEntry, _ error) error {
+			if data, _ := os.ReadFile(path); d.Name() == "state.bin" {
+				if snapshots++; bytes.Contains(data, []byte(firstID)) {
+					t.Errorf("%s has the ID %s: %q", path, firstID, data[max(0, bytes.Index(data, []byte(firstID))-60):])
+				}
+			}
+			return nil
+		})
+		if snapshots < 3 {
+			t.Errorf("%d snapshots were found", snapshots)
+		}
+		sim.MachineOf(first).Move()
+		startWith(t, first, "--groups 2", c.Nodes[:1])
+		time.Sleep(2 * failoverTime)
+		if first.Running() || !strings.Contains(first.Log(), "was removed from the cluster") {
+			t.Error("the node that was removed first has not stopped")
+		}
+		stays.WaitLayout(t, cluster.Layout{Nodes: 2, Replicas: 2})
+	})
+}
