@@ -70,7 +70,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-python bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-renewal bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-python bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -173,7 +173,7 @@ test-release: export COORDD_RELEASE = 1
 test-release: TEST_TIMEOUT = 2h
 test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 test-release: test-deps container-tools kubernetes platforms
-	@$(GO_TEST) -count=1 -p 1 -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
+	@$(GO_TEST) -count=1 -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
 	@$(GO_TEST) -count=1 ./integration/upgrade
 	@$(GO_TEST) -count=1 -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced)$$' ./integration
 	@COORDD_LIVENESS_SEEDS=200 $(GO_TEST) -run '^TestLiveness$$' ./raftfsm
@@ -288,6 +288,10 @@ bench-watch: etcd build
 bench-once: redis build
 	@go run ./bench/once -coordd ./coordd $(ONCE)
 
+### bench-renewal measure lock renewals beside another build (about 2 minutes; RENEWAL="-before BINARY")
+bench-renewal: build
+	@go run ./bench/renewal -coordd ./coordd $(RENEWAL)
+
 ### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi" or "-before BINARY")
 bench-crossgroup: redis build integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench/crossgroup -coordd ./coordd $(CROSSGROUP)
@@ -346,7 +350,7 @@ deploy-tools:
 	@$(call conda-install,deploy-tools,actionlint,actionlint=1.7 goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
 
 kubernetes:
-	@$(call conda-install,kubernetes,kube-apiserver,kubernetes-server=1.34 kubernetes-client=1.34 etcd=3.4)
+	@$(call conda-install,kubernetes,kubelet,kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 etcd=3.4 coredns=1.8)
 
 nginx:
 	@$(call conda-install,nginx,nginx,nginx=1.31 jq=1.8)
@@ -380,8 +384,8 @@ monitoring-tools: SERVICE = prometheus
 dns-tools: PROGRAMS = dig haproxy dnsmasq unbound
 dns-tools: PACKAGES = bind9-dnsutils haproxy dnsmasq-base unbound
 dns-tools: SERVICE = haproxy unbound
-container-tools: PROGRAMS = podman runc /usr/lib/podman/aardvark-dns systemd-nspawn
-container-tools: PACKAGES = podman runc netavark aardvark-dns iptables systemd-container procps
+container-tools: PROGRAMS = podman runc /usr/lib/podman/aardvark-dns systemd-nspawn containerd /usr/lib/cni/bridge
+container-tools: PACKAGES = podman runc netavark aardvark-dns iptables systemd-container procps containerd containernetworking-plugins
 python-redis: PROGRAMS = /usr/bin/python3
 python-redis: PACKAGES = python3-redis python3-pytest python3-eventlet
 python-redis: FOUND = "$$program" -c 'import redis, pytest, eventlet' 2>/dev/null

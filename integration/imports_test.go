@@ -68,7 +68,7 @@ func ownImport(from, to string, test bool) string {
 	if test && a == "commands/move" && (b == "commands/script" || b == "commands/lease" || b == "commands/changes") { // their state moves too
 		return ""
 	}
-	if test && a == "commands/session" && b == "commands/lease" { // LEASE DO is rerouted after a move
+	if test && a == "commands/session" && (b == "commands/lease" || b == "commands/script") { // both have routes of their own
 		return ""
 	}
 	if test && a == "commands/crossgroup" && within(b, "commands") { // transactions cover the commands of all features
@@ -92,7 +92,7 @@ func ownImport(from, to string, test bool) string {
 	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	if to == "internal/resputil" && within(a, "commands") {
+	if (to == "internal/resputil" || to == "internal/once") && within(a, "commands") {
 		return ""
 	}
 	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/statefulset"
 	"coordd/internal/wait"
 )
 
@@ -92,7 +93,7 @@ func preStopCommand() *cobra.Command {
 func (h preStopHook) run(ctx context.Context, stopURL string, stdout io.Writer) {
 	for {
 		status, err := h.probe(ctx, stopURL)
-		if status != http.StatusServiceUnavailable || h.uninstalled(ctx) {
+		if status != http.StatusServiceUnavailable || h.uninstalled(ctx) || scaledAway(ctx) {
 			break
 		}
 		fmt.Fprintln(stdout, "waiting:", err)
@@ -101,6 +102,14 @@ func (h preStopHook) run(ctx context.Context, stopURL string, stdout io.Writer) 
 		}
 	}
 	wait.Sleep(ctx, preStopLinger)
+}
+
+// scaledAway reports whether the node will leave the cluster at SIGTERM, which waits for the quorum by itself.
+func scaledAway(ctx context.Context) (away bool) {
+	if pod, ok := statefulset.Current(); ok {
+		away, _ = pod.ScaledAway(ctx) // the next round asks again
+	}
+	return away
 }
 
 // uninstalled is false after a DNS timeout or server failure.

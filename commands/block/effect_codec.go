@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/internal/once"
 )
 
 // These effects travel to nodes without a replica, encoded like log commands.
@@ -57,7 +57,7 @@ func EffectDecoders() map[string]func([]byte) (any, error) {
 		served{}.EffectName(): decodeServed,
 		absent{}.EffectName(): func(b []byte) (any, error) { return absent{string(b)}, nil },
 
-		core.OnceReplied{}.EffectName(): func(b []byte) (any, error) { return core.OnceReplied{ID: string(b)}, nil },
+		once.Replied{}.EffectName(): func(b []byte) (any, error) { return once.Replied{ID: string(b)}, nil },
 	}
 }
 

@@ -2,7 +2,7 @@ package block
 
 import (
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/internal/once"
 )
 
 // Observe takes the effects of a group, counted from 0. It does not block.
@@ -22,7 +22,7 @@ func (b *Blocker) Observe(group int, done *commands.Effects) {
 			if effect.origin == b.node.ID {
 				g.requestCompare()
 			}
-		case core.OnceReplied:
+		case once.Replied:
 			b.attempts.wake(effect.ID)
 		case commands.SlotsChanged:
 			replaced = true

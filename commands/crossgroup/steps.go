@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/internal/once"
 	"coordd/internal/resputil"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -302,9 +302,9 @@ func (m machine) release(r *record, part []string) resp.Reply {
 
 func (m machine) recordReply(args []string) resp.Reply {
 	if r := m.get(args[0]); r != nil && r.Once != "" && (r.Phase == applied || r.V4) {
-		if once := commands.DecodeOnce(r.Once); args[1] != "" {
-			if once.Record(m.tx, resputil.Recorded(args[1])); once.Waits && m.tx.FeatureVersion() > store.FeatureV4 {
-				m.tx.Emit(core.OnceReplied{ID: once.ID()})
+		if request := commands.DecodeOnce(r.Once); args[1] != "" {
+			if request.Record(m.tx, resputil.Recorded(args[1])); request.Waits && m.tx.FeatureVersion() > store.FeatureV4 {
+				m.tx.Emit(once.Replied{ID: request.ID()})
 			}
 		}
 		m.release(r, nil)

@@ -71,12 +71,11 @@ func (p podman) await(want string, args ...string) {
 }
 
 // buildImage builds the Dockerfile's last stage. The first needs a registry, so this machine does its work.
-func (p podman) buildImage() {
+func (p podman) buildImage(binary, tag string) {
 	t, stage, context := p.t, p.t.TempDir(), p.t.TempDir()
-	t.Setenv("CGO_ENABLED", "0")
-	run(t, "sh", "deploy/image-files.sh", build(t), stage+"/image")
+	run(t, "sh", "deploy/image-files.sh", binary, stage+"/image")
 	write(t, context+"/Dockerfile", regexp.MustCompile(`FROM .* AS build\n(.+\n)+`).ReplaceAllString(read(t, "../../deploy/Dockerfile"), ""))
-	p.run("build", "--pull=never", "--format=docker", "--build-context", "build="+stage, "--tag", "coordd", context)
+	p.run("build", "--pull=never", "--format=docker", "--build-context", "build="+stage, "--tag", tag, context)
 }
 
 // start runs a service of the Compose file, with the restrictions of the chart.
@@ -141,7 +140,8 @@ func TestContainers(t *testing.T) {
 	requireRelease(t, "podman", "docker-compose", "nsenter", "redis-benchmark")
 	requireRoot(t)
 	p, services, names := newPodman(t), composeServices(t), []string{"node1", "node2", "node3"}
-	p.buildImage()
+	t.Setenv("CGO_ENABLED", "0")
+	p.buildImage(build(t), "coordd")
 	for _, name := range names {
 		p.start(name, services[name])
 	}

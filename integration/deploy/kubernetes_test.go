@@ -1,8 +1,7 @@
 package deploy
 
 import (
-	"fmt"
-	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -10,73 +9,60 @@ import (
 	"coordd/integration/cluster"
 )
 
-// startControlPlane runs Kubernetes without nodes on loopback, and points helm and kubectl at it.
-func startControlPlane(t *testing.T) {
-	m := newMachines(t, "control")
-	spawn := func(program string, args ...string) {
-		cluster.Spawn(t, cluster.Spec{Name: program, Path: program, Args: args, Dir: m.dir}, filepath.Join(m.dir, program+".log"))
-	}
-	etcd, peer := "http://"+m.addr("control", "2379"), "http://"+m.addr("control", "2380")
-	spawn("etcd", "--listen-client-urls="+etcd, "--advertise-client-urls="+etcd,
-		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer, "--initial-cluster=default="+peer)
-	key := cluster.NewCA(t).Issue(t, time.Now().Add(time.Hour))
-	write(t, m.dir+"/tokens", clusterSecret+",admin,admin,system:masters\n")
-	spawn("kube-apiserver", "--etcd-servers="+etcd, "--bind-address=127.0.0.1", "--secure-port="+m.port("control", "6443"),
-		"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
-		"--cert-dir=.", "--token-auth-file=tokens", "--service-account-issuer=test",
-		"--service-account-key-file="+key.File, "--service-account-signing-key-file="+key.KeyFile)
-	config := m.dir + "/kubeconfig"
-	write(t, config, fmt.Sprintf(`apiVersion: v1
-kind: Config
-current-context: test
-clusters: [{name: test, cluster: {server: "https://%s", certificate-authority: apiserver.crt}}]
-users: [{name: test, user: {token: %s}}]
-contexts: [{name: test, context: {cluster: test, user: test, namespace: prod}}]`, m.addr("control", "6443"), clusterSecret))
-	t.Setenv("KUBECONFIG", config)
-	t.Setenv("KUBECACHEDIR", m.dir+"/cache")
-	awaitCommand(t, "ok", "kubectl", "get", "--raw=/readyz")
-	spawn("kube-controller-manager", "--kubeconfig="+config, "--secure-port=0", "--leader-elect=false",
-		"--controllers=statefulset,serviceaccount,disruption,garbagecollector")
-}
-
 func TestChartInKubernetes(t *testing.T) {
-	requireRelease(t, "helm", "etcd", "kubectl", "kube-apiserver", "kube-controller-manager")
-	startControlPlane(t)
-	run(t, "kubectl", "create", "namespace", "prod")
-	run(t, "kubectl", "label", "namespace", "prod", "pod-security.kubernetes.io/enforce=restricted")
-	get := func(object, path string) string { return run(t, "kubectl", "get", object, "-o=jsonpath={"+path+"}") }
-	deploy := func(values string, pods int) (template string) {
-		t.Helper()
-		run(t, "helm", "upgrade", "--install", "coordd", chart, "--set", values)
-		awaitCommand(t, fmt.Sprintf("pod/coordd-%d", pods-1), "kubectl", "get", "pods", "-o=name")
-		return get("statefulset/coordd", ".spec.template")
+	requireRelease(t, "helm", "etcd", "kubectl", "kubelet", "coredns", "containerd", "podman", "nsenter", "redis-cli")
+	requireRoot(t)
+	k := startKubernetes(t)
+	scale := func(values string, members int) func() {
+		return func() {
+			k.run(upgrade(chart, values)...)
+			k.awaitMembers(members)
+		}
 	}
 
-	installed := deploy("", 3)
-	secret := get("secret/coordd", ".data")
-	awaitCommand(t, "3", "kubectl", "get", "pdb/coordd", "-o=jsonpath={.status.expectedPods}")
-	if scaled := deploy("replicaCount=5", 5); scaled != installed {
-		t.Errorf("scaling changes the pod template from\n%s\nto\n%s", installed, scaled)
+	k.run(upgrade(k.oldChart, "image.tag=old")...)
+	k.awaitMembers(3)
+	if out, err := k.try(upgrade(chart, "replicaCount=1")...); err == nil || !strings.Contains(out, "coordd cluster remove") {
+		t.Fatalf("scaling down pods that cannot leave: %v: %s", err, out)
 	}
-	deploy("replicaCount=6,image.tag=next,groups=2,replicasPerGroup=3,zoneLabel=topology.kubernetes.io/zone,"+
-		"tls.existingSecret=cert,backup.existingClaim=nfs,dns.enabled=true,resources.limits.memory=1Gi", 6)
-	if image := get("pod/coordd-5", ".spec.containers[0].image"); image != "coordd:next" {
-		t.Errorf("a new pod has the image %s", image)
-	}
-	if ports := get("service/coordd", ".spec.ports[*].name"); ports != "redis http dns dns-tcp" {
-		t.Errorf("the Service has the ports %s", ports)
-	}
-	run(t, "helm", "rollback", "coordd", "1")
+	k.underWriter("upgrade from 0.4.0", scale("replicaCount=3", 3))
+	k.underWriter("delete a pod", func() {
+		k.kubectl("delete pod coordd-1")
+		k.awaitMembers(3)
+	})
+	k.underWriter("delete a volume", func() {
+		k.kubectl("delete pvc data-coordd-0 --wait=false")
+		k.kubectl("delete pod coordd-0")
+		k.awaitMembers(3)
+	})
+	k.underWriter("3 to 5", scale("replicaCount=5", 5))
+	k.underWriter("5 to 3, with a rollout", scale("replicaCount=3,podAnnotations.restart=now", 3))
+	k.underWriter("3 to 1", scale("replicaCount=1,podAnnotations.restart=now", 1))
+	k.underWriter("1 to 3, on the volumes of removed members", scale("replicaCount=3,podAnnotations.restart=now", 3))
+	k.underWriter("rollback to 1", func() {
+		k.run("helm", "rollback", "coordd")
+		k.awaitMembers(1)
+	})
 
-	run(t, "helm", "uninstall", "coordd")
-	awaitCommand(t, "No resources found", "kubectl", "get", "pods")
-	if claims := get("pvc", ".items[*].metadata.name"); len(strings.Fields(claims)) != 6 {
-		t.Errorf("the volume claims after uninstalling are %s", claims)
+	secret := k.kubectl("get secret/coordd -o=jsonpath={.data}")
+	k.run("helm", "uninstall", "coordd")
+	k.kubectl("wait --for=delete pod --all --timeout=2m")
+	repairPod := regexp.MustCompile(`(?s)<<EOF\n(.*?coordd-repair.*?)\n +EOF`).FindStringSubmatch(read(t, "../../docs/operations/DEPLOYMENT.md"))[1]
+	manifest := t.TempDir() + "/repair.yaml"
+	write(t, manifest, repairPod)
+	k.kubectl("apply --dry-run=server -f " + manifest)
+	scale("replicaCount=1", 1)()
+	if k.redis()("EXISTS", "upgrade from 0.4.0") != "1" || k.kubectl("get secret/coordd -o=jsonpath={.data}") != secret {
+		t.Error("reinstalling has lost the data or changed the Secret")
 	}
-	if deploy("", 3) != installed || get("secret/coordd", ".data") != secret {
-		t.Error("upgrading or reinstalling has changed the pod template or the Secret")
-	}
-	if deploy("auth.password=changed", 3) == installed {
-		t.Error("a new password does not restart the pods")
-	}
+
+	// Only three of five pods fit. They serve TLS.
+	ca := cluster.NewCA(t)
+	cert := ca.Issue(t, time.Now().Add(time.Hour))
+	k.kubectl("create secret generic cert --from-file=tls.crt=" + cert.File + " --from-file=tls.key=" + cert.KeyFile + " --from-file=ca.crt=" + ca.File)
+	k.kubectl("create quota three --hard=pods=3")
+	k.reinstall("tls.existingSecret=cert,replicaCount=5")
+	k.await("waiting for the nodes in the join list", "kubectl", "logs", "coordd-0")
+	k.run(upgrade(chart, "tls.existingSecret=cert,replicaCount=3")...)
+	k.awaitMembers(3, "--tls", "--cacert=/etc/coordd/tls/ca.crt")
 }

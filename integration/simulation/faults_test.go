@@ -137,6 +137,9 @@ func (e *episode) pause(m *member) func() {
 // cut is a fault of the links for which cut is true. The clients of nodes may notice it.
 func (e *episode) cut(what string, nodes []*member, cut func(from, to *sim.Machine) bool) func() {
 	e.sim.Logf("%s: %v", what, nodes)
+	if e.removeDead && e.replicas > 0 && len(nodes) > 1 { // they may be the majority of group 0, and rightly remove the others
+		nodes = e.members()
+	}
 	heal, reconnect := e.hurt(false, nodes...), e.sim.Cut(cut)
 	return func() {
 		e.sim.Logf("end of %s: %v", what, nodes)

@@ -9,7 +9,12 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/signal"
+	"syscall"
+	"time"
 
+	"coordd/internal/statefulset"
+	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/server/internal/logging"
 	"coordd/server/internal/node"
@@ -108,20 +113,52 @@ func Run(ctx context.Context, c *Config, p Process) (err error) {
 	c.settings.Warn(n.Log(), c.values, c.environ)
 	p.OnSIGHUP(func() { n.ReloadCertificates("SIGHUP") })
 	_ = svc.writePIDFile(os.O_EXCL) // for a node that waits for peers; ready replaces another's file and reports errors
-	if err := n.Start(ctx); err != nil {
-		if ctx.Err() != nil {
+	current, inPod := statefulset.Current()
+	pod, start := pod{current, n, &c.settings}, n.Start
+	if inPod {
+		start = pod.start
+	}
+	if err := start(ctx); err != nil {
+		switch {
+		case ctx.Err() != nil:
 			return nil
+		case inPod && errors.Is(err, node.ErrRemoved):
+			return errors.Join(err, pod.retireDirectory())
 		}
 		return err
 	}
 	p.Started(n.Activity)
 	svc.ready(n, p.Stdout)
+	if inPod {
+		go pod.noteReady(ctx)
+	}
 	err = n.AwaitStop(ctx)
 	svc.notify("STOPPING=1")
-	if errors.Is(err, node.ErrShutdown) || errors.Is(err, node.ErrRemoved) {
+	switch {
+	case inPod && err == nil:
+		pod.leaveIfScaledAway()
+	case inPod && errors.Is(err, node.ErrRemoved):
+		return errors.Join(n.Close(), pod.retireDirectory())
+	case errors.Is(err, node.ErrShutdown), errors.Is(err, node.ErrRemoved):
 		err = nil
 	}
+	defer onSecondSignal(n.ForceStop)()
 	return errors.Join(err, n.Close())
+}
+
+// onSecondSignal calls f at a SIGTERM or SIGINT, until stop is called. It ignores the first second,
+// because a wrapper such as sudo may pass on a signal that the whole process group got.
+func onSecondSignal(f func()) (stop func()) {
+	ctx, stop := context.WithCancel(context.Background())
+	go func() {
+		if wait.Sleep(ctx, time.Second) {
+			signalled, release := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+			defer release()
+			<-signalled.Done()
+			f()
+		}
+	}()
+	return stop
 }
 
 // Check verifies the data directory of a stopped node without changing it.

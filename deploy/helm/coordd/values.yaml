@@ -7,15 +7,16 @@ image:
 imagePullSecrets: []
 
 # Nodes. More than 9 need replicasPerGroup and selfRepair.
-# Before lowering it, run "coordd cluster remove" for the highest-numbered pods.
 replicaCount: 3
+# Lets the pods read that number from their StatefulSet, so that they leave the cluster when it is lowered.
+rbac: true
 # Raft groups at bootstrap. Update it after "coordd cluster reshard": above 1, it opens the cluster port.
 groups: 1
 # Nodes that hold each group, 0 for all. Once set, change it with "coordd cluster replicas".
 replicasPerGroup: 0
 # A pod label whose value is the pod's zone, such as topology.kubernetes.io/zone.
 zoneLabel: ""
-# Lets a pod that lost its volume rejoin while the others have a quorum.
+# Lets a pod that lost its volume, or starts on that of a removed member, rejoin while the others have a quorum.
 selfRepair: true
 # How long a deleted pod keeps running while another is down and the quorum needs it.
 terminationGracePeriodSeconds: 3600

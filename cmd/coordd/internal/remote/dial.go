@@ -127,6 +127,9 @@ func (e endpoint) connect(ctx context.Context) (net.Conn, error) {
 	config := e.tls.Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(e.addr)
+		if net.ParseIP(config.ServerName).IsUnspecified() { // a node's own COORDD_ADDR, as in a container
+			config.ServerName = "localhost"
+		}
 	}
 	secure := tls.Client(nc, config)
 	if err := secure.HandshakeContext(ctx); err != nil {

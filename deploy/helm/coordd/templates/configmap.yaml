@@ -4,6 +4,12 @@
 {{- if and (gt (int .Values.replicaCount) 9) (not (and .Values.replicasPerGroup .Values.selfRepair)) }}
 {{- fail "a replicaCount above 9 needs replicasPerGroup and selfRepair" }}
 {{- end }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and $running (lt (int .Values.replicaCount) (int $running.status.readyReplicas)) }}
+{{- if or (eq (toString .Values.rbac) "false") (not (contains "STATEFULSET_NAME" (toJson $running.spec.template))) }}
+{{- fail "these pods cannot leave the cluster by themselves: run \"coordd cluster remove\" for those that go, and wait until they are not ready; or first upgrade with rbac=true and the present replicaCount" }}
+{{- end }}
+{{- end }}
 {{- $peers := list }}
 {{- range until (int .Values.replicaCount) }}
 {{- $peers = append $peers (printf "%s-%d.%s:16379" $name . $domain) }}

@@ -3,6 +3,7 @@
 {{- $service := print $name "." .Release.Namespace }}
 {{- $tls := .Values.tls.existingSecret }}
 {{- $scheme := empty $tls | ternary "HTTP" "HTTPS" }}
+{{- $rbac := ne (toString .Values.rbac) "false" }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -29,7 +30,10 @@ spec:
         {{- end }}
     spec:
       terminationGracePeriodSeconds: {{ int (.Values.terminationGracePeriodSeconds | default 3600) }}
-      automountServiceAccountToken: false
+      {{- if $rbac }}
+      serviceAccountName: {{ $name }}
+      {{- end }}
+      automountServiceAccountToken: {{ $rbac }}
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       securityContext: {{ toJson .Values.podSecurityContext }}
@@ -102,6 +106,12 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- if $rbac }}
+            - {name: STATEFULSET_NAME, value: {{ quote $name }}}
+            - name: POD_UID
+              valueFrom:
+                fieldRef: {fieldPath: metadata.uid}
+            {{- end }}
             {{- with .Values.zoneLabel }}
             - name: COORDD_ZONE
               valueFrom:
