@@ -6,6 +6,7 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -100,5 +101,24 @@ func TestOnePeerPort(t *testing.T) {
 		if len(ports) != 2 {
 			t.Errorf("%s (%s, %s) listens on %v", n.Name, n.Addr, n.PeerAddr, ports)
 		}
+	}
+}
+
+func TestSecondSignalEndsTheWaitToLeave(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow test; run make test-all")
+	}
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--leave-on-shutdown", "yes"}})
+	c.Nodes[2].Kill(t)
+	p := c.Nodes[0].Process()
+	for _, line := range []string{"waiting to leave the cluster", "forced to stop"} {
+		if err := p.Signal(syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		p.AwaitOutput(t, line)
+	}
+	if status, err := p.ExitCode(cluster.StopWithin); status != 1 || !strings.Contains(p.Output(), "still needs its data directory") {
+		t.Errorf("exit status %d, %v", status, err)
 	}
 }

@@ -111,3 +111,20 @@ func TestStatusOfNewAndOldNodes(t *testing.T) {
 		})
 	}
 }
+
+func TestFormerMembersAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &Monitor{}
+		for _, id := range []string{"member", "former"} {
+			m.asked(id)
+			m.surveys.asked(id)
+			m.Inbound.polledBy(id)
+			m.Witness.note(id, 1, 7)
+		}
+		time.Sleep(2 * time.Hour)
+		m.forgetAllBut(Survey{"member": {}})
+		if got := fmt.Sprint(len(m.FailureDetector.nodes), len(m.surveys.nodes), len(m.Inbound.peers), m.Witness.applied); got != "1 1 1 map[member:map[1:7]]" {
+			t.Errorf("records: %s", got)
+		}
+	})
+}
