@@ -184,7 +184,7 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 			return nil, refusal
 		}
 	}
-	if s.Arity > 0 && len(args) != s.Arity || len(args) < -s.Arity {
+	if s.Arity > 0 && len(args) != s.Arity && !unlocksByToken(s, args, version) || len(args) < -s.Arity {
 		return nil, errs.Arity(s.Name)
 	}
 	if s.Flags&MayRead != 0 && s.OnlyReads(args) {
@@ -194,6 +194,12 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 		s = t.v1[s]
 	}
 	return s, resp.Reply{}
+}
+
+// unlocksByToken reports the one option that a command with a fixed arity has gained. The arity stays,
+// because transactions and scripts report a wrong one in their own ways.
+func unlocksByToken(s *Spec, args []string, version int) bool {
+	return s.Name == "unlock" && len(args) == 5 && handler.IsKeyword(args[3], "TOKEN") && version > store.FeatureV4
 }
 
 // findRow finds the row of any command or subcommand, in any case of letters.

@@ -221,8 +221,8 @@ func TestNodeStartsOnAFullDisk(t *testing.T) {
 // A snapshot stops short of the end of the disk, and its size still counts as required.
 func TestSnapshotLeavesSpaceForTheLog(t *testing.T) {
 	n, disk := startOnSmallDisk(t)
+	allocateAllBut(t, disk, 9<<20) // first, or the node may snapshot the value while the disk fills
 	propose(t, n, "k "+strings.Repeat("x", 3<<20))
-	allocateAllBut(t, disk, 9<<20)
 	if err := n.Group(1).Snapshot(); err == nil || !strings.Contains(err.Error(), "does not fit") {
 		t.Fatalf("snapshot: %v", err)
 	}

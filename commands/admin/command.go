@@ -111,12 +111,12 @@ func (a *admin) keysOf(args []string) (keys []string, refusal resp.Reply) {
 	if s != nil && len(args) > 1 && len(t.Subs(s.Name)) > 0 {
 		s = t.LookupSub(args[0], args[1])
 	}
-	switch {
+	switch valid, _ := t.Resolve(args); {
 	case s == nil:
 		return nil, errNoCommand
 	case s.Keys.First == 0 && s.Keys.Find == nil || s.Flags&commands.NotKeys != 0:
 		return nil, errNoKeys
-	case s.Arity > 0 && len(args) != s.Arity || len(args) < -s.Arity:
+	case valid == nil:
 		return nil, errCommandArity
 	}
 	for i := range s.Keys.In(args) {

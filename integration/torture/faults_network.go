@@ -74,6 +74,10 @@ func (r *run) island() *injury {
 			others = append(others, id)
 		}
 	}
+	// One of two voters needs nobody else to stay, so the leader may append the removal and commit it later.
+	if g, err := r.Nodes[node].Raft(1); err != nil || len(g.Voters) < 3 {
+		others = nil
+	}
 	in := r.isolate(node, true, true)
 	in.lasts, in.full = longest, true
 	for _, id := range others {

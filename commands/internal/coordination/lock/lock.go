@@ -29,7 +29,7 @@ var Specs = []core.Spec{
 		Summary: "Iterates over the held locks, with their holders and waiters.",
 	},
 	{
-		Name: "unlock", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: unlock,
+		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: unlock,
 		Syntax:  "name owner [TOKEN token]",
 		Summary: "Releases a lock.",
 	},
@@ -75,8 +75,6 @@ func unlock(tx *store.Tx, args []string) resp.Reply {
 	l, err := tx.Lock(name)
 	h, holds := l.Holder(owner)
 	switch {
-	case len(args) > 3 && (len(args) != 5 || !namesToken(tx, args, 3)):
-		return errs.Arity("unlock")
 	case len(args) > 3 && !isToken(args[4]):
 		return errLockToken
 	case err != nil:
