@@ -104,6 +104,7 @@ func TestNodeThatCannotLeave(t *testing.T) {
 
 // New nodes that have the flags of a cluster join it, however long it is silent and whichever of them names it.
 func TestNoSecondCluster(t *testing.T) {
+	skipIfShort(t)
 	for _, flags := range []string{"--leave-on-shutdown yes", "--remove-dead-after 5m", "--self-repair yes"} {
 		for _, informed := range [][]int{{0, 1, 2}, {0}, {1}, {2}} {
 			t.Run(fmt.Sprint(flags, informed), func(t *testing.T) {
@@ -147,6 +148,7 @@ func TestReplacementAtADeadNodesAddress(t *testing.T) {
 }
 
 func TestAllAddressesChange(t *testing.T) {
+	skipIfShort(t)
 	for _, flags := range []string{"--groups 6 --replicas 3", "--groups 6 --replicas 2"} {
 		simulate(t, 5, flags, func(t *testing.T, c *sim.Cluster) {
 			for _, key := range keysOfGroups(6) {
@@ -169,6 +171,7 @@ func TestAllAddressesChange(t *testing.T) {
 
 // Two nodes take a group's quorum with them. Neither is removed when they return, together or nearly so.
 func TestReturningNodesAreNotRemoved(t *testing.T) {
+	skipIfShort(t)
 	for _, apart := range []time.Duration{0, 1500 * time.Millisecond} {
 		const flags = "--groups 6 --replicas 3 --remove-dead-after 6s --bootstrap-expect 3"
 		sim.Run(t, cluster.Options{Nodes: 5}, func(t *testing.T, c *sim.Cluster) {

@@ -47,7 +47,7 @@ func (p Pod) Replicas(ctx context.Context) (int, error) {
 	ca, errCA := os.ReadFile(credentials + "ca.crt")
 	url := fmt.Sprintf("https://%s/apis/apps/v1/namespaces/%s/statefulsets/%s/scale",
 		net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")), namespace, p.set)
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil) // #nosec G704 -- the kubelet sets the address
 	if err = errors.Join(errNamespace, errToken, errCA, err); err != nil {
 		return 0, err
 	}
