@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net"
 	"time"
@@ -16,7 +15,8 @@ import (
 // maxSnapshotShift limits how often the timeouts of a snapshot double.
 const maxSnapshotShift = 5
 
-var errNoReply = errors.New("the node has not replied since the snapshot failed")
+// replyPoll does not back off, because its delay adds to that of the heartbeats, which do.
+const replyPoll = 50 * time.Millisecond
 
 // InstallSnapshot implements raft.Transport. After a failure it returns once the follower answers
 // heartbeats again; raft then sends whichever snapshot is the newest by that time.
@@ -36,13 +36,11 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, r
 	if file, ok := data.(io.Closer); ok {
 		_ = file.Close() // an open snapshot holds back compaction
 	}
-	failed := time.Now()
-	_ = t.retry(id, addr, req.Term, func() error { // raft needs only the first error
-		if t.Follower(id, req.Term).LastReply.Before(failed) {
-			return errNoReply
+	for failed := time.Now(); t.sleep(replyPoll) && t.leads(req.Term) && !t.moved(id, addr); {
+		if !t.Follower(id, req.Term).LastReply.Before(failed) {
+			break
 		}
-		return nil
-	})
+	}
 	return err
 }
 
