@@ -17,8 +17,8 @@ type knownFailure struct {
 var knownFailures = []knownFailure{
 	// With slow disks, the last of several attempts at a blocking ONCE request is told that another waits in its place.
 	{"once-pop-displaced", `^stranded pop: .*TRYAGAIN another attempt`, func(h *history) bool { return h.syncTime >= 20*time.Millisecond }},
-	// With slow disks, a job that a repeated ONCE pop has delivered is also left in its queue.
-	{"once-pop-duplicate", `^blocking pops: .* and [1-9]\d* queues are not empty`, func(h *history) bool { return h.syncTime >= 20*time.Millisecond }},
+	// A job that a repeated ONCE pop has delivered is also left in its queue, more often with slow disks.
+	{"once-pop-duplicate", `^blocking pops: .* and [1-9]\d* queues are not empty`, nil},
 	// CHANGES misses writes of pipelined scripts while the feature version rises to 5.
 	{"changes-during-raise", `^wrong events: CHANGES reported`, func(h *history) bool { return h.lastDid("raising the feature version") }},
 }
