@@ -118,7 +118,8 @@ func (b *batch) build(ctx context.Context) (d draft, err error) {
 	}
 	b.plan()
 	b.reserve(ctx)
-	if b.dropIdle(); len(b.members) > 0 {
+	b.dropIdle()
+	if len(b.members) > 0 {
 		d = draft{outcome: b.pack(), decider: &share{group: b.decider}, how: entered}
 	}
 	return d, nil

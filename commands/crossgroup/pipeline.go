@@ -51,7 +51,8 @@ func (c *Coordinator) RunPipeline(ctx context.Context, p Pipeline) (Result, erro
 	if p.Evaluate {
 		shared = &c.evaluations
 	}
-	if shared.do(m); len(m.replies) == 0 {
+	shared.do(m)
+	if len(m.replies) == 0 {
 		m.err = nil
 	}
 	return Result{resp.Array(m.replies...), m.groups}, m.err

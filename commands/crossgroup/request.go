@@ -111,7 +111,8 @@ func (c *Coordinator) runShared(ctx context.Context, r Request) (Result, error) 
 	p := Pipeline{Commands: []Command{{r.Call, r.Home, true}}, Events: r.Events, Messages: r.Messages}
 	for since := time.Now(); ctx.Err() == nil; {
 		m := c.newMember(ctx, p, since, c.cfg.RequestTimeout)
-		switch c.evaluations.do(m); {
+		c.evaluations.do(m)
+		switch {
 		case len(m.replies) > 0:
 			return newResult(m.replies[0], m.groups, m.err)
 		case m.err != errNoLeader:
@@ -139,7 +140,8 @@ func (t *transaction) split(ctx context.Context) (d draft, err error) {
 		d.reply, _ = t.outcome(p, merges).reply(parts)
 		return d, err
 	}
-	switch p.escalate(); {
+	p.escalate()
+	switch {
 	case t.once == "" && !p.hasProbes():
 		return t.holdOthers(ctx, p)
 	case t.v4 && t.alone && len(p.shares) == 1 && !p.hasProbes() && t.busy == 0:

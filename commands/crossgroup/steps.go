@@ -303,7 +303,8 @@ func (m machine) release(r *record, part []string) resp.Reply {
 func (m machine) recordReply(args []string) resp.Reply {
 	if r := m.get(args[0]); r != nil && r.Once != "" && (r.Phase == applied || r.V4) {
 		if request := commands.DecodeOnce(r.Once); args[1] != "" {
-			if request.Record(m.tx, resputil.Recorded(args[1])); request.Waits && m.tx.FeatureVersion() > store.FeatureV4 {
+			request.Record(m.tx, resputil.Recorded(args[1]))
+			if request.Waits && m.tx.FeatureVersion() > store.FeatureV4 {
 				m.tx.Emit(once.Replied{ID: request.ID()})
 			}
 		}

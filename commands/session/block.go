@@ -55,7 +55,8 @@ func (s *Session) block(p *pipeline, spec *commands.Spec, args []string) {
 	if left && (failed || reply.IsError() && s.wire.Draining()) {
 		return // as in Redis, a client that stops waiting gets no reply
 	}
-	if p.out.WriteView(spec, reply); s.state.Told() {
+	p.out.WriteView(spec, reply)
+	if s.state.Told() {
 		p.out.Follow(s.number)
 	}
 }
