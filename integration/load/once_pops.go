@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -62,7 +63,8 @@ func (c *resender) consume(pop []string, pushed <-chan struct{}) (job string) {
 	c.count++
 	request, began, node := c.withOnce(pop), time.Now(), c.anyNode()
 	var last *worker
-	for range 1 + c.rand.IntN(3) {
+	attempts := 1 + c.rand.IntN(3)
+	for range attempts {
 		if c.rand.IntN(3) == 0 {
 			last.leave()
 			node = c.anyNode()
@@ -72,14 +74,18 @@ func (c *resender) consume(pop []string, pushed <-chan struct{}) (job string) {
 		if last == nil || last.send(request...) != nil {
 			last = nil
 		}
-		time.Sleep(50 * time.Millisecond) // so that the attempts arrive in order
+		time.Sleep(50 * time.Millisecond) // so that the attempts mostly arrive in order
 	}
 	<-pushed
 	var reply resp.Reply
 	var err error
 	if last != nil {
 		last.conn.Timeout = popWithin
-		if reply, err = last.conn.Receive(); (os.IsTimeout(err) || reply.IsError()) && c.Board.calmSince(began) {
+		reply, err = last.conn.Receive()
+		if attempts > 1 && strings.HasPrefix(reply.Str, "TRYAGAIN another attempt") { // an earlier one has reached the log later
+			reply, err = last.conn.Do(request[0]...)
+		}
+		if (os.IsTimeout(err) || reply.IsError()) && c.Board.calmSince(began) {
 			c.Fault("stranded pop: the last attempt at %q, at node %d, got no job although there was one: %v%s", request[0], last.node+1, err, reply.Str)
 		}
 	}

@@ -19,7 +19,6 @@ import (
 // These begin the lines by which a history reports to its parent.
 const (
 	failurePrefix = "failure: "
-	knownPrefix   = "known failure: "
 	missedPrefix  = "not hit: "
 )
 
@@ -85,8 +84,7 @@ func TestHistories(t *testing.T) {
 
 	var started atomic.Uint64
 	var running sync.WaitGroup
-	var mu sync.Mutex // guards done and known
-	done, known := 0, map[string][]int{}
+	var done atomic.Int64
 	for range workers {
 		running.Go(func() {
 			for n := started.Add(1); n <= count || time.Now().Before(end); n = started.Add(1) {
@@ -96,23 +94,10 @@ func TestHistories(t *testing.T) {
 				} else if count == 1 {
 					t.Log(result.output)
 				}
-				mu.Lock()
-				done++
-				for _, line := range result.lines(knownPrefix) {
-					name, _, _ := strings.Cut(line, ":")
-					if known[name] = append(known[name], done); len(known[name]) == 1 {
-						t.Logf("%s: known failure %s", result.spec, line)
-					}
-				}
-				mu.Unlock()
+				done.Add(1)
 			}
 		})
 	}
 	running.Wait()
-	t.Logf("%d histories from seed %d on", done, first)
-	for _, k := range knownFailures {
-		if at := known[k.name]; at != nil {
-			t.Logf("known failure %s: in %d, first in number %d", k.name, len(at), at[0])
-		}
-	}
+	t.Logf("%d histories from seed %d on", done.Load(), first)
 }

@@ -85,10 +85,8 @@ func (h *history) run() {
 	}
 }
 
-// goesOn is false after a failure that is not known, since more would only bury it.
-func (h *history) goesOn() bool {
-	return !h.stopped.Load() && !slices.ContainsFunc(h.allFailures(), func(f string) bool { return knownFailureFor(h, f) == nil })
-}
+// goesOn is false after a failure, since more would only bury it.
+func (h *history) goesOn() bool { return !h.stopped.Load() && len(h.allFailures()) == 0 }
 
 func (h *history) startCluster() {
 	var addrs []string
@@ -254,15 +252,8 @@ func (h *history) finish() {
 	h.stopped.Store(true)
 	h.recoveries.Wait()
 	fmt.Printf("checked: %v\nhistory:\n%s", verdict.Judged, h.sim.History())
-	reported := map[*knownFailure]bool{}
 	for _, f := range failures {
-		switch known := knownFailureFor(h, f); {
-		case known == nil:
-			fmt.Printf("%s%.2000s\n", failurePrefix, f)
-			h.t.Fail()
-		case !reported[known]:
-			reported[known] = true
-			fmt.Printf("%s%s: %.400s\n", knownPrefix, known.name, f)
-		}
+		fmt.Printf("%s%.2000s\n", failurePrefix, f)
+		h.t.Fail()
 	}
 }

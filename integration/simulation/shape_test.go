@@ -117,7 +117,11 @@ func (s *shape) draw() {
 		oldest = store.FeatureV2
 	}
 	s.version = s.number("version", append(slices.Repeat([]int{store.LatestFeatureVersion}, 5), oldest+s.rand.IntN(store.LatestFeatureVersion-oldest))...)
-	s.reads = s.choose("reads", "quorum", "quorum", "quorum", "quorum", "lease", "lease", "mixed", "stale")
+	weakest := "stale"
+	if slices.ContainsFunc(historyWorkloads(), func(w historyWorkload) bool { return !w.writesOnly && slices.Contains(s.list("workloads"), w.name) }) {
+		weakest = "lease"
+	}
+	s.reads = s.choose("reads", "quorum", "quorum", "quorum", "quorum", "lease", "lease", "mixed", weakest)
 	s.raftLog = s.choose("raft-log", "wal", "wal", "wal", "bolt")
 	s.syncTime = time.Duration(s.number("sync-ms", 1, 1, 5, 20)) * time.Millisecond
 	s.mixedTimeouts = s.oneIn("mixed-timeouts", 4, true)
@@ -199,7 +203,7 @@ func historyWorkloads() []historyWorkload {
 		{name: "tickets-and-schedules", version: 4, crews: load.OwnerCrews, writesOnly: true},
 		{name: "revocations", version: 3, crews: one(load.Revocations)},
 		{name: "jobs", version: 3, crews: one(load.JobPipelines), writesOnly: true},
-		{name: "triggers", version: 3, crews: one(load.Triggers)},
+		{name: "triggers", version: 5, crews: one(load.Triggers)},
 		{name: "messages", version: 3, crews: one(load.Messages), writesOnly: true},
 		{name: "once-pops", version: 4, crews: one(load.OncePops)},
 		{name: "renewals", version: 4, crews: one(load.Renewers), writesOnly: true},
