@@ -61,6 +61,10 @@ func startHolders(t *testing.T, program *exec.Cmd) (ask func(addr, step string) 
 		}
 	}()
 	return func(addr, step string) string {
+		if step == "cancel" {
+			fmt.Fprintln(stdin, addr, step)
+			return ""
+		}
 		answers := make(chan string)
 		waiting.Store(addr, answers)
 		fmt.Fprintln(stdin, addr, step)

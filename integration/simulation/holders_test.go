@@ -26,9 +26,10 @@ func dialClient(t *testing.T, n *cluster.Node, dial func(context.Context, string
 
 // goHolder implements late.Holder.
 type goHolder struct {
-	db    *client.Client
-	lock  *client.Lock
-	lease *client.Lease
+	db     *client.Client
+	lock   *client.Lock
+	lease  *client.Lease
+	cancel context.CancelFunc
 }
 
 func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Duration) (err error) {
@@ -61,7 +62,11 @@ func (h *goHolder) do(step string) string {
 		wait, _ := time.ParseDuration(args[4] + "ms")
 		ctx, cancel := context.WithTimeout(context.Background(), wait)
 		defer cancel()
+		h.cancel = cancel
 		return answer(h.acquire(ctx, args[1], args[2], ttl) == nil, "held", "failed")
+	case "cancel":
+		h.cancel()
+		return ""
 	case "release":
 		return answer(h.lock.Unlock() == nil, "released", "lost")
 	case "fence":

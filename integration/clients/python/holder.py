@@ -6,13 +6,12 @@ import sys
 import coordd
 import coordd.asyncio
 
-clients, holds = {}, {}
+clients, holds, tasks = {}, {}, {}
 
 
 async def acquire(db, kind, name, ttl, wait):
     if kind == "term":
-        async with asyncio.timeout(wait):
-            return await db.election(name, ttl=ttl).campaign()
+        return await db.election(name, ttl=ttl).campaign()
     if kind == "lease":
         return await db.lease(ttl=ttl)
     if kind == "leased":
@@ -35,7 +34,7 @@ async def take(address, step, *args):
             await hold.fence("SET", hold.name + ":data", 1)
             return "ok"
         return "yes" if hold.lost else "no"
-    except (TimeoutError, coordd.HeldError, coordd.UnavailableError):
+    except (asyncio.CancelledError, coordd.HeldError, coordd.UnavailableError):
         return "failed"
     except coordd.FencedError:
         return "fenced"
@@ -50,7 +49,11 @@ async def answer(address, *step):
 async def main():
     async with asyncio.TaskGroup() as steps:
         while line := await asyncio.to_thread(sys.stdin.readline):
-            steps.create_task(answer(*line.split()))
+            address, *step = line.split()
+            if step == ["cancel"]:
+                tasks[address].cancel()
+            else:
+                tasks[address] = steps.create_task(answer(address, *step))
 
 
 asyncio.run(main())

@@ -12,6 +12,7 @@ import (
 // Holder asks a client, whose requests go through the case's Proxy, for one step:
 //
 //	acquire KIND NAME TTL WAIT   "held" or "failed"; the durations are in milliseconds
+//	cancel                       no answer; it ends the acquisition under way
 //	release                      "released" or "lost"
 //	fence                        "ok" or "fenced"
 //	lost                         "yes" or "no"
@@ -27,16 +28,20 @@ type Case struct {
 }
 
 const (
-	locks    = "lock named shared leased term"
-	blocked  = "LOCK NAME other 600000 -> ; "
-	unblock  = "UNLOCK NAME other -> 1; "
-	acquired = "acquire KIND NAME 3000 60000 -> held; "
-	isFree   = "deliver; EXISTS NAME -> 0"
+	timed     = "lock named shared leased" // a campaign has no timeout
+	locks     = timed + " term"
+	blocked   = "LOCK NAME other 600000 -> ; "
+	unblock   = "UNLOCK NAME other -> 1; "
+	acquired  = "acquire KIND NAME 3000 60000 -> held; "
+	isFree    = "deliver; EXISTS NAME -> 0"
+	cancelled = "& acquire KIND NAME 60000 60000; trapped; cancel; join -> failed; "
 )
 
 var table = []struct{ name, kinds, steps string }{
-	{"try after timeout", locks, "silence LOCK; acquire KIND NAME 60000 300 -> failed; trapped; " + isFree},
-	{"wait after timeout", locks, blocked + "silence WAIT; acquire KIND NAME 60000 3000 -> failed; trapped; " + unblock + isFree},
+	{"try after cancel", locks, "silence LOCK; " + cancelled + isFree},
+	{"wait after cancel", locks, blocked + "silence WAIT; " + cancelled + unblock + isFree},
+	{"try after timeout", timed, "silence LOCK; acquire KIND NAME 60000 300 -> failed; trapped; " + isFree},
+	{"wait after timeout", timed, blocked + "silence WAIT; acquire KIND NAME 60000 3000 -> failed; trapped; " + unblock + isFree},
 	{"try after release", locks, "hang-up LOCK; " + acquired + "trapped; release -> released; " + isFree},
 	{"wait after release", locks, blocked + "hang-up WAIT; & acquire KIND NAME 60000 60000; trapped; " + unblock + "join -> held; release -> released; " + isFree},
 	{"renewal after release", locks, acquired + "hang-up EARLY LOCK; trapped; release -> released; " + isFree},
