@@ -14,6 +14,7 @@ type Clock struct {
 	start time.Time  // of the workload
 	spans []span
 	cuts  []span // see CutLink
+	moves []span // see MoveSlots
 
 	failovers bool   // the cluster may be without a leader at times; never changes
 	outages   []span // in order; set by withOutages and never changed
@@ -40,15 +41,22 @@ func (c *Clock) Disturb(from time.Time) (end func(after time.Duration)) {
 
 // CutLink begins a time in which two nodes that both serve clients cannot reach each other. They may
 // lead the groups of a lease and of its attachment, which then stays until end is called.
-func (c *Clock) CutLink() (end func()) {
+func (c *Clock) CutLink() (end func()) { return c.open(&c.cuts, leaseSlack) }
+
+// MoveSlots begins a time that counts as an outage. The pause of a move extends all leases of the
+// destination, also those whose clients are served meanwhile.
+func (c *Clock) MoveSlots() (end func()) { return c.open(&c.moves, 0) }
+
+// open adds a span that lasts until some time after end is called.
+func (c *Clock) open(spans *[]span, after time.Duration) (end func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := len(c.cuts)
-	c.cuts = append(c.cuts, span{int64(time.Since(c.start)), math.MaxInt64})
+	at := len(*spans)
+	*spans = append(*spans, span{int64(time.Since(c.start)), math.MaxInt64})
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.cuts[at].to = int64(time.Since(c.start) + leaseSlack)
+		(*spans)[at].to = int64(time.Since(c.start) + after)
 	}
 }
 

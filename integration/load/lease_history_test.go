@@ -38,7 +38,7 @@ func TestLeaseHistory(t *testing.T) {
 	for _, c := range []struct {
 		name, history, want string
 		outage, wrongClock  bool
-		cut                 span // ms
+		cut, move           span // ms
 	}{
 		{name: "expiry", history: "10 attach a present; 500 renew - present; 1490 probe a present; 1510 probe a absent; 1520 renew - absent"},
 		{name: "lease ends early", history: "500 renew - present; 1400 probe - absent", want: early},
@@ -59,6 +59,9 @@ func TestLeaseHistory(t *testing.T) {
 		{name: "after a cut link", history: "10 attach a present; 3100 probe a present", cut: span{1500, 3000}, want: late},
 		{name: "link cut too late", history: "10 attach a present; 2900 probe a present", cut: span{2500, 3000}, want: late},
 		{name: "cut link does not extend the lease", history: "2900 probe - present", cut: span{1500, 3000}, want: late},
+		{name: "slot move", history: "2900 probe - present", move: span{500, 1500}},
+		{name: "after a slot move", history: "3100 probe - present", move: span{500, 1500}, want: late},
+		{name: "slot move does not shorten", history: "900 probe - absent", move: span{500, 1500}, want: early},
 		{name: "outage", history: "10 attach a present; 5000 probe a present", outage: true},
 		{name: "outage does not shorten", history: "900 probe - absent", outage: true, want: early},
 		{name: "delayed renewal", history: "500 renew - unknown; 2900 probe - present"},
@@ -73,7 +76,7 @@ func TestLeaseHistory(t *testing.T) {
 		{name: "wrong clock, late", history: "10 renew - unknown; 5000 probe - present", wrongClock: true},
 		{name: "wrong clock, returns", history: "500 probe - absent; 600 probe - present", wrongClock: true, want: returned},
 	} {
-		clock := &Clock{failovers: true, cuts: []span{{c.cut.from * 1e6, c.cut.to * 1e6}}}
+		clock := &Clock{failovers: true, cuts: []span{{c.cut.from * 1e6, c.cut.to * 1e6}}, moves: []span{{c.move.from * 1e6, c.move.to * 1e6}}}
 		if c.wrongClock {
 			clock.Disturb(clock.start)
 		}

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -37,6 +38,12 @@ func (c *Clock) withOutages(ops []porcupine.Operation) *Clock {
 			derived.outages = append(derived.outages, span{from, to})
 		}
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, move := range c.moves {
+		derived.outages = append(derived.outages, span{move.from, min(move.to, end)})
+	}
+	slices.SortFunc(derived.outages, func(a, b span) int { return cmp.Compare(a.from, b.from) })
 	return derived
 }
 
@@ -47,8 +54,9 @@ func (c *Clock) afterUptime(from, d int64) int64 {
 		return end
 	}
 	for _, o := range c.outages {
-		if o.to > from && o.from < end {
+		if o.to > max(o.from, from) && o.from < end {
 			end += o.to - max(o.from, from)
+			from = o.to // outages may overlap
 		}
 	}
 	return end
