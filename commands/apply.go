@@ -184,7 +184,11 @@ func (a *applier) runBatch(r *request) {
 	a.used = share{a.used.work + used.work, a.used.memory + used.memory}
 }
 
-func workOf(cost *store.Cost) int { return max(cost.Work+cost.Toil.Steps, cost.Account.Steps) }
+// workOf returns the steps by which a pipeline yields, which include those that were refunded.
+func workOf(cost *store.Cost) int {
+	const stepsPerRemoval = 400
+	return max(cost.Work+cost.Toil.Steps, cost.Account.Steps) + stepsPerRemoval*cost.Account.Removed
+}
 
 // run runs a.cmds[i]. endCommand must follow.
 func (a *applier) run(i int) resp.Reply {

@@ -7,6 +7,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/internal/budget"
+	"coordd/internal/storeext"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -87,6 +88,8 @@ type Views struct {
 	brief  bool // see KeepBrief
 	direct bool // see EncodeFor
 	proto  resp.Proto
+
+	overdue bool // the last runAlone has met something that is due
 }
 
 // Views returns Views at a log time, on a database.
@@ -114,10 +117,31 @@ func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
 		v.tx.Seed(seed)
 		*v.tx.Cost() = store.Cost{Budget: v.tx.Cost().Budget}
 	}
-	return viewIfServed(v.tx, spec, args)
+	reply := viewIfServed(v.tx, spec, args)
+	if storeext.Of(v.tx).MetOverdue() {
+		v.Unlock()
+		return v.runAfterExpiry(seed, spec, args)
+	}
+	return reply
 }
 
 func (v *Views) runInTurn(seed uint64, spec *Spec, args []string) resp.Reply {
+	reply := v.takeTurn(seed, spec, args)
+	if v.overdue {
+		return v.runAfterExpiry(seed, spec, args)
+	}
+	return reply
+}
+
+func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Reply {
+	if v.brief {
+		return errs.TooMuchWork
+	}
+	v.engine.awaitExpiry()
+	return v.takeTurn(seed, spec, args)
+}
+
+func (v *Views) takeTurn(seed uint64, spec *Spec, args []string) resp.Reply {
 	if spec.Flags&Fast == 0 && !v.brief {
 		turns := v.engine.views.turns()
 		turns <- struct{}{}
@@ -146,12 +170,15 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string) resp.Reply {
 		cost.Proto = int8(v.proto)
 	}
 	wanted := e.wanted.Load()
-	if EventClass(wanted)&MissEvents == 0 {
-		return viewIfServed(tx, spec, args)
+	wantsMisses := EventClass(wanted)&MissEvents != 0
+	if wantsMisses {
+		tx.Want(wanted)
 	}
-	tx.Want(wanted)
 	reply := viewIfServed(tx, spec, args)
-	missed = tx.Emitted()
+	if wantsMisses {
+		missed = tx.Emitted()
+	}
+	v.overdue = storeext.Of(tx).MetOverdue()
 	return reply
 }
 

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"runtime"
+	"sync/atomic"
 
 	"coordd/store"
 )
@@ -13,12 +14,15 @@ type viewLimits struct {
 	limited, unlimited chan struct{}
 	// large admits one read that has used more than its budget.
 	large chan struct{}
+
+	stalledAt *atomic.Int64 // the log time at which awaitExpiry last gave up
 }
 
 func newViewLimits() viewLimits {
 	const turns = 2
 	return viewLimits{
 		limited: make(chan struct{}, turns), unlimited: make(chan struct{}, max(turns, runtime.GOMAXPROCS(0))), large: make(chan struct{}, 1),
+		stalledAt: new(atomic.Int64),
 	}
 }
 

@@ -144,7 +144,7 @@ func (tx *Tx) chargeSamples(e *entry, samples int) {
 // refund takes a key that is deleted or replaced off what the request has stored.
 func (tx *Tx) refund(e *entry) {
 	if a := tx.account(); a.Counting() {
-		a.Write(-tx.priceOf(e, a.Stored))
+		a.Remove(1, tx.priceOf(e, a.Stored))
 	}
 }
 

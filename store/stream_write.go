@@ -49,7 +49,7 @@ func (s *Stream) Remove(id StreamID) bool {
 	}
 	s.change()
 	if len(s.nodes[node].entries) == 1 {
-		s.account.Write(-s.nodes[node].price())
+		s.account.Remove(1, s.nodes[node].price())
 		s.nodes = slices.Delete(s.nodes, node, node+1)
 	} else {
 		s.take(node, at, at+1)
@@ -63,7 +63,7 @@ func (s *Stream) Remove(id StreamID) bool {
 
 // take removes the entries [from, to) of a node.
 func (s *Stream) take(node, from, to int) {
-	s.account.Write(-entriesPrice(s.nodes[node].entries[from:to]))
+	s.account.Remove(to-from, entriesPrice(s.nodes[node].entries[from:to]))
 	s.mutable(node).take(from, to)
 }
 
@@ -95,7 +95,7 @@ func (s *Stream) Trim(t StreamTrim) (removed int) {
 			break
 		}
 		if s.account.Counting() {
-			s.account.Write(-s.nodes[0].price())
+			s.account.Remove(live, s.nodes[0].price())
 		}
 		s.nodes[0] = nil
 		s.nodes = s.nodes[1:]

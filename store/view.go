@@ -21,7 +21,7 @@ func (s *Store) View(now int64) *Tx {
 
 func (v *view) bind(s *Store) {
 	for i := range v.txs {
-		v.txs[i] = Tx{s: s, db: &s.dbs[i], turn: &v.turn}
+		v.txs[i].bind(s, i, &v.turn)
 	}
 }
 

@@ -165,9 +165,12 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	return r.metered(m, spec, args), ""
 }
 
-// execute runs a data command and counts the work that it reports.
+// maxRefund ends a script even if the store should take what it has added for older data.
+const maxRefund = 100 * DefaultMaxSteps
+
+// execute runs a data command and counts the work that it reports, unless that was a prepaid removal.
 func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.Reply {
-	toil := r.tx.Toil().Steps
+	toil, removed := r.tx.Toil().Steps, r.tx.Account().Removed
 	r.inCommand = true
 	reply, exceeded := r.account.call(r.tx, spec, args)
 	switch r.inCommand = false; {
@@ -178,9 +181,18 @@ func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	case reply.IsError() && isV3(r.tx):
 		r.checkReply(m, reply)
 	}
-	m.Step((r.tx.Toil().Steps - toil) / toilPerStep)
+	if removed = r.tx.Account().Removed - removed; removed > 0 {
+		refund := min(removed*budget.RefundSteps, m.Used().Steps, maxRefund-r.refunded)
+		r.refunded += refund
+		m.Spend(-refund)
+	} else {
+		m.Step((r.tx.Toil().Steps - toil) / toilPerStep)
+	}
 	return reply
 }
+
+// RefundedSteps keeps os.clock from running backwards.
+func (r *run) RefundedSteps() int { return r.refunded }
 
 // forbidden tells whether a command is not for programs, or is FENCE around one.
 func (r *run) forbidden(spec *commands.Spec, args []string) bool {

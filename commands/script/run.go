@@ -21,6 +21,7 @@ type run struct {
 	tx       *store.Tx    // of the database that is selected
 	limits   lua.Limits
 	used     lua.Limits // once it is over
+	refunded int        // steps; see budget.RefundSteps
 	name     string     // of the script or function, for errors
 	readOnly bool
 	observed bool     // the Observer is told of its calls

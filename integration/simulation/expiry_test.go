@@ -174,3 +174,36 @@ func TestSilentMembersLeave(t *testing.T) {
 		c.RequireEqual(t, 1)
 	})
 }
+
+// Each backlog takes 30 log entries. A read waits for it only if it reads from it, and never sees what is due.
+func TestABacklogOfExpiryDelaysOnlyItsReaders(t *testing.T) {
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
+		time.Sleep(10 * time.Second) // the leaders spread, which stops the members' clock
+		for i, backlog := range []struct{ add, hidden, waits, want string }{
+			{"redis.call('SET', k .. i, 1, 'PX', 1000)", "EXISTS {a}k1 {a}k30000", "DBSIZE", ":1"},
+			{"redis.call('HSETEX', k, 'PX', 1000, 'FIELDS', 1, i, 1)", "", "HLEN {a}k", ":1"},
+			{"redis.call('SADD', k, i) redis.call('PEXPIREMEMBER', k, i, 1000)", "", "SMEMBERS {a}k", "[stays]"},
+			{"redis.call('ZADD', k, 1, i) redis.call('PEXPIREMEMBER', k, i, 1000)", "", "EVAL_RO \"return redis.call('ZCARD', KEYS[1])\" 1 {a}k", ":1"},
+		} {
+			n := c.Nodes[i%3]
+			reader := connect(t, n)
+			playLines("FLUSHALL -> OK\nSET {a}other 1 -> OK", reader)
+			stays := "local i = 'stays' " + strings.ReplaceAll(backlog.add, "1000", "9000000")
+			if backlog.hidden != "" {
+				stays = ""
+			}
+			reader.expect(`EVAL "local k = KEYS[1] for i = 1, 30000 do `+backlog.add+` end `+stays+`" 1 {a}k`, "...")
+			time.Sleep(time.Second)
+			began := time.Now()
+			reader.expect("GET {a}other", "1")
+			if backlog.hidden != "" {
+				reader.expect(backlog.hidden, ":0")
+			}
+			unrelated := time.Since(began)
+			reader.expect(backlog.waits, backlog.want)
+			if all := time.Since(began); unrelated > all/3 {
+				t.Errorf("%s, %s: other reads took %v of the backlog's %v", n.Name, backlog.waits, unrelated, all)
+			}
+		}
+	})
+}

@@ -146,5 +146,11 @@ func mathRandomSeed(c *Call) {
 // osLibrary has the one harmless function. Time passes with steps, since a
 // clock would be another one on every node.
 var osLibrary = Library(map[string]func(c *Call){
-	"clock": func(c *Call) { c.Return(float64(c.M.Used().Steps) / c.M.stepsPerSecond) },
+	"clock": func(c *Call) {
+		steps := c.M.Used().Steps
+		if host, ok := c.M.Host.(interface{ RefundedSteps() int }); ok {
+			steps += host.RefundedSteps()
+		}
+		c.Return(float64(steps) / c.M.stepsPerSecond)
+	},
 }, nil)

@@ -126,6 +126,12 @@ func (f *FSM) Due(now int64) bool {
 	return next != 0 && next <= now
 }
 
+// ReadNeedsTick reports whether a read at a log time must wait for another entry. From feature version 5 it
+// is enough that the log has reached that time: the machine then knows what is due, and its reads wait for that alone.
+func (f *FSM) ReadNeedsTick(now int64) bool {
+	return f.Due(now) && (f.FeatureVersion() < entry.FeatureV5 || f.LogTime() < now)
+}
+
 // Apply applies committed entries. It also takes configuration changes, so that the applied
 // index reaches them. An error is fatal.
 func (f *FSM) Apply(logs []*raft.Log) error {

@@ -149,14 +149,21 @@ func (k *Keeper) tickWhenDue() {
 // TickWhile commits entries that only advance time for as long as needed returns true.
 // Only one is in flight: ticks queued during a stall would fill the gap that reveals it.
 func (k *Keeper) TickWhile(needed func() bool) error {
-	k.ticking.Lock()
-	defer k.ticking.Unlock()
-	for needed() {
-		if err := k.replica.Commit(entry.Tick, k.replica.Clock.Now(), 0); err != nil {
+	for {
+		if ticked, err := k.tickIf(needed); !ticked || err != nil {
 			return err
 		}
 	}
-	return nil
+}
+
+// tickIf holds the lock for one tick only, so that a read does not wait for a whole backlog.
+func (k *Keeper) tickIf(needed func() bool) (ticked bool, err error) {
+	k.ticking.Lock()
+	defer k.ticking.Unlock()
+	if !needed() {
+		return false, nil
+	}
+	return true, k.replica.Commit(entry.Tick, k.replica.Clock.Now(), 0)
 }
 
 // nextTick returns the log time at which the group needs an entry, or 0 for never.

@@ -43,7 +43,7 @@ func (rd *Reader) leased() (point, bool) {
 		return point{}, false
 	}
 	p := rd.unconfirmed()
-	if p.term == 0 || rd.lease.term.Load() != p.term || rd.replica.Due(p.now) {
+	if p.term == 0 || rd.lease.term.Load() != p.term || rd.replica.ReadNeedsTick(p.now) {
 		return point{}, false
 	}
 	now := rd.confirmer.cfg.Clock()

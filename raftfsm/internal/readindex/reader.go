@@ -114,15 +114,14 @@ func (rd *Reader) unconfirmed() point {
 }
 
 // confirm gets a read index on the leader. If a deadline has passed, the log must say so first.
-// That may take several entries, because the machine limits the work of each.
 func (rd *Reader) confirm(closedLoop int, done callback) {
 	r, now := rd.replica, rd.replica.Clock.Now()
-	if !r.Due(now) {
+	if !r.ReadNeedsTick(now) {
 		rd.askVoters(closedLoop, done)
 		return
 	}
 	r.Go(func() {
-		if rd.tickWhile(func() bool { return r.Due(now) }) != nil {
+		if rd.tickWhile(func() bool { return r.ReadNeedsTick(now) }) != nil {
 			done(point{}, cluster.ErrNotLeader)
 			return
 		}

@@ -85,6 +85,11 @@ func Delete[V any](d *Dict[V], key string) bool {
 	return true
 }
 
+// DeleteFunc removes the keys for which del returns true.
+func DeleteFunc[V any](d *Dict[V], del func(key string, v V) bool) {
+	trie.RemoveFunc(&d.pairs, func(p *Pair[V]) bool { return del(p.Key, p.Value) })
+}
+
 // Each visits all keys until f returns false.
 func Each[V any](d *Dict[V], f func(key string, v V) bool) {
 	trie.Ascend(&d.pairs, 0, func(_ uint64, p *Pair[V]) bool { return f(p.Key, p.Value) })

@@ -22,6 +22,14 @@ func TestAgainstSlice(t *testing.T) {
 			"insert": func(t *rapid.T) { pick(t).insert(t) },
 			"remove": func(t *rapid.T) { pick(t).remove(t) },
 			"keep":   func(t *rapid.T) { pick(t).keep(t) },
+			"delete": func(t *rapid.T) {
+				q := pick(t)
+				from := q.spot(t, len(q.model))
+				if to := from + q.spot(t, len(q.model)-from); to > from {
+					Delete(&q.seq, from, to)
+					q.model = slices.Delete(q.model, from, to)
+				}
+			},
 			"replace": func(t *rapid.T) {
 				q := pick(t)
 				if len(q.model) == 0 {

@@ -109,6 +109,20 @@ func Remove[T any](q *Seq[T], at Cursor) T {
 	return v
 }
 
+// Delete drops [from, to), which must not be empty.
+func Delete[T any](q *Seq[T], from, to int) {
+	// Whole chunks go at once. Remove then merges those at the two ends.
+	if first, last := Seek(q, from).chunk+1, Seek(q, to-1).chunk; first < last {
+		dropped := itemsIn(q.chunks[first:last])
+		q.chunks = slices.Delete(q.chunks, first, last)
+		recount(q, first)
+		q.n, to = q.n-dropped, to-dropped
+	}
+	for ; to > from; to-- {
+		Remove(q, Seek(q, to-1))
+	}
+}
+
 // Keep drops everything but [from, to).
 func Keep[T any](q *Seq[T], from, to int) {
 	if from >= to {

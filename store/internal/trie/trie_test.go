@@ -93,6 +93,12 @@ func TestAgainstSlice(t *testing.T) {
 					m.remove(t, v)
 				}
 			},
+			"remove many": func(t *rapid.T) {
+				m, every := pick(t), rapid.Uint64Range(1, 9).Draw(t, "every")
+				del := func(v record) bool { return (Hash(v.label)+v.pos)%every != 1 }
+				RemoveFunc(&m.trie, func(v *record) bool { return del(*v) })
+				m.model = slices.DeleteFunc(m.model, del)
+			},
 			"ref": func(t *rapid.T) {
 				m := pick(t)
 				for _, v := range drawRecords(t) {

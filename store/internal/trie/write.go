@@ -84,22 +84,51 @@ func Remove[V any, P Named[V]](t *Trie[V, P], pos uint64, name string) {
 
 func removeIn[V any, P Named[V]](t *Trie[V, P], at **node[V, P], shift uint, pos uint64, name string) {
 	n := mutable(t, at)
-	n.count--
+	if n.children == nil {
+		i, _ := find(n, pos<<shift, pos, name)
+		n.items = slices.Delete(n.items, i, i+1)
+	} else {
+		removeIn(t, &n.children[childIndex(n, pos<<shift)], shift+branchBits(n), pos, name)
+	}
+	shrink(at, 1)
+}
+
+// RemoveFunc deletes the items for which del returns true.
+func RemoveFunc[V any, P Named[V]](t *Trie[V, P], del func(*V) bool) { removeFuncIn(t, &t.root, del) }
+
+func removeFuncIn[V any, P Named[V]](t *Trie[V, P], at **node[V, P], del func(*V) bool) (removed int) {
+	if *at == nil {
+		return 0
+	}
+	n := mutable(t, at)
+	for i := range n.children {
+		removed += removeFuncIn(t, &n.children[i], del)
+	}
+	kept := n.items[:0]
+	for i := range n.items {
+		if !del(&n.items[i].v) {
+			kept = append(kept, n.items[i])
+		}
+	}
+	removed += len(n.items) - len(kept)
+	clear(n.items[len(kept):])
+	n.items = kept
+	shrink(at, removed)
+	return removed
+}
+
+// shrink updates a mutable node that has lost items.
+func shrink[V any, P Named[V]](at **node[V, P], removed int) {
+	n := *at
+	n.count -= int32(removed)
 	switch {
 	case n.count == 0:
 		*at = nil
-	case n.children == nil:
-		i, _ := find(n, pos<<shift, pos, name)
-		n.items = slices.Delete(n.items, i, i+1)
-		if cap(n.items) > 2*cow.Capacity(len(n.items)) {
-			n.items = cow.Copy(n.items)
-		}
-	default:
-		removeIn(t, &n.children[childIndex(n, pos<<shift)], shift+branchBits(n), pos, name)
-		if n.count <= leafMin {
-			n.items = gather(n, make([]item[V], 0, cow.Capacity(int(n.count))))
-			n.children = nil
-		}
+	case n.children == nil && cap(n.items) > 2*cow.Capacity(len(n.items)):
+		n.items = cow.Copy(n.items)
+	case n.children != nil && n.count <= leafMin:
+		n.items = gather(n, make([]item[V], 0, cow.Capacity(int(n.count))))
+		n.children = nil
 	}
 }
 

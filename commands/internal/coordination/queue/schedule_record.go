@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands/internal/coordination/calendar"
 	"coordd/commands/internal/handler"
+	"coordd/internal/storeext"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -75,12 +76,18 @@ func (s scheduled) untilNext(now, late int64) int64 {
 
 func hashItem(value string) uint64 { return xxh3.HashString(value) | 1 }
 
+func hashReserved(text string) uint64 { return hashItem(parseItem(text).value) }
+
 // pending reports whether an item equal to the last one is queued or reserved. bytes is the cost
-// of the search.
+// of the search that feature version 4 makes.
 func (s scheduled) pending(tx *store.Tx, list string) (found bool, bytes int) {
 	const itemCost = 16
 	if s.pushed == 0 {
 		return false, 0
+	}
+	if tx.FeatureVersion() > store.FeatureV4 {
+		return tx.Type(list) == store.ListType && storeext.Of(tx).HasValue(list, s.pushed, hashItem) ||
+			storeext.Of(tx.Reserved()).HasValue(itemsPrefix+list, s.pushed, hashReserved), 0
 	}
 	differs := func(value string) bool {
 		found, bytes = hashItem(value) == s.pushed, bytes+itemCost+len(value)

@@ -135,7 +135,7 @@ func lrem(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	found := matches(tx, l, args[3], listSearch{fromEnd: count < 0, limit: magnitude(count)})
+	found := matches(tx, l, args[3], listSearch{fromEnd: count < 0, limit: magnitude(count), removes: true})
 	if len(found) == 0 {
 		return resp.Int(0)
 	}

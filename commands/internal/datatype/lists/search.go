@@ -16,6 +16,7 @@ type listSearch struct {
 	skip    int64 // matches to skip
 	limit   int64 // maximum matches; 0: all
 	look    int64 // maximum elements examined; 0: all
+	removes bool  // the matches will be removed, which pays for the search
 }
 
 // matches returns the indexes of the elements equal to v, in the order found.
@@ -25,12 +26,15 @@ func matches(tx *store.Tx, l *store.List, v string, s listSearch) []int {
 	if s.fromEnd {
 		i, step, visit = l.Len()-1, -1, l.RangeBack
 	}
-	looked := int64(0)
+	var looked, paid int64
 	visit(0, l.Len(), func(at string) bool {
 		if at == v {
 			if s.skip > 0 {
 				s.skip--
 			} else {
+				if s.removes && tx.Account().Prepay() {
+					paid = looked
+				}
 				found = handler.Append(tx, found, i)
 			}
 		}
@@ -38,7 +42,7 @@ func matches(tx *store.Tx, l *store.List, v string, s listSearch) []int {
 		looked++
 		return looked != s.look && (s.limit == 0 || int64(len(found)) < s.limit)
 	})
-	compared(tx, int(looked), v)
+	compared(tx, int(looked-paid), v)
 	return found
 }
 

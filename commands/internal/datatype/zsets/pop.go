@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/storeext"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -69,18 +70,28 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 	if from == to {
 		return resp.Int(0)
 	}
-	var doomed []string
-	z.Range(from, to, func(m string, _ float64) bool {
-		doomed = handler.Append(tx, doomed, m)
-		return true
-	})
-	z, _ = tx.MakeZSet(args[1]) // it is a sorted set
-	for _, m := range doomed {
-		z.Remove(m)
+	left := z.Len() - (to - from)
+	if tx.FeatureVersion() > store.FeatureV4 {
+		storeext.Of(tx).RemoveRanks(args[1], from, to)
+	} else {
+		removeRanksV4(tx, args[1], z, from, to)
 	}
 	core.Notify(tx, core.ZSetEvents, event, args[1])
-	core.NotifyIfEmpty(tx, args[1], z.Len())
-	return resp.Int(int64(len(doomed)))
+	core.NotifyIfEmpty(tx, args[1], left)
+	return resp.Int(int64(to - from))
+}
+
+// removeRanksV4 has the charges of feature version 4.
+func removeRanksV4(tx *store.Tx, key string, z *store.ZSet, from, to int) {
+	var members []string
+	z.Range(from, to, func(m string, _ float64) bool {
+		members = handler.Append(tx, members, m)
+		return true
+	})
+	z, _ = tx.MakeZSet(key) // it is a sorted set
+	for _, m := range members {
+		z.Remove(m)
+	}
 }
 
 func zrandMember(tx *store.Tx, args []string) resp.Reply {

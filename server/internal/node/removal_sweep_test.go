@@ -1,0 +1,82 @@
+package node
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"coordd/commands"
+	"coordd/commands/script"
+	"coordd/commands/script/lua"
+	"coordd/store"
+)
+
+// removals empty a value of each kind. A script is Lua, in which N is the number of elements.
+var removals = map[string][]string{
+	"list": {"LTRIM k 1 0", "LREM k 0 1", "LREM k -20000 1", "DEL k", "for i = 1, N do redis.call('LPOP', 'k', 2) end"},
+	"set":  {"UNLINK k", "for i = 1, N do redis.call('SREM', 'k', i) end", "while redis.call('SPOP', 'k') do end"},
+	"hash": {"for i = 1, N do redis.call('HDEL', 'k', i) end", "for i = 1, N do redis.call('HGETDEL', 'k', 'FIELDS', 1, i) end"},
+	"zset": {
+		"ZREMRANGEBYSCORE k -inf inf", "ZREMRANGEBYRANK k 1 -2", "ZREMRANGEBYLEX k - +",
+		"for i = 1, N do redis.call('ZREM', 'k', i) end", "while redis.call('ZPOPMIN', 'k', 100)[1] do end",
+	},
+	"stream": {
+		"XTRIM k MAXLEN 0", "XTRIM k MINID MAX DELREF", "XADD k DELREF MAXLEN 0 * f v", "XGROUP DELCONSUMER k read c", "XGROUP DESTROY k read",
+		"for i = 1, N do redis.call('XDEL', 'k', i) end", "for i = 1, N do redis.call('XACK', 'k', 'read', i) end",
+	},
+	"queue": {"for i = 1, N do redis.call('UNSCHEDULE', 'k', i) end"},
+	"lock":  {"for i = 1, N do redis.call('UNLOCK', 'k', i) end"},
+	"keys": {
+		"FLUSHDB", "for i = 1, N do redis.call('EXISTS', i); redis.call('TYPE', i); redis.call('DEL', i, i .. ':logs', i .. ':failed') end",
+		"local at = '0' repeat local page = redis.call('SCAN', at) at = page[1] for _, k in ipairs(page[2]) do redis.call('UNLINK', k) end until at == '0'",
+	},
+}
+
+// The limits admit about a thousand elements without the refund. The memory is that of a script's effects.
+func TestCostSweepAdmitsEveryRemoval(t *testing.T) {
+	skipLargeValues(t)
+	table := sweepTable(t)
+	for kind, cases := range removals {
+		r := newSweepStore(t, table, kind, manyElements)
+		setSweepLimits(r)
+		r.apply(script.SetLimits(lua.Limits{Steps: sweepSteps, Bytes: sweepBudget})...)
+		before := r.store.Hash()
+		for _, text := range cases {
+			args := replaced(strings.Fields(text), "MAX", "2000000000")
+			ways := [][]string{args, inTransaction(args, 1, false), append([]string{"EVAL", "return redis.call(unpack(ARGV))", "0"}, args...)}
+			if strings.Contains(text, "redis.call") {
+				args = []string{"EVAL", strings.Replace(text, " N ", " "+strconv.Itoa(manyElements.elements)+" ", 1), "0"}
+				ways = [][]string{args, inTransaction(args, 1, false)}
+			}
+			for _, way := range ways {
+				r.reset()
+				reply, _ := r.run(way, store.Cost{Budget: 1 << 20})
+				if len(reply.Elems) == 1 {
+					reply = reply.Elems[0]
+				}
+				if reply.IsError() || r.store.Hash() == before {
+					t.Errorf("%s, through %s: removed nothing, and replied %q", text, way[0], reply.Str)
+				}
+			}
+		}
+	}
+}
+
+// Each round of the script restores the value and runs one case on it. Only the first can be prepaid.
+func TestCostSweepEndsEndlessScripts(t *testing.T) {
+	const endless = `redis.pcall('COPY', 'k', 'original') for round = 1, 200 do
+		redis.pcall('COPY', 'original', 'k', 'REPLACE')
+		redis.pcall(unpack(ARGV))
+		redis.pcall('RENAME', 'd', 'a much longer name') redis.call('DEL', 'a much longer name')
+	end`
+	sweep(t, []shape{{20, 0}}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
+		r.apply(script.SetLimits(lua.Limits{Steps: sweepSteps / 16, Bytes: commands.MaxBudget})...)
+		r.start = nil
+		return func(c costCase) {
+			reply, _ := r.run(append([]string{"EVAL", endless, "0"}, c.args...), store.Cost{Budget: commands.MaxBudget})
+			if !strings.Contains(reply.Str, commands.ScriptLimitPrefix) {
+				t.Errorf("%s: the script has ended with %q", c.text, reply.Str)
+			}
+		}
+	})
+}

@@ -1,0 +1,30 @@
+package store
+
+import "coordd/internal/storeext"
+
+// extension names the embedded field, which must not be exported.
+type extension = storeext.Handle
+
+// extendedTx implements storeext.Tx.
+type extendedTx struct{ *Tx }
+
+func (tx *Tx) bind(s *Store, db int, t *turn) {
+	*tx = Tx{s: s, db: &s.dbs[db], turn: t, extension: storeext.NewHandle(extendedTx{tx})}
+}
+
+func (tx extendedTx) RemoveRanks(key string, from, to int) {
+	z, _ := tx.MakeZSet(key) // it is one
+	z.removeRanks(from, to)
+}
+
+func (tx extendedTx) HasValue(key string, sum uint64, digest func(string) uint64) bool {
+	e := tx.find(key)
+	return e != nil && e.kind() != StringType && e.collection().hasValue(sum, digest)
+}
+
+func (tx extendedTx) MetOverdue() (met bool) {
+	met, tx.turn.metOverdue = tx.turn.metOverdue, false
+	return met
+}
+
+func (tx extendedTx) NextExpiry() int64 { return tx.s.nextExpiry }

@@ -1,0 +1,74 @@
+package store
+
+import (
+	"coordd/store/internal/dict"
+	"coordd/store/internal/seq"
+)
+
+const (
+	// maxUnindexed is the length up to which a collection is searched instead.
+	maxUnindexed = 128
+	// indexedBytes is the memory of an element in a valueIndex.
+	indexedBytes = 32
+)
+
+// valueIndex counts the elements of a list, or the values of a hash, by their digests. It is the
+// collection's derived value, so each replica builds it when it is first needed.
+type valueIndex struct {
+	digest func(string) uint64
+	counts map[uint64]int
+}
+
+// MemberChanged makes it a MemberIndex, which is kept through changes and copies.
+func (*valueIndex) MemberChanged(string) {}
+
+// valueIndex returns nil if there is none.
+func (o *object) valueIndex() *valueIndex {
+	index, _ := o.memberIndex().(*valueIndex)
+	return index
+}
+
+// countValue tells the index, if there is one, that a value has been added (1) or removed (-1).
+func (o *object) countValue(v string, change int) {
+	index := o.valueIndex()
+	if index == nil {
+		return
+	}
+	sum := index.digest(v)
+	if index.counts[sum] += change; index.counts[sum] == 0 {
+		delete(index.counts, sum)
+	}
+}
+
+// hasValue charges nothing, since its work differs between replicas.
+func (o *object) hasValue(sum uint64, digest func(string) uint64) (found bool) {
+	if o.self.Len() <= maxUnindexed {
+		if o.valueIndex() != nil {
+			o.derived.Store(nil)
+		}
+		o.eachValue(func(v string) bool { found = digest(v) == sum; return !found })
+		return found
+	}
+	if kind := o.self.kind(); kind != ListType && kind != HashType {
+		return false
+	}
+	if o.valueIndex() == nil {
+		o.derived.Store(new(any(&valueIndex{digest, map[uint64]int{}})))
+		o.eachValue(func(v string) bool { o.countValue(v, 1); return true })
+	}
+	return o.valueIndex().counts[sum] > 0
+}
+
+func (o *object) eachValue(f func(string) bool) {
+	switch c := o.self.(type) {
+	case *List:
+		seq.Each(&c.items, 0, c.Len(), f)
+	case *Hash:
+		for _, field := range c.list {
+			if !f(field.value) {
+				return
+			}
+		}
+		dict.Each(&c.table, func(_, value string) bool { return f(value) })
+	}
+}
