@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"unsafe"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -16,7 +17,7 @@ import (
 var ErrBadSnapshot = errors.New("store: bad snapshot")
 
 // decoder reads the primitives of a snapshot and hashes them. The bytes may be
-// anything: nothing is allocated before its bytes have come. The first error
+// anything: a buffer grows only as its bytes come. The first error
 // stays, and what is read after it is zero.
 type decoder struct {
 	r interface {
@@ -136,9 +137,13 @@ func (d *decoder) bytes(n uint64) []byte {
 
 // more reads n bytes behind those of bytes, piece by piece as they come.
 func (d *decoder) more(n uint64) {
+	d.demand(n <= math.MaxInt/2, "string too long")
 	for n > 0 && d.err == nil {
-		start := len(d.buf)
-		d.buf = append(d.buf, make([]byte, min(n, decoderPiece))...)
+		start, piece := len(d.buf), int(min(n, decoderPiece))
+		if start+piece > cap(d.buf) {
+			d.grow(start+piece, start+int(n))
+		}
+		d.buf = d.buf[:start+piece]
 		got, err := io.ReadFull(d.r, d.buf[start:])
 		d.n += int64(got)
 		if err != nil {
@@ -152,12 +157,32 @@ func (d *decoder) more(n uint64) {
 	}
 }
 
+// grow makes buf hold at least needed bytes. Its steps end at exactly final, and leave little garbage.
+func (d *decoder) grow(needed, final int) {
+	const factor = 8
+	size := final
+	for size/factor >= needed {
+		size /= factor
+	}
+	d.buf = append(make([]byte, 0, size), d.buf...)
+}
+
+// text returns what bytes and more have read. A long one takes the buffer along, instead of being copied.
+func (d *decoder) text() string {
+	if len(d.buf) <= decoderPiece {
+		return string(d.buf)
+	}
+	text := unsafe.String(&d.buf[0], len(d.buf))
+	d.buf = nil
+	return text
+}
+
 func (d *decoder) string() string {
-	b := d.bytes(d.uint())
+	d.bytes(d.uint())
 	if d.err != nil {
 		return ""
 	}
-	return string(b)
+	return d.text()
 }
 
 // settle hashes what is pending.

@@ -112,10 +112,10 @@ func decodeEntry(d *decoder, kind Type) entry {
 	e.version = d.uint()
 	if kind == StringType {
 		d.more(d.uint())
-		e.text = string(d.buf)
+		e.text = d.text()
 		return e
 	}
-	e.text = string(d.buf)
+	e.text = d.text()
 	switch kind {
 	case ListType:
 		e.obj = decodeList(d)

@@ -2,7 +2,6 @@ package pubsub
 
 import (
 	"strconv"
-	"strings"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -141,26 +140,41 @@ func (c census) receivers(m commands.Message) (n int, ok bool) {
 	n = c.of(topicName{channels, m.Channel})
 	all := c.totals(patterns)
 	steps := matchSteps + stepsPerPattern*all.Len()
+	allowed := steps
 	all.Each(func(pattern, count string) bool {
 		if commands.MatchWithin(pattern, m.Channel, &steps) {
 			n += number(count)
 		}
 		return steps > 0
 	})
+	c.charge(allowed-steps+visitSteps*all.Len(), 0)
 	return n, steps > 0
 }
 
-// names are the topics of a kind that match a pattern; nil is all.
-func (c census) names(k kind, pattern *commands.Matcher) []string {
-	var names []string
-	if all := c.totals(k); all != nil {
-		all.Each(func(name, _ string) bool {
-			if pattern == nil || pattern.Fits(name) {
-				names = append(names, strings.Clone(name))
-			}
-			return true
-		})
+// visitSteps is the work of looking at one topic.
+const visitSteps = 16
+
+// charge counts against the running request. The store charges nothing for store.System.
+func (c census) charge(steps, bytes int) {
+	if c.system.FeatureVersion() > store.FeatureV4 {
+		c.system.Cost().Work += steps
+		c.system.Account().Spend(steps)
+		c.system.Account().Allocate(bytes)
 	}
+}
+
+// names are the topics of a kind that match a pattern.
+func (c census) names(k kind, pattern *commands.Matcher) []string {
+	const listedBytes = 128
+	var names []string
+	c.totals(k).Each(func(name, _ string) bool {
+		c.charge(visitSteps, 0)
+		if pattern.Fits(name) {
+			c.charge(0, listedBytes)
+			names = append(names, name)
+		}
+		return true
+	})
 	return names
 }
 

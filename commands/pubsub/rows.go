@@ -161,7 +161,7 @@ func forget(tx *store.Tx, args []string) resp.Reply {
 }
 
 func numPat(tx *store.Tx, _ []string) resp.Reply {
-	return resp.Int(int64(len(censusOf(tx).names(patterns, nil))))
+	return resp.Int(int64(censusOf(tx).totals(patterns).Len()))
 }
 
 func names(k kind) func(tx *store.Tx, args []string) resp.Reply {

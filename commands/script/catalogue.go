@@ -45,10 +45,21 @@ func functionOf(system *store.Tx, name string) (f function, ok bool) {
 	return f, ok
 }
 
+// chargeListing charges for decoding, sorting and describing a function or library, and for further bytes.
+func chargeListing(tx *store.Tx, bytes int) {
+	const listedBytes, listedSteps = 1024, 300
+	if isV5(tx) {
+		tx.Cost().Work += listedSteps
+		tx.Account().Spend(listedSteps)
+		tx.Account().Allocate(listedBytes + bytes)
+	}
+}
+
 // functionsOf lists all functions by name.
 func functionsOf(system *store.Tx) (list []function) {
 	if hash, _ := system.Hash(namesKey); hash != nil {
 		hash.Each(func(_, s string) bool {
+			chargeListing(system, 0)
 			list = append(list, decodeFunction(s))
 			return true
 		})
@@ -61,6 +72,7 @@ func functionsOf(system *store.Tx) (list []function) {
 func librariesOf(system *store.Tx) (list [][2]string) {
 	if hash, _ := system.Hash(functionsKey); hash != nil {
 		hash.Each(func(name, text string) bool {
+			chargeListing(system, 0)
 			list = append(list, [2]string{name, text})
 			return true
 		})
@@ -81,7 +93,7 @@ func collision(system *store.Tx, l *loading, replaced func(library string) bool)
 }
 
 func addLibrary(system *store.Tx, name, text string, l *loading) {
-	open(system.MakeHash(functionsKey)).Put(name, text)
+	putText(system, open(system.MakeHash(functionsKey)), name, text)
 	names := open(system.MakeHash(namesKey))
 	for _, f := range l.functions {
 		f.library = name
@@ -96,10 +108,15 @@ func removeLibrary(system *store.Tx, name string) bool {
 	}
 	open(system.MakeHash(functionsKey)).Remove(name)
 	names := open(system.MakeHash(namesKey))
-	for _, f := range functionsOf(system) {
-		if f.library == name {
-			names.Remove(strings.ToLower(f.name))
+	var own []string
+	names.Each(func(function, s string) bool {
+		if strings.HasPrefix(s, name) && s[len(name)] == 0 {
+			own = append(own, function)
 		}
+		return true
+	})
+	for _, function := range own {
+		names.Remove(function)
 	}
 	return true
 }

@@ -1,89 +1,146 @@
 package script
 
 import (
+	"cmp"
 	"container/list"
 	"strings"
 	"sync"
 
+	"coordd/commands"
 	"coordd/commands/script/lua"
+	"coordd/internal/budget"
 	"coordd/resp"
+	"coordd/store"
 )
+
+// The prices of a compiled script. They are part of feature version 5.
+const (
+	scriptBytes = 512
+	partBytes   = 208 // see lua.Program.Size
+	partSteps   = 150
+	nameBytes   = 56 // of a variable in a list, which is no part
+)
+
+const (
+	// maxCacheBytes bounds the cache if the request budget is larger.
+	maxCacheBytes = 64 << 20
+	// longText is the length from which a node compiles one text at a time.
+	longText = 16 << 10
+)
+
+var errProgramMemory = resp.Error("OOM compiling the script needs more memory than 'request-max-memory' allows; nothing was changed")
 
 // script is a compiled text.
 type script struct {
 	program *lua.Program
 	flags   flags
-	cost    int // of keeping it
+	bytes   int
 }
 
-// programs are scripts that were compiled, the least used ones forgotten first.
-// They are nothing but time that was spent already: no node need have the same.
-type programs struct {
-	mu    sync.Mutex // guards what follows
-	size  int
-	bySHA map[string]*list.Element
-	order list.List // of *kept, the last used first
+// source is the text of a script or a library.
+type source struct {
+	key     string // in the cache
+	text    string
+	library bool
 }
 
-type kept struct {
-	sha string
-	*script
-}
-
-// maxPrograms bounds what all programs that are kept cost, in parts of programs
-// (lua.Program.Size): each takes some hundred bytes.
-const maxPrograms = 1 << 18
-
-func newScript(p *lua.Program, f flags, text string) *script {
-	const own, bytesPerPart = 8, 64
-	return &script{p, f, own + len(text)/bytesPerPart + p.Size()}
-}
-
-// compile finds or makes the program of a text, or returns nil and what is
-// wrong with the text.
-func (h *host) compile(sha, body string, maxSize int) (*script, resp.Reply) {
-	if s := h.compiled.get(sha); s != nil && s.program.Size() <= maxSize {
+// compile returns the program of a text, or nil and an error. The result and the charges do not depend on
+// the cache: a program that fits in the request budget is cached and free, and a larger one is neither.
+func (h *host) compile(tx *store.Tx, src source) (*script, resp.Reply) {
+	allowed := cmp.Or(tx.Cost().Budget, commands.MaxBudget)
+	maxSize := maxSizeAt(tx)
+	if s := h.compiled.get(src.key); s != nil && s.program.Size() <= maxSize && s.bytes <= allowed {
 		return s, resp.Reply{}
 	}
-	body = strings.Clone(body) // the program refers to it; the entry's bytes are not ours
-	flags, code, why := parseShebang(body)
-	if why != "" {
-		return nil, failure("ERR " + why)
+	if len(src.text) >= longText {
+		if !tx.IsWriter() {
+			tx.Account().ExpectSlow()
+		}
+		h.compiling.Lock()
+		defer h.compiling.Unlock()
 	}
-	program, err := lua.CompileWithin(code, sourceName, maxSize)
-	if err != nil {
-		return nil, failure("ERR Error compiling script (new function): " + err.Error())
+	textBytes := scriptBytes + 2*len(src.text) + nameBytes*strings.Count(src.text, ",")
+	if isV5(tx) {
+		maxSize = min(maxSize, max(0, budget.Shares*allowed-textBytes)/partBytes)
 	}
-	s := newScript(program, flags, body)
-	h.compiled.put(sha, s)
+	s, refusal := src.compile(maxSize)
+	if s == nil && maxSize < maxSizeAt(tx) && strings.HasSuffix(refusal.Str, "too complex") {
+		tx.Account().Spend(maxSize * partSteps)
+		return nil, errProgramMemory
+	}
+	if s == nil {
+		return nil, refusal
+	}
+	if s.bytes = textBytes + partBytes*s.program.Size(); s.bytes <= allowed {
+		h.compiled.put(src.key, s, min(allowed, maxCacheBytes))
+	} else if isV5(tx) {
+		tx.Cost().Work += s.program.Size() * partSteps
+		tx.Account().Spend(s.program.Size() * partSteps)
+		tx.Account().Allocate(s.bytes)
+	}
 	return s, resp.Reply{}
 }
 
-func (p *programs) get(sha string) *script {
+func (src source) compile(maxSize int) (*script, resp.Reply) {
+	text := strings.Clone(src.text) // the program refers to it; the entry's bytes are not ours
+	var f flags
+	var code, why string
+	name, failed := sourceName, "ERR Error compiling script (new function): "
+	if src.library {
+		name, failed = librarySource, "ERR Error compiling function: "
+		_, code, why = parseMetadata(text)
+	} else {
+		f, code, why = parseShebang(text)
+	}
+	if why != "" {
+		return nil, failure("ERR " + why)
+	}
+	program, err := lua.CompileWithin(code, name, maxSize)
+	if err != nil {
+		return nil, failure(failed + err.Error())
+	}
+	return &script{program: program, flags: f}, resp.Reply{}
+}
+
+// programs is an LRU cache of compiled scripts and libraries. Nodes need not have the same ones.
+type programs struct {
+	mu    sync.Mutex // guards what follows
+	bytes int
+	byKey map[string]*list.Element
+	order list.List // of *cached, the last used first
+}
+
+type cached struct {
+	key string
+	*script
+}
+
+func (p *programs) get(key string) *script {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	e := p.bySHA[sha]
+	e := p.byKey[key]
 	if e == nil {
 		return nil
 	}
 	p.order.MoveToFront(e)
-	return e.Value.(*kept).script
+	return e.Value.(*cached).script
 }
 
-func (p *programs) put(sha string, s *script) {
+// put evicts other programs while the cache has more than limit bytes.
+func (p *programs) put(key string, s *script, limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.bySHA == nil {
-		p.bySHA = map[string]*list.Element{}
+	if p.byKey == nil {
+		p.byKey = map[string]*list.Element{}
 	}
-	if p.bySHA[sha] != nil {
-		return // somebody else was faster
+	if p.byKey[key] != nil {
+		return // another goroutine was faster
 	}
-	sha = strings.Clone(sha)
-	p.bySHA[sha] = p.order.PushFront(&kept{sha, s})
-	for p.size += s.cost; p.size > maxPrograms && p.order.Len() > 1; {
-		oldest := p.order.Remove(p.order.Back()).(*kept)
-		delete(p.bySHA, oldest.sha)
-		p.size -= oldest.cost
+	key = strings.Clone(key)
+	p.byKey[key] = p.order.PushFront(&cached{key, s})
+	for p.bytes += s.bytes; p.bytes > limit && p.order.Len() > 1; {
+		oldest := p.order.Remove(p.order.Back()).(*cached)
+		delete(p.byKey, oldest.key)
+		p.bytes -= oldest.bytes
 	}
 }

@@ -38,7 +38,7 @@ func (h *host) evalText(tx *store.Tx, args []string, readOnly bool) resp.Reply {
 		return refusal
 	}
 	sha := digest(args[1])
-	s, refusal := h.compile(sha, args[1], maxSizeAt(tx))
+	s, refusal := h.compile(tx, source{key: sha, text: args[1]})
 	if s == nil {
 		return refusal
 	}
@@ -64,7 +64,7 @@ func (h *host) evalKnown(tx *store.Tx, args []string, readOnly bool) resp.Reply 
 	if refusal.IsError() {
 		return refusal
 	}
-	s, refusal := h.compile(sha, body, maxSizeAt(tx))
+	s, refusal := h.compile(tx, source{key: sha, text: body})
 	if s == nil {
 		return refusal
 	}
@@ -112,7 +112,7 @@ func digest(s string) string {
 
 func (h *host) scriptLoad(tx *store.Tx, args []string) resp.Reply {
 	sha := digest(args[2])
-	if s, refusal := h.compile(sha, args[2], maxSizeAt(tx)); s == nil {
+	if s, refusal := h.compile(tx, source{key: sha, text: args[2]}); s == nil {
 		return refusal
 	}
 	if refusal := commands.ShortageOf(tx).RefuseNewState(); refusal.IsError() {

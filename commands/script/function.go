@@ -62,7 +62,7 @@ func (h *host) callFunction(tx *store.Tx, args []string, readOnly bool) resp.Rep
 		return refusal
 	}
 	text, _ := field(system, functionsKey, f.library)
-	s, refusal := h.compileLibrary(text, maxSizeAt(tx))
+	s, refusal := h.compileLibrary(tx, text)
 	if s == nil {
 		return refusal
 	}
@@ -157,7 +157,10 @@ func functionList(tx *store.Tx, args []string) resp.Reply {
 		}
 	}
 	system := tx.On(store.System)
-	functions := functionsOf(system)
+	functions := map[string][]function{}
+	for _, f := range functionsOf(system) {
+		functions[f.library] = append(functions[f.library], f)
+	}
 	var elems []resp.Reply
 	for _, library := range librariesOf(system) {
 		if filtered && !commands.Match(pattern, strings.ToLower(library[0])) {
@@ -165,7 +168,7 @@ func functionList(tx *store.Tx, args []string) resp.Reply {
 		}
 		page := []resp.Reply{
 			resp.Bulk("library_name"), resp.Bulk(library[0]), resp.Bulk("engine"), resp.Bulk(engineName),
-			resp.Bulk("functions"), resp.Array(pages(functions, library[0])...),
+			resp.Bulk("functions"), resp.Array(pages(functions[library[0]])...),
 		}
 		if withCode {
 			page = append(page, resp.Bulk("library_code"), resp.Bulk(library[1]))
@@ -176,12 +179,9 @@ func functionList(tx *store.Tx, args []string) resp.Reply {
 }
 
 // pages describe the functions of a library.
-func pages(functions []function, library string) []resp.Reply {
+func pages(functions []function) []resp.Reply {
 	var pages []resp.Reply
 	for _, f := range functions {
-		if f.library != library {
-			continue
-		}
 		description := resp.Null
 		if f.described {
 			description = resp.Bulk(f.description)
@@ -199,6 +199,7 @@ func pages(functions []function, library string) []resp.Reply {
 func functionDump(tx *store.Tx, _ []string) resp.Reply {
 	var texts []string
 	for _, library := range librariesOf(tx.On(store.System)) {
+		chargeListing(tx, 2*len(library[1]))
 		texts = append(texts, library[1])
 	}
 	return resp.Bulk(string(rdb.AppendFunctions(nil, texts)))
@@ -287,9 +288,11 @@ func admit(system *store.Tx, arrivals []arrival, replace bool) resp.Reply {
 			return failure("ERR Library " + a.name + " already exists")
 		}
 	}
-	replaced := func(library string) bool {
-		return slices.ContainsFunc(arrivals, func(a arrival) bool { return a.name == library })
+	names := map[string]bool{}
+	for _, a := range arrivals {
+		names[a.name] = true
 	}
+	replaced := func(library string) bool { return names[library] }
 	for _, a := range arrivals {
 		if refusal := collision(system, a.loading, replaced); refusal.IsError() {
 			return refusal

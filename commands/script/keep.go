@@ -44,7 +44,7 @@ func keep(system *store.Tx, sha, body string) (evicted bool) {
 		return false
 	}
 	bodies, order := open(system.MakeHash(evaluatedKey)), open(system.MakeList(orderKey))
-	bodies.Put(sha, body)
+	putText(system, bodies, sha, body)
 	order.PushBack(sha)
 	if evicted = order.Len() > keepEvaluated; evicted {
 		oldest, _ := order.PopFront()
@@ -56,7 +56,14 @@ func keep(system *store.Tx, sha, body string) (evicted bool) {
 
 // keepForGood makes a script known until all are forgotten.
 func keepForGood(system *store.Tx, sha, body string) {
-	open(system.MakeHash(scriptsKey)).Put(sha, body)
+	putText(system, open(system.MakeHash(scriptsKey)), sha, body)
+}
+
+// putText stores a script or library. The store charges nothing for store.System.
+func putText(system *store.Tx, texts *store.Hash, name, text string) {
+	if texts.Put(name, text) && isV5(system) {
+		system.Account().Stored += len(text)
+	}
 }
 
 // forget forgets all scripts.

@@ -79,23 +79,8 @@ func parseMetadata(text string) (name, code, why string) {
 	return name, text[end:], ""
 }
 
-// compileLibrary finds or makes the program of a library's text.
-func (h *host) compileLibrary(text string, maxSize int) (*script, resp.Reply) {
-	if s := h.libraries.get(text); s != nil && s.program.Size() <= maxSize {
-		return s, resp.Reply{}
-	}
-	text = strings.Clone(text)
-	_, code, why := parseMetadata(text)
-	if why != "" {
-		return nil, failure("ERR " + why)
-	}
-	program, err := lua.CompileWithin(code, librarySource, maxSize)
-	if err != nil {
-		return nil, failure("ERR Error compiling function: " + err.Error())
-	}
-	s := newScript(program, flags{}, text)
-	h.libraries.put(text, s)
-	return s, resp.Reply{}
+func (h *host) compileLibrary(tx *store.Tx, text string) (*script, resp.Reply) {
+	return h.compile(tx, source{key: text, text: text, library: true})
 }
 
 // loadGlobals are what a library's text sees while it is run: hardly anything
@@ -125,9 +110,12 @@ func (r *run) load(m *lua.Machine, s *script) *loading {
 // inspect loads a library to see what it registers, and takes what that costs
 // from the budget.
 func (h *host) inspect(tx *store.Tx, text string, budget *lua.Limits) (*loading, resp.Reply) {
-	s, refusal := h.compileLibrary(text, maxSizeAt(tx))
+	s, refusal := h.compileLibrary(tx, text)
 	if s == nil {
 		return nil, refusal
+	}
+	if isV5(tx) {
+		budget.Steps = max(0, budget.Steps-s.program.Size()*partSteps)
 	}
 	r := h.newRun(tx, *budget)
 	defer r.release()
@@ -141,6 +129,9 @@ func (h *host) inspect(tx *store.Tx, text string, budget *lua.Limits) (*loading,
 		return nil, failure("ERR Error registering functions: " + errorText(err.Value))
 	case len(l.functions) == 0:
 		return nil, failure("ERR No functions registered")
+	}
+	for i := range l.functions {
+		l.functions[i].callback = nil // which would keep the program in memory
 	}
 	return l, resp.Reply{}
 }
@@ -158,6 +149,9 @@ func apiRegister(c *lua.Call) {
 		why = "wrong number of arguments to redis.register_function"
 	}
 	l := running(c).library
+	if l != nil && isV5(running(c).tx) {
+		c.M.Spend(len(l.functions)) // for find
+	}
 	switch {
 	case l == nil: // kept from the load by a function that calls it now
 		why = "redis.register_function can only be called on FUNCTION LOAD command"

@@ -90,3 +90,5 @@ func limitAdvice(e *lua.Error) string {
 }
 
 func isV3(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV3 }
+
+func isV5(tx *store.Tx) bool { return tx.FeatureVersion() > store.FeatureV4 }

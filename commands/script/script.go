@@ -42,8 +42,8 @@ type Config struct {
 type host struct {
 	Config
 	runsV2, runsV3 sync.Pool     // of unused *run, by the API that its machine has
-	compiled       programs      // scripts, by digest
-	libraries      programs      // by text
+	compiled       programs      // scripts by digest, and libraries by text
+	compiling      sync.Mutex    // held while a long text is compiled
 	views          chan struct{} // as many as may run beside one another
 }
 

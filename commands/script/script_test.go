@@ -11,7 +11,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
-	"coordd/commands/script/lua"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -189,38 +188,32 @@ func TestEvaluatedScriptsAreForgotten(t *testing.T) {
 	}
 }
 
-// Programs that are compiled take a bounded room; who comes again is compiled
-// again.
-func TestCompiledProgramsAreForgotten(t *testing.T) {
-	h := &host{}
-	body := "return 1" + strings.Repeat("+1", 20_000)
-	for i := range 20 {
-		sha := strconv.Itoa(i)
-		if s, refusal := h.compile(sha, body+"+"+sha, lua.MaxSizeV2); s == nil {
-			t.Fatal(refusal.Str)
-		}
+func TestCompiledProgramsFitTheBudget(t *testing.T) {
+	const allowed = 1 << 20
+	h, tx := &host{}, store.New(ring.SlotOf).Begin(1, 1)
+	tx.Cost().Budget = allowed
+	compile := func(key string, parts int) resp.Reply {
+		_, refusal := h.compile(tx, source{key: key, text: "return 1" + strings.Repeat("+1", parts/2)})
+		return refusal
 	}
-	if h.compiled.size > maxPrograms || h.compiled.order.Len() != len(h.compiled.bySHA) {
-		t.Errorf("size %d, %d programs, %d names", h.compiled.size, h.compiled.order.Len(), len(h.compiled.bySHA))
-	}
-	for i := range 2 * maxPrograms / 8 { // programs of nothing cost too
-		h.compile("empty "+strconv.Itoa(i), "", lua.MaxSizeV2)
-	}
-	if h.compiled.order.Len() > maxPrograms/8 {
-		t.Errorf("%d empty programs are kept", h.compiled.order.Len())
-	}
-}
-
-// The last that was used is the last to go.
-func TestTheLeastUsedProgramGoes(t *testing.T) {
-	h := &host{}
-	body := "return 1" + strings.Repeat("+1", 60_000)
 	for i := range 4 {
-		h.compile(strconv.Itoa(i), body+"+"+strconv.Itoa(i), lua.MaxSizeV2)
+		compile(strconv.Itoa(i), allowed/partBytes*3/10)
 		h.compiled.get("0")
 	}
 	if h.compiled.get("3") == nil || h.compiled.get("0") == nil || h.compiled.get("1") != nil {
-		t.Error("the wrong ones were forgotten")
+		t.Error("the least recently used program was not the one to go")
+	}
+	if refusal := compile("large", 3*allowed/partBytes); refusal.IsError() || h.compiled.get("large") != nil {
+		t.Errorf("a program above the budget must run, but not be cached: %s", refusal.Str)
+	}
+	if refusal := compile("too large", 5*allowed/partBytes); refusal.Str != errProgramMemory.Str {
+		t.Errorf("a program above four budgets: got %q", refusal.Str)
+	}
+	for i := range allowed / 100 {
+		compile("empty "+strconv.Itoa(i), 0)
+	}
+	if n := h.compiled.order.Len(); n > allowed/scriptBytes || n != len(h.compiled.byKey) {
+		t.Errorf("%d small programs are cached, under %d keys", n, len(h.compiled.byKey))
 	}
 }
 

@@ -2,16 +2,22 @@ package node
 
 import (
 	"bytes"
+	"crypto/sha1"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/block"
+	"coordd/commands/lease"
+	"coordd/commands/pubsub"
 	"coordd/commands/script"
+	"coordd/internal/rdb"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -38,7 +44,7 @@ func readCases(t *testing.T, path string, repeats int) map[string][]costCase {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cases, kind := map[string][]costCase{}, ""
+	cases, kind, spelled := map[string][]costCase{}, "", placeholders()
 	for line := range strings.Lines(string(file)) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
@@ -54,7 +60,10 @@ func readCases(t *testing.T, path string, repeats int) map[string][]costCase {
 				}
 				return all
 			}))
-			cases[kind] = append(cases[kind], costCase{text, replaced(replaced(args, "MAX", "2000000000"), "REPEATS", strconv.Itoa(repeats)), linear})
+			for name, value := range spelled {
+				args = replaced(args, name, value)
+			}
+			cases[kind] = append(cases[kind], costCase{text, replaced(args, "REPEATS", strconv.Itoa(repeats)), linear})
 		}
 	}
 	for kind := range valueKinds {
@@ -88,6 +97,23 @@ var valueKinds = map[string]struct{ each, last string }{
 	"queue":     {"RPUSH k TEXT; RESERVE k w PX 900000; SCHEDULE k TEXT DELAY 900000 ID N", "RPUSH k v"},
 	"lock":      {"LOCK k N 900000 SHARED", ""},
 	"keys":      {"SADD TEXT 1", ""},
+	"leases":    {"LEASE GRANT 900000; LEASE DO 1 SADD k TEXT; LEASE DO 1 SET TEXT v", ""},
+	"scripts":   {"FUNCTION LOAD LIBRARY", "SCRIPT LOAD return"},
+	"channels":  {"coordd.subscribers node 1 1 cTEXT 1 pTEXT* 1 sTEXT 1", ""},
+}
+
+// library returns one with the function f<number>.
+func library(number, code string) string {
+	return "#!lua name=l" + number + "\nredis.register_function{function_name='f" + number + "', flags={'no-writes'}, callback=function() end} " + code
+}
+
+// placeholders are the arguments that the file of cases cannot spell.
+func placeholders() map[string]string {
+	long := "local function f() end " + strings.Repeat("f() ", 50_000)
+	return map[string]string{
+		"MAX": "2000000000", "LONG": long, "LONGLIBRARY": library("0", long), "NAMES": strings.Repeat("do local "+strings.Repeat("a,", 190)+"a end ", 500),
+		"LIBRARIES": string(rdb.AppendFunctions(nil, []string{library("0", long)})), "RETURN": fmt.Sprintf("%x", sha1.Sum([]byte("return"))),
+	}
 }
 
 // sweepTable has the commands of the cases, which need no running node.
@@ -98,7 +124,12 @@ func sweepTable(t *testing.T) (table *commands.Table) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return commands.NewTable(slices.Concat(commands.DataGroups(), scripts, block.New(self).Groups())...)
+	hub, err := pubsub.NewHub(pubsub.Config{Own: func(string) bool { return false }, RequestTimeout: time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	leases := []commands.Group{lease.Commands(lease.Config{Table: self})}
+	return commands.NewTable(slices.Concat(commands.DataGroups(), scripts, leases, hub.Groups(), block.New(self).Groups())...)
 }
 
 // shape is the number of a value's elements, and their padding in bytes.
@@ -125,7 +156,8 @@ func newSweepStore(t *testing.T, table *commands.Table, kind string, s shape) *s
 			if line == "" {
 				continue
 			}
-			if reply := table.Run(tx, replaced(replaced(strings.Fields(line), "N", number), "TEXT", text)); reply.IsError() {
+			args := replaced(replaced(strings.Fields(strings.ReplaceAll(line, "TEXT", text)), "N", number), "LIBRARY", library(number, "--"+text))
+			if reply := table.Run(tx, args); reply.IsError() {
 				t.Fatalf("%s: %s", line, reply.Str)
 			}
 			tx.Done()

@@ -28,14 +28,6 @@ var (
 	fewElements   = shape{4, 0} // stored compactly after a reload
 )
 
-// costExemptions says why a data command, or each of a container's, has no case.
-var costExemptions = map[string]string{
-	"eval": "every case also runs in a script", "eval_ro": "as eval", "evalsha": "as eval", "evalsha_ro": "as eval", "fcall": "as eval", "fcall_ro": "as eval",
-	"script": "reads no keys; scripts count against the coordination reserve", "function": "as script",
-	"publish": "reads no keys; output has its own limits", "spublish": "as publish", "pubsub": "as publish",
-	"lease": "works on a lease's attachments in bounded steps; LEASE DO wraps commands that have cases",
-}
-
 func TestCostSweepCoversEveryCommand(t *testing.T) {
 	table, covered := fullTable(t), map[string]bool{}
 	for _, cases := range costCases(t) {
@@ -50,8 +42,8 @@ func TestCostSweepCoversEveryCommand(t *testing.T) {
 	}
 	for _, container := range table.All() {
 		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
-			if spec.Data != nil && !covered[spec.Name] && costExemptions[container.Name] == "" && !strings.HasSuffix(spec.Name, "|help") {
-				t.Errorf("%s has neither a case in testdata/cost_cases.txt nor an exemption", spec.Name)
+			if spec.Data != nil && !covered[spec.Name] && !strings.HasSuffix(spec.Name, "|help") {
+				t.Errorf("%s has no case in testdata/cost_cases.txt", spec.Name)
 			}
 		}
 	}
@@ -145,14 +137,18 @@ func TestCostSweepBoundsAllocation(t *testing.T) {
 	skipLargeValues(t)
 	sweep(t, []shape{manyElements, largeElements}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
 		setSweepLimits(r)
-		unchanged := r.store.Hash()
+		unchanged, before := r.store.Hash(), r.snapshot(t)
 		return func(c costCase) {
 			limit := maxAllocated + 2*len(strings.Join(c.args, "")) + 1024*len(c.args) // the request is bounded where it is read
 			for way, prepare := range ways(r, c.args) {
 				r.reset()
 				run, reply := prepare(), ""
+				allocated := allocatedBy(func() { reply = run() })
+				if allocated > limit { // a removal may copy what it removes, for the savepoint
+					allocated -= 2 * max(0, heapAfterReload(t, r, before)-heapAfterReload(t, r, r.snapshot(t)))
+				}
 				// EXPIRE rewrites the holders of a lock, which the coordination reserve bounds.
-				if allocated := allocatedBy(func() { reply = run() }); allocated > limit && !(c.text == "EXPIRE k 9" && way == "alone") {
+				if allocated > limit && !(c.text == "EXPIRE k 9" && way == "alone") {
 					t.Errorf("%s, %s: allocated %d KB, want at most %d; reply %.40q", c.text, way, allocated>>10, limit>>10, reply)
 				}
 				if strings.Contains(reply, "syntax error") {

@@ -24,8 +24,9 @@ var removals = map[string][]string{
 		"XTRIM k MAXLEN 0", "XTRIM k MINID MAX DELREF", "XADD k DELREF MAXLEN 0 * f v", "XGROUP DELCONSUMER k read c", "XGROUP DESTROY k read",
 		"for i = 1, N do redis.call('XDEL', 'k', i) end", "for i = 1, N do redis.call('XACK', 'k', 'read', i) end",
 	},
-	"queue": {"for i = 1, N do redis.call('UNSCHEDULE', 'k', i) end"},
-	"lock":  {"for i = 1, N do redis.call('UNLOCK', 'k', i) end"},
+	"leases": {"LEASE REVOKE 1"},
+	"queue":  {"for i = 1, N do redis.call('UNSCHEDULE', 'k', i) end"},
+	"lock":   {"for i = 1, N do redis.call('UNLOCK', 'k', i) end"},
 	"keys": {
 		"FLUSHDB", "for i = 1, N do redis.call('EXISTS', i); redis.call('TYPE', i); redis.call('DEL', i, i .. ':logs', i .. ':failed') end",
 		"local at = '0' repeat local page = redis.call('SCAN', at) at = page[1] for _, k in ipairs(page[2]) do redis.call('UNLINK', k) end until at == '0'",
@@ -44,7 +45,9 @@ func TestCostSweepAdmitsEveryRemoval(t *testing.T) {
 		for _, text := range cases {
 			args := replaced(strings.Fields(text), "MAX", "2000000000")
 			ways := [][]string{args, inTransaction(args, 1, false), append([]string{"EVAL", "return redis.call(unpack(ARGV))", "0"}, args...)}
-			if strings.Contains(text, "redis.call") {
+			if args[0] == "LEASE" { // which scripts may not call
+				ways = ways[:2]
+			} else if strings.Contains(text, "redis.call") {
 				args = []string{"EVAL", strings.Replace(text, " N ", " "+strconv.Itoa(manyElements.elements)+" ", 1), "0"}
 				ways = [][]string{args, inTransaction(args, 1, false)}
 			}

@@ -52,7 +52,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 		Summary: "Lists the keys that match a pattern.",
 	},
 	{
-		Name: "move", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.0.0", Data: moveKey,
+		Name: "move", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.0.0", Data: limitedWithLeases(moveKey),
 		Syntax:  "key db",
 		Summary: "Moves a key to another database.",
 	},
@@ -120,7 +120,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 		Summary:   "Renames a key, replacing any key with the new name.",
 	},
 	{
-		Name: "renamenx", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "1.0.0", Data: renameNX,
+		Name: "renamenx", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "1.0.0", Data: limitedWithLeases(renameNX),
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyCreate)},
 		Syntax:    "key newkey",
 		Summary:   "Renames a key if the new name is free.",

@@ -45,6 +45,16 @@ func renameKey(tx *store.Tx, from, to string) {
 	core.Notify(tx, core.GenericEvents, "rename_to", to)
 }
 
+// limitedWithLeases puts a fast command under the limits of a request if its key may have attachments, which it copies.
+func limitedWithLeases(run func(*store.Tx, []string) resp.Reply) func(*store.Tx, []string) resp.Reply {
+	return func(tx *store.Tx, args []string) resp.Reply {
+		if tx.FeatureVersion() <= store.FeatureV4 || tx.On(store.Leases).Len() == 0 {
+			return run(tx, args)
+		}
+		return core.RunRequest(&core.Spec{Flags: core.Write}, tx, func() resp.Reply { return run(tx, args) })
+	}
+}
+
 // refuseMove returns an error if the source or destination is a lock. A renamed lock
 // would have a token that its service has never seen, and an overwritten one would
 // be released without UNLOCK or DEL.
