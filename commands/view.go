@@ -7,7 +7,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/internal/budget"
-	"coordd/internal/storeext"
+	"coordd/internal/extension"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -118,7 +118,7 @@ func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
 		*v.tx.Cost() = store.Cost{Budget: v.tx.Cost().Budget}
 	}
 	reply := viewIfServed(v.tx, spec, args)
-	if storeext.Of(v.tx).MetOverdue() {
+	if extension.Of(v.tx).MetOverdue() {
 		v.Unlock()
 		return v.runAfterExpiry(seed, spec, args)
 	}
@@ -178,7 +178,7 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string) resp.Reply {
 	if wantsMisses {
 		missed = tx.Emitted()
 	}
-	v.overdue = storeext.Of(tx).MetOverdue()
+	v.overdue = extension.Of(tx).MetOverdue()
 	return reply
 }
 

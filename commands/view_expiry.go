@@ -3,7 +3,7 @@ package commands
 import (
 	"time"
 
-	"coordd/internal/storeext"
+	"coordd/internal/extension"
 	"coordd/store"
 )
 
@@ -22,7 +22,7 @@ func (e *Engine) awaitExpiry() {
 	var first, last int64 // log times
 	for moved := time.Now(); time.Since(moved) < expiryStall; time.Sleep(expiryPoll) {
 		var now, next int64
-		e.Inspect(0, func(tx *store.Tx) { now, next = tx.LogTime(), storeext.Of(tx).NextExpiry() })
+		e.Inspect(0, func(tx *store.Tx) { now, next = tx.LogTime(), extension.Of(tx).NextExpiry() })
 		if first == 0 {
 			first = now
 		}

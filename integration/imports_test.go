@@ -80,7 +80,7 @@ func ownImport(from, to string, test bool) string {
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}
-	if (to == "internal/slots" || to == "internal/budget" || to == "internal/storeext") && (a == "store" || a == "ring" || within(a, "commands")) {
+	if (to == "internal/slots" || to == "internal/budget" || to == "internal/extension") && (a == "store" || a == "ring" || within(a, "commands")) {
 		return ""
 	}
 	if (to == "internal/wait" || to == "internal/varint" || to == "internal/renewal") && (a == "raftfsm" || within(a, "commands")) {

@@ -1,15 +1,15 @@
 package store
 
-import "coordd/internal/storeext"
+import "coordd/internal/extension"
 
-// extension names the embedded field, which must not be exported.
-type extension = storeext.Handle
+// txExtension names the embedded field, which must not be exported.
+type txExtension = extension.Handle[extension.StoreTx]
 
-// extendedTx implements storeext.Tx.
+// extendedTx implements extension.StoreTx.
 type extendedTx struct{ *Tx }
 
 func (tx *Tx) bind(s *Store, db int, t *turn) {
-	*tx = Tx{s: s, db: &s.dbs[db], turn: t, extension: storeext.NewHandle(extendedTx{tx})}
+	*tx = Tx{s: s, db: &s.dbs[db], turn: t, txExtension: extension.New[extension.StoreTx](extendedTx{tx})}
 }
 
 func (tx extendedTx) RemoveRanks(key string, from, to int) {

@@ -44,7 +44,8 @@ type Node struct {
 	ID     string
 	Start  uint64 // counts the node's starts; larger than any before
 	Groups []Group
-	// Cluster, if set, replaces Groups.
+	// Cluster, if set, replaces Groups. If it has a method AdmitsBlocked() bool, that is asked for
+	// each client that has begun to wait, and false ends its wait with an OOM error.
 	Cluster shard.Cluster
 	// RequestTimeout bounds the time until a client waits, as it bounds any
 	// write, and each of the two questions to the log by which waiting ends. Waiting

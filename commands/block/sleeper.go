@@ -56,7 +56,19 @@ func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, signed []s
 	b.mu.Unlock()
 	c.Change(func(state *commands.ClientState) { state.Blocked = true })
 	b.Reconsider(c) // the rules may have changed since it was let in
+	if limit, ok := b.node.Cluster.(interface{ AdmitsBlocked() bool }); ok && !limit.AdmitsBlocked() {
+		b.refuseToWait(s)
+	}
 	return s
+}
+
+func (b *Blocker) refuseToWait(s *sleeper) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(s.unblock) == 0 {
+		s.refusal = "OOM this node has no memory for another blocked client; raise 'maxmemory' or use another node"
+		s.end(forbidden)
+	}
 }
 
 func (s *sleeper) setAlarm(after time.Duration) {
@@ -80,6 +92,8 @@ func (s *sleeper) sleep(news <-chan struct{}, gone func() <-chan struct{}) cause
 	select {
 	case <-news:
 		return answered
+	case why := <-s.unblock:
+		return why
 	default: // to ask for gone costs a goroutine
 	}
 	select {

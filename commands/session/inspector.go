@@ -3,10 +3,12 @@ package session
 import (
 	"context"
 	"errors"
+	"math"
 	"sync/atomic"
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/extension"
 	"coordd/resp"
 )
 
@@ -51,7 +53,11 @@ type Inspection struct {
 	owner   *Inspector
 	session *Session
 	wire    *replyBuffer
+	pipelining
 }
+
+// pipelining runs several commands as Do runs one. It fails if their replies exceed maxBytes.
+type pipelining = extension.Handle[func(cmds []resp.Command, maxBytes int) ([]resp.Reply, error)]
 
 // Open starts a session for the client at remote (host:port), as if it had sent HELLO 3,
 // SELECT db, READONLY and CLIENT NO-TOUCH ON. db must be valid.
@@ -70,7 +76,9 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 		s.Proto, s.DB, s.ReadOnly, s.NoTouch = resp.RESP3, db, true, true
 	})
 	i.active.Add(1)
-	return &Inspection{i, h.open(w, client), w}, nil
+	opened := &Inspection{owner: i, session: h.open(w, client), wire: w}
+	opened.pipelining = extension.New(opened.doAll)
+	return opened, nil
 }
 
 // RequireLeader undoes READONLY: without a leader, reads fail rather than show the local replica.
@@ -81,15 +89,33 @@ func (i *Inspection) RequireLeader() {
 
 // Do runs a command. An error means that the context ended or the client was killed.
 func (i *Inspection) Do(args ...string) (resp.Reply, error) {
-	i.wire.out = nil
-	if i.wire.ctx.Err() == nil {
-		i.session.Serve([]resp.Command{{Args: args}})
-	}
-	if err := i.wire.ctx.Err(); err != nil {
+	replies, err := i.doAll([]resp.Command{{Args: args}}, math.MaxInt)
+	if err != nil {
 		return resp.Reply{}, err
 	}
-	reply, _, err := resp.Parse(i.wire.out)
-	return reply, err
+	return replies[0], nil
+}
+
+func (i *Inspection) doAll(cmds []resp.Command, maxBytes int) ([]resp.Reply, error) {
+	i.wire.out, i.wire.maxBytes = nil, maxBytes
+	if i.wire.ctx.Err() == nil {
+		i.session.Serve(cmds)
+	}
+	if len(i.wire.out) > maxBytes {
+		return nil, errors.New(commands.ErrOverBudget.Str)
+	}
+	if err := i.wire.ctx.Err(); err != nil {
+		return nil, err
+	}
+	replies, rest := make([]resp.Reply, len(cmds)), i.wire.out
+	for at := range replies {
+		reply, size, err := resp.Parse(rest)
+		if err != nil {
+			return nil, err
+		}
+		replies[at], rest = reply, rest[size:]
+	}
+	return replies, nil
 }
 
 // Close ends the session.
@@ -99,14 +125,23 @@ func (i *Inspection) Close() {
 	i.owner.active.Add(-1)
 }
 
-// replyBuffer collects the reply to one command.
+// replyBuffer collects the replies to one pipeline.
 type replyBuffer struct {
-	ctx    context.Context
-	cancel context.CancelFunc
-	out    []byte
+	ctx      context.Context
+	cancel   context.CancelFunc
+	out      []byte
+	maxBytes int
 }
 
-func (w *replyBuffer) Write(p []byte)        { w.out = append(w.out, p...) }
+func (w *replyBuffer) Write(p []byte) {
+	if len(w.out) <= w.maxBytes {
+		w.out = append(w.out, p...)
+	}
+	if len(w.out) > w.maxBytes {
+		w.cancel()
+	}
+}
+
 func (w *replyBuffer) Flush() error          { return w.ctx.Err() }
 func (w *replyBuffer) CloseAfterFlush()      { w.cancel() }
 func (w *replyBuffer) Gone() <-chan struct{} { return w.ctx.Done() }

@@ -53,6 +53,8 @@ func New(cfg Config) http.Handler {
 		}
 		http.ServeFileFS(w, r, files, "web"+r.URL.Path) // #nosec G703 -- only embedded files are reachable
 	})
+	turns := make(chan struct{}, 2)
+	mux.HandleFunc("GET /api/targets", func(w http.ResponseWriter, r *http.Request) { cfg.serveTargets(turns, w, r) })
 	for name, e := range map[string]endpoint{
 		"cluster":   clusterReport,
 		"stats":     cfg.stats,
@@ -65,7 +67,6 @@ func New(cfg Config) http.Handler {
 		"dead":      deadItems,
 		"leases":    leases,
 		"attached":  leaseAttachments,
-		"targets":   cfg.targets,
 	} {
 		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) {
 			result, err := cfg.run(e, r)

@@ -1,7 +1,10 @@
 package dashboard
 
 import (
+	"bufio"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -9,18 +12,33 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/extension"
 	"coordd/internal/resputil"
+	"coordd/resp"
 	"coordd/server/internal/hostport"
 	"coordd/server/internal/httpd"
 )
 
-// maxTargets bounds the pools and the targets of one answer.
-const maxTargets = 100_000
+const (
+	// maxTargets bounds the pools and the targets of one answer.
+	maxTargets = 100_000
+	// poolsAtOnce share one pipeline, whose replies may have pipelineBytes.
+	poolsAtOnce, pipelineBytes = 256, 32 << 20
+)
+
+// target is a member of a pool.
+type target struct{ pool, member, weight, state string }
 
 // targetGroup is an element of Prometheus's HTTP service discovery format.
 type targetGroup struct {
-	Targets [1]string         `json:"targets"`
-	Labels  map[string]string `json:"labels"`
+	Targets [1]string `json:"targets"`
+	Labels  struct {
+		Member  string `json:"__meta_coordd_member"`
+		Pool    string `json:"__meta_coordd_pool"`
+		Service string `json:"__meta_coordd_service"`
+		State   string `json:"__meta_coordd_state"`
+		Weight  string `json:"__meta_coordd_weight"`
+	} `json:"labels"`
 }
 
 var (
@@ -28,38 +46,75 @@ var (
 	globSyntax        = regexp.MustCompile(`[\\*?[]`)
 )
 
-// targets lists the members of pools for Prometheus. That drops every target which an answer
-// omits, so any failure fails the request.
+// serveTargets lists the members of pools for Prometheus. That drops every target which an answer
+// omits, so any failure fails the request. Requests take turns, which bounds their memory.
+func (cfg Config) serveTargets(turn chan struct{}, w http.ResponseWriter, r *http.Request) {
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-r.Context().Done():
+		return
+	}
+	result, err := cfg.run(cfg.targets, r)
+	if err != nil {
+		writeError(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	out := bufio.NewWriter(w) // its errors mean that the client has gone
+	_ = out.WriteByte('[')
+	for i, t := range result.([]target) {
+		if i > 0 {
+			_ = out.WriteByte(',')
+		}
+		address, _ := hostport.Parse(t.member)
+		g := targetGroup{Targets: [1]string{address.String()}}
+		l := &g.Labels
+		l.Member, l.Pool, l.Service, l.State, l.Weight = t.member, t.pool, strings.TrimPrefix(t.pool, cfg.PoolPrefix), t.state, t.weight
+		text, _ := json.Marshal(&g) // it has only strings
+		_, _ = out.Write(text)
+	}
+	_, _ = out.WriteString("]\n")
+	_ = out.Flush()
+}
+
 func (cfg Config) targets(r request) (any, error) {
 	r.session.RequireLeader() // the replica of a restarted node may be empty
 	pools, err := cfg.selectPools(r)
 	if err != nil {
 		return nil, err
 	}
-	groups := []targetGroup{}
-	for _, pool := range pools {
-		info, err := r.do("PICKINFO", pool)
-		if err != nil {
-			return nil, fmt.Errorf("%w (pool %s)", err, display(pool))
+	targets := make([]target, 0, len(pools))
+	for some := range slices.Chunk(pools, poolsAtOnce) {
+		cmds := make([]resp.Command, len(some))
+		for i, pool := range some {
+			cmds[i].Args = []string{"PICKINFO", pool}
 		}
-		for member := range slices.Chunk(info.Elems, 2) {
-			address, ok := hostport.Parse(member[0].Str)
-			if !ok {
-				continue
+		infos, err := extension.Of(r.session)(cmds, pipelineBytes)
+		if err != nil {
+			return nil, err
+		}
+		for i, info := range infos {
+			if info.IsError() {
+				return nil, fmt.Errorf("%s (pool %s)", info.Str, display(some[i]))
 			}
-			if len(groups) == maxTargets {
+			if targets = appendTargets(targets, some[i], info); len(targets) > maxTargets {
 				return nil, errTooManyTargets
 			}
-			groups = append(groups, targetGroup{[1]string{address.String()}, map[string]string{
-				"__meta_coordd_pool":    pool,
-				"__meta_coordd_service": strings.TrimPrefix(pool, cfg.PoolPrefix),
-				"__meta_coordd_member":  member[0].Str,
-				"__meta_coordd_weight":  resputil.Field(member[1], "weight").Digits(),
-				"__meta_coordd_state":   resputil.Field(member[1], "state").Str,
-			}})
 		}
 	}
-	return groups, nil
+	return targets, nil
+}
+
+// appendTargets adds the members that are addresses. It copies them, so that the replies can be freed.
+func appendTargets(targets []target, pool string, info resp.Reply) []target {
+	for member := range slices.Chunk(info.Elems, 2) {
+		if _, ok := hostport.Parse(member[0].Str); ok {
+			weight, state := resputil.Field(member[1], "weight").Digits(), resputil.Field(member[1], "state").Str
+			targets = append(targets, target{pool, strings.Clone(member[0].Str), strings.Clone(weight), strings.Clone(state)})
+		}
+	}
+	return targets
 }
 
 // selectPools returns the keys that the parameters pool and match select, in order.

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,7 @@ const (
 type Budget struct {
 	container  int64 // bytes
 	own, peers atomic.Int64
+	headroom   atomic.Int64 // the larger of own and its default, for which the node has memory
 }
 
 // NewBudget returns the budget of a node whose container has the given limit in bytes.
@@ -50,14 +52,13 @@ func (b *Budget) Own() int64 { return b.own.Load() }
 
 // Configure takes the values of request-max-memory and maxmemory; 0 means not set.
 func (b *Budget) Configure(setting, maxMemory int64) {
-	if setting == 0 {
-		setting = b.container / 16
-		if maxMemory > 0 {
-			setting = min(setting, maxMemory/4)
-		}
-		setting = max(setting, derivedBudgetFloor)
+	derived := b.container / 16
+	if maxMemory > 0 {
+		derived = min(derived, maxMemory/4)
 	}
-	b.own.Store(min(max(setting, minBudget), MaxBudget))
+	derived = min(max(derived, derivedBudgetFloor), MaxBudget)
+	b.own.Store(min(max(cmp.Or(setting, derived), minBudget), MaxBudget))
+	b.headroom.Store(max(derived, b.own.Load()))
 }
 
 // SetPeers takes the smallest budget of the other nodes.

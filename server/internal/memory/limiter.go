@@ -16,7 +16,7 @@ import (
 
 // Limiter reports whether the live heap of the process exceeds maxmemory.
 //
-// Client buffers, log entries and snapshots count as well as keys. Nodes may disagree,
+// Client buffers, log entries and snapshots count as well as keys, but see Clients. Nodes may disagree,
 // which is safe because each rejects commands before they reach the log.
 //
 // Garbage does not count. The Limiter forces a GC when the total heap is over the limit,
@@ -37,7 +37,10 @@ type Limiter struct {
 	next    time.Time  // no collection before this
 	gcLimit int64      // last value passed to setGCLimit
 
-	evicting   func() bool // see YieldTo
+	excluded struct{ live, bytes uint64 } // what exclude has returned at most, while the live heap was that
+
+	exclude    func() uint64 // see Exclude
+	evicting   func() bool   // see YieldTo
 	read       func() heap
 	collect    func()
 	setGCLimit func(bytes int64)
@@ -72,13 +75,46 @@ func NewLimiter(log *slog.Logger, collect func(), setGCLimit func(bytes int64)) 
 	return &Limiter{
 		log: log, changed: wait.NewSignal(), gcLimit: math.MaxInt64,
 		read: read, collect: collect, setGCLimit: setGCLimit, now: time.Now,
-		evicting: func() bool { return false },
+		evicting: func() bool { return false }, exclude: func() uint64 { return 0 },
 	}
 }
 
 // YieldTo suspends the Limiter while evicting returns true: it is never full and forces no
 // GC, but still bounds garbage. Call it before any other method.
 func (l *Limiter) YieldTo(evicting func() bool) { l.evicting = evicting }
+
+// Exclude keeps so many bytes of the heap from counting against the limit. Call it before any other method.
+func (l *Limiter) Exclude(bytes func() uint64) { l.exclude = bytes }
+
+// counted returns the heap with the excluded bytes as overhead. Those that were freed since the last GC
+// are still part of its result. mu must be held.
+func (l *Limiter) counted() heap {
+	h := l.read()
+	if h.live != l.excluded.live {
+		l.excluded.live, l.excluded.bytes = h.live, 0
+	}
+	l.excluded.bytes = max(l.excluded.bytes, l.exclude())
+	n := l.excluded.bytes
+	if h.all <= EmptyNode || n >= h.all { // an embedded node does not measure
+		return h
+	}
+	return heap{live: h.live - min(n, h.live), all: h.all - n, overhead: h.overhead + n/4*5}
+}
+
+// unused returns how many bytes are left below the limit, if there is one.
+func (l *Limiter) unused() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return int64(l.limit - min(l.limit, l.counted().live))
+}
+
+// exceedsBy reports whether there is a limit, and the live heap and the stacks are so many bytes above it.
+func (l *Limiter) exceedsBy(bytes int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.read()
+	return l.limit > 0 && h.live+h.overhead > l.limit+uint64(bytes)
+}
 
 // Full reports whether the limit is exceeded.
 func (l *Limiter) Full() bool { return l.full.Load() }
@@ -87,7 +123,7 @@ func (l *Limiter) Full() bool { return l.full.Load() }
 func (l *Limiter) SetLimit(bytes uint64) {
 	l.mu.Lock()
 	l.limit, l.next = bytes, time.Time{}
-	h := l.read()
+	h := l.counted()
 	if h.live == 0 {
 		h.live = h.all // nothing was ever collected
 	}
@@ -116,7 +152,7 @@ func (l *Limiter) Run(ctx context.Context) {
 // check updates Full and reports whether a limit is set.
 func (l *Limiter) check() (again bool) {
 	l.mu.Lock()
-	limit, h := l.limit, l.read()
+	limit, h := l.limit, l.counted()
 	due := !l.now().Before(l.next)
 	switch {
 	case limit == 0 || h.all <= limit || l.evicting():
@@ -129,7 +165,7 @@ func (l *Limiter) check() (again bool) {
 		l.collect()
 		took := l.now().Sub(began)
 		l.mu.Lock()
-		h = l.read()
+		h = l.counted()
 		l.next = l.now().Add(max(minGCInterval, 9*took))
 		l.setFull(l.limit > 0 && h.live > l.limit, h)
 	}
@@ -188,7 +224,7 @@ func readHeap() heap {
 func (l *Limiter) Refresh() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if h := l.read(); l.limit > 0 && h.all > l.limit && h.live > l.limit && !l.evicting() {
+	if h := l.counted(); l.limit > 0 && h.all > l.limit && h.live > l.limit && !l.evicting() {
 		l.setFull(true, h)
 	}
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"io"
 	"runtime"
 	"strings"
 	"testing"
@@ -10,7 +11,9 @@ import (
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
+	"coordd/internal/slots"
 	"coordd/resp"
+	"coordd/ring"
 	"coordd/store"
 )
 
@@ -239,16 +242,9 @@ func TestCostSweepReadsBesideWrites(t *testing.T) {
 
 // heapAfterReload returns the memory that a snapshot takes once it is loaded.
 func heapAfterReload(t *testing.T, r *sweepStore, snapshot []byte) int {
-	live := func() int {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.GC() // the first only ages the pools
-		runtime.ReadMemStats(&stats)
-		return int(stats.HeapAlloc)
-	}
-	before, loaded := live(), r.reloaded(t, snapshot)
+	before, loaded := liveHeap(), r.reloaded(t, snapshot)
 	defer runtime.KeepAlive([]any{loaded, snapshot})
-	return live() - before
+	return int(liveHeap() - before)
 }
 
 func TestCostSweepAccountsForGrowth(t *testing.T) {
@@ -269,4 +265,46 @@ func TestCostSweepAccountsForGrowth(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A restart, a snapshot install, a backup and a restore all use WriteTo and ReadFrom. Garbage counts.
+func TestCostSweepBoundsLoading(t *testing.T) {
+	skipLargeValues(t)
+	const slack = 1 << 20
+	table := sweepTable(t)
+	for kind := range valueKinds {
+		r := newSweepStore(t, table, kind, shape{5, 2 << 20})
+		snapshot, frozen, target := r.snapshot(t), r.store.Freeze(), store.New(ring.SlotOf).Begin(1, sweepTime).Mover()
+		target.Restrict(slots.Set{})
+		target.Stage(slots.All())
+		for name, c := range map[string]struct {
+			limit int
+			run   func() error
+		}{
+			"writing": {0, func() error { _, err := frozen.WriteTo(io.Discard); return err }},
+			"reading": {len(snapshot) * 3 / 2, func() error { _, err := store.New(ring.SlotOf).ReadFrom(bytes.NewReader(snapshot)); return err }},
+			"moving": {len(snapshot)*5/2 + 16<<20, func() error { // with the buffer for the largest chunk
+				return store.NewSlotExporter(slots.All()).Export(frozen, func(chunk []byte) error { return target.Load(bytes.NewReader(chunk)) })
+			}},
+		} {
+			var err error
+			if allocated := allocatedBy(func() { err = c.run() }); err != nil || allocated > c.limit+slack {
+				t.Errorf("%s: %s %d KB allocated %d KB (error: %v)", kind, name, len(snapshot)>>10, allocated>>10, err)
+			}
+		}
+	}
+}
+
+func TestCostSweepValuesDoNotGrowInARestart(t *testing.T) {
+	skipLargeValues(t)
+	table := sweepTable(t)
+	for kind := range valueKinds {
+		before := liveHeap()
+		r := newSweepStore(t, table, kind, manyElements)
+		r.dumped = ""
+		written := int(liveHeap() - before)
+		if loaded := heapAfterReload(t, r, r.snapshot(t)); loaded > written*9/8 {
+			t.Errorf("%s: takes %d KB, and %d KB after a restart", kind, written>>10, loaded>>10)
+		}
+	}
 }

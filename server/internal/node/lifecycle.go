@@ -138,7 +138,7 @@ func (n *Node) awaitRegistry() error {
 func (n *Node) serve(ports listen.Ports) (err error) {
 	id, start, groups := n.raft.ID(), n.raft.Start(), n.raft.Cluster
 	n.blocker.Start(block.Node{
-		ID: id, Start: start, Cluster: groups, RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable, Renewal: raftfsm.Renewal,
+		ID: id, Start: start, Cluster: boundedCluster{groups, n.clientMemory}, RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable, Renewal: raftfsm.Renewal,
 	})
 	n.startEviction()
 	if warning := n.status.Warning(); warning != "" {
@@ -163,7 +163,7 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 	if n.opts.WrapListener != nil {
 		ln = n.opts.WrapListener(ln)
 	}
-	n.wire = resp.NewServer(ln, n.wireLimits(), n.handler)
+	n.wire = resp.NewServer(ln, n.wireLimits(), boundedHandler{n.handler, n.clientMemory})
 	n.wire.Log, n.wire.RequestMemory, n.wire.NoEventLoops = n.log, n.budget.Bytes, n.settings.NoPorts()
 	n.watchSettings()
 	n.rebalancer.Reflect()

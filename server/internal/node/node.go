@@ -96,11 +96,12 @@ type Node struct {
 	transactions  *crossgroup.Coordinator
 	pipelineOrder atomic.Bool // the setting
 
-	memory   *memory.Limiter
-	budget   *memory.Budget
-	evictor  *evict.Evictor
-	applied  wait.Signal // wakes the evictor
-	pressure pressure.Monitor
+	memory       *memory.Limiter
+	clientMemory *memory.Clients
+	budget       *memory.Budget
+	evictor      *evict.Evictor
+	applied      wait.Signal // wakes the evictor
+	pressure     pressure.Monitor
 
 	certs       *certs.Files
 	peerAuth    *peer.Proof // nil: peers are not authenticated
@@ -127,6 +128,8 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.log = slog.New(levelFilter{cmp.Or(opts.LogHandler, slog.DiscardHandler), &n.level})
 	n.level.Set(s.Level())
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
+	n.clientMemory = &memory.Clients{Budget: n.budget, Limiter: n.memory, Count: n.countClients}
+	n.memory.Exclude(n.clientMemory.Heap)
 	n.blocker, n.observed = block.New(n.commandTable), observe.New(n.commandTable, time.Now)
 	shown := s.RedisConfig()
 	shown["requirepass"] = "" // CONFIG GET only shows whether there is one

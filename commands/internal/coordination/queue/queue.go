@@ -57,7 +57,7 @@ var Specs = []core.Spec{
 	},
 	{
 		Name: "schedulescan", Arity: -3, Flags: listing.Flags | core.SinceV3, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: scheduleScan,
-		Syntax:  "list cursor [MATCH pattern] [COUNT count] [WITHDUE]",
+		Syntax:  "list cursor [MATCH pattern] [COUNT count] [WITHDUE | SORTED]",
 		Summary: "Iterates over a queue's scheduled items.",
 	},
 	{

@@ -10,6 +10,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/internal/extension"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -167,13 +168,17 @@ func scheduledIn(tx *store.Tx, list string) *store.Hash {
 // scheduleScan lists a queue's scheduled items. MATCH applies to the ID.
 func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 	options, withDue := listing.CutOption(tx, args[1:], "withdue", 1)
+	var sorted []string
+	if tx.FeatureVersion() > store.FeatureV4 {
+		options, sorted = listing.CutOption(tx, options, "sorted", 1)
+	}
 	o, refusal := listing.Parse(options)
 	if refusal.IsError() {
 		return refusal
 	}
 	items, ids := scheduledIn(tx, args[1]), glob.NewMatcher(tx, o.Pattern)
 	found := handler.NewReply(tx, resp.ArrayKind, 0)
-	next := handler.ScanPage(tx, o, items.Scan, func(id, text string) {
+	visit := func(id, text string) {
 		if s := parseScheduled(text); ids.Fits(id) {
 			deadline := tx.WallTime(items.MemberExpiry(id))
 			fields := []resp.Reply{
@@ -188,14 +193,38 @@ func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 			if s.skipIfPending {
 				fields = append(fields, resp.Bulk("skip-if-pending"), resp.Int(1))
 			}
-			if withDue != nil {
+			if withDue != nil || sorted != nil {
 				due := deadline - s.postponed
 				fields = append(fields, resp.Bulk("due"), resp.Int(due), resp.Bulk("late"), resp.Int(max(0, tx.Now()-due)))
 			}
 			found.Add(resp.Map(fields...))
 		}
-	})
+	}
+	var next uint64
+	if sorted != nil {
+		next = scanByDeadline(tx, args[1], o, visit)
+	} else {
+		next = handler.ScanPage(tx, o, items.Scan, visit)
+	}
 	return ids.Reply(handler.ScanReply(next, found.Reply().Elems))
+}
+
+// scanByDeadline visits a page whose cursor is the number of earlier items.
+func scanByDeadline(tx *store.Tx, list string, o handler.ScanOptions, visit func(id, text string)) (next uint64) {
+	items, rank := scheduledIn(tx, list), uint64(0)
+	extension.Of(tx.Reserved()).EachScheduled(schedulePrefix+list, func(id string) bool {
+		switch {
+		case rank < o.Cursor:
+		case rank-o.Cursor == uint64(o.Count):
+			next = rank
+		default:
+			text, _ := items.Get(id)
+			visit(id, text)
+		}
+		rank++
+		return next == 0
+	})
+	return next
 }
 
 // ScheduledLists returns the lists of a database that have scheduled items.

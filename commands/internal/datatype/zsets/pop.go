@@ -6,7 +6,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/internal/storeext"
+	"coordd/internal/extension"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -72,7 +72,7 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 	}
 	left := z.Len() - (to - from)
 	if tx.FeatureVersion() > store.FeatureV4 {
-		storeext.Of(tx).RemoveRanks(args[1], from, to)
+		extension.Of(tx).RemoveRanks(args[1], from, to)
 	} else {
 		removeRanksV4(tx, args[1], z, from, to)
 	}
