@@ -35,7 +35,12 @@ func main() {
 	if len(sets) == 0 || *size < 10 {
 		log.Fatal("-only must name a data set, and -size must be at least 10")
 	}
-	err = withRedis(context.Background(), *program, func(redis system) error { return report(os.Stdout, sets, *size, redis) })
+	err = withRedis(context.Background(), *program, func(redis system) error {
+		if err := report(os.Stdout, sets, *size, redis); err != nil || !slices.ContainsFunc(sets, func(s dataSet) bool { return s.name == "zset" }) {
+			return err
+		}
+		return reportRemoval(os.Stdout, 1000**size, redis)
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

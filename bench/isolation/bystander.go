@@ -18,7 +18,7 @@ const (
 )
 
 // bystander holds a lock through the leader and a lease through the offender's node. On Redis
-// both are keys with a TTL.
+// both are keys with a TTL. It also reads a key of its own through the offender's node.
 type bystander struct {
 	done    chan struct{}
 	holders sync.WaitGroup
@@ -53,6 +53,8 @@ func startBystander(t cluster.T, s *system) *bystander {
 		}
 		b.holders.Go(func() { b.hold(c, what, renew, want) })
 	}
+	reader := dial(t, s.addr)
+	b.holders.Go(func() { b.read(reader) })
 	time.Sleep(renewInterval * 9 / 10) // so that the mistake meets the first renewal
 	return b
 }
@@ -89,7 +91,23 @@ func (b *bystander) hold(c *cluster.Client, what string, renew []string, want in
 	}
 }
 
-// stop returns the longest wait for a renewal, and what has gone wrong.
+// read only adds to the latency. The holders report the harm.
+func (b *bystander) read(c *cluster.Client) {
+	for err := error(nil); err == nil; {
+		select {
+		case <-b.done:
+			return
+		case <-time.After(renewInterval / 20):
+		}
+		sent := time.Now()
+		_, err = c.Do("GET", "bystander:unrelated")
+		b.mu.Lock()
+		b.worst = max(b.worst, time.Since(sent))
+		b.mu.Unlock()
+	}
+}
+
+// stop returns the longest wait for a renewal or read, and what has gone wrong.
 func (b *bystander) stop() (time.Duration, []string) {
 	time.Sleep(renewInterval) // followers may still be applying the mistake
 	close(b.done)

@@ -71,7 +71,7 @@ func measure(m mistake, start func(cluster.T) *system) (r result) {
 	p.Run(func() {
 		s := start(p)
 		stopCap := s.enforceCap(capFor(m.maxMemory))
-		c := &offender{t: p, addr: s.addr, leader: s.leader, redis: s.nodes == nil, seen: map[string]bool{}}
+		c := &offender{t: p, addr: s.addr, leader: s.leader, httpAddr: s.httpAddr, redis: s.nodes == nil, seen: map[string]bool{}}
 		if m.prepare != nil {
 			m.prepare(c)
 			clear(c.seen)

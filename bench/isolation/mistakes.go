@@ -42,7 +42,7 @@ func storeKeys(o *offender) {
 func clients(n int, p pipeline) []pipeline { return slices.Repeat([]pipeline{p}, n) }
 
 func mistakes() []mistake {
-	return slices.Concat(largeReplies(), fanOut(), largeWrites(), hiddenGrowth(), slowCommands(), slowTransactions())
+	return slices.Concat(largeReplies(), fanOut(), largeWrites(), hiddenGrowth(), slowCommands(), slowTransactions(), keptByTheNode(), backlogs())
 }
 
 func largeReplies() []mistake {

@@ -16,10 +16,11 @@ import (
 
 // offender is the careless client. It may use many connections at once.
 type offender struct {
-	t      cluster.T
-	addr   string
-	leader string
-	redis  bool
+	t        cluster.T
+	addr     string
+	leader   string
+	httpAddr string
+	redis    bool
 
 	lease   string // that prepare has granted
 	restart bool   // the mistake shows only after a restart

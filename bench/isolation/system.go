@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -16,15 +17,24 @@ import (
 // system is three coordd nodes or one Redis.
 type system struct {
 	addr      string // of the offender's server: a follower
+	httpAddr  string // of the same server
 	leader    string
 	nodes     []*cluster.Node // nil for Redis
 	processes []*cluster.Process
 }
 
 func startCoordd(t cluster.T, binary string, maxMemory int) *system {
-	c := cluster.Start(t, cluster.Options{Binary: binary, Args: []string{"--maxmemory", fmt.Sprint(maxMemory, "mb")}})
+	c := cluster.New(t, cluster.Options{Binary: binary, Args: []string{"--maxmemory", fmt.Sprint(maxMemory, "mb")}})
+	httpAddrs := map[*cluster.Node]string{}
+	for _, n := range c.Nodes {
+		httpAddrs[n] = fmt.Sprint("127.0.0.1:", cluster.FreePorts(t, 1))
+		n.Args = append(slices.Clip(n.Args), "--http-addr", httpAddrs[n])
+	}
+	c.StartAll(t)
+	c.WaitUpgraded(t)
 	leader := c.Leader(t)
-	s := &system{addr: c.Others(leader)[0].Addr, leader: leader.Addr, nodes: c.Nodes}
+	follower := c.Others(leader)[0]
+	s := &system{addr: follower.Addr, httpAddr: httpAddrs[follower], leader: leader.Addr, nodes: c.Nodes}
 	for _, n := range c.Nodes {
 		s.processes = append(s.processes, n.Process())
 	}

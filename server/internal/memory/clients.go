@@ -5,13 +5,15 @@ package memory
 const (
 	connectionBytes, connectionHeap = 10 << 10, 4900
 	blockedBytes, blockedHeap       = 16 << 10, 3900
+	// busyBytes is all that a connection takes while a command that does not block runs.
+	busyBytes = 21 << 10
 )
 
 const (
 	// clientShares is how many request budgets connections may use beside maxmemory.
 	clientShares = 4
-	// So many are always admitted, so that workers and operators are not locked out by idle connections.
-	minBlocked, minConnections = 256, 1000
+	// minBlocked are always admitted, so that idle connections do not lock workers out.
+	minBlocked = 256
 )
 
 // Clients bounds the memory of a node's connections. Up to an allowance it does not count against
@@ -38,8 +40,10 @@ func (c *Clients) AdmitsBlocked() bool {
 	return blocked <= minBlocked || needs <= c.allowance() || needs <= c.allowance()+c.Limiter.unused()/2
 }
 
-// AdmitsConnection goes by the memory that is in use, since TLS and names make connections differ.
+// AdmitsConnection reports whether all connections could run a command at once. What TLS and subscriptions
+// add counts against maxmemory.
 func (c *Clients) AdmitsConnection() bool {
 	open, _ := c.Count()
-	return open <= minConnections || !c.Limiter.exceedsBy(c.allowance()*7/4)
+	needs := int64(open * busyBytes)
+	return needs <= c.allowance() || needs <= 2*c.allowance()+c.Limiter.unused()
 }

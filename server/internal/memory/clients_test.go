@@ -15,13 +15,13 @@ func TestConnectionsDoNotFillTheNode(t *testing.T) {
 		l.check()
 	}
 
-	open, blocked = 9000, minBlocked
-	use(limit + 9000*connectionHeap/2)
+	open, blocked = 6500, minBlocked
+	use(limit + 6500*connectionHeap/2)
 	requireFull(t, l, false, "with many connections")
 	if !c.AdmitsConnection() || !c.AdmitsBlocked() {
 		t.Error("idle connections lock others out")
 	}
-	if blocked++; c.AdmitsBlocked() {
+	if blocked = 2000; c.AdmitsBlocked() {
 		t.Error("a further client may block")
 	}
 	open, blocked = 1, 0
@@ -34,7 +34,7 @@ func TestConnectionsDoNotFillTheNode(t *testing.T) {
 	if !c.AdmitsConnection() {
 		t.Error("an operator is locked out")
 	}
-	if open = minConnections + 1; c.AdmitsConnection() {
+	if open = 4000; c.AdmitsConnection() {
 		t.Error("connections are admitted without memory")
 	}
 }

@@ -101,19 +101,14 @@ func (l *Limiter) counted() heap {
 	return heap{live: h.live - min(n, h.live), all: h.all - n, overhead: h.overhead + n/4*5}
 }
 
-// unused returns how many bytes are left below the limit, if there is one.
+// unused returns how many bytes are left below the limit, which is negative above it, or 0 without one.
 func (l *Limiter) unused() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return int64(l.limit - min(l.limit, l.counted().live))
-}
-
-// exceedsBy reports whether there is a limit, and the live heap and the stacks are so many bytes above it.
-func (l *Limiter) exceedsBy(bytes int64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	h := l.read()
-	return l.limit > 0 && h.live+h.overhead > l.limit+uint64(bytes)
+	if l.limit == 0 {
+		return 0
+	}
+	return int64(min(l.limit, math.MaxInt64/2)) - int64(l.counted().live)
 }
 
 // Full reports whether the limit is exceeded.

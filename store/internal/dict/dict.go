@@ -5,6 +5,7 @@
 package dict
 
 import (
+	"slices"
 	"strings"
 
 	"coordd/store/internal/trie"
@@ -83,6 +84,20 @@ func Delete[V any](d *Dict[V], key string) bool {
 	}
 	trie.Remove(&d.pairs, pos, key)
 	return true
+}
+
+// DeleteAll removes keys, which must be present. Their cache misses overlap.
+func DeleteAll[V any](d *Dict[V], keys []string) {
+	var positions [trie.MaxPrefetch]uint64
+	for some := range slices.Chunk(keys, len(positions)) {
+		for i, key := range some {
+			positions[i] = trie.Hash(key)
+		}
+		trie.Prefetch(&d.pairs, positions[:len(some)])
+		for i, key := range some {
+			trie.Remove(&d.pairs, positions[i], key)
+		}
+	}
 }
 
 // DeleteFunc removes the keys for which del returns true.
