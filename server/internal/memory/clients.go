@@ -1,12 +1,12 @@
 package memory
 
 // What a connection keeps, with its goroutine's stack, and what it keeps in addition while it is
-// blocked. Both have the part that is on the heap beside them. See bench/COSTS.md.
+// blocked. Both have the part that is on the heap beside them.
 const (
 	connectionBytes, connectionHeap = 10 << 10, 4900
 	blockedBytes, blockedHeap       = 16 << 10, 3900
-	// busyBytes is all that a connection takes while a command that does not block runs.
-	busyBytes = 21 << 10
+	// busyBytes is all that a connection takes while a command runs, with the deepest stack.
+	busyBytes = 28 << 10
 )
 
 const (

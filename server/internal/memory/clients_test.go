@@ -15,8 +15,8 @@ func TestConnectionsDoNotFillTheNode(t *testing.T) {
 		l.check()
 	}
 
-	open, blocked = 6500, minBlocked
-	use(limit + 6500*connectionHeap/2)
+	open, blocked = 4500, minBlocked
+	use(limit + 4500*connectionHeap/2)
 	requireFull(t, l, false, "with many connections")
 	if !c.AdmitsConnection() || !c.AdmitsBlocked() {
 		t.Error("idle connections lock others out")
@@ -34,7 +34,7 @@ func TestConnectionsDoNotFillTheNode(t *testing.T) {
 	if !c.AdmitsConnection() {
 		t.Error("an operator is locked out")
 	}
-	if open = 4000; c.AdmitsConnection() {
+	if open = 3000; c.AdmitsConnection() {
 		t.Error("connections are admitted without memory")
 	}
 }
