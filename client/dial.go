@@ -70,7 +70,7 @@ type Client struct {
 // Dial connects to the cluster that the nodes at addrs (host:port) belong to. It fails if none
 // of them answers. ctx applies only to this call.
 //
-// The other nodes are discovered if the user may run SENTINEL or CLUSTER NODES. Otherwise only
+// The other nodes are discovered if the user may run SENTINEL MASTERS and SENTINELS, or CLUSTER NODES. Otherwise only
 // addrs are used.
 func Dial(ctx context.Context, addrs []string, cfg DialConfig) (*Client, error) {
 	return cfg.connect(ctx, addrs, false)

@@ -28,7 +28,7 @@ func batchEngine() *commands.Engine {
 	})
 	table := commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{work}})...)
 	e := commands.NewEngine(table, store.New(enginetest.Slot))
-	enginetest.Apply(e, 1, "SETRANGE big 99999 x", "RPUSH list"+strings.Repeat(" 1", 200_000), "SADD set a")
+	enginetest.Apply(e, 1, "SETRANGE big 99999 x", "RPUSH list"+strings.Repeat(" 1", 200_000), "RPUSH short"+strings.Repeat(" 1", 60_000), "SADD set a")
 	return e
 }
 
@@ -84,7 +84,7 @@ func TestApplyStopsAndDefersBatches(t *testing.T) {
 			[]string{"2 :1500000", "2 :1500000", "2 :1500000", "0 :1 $100000"},
 		},
 		{"a deferred batch goes first", [][]byte{batchOf(slow, "WORK"), batchOf(senior, "WORK")}, []string{"0", "0 +OK"}},
-		{"SORT is work", [][]byte{batchOf(slow, "LTRIM list 0 59999", "SORT list LIMIT 0 0 STORE out", "INCR n")}, []string{"0 +OK :0"}},
+		{"SORT is work", [][]byte{batchOf(slow, "SORT short LIMIT 0 0 STORE out", "INCR n")}, []string{"0 :0"}},
 	} {
 		if got := applyBatches(batchEngine(), c.batches...); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.why, got, c.want)

@@ -20,7 +20,7 @@ const (
 // awaitExpiry returns when all that is due by the present log time has been removed.
 func (e *Engine) awaitExpiry() {
 	var first, last int64 // log times
-	for moved := time.Now(); time.Since(moved) < expiryStall; time.Sleep(expiryPoll) {
+	for stalled := time.Duration(0); stalled < expiryStall; stalled += expiryPoll {
 		var now, next int64
 		e.Inspect(0, func(tx *store.Tx) { now, next = tx.LogTime(), extension.Of(tx).NextExpiry() })
 		if first == 0 {
@@ -30,8 +30,9 @@ func (e *Engine) awaitExpiry() {
 			return
 		}
 		if now != last {
-			last, moved = now, time.Now()
+			last, stalled = now, 0
 		}
+		time.Sleep(expiryPoll)
 	}
 	e.views.stalledAt.Store(last)
 }

@@ -20,6 +20,7 @@ type toy struct {
 	mu    sync.Mutex // guards all below
 	lists map[string][]string
 	until []int64 // rising
+	now   int64   // of the last entry
 }
 
 func newToy() *toy { return &toy{lists: map[string][]string{}} }
@@ -27,6 +28,7 @@ func newToy() *toy { return &toy{lists: map[string][]string{}} }
 func (t *toy) Apply(_ uint64, now int64, cmds [][]byte) [][]byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.now = now
 	for range 2 {
 		if len(t.until) > 0 && t.until[0] <= now {
 			t.until = t.until[1:]

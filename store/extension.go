@@ -22,6 +22,14 @@ func (tx extendedTx) HasValue(key string, sum uint64, digest func(string) uint64
 	return e != nil && e.kind() != StringType && e.collection().hasValue(sum, digest)
 }
 
+func (tx extendedTx) Detach(key string, from func(lease string) bool) {
+	for _, l := range tx.leasedIn(key) {
+		if from(l.id) {
+			tx.Attachments().Set(l.Attachment, "")
+		}
+	}
+}
+
 func (tx extendedTx) MetOverdue() (met bool) {
 	met, tx.turn.metOverdue = tx.turn.metOverdue, false
 	return met

@@ -38,6 +38,8 @@ func onePath(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || args[0] == "" {
 			return usagef(cmd, "%s needs %s", cmd.CommandPath(), what)
+		} else if urlPassword.MatchString(args[0]) {
+			return usagef(cmd, "%s needs %s, not a URL", cmd.CommandPath(), what)
 		}
 		return noArguments(cmd, args[1:])
 	}

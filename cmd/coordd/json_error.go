@@ -23,7 +23,7 @@ func reportAsJSON(cmd *cobra.Command, args []string, err error) error {
 	if err == nil || errors.As(err, new(reportedError)) || !hasJSONFlag(cmd, args) {
 		return err
 	}
-	report := map[string]any{"ok": false, "error": err.Error()}
+	report := map[string]any{"ok": false, "error": withoutPasswords(err.Error(), args)}
 	if name := cmd.Name(); (name == "backup" || name == "export") && slices.Contains(args, stdio) {
 		// Standard output holds the data, and a second message would spoil the JSON.
 		return errors.Join(exitStatusOf(err), remote.NewJSONEncoder(cmd.ErrOrStderr()).Encode(report))

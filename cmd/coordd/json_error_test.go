@@ -39,3 +39,22 @@ func TestErrorsAsJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsHideThePasswordsOfURLs(t *testing.T) {
+	for _, password := range []string{"hunter2", `hunter2"x`, "hunter2,x", "hunter2@x", "hunter2/x", "hunter2%zz"} {
+		url := "redis://ops:" + password + "@127.0.0.1:" + fmt.Sprint(freePort(t, 1))
+		for _, line := range []string{
+			"URL", "status URL", "status --json URL", "status --addr URL", "status --json --addr URL", "status -p URL", "status -h URL", "status --url=URL",
+			"serve --addr URL", "serve --join URL", "serve --log-format json --peer-addr URL", "check --json URL", "import --json URL",
+		} {
+			var out strings.Builder
+			args := strings.Fields(strings.ReplaceAll(line, "URL", url))
+			if err := run(t.Context(), args, &out, &out); err != nil {
+				printError(&out, args, err)
+			}
+			if out.Len() == 0 || strings.Contains(out.String(), "hunter2") {
+				t.Errorf("coordd %s: %s", args, &out)
+			}
+		}
+	}
+}

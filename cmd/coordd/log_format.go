@@ -6,6 +6,9 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"coordd/server/standalone"
@@ -13,11 +16,30 @@ import (
 
 // printError writes the error that ends the command line args.
 func printError(w io.Writer, args []string, err error) {
+	text := withoutPasswords(err.Error(), args)
 	if errors.As(err, new(standalone.JSONError)) || asksForJSON(withCommand(args)) {
-		jsonLogger(w).Error(err.Error()) // #nosec G706 -- JSON escapes it
+		jsonLogger(w).Error(text) // #nosec G706 -- JSON escapes it
 	} else {
-		fmt.Fprintln(w, "coordd:", err)
+		fmt.Fprintln(w, "coordd:", text)
 	}
+}
+
+var urlPassword = regexp.MustCompile(`(://[^\s:/@]*:)\S+@`)
+
+// withoutPasswords hides those of URLs. An error may have quoted an input, or split it at a comma.
+func withoutPasswords(text string, args []string) string {
+	for _, input := range slices.Concat(args, os.Environ()) {
+		_, rest, _ := strings.Cut(input[:max(0, strings.LastIndexByte(input, '@'))], "://")
+		user, password, _ := strings.Cut(rest, ":")
+		quoted := strings.TrimSuffix(strconv.Quote(password)[1:], `"`)
+		first, _, _ := strings.Cut(password, ",")
+		for _, shown := range []string{password, quoted, first} {
+			if shown != "" {
+				text = strings.ReplaceAll(text, "://"+user+":"+shown, "://"+user+":xxxxx")
+			}
+		}
+	}
+	return urlPassword.ReplaceAllString(text, "${1}xxxxx@")
 }
 
 // asksForJSON finds log-format in a command line that may not parse.

@@ -23,7 +23,7 @@ const tries = 100
 func (u *Users) change(c *commands.Client, args []string, f func(users map[string]*User) (rules map[string]string, refusal resp.Reply)) resp.Reply {
 	for range tries {
 		u.mu.Lock()
-		index, users := u.index, u.users
+		index, users, stored, defaultRules := u.index, u.users, u.areStored, u.defaultRules()
 		u.mu.Unlock()
 		if refusal := u.Still(c, args); refusal.IsError() {
 			return refusal
@@ -32,8 +32,9 @@ func (u *Users) change(c *commands.Client, args []string, f func(users map[strin
 		if refusal.IsError() || len(rules) == 0 {
 			return refusal
 		}
-		if index == 0 && u.filed { // from now on the cluster decides about all of them
+		if !stored && u.filed { // from now on the cluster decides about all of them
 			own := maps.Clone(u.own)
+			own[commands.DefaultUser] = defaultRules
 			maps.Copy(own, rules)
 			rules = own
 		}
@@ -225,7 +226,7 @@ func (u *Users) parseFile(file, content string) (rules map[string]string, wrong 
 		rules[user.name] = user.String()
 	}
 	if rules[commands.DefaultUser] == "" {
-		rules[commands.DefaultUser] = "on nopass sanitize-payload ~* &* +@all"
+		rules[commands.DefaultUser] = openFiledRules
 	}
 	return rules, wrong
 }

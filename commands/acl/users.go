@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/extension"
 	"coordd/resp"
 )
 
@@ -71,9 +72,14 @@ type Users struct {
 	open         atomic.Bool // clients are let in without a password
 	passwordless atomic.Bool // the user default takes any password
 
-	mu    sync.Mutex // guards the two below; held while connections are told what they may do
+	usersExtension
+
+	mu    sync.Mutex // guards all below; held while connections are told what they may do
 	index uint64     // of the entry of the log that decided last
 	users map[string]*User
+
+	remembered                 string // see rememberedName
+	areStored, defaultIsStored bool
 }
 
 // New makes the users of a node that starts: there is none before Start.
@@ -83,6 +89,7 @@ func New(cfg Config) (*Users, error) {
 		return nil, errors.New("acl: every field of Config but Password must be set")
 	}
 	u := &Users{cfg: cfg}
+	u.usersExtension = extension.New[extension.Users](extendedUsers{u})
 	u.words = sync.OnceValue(func() *vocabulary { return newVocabulary(cfg.Table()) })
 	return u, nil
 }
@@ -92,7 +99,7 @@ func New(cfg Config) (*Users, error) {
 // table of commands must be there by then. An error tells what is wrong with the
 // file.
 func (u *Users) Start() error {
-	u.own = map[string]string{commands.DefaultUser: "on nopass ~* &* +@all"}
+	u.own = map[string]string{commands.DefaultUser: openRules}
 	if u.cfg.Password != "" {
 		u.own[commands.DefaultUser] = "on #" + hashOf(u.cfg.Password) + " ~* &* +@all"
 	}
@@ -129,19 +136,23 @@ func (u *Users) Adopt(d Decided) {
 	if d.Index < u.index {
 		return
 	}
-	next, rules := map[string]*User{}, d.Users
-	if d.Index == 0 {
-		rules = u.own
+	u.remembered, u.defaultIsStored = d.Users[rememberedName], d.Users[commands.DefaultUser] != ""
+	u.areStored = d.Index > 0 && len(d.Users) > min(len(u.remembered), 1)
+	rules := maps.Clone(u.own)
+	if u.areStored {
+		rules = maps.Clone(d.Users)
 	}
+	delete(rules, rememberedName)
+	if !u.defaultIsStored {
+		rules[commands.DefaultUser] = u.defaultRules()
+	}
+	next := map[string]*User{}
 	for name, text := range rules {
 		if was := u.users[name]; was != nil && was.String() == text {
 			next[name] = was
 		} else {
 			next[name] = u.stored().parse(name, text)
 		}
-	}
-	if next[commands.DefaultUser] == nil {
-		next[commands.DefaultUser] = u.stored().parse(commands.DefaultUser, u.own[commands.DefaultUser])
 	}
 	u.index, u.users = d.Index, next
 	first := next[commands.DefaultUser]

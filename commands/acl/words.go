@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/once"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -128,13 +129,14 @@ func (u *Users) dryRun(_ *commands.Client, args []string) resp.Reply {
 	if user == nil {
 		return resp.Error("ERR User '" + resputil.OneLine(args[2]) + "' not found")
 	}
+	head, words := commands.CutOnce(words) // which needs no permission of its own
 	spec, refusal := u.cfg.Table().Resolve(words)
 	switch {
 	case spec == nil && strings.HasPrefix(refusal.Str, "ERR wrong number of arguments"):
 		return refusal
 	case spec == nil:
 		return resp.Error("ERR Command '" + resputil.OneLine(words[0]) + "' not found")
-	case user.judge == nil:
+	case user.judge == nil, once.IsAcknowledgement(head, words):
 		return resp.OK
 	}
 	why, ok := user.judge.Judge(spec, words)

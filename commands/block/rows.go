@@ -57,6 +57,7 @@ func (b *Blocker) Groups() []commands.Group {
 		row(lateName, -4, "Times out blocked clients that have no result.", b.late),
 		row(unwaitName, -4, "Removes clients from the wait queue.", b.unwait),
 		row(heardName, -4, "Acknowledges the replies to blocked clients.", b.heard),
+		row(enterName, -4, "Adds a client to the wait queue of a lock.", b.enterInTurn),
 		row(ForgetName, 3, "Removes a node's clients from the wait queues.", b.forget),
 		{
 			Name: positionName, Arity: -4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.position,

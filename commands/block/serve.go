@@ -121,18 +121,32 @@ func (s *serving) turns(w *waiter) (t commands.Turns, args []string, inTurn bool
 // enter gives a client its place in its queues, unless its command refuses that.
 func (s *serving) enter(w *waiter) (refusal resp.Reply) {
 	w.place = s.behindAll()
-	if t, args, inTurn := s.turns(w); inTurn {
-		taken, refusal := t.Enter(s.root.On(w.db), args, w.place)
-		if refusal.IsError() {
-			return refusal
+	if _, args, inTurn := s.turns(w); inTurn {
+		request := commands.Request{User: commands.DecodeRequest(w.args).User, Command: append([]string{enterName, w.place}, args...)}.Encode()
+		taken := s.table.Lookup(request[0]).Data(s.root.On(w.db), request)
+		if taken.IsError() {
+			return taken
 		}
-		w.place = taken
+		w.place = taken.Str
 	}
 	s.add(w)
 	for _, q := range queuesOf(s.table, w.db, w.args) {
 		s.push(q, w.place)
 	}
 	return resp.Reply{}
+}
+
+// "coordd.enter place command..." is commands.Turns.Enter as a command, so that it can run under a user's
+// rules. It is never in a log.
+const enterName = "coordd.enter"
+
+func (b *Blocker) enterInTurn(tx *store.Tx, args []string) resp.Reply {
+	t, _ := commands.TurnsOf(b.table().Lookup(args[2]))
+	taken, refusal := t.Enter(tx, args[2:], args[1])
+	if refusal.IsError() {
+		return refusal
+	}
+	return resp.Bulk(taken)
 }
 
 // leave takes a client out of its queues, and has those behind it looked at.

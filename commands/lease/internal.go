@@ -2,8 +2,10 @@ package lease
 
 import (
 	"slices"
+	"strings"
 
 	"coordd/commands"
+	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -35,9 +37,14 @@ func (h *handlers) internalSpecs() []commands.Spec {
 
 func (h *handlers) runAs(tx *store.Tx, wrapped []string) resp.Reply {
 	user, args := commands.UnwrapLease(wrapped)
+	rules, restricted := tx.Caller().(commands.Judge)
 	defer tx.CalledBy(tx.Caller())
 	tx.CalledBy(user)
-	return h.Table().Run(tx, args)
+	reply := h.Table().Run(tx, args)
+	if restricted && strings.EqualFold(args[1], "info") {
+		return core.HideAttachments(rules, reply)
+	}
+	return reply
 }
 
 func owner(tx *store.Tx, args []string) resp.Reply {

@@ -163,7 +163,7 @@ func (r *rig) registered() []string {
 	for g := range r.Logs {
 		r.nodes[0].engines[g].Inspect(0, func(tx *store.Tx) {
 			for k := range kinds {
-				for _, name := range censusOf(tx).names(kind(k), nil) {
+				for _, name := range censusOf(tx).names(kind(k), new(commands.NewMatcher(tx, "*"))) {
 					all = append(all, fmt.Sprintf("%d: %s %s %d", g, kinds[k:k+1], name, censusOf(tx).of(topicName{kind(k), name})))
 				}
 			}

@@ -28,6 +28,7 @@ func TestLongCommandsAreCounted(t *testing.T) {
 		return 'made'`, `"made"`)
 	const steps = 16_000
 	r.lower(steps, DefaultMaxMemory)
+	twice := func(call string) string { return call + ") redis.call(" + call } // the first removal is prepaid
 	for call, counted := range map[string]bool{
 		"'keys', 'x'": true,
 		"'scan', 0, 'match', 'x', 'count', 20000":                               true,
@@ -60,7 +61,7 @@ func TestLongCommandsAreCounted(t *testing.T) {
 		"'hscan', 'near', 0, 'match', '*' .. string.rep('a', 1000) .. 'b'":      true,
 		"'xpending', 'stream', 'g', 'idle', 10000, '-', '+', 1":                 true,
 		"'xpending', 'stream', 'g'":                                             false,
-		"'zrangestore', 'part', 'zset', 0, 499":                                 true,
+		twice("'zrangestore', 'part', 'zset', 0, 499"):                          true,
 		"'zrangestore', 'small', 'zset', 0, 9":                                  false,
 		"'pick', 'zset', 'hash', 'x'":                                           true,
 		"'bitcount', 'bits'":                                                    true,

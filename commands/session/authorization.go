@@ -3,11 +3,13 @@ package session
 import (
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
+	"coordd/store"
 )
 
 // authorizer holds what a connection's current command was authorized with.
@@ -58,27 +60,40 @@ func (a *authorizer) authorizeQueued(q *txn.Command) string {
 }
 
 // wrap returns a command of an op as its group takes it: a LEASE command with the identity of
-// its user, SCHEDULE with its zone, and a script or listing with the rules of a restricted one.
+// its user, SCHEDULE with its zone, and some with the rules of a restricted one.
 // view selects the read-only form.
 func (c *connection) wrap(o *op, spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
 	if spec.Is(trait.NamesZone | trait.Fence | trait.LeaseDo) {
 		args = commands.ResolveZone(args, time.Now)
 	}
-	switch {
-	case spec.Is(trait.Lease):
+	wrapped := args
+	if spec.Is(trait.Lease) {
 		user := c.node.Table.NewLeaseUser(c.state.User, o.rules)
 		user.Confirmed = spec.Is(trait.LeaseDo) && o.leased
 		if spec.Is(trait.GrantsLease) {
 			user.Seed = rand.Uint64()
 		}
-		args = user.Wrap(view, args)
-	case o.rules != nil && (spec.Is(trait.Listing) || c.node.Table.RunsProgram(spec, args)):
+		wrapped = user.Wrap(view, args)
+	}
+	if o.rules != nil && c.needsRules(spec, args) {
 		user := []string{o.rules.Name(), o.rules.Rules(), c.node.Users.Origin(), strconv.FormatUint(c.client.ID(), 10)}
-		args = commands.Request{User: user, View: view, Command: args}.Encode()
-	default:
+		wrapped = commands.Request{User: user, View: view, Command: wrapped}.Encode()
+	}
+	if len(wrapped) == len(args) {
 		return spec, args
 	}
-	return c.node.Table.Lookup(args[0]), args
+	return c.node.Table.Lookup(wrapped[0]), wrapped
+}
+
+// needsRules reports whether the result of a command depends on which keys its user may use. From feature
+// version 5 that includes the attachments of COPY and LEASE INFO, and the deadlocks of LOCK.
+func (c *connection) needsRules(spec *commands.Spec, args []string) bool {
+	if !spec.Is(trait.Lease) && (spec.Is(trait.Listing) || c.node.Table.RunsProgram(spec, args)) {
+		return true
+	}
+	inner := commands.DecodeRequest(args).Inner[0]
+	return (spec.Name == "lease|info" || strings.EqualFold(inner, "copy") || strings.EqualFold(inner, "lock") && c.node.blocks(spec, args)) &&
+		c.node.Replication.FeatureVersion() > store.FeatureV4
 }
 
 // recheckChannels ends a connection that lost the permission for a channel while it was

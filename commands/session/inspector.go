@@ -53,7 +53,7 @@ type Inspection struct {
 	owner   *Inspector
 	session *Session
 	wire    *replyBuffer
-	pipelining
+	*pipelining
 }
 
 // pipelining runs several commands as Do runs one. It fails if their replies exceed maxBytes.
@@ -77,7 +77,7 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 	})
 	i.active.Add(1)
 	opened := &Inspection{owner: i, session: h.open(w, client), wire: w}
-	opened.pipelining = extension.New(opened.doAll)
+	opened.pipelining = new(extension.New(opened.doAll))
 	return opened, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"coordd/commands"
+	"coordd/commands/internal/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -28,9 +29,10 @@ func (s *Session) lease(p *pipeline, spec *commands.Spec, args []string) {
 			s.node.Leases.Revoked(s.exec.requestContext(), args[2])
 		default:
 			info, err := s.node.Leases.CompleteInfo(s.exec.requestContext(), args[2], reply)
-			if reply = info; err != nil {
+			if err != nil {
 				return s.node.failures().Reply(err, false)
 			}
+			return core.HideAttachments(s.client.Judge(), info)
 		}
 		return reply
 	}

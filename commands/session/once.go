@@ -2,12 +2,12 @@ package session
 
 import (
 	"strconv"
-	"strings"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
+	"coordd/internal/once"
 	"coordd/ring"
 )
 
@@ -85,12 +85,8 @@ func refusalCommand(table *commands.Table, text string) (*commands.Spec, []strin
 
 func isRefusal(spec *commands.Spec) bool { return spec.Name == commands.RefuseName }
 
-// isAcknowledgement recognizes "ONCE session n n PERSIST session", with which a client drops its
-// records in all groups. It acknowledges itself, so it never runs and needs no permission.
-// Release 0.3.0 gives it the same meaning in one group.
 func isAcknowledgement(request []string) bool {
-	head, args := commands.CutOnce(request)
-	return head != nil && head[1] == head[2] && len(args) == 2 && args[1] == head[0] && strings.EqualFold(args[0], "persist")
+	return once.IsAcknowledgement(commands.CutOnce(request))
 }
 
 // acknowledgement returns nil for a request that takes the usual path, if only to be refused.

@@ -78,6 +78,13 @@ func reshardTo(t *testing.T, c *sim.Cluster, groups int) {
 	t.Helper()
 	c.Nodes[0].Do(t, "CLUSTER", "RESHARD", "START", fmt.Sprint(groups))
 	c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: len(c.Nodes), Replicas: 1, Groups: groups})
+	cluster.Poll(t, failoverTime, "the reshard to end", func() error { // which is one entry after its last move
+		plan, err := c.Nodes[0].Reshard("STATUS")
+		if err == nil && plan.Running() {
+			return fmt.Errorf("%+v", plan)
+		}
+		return err
+	})
 }
 
 // keysOfGroups returns a hash tag for each group of a new cluster.

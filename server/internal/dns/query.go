@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"github.com/miekg/dns"
@@ -23,6 +24,7 @@ type query struct {
 // parseQuery returns nil for a packet that gets no reply. The reply has an Rcode if the query is invalid.
 func parseQuery(packet []byte, tcp bool) *query {
 	var request dns.Msg
+	packet, optionsFit := withoutOptions(packet)
 	err := request.Unpack(packet)
 	if len(packet) < headerBytes || request.Response { // replying to replies could loop
 		return nil
@@ -41,7 +43,7 @@ func parseQuery(packet []byte, tcp bool) *query {
 		q.reply.Rcode = dns.RcodeNotImplemented
 	case err != nil, len(request.Question) != 1, request.Question[0].Qclass == 0: // Unpack accepts a question that is cut short
 		q.reply.Rcode, q.reply.Question = dns.RcodeFormatError, nil
-	case !validOptions(&request):
+	case !optionsFit, !validOptions(&request):
 		q.reply.Rcode = dns.RcodeFormatError
 	case q.edns && opt.Version() != 0:
 		q.reply.Rcode = dns.RcodeBadVers
@@ -51,6 +53,35 @@ func parseQuery(packet []byte, tcp bool) *query {
 		q.reply.Authoritative = true
 	}
 	return q
+}
+
+// withoutOptions empties the OPT record, since this server implements no option and must ignore them all
+// (RFC 6891, 6.1.2), whereas Unpack fails on some. fit reports whether their lengths add up.
+func withoutOptions(packet []byte) (stripped []byte, fit bool) {
+	if len(packet) < headerBytes {
+		return packet, true
+	}
+	number := func(at int) int { return int(binary.BigEndian.Uint16(packet[at:])) }
+	const questionBytes, recordBytes, optionBytes = 4, 10, 4 // after the name, and before the data
+	questions, at := number(4), headerBytes
+	for i := range questions + number(6) + number(8) + number(10) {
+		_, end, err := dns.UnpackDomainName(packet, at)
+		if at = end + questionBytes; err == nil && i < questions {
+			continue
+		}
+		data := end + recordBytes
+		if err != nil || data > len(packet) || data+number(data-2) > len(packet) {
+			break
+		}
+		if at = data + number(data-2); number(end) == int(dns.TypeOPT) {
+			next := data
+			for next+optionBytes <= at {
+				next += optionBytes + number(next+2)
+			}
+			return slices.Concat(packet[:data-2], []byte{0, 0}, packet[at:]), next == at
+		}
+	}
+	return packet, true
 }
 
 func isServed(q dns.Question) bool {

@@ -196,6 +196,22 @@ func TestInvalidQueries(t *testing.T) {
 	}
 }
 
+func TestOptionsAreIgnored(t *testing.T) {
+	for code := range uint16(30) {
+		for length := range 24 {
+			m := question("web.coordd. A").SetEdns0(1232, false)
+			m.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_LOCAL{Code: code, Data: []byte(strings.Repeat("\xff", length))}}
+			packet, _ := m.Pack()
+			for _, want := range []int{dns.RcodeSuccess, dns.RcodeFormatError} {
+				if q := parseQuery(packet, false); q.reply.Rcode != want || !q.edns {
+					t.Fatalf("option %d of %d bytes: %+v, want code %d with OPT", code, length, q, want)
+				}
+				packet[len(packet)-length-1]++ // now longer than its record
+			}
+		}
+	}
+}
+
 func FuzzQuery(f *testing.F) {
 	s := start(f)
 	for _, text := range []string{"web.coordd. A", "_medium._tcp.coordd. SRV", "10-0-0-1-80.ip.coordd. ANY"} {

@@ -172,6 +172,7 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 	}
 	n.wired.Store(true)
 	n.startTasks()
+	n.shared.ForgetPasswordIfAlone()
 	n.tasks.Go(func() {
 		if err := n.wire.Serve(); err != nil {
 			n.stop(fmt.Errorf("client port: %w", err))

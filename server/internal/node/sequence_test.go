@@ -65,6 +65,9 @@ func sequenceCases(t *testing.T) map[string][]costCase {
 	for kind, more := range readCases(t, "testdata/sequence_cases.txt", 2) {
 		cases[kind] = append(cases[kind], more...)
 	}
+	for _, kind := range []string{"leases", "scripts", "channels"} { // these are not values of keys
+		delete(cases, kind)
+	}
 	return cases
 }
 

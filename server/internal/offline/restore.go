@@ -29,7 +29,7 @@ type Restored struct {
 const (
 	clockWarning = "this machine's clock is earlier than the data, so fencing tokens were advanced as if the data were a year old; check the clock"
 	authWarning  = "the old cluster's password came from requirepass or aclfile, which a backup does not contain; " +
-		"start every node with that setting, or clients will need no password"
+		"start every node with that setting, or clients may need no password"
 )
 
 func (r *Restored) warn(text string) {

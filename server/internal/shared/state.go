@@ -98,6 +98,7 @@ func (s *State) Run(ctx context.Context) {
 	var renewals sync.WaitGroup
 	defer renewals.Wait()
 	renewals.Go(func() { s.Lease.Run(ctx) })
+	renewals.Go(func() { s.rememberDefaultUser(ctx) })
 	for running := true; running && !s.tables.Exist(); running = wait.Sleep(ctx, migrateInterval) {
 		if s.raft.Leads(shards.First) && s.raft.FeatureVersion() >= store.FeatureV2 {
 			attempt, cancel := context.WithTimeout(ctx, s.raft.RequestTimeout)

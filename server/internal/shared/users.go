@@ -7,9 +7,12 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/acl"
+	"coordd/internal/extension"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/textfile"
+	"coordd/store"
 )
 
 // refreshTimeout bounds how long a failing login waits for ACL changes from other nodes.
@@ -70,12 +73,32 @@ func (s *State) saveUsers(content string) error {
 	return textfile.Replace(s.cfg.Settings.ACLFile, content)
 }
 
+// rememberDefaultUser has the cluster keep this node's password, once for each start, so that nodes with
+// different passwords do not take turns.
+func (s *State) rememberDefaultUser(ctx context.Context) {
+	users := extension.Of(s.Users)
+	if users.UsesRemembered() {
+		s.cfg.Log.Warn("this node has no requirepass or aclfile, so it requires the password of the nodes that have; " +
+			`to remove the password, run CONFIG SET requirepass ""`)
+	}
+	for running := s.cfg.Settings.Requirepass != "" || s.cfg.Settings.ACLFile != "" || len(s.cfg.Settings.Users) > 0; running; {
+		running = (s.raft.FeatureVersion() <= store.FeatureV4 || !users.Remember()) && wait.Sleep(ctx, migrateInterval)
+	}
+}
+
+// ForgetPasswordIfAlone lets a cluster of one node, without stored users, drop its password with the setting.
+func (s *State) ForgetPasswordIfAlone() {
+	if users := extension.Of(s.Users); users.UsesRemembered() && !users.AreStored() && len(s.nodeIDs()) == 1 {
+		users.Forget()
+	}
+}
+
 // WarnAboutUsers logs passwords that do not protect the node. The users must have
 // been loaded.
 func (s *State) WarnAboutUsers() {
 	conf, open := s.cfg.Settings, s.Users.Open()
 	ignored := conf.Requirepass != "" && !s.Users.IsDefaultPassword(conf.Requirepass)
-	stored := s.Users.Index() > 0
+	stored := extension.Of(s.Users).AreStored()
 	switch {
 	case ignored && stored:
 		s.cfg.Log.Warn("requirepass has no effect: the users stored in the cluster take precedence; use CONFIG SET requirepass", "password_required", !open)

@@ -1,6 +1,8 @@
 package calendar
 
 import (
+	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -98,4 +100,58 @@ func TestAnyAcceptedInputFiresLater(t *testing.T) {
 			t.Fatalf("fires at %d", expr.Next(z, now))
 		}
 	})
+}
+
+// Every range and step of every field means the list that counting gives. A range that wraps keeps its step.
+func TestRangesAndSteps(t *testing.T) {
+	for field, r := range fieldRanges() {
+		parse := func(part string) (Cron, error) {
+			fields := strings.Fields("* * * * *")
+			fields[field] = part
+			return Parse(strings.Join(fields, " "))
+		}
+		check := func(part string, from, to, step int) {
+			var values []string
+			for v, n := from, 0; ; v, n = v+1, n+1 {
+				if v > r.last {
+					v = r.first
+				}
+				if n%step == 0 {
+					values = append(values, strconv.Itoa(v))
+				}
+				if v == to {
+					break
+				}
+			}
+			got, err := parse(part)
+			want, _ := parse(strings.Join(values, ","))
+			if err != nil {
+				t.Fatalf("field %d, %s: %v", field, part, err)
+			}
+			for at, i := int64(1e9), 0; i < min(len(values), 8); i++ {
+				next := want.Next(Zone{}, at)
+				if got.Next(Zone{}, at) != next {
+					t.Fatalf("field %d: %s differs from %v after %d", field, part, values, at)
+				}
+				at = next
+			}
+		}
+		for _, step := range []int{1, 2, 5, r.last, r.last + 1, 1000} {
+			check(fmt.Sprint("*/", step), r.first, r.last, step)
+			for from := r.first; from <= r.last; from++ {
+				check(fmt.Sprint(from, "/", step), from, r.last, step)
+				for to := r.first; to <= r.last; to++ {
+					check(fmt.Sprint(from, "-", to, "/", step), from, to, step)
+				}
+			}
+		}
+		for _, part := range []string{"90/15", "90-3", "3-90", "90-3/2", "*/0", "3-1/-1"} {
+			if _, err := parse(part); err == nil {
+				t.Errorf("field %d: %s was accepted", field, part)
+			}
+		}
+	}
+	if _, err := ParseV4("90/15 * * * *"); err != nil {
+		t.Errorf("the log of feature version 4 would replay differently: %v", err)
+	}
 }

@@ -29,14 +29,25 @@ type Cron struct {
 }
 
 // Parse reads five fields, or a descriptor such as @daily.
-func Parse(text string) (c Cron, err error) {
+func Parse(text string) (Cron, error) {
+	spelled, err := spellOut(text)
+	if err != nil {
+		return Cron{}, err
+	}
+	return parse(text, spelled)
+}
+
+// ParseV4 is Parse up to feature version 4, which misreads some ranges and steps.
+func ParseV4(text string) (Cron, error) { return parse(text, text) }
+
+func parse(text, spelled string) (c Cron, err error) {
 	switch {
 	case len(text) > maxExpression:
 		return c, errors.New("it is longer than 512 bytes")
 	case strings.Contains(text, "="): // the parser would load a zone
 		return c, errors.New("give the time zone with TZ")
 	}
-	parsed, err := cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor).Parse(strings.TrimSpace(text))
+	parsed, err := cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor).Parse(strings.TrimSpace(spelled))
 	if err != nil && strings.HasSuffix(err.Error(), "to be enabled") { // names an option of the parser
 		return c, errors.New("the extensions L, W, H and # are not supported")
 	} else if err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
@@ -25,10 +26,14 @@ import (
 // another lock) are visited. The others release the lock if they get it, and a count
 // shows whether they do, so a long queue for one lock adds no cost.
 //
+// Owners are only names, which unrelated users may share. So a request counts only if the
+// requester's user may use its lock.
+//
 // The search runs in apply and must be fast. Each queue is traversed once, resuming
 // where it stopped.
 type deadlockSearch struct {
 	waitQueues
+	user      core.Judge // nil without restrictions
 	requester *waiter
 	waiters   map[string]*waiter // by owner
 	found     []*waiter          // the same, in order
@@ -73,11 +78,14 @@ type queuedWaiter struct {
 // deadlock, and the zero reply otherwise.
 func checkDeadlock(tx *store.Tx, requester string, lock lockID) (refusal resp.Reply) {
 	s := &deadlockSearch{waitQueues: waitQueuesOf(tx), waiters: map[string]*waiter{}, locks: map[lockID]*lockState{}}
+	s.user, _ = tx.Caller().(core.Judge)
 	s.requester = s.visit(requester)
 	for i := 0; i < len(s.found); i++ { // grows during the loop
 		w := s.found[i]
 		s.waitQueues.waits(w.owner).Each(func(lock, text string) bool {
-			s.collect(w, parseWaitEntry(lock, text))
+			if s.counts(lock) {
+				s.collect(w, parseWaitEntry(lock, text))
+			}
 			return true
 		})
 	}
@@ -98,12 +106,29 @@ func checkDeadlock(tx *store.Tx, requester string, lock lockID) (refusal resp.Re
 // visit returns the waiter for an owner, or nil if the owner waits for nothing.
 func (s *deadlockSearch) visit(owner string) *waiter {
 	w := s.waiters[owner]
-	if w == nil && s.waitQueues.waits(owner).Len() > 0 {
+	if w == nil && s.isWaiting(owner) {
 		w = &waiter{owner: owner, number: len(s.found)}
 		s.waiters[owner] = w
 		s.found = append(s.found, w)
 	}
 	return w
+}
+
+func (s *deadlockSearch) isWaiting(owner string) (is bool) {
+	waits := s.waitQueues.waits(owner)
+	if s.user == nil {
+		return waits.Len() > 0
+	}
+	waits.Each(func(lock, _ string) bool {
+		is = s.counts(lock)
+		return !is
+	})
+	return is
+}
+
+func (s *deadlockSearch) counts(lock string) bool {
+	name := parseLockID(lock).name
+	return core.MayUseKey(s.user, name, core.Read) || core.MayUseKey(s.user, name, core.Write)
 }
 
 // collect records one request of a waiter and visits the owners that it depends on.

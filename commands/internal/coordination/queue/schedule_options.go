@@ -37,8 +37,12 @@ func parseSchedule(tx *store.Tx, args []string) (o scheduling, refusal resp.Repl
 		case len(options) == 0:
 			refusal = errs.Option("SCHEDULE", name)
 		case v4 && handler.IsKeyword(name, "CRON") && o.expression == "":
+			parse := calendar.Parse
+			if tx.FeatureVersion() == store.FeatureV4 {
+				parse = calendar.ParseV4
+			}
 			var err error
-			o.cron, err = calendar.Parse(options[0])
+			o.cron, err = parse(options[0])
 			o.expression, refusal = options[0], invalid("CRON expression", err)
 		case v4 && handler.IsKeyword(name, "TZ") && o.zone == "":
 			_, err := calendar.ParseZone(options[0])

@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/extension"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -92,6 +93,18 @@ func copyKey(tx *store.Tx, args []string) resp.Reply {
 	return copyTo(tx, dst, from, to, replace)
 }
 
+// keepsLease reports whether a user's copy of a key stays attached to a lease, which must be the user's own.
+// Only the lease's group knows that. In another, it is enough to have the right to write the source.
+func keepsLease(tx *store.Tx, user core.Judge, lease, source string) bool {
+	tx.Need(store.NeedsLease, lease)
+	record, known, _ := tx.On(store.Leases).Get(lease)
+	if !known {
+		return core.MayUseKey(user, source, core.Write)
+	}
+	_, fields, _ := core.DecodeCommand([]byte(record)) // TTL, user and name
+	return fields[1] == user.Name()
+}
+
 func copyTo(tx, dst *store.Tx, from, to string, replace bool) resp.Reply {
 	t := tx.Type(from)
 	if t == store.NoneType {
@@ -106,6 +119,9 @@ func copyTo(tx, dst *store.Tx, from, to string, replace bool) resp.Reply {
 		return refusal
 	}
 	tx.CopyTo(dst, from, to)
+	if user, restricted := tx.Caller().(core.Judge); restricted && tx.FeatureVersion() > store.FeatureV4 {
+		extension.Of(dst).Detach(to, func(lease string) bool { return !keepsLease(tx, user, lease, from) })
+	}
 	core.Notify(dst, core.GenericEvents, "copy_to", to)
 	return resp.Int(1)
 }
