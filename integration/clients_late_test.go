@@ -20,7 +20,7 @@ import (
 func TestLateRequestsOfThePackages(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "3"}})
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "3", "--advertise", "127.0.0.1:1"}}) // so clients keep to their proxies
 	c.WaitUpgraded(t)
 	python, node := exec.Command(requirePython(t), "holder.py"), exec.Command(requireNodePackage(t), "holder.mjs")
 	python.Dir, python.Env, node.Dir = pythonPrograms, append(os.Environ(), pythonEnv(t)...), nodePrograms
@@ -30,6 +30,9 @@ func TestLateRequestsOfThePackages(t *testing.T) {
 			var all sync.WaitGroup
 			defer all.Wait()
 			for i, lateCase := range late.Cases() {
+				if lateCase.Alone {
+					all.Wait()
+				}
 				proxy, operator := &late.Proxy{}, c.Nodes[0].Dial(t)
 				addr := serveProxy(t, proxy, c.Nodes[0].Addr)
 				all.Go(func() {
@@ -61,7 +64,7 @@ func startHolders(t *testing.T, program *exec.Cmd) (ask func(addr, step string) 
 		}
 	}()
 	return func(addr, step string) string {
-		if step == "cancel" {
+		if step == "cancel" || step == "close" {
 			fmt.Fprintln(stdin, addr, step)
 			return ""
 		}

@@ -73,7 +73,29 @@ func unpackNodePackage(t *testing.T) string {
 	return dir
 }
 
-// TestNodePackage runs the package's own tests, and the snippets of the manual.
+// installNodePackage follows the README in an empty directory, which so has the newest ioredis, and adds the tests.
+func installNodePackage(t *testing.T, more ...string) string {
+	clone, dir := t.TempDir(), t.TempDir()
+	readme, err := os.ReadFile(filepath.Join(nodePackage, "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, steps, _ := strings.Cut(string(readme), "```sh\n")
+	steps, _, _ = strings.Cut(steps, "```")
+	script := `mkdir -p "$CLONE/client/node"
+		tar -C "$ROOT/client/node" --exclude node_modules --exclude dist --exclude '*.tgz' -c . | tar -C "$CLONE/client/node" -x
+		cp -r "$CLONE/client/node/test" "$ROOT"/integration/clients/node/*.mjs .
+		npm init --yes
+		` + steps + "npm install " + strings.Join(more, " ")
+	env := []string{"CLONE=" + clone, "ROOT=" + moduleRoot(t), "npm_config_audit=false"}
+	if out, diag, code, err := cluster.Run(cluster.Spec{Path: "sh", Args: []string{"-ec", script}, Dir: dir, Env: env}, "", 2*scriptWithin); err != nil || code != 0 {
+		t.Fatalf("the README's steps: exit code %d, %v\n%s%s", code, err, out, diag)
+	}
+	return dir
+}
+
+// TestNodePackage runs the package's own tests on the oldest and the newest ioredis, the snippets of the manual,
+// and libraries through a node's death.
 func TestNodePackage(t *testing.T) {
 	slow(t)
 	t.Parallel()
@@ -86,27 +108,35 @@ func TestNodePackage(t *testing.T) {
 	waitKnown(t, c, 3)
 	env := []string{"TEST_NODES=" + strings.Join(addrs(c), ","), "TEST_TLS_NODE=" + secure.secure[0], "TEST_CA=" + secure.ca.File,
 		"TEST_CERT=" + secure.own.File, "TEST_KEY=" + secure.own.KeyFile, "TEST_V2_NODE=" + pinned.Nodes[0].Addr}
-	for name, dir := range map[string]string{"checkout": nodePackage, "tarball": unpackNodePackage(t)} {
+	scratch := func() string {
+		return cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--ephemeral", "yes"}}).Nodes[0].Addr
+	}
+	env = append(env, "TEST_SCRATCH_NODES="+scratch()+","+scratch(), "TEST_TRANSCRIPTS="+filepath.Join(moduleRoot(t), "commands", "testdata"))
+	app := installNodePackage(t, "bullmq", "socket.io", "socket.io-client", "@socket.io/redis-adapter")
+	for name, dir := range map[string]string{"newest": app, "oldest": unpackNodePackage(t)} {
 		t.Run(name, func(t *testing.T) {
-			args := []string{"--expose-gc", "--test-reporter=spec", "test/all.mjs"}
-			t.Log(mustRun(t, cluster.Spec{Path: node, Args: args, Dir: dir, Env: env}))
+			for _, program := range []string{"test/all.mjs", "test/transcripts.mjs"} {
+				t.Log(mustRun(t, cluster.Spec{Path: node, Args: []string{"--expose-gc", "--test-reporter=spec", program}, Dir: dir, Env: env}))
+			}
 		})
 	}
 	t.Run("guides", func(t *testing.T) { runScript(t, c, nodePrograms, node, "guides.mjs") })
+	t.Run("libraries", func(t *testing.T) {
+		// After a failover, a queue and its worker may each choose another node.
+		c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--client-list-scope", "cluster"}})
+		c.WaitUpgraded(t)
+		waitKnown(t, c, 1)
+		runScript(t, c, app, node, "bullmq-failover.mjs")
+	})
 }
 
-// BullMQ on the package through a node's death, and a frozen node that MOVED has named.
+// A frozen node that MOVED has named.
 func TestNodePackageFailover(t *testing.T) {
 	slow(t)
 	t.Parallel()
 	node := requireNodePackage(t)
-	for program, redirect := range map[string]string{"bullmq-failover.mjs": "no", "redirect.mjs": "yes"} {
-		t.Run(program, func(t *testing.T) {
-			// After a failover, a queue and its worker may each choose another node.
-			c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--redirect", redirect, "--client-list-scope", "cluster"}})
-			c.WaitUpgraded(t)
-			waitKnown(t, c, 1)
-			runScript(t, c, nodePrograms, node, program)
-		})
-	}
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--redirect", "yes", "--client-list-scope", "cluster"}})
+	c.WaitUpgraded(t)
+	waitKnown(t, c, 1)
+	runScript(t, c, nodePrograms, node, "redirect.mjs")
 }

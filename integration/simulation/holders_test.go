@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"coordd/client"
 	"coordd/integration/cluster"
@@ -26,10 +29,11 @@ func dialClient(t *testing.T, n *cluster.Node, dial func(context.Context, string
 
 // goHolder implements late.Holder.
 type goHolder struct {
-	db     *client.Client
-	lock   *client.Lock
-	lease  *client.Lease
-	cancel context.CancelFunc
+	db      *client.Client
+	lock    *client.Lock
+	lease   *client.Lease
+	cancel  context.CancelFunc
+	leading sync.WaitGroup
 }
 
 func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Duration) (err error) {
@@ -67,6 +71,34 @@ func (h *goHolder) do(step string) string {
 	case "cancel":
 		h.cancel()
 		return ""
+	case "close":
+		h.db.Close()
+		return ""
+	case "lead":
+		ctx, cancel := context.WithCancel(context.Background())
+		h.cancel = cancel
+		h.leading.Go(func() {
+			_ = client.NewElection(h.db, args[1], client.ElectionConfig{TTL: 2 * time.Second}).Run(ctx, func(ctx context.Context, term *client.Lock) (err error) {
+				for ; err == nil; time.Sleep(100 * time.Millisecond) {
+					err = term.Fence(ctx, "SET", args[1]+":data", 1).Err()
+				}
+				return err
+			})
+		})
+		return "started"
+	case "crowd":
+		var all errgroup.Group
+		count, _ := strconv.Atoi(args[2])
+		for range count {
+			all.Go(func() error {
+				lock, err := client.Acquire(context.Background(), h.db, args[1], client.LockConfig{})
+				if err != nil {
+					return err
+				}
+				return lock.Unlock()
+			})
+		}
+		return answer(all.Wait() == nil, "done", "failed")
 	case "release":
 		return answer(h.lock.Unlock() == nil, "released", "lost")
 	case "fence":
@@ -76,6 +108,10 @@ func (h *goHolder) do(step string) string {
 }
 
 func (h *goHolder) close() {
+	if h.cancel != nil {
+		h.cancel()
+	}
+	h.leading.Wait()
 	if h.lock != nil {
 		_ = h.lock.Unlock()
 	}
@@ -89,6 +125,9 @@ func TestLateRequestsOfTheGoClient(t *testing.T) {
 		var all sync.WaitGroup
 		defer all.Wait()
 		for i, lateCase := range late.Cases() {
+			if lateCase.Alone {
+				all.Wait()
+			}
 			var proxy late.Proxy
 			operator := c.Nodes[i%3].Dial(t)
 			h := goHolder{db: dialClient(t, c.Nodes[i%2], func(ctx context.Context, network, addr string) (net.Conn, error) {

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { FencedError, LostError, UnavailableError } from "./errors";
+import { FencedError, LostError, UnavailableError, UnknownOutcomeError } from "./errors";
 import { fields } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import { holding, type Work } from "./held";
+import { checkCallback, holding, type Work } from "./held";
 import { ttlOf } from "./lease";
 import { Claim, type Lock } from "./lock";
 import { watch } from "./watch";
@@ -54,16 +54,24 @@ export class Election {
   }
 
   /**
-   * Calls lead once elected, and returns its result. If the term is lost, it waits for lead and campaigns again.
-   * signal cancels a campaign, but not a term.
+   * Calls lead once elected, and returns its result. If the term is lost, it waits for lead and campaigns again,
+   * as it does if lead fails because of an outage. signal cancels a campaign, but not a term.
    */
   async run<T>(lead: Work<Lock, T>, options: { signal?: AbortSignal } = {}): Promise<T> {
+    checkCallback(lead);
     for (;;) {
       options.signal?.throwIfAborted();
+      let returned = false;
+      const work = async (term: Lock) => {
+        const result = await lead(term);
+        returned = true;
+        return result;
+      };
       try {
-        return await holding(() => this.campaign(options), lead);
+        return await holding(() => this.campaign(options), work);
       } catch (error) {
-        if (!(error instanceof LostError || error instanceof FencedError)) throw error;
+        const outage = !returned && (error instanceof UnavailableError || error instanceof UnknownOutcomeError);
+        if (!(outage || error instanceof LostError || error instanceof FencedError)) throw error;
       }
     }
   }

@@ -1,7 +1,9 @@
 import { inspect, types } from "node:util";
 import { LostError } from "./errors";
 import type { Renewal } from "./renewal";
-import { ignore } from "./time";
+import { ignore, settlesWithin } from "./time";
+
+const GRACE = 2000; // how long an exception waits for a release
 
 // A Renewal must not refer to its Held, or that would never be collected.
 const unreferenced = new FinalizationRegistry<Renewal>((renewal) => {
@@ -76,7 +78,7 @@ export async function holding<H extends Held, T>(acquire: () => Promise<H>, work
     return result;
   } catch (error) {
     const interrupted = held.lost && error instanceof Error && error.name === "AbortError";
-    await held.release().catch(ignore);
+    await settlesWithin(GRACE, held.release());
     throw interrupted ? held.signal.reason : error;
   } finally {
     inUse.delete(held);

@@ -140,7 +140,12 @@ export class Claim implements Grant {
       this.token = await tryOnce();
       if (this.token === null && now() >= deadline) throw held();
       this.token ??= await this.within(deadline - now(), late, (signal) =>
-        this.request(["WAIT", 0], numbering, signal),
+        this.sender.waiters.wait(
+          this.key,
+          signal,
+          () => this.request([], numbering, signal),
+          () => this.request(["WAIT", 0], numbering, signal),
+        ),
       );
       if (now() - sent > this.ttl / 3) {
         sent = now(); // part of the TTL may be over

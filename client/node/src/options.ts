@@ -24,13 +24,27 @@ export function splitAddress(address: string): { host: string; port: number } | 
   return Number(port) > 0 && Number(port) < 65536 ? { host, port: Number(port) } : undefined;
 }
 
+const NUMBER_PARAMETERS = ["db", "family", "protocol", "timeout", "commandTimeout", "connectTimeout"];
+const PARAMETERS = [...NUMBER_PARAMETERS, "username", "password", "connectionName", "keyPrefix"];
+
+function parseQuery(query = ""): ClientOptions {
+  const entries = [...new URLSearchParams(query)].map(([name, value]): [string, unknown] => {
+    if (!PARAMETERS.includes(name)) throw new TypeError(`a URL may have only the parameters ${PARAMETERS.join(", ")}`);
+    if (!NUMBER_PARAMETERS.includes(name)) return [name, value];
+    if (!/^\d+$/.test(value)) throw new TypeError(`the URL parameter ${name} must be a number`);
+    return [name, Number(value)];
+  });
+  return Object.fromEntries(entries);
+}
+
 /** Errors never quote the input, which may contain a password. */
 function parse(source: string): ClientOptions & { nodes: string[] } {
   if (!source.includes("://")) return { nodes: source.split(",").map((node) => node.trim()) };
-  const match = /^redis(s?):\/\/(?:([^:]*)(?::(.*))?@)?([^/?#@]+)(?:\/(\d*))?$/.exec(source.trim());
+  const match = /^redis(s?):\/\/(?:([^:]*)(?::(.*))?@)?([^/?#@]+)(?:\/(\d*))?(\?.*)?$/.exec(source.trim());
   if (!match) throw new TypeError("a URL must be redis[s]://[user:password@]host[:port][,host[:port]...][/db]");
-  const [, secure, username, password, hosts, db] = match;
+  const [, secure, username, password, hosts, db, query] = match;
   return {
+    ...parseQuery(query),
     nodes: hosts.split(",").map((host) => (/:[^\]]*$/.test(host) ? host : `${host}:6379`)),
     ...(secure && { tls: {} }),
     ...(username && { username: decodeURIComponent(username) }),
@@ -53,12 +67,13 @@ export function settingsOf(options: ClientOptions): Settings {
   const nodes = parsed.flatMap((part) => part.nodes);
   const bad = nodes.findIndex((node) => !splitAddress(node));
   if (bad >= 0) throw new TypeError(`node address ${bad + 1} must be host:port`);
+  const fromURLs = parsed.reduce((all, part) => ({ ...all, ...part }));
   return {
     maxRetriesPerRequest: null, // unused, but BullMQ insists on it
-    ...parsed.reduce((all, part) => ({ ...all, ...part })),
+    ...fromURLs,
     ...Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)),
     ...splitAddress(nodes[0]),
     nodes,
-    timeout: millis("timeout", options.timeout ?? 30_000),
+    timeout: millis("timeout", options.timeout ?? fromURLs.timeout ?? 30_000),
   };
 }

@@ -35,6 +35,7 @@ export class Renewal {
     sent: number,
   ) {
     this.confirm(sent);
+    grant.sender.prepareRenewals();
     this.parents = controller(grant.sender.nodes.closed, grant.lease?.signal);
     this.parents.signal.addEventListener("abort", () => this.end(true));
     if (this.parents.signal.aborted) this.end(true);

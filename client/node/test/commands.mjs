@@ -72,6 +72,34 @@ test("commands that would corrupt the connection are refused", async ({ db, key 
   assert.equal(await db.incr(key), 1);
 });
 
+test("a Buffer may be reused at once", async ({ db, key }) => {
+  const buffer = Buffer.alloc(4);
+  const add = (_, i) => (buffer.writeUInt32BE(i), db.sadd(key, buffer));
+  await Promise.all(Array.from({ length: 1100 }, add));
+  await Promise.all([db.multi({ pipeline: false }), add(0, 2000), add(0, 2001), db.exec()]);
+  assert.equal(await db.scard(key), 1102);
+});
+
+test("tracking with REDIRECT delivers, and both clients report its end", async ({ db, key, proxied }) => {
+  const [[reader, readerProxy], [listener, listenerProxy]] = [await proxied(), await proxied({ protocol: 2 })];
+  const id = await listener.client("ID");
+  await listener.subscribe("__redis__:invalidate");
+  await reader.client("TRACKING", "ON", "REDIRECT", id);
+  await reader.get(key);
+  const [[, keys]] = await Promise.all([once(listener, "message"), db.set(key, 1)]);
+  assert.equal(keys, key);
+  for (const [client, proxy] of [
+    [reader, readerProxy],
+    [listener, listenerProxy],
+  ]) {
+    const events = [];
+    for (const event of ["close", "reconnecting", "connect", "ready"]) client.on(event, () => events.push(event));
+    proxy.cut();
+    await once(client, "ready");
+    assert.deepEqual([...new Set(events)], ["close", "reconnecting", "connect", "ready"]);
+  }
+});
+
 test("subscriptions resume", async ({ db, key, proxied }) => {
   const [client, proxy] = await proxied();
   assert.equal(await client.subscribe(key), 1);

@@ -16,6 +16,8 @@ test("bad addresses are refused without showing the password", async ({ open }) 
     "u:secret@a:1",
     "redis://u:secret",
     "redis://:secret@a/b",
+    "redis://a?db=secret",
+    "redis://a?secret",
   ];
   for (const addresses of ["", [], null, 6379, "a", "a:0", ...urls]) {
     await assert.rejects(open({}, addresses), (error) => error instanceof TypeError && !/secret/.test(inspect(error)));
@@ -30,6 +32,7 @@ test("users, URLs and AUTH", async ({ db, key, open, proxied }) => {
   const client = await open({}, `redis://${user}:p%40ss@${nodes.join(",")}/3`);
   assert.match(await client.client("INFO"), new RegExp(`db=3 .*user=${user}`));
   await client.withLock(key, () => {});
+  assert.match(await (await open({}, `redis://${nodes[0]}?db=4&family=4`)).client("INFO"), /db=4 /);
   await assert.rejects(
     open({ username: user, password: "secret" }),
     (error) => /^WRONGPASS/.test(error.message) && !/secret/.test(inspect(error)),
@@ -72,6 +75,18 @@ test("status follows the cluster, and a closed client can connect again", async 
   await Promise.all([blocked, once(client, "end")]);
   await client.connect();
   assert.deepEqual(await Promise.all([client.incr(`${key}n`), client.quit()]), [1, "OK"]);
+});
+
+test("quit does not wait for a node", async ({ proxied, closing }) => {
+  const [client, proxy] = await proxied({ timeout: 1e6 });
+  proxy.cut({ down: true });
+  assert.equal(await closing(client.duplicate().on("error", () => {})).quit(), "OK");
+});
+
+test("an idle client finds nodes that were unknown at first", async ({ proxied }) => {
+  const [client, proxy] = await proxied();
+  proxy.hidesNodes = false;
+  await eventually(() => client.duplicate({ lazyConnect: true }).options.nodes.length > 1);
 });
 
 test("quit and disconnect let the process exit", async ({ key }) => {

@@ -138,3 +138,9 @@ test("locks work without ONCE", async ({ key, open }) => {
   const count = () => old.withLock(key, (lock) => lock.fence("INCR", `${key}n`));
   assert.deepEqual((await Promise.all([count(), count()])).sort(), [1, 2]);
 });
+
+test("an exception does not wait for an outage to end", async ({ key, proxied }) => {
+  const [client, proxy] = await proxied({ timeout: 1e6 });
+  const fail = () => (proxy.cut({ down: true }), assert.fail("failed"));
+  await assert.rejects(client.withLock(key, { ttl: 1e6 }, fail), /failed/);
+});

@@ -59,6 +59,8 @@ test("what ONCE cannot cover has an unknown outcome", async ({ key, proxied }) =
   const [client, proxy] = await proxied();
   proxy.loseReply("PUBLISH");
   await assert.rejects(client.publish(key, "a"), UnknownOutcomeError);
+  proxy.loseReply("PUBLISH");
+  client.publish(key, "b"); // its rejection must not end the process
   await client.watch(key);
   proxy.loseReply("EXEC");
   await assert.rejects(client.multi().incr(key).exec(), UnknownOutcomeError);

@@ -52,6 +52,7 @@ class FaultyProxy {
   /** All that clients have sent. */
   seen = "";
   down = false;
+  hidesNodes = true;
   #sockets = new Set();
   #lose;
   #refusal;
@@ -100,7 +101,7 @@ class FaultyProxy {
         data = data.replace(this.#refusal.name, unknown);
         [error, this.#refusal] = [this.#refusal.error, undefined];
       }
-      node.write(data.replace(/SENTINEL|CLUSTER/, unknown), "latin1");
+      node.write(this.hidesNodes ? data.replace(/SENTINEL|CLUSTER/, unknown) : data, "latin1");
     });
     node.on("data", (data) => {
       if (losing) client.destroy();

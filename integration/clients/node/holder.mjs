@@ -1,7 +1,9 @@
 // Takes the steps of integration/internal/late from standard input.
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, FencedError, LostError } from '../../../client/node/dist/index.js'
 
+const clients = new Map()
 const holds = new Map()
 const leases = [] // one that is garbage-collected would be reported
 const attempts = new Map()
@@ -16,6 +18,10 @@ async function acquire(db, kind, name, ttl, wait, signal) {
   return db.fencedLock(name, { ttl, wait, signal, owner: kind === 'named' ? 'me' : undefined, shared: kind === 'shared' })
 }
 
+async function lead(term) {
+  for (;; await sleep(100)) await term.fence('SET', `${term.name}:data`, 1)
+}
+
 async function take(address, step, kind, name, ttl, wait) {
   const hold = holds.get(address)
   if (step === 'release') return hold.release().then(() => 'released')
@@ -23,7 +29,15 @@ async function take(address, step, kind, name, ttl, wait) {
   if (step === 'lost') return hold.lost ? 'yes' : 'no'
   const attempt = new AbortController()
   attempts.set(address, attempt)
-  holds.set(address, await acquire(await connect(address), kind, name, Number(ttl), Number(wait), attempt.signal))
+  const db = await connect(address, { onError: () => {} })
+  clients.set(address, db)
+  if (step === 'crowd') return Promise.all(Array.from({ length: Number(name) }, () => db.withLock(kind, () => {}))).then(() => 'done')
+  if (step === 'lead') {
+    db.options.timeout = 3000
+    db.election(kind, { ttl: 2000 }).run(lead).catch(console.error)
+    return 'started'
+  }
+  holds.set(address, await acquire(db, kind, name, Number(ttl), Number(wait), attempt.signal))
   return 'held'
 }
 
@@ -31,6 +45,10 @@ for await (const line of createInterface({ input: process.stdin })) {
   const words = line.split(' ')
   if (words[1] === 'cancel') {
     attempts.get(words[0]).abort()
+    continue
+  }
+  if (words[1] === 'close') {
+    clients.get(words[0]).disconnect()
     continue
   }
   take(...words)

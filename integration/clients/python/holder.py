@@ -2,6 +2,8 @@
 
 import asyncio
 import sys
+import threading
+import time
 
 import coordd
 import coordd.asyncio
@@ -20,6 +22,17 @@ async def acquire(db, kind, name, ttl, wait):
     return await db.fenced_lock(name, ttl=ttl, wait=wait, owner=owner, shared=kind == "shared")
 
 
+def lead(name, term):
+    while True:
+        term.fence("SET", name + ":data", 1)
+        time.sleep(0.1)
+
+
+async def hold_briefly(db, name):
+    async with db.fenced_lock(name):
+        pass
+
+
 async def take(address, step, *args):
     hold = holds.get(address)
     try:
@@ -27,6 +40,15 @@ async def take(address, step, *args):
             db = clients[address] = await coordd.asyncio.connect(address)
             holds[address] = await acquire(db, args[0], args[1], int(args[2]) / 1000, int(args[3]) / 1000)
             return "held"
+        if step == "lead":  # the synchronous interface, which cannot cancel lead
+            db = await asyncio.to_thread(coordd.connect, address, timeout=3)
+            run = db.election(args[0], ttl=2).run
+            threading.Thread(target=run, args=[lambda term: lead(args[0], term)], daemon=True).start()
+            return "started"
+        if step == "crowd":
+            db = clients[address] = await coordd.asyncio.connect(address)
+            await asyncio.gather(*(hold_briefly(db, args[0]) for _ in range(int(args[1]))))
+            return "done"
         if step == "release":
             await hold.release()
             return "released"
@@ -34,7 +56,7 @@ async def take(address, step, *args):
             await hold.fence("SET", hold.name + ":data", 1)
             return "ok"
         return "yes" if hold.lost else "no"
-    except (asyncio.CancelledError, coordd.HeldError, coordd.UnavailableError):
+    except (asyncio.CancelledError, coordd.ClosedError, coordd.HeldError, coordd.UnavailableError):
         return "failed"
     except coordd.FencedError:
         return "fenced"
@@ -52,6 +74,8 @@ async def main():
             address, *step = line.split()
             if step == ["cancel"]:
                 tasks[address].cancel()
+            elif step == ["close"]:
+                steps.create_task(clients[address].aclose())
             else:
                 tasks[address] = steps.create_task(answer(address, *step))
 

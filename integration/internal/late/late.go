@@ -1,4 +1,5 @@
-// Package late has the cases in which one request of a lock's holder arrives after later ones. All clients run them.
+// Package late has the scenarios that all clients run: requests that arrive after later ones, cancellation, outages,
+// shutdown and many waiters.
 package late
 
 import (
@@ -13,6 +14,9 @@ import (
 //
 //	acquire KIND NAME TTL WAIT   "held" or "failed"; the durations are in milliseconds
 //	cancel                       no answer; it ends the acquisition under way
+//	close                        no answer; it closes the client
+//	lead NAME                    "started"; it runs an election whose leader keeps setting NAME:data, with a timeout of 3 s
+//	crowd NAME COUNT             "done" when so many concurrent waiters have each held the lock
 //	release                      "released" or "lost"
 //	fence                        "ok" or "fenced"
 //	lost                         "yes" or "no"
@@ -23,8 +27,10 @@ type Holder func(step string) string
 // Case is a sequence of steps, with semicolons between them. "STEP -> ANSWER" is one for the Holder, or if it is in upper
 // case a command of an operator. "silence", "hang-up" and "commit" trap the next request with the words that follow,
 // "trapped" waits for it, and "deliver" sends it to the node at last. "& STEP" starts a step that "join -> ANSWER" ends.
+// "down" and "up" begin and end an outage, "await KEY" waits for a key, and "few" limits the open connections.
 type Case struct {
 	Name, Kind, steps string
+	Alone             bool // its load would disturb other cases
 }
 
 const (
@@ -33,6 +39,7 @@ const (
 	blocked   = "LOCK NAME other 600000 -> ; "
 	unblock   = "UNLOCK NAME other -> 1; "
 	acquired  = "acquire KIND NAME 3000 60000 -> held; "
+	waiting   = "hang-up WAIT; & acquire KIND NAME 60000 60000; trapped; "
 	isFree    = "deliver; EXISTS NAME -> 0"
 	cancelled = "& acquire KIND NAME 60000 60000; trapped; cancel; join -> failed; "
 )
@@ -43,7 +50,7 @@ var table = []struct{ name, kinds, steps string }{
 	{"try after timeout", timed, "silence LOCK; acquire KIND NAME 60000 300 -> failed; trapped; " + isFree},
 	{"wait after timeout", timed, blocked + "silence WAIT; acquire KIND NAME 60000 3000 -> failed; trapped; " + unblock + isFree},
 	{"try after release", locks, "hang-up LOCK; " + acquired + "trapped; release -> released; " + isFree},
-	{"wait after release", locks, blocked + "hang-up WAIT; & acquire KIND NAME 60000 60000; trapped; " + unblock + "join -> held; release -> released; " + isFree},
+	{"wait after release", locks, blocked + waiting + unblock + "join -> held; release -> released; " + isFree},
 	{"renewal after release", locks, acquired + "hang-up EARLY LOCK; trapped; release -> released; " + isFree},
 	{"renewal after DEL", locks, acquired + "DEL NAME -> 1; sleep; lost -> yes; EXISTS NAME -> 0"},
 	{"renewal after the next hold", "named", acquired + "hang-up EARLY LOCK; trapped; release -> released; " +
@@ -51,13 +58,20 @@ var table = []struct{ name, kinds, steps string }{
 	{"release after the next hold", "named", acquired + "hang-up UNLOCK; release -> released; trapped; LOCK NAME me 600000 -> ; deliver; EXISTS NAME -> 1"},
 	{"FENCED", locks, "acquire KIND NAME 600000 60000 -> held; fence -> ok; DEL NAME -> 1; " + blocked + "fence -> fenced; lost -> yes; fence -> fenced"},
 	{"COMMITTED", locks + " lease", acquired + "commit EARLY; trapped; deliver; trapped; deliver; trapped; deliver; trapped; deliver; lost -> no"},
+	{"outage below the TTL", locks, "acquire KIND NAME 60000 60000 -> held; down; sleep; up; fence -> ok; lost -> no; release -> released"},
+	{"outage beyond the TTL", locks + " lease", acquired + "down; sleep; lost -> yes; up"},
+	{"outage beyond the timeout", "term", "lead NAME -> started; await NAME:data; down; sleep; sleep; DEL NAME:data -> 1; up; await NAME:data"},
+	{"outage while waiting", locks, blocked + waiting + "down; sleep; " + unblock + "up; join -> held"},
+	{"close while waiting", "lock named shared term", blocked + waiting + "close; join -> failed"},
+	{"close while holding", locks, acquired + "close; sleep; lost -> yes"},
+	{"many waiters", "crowd", blocked + "& crowd NAME 400; sleep; few; " + unblock + "join -> done"},
 }
 
 // Cases returns each case for each kind of hold.
 func Cases() (all []Case) {
 	for _, row := range table {
 		for kind := range strings.FieldsSeq(row.kinds) {
-			all = append(all, Case{row.name + " of " + kind, kind, row.steps})
+			all = append(all, Case{row.name + " of " + kind, kind, row.steps, kind == "crowd"})
 		}
 	}
 	return all
@@ -85,6 +99,20 @@ func (c Case) Run(name string, holder Holder, proxy *Proxy, operator *cluster.Cl
 			}
 		case "sleep":
 			time.Sleep(3500 * time.Millisecond)
+		case "down", "up":
+			proxy.setDown(args[0] == "down")
+		case "few":
+			if open := proxy.open(); open > 300 {
+				got = fmt.Sprint(open, " connections")
+			}
+		case "await":
+			for end := time.Now().Add(time.Minute); got == want; time.Sleep(50 * time.Millisecond) {
+				if reply, err := operator.Do("EXISTS", args[1]); reply.Int == 1 {
+					break
+				} else if time.Now().After(end) {
+					got = fmt.Sprint("no such key; error: ", err)
+				}
+			}
 		case "&":
 			go func() { joined <- holder(step[2:]) }()
 		case "join":

@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"coordd/resp"
@@ -28,13 +29,35 @@ const (
 
 // Proxy stands between one holder and its node.
 type Proxy struct {
-	trap atomic.Pointer[trap]
+	trap    atomic.Pointer[trap]
+	down    atomic.Bool
+	clients sync.Map // of net.Conn
+}
+
+func (p *Proxy) setDown(down bool) {
+	if p.down.Store(down); down {
+		for client := range p.clients.Range {
+			client.(net.Conn).Close()
+		}
+	}
+}
+
+func (p *Proxy) open() (count int) {
+	for range p.clients.Range {
+		count++
+	}
+	return count
 }
 
 // Serve relays until either side closes its connection.
 func (p *Proxy) Serve(client, node net.Conn) {
 	defer client.Close()
 	defer node.Close()
+	p.clients.Store(client, nil)
+	defer p.clients.Delete(client)
+	if p.down.Load() {
+		return
+	}
 	go func() { // ends with node
 		defer client.Close()
 		_, _ = io.Copy(client, node)

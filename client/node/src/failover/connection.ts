@@ -9,12 +9,20 @@ export function dialOptions(options: RedisOptions): Omit<RedisOptions, "replyMap
   const { username, password, tls, family, noDelay, connectTimeout } = options;
   // Keepalive ends a blocking command whose connection was dropped silently.
   const fixed = { protocol: 2, keepAlive: 5000, enableReadyCheck: false, disableClientInfo: true } as const;
-  return { username, password, tls, family, noDelay, connectTimeout, ...fixed, disconnectTimeout: 0 };
+  const quiet = { disconnectTimeout: 0, maintNotifications: "disabled" } as const;
+  return { username, password, tls, family, noDelay, connectTimeout, ...fixed, ...quiet };
 }
 
 /** Whether a connection failed for a reason that would recur, such as a wrong password. */
 export function isPermanent(error: Error): boolean {
   return codeOf(error) !== "" && !/^(LOADING|CLUSTERDOWN|ERR max number of clients)/.test(error.message);
+}
+
+/** The application's own Command transforms the reply. */
+class RawCommand extends Command {
+  override transformReply(reply: Buffer | Buffer[]): Buffer | Buffer[] {
+    return reply;
+  }
 }
 
 /** One connection to one node. It never reconnects or resends. */
@@ -23,7 +31,9 @@ export class Connection {
   readonly opened: Promise<void>;
   ready = false;
   failure?: Error;
-  private readonly redis: Redis;
+  /** Called once it has failed or was closed. */
+  onClosed: () => void = ignore;
+  readonly redis: Redis;
   /** The callbacks of send. ioredis fails the commands of a broken connection out of order. */
   private readonly unanswered = new Denque<(reply: unknown) => void>();
 
@@ -62,7 +72,7 @@ export class Connection {
       stream.cork();
       process.nextTick(() => stream.uncork());
     }
-    const command = new Command(upper(args[0]), args.slice(1)); // ioredis transforms only lower-case commands
+    const command = new RawCommand(upper(args[0]), args.slice(1)); // ioredis transforms the arguments of lower-case commands
     const settle = (reply: unknown) => {
       if (reply instanceof Error && !codeOf(reply)) this.broke(new Error(`${this.address} closed the connection`));
       else if (!this.failure) this.unanswered.shift()?.(reply);
@@ -89,6 +99,7 @@ export class Connection {
     this.redis.stream?.destroy();
     queueMicrotask(() => {
       while (!this.unanswered.isEmpty()) this.unanswered.shift()?.(new Error(reason.message));
+      this.onClosed();
     });
   }
 }

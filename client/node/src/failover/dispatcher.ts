@@ -1,10 +1,11 @@
-import type { Command, Redis } from "ioredis";
-import { ReplyError } from "../errors";
+import { Command, type Redis } from "ioredis";
+import { ReplyError, UnavailableError, UnknownOutcomeError } from "../errors";
+import { ignore } from "../time";
 import type { Nodes } from "./nodes";
-import { type Arg, codeOf, upper } from "./protocol";
+import { type Arg, codeOf, snapshot, upper } from "./protocol";
 import { Request } from "./request";
 import { Session } from "./session";
-import { Subscriber } from "./subscriber";
+import { INVALIDATIONS, Subscriber } from "./subscriber";
 
 /** Turns the commands of an ioredis client into requests, and keeps the state that Redis ties to a connection. */
 export class Dispatcher {
@@ -15,6 +16,9 @@ export class Dispatcher {
   /** MULTI and the commands since. They are held back, because a transaction is repeated as a whole. */
   private transaction?: Command[];
   private watches: Request[] = [];
+  private opening?: Request;
+  /** Whether the application knows the CLIENT ID of the connection. */
+  private identified = false;
 
   constructor(
     private readonly nodes: Nodes,
@@ -30,11 +34,12 @@ export class Dispatcher {
     return new Promise((resolve, reject) => {
       const done = (reply: unknown) => (reply instanceof Error && !ping.connection ? reject(reply) : resolve());
       const ping = new Request(["PING"], {}, done);
-      this.session.submit(ping);
+      this.session.submit((this.opening = ping));
     });
   }
 
   async drain(): Promise<void> {
+    this.opening?.finish(null);
     await Promise.all([this.session.drain(), this.subscriber?.drain()]);
   }
 
@@ -50,10 +55,15 @@ export class Dispatcher {
       this.watches = [];
       this.session.submit(new Request(["UNWATCH"], {}, (ok) => settle(command, reply || ok)));
     } else if (this.transaction || name === "MULTI") {
+      command.args = snapshot(command.args as Arg[]);
       (this.transaction ??= []).push(command);
       if (!command.inTransaction) confirm(command); // its caller may wait for that before EXEC
     } else if (isSubscription(name)) {
-      (this.subscriber ??= new Subscriber(this.nodes, this.client)).sendCommand(command);
+      this.subscriber ??= new Subscriber(this.nodes, this.client);
+      const redirected = this.identified && name === "SUBSCRIBE" && command.args.map(String).includes(INVALIDATIONS);
+      const connection = redirected && this.session.takeConnection();
+      if (connection) this.subscriber.adopt(connection, command);
+      else this.subscriber.sendCommand(command);
     } else if (changesProtocol(command)) {
       command.reject(new Error(`this ${name} is not supported, because it would change the connection's protocol`));
     } else {
@@ -68,6 +78,9 @@ export class Dispatcher {
       if (!(reply instanceof Error)) this.remember(request);
       else if (request.name === "SELECT") this.db = this.session.options.db ?? 0;
       else if (request.name === "WATCH") this.watches = this.watches.filter((watch) => watch !== request);
+      // Libraries such as Socket.IO do not await PUBLISH, which ioredis would send again.
+      const outage = reply instanceof UnknownOutcomeError || reply instanceof UnavailableError;
+      if (outage && request.name.endsWith("PUBLISH")) command.promise.catch(ignore);
       settle(command, reply);
     });
     if (request.name === "SELECT") this.db = Number(args[1]);
@@ -78,17 +91,29 @@ export class Dispatcher {
   }
 
   /** Makes the effect of a successful command apply to later connections too. */
-  private remember({ name, args }: Request): void {
+  private remember({ name, args, connection }: Request): void {
     if (name === "SELECT") {
       this.session.options.db = Number(args[1]);
       process.nextTick(() => this.client.emit("select", Number(args[1])));
     } else if (name === "CLIENT" && upper(args[1]) === "SETNAME") {
       this.session.options.connectionName = String(args[2]);
+    } else if (name === "CLIENT" && upper(args[1]) === "ID") {
+      this.identified = true;
+    } else if (name === "CLIENT" && upper(args[1]) === "TRACKING" && connection) {
+      connection.onClosed = () => void this.reportReconnection();
     } else if (name === "AUTH") {
       this.nodes.settings.username = args.length > 2 ? String(args[1]) : undefined;
       this.nodes.settings.password = String(args.at(-1));
       for (const address of this.nodes.known) this.nodes.leave(address);
     }
+  }
+
+  /** Tells the application that the state of its connection is gone. */
+  private async reportReconnection(): Promise<void> {
+    if (this.nodes.closed.aborted) return;
+    for (const event of ["close", "reconnecting"]) this.client.emit(event);
+    await this.open().catch(ignore);
+    if (this.client.status === "ready") for (const event of ["connect", "ready"]) this.client.emit(event);
   }
 
   /** Replaces the "$" and "+" of a blocking XREAD, which would mean a later entry in a later attempt. */
@@ -127,9 +152,9 @@ function argsOf(command: Command, scope: object): Arg[] {
 }
 
 function settle(command: Command, reply: unknown): void {
-  if (reply instanceof Error)
-    command.reject(Object.assign(reply, { command: { name: command.name, args: command.args } }));
-  else command.resolve(reply);
+  if (!(reply instanceof Error)) return command.resolve(reply);
+  const args = Command.redactSensitiveArgs?.(command.name, command.args) ?? command.args; // not in older versions
+  command.reject(Object.assign(reply, { command: { name: command.name, args } }));
 }
 
 /** Answers MULTI or a queued command, with the server's reply if that is an error. */

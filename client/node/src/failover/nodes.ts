@@ -31,7 +31,9 @@ export class Nodes {
   readonly closed: AbortSignal = this.closing.signal;
   private readonly connections = new Map<string, Connection>();
   private discovered: string[] = [];
-  private discoveredAt = -Infinity;
+  private discoverAt = 0;
+  /** Short while no other node is known, because a new cluster learns its addresses gradually. */
+  private discoverAfter = PROBE_EVERY / 2;
   private firstProbe = 0;
   private readonly leaderless = new Set<string>();
   private monitoring = false;
@@ -52,6 +54,7 @@ export class Nodes {
   /** Moves to the first seed that answers. */
   async open(): Promise<void> {
     this.moveTo(await this.first((address) => this.discover(address, this.settings.timeout)));
+    this.watch();
   }
 
   async close(): Promise<void> {
@@ -87,7 +90,7 @@ export class Nodes {
     while (await sleep(PROBE_EVERY, this.closed)) {
       const awaited = new Set([...this.dependents].flatMap((dependent) => dependent.waitingAt ?? []));
       const idle = awaited.size === 0 && !this.outage && !this.checking;
-      if (idle && now() - this.discoveredAt < DISCOVER_EVERY) break;
+      if (idle && now() < this.discoverAt && this.discoverAfter === DISCOVER_EVERY) break;
       awaited.delete(this.current);
       const targets = [...awaited].map((target) => this.probe(target, TARGET_TIMEOUT).catch(() => this.leave(target)));
       await Promise.all([this.check(), ...targets]);
@@ -103,7 +106,7 @@ export class Nodes {
       const best = await this.first((address) => this.probe(address, PROBE_TIMEOUT));
       if (best !== this.current && !(await this.recovers())) this.moveTo(best);
       this.outage = undefined;
-      if (now() - this.discoveredAt > DISCOVER_EVERY) this.discover(this.current, PROBE_TIMEOUT).catch(ignore);
+      if (now() >= this.discoverAt) this.discover(this.current, PROBE_TIMEOUT).catch(ignore);
     } catch (error) {
       this.outage = error as Error;
     }
@@ -193,7 +196,12 @@ export class Nodes {
       const page = await this.ask(address, timeout, ["CLUSTER", "NODES"]);
       if (!codeOf(page)) found = [...String(page).matchAll(/^\S+ (\S+)@/gm)].map((match) => match[1]);
     }
-    this.discovered = [address, ...found.filter(splitAddress)];
-    this.discoveredAt = now();
+    found = found.filter(splitAddress);
+    this.discovered = [address, ...found];
+    this.discoverAfter = Math.min(
+      peers.length > 0 || found.length > 1 ? Infinity : 2 * this.discoverAfter,
+      DISCOVER_EVERY,
+    );
+    this.discoverAt = now() + this.discoverAfter;
   }
 }

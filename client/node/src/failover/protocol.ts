@@ -46,6 +46,9 @@ export const NO_ONCE =
 
 export const upper = (arg: Arg): string => String(arg).toUpperCase();
 
+/** Copies the Buffers, which the caller may reuse while a request waits or is repeated. */
+export const snapshot = (args: Arg[]): Arg[] => args.map((arg) => (Buffer.isBuffer(arg) ? Buffer.from(arg) : arg));
+
 /** Returns the command that FENCE or LEASE DO wraps, or else the command itself. */
 function innermost(args: Arg[]): Arg[] {
   const name = upper(args[0]);

@@ -10,6 +10,7 @@ import {
   maySpanGroups,
   NO_ONCE,
   serverCode,
+  snapshot,
   STATEFUL,
   typed,
   UNWRAPPABLE,
@@ -38,6 +39,7 @@ export interface RequestOptions {
 
 /** A command or transaction, and what is known about its attempts. */
 export class Request {
+  readonly args: Arg[];
   readonly name: string;
   readonly block: number;
   wrap: boolean;
@@ -57,10 +59,11 @@ export class Request {
 
   /** onDone gets the undecoded reply or an Error. */
   constructor(
-    readonly args: Arg[],
+    args: Arg[],
     readonly options: RequestOptions,
     private readonly onDone: (reply: unknown) => void,
   ) {
+    this.args = snapshot(args);
     this.name = upper(args[0]);
     this.block = blockTime(args);
     this.idempotent = options.idempotent ?? IDEMPOTENT.has(this.name);

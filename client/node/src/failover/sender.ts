@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import { Command } from "ioredis";
 import { NoLeaseError } from "../errors";
+import { Waiters } from "../waiters";
 import type { Nodes } from "./nodes";
 import { type Arg, blockTime } from "./protocol";
 import { Request, type RequestOptions } from "./request";
@@ -22,6 +23,7 @@ export class Sender {
   /** A slow command delays the other renewals, but not these. */
   private readonly early: Session;
   private readonly idle: Session[] = [];
+  readonly waiters = new Waiters();
   readonly prefix: string;
 
   constructor(
@@ -55,6 +57,11 @@ export class Sender {
   async callWrapped(wrapper: Arg[], name: string, args: Arg[]): Promise<unknown> {
     const command = new Command(name.toLowerCase(), args, { keyPrefix: this.prefix, replyEncoding: "utf8" });
     return command.transformReply(await this.call([...wrapper, name, ...(command.args as Arg[])]));
+  }
+
+  /** Connects for renewals and releases at once, since the node may have no connections left later. */
+  prepareRenewals(): void {
+    for (const session of [this.early, this.renewals]) session.prepare();
   }
 
   /** Runs an idempotent command that keeps something with this TTL alive. */

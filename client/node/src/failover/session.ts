@@ -77,6 +77,18 @@ export class Session implements Dependent {
     this.advance();
   }
 
+  prepare(): void {
+    if (!this.closed && !this.nodes.closed.aborted) this.connect();
+  }
+
+  /** Hands over the open connection. Later requests get a new one. */
+  takeConnection(): Connection | undefined {
+    const connection = this.connections.get(this.address);
+    if (!connection?.ready || this.oldest) return undefined;
+    this.connections.delete(this.address);
+    return connection;
+  }
+
   /** Stops waiting for a request. Once a later one has acknowledged it, it can no longer run. */
   cancel(request: Request, reason: Error): void {
     request.finish(reason);

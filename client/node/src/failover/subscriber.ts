@@ -3,9 +3,10 @@ import { type Command, Redis } from "ioredis";
 import { ClosedError } from "../errors";
 import { splitAddress } from "../options";
 import { ignore } from "../time";
-import { dialOptions, isPermanent } from "./connection";
+import { type Connection, dialOptions, isPermanent } from "./connection";
 import type { Dependent, Nodes } from "./nodes";
 
+export const INVALIDATIONS = "__redis__:invalidate";
 const RECONNECT_AFTER = 100;
 const EVENTS = ["message", "pmessage", "smessage"].flatMap((name) => [name, `${name}Buffer`]);
 
@@ -13,6 +14,7 @@ const EVENTS = ["message", "pmessage", "smessage"].flatMap((name) => [name, `${n
 export class Subscriber extends Redis implements Dependent {
   waitingAt: string | undefined;
   private readonly unanswered = new Set<Command>();
+  private adopted?: Connection;
 
   constructor(
     private readonly nodes: Nodes,
@@ -28,6 +30,10 @@ export class Subscriber extends Redis implements Dependent {
     });
     for (const event of EVENTS) this.on(event, (...args: unknown[]) => client.emit(event, ...args));
     this.on("reconnecting", () => nodes.suspect());
+    // The client's own status may stay ready, but the application must learn that it has missed messages.
+    const forward = (...events: string[]) => events.forEach((event) => nodes.closed.aborted || client.emit(event));
+    this.once("ready", () => this.on("ready", () => forward("connect", "ready")));
+    this.on("ready", () => this.once("close", () => forward("close", "reconnecting")));
     this.on("error", (error) => {
       Reflect.deleteProperty(error, "command"); // that of a failed login has the password
       if (isPermanent(error)) client.silentEmit("error", error);
@@ -43,10 +49,30 @@ export class Subscriber extends Redis implements Dependent {
   }
 
   override sendCommand(command: Command): unknown {
+    const channels = command.args.map(String);
+    if (/^unsubscribe$/i.test(command.name) && (channels.length === 0 || channels.includes(INVALIDATIONS)))
+      this.dropAdopted();
     this.unanswered.add(command);
     // The catch also covers resubscriptions, whose failure ioredis leaves unhandled.
     void command.promise.catch(ignore).then(() => this.unanswered.delete(command));
     return super.sendCommand(command);
+  }
+
+  /** Also subscribes the connection whose CLIENT ID the application may have given to CLIENT TRACKING as REDIRECT. */
+  adopt(connection: Connection, subscribe: Command): void {
+    this.dropAdopted();
+    this.adopted = connection;
+    connection.onClosed = () => this.adopted === connection && this.stream?.destroy();
+    for (const event of EVENTS) connection.redis.on(event, (...args: unknown[]) => this.emit(event, ...args));
+    const subscribed = connection.redis.subscribe(INVALIDATIONS).catch(ignore);
+    const { resolve } = subscribe;
+    subscribe.resolve = (reply) => void subscribed.then(() => resolve(reply));
+    this.sendCommand(subscribe);
+  }
+
+  private dropAdopted(): void {
+    this.adopted?.close();
+    this.adopted = undefined;
   }
 
   async drain(): Promise<void> {
@@ -54,10 +80,12 @@ export class Subscriber extends Redis implements Dependent {
   }
 
   leave(address: string): void {
+    if (address === this.adopted?.address) this.dropAdopted();
     if (address === this.waitingAt) this.stream?.destroy();
   }
 
   close(): void {
+    this.dropAdopted();
     this.disconnect();
     for (const command of this.unanswered) command.reject(new ClosedError());
   }

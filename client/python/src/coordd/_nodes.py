@@ -50,6 +50,8 @@ class Nodes:
         self._leaderless: set[Address] = set()  # by their answers to the last probe
         self.outage: redis.RedisError | None = None  # why the last probes found no node that can serve
         self._discovered_at = -math.inf
+        # Short while no other node is known, because a new cluster learns its addresses gradually.
+        self._discover_after = _PROBE_EVERY / 2
 
     def inherit(self, parent: "Nodes") -> None:
         """Starts with the addresses that the parent process knew."""
@@ -128,6 +130,8 @@ class Nodes:
         self.current = await self._first(
             lambda address: self._discover(address, self.config.timeout), [*self.config.seeds]
         )
+        if self._discover_after < _DISCOVER_EVERY:
+            self.watch()
 
     async def exchange(
         self, conn: Connection, commands: list[Args], replies: list[Any], timeout: float, watched: bool = True
@@ -195,7 +199,8 @@ class Nodes:
         peers = masters
         if masters and not code_of(masters):
             peers = await self._ask(address, timeout, "SENTINEL", "SENTINELS", text(fields(masters[0])["name"]))
-        if peers and not code_of(peers):
+        includes_itself = not peers or bool(code_of(peers))
+        if not includes_itself:
             found = [f"{text(peer['ip'])}:{text(peer['port'])}" for peer in map(fields, peers)]
         else:  # the second choice, because it lists cluster ports if the nodes have them
             page = await self._ask(address, timeout, "CLUSTER", "NODES")
@@ -204,6 +209,8 @@ class Nodes:
         for node in found:
             with contextlib.suppress(ValueError):  # its address is not known yet
                 self._discovered.append(Address.parse(node))
+        alone = len(self._discovered) <= 1 + includes_itself
+        self._discover_after = min(2 * self._discover_after, _DISCOVER_EVERY) if alone else _DISCOVER_EVERY
 
     async def _probe(self, address: Address) -> None:
         """Fails unless the node answers and reaches a majority, as far as the user may find that out."""
@@ -244,12 +251,13 @@ class Nodes:
                     await self._check()
                     targets = {conn.address for conn in self.connections.busy.copy()} - {self.current}
                     await asyncio.gather(*map(self._check_target, targets), return_exceptions=True)
-                if time.monotonic() - self._discovered_at > _DISCOVER_EVERY:
+                if time.monotonic() - self._discovered_at > self._discover_after:
                     await self._discover(self.current, _SUSPECT_AFTER)
             except redis.RedisError as error:
                 log.debug("probing the nodes failed: %s", error)
             self._suspect.clear()
-            if not self._used and not self.connections.busy and not self._unanswered and not self._followed():
+            idle = not self._used and not self.connections.busy and not self._unanswered and not self._followed()
+            if idle and (self._discover_after == _DISCOVER_EVERY or self.outage or not self._discovered):
                 return
 
     def _followed(self) -> bool:

@@ -17,6 +17,7 @@ from ._nodes import Nodes, is_temporary
 from ._protocol import Args, code_of
 from ._request import Request, keep_order
 from ._sessions import Session, Sessions
+from ._waiters import Waiters
 
 _REPLY_TIMEOUT = 15.0  # above the server's request-timeout
 _MAX_CALLS = 64  # at a time on an event loop, and as many renewals; calls that block at the server do not count
@@ -29,6 +30,7 @@ class Sender:
     def __init__(self, config: Config) -> None:
         self.nodes = Nodes(config)
         self.sessions = Sessions(self.nodes, lambda requests: self._repeat(requests, _ACKNOWLEDGE_TIMEOUT, 0, True))
+        self.waiters = Waiters()
         self._timeout = config.timeout
         self._encoder = self.nodes.connections.encoder
         self._calls = asyncio.Semaphore(_MAX_CALLS)

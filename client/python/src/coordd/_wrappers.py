@@ -19,6 +19,7 @@ from ._stopping import Stopper, Watch
 from ._thread import Background, LoopThread
 from ._workers import Workers
 from .asyncio import _held
+from .asyncio._election import outage_ends_term
 from .asyncio._queue import require_run
 from .errors import ClosedError, FencedError, LostError
 
@@ -122,7 +123,7 @@ class _Releasable(_Held[R]):
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if not self._thread.inherited:
             with contextlib.suppress(redis.RedisError) if error else contextlib.nullcontext():
-                self.release()
+                self._thread.run(self._inner.__aexit__(kind, error, traceback))
 
     if not TYPE_CHECKING:  # type checkers need a plain method to see a context manager
         __exit__ = _TrackedExit(__exit__)
@@ -177,10 +178,13 @@ class Election(_Named[aio.Election]):
         return Lock(self._background, thread.open(lambda: self._stopper.run(election.campaign)))
 
     def run(self, lead: Callable[[Lock], T]) -> T:
-        """Calls lead once elected, and returns its result. If the term is lost, campaigns again when lead ends."""
+        """Calls lead once elected, and returns its result. If the term is lost, campaigns again when lead ends.
+
+        It also campaigns again if lead fails because of an outage.
+        """
         _require_synchronous(lead)
         while True:
-            with contextlib.suppress(LostError, FencedError), self.campaign() as term:
+            with contextlib.suppress(LostError, FencedError), self.campaign() as term, outage_ends_term():
                 result = lead(term)
                 if inspect.iscoroutine(result):
                     require_run(result)

@@ -2,13 +2,13 @@
 
 import contextlib
 import secrets
-from collections.abc import AsyncGenerator, Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 from typing import NamedTuple, TypeVar
 
 from .._log import log
 from .._protocol import Duration, fields, millis, text
 from .._sender import Sender
-from ..errors import FencedError, LostError, UnavailableError
+from ..errors import FencedError, LostError, UnavailableError, UnknownOutcomeError
 from ._held import Opening
 from ._lock import Lock
 from ._watch import watch
@@ -23,6 +23,14 @@ class Leader(NamedTuple):
 
 def _leader(owner: bytes, token: bytes | int) -> Leader:
     return Leader(text(owner).rsplit("/", 1)[0], int(token))
+
+
+@contextlib.contextmanager
+def outage_ends_term() -> Iterator[None]:
+    try:
+        yield
+    except (UnavailableError, UnknownOutcomeError) as error:
+        raise LostError(f"the term ended in an outage: {error}") from error
 
 
 class Election:
@@ -47,11 +55,15 @@ class Election:
                 log.warning("the election %r is waiting for the cluster: %s", self._name, error)
 
     async def run(self, lead: Callable[[Lock], Awaitable[T]]) -> T:
-        """Calls lead once elected, and returns its result. If the term is lost, cancels lead and campaigns again."""
+        """Calls lead once elected, and returns its result. If the term is lost, cancels lead and campaigns again.
+
+        It also campaigns again if lead fails because of an outage.
+        """
         while True:
             with contextlib.suppress(LostError, FencedError):
                 async with self.campaign() as term:
-                    return await term.run(lead(term))
+                    with outage_ends_term():
+                        return await term.run(lead(term))
 
     async def leader(self) -> Leader | None:
         """Returns the current leader."""

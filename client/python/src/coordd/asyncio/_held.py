@@ -18,6 +18,17 @@ from ..errors import LostError
 T = TypeVar("T")
 
 DEFAULT_TTL = 10.0
+GRACE = 2.0  # how long a program that is failing or stopping waits for a node
+
+
+async def clean_up(release: Callable[[], Awaitable[None]], error: BaseException | None) -> None:
+    """Ends a with block. Its exception takes precedence, and does not wait for an outage to end."""
+    if error is None:
+        await release()
+        return
+    with contextlib.suppress(redis.RedisError, TimeoutError):
+        async with asyncio.timeout(GRACE):
+            await release()
 
 
 class End(asyncio.Event):
@@ -227,11 +238,7 @@ class Releasable(Held):
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        try:
-            await self.release()
-        except redis.RedisError:
-            if error is None:
-                raise
+        await clean_up(self.release, error)
 
 
 class _Resource(Protocol):

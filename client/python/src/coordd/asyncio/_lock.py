@@ -98,7 +98,8 @@ class Lock(Releasable):
         return self
 
     async def _wait(self, session: Session) -> int:
-        while (token := await self._lock(session, "WAIT", 0)) is None:
+        poll = functools.partial(self._lock, session)
+        while (token := await self._sender.waiters.wait(self.name, poll, functools.partial(poll, "WAIT", 0))) is None:
             pass  # CLIENT UNBLOCK
         return token
 

@@ -13,7 +13,7 @@ from .._protocol import Duration, code_of, fields, millis, seconds, text
 from .._request import Request
 from .._sender import Sender
 from ..errors import ClosedError, LostError, NoLeaseError
-from ._held import DEFAULT_TTL
+from ._held import DEFAULT_TTL, clean_up
 from ._lease import Lease
 
 _MAX_HEARTBEAT_INTERVAL = 5.0
@@ -208,5 +208,4 @@ class Member:
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        with contextlib.suppress(redis.RedisError) if error else contextlib.nullcontext():
-            await self.leave()
+        await clean_up(self.leave, error)

@@ -1,6 +1,7 @@
 """Work queues."""
 
 import asyncio
+import contextlib
 import inspect
 import math
 import secrets
@@ -16,7 +17,7 @@ from .._protocol import Duration, message_of, millis, seconds, text
 from .._request import Request
 from .._sender import Sender
 from ..errors import UnavailableError, UnknownOutcomeError
-from ._held import Held
+from ._held import GRACE, Held
 
 _BLOCK_MS = 1000  # also how long an idle worker takes to stop
 
@@ -145,19 +146,37 @@ class Queue:
             raise ValueError(f"concurrency must be at least 1, not {concurrency!r}")
         errors: list[Exception] = []
         waiting = asyncio.Lock()  # only one idle worker blocks at the server
+        reserving: set[asyncio.Timeout] = set()
 
         def running() -> bool:
             return not self._stopped and not errors
+
+        async def give_up_after_stop() -> None:
+            while running():
+                await asyncio.sleep(_BLOCK_MS / 1000)
+            await asyncio.sleep(GRACE)
+            for scope in reserving:
+                scope.reschedule(0)
+
+        async def reserve(*options: Any) -> Item | None:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(None) as scope:
+                    reserving.add(scope)
+                    try:
+                        return await self._next(*options)
+                    finally:
+                        reserving.remove(scope)
+            return None
 
         async def worker() -> None:
             item = None
             while running():
                 try:
                     if item:
-                        item = await self._next()
+                        item = await reserve()
                     else:
                         async with waiting:
-                            item = await self._next("BLOCK", _BLOCK_MS) if running() else None
+                            item = await reserve("BLOCK", _BLOCK_MS) if running() else None
                     if item:
                         await self._handle(item, handle)
                 except (UnavailableError, UnknownOutcomeError) as error:
@@ -168,9 +187,13 @@ class Queue:
                     else:
                         errors.append(error)
 
-        async with asyncio.TaskGroup() as workers:
-            for _ in range(concurrency):
-                workers.create_task(worker())
+        watchdog = asyncio.create_task(give_up_after_stop())
+        try:
+            async with asyncio.TaskGroup() as workers:
+                for _ in range(concurrency):
+                    workers.create_task(worker())
+        finally:
+            watchdog.cancel()
         if errors:
             raise errors[0]
 
@@ -203,4 +226,5 @@ class Queue:
         finally:
             settling = self._sender.nodes.spawn(item._settle(*outcome))
             settling.add_done_callback(lambda _: item._end(lost=False))
-            await asyncio.wait([settling])
+            hurried = outcome[0] == "NACK" and (self._stopped or outcome[1] == "UNTRIED")  # its TTL returns it too
+            await asyncio.wait([settling], timeout=GRACE if hurried else None)
