@@ -156,6 +156,7 @@ func TestReadsDuringAStallShareOneTick(t *testing.T) {
 	before := g.replica.Raft.LastIndex()
 	logs[1].hang.Store(&gate)
 	n.toys[1].Apply(0, 0, [][]byte{[]byte("until 1")}) // overdue
+	testwait.Until(t, "the log is behind the clock", func() bool { return g.replica.Clock.Now() > g.replica.LogTime() })
 
 	const reads = 50
 	var answered sync.WaitGroup
