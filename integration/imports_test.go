@@ -92,7 +92,7 @@ func ownImport(from, to string, test bool) string {
 	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	if (to == "internal/resputil" || to == "internal/once") && within(a, "commands") {
+	if (to == "internal/resputil" || to == "internal/once" || to == "internal/leaseinfo") && within(a, "commands") {
 		return ""
 	}
 	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {

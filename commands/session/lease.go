@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
 	"coordd/commands/trait"
+	"coordd/internal/leaseinfo"
 	"coordd/resp"
 )
 
@@ -32,7 +32,10 @@ func (s *Session) lease(p *pipeline, spec *commands.Spec, args []string) {
 			if err != nil {
 				return s.node.failures().Reply(err, false)
 			}
-			return core.HideAttachments(s.client.Judge(), info)
+			reply = info
+			if user := s.client.Judge(); user != nil {
+				reply = leaseinfo.Hide(info, user.Judge, &commands.Spec{Flags: commands.NoAuth | commands.Read, Keys: commands.Keys{First: 1, Last: 1, Step: 1}})
+			}
 		}
 		return reply
 	}
