@@ -458,6 +458,9 @@ func (e *episode) slowReader() func() {
 			if err != nil || reply.IsError() {
 				return
 			}
+			if i > 0 && i%2 == 0 && e.has("cache") && !strings.HasPrefix(reply.Str, "x") {
+				return // the key was evicted
+			}
 			if want := 100_000 + i/2; i > 0 && i%2 == 0 && len(reply.Str) != want {
 				e.fail("slow reader: reply %d has %d bytes, want %d", i, len(reply.Str), want)
 				return
