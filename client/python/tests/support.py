@@ -69,6 +69,7 @@ class Proxy:
         self._sockets = []
         self._faults = []
         self.without_once = False  # acts as a server of an older release
+        self.hides_nodes = True
         self.silent = False  # drops everything
         self.delayed = []
         self.requests = []
@@ -123,7 +124,7 @@ class Proxy:
                     if self._faults and self._faults[0][0] in data and b"ONCX" not in data
                     else None
                 )
-                if bulk("SENTINEL") in data or bulk("NODES") in data:
+                if self.hides_nodes and (bulk("SENTINEL") in data or bulk("NODES") in data):
                     fault = b"-NOPERM hidden\r\n"
                 if fault == "delay":
                     self.delayed.append(data)

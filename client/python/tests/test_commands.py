@@ -262,3 +262,8 @@ def test_a_signal_handlers_exception_reaches_the_caller(nodes, key, kind):
         with pytest.raises(kind):
             client.blpop(key + "list")
         assert client.incr(key) == 1
+
+
+def test_an_idle_client_finds_nodes_that_were_unknown_at_first(proxy, proxied):
+    proxy.hides_nodes = False
+    eventually(lambda: len(proxied._background.thread.sender.nodes.known().seeds) > 1)
