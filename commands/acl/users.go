@@ -137,12 +137,12 @@ func (u *Users) Adopt(d Decided) {
 		return
 	}
 	u.remembered, u.defaultIsStored = d.Users[rememberedName], d.Users[commands.DefaultUser] != ""
-	u.areStored = d.Index > 0 && len(d.Users) > min(len(u.remembered), 1)
-	rules := maps.Clone(u.own)
-	if u.areStored {
-		rules = maps.Clone(d.Users)
-	}
+	rules := maps.Clone(d.Users)
 	delete(rules, rememberedName)
+	u.areStored = d.Index > 0 && len(rules) > 0
+	if !u.areStored {
+		rules = maps.Clone(u.own)
+	}
 	if !u.defaultIsStored {
 		rules[commands.DefaultUser] = u.defaultRules()
 	}

@@ -11,7 +11,7 @@ import (
 	"coordd/integration/internal/sim"
 )
 
-// startWithPassword starts a node with other password flags than it had, and returns its first reply to a stranger.
+// startWithPassword starts a node with other password flags than it had, and returns its first reply to an unauthenticated client.
 func startWithPassword(t *testing.T, n *cluster.Node, flags ...string) string {
 	t.Helper()
 	if n.Running() {
@@ -84,6 +84,16 @@ func TestSingleNodeDropsItsPasswordWithTheFlag(t *testing.T) {
 	})
 }
 
+func TestSecondNodeDoesNotDropThePassword(t *testing.T) {
+	simulate(t, 1, "", func(t *testing.T, c *sim.Cluster) {
+		startWithPassword(t, c.Nodes[0], "--requirepass", "sesame")
+		time.Sleep(2 * time.Second) // the node has told the cluster
+		if got := startWithPassword(t, c.Add(t)); !replyMatches(got, "-NOAUTH ...") {
+			t.Errorf("the new node answers %s", got)
+		}
+	})
+}
+
 func TestCopyDoesNotJoinAnotherUsersLease(t *testing.T) {
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
 		a, b := newUser(t, c.Nodes[0], "a", "~a:* +@all"), newUser(t, c.Nodes[1], "b", "~b:* %R~a:* +@all")
@@ -145,7 +155,7 @@ func TestDeadlocksAreAmongTheLocksOfOneUser(t *testing.T) {
 			if got := lock("b", "bonus", "w2", " WAIT 2000").receive("-DEADLOCK ...").Str; strings.Contains(got, "merger") {
 				t.Error(got)
 			}
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // the remaining waits time out
 		}
 	})
 }

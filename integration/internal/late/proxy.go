@@ -35,7 +35,8 @@ type Proxy struct {
 }
 
 func (p *Proxy) setDown(down bool) {
-	if p.down.Store(down); down {
+	p.down.Store(down)
+	if down {
 		for client := range p.clients.Range {
 			client.(net.Conn).Close()
 		}

@@ -3,6 +3,7 @@ package shared
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"coordd/commands"
@@ -88,7 +89,8 @@ func (s *State) rememberDefaultUser(ctx context.Context) {
 
 // ForgetPasswordIfAlone lets a cluster of one node, without stored users, drop its password with the setting.
 func (s *State) ForgetPasswordIfAlone() {
-	if users := extension.Of(s.Users); users.UsesRemembered() && !users.AreStored() && len(s.nodeIDs()) == 1 {
+	users, alone := extension.Of(s.Users), slices.Equal(s.nodeIDs(), []string{s.raft.ID()})
+	if alone && users.UsesRemembered() && !users.AreStored() {
 		users.Forget()
 	}
 }
