@@ -146,16 +146,12 @@ func (rd *Reader) awaitApplied(ctx context.Context, p point) bool {
 	if r.Applied() >= p.index {
 		return true
 	}
-	applied := r.AwaitApplied(p.index)
-	for pause := time.Millisecond; !r.Closed(); pause = min(2*pause, cluster.PollInterval) {
-		r.AdvanceCommit(p.term, p.index)
-		select {
-		case <-applied:
-			return true
-		case <-ctx.Done():
-			return false
-		case <-time.After(pause):
-		}
+	r.Transport.NoteCommit(p.term, p.index)
+	select {
+	case <-r.AwaitApplied(p.index):
+		return true
+	case <-ctx.Done():
+	case <-r.Context.Done():
 	}
 	return false
 }

@@ -142,7 +142,7 @@ func (e *Env) CreateFiles(id uint32, voters []cluster.Member) (err error) {
 }
 
 const (
-	// CommitTimeout is how long raft lets followers not know of a commit. See Replica.AdvanceCommit.
+	// CommitTimeout is how long raft lets followers not know of a commit. See Transport.NoteCommit.
 	CommitTimeout = 50 * time.Millisecond
 
 	never      = 24 * time.Hour // raft's own snapshot timer; package compaction decides

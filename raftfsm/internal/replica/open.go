@@ -23,7 +23,7 @@ import (
 func (e *Env) New(id uint32, m fsm.Machine, hooks fsm.Hooks) *Replica {
 	r := &Replica{
 		ID: id, Env: e, Changed: wait.NewSignal(), floor: e.Dir.File().Replicas[id].Floor,
-		closed: make(chan struct{}), commits: make(chan commitNotice, 1), direct: e.Dialer.NewClient(),
+		closed: make(chan struct{}), direct: e.Dialer.NewClient(),
 	}
 	r.Context, r.cancel = context.WithCancel(context.Background())
 	hooks.Failure, hooks.Trace = e.Failure, e.Hooks.Trace
@@ -149,7 +149,6 @@ func (r *Replica) Start() {
 		return false
 	}))
 	r.Go(func() { r.Transport.Serve(r.Raft) })
-	r.Go(r.applyCommitNotices)
 	r.Go(func() {
 		// A sole voter need not wait for an election timeout. If this fails, that still comes.
 		if !r.Abstains() && r.SoleVoter() {

@@ -40,9 +40,8 @@ type Replica struct {
 	serving   atomic.Uint64 // see ServingTerm
 	loaded    atomic.Bool
 	abstains  atomic.Bool
-	floor     uint64 // the log index at which it stops abstaining
-	replayEnd uint64 // the last index of the log when it was opened
-	commits   chan commitNotice
+	floor     uint64     // the log index at which it stops abstaining
+	replayEnd uint64     // the last index of the log when it was opened
 	direct    rpc.Client // for the transport's large requests
 	reloading sync.Mutex // held while raft's settings are changed
 
@@ -171,48 +170,6 @@ func AwaitFuture(f raft.Future, cancel chan struct{}) error {
 		v.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(cancel))
 	}
 	return f.Error()
-}
-
-// AdvanceCommit tells a follower's raft that its leader has committed an entry, which it would
-// otherwise learn up to CommitTimeout later. It passes raft the empty AppendEntries that the
-// leader could have sent. Raft ignores that if the term is over or the log differs.
-func (r *Replica) AdvanceCommit(term, index uint64) {
-	addr, id := r.Raft.LeaderWithID()
-	self := raft.ServerID(r.Env.NodeID)
-	if id == "" || id == self || r.Raft.LastIndex() < index || r.Term() != term || r.Raft.CommitIndex() >= index {
-		return
-	}
-	_ = r.Transport.AppendEntries(self, transport.SelfAddress, &raft.AppendEntriesRequest{ // only a hint
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: r.Transport.EncodePeer(id, addr)},
-		Term:      term, PrevLogEntry: index, PrevLogTerm: term, LeaderCommitIndex: index,
-	}, &raft.AppendEntriesResponse{})
-}
-
-type commitNotice struct{ term, index uint64 }
-
-// NoteCommit is AdvanceCommit without waiting. It replaces a notice that is still pending.
-func (r *Replica) NoteCommit(term, index uint64) {
-	select {
-	case <-r.commits:
-	default:
-	}
-	select {
-	case r.commits <- commitNotice{term, index}:
-	default:
-	}
-}
-
-func (r *Replica) applyCommitNotices() {
-	for {
-		select {
-		case <-r.closed:
-			return
-		case n := <-r.commits:
-			if r.Applied() < n.index {
-				r.AdvanceCommit(n.term, n.index)
-			}
-		}
-	}
 }
 
 // Pause holds back new entries during a leadership transfer. The zero value is not paused.

@@ -51,7 +51,7 @@ func (t *Table) newRoute(id uint32) *Route {
 		OnForeign:   func() { t.cfg.OnForeign(id) },
 		OnCommit: func(term, index uint64) {
 			if l := r.local.Load(); l != nil {
-				l.NoteCommit(term, index)
+				l.Transport.NoteCommit(term, index)
 			}
 		},
 	})

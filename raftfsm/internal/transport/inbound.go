@@ -67,6 +67,8 @@ func (t *Transport) Serve(r *raft.Raft) {
 			return
 		case <-t.replay.resume:
 			t.resumeReplay(r)
+		case <-t.notice.arrived:
+			t.advanceCommit(r)
 		case rpc := <-t.elections:
 			t.timeoutNow(r, rpc)
 		case in := <-t.appends:

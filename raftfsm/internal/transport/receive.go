@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// inboundAppend is a request from a shared connection or from this node.
+// inboundAppend is a request from a shared connection.
 type inboundAppend struct {
 	req  *raft.AppendEntriesRequest
 	done func(raft.AppendEntriesResponse, error)
@@ -27,10 +27,7 @@ func (t *Transport) Receive(body []byte, respond func([]byte, error)) {
 		respond(nil, err)
 		return
 	}
-	t.receive(req, func(resp raft.AppendEntriesResponse, err error) { respond(encodeResponse(&resp), err) })
-}
-
-func (t *Transport) receive(req *raft.AppendEntriesRequest, done func(raft.AppendEntriesResponse, error)) {
+	done := func(resp raft.AppendEntriesResponse, err error) { respond(encodeResponse(&resp), err) }
 	if handle := t.heartbeat.Load(); handle != nil && isHeartbeat(req) {
 		go func() {
 			answers := make(chan raft.RPCResponse, 1)
@@ -75,7 +72,7 @@ func (t *Transport) appendEntries(r *raft.Raft, req *raft.AppendEntriesRequest) 
 	}
 	t.replay.begin(req.LeaderCommitIndex)
 	// Raft would also commit local entries beyond those that this request has matched.
-	commit := min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
+	commit := min(max(req.LeaderCommitIndex, t.notice.in(req.Term)), req.PrevLogEntry+uint64(len(req.Entries)))
 	t.skipCompacted(r, req)
 	return t.callPaced(r, req, commit, time.Now())
 }

@@ -15,7 +15,7 @@ import (
 // no more reason to send the request.
 func (t *Transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if addr == SelfAddress {
-		return t.send(id, addr, req, resp)
+		return t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp)
 	}
 	if isHeartbeat(req) {
 		t.idleGate.holdHeartbeat(id)
@@ -99,21 +99,15 @@ var errTimeout = errors.New("no reply to AppendEntries in time")
 
 // send makes one attempt, on a shared connection if possible.
 func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if !t.cfg.Shared.carries(id, storage.DataSize(req.Entries)) {
+		return t.sendDirect(id, addr, req, resp)
+	}
 	type reply struct {
 		resp raft.AppendEntriesResponse
 		err  error
 	}
 	replies := make(chan reply, 1)
-	done := func(resp raft.AppendEntriesResponse, err error) { replies <- reply{resp, err} }
-	switch {
-	case addr == SelfAddress:
-		own := *req // Serve rewrites it
-		t.receive(&own, done)
-	case t.cfg.Shared.carries(id, storage.DataSize(req.Entries)):
-		t.cfg.Shared.send(id, addr, EncodeRequest(t.cfg.Group, req), isHeartbeat(req), done)
-	default:
-		return t.sendDirect(id, addr, req, resp)
-	}
+	t.cfg.Shared.send(id, addr, EncodeRequest(t.cfg.Group, req), isHeartbeat(req), func(resp raft.AppendEntriesResponse, err error) { replies <- reply{resp, err} })
 	timeout := time.NewTimer(RPCTimeout)
 	defer timeout.Stop()
 	select {

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"coordd/internal/longlock"
+	"coordd/internal/wait"
 )
 
 const (
@@ -74,7 +75,7 @@ type Transport struct {
 	stream *streamLayer
 
 	inbox        chan raft.RPC      // inbound requests for raft
-	appends      chan inboundAppend // see receive
+	appends      chan inboundAppend // see Receive
 	elections    chan raft.RPC      // TimeoutNow from this node
 	heartbeat    atomic.Pointer[func(raft.RPC)]
 	voting       longlock.Mutex            // excludes heartbeats during a vote against a silent leader
@@ -84,6 +85,7 @@ type Transport struct {
 	installing   bool                      // see logEndUnknown; used by Serve's goroutine only
 
 	idleGate  *idleGate
+	notice    commitNotice
 	followers followers
 	backing   backing
 	replay    replay
@@ -98,7 +100,7 @@ func New(cfg Config) *Transport {
 		Stream: stream, MaxPool: maxPool, Timeout: RPCTimeout, Logger: cfg.Logger,
 	})
 	return &Transport{
-		NetworkTransport: network, cfg: cfg, stream: stream, idleGate: newIdleGate(cfg),
+		NetworkTransport: network, cfg: cfg, stream: stream, idleGate: newIdleGate(cfg), notice: commitNotice{arrived: wait.NewSignal()},
 		inbox: make(chan raft.RPC), elections: make(chan raft.RPC), appends: make(chan inboundAppend, maxQueuedAppends),
 	}
 }
