@@ -88,9 +88,9 @@ type Config struct {
 	// so many data groups. Their routes exist by then.
 	OnPlacement func(groups int)
 
-	// Idle, if not nil, reports whether a data group holds nothing and is not about to. Such
-	// a group does its periodic work less often. While it has no quorum, nodes are drained,
-	// removed and replaced without it. Idle is called often, possibly before Open returns.
+	// Idle, if not nil, reports whether a data group holds nothing and is not about to. While
+	// such a group has no quorum, nodes are drained, removed and replaced without it. Idle is
+	// called often, possibly before Open returns.
 	Idle func(group uint32) bool
 
 	// DropMachine, if not nil, is called after a replica that moved elsewhere has closed, or one

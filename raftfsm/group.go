@@ -80,36 +80,28 @@ func (g *Group) run() {
 
 // followRaft keeps the components in step with raft's role and leader.
 func (g *Group) followRaft() {
-	r, elections, timer := g.replica, leadership.Elections{Group: g.leadership}, time.NewTimer(cluster.PollInterval)
-	defer timer.Stop()
+	r, elections := g.replica, leadership.Elections{Group: g.leadership}
 	defer g.local.Writes.StepDown()
-	for {
+	r.Env.Activity.Poll(r.Context, cluster.PollInterval, r.Changed, func() bool {
 		g.routes.UpdateStandby(g.local)
 		if elections.Update(); !g.local.Writes.Update() {
 			g.routes.Follow(g.ID)
 		}
-		select {
-		case <-r.Changed:
-		case <-timer.C:
-			timer.Reset(r.Env.Idle.PollDelay(g.ID, cluster.PollInterval))
-			g.routes.Sender(g.ID).ResendOverdue()
-		case <-r.Context.Done():
-			return
-		}
-	}
+		g.routes.Maintain(g.ID)
+		return true
+	})
 }
 
 // maintain does a leader's periodic work on membership and leadership.
 func (g *Group) maintain() {
-	r := g.replica
-	for next := time.Now().Add(cluster.MembershipInterval); wait.Sleep(r.Context, time.Until(next)) && !r.Closed(); {
-		if next = time.Now().Add(r.Env.Idle.PollDelay(g.ID, cluster.MembershipInterval)); r.ServingTerm() == 0 {
+	wait.EveryTick(g.replica.Context, cluster.MembershipInterval, func() {
+		if g.replica.ServingTerm() == 0 {
 			g.balancer.YieldIfReplaying()
 		} else if g.balancer.YieldIfUnreachable(); g.reconciler.Step() {
 			g.balancer.Spread()
 			g.pruner.Step()
 		}
-	}
+	})
 }
 
 // startTerm prepares a new leader for serving.
@@ -128,6 +120,7 @@ func (g *Group) applied() {
 		g.local.Writes.Applied()
 	}
 	g.snapshots.Applied()
+	g.replica.Env.Activity.Notify()
 }
 
 // Propose sends commands to the group's leader, and returns their replies once they are committed

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/internal/longlock"
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/membership"
 	"coordd/raftfsm/internal/monitor"
@@ -126,7 +127,7 @@ func (h *host) run() {
 	}
 	h.spawn(h.routes.Locate)
 	var warned time.Time
-	for tick := time.Tick(cluster.MembershipInterval); ; {
+	for {
 		if err := h.adjust(); err != nil && h.ctx.Err() == nil && time.Since(warned) > hostWarnPause {
 			h.env.Log.Warn("cannot create or delete a replica", "error", err)
 			warned = time.Now()
@@ -135,7 +136,7 @@ func (h *host) run() {
 		case <-h.ctx.Done():
 			return
 		case <-h.routes.Rehost:
-		case <-tick:
+		case <-time.After(wait.UntilTick(cluster.MembershipInterval)):
 		}
 	}
 }

@@ -1,19 +1,13 @@
 package raftfsm
 
 import (
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
-)
 
-// simulateIdle runs a test on three nodes whose group 1 is idle while the flag is set.
-func simulateIdle(t *testing.T, test func(s *sim, idle *atomic.Bool)) {
-	var idle atomic.Bool
-	change := func(c *Config) { c.Idle = func(uint32) bool { return idle.Load() } }
-	simulate(t, 3, change, func(s *sim) { test(s, &idle) })
-}
+	"coordd/internal/wait"
+)
 
 // contactsIn counts the moments within d at which a follower hears from its leader.
 func contactsIn(d time.Duration, follower *raft.Raft) (count int) {
@@ -28,16 +22,13 @@ func contactsIn(d time.Duration, follower *raft.Raft) (count int) {
 }
 
 func TestAnIdleGroupSendsFewRequests(t *testing.T) {
-	simulateIdle(t, func(s *sim, idle *atomic.Bool) {
+	simulate(t, 3, nil, func(s *sim) {
+		time.Sleep(2 * time.Second)
 		leader, followers := s.roles()
 		term, follower := leader.group(1).LeaderTerm(), followers[0].group(1).replica.Raft
-		const seconds, limit = 10, 7*10 + 1 // six heartbeats and one commit index per second
-		for _, want := range []bool{true, false} {
-			idle.Store(want)
-			time.Sleep(2 * time.Second)
-			if got := contactsIn(seconds*time.Second, follower); (got <= limit) != want {
-				t.Errorf("idle is %v: %d requests in %d s; the limit for an idle group is %d", want, got, seconds, limit)
-			}
+		const seconds, limit = 10, 9*10 + 1 // eight heartbeats and one commit index per second
+		if got := contactsIn(seconds*time.Second, follower); got > limit {
+			t.Errorf("%d requests in %d s, want at most %d", got, seconds, limit)
 		}
 		if got := leader.group(1).LeaderTerm(); got != term {
 			t.Errorf("the leader of term %d now leads term %d", term, got)
@@ -45,9 +36,23 @@ func TestAnIdleGroupSendsFewRequests(t *testing.T) {
 	})
 }
 
+// The leader's pipeline does not notice a restart between two of its requests.
+func TestAnIdleGroupTellsARestartedFollowerWhatIsCommitted(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader, followers := s.roles()
+		leader.mustWrite("k word", time.Second)
+		time.Sleep(2*time.Second + wait.UntilTick(time.Second) + 10*time.Millisecond)
+		followers[0].kill()
+		followers[0].start()
+		s.await(400*time.Millisecond, "the follower has replayed its log", func() bool {
+			g := followers[0].group(1)
+			return g != nil && g.Loaded()
+		})
+	})
+}
+
 func TestAnIdleGroupCommitsAtOnce(t *testing.T) {
-	simulateIdle(t, func(s *sim, idle *atomic.Bool) {
-		idle.Store(true)
+	simulate(t, 3, nil, func(s *sim) {
 		for _, h := range s.hosts {
 			time.Sleep(2300 * time.Millisecond)
 			h.mustWrite("k word", 20*time.Millisecond)
@@ -56,8 +61,7 @@ func TestAnIdleGroupCommitsAtOnce(t *testing.T) {
 }
 
 func TestAnIdleGroupSurvivesARestartAndANewMember(t *testing.T) {
-	simulateIdle(t, func(s *sim, idle *atomic.Bool) {
-		idle.Store(true)
+	simulate(t, 3, nil, func(s *sim) {
 		leader, followers := s.roles()
 		leader.mustWrite("k word", time.Second)
 		time.Sleep(2 * time.Second)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"coordd/internal/extension"
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/compaction"
@@ -27,9 +29,14 @@ import (
 	"coordd/raftfsm/peer"
 )
 
+type nodeExtension = extension.Handle[extension.RaftNode]
+
 // Node is this process's part in a cluster: the peer port, the data directory and all groups.
 // It is safe for concurrent use.
 type Node struct {
+	nodeExtension
+	activity wait.Activity
+
 	cfg    Config
 	self   Member
 	starts uint64
@@ -80,6 +87,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, dir: dir, starts: dir.Node.Starts, closed: make(chan struct{}), failed: make(chan struct{})}
 	n.self = Member{ID: dir.Node.ID, PeerAddr: cfg.PeerAdvertise, ClientAddr: cfg.ClientAddr, TLSPort: cfg.TLSPort}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.nodeExtension = extension.New(&n.activity)
 	n.wirePeers()
 	n.wireReplicas()
 	n.wireMembership()
@@ -97,7 +105,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n.env.Descriptors.Enable(n.ctx, cfg.Log)
 	if !cfg.Ephemeral {
-		n.disk.Start(n.ctx, n.running.Go)
+		n.disk.Start(n.ctx, &n.activity, n.running.Go)
 	}
 	for _, task := range []func(){
 		n.joiner.Run, n.departure.Run, reaper.Run, n.monitor.Run, n.host.run,
@@ -105,8 +113,12 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		func() { // no node can return to release 0.1.0 from feature version 2
 			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.FeatureVersion() >= entry.FeatureV2 })
 		},
-		func() { n.drain.Enforce(n.ctx, n.leaderships) },
-		func() { n.monitor.CPU.Run(n.ctx, cfg.OwnsProcess, cfg.hooks.Yield) },
+		func() { n.drain.Enforce(n.ctx, &n.activity, n.leaderships) },
+		func() {
+			// A single node has nobody to hand over to.
+			n.activity.Poll(n.ctx, wait.Tick, nil, func() bool { return len(n.routes.Servers(MetaGroup)) < 2 })
+			n.monitor.CPU.Run(n.ctx, cfg.OwnsProcess, cfg.hooks.Yield)
+		},
 		func() { leadership.Supervisor{Monitor: n.monitor, Groups: n.leaderships}.Run(n.ctx) },
 		func() { events.WatchEvents(n.ctx) },
 		func() { events.WatchQuorum(n.ctx) },
@@ -149,7 +161,7 @@ func (n *Node) wirePeers() {
 	}, n.server)
 	n.routes = route.NewTable(route.Config{
 		Context: n.ctx, Self: n.self, Start: n.Start(), Dialer: n.dialer, Registry: n.registry.Registry, Monitor: n.monitor,
-		Idle: cfg.Idle, Go: n.running.Go, HeartbeatTimeout: cfg.HeartbeatTimeout, Trace: cfg.hooks.Trace,
+		Idle: cfg.Idle, Activity: &n.activity, Go: n.running.Go, HeartbeatTimeout: cfg.HeartbeatTimeout, Trace: cfg.hooks.Trace,
 		OnForeign: func(group uint32) {
 			n.fatal(n.bootstrap.MarkOutdated(fmt.Sprintf("the log of group %d contains commands from this node that are newer than this directory: "+
 				"an old copy of the directory was restored, or another copy has run", group)))
@@ -164,7 +176,7 @@ func (n *Node) wireReplicas() {
 	cfg := &n.cfg
 	n.drain = leadership.NewDrain(n.dir, n.self.ID, n.registry, cfg.Log)
 	n.env = &replica.Env{
-		NodeID: n.self.ID, Addr: cfg.PeerAdvertise, Dir: n.dir, Dialer: n.dialer, Clock: cfg.hooks.Clock, Idle: cfg.Idle,
+		NodeID: n.self.ID, Addr: cfg.PeerAdvertise, Dir: n.dir, Dialer: n.dialer, Clock: cfg.hooks.Clock, Activity: &n.activity,
 		Log: cfg.Log, Raft: eventlog.RaftLogger(cfg.Log, n.ctx.Done()),
 		LogKind: cfg.RaftLog, HeartbeatTimeout: cfg.HeartbeatTimeout, ElectionTimeout: cfg.ElectionTimeout, SnapshotEntries: cfg.SnapshotEntries,
 		Fatal: n.fatal, Failure: n.failure, Drained: n.drain.Active, Crashed: n.monitor.Inbound.Crashed, Heard: n.monitor.Heard,

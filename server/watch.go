@@ -5,10 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 )
 
-// watchInterval is how often Watch looks at the node's view. Silence raises no event to wait for.
+// watchInterval is how soon after a change Watch looks at the node's view.
 const watchInterval = 50 * time.Millisecond
 
 // ClusterState is the leadership and membership of the cluster as one node sees them.
@@ -31,14 +32,16 @@ type Member struct {
 }
 
 // Watch returns a channel that receives the current state and then each new one, within about
-// 50 ms. Briefer states may be skipped, and a slow receiver gets only the latest. The channel is
-// closed when ctx ends or the node stops.
+// 50 ms, or 250 ms for Member.Down. Briefer states may be skipped, and a slow receiver gets only the
+// latest. The channel is closed when ctx ends or the node stops.
 func (s *Server) Watch(ctx context.Context) <-chan ClusterState {
 	states := make(chan ClusterState)
 	go func() {
 		defer close(states)
-		tick := time.NewTicker(watchInterval)
-		defer tick.Stop()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		look := wait.NewSignal()
+		go s.node.RaftActivity().Every(ctx, watchInterval, look.Notify)
 		for sent := (ClusterState{}); ctx.Err() == nil && !s.stopped(); {
 			state, out := s.clusterState(), states
 			if state.equal(sent) {
@@ -47,7 +50,7 @@ func (s *Server) Watch(ctx context.Context) <-chan ClusterState {
 			select {
 			case out <- state.clone():
 				sent = state
-			case <-tick.C:
+			case <-look:
 			case <-ctx.Done():
 			case <-s.done:
 			}

@@ -30,7 +30,7 @@ func newIdleGC(activity func() uint64) *idleGC {
 	return &idleGC{activity: activity, reclaimable: reclaimableMemory, release: debug.FreeOSMemory}
 }
 
-func (g *idleGC) run(ctx context.Context) { wait.Every(ctx, idleInterval, g.check) }
+func (g *idleGC) run(ctx context.Context) { wait.EveryTick(ctx, idleInterval, g.check) }
 
 // check releases memory once after each busy period, if enough is reclaimable.
 func (g *idleGC) check() {

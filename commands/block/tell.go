@@ -31,12 +31,13 @@ func (r *report) add(cmd []byte, requests batch) {
 // run tells the log what there is to tell, one proposal after another, until the
 // Blocker is closed.
 func (g *group) run() {
-	flush := time.NewTicker(heardAfter)
+	flush := time.NewTimer(heardAfter)
 	defer flush.Stop()
 	for {
 		select {
 		case <-g.wake:
 		case <-flush.C:
+			flush.Reset(wait.UntilTick(heardAfter))
 		case <-g.b.ctx.Done():
 			return
 		}

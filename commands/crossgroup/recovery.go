@@ -35,7 +35,7 @@ func (c *Coordinator) Recover(ctx context.Context) {
 	var settling sync.WaitGroup
 	defer settling.Wait()
 	seen := map[int]map[string]*sighting{}
-	wait.Every(ctx, scanInterval, func() {
+	wait.EveryTick(ctx, scanInterval, func() {
 		for group := range c.cfg.Cluster.Map().Groups {
 			if ids := c.takeFinished(group); ids != nil {
 				settling.Go(func() { c.post(group, dropCommand(ids...), false) })

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/extension"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
@@ -17,8 +18,8 @@ import (
 )
 
 const (
-	followInterval = 50 * time.Millisecond // between checks of leadership, and between retries
-	confirmBatch   = 4096
+	retryDelay   = 50 * time.Millisecond
+	confirmBatch = 4096
 )
 
 // FollowerConfig connects a Follower to its node. Groups are indexed from 0.
@@ -32,23 +33,30 @@ type FollowerConfig struct {
 // Follower releases, in the groups that this node leads, the attachments of leases that have ended
 // in another group.
 type Follower struct {
+	followerExtension
 	cfg FollowerConfig
 
 	mu     sync.Mutex // guards groups
 	groups [ring.MaxGroups]*following
 }
 
+type followerExtension = extension.Handle[extension.LeaseFollower]
+
 // following is the work for one group during one term. Follower.mu guards it.
 type following struct {
+	term     uint64
 	missed   bool                // effects may have been lost, so all foreign leases are doubtful
 	ended    []string            // to release
 	doubtful map[string]struct{} // to ask for at home
 	asking   commands.GroupSet   // homes with a question under way
 	wake     wait.Signal
+	retry    *time.Timer // runs after a failure
 }
 
 // NewFollower returns a Follower that does nothing until Run.
-func NewFollower(cfg FollowerConfig) *Follower { return &Follower{cfg: cfg} }
+func NewFollower(cfg FollowerConfig) *Follower {
+	return &Follower{followerExtension: extension.New(wait.NewSignal()), cfg: cfg}
+}
 
 // Effects takes the effects of every group.
 func (f *Follower) Effects(group int, e *commands.Effects) {
@@ -92,26 +100,32 @@ func (f *Follower) tell(add func(index int, w *following)) {
 func (f *Follower) Run(ctx context.Context) {
 	var leaders sync.WaitGroup
 	defer leaders.Wait()
-	for ok := true; ok; ok = wait.Sleep(ctx, followInterval) {
+	for ctx.Err() == nil {
 		for index := range f.cfg.Cluster.Map().Groups {
 			term := f.cfg.Term(index)
 			f.mu.Lock()
-			if term != 0 && f.groups[index] == nil {
-				w := &following{missed: true, doubtful: map[string]struct{}{}, wake: wait.NewSignal()}
+			if w := f.groups[index]; w != nil && w.term != term {
+				w.wake.Notify()
+			} else if w == nil && term != 0 {
+				w = &following{term: term, missed: true, doubtful: map[string]struct{}{}, wake: wait.NewSignal(), retry: time.NewTimer(retryDelay)}
 				f.groups[index] = w
-				leaders.Go(func() { f.lead(ctx, index, term, w) })
+				leaders.Go(func() { f.lead(ctx, index, w) })
 			}
 			f.mu.Unlock()
+		}
+		select {
+		case <-ctx.Done():
+		case <-extension.Of(f):
+		case <-time.After(wait.UntilTick(wait.Tick)):
 		}
 	}
 }
 
 // lead works for a group until the term or ctx ends.
-func (f *Follower) lead(ctx context.Context, index int, term uint64, w *following) {
+func (f *Follower) lead(ctx context.Context, index int, w *following) {
 	var questions sync.WaitGroup
 	ctx, cancel := context.WithCancel(ctx)
-	tick := time.NewTicker(followInterval)
-	for g := f.cfg.Cluster.Group(index); ctx.Err() == nil && f.cfg.Term(index) == term; {
+	for g := f.cfg.Cluster.Group(index); ctx.Err() == nil && f.cfg.Term(index) == w.term; {
 		f.mu.Lock()
 		missed, ended := w.missed, w.ended
 		w.missed, w.ended = false, nil
@@ -120,22 +134,23 @@ func (f *Follower) lead(ctx context.Context, index int, term uint64, w *followin
 			f.mu.Lock()
 			w.missed = true
 			f.mu.Unlock()
+			w.retry.Reset(retryDelay)
 		}
 		for home, ids := range f.nextQuestions(w) {
 			questions.Go(func() { f.ask(ctx, home, ids, w) })
 		}
 		select {
 		case <-ctx.Done():
-		case <-tick.C:
+		case <-w.retry.C:
 		case <-w.wake:
 		}
 	}
-	tick.Stop()
 	cancel()
 	questions.Wait()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.groups[index] = nil
+	extension.Of(f).Notify() // it may lead the next term too
 }
 
 // release ends the attachments that leases have in g, and reports whether it succeeded. One that the
@@ -220,8 +235,10 @@ func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following
 		}
 		answered = true
 	}
-	if answered { // a failure waits for the next tick
+	if answered {
 		w.wake.Notify()
+	} else {
+		w.retry.Reset(retryDelay)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"coordd/internal/wait"
 )
 
 // listener watches the sockets that it accepts with an epoll instance of its own.
@@ -84,7 +86,7 @@ func (l *listener) awaitConnection() {
 		return false
 	}
 	for l.SetDeadline(time.Time{}) == nil { // fails once it is closed
-		_ = l.file.SetReadDeadline(time.Now().Add(closeCheckInterval)) // Read reports a closed file
+		_ = l.file.SetReadDeadline(time.Now().Add(wait.UntilTick(closeCheckInterval))) // Read reports a closed file
 		if err := l.raw.Read(pending); !errors.Is(err, os.ErrDeadlineExceeded) {
 			return
 		}

@@ -1,4 +1,4 @@
-// Package wait has sleeps and periodic loops that can be cancelled, and a wake-up signal.
+// Package wait has sleeps and periodic loops that can be cancelled, and wake-up signals.
 package wait
 
 import (
@@ -14,13 +14,6 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	case <-time.After(d):
 		return true
 	}
-}
-
-// UntilTick returns the time until the clock's next multiple of interval. Goroutines that sleep
-// for it wake together, which costs far less CPU time than waking one by one.
-func UntilTick(interval time.Duration) time.Duration {
-	now := time.Now()
-	return now.Truncate(interval).Add(interval).Sub(now)
 }
 
 // Every calls f once per interval, first after one interval, until ctx ends.

@@ -19,10 +19,10 @@ const MetaGroup = 0
 
 // Intervals and timeouts.
 const (
-	RetryDelay         = 10 * time.Millisecond  // before a request that found no leader is repeated
-	PollInterval       = 50 * time.Millisecond  // between checks of raft's state
-	MembershipInterval = 300 * time.Millisecond // between checks of the membership
-	ChangeTimeout      = 5 * time.Second        // for one configuration change
+	RetryDelay         = 10 * time.Millisecond // before a request that found no leader is repeated
+	PollInterval       = 50 * time.Millisecond // between checks of raft's state
+	MembershipInterval = wait.Tick             // between checks of the membership
+	ChangeTimeout      = 5 * time.Second       // for one configuration change
 )
 
 // ChangeLimit returns ChangeTimeout, or the time left in ctx if that is less.
@@ -118,20 +118,8 @@ func Addresses(servers []Server, self string, join []string) (addrs []string) {
 	return append(addrs, join...)
 }
 
-// Idle reports whether a data group is unused. It may be nil. An idle group keeps its leader
-// and timeouts. It does its periodic work less often, and together with the other idle groups,
-// because waking the process costs more than that work.
+// Idle reports whether a data group is unused. It may be nil.
 type Idle func(group uint32) bool
-
-const idlePollInterval = 500 * time.Millisecond
 
 // Has reports whether a group is idle.
 func (idle Idle) Has(group uint32) bool { return idle != nil && group != MetaGroup && idle(group) }
-
-// PollDelay returns the pause before a group's next periodic check, which is normally interval.
-func (idle Idle) PollDelay(group uint32, interval time.Duration) time.Duration {
-	if idle.Has(group) {
-		return wait.UntilTick(idlePollInterval)
-	}
-	return interval
-}

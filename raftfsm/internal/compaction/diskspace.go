@@ -60,14 +60,14 @@ type DiskMonitor struct {
 }
 
 // Start checks once, and then runs on goroutines from spawn until ctx ends. Checks do not wait for snapshots.
-func (m *DiskMonitor) Start(ctx context.Context, spawn func(func())) {
+func (m *DiskMonitor) Start(ctx context.Context, activity *wait.Activity, spawn func(func())) {
 	if m.Reserve == nil {
 		return
 	}
 	m.check()
 	paused := map[uint32]time.Time{}
-	spawn(func() { wait.Every(ctx, diskCheckInterval, m.check) })
-	spawn(func() { wait.Every(ctx, diskCheckInterval, func() { m.compact(paused) }) })
+	spawn(func() { activity.Every(ctx, diskCheckInterval, m.check) })
+	spawn(func() { activity.Every(ctx, diskCheckInterval, func() { m.compact(paused) }) })
 }
 
 // Status returns the result of the latest check.

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	eventInterval    = 200 * time.Millisecond
+	eventInterval    = wait.Tick
 	leaderBatchLimit = 2 * time.Second // longest wait for other groups' elections before a leader is logged
 	unreachableAfter = 5 * time.Second
 	slowJoinAfter    = time.Minute
@@ -46,7 +46,7 @@ type Watcher struct {
 // WatchEvents logs changes of leaders, members and their reachability until ctx ends.
 func (w Watcher) WatchEvents(ctx context.Context) {
 	events := newEventLog(w.Log, w.NodeID, w.Groups.DataGroups(), w.Groups.Nodes)
-	wait.Every(ctx, eventInterval, func() {
+	wait.EveryTick(ctx, eventInterval, func() {
 		now, leaders := time.Now(), make([]leadership, w.Groups.DataGroups())
 		for i := range leaders {
 			if m, term := w.Groups.Leader(uint32(i + 1)); m.ID != "" {

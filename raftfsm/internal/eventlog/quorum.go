@@ -21,7 +21,7 @@ const (
 func (w Watcher) WatchQuorum(ctx context.Context) {
 	led, grace := time.Now(), startupGrace
 	var lost, stuck bool
-	wait.Every(ctx, quorumInterval, func() {
+	wait.EveryTick(ctx, quorumInterval, func() {
 		outage := time.Since(led).Round(time.Millisecond)
 		group, leaderless := w.leaderless()
 		if !leaderless {

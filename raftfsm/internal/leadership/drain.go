@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
@@ -63,17 +64,18 @@ func (d *Drain) Sync(ctx context.Context) (err error) {
 }
 
 // Enforce hands over every group that this node leads while it is drained, until ctx ends.
-func (d *Drain) Enforce(ctx context.Context, groups func() []*Group) {
-	for pause := cluster.PollInterval; wait.Sleep(ctx, pause); {
+func (d *Drain) Enforce(ctx context.Context, activity *wait.Activity, groups func() []*Group) {
+	activity.Every(ctx, cluster.PollInterval, func() {
 		if d.present.Load() != d.registry.IsDrained(d.nodeID) {
 			ctx, cancel := context.WithTimeout(ctx, monitor.ProbeTimeout)
 			_ = d.Sync(ctx) // without a leader, the next round tries again
 			cancel()
 		}
-		if pause = cluster.PollInterval; !d.Active() {
-			continue
+		if !d.Active() {
+			return
 		}
 		var transfers sync.WaitGroup
+		var pause time.Duration
 		for _, g := range groups() {
 			if g.Leads() {
 				pause = cluster.MembershipInterval // lets the election finish before another attempt
@@ -81,7 +83,8 @@ func (d *Drain) Enforce(ctx context.Context, groups func() []*Group) {
 			}
 		}
 		transfers.Wait()
-	}
+		wait.Sleep(ctx, pause)
+	})
 }
 
 // yield transfers leadership to an eligible voter once one has caught up. An earlier

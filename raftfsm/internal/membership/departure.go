@@ -48,7 +48,7 @@ func (d *Departure) done() bool {
 // Run returns when the node has left, or stops.
 func (d *Departure) Run() {
 	for !d.hasLeft() {
-		if !wait.Sleep(d.Context, cluster.MembershipInterval) {
+		if !wait.Sleep(d.Context, wait.UntilTick(cluster.MembershipInterval)) {
 			return
 		}
 	}

@@ -26,7 +26,7 @@ type Joiner struct {
 
 // Run registers this node whenever the registry lacks its current addresses, until it stops.
 func (j *Joiner) Run() {
-	wait.Every(j.Context, cluster.MembershipInterval, func() {
+	wait.EveryTick(j.Context, cluster.MembershipInterval, func() {
 		m, _ := j.Registry.Member(j.Self.ID)
 		if m == j.Self && j.Registry.Zone(m.ID) == j.Zone || j.Registry.IsRemoved(j.Self.ID) {
 			return

@@ -35,7 +35,7 @@ func (r *Reaper) Run() {
 	if r.After == 0 {
 		return
 	}
-	wait.Every(r.Context, monitor.SurveyInterval, func() {
+	wait.EveryTick(r.Context, monitor.SurveyInterval, func() {
 		if s := r.Survey(); s != nil {
 			r.observe(*s)
 		}

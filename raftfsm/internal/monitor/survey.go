@@ -38,7 +38,7 @@ type Survey map[string]Answer
 // Run surveys the nodes periodically until this one stops.
 func (m *Monitor) Run() {
 	round, skewed := 0, false
-	wait.Every(m.cfg.Context, SurveyInterval, func() {
+	wait.EveryTick(m.cfg.Context, SurveyInterval, func() {
 		checks := m.divergenceChecks(round%idleCompareRate == 0)
 		s := m.survey(SurveyInterval, nil, checks)
 		for _, c := range checks {

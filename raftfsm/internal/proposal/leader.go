@@ -168,6 +168,7 @@ func (l *Leader) Serve(conn net.Conn, node string, kind peer.Kind) {
 		return
 	}
 	defer l.ifAttached(origin, f, func() { delete(l.streams, origin) })
+	l.announce(l.replica.Applied()) // the node may have restarted
 	for first := true; ; first = false {
 		b, err := f.Receive()
 		if err != nil {

@@ -164,7 +164,7 @@ func (rd *Reader) askLeader() (point, error) {
 	}
 	began, timeout := time.Now(), rd.timeout.Next()
 	defer rd.timeout.Record(began)
-	b, err := rd.confirmer.cfg.Peers.CallWhile(r.Context, leader, rpc.ReadIndex, rpc.GroupBody(r.ID), func() bool {
+	b, err := rd.confirmer.cfg.Peers.CallWhile(r.Context, leader, rpc.ReadIndex, rpc.GroupBody(r.ID), r.Env.Activity, func() bool {
 		return r.Leader().ID == leader.ID && time.Since(began) <= timeout
 	})
 	reply := varint.Reader{Rest: b}

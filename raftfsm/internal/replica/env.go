@@ -26,9 +26,10 @@ type Env struct {
 	Dir    *storage.Dir
 	Dialer rpc.Dialer
 	Clock  clock.Source
-	Idle   cluster.Idle
 	Log    *slog.Logger
 	Raft   hclog.Logger
+
+	Activity *wait.Activity // see extension.RaftNode
 
 	LogKind                           string // "wal" or "bolt"
 	HeartbeatTimeout, ElectionTimeout time.Duration
@@ -58,7 +59,7 @@ type Env struct {
 // Open opens the stable store and the journal. Close must follow, also after an error.
 func (e *Env) Open() (err error) {
 	e.entries, e.heartbeats = e.Dialer.NewClient(), e.Dialer.NewClient()
-	e.shared = transport.NewShared(appendCall(e.entries), appendCall(e.heartbeats), e.HeartbeatTimeout)
+	e.shared = transport.NewShared(appendCall(e.entries), appendCall(e.heartbeats))
 	file := e.Dir.File()
 	if e.Stable, err = e.Dir.OpenStable(); err != nil {
 		return err
@@ -97,16 +98,16 @@ const (
 // when ctx ends.
 func (e *Env) EnableJournal(ctx context.Context, useful func() bool) {
 	record := func() error { return e.Dir.Update(func(f *storage.NodeFile) { f.Format = storage.JournalDirFormat }) }
-	for pause := time.Duration(0); !e.Dir.InMemory() && wait.Sleep(ctx, pause); {
-		if pause = journalPoll; useful() {
-			err := e.Journal.Enable(record)
-			if err == nil {
-				return
-			}
-			e.Log.Warn("cannot create the journal; each group syncs its own log", "error", err)
-			pause = journalRetry
+	e.Activity.Poll(ctx, journalPoll, nil, func() bool {
+		if e.Dir.InMemory() || !useful() {
+			return !e.Dir.InMemory()
 		}
-	}
+		err := e.Journal.Enable(record)
+		if err != nil {
+			e.Log.Warn("cannot create the journal; each group syncs its own log", "error", err)
+		}
+		return err != nil && wait.Sleep(ctx, journalRetry)
+	})
 }
 
 func (e *Env) openStorage(id uint32, mustExist bool) (*storage.Log, *storage.SnapshotStore, error) {

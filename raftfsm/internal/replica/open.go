@@ -95,7 +95,7 @@ func (r *Replica) newTransport() *transport.Transport {
 	return transport.New(transport.Config{
 		Addr: e.Addr, Log: r.Log, HeartbeatTimeout: e.HeartbeatTimeout, Shared: e.shared, ID: raft.ServerID(e.NodeID), Group: r.ID,
 		Crashed: e.Crashed, Applied: r.Applied, OnReply: e.Heard, Abstains: r.abstains.Load, Closed: r.closed, Logger: e.Raft,
-		Retain: r.Snapshots.Retain, Idle: func() bool { return e.Idle.Has(r.ID) },
+		Retain:        r.Snapshots.Retain,
 		SnapshotBytes: func(id raft.ServerID, addr raft.ServerAddress) int64 { return e.SnapshotBytes(r.ID, member(id, addr)) },
 		Dial: func(id, addr string, timeout time.Duration) (net.Conn, error) {
 			return e.Dialer.Dial(peer.Raft, r.ID, cluster.Member{ID: id, PeerAddr: addr}, timeout)
@@ -145,6 +145,7 @@ func (r *Replica) Start() {
 	r.Raft.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		if r.Stats.observe(o) {
 			r.Changed.Notify()
+			r.Env.Activity.Notify()
 		}
 		return false
 	}))

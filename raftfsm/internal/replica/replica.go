@@ -78,6 +78,7 @@ func (r *Replica) SetServingTerm(term uint64) {
 	r.loaded.CompareAndSwap(false, term != 0)
 	r.serving.Store(term)
 	r.Serving.Notify()
+	r.Env.Activity.Notify()
 }
 
 // Leads reports whether this node leads the group and serves it.

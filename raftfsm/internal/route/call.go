@@ -56,7 +56,7 @@ func (r *Route) callOnce(ctx context.Context, name string, body []byte) ([]byte,
 	request := binary.AppendUvarint(make([]byte, 0, len(name)+len(body)+24), uint64(r.ID))
 	request = append(varint.AppendBytes(binary.AppendUvarint(request, uint64(limit)), name), body...)
 	pinged := time.Now()
-	reply, err := t.calls.CallWhile(ctx, leader, rpc.GroupCall, request, func() bool {
+	reply, err := t.calls.CallWhile(ctx, leader, rpc.GroupCall, request, t.cfg.Activity, func() bool {
 		if time.Since(pinged) > monitor.ProbeTimeout { // a connection without any reply is dropped
 			t.calls.Notify(leader, rpc.Terms, nil)
 			pinged = time.Now()

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/transport"
@@ -14,8 +15,10 @@ import (
 // a node that does not lead refuses commands and cannot confirm reads.
 
 const (
-	leaderPoll = 250 * time.Millisecond // between requests to a known leader
-	widePoll   = time.Second            // between requests to every node while a leader is missing
+	leaderPoll = wait.Tick      // between requests to a known leader
+	widePoll   = time.Second    // between requests to every node while a leader is missing
+	slack      = leaderPoll / 8 // so that a round trip or a late tick does not add a whole tick
+	maxAnswers = 64             // that wait for the locator; further ones block
 )
 
 // leaderView is what a leader last said about its group. It is immutable once stored.
@@ -36,24 +39,19 @@ type locator struct {
 	*Table
 	asked   map[string]time.Time // by node ID
 	pending map[string]bool
-	answers chan monitor.Answer // with a zero report if the call failed
+	answers chan monitor.Answer // with a zero report if the call failed; relocate follows each
 }
 
 // Locate points the routes without a local replica at their leaders until the node stops.
 func (t *Table) Locate() {
-	l := locator{t, map[string]time.Time{}, map[string]bool{}, make(chan monitor.Answer)}
-	for tick := time.Tick(cluster.PollInterval); ; {
-		select {
-		case <-t.cfg.Context.Done():
-			return
-		case a := <-l.answers:
-			l.learn(a)
-		case <-tick:
-			l.poll()
-		case <-t.relocate:
-			l.poll()
+	l := locator{t, map[string]time.Time{}, map[string]bool{}, make(chan monitor.Answer, maxAnswers)}
+	t.cfg.Activity.Poll(t.cfg.Context, cluster.PollInterval, t.relocate, func() bool {
+		for len(l.answers) > 0 {
+			l.learn(<-l.answers)
 		}
-	}
+		l.poll()
+		return true
+	})
 }
 
 func (l *locator) poll() {
@@ -61,15 +59,18 @@ func (l *locator) poll() {
 	for _, r := range l.All()[1:] {
 		if r.local.Load() == nil {
 			r.follow()
-			r.sender.ResendOverdue()
+			l.Maintain(r.ID)
 		}
 		leader, _ := r.Leader()
 		switch v := r.view.Load(); {
 		case r.serving() != nil && leader != "":
-		case r.Ready() && v.newerThan(2*leaderPoll):
-			l.ask(v.leader, leaderPoll)
+		case r.Ready() && v.newerThan(2*leaderPoll-slack):
+			l.ask(v.leader, leaderPoll-slack)
 		default:
 			lost = append(lost, r)
+			if !l.cfg.Idle.Has(r.ID) {
+				l.cfg.Activity.Notify()
+			}
 		}
 	}
 	if len(lost) == 0 {
@@ -100,6 +101,7 @@ func (l *locator) ask(m cluster.Member, interval time.Duration) {
 		report, _ := l.cfg.Monitor.Ask(m, monitor.Request{Led: true}, transport.RPCTimeout) // the view of a silent leader expires
 		select {
 		case l.answers <- monitor.Answer{Report: report, Node: m}:
+			l.relocate.Notify()
 		case <-l.cfg.Context.Done():
 		}
 	})
@@ -113,7 +115,9 @@ func (l *locator) learn(a monitor.Answer) {
 		g, leads := a.Groups[r.ID]
 		switch old := r.view.Load(); {
 		case leads && g.Term >= old.term:
-			r.view.Store(&leaderView{g.Term, g.Servers, a.Node, time.Now()})
+			if r.view.Store(&leaderView{g.Term, g.Servers, a.Node, time.Now()}); g.Term > old.term {
+				l.cfg.Activity.Notify()
+			}
 			if r.follow(); r.local.Load() != nil && !cluster.HasServer(g.Servers, l.cfg.Self.ID) {
 				l.Rehost.Notify()
 			}

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
@@ -12,7 +13,7 @@ import (
 
 func TestARouteFollowsTheNewestLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		table := NewTable(Config{Context: t.Context(), Go: func(func()) {}, HeartbeatTimeout: time.Second}, rpc.NewServer(nil, nil))
+		table := NewTable(Config{Context: t.Context(), Activity: new(wait.Activity), Go: func(func()) {}, HeartbeatTimeout: time.Second}, rpc.NewServer(nil, nil))
 		table.Grow(1)
 		l := locator{Table: table}
 		leads := func(node string, groups map[uint32]monitor.Group, want string) {

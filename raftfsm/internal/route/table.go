@@ -26,6 +26,7 @@ type Config struct {
 	Registry *registry.Registry
 	Monitor  *monitor.Monitor
 	Idle     cluster.Idle
+	Activity *wait.Activity
 	Go       func(func())
 
 	HeartbeatTimeout time.Duration
@@ -106,6 +107,14 @@ func (t *Table) Sender(group uint32) *proposal.Sender { return t.Route(group).se
 
 // Follow points a group's sender at its current leader.
 func (t *Table) Follow(group uint32) { t.Route(group).follow() }
+
+// Maintain repeats a group's overdue commands. While they cannot reach a leader, it keeps the node polling.
+func (t *Table) Maintain(group uint32) {
+	r := t.Route(group)
+	if r.sender.ResendOverdue(); !r.Ready() && !t.cfg.Idle.Has(group) {
+		t.cfg.Activity.Notify()
+	}
+}
 
 // SetLocal records a group's open replica, or nil.
 func (t *Table) SetLocal(group uint32, l *Local) { t.Route(group).local.Store(l) }
@@ -205,6 +214,7 @@ func (t *Table) UpdateStandby(l *Local) {
 		if !l.Standby.Swap(true) {
 			t.Rehost.Notify()
 			t.relocate.Notify()
+			t.cfg.Activity.Notify()
 		}
 	case leader != "" && l.FeatureVersion() >= entry.FeatureV2:
 		l.Standby.Store(false)

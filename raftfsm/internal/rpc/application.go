@@ -41,7 +41,7 @@ func (s *Server) HandleQueries(handlers map[string]QueryHandler) {
 func (c Client) Query(ctx context.Context, nodes []cluster.Member, name string, request []byte) (results []QueryResult) {
 	body := append([]byte(name+"\n"), request...)
 	answers := FanOut(nodes, func(m cluster.Member) QueryResult {
-		reply, err := c.CallWhile(ctx, m, Query, body, nil)
+		reply, err := c.CallWhile(ctx, m, Query, body, nil, nil)
 		if errors.Is(err, ErrUnsupported) {
 			err = ErrUnknownQuery
 		}

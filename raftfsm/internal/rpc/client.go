@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/peer"
 )
@@ -105,32 +107,40 @@ func (c Client) CallParts(to cluster.Member, v peer.Verb, parts [][]byte) ([]byt
 	return result(c.caller.CallParts(addressee(to), v, parts))
 }
 
-// CallWhile waits for the reply until ctx ends. If wanted is not nil it is polled meanwhile, and
-// false ends the call with cluster.ErrNotLeader.
-func (c Client) CallWhile(ctx context.Context, to cluster.Member, v peer.Verb, body []byte, wanted func() bool) ([]byte, error) {
-	type reply struct {
+// CallWhile waits for the reply until ctx ends. If wanted is not nil it is polled meanwhile, at the
+// pace of activity, and false ends the call with cluster.ErrNotLeader.
+func (c Client) CallWhile(ctx context.Context, to cluster.Member, v peer.Verb, body []byte, activity *wait.Activity, wanted func() bool) ([]byte, error) {
+	var reply struct {
 		body []byte
 		err  error
 	}
-	replies := make(chan reply, 1)
-	c.Go(to, v, body, func(b []byte, err error) { replies <- reply{b, err} })
-	var poll <-chan time.Time
+	replied := make(chan struct{})
+	c.Go(to, v, body, func(b []byte, err error) {
+		reply.body, reply.err = b, err
+		close(replied)
+	})
+	var slow <-chan time.Time
 	if wanted != nil {
-		ticker := time.NewTicker(cluster.PollInterval)
-		defer ticker.Stop()
-		poll = ticker.C
+		slow = time.After(cluster.PollInterval)
 	}
-	for {
-		select {
-		case r := <-replies:
-			return r.body, r.err
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-poll:
-			if !wanted() {
-				return nil, cluster.ErrNotLeader
-			}
-		}
+	select {
+	case <-replied:
+	case <-ctx.Done():
+	case <-slow:
+		activity.Poll(ctx, cluster.PollInterval, replied, func() bool { return !isClosed(replied) && wanted() })
+	}
+	if !isClosed(replied) {
+		return nil, cmp.Or(ctx.Err(), cluster.ErrNotLeader)
+	}
+	return reply.body, reply.err
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 

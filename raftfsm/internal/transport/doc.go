@@ -26,7 +26,7 @@
 //   - The last index is stale after a snapshot (installsnapshot.go, TestASnapshotOverALogThatDiverged).
 //   - Duplicate snapshots are installed (installsnapshot.go, TestASnapshotThatComesAgain).
 //   - Retries that start before the log are rejected (installsnapshot.go, TestEachLostReply).
-//   - An unused group is as busy as any other (idle.go, TestAnIdleGroupSendsFewRequests).
+//   - An idle group is as busy as any other (idle.go, TestAnIdleGroupSendsFewRequests).
 //   - TimeoutNow has no term (timeoutnow.go, TestALateHandoverIsNotObeyed).
 //
 // The tests that need a cluster are in package raftfsm.

@@ -10,42 +10,33 @@ import (
 	"coordd/internal/wait"
 )
 
-// Raft has two goroutines for each follower, which wake every 50 to 100 ms. CommitTimeout cannot
-// be reloaded, and a longer HeartbeatTimeout would still have to fit the fixed LeaderLeaseTimeout.
-// In an idle group the transport therefore holds these goroutines back. Followers need not know.
+// Raft has two goroutines for each follower, which send a request every 50 to 100 ms. CommitTimeout
+// cannot be reloaded, and a longer HeartbeatTimeout would still have to fit the fixed LeaderLeaseTimeout.
+// So the transport holds them back, and lets those of all groups go together. Followers need not know.
 
 const (
-	idleHeartbeats     = 3           // per heartbeat timeout
-	idleCommitInterval = time.Second // between two repetitions of the commit index
+	heartbeatsPerTimeout = 4
+	repeatInterval       = time.Second // between two requests with the same commit index
 )
 
-// idleGate delays the requests of an idle group that bring no news.
+// idleGate delays the requests that bring no news.
 type idleGate struct {
-	idle     func() bool   // may be nil
 	interval time.Duration // between heartbeats
 	log      Log
 	closed   <-chan struct{}
+	appended wait.Broadcast
 
-	mu       sync.Mutex                  // guards all below
-	due      map[raft.ServerID]time.Time // the next heartbeat to each follower
-	appended chan struct{}               // closed by the next append; nil if nothing waits for it
+	mu  sync.Mutex                  // guards due
+	due map[raft.ServerID]time.Time // the next heartbeat to each follower
 }
 
 func newIdleGate(cfg Config) *idleGate {
-	return &idleGate{
-		idle: cfg.Idle, interval: cfg.HeartbeatTimeout / idleHeartbeats, log: cfg.Log, closed: cfg.Closed,
-		due: map[raft.ServerID]time.Time{},
-	}
+	return &idleGate{interval: cfg.HeartbeatTimeout / heartbeatsPerTimeout, log: cfg.Log, closed: cfg.Closed, due: map[raft.ServerID]time.Time{}}
 }
-
-func (g *idleGate) isIdle() bool { return g.idle != nil && g.idle() }
 
 // holdHeartbeat returns when a heartbeat is due. The interval counts from when the last one left,
 // so a slow link adds nothing to it.
 func (g *idleGate) holdHeartbeat(id raft.ServerID) {
-	if !g.isIdle() {
-		return
-	}
 	g.mu.Lock()
 	due := g.due[id]
 	g.mu.Unlock()
@@ -59,36 +50,19 @@ func (g *idleGate) holdHeartbeat(id raft.ServerID) {
 	g.due[id] = time.Now().Add(wait.UntilTick(g.interval))
 }
 
-// holdPipeline follows a request without entries. If that told the follower that the whole log is
-// committed, it returns when the log grows, the request should be repeated, or cancel is closed.
-func (g *idleGate) holdPipeline(req *raft.AppendEntriesRequest, cancel <-chan struct{}) {
-	if !g.isIdle() || req.LeaderCommitIndex != req.PrevLogEntry {
-		return
-	}
-	g.mu.Lock()
-	if g.appended == nil {
-		g.appended = make(chan struct{})
-	}
-	appended := g.appended
-	g.mu.Unlock()
-	if last, err := g.log.LastIndex(); err != nil || last > req.PrevLogEntry {
+// holdPipeline returns when the log has an entry after index, at the deadline, or when cancel is closed.
+func (g *idleGate) holdPipeline(index uint64, deadline time.Time, cancel <-chan struct{}) {
+	appended := g.appended.Next()
+	if last, err := g.log.LastIndex(); err != nil || last > index {
 		return
 	}
 	select {
 	case <-appended:
-	case <-time.After(wait.UntilTick(idleCommitInterval)):
+	case <-time.After(time.Until(deadline)):
 	case <-cancel:
 	case <-g.closed:
 	}
 }
 
 // Appended must be called after entries were added to Config.Log.
-func (t *Transport) Appended() {
-	g := t.idleGate
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.appended != nil {
-		close(g.appended)
-		g.appended = nil
-	}
-}
+func (t *Transport) Appended() { t.idleGate.appended.Notify() }

@@ -15,6 +15,7 @@ func (t *Transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	guarded := func(rpc raft.RPC) {
 		t.voting.Lock()
 		defer t.voting.Unlock()
+		t.replay.heard.Store(new(time.Now()))
 		if !t.changesState(rpc) || !t.handleOnMainLoop(rpc) {
 			handle(rpc)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -16,8 +17,6 @@ const (
 	PipelineDepth = 4
 	// maxPipelineLag is how many entries a pipeline may leave unsent.
 	maxPipelineLag = 4 * MaxAppendEntries
-	// idleInterval is the least time between two requests that bring no news.
-	idleInterval = 250 * time.Millisecond
 )
 
 // ErrBehind makes raft fall back from pipelining. It is routine and not worth logging.
@@ -40,8 +39,8 @@ type pipeline struct {
 	close   func()
 
 	// Used by the sending goroutine only.
-	commit    uint64    // the commit index that was sent last
-	idleSince time.Time // when the last idle request was sent
+	commit uint64    // the commit index that was sent last
+	repeat time.Time // when it is due to be sent again
 }
 
 // AppendEntriesPipeline implements raft.Transport.
@@ -66,6 +65,9 @@ func (p *pipeline) Close() error {
 // AppendEntries implements raft.AppendPipeline. Raft does not use the returned future.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	t := p.t
+	if len(req.Entries) == 0 && req.PrevLogEntry == p.commit { // the follower knows that all is committed
+		t.idleGate.holdPipeline(p.commit, p.repeat, p.closed)
+	}
 	select {
 	case <-p.closed:
 		return nil, raft.ErrPipelineShutdown
@@ -80,18 +82,17 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendE
 	}
 	f := &appendFuture{pipeline: p, req: req, start: time.Now()}
 	shared := t.cfg.Shared.carries(p.id, storage.DataSize(req.Entries))
-	// An idle group repeats its commit index for a follower that restarts. That can wait for the
-	// heartbeats, once everything before it has been answered.
+	// The commit index is repeated for a follower that restarts, once everything before it has been answered.
 	f.idle = shared && len(req.Entries) == 0 && req.LeaderCommitIndex == p.commit && len(p.slots) == 0
 	p.commit = req.LeaderCommitIndex
 	switch {
-	case f.idle && (f.start.Sub(p.idleSince) < idleInterval || p.idling.Swap(true)):
-		if time.Since(p.idleSince) > RPCTimeout {
+	case f.idle && (f.start.Before(p.repeat) || p.idling.Swap(true)):
+		if f.start.Sub(p.repeat) > RPCTimeout-repeatInterval {
 			return nil, errTimeout
 		}
 		return f, nil
 	case f.idle:
-		p.idleSince = f.start
+		p.repeat = f.start.Add(wait.UntilTick(repeatInterval))
 	case !shared:
 		return f, p.sendAlone(f)
 	default:
@@ -100,9 +101,6 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendE
 		}
 	}
 	t.cfg.Shared.send(p.id, p.addr, EncodeRequest(t.cfg.Group, req), f.idle, f.resolve)
-	if f.idle {
-		t.idleGate.holdPipeline(req, p.closed)
-	}
 	return f, nil
 }
 

@@ -80,7 +80,7 @@ func newLeader(t *testing.T) *leaderFixture {
 	f := &leaderFixture{log: &fakeLog{}}
 	f.Transport = New(Config{
 		Group: 1, Log: f.log, Logger: hclog.NewNullLogger(), OnReply: func(string) {}, Closed: t.Context().Done(),
-		Shared:     NewShared(f.entries.call, f.heartbeats.call, testHeartbeatTimeout),
+		Shared:     NewShared(f.entries.call, f.heartbeats.call),
 		CallDirect: func(raft.ServerID, raft.ServerAddress, [][]byte) ([]byte, error) { return nil, rpc.ErrUnsupported },
 		Dial: func(string, string, time.Duration) (net.Conn, error) {
 			f.dials++
@@ -223,6 +223,7 @@ func TestIdleRequestsDoNotDelayEntries(t *testing.T) {
 		mustSend(t, p, empty()) // a new commit index is urgent
 		f.entries.take()[0].reply(true)
 		(<-p.Consumer()).Response()
+		f.log.last = 6 // so nothing is held
 		for range 2 * PipelineDepth {
 			mustSend(t, p, empty())
 		}
@@ -238,7 +239,7 @@ func TestIdleRequestsDoNotDelayEntries(t *testing.T) {
 			(<-p.Consumer()).Response()
 		}
 		for _, want := range []int{0, 1} {
-			time.Sleep(idleInterval / 2)
+			time.Sleep(repeatInterval / 2)
 			if mustSend(t, p, &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 6, LeaderCommitIndex: 5}); len(f.heartbeats.take()) != want {
 				t.Errorf("want %d idle requests", want)
 			}

@@ -3,7 +3,6 @@ package transport
 import (
 	"errors"
 	"net"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -74,7 +73,7 @@ func (t *Transport) appendEntries(r *raft.Raft, req *raft.AppendEntriesRequest) 
 	// Raft would also commit local entries beyond those that this request has matched.
 	commit := min(max(req.LeaderCommitIndex, t.notice.in(req.Term)), req.PrevLogEntry+uint64(len(req.Entries)))
 	t.skipCompacted(r, req)
-	return t.callPaced(r, req, commit, time.Now())
+	return t.callPaced(r, req, commit)
 }
 
 func appendResponse(answer raft.RPCResponse, answered bool) (raft.AppendEntriesResponse, error) {

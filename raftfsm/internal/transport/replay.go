@@ -20,17 +20,22 @@ const (
 
 // replay is the progress of a node since its start.
 type replay struct {
-	target  atomic.Uint64 // the first commit index that a leader has sent; 0 before
-	allowed atomic.Uint64 // see AllowCommits
+	target  atomic.Uint64             // the first commit index that a leader has sent; 0 before
+	allowed atomic.Uint64             // see AllowCommits
+	heard   atomic.Pointer[time.Time] // when the last request came; set before rest is
 
 	// Used by Serve's goroutine only.
 	done   bool
 	rest   *raft.AppendEntriesRequest // an empty request with the commit index that raft has yet to get
-	heard  time.Time                  // when the leader sent that index
 	resume <-chan time.Time           // nil unless rest is set
 }
 
-func (p *replay) begin(leaderCommit uint64) { p.target.CompareAndSwap(0, leaderCommit) }
+// begin is called for each request other than a heartbeat.
+func (p *replay) begin(leaderCommit uint64) {
+	if p.target.CompareAndSwap(0, leaderCommit); !p.done {
+		p.heard.Store(new(time.Now()))
+	}
+}
 
 // Replaying reports whether the state machine lacks entries that were committed before this node
 // started.
@@ -40,7 +45,7 @@ func (t *Transport) Replaying() bool { return t.cfg.Applied() < t.replay.target.
 func (t *Transport) Replayed() bool { return t.replay.target.Load() > 0 && !t.Replaying() }
 
 // callPaced passes a request to raft, with as much of the commit index as raft can take.
-func (t *Transport) callPaced(r *raft.Raft, req *raft.AppendEntriesRequest, commit uint64, heard time.Time) (answer raft.RPCResponse, ok bool) {
+func (t *Transport) callPaced(r *raft.Raft, req *raft.AppendEntriesRequest, commit uint64) (answer raft.RPCResponse, ok bool) {
 	p := &t.replay
 	req.LeaderCommitIndex = commit
 	if p.done {
@@ -53,7 +58,7 @@ func (t *Transport) callPaced(r *raft.Raft, req *raft.AppendEntriesRequest, comm
 	case resp == nil || !resp.Success:
 	case req.LeaderCommitIndex < commit:
 		p.rest = &raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term, LeaderCommitIndex: commit}
-		p.heard, p.resume = heard, time.After(replayPoll)
+		p.resume = time.After(replayPoll)
 	default:
 		p.done = commit > 0 && !t.Replaying()
 	}
@@ -66,8 +71,8 @@ func (t *Transport) resumeReplay(r *raft.Raft) {
 	p := &t.replay
 	req := p.rest
 	p.rest, p.resume = nil, nil
-	if _, silent := t.silentLeader(r); !silent && r.State() == raft.Follower && time.Since(p.heard) < 2*idleInterval {
-		t.callPaced(r, req, req.LeaderCommitIndex, p.heard)
+	if _, silent := t.silentLeader(r); !silent && r.State() == raft.Follower && time.Since(*p.heard.Load()) < t.cfg.HeartbeatTimeout {
+		t.callPaced(r, req, req.LeaderCommitIndex)
 	}
 }
 

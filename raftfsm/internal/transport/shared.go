@@ -26,20 +26,14 @@ const (
 // for entries and one for heartbeats. Messages that are ready together share a system call.
 type Shared struct {
 	entries, heartbeats CallFunc
-	interval            time.Duration // between batches of heartbeats to one node
 
-	mu          sync.Mutex                  // guards all below
-	held        map[raft.ServerID][]func()  // has a node while its last batch is within interval
+	mu          sync.Mutex                  // guards unsupported
 	unsupported map[raft.ServerID]time.Time // until when
 }
 
-// NewShared returns the Shared of a node with the given heartbeat timeout.
-func NewShared(entries, heartbeats CallFunc, heartbeatTimeout time.Duration) *Shared {
-	return &Shared{
-		entries: entries, heartbeats: heartbeats,
-		interval: heartbeatTimeout / 10, // the shortest pause that raft makes between two
-		held:     map[raft.ServerID][]func(){}, unsupported: map[raft.ServerID]time.Time{},
-	}
+// NewShared returns the Shared of a node.
+func NewShared(entries, heartbeats CallFunc) *Shared {
+	return &Shared{entries: entries, heartbeats: heartbeats, unsupported: map[raft.ServerID]time.Time{}}
 }
 
 // carries reports whether a request should use a shared connection.
@@ -55,7 +49,7 @@ func (s *Shared) supports(id raft.ServerID) bool {
 	return !found || time.Now().After(until)
 }
 
-// send calls done with the response. A heartbeat may wait for the next batch.
+// send calls done with the response.
 func (s *Shared) send(id raft.ServerID, addr raft.ServerAddress, body []byte, heartbeat bool, done func(raft.AppendEntriesResponse, error)) {
 	decode := func(reply []byte, err error) {
 		if err == nil {
@@ -69,32 +63,10 @@ func (s *Shared) send(id raft.ServerID, addr raft.ServerAddress, body []byte, he
 		}
 		done(raft.AppendEntriesResponse{}, err)
 	}
-	if !heartbeat {
-		s.entries(id, addr, body, decode)
-		return
-	}
-	s.mu.Lock()
-	held, recent := s.held[id]
-	s.held[id] = append(held, func() { s.heartbeats(id, addr, body, decode) })
-	s.mu.Unlock()
-	if !recent {
-		s.release(id)
-	}
-}
-
-// release sends the heartbeats held for a node, and holds further ones for an interval.
-func (s *Shared) release(id raft.ServerID) {
-	s.mu.Lock()
-	held := s.held[id]
-	if len(held) == 0 {
-		delete(s.held, id)
+	if heartbeat {
+		s.heartbeats(id, addr, body, decode)
 	} else {
-		s.held[id] = nil
-		time.AfterFunc(s.interval, func() { s.release(id) })
-	}
-	s.mu.Unlock()
-	for _, send := range held {
-		send()
+		s.entries(id, addr, body, decode)
 	}
 }
 

@@ -13,28 +13,6 @@ import (
 	"coordd/raftfsm/internal/rpc"
 )
 
-func TestHeartbeatsOfAllGroupsLeaveTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var entries, heartbeats fakeConn
-		s := NewShared(entries.call, heartbeats.call, testHeartbeatTimeout)
-		began := time.Now()
-		for group := range uint32(8) {
-			s.send("b", "b:1", EncodeRequest(group, &raft.AppendEntriesRequest{Term: 1}), true, func(raft.AppendEntriesResponse, error) {})
-			time.Sleep(s.interval / 10)
-		}
-		time.Sleep(3 * s.interval)
-		calls := heartbeats.take()
-		if len(calls) != 8 || len(s.held) != 0 {
-			t.Fatalf("%d of 8 heartbeats were sent; %d nodes are still tracked", len(calls), len(s.held))
-		}
-		for i, c := range calls {
-			if want := time.Duration(min(i, 1)) * s.interval; c.group != uint32(i) || c.at.Sub(began) != want {
-				t.Errorf("heartbeat %d is of group %d and left after %v, want %v", i, c.group, c.at.Sub(began), want)
-			}
-		}
-	})
-}
-
 func TestAnOlderNodeGetsTheGroupsOwnConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newLeader(t)

@@ -44,8 +44,6 @@ type Config struct {
 	// Crashed, if not nil, reports whether a node's process seems to have ended. It then counts as
 	// silent at once, so this must be false if this node grants leases.
 	Crashed func(id string) bool
-	// Idle, if not nil, reports whether the group is unused, and may send fewer requests.
-	Idle func() bool
 	// CallDirect sends an encoded request on a connection of the group, and returns the reply. It
 	// fails like a CallFunc, and once Closed is closed.
 	CallDirect func(id raft.ServerID, addr raft.ServerAddress, parts [][]byte) ([]byte, error)

@@ -183,7 +183,7 @@ func (s *Service) ServeView(_ string, request []byte) ([]byte, error) { return s
 
 // ExpireViews releases the views that other nodes have abandoned, and all once ctx ends.
 func (s *Service) ExpireViews(ctx context.Context) {
-	wait.Every(ctx, viewExpiryInterval, s.lent.Expire)
+	wait.EveryTick(ctx, viewExpiryInterval, s.lent.Expire)
 	s.lent.Close()
 }
 

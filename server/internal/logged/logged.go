@@ -198,7 +198,7 @@ func (s *Syncer) ServePrepare(ctx context.Context, g *raftfsm.Group, _ string, _
 }
 
 // Run updates the groups that this node leads, and trims their fence records, until ctx ends.
-func (s *Syncer) Run(ctx context.Context) {
+func (s *Syncer) Run(ctx context.Context, activity *wait.Activity) {
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	for _, set := range s.settings() {
@@ -209,10 +209,10 @@ func (s *Syncer) Run(ctx context.Context) {
 				}
 			}
 		}
-		loops.Go(func() { update(); wait.Every(ctx, checkInterval, update) })
+		loops.Go(func() { activity.Every(ctx, checkInterval, update) })
 	}
-	loops.Go(func() { wait.Every(ctx, checkInterval, func() { s.pauseRepeats(ctx) }) })
-	wait.Every(ctx, checkInterval, func() {
+	loops.Go(func() { activity.Every(ctx, checkInterval, func() { s.pauseRepeats(ctx) }) })
+	activity.Every(ctx, checkInterval, func() {
 		for ctx.Err() == nil && s.trimFences(ctx) {
 		}
 	})

@@ -129,17 +129,13 @@ func (l *Limiter) SetLimit(bytes uint64) {
 }
 
 // Run checks memory use until ctx ends.
-func (l *Limiter) Run(ctx context.Context) {
+func (l *Limiter) Run(ctx context.Context, activity *wait.Activity) {
 	for {
-		var tick <-chan time.Time
-		if l.check() {
-			tick = time.After(checkInterval)
-		}
+		activity.Poll(ctx, checkInterval, l.changed, l.check)
 		select {
 		case <-ctx.Done():
 			return
 		case <-l.changed:
-		case <-tick:
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"coordd/commands/block"
 	"coordd/commands/pubsub"
 	"coordd/commands/session"
+	"coordd/internal/extension"
 	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -49,7 +50,7 @@ func (l *lifecycle) background(loops ...func(context.Context)) {
 }
 
 func (l *lifecycle) every(interval time.Duration, f func()) {
-	l.tasks.Go(func() { wait.Every(l.running, interval, f) })
+	l.tasks.Go(func() { wait.EveryTick(l.running, interval, f) })
 }
 
 // Start opens the data directory, bootstraps or joins a cluster, and starts serving.
@@ -182,11 +183,24 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 	return nil
 }
 
+// RaftActivity is notified when the node's state or its view of the cluster may have changed.
+func (n *Node) RaftActivity() *wait.Activity { return extension.Of(n.raft.Node) }
+
+// leadershipCheck is how soon a new leader begins to release the attachments of ended leases.
+const leadershipCheck = 50 * time.Millisecond
+
 func (n *Node) startTasks() {
+	for _, loop := range []func(context.Context, *wait.Activity){
+		n.raft.Run, n.logged.Run, n.memory.Run, n.exchange.Run, n.sentinel.Run, n.maintainer.DisconnectWhenLeaving,
+		func(ctx context.Context, a *wait.Activity) {
+			a.Every(ctx, leadershipCheck, extension.Of(n.leases).Notify)
+		},
+	} {
+		n.tasks.Go(func() { loop(n.running, n.RaftActivity()) })
+	}
 	n.background(
-		n.raft.Run, n.shared.Run, n.logged.Run, n.leases.Run, n.transactions.Recover, n.memory.Run, n.exchange.Run, n.clientLimit.Run,
-		n.topology.SaveMembers, n.sentinel.Run, n.rebalancer.FollowReplicas, n.rebalancer.Run,
-		n.maintainer.DropFailedClients, n.maintainer.DisconnectWhenLeaving, n.watchRemoval, n.backups.ExpireViews,
+		n.shared.Run, n.leases.Run, n.transactions.Recover, n.clientLimit.Run, n.topology.SaveMembers, n.rebalancer.FollowReplicas, n.rebalancer.Run,
+		n.maintainer.DropFailedClients, n.watchRemoval, n.backups.ExpireViews,
 		reshard.Driver{Cluster: n.resharder, Log: n.log, Changed: n.planChanged, Activity: n.commandsServed, Transactions: n.transactions}.Run,
 		func(ctx context.Context) { n.backups.RunSchedule(ctx, n.settings.Backups) },
 	)

@@ -27,7 +27,7 @@ const (
 	swapInterval = time.Second
 	swapTimeout  = 500 * time.Millisecond // also delays the start if a peer hangs
 
-	placedCheck    = 20 * time.Millisecond // how often the node's own status is sampled
+	placedCheck    = 20 * time.Millisecond // how often a busy node samples its own status
 	unplacedCheck  = 100 * time.Millisecond
 	repeatInterval = 250 * time.Millisecond // while it is under pressure
 	pressureExpiry = 3 * time.Second
@@ -215,21 +215,23 @@ func (x *Exchange) sample() message {
 }
 
 // Run keeps the status of all nodes current until ctx ends.
-func (x *Exchange) Run(ctx context.Context) {
+func (x *Exchange) Run(ctx context.Context, activity *wait.Activity) {
 	var swaps sync.WaitGroup // apart from the loop below, which a node that is down must not delay
 	defer swaps.Wait()
-	swaps.Go(func() { wait.Every(ctx, swapInterval, func() { x.Swap(ctx) }) })
+	swaps.Go(func() { wait.EveryTick(ctx, swapInterval, func() { x.Swap(ctx) }) })
 	var sent uint64
 	var sentAt time.Time
-	for pause := placedCheck; wait.Sleep(ctx, pause); {
-		if pause = unplacedCheck; x.cfg.Raft.Placed() {
-			pause = placedCheck
-		}
+	report := func() {
 		if own := x.sample(); own.Version != sent || own.Pressure != (Pressure{}) && time.Since(sentAt) >= repeatInterval {
 			sent, sentAt = own.Version, time.Now()
 			x.send(ctx, repeatInterval, own, x.cfg.Raft.IsDown)
 		}
 	}
+	activity.Poll(ctx, unplacedCheck, nil, func() bool {
+		report()
+		return !x.cfg.Raft.Placed()
+	})
+	activity.Every(ctx, placedCheck, report)
 }
 
 // Swap exchanges status once with each peer, unless neither side has anything to report.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/wait"
 	"coordd/raftfsm"
 )
 
@@ -81,7 +82,7 @@ func TestPressureLastsWhileItIsRepeated(t *testing.T) {
 		a.remote = b.Queries()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		go a.Run(ctx)
+		go a.Run(ctx, new(wait.Activity))
 		time.Sleep(time.Minute)
 		a.locked(func() {
 			if len(a.sent) != 1 {

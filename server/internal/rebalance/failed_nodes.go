@@ -27,7 +27,7 @@ func (m *Maintainer) DropFailedClients(ctx context.Context) {
 		dropped map[uint32]bool // by group
 	}
 	departed := map[string]departure{}
-	wait.Every(ctx, failureCheckInterval, func() {
+	wait.EveryTick(ctx, failureCheckInterval, func() {
 		ids := m.Raft.Departed()
 		maps.DeleteFunc(departed, func(id string, _ departure) bool { return !slices.Contains(ids, id) })
 		for _, id := range ids {

@@ -157,10 +157,10 @@ func (m *Maintainer) AwaitRemover(ctx context.Context) {
 
 // DisconnectWhenLeaving closes the connections that wait for other clients' commands, from
 // the moment at which a node that is being removed may no longer hear of those.
-func (m *Maintainer) DisconnectWhenLeaving(ctx context.Context) {
+func (m *Maintainer) DisconnectWhenLeaving(ctx context.Context, activity *wait.Activity) {
 	const interval = 100 * time.Millisecond
 	disconnectBlocked := sync.OnceFunc(m.DisconnectBlocked)
-	wait.Every(ctx, interval, func() {
+	activity.Every(ctx, interval, func() {
 		if !m.Raft.Leaving() {
 			return
 		}

@@ -72,7 +72,7 @@ func (b *Rebalancer) rebalances() bool {
 // Run applies the planner's decisions while this node leads group 0, until ctx ends.
 func (b *Rebalancer) Run(ctx context.Context) {
 	var planned placement.Cluster // the last input that called for no change
-	wait.Every(ctx, rebalanceInterval, func() {
+	wait.EveryTick(ctx, rebalanceInterval, func() {
 		if !b.rebalances() || !b.Raft.Leads(shards.Registry) {
 			return
 		}

@@ -42,7 +42,7 @@ func (b *Rebalancer) adoptReplicasSetting(ctx context.Context) error {
 // at the cluster's values, until ctx ends.
 func (b *Rebalancer) FollowReplicas(ctx context.Context) {
 	began, warned := time.Now(), false
-	wait.Every(ctx, rebalanceInterval, func() {
+	wait.EveryTick(ctx, rebalanceInterval, func() {
 		err := b.adoptReplicasSetting(ctx)
 		b.Reflect()
 		if warned || ctx.Err() != nil || time.Since(began) < b.Settings.RequestTimeout {

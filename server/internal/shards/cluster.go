@@ -23,6 +23,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/internal/renewal"
+	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"
 )
@@ -85,14 +86,14 @@ func (c *Cluster) Attach(raft *raftfsm.Node) {
 }
 
 // Run streams the effects of groups without a local replica until ctx ends.
-func (c *Cluster) Run(ctx context.Context) {
+func (c *Cluster) Run(ctx context.Context, activity *wait.Activity) {
 	var streams sync.WaitGroup
 	defer streams.Wait()
 	for running := 0; ; {
 		m := c.Map()
 		for ; c.placed.Load() && running < m.Groups; running++ {
 			g := &c.groups[running]
-			streams.Go(func() { g.stream(ctx) })
+			streams.Go(func() { g.stream(ctx, activity) })
 		}
 		select {
 		case <-ctx.Done():

@@ -12,15 +12,14 @@ import (
 )
 
 const (
-	pollWait     = 2 * time.Second        // how long a leader holds a poll for which it has nothing
-	progressWait = 200 * time.Millisecond // the same while the log grows
+	pollWait     = 2 * time.Second // how long a leader holds a poll for which it has nothing
+	progressWait = wait.Tick       // the same while the log grows
 	pageBytes    = 1 << 20
-	replicaCheck = 50 * time.Millisecond  // between checks whether a replica still serves
-	emptyCheck   = 500 * time.Millisecond // the same in a group without slots, which has no messages
+	replicaCheck = 50 * time.Millisecond // between checks whether a replica still serves
 )
 
 // stream keeps effects coming whenever the local replica does not supply them, until ctx ends.
-func (g *group) stream(ctx context.Context) {
+func (g *group) stream(ctx context.Context, activity *wait.Activity) {
 	for ctx.Err() == nil {
 		var err error
 		switch r, _ := g.local(); {
@@ -29,8 +28,11 @@ func (g *group) stream(ctx context.Context) {
 		case g.source.Load() != r:
 			_, err = g.catchUp(ctx) // adopts the replica
 		default:
-			r.history.expire()
-			g.awaitReplicaCheck(ctx)
+			activity.Poll(ctx, replicaCheck, nil, func() bool {
+				r.history.expire()
+				serving, _ := g.local()
+				return serving == r && g.source.Load() == r
+			})
 		}
 		if errors.Is(err, raftfsm.ErrUnavailable) {
 			wait.Sleep(ctx, retryPause)
@@ -38,19 +40,6 @@ func (g *group) stream(ctx context.Context) {
 			g.cluster.cfg.Log.Warn("cannot receive a group's messages", "group", g.id, "error", err)
 			wait.Sleep(ctx, pollWait)
 		}
-	}
-}
-
-// awaitReplicaCheck returns when the local replica should be checked again, or ctx has ended.
-func (g *group) awaitReplicaCheck(ctx context.Context) {
-	m, interval := g.cluster.Map(), replicaCheck
-	if g.id > m.Ring.Groups() {
-		interval = emptyCheck
-	}
-	select {
-	case <-ctx.Done():
-	case <-m.Replaced:
-	case <-time.After(wait.UntilTick(interval)):
 	}
 }
 
@@ -125,7 +114,7 @@ func (h *history) await(ctx context.Context, node string, from cursor) {
 			return
 		case <-ctx.Done():
 			return
-		case <-time.After(progressWait):
+		case <-time.After(wait.UntilTick(progressWait)):
 			if h.lastIndex() > from.after {
 				return
 			}

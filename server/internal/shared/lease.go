@@ -70,10 +70,10 @@ func (l *Lease) Run(ctx context.Context) {
 	defer close(l.stopped)
 	tasks.Go(func() {
 		l.sync(ctx)
-		wait.Every(ctx, renewInterval, func() { l.sync(ctx) })
+		wait.EveryTick(ctx, renewInterval, func() { l.sync(ctx) })
 	})
 	l.askPeers(ctx, &tasks)
-	wait.Every(ctx, renewInterval, func() { l.askPeers(ctx, &tasks) })
+	wait.EveryTick(ctx, renewInterval, func() { l.askPeers(ctx, &tasks) })
 }
 
 func (l *Lease) sync(ctx context.Context) {

@@ -12,7 +12,7 @@ import (
 	"coordd/server/internal/shards"
 )
 
-// sentinelInterval is how often the topology is checked for Sentinel events.
+// sentinelInterval is how soon after a change the topology is checked for Sentinel events.
 const sentinelInterval = 100 * time.Millisecond
 
 // Sentinel publishes Sentinel's events. It checks the topology periodically, for each SENTINEL
@@ -54,7 +54,6 @@ func (s *Sentinel) Observe() ring.Topology {
 func (s *Sentinel) Topology() ring.Topology { return afterElections(s.Observe, shards.First) }
 
 // Run calls Observe until ctx ends.
-func (s *Sentinel) Run(ctx context.Context) {
-	s.Observe()
-	wait.Every(ctx, sentinelInterval, func() { s.Observe() })
+func (s *Sentinel) Run(ctx context.Context, activity *wait.Activity) {
+	activity.Every(ctx, sentinelInterval, func() { s.Observe() })
 }

@@ -198,7 +198,7 @@ func (v *View) SaveMembers(ctx context.Context) {
 		return
 	}
 	path := filepath.Join(v.Settings.Dir, membersFile)
-	wait.Every(ctx, saveInterval, func() {
+	wait.EveryTick(ctx, saveInterval, func() {
 		saved, _ := v.saved.Load().([]raftfsm.Member)
 		if members := v.Raft.Members(); len(members) > 0 && v.Raft.HasLeader(shards.Registry) && !slices.Equal(saved, members) {
 			v.saved.Store(members)

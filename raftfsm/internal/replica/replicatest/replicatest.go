@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"coordd/internal/simnet"
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -75,7 +76,7 @@ func (n *Node) start(t *testing.T, path string, voters []cluster.Member, setup f
 	dialer.Link.Connect = n.Network.Dialer(n.Self.PeerAddr)
 	env := &replica.Env{
 		NodeID: n.Self.ID, Addr: n.Self.PeerAddr, Dir: dir, Dialer: dialer, Clock: clock.System{Start: time.Now()}, Log: log, Raft: hclog.NewNullLogger(),
-		LogKind: "bolt", HeartbeatTimeout: time.Second, ElectionTimeout: time.Second, SnapshotEntries: 1000,
+		LogKind: "bolt", HeartbeatTimeout: time.Second, ElectionTimeout: time.Second, SnapshotEntries: 1000, Activity: new(wait.Activity),
 		Fatal: func(err error) { t.Error(err) }, Failure: func() error { return nil },
 		Drained: func() bool { return false }, Crashed: func(string) bool { return false }, Heard: func(string) {},
 	}

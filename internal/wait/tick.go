@@ -1,0 +1,61 @@
+package wait
+
+import (
+	"context"
+	"time"
+)
+
+// Tick is the period of an idle node's checks. Waking the process costs far more CPU time than a
+// check, so they all run at the clock's multiples of it.
+const Tick = 250 * time.Millisecond
+
+// UntilTick returns the time until the clock's next multiple of interval.
+func UntilTick(interval time.Duration) time.Duration {
+	now := time.Now()
+	return now.Truncate(interval).Add(interval).Sub(now)
+}
+
+// EveryTick is Every at the clock's multiples of interval, which should be a multiple of Tick.
+func EveryTick(ctx context.Context, interval time.Duration, f func()) {
+	for tick := time.After(UntilTick(interval)); ; f() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+			tick = time.After(UntilTick(interval))
+		}
+	}
+}
+
+// Activity is notified whenever a node's state may have changed. It paces the checks that must
+// follow a change sooner than the next Tick. The zero value is ready to use.
+type Activity struct{ Broadcast }
+
+// Poll calls check until it returns false or ctx ends: at once, at every Tick, at most delay after
+// a notification, and when wake is ready. wake may be nil. Notifications during the delay count as one.
+func (a *Activity) Poll(ctx context.Context, delay time.Duration, wake <-chan struct{}, check func() (again bool)) {
+	timer := time.NewTimer(Tick)
+	defer timer.Stop()
+	for notified := a.Next(); ctx.Err() == nil && check(); notified = a.Next() {
+		timer.Reset(UntilTick(Tick))
+		for waiting := true; waiting; {
+			waiting = false
+			select {
+			case <-notified:
+				timer.Reset(delay)
+				notified, waiting = nil, true
+			case <-timer.C:
+			case <-wake:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// Every is Poll for a check that runs until ctx ends.
+func (a *Activity) Every(ctx context.Context, delay time.Duration, f func()) {
+	a.Poll(ctx, delay, nil, func() bool {
+		f()
+		return true
+	})
+}
