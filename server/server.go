@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"coordd/internal/wait"
 	"coordd/server/internal/listen"
 	"coordd/server/internal/node"
 	"coordd/server/internal/settings"
@@ -205,14 +206,7 @@ func (s *Server) Err() error {
 	return s.err
 }
 
-func (s *Server) stopped() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Server) stopped() bool { return wait.IsClosed(s.done) }
 
 // Close is a graceful shutdown. It answers the running commands for up to 2 seconds, disconnects
 // clients, hands over leadership, and releases the node's ports, files and goroutines. The node

@@ -31,30 +31,37 @@ func EveryTick(ctx context.Context, interval time.Duration, f func()) {
 // follow a change sooner than the next Tick. The zero value is ready to use.
 type Activity struct{ Broadcast }
 
-// Poll calls check until it returns false or ctx ends: at once, at every Tick, at most delay after
-// a notification, and when wake is ready. wake may be nil. Notifications during the delay count as one.
-func (a *Activity) Poll(ctx context.Context, delay time.Duration, wake <-chan struct{}, check func() (again bool)) {
+// Poll calls check until it returns false or ctx ends: at once, at every Tick, and when wake is
+// ready, which may be nil. While there are notifications, it runs at the multiples of interval instead.
+func (a *Activity) Poll(ctx context.Context, interval time.Duration, wake <-chan struct{}, check func() (again bool)) {
 	timer := time.NewTimer(Tick)
 	defer timer.Stop()
-	for notified := a.Next(); ctx.Err() == nil && check(); notified = a.Next() {
-		timer.Reset(UntilTick(Tick))
-		for waiting := true; waiting; {
-			waiting = false
+	for busy := false; ctx.Err() == nil; {
+		notified := a.Next()
+		if !check() {
+			return
+		}
+		sleep := func(interval time.Duration, interrupt <-chan struct{}) (interrupted bool) {
+			timer.Reset(UntilTick(interval))
 			select {
-			case <-notified:
-				timer.Reset(delay)
-				notified, waiting = nil, true
+			case <-interrupt:
+				return true
 			case <-timer.C:
 			case <-wake:
 			case <-ctx.Done():
 			}
+			return false
 		}
+		if busy || sleep(Tick, notified) { // a busy node need not wake for the notification too
+			sleep(interval, nil)
+		}
+		busy = IsClosed(notified)
 	}
 }
 
 // Every is Poll for a check that runs until ctx ends.
-func (a *Activity) Every(ctx context.Context, delay time.Duration, f func()) {
-	a.Poll(ctx, delay, nil, func() bool {
+func (a *Activity) Every(ctx context.Context, interval time.Duration, f func()) {
+	a.Poll(ctx, interval, nil, func() bool {
 		f()
 		return true
 	})

@@ -45,9 +45,9 @@ func TestEveryTick(t *testing.T) {
 func TestActivityPacesChecks(t *testing.T) {
 	for name, c := range map[string]struct{ notify, wake, want []time.Duration }{
 		"idle":           {want: []time.Duration{30, 250, 500, 750}},
-		"a notification": {notify: []time.Duration{100}, want: []time.Duration{30, 150, 250, 500, 750}},
-		"a burst":        {notify: []time.Duration{100, 120, 140, 160}, want: []time.Duration{30, 150, 210, 250, 500, 750}},
-		"wake":           {notify: []time.Duration{100}, wake: []time.Duration{110}, want: []time.Duration{30, 110, 250, 500, 750}},
+		"a notification": {notify: []time.Duration{110}, want: []time.Duration{30, 150, 200, 250, 500, 750}},
+		"a burst":        {notify: []time.Duration{110, 120, 140, 160}, want: []time.Duration{30, 150, 200, 250, 500, 750}},
+		"wake":           {notify: []time.Duration{105}, wake: []time.Duration{110}, want: []time.Duration{30, 110, 150, 250, 500, 750}},
 	} {
 		got := callTimes(t, func(ctx context.Context, f func()) {
 			var a Activity
@@ -77,7 +77,7 @@ func TestANotificationDuringACheckIsNotLost(t *testing.T) {
 			return checks < 3
 		})
 	})
-	if want := []time.Duration{30, 80, 130}; !slices.Equal(got, want) {
+	if want := []time.Duration{30, 50, 100}; !slices.Equal(got, want) {
 		t.Errorf("checks at %d ms, want %d", got, want)
 	}
 }

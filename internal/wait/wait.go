@@ -51,3 +51,13 @@ func (s Signal) Notify() {
 	default:
 	}
 }
+
+// IsClosed reports whether a channel on which nothing is sent has been closed.
+func IsClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

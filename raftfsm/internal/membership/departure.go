@@ -36,14 +36,7 @@ func (d *Departure) Leaving() bool {
 	return d.done() || d.Registry.IsRemoved(d.Self.ID) && (!d.Groups.Placed() || !d.inDataGroup(d.Self.ID))
 }
 
-func (d *Departure) done() bool {
-	select {
-	case <-d.Left:
-		return true
-	default:
-		return false
-	}
-}
+func (d *Departure) done() bool { return wait.IsClosed(d.Left) }
 
 // Run returns when the node has left, or stops.
 func (d *Departure) Run() {

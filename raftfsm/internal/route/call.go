@@ -11,7 +11,6 @@ import (
 	"coordd/internal/varint"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
 )
 
@@ -20,6 +19,9 @@ type Handler func(ctx context.Context, from string, body []byte) ([]byte, error)
 
 // callLimit bounds an attempt without a deadline, so that the handler of a caller that is gone ends.
 const callLimit = time.Minute
+
+// pingAfter is well below the time after which package peer drops a connection without any reply.
+const pingAfter = 2500 * time.Millisecond
 
 // The last byte of a reply to rpc.GroupCall says what precedes it.
 const (
@@ -57,7 +59,7 @@ func (r *Route) callOnce(ctx context.Context, name string, body []byte) ([]byte,
 	request = append(varint.AppendBytes(binary.AppendUvarint(request, uint64(limit)), name), body...)
 	pinged := time.Now()
 	reply, err := t.calls.CallWhile(ctx, leader, rpc.GroupCall, request, t.cfg.Activity, func() bool {
-		if time.Since(pinged) > monitor.ProbeTimeout { // a connection without any reply is dropped
+		if time.Since(pinged) > pingAfter {
 			t.calls.Notify(leader, rpc.Terms, nil)
 			pinged = time.Now()
 		}

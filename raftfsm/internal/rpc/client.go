@@ -127,21 +127,12 @@ func (c Client) CallWhile(ctx context.Context, to cluster.Member, v peer.Verb, b
 	case <-replied:
 	case <-ctx.Done():
 	case <-slow:
-		activity.Poll(ctx, cluster.PollInterval, replied, func() bool { return !isClosed(replied) && wanted() })
+		activity.Poll(ctx, cluster.PollInterval, replied, func() bool { return !wait.IsClosed(replied) && wanted() })
 	}
-	if !isClosed(replied) {
+	if !wait.IsClosed(replied) {
 		return nil, cmp.Or(ctx.Err(), cluster.ErrNotLeader)
 	}
 	return reply.body, reply.err
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 // Redial ends all connections, so that the next requests present this node's current identity.

@@ -27,7 +27,7 @@ const (
 	swapInterval = time.Second
 	swapTimeout  = 500 * time.Millisecond // also delays the start if a peer hangs
 
-	placedCheck    = 20 * time.Millisecond // how often a busy node samples its own status
+	placedCheck    = 25 * time.Millisecond // how often a busy node samples its own status
 	unplacedCheck  = 100 * time.Millisecond
 	repeatInterval = 250 * time.Millisecond // while it is under pressure
 	pressureExpiry = 3 * time.Second
