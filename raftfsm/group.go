@@ -73,7 +73,7 @@ func (n *Node) openGroup(id uint32, file storage.NodeFile) (*Group, error) {
 func (g *Group) run() {
 	g.replica.Start()
 	g.time.Start()
-	for _, task := range []func(){g.followRaft, g.maintain, g.snapshots.Run, g.local.Writes.AnnounceCommits} {
+	for _, task := range []func(){g.followRaft, g.maintain, g.snapshots.Run} {
 		g.replica.Go(task)
 	}
 }
@@ -115,8 +115,7 @@ func (g *Group) startTerm(term uint64) error {
 
 // applied runs on raft's goroutine after each batch of entries.
 func (g *Group) applied() {
-	if g.replica.ServingTerm() != 0 {
-		g.time.Reschedule.Notify()
+	if g.time.Applied(); g.replica.ServingTerm() != 0 {
 		g.local.Writes.Applied()
 	}
 	g.snapshots.Applied()
