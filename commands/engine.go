@@ -70,6 +70,7 @@ func (e *Engine) Apply(index uint64, now int64, cmds [][]byte) [][]byte {
 	e.handing.Lock()
 	defer e.handing.Unlock()
 	replies, done := e.applyJournaled(index, now, cmds)
+	e.views.applied.Notify()
 	if e.outlet != nil {
 		e.outlet(&done)
 	}

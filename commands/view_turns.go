@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"sync/atomic"
 
+	"coordd/internal/wait"
 	"coordd/store"
 )
 
@@ -15,14 +16,15 @@ type viewLimits struct {
 	// large admits one read that has used more than its budget.
 	large chan struct{}
 
-	stalledAt *atomic.Int64 // the log time at which awaitExpiry last gave up
+	applied   *wait.Broadcast // for awaitExpiry
+	stalledAt *atomic.Int64   // the log time at which awaitExpiry last gave up
 }
 
 func newViewLimits() viewLimits {
 	const turns = 2
 	return viewLimits{
 		limited: make(chan struct{}, turns), unlimited: make(chan struct{}, max(turns, runtime.GOMAXPROCS(0))), large: make(chan struct{}, 1),
-		stalledAt: new(atomic.Int64),
+		applied: new(wait.Broadcast), stalledAt: new(atomic.Int64),
 	}
 }
 
