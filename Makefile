@@ -128,10 +128,11 @@ platforms:
 	  go vet "$${flags[@]}" ./...; \
 	done
 
-### docs        generate the compatibility and settings pages in docs/reference
+### docs        generate the compatibility and settings pages in docs/reference, and the README's figures
 docs:
 	@go test -count=1 -run '^Test(CompatibilityPage|CountersPage|NoCommandIsForgotten)$$' ./server/internal/node -update
 	@go test -count=1 -run '^TestReferencePage$$' ./server/internal/settings -update
+	@go test -count=1 -run '^TestReadmeFigures$$' ./server/internal/doctest -update
 
 ### test        run the quick tests (go test -short); needs only Go
 test:
