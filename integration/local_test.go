@@ -3,6 +3,7 @@ package integration
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,6 +15,8 @@ import (
 )
 
 const localReadyWithin = 5 * time.Second
+
+var nodeOutput = regexp.MustCompile(`^node-\d: `)
 
 // A localCluster is a running `coordd local`.
 type localCluster struct {
@@ -113,6 +116,11 @@ func TestLocal(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.requireEnd(t)
+	for line := range strings.Lines(l.Output()) {
+		if nodeOutput.MatchString(line) && !strings.Contains(line, " level=WARN ") && !strings.Contains(line, " level=ERROR ") {
+			t.Errorf("a node printed more than warnings and errors: %s", line)
+		}
+	}
 
 	again := startLocal(t, dir, port)
 	if got := again.nodes[1].Do(t, "GET", "counter"); got.Str != "9" {
@@ -139,8 +147,8 @@ func TestLocalTLS(t *testing.T) {
 	l := startLocal(t, dir, port, "--tls")
 	var line []string
 	for text := range strings.Lines(l.Output()) {
-		if strings.HasPrefix(text, "redis-cli ") {
-			line = strings.Fields(text)
+		if command, ok := strings.CutPrefix(text, "next: "); ok {
+			line = strings.Fields(strings.TrimSuffix(command, " SET greeting hello\n"))
 		}
 	}
 	if len(line) == 0 || line[len(line)-1] != strconv.Itoa(port) {

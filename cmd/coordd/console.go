@@ -14,6 +14,8 @@ type console struct {
 	mu   sync.Mutex // held for each line, so that lines stay whole
 	out  io.Writer
 	json bool // log-format json
+
+	withStdout bool // show the processes' standard output, and not only their standard error
 }
 
 // line writes one line. That nobody reads standard error any more is no reason

@@ -38,9 +38,12 @@ CONFIG GET uses the Redis name of a setting if there is one.
 
 const localHelp = `Run a cluster on this machine, one process per node, until Ctrl-C.
 
-Once every node responds, a table of the nodes and the line "ready" are printed
-to standard output. Node logs go to standard error. If a node exits, the others
-keep running. Running the command again on the same directory resumes the cluster.
+Once every node responds, a table of the nodes, a command to try and the line
+"ready" are printed to standard output. If a node exits, the others keep running.
+Running the command again on the same directory resumes the cluster.
+
+The nodes' warnings and errors go to standard error. For their whole logs, add
+"-- --log-level info", or "-- --logfile node.log" for a file in each data directory.
 
 With several groups each node also gets a cluster-port for Redis Cluster clients:
 20000 above its client port, or any free port if that one is unavailable.

@@ -31,6 +31,7 @@ type localOptions struct {
 	port      int
 	dir       string
 	tls       bool
+	password  bool     // clients need one
 	extra     []string // settings for every node, as flags of coordd serve
 
 	httpPort int // first one to try; 0: no HTTP
@@ -45,6 +46,9 @@ var ownSettings = []string{"addr", "peer-addr", "advertise", "peer-advertise", "
 
 // nodePrefix begins the name of every local node, and of its folder.
 const nodePrefix = "node-"
+
+// roleEnded is the role in the table of a node whose process has exited.
+const roleEnded = "ended"
 
 // localNode is the place of one node of a local cluster.
 type localNode struct {
@@ -113,13 +117,29 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 		}
 	}
 	extra, err := parseServeFlags(o.extra)
-	o.ephemeral = strings.EqualFold(cmp.Or(extra["ephemeral"], os.Getenv("COORDD_EPHEMERAL")), "yes")
+	o.ephemeral = strings.EqualFold(flagOrEnv(extra, "ephemeral"), "yes")
+	if !configuresLogging(extra) {
+		o.extra = append([]string{"--log-level", "warn"}, o.extra...)
+	}
 	for _, name := range ownSettings {
 		if _, given := extra[name]; given {
 			return o, usagef(cmd, "--%s: coordd local sets this for each node", name)
 		}
 	}
 	return o, err
+}
+
+// flagOrEnv returns a setting from flags or the environment, without reading a config file.
+func flagOrEnv(flags map[string]string, name string) string {
+	return cmp.Or(flags[name], os.Getenv("COORDD_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))))
+}
+
+// configuresLogging reports whether the user may have chosen a log level, or wants the log for
+// a file or a program. The nodes then log as coordd serve does.
+func configuresLogging(flags map[string]string) bool {
+	given := func(name string) bool { return flagOrEnv(flags, name) != "" }
+	return slices.ContainsFunc([]string{"log-level", "loglevel", "logfile", "config", "include"}, given) ||
+		strings.EqualFold(flagOrEnv(flags, "log-format"), "json")
 }
 
 func (o localOptions) layout() []localNode {
@@ -182,6 +202,7 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+	o.password = cfg.Get("requirepass") != ""
 	if cfg.Get("daemonize") == "yes" || cfg.Get("pidfile") != "" || cfg.Get("unixsocket") != "" { // from a file written for one server
 		o.extra = append([]string{"--daemonize=no", "--pidfile=", "--unixsocket="}, o.extra...)
 	}
@@ -205,6 +226,8 @@ func (o localOptions) supervise(ctx context.Context, cfg *standalone.Config, nod
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	out := &console{out: stderr, json: cfg.Get("log-format") == "json"}
+	// The table replaces the banner that a node prints to standard output. Its log may go there too.
+	out.withStdout = strings.HasPrefix(cfg.Get("logfile"), "/dev/") || strings.HasPrefix(cfg.Get("logfile"), "/proc/")
 	supervisor, err := startSupervisor(nodes, func(n localNode) []string { return o.serveArgs(n, nodes) }, out)
 	if err != nil {
 		return err
@@ -237,17 +260,39 @@ func (o localOptions) printTable(w io.Writer, nodes []localNode, roles, urls []s
 	var text bytes.Buffer
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "node\trole\tclients\tpeers\tdata")
+	var clusterPorts []string
 	for i, n := range nodes {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", n.name, roles[i], n.clientAddr, n.peerAddr, n.dir)
+		data := n.dir
+		if o.ephemeral {
+			data = "in memory"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", n.name, roles[i], n.clientAddr, n.peerAddr, data)
+		if n.clusterPort > 0 {
+			clusterPorts = append(clusterPorts, strconv.Itoa(n.clusterPort))
+		}
 	}
-	if o.tls {
-		fmt.Fprintf(table, "redis-cli --tls --cacert %s -p %d\n", o.certificate().file, o.port)
+	if len(clusterPorts) > 0 {
+		fmt.Fprintln(table, "cluster ports:", strings.Join(clusterPorts, " "))
 	}
 	if len(urls) > 0 {
 		fmt.Fprintln(table, "dashboard:", strings.Join(urls, " "))
 	}
+	fmt.Fprintln(table, "next:", o.sampleCommand(roles))
 	fmt.Fprintln(table, "ready")
 	_ = table.Flush() // a bytes.Buffer does not fail
 	_, err := text.WriteTo(w)
 	return err
+}
+
+// sampleCommand returns a redis-cli command for the first node that is running.
+func (o localOptions) sampleCommand(roles []string) string {
+	command := "redis-cli"
+	if o.tls {
+		command += " --tls --cacert " + o.certificate().file
+	}
+	if o.password {
+		command += " --askpass"
+	}
+	running := slices.IndexFunc(roles, func(role string) bool { return role != roleEnded })
+	return fmt.Sprintf("%s -p %d SET greeting hello", command, o.port+max(running, 0))
 }

@@ -152,7 +152,8 @@ func TestLocalCluster(t *testing.T) {
 	if len(urls) != len(nodes) {
 		t.Fatalf("dashboard URLs: %q", urls)
 	}
-	want = append(want, []string{"dashboard:", urls[0][0], urls[1][0], urls[2][0]}, []string{"ready"})
+	want = append(want, []string{"dashboard:", urls[0][0], urls[1][0], urls[2][0]},
+		strings.Fields(fmt.Sprintf("next: redis-cli -p %d SET greeting hello", r.options.port)), []string{"ready"})
 	if got := r.stdout.String(); fmt.Sprint(table(got)) != fmt.Sprint(want) {
 		t.Errorf("the table is\n%s", got)
 	}
@@ -163,7 +164,7 @@ func TestLocalCluster(t *testing.T) {
 	}
 	peers := nodes[0].peerAddr + "," + nodes[1].peerAddr + "," + nodes[2].peerAddr
 	for i, n := range nodes {
-		line := fmt.Sprintf("%s: serving with --addr %s --peer-addr %s --advertise %s --peer-advertise %s --dir %s --bootstrap-expect 3 --groups 1 --join %s --http-addr %s\n",
+		line := fmt.Sprintf("%s: serving with --addr %s --peer-addr %s --advertise %s --peer-advertise %s --dir %s --bootstrap-expect 3 --groups 1 --join %s --http-addr %s --log-level warn\n",
 			n.name, n.clientAddr, n.peerAddr, n.clientAddr, n.peerAddr, n.dir, peers, urls[i][1])
 		if !strings.Contains(r.stderr.String(), line) {
 			t.Errorf("standard error lacks %q", line)
@@ -171,6 +172,63 @@ func TestLocalCluster(t *testing.T) {
 		if !strings.Contains(r.stderr.String(), n.name+": stopped cleanly\n") {
 			t.Errorf("%s did not stop cleanly", n.name)
 		}
+	}
+}
+
+func TestLocalIsQuietUnlessLoggingIsConfigured(t *testing.T) {
+	conf := writeFile(t, "coordd.conf", "log-level info\n")
+	for _, c := range []struct {
+		args, env     string
+		quiet, banner bool
+	}{
+		{quiet: true},
+		{args: "--log-format text", quiet: true},
+		{args: "--log-format json"},
+		{args: "-- --log-level info"},
+		{args: "-- --loglevel notice"},
+		{args: "-- --logfile node.log"},
+		{args: "-- --logfile /dev/stdout", banner: true},
+		{args: "-- --config " + conf},
+		{args: "-- --include " + conf},
+		{env: "COORDD_LOG_LEVEL=debug"},
+		{env: "COORDD_LOG_FORMAT=json"},
+		{env: "COORDD_CONFIG=" + conf},
+	} {
+		t.Run(strings.ReplaceAll(c.args+c.env, conf, "FILE"), func(t *testing.T) {
+			if name, value, ok := strings.Cut(c.env, "="); ok {
+				t.Setenv(name, value)
+			}
+			r := startLocal(t, "plain", 1, nil, strings.Fields(c.args)...)
+			testwait.Until(t, "ready", func() bool { return strings.Contains(r.stdout.String(), "ready") })
+			r.cancel()
+			if err := r.wait(t); err != nil {
+				t.Fatal(err)
+			}
+			got := r.stderr.String()
+			if quiet, banner := strings.Contains(got, "--log-level warn"), strings.Contains(got, "banner"); quiet != c.quiet || banner != c.banner {
+				t.Errorf("log-level warn: %v, banner: %v; want %v, %v", quiet, banner, c.quiet, c.banner)
+			}
+		})
+	}
+}
+
+// The table has to show what only the nodes' banners would otherwise.
+func TestLocalTableShowsHowToConnect(t *testing.T) {
+	nodes := []localNode{
+		{name: "node-1", clientAddr: "a:1", peerAddr: "a:11", clusterPort: 21},
+		{name: "node-2", clientAddr: "a:2", peerAddr: "a:12", clusterPort: 22},
+	}
+	const want = `node    role    clients  peers  data
+node-1  ended   a:1      a:11   in memory
+node-2  leader  a:2      a:12   in memory
+cluster ports: 21 22
+next: redis-cli --askpass -p 2 SET greeting hello
+ready
+`
+	var got strings.Builder
+	err := localOptions{port: 1, ephemeral: true, password: true}.printTable(&got, nodes, []string{"ended", "leader"}, nil)
+	if err != nil || got.String() != want {
+		t.Errorf("printed\n%s%v", &got, err)
 	}
 }
 

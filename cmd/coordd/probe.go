@@ -59,7 +59,7 @@ func (w clusterWatch) roles(ctx context.Context) ([]string, error) {
 	roles := make([]string, len(w.nodes))
 	for i, n := range w.nodes {
 		if w.lost(n.name) {
-			roles[i] = "ended"
+			roles[i] = roleEnded
 			continue
 		}
 		info, err := w.ask(ctx, n.clientAddr)

@@ -53,7 +53,7 @@ func TestMain(m *testing.M) {
 func stubNode(args []string, behaviour string) int {
 	cfg, err := loadConfig(args)
 	if err != nil {
-		fmt.Println(err)
+		fmt.Fprintln(os.Stderr, err)
 		return 2
 	}
 	password := cfg.Get("requirepass")
@@ -69,7 +69,8 @@ func stubNode(args []string, behaviour string) int {
 	if does("locked") {
 		password = "of later"
 	}
-	fmt.Printf("serving with %s\n", strings.Join(args, " "))
+	fmt.Fprintf(os.Stderr, "serving with %s\n", strings.Join(args, " "))
+	fmt.Println("banner")
 	if does("dies") {
 		return 3
 	}
@@ -77,11 +78,11 @@ func stubNode(args []string, behaviour string) int {
 	signal.Notify(terms, syscall.SIGTERM)
 	ln, err := net.Listen("tcp", cfg.Get("addr"))
 	if err != nil {
-		fmt.Println(err)
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	if err := os.WriteFile(filepath.Join(cfg.Get("dir"), "pid"), []byte(strconv.Itoa(os.Getpid())), 0o600); err != nil {
-		fmt.Println(err)
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	go func() {
@@ -100,7 +101,7 @@ func stubNode(args []string, behaviour string) int {
 			break
 		}
 	}
-	fmt.Print("stopped cleanly") // and no end of line
+	fmt.Fprint(os.Stderr, "stopped cleanly") // and no end of line
 	return 0
 }
 

@@ -61,7 +61,10 @@ func startSupervisor(nodes []localNode, args func(localNode) []string, out *cons
 func (s *supervisor) start(name, program string, args []string) error {
 	output := &prefixed{console: s.console, name: name}
 	c := &child{name: name, cmd: exec.Command(program, args...)}
-	c.cmd.Stdout, c.cmd.Stderr = output, output
+	c.cmd.Stderr = output
+	if s.console.withStdout {
+		c.cmd.Stdout = output
+	}
 	c.cmd.SysProcAttr = job.Attributes()
 	c.cmd.WaitDelay = outputDelay
 	if err := c.cmd.Start(); err != nil {
