@@ -1,7 +1,7 @@
 // Package store keeps the data of one group: sixteen databases of keys, each
 // holding a string, a list, a set, a hash, a sorted set, a stream or a lock.
 //
-// It is pure: no clock, no goroutine, no lock, no log, no I/O but the reader and
+// It is deterministic: no clock, no goroutine, no log, no I/O but the reader and
 // the writer of a snapshot. Time, index and random seed come with the entries
 // of the log, so stores that ran the same entries are equal, also in everything
 // that a later command could observe: the order of small collections, versions,
@@ -19,6 +19,15 @@
 //  2. Done after every command, before the next one.
 //  3. Strings that are given may alias a buffer that is reused after the call;
 //     strings that are returned are immutable and may be kept.
+//
+// # Locks
+//
+// No lock in the store keeps the writer apart from views; the caller does that. Three
+// mutexes guard what concurrent readers change:
+//
+//   - Store.detaching serializes Tx.Detach, which starts a new copy-on-write epoch.
+//   - caseIndexes.mu guards the index of pool names that views build for DNS.
+//   - pagedString.joining lets the readers of a paged string share one joined copy.
 //
 // # Compact entries
 //
