@@ -2,7 +2,7 @@
 
 // Torture runs a cluster of real processes, has clients work on it, and hurts it in
 // all ways that it knows, for as long as it is told to. What the clients saw must
-// keep the promises of the README all the while. See docs/internals/TESTING.md.
+// keep the guarantees of docs/reference/GUARANTEES.md. See docs/internals/TESTING.md.
 //
 //	go run ./integration/torture --seed 7 --minutes 10
 //	go run ./integration/torture --help

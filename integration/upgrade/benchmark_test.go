@@ -17,7 +17,7 @@ import (
 
 const password = "upgrade-test-password"
 
-// The README's cluster, with secret and password files, serves redis-benchmark on the
+// The manual's three-node cluster, with secret and password files, serves redis-benchmark on the
 // other two nodes while each node is upgraded, and while the version is raised.
 func (b binaries) testRedisBenchmark(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"secret": rand.Text() + rand.Text() + "\n", "password": password + "\n"})
