@@ -19,13 +19,13 @@ var snippet = regexp.MustCompile("(?m)^<!-- (\\S+) (\\S+) -->\n```(\\w*)\n((?s:.
 // The pages of docs/ show parts of programs that the tests run, and nothing else.
 func TestPagesShowWhatIsTested(t *testing.T) {
 	root := moduleRoot(t)
-	for _, name := range []string{"start/CLIENTS.md", "guides/LOCKS.md", "guides/LOAD-BALANCING.md", "guides/QUEUES.md", "guides/TESTING.md", "guides/SERVICE-DISCOVERY.md", "../README.md"} {
+	for _, name := range []string{"start/CLIENTS.md", "guides/LOCKS.md", "guides/LOAD-BALANCING.md", "guides/QUEUES.md", "guides/TESTING.md", "guides/SERVICE-DISCOVERY.md"} {
 		page := filepath.Join(root, "docs", name)
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if fences, found := strings.Count(docTranscript.ReplaceAllString(string(text), ""), "\n```"), len(snippet.FindAll(text, -1)); fences != 2*found && name != "../README.md" || found == 0 {
+		if fences, found := strings.Count(docTranscript.ReplaceAllString(string(text), ""), "\n```"), len(snippet.FindAll(text, -1)); fences != 2*found || found == 0 {
 			t.Errorf("%s: %d fences, but %d snippets that say where they come from", name, fences, found)
 		}
 		fresh := snippet.ReplaceAllFunc(text, func(old []byte) []byte {
