@@ -241,81 +241,82 @@ soak:
 # Without micromamba there is no Redis 8, and the benchmark leaves it out.
 REDIS8_FLAG = $(shell server='$(CACHE_DIR)/redis-8.8/bin/redis-server'; [ ! -x "$$server" ] || echo "-redis8 '$$server'")
 
+# Every target below but bench-python and bench-micro passes BENCH to the runner. BENCH=-short checks that it works.
+
 ### bench       benchmark against Redis, etcd and uhaha; writes bench/RESULTS.md (about 20 minutes; needs Node.js; BENCH="-run script")
 bench: redis etcd integration/clients/node/node_modules/.package-lock.json
-	@go run ./bench $(REDIS8_FLAG) $(BENCH)
+	@go run ./bench compare $(REDIS8_FLAG) $(BENCH)
 
 ### bench-quick print the summary of the main benchmark from one round (about 2 minutes)
 bench-quick: redis integration/clients/node/node_modules/.package-lock.json
-	@go run ./bench -quick
+	@go run ./bench compare -quick $(BENCH)
 
 ### bench-scale measure scaling; writes bench/SCALE-RESULTS.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
-bench-scale: SCALE ?= all
 bench-scale: redis
-	@go run ./bench -scale $(SCALE) $(BENCH)
+	@go run ./bench scale $(addprefix -run ,$(filter-out all,$(SCALE))) $(BENCH)
 
 ### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; writes bench/SLOW-RESULTS.md (about 2 minutes; BENCH=-quick)
 bench-slow: etcd
-	@go run ./bench -slow -rounds 9 $(BENCH)
+	@go run ./bench slow $(BENCH)
 
 ### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 7 minutes; BENCH=-quick)
 bench-failover: etcd
-	@go run ./bench -failover $(BENCH)
+	@go run ./bench failover $(BENCH)
 
 ### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 9 minutes; ISOLATION="-run script")
-bench-isolation: redis build
-	@go run ./bench/isolation -coordd "$(CURDIR)/coordd" $(ISOLATION)
+bench-isolation: redis
+	@go run ./bench isolation $(ISOLATION) $(BENCH)
 
 ### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8
 bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server
-bench-costs: redis build
-	@go run ./bench/complexity -redis "$(REDIS)"
-	@go run ./bench/footprint -redis "$(REDIS)"
-	@go run ./bench/cache
+bench-costs: redis
+	@go run ./bench complexity -redis "$(REDIS)" $(BENCH)
+	@go run ./bench footprint -redis "$(REDIS)" $(BENCH)
+	@go run ./bench cache -redis "$(REDIS)" $(BENCH)
 
 ### bench-backup time backup and restore beside Redis 8.8's save and load
-bench-backup: redis build
-	@go run ./bench/backup -coordd ./coordd -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
+bench-backup: redis
+	@go run ./bench backup -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BENCH)
 
 ### bench-reshard measure placement and resharding beside Redis Cluster (RESHARD="-run move,redis")
-bench-reshard: redis build
-	@go run ./bench/reshard -coordd ./coordd $(RESHARD)
+bench-reshard: redis
+	@go run ./bench reshard $(RESHARD) $(BENCH)
 
 ### bench-watch measure leases and CHANGES beside etcd (about 7 minutes; WATCH="-run latency,events")
-bench-watch: etcd build
-	@go run -C bench/etcd ./watch -coordd "$(CURDIR)/coordd" $(WATCH)
+bench-watch: etcd
+	@go run ./bench watch $(WATCH) $(BENCH)
 
 ### bench-once  measure the cost of ONCE beside a script on Redis (about 12 minutes; ONCE="-soak 0")
-bench-once: redis build
-	@go run ./bench/once -coordd ./coordd $(ONCE)
+bench-once: redis
+	@go run ./bench once $(ONCE) $(BENCH)
 
 ### bench-renewal measure lock renewals beside another build (about 2 minutes; RENEWAL="-before BINARY")
-bench-renewal: build
-	@go run ./bench/renewal -coordd ./coordd $(RENEWAL)
+bench-renewal:
+	@go run ./bench renewal $(RENEWAL) $(BENCH)
 
 ### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi" or "-before BINARY")
-bench-crossgroup: redis build integration/clients/node/node_modules/.package-lock.json
-	@go run ./bench/crossgroup -coordd ./coordd $(CROSSGROUP)
+bench-crossgroup: redis integration/clients/node/node_modules/.package-lock.json
+	@go run ./bench crossgroup $(CROSSGROUP) $(BENCH)
 
 ### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")
-bench-schedule: redis build
-	@go run ./bench/schedule -coordd ./coordd $(SCHEDULE)
+bench-schedule: redis
+	@go run ./bench schedule $(SCHEDULE) $(BENCH)
 
 ### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
-bench-throttle: redis build
-	@go run ./bench/throttle -coordd ./coordd $(THROTTLE)
+bench-throttle: redis
+	@go run ./bench throttle $(THROTTLE) $(BENCH)
 
 ### bench-reads measure reads of whole collections beside Redis (about 3 minutes; READS="-run LRANGE")
-bench-reads: redis build
-	@go run ./bench/reads -coordd ./coordd $(READS)
+bench-reads: redis
+	@go run ./bench reads $(READS) $(BENCH)
 
 ### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
-bench-dns: dns-tools build
-	@go run ./bench/dns -coordd ./coordd $(DNS)
+bench-dns: dns-tools
+	@go run ./bench dns $(DNS) $(BENCH)
 
 ### bench-miniredis measure the test mode beside miniredis (about 2 minutes)
 bench-miniredis:
-	@go run -C bench/miniredis .
+	@go run ./bench miniredis $(BENCH)
 
 ### bench-python measure the Python client's CPU time beside redis-py (about 1 minute)
 bench-python: python-redis python-tools build
@@ -325,7 +326,7 @@ bench-python: python-redis python-tools build
 
 ### pgo         refresh cmd/coordd/default.pgo, the CPU profile by which Go optimizes the server (about 2 minutes)
 pgo: redis integration/clients/node/node_modules/.package-lock.json
-	@go run ./bench -profile cmd/coordd/default.pgo -dir /var/tmp $(BENCH)
+	@go run ./bench pgo -dir /var/tmp $(BENCH)
 
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)

@@ -1,106 +1,75 @@
-package main
+package watch
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/integration/cluster"
+	"coordd/bench/internal/runner"
 )
 
-type coorddCluster struct{ *cluster.Cluster }
+type coorddClient struct {
+	b  *runner.B
+	db *redis.Client
+}
 
-func startCoordd(t cluster.T, binary string) coorddCluster {
-	c := cluster.Start(t, cluster.Options{Binary: binary, Nodes: nodes})
-	for _, n := range c.Nodes {
-		cluster.Poll(t, cluster.ReadyWithin, n.Name+" to reach its feature version", func() error {
-			active, supported, err := n.FeatureVersion()
-			if err == nil && active != supported {
-				err = fmt.Errorf("at version %d of %d", active, supported)
-			}
-			return err
-		})
+func dialCoordd(b *runner.B, addr string) coorddClient {
+	db := redis.NewClient(&redis.Options{Addr: addr, Protocol: 2, PoolSize: 1, MaxRetries: -1, ReadTimeout: requestTimeout})
+	b.Cleanup(func() { db.Close() })
+	return coorddClient{b, db}
+}
+
+func (c coorddClient) put(key, value string) { c.b.Check(c.db.Set(c.b.Context(), key, value, 0).Err()) }
+
+func (c coorddClient) get(key string) {
+	if err := c.db.Get(c.b.Context(), key).Err(); !errors.Is(err, redis.Nil) {
+		c.b.Check(err)
 	}
-	return coorddCluster{c}
 }
 
-func (c coorddCluster) leads(node int) bool {
-	role, err := c.Nodes[node].Role()
-	return err == nil && role == "master"
+func (c coorddClient) countKeys() int {
+	n, err := c.db.DBSize(c.b.Context()).Result()
+	c.b.Check(err)
+	return int(n)
 }
 
-func (c coorddCluster) kill(t cluster.T, node int) { c.Nodes[node].Kill(t) }
-
-func (c coorddCluster) connect(node int) (client, error) {
-	return coorddClient{redis.NewClient(&redis.Options{
-		Addr: c.Nodes[node].Addr, Protocol: 2, PoolSize: 1, MaxRetries: -1, ReadTimeout: requestTimeout,
-	})}, nil
-}
-
-type coorddClient struct{ db *redis.Client }
-
-func (c coorddClient) close() { c.db.Close() }
-
-func (c coorddClient) put(key, value string) error {
-	return c.db.Set(context.Background(), key, value, 0).Err()
-}
-
-func (c coorddClient) get(key string) error {
-	if err := c.db.Get(context.Background(), key).Err(); !errors.Is(err, redis.Nil) {
-		return err
-	}
-	return nil
-}
-
-func (c coorddClient) countKeys() (int, error) {
-	n, err := c.db.DBSize(context.Background()).Result()
-	return int(n), err
-}
-
-func (c coorddClient) watch(prefix string) (func() ([]string, error), error) {
+func (c coorddClient) watch(prefix string) func() []string {
 	cursor := "$"
-	read := func(options ...any) ([]string, error) {
-		reply, err := c.db.Do(context.Background(), append([]any{"CHANGES", "PREFIX", prefix, "FROM", cursor}, options...)...).Slice()
-		if err != nil {
-			return nil, err
-		}
+	read := func(options ...any) []string {
+		reply, err := c.db.Do(c.b.Context(), append([]any{"CHANGES", "PREFIX", prefix, "FROM", cursor}, options...)...).Slice()
+		c.b.Check(err)
 		cursor = reply[0].(string)
 		events := reply[1].([]any)
 		values := make([]string, len(events))
 		for i, event := range events {
 			values[i], _ = event.([]any)[4].(string)
 		}
-		return values, nil
+		return values
 	}
-	_, err := read()
-	return func() ([]string, error) { return read("BLOCK", requestTimeout.Milliseconds()/2) }, err
+	read()
+	return func() []string { return read("BLOCK", requestTimeout.Milliseconds()/2) }
 }
 
-func (c coorddClient) grant(ttl time.Duration, keys []string) ([]string, error) {
-	ctx, pipe := context.Background(), c.db.Pipeline()
+func (c coorddClient) grant(ttl time.Duration, keys []string) []string {
+	ctx, pipe := c.b.Context(), c.db.Pipeline()
 	for range keys {
 		pipe.Do(ctx, "LEASE", "GRANT", ttl.Milliseconds())
 	}
 	grants, err := pipe.Exec(ctx)
-	if err != nil {
-		return nil, err
-	}
+	c.b.Check(err)
 	ids := make([]string, len(keys))
 	for i, key := range keys {
-		if ids[i], err = grants[i].(*redis.Cmd).Text(); err != nil {
-			return nil, err
-		}
+		ids[i] = grants[i].(*redis.Cmd).Val().(string)
 		pipe.Do(ctx, "LEASE", "DO", ids[i], "SET", key, value(0))
 	}
 	_, err = pipe.Exec(ctx)
-	return ids, err
+	c.b.Check(err)
+	return ids
 }
 
 func (c coorddClient) renew(ids []string) error {
-	ctx, pipe := context.Background(), c.db.Pipeline()
+	ctx, pipe := c.b.Context(), c.db.Pipeline()
 	for _, id := range ids {
 		pipe.Do(ctx, "LEASE", "RENEW", id)
 	}

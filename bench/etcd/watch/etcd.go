@@ -1,150 +1,78 @@
-package main
+package watch
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"net/http"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"coordd/integration/cluster"
+	"coordd/bench/internal/runner"
 )
 
-type etcdCluster struct {
-	urls      []string
-	processes []*cluster.Process
-}
-
-func startEtcd(t cluster.T, binary string) *etcdCluster {
-	c, dir, port := &etcdCluster{}, t.TempDir(), cluster.FreePorts(t, nodes)
-	url := func(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", port) }
-	var members []string
-	for i := range nodes {
-		members = append(members, fmt.Sprintf("etcd%d=%s", i+1, url(port+i+cluster.PeerOffset)))
-	}
-	for i, member := range members {
-		name, peer, _ := strings.Cut(member, "=")
-		c.urls = append(c.urls, url(port+i))
-		c.processes = append(c.processes, cluster.Spawn(t, cluster.Spec{Name: name, Path: binary, Args: []string{
-			"--name", name, "--data-dir", filepath.Join(dir, name), "--log-level", "error",
-			"--listen-client-urls", c.urls[i], "--advertise-client-urls", c.urls[i],
-			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-			"--initial-cluster", strings.Join(members, ","),
-		}}, filepath.Join(dir, name+".log")))
-	}
-	for _, url := range c.urls {
-		cluster.Poll(t, cluster.ReadyWithin, url+" to be healthy", func() error { return etcdHealth(url) })
-	}
-	return c
-}
-
-func etcdHealth(url string) error {
-	response, err := (&http.Client{Timeout: cluster.ReadyWithin}).Get(url + "/health")
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return errors.New(response.Status)
-	}
-	return nil
-}
-
-func (c *etcdCluster) dial(node int) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: c.urls[node : node+1], Logger: zap.NewNop()})
-}
-
-func (c *etcdCluster) leads(node int) bool {
-	if !c.processes[node].Running() {
-		return false // the client would wait for its timeout
-	}
-	db, err := c.dial(node)
-	if err != nil {
-		return false
-	}
-	defer db.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	status, err := etcdserverpb.NewMaintenanceClient(db.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
-	return err == nil && status.Leader == status.Header.MemberId
-}
-
-func (c *etcdCluster) kill(_ cluster.T, node int) { c.processes[node].Kill() }
-
-func (c *etcdCluster) connect(node int) (client, error) {
-	db, err := c.dial(node)
-	return &etcdClient{db: db}, err
+// DialEtcd returns a client of one node, which is closed with the part.
+func DialEtcd(b *runner.B, addr string) *clientv3.Client {
+	db, err := clientv3.New(clientv3.Config{Endpoints: []string{addr}, Logger: zap.NewNop(), Context: b.Context()})
+	b.Check(err)
+	b.Cleanup(func() { db.Close() })
+	return db
 }
 
 type etcdClient struct {
+	b         *runner.B
 	db        *clientv3.Client
 	keepAlive etcdserverpb.Lease_LeaseKeepAliveClient // opened by the first renewal
 }
 
-func (c *etcdClient) close() { c.db.Close() }
-
-func (c *etcdClient) put(key, value string) error {
+// do runs a request under requestTimeout.
+func (c *etcdClient) do(op clientv3.Op) clientv3.OpResponse {
 	ctx, cancel := context.WithTimeout(c.db.Ctx(), requestTimeout)
 	defer cancel()
-	_, err := c.db.Put(ctx, key, value)
-	return err
+	response, err := c.db.Do(ctx, op)
+	c.b.Check(err)
+	return response
 }
 
-func (c *etcdClient) get(key string) error {
-	ctx, cancel := context.WithTimeout(c.db.Ctx(), requestTimeout)
-	defer cancel()
-	_, err := c.db.Get(ctx, key)
-	return err
+func (c *etcdClient) put(key, value string) { c.do(clientv3.OpPut(key, value)) }
+
+func (c *etcdClient) get(key string) { c.do(clientv3.OpGet(key)) }
+
+func (c *etcdClient) countKeys() int {
+	return int(c.do(clientv3.OpGet("", clientv3.WithPrefix(), clientv3.WithCountOnly())).Get().Count)
 }
 
-func (c *etcdClient) countKeys() (int, error) {
-	ctx, cancel := context.WithTimeout(c.db.Ctx(), requestTimeout)
-	defer cancel()
-	response, err := c.db.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly())
-	if err != nil {
-		return 0, err
-	}
-	return int(response.Count), nil
-}
-
-func (c *etcdClient) watch(prefix string) (func() ([]string, error), error) {
+func (c *etcdClient) watch(prefix string) func() []string {
 	responses := c.db.Watch(c.db.Ctx(), prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
-	next := func() ([]string, error) {
+	next := func() []string {
 		response, open := <-responses
 		if !open {
-			return nil, errors.New("the watch was closed")
+			c.b.Fatal("the watch was closed")
 		}
+		c.b.Check(response.Err())
 		values := make([]string, len(response.Events))
 		for i, event := range response.Events {
 			values[i] = string(event.Kv.Value)
 		}
-		return values, response.Err()
+		return values
 	}
-	_, err := next() // confirms the watch
-	return next, err
+	next() // confirms the watch
+	return next
 }
 
 // grant rounds ttl down to whole seconds, which is all that etcd accepts.
-func (c *etcdClient) grant(ttl time.Duration, keys []string) ([]string, error) {
+func (c *etcdClient) grant(ttl time.Duration, keys []string) []string {
 	ctx, cancel := context.WithTimeout(c.db.Ctx(), requestTimeout)
 	defer cancel()
 	ids := make([]string, len(keys))
-	return ids, parallel(len(keys), func(i int) error {
+	c.b.Parallel(len(keys), func(i int) {
 		lease, err := c.db.Grant(ctx, int64(ttl/time.Second))
-		if err != nil {
-			return err
-		}
+		c.b.Check(err)
 		ids[i] = strconv.FormatInt(int64(lease.ID), 10)
-		_, err = c.db.Put(ctx, keys[i], value(0), clientv3.WithLease(lease.ID))
-		return err
+		c.do(clientv3.OpPut(keys[i], value(0), clientv3.WithLease(lease.ID)))
 	})
+	return ids
 }
 
 // renew uses the stream behind the client's KeepAlive, whose own schedule cannot be set.
@@ -155,11 +83,8 @@ func (c *etcdClient) renew(ids []string) (err error) {
 		}
 	}
 	for _, text := range ids {
-		id, err := strconv.ParseInt(text, 10, 64)
-		if err == nil {
-			err = c.keepAlive.Send(&etcdserverpb.LeaseKeepAliveRequest{ID: id})
-		}
-		if err != nil {
+		id, _ := strconv.ParseInt(text, 10, 64) // see grant
+		if err := c.keepAlive.Send(&etcdserverpb.LeaseKeepAliveRequest{ID: id}); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,6 @@
 package delay
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -14,17 +13,11 @@ func (d *Delay) Set(wait time.Duration) { d.nanos.Store(int64(wait)) }
 
 func (d *Delay) get() time.Duration { return time.Duration(d.nanos.Load()) }
 
-// Calibrate adjusts the wait so that the median of measure's results is want. This takes out
-// the cost of the mechanism itself, mostly thread wake-ups.
-func (d *Delay) Calibrate(want time.Duration, measure func() ([]time.Duration, error)) error {
+// Calibrate adjusts the wait so that measure returns want. This takes out the cost of the
+// mechanism itself, mostly thread wake-ups.
+func (d *Delay) Calibrate(want time.Duration, measure func() time.Duration) {
 	d.Set(want)
 	for range 3 {
-		times, err := measure()
-		if err != nil {
-			return err
-		}
-		slices.Sort(times)
-		d.Set(max(0, d.get()+want-times[len(times)/2]))
+		d.Set(max(0, d.get()+want-measure()))
 	}
-	return nil
 }

@@ -77,11 +77,9 @@ func TestCalibrateSubtractsTheOverhead(t *testing.T) {
 	const overhead = 200 * time.Microsecond
 	for want, left := range map[time.Duration]time.Duration{time.Millisecond: time.Millisecond - overhead, 0: 0} {
 		var d Delay
-		err := d.Calibrate(want, func() ([]time.Duration, error) {
-			return []time.Duration{d.get() + overhead, time.Second, d.get()}, nil
-		})
-		if err != nil || d.get() != left {
-			t.Errorf("for %v the wait is %v, want %v; error %v", want, d.get(), left, err)
+		d.Calibrate(want, func() time.Duration { return d.get() + overhead })
+		if d.get() != left {
+			t.Errorf("for %v the wait is %v, want %v", want, d.get(), left)
 		}
 	}
 }

@@ -1,0 +1,64 @@
+package compare
+
+import (
+	"strings"
+	"testing"
+
+	"coordd/bench/internal/load"
+	"coordd/bench/internal/runner"
+	"coordd/bench/internal/stats"
+)
+
+// requireOnPage reports two rounds of every row. Contender i is i+1 times as fast and as large as
+// the first. Only CPU time is noisy.
+func requireOnPage(t *testing.T, before string, lines ...string) {
+	options := runner.Options{Before: before, Rule: stats.Rule{Within: 0.07}, Short: true}
+	page, failures := runner.Try(t.Context(), options, func(b *runner.B) {
+		var results []*result
+		for _, r := range chosenRows(b, "") {
+			res := &result{row: r}
+			for i := range r.contenders {
+				first := load.Sample{PerSecond: 1000 * float64(i+1), P50: 2, P99: 6 + float64(i), Cost: load.Cost{Total: 10, Asked: 4}}
+				second := first
+				if i == 0 {
+					second.Cost.Total = 12.1
+				}
+				res.samples, res.peakMB = append(res.samples, []load.Sample{first, second}), append(res.peakMB, float64(i+1)*50)
+			}
+			results = append(results, res)
+		}
+		results[0].elections = 1
+		report(b, results, "")
+		if bars := rateChart(results, 16); len(bars.Groups) != 6 || len(bars.Series[1].Y) != 6 {
+			t.Errorf("the chart is %+v", bars)
+		}
+	})
+	for _, want := range lines {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+	if failures != "" || strings.Contains(page, "%!") || strings.Contains(page, "WAITAOF: SET") {
+		t.Errorf("the page shows a bad format or a row that needs Redis 8; failures: %s", failures)
+	}
+}
+
+func TestReport(t *testing.T) {
+	requireOnPage(t, "",
+		"| work | figure | coordd | rounds |\n| --- | --- | ---: | ---: |\n",
+		"| 1 node: HSET -P 16 | CPU time, to Redis | 1.10 (0.33 to 3.69) † | 2 |\n",
+		"| 3 nodes: SET -P 1 | rate, to Redis, 2 replicas | 0.50 (0.50 to 0.50) | 2 |\n",
+		"| 3 nodes: SET -P 1 | p99 to p50 | 3.00 (3.00 to 3.00) | 2 |\n",
+		"| 3 nodes: SET -P 16 | peak RSS of a node, MB (Redis: 100) | 50 | 2 |\n",
+		"| LOCK and UNLOCK (2 rounds) | coordd, 3 nodes | 1000 | 2.00, 6.00 | 11.0 (4.0) | 50 | | |\n",
+		"|  | etcd, 3 nodes | 3000 | 2.00, 8.00 | 10.0 | 150 | 0.33 (0.33 to 0.33) | 1.10 (0.33 to 3.69) † |\n",
+		"held 1 election during")
+}
+
+func TestSummaryComparesWithBefore(t *testing.T) {
+	requireOnPage(t, "old",
+		"| work | figure | coordd | to before | rounds |\n| --- | --- | ---: | ---: | ---: |\n",
+		"| 3 nodes: GET -P 1 | rate, to Redis, 2 replicas | 0.50 (0.50 to 0.50) | 0.33 (0.33 to 0.33) | 2 |\n",
+		"| p99 to p50 | 3.00 (3.00 to 3.00) | 0.75 (0.75 to 0.75) | 2 |\n",
+		"(Redis: 100) | 50 | 0.33 | 2 |\n")
+}

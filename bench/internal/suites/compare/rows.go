@@ -1,0 +1,126 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+
+	"coordd/bench/internal/load"
+	"coordd/bench/internal/runner"
+	"coordd/bench/internal/system"
+)
+
+// contender is a system and the load that it gets.
+type contender struct {
+	system.Setup
+	driver   driver
+	follower bool // the load goes to a follower
+	before   bool // it runs the binary of -before
+}
+
+// on gives all systems the same load.
+func on(d driver, setups ...system.Setup) (all []contender) {
+	for _, s := range setups {
+		all = append(all, contender{Setup: s, driver: d})
+	}
+	return all
+}
+
+// metric is a figure of one turn, by which systems are compared.
+type metric struct {
+	name  string
+	value func(load.Sample) float64
+	own   bool // it is a ratio in itself, and so is compared only with -before
+}
+
+var (
+	rate = metric{name: "rate", value: load.Rate}
+	cpu  = metric{name: "CPU time", value: func(s load.Sample) float64 { return s.Cost.Total }}
+	tail = metric{name: "p99 to p50", value: func(s load.Sample) float64 { return s.P99 / s.P50 }, own: true}
+)
+
+// row is one comparison: of its first contender, which is coordd, with each of the others.
+type row struct {
+	name       string
+	deciding   []metric // rounds are added until their ratios are precise
+	contenders []contender
+	primary    bool // it is in the summary, and gets more time
+}
+
+// weight is the row's share of the time.
+func (r row) weight() int {
+	if r.primary {
+		return 3 * len(r.contenders)
+	}
+	return len(r.contenders)
+}
+
+// memoryRow is the row whose peak RSS is in the summary.
+const memoryRow = "3 nodes: SET -P 16"
+
+const redis8Name = "Redis 8, 2 replicas"
+
+var (
+	depths        = []int{1, 16}
+	coordd, redis = system.Coordd(3), system.Redis(2)
+)
+
+func primaryRows() (all []row) {
+	add := func(size string, d driver, ours, theirs system.Setup, deciding ...metric) {
+		all = append(all, row{name: size + ": " + d.name, deciding: deciding, contenders: on(d, ours, theirs), primary: true})
+	}
+	for _, w := range []workload{lock, hset, set} {
+		add("1 node", w.at(16), system.Coordd(1), system.Redis(0), cpu)
+	}
+	for _, w := range []workload{lock, limiter, job, set, hset, get} {
+		add("3 nodes", w.at(16), coordd, redis, rate)
+	}
+	add("3 nodes", set.at(1), coordd, redis, rate, tail)
+	add("3 nodes", get.at(1), coordd, redis, rate)
+	add("16 groups", set.at(1), coordd.Sharded(16, 0).Named("coordd, 16 groups"), coordd.Named("coordd, 1 group"), rate)
+	add("3 nodes", bullMQ, coordd, redis, rate)
+	return all
+}
+
+func secondaryRows(redis8Binary string) (all []row) {
+	add := func(name string, contenders ...[]contender) {
+		all = append(all, row{name: name, deciding: []metric{rate}, contenders: slices.Concat(contenders...)})
+	}
+	throughFollower := func(d driver) []contender {
+		return []contender{{Setup: coordd.Named("coordd, through a follower"), driver: d, follower: true}}
+	}
+	redis8, etcd, uhaha := redis.Named(redis8Name), system.Etcd(), system.Setup{Kind: system.KindUhaha} // see provide
+	redis8.Binary = redis8Binary
+	leaseReads := system.Coordd(3, "--reads", "lease").Named("coordd, --reads lease")
+	add("others: SET -P 16", on(set.at(16), coordd), throughFollower(set.at(16)), on(set.at(16), redis8, uhaha))
+	add("others: GET -P 16", on(get.at(16), coordd), throughFollower(get.at(16)), on(get.at(16), leaseReads, redis8))
+	for _, depth := range depths {
+		add(fmt.Sprintf("WAITAOF: SET -P %d", depth),
+			on(timed(load.Clients, load.Set(depth, load.Keyspace)), coordd), on(timed(load.Clients, setAndWaitAOF(depth)), redis8))
+	}
+	add("one client: SET", on(timed(1, load.Set(1, load.Keyspace)), coordd, redis), on(etcdJob("set", 1), etcd))
+	add("PICK", on(pick.at(1), coordd), on(roundRobin.at(1), redis))
+	add("LOCK and UNLOCK", on(nativeLock.uncontended(), coordd), on(polledLock.uncontended(), redis), on(etcdJob("lock", load.Clients), etcd))
+	add("lock handoff",
+		on(waitingLock.handoff(), coordd),
+		on(polledLock.handoff(), redis.Named("Redis, polled every 5 ms")),
+		on(tokenLock.handoff(), redis.Named("Redis, BLPOP of a token")),
+		on(etcdJob("handoff", handoffClients), etcd))
+	return all
+}
+
+// chosenRows returns the rows that the flags select, in the order in which they are measured.
+// Primary rows are last, so that they get the time that the others leave. -quick has only those.
+func chosenRows(b *runner.B, redis8 string) (chosen []row) {
+	for _, r := range slices.Concat(secondaryRows(redis8), primaryRows()) {
+		r.contenders = slices.DeleteFunc(r.contenders, func(c contender) bool { return c.Name == redis8Name && redis8 == "" })
+		if len(r.contenders) < 2 || !b.Selects(r.name) || b.Quick && !b.Filtered() && !r.primary {
+			continue
+		}
+		if b.Before != "" {
+			first := r.contenders[0]
+			r.contenders = append(r.contenders, contender{Setup: first.Before(b), driver: first.driver, before: true})
+		}
+		chosen = append(chosen, r)
+	}
+	return chosen
+}

@@ -1,0 +1,85 @@
+// Package reshard measures placement and online resharding, beside Redis Cluster.
+package reshard
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+
+	"coordd/bench/internal/load"
+	"coordd/bench/internal/runner"
+	"coordd/bench/internal/system"
+	"coordd/integration/cluster"
+	"coordd/integration/traffic"
+)
+
+type benchmark struct {
+	*runner.B
+	data traffic.Dataset
+}
+
+// Suite returns the benchmark.
+func Suite() runner.Suite {
+	return runner.Suite{Name: "reshard", About: "placement and resharding, beside Redis Cluster", Turn: 10 * time.Second, Run: func(b *runner.B) {
+		logging.Disable()
+		data := traffic.Dataset{Prefix: "account", Keys: b.Size(1_000_000)}
+		b.Table(2, fmt.Sprintf("%d keys | result", data.Keys))
+		for _, part := range []struct {
+			name    string
+			measure func(benchmark)
+		}{
+			{"resize", benchmark.resize}, {"capacity", benchmark.capacity}, {"move", benchmark.move},
+			{"large-slot", benchmark.largeSlot}, {"leases", benchmark.leases}, {"redis", benchmark.redis},
+		} {
+			b.Run(part.name, func(b *runner.B) { part.measure(benchmark{b, data}) })
+		}
+	}}
+}
+
+// resize grows a single node into a sharded cluster and shrinks it, under load.
+func (b benchmark) resize() {
+	c := system.Coordd(1).Start(b.B).Cluster
+	addr := c.Nodes[0].Addr
+	b.data.Write(b, addr)
+	counters := traffic.StartCounters(b, addr, "counter")
+	for _, to := range []cluster.Layout{{Nodes: 6, Groups: 6, Replicas: 3}, {Nodes: 3, Groups: 2, Replicas: 3}} {
+		began, from := time.Now(), len(c.Nodes)
+		traffic.Resize(b, c, to)
+		b.Row("resize from %d to %d nodes with %d groups | %.1f s", from, to.Nodes, to.Groups, time.Since(began).Seconds())
+	}
+	r := counters.Stop(addr)
+	b.Row("plain, Sentinel and Cluster clients meanwhile | %d writes, %d errors, %d lost, %d doubled", r.Writes, r.Errors, r.Lost, r.Doubled)
+	if r.Errors+r.Lost+r.Doubled > 0 {
+		b.Errorf("clients noticed the resize: %+v", r)
+	}
+	b.data.Verify(b, addr)
+}
+
+func selectKeys(d traffic.Dataset, keep func(key string) bool) (indexes []int) {
+	for i := range d.Keys {
+		if keep(d.Key(i)) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+// writers overwrite random keys of those that keep selects.
+func (b benchmark) writers(n int, client redis.Cmdable, data traffic.Dataset, keep func(key string) bool) []load.Op {
+	keys := selectKeys(data, keep)
+	return slices.Repeat([]load.Op{func(int) {
+		i := keys[rand.IntN(len(keys))]
+		b.Check(client.Set(b.Context(), data.Key(i), data.Value(i), 0).Err())
+	}}, n)
+}
+
+// waitSnapshots keeps the snapshots that follow a bulk write out of the next measurement.
+func waitSnapshots(sys *system.System) {
+	for _, n := range sys.Nodes {
+		n.Do("SAVE")
+	}
+}
