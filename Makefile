@@ -70,7 +70,7 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	wait $$unit && exit $$process
 
 .PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-renewal bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-python bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-idle bench-latency bench-scaleout bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-renewal bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-python bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 
 ### help        list the targets
 help:
@@ -262,6 +262,18 @@ bench-slow: etcd
 ### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 7 minutes; BENCH=-quick)
 bench-failover: etcd
 	@go run ./bench failover $(BENCH)
+
+### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; writes bench/IDLE.md (about 3 minutes; BENCH="-before BINARY")
+bench-idle: redis etcd
+	@go run ./bench idle $(BENCH)
+
+### bench-latency time how soon an idle cluster wakes a waiting client; writes bench/LATENCY.md (about 4 minutes; BENCH="-before BINARY")
+bench-latency:
+	@go run ./bench latency $(BENCH)
+
+### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; writes bench/SCALEOUT.md (about 5 minutes; needs root; BENCH="-before BINARY")
+bench-scaleout: redis
+	@go run ./bench scaleout $(BENCH)
 
 ### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 9 minutes; ISOLATION="-run script")
 bench-isolation: redis

@@ -10,15 +10,18 @@ import (
 	"coordd/bench/internal/suites/costs"
 	"coordd/bench/internal/suites/crossgroup"
 	"coordd/bench/internal/suites/failover"
+	"coordd/bench/internal/suites/idle"
 	"coordd/bench/internal/suites/isolation"
 	"coordd/bench/internal/suites/reshard"
 	"coordd/bench/internal/suites/scale"
+	"coordd/bench/internal/suites/scaleout"
 	"coordd/bench/internal/suites/slow"
 )
 
 func main() {
 	os.Exit(runner.Main(os.Args[1:],
 		compare.Suite(), scale.Suite(), slow.Suite(), failover.Suite(),
+		idle.Cost(), idle.Latency(), scaleout.Suite(),
 		isolation.Suite(), reshard.Suite(), crossgroup.Suite(), backup.Suite(),
 		costs.Complexity(), costs.Footprint(), costs.Cache(),
 		commands.Once(), commands.Renewal(), commands.Schedule(), commands.Throttle(), commands.Reads(), commands.DNS(),

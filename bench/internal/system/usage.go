@@ -52,6 +52,14 @@ func (n *Node) CPUMicros() float64 {
 	return float64(own.Nano())/1000 + tickMicros*(numberAfter(stat, ")", cutime)+numberAfter(stat, ")", cstime))
 }
 
+// CPUMicros returns the CPU time of all nodes.
+func (s *System) CPUMicros() (total float64) {
+	for _, n := range s.Nodes {
+		total += n.CPUMicros()
+	}
+	return total
+}
+
 // Activity is what a thread has done so far.
 type Activity struct {
 	CPUSeconds float64
@@ -80,15 +88,12 @@ func (s *System) Threads() map[string]Activity {
 // Measure runs a load on a node, and adds the CPU time that the system uses until it is idle again.
 func (s *System) Measure(asked *Node, run func() load.Sample) load.Sample {
 	counters := func() (total, own, entries float64) {
-		for _, n := range s.Nodes {
-			total += n.CPUMicros()
-		}
 		if s.Kind != KindCoordd {
-			return total, asked.CPUMicros(), math.NaN()
+			return s.CPUMicros(), asked.CPUMicros(), math.NaN()
 		}
 		state, err := asked.Raft(1)
 		s.b.Check(err)
-		return total, asked.CPUMicros(), float64(state.Applied)
+		return s.CPUMicros(), asked.CPUMicros(), float64(state.Applied)
 	}
 	totalBefore, ownBefore, entriesBefore := counters()
 	sample := run()
