@@ -55,7 +55,8 @@ func readMuch(c *worker, key string) (goOn bool) {
 		return false
 	}
 	for i, args := range commands {
-		if want := size + i/2; args[0] == "GET" && len(replies[i].Str) != want && !c.StaleReads {
+		evicted := c.Evicts && !strings.HasPrefix(replies[i].Str, "x")
+		if want := size + i/2; args[0] == "GET" && len(replies[i].Str) != want && !c.StaleReads && !evicted {
 			c.Fault("careless client: GET %s has %d bytes after %d appends, want %d", key, len(replies[i].Str), i/2, want)
 			return false
 		}

@@ -32,6 +32,7 @@ type Workload struct {
 	Dial       func(addr string) (*cluster.Client, error)
 	ThinkTime  time.Duration // the most that a client waits between operations
 	StaleReads bool          // the reads of the kinds are sent, but not checked
+	Evicts     bool          // any key may be evicted
 	PerNode    int           // clients that work on the kinds
 
 	addrs  []string

@@ -112,7 +112,7 @@ func (h *history) startCluster() {
 
 func (h *history) startClients() {
 	w := h.load
-	w.Dial, w.StaleReads = h.dialMember, h.reads == "stale"
+	w.Dial, w.StaleReads, w.Evicts = h.dialMember, h.reads == "stale", h.has("cache")
 	// Most crews have clients for each node, and each replica spends CPU time on their writes.
 	w.ThinkTime = time.Duration(len(h.all)*max(3, cmp.Or(h.replicas, h.nodes))) * 20 * time.Millisecond
 	w.CheckWith(h.sim.Outside)
