@@ -114,12 +114,14 @@ func (g *Group) startTerm(term uint64) error {
 }
 
 // applied runs on raft's goroutine after each batch of entries.
-func (g *Group) applied() {
+func (g *Group) applied(onlyTicks bool) {
 	if g.time.Applied(); g.replica.ServingTerm() != 0 {
 		g.local.Writes.Applied()
 	}
 	g.snapshots.Applied()
-	g.replica.Env.Activity.Notify()
+	if !onlyTicks { // a node whose clients merely hold leases is idle
+		g.replica.Env.Activity.Notify()
+	}
 }
 
 // Propose sends commands to the group's leader, and returns their replies once they are committed

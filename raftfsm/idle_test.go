@@ -6,7 +6,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/extension"
 	"coordd/internal/wait"
+	"coordd/raftfsm/internal/entry"
 )
 
 // contactsIn counts the moments within d at which a follower hears from its leader.
@@ -73,6 +75,31 @@ func TestAnIdleGroupSurvivesARestartAndANewMember(t *testing.T) {
 		s.awaitVoters(10*time.Second, 4)
 		for _, h := range []*simHost{leader, added} {
 			s.await(5*time.Second, h.id+" has caught up", func() bool { return h.group(1) != nil && len(h.list(1, "k")) == 2 })
+		}
+	})
+}
+
+func TestWhatMakesANodeActive(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		time.Sleep(10 * time.Second)
+		leader, followers := s.roles()
+		r := leader.group(1).replica
+		for _, c := range []struct {
+			name   string
+			do     func()
+			active bool
+		}{
+			{"nothing", func() {}, false},
+			{"a tick", func() { _ = r.Commit(entry.Tick, r.Clock.Now(), 0) }, false},
+			{"a write", func() { leader.mustWrite("k word", time.Second) }, true},
+			{"the loss of the quorum", func() { leader.kill(); followers[1].kill() }, true},
+			{"a lasting outage", func() {}, true},
+		} {
+			notified := extension.Of(followers[0].node.Load()).Next()
+			c.do()
+			if time.Sleep(5 * time.Second); wait.IsClosed(notified) != c.active {
+				t.Errorf("%s: active is %v", c.name, !c.active)
+			}
 		}
 	})
 }

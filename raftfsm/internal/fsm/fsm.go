@@ -30,7 +30,7 @@ type Hooks struct {
 	Failure    func() error                          // not nil once the node has stopped
 	Background func(func())                          // runs slow work while entries are applied
 	Deliver    func(origin string, start, first uint64, replies [][]byte)
-	Applied    func() // after each batch of entries
+	Applied    func(onlyTicks bool) // after each batch of entries
 	Restored   func(entry.Windows)
 	Trace      func(testhook.Stage, uint32, [][]byte) // nil outside tests
 }
@@ -46,6 +46,7 @@ type FSM struct {
 	group     uint32
 	hooks     Hooks
 	versioned VersionedMachine // the same machine, or nil
+	ticks     int              // entries that only advanced time
 	windows   entry.Windows
 	origins   atomic.Value // []string: the keys of windows
 	trace     applyTrace
@@ -76,7 +77,7 @@ func New(group uint32, m Machine, source clock.Source, hooks Hooks) *FSM {
 func NewOffline(group uint32, m Machine) *FSM {
 	return New(group, m, nil, Hooks{
 		Failure: func() error { return nil }, Background: func(work func()) { work() },
-		Deliver: func(string, uint64, uint64, [][]byte) {}, Applied: func() {}, Restored: func(entry.Windows) {},
+		Deliver: func(string, uint64, uint64, [][]byte) {}, Applied: func(bool) {}, Restored: func(entry.Windows) {},
 	})
 }
 
@@ -136,7 +137,7 @@ func (f *FSM) ReadNeedsTick(now int64) bool {
 // index reaches them. An error is fatal.
 func (f *FSM) Apply(logs []*raft.Log) error {
 	defer f.trace.annotatePanic()
-	began := time.Now()
+	began, ticks := time.Now(), f.ticks
 	for _, l := range logs {
 		if err := f.hooks.Failure(); err != nil {
 			return err
@@ -151,7 +152,7 @@ func (f *FSM) Apply(logs []*raft.Log) error {
 	}
 	f.work.Add(int64(time.Since(began)))
 	f.applied.set(logs[len(logs)-1].Index)
-	f.hooks.Applied()
+	f.hooks.Applied(f.ticks-ticks == len(logs))
 	return nil
 }
 
@@ -166,6 +167,8 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 	}
 	f.adjustClocks(&e)
 	switch e.Kind {
+	case entry.Tick:
+		f.ticks++
 	case entry.Feature:
 		f.raiseFeatureVersion(e.Value)
 	case entry.Skip:

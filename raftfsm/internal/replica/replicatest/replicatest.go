@@ -81,7 +81,7 @@ func (n *Node) start(t *testing.T, path string, voters []cluster.Member, setup f
 		Drained: func() bool { return false }, Crashed: func(string) bool { return false }, Heard: func(string) {},
 	}
 	check(t, env.Open())
-	n.Replica = env.New(1, n.Machine, fsm.Hooks{Deliver: func(string, uint64, uint64, [][]byte) {}, Applied: func() {}, Restored: func(entry.Windows) {}})
+	n.Replica = env.New(1, n.Machine, fsm.Hooks{Deliver: func(string, uint64, uint64, [][]byte) {}, Applied: func(bool) {}, Restored: func(entry.Windows) {}})
 	n.Peers, n.Server = dialer.NewClient(), rpc.NewServer(func() string { return "test" }, func(f func()) { go f() })
 	n.Server.HandleInline(rpc.Append, func(r rpc.Request, respond peer.Respond) { n.Transport.Receive(r.Body, respond) })
 	if setup != nil {
