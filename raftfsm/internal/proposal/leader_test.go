@@ -5,6 +5,7 @@ import (
 	"net"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,6 +88,28 @@ func TestAForwardedCommandIsAppliedAndIsASignOfLife(t *testing.T) {
 		time.Sleep(time.Second)
 		if synctest.Wait(); err != nil || heard != "other" || !slices.Equal(n.Machine.Commands, []string{"k word"}) {
 			t.Errorf("heard %q, applied %q, error %v", heard, n.Machine.Commands, err)
+		}
+	})
+}
+
+// The goroutine that waits for an entry may run long after it is applied. No later entry would announce it.
+func TestAnAppliedEntryIsAnnouncedWhileItStillCountsAsInFlight(t *testing.T) {
+	withLeader(t, nil, func(l *Leader, n *replicatest.Node, _ *int) {
+		here, there := net.Pipe()
+		go l.Serve(there, "other", peer.Forward)
+		var announced atomic.Uint64
+		in := &stream{frames: peer.NewFrames(here)}
+		defer in.frames.Close()
+		go in.receive(nil, func(_, index uint64) { announced.Store(index) })
+		synctest.Wait()
+
+		l.current().inFlight.Add(1)
+		if err := n.Replica.Commit(entry.Tick, n.Replica.Clock.Now(), 0); err != nil {
+			t.Error(err)
+		}
+		l.Applied()
+		if time.Sleep(2 * maxNoticePause); announced.Load() != n.Replica.Applied() {
+			t.Errorf("entry %d was announced, and %d is applied", announced.Load(), n.Replica.Applied())
 		}
 	})
 }

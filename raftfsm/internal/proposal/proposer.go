@@ -104,11 +104,11 @@ func (p *proposer) repeat(s entry.Section) {
 	p.push(s)
 }
 
-// busy reports whether an entry is in flight, or will be.
+// busy reports whether another entry will be applied. One stays in flight for a moment after that.
 func (p *proposer) busy() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.queue)+len(p.renewals) > 0 || p.inFlight.Load() > 0
+	return len(p.queue)+len(p.renewals) > 0 || p.inFlight.Load() > 0 && p.replica.Raft.LastIndex() > p.replica.Applied()
 }
 
 // stop drops what is queued and ends run. The origins resend it to the next leader.
