@@ -33,9 +33,6 @@ func shardsOf(b *runner.B, sys *system.System) (shards []shard) {
 			owners[slot] = i
 		}
 	}
-	if want := max(1, sys.Groups); len(shards) != want {
-		b.Fatalf("%d nodes lead slots, want %d", len(shards), want)
-	}
 	for i := range b.Size(keys) {
 		key := load.Key(i)
 		s := &shards[owners[ring.SlotOf(key)]]
@@ -71,7 +68,6 @@ func (w workload) measure(b *runner.B, sys *system.System) result {
 		}
 	}
 	sys.Await()
-	sys.AwaitLeaders()
 	shards := shardsOf(b, sys)
 	if w.plain {
 		var all []string

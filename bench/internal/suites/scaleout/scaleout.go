@@ -19,7 +19,7 @@ const method = `Each server process has a CPU quota of %.2f of a core, in period
 generator has none. All share one disk and loopback, so this cannot show the gain from more disks and links, or their latency.
 
 - coordd has three nodes with one group, or nine nodes with nine groups and ` + "`replicas 3`" + `. Its Raft timeouts are 3 s, because a
-  process pauses when it has used its quota.
+  process pauses when it has used its quota. Leaders begin evenly spread, but such a node may hand its group to another.
 - Redis Cluster has one master or three, each with two asynchronous replicas, and ` + "`appendfsync always`" + `.
 - There are %d clients and %d random keys. Cluster clients are spread over the leaders, and each uses only the keys that its node
   leads, as ` + "`redis-benchmark --cluster`" + ` does. Plain clients are spread over all nodes, and use all keys.
