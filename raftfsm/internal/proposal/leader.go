@@ -243,15 +243,15 @@ func (l *Leader) endPause() {
 	}
 }
 
-// announce sends a commit notice if the applied index is above known. l.mu is held.
+// announce sends the followers a commit notice if the applied index is above known. l.mu is held.
 func (l *Leader) announce(known uint64) {
 	notice := entry.Section{Start: noticeStart, Acked: l.replica.ServingTerm(), First: l.replica.Applied()}
 	if notice.First <= known || l.proposer == nil {
 		return
 	}
 	l.announced = notice.First
-	for origin, f := range l.streams {
-		if _, renewals := NodeOf(origin); !renewals && f.Unsent() < noticeBacklog {
+	for _, s := range l.replica.Servers() { // nodes without a replica have streams too
+		if f := l.streams[s.ID]; f != nil && f.Unsent() < noticeBacklog {
 			_ = f.Send(notice.Append) // an error ends the stream, and its reader notices
 		}
 	}

@@ -92,24 +92,31 @@ func TestAForwardedCommandIsAppliedAndIsASignOfLife(t *testing.T) {
 	})
 }
 
-// The goroutine that waits for an entry may run long after it is applied. No later entry would announce it.
-func TestAnAppliedEntryIsAnnouncedWhileItStillCountsAsInFlight(t *testing.T) {
-	withLeader(t, nil, func(l *Leader, n *replicatest.Node, _ *int) {
-		here, there := net.Pipe()
-		go l.Serve(there, "other", peer.Forward)
-		var announced atomic.Uint64
-		in := &stream{frames: peer.NewFrames(here)}
-		defer in.frames.Close()
-		go in.receive(nil, func(_, index uint64) { announced.Store(index) })
-		synctest.Wait()
+// noticesTo connects a node to the leader, and returns the index that was last announced to it.
+func noticesTo(l *Leader, node string) *atomic.Uint64 {
+	here, there := net.Pipe()
+	go l.Serve(there, node, peer.Forward)
+	var announced atomic.Uint64
+	in := &stream{frames: peer.NewFrames(here)}
+	go in.receive(nil, func(_, index uint64) { announced.Store(index) }) // until the leader steps down
+	synctest.Wait()
+	return &announced
+}
 
-		l.current().inFlight.Add(1)
-		if err := n.Replica.Commit(entry.Tick, n.Replica.Clock.Now(), 0); err != nil {
-			t.Error(err)
-		}
-		l.Applied()
-		if time.Sleep(2 * maxNoticePause); announced.Load() != n.Replica.Applied() {
-			t.Errorf("entry %d was announced, and %d is applied", announced.Load(), n.Replica.Applied())
-		}
-	})
+// The goroutine that waits for an entry may run long after it is applied. No later entry would announce it.
+func TestCommitsAreAnnouncedToReplicas(t *testing.T) {
+	for _, stillInFlight := range []int32{0, 1} {
+		withLeader(t, nil, func(l *Leader, n *replicatest.Node, _ *int) {
+			r := n.Replica
+			member, other := noticesTo(l, n.Self.ID), noticesTo(l, "no replica")
+			l.current().inFlight.Add(stillInFlight)
+			if err := r.Commit(entry.Tick, r.Clock.Now(), 0); err != nil {
+				t.Error(err)
+			}
+			l.Applied()
+			if time.Sleep(2 * maxNoticePause); member.Load() != r.Applied() || other.Load() != 0 {
+				t.Errorf("%d in flight: entry %d is applied; a replica was told of %d, and another node of %d", stillInFlight, r.Applied(), member.Load(), other.Load())
+			}
+		})
+	}
 }
