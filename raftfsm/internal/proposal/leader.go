@@ -229,7 +229,7 @@ func (l *Leader) Applied() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.idle {
-		l.announce(l.announced)
+		l.announceIfLast()
 	}
 	l.idle = false
 	l.pause.Reset(min(max(l.replica.Stats.Latency[replica.OpCommit].Excess(), noticePause), maxNoticePause))
@@ -238,15 +238,21 @@ func (l *Leader) Applied() {
 func (l *Leader) endPause() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.idle = l.proposer != nil && !l.proposer.busy(); l.idle {
+	l.idle = l.announceIfLast()
+}
+
+// announceIfLast sends a notice unless another entry is on its way. l.mu is held.
+func (l *Leader) announceIfLast() (last bool) {
+	if last = l.proposer != nil && !l.proposer.busy(); last {
 		l.announce(l.announced)
 	}
+	return last
 }
 
 // announce sends the followers a commit notice if the applied index is above known. l.mu is held.
 func (l *Leader) announce(known uint64) {
 	notice := entry.Section{Start: noticeStart, Acked: l.replica.ServingTerm(), First: l.replica.Applied()}
-	if notice.First <= known || l.proposer == nil {
+	if notice.First <= known {
 		return
 	}
 	l.announced = notice.First
