@@ -73,7 +73,7 @@ func (n *Node) openGroup(id uint32, file storage.NodeFile) (*Group, error) {
 func (g *Group) run() {
 	g.replica.Start()
 	g.time.Start()
-	for _, task := range []func(){g.followRaft, g.maintain, g.snapshots.Run} {
+	for _, task := range []func(){g.followRaft, g.maintain, g.snapshots.Run, g.local.Writes.AnnounceCommits} {
 		g.replica.Go(task)
 	}
 }
@@ -115,7 +115,8 @@ func (g *Group) startTerm(term uint64) error {
 
 // applied runs on raft's goroutine after each batch of entries.
 func (g *Group) applied(onlyTicks bool) {
-	if g.time.Applied(); g.replica.ServingTerm() != 0 {
+	if g.replica.ServingTerm() != 0 {
+		g.time.Reschedule.Notify()
 		g.local.Writes.Applied()
 	}
 	g.snapshots.Applied()

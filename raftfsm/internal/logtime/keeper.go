@@ -39,9 +39,8 @@ type Keeper struct {
 	replica *replica.Replica
 	cfg     Config
 	ticking longlock.Mutex // held while a tick is in flight
-	lastDue int64          // nextTick as of the last call of Applied
 
-	// Reschedule must be notified when this node begins to serve.
+	// Reschedule must be notified when the machine's next deadline may have changed on the leader.
 	Reschedule wait.Signal
 	Surveyed   wait.Signal // must be notified after each periodic survey
 }
@@ -121,17 +120,6 @@ func (k *Keeper) resume() error {
 	return k.stepWallTime(k.wallError(s))
 }
 
-// Applied must be called after each batch of entries. Most leave the next tick where it was, or put it off.
-func (k *Keeper) Applied() {
-	last := k.lastDue
-	if k.lastDue = 0; k.replica.ServingTerm() != 0 {
-		k.lastDue = k.nextTick()
-	}
-	if k.lastDue != 0 && (last == 0 || k.lastDue < last) {
-		k.Reschedule.Notify()
-	}
-}
-
 // tickWhenDue commits a tick when a deadline or a lease tick is due and no client writes.
 func (k *Keeper) tickWhenDue() {
 	const idle = time.Hour
@@ -147,8 +135,11 @@ func (k *Keeper) tickWhenDue() {
 		pause := idle
 		if due := k.nextTick(); due != 0 && r.ServingTerm() != 0 {
 			pause = time.Duration(min(due-r.Clock.Now(), idle.Milliseconds())) * time.Millisecond // min prevents an overflow
-			if pause <= 0 && k.TickWhile(func() bool { return k.nextTick() == due }) != nil {
-				pause = cluster.PollInterval
+			if pause <= 0 {
+				pause = idle // applying the tick notifies Reschedule
+				if k.TickWhile(func() bool { return k.nextTick() == due }) != nil {
+					pause = cluster.PollInterval
+				}
 			}
 		}
 		t.Reset(pause)

@@ -18,14 +18,12 @@ type Leader struct {
 	replica *replica.Replica
 	sender  *Sender
 	cfg     LeaderConfig
-	pause   *time.Timer // runs from the last applied entry
+	applied wait.Signal
 
-	mu        sync.Mutex              // guards all below
-	proposer  *proposer               // nil unless this node serves
-	streams   map[string]*peer.Frames // from other nodes, by origin
-	starting  bool                    // Prepare is running
-	idle      bool                    // no entry has followed the last within the pause
-	announced uint64                  // the index of the last commit notice
+	mu       sync.Mutex              // guards all below
+	proposer *proposer               // nil unless this node serves
+	streams  map[string]*peer.Frames // from other nodes, by origin
+	starting bool                    // Prepare is running
 }
 
 // LeaderConfig connects a Leader to its group.
@@ -38,10 +36,7 @@ type LeaderConfig struct {
 
 // NewLeader returns a Leader that does not serve until Update finds that it should.
 func NewLeader(r *replica.Replica, s *Sender, cfg LeaderConfig) *Leader {
-	l := &Leader{replica: r, sender: s, cfg: cfg, streams: map[string]*peer.Frames{}}
-	l.pause = time.AfterFunc(time.Hour, l.endPause)
-	l.pause.Stop()
-	return l
+	return &Leader{replica: r, sender: s, cfg: cfg, applied: wait.NewSignal(), streams: map[string]*peer.Frames{}}
 }
 
 // Update starts or stops serving as raft's state requires, and reports whether this node leads.
@@ -173,6 +168,7 @@ func (l *Leader) Serve(conn net.Conn, node string, kind peer.Kind) {
 		return
 	}
 	defer l.ifAttached(origin, f, func() { delete(l.streams, origin) })
+	l.announce(l.replica.Applied()) // the node may have restarted
 	for first := true; ; first = false {
 		b, err := f.Receive()
 		if err != nil {
@@ -200,7 +196,6 @@ func (l *Leader) attach(origin string, f *peer.Frames) *proposer {
 			old.Close()
 		}
 		l.streams[origin] = f
-		l.announce(0) // the node may have restarted
 	}
 	return l.proposer
 }
@@ -223,42 +218,42 @@ const (
 	noticeBacklog  = 64 << 10 // unsent bytes from which a follower gets no more notices
 )
 
-// Applied must be called when the leader has applied entries. One that follows an idle moment is
-// announced without the pause, since another is then unlikely to come within it.
-func (l *Leader) Applied() {
+// Applied must be called when the leader has applied entries.
+func (l *Leader) Applied() { l.applied.Notify() }
+
+// AnnounceCommits sends commit notices until the replica stops. An entry that follows an idle
+// moment is announced without the pause, since another is then unlikely to come within it.
+func (l *Leader) AnnounceCommits() {
+	r, pause := l.replica, time.NewTimer(time.Hour)
+	defer pause.Stop()
+	var announced uint64
+	for idle := false; ; {
+		announce := idle
+		select {
+		case <-r.Context.Done():
+			return
+		case <-l.applied:
+			idle = false
+			pause.Reset(min(max(r.Stats.Latency[replica.OpCommit].Excess(), noticePause), maxNoticePause))
+		case <-pause.C:
+			p := l.current()
+			idle = p != nil && !p.busy()
+			announce = idle
+		}
+		if index := r.Applied(); announce && index > announced && l.announce(index) {
+			announced = index
+		}
+	}
+}
+
+func (l *Leader) announce(index uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.idle {
-		l.announceIfLast()
-	}
-	l.idle = false
-	l.pause.Reset(min(max(l.replica.Stats.Latency[replica.OpCommit].Excess(), noticePause), maxNoticePause))
-}
-
-func (l *Leader) endPause() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.idle = l.announceIfLast()
-}
-
-// announceIfLast sends a notice unless another entry is on its way. l.mu is held.
-func (l *Leader) announceIfLast() (last bool) {
-	if last = l.proposer != nil && !l.proposer.busy(); last {
-		l.announce(l.announced)
-	}
-	return last
-}
-
-// announce sends the followers a commit notice if the applied index is above known. l.mu is held.
-func (l *Leader) announce(known uint64) {
-	notice := entry.Section{Start: noticeStart, Acked: l.replica.ServingTerm(), First: l.replica.Applied()}
-	if notice.First <= known {
-		return
-	}
-	l.announced = notice.First
+	notice := entry.Section{Start: noticeStart, Acked: l.replica.ServingTerm(), First: index}
 	for _, s := range l.replica.Servers() { // nodes without a replica have streams too
 		if f := l.streams[s.ID]; f != nil && f.Unsent() < noticeBacklog {
 			_ = f.Send(notice.Append) // an error ends the stream, and its reader notices
 		}
 	}
+	return l.proposer != nil
 }

@@ -109,6 +109,7 @@ func TestCommitsAreAnnouncedToReplicas(t *testing.T) {
 		withLeader(t, nil, func(l *Leader, n *replicatest.Node, _ *int) {
 			r := n.Replica
 			member, other := noticesTo(l, n.Self.ID), noticesTo(l, "no replica")
+			r.Go(l.AnnounceCommits)
 			l.current().inFlight.Add(stillInFlight)
 			if err := r.Commit(entry.Tick, r.Clock.Now(), 0); err != nil {
 				t.Error(err)
