@@ -22,8 +22,12 @@ func EveryTick(ctx context.Context, interval time.Duration, f func()) {
 		case <-ctx.Done():
 			return
 		case <-tick:
-			tick = time.After(UntilTick(interval))
 		}
+		pause := UntilTick(interval)
+		if pause < interval/64 { // timers follow another clock than the ticks, and this one was early
+			pause += interval
+		}
+		tick = time.After(pause)
 	}
 }
 

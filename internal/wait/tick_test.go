@@ -42,6 +42,20 @@ func TestEveryTick(t *testing.T) {
 	}
 }
 
+func TestACallJustBeforeATickCountsForIt(t *testing.T) {
+	got := callTimes(t, func(ctx context.Context, f func()) {
+		work := 2*Tick - ms
+		EveryTick(ctx, Tick, func() {
+			f()
+			time.Sleep(work)
+			work = 0
+		})
+	})
+	if want := []time.Duration{250, 749}; !slices.Equal(got, want) {
+		t.Errorf("calls at %d ms, want %d", got, want)
+	}
+}
+
 func TestActivityPacesChecks(t *testing.T) {
 	for name, c := range map[string]struct{ notify, wake, want []time.Duration }{
 		"idle":           {want: []time.Duration{30, 250, 500, 750}},
