@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -52,8 +53,18 @@ func TestChartInKubernetes(t *testing.T) {
 	write(t, manifest, repairPod)
 	k.kubectl("apply --dry-run=server -f " + manifest)
 	scale("replicaCount=1", 1)()
-	if k.redis()("EXISTS", "upgrade from 0.4.0") != "1" || k.kubectl("get secret/coordd -o=jsonpath={.data}") != secret {
-		t.Error("reinstalling has lost the data or changed the Secret")
+	redis := k.redis()
+	cluster.Poll(t, time.Minute, "the new Service reaches the pod", func() error {
+		if reply := redis("PING"); reply != "PONG" {
+			return fmt.Errorf("got %q", reply)
+		}
+		return nil
+	})
+	if reply := redis("EXISTS", "upgrade from 0.4.0"); reply != "1" {
+		t.Errorf("reinstalling has lost the data: EXISTS returns %q", reply)
+	}
+	if k.kubectl("get secret/coordd -o=jsonpath={.data}") != secret {
+		t.Error("reinstalling has changed the Secret")
 	}
 
 	// Only three of five pods fit. They serve TLS.

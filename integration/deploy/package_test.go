@@ -51,6 +51,7 @@ func TestPackages(t *testing.T) {
 		write(t, root+"/etc/coordd/password", password)
 		config := root + "/etc/coordd/coordd.conf"
 		uncommented := regexp.MustCompile(`(?m)^# ([a-z-]+ \S+)$`).ReplaceAllString(read(t, config), "$1")
+		uncommented = strings.Replace(uncommented, ":8653", ":0", 1) // cluster.FreePorts occupies the UDP ports that it hands out
 		write(t, config, m.localize(host, uncommented))
 		unit := read(t, root+"/usr/lib/systemd/system/coordd.service")
 		command := strings.Fields(regexp.MustCompile(`ExecStart=(.*)`).FindStringSubmatch(unit)[1])
