@@ -385,12 +385,14 @@ func (e *episode) halfOpen() func() {
 		peer := e.anyMember()
 		e.sim.Logf("half-open connections: %v to its clients and %v", m, peer)
 		heal := e.hurtAll() // a node learns of it only by a timeout, and may hold keys until then
+		relink := e.load.Clock.CutLink()
 		conns := slices.Concat(e.sim.ClientConns(m.Machine), e.sim.Net.Conns(m.Host(), peer.Host()))
 		for _, conn := range conns {
 			conn.Silence()
 		}
 		return func() {
 			resetAll(conns) // as their keepalives would
+			relink()
 			heal()
 		}
 	})

@@ -204,7 +204,7 @@ func historyWorkloads() []historyWorkload {
 		{name: "revocations", version: 3, crews: one(load.Revocations)},
 		{name: "jobs", version: 3, crews: one(load.JobPipelines), writesOnly: true},
 		{name: "triggers", version: 5, crews: one(load.Triggers)},
-		{name: "messages", version: 3, crews: one(load.Messages), writesOnly: true},
+		{name: "messages", version: 5, crews: one(load.Messages), writesOnly: true},
 		{name: "once-pops", version: 4, crews: one(load.OncePops)},
 		{name: "renewals", version: 4, crews: one(load.Renewers), writesOnly: true},
 		{name: "scenarios", version: 4, crews: one(load.Scenarios)},
