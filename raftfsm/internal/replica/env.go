@@ -98,9 +98,12 @@ const (
 // when ctx ends.
 func (e *Env) EnableJournal(ctx context.Context, useful func() bool) {
 	record := func() error { return e.Dir.Update(func(f *storage.NodeFile) { f.Format = storage.JournalDirFormat }) }
+	if e.Dir.InMemory() {
+		return
+	}
 	e.Activity.Poll(ctx, journalPoll, nil, func() bool {
-		if e.Dir.InMemory() || !useful() {
-			return !e.Dir.InMemory()
+		if !useful() {
+			return true
 		}
 		err := e.Journal.Enable(record)
 		if err != nil {

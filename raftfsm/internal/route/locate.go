@@ -115,7 +115,8 @@ func (l *locator) learn(a monitor.Answer) {
 		g, leads := a.Groups[r.ID]
 		switch old := r.view.Load(); {
 		case leads && g.Term >= old.term:
-			if r.view.Store(&leaderView{g.Term, g.Servers, a.Node, time.Now()}); g.Term > old.term {
+			r.view.Store(&leaderView{g.Term, g.Servers, a.Node, time.Now()})
+			if g.Term > old.term {
 				l.cfg.Activity.Notify()
 			}
 			if r.follow(); r.local.Load() != nil && !cluster.HasServer(g.Servers, l.cfg.Self.ID) {

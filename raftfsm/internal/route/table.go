@@ -111,7 +111,8 @@ func (t *Table) Follow(group uint32) { t.Route(group).follow() }
 // Maintain repeats a group's overdue commands. While they cannot reach a leader, it keeps the node polling.
 func (t *Table) Maintain(group uint32) {
 	r := t.Route(group)
-	if r.sender.ResendOverdue(); !r.Ready() && !t.cfg.Idle.Has(group) {
+	r.sender.ResendOverdue()
+	if !r.Ready() && !t.cfg.Idle.Has(group) {
 		t.cfg.Activity.Notify()
 	}
 }

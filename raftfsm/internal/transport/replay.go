@@ -32,7 +32,8 @@ type replay struct {
 
 // begin is called for each request other than a heartbeat.
 func (p *replay) begin(leaderCommit uint64) {
-	if p.target.CompareAndSwap(0, leaderCommit); !p.done {
+	p.target.CompareAndSwap(0, leaderCommit)
+	if !p.done {
 		p.heard.Store(new(time.Now()))
 	}
 }
