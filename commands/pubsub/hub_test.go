@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"coordd/commands"
@@ -154,25 +155,28 @@ func TestWithoutLeader(t *testing.T) {
 // The subscribers of a node that died are forgotten; one that was only taken for
 // dead tells of its own again. So does one whose state was replaced.
 func TestForget(t *testing.T) {
-	r := newRig(t, 2, 1)
-	a, b := r.dial(0, resp.RESP2), r.dial(1, resp.RESP2)
-	r.do(a, "SUBSCRIBE", "news")
-	r.do(b, "SUBSCRIBE", "news")
-	r.node(0).hub.Close() // it can tell nothing any more
-	r.Logs[0].Apply(0, []string{ForgetName, "node0", "1"})
-	if got := r.registered(); !slices.Equal(got, []string{"0: c news 2"}) {
-		t.Errorf("an earlier start was forgotten, but counted: %q", got)
-	}
-	r.Logs[0].Apply(0, []string{ForgetName, "node0", "0"})
-	if got := r.registered(); !slices.Equal(got, []string{"0: c news 1"}) {
-		t.Errorf("counted: %q", got)
-	}
-	r.Logs[0].Apply(0, []string{ForgetName, "node1", "0"})
-	back := func() bool { return slices.Equal(r.registered(), []string{"0: c news 1"}) }
-	r.await(back)
-	r.Logs[0].Apply(0, []string{registerName, "node1", "1", "9", "cnews", "7"})
-	r.node(1).hub.Effects(0, &commands.Effects{Restored: true})
-	r.await(back)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 2, 1)
+		a, b := r.dial(0, resp.RESP2), r.dial(1, resp.RESP2)
+		r.do(a, "SUBSCRIBE", "news")
+		r.do(b, "SUBSCRIBE", "news")
+		r.node(0).hub.Close()
+		synctest.Wait() // until its goroutines have ended, the hub may register again
+		r.Logs[0].Apply(0, []string{ForgetName, "node0", "1"})
+		if got := r.registered(); !slices.Equal(got, []string{"0: c news 2"}) {
+			t.Errorf("an earlier start was forgotten, but counted: %q", got)
+		}
+		r.Logs[0].Apply(0, []string{ForgetName, "node0", "0"})
+		if got := r.registered(); !slices.Equal(got, []string{"0: c news 1"}) {
+			t.Errorf("counted: %q", got)
+		}
+		r.Logs[0].Apply(0, []string{ForgetName, "node1", "0"})
+		back := func() bool { return slices.Equal(r.registered(), []string{"0: c news 1"}) }
+		r.await(back)
+		r.Logs[0].Apply(0, []string{registerName, "node1", "1", "9", "cnews", "7"})
+		r.node(1).hub.Effects(0, &commands.Effects{Restored: true})
+		r.await(back)
+	})
 }
 
 // A node that takes over a snapshot does not know what was published meanwhile.
