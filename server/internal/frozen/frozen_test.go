@@ -80,3 +80,26 @@ func TestUnreachableHostFailsTheWrite(t *testing.T) {
 		}
 	})
 }
+
+type slowWriter struct{ io.Writer }
+
+func (w slowWriter) Write(p []byte) (int, error) {
+	time.Sleep(time.Second)
+	return w.Writer.Write(p)
+}
+
+// Simulated time must pass meanwhile, which it does not during the wait for a sync.Mutex.
+func TestCloseWaitsForAPacedRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &Host{}
+		_, remote := hosted(t.Context(), h, func() bool { return false })
+		h.views["id"].pace = func(w io.Writer) io.Writer { return slowWriter{w} }
+		time.AfterFunc(time.Millisecond, h.Close)
+		var got bytes.Buffer
+		_, err := remote.Write(&got, nil)
+		if got.Len() != chunkBytes || err == nil || !strings.Contains(err.Error(), errGone.Error()) {
+			t.Errorf("got %d bytes and error %v, want one chunk and %v", got.Len(), err, errGone)
+		}
+		time.Sleep(time.Minute) // for Close to end
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"coordd/internal/longlock"
 	"coordd/internal/rdb"
 	"coordd/server/internal/export"
 )
@@ -45,8 +46,8 @@ type hostedView struct {
 	used time.Time
 	pace func(io.Writer) io.Writer
 
-	mu      sync.Mutex // guards all below
-	view    View       // nil once released
+	mu      longlock.Mutex // guards all below
+	view    View           // nil once released
 	stream  *io.PipeReader
 	encoder sync.WaitGroup // the goroutine that writes stream; it ends when that is closed
 	summary rdb.Summary    // set by encoder
