@@ -178,8 +178,9 @@ func (h *history) hurt(down bool, nodes ...*member) (heal func()) {
 // hurtAll is hurt for a fault that the clients of any node may notice.
 func (h *history) hurtAll() (heal func()) { return h.hurt(false, h.members()...) }
 
+// isGone reports whether a node has left or was removed. One that is still joining is not gone.
 func (h *history) isGone(m *member) (gone bool) {
-	h.locked(func() { gone = !m.serves || m.removed != nil })
+	h.locked(func() { gone = !m.used || m.removed != nil })
 	return gone
 }
 
