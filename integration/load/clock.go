@@ -10,11 +10,11 @@ import (
 // early or late, which is no fault. The rest of what is promised of them stays. It
 // may be used by many at a time; a nil Clock is one that was never disturbed.
 type Clock struct {
-	mu    sync.Mutex // guards all below
-	start time.Time  // of the workload
-	spans []span
-	cuts  []span // see CutLink
-	moves []span // see MoveSlots
+	mu     sync.Mutex // guards all below
+	start  time.Time  // of the workload
+	spans  []span
+	cuts   []span // see CutLink
+	pauses []span // see PauseLeases
 
 	failovers bool   // the cluster may be without a leader at times; never changes
 	outages   []span // in order; set by withOutages and never changed
@@ -43,9 +43,9 @@ func (c *Clock) Disturb(from time.Time) (end func(after time.Duration)) {
 // lead the groups of a lease and of its attachment, which then stays until end is called.
 func (c *Clock) CutLink() (end func()) { return c.open(&c.cuts, leaseSlack) }
 
-// MoveSlots begins a time that counts as an outage. The pause of a move extends all leases of the
-// destination, also those whose clients are served meanwhile.
-func (c *Clock) MoveSlots() (end func()) { return c.open(&c.moves, 0) }
+// PauseLeases begins a time that counts as an outage, also for leases whose clients are served meanwhile.
+// A slot move extends all leases of the destination, and a slow command those of all groups.
+func (c *Clock) PauseLeases() (end func()) { return c.open(&c.pauses, 0) }
 
 // open adds a span that lasts until some time after end is called.
 func (c *Clock) open(spans *[]span, after time.Duration) (end func()) {

@@ -76,7 +76,7 @@ func TestLeaseHistory(t *testing.T) {
 		{name: "wrong clock, late", history: "10 renew - unknown; 5000 probe - present", wrongClock: true},
 		{name: "wrong clock, returns", history: "500 probe - absent; 600 probe - present", wrongClock: true, want: returned},
 	} {
-		clock := &Clock{failovers: true, cuts: []span{{c.cut.from * 1e6, c.cut.to * 1e6}}, moves: []span{{c.move.from * 1e6, c.move.to * 1e6}}}
+		clock := &Clock{failovers: true, cuts: []span{{c.cut.from * 1e6, c.cut.to * 1e6}}, pauses: []span{{c.move.from * 1e6, c.move.to * 1e6}}}
 		if c.wrongClock {
 			clock.Disturb(clock.start)
 		}

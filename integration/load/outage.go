@@ -40,8 +40,8 @@ func (c *Clock) withOutages(ops []porcupine.Operation) *Clock {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, move := range c.moves {
-		derived.outages = append(derived.outages, span{move.from, min(move.to, end)})
+	for _, pause := range c.pauses {
+		derived.outages = append(derived.outages, span{pause.from, min(pause.to, end)})
 	}
 	slices.SortFunc(derived.outages, func(a, b span) int { return cmp.Compare(a.from, b.from) })
 	return derived

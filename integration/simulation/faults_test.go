@@ -434,7 +434,13 @@ func (e *episode) slowCommand() func() {
 	return func() {
 		d, key := e.between(300*time.Millisecond, 6*time.Second), fmt.Sprint("slow:", e.IntN(100))
 		e.sim.Logf("slow command: %v on %s", d, key)
-		_, _ = e.anyMember().node.Try("EVAL", "return redis.call('SET', KEYS[1], #ARGV[1])", "1", key, sim.Slow(d)) // faults may fail it
+		resume := e.load.Clock.PauseLeases()
+		reply, err := e.anyMember().node.Try("EVAL", "return redis.call('SET', KEYS[1], #ARGV[1])", "1", key, sim.Slow(d))
+		if err != nil || reply.IsError() { // it may still be running
+			e.atEnd(resume)
+		} else {
+			resume()
+		}
 	}
 }
 
