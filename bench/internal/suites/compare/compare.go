@@ -19,18 +19,18 @@ import (
 
 // Suite returns the main benchmark.
 func Suite() runner.Suite {
-	var redis8 string
+	var redis8Binary string
 	var budget time.Duration
 	return runner.Suite{Name: "compare", About: "the main benchmark, beside Redis, etcd and uhaha", Page: "RESULTS.md",
 		MaxRounds: 60, Turn: 1200 * time.Millisecond, Before: true,
 		Flags: func(flags *flag.FlagSet) {
-			flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: it is left out)", runner.BinaryFlag(&redis8))
+			flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: it is left out)", runner.BinaryFlag(&redis8Binary))
 			flags.DurationVar(&budget, "budget", 16*time.Minute, "time for all rows; one that has used its share stops after the minimum rounds")
 		},
 		Run: func(b *runner.B) {
-			rows := chosenRows(b, redis8)
-			provide(b, rows)
-			report(b, measureRows(b, rows, budget), redis8)
+			rows := chosenRows(b, redis8Binary != "")
+			provide(b, rows, redis8Binary)
+			report(b, measureRows(b, rows, budget), redis8Binary)
 			if b.Filtered() || !b.Quick && b.Before == "" { // the phases do not measure -before
 				b.Run("1,000,000 keys", manyKeys)
 				b.Run("snapshots: 50 clients", snapshotsUnderLoad)
@@ -39,15 +39,17 @@ func Suite() runner.Suite {
 		}}
 }
 
-// provide builds the programs that the rows need, before anything is timed.
-func provide(b *runner.B, rows []row) {
+// provide gives the rows their programs, and builds those before anything is timed.
+func provide(b *runner.B, rows []row, redis8Binary string) {
 	etcdLoad := ""
 	for _, r := range rows {
 		for i := range r.contenders {
-			switch c := &r.contenders[i]; c.Kind {
-			case system.KindUhaha:
+			switch c := &r.contenders[i]; {
+			case c.Name == redis8.Name:
+				c.Binary = redis8Binary
+			case c.Kind == system.KindUhaha:
 				c.Setup = system.Uhaha(b)
-			case system.KindEtcd:
+			case c.Kind == system.KindEtcd:
 				if etcdLoad == "" {
 					etcdLoad = b.Build("bench/etcd", ".")
 				}

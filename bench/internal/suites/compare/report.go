@@ -43,14 +43,14 @@ These rows get less time, so their intervals are wider. All systems have three n
 - Lock handoff: 100 clients contend for one lock. Latency runs from a release until the next client learns of its grant,
   and the rate is the inverse of the mean. A BLPOP token is lost if its holder dies.`
 
-func report(b *runner.B, results []*result, redis8 string) {
+func report(b *runner.B, results []*result, redis8Binary string) {
 	where := func(primary bool) []*result {
 		return slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return r.primary != primary })
 	}
 	b.Title("Benchmark results", "bench")
 	b.Text(method, load.Clients, load.Keyspace, load.ShortestTurn(b.Turn), 100*b.Rule.Within, stats.WideMark)
 	printSummary(b, where(true))
-	b.Machine(redis8)
+	b.Machine(redis8Binary)
 	for _, depth := range depths {
 		if bars := rateChart(results, depth); len(bars.Groups) > 0 {
 			b.Chart(fmt.Sprintf("throughput-p%d.svg", depth), bars.Title, bars.SVG())

@@ -15,7 +15,7 @@ func requireOnPage(t *testing.T, before string, lines ...string) {
 	options := runner.Options{Before: before, Rule: stats.Rule{Within: 0.07}, Short: true}
 	page, failures := runner.Try(t.Context(), options, func(b *runner.B) {
 		var results []*result
-		for _, r := range chosenRows(b, "") {
+		for _, r := range chosenRows(b, false) {
 			res := &result{row: r}
 			for i := range r.contenders {
 				first := load.Sample{PerSecond: 1000 * float64(i+1), P50: 2, P99: 6 + float64(i), Cost: load.Cost{Total: 10, Asked: 4}}

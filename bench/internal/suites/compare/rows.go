@@ -57,49 +57,48 @@ func (r row) weight() int {
 // memoryRow is the row whose peak RSS is in the summary.
 const memoryRow = "3 nodes: SET -P 16"
 
-const redis8Name = "Redis 8, 2 replicas"
-
 var (
 	depths        = []int{1, 16}
 	coordd, redis = system.Coordd(3), system.Redis(2)
+	redis8        = redis.Named("Redis 8, 2 replicas") // provide sets its binary
 )
 
 func primaryRows() (all []row) {
-	add := func(size string, d driver, ours, theirs system.Setup, deciding ...metric) {
-		all = append(all, row{name: size + ": " + d.name, deciding: deciding, contenders: on(d, ours, theirs), primary: true})
+	add := func(size string, d driver, setups []system.Setup, deciding ...metric) {
+		all = append(all, row{name: size + ": " + d.name, deciding: deciding, contenders: on(d, setups...), primary: true})
 	}
 	for _, w := range []workload{lock, hset, set} {
-		add("1 node", w.at(16), system.Coordd(1), system.Redis(0), cpu)
+		add("1 node", w.at(16), []system.Setup{system.Coordd(1), system.Redis(0)}, cpu)
 	}
+	replicated := []system.Setup{coordd, redis, redis8}
 	for _, w := range []workload{lock, limiter, job, set, hset, get} {
-		add("3 nodes", w.at(16), coordd, redis, rate)
+		add("3 nodes", w.at(16), replicated, rate)
 	}
-	add("3 nodes", set.at(1), coordd, redis, rate, tail)
-	add("3 nodes", get.at(1), coordd, redis, rate)
-	add("16 groups", set.at(1), coordd.Sharded(16, 0).Named("coordd, 16 groups"), coordd.Named("coordd, 1 group"), rate)
-	add("3 nodes", bullMQ, coordd, redis, rate)
+	add("3 nodes", set.at(1), replicated, rate, tail)
+	add("3 nodes", get.at(1), replicated, rate)
+	add("16 groups", set.at(1), []system.Setup{coordd.Sharded(16, 0).Named("coordd, 16 groups"), coordd.Named("coordd, 1 group")}, rate)
+	add("3 nodes", bullMQ, replicated, rate)
 	return all
 }
 
-func secondaryRows(redis8Binary string) (all []row) {
+func secondaryRows() (all []row) {
 	add := func(name string, contenders ...[]contender) {
 		all = append(all, row{name: name, deciding: []metric{rate}, contenders: slices.Concat(contenders...)})
 	}
 	throughFollower := func(d driver) []contender {
 		return []contender{{Setup: coordd.Named("coordd, through a follower"), driver: d, follower: true}}
 	}
-	redis8, etcd, uhaha := redis.Named(redis8Name), system.Etcd(), system.Setup{Kind: system.KindUhaha} // see provide
-	redis8.Binary = redis8Binary
+	etcd, uhaha := system.Etcd(), system.Setup{Kind: system.KindUhaha} // see provide
 	leaseReads := system.Coordd(3, "--reads", "lease").Named("coordd, --reads lease")
-	add("others: SET -P 16", on(set.at(16), coordd), throughFollower(set.at(16)), on(set.at(16), redis8, uhaha))
-	add("others: GET -P 16", on(get.at(16), coordd), throughFollower(get.at(16)), on(get.at(16), leaseReads, redis8))
+	add("others: SET -P 16", on(set.at(16), coordd), throughFollower(set.at(16)), on(set.at(16), uhaha))
+	add("others: GET -P 16", on(get.at(16), coordd), throughFollower(get.at(16)), on(get.at(16), leaseReads))
 	for _, depth := range depths {
 		add(fmt.Sprintf("WAITAOF: SET -P %d", depth),
 			on(timed(load.Clients, load.Set(depth, load.Keyspace)), coordd), on(timed(load.Clients, setAndWaitAOF(depth)), redis8))
 	}
 	add("one client: SET", on(timed(1, load.Set(1, load.Keyspace)), coordd, redis), on(etcdJob("set", 1), etcd))
 	add("PICK", on(pick.at(1), coordd), on(roundRobin.at(1), redis))
-	add("LOCK and UNLOCK", on(nativeLock.uncontended(), coordd), on(polledLock.uncontended(), redis), on(etcdJob("lock", load.Clients), etcd))
+	add("LOCK and UNLOCK", on(nativeLock.uncontended(), coordd), on(polledLock.uncontended(), redis, redis8), on(etcdJob("lock", load.Clients), etcd))
 	add("lock handoff",
 		on(waitingLock.handoff(), coordd),
 		on(polledLock.handoff(), redis.Named("Redis, polled every 5 ms")),
@@ -110,9 +109,9 @@ func secondaryRows(redis8Binary string) (all []row) {
 
 // chosenRows returns the rows that the flags select, in the order in which they are measured.
 // Primary rows are last, so that they get the time that the others leave. -quick has only those.
-func chosenRows(b *runner.B, redis8 string) (chosen []row) {
-	for _, r := range slices.Concat(secondaryRows(redis8), primaryRows()) {
-		r.contenders = slices.DeleteFunc(r.contenders, func(c contender) bool { return c.Name == redis8Name && redis8 == "" })
+func chosenRows(b *runner.B, hasRedis8 bool) (chosen []row) {
+	for _, r := range slices.Concat(secondaryRows(), primaryRows()) {
+		r.contenders = slices.DeleteFunc(r.contenders, func(c contender) bool { return c.Name == redis8.Name && !hasRedis8 })
 		if len(r.contenders) < 2 || !b.Selects(r.name) || b.Quick && !b.Filtered() && !r.primary {
 			continue
 		}
