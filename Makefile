@@ -275,7 +275,7 @@ bench-latency:
 bench-scaleout: redis
 	@go run ./bench scaleout $(BENCH)
 
-### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 9 minutes; ISOLATION="-run script")
+### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 13 minutes; ISOLATION="-run script")
 bench-isolation: redis
 	@go run ./bench isolation $(ISOLATION) $(BENCH)
 
@@ -290,7 +290,7 @@ bench-costs: redis
 bench-backup: redis
 	@go run ./bench backup -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BENCH)
 
-### bench-reshard measure placement and resharding beside Redis Cluster (RESHARD="-run move,redis")
+### bench-reshard measure placement and resharding beside Redis Cluster (about 9 minutes; RESHARD="-run move,redis")
 bench-reshard: redis
 	@go run ./bench reshard $(RESHARD) $(BENCH)
 

@@ -17,40 +17,35 @@ const (
 )
 
 const readmeFigures = `Three nodes and 50 clients share %s cores. Redis has ` + "`appendfsync always`" + ` and two asynchronous replicas. Ratios are
-coordd's rate divided by Redis's; Redis %s has separate, shorter [runs](bench/RESULTS.md).
+coordd's rate divided by Redis's in the same [run](bench/RESULTS.md).
 
-| operation | per second | to Redis %s | to Redis %[2]s |
+| operation | per second | to Redis %s | to Redis %s |
 | --- | ---: | ---: | ---: |
-%[4]s
+%s
 Median [failover](bench/FAILOVER.md) takes %g s after a crash, and %g s if the leader freezes. On one node, a million small
-strings take %s bytes of resident memory each, against %s in Redis %[3]s.
+strings take %s bytes of resident memory each, against %s in Redis %[2]s.
 `
 
 // TestReadmeFigures checks that the README's figures and versions are those of the result pages.
 func TestReadmeFigures(t *testing.T) {
 	results, failover := readResults(t, "bench/RESULTS.md"), readResults(t, "bench/FAILOVER.md")
 	var table strings.Builder
-	// The rate comes from the run beside the older Redis, so that an operation has only one.
-	for _, row := range []struct{ label, older, newer string }{
-		{"SET", "3 nodes: SET -P 1", ""},
-		{"SET, pipelined", "3 nodes: SET -P 16", "others: SET -P 16"},
-		{"GET, pipelined", "3 nodes: GET -P 16", "others: GET -P 16"},
-		{"Lua lock script, pipelined", "3 nodes: lock script -P 16", ""},
-		{"LOCK and UNLOCK", "LOCK and UNLOCK", ""},
+	for _, row := range []struct{ label, work string }{
+		{"SET", "3 nodes: SET -P 1"},
+		{"SET, pipelined", "3 nodes: SET -P 16"},
+		{"GET, pipelined", "3 nodes: GET -P 16"},
+		{"Lua lock script, pipelined", "3 nodes: lock script -P 16"},
+		{"LOCK and UNLOCK", "LOCK and UNLOCK"},
 	} {
-		newer := "-"
-		if row.newer != "" {
-			newer = fmt.Sprintf("%.2f", results.number(row.newer, "Redis 8, 2 replicas", "rate ratio"))
-		}
-		fmt.Fprintf(&table, "| %s | %s | %.2f | %s |\n", row.label, formatRate(results.number(row.older, "coordd, 3 nodes", "per second")),
-			results.number(row.older, "Redis, 2 replicas", "rate ratio"), newer)
+		fmt.Fprintf(&table, "| %s | %s | %.2f | %.2f |\n", row.label, formatRate(results.number(row.work, "coordd, 3 nodes", "per second")),
+			results.number(row.work, "Redis, 2 replicas", "rate ratio"), results.number(row.work, "Redis 8, 2 replicas", "rate ratio"))
 	}
 	median := func(fault string) float64 { return failover.number("coordd, 1 group", fault, "median, s") }
 	bytesPerKey := func(system string) string {
 		return results.match(`(?s)\| bytes per key \|.*?\n\| ` + system + ` \| (\d+)`)[1]
 	}
 	cores, versions := results.match(`\| CPU \|.* (\d+) cores`), results.match(`\| Redis \| (\d+\.\d+)\S* and (\d+\.\d+)`)
-	want := fmt.Sprintf(readmeFigures, cores[1], versions[2], versions[1], &table,
+	want := fmt.Sprintf(readmeFigures, cores[1], versions[1], versions[2], &table,
 		median("kill -9"), median("SIGSTOP"), bytesPerKey("coordd, 1 node"), bytesPerKey("Redis"))
 	Block(t, readme, want, *update)
 }
