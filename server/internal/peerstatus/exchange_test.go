@@ -82,14 +82,17 @@ func TestPressureLastsWhileItIsRepeated(t *testing.T) {
 		a.remote = b.Queries()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		go a.Run(ctx, new(wait.Activity))
+		var activity wait.Activity
+		go a.Run(ctx, &activity)
 		time.Sleep(time.Minute)
+		synctest.Wait() // the tick at this instant must not be what finds the pressure
 		a.locked(func() {
 			if len(a.sent) != 1 {
 				t.Errorf("a node with nothing to report sent %q", a.sent)
 			}
 			a.status.Pressure.Full = 4
 		})
+		activity.Notify() // as the write that fills a node does
 		for _, pause := range []time.Duration{2 * placedCheck, 2 * pressureExpiry} {
 			time.Sleep(pause)
 			if b.sample(); !slices.Equal(b.PeerPressure(), []Pressure{{Full: 4}}) {
