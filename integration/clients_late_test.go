@@ -16,7 +16,8 @@ import (
 )
 
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
-// for each address.
+// for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
+// open the connections of all cases.
 func TestLateRequestsOfThePackages(t *testing.T) {
 	slow(t)
 	t.Parallel()
@@ -26,7 +27,12 @@ func TestLateRequestsOfThePackages(t *testing.T) {
 	python.Dir, python.Env, node.Dir = pythonPrograms, append(os.Environ(), pythonEnv(t)...), nodePrograms
 	for name, program := range map[string]*exec.Cmd{"python": python, "node": node} {
 		t.Run(name, func(t *testing.T) {
-			ask := startHolders(t, program)
+			holders := map[string]func(addr, step string) string{}
+			for _, lateCase := range late.Cases() {
+				if holders[lateCase.Kind] == nil {
+					holders[lateCase.Kind] = startHolders(t, program)
+				}
+			}
 			var all sync.WaitGroup
 			defer all.Wait()
 			for i, lateCase := range late.Cases() {
@@ -34,7 +40,7 @@ func TestLateRequestsOfThePackages(t *testing.T) {
 					all.Wait()
 				}
 				proxy, operator := &late.Proxy{}, c.Nodes[0].Dial(t)
-				addr := serveProxy(t, proxy, c.Nodes[0].Addr)
+				addr, ask := serveProxy(t, proxy, c.Nodes[0].Addr), holders[lateCase.Kind]
 				all.Go(func() {
 					if err := lateCase.Run(name+strconv.Itoa(i), func(step string) string { return ask(addr, step) }, proxy, operator); err != nil {
 						t.Error(err)
@@ -45,10 +51,10 @@ func TestLateRequestsOfThePackages(t *testing.T) {
 	}
 }
 
-func startHolders(t *testing.T, program *exec.Cmd) (ask func(addr, step string) string) {
+func startHolders(t *testing.T, template *exec.Cmd) (ask func(addr, step string) string) {
+	program := &exec.Cmd{Path: template.Path, Args: template.Args, Dir: template.Dir, Env: template.Env, Stderr: t.Output()}
 	stdin, _ := program.StdinPipe() // Start reports an error
 	stdout, _ := program.StdoutPipe()
-	program.Stderr = t.Output()
 	if err := program.Start(); err != nil {
 		t.Fatal(err)
 	}
