@@ -45,8 +45,9 @@ var plantedBugs = []plantedBug{
 		{File: "raftfsm/internal/storage/stable.go", Old: "\tb, err := s.store.Get(key)\n",
 			New: "b, err := s.store.Get(key)\nif v, ok := unsynced.Load([2]any{s.store, string(key)}); ok { b, err = v.([]byte), nil }\n"},
 	}},
-	// Commands that are resent after a change of leader are applied again.
-	{"no-dedup", "groups=1 sync-ms=50 workloads=appends actions=kill,firewall", []build.Edit{
+	// Commands that are resent after a change of leader are applied again. Nodes without a replica
+	// resend the most, because they cannot take the replies from their own state machine.
+	{"no-dedup", "nodes=5 replicas=3 groups=1 sync-ms=50 workloads=appends actions=kill,firewall", []build.Edit{
 		{File: "raftfsm/internal/fsm/fsm.go", Old: "\tfresh   int // how many of its commands are new\n", New: "fresh, again int\n"},
 		{File: "raftfsm/internal/fsm/fsm.go", Old: "\t\tif s.Next() > w.Next {\n",
 			New: "if old := s.Cmds[:min(w.Next, s.Next())-s.First]; PLANTED && len(old) > 0 {\n" +
