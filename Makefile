@@ -7,7 +7,7 @@ MAKEFLAGS += --no-print-directory
 # Time limit for the tests of one package. On two slow, busy cores ./integration takes 20 minutes.
 TEST_TIMEOUT ?= 40m
 # The scanners and their database are pinned so that a commit's result does not change
-# over time. Use VULNDB=latest to see new advisories. integration/gosec/go.mod pins gosec.
+# over time. Use VULNDB=latest to see new advisories. internal/tools/gosec/go.mod pins gosec.
 GOVULNCHECK ?= v1.11.0
 VULNDB ?= v0.0.0-20261105234957-e22db6528018
 # How long each fuzz target runs: a duration or an iteration count (1000x).
@@ -37,16 +37,16 @@ QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=
 check lint platforms docs test test-all race simulate vuln fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
-MODULES = . bench/etcd bench/miniredis integration/apidiff integration/clients/go integration/gosec
+MODULES = . bench/etcd bench/miniredis internal/tools/apidiff integration/clients/go internal/tools/gosec
 
 # Packages that start server processes. They run uncached because go test cannot see that
 # the server's source has changed.
 PROCESS_PACKAGES = $$($(LIST_TESTED) | grep -E '$(STARTS_PROCESSES)')
 UNIT_PACKAGES = $$($(LIST_TESTED) | grep -Ev '$(STARTS_PROCESSES)')
-STARTS_PROCESSES = ^coordd/(integration|examples|client)
+STARTS_PROCESSES = ^coordd/(integration|internal/testrig|examples|client)
 LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
 # The benchmarks, the sample programs and the test tools are left to "make test-all".
-test: LIST_TESTED += | awk '!/^coordd\/(bench|examples|integration\/)/ || /simulation$$/'
+test: LIST_TESTED += | awk '!/^coordd\/(bench|examples|integration\/|internal\/testrig)/ || /simulation$$/'
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
 
@@ -148,7 +148,7 @@ test-all: test-deps
 
 # Fails if the disk fault tests cannot run here.
 can-mount:
-	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/faultfs
+	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/internal/faultfs
 
 ### race        run in-process and simulated clusters, the request path and the Go client under the race detector
 RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./commands/,block crossgroup pubsub session) \
@@ -208,10 +208,10 @@ vuln: LIST = $$(go mod download -json golang.org/x/vulndb@$(VULNDB) | sed -n 's/
 # that outlive a call (118), operator-supplied paths (204, 304, 702), SHA-1 where Redis uses
 # it (401, 505), non-cryptographic randomness (404), slice bounds (602).
 vuln: EXCLUDED = G101,G103,G104,G115,G118,G204,G304,G401,G404,G505,G602,G702
-vuln: TEST_CODE = ^coordd/(bench|integration|examples|commands/transcript|raftfsm/internal/crashpoint|internal/redistest)
+vuln: TEST_CODE = ^coordd/(bench|integration|internal/testrig|examples|commands/transcript|raftfsm/internal/crashpoint|internal/redistest)
 vuln:
 	@go run -exec "env GOTOOLCHAIN=$(TOOLCHAIN)" golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
-	@go run -C integration/gosec . "$(CURDIR)" $(EXCLUDED) $$(go list ./... | grep -Ev '$(TEST_CODE)')
+	@go run -C internal/tools/gosec . "$(CURDIR)" $(EXCLUDED) $$(go list ./... | grep -Ev '$(TEST_CODE)')
 
 ### differ      compare coordd with Redis on 100,000 new random command sequences
 differ: export COORDD_DIFFER_SEED ?= $(shell date +%s%N)

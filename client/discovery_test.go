@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func awaitMembers(t *testing.T, view *client.PoolView, want map[string]float64) {

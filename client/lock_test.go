@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // Who waits gets it, one at a time, in the order of tokens.

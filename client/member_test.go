@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // memberRig registers instances of the member "a", with a lease of the caller's or without.

@@ -8,7 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func TestSentinelClientOutlivesAFrozenSentinel(t *testing.T) {

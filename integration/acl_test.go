@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // requirePrefix sends a command and checks how the text of its reply begins.

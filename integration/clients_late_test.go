@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/late"
+	"coordd/internal/testrig/cluster"
 )
 
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 const nodePackage = "../client/node"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // Where the programs are that drive clients of other languages. What each

@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands/transcript"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 const (

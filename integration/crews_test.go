@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
-	"coordd/integration/load"
+	"coordd/integration/internal/load"
+	"coordd/internal/testrig/cluster"
 )
 
 // crewCases are the crews of the workload, each with what its faults begin with.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 const dashboardWeb = "../server/internal/dashboard/web"

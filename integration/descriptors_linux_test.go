@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func TestNodeOutlastsADescriptorShortage(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"coordd/client"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // outliveNode runs a counter, a blocked pop and a subscription through a fault of the client's

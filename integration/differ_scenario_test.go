@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
-	"coordd/integration/differ"
+	"coordd/integration/internal/differ"
+	"coordd/internal/testrig/cluster"
 )
 
 // sequencesPerScenario scales COORDD_DIFFER_SEQUENCES, since a scenario cannot be pipelined.

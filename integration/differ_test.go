@@ -9,8 +9,8 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/transcript"
-	"coordd/integration/cluster"
-	"coordd/integration/differ"
+	"coordd/integration/internal/differ"
+	"coordd/internal/testrig/cluster"
 )
 
 // The short form of the differential test has the same sequences each time, so that

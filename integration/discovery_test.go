@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func dnsAddr(t *testing.T, n *cluster.Node) string {

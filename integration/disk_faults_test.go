@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
-	"coordd/integration/faultfs"
+	"coordd/integration/internal/faultfs"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
-	"coordd/integration/faultfs"
+	"coordd/integration/internal/faultfs"
+	"coordd/internal/testrig/cluster"
 )
 
 // onDisks puts the folder of each node of a cluster that has not been started

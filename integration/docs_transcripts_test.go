@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 var (

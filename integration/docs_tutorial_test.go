@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // tutorialStep is a block that starts the cluster, or one of "$ command" lines and their output.

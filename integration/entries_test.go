@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // often makes a node take a snapshot every hundred entries.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 const removedMessage = "this node was removed from the cluster"

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
-	"coordd/integration/harm"
+	"coordd/integration/internal/harm"
+	"coordd/internal/testrig/cluster"
 )
 
 // harmsOfEach is how often each harm is done to a folder of its own.

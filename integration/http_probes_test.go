@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func enableHTTPPort(t *testing.T, n *cluster.Node) (addr string) {

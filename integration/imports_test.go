@@ -10,8 +10,12 @@ import (
 
 const module = "coordd"
 
-// top gives the first folder of a path: "raftfsm/peer" belongs to "raftfsm".
+// top gives the first folder of a path: "raftfsm/peer" belongs to "raftfsm". The test rigs and
+// tools follow the rules of "integration". They are outside it because other directories use them too.
 func top(dir string) string {
+	if within(dir, "internal/testrig") || within(dir, "internal/tools") {
+		return "integration"
+	}
 	first, _, _ := strings.Cut(dir, "/")
 	return first
 }
@@ -57,7 +61,7 @@ func ownImport(from, to string, test bool) string {
 		return ""
 	}
 	if b == "integration" || b == "bench" || b == "cmd" {
-		if test && (a == "examples" || a == "client") && within(to, "integration/cluster") {
+		if test && (a == "examples" || a == "client") && within(to, "internal/testrig/cluster") {
 			return ""
 		}
 		return "programs and proofs are never imported"
@@ -127,16 +131,16 @@ var owners = []struct {
 	{"go.etcd.io/bbolt", []string{"raftfsm"}, "the log's files have one owner"},
 	{"github.com/cespare/xxhash", []string{"ring", "store", "raftfsm"}, "hashes that nodes must agree on are made in three places"},
 	{"github.com/redis/go-redis", append(slices.Clone(proofs), "client", "cmd/coordd/internal/remote"), "a client library is for programs and proofs, not for the server"},
-	{"github.com/anishathalye/porcupine", []string{"integration/load"}, "how histories are judged is the secret of the workload"},
+	{"github.com/anishathalye/porcupine", []string{"integration/internal/load"}, "how histories are judged is the secret of the workload"},
 	{"github.com/spf13", []string{"cmd"}, "a program that embeds the server has its own command line"},
 	{"github.com/miekg/dns", append(slices.Clone(proofs), "server/internal/dns"), "one package speaks DNS"},
 	{"pgregory.net/rapid", proofs, "a generator is for proofs"},
-	{"github.com/hanwen/go-fuse", []string{"integration/faultfs"}, "one package knows how a file system is made"},
+	{"github.com/hanwen/go-fuse", []string{"integration/internal/faultfs"}, "one package knows how a file system is made"},
 	{"go.etcd.io/etcd", []string{"bench/etcd"}, "etcd's client stays in a module of its own"},
 }
 
 // proofs may use test libraries outside of _test files; everybody may inside.
-var proofs = []string{"bench", "integration", "examples"}
+var proofs = []string{"bench", "integration", "internal/testrig", "examples"}
 
 // outsideImport judges an import of somebody else's package; "" means it is lawful.
 func outsideImport(from, library string, test bool) string {
@@ -166,7 +170,7 @@ var sharedWithClient = []string{module + "/internal/retry", module + "/internal/
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
-	if within(from, "internal") && within(imported, module+"/commands") {
+	if top(from) == "internal" && within(imported, module+"/commands") {
 		return "commands imports internal, not the reverse"
 	}
 	if imported == module+"/internal/testwait" && test {
@@ -244,9 +248,9 @@ func TestImportsLawBites(t *testing.T) {
 		{"server", "coordd/client", false, false},
 		{"server", "github.com/spf13/cobra", false, false},
 		{"commands/admin", "coordd/server", false, false},
-		{"ring", "coordd/integration/cluster", true, false},
-		{"examples/counter", "coordd/integration/cluster", true, true},
-		{"examples/counter", "coordd/integration/cluster", false, false},
+		{"ring", "coordd/internal/testrig/cluster", true, false},
+		{"examples/counter", "coordd/internal/testrig/cluster", true, true},
+		{"examples/counter", "coordd/internal/testrig/cluster", false, false},
 		{"integration", "coordd/bench", true, false},
 		{"cmd/coordd", "github.com/tidwall/redcon", false, false},
 		{"resp", "github.com/tidwall/redcon", false, true},
@@ -272,14 +276,14 @@ func TestImportsLawBites(t *testing.T) {
 		{"internal/health", "coordd/commands/shard/shardtest", true, false},
 		{"internal/retry", "coordd/resp", false, false},
 		{"internal/wait", "golang.org/x/sys/unix", false, false},
-		{"client", "coordd/integration/cluster", true, true},
-		{"client", "coordd/integration/cluster", false, false},
+		{"client", "coordd/internal/testrig/cluster", true, true},
+		{"client", "coordd/internal/testrig/cluster", false, false},
 		{"commands", "github.com/redis/go-redis/v9", false, false},
 		{"commands", "coordd/client", false, false},
 		{"store", "github.com/redis/go-redis/v9", true, true},
-		{"integration/load", "github.com/anishathalye/porcupine", false, true},
+		{"integration/internal/load", "github.com/anishathalye/porcupine", false, true},
 		{"integration", "github.com/anishathalye/porcupine", true, false},
-		{"integration/faultfs", "github.com/hanwen/go-fuse/v2/fs", false, true},
+		{"integration/internal/faultfs", "github.com/hanwen/go-fuse/v2/fs", false, true},
 		{"integration", "github.com/hanwen/go-fuse/v2/fs", true, false},
 		{"cmd/coordd", "github.com/hanwen/go-fuse/v2/fuse", false, false},
 	} {

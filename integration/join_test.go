@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // Whoever joins as somebody that is there already, or with the folder of

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // Every limit of connections has Redis's name, holds from the CONFIG SET that

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // SHUTDOWN ends a leader in order: the process ends well, somebody else leads,

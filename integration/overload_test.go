@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // The short form of the overload; COORDD_OVERLOAD_SECONDS makes it the long one.

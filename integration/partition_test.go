@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"coordd/integration/cluster"
-	"coordd/integration/network"
+	"coordd/integration/internal/network"
+	"coordd/internal/testrig/cluster"
 )
 
 // startBehindProxies starts three nodes. isolate cuts one off from the others, but not from its clients.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func promtool(t *testing.T, stdin string, args ...string) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

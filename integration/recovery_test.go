@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // checkedWithin bounds coordd check and coordd recover of a test's folder.

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"coordd/integration/cluster"
-	"coordd/integration/traffic"
 	"coordd/internal/reshardplan"
+	"coordd/internal/testrig/cluster"
+	"coordd/internal/testrig/traffic"
 )
 
 func TestGrowAndShrinkUnderLoad(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // writeSecret makes a file with secrets, one a line.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // shellGuideExample returns the first group of pattern in the shell guide.

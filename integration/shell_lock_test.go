@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // stubbornScript survives SIGTERM, as does its child.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // script(1) provides the terminal.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func TestShellRegisterFollowsHealth(t *testing.T) {

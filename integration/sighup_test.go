@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // sighupUntilLogged sends SIGHUP until the process has logged text once more.

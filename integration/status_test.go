@@ -3,8 +3,8 @@ package integration
 import (
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/internal/health"
+	"coordd/internal/testrig/cluster"
 )
 
 func TestStatusThroughFailures(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

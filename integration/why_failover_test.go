@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
-	"coordd/integration/network"
+	"coordd/integration/internal/network"
+	"coordd/internal/testrig/cluster"
 )
 
 // fencedSetNX is the lock recipe with a fencing token made by hand: a counter

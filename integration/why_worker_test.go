@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // Two items are in a queue. A worker that lives takes the first and works on it

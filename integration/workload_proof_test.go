@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
-	"coordd/integration/load"
+	"coordd/integration/internal/load"
+	"coordd/internal/testrig/cluster"
 )
 
 const proofRun = 2 * time.Second

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // TestMain lets the test binary stand in for the example.

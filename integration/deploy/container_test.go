@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // requireRelease leaves a test to make test-release, where a missing program is a failure.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // fromDockerfile returns the first group of pattern's match in the Dockerfile.

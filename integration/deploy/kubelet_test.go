@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	releases "coordd/integration/internal/build"
+	"coordd/internal/testrig/cluster"
 )
 
 // kubernetes is a one-node cluster with a kubelet. It has the images coordd:old and coordd:new.

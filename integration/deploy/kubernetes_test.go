@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func TestChartInKubernetes(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/server/standalone"
 )
 

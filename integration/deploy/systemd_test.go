@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // systemdRoot creates a root directory in $0 with the package's files, of which $1 is the binary.

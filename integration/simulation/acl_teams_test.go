@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // startWithPassword starts a node with other password flags than it had, and returns its first reply to an unauthenticated client.

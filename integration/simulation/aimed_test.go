@@ -137,6 +137,6 @@ func TestFaultAtEveryInternalCommand(t *testing.T) {
 		}
 	}
 	if len(left) > 0 {
-		t.Errorf("no history proposed %v; add a scenario to integration/load/scenarios.txt", left)
+		t.Errorf("no history proposed %v; add a scenario to integration/internal/load/scenarios.txt", left)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // absenceTime is enough for the cluster to drop the waiters and subscribers of a silent node.

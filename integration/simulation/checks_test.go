@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/integration/traffic"
 	"coordd/internal/health"
 	"coordd/internal/testhook"
+	"coordd/internal/testrig/traffic"
 	"coordd/resp"
 	"coordd/server"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // A setting of the cluster reaches every node, and survives snapshots and restarts. A node's own does neither.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // fenceAndRelease locks, fences and unlocks some names, and returns the FENCE commands.

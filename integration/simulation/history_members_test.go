@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 	"coordd/store"
 )

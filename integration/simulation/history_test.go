@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
-	"coordd/integration/load"
+	"coordd/internal/testrig/cluster"
 )
 
 // historyVariable holds the shape of the history that TestHistory runs.

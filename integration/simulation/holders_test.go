@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"coordd/client"
-	"coordd/integration/cluster"
 	"coordd/integration/internal/late"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 func dialClient(t *testing.T, n *cluster.Node, dial func(context.Context, string, string) (net.Conn, error)) *client.Client {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // pressureTime is enough for every node to notice that one is short of memory or disk space, and to evict.

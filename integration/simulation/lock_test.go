@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
 	"coordd/internal/simnet"
+	"coordd/internal/testrig/cluster"
 )
 
 // receiveToken reads the reply to a LOCK, which must be a token above the previous one.

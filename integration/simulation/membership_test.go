@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // An isolated leader refuses to remove the other nodes, and their writes survive its return.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // Each node leads in turn, and every node sends commands whose results depend on the settings.

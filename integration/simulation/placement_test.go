@@ -10,10 +10,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
 	"coordd/internal/testhook"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

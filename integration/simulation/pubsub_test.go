@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // Subscribers of all nodes get each message once and in one order, and every node counts them.

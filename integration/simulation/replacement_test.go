@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
 	"coordd/internal/simnet"
+	"coordd/internal/testrig/cluster"
 )
 
 func joinList(nodes []*cluster.Node) string {

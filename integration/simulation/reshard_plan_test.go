@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
 	"coordd/internal/reshardplan"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 	"coordd/ring"
 )

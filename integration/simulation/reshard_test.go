@@ -13,8 +13,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 )
 
 // A moveCase sets something up on a key, and returns what verifies it after a move.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/integration/load"
+	"coordd/integration/internal/load"
 	"coordd/store"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

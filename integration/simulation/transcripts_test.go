@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"coordd/commands/transcript"
-	"coordd/integration/cluster"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // The rule on made-up series of 120 readings, with a tolerance of a tenth and 5.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func main() { os.Exit(program()) }

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // A measure is something that is read of every node and must not grow.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/integration/faultfs"
+	"coordd/integration/internal/faultfs"
 )
 
 // A fault is something that hurts a cluster.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"coordd/integration/faultfs"
-	"coordd/integration/harm"
+	"coordd/integration/internal/faultfs"
+	"coordd/integration/internal/harm"
 )
 
 // diskFaults are done to the disks of nodes, and to files of nodes that do not run.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // memberFaults change who belongs to the cluster. Who is removed is gone for good, and

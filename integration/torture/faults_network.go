@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // networkFaults are done to what nodes send to one another. Clients reach their

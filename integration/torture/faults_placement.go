@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/internal/health"
+	"coordd/internal/testrig/cluster"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/internal/testrig/cluster"
 	"coordd/store"
 )
 

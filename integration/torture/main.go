@@ -21,8 +21,8 @@ import (
 	"strings"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/internal/testrig/cluster"
 )
 
 func main() { os.Exit(program()) }

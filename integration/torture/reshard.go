@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/integration/cluster"
-	"coordd/integration/traffic"
 	"coordd/internal/reshardplan"
+	"coordd/internal/testrig/cluster"
+	"coordd/internal/testrig/traffic"
 )
 
 const (

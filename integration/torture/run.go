@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/integration/cluster"
-	"coordd/integration/faultfs"
-	"coordd/integration/load"
-	"coordd/integration/network"
+	"coordd/integration/internal/faultfs"
+	"coordd/integration/internal/load"
+	"coordd/integration/internal/network"
+	"coordd/internal/testrig/cluster"
 )
 
 // A run is one cluster under torture. What is not said to be for others belongs to

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/internal/testrig/cluster"
 )
 
 // onlyVersions matches the report of the constants that are meant to change.
@@ -21,7 +21,7 @@ func TestGoAPI(t *testing.T) {
 		t.Skip("needs the releases from git history")
 	}
 	apidiff := filepath.Join(t.TempDir(), "apidiff")
-	if err := cluster.BuildProgram("../apidiff", ".", apidiff); err != nil {
+	if err := cluster.BuildProgram("../../internal/tools/apidiff", ".", apidiff); err != nil {
 		t.Fatal(err)
 	}
 	releases := build.Releases()

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // testBackups restores each binary's backup with the other one.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 
 	"github.com/redis/go-redis/v9"
 )

@@ -3,7 +3,7 @@ package upgrade
 import (
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func (b binaries) testDataDirectory(t *testing.T) {

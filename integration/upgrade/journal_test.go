@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
-	"coordd/integration/traffic"
+	"coordd/internal/testrig/cluster"
+	"coordd/internal/testrig/traffic"
 )
 
 // testJournal takes a directory with several groups back and forth between the binaries.

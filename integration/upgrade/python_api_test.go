@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/internal/testrig/cluster"
 	"coordd/store"
 )
 

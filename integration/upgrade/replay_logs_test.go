@@ -13,7 +13,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/transcript"
-	"coordd/integration/differ"
+	"coordd/integration/internal/differ"
 )
 
 var replayRounds = flag.Uint64("replay-rounds", 1, "rounds of random logs in TestReplay")

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/internal/testrig/cluster"
 	"coordd/store"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
-	"coordd/integration/traffic"
+	"coordd/internal/testrig/cluster"
+	"coordd/internal/testrig/traffic"
 	"coordd/ring"
 	"coordd/store"
 )

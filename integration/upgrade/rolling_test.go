@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
-	"coordd/integration/load"
+	"coordd/integration/internal/load"
+	"coordd/internal/testrig/cluster"
 )
 
 // A loadedCluster has clients on every node. The workload reports any error on a node

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
 	"coordd/integration/internal/build"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 	"coordd/store"
 )

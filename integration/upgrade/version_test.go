@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/internal/health"
+	"coordd/internal/testrig/cluster"
 )
 
 // raiseDelay is long enough for a cluster to raise its version if it were going to.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // execLimit is the longest that a load generator or a tool may run.

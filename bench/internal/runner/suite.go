@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // Suite describes a benchmark.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/bench/internal/stats"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 const (

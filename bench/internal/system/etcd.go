@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func (s *System) startEtcd() {

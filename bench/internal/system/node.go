@@ -8,7 +8,7 @@ import (
 
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/runner"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

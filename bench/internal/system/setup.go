@@ -12,7 +12,7 @@ import (
 
 	"coordd/bench/internal/delay"
 	"coordd/bench/internal/runner"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // Kind is the product that a system runs.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"coordd/bench/internal/runner"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func TestNumberAfter(t *testing.T) {

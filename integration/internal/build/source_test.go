@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 func TestReleaseMissingFromHistory(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 // Holder asks a client, whose requests go through the case's Proxy, for one step:

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/internal/simnet"
+	"coordd/internal/testrig/cluster"
 )
 
 const (

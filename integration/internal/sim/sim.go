@@ -18,9 +18,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/integration/cluster"
 	"coordd/internal/longlock"
 	"coordd/internal/simnet"
+	"coordd/internal/testrig/cluster"
 )
 
 const (

@@ -7,7 +7,7 @@
 //   - each file as of its last sync, which is what a power loss can leave;
 //   - for a write of several sectors, the file with its first, middle or last sector unwritten.
 //
-// Changes to names count as durable at once; integration/faultfs models their loss.
+// Changes to names count as durable at once; integration/internal/faultfs models their loss.
 // Writes through a memory mapping are not seen as operations.
 package crashpoint
 

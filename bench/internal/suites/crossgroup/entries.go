@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/bench/internal/load"
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 )
 

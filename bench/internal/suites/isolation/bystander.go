@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/integration/cluster"
+	"coordd/internal/testrig/cluster"
 )
 
 const (

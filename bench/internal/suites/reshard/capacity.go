@@ -7,7 +7,7 @@ import (
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/stats"
 	"coordd/bench/internal/system"
-	"coordd/integration/traffic"
+	"coordd/internal/testrig/traffic"
 )
 
 const capacityNodes = 6

@@ -8,8 +8,8 @@ import (
 
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/system"
-	"coordd/integration/cluster"
-	"coordd/integration/traffic"
+	"coordd/internal/testrig/cluster"
+	"coordd/internal/testrig/traffic"
 	"coordd/ring"
 )
 

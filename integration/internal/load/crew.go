@@ -1,0 +1,191 @@
+package load
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"coordd/internal/testrig/cluster"
+	"coordd/resp"
+)
+
+// A Crew is clients beside those of the kinds, whose work is judged as a whole
+// instead of key by key. It belongs to one workload.
+type Crew interface {
+	name() string     // of what it counts
+	join(w *Workload) // starts its clients, which stop working when w.stop is closed
+	finish() int      // judges what is left, when no operation is in flight; counts what was judged in all
+	keepLast()        // writes to files what was seen last, after finish
+}
+
+// Crews are those that work at every feature version.
+func Crews() []Crew { return []Crew{Appends(), Notifications(), Turns()} }
+
+// CrossGroupCrews use keys of several groups at once. They need feature version 3.
+func CrossGroupCrews() []Crew { return []Crew{appendsAcrossGroups(), newBank(), &pipelines{}} }
+
+// OwnerCrews check PICK tickets and SCHEDULE. They need feature version 4.
+func OwnerCrews() []Crew { return []Crew{newTicketHolders(), newSchedulers()} }
+
+// Join adds crews to a workload that runs, each once. The nodes that are not down
+// must be well.
+func (w *Workload) Join(crews ...Crew) {
+	for _, c := range crews {
+		w.crews = append(w.crews, c)
+		c.join(w)
+	}
+}
+
+// recruit makes a client of a crew, which is at home at a node. salt keeps its
+// choices apart from those of other clients.
+func (w *Workload) recruit(home int, salt uint64) *worker {
+	id := int(w.nextID.Add(1))
+	return &worker{Workload: w, home: home, rand: rand.New(rand.NewPCG(w.seed, salt+uint64(id))), id: id}
+}
+
+// now is the time in ns since the workload began.
+func (w *Workload) now() int64 { return int64(time.Since(w.start)) }
+
+// do sends one command over a connection of its own.
+func (w *Workload) do(addr string, args ...string) (resp.Reply, error) {
+	conn, err := w.Dial(addr)
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	defer conn.Close()
+	return conn.Do(args...)
+}
+
+// exchange sends commands in one write and waits for all their replies.
+func (c *worker) exchange(commands ...[]string) ([]resp.Reply, error) {
+	if err := c.send(commands...); err != nil {
+		return nil, err
+	}
+	return c.receive(len(commands))
+}
+
+func (c *worker) send(commands ...[]string) error {
+	var raw []byte
+	for _, args := range commands {
+		raw = cluster.AppendCommand(raw, args...)
+	}
+	return c.conn.Write(raw)
+}
+
+func (c *worker) receive(count int) ([]resp.Reply, error) {
+	replies := make([]resp.Reply, count)
+	for i := range replies {
+		var err error
+		if replies[i], err = c.conn.Receive(); err != nil {
+			return nil, err
+		}
+	}
+	return replies, nil
+}
+
+// pipeline is exchange that reports an error as a fault, unless some node was hurt. The replies are
+// nil if the connection broke.
+func (c *worker) pipeline(commands ...[]string) (replies []resp.Reply, ok bool) {
+	before := c.Board.look(c.node)
+	replies, err := c.exchange(commands...)
+	ok = err == nil && !slices.ContainsFunc(replies, resp.Reply.IsError)
+	if !ok && !c.Board.anyHurtSince(before.at) && !c.Board.touched(before) && (err == nil || !c.Board.touched(c.dialled)) {
+		c.Fault("pipeline of %.80q at node %d: %v %.500q", commands[0], c.node+1, err, resp.Array(replies...).Append(nil, resp.Wire))
+	}
+	if err != nil {
+		c.hangUp()
+	}
+	return replies, ok
+}
+
+// another returns a further client at a node, or elsewhere if that is down. It is nil if none answers.
+func (c *worker) another(node int) *worker {
+	other := c.recruit(node, 1<<53)
+	if other.crosses = true; !other.connect() {
+		return nil
+	}
+	return other
+}
+
+func (c *worker) anyNode() int { return c.rand.IntN(len(c.addrs)) }
+
+// pause sleeps for a random time up to d.
+func (c *worker) pause(d time.Duration) { time.Sleep(time.Duration(c.rand.Int64N(int64(d)))) }
+
+// inAnyForm returns a function that sends a command on one key as it is, in MULTI or in a script.
+func (c *worker) inAnyForm() func(args ...string) [][]string {
+	form := c.rand.IntN(3)
+	return func(args ...string) [][]string {
+		switch form {
+		case 0:
+			return transaction(args)
+		case 1:
+			return [][]string{slices.Concat([]string{"EVAL", "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))", "1", args[1], args[0]}, args[2:])}
+		}
+		return [][]string{args}
+	}
+}
+
+// transaction puts commands between MULTI and EXEC.
+func transaction(commands ...[]string) [][]string {
+	return slices.Concat([][]string{{"MULTI"}}, commands, [][]string{{"EXEC"}})
+}
+
+// A fate is what is known of a request beside its reply.
+type fate uint8
+
+const (
+	answered fate = iota
+	refused       // it changed nothing and never will
+	open          // it took effect, or will, or never
+)
+
+// exec sends commands that belong together and tells what came of them, with the
+// last reply, or the first error. Only who talks to a node under a fault may
+// learn nothing, or be refused; see worker.crosses for the exception.
+func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
+	before, call := c.Board.look(c.node), c.now()
+	replies, err := c.exchange(commands...)
+	touched := c.Board.touched(before) || err != nil && c.Board.touched(c.dialled)
+	var last resp.Reply
+	if err == nil {
+		last = replies[len(replies)-1]
+		if i := slices.IndexFunc(replies, resp.Reply.IsError); i >= 0 {
+			last = replies[i] // which is why those behind it may mean nothing
+		}
+	}
+	switch {
+	case err == nil && (!last.IsError() || isNoLease(last) || isNothingToRename(commands[0], last) || isIdleGroupGap(commands[0], last)):
+		c.done[c.node].Add(1)
+		return last, answered
+	case touched && err == nil && (nothingChanged(last) || isInterruptedWatch(commands[0], last)),
+		c.crosses && nothingChanged(last) && c.Board.anyHurtSince(before.at):
+		c.book.refused.Add(1)
+		return last, refused
+	case !touched || err == nil && !strings.HasPrefix(last.Str, "UNKNOWN "):
+		c.book.fault("%q at node %d (touched by a fault: %v) after %v: %v %s", commands, c.node+1,
+			touched, time.Duration(c.now()-call), err, last.Str)
+	}
+	c.book.unknown.Add(1)
+	if err != nil {
+		c.hangUp()
+	}
+	return last, open
+}
+
+// insist repeats commands until they are answered, for a while. It is for
+// commands that may be done twice.
+func (c *worker) insist(limit time.Duration, commands ...[]string) (resp.Reply, bool) {
+	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(dialPause) {
+		c.held.RLock()
+		if c.connect() {
+			if reply, f := c.exec(commands...); f == answered {
+				c.held.RUnlock()
+				return reply, true
+			}
+		}
+		c.held.RUnlock()
+	}
+	return resp.Reply{}, false
+}
