@@ -31,8 +31,8 @@ func TestGoAPI(t *testing.T) {
 				cluster.ReleaseOnly(t) // the latest is compatible with it
 			}
 			old := release.Source(t)
-			noAdditions := fmt.Sprint("-no-additions=", i == len(releases)-1)
-			out, err := exec.Command(apidiff, append([]string{noAdditions, old.Root, build.Current(t).Root}, old.Flags...)...).CombinedOutput()
+			noNewPackages := fmt.Sprint("-no-new-packages=", i == len(releases)-1)
+			out, err := exec.Command(apidiff, append([]string{noNewPackages, old.Root, build.Current(t).Root}, old.Flags...)...).CombinedOutput()
 			if err != nil && !onlyVersions.Match(out) {
 				t.Errorf("apidiff: %v\n%s", err, out)
 			}
@@ -107,20 +107,22 @@ func testAPIAdditions(t *testing.T, apidiff string) {
 		}, nil},
 		{"packages", map[string]string{"q/q.go": "package q", "client/sub/s.go": "package sub"},
 			[]string{"m/client/sub: package", "m/q: package"}},
+		{"removed name", map[string]string{"p/t.go": "package p; type T struct{ A int }"}, []string{"m/p: Moved: removed"}},
+		{"removed package", map[string]string{"client/c.go": "package main"}, []string{"m/client: package removed"}},
 		{"names", map[string]string{
 			"p/new.go":            "package p; const C = 1; func F() {}; type U int; var V int",
 			"server/other/new.go": "package other; func New() {}",
-		}, []string{"m/p: C", "m/p: F", "m/p: U", "m/p: V", "m/server/other: New"}},
+		}, nil},
 		{"members", map[string]string{"p/t.go": strings.Replace(files["p/t.go"], "A int", "A, B int", 1) + "; func (T) M() {}; func (*T) P() {}"},
-			[]string{"m/p: T.B", "m/p: T.M", "m/p: T.P"}},
+			nil},
 		{"promoted members", map[string]string{"p/p.go": strings.Replace(files["p/p.go"], "*Outer", "*Outer; B int", 1) + "; func (inner) M() {}"},
-			[]string{"m/p: Outer.B", "m/p: Outer.M"}},
+			nil},
 		{"members of aliases", map[string]string{"internal/x/x.go": "package x; type T struct{ A, B int }; func (*T) P() {}; type I interface{ m(); N() }"},
-			[]string{"m/p: Alias.B", "m/p: Alias.P", "m/p: Sealed.N"}},
+			nil},
 	} {
 		after := maps.Clone(files)
 		maps.Copy(after, c.changed)
-		out, err := exec.Command(apidiff, "-no-additions", before, writeFiles(t, after)).CombinedOutput()
+		out, err := exec.Command(apidiff, "-no-new-packages", before, writeFiles(t, after)).CombinedOutput()
 		got := regexp.MustCompile(`:? added.*`).ReplaceAllString(strings.TrimSpace(string(out)), "")
 		if (err == nil) != (c.want == nil) || got != strings.Join(c.want, "\n") {
 			t.Errorf("%s: got %q (%v), want %q", c.name, got, err, c.want)

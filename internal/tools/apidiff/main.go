@@ -1,10 +1,9 @@
 // Apidiff prints the incompatible changes between two source trees of a Go module,
 // and exits with status 1 if there are any.
 //
-//	apidiff [-no-additions] OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]
+//	apidiff [-no-new-packages] OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]
 //
-// With -no-additions it also reports new packages and exported names outside server,
-// server/servertest and client.
+// With -no-new-packages it also reports new importable packages.
 //
 // Unlike golang.org/x/exp/cmd/apidiff, it follows a type that moved to another package
 // and left an alias. It is a separate module to keep its dependencies out of the server.
@@ -25,13 +24,13 @@ import (
 )
 
 func main() {
-	noAdditions := flag.Bool("no-additions", false, "report additions outside server, server/servertest and client")
+	noNewPackages := flag.Bool("no-new-packages", false, "report new importable packages")
 	flag.Parse()
 	if flag.NArg() < 2 {
-		fmt.Fprintln(os.Stderr, "usage: apidiff [-no-additions] OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]")
+		fmt.Fprintln(os.Stderr, "usage: apidiff [-no-new-packages] OLD-DIR NEW-DIR [BUILD-FLAG-FOR-OLD...]")
 		os.Exit(2)
 	}
-	changes, err := compare(flag.Arg(0), flag.Arg(1), flag.Args()[2:], *noAdditions)
+	changes, err := compare(flag.Arg(0), flag.Arg(1), flag.Args()[2:], *noNewPackages)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -42,7 +41,7 @@ func main() {
 	}
 }
 
-func compare(oldDir, newDir string, oldFlags []string, noAdditions bool) ([]string, error) {
+func compare(oldDir, newDir string, oldFlags []string, noNewPackages bool) ([]string, error) {
 	before, err := load(oldDir, oldFlags...)
 	if err != nil {
 		return nil, err
@@ -52,10 +51,20 @@ func compare(oldDir, newDir string, oldFlags []string, noAdditions bool) ([]stri
 		return nil, err
 	}
 	var added []string
-	if noAdditions {
-		added = additions(before, after)
+	if noNewPackages {
+		added = newPackages(before, after)
 	}
 	return append(added, incompatibleChanges(before, after)...), nil
+}
+
+// newPackages reports the packages that only after has.
+func newPackages(before, after map[string]*types.Package) (added []string) {
+	for _, path := range slices.Sorted(maps.Keys(after)) {
+		if before[path] == nil {
+			added = append(added, path+": package added; make it internal")
+		}
+	}
+	return added
 }
 
 // incompatibleChanges renames the types that have moved, in both arguments.
