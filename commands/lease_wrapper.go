@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
+	"coordd/resp"
 )
 
 // The internal command "coordd.lease-as user flags LEASE arg..." runs a LEASE command for a
@@ -78,6 +79,20 @@ func UnwrapLease(wrapped []string) (u LeaseUser, args []string) {
 		u.Seed, _ = strconv.ParseUint(seed, 10, 64)
 	}
 	return u, wrapped[leaseAsHead:]
+}
+
+// FilterLeaseInfo removes from a reply of LEASE INFO, in place, the attachments whose keys a user may not read.
+func FilterLeaseInfo(info resp.Reply, user Judge) resp.Reply {
+	if info.IsError() {
+		return info
+	}
+	readKey := &Spec{Flags: NoAuth | Read, Keys: Keys{First: 1, Last: 1, Step: 1}} // only its key is checked
+	attached := &info.Elems[len(info.Elems)-1]
+	attached.Elems = slices.DeleteFunc(attached.Elems, func(row resp.Reply) bool {
+		_, allowed := user.Judge(readKey, []string{"", row.Elems[2].Str})
+		return !allowed
+	})
+	return info
 }
 
 // LeaseOfWaiter returns Request.Lease.

@@ -7,7 +7,6 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/internal/budget"
-	"coordd/internal/extension"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -118,7 +117,7 @@ func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
 		*v.tx.Cost() = store.Cost{Budget: v.tx.Cost().Budget}
 	}
 	reply := viewIfServed(v.tx, spec, args)
-	if extension.Of(v.tx).MetOverdue() {
+	if v.tx.TakeOverdue() {
 		v.Unlock()
 		return v.runAfterExpiry(seed, spec, args)
 	}
@@ -178,7 +177,7 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string) resp.Reply {
 	if wantsMisses {
 		missed = tx.Emitted()
 	}
-	v.overdue = extension.Of(tx).MetOverdue()
+	v.overdue = tx.TakeOverdue()
 	return reply
 }
 

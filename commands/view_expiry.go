@@ -3,7 +3,6 @@ package commands
 import (
 	"time"
 
-	"coordd/internal/extension"
 	"coordd/store"
 )
 
@@ -20,7 +19,7 @@ func (e *Engine) awaitExpiry() {
 	for {
 		var now, next int64
 		applied := e.views.applied.Next()
-		e.Inspect(0, func(tx *store.Tx) { now, next = tx.LogTime(), extension.Of(tx).NextExpiry() })
+		e.Inspect(0, func(tx *store.Tx) { now, next = tx.LogTime(), tx.NextExpiry() })
 		if first == 0 {
 			first = now
 		}

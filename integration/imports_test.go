@@ -84,10 +84,10 @@ func ownImport(from, to string, test bool) string {
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}
-	if (to == "internal/slots" || to == "internal/budget" || to == "internal/extension") && (a == "store" || a == "ring" || within(a, "commands")) {
+	if (to == "internal/slots" || to == "internal/budget") && (a == "store" || a == "ring" || within(a, "commands")) {
 		return ""
 	}
-	if (to == "internal/wait" || to == "internal/extension" || to == "internal/varint" || to == "internal/renewal") && (a == "raftfsm" || within(a, "commands")) {
+	if (to == "internal/wait" || to == "internal/varint" || to == "internal/renewal") && (a == "raftfsm" || within(a, "commands")) {
 		return ""
 	}
 	if to == "internal/longlock" && (a == "raftfsm" || a == "resp" || within(a, "commands")) {
@@ -96,7 +96,7 @@ func ownImport(from, to string, test bool) string {
 	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	if (to == "internal/resputil" || to == "internal/once" || to == "internal/leaseinfo") && within(a, "commands") {
+	if (to == "internal/resputil" || to == "internal/once") && within(a, "commands") {
 		return ""
 	}
 	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/extension"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/entry"
 )
@@ -95,7 +94,7 @@ func TestWhatMakesANodeActive(t *testing.T) {
 			{"the loss of the quorum", func() { leader.kill(); followers[1].kill() }, true},
 			{"a lasting outage", func() {}, true},
 		} {
-			notified := extension.Of(followers[0].node.Load()).Next()
+			notified := followers[0].node.Load().Activity().Next()
 			c.do()
 			if time.Sleep(5 * time.Second); wait.IsClosed(notified) != c.active {
 				t.Errorf("%s: active is %v", c.name, !c.active)

@@ -264,3 +264,7 @@ func (n *Node) Removed() []string { return n.registry.Removed() }
 
 // Departed returns those of Removed that have left group 0, which is the last step of a removal.
 func (n *Node) Departed() []string { return n.view.Departed() }
+
+// Activity is notified when a replica has applied entries other than ticks, when a leader changes,
+// and repeatedly while a group lacks one.
+func (n *Node) Activity() *wait.Activity { return &n.activity }

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"coordd/internal/extension"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/cluster"
@@ -29,12 +28,9 @@ import (
 	"coordd/raftfsm/peer"
 )
 
-type nodeExtension = extension.Handle[extension.RaftNode]
-
 // Node is this process's part in a cluster: the peer port, the data directory and all groups.
 // It is safe for concurrent use.
 type Node struct {
-	nodeExtension
 	activity wait.Activity
 
 	cfg    Config
@@ -87,7 +83,6 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, dir: dir, starts: dir.Node.Starts, closed: make(chan struct{}), failed: make(chan struct{})}
 	n.self = Member{ID: dir.Node.ID, PeerAddr: cfg.PeerAdvertise, ClientAddr: cfg.ClientAddr, TLSPort: cfg.TLSPort}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.nodeExtension = extension.New(&n.activity)
 	n.wirePeers()
 	n.wireReplicas()
 	n.wireMembership()

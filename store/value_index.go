@@ -72,3 +72,10 @@ func (o *object) eachValue(f func(string) bool) {
 		dict.Each(&c.table, func(_, value string) bool { return f(value) })
 	}
 }
+
+// HasValue reports whether digest returns sum for an element of a list, or a value of a hash. It takes
+// constant time, except for the first call on a large collection. digest must always be the same for a key.
+func (tx *Tx) HasValue(key string, sum uint64, digest func(string) uint64) bool {
+	e := tx.find(key)
+	return e != nil && e.kind() != StringType && e.collection().hasValue(sum, digest)
+}

@@ -6,7 +6,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"coordd/internal/extension"
 	"coordd/store/internal/trie"
 )
 
@@ -46,7 +45,7 @@ func TestHasValueFollowsEveryChange(t *testing.T) {
 				for i := range 2*maxUnindexed + 1 {
 					for _, key := range []string{"list", "hash"} {
 						v := strconv.Itoa(i)
-						if got := extension.Of(tx).HasValue(key, trie.Hash(v), trie.Hash); got != present[[2]string{key, v}] {
+						if got := tx.HasValue(key, trie.Hash(v), trie.Hash); got != present[[2]string{key, v}] {
 							t.Fatalf("%s has %s: got %v", key, v, got)
 						}
 					}
@@ -68,8 +67,8 @@ func TestHasValueSearchesOnlyOnce(t *testing.T) {
 		h.Put(strconv.Itoa(i), "v")
 		tx.Done()
 		if i >= elements {
-			extension.Of(tx).HasValue("list", uint64(i), digest)
-			extension.Of(tx).HasValue("hash", uint64(i), digest)
+			tx.HasValue("list", uint64(i), digest)
+			tx.HasValue("hash", uint64(i), digest)
 			s.Savepoint()
 		}
 	}

@@ -21,7 +21,7 @@ func (s *Store) View(now int64) *Tx {
 
 func (v *view) bind(s *Store) {
 	for i := range v.txs {
-		v.txs[i].bind(s, i, &v.turn)
+		v.txs[i] = Tx{s: s, db: &s.dbs[i], turn: &v.turn}
 	}
 }
 
@@ -62,3 +62,13 @@ func (tx *Tx) Detach() {
 
 // Detached reports whether Detach has been called.
 func (tx *Tx) Detached() bool { return tx.s.detachedFrom != nil }
+
+// TakeOverdue reports whether a view has read something that is due but not removed yet, since the last call.
+func (tx *Tx) TakeOverdue() bool {
+	met := tx.turn.metOverdue
+	tx.turn.metOverdue = false
+	return met
+}
+
+// NextExpiry returns the earliest log time at which something is due, which may have passed, or 0.
+func (tx *Tx) NextExpiry() int64 { return tx.s.nextExpiry }

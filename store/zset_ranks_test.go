@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	"coordd/internal/extension"
 )
 
 func TestRemoveRanksEqualsRemovingEach(t *testing.T) {
@@ -31,7 +29,7 @@ func TestRemoveRanksEqualsRemovingEach(t *testing.T) {
 				z.Remove(m)
 			}
 			if i == 1 {
-				extension.Of(tx).RemoveRanks("k", from, to)
+				tx.RemoveRanks("k", from, to)
 			}
 			tx.Done()
 			if hashes[i] = s.Hash(); frozen.Hash() != before {

@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"coordd/commands"
-	"coordd/internal/extension"
 )
 
 // Until a command changes the default user, each node takes it from its own settings. So that a node without
@@ -16,12 +15,6 @@ const (
 	openRules      = "on nopass ~* &* +@all"
 	openFiledRules = "on nopass sanitize-payload ~* &* +@all"
 )
-
-// usersExtension names the embedded field, which must not be exported.
-type usersExtension = extension.Handle[extension.Users]
-
-// extendedUsers implements extension.Users.
-type extendedUsers struct{ *Users }
 
 // defaultRules returns the default user's rules if the cluster has not stored that user; mu is held.
 func (u *Users) defaultRules() string {
@@ -36,19 +29,23 @@ func (u *Users) isConfigured() bool {
 	return own != openRules && own != openFiledRules
 }
 
-func (u extendedUsers) AreStored() bool {
+// AreStored reports whether the cluster's users have replaced those of this node's settings.
+func (u *Users) AreStored() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.areStored
 }
 
-func (u extendedUsers) UsesRemembered() bool {
+// UsesRememberedDefault reports whether this node's default user is the one that the cluster remembers.
+func (u *Users) UsesRememberedDefault() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return !u.defaultIsStored && u.defaultRules() != u.own[commands.DefaultUser]
 }
 
-func (u extendedUsers) Remember() (done bool) {
+// RememberDefault has the cluster keep this node's default user, for nodes whose settings lack one.
+// It requires feature version 5. Call it again if it returns false.
+func (u *Users) RememberDefault() (done bool) {
 	u.mu.Lock()
 	index, own := u.index, u.own[commands.DefaultUser]
 	needless := u.defaultIsStored || !u.isConfigured() || u.remembered == own
@@ -56,7 +53,8 @@ func (u extendedUsers) Remember() (done bool) {
 	return needless || u.putRemembered(index, own)
 }
 
-func (u extendedUsers) Forget() { u.putRemembered(u.Index(), "") }
+// ForgetDefault undoes RememberDefault.
+func (u *Users) ForgetDefault() { u.putRemembered(u.Index(), "") }
 
 func (u *Users) putRemembered(index uint64, rules string) bool {
 	return u.cfg.Decide([]string{PutName, strconv.FormatUint(index, 10), rememberedName, rules}).Int == 1

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/extension"
 	"coordd/resp"
 )
 
@@ -72,8 +71,6 @@ type Users struct {
 	open         atomic.Bool // clients are let in without a password
 	passwordless atomic.Bool // the user default takes any password
 
-	usersExtension
-
 	mu    sync.Mutex // guards all below; held while connections are told what they may do
 	index uint64     // of the entry of the log that decided last
 	users map[string]*User
@@ -89,7 +86,6 @@ func New(cfg Config) (*Users, error) {
 		return nil, errors.New("acl: every field of Config but Password must be set")
 	}
 	u := &Users{cfg: cfg}
-	u.usersExtension = extension.New[extension.Users](extendedUsers{u})
 	u.words = sync.OnceValue(func() *vocabulary { return newVocabulary(cfg.Table()) })
 	return u, nil
 }

@@ -56,7 +56,7 @@ func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, signed []s
 	b.mu.Unlock()
 	c.Change(func(state *commands.ClientState) { state.Blocked = true })
 	b.Reconsider(c) // the rules may have changed since it was let in
-	if limit, ok := b.node.Cluster.(interface{ AdmitsBlocked() bool }); ok && !limit.AdmitsBlocked() {
+	if !b.node.AdmitsBlocked() {
 		b.refuseToWait(s)
 	}
 	return s

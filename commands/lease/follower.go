@@ -10,7 +10,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/extension"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
@@ -33,14 +32,12 @@ type FollowerConfig struct {
 // Follower releases, in the groups that this node leads, the attachments of leases that have ended
 // in another group.
 type Follower struct {
-	followerExtension
-	cfg FollowerConfig
+	cfg        FollowerConfig
+	leadership wait.Signal // see CheckLeadership
 
 	mu     sync.Mutex // guards groups
 	groups [ring.MaxGroups]*following
 }
-
-type followerExtension = extension.Handle[extension.LeaseFollower]
 
 // following is the work for one group during one term. Follower.mu guards it.
 type following struct {
@@ -55,8 +52,11 @@ type following struct {
 
 // NewFollower returns a Follower that does nothing until Run.
 func NewFollower(cfg FollowerConfig) *Follower {
-	return &Follower{followerExtension: extension.New(wait.NewSignal()), cfg: cfg}
+	return &Follower{cfg: cfg, leadership: wait.NewSignal()}
 }
+
+// CheckLeadership makes Run look at once which groups this node leads. It does not block.
+func (f *Follower) CheckLeadership() { f.leadership.Notify() }
 
 // Effects takes the effects of every group.
 func (f *Follower) Effects(group int, e *commands.Effects) {
@@ -115,7 +115,7 @@ func (f *Follower) Run(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-extension.Of(f):
+		case <-f.leadership:
 		case <-time.After(wait.UntilTick(wait.Tick)):
 		}
 	}
@@ -150,7 +150,7 @@ func (f *Follower) lead(ctx context.Context, index int, w *following) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.groups[index] = nil
-	extension.Of(f).Notify() // it may lead the next term too
+	f.CheckLeadership() // it may lead the next term too
 }
 
 // release ends the attachments that leases have in g, and reports whether it succeeded. One that the

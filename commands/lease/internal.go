@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/leaseinfo"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -42,7 +41,7 @@ func (h *handlers) runAs(tx *store.Tx, wrapped []string) resp.Reply {
 	tx.CalledBy(user)
 	reply := h.Table().Run(tx, args)
 	if restricted && strings.EqualFold(args[1], "info") {
-		return leaseinfo.Hide(reply, rules.Judge, &commands.Spec{Flags: commands.NoAuth | commands.Read, Keys: commands.Keys{First: 1, Last: 1, Step: 1}})
+		return commands.FilterLeaseInfo(reply, rules)
 	}
 	return reply
 }

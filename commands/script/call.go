@@ -191,9 +191,6 @@ func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	return reply
 }
 
-// RefundedSteps keeps os.clock from running backwards.
-func (r *run) RefundedSteps() int { return r.refunded }
-
 // forbidden tells whether a command is not for programs, or is FENCE around one.
 func (r *run) forbidden(spec *commands.Spec, args []string) bool {
 	if inner := commands.Fenced(spec, args); inner != nil {

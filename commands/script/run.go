@@ -49,6 +49,7 @@ func (h *host) newRun(tx *store.Tx, limits lua.Limits) *run {
 	if !ok {
 		r = &run{host: h, m: newMachine(isV3(tx))}
 		r.m.Host, r.m.Rand = r, func() int { return r.tx.Intn(1 << 31) }
+		r.m.RefundedSteps = func() int { return r.refunded }
 		r.m.Recycle()
 	}
 	r.tx, r.limits = tx, limits

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/extension"
 	"coordd/resp"
 )
 
@@ -53,11 +52,7 @@ type Inspection struct {
 	owner   *Inspector
 	session *Session
 	wire    *replyBuffer
-	*pipelining
 }
-
-// pipelining runs several commands as Do runs one. It fails if their replies exceed maxBytes.
-type pipelining = extension.Handle[func(cmds []resp.Command, maxBytes int) ([]resp.Reply, error)]
 
 // Open starts a session for the client at remote (host:port), as if it had sent HELLO 3,
 // SELECT db, READONLY and CLIENT NO-TOUCH ON. db must be valid.
@@ -76,9 +71,7 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 		s.Proto, s.DB, s.ReadOnly, s.NoTouch = resp.RESP3, db, true, true
 	})
 	i.active.Add(1)
-	opened := &Inspection{owner: i, session: h.open(w, client), wire: w}
-	opened.pipelining = new(extension.New(opened.doAll))
-	return opened, nil
+	return &Inspection{owner: i, session: h.open(w, client), wire: w}, nil
 }
 
 // RequireLeader undoes READONLY: without a leader, reads fail rather than show the local replica.
@@ -89,14 +82,15 @@ func (i *Inspection) RequireLeader() {
 
 // Do runs a command. An error means that the context ended or the client was killed.
 func (i *Inspection) Do(args ...string) (resp.Reply, error) {
-	replies, err := i.doAll([]resp.Command{{Args: args}}, math.MaxInt)
+	replies, err := i.DoAll([]resp.Command{{Args: args}}, math.MaxInt)
 	if err != nil {
 		return resp.Reply{}, err
 	}
 	return replies[0], nil
 }
 
-func (i *Inspection) doAll(cmds []resp.Command, maxBytes int) ([]resp.Reply, error) {
+// DoAll runs a pipeline as Do runs one command. It fails if the replies exceed maxBytes.
+func (i *Inspection) DoAll(cmds []resp.Command, maxBytes int) ([]resp.Reply, error) {
 	i.wire.out, i.wire.maxBytes = nil, maxBytes
 	if i.wire.ctx.Err() == nil {
 		i.session.Serve(cmds)

@@ -5,7 +5,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/leaseinfo"
 	"coordd/resp"
 )
 
@@ -34,7 +33,7 @@ func (s *Session) lease(p *pipeline, spec *commands.Spec, args []string) {
 			}
 			reply = info
 			if user := s.client.Judge(); user != nil {
-				reply = leaseinfo.Hide(info, user.Judge, &commands.Spec{Flags: commands.NoAuth | commands.Read, Keys: commands.Keys{First: 1, Last: 1, Step: 1}})
+				reply = commands.FilterLeaseInfo(info, user)
 			}
 		}
 		return reply

@@ -148,8 +148,8 @@ func mathRandomSeed(c *Call) {
 var osLibrary = Library(map[string]func(c *Call){
 	"clock": func(c *Call) {
 		steps := c.M.Used().Steps
-		if host, ok := c.M.Host.(interface{ RefundedSteps() int }); ok {
-			steps += host.RefundedSteps()
+		if c.M.RefundedSteps != nil {
+			steps += c.M.RefundedSteps()
 		}
 		c.Return(float64(steps) / c.M.stepsPerSecond)
 	},

@@ -24,6 +24,9 @@ type Machine struct {
 	Globals *Table
 	// Rand gives random numbers below 2^31 to math.random.
 	Rand func() int
+	// RefundedSteps, if set, returns the steps that the host has given back with Spend during this
+	// run. It keeps os.clock from running backwards.
+	RefundedSteps func() int
 	// Host is the host's own, for its library functions.
 	Host any
 	// Kept is what libraries keep during a run of a program.

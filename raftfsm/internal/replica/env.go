@@ -29,7 +29,7 @@ type Env struct {
 	Log    *slog.Logger
 	Raft   hclog.Logger
 
-	Activity *wait.Activity // see extension.RaftNode
+	Activity *wait.Activity // see raftfsm.Node.Activity
 
 	LogKind                           string // "wal" or "bolt"
 	HeartbeatTimeout, ElectionTimeout time.Duration

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/extension"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/server/internal/hostport"
@@ -90,7 +89,7 @@ func (cfg Config) targets(r request) (any, error) {
 		for i, pool := range some {
 			cmds[i].Args = []string{"PICKINFO", pool}
 		}
-		infos, err := extension.Of(r.session)(cmds, pipelineBytes)
+		infos, err := r.session.DoAll(cmds, pipelineBytes)
 		if err != nil {
 			return nil, err
 		}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"coordd/commands/session"
-	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/server/internal/memory"
 )
@@ -20,12 +19,6 @@ func (h boundedHandler) Open(c *resp.Conn) resp.Session {
 		c.TurnAway(errConnectionMemory)
 	}
 	return h.Handler.Open(c)
-}
-
-// boundedCluster gives the Blocker its limit; see block.Node.Cluster.
-type boundedCluster struct {
-	shard.Cluster
-	*memory.Clients
 }
 
 func (n *Node) countClients() (open, blocked int) {

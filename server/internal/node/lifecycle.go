@@ -16,7 +16,6 @@ import (
 	"coordd/commands/block"
 	"coordd/commands/pubsub"
 	"coordd/commands/session"
-	"coordd/internal/extension"
 	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -139,7 +138,13 @@ func (n *Node) awaitRegistry() error {
 func (n *Node) serve(ports listen.Ports) (err error) {
 	id, start, groups := n.raft.ID(), n.raft.Start(), n.raft.Cluster
 	n.blocker.Start(block.Node{
-		ID: id, Start: start, Cluster: boundedCluster{groups, n.clientMemory}, RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable, Renewal: raftfsm.Renewal,
+		ID:             id,
+		Start:          start,
+		Cluster:        groups,
+		AdmitsBlocked:  n.clientMemory.AdmitsBlocked,
+		RequestTimeout: n.settings.RequestTimeout,
+		Unavailable:    raftfsm.ErrUnavailable,
+		Renewal:        raftfsm.Renewal,
 	})
 	n.startEviction()
 	if warning := n.status.Warning(); warning != "" {
@@ -184,7 +189,7 @@ func (n *Node) serve(ports listen.Ports) (err error) {
 }
 
 // RaftActivity is notified when the node's state or its view of the cluster may have changed.
-func (n *Node) RaftActivity() *wait.Activity { return extension.Of(n.raft.Node) }
+func (n *Node) RaftActivity() *wait.Activity { return n.raft.Node.Activity() }
 
 // leadershipCheck is how soon a new leader begins to release the attachments of ended leases.
 const leadershipCheck = 50 * time.Millisecond
@@ -193,7 +198,7 @@ func (n *Node) startTasks() {
 	for _, loop := range []func(context.Context, *wait.Activity){
 		n.raft.Run, n.logged.Run, n.memory.Run, n.exchange.Run, n.sentinel.Run, n.maintainer.DisconnectWhenLeaving,
 		func(ctx context.Context, a *wait.Activity) {
-			a.Every(ctx, leadershipCheck, extension.Of(n.leases).Notify)
+			a.Every(ctx, leadershipCheck, n.leases.CheckLeadership)
 		},
 	} {
 		n.tasks.Go(func() { loop(n.running, n.RaftActivity()) })

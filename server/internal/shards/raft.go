@@ -64,6 +64,8 @@ type timedMachine struct {
 	stall *renewal.Stall
 }
 
+var _ renewal.Timed = timedMachine{}
+
 // Stall implements renewal.Timed.
 func (m timedMachine) Stall() *renewal.Stall { return m.stall }
 

@@ -8,7 +8,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/acl"
-	"coordd/internal/extension"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/server/internal/shards"
@@ -77,21 +76,20 @@ func (s *State) saveUsers(content string) error {
 // rememberDefaultUser has the cluster keep this node's password, once for each start, so that nodes with
 // different passwords do not take turns.
 func (s *State) rememberDefaultUser(ctx context.Context) {
-	users := extension.Of(s.Users)
-	if users.UsesRemembered() {
+	if s.Users.UsesRememberedDefault() {
 		s.cfg.Log.Warn("this node has no requirepass or aclfile, so it requires the password of the nodes that have; " +
 			`to remove the password, run CONFIG SET requirepass ""`)
 	}
 	for running := s.cfg.Settings.Requirepass != "" || s.cfg.Settings.ACLFile != "" || len(s.cfg.Settings.Users) > 0; running; {
-		running = (s.raft.FeatureVersion() <= store.FeatureV4 || !users.Remember()) && wait.Sleep(ctx, migrateInterval)
+		running = (s.raft.FeatureVersion() <= store.FeatureV4 || !s.Users.RememberDefault()) && wait.Sleep(ctx, migrateInterval)
 	}
 }
 
 // ForgetPasswordIfAlone lets a cluster of one node, without stored users, drop its password with the setting.
 func (s *State) ForgetPasswordIfAlone() {
-	users, alone := extension.Of(s.Users), slices.Equal(s.nodeIDs(), []string{s.raft.ID()})
-	if alone && users.UsesRemembered() && !users.AreStored() {
-		users.Forget()
+	alone := slices.Equal(s.nodeIDs(), []string{s.raft.ID()})
+	if alone && s.Users.UsesRememberedDefault() && !s.Users.AreStored() {
+		s.Users.ForgetDefault()
 	}
 }
 
@@ -100,7 +98,7 @@ func (s *State) ForgetPasswordIfAlone() {
 func (s *State) WarnAboutUsers() {
 	conf, open := s.cfg.Settings, s.Users.Open()
 	ignored := conf.Requirepass != "" && !s.Users.IsDefaultPassword(conf.Requirepass)
-	stored := extension.Of(s.Users).AreStored()
+	stored := s.Users.AreStored()
 	switch {
 	case ignored && stored:
 		s.cfg.Log.Warn("requirepass has no effect: the users stored in the cluster take precedence; use CONFIG SET requirepass", "password_required", !open)

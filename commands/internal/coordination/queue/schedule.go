@@ -10,7 +10,6 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
-	"coordd/internal/extension"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -212,7 +211,7 @@ func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 // scanByDeadline visits a page whose cursor is the number of earlier items.
 func scanByDeadline(tx *store.Tx, list string, o handler.ScanOptions, visit func(id, text string)) (next uint64) {
 	items, rank := scheduledIn(tx, list), uint64(0)
-	extension.Of(tx.Reserved()).EachScheduled(schedulePrefix+list, func(id string) bool {
+	tx.Reserved().EachScheduled(schedulePrefix+list, func(id string) bool {
 		switch {
 		case rank < o.Cursor:
 		case rank-o.Cursor == uint64(o.Count):

@@ -5,7 +5,6 @@ import (
 
 	"coordd/commands/internal/coordination/calendar"
 	"coordd/commands/internal/handler"
-	"coordd/internal/extension"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -86,8 +85,8 @@ func (s scheduled) pending(tx *store.Tx, list string) (found bool, bytes int) {
 		return false, 0
 	}
 	if tx.FeatureVersion() > store.FeatureV4 {
-		return tx.Type(list) == store.ListType && extension.Of(tx).HasValue(list, s.pushed, hashItem) ||
-			extension.Of(tx.Reserved()).HasValue(itemsPrefix+list, s.pushed, hashReserved), 0
+		return tx.Type(list) == store.ListType && tx.HasValue(list, s.pushed, hashItem) ||
+			tx.Reserved().HasValue(itemsPrefix+list, s.pushed, hashReserved), 0
 	}
 	differs := func(value string) bool {
 		found, bytes = hashItem(value) == s.pushed, bytes+itemCost+len(value)

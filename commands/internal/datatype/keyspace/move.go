@@ -4,7 +4,6 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/internal/extension"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -120,7 +119,7 @@ func copyTo(tx, dst *store.Tx, from, to string, replace bool) resp.Reply {
 	}
 	tx.CopyTo(dst, from, to)
 	if user, restricted := tx.Caller().(core.Judge); restricted && tx.FeatureVersion() > store.FeatureV4 {
-		extension.Of(dst).Detach(to, func(lease string) bool { return !keepsLease(tx, user, lease, from) })
+		dst.DetachLeases(to, func(lease string) bool { return !keepsLease(tx, user, lease, from) })
 	}
 	core.Notify(dst, core.GenericEvents, "copy_to", to)
 	return resp.Int(1)

@@ -6,7 +6,6 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/internal/extension"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -72,7 +71,7 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 	}
 	left := z.Len() - (to - from)
 	if tx.FeatureVersion() > store.FeatureV4 {
-		extension.Of(tx).RemoveRanks(args[1], from, to)
+		tx.RemoveRanks(args[1], from, to)
 	} else {
 		removeRanksV4(tx, args[1], z, from, to)
 	}
