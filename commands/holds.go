@@ -14,9 +14,6 @@ import (
 // While a transaction across groups holds a key (store.Tx.Hold), other commands on it are refused,
 // and their node sends them again after the hold. What apply would do by itself is deferred.
 
-// CrossGroupFeatureVersion is the feature version from which every node can apply such transactions.
-const CrossGroupFeatureVersion = store.FeatureV3
-
 // AllKeys is the HoldName that stands for every key of a group.
 const AllKeys = "*"
 
@@ -65,7 +62,7 @@ func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 		return resp.Reply{}
 	case spec.Flags&NotKeys != 0:
 		// From feature version 5. A message could otherwise overtake the one of a transaction that has caused it.
-		if spec.Is(trait.MayPublish) && tx.FeatureVersion() > store.FeatureV4 && (tx.Held(args[1]) || tx.KeyspaceHeld(false)) {
+		if spec.Is(trait.MayPublish) && tx.FeatureVersion() >= store.FeatureV5 && (tx.Held(args[1]) || tx.KeyspaceHeld(false)) {
 			return Held(args[1])
 		}
 		return resp.Reply{}

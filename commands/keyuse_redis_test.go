@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/transcript"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // What every command of the transcripts does with its keys is what the real
@@ -40,7 +41,7 @@ func TestKeyUsesAgainstRedis(t *testing.T) {
 		}
 	}
 	for _, spec := range table.All() {
-		if len(spec.KeySpecs()) > 0 && spec.Since != "coordd" && spec.FeatureVersion() == 1 && !compared[spec.Name] {
+		if len(spec.KeySpecs()) > 0 && spec.Since != "coordd" && spec.FeatureVersion() == store.FeatureV1 && !compared[spec.Name] {
 			t.Errorf("%s was never compared", spec.Name)
 		}
 	}

@@ -34,9 +34,6 @@ var ErrDiskFull = core.ErrDiskFull
 // ShortageOf returns the Shortage that was logged with the running command.
 func ShortageOf(tx *store.Tx) Shortage { return core.ShortageOf(tx) }
 
-// HeadroomFeatureVersion is the feature version from which apply heeds HeadroomFull.
-const HeadroomFeatureVersion = store.FeatureV4
-
 // OutOfHeadroom reports whether the running command must add nothing.
 func OutOfHeadroom(tx *store.Tx) bool { return core.OutOfHeadroom(tx) }
 
@@ -58,9 +55,6 @@ func RepeatsPaused(tx *store.Tx) bool { return queue.RepeatsPaused(tx) }
 
 // shortageName is the internal command "coordd.short shortage command arg...".
 const shortageName = "coordd.short"
-
-// ShortageFeatureVersion is the feature version from which every node can apply Request.Shortage.
-const ShortageFeatureVersion = store.FeatureV3
 
 // FullName is the internal command "coordd.full command arg...", which runs a
 // command that arrived while the node was over maxmemory (Tx.Full).

@@ -10,9 +10,6 @@ import (
 // onceHead is where the command stands in the arguments of ONCE.
 const onceHead = 4
 
-// OnceFeatureVersion is the feature version from which every node can apply Request.Once.
-const OnceFeatureVersion = store.FeatureV3
-
 // RefuseName is the internal command "coordd.refuse text", which replies with an error. Under
 // Request.Once it stands in for a command that its node has refused.
 const RefuseName = once.RefuseName

@@ -122,9 +122,6 @@ const (
 	ScriptSourceName = "coordd.script-source"
 )
 
-// ScriptReadsFeatureVersion is the first in which scripts emit ScriptReads.
-const ScriptReadsFeatureVersion = store.FeatureV3
-
 // ScriptReads is an effect: the keys that a signed script (By) has passed to read-only commands.
 // Client-side caching tracks those, whether or not the script declares them.
 type ScriptReads struct {

@@ -199,7 +199,7 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 // unlocksByToken reports the one option that a command with a fixed arity has gained. The arity stays,
 // because transactions and scripts report a wrong one in their own ways.
 func unlocksByToken(s *Spec, args []string, version int) bool {
-	return s.Name == "unlock" && len(args) == 5 && handler.IsKeyword(args[3], "TOKEN") && version > store.FeatureV4
+	return s.Name == "unlock" && len(args) == 5 && handler.IsKeyword(args[3], "TOKEN") && version >= store.FeatureV5
 }
 
 // findRow finds the row of any command or subcommand, in any case of letters.

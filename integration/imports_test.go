@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"go/ast"
 	"slices"
 	"strconv"
 	"strings"
@@ -212,11 +213,29 @@ func TestImports(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			if imported == module+"/store" && spec.Name == nil && unit(f.dir()) == "commands/session" && usesOnlyFeatureVersions(f) {
+				continue
+			}
 			if why := judgeImport(f.dir(), imported, f.isTest()); why != "" {
 				t.Errorf("%s:%d imports %s, but %s", f.path, f.line(spec), imported, why)
 			}
 		}
 	}
+}
+
+// usesOnlyFeatureVersions reports whether a file takes nothing else from package store. A session
+// needs those constants, but must reach data through an engine.
+func usesOnlyFeatureVersions(f sourceFile) bool {
+	for node := range ast.Preorder(f.tree) {
+		selector, ok := node.(*ast.SelectorExpr)
+		if !ok {
+			continue
+		}
+		if pkg, ok := selector.X.(*ast.Ident); ok && pkg.Name == "store" && !strings.HasPrefix(selector.Sel.Name, "FeatureV") {
+			return false
+		}
+	}
+	return true
 }
 
 // The law must bite: a law that forbids nothing would pass every tree.

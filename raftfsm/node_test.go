@@ -265,7 +265,7 @@ func TestAReadWaitsForAllThatIsDue(t *testing.T) {
 				read(t, n, "until")
 				next := n.toys[1].NextDeadline()
 				n.toys[1].mu.Lock()
-				told := version > 4 && n.toys[1].now >= asked
+				told := version >= entry.FeatureV5 && n.toys[1].now >= asked
 				n.toys[1].mu.Unlock()
 				if next != 0 && next <= asked && !told {
 					t.Fatalf("version %d: read at %d, and %d is still due", version, asked, next)

@@ -9,13 +9,14 @@ import (
 	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
+	"coordd/store"
 )
 
 // besideRedis74 runs a story on a node and on a real Redis 7.4, which must both pass it.
 func besideRedis74(t *testing.T, story func(t *testing.T, dial func() *resp.Client)) {
 	t.Parallel()
 	node := servertest.Start(t)
-	testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= 3 })
+	testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= store.FeatureV3 })
 	servers := map[string]string{"coordd": node.Addr()}
 	if !transcript.OldRedis() {
 		if addr, ok := transcript.StartRedis(t); ok {

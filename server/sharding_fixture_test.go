@@ -14,6 +14,7 @@ import (
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/servertest"
+	"coordd/store"
 )
 
 // placedCluster is an in-process cluster for tests of placement and resharding. Nodes are
@@ -30,7 +31,7 @@ func startPlaced(t *testing.T, nodes int, hosts [][]int, opts ...servertest.Opti
 		servertest.WithSetting("groups", strconv.Itoa(len(hosts))), servertest.WithSetting("request-timeout", "30s"),
 	}
 	c := &placedCluster{servertest.StartCluster(t, nodes, append(defaults, opts...)...), t}
-	testwait.Until(t, "feature version 2", func() bool { return c.raft(0).FeatureVersion() >= 2 })
+	testwait.Until(t, "feature version 2", func() bool { return c.raft(0).FeatureVersion() >= store.FeatureV2 })
 	for _, n := range c.Nodes {
 		awaitMigration(t, n.Server())
 	}

@@ -18,6 +18,7 @@ import (
 	"coordd/raftfsm"
 	"coordd/server"
 	"coordd/server/servertest"
+	"coordd/store"
 )
 
 // isolateRegistry makes one node the only voter of group 0, so that killing it costs no other quorum.
@@ -100,7 +101,7 @@ func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 	for _, node := range c.running() {
 		c.raft(node).SetMaxFeatureVersion(3)
 	}
-	testwait.Until(t, "feature version 3", func() bool { return c.raft(host).FeatureVersion() >= 3 })
+	testwait.Until(t, "feature version 3", func() bool { return c.raft(host).FeatureVersion() >= store.FeatureV3 })
 	c.Nodes[registry].Kill()
 	c.Nodes[host].Kill()
 	c.Nodes[host].Restart()

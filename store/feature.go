@@ -8,8 +8,9 @@ const (
 	FeatureV2 = 2 // release 0.2.0
 	FeatureV3 = 3 // release 0.3.0
 	FeatureV4 = 4 // release 0.4.0
+	FeatureV5 = 5
 
-	LatestFeatureVersion = 5
+	LatestFeatureVersion = FeatureV5
 )
 
 // SetFeatureVersion sets the version under which later entries run. A new Store has the

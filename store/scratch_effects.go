@@ -44,7 +44,7 @@ func (tx *Tx) useOf(pos uint64) *keyUse {
 // wantedEffects returns the bits for a copy of a key.
 func (tx *Tx) wantedEffects(key string) uint64 {
 	switch {
-	case tx.FeatureVersion() <= FeatureV4:
+	case tx.FeatureVersion() < FeatureV5:
 		return 0
 	case tx.watched(key):
 		return withUse | withChanges

@@ -9,6 +9,7 @@ import (
 	"coordd/commands/transcript"
 	"coordd/internal/redistest"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // docField returns a field of a map in COMMAND DOCS.
@@ -36,7 +37,7 @@ func TestNewCommandRowsAgainstCurrentServers(t *testing.T) {
 	defer valkey.Close()
 	table := newRig(t).Table
 	for _, spec := range table.All() {
-		if spec.FeatureVersion() == 1 || spec.Since == "coordd" {
+		if spec.FeatureVersion() == store.FeatureV1 || spec.Since == "coordd" {
 			continue
 		}
 		server, shape := redis, docShape(doc(table, spec))

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/transcript"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // differences are all there may be between COMMAND here and in Redis 7.4: "+x"
@@ -55,7 +56,7 @@ func TestCommandRowsAgainstRedis(t *testing.T) {
 			if err != nil || len(theirs.Elems) != 1 {
 				t.Fatalf("COMMAND INFO %s: %v %v", spec.Name, theirs, err)
 			}
-			if (spec.Since == "coordd" || spec.FeatureVersion() > 1) && theirs.Elems[0].Kind == resp.NullKind {
+			if (spec.Since == "coordd" || spec.FeatureVersion() >= store.FeatureV2) && theirs.Elems[0].Kind == resp.NullKind {
 				continue
 			}
 			for _, d := range compareRows(row(table, spec), theirs.Elems[0]) {

@@ -9,11 +9,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
-
-// PipelineFeatureVersion is the feature version that RunPipeline requires.
-const PipelineFeatureVersion = store.FeatureV4
 
 // Pipeline is commands of one connection that must take effect in order, each as if it were sent alone.
 // No command may have watched keys, or cover the whole keyspace.

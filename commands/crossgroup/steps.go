@@ -116,7 +116,7 @@ type machine struct {
 }
 
 func (m machine) canApply([]string) resp.Reply {
-	return resp.Bool(m.tx.FeatureVersion() >= commands.CrossGroupFeatureVersion)
+	return resp.Bool(m.tx.FeatureVersion() >= store.FeatureV3)
 }
 
 func (m machine) hold(args []string) resp.Reply {
@@ -304,7 +304,7 @@ func (m machine) recordReply(args []string) resp.Reply {
 	if r := m.get(args[0]); r != nil && r.Once != "" && (r.Phase == applied || r.V4) {
 		if request := commands.DecodeOnce(r.Once); args[1] != "" {
 			request.Record(m.tx, resputil.Recorded(args[1]))
-			if request.Waits && m.tx.FeatureVersion() > store.FeatureV4 {
+			if request.Waits && m.tx.FeatureVersion() >= store.FeatureV5 {
 				m.tx.Emit(once.Replied{ID: request.ID()})
 			}
 		}

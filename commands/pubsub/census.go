@@ -156,7 +156,7 @@ const visitSteps = 16
 
 // charge counts against the running request. The store charges nothing for store.System.
 func (c census) charge(steps, bytes int) {
-	if c.system.FeatureVersion() > store.FeatureV4 {
+	if c.system.FeatureVersion() >= store.FeatureV5 {
 		c.system.Cost().Work += steps
 		c.system.Account().Spend(steps)
 		c.system.Account().Allocate(bytes)

@@ -91,4 +91,4 @@ func limitAdvice(e *lua.Error) string {
 
 func isV3(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV3 }
 
-func isV5(tx *store.Tx) bool { return tx.FeatureVersion() > store.FeatureV4 }
+func isV5(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV5 }

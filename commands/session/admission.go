@@ -13,6 +13,7 @@ import (
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // admission decides whether a connection's command may run.
@@ -206,7 +207,7 @@ func (a *admission) loaded(spec *commands.Spec, _ []string) string {
 func (a *admission) enabled(spec *commands.Spec, _ []string) string {
 	// coordd's own operator commands never reach the log, and are needed during an upgrade.
 	operator := spec.Since == "coordd" && spec.Conn != nil && spec.Flags&commands.NoScript != 0
-	if spec.FeatureVersion() == 1 || spec.Flags&commands.Exports != 0 || operator {
+	if spec.FeatureVersion() == store.FeatureV1 || spec.Flags&commands.Exports != 0 || operator {
 		return ""
 	}
 	switch err := a.node.Replication.RequireFeatureVersion(spec.FeatureVersion()); {

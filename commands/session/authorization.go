@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
+	"coordd/store"
 )
 
 // authorizer holds what a connection's current command was authorized with.
@@ -84,8 +85,6 @@ func (c *connection) wrap(o *op, spec *commands.Spec, args []string, view bool) 
 	return c.node.Table.Lookup(wrapped[0]), wrapped
 }
 
-const rulesFeatureVersion = 5
-
 // needsRules reports whether the result of a command depends on which keys its user may use. From feature
 // version 5 that includes the attachments of COPY and LEASE INFO, and the deadlocks of LOCK.
 func (c *connection) needsRules(spec *commands.Spec, args []string) bool {
@@ -94,7 +93,7 @@ func (c *connection) needsRules(spec *commands.Spec, args []string) bool {
 	}
 	inner := commands.DecodeRequest(args).Inner[0]
 	return (spec.Name == "lease|info" || strings.EqualFold(inner, "copy") || strings.EqualFold(inner, "lock") && c.node.blocks(spec, args)) &&
-		c.node.Replication.FeatureVersion() >= rulesFeatureVersion
+		c.node.Replication.FeatureVersion() >= store.FeatureV5
 }
 
 // recheckChannels ends a connection that lost the permission for a channel while it was

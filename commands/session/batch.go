@@ -4,6 +4,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // maxBatchedCommands is the longest pipeline that joins a batch. A longer one is worth a
@@ -111,7 +112,7 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 	for i := range cmds {
 		head, args, _ := commandOf(cmds[i].Args)
 		spec, _ := b.h.node.Table.Resolve(args)
-		if spec == nil || head != nil && (b.h.featureVersion.Load() < commands.OnceFeatureVersion || isAcknowledgement(cmds[i].Args)) {
+		if spec == nil || head != nil && (b.h.featureVersion.Load() < store.FeatureV3 || isAcknowledgement(cmds[i].Args)) {
 			return false
 		}
 		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.node.blocks(spec, args) {
@@ -136,6 +137,6 @@ func (b *batch) isPlain(spec *commands.Spec) bool {
 	if !spec.Is(trait.Script) && (spec.Keys.First == 0 || spec.Keys.Find != nil) {
 		return false
 	}
-	known := spec.FeatureVersion() == 1 || int64(spec.FeatureVersion()) <= b.h.featureVersion.Load()
+	known := spec.FeatureVersion() == store.FeatureV1 || int64(spec.FeatureVersion()) <= b.h.featureVersion.Load()
 	return known && (!isSlowRead(spec) || spec.Is(trait.Streaming)) && !spec.Is(trait.Lease|trait.ChangeFeed)
 }

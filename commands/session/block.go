@@ -8,6 +8,7 @@ import (
 	"coordd/commands/session/internal/output"
 	"coordd/commands/trait"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // blocks reports whether a command may wait.
@@ -108,7 +109,7 @@ func (b *blocked) write() (reply resp.Reply, err error) {
 	switch {
 	case short.RefuseNewState().IsError() && waiting.Is(trait.Acquires) && b.node.Memory.LogsShortages():
 		return b.tryDuring(short) // it either renews a lock or fails
-	case short&commands.HeadroomFull != 0 && waiting.Is(trait.Delivers) && b.node.Replication.FeatureVersion() >= commands.HeadroomFeatureVersion:
+	case short&commands.HeadroomFull != 0 && waiting.Is(trait.Delivers) && b.node.Replication.FeatureVersion() >= store.FeatureV4:
 		if reply, err = b.tryDuring(short); err != nil || reply.Kind != resp.NullArrayKind {
 			return reply, err
 		}

@@ -14,6 +14,7 @@ import (
 	"coordd/commands/trait"
 	"coordd/internal/runaway"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // Proposals of bulkBytes or more wait on their node while it has bulkInFlight bytes of them in
@@ -67,7 +68,7 @@ func (c checks) featureVersion() {
 		return
 	}
 	newest := c.newest
-	if (newest == nil || newest.FeatureVersion() < commands.OnceFeatureVersion) && slices.ContainsFunc(c.ops, func(o *op) bool { return o.once != nil }) {
+	if (newest == nil || newest.FeatureVersion() < store.FeatureV3) && slices.ContainsFunc(c.ops, func(o *op) bool { return o.once != nil }) {
 		newest = c.node.Table.Lookup("once")
 	}
 	for rest := c.groups; rest != 0 && newest != nil && len(c.ops) > 0; rest &= rest - 1 {

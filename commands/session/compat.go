@@ -12,6 +12,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/internal/runaway"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // Log is the log of one group, as this node reaches it. Its methods are safe
@@ -311,7 +312,7 @@ func (a configAdapter) Full(group int) bool {
 }
 
 func (a configAdapter) LogsShortages() bool {
-	return a.c.Shortage != nil && a.c.FeatureVersion() >= commands.ShortageFeatureVersion
+	return a.c.Shortage != nil && a.c.FeatureVersion() >= store.FeatureV3
 }
 
 func (a configAdapter) LocalReply(spec *commands.Spec, args []string) resp.Reply {

@@ -6,6 +6,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
+	"coordd/store"
 )
 
 // withMetadata appends the calls of ops as a group's log takes them (commands.Request).
@@ -84,7 +85,7 @@ func (x *executor) encodeWithOrigin(g shard.Group, calls [][]string) [][]byte {
 func (x *executor) origin(g shard.Group) string {
 	origin, e := x.node.Observer.Origin(), g.Engine()
 	switch {
-	case origin == "" || e != nil && e.FeatureVersion() == 1:
+	case origin == "" || e != nil && e.FeatureVersion() == store.FeatureV1:
 		return ""
 	case e == nil && x.node.Observer.Monitor() != nil:
 		return shard.RelayPrefix + origin

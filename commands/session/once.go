@@ -9,6 +9,7 @@ import (
 	"coordd/commands/trait"
 	"coordd/internal/once"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // A session takes ONCE off a command first, so that admission, ordering and statistics see the
@@ -35,7 +36,7 @@ func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string,
 	case !exec && a.tx.Open:
 		return nil, "ERR inside MULTI, ONCE can wrap only EXEC"
 	}
-	if a.featureVersion.Load() < commands.OnceFeatureVersion {
+	if a.featureVersion.Load() < store.FeatureV3 {
 		if text := a.enabled(a.node.Table.Lookup("once"), nil); text != "" {
 			return nil, text
 		}

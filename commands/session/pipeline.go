@@ -7,8 +7,8 @@ import (
 	"coordd/commands/session/internal/output"
 	"coordd/commands/session/internal/stats"
 	"coordd/commands/trait"
-	"coordd/internal/renewal"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // maxOps is how many commands a queue takes before it is executed, which bounds the memory of a connection.
@@ -57,7 +57,7 @@ func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
 	}
 	p.writes, p.slow = p.writes || writes, p.slow || slow
 	o := p.newOp(spec, args)
-	o.rules, o.slow, o.early = s.auth.judge, slow, p.early && s.node.Replication.FeatureVersion() >= renewal.FeatureVersion
+	o.rules, o.slow, o.early = s.auth.judge, slow, p.early && s.node.Replication.FeatureVersion() >= store.FeatureV5
 	return o
 }
 

@@ -9,6 +9,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/commands/trait"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // read answers a segment from this node's replica, or without one from another node. The reads after a
@@ -74,7 +75,7 @@ func (x *executor) readLocal(e *commands.Engine, s *segment) {
 		if s.joint && commands.ExceededRequestLimit(reply) {
 			break // the connection's goroutine repeats it
 		}
-		if commands.IsWrongGroup(reply) && e.FeatureVersion() > 1 {
+		if commands.IsWrongGroup(reply) && e.FeatureVersion() >= store.FeatureV2 {
 			o.refuse(reply)
 			break
 		}

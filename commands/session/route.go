@@ -2,10 +2,10 @@ package session
 
 import (
 	"coordd/commands"
-	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/trait"
 	"coordd/resp"
+	"coordd/store"
 )
 
 const crossSlot = routing.CrossSlot
@@ -112,7 +112,7 @@ func (x *executor) sharing() sharing {
 	switch {
 	case x.state.Told() || !x.node.Transactions.Enabled(): // pushes follow single commands
 		return noSharing
-	case x.node.Replication.FeatureVersion() < crossgroup.PipelineFeatureVersion:
+	case x.node.Replication.FeatureVersion() < store.FeatureV4:
 		return plainReads
 	case x.state.NoTouch || x.node.Memory.Shortage(routing.NoGroup) != 0: // copies do not carry these
 		return wrappedOps

@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// FeatureVersion is that of Command, and of the TOKEN options.
-	FeatureVersion = 5
 	// Command is the log command around an early renewal. Holds do not refuse it.
 	Command = "coordd.renew"
 	// Committed is the reply to an early renewal that has not been applied yet.

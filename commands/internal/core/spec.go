@@ -2,7 +2,6 @@ package core
 
 import (
 	"coordd/commands/trait"
-	"coordd/internal/renewal"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -134,7 +133,7 @@ func (s *Spec) Shown() Flags {
 func (s *Spec) FeatureVersion() int {
 	switch {
 	case s.Flags&SinceV5 != 0:
-		return renewal.FeatureVersion
+		return store.FeatureV5
 	case s.Flags&SinceV3 != 0:
 		return store.FeatureV3
 	case s.Flags&SinceV2 != 0:

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/store"
 )
 
 // State implements the Replication, Topology, Access and Memory of package session with values that
@@ -103,7 +104,7 @@ func (s *State) Full(int) bool { return s.OutOfMemory }
 func (s *State) Shortage(int) commands.Shortage { return s.Short }
 
 // LogsShortages implements session.Memory.
-func (s *State) LogsShortages() bool { return s.Version >= commands.ShortageFeatureVersion }
+func (s *State) LogsShortages() bool { return s.Version >= store.FeatureV3 }
 
 // Refresh implements session.Memory.
 func (s *State) Refresh() {

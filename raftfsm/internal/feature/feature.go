@@ -71,7 +71,7 @@ func (v *Versions) Next(group uint32, s monitor.Survey) int {
 
 // Require implements raftfsm.Node.RequireFeatureVersion.
 func (v *Versions) Require(ctx context.Context, version int) error {
-	if _, highest := v.Range(); version > entry.FeatureV2 && highest < version {
+	if _, highest := v.Range(); version >= entry.FeatureV3 && highest < version {
 		if err := v.RequireIn(ctx, v.Groups.Local(cluster.MetaGroup), version); err != nil {
 			return err
 		}

@@ -49,7 +49,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	f.work.Store(0)
 	chain := f.Hashes().Latest
 	h := []byte{byte(f.FeatureVersion())}
-	if f.FeatureVersion() > entry.FeatureV1 {
+	if f.FeatureVersion() >= entry.FeatureV2 {
 		h = binary.AppendUvarint(h, uint64(f.FeatureVersion()))
 		h = binary.AppendUvarint(h, uint64(f.WallOffset()))
 	}

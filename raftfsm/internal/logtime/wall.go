@@ -119,7 +119,7 @@ func (k *Keeper) raiseFeatureVersion(s monitor.Survey) error {
 	if !isNew && r.ID == cluster.MetaGroup+1 { // all groups are raised together, so one speaks for them
 		r.Env.Log.Info("feature version raised; older binaries can no longer be used", "from", from, "to", to)
 	}
-	if from > entry.FeatureV1 {
+	if from >= entry.FeatureV2 {
 		return nil
 	}
 	step := k.wallError(s)

@@ -10,6 +10,7 @@ import (
 	"coordd/commands/session"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
+	"coordd/store"
 )
 
 func (n *Node) sessionNode() session.Node {
@@ -81,7 +82,7 @@ func (m sessionMemory) Shortage(group int) commands.Shortage {
 }
 
 func (m sessionMemory) LogsShortages() bool {
-	return m.n.raft.FeatureVersion() >= commands.ShortageFeatureVersion
+	return m.n.raft.FeatureVersion() >= store.FeatureV3
 }
 
 // sessionCoordinator implements session.Coordinator.

@@ -81,7 +81,7 @@ func (s *State) rememberDefaultUser(ctx context.Context) {
 			`to remove the password, run CONFIG SET requirepass ""`)
 	}
 	for running := s.cfg.Settings.Requirepass != "" || s.cfg.Settings.ACLFile != "" || len(s.cfg.Settings.Users) > 0; running; {
-		running = (s.raft.FeatureVersion() <= store.FeatureV4 || !s.Users.RememberDefault()) && wait.Sleep(ctx, migrateInterval)
+		running = (s.raft.FeatureVersion() < store.FeatureV5 || !s.Users.RememberDefault()) && wait.Sleep(ctx, migrateInterval)
 	}
 }
 

@@ -6,14 +6,13 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/internal/renewal"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // namesToken reports whether the option TOKEN is at a position.
 func namesToken(tx *store.Tx, args []string, at int) bool {
-	return len(args) > at+1 && handler.IsKeyword(args[at], "TOKEN") && tx.FeatureVersion() >= renewal.FeatureVersion
+	return len(args) > at+1 && handler.IsKeyword(args[at], "TOKEN") && tx.FeatureVersion() >= store.FeatureV5
 }
 
 func isToken(text string) bool {

@@ -168,7 +168,7 @@ func scheduledIn(tx *store.Tx, list string) *store.Hash {
 func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 	options, withDue := listing.CutOption(tx, args[1:], "withdue", 1)
 	var sorted []string
-	if tx.FeatureVersion() > store.FeatureV4 {
+	if tx.FeatureVersion() >= store.FeatureV5 {
 		options, sorted = listing.CutOption(tx, options, "sorted", 1)
 	}
 	o, refusal := listing.Parse(options)

@@ -84,7 +84,7 @@ func (s scheduled) pending(tx *store.Tx, list string) (found bool, bytes int) {
 	if s.pushed == 0 {
 		return false, 0
 	}
-	if tx.FeatureVersion() > store.FeatureV4 {
+	if tx.FeatureVersion() >= store.FeatureV5 {
 		return tx.Type(list) == store.ListType && tx.HasValue(list, s.pushed, hashItem) ||
 			tx.Reserved().HasValue(itemsPrefix+list, s.pushed, hashReserved), 0
 	}

@@ -48,7 +48,7 @@ func renameKey(tx *store.Tx, from, to string) {
 // limitedWithLeases puts a fast command under the limits of a request if its key may have attachments, which it copies.
 func limitedWithLeases(run func(*store.Tx, []string) resp.Reply) func(*store.Tx, []string) resp.Reply {
 	return func(tx *store.Tx, args []string) resp.Reply {
-		if tx.FeatureVersion() <= store.FeatureV4 || tx.On(store.Leases).Len() == 0 {
+		if tx.FeatureVersion() < store.FeatureV5 || tx.On(store.Leases).Len() == 0 {
 			return run(tx, args)
 		}
 		return core.RunRequest(&core.Spec{Flags: core.Write}, tx, func() resp.Reply { return run(tx, args) })
@@ -118,7 +118,7 @@ func copyTo(tx, dst *store.Tx, from, to string, replace bool) resp.Reply {
 		return refusal
 	}
 	tx.CopyTo(dst, from, to)
-	if user, restricted := tx.Caller().(core.Judge); restricted && tx.FeatureVersion() > store.FeatureV4 {
+	if user, restricted := tx.Caller().(core.Judge); restricted && tx.FeatureVersion() >= store.FeatureV5 {
 		dst.DetachLeases(to, func(lease string) bool { return !keepsLease(tx, user, lease, from) })
 	}
 	core.Notify(dst, core.GenericEvents, "copy_to", to)

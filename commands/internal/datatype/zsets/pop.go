@@ -70,7 +70,7 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 		return resp.Int(0)
 	}
 	left := z.Len() - (to - from)
-	if tx.FeatureVersion() > store.FeatureV4 {
+	if tx.FeatureVersion() >= store.FeatureV5 {
 		tx.RemoveRanks(args[1], from, to)
 	} else {
 		removeRanksV4(tx, args[1], z, from, to)

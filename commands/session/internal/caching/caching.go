@@ -12,6 +12,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
+	"coordd/store"
 )
 
 // Tracker notifies clients when keys change that they may have cached.
@@ -62,7 +63,7 @@ func (r *Reads) Active() bool { return r.State.Tracking.On }
 
 // Scripts returns nil unless the client tracks, and scripts report what they read.
 func (r *Reads) Scripts() ScriptTracker {
-	if !r.State.Tracking.On || r.Cluster.FeatureVersion() < commands.ScriptReadsFeatureVersion {
+	if !r.State.Tracking.On || r.Cluster.FeatureVersion() < store.FeatureV3 {
 		return nil
 	}
 	return r.Tracker

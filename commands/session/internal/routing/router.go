@@ -10,6 +10,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/commands/trait"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // Node is the routing state that all connections share. It is safe for concurrent use.
@@ -37,7 +38,7 @@ func (n *Node) Current() *Layout {
 // slots cannot move.
 func (n *Node) IsV1(group int) bool {
 	e := n.Cluster.Group(group).Engine()
-	return e != nil && e.FeatureVersion() == 1
+	return e != nil && e.FeatureVersion() == store.FeatureV1
 }
 
 // WithLeader returns those of groups that have a leader. All of them must exist.
