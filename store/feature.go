@@ -8,9 +8,10 @@ const (
 	FeatureV2 = 2 // release 0.2.0
 	FeatureV3 = 3 // release 0.3.0
 	FeatureV4 = 4 // release 0.4.0
-	FeatureV5 = 5
+	FeatureV5 = 5 // release 0.5.0
+	FeatureV6 = 6
 
-	LatestFeatureVersion = FeatureV5
+	LatestFeatureVersion = FeatureV6
 )
 
 // SetFeatureVersion sets the version under which later entries run. A new Store has the

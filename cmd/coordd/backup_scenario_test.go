@@ -145,3 +145,13 @@ func verifyFilledSinceV4(c backupClient) {
 	}
 	c.expect("*2 $1 1 $1 2", "MGET {a}across {b}across")
 }
+
+// fillSinceV5 adds a cron entry whose step and range feature version 4 refuses or reads differently.
+func fillSinceV5(c backupClient) {
+	c.expect("nightly", "SCHEDULE steps item ID nightly CRON", "*/60 22-4/3 29 2 *")
+}
+
+// verifyFilledSinceV5 checks the state of fillSinceV5. The client must be logged in.
+func verifyFilledSinceV5(c backupClient) {
+	c.expect("*/60 22-4/3 29 2 *", "SCHEDULESCAN steps 0 SORTED")
+}

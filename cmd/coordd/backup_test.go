@@ -60,6 +60,7 @@ func TestBackupFixtures(t *testing.T) {
 		if *writeFixture && version == store.LatestFeatureVersion {
 			addr := servertest.Start(t, servertest.WithSetting("groups", "2")).Addr()
 			fillSinceV4(dialBackupClient(t, addr))
+			fillSinceV5(dialBackupClient(t, addr))
 			fillForBackup(t, addr)
 			output(t, "backup", "--addr", addr, "-a", "secret", file)
 		}
@@ -74,6 +75,9 @@ func TestBackupFixtures(t *testing.T) {
 		}
 		if version >= store.FeatureV4 {
 			verifyFilledSinceV4(c)
+		}
+		if version >= store.FeatureV5 {
+			verifyFilledSinceV5(c)
 		}
 	}
 }

@@ -102,6 +102,9 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 			reads = append(reads, s.read)
 		}
 	}
+	if b.FeatureVersion >= store.FeatureV5 {
+		reads = append(reads, d.writeSinceV5(t, n)...)
+	}
 	for _, s := range all {
 		d.run(t, n, s.write)
 		reads = append(reads, s.read)
@@ -130,6 +133,19 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 
 // function is the name of the dataset's library and of its one function.
 func (d *dataset) function() string { return strings.Trim(d.name, "{}") }
+
+// writeSinceV5 adds the entries and state that feature version 4 lacks, and returns the commands that read them.
+func (d *dataset) writeSinceV5(t *testing.T, n *cluster.Node) (reads []string) {
+	t.Helper()
+	renewed := do(t, n, "LOCK %s:renewed holder 1800000", d.name).Int
+	do(t, n, "LOCK %s:renewed holder 3600000 TOKEN %d EARLY", d.name, renewed)
+	released := do(t, n, "LOCK %s:released holder 3600000", d.name).Int
+	do(t, n, "UNLOCK %s:released holder TOKEN %d", d.name, released)
+	do(t, n, "LEASE RENEW %s EARLY", d.lease)
+	n.Do(t, "SCHEDULE", d.name+":steps", "a", "CRON", "*/60 22-4/3 29 2 *")
+	d.run(t, n, "ZADD %:ranks 1 a 2 b 3 c 4 d; ZREMRANGEBYRANK %:ranks 1 2")
+	return []string{"LOCKINFO %:renewed", "EXISTS %:released", "SCHEDULESCAN %:steps 0 SORTED", "ZRANGE %:ranks 0 -1"}
+}
 
 // parse splits the text of a sample into commands and their arguments.
 func (d *dataset) parse(text string) (commands [][]string) {

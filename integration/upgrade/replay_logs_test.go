@@ -144,6 +144,10 @@ var workloads = []workload{
 	{"HSET k<m> f v", `HSET k<9> <20> <x70>; SADD k<9> <20>; ZADD k<9> -<3> <20>; RPUSH k<9> <x400>; LOCK k<9> o<2> <300>; UNLOCK k<9> o<2>;
 		LOCKINFO k<9>; PTTL k<9>; PEXPIRE k<9> <300>; PERSIST k<9>; RENAME k<m> k<9>; COPY k<9> k<m> REPLACE; DEL k<9>; MEMORY USAGE k<9>;
 		EXPIREMEMBER k<9> <20> <99> ms; HPEXPIRE k<9> <99> FIELDS 1 f; DUMP k<9>; SWAPDB 0 1; MOVE k<9> 1; RANDOMKEY; SCAN 0; PICK k<9>; SET k<9> v`},
+	{"LOCK l o<3> <3000> PERMITS 3", `LOCK l o<3> <3000> PERMITS 3; LOCK l o<3> <5000> TOKEN <6>; LOCK l o<3> <900> TOKEN <6> DETACH;
+		coordd.renew LOCK l o<3> <5000> TOKEN <6>; UNLOCK l o<9> TOKEN <9>; LOCKINFO l; PTTL l`},
+	{"ZADD z <999> m<m>", `ZADD z <999> m<m> <999> m<m>; ZREMRANGEBYRANK z <99> <20>; ZREMRANGEBYSCORE z <999> <200>; EXPIREMEMBER z m<m> <99> ms;
+		MEMORY USAGE z; SCHEDULE q <m> DELAY <900>; SCHEDULESCAN q 0 SORTED`},
 }
 
 var placeholder = regexp.MustCompile(`<(m|x?\d+)>`)

@@ -22,8 +22,9 @@ const (
 	FeatureV2     = 2 // release 0.2.0
 	FeatureV3     = 3 // release 0.3.0
 	FeatureV4     = 4 // release 0.4.0
-	FeatureV5     = 5
-	LatestFeature = FeatureV5
+	FeatureV5     = 5 // release 0.5.0
+	FeatureV6     = 6
+	LatestFeature = FeatureV6
 )
 
 // Limits of one entry.

@@ -1,0 +1,35 @@
+package upgrade
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"coordd/internal/testrig/cluster"
+)
+
+// A node without requirepass keeps requiring the password that the release has stored for it.
+func (b binaries) testRememberedPassword(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: b.old})
+	configured, upgraded := c.Nodes[0], c.Nodes[1]
+	awaitPassword := func() {
+		t.Helper()
+		cluster.Poll(t, cluster.ReadyWithin, "the password to be required", func() error {
+			if reply, err := cluster.Do(upgraded.Addr, "GET", "k"); !strings.HasPrefix(reply.Str, "NOAUTH ") {
+				return fmt.Errorf("GET: %v, %v", reply, err)
+			}
+			return nil
+		})
+		do(t, upgraded, "AUTH secret")
+	}
+	configured.Stop(t)
+	configured.Env = []string{"COORDD_REQUIREPASS=secret"}
+	configured.Start(t)
+	awaitPassword()
+
+	upgraded.Stop(t)
+	upgraded.Binary = b.new
+	upgraded.Start(t)
+	awaitPassword()
+}
