@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/differ"
+	"coordd/integration/internal/stall"
 	"coordd/internal/testrig/cluster"
 )
 
@@ -17,7 +18,7 @@ const scenarioStall = 250 * time.Millisecond
 
 // runScenario repeats a scenario only after an election, which flushes client caches and makes
 // blocked clients enroll again, or after a stall.
-func runScenario(t *testing.T, clock *loadClock, s differ.Scenario, redis string, node *cluster.Node, groups int) (err error) {
+func runScenario(t *testing.T, clock *stall.Detector, s differ.Scenario, redis string, node *cluster.Node, groups int) (err error) {
 	term := func() (sum uint64) {
 		for group := 1; group <= groups; group++ {
 			r, err := node.Raft(group)
@@ -34,11 +35,11 @@ func runScenario(t *testing.T, clock *loadClock, s differ.Scenario, redis string
 	}
 	for range 3 {
 		before := term()
-		clock.stall.Store(0)
-		if err = run(redis, node.Addr, 10*time.Second); err == nil || term() == before && clock.longestStall() < scenarioStall {
+		clock.TakeLongest()
+		if err = run(redis, node.Addr, 10*time.Second); err == nil || term() == before && clock.Longest() < scenarioStall {
 			break
 		}
-		t.Logf("repeating a scenario after a stall of %v, with terms that sum to %d, then %d:\n%v", clock.longestStall(), before, term(), err)
+		t.Logf("repeating a scenario after a stall of %v, with terms that sum to %d, then %d:\n%v", clock.Longest(), before, term(), err)
 	}
 	return err
 }
@@ -65,7 +66,7 @@ func TestSameAsRedisAcrossConnections(t *testing.T) {
 
 func compareScenarios(t *testing.T, groups int, seed, first, count uint64) {
 	c := startGroups(t, 3, groups)
-	leader, redis, clock := c.Leader(t), cluster.StartRedis(t), startLoadClock(t)
+	leader, redis, clock := c.Leader(t), cluster.StartRedis(t), detectStalls(t)
 	for role, node := range map[string]*cluster.Node{"leader": leader, "follower": c.Others(leader)[0]} {
 		t.Run(role, func(t *testing.T) {
 			if err := runScenario(t, clock, fixedScenario, redis, node, groups); err != nil {

@@ -40,7 +40,7 @@ func TestPlainStart(t *testing.T) {
 	node := &cluster.Node{Name: "coordd", Addr: addr, Dir: filepath.Join(dir, "coordd-data")}
 	quickest := time.Hour
 	start := func() *cluster.Process {
-		clock := startLoadClock(t)
+		clock := detectStalls(t)
 		p := cluster.Spawn(t, spec, filepath.Join(dir, "log"))
 		cluster.Poll(t, cluster.ReadyWithin, "a write", func() error {
 			reply, err := cluster.Do(addr, "SET", "first", "write")
@@ -49,7 +49,7 @@ func TestPlainStart(t *testing.T) {
 			}
 			return err
 		})
-		quickest = min(quickest, clock.elapsed())
+		quickest = min(quickest, clock.Elapsed())
 		return p
 	}
 	p := start()

@@ -22,7 +22,7 @@ var nodeOutput = regexp.MustCompile(`^node-\d: `)
 type localCluster struct {
 	*cluster.Process
 	nodes    []*cluster.Node // only to talk to
-	took     time.Duration   // until it was ready, by a loadClock
+	took     time.Duration   // until it was ready, without host stalls
 	children []int
 }
 
@@ -31,7 +31,7 @@ func startLocal(t *testing.T, dir string, port int, args ...string) *localCluste
 	t.Helper()
 	args = append([]string{"local", "--port", strconv.Itoa(port), "--dir", filepath.Join(dir, "data")}, args...)
 	spec := cluster.Spec{Name: "coordd local", Path: binary(t), Dir: dir, Args: args}
-	clock := startLoadClock(t)
+	clock := detectStalls(t)
 	l := &localCluster{Process: cluster.Spawn(t, spec, filepath.Join(t.TempDir(), "local.log"))}
 	cluster.Poll(t, cluster.ReadyWithin, "the line ready", func() error {
 		if !l.Running() {
@@ -42,7 +42,7 @@ func startLocal(t *testing.T, dir string, port int, args ...string) *localCluste
 		}
 		return nil
 	})
-	l.took = clock.elapsed()
+	l.took = clock.Elapsed()
 	for i := range 3 {
 		l.nodes = append(l.nodes, &cluster.Node{Name: fmt.Sprintf("node %d", i+1), Addr: fmt.Sprintf("127.0.0.1:%d", port+i)})
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/stall"
 	"coordd/internal/testrig/cluster"
 )
 
@@ -53,7 +54,7 @@ func TestOverload(t *testing.T) {
 	count, run := overload(t)
 	raiseFileLimit(t, uint64(3*count+1000))
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	term, clock := termOf(t, c), startLoadClock(t)
+	term, clock := termOf(t, c), detectStalls(t)
 	othersBefore, totalBefore := otherCPUTime(t, c)
 	c.Nodes[0].Do(t, "SETRANGE", "large", fmt.Sprint(1<<20-1), "x")
 	for i := range slowReaders {
@@ -86,7 +87,7 @@ func TestOverload(t *testing.T) {
 		t.Errorf("a node held %d MB", most>>20)
 	}
 	others, total := otherCPUTime(t, c)
-	share, stall := float64(others-othersBefore)/float64(max(total-totalBefore, 1)), clock.longestStall()
+	share, stall := float64(others-othersBefore)/float64(max(total-totalBefore, 1)), clock.Longest()
 	t.Logf("other processes used %.0f%% of the CPUs; the longest stall was %v", 100*share, stall)
 	if now := termOf(t, c); now != term && share < electionShare && stall < electionStall {
 		t.Errorf("the term was %s and is %s: there was an election", term, now)
@@ -173,15 +174,15 @@ func termOf(t *testing.T, c *cluster.Cluster) string {
 }
 
 // calm requires that writes are answered as if nothing had been.
-func calm(t *testing.T, c *cluster.Cluster, clock *loadClock) {
+func calm(t *testing.T, c *cluster.Cluster, clock *stall.Detector) {
 	t.Helper()
 	const samples = 200
 	var took, adjusted []time.Duration
 	for i := range samples {
-		began, sent := time.Now(), clock.elapsed()
+		began, sent := time.Now(), clock.Elapsed()
 		c.Nodes[i%len(c.Nodes)].Do(t, "SET", "calm", fmt.Sprint(i))
 		took = append(took, time.Since(began))
-		adjusted = append(adjusted, clock.elapsed()-sent)
+		adjusted = append(adjusted, clock.Elapsed()-sent)
 	}
 	slices.Sort(took)
 	slices.Sort(adjusted)

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"coordd/integration/internal/load"
 	"coordd/internal/reshardplan"
 	"coordd/internal/testrig/cluster"
-	"coordd/internal/testrig/traffic"
 )
 
 func TestGrowAndShrinkUnderLoad(t *testing.T) {
@@ -15,12 +15,12 @@ func TestGrowAndShrinkUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1})
 	c.WaitUpgraded(t)
-	addr, data := c.Nodes[0].Addr, traffic.Dataset{Prefix: "data", Keys: 2000}
+	addr, data := c.Nodes[0].Addr, cluster.Dataset{Prefix: "data", Keys: 2000}
 	data.Write(t, addr)
-	counters := traffic.StartCounters(t, addr, "counter")
-	traffic.Resize(t, c, cluster.Layout{Nodes: 4, Groups: 4, Replicas: 3})
+	counters := load.StartCounters(t, addr, "counter")
+	c.Resize(t, cluster.Layout{Nodes: 4, Groups: 4, Replicas: 3})
 	data.Verify(t, c.Nodes[3].Addr)
-	traffic.Resize(t, c, cluster.Layout{Nodes: 3, Groups: 2, Replicas: 3})
+	c.Resize(t, cluster.Layout{Nodes: 3, Groups: 2, Replicas: 3})
 	// A busy machine can cause an election, which interrupts the Sentinel client.
 	if r := counters.Stop(addr); r.Errors > r.Interrupted || r.Lost+r.Doubled > 0 {
 		t.Errorf("clients noticed the resize: %+v", r)
@@ -33,9 +33,9 @@ func TestReshardSurvivesKills(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 4, Args: []string{"--replicas", "3"}})
 	c.WaitUpgraded(t)
-	first, data := c.Nodes[0], traffic.Dataset{Prefix: "data", Keys: 10_000}
+	first, data := c.Nodes[0], cluster.Dataset{Prefix: "data", Keys: 10_000}
 	data.Write(t, first.Addr)
-	counters := traffic.StartCounters(t, first.Addr, "counter")
+	counters := load.StartCounters(t, first.Addr, "counter")
 	await := func(what string, reached func(reshardplan.Plan) bool) {
 		cluster.Poll(t, cluster.ReshardWithin, what, func() error {
 			if plan, err := first.Reshard("STATUS"); err != nil || !reached(plan) {

@@ -81,14 +81,14 @@ func TestManyBlocked(t *testing.T) {
 		}
 		served[reply.Elems[1].Str] = true
 	}
-	clock, unrelated, single := startLoadClock(t), time.Hour, time.Hour // the quickest of each
+	clock, unrelated, single := detectStalls(t), time.Hour, time.Hour // the quickest of each
 	for i, w := range waiters[:orderedWaiters] {
-		began := clock.elapsed()
+		began := clock.Elapsed()
 		n.Do(t, "RPUSH", "other", "x")
-		pushed := clock.elapsed()
+		pushed := clock.Elapsed()
 		n.Do(t, "RPUSH", "k", fmt.Sprint("single", i))
 		requirePop(w)
-		unrelated, single = min(unrelated, pushed-began), min(single, clock.elapsed()-pushed)
+		unrelated, single = min(unrelated, pushed-began), min(single, clock.Elapsed()-pushed)
 	}
 	if unrelated > time.Second || single > 2*time.Second {
 		t.Errorf("a push to another key took %v, and one for a single client %v", unrelated, single)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/stall"
 	"coordd/internal/testrig/cluster"
 )
 
@@ -26,7 +27,7 @@ const (
 
 // A witness is a well-behaved client that goes on working while others attack.
 type witness struct {
-	clock   *loadClock
+	clock   *stall.Detector
 	slowest atomic.Int64
 	served  atomic.Int64
 	stop    chan struct{}
@@ -35,7 +36,7 @@ type witness struct {
 
 func startWitness(t *testing.T, n *cluster.Node) *witness {
 	t.Helper()
-	w := &witness{clock: startLoadClock(t), stop: make(chan struct{}), ended: make(chan error, 1)}
+	w := &witness{clock: detectStalls(t), stop: make(chan struct{}), ended: make(chan error, 1)}
 	c := n.Dial(t)
 	go func() { w.ended <- w.work(c) }() // ends with require, or with the connection
 	return w
@@ -49,14 +50,14 @@ func (w *witness) work(c *cluster.Client) error {
 		default:
 		}
 		value := fmt.Sprint(i)
-		began := w.clock.elapsed()
+		began := w.clock.Elapsed()
 		if reply, err := c.Do("SET", "witness", value); err != nil || reply.Str != "OK" {
 			return fmt.Errorf("SET: %q %w", reply.Str, err)
 		}
 		if reply, err := c.Do("GET", "witness"); err != nil || reply.Str != value {
 			return fmt.Errorf("GET: %q, wanted %q (%w)", reply.Str, value, err)
 		}
-		w.slowest.Store(max(w.slowest.Load(), int64(w.clock.elapsed()-began)))
+		w.slowest.Store(max(w.slowest.Load(), int64(w.clock.Elapsed()-began)))
 		w.served.Add(2)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
 	"coordd/internal/testhook"
-	"coordd/internal/testrig/traffic"
+	"coordd/internal/testrig/cluster"
 	"coordd/resp"
 	"coordd/server"
 )
@@ -215,7 +215,7 @@ func (h *history) checkRate(before int64) {
 }
 
 // ballast never changes. It gives snapshots and slot moves some weight.
-var ballast = traffic.Dataset{Prefix: "ballast", Keys: 64}
+var ballast = cluster.Dataset{Prefix: "ballast", Keys: 64}
 
 const ballastRepeats = 40
 

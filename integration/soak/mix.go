@@ -32,65 +32,65 @@ type turn struct {
 }
 
 var mix = []turn{
-	{"SET", 20, func(w *worker) { w.do("SET", w.key("key", keys), w.value()) }},
+	{"SET", 20, func(w *worker) { w.Do("SET", w.key("key", keys), w.value()) }},
 	{"SET PX", 10, func(w *worker) {
-		w.do("SET", w.key("mortal", keys), w.value(), "PX", strconv.Itoa(1+w.rand.IntN(lifetime)))
+		w.Do("SET", w.key("mortal", keys), w.value(), "PX", strconv.Itoa(1+w.Rand.IntN(lifetime)))
 	}},
-	{"GET", 15, func(w *worker) { w.do("GET", w.key("key", keys)) }},
-	{"INCR", 10, func(w *worker) { w.do("INCR", w.key("counter", counters)) }},
+	{"GET", 15, func(w *worker) { w.Do("GET", w.key("key", keys)) }},
+	{"INCR", 10, func(w *worker) { w.Do("INCR", w.key("counter", counters)) }},
 	{"LPUSH RPOP", 8, func(w *worker) {
 		list := w.key("list", lists)
-		w.do("LPUSH", list, w.value())
-		w.do("RPOP", list)
+		w.Do("LPUSH", list, w.value())
+		w.Do("RPOP", list)
 	}},
 	{"SADD SREM", 6, func(w *worker) {
 		set := w.key("set", sets)
-		w.do("SADD", set, w.key("member", members))
-		w.do("SREM", set, w.key("member", members))
+		w.Do("SADD", set, w.key("member", members))
+		w.Do("SREM", set, w.key("member", members))
 	}},
 	{"LOCK UNLOCK", 6, func(w *worker) {
 		lock := w.key("lock", locks)
-		if w.do("LOCK", lock, w.name, strconv.Itoa(lease)).Kind == resp.IntKind {
-			w.do("UNLOCK", lock, w.name)
+		if w.Do("LOCK", lock, w.Name, strconv.Itoa(lease)).Kind == resp.IntKind {
+			w.Do("UNLOCK", lock, w.Name)
 		}
 	}},
 	{"RESERVE ACK", 6, func(w *worker) {
 		queue := w.key("queue", queues)
-		w.do("LPUSH", queue, w.value())
-		if item := w.do("RESERVE", queue, w.name, "PX", strconv.Itoa(lease)); len(item.Elems) == 3 {
-			w.do("ACK", queue, strconv.FormatInt(item.Elems[0].Int, 10))
+		w.Do("LPUSH", queue, w.value())
+		if item := w.Do("RESERVE", queue, w.Name, "PX", strconv.Itoa(lease)); len(item.Elems) == 3 {
+			w.Do("ACK", queue, strconv.FormatInt(item.Elems[0].Int, 10))
 		}
 	}},
-	{"PICK", 3, func(w *worker) { w.do("PICK", w.key("pool", pools)) }},
+	{"PICK", 3, func(w *worker) { w.Do("PICK", w.key("pool", pools)) }},
 	{"PICK LEAST", 3, func(w *worker) {
 		pool := w.key("pool", pools)
-		if pick := w.do("PICK", pool, "LEAST", "PX", strconv.Itoa(lease)); len(pick.Elems) == 2 {
-			w.do("PICKDONE", pool, strconv.FormatInt(pick.Elems[1].Int, 10))
+		if pick := w.Do("PICK", pool, "LEAST", "PX", strconv.Itoa(lease)); len(pick.Elems) == 2 {
+			w.Do("PICKDONE", pool, strconv.FormatInt(pick.Elems[1].Int, 10))
 		}
 	}},
 	{"EVAL", 4, func(w *worker) {
-		w.do("EVAL", `redis.call('INCR', KEYS[1]) return redis.call('GET', KEYS[1])`, "1", w.key("counter", counters))
+		w.Do("EVAL", `redis.call('INCR', KEYS[1]) return redis.call('GET', KEYS[1])`, "1", w.key("counter", counters))
 	}},
-	{"PUBLISH", 4, func(w *worker) { w.do("PUBLISH", w.key("channel", channels), w.value()) }},
+	{"PUBLISH", 4, func(w *worker) { w.Do("PUBLISH", w.key("channel", channels), w.value()) }},
 	{"MULTI", 3, func(w *worker) {
 		key := "{" + w.key("pair", counters) + "}" // braces: both are in one group
-		w.do("MULTI")
-		w.do("INCR", key+":count")
-		w.do("SET", key+":last", w.name)
-		w.do("EXEC")
+		w.Do("MULTI")
+		w.Do("INCR", key+":count")
+		w.Do("SET", key+":last", w.Name)
+		w.Do("EXEC")
 	}},
-	{"LPUSH for BLPOP", 2, func(w *worker) { w.do("LPUSH", w.key("wait", waits), w.value()) }},
+	{"LPUSH for BLPOP", 2, func(w *worker) { w.Do("LPUSH", w.key("wait", waits), w.value()) }},
 }
 
 // key draws one of n names.
-func (w *worker) key(of string, n int) string { return fmt.Sprintf("%s:%d", of, w.rand.IntN(n)) }
+func (w *worker) key(of string, n int) string { return fmt.Sprintf("%s:%d", of, w.Rand.IntN(n)) }
 
 // value draws 1 to 256 bytes.
-func (w *worker) value() string { return strings.Repeat("v", 1+w.rand.IntN(256)) }
+func (w *worker) value() string { return strings.Repeat("v", 1+w.Rand.IntN(256)) }
 
 // draw gives the place of the next turn in mix.
 func (w *worker) draw() int {
-	n := w.rand.IntN(mixWeight)
+	n := w.Rand.IntN(mixWeight)
 	for i := range mix {
 		if n -= mix[i].weight; n < 0 {
 			return i

@@ -93,7 +93,7 @@ func (rep *report) add(r reading) {
 }
 
 // count takes what the clients did.
-func (rep *report) count(l *load) {
+func (rep *report) count(l *clients) {
 	for i := range mix {
 		rep.Turns[mix[i].name] = l.taken[i].Load()
 	}

@@ -15,6 +15,9 @@ import (
 const (
 	warmUpShare = 4   // of the time in which capacity is looked for, one part in so many does not count
 	atOnce      = 500 // commands in a pipeline that prepares
+
+	// stillFor is the default election timeout. A longer host stall excuses elections and errors.
+	stillFor = 500 * time.Millisecond
 )
 
 // A run is one soak. It belongs to the goroutine that called soak.
@@ -23,7 +26,7 @@ type run struct {
 	*cluster.Cluster
 	config
 	ctx    context.Context
-	load   *load
+	load   *clients
 	report *report
 	before before
 }
@@ -56,11 +59,12 @@ func soak(ctx context.Context, t cluster.T, c config, rep *report) {
 	for _, n := range r.Nodes {
 		addrs = append(addrs, n.Addr)
 	}
-	r.load = startLoad(t, c.seed, addrs)
+	r.load = newClients(t, c.seed, addrs...)
+	r.load.start()
 	r.findCapacity()
 	r.soak()
 	rep.count(r.load)
-	r.load.end()
+	r.load.workload.Halt()
 	for g := 1; g <= c.groups; g++ {
 		r.RequireEqual(t, g)
 	}
@@ -166,14 +170,14 @@ func (r *run) sleep(d time.Duration) {
 func (r *run) read() reading {
 	r.Helper()
 	now, b := before{at: time.Now()}, r.before
-	now.turns, now.commands, now.errors = r.load.turns.Load(), r.load.commands.Load(), r.load.errors.Load()
-	still := r.load.pulse.take(now.at)
+	now.turns, now.commands, now.errors = r.load.turns.Load(), r.load.meter.Commands.Load(), r.load.meter.Errors.Load()
+	still := r.load.workload.Board.Stalls.TakeLongest()
 	now.still = still > stillFor
 	reading := reading{
 		Seconds: now.at.Sub(b.at).Seconds(), Turns: now.turns - b.turns, Commands: now.commands - b.commands,
 		Errors: now.errors - b.errors, Still: still.Seconds(), Excused: now.still || b.still,
 	}
-	reading.P50, reading.P99 = r.load.latencies.take()
+	reading.P50, reading.P99 = r.load.meter.TakeLatencies()
 	for i, n := range r.Nodes {
 		if !n.Running() {
 			r.Fatalf("%s has ended", n.Name)

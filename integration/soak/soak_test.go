@@ -51,21 +51,22 @@ func TestTurnsAndVisits(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := cluster.Start(t, cluster.Options{Binary: binary, Nodes: 1})
-	l := &load{t: t, addrs: []string{c.Nodes[0].Addr}, stop: make(chan struct{})}
+	l := newClients(t, 0, c.Nodes[0].Addr)
 	r := &run{T: t, Cluster: c}
 	r.prepare()
-	w := l.newWorker(c.Nodes[0].Addr, "all")
+	w := l.newWorker(0, "all")
 	for _, turn := range mix {
-		if turn.take(w); w.conn == nil {
+		turn.take(w)
+		if !w.Connected() {
 			t.Errorf("%s: the connection is gone", turn.name)
 		}
 	}
-	w.leave()
+	w.Disconnect()
 	for _, visit := range visits {
 		visit.pay(w)
-		w.leave()
+		w.Disconnect()
 	}
-	if n := l.errors.Load(); n > 0 {
+	if n := l.meter.Errors.Load(); n > 0 {
 		t.Errorf("%d errors", n)
 	}
 }
@@ -101,39 +102,5 @@ func TestReportCounts(t *testing.T) {
 	want := `["1 elections, and nobody was hurt" "clients saw 2 errors" "node 2, keys: GROWS, from 100 in the second quarter to 200 in the last"]`
 	if got := fmt.Sprintf("%q", rep.wrong()); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
-	}
-}
-
-// A machine that stood still is noticed, by the beat or before it.
-func TestPulse(t *testing.T) {
-	var p pulse
-	now := time.Now()
-	p.noticed(now)
-	p.noticed(now.Add(pulseBeat))
-	if still := p.take(now.Add(2 * pulseBeat)); still != 0 {
-		t.Errorf("in time: %v", still)
-	}
-	if still := p.take(now.Add(2*pulseBeat + time.Second)); still != time.Second {
-		t.Errorf("before the beat: %v", still)
-	}
-	p.noticed(now.Add(2*pulseBeat + 2*time.Second))
-	p.noticed(now.Add(3*pulseBeat + 2*time.Second))
-	if still := p.take(now.Add(3*pulseBeat + 2*time.Second)); still != 2*time.Second {
-		t.Errorf("after the beat: %v", still)
-	}
-}
-
-// Latencies are told to 5 %.
-func TestLatencies(t *testing.T) {
-	var l latencies
-	for i := range 100 {
-		l.add(time.Duration(i+1) * time.Millisecond)
-	}
-	l.add(time.Hour)
-	if p50, p99 := l.take(); p50 < 50 || p50 > 54 || p99 < 99 || p99 > 106 {
-		t.Errorf("p50 %v ms, p99 %v ms", p50, p99)
-	}
-	if p50, p99 := l.take(); p50 != 0 || p99 != 0 {
-		t.Errorf("of nothing: p50 %v ms, p99 %v ms", p50, p99)
 	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"coordd/internal/reshardplan"
 	"coordd/internal/testrig/cluster"
-	"coordd/internal/testrig/traffic"
 )
 
 const (
@@ -22,7 +21,7 @@ const (
 )
 
 // ballast never changes. It makes moves last long enough for faults to hit them.
-var ballast = traffic.Dataset{Prefix: "ballast", Keys: 10_000}
+var ballast = cluster.Dataset{Prefix: "ballast", Keys: 10_000}
 
 // A resharder runs one reshard after another, concurrently with the faults.
 type resharder struct {

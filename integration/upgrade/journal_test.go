@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"coordd/internal/testrig/cluster"
-	"coordd/internal/testrig/traffic"
 )
 
 // testJournal takes a directory with several groups back and forth between the binaries.
@@ -20,10 +19,10 @@ func (b binaries) testJournal(t *testing.T) {
 		t.Run(logStore, func(t *testing.T) {
 			c := cluster.Start(t, cluster.Options{Binary: b.old, Nodes: 1, Args: []string{"--groups", "4", "--raft-log", logStore}})
 			n := c.Nodes[0]
-			var written []traffic.Dataset
+			var written []cluster.Dataset
 			writeAndCrash := func(next string) {
 				t.Helper()
-				written = append(written, traffic.Dataset{Prefix: fmt.Sprint("step", len(written)), Keys: 200})
+				written = append(written, cluster.Dataset{Prefix: fmt.Sprint("step", len(written)), Keys: 200})
 				written[len(written)-1].Write(t, n.Addr)
 				crashAndVerify(t, n, next, nil)
 				for _, d := range written {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"coordd/internal/testrig/cluster"
-	"coordd/internal/testrig/traffic"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -15,7 +14,7 @@ import (
 func (b binaries) testReshard(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: b.old})
-	first, bulk := c.Nodes[0], traffic.Dataset{Prefix: "bulk", Keys: 2000}
+	first, bulk := c.Nodes[0], cluster.Dataset{Prefix: "bulk", Keys: 2000}
 	bulk.Write(t, first.Addr)
 	datasets := b.writeDatasetPerGroup(t, first, 3)
 
@@ -31,7 +30,7 @@ func (b binaries) testReshard(t *testing.T) {
 	}
 	c.WaitUpgraded(t)
 	startWith(t, c.Add(t), b.new)
-	traffic.Resize(t, c, cluster.Layout{Nodes: 4, Groups: 3, Replicas: 3})
+	c.Resize(t, cluster.Layout{Nodes: 4, Groups: 3, Replicas: 3})
 
 	bulk.Verify(t, first.Addr)
 	for i, d := range datasets {

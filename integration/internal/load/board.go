@@ -3,14 +3,17 @@ package load
 import (
 	"sync/atomic"
 	"time"
+
+	"coordd/integration/internal/stall"
 )
 
 // Board says which nodes are under a fault. Whoever talks to such a node may
 // lose a connection or an outcome; nobody else may notice anything. Faults of a
 // node may overlap. It may be used by many at a time.
 type Board struct {
+	Stalls stall.Detector // of the host
+
 	nodes []nodeFaults
-	still stillness
 	began atomic.Int64 // the last fault, in ns since 1970
 	ended atomic.Int64 // the same
 
@@ -82,7 +85,7 @@ func (b *Board) Disturb() (end func()) {
 
 // calmSince reports whether there has been no fault or disturbance from a time on.
 func (b *Board) calmSince(t time.Time) bool {
-	return b.disturbances.Load() == 0 && max(b.calmed.Load(), b.began.Load()) < t.UnixNano() && !b.anyHurtSince(t) && !b.still.since(t)
+	return b.disturbances.Load() == 0 && max(b.calmed.Load(), b.began.Load()) < t.UnixNano() && !b.anyHurtSince(t) && !b.Stalls.LongSince(t)
 }
 
 // A sight is what the board showed of a node at some moment.
@@ -102,58 +105,16 @@ func (b *Board) look(node int) sight {
 // touched tells whether the node was under a fault at any time since the sight,
 // or the whole machine was.
 func (b *Board) touched(s sight) bool {
-	return s.hurt || b.nodes[s.node].begun.Load() != s.begun || b.still.since(s.at)
+	return s.hurt || b.nodes[s.node].begun.Load() != s.begun || b.Stalls.LongSince(s.at)
 }
 
 // StoodStill tells whether the machine itself stood still at any time since began,
 // for so long that everybody's requests may have run out of time.
-func (b *Board) StoodStill(began time.Time) bool { return b.still.since(began) }
+func (b *Board) StoodStill(began time.Time) bool { return b.Stalls.LongSince(began) }
 
 // Stood is for how long, and how often, the machine has stood still so far.
 func (b *Board) Stood() (d time.Duration, times int64) {
-	return time.Duration(b.still.took.Load()), b.still.count.Load()
+	return b.Stalls.LongTotal()
 }
 
-const (
-	stillBeat = 100 * time.Millisecond
-	stillFor  = 3 * time.Second // much longer than a busy machine keeps anybody waiting
-)
-
-// stillness notices when this process was not let run: then the servers, which
-// share the machine, were not either, and nothing that ran out of time is theirs.
-type stillness struct {
-	count atomic.Int64
-	took  atomic.Int64 // ns in all
-	beat  atomic.Int64 // the last, ns since 1970
-	ended atomic.Int64 // when the last one was noticed, ns since 1970
-}
-
-// watch runs until stop is closed.
-func (s *stillness) watch(stop <-chan struct{}) {
-	t := time.NewTicker(stillBeat)
-	defer t.Stop()
-	last := time.Now()
-	s.beat.Store(last.UnixNano())
-	for {
-		select {
-		case <-stop:
-			return
-		case <-t.C:
-		}
-		now := time.Now()
-		if now.Sub(last) > stillFor {
-			s.ended.Store(now.UnixNano())
-			s.took.Add(int64(now.Sub(last)))
-			s.count.Add(1)
-		}
-		last = now
-		s.beat.Store(now.UnixNano())
-	}
-}
-
-// since tells whether the machine stood still at any time after began, which may
-// not have been noticed yet.
-func (s *stillness) since(began time.Time) bool {
-	beat := s.beat.Load()
-	return s.ended.Load() > began.UnixNano() || beat != 0 && time.Since(time.Unix(0, beat)) > stillFor
-}
+const stallTick = 100 * time.Millisecond

@@ -85,7 +85,7 @@ func (w *Workload) LogFaults(logf func(format string, args ...any)) { w.book.log
 
 // Begin has the clients begin, once.
 func (w *Workload) Begin() {
-	w.wg.Go(func() { w.Board.still.watch(w.stop) })
+	w.wg.Go(func() { w.Board.Stalls.Run(w.stop, stallTick, nil) })
 	for i := range w.PerNode * len(w.addrs) {
 		c := &worker{Workload: w, home: i % len(w.addrs), owner: fmt.Sprintf("owner-%d", i),
 			rand: rand.New(rand.NewPCG(w.seed, uint64(i))), id: int(w.nextID.Add(1))}

@@ -7,7 +7,7 @@ import (
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/stats"
 	"coordd/bench/internal/system"
-	"coordd/internal/testrig/traffic"
+	"coordd/internal/testrig/goredis"
 )
 
 const capacityNodes = 6
@@ -34,7 +34,7 @@ func (b benchmark) nodeCosts(replicas int) (memory, cpu stats.Series) {
 		b.data.Write(b, sys.Nodes[0].Addr)
 		waitSnapshots(sys)
 	})
-	client := traffic.Cluster(sys.Nodes[0].Addr)
+	client := goredis.Cluster(sys.Nodes[0].Addr)
 	defer client.Close()
 	writers := b.writers(load.Clients, client, b.data, func(string) bool { return true })
 	var s load.Sample

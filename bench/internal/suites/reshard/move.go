@@ -9,11 +9,11 @@ import (
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/system"
 	"coordd/internal/testrig/cluster"
-	"coordd/internal/testrig/traffic"
+	"coordd/internal/testrig/goredis"
 	"coordd/ring"
 )
 
-var fewKeys = traffic.Dataset{Prefix: "other", Keys: 1000}
+var fewKeys = cluster.Dataset{Prefix: "other", Keys: 1000}
 
 // move adds a group to an idle cluster of three nodes, and another under load.
 func (b benchmark) move() {
@@ -29,7 +29,7 @@ func (b benchmark) move() {
 
 // largeSlot moves a slot that holds all of the keys.
 func (b benchmark) largeSlot() {
-	sys, large := system.Coordd(3).Start(b.B), traffic.Dataset{Prefix: "{0}", Keys: b.data.Keys}
+	sys, large := system.Coordd(3).Start(b.B), cluster.Dataset{Prefix: "{0}", Keys: b.data.Keys}
 	for tag, moves := 1, inLastGroup(2); !moves(large.Prefix); tag++ {
 		large.Prefix = fmt.Sprintf("{%d}", tag)
 	}
@@ -88,9 +88,9 @@ func (b benchmark) countMoved(n *system.Node, groups int, grow func()) int {
 }
 
 // moveUnderLoad writes to the keys of data that move and to those of others that stay.
-func (b benchmark) moveUnderLoad(sys *system.System, name string, groups int, data, others traffic.Dataset) {
+func (b benchmark) moveUnderLoad(sys *system.System, name string, groups int, data, others cluster.Dataset) {
 	first, moves := sys.Nodes[0], inLastGroup(groups)
-	client := traffic.Cluster(first.Addr)
+	client := goredis.Cluster(first.Addr)
 	defer client.Close()
 	moving, staying := b.writers(4, client, data, moves), b.writers(4, client, others, func(key string) bool { return !moves(key) })
 	writeWhile := func(f func()) (slowestMoving, stayingP99 float64) {

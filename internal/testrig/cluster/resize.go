@@ -1,23 +1,21 @@
-package traffic
+package cluster
 
 import (
 	"fmt"
 	"strconv"
 	"time"
-
-	"coordd/internal/testrig/cluster"
 )
 
 // Resize takes a cluster to a layout with the commands that an operator would use. It adds
 // and removes nodes at the end of c.Nodes.
-func Resize(t cluster.T, c *cluster.Cluster, to cluster.Layout) {
+func (c *Cluster) Resize(t T, to Layout) {
 	t.Helper()
 	first := c.Nodes[0]
 	first.Admin(t, "replicas", strconv.Itoa(to.Replicas))
 	for len(c.Nodes) < to.Nodes {
 		c.Add(t).Start(t)
 	}
-	first.WaitLayout(t, cluster.Layout{Nodes: len(c.Nodes), Replicas: to.Replicas})
+	first.WaitLayout(t, Layout{Nodes: len(c.Nodes), Replicas: to.Replicas})
 	first.Admin(t, "reshard", "--groups", strconv.Itoa(to.Groups), "--yes")
 	for _, n := range c.Nodes[to.Nodes:] {
 		first.Admin(t, "drain", n.Addr)
@@ -30,16 +28,16 @@ func Resize(t cluster.T, c *cluster.Cluster, to cluster.Layout) {
 	first.WaitLayout(t, to)
 }
 
-// waitUnused waits until the clients of Counters have left a drained node.
-func waitUnused(t cluster.T, n *cluster.Node) {
+// waitUnused waits until the clients that send INCRBY have left a drained node.
+func waitUnused(t T, n *Node) {
 	t.Helper()
 	last, quiet := "", 0
-	cluster.Poll(t, time.Minute, "clients to leave "+n.Name, func() error {
+	Poll(t, time.Minute, "clients to leave "+n.Name, func() error {
 		stats, err := n.Info("commandstats")
 		if quiet++; err != nil || stats["cmdstat_incrby"] != last {
 			last, quiet = stats["cmdstat_incrby"], 0
 		}
-		if quiet < int(2*time.Second/cluster.PollEvery) { // two topology reloads
+		if quiet < int(2*time.Second/PollEvery) { // two topology reloads
 			return fmt.Errorf("INCRBY: %s, error %v", last, err)
 		}
 		return nil

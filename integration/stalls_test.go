@@ -1,0 +1,42 @@
+package integration
+
+import (
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"coordd/integration/internal/stall"
+)
+
+const stallTick = 20 * time.Millisecond
+
+// detectStalls watches the scheduler and the disk until the test ends.
+func detectStalls(t *testing.T) *stall.Detector {
+	t.Helper()
+	file, err := os.OpenFile(filepath.Join(t.TempDir(), "probe"), os.O_CREATE|os.O_WRONLY|os.O_SYNC, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	detector := &stall.Detector{}
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer file.Close()
+		detector.Run(t.Context().Done(), stallTick, func() {
+			if _, err := file.Write([]byte{0}); err != nil {
+				t.Error(err)
+			}
+		})
+	})
+	t.Cleanup(running.Wait)
+	return detector
+}
+
+// letRun gives a workload d without host stalls, or until done reports true.
+func letRun(t *testing.T, d time.Duration, done func() bool) {
+	t.Helper()
+	for clock := detectStalls(t); clock.Elapsed() < d && !done() && !t.Failed(); {
+		time.Sleep(stallTick)
+	}
+}
