@@ -34,7 +34,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # debug information, and the compiler collects less garbage. Inlining go-redis would double the
 # cost of that library, and of each package that imports it.
 QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
-check lint platforms docs test test-all race simulate vuln fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
+check lint platforms docs test test-all race simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd bench/miniredis internal/tools/apidiff integration/clients/go internal/tools/gosec
@@ -69,8 +69,13 @@ run-tests = go run -exec true ./cmd/coordd || exit; \
 	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 
+BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
+	crossgroup schedule throttle reads dns miniredis)
+INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
+RELEASE_TESTS = $(addprefix release-,deploy upgrade processes liveness planted)
+
 .PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
-.PHONY: bench bench-quick bench-scale bench-slow bench-failover bench-idle bench-latency bench-scaleout bench-isolation bench-costs bench-backup bench-reshard bench-watch bench-once bench-renewal bench-crossgroup bench-schedule bench-throttle bench-reads bench-dns bench-miniredis bench-python bench-micro pgo test-deps redis redis-conda etcd dist deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
+.PHONY: bench bench-quick bench-costs bench-python bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS)
 
 ### help        list the targets
 help:
@@ -169,16 +174,20 @@ race-all: RACE_SKIP = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeD
 race-all: RACE_PACKAGES = $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 race-all: race
 
-### test-release run the slow checks before a release: race-all, fuzz-short, packages, containers (as root) and cross-compilation
-test-release: export COORDD_RELEASE = 1
-test-release: TEST_TIMEOUT = 2h
-test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
-test-release: test-deps container-tools kubernetes platforms
-	@$(GO_TEST) -count=1 -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
-	@$(GO_TEST) -count=1 ./integration/upgrade
-	@$(GO_TEST) -count=1 -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced)$$' ./integration
-	@COORDD_LIVENESS_SEEDS=200 $(GO_TEST) -run '^TestLiveness$$' ./raftfsm
-	@COORDD_RELEASE= $(MAKE) race-all fuzz-short
+### test-release run the slow checks before a release, and list what was skipped; needs root for containers
+test-release:
+	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms $(RELEASE_TESTS) race-all fuzz-short
+
+release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
+release-upgrade: TESTS = ./integration/upgrade
+release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage)$$' ./integration
+release-liveness: TESTS = -run '^TestLiveness$$' ./raftfsm
+release-liveness: export COORDD_LIVENESS_SEEDS = 200
+release-planted: TESTS = -run '^TestPlantedBugsAreCaught$$' ./integration/simulation
+$(RELEASE_TESTS): TEST_TIMEOUT = 2h
+$(RELEASE_TESTS): export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
+$(RELEASE_TESTS):
+	@COORDD_RELEASE=1 $(GO_TEST) -count=1 -v $(TESTS)
 
 ### fuzz        run every fuzz target (FUZZ_TIME=10s each)
 fuzz:
@@ -252,32 +261,33 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench compare -quick $(BENCH)
 
 ### bench-scale measure scaling; writes bench/SCALE-RESULTS.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
-bench-scale: redis
-	@go run ./bench scale $(addprefix -run ,$(filter-out all,$(SCALE))) $(BENCH)
-
 ### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; writes bench/SLOW-RESULTS.md (about 2 minutes; BENCH=-quick)
-bench-slow: etcd
-	@go run ./bench slow $(BENCH)
-
 ### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 7 minutes; BENCH=-quick)
-bench-failover: etcd
-	@go run ./bench failover $(BENCH)
-
 ### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; writes bench/IDLE.md (about 3 minutes; BENCH="-before BINARY")
-bench-idle: redis etcd
-	@go run ./bench idle $(BENCH)
-
 ### bench-latency time how soon an idle cluster wakes a waiting client; writes bench/LATENCY.md (about 4 minutes; BENCH="-before BINARY")
-bench-latency:
-	@go run ./bench latency $(BENCH)
-
 ### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; writes bench/SCALEOUT.md (about 5 minutes; needs root; BENCH="-before BINARY")
-bench-scaleout: redis
-	@go run ./bench scaleout $(BENCH)
-
 ### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 13 minutes; ISOLATION="-run script")
-bench-isolation: redis
-	@go run ./bench isolation $(ISOLATION) $(BENCH)
+### bench-backup time backup and restore beside Redis 8.8's save and load
+### bench-reshard measure placement and resharding beside Redis Cluster (about 9 minutes; RESHARD="-run move,redis")
+### bench-watch measure leases and CHANGES beside etcd (about 7 minutes; WATCH="-run latency,events")
+### bench-once  measure the cost of ONCE beside a script on Redis (about 12 minutes; ONCE="-soak 0")
+### bench-renewal measure lock renewals beside another build (about 2 minutes; RENEWAL="-before BINARY")
+### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi" or "-before BINARY")
+### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")
+### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
+### bench-reads measure reads of whole collections beside Redis (about 3 minutes; READS="-run LRANGE")
+### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
+### bench-miniredis measure the test mode beside miniredis (about 2 minutes)
+# A suite also takes flags from the variable with its name in capitals.
+SUITE_FLAGS = $($(shell tr a-z A-Z <<<$*))
+$(BENCHMARKS): bench-%:
+	@go run ./bench $* $(SUITE_FLAGS) $(BENCH)
+bench-scale: SUITE_FLAGS = $(addprefix -run ,$(filter-out all,$(SCALE)))
+bench-backup: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BACKUP)
+$(addprefix bench-,scale idle scaleout isolation backup reshard once crossgroup schedule throttle reads): redis
+$(addprefix bench-,slow failover idle watch): etcd
+bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
+bench-dns: dns-tools
 
 ### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8
 bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server
@@ -285,50 +295,6 @@ bench-costs: redis
 	@go run ./bench complexity -redis "$(REDIS)" $(BENCH)
 	@go run ./bench footprint -redis "$(REDIS)" $(BENCH)
 	@go run ./bench cache -redis "$(REDIS)" $(BENCH)
-
-### bench-backup time backup and restore beside Redis 8.8's save and load
-bench-backup: redis
-	@go run ./bench backup -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BENCH)
-
-### bench-reshard measure placement and resharding beside Redis Cluster (about 9 minutes; RESHARD="-run move,redis")
-bench-reshard: redis
-	@go run ./bench reshard $(RESHARD) $(BENCH)
-
-### bench-watch measure leases and CHANGES beside etcd (about 7 minutes; WATCH="-run latency,events")
-bench-watch: etcd
-	@go run ./bench watch $(WATCH) $(BENCH)
-
-### bench-once  measure the cost of ONCE beside a script on Redis (about 12 minutes; ONCE="-soak 0")
-bench-once: redis
-	@go run ./bench once $(ONCE) $(BENCH)
-
-### bench-renewal measure lock renewals beside another build (about 2 minutes; RENEWAL="-before BINARY")
-bench-renewal:
-	@go run ./bench renewal $(RENEWAL) $(BENCH)
-
-### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi" or "-before BINARY")
-bench-crossgroup: redis integration/clients/node/node_modules/.package-lock.json
-	@go run ./bench crossgroup $(CROSSGROUP) $(BENCH)
-
-### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")
-bench-schedule: redis
-	@go run ./bench schedule $(SCHEDULE) $(BENCH)
-
-### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
-bench-throttle: redis
-	@go run ./bench throttle $(THROTTLE) $(BENCH)
-
-### bench-reads measure reads of whole collections beside Redis (about 3 minutes; READS="-run LRANGE")
-bench-reads: redis
-	@go run ./bench reads $(READS) $(BENCH)
-
-### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
-bench-dns: dns-tools
-	@go run ./bench dns $(DNS) $(BENCH)
-
-### bench-miniredis measure the test mode beside miniredis (about 2 minutes)
-bench-miniredis:
-	@go run ./bench miniredis $(BENCH)
 
 ### bench-python measure the Python client's CPU time beside redis-py (about 1 minute)
 bench-python: python-redis python-tools build
@@ -348,72 +314,10 @@ bench-micro:
 test-deps: redis deploy-tools monitoring-tools dns-tools python-redis python-tools nginx $(addsuffix /node_modules/.package-lock.json,client/node integration/clients/node $(WEB))
 
 # A failure is left for the tests that need these modules to report.
-%/node_modules/.package-lock.json: %/package.json
-	-@cd $(<D) && npm install --no-save --ignore-scripts --no-audit --no-fund
-
-# $(call conda-install,DIRECTORY,PROGRAM,PACKAGE) installs from conda-forge if micromamba is available.
-conda-install = dir="$(CACHE_DIR)/$(1)"; \
-	if command -v micromamba >/dev/null && [ ! -x "$$dir/bin/$(2)" ]; then \
-	  echo "installing $(3) into $$dir"; \
-	  rm -rf "$$dir"; \
-	  micromamba create -y -q -p "$$dir" --override-channels -c conda-forge $(3) >/dev/null || \
-	    { rm -rf "$$dir"; echo "$(3) could not be installed from conda-forge" >&2; }; \
-	fi
-
-deploy-tools:
-	@$(call conda-install,deploy-tools,actionlint,actionlint=1.7 goreleaser=2.11 kubernetes-helm=4.2 docker-compose=5.1)
-
-kubernetes:
-	@$(call conda-install,kubernetes,kubelet,kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 etcd=3.4 coredns=1.8)
-
-nginx:
-	@$(call conda-install,nginx,nginx,nginx=1.31 jq=1.8)
-
-# A recent redis-py, the tools that check and build client/python, and frameworks to run on it.
-# Debian has the oldest supported redis-py.
-python-tools:
-	@$(call conda-install,python,gunicorn,python=3.11 redis-py=7.4 pytest=9.1 ruff=0.16 mypy=2.3 griffe=2.0 flit-core=3.12 pip django=5.2 gevent=26.4 gunicorn=25.3 rq=2.4)
-
-# The fallback for Redis 7.4 is apt's Redis; if that is older, the replies that changed since
-# 7.0 are not compared. Package internal/redistest finds the others.
-redis-conda:
-	@$(call conda-install,redis-$(REDIS_VERSION),redis-server,redis-server=$(REDIS_VERSION))
-	@$(call conda-install,redis-7.2,redis-server,redis-server=7.2)
-	@$(call conda-install,redis-8.8,redis-server,redis-server=8.8)
-	@$(call conda-install,valkey-9,valkey-server,valkey-server=9.1)
+%/node_modules/.package-lock.json: %/package.json %/package-lock.json
+	-@cd $(<D) && npm ci --ignore-scripts --no-audit --no-fund
 
 ### redis       install Redis and Valkey for the comparison tests and benchmarks
-# Only the benchmarks use etcd. A failed install is just a warning here. The Debian packages
-# start a service on the default port, which is disabled to keep that port free.
-redis: PROGRAMS = redis-server redis-cli redis-benchmark
-redis: PACKAGES = redis-server redis-tools
-redis: SERVICE = redis-server
 redis: redis-conda
-etcd: PROGRAMS = etcd
-etcd: PACKAGES = etcd-server
-etcd: SERVICE = etcd
-monitoring-tools: PROGRAMS = prometheus promtool chromium
-monitoring-tools: PACKAGES = prometheus chromium
-monitoring-tools: SERVICE = prometheus
-dns-tools: PROGRAMS = dig haproxy dnsmasq unbound
-dns-tools: PACKAGES = bind9-dnsutils haproxy dnsmasq-base unbound
-dns-tools: SERVICE = haproxy unbound
-container-tools: PROGRAMS = podman runc /usr/lib/podman/aardvark-dns systemd-nspawn containerd /usr/lib/cni/bridge
-container-tools: PACKAGES = podman runc netavark aardvark-dns iptables systemd-container procps containerd containernetworking-plugins
-python-redis: PROGRAMS = /usr/bin/python3
-python-redis: PACKAGES = python3-redis python3-pytest python3-eventlet
-python-redis: FOUND = "$$program" -c 'import redis, pytest, eventlet' 2>/dev/null
-FOUND = command -v $$program >/dev/null
-redis etcd monitoring-tools dns-tools container-tools python-redis:
-	@missing=; for program in $(PROGRAMS); do \
-	  $(FOUND) || missing="$$missing $$program"; \
-	done; \
-	if [ -z "$$missing" ]; then exit 0; fi; \
-	sudo=; if [ "$$(id -u)" != 0 ]; then sudo="sudo -n"; fi; \
-	echo "installing $(PACKAGES)"; \
-	if command -v apt-get >/dev/null && $$sudo apt-get update -qq >/dev/null && \
-	  $$sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $(PACKAGES) >/dev/null; then \
-	  if [ -n "$(SERVICE)" ] && [ -d /run/systemd/system ]; then $$sudo systemctl disable --now $(SERVICE) >/dev/null 2>&1 || true; fi; \
-	else \
-	  echo "could not install$$missing (packages $(PACKAGES)); tests and benchmarks that need them will fail" >&2; \
-	fi
+$(INSTALLERS):
+	@CACHE_DIR='$(CACHE_DIR)' REDIS_VERSION=$(REDIS_VERSION) internal/tools/install.sh $@

@@ -14,6 +14,8 @@ import (
 
 const nodePackage = "../client/node"
 
+var nodeLibraries = []string{"bullmq", "socket.io", "socket.io-client", "@socket.io/redis-adapter"}
+
 var buildNodePackage = sync.OnceValue(func() (diag string) {
 	if diag := nodeModules() + installNodeModules(nodePackage); diag != "" {
 		return diag
@@ -37,8 +39,9 @@ func requireNodePackage(t *testing.T) string {
 }
 
 // unpackNodePackage returns a directory outside the checkout with the package's tests, its
-// tarball unpacked, the dependencies that it declares, and the oldest supported ioredis.
-func unpackNodePackage(t *testing.T) string {
+// tarball unpacked, the dependencies that it declares, and the ioredis that a project has installed under a name.
+// It also gets nodeLibraries and the programs that use them.
+func unpackNodePackage(t *testing.T, project, ioredis string) string {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -62,19 +65,23 @@ func unpackNodePackage(t *testing.T) string {
 	must(json.Unmarshal(text, &manifest))
 	_, err = os.Stat(filepath.Join(modules, "coordd", manifest.Types))
 	must(err)
-	link := func(name, installed string) {
+	link := func(name, project, installed string) {
 		must(os.MkdirAll(filepath.Dir(filepath.Join(modules, name)), 0o755))
-		must(os.Symlink(filepath.Join(moduleRoot(t), "client", "node", "node_modules", installed), filepath.Join(modules, name)))
+		must(os.Symlink(filepath.Join(moduleRoot(t), "integration", project, "node_modules", installed), filepath.Join(modules, name)))
 	}
-	link("ioredis", "ioredis5")
+	link("ioredis", project, ioredis)
 	for name := range manifest.Dependencies {
-		link(name, name)
+		link(name, nodePackage, name)
 	}
+	for _, name := range nodeLibraries {
+		link(name, nodePrograms, name)
+	}
+	mustRun(t, cluster.Spec{Path: "cp", Args: []string{"bullmq-failover.mjs", "rig.mjs", dir}, Dir: nodePrograms})
 	return dir
 }
 
 // installNodePackage follows the README in an empty directory, which so has the newest ioredis, and adds the tests.
-func installNodePackage(t *testing.T, more ...string) string {
+func installNodePackage(t *testing.T) string {
 	clone, dir := t.TempDir(), t.TempDir()
 	readme, err := os.ReadFile(filepath.Join(nodePackage, "README.md"))
 	if err != nil {
@@ -86,7 +93,7 @@ func installNodePackage(t *testing.T, more ...string) string {
 		tar -C "$ROOT/client/node" --exclude node_modules --exclude dist --exclude '*.tgz' -c . | tar -C "$CLONE/client/node" -x
 		cp -r "$CLONE/client/node/test" "$ROOT"/integration/clients/node/*.mjs .
 		npm init --yes
-		` + steps + "npm install " + strings.Join(more, " ")
+		` + steps + "npm install " + strings.Join(nodeLibraries, " ")
 	env := []string{"CLONE=" + clone, "ROOT=" + moduleRoot(t), "npm_config_audit=false"}
 	if out, diag, code, err := cluster.Run(cluster.Spec{Path: "sh", Args: []string{"-ec", script}, Dir: dir, Env: env}, "", 2*scriptWithin); err != nil || code != 0 {
 		t.Fatalf("the README's steps: exit code %d, %v\n%s%s", code, err, out, diag)
@@ -95,7 +102,7 @@ func installNodePackage(t *testing.T, more ...string) string {
 }
 
 // TestNodePackage runs the package's own tests on the oldest and the newest ioredis, the snippets of the manual,
-// and libraries through a node's death.
+// and libraries through a node's death. Only a release run takes newer versions than those of the lock files.
 func TestNodePackage(t *testing.T) {
 	slow(t)
 	t.Parallel()
@@ -112,8 +119,13 @@ func TestNodePackage(t *testing.T) {
 		return cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--ephemeral", "yes"}}).Nodes[0].Addr
 	}
 	env = append(env, "TEST_SCRATCH_NODES="+scratch()+","+scratch(), "TEST_TRANSCRIPTS="+filepath.Join(moduleRoot(t), "commands", "testdata"))
-	app := installNodePackage(t, "bullmq", "socket.io", "socket.io-client", "@socket.io/redis-adapter")
-	for name, dir := range map[string]string{"newest": app, "oldest": unpackNodePackage(t)} {
+	var app string
+	if cluster.IsReleaseRun() {
+		app = installNodePackage(t)
+	} else {
+		app = unpackNodePackage(t, nodePrograms, "ioredis")
+	}
+	for name, dir := range map[string]string{"newest": app, "oldest": unpackNodePackage(t, nodePackage, "ioredis5")} {
 		t.Run(name, func(t *testing.T) {
 			for _, program := range []string{"test/all.mjs", "test/transcripts.mjs"} {
 				t.Log(mustRun(t, cluster.Spec{Path: node, Args: []string{"--expose-gc", "--test-reporter=spec", program}, Dir: dir, Env: env}))

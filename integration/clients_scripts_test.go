@@ -31,10 +31,10 @@ func installNodeModules(dir string) (diag string) {
 	if _, err := os.Stat(filepath.Join(dir, "node_modules", ".package-lock.json")); err == nil {
 		return ""
 	}
-	npm := cluster.Spec{Name: "npm", Path: "npm", Args: []string{"install", "--no-save", "--ignore-scripts", "--no-audit", "--no-fund"}, Dir: dir}
+	npm := cluster.Spec{Name: "npm", Path: "npm", Args: []string{"ci", "--ignore-scripts", "--no-audit", "--no-fund"}, Dir: dir}
 	out, diag, code, err := cluster.Run(npm, "", 5*time.Minute)
 	if err != nil || code != 0 {
-		return "npm install failed: " + out + diag
+		return "npm ci failed: " + out + diag
 	}
 	return ""
 }

@@ -26,22 +26,24 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [check, lint-web, lint-python, vuln, test-all, race, fuzz-short]
+        target: [check, lint-web, lint-python, vuln, test, test-all, race, fuzz-short]
     steps:
       - run: mkdir "$COORDD_ARTIFACTS"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v4.2.2
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v5.5.0
         with:
           go-version-file: go.mod
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v4.4.0
         with:
-          node-version: 22
+          node-version: 22.20.0
       # make test-deps installs Redis, Valkey, Python and the deployment tools with micromamba.
       - if: matrix.target == 'test-all' || matrix.target == 'lint-python'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v2.0.5
+        with:
+          micromamba-version: 2.9.0-0
       # The disk fault tests mount a FUSE file system, which needs root.
       - if: matrix.target == 'test-all'
         run: sudo env "PATH=$PATH" "COORDD_ARTIFACTS=$COORDD_ARTIFACTS" make test-all 2>&1 | tee "$COORDD_ARTIFACTS/test-all.log"
@@ -51,7 +53,7 @@ jobs:
       - if: failure() || cancelled()
         run: sudo tar -czf artifacts.tar.gz -C "$COORDD_ARTIFACTS" .
       - if: failure() || cancelled()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v4.6.2
         with:
           name: ${{ matrix.target }}-${{ github.run_attempt }}
           path: artifacts.tar.gz
