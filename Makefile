@@ -29,12 +29,14 @@ REDIS_DIR = $(CACHE_DIR)/redis-$(REDIS_VERSION)
 export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/deploy-tools/bin:$(CACHE_DIR)/nginx/sbin:$(CACHE_DIR)/nginx/bin:/usr/sbin
 # The published benchmarks compare with Redis 7.2.
 bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(PATH)
-export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+USER_GOFLAGS := $(shell go env GOFLAGS)
+export GOFLAGS := $(filter-out -trimpath,$(USER_GOFLAGS)) -trimpath
 # Checks and tests spend most of their time compiling. They do without the server's profile and
 # debug information, and the compiler collects less garbage. Inlining go-redis would double the
 # cost of that library, and of each package that imports it.
-QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
-check lint platforms docs test test-all race simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
+QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' $(LESS_GC)
+LESS_GC = '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
+check lint platforms docs test-all race simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd bench/miniredis internal/tools/apidiff integration/clients/go internal/tools/gosec
@@ -45,8 +47,6 @@ PROCESS_PACKAGES = $$($(LIST_TESTED) | grep -E '$(STARTS_PROCESSES)')
 UNIT_PACKAGES = $$($(LIST_TESTED) | grep -Ev '$(STARTS_PROCESSES)')
 STARTS_PROCESSES = ^coordd/(integration|internal/testrig|examples|client)
 LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
-# The benchmarks, the sample programs and the test tools are left to "make test-all".
-test: LIST_TESTED += | awk '!/^coordd\/(bench|examples|integration\/|internal\/testrig)/ || /simulation$$/'
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
 
@@ -60,14 +60,6 @@ GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 # To cache a result, go test resolves every path that the tests opened. For the simulated
 # clusters of raftfsm, that takes minutes.
 test-all race: GO_TEST += -count=1
-
-# $(call run-tests,FLAGS) tests both sets of packages at once: one mostly computes while
-# the other mostly waits. It first puts the server into Go's build cache, where the tests
-# find it; otherwise both sets would compile the same packages at the same time.
-run-tests = go run -exec true ./cmd/coordd || exit; \
-	$(GO_TEST) $(1) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
-	$(GO_TEST) $(1) -p 2 -count=1 $(PROCESS_PACKAGES); process=$$?; \
-	wait $$unit && exit $$process
 
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
 	crossgroup schedule throttle reads dns miniredis)
@@ -139,16 +131,30 @@ docs:
 	@go test -count=1 -run '^TestReferencePage$$' ./server/internal/settings -update
 	@go test -count=1 -run '^TestReadmeFigures$$' ./server/internal/doctest -update
 
-### test        run the quick tests (go test -short); needs only Go
+### test        run quick tests of every package, and a failover of three real nodes; needs only Go
+# Compiling is most of the work. After "go install" it therefore uses the packages which that has
+# compiled, unless another target has filled the build cache too.
+INSTALL_GOFLAGS = $(USER_GOFLAGS) '-pgo=$(CURDIR)/cmd/coordd/default.pgo' $(LESS_GC)
+CHECK_GOFLAGS = $(USER_GOFLAGS) -trimpath $(QUICK_BUILD)
+if-cached = $(if $(filter false,$(shell GOFLAGS="$(1)" go list -f '{{.Stale}}' github.com/redis/go-redis/v9)),$(1))
+TEST_GOFLAGS = $(or $(call if-cached,$(CHECK_GOFLAGS)),$(call if-cached,$(INSTALL_GOFLAGS)),$(CHECK_GOFLAGS))
+# The benchmarks, the sample programs, the long suites and their tools are left to "make test-all".
+QUICK_PACKAGES = $$($(LIST_TESTED) | grep -Ev '^coordd/(bench|examples|integration/|internal/testrig)')
+# Tests often wait, so more packages run at once than there are cores.
 test:
-	@redis-server --version 2>/dev/null | grep -q '^Redis server v=7\.' || \
-	  echo 'Redis 7 not found: skipping the comparisons with it ("make redis" installs it)'
-	@$(call run-tests,-short)
+	@export GOFLAGS="$(TEST_GOFLAGS)" COORDD_NO_REDIS=1; \
+	go run -exec true ./cmd/coordd && \
+	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -exec "'$(CURDIR)/internal/tools/quick.sh'" $(QUICK_PACKAGES)
 
 ### test-all    run every test; installs Redis and client libraries, and needs root for disk faults
+# Both sets of packages run at once: one mostly computes while the other mostly waits. The server
+# first goes into Go's build cache, where the tests find it; otherwise both sets would compile it.
 test-all: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
-	@$(call run-tests)
+	@go run -exec true ./cmd/coordd
+	@$(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
+	$(GO_TEST) -p 2 $(PROCESS_PACKAGES); process=$$?; \
+	wait $$unit && exit $$process
 	@cd bench/etcd && $(GO_TEST) ./...
 
 # Fails if the disk fault tests cannot run here.

@@ -15,10 +15,14 @@ import (
 // interface, without persistence, and returns its address. It ends with the
 // test. Where none is installed the test fails, unless COORDD_NO_REDIS=1 says
 // that this is known: then ok is false, and the log says what was left out.
-// Under go test -short the same happens unless Redis 7 is installed.
+// Under go test -short the same happens with that variable, or without Redis 7.
 // args come first on its command line, such as the name of a config file.
 func StartRedis(t *testing.T, args ...string) (addr string, ok bool) {
 	t.Helper()
+	if redistest.Disabled() {
+		t.Log("NOT COMPARED with a real Redis: COORDD_NO_REDIS=1")
+		return "", false
+	}
 	if v := RedisVersion(); testing.Short() && !strings.HasPrefix(v, "7.") {
 		t.Log("NOT COMPARED with a real Redis: Redis 7 is not installed")
 		return "", false

@@ -45,6 +45,17 @@ func (s Server) Path() (string, error) {
 	return path, nil
 }
 
+// Disabled reports whether tests must leave any installed Redis alone, as in "make test".
+func Disabled() bool { return testing.Short() && os.Getenv("COORDD_NO_REDIS") == "1" }
+
+// SkipIfDisabled skips a test that needs one of Redis's programs, if Disabled says so.
+func SkipIfDisabled(t testing.TB) {
+	t.Helper()
+	if Disabled() {
+		t.Skip("needs Redis; run make test-all")
+	}
+}
+
 // Start runs a server as StartProgram does. A missing server fails the test, or skips
 // it under go test -short or if there is no micromamba to install it with.
 func Start(t testing.TB, s Server, args ...string) string {
@@ -63,6 +74,7 @@ func Start(t testing.TB, s Server, args ...string) string {
 // ends, and returns its address. args come first on its command line.
 func StartProgram(t testing.TB, program string, args ...string) string {
 	t.Helper()
+	SkipIfDisabled(t)
 	const attempts = 5 // another process may take the port first
 	for range attempts {
 		if addr := freeAddr(t); run(t, program, addr, args) {

@@ -44,7 +44,8 @@ func Build(root, dir string, flags ...string) (string, error) {
 // Unlike go build, go run keeps the executable in Go's build cache, keyed by source and
 // flags. So all test packages share one link step, and none gets a stale binary.
 func BuildProgram(root, program, binary string, flags ...string) error {
-	if testing.Testing() { // a profile would make it compile all packages a second time
+	// With another profile than the test has, it would compile all packages a second time.
+	if testing.Testing() && !strings.Contains(os.Getenv("GOFLAGS"), "-pgo=") {
 		flags = append([]string{"-pgo=off"}, flags...)
 	}
 	cmd := exec.Command("go", slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{program, binary})...)

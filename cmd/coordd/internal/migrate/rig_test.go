@@ -81,6 +81,7 @@ func (p *peer) export(target string) ([]byte, *rdb.Summary) {
 }
 
 func onPath(t *testing.T, program string) string {
+	redistest.SkipIfDisabled(t)
 	path, err := exec.LookPath(program)
 	if err != nil && testing.Short() {
 		t.Skip(err)
