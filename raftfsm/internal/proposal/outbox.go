@@ -305,6 +305,7 @@ func (s *slot) answer(reply []byte) {
 func (o *outbox) trim() {
 	n := 0
 	for n < len(o.slots) && o.slots[n].answered {
+		o.inFlight -= int(o.slots[n].inFlight) // it may have been resent after its reply
 		n++
 	}
 	clear(o.slots[:n])

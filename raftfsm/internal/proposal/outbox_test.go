@@ -222,3 +222,34 @@ func TestOutboxAcknowledgesLargeRepliesAtOnce(t *testing.T) {
 		})
 	}
 }
+
+// Replies can arrive in any order, and a resend can come between any two. If a command still
+// counted as in flight afterwards, an idle moment would look like a silent leader for good.
+func TestOutboxSendsAfterRepliesInAnyOrder(t *testing.T) {
+	for _, order := range [][]uint64{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
+		for resendAt := range order {
+			synctest.Test(t, func(t *testing.T) {
+				o, sink := newOutbox("n", 1), &recorder{}
+				o.retarget(sink)
+				propose := func() {
+					go o.propose(t.Context(), oneCmd("command"), nil)
+					synctest.Wait()
+				}
+				for range order {
+					propose()
+				}
+				for i, number := range order {
+					if i == resendAt {
+						o.retarget(sink)
+					}
+					o.resolve(1, number, oneCmd("reply"))
+				}
+				time.Sleep(2 * stalledAfter)
+				propose()
+				if sink.last(t).First != 4 {
+					t.Errorf("replies %v, with a resend after %d of them: the next command was not sent", order, resendAt)
+				}
+			})
+		}
+	}
+}
