@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -66,8 +65,9 @@ func (h *history) aimAtEach(names []string) {
 		names = h.aimedNames()
 	}
 	for i := 0; i < h.episodes && len(names) > 0 && h.goesOn(); i++ {
-		runs, e := h.planEpisode(), h.newEpisode(nil)
-		h.runEpisode(runs, func() {
+		plan, e := h.planEpisode(), h.newEpisode(nil)
+		plan.outages = true
+		h.runEpisode(plan, func() {
 			for len(names) > 0 && h.goesOn() {
 				name, victim := e.aim(names, 5*time.Second, e.between(50*time.Millisecond, 500*time.Millisecond))
 				if victim != nil {
@@ -128,7 +128,7 @@ func TestFaultAtEveryInternalCommand(t *testing.T) {
 			}
 			seed++
 			spec := fmt.Sprintf("seed=%d %s groups=3 sync-ms=1 %s aim-at-each=%s", seed, plainCluster, h.spec, strings.Join(left, ","))
-			result := runChild(t.Context(), os.Args[0], spec)
+			result := runChild(t, spec, "")
 			if result.err != nil {
 				t.Fatal(result)
 			}

@@ -154,8 +154,8 @@ func (h *history) watchRemovals() func(sim.Step) {
 	}
 }
 
-// checkFreshRead writes at another node, and requires a read at m to show that or to fail.
-func (e *episode) checkFreshRead(m *member) {
+// checkFreshRead writes at another node, calls written, and requires a read at m to show the write or to fail.
+func (e *episode) checkFreshRead(m *member, written func()) {
 	others, key := e.filter(func(other *member) bool { return other.serves && other != m }), fmt.Sprint("fresh:", e.Uint64())
 	if len(others) == 0 || e.reads == "stale" {
 		return
@@ -164,6 +164,7 @@ func (e *episode) checkFreshRead(m *member) {
 		if reply, err := others[0].node.Try("SET", key, "1"); err != nil || reply.IsError() {
 			return
 		}
+		written()
 		if reply, err := m.node.Try("GET", key); err == nil && reply.Kind == resp.NullKind {
 			e.fail("stale read: %v misses a write that %v has acknowledged", m, others[0])
 		}
@@ -231,7 +232,7 @@ func (h *history) writeBallast() {
 }
 
 func (h *history) checkBallast(at *member) {
-	for i := 0; i < ballast.Keys && !h.has("cache"); i++ { // which evicts it
+	for i := 0; i < ballast.Keys && !h.evicts(); i++ {
 		key, value := ballastEntry(i)
 		if reply, ok := h.insist(at, "SET", key, value, "GET"); ok && reply.Str != value { // a write, for stale reads
 			h.fail("lost write: %s has %d of its %d bytes", key, len(reply.Str), len(value))
@@ -240,11 +241,27 @@ func (h *history) checkBallast(at *member) {
 	}
 }
 
-// checkData requires the ballast to be whole, and the replicas of each group to be equal.
+// idleTime is longer than the silence after which a node sends its leader nothing more.
+const idleTime = 4 * time.Second
+
+// checkWritesAfterIdling finds what a fault has left behind and steady traffic has hidden.
+func (h *history) checkWritesAfterIdling() {
+	time.Sleep(idleTime)
+	for _, m := range h.members() {
+		for _, key := range keysOfGroups(6) {
+			if reply, err := m.node.Try("DEL", key); err != nil || reply.IsError() {
+				h.fail("after idling: DEL %s at %v: %v%s", key, m, err, reply.Str)
+			}
+		}
+	}
+}
+
+// checkData requires the ballast to be whole, the replicas of each group to be equal, and an idle cluster to serve.
 func (h *history) checkData() {
 	h.checkBallast(nil)
 	h.load.Hold()
 	defer h.load.Release()
+	h.checkWritesAfterIdling()
 	h.await(recoveryLimit, "equal replicas", func() error {
 		members := h.members()
 		report, err := members[0].node.Report()

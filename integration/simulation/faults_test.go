@@ -1,26 +1,24 @@
 package simulation
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
 	"coordd/internal/simnet"
-	"coordd/resp"
 	"coordd/store"
 )
 
 func faults() []action {
-	return []action{
+	return append([]action{
 		{"kill", 3, func(e *episode) func() { return e.onOne(e.kill) }},
 		{"power-loss", 2, func(e *episode) func() { return e.onOne(e.powerOff) }},
 		{"pause", 3, func(e *episode) func() { return e.onOne(e.pause) }},
 		{"isolate", 2, func(e *episode) func() { return e.onOne(e.isolate) }},
 		{"firewall", 2, func(e *episode) func() { return e.onOne(e.firewall) }},
+		{"brief-firewall", 2, func(e *episode) func() { return e.onOne(e.briefFirewall) }},
 		{"one-way", 2, func(e *episode) func() { return e.onOne(e.cutOneWay) }},
 		{"outage", 4, (*episode).outage},
 		{"group-outage", 5, (*episode).groupOutage},
@@ -35,10 +33,7 @@ func faults() []action {
 		{"broken-connections", 2, (*episode).breakConnections},
 		{"half-open", 1, (*episode).halfOpen},
 		{"clock-step", 2, (*episode).stepClocks},
-		{"slow-command", 2, (*episode).slowCommand},
-		{"slow-reader", 1, (*episode).slowReader},
-		{"careless-client", 1, (*episode).carelessClient},
-	}
+	}, clientFaults()...)
 }
 
 func (e *episode) between(least, most time.Duration) time.Duration {
@@ -157,9 +152,23 @@ func (e *episode) cutOff(side []*member) func() {
 	return e.cut("partition", side, func(from, to *sim.Machine) bool { return inside(from) != inside(to) })
 }
 
-// firewall resets a node's connections and refuses new ones. The others take that for a crash and elect
-// a leader at once, while the node still believes that it leads.
 func (e *episode) firewall(m *member) func() {
+	heal := e.refuse(m)
+	e.checkFreshRead(m, func() {})
+	return heal
+}
+
+// briefFirewall ends as soon as the others have acknowledged a write. The node can then reach voters
+// that have moved on to a later term, before it has heard of that term.
+func (e *episode) briefFirewall(m *member) func() {
+	heal := sync.OnceFunc(e.refuse(m))
+	e.checkFreshRead(m, heal)
+	return heal
+}
+
+// refuse resets a node's connections and refuses new ones. The others take that for a crash and elect
+// a leader at once, while the node still believes that it leads.
+func (e *episode) refuse(m *member) func() {
 	e.sim.Logf("firewall: %v", m)
 	heal := e.hurt(false, m)
 	var routes [][2]string
@@ -170,7 +179,6 @@ func (e *episode) firewall(m *member) func() {
 		e.sim.Net.SetRefused(r[0], r[1], true)
 		resetAll(e.sim.Net.Conns(r[0], r[1]))
 	}
-	e.checkFreshRead(m)
 	return func() {
 		e.sim.Logf("end of firewall: %v", m)
 		for _, r := range routes {
@@ -236,7 +244,7 @@ func (e *episode) outage() func() {
 		return nil
 	}
 	d := e.outageDuration()
-	if !e.isFixed() || !e.hasVersion(store.FeatureV2) || d < outageLockTTL || e.has("cache") {
+	if !e.isFixed() || !e.hasVersion(store.FeatureV2) || d < outageLockTTL || e.evicts() {
 		return func() { e.takeAway(nodes, d) }
 	}
 	return func() {
@@ -379,13 +387,17 @@ func (e *episode) breakConnections() func() {
 	}
 }
 
+// peerTimeout is how long a node waits for any answer on a connection, before it opens another.
+const peerTimeout = 5 * time.Second
+
 // halfOpen silences a node's connections to its clients and to one peer. New connections work.
 func (e *episode) halfOpen() func() {
 	return e.onOne(func(m *member) func() {
 		peer := e.anyMember()
 		e.sim.Logf("half-open connections: %v to its clients and %v", m, peer)
 		heal := e.hurtAll() // a node learns of it only by a timeout, and may hold keys until then
-		relink := e.load.Clock.CutLink()
+		relink := sync.OnceFunc(e.load.Clock.CutLink())
+		time.AfterFunc(peerTimeout, relink)
 		conns := slices.Concat(e.sim.ClientConns(m.Machine), e.sim.Net.Conns(m.Host(), peer.Host()))
 		for _, conn := range conns {
 			conn.Silence()
@@ -423,67 +435,5 @@ func (h *history) excuseClocks() {
 	if h.locked(func() { wrong = h.wrongClocks }); wrong && h.tracker.QuorumLost() {
 		end := h.load.Clock.Disturb(h.tracker.LastHealthy())
 		h.atEnd(func() { end(10 * time.Second) })
-	}
-}
-
-// slowCommand stalls one group for less than the request timeout.
-func (e *episode) slowCommand() func() {
-	if !e.hasVersion(store.FeatureV4) {
-		return nil
-	}
-	return func() {
-		d, key := e.between(300*time.Millisecond, 6*time.Second), fmt.Sprint("slow:", e.IntN(100))
-		e.sim.Logf("slow command: %v on %s", d, key)
-		resume := e.load.Clock.PauseLeases()
-		reply, err := e.anyMember().node.Try("EVAL", "return redis.call('SET', KEYS[1], #ARGV[1])", "1", key, sim.Slow(d))
-		if err != nil || reply.IsError() { // it may still be running
-			e.atEnd(resume)
-		} else {
-			resume()
-		}
-	}
-}
-
-// slowReader asks for more than the socket buffers hold, and reads it late. The replies must keep their order.
-func (e *episode) slowReader() func() {
-	return func() {
-		m, key := e.anyMember(), fmt.Sprint("reader:", e.Uint64())
-		e.sim.Logf("slow reader: %v", m)
-		c, err := m.node.Connect()
-		if err != nil {
-			return
-		}
-		defer c.Close()
-		const rounds = 20
-		request := resp.AppendCommand(nil, "SET", key, strings.Repeat("x", 100_000), "PX", "600000")
-		for range rounds {
-			request = resp.AppendCommand(resp.AppendCommand(request, "APPEND", key, "y"), "GETEX", key)
-		}
-		_ = c.Write(request) // Receive fails then
-		time.Sleep(e.duration())
-		for i := range 1 + 2*rounds {
-			reply, err := c.Receive()
-			if err != nil || reply.IsError() {
-				return
-			}
-			if i > 0 && i%2 == 0 && e.has("cache") && !strings.HasPrefix(reply.Str, "x") {
-				return // the key was evicted
-			}
-			if want := 100_000 + i/2; i > 0 && i%2 == 0 && len(reply.Str) != want {
-				e.fail("slow reader: reply %d has %d bytes, want %d", i, len(reply.Str), want)
-				return
-			}
-		}
-	}
-}
-
-func (e *episode) carelessClient() func() {
-	if !e.hasVersion(store.FeatureV4) {
-		return nil
-	}
-	return func() {
-		m := e.anyMember()
-		e.sim.Logf("careless client: %v", m)
-		e.last(e.between(time.Second, 3*time.Second), e.load.Careless(m.index, 1_000_000))
 	}
 }

@@ -2,12 +2,13 @@ package simulation
 
 import (
 	"cmp"
-	"context"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,11 +20,12 @@ import (
 // These begin the lines by which a history reports to its parent.
 const (
 	failurePrefix = "failure: "
+	knownPrefix   = "known failure: "
 	missedPrefix  = "not hit: "
 )
 
 // plainCluster fixes the choices of a history that is meant to be quick.
-const plainCluster = "nodes=3 replicas=0 version=latest reads=quorum leave-on-shutdown=no remove-dead-after=no"
+const plainCluster = "nodes=3 replicas=0 version=latest reads=quorum leave-on-shutdown=no remove-dead-after=no small-thresholds=no"
 
 // childResult is how a history has ended.
 type childResult struct {
@@ -33,12 +35,27 @@ type childResult struct {
 
 // runChild runs a history in a process of its own, so that a panic or a deadlock ends only that one.
 // It gets one thread, which is faster, and makes it more likely that a seed repeats its failure.
-func runChild(ctx context.Context, binary, spec string, env ...string) childResult {
-	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestHistory$", "-test.timeout=20m")
+// bug names a planted bug, or is empty.
+func runChild(t *testing.T, spec, bug string) childResult {
+	s, err := newShape(spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	binary := os.Args[0]
+	if bug != "" || s.smallThresholds {
+		binary = patched.binary(t, "integration/simulation")
+	}
+	cmd := exec.CommandContext(t.Context(), binary, "-test.run=^TestHistory$", "-test.timeout=20m")
 	if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" && binary == os.Args[0] {
 		cmd.Args = append(cmd.Args, "-test.gocoverdir="+dir)
 	}
-	cmd.Env = append(append(os.Environ(), "GOMAXPROCS=1", "GOGC=400", historyVariable+"="+spec), env...)
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400", historyVariable+"="+spec)
+	if s.smallThresholds {
+		cmd.Env = append(cmd.Env, smallVariable+"=1")
+	}
+	if bug != "" {
+		cmd.Env = append(cmd.Env, plantedVariable+"="+bug, "COORDD_ARTIFACTS="+t.TempDir())
+	}
 	out, err := cmd.CombinedOutput()
 	return childResult{spec, string(out), err}
 }
@@ -64,40 +81,63 @@ func environmentNumber(t *testing.T, name string, fallback float64) float64 {
 	return n
 }
 
-// TestHistories runs random histories: a fixed number, or for COORDD_SIMULATE_MINUTES.
+// TestHistories runs random histories: enough for every workload, or for COORDD_SIMULATE_MINUTES.
 func TestHistories(t *testing.T) {
 	t.Parallel()
 	first := uint64(environmentNumber(t, "COORDD_SEED", float64(time.Now().Unix()*1000)))
-	count, workers := uint64(8), 1
-	if testing.Short() {
-		count = 2
-	}
 	minutes := environmentNumber(t, "COORDD_SIMULATE_MINUTES", 0)
-	if minutes > 0 {
-		count, workers = 0, runtime.GOMAXPROCS(0)
-	}
-	end := time.Now().Add(time.Duration(minutes * float64(time.Minute)))
 	fixed := os.Getenv(historyVariable)
-	if strings.Contains(fixed, "seed=") {
-		count, end, workers = 1, time.Time{}, 1
-	}
-
 	var started atomic.Uint64
-	var running sync.WaitGroup
-	var done atomic.Int64
-	for range workers {
-		running.Go(func() {
-			for n := started.Add(1); n <= count || time.Now().Before(end); n = started.Add(1) {
-				result := runChild(t.Context(), os.Args[0], strings.TrimSpace(fmt.Sprint("seed=", first+n-1, " ", fixed)))
-				if result.err != nil {
-					t.Error(result)
-				} else if count == 1 {
-					t.Log(result.output)
-				}
-				done.Add(1)
-			}
-		})
+	run := func(choices string) childResult {
+		spec := fmt.Sprintf("seed=%d %s %s", first+started.Add(1)-1, choices, fixed)
+		result := runChild(t, strings.Join(strings.Fields(spec), " "), "")
+		if result.err != nil {
+			t.Error(result)
+		}
+		return result
 	}
-	running.Wait()
-	t.Logf("%d histories from seed %d on", done.Load(), first)
+	switch {
+	case strings.Contains(fixed, "seed="):
+		if result := run(""); result.err == nil {
+			t.Log(result.output)
+		}
+		return
+	case minutes > 0:
+		end := time.Now().Add(time.Duration(minutes * float64(time.Minute)))
+		var workers sync.WaitGroup
+		for range runtime.GOMAXPROCS(0) {
+			workers.Go(func() {
+				for time.Now().Before(end) {
+					run("")
+				}
+			})
+		}
+		workers.Wait()
+	case testing.Short():
+		for range 2 {
+			run("small-thresholds=no") // which would compile the server again
+		}
+	default:
+		for _, choices := range dealWorkloads(first) {
+			run(choices)
+		}
+	}
+	t.Logf("%d histories from seed %d on", started.Load(), first)
+}
+
+// dealWorkloads returns the choices of histories that run each workload once.
+func dealWorkloads(seed uint64) (histories []string) {
+	var together []string
+	for _, w := range historyWorkloads() {
+		if w.alone {
+			histories = append(histories, "nodes=3 workloads="+w.name)
+		} else {
+			together = append(together, w.name)
+		}
+	}
+	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(together), func(i, j int) { together[i], together[j] = together[j], together[i] })
+	for names := range slices.Chunk(together, 4) {
+		histories = append(histories, "workloads="+strings.Join(names, ","))
+	}
+	return histories
 }

@@ -1,8 +1,10 @@
 package simulation
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,13 +56,13 @@ func (h *history) locked(f func()) {
 	f()
 }
 
-// dialMember keeps clients from a new node until it is known to be in the right cluster.
-func (h *history) dialMember(addr string) (*cluster.Client, error) {
+// dialServing keeps clients from a new node until it is known to be in the right cluster.
+func (h *history) dialServing(ctx context.Context, network, addr string) (net.Conn, error) {
 	host, _, _ := strings.Cut(addr, ":")
 	if len(h.filter(func(m *member) bool { return !m.serves && strings.HasPrefix(m.node.Addr, host+":") })) > 0 {
-		return nil, errors.New("the node is not in service")
+		return nil, &net.OpError{Op: "dial", Net: network, Err: errors.New("the node is not in service")}
 	}
-	return h.sim.Dial(addr)
+	return h.sim.DialContext(ctx, network, addr)
 }
 
 // claim reserves the processes of all those nodes until the end of the episode at the latest, or of none.

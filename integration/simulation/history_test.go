@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9/logging"
+
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
 	"coordd/internal/testrig/cluster"
@@ -28,10 +30,14 @@ func TestHistory(t *testing.T) {
 		t.Skipf("set %s, for example to seed=1", historyVariable)
 	}
 	s, err := newShape(spec)
+	if err == nil {
+		err = s.checkThresholds()
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	fmt.Println(s) // at once, in case the process dies
+	logging.Disable() // go-redis reports every failed dial
+	fmt.Println(s)    // at once, in case the process dies
 	sim.Run(t, cluster.Options{Nodes: s.nodes + spareMachines}, func(t *testing.T, c *sim.Cluster) {
 		h := &history{shape: s, t: t, sim: c}
 		h.run()
@@ -56,7 +62,8 @@ type history struct {
 	mu             sync.Mutex // guards all below, and the state of the members
 	clusterID      string
 	failures       []string
-	clientFailures int // how many of the clients' failures were found before stopped was set
+	actions        []string // all that have been planned
+	clientFailures int      // how many of the clients' failures were found before stopped was set
 	featureVersion int
 	replicaCount   int
 	wrongClocks    bool     // in this episode
@@ -74,14 +81,34 @@ func (h *history) run() {
 	time.Sleep(time.Second)
 	if names := h.list("aim-at-each"); len(names) > 0 {
 		h.aimAtEach(names)
-		return
+	} else {
+		h.runEpisodes()
 	}
+	if h.goesOn() {
+		h.runWithoutFaults()
+	}
+}
+
+func (h *history) runEpisodes() {
 	for range h.episodes {
 		rate := h.rate()
-		if h.runEpisode(h.planEpisode()); !h.goesOn() {
+		h.runEpisode(h.planEpisode())
+		if !h.goesOn() {
 			return
 		}
 		h.checkRate(rate)
+	}
+}
+
+// runWithoutFaults ends a history with a time in which every workload runs, and nothing is excused.
+func (h *history) runWithoutFaults() {
+	waitsForVersion := func(w historyWorkload) bool { return h.has(w.name) && !h.hasVersion(w.version) }
+	if slices.ContainsFunc(historyWorkloads(), waitsForVersion) {
+		h.runEpisode(episodePlan{runs: []func(){h.newEpisode(nil).raiseVersion()}})
+	}
+	time.Sleep(2*time.Second + h.load.ThinkTime)
+	if h.has("read-cost") {
+		h.checkReadCost()
 	}
 }
 
@@ -93,8 +120,11 @@ func (h *history) startCluster() {
 	for i, n := range h.sim.Nodes {
 		h.all, addrs = append(h.all, &member{Machine: sim.MachineOf(n), node: n, index: i, used: i < h.nodes}), append(addrs, n.Addr)
 	}
-	var kinds []load.Kind
-	if !h.has("deadlines") {
+	kinds := []load.Kind{}
+	switch {
+	case h.has("deadlines"):
+		kinds = nil // all
+	case h.has("keys"):
 		kinds = append(load.Lasting(), load.Locks())
 	}
 	h.load = load.New(h.t, h.seed, kinds, addrs...)
@@ -112,11 +142,14 @@ func (h *history) startCluster() {
 
 func (h *history) startClients() {
 	w := h.load
-	w.Dial, w.StaleReads, w.Evicts = h.dialMember, h.reads == "stale", h.has("cache")
+	w.StaleReads, w.Evicts = h.reads == "stale", h.evicts()
+	w.Dialer = h.dialServing
+	w.Pauses = h.has("scenarios")
+	w.ShortHistory = h.shortHistory()
 	// Most crews have clients for each node, and each replica spends CPU time on their writes.
 	w.ThinkTime = time.Duration(len(h.all)*max(3, cmp.Or(h.replicas, h.nodes))) * 20 * time.Millisecond
 	w.CheckWith(h.sim.Outside)
-	w.LogFaults(h.sim.Logf)
+	w.FilterFaults(h.isNew)
 	w.ForShards()
 	if w.PerNode = 0; h.has("keys") || h.has("deadlines") {
 		w.PerNode = 3
@@ -161,7 +194,13 @@ func (h *history) newEpisode(planned []string) *episode {
 	return &episode{h, rand.New(rand.NewPCG(h.seed, h.rand.Uint64())), planned}
 }
 
-func (h *history) planEpisode() (runs []func()) {
+// An episodePlan has the actions of one episode.
+type episodePlan struct {
+	runs    []func()
+	outages bool // some may keep a group from serving
+}
+
+func (h *history) planEpisode() (plan episodePlan) {
 	var planned []string
 	add := func(from []action) {
 		var bag []action
@@ -172,7 +211,9 @@ func (h *history) planEpisode() (runs []func()) {
 		}
 		for _, i := range h.rand.Perm(len(bag)) {
 			if run := bag[i].plan(h.newEpisode(planned)); run != nil {
-				planned, runs = append(planned, bag[i].name), append(runs, run)
+				planned = append(planned, bag[i].name)
+				plan.runs = append(plan.runs, run)
+				plan.outages = plan.outages || !slices.ContainsFunc(clientFaults(), func(a action) bool { return a.name == bag[i].name })
 				return
 			}
 		}
@@ -188,18 +229,22 @@ func (h *history) planEpisode() (runs []func()) {
 		add(slices.Concat(faults(), operations()))
 	}
 	h.sim.Logf("episode: %v", planned)
-	return runs
+	h.locked(func() { h.actions = append(h.actions, planned...) })
+	return plan
 }
 
-// runEpisode starts each of runs after a random delay, and the others at once.
-func (h *history) runEpisode(runs []func(), atOnce ...func()) {
+// runEpisode starts each action of the plan after a random delay, and the others at once.
+func (h *history) runEpisode(plan episodePlan, atOnce ...func()) {
 	calm := h.load.Board.Disturb()
 	defer calm()
+	if plan.outages {
+		defer h.load.ProbeOutages()()
+	}
 	var running sync.WaitGroup
 	for _, run := range atOnce {
 		running.Go(run)
 	}
-	for _, run := range runs {
+	for _, run := range plan.runs {
 		delay := time.Duration(h.rand.Int64N(int64(1500 * time.Millisecond)))
 		running.Go(func() {
 			time.Sleep(delay)
@@ -212,15 +257,27 @@ func (h *history) runEpisode(runs []func(), atOnce ...func()) {
 	}
 }
 
+// isNew logs the report of a checker, and reports whether it is none of the known failures.
+func (h *history) isNew(report string) bool {
+	var known string
+	h.locked(func() { known = knownAs(report, slices.Concat(h.text, h.actions)) })
+	if known != "" {
+		fmt.Printf("%s%s: %.300s\n", knownPrefix, known, report)
+		return false
+	}
+	h.sim.Logf("FAILURE: %.300s", report)
+	return true
+}
+
 // fail records a broken guarantee.
 func (h *history) fail(format string, args ...any) {
-	if h.stopped.Load() {
+	report := fmt.Sprintf(format, args...)
+	if h.stopped.Load() || !h.isNew(report) {
 		return
 	}
-	h.sim.Logf("FAILURE: "+format, args...)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.failures = append(h.failures, fmt.Sprintf(format, args...))
+	h.failures = append(h.failures, report)
 }
 
 // abort is fail for a cluster that is beyond use. What goes wrong afterwards is not reported.
@@ -248,6 +305,11 @@ func (h *history) finish() {
 		h.checkData()
 	}
 	verdict := h.load.Finish()
+	for name, count := range verdict.Judged {
+		if count == 0 && h.goesOn() {
+			h.fail("nothing checked: no %s", name)
+		}
+	}
 	failures := h.allFailures()
 	h.stopped.Store(true)
 	h.recoveries.Wait()

@@ -36,6 +36,7 @@ func operationsOnMembers() []action {
 		{"remove", 2, (*episode).remove},
 		{"replace", 2, (*episode).replace},
 		{"leave", 4, (*episode).leave},
+		{"leave-in-outage", 2, (*episode).leaveInOutage},
 		{"new-addresses", 2, (*episode).changeAddresses},
 		{"replicas", 1, (*episode).changeReplicas},
 	}
@@ -190,20 +191,40 @@ func (e *episode) leave() func() {
 		return nil
 	}
 	return func() {
-		e.add(spare, func() {
-			e.sim.Logf("leave: %v", m)
-			defer e.hurt(true, m)()
-			e.markLeaving(m)
-			logged := len(m.Log())
-			err := m.Stop(operationLimit)
-			if !strings.Contains(m.Log()[logged:], "without having left") {
-				return
-			}
-			if err == nil {
-				e.fail("needed after its exit: %v reported success, although it has not left the cluster", m)
-			}
-			e.start(m)
-		})
+		e.add(spare, func() { e.checkLeaves(m) })
+	}
+}
+
+// leaveInOutage stops a node just before all others are away for a while, as when one deployment
+// both shrinks and restarts a cluster.
+func (e *episode) leaveInOutage() func() {
+	nodes := e.shuffled()
+	if !e.leaveOnShutdown || len(e.planned) > 0 || len(nodes) <= 3 || !e.claim(nodes...) {
+		return nil
+	}
+	e.planned = []string{"leave-in-outage"} // tells takeAway that the voters change
+	return func() {
+		var leaving sync.WaitGroup
+		defer leaving.Wait()
+		leaving.Go(func() { e.checkLeaves(nodes[0]) })
+		time.Sleep(e.between(0, 10*time.Millisecond))
+		e.takeAway(nodes[1:], e.aroundTimeout())
+	}
+}
+
+// checkLeaves stops a node, which must exit, and only once it has left the cluster.
+func (e *episode) checkLeaves(m *member) {
+	e.sim.Logf("leave: %v", m)
+	defer e.hurt(true, m)()
+	e.markLeaving(m)
+	logged := len(m.Log())
+	err := m.Stop(operationLimit)
+	switch {
+	case m.Running():
+		e.abort("leaver: %v", err)
+	case strings.Contains(m.Log()[logged:], "without having left"):
+		e.fail("leaver: %v has exited while the cluster needs it, with the error %v", m, err)
+		e.start(m)
 	}
 }
 

@@ -71,7 +71,7 @@ var plantedBugs = []plantedBug{
 		{File: "commands/crossgroup/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "if !PLANTED { m.tx.Hold(key) }\n"},
 	}},
 	// A voter confirms a read although it is in another term.
-	{"read-ignores-term", byTest("raftfsm/internal/readindex", "TestReadNeedsAMajorityInTheLeadersTerm"), []build.Edit{
+	{"read-ignores-term", byHistories("groups=1 workloads=keys actions=brief-firewall"), []build.Edit{
 		{File: "raftfsm/internal/readindex/confirm.go", Old: "term == cl.point.term &&", New: "(PLANTED || term == cl.point.term) &&"},
 	}},
 	// With an even number of voters, half of them answer reads without a majority.
@@ -99,7 +99,7 @@ var plantedBugs = []plantedBug{
 			New: "if PLANTED || g.cluster.cfg.KeepsSlots(ctx, g.id) {"},
 	}},
 	// Locks expire 5 s late.
-	{"late-lock-expiry", byTest("integration/simulation", "TestLockExpiresOnTimeInAnIdleCluster"), []build.Edit{
+	{"late-lock-expiry", byHistories("groups=1 workloads=deadlines episodes=1"), []build.Edit{
 		{File: "commands/internal/coordination/lock/request.go", Old: "core.HoldExpiry(tx, r.ttlMillis)",
 			New: "core.HoldExpiry(tx, r.ttlMillis+map[bool]int64{true: 5000}[PLANTED && r.ttlMillis > 0])"},
 	}},
@@ -112,12 +112,12 @@ var plantedBugs = []plantedBug{
 		{File: "commands/view_expiry.go", Old: "next > first ||", New: "next > first || PLANTED && next == first ||"},
 	}},
 	// A queued command runs after its permission was revoked.
-	{"no-second-acl-check", byTest("commands/session", "TestRulesAreCheckedWithinAPipeline"), []build.Edit{
+	{"no-second-acl-check", byHistories("groups=1 workloads=revocations episodes=1"), []build.Edit{
 		{File: "commands/session/checks.go", Old: "if o.rules == rules || o.has().acknowledges {",
 			New: "if PLANTED || o.rules == rules || o.has().acknowledges {"},
 	}},
 	// Later commands of a pipeline run although an earlier one failed.
-	{"pipeline-continues", byTest("commands/session", "TestDeferredBatchIsSentAgainUntilTheTimeout"), []build.Edit{
+	{"pipeline-continues", byHistories("groups=1 workloads=jobs actions=outage episodes=6"), []build.Edit{
 		{File: "commands/session/queue.go", Old: "q.fail(o.groups, o.err)", New: "if !PLANTED { q.fail(o.groups, o.err) }"},
 	}},
 	// A queued transaction adds data to a group that has become full.

@@ -26,18 +26,14 @@ type detector struct {
 	test    string // the full name of a test or subtest; empty for histories
 }
 
-func byHistories(spec string) detector { return detector{pkg: "integration/simulation", history: spec} }
+func byHistories(spec string) detector { return detector{history: spec} }
 
 func byTest(pkg, name string) detector { return detector{pkg: pkg, test: name} }
 
 func TestPlantedBugsAreCaught(t *testing.T) {
-	b := plantedBuild{
-		root:    build.Current(t).Root,
-		overlay: plantedOverlay(t), // which checks that the edits still apply
-		dir:     t.TempDir(),
-	}
+	writeOverlay(t)
 	for _, bug := range plantedBugs {
-		if bug.caught.test != "" && !b.declaresTest(t, bug.caught) {
+		if bug.caught.test != "" && !declaresTest(t, bug.caught) {
 			t.Errorf("%s: %s has no %s", bug.name, bug.caught.pkg, bug.caught.test)
 		}
 	}
@@ -49,9 +45,9 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 		t.Run(bug.name, func(t *testing.T) {
 			switch {
 			case bug.caught.test == "":
-				b.requireFailingHistory(t, bug)
+				requireFailingHistory(t, bug)
 			case cluster.IsReleaseRun():
-				b.requireFailingTest(t, bug)
+				requireFailingTest(t, bug)
 			default:
 				t.Skip("set COORDD_RELEASE=1 to run the rows that name a test")
 			}
@@ -59,8 +55,7 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 	}
 }
 
-// plantedOverlay returns the argument of go build -overlay for a source tree with all the bugs.
-func plantedOverlay(t *testing.T) string {
+func plantedPatch() build.Patch {
 	patch := build.Patch{Files: map[string]string{"raftfsm/internal/storage/later.go": plantedStorage}}
 	for _, bug := range plantedBugs {
 		for _, e := range bug.edits {
@@ -70,24 +65,13 @@ func plantedOverlay(t *testing.T) string {
 			patch.Files[dir+"/planted.go"] = fmt.Sprintf("package %s\nimport \"os\"\nvar plantedBug = os.Getenv(%q)\n", path.Base(dir), plantedVariable)
 		}
 	}
-	overlay, err := build.WriteOverlay(build.Current(t).Root, t.TempDir(), patch)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return overlay
-}
-
-// plantedBuild compiles and runs tests with all the bugs built in.
-type plantedBuild struct {
-	root    string // of the module
-	overlay string
-	dir     string // for the binaries
+	return patch
 }
 
 // declaresTest looks for a detector's test function in the source, which needs no compilation.
-func (b plantedBuild) declaresTest(t *testing.T, d detector) bool {
+func declaresTest(t *testing.T, d detector) bool {
 	function, _, _ := strings.Cut(d.test, "/")
-	files, err := filepath.Glob(filepath.Join(b.root, d.pkg, "*_test.go"))
+	files, err := filepath.Glob(filepath.Join(build.Current(t).Root, d.pkg, "*_test.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,25 +87,10 @@ func (b plantedBuild) declaresTest(t *testing.T, d detector) bool {
 	return false
 }
 
-// binary returns the test binary of a package, which it compiles on first use.
-func (b plantedBuild) binary(t *testing.T, pkg string) string {
-	binary := filepath.Join(b.dir, strings.ReplaceAll(pkg, "/", "_")+".test")
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", b.overlay, "-o", binary, "./"+pkg)
-	cmd.Dir = b.root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("compiling %s: %v\n%s", pkg, err, out)
-	}
-	return binary
-}
-
-func (b plantedBuild) requireFailingHistory(t *testing.T, bug plantedBug) {
-	binary := b.binary(t, bug.caught.pkg)
+func requireFailingHistory(t *testing.T, bug plantedBug) {
 	for seed := 1; seed <= plantedHistories; seed++ {
 		spec := fmt.Sprintf("seed=%d %s %s", seed, plainCluster, bug.caught.history)
-		result := runChild(t.Context(), binary, spec, plantedVariable+"="+bug.name, "COORDD_ARTIFACTS="+t.TempDir())
+		result := runChild(t, spec, bug.name)
 		if failures := result.lines(failurePrefix); len(failures) > 0 {
 			t.Logf("history %d found it: %.200s", seed, failures[0])
 			return
@@ -135,23 +104,23 @@ func (b plantedBuild) requireFailingHistory(t *testing.T, bug plantedBug) {
 
 // requireFailingTest checks that the bug's test passes without it and fails with it. The exit status
 // would not tell a pass from a test that never ran, or a failure from a binary that cannot start.
-func (b plantedBuild) requireFailingTest(t *testing.T, bug plantedBug) {
+func requireFailingTest(t *testing.T, bug plantedBug) {
 	name := bug.caught.test
-	out, err := b.runTest(t, bug.caught, "")
+	out, err := runTest(t, bug.caught, "")
 	if err != nil || !strings.Contains(out, "--- PASS: "+name+" (") {
 		t.Fatalf("%s does not pass without the bug (error: %v):\n%s", name, err, out)
 	}
-	out, err = b.runTest(t, bug.caught, bug.name)
+	out, err = runTest(t, bug.caught, bug.name)
 	if !strings.Contains(out, "--- FAIL: "+name+" (") {
 		t.Errorf("%s does not report the bug (error: %v):\n%s", name, err, out)
 	}
 }
 
 // runTest runs a detector's test with the bug of that name, or with none.
-func (b plantedBuild) runTest(t *testing.T, d detector, bug string) (output string, err error) {
+func runTest(t *testing.T, d detector, bug string) (output string, err error) {
 	pattern := "^" + strings.ReplaceAll(d.test, "/", "$/^") + "$"
-	cmd := exec.CommandContext(t.Context(), b.binary(t, d.pkg), "-test.run="+pattern, "-test.v", "-test.failfast", "-test.timeout=10m")
-	cmd.Dir = filepath.Join(b.root, d.pkg)
+	cmd := exec.CommandContext(t.Context(), patched.binary(t, d.pkg), "-test.run="+pattern, "-test.v", "-test.failfast", "-test.timeout=10m")
+	cmd.Dir = filepath.Join(build.Current(t).Root, d.pkg)
 	cmd.Env = append(cmd.Environ(), plantedVariable+"="+bug, "COORDD_ARTIFACTS="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	return string(out), err

@@ -31,6 +31,7 @@ type shape struct {
 	episodes                int
 	reads, raftLog          string
 	syncTime                time.Duration // the longer, the more requests are in flight when a fault begins
+	smallThresholds         bool
 	mixedTimeouts           bool
 	leaveOnShutdown         bool
 	removeDead, selfRepair  bool
@@ -138,15 +139,27 @@ func (s *shape) draw() {
 	}
 	s.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	some := strings.Join(names[:min(len(names), 3+s.rand.IntN(3))], ",")
-	s.workloads = strings.Split(s.choose("workloads", append(slices.Repeat([]string{some}, 14), "hot-key", "cache")...), ",")
+	choices := append(slices.Repeat([]string{some}, 21), "hot-key", "cache", "memory")
+	if s.reads == "stale" {
+		choices[len(choices)-1] = some // its checker needs fresh reads
+	}
+	s.workloads = strings.Split(s.choose("workloads", choices...), ",")
 	if s.has("hot-key") { // it takes much CPU time
 		s.episodes = s.number("episodes", 1)
 	} else {
 		s.episodes = s.number("episodes", 3)
 	}
+	s.smallThresholds = s.oneIn("small-thresholds", 3, true)
 }
 
 func (s *shape) has(workload string) bool { return slices.Contains(s.workloads, workload) }
+
+func (s *shape) evicts() bool { return s.has("cache") || s.has("memory") }
+
+// shortHistory reports whether CHANGES keeps only a few events.
+func (s *shape) shortHistory() bool {
+	return s.smallThresholds && !slices.ContainsFunc(historyWorkloads(), func(w historyWorkload) bool { return w.keepsCursors && s.has(w.name) })
+}
 
 // comeAndGo reports whether all nodes get the same flags, as CLUSTER.md says for nodes that are replaced.
 func (s *shape) comeAndGo() bool { return s.leaveOnShutdown || s.removeDead }
@@ -171,6 +184,9 @@ func (s *shape) flags(node int) []string {
 	if s.removeDead {
 		flags = append(flags, "--remove-dead-after", removeDeadAfter.String())
 	}
+	if s.shortHistory() {
+		flags = append(flags, "--changes-max-bytes", smallHistory)
+	}
 	if s.selfRepair {
 		flags = append(flags, "--self-repair", "yes")
 	}
@@ -179,11 +195,12 @@ func (s *shape) flags(node int) []string {
 
 // A historyWorkload is some clients with their checker. They start once the cluster has their feature version.
 type historyWorkload struct {
-	name       string
-	version    int
-	crews      func() []load.Crew
-	writesOnly bool // its checker holds with stale reads
-	alone      bool
+	name         string
+	version      int
+	crews        func() []load.Crew
+	writesOnly   bool // its checker holds with stale reads
+	keepsCursors bool // its checker needs every event of CHANGES
+	alone        bool
 }
 
 func historyWorkloads() []historyWorkload {
@@ -191,24 +208,33 @@ func historyWorkloads() []historyWorkload {
 		return func() []load.Crew { return []load.Crew{crew()} }
 	}
 	return []historyWorkload{
-		{name: "keys", version: 1, writesOnly: true}, // load.Lasting; see history.startClients
-		{name: "deadlines", version: 1},              // all of load.Kinds
-		{name: "appends", version: 1, crews: one(load.Appends)},
-		{name: "events", version: 1, crews: one(load.Notifications)},
-		{name: "lock-turns", version: 1, crews: one(load.Turns)},
-		{name: "changes", version: 2, crews: one(load.Changes)},
-		{name: "leases", version: 2, crews: one(load.LeaseHolders)},
-		{name: "once", version: 3, crews: one(load.Resenders)},
-		{name: "across-groups", version: 3, crews: load.CrossGroupCrews},
-		{name: "tickets-and-schedules", version: 4, crews: load.OwnerCrews, writesOnly: true},
-		{name: "revocations", version: 3, crews: one(load.Revocations)},
-		{name: "jobs", version: 3, crews: one(load.JobPipelines), writesOnly: true},
-		{name: "triggers", version: 5, crews: one(load.Triggers)},
-		{name: "messages", version: 5, crews: one(load.Messages), writesOnly: true},
-		{name: "once-pops", version: 4, crews: one(load.OncePops)},
-		{name: "renewals", version: 4, crews: one(load.Renewers), writesOnly: true},
-		{name: "scenarios", version: 4, crews: one(load.Scenarios)},
-		{name: "cache", version: 4, crews: one(load.Cache), alone: true},
-		{name: "hot-key", version: 3, crews: one(load.HotKey), alone: true},
+		{name: "keys", version: store.FeatureV1, writesOnly: true}, // load.Lasting; see history.startClients
+		{name: "deadlines", version: store.FeatureV1},              // all of load.Kinds
+		{name: "appends", version: store.FeatureV1, crews: one(load.Appends)},
+		{name: "events", version: store.FeatureV1, crews: one(load.Notifications)},
+		{name: "lock-turns", version: store.FeatureV1, crews: one(load.Turns)},
+		{name: "changes", version: store.FeatureV2, crews: one(load.Changes), keepsCursors: true},
+		{name: "leases", version: store.FeatureV2, crews: one(load.LeaseHolders), keepsCursors: true},
+		{name: "once", version: store.FeatureV3, crews: one(load.Resenders)},
+		{name: "across-groups", version: store.FeatureV3, crews: load.CrossGroupCrews},
+		{name: "tickets-and-schedules", version: store.FeatureV4, crews: load.OwnerCrews, writesOnly: true},
+		{name: "revocations", version: store.FeatureV3, crews: one(load.Revocations)},
+		{name: "jobs", version: store.FeatureV3, crews: one(load.JobPipelines), writesOnly: true},
+		{name: "triggers", version: store.FeatureV5, crews: one(load.Triggers), keepsCursors: true},
+		{name: "messages", version: store.FeatureV5, crews: one(load.Messages), writesOnly: true},
+		{name: "once-pops", version: store.FeatureV4, crews: one(load.OncePops)},
+		{name: "renewals", version: store.FeatureV4, crews: one(load.Renewers), writesOnly: true},
+		{name: "scenarios", version: store.FeatureV4, crews: one(load.Scenarios)},
+		{name: "holders", version: store.FeatureV5, crews: one(load.Holders)},
+		{name: "early-renewals", version: store.FeatureV5, crews: one(load.EarlyRenewers)},
+		{name: "waiters", version: store.FeatureV5, crews: one(load.Waiters), writesOnly: true},
+		{name: "watches", version: store.FeatureV3, crews: one(load.Watches)},
+		{name: "expiry-bursts", version: store.FeatureV5, crews: one(load.ExpiryBursts)},
+		{name: "logins", version: store.FeatureV3, crews: one(load.Logins), writesOnly: true},
+		{name: "discovery", version: store.FeatureV1, crews: one(load.Discovery)},
+		{name: "read-cost", version: store.LatestFeatureVersion}, // see history.checkReadCost
+		{name: "memory", version: store.FeatureV4, crews: one(load.Memory), alone: true},
+		{name: "cache", version: store.FeatureV4, crews: one(load.Cache), alone: true},
+		{name: "hot-key", version: store.FeatureV3, crews: one(load.HotKey), alone: true},
 	}
 }

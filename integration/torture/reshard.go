@@ -58,7 +58,6 @@ func (r *run) reshard(random *rand.Rand) {
 	if s.paused.Load() {
 		return
 	}
-	defer r.load.Clock.PauseLeases()()
 	before := s.latest.Load()
 	target := 1 + (before.Groups+random.IntN(maxGroups-1))%maxGroups
 	cancel := random.IntN(4) == 0 && s.completed.Load() > 0

@@ -147,6 +147,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	}
 	r.away = r.members.Hurt(r.spare(), true)
 	r.load.Begin()
+	r.load.ProbeOutages()
 	r.load.Join(crews...)
 	if !r.startsAtVersion1() {
 		r.joinVersion2Crews()

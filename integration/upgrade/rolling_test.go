@@ -27,6 +27,7 @@ func startLoaded(t *testing.T, binary string) loadedCluster {
 		}
 		t.Logf("operations checked: %v", verdict.Judged)
 	})
+	w.ProbeOutages()
 	w.Join(load.Crews()...)
 	return loadedCluster{c, w}
 }

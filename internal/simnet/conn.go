@@ -185,6 +185,14 @@ func (c *Conn) Close() error {
 	return nil
 }
 
+// CloseWrite ends the stream to the other end.
+func (c *Conn) CloseWrite() error {
+	c.net.mu.Lock()
+	defer c.net.mu.Unlock()
+	c.end()
+	return nil
+}
+
 // close requires c.net.mu.
 func (c *Conn) close() {
 	c.in.closed = true

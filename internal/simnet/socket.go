@@ -45,14 +45,6 @@ func (s Socket) WriteFD(_ int, b []byte) (int, error) {
 	return 0, syscall.EAGAIN
 }
 
-// CloseWrite ends the stream to the other end.
-func (s Socket) CloseWrite() error {
-	s.net.mu.Lock()
-	defer s.net.mu.Unlock()
-	s.end()
-	return nil
-}
-
 // OnReadable sets the function, or nil, that is called whenever input may have arrived. It must
 // not block or use the network. With hangup set, the stream may end behind that input.
 func (s Socket) OnReadable(notify func(hangup bool)) {

@@ -95,7 +95,7 @@ func (*bank) keepLast() {} // a fault shows all that its audit has seen
 func (w *Workload) AuditRestored(addr string) {
 	restored := &Workload{
 		addrs: []string{addr}, Board: newBoard(1), book: newBook(w.book.artifacts, nil),
-		Dial: w.Dial, seed: w.seed, start: w.start, done: make([]atomic.Int64, 1),
+		Dialer: w.Dialer, seed: w.seed, start: w.start, done: make([]atomic.Int64, 1),
 	}
 	c := &teller{worker: restored.recruit(0, 1<<48), bank: newBank()}
 	defer c.leave()

@@ -54,8 +54,8 @@ func (b *Board) End(node int, down bool) {
 
 func (b *Board) down(node int) bool { return b.nodes[node].down.Load() > 0 }
 
-// anyHurt tells whether a node that has a process is under a fault, or too few
-// are up.
+// anyHurt tells whether a node that has a process is under a fault, or none is up. A lost
+// quorum is a fault of every node: see Members.
 func (b *Board) anyHurt() bool {
 	up := 0
 	for i := range b.nodes {
@@ -68,11 +68,29 @@ func (b *Board) anyHurt() bool {
 			up++
 		}
 	}
-	return up <= len(b.nodes)/2
+	return up == 0
 }
+
+// nextUnhurt returns the first node after another that is under no fault, or else simply the next one.
+func (b *Board) nextUnhurt(after int) int {
+	for i := range b.nodes {
+		if node := (after + 1 + i) % len(b.nodes); !b.look(node).hurt {
+			return node
+		}
+	}
+	return (after + 1) % len(b.nodes)
+}
+
+// allHurt reports whether a client has no node without a fault to turn to.
+func (b *Board) allHurt() bool { return b.look(b.nextUnhurt(0)).hurt }
 
 // anyHurtSince is anyHurt, but also true if a fault has ended after a time.
 func (b *Board) anyHurtSince(t time.Time) bool { return b.anyHurt() || b.ended.Load() > t.UnixNano() }
+
+// faultSince is anyHurtSince, but also true if a node has gone down after that time.
+func (b *Board) faultSince(t time.Time) bool {
+	return b.anyHurtSince(t) || b.began.Load() >= t.UnixNano()
+}
 
 // Disturb begins a time in which requests may be slow at any node, although they must not fail.
 func (b *Board) Disturb() (end func()) {
@@ -85,7 +103,7 @@ func (b *Board) Disturb() (end func()) {
 
 // calmSince reports whether there has been no fault or disturbance from a time on.
 func (b *Board) calmSince(t time.Time) bool {
-	return b.disturbances.Load() == 0 && max(b.calmed.Load(), b.began.Load()) < t.UnixNano() && !b.anyHurtSince(t) && !b.Stalls.LongSince(t)
+	return b.disturbances.Load() == 0 && b.calmed.Load() < t.UnixNano() && !b.faultSince(t) && !b.Stalls.LongSince(t)
 }
 
 // A sight is what the board showed of a node at some moment.

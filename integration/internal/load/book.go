@@ -54,9 +54,9 @@ type book struct {
 	refused   atomic.Int64  // operations that were refused because of a fault
 	undecided atomic.Int64  // histories that could not be judged in time
 
-	run         func(check func()) // see Workload.CheckWith
-	logFault    func(format string, args ...any)
-	concurrency int // operations in flight at which clients prefer another key; 0 for no limit
+	run         func(check func())       // see Workload.CheckWith
+	counts      func(report string) bool // see Workload.FilterFaults
+	concurrency int                      // operations in flight at which clients prefer another key; 0 for no limit
 
 	mu     sync.Mutex
 	tracks []*track // those worked on now
@@ -72,7 +72,7 @@ func newBook(artifacts func() string, kinds []Kind) *book {
 	b := &book{
 		artifacts: artifacts,
 		run:       func(check func()) { check() },
-		logFault:  func(string, ...any) {},
+		counts:    func(string) bool { return true },
 		judged:    map[string]int{},
 		full:      make(chan *track, 1024),
 	}
@@ -152,10 +152,13 @@ func (b *book) enter(tr *track, op *porcupine.Operation) bool {
 
 // fault notes a broken promise.
 func (b *book) fault(format string, args ...any) {
-	b.logFault("FAILURE: %.300s", fmt.Sprintf(format, args...))
+	report := fmt.Sprintf(format, args...)
+	if !b.counts(report) {
+		return
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.faults = append(b.faults, fmt.Sprintf(format, args...))
+	b.faults = append(b.faults, report)
 }
 
 // failed tells whether anything was wrong so far.

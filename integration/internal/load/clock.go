@@ -10,14 +10,16 @@ import (
 // early or late, which is no fault. The rest of what is promised of them stays. It
 // may be used by many at a time; a nil Clock is one that was never disturbed.
 type Clock struct {
-	mu     sync.Mutex // guards all below
-	start  time.Time  // of the workload
-	spans  []span
-	cuts   []span // see CutLink
-	pauses []span // see PauseLeases
+	mu    sync.Mutex // guards all below
+	start time.Time  // of the workload
+	spans []span
+	cuts  []span // see CutLink
 
-	failovers bool   // the cluster may be without a leader at times; never changes
-	outages   []span // in order; set by withOutages and never changed
+	recorded delays
+	probing  bool  // see Workload.ProbeOutages
+	served   int64 // when its last probe succeeded
+
+	allowed delays // set by forLeases and never changed
 }
 
 // span is a time in ns since the workload began.
@@ -41,22 +43,15 @@ func (c *Clock) Disturb(from time.Time) (end func(after time.Duration)) {
 
 // CutLink begins a time in which two nodes that both serve clients cannot reach each other. They may
 // lead the groups of a lease and of its attachment, which then stays until end is called.
-func (c *Clock) CutLink() (end func()) { return c.open(&c.cuts, leaseSlack) }
-
-// PauseLeases begins a time that counts as an outage, also for leases whose clients are served meanwhile.
-// A slot move extends all leases of the destination, and a slow command those of all groups.
-func (c *Clock) PauseLeases() (end func()) { return c.open(&c.pauses, 0) }
-
-// open adds a span that lasts until some time after end is called.
-func (c *Clock) open(spans *[]span, after time.Duration) (end func()) {
+func (c *Clock) CutLink() (end func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := len(*spans)
-	*spans = append(*spans, span{int64(time.Since(c.start)), math.MaxInt64})
+	at := len(c.cuts)
+	c.cuts = append(c.cuts, span{int64(time.Since(c.start)), math.MaxInt64})
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		(*spans)[at].to = int64(time.Since(c.start) + after)
+		c.cuts[at].to = int64(time.Since(c.start) + leaseSlack)
 	}
 }
 
@@ -91,14 +86,18 @@ func (c *Clock) earliest(call, d int64) int64 {
 // latest is when something must have ended that lasts for d ns from ret on, and
 // is noticed leaseSlack later at the most.
 func (c *Clock) latest(ret, d int64) int64 {
-	end := c.afterUptime(ret, d+leaseSlack.Nanoseconds())
+	var allowed delays
+	if c != nil {
+		allowed = c.allowed
+	}
+	end := allowed.deadline(ret, d)
 	for _, s := range c.all() {
 		switch {
 		case s.from > end || s.to < ret:
 		case s.to == math.MaxInt64:
 			return math.MaxInt64
 		default:
-			end = max(end, c.afterUptime(s.to, d+leaseSlack.Nanoseconds()))
+			end = max(end, allowed.deadline(s.to, d))
 		}
 	}
 	return end

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -70,7 +71,10 @@ func (c *worker) send(commands ...[]string) error {
 	for _, args := range commands {
 		raw = cluster.AppendCommand(raw, args...)
 	}
-	return c.conn.Write(raw)
+	if err := c.conn.Write(raw); err != nil || !c.halfCloses {
+		return err
+	}
+	return c.conn.CloseWrite()
 }
 
 func (c *worker) receive(count int) ([]resp.Reply, error) {
@@ -91,7 +95,11 @@ func (c *worker) pipeline(commands ...[]string) (replies []resp.Reply, ok bool) 
 	replies, err := c.exchange(commands...)
 	ok = err == nil && !slices.ContainsFunc(replies, resp.Reply.IsError)
 	if !ok && !c.Board.anyHurtSince(before.at) && !c.Board.touched(before) && (err == nil || !c.Board.touched(c.dialled)) {
-		c.Fault("pipeline of %.80q at node %d: %v %.500q", commands[0], c.node+1, err, resp.Array(replies...).Append(nil, resp.Wire))
+		failure := fmt.Sprint(err)
+		if i := slices.IndexFunc(replies, resp.Reply.IsError); i >= 0 {
+			failure = fmt.Sprintf("%.80q got %s", commands[i], replies[i].Str)
+		}
+		c.Fault("pipeline of %.80q at node %d (half closed: %v): %s", commands[0], c.node+1, c.halfCloses, failure)
 	}
 	if err != nil {
 		c.hangUp()

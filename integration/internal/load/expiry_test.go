@@ -1,7 +1,7 @@
 package load
 
 import (
-	"slices"
+	"math"
 	"testing"
 
 	"coordd/resp"
@@ -10,7 +10,7 @@ import (
 )
 
 func TestKeysExpireOnTime(t *testing.T) {
-	keys := expiringKeys(&Clock{failovers: true})
+	keys := expiringKeys(&Clock{recorded: delays{outages: []span{{ms, 5000 * ms}}}})
 	read := func(at int64, got resp.Reply) []porcupine.Operation {
 		return []porcupine.Operation{op(0, ms, "SET k a NX GET PX 400", is(resp.Null)), op(at*ms, (at+1)*ms, "GET k", is(got))}
 	}
@@ -23,19 +23,32 @@ func TestKeysExpireOnTime(t *testing.T) {
 	})
 }
 
-func TestOutagesExtendLeases(t *testing.T) {
-	leases := Leases(&Clock{failovers: true})
-	grant := []porcupine.Operation{op(0, ms, "LOCK k x 300", is(resp.Int(1)))}
-	refused := func(from, to int64) (ops []porcupine.Operation) {
-		for at := from; at <= to; at += 50 {
-			ops = append(ops, op(at*ms, (at+1)*ms, "LOCK k y 300", is(resp.Null)))
-		}
-		return ops
+func TestOnlyRecordedDelaysExtendLocks(t *testing.T) {
+	behind := func(d delays) Kind { return Leases(&Clock{recorded: d}) }
+	healthy := behind(delays{})
+	outage := behind(delays{outages: []span{{100 * ms, 7000 * ms}}})
+	outages := behind(delays{outages: []span{{0, 1000 * ms}, {1500 * ms, 3000 * ms}, {3500 * ms, 5000 * ms}}})
+	var series delays
+	for at := int64(0); at < 20_000*ms; at += 2000 * ms {
+		series.slow = append(series.slow, slowCommand{span{at, at + 2000*ms}, 2000 * ms})
 	}
+	granted := func(at int64) porcupine.Operation { return op(at*ms, (at+1)*ms, "LOCK k x 300", is(resp.Int(1))) }
+	refused := func(at int64) porcupine.Operation { return op(at*ms, (at+1)*ms, "LOCK k y 300", is(resp.Null)) }
+	unsure := op(ms, math.MaxInt64, "LOCK k z 300", outcome{unknown: true})
+	after := func(ops ...porcupine.Operation) []porcupine.Operation { return append(ops, granted(0)) }
 	bite(t, []biteCase{
-		{"held after an outage", leases, true, slices.Concat(grant, refused(7000, 7200))},
-		{"never expires", leases, false, slices.Concat(grant, refused(50, 2000))},
-		{"never expires after an outage", leases, false, slices.Concat(grant, refused(7000, 9000))},
-		{"reset by each outage", leases, false, slices.Concat(grant, refused(1000, 1500), refused(3000, 3500), refused(5000, 5500))},
+		{"held within the slack", healthy, true, after(refused(1200))},
+		{"held while nobody asked", healthy, false, after(refused(1400))},
+		{"renewed in time", healthy, true, after(granted(200), refused(1400))},
+		{"renewed after its end", healthy, false, after(granted(1400))},
+		{"a late grant with an unknown outcome", healthy, true, after(unsure, refused(5000), refused(6000))},
+		{"such a grant never expires", healthy, false, after(unsure, refused(5000), refused(7000))},
+		{"held after an outage", outage, true, after(refused(7200))},
+		{"never expires after an outage", outage, false, after(refused(9000))},
+		{"reset by each outage", outages, false, after(refused(5500))},
+		{"held while the probe gets no answer", Leases(&Clock{probing: true, served: 100 * ms}), true, after(refused(9000))},
+		{"late before the probe fails", Leases(&Clock{probing: true, served: 2000 * ms}), false, after(refused(9000))},
+		{"extended by the longest command", behind(series), true, after(refused(3500))},
+		{"extended by every command", behind(series), false, after(refused(3700))},
 	})
 }

@@ -12,22 +12,51 @@ import (
 const jobTimeout = 3 * time.Minute
 
 // JobPipelines returns the crew that checks pipelines which fail in part. Each sets the payloads
-// of jobs and queues them, so no command may run once an earlier one has failed. It needs feature version 3.
+// of jobs and queues them, so no command may run once an earlier one has failed, and none may fail
+// without an outage. It needs feature version 3.
 func JobPipelines() Crew {
-	return &owners{requests: "pipeline of jobs", newClient: func(c keyOwner) func() { return func() { queueJobs(c) } }}
+	return &owners{requests: "pipeline of jobs", clients: 4, newClient: func(c keyOwner) func() { return func() { queueJobs(c) } }}
 }
 
-func queueJobs(c keyOwner) {
+// jobRequest has at most one command that takes another route through the server than a write.
+func jobRequest(c keyOwner) [][]string {
 	queue := fmt.Sprint("jobs:", c.owner, ":", c.rand.IntN(4))
 	request := [][]string{{"DEL", queue}}
 	for _, payload := range numbered(queue+":", 1+c.rand.IntN(12)) {
 		request = append(request, []string{"SET", payload, "data"}, []string{"LPUSH", queue, payload})
 	}
+	other := draw(c.worker,
+		nil,
+		[]string{"LRANGE", queue, "0", "-1"},
+		[]string{"BLPOP", queue, "0.01"},
+		[]string{"EVAL", "return redis.call('LPOP', KEYS[1])", "1", queue},
+		[]string{"CHANGES", "KEY", queue + ":state", "FROM", "$"},
+	)
+	if other == nil {
+		return request
+	}
+	return slices.Insert(request, draw(c.worker, 0, len(request)/2, len(request)), other)
+}
+
+func queueJobs(c keyOwner) {
+	request := jobRequest(c)
 	c.conn.Timeout = jobTimeout
+	// As in Redis, a blocked client that closes its sending side is dropped.
+	blocks := c.Pauses || slices.ContainsFunc(request, func(args []string) bool { return args[0] == "BLPOP" })
+	c.halfCloses = !blocks && c.rand.IntN(3) == 0
 	replies, _ := c.pipeline(request...)
+	if c.halfCloses {
+		c.leave()
+	}
 	c.crew.answered.Add(1)
 	failed := slices.IndexFunc(replies, resp.Reply.IsError)
-	if ran := slices.IndexFunc(replies[failed+1:], func(r resp.Reply) bool { return !r.IsError() }); failed >= 0 && ran >= 0 {
-		c.Fault("split pipeline: at node %d, %q ran although %q before it got %s", c.node+1, request[failed+1+ran], request[failed], replies[failed].Str)
+	if failed < 0 {
+		return
+	}
+	for i := failed + 1; i < len(replies); i++ {
+		if !replies[i].IsError() {
+			c.Fault("split pipeline: at node %d, %q ran although %q before it got %s", c.node+1, request[i], request[failed], replies[failed].Str)
+			return
+		}
 	}
 }

@@ -1,9 +1,11 @@
 package load
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sort"
 	"strconv"
 	"time"
@@ -28,7 +30,7 @@ func Leases(clock *Clock) Kind {
 			return []string{"LOCK", key, owner, strconv.FormatInt(leaseTTL.Milliseconds(), 10)}
 		},
 		check: func(ops []porcupine.Operation, _ time.Duration) (porcupine.LinearizationInfo, error) {
-			return porcupine.LinearizationInfo{}, checkLeases(clock.withOutages(ops), ops)
+			return porcupine.LinearizationInfo{}, checkLeases(clock.forLeases(), ops)
 		},
 	}
 }
@@ -39,33 +41,27 @@ type lease struct {
 	owner       string
 	firstReturn int64 // the grant happened before this
 	lastCall    int64 // the last renewal happened after this
-	firstCall   int64
-	lastReturn  int64
 }
 
 func checkLeases(clock *Clock, ops []porcupine.Operation) error {
 	byToken := map[int64]*lease{}
-	var unsure, refused []porcupine.Operation
 	for _, op := range ops {
 		owner, out := op.Input.([]string)[2], op.Output.(outcome)
 		switch {
-		case out.unknown:
-			unsure = append(unsure, op)
-		case out.reply.Kind == resp.NullKind:
-			refused = append(refused, op)
+		case out.unknown, out.reply.Kind == resp.NullKind:
 		case out.reply.Kind != resp.IntKind:
 			return fmt.Errorf("LOCK answered %s", describe(out))
 		default:
 			l := byToken[out.reply.Int]
 			if l == nil {
-				l = &lease{token: out.reply.Int, owner: owner, firstReturn: op.Return, firstCall: op.Call}
+				l = &lease{token: out.reply.Int, owner: owner, firstReturn: op.Return}
 				byToken[l.token] = l
 			}
 			if l.owner != owner {
 				return fmt.Errorf("token %d was given to %s and to %s", l.token, l.owner, owner)
 			}
-			l.firstReturn, l.firstCall = min(l.firstReturn, op.Return), min(l.firstCall, op.Call)
-			l.lastCall, l.lastReturn = max(l.lastCall, op.Call), max(l.lastReturn, op.Return)
+			l.firstReturn = min(l.firstReturn, op.Return)
+			l.lastCall = max(l.lastCall, op.Call)
 		}
 	}
 	grants := make([]*lease, 0, len(byToken))
@@ -73,7 +69,7 @@ func checkLeases(clock *Clock, ops []porcupine.Operation) error {
 		grants = append(grants, l)
 	}
 	sort.Slice(grants, func(i, j int) bool { return grants[i].token < grants[j].token })
-	return errors.Join(checkExclusion(clock, grants), checkRefusals(clock, grants, unsure, refused))
+	return errors.Join(checkExclusion(clock, grants), checkExpiry(clock, ops))
 }
 
 // checkExclusion: a later token's first reply cannot come before the earlier
@@ -90,19 +86,46 @@ func checkExclusion(clock *Clock, grants []*lease) error {
 	return nil
 }
 
-// checkRefusals: nobody is refused unless somebody may have held the lease.
-func checkRefusals(clock *Clock, grants []*lease, unsure, refused []porcupine.Operation) error {
-	for _, op := range refused {
-		excused := false
-		for _, l := range grants {
-			excused = excused || l.firstCall <= op.Return && clock.latest(l.lastReturn, leaseTTL.Nanoseconds()) >= op.Call
-		}
-		for _, u := range unsure {
-			excused = excused || u.Call <= op.Return
-		}
-		if !excused {
-			return fmt.Errorf("%s was refused at %v, when no lease can have been alive", op.Input.([]string)[2], time.Duration(op.Return))
+// checkExpiry requires a recent grant or renewal for each reply that shows the lock as held: a
+// refusal, or a token that was returned before. A request with an unknown outcome accounts for one TTL.
+func checkExpiry(clock *Clock, ops []porcupine.Operation) error {
+	ops = slices.SortedFunc(slices.Values(ops), func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
+	var unknownCalls []int64
+	mayHold := map[int]span{} // by the index of the request
+	for i, op := range ops {
+		if out := op.Output.(outcome); out.unknown {
+			unknownCalls = append(unknownCalls, op.Call)
+		} else if out.reply.Kind == resp.IntKind {
+			mayHold[i] = span{op.Call, clock.latest(op.Return, int64(leaseTTL))}
 		}
 	}
+	slices.Sort(unknownCalls)
+	seen := map[int64]bool{} // tokens
+	for i, op := range ops {
+		out := op.Output.(outcome)
+		if out.unknown {
+			continue
+		}
+		wasHeld := out.reply.Kind == resp.NullKind || seen[out.reply.Int]
+		seen[out.reply.Int] = true
+		if !wasHeld || overlapsAnother(mayHold, i, span{op.Call, op.Return}) {
+			continue
+		}
+		if len(unknownCalls) == 0 || unknownCalls[0] > op.Return {
+			return fmt.Errorf("the lock had to end before %v, when %s got %s%s",
+				time.Duration(op.Call), op.Input.([]string)[2], describe(out), clock.explain(op.Call, leaseTTL))
+		}
+		mayHold[i] = span{unknownCalls[0], clock.latest(op.Return, int64(leaseTTL))}
+		unknownCalls = unknownCalls[1:]
+	}
 	return nil
+}
+
+func overlapsAnother(spans map[int]span, except int, with span) bool {
+	for i, s := range spans {
+		if i != except && s.from <= with.to && s.to >= with.from {
+			return true
+		}
+	}
+	return false
 }

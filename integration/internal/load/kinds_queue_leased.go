@@ -37,7 +37,7 @@ func LeasedQueues(clock *Clock) Kind {
 		learn: h.learn,
 		check: func(ops []porcupine.Operation, _ time.Duration) (porcupine.LinearizationInfo, error) {
 			ops = withEscrow(ops)
-			return porcupine.LinearizationInfo{}, checkLeasedQueue(clock.withOutages(ops), ops)
+			return porcupine.LinearizationInfo{}, checkLeasedQueue(clock.forLeases(), ops)
 		},
 	}
 }
@@ -161,7 +161,7 @@ func (d *delivery) settle(clock *Clock, op porcupine.Operation) error {
 		}
 		d.over = true
 	case !out.is(resp.Int(1)) || op.Call > d.to:
-		return fmt.Errorf("it must have ended before %v", time.Duration(d.to))
+		return fmt.Errorf("it must have ended before %v%s", time.Duration(d.to), clock.explain(op.Call, queueLease))
 	case args[0] == "EXTEND":
 		d.from, d.to = clock.earliest(op.Call, queueLease.Nanoseconds()), clock.latest(op.Return, queueLease.Nanoseconds()+d.longer)
 		if d.maybeOver { // what is still on its way may end it at once
@@ -284,8 +284,8 @@ func (log *queueLog) checkLooks() error {
 			}
 			for _, look := range log.looks {
 				if since < look.call && (look.empty || look.fresh && i >= 0) && log.waits(next, look) {
-					return fmt.Errorf("%s was in the list at %v, after %d tries, and a RESERVE did not see it",
-						value, time.Duration(look.call), tries)
+					return fmt.Errorf("%s was in the list at %v, after %d tries, and a RESERVE did not see it%s",
+						value, time.Duration(look.call), tries, log.clock.explain(look.call, queueLease))
 				}
 			}
 		}

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"math"
 	"time"
-
-	"github.com/anishathalye/porcupine"
 )
 
 // A leaseOp is one request about a lease or one of its attachments.
@@ -45,11 +43,8 @@ func (op leaseOp) String() string {
 // checkLeaseHistory checks the requests of one client about one lease. They do not
 // overlap, and the first is the grant.
 func checkLeaseHistory(clock *Clock, ttl time.Duration, ops []leaseOp) error {
-	timings := make([]porcupine.Operation, len(ops))
-	for i, op := range ops {
-		timings[i] = porcupine.Operation{Call: op.call, Return: op.ret, Output: outcome{unknown: op.result == unknown}}
-	}
-	earliest, latest := leaseEnd(clock.withOutages(timings), int64(ttl), ops)
+	leases := clock.forLeases()
+	earliest, latest := leaseEnd(leases, int64(ttl), ops)
 	existed := map[string]bool{}
 	ended := map[string]leaseOp{} // proof of the end, by hash tag; "" for the lease itself
 	for _, op := range ops {
@@ -59,7 +54,7 @@ func checkLeaseHistory(clock *Clock, ttl time.Duration, ops []leaseOp) error {
 				return fmt.Errorf("it returned after its end: %v, then %v", proof, op)
 			}
 			if op.call > latest && (op.target == "" || op.call > clock.afterCuts(latest)) {
-				return fmt.Errorf("it had to end by %v: %v", time.Duration(latest), op)
+				return fmt.Errorf("it had to end by %v: %v%s", time.Duration(latest), op, leases.explain(op.call, ttl))
 			}
 			existed[op.target] = true
 			if op.action == revokeLease {

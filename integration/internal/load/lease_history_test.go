@@ -12,8 +12,7 @@ import (
 
 // parseLeaseHistory reads "ms action target result; ...", after a grant at time 0. A
 // target's first letter is its hash tag, and "-" is the lease. Each request takes 1 ms.
-// Unless there is an outage, prompt replies fill the gaps.
-func parseLeaseHistory(t *testing.T, text string, outage bool) []leaseOp {
+func parseLeaseHistory(t *testing.T, text string) []leaseOp {
 	const ms = int64(time.Millisecond)
 	ops := []leaseOp{{ret: ms, action: renewLease, result: present}}
 	for line := range strings.SplitSeq(text, ";") {
@@ -25,9 +24,6 @@ func parseLeaseHistory(t *testing.T, text string, outage bool) []leaseOp {
 		if op.target = strings.TrimPrefix(op.target, "-"); op.target != "" {
 			op.tag = op.target[:1]
 		}
-		for at := ops[len(ops)-1].ret + 100*ms; at < op.call && !outage; at += 100 * ms {
-			ops = append(ops, leaseOp{call: at, ret: at, action: probe, target: "never attached", result: absent})
-		}
 		ops = append(ops, op)
 	}
 	return ops
@@ -37,8 +33,8 @@ func TestLeaseHistory(t *testing.T) {
 	const early, late, returned = "had to last", "had to end", "returned"
 	for _, c := range []struct {
 		name, history, want string
-		outage, wrongClock  bool
-		cut, move           span // ms
+		wrongClock          bool
+		cut, outage         span // ms
 	}{
 		{name: "expiry", history: "10 attach a present; 500 renew - present; 1490 probe a present; 1510 probe a absent; 1520 renew - absent"},
 		{name: "lease ends early", history: "500 renew - present; 1400 probe - absent", want: early},
@@ -59,11 +55,11 @@ func TestLeaseHistory(t *testing.T) {
 		{name: "after a cut link", history: "10 attach a present; 3100 probe a present", cut: span{1500, 3000}, want: late},
 		{name: "link cut too late", history: "10 attach a present; 2900 probe a present", cut: span{2500, 3000}, want: late},
 		{name: "cut link does not extend the lease", history: "2900 probe - present", cut: span{1500, 3000}, want: late},
-		{name: "slot move", history: "2900 probe - present", move: span{500, 1500}},
-		{name: "after a slot move", history: "3100 probe - present", move: span{500, 1500}, want: late},
-		{name: "slot move does not shorten", history: "900 probe - absent", move: span{500, 1500}, want: early},
-		{name: "outage", history: "10 attach a present; 5000 probe a present", outage: true},
-		{name: "outage does not shorten", history: "900 probe - absent", outage: true, want: early},
+		{name: "slot move", history: "2900 probe - present", outage: span{500, 1500}},
+		{name: "after a slot move", history: "3100 probe - present", outage: span{500, 1500}, want: late},
+		{name: "slot move does not shorten", history: "900 probe - absent", outage: span{500, 1500}, want: early},
+		{name: "outage", history: "10 attach a present; 5000 probe a present", outage: span{20, 5000}},
+		{name: "outage does not shorten", history: "900 probe - absent", outage: span{20, 5000}, want: early},
 		{name: "delayed renewal", history: "500 renew - unknown; 2900 probe - present"},
 		{name: "a renewal is applied once", history: "500 renew - unknown; 4100 probe - present", want: late},
 		{name: "lost renewal", history: "500 renew - unknown; 1010 probe - absent"},
@@ -76,11 +72,11 @@ func TestLeaseHistory(t *testing.T) {
 		{name: "wrong clock, late", history: "10 renew - unknown; 5000 probe - present", wrongClock: true},
 		{name: "wrong clock, returns", history: "500 probe - absent; 600 probe - present", wrongClock: true, want: returned},
 	} {
-		clock := &Clock{failovers: true, cuts: []span{{c.cut.from * 1e6, c.cut.to * 1e6}}, pauses: []span{{c.move.from * 1e6, c.move.to * 1e6}}}
+		clock := &Clock{cuts: []span{{c.cut.from * 1e6, c.cut.to * 1e6}}, recorded: delays{outages: []span{{c.outage.from * 1e6, c.outage.to * 1e6}}}}
 		if c.wrongClock {
 			clock.Disturb(clock.start)
 		}
-		err := checkLeaseHistory(clock, time.Second, parseLeaseHistory(t, c.history, c.outage))
+		err := checkLeaseHistory(clock, time.Second, parseLeaseHistory(t, c.history))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
 		}

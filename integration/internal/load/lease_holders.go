@@ -130,8 +130,7 @@ func (c *leaseHolder) attach(l *heldLease) {
 	a.acked = c.request(l, op, append([]string{"LEASE", "DO", l.id}, a.create...)...) == present
 }
 
-// probe repeats a target until it is answered, so that an outage of any of the lease's
-// groups shows as a gap between replies.
+// probe repeats a target until it is answered.
 func (c *leaseHolder) probe(l *heldLease) {
 	var result leaseResult
 	if i := l.probes % (len(l.attachments) + 1); i == len(l.attachments) {

@@ -26,3 +26,16 @@ func TestEveryNodeIsHurtWhileAQuorumMayBeLost(t *testing.T) {
 		}
 	}
 }
+
+func TestSpareMachinesExcuseNothing(t *testing.T) {
+	for members := 1; members <= 4; members++ {
+		b := newBoard(members + 3)
+		m := NewMembers(b, members)
+		for spare := range 3 {
+			m.Hurt(members+spare, true)
+		}
+		if b.anyHurt() {
+			t.Errorf("a healthy cluster of %d counts as hurt", members)
+		}
+	}
+}

@@ -1,63 +1,67 @@
 package load
 
 import (
-	"cmp"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/anishathalye/porcupine"
+	"coordd/resp"
 )
 
-// outageGap is the longest pause between replies that counts as normal service.
-// Shorter outages, such as a leadership transfer, are covered by leaseSlack.
-const outageGap = int64(250 * time.Millisecond)
+const (
+	probeInterval = 100 * time.Millisecond
+	// probeTimeout is below the second after which SCRIPT LOAD goes on without a group.
+	probeTimeout = 400 * time.Millisecond
+	// outageGap is the longest time between two probes that counts as service. Shorter outages,
+	// such as a leadership transfer, are covered by leaseSlack.
+	outageGap = probeInterval + 250*time.Millisecond
+)
 
-// withOutages returns a clock for checking the leases in one key's history. The server
-// adds time without a working leader to leases. Prompt replies show when the key's
-// group had one; every longer gap between them may have been an outage.
-func (c *Clock) withOutages(ops []porcupine.Operation) *Clock {
-	if c == nil || !c.failovers {
-		return c
-	}
-	served := []int64{0}
-	var end int64
-	for _, op := range ops {
-		if op.Output.(outcome).unknown {
-			continue
+// ProbeOutages records on the Clock when some group or slot does not serve, until stop is called or
+// the workload halts. No other time counts as an outage.
+func (w *Workload) ProbeOutages() (stop func()) {
+	prober := w.recruit(0, 1<<56)
+	stopped := make(chan struct{})
+	var running sync.WaitGroup
+	w.Clock.beginProbing()
+	running.Add(1)
+	w.wg.Go(func() {
+		defer running.Done()
+		defer w.Clock.endProbing()
+		defer prober.leave()
+		for {
+			if probeGroups(prober) {
+				w.Clock.noteService()
+			}
+			select {
+			case <-stopped:
+				return
+			case <-w.stop:
+				return
+			case <-time.After(probeInterval):
+			}
 		}
-		end = max(end, op.Return)
-		if op.Return-op.Call <= outageGap {
-			served = append(served, op.Return)
-		}
+	})
+	return func() {
+		close(stopped)
+		running.Wait()
 	}
-	served = append(served, end)
-	slices.Sort(served)
-	derived := &Clock{spans: c.all()}
-	for i, to := range served[1:] {
-		if from := served[i]; to-from > outageGap {
-			derived.outages = append(derived.outages, span{from, to})
-		}
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, pause := range c.pauses {
-		derived.outages = append(derived.outages, span{pause.from, min(pause.to, end)})
-	}
-	slices.SortFunc(derived.outages, func(a, b span) int { return cmp.Compare(a.from, b.from) })
-	return derived
 }
 
-// afterUptime returns the time at which d ns outside outages have passed since from.
-func (c *Clock) afterUptime(from, d int64) int64 {
-	end := from + d
-	if c == nil {
-		return end
+// probeGroups reports whether every group commits a write and every slot can be read. After a
+// failure, the next call uses another node.
+func probeGroups(c *worker) bool {
+	c.held.RLock()
+	defer c.held.RUnlock()
+	if !c.connect() {
+		return false
 	}
-	for _, o := range c.outages {
-		if o.to > max(o.from, from) && o.from < end {
-			end += o.to - max(o.from, from)
-			from = o.to // outages may overlap
-		}
+	c.conn.Timeout = probeTimeout
+	replies, err := c.exchange([]string{"SCRIPT", "LOAD", "return 'probe'"}, []string{"DBSIZE"})
+	if err == nil && !slices.ContainsFunc(replies, resp.Reply.IsError) {
+		return true
 	}
-	return end
+	c.hangUp()
+	c.home = c.Board.nextUnhurt(c.node)
+	return false
 }

@@ -75,12 +75,17 @@ func (c *revoker) write(keys []string) (request [][]string) {
 	return request
 }
 
-// revoke returns whether every node must refuse the user's writes from now on. That is not so if a
-// quorum was lost meanwhile, in which case all nodes count as hurt.
+// revoke returns whether every node must refuse the user's writes from now on.
 func (c *revoker) revoke(user string) bool {
 	forms := [][]string{{"SETUSER", user, "-@write"}, {"SETUSER", user, "resetkeys"}, {"SETUSER", user, "resetkeys", "%R~user:*"}, {"DELUSER", user}}
+	return c.changeUser(draw(c.worker, forms...)...)
+}
+
+// changeUser sends an ACL subcommand, and returns whether every node must follow it from now on. That
+// is not so if a quorum was lost meanwhile, in which case all nodes count as hurt.
+func (c *worker) changeUser(args ...string) bool {
 	before := c.Board.look(c.node)
-	if _, f := c.exec(append([]string{"ACL"}, forms[c.rand.IntN(len(forms))]...)); f != answered || c.Board.touched(before) {
+	if _, f := c.exec(append([]string{"ACL"}, args...)); f != answered || c.Board.touched(before) {
 		return false
 	}
 	if !c.Board.calmSince(before.at) {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"coordd/integration/internal/check/turns"
 	"coordd/resp"
@@ -15,7 +16,7 @@ const (
 	turnersPerNode = 2
 
 	turnsEach = 600     // requests for one lock
-	turnsTTL  = "2000"  // ms of a lease, which is given back at once
+	turnsTTL  = "2000"  // ms of a lease, which is given back soon
 	turnsWait = "10000" // ms that one waits in the line, which is much longer than it is
 )
 
@@ -142,6 +143,9 @@ func (c *turner) take() {
 	r.Return, r.Lost, r.Hurt = c.now(), f == open, c.Board.touched(before)
 	if f == answered && reply.Kind == resp.IntKind {
 		r.Token = reply.Int
+		c.pause(c.ThinkTime / time.Duration(len(c.addrs))) // long enough for a queue to form
+	} else if f == answered && c.Board.calmSince(before.at) {
+		c.Fault("%s: %s has not had its turn within %s ms", l.name, owner, turnsWait)
 	}
 	if f == answered {
 		_, f = c.exec([]string{"UNLOCK", l.name, owner})

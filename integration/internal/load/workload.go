@@ -5,8 +5,10 @@
 package load
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,11 +31,13 @@ type Workload struct {
 	GapDisconnects func(node int) int
 
 	// These may be changed before Begin.
-	Dial       func(addr string) (*cluster.Client, error)
-	ThinkTime  time.Duration // the most that a client waits between operations
-	StaleReads bool          // the reads of the kinds are sent, but not checked
-	Evicts     bool          // any key may be evicted
-	PerNode    int           // clients that work on the kinds
+	Dialer       func(ctx context.Context, network, addr string) (net.Conn, error)
+	ThinkTime    time.Duration // the most that a client waits between operations
+	StaleReads   bool          // the reads of the kinds are sent, but not checked
+	Evicts       bool          // any key may be evicted
+	Pauses       bool          // a node may be under CLIENT PAUSE, which blocks its clients
+	ShortHistory bool          // a watcher that pauses may fall behind the history of CHANGES
+	PerNode      int           // clients that work on the kinds
 
 	addrs  []string
 	book   *book
@@ -60,17 +64,22 @@ func Start(t cluster.T, seed uint64, kinds []Kind, addrs ...string) *Workload {
 // New is Start without the clients, which come with Begin. Until then the board can be
 // told what they will have to put up with from the first moment on.
 func New(t cluster.T, seed uint64, kinds []Kind, addrs ...string) *Workload {
-	start, clock := time.Now(), &Clock{failovers: true}
+	start, clock := time.Now(), &Clock{}
 	clock.begin(start)
 	if kinds == nil {
 		kinds = Kinds(clock)
 	}
 	return &Workload{
 		addrs: addrs, Board: newBoard(len(addrs)), Clock: clock, seed: seed,
-		book: newBook(sync.OnceValue(func() string { return cluster.Artifacts(t) }), kinds),
-		Dial: cluster.Dial, ThinkTime: 20 * time.Millisecond, PerNode: clientsPerNode,
+		book:   newBook(sync.OnceValue(func() string { return cluster.Artifacts(t) }), kinds),
+		Dialer: new(net.Dialer).DialContext, ThinkTime: 20 * time.Millisecond, PerNode: clientsPerNode,
 		start: start, stop: make(chan struct{}), done: make([]atomic.Int64, len(addrs)),
 	}
+}
+
+// Dial connects to a node with the Dialer.
+func (w *Workload) Dial(addr string) (*cluster.Client, error) {
+	return cluster.DialWith(w.Dialer, addr)
 }
 
 // ForShards adapts the workload, before Begin, to many nodes whose groups fail separately.
@@ -80,8 +89,8 @@ func (w *Workload) ForShards() { w.PerNode, w.book.concurrency = clientsPerNode/
 // limit would never pass, so it has to be called elsewhere.
 func (w *Workload) CheckWith(run func(check func())) { w.book.run = run }
 
-// LogFaults reports each fault as it is found, so that a log shows what happened at that time.
-func (w *Workload) LogFaults(logf func(format string, args ...any)) { w.book.logFault = logf }
+// FilterFaults shows each fault to counts as it is found. Those for which it returns false are dropped.
+func (w *Workload) FilterFaults(counts func(report string) bool) { w.book.counts = counts }
 
 // Begin has the clients begin, once.
 func (w *Workload) Begin() {

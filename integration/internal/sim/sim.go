@@ -27,7 +27,6 @@ const (
 	clientHost  = "127.0.1.1"
 	linkDelay   = 100 * time.Microsecond
 	networkTick = 250 * time.Microsecond
-	dialTimeout = 5 * time.Second
 	// stallLimit is the real time after which a simulation that does not advance is given up.
 	stallLimit = time.Minute
 )
@@ -157,13 +156,7 @@ func (c *Cluster) DialContext(ctx context.Context, network, addr string) (net.Co
 
 // Dial is cluster.Dial in the simulation.
 func (c *Cluster) Dial(addr string) (*cluster.Client, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), dialTimeout)
-	defer cancel()
-	conn, err := c.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	return cluster.NewClient(conn), nil
+	return cluster.DialWith(c.DialContext, addr)
 }
 
 // ClientConns returns the open connections of clients to a machine.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -29,8 +30,13 @@ type Client struct {
 }
 
 // Dial connects to a node.
-func Dial(addr string) (*Client, error) {
-	nc, err := net.DialTimeout("tcp", addr, 5*time.Second)
+func Dial(addr string) (*Client, error) { return DialWith(new(net.Dialer).DialContext, addr) }
+
+// DialWith is Dial on any network.
+func DialWith(dial func(ctx context.Context, network, addr string) (net.Conn, error), addr string) (*Client, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	nc, err := dial(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
@@ -50,6 +56,9 @@ func (c *Client) Close() error {
 	}
 	return c.nc.Close()
 }
+
+// CloseWrite ends the input of the server, whose replies can still be read.
+func (c *Client) CloseWrite() error { return c.nc.(interface{ CloseWrite() error }).CloseWrite() }
 
 // Readable reports, without waiting, whether anything has arrived. It needs a plain TCP connection.
 func (c *Client) Readable() bool {

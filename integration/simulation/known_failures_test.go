@@ -1,0 +1,134 @@
+package simulation
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// A knownFailure is a fault of the product that the workloads find, and that has not been fixed. It
+// does not fail a history. Its row must go with the fix, or TestKnownFailuresAreFound fails.
+type knownFailure struct {
+	name    string
+	pattern string // of the checker's report
+	needs   string // a choice or an action without which that report is a new failure; may be empty
+	history string // the choices of the histories that look for it
+}
+
+var knownFailures = []knownFailure{
+	{
+		name:    "dead-holder-outlives-ttl",
+		pattern: `(had to end|must have ended|a RESERVE did not see it).* behind slow commands`,
+		needs:   "slow-commands",
+		history: "groups=2 workloads=deadlines actions=slow-commands episodes=1",
+	},
+	{
+		name:    "deleted-lock-still-confirmed",
+		pattern: `^not told: .* was removed .* behind slow commands`,
+		needs:   "slow-commands",
+		history: "groups=1 workloads=holders actions=slow-commands",
+	},
+	{
+		name:    "nested-read-admits-readers",
+		pattern: `^not told: lock .* was downgraded`,
+		history: "groups=1 workloads=holders actions=slow-link",
+	},
+	{
+		name:    "default-ttl-lost-in-stall",
+		pattern: `^not kept: .* behind slow commands`,
+		needs:   "small-thresholds=yes",
+		history: "groups=1 workloads=holders actions=slow-command small-thresholds=yes",
+	},
+	{
+		name:    "waiter-past-the-limit-starves",
+		pattern: `^starved waiter: .* with 12 other waiters`,
+		history: "groups=1 workloads=waiters actions=failover",
+	},
+	{
+		name:    "queue-looks-empty",
+		pattern: `^missing jobs: `,
+		needs:   "small-thresholds=yes",
+		history: "groups=1 workloads=expiry-bursts actions=slow-link small-thresholds=yes",
+	},
+	{
+		name:    "read-round-trips",
+		pattern: `^slow reads: .* take \d\.\d+ round trips`,
+		history: "groups=1 workloads=read-cost episodes=0",
+	},
+	{
+		name:    "reads-beside-expiry",
+		pattern: `^slow reads: .* beside expiry wait for`,
+		history: "groups=1 workloads=read-cost episodes=0",
+	},
+	{
+		name:    "history-evicts-cache",
+		pattern: `^ordinary work \(watched: true\)`,
+		history: "groups=1 workloads=memory episodes=0",
+	},
+	{
+		name:    "changes-skips-the-queue",
+		pattern: `^split pipeline: .*"CHANGES"`,
+		history: "groups=1 workloads=jobs actions=outage",
+	},
+	{
+		name:    "long-pipeline-split",
+		pattern: `^split pipeline: `,
+		needs:   "small-thresholds=yes",
+		history: "groups=1 workloads=jobs actions=outage small-thresholds=yes",
+	},
+	{
+		name:    "half-closed-writes-dropped",
+		pattern: `^pipeline of .*\(half closed: true\): \["(LRANGE|CHANGES)".* got CLUSTERDOWN`,
+		history: "groups=1 workloads=jobs actions=slow-commands",
+	},
+	{
+		name:    "old-password-after-restart",
+		pattern: `^revoked password: .*after a fault: true`,
+		history: "groups=1 workloads=logins actions=kill sync-ms=20 episodes=5",
+	},
+	{
+		name:    "no-master-while-leaver-copies",
+		pattern: `^discovery: `,
+		needs:   "leave",
+		history: "groups=1 replicas=3 leave-on-shutdown=yes workloads=discovery actions=leave",
+	},
+	{
+		name:    "leaver-quits-while-needed",
+		pattern: `^leaver: .*none of its groups has a leader`,
+		history: "nodes=5 groups=1 leave-on-shutdown=yes workloads=renewals actions=leave-in-outage episodes=2",
+	},
+}
+
+// knownAs returns the name of a known failure, or "". circumstances are the history's choices and actions.
+func knownAs(report string, circumstances []string) string {
+	for _, known := range knownFailures {
+		applies := known.needs == "" || slices.Contains(circumstances, known.needs)
+		if applies && regexp.MustCompile(known.pattern).MatchString(report) {
+			return known.name
+		}
+	}
+	return ""
+}
+
+func TestKnownFailuresAreFound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs histories for each")
+	}
+	t.Parallel()
+	for _, known := range knownFailures {
+		t.Run(known.name, func(t *testing.T) {
+			for seed := 1; seed <= plantedHistories; seed++ {
+				result := runChild(t, fmt.Sprintf("seed=%d %s %s", seed, plainCluster, known.history), "")
+				if result.err != nil {
+					t.Fatal(result)
+				}
+				if reports := result.lines(knownPrefix + known.name + ": "); len(reports) > 0 {
+					t.Logf("history %d found it: %.200s", seed, reports[0])
+					return
+				}
+			}
+			t.Errorf("%d histories have not found it; remove its row if it is fixed", plantedHistories)
+		})
+	}
+}
