@@ -31,11 +31,17 @@ from_conda() {
 		has_versions "$dir" "${packages[@]}" && return
 	fi
 	echo "installing ${*:2} into $dir"
-	rm -rf "$dir"
+	# An environment works only at the path where it was created, so the old one steps aside.
+	rm -rf "$dir.old"
+	[ ! -d "$dir" ] || mv "$dir" "$dir.old"
 	if ! micromamba create -y -q -p "$dir" --override-channels -c conda-forge "${packages[@]}" >/dev/null; then
 		rm -rf "$dir"
+		[ ! -d "$dir.old" ] || mv "$dir.old" "$dir"
 		echo "could not install ${*:2} from conda-forge" >&2
-	elif [ -n "${UPDATE_LOCKS:-}" ] && [ -n "$lock" ]; then
+		return
+	fi
+	rm -rf "$dir.old"
+	if [ -n "${UPDATE_LOCKS:-}" ] && [ -n "$lock" ]; then
 		LC_ALL=C ls "$dir/conda-meta" | sed -nE 's/-([^-]+)-[^-]+\.json$/=\1/p' >"$lock"
 	fi
 }
