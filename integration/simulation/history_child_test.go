@@ -125,7 +125,7 @@ func TestHistories(t *testing.T) {
 	t.Logf("%d histories from seed %d on", started.Load(), first)
 }
 
-// dealWorkloads returns the choices of histories that run each workload once.
+// dealWorkloads returns the choices of histories that run each workload once, and cross every threshold.
 func dealWorkloads(seed uint64) (histories []string) {
 	var together []string
 	for _, w := range historyWorkloads() {
@@ -139,5 +139,5 @@ func dealWorkloads(seed uint64) (histories []string) {
 	for names := range slices.Chunk(together, 4) {
 		histories = append(histories, "workloads="+strings.Join(names, ","))
 	}
-	return histories
+	return append(histories, "nodes=3 groups=2 workloads=jobs,expiry-bursts,holders,watches small-thresholds=yes")
 }

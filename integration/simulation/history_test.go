@@ -21,6 +21,9 @@ import (
 // historyVariable holds the shape of the history that TestHistory runs.
 const historyVariable = "COORDD_HISTORY"
 
+// nothingChecked begins the report of a workload that has had no result to check.
+const nothingChecked = "nothing checked"
+
 const spareMachines = 3
 
 // TestHistory runs one history. The other tests start it in child processes.
@@ -62,7 +65,7 @@ type history struct {
 	mu             sync.Mutex // guards all below, and the state of the members
 	clusterID      string
 	failures       []string
-	actions        []string // all that have been planned
+	actions        []string // all that have been planned, and those of this episode also with "during-"
 	clientFailures int      // how many of the clients' failures were found before stopped was set
 	featureVersion int
 	replicaCount   int
@@ -100,7 +103,7 @@ func (h *history) runEpisodes() {
 	}
 }
 
-// runWithoutFaults ends a history with a time in which every workload runs, and nothing is excused.
+// runWithoutFaults ends a history with a time in which every workload runs, and no fault excuses anything.
 func (h *history) runWithoutFaults() {
 	waitsForVersion := func(w historyWorkload) bool { return h.has(w.name) && !h.hasVersion(w.version) }
 	if slices.ContainsFunc(historyWorkloads(), waitsForVersion) {
@@ -229,8 +232,19 @@ func (h *history) planEpisode() (plan episodePlan) {
 		add(slices.Concat(faults(), operations()))
 	}
 	h.sim.Logf("episode: %v", planned)
-	h.locked(func() { h.actions = append(h.actions, planned...) })
+	h.noteActions(planned)
 	return plan
+}
+
+// noteActions records the actions of an episode, as circumstances of the known failures.
+func (h *history) noteActions(names []string) {
+	for _, name := range names {
+		during := "during-" + name
+		h.locked(func() { h.actions = append(h.actions, name, during) })
+		h.atEnd(func() {
+			h.locked(func() { h.actions = slices.DeleteFunc(h.actions, func(a string) bool { return a == during }) })
+		})
+	}
 }
 
 // runEpisode starts each action of the plan after a random delay, and the others at once.
@@ -307,7 +321,7 @@ func (h *history) finish() {
 	verdict := h.load.Finish()
 	for name, count := range verdict.Judged {
 		if count == 0 && h.goesOn() {
-			h.fail("nothing checked: no %s", name)
+			h.fail("%s: no %s", nothingChecked, name)
 		}
 	}
 	failures := h.allFailures()

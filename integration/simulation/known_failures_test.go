@@ -12,7 +12,7 @@ import (
 type knownFailure struct {
 	name    string
 	pattern string // of the checker's report
-	needs   string // a choice or an action without which that report is a new failure; may be empty
+	needs   string // a choice, a past action or "during-" an action, without which that report is new; may be empty
 	history string // the choices of the histories that look for it
 }
 
@@ -47,18 +47,18 @@ var knownFailures = []knownFailure{
 	},
 	{
 		name:    "queue-looks-empty",
-		pattern: `^missing jobs: `,
+		pattern: `^missing jobs: \d`,
 		needs:   "small-thresholds=yes",
 		history: "groups=1 workloads=expiry-bursts actions=slow-link small-thresholds=yes",
 	},
 	{
 		name:    "read-round-trips",
-		pattern: `^slow reads: .* take \d\.\d+ round trips`,
+		pattern: `^slow reads: .* take [1-6]\.\d+ round trips`,
 		history: "groups=1 workloads=read-cost episodes=0",
 	},
 	{
 		name:    "reads-beside-expiry",
-		pattern: `^slow reads: .* beside expiry wait for`,
+		pattern: `^slow reads: .* beside expiry wait for \d\.`,
 		history: "groups=1 workloads=read-cost episodes=0",
 	},
 	{
@@ -90,7 +90,7 @@ var knownFailures = []knownFailure{
 	{
 		name:    "no-master-while-leaver-copies",
 		pattern: `^discovery: `,
-		needs:   "leave",
+		needs:   "during-leave",
 		history: "groups=1 replicas=3 leave-on-shutdown=yes workloads=discovery actions=leave",
 	},
 	{

@@ -91,7 +91,7 @@ func requireFailingHistory(t *testing.T, bug plantedBug) {
 	for seed := 1; seed <= plantedHistories; seed++ {
 		spec := fmt.Sprintf("seed=%d %s %s", seed, plainCluster, bug.caught.history)
 		result := runChild(t, spec, bug.name)
-		if failures := result.lines(failurePrefix); len(failures) > 0 {
+		if failures := result.lines(failurePrefix); len(failures) > 0 && !strings.HasPrefix(failures[0], nothingChecked) {
 			t.Logf("history %d found it: %.200s", seed, failures[0])
 			return
 		}

@@ -21,9 +21,11 @@ const (
 	expiringScript = "for i = 1, 400 do redis.call('SET', KEYS[1] .. i, 1, 'PX', 5 * i) end"
 )
 
-// checkReadCost requires a GET at any node to take a bounded number of round trips, and no sync,
-// beside the other workloads. Simulated time makes both exact.
+// checkReadCost requires a GET at any node to take a bounded number of round trips, and no sync.
+// The other workloads pause, so simulated time makes both exact.
 func (h *history) checkReadCost() {
+	h.load.Hold()
+	defer h.load.Release()
 	defer h.load.Board.Disturb()()
 	h.insist(nil, "SET", readKey, "value")
 	h.checkRoundTrips()
@@ -41,14 +43,14 @@ func (h *history) checkRoundTrips() {
 	group := h.groupOf(readKey)
 	setDelay(readRoundTrip / 2)
 	defer setDelay(0)
-	for m, latency := range h.readLatencies() {
+	for m, latency := range h.readLatencies(slices.Repeat(h.members(), 3)...) {
 		needed := 2.0 // to the leader, and from there to a majority
 		votes := slices.ContainsFunc(group.Replicas, func(r health.Replica) bool { return r.Node == m.id && r.Voter })
 		if votes && group.Voters <= 3 {
 			needed = 1
 		}
 		if took := float64(latency) / float64(readRoundTrip); took > needed+readOverhead {
-			h.fail("slow reads: those at %v take %.2f round trips, and need %v", m, took, needed)
+			h.fail("slow reads: at %v, they take %.2f round trips, and need %v", m, took, needed)
 		}
 	}
 }
@@ -58,12 +60,16 @@ func (h *history) checkSyncs() {
 		m.SetSyncTime(readSyncTime)
 		defer m.SetSyncTime(h.syncTime)
 	}
-	h.insist(nil, "EVAL", expiringScript, "1", readKey)
-	for m, latency := range h.readLatencies() {
-		if took := float64(latency) / float64(readSyncTime); took > readOverhead {
-			h.fail("slow reads: those at %v beside expiry wait for %.2f syncs", m, took)
+	check := func(when string) {
+		for m, latency := range h.readLatencies(h.members()...) {
+			if took := float64(latency) / float64(readSyncTime); took > readOverhead {
+				h.fail("slow reads: at %v, those %s wait for %.2f syncs", m, when, took)
+			}
 		}
 	}
+	check("in an idle cluster")
+	h.insist(nil, "EVAL", expiringScript, "1", readKey)
+	check("beside expiry")
 }
 
 func (h *history) groupOf(key string) (group health.Group) {
@@ -80,12 +86,11 @@ func (h *history) groupOf(key string) (group health.Group) {
 	return group
 }
 
-// readLatencies returns the median at each member, where a few clients read independently.
-func (h *history) readLatencies() map[*member]time.Duration {
-	const clientsEach = 3
+// readLatencies has a client read at each of the nodes, all independently, and returns the medians.
+func (h *history) readLatencies(nodes ...*member) map[*member]time.Duration {
 	samples := map[*member][]time.Duration{}
 	var readers sync.WaitGroup
-	for _, m := range slices.Repeat(h.members(), clientsEach) {
+	for _, m := range nodes {
 		e := h.newEpisode(nil)
 		readers.Go(func() {
 			for range readsEach {

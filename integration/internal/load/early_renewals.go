@@ -18,7 +18,7 @@ func EarlyRenewers() Crew {
 		var token int64
 		return func() {
 			if token == 0 {
-				granted, _ := c.ask([]string{"LOCK", key, c.owner, millis(ttl)})
+				granted, _ := c.exactlyOnce([]string{"LOCK", key, c.owner, millis(ttl)})
 				token = granted.Int
 				return
 			}

@@ -84,8 +84,8 @@ func (b *burst) reads() []burstRead {
 // reserved checks the counts of QUEUEINFO, and returns one.
 func (b *burst) reserved(info resp.Reply) int64 {
 	ready, reserved := field(info, "ready").Int, field(info, "reserved").Int
-	if ready+reserved != int64(b.size) {
-		b.Fault("missing jobs: QUEUEINFO of %s shows %d ready and %d reserved, of %d", b.tag, ready, reserved, b.size)
+	if missing := int64(b.size) - ready - reserved; missing != 0 {
+		b.Fault("missing jobs: %d, as QUEUEINFO of %s shows %d ready and %d reserved", missing, b.tag, ready, reserved)
 	}
 	return reserved
 }

@@ -34,6 +34,8 @@ type holdKind struct {
 	inspect []string
 	// rejoins says that the holder registers again after a loss, and learns of it only then.
 	rejoins bool
+	// attached says that it has no TTL of its own, and ends with a lease in any group.
+	attached bool
 }
 
 func holdKinds() []holdKind {
@@ -44,7 +46,7 @@ func holdKinds() []holdKind {
 		{name: "shared lock", defaultTTL: ttl, acquire: acquireShared, succeed: takeOver(acquireLock), inspect: lockInfo},
 		{name: "leased lock", defaultTTL: ttl, acquire: acquireLeased, succeed: takeOver(acquireLock), inspect: lockInfo},
 		{name: "term", defaultTTL: ttl, acquire: campaign, succeed: takeOver(campaign), inspect: lockInfo},
-		{name: "lease", defaultTTL: ttl, acquire: attachKey, succeed: watchUntilGone, inspect: []string{"GET"}},
+		{name: "lease", defaultTTL: ttl, acquire: attachKey, succeed: watchUntilGone, inspect: []string{"GET"}, attached: true},
 		{name: "reservation", defaultTTL: reservation, acquire: pushAndWork, succeed: takeOver(work), inspect: []string{"RESERVEDSCAN", "0"}},
 		{name: "member", defaultTTL: ttl, acquire: register, succeed: viewUntilEmpty, inspect: []string{"SMEMBERS"}, rejoins: true},
 	}

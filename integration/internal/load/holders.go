@@ -271,7 +271,10 @@ func (t *tenure) checkFreed(lasts time.Duration) {
 		if delayed && latest < asked { // a node may pass on a renewal at the last moment
 			latest = clock.latest(latest, int64(lasts))
 		}
-		if asked <= t.Clock.afterCuts(latest) {
+		if t.kind.attached {
+			latest = t.Clock.afterCuts(latest)
+		}
+		if asked <= latest {
 			return false
 		}
 		t.report("not freed", "had to end by %v, and is held %v after its holder died", time.Duration(latest), time.Duration(asked-died))

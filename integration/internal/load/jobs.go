@@ -48,7 +48,9 @@ func queueJobs(c keyOwner) {
 	if c.halfCloses {
 		c.leave()
 	}
-	c.crew.answered.Add(1)
+	if replies != nil {
+		c.crew.answered.Add(1)
+	}
 	failed := slices.IndexFunc(replies, resp.Reply.IsError)
 	if failed < 0 {
 		return

@@ -38,7 +38,7 @@ type loginClient struct {
 
 func (c *loginClient) operate() {
 	revoked := c.password
-	began := time.Now()
+	began := c.Board.look(c.target)
 	missesChange := c.Board.down(c.target)
 	if !c.changePassword() {
 		return
@@ -47,8 +47,7 @@ func (c *loginClient) operate() {
 		return // it will miss the next one, which is the harder case
 	}
 	if refusal, ok := c.logIn(revoked); ok && refusal == "" {
-		afterFault := missesChange || c.Board.faultSince(began)
-		c.Fault("revoked password: %s has written at node %d (after a fault: %v)", c.user, c.target+1, afterFault)
+		c.Fault("revoked password: %s has written at node %d (after a fault: %v)", c.user, c.target+1, c.Board.touched(began))
 	}
 	before := c.Board.look(c.target)
 	refusal, ok := c.logIn(c.password)

@@ -23,12 +23,17 @@ const (
 // other crews' keys, so it must work alone. It needs feature version 4.
 func Memory() Crew {
 	return &owners{requests: "write below the memory limit", clients: 1, newClient: func(c keyOwner) func() {
-		m := &memoryClient{keyOwner: c, watched: c.seed%2 == 0}
+		m := &memoryClient{keyOwner: c}
 		return func() {
 			policy := draw(c.worker, "noeviction", "allkeys-lru")
 			m.repeat([]string{"CONFIG", "SET", "maxmemory", strconv.Itoa(memoryLimit), "maxmemory-policy", policy})
 			m.press()
 			m.work()
+			if !m.watched && c.rand.IntN(2) == 0 {
+				m.repeat([]string{"CHANGES", "PREFIX", "work:", "FROM", "$"})
+				m.watched = true
+				m.work()
+			}
 		}
 	}}
 }
@@ -81,9 +86,6 @@ func (m *memoryClient) press() {
 // work rewrites a few keys, until it has written twice the limit.
 func (m *memoryClient) work() {
 	keys := numbered("work:", workingKeys)
-	if m.watched {
-		m.repeat([]string{"CHANGES", "PREFIX", "work:", "FROM", "$"})
-	}
 	for round := range 2 * memoryLimit / (workingKeys * cacheValue) {
 		var refusal int
 		var left int64
@@ -93,9 +95,13 @@ func (m *memoryClient) work() {
 			left = m.repeat(append([]string{"EXISTS"}, keys...))[0].Int
 			return refusal < 0 && left == workingKeys
 		}
+		served := write()
 		// The pressure takes a moment to end, and a node that catches up goes through it again.
-		mayLag := func() bool { return round == 0 || !m.Board.calmSince(time.Now().Add(-memorySettles)) }
-		if !write() && !(mayLag() && m.awaitCalm(memorySettles, write)) {
+		mayLag := round == 0 || !m.Board.calmSince(time.Now().Add(-memorySettles))
+		if !served && mayLag {
+			served = m.awaitCalm(memorySettles, write)
+		}
+		if !served {
 			m.Fault("ordinary work (watched: %v): %d of %d keys are left, and a write was refused: %v", m.watched, left, workingKeys, refusal >= 0)
 			return
 		}

@@ -37,7 +37,7 @@ func waitForBusyLock(c keyOwner) {
 	defer cancel()
 	db, rival := c.dialGo(ctx, waiterPool), c.dialGo(ctx, 0)
 	key := fmt.Sprint("busy:", c.nextID.Add(1))
-	if _, ok := c.ask([]string{"LOCK", key + ":taken", c.owner, millis(time.Hour)}); !ok || db == nil || rival == nil {
+	if _, f := c.exactlyOnce([]string{"LOCK", key + ":taken", c.owner, millis(time.Hour)}); f != answered || db == nil || rival == nil {
 		return
 	}
 	standing := draw(c.worker, 0, 1, waiterPool)
@@ -59,6 +59,7 @@ func waitForBusyLock(c keyOwner) {
 	var served atomic.Bool
 	programs.Go(func() { takeInTurns(ctx, db, key, func() { served.Store(true) }) })
 	c.awaitCalm(3*clientRecovery, func() bool { return served.Load() || calmGrants.Load() > mostPassed })
+	c.crew.answered.Add(1)
 	if !served.Load() {
 		c.Fault("starved waiter: %s went to others %d times, while a client with %d other waiters asked for it", key, calmGrants.Load(), standing)
 	}
