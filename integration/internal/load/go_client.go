@@ -41,15 +41,5 @@ func (w *Workload) awaitCalm(limit time.Duration, done func() bool) bool {
 	return true
 }
 
-// ended reports whether a channel is closed.
-func ended(done <-chan struct{}) bool {
-	select {
-	case <-done:
-		return true
-	default:
-		return false
-	}
-}
-
 // draw returns one of the choices.
 func draw[T any](c *worker, choices ...T) T { return choices[c.rand.IntN(len(choices))] }

@@ -92,7 +92,7 @@ func (t *tenure) acquire(ctx context.Context) bool {
 	}()
 	returned := t.awaitCalm(t.ttl+clientRecovery, func() bool {
 		t.noteStranded()
-		return ended(done)
+		return wait.IsClosed(done)
 	})
 	if !returned {
 		t.report("not granted", "is free")
@@ -148,8 +148,8 @@ func (t *tenure) checkKept(succeeded <-chan struct{}) bool {
 	work := time.Second + time.Duration(t.rand.Int64N(int64(min(2*t.ttl, longest))))
 	for end := time.Now().Add(work); time.Now().Before(end); time.Sleep(observeInterval) {
 		t.noteStranded()
-		replaced := ended(succeeded)
-		lost := ended(t.hold.lost)
+		replaced := wait.IsClosed(succeeded)
+		lost := wait.IsClosed(t.hold.lost)
 		switch {
 		case !replaced && !lost:
 			continue
@@ -240,7 +240,7 @@ func (t *tenure) inspect() (state string, ok bool) {
 // excuses it from that, except for a member, which has only the server to tell it.
 func (t *tenure) checkTold(how string) {
 	from := t.now()
-	told := func() bool { return ended(t.hold.lost) }
+	told := func() bool { return wait.IsClosed(t.hold.lost) }
 	if t.kind.rejoins {
 		if !t.awaitCalm(t.ttl, told) && t.Board.calmSince(t.began) {
 			t.report("not told", "was %s", how)
@@ -285,7 +285,7 @@ func (t *tenure) checkFreed(lasts time.Duration) {
 // checkSuccession requires the waiting program to get its turn. After a fault, the contender may
 // have got the hold although it is dead.
 func (t *tenure) checkSuccession(succeeded <-chan struct{}) {
-	done := func() bool { return ended(succeeded) }
+	done := func() bool { return wait.IsClosed(succeeded) }
 	if t.awaitCalm(leaseSlack, done) {
 		return
 	}

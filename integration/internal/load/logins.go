@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 // redialPause is shorter than the time in which a restarted node catches up.
@@ -81,7 +83,7 @@ func (c *loginClient) logIn(password string) (refusal string, ok bool) {
 		c.held.RUnlock() // the node may never start
 		time.Sleep(redialPause)
 		c.held.RLock()
-		if ended(c.stop) {
+		if wait.IsClosed(c.stop) {
 			return "", false
 		}
 		conn, err = c.Dial(c.addrs[c.target])
