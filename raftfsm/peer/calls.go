@@ -20,7 +20,7 @@ type Respond func(body []byte, err error)
 // Serve answers the requests of one Calls connection until it ends. handle is
 // run on the reading goroutine: it must not block, but may respond later.
 func ServeCalls(conn net.Conn, from Identity, handle func(from Identity, v Verb, body []byte, r Respond)) {
-	f := NewFrames(conn)
+	f := newCallFrames(conn)
 	defer f.Close()
 	var unanswered atomic.Int32
 	for {
@@ -175,7 +175,7 @@ func (c *Caller) run(l *line) {
 		}
 		return
 	}
-	f := NewFrames(conn)
+	f := newCallFrames(conn)
 	if !l.up(f) {
 		f.Close()
 		return
@@ -204,7 +204,7 @@ func (l *line) receive(f *Frames) {
 type line struct {
 	to Addressee
 
-	mu      sync.Mutex    // guards all below; held for no I/O
+	mu      sync.Mutex    // guards all below; never held while waiting for I/O
 	frames  *Frames       // nil while dialling
 	queued  [][][]byte    // requests made while dialling, in parts
 	extra   time.Duration // beyond callTimeout, for the large requests since the line was last idle

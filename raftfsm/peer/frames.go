@@ -33,10 +33,11 @@ type Frames struct {
 	conn net.Conn
 	in   *bufio.Reader
 
-	most int         // maxUnsent
-	more atomic.Bool // see send
+	most  int         // maxUnsent
+	more  atomic.Bool // see send
+	calls bool        // see smallFrame
 
-	mu     sync.Mutex // guards all below but the channels; held for no I/O
+	mu     sync.Mutex // guards all below but the channels; never held while waiting for I/O
 	before [][]byte   // what waits to be written ahead of out; see SendParts
 	out    []byte     // what waits to be written
 	unsent int        // bytes in both, and those that are being written
@@ -62,6 +63,12 @@ func NewFrames(conn net.Conn) *Frames {
 	return f
 }
 
+func newCallFrames(conn net.Conn) *Frames {
+	f := NewFrames(conn)
+	f.calls = true
+	return f
+}
+
 // Send queues one frame whose body is what build appends. It never waits for
 // the network; an error of an earlier write is returned once it is known. When
 // too much waits for the network the connection ends.
@@ -75,6 +82,10 @@ func (f *Frames) SendParts(build func(dst []byte) []byte, parts ...[]byte) error
 
 // largePart is the size from which a part is written from where it is. Also see Receive.
 const largePart = 64 << 10
+
+// smallFrame is the size up to which the sender writes a call or its answer to an idle connection itself.
+// Waking the writer would cost as much as the write. Streams of commands gain more from its batching.
+const smallFrame = 4 << 10
 
 // send is SendParts. If more frames are likely, the writer first lets other goroutines run.
 func (f *Frames) send(build func(dst []byte) []byte, more bool, parts ...[]byte) error {
@@ -102,8 +113,16 @@ func (f *Frames) send(build func(dst []byte) []byte, more bool, parts ...[]byte)
 			f.before, f.out = append(f.before, f.out, part), nil
 		}
 	}
+	if alone := !more && f.unsent == size; f.calls && alone && size <= smallFrame {
+		n := writeNow(f.conn, f.out)
+		f.out = f.out[:copy(f.out, f.out[n:])]
+		f.unsent -= n
+	}
+	sent := f.unsent == 0
 	f.mu.Unlock()
-	f.signal.Notify()
+	if !sent {
+		f.signal.Notify()
+	}
 	return nil
 }
 
