@@ -37,3 +37,24 @@ func TestAFollowerAppliesAnEntryOnceItHasIt(t *testing.T) {
 		})
 	}
 }
+
+func TestAFollowersReadWaitsForNoLaterSync(t *testing.T) {
+	const syncTime = 40 * time.Millisecond
+	simulate(t, 3, nil, func(s *sim) {
+		leader, followers := s.roles()
+		for _, h := range s.hosts {
+			h.setSyncTime(syncTime)
+		}
+		for range 3 { // until the leader has forgotten the fast syncs, for which it pipelines entries
+			leader.mustWrite("k v", time.Second)
+			time.Sleep(11 * time.Second)
+		}
+		s.keepWriting(leader, "k v", syncTime/4)
+		for i := range 10 {
+			time.Sleep(syncTime + syncTime/7)
+			if !followers[0].reads(1, syncTime/4) {
+				s.t.Errorf("read %d has waited", i)
+			}
+		}
+	})
+}

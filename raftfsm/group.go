@@ -50,9 +50,11 @@ func (n *Node) openGroup(id uint32, file storage.NodeFile) (*Group, error) {
 		Applied: g.applied, Restored: sender.Restored,
 	})
 	g.replica = r
-	g.time = logtime.NewKeeper(r, logtime.Config{Surveys: n.monitor, NextVersion: n.versions.Next, Placed: n.routes.Placed, Skipped: n.registry.Skipped})
+	g.time = logtime.NewKeeper(r, logtime.Config{
+		Surveys: n.monitor, NextVersion: n.versions.Next, Placed: n.routes.Placed, Skipped: n.registry.Skipped, StaleReads: g.staleReads,
+	})
 	g.snapshots = compaction.NewSnapshotter(r, compaction.Limits{Entries: n.cfg.SnapshotEntries, Bytes: n.cfg.SnapshotBytes, ApplyTime: n.cfg.SnapshotApplyTime}, n.disk)
-	g.leadership = &leadership.Group{Replica: r, Registry: n.registry.Registry, Progress: n.monitor.Progress}
+	g.leadership = &leadership.Group{Replica: r, Registry: n.registry.Registry, Progress: n.monitor.Progress, Peers: n.peers}
 	g.balancer = leadership.NewBalancer(g.leadership, &n.monitor.Inbound, func() bool { return n.Groups() > 1 && !n.routes.Placed() })
 	g.reconciler = &membership.Reconciler{View: n.view, Replica: r, Leadership: g.leadership}
 	g.local = &route.Local{
@@ -150,10 +152,24 @@ func (g *Group) Read(ctx context.Context) (now int64, err error) {
 // Loaded reports whether the replica has caught up since it was opened, so that its state is at worst old.
 func (g *Group) Loaded() bool { return g.replica.Loaded() }
 
-// ReadIndex returns when this node's machine has applied all that was acknowledged before. now is
-// the leader's log time in ms. Without a leader it waits until ctx ends, and returns ErrUnavailable.
+// ReadIndex is CatchUp, followed by Advance to the time that it returns.
 func (g *Group) ReadIndex(ctx context.Context) (now int64, err error) {
+	if now, err = g.CatchUp(ctx); err != nil {
+		return 0, err
+	}
+	return now, g.Advance(ctx, now)
+}
+
+// CatchUp returns when this node's machine has applied all that was acknowledged before. now is the leader's
+// log time in ms. It writes nothing. Without a leader it waits until ctx ends, and returns ErrUnavailable.
+func (g *Group) CatchUp(ctx context.Context) (now int64, err error) {
 	return g.local.Reads.ReadIndex(ctx)
+}
+
+// Advance takes a time from CatchUp. If the machine has a deadline up to then, the leader commits an entry,
+// and Advance returns when this node has applied it. It fails like CatchUp.
+func (g *Group) Advance(ctx context.Context, now int64) error {
+	return g.local.Reads.Advance(ctx, now)
 }
 
 // Now returns this node's estimate of log time in ms. WallTime gives the time of day.

@@ -185,7 +185,7 @@ func (n *Node) wireReplicas() {
 			return collect(n.host, func(g *Group) *compaction.Snapshotter { return g.snapshots })
 		},
 	}
-	reads := readindex.Config{Peers: n.peers, Lease: cfg.lease(), Clock: cfg.hooks.BootTime, Quit: n.closed, Reader: func(group uint32) *readindex.Reader {
+	reads := readindex.Config{Peers: n.peers, Lease: cfg.lease(), Clock: cfg.hooks.BootTime, Reader: func(group uint32) *readindex.Reader {
 		if l := n.routes.Local(group); l != nil {
 			return l.Reads
 		}
@@ -198,6 +198,14 @@ func (n *Node) wireReplicas() {
 		} else {
 			respond(nil, cluster.ErrNoReplica)
 		}
+	})
+	n.server.Handle(rpc.Connect, func(r rpc.Request) ([]byte, error) {
+		l := n.routes.Local(rpc.GroupOf(r.Body))
+		if l == nil {
+			return nil, cluster.ErrNoReplica
+		}
+		l.Transport.Connect()
+		return nil, nil
 	})
 	n.server.Handle(rpc.Transfer, func(r rpc.Request) ([]byte, error) {
 		if g := n.Group(rpc.GroupOf(r.Body)); g != nil && g.Leads() {

@@ -2,10 +2,13 @@ package raftfsm
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"coordd/internal/simnet"
 	"coordd/internal/testwait"
+	"coordd/raftfsm/peer"
 )
 
 // In an idle group all logs are equally long, and raft would pick the first voter.
@@ -55,6 +58,38 @@ func TestTransferWithSlowDisks(t *testing.T) {
 			time.Sleep(5*time.Second + time.Duration(i)*50*time.Millisecond) // at another point of a sync each time
 			if err := leader.group(1).leadership.Transfer(followers[0].node.Load().self); err != nil {
 				s.t.Fatalf("transfer %d: %v", i, err)
+			}
+		}
+	})
+}
+
+// With TLS, the first request on a connection takes longer than the default timeouts.
+func TestADistantSuccessorNeedsOneElection(t *testing.T) {
+	t.Parallel()
+	const roundTrip = 180 * time.Millisecond
+	proof, err := peer.SecretProof([]string{strings.Repeat("0123456789abcdef", 2)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	simulate(t, 3, func(c *Config) { c.Proof = proof }, func(s *sim) {
+		for _, h := range s.hosts {
+			s.net.SetLink(h.addr, simnet.Link{Delay: roundTrip / 4})
+		}
+		for i := range 5 {
+			leader, followers := s.roles()
+			next := followers[0]
+			next.kill()
+			next.start()
+			next.awaitStart()
+			next.mustWrite("k v", 10*time.Second)
+			term := leader.group(1).replica.Term()
+			if err := leader.group(1).leadership.Transfer(next.node.Load().self); err != nil {
+				s.t.Fatalf("transfer %d: %v", i, err)
+			}
+			s.await(roundTrip, "the successor has its votes", next.group(1).replica.IsLeader)
+			time.Sleep(3 * time.Second)
+			if elections := next.group(1).replica.Term() - term; elections != 1 || s.leading(1) != next {
+				s.t.Fatalf("transfer %d to %v: %v leads after %d elections", i, next, s.leading(1), elections)
 			}
 		}
 	})

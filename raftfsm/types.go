@@ -50,6 +50,7 @@ type (
 	Machine          = fsm.Machine           // the state behind the log of one group
 	VersionedMachine = fsm.VersionedMachine  // one that follows the feature version and clocks
 	TracedMachine    = fsm.TracedMachine     // one that reports which command it is applying
+	BatchingMachine  = fsm.BatchingMachine   // one whose deadlines can share entries
 	Frozen           = fsm.Frozen            // a view of a Machine at one index
 	Checkpoint       = fsm.Checkpoint        // the hash of a group's state at one index
 	Member           = storage.Member        // a node and its addresses

@@ -30,6 +30,10 @@ func ClosedLoopCount(ctx context.Context, n int) int {
 	return n
 }
 
+// MinNetworkTime is the time on the network from which several batches should be in flight. Below
+// it, further batches only get smaller, and each costs as much CPU time.
+const MinNetworkTime = 750 * time.Microsecond
+
 const (
 	baseDelay = 2 * time.Millisecond // counted from the last replies
 	// On a busy machine the clients take longer to return. The wait goes on while one arrives in
@@ -50,8 +54,22 @@ type Delay struct {
 	full     wait.Signal // they have
 
 	answered time.Time // when the last batch was
-	misses   int       // useless waits in a row
-	skip     int       // batches that still leave without waiting
+	backoff
+}
+
+// backoff turns a batch delay off for a while when the clients do not come.
+type backoff struct {
+	misses int // useless waits in a row
+	skip   int // batches that still leave without waiting
+}
+
+func (b *backoff) waited(useful bool) {
+	if useful {
+		b.misses = 0
+		return
+	}
+	b.misses = min(b.misses+1, maxMisses)
+	b.skip = 1<<b.misses - 1
 }
 
 // NewDelay returns a Delay that is guarded by mu.
@@ -105,12 +123,7 @@ func (d *Delay) finish(useful bool) {
 	case <-d.full: // the last came with the timeout
 	default:
 	}
-	if useful {
-		d.misses = 0
-		return
-	}
-	d.misses = min(d.misses+1, maxMisses)
-	d.skip = 1<<d.misses - 1
+	d.waited(useful)
 }
 
 // goal returns how many requests a batch should wait for, and how long.

@@ -109,11 +109,21 @@ func (f *FSM) WallOffset() int64 { return f.wallOffset.Load() }
 func (f *FSM) Skipped() int64 { return f.skipped.Load() }
 
 // NextDeadline returns the stamp that an entry needs to reach the machine's next deadline, or 0.
-func (f *FSM) NextDeadline() int64 {
-	if next := f.Machine.NextDeadline(); next != 0 {
-		return max(next-f.Skipped(), 1)
+func (f *FSM) NextDeadline() int64 { return f.stampFor(f.Machine.NextDeadline()) }
+
+// NextUrgentDeadline is NextDeadline without those that a BatchingMachine lets wait.
+func (f *FSM) NextUrgentDeadline() int64 {
+	if m, ok := f.Machine.(BatchingMachine); ok {
+		return f.stampFor(m.NextUrgentDeadline())
 	}
-	return 0
+	return f.NextDeadline()
+}
+
+func (f *FSM) stampFor(deadline int64) int64 {
+	if deadline == 0 {
+		return 0
+	}
+	return max(deadline-f.Skipped(), 1)
 }
 
 // HasLeases reports whether an outage would extend any deadline.

@@ -35,6 +35,13 @@ type VersionedMachine interface {
 	HasLeases() bool
 }
 
+// BatchingMachine is a Machine with deadlines that may take effect a little late, unless a read depends on them.
+type BatchingMachine interface {
+	Machine
+	// NextUrgentDeadline is NextDeadline without those. It may be called at any time.
+	NextUrgentDeadline() int64
+}
+
 // Frozen is a view of a Machine at one index.
 type Frozen interface {
 	WriteTo(w io.Writer) (int64, error)

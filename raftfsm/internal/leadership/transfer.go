@@ -28,11 +28,13 @@ type Group struct {
 	*replica.Replica
 	Registry *registry.Registry
 	Progress func(group uint32, node cluster.Member) monitor.Progress
+	Peers    rpc.Client
 	Stalls   Stalls
 }
 
 const (
 	transferPoll   = time.Millisecond
+	connectLimit   = time.Second           // to wait for a successor to open its connections
 	closeEnough    = 64                    // entries that a node may lack and still count as caught up
 	successorGrace = 20 * time.Millisecond // to wait for a better successor after a good enough one has replied
 )
@@ -47,6 +49,7 @@ func (g *Group) Transfer(to cluster.Member) error {
 	if !g.IsLeader() {
 		return raft.ErrNotLeader
 	}
+	g.connect(to)
 	if !g.Pause.Begin() {
 		return raft.ErrLeadershipTransferInProgress
 	}
@@ -82,6 +85,15 @@ func (g *Group) Transfer(to cluster.Member) error {
 		return fmt.Errorf("node %s could not be told to take over: %w", to.ID, *err)
 	}
 	return errors.New("leadership transfer timeout")
+}
+
+// connect has both nodes open the connections for a transfer while writes still run. If that fails, as it does
+// with releases up to 0.5.0, the election opens them.
+func (g *Group) connect(to cluster.Member) {
+	go func() { // ends within transport.RPCTimeout
+		_ = g.Transport.ConnectTo(raft.ServerID(to.ID), raft.ServerAddress(to.PeerAddr))
+	}()
+	_, _ = g.Peers.Call(to, rpc.Connect, rpc.GroupBody(g.ID), connectLimit)
 }
 
 // logFailure logs the error of a transfer that will be tried again.
@@ -128,7 +140,7 @@ func (g *Group) ResignToPreferred() error {
 }
 
 // resignLimit bounds how long a stopping node looks for successors.
-const resignLimit = 2 * time.Second
+const resignLimit = 2*time.Second + connectLimit
 
 // ResignAll is part of a graceful shutdown. It spares clients the wait for an election.
 func ResignAll(groups []*Group) {

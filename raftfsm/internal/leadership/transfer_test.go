@@ -12,7 +12,7 @@ import (
 
 func TestResignSkipsANodeThatIsCutOff(t *testing.T) {
 	replicatest.Run(t, 3, nil, func(t *testing.T, nodes []*replicatest.Node) {
-		g := &Group{Replica: nodes[0].Replica, Registry: registry.New(), Progress: func(_ uint32, m cluster.Member) monitor.Progress {
+		g := &Group{Replica: nodes[0].Replica, Peers: nodes[0].Peers, Registry: registry.New(), Progress: func(_ uint32, m cluster.Member) monitor.Progress {
 			if m.ID == nodes[1].Self.ID {
 				return monitor.Progress{Member: m, Applied: 99, CutOff: true}
 			}

@@ -32,6 +32,7 @@ type Config struct {
 	NextVersion func(group uint32, s monitor.Survey) int // the feature version that the group may have
 	Placed      func() bool
 	Skipped     func() int64 // the ms that the cluster has been fast-forwarded
+	StaleReads  bool         // reads do not ask for ticks, so each deadline gets its own
 }
 
 // Keeper keeps the time of one replica.
@@ -39,6 +40,7 @@ type Keeper struct {
 	replica *replica.Replica
 	cfg     Config
 	ticking longlock.Mutex // held while a tick is in flight
+	ticked  int64          // the log time of tickWhenDue's last tick for a deadline; used by that only
 
 	// Reschedule must be notified when the machine's next deadline may have changed on the leader.
 	Reschedule wait.Signal
@@ -135,15 +137,23 @@ func (k *Keeper) tickWhenDue() {
 		pause := idle
 		if due := k.nextTick(); due != 0 && r.ServingTerm() != 0 {
 			pause = time.Duration(min(due-r.Clock.Now(), idle.Milliseconds())) * time.Millisecond // min prevents an overflow
-			if pause <= 0 {
-				pause = idle // applying the tick notifies Reschedule
-				if k.TickWhile(func() bool { return k.nextTick() == due }) != nil {
-					pause = cluster.PollInterval
-				}
+			if pause <= 0 && k.tickFor(due) != nil {
+				pause = cluster.PollInterval
 			}
 		}
 		t.Reset(pause)
 	}
+}
+
+// tickFor commits ticks until nextTick has moved on from due.
+func (k *Keeper) tickFor(due int64) error {
+	r, now := k.replica, k.replica.Clock.Now()
+	forDeadline := r.Due(now)
+	err := k.TickWhile(func() bool { return k.nextTick() == due })
+	if forDeadline {
+		k.ticked = now
+	}
+	return err
 }
 
 // TickWhile commits entries that only advance time for as long as needed returns true.
@@ -166,11 +176,22 @@ func (k *Keeper) tickIf(needed func() bool) (ticked bool, err error) {
 	return true, k.replica.Commit(entry.Tick, k.replica.Clock.Now(), 0)
 }
 
+// expiryInterval is the least time (ms) between two ticks for deadlines that are not urgent. A lone one
+// is still on time, and a stream of them costs 20 syncs a second.
+const expiryInterval = 50
+
 // nextTick returns the log time at which the group needs an entry, or 0 for never.
 func (k *Keeper) nextTick() int64 {
-	due := k.replica.NextDeadline()
-	if k.replica.HasLeases() {
-		return min(due, k.replica.LogTime()+fsm.LeaseTick)
+	r := k.replica
+	due := r.NextDeadline()
+	if due > r.LogTime() && !k.cfg.StaleReads { // a backlog is not delayed
+		due = max(due, k.ticked+expiryInterval)
+		if urgent := r.NextUrgentDeadline(); urgent != 0 {
+			due = min(due, urgent)
+		}
+	}
+	if r.HasLeases() {
+		return min(due, r.LogTime()+fsm.LeaseTick)
 	}
 	return due
 }

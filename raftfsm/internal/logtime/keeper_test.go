@@ -20,3 +20,37 @@ func TestTheLeaderTicksOnceAtADeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestTicksForAStreamOfDeadlines(t *testing.T) {
+	const period = 10 // ms
+	for _, c := range []struct {
+		name           string
+		batched, stale bool
+		perSecond      uint64
+	}{
+		{"TTLs", true, false, 20},
+		{"TTLs with stale reads", true, true, 1000 / period},
+		{"urgent ones", false, false, 1000 / period},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			replicatest.Run(t, 1, nil, func(t *testing.T, nodes []*replicatest.Node) {
+				n := nodes[0]
+				before, first := n.Applied(), n.Clock.Now()+period
+				n.Machine.Deadline.Store(first)
+				n.Machine.Period.Store(period)
+				n.Machine.Batched.Store(c.batched)
+				k := NewKeeper(n.Replica, Config{StaleReads: c.stale})
+				k.Start()
+				k.Reschedule.Notify()
+				time.Sleep((period + 1) * time.Millisecond)
+				if n.LogTime() != first {
+					t.Error("the first deadline was not met")
+				}
+				time.Sleep(time.Second)
+				if ticks := n.Applied() - before - 1; ticks != c.perSecond {
+					t.Errorf("%d ticks in a second, want %d", ticks, c.perSecond)
+				}
+			})
+		})
+	}
+}

@@ -21,9 +21,6 @@ const (
 	// delayPerEntry in flight replaces that when it is longer. Raft commits only 128 batches ahead of
 	// apply, and these must last through a slow command: they do for about a minute.
 	delayPerEntry = 8 * time.Millisecond
-	// minNetworkTime is the part of a commit beyond the sync from which pipelining pays. Below
-	// it, further entries in flight only get smaller, and each costs as much CPU time.
-	minNetworkTime = 750 * time.Microsecond
 )
 
 // proposer implements group commit: it batches all waiting commands into one log entry after
@@ -141,7 +138,7 @@ func (p *proposer) run() {
 // there should be only one. The disk syncs one entry at a time, so pipelining saves only the time
 // spent on the network, and pays once that is the larger part of a commit.
 func pipelineInterval(sync, commit time.Duration) time.Duration {
-	if commit-sync < max(sync, minNetworkTime) {
+	if commit-sync < max(sync, batching.MinNetworkTime) {
 		return 0
 	}
 	return commit / transport.PipelineDepth

@@ -1,7 +1,6 @@
 package readindex
 
 import (
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -15,8 +14,8 @@ import (
 // back from before the round was sent, for the shortest of their timeouts. A restarted node has
 // forgotten t; see AwaitLeases. A leader gives up its lease before it transfers leadership.
 type lease struct {
-	until atomic.Int64 // on the boot clock, in ns
-	term  atomic.Uint64
+	term  uint64
+	until time.Duration // on the boot clock
 }
 
 // leaseMargin divides the heartbeat timeout into the part that is given up for clock drift.
@@ -31,21 +30,21 @@ func bootTime() time.Duration {
 	return time.Duration(ts.Nano())
 }
 
-func (l *lease) extend(term uint64, heard, timeout time.Duration) {
-	l.term.Store(term)
-	l.until.Store(int64(heard + timeout - timeout/leaseMargin))
+func newLease(term uint64, heard, timeout time.Duration) *lease {
+	return &lease{term, heard + timeout - timeout/leaseMargin}
 }
 
 // leased returns a read index if the lease holds. It notes the index before it reads the clock,
 // so that a pause between the two cannot make the index stale.
 func (rd *Reader) leased() (point, bool) {
-	if rd.confirmer.cfg.Lease == 0 {
+	l := rd.lease.Load()
+	if l == nil {
 		return point{}, false
 	}
 	p := rd.unconfirmed()
-	if p.term == 0 || rd.lease.term.Load() != p.term || rd.replica.ReadNeedsTick(p.now) {
+	if l.term != p.term {
 		return point{}, false
 	}
 	now := rd.confirmer.cfg.Clock()
-	return p, now != 0 && int64(now) < rd.lease.until.Load() && rd.replica.Transport.TransferTerm() != p.term
+	return p, now != 0 && now < l.until && rd.replica.Transport.TransferTerm() != p.term
 }

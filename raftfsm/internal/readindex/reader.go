@@ -1,23 +1,14 @@
-// Package readindex makes reads linearizable on every node (Ongaro's dissertation, 6.4).
-//
-// The leader notes its commit index and then confirms that it still leads, by asking a majority
-// (confirm.go) or by its leader lease (lease.go). A follower gets such a read index from the leader.
-// Either then waits until it has applied that index.
 package readindex
 
 import (
-	"cmp"
 	"context"
-	"encoding/binary"
+	"sync/atomic"
 	"time"
 
-	"coordd/internal/varint"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/batching"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/replica"
-	"coordd/raftfsm/internal/rpc"
-	"coordd/raftfsm/peer"
 )
 
 type readersKey struct{}
@@ -25,6 +16,12 @@ type readersKey struct{}
 // WithReaders marks the context of a read that stands for n clients.
 func WithReaders(ctx context.Context, n int) context.Context {
 	return context.WithValue(ctx, readersKey{}, n)
+}
+
+// closedLoop returns how many closed-loop clients a read stands for.
+func closedLoop(ctx context.Context) int {
+	readers, _ := ctx.Value(readersKey{}).(int)
+	return batching.ClosedLoopCount(ctx, max(readers, 1))
 }
 
 // point is a read index. A state machine that has applied it holds all that was acknowledged
@@ -44,100 +41,91 @@ type Reader struct {
 	confirmer *Confirmer
 	tickWhile func(needed func() bool) error
 
-	lease     lease
-	following *batching.Rounds[callback] // reads that wait for the leader's read index
-	timeout   rpc.AdaptiveTimeout        // of those rounds
+	lease atomic.Pointer[lease] // nil without one
+	// A follower's requests to the leader. Those that need a tick are apart, so that they delay no others.
+	following, ticking *batching.Rounds[callback]
 }
 
 // NewReader returns the Reader of r. tickWhile commits entries that advance log time for as long
 // as needed returns true.
 func (c *Confirmer) NewReader(r *replica.Replica, tickWhile func(needed func() bool) error) *Reader {
-	rd := &Reader{replica: r, confirmer: c, tickWhile: tickWhile}
-	rd.following = batching.NewRounds(r.Context.Done(), func(waiting []callback) {
-		p, err := rd.askLeader()
-		for _, done := range waiting {
-			done(p, err)
-		}
-	})
-	return rd
+	return &Reader{
+		replica: r, confirmer: c, tickWhile: tickWhile,
+		following: batching.NewRounds((&follower{replica: r, peers: c.cfg.Peers}).ask),
+		ticking:   batching.NewRounds((&follower{replica: r, peers: c.cfg.Peers, tick: true}).ask),
+	}
 }
 
 // ReadIndex returns the leader's log time (ms) once the replica has applied all that was
 // acknowledged before. Without a leader it waits until ctx ends.
 func (rd *Reader) ReadIndex(ctx context.Context) (now int64, err error) {
+	p, err := rd.reach(ctx, rd.readIndex)
+	if err != nil {
+		return 0, err
+	}
+	return p.now + rd.replica.Skipped(), nil
+}
+
+// Advance returns once the replica has passed its deadlines up to a time that ReadIndex has returned. If there
+// is a new leader whose clock is behind that time, its own counts.
+func (rd *Reader) Advance(ctx context.Context, now int64) error {
+	r := rd.replica
+	now -= r.Skipped()
+	if !r.ReadNeedsTick(now) {
+		return nil
+	}
+	_, err := rd.reach(ctx, func(ctx context.Context) (point, error) {
+		if r.ServingTerm() == 0 {
+			return await(ctx, func(done callback) { rd.ticking.Add(done, 0) })
+		}
+		return await(ctx, func(done callback) {
+			rd.tick(min(now, r.Clock.Now()), func(err error) { done(point{}, err) })
+		})
+	})
+	return err
+}
+
+// reach calls get until it returns a point, and waits until the replica has applied that.
+func (rd *Reader) reach(ctx context.Context, get func(context.Context) (point, error)) (point, error) {
 	for r := rd.replica; !r.Closed(); {
 		serving := r.Serving.Next()
-		p, err := rd.get(ctx)
+		p, err := get(ctx)
 		if err == nil && rd.awaitApplied(ctx, p) && !r.Closed() {
-			return p.now + r.Skipped(), nil
+			return p, nil
 		}
 		select {
 		case <-serving:
 		case <-time.After(cluster.RetryDelay):
 		case <-ctx.Done():
-			return 0, cluster.ErrUnavailable
+			return point{}, cluster.ErrUnavailable
 		}
 	}
-	return 0, cluster.ErrUnavailable
+	return point{}, cluster.ErrUnavailable
 }
 
-func (rd *Reader) get(ctx context.Context) (point, error) {
-	if p, ok := rd.leased(); ok {
+func (rd *Reader) readIndex(ctx context.Context) (point, error) {
+	if rd.replica.ServingTerm() == 0 {
+		return await(ctx, func(done callback) { rd.following.Add(done, closedLoop(ctx)) })
+	}
+	if p, ok := rd.withoutRound(witness{}); ok {
 		return p, nil
 	}
+	return await(ctx, func(done callback) { rd.confirmer.rounds.Add(request{rd, done}, closedLoop(ctx)) })
+}
+
+// await starts a request, and waits for its answer until ctx ends.
+func await(ctx context.Context, start func(callback)) (point, error) {
 	type answer struct {
 		point
 		err error
 	}
 	answers := make(chan answer, 1)
-	done := func(p point, err error) { answers <- answer{p, err} }
-	readers, ok := ctx.Value(readersKey{}).(int)
-	if !ok {
-		readers = 1
-	}
-	if closedLoop := batching.ClosedLoopCount(ctx, readers); rd.replica.ServingTerm() != 0 {
-		rd.confirm(closedLoop, done)
-	} else {
-		rd.following.Add(done, closedLoop)
-	}
+	start(func(p point, err error) { answers <- answer{p, err} })
 	select {
 	case a := <-answers:
 		return a.point, a.err
 	case <-ctx.Done():
 		return point{}, ctx.Err()
-	}
-}
-
-// unconfirmed returns the leader's current position.
-func (rd *Reader) unconfirmed() point {
-	return point{rd.replica.ServingTerm(), rd.replica.Raft.CommitIndex(), rd.replica.Clock.Now()}
-}
-
-// confirm gets a read index on the leader. If a deadline has passed, the log must say so first.
-func (rd *Reader) confirm(closedLoop int, done callback) {
-	r, now := rd.replica, rd.replica.Clock.Now()
-	if !r.ReadNeedsTick(now) {
-		rd.askVoters(closedLoop, done)
-		return
-	}
-	r.Go(func() {
-		if rd.tickWhile(func() bool { return r.ReadNeedsTick(now) }) != nil {
-			done(point{}, cluster.ErrNotLeader)
-			return
-		}
-		rd.askVoters(closedLoop, done)
-	})
-}
-
-// askVoters skips the round for a sole voter: no other node can be elected until it has
-// appended a configuration with more voters.
-func (rd *Reader) askVoters(closedLoop int, done callback) {
-	if !rd.replica.SoleVoter() {
-		rd.confirmer.rounds.Add(request{rd, done}, closedLoop)
-	} else if p := rd.unconfirmed(); p.term != 0 {
-		done(p, nil)
-	} else {
-		done(p, cluster.ErrNotLeader)
 	}
 }
 
@@ -154,36 +142,6 @@ func (rd *Reader) awaitApplied(ctx context.Context, p point) bool {
 	case <-r.Context.Done():
 	}
 	return false
-}
-
-// askLeader gives up when another node becomes the leader.
-func (rd *Reader) askLeader() (point, error) {
-	r, leader := rd.replica, rd.replica.Leader()
-	if leader.ID == "" || leader.ID == r.Env.NodeID {
-		return point{}, cluster.ErrNotLeader
-	}
-	began, timeout := time.Now(), rd.timeout.Next()
-	defer rd.timeout.Record(began)
-	b, err := rd.confirmer.cfg.Peers.CallWhile(r.Context, leader, rpc.ReadIndex, rpc.GroupBody(r.ID), r.Env.Activity, func() bool {
-		return r.Leader().ID == leader.ID && time.Since(began) <= timeout
-	})
-	reply := varint.Reader{Rest: b}
-	p := point{reply.Uint(), reply.Uint(), int64(reply.Uint())}
-	return p, cmp.Or(err, reply.Err)
-}
-
-// serveReadIndex answers askLeader.
-func (c *Confirmer) serveReadIndex(req rpc.Request, respond peer.Respond) {
-	answer := func(p point, err error) {
-		respond(binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(nil, p.term), p.index), uint64(p.now)), err)
-	}
-	if rd := c.cfg.Reader(rpc.GroupOf(req.Body)); rd == nil || rd.replica.ServingTerm() == 0 {
-		respond(nil, cluster.ErrNotLeader)
-	} else if p, ok := rd.leased(); ok {
-		answer(p, nil)
-	} else {
-		rd.confirm(0, answer)
-	}
 }
 
 // CommittedWithout reports whether a configuration without a node is committed. Raft exposes

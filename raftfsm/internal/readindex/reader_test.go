@@ -62,7 +62,7 @@ func silence(nodes ...*replicatest.Node) {
 
 func TestOthersAreAskedWhenOneIsSilent(t *testing.T) {
 	withLeader(t, 0, func(t *testing.T, rd *Reader, nodes []*replicatest.Node) {
-		rd.confirmer.silent[nodes[2].Self] = 1 // so that the other is asked first
+		rd.confirmer.slow[nodes[2].Self] = 1 // so that the other is asked first
 		silence(nodes[1])
 		if err := read(rd, 2*hedgeAfter); err != nil {
 			t.Error(err)
@@ -78,7 +78,8 @@ func TestTheLeaderLeaseServesReadsUntilItEnds(t *testing.T) {
 		if err := errors.Join(first, read(rd, time.Millisecond)); err != nil {
 			t.Error(err)
 		}
-		if rd.lease.extend(nodes[0].Term(), bootTime()-lease, lease); read(rd, time.Millisecond) == nil {
+		rd.lease.Store(newLease(nodes[0].Term(), bootTime()-lease, lease))
+		if read(rd, time.Millisecond) == nil {
 			t.Error("a read was served after the lease had ended")
 		}
 	})
@@ -91,8 +92,8 @@ func TestNoLeaseAfterATransfer(t *testing.T) {
 		if nodes[0].Transport.StartElection("nobody", "nowhere", term) == nil || read(rd, time.Second) != nil {
 			t.Fatal("the transfer should fail, and the read succeed")
 		}
-		if _, leased := rd.leased(); leased || rd.lease.term.Load() != term {
-			t.Errorf("leased: %v, in term %d", leased, rd.lease.term.Load())
+		if _, leased := rd.leased(); leased || rd.lease.Load().term != term {
+			t.Errorf("leased: %v, in term %d", leased, rd.lease.Load().term)
 		}
 	})
 }

@@ -22,7 +22,7 @@ import (
 // New returns a replica that is not open yet. Only Deliver, Applied and Restored of hooks are used.
 func (e *Env) New(id uint32, m fsm.Machine, hooks fsm.Hooks) *Replica {
 	r := &Replica{
-		ID: id, Env: e, Changed: wait.NewSignal(), floor: e.Dir.File().Replicas[id].Floor,
+		ID: id, Env: e, Changed: wait.NewSignal(),
 		closed: make(chan struct{}), direct: e.Dialer.NewClient(),
 	}
 	r.Context, r.cancel = context.WithCancel(context.Background())
@@ -108,6 +108,7 @@ func (r *Replica) newTransport() *transport.Transport {
 
 func (r *Replica) openRaft(stable storage.Stable, found storage.State, voters []cluster.Member) error {
 	conf := r.Env.raftConfig()
+	r.floor = r.Env.Dir.File().Replicas[r.ID].Floor
 	if max(found.Last, found.Snapshot) < r.floor {
 		r.abstains.Store(true)
 		conf.HeartbeatTimeout, conf.ElectionTimeout = noElection, noElection

@@ -92,16 +92,23 @@ func (r *Replica) Servers() []cluster.Server {
 // Voters returns the voters of Servers.
 func (r *Replica) Voters() []cluster.Member { return cluster.Voters(r.Servers()) }
 
-// SoleVoter reports whether this node is the only voter.
-func (r *Replica) SoleVoter() (voter bool) {
+// MajorityWith reports whether this node and another, or this node alone, are a majority of Voters.
+func (r *Replica) MajorityWith(other string) bool {
+	voters, among := 0, 0
 	for _, s := range r.Raft.GetConfiguration().Configuration().Servers {
-		if s.Suffrage == raft.Voter && string(s.ID) != r.Env.NodeID {
-			return false
+		if s.Suffrage != raft.Voter {
+			continue
 		}
-		voter = voter || s.Suffrage == raft.Voter
+		voters++
+		if id := string(s.ID); id == r.Env.NodeID || id == other {
+			among++
+		}
 	}
-	return voter
+	return among > voters/2
 }
+
+// SoleVoter reports whether this node is the only voter.
+func (r *Replica) SoleVoter() bool { return r.MajorityWith(r.Env.NodeID) }
 
 // Abstains reports whether the replica must neither vote nor campaign. A node that hosts a group
 // for the second time has forgotten entries that it once acknowledged, and replays configurations

@@ -21,6 +21,7 @@ const (
 	Promise   peer.Verb = 6
 	Form      peer.Verb = 7
 	Transfer  peer.Verb = 9 // package leadership
+	Connect   peer.Verb = 23
 	Join      peer.Verb = 8 // package membership
 	Remove    peer.Verb = 10
 	HasLeft   peer.Verb = 11

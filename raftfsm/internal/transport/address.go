@@ -28,6 +28,7 @@ func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, req *
 		req = new(*req) // raft shares it among the peers
 		req.LeadershipTransfer = false
 	}
+	t.cfg.Shared.connect(id, addr)
 	return retryStale(func() error { return t.NetworkTransport.RequestVote(id, joinTarget(id, addr), req, resp) })
 }
 
@@ -36,5 +37,6 @@ func (t *Transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, re
 	if t.stepDown.Load().sitsOut() {
 		return errSteppedDown
 	}
+	t.cfg.Shared.connect(id, addr)
 	return retryStale(func() error { return t.NetworkTransport.RequestPreVote(id, joinTarget(id, addr), req, resp) })
 }

@@ -57,3 +57,14 @@ func (t *Transport) advanceCommit(r *raft.Raft) {
 		Term:      term, PrevLogEntry: last, PrevLogTerm: term, LeaderCommitIndex: commit,
 	})
 }
+
+// commitFirst passes raft the commit index of a request before its entries. Raft would sync those first, so
+// under a stream of entries each read at a follower would wait for a sync.
+func (t *Transport) commitFirst(r *raft.Raft, req *raft.AppendEntriesRequest) {
+	extendsLog := len(req.Entries) > 0 && req.PrevLogEntry == r.LastIndex() && req.PrevLogTerm == req.Term
+	if extendsLog && min(req.LeaderCommitIndex, req.PrevLogEntry) > r.CommitIndex() {
+		empty := *req
+		empty.Entries = nil
+		t.appendEntries(r, &empty)
+	}
+}

@@ -27,6 +27,8 @@
 //   - Duplicate snapshots are installed (installsnapshot.go, TestASnapshotThatComesAgain).
 //   - Retries that start before the log are rejected (installsnapshot.go, TestEachLostReply).
 //   - An idle group is as busy as any other (idle.go, TestAnIdleGroupSendsFewRequests).
+//   - A follower syncs new entries before it commits older ones (commit.go, TestAFollowersReadWaitsForNoLaterSync).
+//   - Timeouts leave no time to connect (connect.go, TestADistantSuccessorNeedsOneElection).
 //   - TimeoutNow has no term (timeoutnow.go, TestALateHandoverIsNotObeyed).
 //
 // The tests that need a cluster are in package raftfsm.

@@ -69,6 +69,7 @@ func (t *Transport) appendEntries(r *raft.Raft, req *raft.AppendEntriesRequest) 
 	if t.cfg.Log.Flush(t.cfg.Closed) != nil {
 		return answer, false
 	}
+	t.commitFirst(r, req)
 	t.replay.begin(req.LeaderCommitIndex)
 	// Raft would also commit local entries beyond those that this request has matched.
 	commit := min(max(req.LeaderCommitIndex, t.notice.in(req.Term)), req.PrevLogEntry+uint64(len(req.Entries)))

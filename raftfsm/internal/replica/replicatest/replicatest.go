@@ -116,12 +116,20 @@ func check(t *testing.T, err error) {
 type Machine struct {
 	Commands []string
 	Deadline atomic.Int64 // cleared by an entry that reaches it
+	Period   atomic.Int64 // if not 0, the next deadline is that much after such an entry
+	Batched  atomic.Bool  // the deadline is not urgent
+
+	ApplyTime atomic.Int64 // of each entry, in ns
 }
 
 // Apply implements fsm.Machine.
 func (m *Machine) Apply(_ uint64, now int64, cmds [][]byte) (replies [][]byte) {
+	time.Sleep(time.Duration(m.ApplyTime.Load()))
 	if now >= m.Deadline.Load() {
 		m.Deadline.Store(0)
+		if period := m.Period.Load(); period != 0 {
+			m.Deadline.Store(now + period)
+		}
 	}
 	for _, cmd := range cmds {
 		m.Commands, replies = append(m.Commands, string(cmd)), append(replies, append([]byte("re:"), cmd...))
@@ -137,3 +145,11 @@ func (m *Machine) Restore(io.Reader) error { return nil }
 
 // NextDeadline implements fsm.Machine.
 func (m *Machine) NextDeadline() int64 { return m.Deadline.Load() }
+
+// NextUrgentDeadline implements fsm.BatchingMachine.
+func (m *Machine) NextUrgentDeadline() int64 {
+	if m.Batched.Load() {
+		return 0
+	}
+	return m.NextDeadline()
+}
